@@ -15,7 +15,7 @@ func TestInternalsAreWhole(t *testing.T) {
 		if n := strings.Count(packages, "\n| `"+rule.pkg+"` |"); n > 1 {
 			t.Errorf("%s has %d lines among the packages", rule.pkg, n)
 		}
-		if !strings.Contains(packages, "`"+rule.pkg+"`") && !strings.Contains(packages, "`"+path.Base(rule.pkg)+"`") {
+		if !strings.Contains(packages, "`"+rule.pkg+"`") {
 			t.Errorf("%s is not among the packages", rule.pkg)
 		}
 	}
