@@ -32,7 +32,7 @@ BUILD = CGO_ENABLED=0 go build -ldflags '$(LINK)'
 
 BUILD_CONTAINER = CGO_ENABLED=1 go build -ldflags '$(LINK) -linkmode external -extldflags -static'
 
-# In control groups of its own, where those of whoever runs it are to be left alone.
+# In control groups of its own, so that those of the caller are left alone.
 OWN = go run ./test/newgroups --
 
 .DEFAULT_GOAL = build
@@ -49,7 +49,7 @@ go:
 	@command -v go >/dev/null && go list -m >/dev/null || { \
 		echo "Dewar is built with Go 1.26, which is not here: get it from https://go.dev/dl, and put its bin directory into PATH"; exit 1; }
 
-# The one program with cgo, for tasks with walls. Static: its init runs in root
+# The one program with cgo, for tasks with isolation. Static: its init runs in root
 # file systems that have no C library, or another.
 container:
 	@mkdir -p $(BIN)
@@ -72,7 +72,7 @@ programs: build
 	@mkdir -p $(BIN)/test/older
 	$(subst main.version=$(VERSION),main.version=older,$(BUILD)) -o $(BIN)/test/older/ ./cmd/dewar-executor
 
-# The shim of a release, for those who have it still: see test/upgrade.
+# The shim of a release, which running tasks may still have: see test/upgrade.
 old-shim:
 	@set -e; at=$$(mktemp -d); trap 'git worktree remove --force "$$at/tree"; rm -r "$$at"' EXIT; \
 	git worktree add --quiet --detach "$$at/tree" $(REVISION); \
@@ -104,7 +104,7 @@ staticcheck:
 test-vm:
 	go run ./test/lanes -lanes v2,v1,hybrid,user-v2,systemd,user-systemd
 
-# A database that cannot be reached is said; a known hole fails.
+# A database that cannot be reached is reported; a known vulnerability fails.
 vuln:
 	@bash test/vuln.sh $(GOVULNCHECK)
 

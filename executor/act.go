@@ -38,11 +38,11 @@ func (b *executor) act(ctx context.Context, a session.Act) {
 	case session.Run:
 		b.run(ctx, a.Task)
 	case session.End:
-		b.care.kill(machine.KillAsked{Grace: task.Duration(a.Grace), Lose: a.Why == session.ByDamage, By: killers[a.Why]})
+		b.handle.kill(machine.KillAsked{Grace: task.Duration(a.Grace), Lose: a.Why == session.ByDamage, By: killers[a.Why]})
 	case session.AbortLaunch:
-		b.care.cancel()
+		b.handle.cancel()
 	case session.Settle:
-		b.care.settle()
+		b.handle.settle()
 	case session.Leave:
 		b.leave(a)
 	}
@@ -74,7 +74,7 @@ func (b *executor) run(ctx context.Context, t session.Task) {
 		}
 	}
 	b.partFromShim()
-	b.care = newCare(ctx, b.Supervisor, o, announcer{member, b.Announce.Early})
+	b.handle = newSupervisorHandle(ctx, b.Supervisor, o, announcer{member, b.Announce.Early})
 	b.step(ctx, session.TaskRead{Grace: time.Duration(o.Grace), Within: time.Duration(o.Within)})
 }
 

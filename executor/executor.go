@@ -52,7 +52,7 @@ type executor struct {
 	session *session.Session
 	journal *journal.Journal
 	agent   *agent.Conn
-	care    *supervisorHandle // the task's supervisor; nil while there is none …
+	handle  *supervisorHandle // the task's supervisor; nil while there is none …
 	shim    *client.Conn      // … and then the connection to the shim, if that answers
 	alone   bool              // the shim does not answer
 	timer   *time.Timer
@@ -89,11 +89,11 @@ func (b *executor) loop(ctx context.Context) error {
 		select {
 		case n := <-b.agent.News():
 			b.hear(ctx, n)
-		case s := <-b.care.stands():
+		case s := <-b.handle.statusChanges():
 			b.step(ctx, s)
-		case <-b.care.ended():
-			err := b.care.close()
-			b.care = nil
+		case <-b.handle.ended():
+			err := b.handle.close()
+			b.handle = nil
 			if errors.Is(err, supervisor.ErrReplaced) {
 				return err
 			}
@@ -102,8 +102,8 @@ func (b *executor) loop(ctx context.Context) error {
 			}
 			b.fault = err
 			b.step(ctx, session.SupervisorExited{Why: sentence(err), Gone: errors.Is(err, supervisor.ErrShimLost)})
-		case bell, ok := <-b.bells():
-			b.hearShim(ctx, bell, ok)
+		case event, ok := <-b.shimEvents():
+			b.hearShim(ctx, event, ok)
 		case <-b.timer.C:
 			b.step(ctx, session.Tick{})
 		case <-ctx.Done():
@@ -158,7 +158,7 @@ func (b *executor) step(ctx context.Context, event session.Event) {
 		b.act(ctx, a)
 	}
 	connected, made, unacknowledged := b.session.Standing()
-	b.care.show(metrics.Agent{Connected: connected, Updates: made, Unacknowledged: unacknowledged})
+	b.handle.show(metrics.Agent{Connected: connected, Updates: made, Unacknowledged: unacknowledged})
 	b.compactIfDue()
 }
 

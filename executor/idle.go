@@ -18,7 +18,7 @@ const clearing = 10 * time.Second
 // this process works, and tells us when everything is to end. If the shim does not answer, the
 // executor continues without it.
 func (b *executor) attendShim() {
-	if b.care != nil || b.shim != nil || b.alone {
+	if b.handle != nil || b.shim != nil || b.alone {
 		return
 	}
 	conn, _, err := client.Dial(b.Supervisor.Dir)
@@ -42,21 +42,21 @@ func (b *executor) partFromShim() {
 	b.shim = nil
 }
 
-// bells returns the notifications of the shim, or nil if we are not connected.
-func (b *executor) bells() <-chan client.Event {
+// shimEvents returns the notifications of the shim, or nil if we are not connected.
+func (b *executor) shimEvents() <-chan client.Event {
 	if b.shim == nil {
 		return nil
 	}
 	return b.shim.Bells()
 }
 
-func (b *executor) hearShim(ctx context.Context, bell client.Event, lives bool) {
+func (b *executor) hearShim(ctx context.Context, event client.Event, lives bool) {
 	switch {
 	case !lives:
 		b.partFromShim()
 		b.alone = true
 		b.step(ctx, session.SupervisorExited{Why: "The first process of the container has died.", Gone: true})
-	case bell.Kind == shim.BellShutdown:
+	case event.Kind == shim.BellShutdown:
 		if _, err := b.shim.List(); err != nil { // the shim takes a supervisor for hung that does not send a request after this notification
 			b.log("the shim does not answer: %v", err)
 		}
@@ -89,11 +89,11 @@ func (b *executor) clear() error {
 	late := time.After(clearing)
 	for {
 		select {
-		case bell, ok := <-b.shim.Bells():
+		case event, ok := <-b.shim.Bells():
 			if !ok {
 				return b.shim.Err()
 			}
-			if bell.Kind == shim.BellCleared {
+			if event.Kind == shim.BellCleared {
 				return nil
 			}
 		case <-late:

@@ -133,8 +133,8 @@ func (b *executor) compactIfDue() {
 
 // close closes everything, and waits for it.
 func (b *executor) close() error {
-	if b.care != nil {
-		b.care.close() // the error only says that it was told to end
+	if b.handle != nil {
+		b.handle.close() // the error only says that it was told to end
 	}
 	b.partFromShim()
 	return errors.Join(b.agent.Close(), b.journal.Close())

@@ -14,25 +14,25 @@ import (
 
 // supervisorHandle is the loop's handle to the task's supervisor, which runs in a goroutine of its own.
 type supervisorHandle struct {
-	status  chan session.StatusChanged // the latest status that the loop has not received
-	kills   chan machine.KillAsked     // of capacity 1: only the last request is kept, which has the shortest grace period
-	settled chan struct{}              // closed when the supervisor may release the shim
-	agent   atomic.Pointer[metrics.Agent]
-	done    chan struct{} // closed when the supervisor has returned …
-	err     error         // … with this error
-	cancel  context.CancelFunc
-	herald  announcer
+	status    chan session.StatusChanged // the latest status that the loop has not received
+	kills     chan machine.KillAsked     // of capacity 1: only the last request is kept, which has the shortest grace period
+	settled   chan struct{}              // closed when the supervisor may release the shim
+	agent     atomic.Pointer[metrics.Agent]
+	done      chan struct{} // closed when the supervisor has returned …
+	err       error         // … with this error
+	cancel    context.CancelFunc
+	announcer announcer
 }
 
-func newCare(ctx context.Context, c supervisor.Config, o taskinfo.Order, h announcer) *supervisorHandle {
+func newSupervisorHandle(ctx context.Context, c supervisor.Config, o taskinfo.Order, h announcer) *supervisorHandle {
 	ctx, cancel := context.WithCancel(ctx)
 	s := &supervisorHandle{
-		status:  make(chan session.StatusChanged, 1),
-		kills:   make(chan machine.KillAsked, 1),
-		settled: make(chan struct{}),
-		done:    make(chan struct{}),
-		cancel:  cancel,
-		herald:  h,
+		status:    make(chan session.StatusChanged, 1),
+		kills:     make(chan machine.KillAsked, 1),
+		settled:   make(chan struct{}),
+		done:      make(chan struct{}),
+		cancel:    cancel,
+		announcer: h,
 	}
 	s.agent.Store(new(metrics.Agent))
 	c.Callbacks = s.callbacks(&o)
@@ -48,7 +48,7 @@ func (s *supervisorHandle) callbacks(o *taskinfo.Order) supervisor.Callbacks {
 	last := session.StatusChanged{}
 	return supervisor.Callbacks{
 		StateChanged: func(m *machine.Machine, why error) {
-			s.herald.hear(m)
+			s.announcer.hear(m)
 			next := last
 			if why != nil {
 				next.Damage = why.Error()
@@ -61,13 +61,13 @@ func (s *supervisorHandle) callbacks(o *taskinfo.Order) supervisor.Callbacks {
 			}
 		},
 		Kills:    s.kills,
-		Withdraw: s.herald.leave(),
+		Withdraw: s.announcer.leave(),
 		AwaitAcknowledged: func(ctx context.Context) error {
 			last.Over = true
 			put(s.status, last)
 			select {
 			case <-s.settled:
-				s.herald.lastWord(ctx)
+				s.announcer.lastWord(ctx)
 				return nil
 			case <-ctx.Done():
 				return context.Cause(ctx)
@@ -75,7 +75,7 @@ func (s *supervisorHandle) callbacks(o *taskinfo.Order) supervisor.Callbacks {
 		},
 		Agent: func() metrics.Agent {
 			a := *s.agent.Load()
-			a.Announced, a.Away = s.herald.Member != nil, s.herald.Away()
+			a.Announced, a.Away = s.announcer.Member != nil, s.announcer.Away()
 			return a
 		},
 		Contained: true,
@@ -104,8 +104,8 @@ func (s *supervisorHandle) show(a metrics.Agent) {
 // settle must be called only once.
 func (s *supervisorHandle) settle() { close(s.settled) }
 
-// stands and ended return nil if there is no supervisor.
-func (s *supervisorHandle) stands() <-chan session.StatusChanged {
+// statusChanges and ended return nil if there is no supervisor.
+func (s *supervisorHandle) statusChanges() <-chan session.StatusChanged {
 	if s == nil {
 		return nil
 	}
@@ -123,6 +123,6 @@ func (s *supervisorHandle) ended() <-chan struct{} {
 func (s *supervisorHandle) close() error {
 	s.cancel()
 	<-s.done
-	s.herald.Close()
+	s.announcer.Close()
 	return s.err
 }

@@ -79,7 +79,7 @@ func TestGroupsOfAnother(t *testing.T) {
 		}
 	}
 	if _, found, err := ReadGroups(note(t, stranger, "groups", Groups{Place: place})); err != nil || !found {
-		t.Errorf("his own: %v, %v", found, err)
+		t.Errorf("the user's own: %v, %v", found, err)
 	}
 }
 

@@ -34,9 +34,9 @@ func (s *supervisor) answer(ctx context.Context, a controlRequest) error {
 		s.upgrade.ask(a, s.machine.Phase())
 		return nil
 	}
-	wish, err := s.wishOf(a)
+	requested, err := s.recordOf(a)
 	if err == nil {
-		return s.grant(ctx, a, wish)
+		return s.grant(ctx, a, requested)
 	}
 	a.answer <- answer{refused: http.StatusBadRequest, why: err}
 	return nil
@@ -44,12 +44,12 @@ func (s *supervisor) answer(ctx context.Context, a controlRequest) error {
 
 // grant records a request, if the machine allows it now, and queues the act that follows.
 // A refusal goes to the client; an error ends the loop.
-func (s *supervisor) grant(ctx context.Context, a controlRequest, wish machine.Record) error {
+func (s *supervisor) grant(ctx context.Context, a controlRequest, requested machine.Record) error {
 	if !s.taken && !s.machine.Phase().Over() {
 		a.answer <- answer{refused: http.StatusInsufficientStorage, why: errors.New("the disk is full, and the task is not yet taken up")}
 		return nil
 	}
-	d, err := s.machine.Ask(wish)
+	d, err := s.machine.Ask(requested)
 	if errors.Is(err, machine.ErrAlready) {
 		a.answer <- answer{}
 		return nil
@@ -94,9 +94,9 @@ func (s *supervisor) grant(ctx context.Context, a controlRequest, wish machine.R
 // before they are recorded. If the supervisor dies before the record is written, the
 // next one restores what the journal says. The error is the refusal; undo takes the
 // change back.
-func (s *supervisor) attempt(ctx context.Context, wish machine.Record) (undo func(), err error) {
+func (s *supervisor) attempt(ctx context.Context, requested machine.Record) (undo func(), err error) {
 	undo = func() {}
-	switch r := wish.(type) {
+	switch r := requested.(type) {
 	case machine.ResizeAsked:
 		disk, err := s.disk.resize(ctx, r.Limits.Disk)
 		if (err != nil || r.Limits == task.Resources{Disk: r.Limits.Disk}) {
@@ -113,9 +113,9 @@ func (s *supervisor) attempt(ctx context.Context, wish machine.Record) (undo fun
 	return undo, nil
 }
 
-// wishOf translates a request into the record that it asks for. Text that users wrote
+// recordOf translates a request into the record that it asks for. Text that users wrote
 // is made safe for terminals and environment variables.
-func (s *supervisor) wishOf(a controlRequest) (machine.Record, error) {
+func (s *supervisor) recordOf(a controlRequest) (machine.Record, error) {
 	a.by = machine.Line(a.by)
 	switch r := a.request.(type) {
 	case control.Kill:

@@ -81,11 +81,11 @@ func (a *askers) socketPlace(id task.RunID) socket.Place {
 		Ports: a.launch.Ports, Sandbox: a.launch.dir.Sandbox(), As: a.launch.idsOf(id.Process),
 		Began: timeOf(run.Forked.Boot), UnpausedSince: timeOf(a.machine.Awake),
 	}
-	walls, dir := a.launch.Task.Isolation, a.launch.dir
-	if !walls.Walled() {
+	isolation, dir := a.launch.Task.Isolation, a.launch.dir
+	if !isolation.Walled() {
 		return place
 	}
-	place.OwnNetwork = walls.Network == task.NetworkNone
+	place.OwnNetwork = isolation.Network == task.NetworkNone
 	if id.Process != "" {
 		place.ProcDir = behind(func() (string, error) { return dir.Run(id), nil })
 		return place

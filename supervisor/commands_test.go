@@ -26,19 +26,19 @@ import (
 func TestCommandBehindWalls(t *testing.T) {
 	spec := tasks(sh("web", "echo here > /tmp/mark; echo up > up; exec sleep 1000"))
 	spec.User = "nobody"
-	w := newWalledWorld(t, func(i *task.Isolation) {
+	w := newIsolatedWorld(t, func(i *task.Isolation) {
 		i.PID, i.Tmp, i.UTS, i.Hostname, i.Network = task.Private, task.Private, task.Private, "inside", "none"
 	}, spec)
 	w.start()
 	w.until("it is up", func() bool { return w.text("up") != "" })
 	r := command.New(w.dir, w.tree(), filepath.Join(programs, container.Program))
 	id := task.RunID{Process: "web"}
-	walls, err := container.Read(w.dir.Run(id))
+	isolation, err := container.Read(w.dir.Run(id))
 	if err != nil {
 		t.Fatal(err)
 	}
 	place := command.Place{Run: w.dir.Run(id), Main: 1, Spec: shim.Spec{
-		Env: walls.Env, Cwd: walls.Cwd, UID: walls.UID, GID: walls.GID, Groups: walls.Groups, Umask: int(walls.Umask), User: "nobody",
+		Env: isolation.Env, Cwd: isolation.Cwd, UID: isolation.UID, GID: isolation.GID, Groups: isolation.Groups, Umask: int(isolation.Umask), User: "nobody",
 	}}
 	run := func(name string, argv ...string) command.Result {
 		return r.Run(command.Command{Place: place, Name: name, Argv: argv, Env: []string{"DEWAR_STOP_REASON=no reason at all"}}, time.Now().Add(patience))
@@ -228,7 +228,7 @@ func TestTaskCheckBehindWalls(t *testing.T) {
 	spec.User = "nobody"
 	own := checked(web, task.Check{Shell: `echo $(hostname) $(id -un) $(ls -d /proc/[0-9]* | wc -w); exit 3`}).Checks[0]
 	spec.Check = &own
-	w := newWalledWorld(t, func(i *task.Isolation) {
+	w := newIsolatedWorld(t, func(i *task.Isolation) {
 		i.PID, i.UTS, i.Hostname = task.Private, task.Private, "inside"
 	}, spec)
 	w.start()

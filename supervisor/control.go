@@ -43,8 +43,8 @@ type answer struct {
 	why     error
 }
 
-// farewell is how long answers may take to go out when the control server closes.
-const farewell = 500 * time.Millisecond
+// closeTimeout is how long answers may take to go out when the control server closes.
+const closeTimeout = 500 * time.Millisecond
 
 // controlServer is the HTTP server of control.sock. It passes requests to the loop and
 // waits for the loop's answers.
@@ -107,7 +107,7 @@ func (d *controlServer) close() error {
 		return nil
 	}
 	d.leave()
-	inTime, cancel := context.WithTimeout(context.Background(), farewell)
+	inTime, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	err := d.server.Shutdown(inTime)
 	if errors.Is(err, context.DeadlineExceeded) { // a client sends or reads slowly

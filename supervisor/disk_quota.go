@@ -60,8 +60,8 @@ func (l *diskLimit) chooseQuota(allowed task.Size) (sandbox.DiskUsage, error) {
 // mayBypassQuota reports whether one of the task's users is root, or gets root's right to
 // exceed quotas. A user that the machine does not know runs nothing.
 func (l *launched) mayBypassQuota() bool {
-	walls := l.Task.Isolation
-	given := walls.Walled() && slices.Contains(walls.CapabilitiesOf(false), "CAP_SYS_RESOURCE")
+	isolation := l.Task.Isolation
+	given := isolation.Walled() && slices.Contains(isolation.CapabilitiesOf(false), "CAP_SYS_RESOURCE")
 	for _, p := range l.processes {
 		u, err := l.user(p)
 		if err == nil && (given || u.UID == 0) {

@@ -28,9 +28,9 @@ func (e *evidenceBundles) timedOut(id task.RunID) (reason string, by int64) {
 	return reason, run.Stop.By + int64(evidenceWithin)
 }
 
-// sickness returns the verdict for which a live run is to be stopped; nil if there is
+// unhealthyVerdict returns the verdict for which a live run is to be stopped; nil if there is
 // none. A verdict about the task as a whole counts for each of its runs.
-func (e *evidenceBundles) sickness(id task.RunID) *machine.Sickness {
+func (e *evidenceBundles) unhealthyVerdict(id task.RunID) *machine.UnhealthyVerdict {
 	run, known := e.machine.Run(id)
 	switch sick := e.machine.Sick; {
 	case !known || !run.Live():
@@ -47,7 +47,7 @@ func (e *evidenceBundles) sickness(id task.RunID) *machine.Sickness {
 // earlier supervisor died before it could. The stop waits for the returned bundle; nil:
 // it need not wait.
 func (e *evidenceBundles) ofUnhealthyRun(id task.RunID) (*bundle, []machine.Record) {
-	sick := e.sickness(id)
+	sick := e.unhealthyVerdict(id)
 	if sick == nil {
 		return nil, nil
 	}
@@ -102,7 +102,7 @@ func (e *evidenceBundles) caseOf(s subject, reason string) (evidence.Case, error
 		place := tree.Place()
 		c.Place = &place
 	}
-	if sick := e.sickness(s.RunID); sick != nil && s.why == evidence.Health {
+	if sick := e.unhealthyVerdict(s.RunID); sick != nil && s.why == evidence.Health {
 		c.Capture = e.captureOf(s.RunID, sick)
 	}
 	return c, nil
@@ -130,7 +130,7 @@ func (e *evidenceBundles) answersOf(id task.RunID) []byte {
 
 // captureOf returns a function that runs the capture command of the check for which a
 // run is stopped; nil if the check has none.
-func (e *evidenceBundles) captureOf(id task.RunID, sick *machine.Sickness) func(context.Context, io.Writer) error {
+func (e *evidenceBundles) captureOf(id task.RunID, sick *machine.UnhealthyVerdict) func(context.Context, io.Writer) error {
 	checks := e.launch.processes[id.Process].Checks
 	if sick.Process == "" && e.launch.Task.Check != nil {
 		checks = []task.Check{*e.launch.Task.Check}

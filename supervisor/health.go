@@ -34,8 +34,8 @@ type asked struct {
 	answers []machine.Answer // not recorded yet
 }
 
-// bell returns the watch's notifications of answers, or nil if nothing is being asked.
-func (h *healthChecks) bell() <-chan struct{} {
+// answered returns the watch's notifications of answers, or nil if nothing is being asked.
+func (h *healthChecks) answered() <-chan struct{} {
 	if h.watch == nil {
 		return nil
 	}
@@ -88,7 +88,7 @@ func (h *healthChecks) question(a machine.Asked) watch.Question {
 		Interval: time.Duration(check.Interval), Timeout: time.Duration(check.Timeout),
 		Asker: &fairAsker{
 			Asker: asker, snoozed: &q.snoozed, snoozeFile: filepath.Join(h.launch.dir.Sandbox(), snoozeName),
-			strain: h.pressureOn(a.Process), silence: check.Notify != nil || check.File != nil,
+			pressure: h.pressureOn(a.Process), silence: check.Notify != nil || check.File != nil,
 		},
 	}
 }

@@ -18,7 +18,7 @@ type fairAsker struct {
 	healthcheck.Asker
 	snoozed    *atomic.Bool // by a control request
 	snoozeFile string       // by a user who has made this file
-	strain     *pressure
+	pressure   *pressure
 
 	silence bool            // the check fails when nothing was said or written since the last attempt
 	before  pressureReading // the reading at that attempt
@@ -31,7 +31,7 @@ func (f *fairAsker) Ask(deadline time.Time) healthcheck.Answer {
 	if _, err := os.Lstat(f.snoozeFile); err == nil {
 		return healthcheck.Answer{Outcome: judge.Snoozed, Reason: "there is a " + snoozeName + " in the sandbox"}
 	}
-	begun, start := f.strain.take(freshEnough), time.Now()
+	begun, start := f.pressure.take(freshEnough), time.Now()
 	answer := f.Asker.Ask(deadline)
 	wanted := 2*time.Since(start) >= deadline.Sub(start) // a faster failure is not for want of time
 	if f.silence {
@@ -40,7 +40,7 @@ func (f *fairAsker) Ask(deadline time.Time) healthcheck.Answer {
 	if answer.Outcome != judge.Fail || !wanted {
 		return answer
 	}
-	if why := f.strain.take(0).blame(begun); why != "" {
+	if why := f.pressure.take(0).blame(begun); why != "" {
 		return healthcheck.Inconclusive(answer, why)
 	}
 	return answer
@@ -80,7 +80,7 @@ func (s *pressure) take(age time.Duration) pressureReading {
 	now := pressureReading{at: time.Now(), of: make([]cgroup.Contention, len(s.groups))}
 	for i, g := range s.groups {
 		var err error
-		if now.of[i], err = g.Strain(); err != nil {
+		if now.of[i], err = g.Contention(); err != nil {
 			now.err = err
 		}
 	}

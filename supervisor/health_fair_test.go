@@ -18,7 +18,7 @@ func TestFairToTheSilent(t *testing.T) {
 		s := &pressure{}
 		f := &fairAsker{
 			Asker: fixedAnswer{healthcheck.Answer{Outcome: judge.Fail}}, snoozed: new(atomic.Bool),
-			snoozeFile: filepath.Join(t.TempDir(), snoozeName), strain: s, silence: silence,
+			snoozeFile: filepath.Join(t.TempDir(), snoozeName), pressure: s, silence: silence,
 		}
 		throttled := func(n int64) judge.Outcome {
 			s.last = pressureReading{at: time.Now(), of: []cgroup.Contention{{Throttled: n}}}

@@ -47,13 +47,13 @@ func starve(t *testing.T, span time.Duration, change func(live *task.Check)) *wo
 		others.Wait() // its status says that it got the signal
 	})
 	group := w.tree().Process("web")
-	was, err := group.Strain()
+	was, err := group.Contention()
 	if err != nil {
 		t.Fatal(err)
 	}
 	w.write(w.sandbox("go"), "")
 	w.until("it wants for time", func() bool {
-		is, err := group.Strain()
+		is, err := group.Contention()
 		return err == nil && is.Since(was).Excuse(time.Second) != ""
 	})
 	return w

@@ -97,7 +97,7 @@ func TestAskedFromInside(t *testing.T) {
 			spec.Lifecycle = &task.Lifecycle{HTTP: &task.HTTPLifecycle{
 				Port: port, GracefulEndpoint: "/quit", GracefulShutdownWait: 200e6, ShutdownEndpoint: "/abort", ShutdownWait: 200e6,
 			}}
-			w := newWalledWorld(t, func(i *task.Isolation) {
+			w := newIsolatedWorld(t, func(i *task.Isolation) {
 				i.PID, i.Tmp, i.Network = task.Scope(c.pid), task.Private, task.NetworkNone
 				i.Volumes = []task.Volume{{Source: filepath.Dir(self), Target: "/mnt", ReadOnly: true}}
 			}, spec)
@@ -127,7 +127,7 @@ func TestFileOfARootFileSystem(t *testing.T) {
 	c := task.DefaultCheck()
 	c.Name, c.File, c.Interval, c.InitialInterval, c.Action = "beat", &task.FileCheck{Path: "/beat", MaxAge: long}, 100e6, 0, task.NoAction
 	p.Checks = []task.Check{c}
-	w := newWalledWorld(t, func(i *task.Isolation) { i.RootFS = root }, tasks(p))
+	w := newIsolatedWorld(t, func(i *task.Isolation) { i.RootFS = root }, tasks(p))
 	w.start()
 	w.untilVerdict("beat", judge.Healthy)
 	w.ask(control.PathKill, `{"grace":0}`, 200)

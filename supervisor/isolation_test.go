@@ -34,8 +34,8 @@ var makeContainer = sync.OnceValue(func() error {
 	return nil
 })
 
-// newWalledWorld is newWorld for a task with isolation.
-func newWalledWorld(t *testing.T, isolation func(*task.Isolation), spec task.Task, env ...string) *world {
+// newIsolatedWorld is newWorld for a task with isolation.
+func newIsolatedWorld(t *testing.T, isolation func(*task.Isolation), spec task.Task, env ...string) *world {
 	t.Helper()
 	needs.Root(t)
 	if err := makeContainer(); err != nil {
@@ -103,7 +103,7 @@ func withWord(word string) (found []string) {
 func TestWalls(t *testing.T) {
 	spec := tasks(sh("web", `{ [ $$ -lt 50 ] && echo $(hostname) $(id -un) $(umask) $(ulimit -n) $DEWAR_PROCESS $HELPER; ls -A /root; touch /usr/x || touch up; } > said 2>&1; echo here > /tmp/mark; echo here > /dev/shm/mark; echo out; echo err >&2; exit 3`))
 	spec.User = "nobody"
-	w := newWalledWorld(t, func(i *task.Isolation) {
+	w := newIsolatedWorld(t, func(i *task.Isolation) {
 		i.PID, i.Tmp, i.Shm, i.UTS, i.Hostname = task.Private, task.Private, task.Private, task.Private, "inside"
 		i.ReadOnly, i.Hidden = []string{"/usr"}, []string{"/root"}
 	}, spec, "HELPER=1")
@@ -155,7 +155,7 @@ func TestWallsOfARootFileSystem(t *testing.T) {
 	q := sh("bash", "true")
 	spec := tasks(p, q)
 	spec.MaxFailures = 0
-	w := newWalledWorld(t, func(i *task.Isolation) { i.RootFS = root + ".tar" }, spec)
+	w := newIsolatedWorld(t, func(i *task.Isolation) { i.RootFS = root + ".tar" }, spec)
 	w.start()
 	s := w.finished()
 	want := []string{"web/0 FAILED 4 0 ", `bash/0 FAILED -1 0 execute "/bin/bash": No such file or directory`}
@@ -177,7 +177,7 @@ func TestWallsEnd(t *testing.T) {
 			spec := tasks(sh("ok", "true"), sh("seven", "exit 7"), sh("system", "exit 111"), sh("killed", "kill -KILL $$"),
 				sh("term", "kill -TERM $$"), sh("core", "kill -SEGV $$"), none)
 			spec.MaxFailures = 0
-			w := newWalledWorld(t, isolation, spec)
+			w := newIsolatedWorld(t, isolation, spec)
 			w.start()
 			want := []string{"ok/0 SUCCESS 0 0 ", "seven/0 FAILED 7 0 ", "system/0 FAILED 111 0 ", "killed/0 FAILED -1 9 ",
 				"term/0 FAILED -1 15 ", "core/0 FAILED -1 11 ", `none/0 FAILED -1 0 execute "nonesuch": No such file or directory`}
@@ -196,7 +196,7 @@ func TestWallsKill(t *testing.T) {
 			t.Run(name+", "+string(to), func(t *testing.T) {
 				p := sh("web", `trap 'echo polite >> told' TERM; touch up; until [ -s told ]; do sleep 0.01; done; sleep 0.1; exit 5`)
 				p.StopTo = to
-				w := newWalledWorld(t, isolation, tasks(p))
+				w := newIsolatedWorld(t, isolation, tasks(p))
 				w.start()
 				w.until("it is up", func() bool { return fileExists(w.sandbox("up")) })
 				w.ask("/v1/kill", `{"grace":"30s"}`, 200)
@@ -218,7 +218,7 @@ func TestWallsStopIsForAll(t *testing.T) {
 			t.Run(name+", "+string(to), func(t *testing.T) {
 				p := sh("web", script)
 				p.StopTo, p.StopTimeout = to, task.Duration(30*time.Second)
-				w := newWalledWorld(t, isolation, tasks(p))
+				w := newIsolatedWorld(t, isolation, tasks(p))
 				w.start()
 				w.until("it is up", func() bool { return fileExists(w.sandbox("up")) })
 				w.ask("/v1/kill", `{"grace":"60s"}`, 200)
@@ -234,7 +234,7 @@ func TestWallsStopIsForAll(t *testing.T) {
 // If a run ends while no supervisor lives, the next one records how.
 func TestWallsWithoutABrain(t *testing.T) {
 	failing := filepath.Join(t.TempDir(), "failing")
-	w := newWalledWorld(t, private, tasks(sh("web", "until [ -e go ]; do sleep 0.01; done; exit 7")), "PANIC="+failing)
+	w := newIsolatedWorld(t, private, tasks(sh("web", "until [ -e go ]; do sleep 0.01; done; exit 7")), "PANIC="+failing)
 	w.start()
 	w.untilStarted("web")
 	w.endWithoutBrain(failing, "web")
@@ -252,7 +252,7 @@ func TestWallsBrainDiesAtEveryPoint(t *testing.T) {
 	spec.MaxFailures = 0
 	want := []string{"web/0 FAILED 7 0 ", `none/0 FAILED -1 0 execute "nonesuch": No such file or directory`}
 	points := filepath.Join(t.TempDir(), "points")
-	w := newWalledWorld(t, private, spec, "POINTS="+points)
+	w := newIsolatedWorld(t, private, spec, "POINTS="+points)
 	w.start()
 	w.finished()
 	counted, err := os.ReadFile(points)
@@ -262,7 +262,7 @@ func TestWallsBrainDiesAtEveryPoint(t *testing.T) {
 	step := max(1, len(counted)/soak.Times(t, 8))
 	soak.Note(t, "SIGKILL to the supervisor just before and after a journal write or a request about runs with isolation", len(counted)/step, "every run, exit status and sentence as without it")
 	for point := 1; point <= len(counted) && !t.Failed(); point += step {
-		w := newWalledWorld(t, private, spec, "CRASH_AT="+strconv.Itoa(point), "CRASHED="+filepath.Join(t.TempDir(), "crashed"))
+		w := newIsolatedWorld(t, private, spec, "CRASH_AT="+strconv.Itoa(point), "CRASHED="+filepath.Join(t.TempDir(), "crashed"))
 		w.start()
 		if diff := cmp.Diff(want, ends(w.finished())); diff != "" || w.text("ran") != "x\n" {
 			t.Errorf("point %d: it ran %q; -want +got:\n%s", point, w.text("ran"), diff)
@@ -275,7 +275,7 @@ func TestWallsBrainDiesAtEveryPoint(t *testing.T) {
 func TestWallsWithoutAShim(t *testing.T) {
 	word := "14142.1" + strconv.Itoa(os.Getpid())
 	p := sh("web", "echo x > /dev/shm/x; setsid sleep "+word+" & (env -i setsid sleep "+word+" &); touch up; exec sleep "+word)
-	w := newWalledWorld(t, func(i *task.Isolation) { i.PID, i.Shm, i.Tmp = task.Private, task.Private, task.Private }, tasks(p))
+	w := newIsolatedWorld(t, func(i *task.Isolation) { i.PID, i.Shm, i.Tmp = task.Private, task.Private, task.Private }, tasks(p))
 	w.start()
 	w.until("it is up", func() bool { return fileExists(w.sandbox("up")) })
 	if err := os.Remove(w.sandbox("up")); err != nil {
@@ -297,7 +297,7 @@ func TestWallsOutOfMemory(t *testing.T) {
 	const limit = 64 << 20
 	p := sh("web", hog)
 	p.Resources = &task.Resources{RAM: limit}
-	w := newWalledWorld(t, private, tasks(p))
+	w := newIsolatedWorld(t, private, tasks(p))
 	w.start()
 	w.finished()
 	last := w.last("web")
@@ -318,7 +318,7 @@ func TestWallsOfATaskInQuarantine(t *testing.T) {
 
 func wallsInQuarantine(t *testing.T, point int, file func(task.Dir) string) {
 	crashed := filepath.Join(t.TempDir(), "crashed")
-	w := newWalledWorld(t, func(i *task.Isolation) { i.PID, i.Shm = task.Private, task.Private },
+	w := newIsolatedWorld(t, func(i *task.Isolation) { i.PID, i.Shm = task.Private, task.Private },
 		tasks(sh("web", "echo x > /dev/shm/x; touch up; exec sleep 1000")), "CRASH_AT="+strconv.Itoa(point), "CRASHED="+crashed)
 	w.write(crashed, "") // not yet
 	w.start()

@@ -69,11 +69,11 @@ func (w *quarantined) drive(ctx context.Context, g client.Greeting) error {
 			return err
 		}
 		select {
-		case bell, ok := <-w.shim.events():
+		case event, ok := <-w.shim.events():
 			if !ok {
 				return w.shim.gone()
 			}
-			if bell.Kind == shim.BellCleared && w.clearing {
+			if event.Kind == shim.BellCleared && w.clearing {
 				// What a shim before this one has left is no child of this one's.
 				if err := w.killOrphans(ctx, everyRun(w.Dir)); err != nil {
 					return err
@@ -83,7 +83,7 @@ func (w *quarantined) drive(ctx context.Context, g client.Greeting) error {
 				}
 				return w.end(ctx, w.answerAfter)
 			}
-			if err := w.hear(bell); err != nil {
+			if err := w.hear(event); err != nil {
 				return err
 			}
 		case a := <-w.control.asks:
@@ -109,13 +109,13 @@ func (w *quarantined) drive(ctx context.Context, g client.Greeting) error {
 	}
 }
 
-func (w *quarantined) hear(bell client.Event) error {
-	switch bell.Kind {
+func (w *quarantined) hear(event client.Event) error {
+	switch event.Kind {
 	case shim.BellShutdown:
 		w.readKillRequests()
 		return w.proceed()
 	case shim.BellEnded, shim.BellEmptied:
-		return w.ended(bell.RunID)
+		return w.ended(event.RunID)
 	case shim.BellList: // notifications were lost, perhaps the one that all is cleared
 		w.clearing = false
 		return w.proceed()
@@ -127,7 +127,7 @@ func (w *quarantined) hear(bell client.Event) error {
 // supervisor has recorded. Their grace counts from when they were written.
 func (w *quarantined) readKillRequests() {
 	w.heedRecorded()
-	wish, found, err := readShutdown(w.Dir)
+	requested, found, err := readShutdown(w.Dir)
 	if err != nil {
 		w.log("the request to end the task is damaged, and is taken as one without a reason: %v", err)
 	}
@@ -138,7 +138,7 @@ func (w *quarantined) readKillRequests() {
 	if info, err := os.Lstat(w.Dir.Shutdown()); err == nil {
 		passed = max(0, time.Since(info.ModTime()))
 	}
-	w.take(wish, passed)
+	w.take(requested, passed)
 }
 
 // heedRecorded looks for kills in what can still be read of the journal.
@@ -245,13 +245,13 @@ func (w *quarantined) answer(a controlRequest) error {
 		w.upgrade.ask(a, "")
 		return nil
 	case control.Kill:
-		wish, err := killAsked(r, a.by)
+		requested, err := killAsked(r, a.by)
 		if err != nil {
 			a.answer <- answer{refused: http.StatusBadRequest, why: err}
 			return nil
 		}
 		a.answer <- answer{}
-		return w.killBy(wish)
+		return w.killBy(requested)
 	}
 	a.answer <- answer{refused: http.StatusConflict, why: fmt.Errorf("the task is in quarantine, only a kill is possible: %w", w.why)}
 	return nil

@@ -24,7 +24,7 @@ func TestWallsWhileDewarIsRemoved(t *testing.T) {
 		}
 	}
 	install()
-	w := newWalledWorld(t, private, tasks(checked(sh("web", "touch up$DEWAR_RUN; exec sleep 1000"), task.Check{Shell: "true"})), "CONTAINER="+program)
+	w := newIsolatedWorld(t, private, tasks(checked(sh("web", "touch up$DEWAR_RUN; exec sleep 1000"), task.Check{Shell: "true"})), "CONTAINER="+program)
 	w.start()
 	answered := func(is func(machine.Answer) bool) func() bool {
 		return func() bool { return slices.ContainsFunc(w.answers("web"), is) }

@@ -127,11 +127,11 @@ func (s *supervisor) wait(ctx context.Context) error {
 		return err
 	}
 	select {
-	case bell, ok := <-s.shim.events():
+	case event, ok := <-s.shim.events():
 		if !ok {
 			return s.shim.gone()
 		}
-		s.hear(bell)
+		s.hear(event)
 	case a := <-s.control.asks:
 		return s.answer(ctx, a)
 	case next := <-s.upgrade.answers:
@@ -158,7 +158,7 @@ func (s *supervisor) wait(ctx context.Context) error {
 		}
 	case <-s.groups.oom.recheck.C:
 		s.thinned(s.groups.oom.lookAgain())
-	case <-s.checks.bell():
+	case <-s.checks.answered():
 		s.checks.collect()
 	case m := <-s.disk.measurements():
 		if r, passed := s.disk.take(m); passed && s.machine.Phase() == machine.Active {
@@ -177,12 +177,12 @@ func (s *supervisor) wait(ctx context.Context) error {
 }
 
 // hear takes in a notification of the shim, and all others that wait behind it.
-func (s *supervisor) hear(bell client.Event) {
+func (s *supervisor) hear(event client.Event) {
 	rung := make(map[task.RunID]bool)
 	for {
-		switch bell.Kind {
+		switch event.Kind {
 		case shim.BellStarted, shim.BellReady, shim.BellEnded, shim.BellEmptied:
-			rung[bell.RunID] = true
+			rung[event.RunID] = true
 		case shim.BellCleared:
 			s.relist, s.cleared = true, s.clearing
 		case shim.BellShutdown:
@@ -201,7 +201,7 @@ func (s *supervisor) hear(bell client.Event) {
 		if !ok {
 			break
 		}
-		bell = next
+		event = next
 	}
 	for id := range rung {
 		s.readRunStatus(id)

@@ -22,7 +22,7 @@ func TestWallsThatCannotBeBuilt(t *testing.T) {
 		"no path":    {func(i *task.Isolation) { i.Hidden = []string{"/nonexistent"} }, "A=b", "set up the isolation of web/0: hide /nonexistent: "},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWalledWorld(t, c.isolation, tasks(sh("web", "touch ran")), c.env)
+			w := newIsolatedWorld(t, c.isolation, tasks(sh("web", "touch ran")), c.env)
 			w.start()
 			s := w.finished()
 			if got := ends(s); s.State != machine.Failed || len(got) != 1 || !strings.HasPrefix(got[0], "web/0 FAILED -1 0 "+c.want) {
@@ -74,7 +74,7 @@ func TestWallsOfABuilderThatEnds(t *testing.T) {
 		"not executed": {"#!/nonexistent", `web/0 FAILED -1 0 execute "`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWalledWorld(t, host, tasks(sh("web", "true")), builder(t, c.script))
+			w := newIsolatedWorld(t, host, tasks(sh("web", "true")), builder(t, c.script))
 			w.start()
 			if got := ends(w.finished()); len(got) != 1 || !strings.HasPrefix(got[0], c.want) {
 				t.Errorf("%q, want %q", got, c.want)
@@ -85,7 +85,7 @@ func TestWallsOfABuilderThatEnds(t *testing.T) {
 
 // A run that is told to stop while its isolation is set up has not failed.
 func TestWallsKilledWhileBuilding(t *testing.T) {
-	w := newWalledWorld(t, host, tasks(sh("web", "true")), builder(t, shell+"touch up; exec sleep 1000"))
+	w := newIsolatedWorld(t, host, tasks(sh("web", "true")), builder(t, shell+"touch up; exec sleep 1000"))
 	w.start()
 	w.until("it is up", func() bool { return fileExists(w.sandbox("up")) })
 	w.ask("/v1/kill", `{"grace":"30s"}`, 200)
@@ -97,7 +97,7 @@ func TestWallsKilledWhileBuilding(t *testing.T) {
 // A later supervisor finds the reason, too.
 func TestWallsUnstartedWithoutABrain(t *testing.T) {
 	failing := filepath.Join(t.TempDir(), "failing")
-	w := newWalledWorld(t, host, tasks(sh("web", "true")), "PANIC="+failing,
+	w := newIsolatedWorld(t, host, tasks(sh("web", "true")), "PANIC="+failing,
 		builder(t, shell+`until [ -e go ]; do sleep 0.01; done; echo "no walls" > "$2/unstarted"; exit 3`))
 	w.start()
 	w.untilStarted("web")
@@ -128,7 +128,7 @@ func TestWallsUnderATightLimit(t *testing.T) {
 	needGroups(t, "pids")
 	p := sh("web", "exit 3")
 	p.Resources = &task.Resources{Pids: 3}
-	w := newWalledWorld(t, private, tasks(p))
+	w := newIsolatedWorld(t, private, tasks(p))
 	w.start()
 	w.finished()
 	if last := w.last("web"); last.State != machine.RunFailed || last.Exit != nil || last.Signal != 0 || !strings.Contains(last.Reason, "set up the isolation of web/0") {

@@ -10,7 +10,7 @@ import (
 )
 
 // runForAgent runs the task that the Mesos agent sends.
-func runForAgent(s settings, brain supervisor.Config) error {
+func runForAgent(s settings, supervisorConfig supervisor.Config) error {
 	c, err := executor.FromEnv(os.Environ())
 	if err != nil {
 		return fmt.Errorf("%w: %w", supervisor.ErrMisuse, err)
@@ -18,7 +18,7 @@ func runForAgent(s settings, brain supervisor.Config) error {
 	if err := os.Unsetenv(executor.TokenName); err != nil {
 		return fmt.Errorf("forget the agent's token: %w", err)
 	}
-	c.Supervisor = brain
+	c.Supervisor = supervisorConfig
 	c.Agent.JSON, c.Announce = s.json, s.announce
 	c.Place.Hostname, c.Place.Defaults = s.hostname, s.defaults
 	c.Place.Env["DEWAR_PATH"] = s.path

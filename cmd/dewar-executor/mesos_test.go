@@ -84,7 +84,7 @@ func next[M link.Message](c *world) M {
 	c.Helper()
 	for late := time.After(patience); len(c.heard) == 0; {
 		select {
-		case <-c.master.Bell():
+		case <-c.master.Ready():
 			c.heard, _ = c.master.Take()
 		case <-late:
 			c.Fatalf("the agent sends no %T", *new(M))

@@ -113,7 +113,7 @@ func TestExecBelievesNobody(t *testing.T) {
 	spec.Cwd = closed
 	plant()
 	if said, code := byRoot(t, home, "exec", "t", "--", "ls"); strings.Contains(said, "root's own") || !strings.Contains(said, "permission denied") || code != exitSystem {
-		t.Errorf("from a directory that is closed to him: exit status %d: %s", code, said)
+		t.Errorf("from a directory that is closed to the user: exit status %d: %s", code, said)
 	}
 }
 

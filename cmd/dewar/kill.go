@@ -85,16 +85,16 @@ type killed struct {
 // killAll first sends the requests to all tasks in parallel, then waits for them and
 // prints the results in their order.
 func (a *app) killAll(ctx context.Context, k *killFlags, dirs []task.Dir) error {
-	out, wishes := make([]killed, len(dirs)), make([]taskdir.EndRequest, len(dirs))
+	out, requests := make([]killed, len(dirs)), make([]taskdir.EndRequest, len(dirs))
 	errs := inParallel(len(dirs), func(i int) (err error) {
-		wishes[i] = a.wish(k, dirs[i])
-		out[i], err = a.askKill(ctx, wishes[i], dirs[i])
+		requests[i] = a.endRequest(k, dirs[i])
+		out[i], err = a.askKill(ctx, requests[i], dirs[i])
 		return err
 	})
 	for i, dir := range dirs {
 		if errs[i] == nil && !out[i].Before && !k.noWait {
 			var v *observer.View
-			if v, errs[i] = a.awaitEnd(ctx, dir, a.killLost(ctx, dir), a.repeatKill(dir, wishes[i])); errs[i] == nil {
+			if v, errs[i] = a.awaitEnd(ctx, dir, a.killLost(ctx, dir), a.repeatKill(dir, requests[i])); errs[i] == nil {
 				out[i].State = v.State.State
 			}
 		}
@@ -105,7 +105,7 @@ func (a *app) killAll(ctx context.Context, k *killFlags, dirs []task.Dir) error 
 	return errors.Join(errs...)
 }
 
-func (a *app) wish(k *killFlags, dir task.Dir) taskdir.EndRequest {
+func (a *app) endRequest(k *killFlags, dir task.Dir) taskdir.EndRequest {
 	return taskdir.EndRequest{Grace: k.graceOf(dir), By: a.by("dewar kill"), Reason: k.reason, At: time.Now(), Shutdown: k.shutdown}
 }
 

@@ -19,7 +19,7 @@ type resumed struct {
 	ID      string `json:"id"`
 	Started bool   `json:"started"` // false: its shim or supervisor was still running
 
-	shim, brain int // their pids, if they were running
+	shim, supervisor int // their pids, if they were running
 }
 
 func (a *app) resumeCommand() *cobra.Command {
@@ -108,7 +108,7 @@ func (a *app) resume(ctx context.Context, dir task.Dir, wait time.Duration) (res
 	if err != nil {
 		return resumed{}, err
 	}
-	r := resumed{ID: v.ID, shim: v.Shim, brain: v.Supervisor}
+	r := resumed{ID: v.ID, shim: v.Shim, supervisor: v.Supervisor}
 	if err := over(v); err != nil {
 		return r, held(err)
 	}
@@ -131,7 +131,7 @@ func (a *app) tellResumed(r resumed, asJSON bool) error {
 	case r.Started:
 		return a.print("task %s goes on\n", r.ID)
 	}
-	return a.print("task %s is running already: shim %d, supervisor %d\n", r.ID, r.shim, r.brain)
+	return a.print("task %s is running already: shim %d, supervisor %d\n", r.ID, r.shim, r.supervisor)
 }
 
 // awaitBrain waits until a supervisor answers or the task has ended.

@@ -31,7 +31,7 @@ type Ended struct {
 // Conn is a connection with an agent. It belongs to one loop, which receives its News and calls its
 // methods.
 type Conn struct {
-	door      *transport
+	transport *transport
 	subscribe chan *executor.Call
 	send      chan *executor.Call
 	news      chan News
@@ -47,7 +47,7 @@ func Open(c Config) (*Conn, error) {
 		return nil, err
 	}
 	conn := &Conn{
-		door: d, subscribe: make(chan *executor.Call), send: make(chan *executor.Call),
+		transport: d, subscribe: make(chan *executor.Call), send: make(chan *executor.Call),
 		news: make(chan News), leave: make(chan struct{}), left: make(chan struct{}),
 	}
 	go conn.run()
@@ -69,8 +69,8 @@ func (c *Conn) Subscribe(s *executor.Call_Subscribe) {
 func (c *Conn) Send(call *executor.Call) { c.send <- c.signed(call) }
 
 func (c *Conn) signed(call *executor.Call) *executor.Call {
-	call.FrameworkID = mesos.FrameworkID{Value: c.door.FrameworkID}
-	call.ExecutorID = mesos.ExecutorID{Value: c.door.ExecutorID}
+	call.FrameworkID = mesos.FrameworkID{Value: c.transport.FrameworkID}
+	call.ExecutorID = mesos.ExecutorID{Value: c.transport.ExecutorID}
 	return call
 }
 

@@ -102,7 +102,7 @@ func TestAgentThatIsSilent(t *testing.T) {
 	silent := func(net.Conn) { <-over }
 	conn := open(t, Config{Endpoint: script(t, silent, silent)})
 	t.Cleanup(func() { close(over) })
-	conn.door.at.Patience = 50 * time.Millisecond
+	conn.transport.at.Patience = 50 * time.Millisecond
 	conn.Subscribe(&executor.Call_Subscribe{})
 	if e := ended(t, conn); !strings.Contains(e.Err.Error(), "timeout") || e.Status != 0 {
 		t.Errorf("%+v", e)
@@ -126,13 +126,13 @@ func TestIdleStreamLasts(t *testing.T) {
 			io.WriteString(c, text)
 		}
 	})})
-	conn.door.at.Patience = 50 * time.Millisecond
+	conn.transport.at.Patience = 50 * time.Millisecond
 	conn.Subscribe(&executor.Call_Subscribe{})
 	say <- head + "\r\n"
 	select {
 	case n := <-conn.News():
 		t.Errorf("%+v", n.Ended)
-	case <-time.After(4 * conn.door.at.Patience):
+	case <-time.After(4 * conn.transport.at.Patience):
 	}
 	say <- "2\n\x08\x07"
 	event(t, conn, executor.Event_SHUTDOWN)

@@ -45,7 +45,7 @@ func (c *Conn) run() {
 	defer l.working.Wait()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	l.working.Go(func() { c.door.serve(ctx, l.calls, l.reports) })
+	l.working.Go(func() { c.transport.serve(ctx, l.calls, l.reports) })
 	for l.turn(ctx) {
 	}
 }
@@ -104,7 +104,7 @@ func (l *loop) renew(ctx context.Context, call *executor.Call) {
 	l.current = s
 	l.working.Go(func() {
 		defer cancel()
-		l.door.listen(ctx, s, call, l.reports)
+		l.transport.listen(ctx, s, call, l.reports)
 	})
 }
 

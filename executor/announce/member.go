@@ -30,12 +30,12 @@ type Member struct {
 	failures int              // in a row
 	said     string           // the last of them that was logged
 
-	wish  atomic.Int32
-	away  atomic.Int64  // time since which there is no session, in nanoseconds after begun; 0: there is one
-	begun time.Time     //
-	bell  chan struct{} // the wish has changed
-	left  chan struct{} // closed when the node has been removed for good
-	done  chan struct{}
+	desired atomic.Int32
+	away    atomic.Int64  // time since which there is no session, in nanoseconds after begun; 0: there is one
+	begun   time.Time     //
+	wakeup  chan struct{} // desired has changed
+	left    chan struct{} // closed when the node has been removed for good
+	done    chan struct{}
 }
 
 // Open prepares the announcement of a task; Set makes it. file is where the node's path is stored.
@@ -54,7 +54,7 @@ func Open(c Config, l *task.Launch, file string) (*Member, error) {
 	}
 	m := &Member{
 		Config: c, begun: time.Now(),
-		bell: make(chan struct{}, 1), left: make(chan struct{}), done: make(chan struct{}),
+		wakeup: make(chan struct{}, 1), left: make(chan struct{}), done: make(chan struct{}),
 	}
 	var err error
 	if m.set, err = c.path(l); err != nil {
@@ -95,7 +95,7 @@ func (m *Member) connect() error {
 	return nil
 }
 
-// Values of Member.wish.
+// Values of Member.desired.
 const (
 	unknown int32 = iota // an earlier executor's announcement remains
 	present
@@ -106,20 +106,20 @@ const (
 // Set says whether the task is to be announced. It does not wait. Until the first call, an earlier
 // executor's announcement remains.
 func (m *Member) Set(is bool) {
-	wish := absent
+	desired := absent
 	if is {
-		wish = present
+		desired = present
 	}
 	if m != nil {
-		m.want(wish)
+		m.want(desired)
 	}
 }
 
-func (m *Member) want(wish int32) {
-	for was := m.wish.Load(); was != wish && was != gone; was = m.wish.Load() {
-		if m.wish.CompareAndSwap(was, wish) {
+func (m *Member) want(desired int32) {
+	for was := m.desired.Load(); was != desired && was != gone; was = m.desired.Load() {
+		if m.desired.CompareAndSwap(was, desired) {
 			select {
-			case m.bell <- struct{}{}:
+			case m.wakeup <- struct{}{}:
 			default: // the notification is pending
 			}
 		}

@@ -21,7 +21,7 @@ func (m *Member) run(events <-chan zk.Event) {
 	for {
 		m.reconcile()
 		select {
-		case <-m.bell:
+		case <-m.wakeup:
 			m.rest = nil // Leave may be waiting
 		case <-m.watch:
 			m.watch = nil
@@ -55,15 +55,15 @@ func (m *Member) markUnknown() {
 
 // reconcile makes or removes the node if that is wanted, and possible now.
 func (m *Member) reconcile() {
-	switch wish := m.wish.Load(); {
-	case wish == unknown, wish == present && m.watch != nil:
-	case wish != present && m.trace.node == "":
-		if wish == gone {
+	switch desired := m.desired.Load(); {
+	case desired == unknown, desired == present && m.watch != nil:
+	case desired != present && m.trace.node == "":
+		if desired == gone {
 			m.hasLeft()
 		}
 	case m.rest == nil && m.conn.State() == zk.StateHasSession:
 		err := m.authenticate()
-		if err == nil && wish == present {
+		if err == nil && desired == present {
 			err = m.join()
 		} else if err == nil {
 			err = m.withdraw()
@@ -89,7 +89,7 @@ func (m *Member) attempted(err error) {
 	}
 }
 
-// hasLeft notifies those who wait in Leave.
+// hasLeft notifies the callers that wait in Leave.
 func (m *Member) hasLeft() {
 	select {
 	case <-m.left:
@@ -158,7 +158,7 @@ func (m *Member) withdraw() error {
 	if err := m.trace.leave(""); err != nil {
 		m.log("%v", err)
 	}
-	if m.wish.Load() == gone {
+	if m.desired.Load() == gone {
 		m.hasLeft()
 	}
 	return nil

@@ -7,8 +7,8 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 )
 
-// care is what this process knows about the task in addition to the records.
-type care struct {
+// unrecorded is what this process knows about the task in addition to the records.
+type unrecorded struct {
 	run           bool  // it is to be started, or continued
 	ordered       bool  // the order was read successfully …
 	since         int64 // … at this boot time

@@ -130,7 +130,7 @@ func (s *Session) backoff() time.Duration {
 }
 
 // send sends the next update. There is only one call at a time, so that none can overtake another;
-// ACKNOWLEDGED is not waited for.
+// ACKNOWLEDGED is not waited for. An update that is not acknowledged in time is repeated here, too.
 func (s *Session) send() {
 	if !s.on || s.inFlight != nil || s.now.Boot < s.pause || s.leaving {
 		return

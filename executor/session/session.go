@@ -42,7 +42,7 @@ type Session struct {
 	now machine.Instant // time of the current or last Step
 	out Ready
 	link
-	care
+	unrecorded
 }
 
 // New returns a session without records.

@@ -26,13 +26,13 @@ func (r *reader) container() error {
 	if err := rlimits(t, c.RlimitInfo); err != nil {
 		return err
 	}
-	walls := task.DefaultIsolation()
-	walls.Seccomp = task.SeccompNone // Mesos has none, unless the agent is configured otherwise
-	plain := walls
+	isolation := task.DefaultIsolation()
+	isolation.Seccomp = task.SeccompNone // Mesos has none, unless the agent is configured otherwise
+	plain := isolation
 	if name := c.GetHostname(); name != "" {
-		walls.UTS, walls.Hostname = task.Private, name
+		isolation.UTS, isolation.Hostname = task.Private, name
 	}
-	if err := linux(&walls, c.LinuxInfo); err != nil {
+	if err := linux(&isolation, c.LinuxInfo); err != nil {
 		return err
 	}
 	for _, v := range c.Volumes {
@@ -40,14 +40,14 @@ func (r *reader) container() error {
 		if err != nil {
 			return err
 		}
-		walls.Volumes = append(walls.Volumes, volume)
+		isolation.Volumes = append(isolation.Volumes, volume)
 	}
 	switch {
-	case equal(&walls, &plain):
+	case equal(&isolation, &plain):
 	case t.Isolation != nil:
 		return errors.New("its container and the task in its data both say what it is to be isolated from: put all of that into the task")
 	default:
-		t.Isolation = &walls
+		t.Isolation = &isolation
 	}
 	return nil
 }
@@ -96,15 +96,15 @@ func rlimits(t *task.Task, info *mesos.RLimitInfo) error {
 	return nil
 }
 
-func linux(walls *task.Isolation, l *mesos.LinuxInfo) error {
+func linux(isolation *task.Isolation, l *mesos.LinuxInfo) error {
 	if l == nil {
 		return nil
 	}
 	if l.SharePIDNamespace != nil && !*l.SharePIDNamespace {
-		walls.PID = task.Private
+		isolation.PID = task.Private
 	}
 	if l.GetIPCMode() == mesos.LinuxInfo_PRIVATE {
-		walls.IPC, walls.Shm = task.Private, task.Private
+		isolation.IPC, isolation.Shm = task.Private, task.Private
 	}
 	if l.SHMSize != nil {
 		return errors.New("it wants a size for /dev/shm, whose pages count as the task's memory instead: take shm_size away")
@@ -122,7 +122,7 @@ func linux(walls *task.Isolation, l *mesos.LinuxInfo) error {
 		if !slices.Equal(set, sets[0]) {
 			return errors.New("its effective and bounding capabilities differ, and there is one set here: make them the same")
 		}
-		walls.Capabilities = set
+		isolation.Capabilities = set
 	}
 	return nil
 }

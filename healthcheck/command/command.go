@@ -163,12 +163,12 @@ func (c *Command) mayAppear() bool {
 // executed a command.
 const wallWords = "dewar-container: "
 
-func (c *Command) walled() bool { return c.Run != "" || c.Behind != nil }
+func (c *Command) isolated() bool { return c.Run != "" || c.Behind != nil }
 
 // isolatedResult corrects the result of an isolated command that dewar-container could not execute.
 func (c *Command) isolatedResult(r Result) Result {
 	const systemFailed = 111
-	if !c.walled() || r.Exit != systemFailed {
+	if !c.isolated() || r.Exit != systemFailed {
 		return r
 	}
 	lines := strings.Split(strings.TrimSpace(string(r.Output)), "\n")

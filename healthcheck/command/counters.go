@@ -8,18 +8,18 @@ import (
 
 // counters has the kernel's counters for a command's group at one moment.
 type counters struct {
-	at     time.Time
-	oom    cgroup.OOMCounts
-	strain cgroup.Contention
-	lame   error // error, if strain is unknown
+	at         time.Time
+	oom        cgroup.OOMCounts
+	contention cgroup.Contention
+	unreadable error // error, if contention is unknown
 }
 
 // counters reads the counters.
-func (x *execSlot) suffered() counters {
+func (x *execSlot) readCounters() counters {
 	s := counters{at: time.Now()}
 	if x.r.tree != nil {
 		s.oom, _ = x.group.OOM() // without a memory controller there are no OOM kills in the group
-		s.strain, s.lame = x.group.Strain()
+		s.contention, s.unreadable = x.group.Contention()
 	}
 	return s
 }
@@ -31,8 +31,8 @@ func (s counters) excuse(r *Result, was counters) {
 		r.Memory = max(s.oom.Limit, 1)
 		return
 	}
-	if s.lame != nil || was.lame != nil {
+	if s.unreadable != nil || was.unreadable != nil {
 		return
 	}
-	r.Starved = s.strain.Since(was.strain).Excuse(s.at.Sub(was.at))
+	r.Starved = s.contention.Since(was.contention).Excuse(s.at.Sub(was.at))
 }

@@ -135,7 +135,7 @@ func (x *execSlot) attempt(deadline time.Time) Result {
 	if err != nil {
 		return x.c.notExecuted(err)
 	}
-	was := x.suffered()
+	was := x.readCounters()
 	in, closeIn, err := x.c.stdin()
 	var p *process
 	if err == nil {
@@ -151,7 +151,7 @@ func (x *execSlot) attempt(deadline time.Time) Result {
 	out := newOutput(ours, x.c.Keep)
 	r := x.await(p, deadline)
 	r.Took, r.Held = time.Since(start), was.at.Sub(start)
-	now := x.suffered() // before the group is removed
+	now := x.readCounters() // before the group is removed
 	x.clear(p)
 	r.Output = out.finish()
 	x.judge(&r, p)
@@ -184,7 +184,7 @@ func (x *execSlot) judge(r *Result, p *process) {
 	err := p.err
 	if err == nil && p.end.Failure != nil {
 		err = p.end.Failure
-		if x.c.walled() { // the program that could not be executed is dewar-container
+		if x.c.isolated() { // the program that could not be executed is dewar-container
 			err = errors.New(p.end.Failure.Sentence)
 		}
 	}

@@ -20,7 +20,7 @@ type Place struct {
 	Sandbox string         // absolute path of the sandbox, as the process sees it
 
 	// As returns the ids of the process. Sockets are opened and connected, and files are examined,
-	// with these ids. Otherwise the author of a task could use us, who may be root, to reach what
+	// with these ids. Otherwise the author of a task could use our rights, maybe root's, to reach what
 	// the task itself cannot. It is called in each attempt; nil: the ids are ours.
 	As func() (IDs, error)
 

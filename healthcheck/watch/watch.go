@@ -30,9 +30,9 @@ type Result struct {
 
 // Watch asks questions. Use New to make one. All methods may be called from any goroutine.
 type Watch struct {
-	task string
-	boot func() int64
-	bell chan struct{} // of capacity 1
+	task   string
+	boot   func() int64
+	wakeup chan struct{} // of capacity 1
 
 	mu       sync.Mutex
 	subjects map[key]*schedule
@@ -68,11 +68,11 @@ const patience = 150 * time.Millisecond
 
 // New returns a Watch for a task's questions.
 func New(task string) *Watch {
-	return &Watch{task: task, boot: bootTime, bell: make(chan struct{}, 1), subjects: make(map[key]*schedule), asking: make(map[key]*attempt)}
+	return &Watch{task: task, boot: bootTime, wakeup: make(chan struct{}, 1), subjects: make(map[key]*schedule), asking: make(map[key]*attempt)}
 }
 
 // Ready returns a channel that receives a value when there is something to Take.
-func (w *Watch) Ready() <-chan struct{} { return w.bell }
+func (w *Watch) Ready() <-chan struct{} { return w.wakeup }
 
 // Take returns the answers since the last call, in the order in which they were given, and errors
 // from closing Askers.
@@ -169,7 +169,7 @@ func (w *Watch) Stop() bool {
 
 func (w *Watch) ring() {
 	select {
-	case w.bell <- struct{}{}:
+	case w.wakeup <- struct{}{}:
 	default:
 	}
 }

@@ -32,11 +32,11 @@ func ParseIsolation(text string) (Isolation, error) {
 
 // host is what contain needs to know about the machine.
 type host struct {
-	mode      cgroup.Mode
-	why       string // reason for cgroup.None
-	strangers []int  // processes that keep our own group from handing controllers down
-	own       string // that group
-	inTask    bool   // this process is part of a task of Dewar
+	mode         cgroup.Mode
+	why          string // reason for cgroup.None
+	foreignProcs []int  // processes that keep our own group from handing controllers down
+	own          string // that group
+	inTask       bool   // this process is part of a task of Dewar
 }
 
 // lookAtHost collects the facts from the kernel. It makes nothing.
@@ -47,11 +47,11 @@ func lookAtHost() (host, error) {
 	}
 	// Our own process leaves the group when the command ends, but its caller, such as a shell,
 	// stays.
-	strangers, err := h.ForeignProcs(os.Getpid())
+	foreignProcs, err := h.ForeignProcs(os.Getpid())
 	if err != nil {
 		return host{}, &SystemError{err}
 	}
-	return host{mode: h.Mode, why: h.Why, strangers: strangers, own: h.Own[""], inTask: h.InTask}, nil
+	return host{mode: h.Mode, why: h.Why, foreignProcs: foreignProcs, own: h.Own[""], inTask: h.InTask}, nil
 }
 
 // contain decides which groups a task gets, and for NoGroups returns the reason. An error means
@@ -63,8 +63,8 @@ func contain(asked Isolation, h host) (groups task.Groups, why string, err error
 	switch {
 	case h.mode == cgroup.None:
 		why = h.why
-	case len(h.strangers) > 0:
-		why = fmt.Sprintf("%s in our own group %s, which cannot be divided then", others(h.strangers), h.own)
+	case len(h.foreignProcs) > 0:
+		why = fmt.Sprintf("%s in our own group %s, which cannot be divided then", others(h.foreignProcs), h.own)
 	}
 	switch {
 	case why == "" && h.mode == cgroup.V2:

@@ -9,8 +9,8 @@ import (
 
 func TestContain(t *testing.T) {
 	none := host{mode: cgroup.None, why: "no group can be made in /sys/fs/cgroup: permission denied"}
-	crowded := host{mode: cgroup.V2, own: "/sys/fs/cgroup/login", strangers: []int{10}}
-	many := host{mode: cgroup.V2, own: "/g", strangers: []int{1, 2, 3, 4, 5, 6, 7}}
+	crowded := host{mode: cgroup.V2, own: "/sys/fs/cgroup/login", foreignProcs: []int{10}}
+	many := host{mode: cgroup.V2, own: "/g", foreignProcs: []int{1, 2, 3, 4, 5, 6, 7}}
 	for name, c := range map[string]struct {
 		asked  Isolation
 		host   host
@@ -53,7 +53,7 @@ func TestParseIsolation(t *testing.T) {
 
 // Processes of a task are not moved out of it.
 func TestScopedOnlyOutsideOfATask(t *testing.T) {
-	for _, h := range []host{{mode: cgroup.None}, {mode: cgroup.V2, strangers: []int{1}}} {
+	for _, h := range []host{{mode: cgroup.None}, {mode: cgroup.V2, foreignProcs: []int{1}}} {
 		if !h.scoped() {
 			t.Errorf("%+v would be helped by a scope", h)
 		}

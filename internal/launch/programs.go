@@ -24,11 +24,11 @@ func FindPrograms(libexec, path string) (Programs, error) {
 	if err != nil {
 		return Programs{}, err
 	}
-	brain, err := FindProgram("dewar-executor", libexec, path)
+	supervisor, err := FindProgram("dewar-executor", libexec, path)
 	if err != nil {
 		return Programs{}, err
 	}
-	return Programs{Shim: shim, Brain: brain}, nil
+	return Programs{Shim: shim, Brain: supervisor}, nil
 }
 
 // FindProgram finds one of our programs as FindPrograms does.

@@ -75,15 +75,15 @@ func (e *reachedError) Error() string { return strings.ReplaceAll(e.err.Error(),
 func (e *reachedError) Unwrap() error { return e.err }
 
 func lockBoth(dir task.Dir) (release func() error, err error) {
-	brain, err := shim.Lock(dir.Lock())
+	supervisor, err := shim.Lock(dir.Lock())
 	if err != nil {
 		return nil, err
 	}
 	resident, err := shim.Lock(dir.ShimLock())
 	if err != nil {
-		return nil, errors.Join(err, brain.Close())
+		return nil, errors.Join(err, supervisor.Close())
 	}
-	return func() error { return errors.Join(resident.Close(), brain.Close()) }, nil
+	return func() error { return errors.Join(resident.Close(), supervisor.Close()) }, nil
 }
 
 // erase first renames the directory, so that no reader sees half a task, and then removes it.

@@ -75,5 +75,5 @@ func reenterScope(ctx context.Context, dir task.Dir) error {
 // scoped says that a scope is needed, and that we may leave our group for one: a process that is
 // part of a task must end with it.
 func (h host) scoped() bool {
-	return !h.inTask && (h.mode == cgroup.None || len(h.strangers) > 0)
+	return !h.inTask && (h.mode == cgroup.None || len(h.foreignProcs) > 0)
 }

@@ -50,7 +50,7 @@ type Peer struct {
 // completely.
 type connection struct {
 	net.Conn
-	door  *Peer
+	peer  *Peer
 	limit io.LimitedReader // limits what in reads
 	in    *bufio.Reader
 }
@@ -70,7 +70,7 @@ func (d *Peer) connect(ctx context.Context) (*connection, error) {
 		}
 		conn = secured
 	}
-	l := &connection{Conn: conn, door: d, limit: io.LimitedReader{R: conn, N: math.MaxInt64}}
+	l := &connection{Conn: conn, peer: d, limit: io.LimitedReader{R: conn, N: math.MaxInt64}}
 	l.in = bufio.NewReader(&l.limit)
 	return l, nil
 }
@@ -96,7 +96,7 @@ func (d *Peer) dial(ctx context.Context) (net.Conn, error) {
 // ask sends a call and reads the headers of the response. kind is the call's name in error
 // messages.
 func (l *connection) ask(kind string, call encoding.Marshaler) (*http.Response, error) {
-	d := l.door
+	d := l.peer
 	var body bytes.Buffer
 	if err := d.Codec.NewEncoder(encoding.SinkWriter(&body)).Encode(call); err != nil {
 		return nil, fmt.Errorf("encode %s: %w", kind, err)

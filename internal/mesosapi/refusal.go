@@ -22,7 +22,7 @@ func (r *ResponseError) Error() string { return r.sentence }
 func (l *connection) refusal(kind string, answer *http.Response) *ResponseError {
 	r := &ResponseError{Status: answer.StatusCode, RetryAfter: retryAfter(answer.Header), Location: answer.Header.Get("Location")}
 	said, _ := io.ReadAll(io.LimitReader(answer.Body, maxSaid)) // a partial message is enough
-	r.sentence = fmt.Sprintf("the %s answered %s to %s", l.door.Name, answer.Status, kind)
+	r.sentence = fmt.Sprintf("the %s answered %s to %s", l.peer.Name, answer.Status, kind)
 	if said = bytes.TrimSpace(said); r.Location != "" {
 		r.sentence += fmt.Sprintf(", and sends us to %.200q", r.Location)
 	} else if len(said) > 0 {

@@ -36,7 +36,7 @@ func (d *Peer) Subscribe(ctx context.Context, call encoding.Marshaler) (*Stream,
 
 func (s *Stream) open(call encoding.Marshaler) error {
 	const kind = "SUBSCRIBE"
-	d := s.line.door
+	d := s.line.peer
 	answer, err := s.line.ask(kind, call)
 	if err != nil {
 		return err
@@ -58,14 +58,14 @@ func (s *Stream) SetIdleTimeout(silence time.Duration) error {
 		until = time.Now().Add(silence)
 	}
 	if err := s.line.SetDeadline(until); err != nil {
-		return fmt.Errorf("wait for the %s's events: %w", s.line.door.Name, err)
+		return fmt.Errorf("wait for the %s's events: %w", s.line.peer.Name, err)
 	}
 	return nil
 }
 
 // Explain returns a descriptive error for err, with which the stream has ended.
 func (s *Stream) Explain(err error) error {
-	who := s.line.door.Name
+	who := s.line.peer.Name
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return fmt.Errorf("the %s closed the stream in the middle of an event: %w", who, err)

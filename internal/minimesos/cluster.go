@@ -41,7 +41,7 @@ type Config struct {
 // except for Hurt and the functions that Hurt returns.
 type Cluster struct {
 	config Config
-	door   *wire.Server // server of the master
+	server *wire.Server // server of the master
 	master *master.Master
 	nodes  []*node
 	lines  sync.WaitGroup
@@ -64,10 +64,10 @@ func (c *Cluster) start() (err error) {
 	if err := os.MkdirAll(c.config.Dir, 0o755); err != nil {
 		return err
 	}
-	if c.door, err = listen(c.config.Dir, ""); err != nil {
+	if c.server, err = listen(c.config.Dir, ""); err != nil {
 		return err
 	}
-	seed(c.config.Seed, &c.door.Calls, &c.door.Events)
+	seed(c.config.Seed, &c.server.Calls, &c.server.Events)
 	if err := c.StartMaster(); err != nil {
 		return err
 	}
@@ -85,10 +85,10 @@ func (c *Cluster) start() (err error) {
 }
 
 // Master returns the host:port of the master.
-func (c *Cluster) Master() string { return c.door.Address() }
+func (c *Cluster) Master() string { return c.server.Address() }
 
 // Agent returns the host:port of an agent, and WorkDir returns its directory.
-func (c *Cluster) Agent(i int) string   { return c.nodes[i].door.Address() }
+func (c *Cluster) Agent(i int) string   { return c.nodes[i].server.Address() }
 func (c *Cluster) WorkDir(i int) string { return c.nodes[i].dir }
 
 // StopMaster ends the master like SIGKILL. StartMaster starts a new one with the registry
@@ -107,7 +107,7 @@ func (c *Cluster) StartMaster() (err error) {
 		return err
 	}
 	config := c.config.Master
-	config.Server, config.Registry = c.door, filepath.Join(c.config.Dir, "registry")
+	config.Server, config.Registry = c.server, filepath.Join(c.config.Dir, "registry")
 	if c.master, err = master.Start(config); err != nil {
 		return err
 	}
@@ -138,7 +138,7 @@ func (c *Cluster) StartAgent(i int) (err error) {
 	if c.config.Each != nil {
 		c.config.Each(i, &config)
 	}
-	config.Server, config.WorkDir = n.door, n.dir
+	config.Server, config.WorkDir = n.server, n.dir
 	if n.agent, err = agent.Start(config); err != nil {
 		return err
 	}
@@ -193,21 +193,21 @@ func (c *Cluster) Close() error {
 	}
 	errs = append(errs, c.StopMaster())
 	c.lines.Wait()
-	if c.door != nil {
-		c.door.Close()
+	if c.server != nil {
+		c.server.Close()
 	}
 	return errors.Join(errs...)
 }
 
 // node is a machine of the cluster. It holds what remains when its agent is replaced.
 type node struct {
-	dir   string
-	door  *wire.Server
-	agent *agent.Agent              // nil if none is running
-	dead  *agent.Agent              // the last one that was stopped; its executors may still run
-	line  atomic.Pointer[link.Conn] // the latest connection
-	up    faults.Rules              // for messages to the master
-	down  faults.Rules
+	dir    string
+	server *wire.Server
+	agent  *agent.Agent              // nil if none is running
+	dead   *agent.Agent              // the last one that was stopped; its executors may still run
+	line   atomic.Pointer[link.Conn] // the latest connection
+	up     faults.Rules              // for messages to the master
+	down   faults.Rules
 }
 
 func newNode(config Config, i int) (*node, error) {
@@ -219,12 +219,12 @@ func newNode(config Config, i int) (*node, error) {
 	if config.Socket {
 		socket = filepath.Join(n.dir, "socket")
 	}
-	door, err := listen(n.dir, socket)
+	server, err := listen(n.dir, socket)
 	if err != nil {
 		return nil, err
 	}
-	n.door = door
-	seed(config.Seed+uint64(i)+1, &door.Calls, &door.Events, &n.up, &n.down)
+	n.server = server
+	seed(config.Seed+uint64(i)+1, &server.Calls, &server.Events, &n.up, &n.down)
 	return n, nil
 }
 
@@ -237,20 +237,20 @@ func listen(dir, socket string) (*wire.Server, error) {
 			return nil, fmt.Errorf("read %s: %w", path, err)
 		}
 	}
-	door, err := wire.Listen(port, socket)
+	server, err := wire.Listen(port, socket)
 	if err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(path, []byte(strconv.Itoa(door.Port)), 0o644); err != nil {
-		door.Close()
+	if err := os.WriteFile(path, []byte(strconv.Itoa(server.Port)), 0o644); err != nil {
+		server.Close()
 		return nil, err
 	}
-	return door, nil
+	return server, nil
 }
 
 func (n *node) close() error {
 	err := n.end()
-	n.door.Close()
+	n.server.Close()
 	return err
 }
 

@@ -39,13 +39,13 @@ func (c *Cluster) Hurt(at Place, rule faults.Rule) (heal func()) { return c.rule
 func (c *Cluster) rules(at Place) *faults.Rules {
 	switch at.way {
 	case fromSchedulers:
-		return &c.door.Calls
+		return &c.server.Calls
 	case toSchedulers:
-		return &c.door.Events
+		return &c.server.Events
 	case fromExecutors:
-		return &c.nodes[at.agent].door.Calls
+		return &c.nodes[at.agent].server.Calls
 	case toExecutors:
-		return &c.nodes[at.agent].door.Events
+		return &c.nodes[at.agent].server.Events
 	case toMaster:
 		return &c.nodes[at.agent].up
 	}
@@ -54,13 +54,13 @@ func (c *Cluster) rules(at Place) *faults.Rules {
 
 // CutSchedulers and CutExecutors close all current connections on the port of the master
 // or of an agent.
-func (c *Cluster) CutSchedulers()         { c.door.Cut() }
-func (c *Cluster) CutExecutors(agent int) { c.nodes[agent].door.Cut() }
+func (c *Cluster) CutSchedulers()         { c.server.Cut() }
+func (c *Cluster) CutExecutors(agent int) { c.nodes[agent].server.Cut() }
 
 // RefuseSchedulers and RefuseExecutors also refuse new connections, until heal is called.
 // The master or the agent keeps running.
-func (c *Cluster) RefuseSchedulers() (heal func())         { return c.door.Refuse() }
-func (c *Cluster) RefuseExecutors(agent int) (heal func()) { return c.nodes[agent].door.Refuse() }
+func (c *Cluster) RefuseSchedulers() (heal func())         { return c.server.Refuse() }
+func (c *Cluster) RefuseExecutors(agent int) (heal func()) { return c.nodes[agent].server.Refuse() }
 
 // Freeze stops all activity of an agent, like SIGSTOP, until thaw is called.
 func (c *Cluster) Freeze(agent int) (thaw func()) {

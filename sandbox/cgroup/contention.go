@@ -43,7 +43,7 @@ func (s Contention) Excuse(span time.Duration) string {
 
 // Contention reads the counters. It takes some 10 µs for each group above. For a group that does not
 // exist, the counters of the groups above are used.
-func (g Group) Strain() (s Contention, err error) {
+func (g Group) Contention() (s Contention, err error) {
 	dir := g.v1("cpu")
 	if dir == "" {
 		dir = g.unified()

@@ -55,7 +55,7 @@ func (g Group) has(word string) (why error) {
 	for _, at := range above {
 		err := enable(at, word)
 		if errors.Is(err, syscall.EBUSY) {
-			return g.tree.crowded(at, err)
+			return g.tree.notEmpty(at, err)
 		}
 		if err != nil {
 			return err

@@ -225,10 +225,10 @@ func (h Host) ForeignProcs(ours ...int) ([]int, error) {
 	if err != nil || controllers == "" {
 		return nil, err
 	}
-	return strangers(dir, ours)
+	return foreignProcs(dir, ours)
 }
 
-func strangers(dir string, ours []int) (found []int, err error) {
+func foreignProcs(dir string, ours []int) (found []int, err error) {
 	err = withFile(dir+"/cgroup.procs", func(b []byte) { found = pids(nil, b) })
 	if err != nil {
 		return nil, err

@@ -109,7 +109,7 @@ func (t *Tree) handDown() error {
 		return slices.Contains(have, word) && !slices.Contains(done, word)
 	})
 	if asked && !isRoot(own) {
-		if err := t.crowded(own, nil); err != nil {
+		if err := t.notEmpty(own, nil); err != nil {
 			return err
 		}
 	}
@@ -120,7 +120,7 @@ func (t *Tree) handDown() error {
 		for _, dir := range []string{own, t.place.Unified, t.Task().unified()} {
 			err := enable(dir, word)
 			if errors.Is(err, syscall.EBUSY) {
-				return t.crowded(dir, err)
+				return t.notEmpty(dir, err)
 			}
 			if err != nil {
 				break
@@ -130,11 +130,11 @@ func (t *Tree) handDown() error {
 	return nil
 }
 
-// crowded returns an error that names the processes that keep a group from handing controllers
+// notEmpty returns an error that names the processes that keep a group from handing controllers
 // down. It is called before handing down is tried, because the kernel would hand cpu and pids down
 // all the same, and make the group threaded.
-func (t *Tree) crowded(own string, busy error) error {
-	found, err := strangers(own, nil)
+func (t *Tree) notEmpty(own string, busy error) error {
+	found, err := foreignProcs(own, nil)
 	if err != nil {
 		return err
 	}

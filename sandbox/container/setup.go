@@ -22,11 +22,11 @@ const packaged = "/usr/libexec/dewar/" + Program
 // Find returns the path of Program for the supervisor at the given path: beside it, with links
 // resolved, or where packages install it. It does not report that the program is missing; Available
 // does.
-func Find(brain string) string {
-	if real, err := filepath.EvalSymlinks(brain); err == nil {
-		brain = real
+func Find(supervisor string) string {
+	if real, err := filepath.EvalSymlinks(supervisor); err == nil {
+		supervisor = real
 	}
-	beside := filepath.Join(filepath.Dir(brain), Program)
+	beside := filepath.Join(filepath.Dir(supervisor), Program)
 	if _, err := os.Stat(beside); errors.Is(err, os.ErrNotExist) {
 		if _, err := os.Stat(packaged); err == nil {
 			return packaged
@@ -37,7 +37,7 @@ func Find(brain string) string {
 
 // Names of files in a run's directory.
 const (
-	WallsName     = "walls"
+	SetupName     = "walls"
 	UnstartedName = "unstarted"
 	StateName     = "box" // a directory of dewar-container's, used to enter the run later
 )
@@ -83,7 +83,7 @@ func Write(runDir string, w Setup) error {
 	if err := os.WriteFile(filepath.Join(runDir, UnstartedName), []byte(sentence), 0o640); err != nil {
 		return fmt.Errorf("write the isolation of %s: %w", w.Run, err)
 	}
-	if err := os.WriteFile(filepath.Join(runDir, WallsName), data, 0o640); err != nil {
+	if err := os.WriteFile(filepath.Join(runDir, SetupName), data, 0o640); err != nil {
 		return fmt.Errorf("write the isolation of %s: %w", w.Run, err)
 	}
 	return nil
@@ -93,8 +93,8 @@ func Write(runDir string, w Setup) error {
 // dewar-container. Because root does what the file says, the file must be in a directory that
 // belongs to the caller.
 func Read(runDir string) (Setup, error) {
-	path := filepath.Join(runDir, WallsName)
-	data, owner, err := safefile.Read(runDir, path, mostWalls)
+	path := filepath.Join(runDir, SetupName)
+	data, owner, err := safefile.Read(runDir, path, maxSetup)
 	if err != nil {
 		return Setup{}, fmt.Errorf("read the isolation: %w", err)
 	}
@@ -112,7 +112,7 @@ func Read(runDir string) (Setup, error) {
 }
 
 const (
-	mostWalls    = 16 << 20 // the kernel accepts at most 6 MB of arguments and environment
+	maxSetup     = 16 << 20 // the kernel accepts at most 6 MB of arguments and environment
 	mostSentence = 4096     // bytes that are read of the file unstarted
 )
 

@@ -17,8 +17,8 @@
 //
 // All are flock(2), which end with their holder, so a death leaves none:
 //
-//	layers/                shared by whoever pulls; exclusive to remove layers
-//	layers/<chain>.part    whoever unpacks the layer; others wait, and find it there
-//	images/                whoever changes names
+//	layers/                shared during a pull; exclusive to remove layers
+//	layers/<chain>.part    held to unpack the layer; others wait, and find it there
+//	images/                held to change names
 //	images/<id>.json       shared by each run of the image; exclusive to remove it
 package image

@@ -34,8 +34,8 @@ type Answers struct {
 	Missed        int `json:"missed"` // attempts that were left out
 }
 
-// Sickness is an unhealthy verdict that leads to an action.
-type Sickness struct {
+// UnhealthyVerdict is an unhealthy verdict that leads to an action.
+type UnhealthyVerdict struct {
 	CheckID
 	Run    int     `json:"run"`
 	Reason string  `json:"reason"` // "check web/liveness is unhealthy: it failed 3 times in a row, the last time because …"

@@ -254,7 +254,7 @@ func (m *Machine) markUnhealthy(r Answered, run *Run) {
 	if n := len(r.Answers); n > 0 {
 		last = r.Answers[n-1]
 	}
-	sick := &Sickness{CheckID: r.CheckID, Run: r.Run, Reason: unhealthy(r, last), At: m.at}
+	sick := &UnhealthyVerdict{CheckID: r.CheckID, Run: r.Run, Reason: unhealthy(r, last), At: m.at}
 	switch {
 	case last.Outcome == judge.Misconfigured, def.Action == task.FailTask, def.Action == task.Restart && run == nil:
 		m.Sick = sick

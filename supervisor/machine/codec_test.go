@@ -89,7 +89,7 @@ func examples() []Record {
 			Pause: &AskedPause{PauseAsked{"me"}, Instant{5, 5}}, Resized: map[string]task.Resources{"": {RAM: 1}},
 			Disk: &OverDisk{1, 2}, Starved: &id, Denied: "no", Undead: []Undead{{1, "dd", "D", "x"}},
 			Calls: []LifecycleCall{{Calling{Shutdown, 1, 2}, Instant{6, 6}, "/x", true, true, "y"}}, Parted: true,
-			Sick: &Sickness{CheckID{"web", "live"}, 3, "bad", Instant{7, 7}}, Snoozes: []Snooze{{Snoozed{By: "me"}, Instant{8, 8}}},
+			Sick: &UnhealthyVerdict{CheckID{"web", "live"}, 3, "bad", Instant{7, 7}}, Snoozes: []Snooze{{Snoozed{By: "me"}, Instant{8, 8}}},
 			Checks: []CheckState{{Name: "health", Judged: judge.State{Attempts: 1}, Since: Instant{9, 9}, Why: "w", Answers: []Answer{{Outcome: judge.OK}}, Counts: Answers{1, 2, 3, 4, 5, 6}}},
 		}},
 		SnapshotRest{procs},

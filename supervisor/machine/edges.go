@@ -129,8 +129,8 @@ func (m *Machine) updateSuccessors(i int) {
 				run.Lost = fmt.Sprintf("%s is no longer %s", named(p.def.Name), e.when)
 			}
 			if e.loss == restarted {
-				run.Bereft = run.Bereft || !ok
-				run.Rejoined = run.Bereft && to.lost[restarted] == 0
+				run.DependencyLost = run.DependencyLost || !ok
+				run.Rejoined = run.DependencyLost && to.lost[restarted] == 0
 			}
 		}
 		m.reindex(e.to)

@@ -24,7 +24,7 @@ type Machine struct {
 	unknown string  // type of a record that this version does not know, "" if there was none
 	full    bool
 
-	// The following fields are computed from those above. restand keeps them up to date.
+	// The following fields are computed from those above. reindex keeps them up to date.
 	plans [2]plan // ordinary, final
 	wakes timers  // when a run, or what it left behind, has to be stopped or killed
 	stops set     // processes of which a run has to be told to stop now
@@ -57,7 +57,7 @@ type head struct {
 	Undead  []Undead                  `json:"undead,omitempty"`  // processes that were killed and still live
 	Checks  []CheckState              `json:"checks,omitempty"`  // of the task's own checks
 	Snoozes []Snooze                  `json:"snoozes,omitempty"` // the slice is replaced, never modified
-	Sick    *Sickness                 `json:"sick,omitempty"`    // the verdict that ends the task
+	Sick    *UnhealthyVerdict         `json:"sick,omitempty"`    // the verdict that ends the task
 
 	Back *AskedKill `json:"back,omitempty"` // how the task ended before it began anew after a shutdown
 

@@ -23,9 +23,9 @@ type State struct {
 	Disk     *OverDisk   `json:"disk,omitempty"`     // set if it has exceeded its disk limit
 	Undead   []Undead    `json:"undead,omitempty"`   // processes that were killed and still live
 
-	Checks  []CheckState `json:"checks,omitempty"`  // of the task's own checks
-	Snoozes []Snooze     `json:"snoozes,omitempty"` // those that have not ended
-	Sick    *Sickness    `json:"sick,omitempty"`    // the verdict that has ended the task
+	Checks  []CheckState      `json:"checks,omitempty"`  // of the task's own checks
+	Snoozes []Snooze          `json:"snoozes,omitempty"` // those that have not ended
+	Sick    *UnhealthyVerdict `json:"sick,omitempty"`    // the verdict that has ended the task
 
 	// Calls are the life-cycle calls, in their order, once the task ends.
 	Calls []LifecycleCall `json:"calls,omitempty"`
@@ -122,13 +122,13 @@ type Run struct {
 	Kill     Cause    `json:"kill,omitempty"`     // set if it was killed
 	Signals  []Sent   `json:"signals,omitempty"`  // signals that users asked for
 
-	Healthy  Instant      `json:"healthy,omitzero"`   // when all its checks had passed for the first time
-	Checks   []CheckState `json:"checks,omitempty"`   // those that have answers; kept for the last two runs
-	Sick     *Sickness    `json:"sick,omitempty"`     // the verdict for which it is restarted
-	Bereft   bool         `json:"bereft,omitempty"`   // a process that it depends on (on_lost: restart) was lost
-	Rejoined bool         `json:"rejoined,omitempty"` // all such processes are back, so it has to be restarted
-	Lost     string       `json:"lost,omitempty"`     // which process it depended on (on_lost) was lost last, as a sentence
-	Wanted   string       `json:"wanted,omitempty"`   // the user who has asked for the next run
+	Healthy        Instant           `json:"healthy,omitzero"`   // when all its checks had passed for the first time
+	Checks         []CheckState      `json:"checks,omitempty"`   // those that have answers; kept for the last two runs
+	Sick           *UnhealthyVerdict `json:"sick,omitempty"`     // the verdict for which it is restarted
+	DependencyLost bool              `json:"bereft,omitempty"`   // a process that it depends on (on_lost: restart) was lost
+	Rejoined       bool              `json:"rejoined,omitempty"` // all such processes are back, so it has to be restarted
+	Lost           string            `json:"lost,omitempty"`     // which process it depended on (on_lost) was lost last, as a sentence
+	Wanted         string            `json:"wanted,omitempty"`   // the user who has asked for the next run
 
 	// Thinned is set if a process was killed because of a lack of memory and the run
 	// continued.

@@ -91,7 +91,7 @@ var tasks = structure[task.Task]{
 		field("max_concurrency", integer(0), func(t *task.Task) *int { return &t.MaxConcurrency }, "So many processes run at once. 0: any number."),
 		field("finalization_wait", duration, func(t *task.Task) *task.Duration { return &t.FinalizationWait }, "The one budget for stopping what still runs and for the final processes."),
 		field("no_new_privs", boolean, func(t *task.Task) *bool { return &t.NoNewPrivs }, "No process gains privileges by executing a program: sudo and su have no power."),
-		field("user", text, func(t *task.Task) *string { return &t.User }, "User the processes run as, as in web, web:adm or 1000:1000. Default: whoever starts the task."),
+		field("user", text, func(t *task.Task) *string { return &t.User }, "User the processes run as, as in web, web:adm or 1000:1000. Default: the user who starts the task."),
 		field("oom", choice(task.OOMs), func(t *task.Task) *task.OOM { return &t.OOM },
 			"What is killed when a memory limit is hit. process: the kernel's victim. group: everything of the task, then each run is judged. task: everything, and the task fails."),
 		field("disk_action", choice(task.DiskActions), func(t *task.Task) *task.DiskAction { return &t.DiskAction }, "Above the disk limit the task fails, or a warning is recorded (warn)."),

@@ -42,7 +42,7 @@ func withAttributes[S any](in func(*S) *task.Attributes, rows ...row[S]) []row[S
 		field("image", text, func(s *S) *string { return &in(s).Image }, "Image whose files it has as its root, as in redis:7 or example.org/web@sha256:…, or the absolute path of an archive or an OCI layout. Command, environment, working directory, user and stop signal are the image's where the task does not set them. A process' wins over the task's."),
 		field("rlimits", rlimits, func(s *S) *map[string]task.Rlimit { return &in(s).Rlimits }, "Resource limits, setrlimit(2), by name, as in {nofile: 4096, core: unlimited, stack: {soft: 8MB, hard: unlimited}}. A process' win over the task's."),
 		field("nice", optional(signed(-20, 19)), func(s *S) **int { return &in(s).Nice }, "-20 to 19, the lowest priority. Default: 0. Below 0 takes root. A process' wins over the task's."),
-		field("oom_score_adj", optional(signed(-1000, 1000)), func(s *S) **int { return &in(s).OOMScoreAdj }, "-1000 to 1000, the first to be killed when the machine is out of memory. Default: 100. Below what whoever starts the task has takes root. A process' wins over the task's."),
+		field("oom_score_adj", optional(signed(-1000, 1000)), func(s *S) **int { return &in(s).OOMScoreAdj }, "-1000 to 1000, the first to be killed when the machine is out of memory. Default: 100. A value below that of the program that starts the task needs root. A process' wins over the task's."),
 		field("umask", optional(umask), func(s *S) **task.Umask { return &in(s).Umask }, "Permissions that new files do not get, in octal digits, as in 027. Default: 022. A process' wins over the task's."),
 	})
 }

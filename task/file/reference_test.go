@@ -68,7 +68,7 @@ const beginning = `# Every field of a task file
 
 Each field with its default, its meaning and an example. [Writing tasks](writing-tasks.md) describes how fields are used together.
 
-Durations are seconds or texts (` + "`250ms`, `2m`, `1h30m`" + `); sizes are bytes or texts (` + "`512KB`, `128MB`" + `, powers of 1024). This page is printed from the schema and from the files in [examples/fields](../examples/fields), which the tests run: ` + "`go test ./task/file -run Reference -rewrite`" + `.
+Durations are seconds or texts (` + "`250ms`, `2m`, `1h30m`" + `); sizes are bytes or texts (` + "`512KB`, `128MB`" + `, powers of 1024). The examples are from the files in [examples/fields](../examples/fields).
 `
 
 func (r reference) page(t *testing.T) string {

@@ -16,15 +16,15 @@ import (
 // host holds what the checks of control groups need.
 type host struct {
 	cgroup.Host
-	root        bool
-	systemd     bool
-	scope       bool // systemd can create a scope, which dewar run requests
-	strangers   []int
-	unified     string                 // where cgroup2 is mounted, if it is
-	procCgroups string                 // /proc/cgroups
-	swap        string                 // /proc/swaps
-	release     string                 // of the kernel
-	there       func(name string) bool // whether a kernel file exists in our v2 control group or in one below it
+	root         bool
+	systemd      bool
+	scope        bool // systemd can create a scope, which dewar run requests
+	foreignProcs []int
+	unified      string                 // where cgroup2 is mounted, if it is
+	procCgroups  string                 // /proc/cgroups
+	swap         string                 // /proc/swaps
+	release      string                 // of the kernel
+	there        func(name string) bool // whether a kernel file exists in our v2 control group or in one below it
 }
 
 func groups() []Fact {
@@ -36,7 +36,7 @@ func groups() []Fact {
 	_, err = os.Stat("/run/systemd/system")
 	h.systemd = err == nil
 	h.scope = h.systemd && (h.root || exists(filepath.Join(os.Getenv("XDG_RUNTIME_DIR"), "systemd/private")))
-	if h.strangers, err = found.ForeignProcs(os.Getpid()); err != nil {
+	if h.foreignProcs, err = found.ForeignProcs(os.Getpid()); err != nil {
 		return []Fact{bad("cgroup strangers", err.Error(), "")}
 	}
 	if swaps, err := os.ReadFile("/proc/swaps"); err == nil {
@@ -195,11 +195,11 @@ func (h host) obtain(name string, c cgroup.Fact) string {
 // divided.
 func (h host) otherProcesses() Fact {
 	const name = "cgroup strangers"
-	if len(h.strangers) == 0 {
+	if len(h.foreignProcs) == 0 {
 		return ok(name, "no other process prevents groups below our own")
 	}
-	said := fmt.Sprintf("%d other processes are in our own group %s: %v", len(h.strangers), h.Own[""], h.strangers[:min(len(h.strangers), 10)])
-	if slices.Contains(h.strangers, 0) {
+	said := fmt.Sprintf("%d other processes are in our own group %s: %v", len(h.foreignProcs), h.Own[""], h.foreignProcs[:min(len(h.foreignProcs), 10)])
+	if slices.Contains(h.foreignProcs, 0) {
 		said += " (0 is one of another pid namespace)"
 	}
 	if h.scope {

@@ -37,7 +37,7 @@ func rights(root, at string, err error) Fact {
 	const name = "tasks"
 	switch {
 	case err != nil:
-		return bad(name, fmt.Sprintf("tasks cannot be made in %s: %s: %v", root, at, err), "make it, and give it to whoever runs dewar, or name another with --root or DEWAR_ROOT")
+		return bad(name, fmt.Sprintf("tasks cannot be made in %s: %s: %v", root, at, err), "make it, and give it to the user who runs dewar, or name another with --root or DEWAR_ROOT")
 	case at != root:
 		return ok(name, root+", which is made with the first task")
 	}

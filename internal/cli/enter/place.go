@@ -22,9 +22,9 @@ import (
 
 // Place describes the environment of a running process, in which a command can be run.
 type Place struct {
-	Run    task.RunID
-	RunDir string
-	Walled bool // dewar-container has to enter it
+	Run      task.RunID
+	RunDir   string
+	Isolated bool // dewar-container has to enter it
 
 	Main  int    // pid of the run's main process
 	Start uint64 // its start time
@@ -64,7 +64,7 @@ func Find(v *observer.View, process string) (Place, error) {
 	if process == "" {
 		id.Process = only(v)
 	}
-	p := Place{Run: id, RunDir: v.Dir.Run(id), Walled: v.Launch != nil && v.Launch.Task.Isolation.Walled()}
+	p := Place{Run: id, RunDir: v.Dir.Run(id), Isolated: v.Launch != nil && v.Launch.Task.Isolation.Walled()}
 	status, err := client.ReadStatus(v.Dir, id)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Place{}, NotRunning{fmt.Errorf("run %d of %s is just being started", id.Run, task.Quote(id.Process))}
@@ -79,8 +79,8 @@ func Find(v *observer.View, process string) (Place, error) {
 		return Place{}, NotRunning{fmt.Errorf("run %d of %s has just ended", id.Run, task.Quote(id.Process))}
 	}
 	p.Main, p.Start = status.Pid, status.Start
-	if p.Walled {
-		return p, p.fromWalls(v.Dir)
+	if p.Isolated {
+		return p, p.fromSetup(v.Dir)
 	}
 	if err := p.fromSpec(v); err != nil {
 		return Place{}, fmt.Errorf("enter %s: %w", id, err)
@@ -132,9 +132,9 @@ func choose(v *observer.View, process string) (*machine.Run, error) {
 	return nil, fmt.Errorf("task %s has no process %s", v.ID, task.Quote(process))
 }
 
-// fromWalls sets the user who will own the terminal; dewar-container determines
+// fromSetup sets the user who will own the terminal; dewar-container determines
 // everything else. Only root can enter, which is checked later.
-func (p *Place) fromWalls(dir task.Dir) error {
+func (p *Place) fromSetup(dir task.Dir) error {
 	if os.Geteuid() != 0 {
 		return nil
 	}

@@ -53,8 +53,8 @@ func (p Place) Execute(args []string, stdio Stdio, containerProgram string) (sta
 		}
 		defer c.pty.close()
 	}
-	if p.Walled {
-		err = c.startWalled(args, containerProgram)
+	if p.Isolated {
+		err = c.startIsolated(args, containerProgram)
 	} else {
 		err = c.start(args)
 	}
@@ -82,9 +82,9 @@ func (c *command) prepare(ctty bool) {
 	}
 }
 
-// startWalled starts the command through dewar-container, which also makes the
+// startIsolated starts the command through dewar-container, which also makes the
 // terminal the command's controlling one.
-func (c *command) startWalled(args []string, program string) error {
+func (c *command) startIsolated(args []string, program string) error {
 	if err := container.Available(program); err != nil {
 		return err
 	}

@@ -37,15 +37,15 @@ func (a *Agent) loop() {
 		if due := a.m.due(); !due.IsZero() {
 			timer.Reset(time.Until(due))
 		}
-		var bell <-chan struct{}
+		var wakeup <-chan struct{}
 		if a.line != nil {
-			bell = a.line.Bell()
+			wakeup = a.line.Ready()
 		}
 		select {
 		case call := <-a.calls:
 			a.m.now = time.Now()
 			call()
-		case <-bell:
+		case <-wakeup:
 		case <-timer.C:
 		case <-a.ctx.Done():
 			return

@@ -33,7 +33,7 @@ type machine struct {
 	silence    time.Duration // after such a silence the master has removed this agent
 
 	frameworks []*framework
-	strays     []*orphanUpdates
+	orphans    []*orphanUpdates
 
 	acts  []act
 	stale map[string]*run // by container id; nil means that the record has to be deleted
@@ -220,7 +220,7 @@ func (m *machine) tidy(f *framework, r *run) {
 		return
 	}
 	m.frameworks = slices.DeleteFunc(m.frameworks, func(other *framework) bool { return other == f })
-	m.strays = slices.DeleteFunc(m.strays, func(s *orphanUpdates) bool { return s.framework.Value == f.info.ID.Value })
+	m.orphans = slices.DeleteFunc(m.orphans, func(s *orphanUpdates) bool { return s.framework.Value == f.info.ID.Value })
 	if len(m.frameworks) > 0 {
 		return
 	}

@@ -45,7 +45,7 @@ func TestRestart(t *testing.T) {
 	got := map[string]mesos.TaskStatus{}
 	for len(got) < 3 {
 		select {
-		case <-w.master.Bell():
+		case <-w.master.Ready():
 			messages, _ := w.master.Take()
 			for _, m := range messages {
 				if u, ok := m.(link.Update); ok {

@@ -212,7 +212,7 @@ func TestFrozenAgentAnswersLater(t *testing.T) {
 	select {
 	case <-answered:
 		t.Error("a frozen agent answers")
-	case <-w.master.Bell():
+	case <-w.master.Ready():
 		t.Error("a frozen agent sends")
 	case <-time.After(50 * time.Millisecond):
 	}
@@ -224,7 +224,7 @@ func TestFrozenAgentAnswersLater(t *testing.T) {
 	})
 	for range 2 {
 		select {
-		case <-w.master.Bell():
+		case <-w.master.Ready():
 		case <-time.After(time.Second):
 		}
 	}

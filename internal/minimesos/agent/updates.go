@@ -95,7 +95,7 @@ func (m *machine) couriers(each func(mesos.FrameworkID, *task, *updateQueue)) {
 			}
 		}
 	}
-	for _, s := range m.strays {
+	for _, s := range m.orphans {
 		each(s.framework, nil, &s.updates)
 	}
 }
@@ -161,13 +161,13 @@ func (m *machine) acknowledged(r *run, s mesos.TaskStatus) {
 // forwardOrphan forwards an update of a task that is not on this agent. The sender gets no
 // acknowledgement, because the agent does not know which executor it was.
 func (m *machine) forwardOrphan(id mesos.FrameworkID, s mesos.TaskStatus) {
-	at := slices.IndexFunc(m.strays, func(other *orphanUpdates) bool {
+	at := slices.IndexFunc(m.orphans, func(other *orphanUpdates) bool {
 		return other.framework.Value == id.Value && other.task.Value == s.TaskID.Value
 	})
 	if at < 0 {
-		at, m.strays = len(m.strays), append(m.strays, &orphanUpdates{framework: id, task: s.TaskID})
+		at, m.orphans = len(m.orphans), append(m.orphans, &orphanUpdates{framework: id, task: s.TaskID})
 	}
-	c := &m.strays[at].updates
+	c := &m.orphans[at].updates
 	if c.take(s) && len(c.Pending) == 1 {
 		m.forward(id, nil, c)
 	}
@@ -216,12 +216,12 @@ func (m *machine) acknowledge(a link.Acknowledge) {
 			return
 		}
 	}
-	for i, s := range m.strays {
+	for i, s := range m.orphans {
 		if s.framework.Value != a.Framework.Value || s.task.Value != a.Task.Value {
 			continue
 		}
 		if status, ok := s.updates.acknowledged(a.UUID); ok && terminal(*status.State) {
-			m.strays = slices.Delete(m.strays, i, i+1)
+			m.orphans = slices.Delete(m.orphans, i, i+1)
 		} else if ok {
 			m.forward(a.Framework, nil, &s.updates)
 		}

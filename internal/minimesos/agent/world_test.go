@@ -83,7 +83,7 @@ func next[M link.Message](w *world) M {
 	deadline := time.After(patience)
 	for len(w.heard) == 0 {
 		select {
-		case <-w.master.Bell():
+		case <-w.master.Ready():
 			more, ok := w.master.Take()
 			if !ok {
 				w.Fatalf("the agent has closed its line, and not sent a %T", *new(M))

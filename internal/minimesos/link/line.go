@@ -13,7 +13,7 @@ import (
 type Conn struct {
 	mu     sync.Mutex
 	queue  []arriving
-	bell   chan struct{}
+	wakeup chan struct{}
 	closed bool
 	other  *Conn
 	rules  *faults.Rules
@@ -31,8 +31,8 @@ type arriving struct {
 // Pipe returns the two ends of a new connection.
 func Pipe() (master, agent *Conn) {
 	done, once := make(chan struct{}), &sync.Once{}
-	a := &Conn{bell: make(chan struct{}, 1), done: done, once: once}
-	b := &Conn{bell: make(chan struct{}, 1), done: done, once: once}
+	a := &Conn{wakeup: make(chan struct{}, 1), done: done, once: once}
+	b := &Conn{wakeup: make(chan struct{}, 1), done: done, once: once}
 	a.other, b.other = b, a
 	return a, b
 }
@@ -69,12 +69,12 @@ func (e *Conn) Send(m Message) {
 	o.ring()
 }
 
-// Bell receives a value when Take has something to return, or when the connection is
+// Ready receives a value when Take has something to return, or when the connection is
 // closed.
-func (e *Conn) Bell() <-chan struct{} { return e.bell }
+func (e *Conn) Ready() <-chan struct{} { return e.wakeup }
 
 // Take returns all messages that have arrived. ok is false if the connection is closed
-// and no more messages will come; until then Bell receives another value.
+// and no more messages will come; until then Ready receives another value.
 func (e *Conn) Take() (messages []Message, ok bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -104,7 +104,7 @@ func (e *Conn) Close() {
 
 func (e *Conn) ring() {
 	select {
-	case e.bell <- struct{}{}:
+	case e.wakeup <- struct{}{}:
 	default:
 	}
 }

@@ -11,7 +11,7 @@ import (
 // take waits for messages, and returns them.
 func take(t *testing.T, end *link.Conn) []link.Message {
 	t.Helper()
-	<-end.Bell()
+	<-end.Ready()
 	messages, ok := end.Take()
 	if !ok {
 		t.Fatal("the line is cut")

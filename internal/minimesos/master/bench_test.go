@@ -59,7 +59,7 @@ func (f *framework) fill(o mesos.Offer) {
 
 // runEverything reports each task as running, until the connection is closed.
 func (a *agent) runEverything() {
-	for range a.end.Bell() {
+	for range a.end.Ready() {
 		messages, ok := a.end.Take()
 		if !ok {
 			return

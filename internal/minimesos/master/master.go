@@ -119,7 +119,7 @@ func (m *Master) Connect(end *link.Conn) {
 				return
 			}
 			select {
-			case <-end.Bell():
+			case <-end.Ready():
 			case <-m.over:
 				return
 			}

@@ -148,7 +148,7 @@ func hear[M link.Message](a *agent) M {
 			a.end.Send(link.Pong{})
 		}
 		select {
-		case <-a.end.Bell():
+		case <-a.end.Ready():
 			messages, ok := a.end.Take()
 			if a.came = messages; !ok {
 				a.t.Fatal("the line is closed")

@@ -29,11 +29,11 @@ type Stream struct {
 	container string
 	rules     *faults.Rules
 
-	mu    sync.Mutex
-	queue []frame
-	bytes int
-	over  bool
-	bell  chan struct{}
+	mu     sync.Mutex
+	queue  []frame
+	bytes  int
+	over   bool
+	wakeup chan struct{}
 }
 
 type frame struct {
@@ -51,7 +51,7 @@ func NewStream(r *http.Request) (*Stream, error) {
 	if !ok {
 		rules = &faults.Rules{}
 	}
-	return &Stream{media: media, container: container, rules: rules, bell: make(chan struct{}, 1)}, nil
+	return &Stream{media: media, container: container, rules: rules, wakeup: make(chan struct{}, 1)}, nil
 }
 
 // Send queues an event, which may be changed afterwards. It never blocks. The event is
@@ -84,7 +84,7 @@ func (s *Stream) Close() {
 
 func (s *Stream) ring() {
 	select {
-	case s.bell <- struct{}{}:
+	case s.wakeup <- struct{}{}:
 	default:
 	}
 }
@@ -99,7 +99,7 @@ func (s *Stream) Serve(w http.ResponseWriter, r *http.Request) {
 		select {
 		case <-r.Context().Done():
 			return
-		case <-s.bell:
+		case <-s.wakeup:
 		}
 		queue, over := s.take()
 		for _, f := range queue {

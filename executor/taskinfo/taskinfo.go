@@ -31,8 +31,8 @@ type Place struct {
 	// reason, as the end of a sentence.
 	Groups    task.Groups
 	GroupsWhy string
-	// Walls is the reason why no task can be isolated here; nil: isolation is possible.
-	Walls error
+	// IsolationErr is the reason why no task can be isolated here; nil: isolation is possible.
+	IsolationErr error
 }
 
 // Order is a task as a framework wants it.
@@ -167,8 +167,8 @@ func (r *reader) user() error {
 
 // validate refuses a task that a later executor process could not read again.
 func (r *reader) validate() error {
-	if walls := r.at.Walls; walls != nil && r.o.Launch.Task.Isolation.Walled() {
-		return fmt.Errorf("it wants an isolation that cannot be had here: %w", walls)
+	if err := r.at.IsolationErr; err != nil && r.o.Launch.Task.Isolation.Walled() {
+		return fmt.Errorf("it wants an isolation that cannot be had here: %w", err)
 	}
 	if names := r.o.Launch.Task.ImageNames(); len(names) > 0 {
 		return fmt.Errorf(task.NoImages, names[0])

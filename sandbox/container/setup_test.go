@@ -34,7 +34,7 @@ func TestWallsComeBack(t *testing.T) {
 	if got.Isolation.Capabilities == nil {
 		t.Error("no capabilities became the default ones")
 	}
-	for _, name := range []string{WallsName, UnstartedName} {
+	for _, name := range []string{SetupName, UnstartedName} {
 		if info, err := os.Stat(filepath.Join(dir, name)); err != nil || info.Mode().Perm()&0o007 != 0 {
 			t.Errorf("%s: %v, %v", name, info.Mode(), err)
 		}
@@ -71,7 +71,7 @@ func TestUnstarted(t *testing.T) {
 func TestReadRefusesHalfOfIt(t *testing.T) {
 	dir := t.TempDir()
 	for _, text := range []string{"", "{", "{}", `{"args":["a"],"cwd":"x","task_dir":"/t","run":"r/1"}`, `{"args":["a"],"cwd":"/x","run":"r/1"}`} {
-		if err := os.WriteFile(filepath.Join(dir, WallsName), []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, SetupName), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if w, err := Read(dir); err == nil || !strings.HasPrefix(err.Error(), "read the isolation") {

@@ -19,7 +19,7 @@ func TestStrain(t *testing.T) {
 	}
 	limited(t, tr.Task(), Limits{CPUHard: 0.05})
 	strain := func() Contention {
-		s, err := leaf.Strain()
+		s, err := leaf.Contention()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -27,7 +27,7 @@ func TestStrain(t *testing.T) {
 	}
 	start(t, leaf, "sleep")
 	was := strain()
-	if s, err := tr.Process("nobody's").Strain(); err != nil || s.Throttled < was.Throttled || s.Throttled > strain().Throttled {
+	if s, err := tr.Process("nobody's").Contention(); err != nil || s.Throttled < was.Throttled || s.Throttled > strain().Throttled {
 		t.Errorf("a group that is not there: %+v, %v; the leaf before %+v", s, err, was)
 	}
 	for end := time.Now().Add(20 * time.Second); ; { // starting used some of it, too
@@ -76,10 +76,10 @@ func TestStrainOfOthers(t *testing.T) {
 		}
 		start(t, g, "spin")
 	}
-	was, err := web.Strain()
+	was, err := web.Contention()
 	for end := time.Now().Add(time.Minute); err == nil; time.Sleep(50 * time.Millisecond) {
 		var s Contention
-		s, err = web.Strain()
+		s, err = web.Contention()
 		if why := s.Since(was).Excuse(400 * time.Millisecond); strings.HasPrefix(why, "it waited for a processor") {
 			return
 		}
