@@ -30,7 +30,7 @@ func (s *State) rewind(now time.Time) {
 	for key, old := range s.Jobs {
 		if old.Update != nil {
 			job, u := *old, *old.Update
-			u.Pulsed = moved(u.Pulsed, back)
+			u.Pulsed, u.Blocked = moved(u.Pulsed, back), moved(u.Blocked, back)
 			job.Update = &u
 			s.Jobs[key] = &job
 		}

@@ -19,6 +19,13 @@ func (s *State) hears(e *Event) bool {
 // resume has the limits begin anew. How long an agent may be unreachable is no limit of a
 // task: that time goes on.
 func (f *fold) resume() {
+	for key, job := range f.Jobs {
+		if job.Update != nil && !job.Update.Blocked.IsZero() {
+			u := *job.Update
+			u.Blocked = f.now
+			f.setUpdate(key, &u)
+		}
+	}
 	for slot, old := range f.Instances {
 		if !old.Updating.IsZero() {
 			inst := *old

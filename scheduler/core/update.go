@@ -25,6 +25,8 @@ type Update struct {
 	Begun  int       `json:"begun"`           // number of instances of this batch that were begun
 	Pulsed time.Time `json:"pulsed,omitzero"` // when the last pulse came
 
+	Blocked time.Time `json:"blocked,omitzero"` // since when it waits for the sla_policy with no instance in flight; zero: it does not
+
 	Some   bool     `json:"some,omitempty"`   // a user has chosen the instances, so others do not get the configuration
 	From   int      `json:"from"`             // number of instances before the update; 0 for a new job
 	To     int      `json:"to"`               // number of instances after it
@@ -130,7 +132,7 @@ func (u *Update) before(instance int) int {
 
 // step changes the status of a job's update. The elements of Steps are never changed.
 func (u *Update) step(f *fold, key Key, status UpdateStatus, message string) {
-	u.Status = status
+	u.Status, u.Blocked = status, time.Time{}
 	u.Steps = append(slices.Clip(u.Steps), UpdateStep{f.now, f.by, status, message})
 	f.changes = append(f.changes, Change{About: AboutUpdate, Job: key, Status: string(status), Message: message})
 }

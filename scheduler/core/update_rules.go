@@ -55,19 +55,16 @@ func (f *fold) advance(key Key) {
 		if u.Failed == 1 {
 			why = "an instance has failed"
 		}
-		if forward && c.Rollback {
-			f.rollBack(key, why)
-		} else {
-			f.endUpdate(key, UpdateFailed, why)
-		}
+		f.failUpdate(key, why)
 		return
 	}
-	first, spare := u.Next, -1
+	first, spare := u.Next, allowance{}
 	for u.Next < len(u.Order) && f.room(key, &u, &c) {
 		if c.SLAAware && !c.Overlap && !f.choose(key, &u, &spare) {
 			break
 		}
 		u.Next, u.Flight, u.Begun = u.Next+1, u.Flight+1, u.Begun+1
+		u.Blocked = time.Time{}
 	}
 	f.setUpdate(key, &u)
 	for _, i := range u.Order[first:u.Next] {
@@ -82,42 +79,12 @@ func (f *fold) advance(key Key) {
 	}
 }
 
-// choose reports whether the sla_policy of a job lets the update begin with another instance.
-// While it allows none that serves to be taken down, another one comes first. spare is how many
-// more it allows; negative: that was not counted yet.
-func (f *fold) choose(key Key, u *Update, spare *int) bool {
-	if !f.runs(Slot{key, u.Order[u.Next]}) {
-		return true
-	}
-	if *spare < 0 {
-		*spare = max(0, f.spare(f.Jobs[key], f.now))
-	}
-	if *spare > 0 {
-		*spare--
-		return true
-	}
-	next := slices.IndexFunc(u.Order[u.Next:], func(i int) bool { return !f.runs(Slot{key, i}) })
-	if next < 0 {
-		f.chooseLater(Slot{key, u.Order[u.Next]})
-		return false
-	}
-	u.Order = slices.Clone(u.Order)
-	u.Order[u.Next], u.Order[u.Next+next] = u.Order[u.Next+next], u.Order[u.Next]
-	return true
-}
-
-// chooseLater has the update go on when another instance has been RUNNING for as long as the
-// sla_policy wants. That time becomes the limit of a task that has to wait for it, so it has a timer.
-func (f *fold) chooseLater(slot Slot) {
-	job := f.Jobs[slot.Job]
-	long := time.Duration(job.sla().Duration)
-	if long == 0 {
-		return
-	}
-	t := *f.Tasks[f.Instances[slot].Task]
-	if next := f.matures(job, f.now, long); !next.Equal(t.Until) {
-		t.Until = next
-		f.put(t.ID, &t)
+// failUpdate has an update go back if it can and is to, and ends it otherwise.
+func (f *fold) failUpdate(key Key, why string) {
+	if job := f.Jobs[key]; job.Update.Status == RollingForward && job.settings().Rollback {
+		f.rollBack(key, why)
+	} else {
+		f.endUpdate(key, UpdateFailed, why)
 	}
 }
 
@@ -203,24 +170,33 @@ func (f *fold) begin(slot Slot, revision int, overlap bool) {
 }
 
 // rollBack brings all instances back that the update has begun with: first those that are
-// down already.
+// in the way of others, and then those that are down already.
 func (f *fold) rollBack(key Key, why string) {
 	u := *f.Jobs[key].Update
 	u.step(f, key, RollingBack, why)
-	var down, up []int
+	var added, down, up []int
 	for _, i := range slices.Backward(u.Order[:u.Next]) {
 		slot := Slot{key, i}
 		f.release(slot)
-		if f.Instances[slot].Wanted == Runs && f.runs(slot) {
+		switch {
+		case u.inTheWay(f.Jobs[key], i):
+			added = append(added, i)
+		case f.Instances[slot].Wanted == Runs && f.runs(slot):
 			up = append(up, i)
-		} else {
+		default:
 			down = append(down, i)
 		}
 	}
-	u.Order = append(down, up...)
+	u.Order = slices.Concat(added, down, up)
 	u.Next, u.Flight, u.Failed, u.Begun = 0, 0, 0, 0
 	f.setUpdate(key, &u)
 	f.advance(key)
+}
+
+// inTheWay reports whether an update that goes back to instances: all has added an instance.
+// Another one then needs its machine.
+func (u *Update) inTheWay(job *Job, instance int) bool {
+	return u.Status == RollingBack && u.before(instance) <= 0 && job.Configs[job.Revision].Job.Everywhere && !job.everywhere()
 }
 
 // endUpdate ends an update. Instances at the end that do not run are removed if the job has
@@ -305,8 +281,12 @@ func (f *fold) updateDue(old *Task) {
 	t := *old
 	t.Until = time.Time{}
 	f.save(&t)
+	if t.Status == TaskRunning {
+		f.failBlocked(f.Jobs[t.Job])
+		return
+	}
 	inst := *f.Instances[t.Slot()]
-	if t.Status == TaskRunning || inst.Updating.IsZero() || inst.Task != t.ID {
+	if inst.Updating.IsZero() || inst.Task != t.ID {
 		return
 	}
 	job := f.Jobs[t.Job]
