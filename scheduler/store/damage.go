@@ -1,10 +1,8 @@
 package store
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"os"
 	"runtime/debug"
 
@@ -98,11 +96,8 @@ func catchPanic(read func() error) (err error) {
 	return read()
 }
 
-// complete reads a whole database to check it.
-func complete(path string, size int64) error {
-	if err := checkMetaPages(path); err != nil {
-		return err
-	}
+// complete reads a whole database to check it. bbolt opens it only for the lock.
+func complete(path string) error {
 	var file *os.File
 	defer func() {
 		if file != nil { // after a panic, bbolt leaves the file locked and mapped
@@ -115,43 +110,14 @@ func complete(path string, size int64) error {
 		return file, err
 	}
 	return catchPanic(func() error {
-		db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, PreLoadFreelist: true, Timeout: patience, OpenFile: open})
+		db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: patience, OpenFile: open})
 		if err != nil {
 			return err
 		}
-		err = db.View(func(tx *bbolt.Tx) error {
-			if size < tx.Size() {
-				return fmt.Errorf("of %d bytes %d are left", tx.Size(), size)
-			}
-			return tx.ForEach(func(_ []byte, b *bbolt.Bucket) error {
-				return b.ForEach(func(_, _ []byte) error { return nil })
-			})
-		})
+		info, err := file.Stat()
+		if err == nil {
+			err = checkPages(file, info.Size())
+		}
 		return errors.Join(err, db.Close())
 	})
-}
-
-// checkMetaPages checks bbolt's two meta pages, of which each transaction writes one. If one is
-// damaged, bbolt silently uses the other, and the newest transaction may be lost. An
-// interrupted write does not damage a page, because the relevant part fits into one
-// sector.
-func checkMetaPages(path string) error {
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	const header, sum = 16, 56 // size of common.Page, and offset of the checksum in common.Meta (bbolt)
-	for i := range int64(2) {
-		head := make([]byte, header+sum+8)
-		if _, err := file.ReadAt(head, i*int64(os.Getpagesize())); err != nil {
-			return fmt.Errorf("read its page %d: %w", i, err)
-		}
-		h := fnv.New64a()
-		h.Write(head[header : header+sum])
-		if h.Sum64() != binary.NativeEndian.Uint64(head[header+sum:]) {
-			return fmt.Errorf("the checksum of its page %d is wrong", i)
-		}
-	}
-	return nil
 }

@@ -88,7 +88,7 @@ func (f *files) close() error {
 func (f *files) open(name string) (*raftboltdb.BoltStore, error) {
 	path := f.path(name)
 	if info, err := os.Stat(path); err == nil && info.Size() > 0 {
-		if err := complete(path, info.Size()); errors.Is(err, boltfault.ErrTimeout) {
+		if err := complete(path); errors.Is(err, boltfault.ErrTimeout) {
 			return nil, f.taken()
 		} else if err != nil {
 			return nil, f.damaged(name, err)
