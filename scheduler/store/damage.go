@@ -47,31 +47,45 @@ func (f *files) fresh() (bool, error) {
 	return false, nil
 }
 
-// checkTypes finds entries of the log whose type has changed. The checksum of an entry does not
-// include it. raft panics at a type that it does not know, and others would hide an event.
-func checkTypes(log raft.LogStore) error {
+// checkEntries checks what the checksums of entries do not include. Some may be missing between
+// the first and the last: raft leaves a gap when it gets a snapshot from the leader. It notices
+// by itself if one is missing that comes after the snapshot.
+func checkEntries(log raft.LogStore) error {
 	first, err := log.FirstIndex()
 	if err != nil {
 		return err
 	}
 	last, err := log.LastIndex()
-	if err != nil {
+	if err != nil || last == 0 {
 		return err
 	}
-	for i := max(first, 1); i <= last; i++ {
-		var l raft.Log
-		if err := log.GetLog(i, &l); err != nil {
+	for i := last; i >= first; i-- { // from the end, because a damaged last index may be huge
+		err := checkEntry(log, i)
+		if gap := errors.Is(err, raft.ErrLogNotFound) && first < i && i < last; err != nil && !gap {
 			return fmt.Errorf("entry %d: %w", i, err)
 		}
-		switch l.Type {
-		case raft.LogCommand, raft.LogConfiguration:
-		case raft.LogNoop, raft.LogBarrier:
-			if len(l.Data) > 0 {
-				return fmt.Errorf("entry %d has something in it, and its type says that it is empty", i)
-			}
-		default:
-			return fmt.Errorf("entry %d has the unknown type %d", i, l.Type)
+	}
+	return nil
+}
+
+// checkEntry checks the index and the type of an entry. raft panics at a type that it does not
+// know, and others would hide an event.
+func checkEntry(log raft.LogStore, index uint64) error {
+	var l raft.Log
+	if err := log.GetLog(index, &l); err != nil {
+		return err
+	}
+	if l.Index != index || index == 0 {
+		return fmt.Errorf("it has the index %d", l.Index)
+	}
+	switch l.Type {
+	case raft.LogCommand, raft.LogConfiguration:
+	case raft.LogNoop, raft.LogBarrier:
+		if len(l.Data) > 0 {
+			return errors.New("it has something in it, and its type says that it is empty")
 		}
+	default:
+		return fmt.Errorf("it has the unknown type %d", l.Type)
 	}
 	return nil
 }

@@ -190,6 +190,9 @@ func TestDamagedLog(t *testing.T) {
 		clear(text[at : at+page])
 		try(fmt.Sprintf("page %d is empty", at/page), text)
 	}
+	for _, field := range []string{"Index", "Type", "Servers", "pages-"} { // raft's own fields have no checksum
+		try(field+" is misspelt", bytes.ReplaceAll(sound, []byte(field), []byte("x"+field[1:])))
+	}
 	for range soak.Promised(t, 10, 1000) {
 		text, at := bytes.Clone(sound), rand.N(used)
 		text[at] ^= 1 << rand.N(8)
@@ -208,14 +211,14 @@ func TestChangedType(t *testing.T) {
 	if err := log.StoreLogs(entries); err != nil {
 		t.Fatal(err)
 	}
-	if err := checkTypes(log); err != nil {
+	if err := checkEntries(log); err != nil {
 		t.Error(err)
 	}
 	for _, changed := range []raft.LogType{raft.LogNoop, raft.LogBarrier, 2, 8, 64} {
 		if err := log.StoreLog(&raft.Log{Index: 3, Type: changed, Data: []byte("e")}); err != nil {
 			t.Fatal(err)
 		}
-		if checkTypes(log) == nil {
+		if checkEntries(log) == nil {
 			t.Errorf("type %d was not noticed", changed)
 		}
 	}

@@ -60,7 +60,7 @@ func (f *files) openAll(c *Config) (err error) {
 	if f.log, err = f.open("log.db"); err != nil {
 		return err
 	}
-	if err := catchPanic(func() error { return checkTypes(f.log) }); err != nil {
+	if err := catchPanic(func() error { return checkEntries(f.log) }); err != nil {
 		return f.damaged("log.db", err)
 	}
 	if f.vote, err = f.open("vote.db"); err != nil {

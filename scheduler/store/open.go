@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -175,6 +176,8 @@ func (s *Store) run(news <-chan bool) error {
 		if err := s.checkLeaderTimeout(); err != nil {
 			return fmt.Errorf("begin to lead: %w", err)
 		}
+	case s.talk == nil && !slices.ContainsFunc(s.servers(), func(n raft.Server) bool { return n.Address != nobody && n.Address != "" }):
+		return s.files.damaged("log.db", errors.New("its list of nodes has neither this one nor the address of another"))
 	case s.talk == nil:
 		return fmt.Errorf("this node is one of %d: it needs an address where the others reach it", len(s.servers()))
 	case s.member && !s.listed():

@@ -132,6 +132,7 @@ func (p *pages) freelist(id uint64) error {
 // bucket is a tree of keys that is being checked.
 type bucket struct {
 	top  bool   // its values are the other buckets
+	logs bool   // its keys are indexes of entries
 	last []byte // the greatest key so far
 }
 
@@ -173,15 +174,18 @@ func (p *pages) leaf(id uint64, e element, b *bucket) error {
 		return fmt.Errorf("the keys of its page %d are out of order", id)
 	}
 	b.last = e.key
-	switch name := string(e.key); {
+	name := string(e.key)
+	switch {
+	case b.logs && len(e.key) != 8:
+		return fmt.Errorf("its page %d has a key that is no index", id)
 	case !b.top && !e.bucket:
 		return nil
 	case b.top != e.bucket, name != "conf" && name != "logs", len(e.value) < bucketHeader:
 		return fmt.Errorf("its page %d has an invalid bucket", id)
 	case u64(e.value) == 0:
-		return p.node(id, e.value[bucketHeader:], nil, &bucket{})
+		return p.node(id, e.value[bucketHeader:], nil, &bucket{logs: name == "logs"})
 	}
-	return p.tree(u64(e.value), nil, &bucket{})
+	return p.tree(u64(e.value), nil, &bucket{logs: name == "logs"})
 }
 
 // element is a key with a child in a branch, or with a value in a leaf.

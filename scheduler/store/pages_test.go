@@ -43,7 +43,7 @@ func TestDamagedPages(t *testing.T) {
 	}
 	use := func() error {
 		log := unsynced(t, path)
-		if catchPanic(func() error { return checkTypes(log) }) != nil {
+		if catchPanic(func() error { return checkEntries(log) }) != nil {
 			return log.Close()
 		}
 		for i := range uint64(entries) {

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/dewarhq/dewar/test/needs"
 )
 
@@ -68,6 +70,31 @@ func TestAway(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := errors.Join(os.RemoveAll(c[2].Dir), os.CopyFS(c[2].Dir, os.DirFS(old))); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// A node that has got a snapshot in place of the entries that it has missed has a gap in its log,
+// which is no damage.
+func TestGapInLog(t *testing.T) {
+	needs.Time(t)
+	c := three(t)
+	nodes, term := members(t, c)
+	fillWith(t, term, "a", 1)
+	until(t, "the third has all", func() bool { return events(nodes[2]) == 1 })
+	if err := nodes[2].Close(); err != nil {
+		t.Fatal(err)
+	}
+	fillWith(t, term, "b", 20)
+	if err := errors.Join(nodes[0].adjust(func(c *raft.ReloadableConfig) { c.TrailingLogs = 5 }), nodes[0].raft.Snapshot().Error()); err != nil {
+		t.Fatal(err)
+	}
+	fillWith(t, term, "c", 1)
+	for range 2 {
+		s := open(t, c[2])
+		until(t, "it has what it has missed", func() bool { return events(s) == 22 })
+		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
 	}
