@@ -129,6 +129,8 @@ func (w *world) serving(before *State, t *Task) {
 	if !config.Service || t.Status != TaskRunning || before.Instances[t.Slot()].Task != t.ID {
 		return
 	}
+	old := before.Jobs[t.Job]
+	unaware := old.Update != nil && !old.settings().SLAAware // its timer may take down more after the same event
 	wanted, serving, long := 0, 0, time.Duration(job.sla().Duration)
 	for i := range job.Size {
 		slot := Slot{job.Key, i}
@@ -137,6 +139,9 @@ func (w *world) serving(before *State, t *Task) {
 		}
 		wanted++
 		for _, other := range w.s.active(slot) {
+			if was := before.Tasks[other.ID]; was != nil && unaware && strings.Contains(other.Doomed, "update") {
+				other = was
+			}
 			if other.Status == TaskRunning && w.s.Now.Sub(other.Since()) >= long {
 				serving++
 				break
