@@ -33,7 +33,7 @@ func (s *shim) share(r *run) {
 // shareAll sends the pipes that have not been sent yet, after all frames that were queued
 // before.
 func (s *shim) shareAll() {
-	for len(s.unsentPipes) > 0 && s.conn.fd >= 0 && s.conn.push() == nil && len(s.conn.out) == 0 {
+	for len(s.unsentPipes) > 0 && s.conn.fd >= 0 {
 		r := s.unsentPipes[0]
 		if !r.isPiped() || s.conn.sendPipes(r, s.null) {
 			s.unsentPipes = without(s.unsentPipes, r)
@@ -45,7 +45,8 @@ func (s *shim) shareAll() {
 
 func (r *run) isPiped() bool { return r.streams[0].in >= 0 || r.streams[1].in >= 0 }
 
-// sendPipes sends one frame with both descriptors; null replaces a pipe that has ended. It
+// sendPipes sends one frame with both descriptors; null replaces a pipe that has ended. The
+// queued frames go in the same call, so that the supervisor wakes once. It
 // returns false if the connection accepts nothing now.
 func (c *conn) sendPipes(r *run, null int) bool {
 	if c.rights == nil {
@@ -58,14 +59,13 @@ func (c *conn) sendPipes(r *run, null int) bool {
 		}
 		binary.NativeEndian.PutUint32(c.rights[unix.CmsgLen(4*i):], uint32(fd))
 	}
-	var space [MaxFrame]byte
-	frame := AppendFrame(space[:0], SayPipes, r.dir)
-	n, err := sendNow(c.fd, frame, c.rights)
-	if err == syscall.EAGAIN {
-		return false
+	queued := len(c.out)
+	c.say(SayPipes, r.dir)
+	n, err := sendNow(c.fd, c.out, c.rights)
+	if err != nil {
+		c.out = c.out[:queued]
+		return err != syscall.EAGAIN // after ETOOMANYREFS, for example, the supervisor does without them
 	}
-	if err == nil { // otherwise, for example ETOOMANYREFS, the supervisor does without them
-		c.out = append(c.out, frame[n:]...)
-	}
+	c.out = c.out[:copy(c.out, c.out[n:])]
 	return true
 }

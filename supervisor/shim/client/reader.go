@@ -134,8 +134,9 @@ func (c *Conn) feed() {
 
 // frames reads frames from the shim.
 type frames struct {
-	from io.Reader
-	buf  []byte // bytes that were read and do not belong to a returned frame
+	from  io.Reader
+	buf   []byte // the part of space that was read and does not belong to a returned frame
+	space [2 * shim.MaxFrame]byte
 }
 
 // next returns the fields of the next frame, at least one.
@@ -150,12 +151,12 @@ func (in *frames) next() ([]string, error) {
 			in.buf = in.buf[size:]
 			return fields, nil
 		}
-		chunk := make([]byte, 32<<10)
-		n, err := in.from.Read(chunk)
+		have := copy(in.space[:], in.buf)
+		n, err := in.from.Read(in.space[have:])
 		if n == 0 && err != nil {
 			return nil, err
 		}
-		in.buf = append(in.buf[:len(in.buf):len(in.buf)], chunk[:n]...)
+		in.buf = in.space[:have+n]
 	}
 }
 
