@@ -9,7 +9,9 @@ import (
 // A run's status is replaced as a whole, by rename. The next version is written to
 // status.next, which exists with its blocks from the spawn on. At every change the two
 // names are exchanged, so that a change never needs free space on the disk. The first
-// status has nothing to be exchanged with, so after it a second file is made.
+// status has nothing to be exchanged with, so after it a second file is made. That file
+// stays until the run's directory is removed: freeing blocks can wait for the disk, and the
+// shim would start nothing meanwhile.
 const (
 	statusRoom = 8192 // size of the allocated blocks in bytes; the longest status is shorter
 	nextName   = "/status.next"
@@ -67,13 +69,7 @@ func (s *shim) replaceStatus(r *run, last bool) error {
 	if err != nil {
 		return &PathError{"write", r.dir + nextName, err}
 	}
-	err = renameatZ(unix.AT_FDCWD, next, name, unix.RENAME_EXCHANGE)
-	if err == nil {
-		if last {
-			if err = unlinkatZ(unix.AT_FDCWD, next, 0); err != nil {
-				complain((&PathError{"remove", r.dir + nextName, err}).Error())
-			}
-		}
+	if renameatZ(unix.AT_FDCWD, next, name, unix.RENAME_EXCHANGE) == nil {
 		return nil
 	}
 	// This is the first status, or the file system cannot exchange names.
