@@ -260,8 +260,9 @@
 //
 //   - Signals come from os/signal, system calls from x/sys/unix. With a signal handler in
 //     assembly, raw system calls and no package os, a task with one process took 0.2 MB less
-//     of its 5 MB, and the program was 1.7 MB instead of 1.95; 100 runs of `true`, one after
-//     the other, took the same time within 3 %. signalfd cannot work, because the runtime
+//     of its 5 MB, and the program was 1.7 MB instead of 1.95. The runtime's monitor thread
+//     is slowed down instead (sysmon.go): 1,000 runs of `true` then take 30,000 context
+//     switches, not 59,000, and a sixth less CPU. signalfd cannot work, because the runtime
 //     unblocks SIGCHLD on every thread that it starts. A thread blocked in waitid cannot see
 //     other children behind the zombies that we keep.
 //   - GOMAXPROCS=1 is worth 0.3 MB of private memory on 2 cores (0.55 instead of 0.81), 0.6 on
@@ -288,8 +289,9 @@
 //   - A run costs seven inodes (directories, spec, status with status.next, logs). ext4 makes
 //     one in 6 µs, but in 370 µs in a block group where thousands have just been removed, as
 //     in /tmp after tests, because it looks at each of these first. So measure elsewhere.
-//     Keeping status.next for the next run saved nothing: 300 runs, 64 at a time, on ext4
-//     took the same CPU time within 2 %.
+//   - Removing status.next at the end of a run takes little CPU time, but waits for the disk
+//     where freed blocks are discarded at once. 1,000 runs, 64 at a time, took a quarter
+//     longer there.
 //
 // Result for a task with one sleeping process, in kB: private anonymous memory 780, PSS 1620;
 // no context switch of any thread while nothing happens. After 100 and 1,000 runs that have

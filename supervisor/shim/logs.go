@@ -61,7 +61,7 @@ func (s *shim) openLogs(r *run) error {
 		}
 		st.copied, st.uid, st.gid = s.logs.copied, r.spec.uid, r.spec.gid
 		if r.spec.file {
-			dir, err := openLogDir(unix.AT_FDCWD, r.spec.logdir, r.spec.uid, r.spec.gid)
+			dir, err := r.openLogDir()
 			if err != nil {
 				return err
 			}
@@ -78,6 +78,16 @@ func (s *shim) openLogs(r *run) error {
 		}
 	}
 	return nil
+}
+
+// openLogDir returns a new descriptor of the directory of a run's logs.
+func (r *run) openLogDir() (int, error) {
+	if first := r.streams[0].dir; first >= 0 {
+		if fd, err := unix.FcntlInt(uintptr(first), unix.F_DUPFD_CLOEXEC, 0); err == nil {
+			return fd, nil
+		}
+	}
+	return openLogDir(unix.AT_FDCWD, r.spec.logdir, r.spec.uid, r.spec.gid)
 }
 
 // closeLogs closes all descriptors of a run's logs.
@@ -128,6 +138,9 @@ func (s *shim) carry(r *run, st *stream) {
 	n, err := s.pass(r, st, turn)
 	if n == 0 && err != syscall.EAGAIN { // the pipe has no writer any more
 		s.drop(&st.in)
+		if st == &r.streams[0] {
+			s.expectExit(r)
+		}
 		s.closeFinishedLogs(r)
 		return
 	}

@@ -37,6 +37,7 @@ type shim struct {
 	unsentPipes    []*run          // runs whose pipes have not been sent to the supervisor yet
 	nudges         map[int]int     // pidfds by pid, of processes whose death is not reported to us otherwise
 	recheck        bool            // an orphan or a run has ended: check sweeping, leaving and clearing again
+	reapDue        bool            // a child has exited
 	clearing       bool
 	removed        bool // the task's directory was deleted
 	waste          int  // bytes of garbage since the last collection
@@ -79,6 +80,7 @@ const (
 	watchStderr
 	watchNotify
 	watchNudge
+	watchExit
 )
 
 // watchFd adds a descriptor to the epoll set.
@@ -132,7 +134,7 @@ func (s *shim) loop() int {
 		s.collect()
 		n, err := s.wait(s.timeout(BootTime()))
 		if err == syscall.EINTR {
-			n = 0
+			n, s.reapDue = 0, true // nearly always by SIGCHLD
 		} else if err != nil {
 			complain("wait for events: " + err.Error())
 			return ExitSystem
@@ -141,6 +143,10 @@ func (s *shim) loop() int {
 			if w := s.watches[ev.Fd]; w.kind != watchNone && w.gen == ev.Pad {
 				s.dispatch(int(ev.Fd), w, ev.Events)
 			}
+		}
+		if s.reapDue {
+			s.reapDue = false
+			s.reap()
 		}
 		s.expire(BootTime())
 		for s.recheck && !s.done {
@@ -189,6 +195,9 @@ func (s *shim) dispatch(fd int, w watch, events uint32) {
 		s.notified(w.run)
 	case watchNudge:
 		s.nudged(fd)
+	case watchExit:
+		s.drop(&fd)
+		s.reapDue = true
 	}
 }
 
@@ -212,7 +221,7 @@ func (s *shim) signalled() {
 		s.startBrainNow(BootTime())
 	}
 	if came(syscall.SIGCHLD) {
-		s.reap()
+		s.reapDue = true
 	}
 }
 

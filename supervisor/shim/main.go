@@ -159,6 +159,9 @@ func (s *shim) open() error {
 	if err != nil {
 		return errors.New("catch signals: " + err.Error())
 	}
+	if err := slowSysmon(); err != nil {
+		return errors.New("restore the slack of our timers: " + err.Error())
+	}
 	watchRemoval()
 	return s.listen()
 }

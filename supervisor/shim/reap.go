@@ -47,6 +47,33 @@ func waitid(which, pid, options int) (w waitInfo, ok bool) {
 // child that has exited than to ask about each child.
 const few = 64
 
+// expectExit is called when a run has closed its stdout, which most do by exiting. A pidfd
+// tells the loop of that at once, while SIGCHLD takes milliseconds through package signal.
+// Without one, as before Linux 5.3, the signal has to do.
+func (s *shim) expectExit(r *run) {
+	if r.zombie || r.final {
+		return
+	}
+	if _, exited := waitid(unix.P_PID, r.st.Pid, unix.WNOWAIT); exited {
+		s.reapDue = true
+		return
+	}
+	s.watchPid(r.st.Pid, watchExit)
+}
+
+// watchPid adds a pidfd to the epoll set and returns it, or -1.
+func (s *shim) watchPid(pid int, kind watchKind) int {
+	fd, err := unix.PidfdOpen(pid, 0)
+	if err != nil {
+		return -1
+	}
+	if s.watchFd(fd, kind, nil, unix.EPOLLIN) != nil {
+		closeFd(fd)
+		return -1
+	}
+	return fd
+}
+
 // reap handles every child that has exited. A main process stays a zombie until its end is
 // recorded: until then the zombie keeps the exit status and prevents the pid from being
 // reused.

@@ -165,15 +165,9 @@ func (s *shim) watchDeath(pid int) {
 	if _, known := s.nudges[pid]; known {
 		return
 	}
-	fd, err := unix.PidfdOpen(pid, 0)
-	if err != nil {
-		return
+	if fd := s.watchPid(pid, watchNudge); fd >= 0 {
+		s.nudges[pid] = fd
 	}
-	if s.watchFd(fd, watchNudge, nil, unix.EPOLLIN) != nil {
-		closeFd(fd)
-		return
-	}
-	s.nudges[pid] = fd
 }
 
 func (s *shim) nudged(fd int) {
