@@ -62,6 +62,7 @@ func (b *executor) adopt(ctx context.Context) {
 // meanwhile, one of the two exists.
 func (b *executor) mend(path string) (*journal.Journal, error) {
 	b.session.Doubt()
+	// Not safefile.Replace: package journal writes the file, and the old one is kept.
 	next, aside := path+".mended", path+".damaged"
 	for _, old := range []string{next, aside} {
 		if err := os.Remove(old); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -26,6 +26,8 @@ func WriteStopReason(dir task.Dir, owner User, reason string) error {
 		return fmt.Errorf("open the task's sandbox: %w", err)
 	}
 	defer root.Close()
+	// Not safefile.Replace: the sandbox is the user's, so every step goes through root, and the
+	// file needs its owner before it has its name.
 	const next = StopReason + ".new"
 	if err := root.Remove(next); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove %s of the sandbox: %w", next, err)

@@ -16,7 +16,8 @@ import (
 const Quarantined = "journal.quarantined"
 
 // replaceJournal replaces the journal, whatever is there, by one with these records.
-// The old one is kept under the name Quarantined.
+// The old one is kept under the name Quarantined. safefile.Replace cannot do this: the old
+// one may be a directory, and settleNames has to find it by name after a crash.
 func replaceJournal(c *Config, payloads [][]byte) error {
 	next := lastJournal(c)
 	if err := writeJournal(next, payloads); err != nil {

@@ -138,6 +138,8 @@ func (a *app) backupCommand(f *schedulerFlags) *cobra.Command {
 			if info, err := os.Stat(args[0]); err == nil && info.IsDir() {
 				return misuse(fmt.Errorf("write the backup: %s is a directory", task.Quote(args[0])))
 			}
+			// Not safefile.Replace: a backup is streamed, and may be interrupted. Under a fixed
+			// name the next one overwrites the leftover, where unique names would pile up.
 			to, err := os.OpenFile(args[0]+".part", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 			if err != nil {
 				return misuse(fmt.Errorf("write the backup: %w", err))

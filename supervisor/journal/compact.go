@@ -18,6 +18,7 @@ func (j *Journal) Compact(payloads ...[]byte) error {
 	if err != nil {
 		return err
 	}
+	// Not safefile.Replace: the new file needs its reserve before the rename, and stays open.
 	next := &Journal{path: j.path, sync: j.sync, reserve: j.reserve, cut: j.cut, crash: j.crash}
 	next.file, err = open(j.newPath(), os.O_RDWR|os.O_CREATE|os.O_EXCL)
 	if err != nil {
