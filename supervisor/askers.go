@@ -33,6 +33,9 @@ func (a *askers) commands() *command.Runner {
 	return a.runner
 }
 
+// cgroups returns the control groups that the targets run in, nil if there are none.
+func (a *askers) cgroups() *cgroup.Tree { return a.tree() }
+
 // close ends all commands.
 func (a *askers) close() error {
 	if a.runner == nil {

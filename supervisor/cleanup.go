@@ -103,7 +103,7 @@ func (c *cleanup) serve(ctx context.Context, acknowledged <-chan error, answer a
 				return fmt.Errorf("report the task's end: %w", err)
 			}
 			acknowledged = nil
-		case a := <-c.notifier.results:
+		case a := <-c.notifier.attempts():
 			c.notifier.done(a)
 			c.notifier.follow()
 		case <-c.notifier.timer():
@@ -120,11 +120,11 @@ func (c *cleanup) serve(ctx context.Context, acknowledged <-chan error, answer a
 					return err
 				}
 			}
-		case a := <-c.control.asks:
+		case a := <-c.control.requests():
 			if err := answer(ctx, a); err != nil {
 				return err
 			}
-		case s := <-c.upgrade.answers:
+		case s := <-c.upgrade.answered():
 			if err := c.upgrade.handOver(s); err != nil {
 				return err
 			}
@@ -140,7 +140,7 @@ func (c *cleanup) release(ctx context.Context) {
 	if err := container.Clear(string(c.Dir)); err != nil {
 		c.log("%v", err)
 	}
-	c.groups.vacate(ctx, c.shim.said.ShimPid)
+	c.groups.vacate(ctx, c.shim.greeting().ShimPid)
 	if err := sandbox.ReleaseDisk(c.Dir); err != nil {
 		c.log("%v", err)
 	}

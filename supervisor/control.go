@@ -100,6 +100,9 @@ func listen(dir task.Dir) (net.Listener, error) {
 	return listener, nil
 }
 
+// requests delivers the requests of users. Each waits for its answer.
+func (d *controlServer) requests() <-chan controlRequest { return d.asks }
+
 // close answers requests that still wait for the loop: nothing of them was recorded,
 // and the supervisor is ending. It returns when the server has stopped.
 func (d *controlServer) close() error {

@@ -96,6 +96,9 @@
 //	quarantined      a task that cannot be driven, only killed
 //	launched         task.json, and what follows from it alone, such as a run's spec
 //
+// Only a part changes its fields. The loop may read them; another part calls a method, except
+// that all read launched, and that quarantined embeds cleanup. TestSupervisorParts checks it.
+//
 // Deliberately absent: the rules (supervisor/machine), the files' formats
 // (supervisor/journal, supervisor/shim), any knowledge of Mesos, and recovery from a
 // panic: the shim starts the next supervisor.

@@ -98,7 +98,7 @@ func (e *evidenceBundles) caseOf(s subject, reason string) (evidence.Case, error
 	if known && run.Live() {
 		c.Pid, c.Start = run.Pid, uint64(run.Start)
 	}
-	if tree := e.askers.tree(); tree != nil {
+	if tree := e.askers.cgroups(); tree != nil {
 		place := tree.Place()
 		c.Place = &place
 	}

@@ -111,7 +111,7 @@ func (g *controlGroups) killed(k groupKill) []machine.Record {
 	var alive *cgroup.StillRunningError
 	switch {
 	case k.tallies != nil:
-		maps.Copy(g.oom.tallies, k.tallies)
+		g.oom.remember(k.tallies)
 	case k.err == nil:
 		delete(g.beingKilled, k.process)
 		for _, name := range k.leaves {

@@ -42,14 +42,10 @@ type controlGroups struct {
 func newControlGroups(t drivenTask, recordUndead func([]machine.Undead) error) *controlGroups {
 	g := &controlGroups{
 		drivenTask: t, recordUndead: recordUndead,
-		oom: oomWatch{
-			drivenTask: t, notified: make(map[cgroup.Group]bool), recheck: time.NewTimer(time.Hour), tallies: make(map[string]tally),
-		},
 		limited: make(map[string]bool), fresh: make(map[string]bool),
 		beingKilled: make(map[string]bool), kills: make(chan groupKill),
 	}
-	g.oom.recheck.Stop()
-	g.oom.killTask = func() { g.kill("") }
+	g.oom = newOOMWatch(t, func() { g.kill("") })
 	return g
 }
 
@@ -73,7 +69,10 @@ func (g *controlGroups) open(bootID string) {
 	g.lost = g.tree == nil
 }
 
-func (g *controlGroups) use(tree *cgroup.Tree) { g.tree, g.oom.tree = tree, tree }
+func (g *controlGroups) use(tree *cgroup.Tree) {
+	g.tree = tree
+	g.oom.use(tree)
+}
 
 // place returns where the groups are, nil if there are none.
 func (g *controlGroups) place() *cgroup.Place {
@@ -155,7 +154,7 @@ func (g *controlGroups) begun() bool {
 
 // close waits for the goroutines that kill groups or watch memory. until must be done.
 func (g *controlGroups) close() error {
-	g.oom.recheck.Stop()
+	g.oom.stopRecheck()
 	g.killing.Wait()
 	return g.oom.ended()
 }

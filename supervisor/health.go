@@ -96,7 +96,7 @@ func (h *healthChecks) question(a machine.Asked) watch.Question {
 // pressureOn returns the pressure on the control groups that a check's target depends
 // on: the leaf of its process, or with "" all groups of the task.
 func (h *healthChecks) pressureOn(process string) *pressure {
-	tree := h.askers.tree()
+	tree := h.askers.cgroups()
 	if tree == nil {
 		return &pressure{}
 	}

@@ -12,6 +12,11 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// noteInstalled notes whether program, dewar-container, is there, if the task needs it.
+func (l *launched) noteInstalled(program string) {
+	l.installed = l.Task.Isolation.Walled() && container.Available(program) == nil
+}
+
 // isolate changes the spec of a run so that it starts dewar-container, which executes the
 // original spec inside the task's isolation. The spec of a task without isolation stays
 // as it is. The run's directory must exist.

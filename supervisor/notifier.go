@@ -43,12 +43,12 @@ type attempted struct {
 // attemptPauses are the times between the attempts.
 var attemptPauses = []time.Duration{5 * time.Second, 30 * time.Second, 3 * time.Minute}
 
-func newNotifier(a *askers) *notifier {
-	n := &notifier{drivenTask: a.drivenTask, commands: a.commands, results: make(chan attempted)}
-	if a.machine == nil {
+func newNotifier(t drivenTask, a *askers) *notifier {
+	n := &notifier{drivenTask: t, commands: a.commands, results: make(chan attempted)}
+	if t.machine == nil {
 		return n
 	}
-	n.receivers = slices.Concat(receiversOfTask(a), receiversOfMachine(a.config.Notify))
+	n.receivers = slices.Concat(receiversOfTask(a), receiversOfMachine(t.config.Notify))
 	if len(n.receivers) > 0 {
 		n.load()
 	}
@@ -104,6 +104,9 @@ func (n *notifier) attempt(r *receiver, at machine.Instant) {
 		}
 	})
 }
+
+// attempts delivers the attempts that have ended. Each is to be passed to done.
+func (n *notifier) attempts() <-chan attempted { return n.results }
 
 // done takes in the result of an attempt.
 func (n *notifier) done(a attempted) {

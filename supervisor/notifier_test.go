@@ -58,7 +58,8 @@ func failedTask(t *testing.T, to task.Notify) *notifier {
 	dir := task.Dir(t.TempDir())
 	l := newLaunched(dir, task.Launch{ID: "t", Task: spec, BaseEnv: map[string]string{"BASH_ENV": "/tmp/x"}})
 	until, leave := context.WithCancel(context.Background())
-	n := newNotifier(&askers{drivenTask: drivenTask{&Config{Dir: dir, Notify: to, Log: t.Output()}, &l, m, until}})
+	driven := drivenTask{&Config{Dir: dir, Notify: to, Log: t.Output()}, &l, m, until}
+	n := newNotifier(driven, &askers{drivenTask: driven})
 	t.Cleanup(func() { leave(); n.running.Wait() })
 	return n
 }
@@ -90,7 +91,7 @@ func TestNotifyInVain(t *testing.T) {
 	if posts.Load() != 4 {
 		t.Errorf("it got %d", posts.Load())
 	}
-	again := newNotifier(&askers{drivenTask: n.drivenTask})
+	again := newNotifier(n.drivenTask, &askers{drivenTask: n.drivenTask})
 	again.follow()
 	if last := again.receivers[0]; last.busy || last.Done || last.Attempts != 4 {
 		t.Errorf("the next supervisor begins with %+v", last)

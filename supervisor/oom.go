@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -29,6 +30,22 @@ type oomWatch struct {
 	killedWithVictim map[task.RunID]*machine.OOM // runs that were killed along with an OOM victim, and whose end is not recorded
 	tallies          map[string]tally            // of leaves that were removed
 }
+
+func newOOMWatch(t drivenTask, killTask func()) oomWatch {
+	o := oomWatch{
+		drivenTask: t, killTask: killTask,
+		notified: make(map[cgroup.Group]bool), recheck: time.NewTimer(time.Hour), tallies: make(map[string]tally),
+	}
+	o.stopRecheck()
+	return o
+}
+
+func (o *oomWatch) use(tree *cgroup.Tree) { o.tree = tree }
+
+func (o *oomWatch) stopRecheck() { o.recheck.Stop() }
+
+// remember keeps the counts of leaves that are removed, by process.
+func (o *oomWatch) remember(counts map[string]tally) { maps.Copy(o.tallies, counts) }
 
 // tally is what the kernel has counted of OOMs in the leaf of a process and in the
 // task's whole group.

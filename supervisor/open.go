@@ -6,7 +6,6 @@ import (
 	"github.com/dewarhq/dewar/healthcheck"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
-	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
@@ -26,7 +25,7 @@ func (s *supervisor) open() error {
 		launch.Path, launch.Lang, launch.TZ = s.Path, s.Lang, s.TZ
 	}
 	s.launch = newLaunched(s.Dir, launch)
-	s.launch.secrets = cmp.Or(s.SecretsDir, SecretsDir)
+	s.launch.useSecrets(cmp.Or(s.SecretsDir, SecretsDir))
 	if s.journal, err = openJournal(&s.Config, &s.launch); err != nil {
 		return err
 	}
@@ -42,7 +41,7 @@ func (s *supervisor) equip() {
 	s.groups.open(s.boot)
 	s.upgrade = upgrade{drivenTask: t, shim: &s.shim, answers: make(chan successor, 1)}
 	s.askers = askers{drivenTask: t, tree: func() *cgroup.Tree { return s.groups.tree }}
-	s.notifier = newNotifier(&s.askers)
+	s.notifier = newNotifier(t, &s.askers)
 	s.cleanup = cleanup{Config: &s.Config, launch: &s.launch, shim: &s.shim, control: &s.control, upgrade: &s.upgrade, groups: s.groups, notifier: s.notifier}
 	s.disk = diskLimit{drivenTask: t}
 	s.starts = newStarts(t, s.journal, &s.shim, s.groups, &s.disk)
@@ -70,7 +69,7 @@ func (s *supervisor) furnish() error {
 		s.log("the sandbox is left as it is: %v", err)
 		return nil
 	}
-	s.launch.installed = s.launch.Task.Isolation.Walled() && container.Available(s.ContainerBinary) == nil
+	s.launch.noteInstalled(s.ContainerBinary)
 	shared := false
 	for _, p := range s.launch.processes {
 		shared = shared || p.User != "" && p.User != s.launch.User

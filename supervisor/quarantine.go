@@ -86,11 +86,11 @@ func (w *quarantined) drive(ctx context.Context, g client.Greeting) error {
 			if err := w.hear(event); err != nil {
 				return err
 			}
-		case a := <-w.control.asks:
+		case a := <-w.control.requests():
 			if err := w.answer(a); err != nil {
 				return err
 			}
-		case s := <-w.upgrade.answers:
+		case s := <-w.upgrade.answered():
 			if err := w.upgrade.handOver(s); err != nil {
 				return err
 			}
@@ -193,7 +193,7 @@ func (w *quarantined) stopAll() error {
 		return err
 	}
 	w.living = make(map[task.RunID]bool)
-	for _, r := range w.shim.said.Runs {
+	for _, r := range w.shim.greeting().Runs {
 		s, _, err := w.status(r.RunID)
 		if err != nil {
 			w.log("%s may already have got its TERM, and gets it now: %v", r.RunID, err)

@@ -56,7 +56,7 @@ func (s *supervisor) recorded(fact machine.Record) {
 		s.starts.linkLogs(f.RunID)
 	case machine.Ended:
 		s.hooks.close(f.RunID)
-		delete(s.starts.waiting, f.RunID)
+		s.starts.forget(f.RunID)
 		if f.Left == 0 {
 			s.shim.queue(client.Seen(f.RunID))
 		}

@@ -84,7 +84,7 @@ func newSupervisor(c Config) (*supervisor, error) {
 		Config:  c,
 		pending: make(map[task.RunID]bool),
 	}
-	s.shim.config, s.control.dir = &s.Config, c.Dir
+	s.shim, s.control = shimLink{config: &s.Config}, controlServer{dir: c.Dir}
 	s.until, s.leave = context.WithCancel(context.Background())
 	var err error
 	if s.boot, err = shim.BootID(); err != nil {

@@ -16,6 +16,9 @@ import (
 // directory for each role, with a file for each secret.
 const SecretsDir = "/etc/dewar/secrets"
 
+// useSecrets sets the directory of the secrets of all roles.
+func (l *launched) useSecrets(dir string) { l.secrets = dir }
+
 // addSecrets says in a spec where the secrets of a process are. Only the shim reads them, so
 // no value gets into a file of the task. The role is that of the task's job, or else the
 // task's user.

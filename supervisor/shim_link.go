@@ -110,6 +110,9 @@ func (l *shimLink) list() error {
 	})
 }
 
+// greeting returns what the shim has said last about itself and its runs.
+func (l *shimLink) greeting() client.Greeting { return l.said }
+
 // alive returns how many runs and left-over processes lived when the shim was last asked.
 func (l *shimLink) alive() int {
 	n := l.said.Strays

@@ -81,6 +81,9 @@ func (s *starts) writeSpec(id task.RunID) error {
 	return client.WriteSpec(s.config.Dir, id, spec)
 }
 
+// forget drops a run that has ended from those that wait to be started.
+func (s *starts) forget(id task.RunID) { delete(s.waiting, id) }
+
 // takeWaiting returns the live runs that had to wait. They do not wait any more.
 func (s *starts) takeWaiting() (ids []task.RunID) {
 	for _, id := range s.machine.Live() {

@@ -132,9 +132,9 @@ func (s *supervisor) wait(ctx context.Context) error {
 			return s.shim.gone()
 		}
 		s.hear(event)
-	case a := <-s.control.asks:
+	case a := <-s.control.requests():
 		return s.answer(ctx, a)
-	case next := <-s.upgrade.answers:
+	case next := <-s.upgrade.answered():
 		return s.upgrade.handOver(next)
 	case k := <-s.Callbacks.Kills:
 		s.kills = append(s.kills, k)
@@ -148,7 +148,7 @@ func (s *supervisor) wait(ctx context.Context) error {
 		if s.hooks.done(r) {
 			s.facts = append(s.facts, r)
 		}
-	case a := <-s.notifier.results:
+	case a := <-s.notifier.attempts():
 		s.notifier.done(a)
 	case event, ok := <-s.groups.oom.events():
 		if ok {

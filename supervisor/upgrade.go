@@ -53,7 +53,7 @@ func (u *upgrade) ask(a controlRequest, phase machine.TaskState) {
 		a.answer <- answer{refused: http.StatusConflict, why: fmt.Errorf("the task is ending: it is %s", phase)}
 		return
 	}
-	protocol := u.shim.said.Version
+	protocol := u.shim.greeting().Version
 	u.running.Go(func() {
 		ctx, cancel := context.WithTimeout(u.until, successorWithin)
 		defer cancel()
@@ -64,6 +64,9 @@ func (u *upgrade) ask(a controlRequest, phase machine.TaskState) {
 		}
 	})
 }
+
+// answered delivers the results of ask. Each is to be passed to handOver.
+func (u *upgrade) answered() <-chan successor { return u.answers }
 
 // handOver leaves the task to the installed program, if that can take it over. The error
 // is then ErrReplaced.
