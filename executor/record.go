@@ -61,7 +61,7 @@ func (b *executor) adopt(ctx context.Context) {
 // mend replaces a damaged file by a new one, and keeps the damaged one. If the process is killed
 // meanwhile, one of the two exists.
 func (b *executor) mend(path string) (*journal.Journal, error) {
-	b.session.Doubt()
+	b.session.ForgetLastStatus()
 	// Not safefile.Replace: package journal writes the file, and the old one is kept.
 	next, aside := path+".mended", path+".damaged"
 	for _, old := range []string{next, aside} {

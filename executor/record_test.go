@@ -49,7 +49,7 @@ func TestCompaction(t *testing.T) {
 		}
 		largest = max(largest, b.journal.Size())
 	}
-	if told := b.session.State().Told; told < 5000 || largest > growth+10<<10 {
+	if told := b.session.State().Reported; told < 5000 || largest > growth+10<<10 {
 		t.Errorf("after %d updates the file had up to %d bytes", told, largest)
 	}
 	again := reader(t, dir)

@@ -61,6 +61,6 @@ func TestMakeGivesAwayWhatWasFetched(t *testing.T) {
 		t.Errorf("in the sandbox and not the user's (-want +got):\n%s", diff)
 	}
 	if info, err := os.Stat(secret); err != nil || info.Sys().(*syscall.Stat_t).Uid != 0 {
-		t.Errorf("what a link led to is somebody else's now: %v, %v", info, err)
+		t.Errorf("what a link led to is another user's now: %v, %v", info, err)
 	}
 }

@@ -29,7 +29,7 @@ func TestLogEnd(t *testing.T) {
 		t.Errorf("a file: %d bytes, %v", len(got), err)
 	}
 	if got, err := LogEnd(dir, id, "stderr", os.Geteuid()+1, 4096); err == nil {
-		t.Errorf("somebody else's file was read: %q", got)
+		t.Errorf("another user's file was read: %q", got)
 	}
 	for name, plant := range map[string]func() error{
 		"a link":            func() error { return os.Symlink(secret, path) },

@@ -21,9 +21,9 @@ import (
 	"github.com/dewarhq/dewar/test/soak"
 )
 
-// TestCommandBehindWalls: a check sees what the isolated process sees, and runs in a
+// TestCommandInIsolation: a check sees what the isolated process sees, and runs in a
 // control group of its own.
-func TestCommandBehindWalls(t *testing.T) {
+func TestCommandInIsolation(t *testing.T) {
 	spec := tasks(sh("web", "echo here > /tmp/mark; echo up > up; exec sleep 1000"))
 	spec.User = "nobody"
 	w := newIsolatedWorld(t, func(i *task.Isolation) {
@@ -220,9 +220,9 @@ func (w *world) verdict(process string) (v judge.Verdict) {
 	return v
 }
 
-// TestTaskCheckBehindWalls: the task's own check is asked inside the isolation of
+// TestTaskCheckInIsolation: the task's own check is asked inside the isolation of
 // whichever run lives.
-func TestTaskCheckBehindWalls(t *testing.T) {
+func TestTaskCheckInIsolation(t *testing.T) {
 	web := sh("web", "echo up > up; exec sleep 1000")
 	spec := tasks(web)
 	spec.User = "nobody"

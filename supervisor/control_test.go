@@ -12,7 +12,7 @@ import (
 
 // A client that waits for the loop when the supervisor ends gets an error, and can ask
 // the next supervisor.
-func TestDoorClosesWithAWord(t *testing.T) {
+func TestControlServerClosesWithAWord(t *testing.T) {
 	dir := task.Dir(t.TempDir())
 	d := controlServer{dir: dir}
 	if err := d.open(t.Context()); err != nil {
@@ -34,7 +34,7 @@ func TestDoorClosesWithAWord(t *testing.T) {
 
 // If the loop has answered, the client gets that answer, even if the supervisor ends
 // then.
-func TestDoorTellsTheLastAnswer(t *testing.T) {
+func TestControlServerTellsTheLastAnswer(t *testing.T) {
 	for range 20 {
 		dir := task.Dir(t.TempDir())
 		d := controlServer{dir: dir}
@@ -54,7 +54,7 @@ func TestDoorTellsTheLastAnswer(t *testing.T) {
 }
 
 // A client that connects and sends nothing does not delay the end of the supervisor.
-func TestDoorDoesNotWaitForTheSilent(t *testing.T) {
+func TestControlServerDoesNotWaitForTheSilent(t *testing.T) {
 	dir := task.Dir(t.TempDir())
 	d := controlServer{dir: dir}
 	if err := d.open(t.Context()); err != nil {

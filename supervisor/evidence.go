@@ -113,7 +113,7 @@ func (e *evidenceBundles) gatherAfter(fact machine.Record) {
 		}
 	}
 	switch f := fact.(type) {
-	case machine.Thinned:
+	case machine.OOMKilled:
 		once(subject{f.RunID, evidence.OOM}, "it is running, and a process of it was killed: "+f.OOM.String())
 	case machine.Ended:
 		if f.OOM != nil && f.OOM.Kills > 0 {

@@ -295,7 +295,7 @@ func TestEvidenceOfSnare(t *testing.T) {
 	fs.Asked(t)
 	w.write(w.sandbox("go"), "")
 	pid := w.last("a").Pid
-	w.until("somebody waits for the memory's lock", func() bool { return isSnare(pid) })
+	w.until("a process waits for the memory's lock", func() bool { return isSnare(pid) })
 	w.ask(control.PathKill, `{"grace":"30s"}`, 200)
 	w.untilGathered("a", "stop-timeout")
 	if took := w.gatheredAfter("a"); took < 2*time.Second || took > 10*time.Second {

@@ -41,14 +41,14 @@ func (s *supervisor) applyStatus(id task.RunID, status shim.Status) {
 		s.relist = true // the queued records may be older than this status
 	case !known:
 	case run.Live():
-		s.believeLive(id, run, status)
+		s.applyLiveStatus(id, run, status)
 	case run.Left > 0 && status.Left == 0 && s.groups.empty(id.Process):
 		s.fact(id, machine.Emptied{RunID: id})
 	}
 }
 
-// believeLive is applyStatus for a run that still lives as far as the machine knows.
-func (s *supervisor) believeLive(id task.RunID, run machine.Run, status shim.Status) {
+// applyLiveStatus is applyStatus for a run that still lives as far as the machine knows.
+func (s *supervisor) applyLiveStatus(id task.RunID, run machine.Run, status shim.Status) {
 	if run.State == machine.Forked && status.StartedBoot != 0 {
 		at := machine.Instant{Boot: status.StartedBoot, Wall: status.StartedWall}
 		s.fact(id, machine.Started{RunID: id, Pid: status.Pid, Start: int64(status.Start), At: at})
@@ -61,7 +61,7 @@ func (s *supervisor) believeLive(id task.RunID, run machine.Run, status shim.Sta
 	}
 	if status.State == shim.Ended {
 		e := s.exit(id, status)
-		s.thinned(s.groups.oom.explain(&e, &status))
+		s.oomKilled(s.groups.oom.explain(&e, &status))
 		if e.Left == 0 {
 			e.Left = s.groups.lingering(id.Process)
 		}
@@ -133,7 +133,7 @@ func (c *Config) status(id task.RunID) (s shim.Status, found bool, err error) {
 }
 
 // thinned queues the records of runs that have lost a process to an OOM kill.
-func (s *supervisor) thinned(runs []machine.Thinned) {
+func (s *supervisor) oomKilled(runs []machine.OOMKilled) {
 	for _, r := range runs {
 		s.fact(r.RunID, r)
 	}

@@ -18,7 +18,7 @@ done
 `
 
 // Whatever a run has done to its leaf, the next run can start.
-func TestGroupsSpoilt(t *testing.T) {
+func TestGroupsDamaged(t *testing.T) {
 	needGroups(t)
 	for name, c := range map[string]struct {
 		spoil       string

@@ -100,7 +100,7 @@ func withWord(word string) (found []string) {
 	return found
 }
 
-func TestWalls(t *testing.T) {
+func TestIsolation(t *testing.T) {
 	spec := tasks(sh("web", `{ [ $$ -lt 50 ] && echo $(hostname) $(id -un) $(umask) $(ulimit -n) $DEWAR_PROCESS $HELPER; ls -A /root; touch /usr/x || touch up; } > said 2>&1; echo here > /tmp/mark; echo here > /dev/shm/mark; echo out; echo err >&2; exit 3`))
 	spec.User = "nobody"
 	w := newIsolatedWorld(t, func(i *task.Isolation) {
@@ -148,7 +148,7 @@ func busyboxRoot(t *testing.T, add string) (root string) {
 	return root
 }
 
-func TestWallsOfARootFileSystem(t *testing.T) {
+func TestIsolationOfARootFileSystem(t *testing.T) {
 	root := busyboxRoot(t, "tar -C $0 -cf $0.tar .")
 	p := sh("web", "")
 	p.Argv = []string{"/bin/sh", "-c", `busybox ls / > said; busybox ls /bin >> said; exit 4`}
@@ -169,7 +169,7 @@ func TestWallsOfARootFileSystem(t *testing.T) {
 }
 
 // A run with isolation ends as its command does, unless there is no such command.
-func TestWallsEnd(t *testing.T) {
+func TestIsolationEnd(t *testing.T) {
 	for name, isolation := range map[string]func(*task.Isolation){"init": private, "no init": host} {
 		t.Run(name, func(t *testing.T) {
 			none := sh("none", "")
@@ -190,7 +190,7 @@ func TestWallsEnd(t *testing.T) {
 }
 
 // A stop signal reaches the command, and only once.
-func TestWallsKill(t *testing.T) {
+func TestIsolationKill(t *testing.T) {
 	for name, isolation := range map[string]func(*task.Isolation){"init": private, "no init": host} {
 		for _, to := range []task.StopTo{task.StopGroup, task.StopMain} {
 			t.Run(name+", "+string(to), func(t *testing.T) {
@@ -211,7 +211,7 @@ func TestWallsKill(t *testing.T) {
 
 // A stop is one signal and one deadline for all processes of a run, even if the shell
 // around a server ends at once, or only the shell gets the signal.
-func TestWallsStopIsForAll(t *testing.T) {
+func TestIsolationStopIsForAll(t *testing.T) {
 	const server = `sh -c 'trap "echo asked >> told; sleep 2; echo saved >> told; exit" TERM; touch up; while :; do sleep 0.01; done'`
 	for name, isolation := range map[string]func(*task.Isolation){"init": private, "no init": host} {
 		for to, script := range map[task.StopTo]string{task.StopGroup: server + "; echo over", task.StopMain: server + " & wait"} {
@@ -232,7 +232,7 @@ func TestWallsStopIsForAll(t *testing.T) {
 }
 
 // If a run ends while no supervisor lives, the next one records how.
-func TestWallsWithoutABrain(t *testing.T) {
+func TestIsolationWithoutABrain(t *testing.T) {
 	failing := filepath.Join(t.TempDir(), "failing")
 	w := newIsolatedWorld(t, private, tasks(sh("web", "until [ -e go ]; do sleep 0.01; done; exit 7")), "PANIC="+failing)
 	w.start()
@@ -245,7 +245,7 @@ func TestWallsWithoutABrain(t *testing.T) {
 }
 
 // If the supervisor dies at any point of a run with isolation, the result is the same.
-func TestWallsBrainDiesAtEveryPoint(t *testing.T) {
+func TestIsolationBrainDiesAtEveryPoint(t *testing.T) {
 	none := sh("none", "")
 	none.Argv = []string{"nonesuch"}
 	spec := tasks(sh("web", "echo x >> ran; exit 7"), none)
@@ -272,7 +272,7 @@ func TestWallsBrainDiesAtEveryPoint(t *testing.T) {
 }
 
 // If the shim dies, the run ends with it, and nothing of the run is left.
-func TestWallsWithoutAShim(t *testing.T) {
+func TestIsolationWithoutAShim(t *testing.T) {
 	word := "14142.1" + strconv.Itoa(os.Getpid())
 	p := sh("web", "echo x > /dev/shm/x; setsid sleep "+word+" & (env -i setsid sleep "+word+" &); touch up; exec sleep "+word)
 	w := newIsolatedWorld(t, func(i *task.Isolation) { i.PID, i.Shm, i.Tmp = task.Private, task.Private, task.Private }, tasks(p))
@@ -292,7 +292,7 @@ func TestWallsWithoutAShim(t *testing.T) {
 	w.nothingLeft(word)
 }
 
-func TestWallsOutOfMemory(t *testing.T) {
+func TestIsolationOutOfMemory(t *testing.T) {
 	needGroups(t, "memory")
 	const limit = 64 << 20
 	p := sh("web", hog)
@@ -309,14 +309,14 @@ func TestWallsOutOfMemory(t *testing.T) {
 
 // A task whose files are damaged leaves no more behind than any other task, also if the
 // supervisor dies while it ends the task.
-func TestWallsOfATaskInQuarantine(t *testing.T) {
-	wallsInQuarantine(t, 0, task.Dir.TaskJSON)
+func TestIsolationOfATaskInQuarantine(t *testing.T) {
+	isolationInQuarantine(t, 0, task.Dir.TaskJSON)
 	for point := range 9 {
-		wallsInQuarantine(t, point, task.Dir.Journal)
+		isolationInQuarantine(t, point, task.Dir.Journal)
 	}
 }
 
-func wallsInQuarantine(t *testing.T, point int, file func(task.Dir) string) {
+func isolationInQuarantine(t *testing.T, point int, file func(task.Dir) string) {
 	crashed := filepath.Join(t.TempDir(), "crashed")
 	w := newIsolatedWorld(t, func(i *task.Isolation) { i.PID, i.Shm = task.Private, task.Private },
 		tasks(sh("web", "echo x > /dev/shm/x; touch up; exec sleep 1000")), "CRASH_AT="+strconv.Itoa(point), "CRASHED="+crashed)

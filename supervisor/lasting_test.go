@@ -60,7 +60,7 @@ func TestGroupsLimitsLast(t *testing.T) {
 	w.until("a can fork no more", func() bool { return strings.Contains(w.text(".logs/a/0/stderr"), "fork") })
 	w.holdsTo("a", want)
 	w.remove(away)
-	if r := w.thinned("b", 1); r.OOM.Limit != machine.LevelTask || r.OOM.Bytes != 48<<20 {
+	if r := w.oomKilled("b", 1); r.OOM.Limit != machine.LevelTask || r.OOM.Bytes != 48<<20 {
 		t.Errorf("%+v", r)
 	}
 	w.holdsTo("a", want)

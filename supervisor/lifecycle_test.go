@@ -54,7 +54,7 @@ func server(t testing.TB, manner string, wait task.Duration) (spec task.Task, ad
 // untilServes waits until a program listens there.
 func (w *world) untilServes(addr string) {
 	w.Helper()
-	w.until("somebody listens at "+addr, func() bool {
+	w.until("a process listens at "+addr, func() bool {
 		c, err := net.Dial("tcp", addr)
 		if err != nil {
 			return false
@@ -248,8 +248,8 @@ func (w *world) lateCalls() (late []machine.Step) {
 // The supervisor is killed at any point of the steps before a stop. Each call and the
 // pre_stop are still done, perhaps twice, and in their order. The waits do not begin
 // again, and the signal is sent once.
-func TestBrainDiesAtFarewell(t *testing.T) {
-	farewell := func(t *testing.T, wait time.Duration, env ...string) *world {
+func TestBrainDiesAtHooks(t *testing.T) {
+	lifecycleCalls := func(t *testing.T, wait time.Duration, env ...string) *world {
 		spec, addr := server(t, "ok", task.Duration(wait))
 		spec.Processes[0].PreStop = &task.PreStop{Cmdline: "echo bye >> told", Timeout: task.Duration(20 * time.Second)} // all fits into a kill's minute
 		w := newWorld(t, spec, env...)
@@ -265,7 +265,7 @@ func TestBrainDiesAtFarewell(t *testing.T) {
 			switch e.Record.(type) {
 			case machine.Calling:
 				calls++
-			case machine.Called, machine.PreStopping, machine.PreStopped, machine.Stopping, machine.Parted:
+			case machine.Called, machine.PreStopping, machine.PreStopped, machine.Stopping, machine.HooksDone:
 				others++
 			}
 		}
@@ -278,7 +278,7 @@ func TestBrainDiesAtFarewell(t *testing.T) {
 		return w
 	}
 	points := filepath.Join(t.TempDir(), "points")
-	w := farewell(t, 1500*time.Millisecond, "POINTS="+points)
+	w := lifecycleCalls(t, 1500*time.Millisecond, "POINTS="+points)
 	if diff := cmp.Diff("POST /quit\nPOST /abort\nbye\n"+killed, w.text("told")); diff != "" {
 		t.Fatalf("it was told (-want +got):\n%s", diff)
 	}
@@ -291,7 +291,7 @@ func TestBrainDiesAtFarewell(t *testing.T) {
 	for point := 1; point <= len(counted) && !t.Failed(); point += step {
 		t.Run(strconv.Itoa(point), func(t *testing.T) {
 			t.Parallel()
-			w := farewell(t, 300*time.Millisecond, "CRASH_AT="+strconv.Itoa(point), "CRASHED="+filepath.Join(t.TempDir(), "crashed"))
+			w := lifecycleCalls(t, 300*time.Millisecond, "CRASH_AT="+strconv.Itoa(point), "CRASHED="+filepath.Join(t.TempDir(), "crashed"))
 			told := w.text("told")
 			for _, line := range []string{"POST /quit\n", "POST /abort\n", "bye\n"} {
 				told = strings.Replace(told, line+line, line, 1)

@@ -138,15 +138,15 @@ func (o *oomWatch) outOfMemory(id task.RunID) *machine.OOM {
 // explain handles the OOM kills of a run that has ended. If they are the cause of the
 // end, they become part of its record, and the rest of the task is killed if it is to
 // share them. If not, they are an earlier event of the run, which thinned has.
-func (o *oomWatch) explain(e *machine.Exit, s *shim.Status) (thinned []machine.Thinned) {
+func (o *oomWatch) explain(e *machine.Exit, s *shim.Status) (oomKilled []machine.OOMKilled) {
 	if o.mayStarve(e.RunID, s) {
-		thinned = o.blame(e)
+		oomKilled = o.blame(e)
 	}
 	delete(o.killedWithVictim, e.RunID)
-	return thinned
+	return oomKilled
 }
 
-func (o *oomWatch) blame(e *machine.Exit) (thinned []machine.Thinned) {
+func (o *oomWatch) blame(e *machine.Exit) (oomKilled []machine.OOMKilled) {
 	oom := o.outOfMemory(e.RunID)
 	switch {
 	case oom == nil:
@@ -173,19 +173,19 @@ func (o *oomWatch) isCause(oom *machine.OOM, e *machine.Exit) bool {
 		return false
 	}
 	run, _ := o.machine.Run(e.RunID)
-	if run.Thinned == nil || oom.Kills > run.Thinned.Kills {
+	if run.OOMKilled == nil || oom.Kills > run.OOMKilled.Kills {
 		return true
 	}
-	return e.At.Boot-run.Thinned.At.Boot < aWhile && !slices.Contains(e.Signals, killNumber)
+	return e.At.Boot-run.OOMKilled.At.Boot < aWhile && !slices.Contains(e.Signals, killNumber)
 }
 
 const killNumber = int(syscall.SIGKILL)
 
 // unlessKnown returns the record that a live run has lost a process to an OOM kill. There
 // is none if that is known.
-func (o *oomWatch) unlessKnown(id task.RunID, oom *machine.OOM) []machine.Thinned {
-	if run, known := o.machine.Run(id); known && run.Live() && (run.Thinned == nil || oom.Kills > run.Thinned.Kills) {
-		return []machine.Thinned{{RunID: id, OOM: *oom}}
+func (o *oomWatch) unlessKnown(id task.RunID, oom *machine.OOM) []machine.OOMKilled {
+	if run, known := o.machine.Run(id); known && run.Live() && (run.OOMKilled == nil || oom.Kills > run.OOMKilled.Kills) {
+		return []machine.OOMKilled{{RunID: id, OOM: *oom}}
 	}
 	return nil
 }
@@ -265,7 +265,7 @@ func (o *oomWatch) heed(g cgroup.Group) {
 }
 
 // lookAgain is the second look.
-func (o *oomWatch) lookAgain() []machine.Thinned {
+func (o *oomWatch) lookAgain() []machine.OOMKilled {
 	notified := o.notified
 	o.notified = make(map[cgroup.Group]bool)
 	return o.victims(func(process string) bool { return notified[o.tree.Process(process)] })
@@ -275,7 +275,7 @@ func (o *oomWatch) lookAgain() []machine.Thinned {
 // all. If the whole task is to die with a victim, it has the task killed. Otherwise it
 // returns the records of the runs that have lost a process, and go on. If the victim is
 // the main process of its run, there is none: the record of the run's end will say it.
-func (o *oomWatch) victims(of func(process string) bool) (thinned []machine.Thinned) {
+func (o *oomWatch) victims(of func(process string) bool) (oomKilled []machine.OOMKilled) {
 	if o.watcher == nil {
 		return nil
 	}
@@ -288,14 +288,14 @@ func (o *oomWatch) victims(of func(process string) bool) (thinned []machine.Thin
 		case oom == nil:
 		case o.launch.sharesOOM():
 			o.killWithVictim(id)
-			return thinned
+			return oomKilled
 		default:
 			if run, _ := o.machine.Run(id); !isDoomed(run.Pid) {
-				thinned = append(thinned, o.unlessKnown(id, oom)...)
+				oomKilled = append(oomKilled, o.unlessKnown(id, oom)...)
 			}
 		}
 	}
-	return thinned
+	return oomKilled
 }
 
 // isDoomed reports whether a process is dead, or has a pending SIGKILL.

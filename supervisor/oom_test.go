@@ -61,10 +61,10 @@ func (w *world) remove(path string) {
 }
 
 // thinned waits until it is recorded that so many processes of a live run were killed.
-func (w *world) thinned(process string, kills int) (r machine.Thinned) {
+func (w *world) oomKilled(process string, kills int) (r machine.OOMKilled) {
 	w.Helper()
 	w.untilRecord(fmt.Sprintf("of %s %d are said to have been killed", process, kills), func(record machine.Record) (is bool) {
-		r, is = record.(machine.Thinned)
+		r, is = record.(machine.OOMKilled)
 		return is && r.Process == process && r.OOM.Kills >= kills
 	})
 	return r
@@ -90,7 +90,7 @@ func TestGroupsOutOfMemoryOfAChild(t *testing.T) {
 			w.start()
 			w.untilStarted("a")
 			w.write(w.sandbox("go"), "")
-			r := w.thinned("a", 1)
+			r := w.oomKilled("a", 1)
 			if r.OOM.Limit != level || r.OOM.Bytes != limit || r.OOM.Kills != 1 {
 				t.Errorf("%+v", r)
 			}
@@ -102,7 +102,7 @@ func TestGroupsOutOfMemoryOfAChild(t *testing.T) {
 			w.write(w.sandbox("go"), "")
 			w.until("the second child has died", func() bool { return fileExists(w.sandbox("died")) })
 			w.remove(away)
-			if r := w.thinned("a", 2); r.OOM.Kills != 2 {
+			if r := w.oomKilled("a", 2); r.OOM.Kills != 2 {
 				t.Errorf("%+v", r)
 			}
 			w.write(w.sandbox("over"), "")
@@ -129,8 +129,8 @@ func TestGroupsOutOfMemoryNotBlamed(t *testing.T) {
 	w.start()
 	w.untilStarted("a")
 	w.write(w.sandbox("go"), "")
-	r := w.thinned("a", 1)
-	at := w.state().Processes[0].Last().Thinned.At
+	r := w.oomKilled("a", 1)
+	at := w.state().Processes[0].Last().OOMKilled.At
 	w.until("a while has passed", func() bool { return now().Boot-at.Boot > int64(1500*time.Millisecond) })
 	if err := syscall.Kill(w.last("a").Pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)

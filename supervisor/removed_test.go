@@ -13,10 +13,10 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// TestWallsWhileDewarIsRemoved: when Dewar's package is removed, nothing of a task with
+// TestIsolationWhileDewarIsRemoved: when Dewar's package is removed, nothing of a task with
 // isolation fails. Runs wait until the package is there again, and checks are
 // inconclusive.
-func TestWallsWhileDewarIsRemoved(t *testing.T) {
+func TestIsolationWhileDewarIsRemoved(t *testing.T) {
 	program := filepath.Join(t.TempDir(), container.Program)
 	install := func() {
 		if err := os.Symlink(filepath.Join(programs, container.Program), program); err != nil {

@@ -66,7 +66,7 @@ func (s *supervisor) drive(ctx context.Context, g client.Greeting) error {
 		return err
 	}
 	s.facts = append(s.facts, s.groups.contain(ctx, g.ShimPid)...)
-	s.thinned(s.groups.oom.victims(nil)) // while no supervisor lived
+	s.oomKilled(s.groups.oom.victims(nil)) // while no supervisor lived
 	if err := s.openDisk(ctx); err != nil {
 		return err
 	}
@@ -157,7 +157,7 @@ func (s *supervisor) wait(ctx context.Context) error {
 			s.log("kills for lack of memory are detected only when a process ends: %v", err)
 		}
 	case <-s.groups.oom.recheck.C:
-		s.thinned(s.groups.oom.lookAgain())
+		s.oomKilled(s.groups.oom.lookAgain())
 	case <-s.checks.answered():
 		s.checks.collect()
 	case m := <-s.disk.measurements():

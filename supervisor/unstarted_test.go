@@ -13,7 +13,7 @@ import (
 	"github.com/dewarhq/dewar/test/needs"
 )
 
-func TestWallsThatCannotBeBuilt(t *testing.T) {
+func TestIsolationThatCannotBeBuilt(t *testing.T) {
 	for name, c := range map[string]struct {
 		isolation func(*task.Isolation)
 		env, want string
@@ -36,7 +36,7 @@ func TestWallsThatCannotBeBuilt(t *testing.T) {
 	}
 }
 
-func TestWallsOfAUser(t *testing.T) {
+func TestIsolationOfAUser(t *testing.T) {
 	needs.User(t)
 	iso := task.DefaultIsolation()
 	spec := tasks(sh("web", "touch ran"))
@@ -63,13 +63,13 @@ func builder(t *testing.T, script string) (env string) {
 
 // If dewar-container ends before the isolation is complete, the run could not be
 // started, however the program ended.
-func TestWallsOfABuilderThatEnds(t *testing.T) {
+func TestIsolationOfABuilderThatEnds(t *testing.T) {
 	const nothing = "web/0 FAILED -1 0 set up the isolation of web/0: dewar-container ended before it was done"
 	for name, c := range map[string]struct{ script, want string }{
 		"exit 0":       {shell + "exit 0", nothing},
 		"exit 100":     {shell + "exit 100", nothing},
 		"killed":       {shell + "kill -KILL $$", nothing},
-		"its sentence": {shell + `echo "build the walls: no" > "$2/unstarted"; exit 111`, "web/0 FAILED -1 0 build the walls: no"},
+		"its sentence": {shell + `echo "isolate: no" > "$2/unstarted"; exit 111`, "web/0 FAILED -1 0 build the walls: no"},
 		"no sentence":  {shell + `: > "$2/unstarted"`, "web/0 FAILED -1 0 set up the isolation of web/0: nothing says what went wrong"},
 		"not executed": {"#!/nonexistent", `web/0 FAILED -1 0 execute "`},
 	} {
@@ -84,7 +84,7 @@ func TestWallsOfABuilderThatEnds(t *testing.T) {
 }
 
 // A run that is told to stop while its isolation is set up has not failed.
-func TestWallsKilledWhileBuilding(t *testing.T) {
+func TestIsolationKilledWhileBuilding(t *testing.T) {
 	w := newIsolatedWorld(t, host, tasks(sh("web", "true")), builder(t, shell+"touch up; exec sleep 1000"))
 	w.start()
 	w.until("it is up", func() bool { return fileExists(w.sandbox("up")) })
@@ -95,14 +95,14 @@ func TestWallsKilledWhileBuilding(t *testing.T) {
 }
 
 // A later supervisor finds the reason, too.
-func TestWallsUnstartedWithoutABrain(t *testing.T) {
+func TestIsolationUnstartedWithoutABrain(t *testing.T) {
 	failing := filepath.Join(t.TempDir(), "failing")
 	w := newIsolatedWorld(t, host, tasks(sh("web", "true")), "PANIC="+failing,
-		builder(t, shell+`until [ -e go ]; do sleep 0.01; done; echo "no walls" > "$2/unstarted"; exit 3`))
+		builder(t, shell+`until [ -e go ]; do sleep 0.01; done; echo "no isolation" > "$2/unstarted"; exit 3`))
 	w.start()
 	w.untilStarted("web")
 	w.endWithoutBrain(failing, "web")
-	if got := ends(w.finished()); len(got) != 1 || got[0] != "web/0 FAILED -1 0 no walls" {
+	if got := ends(w.finished()); len(got) != 1 || got[0] != "web/0 FAILED -1 0 no isolation" {
 		t.Errorf("%q", got)
 	}
 }
@@ -124,7 +124,7 @@ func (w *world) endWithoutBrain(failing, process string) {
 
 // Under a limit that is too low to set up the isolation, the run could not be started.
 // The numbers are those of docs/writing-tasks.md.
-func TestWallsUnderATightLimit(t *testing.T) {
+func TestIsolationUnderATightLimit(t *testing.T) {
 	needGroups(t, "pids")
 	p := sh("web", "exit 3")
 	p.Resources = &task.Resources{Pids: 3}

@@ -47,10 +47,10 @@ func TestUpgrade(t *testing.T) {
 
 func TestNoUpgrade(t *testing.T) {
 	for name, c := range map[string]struct {
-		heir string
-		hurt func(task.Dir)
-		want int
-		says string
+		nextSupervisor string
+		hurt           func(task.Dir)
+		want           int
+		says           string
 	}{
 		"the same program":      {"", nil, 200, `{"from":"test"}`},
 		"one that cannot":       {"!it is too old", nil, 409, "it is too old"},
@@ -59,7 +59,7 @@ func TestNoUpgrade(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, tasks(sh("web", "exec sleep 1000")), "HEIR="+c.heir)
+			w := newWorld(t, tasks(sh("web", "exec sleep 1000")), "HEIR="+c.nextSupervisor)
 			w.start()
 			w.untilStarted("web")
 			if c.hurt != nil {

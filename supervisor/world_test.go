@@ -183,7 +183,7 @@ func (w *world) kill(pid int) {
 func (w *world) holder(lock string) int {
 	w.Helper()
 	pid := 0
-	w.until("somebody holds "+filepath.Base(lock), func() bool {
+	w.until("a process holds "+filepath.Base(lock), func() bool {
 		var err error
 		pid, err = shim.Holder(lock)
 		return err == nil && pid != 0

@@ -114,7 +114,7 @@ func TestIsolation(t *testing.T) {
 		t.Error(diff)
 	}
 	if none.Walled() || !given.Walled() {
-		t.Error("walls are there if they are asked for")
+		t.Error("isolation is there if it is asked for")
 	}
 	if !slices.Equal(given.CapabilitiesOf(true), DefaultCapabilities) || given.CapabilitiesOf(false) != nil {
 		t.Error("without a list root has the default capabilities, and nobody else has any")

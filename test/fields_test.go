@@ -158,7 +158,7 @@ func TestFieldsOfDevices(t *testing.T) {
 	h.run(0, "devices", "fields/devices.yaml")
 }
 
-func TestFieldsOfWalls(t *testing.T) {
+func TestFieldsOfIsolation(t *testing.T) {
 	needs.Root(t)
 	needs.File(t, programs.Path(t, "dewar-container"))
 	h := newHome(t)

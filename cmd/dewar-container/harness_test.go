@@ -43,7 +43,7 @@ type world struct {
 func newWorld(t *testing.T) *world {
 	t.Helper()
 	needs.Root(t)
-	dir, err := os.MkdirTemp("", "dewar-walls-")
+	dir, err := os.MkdirTemp("", "dewar-isolation-")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -216,7 +216,7 @@ func TestSysIsReadOnly(t *testing.T) {
 	w.sees(isolation(nil), 0, `for place in /sys /sys/fs/cgroup /sys/kernel /sys/kernel/mm; do test -w $place || echo shut; done`, "shut\nshut\nshut\nshut")
 }
 
-func TestWallsThatCannotBeMade(t *testing.T) {
+func TestIsolationThatCannotBeMade(t *testing.T) {
 	w := newWorld(t)
 	planted := w.dir + "/sandbox/link"
 	w.must(os.Symlink("/etc", planted))

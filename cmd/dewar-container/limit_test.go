@@ -34,7 +34,7 @@ func TestTightGroups(t *testing.T) {
 		} else if _, err := os.Stat(base + "/cgroup.procs"); err != nil {
 			t.Skip(needs.Prefix + "the control group controller " + controller)
 		}
-		group := base + "/dewar-walls-" + controller + strings.ReplaceAll(w.dir, "/", "-")
+		group := base + "/dewar-isolation-" + controller + strings.ReplaceAll(w.dir, "/", "-")
 		w.must(os.Mkdir(group, 0o755))
 		t.Cleanup(func() {
 			w.shell("until rmdir " + group + " 2>/dev/null || ! test -e " + group + "; do sleep 0.05; done")

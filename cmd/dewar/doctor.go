@@ -43,7 +43,7 @@ Exit status: 1 if a task could not be started, or not be contained, here.`,
 func (a *app) ownPrograms() doctor.Programs {
 	p, err := a.programs()
 	out := doctor.Programs{Shim: p.Shim, Brain: p.Brain, Container: a.containerProgram(), Err: err}
-	out.WallsErr = container.Available(out.Container)
+	out.IsolationErr = container.Available(out.Container)
 	return out
 }
 

@@ -21,13 +21,13 @@ import (
 type printed map[string]bool
 
 var (
-	somebody = regexp.MustCompile(`uid \d+ \([^)]*\)|killed by \w+:`)
-	numbers  = regexp.MustCompile(`\d[0-9.:hmnsµ-]*`)
+	anyUser = regexp.MustCompile(`uid \d+ \([^)]*\)|killed by \w+:`)
+	numbers = regexp.MustCompile(`\d[0-9.:hmnsµ-]*`)
 )
 
 // like returns a line without user names, numbers and the width of columns.
 func like(line string) string {
-	line = numbers.ReplaceAllString(somebody.ReplaceAllString(line, "somebody"), "0")
+	line = numbers.ReplaceAllString(anyUser.ReplaceAllString(line, "somebody"), "0")
 	return strings.Join(strings.Fields(line), " ")
 }
 

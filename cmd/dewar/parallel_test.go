@@ -18,10 +18,10 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// TestTasksAreDrivenAbreast uses shims that end at once, so that waiting for each task
+// TestTasksAreDrivenInParallel uses shims that end at once, so that waiting for each task
 // takes long and fails. All shims are started before the first wait ends only if the
 // tasks are handled in parallel.
-func TestTasksAreDrivenAbreast(t *testing.T) {
+func TestTasksAreDrivenInParallel(t *testing.T) {
 	for verb, drive := range map[string]func(*app, context.Context, []task.Dir) error{
 		"resume": func(a *app, ctx context.Context, dirs []task.Dir) error {
 			return a.resumeAll(ctx, dirs, patience, false)
@@ -93,7 +93,7 @@ func orphans(t *testing.T, ids ...string) (dirs []task.Dir) {
 	return dirs
 }
 
-func TestAbreast(t *testing.T) {
+func TestParallel(t *testing.T) {
 	var now, most atomic.Int32
 	errs := inParallel(5*width, func(i int) error {
 		defer now.Add(-1)

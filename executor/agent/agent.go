@@ -42,7 +42,7 @@ type Conn struct {
 // Open makes a Conn, and sends nothing to the agent yet. An error means that the configuration is
 // wrong.
 func Open(c Config) (*Conn, error) {
-	d, err := newDoor(c)
+	d, err := newEndpoint(c)
 	if err != nil {
 		return nil, err
 	}

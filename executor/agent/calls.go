@@ -10,7 +10,7 @@ import (
 
 // serve makes calls, one after the other, on a connection that it keeps open.
 func (d *transport) serve(ctx context.Context, calls <-chan *executor.Call, reports chan<- report) {
-	caller := mesosapi.Caller{Door: &d.at}
+	caller := mesosapi.Caller{Endpoint: &d.at}
 	defer caller.Close()
 	for {
 		select {

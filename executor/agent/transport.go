@@ -24,7 +24,7 @@ type transport struct {
 	at mesosapi.Peer
 }
 
-func newDoor(c Config) (*transport, error) {
+func newEndpoint(c Config) (*transport, error) {
 	if err := c.check(); err != nil {
 		return nil, fmt.Errorf("find the Mesos agent: %w", err)
 	}

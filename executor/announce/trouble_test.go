@@ -240,7 +240,7 @@ func TestNotAllowed(t *testing.T) {
 	}
 	node := s.config.Root + "/www/prod/shop/" + s.await(1)[0]
 	if err := s.zk.Delete(node, -1); err != zk.ErrNoAuth {
-		t.Errorf("somebody else deletes our node: %v", err)
+		t.Errorf("another client deletes our node: %v", err)
 	}
 	if m.Set(false); len(s.await(0)) != 0 {
 		t.Error("we cannot delete our own node")

@@ -8,7 +8,7 @@
 //
 // # Updates
 //
-//	the task's status ─▶ changed? ─▶ time for it? ─▶ Told ─▶ sent ─▶ accepted ─▶ Acknowledged
+//	the task's status ─▶ changed? ─▶ time for it? ─▶ Reported ─▶ sent ─▶ accepted ─▶ Acknowledged
 //	                                                  └──── every SUBSCRIBE lists it ────┘
 //
 // The rules for updates:

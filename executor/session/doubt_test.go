@@ -14,7 +14,7 @@ func TestDoubtedTaskIsNotGivenUp(t *testing.T) {
 	}
 	g.pass(time.Hour)
 	taken := g.up()
-	g.s.Doubt()
+	g.s.ForgetLastStatus()
 	g.s.Step(g.at, taken)
 	g.s.Step(g.at, TaskRead{Grace: time.Second})
 	g.s.Step(g.at, SupervisorExited{Why: "No shim answers."})

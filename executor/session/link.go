@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	firstBackoff = 100 * time.Millisecond
-	steady       = 10 * time.Second // a subscription that lasted so long counts as stable
-	longestWish  = time.Minute      // the longest Retry-After that is respected
-	sayPatience  = time.Minute      // for SUBSCRIBED; the connection's own limit is shorter
-	ackPatience  = 3 * time.Second  // for ACKNOWLEDGED; doubled each time, up to
-	ackLongest   = time.Minute
-	resendPause  = time.Second // after a call that was not accepted
+	firstBackoff  = 100 * time.Millisecond
+	steady        = 10 * time.Second // a subscription that lasted so long counts as stable
+	maxRetryAfter = time.Minute      // the longest Retry-After that is respected
+	sayPatience   = time.Minute      // for SUBSCRIBED; the connection's own limit is shorter
+	ackPatience   = 3 * time.Second  // for ACKNOWLEDGED; doubled each time, up to
+	ackLongest    = time.Minute
+	resendPause   = time.Second // after a call that was not accepted
 
 	badRequest, serverError = 400, 500 // HTTP statuses
 )
@@ -101,7 +101,7 @@ func (e Disconnected) happen(s *Session) {
 		s.next = 0
 	} else {
 		s.failed++
-		s.next = s.after(max(s.backoff(), min(e.RetryAfter, longestWish)))
+		s.next = s.after(max(s.backoff(), min(e.RetryAfter, maxRetryAfter)))
 	}
 	s.lastFailed = !s.on
 	s.unknown = !s.on && e.Status == badRequest       // while it recovers it answers 503

@@ -40,8 +40,8 @@ type (
 	// Begun: the task's supervisor drives it.
 	Begun struct{}
 
-	// Told: an update, which is sent until the agent has acknowledged it.
-	Told struct {
+	// Reported: an update, which is sent until the agent has acknowledged it.
+	Reported struct {
 		Task   string `json:"task"` // id
 		UUID   []byte `json:"uuid"`
 		Status []byte `json:"status"` // the TaskStatus as protobuf, without the fields that are in Update
@@ -96,7 +96,7 @@ func (Subscribed) record() string   { return "subscribed" }
 func (Away) record() string         { return "away" }
 func (Launched) record() string     { return "launched" }
 func (Begun) record() string        { return "begun" }
-func (Told) record() string         { return "told" }
+func (Reported) record() string     { return "told" }
 func (Acknowledged) record() string { return "acknowledged" }
 func (Dropped) record() string      { return "dropped" }
 func (KillHeard) record() string    { return "kill heard" }
@@ -157,7 +157,7 @@ var kinds = map[string]func([]byte) (Record, error){
 	Away{}.record():         readAs[Away],
 	Launched{}.record():     readAs[Launched],
 	Begun{}.record():        readAs[Begun],
-	Told{}.record():         readAs[Told],
+	Reported{}.record():     readAs[Reported],
 	Acknowledged{}.record(): readAs[Acknowledged],
 	Dropped{}.record():      readAs[Dropped],
 	KillHeard{}.record():    readAs[KillHeard],

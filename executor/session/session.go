@@ -82,7 +82,7 @@ func (s *Session) State() State { return s.state.clone() }
 // Standing returns whether the agent is connected, how many updates of our task were made so far,
 // and how many updates of all tasks are not acknowledged.
 func (s *Session) Standing() (connected bool, made, unacknowledged int) {
-	return s.on, s.state.Told, len(s.state.Updates)
+	return s.on, s.state.Reported, len(s.state.Updates)
 }
 
 // Away says that the agent was connected once, and is not now.
@@ -92,9 +92,9 @@ func (s *Session) Away() bool { return s.state.Away.Wall != 0 }
 // unknown to this version.
 func (s *Session) Snapshot() (r Record, ok bool) { return Snapshot{s.state.clone()}, !s.foreign }
 
-// Doubt is called when some records are lost. It forgets the last reported status, so that the
+// ForgetLastStatus is called when some records are lost. It forgets the last reported status, so that the
 // status is reported again, and assumes that a launched task has begun.
-func (s *Session) Doubt() {
+func (s *Session) ForgetLastStatus() {
 	s.state.Last, s.state.Over, s.state.Settled, s.foreign = nil, machine.Instant{}, false, false
 	s.state.Begun = s.state.Task != nil
 }

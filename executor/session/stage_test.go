@@ -258,7 +258,7 @@ func showRecord(r Record) string {
 	switch r := r.(type) {
 	case Launched:
 		return fmt.Sprintf("launched %s refused=%t", r.Task, r.Refused)
-	case Told:
+	case Reported:
 		return "told " + number(r.UUID) + " " + showStatus(r.Status)
 	case Acknowledged:
 		return "acknowledged " + number(r.UUID)

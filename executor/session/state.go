@@ -26,14 +26,14 @@ type State struct {
 	Spurned int      `json:"spurned,omitempty"` // how many tasks were refused so far
 	Updates []Update `json:"updates,omitempty"` // not acknowledged, in their order
 
-	Last    []byte          `json:"last,omitempty"`    // the last status that was reported for Task, as in Told
-	LastAt  machine.Instant `json:"last_at,omitzero"`  //
-	Told    int             `json:"told,omitempty"`    // number of updates for Task so far
-	Begun   bool            `json:"begun,omitempty"`   // its supervisor has started to drive it
-	Tries   int             `json:"tries,omitempty"`   // executor processes that have taken it over before it had begun
-	Over    machine.Instant `json:"over,omitzero"`     // when its terminal state was reported
-	Kill    *Kill           `json:"kill,omitempty"`    // the task is to end, or the executor if there is none
-	Settled bool            `json:"settled,omitempty"` //
+	Last     []byte          `json:"last,omitempty"`    // the last status that was reported for Task, as in Reported
+	LastAt   machine.Instant `json:"last_at,omitzero"`  //
+	Reported int             `json:"told,omitempty"`    // number of updates for Task so far
+	Begun    bool            `json:"begun,omitempty"`   // its supervisor has started to drive it
+	Tries    int             `json:"tries,omitempty"`   // executor processes that have taken it over before it had begun
+	Over     machine.Instant `json:"over,omitzero"`     // when its terminal state was reported
+	Kill     *Kill           `json:"kill,omitempty"`    // the task is to end, or the executor if there is none
+	Settled  bool            `json:"settled,omitempty"` //
 }
 
 // Task is a task that the agent wants run.
@@ -78,7 +78,7 @@ func (s *State) Apply(at machine.Instant, r Record) error {
 		return s.launched(at, r)
 	case Begun:
 		s.Begun = true
-	case Told:
+	case Reported:
 		return s.told(at, r)
 	case Acknowledged:
 		s.acknowledged(r.UUID)
@@ -154,7 +154,7 @@ func (s *State) task(id string) *Task {
 	return nil
 }
 
-func (s *State) told(at machine.Instant, r Told) error {
+func (s *State) told(at machine.Instant, r Reported) error {
 	if s.task(r.Task) == nil {
 		return fmt.Errorf("an update was sent for task %q, which was not launched", r.Task)
 	}
@@ -170,7 +170,7 @@ func (s *State) told(at machine.Instant, r Told) error {
 	if !ours {
 		return nil
 	}
-	s.Last, s.LastAt, s.Told = r.Status, at, s.Told+1
+	s.Last, s.LastAt, s.Reported = r.Status, at, s.Reported+1
 	if terminal(state) {
 		s.Over = at
 	}

@@ -43,7 +43,7 @@ func (s *Session) tell(task string, status mesos.TaskStatus) {
 		panic(fmt.Sprintf("a status of a task cannot be written: %v", err)) // all required fields are set
 	}
 	uuid := s.Random()
-	s.record(Told{Task: task, UUID: uuid[:], Status: data})
+	s.record(Reported{Task: task, UUID: uuid[:], Status: data})
 }
 
 // status returns an update as it is sent to the agent.
@@ -97,7 +97,7 @@ func (s *Session) isPaced(last, next mesos.TaskStatus) bool {
 	case last.GetState() == next.GetState() && last.GetHealthy() == next.GetHealthy() && last.CheckStatus.Equal(next.CheckStatus):
 		return true
 	}
-	return s.state.Told >= freely
+	return s.state.Reported >= freely
 }
 
 // tellWanted reports a changed status if it is due. A change that may wait is delayed while the

@@ -25,6 +25,6 @@ func TestOutputOfWhoStays(t *testing.T) {
 			t.Errorf("it said %q", said)
 		}
 	case <-time.After(10 * time.Second):
-		t.Error("what it said is waited for as long as somebody could say more")
+		t.Error("what it said is waited for as long as a process could say more")
 	}
 }

@@ -81,7 +81,7 @@ func owner(c net.Conn) string {
 // cannot, isolated or not.
 func TestIDs(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("this needs root, to be somebody else")
+		t.Skip("this needs root, to be another user")
 	}
 	sandbox, err := os.MkdirTemp("", "ids-") // others cannot enter the directories of a test
 	if err != nil {
@@ -112,7 +112,7 @@ func TestIDs(t *testing.T) {
 	talks.TCP.Expect = "ok" // otherwise the connection may be closed before its owner is looked up
 	as := func() (socket.IDs, error) { return socket.IDs{UID: 65534, GID: 65533, Groups: []int{7}}, nil }
 	for name, place := range map[string]socket.Place{
-		"without walls": {Sandbox: sandbox, As: as}, "behind walls": {Sandbox: sandbox, As: as, ProcDir: behind(os.Getpid())},
+		"not isolated": {Sandbox: sandbox, As: as}, "isolated": {Sandbox: sandbox, As: as, ProcDir: behind(os.Getpid())},
 	} {
 		to := func(path string) *task.Check { return &task.Check{TCP: &task.TCPCheck{Socket: path}} }
 		expect(t, askIn(t, to("open"), place, 10*time.Second), judge.OK, healthcheck.Connect, "")
@@ -144,7 +144,7 @@ func TestIDs(t *testing.T) {
 		status, err := os.ReadFile(path)
 		whose := regexp.MustCompile(`(?m)^[UG]id:.*|^Groups:.*`).FindAllString(string(status), -1)
 		if err == nil && strings.Contains(strings.Join(whose, "\n"), "6553") {
-			t.Errorf("a thread is still somebody else: %q", whose)
+			t.Errorf("a thread is still another user: %q", whose)
 		}
 	}
 }

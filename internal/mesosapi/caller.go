@@ -13,8 +13,8 @@ import (
 // Caller makes one call after the other on a connection that it keeps open. It is for use by one
 // goroutine.
 type Caller struct {
-	Door *Peer
-	kept *connection
+	Endpoint *Peer
+	kept     *connection
 }
 
 // Call makes one call. kind is the call's name in error messages. A nil error means that the call
@@ -27,7 +27,7 @@ func (c *Caller) Call(ctx context.Context, kind string, call encoding.Marshaler)
 		l = nil
 	}
 	if l == nil {
-		if l, err = c.Door.connect(ctx); err != nil {
+		if l, err = c.Endpoint.connect(ctx); err != nil {
 			return 0, err
 		}
 	}

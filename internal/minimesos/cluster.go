@@ -38,7 +38,7 @@ type Config struct {
 }
 
 // Cluster is a running master with its agents. Use it from one goroutine at a time,
-// except for Hurt and the functions that Hurt returns.
+// except for Inject and the functions that Inject returns.
 type Cluster struct {
 	config Config
 	server *wire.Server // server of the master
@@ -168,8 +168,8 @@ func (c *Cluster) connect(n *node) {
 		for {
 			up, down := link.Pipe()
 			n.line.Store(up)
-			up.Hurt(&n.up)
-			down.Hurt(&n.down)
+			up.Inject(&n.up)
+			down.Inject(&n.down)
 			m.Connect(up)
 			a.Connect(down)
 			<-up.Done()

@@ -6,7 +6,7 @@
 //	                          └────── link ──▶ agent 1 ◀── HTTP ── executors
 //
 // Faults can be injected deliberately and repeatably. Messages can be lost, delayed or
-// repeated (Hurt, with the rules of package faults), and connections can be closed and
+// repeated (Inject, with the rules of package faults), and connections can be closed and
 // refused. Masters and agents can be stopped, started again with their stored state,
 // frozen, and cut off from each other. Messages between them are not stored. Random
 // decisions depend on Config.Seed.

@@ -22,8 +22,8 @@ func Example() {
 
 	// The next KILL for an executor of the second agent is lost. Of the updates from
 	// executors of the first agent, one in ten arrives twice.
-	c.Hurt(minimesos.ToExecutors(1), faults.Rule{Message: "KILL", Next: 1, Do: faults.Drop})
-	heal := c.Hurt(minimesos.FromExecutors(0), faults.Rule{Message: "UPDATE", Chance: 0.1, Do: faults.Twice})
+	c.Inject(minimesos.ToExecutors(1), faults.Rule{Message: "KILL", Next: 1, Do: faults.Drop})
+	heal := c.Inject(minimesos.FromExecutors(0), faults.Rule{Message: "UPDATE", Chance: 0.1, Do: faults.Twice})
 	heal()
 
 	// The first agent is killed, and started again with its stored state.

@@ -32,9 +32,9 @@ func ToExecutors(agent int) Place   { return Place{toExecutors, agent} }
 func ToMaster(agent int) Place { return Place{toMaster, agent} }
 func ToAgent(agent int) Place  { return Place{toAgent, agent} }
 
-// Hurt injects faults into messages, as the rule says, until it has expired or heal is
+// Inject injects faults into messages, as the rule says, until it has expired or heal is
 // called.
-func (c *Cluster) Hurt(at Place, rule faults.Rule) (heal func()) { return c.rules(at).Add(rule) }
+func (c *Cluster) Inject(at Place, rule faults.Rule) (heal func()) { return c.rules(at).Add(rule) }
 
 func (c *Cluster) rules(at Place) *faults.Rules {
 	switch at.way {
@@ -72,8 +72,8 @@ func (c *Cluster) Freeze(agent int) (thaw func()) {
 // Part drops all messages between an agent and the master until heal is called. Both
 // sides notice only the silence; the executors notice nothing.
 func (c *Cluster) Part(agent int) (heal func()) {
-	up := c.Hurt(ToMaster(agent), faults.Rule{Do: faults.Drop})
-	down := c.Hurt(ToAgent(agent), faults.Rule{Do: faults.Drop})
+	up := c.Inject(ToMaster(agent), faults.Rule{Do: faults.Drop})
+	down := c.Inject(ToAgent(agent), faults.Rule{Do: faults.Drop})
 	return func() {
 		up()
 		down()

@@ -197,8 +197,8 @@ func outOfMemory(v *observer.View) (marks []web.Mark) {
 			if r.OOM != nil {
 				marks = append(marks, web.Mark{At: time.Unix(0, r.Ended.Wall), Title: title})
 			}
-			if r.Thinned != nil {
-				marks = append(marks, web.Mark{At: time.Unix(0, r.Thinned.At.Wall), Title: title})
+			if r.OOMKilled != nil {
+				marks = append(marks, web.Mark{At: time.Unix(0, r.OOMKilled.At.Wall), Title: title})
 			}
 		}
 	}

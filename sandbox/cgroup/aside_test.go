@@ -57,7 +57,7 @@ func TestStepOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := tr.stepOut(); !errors.Is(err, syscall.EBUSY) {
-		t.Errorf("with somebody else in ctl: %v", err)
+		t.Errorf("with a foreign process in ctl: %v", err)
 	}
 	if err := tr.stepOut(s.Process.Pid); err != nil {
 		t.Fatal(err)

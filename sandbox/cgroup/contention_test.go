@@ -10,7 +10,7 @@ import (
 )
 
 // A CPU quota of the task is counted as strain of the leaf that uses it up, and only then.
-func TestStrain(t *testing.T) {
+func TestPressure(t *testing.T) {
 	needController(t, "cpu")
 	tr := tree(t)
 	leaf := tr.Process("web")
@@ -51,7 +51,7 @@ func TestStrain(t *testing.T) {
 }
 
 // Without any quota, a group is also delayed by processes that use its CPUs.
-func TestStrainOfOthers(t *testing.T) {
+func TestPressureOfOthers(t *testing.T) {
 	tr := tree(t)
 	web, other := tr.Process("web"), tr.Process("other")
 	if web.unified() == "" {

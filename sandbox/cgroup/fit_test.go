@@ -12,7 +12,7 @@ import (
 
 // Whatever a payload does to its leaf, or leaves in it, the next run can be started and killed, and
 // nothing remains.
-func TestMakeWhatAPayloadHasSpoilt(t *testing.T) {
+func TestMakeWhatAPayloadHasDamaged(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		v1    bool // possible on v1
@@ -97,7 +97,7 @@ func TestMakeWhatAPayloadHasSpoilt(t *testing.T) {
 
 // A payload that is still running in a leaf that it has changed is killed with everything that it
 // has started, and all groups are removed.
-func TestKillWhatAPayloadHasSpoilt(t *testing.T) {
+func TestKillWhatAPayloadHasDamaged(t *testing.T) {
 	tr := tree(t)
 	g := tr.Process("web")
 	if g.unified() == "" {

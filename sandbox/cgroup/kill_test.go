@@ -179,7 +179,7 @@ func killed(t *testing.T, tr *Tree, what string) {
 	}
 	for one := make([]byte, 64); ; {
 		if _, err := s.out.Read(one); errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Error("somebody lives")
+			t.Error("a process lives")
 			break
 		} else if err != nil {
 			break

@@ -78,7 +78,7 @@ func TestCalm(t *testing.T) {
 	read(m, 106, "0.00", "7")
 	check("nobody has waited for 6 s", true)
 	read(above, 107, "0.00", "9")
-	check("somebody in the group above has waited", false)
+	check("a process in the group above has waited", false)
 	read(m, 107, "1.50", "8")
 	read(above, 120, "0.00", "9")
 	check("it has not yet worn off", false)

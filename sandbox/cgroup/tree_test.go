@@ -247,7 +247,7 @@ func TestStepAsideAndBack(t *testing.T) {
 }
 
 // On hybrid, a scope that no longer exists was not in every hierarchy.
-func TestUprooted(t *testing.T) {
+func TestParentGone(t *testing.T) {
 	root := t.TempDir()
 	place := Place{Mode: Hybrid, Unified: root + "/gone.scope/dewar-1", V1: map[string]string{"cpuset": root + "/dewar-1"}}
 	if !Open(place).ParentGone() {

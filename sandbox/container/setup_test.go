@@ -11,7 +11,7 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-func TestWallsComeBack(t *testing.T) {
+func TestIsolationComesBack(t *testing.T) {
 	dir := t.TempDir()
 	iso := task.DefaultIsolation()
 	iso.Capabilities = []string{} // none, which is different from unset
@@ -104,7 +104,7 @@ func TestAvailable(t *testing.T) {
 	}
 }
 
-func TestClearOfATaskWithoutWalls(t *testing.T) {
+func TestClearOfATaskWithoutIsolation(t *testing.T) {
 	dir := t.TempDir()
 	for range 2 {
 		if err := Clear(dir); err != nil {

@@ -9,7 +9,7 @@ import (
 
 // settle makes the tasks of each touched instance match what is wanted of it. Only here
 // are tasks made and unwanted tasks killed; all other code only records what is wanted,
-// or what has happened to a task.
+// or what has happened to a task. So this is where a task that has ended or is lost is replaced.
 func (f *fold) settle() {
 	for len(f.touched) > 0 {
 		slot := f.touched[0]

@@ -92,7 +92,7 @@ func clearAway(say func(string)) {
 // directory. If it had no groups, its executors end by themselves; until then raze
 // returns an error, and the next cluster tries again.
 func removeDeadCluster(dir string) error {
-	if err := razeGroups(dir); err != nil {
+	if err := removeGroups(dir); err != nil {
 		return err
 	}
 	tasks, err := tasksOf(dir)
@@ -129,9 +129,9 @@ func removeSockets(dir string) error {
 	return errors.Join(errs...)
 }
 
-// razeGroups kills all processes in the control groups that a dead cluster has recorded,
+// removeGroups kills all processes in the control groups that a dead cluster has recorded,
 // and removes the groups.
-func razeGroups(dir string) error {
+func removeGroups(dir string) error {
 	text, err := os.ReadFile(filepath.Join(dir, groupsName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -166,7 +166,7 @@ func note(dir string, place cgroup.Place) error {
 	if was, err := os.ReadFile(path); err == nil && bytes.Equal(was, text) {
 		return nil
 	}
-	if err := razeGroups(dir); err != nil {
+	if err := removeGroups(dir); err != nil {
 		return err
 	}
 	return os.WriteFile(path, text, 0o600)

@@ -68,8 +68,8 @@ type caller struct {
 
 // speak carries out orders until ctx ends or a call fails. It returns the error of that
 // call.
-func (s *session) speak(owner, ctx context.Context, door *mesosapi.Peer) error {
-	p := caller{session: s, Caller: mesosapi.Caller{Door: door}, offers: map[string]mesos.Offer{}}
+func (s *session) speak(owner, ctx context.Context, endpoint *mesosapi.Peer) error {
+	p := caller{session: s, Caller: mesosapi.Caller{Endpoint: endpoint}, offers: map[string]mesos.Offer{}}
 	defer p.Close()
 	for {
 		select {

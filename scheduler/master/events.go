@@ -15,13 +15,13 @@ import (
 )
 
 // deliver translates an event of the master to News, if it concerns the loop.
-func (s *session) deliver(ctx context.Context, door *mesosapi.Peer, e *scheduler.Event) {
+func (s *session) deliver(ctx context.Context, endpoint *mesosapi.Peer, e *scheduler.Event) {
 	switch {
 	case e.Subscribed != nil:
 		s.orders.open(s.framework)
 		// A master that has not noticed the end of an earlier session keeps its filters.
 		s.orders.give(order{call: &scheduler.Call{Type: scheduler.Call_REVIVE}})
-		s.tell(ctx, News{Subscribed: &Subscribed{FrameworkID: s.framework, Master: door.Endpoint}})
+		s.tell(ctx, News{Subscribed: &Subscribed{FrameworkID: s.framework, Master: endpoint.Endpoint}})
 	case e.Offers != nil && len(e.Offers.Offers) > 0:
 		s.orders.give(order{offered: e.Offers.Offers})
 		offers := make([]place.Offer, len(e.Offers.Offers))

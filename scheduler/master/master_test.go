@@ -89,14 +89,14 @@ func TestSessionEnds(t *testing.T) {
 		says string
 	}{
 		{"all connections are cut", func() func() { w.CutSchedulers(); return nil }, ""},
-		{"the stream says nothing", func() func() { return w.Hurt(minimesos.ToSchedulers(), faults.Rule{Do: faults.Hold}) }, "timeout"},
+		{"the stream says nothing", func() func() { return w.Inject(minimesos.ToSchedulers(), faults.Rule{Do: faults.Hold}) }, "timeout"},
 		{"a call is not answered", func() func() {
 			defer kill()
-			return w.Hurt(minimesos.FromSchedulers(), faults.Rule{Message: "KILL", Next: 1, Do: faults.Drop})
+			return w.Inject(minimesos.FromSchedulers(), faults.Rule{Message: "KILL", Next: 1, Do: faults.Drop})
 		}, "read the master's answer to KILL"},
 		{"a call is refused", func() func() {
 			defer kill()
-			return w.Hurt(minimesos.FromSchedulers(), faults.Rule{Message: "KILL", Next: 1, Do: faults.Answer, Status: 503})
+			return w.Inject(minimesos.FromSchedulers(), faults.Rule{Message: "KILL", Next: 1, Do: faults.Answer, Status: 503})
 		}, "answered 503 Service Unavailable to KILL"},
 		{"the master dies", func() func() {
 			if err := w.StopMaster(); err != nil {
@@ -129,7 +129,7 @@ func TestUnacknowledged(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "")
 	id, _ := w.launch()
-	heal := w.Hurt(minimesos.FromSchedulers(), faults.Rule{Message: "ACKNOWLEDGE", Do: faults.Drop})
+	heal := w.Inject(minimesos.FromSchedulers(), faults.Rule{Message: "ACKNOWLEDGE", Do: faults.Drop})
 	w.reported(id, core.TaskStarting)
 	w.ended()
 	heal()

@@ -29,22 +29,22 @@ func TestSecured(t *testing.T) {
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: cluster.Master()})
 	proxy.FlushInterval = -1
 	proxy.ErrorLog = discard
-	door := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	endpoint := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if who, secret, _ := r.BasicAuth(); who != "dewar" || secret != "hunter2" {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
 		proxy.ServeHTTP(w, r)
 	}))
-	door.Config.ErrorLog = discard
-	door.StartTLS()
-	t.Cleanup(door.Close) // after the session has ended, because Close waits for it
+	endpoint.Config.ErrorLog = discard
+	endpoint.StartTLS()
+	t.Cleanup(endpoint.Close) // after the session has ended, because Close waits for it
 	authority := filepath.Join(t.TempDir(), "ca.pem")
-	if err := os.WriteFile(authority, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: door.Certificate().Raw}), 0o600); err != nil {
+	if err := os.WriteFile(authority, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: endpoint.Certificate().Raw}), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c := master.Config{Secure: true, TLS: mesosapi.TLS{Verify: true, Authority: authority}, Principal: "dewar", Secret: "hunter2"}
-	w := newWorld(t, door.Listener.Addr().String(), func(mine *master.Config) {
+	w := newWorld(t, endpoint.Listener.Addr().String(), func(mine *master.Config) {
 		mine.Secure, mine.TLS, mine.Principal, mine.Secret = c.Secure, c.TLS, c.Principal, c.Secret
 	})
 	id, agent := w.launch()
@@ -52,7 +52,7 @@ func TestSecured(t *testing.T) {
 	w.Kill(id, agent)
 	w.reported(id, core.TaskKilled)
 
-	c.Masters, c.Log = door.Listener.Addr().String(), t.Logf
+	c.Masters, c.Log = endpoint.Listener.Addr().String(), t.Logf
 	for why, change := range map[string]func(*master.Config){
 		"401":         func(c *master.Config) { c.Secret = "hunter3" },
 		"certificate": func(c *master.Config) { c.TLS.Authority = "" },

@@ -53,9 +53,9 @@ func (s *session) run(ctx context.Context) {
 			return
 		}
 		s.rough.Add(1)
-		door, stream, err := s.subscribe(ctx)
+		endpoint, stream, err := s.subscribe(ctx)
 		if err == nil {
-			ended := s.serve(ctx, door, stream)
+			ended := s.serve(ctx, endpoint, stream)
 			if ctx.Err() != nil { // we have left the session; the master did not fail
 				s.rough.Store(0)
 			}
@@ -93,12 +93,12 @@ func (s *session) subscribe(ctx context.Context) (*mesosapi.Peer, *mesosapi.Stre
 	}
 	var errs []error
 	for i := 0; i < len(masters); i++ {
-		door := s.door(masters[i])
-		stream, err := door.Subscribe(ctx, s.introduction())
+		endpoint := s.endpoint(masters[i])
+		stream, err := endpoint.Subscribe(ctx, s.introduction())
 		if err == nil {
-			door.Header = door.Header.Clone()
-			door.Header["Mesos-Stream-Id"] = stream.Header["Mesos-Stream-Id"]
-			return door, stream, nil
+			endpoint.Header = endpoint.Header.Clone()
+			endpoint.Header["Mesos-Stream-Id"] = stream.Header["Mesos-Stream-Id"]
+			return endpoint, stream, nil
 		}
 		errs = append(errs, err)
 		var refusal *mesosapi.ResponseError
@@ -111,7 +111,7 @@ func (s *session) subscribe(ctx context.Context) (*mesosapi.Peer, *mesosapi.Stre
 	return nil, nil, errors.Join(errs...)
 }
 
-func (s *session) door(master string) *mesosapi.Peer {
+func (s *session) endpoint(master string) *mesosapi.Peer {
 	d := &mesosapi.Peer{
 		Name: "master", Endpoint: master, URL: url.URL{Scheme: "http", Host: master, Path: "/api/v1/scheduler"},
 		Codec: codecs.ByMediaType[codecs.MediaTypeProtobuf], Header: http.Header{}, Largest: maxEvent,
@@ -150,16 +150,16 @@ func (s *session) introduction() *scheduler.Call {
 }
 
 // serve receives events and makes calls until one of the two fails.
-func (s *session) serve(owner context.Context, door *mesosapi.Peer, stream *mesosapi.Stream) *Ended {
+func (s *session) serve(owner context.Context, endpoint *mesosapi.Peer, stream *mesosapi.Stream) *Ended {
 	defer stream.Close()
 	ctx, fail := context.WithCancelCause(owner)
 	defer context.AfterFunc(ctx, stream.Close)()
 	spoken := make(chan struct{})
 	go func() {
 		defer close(spoken)
-		fail(s.speak(owner, ctx, door))
+		fail(s.speak(owner, ctx, endpoint))
 	}()
-	ended := s.listen(owner, door, stream)
+	ended := s.listen(owner, endpoint, stream)
 	if cause := context.Cause(ctx); cause != nil && !ended.FailedOver && !ended.Removed {
 		ended.Err = cause // the reason why the stream was closed
 	}
@@ -169,7 +169,7 @@ func (s *session) serve(owner context.Context, door *mesosapi.Peer, stream *meso
 }
 
 // listen delivers events until the stream ends.
-func (s *session) listen(ctx context.Context, door *mesosapi.Peer, stream *mesosapi.Stream) *Ended {
+func (s *session) listen(ctx context.Context, endpoint *mesosapi.Peer, stream *mesosapi.Stream) *Ended {
 	begun, silence := time.Now(), 2*mesosapi.AnswerWithin
 	for {
 		if err := stream.SetIdleTimeout(silence); err != nil {
@@ -194,7 +194,7 @@ func (s *session) listen(ctx context.Context, door *mesosapi.Peer, stream *mesos
 				silence = max(leastSilence, time.Duration(missed*beat*float64(time.Second)))
 			}
 		}
-		s.deliver(ctx, door, e)
+		s.deliver(ctx, endpoint, e)
 	}
 }
 

@@ -60,7 +60,7 @@ func TestDo(t *testing.T) {
 // The owner of a task's directory cannot redirect our requests to the supervisor of another
 // user's task.
 func TestLinkToAnother(t *testing.T) {
-	victim := serve(t, func(http.ResponseWriter, *http.Request) { t.Error("somebody else's task was asked to end") })
+	victim := serve(t, func(http.ResponseWriter, *http.Request) { t.Error("another task was asked to end") })
 	dir := task.Dir(t.TempDir())
 	if err := os.Symlink(victim.ControlSock(), dir.ControlSock()); err != nil {
 		t.Fatal(err)

@@ -60,7 +60,7 @@ func anything(t *rapid.T) Record {
 	case 19:
 		return Cleared{}
 	case 20:
-		return Thinned{id, OOM{Kills: 1}}
+		return OOMKilled{id, OOM{Kills: 1}}
 	case 21:
 		return Finished{result, ""}
 	case 22, 23, 24:

@@ -108,10 +108,10 @@ func (m *Machine) foldCheck(r Record) {
 	case Snoozed:
 		m.unsnooze(Unsnoozed{Process: r.Process, Check: r.Check})
 		m.Snoozes = append(m.Snoozes, Snooze{r, m.at})
-		m.restandAll()
+		m.reindexAll()
 	case Unsnoozed:
 		m.unsnooze(r)
-		m.restandAll()
+		m.reindexAll()
 	}
 }
 

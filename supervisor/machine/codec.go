@@ -102,7 +102,7 @@ var known = []Record{
 	Created{}, TakenUp{}, Forking{}, Started{}, Ready{}, Extended{}, Stopping{}, Killing{},
 	Ended{}, Emptied{}, KillAsked{}, RestartAsked{}, StopAsked{}, StartAsked{}, SignalAsked{},
 	ResizeAsked{}, PauseAsked{}, UnpauseAsked{}, OverDisk{}, Denied{}, Unkillable{},
-	Thinned{}, Calling{}, Called{}, Parted{}, PreStopping{}, PreStopped{}, Answered{},
+	OOMKilled{}, Calling{}, Called{}, HooksDone{}, PreStopping{}, PreStopped{}, Answered{},
 	Snoozed{}, Unsnoozed{}, Gathered{}, Cleaning{}, Finalizing{}, Clearing{}, Cleared{},
 	Finished{}, Snapshot{}, SnapshotRest{},
 }

@@ -55,7 +55,7 @@
 //     ResizeAsked or a PauseAsked before it records it. After a recovery Limits and Paused
 //     say what has to be in effect.
 //   - If an OOM kill ended the run, the OOM field of its Ended says whose limit was hit. An
-//     OOM kill that the run survives is a Thinned. Unkillable names processes that were
+//     OOM kill that the run survives is a OOMKilled. Unkillable names processes that were
 //     killed and still live; the loop records it again after each TakenUp.
 //
 // # Edges
@@ -136,7 +136,7 @@
 // check, a failure, or the end of all processes that the plan waits for. Until the calls
 // are over no run is told to stop (a run that was told before is killed at its deadline).
 //
-//	Cleaning ─▶ Calling graceful ─▶ Calling shutdown ─▶ Parted ─▶ Stopping …
+//	Cleaning ─▶ Calling graceful ─▶ Calling shutdown ─▶ HooksDone ─▶ Stopping …
 //	               └ until no ordinary process lives, its wait is over, or Called
 //	                 says that the call had no effect; likewise for the second
 //

@@ -20,7 +20,7 @@ func (w *world) happen() {
 	weights := []string{"time", "time", "time", "person", "person", "room", "recover", "compact", "shim dies", "reboot", "kill",
 		"pause", "resize", "misfortune"}
 	if len(w.live) > 0 {
-		can["run"], can["thinned"] = w.run, w.thinned
+		can["run"], can["thinned"] = w.run, w.oomKilled
 		weights = append(weights, "thinned", "run", "run", "run", "run", "run", "run", "run", "run")
 	}
 	if len(w.strays) > 0 {
@@ -32,7 +32,7 @@ func (w *world) happen() {
 		weights = append(weights, "cleared", "cleared", "cleared")
 	}
 	if w.m.callsFirst() || w.parting() != nil {
-		can["farewell"] = w.farewell
+		can["farewell"] = w.lifecycleCalls
 		weights = append(weights, "farewell", "farewell", "farewell")
 	}
 	if len(w.m.Asking()) > 0 {

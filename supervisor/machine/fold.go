@@ -34,7 +34,7 @@ func (m *Machine) fold(at Instant, r Record) {
 		m.enter(StateFinalizing)
 	case Clearing:
 		m.Clearing = true
-		m.restandAll()
+		m.reindexAll()
 	case Cleared:
 		m.clear()
 	case Finished:
@@ -48,8 +48,8 @@ func (m *Machine) fold(at Instant, r Record) {
 		m.foldCheck(r)
 	case ResizeAsked, PauseAsked, UnpauseAsked, OverDisk, Denied, Unkillable:
 		m.foldSandbox(r)
-	case Calling, Called, Parted, PreStopping, PreStopped:
-		m.foldFarewell(r)
+	case Calling, Called, HooksDone, PreStopping, PreStopped:
+		m.foldHooks(r)
 	default:
 		m.foldRun(r)
 	}
@@ -58,7 +58,7 @@ func (m *Machine) fold(at Instant, r Record) {
 // enter changes the task's state.
 func (m *Machine) enter(s TaskState) {
 	m.Stage, m.Since = s, m.at
-	m.restandAll()
+	m.reindexAll()
 }
 
 // takeUp stores the new supervisor. After a reboot no process of the earlier boot lives,
@@ -95,7 +95,7 @@ func (m *Machine) takeUp(r TakenUp) {
 			}
 		}
 	}
-	m.restandAll()
+	m.reindexAll()
 }
 
 // askKill sets the budget, or shortens it. The first kill decides how the task ends, unless
@@ -134,7 +134,7 @@ func (m *Machine) clear() {
 			p.leaves(p.orphaned[0], 0)
 		}
 	}
-	m.restandAll()
+	m.reindexAll()
 }
 
 // foldRun applies the records about one run.
@@ -161,10 +161,10 @@ func (m *Machine) foldRun(r Record) {
 		id = r.RunID
 		_, run := m.find(id)
 		run.extend(r.By, m.SpareUntil(id))
-	case Thinned:
+	case OOMKilled:
 		id = r.RunID
 		_, run := m.find(id)
-		run.Thinned = &Thinning{r.OOM, m.at}
+		run.OOMKilled = &SurvivedOOM{r.OOM, m.at}
 	case Stopping:
 		id = r.RunID
 		_, run := m.find(id)

@@ -43,9 +43,9 @@ func (m *Machine) legal(r Record) error {
 		return m.legalCheck(r)
 	case ResizeAsked, PauseAsked, UnpauseAsked, OverDisk, Denied, Unkillable:
 		return m.legalSandbox(r)
-	case Calling, Called, Parted, PreStopping, PreStopped:
-		return m.legalFarewell(r)
-	case Forking, Started, Ready, Extended, Thinned, Stopping, Killing, Ended, Emptied:
+	case Calling, Called, HooksDone, PreStopping, PreStopped:
+		return m.legalHooks(r)
+	case Forking, Started, Ready, Extended, OOMKilled, Stopping, Killing, Ended, Emptied:
 		return m.legalRun(r)
 	default:
 		return m.legalPhase(r)
@@ -88,7 +88,7 @@ func (m *Machine) legalRun(r Record) error {
 	case Killing:
 		return m.legalStop(r.RunID, func(run *Run) bool { return run.Kill != "" },
 			func(run *Run) bool { return run.LeftKill != "" }, "killed")
-	case Thinned:
+	case OOMKilled:
 		return m.legalLive(r.RunID)
 	case Extended:
 		return m.legalLive(r.RunID)

@@ -127,7 +127,7 @@ func (s lifecycleStep) answer() task.Duration { return max(task.LeastCall, s.wai
 
 // callsFirst says that the stop signals still have to wait for the life-cycle calls.
 func (m *Machine) callsFirst() bool {
-	return m.Phase() == StateCleaning && !m.Clearing && !m.Parted && len(m.steps) > 0
+	return m.Phase() == StateCleaning && !m.Clearing && !m.HooksDone && len(m.steps) > 0
 }
 
 // calling makes the next life-cycle call, or ends them.
@@ -137,7 +137,7 @@ func (m *Machine) calling(now int64) []Decision {
 	case !m.callsFirst(), n > 0 && m.Calls[n-1].until() > now:
 		return nil
 	case n >= len(m.steps):
-		return []Decision{{Record: Parted{}}}
+		return []Decision{{Record: HooksDone{}}}
 	}
 	s := m.steps[n]
 	c := Calling{Step: s.step, By: m.share(now, s.wait, s.rest), AnswerBy: m.share(now, s.answer(), s.rest)}
@@ -196,11 +196,11 @@ func (m *Machine) preStop(p *process, run *Run, cause Cause, now int64) (d Decis
 	return Decision{PreStopping{RunID: id, Cause: cause, By: by}, PreStop{id, by}}, true
 }
 
-func (m *Machine) legalFarewell(r Record) error {
+func (m *Machine) legalHooks(r Record) error {
 	switch r := r.(type) {
 	case Calling:
 		switch {
-		case m.Phase() != StateCleaning || m.Clearing || m.Parted:
+		case m.Phase() != StateCleaning || m.Clearing || m.HooksDone:
 			return fmt.Errorf("the task is %s, is being cleared, or its calls are over", m.Phase())
 		case !m.hasStep(r.Step) || m.call(r.Step) != nil:
 			return fmt.Errorf("step %s is none of the task, or was made before", task.Quote(string(r.Step)))
@@ -209,8 +209,8 @@ func (m *Machine) legalFarewell(r Record) error {
 		if c := m.call(r.Step); c == nil || c.Over {
 			return fmt.Errorf("no call of step %s waits for an answer", task.Quote(string(r.Step)))
 		}
-	case Parted:
-		if m.Phase() != StateCleaning || m.Parted {
+	case HooksDone:
+		if m.Phase() != StateCleaning || m.HooksDone {
 			return errors.New("the task makes no life-cycle calls")
 		}
 	case PreStopping:
@@ -245,16 +245,16 @@ func (m *Machine) call(step Step) *LifecycleCall {
 	return nil
 }
 
-func (m *Machine) foldFarewell(r Record) {
+func (m *Machine) foldHooks(r Record) {
 	switch r := r.(type) {
 	case Calling:
 		m.Calls = append(m.Calls, LifecycleCall{Calling: r, At: m.at, Endpoint: m.callOf(r).Endpoint})
 	case Called:
 		c := m.call(r.Step)
 		c.Over, c.Heard, c.Said = true, r.Heard, r.Said
-	case Parted:
-		m.Parted = true
-		m.restandAll()
+	case HooksDone:
+		m.HooksDone = true
+		m.reindexAll()
 	case PreStopping:
 		_, run := m.find(r.RunID)
 		run.PreStop = &Parting{Cause: r.Cause, By: r.By, At: m.at}

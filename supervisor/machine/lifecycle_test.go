@@ -34,7 +34,7 @@ func (w words) lifecycle() *task.Lifecycle {
 }
 
 // farewell handles "called graceful_shutdown heard" and "prestopped web".
-func (s *stage) farewell(w words) Record {
+func (s *stage) lifecycleCalls(w words) Record {
 	switch w.verb {
 	case "called":
 		r := Called{Step: Step(strings.ReplaceAll(w.args[0], "_", " ")), Heard: w.has("heard"), Said: "was answered 404"}
@@ -50,7 +50,7 @@ func (s *stage) farewell(w words) Record {
 	return nil
 }
 
-func showFarewell(s *stage, r Record) string {
+func showHooks(s *stage, r Record) string {
 	switch r := r.(type) {
 	case Calling:
 		return fmt.Sprintf(" %s, waits until %s, for the answer until %s", r.Step, s.clock(r.By), s.clock(r.AnswerBy))
@@ -73,15 +73,15 @@ type refCall struct {
 	over, heard  bool
 }
 
-func (r *reference) readFarewell(at int64, rec Record) {
+func (r *reference) readHooks(at int64, rec Record) {
 	switch rec := rec.(type) {
 	case Calling:
 		r.calls = append(r.calls, refCall{wait: moment{r.epoch, rec.By}, answer: moment{r.epoch, rec.AnswerBy}})
 	case Called:
 		c := &r.calls[slices.Index(r.steps(), rec.Step)]
 		c.over, c.heard = true, rec.Heard
-	case Parted:
-		r.parted = true
+	case HooksDone:
+		r.hooksDone = true
 	case PreStopping:
 		run := r.run(rec.RunID)
 		run.parting, run.cause = &moment{r.epoch, rec.By}, rec.Cause
@@ -119,7 +119,7 @@ func (r *reference) waits(s Step) task.Duration {
 
 // calling says that the stop signals wait for calls.
 func (r *reference) calling() bool {
-	return r.phase == StateCleaning && !r.clearing && len(r.steps()) > 0 && !r.parted
+	return r.phase == StateCleaning && !r.clearing && len(r.steps()) > 0 && !r.hooksDone
 }
 
 // share returns when a step has to be over that takes span, if the steps after it take
@@ -204,7 +204,7 @@ func (r *reference) callings(now int64) []Record {
 		}
 	}
 	if len(r.calls) == len(steps) {
-		return []Record{Parted{}}
+		return []Record{HooksDone{}}
 	}
 	step, rest := steps[len(r.calls)], r.afterCall(len(r.calls))
 	wait := r.waits(step)
@@ -222,7 +222,7 @@ func (w *world) parting() *task.RunID {
 }
 
 // farewell answers a call or a pre_stop, perhaps too late.
-func (w *world) farewell() {
+func (w *world) lifecycleCalls() {
 	if id := w.parting(); id != nil {
 		w.write(PreStopped{*id, one(w.t, "failure", []string{"", "no"})})
 		return

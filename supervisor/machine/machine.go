@@ -61,8 +61,8 @@ type head struct {
 
 	Back *AskedKill `json:"back,omitempty"` // how the task ended before it began anew after a shutdown
 
-	Calls  []LifecycleCall `json:"calls,omitempty"`  // life-cycle calls, while the task ends
-	Parted bool            `json:"parted,omitempty"` // the calls are over
+	Calls     []LifecycleCall `json:"calls,omitempty"`  // life-cycle calls, while the task ends
+	HooksDone bool            `json:"parted,omitempty"` // the calls are over
 }
 
 // past is a boot time that has always passed.
@@ -106,7 +106,7 @@ func New(t task.Task) *Machine {
 	m.steps = lifecycle(&m.task, longest)
 	m.setChecks()
 	m.link(t.Edges())
-	m.restandAll()
+	m.reindexAll()
 	return m
 }
 

@@ -260,9 +260,9 @@ func count(n *int, was, is bool) {
 	}
 }
 
-// restandAll updates the sets and counters for all processes, after a change that affects
+// reindexAll updates the sets and counters for all processes, after a change that affects
 // all of them.
-func (m *Machine) restandAll() {
+func (m *Machine) reindexAll() {
 	if m.Phase() == StateCleaning {
 		m.computeUp()
 	}

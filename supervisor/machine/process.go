@@ -150,7 +150,7 @@ func (r *Run) clone() Run {
 	c := *r
 	c.Signals, c.Evidence = slices.Clone(r.Signals), slices.Clone(r.Evidence)
 	c.Exit, c.Stop, c.LeftStop, c.OOM = clone(r.Exit), clone(r.Stop), clone(r.LeftStop), clone(r.OOM)
-	c.Thinned, c.PreStop, c.Sick = clone(r.Thinned), clone(r.PreStop), clone(r.Sick)
+	c.OOMKilled, c.PreStop, c.Sick = clone(r.OOMKilled), clone(r.PreStop), clone(r.Sick)
 	c.Checks = slices.Clone(r.Checks)
 	return c
 }

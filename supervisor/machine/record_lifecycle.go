@@ -20,8 +20,8 @@ type (
 		Said  string `json:"said"`            // the result, as the end of a sentence: "was answered 404"
 	}
 
-	// Parted says that the life-cycle calls are over; the stop signals come next.
-	Parted struct{}
+	// HooksDone says that the life-cycle calls are over; the stop signals come next.
+	HooksDone struct{}
 
 	// PreStopping says that the run's pre_stop is about to begin.
 	PreStopping struct {
@@ -39,7 +39,7 @@ type (
 
 func (Calling) record() string     { return "calling" }
 func (Called) record() string      { return "called" }
-func (Parted) record() string      { return "parted" }
+func (HooksDone) record() string   { return "parted" }
 func (PreStopping) record() string { return "pre-stopping" }
 func (PreStopped) record() string  { return "pre-stopped" }
 

@@ -38,9 +38,9 @@ type (
 		Processes []Undead `json:"processes"`
 	}
 
-	// Thinned says that the kernel killed a process of a live run because of a lack of
+	// OOMKilled says that the kernel killed a process of a live run because of a lack of
 	// memory, and that the run continued. OOM covers the time since the run's beginning.
-	Thinned struct {
+	OOMKilled struct {
 		task.RunID
 		OOM OOM `json:"oom"`
 	}
@@ -52,7 +52,7 @@ func (UnpauseAsked) record() string { return "unpause asked" }
 func (OverDisk) record() string     { return "over disk" }
 func (Denied) record() string       { return "denied" }
 func (Unkillable) record() string   { return "unkillable" }
-func (Thinned) record() string      { return "thinned" }
+func (OOMKilled) record() string    { return "thinned" }
 
 // Undead is a process that was killed and still lives.
 type Undead struct {

@@ -102,7 +102,7 @@ func (r *reference) look() {
 	for _, p := range r.procs {
 		if run := p.live(); run != nil {
 			run.wasHealthy = run.wasHealthy || p.allHealthy()
-			run.bereft = run.bereft || r.lost(p, task.LostRestart)
+			run.groupsLost = run.groupsLost || r.lost(p, task.LostRestart)
 		}
 	}
 }
@@ -121,7 +121,7 @@ func (r *reference) dismissed(p *refProcess) (Cause, bool) {
 	case run.sick:
 		return CauseHealth, true
 	}
-	return CauseLost, r.lost(p, task.LostStop) || run.bereft && !r.lost(p, task.LostRestart)
+	return CauseLost, r.lost(p, task.LostStop) || run.groupsLost && !r.lost(p, task.LostRestart)
 }
 
 func (r *reference) unsnoozings(now int64) []Record {

@@ -23,8 +23,8 @@ type reference struct {
 	cleared  bool
 	swept    bool
 
-	calls  []refCall
-	parted bool
+	calls     []refCall
+	hooksDone bool
 
 	whole     refHealth
 	misjudged bool // a verdict ends the task
@@ -80,7 +80,7 @@ type refRun struct {
 
 	refHealth
 	wasHealthy bool
-	bereft     bool // an edge with on_lost: restart was lost
+	groupsLost bool // an edge with on_lost: restart was lost
 }
 
 func (p *refProcess) last() *refRun {
@@ -141,8 +141,8 @@ func (r *reference) read(at int64, rec Record) {
 			p.again = false
 		}
 		r.hasten(at)
-	case Calling, Called, Parted, PreStopping, PreStopped:
-		r.readFarewell(at, rec)
+	case Calling, Called, HooksDone, PreStopping, PreStopped:
+		r.readHooks(at, rec)
 	case Answered, Snoozed, Unsnoozed:
 		r.readCheck(rec)
 	case Finalizing:

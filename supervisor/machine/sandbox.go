@@ -145,7 +145,7 @@ func (m *Machine) foldSandbox(r Record) {
 		m.resize(r)
 	case PauseAsked:
 		m.Pause = &AskedPause{r, m.at}
-		m.restandAll()
+		m.reindexAll()
 	case UnpauseAsked:
 		m.unpause()
 	case OverDisk:
@@ -170,7 +170,7 @@ func (m *Machine) resize(r ResizeAsked) {
 func (m *Machine) unpause() {
 	if m.Pause != nil {
 		m.Pause, m.Awake = nil, m.at.Boot
-		m.restandAll()
+		m.reindexAll()
 	}
 }
 
@@ -245,7 +245,7 @@ func (o *OOM) hit() string {
 
 // said describes OOM kills that the run survived: "2 of its processes were killed for want
 // of memory, the last 3.1s ago: the limit of the process, 64MB, was hit".
-func (t *Thinning) said(when string) string {
+func (t *SurvivedOOM) said(when string) string {
 	if t.Kills == 1 {
 		return fmt.Sprintf("1 of its processes was killed for lack of memory, %s: %s", when, t.hit())
 	}

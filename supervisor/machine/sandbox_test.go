@@ -130,14 +130,14 @@ func (w *world) misfortune() {
 }
 
 // thinned simulates an OOM kill that a live run survives, which has no effect on decisions.
-func (w *world) thinned() {
+func (w *world) oomKilled() {
 	live := w.m.Live()
 	if len(live) == 0 {
 		return
 	}
 	id := one(w.t, "thinned", live)
 	before := w.m.Decide(w.instant())
-	w.write(Thinned{id, OOM{Limit: LevelTask, Bytes: 4096, Kills: draw(w.t, "kills", 1, 3)}})
+	w.write(OOMKilled{id, OOM{Limit: LevelTask, Bytes: 4096, Kills: draw(w.t, "kills", 1, 3)}})
 	if after := w.m.Decide(w.instant()); !reflect.DeepEqual(before, after) {
 		w.t.Fatalf("after the death of something of %s, which goes on, is decided %v, before %v", id, after, before)
 	}

@@ -44,7 +44,7 @@ func showRecord(s *stage, r Record) string {
 	case Stopping:
 		return fmt.Sprintf("%s %s (%s), killed at %s", name, r.RunID, r.Cause, s.clock(r.By))
 	case Calling, Called, PreStopping, PreStopped:
-		return name + showFarewell(s, r)
+		return name + showHooks(s, r)
 	case Killing:
 		return fmt.Sprintf("%s %s (%s)", name, r.RunID, r.Cause)
 	case Ended:
@@ -73,7 +73,7 @@ func showRecord(s *stage, r Record) string {
 		return fmt.Sprintf("%s, %d of %d", name, r.Used, r.Allowed)
 	case Cleaning:
 		return fmt.Sprintf("%s, %s by %s: %s", name, r.Result, s.clock(r.By), r.Reason)
-	case Thinned:
+	case OOMKilled:
 		return fmt.Sprintf("%s %s: %d killed, %s", name, r.RunID, r.OOM.Kills, r.OOM.hit())
 	case Finished:
 		return fmt.Sprintf("%s, %s: %s", name, r.State, r.Reason)

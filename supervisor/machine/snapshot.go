@@ -212,5 +212,5 @@ func (m *Machine) restoreProcesses(procs []SnapshotProcess) {
 	for i := range m.procs {
 		m.updateSuccessors(i)
 	}
-	m.restandAll()
+	m.reindexAll()
 }

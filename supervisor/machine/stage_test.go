@@ -130,7 +130,7 @@ func (s *stage) fact(w words) Record {
 		}
 		return e.Record
 	}
-	if r := s.farewell(w); r != nil {
+	if r := s.lifecycleCalls(w); r != nil {
 		return r
 	}
 	id := s.run(w.args[0])
@@ -144,7 +144,7 @@ func (s *stage) fact(w words) Record {
 	case "emptied":
 		return Emptied{id}
 	case "thinned":
-		return Thinned{id, *s.oom(w)}
+		return OOMKilled{id, *s.oom(w)}
 	case "gathered":
 		return Gathered{RunID: id, For: w.options["for"], Failure: w.options["failure"]}
 	}

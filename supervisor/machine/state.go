@@ -130,9 +130,9 @@ type Run struct {
 	Lost           string            `json:"lost,omitempty"`     // which process it depended on (on_lost) was lost last, as a sentence
 	Wanted         string            `json:"wanted,omitempty"`   // the user who has asked for the next run
 
-	// Thinned is set if a process was killed because of a lack of memory and the run
+	// OOMKilled is set if a process was killed because of a lack of memory and the run
 	// continued.
-	Thinned *Thinning `json:"thinned,omitempty"`
+	OOMKilled *SurvivedOOM `json:"thinned,omitempty"`
 
 	Evidence []Evidence `json:"evidence,omitempty"` // the oldest first
 
@@ -143,8 +143,8 @@ type Run struct {
 // Live says that the run has not ended.
 func (r *Run) Live() bool { return r.State == Forked || r.State == Running }
 
-// Thinning describes OOM kills that a run has survived.
-type Thinning struct {
+// SurvivedOOM describes OOM kills that a run has survived.
+type SurvivedOOM struct {
 	OOM
 	At Instant `json:"at"` // when the last one was recorded
 }

@@ -66,7 +66,7 @@ func (w *why) task() {
 		if m.Kill != nil {
 			w.say("it is to be killed %s", m.Kill.asked())
 		}
-		w.thinned()
+		w.oomKilled()
 		w.snoozes(nil)
 		w.checks(nil, nil)
 		for i := range m.procs {
@@ -100,10 +100,10 @@ func (w *why) census() string {
 }
 
 // thinned reports the OOM kills that live runs have survived.
-func (w *why) thinned() {
+func (w *why) oomKilled() {
 	for i := range w.m.procs {
 		p := &w.m.procs[i]
-		if run := p.live(); run != nil && run.Thinned != nil {
+		if run := p.live(); run != nil && run.OOMKilled != nil {
 			w.say("run %d of %s lives; %s", run.Run, named(p.def.Name), w.outlived(run))
 		}
 	}
@@ -111,7 +111,7 @@ func (w *why) thinned() {
 
 // outlived describes the OOM kills that a live run has survived.
 func (w *why) outlived(run *Run) string {
-	return run.Thinned.said(short(max(0, time.Duration(w.now-run.Thinned.At.Boot))) + " ago")
+	return run.OOMKilled.said(short(max(0, time.Duration(w.now-run.OOMKilled.At.Boot))) + " ago")
 }
 
 func (w *why) notRunning() {
@@ -178,7 +178,7 @@ func (w *why) process(i int) {
 	name := named(p.def.Name)
 	if run := p.live(); run != nil {
 		w.say("%s is %s: run %d lives%s", name, run.State, run.Run, w.stopped(p, run))
-		if run.Thinned != nil {
+		if run.OOMKilled != nil {
 			w.say("%s", w.outlived(run))
 		}
 		w.snoozes(p)
@@ -301,9 +301,9 @@ func (w *why) end(p *process, run *Run) {
 	if run.PreStop != nil && run.PreStop.Failure != "" {
 		w.say("its pre_stop failed: %s", run.PreStop.Failure)
 	}
-	if run.Thinned != nil && run.OOM == nil {
-		before := time.Duration(run.Ended.Boot - run.Thinned.At.Boot)
-		w.say("%s", run.Thinned.said(short(max(0, before))+" before its end"))
+	if run.OOMKilled != nil && run.OOM == nil {
+		before := time.Duration(run.Ended.Boot - run.OOMKilled.At.Boot)
+		w.say("%s", run.OOMKilled.said(short(max(0, before))+" before its end"))
 	}
 	w.evidence(p, run)
 	if said := run.LastWords(); said != "" {

@@ -47,13 +47,13 @@ func TestDocumentedFields(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, limits, found := strings.Cut(string(text), "\n## Limits\n")
-	limits, walls, _ := strings.Cut(limits, "\n## Isolation\n")
-	walls, _, end := strings.Cut(walls, "\n## ")
+	limits, isolation, _ := strings.Cut(limits, "\n## Isolation\n")
+	isolation, _, end := strings.Cut(isolation, "\n## ")
 	if !found || !end {
 		t.Fatal("the chapters on limits and isolation are not found")
 	}
 	checked := 0
-	for chapter, text := range map[string]string{"resources": limits, "isolation": walls} {
+	for chapter, text := range map[string]string{"resources": limits, "isolation": isolation} {
 		for _, row := range regexp.MustCompile("(?m)^\\| `[a-z_]+` \\|.*$").FindAllString(text, -1) {
 			for _, example := range regexp.MustCompile("`([a-z_]+: [^`]+)`[,| ]").FindAllStringSubmatch(row, -1) {
 				checked++

@@ -56,12 +56,12 @@ func TestBigFiles(t *testing.T) {
 		fmt.Fprintf(&volumes, `{"source": "/a", "target": "/v/%d/w"}, `, i)
 		fmt.Fprintf(&capabilities, `"CAP_%d", `, i)
 	}
-	walls := `{"isolation": {"volumes": [` + volumes.String() + `{"source": "/", "target": "/v/0"}], "hidden": ["/v"], "capabilities": [` + capabilities.String() + `"CAP_KILL"]}, "processes": [{"name": "a", "cmdline": "x"}]}`
+	isolation := `{"isolation": {"volumes": [` + volumes.String() + `{"source": "/", "target": "/v/0"}], "hidden": ["/v"], "capabilities": [` + capabilities.String() + `"CAP_KILL"]}, "processes": [{"name": "a", "cmdline": "x"}]}`
 	for _, c := range []struct {
 		name, text string
 		errors     int
 	}{
-		{"walls", walls, 10_002},
+		{"isolation", isolation, 10_002},
 		{"a task", strings.Replace(yaml, loop, "", 1), 0},
 		{"a task.json", strings.Replace(json, `{"process": "process 0", "when": "started"}`, "", 1), 0},
 		{"a cycle of all", strings.Replace(few, loop, "{process: last}", 1), 1},

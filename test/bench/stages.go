@@ -177,7 +177,7 @@ func (c launchTimes) session(dir task.Dir) error {
 			c.note(subscribed, at)
 		case session.Launched:
 			c.note(launched, at)
-		case session.Told:
+		case session.Reported:
 			var s mesos.TaskStatus
 			if err := s.Unmarshal(r.Status); err != nil {
 				return err

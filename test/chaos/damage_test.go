@@ -59,12 +59,12 @@ func TestDamagedFiles(t *testing.T) {
 	soak.Note(t, "a file of a task cut or changed at a random byte", rounds*len(damages), "told, killed, nothing left, other tasks untouched")
 	for range rounds {
 		for _, d := range damages {
-			t.Run(strings.ReplaceAll(d.name, " ", "-"), func(t *testing.T) { hurtAndKill(t, d) })
+			t.Run(strings.ReplaceAll(d.name, " ", "-"), func(t *testing.T) { damageAndKill(t, d) })
 		}
 	}
 }
 
-func hurtAndKill(t *testing.T, d damage) {
+func damageAndKill(t *testing.T, d damage) {
 	w := newWorld(t, programs.Dir(t))
 	g := graph{}
 	for i := range 4 {

@@ -28,7 +28,7 @@ var kernelTests = []struct {
 	{packages: "./sandbox/disk", run: "Limit|WhoIsNotStopped|Look|Release|AskedByDevice|Rename"},
 	{packages: "./internal/launch", run: "^Test(RemoveReleases|VacateFromWithin)"},
 	{packages: "./healthcheck/command", run: "^Test(CommandsThatEat|Place|GrandchildHolds)"},
-	{packages: "./supervisor", run: "^Test(Quota|Groups($|OfChecks|Pids|OutOf|Resize|Limits|OfTheRoot|OfAUser|Tight|MoveNo|OfADetached|Refuse|Spoilt)|Undead($|OfA)|Walls($|Under|OutOf))"},
+	{packages: "./supervisor", run: "^Test(Quota|Groups($|OfChecks|Pids|OutOf|Resize|Limits|OfTheRoot|OfAUser|Tight|MoveNo|OfADetached|Refuse|Damaged)|Undead($|OfA)|Isolation($|Under|OutOf))"},
 	{packages: "./supervisor/shim", run: "^TestGroup"},
 	{packages: "./test", run: "^Test(Systemd|FieldsOfDevices)"},
 	{packages: "./test/chaos", run: "^TestLimitsWithoutBrain$"},

@@ -28,7 +28,7 @@ var rootOnly = []string{
 // take long, and are about nodes of the scheduler, terminals, browsers and moments of death,
 // not about what a user may do.
 const sameForEveryUser = "^Test(" +
-	"LeaderIs|DiskIsLost|Commands$|ScheduleSurvives|UpdateSurvives|MessagesAreHurt|SchedulerIsKilled|SchedulerDies|FrameworkIs|" +
+	"LeaderIs|DiskIsLost|Commands$|ScheduleSurvives|UpdateSurvives|MessageFaults|SchedulerIsKilled|SchedulerDies|FrameworkIs|" +
 	"ExecutorIsMissing|IdleScheduler|GPUs|BatchRunsOnce|TwoOfOneFramework|AgentDies|LocalIsNotHeard|" +
 	"ChangesSurvive|UpdateWaits|Drain|MesosMaintenance|WhyItStays|MixedVersions|OldCommands|Browser|ManyTabs|Keyboard|" +
 	"Live|Interrupt|Hangup|Terminal|StatusOnTerminal|ProgressOnTerminal|TopLive|MoreProcesses|VerbsLeave|" +

@@ -14,7 +14,7 @@ import (
 // 5 s, and none of its processes has run.
 func TestLostLaunch(t *testing.T) {
 	w := newWorld(t)
-	w.cluster.Hurt(minimesos.ToExecutors(0), faults.Rule{Message: "LAUNCH", Next: 1, Do: faults.Cut})
+	w.cluster.Inject(minimesos.ToExecutors(0), faults.Rule{Message: "LAUNCH", Next: 1, Do: faults.Cut})
 	w.launch(w.task("web", process("server", w.noted("web", "server")+"sleep 1000")))
 	begun := time.Now()
 	w.until("web", mesos.TASK_DROPPED, 20*time.Second)

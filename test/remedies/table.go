@@ -18,7 +18,7 @@ const (
 // pitfalls are all that were known when the checks were designed.
 var pitfalls = []pitfall{
 	{"a command that runs outside its process' environment", []remedy{
-		{supervisor + " TestCommandBehindWalls", command + "/command.go", `if run == "" {`, `if true {`},
+		{supervisor + " TestCommandInIsolation", command + "/command.go", `if run == "" {`, `if true {`},
 	}},
 	{"a thread that is reused with another namespace or user", []remedy{
 		{socket + " TestNetworks", socket + "/within.go", `done <- err`, `runtime.UnlockOSThread(); done <- err`},
@@ -33,7 +33,7 @@ var pitfalls = []pitfall{
 		{command + " TestOutputOfWhoStays", command + "/output.go", `o.file.SetReadDeadline(time.Unix(0, 1))`, `time.Unix(0, 1)`},
 	}},
 	{"a check's own usage is charged to the task", []remedy{
-		{supervisor + " TestCommandBehindWalls", command + "/exec_slot.go", `spec.Group, spec.Joins = x.group.Entry()`, ``},
+		{supervisor + " TestCommandInIsolation", command + "/exec_slot.go", `spec.Group, spec.Joins = x.group.Entry()`, ``},
 		{supervisor + " TestCheckIsGreedy", command + "/exec_slot.go", `x.group.Limit(x.r.limits)`, `x.group.Limit(cgroup.Limits{})`},
 		{command + " TestCommandsThatStarve", command + "/asker.go", `r.Starved != ""`, `false`},
 	}},

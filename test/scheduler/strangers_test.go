@@ -48,7 +48,7 @@ func TestLocalTakesJobsOfItsUserOnly(t *testing.T) {
 		}
 	}
 	if code := post(t, "http://"+w.address+job+"/scale", `{"instances": 2}`); code != http.StatusUnauthorized {
-		t.Errorf("somebody without a token scales a job: %d", code)
+		t.Errorf("a client without a token scales a job: %d", code)
 	}
 	for part, path := range map[string]string{"": "/api/v1/scheduler", "agent-0": "/api/v1/executor"} {
 		port, err := os.ReadFile(filepath.Join(filepath.Dir(secrets[0]), "mesos", part, "port"))
@@ -56,7 +56,7 @@ func TestLocalTakesJobsOfItsUserOnly(t *testing.T) {
 			t.Fatal(err)
 		}
 		if code := post(t, "http://127.0.0.1:"+string(port)+path, `{"type": "SUBSCRIBE"}`); code != http.StatusUnauthorized {
-			t.Errorf("somebody without a secret subscribes at %s: %d", path, code)
+			t.Errorf("a client without a secret subscribes at %s: %d", path, code)
 		}
 	}
 

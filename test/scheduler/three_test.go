@@ -32,7 +32,7 @@ func newTrio(t *testing.T) *trio {
 // it reaches the master.
 func (c *trio) add(n *node, peers string, master net.Listener) {
 	c.Helper()
-	c.doors[n] = newDoor(c.T, master, c.Master())
+	c.doors[n] = newEndpoint(c.T, master, c.Master())
 	n.options = append(n.options, "--name", fmt.Sprintf("n%d", len(c.nodes)+1), "--peers", peers, "--master", master.Addr().String())
 	if c.node == nil {
 		c.node, c.first = n, peers

@@ -11,11 +11,11 @@ import (
 // Programs are the paths of Dewar's own programs, or the errors if they were not
 // found.
 type Programs struct {
-	Shim      string
-	Brain     string
-	Container string
-	Err       error // why the shim or the supervisor was not found
-	WallsErr  error // why isolation is not available
+	Shim         string
+	Brain        string
+	Container    string
+	Err          error // why the shim or the supervisor was not found
+	IsolationErr error // why isolation is not available
 }
 
 func (p Programs) facts(version string) []Fact {
@@ -26,8 +26,8 @@ func (p Programs) facts(version string) []Fact {
 		versions("dewar-shim", p.Shim, version, ask(p.Shim, "--version")),
 		versions("dewar-executor", p.Brain, version, ask(p.Brain, "--version")),
 	}
-	if p.WallsErr != nil {
-		return append(facts, warn("dewar-container", p.WallsErr.Error(), "needed only by tasks with isolation"))
+	if p.IsolationErr != nil {
+		return append(facts, warn("dewar-container", p.IsolationErr.Error(), "needed only by tasks with isolation"))
 	}
 	return append(facts, versions("dewar-container", p.Container, version, ask(p.Container, "version")))
 }

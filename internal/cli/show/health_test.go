@@ -92,7 +92,7 @@ func TestListOfSnoozed(t *testing.T) {
 }
 
 // The hooks before a signal are reported, and so is the evidence.
-func TestTellFarewell(t *testing.T) {
+func TestTellHooks(t *testing.T) {
 	run := task.RunID{Process: "web", Run: 1}
 	lost := machine.Run{Run: 1, Lost: "db is no longer healthy"}
 	teller := RecordFormatter{State: &machine.State{Processes: []machine.ProcessState{{Name: "db"}, {Name: "web", History: []machine.Run{{}, lost}}}}}
@@ -102,7 +102,7 @@ func TestTellFarewell(t *testing.T) {
 	}{
 		{machine.Calling{Step: machine.GracefulShutdown}, "lifecycle call of the task: graceful shutdown"},
 		{machine.Called{Step: machine.GracefulShutdown, Said: "was answered 404"}, "the call (graceful shutdown) was answered 404"},
-		{machine.Parted{}, ""},
+		{machine.HooksDone{}, ""},
 		{machine.PreStopping{RunID: run, Cause: machine.CauseStop}, run.String() + " pre_stop: a user asked for a stop"},
 		{machine.Stopping{RunID: run, Cause: machine.CauseLost, Signal: "TERM"}, run.String() + " stopping with TERM: db is no longer healthy"},
 		{machine.Stopping{Cause: machine.CauseLost, Signal: "TERM"}, task.RunID{}.String() + " stopping with TERM: what it depends on is no longer ready or healthy"},

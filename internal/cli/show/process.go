@@ -83,7 +83,7 @@ func endNote(r *machine.Run) string {
 	}
 	if said := OutOfMemory(r.OOM); said != "" {
 		how += ", " + said
-	} else if t := r.Thinned; t != nil {
+	} else if t := r.OOMKilled; t != nil {
 		how += ", a process of it was killed before: " + OutOfMemory(&t.OOM)
 	}
 	if r.Left > 0 {

@@ -46,7 +46,7 @@ func (t *RecordFormatter) Line(at machine.Instant, r machine.Record) (line strin
 		return fmt.Sprintf("%s killing: %s", r.RunID, Because(r.Cause)), true
 	case machine.Ended:
 		return t.ended(r), true
-	case machine.Thinned:
+	case machine.OOMKilled:
 		return fmt.Sprintf("%s goes on, though a process of it was killed: %s", r.RunID, OutOfMemory(&r.OOM)), true
 	case machine.Answered:
 		return t.answered(r)
@@ -91,7 +91,7 @@ func (t *RecordFormatter) task(r machine.Record) (line string, ok bool) {
 		return fmt.Sprintf("lifecycle call of the task: %s", r.Step), true
 	case machine.Called:
 		return fmt.Sprintf("the call (%s) %s", r.Step, r.Said), true
-	case machine.Parted:
+	case machine.HooksDone:
 		return "the lifecycle calls are done", t.Verbose
 	case machine.Finalizing:
 		return "task finalizing", true

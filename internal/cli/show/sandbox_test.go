@@ -40,8 +40,8 @@ func TestOutOfMemory(t *testing.T) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
-	thinned := machine.Run{Run: 1, State: machine.RunFailed, Exit: new(int), Thinned: &machine.Thinning{OOM: machine.OOM{Limit: machine.LevelTask}}}
-	if got := RunNote(&thinned); got != "exit status 0, a process of it was killed before: out of memory at the limit of the task" {
+	oomKilled := machine.Run{Run: 1, State: machine.RunFailed, Exit: new(int), OOMKilled: &machine.SurvivedOOM{OOM: machine.OOM{Limit: machine.LevelTask}}}
+	if got := RunNote(&oomKilled); got != "exit status 0, a process of it was killed before: out of memory at the limit of the task" {
 		t.Errorf("%q", got)
 	}
 	run := machine.Run{State: machine.RunFailed, Signal: 9, OOM: &machine.OOM{Limit: machine.LevelTask, Bytes: 1 << 20, Kills: 1}}
@@ -133,7 +133,7 @@ func TestTellerOfTheSandbox(t *testing.T) {
 		machine.ResizeAsked{By: "uid 0", Process: "web", Limits: task.Resources{CPU: 1}},
 		machine.OverDisk{Used: 2048, Allowed: 1024}, machine.Denied{Reason: "no"},
 		machine.Unkillable{Processes: []machine.Undead{{Pid: 1, Command: "x"}}}, machine.Unkillable{},
-		machine.Thinned{RunID: task.RunID{Process: "web"}, OOM: machine.OOM{Limit: machine.LevelProcess, Bytes: 1 << 20, Kills: 2}},
+		machine.OOMKilled{RunID: task.RunID{Process: "web"}, OOM: machine.OOM{Limit: machine.LevelProcess, Bytes: 1 << 20, Kills: 2}},
 	} {
 		if line, ok := teller.Line(seconds(1), r); ok {
 			said.WriteString(line + "\n")

@@ -42,7 +42,7 @@ func (m *machine) register() {
 				r.Executors = append(r.Executors, x.Executor)
 			}
 			for _, t := range x.Tasks {
-				r.Tasks = append(r.Tasks, link.Task{Framework: *f.info.ID, Info: t.Info, Latest: t.Latest, Told: t.told()})
+				r.Tasks = append(r.Tasks, link.Task{Framework: *f.info.ID, Info: t.Info, Latest: t.Latest, Forwarded: t.told()})
 			}
 		}
 	}

@@ -309,8 +309,8 @@ func TestRegistersAgain(t *testing.T) {
 		w.say("a", status("a", state, byte(i+1)))
 		s.next(executor.Event_ACKNOWLEDGED)
 	}
-	if a := w.connect().Tasks[0]; *a.Told.State != mesos.TASK_STARTING || *a.Latest.State != mesos.TASK_RUNNING {
-		t.Errorf("the scheduler was told %v of what is %v", a.Told.State, a.Latest.State)
+	if a := w.connect().Tasks[0]; *a.Forwarded.State != mesos.TASK_STARTING || *a.Latest.State != mesos.TASK_RUNNING {
+		t.Errorf("the scheduler was told %v of what is %v", a.Forwarded.State, a.Latest.State)
 	}
 	w.update(mesos.TASK_STARTING)
 	w.update(mesos.TASK_RUNNING)

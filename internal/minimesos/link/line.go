@@ -37,9 +37,9 @@ func Pipe() (master, agent *Conn) {
 	return a, b
 }
 
-// Hurt applies rules for faults to the messages that arrive at this end. Rules name them
+// Inject applies rules for faults to the messages that arrive at this end. Rules name them
 // by their types, such as "Ping".
-func (e *Conn) Hurt(rules *faults.Rules) {
+func (e *Conn) Inject(rules *faults.Rules) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.rules = rules

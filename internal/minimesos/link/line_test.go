@@ -19,10 +19,10 @@ func take(t *testing.T, end *link.Conn) []link.Message {
 	return messages
 }
 
-func TestHurtMessagesKeepTheirOrder(t *testing.T) {
+func TestFaultsKeepTheOrderOfMessages(t *testing.T) {
 	var rules faults.Rules
 	master, agent := link.Pipe()
-	agent.Hurt(&rules)
+	agent.Inject(&rules)
 	rules.Add(faults.Rule{Message: "Ping", Next: 1, Do: faults.Drop})
 	rules.Add(faults.Rule{Message: "Shutdown", Next: 1, Do: faults.Twice})
 	heal := rules.Add(faults.Rule{Message: "Drain", Do: faults.Hold})

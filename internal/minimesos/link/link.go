@@ -108,13 +108,13 @@ type (
 	Ping struct{}
 )
 
-// Task is a task on an agent. Latest is its latest status, and Told the last one that was
+// Task is a task on an agent. Latest is its latest status, and Forwarded the last one that was
 // sent to the scheduler, or zero.
 type Task struct {
 	Framework mesos.FrameworkID
 	Info      mesos.TaskInfo
 	Latest    mesos.TaskStatus
-	Told      mesos.TaskStatus
+	Forwarded mesos.TaskStatus
 }
 
 // Missing is a task that the agent did not list in Register. State is what the agent has

@@ -17,8 +17,8 @@ import (
 // eventRules is the context key of the *faults.Rules for events.
 type eventRules struct{}
 
-// hurtCall passes a call to h, after it has applied the rules for faults.
-func hurtCall(rules *faults.Rules, h http.Handler, w http.ResponseWriter, r *http.Request) {
+// injectFault passes a call to h, after it has applied the rules for faults.
+func injectFault(rules *faults.Rules, h http.Handler, w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		panic(http.ErrAbortHandler)

@@ -238,7 +238,7 @@ func (s *serving) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	defer s.handlers.RUnlock()
 	if s.calls.Any() {
-		hurtCall(s.calls, s.handler, w, r)
+		injectFault(s.calls, s.handler, w, r)
 		return
 	}
 	s.handler.ServeHTTP(w, r)

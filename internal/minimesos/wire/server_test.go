@@ -36,7 +36,7 @@ func (c counter) came() (all []string) {
 	return all
 }
 
-func TestServerIsHurt(t *testing.T) {
+func TestServerFaults(t *testing.T) {
 	s, err := wire.Listen(0, filepath.Join(t.TempDir(), "sock"))
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +58,7 @@ func TestServerIsHurt(t *testing.T) {
 			t.Errorf("%s: %v", when, err)
 		}
 	}
-	refused("before somebody serves")
+	refused("before a server runs")
 	c := counter{make(chan string, 10)}
 	if err := s.Serve(c); err != nil {
 		t.Fatal(err)

@@ -84,7 +84,7 @@ func TestOfAnotherParent(t *testing.T) {
 }
 
 // If another process has the pid now, it is not touched.
-func TestSparesStrangers(t *testing.T) {
+func TestSparesForeignProcs(t *testing.T) {
 	stranger := start(t, sh("exec sleep 1000"))
 	old := Process{Pid: stranger.Pid, Start: stranger.Start - 1}
 	if status, err := old.Wait(t.Context()); status != Unknown || err != nil {

@@ -61,7 +61,7 @@ func (c *cluster) says(h *host, id string, state mesos.TaskState) {
 	task := h.tasks[id]
 	c.updates++
 	s := mesos.TaskStatus{TaskID: mesos.TaskID{Value: id}, AgentID: h.info.ID, State: &state, UUID: fmt.Appendf(nil, "%016d", c.updates)}
-	task.Latest, task.Told = s, s
+	task.Latest, task.Forwarded = s, s
 	c.step(Heard{Line: h.line, Message: link.Update{Framework: task.Framework, Status: s, Latest: state}})
 }
 

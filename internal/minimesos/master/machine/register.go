@@ -194,6 +194,6 @@ func listedRecord(f *framework, t link.Task) mesos.Task {
 	if t.Latest.State != nil {
 		record.Statuses = []mesos.TaskStatus{t.Latest}
 	}
-	record.StatusUpdateState, record.StatusUpdateUUID = t.Told.State, t.Told.UUID
+	record.StatusUpdateState, record.StatusUpdateUUID = t.Forwarded.State, t.Forwarded.UUID
 	return record
 }

@@ -14,7 +14,7 @@ import (
 // Messages between scheduler, master and agents are lost, delayed or duplicated,
 // agents are disconnected, and the master is restarted. Afterwards no request is
 // forgotten, and every instance gets exactly one live task.
-func TestMessagesAreHurt(t *testing.T) {
+func TestMessageFaults(t *testing.T) {
 	want := soak.Promised(t, 12, 300)
 	soak.Note(t, "messages lost, late or doubled, agents cut off and the master started anew, while jobs change", want,
 		"nothing forgotten, every instance with exactly one living task")
@@ -36,7 +36,7 @@ func TestMessagesAreHurt(t *testing.T) {
 func (w *world) disturb() (name string, heal func()) {
 	w.Helper()
 	some := func(at minimesos.Place, does ...faults.Fault) func() {
-		return w.Hurt(at, faults.Rule{Chance: 0.3, Do: does[rand.N(len(does))], For: 500 * time.Millisecond, Status: 503})
+		return w.Inject(at, faults.Rule{Chance: 0.3, Do: does[rand.N(len(does))], For: 500 * time.Millisecond, Status: 503})
 	}
 	const late, lost = faults.Delay, faults.Drop
 	agent := rand.N(3)
@@ -62,7 +62,7 @@ func (w *world) disturb() (name string, heal func()) {
 		return "what an agent says is hurt", some(minimesos.ToMaster(agent), lost, late, faults.Twice)
 	case 7: // without launches: a lost one is only noticed after five minutes, which package core tests
 		kind := []string{"Kill", "Acknowledge", "Ping", "Registered"}[rand.N(4)]
-		return "an agent hears no " + kind, w.Hurt(minimesos.ToAgent(agent), faults.Rule{Message: kind, Do: lost})
+		return "an agent hears no " + kind, w.Inject(minimesos.ToAgent(agent), faults.Rule{Message: kind, Do: lost})
 	}
 	return "what an agent hears is hurt", some(minimesos.ToAgent(agent), late, faults.Twice)
 }

@@ -36,11 +36,11 @@ func TestBadConnection(t *testing.T) {
 			{Do: faults.Drop}, {Do: faults.NoAnswer}, {Do: faults.Twice}, {Do: faults.Delay, For: 50 * time.Millisecond}, {Do: faults.Answer, Status: 503}, {Do: faults.Answer, Status: 500},
 		} {
 			harm.Message, harm.Chance = call, 0.05
-			heals = append(heals, w.cluster.Hurt(minimesos.FromExecutors(0), harm))
+			heals = append(heals, w.cluster.Inject(minimesos.FromExecutors(0), harm))
 		}
 	}
 	for _, harm := range []faults.Fault{faults.Drop, faults.Twice} {
-		heals = append(heals, w.cluster.Hurt(minimesos.ToExecutors(0), faults.Rule{Message: "ACKNOWLEDGED", Chance: 0.1, Do: harm}))
+		heals = append(heals, w.cluster.Inject(minimesos.ToExecutors(0), faults.Rule{Message: "ACKNOWLEDGED", Chance: 0.1, Do: harm}))
 	}
 	var ids []string
 	for i := range n {

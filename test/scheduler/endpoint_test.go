@@ -30,8 +30,8 @@ type acceptedCall struct {
 	answered time.Time
 }
 
-// newDoor connects clients of l to the master.
-func newDoor(t *testing.T, l net.Listener, master string) *masterProxy {
+// newEndpoint connects clients of l to the master.
+func newEndpoint(t *testing.T, l net.Listener, master string) *masterProxy {
 	d := &masterProxy{master: master}
 	serve(t, l, d.pass)
 	return d

@@ -19,9 +19,9 @@ type world struct {
 	ports  map[place][]Range // ports that fits have used; each may be used only once
 }
 
-// TestBookAgainstNaive makes random calls. The OfferPool must find a place exactly if there is
+// TestOfferPoolAgainstNaive makes random calls. The OfferPool must find a place exactly if there is
 // one. If it examines all shelves, that place must be among the best.
-func TestBookAgainstNaive(t *testing.T) {
+func TestOfferPoolAgainstNaive(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := &world{OfferPool: New(Config{Seed: 1, ShareGPUs: rapid.Bool().Draw(t, "share")}), now: time.Unix(1e9, 0), ports: map[place][]Range{}}
 		w.few = rapid.SampledFrom([]int{1, 1000}).Draw(t, "few")

@@ -148,7 +148,7 @@ func TestGroupsMoveNoStranger(t *testing.T) {
 
 // A task that would have to share its control group with foreign processes is not
 // started, and the reason names them.
-func TestGroupsRefuseStrangers(t *testing.T) {
+func TestGroupsRefuseForeignProcs(t *testing.T) {
 	own := ownGroup(t)
 	pid := strconv.Itoa(stranger(t, own))
 	w := newWorld(t, tasks(sh("a", "touch ran")))

@@ -46,7 +46,7 @@ func (w world) comes(to *client, kind string) tree {
 	return event
 }
 
-func TestHurt(t *testing.T) {
+func TestFaults(t *testing.T) {
 	t.Parallel()
 	w := begin(t, "basic")
 	say := func(who, kind string, status int) {
@@ -57,11 +57,11 @@ func TestHurt(t *testing.T) {
 	}
 
 	t.Log("a KILL that is lost, and the next that is held back")
-	w.cluster.Hurt(minimesos.ToExecutors(0), faults.Rule{Message: "KILL", Next: 1, Do: faults.Drop})
+	w.cluster.Inject(minimesos.ToExecutors(0), faults.Rule{Message: "KILL", Next: 1, Do: faults.Drop})
 	say("scheduler", "KILL", http.StatusAccepted)
 	say("scheduler", "MESSAGE", http.StatusAccepted)
 	w.comes(w.executor, "MESSAGE")
-	heal := w.cluster.Hurt(minimesos.ToAgent(0), faults.Rule{Message: "Kill", Do: faults.Hold})
+	heal := w.cluster.Inject(minimesos.ToAgent(0), faults.Rule{Message: "Kill", Do: faults.Hold})
 	say("scheduler", "KILL", http.StatusAccepted)
 	say("executor", "MESSAGE", http.StatusAccepted)
 	w.comes(w.scheduler, "MESSAGE")
@@ -72,13 +72,13 @@ func TestHurt(t *testing.T) {
 	w.comes(w.executor, "KILL")
 
 	t.Log("a message twice, one that is refused, and one that is carried out without an answer")
-	w.cluster.Hurt(minimesos.FromExecutors(0), faults.Rule{Message: "MESSAGE", Next: 1, Do: faults.Twice})
+	w.cluster.Inject(minimesos.FromExecutors(0), faults.Rule{Message: "MESSAGE", Next: 1, Do: faults.Twice})
 	say("executor", "MESSAGE", http.StatusAccepted)
 	w.comes(w.scheduler, "MESSAGE")
 	w.comes(w.scheduler, "MESSAGE")
-	w.cluster.Hurt(minimesos.FromSchedulers(), faults.Rule{Next: 1, Do: faults.Answer, Status: http.StatusServiceUnavailable})
+	w.cluster.Inject(minimesos.FromSchedulers(), faults.Rule{Next: 1, Do: faults.Answer, Status: http.StatusServiceUnavailable})
 	say("scheduler", "MESSAGE", http.StatusServiceUnavailable)
-	w.cluster.Hurt(minimesos.FromSchedulers(), faults.Rule{Next: 1, Do: faults.NoAnswer})
+	w.cluster.Inject(minimesos.FromSchedulers(), faults.Rule{Next: 1, Do: faults.NoAnswer})
 	say("scheduler", "MESSAGE", 0)
 	w.comes(w.executor, "MESSAGE")
 
@@ -96,7 +96,7 @@ func TestHurt(t *testing.T) {
 	w.comes(w.executor, "SUBSCRIBED")
 }
 
-func TestParted(t *testing.T) {
+func TestHooksDone(t *testing.T) {
 	t.Parallel()
 	w := begin(t, "agent-unreachable")
 	heal := w.cluster.Part(0)
