@@ -127,7 +127,7 @@ func TestAnnounced(t *testing.T) {
 	eventually("it is found again", one)
 
 	second := members()
-	w.killBrain()
+	w.killSupervisor()
 	for end := time.Now().Add(patience); slices.Equal(second, members()); {
 		if time.Now().After(end) {
 			t.Fatal("the next brain does not announce the task")

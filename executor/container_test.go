@@ -31,8 +31,8 @@ func (w *world) processes() map[int]string {
 	return found
 }
 
-// killBrain kills the executor process, once there is one.
-func (w *world) killBrain() {
+// killSupervisor kills the executor process, once there is one.
+func (w *world) killSupervisor() {
 	w.Helper()
 	w.eventually("there is a brain", func() bool {
 		var brains []int // the first is the executor; others are its children, about to execute a command

@@ -96,10 +96,10 @@ func atPoints(t *testing.T, play func(*world), since string, then func(*testing.
 }
 
 // When an executor process is killed, the next one continues.
-func TestBrainKilled(t *testing.T) {
+func TestSupervisorKilled(t *testing.T) {
 	w := running(t, "sleep 1000")
 	for n := 2; n < 5; n++ {
-		w.killBrain()
+		w.killSupervisor()
 		w.subscribed(n)
 	}
 	w.kill("t1", time.Minute)
@@ -123,7 +123,7 @@ func TestDamagedSession(t *testing.T) {
 			if err := os.WriteFile(w.dir.Session(), damage(data), 0o640); err != nil {
 				t.Fatal(err)
 			}
-			w.killBrain()
+			w.killSupervisor()
 			w.subscribed(2)
 			w.kill("t1", time.Minute)
 			w.told("t1", mesos.TASK_KILLED)
@@ -142,7 +142,7 @@ func TestDamagedGroups(t *testing.T) {
 	if err := os.WriteFile(w.dir.Groups(), nil, 0o640); err != nil {
 		t.Fatal(err)
 	}
-	w.killBrain()
+	w.killSupervisor()
 	w.subscribed(2)
 	w.kill("t1", time.Minute)
 	w.told("t1", mesos.TASK_KILLED)
@@ -161,7 +161,7 @@ func TestDamagedJournal(t *testing.T) {
 	if err := os.WriteFile(w.dir.Journal(), data, 0o640); err != nil {
 		t.Fatal(err)
 	}
-	w.killBrain()
+	w.killSupervisor()
 	if u := w.told("t1", mesos.TASK_LOST); !strings.Contains(u.GetMessage(), "damaged at offset") {
 		t.Errorf("it says %q", u.GetMessage())
 	}
@@ -181,7 +181,7 @@ func TestDamagedSessionOfOddID(t *testing.T) {
 	if err := os.Truncate(w.dir.Session(), 0); err != nil {
 		t.Fatal(err)
 	}
-	w.killBrain()
+	w.killSupervisor()
 	w.subscribed(2)
 	w.kill(id, time.Minute)
 	w.told(id, mesos.TASK_KILLED)

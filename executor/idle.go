@@ -47,7 +47,7 @@ func (b *executor) shimEvents() <-chan client.Event {
 	if b.shim == nil {
 		return nil
 	}
-	return b.shim.Bells()
+	return b.shim.Events()
 }
 
 func (b *executor) hearShim(ctx context.Context, event client.Event, lives bool) {
@@ -56,7 +56,7 @@ func (b *executor) hearShim(ctx context.Context, event client.Event, lives bool)
 		b.partFromShim()
 		b.alone = true
 		b.step(ctx, session.SupervisorExited{Why: "The first process of the container has died.", Gone: true})
-	case event.Kind == shim.BellShutdown:
+	case event.Kind == shim.EventShutdown:
 		if _, err := b.shim.List(); err != nil { // the shim takes a supervisor for hung that does not send a request after this notification
 			b.log("the shim does not answer: %v", err)
 		}
@@ -89,11 +89,11 @@ func (b *executor) clear() error {
 	late := time.After(clearing)
 	for {
 		select {
-		case event, ok := <-b.shim.Bells():
+		case event, ok := <-b.shim.Events():
 			if !ok {
 				return b.shim.Err()
 			}
-			if event.Kind == shim.BellCleared {
+			if event.Kind == shim.EventCleared {
 				return nil
 			}
 		case <-late:

@@ -41,7 +41,7 @@ func TestLeavesFirst(t *testing.T) {
 		"brainless": {func(w *world) {
 			w.kill("t1", time.Minute)
 			w.eventually("the KILL is written down", func() bool { return strings.Contains(w.text("session"), `"kill heard"`) })
-			w.killBrain()
+			w.killSupervisor()
 		}, mesos.TASK_KILLED},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -15,16 +15,16 @@ import (
 	"github.com/dewarhq/dewar/test/zookeeper"
 )
 
-// asBrain makes the test binary the executor: the shim starts it with this variable in its
+// asSupervisor makes the test binary the executor: the shim starts it with this variable in its
 // environment.
-const asBrain = "DEWAR_TEST_BRAIN"
+const asSupervisor = "DEWAR_TEST_BRAIN"
 
 func TestMain(m *testing.M) {
 	if len(os.Args) == 3 && os.Args[1] == evidence.ChildArgument {
 		os.Exit(evidence.Main(os.Args[2]))
 	}
-	if os.Getenv(asBrain) != "" && len(os.Args) == 1 {
-		os.Exit(beBrain())
+	if os.Getenv(asSupervisor) != "" && len(os.Args) == 1 {
+		os.Exit(beSupervisor())
 	}
 	if len(os.Args) == 4 && os.Args[1] == asFound {
 		os.Exit(beFound(os.Args[2], os.Args[3]))
@@ -40,13 +40,13 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// beBrain is dewar-executor with crash points. POINTS is a file that gets a line for each point,
+// beSupervisor is dewar-executor with crash points. POINTS is a file that gets a line for each point,
 // CRASH_AT is the number of the one at which to die, and CRASHED is a file that is made then and
 // prevents a second death. With CRASH_SHIM the shim dies instead.
-func beBrain() int {
+func beSupervisor() int {
 	c, err := FromEnv(os.Environ())
 	if err == nil {
-		c.Supervisor.ShimBinary, c.Supervisor.BrainBinary = os.Getenv("SHIM"), os.Args[0]
+		c.Supervisor.ShimBinary, c.Supervisor.SupervisorBinary = os.Getenv("SHIM"), os.Args[0]
 		c.Supervisor.Version, c.Supervisor.Log, c.Supervisor.Crash = "test", os.Stderr, crash()
 		c.Announce.Ensemble = os.Getenv("ZOOKEEPER")
 		err = Run(context.Background(), c)

@@ -31,7 +31,7 @@ func (b *executor) place(ctx context.Context, t session.Task) (taskinfo.Place, e
 		return user.String(), err
 	}
 	c := &b.Supervisor
-	at.IsolationErr = container.Available(cmp.Or(c.ContainerBinary, container.Find(c.BrainBinary)))
+	at.IsolationErr = container.Available(cmp.Or(c.ContainerBinary, container.Find(c.SupervisorBinary)))
 	at.Groups, at.GroupsWhy = b.groups(ctx)
 	return at, nil
 }

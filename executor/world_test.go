@@ -50,7 +50,7 @@ func newWorld(t testing.TB, env ...string) *world {
 	w := &world{TB: t, dir: task.Dir(t.TempDir()), changed: make(chan struct{}), ended: make(chan struct{})}
 	w.server = httptest.NewServer(http.HandlerFunc(w.answer))
 	w.env = append([]string{
-		"PATH=" + os.Getenv("PATH"), asBrain + "=1", "SHIM=" + programs.Path(t, "dewar-shim"), "DEWAR_BRAIN_RETRY=0s",
+		"PATH=" + os.Getenv("PATH"), asSupervisor + "=1", "SHIM=" + programs.Path(t, "dewar-shim"), "DEWAR_BRAIN_RETRY=0s",
 		"MESOS_FRAMEWORK_ID=f", "MESOS_EXECUTOR_ID=x", "MESOS_DIRECTORY=" + string(w.dir), "MESOS_SANDBOX=" + string(w.dir),
 		"MESOS_AGENT_ENDPOINT=" + w.server.Listener.Addr().(*net.TCPAddr).String(),
 		"MESOS_CHECKPOINT=1", "MESOS_RECOVERY_TIMEOUT=2mins", "MESOS_SUBSCRIPTION_BACKOFF_MAX=200ms",

@@ -158,11 +158,11 @@ func TestFollowAnything(t *testing.T) {
 
 func TestFollowHearsOfKeepersAndFiles(t *testing.T) {
 	w := write(t, t.TempDir(), "some-1", task.Process{Name: "a"}).begin()
-	pid, killBrain := hold(t, w.dir.Lock())
+	pid, killSupervisor := hold(t, w.dir.Lock())
 	_, killShim := hold(t, w.dir.ShimLock())
 	f := followTask(t, w.dir)
 	f.until("it is kept", func(c Change) bool { return c.View.Supervisor == pid && c.View.Shim != 0 })
-	killBrain()
+	killSupervisor()
 	f.until("its brain has died", func(c Change) bool { return c.View.Supervisor == 0 })
 	w.file(w.dir.BrainFailing()+".next", fields("exit", "2", "count", "1", "wall", "1", "next", "2"))
 	if err := os.Rename(w.dir.BrainFailing()+".next", w.dir.BrainFailing()); err != nil {

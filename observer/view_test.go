@@ -43,7 +43,7 @@ func TestConditions(t *testing.T) {
 			w.record(machine.TakenUp{Pid: 2, BootID: "another"})
 		}, nil, true, []string{"the machine was rebooted", "dewar resume some-1"}},
 		"only its shim":  {func(w *written) { w.begin() }, onlyShim, false, []string{"ACTIVE; its supervisor is being started"}},
-		"only its brain": {func(w *written) { w.begin() }, onlyBrain, false, []string{"ACTIVE; its shim has died"}},
+		"only its brain": {func(w *written) { w.begin() }, onlySupervisor, false, []string{"ACTIVE; its shim has died"}},
 		"brain failing": {func(w *written) {
 			w.begin()
 			w.file(w.dir.BrainFailing(), fields("version", "1", "signal", "11", "count", "3", "wall", "5", "next", "6", "stderr", "panic: no\n", "end", "1"))
@@ -77,12 +77,12 @@ func TestConditions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := write(t, t.TempDir(), "some-1", task.Process{Name: "a"})
 			c.write(w)
-			shimPid, brainPid := 0, 0
+			shimPid, supervisorPid := 0, 0
 			if c.hold != nil {
 				for _, path := range c.hold(w.dir) {
 					pid, _ := hold(t, path)
 					if path == w.dir.Lock() {
-						brainPid = pid
+						supervisorPid = pid
 					} else {
 						shimPid = pid
 					}
@@ -90,8 +90,8 @@ func TestConditions(t *testing.T) {
 			}
 			v := mustRead(t, w.dir)
 			says(t, "the condition", v.Condition(), c.want...)
-			if v.Shim != shimPid || v.Supervisor != brainPid || v.Unsupervised() != c.orphaned || v.Over() != (name == "ended") {
-				t.Errorf("shim %d of %d, brain %d of %d, orphaned %v, over %v", v.Shim, shimPid, v.Supervisor, brainPid, v.Unsupervised(), v.Over())
+			if v.Shim != shimPid || v.Supervisor != supervisorPid || v.Unsupervised() != c.orphaned || v.Over() != (name == "ended") {
+				t.Errorf("shim %d of %d, brain %d of %d, orphaned %v, over %v", v.Shim, shimPid, v.Supervisor, supervisorPid, v.Unsupervised(), v.Over())
 			}
 			if len(v.Problems) != 0 || v.ID != "some-1" || v.Dir != w.dir {
 				t.Errorf("%q of %s: %v", v.ID, v.Dir, v.Problems)
@@ -108,9 +108,9 @@ func (w *written) gone() {
 	}
 }
 
-func both(d task.Dir) []string      { return []string{d.Lock(), d.ShimLock()} }
-func onlyShim(d task.Dir) []string  { return []string{d.ShimLock()} }
-func onlyBrain(d task.Dir) []string { return []string{d.Lock()} }
+func both(d task.Dir) []string           { return []string{d.Lock(), d.ShimLock()} }
+func onlyShim(d task.Dir) []string       { return []string{d.ShimLock()} }
+func onlySupervisor(d task.Dir) []string { return []string{d.Lock()} }
 
 func fields(pairs ...string) []byte {
 	var b []byte

@@ -66,7 +66,7 @@ func BenchmarkSequence(b *testing.B) {
 // BenchmarkFirstExec measures the time from the start of the shim until the task is
 // taken up, and until its first command is executed.
 func BenchmarkFirstExec(b *testing.B) {
-	var takenUp, started, shimToBrain time.Duration
+	var takenUp, started, shimToSupervisor time.Duration
 	for range b.N {
 		w := newWorld(b, tasks(sh("first", "true")))
 		w.brain = executor()
@@ -76,7 +76,7 @@ func BenchmarkFirstExec(b *testing.B) {
 		for _, e := range w.entries() {
 			switch e.Record.(type) {
 			case machine.TakenUp:
-				shimToBrain += time.Duration(e.At.Wall - begun.UnixNano())
+				shimToSupervisor += time.Duration(e.At.Wall - begun.UnixNano())
 			case machine.Forking:
 				takenUp += time.Duration(e.At.Wall - begun.UnixNano())
 			case machine.Started:
@@ -84,7 +84,7 @@ func BenchmarkFirstExec(b *testing.B) {
 			}
 		}
 	}
-	b.ReportMetric(float64(shimToBrain.Microseconds())/float64(b.N), "µs-to-taken-up")
+	b.ReportMetric(float64(shimToSupervisor.Microseconds())/float64(b.N), "µs-to-taken-up")
 	b.ReportMetric(float64(takenUp.Microseconds())/float64(b.N), "µs-to-forking")
 	b.ReportMetric(float64(started.Microseconds())/float64(b.N), "µs-to-started")
 }

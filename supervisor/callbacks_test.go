@@ -46,7 +46,7 @@ func serve(t *testing.T, spec task.Task, env ...string) *served {
 		settles: make(chan struct{}, 10), settled: make(chan struct{}),
 	}
 	s.brain = filepath.Join(t.TempDir(), "idle")
-	s.Config = Config{Dir: s.dir, ShimBinary: shimBinary(), BrainBinary: s.brain, Log: t.Output(), Callbacks: Callbacks{
+	s.Config = Config{Dir: s.dir, ShimBinary: shimBinary(), SupervisorBinary: s.brain, Log: t.Output(), Callbacks: Callbacks{
 		StateChanged: func(m *machine.Machine, why error) {
 			if why != nil {
 				s.heard <- "quarantine: " + why.Error()
@@ -126,7 +126,7 @@ func (s *served) idler() int {
 	if err := c.Close(); err != nil {
 		s.Fatal(err)
 	}
-	return g.BrainPid
+	return g.SupervisorPid
 }
 
 func (s *served) dies(pid int, within time.Duration) bool {

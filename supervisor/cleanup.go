@@ -115,7 +115,7 @@ func (c *cleanup) serve(ctx context.Context, acknowledged <-chan error, answer a
 			if !ok {
 				return c.shim.gone()
 			}
-			if e.Kind == shim.BellShutdown { // the shim takes a supervisor that is silent now for one that hangs
+			if e.Kind == shim.EventShutdown { // the shim takes a supervisor that is silent now for one that hangs
 				if err := c.shim.list(); err != nil {
 					return err
 				}

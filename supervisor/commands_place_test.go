@@ -89,9 +89,9 @@ func TestCheckIsGreedy(t *testing.T) {
 	}
 }
 
-// TestBuryPassesBySnares: a process whose environment cannot be read does not prevent
+// TestOrphanKillPassesBySnares: a process whose environment cannot be read does not prevent
 // the kill of other processes that a command has left.
-func TestBuryPassesBySnares(t *testing.T) {
+func TestOrphanKillPassesBySnares(t *testing.T) {
 	needs.Root(t)
 	fs := unkillable.Mount(t)
 	dir := task.Dir(t.TempDir())

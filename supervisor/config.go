@@ -12,15 +12,15 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Config configures Run. Dir, ShimBinary and BrainBinary are required.
+// Config configures Run. Dir, ShimBinary and SupervisorBinary are required.
 type Config struct {
-	Dir         task.Dir  // absolute
-	ShimBinary  string    // absolute; started when no shim lives
-	BrainBinary string    // absolute; the supervisor's program, which that shim keeps running
-	Version     string    // of the supervisor, for the journal
-	Path        string    // PATH of processes if the launch has none; empty: sandbox.DefaultPath
-	Lang, TZ    string    // likewise; empty: not set
-	Log         io.Writer // messages about the supervisor itself, one a line; nil: none
+	Dir              task.Dir  // absolute
+	ShimBinary       string    // absolute; started when no shim lives
+	SupervisorBinary string    // absolute; the supervisor's program, which that shim keeps running
+	Version          string    // of the supervisor, for the journal
+	Path             string    // PATH of processes if the launch has none; empty: sandbox.DefaultPath
+	Lang, TZ         string    // likewise; empty: not set
+	Log              io.Writer // messages about the supervisor itself, one a line; nil: none
 
 	// ContainerBinary is the absolute path of dewar-container, which sets up the
 	// isolation of tasks; empty: container.Find looks for it.
@@ -75,7 +75,7 @@ var ErrMisuse = errors.New("misused")
 
 func (c *Config) check() error {
 	var faults []error
-	for what, path := range map[string]string{"the task's directory": string(c.Dir), "the shim's program": c.ShimBinary, "the supervisor's program": c.BrainBinary} {
+	for what, path := range map[string]string{"the task's directory": string(c.Dir), "the shim's program": c.ShimBinary, "the supervisor's program": c.SupervisorBinary} {
 		if !filepath.IsAbs(path) {
 			faults = append(faults, fmt.Errorf("%w: %s must be an absolute path, not %q", ErrMisuse, what, path))
 		}

@@ -246,7 +246,7 @@ func TestEvidenceHoldsUpNoLeftovers(t *testing.T) {
 
 // If the supervisor dies while evidence is gathered, the next one gathers it again, and
 // then kills.
-func TestEvidenceBrainKilled(t *testing.T) {
+func TestEvidenceSupervisorKilled(t *testing.T) {
 	w := newWorld(t, tasks(stubborn("a", deaf)), "CRASH_BEFORE=gathering evidence", "CRASHED="+filepath.Join(t.TempDir(), "crashed"))
 	w.start()
 	w.untilUp()

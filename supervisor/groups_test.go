@@ -644,7 +644,7 @@ func (w *world) ended(id task.RunID) (e machine.Ended) {
 
 // If a limit is refused, the task fails even if a supervisor died before it could
 // record that.
-func TestGroupsDeniedToASecondBrain(t *testing.T) {
+func TestGroupsDeniedToASecondSupervisor(t *testing.T) {
 	needGroups(t, "cpuset")
 	spec := tasks(sh("a", "touch up"))
 	spec.Resources = &task.Resources{CPUSet: "4000-4001"}

@@ -30,11 +30,11 @@ exec "` + shimBinary() + `" "$@"
 // A supervisor that has started a shim is the only program that drives the task until
 // that shim keeps another supervisor. If the shim dies before, the supervisor starts
 // the next one at once.
-func TestBrainStaysUntilItsShimKeepsAnother(t *testing.T) {
+func TestSupervisorStaysUntilItsShimKeepsAnother(t *testing.T) {
 	w := newWorld(t, tasks(sh("web", tell+"true")))
 	program, started := w.shims(`1 ] || exec "` + w.brain + `" payload stillborn "$1"`)
 	begun := time.Now()
-	if err := Run(t.Context(), Config{Dir: w.dir, ShimBinary: program, BrainBinary: executor()}); err != nil {
+	if err := Run(t.Context(), Config{Dir: w.dir, ShimBinary: program, SupervisorBinary: executor()}); err != nil {
 		t.Fatal(err)
 	}
 	if took := time.Since(begun); took >= Patience {
@@ -49,11 +49,11 @@ func TestBrainStaysUntilItsShimKeepsAnother(t *testing.T) {
 }
 
 // A supervisor does not start shims for ever.
-func TestBrainGivesUpOnStillbornShims(t *testing.T) {
+func TestSupervisorGivesUpOnStillbornShims(t *testing.T) {
 	w := newWorld(t, tasks(sh("web", tell+"true")))
 	program, started := w.shims(`5 ] || exec "` + w.brain + `" payload stillborn "$1"`)
-	err := Run(t.Context(), Config{Dir: w.dir, ShimBinary: program, BrainBinary: executor()})
-	if want := "start a shim 5 times: " + errNoBrainYet.Error(); err == nil || err.Error() != want {
+	err := Run(t.Context(), Config{Dir: w.dir, ShimBinary: program, SupervisorBinary: executor()})
+	if want := "start a shim 5 times: " + errNoSupervisorYet.Error(); err == nil || err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}
 	if text, err := os.ReadFile(started); err != nil || strings.Count(string(text), "\n") != 5 {

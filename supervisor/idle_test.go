@@ -37,7 +37,7 @@ func idle(t testing.TB, n int) (w *world, brain int) {
 	return w, w.holder(w.dir.Lock())
 }
 
-func TestIdleBrainSleeps(t *testing.T) {
+func TestIdleSupervisorSleeps(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("takes 12 s")
@@ -45,9 +45,9 @@ func TestIdleBrainSleeps(t *testing.T) {
 	w, brain := idle(t, 50)
 	shimPid := w.holder(w.dir.ShimLock())
 	time.Sleep(2 * time.Second) // work after a start dies away, and nothing tells when
-	beforeBrain, beforeShim := switches(t, brain), switches(t, shimPid)
+	beforeSupervisor, beforeShim := switches(t, brain), switches(t, shimPid)
 	time.Sleep(10 * time.Second) // this measures a time in which nothing happens
-	n, m := switches(t, brain)-beforeBrain, switches(t, shimPid)-beforeShim
+	n, m := switches(t, brain)-beforeSupervisor, switches(t, shimPid)-beforeShim
 	t.Logf("context switches in 10 s with 50 sleeping processes: brain %d, shim %d", n, m)
 	if n > 1 {
 		t.Errorf("the brain was switched to %d times in 10 s, want 1 at most", n)
@@ -91,7 +91,7 @@ func fields(t testing.TB, path string) map[string]int {
 	return values
 }
 
-func TestBrainIsSmall(t *testing.T) {
+func TestSupervisorIsSmall(t *testing.T) {
 	for _, n := range []int{1, 50} {
 		w, brain := idle(t, n)
 		start := fields(t, fmt.Sprintf("/proc/%d/smaps_rollup", brain))

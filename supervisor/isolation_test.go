@@ -232,12 +232,12 @@ func TestIsolationStopIsForAll(t *testing.T) {
 }
 
 // If a run ends while no supervisor lives, the next one records how.
-func TestIsolationWithoutABrain(t *testing.T) {
+func TestIsolationWithoutASupervisor(t *testing.T) {
 	failing := filepath.Join(t.TempDir(), "failing")
 	w := newIsolatedWorld(t, private, tasks(sh("web", "until [ -e go ]; do sleep 0.01; done; exit 7")), "PANIC="+failing)
 	w.start()
 	w.untilStarted("web")
-	w.endWithoutBrain(failing, "web")
+	w.endWithoutSupervisor(failing, "web")
 	if diff := cmp.Diff([]string{"web/0 FAILED 7 0 "}, ends(w.finished())); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
@@ -245,7 +245,7 @@ func TestIsolationWithoutABrain(t *testing.T) {
 }
 
 // If the supervisor dies at any point of a run with isolation, the result is the same.
-func TestIsolationBrainDiesAtEveryPoint(t *testing.T) {
+func TestIsolationSupervisorDiesAtEveryPoint(t *testing.T) {
 	none := sh("none", "")
 	none.Argv = []string{"nonesuch"}
 	spec := tasks(sh("web", "echo x >> ran; exit 7"), none)

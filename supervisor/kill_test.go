@@ -184,7 +184,7 @@ func TestOneProcess(t *testing.T) {
 
 // A supervisor that always panics does not end any process, and the next one that works
 // goes on.
-func TestAlwaysPanickingBrain(t *testing.T) {
+func TestAlwaysPanickingSupervisor(t *testing.T) {
 	ill := t.TempDir() + "/ill"
 	w := newWorld(t, tasks(sh("web", `touch "$HOME/up"; until [ -e "$HOME/go" ]; do sleep 0.01; done; exit 5`)), "PANIC="+ill, "DEWAR_BRAIN_RETRY=0s,200ms")
 	w.start()

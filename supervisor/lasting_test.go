@@ -111,10 +111,10 @@ func TestGroupsAfterReboot(t *testing.T) {
 // ID of another boot.
 func (w *world) reboot(boot string) {
 	w.Helper()
-	shimPid, brainPid := w.holder(w.dir.ShimLock()), w.holder(w.dir.Lock())
-	pause(w, brainPid)
+	shimPid, supervisorPid := w.holder(w.dir.ShimLock()), w.holder(w.dir.Lock())
+	pause(w, supervisorPid)
 	w.kill(shimPid)
-	w.kill(brainPid)
+	w.kill(supervisorPid)
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	for _, id := range everyRun(w.dir) {

@@ -248,7 +248,7 @@ func (w *world) lateCalls() (late []machine.Step) {
 // The supervisor is killed at any point of the steps before a stop. Each call and the
 // pre_stop are still done, perhaps twice, and in their order. The waits do not begin
 // again, and the signal is sent once.
-func TestBrainDiesAtHooks(t *testing.T) {
+func TestSupervisorDiesAtHooks(t *testing.T) {
 	lifecycleCalls := func(t *testing.T, wait time.Duration, env ...string) *world {
 		spec, addr := server(t, "ok", task.Duration(wait))
 		spec.Processes[0].PreStop = &task.PreStop{Cmdline: "echo bye >> told", Timeout: task.Duration(20 * time.Second)} // all fits into a kill's minute

@@ -21,7 +21,7 @@ import (
 
 // The test binary is also its own supervisor and its own payload. The shim starts it
 // with this variable in its environment.
-const asBrain = "DEWAR_TEST_BRAIN"
+const asSupervisor = "DEWAR_TEST_BRAIN"
 
 // programs is the directory of dewar-shim and dewar-executor.
 var programs string
@@ -30,8 +30,8 @@ func TestMain(m *testing.M) {
 	if len(os.Args) == 3 && os.Args[1] == evidence.ChildArgument {
 		os.Exit(evidence.Main(os.Args[2]))
 	}
-	if os.Getenv(asBrain) != "" && len(os.Args) == 2 {
-		os.Exit(beBrain(task.Dir(os.Args[1])))
+	if os.Getenv(asSupervisor) != "" && len(os.Args) == 2 {
+		os.Exit(beSupervisor(task.Dir(os.Args[1])))
 	}
 	if len(os.Args) > 1 && os.Args[1] == "payload" {
 		os.Exit(bePayload(os.Args[2:]))
@@ -78,7 +78,7 @@ func withPrograms(m *testing.M) int {
 func shimBinary() string { return filepath.Join(programs, "dewar-shim") }
 func executor() string   { return filepath.Join(programs, "dewar-executor") }
 
-// beBrain is dewar-executor with crash points, which the environment controls:
+// beSupervisor is dewar-executor with crash points, which the environment controls:
 //
 //	CRASH_AT      number of the point at which the supervisor dies
 //	CRASH_BEFORE  name of that point, without its "before"
@@ -88,7 +88,7 @@ func executor() string   { return filepath.Join(programs, "dewar-executor") }
 //	COMPACT       after how many records the journal is compacted
 //	HEIR          version of the program that could take over, or, after a "!",
 //	              why it cannot
-func beBrain(dir task.Dir) int {
+func beSupervisor(dir task.Dir) int {
 	signal.Ignore(unix.SIGXFSZ) // a limit on the size of its files is to look like a full disk
 	at, err := strconv.Atoi(os.Getenv("CRASH_AT"))
 	if err != nil {
@@ -96,7 +96,7 @@ func beBrain(dir task.Dir) int {
 	}
 	passed := 0
 	c := Config{
-		Dir: dir, ShimBinary: os.Getenv("SHIM"), BrainBinary: os.Args[0], ContainerBinary: os.Getenv("CONTAINER"), Version: "test", Log: os.Stderr,
+		Dir: dir, ShimBinary: os.Getenv("SHIM"), SupervisorBinary: os.Args[0], ContainerBinary: os.Getenv("CONTAINER"), Version: "test", Log: os.Stderr,
 		Crash: func(point string) {
 			passed++
 			if f := os.Getenv("POINTS"); f != "" {

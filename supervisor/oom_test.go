@@ -208,7 +208,7 @@ func TestGroupsThatStay(t *testing.T) {
 	letGo := w.hold("a")
 	w.ask("/v1/process/restart", `{"process":"a"}`, 200)
 	longest := time.Duration(0)
-	for end := time.Now().Add(patience); !strings.Contains(w.brainLog(), "killed processes have not exited"); {
+	for end := time.Now().Add(patience); !strings.Contains(w.supervisorLog(), "killed processes have not exited"); {
 		start := time.Now()
 		if err := control.Do(t.Context(), w.dir, control.PathStatus, nil, nil); err != nil {
 			t.Fatal(err)
@@ -257,8 +257,8 @@ func TestGroupsThatStayWithoutShim(t *testing.T) {
 	w.noGroups()
 }
 
-// brainLog returns the log of all supervisors of the task.
-func (w *world) brainLog() string {
+// supervisorLog returns the log of all supervisors of the task.
+func (w *world) supervisorLog() string {
 	w.Helper()
 	text, err := os.ReadFile(w.dir.BrainLog())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

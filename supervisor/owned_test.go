@@ -13,7 +13,7 @@ import (
 // refusesToRun checks that a supervisor that is called here starts nothing.
 func refusesToRun(t *testing.T, dir task.Dir, says string) {
 	t.Helper()
-	err := Run(t.Context(), Config{Dir: dir, ShimBinary: "/nowhere/dewar-shim", BrainBinary: "/nowhere/dewar-executor"})
+	err := Run(t.Context(), Config{Dir: dir, ShimBinary: "/nowhere/dewar-shim", SupervisorBinary: "/nowhere/dewar-executor"})
 	if !errors.Is(err, ErrMisuse) || !strings.Contains(err.Error(), says) {
 		t.Errorf("%v, want that it is misuse: %s", err, says)
 	}

@@ -73,7 +73,7 @@ func (w *quarantined) drive(ctx context.Context, g client.Greeting) error {
 			if !ok {
 				return w.shim.gone()
 			}
-			if event.Kind == shim.BellCleared && w.clearing {
+			if event.Kind == shim.EventCleared && w.clearing {
 				// What a shim before this one has left is no child of this one's.
 				if err := w.killOrphans(ctx, everyRun(w.Dir)); err != nil {
 					return err
@@ -111,12 +111,12 @@ func (w *quarantined) drive(ctx context.Context, g client.Greeting) error {
 
 func (w *quarantined) hear(event client.Event) error {
 	switch event.Kind {
-	case shim.BellShutdown:
+	case shim.EventShutdown:
 		w.readKillRequests()
 		return w.proceed()
-	case shim.BellEnded, shim.BellEmptied:
+	case shim.EventEnded, shim.EventEmptied:
 		return w.ended(event.RunID)
-	case shim.BellList: // notifications were lost, perhaps the one that all is cleared
+	case shim.EventList: // notifications were lost, perhaps the one that all is cleared
 		w.clearing = false
 		return w.proceed()
 	}

@@ -293,7 +293,7 @@ func TestQuarantineKillOfNothing(t *testing.T) {
 
 // Processes that an ended run has left get the grace, too, also if a supervisor dies
 // meanwhile.
-func TestQuarantineKillWaitsForStrays(t *testing.T) {
+func TestQuarantineKillWaitsForOrphans(t *testing.T) {
 	w := newWorld(t, tasks(sh("web", `setsid sh -c 'trap "" TERM; touch "$HOME/up"; until [ -e "$HOME/go" ]; do sleep 0.01; done; echo late >> "$HOME/told"' &
 		trap 'echo polite >> "$HOME/told"; exit 0' TERM; while :; do sleep 0.01; done`)))
 	w.start()
@@ -321,7 +321,7 @@ func TestQuarantineKillWaitsForStrays(t *testing.T) {
 
 func TestNoTask(t *testing.T) {
 	dir := task.Dir(t.TempDir())
-	err := Run(t.Context(), Config{Dir: dir, ShimBinary: "/x", BrainBinary: "/y"})
+	err := Run(t.Context(), Config{Dir: dir, ShimBinary: "/x", SupervisorBinary: "/y"})
 	if want := "is no task's directory"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("%v, want that it %s", err, want)
 	}

@@ -72,7 +72,7 @@ func (s *supervisor) compare(ctx context.Context, g client.Greeting) error {
 		}
 	}
 	for _, id := range s.machine.Orphans() {
-		if o, ok := s.compareStrays(id, known); ok {
+		if o, ok := s.compareOrphans(id, known); ok {
 			gone = append(gone, o)
 		}
 	}
@@ -150,9 +150,9 @@ func (s *supervisor) compareUnknown(id task.RunID) (orphan, bool) {
 	return orphan{}, false // it was never started, and Outstanding has it
 }
 
-// compareStrays handles a run that has ended and left descendants behind. After a
+// compareOrphans handles a run that has ended and left descendants behind. After a
 // reboot they are gone, and the machine knows that.
-func (s *supervisor) compareStrays(id task.RunID, known map[task.RunID]client.Run) (orphan, bool) {
+func (s *supervisor) compareOrphans(id task.RunID, known map[task.RunID]client.Run) (orphan, bool) {
 	if s.rebooted() {
 		return orphan{}, false
 	}

@@ -79,7 +79,7 @@ func attend(ctx context.Context, l *shimLink, d driver) error {
 }
 
 func newSupervisor(c Config) (*supervisor, error) {
-	c.ContainerBinary = cmp.Or(c.ContainerBinary, container.Find(c.BrainBinary))
+	c.ContainerBinary = cmp.Or(c.ContainerBinary, container.Find(c.SupervisorBinary))
 	s := &supervisor{
 		Config:  c,
 		pending: make(map[task.RunID]bool),

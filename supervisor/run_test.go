@@ -104,7 +104,7 @@ func TestAllSorts(t *testing.T) {
 	w.checkAllSorts(want)
 }
 
-func TestBrainDiesAtEveryPoint(t *testing.T) {
+func TestSupervisorDiesAtEveryPoint(t *testing.T) {
 	spec, want := allSorts()
 	points := filepath.Join(t.TempDir(), "points")
 	w := newWorld(t, spec, "POINTS="+points)
@@ -128,7 +128,7 @@ func TestBrainDiesAtEveryPoint(t *testing.T) {
 
 // The supervisor dies again and again, at any moment, until the task has ended. The
 // pauses between deaths grow, so that the task also ends on a busy machine.
-func TestBrainDiesOften(t *testing.T) {
+func TestSupervisorDiesOften(t *testing.T) {
 	times := soak.Times(t, 2)
 	deaths := 0
 	for range times {
@@ -162,7 +162,7 @@ func dieOften(t *testing.T) (deaths int) {
 	return deaths
 }
 
-func TestEndsWhileNoBrainLives(t *testing.T) {
+func TestEndsWhileNoSupervisorLives(t *testing.T) {
 	t.Parallel()
 	p := sh("web", `touch "$HOME/up"; until [ -e "$HOME/go" ]; do sleep 0.01; done; exit 42`)
 	w := newWorld(t, tasks(p), "DEWAR_BRAIN_RETRY=2s")

@@ -83,7 +83,7 @@ func (l *shimLink) events() <-chan client.Event {
 	if l.conn == nil {
 		return nil
 	}
-	return l.conn.Bells()
+	return l.conn.Events()
 }
 
 // gone returns the error for the end of events.
@@ -115,7 +115,7 @@ func (l *shimLink) greeting() client.Greeting { return l.said }
 
 // alive returns how many runs and left-over processes lived when the shim was last asked.
 func (l *shimLink) alive() int {
-	n := l.said.Strays
+	n := l.said.Orphans
 	for _, r := range l.said.Runs {
 		if r.State != shim.Ended {
 			n++

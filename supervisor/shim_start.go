@@ -18,7 +18,7 @@ func startShim(ctx context.Context, c *Config) error {
 	for n := 1; ; n++ {
 		c.log("no shim is running: its remaining processes are killed, and another shim is started")
 		c.point("before starting a shim")
-		err := client.StartShim(c.Dir, c.ShimBinary, c.BrainBinary)
+		err := client.StartShim(c.Dir, c.ShimBinary, c.SupervisorBinary)
 		c.point("after starting a shim")
 		if err != nil {
 			return err
@@ -28,7 +28,7 @@ func startShim(ctx context.Context, c *Config) error {
 		case kept || ctx.Err() != nil:
 			return err
 		case n == most:
-			return fmt.Errorf("start a shim %d times: %w", n, cmp.Or(err, errNoBrainYet))
+			return fmt.Errorf("start a shim %d times: %w", n, cmp.Or(err, errNoSupervisorYet))
 		}
 	}
 }
@@ -40,11 +40,11 @@ func awaitNewSupervisor(ctx context.Context, dir task.Dir) (kept bool, err error
 	err = insist(ctx, func() (bool, error) {
 		conn, g, err := client.Dial(dir)
 		if err == nil {
-			seen, kept = true, g.BrainPid != 0
+			seen, kept = true, g.SupervisorPid != 0
 			if err := conn.Close(); err != nil {
 				return kept, err
 			}
-			return kept, errNoBrainYet
+			return kept, errNoSupervisorYet
 		}
 		pid, holderErr := shim.Holder(dir.ShimLock())
 		if seen && holderErr == nil && pid == 0 {
@@ -59,5 +59,5 @@ func awaitNewSupervisor(ctx context.Context, dir task.Dir) (kept bool, err error
 	return false, err
 }
 
-// errNoBrainYet says that the new shim has not started its supervisor.
-var errNoBrainYet = errors.New("the shim that was started has no supervisor")
+// errNoSupervisorYet says that the new shim has not started its supervisor.
+var errNoSupervisorYet = errors.New("the shim that was started has no supervisor")

@@ -118,10 +118,10 @@ func TestReboot(t *testing.T) {
 	w.untilRecord("both run", func(r machine.Record) bool { s, ok := r.(machine.Started); return ok && s.Process == "unsynced" })
 	w.untilRecord("both run", func(r machine.Record) bool { s, ok := r.(machine.Started); return ok && s.Process == "web" })
 	web, unsynced := task.RunID{Process: "web"}, task.RunID{Process: "unsynced"}
-	shimPid, brainPid := w.holder(w.dir.ShimLock()), w.holder(w.dir.Lock())
-	pause(t, brainPid)
+	shimPid, supervisorPid := w.holder(w.dir.ShimLock()), w.holder(w.dir.Lock())
+	pause(t, supervisorPid)
 	w.kill(shimPid)
-	w.kill(brainPid)
+	w.kill(supervisorPid)
 	for _, id := range []task.RunID{web, unsynced} {
 		s, err := client.ReadStatus(w.dir, id)
 		if err != nil {
@@ -175,7 +175,7 @@ func rewriteBoot(t testing.TB, dir task.Dir, boot string) {
 
 func TestMissingShim(t *testing.T) {
 	w := newWorld(t, tasks(sh("web", "true")))
-	c := Config{Dir: w.dir, ShimBinary: "/nowhere/dewar-shim", BrainBinary: w.brain}
+	c := Config{Dir: w.dir, ShimBinary: "/nowhere/dewar-shim", SupervisorBinary: w.brain}
 	err := Run(t.Context(), c)
 	if want := "start the shim of " + string(w.dir) + ": "; err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("%v, want %s…", err, want)
@@ -190,7 +190,7 @@ func TestHeld(t *testing.T) {
 	w := newWorld(t, tasks(sh("web", "exec sleep 1000")))
 	w.start()
 	w.holder(w.dir.Lock())
-	err := Run(t.Context(), Config{Dir: w.dir, ShimBinary: shimBinary(), BrainBinary: w.brain})
+	err := Run(t.Context(), Config{Dir: w.dir, ShimBinary: shimBinary(), SupervisorBinary: w.brain})
 	if err == nil || !strings.Contains(err.Error(), ErrHeld.Error()) {
 		t.Errorf("%v, want %v", err, ErrHeld)
 	}

@@ -11,10 +11,10 @@ import (
 	"github.com/dewarhq/dewar/supervisor/shim"
 )
 
-// TestWaitingBrainIsTrusted: a kill has a grace longer than the shim's patience, and
+// TestWaitingSupervisorIsTrusted: a kill has a grace longer than the shim's patience, and
 // the same request comes again. The supervisor shows that it works, so the shim does
 // not kill it.
-func TestWaitingBrainIsTrusted(t *testing.T) {
+func TestWaitingSupervisorIsTrusted(t *testing.T) {
 	w := newWorld(t, tasks(sh("web", `trap 'sleep 2; exit 0' TERM; while :; do sleep 0.05; done`)))
 	w.env = append(w.env, "DEWAR_SHUTDOWN_PATIENCE=500ms")
 	w.start()

@@ -17,12 +17,12 @@ import (
 )
 
 // spared has the PIDs of shim and supervisor, and their oom_score_adj.
-type spared struct{ shim, brain, shimAdj, brainAdj int }
+type spared struct{ shim, brain, shimAdj, supervisorAdj int }
 
 func (w *world) spared() spared {
 	w.Helper()
 	s := spared{shim: w.holder(w.dir.ShimLock()), brain: w.holder(w.dir.Lock())}
-	s.shimAdj, s.brainAdj = w.oomScoreAdj(s.shim), w.oomScoreAdj(s.brain)
+	s.shimAdj, s.supervisorAdj = w.oomScoreAdj(s.shim), w.oomScoreAdj(s.brain)
 	return s
 }
 
@@ -68,7 +68,7 @@ func TestGroupsSpareUs(t *testing.T) {
 				w.untilStarted("a")
 				w.untilStarted("b")
 				was, ours, payload := w.spared(), w.oomScoreAdj(os.Getpid()), w.oomScoreAdj(w.last("a").Pid)
-				if was.shimAdj != ours || was.brainAdj != ours || payload <= ours {
+				if was.shimAdj != ours || was.supervisorAdj != ours || payload <= ours {
 					t.Errorf("oom_score_adj of shim and brain %+v, of the payload %d, ours %d", was, payload, ours)
 				}
 				level := machine.LevelTask

@@ -181,13 +181,13 @@ func (s *supervisor) hear(event client.Event) {
 	rung := make(map[task.RunID]bool)
 	for {
 		switch event.Kind {
-		case shim.BellStarted, shim.BellReady, shim.BellEnded, shim.BellEmptied:
+		case shim.EventStarted, shim.EventReady, shim.EventEnded, shim.EventEmptied:
 			rung[event.RunID] = true
-		case shim.BellCleared:
+		case shim.EventCleared:
 			s.relist, s.cleared = true, s.clearing
-		case shim.BellShutdown:
+		case shim.EventShutdown:
 			s.shutdown = true
-		default: // BellList, or a kind that only a newer shim knows
+		default: // EventList, or a kind that only a newer shim knows
 			s.relist = true
 			if s.clearing { // its notification may be among those that were lost
 				s.queue(machine.Clear{})

@@ -95,20 +95,20 @@ func TestIsolationKilledWhileBuilding(t *testing.T) {
 }
 
 // A later supervisor finds the reason, too.
-func TestIsolationUnstartedWithoutABrain(t *testing.T) {
+func TestIsolationUnstartedWithoutASupervisor(t *testing.T) {
 	failing := filepath.Join(t.TempDir(), "failing")
 	w := newIsolatedWorld(t, host, tasks(sh("web", "true")), "PANIC="+failing,
 		builder(t, shell+`until [ -e go ]; do sleep 0.01; done; echo "no isolation" > "$2/unstarted"; exit 3`))
 	w.start()
 	w.untilStarted("web")
-	w.endWithoutBrain(failing, "web")
+	w.endWithoutSupervisor(failing, "web")
 	if got := ends(w.finished()); len(got) != 1 || got[0] != "web/0 FAILED -1 0 no isolation" {
 		t.Errorf("%q", got)
 	}
 }
 
-// endWithoutBrain lets a run that waits for the file go end while no supervisor works.
-func (w *world) endWithoutBrain(failing, process string) {
+// endWithoutSupervisor lets a run that waits for the file go end while no supervisor works.
+func (w *world) endWithoutSupervisor(failing, process string) {
 	w.Helper()
 	w.write(failing, "")
 	w.kill(w.holder(w.dir.Lock()))

@@ -60,7 +60,7 @@ func newWorldIn(t testing.TB, parent string, spec task.Task, env ...string) *wor
 		t.Fatal(err)
 	}
 	w.brain = self
-	w.env = append([]string{"PATH=" + os.Getenv("PATH"), asBrain + "=1", "SHIM=" + shimBinary(), "DEWAR_BRAIN_RETRY=0s"}, env...)
+	w.env = append([]string{"PATH=" + os.Getenv("PATH"), asSupervisor + "=1", "SHIM=" + shimBinary(), "DEWAR_BRAIN_RETRY=0s"}, env...)
 	spec.Name = "world"
 	spec.FillIn()
 	launch := task.Launch{ID: id, Task: spec, User: spec.User, Launched: time.Now().UnixNano()}
@@ -301,8 +301,8 @@ func (w *world) over() bool {
 // nobody reports whether neither shim nor supervisor lives.
 func (w *world) nobody() bool {
 	shimPid, err1 := shim.Holder(w.dir.ShimLock())
-	brainPid, err2 := shim.Holder(w.dir.Lock())
-	return err1 == nil && err2 == nil && shimPid == 0 && brainPid == 0
+	supervisorPid, err2 := shim.Holder(w.dir.Lock())
+	return err1 == nil && err2 == nil && shimPid == 0 && supervisorPid == 0
 }
 
 // sandbox returns the path of a file in the sandbox.

@@ -20,8 +20,8 @@ type cappedLog struct {
 	size int64
 }
 
-// newBrainLog returns stderr unchanged unless it is the file at path.
-func newBrainLog(path string) io.Writer {
+// newSupervisorLog returns stderr unchanged unless it is the file at path.
+func newSupervisorLog(path string) io.Writer {
 	own, err := os.Stderr.Stat()
 	if err != nil || !own.Mode().IsRegular() {
 		return os.Stderr

@@ -9,7 +9,7 @@ import (
 
 // However much a supervisor logs, there are two files of limited size, and the latest
 // lines are in brain.log.
-func TestBrainLog(t *testing.T) {
+func TestSupervisorLog(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "brain.log")
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o640)
 	if err != nil {
@@ -19,7 +19,7 @@ func TestBrainLog(t *testing.T) {
 	real := os.Stderr
 	os.Stderr = f
 	defer func() { os.Stderr = real }()
-	log := newBrainLog(path)
+	log := newSupervisorLog(path)
 	line := []byte(strings.Repeat("x", 999) + "\n")
 	for range 3 * mostLog / len(line) {
 		if _, err := log.Write(line); err != nil {

@@ -81,7 +81,7 @@ func drive(s settings, args []string, faults error) error {
 	if faults != nil && noTask != nil {
 		return fmt.Errorf("%w: %w", supervisor.ErrMisuse, faults)
 	}
-	log := newBrainLog(task.Dir(dir).BrainLog())
+	log := newSupervisorLog(task.Dir(dir).BrainLog())
 	if faults != nil {
 		fmt.Fprintf(log, "dewar-executor: ignored: %v\n", faults)
 	}
@@ -134,20 +134,20 @@ func supervisorConfig(s settings, dir task.Dir, args []string) (supervisor.Confi
 		return supervisor.Config{}, err
 	}
 	return supervisor.Config{
-		Dir:             dir,
-		ShimBinary:      findProgram("dewar-shim", filepath.Dir(own), s.libexec),
-		BrainBinary:     own,
-		ContainerBinary: container.Find(own),
-		Version:         version,
-		Path:            s.path,
-		Lang:            os.Getenv("LANG"),
-		TZ:              os.Getenv("TZ"),
-		MostSnooze:      s.mostSnooze,
-		SecretsDir:      s.secrets,
-		Notify:          s.notify,
-		Explain:         explain(findProgram("dewar", filepath.Dir(own), s.libexec), dir),
-		AskSuccessor:    askSuccessor(own, dir, args),
-		Crash:           crash(),
+		Dir:              dir,
+		ShimBinary:       findProgram("dewar-shim", filepath.Dir(own), s.libexec),
+		SupervisorBinary: own,
+		ContainerBinary:  container.Find(own),
+		Version:          version,
+		Path:             s.path,
+		Lang:             os.Getenv("LANG"),
+		TZ:               os.Getenv("TZ"),
+		MostSnooze:       s.mostSnooze,
+		SecretsDir:       s.secrets,
+		Notify:           s.notify,
+		Explain:          explain(findProgram("dewar", filepath.Dir(own), s.libexec), dir),
+		AskSuccessor:     askSuccessor(own, dir, args),
+		Crash:            crash(),
 	}, nil
 }
 

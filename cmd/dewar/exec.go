@@ -103,7 +103,7 @@ func (a *app) containerProgram() string {
 	if err != nil {
 		return container.Program
 	}
-	return container.Find(p.Brain)
+	return container.Find(p.Supervisor)
 }
 
 // checkIsolation returns an error if the task needs isolation that is not available on this
@@ -112,7 +112,7 @@ func checkIsolation(t task.Task, p launch.Programs) error {
 	if !t.Isolation.Walled() {
 		return nil
 	}
-	if err := container.Available(container.Find(p.Brain)); err != nil {
+	if err := container.Available(container.Find(p.Supervisor)); err != nil {
 		return misuse(err)
 	}
 	return nil

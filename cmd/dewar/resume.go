@@ -118,7 +118,7 @@ func (a *app) resume(ctx context.Context, dir task.Dir, wait time.Duration) (res
 	if r.Started, err = a.startShim(ctx, dir); err != nil {
 		return r, err
 	}
-	if err := a.awaitBrain(ctx, dir, wait); err != nil {
+	if err := a.awaitSupervisor(ctx, dir, wait); err != nil {
 		return r, fmt.Errorf("resume task %s: %w", v.ID, err)
 	}
 	return r, nil
@@ -134,8 +134,8 @@ func (a *app) tellResumed(r resumed, asJSON bool) error {
 	return a.print("task %s is running already: shim %d, supervisor %d\n", r.ID, r.shim, r.supervisor)
 }
 
-// awaitBrain waits until a supervisor answers or the task has ended.
-func (a *app) awaitBrain(ctx context.Context, dir task.Dir, wait time.Duration) error {
+// awaitSupervisor waits until a supervisor answers or the task has ended.
+func (a *app) awaitSupervisor(ctx context.Context, dir task.Dir, wait time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	err := launch.Ask(ctx, dir, control.PathStatus, nil, nil, a.shimStarter(ctx, dir))

@@ -31,7 +31,7 @@ func foreign(t *testing.T) task.Dir {
 func telltale(t *testing.T) (p Programs, ran string) {
 	t.Helper()
 	dir := t.TempDir()
-	p, ran = Programs{Shim: filepath.Join(dir, "shim"), Brain: "/bin/true"}, filepath.Join(dir, "ran")
+	p, ran = Programs{Shim: filepath.Join(dir, "shim"), Supervisor: "/bin/true"}, filepath.Join(dir, "ran")
 	if err := os.WriteFile(p.Shim, []byte("#!/bin/sh\n: >"+ran+"\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}

@@ -12,8 +12,8 @@ import (
 
 // Programs are the absolute paths of the programs that keep a task running.
 type Programs struct {
-	Shim  string // dewar-shim
-	Brain string // dewar-executor
+	Shim       string // dewar-shim
+	Supervisor string // dewar-executor
 }
 
 // FindPrograms looks for both programs. If libexec is not empty, only that directory is searched,
@@ -28,7 +28,7 @@ func FindPrograms(libexec, path string) (Programs, error) {
 	if err != nil {
 		return Programs{}, err
 	}
-	return Programs{Shim: shim, Brain: supervisor}, nil
+	return Programs{Shim: shim, Supervisor: supervisor}, nil
 }
 
 // FindProgram finds one of our programs as FindPrograms does.

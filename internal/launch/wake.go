@@ -24,7 +24,7 @@ func Start(dir task.Dir, p Programs) error {
 	if err := MayKeep(dir); err != nil {
 		return err
 	}
-	return client.StartShim(dir, p.Shim, p.Brain)
+	return client.StartShim(dir, p.Shim, p.Supervisor)
 }
 
 // Wake starts the shim of a task unless a shim or a supervisor lives: a supervisor without a shim
@@ -140,7 +140,7 @@ func ask(ctx context.Context, w *inotify.Watcher, dir task.Dir, path string, req
 			woken = time.Now()
 		}
 		if k.Shim != 0 && k.Supervisor == 0 && time.Since(hurried) > lockTime {
-			_, _ = signalShim(dir, startBrainNow) // if this fails, the shim starts it after its back-off
+			_, _ = signalShim(dir, startSupervisorNow) // if this fails, the shim starts it after its back-off
 			hurried = time.Now()
 		}
 		if _, err := w.Wait(ctx, time.Now().Add(retry)); err != nil {
@@ -153,9 +153,9 @@ func ask(ctx context.Context, w *inotify.Watcher, dir task.Dir, path string, req
 	}
 }
 
-// startBrainNow tells a shim that a program waits for its next supervisor. It has no effect on a
+// startSupervisorNow tells a shim that a program waits for its next supervisor. It has no effect on a
 // shim that does not know the signal, or does not catch signals yet.
-const startBrainNow = unix.SIGCONT
+const startSupervisorNow = unix.SIGCONT
 
 // tooLate says that an error means that time ran out, which a socket may notice before ctx does.
 func tooLate(ctx context.Context, err error) bool {

@@ -188,7 +188,7 @@ func TestPlace(t *testing.T) {
 }
 
 // A supervisor is in its own task's ctl/, but the groups of another task are not made there.
-func TestOwnGroupOfABrain(t *testing.T) {
+func TestOwnGroupOfASupervisor(t *testing.T) {
 	dir := t.TempDir()
 	if _, why := (hierarchy{mount: dir, root: "/"}).usable("/"); !strings.Contains(why, "is no control group") {
 		t.Errorf("a directory: %q", why)

@@ -92,7 +92,7 @@ func TestDoRefused(t *testing.T) {
 	}
 }
 
-func TestDoWithoutABrain(t *testing.T) {
+func TestDoWithoutASupervisor(t *testing.T) {
 	dir := task.Dir(t.TempDir())
 	if err := Do(t.Context(), dir, PathStatus, nil, nil); !errors.Is(err, ErrNoSupervisor) {
 		t.Errorf("no socket: %v", err)
@@ -119,7 +119,7 @@ func TestDoGivesUpWithItsContext(t *testing.T) {
 
 // A supervisor that ends without an answer counts as missing, because another one follows.
 // But a signal must not be sent twice.
-func TestDoOfABrainThatGoes(t *testing.T) {
+func TestDoOfASupervisorThatGoes(t *testing.T) {
 	for name, goes := range map[string]func(net.Conn){
 		"it has read":     func(c net.Conn) { c.Read(make([]byte, 4096)); c.Close() },
 		"it has not read": func(c net.Conn) { c.Close() },

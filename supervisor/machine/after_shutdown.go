@@ -20,7 +20,7 @@ func (m *Machine) AfterShutdown(at Instant) ([]Record, error) {
 	n.at = at
 	n.head = head{
 		ID: m.ID, Name: m.Name, Records: m.Records + 1, Stage: Active, Since: at, Created: m.Created,
-		Brain: m.Brain, Back: m.Kill, Resized: m.Resized, Snoozes: m.Snoozes,
+		Supervisor: m.Supervisor, Back: m.Kill, Resized: m.Resized, Snoozes: m.Snoozes,
 	}
 	n.unknown = m.unknown
 	for i := range m.procs {

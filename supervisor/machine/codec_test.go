@@ -84,7 +84,7 @@ func examples() []Record {
 		Finished{Success, "all"},
 		Snapshot{Format: 1, At: Instant{1, 2}, Rest: 1, Procs: procs, Head: head{
 			ID: "i", Name: "n", Records: 9, Stage: Active, Since: Instant{1, 1}, Created: Instant{2, 2},
-			Brain: &Brain{TakenUp{1, "v", "b"}, Instant{3, 3}}, Kill: &AskedKill{KillAsked{Grace: 1, By: "x"}, Instant{4, 4}},
+			Supervisor: &Supervisor{TakenUp{1, "v", "b"}, Instant{3, 3}}, Kill: &AskedKill{KillAsked{Grace: 1, By: "x"}, Instant{4, 4}},
 			Budget: 5, Result: Lost, Reason: "r", Clearing: true, Cleared: true, Swept: true,
 			Pause: &AskedPause{PauseAsked{"me"}, Instant{5, 5}}, Resized: map[string]task.Resources{"": {RAM: 1}},
 			Disk: &OverDisk{1, 2}, Starved: &id, Denied: "no", Undead: []Undead{{1, "dd", "D", "x"}},

@@ -65,11 +65,11 @@ func (m *Machine) enter(s TaskState) {
 // and all its deadlines are set to the past.
 func (m *Machine) takeUp(r TakenUp) {
 	m.Undead = nil // the new supervisor finds out which processes do not die
-	reboot := m.Brain != nil && m.Brain.BootID != r.BootID
+	reboot := m.Supervisor != nil && m.Supervisor.BootID != r.BootID
 	if reboot {
 		m.Snoozes, m.Checks, m.Awake = nil, begunAnew(m.Checks), 0
 	}
-	m.Brain = &Brain{TakenUp: r, At: m.at}
+	m.Supervisor = &Supervisor{TakenUp: r, At: m.at}
 	if !reboot {
 		return
 	}

@@ -33,20 +33,20 @@ type Machine struct {
 
 // head is the folded state of the task as a whole. A Snapshot contains it.
 type head struct {
-	ID       string     `json:"id"`
-	Name     string     `json:"name"`
-	Records  uint64     `json:"records"`
-	Stage    TaskState  `json:"state"`
-	Since    Instant    `json:"since"`
-	Created  Instant    `json:"created"`
-	Brain    *Brain     `json:"brain,omitempty"`
-	Kill     *AskedKill `json:"kill,omitempty"`
-	Budget   int64      `json:"budget,omitempty"` // boot time at which the time to end is used up; 0: not set yet
-	Result   TaskState  `json:"result,omitempty"`
-	Reason   string     `json:"reason,omitempty"`
-	Clearing bool       `json:"clearing,omitempty"` // a Clearing has not been answered with a Cleared yet
-	Cleared  bool       `json:"cleared,omitempty"`  // there was a Cleared, and no start since
-	Swept    bool       `json:"swept,omitempty"`    // there was a Cleared after the ordinary plan, so the final plan may run
+	ID         string      `json:"id"`
+	Name       string      `json:"name"`
+	Records    uint64      `json:"records"`
+	Stage      TaskState   `json:"state"`
+	Since      Instant     `json:"since"`
+	Created    Instant     `json:"created"`
+	Supervisor *Supervisor `json:"brain,omitempty"`
+	Kill       *AskedKill  `json:"kill,omitempty"`
+	Budget     int64       `json:"budget,omitempty"` // boot time at which the time to end is used up; 0: not set yet
+	Result     TaskState   `json:"result,omitempty"`
+	Reason     string      `json:"reason,omitempty"`
+	Clearing   bool        `json:"clearing,omitempty"` // a Clearing has not been answered with a Cleared yet
+	Cleared    bool        `json:"cleared,omitempty"`  // there was a Cleared, and no start since
+	Swept      bool        `json:"swept,omitempty"`    // there was a Cleared after the ordinary plan, so the final plan may run
 
 	Pause   *AskedPause               `json:"pause,omitempty"`
 	Awake   int64                     `json:"awake,omitempty"`   // boot time at which the last pause ended; 0: there was none
@@ -141,10 +141,10 @@ func (m *Machine) Phase() TaskState { return m.Stage }
 
 // BootID returns the boot id of the last TakenUp, "" if there was none.
 func (m *Machine) BootID() string {
-	if m.Brain == nil {
+	if m.Supervisor == nil {
 		return ""
 	}
-	return m.Brain.BootID
+	return m.Supervisor.BootID
 }
 
 // Full reports whether the disk is full.

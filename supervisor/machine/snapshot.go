@@ -77,7 +77,7 @@ func (m *Machine) Snapshot() ([]Record, error) {
 }
 
 func (h head) clone() head {
-	h.Brain, h.Kill, h.Back = clone(h.Brain), clone(h.Kill), clone(h.Back)
+	h.Supervisor, h.Kill, h.Back = clone(h.Supervisor), clone(h.Kill), clone(h.Back)
 	h.Pause, h.Disk, h.Starved = clone(h.Pause), clone(h.Disk), clone(h.Starved)
 	h.Sick, h.Snoozes, h.Checks = clone(h.Sick), slices.Clone(h.Snoozes), slices.Clone(h.Checks)
 	h.Undead, h.Calls = slices.Clone(h.Undead), slices.Clone(h.Calls)

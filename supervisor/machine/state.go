@@ -6,22 +6,22 @@ import "github.com/dewarhq/dewar/task"
 // belong to the boot in which they were recorded; a deadline of an earlier boot is shown as
 // 1, which is long past.
 type State struct {
-	ID       string      `json:"id"`
-	Name     string      `json:"name"`
-	State    TaskState   `json:"state"`
-	Since    Instant     `json:"since"`   // when it entered State
-	Created  Instant     `json:"created"` //
-	Result   TaskState   `json:"result,omitempty"`
-	Reason   string      `json:"reason,omitempty"` // the rule that ended the ordinary plan; set from CLEANING on
-	Deadline int64       `json:"deadline,omitempty"`
-	Kill     *AskedKill  `json:"kill,omitempty"` // the first one
-	Back     *AskedKill  `json:"back,omitempty"` // how the task ended before it began anew after a shutdown
-	Brain    *Brain      `json:"brain,omitempty"`
-	Clearing bool        `json:"clearing,omitempty"` // all its processes are being killed
-	Full     bool        `json:"full,omitempty"`     // the disk is full, so nothing is started
-	Pause    *AskedPause `json:"pause,omitempty"`    // a user has paused it
-	Disk     *OverDisk   `json:"disk,omitempty"`     // set if it has exceeded its disk limit
-	Undead   []Undead    `json:"undead,omitempty"`   // processes that were killed and still live
+	ID         string      `json:"id"`
+	Name       string      `json:"name"`
+	State      TaskState   `json:"state"`
+	Since      Instant     `json:"since"`   // when it entered State
+	Created    Instant     `json:"created"` //
+	Result     TaskState   `json:"result,omitempty"`
+	Reason     string      `json:"reason,omitempty"` // the rule that ended the ordinary plan; set from CLEANING on
+	Deadline   int64       `json:"deadline,omitempty"`
+	Kill       *AskedKill  `json:"kill,omitempty"` // the first one
+	Back       *AskedKill  `json:"back,omitempty"` // how the task ended before it began anew after a shutdown
+	Supervisor *Supervisor `json:"brain,omitempty"`
+	Clearing   bool        `json:"clearing,omitempty"` // all its processes are being killed
+	Full       bool        `json:"full,omitempty"`     // the disk is full, so nothing is started
+	Pause      *AskedPause `json:"pause,omitempty"`    // a user has paused it
+	Disk       *OverDisk   `json:"disk,omitempty"`     // set if it has exceeded its disk limit
+	Undead     []Undead    `json:"undead,omitempty"`   // processes that were killed and still live
 
 	Checks  []CheckState      `json:"checks,omitempty"`  // of the task's own checks
 	Snoozes []Snooze          `json:"snoozes,omitempty"` // those that have not ended
@@ -44,8 +44,8 @@ type AskedKill struct {
 	At Instant `json:"at"`
 }
 
-// Brain is the supervisor that took the task over last.
-type Brain struct {
+// Supervisor is the supervisor that took the task over last.
+type Supervisor struct {
 	TakenUp
 	At Instant `json:"at"`
 }

@@ -14,7 +14,7 @@ func (m *Machine) State() State {
 	s := State{
 		ID: m.ID, Name: m.Name, State: m.Stage, Since: m.Since, Created: m.Created,
 		Result: m.Result, Reason: m.Reason, Deadline: m.Budget,
-		Kill: clone(m.Kill), Back: clone(m.Back), Brain: clone(m.Brain), Clearing: m.Clearing, Full: m.full, Records: m.Records,
+		Kill: clone(m.Kill), Back: clone(m.Back), Supervisor: clone(m.Supervisor), Clearing: m.Clearing, Full: m.full, Records: m.Records,
 		Pause: clone(m.Pause), Disk: clone(m.Disk), Undead: slices.Clone(m.Undead), Resized: maps.Clone(m.Resized),
 		Calls:  slices.Clone(m.Calls),
 		Checks: checkViews(m.checks, m.Checks), Snoozes: slices.Clone(m.Snoozes), Sick: clone(m.Sick),

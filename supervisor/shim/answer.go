@@ -36,7 +36,7 @@ func (s *shim) answer(body []byte) {
 	case AskPipes:
 		s.askedPipes()
 	case AskNext:
-		s.brain.leaving = true
+		s.supervisor.leaving = true
 	default:
 		err = errors.New("there is no such request")
 	}
@@ -68,7 +68,7 @@ func (s *shim) known(dir []byte) (*run, error) {
 
 func (s *shim) hello() error {
 	s.conn.works = true
-	s.brain.works(BootTime(), s.settings.worked)
+	s.supervisor.works(BootTime(), s.settings.worked)
 	return nil
 }
 
@@ -125,6 +125,6 @@ func (s *shim) askedEnd() error {
 	if n := len(s.mains) + len(s.orphans); n > 0 {
 		return errors.New(strconv.Itoa(n) + " processes of the task still live")
 	}
-	s.brain.ending, s.brain.startAt = true, never
+	s.supervisor.ending, s.supervisor.startAt = true, never
 	return nil
 }

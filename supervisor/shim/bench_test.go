@@ -17,7 +17,7 @@ func BenchmarkSequence(b *testing.B) {
 		if err := r.try(id, "", argv("/bin/bash", "-c", "true")); err != nil {
 			b.Fatal(err)
 		}
-		r.hear(shim.BellEnded, id)
+		r.hear(shim.EventEnded, id)
 		if err := r.conn.Seen(id); err != nil {
 			b.Fatal(err)
 		}
@@ -36,9 +36,9 @@ func BenchmarkAtOnce(b *testing.B) {
 			}
 			live, next = live+1, next+1
 		}
-		bell := <-r.conn.Bells()
-		if bell.Kind == shim.BellEnded {
-			if err := r.conn.Seen(bell.RunID); err != nil {
+		event := <-r.conn.Events()
+		if event.Kind == shim.EventEnded {
+			if err := r.conn.Seen(event.RunID); err != nil {
 				b.Fatal(err)
 			}
 			live, done = live-1, done+1

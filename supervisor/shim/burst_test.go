@@ -99,7 +99,7 @@ func TestShimDiesInABurst(t *testing.T) {
 		r.cmd.Wait()
 		until(t, "no main process is left", func() bool {
 			for _, p := range processes(t) {
-				if p.Pid == r.hello.BrainPid || p.Dead() || p.Sid != p.Pid {
+				if p.Pid == r.hello.SupervisorPid || p.Dead() || p.Sid != p.Pid {
 					continue
 				}
 				env, err := os.ReadFile("/proc/" + strconv.Itoa(p.Pid) + "/environ")

@@ -22,10 +22,10 @@ type conn struct {
 }
 
 const (
-	// If a supervisor does not read, notifications are dropped once enoughBells bytes wait
+	// If a supervisor does not read, notifications are dropped once enoughEvents bytes wait
 	// for it, and its requests are not read once enough bytes do.
-	enoughBells = 32 << 10
-	enough      = 128 << 10
+	enoughEvents = 32 << 10
+	enough       = 128 << 10
 )
 
 // listen makes shim.sock. It uses the relative name in the task's directory, which is our
@@ -79,7 +79,7 @@ func (s *shim) accept() {
 	s.conn.fd, s.conn.events = fd, unix.EPOLLIN
 	s.list()
 	if s.down.asked { // this may have been sent only to a previous supervisor
-		s.notifySupervisor(BellShutdown, nil)
+		s.notifySupervisor(EventShutdown, nil)
 	}
 }
 
@@ -101,7 +101,7 @@ func (s *shim) hangUp() {
 		out = nil
 	}
 	*c = conn{fd: -1, out: out}
-	if s.brain.ending && s.brain.pid == 0 {
+	if s.supervisor.ending && s.supervisor.pid == 0 {
 		s.done = true
 	}
 }
@@ -161,16 +161,16 @@ func (s *shim) notifySupervisor(kind string, r *run) {
 	if c.fd < 0 {
 		return
 	}
-	if len(c.out) > enoughBells {
+	if len(c.out) > enoughEvents {
 		_ = c.push() // flush finds any error of the connection
 	}
 	switch {
 	case r == nil:
-		c.say(SayBell, kind)
-	case len(c.out) > enoughBells:
+		c.say(SayEvent, kind)
+	case len(c.out) > enoughEvents:
 		c.lost = true
 	default:
-		c.say(SayBell, kind, r.dir)
+		c.say(SayEvent, kind, r.dir)
 	}
 }
 
@@ -205,7 +205,7 @@ func (c *conn) flush(s *shim) {
 	s.shareAll()
 	if c.lost && len(c.out) == 0 {
 		c.lost = false
-		c.say(SayBell, BellList)
+		c.say(SayEvent, EventList)
 		c.flush(s)
 		return
 	}
@@ -231,7 +231,7 @@ func (c *conn) arm(s *shim) {
 // list sends a greeting: our own identity and every run that we know.
 func (s *shim) list() {
 	c := &s.conn
-	c.say(SayHello, strconv.Itoa(Version), strconv.Itoa(s.pid), strconv.Itoa(int(s.start)), strconv.Itoa(s.brain.pid))
+	c.say(SayHello, strconv.Itoa(Version), strconv.Itoa(s.pid), strconv.Itoa(int(s.start)), strconv.Itoa(s.supervisor.pid))
 	for _, r := range s.runs {
 		pid := r.st.Pid
 		if r.st.State == Ended {
@@ -249,7 +249,7 @@ func (s *shim) list() {
 			strays++
 		}
 	}
-	c.say(SayStrays, strconv.Itoa(strays))
+	c.say(SayOrphans, strconv.Itoa(strays))
 	c.say(SayListed)
 }
 

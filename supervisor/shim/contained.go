@@ -16,7 +16,7 @@ import (
 // placeOf returns the task's directory and the supervisor's command line from the shim's
 // arguments. If the arguments name no directory, the shim is contained, and the directory
 // is ContainerDir.
-func placeOf(args, env []string) (dir string, brain []string, contained bool) {
+func placeOf(args, env []string) (dir string, supervisor []string, contained bool) {
 	if len(args) >= 4 && args[2] == "--" {
 		return args[1], args[3:], false
 	}
@@ -49,9 +49,9 @@ func ContainerDir(env []string) string {
 
 // moveIn turns the directory of a container, which is our working directory, into a task's
 // directory.
-func moveIn(dir, brain string) error {
+func moveIn(dir, supervisor string) error {
 	warnOfShell()
-	below, _ := strings.CutPrefix(brain, dir+"/")
+	below, _ := strings.CutPrefix(supervisor, dir+"/")
 	if err := stashFetched(below); err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ const (
 // into the directory. So no fetched file has the name of one of our files, and the task
 // finds them in its working directory. If our socket is there, an earlier shim has done
 // this already.
-func stashFetched(brain string) error {
+func stashFetched(supervisor string) error {
 	var st syscall.Stat_t
 	if syscall.Lstat(SockName, &st) == nil && st.Mode&syscall.S_IFMT == syscall.S_IFSOCK {
 		return nil
@@ -105,7 +105,7 @@ func stashFetched(brain string) error {
 		return &PathError{"make", stashName, err}
 	}
 	for _, name := range names {
-		if staysOutside(name, brain) {
+		if staysOutside(name, supervisor) {
 			continue
 		}
 		err := error(syscall.EBUSY)
@@ -151,7 +151,7 @@ var errOwnName = errors.New("a task's directory holds something else by that nam
 // fetched too; names that our own directories have in the sandbox, because a fetched link
 // there could lead us elsewhere; and agent.sock, at which a container with its own root
 // file system finds an agent that uses a domain socket.
-func staysOutside(name, brain string) bool {
+func staysOutside(name, supervisor string) bool {
 	for _, own := range [...]string{"stdout", "stderr"} {
 		if rest, ok := strings.CutPrefix(name, own); ok && (rest == "" || rest[0] == '.') {
 			return true
@@ -160,7 +160,7 @@ func staysOutside(name, brain string) bool {
 	if _, ok := strings.CutPrefix(name, "dewar-"); ok || name == ".logs" || name == ".tmp" || name == "agent.sock" {
 		return true
 	}
-	rest, ok := strings.CutPrefix(brain, name)
+	rest, ok := strings.CutPrefix(supervisor, name)
 	return ok && (rest == "" || rest[0] == '/')
 }
 
@@ -199,13 +199,13 @@ func (s *shim) isHopeless(w waitInfo) bool {
 // isVacant says that a contained shim has had no task yet. A supervisor with a task first
 // connects and starts the task's processes, and sends hello after that.
 func (s *shim) isVacant() bool {
-	return s.settings.contained && !s.brain.worked && s.conn.fd < 0 && len(s.runs)+len(s.orphans) == 0
+	return s.settings.contained && !s.supervisor.worked && s.conn.fd < 0 && len(s.runs)+len(s.orphans) == 0
 }
 
 // giveUp ends a vacant shim that got a signal to end, and its supervisor.
 func (s *shim) giveUp(sig syscall.Signal) {
-	if s.brain.pid != 0 {
-		_ = syscall.Kill(s.brain.pid, syscall.SIGKILL) // it cannot be ESRCH, because the process is not reaped yet
+	if s.supervisor.pid != 0 {
+		_ = syscall.Kill(s.supervisor.pid, syscall.SIGKILL) // it cannot be ESRCH, because the process is not reaped yet
 	}
 	const signalled = 128
 	s.exit, s.done = signalled+int(sig), true

@@ -16,10 +16,10 @@ import (
 )
 
 // contained starts the shim as a Mesos agent does, without a directory in the arguments.
-func contained(brain ...string) option {
+func contained(supervisor ...string) option {
 	return func(c *exec.Cmd) {
 		c.Env = append(c.Env, "MESOS_DIRECTORY="+c.Args[1])
-		c.Args = append([]string{c.Args[0], "--"}, brain...)
+		c.Args = append([]string{c.Args[0], "--"}, supervisor...)
 	}
 }
 
@@ -91,9 +91,9 @@ func TestVolumeLinks(t *testing.T) {
 // A contained shim ends with the exit code of its supervisor, if that is final.
 func TestContainedExitCode(t *testing.T) {
 	for name, c := range map[string]struct {
-		brain string
-		do    func(*rig)
-		want  int
+		supervisor string
+		do         func(*rig)
+		want       int
 	}{
 		"asked to end":               {"read _ < $MESOS_DIRECTORY/go; exit 7", func(r *rig) { r.connect(); r.end(); r.write("go") }, 7},
 		"no use in trying again":     {"exit 100", func(*rig) {}, shim.ExitMisuse},
@@ -103,11 +103,11 @@ func TestContainedExitCode(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := newDir(t)
-			brain := []string{"/bin/sh", "-c", "mkfifo $MESOS_DIRECTORY/go; echo >> $MESOS_DIRECTORY/up; " + c.brain}
-			if c.brain == "" {
-				brain = []string{"/nonexistent/brain"}
+			supervisor := []string{"/bin/sh", "-c", "mkfifo $MESOS_DIRECTORY/go; echo >> $MESOS_DIRECTORY/up; " + c.supervisor}
+			if c.supervisor == "" {
+				supervisor = []string{"/nonexistent/brain"}
 			}
-			r := launch(t, dir, contained(brain...))
+			r := launch(t, dir, contained(supervisor...))
 			if c.want != shim.ExitMisuse {
 				until(t, "the brain is there", func() bool { return exists(filepath.Join(string(dir), "up")) })
 			}

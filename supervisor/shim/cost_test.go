@@ -23,7 +23,7 @@ func TestMemory(t *testing.T) {
 	for _, c := range []struct{ runs, own, pss int }{{1, 800, 2200}, {10, 800, 2200}, {50, 1200, 2200}} {
 		for ; have < c.runs; have++ {
 			id := r.spawn("p"+strconv.Itoa(have), "", argv("/bin/sleep", "1000"))
-			r.hear(shim.BellStarted, id)
+			r.hear(shim.EventStarted, id)
 		}
 		if err := exec.Command("/bin/sleep", "0.5").Run(); err != nil { // let it become idle
 			t.Fatal(err)
@@ -105,17 +105,17 @@ func (r *rig) comeAndGo(from, to int) {
 				r.t.Fatal(err)
 			}
 		}
-		bell, ok := <-r.conn.Bells()
+		event, ok := <-r.conn.Events()
 		if !ok {
 			r.t.Fatal(r.conn.Err())
 		}
-		if bell.Kind != shim.BellEnded {
+		if event.Kind != shim.EventEnded {
 			continue
 		}
-		if err := r.conn.Seen(bell.RunID); err != nil {
+		if err := r.conn.Seen(event.RunID); err != nil {
 			r.t.Fatal(err)
 		}
-		for _, dir := range []string{r.dir.Run(bell.RunID), r.dir.Logs(bell.RunID)} {
+		for _, dir := range []string{r.dir.Run(event.RunID), r.dir.Logs(event.RunID)} {
 			if err := os.RemoveAll(dir); err != nil {
 				r.t.Fatal(err)
 			}
@@ -164,7 +164,7 @@ func TestMemoryAfterCollecting(t *testing.T) {
 func TestIdle(t *testing.T) {
 	r := start(t, withBinary(t))
 	for i := range 50 {
-		r.hear(shim.BellStarted, r.spawn("p"+strconv.Itoa(i), "", argv("/bin/sleep", "1000")))
+		r.hear(shim.EventStarted, r.spawn("p"+strconv.Itoa(i), "", argv("/bin/sleep", "1000")))
 	}
 	pid := r.cmd.Process.Pid
 	var before string

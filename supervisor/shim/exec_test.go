@@ -168,7 +168,7 @@ func TestDescriptors(t *testing.T) {
 	for _, mode := range []string{"standard", "rotate"} {
 		r := start(t)
 		id := r.spawn("p", "", argv("/bin/sleep", "1000"), func(s *shim.Spec) { s.Mode, s.LogSize = mode, 1000 })
-		r.hear(shim.BellStarted, id)
+		r.hear(shim.EventStarted, id)
 		// The program's loader has some open for a moment.
 		until(t, mode+": three descriptors are open", func() bool {
 			fds, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", r.status(id).Pid))
@@ -193,7 +193,7 @@ func TestSignalsAreNotInherited(t *testing.T) {
 	if out := r.log(id, "stdout"); out != "SigBlk:\t0000000000000000\nSigIgn:\t0000000000000000\n" {
 		t.Errorf("%q", out)
 	}
-	supervisor, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.hello.BrainPid))
+	supervisor, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.hello.SupervisorPid))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -211,7 +211,7 @@ func TestSignalsAreNotInherited(t *testing.T) {
 		if err := r.cmd.Process.Signal(sig); err != nil {
 			t.Fatal(err)
 		}
-		r.hear(shim.BellShutdown, task.RunID{})
+		r.hear(shim.EventShutdown, task.RunID{})
 	}
 }
 
@@ -312,7 +312,7 @@ func TestBecomesItsUser(t *testing.T) {
 		s.UID, s.GID, s.Groups, s.User = uid, gid, []int{54323, 54324}, "nobody-special"
 	}
 	id := r.spawn("p", "grep -E '^(Uid|Gid|Groups|Cap(Prm|Eff))' /proc/self/status; echo x > made; sleep 1000 & sleep 1000", other)
-	r.hear(shim.BellStarted, id)
+	r.hear(shim.EventStarted, id)
 	until(t, "it has spoken", func() bool { return strings.Contains(r.log(id, "stdout"), "CapEff") })
 	out := r.log(id, "stdout")
 	for _, want := range []string{"Uid:\t54321\t54321\t54321\t54321\n", "Gid:\t54322\t54322\t54322\t54322\n",

@@ -38,12 +38,12 @@ func TestClearOfAChain(t *testing.T) {
 	bothWays(t, func(t *testing.T, opts ...option) {
 		r := start(t, opts...)
 		r.link(fleeting)
-		r.hear(shim.BellStarted, r.spawn("p", "setsid ./fleeting & exec sleep 1000"))
+		r.hear(shim.EventStarted, r.spawn("p", "setsid ./fleeting & exec sleep 1000"))
 		time.Sleep(100 * time.Millisecond) // until the chain has begun
 		if err := r.conn.Clear(); err != nil {
 			t.Fatal(err)
 		}
-		r.hear(shim.BellCleared, task.RunID{})
+		r.hear(shim.EventCleared, task.RunID{})
 		for range 20 { // a process may be missed while the chain runs
 			for _, p := range processes(t) {
 				if at, _ := os.Readlink(fmt.Sprintf("/proc/%d/cwd", p.Pid)); at == r.dir.Sandbox() && !p.Dead() {

@@ -37,7 +37,7 @@ func BenchmarkPrinting(b *testing.B) {
 					if err := r.try(id, begin+"exec "+c.script); err != nil {
 						b.Fatal(err)
 					}
-					r.hear(shim.BellEnded, id)
+					r.hear(shim.EventEnded, id)
 					s := r.status(id)
 					carried := processorTime(b, r.cmd.Process.Pid) - before
 					took := time.Duration(s.UTime+s.STime) + carried

@@ -13,13 +13,13 @@ const Version = 1
 
 // Names in a task's directory that the shim creates or reads.
 const (
-	LockName     = "shim.lock"
-	SockName     = "shim.sock"
-	ShutdownName = "shutdown"
-	FailingName  = "brain-failing"
-	BrainLogName = "brain.log"
-	SpecName     = "spec"
-	StatusName   = "status"
+	LockName          = "shim.lock"
+	SockName          = "shim.sock"
+	ShutdownName      = "shutdown"
+	FailingName       = "brain-failing"
+	SupervisorLogName = "brain.log"
+	SpecName          = "spec"
+	StatusName        = "status"
 )
 
 // Exit codes of the shim.

@@ -33,25 +33,25 @@ const (
 
 // Types of the frames from the shim.
 const (
-	SayHello  = "hello"  // <version> <shim pid> <shim start> <brain pid>: begins a list
-	SayRun    = "run"    // <dir> <state> <pid>: part of a list
-	SayStrays = "strays" // <number>: part of a list
-	SayListed = "listed" // ends a list
-	SayOK     = "ok"     // answers a request
-	SayNo     = "no"     // <sentence>: answers a request
-	SayBell   = "bell"   // <kind> [<dir>]
-	SayPipes  = "pipes"  // <dir>, with two descriptors: the read ends of its stdout and stderr
+	SayHello   = "hello"  // <version> <shim pid> <shim start> <brain pid>: begins a list
+	SayRun     = "run"    // <dir> <state> <pid>: part of a list
+	SayOrphans = "strays" // <number>: part of a list
+	SayListed  = "listed" // ends a list
+	SayOK      = "ok"     // answers a request
+	SayNo      = "no"     // <sentence>: answers a request
+	SayEvent   = "bell"   // <kind> [<dir>]
+	SayPipes   = "pipes"  // <dir>, with two descriptors: the read ends of its stdout and stderr
 )
 
-// Kinds of notifications (frames of type SayBell).
+// Kinds of notifications (frames of type SayEvent).
 const (
-	BellStarted  = "started"  // <dir>: its command was executed
-	BellReady    = "ready"    // <dir>: READY=1
-	BellEnded    = "ended"    // <dir>: its status is final
-	BellEmptied  = "emptied"  // <dir>: the descendants that it had left are gone
-	BellCleared  = "cleared"  // nothing of the task lives
-	BellShutdown = "shutdown" // the file shutdown exists
-	BellList     = "list"     // notifications were dropped: ask for a list
+	EventStarted  = "started"  // <dir>: its command was executed
+	EventReady    = "ready"    // <dir>: READY=1
+	EventEnded    = "ended"    // <dir>: its status is final
+	EventEmptied  = "emptied"  // <dir>: the descendants that it had left are gone
+	EventCleared  = "cleared"  // nothing of the task lives
+	EventShutdown = "shutdown" // the file shutdown exists
+	EventList     = "list"     // notifications were dropped: ask for a list
 )
 
 // AppendFrame appends one frame.

@@ -94,7 +94,7 @@ func TestFullDisk(t *testing.T) {
 			deaf := r.spawn("deaf", deafMember+"sleep 1000")
 			logs := r.spawn("logs", "while [ ! -e speak ]; do sleep 0.01; done; echo lost; ln touchable lost; while [ ! -e again ]; do sleep 0.01; done; echo kept", rotate(10000, 1))
 			for _, id := range []task.RunID{ends, killed, deaf, logs} {
-				r.hear(shim.BellStarted, id)
+				r.hear(shim.EventStarted, id)
 			}
 			until(t, "the deaf one has its child", func() bool { return exists(filepath.Join(r.dir.Sandbox(), "member")) })
 			late := run("late", 0)

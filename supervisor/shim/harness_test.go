@@ -54,21 +54,21 @@ const patience = 20 * time.Second
 
 // rig is a task's directory with a live shim.
 type rig struct {
-	t     testing.TB
-	dir   task.Dir
-	id    string
-	cmd   *exec.Cmd
-	conn  *client.Conn
-	hello client.Greeting
-	bells []client.Event // notifications that were received but not yet waited for
-	user  int            // the shim's user, if it is not ours
-	mark  string         // in the environment of the shim and its supervisor
+	t      testing.TB
+	dir    task.Dir
+	id     string
+	cmd    *exec.Cmd
+	conn   *client.Conn
+	hello  client.Greeting
+	events []client.Event // notifications that were received but not yet waited for
+	user   int            // the shim's user, if it is not ours
+	mark   string         // in the environment of the shim and its supervisor
 }
 
 type option func(*exec.Cmd)
 
 func withEnv(e ...string) option { return func(c *exec.Cmd) { c.Env = append(c.Env, e...) } }
-func withBrain(argv ...string) option {
+func withSupervisor(argv ...string) option {
 	return func(c *exec.Cmd) { c.Args = append(c.Args[:3:3], argv...) }
 }
 
@@ -183,12 +183,12 @@ func (r *rig) stop() {
 	}
 	r.cmd.Process.Kill()
 	r.cmd.Wait()
-	r.bury()
-	until(r.t, "no brain is left", r.noBrain)
+	r.killOrphans()
+	until(r.t, "no brain is left", r.noSupervisor)
 }
 
 // bury does what a supervisor does after the shim's death.
-func (r *rig) bury(more ...shim.Status) {
+func (r *rig) killOrphans(more ...shim.Status) {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -213,9 +213,9 @@ func (r *rig) statuses() []shim.Status {
 	return all
 }
 
-// noBrain kills the remaining supervisors, which have no parent-death signal, and reports
+// noSupervisor kills the remaining supervisors, which have no parent-death signal, and reports
 // whether there were none.
-func (r *rig) noBrain() bool {
+func (r *rig) noSupervisor() bool {
 	none := true
 	for _, p := range processes(r.t) {
 		env, err := os.ReadFile("/proc/" + strconv.Itoa(p.Pid) + "/environ")
@@ -301,25 +301,25 @@ func (r *rig) try(id task.RunID, script string, change ...func(*shim.Spec)) erro
 func (r *rig) hear(kind string, id task.RunID) {
 	r.t.Helper()
 	want := client.Event{Kind: kind, RunID: id}
-	for i, b := range r.bells {
+	for i, b := range r.events {
 		if b == want {
-			r.bells = append(r.bells[:i:i], r.bells[i+1:]...)
+			r.events = append(r.events[:i:i], r.events[i+1:]...)
 			return
 		}
 	}
 	late := time.After(patience)
 	for {
 		select {
-		case b, ok := <-r.conn.Bells():
+		case b, ok := <-r.conn.Events():
 			if !ok {
 				r.t.Fatalf("waiting for the bell %v: %v", want, r.conn.Err())
 			}
 			if b == want {
 				return
 			}
-			r.bells = append(r.bells, b)
+			r.events = append(r.events, b)
 		case <-late:
-			r.t.Fatalf("the bell %v did not come; heard %d others, last %v", want, len(r.bells), r.bells[max(0, len(r.bells)-5):])
+			r.t.Fatalf("the bell %v did not come; heard %d others, last %v", want, len(r.events), r.events[max(0, len(r.events)-5):])
 		}
 	}
 }
@@ -337,7 +337,7 @@ func (r *rig) status(id task.RunID) shim.Status {
 // ended waits for a run's end and returns its status.
 func (r *rig) ended(id task.RunID) shim.Status {
 	r.t.Helper()
-	r.hear(shim.BellEnded, id)
+	r.hear(shim.EventEnded, id)
 	return r.status(id)
 }
 

@@ -152,7 +152,7 @@ func (s *shim) clearMore() {
 	if len(s.mains) == 0 && len(s.orphans) == 0 {
 		s.clearing = false
 		s.drainHeld()
-		s.notifySupervisor(BellCleared, nil)
+		s.notifySupervisor(EventCleared, nil)
 		return
 	}
 	for pid := range s.orphans {

@@ -43,15 +43,15 @@ type shim struct {
 	waste          int  // bytes of garbage since the last collection
 	stirred        bool // there were events since the program text was last given back
 
-	tree   tree
-	conn   conn
-	brain  supervisorProcess
-	down   shutdown
-	notify notifyDir
-	step   childCalls
-	handed handed
-	logs   carrier
-	tails  tails
+	tree       tree
+	conn       conn
+	supervisor supervisorProcess
+	down       shutdown
+	notify     notifyDir
+	step       childCalls
+	handed     handed
+	logs       carrier
+	tails      tails
 
 	statusBuf []byte
 	specBuf   [2048]byte
@@ -218,7 +218,7 @@ func (s *shim) signalled() {
 		s.endIfRemoved()
 	}
 	if came(syscall.SIGCONT) {
-		s.startBrainNow(BootTime())
+		s.startSupervisorNow(BootTime())
 	}
 	if came(syscall.SIGCHLD) {
 		s.reapDue = true
@@ -230,7 +230,7 @@ const never = int64(1<<63 - 1)
 
 // timeout returns how long to wait for events, in milliseconds, -1 for ever.
 func (s *shim) timeout(now int64) int {
-	next := min(s.brain.deadline(), s.shutdownDeadline())
+	next := min(s.supervisor.deadline(), s.shutdownDeadline())
 	for _, r := range s.sweeping {
 		next = min(next, r.killAt, r.lookAt)
 	}
@@ -250,6 +250,6 @@ func (s *shim) expire(now int64) {
 			i++
 		}
 	}
-	s.expireBrain(now)
+	s.expireSupervisor(now)
 	s.expireShutdown(now)
 }

@@ -41,8 +41,8 @@ func Tuned(env []string) []string { return append(tuned[:len(tuned):len(tuned)],
 // Without a directory the shim is contained, and uses that of its container; see
 // contained.go.
 func Main(args, env []string) int {
-	dir, brain, contained := placeOf(args, env)
-	if len(dir) == 0 || dir[0] != '/' || len(brain) == 0 || len(brain[0]) == 0 || brain[0][0] != '/' {
+	dir, supervisor, contained := placeOf(args, env)
+	if len(dir) == 0 || dir[0] != '/' || len(supervisor) == 0 || len(supervisor[0]) == 0 || supervisor[0][0] != '/' {
 		complain("usage: dewar-shim [<task directory>] -- <supervisor> [argument…], where directory and supervisor are absolute paths, " +
 			"and $MESOS_SANDBOX or $MESOS_DIRECTORY is the directory if none is named")
 		return ExitMisuse
@@ -56,7 +56,7 @@ func Main(args, env []string) int {
 		complain("start anew: " + err.Error())
 		return ExitSystem
 	}
-	s, code, err := newShim(dir, brain, env[len(tuned):], contained)
+	s, code, err := newShim(dir, supervisor, env[len(tuned):], contained)
 	if err != nil {
 		complain(err.Error())
 		return code
@@ -68,14 +68,14 @@ func Main(args, env []string) int {
 
 // newShim makes the resident shim of a task. If it returns an error, it also returns the
 // exit code.
-func newShim(dir string, brainArgs, env []string, contained bool) (*shim, int, error) {
+func newShim(dir string, supervisorArgs, env []string, contained bool) (*shim, int, error) {
 	s := &shim{
 		dir: dir, pid: syscall.Getpid(), uid: syscall.Geteuid(), tid: syscall.Getpid(),
 		runs: map[string]*run{}, mains: map[int]*run{}, orphans: map[int]orphan{}, nudges: map[int]int{},
 	}
 	s.conn.fd = -1
 	s.stirred = true
-	s.brain = supervisorProcess{argv: brainArgs, env: env, startAt: BootTime(), clearAt: never}
+	s.supervisor = supervisorProcess{argv: supervisorArgs, env: env, startAt: BootTime(), clearAt: never}
 	if err := syscall.Chdir(dir); err != nil {
 		return nil, ExitMisuse, &PathError{"enter the task's directory", dir, err}
 	}
@@ -85,7 +85,7 @@ func newShim(dir string, brainArgs, env []string, contained bool) (*shim, int, e
 	}
 	var err error
 	if contained {
-		if err := moveIn(dir, brainArgs[0]); err != nil {
+		if err := moveIn(dir, supervisorArgs[0]); err != nil {
 			return nil, ExitSystem, err
 		}
 	}
@@ -107,7 +107,7 @@ func newShim(dir string, brainArgs, env []string, contained bool) (*shim, int, e
 		return nil, ExitSystem, err
 	}
 	if existsZ([]byte(FailingName + "\x00")) { // left by an earlier shim
-		s.brain.failing = true
+		s.supervisor.failing = true
 	}
 	s.lookForShutdown(BootTime())
 	return s, ExitDone, nil

@@ -193,7 +193,7 @@ func (d *notifyDir) close() {
 func (s *shim) notified(r *run) {
 	if s.readNotify(r) && r.st.State == Running && !r.zombie {
 		s.writeStatus(r, false)
-		s.notifySupervisor(BellReady, r)
+		s.notifySupervisor(EventReady, r)
 	}
 }
 

@@ -33,7 +33,7 @@ func TestNotifyDirectoryIsLost(t *testing.T) {
 	r := start(t)
 	notify := r.talker()
 	id := r.spawn("early", "echo $NOTIFY_SOCKET; ./say READY=1; sleep 1000", notify)
-	r.hear(shim.BellReady, id)
+	r.hear(shim.EventReady, id)
 	lost := filepath.Dir(strings.TrimSpace(r.log(id, "stdout")))
 	if filepath.Base(filepath.Dir(lost)) != "dewar" && !strings.HasPrefix(lost, "/tmp/dewar-") {
 		t.Fatalf("the socket is in %q", lost)
@@ -69,7 +69,7 @@ func TestNotifyPlacesAreTaken(t *testing.T) {
 	occupy(t, string(dir))
 	r := startIn(t, dir)
 	id := r.spawn("p", "echo $NOTIFY_SOCKET; ./say READY=1; sleep 1000", r.talker())
-	r.hear(shim.BellReady, id)
+	r.hear(shim.EventReady, id)
 	place := filepath.Dir(strings.TrimSpace(r.log(id, "stdout")))
 	if !strings.HasPrefix(place, shim.NotifyLastResort(string(dir))) {
 		t.Fatalf("the socket is in %q", place)
@@ -81,7 +81,7 @@ func TestNotifyPlacesAreTaken(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.cmd.Wait()
-	r.bury()
+	r.killOrphans()
 	if exists(place) {
 		t.Errorf("%s is left after the shim's death", place)
 	}
@@ -122,7 +122,7 @@ func TestNoNotifySocket(t *testing.T) {
 func TestReadyBehindALongStatus(t *testing.T) {
 	r := start(t)
 	id := r.spawn("p", "./say STATUS=$(printf %07000d 0) READY=1; sleep 1000", r.talker())
-	r.hear(shim.BellReady, id)
+	r.hear(shim.EventReady, id)
 }
 
 // TestWatchdog: each WATCHDOG=1 of a run is recorded with its time, also without a
@@ -136,7 +136,7 @@ func TestWatchdog(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	r.hear(shim.BellReady, id)
+	r.hear(shim.EventReady, id)
 	first := r.fed(id, 0)
 	if first < before || first > shim.BootTime() {
 		t.Errorf("%d is not between %d and now", first, before)
@@ -176,11 +176,11 @@ func TestExtend(t *testing.T) {
 	r := start(t)
 	before := shim.BootTime()
 	id := r.spawn("p", "./say EXTEND_TIMEOUT_USEC=x; ./say EXTEND_TIMEOUT_USEC=60000000; ./say EXTEND_TIMEOUT_USEC=1; ./say EXTEND_TIMEOUT_USEC=99999999999999999; sleep 1000", r.talker())
-	r.hear(shim.BellReady, id)
+	r.hear(shim.EventReady, id)
 	if s := r.status(id); s.Ready || s.Extended < before+int64(time.Minute) {
 		t.Errorf("%+v", s)
 	}
-	r.hear(shim.BellReady, id)
+	r.hear(shim.EventReady, id)
 	if s := r.status(id); s.Extended < before+int64(50*365*24*time.Hour) {
 		t.Errorf("%+v", s)
 	}

@@ -62,7 +62,7 @@ func TestShimIsKilled(t *testing.T) {
 			if err := r.cmd.Process.Kill(); err != nil {
 				t.Fatal(err)
 			}
-			r.bury()
+			r.killOrphans()
 			if err := pipes.Carry(r.dir); err != nil {
 				t.Fatal(err)
 			}
@@ -202,7 +202,7 @@ func TestPipesAreClosed(t *testing.T) {
 		if err := r.try(id, "echo x"); err != nil {
 			t.Fatal(err)
 		}
-		r.hear(shim.BellEnded, id)
+		r.hear(shim.EventEnded, id)
 		if err := r.conn.Seen(id); err != nil {
 			t.Fatal(err)
 		}

@@ -73,11 +73,11 @@ func readFrames(t *testing.T, c *wire, n int) [][]string {
 // TestGreeting: the greeting is complete, and a new connection closes the previous one.
 func TestGreeting(t *testing.T) {
 	r := start(t)
-	if r.hello.Version != shim.Version || r.hello.ShimPid != r.cmd.Process.Pid || r.hello.BrainPid == 0 {
+	if r.hello.Version != shim.Version || r.hello.ShimPid != r.cmd.Process.Pid || r.hello.SupervisorPid == 0 {
 		t.Errorf("greeting %+v", r.hello)
 	}
 	live := r.spawn("live", "sleep 1000")
-	r.hear(shim.BellStarted, live)
+	r.hear(shim.EventStarted, live)
 	dead := r.spawn("dead", "exit 1")
 	r.ended(dead)
 	conn, hello, err := client.Dial(r.dir)
@@ -92,7 +92,7 @@ func TestGreeting(t *testing.T) {
 	if len(got) != 2 || got[live].State != shim.Running || got[live].Pid != r.status(live).Pid || got[dead].State != shim.Ended || got[dead].Pid != 0 {
 		t.Errorf("runs %+v", hello.Runs)
 	}
-	for range r.conn.Bells() {
+	for range r.conn.Events() {
 	}
 	if err := r.conn.Spawn(live); !errors.Is(err, client.ErrGone) {
 		t.Errorf("the old connection says %v", err)
@@ -177,7 +177,7 @@ func TestRefusals(t *testing.T) {
 func TestSpawnWhileClearing(t *testing.T) {
 	r := start(t)
 	id := r.spawn("p", "sleep 1000")
-	r.hear(shim.BellStarted, id)
+	r.hear(shim.EventStarted, id)
 	late := run("late", 0)
 	if err := client.WriteSpec(r.dir, late, r.spec(late, "true")); err != nil {
 		t.Fatal(err)
@@ -188,7 +188,7 @@ func TestSpawnWhileClearing(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := readFrames(t, c, 4)
-	if f[0][0] != shim.SayOK || f[1][0] != shim.SayNo || f[2][1] != shim.BellEnded || f[3][1] != shim.BellCleared {
+	if f[0][0] != shim.SayOK || f[1][0] != shim.SayNo || f[2][1] != shim.EventEnded || f[3][1] != shim.EventCleared {
 		t.Errorf("%q", f)
 	}
 }
@@ -197,7 +197,7 @@ func TestSpawnWhileClearing(t *testing.T) {
 func TestGarbage(t *testing.T) {
 	r := start(t)
 	id := r.spawn("p", "sleep 1000")
-	r.hear(shim.BellStarted, id)
+	r.hear(shim.EventStarted, id)
 	for name, b := range map[string][]byte{
 		"random":    []byte("GET / HTTP/1.1\r\n\r\n"),
 		"zero":      {0, 0, 0, 0},
@@ -236,9 +236,9 @@ func TestGarbage(t *testing.T) {
 	}
 }
 
-// TestBrainThatDoesNotRead: notifications may be dropped, and then the supervisor gets bell
+// TestSupervisorThatDoesNotRead: notifications may be dropped, and then the supervisor gets bell
 // list. Answers are never dropped.
-func TestBrainThatDoesNotRead(t *testing.T) {
+func TestSupervisorThatDoesNotRead(t *testing.T) {
 	r := start(t)
 	for i := range 30 {
 		r.ended(r.spawn("p"+itoa(i), "true"))
@@ -269,9 +269,9 @@ func TestBrainThatDoesNotRead(t *testing.T) {
 	}
 }
 
-// TestLostBells: more runs end than notifications fit into the queue of a supervisor that
+// TestLostEvents: more runs end than notifications fit into the queue of a supervisor that
 // does not read.
-func TestLostBells(t *testing.T) {
+func TestLostEvents(t *testing.T) {
 	r := start(t, withBinary(t))
 	c := r.raw()
 	readFrames(t, c, 3)
@@ -293,26 +293,26 @@ func TestLostBells(t *testing.T) {
 		})
 	}
 	lost := false
-	answers, bells := 0, 0
+	answers, events := 0, 0
 	for answers < n || !lost {
 		frames := readFrames(t, c, 1)
 		if len(frames) == 0 {
-			t.Fatalf("no more after %d answers and %d bells, and bells were lost", answers, bells)
+			t.Fatalf("no more after %d answers and %d bells, and bells were lost", answers, events)
 		}
 		for _, f := range frames {
 			switch {
 			case f[0] == shim.SayOK:
 				answers++
-			case f[0] == shim.SayBell && f[1] == shim.BellList:
+			case f[0] == shim.SayEvent && f[1] == shim.EventList:
 				lost = true
-			case f[0] == shim.SayBell:
-				bells++
+			case f[0] == shim.SayEvent:
+				events++
 			default:
 				t.Fatalf("%q", f)
 			}
 		}
 	}
-	t.Logf("%d bells heard, some lost: %v", bells, lost)
+	t.Logf("%d bells heard, some lost: %v", events, lost)
 }
 
 // say sends the words to $NOTIFY_SOCKET, as the lines of one message.
@@ -333,7 +333,7 @@ func TestNotify(t *testing.T) {
 	r.link("say")
 	notify := func(s *shim.Spec) { s.Notify = true; s.Env = append(s.Env, "NOTIFY_SOCKET=/the/wrong/one") }
 	id := r.spawn("late", "./say STATUS=x READY=1 Y=z; sleep 1000", notify)
-	r.hear(shim.BellReady, id)
+	r.hear(shim.EventReady, id)
 	if s := r.status(id); !s.Ready || s.State != shim.Running {
 		t.Errorf("%+v", s)
 	}

@@ -127,9 +127,9 @@ func (s *shim) exited(w waitInfo) *run {
 		s.handshake(r)
 		s.sweeping = append(s.sweeping, r)
 		r.killAt, r.rest = never, restUntold
-	case w.pid == s.brain.pid:
+	case w.pid == s.supervisor.pid:
 		s.release(w.pid)
-		s.brainExited(w)
+		s.supervisorExited(w)
 	default:
 		s.recheck = true
 		s.release(w.pid)
@@ -180,7 +180,7 @@ func (s *shim) finish(r *run) {
 	}
 	r.final = true
 	s.closeFinishedLogs(r)
-	s.notifySupervisor(BellEnded, r)
+	s.notifySupervisor(EventEnded, r)
 }
 
 // endStatus fills in how the run ended.

@@ -39,8 +39,8 @@ func (s *shim) endIfRemoved() bool {
 	if s.down.phase == phaseNone {
 		complain("the task's directory was deleted: ending its processes")
 		s.removed = true
-		if s.brain.pid != 0 { // it would make the directory again
-			_ = syscall.Kill(s.brain.pid, syscall.SIGKILL) // it cannot be ESRCH, because the process is not reaped yet
+		if s.supervisor.pid != 0 { // it would make the directory again
+			_ = syscall.Kill(s.supervisor.pid, syscall.SIGKILL) // it cannot be ESRCH, because the process is not reaped yet
 		}
 		s.endAll(BootTime(), removedGrace)
 	}

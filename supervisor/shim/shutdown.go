@@ -59,8 +59,8 @@ func (s *shim) requestShutdown(sig syscall.Signal) {
 		s.down.asked = false
 	}
 	s.noteShutdownRequest(now)
-	s.notifySupervisor(BellShutdown, nil)
-	s.startBrainNow(now)
+	s.notifySupervisor(EventShutdown, nil)
+	s.startSupervisorNow(now)
 }
 
 func (s *shim) noteShutdownRequest(now int64) {
@@ -81,7 +81,7 @@ func (s *shim) lookForShutdown(now int64) {
 func (s *shim) shutdownDeadline() int64 {
 	d := &s.down
 	switch {
-	case !d.asked || s.brain.ending || d.phase == phaseKill:
+	case !d.asked || s.supervisor.ending || d.phase == phaseKill:
 		return never
 	case d.phase == phaseTerm:
 		return d.killAt
@@ -101,7 +101,7 @@ func (s *shim) expireShutdown(now int64) {
 		s.clear()
 		return
 	}
-	if s.brain.pid != 0 && !d.replaced {
+	if s.supervisor.pid != 0 && !d.replaced {
 		s.killSupervisor(now)
 		return
 	}
@@ -131,7 +131,7 @@ func (s *shim) killSupervisor(now int64) {
 	complain("the supervisor does not answer and the task is to end: killing the supervisor")
 	s.hangUp()
 	s.down.replaced, s.down.workedUntil = true, now
-	_ = syscall.Kill(s.brain.pid, syscall.SIGKILL) // it cannot be ESRCH, because the process is not reaped yet
+	_ = syscall.Kill(s.supervisor.pid, syscall.SIGKILL) // it cannot be ESRCH, because the process is not reaped yet
 }
 
 // shutdownDone ends the shim when it has ended the task itself and no process is left.
@@ -143,8 +143,8 @@ func (s *shim) shutdownDone() {
 	if len(s.orphans) > 0 {
 		return
 	}
-	if s.brain.pid != 0 {
-		_ = syscall.Kill(s.brain.pid, syscall.SIGKILL) // it cannot be ESRCH, because the process is not reaped yet
+	if s.supervisor.pid != 0 {
+		_ = syscall.Kill(s.supervisor.pid, syscall.SIGKILL) // it cannot be ESRCH, because the process is not reaped yet
 	}
 	if s.settings.contained { // the agent has not been told how the task ended
 		s.exit = ExitSystem

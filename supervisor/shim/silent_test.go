@@ -20,13 +20,13 @@ func (r *rig) silent() int {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	if err := syscall.Kill(g.BrainPid, syscall.SIGSTOP); err != nil {
+	if err := syscall.Kill(g.SupervisorPid, syscall.SIGSTOP); err != nil {
 		r.t.Fatal(err)
 	}
 	if err := r.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		r.t.Fatal(err)
 	}
-	return g.BrainPid
+	return g.SupervisorPid
 }
 
 // hungUp waits for the end of the connection.
@@ -35,7 +35,7 @@ func (r *rig) hungUp() {
 	late := time.After(patience)
 	for {
 		select {
-		case _, ok := <-r.conn.Bells():
+		case _, ok := <-r.conn.Events():
 			if !ok {
 				r.conn.Close()
 				r.conn = nil
@@ -47,25 +47,25 @@ func (r *rig) hungUp() {
 	}
 }
 
-// TestSilentBrainIsReplaced: the task has to end, and its supervisor is stopped. The next
+// TestSilentSupervisorIsReplaced: the task has to end, and its supervisor is stopped. The next
 // supervisor is notified and gets the time that it needs.
-func TestSilentBrainIsReplaced(t *testing.T) {
+func TestSilentSupervisorIsReplaced(t *testing.T) {
 	r := start(t, withEnv("DEWAR_SHUTDOWN_PATIENCE=500ms"))
 	id := r.spawn("p", "sleep 1000")
-	r.hear(shim.BellStarted, id)
+	r.hear(shim.EventStarted, id)
 	stopped := r.silent()
 	r.hungUp()
 	r.connect()
 	if err := r.conn.Hello("test"); err != nil {
 		t.Fatal(err)
 	}
-	r.hear(shim.BellShutdown, task.RunID{})
+	r.hear(shim.EventShutdown, task.RunID{})
 	until(t, "another brain lives in the place of the one that was stopped", func() bool {
 		g, err := r.conn.List()
 		if err != nil {
 			t.Fatal(err)
 		}
-		return !alive(stopped) && g.BrainPid != 0 && g.BrainPid != stopped
+		return !alive(stopped) && g.SupervisorPid != 0 && g.SupervisorPid != stopped
 	})
 	// This takes longer than the shim's patience.
 	if s := r.ended(r.spawn("q", "sleep 1.2; exit 5")); s.Exit != 5 {
@@ -76,12 +76,12 @@ func TestSilentBrainIsReplaced(t *testing.T) {
 	}
 }
 
-// TestSilentBrainsCostNoTask: if the next supervisor does not answer either, the shim ends
+// TestSilentSupervisorsCostNoTask: if the next supervisor does not answer either, the shim ends
 // the processes.
-func TestSilentBrainsCostNoTask(t *testing.T) {
+func TestSilentSupervisorsCostNoTask(t *testing.T) {
 	r := start(t, withEnv("DEWAR_SHUTDOWN_PATIENCE=200ms"))
 	id := r.spawn("p", "sleep 1000")
-	r.hear(shim.BellStarted, id)
+	r.hear(shim.EventStarted, id)
 	r.silent()
 	if code := r.waitExit(); code != shim.ExitDone {
 		t.Errorf("exit code %d", code)
@@ -101,7 +101,7 @@ func TestWishIsRepeated(t *testing.T) {
 	if err := r.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	r.hear(shim.BellShutdown, task.RunID{})
+	r.hear(shim.EventShutdown, task.RunID{})
 	r.silent()
 	if code := r.waitExit(); code != shim.ExitDone {
 		t.Errorf("exit code %d", code)

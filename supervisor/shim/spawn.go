@@ -225,7 +225,7 @@ func (s *shim) handshake(r *run) {
 	}
 	r.st.State = Running
 	s.writeStatus(r, false)
-	s.notifySupervisor(BellStarted, r)
+	s.notifySupervisor(EventStarted, r)
 	s.deliverLater(r)
 }
 

@@ -41,7 +41,7 @@ func (s *shim) adoptListed(may bool) (again bool) {
 		return false
 	}
 	for _, pid := range s.tree.list {
-		if _, known := s.orphans[pid]; known || s.mains[pid] != nil || pid == s.brain.pid {
+		if _, known := s.orphans[pid]; known || s.mains[pid] != nil || pid == s.supervisor.pid {
 			continue
 		}
 		st, err := ReadStat(pid)
@@ -222,7 +222,7 @@ func (s *shim) emptied(r *run) {
 	r.st.Left = 0
 	s.drainLogs(r)
 	s.writeStatus(r, true)
-	s.notifySupervisor(BellEmptied, r)
+	s.notifySupervisor(EventEmptied, r)
 	if r.seen {
 		s.forget(r)
 	}

@@ -151,7 +151,7 @@ func TestStopIsForAll(t *testing.T) {
 				if err := r.conn.Stop(id, 15, c.to, end); err != nil {
 					t.Fatal(err)
 				}
-				r.hear(shim.BellEmptied, id)
+				r.hear(shim.EventEmptied, id)
 			}
 			if got := r.sandboxFile("said"); got != "asked\nsaved\n" || s.Signal != 15 {
 				t.Errorf("it said %q; status %+v", got, s)
@@ -162,7 +162,7 @@ func TestStopIsForAll(t *testing.T) {
 		t.Parallel()
 		r := start(t)
 		id := r.spawn("p", deafMember+"sleep 1000")
-		r.hear(shim.BellStarted, id)
+		r.hear(shim.EventStarted, id)
 		until(t, "it is up", func() bool { return exists(r.dir.Sandbox() + "/member") })
 		end := shim.BootTime() + int64(1500*time.Millisecond)
 		if err := r.conn.Stop(id, 15, task.StopGroup, end); err != nil {
@@ -199,9 +199,9 @@ func processes(t testing.TB) []shim.Stat {
 	return all
 }
 
-// TestStrays: a descendant with a session of its own stays and is counted, and the shim
+// TestOrphans: a descendant with a session of its own stays and is counted, and the shim
 // sends a notification when it ends.
-func TestStrays(t *testing.T) {
+func TestOrphans(t *testing.T) {
 	bothWays(t, func(t *testing.T, opts ...option) {
 		r := start(t, opts...)
 		id := r.spawn("p", "setsid sh -c 'sleep 1000 & echo $$ > stray; wait' & while [ ! -s stray ]; do sleep 0.01; done; exit 0")
@@ -222,14 +222,14 @@ func TestStrays(t *testing.T) {
 		if err := r.conn.Kill(id); err != nil {
 			t.Fatal(err)
 		}
-		r.hear(shim.BellEmptied, id)
+		r.hear(shim.EventEmptied, id)
 		if s := r.status(id); s.Left != 0 || s.Exit != 0 {
 			t.Errorf("status %+v", s)
 		}
 		if alive(pid) {
 			t.Error("the stray lives")
 		}
-		if g, err := r.conn.List(); err != nil || len(g.Runs) != 0 || g.Strays != 0 {
+		if g, err := r.conn.List(); err != nil || len(g.Runs) != 0 || g.Orphans != 0 {
 			t.Errorf("list %+v, %v", g, err)
 		}
 	})
@@ -254,8 +254,8 @@ func loseFirstThread() {
 	syscall.RawSyscall(syscall.SYS_EXIT, 0, 0, 0)
 }
 
-// TestHeadlessStray: a process whose first thread has exited still belongs to its run.
-func TestHeadlessStray(t *testing.T) {
+// TestHeadlessOrphan: a process whose first thread has exited still belongs to its run.
+func TestHeadlessOrphan(t *testing.T) {
 	r := start(t)
 	r.link(headless)
 	id := r.spawn("p", "setsid ./headless & while [ ! -e headless.pid ]; do sleep 0.01; done; exit 0")
@@ -269,14 +269,14 @@ func TestHeadlessStray(t *testing.T) {
 	if err := r.conn.Kill(id); err != nil {
 		t.Fatal(err)
 	}
-	r.hear(shim.BellEmptied, id)
+	r.hear(shim.EventEmptied, id)
 	if alive(pid) {
 		t.Error("it lives")
 	}
 }
 
-// TestStrayEndsByItself: the shim sends a notification if a left descendant ends by itself.
-func TestStrayEndsByItself(t *testing.T) {
+// TestOrphanEndsByItself: the shim sends a notification if a left descendant ends by itself.
+func TestOrphanEndsByItself(t *testing.T) {
 	r := start(t)
 	id := r.spawn("p", stray("while [ ! -e go ]; do sleep 0.01; done")+"exit 0")
 	if s := r.ended(id); s.Left == 0 {
@@ -285,18 +285,18 @@ func TestStrayEndsByItself(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(r.dir.Sandbox(), "go"), nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	r.hear(shim.BellEmptied, id)
+	r.hear(shim.EventEmptied, id)
 	if s := r.status(id); s.Left != 0 {
 		t.Errorf("status %+v", s)
 	}
 }
 
-// TestUnmarkedStray: a process that has cleared its environment belongs only to the task.
-func TestUnmarkedStray(t *testing.T) {
+// TestUnmarkedOrphan: a process that has cleared its environment belongs only to the task.
+func TestUnmarkedOrphan(t *testing.T) {
 	r := start(t)
 	id := r.spawn("p", "env -i setsid sh -c 'echo $$ > stray.new; mv stray.new stray; exec sleep 1000' & while [ ! -e stray ]; do sleep 0.01; done")
 	r.ended(id)
-	if g, err := r.conn.List(); err != nil || g.Strays != 1 {
+	if g, err := r.conn.List(); err != nil || g.Orphans != 1 {
 		t.Errorf("list %+v, %v", g, err)
 	}
 	if err := r.conn.End(); err == nil || !strings.Contains(err.Error(), "still live") {
@@ -305,7 +305,7 @@ func TestUnmarkedStray(t *testing.T) {
 	if err := r.conn.Clear(); err != nil {
 		t.Fatal(err)
 	}
-	r.hear(shim.BellCleared, task.RunID{})
+	r.hear(shim.EventCleared, task.RunID{})
 	if alive(r.pidIn("stray")) {
 		t.Error("it lives")
 	}
@@ -317,7 +317,7 @@ func TestSignals(t *testing.T) {
 	r := start(t)
 	counting := `n=0; trap 'n=$((n+1)); echo main $n' TERM USR1; (trap 'echo child' TERM USR1; echo up; while :; do sleep 0.01; done) & echo up; while :; do sleep 0.01; done`
 	id := r.spawn("p", counting)
-	r.hear(shim.BellStarted, id)
+	r.hear(shim.EventStarted, id)
 	has := func(what string, n int) {
 		t.Helper()
 		until(t, fmt.Sprintf("the log says %d times %q", n, what), func() bool { return strings.Count(r.log(id, "stdout"), what) == n })
@@ -403,17 +403,17 @@ func TestClear(t *testing.T) {
 			"hasty": `echo 'setsid sh hasty &' > hasty; sh hasty & sleep 1000`,
 		}
 		for name, script := range scripts {
-			r.hear(shim.BellStarted, r.spawn(name, script))
+			r.hear(shim.EventStarted, r.spawn(name, script))
 		}
 		time.Sleep(100 * time.Millisecond) // let the respawner start some generations
 		below := descendants(t, r.cmd.Process.Pid)
 		if err := r.conn.Clear(); err != nil {
 			t.Fatal(err)
 		}
-		r.hear(shim.BellCleared, task.RunID{})
-		brain := r.hello.BrainPid
+		r.hear(shim.EventCleared, task.RunID{})
+		supervisor := r.hello.SupervisorPid
 		for _, pid := range descendants(t, r.cmd.Process.Pid) {
-			if pid != brain {
+			if pid != supervisor {
 				t.Errorf("process %d lives, of %v before", pid, below)
 			}
 		}
@@ -475,7 +475,7 @@ func TestManyLive(t *testing.T) {
 	if err := r.conn.Clear(); err != nil {
 		t.Fatal(err)
 	}
-	r.hear(shim.BellCleared, task.RunID{})
+	r.hear(shim.EventCleared, task.RunID{})
 	t.Logf("clearing %d took %v", n, time.Since(began))
 	g, err := r.conn.List()
 	if err != nil || len(g.Runs) != n {
@@ -496,7 +496,7 @@ func TestShimKilled(t *testing.T) {
 		r.spawn("tree", member("sleep 1000")+stray("sleep 1000")+"env -i sleep 1000 & echo $! > unmarked; touch up; sleep 1000"),
 	}
 	for _, id := range ids {
-		r.hear(shim.BellStarted, id)
+		r.hear(shim.EventStarted, id)
 	}
 	until(t, "the tree has grown", func() bool { return r.sandboxFile("up") == "" })
 	if err := r.cmd.Process.Kill(); err != nil {
@@ -508,13 +508,13 @@ func TestShimKilled(t *testing.T) {
 	if pid, err := shim.Holder(r.dir.ShimLock()); pid != 0 || err != nil {
 		t.Errorf("the lock is held by %d, %v", pid, err)
 	}
-	for range r.conn.Bells() {
+	for range r.conn.Events() {
 	}
 	for _, id := range ids {
 		s := r.status(id)
 		until(t, "the main process has died with the shim", func() bool { return !shim.Alive(s.Pid, s.Start) })
 	}
-	r.bury()
+	r.killOrphans()
 	for _, name := range []string{"member", "stray", "unmarked"} {
 		if alive(r.pidIn(name)) {
 			t.Errorf("the %s lives", name)
@@ -527,8 +527,8 @@ func TestShimKilled(t *testing.T) {
 	}
 }
 
-// TestBuryIsCareful: a process that has the pid of an ended one is not killed.
-func TestBuryIsCareful(t *testing.T) {
+// TestOrphanKillIsCareful: a process that has the pid of an ended one is not killed.
+func TestOrphanKillIsCareful(t *testing.T) {
 	r := start(t)
 	other := exec.Command("/bin/sleep", "1000")
 	if err := other.Start(); err != nil {
@@ -546,7 +546,7 @@ func TestBuryIsCareful(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.bury(
+	r.killOrphans(
 		shim.Status{State: shim.Running, Pid: st.Pid, Start: st.Start + 1, Boot: boot},
 		shim.Status{State: shim.Running, Pid: st.Pid, Start: st.Start, Boot: "another"},
 	)

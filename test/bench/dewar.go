@@ -125,17 +125,17 @@ func (r *running) kill() error {
 }
 
 // pids returns the pids of the task's shim and supervisor.
-func (r *running) pids() (shimPid, brainPid int, err error) {
+func (r *running) pids() (shimPid, supervisorPid int, err error) {
 	if shimPid, err = shim.Holder(r.dir().ShimLock()); err != nil {
 		return 0, 0, err
 	}
-	if brainPid, err = shim.Holder(r.dir().Lock()); err != nil {
+	if supervisorPid, err = shim.Holder(r.dir().Lock()); err != nil {
 		return 0, 0, err
 	}
-	if shimPid == 0 || brainPid == 0 {
-		return 0, 0, fmt.Errorf("the task has shim %d and supervisor %d; 0 is none", shimPid, brainPid)
+	if shimPid == 0 || supervisorPid == 0 {
+		return 0, 0, fmt.Errorf("the task has shim %d and supervisor %d; 0 is none", shimPid, supervisorPid)
 	}
-	return shimPid, brainPid, nil
+	return shimPid, supervisorPid, nil
 }
 
 // await polls for something that sends no notification.

@@ -31,7 +31,7 @@ func measureChecks(b *bench) (rows []Row, err error) {
 	rows = append(newRows("%", ours, ofACore, bareCalls),
 		Row{By: "dewar, memory", Unit: "MB"}, Row{By: lateness, Unit: "ms"}, Row{By: openFiles, Unit: ""})
 	for range min(b.times, 3) {
-		us, err := b.brainAsks(address)
+		us, err := b.supervisorAsks(address)
 		if err != nil {
 			return nil, err
 		}
@@ -63,13 +63,13 @@ type asked struct {
 	files  float64 // increase of the number of open descriptors while measuring
 }
 
-func (b *bench) brainAsks(address string) (a asked, err error) {
+func (b *bench) supervisorAsks(address string) (a asked, err error) {
 	plain, err := b.watched(address, 0)
 	if err != nil {
 		return asked{}, err
 	}
 	time.Sleep(b.settle())
-	without, _, err := plain.brainNow()
+	without, _, err := plain.supervisorNow()
 	if err = errors.Join(err, plain.kill()); err != nil {
 		return asked{}, err
 	}
@@ -80,12 +80,12 @@ func (b *bench) brainAsks(address string) (a asked, err error) {
 	defer func() { err = errors.Join(err, r.kill()) }()
 	time.Sleep(b.span() / 2) // until the checks are spread over the interval and the journal has its usual size
 	begun := time.Now()
-	before, files, err := r.brainNow()
+	before, files, err := r.supervisorNow()
 	if err != nil {
 		return asked{}, err
 	}
 	time.Sleep(b.span())
-	after, filesAfter, err := r.brainNow()
+	after, filesAfter, err := r.supervisorNow()
 	if err != nil {
 		return asked{}, err
 	}
@@ -124,9 +124,9 @@ type used struct {
 	weight
 }
 
-// brainNow returns what the task's supervisor has used, and its number of open
+// supervisorNow returns what the task's supervisor has used, and its number of open
 // descriptors.
-func (r *running) brainNow() (u used, files int, err error) {
+func (r *running) supervisorNow() (u used, files int, err error) {
 	_, brain, err := r.pids()
 	if err != nil {
 		return used{}, 0, err

@@ -47,7 +47,7 @@ func weighOurs(b *bench, n int) (values []float64, err error) {
 	}
 	defer func() { err = errors.Join(err, r.kill()) }()
 	time.Sleep(b.settle())
-	shimPid, brainPid, err := r.pids()
+	shimPid, supervisorPid, err := r.pids()
 	if err != nil {
 		return nil, err
 	}
@@ -55,12 +55,12 @@ func weighOurs(b *bench, n int) (values []float64, err error) {
 	if err != nil {
 		return nil, err
 	}
-	brainWeight, err := weigh(brainPid)
+	supervisorWeight, err := weigh(supervisorPid)
 	if err != nil {
 		return nil, err
 	}
 	return []float64{
-		shimWeight.plus(brainWeight).pss, shimWeight.pss, shimWeight.own, brainWeight.pss, brainWeight.own,
+		shimWeight.plus(supervisorWeight).pss, shimWeight.pss, shimWeight.own, supervisorWeight.pss, supervisorWeight.own,
 	}, nil
 }
 
@@ -128,12 +128,12 @@ func measureIdle(b *bench) ([]Row, error) {
 
 func idleOurs(b *bench, r *running) ([]float64, error) {
 	time.Sleep(b.settle())
-	shimPid, brainPid, err := r.pids()
+	shimPid, supervisorPid, err := r.pids()
 	if err != nil {
 		return nil, err
 	}
 	if b.quick { // after the short pause of -quick a busy machine may not be idle yet
-		if err := comeToRest(shimPid, brainPid); err != nil {
+		if err := comeToRest(shimPid, supervisorPid); err != nil {
 			return nil, err
 		}
 	}
@@ -141,11 +141,11 @@ func idleOurs(b *bench, r *running) ([]float64, error) {
 	if err != nil {
 		return nil, err
 	}
-	brainShort, brainLong, err := b.watch([]int{brainPid})
+	supervisorShort, supervisorLong, err := b.watch([]int{supervisorPid})
 	if err != nil {
 		return nil, err
 	}
-	return []float64{shimLong.ticks + brainLong.ticks, shimShort.switches, brainShort.switches}, nil
+	return []float64{shimLong.ticks + supervisorLong.ticks, shimShort.switches, supervisorShort.switches}, nil
 }
 
 // comeToRest waits until processes have done nothing for half a second.

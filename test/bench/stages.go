@@ -25,21 +25,21 @@ const underMesos = "LAUNCH to TASK_RUNNING"
 // These are the stages of a launch, in order. The time of each begins at the previous
 // one.
 const (
-	accepted   = "ACCEPT"
-	shimBegun  = "the shim is executed"
-	brainBegun = "the executor is executed"
-	takenUp    = "the executor works"
-	subscribed = "SUBSCRIBED"
-	launched   = "LAUNCH"
-	supervised = "the supervisor works"
-	forking    = "a run is due"
-	started    = "the command is executed"
-	told       = "TASK_RUNNING is sent"
-	atAgent    = "the agent has it"
-	atMaster   = "the scheduler has it"
+	accepted        = "ACCEPT"
+	shimBegun       = "the shim is executed"
+	supervisorBegun = "the executor is executed"
+	takenUp         = "the executor works"
+	subscribed      = "SUBSCRIBED"
+	launched        = "LAUNCH"
+	supervised      = "the supervisor works"
+	forking         = "a run is due"
+	started         = "the command is executed"
+	told            = "TASK_RUNNING is sent"
+	atAgent         = "the agent has it"
+	atMaster        = "the scheduler has it"
 )
 
-var stages = []string{accepted, shimBegun, brainBegun, takenUp, subscribed, launched, supervised, forking, started, told, atAgent, atMaster}
+var stages = []string{accepted, shimBegun, supervisorBegun, takenUp, subscribed, launched, supervised, forking, started, told, atAgent, atMaster}
 
 // launchTimes is the wall-clock time at which a launch reached each stage.
 type launchTimes map[string]time.Time
@@ -145,9 +145,9 @@ func (l *mesosCluster) courseOf() (launchTimes, error) {
 
 // executions returns when the shim and the supervisor are executed.
 func executions(opened *inotify.Watcher) launchTimes {
-	stageOf := map[string]string{"dewar-shim": shimBegun, "dewar-executor": brainBegun}
+	stageOf := map[string]string{"dewar-shim": shimBegun, "dewar-executor": supervisorBegun}
 	c := launchTimes{}
-	for c[brainBegun].IsZero() {
+	for c[supervisorBegun].IsZero() {
 		events, err := opened.Wait(context.Background(), time.Time{})
 		if err != nil {
 			break // the caller has closed it

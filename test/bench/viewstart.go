@@ -84,7 +84,7 @@ func (v *viewer) keep() (*keeper, error) {
 	err := await("the shim listens", time.Minute, func() bool {
 		var g client.Greeting
 		k.conn, g, last = client.Dial(k.dir)
-		k.idle = g.BrainPid
+		k.idle = g.SupervisorPid
 		return last == nil && k.idle != 0
 	})
 	if err != nil {
@@ -126,18 +126,18 @@ func (k *keeper) start(v *viewer, tree *cgroup.Tree, grouped bool) (ms float64, 
 	if err := k.conn.Spawn(id); err != nil {
 		return 0, err
 	}
-	if err := k.hear(shim.BellStarted, id); err != nil {
+	if err := k.hear(shim.EventStarted, id); err != nil {
 		return 0, err
 	}
 	ms = float64(time.Since(begun)) / 1e6
-	return ms, errors.Join(k.conn.Kill(id), k.hear(shim.BellEnded, id), k.conn.Seen(id))
+	return ms, errors.Join(k.conn.Kill(id), k.hear(shim.EventEnded, id), k.conn.Seen(id))
 }
 
 func (k *keeper) hear(kind string, id task.RunID) error {
 	late := time.After(time.Minute)
 	for {
 		select {
-		case bell, ok := <-k.conn.Bells():
+		case bell, ok := <-k.conn.Events():
 			if !ok {
 				return k.conn.Err()
 			}

@@ -42,10 +42,10 @@ var limits = []limit{
 	{name: "memory of the task", controller: "memory", whole: map[string]any{"ram": memory}, cmdline: hog, level: machine.LevelTask, signal: 9},
 }
 
-// TestLimitsWithoutBrain lets processes reach their limits while there is no
+// TestLimitsWithoutSupervisor lets processes reach their limits while there is no
 // supervisor. The kernel still enforces them, and the next supervisor reports what
 // happened.
-func TestLimitsWithoutBrain(t *testing.T) {
+func TestLimitsWithoutSupervisor(t *testing.T) {
 	for _, l := range limits {
 		t.Run(l.name, func(t *testing.T) {
 			needGroups(t, l.controller)
@@ -84,7 +84,7 @@ func (l limit) holds(t *testing.T) {
 	if l.signal != 0 && end.Signal != l.signal || !strings.Contains(end.Tail, l.stderr) {
 		t.Errorf("without a brain it ended with status %d, signal %d, and said %q", end.Exit, end.Signal, end.Tail)
 	}
-	w.newBrain()
+	w.newSupervisor()
 	if code, out := w.dewar("wait", w.id); code != 1 {
 		t.Errorf("dewar wait exits %d: %s", code, out)
 	}
@@ -111,9 +111,9 @@ func (w *world) limited(l limit) {
 	w.run(data)
 }
 
-// newBrain starts a supervisor instead of the shim, whose next attempt is far off. It
+// newSupervisor starts a supervisor instead of the shim, whose next attempt is far off. It
 // ends with the task.
-func (w *world) newBrain() {
+func (w *world) newSupervisor() {
 	w.t.Helper()
 	cmd := exec.Command(filepath.Join(w.bin, "dewar-executor"), string(w.dir()))
 	cmd.Env = w.env

@@ -31,7 +31,7 @@ var kernelTests = []struct {
 	{packages: "./supervisor", run: "^Test(Quota|Groups($|OfChecks|Pids|OutOf|Resize|Limits|OfTheRoot|OfAUser|Tight|MoveNo|OfADetached|Refuse|Damaged)|Undead($|OfA)|Isolation($|Under|OutOf))"},
 	{packages: "./supervisor/shim", run: "^TestGroup"},
 	{packages: "./test", run: "^Test(Systemd|FieldsOfDevices)"},
-	{packages: "./test/chaos", run: "^TestLimitsWithoutBrain$"},
+	{packages: "./test/chaos", run: "^TestLimitsWithoutSupervisor$"},
 	{packages: "./test/mesos", run: "^Test(LaunchAndKill|Systemd)"},
 	{packages: "./test/needs", run: "^Test(Kernel|Systemd)"},
 }

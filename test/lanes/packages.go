@@ -32,7 +32,7 @@ const sameForEveryUser = "^Test(" +
 	"ExecutorIsMissing|IdleScheduler|GPUs|BatchRunsOnce|TwoOfOneFramework|AgentDies|LocalIsNotHeard|" +
 	"ChangesSurvive|UpdateWaits|Drain|MesosMaintenance|WhyItStays|MixedVersions|OldCommands|Browser|ManyTabs|Keyboard|" +
 	"Live|Interrupt|Hangup|Terminal|StatusOnTerminal|ProgressOnTerminal|TopLive|MoreProcesses|VerbsLeave|" +
-	"BrainDies|BrainsAreKilled|BrainAway|CrashPoints|DamagedFiles|LostTail|Quarantine|CheckStarved|FairToTheSilent|" +
+	"SupervisorDies|SupervisorsAreKilled|SupervisorAway|CrashPoints|DamagedFiles|LostTail|Quarantine|CheckStarved|FairToTheSilent|" +
 	"BadConnection|LostLaunch|MasterAndAgentAway|AgentRestarts)"
 
 // raced are packages whose own code shares memory between goroutines, so that the root
@@ -55,7 +55,7 @@ var wholePrograms = []string{
 // mainPaths matches one test for each thing that people expect first: a task runs, ends
 // and is killed, from the command line and under Mesos; it outlives a dead shim and a
 // dead supervisor; and a task that an agent has lost is replaced.
-const mainPaths = "^TestScripts$/^(run|kill|tail)$|^Test(AllSorts|KillBrain|KillShim|LaunchAndKill|Demonstration)$"
+const mainPaths = "^TestScripts$/^(run|kill|tail)$|^Test(AllSorts|KillSupervisor|KillShim|LaunchAndKill|Demonstration)$"
 
 // mainPathsIn are the packages with these tests.
 var mainPathsIn = []string{"./cmd/dewar", "./supervisor", "./test/chaos", "./test/mesos", "./test/scheduler"}

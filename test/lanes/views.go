@@ -17,7 +17,7 @@ var views = []string{"v1", "v2"}
 // viewPackages and viewTests select what runs there.
 var viewPackages = []string{"./healthcheck/command", "./sandbox/cgroup", "./supervisor", "./test/chaos", "./test/mesos"}
 
-const viewTests = "^Test(AllSorts|MakeWhat|BrainDies|Kill|BrainAway|CrashPoints|Damaged|LostTail|Torture|Limits|Groups|NoGroups|CommandsThat|Undead)"
+const viewTests = "^Test(AllSorts|MakeWhat|SupervisorDies|Kill|SupervisorAway|CrashPoints|Damaged|LostTail|Torture|Limits|Groups|NoGroups|CommandsThat|Undead)"
 
 // viewLanes returns the wanted lanes for views. There are none if the machine is not
 // hybrid or if this is another module.

@@ -14,9 +14,9 @@ import (
 	"github.com/dewarhq/dewar/test/soak"
 )
 
-// TestBrainsAreKilled kills supervisors at random moments and restarts agents
+// TestSupervisorsAreKilled kills supervisors at random moments and restarts agents
 // meanwhile. At the end the records of the scheduler and of the processes must agree.
-func TestBrainsAreKilled(t *testing.T) {
+func TestSupervisorsAreKilled(t *testing.T) {
 	want := soak.Promised(t, 20, 200)
 	soak.Note(t, "SIGKILL to supervisors under Mesos at a random moment, while agents restart; 20 tasks of 3 processes at a time", want,
 		"no task lost, no process started twice, every end told once")

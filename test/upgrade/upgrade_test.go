@@ -149,7 +149,7 @@ func TestUpgrade(t *testing.T) {
 func (w *world) follows(before show.Status) {
 	w.Helper()
 	w.dewar(0, "upgrade", "t")
-	after := w.until("another brain has it", func(s show.Status) bool { return s.Brain != 0 && s.Brain != before.Brain })
+	after := w.until("another brain has it", func(s show.Status) bool { return s.Supervisor != 0 && s.Supervisor != before.Supervisor })
 	was, is := before.Processes[0], after.Processes[0]
 	if after.Shim != before.Shim || is.Runs != was.Runs || is.Last().Pid != was.Last().Pid || !isUp(after) || is.Checks[0].Since != was.Checks[0].Since {
 		w.Errorf("before the upgrade\n%+v\nand after it\n%+v", before, after)

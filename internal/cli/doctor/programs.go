@@ -12,7 +12,7 @@ import (
 // found.
 type Programs struct {
 	Shim         string
-	Brain        string
+	Supervisor   string
 	Container    string
 	Err          error // why the shim or the supervisor was not found
 	IsolationErr error // why isolation is not available
@@ -24,7 +24,7 @@ func (p Programs) facts(version string) []Fact {
 	}
 	facts := []Fact{
 		versions("dewar-shim", p.Shim, version, ask(p.Shim, "--version")),
-		versions("dewar-executor", p.Brain, version, ask(p.Brain, "--version")),
+		versions("dewar-executor", p.Supervisor, version, ask(p.Supervisor, "--version")),
 	}
 	if p.IsolationErr != nil {
 		return append(facts, warn("dewar-container", p.IsolationErr.Error(), "needed only by tasks with isolation"))

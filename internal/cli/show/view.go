@@ -35,7 +35,7 @@ type Status struct {
 	Instance   *int                   `json:"instance,omitempty"` // … and the number of the instance
 	KnownAs    string                 `json:"known_as,omitempty"` // the scheduler's id for the task, if that is not a valid id of Dewar
 	Shim       int                    `json:"shim,omitempty"`     // pid
-	Brain      int                    `json:"brain,omitempty"`    // pid
+	Supervisor int                    `json:"brain,omitempty"`    // pid
 	Version    string                 `json:"version,omitempty"`  // of the supervisor that ran last
 	Quarantine string                 `json:"quarantine,omitempty"`
 	Trouble    []string               `json:"trouble"` // problems of Dewar itself, and the commands that help
@@ -62,7 +62,7 @@ type Status struct {
 func Of(v *observer.View, now time.Time) Status {
 	s := Status{
 		ID: v.ID, Directory: string(v.Dir), Container: v.Container, State: v.State.State, Reason: v.State.Reason,
-		Shim: v.Shim, Brain: v.Supervisor, Trouble: Trouble(v, now), Counts: v.State.Counts, Processes: v.State.Processes,
+		Shim: v.Shim, Supervisor: v.Supervisor, Trouble: Trouble(v, now), Counts: v.State.Counts, Processes: v.State.Processes,
 		Checks: v.State.Checks, Snoozes: v.State.Snoozes,
 		Paused: v.State.Pause, Groups: v.Groups, Resized: v.State.Resized, Undead: v.State.Undead, Disk: v.Disk,
 		Announced: v.Announced, Failing: failingProcesses(v.State.Processes, now),
@@ -71,7 +71,7 @@ func Of(v *observer.View, now time.Time) Status {
 	for _, p := range s.Processes {
 		s.Restarts += max(0, p.Runs-1)
 	}
-	if b := v.State.Brain; b != nil {
+	if b := v.State.Supervisor; b != nil {
 		s.Version = b.Version
 	}
 	if v.State.Since.Wall != 0 {
@@ -301,9 +301,9 @@ func (s Status) Origin(now machine.Instant) Table {
 	if s.Announced != nil {
 		rows = append(rows, []string{"announced", cmp.Or(Printable(*s.Announced), unannounced)})
 	}
-	if s.Shim != 0 || s.Brain != 0 {
-		keepers := pid("shim", s.Shim) + ", " + pid("supervisor", s.Brain)
-		if s.Brain != 0 && s.Version != "" {
+	if s.Shim != 0 || s.Supervisor != 0 {
+		keepers := pid("shim", s.Shim) + ", " + pid("supervisor", s.Supervisor)
+		if s.Supervisor != 0 && s.Version != "" {
 			keepers += " of version " + s.Version
 		}
 		rows = append(rows, []string{"kept by", keepers})

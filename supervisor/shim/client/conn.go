@@ -19,12 +19,12 @@ import (
 // sends that after each connect and in answer to List. It knows a run from its spawn until
 // it is Seen.
 type Greeting struct {
-	Version   int
-	ShimPid   int
-	ShimStart uint64 // clock ticks since boot; with the boot id it makes ShimPid unique
-	BrainPid  int    // of the supervisor that the shim keeps running; 0 while there is none
-	Runs      []Run
-	Strays    int // live descendants in sessions of their own that belong to no known run
+	Version       int
+	ShimPid       int
+	ShimStart     uint64 // clock ticks since boot; with the boot id it makes ShimPid unique
+	SupervisorPid int    // of the supervisor that the shim keeps running; 0 while there is none
+	Runs          []Run
+	Orphans       int // live descendants in sessions of their own that belong to no known run
 }
 
 // Run is one run of a Greeting.
@@ -37,7 +37,7 @@ type Run struct {
 // Event is a notification that the shim sends without a request. It only says that something
 // has changed; the run's status file says what. The same notification may come twice.
 type Event struct {
-	Kind string // shim.BellStarted …
+	Kind string // shim.EventStarted …
 	task.RunID
 }
 
@@ -51,14 +51,14 @@ func (e *Refused) Error() string { return e.Request + ": " + e.Sentence }
 
 // Conn is a connection to a shim. Its methods may be called concurrently: each waits for
 // its own answer, and the shim answers requests in the order in which they were sent. When
-// the shim has ended, or another supervisor has connected, Bells is closed and every method
+// the shim has ended, or another supervisor has connected, Events is closed and every method
 // returns the reason.
 type Conn struct {
-	nc    *net.UnixConn
-	bells chan Event
-	done  chan struct{} // closed when both goroutines have returned
-	quit  chan struct{} // closed by Close
-	once  sync.Once     // guards quit
+	nc     *net.UnixConn
+	events chan Event
+	done   chan struct{} // closed when both goroutines have returned
+	quit   chan struct{} // closed by Close
+	once   sync.Once     // guards quit
 
 	send sync.Mutex // keeps the order of waiting the same as on the connection
 
@@ -87,11 +87,11 @@ func Dial(dir task.Dir) (*Conn, Greeting, error) {
 		return nil, Greeting{}, fmt.Errorf("connect to the shim of %s: %w", dir, err)
 	}
 	c := &Conn{
-		nc:    nc,
-		bells: make(chan Event),
-		done:  make(chan struct{}),
-		quit:  make(chan struct{}),
-		wake:  make(chan struct{}, 1),
+		nc:     nc,
+		events: make(chan Event),
+		done:   make(chan struct{}),
+		quit:   make(chan struct{}),
+		wake:   make(chan struct{}, 1),
 	}
 	from := &rights{UnixConn: nc}
 	in := frames{from: from}
@@ -118,12 +118,12 @@ func dial(dir task.Dir) (*net.UnixConn, error) {
 	return net.DialUnix("unix", nil, &net.UnixAddr{Name: name, Net: "unix"})
 }
 
-// Bells delivers the shim's notifications, and is closed when the connection has ended. A
+// Events delivers the shim's notifications, and is closed when the connection has ended. A
 // slow receiver does not delay answers: notifications wait in a queue, which holds equal
 // ones only once.
-func (c *Conn) Bells() <-chan Event { return c.bells }
+func (c *Conn) Events() <-chan Event { return c.events }
 
-// Err returns the reason why Bells was closed.
+// Err returns the reason why Events was closed.
 func (c *Conn) Err() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -48,8 +48,8 @@ func (c *Conn) read(in *frames, from *rights) error {
 			return err
 		}
 		switch f[0] {
-		case shim.SayBell:
-			b, err := bellOf(f)
+		case shim.SayEvent:
+			b, err := eventOf(f)
 			if err != nil {
 				return err
 			}
@@ -106,9 +106,9 @@ func (c *Conn) ring() {
 	}
 }
 
-// feed sends the queued notifications to Bells, and closes it at the end.
+// feed sends the queued notifications to Events, and closes it at the end.
 func (c *Conn) feed() {
-	defer close(c.bells)
+	defer close(c.events)
 	for {
 		c.mu.Lock()
 		queue, dead := c.queue, c.dead
@@ -116,7 +116,7 @@ func (c *Conn) feed() {
 		c.mu.Unlock()
 		for _, b := range queue {
 			select {
-			case c.bells <- b:
+			case c.events <- b:
 			case <-c.quit:
 				return
 			}
@@ -177,7 +177,7 @@ func (in *frames) listAfter(hello []string) (Greeting, error) {
 	}
 	start, errStart := strconv.ParseUint(hello[3], 10, 64)
 	g.ShimStart = start
-	if err := errors.Join(errStart, intsOf(hello[1:3], &g.Version, &g.ShimPid), intsOf(hello[4:5], &g.BrainPid)); err != nil {
+	if err := errors.Join(errStart, intsOf(hello[1:3], &g.Version, &g.ShimPid), intsOf(hello[4:5], &g.SupervisorPid)); err != nil {
 		return g, malformed(hello)
 	}
 	if g.Version != shim.Version {
@@ -196,8 +196,8 @@ func (in *frames) listAfter(hello []string) (Greeting, error) {
 				return g, malformed(f)
 			}
 			g.Runs = append(g.Runs, r)
-		case f[0] == shim.SayStrays && len(f) >= 2:
-			if intsOf(f[1:2], &g.Strays) != nil {
+		case f[0] == shim.SayOrphans && len(f) >= 2:
+			if intsOf(f[1:2], &g.Orphans) != nil {
 				return g, malformed(f)
 			}
 		case f[0] == shim.SayListed:
@@ -220,7 +220,7 @@ func RunOf(dir string) (task.RunID, bool) {
 	return r, err == nil && r.Dir() == dir
 }
 
-func bellOf(f []string) (Event, error) {
+func eventOf(f []string) (Event, error) {
 	switch {
 	case len(f) == 2:
 		return Event{Kind: f[1]}, nil

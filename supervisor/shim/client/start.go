@@ -23,7 +23,7 @@ import (
 //
 // StartShim does not wait for the shim's end: the caller should end before the shim, or it
 // keeps a zombie.
-func StartShim(dir task.Dir, shimBinary, brainBinary string) error {
+func StartShim(dir task.Dir, shimBinary, supervisorBinary string) error {
 	console, err := os.OpenFile(dir.Console(), os.O_WRONLY|os.O_CREATE|os.O_APPEND|syscall.O_NOFOLLOW, 0o640)
 	if err != nil {
 		return fmt.Errorf("start the shim of %s: %w", dir, err)
@@ -34,7 +34,7 @@ func StartShim(dir task.Dir, shimBinary, brainBinary string) error {
 		return fmt.Errorf("start the shim of %s: %w", dir, err)
 	}
 	defer null.Close()
-	_, err = syscall.ForkExec(shimBinary, []string{shimBinary, string(dir), "--", brainBinary, string(dir)}, &syscall.ProcAttr{
+	_, err = syscall.ForkExec(shimBinary, []string{shimBinary, string(dir), "--", supervisorBinary, string(dir)}, &syscall.ProcAttr{
 		Dir:   "/",
 		Env:   shim.Tuned(unmarked(os.Environ())),
 		Files: []uintptr{null.Fd(), console.Fd(), console.Fd()},

@@ -24,10 +24,10 @@ type supervisorProcess struct {
 }
 
 const (
-	longEnough    = int64(60_000_000_000) // a supervisor that lived this long resets the count of deaths
-	noPauseAfter  = int64(5_000_000_000)  // after one that lived this long the next is started at once, whatever the count
-	brainLogLimit = 1 << 20
-	failingTail   = 2048
+	longEnough         = int64(60_000_000_000) // a supervisor that lived this long resets the count of deaths
+	noPauseAfter       = int64(5_000_000_000)  // after one that lived this long the next is started at once, whatever the count
+	supervisorLogLimit = 1 << 20
+	failingTail        = 2048
 )
 
 func (b *supervisorProcess) deadline() int64 { return min(b.startAt, b.clearAt) }
@@ -40,32 +40,32 @@ func (b *supervisorProcess) works(now, enough int64) {
 	}
 }
 
-func (s *shim) expireBrain(now int64) {
-	if now >= s.brain.startAt {
-		s.startBrain(now)
+func (s *shim) expireSupervisor(now int64) {
+	if now >= s.supervisor.startAt {
+		s.startSupervisor(now)
 	}
-	if now >= s.brain.clearAt {
+	if now >= s.supervisor.clearAt {
 		s.clearFailing()
 	}
 }
 
-func (s *shim) startBrain(now int64) {
-	b := &s.brain
+func (s *shim) startSupervisor(now int64) {
+	b := &s.supervisor
 	b.startAt, b.started = never, now
 	if s.removed {
 		return
 	}
-	err := s.execBrain()
+	err := s.execSupervisor()
 	if err != nil {
 		complain(err.Error())
-		s.brainFailed(now, waitInfo{}, err)
+		s.supervisorFailed(now, waitInfo{}, err)
 	}
 }
 
-func (s *shim) execBrain() error {
-	b := &s.brain
-	s.waste += brainWaste
-	log, err := openBrainLog()
+func (s *shim) execSupervisor() error {
+	b := &s.supervisor
+	s.waste += supervisorWaste
+	log, err := openSupervisorLog()
 	if err != nil { // a full disk must not prevent the supervisor from starting
 		complain(err.Error())
 		log = s.null
@@ -88,48 +88,48 @@ func (s *shim) execBrain() error {
 	return nil
 }
 
-// openBrainLog opens the file to which the supervisor's stderr goes. A file that has grown
+// openSupervisorLog opens the file to which the supervisor's stderr goes. A file that has grown
 // too large is first renamed.
-func openBrainLog() (int, error) {
-	name := []byte(BrainLogName + "\x00")
+func openSupervisorLog() (int, error) {
+	name := []byte(SupervisorLogName + "\x00")
 	var st syscall.Stat_t
-	if err := syscall.Lstat(BrainLogName, &st); err == nil && st.Size > brainLogLimit {
-		if err := renameatZ(unix.AT_FDCWD, name, []byte(BrainLogName+".1\x00"), 0); err != nil {
-			return -1, &PathError{"put aside", BrainLogName, err}
+	if err := syscall.Lstat(SupervisorLogName, &st); err == nil && st.Size > supervisorLogLimit {
+		if err := renameatZ(unix.AT_FDCWD, name, []byte(SupervisorLogName+".1\x00"), 0); err != nil {
+			return -1, &PathError{"put aside", SupervisorLogName, err}
 		}
 	}
 	fd, err := openatZ(unix.AT_FDCWD, name, syscall.O_WRONLY|syscall.O_CREAT|syscall.O_APPEND|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0o640)
 	if err != nil {
-		return -1, &PathError{"open", BrainLogName, err}
+		return -1, &PathError{"open", SupervisorLogName, err}
 	}
 	return fd, nil
 }
 
-// brainExited is called when the supervisor has been reaped.
-func (s *shim) brainExited(w waitInfo) {
-	s.brain.pid = 0
-	if s.brain.ending {
+// supervisorExited is called when the supervisor has been reaped.
+func (s *shim) supervisorExited(w waitInfo) {
+	s.supervisor.pid = 0
+	if s.supervisor.ending {
 		s.clearFailing()
 		s.exit, s.done = s.lastWord(w), true
 		return
 	}
-	if s.brain.leaving {
-		s.brain.leaving, s.brain.deaths, s.brain.startAt = false, 0, BootTime()
+	if s.supervisor.leaving {
+		s.supervisor.leaving, s.supervisor.deaths, s.supervisor.startAt = false, 0, BootTime()
 		return
 	}
 	if s.isHopeless(w) {
-		complain("the supervisor cannot work, and says: " + brainLogTail())
+		complain("the supervisor cannot work, and says: " + supervisorLogTail())
 		s.exit, s.done = ExitMisuse, true
 		return
 	}
-	s.brainFailed(BootTime(), w, nil)
+	s.supervisorFailed(BootTime(), w, nil)
 }
 
-// brainFailed sets the time at which the next supervisor is started. That is immediately
+// supervisorFailed sets the time at which the next supervisor is started. That is immediately
 // after the first death, or if the last one lived longer than the delay; otherwise the
 // delays grow.
-func (s *shim) brainFailed(now int64, w waitInfo, err error) {
-	b := &s.brain
+func (s *shim) supervisorFailed(now int64, w waitInfo, err error) {
+	b := &s.supervisor
 	b.clearAt = never
 	lived := now - b.started
 	if lived >= longEnough {
@@ -149,11 +149,11 @@ func (s *shim) brainFailed(now int64, w waitInfo, err error) {
 	s.lookForShutdown(now)
 }
 
-// startBrainNow ends the delay before the next supervisor, because a client is waiting for
+// startSupervisorNow ends the delay before the next supervisor, because a client is waiting for
 // it.
-func (s *shim) startBrainNow(now int64) {
-	if s.brain.pid == 0 && !s.brain.ending {
-		s.brain.startAt = now
+func (s *shim) startSupervisorNow(now int64) {
+	if s.supervisor.pid == 0 && !s.supervisor.ending {
+		s.supervisor.startAt = now
 	}
 }
 
@@ -171,18 +171,18 @@ func (s *shim) writeFailing(w waitInfo, err error, delay int64) {
 		b = AppendInt(b, "signal", int64(w.status))
 	}
 	b = AppendInt(b, "wall", wall)
-	b = AppendInt(b, "count", int64(s.brain.deaths))
+	b = AppendInt(b, "count", int64(s.supervisor.deaths))
 	b = AppendInt(b, "next", wall+delay)
-	b = AppendField(b, "stderr", brainLogTail())
+	b = AppendField(b, "stderr", supervisorLogTail())
 	b = AppendInt(b, "end", 1)
-	s.brain.failing = true
+	s.supervisor.failing = true
 	if err := putFile(FailingName, b, true); err != nil {
 		complain(err.Error())
 	}
 }
 
-func brainLogTail() string {
-	fd, err := openatZ(unix.AT_FDCWD, []byte(BrainLogName+"\x00"), syscall.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+func supervisorLogTail() string {
+	fd, err := openatZ(unix.AT_FDCWD, []byte(SupervisorLogName+"\x00"), syscall.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return ""
 	}
@@ -200,11 +200,11 @@ func brainLogTail() string {
 }
 
 func (s *shim) clearFailing() {
-	s.brain.clearAt = never
-	if !s.brain.failing {
+	s.supervisor.clearAt = never
+	if !s.supervisor.failing {
 		return
 	}
-	s.brain.failing = false
+	s.supervisor.failing = false
 	if err := syscall.Unlink(FailingName); err != nil && err != syscall.ENOENT {
 		complain((&PathError{"remove", FailingName, err}).Error())
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/dewarhq/dewar/test/needs"
 )
 
-// TestBuryWhatIsAnotherUsers: a process of a recorded session has become root. All others
+// TestOrphansOfAnotherUser: a process of a recorded session has become root. All others
 // are killed, and the error names it as long as it lives.
-func TestBuryWhatIsAnotherUsers(t *testing.T) {
+func TestOrphansOfAnotherUser(t *testing.T) {
 	needs.Root(t)
 	const user = 65533
 	r := &rig{t: t, dir: newDir(t)}
@@ -45,13 +45,13 @@ func TestBuryWhatIsAnotherUsers(t *testing.T) {
 		t.Fatal(err)
 	}
 	runs := []shim.Status{{State: shim.Running, Pid: st.Pid, Start: st.Start, Boot: boot}}
-	bury := func() (err error) {
+	killOrphans := func() (err error) {
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()
 		r.asUser(user, func() { err = client.KillOrphans(ctx, r.dir, "the-task", runs) })
 		return err
 	}
-	if err := bury(); err == nil || !strings.Contains(err.Error(), "kill process "+itoa(st.Pid)+" (sleep)") {
+	if err := killOrphans(); err == nil || !strings.Contains(err.Error(), "kill process "+itoa(st.Pid)+" (sleep)") {
 		t.Errorf("it says: %v", err)
 	}
 	if alive(ours.Process.Pid) {
@@ -64,7 +64,7 @@ func TestBuryWhatIsAnotherUsers(t *testing.T) {
 		t.Fatal(err)
 	}
 	roots.Wait()
-	if err := bury(); err != nil {
+	if err := killOrphans(); err != nil {
 		t.Error(err)
 	}
 }

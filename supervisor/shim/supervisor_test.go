@@ -55,11 +55,11 @@ func (r *rig) waitExit() int {
 	}
 }
 
-// TestKeepsTheBrain: a supervisor is started again at once after the first death, and later
+// TestKeepsTheSupervisor: a supervisor is started again at once after the first death, and later
 // after further ones. Meanwhile brain-failing says why.
-func TestKeepsTheBrain(t *testing.T) {
+func TestKeepsTheSupervisor(t *testing.T) {
 	r := start(t, withEnv("DEWAR_BRAIN_RETRY=0,100ms,300ms", "DEWAR_BRAIN_WORKED=50ms"),
-		withBrain("/bin/sh", "-c", "echo start >> "+"$0/starts; echo complaint >&2; test -e $0/good && exec sleep 1000; exit 3", "DIR"), dirArgument)
+		withSupervisor("/bin/sh", "-c", "echo start >> "+"$0/starts; echo complaint >&2; test -e $0/good && exec sleep 1000; exit 3", "DIR"), dirArgument)
 	starts := filepath.Join(string(r.dir), "starts")
 	until(t, "three brains have died", func() bool {
 		b, _ := os.ReadFile(starts)
@@ -81,8 +81,8 @@ func TestKeepsTheBrain(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		st, err := shim.ReadStat(g.BrainPid)
-		return err == nil && !st.Dead() && commOf(g.BrainPid) == "sleep"
+		st, err := shim.ReadStat(g.SupervisorPid)
+		return err == nil && !st.Dead() && commOf(g.SupervisorPid) == "sleep"
 	})
 	if !exists(r.dir.BrainFailing()) {
 		t.Error("brain-failing is gone before a brain has worked")
@@ -113,14 +113,14 @@ func dirArgument(c *exec.Cmd) {
 // TestPauseIsShort: however and however often supervisors die, the next one is started
 // after five seconds at the latest.
 func TestPauseIsShort(t *testing.T) {
-	for name, brain := range map[string][]string{
+	for name, supervisor := range map[string][]string{
 		"exit":     {"/bin/false"},
 		"signal":   {"/bin/sh", "-c", "kill -9 $$"},
 		"no start": {"/no/such/brain"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := start(t, withBrain(brain...))
+			r := start(t, withSupervisor(supervisor...))
 			until(t, "three brains have died", func() bool {
 				return exists(r.dir.BrainFailing()) && fields(t, r.dir.BrainFailing())["count"] == "3"
 			})
@@ -134,9 +134,9 @@ func TestPauseIsShort(t *testing.T) {
 	}
 }
 
-// TestNoSuchBrain: a missing supervisor program is reported, and the shim lives.
-func TestNoSuchBrain(t *testing.T) {
-	r := start(t, withBrain("/no/such/brain"), withEnv("DEWAR_BRAIN_RETRY=0,60s"))
+// TestNoSuchSupervisor: a missing supervisor program is reported, and the shim lives.
+func TestNoSuchSupervisor(t *testing.T) {
+	r := start(t, withSupervisor("/no/such/brain"), withEnv("DEWAR_BRAIN_RETRY=0,60s"))
 	until(t, "brain-failing is there", func() bool { return exists(r.dir.BrainFailing()) })
 	if f := fields(t, r.dir.BrainFailing()); !strings.Contains(f["error"], "start the supervisor /no/such/brain: no such file or directory") {
 		t.Errorf("brain-failing: %v", f)
@@ -146,14 +146,14 @@ func TestNoSuchBrain(t *testing.T) {
 	}
 }
 
-// TestBrainLog: brain.log is renamed when it is large, and a link in its place is never
+// TestSupervisorLog: brain.log is renamed when it is large, and a link in its place is never
 // followed.
-func TestBrainLog(t *testing.T) {
+func TestSupervisorLog(t *testing.T) {
 	dir := newDir(t)
 	if err := os.WriteFile(dir.BrainLog(), make([]byte, 1<<20+1), 0o640); err != nil {
 		t.Fatal(err)
 	}
-	startIn(t, dir, withBrain("/bin/sh", "-c", "echo new; sleep 1000"))
+	startIn(t, dir, withSupervisor("/bin/sh", "-c", "echo new; sleep 1000"))
 	until(t, "the new log is written", func() bool {
 		b, err := os.ReadFile(dir.BrainLog())
 		return err == nil && string(b) == "new\n"
@@ -167,7 +167,7 @@ func TestBrainLog(t *testing.T) {
 func TestEnd(t *testing.T) {
 	r := start(t)
 	id := r.spawn("p", "sleep 1000")
-	r.hear(shim.BellStarted, id)
+	r.hear(shim.EventStarted, id)
 	var no *client.Refused
 	if err := r.conn.End(); !errors.As(err, &no) {
 		t.Fatalf("end with a live run: %v", err)
@@ -183,7 +183,7 @@ func TestEnd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := syscall.Kill(g.BrainPid, syscall.SIGKILL); err != nil {
+	if err := syscall.Kill(g.SupervisorPid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
 	if code := r.waitExit(); code != shim.ExitDone {
@@ -198,7 +198,7 @@ func TestTermIsAWish(t *testing.T) {
 		if err := r.cmd.Process.Signal(sig); err != nil {
 			t.Fatal(err)
 		}
-		r.hear(shim.BellShutdown, task.RunID{})
+		r.hear(shim.EventShutdown, task.RunID{})
 		f := fields(t, r.dir.Shutdown())
 		if f["grace"] != "60" || !strings.Contains(f["by"], "signal 15 to the shim") {
 			t.Errorf("shutdown: %v", f)
@@ -215,12 +215,12 @@ func TestTermIsAWish(t *testing.T) {
 	}
 }
 
-// TestSignalStartsTheBrain: a signal ends the delay before the next supervisor. TERM also
+// TestSignalStartsTheSupervisor: a signal ends the delay before the next supervisor. TERM also
 // asks for the task's end, CONT does not.
-func TestSignalStartsTheBrain(t *testing.T) {
+func TestSignalStartsTheSupervisor(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGCONT} {
 		t.Run(sig.String(), func(t *testing.T) {
-			r := start(t, withEnv("DEWAR_BRAIN_RETRY=3600s"), withBrain("/bin/sh", "-c", "test -e $0/good && exec sleep 1000; exit 1", "DIR"), dirArgument)
+			r := start(t, withEnv("DEWAR_BRAIN_RETRY=3600s"), withSupervisor("/bin/sh", "-c", "test -e $0/good && exec sleep 1000; exit 1", "DIR"), dirArgument)
 			until(t, "the brain has failed", func() bool { return exists(r.dir.BrainFailing()) })
 			if err := os.WriteFile(filepath.Join(string(r.dir), "good"), nil, 0o644); err != nil {
 				t.Fatal(err)
@@ -233,7 +233,7 @@ func TestSignalStartsTheBrain(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				return g.BrainPid != 0 && commOf(g.BrainPid) == "sleep"
+				return g.SupervisorPid != 0 && commOf(g.SupervisorPid) == "sleep"
 			})
 			if exists(r.dir.Shutdown()) != (sig == syscall.SIGTERM) {
 				t.Error("it is, or is not, taken for a wish to end")
@@ -244,12 +244,12 @@ func TestSignalStartsTheBrain(t *testing.T) {
 
 // TestEndsItByItself: the task has to end and no supervisor works, so the shim ends it.
 func TestEndsItByItself(t *testing.T) {
-	r := start(t, withEnv("DEWAR_BRAIN_RETRY=60s", "DEWAR_SHUTDOWN_PATIENCE=200ms"), withBrain("/bin/false"))
+	r := start(t, withEnv("DEWAR_BRAIN_RETRY=60s", "DEWAR_SHUTDOWN_PATIENCE=200ms"), withSupervisor("/bin/false"))
 	polite := r.spawn("polite", "trap 'exit 4' TERM; while :; do sleep 0.01; done")
 	deaf := r.spawn("deaf", "trap '' TERM; while :; do sleep 0.01; done")
 	strays := r.spawn("strays", stray("sleep 1000"))
-	r.hear(shim.BellStarted, polite)
-	r.hear(shim.BellStarted, deaf)
+	r.hear(shim.EventStarted, polite)
+	r.hear(shim.EventStarted, deaf)
 	r.ended(strays)
 	wish := shim.AppendField(shim.AppendInt(nil, "version", 1), "grace", "0.3")
 	if err := os.WriteFile(r.dir.Shutdown(), shim.AppendInt(wish, "end", 1), 0o640); err != nil {
@@ -272,18 +272,18 @@ func TestEndsItByItself(t *testing.T) {
 	}
 }
 
-// TestBrainThatWorksIsTrusted: the shim does not interfere while a supervisor works.
-func TestBrainThatWorksIsTrusted(t *testing.T) {
+// TestSupervisorThatWorksIsTrusted: the shim does not interfere while a supervisor works.
+func TestSupervisorThatWorksIsTrusted(t *testing.T) {
 	r := start(t, withEnv("DEWAR_SHUTDOWN_PATIENCE=500ms"))
 	if err := r.conn.Hello("test"); err != nil {
 		t.Fatal(err)
 	}
 	id := r.spawn("p", "sleep 1000")
-	r.hear(shim.BellStarted, id)
+	r.hear(shim.EventStarted, id)
 	if err := r.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	r.hear(shim.BellShutdown, task.RunID{})
+	r.hear(shim.EventShutdown, task.RunID{})
 	// This takes longer than the shim's patience.
 	if s := r.ended(r.spawn("q", "sleep 1.2; exit 5")); s.Exit != 5 {
 		t.Errorf("status %+v", s)
@@ -357,7 +357,7 @@ func TestLongPath(t *testing.T) {
 func TestRemoved(t *testing.T) {
 	r := start(t)
 	id := r.spawn("p", "sleep 1000")
-	r.hear(shim.BellStarted, id)
+	r.hear(shim.EventStarted, id)
 	s := r.status(id)
 	if err := os.RemoveAll(string(r.dir)); err != nil {
 		t.Fatal(err)

@@ -16,24 +16,24 @@ import (
 // fail for good, but their tasks ignore such failures.
 const exitSuccess = 0
 
-// TestKillBrain kills the supervisor at random moments. Nothing may be lost.
-func TestKillBrain(t *testing.T) {
+// TestKillSupervisor kills the supervisor at random moments. Nothing may be lost.
+func TestKillSupervisor(t *testing.T) {
 	want := soak.Times(t, fewer(50))
 	soak.Note(t, "SIGKILL to the supervisor at a random moment, 60 processes", want, "every run, exit status and log line accounted for")
 	for kills := 0; kills < want && !t.Failed(); {
 		w := newWorld(t, programs.Dir(t))
 		g := sixty(10 * time.Millisecond)
 		w.launch(g)
-		kills += w.killBrainsUntilDone()
+		kills += w.killSupervisorsUntilDone()
 		w.check(g, false)
 		t.Logf("%d kills so far", kills)
 	}
 }
 
-// killBrainsUntilDone kills supervisors until the task has ended, at growing
+// killSupervisorsUntilDone kills supervisors until the task has ended, at growing
 // intervals, so that a supervisor makes progress between two kills on a machine of any
 // speed.
-func (w *world) killBrainsUntilDone() int {
+func (w *world) killSupervisorsUntilDone() int {
 	between := 40 * time.Millisecond
 	if inGuest() {
 		between = 4 * time.Second
@@ -57,9 +57,9 @@ func (w *world) killBrainsUntilDone() int {
 	}
 }
 
-// TestBrainAway lets runs end while there is no supervisor. Their statuses and times
+// TestSupervisorAway lets runs end while there is no supervisor. Their statuses and times
 // are still recorded correctly.
-func TestBrainAway(t *testing.T) {
+func TestSupervisorAway(t *testing.T) {
 	w := newWorld(t, programs.Dir(t), "DEWAR_BRAIN_RETRY=700ms")
 	g := graph{}
 	for i := range 20 {

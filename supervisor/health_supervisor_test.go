@@ -46,7 +46,7 @@ func (v verdicts) look(w *world) (starting int) {
 
 // Whenever a supervisor dies, healthy checks stay healthy, failing ones stay unhealthy,
 // hanging ones are found, and nothing is restarted without need.
-func TestCheckKillBrain(t *testing.T) {
+func TestCheckKillSupervisor(t *testing.T) {
 	checks, kills := soak.Promised(t, 30, 300), soak.Promised(t, 6, 100)
 	soak.Note(t, fmt.Sprintf("SIGKILL to the supervisor at a random moment of %d checks", checks), kills, "no verdict changed")
 	p := newPatients(t)
@@ -91,7 +91,7 @@ func TestCheckKillBrain(t *testing.T) {
 
 // If the supervisor itself was stopped for a while, no check is counted as failed for
 // that.
-func TestCheckStopBrain(t *testing.T) {
+func TestCheckStopSupervisor(t *testing.T) {
 	t.Parallel()
 	span := 5 * time.Second // more than the timeout
 	if soak.Promised(t, 0, 1) > 0 {
