@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -102,13 +103,32 @@ func BenchmarkPreempt(b *testing.B) {
 	c := newCrowd(b, 10000)
 	c.apply(b, Event{Created: &Created{Job: jobOf("ads/prod/web", []string{"100", "service", "cpu=2", "tier=preferred"})}})
 	c.now = c.now.Add(2 * preemptAfter)
-	c.l.Decide(c.now)
+	c.search()
+	var longest time.Duration
 	for b.Loop() {
-		c.l.preemptions.next = c.now
-		if d := c.l.Decide(c.now); len(d.Events) != mostPlaces || len(d.Events[0].Preempted.Victims) != 2 {
-			b.Fatalf("%d events", len(d.Events))
+		found, took := c.search()
+		if len(found) != mostPlaces || len(found[0].Victims) != 2 {
+			b.Fatalf("%d places", len(found))
+		}
+		longest += slices.Max(took)
+	}
+	b.ReportMetric(float64(longest)/float64(b.N), "ns/longest-decision")
+}
+
+// search makes the decisions of a search for victims, and returns how long each took.
+func (c *crowd) search() (found []*Preempted, took []time.Duration) {
+	c.l.preemptions.next = c.now
+	for again := true; again; {
+		begin := time.Now()
+		d := c.l.Decide(c.now)
+		took, again = append(took, time.Since(begin)), d.Wake.Equal(c.now)
+		for _, e := range d.Events {
+			if e.Preempted != nil {
+				found = append(found, e.Preempted)
+			}
 		}
 	}
+	return found, took
 }
 
 // A service of 10,000 instances is updated with watch: 0. Its first placement is measured for

@@ -142,6 +142,7 @@ func (l *Leader) Subscribed(now time.Time) {
 			l.kills.add(timer{task: t.Number, name: t.ID})
 		}
 	}
+	l.search = nil
 	l.preemptions.next = now.Add(preemptAfter) // by then the master has offered what is free
 }
 
@@ -192,8 +193,9 @@ func (l *Leader) Decide(now time.Time) Decision {
 			l.cover(now, &d)
 			l.release(now, &d)
 			l.fill(now, &d)
-			l.preempt(now, &d)
-			l.giveBack(now, &d)
+			if l.preempt(now, &d); l.search == nil { // a search needs the offers, to know what is free
+				l.giveBack(now, &d)
+			}
 		}
 		l.repeatKills(now, &d)
 		l.reconcileDue(now, &d)
@@ -235,6 +237,7 @@ func (l *Leader) taskChanged(old, now *Task) {
 	if len(queues) > 0 && old.on() != "" && now.on() == "" { // a task has left its agent, so a limit may now allow another one
 		l.reason = true
 	}
+	l.indexAgent(old, now)
 	l.move(old, now)
 }
 

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -16,6 +15,7 @@ const (
 	preemptAgain = time.Minute      // … or after one that has found nothing
 	mostSearches = 10               // the number of jobs in one search, because each looks at every agent
 	mostPlaces   = 20               // the number of places that one job gets in one search
+	agentsAtOnce = 500              // the number of agents that one decision searches; more than mostSearches * mostPlaces
 	offersLate   = 5 * time.Second  // what a task has left, or has not used, is offered within this time
 )
 
@@ -25,6 +25,17 @@ type preemptions struct {
 	next time.Time       // when to search again
 	turn int             // which job comes first then, if there are more than mostSearches
 	any  bool            // whether there is, or was, a job with a tier or a priority
+
+	tasksOn map[string][]string // ids of the remembered tasks by agent
+	search  *search             // the one in progress; nil if there is none
+}
+
+// search is a search for victims. No event is applied during a decision, and the API waits with it.
+// So each decision looks at some agents, and the best of these queue up again. When few are left,
+// they are the best of all, and victims are chosen there from the state as it is then.
+type search struct {
+	waiting [][]*Task // see Leader.waiting
+	agents  []string  // ids of those that are left
 }
 
 // release forgets agents that need not be kept any more. Other tasks may then fit there.
@@ -57,6 +68,10 @@ func (l *Leader) besides(job Key, avoid map[string]string) map[string]string {
 
 // preempt looks for tasks to be ended for those that have waited too long for a place.
 func (l *Leader) preempt(now time.Time, d *Decision) {
+	if l.search != nil {
+		l.continueSearch(now, d)
+		return
+	}
 	if !l.preemptions.any || len(l.queues) == 0 {
 		return
 	}
@@ -85,30 +100,63 @@ func (l *Leader) preempt(now time.Time, d *Decision) {
 		waiting = slices.Concat(waiting[first:], waiting[:first])[:mostSearches]
 		l.preemptions.turn = first + mostSearches
 	}
-	all, kinds := l.victims(now, d)
+	for i, tasks := range waiting {
+		waiting[i] = tasks[:min(len(tasks), mostPlaces)]
+	}
+	l.search = &search{waiting, slices.Sorted(maps.Keys(l.tasksOn))}
+	l.continueSearch(now, d)
+}
+
+// continueSearch looks at the next agents. If they are the last, it has victims ended.
+func (l *Leader) continueSearch(now time.Time, d *Decision) {
+	s := l.search
+	agents := s.agents[:min(len(s.agents), agentsAtOnce)]
+	s.agents = s.agents[len(agents):]
+	last := len(s.agents) == 0
+	all, kinds := l.victims(now, agents, d)
 	spares := l.s.sparesAt(now)
-	for _, tasks := range waiting {
-		need := needOf(tasks[0].Job, l.s.Config(tasks[0]))
+	may := func(agent string) []place.Victim { return all.yielding(spares, agent) }
+	for _, tasks := range s.waiting {
+		if tasks = slices.DeleteFunc(slices.Clone(tasks), func(t *Task) bool { return !l.waits(t.ID) }); len(tasks) == 0 {
+			continue
+		}
+		config := l.s.Config(tasks[0])
+		need := needOf(tasks[0].Job, config)
 		need.Avoid = l.besides(tasks[0].Job, l.shun.why)
 		for _, k := range kinds {
-			k.yields = precedes(&l.s.Config(tasks[0]).Job, &k.config.Job)
+			k.yields = precedes(&config.Job, &k.config.Job)
 		}
-		vacancies := l.book.Vacate(now, need, min(len(tasks), mostPlaces), func(agent string) []place.Victim {
-			return all.yielding(spares, agent)
-		})
-		for _, v := range vacancies {
-			p := &Preempted{Task: tasks[0].ID, Agent: v.Agent}
-			for _, victim := range v.Victims {
-				p.Victims = append(p.Victims, victim.Task)
-			}
-			if !spares.take(p.Victims...) { // others of the same jobs are being ended
-				continue
-			}
-			d.Events = append(d.Events, Event{At: now, Preempted: p})
-			tasks = tasks[1:]
+		if last { // Vacate also sees whether there is room anywhere by now
+			l.evict(now, tasks, l.book.Vacate(now, need, len(tasks), may), all, spares, d)
+			continue
+		}
+		for _, v := range l.book.VacateAmong(now, need, len(tasks), slices.Values(agents), may) {
+			s.agents = append(s.agents, v.Agent)
 			delete(all, v.Agent)
-			l.preemptions.next = now.Add(preemptEvery)
 		}
+	}
+	if last {
+		l.search = nil
+		d.wake(l.preemptions.next)
+	} else {
+		d.wake(now)
+	}
+}
+
+// evict adds an event for each vacancy that the policies allow, and removes its agent from all.
+func (l *Leader) evict(now time.Time, tasks []*Task, vacancies []place.Vacancy, all victims, spares spares, d *Decision) {
+	for _, v := range vacancies {
+		p := &Preempted{Task: tasks[0].ID, Agent: v.Agent}
+		for _, victim := range v.Victims {
+			p.Victims = append(p.Victims, victim.Task)
+		}
+		if !spares.take(p.Victims...) { // others of the same jobs are being ended
+			continue
+		}
+		d.Events = append(d.Events, Event{At: now, Preempted: p})
+		tasks = tasks[1:]
+		delete(all, v.Agent)
+		l.preemptions.next = now.Add(preemptEvery)
 	}
 }
 
@@ -169,80 +217,4 @@ func (l *Leader) late(now time.Time, q *queue, d *Decision) (tasks []*Task) {
 		tasks = append(tasks, t)
 	}
 	return tasks
-}
-
-// victims are the tasks that may be ended for others, by agent: first those of the lowest tier
-// and priority, and of these the youngest.
-type victims map[string][]victim
-
-type victim struct {
-	task *Task
-	*kind
-}
-
-// kind is what all victims with a configuration have in common.
-type kind struct {
-	place.Victim
-	config  *Config
-	limited bool // the sla_policy of its job says how many may be ended
-	yields  bool // to the job that places are looked for
-}
-
-// victims returns them, without those on agents from which an offer is still to come.
-func (l *Leader) victims(now time.Time, d *Decision) (victims, map[*Config]*kind) {
-	all, changing, kinds := victims{}, map[string]bool{}, map[*Config]*kind{}
-	for _, launch := range d.Launches {
-		changing[launch.Agent] = true
-	}
-	for _, t := range l.s.Tasks {
-		switch {
-		case t.Agent == "":
-		case t.Status == TaskAssigned, t.Status == TaskKilling, t.Status == TaskPartitioned, now.Sub(t.Since()) < offersLate:
-			changing[t.Agent] = true
-		case l.s.endable(t) && !l.s.spared(t, now):
-			config := l.s.Config(t)
-			if kinds[config] == nil {
-				kinds[config] = kindOf(config)
-				kinds[config].limited = l.s.policyOf(t.Job) != nil
-			}
-			all[t.Agent] = append(all[t.Agent], victim{t, kinds[config]})
-		}
-	}
-	for agent := range changing {
-		delete(all, agent)
-	}
-	for _, list := range all {
-		slices.SortFunc(list, func(a, b victim) int {
-			return cmp.Or(cmp.Compare(a.Rank, b.Rank), cmp.Compare(b.task.Number, a.task.Number))
-		})
-	}
-	return all, kinds
-}
-
-func kindOf(c *Config) *kind {
-	v := place.Victim{Rank: int64(c.Job.Priority), Room: roomOf(c), Ports: len(c.Ports)}
-	if c.Job.Tier == task.Preferred {
-		v.Rank += 1 << 33 // above any priority
-	}
-	return &kind{Victim: v, config: c}
-}
-
-// yielding returns those on an agent that may be ended together for the job that places are
-// looked for.
-func (all victims) yielding(s spares, agent string) (some []place.Victim) {
-	serving := map[Key]int{}
-	for _, v := range all[agent] {
-		if !v.yields {
-			continue
-		}
-		if v.limited && s.serves(v.task) {
-			if serving[v.task.Job]++; serving[v.task.Job] > s.of(v.task.Job) {
-				continue
-			}
-		}
-		one := v.Victim
-		one.Task = v.task.ID
-		some = append(some, one)
-	}
-	return some
 }

@@ -2,6 +2,8 @@ package place
 
 import (
 	"cmp"
+	"iter"
+	"maps"
 	"slices"
 	"time"
 )
@@ -41,9 +43,18 @@ const (
 // for its agent, and none of them could be left out. It is empty if there is none, or if such a
 // task fits as it is.
 func (b *OfferPool) Vacate(now time.Time, n Need, number int, may func(agent string) []Victim) []Vacancy {
+	return b.VacateAmong(now, n, number, maps.Keys(b.agents), may)
+}
+
+// VacateAmong is Vacate for the agents with these ids. Unknown ones are skipped.
+func (b *OfferPool) VacateAmong(now time.Time, n Need, number int, agents iter.Seq[string], may func(agent string) []Victim) []Vacancy {
 	want, steps := amountOf(n.Room, len(n.Ports)).plus(b.overhead), allSteps
 	var best []Vacancy
-	for id, a := range b.agents {
+	for id := range agents {
+		a := b.agents[id]
+		if a == nil {
+			continue
+		}
 		free, open := a.free(now)
 		if !open || len(b.opposed(&n, a)) > 0 {
 			continue
