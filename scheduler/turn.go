@@ -143,6 +143,8 @@ func (t *turn) hear(now time.Time, n *master.News, l *core.Leader, s *core.State
 		l.Subscribed(now)
 	case n.Rescinded != "":
 		l.Rescind(n.Rescinded)
+	case n.Withdrawn != "":
+		l.RescindInverse(now, n.Withdrawn)
 	case n.Reported != nil:
 		t.reports = append(t.reports, *n.Reported)
 		if r := n.Reported.Reported; t.reported[r.Task] || s.Changes(r) {
@@ -161,9 +163,10 @@ func (t *turn) hear(now time.Time, n *master.News, l *core.Leader, s *core.State
 		l.Offer(now, o)
 	}
 	for _, m := range n.Announced {
-		l.Announce(m)
+		if l.InverseOffer(now, m) {
+			t.leaving = append(t.leaving, m)
+		}
 	}
-	t.leaving = append(t.leaving, n.Announced...)
 }
 
 // maintain records the maintenance of machines that the master has announced. Nodes of an older

@@ -29,7 +29,12 @@ func (g *stage) announce(agent string, words []string) {
 	must(err)
 	length, err := time.ParseDuration(option(words, "for", "0s"))
 	must(err)
-	g.l.Announce(Maintenance{Agent: agent, Begin: g.now.Add(begin), Length: length})
+	m := Maintenance{Offer: option(words, "offer", ""), Agent: agent, Begin: g.now.Add(begin), Length: length}
+	if m.Offer == "" {
+		g.l.Announce(m)
+	} else if g.l.InverseOffer(g.now, m) {
+		fmt.Fprintf(&g.out, "accept %s\n", m.Offer)
+	}
 }
 
 // answer gives the answer of a coordinator to the oldest question.

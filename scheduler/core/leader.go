@@ -133,7 +133,7 @@ func (l *Leader) Resign() {
 // Subscribed starts a session with the master. Offers of earlier sessions are void.
 func (l *Leader) Subscribed(now time.Time) {
 	l.book, l.offerRequests = place.New(l.config), offerRequests{busy: now}
-	l.maintenance = maintenance{announced: map[string]Maintenance{}} // the master repeats it
+	l.maintenance = maintenance{announced: map[string]Maintenance{}, accepted: map[string]Maintenance{}, expected: map[string]time.Time{}} // the master repeats it
 	l.subscribed, l.resumes = now, true
 	l.kills, l.orphans, l.nextReconcile, l.reconcileInterval = nil, nil, now, 0
 	for _, t := range l.s.inOrder() {

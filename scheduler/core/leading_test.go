@@ -14,6 +14,9 @@ import (
 func (g *stage) decide() {
 	d := g.l.Decide(g.now)
 	for _, e := range d.Maintain {
+		if e.Activated != nil {
+			fmt.Fprintf(&g.out, "activate %s\n", e.Activated.Hosts[0])
+		}
 		g.apply(e)
 	}
 	var outcomes []Outcome

@@ -29,11 +29,16 @@ func (l *Leader) revive(now time.Time, d *Decision) {
 		d.wake(next)
 		return
 	}
+	l.requestOffers(now, d)
+	l.reason = false
+}
+
+// requestOffers has the master make the offers that were suppressed or declined.
+func (l *Leader) requestOffers(now time.Time, d *Decision) {
 	if l.suppressed || l.declined {
 		d.Revive = true
 		l.offerRequests = offerRequests{busy: now, revived: now, awaits: now.Add(offersWithin)}
 	}
-	l.reason = false
 }
 
 // giveBack declines offers. While tasks are pending, it declines those that were held for

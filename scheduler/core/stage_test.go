@@ -42,7 +42,7 @@ func newStage() *stage {
 //	after 30s (applies Woken)    wait 30s (no event)    next (until Due)    show
 //	drain HOST[,HOST] [timeout=2h] [for=3h]    activate HOST        (create and update: [count=2] [percentage=50] [healthy=1m] [coordinator])
 //	lead               disconnect      offer ID AGENT CPUS [RACK]                   decide
-//	answer [why not]   held KEY                                     announce AGENT begin=10m [for=2h]
+//	answer [why not]   held KEY                                     announce AGENT begin=10m [for=2h] [offer=ID]    withdraw ID
 func (g *stage) command(line string) {
 	words := strings.Fields(line)
 	verb, about, rest := words[0], "", []string(nil)
@@ -92,6 +92,9 @@ func (g *stage) command(line string) {
 		return
 	case "announce":
 		g.announce(about, rest)
+		return
+	case "withdraw":
+		g.l.RescindInverse(g.now, about)
 		return
 	case "create":
 		e.Created = &Created{Job: jobOf(about, rest)}

@@ -24,6 +24,7 @@ type News struct {
 	Rescinded  string // id of an offer
 	Reported   *Report
 	Announced  []core.Maintenance
+	Withdrawn  string // id of an inverse offer that is rescinded
 	AgentLost  string // id of an agent; the status of its tasks is reported separately
 	Ended      *Ended // the last event of a session
 }

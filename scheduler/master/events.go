@@ -31,6 +31,8 @@ func (s *session) deliver(ctx context.Context, endpoint *mesosapi.Peer, e *sched
 		s.tell(ctx, News{Offers: offers})
 	case e.InverseOffers != nil:
 		s.tell(ctx, News{Announced: announced(e.InverseOffers.InverseOffers)})
+	case e.RescindInverseOffer != nil:
+		s.tell(ctx, News{Withdrawn: e.RescindInverseOffer.InverseOfferID.Value})
 	case e.Rescind != nil:
 		s.orders.give(order{forget: e.Rescind.OfferID.Value})
 		s.tell(ctx, News{Rescinded: e.Rescind.OfferID.Value})

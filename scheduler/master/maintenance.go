@@ -33,13 +33,10 @@ func maintenanceLength(u *mesos.Unavailability) time.Duration {
 	return time.Duration(u.Duration.Nanoseconds)
 }
 
-// inverseFilter is how long the master shall not repeat an inverse offer. It repeats it at once
-// when the maintenance changes, and in a new session.
-const inverseFilter = 24 * time.Hour
-
-// Leaving tells the master that we leave an agent before its maintenance.
+// Leaving tells the master that we leave an agent before its maintenance. The master then repeats
+// the inverse offer: see core.Leader.InverseOffer.
 func (c *Conn) Leaving(m core.Maintenance) {
 	c.call(&scheduler.Call{Type: scheduler.Call_ACCEPT_INVERSE_OFFERS, AcceptInverseOffers: &scheduler.Call_AcceptInverseOffers{
-		InverseOfferIDs: []mesos.OfferID{{Value: m.Offer}}, Filters: refuse(inverseFilter),
+		InverseOfferIDs: []mesos.OfferID{{Value: m.Offer}}, Filters: refuse(0),
 	}})
 }

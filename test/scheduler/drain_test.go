@@ -267,3 +267,18 @@ func TestMesosMaintenance(t *testing.T) {
 	w.do("POST", job+"/scale", v1.Scale{Instances: 4}, nil)
 	w.await("the use of host1", func() bool { return len(w.drained()) == 0 && len(w.running(job)) == 4 })
 }
+
+// A maintenance that is cancelled is noticed also while the scheduler wants no offers.
+func TestCancelledMaintenance(t *testing.T) {
+	t.Parallel()
+	w := newHosts(t, 1, "--min-offer-hold", "1s")
+	job := w.service("web", `"sla_policy": {"count": 3, "duration": 3600},`) // so its tasks wait to leave
+	w.await("all instances", func() bool { return len(w.running(job)) == 4 })
+	w.operate(fmt.Sprintf(`{"type": "UPDATE_MAINTENANCE_SCHEDULE", "update_maintenance_schedule": {"schedule": {"windows": [{"machine_ids": [{"hostname": "host0"}],
+		"unavailability": {"start": {"nanoseconds": %d}}}]}}}`, time.Now().Add(5*time.Minute).UnixNano()))
+	w.await("the drain", func() bool { return len(w.drained()) == 1 })
+	idle := time.Now().Add(2 * time.Second)
+	w.await("the end of --min-offer-hold", func() bool { return time.Now().After(idle) })
+	w.operate(`{"type": "UPDATE_MAINTENANCE_SCHEDULE", "update_maintenance_schedule": {"schedule": {}}}`)
+	w.await("the end of the drain", func() bool { return len(w.drained()) == 0 })
+}
