@@ -9,7 +9,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/core"
 )
 
-// slaWindow is the time over which the uptime of jobs is measured.
+// slaWindow is the time over which the uptime of jobs is measured, as far as their tasks are remembered.
 const slaWindow = 24 * time.Hour
 
 // slaOf returns how well a service has served; nil if it is none, or has not been there yet.
@@ -17,18 +17,19 @@ func slaOf(j *core.Job, tasks []*core.Task, now time.Time) *v1.SLA {
 	if !j.Configs[j.Revision].Job.Service {
 		return nil
 	}
-	is, measured := core.Measure(tasks, now.Add(-slaWindow), now)
+	window := core.Remembered(tasks, slaWindow, now)
+	is, measured := core.Measure(tasks, now.Add(-window), now)
 	if !measured {
 		return nil
 	}
-	return &v1.SLA{Window: slaWindow.Seconds(), Uptime: is.Uptime, Start: is.Start.Seconds()}
+	return &v1.SLA{Window: window.Seconds(), Uptime: is.Uptime, Start: is.Start.Seconds()}
 }
 
 // slaCollector computes the SLA metrics of all services when they are collected.
 type slaCollector struct{ *api }
 
 var (
-	uptime = prometheus.NewDesc("dewar_scheduler_job_uptime_ratio", "Share of the last day in which the instances of a service were RUNNING, of the time in which they were to run.", []string{"key"}, nil)
+	uptime = prometheus.NewDesc("dewar_scheduler_job_uptime_ratio", "Share of the last day in which the instances of a service were RUNNING, of the time in which they were to run. Of less than a day if more than 100 of its tasks have ended.", []string{"key"}, nil)
 	starts = prometheus.NewDesc("dewar_scheduler_job_start_seconds", "Median time from the creation of a service's task until it was RUNNING, in the last day.", []string{"key"}, nil)
 )
 

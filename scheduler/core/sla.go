@@ -101,6 +101,23 @@ func Measure(tasks []*Task, from, to time.Time) (SLA, bool) {
 	return sla, true
 }
 
+// Remembered returns the part of a time before now of which no task of a job is forgotten. A job
+// whose tasks keep ending loses them early (trim). Before that, only its lasting ones would count.
+func Remembered(tasks []*Task, window time.Duration, now time.Time) time.Duration {
+	known, ended, complete := map[string]bool{"": true}, 0, leastHistory
+	for _, t := range tasks {
+		known[t.ID] = true
+		if !t.Status.Active() { // tasks are forgotten in the order of their ends
+			ended, complete = ended+1, max(complete, now.Sub(t.Since()))
+		}
+	}
+	followsForgotten := func(t *Task) bool { return !known[t.Ancestor] && now.Sub(t.Events[0].At) < window }
+	if ended >= mostHistory && slices.ContainsFunc(tasks, followsForgotten) {
+		return min(window, complete)
+	}
+	return window
+}
+
 // lengthen returns how much of a span comes after a time, and moves that to its end.
 func lengthen(counted *time.Time, begin, end time.Time) time.Duration {
 	if begin.Before(*counted) {
