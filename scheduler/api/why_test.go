@@ -54,3 +54,15 @@ func TestWhyItEnded(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+// Why has the numbers of a quota that keeps instances from machines.
+func TestWhyQuota(t *testing.T) {
+	w := serve(t, Config{})
+	w.must("PUT", "/v1/quotas/www", `{"cpu": 1.5}`, nil)
+	w.must("POST", "/v1/jobs", strings.Replace(aJob("web", 1), `"instances": 1`, `"instances": "all", "tier": "preferred"`, 1), nil)
+	w.report(core.Event{Covered: &core.Covered{Job: "www/prod/web", Machines: 100}})
+	var why v1.Why
+	if w.must("GET", webPath+"/why", "", &why); !strings.Contains(why.Missing, "machines lack an instance: the quota of www is 1.5 CPUs") {
+		t.Errorf("why instances are missing: %q", why.Missing)
+	}
+}

@@ -34,3 +34,14 @@ func TestSearchInSteps(t *testing.T) {
 		t.Errorf("room is made on %v", agents)
 	}
 }
+
+// Of the tasks that a pending one precedes, those count as spared that their sla_policy needs.
+func TestYielding(t *testing.T) {
+	g := newStage()
+	for _, line := range []string{"create www/prod/web 3 service count=2", "running #1", "running #2", "running #3", "create ads/prod/web 1 service tier=preferred"} {
+		g.command(line)
+	}
+	if may, spared := g.s.Yielding(g.s.Tasks[g.id("#4")], g.now); may != 1 || spared != 2 {
+		t.Errorf("%d tasks may be ended, and %d are spared", may, spared)
+	}
+}

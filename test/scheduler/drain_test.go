@@ -139,7 +139,8 @@ func (w *world) service(name, fields string) string {
 	return "/v1/jobs/" + me.Username + "/test/" + name
 }
 
-// Each sla_policy is kept while a machine is drained. With timeout 0 all tasks leave at once.
+// Each sla_policy is kept while a machine is drained, also if the leader dies. With timeout 0 all
+// tasks leave at once.
 func TestDrainKeepsPolicies(t *testing.T) {
 	var asked atomic.Int32
 	coordinator := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -180,23 +181,33 @@ func TestDrainKeepsPolicies(t *testing.T) {
 		}
 	}
 	w.await("all instances on host0", each("host0"))
-	w.activate("host1")
-	begun := time.Now()
-	w.drain(3600, "host0")
-	w.await("all instances on host1", each("host1"))
-	for job, want := range least {
-		if got := w.least(job, begun); got < want {
-			w.tell()
-			t.Errorf("%s: %d of 4 instances were RUNNING, and not %d", job, got, want)
+	move := func(from, to string, deaths int) {
+		w.activate(to)
+		begun := time.Now()
+		w.drain(3600, from)
+		for range deaths {
+			left := w.drained()[from]
+			w.await("a task that leaves", func() bool { return w.drained()[from] < max(left, 1) })
+			w.kill()
+			w.start()
+		}
+		w.await("all instances on "+to, each(to))
+		for job, want := range least {
+			if got := w.least(job, begun); got < want {
+				w.tell()
+				t.Errorf("%s: %d of 4 instances were RUNNING, and not %d", job, got, want)
+			}
 		}
 	}
+	move("host0", "host1", 0)
 	if n := asked.Load(); n != 4 {
 		t.Errorf("the coordinator was asked %d times about 4 instances", n)
 	}
-	w.activate("host0")
-	begun = time.Now()
-	w.drain(0, "host1")
-	w.await("all instances on host0", each("host0"))
+	move("host1", "host0", 2)
+	w.activate("host1")
+	begun := time.Now()
+	w.drain(0, "host0")
+	w.await("all instances on host1", each("host1"))
 	for job := range least {
 		if got := w.least(job, begun); got != 0 {
 			t.Errorf("%s: with timeout 0, %d instances went on", job, got)

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/url"
 	"os/user"
+	"strings"
 	"testing"
 	"time"
 
@@ -89,5 +90,28 @@ func TestUpdateSurvivesLeader(t *testing.T) {
 			w.do("GET", job, nil, &now)
 			return now.Tasks["RUNNING"] == size && len(w.living()) == size
 		})
+	}
+}
+
+// A version whose processes run, and whose check cannot pass, is rolled back. The other instance
+// is not touched.
+func TestUpdateWithFailingCheck(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1, false)
+	job := w.update("web", 2, "sleep 1000", "watch: 0")
+	w.updated(job)
+	other := w.running(job)[1].ID
+	me, err := user.Current()
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.do("POST", job+"/update", fmt.Appendf(nil, `{"jobs": [{"role": %q, "environment": "test", "name": "web", "cluster": "here", "instances": 2, "service": true,
+		"update_config": {"watch": 0}, "task": {"processes": [{"name": "p", "cmdline": "sleep 1000"}], "resources": {"cpu": 0.1, "ram": "64MB", "disk": "64MB"},
+		"health_check_config": {"health_checker": {"shell": {"shell_command": "false"}}, "initial_interval_secs": 0, "interval_secs": 1}}}]}`, me.Username), nil)
+	if u := w.updated(job); u.Status != "ROLLED_BACK" || len(u.Failures) != 1 || !strings.Contains(u.Failures[0].Message, "is unhealthy") {
+		t.Errorf("the update: %+v", u)
+	}
+	if running := w.running(job); len(running) != 2 || running[1].ID != other {
+		t.Errorf("afterwards these run: %+v", running)
 	}
 }
