@@ -69,7 +69,7 @@ func TestIsolationOfABuilderThatEnds(t *testing.T) {
 		"exit 0":       {shell + "exit 0", nothing},
 		"exit 100":     {shell + "exit 100", nothing},
 		"killed":       {shell + "kill -KILL $$", nothing},
-		"its sentence": {shell + `echo "isolate: no" > "$2/unstarted"; exit 111`, "web/0 FAILED -1 0 build the walls: no"},
+		"its sentence": {shell + `echo "isolate: no" > "$2/unstarted"; exit 111`, "web/0 FAILED -1 0 isolate: no"},
 		"no sentence":  {shell + `: > "$2/unstarted"`, "web/0 FAILED -1 0 set up the isolation of web/0: nothing says what went wrong"},
 		"not executed": {"#!/nonexistent", `web/0 FAILED -1 0 execute "`},
 	} {
