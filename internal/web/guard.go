@@ -12,7 +12,10 @@ const policy = "default-src 'none'; script-src 'self'; worker-src 'self'; connec
 
 // Guard answers only requests that a web page of another site cannot have made, neither with a
 // DNS name that points here nor by loading a page of ours as a part of its own.
-func Guard(next http.Handler) http.Handler {
+func Guard(next http.Handler) http.Handler { return GuardNamed(OwnHost, next) }
+
+// GuardNamed is Guard for a server that has names: own reports whether the Host of a request is one.
+func GuardNamed(own func(host string) bool, next http.Handler) http.Handler {
 	changes := http.NewCrossOriginProtection()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
@@ -22,8 +25,8 @@ func Guard(next http.Handler) http.Handler {
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("X-Content-Type-Options", "nosniff")
 		switch {
-		case !OwnHost(r.Host):
-			http.Error(w, "These pages answer to localhost and to addresses, not to other names.", http.StatusMisdirectedRequest)
+		case !own(r.Host):
+			http.Error(w, "These pages answer to localhost, to addresses and to names that their server was given, not to others.", http.StatusMisdirectedRequest)
 		case changes.Check(r) != nil || !fromHere(r):
 			http.Error(w, "A web page of another site may not ask for this.", http.StatusForbidden)
 		default:
