@@ -43,7 +43,7 @@ func serve(ctx context.Context, address string, places observer.Places) error {
 	defer giving.Wait() // it removes its socket at the end
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	key, err := giveTokens(ctx, &giving, l.Addr().(*net.TCPAddr).Port, said)
+	key, err := giveTokens(ctx, &giving, l.Addr().(*net.TCPAddr), said)
 	if err != nil {
 		said.Printf("nobody can sign in to the pages: %v", err) // the metrics are more important
 	}
@@ -76,7 +76,11 @@ func serve(ctx context.Context, address string, places observer.Places) error {
 
 // giveTokens begins to give out tokens to the users of this machine, until ctx is done, and returns
 // the key that signs them.
-func giveTokens(ctx context.Context, giving *sync.WaitGroup, port int, said *log.Logger) (access.Key, error) {
+func giveTokens(ctx context.Context, giving *sync.WaitGroup, at *net.TCPAddr, said *log.Logger) (access.Key, error) {
+	host, err := access.Loopback(at)
+	if err != nil {
+		return nil, err
+	}
 	dir, err := access.Dir(os.Geteuid(), os.Getenv)
 	if err != nil {
 		return nil, err
@@ -85,15 +89,11 @@ func giveTokens(ctx context.Context, giving *sync.WaitGroup, port int, said *log
 	if err != nil {
 		return nil, err
 	}
-	l, err := access.Listen(dir, port)
+	l, err := access.Listen(dir, at.Port)
 	if err != nil {
 		return nil, err
 	}
-	giving.Go(func() {
-		if err := key.Serve(ctx, l, port); err != nil {
-			said.Print(err)
-		}
-	})
+	giving.Go(func() { key.Serve(ctx, l, host, func(err error) { said.Print(err) }) })
 	return key, nil
 }
 

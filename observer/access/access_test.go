@@ -2,10 +2,13 @@ package access
 
 import (
 	"context"
+	"errors"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/dewarhq/dewar/task"
 )
@@ -57,8 +60,15 @@ func TestAsk(t *testing.T) {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
+	if err := l.SetDeadline(time.Now()); err != nil { // accept fails at first
+		t.Fatal(err)
+	}
 	ended := make(chan error)
-	go func() { ended <- key.Serve(ctx, l, 1338) }()
+	go func() {
+		err := errors.New("the error of accept was not reported")
+		key.Serve(ctx, l, "127.0.0.1:1338", func(error) { err = l.SetDeadline(time.Time{}) })
+		ended <- err
+	}()
 	at, err := ask(dir, 1338)
 	if err != nil {
 		t.Fatal(err)
@@ -109,6 +119,14 @@ func TestMayRead(t *testing.T) {
 		}
 		if MayRead(other, info) != want || !MayRead(0, info) || !MayRead(os.Geteuid(), info) {
 			t.Errorf("with mode %o others may read it: %t", mode, !want)
+		}
+	}
+}
+
+func TestLoopback(t *testing.T) {
+	for ip, want := range map[string]string{"::": "127.0.0.1:7", "::1": "[::1]:7", "127.0.0.2": "127.0.0.2:7", "192.0.2.1": ""} {
+		if got, err := Loopback(&net.TCPAddr{IP: net.ParseIP(ip), Port: 7}); got != want || (err != nil) != (want == "") {
+			t.Errorf("tokens of an observer at %s are for %q (%v)", ip, got, err)
 		}
 	}
 }

@@ -36,24 +36,49 @@ func Listen(dir string, port int) (*net.UnixListener, error) {
 	return l, nil
 }
 
-// Serve gives each user of the machine who connects an address of the observer with the user's
-// token in it, until ctx is done.
-func (k Key) Serve(ctx context.Context, l *net.UnixListener, port int) error {
+// Loopback returns the address at which browsers of this machine reach a server that listens at
+// another. If there is none, no token may be given out: a task could listen at that port of loopback.
+func Loopback(listens *net.TCPAddr) (string, error) {
+	switch {
+	case listens.IP.IsLoopback():
+		return listens.String(), nil
+	case listens.IP.IsUnspecified():
+		return net.JoinHostPort("127.0.0.1", strconv.Itoa(listens.Port)), nil
+	}
+	return "", fmt.Errorf("they are only served on loopback, and the observer listens at %s: let it listen at 0.0.0.0:%d", listens, listens.Port)
+}
+
+// Serve gives each user of the machine who connects the address of the observer at host, with the
+// user's token in it, until ctx is done. If connections cannot be accepted, usually for lack of
+// descriptors, it reports the first error and keeps trying.
+func (k Key) Serve(ctx context.Context, l *net.UnixListener, host string, report func(error)) {
 	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
-	for {
+	defer l.Close() // so that the socket is removed when Serve returns
+	var pause time.Duration
+	for ctx.Err() == nil {
 		conn, err := l.AcceptUnix()
-		if ctx.Err() != nil {
-			return nil
+		if err == nil {
+			pause = 0
+			k.give(conn, host)
+			continue
 		}
-		if err != nil {
-			return fmt.Errorf("give out tokens: %w", err)
+		if pause == 0 && ctx.Err() == nil {
+			report(fmt.Errorf("give out tokens: %w; it is tried again", err))
 		}
-		if uid, err := peer(conn); err == nil {
-			address := url.URL{Scheme: "http", User: url.UserPassword(name(uid), k.Token(uid)), Host: net.JoinHostPort("127.0.0.1", strconv.Itoa(port))}
-			_ = conn.SetDeadline(time.Now().Add(time.Second))
-			_, _ = io.WriteString(conn, address.String()+"\n") // it fails if the client has gone
+		pause = min(2*pause+5*time.Millisecond, time.Second)
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
 		}
-		_ = conn.Close()
+	}
+}
+
+func (k Key) give(conn *net.UnixConn, host string) {
+	defer conn.Close()
+	if uid, err := peer(conn); err == nil {
+		address := url.URL{Scheme: "http", User: url.UserPassword(name(uid), k.Token(uid)), Host: host}
+		_ = conn.SetDeadline(time.Now().Add(time.Second))
+		_, _ = io.WriteString(conn, address.String()+"\n") // it fails if the client has gone
 	}
 }
 
