@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"slices"
 	"time"
 
@@ -36,6 +37,12 @@ type LinesOptions struct {
 	Follow    bool      // go on until the task is over
 	Match     func(Line) bool
 	Last      *int // of the lines that there are, report only so many; nil: all
+
+	// Hint is an ASCII text that all lines have which Match accepts, in upper or lower case. Parts of
+	// logs without it are skipped, which is a hundred times as fast.
+	Hint string
+	// MayRead, unless nil, is asked about each file. If it refuses, the error is fs.ErrPermission.
+	MayRead func(fs.FileInfo) bool
 }
 
 // Lines calls each with the lines of a task's logs, in the order in which they were written, whatever
@@ -72,6 +79,7 @@ type source struct {
 	stream  Stream
 	process *logProcess
 	log     *logFile // nil: it does not exist
+	allowed *os.File // the file that MayRead has accepted last
 	undated bool     // the shim of this run wrote no index of times
 	lines   []Line   // read, and not yet reported
 	dry     bool     // there is no more at present
@@ -133,7 +141,7 @@ func (l *lines) report(ctx context.Context) error {
 		}
 		var next *source
 		for _, s := range l.sources {
-			if err := l.fill(s); err != nil {
+			if err := l.fill(ctx, s); err != nil {
 				return err
 			}
 			if len(s.lines) > 0 && (next == nil || s.lines[0].At.Before(next.lines[0].At)) {
@@ -166,15 +174,18 @@ func (l *lines) report(ctx context.Context) error {
 }
 
 // fill reads lines of a source, unless it has some, and goes on to the next run at the end of one.
-func (l *lines) fill(s *source) error {
+func (l *lines) fill(ctx context.Context, s *source) error {
 	for len(s.lines) == 0 && !s.dry {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
 		if s.log == nil && s.at.Run >= 0 {
 			if err := l.enter(s); err != nil {
 				return err
 			}
 		}
 		if s.log != nil {
-			more, err := s.read(l.buf[:], !l.Follow || s.process.ended(s.at.Run))
+			more, err := s.read(&l.LinesOptions, l.buf[:], !l.Follow || s.process.ended(s.at.Run))
 			if err != nil {
 				return err
 			}
@@ -248,7 +259,7 @@ func (l *logFile) beginAt(t time.Time) error {
 
 // read takes as many lines from the log as part has room for. final says that an incomplete line
 // stays so. The result is false at the end of the log.
-func (s *source) read(part []byte, final bool) (more bool, err error) {
+func (s *source) read(o *LinesOptions, part []byte, final bool) (more bool, err error) {
 	l := s.log
 	if l.file == nil {
 		if err := l.begin(-1); err != nil || l.file == nil {
@@ -272,6 +283,16 @@ func (s *source) read(part []byte, final bool) (more bool, err error) {
 			return false, nil
 		}
 		whole = n
+	}
+	if o.MayRead != nil && s.allowed != l.file {
+		if info, err := l.file.Stat(); err != nil || !o.MayRead(info) {
+			return false, fmt.Errorf("read the %s of %s: %w", s.stream, s.at, fs.ErrPermission)
+		}
+		s.allowed = l.file
+	}
+	if o.Hint != "" && newLiteral(o.Hint, true).index(part[:whole]) < 0 {
+		l.off += int64(whole)
+		return true, nil
 	}
 	return true, s.take(part[:whole])
 }

@@ -32,6 +32,9 @@ type TextFile struct {
 // line around it. Longer lines are cut there.
 const window, glance = 256 << 10, 8 << 10
 
+// searchBlock is how many bytes a search reads at once. They fit into a processor's cache.
+const searchBlock = 128 << 10
+
 // NewTextFile returns a file that is no log. Its lines are Undated.
 func NewTextFile(f *os.File) (*TextFile, error) {
 	info, err := f.Stat()
@@ -141,7 +144,7 @@ func (f *TextFile) Find(ctx context.Context, text string, from int64, most int) 
 	if text == "" {
 		return nil, -1, nil
 	}
-	buf := make([]byte, 1<<20)
+	buf, wanted := make([]byte, searchBlock+len(text)-1), newLiteral(text, false)
 	for {
 		n, err := f.ReadAt(buf, from)
 		if err != nil && err != io.EOF {
@@ -149,7 +152,7 @@ func (f *TextFile) Find(ctx context.Context, text string, from int64, most int) 
 		}
 		end := err == io.EOF
 		for part, at := buf[:n], from; ; {
-			i := bytes.Index(part, []byte(text))
+			i := wanted.index(part)
 			if i < 0 {
 				break
 			}

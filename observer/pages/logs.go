@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strconv"
+	"unicode"
 
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer"
@@ -54,15 +57,15 @@ func (s *Site) logs(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}
-	if err := p.read(r.Context(), v.Dir); err != nil {
+	if err := p.read(r.Context(), v.Dir, mayRead(r)); err != nil {
 		p.Problem = err.Error()
 	}
 	s.pages.Write(w, http.StatusOK, "logs.html", web.Page{Title: "Log of " + v.ID, Up: []web.Link{top, {Text: v.ID, To: string(p.At)}}, Body: &p})
 }
 
 // read reads the last lines that match.
-func (p *logPage) read(ctx context.Context, dir task.Dir) error {
-	o := observer.LinesOptions{Last: &p.Count}
+func (p *logPage) read(ctx context.Context, dir task.Dir, may func(fs.FileInfo) bool) error {
+	o := observer.LinesOptions{Last: &p.Count, MayRead: may}
 	if p.Process != "" {
 		if !slices.Contains(p.Processes, p.Process) {
 			return errors.New("the task has no process " + task.Quote(p.Process))
@@ -82,12 +85,32 @@ func (p *logPage) read(ctx context.Context, dir task.Dir) error {
 		if err != nil {
 			return err
 		}
+		o.Hint = hint(p.Grep)
 		o.Match = func(l observer.Line) bool { return match.MatchString(l.Text) }
 	}
 	return observer.Lines(ctx, dir, o, func(l observer.Line) error {
 		p.Lines = append(p.Lines, shorter(l))
 		return nil
 	})
+}
+
+// hint returns the longest ASCII text that everything has which a regular expression matches; "" if
+// none is known.
+func hint(expression string) (longest string) {
+	parsed, err := syntax.Parse(expression, syntax.Perl)
+	if err != nil {
+		return ""
+	}
+	parts := []*syntax.Regexp{parsed}
+	if parsed.Op == syntax.OpConcat {
+		parts = parsed.Sub
+	}
+	for _, p := range parts {
+		if p.Op == syntax.OpLiteral && len(p.Rune) > len(longest) && slices.Max(p.Rune) <= unicode.MaxASCII {
+			longest = string(p.Rune)
+		}
+	}
+	return longest
 }
 
 // Line returns the address of a line in its log.

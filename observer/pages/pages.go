@@ -98,6 +98,11 @@ type viewer struct{}
 // uid returns the user who asks.
 func uid(r *http.Request) int { return r.Context().Value(viewer{}).(int) }
 
+// mayRead returns a function that says whether the user who asks may read a file.
+func mayRead(r *http.Request) func(fs.FileInfo) bool {
+	return func(info fs.FileInfo) bool { return access.MayRead(uid(r), info) }
+}
+
 // signedIn answers only users of this machine. Passwords and logs would pass the network in the
 // clear.
 func (s *Site) signedIn(next http.HandlerFunc) http.HandlerFunc {
