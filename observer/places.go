@@ -86,11 +86,28 @@ func (p Places) agents() (all []string) {
 	return all
 }
 
-// contained returns the tasks below an agent's work directory:
-// slaves/<agent>/frameworks/<framework>/executors/<executor>/runs/<container>. A container's
-// directory exists until the agent removes it, so there may be thousands; for each, the beginning
-// of task.json is read.
-func (p Places) contained() ([]Found, error) {
+// Dirs returns the directories of all tasks. Unlike Tasks it reads no file in them.
+func (p Places) Dirs() (all []task.Dir, err error) {
+	ids, err := IDs(p.Root)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range ids {
+		all = append(all, task.Dir(filepath.Join(p.Root, id)))
+	}
+	containers, err := p.containers()
+	for _, dir := range containers {
+		if _, err := os.Lstat(task.Dir(dir).TaskJSON()); !errors.Is(err, fs.ErrNotExist) {
+			all = append(all, task.Dir(dir))
+		}
+	}
+	return all, err
+}
+
+// containers returns the directories of an agent's containers:
+// slaves/<agent>/frameworks/<framework>/executors/<executor>/runs/<container>. They exist until the
+// agent removes them, so there may be thousands.
+func (p Places) containers() ([]string, error) {
 	dirs := p.agents()
 	for _, level := range []string{"slaves", "frameworks", "executors", "runs"} {
 		var next []string
@@ -106,6 +123,15 @@ func (p Places) contained() ([]Found, error) {
 			}
 		}
 		dirs = next
+	}
+	return dirs, nil
+}
+
+// contained returns the tasks of an agent. Of each, the beginning of task.json is read.
+func (p Places) contained() ([]Found, error) {
+	dirs, err := p.containers()
+	if err != nil {
+		return nil, err
 	}
 	var all []Found
 	for _, dir := range dirs {

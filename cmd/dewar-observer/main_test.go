@@ -37,12 +37,14 @@ type host struct {
 	testing.TB
 	root string
 	url  string
+	pid  int             // of the observer
 	seen map[string]bool // metrics with their label names: "dewar_tasks{state}"
 }
 
-func newHost(t testing.TB) *host {
+func newHost(t testing.TB, options ...string) *host {
 	h := &host{TB: t, root: filepath.Join(t.TempDir(), "tasks"), seen: make(map[string]bool)}
 	cmd := exec.Command(programs.Path(t, "dewar-observer"), "--listen", "127.0.0.1:0", "--root", h.root)
+	cmd.Args = append(cmd.Args, options...)
 	stderr, err := cmd.StderrPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -62,6 +64,7 @@ func newHost(t testing.TB) *host {
 	if err != nil {
 		t.Fatal(err)
 	}
+	h.pid = cmd.Process.Pid
 	h.url = strings.TrimSpace(line[strings.Index(line, "http://"):])
 	return h
 }
@@ -75,13 +78,13 @@ func (h *host) dewar(args ...string) {
 }
 
 // run starts a task and kills it at the end of the test.
-func (h *host) run(id, yaml string) {
+func (h *host) run(id, yaml string, options ...string) {
 	h.Helper()
 	file := filepath.Join(h.TempDir(), id+".yaml")
 	if err := os.WriteFile(file, []byte(yaml), 0o644); err != nil {
 		h.Fatal(err)
 	}
-	h.dewar("run", "--isolation", "none", "--detach", "--task-id", id, file)
+	h.dewar(append([]string{"run", "--isolation", "none", "--detach", "--task-id", id, file}, options...)...)
 	h.Cleanup(func() {
 		_ = exec.Command(programs.Path(h, "dewar"), "--root", h.root, "kill", "--now", id).Run() // the task may have ended
 		_ = exec.Command(programs.Path(h, "dewar"), "--root", h.root, "wait", id).Run()          // the exit status is the task's result

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,7 +32,7 @@ processes:
 // get asks for a page of the observer.
 func (h *host) get(at string, token *url.Userinfo) (code int, text string) {
 	h.Helper()
-	r, err := http.NewRequest("GET", strings.TrimSuffix(h.url, "/metrics")+at, nil)
+	r, err := http.NewRequest("GET", h.address(at), nil)
 	if err != nil {
 		h.Fatal(err)
 	}
@@ -49,6 +50,31 @@ func (h *host) get(at string, token *url.Userinfo) (code int, text string) {
 		h.Fatal(err)
 	}
 	return answer.StatusCode, string(body)
+}
+
+// address returns the whole address of a page.
+func (h *host) address(path string) string { return strings.TrimSuffix(h.url, "/metrics") + path }
+
+func (h *host) must(err error) {
+	h.Helper()
+	if err != nil {
+		h.Fatal(err)
+	}
+}
+
+// await returns a page as soon as it has all of these texts.
+func (h *host) await(path string, wants ...string) string {
+	h.Helper()
+	token := h.signIn().User
+	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+		code, text := h.get(path, token)
+		if code == http.StatusOK && !slices.ContainsFunc(wants, func(want string) bool { return !strings.Contains(text, want) }) {
+			return text
+		}
+		if time.Now().After(deadline) {
+			h.Fatalf("%s answers %d, without one of %q:\n%s", path, code, wants, text)
+		}
+	}
 }
 
 // signIn returns what dewar open --print prints.
@@ -103,24 +129,7 @@ func TestPages(t *testing.T) {
 		"/tasks/hostile":                              {script}, // by its name
 		"/assets/style.css":                           {"color-scheme"},
 	} {
-		text := ""
-		for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
-			var code int
-			code, text = h.get(path, at.User)
-			missing := ""
-			for _, want := range wants {
-				if !strings.Contains(text, want) {
-					missing = want
-				}
-			}
-			if code == http.StatusOK && missing == "" {
-				break
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%s answers %d, without %s:\n%s", path, code, missing, text)
-			}
-		}
-		if strings.Contains(text, "<script>alert") {
+		if strings.Contains(h.await(path, wants...), "<script>alert") {
 			t.Errorf("%s has a script of the task", path)
 		}
 	}

@@ -43,7 +43,7 @@ func (h *host) Collect(to chan<- prometheus.Metric) {
 		}
 		to <- one
 	}
-	views, err := h.places.List()
+	found, err := h.places.Tasks()
 	if err != nil {
 		to <- prometheus.NewInvalidMetric(h.descs[metrics.Tasks], err)
 		return
@@ -52,7 +52,11 @@ func (h *host) Collect(to chan<- prometheus.Metric) {
 		machine.Active: 0, machine.StateCleaning: 0, machine.StateFinalizing: 0,
 		machine.Success: 0, machine.Failed: 0, machine.Killed: 0, machine.Lost: 0,
 	}
-	for _, v := range views {
+	for _, f := range found { // one at a time, to save memory
+		v, err := observer.ReadFound(f)
+		if err != nil {
+			continue // it was removed meanwhile
+		}
 		if v.Metrics(tell) != nil { // other tasks are not affected
 			tell(metrics.Trouble, 1, v.Label(), "uncounted")
 		}

@@ -1,15 +1,16 @@
 package pages
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/dewarhq/dewar/internal/cli/show"
 	"github.com/dewarhq/dewar/internal/web"
-	"github.com/dewarhq/dewar/observer"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/task"
@@ -35,26 +36,22 @@ type used struct {
 // reading is what a task uses at one moment. Unknown values are negative. There are up to 120 for
 // each of thousands of tasks, so it is small.
 type reading struct {
-	at       int64   // seconds since 1970
-	cpu      float32 // cores
-	memory   float32 // bytes
-	limit    float32 // of memory
-	pressure float32 // per cent of the last 10 s in which some process waited for memory
+	at       int64      // seconds since 1970
+	cpu      float32    // cores
+	memory   float32    // bytes
+	limit    float32    // of memory
+	pressure [3]float32 // per cent of the last 10 s in which some process waited for CPU, memory, disks
 }
 
 // read adds a reading of each task, and forgets old ones.
-func (h *history) read(places observer.Places, now time.Time) error {
-	found, err := places.Tasks()
-	if err != nil {
-		return err
-	}
+func (h *history) read(tasks []*known, now time.Time) error {
 	next := make(map[task.Dir]*used)
 	var errs []error
-	for _, f := range found {
+	for _, t := range tasks {
 		h.mu.Lock()
-		u := h.tasks[f.Dir]
+		u := h.tasks[t.dir]
 		h.mu.Unlock()
-		usage, ok, err := usageOf(f.Dir)
+		usage, ok, err := usageOf(t)
 		if err != nil {
 			errs = append(errs, err)
 		}
@@ -62,7 +59,7 @@ func (h *history) read(places observer.Places, now time.Time) error {
 			continue
 		}
 		if u == nil {
-			u = &used{cpu: -1}
+			u = &used{cpu: -1, readings: make([]reading, 0, kept/between+2)}
 		}
 		h.mu.Lock()
 		if ok {
@@ -70,7 +67,7 @@ func (h *history) read(places observer.Places, now time.Time) error {
 		}
 		u.forget(now.Add(-kept))
 		if len(u.readings) > 0 {
-			next[f.Dir] = u
+			next[t.dir] = u
 		}
 		h.mu.Unlock()
 	}
@@ -81,8 +78,11 @@ func (h *history) read(places observer.Places, now time.Time) error {
 }
 
 // usageOf returns what a task uses. ok is false if it has no control groups, or has ended.
-func usageOf(dir task.Dir) (u cgroup.Usage, ok bool, err error) {
-	g, found, err := sandbox.ReadGroups(dir)
+func usageOf(t *known) (u cgroup.Usage, ok bool, err error) {
+	if t.State.Over() {
+		return u, false, nil
+	}
+	g, found, err := sandbox.ReadGroups(t.dir)
 	if err != nil || !found || !g.Used() {
 		return u, false, nil // a page of the task says what is wrong with the file
 	}
@@ -94,7 +94,8 @@ func usageOf(dir task.Dir) (u cgroup.Usage, ok bool, err error) {
 }
 
 func (u *used) add(now time.Time, usage cgroup.Usage) {
-	r := reading{at: now.Unix(), cpu: -1, memory: float32(usage.Memory), limit: float32(usage.MemoryLimit), pressure: float32(usage.PressureMemory.Some)}
+	r := reading{at: now.Unix(), cpu: -1, memory: float32(usage.Memory), limit: float32(usage.MemoryLimit)}
+	r.pressure = [...]float32{float32(usage.PressureCPU.Some), float32(usage.PressureMemory.Some), float32(usage.PressureIO.Some)}
 	if n := len(u.readings); n > 0 && u.cpu >= 0 && usage.CPU >= u.cpu {
 		if took := r.at - u.readings[n-1].at; took > 0 {
 			r.cpu = float32((usage.CPU - u.cpu).Seconds()) / float32(took)
@@ -105,9 +106,7 @@ func (u *used) add(now time.Time, usage cgroup.Usage) {
 }
 
 func (u *used) forget(before time.Time) {
-	for len(u.readings) > 0 && u.readings[0].at < before.Unix() {
-		u.readings = u.readings[1:]
-	}
+	u.readings = slices.DeleteFunc(u.readings, func(r reading) bool { return r.at < before.Unix() })
 }
 
 // of returns the readings of a task, the oldest first.
@@ -133,7 +132,7 @@ func points(all []reading, value func(reading) float32) (some []web.Point) {
 // texts says what was read, in words. What is not known is empty.
 func (r reading) texts() (cpu, memory string) {
 	if r.cpu >= 0 {
-		cpu = fmt.Sprintf("%.0f %%", 100*r.cpu)
+		cpu = percent(100 * float64(r.cpu))
 	}
 	if r.memory >= 0 {
 		memory = show.Size(int64(r.memory))
@@ -142,31 +141,32 @@ func (r reading) texts() (cpu, memory string) {
 }
 
 // charts draws what a task has used, with lines for its limits, and marks where it ran out of memory.
-func (s *Site) charts(dir task.Dir, limits task.Resources, marks []web.Mark) (all []web.Chart) {
-	readings := s.used.of(dir)
+func charts(readings []reading, now time.Time, cpuHard float64, marks []web.Mark) (all []web.Chart) {
 	if len(readings) < 2 {
 		return nil
 	}
-	last := readings[len(readings)-1]
-	until := time.Unix(last.at, 0)
-	from := until.Add(-kept)
-	cpu, memory := last.texts()
-	pressure := ""
-	if last.pressure >= 0 {
-		pressure = fmt.Sprintf("%.0f %%", last.pressure)
-	}
-	for _, c := range []struct {
-		name, now string
-		value     func(reading) float32
-		limit     float64
-	}{
-		{"CPU", cpu, func(r reading) float32 { return r.cpu }, limits.CPUHard},
-		{"Memory", memory, func(r reading) float32 { return r.memory }, float64(last.limit)},
-		{"Waiting for memory", pressure, func(r reading) float32 { return r.pressure }, 0},
-	} {
-		if some := points(readings, c.value); len(some) > 1 {
-			all = append(all, web.NewChart(c.name, c.now, from, until, some, c.limit, marks))
+	add := func(name string, limit float64, text func(float64) string, value func(reading) float32) {
+		some := points(readings, value)
+		if len(some) == 0 {
+			return
 		}
+		said := text(some[len(some)-1].Value)
+		if limit > 0 {
+			said += " of " + text(limit)
+		}
+		peak := slices.MaxFunc(some, func(a, b web.Point) int { return cmp.Compare(a.Value, b.Value) })
+		all = append(all, web.NewChart(name, said+", peak "+text(peak.Value), now.Add(-kept), now, some, limit, marks))
+	}
+	size := func(bytes float64) string { return show.Size(int64(bytes)) }
+	add("CPU", 100*cpuHard, percent, func(r reading) float32 { return 100 * r.cpu })
+	add("Memory", float64(readings[len(readings)-1].limit), size, func(r reading) float32 { return r.memory })
+	for i, name := range pressures {
+		add(name, 0, percent, func(r reading) float32 { return r.pressure[i] })
 	}
 	return all
 }
+
+// pressures are the names of the values in reading.pressure.
+var pressures = [...]string{"CPU pressure", "Memory pressure", "I/O pressure"}
+
+func percent(n float64) string { return fmt.Sprintf("%.0f %%", n) }

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/task"
 )
@@ -30,5 +31,14 @@ func TestHistory(t *testing.T) {
 	}
 	if u.forget(at.Add(2 * between)); len(h.of("/t")) != 2 || len(h.of("/other")) != 0 {
 		t.Errorf("%d readings are left", len(h.of("/t")))
+	}
+}
+
+// TestCharts: a task that the kernel has ended ran out of memory after its last reading.
+func TestCharts(t *testing.T) {
+	readings := []reading{{at: 5000, cpu: 1, memory: 90, limit: 100}, {at: 5030, cpu: 0.5, memory: 80, limit: 100}}
+	all := charts(readings, time.Unix(5050, 0), 2, []web.Mark{{At: time.Unix(5040, 0)}})
+	if len(all) != 5 || all[0].Now != "50 % of 200 %, peak 100 %" || all[1].Limit == 0 || len(all[1].Marks) != 1 {
+		t.Errorf("%+v", all)
 	}
 }

@@ -1,7 +1,9 @@
 package pages
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -11,68 +13,82 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// overview has the states of all tasks. All pages share it, and it reads a task again only if its
-// journal has changed, or its programs may have ended.
+// overview has the states of all tasks. All pages share it. It is also updated with each sample while
+// nobody looks, so that the first page need not read a thousand journals.
 type overview struct {
 	observer.Places
 
 	mu    sync.Mutex
-	at    time.Time // when it was last brought up to date
-	asked time.Time // when somebody last looked
+	at    time.Time // when it was last updated
 	known map[task.Dir]*known
 	all   []*known // the broken ones first
 	edits int      // how often something has changed
 }
 
-// known is what is known of one task.
-type known struct {
-	show.Status
-	dir     task.Dir
-	journal string    // see journalStamp
-	read    time.Time // when it was read
-}
-
 const (
-	fresh    = time.Second      // how old an overview may be
-	lookAt   = 10 * time.Second // how often a task is read whose journal does not change
-	unwanted = time.Minute      // after this time without a reader it is forgotten
+	fresh      = time.Second           // how old an overview may be
+	agedWithin = 10 * time.Millisecond // how long an update reads tasks that have only aged
 )
 
 // tasks returns the states of all tasks, the broken ones first. They must not be changed.
 func (o *overview) tasks() ([]*known, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	now := time.Now()
-	o.asked = now
-	if now.Sub(o.at) < fresh {
-		return o.all, nil
-	}
-	found, err := o.Tasks()
-	if err != nil {
-		return nil, err
-	}
-	edited := len(found) != len(o.known)
-	next, all := make(map[task.Dir]*known, len(found)), make([]*known, 0, len(found))
-	for _, f := range found {
-		k, stamp := o.known[f.Dir], journalStamp(f.Dir)
-		if k == nil || k.journal != stamp || !k.State.Over() && now.Sub(k.read) > lookAt {
-			v, err := observer.ReadFound(f)
-			if err != nil {
-				continue // it was removed meanwhile
-			}
-			old := k
-			k = &known{Status: show.Of(v, now), dir: f.Dir, journal: stamp, read: now}
-			edited = edited || old == nil || old.journal != stamp || !slices.Equal(old.Problems(), k.Problems())
+	if now := time.Now(); now.Sub(o.at) >= fresh {
+		if err := o.update(now); err != nil {
+			return nil, err
 		}
-		next[f.Dir] = k
-		all = append(all, k)
 	}
-	slices.SortStableFunc(all, func(a, b *known) int { return show.WorstFirst(a.Status, b.Status) })
-	o.known, o.all, o.at = next, all, time.Now()
+	return o.all, nil
+}
+
+func (o *overview) update(now time.Time) error {
+	dirs, err := o.Dirs()
+	if err != nil {
+		return err
+	}
+	next := make(map[task.Dir]*known, len(dirs))
+	edited := len(dirs) != len(o.known)
+	read := func(dir task.Dir) {
+		if k := readKnown(dir, now); k != nil {
+			next[dir], edited = k, edited || !k.looksLike(o.known[dir], now)
+		}
+	}
+	var aged []*known
+	for _, dir := range dirs {
+		k := o.known[dir]
+		if k == nil || k.outdated() {
+			read(dir)
+		} else if next[dir] = k; k.aged(now) {
+			aged = append(aged, k)
+		}
+	}
+	slices.SortFunc(aged, func(a, b *known) int { return cmp.Or(show.WorstFirst(a.Status, b.Status), a.read.Compare(b.read)) })
+	for begun := time.Now(); len(aged) > 0 && time.Since(begun) < agedWithin; aged = aged[1:] {
+		read(aged[0].dir)
+	}
+	if !maps.Equal(next, o.known) {
+		o.all = slices.SortedFunc(maps.Values(next), func(a, b *known) int {
+			return cmp.Or(show.WorstFirst(a.Status, b.Status), cmp.Compare(a.ID, b.ID), cmp.Compare(a.dir, b.dir))
+		})
+	}
+	o.known, o.at = next, time.Now()
 	if edited {
 		o.edits++
 	}
-	return all, nil
+	return nil
+}
+
+// contained returns the directory of a task in a Mesos container, if it was there at the last update.
+func (o *overview) contained(id string) (task.Dir, bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, k := range o.all {
+		if k.Container != nil && k.Container.ID == id {
+			return k.dir, true
+		}
+	}
+	return "", false
 }
 
 // stamp returns a text that changes when the state of a task does.
@@ -83,13 +99,4 @@ func (o *overview) stamp() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return fmt.Sprint(o.edits, " ")
-}
-
-// forget frees the memory if nobody has looked for some time.
-func (o *overview) forget() {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if time.Since(o.asked) > unwanted {
-		o.known, o.all, o.at = nil, nil, time.Time{}
-	}
 }

@@ -27,6 +27,7 @@ type Site struct {
 	key    access.Key // nil: nobody can sign in
 	pages  web.Templates
 	runs   latestRuns
+	pace   pace
 	routes http.Handler
 }
 
@@ -60,7 +61,7 @@ func New(ctx context.Context, places observer.Places, key access.Key) (*Site, er
 			s.refuse(w, http.StatusNotFound, "There is no such page.")
 		},
 	} {
-		paths.Handle(path, s.signedIn(serve))
+		paths.Handle(path, s.signedIn(s.pace.timed(serve)))
 	}
 	s.routes = web.Guard(paths)
 	return s, nil
@@ -76,14 +77,17 @@ func (s *Site) Sample(ctx context.Context, said *log.Logger) {
 	before := ""
 	for {
 		now := ""
-		if err := s.used.read(s.tasks.Places, time.Now()); err != nil {
+		tasks, err := s.tasks.tasks()
+		if err == nil {
+			err = s.used.read(tasks, time.Now())
+		}
+		if err != nil {
 			now = err.Error()
 		}
 		if now != "" && now != before {
 			said.Printf("what tasks use is not known: %s", now)
 		}
 		before = now
-		s.tasks.forget()
 		select {
 		case <-ctx.Done():
 			return
@@ -152,6 +156,9 @@ func (s *Site) dirOf(id string, uid int) (dir task.Dir, ok bool) {
 	}
 	dir = task.Dir(filepath.Join(s.tasks.Root, id))
 	if _, err := os.Lstat(string(dir)); err != nil {
+		if dir, ok = s.tasks.contained(id); ok { // Find reads a file of every task
+			return dir, access.MaySee(uid, dir)
+		}
 		if dir, err = s.tasks.Find(id); err != nil {
 			return "", false
 		}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"sync"
 	"time"
@@ -18,6 +17,10 @@ const older = 30 * time.Second
 
 // stamp returns a text that changes when a page does: see web.Events.
 func (s *Site) stamp(r *http.Request, page string) string {
+	return s.pace.stamp(openPage{uid(r), page}, time.Now(), func() string { return s.stampNow(r, page) })
+}
+
+func (s *Site) stampNow(r *http.Request, page string) string {
 	at, err := url.ParseRequestURI(page)
 	if err != nil {
 		return ""
@@ -38,13 +41,7 @@ func (s *Site) stamp(r *http.Request, page string) string {
 }
 
 // journalStamp says when a task's journal was written last.
-func journalStamp(dir task.Dir) string {
-	info, err := os.Lstat(dir.Journal())
-	if err != nil {
-		return ""
-	}
-	return fmt.Sprint(info.Size(), info.ModTime().UnixNano())
-}
+func journalStamp(dir task.Dir) string { return fmt.Sprint(versionOf(dir.Journal())) }
 
 // latestRuns remembers which runs of tasks are the latest, until their journals change.
 type latestRuns struct {

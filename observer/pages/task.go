@@ -1,6 +1,7 @@
 package pages
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -91,7 +92,7 @@ func (s *Site) task(w http.ResponseWriter, r *http.Request) {
 	if v.Launch != nil && v.Launch.Task.Resources != nil {
 		limits = *v.Launch.Task.Resources
 	}
-	p.Charts = s.charts(v.Dir, limits, outOfMemory(v))
+	p.Charts = charts(s.used.of(v.Dir), wall, cmp.Or(p.Resized[""].CPUHard, limits.CPUHard), outOfMemory(v))
 	p.Origin = p.Status.Origin(now)
 	s.pages.Write(w, http.StatusOK, "task.html", web.Page{Title: v.ID, Up: []web.Link{top}, Body: p})
 }

@@ -186,6 +186,12 @@ func (r *Reader) NoValidRecord() bool {
 // Offset returns the offset at which the next record begins or will begin.
 func (r *Reader) Offset() int64 { return r.scan.off }
 
+// SkipTo continues at an offset that Offset has returned for the same file.
+func (r *Reader) SkipTo(offset int64) {
+	r.scan.forget()
+	r.scan.off = offset
+}
+
 // Close closes the file.
 func (r *Reader) Close() error {
 	if err := r.file.Close(); err != nil {

@@ -1,0 +1,171 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// service is checked at the usual interval, and writes a line each second.
+const service = `
+resources: {ram: 100MB}
+processes:
+  - {name: fetch, cmdline: echo fetched}
+  - name: api
+    after: [{process: fetch}]
+    check: {shell: "true", interval: 10s, timeout: 9s, initial_interval: 0, action: none}
+    cmdline: seq -f 'request %.0f was answered in 12 ms' 1000; while sleep 1; do echo another one; done
+`
+
+// BenchmarkThousandTasks measures an observer of a Mesos agent with 1,000 tasks. Ten are real. The
+// others are hard links to their files, so they have held locks, control groups and growing logs, too.
+func BenchmarkThousandTasks(b *testing.B) {
+	real, agent := newHost(b), b.TempDir()
+	for i := range 10 {
+		real.run(fmt.Sprint("t", i), service, "--isolation", "auto")
+		real.await(fmt.Sprintf("/tasks/t%d", i), "is-healthy")
+	}
+	for i := range 1000 {
+		runs := filepath.Join(agent, fmt.Sprintf("slaves/a/frameworks/f/executors/e%d/runs", i))
+		real.must(os.MkdirAll(runs, 0o755))
+		real.must(exec.Command("cp", "-al", fmt.Sprint(real.root, "/t", i%10), fmt.Sprint(runs, "/c", i)).Run())
+	}
+	h := newHost(b, "--mesos-root", agent)
+	h.await("/", "900 more")
+	token := h.signIn().User
+	time.Sleep(25 * time.Second) // so that the first page comes shortly before a sample
+	h.cost(b, "idle", func() { time.Sleep(90 * time.Second) })
+
+	begun := time.Now()
+	_, page := h.get("/", token)
+	b.ReportMetric(time.Since(begun).Seconds()*1000, "first-page-ms")
+	if !strings.Contains(page, "MEMORY") {
+		b.Error("the tasks have no control groups: run it as root")
+	}
+	var small bytes.Buffer
+	z := gzip.NewWriter(&small)
+	_, _ = io.WriteString(z, page) // Close has the error
+	h.must(z.Close())
+	b.ReportMetric(float64(len(page))/1000, "first-page-KB")
+	b.ReportMetric(float64(small.Len())/1000, "first-page-gzip-KB")
+
+	ctx, cancel := context.WithCancel(b.Context())
+	var browsers sync.WaitGroup
+	var fetched atomic.Int64
+	for i := range 100 {
+		page := []string{"/", fmt.Sprintf("/tasks/c%d", i), fmt.Sprintf("/tasks/c%d/logs", i)}[i%3]
+		browsers.Go(func() { h.watch(ctx, page, token, &fetched) })
+		time.Sleep(50 * time.Millisecond)
+	}
+	fetched.Store(0)
+	h.cost(b, "100-pages", func() { time.Sleep(30 * time.Second) })
+	b.ReportMetric(float64(fetched.Load())/30, "pages/s")
+	cancel()
+	browsers.Wait()
+	begun = time.Now()
+	h.cost(b, "scrape", func() { h.get("/metrics", nil) })
+	b.ReportMetric(time.Since(begun).Seconds()*1000, "scrape-ms")
+}
+
+// cost reports the observer's share of a core during something, and its most memory so far.
+func (h *host) cost(b *testing.B, name string, during func()) {
+	read := func(file, after string) string {
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", h.pid, file))
+		h.must(err)
+		_, rest, _ := strings.Cut(string(text), after)
+		return rest
+	}
+	ticks := func() float64 { // a hundred in a second
+		var user, system float64
+		_, err := fmt.Sscan(strings.Join(strings.Fields(read("stat", ") "))[11:], " "), &user, &system)
+		h.must(err)
+		return user + system
+	}
+	before, begun := ticks(), time.Now()
+	during()
+	b.ReportMetric((ticks()-before)/time.Since(begun).Seconds(), name+"-%")
+	var kilobytes float64
+	_, err := fmt.Sscan(read("status", "VmHWM:"), &kilobytes)
+	h.must(err)
+	b.ReportMetric(kilobytes/1024, name+"-MB")
+}
+
+// watch does what a browser does: it fetches a page whenever it is told to.
+func (h *host) watch(ctx context.Context, page string, token *url.Userinfo, fetched *atomic.Int64) {
+	r, err := http.NewRequestWithContext(ctx, "GET", h.address("/events?page="+url.QueryEscape(page)), nil)
+	h.must(err)
+	r.URL.User = token
+	answer, err := http.DefaultClient.Do(r)
+	h.must(err)
+	defer answer.Body.Close()
+	for lines := bufio.NewScanner(answer.Body); lines.Scan(); {
+		if strings.HasPrefix(lines.Text(), "data:") {
+			if code, _ := h.get(page, token); code != http.StatusOK {
+				h.Errorf("%s answers %d", page, code)
+			}
+			fetched.Add(1)
+		}
+	}
+}
+
+// BenchmarkLongLog compares both searches with grep -F in a log of 512 MB, and then asks for places in
+// one of 10 GB, most of which is a hole.
+func BenchmarkLongLog(b *testing.B) {
+	h := newHost(b)
+	h.run("t", "processes: [{name: p, cmdline: echo begun}]")
+	h.dewar("wait", "t")
+	f, err := os.OpenFile(filepath.Join(h.root, "t/sandbox/.logs/p/0/stdout"), os.O_WRONLY, 0)
+	h.must(err)
+	defer f.Close()
+	var block []byte
+	for i := 0; len(block) < 16<<20; i++ {
+		block = fmt.Appendf(block, "2026-12-20 12:00:00.%06d INFO request %d was answered in %d ms\n", i, i, i%97)
+	}
+	for range 32 {
+		_, err := f.Write(block)
+		h.must(err)
+	}
+	token := h.signIn().User
+	fastest := func(do func()) float64 {
+		least := math.Inf(1)
+		for range 3 {
+			begun := time.Now()
+			do()
+			least = min(least, time.Since(begun).Seconds())
+		}
+		return least
+	}
+	page := func(path, want string) float64 {
+		return fastest(func() {
+			if _, text := h.get("/tasks/t/logs"+path, token); !strings.Contains(text, want) || strings.Contains(text, "Search on") {
+				b.Fatalf("%s:\n%s", path, text)
+			}
+		})
+	}
+	for _, text := range []string{"panic", "request was lost", "request 17 was answered in 18 ms", "12:00:01"} {
+		grep := fastest(func() { _ = exec.Command("grep", "-F", text, f.Name()).Run() }) // it finds nothing
+		one, all := page("/p/0/stdout?search="+url.QueryEscape(text), "No line"), page("?grep="+url.QueryEscape(text), "No line")
+		b.Logf("%q: grep -F takes %.0f ms; in one log %.2f times as fast, in all %.2f", text, 1000*grep, grep/one, grep/all)
+	}
+	slowest := 0.0
+	for _, at := range []int64{10 << 30, 5 << 30, 0} {
+		_, err := f.WriteAt(block, at)
+		h.must(err)
+		slowest = max(slowest, page(fmt.Sprint("/p/0/stdout?at=", at+1<<20), "answered"))
+	}
+	b.ReportMetric(1000*slowest, "place-ms")
+}
