@@ -4,6 +4,8 @@
 #
 # severity: critical   something does not serve, or is not replaced when it is lost
 #           warning    it can wait until the morning
+#
+# page: the task in a browser, on its machine or after ssh -L 1338:127.0.0.1:1338 HOST
 groups:
   - name: dewar tasks
     rules:
@@ -22,6 +24,7 @@ groups:
         annotations:
           summary: "{{ $labels.task }}: the check {{ $labels.process }}/{{ $labels.check }} is unhealthy"
           description: "`dewar why {{ $labels.task }}` on {{ $labels.instance }} has its last answer."
+          page: http://127.0.0.1:1338/tasks/{{ $labels.task }}
 
       - alert: DewarCheckCannotBeAsked
         expr: rate(dewar_check_answers_total{outcome="inconclusive"}[10m]) > 0
@@ -30,6 +33,7 @@ groups:
         annotations:
           summary: "{{ $labels.task }}: the check {{ $labels.process }}/{{ $labels.check }} cannot be asked fairly"
           description: The process or the machine lacks processor time, or memory.
+          page: http://127.0.0.1:1338/tasks/{{ $labels.task }}
 
       - alert: DewarCheckSnoozedForLong
         expr: dewar_check_snoozed_until_timestamp_seconds > time() + 4 * 3600
@@ -37,6 +41,7 @@ groups:
         annotations:
           summary: "{{ $labels.task }}: the check {{ $labels.process }}/{{ $labels.check }} is snoozed for more than four hours"
           description: "`dewar status {{ $labels.task }}` says by whom and why; `dewar unsnooze {{ $labels.task }}` ends it."
+          page: http://127.0.0.1:1338/tasks/{{ $labels.task }}
 
       - alert: DewarProcessKeepsFailing
         expr: increase(dewar_process_failures_total[10m]) > 3
@@ -44,6 +49,7 @@ groups:
         annotations:
           summary: "{{ $labels.task }}: {{ $labels.process }} has failed {{ $value | humanize }} times in ten minutes"
           description: "`dewar why {{ $labels.task }} {{ $labels.process }}` says how."
+          page: http://127.0.0.1:1338/tasks/{{ $labels.task }}
 
       - alert: DewarTaskTrouble
         expr: dewar_task_trouble == 1
@@ -52,6 +58,7 @@ groups:
         annotations:
           summary: "{{ $labels.task }}: {{ $labels.trouble }}"
           description: "The processes may well run; how the task is kept is not as it should be. `dewar status {{ $labels.task }}` on {{ $labels.instance }} says what to type."
+          page: http://127.0.0.1:1338/tasks/{{ $labels.task }}
 
       - alert: DewarMemoryNearLimit
         expr: dewar_memory_bytes / dewar_memory_limit_bytes > 0.95
@@ -60,6 +67,7 @@ groups:
         annotations:
           summary: "{{ $labels.task }} {{ $labels.process }} has used more than 95 % of its memory for a quarter of an hour"
           description: Page cache counts, and is given back when it is needed. `dewar top` shows the peak.
+          page: http://127.0.0.1:1338/tasks/{{ $labels.task }}
 
       - alert: DewarDiskNearLimit
         expr: dewar_disk_bytes / dewar_disk_limit_bytes > 0.9
@@ -67,6 +75,7 @@ groups:
         annotations:
           summary: "{{ $labels.task }} has used more than 90 % of its disk"
           description: "Over its limit it fails, unless its file says `disk_action: warn`."
+          page: http://127.0.0.1:1338/tasks/{{ $labels.task }}
 
       - alert: DewarProcessorHeldBack
         expr: rate(dewar_cpu_throttled_periods_total[10m]) / rate(dewar_cpu_periods_total[10m]) > 0.25
@@ -75,6 +84,7 @@ groups:
         annotations:
           summary: "{{ $labels.task }} {{ $labels.process }} is held back by cpu_hard for more than a quarter of the time"
           description: "`dewar resize {{ $labels.task }} --cpu-hard N` gives it more while it runs."
+          page: http://127.0.0.1:1338/tasks/{{ $labels.task }}
 
   - name: dewar scheduler
     rules:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -38,6 +39,9 @@ const (
 	explainWithin = 10 * time.Second
 	mostWhy       = 32 << 10 // bytes; the kernel takes 128 KiB in one variable
 )
+
+// taskPages is where dewar-observer shows tasks, on their machine or through a forwarded port.
+const taskPages = "http://127.0.0.1:1338/tasks/"
 
 var conditions = map[machine.Condition]string{
 	machine.HasFailed:    "has failed",
@@ -116,6 +120,7 @@ func (n *notifier) message(is machine.Condition, at machine.Instant) notificatio
 	return notification{
 		"event": string(is), "task_id": l.ID, "task_name": l.Task.Name, "state": string(n.machine.Phase()), "host": l.Hostname,
 		"directory": string(l.dir), "time": time.Unix(0, at.Wall).UTC().Format(time.RFC3339),
+		"page": taskPages + filepath.Base(string(l.dir)),
 		"text": fmt.Sprintf("%s on %s %s", l.Task.Name, l.Hostname, conditions[is]),
 	}
 }
@@ -136,7 +141,7 @@ func (n *notifier) why(causes []string) string {
 func (m notification) explain(why string) {
 	why = strings.TrimSpace(strings.ReplaceAll(why, "\x00", ""))
 	m["why"] = strings.ToValidUTF8(why[:min(len(why), mostWhy)], "")
-	m["text"] += "\n" + m["why"]
+	m["text"] += "\n" + m["why"] + "\n" + m["page"]
 }
 
 func (m notification) json() []byte {
