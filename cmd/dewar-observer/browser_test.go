@@ -2,9 +2,13 @@ package main
 
 import (
 	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/dewarhq/dewar/test/browser"
@@ -22,7 +26,7 @@ processes:
   - name: api
     after: [{process: fetch}]
     max_failures: 0
-    min_duration: 20s
+    min_duration: 1h
     check: {name: live, shell: test -e fixed, interval: 100ms, timeout: 10s, initial_interval: 0, action: none}
     cmdline: |
       echo starting
@@ -81,12 +85,75 @@ func TestBrowser(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(h.root, "shop-1/sandbox/fixed"), nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
+	h.dewar("restart", "shop-1", "api")
 	tab.Until(`document.body.textContent.includes("tick-")`)
 	last := tab.Eval(`document.querySelector(".log").lastElementChild.textContent`)
 	tab.Until(fmt.Sprintf(`document.querySelector(".log").lastElementChild.textContent !== %q`, last))
 	tab.Look("logs")
 	tab.Accessible()
 	second.Until(`[...document.querySelectorAll(".is-healthy")].length > 0`)
+
+	// Evidence is a part of its run's page.
+	h.dewar("evidence", "shop-1", "api")
+	tab.Go(h.address("/tasks/shop-1/processes/api/1"))
+	tab.Until(`document.querySelector("pre[aria-label^=Processes]")?.textContent.includes("bash")`)
+	tab.Look("evidence")
+	tab.Accessible()
+
+	// The end of a single log goes over to the next run, too.
+	tab.Go(h.address("/tasks/shop-1/logs/api/1/stdout"))
+	h.dewar("restart", "shop-1", "api")
+	tab.Until(`document.querySelector(".log").textContent.includes("api/2")`)
+}
+
+// TestFromAlert goes from the link in a notification to the line that explains it, with one click.
+func TestFromAlert(t *testing.T) {
+	h := newHost(t)
+	h.run("job-1", `
+notify: {command: printenv DEWAR_TEXT >text && mv text alert}
+processes: [{name: p, max_failures: 1, cmdline: "seq 2000 >&2; echo no database >&2; exit 2"}]`)
+	alert := strings.Fields(h.await("/tasks/job-1/files/alert?download=yes"))
+	link := alert[len(alert)-1]
+	rules, err := os.ReadFile("../../docs/alerts.yaml")
+	h.must(err)
+	links := strings.Count(string(rules), "page: "+strings.Replace(link, "job-1", "{{ $labels.task }}", 1))
+	if all := strings.Count(string(rules), `summary: "{{ $labels.task }}`); links != all {
+		t.Fatalf("%d of %d alerts about tasks have a link like %s", links, all, link)
+	}
+	tab := browser.New(t).Open(h.signIn().String(), "net::ERR_")
+	tab.Until(`!document.URL.includes("@") && document.querySelector("td")`)
+	tab.Go(h.address(strings.TrimPrefix(link, "http://127.0.0.1:1338")))
+	tab.Click(".log div:last-child a")
+	tab.Until(`document.querySelector(".marked:target")?.textContent.endsWith("no database")`)
+
+	// The logs of a task that has ended can be searched.
+	tab.Go(h.address("/tasks/job-1/logs"))
+	tab.Type("[type=search]", "DATAB")
+	tab.Until(`document.querySelectorAll(".log div").length === 1`)
+
+	// A page says when it is no longer updated.
+	h.must(syscall.Kill(h.pid, syscall.SIGTERM))
+	tab.Until(`document.querySelector(".stale")`)
+}
+
+// TestHostileServer follows the link to a task's port. Its page tries to use the user's token.
+func TestHostileServer(t *testing.T) {
+	h := newHost(t)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if told := r.Header.Get("Authorization") + r.Header.Get("Cookie"); told != "" || strings.Contains(r.Referer(), h.address("")) {
+			t.Errorf("the task's server gets %v", r.Header)
+		}
+		fmt.Fprintf(w, `<!DOCTYPE html><script>
+			fetch(%q, {credentials: "include", mode: "no-cors"}).then(() => "sent", () => "refused").then(is => document.title = is);
+			</script>`, h.address("/tasks/one"))
+	}))
+	t.Cleanup(server.Close)
+	h.run("one", "processes: [{name: p, cmdline: 'sleep 1000 # {{thermos.ports[http]}}'}]",
+		"--port", fmt.Sprint("http=", server.Listener.Addr().(*net.TCPAddr).Port))
+	tab := browser.New(t).Open(h.signIn("one").String(), "ERR_BLOCKED")
+	tab.Until(`!document.URL.includes("@")`)
+	tab.Click(`.buttons a[href^="http:"]`)
+	tab.Until(`document.title === "refused"`)
 }
 
 // TestManyTabs: a browser has six connections to a server, and each of these tabs watches a page.

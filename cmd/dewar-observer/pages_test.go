@@ -1,16 +1,23 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/observer"
+	"github.com/dewarhq/dewar/observer/access"
+	"github.com/dewarhq/dewar/observer/pages"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
 )
 
@@ -115,7 +122,7 @@ func TestPages(t *testing.T) {
 	const script = "&lt;script&gt;alert(1)&lt;/script&gt;"
 	for path, wants := range map[string][]string{
 		"/":               {`<a href="/tasks/hostile-1">hostile-1</a>`, "web failed"},
-		at.Path:           {script, "exit status 3", `/tasks/hostile-1/processes/web`},
+		at.Path:           {script, `<span class="c1">red</span>`, " red&#34;", "exit status 3", `/tasks/hostile-1/processes/web`},
 		at.Path + "/logs": {script, `<span class="c1">red</span>`, "/tasks/hostile-1/logs/web/0/stderr"},
 
 		at.Path + "/processes/web":                    {script, `/tasks/hostile-1/processes/web/0`},
@@ -144,5 +151,60 @@ func TestPages(t *testing.T) {
 	}
 	if code, text := h.get(at.Path+"/logs/web/0/stderr?download=yes", at.User); code != http.StatusOK || text != "<script>alert(1)</script> \x1b[31mred\x1b[0m\n" {
 		t.Errorf("the log is %q (%d)", text, code)
+	}
+}
+
+// TestChanges: the list follows verdicts, and the timeline keeps them, with what was asked for.
+func TestChanges(t *testing.T) {
+	needs.Time(t)
+	h := newHost(t)
+	h.run("one", `
+processes:
+  - name: p
+    cmdline: printf 'a\0b\n'; sleep 1000
+    check: {name: live, shell: test ! -e ill, interval: 100ms, timeout: 10s, initial_interval: 0, action: none}`)
+	h.await("/", "is-healthy", "kernel.pid_max", "<meter")
+	h.must(os.WriteFile(filepath.Join(h.root, "one/sandbox/ill"), nil, 0o644))
+	h.await("/", "is-unhealthy", "Broken")
+	h.await("/tasks/one/logs/p/0/stdout", "a·b", "download=yes&amp;file=")
+	h.dewar("kill", "--now", "one")
+	h.await("/tasks/one", `<rect class="is-healthy"`, `<rect class="is-unhealthy"`, `<rect class="is-asked"`)
+	h.await("/", "Ended on")
+	if strings.Contains(h.await("/?skip=1"), "/tasks/one") {
+		t.Error("the second page has the task of the first")
+	}
+}
+
+// TestOtherUsers: a user sees no task of others, and of its own not what only root may read.
+func TestOtherUsers(t *testing.T) {
+	needs.Root(t)
+	h := newHost(t)
+	h.run("one", `processes: [{name: p, max_failures: 1, cmdline: "mkdir -m 700 closed; echo private | tee closed/file; exit 1"}]`)
+	h.await("/tasks/one", "private", "the task is FAILED")
+	const owner, other = 4001, 4002
+	dir := filepath.Join(h.root, "one")
+	h.must(exec.Command("chown", "-R", fmt.Sprint(owner), dir).Run())
+	h.must(os.Chown(dir+"/sandbox/closed", 0, 0))
+	h.must(os.Chown(dir+"/sandbox/.logs/p/0/stdout", 0, 0))
+	h.must(os.Chmod(dir+"/sandbox/.logs/p/0/stdout", 0o600))
+	key := access.Key("of this test")
+	site, err := pages.New(t.Context(), observer.Places{Root: h.root}, key)
+	h.must(err)
+	server := httptest.NewServer(site)
+	defer server.Close()
+	h.url = server.URL
+	as := func(uid int, path string) (int, string) { return h.get(path, url.UserPassword("", key.Token(uid))) }
+	for uid, want := range map[int]bool{owner: true, other: false} {
+		if _, text := as(uid, "/"); strings.Contains(text, "/tasks/one") != want {
+			t.Errorf("user %d sees:\n%s", uid, text)
+		}
+	}
+	for _, path := range []string{"", "/logs", "/logs/p/0/stdout", "/processes/p", "/processes/p/0", "/files/closed/file"} {
+		path = "/tasks/one" + path
+		for uid, want := range map[int]bool{0: true, owner: false, other: false} {
+			if code, text := as(uid, path); strings.Contains(text, "private") != want || uid == other && code != http.StatusNotFound {
+				t.Errorf("at %s user %d sees:\n%s", path, uid, text)
+			}
+		}
 	}
 }

@@ -27,6 +27,30 @@ func OpenDir(dir, path string) (*os.File, error) {
 	return f, err
 }
 
+// OpenDirIf is OpenDir on behalf of another user. The error is fs.ErrPermission (errors.Is) if mayEnter
+// refuses one of the directories below dir.
+func OpenDirIf(dir, path string, mayEnter func(fs.FileInfo) bool) (*os.File, error) {
+	below, err := filepath.Rel(dir, path)
+	if err != nil || below == "." || !filepath.IsLocal(below) {
+		return OpenDir(dir, path)
+	}
+	at, err := OpenDir(dir, dir)
+	if err != nil {
+		return nil, err
+	}
+	for name := range strings.SplitSeq(below, "/") {
+		next, err := openat(at, name, passing)
+		if err := errors.Join(err, at.Close()); err != nil {
+			return nil, err
+		}
+		at = next
+		if info, err := at.Stat(); err != nil || !mayEnter(info) {
+			return nil, errors.Join(&fs.PathError{Op: "open", Path: at.Name(), Err: fs.ErrPermission}, err, at.Close())
+		}
+	}
+	return at, nil
+}
+
 // OpenIn opens a file in an open directory.
 func OpenIn(dir *os.File, name string) (*os.File, error) {
 	// Without O_NONBLOCK, opening a FIFO waits for its other end, and opening some devices has

@@ -94,6 +94,11 @@ func MaySee(uid int, dir task.Dir) bool {
 
 // MayRead reports whether a user may read an open file or directory of a task that the user may see.
 // Others may have put it there: a program that root has started, or a container.
-func MayRead(uid int, info fs.FileInfo) bool {
-	return uid == 0 || uid == os.Geteuid() || safefile.Owner(info) == uid || info.Mode()&0o004 != 0
+func MayRead(uid int, info fs.FileInfo) bool { return may(uid, info, 0o004) }
+
+// MayEnter reports likewise whether a user may open what is in a directory.
+func MayEnter(uid int, info fs.FileInfo) bool { return may(uid, info, 0o001) }
+
+func may(uid int, info fs.FileInfo, others fs.FileMode) bool {
+	return uid == 0 || uid == os.Geteuid() || safefile.Owner(info) == uid || info.Mode()&others != 0
 }

@@ -3,6 +3,7 @@ package pages
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/http"
 	"net/url"
@@ -40,8 +41,12 @@ func (s *Site) files(w http.ResponseWriter, r *http.Request) {
 	title := "Files of " + v.ID
 	if below != "" {
 		up, title = append(up, web.Link{Text: "files", To: at.Files()}), below
+		parts := strings.Split(below, "/")
+		for i, part := range parts[:len(parts)-1] {
+			up = append(up, web.Link{Text: part, To: at.Files() + escaped(strings.Join(parts[:i+1], "/"))})
+		}
 	}
-	dir, err := safefile.OpenDir(string(v.Dir), path)
+	dir, err := openDir(r, v.Dir, path)
 	if err != nil {
 		s.file(w, r, v.Dir, path, title, up)
 		return
@@ -56,7 +61,22 @@ func (s *Site) files(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, http.StatusInternalServerError, err.Error())
 		return
 	}
-	s.pages.Write(w, http.StatusOK, "files.html", web.Page{Title: title, Up: up, Body: table})
+	s.pages.Write(w, http.StatusOK, "files.html", web.Page{Title: title, Up: up, Body: table.WithoutEmpty()})
+}
+
+// openDir opens a directory below that of a task, if the user may enter all on the way.
+func openDir(r *http.Request, dir task.Dir, path string) (*os.File, error) {
+	return safefile.OpenDirIf(string(dir), path, func(info fs.FileInfo) bool { return access.MayEnter(uid(r), info) })
+}
+
+// openFile opens a file likewise.
+func openFile(r *http.Request, dir task.Dir, path string) (*os.File, error) {
+	in, err := openDir(r, dir, filepath.Dir(path))
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	return safefile.OpenIn(in, filepath.Base(path))
 }
 
 // escaped returns a path as it is written in an address, with a slash at its end unless it is empty.
@@ -106,7 +126,7 @@ func entries(dir *os.File, at string) (web.Table, error) {
 
 // file shows or sends a file below a task's directory.
 func (s *Site) file(w http.ResponseWriter, r *http.Request, dir task.Dir, path, title string, up []web.Link) {
-	f, err := safefile.Open(string(dir), path)
+	f, err := openFile(r, dir, path)
 	if err != nil {
 		s.refuse(w, http.StatusNotFound, "This file cannot be read: "+cause(err))
 		return
@@ -118,7 +138,7 @@ func (s *Site) file(w http.ResponseWriter, r *http.Request, dir task.Dir, path, 
 		return
 	}
 	defer text.Close()
-	s.text(w, r, text, title, up)
+	s.text(w, r, text, title, up, "")
 }
 
 // cause returns an error without the path, which is in the address of the page.
@@ -146,9 +166,21 @@ func (s *Site) evidence(w http.ResponseWriter, r *http.Request) {
 	s.file(w, r, v.Dir, filepath.Join(string(v.Dir), id.EvidenceDir(why), name), name, up)
 }
 
-// evidenceFiles returns links to the files of a bundle.
-func evidenceFiles(dir task.Dir, id task.RunID, why string) (files []web.Link) {
-	in, err := safefile.OpenDir(string(dir), filepath.Join(string(dir), id.EvidenceDir(why)))
+// evidenceFile is a file of a bundle. Those that tell why a process hangs have a title, and their
+// beginning is shown with the run.
+type evidenceFile struct {
+	web.Link
+	Title, Head string
+}
+
+var evidenceTitles = map[string]string{
+	"reason.txt": "What happened", "capture.txt": "Output of the capture command",
+	"procs.txt": "Processes, stacks and open files", "sockets.txt": "Sockets",
+}
+
+// evidenceFiles returns the files of a bundle, the reason first.
+func evidenceFiles(r *http.Request, dir task.Dir, id task.RunID, why string) (files []evidenceFile) {
+	in, err := openDir(r, dir, filepath.Join(string(dir), id.EvidenceDir(why)))
 	if err != nil {
 		return nil // it was removed to make room for later evidence
 	}
@@ -156,7 +188,33 @@ func evidenceFiles(dir task.Dir, id task.RunID, why string) (files []web.Link) {
 	names, _ := safefile.Names(in) // none, likewise
 	slices.Sort(names)
 	for _, name := range names {
-		files = append(files, web.Link{Text: name, To: fmt.Sprintf("%s/evidence/%s/%s", placeOf(dir).Run(id), url.PathEscape(why), url.PathEscape(name))})
+		file := evidenceFile{Link: web.Link{Text: name, To: fmt.Sprintf("%s/evidence/%s/%s", placeOf(dir).Run(id), url.PathEscape(why), url.PathEscape(name))}}
+		if file.Title = evidenceTitles[name]; file.Title != "" {
+			file.Head = head(r, in, name)
+		}
+		at := len(files)
+		if name == "reason.txt" {
+			at = 0
+		}
+		files = slices.Insert(files, at, file)
 	}
 	return files
+}
+
+// head returns the beginning of a file. If that cannot be read it is empty, and the file's page says why.
+func head(r *http.Request, in *os.File, name string) string {
+	f, err := safefile.OpenIn(in, name)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	if info, err := f.Stat(); err != nil || !mayRead(r)(info) {
+		return ""
+	}
+	const most = 32 << 10
+	text, _ := io.ReadAll(io.LimitReader(f, most))
+	if len(text) == most {
+		return string(text) + "…"
+	}
+	return string(text)
 }

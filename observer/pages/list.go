@@ -5,11 +5,14 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/cli/doctor"
 	"github.com/dewarhq/dewar/internal/cli/show"
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer/access"
@@ -20,11 +23,14 @@ const mostTasks = 100
 
 // list is what the page of all tasks shows.
 type list struct {
-	Search   string
-	Machine  []string // pressure and room
-	Problems []problem
-	Tables   []section
-	N, More  int
+	Host, Search string
+	Machine      []gauge
+	Facts        show.Table
+	Warnings     []doctor.Fact
+	Problems     []problem
+	Tables       []section
+	N, More      int
+	Next         string // the address of the tasks that follow
 }
 
 // section is a table with a heading.
@@ -43,13 +49,23 @@ func (s *Site) list(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	now := time.Now()
-	p := list{Search: r.FormValue("search"), Machine: roomLeft(s.tasks.Root)}
+	p := list{Search: r.FormValue("search"), Machine: roomLeft(s.tasks.Places)}
+	p.Facts, p.Warnings = findings(s.tasks.Root)
+	skip, _ := strconv.Atoi(r.FormValue("skip")) // 0 without one
+	skip = min(max(skip, 0), len(tasks))
+	p.Next = "/?" + url.Values{"search": {p.Search}, "skip": {strconv.Itoa(skip + mostTasks)}}.Encode()
 	broken := 0
 	for _, t := range tasks {
 		if !access.MaySee(uid(r), t.dir) || !matches(t.Status, now, p.Search) {
 			continue
 		}
-		if p.N++; p.N > mostTasks {
+		if !t.State.Over() && t.Broken() {
+			broken++
+		}
+		if p.N++; p.N <= skip {
+			continue
+		}
+		if p.N > skip+mostTasks {
 			p.More++
 			continue
 		}
@@ -59,7 +75,6 @@ func (s *Site) list(w http.ResponseWriter, r *http.Request) {
 			title = map[bool]string{true: "Failed", false: "Ended"}[t.Broken()] + t.Since.Format(" on Monday, January 2")
 		case t.Broken():
 			title = "Broken"
-			broken++
 		}
 		last := len(p.Tables) - 1 // the tasks are in the order of the tables
 		if last < 0 || p.Tables[last].Title != title {
@@ -74,8 +89,8 @@ func (s *Site) list(w http.ResponseWriter, r *http.Request) {
 	for i := range p.Tables {
 		p.Tables[i].Table = p.Tables[i].WithoutEmpty()
 	}
-	host, _ := os.Hostname()
-	title := "Tasks of " + host
+	p.Host, _ = os.Hostname()
+	title := "Tasks of " + p.Host
 	if broken > 0 {
 		title = fmt.Sprintf("(%d) %s", broken, title)
 	}
@@ -102,7 +117,7 @@ func (s *Site) row(t *known, now time.Time, host string) []web.Cell {
 	if !t.State.Over() {
 		ports.Links = portLinks(t.Ports, host)
 	}
-	return slices.Concat(cells, web.Cells(cpu, memory, disk), []web.Cell{ports}, web.Cells(texts[last]))
+	return slices.Concat(cells, web.Cells(cpu, memory, disk), []web.Cell{ports}, web.Cells(plain(texts[last])))
 }
 
 // portLinks returns links to the servers of a task.

@@ -32,7 +32,6 @@ type logPage struct {
 	Count                 int
 	Lines                 []observer.Line
 	Files                 []web.Link
-	Follow                bool   // more lines may come
 	Problem               string // why not all lines are there
 }
 
@@ -41,7 +40,7 @@ func (s *Site) logs(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	p := logPage{At: placeOf(v.Dir), ID: v.ID, Process: r.FormValue("process"), Stream: r.FormValue("stream"), Grep: r.FormValue("grep"), Follow: !v.Over()}
+	p := logPage{At: placeOf(v.Dir), ID: v.ID, Process: r.FormValue("process"), Stream: r.FormValue("stream"), Grep: r.FormValue("grep")}
 	var err error
 	p.Count, err = strconv.Atoi(r.FormValue("lines"))
 	if err != nil || p.Count < 1 {
@@ -140,7 +139,11 @@ func (s *Site) log(w http.ResponseWriter, r *http.Request) {
 	}
 	defer f.Close()
 	at := placeOf(v.Dir)
-	s.text(w, r, f, fmt.Sprintf("%s of %s", stream, id), []web.Link{top, {Text: v.ID, To: string(at)}, {Text: "logs", To: at.Logs("")}, {Text: "run " + id.String(), To: at.Run(id)}})
+	next := ""
+	if later := (task.RunID{Process: id.Process, Run: id.Run + 1}); hasRun(v, later) {
+		next = at.Logs(id.Process) + "&stream=" + string(stream)
+	}
+	s.text(w, r, f, fmt.Sprintf("%s of %s", stream, id), []web.Link{top, {Text: v.ID, To: string(at)}, {Text: "logs", To: at.Logs("")}, {Text: "run " + id.String(), To: at.Run(id)}}, next)
 }
 
 // hasRun reports whether the task has such a run. The names of its logs come from a request.

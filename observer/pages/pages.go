@@ -130,7 +130,7 @@ func (s *Site) signedIn(next http.HandlerFunc) http.HandlerFunc {
 
 // refuse answers with a page that has one sentence.
 func (s *Site) refuse(w http.ResponseWriter, code int, sentence string) {
-	s.pages.Write(w, code, "refusal.html", web.Page{Title: http.StatusText(code), Body: sentence})
+	s.pages.Write(w, code, "refusal.html", web.Page{Title: http.StatusText(code), Up: []web.Link{top}, Body: sentence})
 }
 
 // view reads the task in a request's path, if the user may see it. Otherwise it answers, and does not
@@ -138,7 +138,8 @@ func (s *Site) refuse(w http.ResponseWriter, code int, sentence string) {
 func (s *Site) view(w http.ResponseWriter, r *http.Request) (v *observer.View, ok bool) {
 	dir, ok := s.dirOf(r.PathValue("id"), uid(r))
 	if !ok {
-		s.refuse(w, http.StatusNotFound, "You have no such task on this machine. It may have been removed.")
+		host, _ := os.Hostname()
+		s.refuse(w, http.StatusNotFound, "You have no such task on "+host+". It may have been removed. If it runs on another machine, forward the port from there: ssh -L 1338:127.0.0.1:1338 HOST")
 		return nil, false
 	}
 	v, err := observer.Read(dir)

@@ -2,7 +2,6 @@ package pages
 
 import (
 	"fmt"
-	"math"
 	"net/http"
 	"slices"
 	"strconv"
@@ -11,7 +10,6 @@ import (
 	"github.com/dewarhq/dewar/internal/cli/show"
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer"
-	"github.com/dewarhq/dewar/observer/access"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
@@ -54,7 +52,7 @@ func (s *Site) process(w http.ResponseWriter, r *http.Request) {
 	}
 	at := placeOf(v.Dir)
 	p := processPage{
-		ProcessState: *process, At: at, Why: explanation{explain(r, v, process.Name), at, process.Failing(time.Now().UnixNano()) != nil},
+		ProcessState: *process, At: at, Why: explain(r, v, process.Name, process.Failing(time.Now().UnixNano()) != nil),
 		Runs: runTable([]machine.ProcessState{*process}, at, observer.Now()), Checks: answersOf(process.Checks),
 	}
 	s.pages.Write(w, http.StatusOK, "process.html", web.Page{Title: process.Name, Up: []web.Link{top, {Text: v.ID, To: string(at)}}, Body: p})
@@ -81,20 +79,13 @@ type runPage struct {
 	Facts    show.Table
 	Evidence []bundle
 	Checks   []checkAnswers
-	Logs     []logEnd
+	Logs     []excerpt
 }
 
 // bundle is the evidence that was saved at one moment.
 type bundle struct {
 	machine.Evidence
-	Files []web.Link
-}
-
-// logEnd is the end of a log.
-type logEnd struct {
-	Stream observer.Stream
-	To     string
-	Lines  []observer.Line
+	Files []evidenceFile
 }
 
 func (s *Site) run(w http.ResponseWriter, r *http.Request) {
@@ -116,19 +107,13 @@ func (s *Site) run(w http.ResponseWriter, r *http.Request) {
 	}
 	p.Checks = answersOf(checks)
 	for _, e := range p.Run.Evidence {
-		p.Evidence = append(p.Evidence, bundle{e, evidenceFiles(v.Dir, p.ID, e.For)})
+		p.Evidence = append(p.Evidence, bundle{e, evidenceFiles(r, v.Dir, p.ID, e.For)})
 	}
 	for _, stream := range []observer.Stream{observer.Stderr, observer.Stdout} {
-		f, err := observer.OpenLogFile(v.Dir, p.ID, stream, 0)
-		if err != nil {
-			continue // it has written nothing, or keeps no log
-		}
 		const few = 20
-		lines, err := f.Around(math.MaxInt64, few, 0)
-		if info, statErr := f.Stat(); err == nil && statErr == nil && access.MayRead(uid(r), info) && len(lines) > 0 {
-			p.Logs = append(p.Logs, logEnd{stream, p.At.Log(p.ID, stream), lines})
+		if end := logEnd(r, v.Dir, p.ID, stream, few); len(end.Lines) > 0 {
+			p.Logs = append(p.Logs, end)
 		}
-		_ = f.Close() // it was only read
 	}
 	s.pages.Write(w, http.StatusOK, "run.html", web.Page{
 		Title: fmt.Sprintf("Run %d of %s", number, process.Name),

@@ -5,12 +5,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"time"
 
 	"github.com/dewarhq/dewar/internal/cli/show"
-	"github.com/dewarhq/dewar/internal/cli/why"
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer"
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -46,11 +44,6 @@ func (p place) Log(id task.RunID, stream observer.Stream) string {
 // Files returns the address of the sandbox.
 func (p place) Files() string { return string(p) + "/files/" }
 
-// Tail returns the address of the log to which a tail belongs.
-func (p place) Tail(t show.Tail) string {
-	return p.Log(task.RunID{Process: t.Process, Run: t.Run}, t.Stream)
-}
-
 // taskPage is what the page of a task shows.
 type taskPage struct {
 	show.Status
@@ -62,13 +55,8 @@ type taskPage struct {
 	Timeline                web.Timeline
 	Charts                  []web.Chart
 	Origin                  show.Table
+	Servers                 []web.Link
 	Events                  []event
-}
-
-// event is a line of a task's history.
-type event struct {
-	At   time.Time
-	Text string
 }
 
 func (s *Site) task(w http.ResponseWriter, r *http.Request) {
@@ -79,15 +67,20 @@ func (s *Site) task(w http.ResponseWriter, r *http.Request) {
 	now := observer.Now()
 	wall := time.Unix(0, now.Wall)
 	p := taskPage{Status: show.Of(v, wall), At: placeOf(v.Dir), Events: events(v)}
-	p.Why = explanation{explain(r, v, ""), p.At, p.Broken()}
+	p.Why = explain(r, v, "", p.Broken())
+	if !v.Over() {
+		p.Servers = portLinks(p.Ports, r.Host)
+	}
 	if !p.Since.IsZero() {
 		p.For = show.Span(wall.Sub(p.Since))
 	}
-	p.Processes = web.NewTable(p.ProcessTable(now), p.At.Process)
+	p.Processes = web.NewTable(p.ProcessTable(now), p.At.Process).WithoutEmpty()
 	p.Graph = graph(v, p.At)
 	p.Checks = web.NewTable(p.CheckTable(now), nil)
 	p.Runs = runTable(v.State.Processes, p.At, now)
-	p.Timeline = timeline(v, p.At, wall)
+	p.Timeline = timeline(v, p.Events, wall)
+	p.Events = p.Events[max(0, len(p.Events)-mostEvents):]
+	slices.Reverse(p.Events)
 	var limits task.Resources
 	if v.Launch != nil && v.Launch.Task.Resources != nil {
 		limits = *v.Launch.Task.Resources
@@ -95,20 +88,6 @@ func (s *Site) task(w http.ResponseWriter, r *http.Request) {
 	p.Charts = charts(s.used.of(v.Dir), wall, cmp.Or(p.Resized[""].CPUHard, limits.CPUHard), outOfMemory(v))
 	p.Origin = p.Status.Origin(now)
 	s.pages.Write(w, http.StatusOK, "task.html", web.Page{Title: v.ID, Up: []web.Link{top}, Body: p})
-}
-
-// explanation says why something is in its state, with links to the logs.
-type explanation struct {
-	why.Answer
-	At     place
-	Broken bool
-}
-
-// explain says why a task or a process is in its state.
-func explain(r *http.Request, v *observer.View, process string) why.Answer {
-	// The observer may see more of the machine than another user may.
-	look := uid(r) == 0 || uid(r) == os.Geteuid()
-	return why.Of(v, process, look)
 }
 
 // runTable returns the runs of processes, with links to their pages.
@@ -153,42 +132,6 @@ func graph(v *observer.View, in place) web.Graph {
 	return web.NewGraph(nodes, edges)
 }
 
-// timeline draws when the processes of a task have run. There is no room for many.
-func timeline(v *observer.View, at place, now time.Time) web.Timeline {
-	const most = 30
-	var rows []web.TimelineRow
-	from, until := now, time.Time{}
-	for _, p := range v.State.Processes {
-		if len(p.History) == 0 || len(rows) == most {
-			continue
-		}
-		row := web.TimelineRow{Name: p.Name, To: at.Process(p.Name)}
-		for i := range p.History {
-			r := &p.History[i]
-			began, ended := time.Unix(0, r.Forked.Wall), now
-			if !r.Live() {
-				ended = time.Unix(0, r.Ended.Wall)
-			}
-			if began.Before(from) {
-				from = began
-			}
-			if ended.After(until) {
-				until = ended
-			}
-			id := task.RunID{Process: p.Name, Run: r.Run}
-			row.Bars = append(row.Bars, web.Bar{
-				State: string(r.State), To: at.Run(id), From: began, Until: ended,
-				Title: fmt.Sprintf("%s %s %s", id, r.State, show.RunNote(r)),
-			})
-		}
-		rows = append(rows, row)
-	}
-	if len(rows) == 0 {
-		return web.Timeline{}
-	}
-	return web.NewTimeline(from, until, rows)
-}
-
 // outOfMemory returns a mark for each run in which the kernel killed a process for lack of memory.
 func outOfMemory(v *observer.View) (marks []web.Mark) {
 	for _, p := range v.State.Processes {
@@ -204,25 +147,4 @@ func outOfMemory(v *observer.View) (marks []web.Mark) {
 		}
 	}
 	return marks
-}
-
-// mostEvents is how many events of a task are shown.
-const mostEvents = 50
-
-// events returns the last events of a task, the latest first, as dewar run prints them. Records
-// that cannot be read are left out: the task's problems name them.
-func events(v *observer.View) []event {
-	var all []event
-	lines := show.RecordFormatter{State: &v.State}
-	for record, err := range observer.Records(v.Dir) {
-		if err != nil || record.Entry.Record == nil {
-			continue
-		}
-		if text, ok := lines.Line(record.Entry.At, record.Entry.Record); ok {
-			all = append(all, event{time.Unix(0, record.Entry.At.Wall), text})
-		}
-	}
-	all = all[max(0, len(all)-mostEvents):]
-	slices.Reverse(all)
-	return all
 }

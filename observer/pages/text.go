@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/dewarhq/dewar/internal/web"
@@ -31,13 +32,15 @@ type textPage struct {
 	Marked     int64 // where the line begins that was asked for; negative: none was
 	Follow     bool  // it is the end of a log
 	Size       int64
+	Inode      uint64
+	Next       string     // of a log: where it goes on, if there are later runs
 	Go         []web.Link // to other places of the file
 	Found      bool       // the lines are the results of a search
 	More       string     // where the search goes on
 }
 
 // text shows a file, or sends it if the request asks for that.
-func (s *Site) text(w http.ResponseWriter, r *http.Request, f *observer.TextFile, title string, up []web.Link) {
+func (s *Site) text(w http.ResponseWriter, r *http.Request, f *observer.TextFile, title string, up []web.Link, next string) {
 	info, err := f.Stat()
 	if err != nil || !access.MayRead(uid(r), info) {
 		s.refuse(w, http.StatusForbidden, "You may not read this file.")
@@ -45,13 +48,17 @@ func (s *Site) text(w http.ResponseWriter, r *http.Request, f *observer.TextFile
 	}
 	head := make([]byte, 8<<10)
 	n, _ := f.ReadAt(head, 0) // what cannot be read is not shown below either
-	if r.FormValue("download") != "" || bytes.IndexByte(head[:n], 0) >= 0 {
+	if r.FormValue("download") != "" || !f.IsLog() && bytes.IndexByte(head[:n], 0) >= 0 {
+		name := filepath.Base(title)
+		if f.IsLog() {
+			name = strings.NewReplacer(" ", "-", "/", "-").Replace(title) + ".log"
+		}
 		w.Header().Set("Content-Type", "application/octet-stream")
-		w.Header().Set("Content-Disposition", "attachment; filename*=UTF-8''"+url.PathEscape(filepath.Base(title)))
+		w.Header().Set("Content-Disposition", "attachment; filename*=UTF-8''"+url.PathEscape(name))
 		http.ServeContent(w, r, "", info.ModTime(), f)
 		return
 	}
-	p := textPage{At: r.URL.EscapedPath(), Search: r.FormValue("search"), Marked: -1, Size: info.Size()}
+	p := textPage{At: r.URL.EscapedPath(), Search: r.FormValue("search"), Marked: -1, Size: info.Size(), Inode: f.Inode, Next: next}
 	offset, err := strconv.ParseInt(r.FormValue("at"), 10, 64)
 	if given := err == nil; given {
 		p.Marked = offset
@@ -136,7 +143,7 @@ func (p *textPage) Line(l observer.Line) string {
 }
 
 // Download returns the address at which the whole file is sent.
-func (p *textPage) Download() string { return p.At + "?download=yes" }
+func (p *textPage) Download() string { return fmt.Sprintf("%s?download=yes&file=%d", p.At, p.Inode) }
 
 // shorter returns a line as it is shown beside others. That one alone is shown whole.
 func shorter(l observer.Line) observer.Line {

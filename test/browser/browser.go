@@ -57,8 +57,9 @@ type Tab struct {
 	ctx context.Context
 }
 
-// Open opens an address in another tab. What the browser finds wrong with its pages fails the test.
-func (b *Browser) Open(address string) *Tab {
+// Open opens an address in another tab. What the browser finds wrong with its pages fails the test,
+// unless it has one of the expected texts.
+func (b *Browser) Open(address string, expected ...string) *Tab {
 	b.t.Helper()
 	ctx, cancel := chromedp.NewContext(b.ctx)
 	messages := chromedp.Console(ctx)
@@ -78,7 +79,9 @@ func (b *Browser) Open(address string) *Tab {
 		cancel()
 		reading.Wait()
 		for _, text := range wrong {
-			b.t.Errorf("the browser says: %s", text)
+			if !slices.ContainsFunc(expected, func(e string) bool { return strings.Contains(text, e) }) {
+				b.t.Errorf("the browser says: %s", text)
+			}
 		}
 	})
 	tab := &Tab{b.t, ctx}

@@ -1,5 +1,10 @@
 package doctor
 
+import (
+	"os"
+	"slices"
+)
+
 // State says whether a fact is a problem.
 type State string
 
@@ -47,4 +52,11 @@ func Look(o Options) []Fact {
 	all = append(all, clock())
 	all = append(all, o.Programs.facts(o.Version)...)
 	return append(all, place(o.Root)...)
+}
+
+// Machine performs the checks whose results are the same for every process. A service with few
+// rights would find fault with its own control groups, limits and system calls.
+func Machine(root string) []Fact {
+	all := []Fact{kernelVersion(release()), pressure(os.ReadFile("/proc/pressure/cpu"))}
+	return slices.Concat(all, settings(), room(existing(root)))
 }

@@ -14,7 +14,11 @@ func limits() []Fact {
 	var files, procs unix.Rlimit
 	err1 := unix.Getrlimit(unix.RLIMIT_NOFILE, &files)
 	err2 := unix.Getrlimit(unix.RLIMIT_NPROC, &procs)
-	facts := []Fact{nofile(files, err1), nproc(procs, os.Geteuid() == 0, err2)}
+	return append([]Fact{nofile(files, err1), nproc(procs, os.Geteuid() == 0, err2)}, settings()...)
+}
+
+// settings checks those of the kernel.
+func settings() (facts []Fact) {
 	for _, s := range sysctls {
 		text, err := os.ReadFile("/proc/sys/" + strings.ReplaceAll(s.name, ".", "/"))
 		facts = append(facts, s.judge(string(text), err))

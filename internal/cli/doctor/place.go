@@ -14,23 +14,28 @@ import (
 
 // place checks the directory of the tasks, or its nearest parent that exists.
 func place(root string) []Fact {
-	at := root
+	at := existing(root)
+	facts := []Fact{rights(root, at, unix.Faccessat(unix.AT_FDCWD, at, unix.W_OK|unix.X_OK, unix.AT_EACCESS))}
+	facts = append(facts, room(at)...)
+	return append(facts, quota(disk.Look(at)))
+}
+
+// existing returns a path, or its nearest parent that exists.
+func existing(at string) string {
 	for {
-		_, err := os.Stat(at)
-		if err == nil || !errors.Is(err, fs.ErrNotExist) || at == filepath.Dir(at) {
-			break
+		if _, err := os.Stat(at); !errors.Is(err, fs.ErrNotExist) || at == filepath.Dir(at) {
+			return at
 		}
 		at = filepath.Dir(at)
 	}
-	facts := []Fact{rights(root, at, unix.Faccessat(unix.AT_FDCWD, at, unix.W_OK|unix.X_OK, unix.AT_EACCESS))}
+}
+
+func room(at string) []Fact {
 	var st unix.Statfs_t
 	if err := unix.Statfs(at, &st); err != nil {
-		facts = append(facts, warn("free space", "cannot be asked for: "+err.Error(), ""))
-	} else {
-		facts = append(facts, space(int64(st.Bavail)*st.Bsize, int64(st.Blocks)*st.Bsize), inodes(int64(st.Ffree), int64(st.Files)))
+		return []Fact{warn("free space", "cannot be asked for: "+err.Error(), "")}
 	}
-	ways, err := disk.Look(at)
-	return append(facts, quota(ways, err))
+	return []Fact{space(int64(st.Bavail)*st.Bsize, int64(st.Blocks)*st.Bsize), inodes(int64(st.Ffree), int64(st.Files))}
 }
 
 func rights(root, at string, err error) Fact {

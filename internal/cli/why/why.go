@@ -7,9 +7,12 @@ package why
 
 import (
 	"bytes"
+	"errors"
+	"io/fs"
 	"time"
 
 	"github.com/dewarhq/dewar/internal/cli/show"
+	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/observer"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -29,9 +32,14 @@ type Answer struct {
 // only a look at this machine says: it tells which files exist, and which processes use a port, to
 // the caller of a program that may see more than the caller may.
 func Of(v *observer.View, process string, look bool) Answer {
+	return For(v, process, look, func(fs.FileInfo) bool { return true })
+}
+
+// For is Of for a user who may read only some logs.
+func For(v *observer.View, process string, look bool, mayRead func(fs.FileInfo) bool) Answer {
 	a := Answer{
 		ID: v.ID, Process: process, State: v.State.State, Trouble: show.Trouble(v, time.Now()),
-		Tails: show.Tails(v.State, process, lastOutput(v.Dir)),
+		Tails: show.Tails(v.State, process, lastOutput(v.Dir, mayRead)),
 	}
 	a.Causes = append(clues(v, process, a.Tails, look), v.Why(observer.Now(), process)...)
 	if process == "" {
@@ -42,10 +50,16 @@ func Of(v *observer.View, process string, look bool) Answer {
 
 // lastOutput returns a function that reads the end of what a run has written: to stderr, or to
 // stdout if there is nothing. Logs that cannot be read count as empty; dewar logs says why.
-func lastOutput(dir task.Dir) func(task.RunID) (observer.Stream, string) {
+func lastOutput(dir task.Dir, mayRead func(fs.FileInfo) bool) func(task.RunID) (observer.Stream, string) {
 	return func(id task.RunID) (observer.Stream, string) {
 		for _, s := range []observer.Stream{observer.Stderr, observer.Stdout} {
-			if end, err := observer.LogEnd(dir, id, s, 16<<10); err == nil && len(bytes.TrimSpace(end)) > 0 {
+			f, err := observer.OpenLog(dir, id, s)
+			if err != nil {
+				continue
+			}
+			end, err := safefile.End(f, 16<<10)
+			info, statErr := f.Stat()
+			if errors.Join(err, statErr, f.Close()) == nil && mayRead(info) && len(bytes.TrimSpace(end)) > 0 {
 				return s, string(end)
 			}
 		}

@@ -16,6 +16,9 @@ function listen() {
 	stream = undefined;
 	if (!query) return;
 	stream = new EventSource("/events?" + query);
+	stream.onerror = () => {
+		for (const tab of pages.keys()) tab.postMessage(null);
+	};
 	stream.onmessage = event => {
 		for (const [tab, page] of pages) if (page === event.data) tab.postMessage(page);
 	};

@@ -11,7 +11,10 @@ const page = () => location.pathname + location.search;
 let worker;
 if (window.SharedWorker && document.querySelector("[data-live]")) { // otherwise the page stays as it was loaded
 	worker = new SharedWorker(new URL("/assets/events.js", location.origin));
-	worker.port.onmessage = event => { if (event.data === page()) void refresh(); };
+	worker.port.onmessage = event => {
+		if (event.data === null) warn(away);
+		else if (event.data === page()) void refresh();
+	};
 	document.addEventListener("visibilitychange", watch);
 	window.addEventListener("pageshow", watch);
 	window.addEventListener("pagehide", () => worker?.port.postMessage(null));
@@ -21,6 +24,20 @@ if (window.SharedWorker && document.querySelector("[data-live]")) { // otherwise
 /** Says which page this tab shows; a hidden one needs no events. */
 function watch() {
 	worker?.port.postMessage(document.hidden ? null : page());
+}
+
+const away = "The server does not answer.";
+
+/**
+ * Says that the page is out of date, so that nobody trusts it.
+ * @param {string} reason none: it is current
+ */
+function warn(reason) {
+	const shown = document.querySelector(".stale");
+	if (!reason) shown?.remove();
+	else if (!shown) document.body.append(Object.assign(document.createElement("p"), {
+		className: "stale", role: "alert", textContent: `${reason} This page has not been updated since ${new Date().toLocaleTimeString()}.`,
+	}));
 }
 
 let busy = false, again = false;
@@ -37,8 +54,9 @@ async function refresh() {
 		const answer = await fetch(new URL(address, location.origin));
 		const fresh = new DOMParser().parseFromString(await answer.text(), "text/html");
 		if (answer.ok && address === page()) replace(fresh);
+		warn(answer.ok ? "" : `The server answers “${answer.status} ${answer.statusText}”.`);
 	} catch {
-		// The server is away: the next event comes when it is back.
+		warn(away); // the next event comes when it is back
 	} finally {
 		busy = false;
 		if (again) {
@@ -58,6 +76,9 @@ const places = "a[href], [tabindex]";
 function replace(fresh) {
 	const end = document.documentElement;
 	const atEnd = end.scrollHeight - end.scrollTop - end.clientHeight < 40;
+	document.title = fresh.title;
+	const next = fresh.querySelector("[data-live] [rel=next]")?.getAttribute("href"); // a log goes on elsewhere
+	if (next && atEnd && !document.querySelector("[rel=next]") && fresh.querySelector(".follow")) location.assign(next);
 	for (const part of document.querySelectorAll("[data-live]")) {
 		const now = fresh.getElementById(part.id);
 		const selection = getSelection();
@@ -65,7 +86,9 @@ function replace(fresh) {
 		if (!now || selected || now.innerHTML === part.innerHTML) continue;
 		const before = /** @type {HTMLElement[]} */ ([...part.querySelectorAll(places)]);
 		const focused = before.findIndex(place => place === document.activeElement);
+		const scrolled = [...part.querySelectorAll(".wide, .log")].map(box => ({left: box.scrollLeft, top: box.scrollTop}));
 		part.replaceWith(document.adoptNode(now));
+		now.querySelectorAll(".wide, .log").forEach((box, i) => box.scrollTo(scrolled[i]));
 		if (focused < 0) continue;
 		const after = /** @type {HTMLElement[]} */ ([...now.querySelectorAll(places)]);
 		const to = before[focused].getAttribute("href");
