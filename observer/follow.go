@@ -79,6 +79,9 @@ func startFollowing(dir task.Dir) (*following, error) {
 
 func (f *following) close() error {
 	f.fold.close()
+	if f.watch == nil {
+		return nil
+	}
 	return f.watch.Close()
 }
 

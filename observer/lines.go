@@ -49,7 +49,13 @@ type LinesOptions struct {
 // process, run and stream they are of. With Follow it continues until no process will run again. It
 // also ends when ctx ends, with its cause.
 func Lines(ctx context.Context, dir task.Dir, o LinesOptions, each func(Line) error) error {
-	f, err := startFollowing(dir)
+	var f *following
+	var err error
+	if o.Follow {
+		f, err = startFollowing(dir)
+	} else if err = exists(dir); err == nil { // instances of inotify are few, and slow to close
+		f = &following{fold: newFold(dir)}
+	}
 	if err != nil {
 		return err
 	}

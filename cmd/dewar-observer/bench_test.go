@@ -18,6 +18,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/dewarhq/dewar/test/browser"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // service is checked at the usual interval, and writes a line each second.
@@ -31,12 +34,13 @@ processes:
     cmdline: seq -f 'request %.0f was answered in 12 ms' 1000; while sleep 1; do echo another one; done
 `
 
-// BenchmarkThousandTasks measures an observer of a Mesos agent with 1,000 tasks. Ten are real. The
-// others are hard links to their files, so they have held locks, control groups and growing logs, too.
-func BenchmarkThousandTasks(b *testing.B) {
+// thousandTasks returns the observer of a Mesos agent with 1,000 tasks. Ten are real. The others are
+// hard links to their files, so they have held locks, control groups and growing logs, too.
+func thousandTasks(b *testing.B, yaml string) (*host, *url.Userinfo) {
+	needs.Root(b)
 	real, agent := newHost(b), b.TempDir()
 	for i := range 10 {
-		real.run(fmt.Sprint("t", i), service, "--isolation", "auto")
+		real.run(fmt.Sprint("t", i), yaml, "--isolation", "cgroup")
 		real.await(fmt.Sprintf("/tasks/t%d", i), "is-healthy")
 	}
 	for i := range 1000 {
@@ -45,24 +49,41 @@ func BenchmarkThousandTasks(b *testing.B) {
 		real.must(exec.Command("cp", "-al", fmt.Sprint(real.root, "/t", i%10), fmt.Sprint(runs, "/c", i)).Run())
 	}
 	h := newHost(b, "--mesos-root", agent)
-	h.await("/", "900 more")
-	token := h.signIn().User
-	time.Sleep(25 * time.Second) // so that the first page comes shortly before a sample
-	h.cost(b, "idle", func() { time.Sleep(90 * time.Second) })
+	h.await("/", "900 more", "MEMORY")
+	return h, h.signIn().User
+}
 
+// BenchmarkIdle measures four samples and a scrape, and looks at the charts.
+func BenchmarkIdle(b *testing.B) {
+	h, _ := thousandTasks(b, service)
+	time.Sleep(5 * time.Second)
+	h.cost(b, "idle", func() { time.Sleep(2 * time.Minute) })
+	begun := time.Now()
+	h.cost(b, "scrape", func() { h.get("/metrics", nil) })
+	b.ReportMetric(time.Since(begun).Seconds()*1000, "scrape-ms")
+	tab := browser.New(b).Open(h.signIn().String() + "tasks/c1")
+	tab.Until(`!document.URL.includes("@") && document.querySelector("figure polyline")`)
+	tab.Look("charts")
+}
+
+// BenchmarkFirstPage asks for the list when all journals have grown since the last sample.
+func BenchmarkFirstPage(b *testing.B) {
+	h, token := thousandTasks(b, strings.Replace(service, "10s, timeout: 9s", "1s, timeout: 1s", 1))
+	time.Sleep(15 * time.Second)
 	begun := time.Now()
 	_, page := h.get("/", token)
 	b.ReportMetric(time.Since(begun).Seconds()*1000, "first-page-ms")
-	if !strings.Contains(page, "MEMORY") {
-		b.Error("the tasks have no control groups: run it as root")
-	}
 	var small bytes.Buffer
 	z := gzip.NewWriter(&small)
 	_, _ = io.WriteString(z, page) // Close has the error
 	h.must(z.Close())
 	b.ReportMetric(float64(len(page))/1000, "first-page-KB")
 	b.ReportMetric(float64(small.Len())/1000, "first-page-gzip-KB")
+}
 
+// BenchmarkOpenPages has 100 browsers, with the list, a task or a growing log each.
+func BenchmarkOpenPages(b *testing.B) {
+	h, token := thousandTasks(b, service)
 	ctx, cancel := context.WithCancel(b.Context())
 	var browsers sync.WaitGroup
 	var fetched atomic.Int64
@@ -76,9 +97,6 @@ func BenchmarkThousandTasks(b *testing.B) {
 	b.ReportMetric(float64(fetched.Load())/30, "pages/s")
 	cancel()
 	browsers.Wait()
-	begun = time.Now()
-	h.cost(b, "scrape", func() { h.get("/metrics", nil) })
-	b.ReportMetric(time.Since(begun).Seconds()*1000, "scrape-ms")
 }
 
 // cost reports the observer's share of a core during something, and its most memory so far.

@@ -28,6 +28,7 @@ type list struct {
 	Facts        show.Table
 	Warnings     []doctor.Fact
 	Problems     []problem
+	Current      bool
 	Tables       []section
 	N, More      int
 	Next         string // the address of the tasks that follow
@@ -43,13 +44,13 @@ type section struct {
 type problem struct{ ID, To, Text string }
 
 func (s *Site) list(w http.ResponseWriter, r *http.Request) {
-	tasks, err := s.tasks.tasks()
+	tasks, current, err := s.tasks.tasks(60 * time.Millisecond) // the first event brings the rest
 	if err != nil {
 		s.refuse(w, http.StatusInternalServerError, err.Error())
 		return
 	}
 	now := time.Now()
-	p := list{Search: r.FormValue("search"), Machine: roomLeft(s.tasks.Places)}
+	p := list{Current: current, Search: r.FormValue("search"), Machine: roomLeft(s.tasks.Places)}
 	p.Facts, p.Warnings = findings(s.tasks.Root)
 	skip, _ := strconv.Atoi(r.FormValue("skip")) // 0 without one
 	skip = min(max(skip, 0), len(tasks))

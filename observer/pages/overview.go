@@ -31,18 +31,20 @@ const (
 )
 
 // tasks returns the states of all tasks, the broken ones first. They must not be changed.
-func (o *overview) tasks() ([]*known, error) {
+//
+// Known tasks that it has no time for within a limit stay as they were, and current is false.
+func (o *overview) tasks(limit time.Duration) (all []*known, current bool, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if now := time.Now(); now.Sub(o.at) >= fresh {
-		if err := o.update(now); err != nil {
-			return nil, err
-		}
+	now := time.Now()
+	if now.Sub(o.at) >= fresh {
+		err = o.update(now, limit)
 	}
-	return o.all, nil
+	return o.all, now.Sub(o.at) < fresh, err
 }
 
-func (o *overview) update(now time.Time) error {
+func (o *overview) update(now time.Time, limit time.Duration) error {
+	late := func() bool { return time.Since(now) >= limit }
 	dirs, err := o.Dirs()
 	if err != nil {
 		return err
@@ -57,14 +59,17 @@ func (o *overview) update(now time.Time) error {
 	var aged []*known
 	for _, dir := range dirs {
 		k := o.known[dir]
-		if k == nil || k.outdated() {
+		if k != nil && late() {
+			next[dir] = k
+		} else if k == nil || k.outdated() {
 			read(dir)
 		} else if next[dir] = k; k.aged(now) {
 			aged = append(aged, k)
 		}
 	}
+	complete := !late()
 	slices.SortFunc(aged, func(a, b *known) int { return cmp.Or(show.WorstFirst(a.Status, b.Status), a.read.Compare(b.read)) })
-	for begun := time.Now(); len(aged) > 0 && time.Since(begun) < agedWithin; aged = aged[1:] {
+	for begun := time.Now(); len(aged) > 0 && !late() && time.Since(begun) < agedWithin; aged = aged[1:] {
 		read(aged[0].dir)
 	}
 	if !maps.Equal(next, o.known) {
@@ -72,7 +77,9 @@ func (o *overview) update(now time.Time) error {
 			return cmp.Or(show.WorstFirst(a.Status, b.Status), cmp.Compare(a.ID, b.ID), cmp.Compare(a.dir, b.dir))
 		})
 	}
-	o.known, o.at = next, time.Now()
+	if o.known = next; complete {
+		o.at = time.Now()
+	}
 	if edited {
 		o.edits++
 	}
@@ -93,7 +100,7 @@ func (o *overview) contained(id string) (task.Dir, bool) {
 
 // stamp returns a text that changes when the state of a task does.
 func (o *overview) stamp() string {
-	if _, err := o.tasks(); err != nil {
+	if _, _, err := o.tasks(between); err != nil {
 		return err.Error()
 	}
 	o.mu.Lock()

@@ -77,7 +77,7 @@ func (s *Site) Sample(ctx context.Context, said *log.Logger) {
 	before := ""
 	for {
 		now := ""
-		tasks, err := s.tasks.tasks()
+		tasks, _, err := s.tasks.tasks(between)
 		if err == nil {
 			err = s.used.read(tasks, time.Now())
 		}
