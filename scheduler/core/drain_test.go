@@ -142,6 +142,10 @@ func (w *world) serving(before *State, t *Task) {
 		if was := before.Instances[slot]; was == nil || was.Wanted != Runs || w.s.Instances[slot].Wanted != Runs {
 			continue
 		}
+		id := before.Instances[slot].Task
+		if is := w.s.Tasks[id]; is != nil && job.everywhere() && before.Tasks[id].Doomed == "" && strings.HasPrefix(is.Doomed, "drained") {
+			continue // it has gone with its machine in this event, so the update begins it as a new one
+		}
 		wanted++
 		for _, other := range w.s.active(slot) {
 			if was := before.Tasks[other.ID]; was != nil && unaware && strings.Contains(other.Doomed, "update") {
