@@ -11,9 +11,9 @@ const (
 	firstPause   = 30 * time.Second // back-off after the second short run in a row
 	longestPause = 5 * time.Minute
 
-	strikesOut  = 3                // an agent is avoided after this many failures in a row
-	oneStrike   = 10 * time.Second // failures within this time count as one
-	strikesLast = 10 * time.Minute
+	avoidAfter    = 3                // an agent is avoided after this many failures in a row
+	sameFailure   = 10 * time.Second // failures within this time count as one
+	failureMemory = 10 * time.Minute
 )
 
 // notLaunched lists the reasons that Mesos gives for the loss of a task that was never
@@ -114,26 +114,26 @@ func (f *fold) runsElsewhere(t *Task) bool {
 	return len(running) > 1 || len(running) == 1 && !here
 }
 
-// countFailure counts a failure against the agent of t, and avoids the agent after strikesOut
+// countFailure counts a failure against the agent of t, and avoids the agent after avoidAfter
 // of them.
 func (f *fold) countFailure(t *Task) {
 	a := f.agent(t.Agent)
 	since := f.now.Sub(a.Last)
-	if a.Strikes > 0 && since < oneStrike {
+	if a.Failures > 0 && since < sameFailure {
 		return
 	}
-	if since >= strikesLast {
-		a.Strikes = 0
+	if since >= failureMemory {
+		a.Failures = 0
 	}
-	a.Strikes, a.Last = a.Strikes+1, f.now
+	a.Failures, a.Last = a.Failures+1, f.now
 	a.Why = t.ID + ": " + string(t.Status) + " " + t.Events[len(t.Events)-1].Message
 	f.Agents[a.ID] = &a
-	if a.Strikes < strikesOut {
+	if a.Failures < avoidAfter {
 		return
 	}
-	a.Avoided = f.now.Add(min(firstPause<<min(a.Strikes-strikesOut, 8), longestPause))
+	a.Avoided = f.now.Add(min(firstPause<<min(a.Failures-avoidAfter, 8), longestPause))
 	if f.leader != nil {
-		f.leader.shun.add(&a)
+		f.leader.avoided.add(&a)
 	}
 }
 

@@ -64,8 +64,8 @@ func (s *State) rewind(now time.Time) {
 	}
 	s.derive()
 	if l := s.leader; l != nil {
-		maps.Copy(l.shun.agents, s.Agents)
-		l.shun.why, l.nextReconcile, l.preemptions.next = nil, now, now
+		maps.Copy(l.avoided.agents, s.Agents)
+		l.avoided.why, l.nextReconcile, l.preemptions.next = nil, now, now
 		l.planAll(s)
 	}
 }

@@ -180,8 +180,8 @@ func (l *Leader) cover(now time.Time, d *Decision) {
 			continue
 		}
 		need := needOf(key, job.latest())
-		need.Avoid = l.shun.drained
-		machines := l.book.Hosts(now, need)
+		need.Avoid = l.avoided.drained
+		machines := l.pool.Hosts(now, need)
 		if now.Sub(l.subscribed) < absentAfter { // not all machines may be known yet
 			machines = max(machines, job.Machines)
 		}

@@ -72,7 +72,7 @@ An instance that is to run gets a new task as soon as its old one has ended or i
 	fmt.Fprintf(&out, `
 - **Delay.** From the second such end in a row, the next task waits %s, then twice as long each time up to %s, minus a random part of up to a quarter. A run of %s or longer resets the delay.
 - **Agents.** A failure counts against the agent only while the job is running on another agent. The agent then gets the replacement only if no other has room. After %d such ends, each within %s of the one before, it gets no tasks for some time, at most %s.
-`, minutes(firstPause), minutes(longestPause), minutes(shortRun), strikesOut, minutes(strikesLast), minutes(longestPause))
+`, minutes(firstPause), minutes(longestPause), minutes(shortRun), avoidAfter, minutes(failureMemory), minutes(longestPause))
 	transcript.Hold(t, page, string(was), out.String())
 }
 

@@ -61,7 +61,7 @@ func (l *Leader) drain(now time.Time, d *Decision) {
 
 // closeDrained has no task placed on machines that are drained, and again on others.
 func (l *Leader) closeDrained() {
-	l.shun.drained, l.shun.why = map[string]string{}, nil
+	l.avoided.drained, l.avoided.why = map[string]string{}, nil
 	l.gained, l.reason = true, true
 	for id, a := range l.s.Agents {
 		l.closeAgent(id, a.Host)
@@ -73,7 +73,7 @@ func (l *Leader) closeDrained() {
 
 // closeAgent does so for one agent, if its machine is drained.
 func (l *Leader) closeAgent(id, host string) {
-	if d := l.s.Drains[host]; d != nil && l.shun.drained[id] == "" {
-		l.shun.drained[id], l.shun.why = d.why(), nil
+	if d := l.s.Drains[host]; d != nil && l.avoided.drained[id] == "" {
+		l.avoided.drained[id], l.avoided.why = d.why(), nil
 	}
 }

@@ -48,7 +48,7 @@ func (l *Leader) look(q *queue) {
 
 // opened returns the queues to examine, sorted by job, and deletes empty ones.
 func (l *Leader) opened(now time.Time) []*queue {
-	renewed := l.shun.renew(now)
+	renewed := l.avoided.renew(now)
 	l.reason = l.reason || renewed
 	if renewed || l.gained {
 		for _, queues := range l.queues {
@@ -117,26 +117,26 @@ func (l *Leader) fill(now time.Time, d *Decision) {
 			l.look(q)
 		}
 	}
-	l.book.Spend()
-	for _, launch := range d.Launches { // place.Book.Find has counted them, and they are counted again when the State has them
+	l.pool.Spend()
+	for _, launch := range d.Launches { // place.OfferPool.Find has counted them, and they are counted again when the State has them
 		for _, t := range launch.Tasks {
-			l.book.Gone(string(t.Task.Job), launch.Agent)
+			l.pool.Gone(string(t.Task.Job), launch.Agent)
 		}
 	}
-	d.wake(l.shun.until)
+	d.wake(l.avoided.until)
 }
 
 // find looks for a place for a task. It uses the agent where the instance's last task
 // failed only if there is no other place.
 func (l *Leader) find(now time.Time, t *Task, need place.Need) (place.Fit, bool) {
 	if blamed := l.s.Instances[t.Slot()].Avoid; blamed != "" {
-		need.Avoid = l.besides(t.Job, l.shun.with(blamed))
-		if fit, ok := l.book.Find(now, need); ok {
+		need.Avoid = l.besides(t.Job, l.avoided.with(blamed))
+		if fit, ok := l.pool.Find(now, need); ok {
 			return fit, true
 		}
 	}
-	need.Avoid = l.besides(t.Job, l.shun.why)
-	return l.book.Find(now, need)
+	need.Avoid = l.besides(t.Job, l.avoided.why)
+	return l.pool.Find(now, need)
 }
 
 // assign adds a task to the decision. Tasks that use the same offers share a Launch.
@@ -173,7 +173,7 @@ func (l *Leader) woken(now time.Time) *Woken {
 	w := &Woken{}
 	l.s.timers.due(now, 0, func(name string) {
 		t := l.s.Tasks[name]
-		if l.book != nil && t != nil && t.Status == TaskPending && !t.Until.IsZero() && len(w.Vetoes) < mostVetoes {
+		if l.pool != nil && t != nil && t.Status == TaskPending && !t.Until.IsZero() && len(w.Vetoes) < mostVetoes {
 			made(&w.Vetoes)
 			w.Vetoes[name] = l.Why(now, t).String()
 		}
@@ -183,15 +183,15 @@ func (l *Leader) woken(now time.Time) *Woken {
 
 // Why returns what prevents a pending task from being placed.
 func (l *Leader) Why(now time.Time, t *Task) place.Vetoes {
-	if l.book == nil {
+	if l.pool == nil {
 		return place.Vetoes{}
 	}
 	need := needOf(t.Job, l.s.Config(t))
-	if l.shun.renew(now) {
+	if l.avoided.renew(now) {
 		l.gained = true
 	}
-	need.Avoid = l.besides(t.Job, l.shun.why)
-	return l.book.Why(now, need)
+	need.Avoid = l.besides(t.Job, l.avoided.why)
+	return l.pool.Why(now, need)
 }
 
 func needOf(key Key, c *Config) place.Need {

@@ -22,7 +22,7 @@ type Leader struct {
 	schedules
 	maintenance
 	coordinators
-	book *place.OfferPool // nil while there is no session with the master
+	pool *place.OfferPool // nil while there is no session with the master
 	offerRequests
 
 	queues            map[Key][]*queue // pending tasks by job
@@ -30,7 +30,7 @@ type Leader struct {
 	gained            bool             // there are new offers, so every queue has to be examined
 	subscribed        time.Time        // when the session has begun
 	resumes           bool             // limits have not been told of the session: see limits.go
-	shun              avoidedAgents
+	avoided           avoidedAgents
 	kills             timers        // when to repeat the KILL of KILLING tasks
 	orphans           []Kill        // tasks to kill that are unknown or had ended
 	nextReconcile     time.Time     // when to reconcile all tasks next
@@ -107,8 +107,8 @@ type Reconcile struct {
 
 // Lead returns a new Leader of a State, which replaces an earlier one.
 func Lead(s *State, c place.Config) *Leader {
-	l := &Leader{s: s, config: c, queues: map[Key][]*queue{}, shun: avoidedAgents{agents: map[string]*Agent{}}, preemptions: preemptions{kept: map[string]bool{}}, coverage: coverage{jobs: map[Key]bool{}}}
-	maps.Copy(l.shun.agents, s.Agents)
+	l := &Leader{s: s, config: c, queues: map[Key][]*queue{}, avoided: avoidedAgents{agents: map[string]*Agent{}}, preemptions: preemptions{kept: map[string]bool{}}, coverage: coverage{jobs: map[Key]bool{}}}
+	maps.Copy(l.avoided.agents, s.Agents)
 	for id, a := range s.Agents {
 		if a.Kept != "" {
 			l.kept[id] = true
@@ -132,7 +132,7 @@ func (l *Leader) Resign() {
 
 // Subscribed starts a session with the master. Offers of earlier sessions are void.
 func (l *Leader) Subscribed(now time.Time) {
-	l.book, l.offerRequests = place.New(l.config), offerRequests{busy: now}
+	l.pool, l.offerRequests = place.New(l.config), offerRequests{busy: now}
 	l.maintenance = maintenance{announced: map[string]Maintenance{}, accepted: map[string]Maintenance{}, expected: map[string]time.Time{}} // the master repeats it
 	l.subscribed, l.resumes = now, true
 	l.kills, l.orphans, l.nextReconcile, l.reconcileInterval = nil, nil, now, 0
@@ -148,12 +148,12 @@ func (l *Leader) Subscribed(now time.Time) {
 
 // Disconnected ends the session. Decide makes no calls to the master until the next
 // Subscribed.
-func (l *Leader) Disconnected() { l.book = nil }
+func (l *Leader) Disconnected() { l.pool = nil }
 
 // Offer adds an offer from the master.
 func (l *Leader) Offer(now time.Time, o place.Offer) {
-	if l.book != nil {
-		l.book.Add(now, o)
+	if l.pool != nil {
+		l.pool.Add(now, o)
 		l.closeAgent(o.Agent.ID, o.Agent.Host)
 		l.noteUse(&o)
 		l.gained, l.awaits = true, time.Time{}
@@ -162,27 +162,27 @@ func (l *Leader) Offer(now time.Time, o place.Offer) {
 
 // Rescind removes an offer that the master has taken back.
 func (l *Leader) Rescind(offer string) {
-	if l.book != nil {
-		l.book.Rescind(offer)
+	if l.pool != nil {
+		l.pool.Rescind(offer)
 	}
 }
 
 // Offers returns the offers that are held.
 func (l *Leader) Offers() []place.Offer {
-	if l.book == nil {
+	if l.pool == nil {
 		return nil
 	}
-	return l.book.Offers()
+	return l.pool.Offers()
 }
 
 // Decide returns what has to be done now.
 func (l *Leader) Decide(now time.Time) Decision {
 	d := Decision{launches: map[string]int{}}
-	if l.book != nil {
+	if l.pool != nil {
 		l.bringTime(now, &d)
 	}
 	l.trigger(now, &d)
-	if l.book != nil {
+	if l.pool != nil {
 		if l.prepare(now, &d); len(d.Maintain) == 0 { // else what follows depends on it
 			l.drain(now, &d)
 		}
@@ -250,18 +250,18 @@ func (t *Task) on() string {
 	return t.Agent
 }
 
-// move tells the book if a task now uses another agent. old and now are as in saw.
+// move tells the pool if a task now uses another agent. old and now are as in saw.
 func (l *Leader) move(old, now *Task) {
 	from, to := old.on(), now.on()
-	if l.book == nil || from == to {
+	if l.pool == nil || from == to {
 		return
 	}
 	if from != "" {
-		l.book.Gone(string(old.Job), from)
+		l.pool.Gone(string(old.Job), from)
 	}
 	if to != "" {
 		a := l.s.Agents[to]
-		l.book.Placed(string(now.Job), place.Agent{ID: a.ID, Host: a.Host, Attributes: a.Attributes}, l.s.Config(now).Job.Task.Limits().GPU)
+		l.pool.Placed(string(now.Job), place.Agent{ID: a.ID, Host: a.Host, Attributes: a.Attributes}, l.s.Config(now).Job.Task.Limits().GPU)
 	}
 }
 

@@ -39,7 +39,7 @@ const repeatedWithin = 10 * time.Second
 
 // Announce notes the maintenance of an agent.
 func (l *Leader) Announce(m Maintenance) {
-	if l.book != nil {
+	if l.pool != nil {
 		l.announced[m.Agent] = m
 	}
 }
@@ -48,7 +48,7 @@ func (l *Leader) Announce(m Maintenance) {
 // a cancellation only by rescinding an inverse offer that has no answer. So the first one is
 // accepted, and its repetition is held.
 func (l *Leader) InverseOffer(now time.Time, m Maintenance) (accept bool) {
-	if l.book == nil {
+	if l.pool == nil {
 		return false
 	}
 	l.Announce(m)

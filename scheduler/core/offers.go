@@ -4,7 +4,7 @@ import "time"
 
 // offerRequests is the state of our requests for offers. While no task is pending the master
 // makes us none, so that other frameworks get them. Suppressed and declined offers are
-// not in the book. So before tasks are placed for a new reason, all offers are requested
+// not in the pool. So before tasks are placed for a new reason, all offers are requested
 // again.
 type offerRequests struct {
 	suppressed bool      // we have asked for no offers
@@ -47,15 +47,15 @@ func (l *Leader) requestOffers(now time.Time, d *Decision) {
 func (l *Leader) giveBack(now time.Time, d *Decision) {
 	if len(l.queues) > 0 {
 		l.busy = now
-		d.Declines = l.book.Return(now)
+		d.Declines = l.pool.Return(now)
 		l.declined = l.declined || len(d.Declines) > 0
-		d.wake(l.book.Wake())
+		d.wake(l.pool.Wake())
 		if l.reason && l.declined {
 			d.wake(l.revived.Add(reviveEvery))
 		}
 		return
 	}
-	if idle := l.busy.Add(l.book.Hold()); now.Before(idle) {
+	if idle := l.busy.Add(l.pool.Hold()); now.Before(idle) {
 		d.wake(idle)
 		return
 	}
@@ -63,6 +63,6 @@ func (l *Leader) giveBack(now time.Time, d *Decision) {
 		d.Suppress = !l.suppressed
 		l.suppressed = true
 	}
-	d.Declines = l.book.ReturnAll(now)
+	d.Declines = l.pool.ReturnAll(now)
 	l.declined = l.declined || len(d.Declines) > 0
 }

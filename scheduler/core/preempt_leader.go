@@ -122,15 +122,15 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) {
 		}
 		config := l.s.Config(tasks[0])
 		need := needOf(tasks[0].Job, config)
-		need.Avoid = l.besides(tasks[0].Job, l.shun.why)
+		need.Avoid = l.besides(tasks[0].Job, l.avoided.why)
 		for _, k := range kinds {
 			k.yields = precedes(&config.Job, &k.config.Job)
 		}
 		if last { // Vacate also sees whether there is room anywhere by now
-			l.evict(now, tasks, l.book.Vacate(now, need, len(tasks), may), all, spares, d)
+			l.evict(now, tasks, l.pool.Vacate(now, need, len(tasks), may), all, spares, d)
 			continue
 		}
-		for _, v := range l.book.VacateAmong(now, need, len(tasks), slices.Values(agents), may) {
+		for _, v := range l.pool.VacateAmong(now, need, len(tasks), slices.Values(agents), may) {
 			s.agents = append(s.agents, v.Agent)
 			delete(all, v.Agent)
 		}

@@ -226,8 +226,8 @@ func (g *stage) show() {
 			g.out.WriteString("\n")
 		case r.Task != nil:
 			fmt.Fprintf(&g.out, "#%d %s %s %s\n", r.Task.Number, r.Task.Slot(), r.Task.Status, r.Task.Agent)
-		case r.Agent != nil && r.Agent.Strikes > 0:
-			fmt.Fprintf(&g.out, "agent %s: %d strikes, %s", r.Agent.ID, r.Agent.Strikes, g.named(r.Agent.Why))
+		case r.Agent != nil && r.Agent.Failures > 0:
+			fmt.Fprintf(&g.out, "agent %s: %d strikes, %s", r.Agent.ID, r.Agent.Failures, g.named(r.Agent.Why))
 			if r.Agent.Avoided.After(g.now) {
 				fmt.Fprintf(&g.out, ", avoided for %s", r.Agent.Avoided.Sub(g.now))
 			}

@@ -132,10 +132,10 @@ type Agent struct {
 	Host       string              `json:"host"`
 	Attributes map[string][]string `json:"attributes,omitempty"`
 
-	Strikes int       `json:"strikes,omitempty"` // number of recent failures that count against the agent
-	Last    time.Time `json:"last,omitzero"`     // time of the last such failure
-	Avoided time.Time `json:"avoided,omitzero"`  // no task is placed there before this time
-	Why     string    `json:"why,omitempty"`     // the last such failure
+	Failures int       `json:"strikes,omitempty"` // number of recent failures that count against the agent
+	Last     time.Time `json:"last,omitzero"`     // time of the last such failure
+	Avoided  time.Time `json:"avoided,omitzero"`  // no task is placed there before this time
+	Why      string    `json:"why,omitempty"`     // the last such failure
 
 	Kept      Key       `json:"kept,omitempty" since:"2"`      // the job for which tasks were ended there; others get no place …
 	KeptUntil time.Time `json:"kept_until,omitzero" since:"2"` // … before this time

@@ -21,7 +21,7 @@ func TestSearchInSteps(t *testing.T) {
 	}
 	c.apply(t, Event{Killed: &Killed{Job: "ads/prod/a"}})
 	c.apply(t, Event{Drained: &Drained{Hosts: []string{"agent-100"}}})
-	c.now = c.now.Add(2 * c.l.book.Hold())
+	c.now = c.now.Add(2 * c.l.pool.Hold())
 	found, _ := c.search()
 	var agents []string
 	for _, p := range found {

@@ -10,17 +10,17 @@ import (
 // agent is a machine that runs tasks or has made offers recently.
 type agent struct {
 	Agent
-	traits []*attributeValue
-	hosts  []*attributeValue // those of the attribute host; usually one
-	alike  string            // the relevant attributes as text; agents with the same text belong to one class
-	rack   string
-	rooms  []*capacity // one for each Mesos role
-	tasks  map[*group]int
-	seen   time.Time // time of its last offer
-	gpus   bool      // whether it has GPUs, because it has offered some or a task uses them
+	attributes []*attributeValue
+	hosts      []*attributeValue // those of the attribute host; usually one
+	alike      string            // the relevant attributes as text; agents with the same text belong to one class
+	rack       string
+	rooms      []*capacity // one for each Mesos role
+	tasks      map[*group]int
+	seen       time.Time // time of its last offer
+	gpus       bool      // whether it has GPUs, because it has offered some or a task uses them
 }
 
-// attributeValue is one value of one attribute. Agents with the same value share the trait.
+// attributeValue is one value of one attribute. Agents with the same value share it.
 type attributeValue struct {
 	attribute, value string
 	agents           []*agent // only for the attribute host
@@ -56,11 +56,11 @@ func (b *OfferPool) agent(is Agent) *agent {
 		return a
 	}
 	tasks := maps.Clone(a.tasks)
-	for g, n := range tasks { // count its tasks for the new traits instead of the old ones
+	for g, n := range tasks { // count its tasks for the new attributes instead of the old ones
 		b.count(g, a, -n)
 	}
 	b.forgetHosts(a)
-	a.Agent, a.traits = is, b.traitsOf(&is)
+	a.Agent, a.attributes = is, b.attributesOf(&is)
 	a.hosts = slices.Collect(a.of(host))
 	b.describe(a)
 	for g, n := range tasks {
@@ -70,7 +70,7 @@ func (b *OfferPool) agent(is Agent) *agent {
 		t.agents = append(t.agents, a)
 	}
 	for _, r := range a.rooms {
-		b.shelve(r)
+		b.enterBucket(r)
 	}
 	return a
 }
@@ -81,11 +81,11 @@ func (b *OfferPool) forgetHosts(a *agent) {
 	}
 }
 
-func (b *OfferPool) traitsOf(a *Agent) []*attributeValue {
+func (b *OfferPool) attributesOf(a *Agent) []*attributeValue {
 	var all []*attributeValue
 	add := func(attribute string) {
 		for _, value := range a.values(attribute) {
-			if t := b.trait(attribute, value); !slices.Contains(all, t) {
+			if t := b.attributeValue(attribute, value); !slices.Contains(all, t) {
 				all = append(all, t)
 			}
 		}
@@ -99,20 +99,20 @@ func (b *OfferPool) traitsOf(a *Agent) []*attributeValue {
 	return all
 }
 
-func (b *OfferPool) trait(attribute, value string) *attributeValue {
+func (b *OfferPool) attributeValue(attribute, value string) *attributeValue {
 	key := [2]string{attribute, value}
-	if b.traits[key] == nil {
-		b.traits[key] = &attributeValue{attribute: attribute, value: value}
+	if b.attributes[key] == nil {
+		b.attributes[key] = &attributeValue{attribute: attribute, value: value}
 	}
-	return b.traits[key]
+	return b.attributes[key]
 }
 
-// of returns the agent's traits of one attribute.
-func (a *agent) of(attribute string) iter.Seq[*attributeValue] { return of(a.traits, attribute) }
+// of returns the agent's values of one attribute.
+func (a *agent) of(attribute string) iter.Seq[*attributeValue] { return of(a.attributes, attribute) }
 
-func of(traits []*attributeValue, attribute string) iter.Seq[*attributeValue] {
+func of(attributes []*attributeValue, attribute string) iter.Seq[*attributeValue] {
 	return func(yield func(*attributeValue) bool) {
-		for _, t := range traits {
+		for _, t := range attributes {
 			if t.attribute == attribute && !yield(t) {
 				return
 			}
@@ -122,10 +122,10 @@ func of(traits []*attributeValue, attribute string) iter.Seq[*attributeValue] {
 
 // group is a job. It counts where the job's tasks are.
 type group struct {
-	name   string
-	tasks  int
-	at     map[*attributeValue]int // number of tasks on agents with a trait
-	wishes []*request              // the newest first
+	name     string
+	tasks    int
+	at       map[*attributeValue]int // number of tasks on agents with a value
+	requests []*request              // the newest first
 }
 
 func (b *OfferPool) group(name string) *group {
@@ -136,24 +136,24 @@ func (b *OfferPool) group(name string) *group {
 }
 
 // count changes the number of a group's tasks on an agent, and for each of the agent's
-// traits.
+// attributes.
 func (b *OfferPool) count(g *group, a *agent, n int) {
 	g.tasks += n
 	if a.tasks[g] += n; a.tasks[g] == 0 {
 		delete(a.tasks, g)
 	}
-	for _, t := range a.traits {
+	for _, t := range a.attributes {
 		if g.at[t] += n; g.at[t] == 0 {
 			delete(g.at, t)
 		}
 	}
 }
 
-// most returns the highest number of the group's tasks for any of the given traits of one
+// most returns the highest number of the group's tasks for any of the given values of one
 // attribute.
-func (g *group) most(traits []*attributeValue, attribute string) int {
+func (g *group) most(attributes []*attributeValue, attribute string) int {
 	n := 0
-	for _, t := range traits {
+	for _, t := range attributes {
 		if t.attribute == attribute {
 			n = max(n, g.at[t])
 		}
@@ -181,7 +181,7 @@ func (b *OfferPool) showGPUs(a *agent, gpus int) {
 	}
 	a.gpus = true
 	for _, r := range a.rooms {
-		b.shelve(r)
+		b.enterBucket(r)
 	}
 }
 

@@ -17,7 +17,7 @@ type capacity struct {
 	closes time.Time // when the agent stops taking tasks; zero means never
 	spent  []string  // offers that fits have used since the last Spend
 	last   amount    // what was free when the last offer went away
-	shelf  *bucket
+	bucket *bucket
 	leaf   int
 }
 
@@ -28,9 +28,9 @@ func (r *capacity) open(now time.Time) bool { return r.closes.IsZero() || now.Be
 // those on racks and hosts. So one check of a constraint is valid for the whole class.
 type class struct {
 	label
-	traits  []*attributeValue // of any of its agents; the relevant ones are the same for all
-	shelves tree[bucket]
-	spare   map[string][]*bucket // by rack, the shelves that are not full
+	attributes []*attributeValue // of any of its agents; the relevant ones are the same for all
+	buckets    tree[bucket]
+	spare      map[string][]*bucket // by rack, the buckets that are not full
 }
 
 type label struct {
@@ -49,50 +49,50 @@ type bucket struct {
 	rooms tree[capacity]
 }
 
-// shelve moves a room to the right shelf and updates what is free there.
-func (b *OfferPool) shelve(r *capacity) {
+// enterBucket moves a room to the right bucket and updates what is free there.
+func (b *OfferPool) enterBucket(r *capacity) {
 	l := label{r.agent.alike, r.agent.gpus, !r.closes.IsZero()}
-	if r.shelf == nil || r.shelf.class.label != l || r.shelf.rack != r.agent.rack {
-		b.unshelve(r)
-		r.shelf = b.shelf(b.class(l, r.agent), r.agent)
-		r.leaf = r.shelf.rooms.add(r)
+	if r.bucket == nil || r.bucket.class.label != l || r.bucket.rack != r.agent.rack {
+		b.leaveBucket(r)
+		r.bucket = b.bucket(b.class(l, r.agent), r.agent)
+		r.leaf = r.bucket.rooms.add(r)
 	}
 	r.renew()
 }
 
 // renew updates the trees after a change of what is free in a room.
 func (r *capacity) renew() {
-	s := r.shelf
+	s := r.bucket
 	s.rooms.set(r.leaf, r.free)
-	s.class.shelves.set(s.leaf, *s.rooms.root())
+	s.class.buckets.set(s.leaf, *s.rooms.root())
 }
 
 func (b *OfferPool) class(l label, like *agent) *class {
 	c := b.labels[l]
 	if c == nil {
-		c = &class{label: l, traits: like.traits, spare: map[string][]*bucket{}}
+		c = &class{label: l, attributes: like.attributes, spare: map[string][]*bucket{}}
 		b.labels[l], b.classes = c, append(b.classes, c)
 	}
 	return c
 }
 
 // bucket returns a bucket with space for another room, and makes one if necessary.
-func (b *OfferPool) shelf(c *class, like *agent) *bucket {
+func (b *OfferPool) bucket(c *class, like *agent) *bucket {
 	spare := c.spare[like.rack]
 	for len(spare) > 0 && spare[len(spare)-1].rooms.count >= b.capacity {
 		spare = spare[:len(spare)-1]
 	}
 	if len(spare) == 0 {
 		s := &bucket{class: c, rack: like.rack, racks: slices.Collect(like.of(rack))}
-		s.leaf = c.shelves.add(s)
+		s.leaf = c.buckets.add(s)
 		spare = append(spare, s)
 	}
 	c.spare[like.rack] = spare
 	return spare[len(spare)-1]
 }
 
-func (b *OfferPool) unshelve(r *capacity) {
-	s := r.shelf
+func (b *OfferPool) leaveBucket(r *capacity) {
+	s := r.bucket
 	if s == nil {
 		return
 	}
@@ -100,14 +100,14 @@ func (b *OfferPool) unshelve(r *capacity) {
 		s.class.spare[s.rack] = append(s.class.spare[s.rack], s)
 	}
 	s.rooms.remove(r.leaf)
-	s.class.shelves.set(s.leaf, *s.rooms.root())
-	r.shelf = nil
+	s.class.buckets.set(s.leaf, *s.rooms.root())
+	r.bucket = nil
 }
 
 // describe computes an agent's relevant attributes and its rack.
 func (b *OfferPool) describe(a *agent) {
 	var alike, racks strings.Builder
-	for _, t := range a.traits {
+	for _, t := range a.attributes {
 		switch {
 		case t.attribute == rack:
 			racks.WriteString(t.value + "\x00")
@@ -132,14 +132,14 @@ func (b *OfferPool) indexAttributes(constraints []Constraint) {
 	}
 	b.classes, b.labels = nil, map[label]*class{}
 	for _, g := range b.groups {
-		g.wishes = nil
+		g.requests = nil
 	}
 	for _, id := range slices.Sorted(maps.Keys(b.agents)) {
 		a := b.agents[id]
 		b.describe(a)
 		for _, r := range a.rooms {
-			r.shelf = nil
-			b.shelve(r)
+			r.bucket = nil
+			b.enterBucket(r)
 		}
 	}
 }

@@ -7,10 +7,10 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// excluded reports whether agents with these traits are dedicated to other jobs.
-func (n *Need) excluded(traits []*attributeValue) bool {
+// excluded reports whether agents with these attributes are dedicated to other jobs.
+func (n *Need) excluded(attributes []*attributeValue) bool {
 	dedicated := false
-	for t := range of(traits, task.Dedicated) {
+	for t := range of(attributes, task.Dedicated) {
 		if n.asks(t.value) {
 			return false
 		}
@@ -19,10 +19,10 @@ func (n *Need) excluded(traits []*attributeValue) bool {
 	return dedicated
 }
 
-// met reports whether agents with these traits satisfy the constraint. It does not check
+// met reports whether agents with these attributes satisfy the constraint. It does not check
 // the number of a limit.
-func (c *Constraint) met(traits []*attributeValue) bool {
-	for t := range of(traits, c.Attribute) {
+func (c *Constraint) met(attributes []*attributeValue) bool {
+	for t := range of(attributes, c.Attribute) {
 		if c.Limit > 0 || slices.Contains(c.Values, t.value) {
 			return !c.Not
 		}

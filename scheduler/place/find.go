@@ -2,19 +2,19 @@ package place
 
 import "time"
 
-// Find looks for a place for one task, takes the task's resources out of the book, and
+// Find looks for a place for one task, takes the task's resources out of the pool, and
 // counts it as Placed. The slices and maps of n must not be changed afterwards.
 func (b *OfferPool) Find(now time.Time, n Need) (Fit, bool) {
-	h := &search{book: b, now: now, wish: b.wish(now, &n), avoid: n.Avoid}
-	if h.wish.checkClasses(b); h.wish.hosts != nil {
+	h := &search{pool: b, now: now, request: b.request(now, &n), avoid: n.Avoid}
+	if h.request.checkClasses(b); h.request.hosts != nil {
 		h.named()
-	} else if !h.search(h.wish.classes[0]) {
-		h.search(h.wish.classes[1])
+	} else if !h.search(h.request.classes[0]) {
+		h.search(h.request.classes[1])
 	}
 	if h.room == nil {
 		return Fit{}, false
 	}
-	return b.take(h.room, h.wish, n.Ports), true
+	return b.take(h.room, h.request, n.Ports), true
 }
 
 // take places a task into a room.

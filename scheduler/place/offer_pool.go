@@ -43,23 +43,23 @@ type OfferPool struct {
 	overhead amount
 	chance   uint64
 
-	agents map[string]*agent
-	groups map[string]*group
-	traits map[[2]string]*attributeValue
-	offers map[string]*offer
-	due    queue       // the same offers, as a heap
-	used   []*capacity // rooms from which fits have taken since the last Spend
-	swept  time.Time
+	agents     map[string]*agent
+	groups     map[string]*group
+	attributes map[[2]string]*attributeValue
+	offers     map[string]*offer
+	due        queue       // the same offers, as a heap
+	used       []*capacity // rooms from which fits have taken since the last Spend
+	swept      time.Time
 
 	relevant []string // attributes that constraints have used, except host and rack
 	classes  []*class
 	labels   map[label]*class // the same classes
 	drawn    []candidate      // a buffer that searches reuse
-	capacity int              // maximum number of rooms on a shelf; limits how many a search examines in vain
-	few      int              // up to this number of shelves, all are examined instead of a random sample
+	capacity int              // maximum number of rooms in a bucket; limits how many a search examines in vain
+	few      int              // up to this number of buckets, all are examined instead of a random sample
 }
 
-// offer is an offer that the book holds.
+// offer is an offer that the pool holds.
 type offer struct {
 	Offer
 	room *capacity
@@ -67,7 +67,7 @@ type offer struct {
 	at   int       // its index in OfferPool.due
 }
 
-// New returns an empty book.
+// New returns an empty pool.
 func New(c Config) *OfferPool {
 	if c.Overhead == (Room{}) {
 		c.Overhead = DefaultOverhead
@@ -80,12 +80,12 @@ func New(c Config) *OfferPool {
 	}
 	return &OfferPool{
 		config: c, overhead: amountOf(c.Overhead, 0), chance: c.Seed,
-		agents: map[string]*agent{}, groups: map[string]*group{}, traits: map[[2]string]*attributeValue{}, offers: map[string]*offer{},
-		relevant: []string{task.Dedicated}, labels: map[label]*class{}, capacity: 64, few: draws * abreast,
+		agents: map[string]*agent{}, groups: map[string]*group{}, attributes: map[[2]string]*attributeValue{}, offers: map[string]*offer{},
+		relevant: []string{task.Dedicated}, labels: map[label]*class{}, capacity: 64, few: draws * adjacent,
 	}
 }
 
-// Add adds an offer. It ignores one that is in the book already.
+// Add adds an offer. It ignores one that is in the pool already.
 func (b *OfferPool) Add(now time.Time, is Offer) {
 	if b.offers[is.ID] != nil {
 		return
@@ -131,7 +131,7 @@ func (b *OfferPool) refill(r *capacity) {
 	}
 	r.ports = union(r.ports)
 	r.free.ports = int64(count(r.ports))
-	b.shelve(r)
+	b.enterBucket(r)
 }
 
 // Rescind removes an offer that the master has taken back. It ignores an unknown one.
@@ -178,7 +178,7 @@ func (b *OfferPool) giveBack(now time.Time, all bool) []Return {
 	return back
 }
 
-// Offers returns all offers in the book, sorted by host.
+// Offers returns all offers in the pool, sorted by host.
 func (b *OfferPool) Offers() []Offer {
 	all := make([]Offer, len(b.due))
 	for i, o := range b.due {
@@ -197,7 +197,7 @@ func (b *OfferPool) Wake() time.Time {
 	return time.Time{}
 }
 
-// sweep deletes agents without tasks and recent offers, and wishes that were not used
+// sweep deletes agents without tasks and recent offers, and requests that were not used
 // recently.
 func (b *OfferPool) sweep(now time.Time) {
 	if now.Sub(b.swept) < recent {
@@ -211,13 +211,13 @@ func (b *OfferPool) sweep(now time.Time) {
 		}
 		b.forgetHosts(a)
 		for _, r := range a.rooms {
-			b.unshelve(r)
+			b.leaveBucket(r)
 		}
 		delete(b.agents, id)
 	}
 	for name, g := range b.groups {
-		g.wishes = slices.DeleteFunc(g.wishes, func(w *request) bool { return now.Sub(w.used) >= recent })
-		if len(g.wishes) == 0 && g.tasks == 0 {
+		g.requests = slices.DeleteFunc(g.requests, func(w *request) bool { return now.Sub(w.used) >= recent })
+		if len(g.requests) == 0 && g.tasks == 0 {
 			delete(b.groups, name)
 		}
 	}

@@ -20,7 +20,7 @@ type world struct {
 }
 
 // TestOfferPoolAgainstNaive makes random calls. The OfferPool must find a place exactly if there is
-// one. If it examines all shelves, that place must be among the best.
+// one. If it examines all buckets, that place must be among the best.
 func TestOfferPoolAgainstNaive(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := &world{OfferPool: New(Config{Seed: 1, ShareGPUs: rapid.Bool().Draw(t, "share")}), now: time.Unix(1e9, 0), ports: map[place][]Range{}}

@@ -39,9 +39,9 @@ func kindOf(attribute string) int {
 
 // request returns the request for a need, and makes it if necessary. A group has few different
 // ones: one for each revision of its configuration.
-func (b *OfferPool) wish(now time.Time, n *Need) *request {
+func (b *OfferPool) request(now time.Time, n *Need) *request {
 	g := b.group(n.Group)
-	for _, w := range g.wishes {
+	for _, w := range g.requests {
 		if w.need.like(n) {
 			w.used = now
 			return w
@@ -57,11 +57,11 @@ func (b *OfferPool) wish(now time.Time, n *Need) *request {
 		w.demands[kind] = append(w.demands[kind], c)
 		for _, v := range c.Values {
 			if kind == onHost && !c.Not {
-				w.hosts = append(w.hosts, b.trait(host, v))
+				w.hosts = append(w.hosts, b.attributeValue(host, v))
 			}
 		}
 	}
-	g.wishes = append([]*request{w}, g.wishes[:min(len(g.wishes), 3)]...)
+	g.requests = append([]*request{w}, g.requests[:min(len(g.requests), 3)]...)
 	return w
 }
 
@@ -75,7 +75,7 @@ func (n *Need) like(m *Need) bool {
 // checkClasses checks the classes that are new since the last search.
 func (w *request) checkClasses(b *OfferPool) {
 	for _, c := range b.classes[w.known:] {
-		if w.need.excluded(c.traits) || c.gpu && b.keepsGPUs(&w.need) || slices.ContainsFunc(w.demands[onClass], func(d Constraint) bool { return !d.met(c.traits) }) {
+		if w.need.excluded(c.attributes) || c.gpu && b.keepsGPUs(&w.need) || slices.ContainsFunc(w.demands[onClass], func(d Constraint) bool { return !d.met(c.attributes) }) {
 			continue
 		}
 		last := 0
@@ -94,12 +94,12 @@ func (b *OfferPool) keepsGPUs(n *Need) bool { return n.GPU == 0 && !b.config.Sha
 // lastResort reports whether a class is to be used only if there is no other place.
 func (w *request) lastResort(c *class) bool { return c.closing || c.gpu && w.need.GPU == 0 }
 
-// refuses reports whether a constraint of this kind excludes agents with these traits, or
+// refuses reports whether a constraint of this kind excludes agents with these attributes, or
 // its limit of siblings is reached there.
-func (w *request) refuses(kind int, traits []*attributeValue) bool {
+func (w *request) refuses(kind int, attributes []*attributeValue) bool {
 	for i := range w.demands[kind] {
 		c := &w.demands[kind][i]
-		if !c.met(traits) || c.Limit > 0 && w.group.most(traits, c.Attribute) >= c.Limit {
+		if !c.met(attributes) || c.Limit > 0 && w.group.most(attributes, c.Attribute) >= c.Limit {
 			return true
 		}
 	}

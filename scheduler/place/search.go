@@ -8,10 +8,10 @@ import (
 
 // search is the search for a place for one task.
 type search struct {
-	book  *OfferPool
-	now   time.Time
-	wish  *request
-	avoid map[string]string
+	pool    *OfferPool
+	now     time.Time
+	request *request
+	avoid   map[string]string
 	choice
 }
 
@@ -35,11 +35,11 @@ func (c *choice) before(d *choice) bool {
 	return c.hosts < d.hosts
 }
 
-// search looks for a room in some classes. It takes the best one of a sample of shelves.
+// search looks for a room in some classes. It takes the best one of a sample of buckets.
 // If the sample has none, it takes the first one that it finds anywhere.
 func (h *search) search(classes []*class) bool {
-	turn := h.book.toss
-	if h.wish.need.Pack {
+	turn := h.pool.toss
+	if h.request.need.Pack {
 		turn = inOrder
 	} else if all := h.best(classes); all || h.room != nil {
 		return h.room != nil
@@ -56,42 +56,42 @@ func (h *search) search(classes []*class) bool {
 	return false
 }
 
-// A sample consists of this many random positions, with this many adjacent shelves at
+// A sample consists of this many random positions, with this many adjacent buckets at
 // each.
 const (
-	draws   = 4
-	abreast = 4
+	draws    = 4
+	adjacent = 4
 )
 
-// candidate is a shelf that seems to have enough room.
+// candidate is a bucket that seems to have enough room.
 type candidate struct {
 	*bucket
 	siblings  int // number of siblings in the same rack
 	roominess float32
 }
 
-// best finds the best room in a sample of shelves. It returns true if the sample had all
+// best finds the best room in a sample of buckets. It returns true if the sample had all
 // of them.
 func (h *search) best(classes []*class) (all bool) {
-	shelves := 0
+	buckets := 0
 	for _, c := range classes {
-		shelves += c.shelves.count
+		buckets += c.buckets.count
 	}
-	candidates := h.book.drawn[:0]
+	candidates := h.pool.drawn[:0]
 	draw := func(c *class, most int) {
 		most += len(candidates)
-		h.walk(c, h.book.toss, func(s *bucket) bool {
-			candidates = append(candidates, candidate{s, h.wish.group.most(s.racks, rack), h.wish.share.of(s.rooms.root())})
+		h.walk(c, h.pool.toss, func(s *bucket) bool {
+			candidates = append(candidates, candidate{s, h.request.group.most(s.racks, rack), h.request.share.of(s.rooms.root())})
 			return len(candidates) == most
 		})
 	}
-	if all = shelves <= h.book.few; all {
+	if all = buckets <= h.pool.few; all {
 		for _, c := range classes {
-			draw(c, shelves)
+			draw(c, buckets)
 		}
 	} else {
 		for range draws {
-			draw(pick(classes, h.book.random(shelves)), abreast)
+			draw(pick(classes, h.pool.random(buckets)), adjacent)
 		}
 	}
 	slices.SortFunc(candidates, func(a, b candidate) int {
@@ -103,51 +103,51 @@ func (h *search) best(classes []*class) (all bool) {
 		}
 		h.look(c.bucket, c.siblings)
 	}
-	h.book.drawn = candidates
+	h.pool.drawn = candidates
 	return all
 }
 
-// pick returns the class of the nth shelf.
+// pick returns the class of the nth bucket.
 func pick(classes []*class, n int) *class {
 	for _, c := range classes {
-		if n -= c.shelves.count; n < 0 {
+		if n -= c.buckets.count; n < 0 {
 			return c
 		}
 	}
 	return nil
 }
 
-// walk calls visit for the shelves of a class that may have a room for the task.
+// walk calls visit for the buckets of a class that may have a room for the task.
 func (h *search) walk(c *class, turn turn, visit func(*bucket) (enough bool)) {
-	if h.wish.refuses(onClass, c.traits) {
+	if h.request.refuses(onClass, c.attributes) {
 		return
 	}
-	c.shelves.walk(&h.wish.want, turn, func(s *bucket) bool {
-		return !h.wish.refuses(onRack, s.racks) && visit(s)
+	c.buckets.walk(&h.request.want, turn, func(s *bucket) bool {
+		return !h.request.refuses(onRack, s.racks) && visit(s)
 	})
 }
 
-// look searches a shelf for a better room, roughly in the order of free resources.
+// look searches a bucket for a better room, roughly in the order of free resources.
 func (h *search) look(s *bucket, siblings int) {
-	turn := h.wish.share.roomier
-	if h.wish.need.Pack {
+	turn := h.request.share.roomier
+	if h.request.need.Pack {
 		turn = inOrder
 	}
-	s.rooms.walk(&h.wish.want, turn, func(r *capacity) bool { return h.visit(r, siblings) })
+	s.rooms.walk(&h.request.want, turn, func(r *capacity) bool { return h.visit(r, siblings) })
 }
 
 // visit takes a room if it is better than the current choice. It returns true if no room
-// on its shelf can be better still.
+// in its bucket can be better still.
 func (h *search) visit(r *capacity, racks int) (enough bool) {
-	if len(r.offers) == 0 || !r.open(h.now) || h.wish.refuses(onHost, r.agent.hosts) {
+	if len(r.offers) == 0 || !r.open(h.now) || h.request.refuses(onHost, r.agent.hosts) {
 		return false
 	}
 	if _, avoid := h.avoid[r.agent.ID]; avoid {
 		return false
 	}
-	c := choice{room: r, last: h.wish.lastResort(r.shelf.class), racks: racks}
-	if !h.wish.need.Pack {
-		c.hosts = h.wish.group.most(r.agent.hosts, host)
+	c := choice{room: r, last: h.request.lastResort(r.bucket.class), racks: racks}
+	if !h.request.need.Pack {
+		c.hosts = h.request.group.most(r.agent.hosts, host)
 	}
 	if c.before(&h.choice) {
 		h.choice = c
@@ -157,15 +157,15 @@ func (h *search) visit(r *capacity, racks int) (enough bool) {
 
 // named searches only the hosts that a constraint names.
 func (h *search) named() {
-	w := h.wish
+	w := h.request
 	for _, t := range w.hosts {
 		for _, a := range t.agents {
-			if w.need.excluded(a.traits) || w.refuses(onClass, a.traits) || w.refuses(onRack, a.traits) {
+			if w.need.excluded(a.attributes) || w.refuses(onClass, a.attributes) || w.refuses(onRack, a.attributes) {
 				continue
 			}
 			racks := 0
 			if !w.need.Pack {
-				racks = w.group.most(a.traits, rack)
+				racks = w.group.most(a.attributes, rack)
 			}
 			for _, r := range a.rooms {
 				if r.free.holds(&w.want) {

@@ -130,7 +130,7 @@ func (b *OfferPool) opposed(n *Need, a *agent) []lack {
 	if reason, avoid := n.Avoid[a.ID]; avoid {
 		all = append(all, lack{weight: withheld, reason: reason})
 	}
-	if n.excluded(a.traits) {
+	if n.excluded(a.attributes) {
 		all = append(all, lack{weight: foreign, reason: "dedicated to others"})
 	}
 	if a.gpus && b.keepsGPUs(n) && !n.namesHost() {
@@ -139,9 +139,9 @@ func (b *OfferPool) opposed(n *Need, a *agent) []lack {
 	g := b.groups[n.Group]
 	for i := range n.Constraints {
 		switch c := &n.Constraints[i]; {
-		case !c.met(a.traits):
+		case !c.met(a.attributes):
 			all = append(all, lack{weight: mismatch, reason: c.unmet(), detail: c.unmetBy(&a.Agent)})
-		case c.Limit > 0 && g != nil && g.most(a.traits, c.Attribute) >= c.Limit:
+		case c.Limit > 0 && g != nil && g.most(a.attributes, c.Attribute) >= c.Limit:
 			all = append(all, lack{weight: crowded, reason: fmt.Sprintf("limit:%d is reached for its %s", c.Limit, c.Attribute)})
 		}
 	}
