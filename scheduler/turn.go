@@ -147,7 +147,7 @@ func (t *turn) hear(now time.Time, n *master.News, l *core.Leader, s *core.State
 		l.RescindInverse(now, n.Withdrawn)
 	case n.Reported != nil:
 		t.reports = append(t.reports, *n.Reported)
-		if r := n.Reported.Reported; t.reported[r.Task] || s.Changes(r) {
+		if r := s.ForLog(n.Reported.Reported); t.reported[r.Task] || s.Changes(r) {
 			t.reported[r.Task] = true
 			t.more = append(t.more, core.Event{At: now, Reported: &r})
 			l.NoteEnd(now, r)

@@ -25,6 +25,9 @@ func end(s *mesos.TaskStatus, m *machine.Machine, o *taskinfo.Order) {
 	}
 	s.Limitation = limitation(reason, m)
 	s.Message = line(message(m, o))
+	if _, run := m.Culprit(); !o.Plain && run != nil && run.Tail != "" {
+		s.Labels = label(StderrLabel, strings.ToValidUTF8(run.Tail, "?"))
+	}
 }
 
 // endStateAndReason is the table for tasks that are over.

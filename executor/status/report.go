@@ -1,6 +1,8 @@
 package status
 
 import (
+	"strconv"
+
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
 	"github.com/dewarhq/dewar/executor/taskinfo"
@@ -20,6 +22,10 @@ const (
 // ReadyLabel is the label that says whether the readiness checks of a Dewar task pass, "true" or
 // "false". A task without such checks does not have it.
 const ReadyLabel = "dewar.ready"
+
+// StderrLabel is the label with the last lines of stderr of the process that has failed a Dewar
+// task.
+const StderrLabel = "dewar.stderr"
 
 // Status returns the status of a task, without what the session adds: uuid, timestamp, source and
 // ids. If two are equal, the second need not be sent.
@@ -60,7 +66,7 @@ func standing(s *mesos.TaskStatus, m *machine.Machine, o *taskinfo.Order) {
 		s.Healthy = &healthy
 	}
 	if h.gated && m.Begun() && !h.starting {
-		s.Labels = ready(!h.unready)
+		s.Labels = label(ReadyLabel, strconv.FormatBool(!h.unready))
 	}
 	switch {
 	case s.Healthy != nil:
@@ -70,12 +76,8 @@ func standing(s *mesos.TaskStatus, m *machine.Machine, o *taskinfo.Order) {
 	}
 }
 
-func ready(is bool) *mesos.Labels {
-	value := "false"
-	if is {
-		value = "true"
-	}
-	return &mesos.Labels{Labels: []mesos.Label{{Key: ReadyLabel, Value: &value}}}
+func label(key, value string) *mesos.Labels {
+	return &mesos.Labels{Labels: []mesos.Label{{Key: key, Value: &value}}}
 }
 
 // health summarises all checks.

@@ -43,7 +43,7 @@ func (f *fold) taskEnded(t *Task, was Status, r Reported) {
 			failures := inst.Failures
 			if own := f.attributeEnd(&inst, t, was, r); own && !inst.Updating.IsZero() {
 				inst.Failures, inst.Updating = failures+1, f.now
-				f.noteFailure(t, strings.TrimSuffix(string(t.Status)+": "+r.Message, ": "))
+				f.noteFailure(t, strings.TrimSuffix(string(t.Status)+": "+r.Message, ": "), r.Stderr)
 			}
 		}
 		if most := f.Config(t).Job.MaxTaskFailures; !service && most > 0 && inst.Failures >= most && inst.Wanted == Runs {

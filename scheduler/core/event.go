@@ -102,6 +102,8 @@ type Reported struct {
 	Message string `json:"message,omitempty"`
 	Reason  string `json:"reason,omitempty"`  // Mesos' reason, such as REASON_EXECUTOR_TERMINATED
 	Machine bool   `json:"machine,omitempty"` // the task itself did not cause its end
+
+	Stderr string `json:"stderr,omitempty" since:"2"` // its last lines; see State.ForLog
 }
 
 // Woken only brings the time.

@@ -160,6 +160,15 @@ func refuse(kind Kind, format string, args ...any) *Refusal {
 	return &Refusal{kind, fmt.Sprintf(format, args...)}
 }
 
+// ForLog returns a status update without what need not be logged: only the history of an
+// update keeps stderr, and without an update some node may be too old to read it.
+func (s *State) ForLog(r Reported) Reported {
+	if t := s.Tasks[r.Task]; t == nil || s.Jobs[t.Job].Update == nil {
+		r.Stderr = ""
+	}
+	return r
+}
+
 // Changes reports whether a status update would change the State. If not, it need not be
 // logged; this is true of most answers to a reconciliation.
 func (s *State) Changes(r Reported) bool {

@@ -88,6 +88,7 @@ type Failure struct {
 	Instance int       `json:"instance"`
 	Task     string    `json:"task"`
 	Message  string    `json:"message"`
+	Stderr   string    `json:"stderr,omitempty"`
 }
 
 // Before is what a range of instances was before an update.

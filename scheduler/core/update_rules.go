@@ -305,7 +305,7 @@ func (f *fold) updateDue(old *Task) {
 	}
 	inst.Failures = c.MaxPerInstanceFailures + 1
 	f.Instances[t.Slot()] = &inst
-	f.noteFailure(&t, why)
+	f.noteFailure(&t, why, "")
 }
 
 // versionRunsElsewhere is runsElsewhere during an update. Only good instances of the same
@@ -321,9 +321,9 @@ func (f *fold) versionRunsElsewhere(t *Task) bool {
 }
 
 // noteFailure adds a failure to the history of an update.
-func (f *fold) noteFailure(t *Task, message string) {
+func (f *fold) noteFailure(t *Task, message, stderr string) {
 	if u := *f.Jobs[t.Job].Update; len(u.Failures) < mostFailures {
-		u.Failures = append(slices.Clip(u.Failures), Failure{f.now, t.Instance, t.ID, message})
+		u.Failures = append(slices.Clip(u.Failures), Failure{f.now, t.Instance, t.ID, message, stderr})
 		f.setUpdate(t.Job, &u)
 	}
 }

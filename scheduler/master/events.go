@@ -120,12 +120,20 @@ var machineFaults = map[mesos.TaskStatus_Reason]bool{
 	mesos.REASON_AGENT_REMOVED:                   true,
 }
 
+// stderrLabel is status.StderrLabel, which a scheduler does not import.
+const stderrLabel = "dewar.stderr"
+
 func reported(s *mesos.TaskStatus) *Report {
 	r := &Report{Reported: statuses[s.GetState()], uuid: s.UUID}
 	r.Task, r.Agent, r.Message = s.TaskID.Value, s.GetAgentID().GetValue(), s.GetMessage()
 	if s.Reason != nil {
 		r.Reason = s.Reason.String()
 		r.Machine = r.Machine || r.Status == core.TaskFailed && machineFaults[*s.Reason] && s.GetSource() != mesos.SOURCE_EXECUTOR
+	}
+	for _, l := range s.GetLabels().GetLabels() {
+		if l.Key == stderrLabel {
+			r.Stderr = l.GetValue()
+		}
 	}
 	return r
 }

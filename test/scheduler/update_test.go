@@ -115,3 +115,14 @@ func TestUpdateWithFailingCheck(t *testing.T) {
 		t.Errorf("afterwards these run: %+v", running)
 	}
 }
+
+// TestUpdateKeepsStderr: the history of an update has the last lines of an instance that has failed.
+func TestUpdateKeepsStderr(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1, false)
+	w.updated(w.update("web", 1, "sleep 1000", "watch: 0"))
+	u := w.updated(w.update("web", 1, "seq 7 >&2; exit 3", "watch: 1m, rollback_on_failure: false"))
+	if len(u.Failures) == 0 || u.Failures[0].Stderr != "3\n4\n5\n6\n7" {
+		t.Errorf("the update: %+v", u)
+	}
+}

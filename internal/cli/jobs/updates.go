@@ -36,6 +36,9 @@ func Update(u *v1.Update) string {
 	b.WriteString(steps.String())
 	for _, f := range u.Failures {
 		fmt.Fprintf(&b, "instance %d has failed at %s\n  %s\n  task %s\n", f.Instance, f.At.Local().Format(time.DateTime), show.Printable(f.Message), show.Printable(f.Task))
+		for line := range strings.Lines(f.Stderr) {
+			fmt.Fprintf(&b, "  | %s\n", show.Printable(strings.TrimSuffix(line, "\n")))
+		}
 	}
 	return b.String()
 }

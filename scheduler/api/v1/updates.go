@@ -28,8 +28,9 @@ type UpdateStep struct {
 type UpdateFailure struct {
 	At       time.Time `json:"at"`
 	Instance int       `json:"instance"`
-	Task     string    `json:"task"`    // its id
-	Message  string    `json:"message"` // with the last line of stderr, if the executor has sent it
+	Task     string    `json:"task"`             // its id
+	Message  string    `json:"message"`          // with the last line of stderr, if the executor has sent it
+	Stderr   string    `json:"stderr,omitempty"` // the last lines of the process that has failed
 }
 
 // Updates answers a list: the newest first.
