@@ -1,6 +1,7 @@
 # Alerts for Prometheus, to begin with. They use the metrics of dewar-observer and
 # dewar-scheduler, scraped as the jobs dewar-observer and dewar-scheduler. What to do
 # about each is in docs/troubleshooting.md.
+# For links to the scheduler's pages, give Prometheus its address as the external label dewar_url.
 #
 # severity: critical   something does not serve, or is not replaced when it is lost
 #           warning    it can wait until the morning
@@ -119,6 +120,7 @@ groups:
         annotations:
           summary: "{{ $value }} instances have had no place for a quarter of an hour"
           description: "`dewar job why KEY` says what keeps them from one."
+          link: "{{ with $externalLabels.dewar_url }}{{ . }}/?search=pending{{ end }}"
 
       - alert: DewarUpdateFailed
         expr: max by (key, status) (dewar_scheduler_update_end_timestamp_seconds{status=~"ROLLED_BACK|FAILED"}) > time() - 3600
@@ -126,6 +128,7 @@ groups:
         annotations:
           summary: "The update of {{ $labels.key }} has ended as {{ $labels.status }}"
           description: "`dewar update status {{ $labels.key }}` says which instance has failed, and how."
+          link: "{{ with $externalLabels.dewar_url }}{{ . }}/jobs/{{ $labels.key }}{{ end }}"
 
       - alert: DewarUpdateWaits
         expr: max by (status) (dewar_scheduler_updates{status=~".*_(PAUSED|AWAITING_PULSE)"}) > 0
@@ -134,6 +137,7 @@ groups:
         annotations:
           summary: "{{ $value }} updates have been {{ $labels.status }} for four hours"
           description: "Such a job runs in two versions. `dewar update resume KEY` goes on with the update, and `dewar update rollback KEY` back."
+          link: "{{ with $externalLabels.dewar_url }}{{ . }}/{{ end }}"
 
       - alert: DewarScheduledRunFailed
         expr: max by (key) (increase(dewar_scheduler_cron_runs_total{result="failed"}[1h])) > 0
@@ -141,3 +145,4 @@ groups:
         annotations:
           summary: "A scheduled run of {{ $labels.key }} has failed"
           description: "`dewar cron history {{ $labels.key }}` lists its runs, and `dewar job history {{ $labels.key }}` says how the tasks have ended."
+          link: "{{ with $externalLabels.dewar_url }}{{ . }}/jobs/{{ $labels.key }}{{ end }}"

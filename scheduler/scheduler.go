@@ -157,3 +157,9 @@ func (s *Scheduler) Offers(context.Context) (all []place.Offer, err error) {
 	}
 	return all, nil
 }
+
+// Free returns the room that agents have offered last. It is nil on a node that does not lead.
+func (s *Scheduler) Free() (all []place.Free) {
+	s.ask(func(l *core.Leader, _ *core.State) { all = l.Free() })
+	return all
+}

@@ -69,6 +69,7 @@ or in the file of --config (as listen).`
 
 func command() *cobra.Command {
 	var listen, given, mesos string
+	var logs logSettings
 	var settings *pflag.FlagSet
 	begun := func(do func(*cobra.Command, observer.Places) error) func(*cobra.Command, []string) error {
 		return func(c *cobra.Command, _ []string) error {
@@ -94,7 +95,9 @@ func command() *cobra.Command {
 		Args:          func(c *cobra.Command, args []string) error { return misuse(cobra.NoArgs(c, args)) },
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		RunE:          begun(func(c *cobra.Command, places observer.Places) error { return serve(c.Context(), listen, places) }),
+		RunE: begun(func(c *cobra.Command, places observer.Places) error {
+			return logs.beside(c.Context(), places.Mesos, func(ctx context.Context) error { return serve(ctx, listen, places) })
+		}),
 	}
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return misuse(err) })
 	both := root.PersistentFlags()
@@ -102,6 +105,7 @@ func command() *cobra.Command {
 	both.StringVar(&mesos, "mesos-root", observer.UsualMesosRoot, "work `directory` of the Mesos agent, whose tasks are shown, too")
 	flags.AddFile(both, "/etc/dewar/observer.yaml")
 	root.Flags().StringVar(&listen, "listen", "127.0.0.1:1338", "`HOST:PORT` to serve at")
+	logs.flags(root.Flags())
 	settings = pflag.NewFlagSet("", pflag.ContinueOnError) // the options of all commands, since they share one file
 	settings.AddFlagSet(both)
 	settings.AddFlagSet(root.Flags())

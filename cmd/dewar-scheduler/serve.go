@@ -11,6 +11,7 @@ import (
 
 	"github.com/dewarhq/dewar/scheduler"
 	"github.com/dewarhq/dewar/scheduler/api"
+	"github.com/dewarhq/dewar/scheduler/pages"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
 
@@ -32,6 +33,11 @@ func serve(ctx context.Context, s *settings, odd []string) (err error) {
 		return err
 	}
 	s.api.Leader = api.Leader{Session: loop.Session, Vetoes: loop.Vetoes, Held: loop.Held, Offers: loop.Offers}
+	site, err := pages.New(ctx, pages.Config{Store: s.api.Store, Cluster: s.api.Cluster, URL: s.store.URL, Cert: s.cert, Session: loop.Session, Free: loop.Free, Logs: s.logs()})
+	if err != nil {
+		return err
+	}
+	s.api.Pages = site.Serve
 	server, err := api.Listen(s.api)
 	if err != nil {
 		return err

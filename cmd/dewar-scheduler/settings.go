@@ -33,6 +33,7 @@ type settings struct {
 	credential  string // a file
 	environment []string
 	mesosRoot   string
+	observers   string
 	cert, key   string
 	authority   string
 	insecure    bool
@@ -77,6 +78,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	f.StringArrayVar(&s.environment, "executor-env", nil, "`NAME=VALUE` for each executor; can be repeated")
 	f.StringVar(&s.master.User, "executor-user", "root", "`user` that executors run as")
 	f.StringVar(&s.mesosRoot, "mesos-root", "/var/lib/mesos", "work `directory` of agents, to find sandboxes; {host} is replaced by the agent's host")
+	f.StringVar(&s.observers, "observers", "{host}:1339", "`HOST:PORT` where pages fetch the logs of an agent, with --cert and --authority; local: read them below --mesos-root")
 
 	f.StringVar(&s.store.Dir, "dir", "/var/lib/dewar/scheduler", "`directory` of the replicated log, which is the scheduler's whole state")
 	f.StringVar(&s.store.Name, "name", "", "`name` of this node among others (default: the host's)")
@@ -127,6 +129,9 @@ func (s *settings) complete() error {
 		var err error
 		s.master.Principal, s.master.Secret, err = readCredential(s.credential)
 		faults = append(faults, err)
+	}
+	if _, _, err := net.SplitHostPort(s.observers); err != nil && s.observers != localLogs {
+		faults = append(faults, fmt.Errorf("--observers is %s: it is HOST:PORT, as {host}:1339, or local", task.Quote(s.observers)))
 	}
 	_, err := master.Open(s.master)
 	return errors.Join(append(faults, err, s.store.Check(), s.api.Check())...)

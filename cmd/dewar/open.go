@@ -21,27 +21,24 @@ import (
 )
 
 func (a *app) openCommand() *cobra.Command {
-	var only bool
+	var only, cluster bool
 	c := &cobra.Command{
 		Use:   "open [TASK|KEY]",
-		Short: "Show the tasks of this machine in a browser",
-		Long: `Open shows the pages of dewar-observer in a browser: all tasks that you may read, or one,
-or those of a job of a cluster (KEY is ROLE/ENVIRONMENT/NAME[/INSTANCE]) that run here.
+		Short: "Show the tasks of this machine, or the jobs of a cluster, in a browser",
+		Long: `Open shows the pages of dewar-observer in a browser: all tasks that you may read, or one.
+With --cluster or a KEY (ROLE/ENVIRONMENT/NAME[/INSTANCE]) it shows those of the scheduler,
+which it finds as dewar job does, by DEWAR_SCHEDULER and DEWAR_TOKEN_FILE.
 Where there is no browser it prints the address. That contains a token, with which
 others see what you see: do not pass it on.
 
 DEWAR_OBSERVER is the address of the observer: PORT or HOST:PORT of this machine, or a
-whole address with a token, as dewar open --print has printed it on another one.`,
+whole address with a token, as dewar open --print has printed it on another one. If it is
+set, a KEY without --cluster shows the tasks of that job there.`,
 		Args: between(0, 1, "[TASK|KEY]"),
 		RunE: func(c *cobra.Command, args []string) error {
-			at, here, err := observerAddress(a.env)
+			at, err := a.pageAddress(strings.Join(args, ""), cluster)
 			if err != nil {
 				return err
-			}
-			if at.Path = "/"; len(args) == 1 {
-				if err := a.pageOf(args[0], here, at); err != nil {
-					return err
-				}
 			}
 			if opener := a.opener(); opener != "" && !only {
 				return a.openWithToken(opener, at)
@@ -50,7 +47,23 @@ whole address with a token, as dewar open --print has printed it on another one.
 		},
 	}
 	c.Flags().BoolVar(&only, "print", false, "only print the address")
+	c.Flags().BoolVar(&cluster, "cluster", false, "show the pages of the scheduler")
 	return c
+}
+
+// pageAddress returns the address of the page for a TASK or a KEY, or for "" of the first one.
+func (a *app) pageAddress(arg string, cluster bool) (*url.URL, error) {
+	if cluster || strings.Contains(arg, "/") && !filepath.IsAbs(arg) && a.env("DEWAR_OBSERVER") == "" {
+		return a.schedulerPage(arg)
+	}
+	at, here, err := observerAddress(a.env)
+	if err != nil {
+		return nil, err
+	}
+	if at.Path = "/"; arg == "" {
+		return at, nil
+	}
+	return at, a.pageOf(arg, here, at)
 }
 
 // pageOf completes the address of an observer to that of the page of a task or a job. here says that

@@ -47,6 +47,10 @@ func newAPI(c Config) (*api, error) {
 		pattern := r.method + " " + r.path
 		a.byPattern[pattern] = r
 		a.paths.HandleFunc(pattern, func(w http.ResponseWriter, req *http.Request) {
+			if in, ok := w.(*innerCall); ok {
+				in.serve(req, r)
+				return
+			}
 			a.answer(&call{api: a, w: w, Request: req}, r)
 		})
 	}
@@ -68,11 +72,15 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	found, allowed := a.find(r)
 	switch {
+	case a.Pages != nil && found != nil && found.path == job && r.Header.Get("Sec-Fetch-Dest") == "document":
+		http.Redirect(w, r, strings.TrimPrefix(r.URL.EscapedPath(), "/v1"), http.StatusSeeOther) // a browser gets the job's page
 	case found != nil:
 		a.paths.ServeHTTP(w, r)
 	case len(allowed) > 0:
 		w.Header().Set("Allow", strings.Join(allowed, ", "))
 		a.refuse(w, refusal(http.StatusMethodNotAllowed, "", "%s is not for %.100q: it takes %s", r.Method, r.URL.Path, strings.Join(allowed, " and ")))
+	case a.Pages != nil && !strings.HasPrefix(r.URL.Path, "/v1"):
+		a.visit(w, r)
 	default:
 		a.refuse(w, refusal(http.StatusNotFound, "", "there is nothing at %.100q: /v1/openapi.json says what there is", r.URL.Path))
 	}
@@ -132,18 +140,28 @@ func (a *api) admit(c *call, r *route) error {
 	who, known, err := a.tokens.whose(bearer(c.Header.Get("Authorization")))
 	switch {
 	case err != nil:
-		a.Log("%v", err)
-		return refusal(http.StatusInternalServerError, "", "no token can be checked: the file of tokens is invalid, and the scheduler's log says why")
+		return a.badTokens(err)
 	case !known && who.role < r.may:
 		c.w.Header().Set("WWW-Authenticate", "Bearer")
 		return refusal(http.StatusUnauthorized, "Authorization", "a valid token is needed (Authorization: Bearer …); that of a cluster of `dewar local` is what `dewar local token` prints: export DEWAR_TOKEN=$(dewar local token)")
 	case who.role < r.may:
-		return refusal(http.StatusForbidden, "Authorization", "%s may %s, and this wants the role %s", who.name, who.role, r.may)
+		return who.mayNot(r)
 	}
 	if c.who = who; !known {
 		return a.rejectRebinding(c)
 	}
 	return nil
+}
+
+// badTokens logs what is wrong with the file of tokens, which clients are not told.
+func (a *api) badTokens(err error) *refused {
+	a.Log("%v", err)
+	return refusal(http.StatusInternalServerError, "", "no token can be checked: the file of tokens is invalid, and the scheduler's log says why")
+}
+
+// mayNot refuses a route to a client whose role is too low.
+func (who someone) mayNot(r *route) *refused {
+	return refusal(http.StatusForbidden, "Authorization", "%s may %s, and this wants the role %s", who.name, who.role, r.may)
 }
 
 // bearer returns the token of an Authorization header, or "". The scheme's name is

@@ -224,7 +224,7 @@ func (c *call) propose(e core.Event, said string) (any, error) {
 		return nil, err
 	}
 	e.At, e.By, e.Request = time.Now(), c.who.name, request
-	key := about(&e)
+	key := About(&e)
 	before := c.Store.View(func(*core.State) {})
 	outcomes, err := c.Store.Propose(c.Context(), e)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"strings"
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
@@ -41,6 +42,9 @@ type Config struct {
 
 	// Page formats a job as text for a browser. If it is nil, browsers get JSON.
 	Page func(*v1.JobStatus) string
+
+	// Pages answers requests outside of the API, for a visitor who may have any role; may be nil.
+	Pages func(http.ResponseWriter, *http.Request, *Visitor)
 
 	Log func(format string, args ...any) // may be nil
 }

@@ -122,7 +122,7 @@ func (c *call) tell(cursor uint64, news []store.News, match func(core.Key) bool)
 }
 
 func concerns(n *store.News, match func(core.Key) bool, all bool) bool {
-	key := about(&n.Event)
+	key := About(&n.Event)
 	return all || key != "" && match(key) || slices.ContainsFunc(n.Tasks, func(t *core.Task) bool { return match(t.Job) }) ||
 		slices.ContainsFunc(n.Changes, func(c core.Change) bool { return c.Job != "" && match(c.Job) })
 }
@@ -166,8 +166,8 @@ func said(e *core.Event) (kind string, detail json.RawMessage) {
 	return fmt.Sprint(err), json.RawMessage("{}")
 }
 
-// about returns the job that a user's event is about, or "".
-func about(e *core.Event) core.Key {
+// About returns the job that a user's event is about, or "".
+func About(e *core.Event) core.Key {
 	switch {
 	case e.Created != nil:
 		return core.KeyOf(&e.Created.Job)

@@ -167,7 +167,7 @@ func (c *call) status() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := v1.JobStatus{Job: v.line, Contact: v.Configs[v.Revision].Job.Contact, Due: due(v.Job), SLA: slaOf(v.Job, v.all, time.Now()), Each: []v1.Instance{}, Cursor: cursorText(v.cursor)}
+	out := v1.JobStatus{Job: v.line, Contact: v.Configs[v.Revision].Job.Contact, Due: due(v.Job), SLA: SLAOf(v.Job, v.all, time.Now()), Each: []v1.Instance{}, Cursor: cursorText(v.cursor)}
 	if v.Rolling != nil {
 		out.Rolling = v.Rolling.Why
 	}
@@ -336,7 +336,7 @@ func (c *call) taskOf(t *core.Task, config *core.Config, framework string, event
 		Agent: t.Agent, Host: t.Host, Ports: t.Ports, Ancestor: t.Ancestor, Revision: t.Revision,
 	}
 	if last := len(t.Events) - 1; last >= 0 {
-		out.Since, out.Message = t.Events[last].At, explainingStep(t).Message
+		out.Since, out.Message = t.Events[last].At, ExplainingStep(t).Message
 	}
 	for _, e := range t.Events[len(t.Events)-events:] {
 		out.Events = append(out.Events, v1.TaskEvent{At: e.At, Status: string(e.Status), Message: e.Message, Reason: e.Reason})

@@ -12,8 +12,8 @@ import (
 // slaWindow is the time over which the uptime of jobs is measured, as far as their tasks are remembered.
 const slaWindow = 24 * time.Hour
 
-// slaOf returns how well a service has served; nil if it is none, or has not been there yet.
-func slaOf(j *core.Job, tasks []*core.Task, now time.Time) *v1.SLA {
+// SLAOf returns how well a service has served; nil if it is none, or has not been there yet.
+func SLAOf(j *core.Job, tasks []*core.Task, now time.Time) *v1.SLA {
 	if !j.Configs[j.Revision].Job.Service {
 		return nil
 	}
@@ -48,7 +48,7 @@ func (s slaCollector) Collect(to chan<- prometheus.Metric) {
 	})
 	now := time.Now()
 	for key, j := range jobs {
-		if is := slaOf(j, tasks[key], now); is != nil {
+		if is := SLAOf(j, tasks[key], now); is != nil {
 			to <- prometheus.MustNewConstMetric(uptime, prometheus.GaugeValue, is.Uptime, string(key))
 			if is.Start > 0 {
 				to <- prometheus.MustNewConstMetric(starts, prometheus.GaugeValue, is.Start, string(key))

@@ -37,7 +37,7 @@ func TestUptimeOfCrashes(t *testing.T) {
 		now = now.Add(5 * time.Minute)
 		s.Apply(core.Event{At: now, Woken: &core.Woken{}})
 		report(1, core.TaskFailed)
-		if is := slaOf(s.Jobs[key], s.TasksOf(key), now); is.Uptime != 0.5 || is.Window < 8*3600 {
+		if is := SLAOf(s.Jobs[key], s.TasksOf(key), now); is.Uptime != 0.5 || is.Window < 8*3600 {
 			t.Fatalf("after %d crashes: %+v", crashes, is)
 		}
 	}

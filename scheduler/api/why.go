@@ -136,9 +136,9 @@ func on(t *core.Task) string {
 	return " on " + t.Host
 }
 
-// explainingStep returns the event that best explains a task's status: the last one, or, for a
+// ExplainingStep returns the event that best explains a task's status: the last one, or, for a
 // task that was killed, the request to kill it. It is zero if there are no events yet.
-func explainingStep(t *core.Task) (e core.Step) {
+func ExplainingStep(t *core.Task) (e core.Step) {
 	n := len(t.Events)
 	if n > 0 {
 		e = t.Events[n-1]
@@ -151,7 +151,7 @@ func explainingStep(t *core.Task) (e core.Step) {
 
 // last returns the explanation of a task's status, including the executor's message.
 func last(t *core.Task) string {
-	e := explainingStep(t)
+	e := ExplainingStep(t)
 	if n := len(t.Events); n > 1 && t.Events[n-2].Status == core.TaskAssigned && e.Reason == "REASON_EXECUTOR_TERMINATED" {
 		e.Message += ", before its first message; are dewar-shim and dewar-executor on this agent, where --shim and --executor of the scheduler say?"
 	}

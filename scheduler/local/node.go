@@ -38,7 +38,7 @@ func (c *Cluster) startNode() (*node, error) {
 	n.process = exec.Command(c.c.Scheduler,
 		"--master", c.mesos.Master(), "--listen", c.address, "--url", c.URL(), "--dir", filepath.Join(c.c.Dir, "scheduler"), "--name", "local",
 		"--tokens", filepath.Join(c.c.Dir, tokensName), "--credential", filepath.Join(c.c.Dir, credentialName),
-		"--mesos-root", filepath.Join(c.c.Dir, "{host}"),
+		"--mesos-root", filepath.Join(c.c.Dir, "{host}"), "--observers", "local",
 		"--shim", c.c.Shim, "--executor", c.c.Executor, "--executor-user", c.user, "--executor-option=--execute-as-user="+c.user)
 	for _, v := range os.Environ() {
 		if !strings.HasPrefix(v, "DEWAR_") { // these variables are meant for other schedulers

@@ -99,3 +99,10 @@ func (f *stateMachine) after(cursor uint64) ([]News, <-chan struct{}, error) {
 	}
 	return nil, f.wake, nil
 }
+
+// Recent returns all events that are kept, the oldest first. Do not change them.
+func (s *Store) Recent() []News {
+	s.fold.mu.RLock()
+	defer s.fold.mu.RUnlock()
+	return s.fold.now.news.kept
+}

@@ -3,19 +3,19 @@ package store
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/dewarhq/dewar/internal/mtls"
 )
 
 // peerTransport handles the connections between nodes, on one port. A connection begins with a
@@ -247,24 +247,4 @@ func (advertised) Network() string  { return "tcp" }
 func (a advertised) String() string { return string(a) }
 
 // config is for both ends of a connection, because each has to verify the other.
-func (t TLS) config() (*tls.Config, error) {
-	pair, err := tls.LoadX509KeyPair(t.Cert, t.Key)
-	if err != nil {
-		return nil, fmt.Errorf("read this node's certificate: %w", err)
-	}
-	pem, err := os.ReadFile(t.Authority)
-	if err != nil {
-		return nil, fmt.Errorf("read the certificate of the nodes' authority: %w", err)
-	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("read the certificate of the nodes' authority: there is none in %s", t.Authority)
-	}
-	return &tls.Config{
-		MinVersion:   tls.VersionTLS13,
-		Certificates: []tls.Certificate{pair},
-		RootCAs:      roots,
-		ClientCAs:    roots,
-		ClientAuth:   tls.RequireAndVerifyClientCert,
-	}, nil
-}
+func (t TLS) config() (*tls.Config, error) { return mtls.Files(t).Config() }

@@ -30,7 +30,7 @@ var rootOnly = []string{
 const sameForEveryUser = "^Test(" +
 	"LeaderIs|DiskIsLost|Commands$|ScheduleSurvives|UpdateSurvives|MessageFaults|SchedulerIsKilled|SchedulerDies|FrameworkIs|" +
 	"ExecutorIsMissing|IdleScheduler|GPUs|BatchRunsOnce|TwoOfOneFramework|AgentDies|LocalIsNotHeard|" +
-	"ChangesSurvive|UpdateWaits|Drain|MesosMaintenance|WhyItStays|MixedVersions|OldCommands|Browser|ManyTabs|Keyboard|" +
+	"ChangesSurvive|UpdateWaits|Drain|MesosMaintenance|WhyItStays|MixedVersions|OldCommands|LogsThrough|Browser|ManyTabs|Keyboard|" +
 	"Live|Interrupt|Hangup|Terminal|StatusOnTerminal|ProgressOnTerminal|TopLive|MoreProcesses|VerbsLeave|" +
 	"SupervisorDies|SupervisorsAreKilled|SupervisorAway|CrashPoints|DamagedFiles|LostTail|Quarantine|CheckStarved|FairToTheSilent|" +
 	"BadConnection|LostLaunch|MasterAndAgentAway|AgentRestarts)"

@@ -50,6 +50,9 @@
 # work directory of agents, to find sandboxes; {host} is replaced by the agent's host
 #mesos-root: /var/lib/mesos
 
+# HOST:PORT where pages fetch the logs of an agent, with --cert and --authority; local: read them below --mesos-root
+#observers: "{host}:1339"
+
 # directory of the replicated log, which is the scheduler's whole state
 #dir: /var/lib/dewar/scheduler
 

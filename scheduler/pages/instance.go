@@ -1,0 +1,149 @@
+package pages
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/dewarhq/dewar/internal/web"
+	"github.com/dewarhq/dewar/observer/remote"
+	"github.com/dewarhq/dewar/scheduler/api"
+	"github.com/dewarhq/dewar/scheduler/core"
+)
+
+// instancePage is the page of an instance.
+type instancePage struct {
+	State    string
+	Broken   bool
+	Buttons  []web.Link
+	Why      []explanation
+	Timeline web.Timeline
+	Tasks    web.Table
+
+	Task    *core.Task // whose log and steps are shown; nil if there is none
+	Chosen  string     // its id, if the user has chosen it; otherwise the page goes over to the next one
+	Path    string
+	Message string
+	Steps   web.Table
+
+	remote.Query
+	remote.Log
+	Forbidden, NotSetUp bool
+	Problem             string // other reasons why there is no log
+}
+
+func (v *visit) instance() {
+	name := v.r.PathValue("instance")
+	number, err := strconv.Atoi(name)
+	p := &instancePage{Chosen: v.r.FormValue("task"), Path: v.r.URL.Path}
+	var tasks []*core.Task
+	j := v.withJob(func(s *core.State, j *core.Job) {
+		p.Framework = s.Framework
+		tasks = slices.DeleteFunc(s.TasksOf(j.Key), func(t *core.Task) bool { return t.Instance != number })
+		if inst := s.Instances[core.Slot{Job: j.Key, Instance: number}]; inst != nil && s.Tasks[inst.Task] != nil {
+			t := s.Tasks[inst.Task]
+			p.State, p.Broken, p.Task = string(t.Status), concernOf(t.Status) >= waiting, withLog(s, t)
+		}
+	})
+	if j == nil {
+		return
+	}
+	if err != nil || number < 0 || number >= j.Size && len(tasks) == 0 {
+		v.refuse(http.StatusNotFound, fmt.Sprintf("The job %s has no such instance: it has 0 to %d.", j.Key, j.Size-1))
+		return
+	}
+	slices.SortFunc(tasks, func(a, b *core.Task) int { return cmp.Compare(b.Number, a.Number) })
+	if at := slices.IndexFunc(tasks, func(t *core.Task) bool { return t.ID == p.Chosen }); at >= 0 {
+		p.Task = tasks[at]
+	} else if p.Chosen != "" {
+		v.refuse(http.StatusNotFound, "This task is not remembered any more. One that has ended is kept for an hour at least, and two days at most.")
+		return
+	}
+	if number < j.Size {
+		p.Buttons, p.Why = v.buttons(target{job: j, instances: []int{number}}, "restart", "kill"), v.why(j.Key, name)
+	}
+	if len(tasks) > 0 {
+		p.Task = cmp.Or(p.Task, tasks[0])
+		p.describe(tasks[:min(len(tasks), mostRows)])
+		v.readLog(p)
+	}
+	v.write(http.StatusOK, "instance.html", core.Slot{Job: j.Key, Instance: number}.String(), p, top, jobLink(j.Key))
+}
+
+// withLog returns a task, or while that has not begun the one before it, whose log says why.
+func withLog(s *core.State, t *core.Task) *core.Task {
+	if before := s.Tasks[t.Ancestor]; before != nil && (t.Agent == "" || t.Status == core.TaskAssigned) {
+		return before
+	}
+	return t
+}
+
+// describe makes the tables and the timeline of tasks, the newest first.
+func (p *instancePage) describe(tasks []*core.Task) {
+	p.Tasks = tasksTable("TASK", tasks, func(t *core.Task) web.Cell { return web.Cell{Text: t.ID, To: taskAddress(t)} })
+	steps := [][]string{{"TIME", "STATE", "REASON", ""}}
+	for _, s := range slices.Backward(p.Task.Events) {
+		steps = append(steps, []string{when(s.At), string(s.Status), plain(s.Reason), plain(s.Message)})
+	}
+	p.Steps, p.Message = web.NewTable(steps, nil).WithoutEmpty(), message(p.Task)
+	now := time.Now()
+	from := now
+	var rows []web.TimelineRow
+	for _, t := range tasks[:min(len(tasks), 10)] {
+		row := web.TimelineRow{Name: cmp.Or(plain(t.Host), "no host")}
+		for i, s := range t.Events {
+			bar := web.Bar{State: string(s.Status), Title: string(s.Status) + " " + when(s.At), To: taskAddress(t), From: s.At, Until: s.At}
+			if i+1 < len(t.Events) {
+				bar.Until = t.Events[i+1].At
+			} else if s.Status.Active() {
+				bar.Until = now
+			}
+			if row.Bars = append(row.Bars, bar); s.At.Before(from) {
+				from = s.At.Local()
+			}
+		}
+		rows = append(rows, row)
+	}
+	p.Timeline = web.NewTimeline(from, now, rows)
+}
+
+// readLog fetches the log of the page's task. Logs have secrets as environments do, so they are for
+// those who may deploy.
+func (v *visit) readLog(p *instancePage) {
+	p.Agent, p.Executor = p.Task.Agent, p.Task.ID
+	p.Process, p.Stream, p.Grep = v.r.FormValue("process"), v.r.FormValue("stream"), v.r.FormValue("grep")
+	var at remote.Place
+	if _, err := fmt.Sscanf(v.r.FormValue("line"), placeFormat, &at.Run, &at.Inode, &at.Offset); err == nil {
+		p.Around = &at
+	}
+	switch {
+	case v.who.Role < api.Deploy:
+		p.Forbidden = true
+	case v.Logs == nil:
+		p.NotSetUp = true
+	case p.Agent != "":
+		if log, err := v.Logs(v.r.Context(), p.Task.Host, p.Query); err != nil {
+			p.Problem = plain(err.Error())
+		} else {
+			p.Log = *log
+		}
+	}
+}
+
+const placeFormat = "%d-%d-%d"
+
+// LineAddress returns the address of a line among those around it.
+func (p *instancePage) LineAddress(l remote.Line) string {
+	return address(p.Path, "task", p.Task.ID, "process", l.Process, "stream", l.Stream, "line", fmt.Sprintf(placeFormat, l.Run, l.Inode, l.Offset)) + "#line"
+}
+
+// Places returns links to other parts of the log.
+func (p *instancePage) Places() []web.Link {
+	if p.Around == nil || len(p.Lines) == 0 {
+		return nil
+	}
+	return []web.Link{{Text: "Earlier", To: p.LineAddress(p.Lines[0])}, {Text: "Later", To: p.LineAddress(p.Lines[len(p.Lines)-1])}, {Text: "Latest", To: taskAddress(p.Task)}}
+}
