@@ -100,6 +100,7 @@ var ours = []struct {
 	{pkg: "observer/pages", may: "internal/cli/doctor internal/cli/show internal/cli/why internal/web observer/access healthcheck/judge internal/inotify internal/safefile internal/taskdir observer sandbox sandbox/cgroup sandbox/disk supervisor/metrics supervisor/journal supervisor/machine supervisor/shim supervisor/shim/client task",
 		why: "the pages say what dewar status, why and logs say"},
 	{pkg: "internal/aurora", may: "scheduler/cron task task/file", why: "it reads the files of Aurora and Thermos with Python"},
+	{pkg: "internal/aurora/wire", may: "task", why: "the executor links it, so it reads no task files"},
 	{pkg: "internal/launch", may: "internal/config healthcheck/judge internal/inotify internal/taskdir observer internal/safefile sandbox sandbox/cgroup sandbox/cgroup/scope sandbox/container sandbox/disk supervisor/control supervisor/metrics supervisor/journal supervisor/machine supervisor/shim supervisor/shim/client scheduler/cron task task/file",
 		why: "it makes task directories and starts shims"},
 }

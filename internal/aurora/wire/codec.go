@@ -1,0 +1,80 @@
+package wire
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"reflect"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/apache/thrift/lib/go/thrift"
+)
+
+// Unmarshal reads a struct in Thrift's binary form into what v points to.
+func Unmarshal(data []byte, v any) error {
+	limits := &thrift.TConfiguration{MaxMessageSize: int32(len(data))}
+	return Read(context.Background(), thrift.NewTBinaryProtocolConf(&thrift.TMemoryBuffer{Buffer: bytes.NewBuffer(data)}, limits), v)
+}
+
+// Marshal returns a struct in Thrift's binary form. Equal values give equal bytes.
+func Marshal(v any) ([]byte, error) {
+	out := thrift.NewTMemoryBuffer()
+	err := Write(context.Background(), thrift.NewTBinaryProtocolConf(out, nil), v)
+	return out.Bytes(), err
+}
+
+// field is what the tag of a struct's field says: `thrift:"7,set,optional"`.
+type field struct {
+	id       int16
+	kind     thrift.TType // a slice is a list, unless the tag says set
+	optional bool         // its zero value is not written, as a nil pointer never is
+}
+
+var knownFields sync.Map // reflect.Type to []field
+
+func fieldsOf(t reflect.Type) []field {
+	if known, ok := knownFields.Load(t); ok {
+		return known.([]field)
+	}
+	fields := make([]field, t.NumField())
+	for i := range fields {
+		f := t.Field(i)
+		number, options, _ := strings.Cut(f.Tag.Get("thrift"), ",")
+		id, err := strconv.ParseInt(number, 10, 16)
+		if err != nil {
+			panic(fmt.Sprintf("the field %s of %s has no number", f.Name, t))
+		}
+		fields[i] = field{int16(id), kindOf(f.Type), f.Type.Kind() == reflect.Pointer || strings.Contains(options, "optional")}
+		if strings.Contains(options, "set") {
+			fields[i].kind = thrift.SET
+		}
+	}
+	knownFields.Store(t, fields)
+	return fields
+}
+
+func kindOf(t reflect.Type) thrift.TType {
+	switch t.Kind() {
+	case reflect.Pointer:
+		return kindOf(t.Elem())
+	case reflect.Bool:
+		return thrift.BOOL
+	case reflect.Int:
+		return thrift.I32
+	case reflect.Int64:
+		return thrift.I64
+	case reflect.Float64:
+		return thrift.DOUBLE
+	case reflect.String:
+		return thrift.STRING
+	case reflect.Struct:
+		return thrift.STRUCT
+	case reflect.Slice:
+		return thrift.LIST
+	case reflect.Map:
+		return thrift.MAP
+	}
+	panic(fmt.Sprintf("%s has no equal in Thrift", t))
+}
