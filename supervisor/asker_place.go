@@ -125,7 +125,7 @@ func (l *launched) idsOf(process string) func() (socket.IDs, error) {
 	u, err := l.user(p)
 	name := cmp.Or(p.User, l.User)
 	return func() (socket.IDs, error) {
-		if err != nil {
+		if err != nil && !l.Task.PrivateUsers() {
 			u, err = sandbox.LookUp(name)
 		}
 		return socket.IDs{UID: u.UID, GID: u.GID, Groups: u.Groups}, err

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 
@@ -14,7 +15,7 @@ import (
 
 // noteInstalled notes whether program, dewar-container, is there, if the task needs it.
 func (l *launched) noteInstalled(program string) {
-	l.installed = l.Task.Isolation.Walled() && container.Available(program) == nil
+	l.installed = l.Task.Isolation.Walled() && container.AvailableFor(&l.Task, program) == nil
 }
 
 // isolate changes the spec of a run so that it starts dewar-container, which executes the
@@ -25,7 +26,7 @@ func (l *launched) isolate(spec *shim.Spec, id task.RunID, program string) error
 	if !iso.Walled() {
 		return nil
 	}
-	if err := container.Available(program); err != nil && l.installed {
+	if err := container.AvailableFor(&l.Task, program); err != nil && l.installed {
 		return errRemoved
 	} else if err != nil {
 		return err
@@ -47,6 +48,11 @@ func (l *launched) isolate(spec *shim.Spec, id task.RunID, program string) error
 	w.Secrets = slices.Collect(maps.Keys(l.processes[id.Process].Secrets))
 	w.SecretFiles = slices.Collect(maps.Keys(l.processes[id.Process].SecretFiles))
 	w.Rlimits, w.Defaults = l.rlimits(l.processes[id.Process])
+	if l.Task.PrivateUsers() {
+		if err := l.describeUsers(&w, l.processes[id.Process]); err != nil {
+			return err
+		}
+	}
 	if err := container.Write(l.dir.Run(id), w); err != nil {
 		return err
 	}
@@ -55,7 +61,9 @@ func (l *launched) isolate(spec *shim.Spec, id task.RunID, program string) error
 	spec.Cwd, spec.CwdAsked = l.dir.Sandbox(), false
 	spec.Env = marks(spec.Env)
 	spec.LogUID, spec.LogGID = spec.UID, spec.GID
-	spec.UID, spec.GID, spec.Groups, spec.User = 0, 0, nil, "root"
+	if os.Geteuid() == 0 {
+		spec.UID, spec.GID, spec.Groups, spec.User = 0, 0, nil, "root"
+	}
 	spec.Umask, spec.NoNewPrivs = builderUmask, false
 	spec.Rlimits, spec.Capped = nil, nil
 	return nil

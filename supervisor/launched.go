@@ -17,6 +17,7 @@ type launched struct {
 	dir       task.Dir
 	processes map[string]*task.Process
 	users     map[string]sandbox.User // that were found
+	private   *privateUsers           // nil: it has none, or they are not known yet
 	installed bool                    // dewar-container was there when this supervisor started
 	secrets   string                  // directory of the secrets of all roles
 }
@@ -40,13 +41,24 @@ func newLaunched(dir task.Dir, launch task.Launch) launched {
 	return l
 }
 
-// user returns the user that a process runs as. A user that was found once is not
-// looked up again.
+// user returns the user that a process runs as, with the ids that the machine sees.
 func (l *launched) user(p *task.Process) (sandbox.User, error) {
-	name := p.User
-	if name == "" {
-		name = l.User
+	if !l.Task.Isolation.Walled() || !l.Task.PrivateUsers() {
+		return l.machineUser(cmp.Or(p.User, l.User))
 	}
+	u, err := l.privateUsers()
+	if err != nil {
+		return sandbox.User{}, err
+	}
+	who, ok := u.outside[p.Name]
+	if !ok {
+		who = u.outside[""]
+	}
+	return who, nil
+}
+
+// machineUser finds a user of the machine. One that was found is not looked up again.
+func (l *launched) machineUser(name string) (sandbox.User, error) {
 	if u, ok := l.users[name]; ok {
 		return u, nil
 	}

@@ -73,6 +73,9 @@ func (s *supervisor) furnish() error {
 	shared := false
 	for _, p := range s.launch.processes {
 		shared = shared || p.User != "" && p.User != s.launch.User
+		if u := s.launch.private; u != nil {
+			shared = shared || u.inside[p.Name].UID != u.inside[""].UID
+		}
 	}
 	return sandbox.Make(s.Dir, owner, shared)
 }

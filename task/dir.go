@@ -28,6 +28,7 @@ import (
 //	announced              the node in ZooKeeper that announces the task; absent if there is none
 //	notified               of which condition of the task people were notified last; absent if of none
 //	agent-away             empty; exists while the Mesos agent cannot be reached by the executor
+//	ids                    the first id of its range, with users: private
 //	members, members.lock  whose namespaces the task's runs share; dewar-container's
 //	rootfs                 the task's own root file system, if it was a tar, or what was written into images; dewar-container's
 //	rootfs.part, rootfs.lock

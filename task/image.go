@@ -58,7 +58,7 @@ func (p *Process) use(i Image, t *Task) {
 			p.Cwd = "/"
 		}
 	}
-	if p.User == "" && t.User == "" {
+	if p.User == "" && t.User == "" && !t.PrivateUsers() { // otherwise it is no user of the machine
 		p.User = i.User
 	}
 	if p.StopSignal == DefaultProcess().StopSignal && i.StopSignal != "" {

@@ -19,18 +19,23 @@ func TestUseImages(t *testing.T) {
 	used.Image, used.Processes = "web:1", []Process{plain, own}
 	used.UseImages(images)
 
-	plain.Argv, plain.Cwd, plain.User, plain.StopSignal = []string{"/web", "-v"}, "/srv", "12:34", "QUIT"
+	plain.Argv, plain.Cwd, plain.User, plain.StopSignal = []string{"/web", "-v"}, "/srv", "", "QUIT"
 	plain.Env = map[string]string{"A": "image", "B": "image", "S": "image"}
 	own.Env = map[string]string{"A": "task", "B": "image"}
 	if diff := cmp.Diff([]Process{plain, own}, used.Processes); diff != "" {
 		t.Error(diff)
 	}
-	if !used.Isolation.Walled() || used.Isolation.PID != Private {
+	if !used.Isolation.Walled() || used.Isolation.PID != Private || !used.PrivateUsers() {
 		t.Errorf("its isolation is %+v", used.Isolation)
 	}
 	again := used
 	again.UseImages(images)
 	if diff := cmp.Diff(used, again); diff != "" {
 		t.Errorf("the second time it changes %s", diff)
+	}
+	again.Isolation = &Isolation{Users: Host}
+	again.UseImages(images)
+	if user := again.Processes[0].User; user != "12:34" {
+		t.Errorf("with the machine's users it runs as %q", user)
 	}
 }

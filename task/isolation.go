@@ -1,6 +1,9 @@
 package task
 
-import "encoding/json"
+import (
+	"encoding/json"
+	"slices"
+)
 
 // Isolation describes the isolation of a task beyond its control group. Its zero value
 // is not its default; DefaultIsolation is. The default isolates no view of the
@@ -9,18 +12,19 @@ import "encoding/json"
 // Paths are absolute, clean, and as seen by the processes, except RootFS and the
 // source of a volume, which are paths of the machine.
 type Isolation struct {
-	PID          Scope    `json:"pid"`                   // private: a run sees only itself and the processes that it has started, which end with it; an init of Dewar's reaps orphans
-	Tmp          Scope    `json:"tmp"`                   // /tmp; with a RootFS, host is the /tmp of the RootFS
-	Shm          Scope    `json:"shm"`                   // /dev/shm
-	IPC          Scope    `json:"ipc"`                   // System V IPC and POSIX message queues
-	UTS          Scope    `json:"uts"`                   // the host name
-	Hostname     string   `json:"hostname,omitempty"`    // needs UTS: private; empty: the machine's at the start
-	Network      Network  `json:"network"`               //
-	ReadOnly     []string `json:"read_only,omitempty"`   // paths that are read-only, with everything below them
-	Hidden       []string `json:"hidden,omitempty"`      // paths whose contents are hidden
-	RootFS       string   `json:"rootfs,omitempty"`      // a directory, or a .tar, that becomes /; empty: the machine's
-	Volumes      []Volume `json:"volumes,omitempty"`     // mounted in this order
-	Capabilities []string `json:"capabilities,omitzero"` // see CapabilitiesOf
+	PID          Scope    `json:"pid"`                       // private: a run sees only itself and the processes that it has started, which end with it; an init of Dewar's reaps orphans
+	Tmp          Scope    `json:"tmp"`                       // /tmp; with a RootFS, host is the /tmp of the RootFS
+	Shm          Scope    `json:"shm"`                       // /dev/shm
+	IPC          Scope    `json:"ipc"`                       // System V IPC and POSIX message queues
+	UTS          Scope    `json:"uts"`                       // the host name
+	Users        Scope    `json:"users,omitempty" since:"2"` // private: root in the task is no user of the machine; empty: private with an image, else host
+	Hostname     string   `json:"hostname,omitempty"`        // needs UTS: private; empty: the machine's at the start
+	Network      Network  `json:"network"`                   //
+	ReadOnly     []string `json:"read_only,omitempty"`       // paths that are read-only, with everything below them
+	Hidden       []string `json:"hidden,omitempty"`          // paths whose contents are hidden
+	RootFS       string   `json:"rootfs,omitempty"`          // a directory, or a .tar, that becomes /; empty: the machine's
+	Volumes      []Volume `json:"volumes,omitempty"`         // mounted in this order
+	Capabilities []string `json:"capabilities,omitzero"`     // see CapabilitiesOf
 	Seccomp      Seccomp  `json:"seccomp"`
 }
 
@@ -66,6 +70,14 @@ func DefaultIsolation() Isolation {
 // Walled reports whether the processes are started through dewar-container. That is so
 // for any isolation, since even the default one limits the capabilities.
 func (i *Isolation) Walled() bool { return i != nil }
+
+// PrivateUsers reports whether the task has a user namespace of its own.
+func (t *Task) PrivateUsers() bool {
+	if t.Isolation != nil && t.Isolation.Users != "" {
+		return t.Isolation.Users == Private
+	}
+	return slices.ContainsFunc(t.Processes, func(p Process) bool { return t.ImageOf(p) != "" })
+}
 
 // CapabilitiesOf returns the capabilities that an isolated process has and can
 // acquire: those in the list, none if the list is empty but present. Without a list

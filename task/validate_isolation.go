@@ -18,6 +18,9 @@ func (v *validation) isolation(i *Isolation) {
 	choice(v, at.With("shm"), i.Shm, Scopes)
 	choice(v, at.With("ipc"), i.IPC, Scopes)
 	choice(v, at.With("uts"), i.UTS, Scopes)
+	if i.Users != "" {
+		choice(v, at.With("users"), i.Users, Scopes)
+	}
 	choice(v, at.With("network"), i.Network, Networks)
 	choice(v, at.With("seccomp"), i.Seccomp, Seccomps)
 	v.hostname(at.With("hostname"), i)

@@ -35,7 +35,7 @@ func (t *Task) Warnings() Problems {
 	if said := t.stopsTooLong(t.links(t.indexes())); said != "" && !t.partsFirst() {
 		warn(Path{"finalization_wait"}, said)
 	}
-	if i := t.Isolation; i.Walled() && i.PID == Host && (i.RootFS != "" || len(i.Hidden) > 0) {
+	if i := t.Isolation; i.Walled() && i.PID == Host && !t.PrivateUsers() && (i.RootFS != "" || len(i.Hidden) > 0) {
 		warn(Path{"isolation"}, "with pid: host a process can look, by /proc, into what its user runs outside, past rootfs and hidden: set pid: private")
 	}
 	if t.Limits().GPU > 0 {

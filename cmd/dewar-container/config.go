@@ -4,6 +4,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/opencontainers/cgroups"
@@ -21,7 +22,7 @@ func (s *stage) config(shared *sharing) (*configs.Config, error) {
 	iso := s.w.Isolation
 	umask := uint32(s.w.Umask)
 	c := &configs.Config{
-		Rootfs:          s.root(),
+		Rootfs:          s.finalRoot(),
 		Mounts:          s.mounts(),
 		Namespaces:      append(configs.Namespaces{{Type: configs.NEWNS}}, shared.namespaces...),
 		Capabilities:    capabilitySets(s.w),
@@ -35,6 +36,9 @@ func (s *stage) config(shared *sharing) (*configs.Config, error) {
 		// it is told that it runs rootless.
 		RootlessCgroups: true,
 		Cgroups:         &cgroups.Cgroup{Name: "dewar-container", Rootless: true, Resources: &cgroups.Resources{}},
+	}
+	if u := s.w.Users; u != nil {
+		c.UIDMappings, c.GIDMappings = idMap(u.UIDs), idMap(u.GIDs)
 	}
 	if iso.PID == task.Private {
 		c.Namespaces.Add(configs.NEWPID, "")
@@ -79,22 +83,30 @@ func (s *stage) mounts() []*configs.Mount {
 	add := func(device, target string, flags int, data string) {
 		all = append(all, &configs.Mount{Source: device, Device: device, Destination: target, Flags: flags, Data: data})
 	}
+	// A private root may not mount what shows a namespace of the machine.
+	addOrBind := func(own bool, device, target string, flags int) {
+		if own || s.w.Users == nil {
+			add(device, target, flags, "")
+		} else if _, err := os.Stat(target); err == nil {
+			all = append(all, &configs.Mount{Source: target, Device: "bind", Destination: target, Flags: unix.MS_BIND | unix.MS_REC})
+		}
+	}
 	if s.ownRoot() || s.w.Isolation.PID == task.Private {
-		add("proc", "/proc", closed, "")
+		addOrBind(s.w.Isolation.PID == task.Private, "proc", "/proc", closed)
 	}
 	if !s.ownRoot() {
 		// Declare /dev as a bind mount. Otherwise libcontainer would create its
 		// devices in the machine's own /dev and replace what is there.
-		dev := filepath.Join(s.root(), "dev")
+		dev := filepath.Join(s.finalRoot(), "dev")
 		all = append(all, &configs.Mount{Source: dev, Device: "bind", Destination: "/dev", Flags: unix.MS_BIND | unix.MS_REC})
 	}
 	if s.ownRoot() {
-		add("sysfs", "/sys", closed|unix.MS_RDONLY, "")
+		addOrBind(s.w.Isolation.Network != task.NetworkHost, "sysfs", "/sys", closed|unix.MS_RDONLY)
 		add("tmpfs", "/dev", unix.MS_NOSUID|unix.MS_STRICTATIME, "mode=755,size=64k")
 		add("devpts", "/dev/pts", unix.MS_NOSUID|unix.MS_NOEXEC, "newinstance,ptmxmode=0666,mode=0620,gid=5")
 	}
 	if s.ownRoot() || s.w.Isolation.IPC == task.Private && s.has("/dev/mqueue") {
-		add("mqueue", "/dev/mqueue", closed, "")
+		addOrBind(s.w.Isolation.IPC == task.Private, "mqueue", "/dev/mqueue", closed)
 	}
 	return append(all, s.libcontainerMounts...)
 }

@@ -48,9 +48,6 @@ func enterMain(v enterRequest) int {
 // enter starts a command inside a run and then replaces this process by @hold. It
 // returns only with an error.
 func enter(v enterRequest) error {
-	if os.Geteuid() != 0 {
-		return errors.New("enter an isolated run: only root can")
-	}
 	if errno := startError(); errno != 0 {
 		return fmt.Errorf("make a mount namespace of our own: %w", errno)
 	}
@@ -61,6 +58,9 @@ func enter(v enterRequest) error {
 	w, err := container.Read(dir)
 	if err != nil {
 		return err
+	}
+	if os.Geteuid() != 0 && !inOuter() {
+		return fmt.Errorf("enter %s: %w", w.Run, enterOuter(dir))
 	}
 	if err := keepOutput(); err != nil {
 		return err
@@ -102,7 +102,7 @@ func enterBox(dir string, w container.Setup, v enterRequest) (*innerProcess, err
 		return nil, err
 	}
 	// libcontainer starts in this directory; inside the run it has another root.
-	if err := os.Mkdir(s.root(), 0o700); err != nil {
+	if err := s.makeFinalRoot(); err != nil {
 		return nil, fmt.Errorf("make a place to start from: %w", err)
 	}
 	in, err := newInside(w, s.self)

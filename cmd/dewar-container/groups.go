@@ -88,13 +88,17 @@ func joinGroups(pid int) error {
 	if err != nil {
 		return fmt.Errorf("read the groups of process %d: %w", pid, err)
 	}
+	own, err := os.ReadFile("/proc/self/cgroup")
+	if err != nil {
+		return fmt.Errorf("read our own groups: %w", err)
+	}
 	all, err := mounts()
 	if err != nil {
 		return err
 	}
 	for line := range strings.Lines(string(data)) {
 		f := strings.SplitN(strings.TrimSpace(line), ":", 3)
-		if len(f) != 3 {
+		if len(f) != 3 || strings.Contains("\n"+string(own), "\n"+line) {
 			continue
 		}
 		if err := joinGroup(all, f[1], f[2]); err != nil {

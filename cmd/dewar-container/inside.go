@@ -91,7 +91,15 @@ func chownToUser(f *os.File, w container.Setup) error {
 	if info.Mode()&os.ModeDevice != 0 {
 		return nil
 	}
-	if err := f.Chown(w.UID, w.GID); err != nil && !errors.Is(err, unix.EINVAL) { // sockets have no owner to change
+	uid, gid := w.Outside()
+	if inOuter() {
+		gid = -1 // by which the user can still read its logs
+	}
+	err = f.Chown(uid, gid)
+	if inOuter() && errors.Is(err, unix.EPERM) { // the caller has it from another user
+		return nil
+	}
+	if err != nil && !errors.Is(err, unix.EINVAL) { // sockets have no owner to change
 		return fmt.Errorf("give the command its %s: %w", f.Name(), err)
 	}
 	return nil

@@ -69,7 +69,7 @@ func step(dir int, name string) (fd int, target string, err error) {
 		return fd, "", nil
 	}
 	defer unix.Close(fd)
-	if st.Uid != 0 {
+	if st.Uid != 0 && !inOuter() { // there root's links cannot be told from others, and lead only where the user may go
 		return -1, "", errPlanted
 	}
 	buf := make([]byte, 4096)

@@ -41,6 +41,9 @@ func run(dir string) error {
 }
 
 func build(dir string, w container.Setup) error {
+	if os.Geteuid() != 0 && !inOuter() {
+		return runInOuter(w)
+	}
 	if err := checkCapabilities(capabilitiesOf(w)); err != nil {
 		return err
 	}
@@ -51,11 +54,15 @@ func build(dir string, w container.Setup) error {
 	if err != nil {
 		return err
 	}
+	shared, err := share(w)
+	if err != nil {
+		return err
+	}
+	s.users = shared.users
 	if err := s.compose(); err != nil {
 		return err
 	}
-	shared, err := share(w)
-	if err != nil {
+	if err := s.publishRoot(); err != nil {
 		return err
 	}
 	config, err := s.config(shared)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/sandbox/container"
+	"github.com/dewarhq/dewar/sandbox/userns"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -27,13 +29,17 @@ type sharing struct {
 	made       map[configs.NamespaceType]bool // created for this run; the others are joined
 	lock       *os.File
 	members    string
+	users      *os.File // the user namespace; nil: the machine's
 	held       []*os.File
 }
 
 // share chooses the namespaces for a run. It holds their lock until join.
 func share(w container.Setup) (*sharing, error) {
-	s := &sharing{made: map[configs.NamespaceType]bool{}, members: filepath.Join(w.TaskDir, "members")}
+	s := newSharing(w)
 	var kinds []configs.NamespaceType
+	if w.Users != nil {
+		kinds = append(kinds, configs.NEWUSER)
+	}
 	if w.Isolation.IPC == task.Private {
 		kinds = append(kinds, configs.NEWIPC)
 	}
@@ -46,29 +52,44 @@ func share(w container.Setup) (*sharing, error) {
 	if len(kinds) == 0 {
 		return s, nil
 	}
-	lock, err := os.OpenFile(s.members+".lock", os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return nil, fmt.Errorf("lock the task's namespaces: %w", err)
-	}
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil {
-		return nil, fmt.Errorf("lock the task's namespaces: %w", err)
-	}
-	s.lock = lock
-	list, err := s.read()
-	if err != nil {
-		return nil, err
-	}
-	for _, m := range list {
-		if s.joinable(m, kinds) {
-			return s, nil
-		}
+	if joined, err := s.find(kinds); err != nil || joined {
+		return s, err
 	}
 	for _, kind := range kinds {
 		s.made[kind] = true
 		s.namespaces.Add(kind, "")
 	}
+	if w.Users != nil { // the mounts need it before libcontainer would make it
+		var err error
+		if s.users, err = userns.New(w.Users.UIDs.Extents(), w.Users.GIDs.Extents()); err != nil {
+			return nil, err
+		}
+		s.namespaces.Add(configs.NEWUSER, pathForOthers(s.users))
+	}
 	return s, nil
 }
+
+func newSharing(w container.Setup) *sharing {
+	return &sharing{made: map[configs.NamespaceType]bool{}, members: filepath.Join(w.TaskDir, "members")}
+}
+
+// find takes the lock, and opens the namespaces of a member if one is alive.
+func (s *sharing) find(kinds []configs.NamespaceType) (joined bool, err error) {
+	if inOuter() {
+		unix.CloseOnExec(keptLock)
+		s.lock = os.NewFile(keptLock, "lock")
+	} else if s.lock, err = os.OpenFile(s.members+".lock", os.O_CREATE|os.O_RDWR, 0o600); err == nil {
+		err = unix.Flock(int(s.lock.Fd()), unix.LOCK_EX)
+	}
+	if err != nil {
+		return false, fmt.Errorf("lock the task's namespaces: %w", err)
+	}
+	list, err := s.read()
+	return slices.ContainsFunc(list, func(m member) bool { return s.joinable(m, kinds) }), err
+}
+
+// pathForOthers returns a path by which other processes can open what f has open.
+func pathForOthers(f *os.File) string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), f.Fd()) }
 
 // member is a process of a run, identified by its pid and start time.
 type member struct {
@@ -104,12 +125,15 @@ func (s *sharing) joinable(m member, kinds []configs.NamespaceType) bool {
 			return false
 		}
 		held = append(held, f)
-		namespaces.Add(kind, fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), f.Fd()))
+		namespaces.Add(kind, pathForOthers(f))
 	}
 	if startOf(m.pid) != m.start {
 		return false
 	}
 	s.namespaces, s.held = namespaces, held
+	if at := slices.Index(kinds, configs.NEWUSER); at >= 0 {
+		s.users = held[at]
+	}
 	return true
 }
 

@@ -31,6 +31,7 @@ type stage struct {
 	self               *os.File
 	libcontainerMounts []*configs.Mount // mounts that libcontainer makes, in order
 	writableMounts     []writableMount
+	users, onDisk      *os.File // user namespaces: the task's, and the one that maps its volumes
 	next               int
 	image              *os.File // locked, so that the image is not removed; nil: there is none
 }
@@ -110,6 +111,9 @@ func (s *stage) compose() error {
 	if err := s.composeRoot(); err != nil {
 		return err
 	}
+	if err := s.makeKernelDirs(); err != nil {
+		return err
+	}
 	if s.w.Isolation.Tmp == task.Private {
 		tmp, err := openBelow(s.w.TaskDir, "sandbox", ".tmp")
 		if err != nil {
@@ -141,6 +145,9 @@ func (s *stage) composeVolumes(inSandbox bool) error {
 			continue
 		}
 		src, err := openSource(v.Source)
+		if err == nil {
+			src, err = s.lasting(src)
+		}
 		if err != nil {
 			return fmt.Errorf("volume %s: %w", v.Target, err)
 		}
@@ -168,6 +175,9 @@ func (s *stage) composeRoot() error {
 	from := "/"
 	if s.ownRoot() {
 		dir, err := rootFS(s.w)
+		if err == nil {
+			dir, err = s.lasting(dir)
+		}
 		if err != nil {
 			return err
 		}
@@ -188,7 +198,7 @@ func (s *stage) composeImage() error {
 	}
 	s.image = lock
 	process, _, _ := strings.Cut(s.w.Run, "/")
-	return i.Join(s.root(), filepath.Join(s.w.TaskDir, rootfsDir, process))
+	return i.Join(s.root(), filepath.Join(s.w.TaskDir, rootfsDir, process), s.owners())
 }
 
 // mountAt mounts src at a path of the tree and closes it. The path must exist unless
@@ -212,7 +222,7 @@ func (s *stage) mountAt(src *os.File, target string, readOnly, makeIt bool) erro
 	if s.inSandbox(target) {
 		dst, err = openInSandbox(s.root(), s.sandbox(), target, info.IsDir())
 	} else {
-		dst, err = openTarget(s.root(), target, makeIt, info.IsDir())
+		dst, err = s.openTarget(target, makeIt, info.IsDir())
 	}
 	if err != nil {
 		return fmt.Errorf("find the place %s: %w", target, err)
@@ -231,15 +241,8 @@ func (s *stage) mountAt(src *os.File, target string, readOnly, makeIt bool) erro
 // This must happen before the mount in the tree, where running processes could already
 // have moved the target.
 func (s *stage) prepare(src *os.File, target string, dir, readOnly bool) (place string, err error) {
-	s.next++
-	place = filepath.Join(s.dir, fmt.Sprint(s.next))
-	if dir {
-		err = os.Mkdir(place, 0o700)
-	} else {
-		err = os.WriteFile(place, nil, 0o600)
-	}
-	if err != nil {
-		return "", fmt.Errorf("make a place on the stage: %w", err)
+	if place, err = s.newPlace(dir); err != nil {
+		return "", err
 	}
 	if err := bind(procPath(src), place); err != nil {
 		return "", fmt.Errorf("bind %s for %s: %w", src.Name(), target, err)

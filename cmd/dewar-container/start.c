@@ -22,7 +22,7 @@
 #error "dewar-container reads its arguments in a constructor, which needs glibc"
 #endif
 
-int dewar_start_errno;
+int dewar_start_errno, dewar_in_outer;
 
 int dewar_say(int sock, int kind, int value) {
 	struct word w = {kind, value, 0, 0};
@@ -119,6 +119,13 @@ __attribute__((constructor)) static void start(int argc, char **argv, char **env
 		dewar_hold(argc, argv);
 	if (strcmp(argv[1], "@init") == 0 || strcmp(argv[1], "@exec") == 0)
 		dewar_payload(argc, argv);
+	if (getenv("_DEWAR_OUTER")) {
+		dewar_in_outer = 1;
+		if (setns(KEPT_OUTER, CLONE_NEWUSER) != 0 || close(KEPT_OUTER) != 0)
+			dewar_start_errno = errno;
+	}
+	if (geteuid() != 0)
+		return;
 	if (strcmp(argv[1], "run") == 0 && argc == 3) {
 		if (!keep_output(argv[2]) || !own_mounts())
 			dewar_start_errno = errno;

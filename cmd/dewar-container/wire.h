@@ -48,6 +48,9 @@ enum { INSIDE_SOCKET = 3, INSIDE_SELF = 4, INSIDE_STDOUT = 5, INSIDE_STDERR = 6 
 // The run's stdout and stderr are kept here while the isolation is set up.
 enum { KEPT_STDOUT = 101, KEPT_STDERR = 102 };
 
+// With _DEWAR_OUTER in the environment this is the user namespace to enter: see outer.go.
+enum { KEPT_OUTER = 103 };
+
 int dewar_say(int sock, int kind, int value);
 int dewar_hear(int sock, struct word *w); // returns 1, or 0 at the end
 void dewar_default_signals(void);

@@ -46,6 +46,9 @@ func main() {
 		fmt.Fprintln(os.Stderr, "dewar-image is started by dewar: use dewar image pull NAME")
 		os.Exit(exitMisuse)
 	}
+	if os.Geteuid() != 0 {
+		os.Exit(againAsRoot())
+	}
 	unix.Umask(0o022) // for directories that a layer does not describe
 	if err := pull(context.Background(), image.Here(), args[1]); err != nil {
 		fmt.Fprintf(os.Stderr, "pull the image %s: %v\n", args[1], err)

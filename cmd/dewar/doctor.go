@@ -43,7 +43,7 @@ Exit status: 1 if a task could not be started, or not be contained, here.`,
 func (a *app) ownPrograms() doctor.Programs {
 	p, err := a.programs()
 	out := doctor.Programs{Shim: p.Shim, Supervisor: p.Supervisor, Container: a.containerProgram(), Err: err}
-	out.IsolationErr = container.Available(out.Container)
+	out.IsolationErr = container.Installed(out.Container)
 	return out
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/dewarhq/dewar/internal/launch"
 	"github.com/dewarhq/dewar/observer"
 	"github.com/dewarhq/dewar/sandbox/container"
+	"github.com/dewarhq/dewar/sandbox/userns"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -112,8 +113,13 @@ func checkIsolation(t task.Task, p launch.Programs) error {
 	if !t.Isolation.Walled() {
 		return nil
 	}
-	if err := container.Available(container.Find(p.Supervisor)); err != nil {
+	if err := container.AvailableFor(&t, container.Find(p.Supervisor)); err != nil {
 		return misuse(err)
+	}
+	if os.Geteuid() != 0 {
+		if err := userns.CheckOuter(); err != nil {
+			return misuse(fmt.Errorf("isolate a task: %w", err))
+		}
 	}
 	return nil
 }

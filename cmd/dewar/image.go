@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -29,7 +28,8 @@ image in a registry, as for Docker, or the absolute path of an archive of docker
 or of an OCI layout. dewar run pulls an image that is not there. Logins are Docker's:
 ~/.docker/config.json, or config.json in $DOCKER_CONFIG.
 
-Images are in /var/lib/dewar/images (environment: DEWAR_IMAGES). Only root can use them.`,
+Images are in /var/lib/dewar/images, those of an ordinary user in
+~/.local/state/dewar/images (environment: DEWAR_IMAGES).`,
 	})
 	var json bool
 	list := &cobra.Command{
@@ -58,20 +58,9 @@ Images are in /var/lib/dewar/images (environment: DEWAR_IMAGES). Only root can u
 	return c
 }
 
-// store returns the images of this machine.
-func (a *app) store() (image.Store, error) {
-	if os.Geteuid() != 0 {
-		return "", misuse(errors.New("use images: only root can, because their files belong to many users"))
-	}
-	return image.Here(), nil
-}
-
 // pullImage lets dewar-image pull an image, and returns it.
 func (a *app) pullImage(ctx context.Context, name string) (image.Image, error) {
-	s, err := a.store()
-	if err != nil {
-		return image.Image{}, err
-	}
+	s := image.Here()
 	program, err := launch.FindProgram("dewar-image", a.env("DEWAR_LIBEXEC"), a.env("PATH"))
 	if err != nil {
 		return image.Image{}, err
@@ -95,10 +84,7 @@ func (a *app) pullImage(ctx context.Context, name string) (image.Image, error) {
 
 // imageFor returns an image for a task. One from a registry that is there is not pulled again.
 func (a *app) imageFor(ctx context.Context, name string) (task.Image, error) {
-	s, err := a.store()
-	if err != nil {
-		return task.Image{}, err
-	}
+	s := image.Here()
 	i, err := s.Find(name)
 	if errors.Is(err, fs.ErrNotExist) || strings.HasPrefix(name, "/") {
 		i, err = a.pullImage(ctx, name)
@@ -123,10 +109,7 @@ type listed struct {
 }
 
 func (a *app) listImages(json bool) error {
-	s, err := a.store()
-	if err != nil {
-		return err
-	}
+	s := image.Here()
 	all, err := s.List()
 	if err != nil {
 		return err
@@ -146,10 +129,7 @@ func (a *app) listImages(json bool) error {
 }
 
 func (a *app) removeImages(names []string) error {
-	s, err := a.store()
-	if err != nil {
-		return err
-	}
+	s := image.Here()
 	var ids []string
 	for _, name := range names {
 		i, err := s.Find(name)
@@ -178,7 +158,7 @@ func (a *app) removeImages(names []string) error {
 
 // gcImages removes images that no task of this machine names, and that were pulled long ago.
 func (a *app) gcImages(f *gcFlags, now time.Time) error {
-	if os.Geteuid() != 0 || f.age == 0 {
+	if f.age == 0 {
 		return nil
 	}
 	views, err := a.list()

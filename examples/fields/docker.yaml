@@ -1,8 +1,11 @@
-# Processes with the files of an image. It takes root, dewar-image and dewar-container.
+# Processes with the files of an image. It takes dewar-image and dewar-container.
 #
 #   dewar run --bind profile.image=redis:7 examples/fields/docker.yaml
 name: docker
 image: "{{profile.image}}"
+isolation:
+  pid: private
+  users: private
 processes:
   - name: look
     argv: [/bin/sh, -c, "test ! -e /usr && test \"$FROM\" = image"]

@@ -95,7 +95,9 @@ func (c *Command) spec(container string) (shim.Spec, error) {
 	const builderUmask = 0o022
 	s.Args = slices.Concat([]string{container, "enter", "--beside", run}, extra, []string{"--"}, argv)
 	s.Env = with(marks(s.Env), extra[:1])
-	s.UID, s.GID, s.Groups, s.User = 0, 0, nil, "root"
+	if os.Geteuid() == 0 {
+		s.UID, s.GID, s.Groups, s.User = 0, 0, nil, "root"
+	}
 	s.Umask, s.NoNewPrivs, s.Cwd = builderUmask, false, "/"
 	s.Rlimits, s.Capped = nil, nil
 	return s, nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/container"
+	"github.com/dewarhq/dewar/sandbox/userns"
 	"github.com/dewarhq/dewar/supervisor/shim"
 	"github.com/dewarhq/dewar/task"
 )
@@ -95,7 +96,11 @@ func erase(r *os.Root, name string) error {
 			return err
 		}
 	}
-	return r.RemoveAll(gone)
+	err := r.RemoveAll(gone)
+	if errors.Is(err, fs.ErrPermission) && os.Geteuid() != 0 { // files of the user's subordinate ids
+		return userns.RemoveAll(filepath.Join(r.Name(), gone))
+	}
+	return err
 }
 
 // DiskSize returns the disk space of a task's directory in bytes. Links are counted, not followed,

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/sandbox/userns"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -67,9 +68,27 @@ type Setup struct {
 
 	Isolation task.Isolation `json:"isolation"`
 	Image     string         `json:"image,omitempty"` // path of the description of the image that becomes /; empty: none
+	Users     *Users         `json:"users,omitempty"` // UID, GID and Groups are ids in there; nil: the machine's
 }
 
-// Command returns what the shim executes, as root, for an isolated run.
+// Users describes the user namespace of a task. For an ordinary user, outside is its outer namespace.
+type Users struct {
+	userns.Map
+	MapLayers bool `json:"map_layers,omitempty"` // the kernel maps the owners of the image; otherwise a copy has them
+	OnDisk    int  `json:"on_disk,omitempty"`    // first id of the range that stands for the task's in volumes; 0: the ids inside do
+}
+
+// Outside returns the command's user and group as dewar-container sees them.
+func (w *Setup) Outside() (uid, gid int) {
+	if w.Users == nil {
+		return w.UID, w.GID
+	}
+	uid, _ = w.Users.UIDs.Outside(w.UID)
+	gid, _ = w.Users.GIDs.Outside(w.GID)
+	return uid, gid
+}
+
+// Command returns what the shim executes, as its own user, for an isolated run.
 func Command(program, runDir string) []string { return []string{program, "run", runDir} }
 
 // Write writes the two files into a run's directory: unstarted with a sentence that holds until the
@@ -144,8 +163,21 @@ func Unstarted(runDir string) (sentence string, unstarted bool, err error) {
 // for other users the error says that first.
 func Available(path string) error {
 	if os.Geteuid() != 0 {
-		return errors.New("isolate a task: only root can; run the task as root, or remove isolation from it")
+		return errors.New("isolate a task: only root can; run the task as root, set users: private in its isolation, or remove isolation from it")
 	}
+	return Installed(path)
+}
+
+// AvailableFor is Available for one task: with private users it needs no root.
+func AvailableFor(t *task.Task, path string) error {
+	if t.PrivateUsers() {
+		return Installed(path)
+	}
+	return Available(path)
+}
+
+// Installed returns an error if there is no program at path.
+func Installed(path string) error {
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, os.ErrNotExist):

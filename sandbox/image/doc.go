@@ -8,6 +8,7 @@
 //	  layers/<chain>/              a layer, as overlayfs wants it
 //	  layers/<chain>.whole/        where there is no overlayfs: a layer with all that is below it
 //	  layers/<chain>.part/         a layer that is being fetched and unpacked
+//	  owned/<map>/<chain>/         where the kernel cannot map owners: a copy of a layer for one map of ids
 //
 // The name <chain> is a digest of the layer and of those below it, so images share the layers that
 // they have in common from the bottom up. A layer is unpacked onto a view of those below it, because
@@ -19,6 +20,7 @@
 //
 //	layers/                shared during a pull; exclusive to remove layers
 //	layers/<chain>.part    held to unpack the layer; others wait, and find it there
+//	owned/…/<chain>.part   the same for a copy
 //	images/                held to change names
 //	images/<id>.json       shared by each run of the image; exclusive to remove it
 package image

@@ -42,8 +42,17 @@ func (i *Image) Path() string { return i.path }
 // Store is the directory of all images of a machine.
 type Store string
 
-// Here returns the store of this machine: DEWAR_IMAGES, or /var/lib/dewar/images.
-func Here() Store { return Store(cmp.Or(os.Getenv("DEWAR_IMAGES"), "/var/lib/dewar/images")) }
+// Here returns the store of this machine: DEWAR_IMAGES, or /var/lib/dewar/images. An ordinary user
+// has one of its own, beside its tasks.
+func Here() Store {
+	base := "/var/lib"
+	if state := os.Getenv("XDG_STATE_HOME"); os.Geteuid() != 0 && filepath.IsAbs(state) {
+		base = state
+	} else if home := os.Getenv("HOME"); os.Geteuid() != 0 && filepath.IsAbs(home) {
+		base = filepath.Join(home, ".local/state")
+	}
+	return Store(cmp.Or(os.Getenv("DEWAR_IMAGES"), filepath.Join(base, "dewar/images")))
+}
 
 func (s Store) images() string { return filepath.Join(string(s), "images") }
 func (s Store) layers() string { return filepath.Join(string(s), "layers") }

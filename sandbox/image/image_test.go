@@ -83,7 +83,7 @@ func pull(s Store, name string, layers ...[]byte) (Image, int, error) {
 func inside(t *testing.T, i Image, own, script string) string {
 	t.Helper()
 	at := t.TempDir()
-	if err := i.Join(at, own); err != nil {
+	if err := i.Join(at, own, nil); err != nil {
 		t.Fatal(err)
 	}
 	defer unix.Unmount(at, unix.MNT_DETACH)
@@ -251,7 +251,7 @@ func TestCopiedImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := t.TempDir()
-	if err := i.Join(at, t.TempDir()); err != nil {
+	if err := i.Join(at, t.TempDir(), nil); err != nil {
 		t.Fatal(err)
 	}
 	defer unix.Unmount(at, unix.MNT_DETACH)

@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/dewarhq/dewar/sandbox/userns"
 )
 
 // Use locks an image for a run, by the path of its description. It is not removed while the returned
@@ -38,12 +40,11 @@ func Use(path string) (Image, *os.File, error) {
 // Join shows the image at an existing directory, as a mount in the caller's namespace. What is
 // written there goes into the directory own, and is seen by the next Join with it. If overlayfs cannot
 // write there, the image is copied once. The working directory of the caller must not be in use by
-// other threads.
-func (i *Image) Join(at, own string) error {
+// other threads. With nil for o, the owners in the image are users of the machine.
+func (i *Image) Join(at, own string, o *Owners) error {
 	if err := os.MkdirAll(own, 0o700); err != nil {
 		return fmt.Errorf("make a place for what the run writes: %w", err)
 	}
-	layers := filepath.Join(filepath.Dir(filepath.Dir(i.path)), "layers")
 	whole, files, work := filepath.Join(own, "whole"), filepath.Join(own, "files"), filepath.Join(own, "work")
 	if _, err := os.Lstat(whole); err == nil {
 		return bind(whole, at)
@@ -53,7 +54,16 @@ func (i *Image) Join(at, own string) error {
 			return fmt.Errorf("make a place for what the run writes: %w", err)
 		}
 	}
-	err := overlay(at, layers, i.Layers, files, work)
+	layers, err := i.layersOf(o, filepath.Join(own, "layers"))
+	if err != nil {
+		return err
+	}
+	if o != nil { // files is the root directory
+		if err := os.Chown(files, outside(o.UIDs, 0), outside(o.GIDs, 0)); err != nil {
+			return fmt.Errorf("give / to the task's root: %w", err)
+		}
+	}
+	err = overlay(at, layers, i.Layers, files, work)
 	if err == nil || !noOverlay(err) {
 		return err
 	}
@@ -116,7 +126,9 @@ func overlay(at, layers string, names []string, files, work string) error {
 	}
 	// A machine may have these on. Then a layer would need what is below it in ways that are only
 	// valid for one mount.
-	if _, err := os.Lstat("/sys/module/overlay/parameters/metacopy"); err == nil {
+	if userns.Nested() { // since kernel 5.11; it turns the other two off
+		options += ",userxattr,index=off"
+	} else if _, err := os.Lstat("/sys/module/overlay/parameters/metacopy"); err == nil {
 		options += ",metacopy=off,redirect_dir=off,index=off"
 	}
 	err = unix.Mount("overlay", at, "overlay", 0, options)
@@ -154,7 +166,11 @@ func openJoined(layers string, names []string, files, work string) (*os.File, er
 
 // copyTree copies all that is in a directory, with owners, attributes, links and holes.
 func copyTree(from, to string) error {
-	out, err := exec.Command("cp", "-a", "--reflink=auto", from+"/.", to).CombinedOutput()
+	runtime.LockOSThread() // the parent-death signal comes when this thread ends
+	defer runtime.UnlockOSThread()
+	cmd := exec.Command("/bin/cp", "-a", "--reflink=auto", from+"/.", to) // dewar-container has no PATH
+	cmd.SysProcAttr = &unix.SysProcAttr{Pdeathsig: unix.SIGKILL}
+	out, err := cmd.CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("copy %s: %w: %s", from, err, strings.TrimSpace(string(out)))
 	}

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/internal/untar"
+	"github.com/dewarhq/dewar/sandbox/userns"
 )
 
 // Pull adds layers to the store. Close it when the image was recorded: until then none of its layers
@@ -31,7 +32,7 @@ type Pull struct {
 // Pull begins with an image that has no layer yet.
 func (s Store) Pull() (*Pull, error) {
 	if os.Geteuid() != 0 {
-		return nil, errors.New("pull an image: only root can, because its files belong to many users")
+		return nil, errors.New("pull an image: it takes root, if only in a user namespace, because its files belong to many users")
 	}
 	if err := s.make(); err != nil {
 		return nil, err
@@ -261,7 +262,7 @@ func (s Store) Collect(dry bool, keep func(Image) bool) (removed []Image, err er
 	if dry {
 		return removed, nil
 	}
-	return removed, errors.Join(s.forgetNames(removed), s.removeLayers(used))
+	return removed, errors.Join(s.forgetNames(removed), s.removeCopies(used), removeLayers(s.layers(), used))
 }
 
 // ErrPulling means that layers cannot be removed, because some may be those of an image that is not
@@ -306,23 +307,23 @@ func (s Store) forgetNames(removed []Image) error {
 }
 
 // removeLayers also removes what interrupted pulls have left.
-func (s Store) removeLayers(used map[string]bool) error {
-	entries, err := os.ReadDir(s.layers())
+func removeLayers(dir string, used map[string]bool) error {
+	entries, err := os.ReadDir(dir)
 	errs := []error{err}
 	for _, e := range entries {
 		if used[e.Name()] {
 			continue
 		}
 		// It gets another name first: half a layer must not look like a layer.
-		path := filepath.Join(s.layers(), e.Name())
+		path := filepath.Join(dir, e.Name())
 		gone := strings.TrimSuffix(path, partEnd) + partEnd
 		if gone != path {
-			if err := errors.Join(os.RemoveAll(gone), os.Rename(path, gone)); err != nil {
+			if err := errors.Join(userns.RemoveAll(gone), os.Rename(path, gone)); err != nil {
 				errs = append(errs, err)
 				continue
 			}
 		}
-		errs = append(errs, os.RemoveAll(gone))
+		errs = append(errs, userns.RemoveAll(gone))
 	}
 	return errors.Join(errs...)
 }

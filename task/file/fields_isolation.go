@@ -12,6 +12,7 @@ var isolations = structure[task.Isolation]{
 		field("shm", choice(task.Scopes), func(i *task.Isolation) *task.Scope { return &i.Shm }, "private: a /dev/shm of the task's own, which ends with it."),
 		field("ipc", choice(task.Scopes), func(i *task.Isolation) *task.Scope { return &i.IPC }, "private: System V IPC and message queues of the task's own."),
 		field("uts", choice(task.Scopes), func(i *task.Isolation) *task.Scope { return &i.UTS }, "private: a host name of the task's own."),
+		field("users", choice(task.Scopes), func(i *task.Isolation) *task.Scope { return &i.Users }, "private: users of the task's own, so that its root is not the machine's. Ordinary users can have no isolation without it. Default: private with an image, otherwise host."),
 		field("hostname", text, func(i *task.Isolation) *string { return &i.Hostname }, "The host name, with uts: private. Default: the machine's."),
 		field("network", choice(task.Networks), func(i *task.Isolation) *task.Network { return &i.Network }, "host: the machine's network. none: a loopback device and nothing else."),
 		field("read_only", listOf(text), func(i *task.Isolation) *[]string { return &i.ReadOnly }, "Absolute paths that cannot be written to."),

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/observer"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/sandbox/container"
@@ -133,10 +134,10 @@ func choose(v *observer.View, process string) (*machine.Run, error) {
 }
 
 // fromSetup sets the user who will own the terminal; dewar-container determines
-// everything else. Only root can enter, which is checked later.
+// everything else.
 func (p *Place) fromSetup(dir task.Dir) error {
-	if os.Geteuid() != 0 {
-		return nil
+	if info, err := os.Stat(string(dir)); err == nil && os.Geteuid() != 0 && safefile.Owner(info) != os.Geteuid() {
+		return NotYours{fmt.Errorf("enter %s: it is isolated, and belongs to uid %d", p.Run, safefile.Owner(info))}
 	}
 	if _, building, err := container.Unstarted(p.RunDir); err == nil && building {
 		return NotRunning{fmt.Errorf("run %d of %s is just being started", p.Run.Run, task.Quote(p.Run.Process))}
@@ -145,12 +146,12 @@ func (p *Place) fromSetup(dir task.Dir) error {
 	if err != nil {
 		return fmt.Errorf("enter %s: %w", p.Run, err)
 	}
-	p.UID = w.UID
+	p.UID, _ = w.Outside()
 	spec, owner, err := client.ReadSpec(dir, p.Run)
 	if err != nil {
 		return fmt.Errorf("enter %s: %w", p.Run, err)
 	}
-	if owner == 0 {
+	if owner == os.Geteuid() {
 		p.secrets = spec
 	}
 	return nil

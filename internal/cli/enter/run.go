@@ -85,7 +85,7 @@ func (c *command) prepare(ctty bool) {
 // startIsolated starts the command through dewar-container, which also makes the
 // terminal the command's controlling one.
 func (c *command) startIsolated(args []string, program string) error {
-	if err := container.Available(program); err != nil {
+	if err := container.Installed(program); err != nil {
 		return err
 	}
 	c.cmd = exec.Command(program, append([]string{"enter", c.place.RunDir, "--"}, args...)...)
