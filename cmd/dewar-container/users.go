@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"unsafe"
 
 	"github.com/opencontainers/runc/libcontainer/configs"
 	"golang.org/x/sys/unix"
@@ -83,7 +84,10 @@ func (s *stage) openTarget(path string, makeIt, dir bool) (*os.File, error) {
 func (s *stage) createAsRootInside() (back func()) {
 	head := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
 	var sets [2]unix.CapUserData
-	if unix.Capget(&head, &sets[0]) != nil {
+	var death int32
+	parent := os.Getppid()
+	_, _, errno := unix.Syscall(unix.SYS_PRCTL, unix.PR_GET_PDEATHSIG, uintptr(unsafe.Pointer(&death)), 0)
+	if errno != 0 || unix.Capget(&head, &sets[0]) != nil {
 		return func() {}
 	}
 	become := func(uid, gid int) {
@@ -95,8 +99,13 @@ func (s *stage) createAsRootInside() (back func()) {
 	become(uid, gid)
 	return func() {
 		become(os.Geteuid(), os.Getegid())
-		// The kernel has cleared this, and libcontainer has to open our files in /proc.
-		_ = unix.Prctl(unix.PR_SET_DUMPABLE, 1, 0, 0, 0) // it fails only for other values
+		// A change of ids clears both; libcontainer needs the first to open our files in /proc.
+		// These calls fail only for invalid values.
+		_ = unix.Prctl(unix.PR_SET_DUMPABLE, 1, 0, 0, 0)
+		_ = unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(death), 0, 0, 0)
+		if death != 0 && os.Getppid() != parent {
+			os.Exit(exitSystem)
+		}
 	}
 }
 
