@@ -80,6 +80,7 @@ func (a *askers) socketPlace(id task.RunID) socket.Place {
 	place := socket.Place{
 		Ports: a.launch.Ports, Sandbox: a.launch.dir.Sandbox(), As: a.launch.idsOf(id.Process),
 		Began: timeOf(run.Forked.Boot), UnpausedSince: timeOf(a.machine.Awake),
+		Container: a.config.ContainerBinary,
 	}
 	isolation, dir := a.launch.Task.Isolation, a.launch.dir
 	if !isolation.Walled() {

@@ -143,12 +143,12 @@ func (t *target) reachAny(addrs []netip.Addr, deadline time.Time) (conn halfClos
 // ports. But without IPv6, ::1 does not exist, which is reported as "connection refused".
 func (t *target) connect(addr netip.Addr, deadline time.Time) (conn halfCloser, err error) {
 	err = t.place.within(func(back func()) error {
-		d := net.Dialer{KeepAlive: -1, Control: func(_, _ string, _ syscall.RawConn) error {
+		d := net.Dialer{KeepAlive: -1, Control: func(network, address string, c syscall.RawConn) error {
 			back() // a connection belongs to the user who made its socket
-			return nil
+			return t.place.relocate(network, address, c)
 		}}
 		c, err := d.DialContext(until{t.closed, deadline}, "tcp", netip.AddrPortFrom(addr, uint16(t.port)).String())
-		if errors.Is(err, syscall.EADDRNOTAVAIL) && isAbsent(addr) {
+		if errors.Is(err, syscall.EADDRNOTAVAIL) && t.isAbsent(addr) {
 			return fmt.Errorf("there is no %s here: %w", addr, syscall.ECONNREFUSED)
 		}
 		if err == nil {
@@ -159,8 +159,9 @@ func (t *target) connect(addr netip.Addr, deadline time.Time) (conn halfCloser, 
 	return conn, err
 }
 
-func isAbsent(addr netip.Addr) bool {
-	c, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(addr, 0)))
+func (t *target) isAbsent(addr netip.Addr) bool {
+	there := net.ListenConfig{Control: t.place.relocate}
+	c, err := there.Listen(t.closed, "tcp", netip.AddrPortFrom(addr, 0).String())
 	if err == nil {
 		c.Close()
 	}

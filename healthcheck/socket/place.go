@@ -28,6 +28,7 @@ type Place struct {
 	// nil: it is not isolated. Apart says that the target also has a network of its own.
 	ProcDir    func() (proc *os.File, err error)
 	OwnNetwork bool
+	Container  string // path of dewar-container, by which an ordinary user reaches that network
 
 	Began         time.Time // start time of the process; a heartbeat from before does not count
 	UnpausedSince time.Time // time since which the target has not been paused

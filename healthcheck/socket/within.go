@@ -12,7 +12,7 @@ import (
 // within calls do in the target's network and with the ids of its process. do may call back to
 // return to our own ids early. A thread that has entered another network ends with its goroutine.
 func (p Place) within(do func(back func()) error) error {
-	if !p.OwnNetwork {
+	if !p.OwnNetwork || p.borrows() {
 		return p.as(do)
 	}
 	done := make(chan error, 1)
