@@ -3,7 +3,7 @@
 // of the libraries that do.
 //
 // Its input is a run: its command, its user, and the task's Isolation. Its output is two files in
-// the run's directory, and the command that the shim executes instead of the user's, as root, in
+// the run's directory, and the command that the shim executes instead of the user's, as its own user, in
 // the run's group:
 //
 //	runs/<process>/<n>/walls       JSON, Setup: what is to be set up
@@ -27,7 +27,7 @@
 // Nothing lives longer than the runs, so there is nothing to recover:
 //
 //	of the task   /tmp (its sandbox/.tmp), /dev/shm (a directory in the machine's), the
-//	              unpacked root file system, and the ipc, uts and network namespaces: a run
+//	              unpacked root file system, and the user, ipc, uts and network namespaces: a run
 //	              joins those of another live run of the task, or creates them
 //	of a process  what its runs have written into its image: rootfs/<process> in the task's directory
 //	of the run    pid and mount namespace, init; processes that it leaves behind end with it
@@ -39,5 +39,5 @@
 // dewar-container also has to forward signals: see package main of cmd/dewar-container.
 //
 // Not in this package: control groups (the run is started in its own; from inside they can be read
-// at most), user namespaces, and networks of their own.
+// at most), ranges of ids (sandbox/userns), and networks of their own.
 package container
