@@ -5,7 +5,7 @@
 // nothing. Package access says who may see which task, and package internal/web has what these
 // pages share with those of the scheduler.
 //
-//	GET /                                     list.go     the tasks
+//	GET /                                     list.go     the tasks: search, skip
 //	GET /tasks/ID                             task.go     a task
 //	GET /tasks/ID/processes/PROCESS           process.go  a process
 //	GET /tasks/ID/processes/PROCESS/RUN       process.go  a run
@@ -19,5 +19,6 @@
 // that is rotated has several files), search a text to find from there on, and download sends it.
 //
 // All browsers share what is known of the tasks (overview.go). What tasks have used in the last hour
-// is kept in memory (history.go), and is empty after a restart.
+// is kept in memory (history.go), and is empty after a restart. What open pages may
+// cost is limited (pace.go).
 package pages

@@ -86,7 +86,7 @@ func usageOf(t *known) (u cgroup.Usage, ok bool, err error) {
 	if err != nil || !found || !g.Used() {
 		return u, false, nil // a page of the task says what is wrong with the file
 	}
-	u, err = cgroup.Open(g.Place).Task().Usage()
+	u, err = cgroup.Open(g.Place).Task().BasicUsage()
 	if errors.Is(err, fs.ErrNotExist) {
 		return u, false, nil
 	}
@@ -169,4 +169,9 @@ func charts(readings []reading, now time.Time, cpuHard float64, marks []web.Mark
 // pressures are the names of the values in reading.pressure.
 var pressures = [...]string{"CPU pressure", "Memory pressure", "I/O pressure"}
 
-func percent(n float64) string { return fmt.Sprintf("%.0f %%", n) }
+func percent(n float64) string {
+	if 0 < n && n < 10 {
+		return fmt.Sprintf("%.1f %%", n)
+	}
+	return fmt.Sprintf("%.0f %%", n)
+}

@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"html"
+	"html/template"
 	"io/fs"
 	"net/http"
 	"regexp"
 	"regexp/syntax"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode"
 
 	"github.com/dewarhq/dewar/internal/web"
@@ -112,10 +115,26 @@ func hint(expression string) (longest string) {
 	return longest
 }
 
-// Line returns the address of a line in its log.
-func (p *logPage) Line(l observer.Line) string {
-	in := textPage{At: p.At.Log(l.RunID, l.Stream)}
-	return in.Line(l)
+// Rows returns the lines, each with a link to its place in its log. The page is made again whenever a
+// log grows, and a template takes several times as long for them.
+func (p *logPage) Rows() template.HTML {
+	var b strings.Builder
+	for _, l := range p.Lines {
+		when, sign, in := "#", "|", textPage{At: p.At.Log(l.RunID, l.Stream)}
+		if !l.Undated {
+			when = l.At.Format("15:04:05.000")
+		}
+		if l.Stream == observer.Stderr {
+			sign = "!"
+		}
+		fmt.Fprintf(&b, `<div class="%s"><a class="from" href="%s">%s %s %s</a> `,
+			l.Stream, html.EscapeString(in.Line(l)), when, html.EscapeString(l.RunID.String()), sign)
+		for _, span := range web.Spans(l.Text) {
+			fmt.Fprintf(&b, `<span class="%s">%s</span>`, span.Class, html.EscapeString(span.Text))
+		}
+		b.WriteString("</div>\n")
+	}
+	return template.HTML(b.String())
 }
 
 // log shows one log of a run.

@@ -130,11 +130,11 @@ func (p *textPage) links(f *observer.TextFile) {
 
 // query returns the address of a place in a file, or of a search from there on.
 func (p *textPage) query(inode uint64, at int64, search string) string {
-	q := url.Values{"file": {fmt.Sprint(inode)}, "at": {fmt.Sprint(at)}}
+	to := fmt.Sprintf("%s?at=%d&file=%d", p.At, at, inode)
 	if search != "" {
-		q.Set("search", search)
+		to += "&search=" + url.QueryEscape(search)
 	}
-	return p.At + "?" + q.Encode()
+	return to
 }
 
 // Line returns the address of a line.

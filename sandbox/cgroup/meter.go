@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -44,9 +45,12 @@ type gauge struct {
 //
 // within is the Meter of a group above, and must be read before this one each time: if no process
 // in that group waited for memory, none in this group did. It may be nil.
-func (g Group) Meter(within *Meter) (*Meter, error) {
+func (g Group) Meter(within *Meter) (*Meter, error) { return g.meter(within, nil) }
+
+// meter opens the files with these names on v2, or with none all.
+func (g Group) meter(within *Meter, only []string) (*Meter, error) {
 	m := &Meter{group: g, within: within, buf: make([]byte, 4096), usage: unknownUsage}
-	err := m.open()
+	err := m.open(only)
 	if err == nil && len(m.files) == 0 {
 		err = fmt.Errorf("read the usage of group %s: %w", g, fs.ErrNotExist)
 	}
@@ -56,7 +60,7 @@ func (g Group) Meter(within *Meter) (*Meter, error) {
 	return m, nil
 }
 
-func (m *Meter) open() error {
+func (m *Meter) open(only []string) error {
 	for _, one := range gauges {
 		dir, name := m.group.unified(), one.v2
 		if one.v1 != "" {
@@ -64,7 +68,7 @@ func (m *Meter) open() error {
 				dir, name = at, one.v1
 			}
 		}
-		if dir == "" || name == "" {
+		if dir == "" || name == "" || only != nil && !slices.Contains(only, one.v2) {
 			continue
 		}
 		fd, err := open(path.Join(dir, name), unix.O_RDONLY)

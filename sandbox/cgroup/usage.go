@@ -38,8 +38,15 @@ type Pressure struct {
 
 // Usage reads what the group uses. A missing controller is no error; a missing group is one
 // (fs.ErrNotExist). For frequent readings, keep a Meter.
-func (g Group) Usage() (Usage, error) {
-	m, err := g.Meter(nil)
+func (g Group) Usage() (Usage, error) { return g.readOnce(nil) }
+
+// BasicUsage is Usage with only CPU, Memory, MemoryLimit and the pressures. It costs half as much.
+func (g Group) BasicUsage() (Usage, error) {
+	return g.readOnce([]string{"cpu.stat", "memory.current", "memory.max", "cpu.pressure", "memory.pressure", "io.pressure"})
+}
+
+func (g Group) readOnce(only []string) (Usage, error) {
+	m, err := g.meter(nil, only)
 	if err != nil {
 		return Usage{}, err
 	}

@@ -34,6 +34,7 @@ func NewReader(path string) (*Reader, error) {
 	}
 	r := &Reader{path: path, file: f, src: bounded{f}}
 	r.scan.src = r.src
+	r.scan.mem = make([]byte, 8<<10) // small, because the observer reads thousands of journals; it grows for a long record
 	if info, err := f.Stat(); err != nil || info.Size() > mostRead {
 		return nil, errors.Join(fmt.Errorf("open journal %s: %w", path, cmp.Or(err, errTooLong)), f.Close())
 	}
