@@ -3,8 +3,11 @@ package pages
 import (
 	"maps"
 	"net/http"
+	"runtime"
 	"sync"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // pace limits what open pages cost. Browsers fetch a page when they are told that it has changed, so
@@ -38,11 +41,11 @@ func (p *pace) stamp(page openPage, now time.Time, current func() string) string
 	if stamp, due := p.due(page, now); !due {
 		return stamp
 	}
-	begun := time.Now()
-	stamp := current()
+	var stamp string
+	took := processorTime(func() { stamp = current() })
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.pages[page] = &paced{stamp, now, now, time.Since(begun)}
+	p.pages[page] = &paced{stamp, now, now, took}
 	return stamp
 }
 
@@ -78,8 +81,26 @@ func (p *pace) spend(page openPage, took time.Duration) {
 // timed returns a handler whose time counts.
 func (p *pace) timed(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		begun := time.Now()
-		next(w, r)
-		p.spend(openPage{uid(r), r.RequestURI}, time.Since(begun))
+		page := openPage{uid(r), r.RequestURI}
+		p.mu.Lock()
+		_, open := p.pages[page]
+		p.mu.Unlock()
+		if open {
+			p.spend(page, processorTime(func() { next(w, r) }))
+		} else { // streams and downloads would hold a thread
+			next(w, r)
+		}
 	}
+}
+
+// processorTime returns what a function has used. By the clock on the wall pages would stand still on
+// an overloaded machine, where they are needed most.
+func processorTime(do func()) time.Duration {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	var before, after unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &before) // every kernel has this clock
+	do()
+	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &after)
+	return time.Duration(after.Nano() - before.Nano())
 }

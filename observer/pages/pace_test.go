@@ -29,7 +29,7 @@ func TestPace(t *testing.T) {
 				}
 				time.Sleep(time.Second)
 			}
-			if fetched != c.want*c.pages {
+			if most := c.want * c.pages; fetched > most || fetched < most*3/4 { // stamps take real time
 				t.Errorf("%d pages of %s each were fetched %d times", c.pages, c.cost, fetched)
 			}
 		}
