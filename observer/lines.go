@@ -39,7 +39,7 @@ type LinesOptions struct {
 	Last      *int // of the lines that there are, report only so many; nil: all
 
 	// Hint is an ASCII text that all lines have which Match accepts, in upper or lower case. Parts of
-	// logs without it are skipped, which is a hundred times as fast.
+	// logs without it are skipped, which is much faster.
 	Hint string
 	// MayRead, unless nil, is asked about each file. If it refuses, the error is fs.ErrPermission.
 	MayRead func(fs.FileInfo) bool

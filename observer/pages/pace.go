@@ -93,7 +93,7 @@ func (p *pace) timed(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// processorTime returns what a function has used. By the clock on the wall pages would stand still on
+// processorTime returns what a function has used. With elapsed time pages would stand still on
 // an overloaded machine, where they are needed most.
 func processorTime(do func()) time.Duration {
 	runtime.LockOSThread()
