@@ -98,7 +98,7 @@ var ours = []struct {
 		why: "it starts a cluster on this machine; the scheduler is a program of its own"},
 	{pkg: "internal/web", why: "what pages of different programs share: it knows no tasks"},
 	{pkg: "observer/access", may: "internal/safefile task", why: "dewar links it, and has no pages"},
-	{pkg: "observer/pages", may: "internal/cli/doctor internal/cli/show internal/cli/why internal/web observer/access healthcheck/judge internal/inotify internal/safefile internal/taskdir observer sandbox sandbox/cgroup sandbox/disk supervisor/metrics supervisor/journal supervisor/machine supervisor/shim supervisor/shim/client task",
+	{pkg: "observer/pages", may: "internal/cli/doctor internal/untar sandbox/image sandbox/userns internal/cli/show internal/cli/why internal/web observer/access healthcheck/judge internal/inotify internal/safefile internal/taskdir observer sandbox sandbox/cgroup sandbox/disk supervisor/metrics supervisor/journal supervisor/machine supervisor/shim supervisor/shim/client task",
 		why: "the pages say what dewar status, why and logs say"},
 	{pkg: "internal/aurora", may: "scheduler/cron task task/file", why: "it reads the files of Aurora and Thermos with Python"},
 	{pkg: "internal/aurora/wire", may: "task", why: "the executor links it, so it reads no task files"},
