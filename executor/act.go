@@ -40,7 +40,9 @@ func (b *executor) act(ctx context.Context, a session.Act) {
 	case session.End:
 		b.handle.kill(machine.KillAsked{Grace: task.Duration(a.Grace), Lose: a.Why == session.ByDamage, By: killers[a.Why]})
 	case session.AbortLaunch:
-		b.handle.cancel()
+		if b.stopPull(); b.handle != nil {
+			b.handle.cancel()
+		}
 	case session.Settle:
 		b.handle.settle()
 	case session.Leave:
@@ -48,9 +50,18 @@ func (b *executor) act(ctx context.Context, a session.Act) {
 	}
 }
 
-// run reads what is to be run, writes task.json, and starts the task's supervisor.
+// run reads what is to be run, and starts it, or first the pull of its images.
 func (b *executor) run(ctx context.Context, t session.Task) {
 	o, before, err := b.understand(ctx, t)
+	if err == nil && !before && len(o.Launch.Task.ImageNames()) > 0 {
+		b.startPull(ctx, o)
+		return
+	}
+	b.start(ctx, o, before, err)
+}
+
+// start writes task.json, and starts the task's supervisor. err says what is wrong with the order.
+func (b *executor) start(ctx context.Context, o taskinfo.Order, before bool, err error) {
 	var member *announce.Member
 	if err == nil {
 		member, err = announce.Open(b.Announce, &o.Launch, b.Supervisor.Dir.Announced())

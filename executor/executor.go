@@ -42,6 +42,7 @@ func Run(ctx context.Context, c Config) error {
 		return errors.Join(err, b.journal.Close())
 	}
 	err = b.loop(ctx)
+	b.stopPull()
 	return errors.Join(err, b.close())
 }
 
@@ -55,6 +56,7 @@ type executor struct {
 	handle  *supervisorHandle // the task's supervisor; nil while there is none …
 	shim    *client.Conn      // … and then the connection to the shim, if that answers
 	alone   bool              // the shim does not answer
+	pull    *pull             // of the task's images; nil: none is in progress
 	timer   *time.Timer
 
 	compacted int64 // the journal's size after the last compaction
@@ -89,6 +91,8 @@ func (b *executor) loop(ctx context.Context) error {
 		select {
 		case n := <-b.agent.News():
 			b.hear(ctx, n)
+		case <-b.pull.ended():
+			b.pulled(ctx)
 		case s := <-b.handle.statusChanges():
 			b.step(ctx, s)
 		case <-b.handle.ended():

@@ -30,7 +30,6 @@ func (b *executor) linkVolumes(o *taskinfo.Order) error {
 	if err := dir.Mkdir(box, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("make the sandbox: %w", err)
 	}
-	isolation := o.Launch.Task.Isolation
 	for _, v := range o.Volumes {
 		to, at := "../"+v.Name, box+"/"+v.Name
 		if _, err := dir.Lstat(v.Name); err != nil {
@@ -42,7 +41,7 @@ func (b *executor) linkVolumes(o *taskinfo.Order) error {
 		if err := b.hand(&v, o.Launch.User); err != nil {
 			return fmt.Errorf("give the persistent volume %s to the task's user: %w", v.Name, err)
 		}
-		if isolation != nil && isolation.RootFS != "" { // the volume will be mounted there
+		if o.OwnRoot() { // the volume will be mounted there
 			if err := dir.Remove(at); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return fmt.Errorf("make room for the persistent volume %s: %w", v.Name, err)
 			}

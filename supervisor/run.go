@@ -46,6 +46,9 @@ func Run(ctx context.Context, c Config) (err error) {
 		}
 		d = &quarantined{cleanup: s.cleanup, alarm: s.alarm, boot: s.boot, why: why}
 	}
+	if why == nil {
+		defer s.holdImages()()
+	}
 	return attend(ctx, &s.shim, d)
 }
 

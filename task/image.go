@@ -1,6 +1,8 @@
 package task
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -14,6 +16,47 @@ type Image struct {
 	Cwd        string   `json:"cwd,omitempty"`
 	User       string   `json:"user,omitempty"` // "uid:gid"
 	StopSignal Signal   `json:"stop_signal,omitempty"`
+}
+
+// ImageSignal, as the stop signal of a process, stands for the one that its image names.
+const ImageSignal Signal = "image"
+
+// ImageIsolation returns the isolation of a task that has an image, and names none.
+func ImageIsolation() Isolation {
+	i := DefaultIsolation()
+	i.PID, i.Shm, i.IPC, i.UTS = Private, Private, Private, Private
+	return i
+}
+
+// UnboundImages returns those of ImageNames that are in a registry and have no digest. Such a
+// name may mean another image at any time.
+func (t *Task) UnboundImages() []string {
+	return slices.DeleteFunc(t.ImageNames(), func(name string) bool {
+		return strings.HasPrefix(name, "/") || strings.Contains(name, "@sha256:")
+	})
+}
+
+// BindImage adds a digest, "sha256:…", wherever the task has this name of an image.
+func (t *Task) BindImage(name, digest string) {
+	if t.Image == name {
+		t.Image += "@" + digest
+	}
+	t.Processes = slices.Clone(t.Processes)
+	for n := range t.Processes {
+		if p := &t.Processes[n]; p.Image == name {
+			p.Image += "@" + digest
+		}
+	}
+}
+
+// CheckCommands returns an error if UseImages has left a process without a command.
+func (t *Task) CheckCommands() error {
+	for _, p := range t.Processes {
+		if p.Cmdline == "" && len(p.Argv) == 0 {
+			return fmt.Errorf("process %s has no command, and neither has its image %s: give it cmdline or argv", Quote(p.Name), t.ImageOf(p))
+		}
+	}
+	return nil
 }
 
 // ImageNames returns the images that the task's processes have, sorted.
@@ -35,9 +78,7 @@ func (t *Task) UseImages(images map[string]Image) {
 		return
 	}
 	if t.Isolation == nil {
-		i := DefaultIsolation()
-		i.PID, i.Shm, i.IPC, i.UTS = Private, Private, Private, Private
-		t.Isolation = &i
+		t.Isolation = new(ImageIsolation())
 	}
 	t.Processes = slices.Clone(t.Processes)
 	for n := range t.Processes {
@@ -61,8 +102,8 @@ func (p *Process) use(i Image, t *Task) {
 	if p.User == "" && t.User == "" && !t.PrivateUsers() { // otherwise it is no user of the machine
 		p.User = i.User
 	}
-	if p.StopSignal == DefaultProcess().StopSignal && i.StopSignal != "" {
-		p.StopSignal = i.StopSignal
+	if p.StopSignal == ImageSignal {
+		p.StopSignal = cmp.Or(i.StopSignal, DefaultProcess().StopSignal)
 	}
 	env := map[string]string{}
 	for _, e := range i.Env {

@@ -14,7 +14,8 @@ func TestUseImages(t *testing.T) {
 	plain, own := DefaultProcess(), DefaultProcess()
 	plain.Name, own.Name = "plain", "own"
 	own.Cmdline, own.Env, own.Secrets = "true", map[string]string{"A": "task"}, map[string]string{"S": "file"}
-	own.Cwd, own.User, own.StopSignal = "/tmp", "web", "INT"
+	own.Cwd, own.User, own.StopSignal = "/tmp", "web", "TERM"
+	plain.StopSignal = ImageSignal
 	used := DefaultTask()
 	used.Image, used.Processes = "web:1", []Process{plain, own}
 	used.UseImages(images)

@@ -66,17 +66,11 @@ func (j *Job) Validate() Problems {
 		v.add(Path{"instances"}, "instances is %d: it must be positive", j.Instances)
 	}
 	v.scheduling(j)
-	if names := j.Task.ImageNames(); len(names) > 0 {
-		v.add(Path{"task", "image"}, NoImages, names[0])
-	}
 	for _, p := range j.Task.Validate() {
 		v.found = append(v.found, Problem{Path{"task"}.With(p.Path...), p.Sentence})
 	}
 	return v.found
 }
-
-// NoImages says, with the name of an image, that only dewar run starts tasks with images.
-const NoImages = "it has the image %s, and only dewar run pulls images: in a job, put the image's files on the agents and name them as rootfs of isolation"
 
 // MostInstances is the greatest number of instances of a job.
 const MostInstances = 10000

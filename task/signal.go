@@ -79,6 +79,9 @@ func (s *Signal) UnmarshalJSON(data []byte) error {
 	if err != nil {
 		return fmt.Errorf("read a signal: %w", err)
 	}
+	if *s = Signal(text); *s == ImageSignal {
+		return nil
+	}
 	*s, err = ParseSignal(text)
 	return err
 }

@@ -20,7 +20,7 @@ func (v *validation) process(i int) {
 	v.span(at.With("min_duration"), p.MinDuration)
 	v.positiveSpan(at.With("ready_timeout"), p.ReadyTimeout)
 	v.span(at.With("stop_timeout"), p.StopTimeout)
-	if p.StopSignal.Number() == 0 {
+	if p.StopSignal.Number() == 0 && (p.StopSignal != ImageSignal || v.ImageOf(*p) == "") {
 		v.add(at.With("stop_signal"), "there is no signal %s%s", Quote(string(p.StopSignal)), didYouMean(string(p.StopSignal), signalNames()))
 	}
 	choice(v, at.With("stop_to"), p.StopTo, StopTos)

@@ -18,6 +18,7 @@ import (
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/registry"
 )
 
 // The tests in this file run the files of examples/fields, from which
@@ -194,4 +195,16 @@ tar -cf image.tar manifest.json config.json layer.tar`
 	h := newHome(t)
 	h.env = append(h.env, "DEWAR_IMAGES="+filepath.Join(t.TempDir(), "images"))
 	h.run(0, "docker", "fields/docker.yaml", "--bind", "profile.image="+filepath.Join(dir, "image.tar"))
+}
+
+func TestFieldsOfContainers(t *testing.T) {
+	needs.Root(t)
+	needs.File(t, programs.Path(t, "dewar-container"))
+	r := registry.Start(t)
+	r.Push("web:1", registry.Config{})
+	h := newHome(t)
+	h.env = append(h.env, "DEWAR_IMAGES="+filepath.Join(t.TempDir(), "images"))
+	for _, name := range []string{"docker", "mesos"} {
+		h.run(0, name, "fields/container.yaml", "--task", name, "--bind", "profile.image="+r.Host+"/web")
+	}
 }

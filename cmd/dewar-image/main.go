@@ -1,10 +1,12 @@
 //go:build linux
 
 // dewar-image pulls images into the store of this machine, sandbox/image. It is a program of its own
-// because of the library that knows registries, and runs only while it pulls. dewar run and dewar
-// image start it.
+// because of the library that knows registries, and runs only while it pulls. dewar and
+// executors start it.
 //
 //	dewar-image pull NAME
+//	dewar-image use NAME      pulls it unless it is there, and prints task.Image as JSON
+//	dewar-image digest NAME   prints the digest that NAME has in its registry; no store is needed
 //	dewar-image --version
 //
 // NAME is that of an image in a registry, as for Docker, or the absolute path of an archive (docker
@@ -20,8 +22,11 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -42,16 +47,43 @@ func main() {
 	case len(args) == 1 && args[0] == "--version":
 		fmt.Println("dewar-image", version)
 		return
-	case len(args) != 2 || args[0] != "pull":
+	case len(args) != 2 || !slices.Contains([]string{"pull", "use", "digest"}, args[0]):
 		fmt.Fprintln(os.Stderr, "dewar-image is started by dewar: use dewar image pull NAME")
 		os.Exit(exitMisuse)
 	}
-	if os.Geteuid() != 0 {
+	if os.Geteuid() != 0 && args[0] != "digest" {
 		os.Exit(againAsRoot())
 	}
 	unix.Umask(0o022) // for directories that a layer does not describe
-	if err := pull(context.Background(), image.Here(), args[1]); err != nil {
-		fmt.Fprintf(os.Stderr, "pull the image %s: %v\n", args[1], err)
+	if err := run(context.Background(), args[0], args[1]); err != nil {
+		fmt.Fprintln(os.Stderr, strings.ReplaceAll(err.Error(), "\n", "; "))
 		os.Exit(exitSystem)
 	}
+}
+
+func run(ctx context.Context, verb, name string) error {
+	if verb == "digest" {
+		_, found, err := lookUp(ctx, name)
+		if err != nil {
+			return fmt.Errorf("look up the image %s: %w", name, err)
+		}
+		_, err = fmt.Println(found.Digest) // of the index, if there is one: agents may differ in their processors
+		return err
+	}
+	store := image.Here()
+	fetch := func() (image.Image, error) {
+		if err := pull(ctx, store, name); err != nil {
+			return image.Image{}, fmt.Errorf("pull the image %s: %w", name, err)
+		}
+		return store.Find(name)
+	}
+	if verb == "pull" {
+		_, err := fetch()
+		return err
+	}
+	i, err := store.ForTask(name, fetch)
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(os.Stdout).Encode(i)
 }

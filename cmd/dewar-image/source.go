@@ -58,21 +58,27 @@ func open(ctx context.Context, from string, to *image.Pull) (*source, error) {
 }
 
 func openRegistry(ctx context.Context, from string) (*source, error) {
-	ref, err := name.ParseReference(from)
+	s, found, err := lookUp(ctx, from)
 	if err != nil {
 		return nil, err
+	}
+	s.Image, err = found.Image()
+	return s, err
+}
+
+// lookUp asks a registry what a name means. The source has no image yet.
+func lookUp(ctx context.Context, from string) (*source, *remote.Descriptor, error) {
+	ref, err := name.ParseReference(from)
+	if err != nil {
+		return nil, nil, err
 	}
 	registry, err := remote.NewPuller(remote.WithAuthFromKeychain(authn.DefaultKeychain), remote.WithPlatform(here),
 		remote.WithTransport(&resuming{remote.DefaultTransport}), remote.WithUserAgent("dewar/"+version))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	found, err := registry.Get(ctx, ref)
-	if err != nil {
-		return nil, err
-	}
-	i, err := found.Image()
-	return &source{Image: i, registry: registry, repo: ref.Context()}, err
+	return &source{registry: registry, repo: ref.Context()}, found, err
 }
 
 // openPackedLayout opens an OCI layout in a tar. Its index may be anywhere in it, so it is unpacked.

@@ -24,9 +24,9 @@ func (a *app) imageCommand() *cobra.Command {
 		Use:   "image",
 		Short: "Pull, list and remove the images of this machine",
 		Long: `A task with image: NAME has the files of an image as its root. NAME is that of an
-image in a registry, as for Docker, or the absolute path of an archive of docker save
-or of an OCI layout. dewar run pulls an image that is not there. Logins are Docker's:
-~/.docker/config.json, or config.json in $DOCKER_CONFIG.
+image in a registry, as for Docker, or the absolute path of an archive of docker save,
+of an OCI layout, or of a directory with a root file system. dewar run pulls an image that
+is not there. Logins are Docker's: ~/.docker/config.json, or config.json in $DOCKER_CONFIG.
 
 Images are in /var/lib/dewar/images, those of an ordinary user in
 ~/.local/state/dewar/images (environment: DEWAR_IMAGES).`,
@@ -51,7 +51,7 @@ Images are in /var/lib/dewar/images, those of an ordinary user in
 		},
 		list,
 		&cobra.Command{
-			Use: "rm NAME…", Short: "Remove images that no process runs", Args: atLeast(1, "NAME…"),
+			Use: "rm NAME…", Short: "Remove images that no task uses", Args: atLeast(1, "NAME…"),
 			RunE: func(_ *cobra.Command, names []string) error { return a.removeImages(names) },
 		},
 	)
@@ -84,21 +84,7 @@ func (a *app) pullImage(ctx context.Context, name string) (image.Image, error) {
 
 // imageFor returns an image for a task. One from a registry that is there is not pulled again.
 func (a *app) imageFor(ctx context.Context, name string) (task.Image, error) {
-	s := image.Here()
-	i, err := s.Find(name)
-	if errors.Is(err, fs.ErrNotExist) || strings.HasPrefix(name, "/") {
-		i, err = a.pullImage(ctx, name)
-	}
-	if err != nil {
-		return task.Image{}, err
-	}
-	signal := task.Signal("")
-	if i.StopSignal != "" {
-		if signal, err = task.ParseSignal(i.StopSignal); err != nil {
-			return task.Image{}, fmt.Errorf("use the image %s: %w", name, err)
-		}
-	}
-	return task.Image{Path: i.Path(), Command: i.Command, Env: i.Env, Cwd: i.Cwd, User: i.User, StopSignal: signal}, nil
+	return image.Here().ForTask(name, func() (image.Image, error) { return a.pullImage(ctx, name) })
 }
 
 // listed is what `dewar image list --json` prints for each image.
@@ -150,7 +136,7 @@ func (a *app) removeImages(names []string) error {
 	}
 	for n, id := range ids {
 		if !slices.ContainsFunc(removed, func(i image.Image) bool { return i.ID == id }) {
-			return held(fmt.Errorf("the image %s stays: a process runs in it", names[n]))
+			return held(fmt.Errorf("the image %s stays: a task uses it", names[n]))
 		}
 	}
 	return nil

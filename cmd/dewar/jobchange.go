@@ -64,7 +64,7 @@ With --wait it goes on until all instances run, or, of a job that is no service,
 have ended.`,
 		Args: atLeast(1, "a FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			entries, err := a.jobsOf(args[0], args[1:], bind)
+			entries, err := a.boundJobsOf(c.Context(), args[0], args[1:], bind)
 			if err != nil {
 				return err
 			}
@@ -189,7 +189,7 @@ func (a *app) jobDiffCommand(f *schedulerFlags) *cobra.Command {
 		Long:  `Diff prints a line for each difference. Exit status: 0 if there is none, 1 if there are.`,
 		Args:  atLeast(1, "a FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			entries, err := a.jobsOf(args[0], args[1:], bind)
+			entries, err := a.boundJobsOf(c.Context(), args[0], args[1:], bind)
 			if err != nil {
 				return err
 			}

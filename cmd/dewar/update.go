@@ -36,7 +36,7 @@ With --wait it goes on until the update is over, or waits for a user. The exit s
 					args[i+1], only[j.pattern] = j.pattern, j.instances
 				}
 			}
-			entries, err := a.jobsOf(args[0], args[1:], bind)
+			entries, err := a.boundJobsOf(c.Context(), args[0], args[1:], bind)
 			if err != nil {
 				return err
 			}

@@ -10,6 +10,7 @@ import (
 // unrecorded is what this process knows about the task in addition to the records.
 type unrecorded struct {
 	run           bool  // it is to be started, or continued
+	pulling       bool  // its images are being pulled
 	ordered       bool  // the order was read successfully …
 	since         int64 // … at this boot time
 	grace, within time.Duration
@@ -32,12 +33,13 @@ func (s *Session) begin() {
 }
 
 func (e TaskRead) happen(s *Session) {
+	s.pulling = false
 	s.ordered, s.since, s.grace, s.within = true, s.now.Boot, min(e.Grace, longest), min(e.Within, longest)
 	s.passKill()
 }
 
 func (e TaskInvalid) happen(s *Session) {
-	s.unsupervised = true
+	s.pulling, s.unsupervised = false, true
 	s.say("the task cannot be run: %s", e.Why)
 	if e.Ours {
 		s.finish(mesos.TASK_LOST, mesos.REASON_CONTAINER_LAUNCH_FAILED, e.Why)
@@ -162,6 +164,7 @@ func (s *Session) lapsed() bool {
 
 // end ends the task when one of its time limits has passed.
 func (s *Session) end() {
+	s.endPull()
 	t := s.state.Task
 	if t == nil || s.state.Over.Wall != 0 || !s.ordered || s.leaving {
 		return
@@ -257,7 +260,7 @@ func (s *Session) taskTimes() []int64 {
 		times = append(times, s.state.Since.Boot+int64(launchPatience))
 	case s.state.Over.Wall != 0:
 		times = append(times, s.lastWord())
-	case !s.state.Begun:
+	case !s.state.Begun && !s.pulling:
 		times = append(times, s.since+int64(beginPatience))
 	case s.within > 0:
 		times = append(times, s.state.Task.At.Boot+int64(s.within))

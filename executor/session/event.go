@@ -44,6 +44,12 @@ type (
 		Ours bool   // the cause is not the task, which may run on another machine
 	}
 
+	// PullStarted: the task's images are being pulled. TaskRead, TaskInvalid or PullFailed follows.
+	PullStarted struct{ Within time.Duration }
+
+	// PullFailed: an image of the task cannot be had.
+	PullFailed struct{ Why string }
+
 	// EndRequested: a request on this machine to end everything.
 	EndRequested struct{}
 
@@ -77,8 +83,8 @@ type (
 	// Send sends an update. The result is reported as an Answered.
 	Send struct{ Status mesos.TaskStatus }
 
-	// Run starts the task, or continues it. The result is a TaskRead or TaskInvalid, and then the
-	// supervisor's reports.
+	// Run starts the task, or continues it. The result is a PullStarted, TaskRead or TaskInvalid, and
+	// then the supervisor's reports.
 	Run struct{ Task Task }
 
 	// End tells the task's supervisor to end the task.
@@ -87,7 +93,8 @@ type (
 		Grace time.Duration
 	}
 
-	// AbortLaunch cancels the task's supervisor, which has not begun the task in time.
+	// AbortLaunch cancels the pull of the task's images, or a supervisor that has not begun the task
+	// in time.
 	AbortLaunch struct{}
 
 	// Settle allows the task's supervisor to release the shim.

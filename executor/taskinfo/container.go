@@ -61,9 +61,9 @@ func equal(a, b *task.Isolation) bool {
 func refused(c *mesos.ContainerInfo) error {
 	switch {
 	case c.GetType() == mesos.ContainerInfo_DOCKER || c.Docker != nil:
-		return errors.New("it wants a Docker container, and Dewar runs no images: give it an executor of Mesos' own, or put the image's files on the machine and name them as rootfs of a task in data")
+		return errors.New("it wants a Docker container, and Dewar does not use Docker: give it an executor of Mesos' own, or name the image as image of a task in data")
 	case c.GetMesos().GetImage() != nil:
-		return errors.New("it wants an image, which agents provide to executors alone: put it into the executor's container, or name its files as rootfs of a task in data")
+		return errors.New("it wants an image, which agents provide to executors alone: put it into the executor's container, or name it as image of a task in data")
 	case c.TTYInfo != nil:
 		return errors.New("it wants a terminal, and tasks have none: take tty_info away")
 	}

@@ -25,7 +25,7 @@ func (r *reader) persistent() {
 			v.Disk = s.GetMount().GetRoot()
 		}
 		r.o.Volumes = append(r.o.Volumes, v)
-		if i := r.o.Launch.Task.Isolation; i != nil && i.RootFS != "" {
+		if i := r.o.Launch.Task.Isolation; r.o.OwnRoot() {
 			i.Volumes = append(i.Volumes, task.Volume{
 				Source: string(r.at.Dir) + "/" + name, Target: r.at.Dir.Sandbox() + "/" + name,
 				ReadOnly: res.Disk.Volume.GetMode() == mesos.RO,

@@ -102,6 +102,9 @@ func (r *reader) read() error {
 	if err != nil {
 		return err
 	}
+	if t := &r.o.Launch.Task; t.Isolation == nil && len(t.ImageNames()) > 0 {
+		t.Isolation = new(task.ImageIsolation())
+	}
 	r.persistent()
 	return r.validate()
 }
@@ -170,9 +173,6 @@ func (r *reader) validate() error {
 	if err := r.at.IsolationErr; err != nil && r.o.Launch.Task.Isolation.Walled() {
 		return fmt.Errorf("it wants an isolation that cannot be had here: %w", err)
 	}
-	if names := r.o.Launch.Task.ImageNames(); len(names) > 0 {
-		return fmt.Errorf(task.NoImages, names[0])
-	}
 	if err := r.o.Launch.Task.Validate().Err(); err != nil {
 		return err
 	}
@@ -182,4 +182,19 @@ func (r *reader) validate() error {
 	}
 	_, err = task.ReadLaunch(data)
 	return err
+}
+
+// UseImages completes an order with its images, which have been pulled. The launch keeps its user,
+// to whom sandbox and volumes belong.
+func (o *Order) UseImages(images map[string]task.Image) error {
+	l := &o.Launch
+	l.Images = images
+	l.Task.UseImages(images)
+	return cmp.Or(l.Task.CheckCommands(), l.Task.Validate().Err())
+}
+
+// OwnRoot reports whether processes of the task see other files than the machine's.
+func (o *Order) OwnRoot() bool {
+	t := &o.Launch.Task
+	return t.Isolation != nil && (t.Isolation.RootFS != "" || len(t.ImageNames()) > 0)
 }

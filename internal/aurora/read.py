@@ -199,7 +199,7 @@ class Writer:
 
 
 class Images(Value):
-    """The docker of {{docker.image[name][tag]}}. The tag is resolved when the image is pulled."""
+    """The docker of {{docker.image[name][tag]}}. The tag is resolved when the job is created or updated."""
 
     def find(self, name):
         return '%s:%s' % (name[1][1:], name[2][1:]) if len(name) == 3 and name[0] == '.image' else None

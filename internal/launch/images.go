@@ -1,8 +1,6 @@
 package launch
 
 import (
-	"fmt"
-
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -27,10 +25,5 @@ func UseImages(l *task.Launch, o Order, pull func(name string) (task.Image, erro
 		l.Images[name] = i
 	}
 	l.Task.UseImages(l.Images)
-	for _, p := range l.Task.Processes {
-		if p.Cmdline == "" && len(p.Argv) == 0 {
-			return fmt.Errorf("process %s has no command, and neither has its image %s: give it cmdline or argv", task.Quote(p.Name), l.Task.ImageOf(p))
-		}
-	}
-	return nil
+	return l.Task.CheckCommands()
 }

@@ -17,17 +17,18 @@ import (
 // Program is the name of the program that sets up isolation.
 const Program = "dewar-container"
 
-// packaged is where packages install the program, outside of PATH.
-const packaged = "/usr/libexec/dewar/" + Program
-
 // Find returns the path of Program for the supervisor at the given path: beside it, with links
 // resolved, or where packages install it. It does not report that the program is missing; Available
 // does.
-func Find(supervisor string) string {
+func Find(supervisor string) string { return FindBeside(supervisor, Program) }
+
+// FindBeside is Find for any program of ours that packages install outside of PATH.
+func FindBeside(supervisor, program string) string {
+	packaged := "/usr/libexec/dewar/" + program
 	if real, err := filepath.EvalSymlinks(supervisor); err == nil {
 		supervisor = real
 	}
-	beside := filepath.Join(filepath.Dir(supervisor), Program)
+	beside := filepath.Join(filepath.Dir(supervisor), program)
 	if _, err := os.Stat(beside); errors.Is(err, os.ErrNotExist) {
 		if _, err := os.Stat(packaged); err == nil {
 			return packaged

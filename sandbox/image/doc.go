@@ -1,6 +1,6 @@
 // Package image keeps images: what dewar-image has pulled and unpacked, for all tasks of the machine.
 // Its input are layers, as tars, and descriptions of images; its output is a file tree for a run. It
-// does not know registries, archives or tasks.
+// does not know registries or archives.
 //
 //	/var/lib/dewar/images          only root may enter: there are set-user-id programs in it
 //	  names                        JSON: the id of the image that each name means
@@ -22,5 +22,5 @@
 //	layers/<chain>.part    held to unpack the layer; others wait, and find it there
 //	owned/…/<chain>.part   the same for a copy
 //	images/                held to change names
-//	images/<id>.json       shared by each run of the image; exclusive to remove it
+//	images/<id>.json       shared by each run of the image, and its supervisor; exclusive to remove it
 package image

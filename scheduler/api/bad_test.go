@@ -40,6 +40,7 @@ func TestBadInput(t *testing.T) {
 		{"POST", "/v1/jobs", change(`"cpu": 1`, `"cpu": -1`), 400, "cpu"},
 		{"POST", "/v1/jobs", change(`"cpu": 1, `, ""), 400, "has no cpu or no ram"},
 		{"POST", "/v1/jobs", change(`serve`, strings.Repeat("x", 20_000)), 413, "20000 bytes"},
+		{"POST", "/v1/jobs", change(`"processes"`, `"image": "web:1", "processes"`), 400, "the image web:1 has no digest"},
 		{"POST", "/v1/jobs", aJob("web", 1), 409, "www/prod/web"},
 		{"POST", webPath + "/scale", "", 400, "empty"},
 		{"POST", webPath + "/scale", "{}", 400, "instances of www/prod/web is 0"},

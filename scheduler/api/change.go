@@ -83,6 +83,9 @@ func (c *call) one(key core.Key) (*file.Entry, error) {
 	if wrong := e.Job.Placeable(); len(wrong) > 0 {
 		return nil, refusal(http.StatusBadRequest, "jobs[0]."+wrong[0].Path.String(), "%s", wrong[0].Sentence)
 	}
+	if names := e.Job.Task.UnboundImages(); len(names) > 0 {
+		return nil, refusal(http.StatusBadRequest, "jobs[0].task.image", "the image %s has no digest, so instances could run different ones: write %[1]s@sha256:…, or use dewar job, which looks it up", names[0])
+	}
 	return e, c.instances("jobs[0].instances", core.KeyOf(e.Job), e.Job.Instances)
 }
 

@@ -184,6 +184,7 @@ func (c *Cluster) cluster() minimesos.Config {
 	config.Agent.Token = c.secret
 	config.Agent.RetryMin = time.Second
 	config.Agent.RecoveryTimeout = 10 * time.Second // if this process is killed, the executors end by themselves after this time
+	config.Agent.Environment = imageSettings()
 	config.Each = func(i int, its *agent.Config) {
 		from := c.ports() + uint64(i*ports)
 		its.Hostname = c.agents[i].Host
@@ -241,4 +242,16 @@ func (c *Cluster) Close() error {
 		errs = append(errs, c.lock.Close())
 	}
 	return errors.Join(errs...)
+}
+
+// imageSettings returns the variables by which executors find the same images and logins as the
+// user's own commands.
+func imageSettings() map[string]string {
+	env := map[string]string{}
+	for _, name := range []string{"DEWAR_IMAGES", "DOCKER_CONFIG", "HOME", "XDG_DATA_HOME", "XDG_STATE_HOME"} {
+		if value := os.Getenv(name); value != "" {
+			env[name] = value
+		}
+	}
+	return env
 }

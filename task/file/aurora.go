@@ -153,41 +153,6 @@ func inBytes(in *node, names ...string) {
 	}
 }
 
-// container translates the volumes of a Mesos container. There are no images.
-func (t *translation) container(j, body *node) {
-	m := j.take("container")
-	if m == nil {
-		return
-	}
-	for _, name := range []string{"docker", "image"} {
-		if image := m.value.field(name); image != nil {
-			t.errs = append(t.errs, errorAt(image.at, "jobs cannot have images: unpack this one on the agents, and write isolation: {rootfs: DIRECTORY} in the task of a YAML file"))
-			return
-		}
-	}
-	volumes := &node{kind: list, at: m.at}
-	for _, v := range m.value.each("volumes") {
-		volume := &node{kind: object, at: v.at}
-		for _, f := range v.fields {
-			switch {
-			case f.key == "host_path":
-				f.key = "source"
-			case f.key == "container_path":
-				f.key = "target"
-			case f.key == "mode" && f.value.text == "RO":
-				f.key, f.value = "read_only", &node{kind: scalar, at: f.at, text: "true"}
-			default:
-				continue
-			}
-			volume.fields = append(volume.fields, f)
-		}
-		volumes.items = append(volumes.items, volume)
-	}
-	if len(volumes.items) > 0 {
-		body.add("isolation", single(m.at, "volumes", volumes))
-	}
-}
-
 // health does what Aurora does with the port health: a job in which it is given to a process
 // is checked and called there unless it says otherwise, and in others checks and calls of it
 // are skipped.

@@ -128,6 +128,7 @@ func (j *job) settle(d *decoder, n *node) {
 	} else if j.announce != nil {
 		j.Task.Announce = j.announce
 	}
+	j.settleContainer(d, n)
 	j.settleCron(d, n)
 	if j.Instances == everywhere {
 		j.Instances, j.Everywhere = 1, true

@@ -20,6 +20,7 @@ type job struct {
 	check     *task.Check
 	lifecycle *task.Lifecycle
 	announce  *task.Announce
+	container container
 
 	production bool
 }
@@ -59,9 +60,9 @@ var jobs = structure[job]{
 		field("health_check_config", optional(healthCheckConfig), func(j *job) **task.Check { return &j.check }, "The check of each copy's task, in Aurora's words."),
 		field("lifecycle", optional(lifecycles.kind()), func(j *job) **task.Lifecycle { return &j.lifecycle }, "The calls that each copy's task gets before its processes get signals."),
 		field("announce", optional(announcements.kind()), func(j *job) **task.Announce { return &j.announce }, "Each copy's task is found in ZooKeeper."),
+		field("container", containers.kind(), func(j *job) *container { return &j.container }, "The image and the volumes of each copy's task, in Aurora's words."),
 	}, slices.Concat(cronFields, tierFields)...),
-	later: []string{"container", "enable_hooks", "executor_config",
-		"metadata", "task_links"},
+	later: []string{"enable_hooks", "executor_config", "metadata", "task_links"},
 }
 
 var partitionPolicies = structure[task.PartitionPolicy]{
@@ -131,7 +132,7 @@ var processes = structure[process]{
 		field("after", listOf(edges.kind()), func(p *process) *[]task.Edge { return &p.After }, "What must have happened before it starts."),
 		field("max_runtime", positive(duration), func(p *process) *task.Duration { return &p.MaxRuntime }, "A run that lasts longer is stopped, and has failed. Default: no limit."),
 		field("ready_timeout", positive(duration), func(p *process) *task.Duration { return &p.ReadyTimeout }, "A run that others wait for to be ready fails if it is not by then."),
-		field("stop_signal", signal, func(p *process) *task.Signal { return &p.StopSignal }, "The signal that asks it to end."),
+		field("stop_signal", stopSignal, func(p *process) *task.Signal { return &p.StopSignal }, "The signal that asks it to end. image, the default with an image: the one that the image names, else TERM."),
 		field("stop_to", choice(task.StopTos), func(p *process) *task.StopTo { return &p.StopTo }, "Which processes get stop_signal: all of the run (group), or only the one that was started (main)."),
 		field("stop_timeout", duration, func(p *process) *task.Duration { return &p.StopTimeout }, "It is killed so long after stop_signal."),
 		field("leave", boolean, func(p *process) *bool { return &p.Leave }, "Daemons that a run leaves behind may outlive it, but never the task."),

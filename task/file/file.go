@@ -140,6 +140,7 @@ func (f *File) read(d *decoder) (*Contents, error) {
 	c := &Contents{}
 	variables := make(map[string]bool)
 	for i, e := range entries {
+		e.leaveSignalsToImages(f.top)
 		isWanted, l := slices.Contains(wanted, i), d.listen(f.top.follow(e.path))
 		l.addTo(variables, &e.Task)
 		if isWanted {

@@ -39,14 +39,19 @@ const (
 	always    restart = "always"
 )
 
-var restarts = kind[restart]{
-	decode: parsed("a word", nil, func(text string) (restart, error) {
-		if err := task.CheckChoice(restart(text), []restart{never, onFailure, always}); err != nil {
-			return "", fmt.Errorf("it %w", err)
-		}
-		return restart(text), nil
-	}).decode,
-	schema: choice([]restart{never, onFailure, always}).schema,
+var restarts = checkedChoice(never, onFailure, always)
+
+// checkedChoice is a choice that task.Validate never sees.
+func checkedChoice[T ~string](of ...T) kind[T] {
+	return kind[T]{
+		decode: parsed("a word", nil, func(text string) (T, error) {
+			if err := task.CheckChoice(T(text), of); err != nil {
+				return "", fmt.Errorf("it %w", err)
+			}
+			return T(text), nil
+		}).decode,
+		schema: choice(of).schema,
+	}
 }
 
 const (

@@ -62,7 +62,8 @@ type example struct{ text, file string }
 var sections = []string{"file", "task", "process", "constraint", "edge", "backoff", "logger", "rotation", "resources", "io", "limit", "limit-in-bytes",
 	"check", "http-check", "tls", "tcp-check", "grpc-check", "file-check", "notify-check", "lifecycle", "http-lifecycle", "pre-stop", "call",
 	"isolation", "volume", "announcement", "notification", "job", "partition-policy", "update-config", "update-strategy", "service-level-policy",
-	"health-check-config", "health-checker", "http-health-checker", "shell-health-checker"}
+	"health-check-config", "health-checker", "http-health-checker", "shell-health-checker",
+	"container", "docker-container", "mesos-container", "docker-image", "mesos-volume"}
 
 const beginning = `# Every field of a task file
 

@@ -224,7 +224,7 @@ func sameTree(a, b *node) string {
 var otherWays = map[string][]string{
 	"task":           {"health_check_config"},
 	"process":        {"check", "restart", "env_file"},
-	"job":            {"health_check_config", "lifecycle", "announce", "production"},
+	"job":            {"health_check_config", "lifecycle", "announce", "production", "container"},
 	"http-lifecycle": {"graceful_shutdown_wait_secs", "shutdown_wait_secs"},
 }
 

@@ -31,6 +31,8 @@ func (n *node) written(path task.Path) task.Path {
 			spelling, i = task.Path{"check"}, i+1
 		case job != nil && (name == "check" || name == "lifecycle" || name == "announce") && len(job.spelled(name)) > 0:
 			n, out, spelling = job, out[:len(out)-1], job.spelled(name)
+		case job != nil && (name == "image" || name == "isolation") && job.field("container") != nil:
+			return append(out[:len(out)-1], "container")
 		case len(n.spelled(name)) > 0:
 			spelling = n.spelled(name)
 		}
