@@ -46,13 +46,13 @@ func (s *source) download(ctx context.Context, l v1.Layer, path string, p *progr
 		if err != nil {
 			return err
 		}
-		err = s.fetch(ctx, digest, f, before, p)
+		err = s.fetch(ctx, digest, part{f, before, size}, p)
 		if err == nil {
 			return nil
 		}
 		after, seekErr := f.Seek(0, io.SeekEnd)
 		switch {
-		case seekErr != nil || ctx.Err() != nil:
+		case seekErr != nil || ctx.Err() != nil || diskFull(err):
 			return errors.Join(err, seekErr)
 		case after >= size && !anew: // all is there and it is wrong, perhaps because of its beginning
 			anew = true
@@ -78,8 +78,8 @@ func (s *source) download(ctx context.Context, l v1.Layer, path string, p *progr
 
 // fetch appends the rest of a layer to its first bytes. The library compares the digest of the whole,
 // so it reads those, too.
-func (s *source) fetch(ctx context.Context, digest v1.Hash, f *os.File, have int64, p *progress) error {
-	l, err := s.registry.Layer(context.WithValue(ctx, resumed{}, part{f, have}), s.repo.Digest(digest.String()))
+func (s *source) fetch(ctx context.Context, digest v1.Hash, there part, p *progress) error {
+	l, err := s.registry.Layer(context.WithValue(ctx, resumed{}, there), s.repo.Digest(digest.String()))
 	if err != nil {
 		return err
 	}
@@ -87,8 +87,8 @@ func (s *source) fetch(ctx context.Context, digest v1.Hash, f *os.File, have int
 	if err != nil {
 		return err
 	}
-	if _, err = io.CopyN(io.Discard, in, have); err == nil {
-		_, err = io.Copy(io.MultiWriter(f, p), in)
+	if _, err = io.CopyN(io.Discard, in, there.have); err == nil {
+		_, err = io.Copy(io.MultiWriter(there.f, p), in)
 	}
 	return errors.Join(err, in.Close())
 }
@@ -97,8 +97,8 @@ type resumed struct{}
 
 // part is the beginning of a layer that is there.
 type part struct {
-	f    *os.File
-	have int64
+	f          *os.File
+	have, size int64
 }
 
 // resuming is a transport that asks registries for the rest of a layer only, and answers with all of
@@ -107,23 +107,24 @@ type resuming struct{ next http.RoundTripper }
 
 func (r *resuming) RoundTrip(q *http.Request) (*http.Response, error) {
 	p, ok := q.Context().Value(resumed{}).(part)
+	p.have = min(p.have, p.size-1) // a range cannot be empty
 	// Registries redirect to other servers for the layers themselves.
-	if !ok || p.have == 0 || q.Method != http.MethodGet || !strings.Contains(q.URL.Path, "/blobs/") && q.Response == nil {
+	if !ok || p.have <= 0 || q.Method != http.MethodGet || !strings.Contains(q.URL.Path, "/blobs/") && q.Response == nil {
 		return r.next.RoundTrip(q)
 	}
-	q = q.Clone(q.Context())
-	q.Header.Set("Range", fmt.Sprintf("bytes=%d-", p.have))
-	a, err := r.next.RoundTrip(q)
+	rest := q.Clone(q.Context())
+	rest.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", p.have, p.size-1)) // not all registries take an open end
+	a, err := r.next.RoundTrip(rest)
 	if err != nil {
 		return nil, err
 	}
 	switch {
 	case a.StatusCode == http.StatusPartialContent && strings.HasPrefix(a.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", p.have)):
-	case a.StatusCode == http.StatusRequestedRangeNotSatisfiable: // nothing is missing
+	case a.StatusCode == http.StatusRequestedRangeNotSatisfiable: // it has no ranges
 		if err := a.Body.Close(); err != nil {
 			return nil, err
 		}
-		a.Body, a.ContentLength = http.NoBody, 0
+		return r.next.RoundTrip(q)
 	default:
 		return a, nil
 	}
@@ -132,10 +133,7 @@ func (r *resuming) RoundTrip(q *http.Request) (*http.Response, error) {
 	if a.ContentLength >= 0 {
 		a.ContentLength += p.have
 	}
-	a.Body = struct {
-		io.Reader
-		io.Closer
-	}{io.MultiReader(io.NewSectionReader(p.f, 0, p.have), a.Body), a.Body}
+	a.Body = readCloser{io.MultiReader(io.NewSectionReader(p.f, 0, p.have), a.Body), a.Body}
 	return a, nil
 }
 

@@ -10,8 +10,8 @@
 //	dewar-image --version
 //
 // NAME is that of an image in a registry, as for Docker, or the absolute path of an archive (docker
-// save, or an OCI layout in a tar) or of a directory with an OCI layout. Logins are those of Docker:
-// config.json in $DOCKER_CONFIG or ~/.docker, with the helpers that it names.
+// save, or an OCI layout in a tar) or of a directory with an OCI layout or a root file system.
+// Logins are those of Docker: config.json in $DOCKER_CONFIG or ~/.docker, with the helpers that it names.
 //
 // stderr has the progress and, at the end, what went wrong. Interrupted at any time, even by KILL, it
 // leaves complete layers, which are not fetched again, and the beginnings of others, with which the

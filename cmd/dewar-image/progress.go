@@ -4,6 +4,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"sync/atomic"
 	"time"
@@ -11,7 +12,8 @@ import (
 	"golang.org/x/term"
 )
 
-// progress counts the bytes that were fetched. On a terminal it shows them.
+// progress counts the bytes that were fetched. It shows them in one line on a terminal, and elsewhere in a
+// new line now and then.
 type progress struct {
 	name       string
 	done, size atomic.Int64
@@ -20,7 +22,11 @@ type progress struct {
 
 func newProgress(name string) *progress {
 	p := &progress{name: name, stop: make(chan struct{}), over: make(chan struct{})}
-	go p.show()
+	if term.IsTerminal(int(os.Stderr.Fd())) {
+		go p.show(os.Stderr, true, 200*time.Millisecond)
+	} else {
+		go p.show(os.Stderr, false, 10*time.Second)
+	}
 	return p
 }
 
@@ -32,30 +38,33 @@ func (p *progress) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func (p *progress) show() {
+func (p *progress) show(to io.Writer, terminal bool, every time.Duration) {
 	defer close(p.over)
-	if !term.IsTerminal(int(os.Stderr.Fd())) {
-		<-p.stop
-		return
+	erase, end := "", "\n"
+	if terminal {
+		erase, end = "\r\x1b[K", ""
 	}
-	tick := time.NewTicker(200 * time.Millisecond)
+	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
 		select {
 		case <-p.stop:
-			fmt.Fprint(os.Stderr, "\r\x1b[K")
+			fmt.Fprint(to, erase)
 			return
 		case <-tick.C:
-			done, size := p.done.Load(), p.size.Load()
-			switch {
-			case size == 0:
-			case done < size:
-				fmt.Fprintf(os.Stderr, "\r\x1b[K%s: fetched %.1f of %.1f MB", p.name, float64(done)/1e6, float64(size)/1e6)
-			default:
-				fmt.Fprintf(os.Stderr, "\r\x1b[K%s: unpacking", p.name)
-			}
+			fmt.Fprint(to, erase+p.name+": "+p.state()+end)
 		}
 	}
+}
+
+func (p *progress) state() string {
+	switch done, size := p.done.Load(), p.size.Load(); {
+	case size == 0:
+		return "pulling"
+	case done < size:
+		return fmt.Sprintf("fetched %.1f of %.1f MB", float64(done)/1e6, float64(size)/1e6)
+	}
+	return "unpacking"
 }
 
 // Close removes the line on the terminal.

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"syscall"
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -28,12 +29,14 @@ func pull(ctx context.Context, store image.Store, from string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, to.Close()) }()
-	src, err := open(ctx, from, to)
+	src, err := open(ctx, from)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, src.Close()) }()
 	config, err := src.ConfigFile()
+	if err == nil {
+		err = checkPlatform(config)
+	}
 	if err != nil {
 		return err
 	}
@@ -123,7 +126,17 @@ func (s *source) unpack(ctx context.Context, to *image.Pull, layers []v1.Layer, 
 			return err
 		})
 	}
-	return g.Wait()
+	err := g.Wait()
+	if diskFull(err) { // running tasks need the room more than the next pull needs a beginning
+		for _, l := range next {
+			err = errors.Join(err, l.Discard())
+		}
+	}
+	return err
+}
+
+func diskFull(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
 // userOf finds the numbers of the image's user, "uid:gid", in the image. No user is "".

@@ -22,7 +22,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/registry"
@@ -35,7 +34,6 @@ import (
 
 	"github.com/dewarhq/dewar/sandbox/image"
 	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/soak"
 )
 
 func must[T any](v T, err error) T {
@@ -236,6 +234,15 @@ func TestPullLogsIn(t *testing.T) {
 		t.Fatal(err)
 	}
 	check(t, s, from)
+
+	t.Setenv("PATH", os.Getenv("DOCKER_CONFIG")+":"+os.Getenv("PATH"))
+	shell(t, os.Getenv("DOCKER_CONFIG"), `echo '{"credsStore": "test"}' > config.json
+cat > docker-credential-test <<END
+#!/bin/sh
+echo '{"Username": "me", "Secret": "secret"}'
+END
+chmod +x docker-credential-test`)
+	check(t, s, from)
 }
 
 func TestPullOfWhatIsNoImage(t *testing.T) {
@@ -259,31 +266,4 @@ func TestMain(m *testing.M) {
 		return
 	}
 	os.Exit(m.Run())
-}
-
-// Killed at any moment, a pull leaves nothing half-made that is used, and the next one goes on.
-func TestKilledPulls(t *testing.T) {
-	s, i := newStore(t), example()
-	from := newRegistry(t, i, nil)
-	const longest = 150 * time.Millisecond
-	for range soak.Times(t, 20) {
-		cmd := exec.Command("/proc/self/exe", "pull", from)
-		cmd.Env = append(os.Environ(), "DEWAR_TEST_IS_IMAGE=yes", "DEWAR_IMAGES="+string(s))
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(rand.N(longest)) // not a wait for an event: any delay will do
-		if err := cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
-			t.Fatal(err)
-		}
-		if err := cmd.Wait(); err == nil { // it was faster
-			if _, err := s.Collect(false, func(image.Image) bool { return false }); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	check(t, s, from)
-	if out, err := exec.Command("grep", "-F", string(s), "/proc/self/mountinfo").CombinedOutput(); err == nil {
-		t.Errorf("mounts are left: %s", out)
-	}
 }

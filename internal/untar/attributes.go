@@ -40,8 +40,8 @@ func attributes(f *os.File, h *tar.Header) error {
 
 // copySparse copies size bytes to a new file and leaves holes for blocks of zeros: a
 // tar of a few kilobytes can contain a file with terabytes of zeros.
-func copySparse(to *os.File, from io.Reader, size int64) error {
-	var zeros, block [64 << 10]byte
+func (u *unpacker) copySparse(to *os.File, from io.Reader, size int64) error {
+	zeros, block := &u.zeros, &u.block
 	hole := false
 	for at := int64(0); at < size; {
 		b := block[:min(size-at, int64(len(block)))]

@@ -28,6 +28,8 @@ type unpacker struct {
 	parent *os.File        // the directory of the last entry, which the next is often in, too
 	name   string          // its name in the tar
 	made   map[string]bool // paths that this layer has created, which its whiteouts do not remove; nil: the tar is no layer
+
+	zeros, block [64 << 10]byte // for copySparse
 }
 
 func run(in io.Reader, dir string, made map[string]bool) error {
@@ -74,9 +76,9 @@ func (u *unpacker) entry(h *tar.Header, data io.Reader) error {
 		return u.whiteout(path.Dir(h.Name), base)
 	}
 	switch h.Typeflag {
-	case tar.TypeXGlobalHeader, tar.TypeChar, tar.TypeBlock, tar.TypeFifo:
+	case tar.TypeXGlobalHeader, tar.TypeChar, tar.TypeBlock:
 		return nil
-	case tar.TypeDir, tar.TypeReg, tar.TypeGNUSparse, tar.TypeSymlink, tar.TypeLink:
+	case tar.TypeDir, tar.TypeReg, tar.TypeGNUSparse, tar.TypeSymlink, tar.TypeLink, tar.TypeFifo:
 	default:
 		return fmt.Errorf("it is of type %q, which is not known", h.Typeflag)
 	}
@@ -116,6 +118,8 @@ func (u *unpacker) create(at int, base string, h *tar.Header, data io.Reader) er
 			return err
 		}
 		return unix.UtimesNanoAt(at, base, times(h), unix.AT_SYMLINK_NOFOLLOW)
+	case tar.TypeFifo:
+		return pipe(at, base, h)
 	case tar.TypeLink:
 		return u.link(at, base, h.Linkname)
 	}
@@ -124,7 +128,7 @@ func (u *unpacker) create(at int, base string, h *tar.Header, data io.Reader) er
 		return err
 	}
 	f := os.NewFile(uintptr(fd), h.Name)
-	err = copySparse(f, data, h.Size)
+	err = u.copySparse(f, data, h.Size)
 	if err == nil {
 		err = attributes(f, h)
 	}
@@ -144,6 +148,17 @@ func directory(at int, base string, h *tar.Header) error {
 		return err
 	}
 	f := os.NewFile(uintptr(fd), h.Name)
+	return errors.Join(attributes(f, h), f.Close())
+}
+
+func pipe(at int, base string, h *tar.Header) error {
+	if err := unix.Mkfifoat(at, base, 0o600); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(within(at, base), os.O_RDWR|unix.O_NOFOLLOW, 0)
+	if err != nil {
+		return err
+	}
 	return errors.Join(attributes(f, h), f.Close())
 }
 

@@ -6,6 +6,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"testing"
@@ -17,11 +18,12 @@ import (
 
 // A small tar with terabytes of zeros does not fill the disk.
 func TestUnpackKeepsHoles(t *testing.T) {
+	needs.Time(t)
 	needs.Root(t)
-	const size = 256 << 20
+	const size = 4 << 30 // more than 32 bits
 	for _, format := range []string{"gnu", "posix"} {
 		dir := t.TempDir()
-		script := "cd $0 && truncate -s 256M holes && printf end >> holes && tar -S --format=$1 -cf tar holes && test $(stat -c %s tar) -lt 100000"
+		script := "cd $0 && truncate -s 4G holes && printf end >> holes && tar -S --format=$1 -cf tar holes && test $(stat -c %s tar) -lt 100000"
 		if said, err := exec.Command("sh", "-c", script, dir, format).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, said)
 		}
@@ -150,6 +152,8 @@ func TestLayer(t *testing.T) {
 		"an opaque directory, first":            {[]tar.Header{file("a/.wh..wh..opq", ""), file("a/new", "")}, "./a ./a/new ./d ./d/e ./f ./link"},
 		"an opaque directory, last":             {[]tar.Header{file("a/b/new", ""), file("a/.wh..wh..opq", "")}, "./a ./a/b ./a/b/new ./d ./d/e ./f ./link"},
 		"a whiteout leaves its own layer alone": {[]tar.Header{file("a/b/new", ""), file(".wh.a", "")}, "./a ./a/b ./a/b/new ./d ./d/e ./f ./link"},
+		"a link in an opaque directory":         {[]tar.Header{{Name: "a/l", Linkname: "/d", Typeflag: tar.TypeSymlink}, file("a/.wh..wh..opq", "")}, "./a ./a/l ./d ./d/e ./f ./link"},
+		"a directory becomes a pipe":            {[]tar.Header{{Name: "a", Typeflag: tar.TypeFifo}}, "./a ./d ./d/e ./f ./link"},
 		"a directory becomes a file":            {[]tar.Header{file("a", "")}, "./a ./d ./d/e ./f ./link"},
 		"a file becomes a directory":            {[]tar.Header{dir("f"), file("f/g", "")}, "./a ./a/b ./a/b/old ./a/c ./d ./d/e ./f ./f/g ./link"},
 		"through a link of a layer below":       {[]tar.Header{file("link/new", "")}, "./a ./a/b ./a/b/old ./a/c ./d ./d/e ./d/new ./f ./link"},
@@ -186,5 +190,29 @@ func TestAttributes(t *testing.T) {
 		if got := string(value[:max(n, 0)]); got != want {
 			t.Errorf("%s is %q, %v, want %q", name, got, err, want)
 		}
+	}
+}
+
+// A file beyond 4 GB that the tar has in full, as in the layers that Docker makes.
+func TestLargeFile(t *testing.T) {
+	needs.Root(t)
+	needs.Time(t)
+	const size = 4 << 30
+	var head bytes.Buffer
+	zeros, err := os.Open("/dev/zero")
+	if err := errors.Join(err, tar.NewWriter(&head).WriteHeader(&tar.Header{Name: "large", Size: size + 512})); err != nil {
+		t.Fatal(err)
+	}
+	defer zeros.Close()
+	end := bytes.Repeat([]byte("x"), 512)
+	in := ReadAhead(io.MultiReader(&head, io.LimitReader(zeros, size), bytes.NewReader(end), tarOf(t, file("next", "1"))))
+	defer in.Close()
+	top := t.TempDir()
+	if err := Layer(in, top); err != nil {
+		t.Fatal(err)
+	}
+	tail, err := exec.Command("tail", "-c512", top+"/large").Output()
+	if got := see(t, top, "%f:%s"); got != "large:4294967808 next:1" || !bytes.Equal(tail, end) {
+		t.Errorf("there is %s, which ends with %q, %v", got, tail, err)
 	}
 }

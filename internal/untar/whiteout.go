@@ -45,6 +45,10 @@ func (u *unpacker) whiteout(dir, base string) error {
 // hide removes what the layers below have at a path.
 func (u *unpacker) hide(at *os.File, dir, name string) error {
 	if u.made[path.Join(dir, name)] {
+		// What a link of this layer leads to is not hidden.
+		if info, err := os.Lstat(within(int(at.Fd()), name)); err == nil && !info.IsDir() {
+			return nil
+		}
 		return u.hideBelow(path.Join(dir, name))
 	}
 	u.forget()

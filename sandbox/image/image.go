@@ -145,6 +145,9 @@ func (s Store) Put(i Image) (Image, error) {
 		return Image{}, err
 	}
 	defer lock.Close()
+	if err := s.removeTemporary(); err != nil {
+		return Image{}, err
+	}
 	i.path = filepath.Join(s.images(), strings.TrimPrefix(i.ID, "sha256:")+".json")
 	if _, err := read(i.path); err != nil { // otherwise it is the same, and runs may have locked the file
 		if err := writeJSON(i.path, i); err != nil {
@@ -159,6 +162,20 @@ func (s Store) Put(i Image) (Image, error) {
 		names[name] = i.ID
 	}
 	return i, writeJSON(s.namesFile(), names)
+}
+
+// removeTemporary removes what a program has left that was killed in writeJSON. The caller holds the
+// lock of the images, as each writer does.
+func (s Store) removeTemporary() error {
+	var errs []error
+	for _, pattern := range []string{"names.new.*", "images/*.json.new.*"} {
+		found, err := fs.Glob(os.DirFS(string(s)), pattern)
+		errs = append(errs, err)
+		for _, name := range found {
+			errs = append(errs, os.Remove(filepath.Join(string(s), name)))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 func (s Store) namesFile() string { return filepath.Join(string(s), "names") }

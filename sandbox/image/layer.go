@@ -47,9 +47,6 @@ func (s Store) Pull() (*Pull, error) {
 // Close lets go of the layers.
 func (p *Pull) Close() error { return p.lock.Close() }
 
-// Scratch makes a directory for the caller to remove; if it dies, Collect does.
-func (p *Pull) Scratch() (string, error) { return os.MkdirTemp(p.store.layers(), "scratch*"+partEnd) }
-
 // Layers returns the directories of all layers so far, the topmost first.
 func (p *Pull) Layers() []string { return p.stack }
 
@@ -98,6 +95,14 @@ func (l *Layer) Close() error {
 	err := l.part.Close()
 	l.part = nil
 	return err
+}
+
+// Discard is Close, and also removes what was downloaded.
+func (l *Layer) Discard() error {
+	if l.part == nil {
+		return nil
+	}
+	return errors.Join(os.RemoveAll(l.partDir()), l.Close())
 }
 
 func (l *Layer) partDir() string   { return filepath.Join(l.pull.store.layers(), l.name+partEnd) }
@@ -154,7 +159,7 @@ func (l *Layer) unpack(open func() (io.ReadCloser, error)) error {
 	}
 	err = l.check(in, fmt.Sprintf("/proc/self/fd/%d", at.Fd()))
 	if err := errors.Join(err, in.Close(), at.Close()); err != nil {
-		return fmt.Errorf("unpack the layer %s: %w", l.content, err)
+		return errors.Join(fmt.Errorf("unpack the layer %s: %w", l.content, err), os.RemoveAll(files))
 	}
 	// After a crash of the machine, what has the name of a layer has to be all of it.
 	if err := unix.Syncfs(int(l.part.Fd())); err != nil {
@@ -187,7 +192,9 @@ func (l *Layer) view(files, work string) (at *os.File, whole bool, err error) {
 // check unpacks a tar and compares its digest, which includes what follows the tar's end.
 func (l *Layer) check(in io.Reader, to string) error {
 	sum := sha256.New()
-	all := io.TeeReader(in, sum)
+	ahead := untar.ReadAhead(in)
+	defer ahead.Close()
+	all := io.TeeReader(ahead, sum)
 	if err := untar.Layer(all, to); err != nil {
 		return err
 	}
