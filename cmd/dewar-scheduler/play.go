@@ -66,6 +66,7 @@ func (p *play) cluster(ctx context.Context) (err error) {
 	if c.URL() != "http://"+address() {
 		p.say("to use it from another shell: export DEWAR_SCHEDULER="+c.URL(), true)
 	}
+	p.say("in a browser: "+c.URL()+"; with logs and changes: dewar open --cluster", false)
 	p.agents(c.Agents())
 	p.shows(c)
 

@@ -45,13 +45,16 @@ func (t target) action(name, reason string, size int) (a action, fits bool) {
 		if t.instances == nil {
 			does += " They go one at a time: the next when the last one runs again."
 		}
-		return action{"Restart", does, true, "/restart", v1.Restart{Instances: t.instances, Reason: reason}}, j.Cron == nil
+		return action{"Restart", does, true, "/restart", v1.Restart{Instances: t.instances, Reason: reason}}, j.Cron == nil && j.Update == nil
 	case "kill":
-		does := "This ends " + whom + " at once. Nothing runs in its place until you restart it."
+		does := "This ends " + whom + " at once. Nothing is started again until you restart it."
 		if j.Cron != nil {
 			does = "This ends " + whom + " at once. If the whole job is killed, it is not due again until you resume its schedule."
 		}
-		return action{"Kill", does, true, "/kill", v1.Kill{Instances: t.instances, Reason: reason}}, true
+		if j.Update != nil {
+			does += " The update is aborted."
+		}
+		return action{"Kill", does, true, "/kill", v1.Kill{Instances: t.instances, Reason: reason}}, j.Update == nil || t.instances == nil
 	case "scale":
 		does := "The job has " + count(j.Size, "instance") + ". With fewer, those with the highest numbers are ended; the others run on."
 		return action{"Scale", does, false, "/scale", v1.Scale{Instances: size}}, j.Update == nil && j.Cron == nil && !j.Configs[j.Revision].Job.Everywhere

@@ -51,7 +51,7 @@ func (v *visit) change() {
 		}
 		code = http.StatusConflict
 	}
-	v.write(code, "change.html", p.Label+": "+p.Target.Text, p, top, p.Target)
+	v.write(code, "change.html", p.Label+": "+p.Target.Text, p, p.Target)
 }
 
 // target returns what the request is about.

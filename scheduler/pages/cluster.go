@@ -37,7 +37,7 @@ type machine struct {
 	Buttons           []web.Link
 	attributes        map[string][]string
 	taken, free       place.Room
-	offered           bool // free is known
+	offered, lost     time.Time // when it has last made an offer, and lost a task
 	concern           concern
 	drain             *core.Drain
 }
@@ -53,12 +53,19 @@ func (v *visit) cluster() {
 	all := machines{}
 	if v.Free != nil {
 		for _, f := range v.Free() {
-			m := all.of(f.Agent.Host)
-			m.free, m.offered, m.attributes = f.Room, true, f.Agent.Attributes
+			if m := all.of(f.Agent.Host); f.At.After(m.offered) {
+				m.free, m.offered, m.attributes = f.Room, f.At, f.Agent.Attributes
+			}
 		}
 	}
-	var there []*core.Task
-	v.Store.View(func(s *core.State) { there = all.read(s, p.Host) })
+	var state core.State // a copy, because the log waits while the state is looked at
+	var tasks []*core.Task
+	v.Store.View(func(s *core.State) {
+		state.Jobs, state.Agents, state.Drains = maps.Clone(s.Jobs), maps.Clone(s.Agents), maps.Clone(s.Drains)
+		tasks = slices.AppendSeq(make([]*core.Task, 0, len(s.Tasks)), maps.Values(s.Tasks))
+	})
+	there := all.addTasks(&state, tasks, p.Host)
+	all.addTrouble(&state, time.Now())
 	p.Tasks = tasksTable("INSTANCE", there, func(t *core.Task) web.Cell { return web.Cell{Text: t.Slot().String(), To: taskAddress(t)} })
 	words := searchOf(p.Search)
 	for _, m := range all {
@@ -66,7 +73,10 @@ func (v *visit) cluster() {
 			continue
 		}
 		p.Count++
-		p.Total = machine{Tasks: p.Total.Tasks + m.Tasks, taken: plus(p.Total.taken, m.taken), free: plus(p.Total.free, m.free), offered: p.Total.offered || m.offered}
+		p.Total.Tasks, p.Total.taken = p.Total.Tasks+m.Tasks, plus(p.Total.taken, m.taken)
+		if m.concern == fine && !m.offered.IsZero() { // the room of others cannot be used
+			p.Total.free, p.Total.offered = plus(p.Total.free, m.free), m.offered
+		}
 		p.Machines = keepFirst(p.Machines, m, func(a, b *machine) int { return cmp.Or(cmp.Compare(b.concern, a.concern), cmp.Compare(a.Host, b.Host)) })
 	}
 	p.More = p.Count - len(p.Machines)
@@ -92,9 +102,12 @@ func (all machines) of(host string) *machine {
 	return m
 }
 
-// read adds what the state says, and returns the tasks of one host.
-func (all machines) read(s *core.State, host string) (there []*core.Task) {
-	for _, t := range s.Tasks {
+// addTasks counts tasks for their machines, and returns those of one host.
+func (all machines) addTasks(s *core.State, tasks []*core.Task, host string) (there []*core.Task) {
+	for _, t := range tasks {
+		if t.Host != "" && t.Status == core.TaskLost && t.Since().After(all.of(t.Host).lost) {
+			all[t.Host].lost = t.Since()
+		}
 		if t.Host == "" || !t.Status.Active() {
 			continue
 		}
@@ -109,13 +122,20 @@ func (all machines) read(s *core.State, host string) (there []*core.Task) {
 			there = keepFirst(there, t, worstTaskFirst)
 		}
 	}
-	now := time.Now()
+	return there
+}
+
+// addTrouble marks the machines that get no tasks.
+func (all machines) addTrouble(s *core.State, now time.Time) {
 	for _, a := range s.Agents {
 		m := all.of(a.Host)
 		if m.attributes = a.Attributes; a.Why != "" {
 			m.Note = "last failure " + when(a.Last) + ": " + plain(a.Why)
 		}
-		if a.Avoided.After(now) {
+		if m.Tasks == 0 && m.lost.After(m.offered) {
+			m.State, m.concern, m.free = "LOST", failing, place.Room{}
+			m.Note = "a task was lost there at " + when(m.lost) + ", and this node has had no offer of it since"
+		} else if a.Avoided.After(now) {
 			m.State, m.concern, m.Note = "AVOIDED", failing, "until "+when(a.Avoided)+": "+plain(a.Why)
 		}
 	}
@@ -130,7 +150,6 @@ func (all machines) read(s *core.State, host string) (there []*core.Task) {
 			m.Note += "; used again from " + when(d.Until)
 		}
 	}
-	return there
 }
 
 func plus(a, b place.Room) place.Room {
@@ -150,14 +169,14 @@ func (m *machine) Attributes() string {
 // framework how large an agent is.
 func (m *machine) Gauges() []gauge {
 	of := func(name string, taken, free float64, text func(float64) string) gauge {
-		if !m.offered || taken+free == 0 {
-			return gauge{Name: name, Text: text(taken)}
+		if m.offered.IsZero() || taken+free == 0 {
+			return gauge{Name: name, Text: text(taken) + " taken"}
 		}
 		bar := segment{Class: "is-running", Width: math.Ceil(100 * taken / (taken + free))}
 		if bar.Width > 90 {
 			bar.Class = "is-pending"
 		}
-		return gauge{name, text(taken) + " · " + text(free) + " free", []segment{bar}}
+		return gauge{name, text(taken) + " of " + text(taken+free), []segment{bar}}
 	}
 	size := func(n float64) string { return show.Size(int64(n)) }
 	return []gauge{

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -109,7 +110,7 @@ func eventsOf(n *store.News) iter.Seq[event] {
 				return
 			}
 		}
-		for _, t := range n.Tasks {
+		for _, t := range slices.Backward(n.Tasks) {
 			if !yield(event{State: string(t.Status), Host: t.Host, Note: api.ExplainingStep(t).Message, job: t.Job, task: t, kind: "task"}) {
 				return
 			}

@@ -23,11 +23,10 @@ type instancePage struct {
 	Timeline web.Timeline
 	Tasks    web.Table
 
-	Task    *core.Task // whose log and steps are shown; nil if there is none
-	Chosen  string     // its id, if the user has chosen it; otherwise the page goes over to the next one
-	Path    string
-	Message string
-	Steps   web.Table
+	Task   *core.Task // whose log and steps are shown; nil if there is none
+	Chosen string     // its id, if the user has chosen it; otherwise the page goes over to the next one
+	Path   string
+	Steps  web.Table
 
 	remote.Query
 	remote.Log
@@ -88,7 +87,7 @@ func (p *instancePage) describe(tasks []*core.Task) {
 	for _, s := range slices.Backward(p.Task.Events) {
 		steps = append(steps, []string{when(s.At), string(s.Status), plain(s.Reason), plain(s.Message)})
 	}
-	p.Steps, p.Message = web.NewTable(steps, nil).WithoutEmpty(), message(p.Task)
+	p.Steps = web.NewTable(steps, nil).WithoutEmpty()
 	now := time.Now()
 	from := now
 	var rows []web.TimelineRow
@@ -124,7 +123,9 @@ func (v *visit) readLog(p *instancePage) {
 		p.Forbidden = true
 	case v.Logs == nil:
 		p.NotSetUp = true
-	case p.Agent != "":
+	case p.Agent == "":
+		p.Problem = "this task has had no agent"
+	default:
 		if log, err := v.Logs(v.r.Context(), p.Task.Host, p.Query); err != nil {
 			p.Problem = plain(err.Error())
 		} else {

@@ -114,7 +114,7 @@ func instanceName(t *core.Task) string {
 func tasksTable(head string, tasks []*core.Task, first func(*core.Task) web.Cell) web.Table {
 	table := web.Table{Head: []string{head, "STATE", "SINCE", "HOST", "REVISION", "PORTS", ""}}
 	for _, t := range tasks {
-		row := web.Cells("", string(t.Status), when(t.Since()), plain(t.Host), strconv.Itoa(t.Revision), "", message(t))
+		row := web.Cells("", string(t.Status), when(t.Since())+ago(t.Since()), plain(t.Host), strconv.Itoa(t.Revision), "", message(t))
 		if row[0] = first(t); t.Host != "" {
 			row[3].To = hostAddress(t.Host)
 		}
@@ -165,7 +165,10 @@ func by(name string) string {
 
 // why returns what dewar job why says: of one instance, or of those that may worry people.
 func (v *visit) why(key core.Key, instance string) (all []explanation) {
+	began := time.Now()
 	why, err := api.Get[v1.Why](v.r.Context(), v.who, address("/v1"+jobPath(key)+"/why", "instance", instance))
+	v.rounds.charge(time.Since(began), 0) // the leader's loop has worked for it
+
 	if err != nil { // another node leads, as the frame says, or the instance is gone
 		return nil
 	}

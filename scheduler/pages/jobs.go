@@ -158,7 +158,7 @@ func rowOf(s *core.State, j *core.Job, mostSquares int) jobRow {
 	if config := &j.Configs[j.Revision].Job; config.Service {
 		row.Kind = "service"
 	} else if j.Cron != nil {
-		row.Kind, row.Note = "cron", config.CronSchedule
+		row.Kind, row.Note = "cron", "due at "+config.CronSchedule
 	}
 	if u := lastUpdate(j); u != nil && u.Status != core.RolledForward {
 		row.Note = fmt.Sprintf("update to revision %d: %s", u.Revision, strings.ToLower(strings.ReplaceAll(string(u.Status), "_", " ")))

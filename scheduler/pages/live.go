@@ -23,6 +23,7 @@ const (
 	shortestRound = time.Second
 	longestRound  = 15 * time.Second // also how old a page may be for which there is no event
 	thrift        = 25               // a round is so many times as long as its pages took to make
+	mostAtOnce    = 128              // pages that are being made; each takes a thread
 	mostKept      = 8 << 20          // bytes of pages
 )
 
@@ -133,6 +134,8 @@ func shared(serve func(*visit)) func(*visit) {
 		name := fmt.Sprintln(v.who.Name, v.who.Role, v.who.SignedIn, packed, v.r.URL.RequestURI())
 		p := v.rounds.page(name, strings.Contains(v.r.Header.Get("Accept"), "text/html"))
 		p.once.Do(func() {
+			v.making <- struct{}{}
+			defer func() { <-v.making }()
 			v.w, v.r = p, v.r.WithContext(context.WithoutCancel(v.r.Context())) // others wait for it, too
 			took := processorTime(func() {
 				if serve(v); packed {

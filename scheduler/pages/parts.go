@@ -2,12 +2,14 @@ package pages
 
 import (
 	"fmt"
+	"html/template"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/cli/show"
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/core"
 )
@@ -42,6 +44,18 @@ func when(t time.Time) string {
 		return ""
 	}
 	return t.Local().Format("Jan 2 15:04:05")
+}
+
+// ago says how long ago a time is, so roughly that a page does not look as if it stood still.
+func ago(t time.Time) string {
+	switch d := time.Since(t); {
+	case d < time.Minute:
+		return ""
+	case d < time.Hour:
+		return fmt.Sprintf(" (%dm)", d/time.Minute)
+	default:
+		return " (" + show.Span(d) + ")"
+	}
 }
 
 // plain returns what a user or a task has written without escape sequences, and not longer than a row
@@ -122,6 +136,16 @@ type squares struct {
 type square struct {
 	Instance int
 	Status   string
+}
+
+// Links returns a link for each square. With a template the first page would take three times as long.
+func (s squares) Links() template.HTML {
+	var b strings.Builder
+	path := template.HTMLEscapeString(address(s.Path))
+	for _, one := range s.Each {
+		fmt.Fprintf(&b, `<a class="is-%s" href="%s/%d" title="%[3]d: %[1]s" tabindex="-1"></a>`, template.HTMLEscapeString(one.Status), path, one.Instance)
+	}
+	return template.HTML(b.String())
 }
 
 // squaresOf returns a job's instances in their order: all, or the worst.

@@ -45,11 +45,12 @@ type Site struct {
 	templates web.Templates
 	routes    http.Handler
 	rounds    rounds
+	making    chan struct{} // has an element for each page that is being made
 }
 
 // New returns all pages. Streams of events end with ctx.
 func New(ctx context.Context, c Config) (*Site, error) {
-	s := &Site{Config: c, rounds: rounds{store: c.Store}}
+	s := &Site{Config: c, rounds: rounds{store: c.Store}, making: make(chan struct{}, mostAtOnce)}
 	html, err := fs.Sub(files, "html")
 	if err == nil {
 		s.templates, err = web.ParseTemplates(html)

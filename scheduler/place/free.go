@@ -1,11 +1,16 @@
 package place
 
-import "github.com/dewarhq/dewar/task"
+import (
+	"time"
+
+	"github.com/dewarhq/dewar/task"
+)
 
 // Free is the room that an agent offers, or that was left of its last offer.
 type Free struct {
 	Agent Agent
 	Room
+	At time.Time // of its last offer
 }
 
 // Free returns the room of each agent that has made an offer, in no order. Roles may have been
@@ -22,7 +27,7 @@ func (b *OfferPool) Free() []Free {
 			most = Room{max(most.CPU, float64(has.cpu)/perCPU), max(most.RAM, task.Size(has.ram)), max(most.Disk, task.Size(has.disk)), max(most.GPU, int(has.gpu))}
 		}
 		if len(a.rooms) > 0 {
-			all = append(all, Free{a.Agent, most})
+			all = append(all, Free{a.Agent, most, a.seen})
 		}
 	}
 	return all

@@ -30,7 +30,7 @@ var rootOnly = []string{
 const sameForEveryUser = "^Test(" +
 	"LeaderIs|DiskIsLost|Commands$|ScheduleSurvives|UpdateSurvives|MessageFaults|SchedulerIsKilled|SchedulerDies|FrameworkIs|" +
 	"ExecutorIsMissing|IdleScheduler|GPUs|BatchRunsOnce|TwoOfOneFramework|AgentDies|LocalIsNotHeard|" +
-	"ChangesSurvive|UpdateWaits|Drain|MesosMaintenance|WhyItStays|MixedVersions|OldCommands|LogsThrough|Browser|ManyTabs|Keyboard|" +
+	"ChangesSurvive|UpdateWaits|Drain|MesosMaintenance|WhyItStays|MixedVersions|OldCommands|LogsThrough|PagesOfFollower|Browser|ManyTabs|Keyboard|" +
 	"Live|Interrupt|Hangup|Terminal|StatusOnTerminal|ProgressOnTerminal|TopLive|MoreProcesses|VerbsLeave|" +
 	"SupervisorDies|SupervisorsAreKilled|SupervisorAway|CrashPoints|DamagedFiles|LostTail|Quarantine|CheckStarved|FairToTheSilent|" +
 	"BadConnection|LostLaunch|MasterAndAgentAway|AgentRestarts)"
@@ -42,7 +42,7 @@ const sameForEveryUser = "^Test(" +
 var raced = []string{
 	"executor", "executor/agent", "executor/announce", "healthcheck/...", "internal/launch", "internal/minimesos/...",
 	"observer/access", "observer/pages", "observer/usage", "sandbox/cgroup", "sandbox/disk", "scheduler", "scheduler/api", "scheduler/client", "scheduler/master",
-	"scheduler/store", "supervisor/evidence",
+	"scheduler/pages", "scheduler/store", "supervisor/evidence",
 }
 
 // wholePrograms are packages whose tests mostly start whole programs. A short run only

@@ -171,7 +171,7 @@ func (o operator) drains() {
 	o.sees("main", "LEADS", "DRAIN", "new disks", "rack=r2")
 	o.tab.Until("document.querySelectorAll('.agents .gauge rect').length === 9")
 	o.looks("cluster")
-	o.tab.Go(o.site + "/history")
+	o.tab.Go(o.site + "/history?job=shop/prod/payments")
 	o.looks("history")
 }
 
@@ -185,7 +185,7 @@ func (o operator) meetsHostileTask() {
 		strings.Repeat("w", 60), hostile, `printf '`+hostile+`\e]8;;javascript:alert(1)\a\n' >&2; exit 1`), nil)
 	o.do("POST", "/v1/cluster/drain", v1.Maintenance{Hosts: []string{`"><script>alert(1)</script>`}, Reason: hostile}, nil)
 	job := "/jobs/x/test/" + strings.Repeat("w", 60)
-	for i, path := range []string{job + "/0", job, job + "/versions", "/", "/cluster", "/history"} {
+	for i, path := range []string{job + "/0", job, job + "/versions", "/", "/cluster", "/history?search=script"} {
 		o.tab.Go(o.site + path)
 		o.sees("main", markup)
 		o.tab.Until(`!document.querySelector("main :is(script, img, [href^=javascript])") && !document.body.innerText.includes("\u202e")`)
@@ -216,4 +216,21 @@ func (o operator) picturesObserver() {
 	o.sees("main", fatalLine)
 	o.picture("task", 720)
 	o.tab.Go("about:blank")
+}
+
+// A node that follows has pages, too, and says where changes are made.
+func TestPagesOfFollower(t *testing.T) {
+	needs.Time(t)
+	c := newTrio(t)
+	c.addHere(c.newNode())
+	page := strings.TrimPrefix(c.create("web", 1, "sleep 1000"), "/v1")
+	c.addHere(c.newNode())
+	c.await("the page with a link to the leader", func() bool {
+		both := fetch(nil, c.nodes[0].url+page) + fetch(nil, c.nodes[1].url+page)
+		return strings.Count(both, "1 running") == 2 && strings.Count(both, ", which leads</a>") == 1
+	})
+	c.await("both nodes", func() bool {
+		nodes := fetch(nil, c.nodes[1].url+"/cluster")
+		return strings.Contains(nodes, "LEADS") && strings.Contains(nodes, "FOLLOWS")
+	})
 }
