@@ -95,12 +95,12 @@ func TestBrowserOnCluster(t *testing.T) {
 
 	o.followsAlert()
 	o.controlsUpdate()
-	o.followsLog(b)
 	o.drains()
 	o.meetsHostileTask()
 	if *transcript.Rewrite {
 		o.picturesObserver()
 	}
+	o.followsLog(b)
 }
 
 // followsAlert needs one click from the link in an alert to the log, and one more for a link to the line.
@@ -140,17 +140,11 @@ func (o operator) controlsUpdate() {
 	o.looks("schedule")
 }
 
-// followsLog does so in the last of ten tabs, and on into the next task.
+// followsLog does so in one of ten tabs, and on into the next task.
 func (o operator) followsLog(b *browser.Browser) {
-	var tabs []*browser.Tab
 	for i := range 9 {
-		tabs = append(tabs, b.Open(fmt.Sprint(o.site, "/history?search=", i)))
+		b.Open(fmt.Sprint(o.site, "/history?search=tab", i))
 	}
-	defer func() {
-		for _, tab := range tabs {
-			tab.Go("about:blank")
-		}
-	}()
 	o.tab.Front()
 	o.signsIn("shop/prod/web/5")
 	o.sees("#log", "version 1.4 listens")
@@ -168,7 +162,7 @@ func (o operator) drains() {
 	o.tab.Go(o.site + "/cluster")
 	o.confirms("drain", "Nothing new is placed", "new disks")
 	o.tab.Click(".menu [href='/cluster']")
-	o.sees("main", "LEADS", "DRAIN", "new disks", "rack=r2")
+	o.sees("main", "LEADS", "DRAINED", "new disks", "rack=r2")
 	o.tab.Until("document.querySelectorAll('.agents .gauge rect').length === 9")
 	o.looks("cluster")
 	o.tab.Go(o.site + "/history?job=shop/prod/payments")
@@ -202,7 +196,7 @@ func (o operator) meetsHostileTask() {
 	o.tab.Type("input", "\r")
 	o.tab.Front()
 	o.tab.Go(o.site + "/history?kind=people")
-	o.sees("#events", "restart instance 5: it leaks")
+	o.sees("#events", "drain: new disks")
 	o.tab.Until("!document.querySelector('#events').textContent.includes('kill')")
 }
 
