@@ -3,11 +3,10 @@ package pages
 import (
 	"maps"
 	"net/http"
-	"runtime"
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/dewarhq/dewar/internal/web"
 )
 
 // pace limits what open pages cost. Browsers fetch a page when they are told that it has changed, so
@@ -42,7 +41,7 @@ func (p *pace) stamp(page openPage, now time.Time, current func() string) string
 		return stamp
 	}
 	var stamp string
-	took := processorTime(func() { stamp = current() })
+	took := web.ProcessorTime(func() { stamp = current() })
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.pages[page] = &paced{stamp, now, now, took}
@@ -86,21 +85,9 @@ func (p *pace) timed(next http.HandlerFunc) http.HandlerFunc {
 		_, open := p.pages[page]
 		p.mu.Unlock()
 		if open {
-			p.spend(page, processorTime(func() { next(w, r) }))
+			p.spend(page, web.ProcessorTime(func() { next(w, r) }))
 		} else { // streams and downloads would hold a thread
 			next(w, r)
 		}
 	}
-}
-
-// processorTime returns what a function has used. With elapsed time pages would stand still on
-// an overloaded machine, where they are needed most.
-func processorTime(do func()) time.Duration {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	var before, after unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &before) // every kernel has this clock
-	do()
-	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &after)
-	return time.Duration(after.Nano() - before.Nano())
 }

@@ -167,8 +167,9 @@ func by(name string) string {
 func (v *visit) why(key core.Key, instance string) (all []explanation) {
 	began := time.Now()
 	why, err := api.Get[v1.Why](v.r.Context(), v.who, address("/v1"+jobPath(key)+"/why", "instance", instance))
-	v.rounds.charge(time.Since(began), 0) // the leader's loop has worked for it
-
+	if slices.ContainsFunc(why.Instances, func(i v1.WhyInstance) bool { return i.Vetoes != nil }) {
+		v.rounds.charge(time.Since(began), 0) // the leader's loop has looked at all agents for it
+	}
 	if err != nil { // another node leads, as the frame says, or the instance is gone
 		return nil
 	}

@@ -7,14 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
@@ -137,7 +135,7 @@ func shared(serve func(*visit)) func(*visit) {
 			v.making <- struct{}{}
 			defer func() { <-v.making }()
 			v.w, v.r = p, v.r.WithContext(context.WithoutCancel(v.r.Context())) // others wait for it, too
-			took := processorTime(func() {
+			took := web.ProcessorTime(func() {
 				if serve(v); packed {
 					p.pack()
 				}
@@ -149,16 +147,4 @@ func shared(serve func(*visit)) func(*visit) {
 		w.WriteHeader(p.code)
 		_, _ = w.Write(p.Bytes()) // it fails if the client has gone
 	}
-}
-
-// processorTime returns what a function takes, without the time in which it waits: an agent that does not
-// answer must not slow down the pages of others.
-func processorTime(do func()) time.Duration {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	var before, after unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &before) // each thread has this clock
-	do()
-	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &after)
-	return time.Duration(after.Nano() - before.Nano())
 }
