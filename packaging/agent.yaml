@@ -43,5 +43,7 @@ rpm:
   group: System Environment/Daemons
   buildhost: localhost # it would be this machine's name
 overrides:
+  deb:
+    suggests: [uidmap] # for images of ordinary users
   rpm:
     depends: [/bin/sh] # by which rpm knows what to install first in an empty root

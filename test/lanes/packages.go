@@ -21,7 +21,7 @@ var rootOnly = []string{
 	"executor/agent", "executor/announce", "executor/taskinfo", "executor/status", "executor/session",
 	"healthcheck/judge", "healthcheck/watch", "internal/minimesos/...", "scheduler/...",
 	"supervisor/control", "supervisor/metrics", "supervisor/journal", "supervisor/machine",
-	"test/bench", "test/lanes", "test/released", "test/remedies", "test/sim", "test/soak/...", "test/vm",
+	"test/bench", "test/images", "test/lanes", "test/released", "test/remedies", "test/sim", "test/soak/...", "test/vm",
 }
 
 // sameForEveryUser matches tests of the other packages that the user lane leaves out: they

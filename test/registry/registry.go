@@ -71,9 +71,26 @@ echo web:x:12:34::/: > root/etc/passwd && tar -C root --owner=0 --group=0 -cf la
 // Push adds an image, as in "web:1", and returns its digest. It has the user web, 12:34.
 func (r *Registry) Push(tag string, c Config) string {
 	r.t.Helper()
+	return r.push(tag, c, r.layer)
+}
+
+// PushLayers is Push for an image of these tars, the lowest first.
+func (r *Registry) PushLayers(tag string, c Config, tars ...string) string {
+	r.t.Helper()
+	var layers []v1.Layer
+	for _, tar := range tars {
+		layer, err := tarball.LayerFromFile(tar, tarball.WithCompressionLevel(gzip.NoCompression))
+		r.check(err)
+		layers = append(layers, layer)
+	}
+	return r.push(tag, c, layers...)
+}
+
+func (r *Registry) push(tag string, c Config, layers ...v1.Layer) string {
+	r.t.Helper()
 	i, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{OS: "linux", Architecture: runtime.GOARCH, Config: c})
 	r.check(err)
-	i, err = mutate.AppendLayers(i, r.layer)
+	i, err = mutate.AppendLayers(i, layers...)
 	r.check(err)
 	ref, err := name.ParseReference(r.Host + "/" + tag)
 	r.check(err)

@@ -9,66 +9,22 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
+	files "github.com/dewarhq/dewar/test/cache"
 )
 
 // kernelPackage depends on the newest kernel for virtual machines.
 const kernelPackage = "linux-image-cloud-amd64"
 
-// cache is a directory for files that are expensive to create. Each entry is created
-// under another name and then renamed, so that existing entries are complete.
+// cache is the directory of kernels and disks.
 type cache struct{ dir string }
 
 func openCache() (cache, error) {
-	base, err := os.UserCacheDir()
-	if err != nil {
-		return cache{}, fmt.Errorf("find the cache: %w", err)
-	}
-	c := cache{filepath.Join(base, "dewar-vm")}
-	return c, os.MkdirAll(c.dir, 0o755)
+	dir, err := files.Dir("dewar-vm")
+	return cache{dir}, err
 }
 
-// once returns the path of an entry. If it does not exist, make creates it at the
-// given path. If two programs need it at the same time, one creates it and the other
-// waits.
-func (c cache) once(name string, make func(path string) error) (path string, err error) {
-	path = filepath.Join(c.dir, name)
-	if _, err := os.Stat(path); err == nil {
-		return path, nil
-	}
-	unlock, err := c.lock(name)
-	if err != nil {
-		return "", err
-	}
-	defer func() { err = errors.Join(err, unlock()) }()
-	if _, err := os.Stat(path); err == nil {
-		return path, nil
-	}
-	unfinished := path + ".new"
-	if err := os.RemoveAll(unfinished); err != nil {
-		return "", err
-	}
-	if err := make(unfinished); err != nil {
-		return "", errors.Join(err, os.RemoveAll(unfinished))
-	}
-	return path, os.Rename(unfinished, path)
-}
-
-func (c cache) lock(name string) (unlock func() error, err error) {
-	f, err := os.OpenFile(filepath.Join(c.dir, name+".lock"), os.O_CREATE|os.O_RDWR|unix.O_CLOEXEC, 0o644)
-	if err != nil {
-		return nil, err
-	}
-	for {
-		err = unix.Flock(int(f.Fd()), unix.LOCK_EX)
-		if err != unix.EINTR {
-			break
-		}
-	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("lock %s: %w", f.Name(), err), f.Close())
-	}
-	return f.Close, nil
+func (c cache) once(name string, make func(path string) error) (string, error) {
+	return files.Once(c.dir, name, make)
 }
 
 // kernel returns the paths of a kernel and of its modules. It uses apt only if the

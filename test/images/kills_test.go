@@ -1,0 +1,62 @@
+package images
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/dewarhq/dewar/test/soak"
+)
+
+// processes returns the processes whose command line names the home's tasks or images, and has a text.
+func (h *home) processes(text string) (pids []int) {
+	all, err := filepath.Glob("/proc/[0-9]*")
+	h.must(err)
+	for _, dir := range all {
+		line, _ := os.ReadFile(dir + "/cmdline") // it may have ended
+		if strings.Contains(string(line), h.dir+"/") && strings.Contains(string(line), text) {
+			pid, err := strconv.Atoi(filepath.Base(dir))
+			h.must(err)
+			pids = append(pids, pid)
+		}
+	}
+	return pids
+}
+
+// One of our programs is killed while a task gets its range, its namespaces and its copies of layers,
+// or soon after. The task then runs once with the right owners, and leaves nothing.
+func TestKills(t *testing.T) {
+	image := small(t, "web")
+	each(t, []way{asRoot, onOld, asOrdinary}, func(t *testing.T, h *home) {
+		times := soak.Times(t, 3)
+		soak.Note(t, "SIGKILL to dewar-container, supervisor or shim while private users are set up", times, "the task runs; no process or file is left")
+		for n := range times {
+			id, victim := fmt.Sprint("t", n), []string{"dewar-container", "dewar-executor", "dewar-shim"}[n%3]
+			h.start(id, "name: t\nimage: "+image+`
+processes:
+  - {name: main, restart: always, min_duration: 10ms, argv: [sh, -c, 'exec sh -c "sleep 600; true" $HOME/payload']}`)
+			h.until("the run is being set up", func() bool { return len(h.processes("dewar-container")) > 0 })
+			time.Sleep(rand.N(100 * time.Millisecond))
+			pids := h.processes(victim)
+			if len(pids) == 0 {
+				t.Fatalf("no %s runs", victim)
+			}
+			_ = unix.Kill(pids[0], unix.SIGKILL) // it may have been a child that has ended
+			h.until("the process runs once, and its files have their owners", func() bool {
+				out, _ := h.try("exec", id, "--", "stat", "-c", "%u:%a", "/bin/busybox", "/linked", h.dir+"/tasks/"+id+"/sandbox")
+				return out == "0:755 12:4755 12:700" && len(h.processes("sandbox/payload")) == 1
+			})
+			h.dewar("kill", id)
+			h.until("no process is left", func() bool { return len(h.processes("")) == 0 })
+			h.same("half-made copies", len(h.glob("dewar/images/owned/*/*.part")), 0)
+			h.clear(image)
+		}
+	})
+}
