@@ -42,7 +42,11 @@ func Drains(all []v1.Drain, now time.Time) string {
 
 // Uptime describes how well a service has served.
 func Uptime(s *v1.SLA) string {
-	text := fmt.Sprintf("%.4g %% in the last %s", 100*s.Uptime, show.Span(time.Duration(s.Window*float64(time.Second))))
+	window := fmt.Sprintf("%.0f hours", s.Window/3600)
+	if s.Window < 2*3600 {
+		window = show.Span(time.Duration(s.Window * float64(time.Second)))
+	}
+	text := fmt.Sprintf("%.4g %% in the last %s", 100*s.Uptime, window)
 	if s.Start > 0 {
 		text += fmt.Sprintf("; a new task runs after %s", show.Span(time.Duration(s.Start*float64(time.Second))))
 	}
