@@ -81,13 +81,17 @@ func (p Pool) Claim(taskDir string) (int, error) {
 		return 0, fmt.Errorf("claim a range of ids: %w", err)
 	}
 	defer lock.Close()
+	taken, err := p.sweep()
+	if err != nil {
+		return 0, fmt.Errorf("claim a range of ids: %w", err)
+	}
 	begin := int(crc32.ChecksumIEEE([]byte(taskDir)))
 	for n := range p.Tasks() {
 		first := p.First + (1+(begin+n)%p.Tasks())*Size
-		if p.taken(first) {
+		if taken[first] {
 			continue
 		}
-		if err := errors.Join(os.RemoveAll(p.link(first)), os.Symlink(taskDir, p.link(first)), lock.Sync()); err != nil {
+		if err := errors.Join(os.Symlink(taskDir, p.link(first)), lock.Sync()); err != nil {
 			return 0, fmt.Errorf("claim a range of ids: %w", err)
 		}
 		return first, record(taskDir, first)
@@ -96,6 +100,23 @@ func (p Pool) Claim(taskDir string) (int, error) {
 }
 
 func (p Pool) link(first int) string { return filepath.Join(p.Claims, strconv.Itoa(first)) }
+
+// sweep returns the ranges that tasks have, and removes the other links: a task whose container was
+// destroyed has not released its range.
+func (p Pool) sweep() (map[int]bool, error) {
+	links, err := os.ReadDir(p.Claims)
+	taken := map[int]bool{}
+	for _, l := range links {
+		first, errName := strconv.Atoi(l.Name())
+		if errName != nil {
+			continue
+		}
+		if taken[first] = p.taken(first); !taken[first] {
+			err = errors.Join(err, os.RemoveAll(p.link(first)))
+		}
+	}
+	return taken, err
+}
 
 // taken reports whether a task has a range, or may have it.
 func (p Pool) taken(first int) bool {
