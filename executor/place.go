@@ -9,6 +9,7 @@ import (
 	"github.com/dewarhq/dewar/executor/taskinfo"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/container"
+	"github.com/dewarhq/dewar/task"
 )
 
 // place returns what is known about the place where a task is to run, from this machine and from
@@ -31,7 +32,9 @@ func (b *executor) place(ctx context.Context, t session.Task) (taskinfo.Place, e
 		return user.String(), err
 	}
 	c := &b.Supervisor
-	at.IsolationErr = container.Available(cmp.Or(c.ContainerBinary, container.Find(c.SupervisorBinary)))
+	at.CheckIsolation = func(t *task.Task) error {
+		return container.AvailableFor(t, cmp.Or(c.ContainerBinary, container.Find(c.SupervisorBinary)))
+	}
 	at.Groups, at.GroupsWhy = b.groups(ctx)
 	return at, nil
 }

@@ -44,6 +44,6 @@ rpm:
   buildhost: localhost # it would be this machine's name
 overrides:
   deb:
-    suggests: [uidmap] # for images of ordinary users
+    suggests: [passt, uidmap] # for private networks, and images of ordinary users
   rpm:
     depends: [/bin/sh] # by which rpm knows what to install first in an empty root

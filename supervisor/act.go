@@ -45,6 +45,7 @@ func (s *supervisor) perform(act machine.Act) {
 		}
 	case machine.Clear:
 		s.hooks.closeAll()
+		s.cleanup.killPasta(s.until) // its ports are free when the task is over
 		s.clearing = true
 		s.facts = append(s.facts, s.evidence.overtake()...)
 		s.shim.queue(client.Clear())

@@ -78,7 +78,7 @@ func (a *askers) placeOutside() (command.Place, error) {
 func (a *askers) socketPlace(id task.RunID) socket.Place {
 	run, _ := a.machine.Run(id) // zero for the task's own check
 	place := socket.Place{
-		Ports: a.launch.Ports, Sandbox: a.launch.dir.Sandbox(), As: a.launch.idsOf(id.Process),
+		Ports: a.launch.PortsInside(), Sandbox: a.launch.dir.Sandbox(), As: a.launch.idsOf(id.Process),
 		Began: timeOf(run.Forked.Boot), UnpausedSince: timeOf(a.machine.Awake),
 		Container: a.config.ContainerBinary,
 	}
@@ -86,7 +86,7 @@ func (a *askers) socketPlace(id task.RunID) socket.Place {
 	if !isolation.Walled() {
 		return place
 	}
-	place.OwnNetwork = isolation.Network == task.NetworkNone
+	place.OwnNetwork = isolation.Network != task.NetworkHost
 	if id.Process != "" {
 		place.ProcDir = behind(func() (string, error) { return dir.Run(id), nil })
 		return place

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/container"
+	"github.com/dewarhq/dewar/supervisor/network"
 	"github.com/dewarhq/dewar/supervisor/shim"
 	"github.com/dewarhq/dewar/supervisor/shim/client"
 	"github.com/dewarhq/dewar/task"
@@ -27,6 +28,7 @@ type cleanup struct {
 	upgrade  *upgrade
 	groups   *controlGroups
 	notifier *notifier
+	network  *network.Keeper // nil without a private network
 }
 
 // answerFunc answers a control request.
@@ -34,6 +36,7 @@ type answerFunc func(context.Context, controlRequest) error
 
 // end finishes a task that is over and of which nothing lives.
 func (c *cleanup) end(ctx context.Context, answer answerFunc) error {
+	c.endNetwork(ctx)
 	if err := c.awaitAcknowledged(ctx, answer); err != nil {
 		return err
 	}
@@ -158,6 +161,7 @@ func (c *cleanup) newShim(ctx context.Context, runs []task.RunID) error {
 // killAll kills all that a dead shim has left. It returns when that is gone, and the
 // last output from the log pipes is in the logs.
 func (c *cleanup) killAll(ctx context.Context, runs []task.RunID) error {
+	c.endNetwork(ctx)
 	if err := c.groups.killPaused(); err != nil {
 		return err
 	}

@@ -106,6 +106,7 @@ func (s *supervisor) close() error {
 	}
 	s.starts.retry.Stop()
 	s.leave()
+	s.cleanup.network.Close()
 	s.checks.close()
 	s.hooks.closeAll()
 	s.hooks.running.Wait()

@@ -70,6 +70,9 @@ func (s *supervisor) drive(ctx context.Context, g client.Greeting) error {
 	if err := s.openDisk(ctx); err != nil {
 		return err
 	}
+	if err := s.keepNetwork(); err != nil {
+		return err
+	}
 	s.resume, s.shutdown = true, true
 	for {
 		if err := s.settle(ctx); err != nil {

@@ -19,7 +19,7 @@ var (
 	OOMs         = []OOM{OOMProcess, OOMGroup, OOMTask}
 	DiskActions  = []DiskAction{DiskFail, DiskWarn}
 	Scopes       = []Scope{Host, Private}
-	Networks     = []Network{NetworkHost, NetworkNone}
+	Networks     = []Network{NetworkHost, NetworkNone, NetworkPrivate}
 	Seccomps     = []Seccomp{SeccompDefault, SeccompNone}
 	Placements   = []Placement{Spread, Pack}
 	Keeps        = []Keep{KeepReplacement, KeepOriginal}

@@ -29,6 +29,7 @@ import (
 //	notified               of which condition of the task people were notified last; absent if of none
 //	agent-away             empty; exists while the Mesos agent cannot be reached by the executor
 //	ids                    the first id of its range, with users: private
+//	network, network.sock  the pasta of a private network, and where runs ask for it
 //	members, members.lock  whose namespaces the task's runs share; dewar-container's
 //	rootfs                 the task's own root file system, if it was a tar, or what was written into images; dewar-container's
 //	rootfs.part, rootfs.lock
@@ -76,7 +77,7 @@ func (d Dir) Logs(r RunID) string { return d.join(r.LogDir()) }
 // inDir lists everything that Dewar creates directly inside a task's directory.
 var inDir = []string{
 	"task.json", "journal", "session", "lock", "control.sock", "shim.lock", "shim.sock", "shutdown", "brain-failing",
-	"brain.log", "executor.yaml", "console", "groups", "disk", "announced", "notified", "agent-away", "members", "rootfs", "runs", "sandbox",
+	"brain.log", "executor.yaml", "console", "groups", "disk", "announced", "notified", "agent-away", "members", "network", "network.sock", "rootfs", "runs", "sandbox",
 	"status.spare", // files for the statuses of future runs, numbered
 }
 

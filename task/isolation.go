@@ -49,6 +49,8 @@ type Network string
 const (
 	NetworkHost Network = "host" // the machine's
 	NetworkNone Network = "none" // only a loopback device of its own
+
+	NetworkPrivate Network = "private" // ports of its own, and a way out through the machine's
 )
 
 // Seccomp says which system calls a task may make.

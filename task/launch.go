@@ -24,7 +24,7 @@ func formatOf(t *Task, user string) int {
 	isNew := func(a *Attributes, user string) bool {
 		return a.Cwd != "" || a.Image != "" || strings.Contains(user, ":")
 	}
-	if isNew(&t.Attributes, t.User) || strings.Contains(user, ":") || t.Notify != nil || t.PrivateUsers() {
+	if isNew(&t.Attributes, t.User) || strings.Contains(user, ":") || t.Notify != nil || t.PrivateUsers() || t.PrivateNetwork() {
 		return newFieldsVersion
 	}
 	for i := range t.Processes {

@@ -3,22 +3,23 @@ package task
 // Task is a small graph of processes that are started and ended together. Its field
 // names and defaults are Aurora's; docs/ says where the meaning differs.
 type Task struct {
-	Name             string       `json:"name"`
-	Processes        []Process    `json:"processes"`
-	Constraints      []Constraint `json:"constraints,omitempty"`
-	Resources        *Resources   `json:"resources,omitempty"` // as written; Limits adds the defaults
-	MaxFailures      int          `json:"max_failures"`        // the task fails when this many processes have failed; 0: no limit
-	MaxConcurrency   int          `json:"max_concurrency"`     // processes of the current plan that run at the same time; 0: unlimited
-	FinalizationWait Duration     `json:"finalization_wait"`   // the total time for CLEANING and FINALIZING
-	NoNewPrivs       bool         `json:"no_new_privs"`
-	Isolation        *Isolation   `json:"isolation,omitempty"` // nil: no isolation beyond control groups
-	User             string       `json:"user,omitempty"`      // empty: the user who starts the task
-	OOM              OOM          `json:"oom,omitempty"`
-	DiskAction       DiskAction   `json:"disk_action,omitempty"`
-	Check            *Check       `json:"check,omitempty"` // of the task as a whole: Aurora's health_check_config
-	Lifecycle        *Lifecycle   `json:"lifecycle,omitempty"`
-	Announce         *Announce    `json:"announce,omitempty"`
-	Notify           *Notify      `json:"notify,omitempty" since:"2"`
+	Name             string         `json:"name"`
+	Processes        []Process      `json:"processes"`
+	Constraints      []Constraint   `json:"constraints,omitempty"`
+	Resources        *Resources     `json:"resources,omitempty"` // as written; Limits adds the defaults
+	MaxFailures      int            `json:"max_failures"`        // the task fails when this many processes have failed; 0: no limit
+	MaxConcurrency   int            `json:"max_concurrency"`     // processes of the current plan that run at the same time; 0: unlimited
+	FinalizationWait Duration       `json:"finalization_wait"`   // the total time for CLEANING and FINALIZING
+	NoNewPrivs       bool           `json:"no_new_privs"`
+	Isolation        *Isolation     `json:"isolation,omitempty"` // nil: no isolation beyond control groups
+	User             string         `json:"user,omitempty"`      // empty: the user who starts the task
+	OOM              OOM            `json:"oom,omitempty"`
+	DiskAction       DiskAction     `json:"disk_action,omitempty"`
+	Check            *Check         `json:"check,omitempty"` // of the task as a whole: Aurora's health_check_config
+	Lifecycle        *Lifecycle     `json:"lifecycle,omitempty"`
+	Announce         *Announce      `json:"announce,omitempty"`
+	Notify           *Notify        `json:"notify,omitempty" since:"2"`
+	Publish          map[string]int `json:"publish,omitempty" since:"2"` // ports in its private network, by the name or number of a port of the machine
 	Attributes
 }
 

@@ -9,6 +9,7 @@ import (
 )
 
 func (v *validation) isolation(i *Isolation) {
+	v.publish()
 	if i == nil {
 		return
 	}

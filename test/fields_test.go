@@ -92,7 +92,7 @@ func TestFieldsAreRun(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("%v, %v", files, err)
 	}
-	source := text(t, "fields_test.go")
+	source := text(t, "fields_test.go") + text(t, "images/network_test.go")
 	for _, file := range files {
 		if name := strings.TrimSuffix(filepath.Base(file), ".yaml"); !strings.Contains(source, `"`+name+`"`) && !strings.Contains(source, `"fields/`+name+`.yaml"`) {
 			t.Errorf("no test runs %s", file)

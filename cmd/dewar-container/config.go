@@ -48,6 +48,9 @@ func (s *stage) config(shared *sharing) (*configs.Config, error) {
 	}
 	if shared.made[configs.NEWNET] {
 		c.Networks = []*configs.Network{{Type: "loopback"}}
+		if iso.Network == task.NetworkPrivate { // as in Docker, any user may listen at port 80
+			c.Sysctl = map[string]string{"net.ipv4.ip_unprivileged_port_start": "0"}
+		}
 	}
 	if s.ownRoot() {
 		c.Devices = ownDevices()

@@ -90,6 +90,9 @@ func build(dir string, w container.Setup) error {
 	if err := shared.join(in.pid); err != nil {
 		return err
 	}
+	if err := in.connectNetwork(w); err != nil {
+		return err
+	}
 	return in.hold(mode, dir, w.Args[0], limits(w))
 }
 

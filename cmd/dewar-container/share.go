@@ -46,7 +46,7 @@ func share(w container.Setup) (*sharing, error) {
 	if w.Isolation.UTS == task.Private {
 		kinds = append(kinds, configs.NEWUTS)
 	}
-	if w.Isolation.Network == task.NetworkNone {
+	if w.Isolation.Network != task.NetworkHost {
 		kinds = append(kinds, configs.NEWNET)
 	}
 	if len(kinds) == 0 {

@@ -126,6 +126,9 @@ func (s *stage) compose() error {
 	if err := s.composeShm(); err != nil {
 		return err
 	}
+	if err := s.composeNames(); err != nil {
+		return err
+	}
 	if err := s.composeVolumes(false); err != nil {
 		return err
 	}

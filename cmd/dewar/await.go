@@ -14,6 +14,7 @@ import (
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/internal/taskdir"
 	"github.com/dewarhq/dewar/observer"
+	"github.com/dewarhq/dewar/supervisor/shim/client"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -56,7 +57,7 @@ func watchKeepers(ctx context.Context, dir task.Dir, lost func() error) error {
 		keeper, err := launch.AwaitKeeper(ctx, dir)
 		if err == nil && keeper != 0 {
 			tries = 0
-			err = launch.AwaitEnd(ctx, keeper)
+			err = client.AwaitEnd(ctx, keeper)
 		} else if err == nil {
 			tries++
 			err = lost()
@@ -107,7 +108,7 @@ func (a *app) awaitKeepers(ctx context.Context, dir task.Dir) error {
 		if pid == 0 {
 			pid = k.Shim
 		}
-		err = launch.AwaitEnd(ctx, pid)
+		err = client.AwaitEnd(ctx, pid)
 		if errors.Is(err, context.DeadlineExceeded) {
 			return nil // the task has ended in any case
 		}

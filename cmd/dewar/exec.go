@@ -12,6 +12,7 @@ import (
 	"github.com/dewarhq/dewar/observer"
 	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/sandbox/userns"
+	"github.com/dewarhq/dewar/supervisor/network"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -115,6 +116,11 @@ func checkIsolation(t task.Task, p launch.Programs) error {
 	}
 	if err := container.AvailableFor(&t, container.Find(p.Supervisor)); err != nil {
 		return misuse(err)
+	}
+	if t.PrivateNetwork() {
+		if _, err := network.Check(); err != nil {
+			return misuse(fmt.Errorf("give the task a private network: %w", err))
+		}
 	}
 	if os.Geteuid() != 0 {
 		if err := userns.CheckOuter(); err != nil {

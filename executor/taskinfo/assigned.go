@@ -24,7 +24,7 @@ func (r *reader) assignment() error {
 		return err
 	}
 	// Ports in a check or an announcement may be missing in the templates.
-	var more []string
+	more := l.Task.PublishedPorts()
 	for _, asked := range l.Task.AskedPorts() {
 		more = append(more, string(asked.Port))
 	}

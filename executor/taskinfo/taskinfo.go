@@ -31,8 +31,8 @@ type Place struct {
 	// reason, as the end of a sentence.
 	Groups    task.Groups
 	GroupsWhy string
-	// IsolationErr is the reason why no task can be isolated here; nil: isolation is possible.
-	IsolationErr error
+	// CheckIsolation returns why a task with isolation cannot have it here; nil: each can.
+	CheckIsolation func(*task.Task) error
 }
 
 // Order is a task as a framework wants it.
@@ -170,8 +170,10 @@ func (r *reader) user() error {
 
 // validate refuses a task that a later executor process could not read again.
 func (r *reader) validate() error {
-	if err := r.at.IsolationErr; err != nil && r.o.Launch.Task.Isolation.Walled() {
-		return fmt.Errorf("it wants an isolation that cannot be had here: %w", err)
+	if t := &r.o.Launch.Task; t.Isolation.Walled() && r.at.CheckIsolation != nil {
+		if err := r.at.CheckIsolation(t); err != nil {
+			return fmt.Errorf("it wants an isolation that cannot be had here: %w", err)
+		}
 	}
 	if err := r.o.Launch.Task.Validate().Err(); err != nil {
 		return err

@@ -39,5 +39,5 @@
 // dewar-container also has to forward signals: see package main of cmd/dewar-container.
 //
 // Not in this package: control groups (the run is started in its own; from inside they can be read
-// at most), ranges of ids (sandbox/userns), and networks of their own.
+// at most), ranges of ids (sandbox/userns), and pasta (supervisor/network).
 package container

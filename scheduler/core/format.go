@@ -3,6 +3,8 @@ package core
 import (
 	"reflect"
 	"time"
+
+	"github.com/dewarhq/dewar/task"
 )
 
 // Format is the newest format of events and states that this program knows. A node stops
@@ -33,6 +35,10 @@ func (e *Event) Needs() int { return newest(reflect.ValueOf(e)) }
 func newest(v reflect.Value) int {
 	format := 1
 	switch v.Kind() {
+	case reflect.String: // a new value of an old field
+		if v.Type() == reflect.TypeFor[task.Network]() && v.String() == string(task.NetworkPrivate) {
+			return 2
+		}
 	case reflect.Pointer:
 		if !v.IsNil() {
 			return newest(v.Elem())

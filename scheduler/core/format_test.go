@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/transcript"
 )
 
@@ -54,4 +55,18 @@ func TestFormat(t *testing.T) {
 		t.Fatal(err)
 	}
 	transcript.Hold(t, path, string(was), strings.Join(list, ""))
+}
+
+func TestFormatOfImagesAndNetworks(t *testing.T) {
+	image := task.Attributes{Image: "web"}
+	for want, tasks := range map[int][]task.Task{
+		1: {{}, {Isolation: &task.Isolation{Network: task.NetworkNone}}},
+		2: {{Attributes: image}, {Processes: []task.Process{{Attributes: image}}}, {Publish: map[string]int{"http": 80}}, {Isolation: &task.Isolation{Network: task.NetworkPrivate}}},
+	} {
+		for _, its := range tasks {
+			if got := (&Event{Created: &Created{Job: task.Job{Task: its}}}).Needs(); got != want {
+				t.Errorf("%+v needs format %d, want %d", its, got, want)
+			}
+		}
+	}
 }

@@ -16,6 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/sandbox/cgroup"
+	"github.com/dewarhq/dewar/sandbox/container"
+	"github.com/dewarhq/dewar/sandbox/userns"
 	"github.com/dewarhq/dewar/supervisor/shim"
 	"github.com/dewarhq/dewar/supervisor/shim/client"
 	"github.com/dewarhq/dewar/task"
@@ -104,7 +106,7 @@ func removeDeadCluster(dir string) error {
 			return errors.Join(fmt.Errorf("a task of it is still running, under process %d: the next cluster removes it", pid), err)
 		}
 	}
-	return errors.Join(removeSockets(dir), os.RemoveAll(dir))
+	return errors.Join(removeSockets(dir), userns.RemoveAll(dir))
 }
 
 // tasksOf returns the directories of all tasks that were started in a cluster.
@@ -118,13 +120,13 @@ func tasksOf(dir string) (tasks []task.Dir, err error) {
 	return tasks, err
 }
 
-// removeSockets removes the notify sockets of dead tasks, which are outside the cluster's
-// directory. Their shims cannot do so, because they are killed with their agent.
+// removeSockets removes the notify sockets and shared memory of dead tasks, which are outside the
+// cluster's directory. Their shims cannot do so, because they are killed with their agent.
 func removeSockets(dir string) error {
 	tasks, err := tasksOf(dir)
 	errs := []error{err}
 	for _, t := range tasks {
-		errs = append(errs, client.RemoveNotify(t))
+		errs = append(errs, client.RemoveNotify(t), container.Clear(string(t)))
 	}
 	return errors.Join(errs...)
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/minimesos"
 	"github.com/dewarhq/dewar/internal/minimesos/agent"
+	"github.com/dewarhq/dewar/sandbox/userns"
 )
 
 // Config configures a Cluster. All fields are required, except Dir and OnChange.
@@ -236,7 +237,7 @@ func (c *Cluster) Close() error {
 	}
 	errs = append(errs, c.groups.remove())
 	if c.temporary != "" {
-		errs = append(errs, os.RemoveAll(c.temporary))
+		errs = append(errs, userns.RemoveAll(c.temporary))
 	}
 	if c.lock != nil {
 		errs = append(errs, c.lock.Close())

@@ -141,7 +141,7 @@ func isVolumeLink(name string) bool {
 // package, which would make it larger; TestVolumeLinks compares the two.
 var ownNames = [...]string{
 	"task.json", "journal", "session", "lock", "control.sock", "shim.lock", "shim.sock", "shutdown", "brain-failing", "brain.log",
-	"executor.yaml", "console", "groups", "disk", "announced", "notified", "agent-away", "members", "rootfs", sandboxName, "runs",
+	"executor.yaml", "console", "groups", "disk", "announced", "notified", "agent-away", "members", "network", "network.sock", "rootfs", sandboxName, "runs",
 }
 
 var errOwnName = errors.New("a task's directory holds something else by that name: give the volume another container_path")

@@ -35,6 +35,7 @@ var elsewhere = map[string]map[string]string{
 		"volumes":           "isolation: {volumes: [{source: DIRECTORY, target: DIRECTORY}]} in the task; without isolation it sees all files of the machine",
 		"working_dir":       aDirectory,
 	},
+	"an isolation": {"publish": "publish: {http: 80} in the task, beside isolation"},
 	"a check": {
 		"retries":      "max_consecutive_failures: 2 for the third failure in a row to count",
 		"start_period": "initial_interval: 15s",

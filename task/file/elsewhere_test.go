@@ -16,7 +16,7 @@ func TestElsewhere(t *testing.T) {
 		}
 	}
 	for of, table := range elsewhere {
-		ours := definition(t, strings.TrimPrefix(of, "a "))
+		ours := definition(t, strings.Fields(of)[1])
 		for theirs, here := range table {
 			if ours[theirs] != nil {
 				t.Errorf("%s has a field %s", of, theirs)

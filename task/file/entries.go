@@ -147,8 +147,12 @@ func (d *decoder) entry(job *task.Job, t task.Task, index int) Entry {
 			job.Name = t.Name
 		}
 	}
+	names := t.PublishedPorts()
 	for variable := range d.pending[index] {
-		if port := t.Announce.Target(task.Port(task.PortOf(variable))); port.Number(nil) == 0 && port != "" {
+		names = append(names, task.PortOf(variable))
+	}
+	for _, name := range names {
+		if port := t.Announce.Target(task.Port(name)); port.Number(nil) == 0 && port != "" {
 			e.Ports = append(e.Ports, string(port))
 		}
 	}

@@ -97,6 +97,7 @@ var tasks = structure[task.Task]{
 			"What is killed when a memory limit is hit. process: the kernel's victim. group: everything of the task, then each run is judged. task: everything, and the task fails."),
 		field("disk_action", choice(task.DiskActions), func(t *task.Task) *task.DiskAction { return &t.DiskAction }, "Above the disk limit the task fails, or a warning is recorded (warn)."),
 		field("isolation", optional(isolations.kind()), func(t *task.Task) **task.Isolation { return &t.Isolation }, "Isolation of the task. Default: only its control group."),
+		field("publish", mapOf(signed(1, math.MaxUint16)), func(t *task.Task) *map[string]int { return &t.Publish }, "With network: private, the TCP port inside that each port of the task leads to. A number in place of a name is that port of the machine."),
 		field("check", optional(checkKind), func(t *task.Task) **task.Check { return &t.Check }, "Health check of the task as a whole."),
 		another("check", field("health_check_config", optional(healthCheckConfig), func(t *task.Task) **task.Check { return &t.Check }, "The same in Aurora's words.")),
 		field("lifecycle", optional(lifecycles.kind()), func(t *task.Task) **task.Lifecycle { return &t.Lifecycle }, "The calls that it gets before its processes get signals."),

@@ -99,9 +99,7 @@ func (j *job) settleContainer(d *decoder, n *node) {
 	if len(c.volumes) == 0 {
 		return
 	}
-	if t.Isolation == nil && len(t.ImageNames()) > 0 {
-		t.Isolation = new(task.ImageIsolation())
-	} else if t.Isolation == nil {
+	if t.Isolation == nil {
 		t.Isolation = new(task.DefaultIsolation())
 	}
 	t.Isolation.Volumes = append(t.Isolation.Volumes, c.volumes...)
@@ -116,11 +114,18 @@ var stopSignal = kind[task.Signal]{
 	schema: signal.schema,
 }
 
-// leaveSignalsToImages marks the processes with an image for which the file has no stop_signal.
-func (e *placed) leaveSignalsToImages(top *node) {
+// imageDefaults sets the fields that the file does not have, and that have other defaults with an image.
+func (e *placed) imageDefaults(top *node) {
 	path := e.path
 	if e.Job != nil {
 		path = path.With("task")
+	}
+	if i := e.Task.Isolation; i != nil && len(e.Task.ImageNames()) > 0 {
+		for name, scope := range map[string]*task.Scope{"pid": &i.PID, "shm": &i.Shm, "ipc": &i.IPC, "uts": &i.UTS} {
+			if top.follow(path).under("isolation", name) == nil {
+				*scope = task.Private
+			}
+		}
 	}
 	for i, p := range e.Task.Processes { // the job's task has the same slice
 		if e.Task.ImageOf(p) != "" && top.follow(path.With("processes", i)).field("stop_signal") == nil {

@@ -14,7 +14,7 @@ var isolations = structure[task.Isolation]{
 		field("uts", choice(task.Scopes), func(i *task.Isolation) *task.Scope { return &i.UTS }, "private: a host name of the task's own."),
 		field("users", choice(task.Scopes), func(i *task.Isolation) *task.Scope { return &i.Users }, "private: users of the task's own, so that its root is not the machine's. Ordinary users can have no isolation without it. Default: private with an image, otherwise host."),
 		field("hostname", text, func(i *task.Isolation) *string { return &i.Hostname }, "The host name, with uts: private. Default: the machine's."),
-		field("network", choice(task.Networks), func(i *task.Isolation) *task.Network { return &i.Network }, "host: the machine's network. none: a loopback device and nothing else."),
+		field("network", choice(task.Networks), func(i *task.Isolation) *task.Network { return &i.Network }, "host: the machine's network. none: a loopback device and nothing else. private: ports of its own, to which publish leads, and a way out; it needs pasta."),
 		field("read_only", listOf(text), func(i *task.Isolation) *[]string { return &i.ReadOnly }, "Absolute paths that cannot be written to."),
 		field("hidden", listOf(text), func(i *task.Isolation) *[]string { return &i.Hidden }, "Absolute paths at which nothing can be seen."),
 		field("rootfs", text, func(i *task.Isolation) *string { return &i.RootFS }, "Absolute path of a directory, or of a .tar, that becomes the task's root. Default: the machine's."),

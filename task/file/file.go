@@ -140,8 +140,11 @@ func (f *File) read(d *decoder) (*Contents, error) {
 	c := &Contents{}
 	variables := make(map[string]bool)
 	for i, e := range entries {
-		e.leaveSignalsToImages(f.top)
+		e.imageDefaults(f.top)
 		isWanted, l := slices.Contains(wanted, i), d.listen(f.top.follow(e.path))
+		for _, port := range e.Task.PublishedPorts() {
+			l.served[port] = true
+		}
 		l.addTo(variables, &e.Task)
 		if isWanted {
 			d.errs = append(d.errs, d.unbound[i]...)

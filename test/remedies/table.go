@@ -73,7 +73,7 @@ var pitfalls = []pitfall{
 		{socket + " TestGivenUp/http,_TLS_true,_closed_false", socket + "/lingering_close.go", `l.Conn.(*tls.Conn); ok`, `l.Conn.(*tls.Conn); false && ok`},
 	}},
 	{"a request that reaches the machine instead of the task", []remedy{
-		{supervisor + " TestAskedFromInside", supervisor + "/asker_place.go", `place.OwnNetwork = isolation.Network == task.NetworkNone`, ``},
+		{supervisor + " TestAskedFromInside", supervisor + "/asker_place.go", `place.OwnNetwork = isolation.Network != task.NetworkHost`, ``},
 		{supervisor + " TestFileOfARootFileSystem", socket + "/place.go", `how.Resolve |= unix.RESOLVE_IN_ROOT`, ``},
 	}},
 	{"a hung server whose kernel takes connections", []remedy{

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/dewarhq/dewar/internal/minimesos"
+	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/supervisor/shim"
 	"github.com/dewarhq/dewar/test/needs"
@@ -136,4 +138,33 @@ func TestPullsOfJobs(t *testing.T) {
 	// Between two runs the image stays.
 	w.await("the run's end", func() bool { return len(processes(w.localWorld, "\x00run\x00"+w.temporary)) == 0 })
 	w.says("a task uses it", "image", "rm", w.registry.Host+"/web:1@"+digest)
+}
+
+// With `dewar local` all roles are one user, so this takes a scheduler as it is installed.
+func TestUserOfAnImageIsTheRoleOutside(t *testing.T) {
+	needs.Root(t)
+	needs.File(t, programs.Path(t, "dewar-container"))
+	const nobody = 65534
+	volume, r := t.TempDir(), registry.Start(t)
+	if err := os.Chown(volume, nobody, nobody); err != nil {
+		t.Fatal(err)
+	}
+	digest := r.Push("web:1", registry.Config{User: "web", Cmd: []string{"/bin/sh", "-ec", "> $MESOS_SANDBOX/$(id -u); > /data/$(id -u)"}})
+	c := minimesos.Config{Agents: 1}
+	c.Agent.Environment = map[string]string{"DEWAR_IMAGES": t.TempDir() + "/images"}
+	w := newClusterOf(t, c, false)
+	w.begin(w.newNode())
+	w.do("POST", "/v1/jobs", fmt.Appendf(nil, `jobs: [{name: web, role: nobody, environment: test, cluster: here,
+  container: {mesos: {image: {name: "%s/web", tag: %q}, volumes: [{host_path: %q, container_path: /data, mode: RW}]}},
+  task: {resources: {cpu: 0.5, ram: 128MB}, processes: [{name: p}]}}]`, r.Host, digest, volume), nil)
+	w.await("its end", func() bool { return len(w.tasks("/v1/jobs/nobody/test/web", "FINISHED")) == 1 })
+	boxes, err := filepath.Glob(filepath.Dir(volume) + "/*/agent-*/slaves/*/frameworks/*/executors/*/runs/latest/sandbox")
+	if len(boxes) != 1 {
+		t.Fatal(boxes, err)
+	}
+	for _, path := range []string{boxes[0], boxes[0] + "/12", volume + "/12"} {
+		if info, err := os.Stat(path); err != nil || safefile.Owner(info) != nobody {
+			t.Errorf("%s is not the role's: %+v, %v", path, info, err)
+		}
+	}
 }

@@ -49,7 +49,7 @@ func Look(o Options) []Fact {
 	all = append(all, groups()...)
 	all = append(all, kernel()...)
 	all = append(all, limits()...)
-	all = append(all, clock(), users())
+	all = append(all, clock(), users(), privateNetwork())
 	all = append(all, o.Programs.facts(o.Version)...)
 	return append(all, place(o.Root)...)
 }

@@ -1,6 +1,6 @@
 tasks:
   - name: words
-    isolation: {pid: privat, tmp: own, shm: none, ipc: "", uts: hosts, network: private, seccomp: strict}
+    isolation: {pid: privat, tmp: own, shm: none, ipc: "", uts: hosts, network: bridged, seccomp: strict}
     processes: &a [{name: a, cmdline: x}]
   - name: hostname without uts
     isolation: {hostname: web}

@@ -1,4 +1,4 @@
-package launch
+package client
 
 import (
 	"context"
@@ -13,12 +13,15 @@ import (
 // AwaitEnd returns nil when process pid has ended, or the cause of ctx. The process need not be a
 // child; a zombie counts as ended.
 func AwaitEnd(ctx context.Context, pid int) error {
-	fd, err := unix.PidfdOpen(pid, unix.PIDFD_NONBLOCK)
+	fd, err := unix.PidfdOpen(pid, 0) // PIDFD_NONBLOCK would take Linux 5.10
 	if errors.Is(err, unix.ESRCH) {
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("watch process %d: %w", pid, err)
+	}
+	if err := unix.SetNonblock(fd, true); err != nil {
+		return errors.Join(fmt.Errorf("watch process %d: %w", pid, err), unix.Close(fd))
 	}
 	f := os.NewFile(uintptr(fd), "pidfd")
 	err = ended(ctx, f)

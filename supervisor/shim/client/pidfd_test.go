@@ -1,4 +1,4 @@
-package launch
+package client
 
 import (
 	"context"
