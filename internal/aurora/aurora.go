@@ -23,6 +23,8 @@ var (
 	values string
 	//go:embed schema.py
 	schema string
+	//go:embed python2.py
+	python2 string
 	//go:embed read.py
 	read string
 )
@@ -84,7 +86,7 @@ func (p Python) run(ctx context.Context, program, path string, bound []string) (
 	}
 	defer from.Close()
 	seconds := strconv.Itoa(int(cmp.Or(p.Time, 10*time.Second) / time.Second))
-	args := append([]string{"-c", values + schema + read, "3", path, seconds, strconv.FormatInt(cmp.Or(p.Memory, 2<<30), 10)}, bound...)
+	args := append([]string{"-c", values + schema + python2 + read, "3", path, seconds, strconv.FormatInt(cmp.Or(p.Memory, 2<<30), 10)}, bound...)
 	cmd := exec.CommandContext(ctx, program, args...)
 	printed := &limited{to: p.Out, left: cmp.Or(p.Printed, 64<<10)}
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = printed, printed, []*os.File{to}

@@ -162,3 +162,19 @@ func TestTemplates(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
+
+// BenchmarkRead reports what reading a plain file takes beyond the start of Python.
+func BenchmarkRead(b *testing.B) {
+	var start time.Duration
+	for b.Loop() {
+		began := time.Now()
+		if err := exec.Command("python3", "-c", "").Run(); err != nil {
+			b.Fatal(err)
+		}
+		start += time.Since(began)
+		if _, err := (Python{}).Read("testdata/hello.aurora"); err != nil {
+			b.Fatal(err)
+		}
+	}
+	b.ReportMetric((b.Elapsed()-2*start).Seconds()*1000/float64(b.N), "ms-beyond-start")
+}

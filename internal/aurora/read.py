@@ -11,87 +11,6 @@ import os
 import resource
 import signal
 
-calls = []  # the place of each call in the files, and those of its named arguments
-
-
-class Python2(ast.NodeTransformer):
-    """Rewrites a file so that it means what it meant in Python 2, and marks its calls."""
-
-    def __init__(self, path, tree):
-        self.path = path
-        self.floors = not any(isinstance(n, ast.ImportFrom) and n.module == '__future__' and
-                              any(a.name == 'division' for a in n.names) for n in tree.body)
-
-    def calling(self, node, function, *args):
-        new = ast.Call(ast.Name(function, ast.Load()), list(args), [])
-        return ast.fix_missing_locations(ast.copy_location(new, node))
-
-    def place(self, node):
-        return self.path, node.lineno, node.col_offset + 1
-
-    def visit_Call(self, node):
-        self.generic_visit(node)
-        fields = {}
-        for k in node.keywords:
-            if k.arg:  # before Python 3.9 only its value has a place
-                fields[k.arg] = self.place(k if hasattr(k, 'lineno') else k.value)
-        calls.append((self.place(node), fields))
-        node.func = self.calling(node.func, ' located', ast.Constant(len(calls) - 1), node.func)
-        return node
-
-    def visit_BinOp(self, node):
-        self.generic_visit(node)
-        if isinstance(node.op, ast.Div) and self.floors:
-            return self.calling(node, ' divided', node.left, node.right)
-        return node
-
-    def visit_AugAssign(self, node):
-        self.generic_visit(node)
-        if isinstance(node.op, ast.Div) and self.floors and isinstance(node.target, ast.Name):
-            old = ast.copy_location(ast.Name(node.target.id, ast.Load()), node)
-            return ast.copy_location(ast.Assign([node.target], self.calling(node, ' divided', old, node.value)), node)
-        return node
-
-    def visit_Attribute(self, node):
-        self.generic_visit(node)
-        if isinstance(node.ctx, ast.Load) and node.attr in methods:
-            return self.calling(node, ' method', node.value, ast.Constant(node.attr))
-        return node
-
-
-def located(index, function):
-    """Returns the function. If it is one of ours, it knows where it is called."""
-    if not isinstance(function, (StructType, Struct)) and getattr(function, '__module__', None) != __name__:
-        return function
-
-    def known(*args, **named):
-        before = call.place, call.fields
-        call.place, call.fields = calls[index]
-        try:
-            return function(*args, **named)
-        finally:
-            call.place, call.fields = before
-    return known
-
-
-def divided(a, b):
-    return a // b if isinstance(a, int) and isinstance(b, int) else a / b
-
-
-methods = {'items': 'items', 'keys': 'keys', 'values': 'values', 'iteritems': 'items', 'iterkeys': 'keys', 'itervalues': 'values', 'has_key': '__contains__'}
-
-
-def method(value, name):
-    if not isinstance(value, dict):
-        return getattr(value, name)
-    of_dict = getattr(value, methods[name])
-    return of_dict if name == 'has_key' else lambda: list(of_dict())
-
-
-def listing(function):
-    return lambda *args: list(function(*args))
-
-
 functions = 'order', 'combine_tasks', 'concat_tasks', 'java_options', 'python_options'
 
 # Where files import from what they have without that.
@@ -117,10 +36,11 @@ class Reader:
         self.names = {name: value for name, value in globals().items() if name[0].isupper() or name in functions}
         importable(self.names)
         self.names.update({
-            '__name__': 'configuration', ' located': located, ' divided': divided, ' method': method,
+            '__name__': 'configuration', ' located': located, ' divided': divided, ' divisor': Divisor, ' method': method,
             'include': self.include, 'export': self.export, 'Empty': Empty,
-            'map': listing(map), 'filter': listing(filter), 'zip': listing(zip), 'range': listing(range), 'xrange': range,
-            'reduce': functools.reduce, 'unicode': str, 'basestring': str, 'long': int, 'unichr': chr,
+            'map': mapped, 'filter': filtered, 'zip': listing(zip), 'range': listing(range), 'xrange': range,
+            'reduce': functools.reduce, 'unicode': Unicode, 'basestring': str, 'long': int, 'unichr': chr,
+            'execfile': self.run, 'file': open, 'cmp': lambda a, b: (a > b) - (a < b),
         })
 
     def run(self, path):
@@ -142,6 +62,8 @@ class Reader:
         self.run(os.path.join(os.path.dirname(self.paths[-1]), path))
 
     def export(self, task):
+        if isinstance(task, dict):
+            task = Task(task)
         if not isinstance(task, Task):
             raise Mistake('export takes a Task, not %s' % kind_of(task))
         self.exported.append((task, call.place))

@@ -12,7 +12,7 @@ class Resources(Struct):
     cpu = Required(Float)
     ram = Required(Integer)
     disk = Required(Integer)
-    gpu = Integer
+    gpu = Default(Integer, 0)
 
 
 class Constraint(Struct):
@@ -268,7 +268,8 @@ class Units:
     @staticmethod
     def _folded(fold, resources):
         resources = [Units.optional_resources(r) for r in resources]
-        return Resources(**{key: fold([0] + [number(getattr(r, key)()) for r in resources]) for key in ('cpu', 'ram', 'disk')})
+        folded = {key: fold([0] + [number(getattr(r, key)()) for r in resources]) for key in Resources._fields}
+        return Resources(**{key: n for key, n in folded.items() if n or key != 'gpu'})
 
     @staticmethod
     def resources_sum(*resources):

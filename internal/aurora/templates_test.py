@@ -63,6 +63,34 @@ for seed in range(200):
         expected.update(bound)
     same(str(value), ' '.join(str(expected.get(n, '{{%s}}' % n)) for n in 'abc'))
 
+# The nearest of any number of nested values that has a name gives it its value.
+for seed in range(200):
+    chance = random.Random(seed)
+    value, nearest_value, depth = String('{{own}}'), None, chance.randrange(1, 6)
+    for level in range(depth):
+        own = chance.choice([Empty, str(level)])
+        value = StructType('Level', (Struct,), {'inner': type(value), 'own': String})(inner=value, own=own)
+        nearest_value = nearest_value or own is not Empty and own
+    for _ in range(depth):
+        value = value.inner()
+    same(str(value), nearest_value or '{{own}}')
+
+# Of any names that refer to each other, one that leads to a cycle is refused. Any other becomes
+# a text that does not change any more, in which escaped names are as they were.
+for seed in range(300):
+    chance = random.Random(seed)
+    follows = {n: chance.choice('abcdeXY') for n in 'abcde'}
+    bound = {n: '{{&%s}}{{%s}}' % (n, to) for n, to in follows.items()}
+    way, at = [], 'a'
+    while at in follows and at not in way:
+        way, at = way + [at], follows[at]
+    if at in way:
+        refused(lambda: str(String('{{a}}').bind(bound)), 'refer to themselves')
+        continue
+    got = str(String('{{a}}').bind(bound))
+    same(got, ''.join('{{&%s}}' % n for n in way) + '{{%s}}' % at)
+    same(str(String(got).bind(bound)), got)
+
 # Kinds convert what fits.
 same(Integer('{{n}}').bind(n=3).interpolate()[0].get(), 3)
 same([Boolean(v).interpolate()[0].get() for v in (True, 0, 'True', '0')], [True, False, True, False])

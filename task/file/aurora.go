@@ -79,8 +79,14 @@ func (f *File) translate() Errors {
 	if f.top.field("task") != nil && f.top.field("role") != nil { // a job alone
 		f.top = single(f.top.at, "jobs", &node{kind: list, at: f.top.at, items: []*node{f.top}})
 	}
+	if f.top.field("processes") != nil { // a task alone
+		f.top = single(f.top.at, "tasks", &node{kind: list, at: f.top.at, items: []*node{f.top}})
+	}
 	for _, m := range f.top.fields {
 		for _, n := range m.value.items {
+			if f.places == nil { // otherwise Python has done it
+				n.bindFields(nil, map[*node]bool{})
+			}
 			if m.key == "jobs" {
 				t.job(n)
 			} else {
