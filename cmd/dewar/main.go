@@ -40,6 +40,8 @@ type app struct {
 	root    string   // --root
 	mesos   string   // --mesos-root
 	verbose bool     // -v
+
+	former *aurora.Command // nil unless the program is called as aurora or thermos
 }
 
 // main runs one command line. It prints the error, after the name by which the program was
@@ -47,6 +49,9 @@ type app struct {
 func (a *app) main(ctx context.Context, called string, args []string) error {
 	a.args = args
 	root, entered := a.command()
+	if a.former != nil {
+		root.AddCommand(a.formerCommand())
+	}
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
 	if err != nil && !*entered {

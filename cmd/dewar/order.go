@@ -133,7 +133,9 @@ func (a *app) parseFile(path string, bindings map[string]string) (*file.File, er
 // parse is parseFile for a file whose text is known. Python runs those of Aurora's, in which
 // the bindings count more than what the file binds.
 func (a *app) parse(path string, text []byte, bindings map[string]string) (f *file.File, err error) {
-	if file.IsPython(path, text) {
+	if a.former != nil && a.former.JSON {
+		f, err = file.ParseAurora(path, text, nil)
+	} else if file.IsPython(path, text) {
 		python := aurora.Python{Program: a.env("DEWAR_PYTHON"), Out: a.err}
 		f, err = python.Read(path, slices.Sorted(maps.Keys(bindings))...)
 	} else {

@@ -20,9 +20,10 @@ import (
 
 // remote holds the flags of commands that use ssh to reach a task's host.
 type remote struct {
-	user   string
-	config string // ssh's configuration file; "": the default
-	dry    bool
+	user    string
+	config  string // ssh's configuration file; "": the default
+	options string // further ones of ssh or scp
+	dry     bool
 }
 
 func (a *app) taskCommand() *cobra.Command {
@@ -34,11 +35,14 @@ func (a *app) taskCommand() *cobra.Command {
 func (r *remote) add(c *cobra.Command) {
 	c.Flags().StringVar(&r.user, "user", "", "the user to log in as; default: the task's user")
 	c.Flags().StringVarP(&r.config, "ssh-config", "F", "", "ssh's configuration `file`; default: the user's")
+	c.Flags().StringVar(&r.options, "ssh-options", "", "further `options` of ssh or scp, separated by spaces")
 	c.Flags().BoolVarP(&r.dry, "dry-run", "n", false, "only print the command")
 }
 
 func (a *app) taskSSHCommand(f *schedulerFlags) *cobra.Command {
 	r := &remote{}
+	var tunnels []string
+	var command string
 	c := &cobra.Command{
 		Use:   "ssh KEY/INSTANCE",
 		Short: "Open a shell in the sandbox of an instance",
@@ -48,9 +52,23 @@ func (a *app) taskSSHCommand(f *schedulerFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.execute(c.Context(), r, "ssh", "-t", "--", r.host(t), "cd "+quoted(t.Directory)+` && exec "${SHELL:-/bin/sh}" -l`)
+			ssh := []string{"ssh", "-t"}
+			for _, tunnel := range tunnels {
+				local, name, _ := strings.Cut(tunnel, ":")
+				if t.Ports[name] == 0 {
+					return misuse(fmt.Errorf("the tunnel %s leads to no port of %s: write PORT:NAME, with a name from dewar job status", task.Quote(tunnel), args[0]))
+				}
+				ssh = append(ssh, "-L", fmt.Sprintf("%s:%s:%d", local, t.Host, t.Ports[name]))
+			}
+			then := ` && exec "${SHELL:-/bin/sh}" -l`
+			if command != "" {
+				then = " || exit; " + a.commandFor(t, command)
+			}
+			return a.execute(c.Context(), r, append(ssh, "--", r.host(t), "cd "+quoted(t.Directory)+then)...)
 		},
 	}
+	c.Flags().StringArrayVarP(&tunnels, "tunnel", "L", nil, "`PORT:NAME`: let a port here lead to a named port of the task")
+	c.Flags().StringVarP(&command, "command", "c", "", "run this instead of a shell")
 	r.add(c)
 	return c
 }
@@ -76,7 +94,7 @@ func (a *app) taskRunCommand(f *schedulerFlags) *cobra.Command {
 				if len(found) > 1 && !r.dry {
 					a.note("%s/%d on %s:", t.Job, t.Instance, t.Host)
 				}
-				errs = append(errs, a.execute(c.Context(), r, "ssh", "--", r.host(t), "cd "+quoted(t.Directory)+" || exit; "+strings.Join(command, " ")))
+				errs = append(errs, a.execute(c.Context(), r, "ssh", "--", r.host(t), "cd "+quoted(t.Directory)+" || exit; "+a.commandFor(t, strings.Join(command, " "))))
 			}
 			return errors.Join(errs...)
 		},
@@ -114,6 +132,15 @@ func (a *app) taskSCPCommand(f *schedulerFlags) *cobra.Command {
 	}
 	r.add(c)
 	return c
+}
+
+// commandFor binds the templates that aurora binds in a command.
+func (a *app) commandFor(t *v1.Task, command string) string {
+	if a.former != nil {
+		launch := task.Launch{ID: t.ID, Instance: t.Instance, Hostname: t.Host, Ports: t.Ports}
+		command, _ = launch.All().Expand(command) // others are the command's own text
+	}
+	return command
 }
 
 // host returns the destination for ssh. A job may have a user whose name looks like an
@@ -162,6 +189,7 @@ func (a *app) placedOne(ctx context.Context, f *schedulerFlags, arg string) (*v1
 // execute runs a command with this program's streams and returns its exit status. With
 // --dry-run it only prints the command.
 func (a *app) execute(ctx context.Context, r *remote, command ...string) error {
+	command = slices.Insert(command, 1, strings.Fields(r.options)...)
 	if r.config != "" {
 		command = slices.Insert(command, 1, "-F", r.config)
 	}

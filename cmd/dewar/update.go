@@ -33,7 +33,7 @@ With --wait it goes on until the update is over, or waits for a user. The exit s
 			only := map[string][]int{}
 			for i, arg := range args[1:] {
 				if j, err := parseJob(arg); err == nil && len(j.instances) > 0 {
-					args[i+1], only[j.pattern] = j.pattern, j.instances
+					args[i+1], only[j.pattern] = strings.TrimPrefix(j.cluster+"/"+j.pattern, "/"), j.instances
 				}
 			}
 			entries, err := a.boundJobsOf(c.Context(), args[0], args[1:], bind)

@@ -15,10 +15,12 @@ import (
 
 // cluster is an entry of clusters.json.
 type cluster struct {
-	Name         string `json:"name"`
-	SchedulerURI string `json:"scheduler_uri"`
-	ProxyURL     string `json:"proxy_url"`
-	ZK           string `json:"zk"`
+	Name         string      `json:"name"`
+	SchedulerURI string      `json:"scheduler_uri"`
+	ProxyURL     string      `json:"proxy_url"`
+	ZK           string      `json:"zk"`
+	ZKPort       json.Number `json:"zk_port"`
+	Path         string      `json:"scheduler_zk_path"`
 }
 
 // Scheduler returns the address of a cluster's scheduler, from the clusters.json where Aurora's
@@ -45,8 +47,13 @@ func Scheduler(name string, env func(string) string) (address string, err error)
 		return "", nil
 	case found == nil:
 		return "", fmt.Errorf("there is no cluster %s in clusters.json: it has %s", task.Quote(name), strings.Join(known, ", "))
+	case found.SchedulerURI == "" && found.ZK != "" && found.Path != "":
+		if address, err = found.leader(); err != nil {
+			return "", fmt.Errorf("%w at %s%s: %w", ErrNoLeader, found.ZK, found.Path, err)
+		}
+		return address, nil
 	case found.SchedulerURI+found.ProxyURL == "":
-		return "", fmt.Errorf("clusters.json has no address of the cluster %s, but for a ZooKeeper, which is not asked: write scheduler_uri, with several nodes as URL,URL", task.Quote(name))
+		return "", fmt.Errorf("clusters.json has no address of the cluster %s: write zk and scheduler_zk_path, or scheduler_uri, with several nodes as URL,URL", task.Quote(name))
 	}
 	return cmp.Or(found.SchedulerURI, found.ProxyURL), nil
 }

@@ -4,7 +4,7 @@ import "strings"
 
 var (
 	// roots are the options of all verbs.
-	roots = options{"--root": value("--root"), "--mesos-root": value("--mesos-root"), "--simple": {}, "--verbosity": {valued: true}, "--json": {}}
+	roots = options{"--root": value("--root"), "--mesos-root": value("--mesos-root"), "--simple": {}, "--verbosity": {valued: true}, "--json": readJSON}
 
 	port = option{valued: true, means: func(text string) (outcome, error) {
 		return outcome{args: []string{"--port", strings.Replace(text, ":", "=", 1)}}, nil
@@ -21,9 +21,9 @@ var (
 var thermosVerbs = []verb{
 	{name: "run", takes: "FILE", does: "run FILE", options: running},
 	{name: "simplerun", takes: "COMMAND+", does: "simplerun -- COMMAND", options: running.with(options{"--name": value("--task")})},
-	{name: "status", takes: "TASK?", does: "status TASK", options: roots.with(options{"--only": value("--only")})},
+	{name: "status", takes: "REGEX*", does: "former status-matching REGEX", options: roots.with(options{"--only": value("--only")})},
 	{name: "inspect", takes: "FILE", does: "inspect FILE", options: bound.with(options{"-P": {valued: true}, "--port": {valued: true}})},
-	{name: "kill", takes: "TASK+", does: "kill --now TASK", options: roots},
+	{name: "kill", takes: "REGEX+", does: "former kill-matching --now REGEX", options: roots},
 	{name: "read", takes: "TASK", does: "read TASK", options: roots},
 	{name: "tail", takes: "TASK PROCESS?", does: "tail --follow TASK PROCESS", options: roots.with(options{"--stderr": flag("--stderr")})},
 }

@@ -1,6 +1,7 @@
 package aurora
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,16 +14,18 @@ import (
 // Command is a command line of dewar.
 type Command struct {
 	Args    []string
-	Cluster string // that the command names; empty: none
+	Then    []string // another one, for when the first has succeeded
+	Help    string   // instead of them: what to print
+	JSON    bool     // files are in Aurora's JSON
+	Cluster string   // that the command names; empty: none
 }
 
 // verb is a verb of aurora or thermos.
 type verb struct {
 	name    string // with its noun
-	takes   string // its arguments. One that ends with ? may be missing, and one with + may be several
+	takes   string // its arguments. One that ends with ? may be missing, one with + may be several, and one with * both
 	does    string // the command line of dewar, with the same names for arguments; JOB is a KEY with its cluster
 	options options
-	cannot  string // instead of does: what to use
 }
 
 // options has the options of a verb by their names, also the short ones.
@@ -35,8 +38,9 @@ type option struct {
 
 // outcome is what follows from an option.
 type outcome struct {
-	args    []string // options of dewar
-	command string   // a COMMAND, as if it were an argument
+	args []string // options of dewar
+	then string   // a command of dewar that follows, and gets the KEY
+	json bool     // see Command
 }
 
 func flag(as string) option {
@@ -59,8 +63,25 @@ func (o options) with(more options) options {
 	return all
 }
 
+// find returns an option by its name, or by a beginning that only one name has.
+func (o options) find(name string) (found option, known bool) {
+	if found, known = o[name]; known {
+		return found, true
+	}
+	n := 0
+	for whole := range o {
+		if strings.HasPrefix(whole, name) {
+			found, n = o[whole], n+1
+		}
+	}
+	return found, n == 1
+}
+
 // Names are the names by which dewar is called as one of these programs.
 var Names = []string{"aurora", "thermos"}
+
+// ErrNoVerb is in the error for an unknown verb.
+var ErrNoVerb = errors.New("has no verb")
 
 // Translate returns what dewar has to do for a command line of a program.
 func Translate(program string, args []string) (*Command, error) {
@@ -68,8 +89,11 @@ func Translate(program string, args []string) (*Command, error) {
 	if program == "thermos" {
 		verbs, words = thermosVerbs, 1
 	}
-	if len(args) == 0 || slices.Contains([]string{"help", "-h", "--help"}, args[0]) {
+	if len(args) == 0 {
 		return nil, errors.New(usage(program, verbs))
+	}
+	if args[0] == "help" || slices.ContainsFunc(args[:min(words+1, len(args))], func(arg string) bool { return arg == "-h" || arg == "--help" }) {
+		return &Command{Help: usage(program, verbs)}, nil
 	}
 	if args[0] == "version" || args[0] == "--version" {
 		return &Command{Args: []string{"version"}}, nil
@@ -86,13 +110,9 @@ func Translate(program string, args []string) (*Command, error) {
 		if near := task.Nearest(name, names); near != "" {
 			hint = "; did you mean " + near + "?"
 		}
-		return nil, fmt.Errorf("%s has no %s%s", program, task.Quote(name), hint)
+		return nil, fmt.Errorf("%s %w %s%s", program, ErrNoVerb, task.Quote(name), hint)
 	}
-	v := &verbs[i]
-	if v.cannot != "" {
-		return nil, fmt.Errorf("%s %s cannot be: %s", program, name, v.cannot)
-	}
-	c, err := v.translate(args[words:])
+	c, err := verbs[i].translate(args[words:])
 	if err != nil {
 		return nil, fmt.Errorf("%s %s: %w", program, name, err)
 	}
@@ -100,17 +120,15 @@ func Translate(program string, args []string) (*Command, error) {
 }
 
 func usage(program string, verbs []verb) string {
-	text := "dewar does what " + program + " did. These verbs are the same as:"
+	text := "dewar does what " + program + " did, with these verbs and their options:"
 	for _, v := range verbs {
-		if v.cannot == "" {
-			text += fmt.Sprintf("\n  %s %s %-32s dewar %s", program, v.name, v.takes, strings.ReplaceAll(v.does, "JOB", "KEY"))
-		}
+		text += fmt.Sprintf("\n  %s %s %s", program, v.name, v.takes)
 	}
 	return text
 }
 
 func (v *verb) translate(args []string) (*Command, error) {
-	given, options, err := v.parse(args)
+	given, all, err := v.parse(args)
 	if err != nil {
 		return nil, err
 	}
@@ -118,10 +136,13 @@ func (v *verb) translate(args []string) (*Command, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Command{}
+	c := &Command{JSON: all.json}
 	if keys := values["KEY"]; len(keys) > 0 {
 		cluster, rest, _ := strings.Cut(keys[0], "/")
 		c.Cluster, values["KEY"], values["JOB"] = cluster, []string{rest}, keys
+		if all.then != "" {
+			c.Then = append(strings.Fields(all.then), rest)
+		}
 	}
 	for i, arg := range values["PATH"] { // CLUSTER/ROLE/ENVIRONMENT/NAME/INSTANCE:FILE, or a file here
 		if key, _, remote := strings.Cut(arg, ":"); remote && parts(key, 5, 5) == nil {
@@ -130,7 +151,7 @@ func (v *verb) translate(args []string) (*Command, error) {
 	}
 	words := strings.Fields(v.does)
 	first := slices.IndexFunc(words, func(word string) bool { return word == strings.ToUpper(word) })
-	c.Args = append(words[:first:first], options...)
+	c.Args = append(words[:first:first], all.args...)
 	for _, word := range words[first:] {
 		if word == "--" {
 			c.Args = append(c.Args, word)
@@ -142,7 +163,7 @@ func (v *verb) translate(args []string) (*Command, error) {
 }
 
 // parse separates the arguments from the options, of which it returns what they are in dewar.
-func (v *verb) parse(args []string) (given, all []string, err error) {
+func (v *verb) parse(args []string) (given []string, all outcome, err error) {
 	for len(args) > 0 {
 		arg := args[0]
 		args = args[1:]
@@ -151,8 +172,8 @@ func (v *verb) parse(args []string) (given, all []string, err error) {
 		}
 		if len(arg) < 2 || arg[0] != '-' {
 			given = append(given, arg)
-			if strings.HasSuffix(v.takes, "COMMAND+") && len(given) == len(strings.Fields(v.takes)) {
-				return append(given, args...), all, nil // what follows belongs to the command
+			if strings.HasSuffix(v.takes, "COMMAND+") && len(given) == len(strings.Fields(v.takes)) && !strings.Contains(arg, " ") {
+				return append(given, args...), all, nil // the command is not quoted, so what follows belongs to it
 			}
 			continue
 		}
@@ -160,12 +181,12 @@ func (v *verb) parse(args []string) (given, all []string, err error) {
 		if !strings.HasPrefix(arg, "--") && len(arg) > 2 { // -mTEXT
 			name, text, with = arg[:2], arg[2:], true
 		}
-		o, known := v.options[name]
+		o, known := v.options.find(name)
 		switch {
 		case !known:
-			return nil, nil, fmt.Errorf("there is no option %s", name)
+			return nil, all, fmt.Errorf("there is no option %s", name)
 		case o.valued && !with && len(args) == 0:
-			return nil, nil, fmt.Errorf("%s wants a value", name)
+			return nil, all, fmt.Errorf("%s wants a value", name)
 		case o.valued && !with:
 			text, args = args[0], args[1:]
 		}
@@ -174,12 +195,9 @@ func (v *verb) parse(args []string) (given, all []string, err error) {
 		}
 		out, err := o.means(text)
 		if err != nil {
-			return nil, nil, fmt.Errorf("%s cannot be: %w", name, err)
+			return nil, all, fmt.Errorf("%s cannot be: %w", name, err)
 		}
-		all = append(all, out.args...)
-		if out.command != "" {
-			given = append(given, out.command)
-		}
+		all = outcome{append(all.args, out.args...), cmp.Or(out.then, all.then), all.json || out.json}
 	}
 	return given, all, nil
 }
@@ -188,13 +206,13 @@ func (v *verb) parse(args []string) (given, all []string, err error) {
 func (v *verb) arguments(given []string) (map[string][]string, error) {
 	values := map[string][]string{}
 	for _, name := range strings.Fields(v.takes) {
-		bare := strings.TrimRight(name, "?+")
+		bare := strings.TrimRight(name, "?+*")
 		switch {
-		case strings.HasSuffix(name, "+") && len(given) > 0:
+		case strings.ContainsAny(name, "+*") && len(given) > 0:
 			values[bare], given = given, nil
 		case len(given) > 0:
 			values[bare], given = given[:1:1], given[1:]
-		case !strings.HasSuffix(name, "?"):
+		case !strings.ContainsAny(name, "?*"):
 			return nil, fmt.Errorf("%s is missing: it takes %s", bare, v.takes)
 		default:
 			values[bare] = nil
