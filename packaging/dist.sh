@@ -3,7 +3,7 @@
 #
 #	packaging/dist.sh [-arch amd64,arm64] [-format deb,rpm] [-version V] [-out dist]
 #
-# agent.yaml and scheduler.yaml say what is in them, in nfpm's words. They depend on
+# The YAML files beside this one say what is in them, in nfpm's words. They depend on
 # the commit alone: two people who build the same one get the same bytes. Where there
 # is no git, VERSION, COMMIT and SOURCE_DATE_EPOCH say what is built.
 set -euo pipefail
@@ -106,6 +106,21 @@ stage() {
 		"$dir"/bin/* $(find "$dir/libexec" -type f 2>/dev/null | sort)
 	mv "$dir/doc/materials.cdx.json" "$out/${name}_${VERSION}_$arch.cdx.json"
 	find "$dir/man" -type f -exec gzip -9n {} +
+	pack "$dir"
+}
+
+# stage_links does the same for dewar-aurora, which is for all architectures.
+stage_links() {
+	local dir=$work/dewar-aurora
+	mkdir "$dir"
+	cp packaging/aurora.yaml "$dir/nfpm.yaml"
+	cp packaging/lintian "$work/changelog.yaml" "$work/$arch-dewar-agent/doc/copyright" "$dir/"
+	pack "$dir"
+}
+
+# pack makes the packages of a directory that was put together.
+pack() {
+	local dir=$1
 	find "$dir" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +
 	chmod -R u=rwX,go=rX "$dir"
 	for format in ${formats//,/ }; do
@@ -125,4 +140,5 @@ for arch in ${archs//,/ }; do
 	stage dewar-agent agent dewar dewar-executor dewar-observer
 	stage dewar-scheduler scheduler dewar-scheduler
 done
+stage_links
 (cd "$out" && sha256sum -- * >"$work/sums" && mv "$work/sums" SHA256SUMS)

@@ -44,6 +44,9 @@ func (r *reader) arguments(args []string) {
 		name, isFlag := strings.CutPrefix(args[0], "--")
 		name, value, hasValue := strings.Cut(name, "=")
 		o, known := r.options[name]
+		if !known {
+			o, known = r.thermosOption(name)
+		}
 		switch {
 		case !isFlag && !strings.HasPrefix(args[0], "-") && r.dir == "":
 			r.dir = args[0]
@@ -62,7 +65,7 @@ func (r *reader) arguments(args []string) {
 		case !hasValue:
 			value, args = args[1], args[1:]
 		}
-		r.said[name] = true
+		r.said[o.name] = true
 		r.set(o, "--"+name, value)
 	}
 }

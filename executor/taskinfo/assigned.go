@@ -6,12 +6,18 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// assignment reads a launch of a Dewar task.
-func (r *reader) assignment() error {
+// assignment reads a launch of a Dewar task, or of one of Aurora's.
+func (r *reader) assignment() (err error) {
 	if r.info.HealthCheck != nil || r.info.Check != nil {
 		return errors.New("it has data and a health_check or check: put those into the task that the data holds")
 	}
-	a, err := task.ReadAssignment(r.info.Data)
+	data := r.info.Data
+	if isThrift(data) {
+		if data, err = r.fromAurora(); err != nil {
+			return err
+		}
+	}
+	a, err := task.ReadAssignment(data)
 	if err != nil {
 		return err
 	}

@@ -5,8 +5,8 @@
 //
 // There are two kinds of orders. A plain command, which any framework can send, runs as Mesos' own
 // executors would run it, and its health_check and check become checks of Dewar. Otherwise the data
-// is a Dewar task, a task.Assignment as JSON, whose templates are bound here. docs/mesos.md
-// describes what happens to each field.
+// is a Dewar task, a task.Assignment as JSON, or Aurora's AssignedTask, whose templates are bound
+// here. docs/mesos.md describes what happens to each field.
 //
 // What is not supported is refused here, at the LAUNCH, and not discovered later: an Order that is
 // returned can be run, as far as the TaskInfo and the Place tell.

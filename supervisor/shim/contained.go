@@ -48,11 +48,14 @@ func ContainerDir(env []string) string {
 }
 
 // moveIn turns the directory of a container, which is our working directory, into a task's
-// directory.
-func moveIn(dir, supervisor string) error {
-	warnOfShell()
+// directory. asThermos says that Aurora has started us: it always uses a shell, and its tasks
+// expect fetched files beside the sandbox.
+func moveIn(dir, supervisor string, asThermos bool) error {
+	if !asThermos {
+		warnOfShell()
+	}
 	below, _ := strings.CutPrefix(supervisor, dir+"/")
-	if err := stashFetched(below); err != nil {
+	if err := stashFetched(below, asThermos); err != nil {
 		return err
 	}
 	var st syscall.Stat_t
@@ -91,8 +94,8 @@ const (
 // stashFetched makes the sandbox and moves everything into it that Mesos' fetcher has put
 // into the directory. So no fetched file has the name of one of our files, and the task
 // finds them in its working directory. If our socket is there, an earlier shim has done
-// this already.
-func stashFetched(supervisor string) error {
+// this already. With onlyInTheWay, files stay unless their names could be ours.
+func stashFetched(supervisor string, onlyInTheWay bool) error {
 	var st syscall.Stat_t
 	if syscall.Lstat(SockName, &st) == nil && st.Mode&syscall.S_IFMT == syscall.S_IFSOCK {
 		return nil
@@ -105,7 +108,7 @@ func stashFetched(supervisor string) error {
 		return &PathError{"make", stashName, err}
 	}
 	for _, name := range names {
-		if staysOutside(name, supervisor) {
+		if staysOutside(name, supervisor) || onlyInTheWay && !couldBeOwn(name) {
 			continue
 		}
 		err := error(syscall.EBUSY)
@@ -142,6 +145,12 @@ func isVolumeLink(name string) bool {
 var ownNames = [...]string{
 	"task.json", "journal", "session", "lock", "control.sock", "shim.lock", "shim.sock", "shutdown", "brain-failing", "brain.log",
 	"executor.yaml", "console", "groups", "disk", "announced", "notified", "agent-away", "members", "network", "network.sock", "rootfs", sandboxName, "runs",
+}
+
+// couldBeOwn says that a name is hidden, or one of ownNames with or without an ending, as our
+// temporary and rotated files are.
+func couldBeOwn(name string) bool {
+	return name[0] == '.' || slices.ContainsFunc(ownNames[:], func(own string) bool { return name == own || strings.HasPrefix(name, own+".") })
 }
 
 var errOwnName = errors.New("a task's directory holds something else by that name: give the volume another container_path")

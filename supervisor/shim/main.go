@@ -2,6 +2,7 @@ package shim
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -85,7 +86,7 @@ func newShim(dir string, supervisorArgs, env []string, contained bool) (*shim, i
 	}
 	var err error
 	if contained {
-		if err := moveIn(dir, supervisorArgs[0]); err != nil {
+		if err := moveIn(dir, supervisorArgs[0], slices.Contains(env, "DEWAR_AS_THERMOS=1")); err != nil {
 			return nil, ExitSystem, err
 		}
 	}

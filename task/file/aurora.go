@@ -91,6 +91,7 @@ func (f *File) translate() Errors {
 				t.job(n)
 			} else {
 				t.task(n)
+				t.stopping(n, n)
 			}
 		}
 	}
@@ -123,6 +124,7 @@ func (t *translation) job(j *node) {
 		j.take("cron_collision_policy")
 	}
 	t.health(j, body)
+	t.stopping(j, body)
 }
 
 // task leaves out what Thermos reads but never uses.
@@ -190,16 +192,37 @@ func (t *translation) health(j, body *node) {
 		return
 	}
 	j.add("lifecycle", calls)
-	sum := 0 // Thermos' time for the end begins after these calls; here it is one
-	for _, text := range []string{body.number("finalization_wait", "30"), http.value.number("graceful_shutdown_wait_secs", "5"), http.value.number("shutdown_wait_secs", "5")} {
+}
+
+// stopping gives processes all of finalization_wait to end, as Thermos does. There that time
+// begins after the calls and after an announcement is taken back; here it includes them.
+func (t *translation) stopping(j, body *node) {
+	written := body.number("finalization_wait", "30")
+	waits := []string{written}
+	if http := j.under("lifecycle", "http"); http != nil {
+		waits = append(waits, http.number("graceful_shutdown_wait_secs", "5"), http.number("shutdown_wait_secs", "5"))
+	}
+	if j.field("announce") != nil {
+		waits = append(waits, "1")
+	}
+	sum := 0
+	for i, text := range waits {
 		seconds, err := strconv.Atoi(text)
-		if err != nil {
+		if err != nil || seconds < 0 {
 			return
 		}
-		sum += seconds
+		sum += max(1, seconds)
+		waits[i] = strconv.Itoa(max(1, seconds))
 	}
-	body.take("finalization_wait")
-	body.add("finalization_wait", &node{kind: scalar, at: calls.at, text: strconv.Itoa(sum)})
+	for _, p := range body.each("processes") {
+		if p.field("stop_timeout") == nil {
+			p.fields = append(p.fields, member{"stop_timeout", p.at, &node{kind: scalar, at: p.at, text: waits[0]}})
+		}
+	}
+	if strconv.Itoa(sum) != written {
+		body.take("finalization_wait")
+		body.add("finalization_wait", &node{kind: scalar, at: body.at, text: strconv.Itoa(sum)})
+	}
 }
 
 // single returns a map with one field.

@@ -43,7 +43,11 @@ install newer
 beating lasting
 dewar kill lasting
 refuse kill -0 "$lasting"
+install aurora
+says lasting thermos status 'last.*'
+says 'aurora job create' aurora --help
+says 'no option --none' sh -c 'MESOS_DIRECTORY=$(mktemp -d) /usr/share/dewar/dewar-thermos --none 2>&1; true'
 install scheduler
-apt-get -q -y purge dewar-agent dewar-scheduler
+apt-get -q -y purge dewar-aurora dewar-agent dewar-scheduler
 test -z "$(ls -A /srv/dewar/tasks)"
 refuse test -e /etc/dewar

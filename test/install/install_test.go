@@ -26,6 +26,7 @@ func onDebian(t *testing.T, made string) {
 	dir := t.TempDir()
 	run(t, "cp", only(t, made, "dewar-agent_*.deb"), filepath.Join(dir, "newer.deb"))
 	run(t, "cp", only(t, made, "dewar-scheduler_*.deb"), filepath.Join(dir, "scheduler.deb"))
+	run(t, "cp", only(t, made, "dewar-aurora_*.deb"), filepath.Join(dir, "aurora.deb"))
 	older(t, dir)
 	blind(t, dir)
 	there, vm := filepath.Join("/host", dir), programs.Path(t, "test/vm")

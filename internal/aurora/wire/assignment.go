@@ -43,7 +43,7 @@ func (a *AssignedTask) Assignment() (task.Assignment, error) {
 	if err != nil {
 		return task.Assignment{}, err
 	}
-	keepThermosFields(payload["task"].(object))
+	KeepThermosFields(payload["task"].(object))
 	check := task.DefaultCheck()
 	j := thermosJob{Health: healthConfig{Grace: &check.InitialInterval, Interval: &check.Interval, Timeout: &check.Timeout,
 		Failures: &check.MaxConsecutiveFailures, Successes: &check.MinConsecutiveSuccesses}}
@@ -65,9 +65,9 @@ func (a *AssignedTask) Assignment() (task.Assignment, error) {
 	}, nil
 }
 
-// keepThermosFields removes from a task what Thermos ignores. Whoever may give Aurora a job
+// KeepThermosFields removes from a task what Thermos ignores. Whoever may give Aurora a job
 // does not gain a say in users or mounts by it.
-func keepThermosFields(body object) {
+func KeepThermosFields(body object) {
 	keep(body, "name", "processes", "constraints", "resources", "max_failures", "max_concurrency", "finalization_wait")
 	processes, _ := body["processes"].([]any)
 	for _, p := range processes {
@@ -99,6 +99,13 @@ func (j *thermosJob) complete(check *task.Check, assigned map[string]int) error 
 		t.Check, check.HTTP = check, &task.HTTPCheck{Method: "GET", Endpoint: h.Endpoint, Expect: h.Expect, Code: h.Code}
 	}
 	t.FillIn()
+	t.FinalizationWait = max(task.LeastCall, t.FinalizationWait)
+	for i := range t.Processes {
+		t.Processes[i].StopTimeout = t.FinalizationWait // Thermos has no other limit
+	}
+	if t.Announce != nil {
+		t.FinalizationWait += task.LeastCall
+	}
 
 	calls := task.DefaultHTTPLifecycle()
 	if l := j.Lifecycle; l != nil {
@@ -115,7 +122,7 @@ func (j *thermosJob) complete(check *task.Check, assigned map[string]int) error 
 	}
 	if calls.Port.Number(ports) != 0 {
 		t.Lifecycle = &task.Lifecycle{HTTP: &calls}
-		t.FinalizationWait += calls.GracefulShutdownWait + calls.ShutdownWait // Thermos' begins after the calls
+		t.FinalizationWait += max(task.LeastCall, calls.GracefulShutdownWait) + max(task.LeastCall, calls.ShutdownWait) // Thermos' begins after the calls
 	}
 	return nil
 }

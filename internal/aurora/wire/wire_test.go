@@ -35,6 +35,7 @@ func TestBothTranslationsAgree(t *testing.T) {
 	for _, data := range []string{
 		string(printed), plain + "}", healthy + "}",
 		healthy + `, "lifecycle": {}, "health_check_config": {"interval_secs": 2.5, "health_checker": {"http": {"endpoint": "/up"}}}}`,
+		strings.Replace(healthy, `"user"`, `"finalization_wait": 0, "user"`, 1) + `, "lifecycle": {"http": {"shutdown_wait_secs": 0}}}`,
 		healthy + `, "lifecycle": {"http": {"shutdown_wait_secs": 9}}}`,
 		plain + `, "health_check_config": {"max_consecutive_failures": 2, "health_checker": {"http": {}, "shell": {"shell_command": "true"}}}}`,
 		plain + `, "announce": {"portmap": {"health": "http", "web": 80}}}`,
