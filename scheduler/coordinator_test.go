@@ -18,7 +18,11 @@ func TestCoordinator(t *testing.T) {
 	asked, answer := 0, func(http.ResponseWriter, *http.Request) {}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked++
-		var q question
+		var q struct {
+			Job       task.Job `json:"taskConfig"`
+			Task      string
+			Countdown int64 `json:"forceMaintenanceCountdownMs"`
+		}
 		if err := json.NewDecoder(r.Body).Decode(&q); err != nil || q.Task != "t1" || q.Job.Name != "web" || q.Countdown == 0 || r.URL.Query().Get("task") != "eu/www/prod/web/3" {
 			t.Errorf("the question is %+v at %s: %v", q, r.URL, err)
 		}
@@ -47,7 +51,7 @@ func TestCoordinator(t *testing.T) {
 		asked, answer = 0, c.answer
 		q := core.Question{
 			Task:     &core.Task{ID: "t1", Job: "www/prod/web", Instance: 3},
-			Config:   &core.Config{Job: task.Job{Name: "web", Cluster: "eu", SLA: &task.SLAPolicy{Coordinator: server.URL + "/may-go?x=1", StatusKey: c.key}}},
+			Config:   &core.Config{Job: task.Job{Role: "www", Environment: "prod", Name: "web", Cluster: "eu", SLA: &task.SLAPolicy{Coordinator: server.URL + "/may-go?x=1", StatusKey: c.key}}},
 			Deadline: time.Now().Add(time.Hour),
 		}
 		loop := turns{Scheduler: &Scheduler{Config: Config{Coordinators: []string{c.allowed}}}}

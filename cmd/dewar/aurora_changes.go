@@ -146,7 +146,12 @@ func (b *batching) restartOnce(ctx context.Context, j formerJob, batch []int) (f
 	if err := awaitJob(ctx, j.scheduler, j.key, judge); err != nil || len(failed) == len(batch) {
 		return failed, err
 	}
-	pauseFor(ctx, time.Duration(b.watch)*time.Second)
+	watched, stop := context.WithTimeout(ctx, time.Duration(b.watch)*time.Second)
+	defer stop()
+	err = awaitJob(watched, j.scheduler, j.key, func(now *v1.JobStatus) bool { return judge(now) && len(failed) == len(batch) })
+	if watched.Err() == nil {
+		return failed, err
+	}
 	err = awaitJob(ctx, j.scheduler, j.key, judge)
 	return failed, err
 }

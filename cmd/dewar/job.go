@@ -22,7 +22,7 @@ func (a *app) jobCommand() *cobra.Command {
 	return a.group("job", "Create, change and explain jobs of a cluster", longJob, func(f *schedulerFlags) []*cobra.Command {
 		return []*cobra.Command{
 			a.jobCreateCommand(f), a.jobUpdateCommand(f), a.jobListCommand(f), a.jobStatusCommand(f), a.jobScaleCommand(f), a.jobRestartCommand(f), a.jobKillCommand(f),
-			a.jobHistoryCommand(f), a.jobWhyCommand(f), a.jobDiffCommand(f), a.jobInspectCommand(f), a.jobOpenCommand(f),
+			a.jobHistoryCommand(f), a.jobWhyCommand(f), a.jobDiffCommand(f), a.jobInspectCommand(f), a.jobOpenCommand(f), a.jobImportCommand(f),
 		}
 	})
 }
