@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/dewarhq/dewar/internal/aurora/codec"
 	"github.com/dewarhq/dewar/internal/aurora/wire"
 )
 
@@ -15,7 +16,7 @@ func isThrift(data []byte) bool { return len(data) > 2 && data[1] == 0 }
 // for Dewar, so it may do what it could under Thermos.
 func (r *reader) fromAurora() ([]byte, error) {
 	var assigned wire.AssignedTask
-	if err := wire.Unmarshal(r.info.Data, &assigned); err != nil {
+	if err := codec.Unmarshal(r.info.Data, &assigned); err != nil {
 		return nil, fmt.Errorf("read its data as Aurora's AssignedTask: %w", err)
 	}
 	if c := assigned.Task.Container.Mesos; c != nil && c.Image.Docker.Name+c.Image.Appc.Name != "" {

@@ -2,7 +2,7 @@
 // translates them into ours.
 //
 // The types have the numbers of their fields in Aurora's api.thrift as tags, by which
-// [Read] and [Write] work with any of Thrift's protocols. Their fields have Aurora's names,
+// package codec works with any of Thrift's protocols. Their fields have Aurora's names,
 // so encoding/json reads into them what Aurora answers at /apibeta.
 //
 // There are two translations. [JobConfiguration.JSON] gives a whole job to task/file.

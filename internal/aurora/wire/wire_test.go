@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/dewarhq/dewar/internal/aurora/codec"
 	"github.com/dewarhq/dewar/task/file"
 )
 
@@ -65,21 +66,21 @@ func TestBothTranslationsAgree(t *testing.T) {
 
 func TestBinaryForm(t *testing.T) {
 	want := assigned("é\x00")
-	data, err := Marshal(want)
+	data, err := codec.Marshal(want)
 	if err != nil {
 		t.Fatal(err)
 	}
 	const unknown = "\x0f\x00\x63\x08\x00\x00\x00\x01\x00\x00\x00\x07" // field 99, a list of one i32
 	var got AssignedTask
-	if err := Unmarshal(append([]byte(unknown), data...), &got); err != nil || !cmp.Equal(want, got) {
+	if err := codec.Unmarshal(append([]byte(unknown), data...), &got); err != nil || !cmp.Equal(want, got) {
 		t.Error(err, cmp.Diff(want, got))
 	}
 	for n := range data {
-		if Unmarshal(data[:n], &got) == nil {
+		if codec.Unmarshal(data[:n], &got) == nil {
 			t.Errorf("%d of %d bytes are read as a task", n, len(data))
 		}
 	}
-	if err := Unmarshal([]byte("\x02\x00\x06\x01\x00"), &got); err == nil {
+	if err := codec.Unmarshal([]byte("\x02\x00\x06\x01\x00"), &got); err == nil {
 		t.Error("true is read as an instance")
 	}
 }

@@ -1,4 +1,6 @@
-package wire
+// Package codec reads and writes structs in any of Thrift's protocols, by the numbers in the tags
+// of their fields. It is apart from package wire, so that dewar does not link the Thrift library.
+package codec
 
 import (
 	"bytes"
