@@ -132,11 +132,13 @@ func (c *call) event(n *store.News) v1.Event {
 	event := n.Event
 	if event.Created != nil {
 		created := *event.Created
+		created.Origin = nil // it has the secrets, too
 		c.hideSecrets(&created.Job)
 		event.Created = &created
 	}
 	if event.Updated != nil {
 		updated := *event.Updated
+		updated.Origin, updated.Note = nil, nil
 		c.hideSecrets(&updated.Job)
 		event.Updated = &updated
 	}

@@ -74,9 +74,9 @@ func (f *fold) reschedule(u *Updated) *Refusal {
 		return refuse(Invalid, "the job %s has a cron_schedule, so its instances are updated together", KeyOf(&u.Job))
 	}
 	if old == nil || !old.Scheduled() {
-		return f.create(&Created{Job: u.Job, Ports: u.Ports})
+		return f.create(&Created{Job: u.Job, Ports: u.Ports, Origin: u.Origin})
 	}
-	config := Config{Job: u.Job, Ports: u.Ports, At: f.now, By: f.by}
+	config := Config{Job: u.Job, Ports: u.Ports, At: f.now, By: f.by, Origin: u.Origin}
 	next := *old
 	next.Revision = f.revise(&next, config)
 	if refusal := f.afford(old.Key, f.reserves(&next, nil)); refusal != nil {
@@ -149,13 +149,15 @@ func (f *fold) controlCron(e *CronControlled) *Refusal {
 }
 
 // endCron ends the schedule of a job that a user kills.
-func (f *fold) endCron(job *Job, why string) {
+func (f *fold) endCron(job *Job, why string, withRun bool) {
 	c := *job.Cron
 	c.Held = CronKilled
 	if c.Waiting != nil {
 		c.skip(why)
 	}
-	c.interrupt(why)
+	if withRun {
+		c.interrupt(why)
+	}
 	f.setCron(*job, c)
 	if f.jobs[job.Key] == nil { // no task of it is remembered
 		f.forgetJob(job)

@@ -47,6 +47,8 @@ type Event struct {
 type Created struct {
 	Job   task.Job `json:"job"`             // valid, with defaults; may contain templates that are bound at launch
 	Ports []string `json:"ports,omitempty"` // names of the ports that the templates use
+
+	Origin *Origin `json:"origin,omitempty" since:"2"`
 }
 
 // Scaled changes the number of a job's instances. Those with the highest numbers are
@@ -54,6 +56,15 @@ type Created struct {
 type Scaled struct {
 	Job       Key `json:"job"`
 	Instances int `json:"instances"`
+
+	Copies *Copies `json:"copies,omitempty" since:"2"`
+}
+
+// Copies makes the last instances of a Scaled like another one. They may exist, but none
+// from First on may be to run.
+type Copies struct {
+	Of    int `json:"of"`
+	First int `json:"first"`
 }
 
 // Restarted replaces tasks by new ones. It begins with instances that are stopped or have
@@ -72,6 +83,8 @@ type Killed struct {
 	Job       Key    `json:"job"`
 	Instances []int  `json:"instances,omitempty"` // empty means all
 	Reason    string `json:"reason,omitempty"`
+
+	OnlySchedule bool `json:"only_schedule,omitempty" since:"2"` // the job is not due any more, and a run in progress goes on
 }
 
 // Assigned assigns a pending task to an agent. It is logged before the launch, so an

@@ -31,7 +31,7 @@ func (f *fold) create(c *Created) *Refusal {
 		}
 		job = *old
 	}
-	config := Config{Job: c.Job, Ports: c.Ports, At: f.now, By: f.by}
+	config := Config{Job: c.Job, Ports: c.Ports, At: f.now, By: f.by, Origin: c.Origin}
 	if refusal := f.afford(key, counted(&config).times(c.Job.Instances)); refusal != nil {
 		return refusal
 	}
@@ -81,12 +81,35 @@ func (f *fold) scale(s *Scaled) *Refusal {
 	if job.everywhere() {
 		return refuse(Conflict, "the job %s runs on every machine (instances: all): change that in its file, and use dewar job update", s.Job)
 	}
+	if s.Copies != nil {
+		return f.addCopies(job, s.Copies, s.Instances)
+	}
 	if more := s.Instances - job.Size; more > 0 {
 		if refusal := f.afford(s.Job, f.reserves(job, nil).plus(counted(job.Configs[job.Revision]).times(more))); refusal != nil {
 			return refusal
 		}
 	}
 	f.resize(*job, s.Instances, job.Size)
+	return nil
+}
+
+// addCopies scales a job to a number of instances, the last of which are new.
+func (f *fold) addCopies(job *Job, c *Copies, to int) *Refusal {
+	model := f.Instances[Slot{job.Key, c.Of}]
+	fits := model != nil && model.Wanted == Runs && c.Of < c.First && c.First <= job.Size && c.First < to
+	for i := c.First; fits && i < job.Size; i++ {
+		fits = f.Instances[Slot{job.Key, i}].Wanted != Runs
+	}
+	if !fits {
+		return refuse(Conflict, "the instances of %s have changed meanwhile: look at them, and ask again", job.Key)
+	}
+	if refusal := f.afford(job.Key, f.reserves(job, nil).plus(counted(job.Configs[job.revisionOf(model)]).times(to-c.First))); refusal != nil {
+		return refusal
+	}
+	f.resize(*job, to, to)
+	for i := c.First; i < to; i++ {
+		f.start(Slot{job.Key, i}, model.Revision)
+	}
 	return nil
 }
 
@@ -132,6 +155,12 @@ func (f *fold) kill(k *Killed) *Refusal {
 	if refusal != nil {
 		return refusal
 	}
+	if k.OnlySchedule {
+		if job.Cron != nil {
+			f.endCron(job, f.said("descheduled", k.Reason), false)
+		}
+		return nil
+	}
 	if job.Update != nil {
 		f.endUpdate(k.Job, UpdateAborted, f.said("killed", k.Reason))
 		if f.Jobs[k.Job] == nil { // it had no task yet
@@ -139,7 +168,7 @@ func (f *fold) kill(k *Killed) *Refusal {
 		}
 	}
 	if job := f.Jobs[k.Job]; job.Cron != nil && len(k.Instances) == 0 {
-		if f.endCron(job, f.said("killed", k.Reason)); f.Jobs[k.Job] == nil {
+		if f.endCron(job, f.said("killed", k.Reason), true); f.Jobs[k.Job] == nil {
 			return nil
 		}
 	}

@@ -99,7 +99,7 @@ func (g *stage) command(line string) {
 	case "create":
 		e.Created = &Created{Job: jobOf(about, rest)}
 	case "scale":
-		e.Scaled = &Scaled{Key(about), number(rest[0])}
+		e.Scaled = &Scaled{Job: Key(about), Instances: number(rest[0])}
 	case "quota":
 		e.QuotaSet = &QuotaSet{Role: about, Quota: quotaOf(rest)}
 	case "restart":

@@ -54,6 +54,14 @@ type Config struct {
 	Ports []string  `json:"ports,omitempty"`
 	At    time.Time `json:"at"`
 	By    string    `json:"by,omitempty"`
+
+	Origin *Origin `json:"origin,omitempty" since:"2"`
+}
+
+// Origin is a job as a client of Aurora's has sent it, and wants it back.
+type Origin struct {
+	Sent    []byte `json:"sent"`
+	Version string `json:"version"` // tasks of two versions differ, even if their jobs are the same to us
 }
 
 // Rolling is a restart in progress.

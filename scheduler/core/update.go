@@ -31,6 +31,8 @@ type Update struct {
 	From   int      `json:"from"`             // number of instances before the update; 0 for a new job
 	To     int      `json:"to"`               // number of instances after it
 	Before []Before `json:"before,omitempty"` // what each instance was before; nil when the update is over
+
+	Note []byte `json:"note,omitempty"` // what clients of Aurora's want to read later; it has no meaning here
 }
 
 // UpdateStatus is the status of an update. The names are Aurora's.

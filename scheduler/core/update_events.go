@@ -14,6 +14,9 @@ type Updated struct {
 	Ports     []string `json:"ports,omitempty"`
 	Instances []int    `json:"instances,omitempty"` // only these are changed, and their number stays; empty means all
 	Reason    string   `json:"reason,omitempty"`
+
+	Origin *Origin `json:"origin,omitempty"`
+	Note   []byte  `json:"note,omitempty"` // see Update
 }
 
 // UpdateControlled is a user's decision on the update of a job.
@@ -21,6 +24,8 @@ type UpdateControlled struct {
 	Job    Key    `json:"job"`
 	Action Action `json:"action"`
 	Reason string `json:"reason,omitempty"`
+
+	Revision int `json:"revision,omitempty"` // it is only for the update that leads to this; 0: for any
 }
 
 // update begins an update.
@@ -36,7 +41,7 @@ func (f *fold) update(u *Updated) *Refusal {
 	if !u.Job.Service || old != nil && !old.Configs[old.Revision].Job.Service {
 		return refuse(Invalid, "the job %s is no service, and only services can be updated: kill it, and create it anew", key)
 	}
-	job, next := Job{Key: key, Created: f.now}, Update{Status: RollingForward, To: u.Job.Instances}
+	job, next := Job{Key: key, Created: f.now}, Update{Status: RollingForward, To: u.Job.Instances, Note: u.Note}
 	if old != nil {
 		job, next.From = *old, old.Size
 		if u.Job.Everywhere {
@@ -52,7 +57,7 @@ func (f *fold) update(u *Updated) *Refusal {
 		}
 		next.Some, next.To = true, next.From
 	}
-	job.Newest = f.revise(&job, Config{Job: u.Job, Ports: u.Ports, At: f.now, By: f.by})
+	job.Newest = f.revise(&job, Config{Job: u.Job, Ports: u.Ports, At: f.now, By: f.by, Origin: u.Origin})
 	next.Revision = job.Newest
 	next.Order, next.Before = f.plan(&job, &next, u.Instances)
 	next.Touched = len(next.Order)
@@ -85,7 +90,7 @@ func (f *fold) update(u *Updated) *Refusal {
 func (f *fold) plan(job *Job, u *Update, only []int) (order []int, before []Before) {
 	same := map[int]bool{} // by revision, whether its tasks would be the same
 	for revision, c := range job.Configs {
-		same[revision] = sameTasks(c, job.Configs[u.Revision])
+		same[revision] = SameTasks(c, job.Configs[u.Revision])
 	}
 	var changed, surplus []int
 	for i := range max(u.From, u.To) {
@@ -112,11 +117,14 @@ func (f *fold) plan(job *Job, u *Update, only []int) (order []int, before []Befo
 	return slices.Concat(order, changed, surplus), before
 }
 
-// sameTasks reports whether the tasks of two configurations are the same.
-func sameTasks(a, b *Config) bool {
+// SameTasks reports whether the tasks of two configurations are the same.
+func SameTasks(a, b *Config) bool {
 	only := func(j task.Job) task.Job {
 		j.Instances, j.Contact, j.Update, j.SLA = 0, "", nil, nil
 		return j
+	}
+	if a.Origin != nil && b.Origin != nil && a.Origin.Version != b.Origin.Version {
+		return false
 	}
 	return a == b || len(task.DiffJobs(only(a.Job), only(b.Job))) == 0
 }
@@ -137,6 +145,8 @@ func (f *fold) control(c *UpdateControlled) *Refusal {
 		return refusal
 	case job.Update == nil:
 		return refuse(Conflict, "the job %s is not being updated", c.Job)
+	case c.Revision != 0 && c.Revision != job.Update.Revision:
+		return refuse(Conflict, "the update of %s to revision %d is over, and another one is in progress", c.Job, c.Revision)
 	case !slices.Contains(Actions, c.Action):
 		return refuse(Invalid, "an update has no %s: it has %v", task.Quote(string(c.Action)), Actions)
 	}

@@ -73,7 +73,7 @@ func (w *world) endUpdate(job *Job, u *Update) {
 		case u.Some && u.Status == RolledForward:
 		case runs != (want != nil):
 			w.Fatalf("after an update that is %s, it is %v that %s is to run", u.Status, runs, slot)
-		case runs && !sameTasks(job.Configs[job.revisionOf(inst)], want):
+		case runs && !SameTasks(job.Configs[job.revisionOf(inst)], want):
 			w.Fatalf("after an update that is %s, %s has revision %d", u.Status, slot, job.revisionOf(inst))
 		}
 	}

@@ -207,11 +207,15 @@ func (w *world) people() {
 	case 0:
 		w.apply(Event{Created: &Created{Job: w.job(key)}})
 	case 1:
-		w.apply(Event{Scaled: &Scaled{key, w.draw("size", 6)}})
+		scaled := &Scaled{Job: key, Instances: w.draw("size", 6)}
+		if first := w.draw("first copy", 8) - 3; first > 0 {
+			scaled.Copies = &Copies{Of: first - 1, First: first}
+		}
+		w.apply(Event{Scaled: scaled})
 	case 2, 3:
 		w.apply(Event{Restarted: &Restarted{Job: key, Instances: instances, AtOnce: w.draw("at once", 3)}})
 	case 4:
-		w.apply(Event{Killed: &Killed{Job: key, Instances: instances}})
+		w.apply(Event{Killed: &Killed{Job: key, Instances: instances, OnlySchedule: w.draw("only the schedule", 4) == 3}})
 	case 5:
 		w.apply(Event{Updated: &Updated{Job: w.job(key), Instances: instances}})
 	case 6, 7:

@@ -128,6 +128,8 @@ func requestOf(e *core.Event) (out event, is bool) {
 		what = "scale to " + count(e.Scaled.Instances, "instance")
 	case e.Restarted != nil:
 		what, reason = "restart "+which(e.Restarted.Instances), e.Restarted.Reason
+	case e.Killed != nil && e.Killed.OnlySchedule:
+		what = "end the schedule"
 	case e.Killed != nil:
 		what, reason = "kill "+which(e.Killed.Instances), e.Killed.Reason
 	case e.Updated != nil:
