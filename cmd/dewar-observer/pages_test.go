@@ -198,6 +198,11 @@ func TestOtherUsers(t *testing.T) {
 		if _, text := as(uid, "/"); strings.Contains(text, "/tasks/one") != want {
 			t.Errorf("user %d sees:\n%s", uid, text)
 		}
+		for path, word := range map[string]string{"/j/task_ids": "one", "/j/task/one": "FAILED", "/j/process/one/p": "FAILED"} {
+			if _, text := as(uid, path); strings.Contains(text, word) != want {
+				t.Errorf("at %s user %d sees %s", path, uid, text)
+			}
+		}
 	}
 	for _, path := range []string{"", "/logs", "/logs/p/0/stdout", "/processes/p", "/processes/p/0", "/files/closed/file"} {
 		path = "/tasks/one" + path

@@ -63,6 +63,9 @@ func New(ctx context.Context, places observer.Places, key access.Key) (*Site, er
 	} {
 		paths.Handle(path, s.signedIn(s.pace.timed(serve)))
 	}
+	for path, serve := range s.thermos() {
+		paths.Handle("GET "+path, s.signedIn(s.pace.timed(serve)))
+	}
 	s.routes = web.Guard(paths)
 	return s, nil
 }
