@@ -25,6 +25,9 @@ type Config struct {
 	// deadline of a drain.
 	Coordinators []string
 
+	// Leads runs while this node leads, and returns when ctx ends. It may be nil.
+	Leads func(ctx context.Context, term uint64)
+
 	Log func(format string, args ...any) // called rarely; may be nil
 
 	// Crash is called before and after each write and each call to the master. It may be
@@ -87,6 +90,9 @@ func (s *Scheduler) lead(ctx context.Context, term *store.Term) {
 	s.sessionError = errors.New("it has not answered yet")
 	s.mu.Unlock()
 	watching.Go(func() { t.watch(cursor) })
+	if s.Leads != nil {
+		watching.Go(func() { s.Leads(ctx, term.Number()) })
+	}
 	s.Log("this node leads")
 	t.run()
 	s.Log("this node leads no more")

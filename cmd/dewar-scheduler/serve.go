@@ -11,6 +11,7 @@ import (
 
 	"github.com/dewarhq/dewar/scheduler"
 	"github.com/dewarhq/dewar/scheduler/api"
+	"github.com/dewarhq/dewar/scheduler/aurora"
 	"github.com/dewarhq/dewar/scheduler/pages"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
@@ -23,12 +24,12 @@ func serve(ctx context.Context, s *settings, odd []string) (err error) {
 	for _, o := range odd {
 		say("%s", o)
 	}
-	s.store.Log, s.api.Log = say, say
+	s.store.Log, s.api.Log, s.announcer.Log = say, say, say
 	if s.api.Store, err = store.Open(s.store); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.api.Store.Close()) }()
-	loop, err := scheduler.New(scheduler.Config{Store: s.api.Store, Master: s.master, Place: s.placing(), Coordinators: s.coordinators, Log: say, Crash: crash()})
+	loop, err := scheduler.New(scheduler.Config{Store: s.api.Store, Master: s.master, Place: s.placing(), Coordinators: s.coordinators, Leads: s.announcer.Lead, Log: say, Crash: crash()})
 	if err != nil {
 		return err
 	}
@@ -37,7 +38,7 @@ func serve(ctx context.Context, s *settings, odd []string) (err error) {
 	if err != nil {
 		return err
 	}
-	s.api.Pages = site.Serve
+	s.api.Pages = aurora.New(s.api, site.Serve).Serve
 	server, err := api.Listen(s.api)
 	if err != nil {
 		return err

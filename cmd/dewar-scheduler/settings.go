@@ -17,6 +17,7 @@ import (
 	"github.com/dewarhq/dewar/internal/config/flags"
 	"github.com/dewarhq/dewar/scheduler/api"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/aurora"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/master"
 	"github.com/dewarhq/dewar/scheduler/place"
@@ -43,6 +44,8 @@ type settings struct {
 	shareGPUs   bool
 
 	coordinators []string
+	auroraPath   string
+	announcer    aurora.Announcer
 }
 
 // length is a flag for a duration in the format of task files.
@@ -90,6 +93,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.store.URL, "url", "", "`address` where others reach the API (default: made of --listen)")
 	f.StringVar(&s.api.Tokens, "tokens", "", "`file` of tokens with their roles; see dewar cluster token")
 	f.StringVar(&s.api.Cluster, "cluster", "", "`name` of the cluster: jobs of others are refused")
+	f.StringVar(&s.auroraPath, "aurora-zk-path", "", "`path` in the ZooKeeper of --master, or zk://HOST:PORT,…/PATH, at which Aurora's clients find the leader")
 	f.IntVar(&s.api.Instances, "most-instances", 4000, "how `many` instances a job may have")
 
 	f.StringSliceVar(&s.coordinators, "coordinators", nil, "`HOST:PORT` of coordinators that the sla_policy of jobs may name; others are not asked")
@@ -132,6 +136,11 @@ func (s *settings) complete() error {
 	}
 	if _, _, err := net.SplitHostPort(s.observers); err != nil && s.observers != localLogs {
 		faults = append(faults, fmt.Errorf("--observers is %s: it is HOST:PORT, as {host}:1339, or local", task.Quote(s.observers)))
+	}
+	if s.auroraPath != "" {
+		var err error
+		s.announcer, err = aurora.NewAnnouncer(s.auroraPath, s.master.Masters, s.store.URL)
+		faults = append(faults, err)
 	}
 	_, err := master.Open(s.master)
 	return errors.Join(append(faults, err, s.store.Check(), s.api.Check())...)

@@ -109,9 +109,8 @@ func (a *api) serve(c *call, r *route) (any, error) {
 	if err := a.admit(c, r); err != nil {
 		return nil, err
 	}
-	if leads := a.Store.Age() == 0; r.leads && !leads || r.may != Nobody && !a.Store.Ready() {
-		leader, known := a.Store.Leader()
-		return nil, c.redirect(leader, known && !leads)
+	if err := c.elsewhere(r); err != nil {
+		return nil, err
 	}
 	c.w.Header().Set("Dewar-Age", strconv.FormatFloat(math.Round(a.Store.Age().Seconds()*1000)/1000, 'f', -1, 64))
 	if err := c.known(r); err != nil {
@@ -123,6 +122,15 @@ func (a *api) serve(c *call, r *route) (any, error) {
 		}
 	}
 	return r.serve(c)
+}
+
+// elsewhere sends the client to the leader if this node cannot serve the route.
+func (c *call) elsewhere(r *route) error {
+	if leads := c.Store.Age() == 0; r.leads && !leads || r.may != Nobody && !c.Store.Ready() {
+		leader, known := c.Store.Leader()
+		return c.redirect(leader, known && !leads)
+	}
+	return nil
 }
 
 // admit identifies the client, and checks that it may use the route.

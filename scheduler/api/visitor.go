@@ -10,8 +10,8 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Visitor is the user of a browser. The token is the password of HTTP Basic, which only pages
-// accept: a browser adds it to requests by itself, and the API has no use for that.
+// Visitor is the user of a browser, or of a client of Aurora's. The token is the password of HTTP
+// Basic, which /v1 does not accept: a browser adds it to requests by itself.
 type Visitor struct {
 	Name     string
 	Role     Role

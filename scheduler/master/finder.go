@@ -9,12 +9,12 @@ import (
 // finder finds the masters to contact.
 type finder struct {
 	masters  []string // one of them leads, and the others redirect to it
-	ensemble *ensemble
+	ensemble *Ensemble
 }
 
 func newFinder(c Config) (finder, error) {
 	if strings.HasPrefix(c.Masters, "zk://") {
-		e, err := newEnsemble(c.Masters)
+		e, err := ParseEnsemble(c.Masters)
 		return finder{ensemble: e}, err
 	}
 	var f finder

@@ -23,19 +23,20 @@ const (
 	zkWithin   = 10 * time.Second // for one lookup, including the time in which the masters elect a leader
 )
 
-// ensemble is the ZooKeeper ensemble in which the masters elect their leader.
-type ensemble struct {
+// Ensemble is the ZooKeeper ensemble in which the masters elect their leader.
+type Ensemble struct {
 	servers []string
 	path    string
 	auth    string // user:password; may be empty
 }
 
-func newEnsemble(address string) (*ensemble, error) {
+// ParseEnsemble reads zk://user:password@host:port,host:port/path.
+func ParseEnsemble(address string) (*Ensemble, error) {
 	wrong := func(why string) error {
 		return fmt.Errorf("%s does not say where masters are elected: %s: write zk://host:port,host:port/mesos", task.Quote(hidden(address)), why)
 	}
 	where, node, _ := strings.Cut(strings.TrimPrefix(address, "zk://"), "/")
-	e := &ensemble{path: path.Clean("/" + node)}
+	e := &Ensemble{path: path.Clean("/" + node)}
 	if at := strings.LastIndexByte(where, '@'); at >= 0 {
 		e.auth, where = where[:at], where[at+1:]
 		if !strings.Contains(e.auth, ":") {
@@ -62,14 +63,25 @@ func hidden(address string) string {
 	return address
 }
 
-// leader returns the address of the leading master. It waits for one while there is none.
-func (e *ensemble) leader(ctx context.Context) (string, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, zkWithin, errors.New("it took too long"))
-	defer cancel()
+// Path returns the path in the address.
+func (e *Ensemble) Path() string { return e.path }
+
+// Credential returns the user:password in the address, or "".
+func (e *Ensemble) Credential() string { return e.auth }
+
+// Connect begins a session, without the credential. It dials only until ctx ends.
+func (e *Ensemble) Connect(ctx context.Context) (*zk.Conn, <-chan zk.Event, error) {
 	dial := func(network, address string, timeout time.Duration) (net.Conn, error) {
 		return (&net.Dialer{Timeout: timeout}).DialContext(ctx, network, address)
 	}
-	conn, _, err := zk.Connect(e.servers, zkWithin, zk.WithDialer(dial), zk.WithLogger(mute{}), zk.WithLogInfo(false))
+	return zk.Connect(e.servers, zkWithin, zk.WithDialer(dial), zk.WithLogger(mute{}), zk.WithLogInfo(false))
+}
+
+// leader returns the address of the leading master. It waits for one while there is none.
+func (e *Ensemble) leader(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, zkWithin, errors.New("it took too long"))
+	defer cancel()
+	conn, _, err := e.Connect(ctx)
 	if err != nil {
 		return "", fmt.Errorf("ask ZooKeeper for the leading master: %w", err)
 	}
@@ -89,7 +101,7 @@ type mute struct{}
 
 func (mute) Printf(string, ...any) {}
 
-func (e *ensemble) look(ctx context.Context, conn *zk.Conn) (string, error) {
+func (e *Ensemble) look(ctx context.Context, conn *zk.Conn) (string, error) {
 	if e.auth != "" {
 		if err := conn.AddAuth("digest", []byte(e.auth)); err != nil {
 			return "", fmt.Errorf("authenticate: %w", err)

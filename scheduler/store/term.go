@@ -27,6 +27,9 @@ type Term struct {
 // replaced by the next one.
 func (s *Store) Leading() <-chan *Term { return s.leading }
 
+// Number is greater than that of each earlier Term of the cluster.
+func (t *Term) Number() uint64 { return t.number }
+
 // Over is closed when this node is no longer the leader, or when a backup has replaced
 // the state. It may be closed late if the node was frozen. Propose and Confirm notice the
 // end in time nevertheless.

@@ -26,11 +26,14 @@ import (
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/idleexecutor"
 	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/zookeeper"
 )
 
 func TestMain(m *testing.M) {
 	idleexecutor.Play()
-	os.Exit(programs.Main(m))
+	status := programs.Main(m)
+	zookeeper.End()
+	os.Exit(status)
 }
 
 const patience = time.Minute

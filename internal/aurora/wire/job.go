@@ -74,6 +74,9 @@ func (c *TaskConfig) payload() (object, error) {
 	if err := d.Decode(&all); err != nil {
 		return nil, fmt.Errorf("read executorConfig.data as JSON: %w", err)
 	}
+	if c.ExecutorConfig.Data == "" && c.Container.Docker != nil { // without an executor the image's own command runs
+		all["task"] = object{"processes": []any{object{"name": "main"}}}
+	}
 	dropNulls(all)
 	body, ok := all["task"].(object)
 	if !ok {
