@@ -21,6 +21,7 @@ import (
 // the launch and the task's range, so each supervisor finds the same.
 type privateUsers struct {
 	container.Users
+	pool            userns.Pool             // empty for an ordinary user
 	inside, outside map[string]sandbox.User // by process; "" is the task, which owns the sandbox
 }
 
@@ -35,7 +36,7 @@ func (l *launched) privateUsers() (*privateUsers, error) {
 		return nil, err
 	}
 	if os.Geteuid() == 0 {
-		if u.Users, err = l.claimRange(owner); err != nil {
+		if err := l.claimRange(u, owner); err != nil {
 			return nil, err
 		}
 	}
@@ -58,27 +59,32 @@ func (l *launched) hasImagesUser(p task.Process) bool {
 	return l.Task.ImageOf(p) != "" && p.User == "" && l.Task.User == ""
 }
 
-func (l *launched) claimRange(owner sandbox.User) (container.Users, error) {
-	pool, err := userns.MachinePool()
+func (l *launched) claimRange(u *privateUsers, owner sandbox.User) error {
+	c, err := userns.Claimed(string(l.dir))
+	if err == nil {
+		err = c.Renew(string(l.dir))
+	} else if errors.Is(err, fs.ErrNotExist) {
+		c, err = l.newRange()
+	}
 	if err != nil {
-		return container.Users{}, err
+		return err
 	}
-	first, err := userns.Claimed(string(l.dir))
-	if errors.Is(err, fs.ErrNotExist) {
-		first, err = l.newRange(pool)
-	}
-	u := container.Users{Map: userns.Range(first), MapLayers: first != pool.First}
+	u.pool, u.Map, u.MapLayers = c.Pool, userns.Range(c.First), !c.Shared()
 	if owner.UID != 0 {
-		u.OnDisk = pool.OnDisk(owner.UID)
+		u.OnDisk = c.Pool.OnDisk(owner.UID)
 	}
-	return u, err
+	return nil
 }
 
-func (l *launched) newRange(pool userns.Pool) (int, error) {
+func (l *launched) newRange() (userns.Claim, error) {
+	pool, err := userns.MachinePool()
+	if err != nil {
+		return userns.Claim{}, err
+	}
 	if images := slices.Collect(maps.Values(l.Images)); len(images) > 0 { // all are in one store
 		mapped, err := userns.MapsLayers(filepath.Dir(images[0].Path))
 		if err != nil {
-			return 0, err
+			return userns.Claim{}, err
 		}
 		if !mapped {
 			return pool.Share(string(l.dir))
@@ -93,6 +99,9 @@ func (l *launched) addUser(u *privateUsers, p task.Process) error {
 	who, err := l.machineUser(cmp.Or(p.User, l.User))
 	if err != nil {
 		return err
+	}
+	if err := u.pool.CheckForeign(append([]int{who.UID, who.GID}, who.Groups...)...); err != nil {
+		return fmt.Errorf("map user %s: %w", who, err)
 	}
 	in := sandbox.User{UID: who.UID, GID: who.GID}
 	if l.hasImagesUser(p) {

@@ -28,7 +28,7 @@ import (
 //	announced              the node in ZooKeeper that announces the task; absent if there is none
 //	notified               of which condition of the task people were notified last; absent if of none
 //	agent-away             empty; exists while the Mesos agent cannot be reached by the executor
-//	ids                    the first id of its range, with users: private
+//	ids                    its range of ids, with users: private
 //	network, network.sock  the pasta of a private network, and where runs ask for it
 //	members, members.lock  whose namespaces the task's runs share; dewar-container's
 //	rootfs                 the task's own root file system, if it was a tar, or what was written into images; dewar-container's

@@ -5,7 +5,7 @@
 // # Root
 //
 // A task gets a range of 65536 ids that no user of the machine has. Single ids are mapped elsewhere:
-// to the users that the task runs for. The pool of ranges is that of the user "dewar" in /etc/subuid,
+// to the users that the task runs for. The pool of ranges is that of "dewar-tasks" in /etc/subuid,
 // or begins at 1879048192. Groups have the same numbers.
 //
 //	first range     shared by all tasks where the kernel cannot map the layers of images
@@ -13,7 +13,7 @@
 //	upper half      one for each user, by its uid: the owners that files in volumes have on the disk
 //
 //	/var/lib/dewar/ranges/<first id>   a link to the directory of the task that has the range
-//	<task>/ids                         its first id; a link counts only if this file agrees
+//	<task>/ids                         its Claim; a link counts only if this file agrees
 //
 // # Ordinary users
 //

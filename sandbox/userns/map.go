@@ -10,6 +10,9 @@ import (
 // Size is the number of ids in a range.
 const Size = 1 << 16
 
+// noID follows the greatest id.
+const noID = 1<<32 - 1
+
 // Map says which users and groups outside those of a namespace are.
 type Map struct {
 	UIDs IDs `json:"uids"`
@@ -74,9 +77,8 @@ func (m IDs) Extents() []Extent {
 
 // Swapped returns a map of all ids that exchanges two ranges, and changes no other id.
 func Swapped(a, b int) []Extent {
-	const end = 1<<32 - 1
 	a, b = min(a, b), max(a, b)
-	all := []Extent{{0, 0, a}, {a, b, Size}, {a + Size, a + Size, b - a - Size}, {b, a, Size}, {b + Size, b + Size, end - b - Size}}
+	all := []Extent{{0, 0, a}, {a, b, Size}, {a + Size, a + Size, b - a - Size}, {b, a, Size}, {b + Size, b + Size, noID - b - Size}}
 	return slices.DeleteFunc(all, func(e Extent) bool { return e.Count == 0 })
 }
 

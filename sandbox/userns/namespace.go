@@ -20,7 +20,7 @@ func New(uids, gids []Extent) (*os.File, error) {
 	return open(func(pid int) error {
 		for name, extents := range map[string][]Extent{"uid_map": uids, "gid_map": gids} {
 			if err := os.WriteFile(fmt.Sprintf("/proc/%d/%s", pid, name), []byte(text(extents)), 0); err != nil {
-				return fmt.Errorf("map the ids %v: %w; in a container, give the user dewar ids that exist there in /etc/subuid, or set users: host", extents, err)
+				return fmt.Errorf("map the ids %v: %w; in a container, which has only some, %s, or set users: host", extents, err, movePool)
 			}
 		}
 		return nil

@@ -12,7 +12,6 @@ import (
 	"os/exec"
 	"os/user"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -94,21 +93,4 @@ func mapSubordinate(pid int, kind string, own int, names []string) error {
 		return fmt.Errorf("map the subordinate ids of user %s: %w: %s", names[0], err, bytes.TrimSpace(said))
 	}
 	return nil
-}
-
-// subordinate returns the first entry of a user in a file like subuid(5) that holds a whole range,
-// or else the largest. count is 0 if there is none.
-func subordinate(file string, names ...string) (first, count int, err error) {
-	data, err := os.ReadFile(file)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return 0, 0, fmt.Errorf("read the subordinate ids: %w", err)
-	}
-	for line := range strings.Lines(string(data)) {
-		name, numbers, _ := strings.Cut(line, ":")
-		var f, c int
-		if _, err := fmt.Sscanf(numbers, "%d:%d", &f, &c); err == nil && slices.Contains(names, name) && c > count && count < Size {
-			first, count = f, c
-		}
-	}
-	return first, count, nil
 }

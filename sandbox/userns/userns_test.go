@@ -4,9 +4,12 @@ package userns
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -53,10 +56,11 @@ func TestClaims(t *testing.T) {
 	claim := func() {
 		t.Helper()
 		dir := t.TempDir()
-		first, err := p.Claim(dir)
-		again, errAgain := Claimed(dir)
-		if errors.Join(err, errAgain) != nil || again != first || holders[first] != "" || first <= p.First || first >= p.OnDisk(0) {
-			t.Fatalf("claimed %d, %v and found %d, %v beside %v", first, err, again, errAgain, holders)
+		c, err := p.Claim(dir)
+		first := c.First
+		again, errAgain := p.claimed(dir)
+		if errors.Join(err, errAgain) != nil || again != c || holders[first] != "" || first <= p.First || first >= p.OnDisk(0) {
+			t.Fatalf("claimed %d, %v and found %v, %v beside %v", first, err, again, errAgain, holders)
 		}
 		holders[first] = dir
 	}
@@ -73,7 +77,70 @@ func TestClaims(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := p.Claim(t.TempDir()); err == nil {
-			t.Fatalf("all ranges are taken, and a task gets %d", got)
+			t.Fatalf("all ranges are taken, and a task gets %v", got)
 		}
+	}
+}
+
+func TestReadPool(t *testing.T) {
+	const usual = "1879048192 to 2147352575"
+	uids, gids := t.TempDir()+"/subuid", t.TempDir()+"/subgid"
+	for _, c := range []struct{ uids, gids, want string }{
+		{"dewar:100000:65536", "", usual + " <nil>"}, // as useradd writes it for the scheduler's user
+		{"anna:1879048191:1\nbob:2147352576:9\n#old:1879048192:1", "", usual + " <nil>"},
+		{"anna:1879048191:2", "", "subuid gives anna some of the ids " + usual},
+		{"", "bob:2147352575:9", "subgid gives bob some"},
+		{"dewar-tasks:700000:262144\nanna:1879048192:9", "dewar-tasks:700000:262144", "700000 to 962143 <nil>"},
+		{"dewar-tasks:700000:262144\nanna:800000:9", "", "gives anna some"},
+		{"dewar-tasks:700000:65536", "", "at least 262144"},
+		{"dewar-tasks:4294900000:262144", "", "and 4294967294"},
+	} {
+		if err := errors.Join(os.WriteFile(uids, []byte(c.uids), 0o644), os.WriteFile(gids, []byte(c.gids), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(readPool(uids, gids)); !strings.Contains(got, c.want) {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+// Tasks that begin at once get ranges that overlap neither each other nor one of an earlier pool.
+func TestClaimsAtOnce(t *testing.T) {
+	p := Pool{First: 10 * Size, Ranges: 20, Claims: t.TempDir()}
+	if _, err := (Pool{12*Size + 5, 4, p.Claims}).Claim(t.TempDir()); err != nil {
+		t.Fatal(err)
+	}
+	got := make([]int, p.Tasks())
+	var all sync.WaitGroup
+	for n := range got {
+		all.Go(func() {
+			c, _ := p.Claim(t.TempDir()) // two get none
+			got[n] = c.First / Size
+		})
+	}
+	all.Wait()
+	if slices.Sort(got); !slices.Equal(got, []int{0, 0, 11, 12, 15, 16, 17, 18, 19}) {
+		t.Errorf("they have the ranges %v", got)
+	}
+}
+
+// A task whose directory was away gets its range back, but not while another one has it.
+func TestRenew(t *testing.T) {
+	p := Pool{First: 10 * Size, Ranges: 4, Claims: t.TempDir()}
+	dir, other := t.TempDir(), t.TempDir()
+	c, err := p.Claim(dir)
+	err = errors.Join(err, c.Renew(dir), os.Rename(dir, dir+".away"))
+	_, errOther := p.Claim(other)
+	if err := errors.Join(err, errOther, os.Rename(dir+".away", dir)); err != nil {
+		t.Fatal(err)
+	}
+	if c.Renew(dir) == nil {
+		t.Error("two tasks have one range")
+	}
+	if err := errors.Join(p.Release(other), c.Renew(dir)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := p.Claim(t.TempDir()); err == nil {
+		t.Error("a range that was renewed is given away")
 	}
 }

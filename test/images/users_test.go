@@ -61,9 +61,7 @@ func TestUserOfTheImage(t *testing.T) {
 		h.same("tail", h.dewar("tail", "a", "main"), "12")
 		want := h.uid
 		if h.way == asRoot {
-			first, err := userns.Claimed(h.dir + "/tasks/a")
-			h.must(err)
-			want = first + 12
+			want = h.firstID("a") + 12
 		} else {
 			h.exec("a", "touch /data/made")
 			h.same("the owner in the volume", h.owner("volume/made"), want)
@@ -101,7 +99,7 @@ func TestRootOfTheImage(t *testing.T) {
 		for _, id := range []string{"a", "b"} {
 			h.dewar("kill", id)
 			h.until("its range and shared memory are released", func() bool {
-				_, errRange := os.Lstat(userns.DefaultPool.Claims + "/" + h.read("tasks/"+id+"/ids") + "/task.json")
+				_, errRange := os.Lstat(h.claim(id) + "/task.json")
 				_, errShm := os.Lstat(container.ShmDir(h.dir + "/tasks/" + id))
 				return errRange != nil && errShm != nil
 			})
@@ -208,22 +206,16 @@ func TestUsersOfTheMachine(t *testing.T) {
 func TestDoctor(t *testing.T) {
 	image := small(t, "")
 	each(t, []way{asRoot, onOld, asOrdinary}, func(t *testing.T, h *home) {
-		says := func(want string, args ...string) {
-			t.Helper()
-			if out, _ := h.try(args...); !strings.Contains(out, want) {
-				t.Errorf("dewar %s does not say %q: %s", args[0], want, out)
-			}
-		}
-		says(map[way]string{asRoot: "ok private users a range", onOld: "warn private users all tasks", asOrdinary: "ok private users newuidmap"}[h.way], "doctor")
+		h.says(map[way]string{asRoot: "ok private users a range", onOld: "warn private users all tasks", asOrdinary: "ok private users newuidmap"}[h.way], "doctor")
 		if !h.ordinary {
 			return
 		}
 		h.write("subids", "nobody:500000:1000\n")
 		const lacks = "user nobody needs 65536 subordinate ids in a row, and has 1000 in /etc/subuid"
-		says("warn private users "+lacks, "doctor")
-		says(lacks, "image", "pull", image)
-		says(lacks, "run", h.write("t.yaml", "name: t\nisolation: {users: private}\nprocesses: [{name: p, argv: [id]}]"))
+		h.says("warn private users "+lacks, "doctor")
+		h.says(lacks, "image", "pull", image)
+		h.says(lacks, "run", h.write("t.yaml", "name: t\nisolation: {users: private}\nprocesses: [{name: p, argv: [id]}]"))
 		h.prefix = append([]string{"unshare", "--mount", "sh", "-ec", `mount --bind /dev/null /usr/bin/newuidmap; exec "$@"`, "sh"}, h.prefix...)
-		says("install uidmap", "doctor")
+		h.says("install uidmap", "doctor")
 	})
 }
