@@ -18,6 +18,7 @@ type launched struct {
 	processes map[string]*task.Process
 	users     map[string]sandbox.User // that were found
 	private   *privateUsers           // nil: it has none, or they are not known yet
+	noSandbox bool                    // it could not be made yet
 	installed bool                    // dewar-container was there when this supervisor started
 	secrets   string                  // directory of the secrets of all roles
 }

@@ -58,24 +58,34 @@ func (s *supervisor) rebooted() bool {
 	return last != "" && last != s.boot
 }
 
-// furnish makes the sandbox. If this machine does not know the task's user, the
-// supervisor goes on without, and each run reports the error.
+// furnish makes the sandbox. If this machine does not know the task's user, or has no
+// range of ids for it, the supervisor goes on without, and each run reports the error.
 func (s *supervisor) furnish() error {
 	if s.machine.Phase().Over() {
 		return nil
 	}
-	owner, err := s.launch.user(&task.Process{})
-	if err != nil {
+	if _, err := s.launch.user(&task.Process{}); err != nil {
 		s.log("the sandbox is left as it is: %v", err)
+		s.launch.noSandbox = true
 		return nil
 	}
 	s.launch.noteInstalled(s.ContainerBinary)
+	return s.launch.makeSandbox()
+}
+
+func (l *launched) makeSandbox() error {
+	owner, err := l.user(&task.Process{})
+	if err != nil {
+		return err
+	}
 	shared := false
-	for _, p := range s.launch.processes {
-		shared = shared || p.User != "" && p.User != s.launch.User
-		if u := s.launch.private; u != nil {
+	for _, p := range l.processes {
+		shared = shared || p.User != "" && p.User != l.User
+		if u := l.private; u != nil {
 			shared = shared || u.inside[p.Name].UID != u.inside[""].UID
 		}
 	}
-	return sandbox.Make(s.Dir, owner, shared)
+	err = sandbox.Make(l.dir, owner, shared)
+	l.noSandbox = err != nil
+	return err
 }

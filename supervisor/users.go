@@ -160,6 +160,11 @@ func (l *launched) describeUsers(w *container.Setup, p *task.Process) error {
 	if err != nil {
 		return err
 	}
+	if l.noSandbox { // there was no range when the task began
+		if err := l.makeSandbox(); err != nil {
+			return err
+		}
+	}
 	in := u.inside[p.Name]
 	w.Users, w.UID, w.GID, w.Groups = &u.Users, in.UID, in.GID, in.Groups
 	if !l.hasImagesUser(*p) {
