@@ -144,7 +144,8 @@ func isVolumeLink(name string) bool {
 // package, which would make it larger; TestVolumeLinks compares the two.
 var ownNames = [...]string{
 	"task.json", "journal", "session", "lock", "control.sock", "shim.lock", "shim.sock", "shutdown", "brain-failing", "brain.log",
-	"executor.yaml", "console", "groups", "disk", "announced", "notified", "agent-away", "members", "network", "network.sock", "rootfs", sandboxName, "runs",
+	"executor.yaml", "console", "groups", "disk", "announced", "notified", "agent-away", "ids", "members", "members.lock",
+	"network", "network.sock", "rootfs", sandboxName, "runs",
 }
 
 // couldBeOwn says that a name is hidden, or one of ownNames with or without an ending, as our

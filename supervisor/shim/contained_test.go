@@ -68,7 +68,7 @@ func TestVolumeLinks(t *testing.T) {
 		}
 	}
 
-	names := []string{"runs"}
+	names := []string{"runs", "ids", "members.lock"}
 	for i, dirs := 0, reflect.TypeFor[task.Dir](); i < dirs.NumMethod(); i++ {
 		if name, is := reflect.ValueOf(task.Dir("/")).Method(i).Interface().(func() string); is {
 			names = append(names, filepath.Base(name()))
