@@ -3,6 +3,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -61,6 +62,9 @@ func build(dir string, w container.Setup) error {
 	s.users = shared.users
 	if err := s.compose(); err != nil {
 		return err
+	}
+	if w.Image != "" && w.Args[0] == "/bin/bash" && !s.has(w.Args[0]) {
+		return errors.New("the image has no /bin/bash, which runs a cmdline: write argv: [sh, -c, COMMAND]")
 	}
 	if err := s.publishRoot(); err != nil {
 		return err

@@ -31,7 +31,7 @@ the process when that run is removed or the task ends. It is also killed when de
 exec dies; in a task without control groups, only then.
 
 Exec gives you no rights that you do not have: only root can enter tasks of other
-users.
+users. A task with isolation is entered only by the user who started it.
 
 Exit status: the command's, or 128 and the number of the signal that ended it; 5
 if nothing runs there; 100 and 111 as everywhere.`,

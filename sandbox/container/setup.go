@@ -119,7 +119,7 @@ func Read(runDir string) (Setup, error) {
 		return Setup{}, fmt.Errorf("read the isolation: %w", err)
 	}
 	if owner != os.Geteuid() {
-		return Setup{}, fmt.Errorf("read the isolation in %s: the directory belongs to uid %d, and isolation needs root", path, owner)
+		return Setup{}, fmt.Errorf("read the isolation in %s: the directory belongs to uid %d, and only that user can enter its isolation", path, owner)
 	}
 	var w Setup
 	if err := json.Unmarshal(data, &w); err != nil {

@@ -219,3 +219,16 @@ func TestDoctor(t *testing.T) {
 		h.says("install uidmap", "doctor")
 	})
 }
+
+// What works with Docker and not here is answered with what to do instead.
+func TestAdvice(t *testing.T) {
+	head := "name: t\nimage: " + small(t, "") + "\nprocesses:\n  - name: main\n    "
+	h := newHome(t, asOrdinary)
+	h.says("write argv: [sh, -c", "run", h.write("t.yaml", head+"cmdline: id"))
+	h.says("FAILED", "run", "--task-id", "a", h.write("t.yaml", head+"argv: [cat, /etc/group]"))
+	h.says("/etc/group is missing: of the machine's files", "why", "a")
+	h.start("b", head+"argv: [sh, -c, 'echo up; exec sleep 600']")
+	h.printed("b", "main")
+	root := home{way: asRoot, t: t, dir: h.dir}
+	root.says("belongs to uid 65534: run dewar exec as that user", "exec", "b", "--", "id")
+}

@@ -136,8 +136,8 @@ func choose(v *observer.View, process string) (*machine.Run, error) {
 // fromSetup sets the user who will own the terminal; dewar-container determines
 // everything else.
 func (p *Place) fromSetup(dir task.Dir) error {
-	if info, err := os.Stat(string(dir)); err == nil && os.Geteuid() != 0 && safefile.Owner(info) != os.Geteuid() {
-		return NotYours{fmt.Errorf("enter %s: it is isolated, and belongs to uid %d", p.Run, safefile.Owner(info))}
+	if info, err := os.Stat(string(dir)); err == nil && safefile.Owner(info) != os.Geteuid() {
+		return NotYours{fmt.Errorf("enter %s: its isolation belongs to uid %d: run dewar exec as that user", p.Run, safefile.Owner(info))}
 	}
 	if _, building, err := container.Unstarted(p.RunDir); err == nil && building {
 		return NotRunning{fmt.Errorf("run %d of %s is just being started", p.Run.Run, task.Quote(p.Run.Process))}

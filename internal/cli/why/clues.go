@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,6 +22,7 @@ import (
 
 var (
 	portInUse = regexp.MustCompile(`(?i)address (is )?already in use|EADDRINUSE|port is already allocated`)
+	noRight   = regexp.MustCompile(`(?i)\b(bind|listen(ing)?)\b.*(permission denied|EACCES)|permission denied.*\bbind\b`)
 	noFile    = regexp.MustCompile(`(?i)no such file|ENOENT|can't open file|cannot find module '/`)
 	noRoom    = regexp.MustCompile(`(?i)no space left on device|ENOSPC`)
 
@@ -60,13 +62,15 @@ func clues(v *observer.View, process string, tails []show.Tail, look bool) []str
 	return said
 }
 
-// explain says which process listens on a port that is in use, which file is missing and where, or
-// how full the disk is.
+// explain says which process listens on a port that is in use, why a port is forbidden, which file
+// is missing and where, or how full the disk is.
 func explain(v *observer.View, t show.Tail) (clue string) {
 	for _, line := range t.Lines {
 		switch {
 		case portInUse.MatchString(line):
 			clue = listener(v, t.Process, line)
+		case noRight.MatchString(line):
+			clue = lowPort(v, line)
 		case noFile.MatchString(line):
 			clue = missingFile(v, t.Process, line)
 		case noRoom.MatchString(line):
@@ -103,6 +107,17 @@ func listener(v *observer.View, name, line string) string {
 		}
 	}
 	return "none of the ports that it names is in use now"
+}
+
+// lowPort says why root in a task may not listen, unless the line is about a socket in a directory.
+func lowPort(v *observer.View, line string) string {
+	if v.Launch == nil || strings.Contains(strings.ToLower(line), "unix") || strings.Contains(line, ".sock") {
+		return ""
+	}
+	if t := &v.Launch.Task; !t.PrivateUsers() || !t.Isolation.Walled() || t.Isolation.Network != task.NetworkHost {
+		return ""
+	}
+	return "with private users not even root may listen on the machine's ports below 1024: for port 80 add `isolation: {network: private}` and `publish: {8080: 80}`, or use a higher port"
 }
 
 // listeningSockets returns the inodes of the TCP sockets that listen, by port.
@@ -174,6 +189,16 @@ func workingDir(v *observer.View, name string) string {
 	return v.Dir.Sandbox()
 }
 
+// ownFiles reports whether a process has another root file system than the machine.
+func ownFiles(v *observer.View, name string) bool {
+	if v.Launch == nil {
+		return false
+	}
+	t := &v.Launch.Task
+	return t.Isolation.Walled() && t.Isolation.RootFS != "" ||
+		slices.ContainsFunc(t.Processes, func(p task.Process) bool { return p.Name == name && t.ImageOf(p) != "" })
+}
+
 // missingFile says which part of a path does not exist, or that the file stands beside the task's.
 func missingFile(v *observer.View, name, line string) string {
 	found := inQuotes.FindStringSubmatch(line)
@@ -186,6 +211,9 @@ func missingFile(v *observer.View, name, line string) string {
 	path, dir := found[1], workingDir(v, name)
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(dir, path)
+	}
+	if ownFiles(v, name) && !strings.HasPrefix(path, v.Dir.Sandbox()+"/") {
+		return path + " is missing: of the machine's files the process sees only its sandbox and volumes"
 	}
 	if _, err := os.Lstat(path); err == nil {
 		return path + " was missing, and is there now"

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dewarhq/dewar/internal/cli/show"
 	"github.com/dewarhq/dewar/observer"
 	"github.com/dewarhq/dewar/task"
 )
@@ -56,5 +57,25 @@ func TestListener(t *testing.T) {
 	}
 	if got := dateOrTime.ReplaceAllString("2026-12-20T17:22:05.7 [::1]:8022", ""); len(number.FindAllString(got, -1)) != 3 {
 		t.Errorf("left of the line: %q", got)
+	}
+}
+
+func TestLowPort(t *testing.T) {
+	isolation := task.ImageIsolation()
+	v := &observer.View{Launch: &task.Launch{Task: task.Task{Isolation: &isolation}}}
+	for line, want := range map[string]bool{
+		"httpd: bind: Permission denied":                                               true,
+		"nginx: [emerg] bind() to 0.0.0.0:80 failed (13: Permission denied)":           true,
+		"(13)Permission denied: AH00072: make_sock: could not bind to address [::]:80": true,
+		"Error: listen EACCES: permission denied 0.0.0.0:80":                           true,
+		"listen unix /run/web: bind: permission denied":                                false,
+		"cat: /etc/shadow: Permission denied":                                          false,
+	} {
+		for _, isolation.Users = range task.Scopes {
+			got := explain(v, show.Tail{Lines: []string{line}})
+			if strings.Contains(got, "publish") != (want && isolation.Users == task.Private) {
+				t.Errorf("%s\nwith users: %s gives %q", line, isolation.Users, got)
+			}
+		}
 	}
 }
