@@ -44,6 +44,7 @@ rpm:
   buildhost: localhost # it would be this machine's name
 overrides:
   deb:
-    suggests: [passt, uidmap] # for private networks, and images of ordinary users
+    recommends: [uidmap] # for images of ordinary users
+    suggests: [passt] # for private networks
   rpm:
     depends: [/bin/sh] # by which rpm knows what to install first in an empty root
