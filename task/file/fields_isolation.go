@@ -4,7 +4,7 @@ import "github.com/dewarhq/dewar/task"
 
 var isolations = structure[task.Isolation]{
 	name:  "an isolation",
-	doc:   "Isolation of a task, in addition to its control group. It needs root and the program dewar-container.",
+	doc:   "Isolation of a task, in addition to its control group. It needs root or private users, and the program dewar-container.",
 	empty: task.DefaultIsolation,
 	rows: []row[task.Isolation]{
 		field("pid", choice(task.Scopes), func(i *task.Isolation) *task.Scope { return &i.PID }, "private: a run sees only itself and what it has started, which ends with it."),
