@@ -82,3 +82,6 @@ func class(state any) string {
 	word, _, _ := strings.Cut(strings.ToLower(template.HTMLEscaper(state)), " ")
 	return "is-" + word
 }
+
+// WantsHTML reports whether a client asks for HTML by name, as a browser does for its user.
+func WantsHTML(r *http.Request) bool { return strings.Contains(r.Header.Get("Accept"), "text/html") }

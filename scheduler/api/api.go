@@ -82,8 +82,12 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case a.Pages != nil && !strings.HasPrefix(r.URL.Path, "/v1"):
 		a.visit(w, r)
 	default:
-		a.refuse(w, refusal(http.StatusNotFound, "", "there is nothing at %.100q: /v1/openapi.json says what there is", r.URL.Path))
+		a.notFound(w, r)
 	}
+}
+
+func (a *api) notFound(w http.ResponseWriter, r *http.Request) {
+	a.refuse(w, refusal(http.StatusNotFound, "", "there is nothing at %.100q: /v1/openapi.json says what there is", r.URL.Path))
 }
 
 // answer serves one route.

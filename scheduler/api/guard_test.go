@@ -216,3 +216,36 @@ func TestHalfABody(t *testing.T) {
 		}
 	})
 }
+
+// Without a token nothing but a node's health and the description is given out under a foreign name.
+func TestForeignName(t *testing.T) {
+	tokens := filepath.Join(t.TempDir(), "tokens")
+	if err := os.WriteFile(tokens, []byte("others read none\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []Config{{}, {Tokens: tokens}} {
+		w := serve(t, c)
+		for _, route := range routes {
+			r, err := http.NewRequest(route.method, w.url+route.path, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			r.Host = "localhost.other.test"
+			answer, err := http.DefaultClient.Do(r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			answer.Body.Close()
+			want := http.StatusMisdirectedRequest
+			switch {
+			case route.path == "/health" || route.path == "/leader" || route.path == "/v1/openapi.json":
+				want = http.StatusOK
+			case c.Tokens != "" && route.may > Read:
+				want = http.StatusUnauthorized
+			}
+			if answer.StatusCode != want {
+				t.Errorf("%s %s with tokens in %q: %d, want %d", route.method, route.path, c.Tokens, answer.StatusCode, want)
+			}
+		}
+	}
+}

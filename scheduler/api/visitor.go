@@ -36,6 +36,9 @@ func (a *api) visit(w http.ResponseWriter, r *http.Request) {
 	a.Pages(w, r, v)
 }
 
+// NotFound answers as the API does for a path that it does not have.
+func (v *Visitor) NotFound(w http.ResponseWriter, r *http.Request) { v.api.notFound(w, r) }
+
 // Get asks a route of the API with the visitor's rights. T is the type of the route's answer.
 func Get[T any](ctx context.Context, v *Visitor, path string) (out T, err error) {
 	got, err := v.do(ctx, "GET", path, "", nil)

@@ -130,7 +130,7 @@ func shared(serve func(*visit)) func(*visit) {
 	return func(v *visit) {
 		w, packed := v.w, strings.Contains(v.r.Header.Get("Accept-Encoding"), "gzip")
 		name := fmt.Sprintln(v.who.Name, v.who.Role, v.who.SignedIn, packed, v.r.URL.RequestURI())
-		p := v.rounds.page(name, strings.Contains(v.r.Header.Get("Accept"), "text/html"))
+		p := v.rounds.page(name, web.WantsHTML(v.r))
 		p.once.Do(func() {
 			v.making <- struct{}{}
 			defer func() { <-v.making }()

@@ -158,3 +158,12 @@ func TestRounds(t *testing.T) {
 	w.ask("", "/", nil, "Accept", "*/*").has(200, "3 running")
 	w.ask("", "/", nil).has(200, "2 running")
 }
+
+// Programs that ask for a wrong path get the API's answer, and are not told to sign in.
+func TestWrongPathsOfPrograms(t *testing.T) {
+	w := newWorld(t, Config{}, "read")
+	for path, accept := range map[string]string{"/nothing": "*/*", "/jobs": "", "/": "application/json", webJob: "application/json, */*"} {
+		w.ask("", path, nil, "Accept", accept).has(404, `{"error":"there is nothing at`)
+	}
+	w.ask("", webJob, url.Values{}, "Accept", "*/*").has(404, `{"error"`)
+}

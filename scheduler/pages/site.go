@@ -43,7 +43,8 @@ type Logs func(ctx context.Context, host string, q remote.Query) (*remote.Log, e
 type Site struct {
 	Config
 	templates web.Templates
-	routes    http.Handler
+	paths     *http.ServeMux
+	routes    http.Handler // paths, guarded
 	rounds    rounds
 	making    chan struct{} // has an element for each page that is being made
 }
@@ -82,7 +83,7 @@ func New(ctx context.Context, c Config) (*Site, error) {
 			}
 		})
 	}
-	s.routes = web.GuardNamed(s.ownHost, paths)
+	s.paths, s.routes = paths, web.GuardNamed(s.ownHost, paths)
 	return s, nil
 }
 
@@ -91,7 +92,17 @@ type visitor struct{}
 
 // Serve answers a request; it is for api.Config.Pages.
 func (s *Site) Serve(w http.ResponseWriter, r *http.Request, who *api.Visitor) {
+	if !s.takes(r) {
+		who.NotFound(w, r)
+		return
+	}
 	s.routes.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), visitor{}, who)))
+}
+
+// takes reports whether a request is for pages. Only browsers are told by a page that there is none.
+func (s *Site) takes(r *http.Request) bool {
+	_, pattern := s.paths.Handler(r)
+	return web.WantsHTML(r) || pattern != "/" && !strings.Contains(r.Header.Get("Accept"), "application/json")
 }
 
 // ownHost reports whether the Host of a request is a name of this node.
