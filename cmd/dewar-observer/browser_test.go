@@ -116,7 +116,7 @@ processes: [{name: p, max_failures: 1, cmdline: "seq 2000 >&2; echo no database 
 	link := alert[len(alert)-1]
 	rules, err := os.ReadFile("../../docs/alerts.yaml")
 	h.must(err)
-	links := strings.Count(string(rules), "page: "+strings.Replace(link, "job-1", "{{ $labels.task }}", 1))
+	links := strings.Count(string(rules), "page: "+strings.NewReplacer("job-1", "{{ $labels.task }}", "127.0.0.1:1338", "{{ $labels.instance }}").Replace(link))
 	if all := strings.Count(string(rules), `summary: "{{ $labels.task }}`); links != all {
 		t.Fatalf("%d of %d alerts about tasks have a link like %s", links, all, link)
 	}

@@ -5,7 +5,6 @@ import (
 	"embed"
 	"io/fs"
 	"log"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -22,13 +21,16 @@ var files embed.FS
 
 // Site is the handler of all pages.
 type Site struct {
-	tasks  overview
-	used   history
-	key    access.Key // nil: nobody can sign in
-	pages  web.Templates
-	runs   latestRuns
-	pace   pace
-	routes http.Handler
+	tasks overview
+	used  history
+	key   access.Key // nil: nobody can sign in
+	pages web.Templates
+	runs  latestRuns
+	pace  pace
+
+	paths     *http.ServeMux
+	routes    http.Handler // paths, guarded
+	elsewhere http.Handler
 }
 
 // top is the link to the page of all tasks.
@@ -66,12 +68,21 @@ func New(ctx context.Context, places observer.Places, key access.Key) (*Site, er
 	for path, serve := range s.thermos() {
 		paths.Handle("GET "+path, s.signedIn(s.pace.timed(serve)))
 	}
-	s.routes = web.Guard(paths)
+	s.paths, s.routes, s.elsewhere = paths, web.Guard(paths), s.directions()
 	return s, nil
 }
 
 // ServeHTTP answers a request.
-func (s *Site) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.routes.ServeHTTP(w, r) }
+func (s *Site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	switch _, pattern := s.paths.Handler(r); {
+	case pattern == "GET /" && !web.WantsHTML(r): // a program with a wrong path needs no token
+		http.NotFound(w, r)
+	case local(r) && web.OwnHost(r.Host):
+		s.routes.ServeHTTP(w, r)
+	default:
+		s.elsewhere.ServeHTTP(w, r)
+	}
+}
 
 // Sample reads what all tasks use, for charts, until ctx is done.
 func (s *Site) Sample(ctx context.Context, said *log.Logger) {
@@ -110,16 +121,12 @@ func mayRead(r *http.Request) func(fs.FileInfo) bool {
 	return func(info fs.FileInfo) bool { return access.MayRead(uid(r), info) }
 }
 
-// signedIn answers only users of this machine. Passwords and logs would pass the network in the
-// clear.
+// signedIn answers only users with a token.
 func (s *Site) signedIn(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		host, _, _ := net.SplitHostPort(r.RemoteAddr)
 		_, token, _ := r.BasicAuth()
 		id, known := s.key.User(token)
 		switch {
-		case !net.ParseIP(host).IsLoopback():
-			s.refuse(w, http.StatusForbidden, "These pages are only for browsers on this machine. From another one, forward the port (ssh -L 1338:127.0.0.1:1338 …), and open http://127.0.0.1:1338 there.")
 		case s.key == nil:
 			s.refuse(w, http.StatusServiceUnavailable, "Nobody can sign in: the observer could not make the key for tokens, and its log says why.")
 		case !known:

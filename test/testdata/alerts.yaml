@@ -75,7 +75,7 @@ tests:
           - exp_labels: {task: old, trouble: orphaned, instance: "a:1338", severity: warning}
             exp_annotations:
               summary: "old: orphaned"
-              page: http://127.0.0.1:1338/tasks/old
+              page: http://a:1338/tasks/old
               description: The processes may well run; how the task is kept is not as it should be. `dewar status old` on a:1338 says what to type.
 
   # The only scheduler has gone, and with it all that it said.
