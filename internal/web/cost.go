@@ -18,3 +18,9 @@ func ProcessorTime(do func()) time.Duration {
 	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &after)
 	return time.Duration(after.Nano() - before.Nano())
 }
+
+// Rest returns how long open pages stay as they are after they have cost some processor time, so that
+// they get a twentieth of a core. Cheap ones are due each time that Events asks.
+func Rest(spent, longest time.Duration) time.Duration {
+	return min(max(20*spent, time.Second/2), longest)
+}

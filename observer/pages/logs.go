@@ -4,16 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"html"
 	"html/template"
 	"io/fs"
 	"net/http"
-	"regexp"
-	"regexp/syntax"
 	"slices"
 	"strconv"
-	"strings"
-	"unicode"
+	"time"
 
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer"
@@ -28,14 +24,14 @@ const (
 
 // logPage is what the page of the latest lines of a task shows.
 type logPage struct {
-	At                    place
-	ID                    string
-	Processes             []string
-	Process, Stream, Grep string
-	Count                 int
-	Lines                 []observer.Line
-	Files                 []web.Link
-	Problem               string // why not all lines are there
+	At        place
+	ID        string
+	Processes []string
+	observer.Filter
+	Count   int
+	Lines   []observer.Line
+	Files   []web.Link
+	Problem string // why not all lines are there
 }
 
 func (s *Site) logs(w http.ResponseWriter, r *http.Request) {
@@ -43,7 +39,8 @@ func (s *Site) logs(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	p := logPage{At: placeOf(v.Dir), ID: v.ID, Process: r.FormValue("process"), Stream: r.FormValue("stream"), Grep: r.FormValue("grep")}
+	p := logPage{At: placeOf(v.Dir), ID: v.ID}
+	p.Process, p.Stream, p.Grep = r.FormValue("process"), r.FormValue("stream"), r.FormValue("grep")
 	var err error
 	p.Count, err = strconv.Atoi(r.FormValue("lines"))
 	if err != nil || p.Count < 1 {
@@ -67,74 +64,35 @@ func (s *Site) logs(w http.ResponseWriter, r *http.Request) {
 
 // read reads the last lines that match.
 func (p *logPage) read(ctx context.Context, dir task.Dir, may func(fs.FileInfo) bool) error {
-	o := observer.LinesOptions{Last: &p.Count, MayRead: may}
-	if p.Process != "" {
-		if !slices.Contains(p.Processes, p.Process) {
-			return errors.New("the task has no process " + task.Quote(p.Process))
-		}
-		o.Processes = []string{p.Process}
+	o, err := p.Options(p.Processes)
+	if err != nil {
+		return err
 	}
-	if p.Stream != "" {
-		o.Streams = []observer.Stream{observer.Stderr}
-		if p.Stream == string(observer.Stdout) {
-			o.Streams[0] = observer.Stdout
-		}
-	}
+	o.Last, o.MayRead = &p.Count, may
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, errors.New("the search took too long: search in one log, below"))
 	defer cancel()
-	if p.Grep != "" {
-		match, err := regexp.Compile("(?i)" + p.Grep)
-		if err != nil {
-			return err
-		}
-		o.Hint = hint(p.Grep)
-		o.Match = func(l observer.Line) bool { return match.MatchString(l.Text) }
-	}
 	return observer.Lines(ctx, dir, o, func(l observer.Line) error {
 		p.Lines = append(p.Lines, shorter(l))
 		return nil
 	})
 }
 
-// hint returns the longest ASCII text that everything has which a regular expression matches; "" if
-// none is known.
-func hint(expression string) (longest string) {
-	parsed, err := syntax.Parse(expression, syntax.Perl)
-	if err != nil {
-		return ""
-	}
-	parts := []*syntax.Regexp{parsed}
-	if parsed.Op == syntax.OpConcat {
-		parts = parsed.Sub
-	}
-	for _, p := range parts {
-		if p.Op == syntax.OpLiteral && len(p.Rune) > len(longest) && slices.Max(p.Rune) <= unicode.MaxASCII {
-			longest = string(p.Rune)
-		}
-	}
-	return longest
-}
-
-// Rows returns the lines, each with a link to its place in its log. The page is made again whenever a
-// log grows, and a template takes several times as long for them.
+// Rows returns the lines, each with a link to its place in its log.
 func (p *logPage) Rows() template.HTML {
-	var b strings.Builder
+	var rows web.LogRows
+	var before observer.Line
+	var in textPage
+	var run string
 	for _, l := range p.Lines {
-		when, sign, in := "#", "|", textPage{At: p.At.Log(l.RunID, l.Stream)}
-		if !l.Undated {
-			when = l.At.Format("15:04:05.000")
+		if l.RunID != before.RunID || l.Stream != before.Stream {
+			before, in.At, run = l, p.At.Log(l.RunID, l.Stream), l.RunID.String()
 		}
-		if l.Stream == observer.Stderr {
-			sign = "!"
+		if l.Undated {
+			l.At = time.Time{}
 		}
-		fmt.Fprintf(&b, `<div class="%s"><a class="from" href="%s">%s %s %s</a> `,
-			l.Stream, html.EscapeString(in.Line(l)), when, html.EscapeString(l.RunID.String()), sign)
-		for _, span := range web.Spans(l.Text) {
-			fmt.Fprintf(&b, `<span class="%s">%s</span>`, span.Class, html.EscapeString(span.Text))
-		}
-		b.WriteString("</div>\n")
+		rows.Add(web.LogRow{At: l.At, Run: run, Stderr: l.Stream == observer.Stderr, To: in.Line(l), Text: l.Text})
 	}
-	return template.HTML(b.String())
+	return rows.HTML()
 }
 
 // log shows one log of a run.

@@ -30,10 +30,7 @@ type paced struct {
 	spent       time.Duration // on the page since then
 }
 
-const (
-	idleFactor   = 20 // open pages get one part in so many of the time
-	longestDelay = 30 * time.Second
-)
+const longestDelay = 30 * time.Second
 
 // stamp returns what current does, or the stamp before while the page has used up its share of time.
 func (p *pace) stamp(page openPage, now time.Time, current func() string) string {
@@ -64,8 +61,7 @@ func (p *pace) due(page openPage, now time.Time) (before string, due bool) {
 		return "", true
 	}
 	one.asked = now
-	delay := one.spent * idleFactor * time.Duration(len(p.pages))
-	return one.stamp, now.Sub(one.made) >= min(max(delay, time.Second/2), longestDelay)
+	return one.stamp, now.Sub(one.made) >= web.Rest(one.spent*time.Duration(len(p.pages)), longestDelay)
 }
 
 // spend notes how long it has taken to serve a page.

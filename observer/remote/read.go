@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -27,10 +25,8 @@ type Query struct {
 	Framework string `json:"framework"`
 	Executor  string `json:"executor"`
 
-	Process string `json:"process,omitempty"` // "": all
-	Stream  string `json:"stream,omitempty"`  // "": both
-	Grep    string `json:"grep,omitempty"`    // a regular expression, whatever the case
-	Around  *Place `json:"around,omitempty"`  // in the log of Process and Stream
+	observer.Filter
+	Around *Place `json:"around,omitempty"` // in the log of Process and Stream
 }
 
 // Place is where a line begins in a log: see observer.Line.
@@ -57,28 +53,36 @@ type Log struct {
 
 // Read answers a query from the work directory of a Mesos agent.
 func Read(ctx context.Context, mesos string, q Query) (*Log, error) {
-	dir, err := q.dir(mesos)
+	dir, processes, err := q.task(mesos)
 	if err != nil {
 		return nil, err
+	}
+	log := &Log{Processes: processes}
+	o, err := q.Options(processes)
+	switch {
+	case err != nil:
+		return nil, err
+	case q.Around == nil:
+		return log, log.last(ctx, dir, o)
+	case q.Process == "" || q.Stream == "":
+		return nil, errors.New("the address of a line needs a process and a stream")
+	}
+	return log, log.around(dir, q)
+}
+
+// task returns the directory and the processes of the task.
+func (q Query) task(mesos string) (dir task.Dir, processes []string, err error) {
+	if dir, err = q.dir(mesos); err != nil {
+		return "", nil, err
 	}
 	v, err := observer.Read(dir)
 	if err != nil {
-		return nil, err
+		return "", nil, err
 	}
-	log := &Log{}
 	for _, p := range v.State.Processes {
-		log.Processes = append(log.Processes, p.Name)
+		processes = append(processes, p.Name)
 	}
-	if (q.Process != "" || q.Around != nil) && !slices.Contains(log.Processes, q.Process) {
-		return nil, errors.New("the task has no process " + task.Quote(q.Process))
-	}
-	if s := observer.Stream(q.Stream); (s != "" || q.Around != nil) && s != observer.Stdout && s != observer.Stderr {
-		return nil, fmt.Errorf("invalid stream %s: use stdout or stderr", task.Quote(q.Stream))
-	}
-	if q.Around != nil {
-		return log, log.around(dir, q)
-	}
-	return log, log.last(ctx, dir, q)
+	return dir, processes, nil
 }
 
 // dir returns the directory of the executor's latest container.
@@ -102,21 +106,8 @@ func (q Query) dir(mesos string) (task.Dir, error) {
 	return "", fmt.Errorf("the task has no directory below %s: it has not begun, or the agent has removed it", mesos)
 }
 
-func (log *Log) last(ctx context.Context, dir task.Dir, q Query) error {
-	o := observer.LinesOptions{Last: new(mostLines)}
-	if q.Process != "" {
-		o.Processes = []string{q.Process}
-	}
-	if q.Stream != "" {
-		o.Streams = []observer.Stream{observer.Stream(q.Stream)}
-	}
-	if q.Grep != "" {
-		match, err := regexp.Compile("(?i)" + q.Grep)
-		if err != nil {
-			return err
-		}
-		o.Match = func(l observer.Line) bool { return match.MatchString(l.Text) }
-	}
+func (log *Log) last(ctx context.Context, dir task.Dir, o observer.LinesOptions) error {
+	o.Last = new(mostLines)
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, errors.New("the search took too long: choose a process and a stream"))
 	defer cancel()
 	return observer.Lines(ctx, dir, o, func(l observer.Line) error {

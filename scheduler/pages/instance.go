@@ -3,6 +3,7 @@ package pages
 import (
 	"cmp"
 	"fmt"
+	"html/template"
 	"net/http"
 	"slices"
 	"strconv"
@@ -136,8 +137,20 @@ func (v *visit) readLog(p *instancePage) {
 
 const placeFormat = "%d-%d-%d"
 
-// LineAddress returns the address of a line among those around it.
-func (p *instancePage) LineAddress(l remote.Line) string {
+// Rows returns the lines of the log.
+func (p *instancePage) Rows() template.HTML {
+	var rows web.LogRows
+	for _, l := range p.Lines {
+		rows.Add(web.LogRow{
+			At: l.At, Run: fmt.Sprint(l.Process, "/", l.Run), Text: l.Text, To: p.lineAddress(l),
+			Stderr: l.Stream == "stderr", Marked: p.Around != nil && l.Offset == p.Around.Offset,
+		})
+	}
+	return rows.HTML()
+}
+
+// lineAddress returns the address of a line among those around it.
+func (p *instancePage) lineAddress(l remote.Line) string {
 	return address(p.Path, "task", p.Task.ID, "process", l.Process, "stream", l.Stream, "line", fmt.Sprintf(placeFormat, l.Run, l.Inode, l.Offset)) + "#line"
 }
 
@@ -146,5 +159,5 @@ func (p *instancePage) Places() []web.Link {
 	if p.Around == nil || len(p.Lines) == 0 {
 		return nil
 	}
-	return []web.Link{{Text: "Earlier", To: p.LineAddress(p.Lines[0])}, {Text: "Later", To: p.LineAddress(p.Lines[len(p.Lines)-1])}, {Text: "Latest", To: taskAddress(p.Task)}}
+	return []web.Link{{Text: "Earlier", To: p.lineAddress(p.Lines[0])}, {Text: "Later", To: p.lineAddress(p.Lines[len(p.Lines)-1])}, {Text: "Latest", To: taskAddress(p.Task)}}
 }

@@ -18,11 +18,9 @@ import (
 )
 
 const (
-	shortestRound = time.Second
-	longestRound  = 15 * time.Second // also how old a page may be for which there is no event
-	thrift        = 25               // a round is so many times as long as its pages took to make
-	mostAtOnce    = 128              // pages that are being made; each takes a thread
-	mostKept      = 8 << 20          // bytes of pages
+	longestRound = 15 * time.Second // also how old a page may be for which there is no event
+	mostAtOnce   = 128              // pages that are being made; each takes a thread
+	mostKept     = 8 << 20          // bytes of pages
 )
 
 // rounds says which pages have changed. Its answers stay the same during a round, in which each page is
@@ -43,7 +41,7 @@ type rounds struct {
 
 // advance begins the next round if that is due.
 func (r *rounds) advance(now time.Time) {
-	if now.Sub(r.began) < min(max(shortestRound, thrift*r.spent), longestRound) {
+	if now.Sub(r.began) < web.Rest(r.spent, longestRound) {
 		return
 	}
 	r.began, r.spent, r.pages, r.size = now, 0, map[string]*madePage{}, 0
