@@ -84,7 +84,7 @@ var ours = []struct {
 		why: "it combines a master, agents and faults into a cluster"},
 	{pkg: "scheduler/api/v1", why: "it contains only types"},
 	{pkg: "internal/mtls", why: "scheduler and observer share it"},
-	{pkg: "observer/remote", may: "healthcheck/judge internal/inotify internal/mtls internal/safefile internal/taskdir observer sandbox sandbox/cgroup sandbox/disk supervisor/metrics supervisor/journal supervisor/machine supervisor/shim supervisor/shim/client task",
+	{pkg: "observer/remote", may: "internal/web healthcheck/judge internal/inotify internal/mtls internal/safefile internal/taskdir observer sandbox sandbox/cgroup sandbox/disk supervisor/metrics supervisor/journal supervisor/machine supervisor/shim supervisor/shim/client task",
 		why: "it reads logs for the scheduler, and knows no jobs"},
 	{pkg: "scheduler/pages", may: "internal/cli/jobs internal/cli/show internal/web observer/remote scheduler/api scheduler/api/v1 scheduler/core scheduler/cron scheduler/place scheduler/store task/file healthcheck/judge internal/inotify internal/mtls internal/safefile internal/taskdir observer sandbox sandbox/cgroup sandbox/disk supervisor/metrics supervisor/journal supervisor/machine supervisor/shim supervisor/shim/client task",
 		why: "it says what dewar job says, and is independent of Mesos"},

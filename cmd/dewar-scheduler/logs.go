@@ -1,9 +1,6 @@
 package main
 
 import (
-	"context"
-	"strings"
-
 	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/observer/remote"
 	"github.com/dewarhq/dewar/scheduler/pages"
@@ -15,12 +12,10 @@ const localLogs = "local"
 // logs returns how pages get the logs of tasks; nil if they cannot.
 func (s *settings) logs() pages.Logs {
 	if s.observers == localLogs {
-		return func(ctx context.Context, host string, q remote.Query) (*remote.Log, error) {
-			return remote.Read(ctx, strings.ReplaceAll(s.mesosRoot, "{host}", host), q)
-		}
+		return remote.Local(s.mesosRoot)
 	}
 	if s.cert == "" || s.authority == "" {
 		return nil
 	}
-	return remote.NewClient(s.observers, mtls.Files{Cert: s.cert, Key: s.key, Authority: s.authority}).Read
+	return remote.NewClient(s.observers, mtls.Files{Cert: s.cert, Key: s.key, Authority: s.authority})
 }

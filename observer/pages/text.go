@@ -53,8 +53,7 @@ func (s *Site) text(w http.ResponseWriter, r *http.Request, f *observer.TextFile
 		if f.IsLog() {
 			name = strings.NewReplacer(" ", "-", "/", "-").Replace(title) + ".log"
 		}
-		w.Header().Set("Content-Type", "application/octet-stream")
-		w.Header().Set("Content-Disposition", "attachment; filename*=UTF-8''"+url.PathEscape(name))
+		web.Attach(w, name)
 		http.ServeContent(w, r, "", info.ModTime(), f)
 		return
 	}

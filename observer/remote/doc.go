@@ -2,6 +2,7 @@
 //
 //	scheduler                                       dewar-observer --logs-listen
 //	Client.Read ── POST /v1/logs, mutual TLS ─────▶ Serve ─▶ Read ─▶ the task's directory
+//	Client.Copy ── POST /v1/logs/text ────────────▶ Serve ─▶ Copy
 //
 // The answer is data and no HTML, so an agent that was broken into can show nothing but text. The
 // observer knows a scheduler by its certificate; which user may see a log is the scheduler's matter.

@@ -1,9 +1,11 @@
 package remote
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -68,6 +70,27 @@ func Read(ctx context.Context, mesos string, q Query) (*Log, error) {
 		return nil, errors.New("the address of a line needs a process and a stream")
 	}
 	return log, log.around(dir, q)
+}
+
+// Copy writes all lines that the query's filter matches, each with its time, run and stream.
+func Copy(ctx context.Context, to io.Writer, mesos string, q Query) error {
+	dir, processes, err := q.task(mesos)
+	if err != nil {
+		return err
+	}
+	o, err := q.Options(processes)
+	if err != nil {
+		return err
+	}
+	w := bufio.NewWriterSize(to, 64<<10)
+	err = observer.Lines(ctx, dir, o, func(l observer.Line) error {
+		_, err := fmt.Fprintln(w, l.At.UTC().Format("2006-01-02T15:04:05.000Z"), l.RunID, l.Stream, l.Text)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return w.Flush()
 }
 
 // task returns the directory and the processes of the task.

@@ -40,7 +40,7 @@ func (v *visit) change() {
 		v.refuse(http.StatusConflict, "This cannot be done now. It may have been done meanwhile: go back, and look again.")
 		return
 	case v.who.Role < t.role():
-		v.refuse(http.StatusForbidden, fmt.Sprintf("This takes a token with the role %s, and you have the role %s.", t.role(), v.who.Role))
+		v.refuseRole(t.role())
 		return
 	}
 	code := http.StatusOK

@@ -4,6 +4,7 @@
 //	/jobs/KEY                instances, why they do not run, the update, the schedule      job.go
 //	/jobs/KEY/versions       revisions, their differences, past updates                    versions.go
 //	/jobs/KEY/INSTANCE       its tasks, and the log of one                                 instance.go
+//	/logs/TASK               the whole log of a task, as a file                            download.go
 //	/cluster                 agents, drains, offers, nodes                                 cluster.go
 //	/history                 events                                                        history.go
 //	/change                  says what a change does, asks, and makes it                   change.go

@@ -15,6 +15,8 @@ import (
 	"github.com/dewarhq/dewar/scheduler/core"
 )
 
+const forgotten = "This task is not remembered any more. One that has ended is kept for an hour at least, and two days at most."
+
 // instancePage is the page of an instance.
 type instancePage struct {
 	State    string
@@ -59,7 +61,7 @@ func (v *visit) instance() {
 	if at := slices.IndexFunc(tasks, func(t *core.Task) bool { return t.ID == p.Chosen }); at >= 0 {
 		p.Task = tasks[at]
 	} else if p.Chosen != "" {
-		v.refuse(http.StatusNotFound, "This task is not remembered any more. One that has ended is kept for an hour at least, and two days at most.")
+		v.refuse(http.StatusNotFound, forgotten)
 		return
 	}
 	if number < j.Size {
@@ -113,8 +115,7 @@ func (p *instancePage) describe(tasks []*core.Task) {
 // readLog fetches the log of the page's task. Logs have secrets as environments do, so they are for
 // those who may deploy.
 func (v *visit) readLog(p *instancePage) {
-	p.Agent, p.Executor = p.Task.Agent, p.Task.ID
-	p.Process, p.Stream, p.Grep = v.r.FormValue("process"), v.r.FormValue("stream"), v.r.FormValue("grep")
+	p.Query = v.logQuery(p.Framework, p.Task)
 	var at remote.Place
 	if _, err := fmt.Sscanf(v.r.FormValue("line"), placeFormat, &at.Run, &at.Inode, &at.Offset); err == nil {
 		p.Around = &at
@@ -127,7 +128,7 @@ func (v *visit) readLog(p *instancePage) {
 	case p.Agent == "":
 		p.Problem = "this task has had no agent"
 	default:
-		if log, err := v.Logs(v.r.Context(), p.Task.Host, p.Query); err != nil {
+		if log, err := v.Logs.Read(v.r.Context(), p.Task.Host, p.Query); err != nil {
 			p.Problem = plain(err.Error())
 		} else {
 			p.Log = *log
@@ -154,10 +155,20 @@ func (p *instancePage) lineAddress(l remote.Line) string {
 	return address(p.Path, "task", p.Task.ID, "process", l.Process, "stream", l.Stream, "line", fmt.Sprintf(placeFormat, l.Run, l.Inode, l.Offset)) + "#line"
 }
 
-// Places returns links to other parts of the log.
-func (p *instancePage) Places() []web.Link {
-	if p.Around == nil || len(p.Lines) == 0 {
+// Places returns links to other parts of the log, and to all of it.
+func (p *instancePage) Places() (links []web.Link) {
+	if len(p.Lines) == 0 {
 		return nil
 	}
-	return []web.Link{{Text: "Earlier", To: p.lineAddress(p.Lines[0])}, {Text: "Later", To: p.lineAddress(p.Lines[len(p.Lines)-1])}, {Text: "Latest", To: taskAddress(p.Task)}}
+	if p.Around != nil {
+		links = []web.Link{{Text: "Earlier", To: p.lineAddress(p.Lines[0])}, {Text: "Later", To: p.lineAddress(p.Lines[len(p.Lines)-1])}, {Text: "Latest", To: taskAddress(p.Task)}}
+	}
+	return append(links, web.Link{Text: "Download", To: address("/logs/"+p.Task.ID, "process", p.Process, "stream", p.Stream, "grep", p.Grep)})
+}
+
+// logQuery returns what the request has chosen of a task's logs.
+func (v *visit) logQuery(framework string, t *core.Task) remote.Query {
+	q := remote.Query{Agent: t.Agent, Framework: framework, Executor: t.ID}
+	q.Process, q.Stream, q.Grep = v.r.FormValue("process"), v.r.FormValue("stream"), v.r.FormValue("grep")
+	return q
 }

@@ -32,6 +32,8 @@ func TestRoles(t *testing.T) {
 	}
 	w.ask("read", webJob+"/0", nil).has(200, "take a token with the role deploy")
 	w.ask("deploy", webJob+"/0", nil).has(200, "Logs are not set up", "--logs-listen")
+	w.ask("read", "/logs/gone", nil).has(403, "role deploy")
+	w.ask("deploy", "/logs/gone", nil).has(404, "not remembered")
 	w.ask("read", killWeb, w.ask("deploy", killWeb, nil).form()).has(403)
 	w.ask("deploy", "/cluster", nil).has(200, "host0", "!/change")
 	w.ask("deploy", "/change?do=drain&host=host0", url.Values{}).has(403)

@@ -7,6 +7,7 @@ import (
 	"embed"
 	"encoding/pem"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/http"
 	"net/url"
@@ -37,7 +38,10 @@ type Config struct {
 }
 
 // Logs reads the log of a task on a host.
-type Logs func(ctx context.Context, host string, q remote.Query) (*remote.Log, error)
+type Logs interface {
+	Read(ctx context.Context, host string, q remote.Query) (*remote.Log, error)
+	Copy(ctx context.Context, to io.Writer, host string, q remote.Query) error
+}
 
 // Site has all pages.
 type Site struct {
@@ -68,6 +72,7 @@ func New(ctx context.Context, c Config) (*Site, error) {
 		job:                 shared((*visit).job),
 		job + "/versions":   shared((*visit).versions),
 		job + "/{instance}": shared((*visit).instance),
+		"GET /logs/{task}":  func(v *visit) { v.download(ctx) },
 		"GET /cluster":      shared((*visit).cluster),
 		"GET /history":      shared((*visit).history),
 		"GET /change":       (*visit).change,
@@ -194,3 +199,8 @@ func (v *visit) write(code int, name, title string, content any, up ...web.Link)
 
 // refuse answers with a page that has one sentence.
 func (v *visit) refuse(code int, sentence string) { v.write(code, "refusal.html", "", sentence) }
+
+// refuseRole answers a visitor who lacks a role.
+func (v *visit) refuseRole(needed api.Role) {
+	v.refuse(http.StatusForbidden, fmt.Sprintf("This takes a token with the role %s, and you have the role %s.", needed, v.who.Role))
+}

@@ -113,6 +113,7 @@ func (o operator) followsAlert() {
 	o.picture("instance", 720)
 	o.tab.Type("[name=grep]", "fatal")
 	o.tab.Until("document.querySelectorAll('#log div').length === 1")
+	o.tab.Until("fetch(document.querySelector('#places a').href).then(r => r.text()).then(t => window.saved = t) && /^.* stderr .*FATAL.*\\n$/.test(window.saved)")
 	o.tab.Click("#log a")
 	o.sees(".marked", fatalLine)
 }

@@ -81,7 +81,7 @@ func TestLogsThroughObserver(t *testing.T) {
 	w.url, w.Authority = strings.Replace(w.url, "http:", "https:", 1), ours.Authority
 	w.options = append(w.options, "--cert", ours.Cert, "--key", ours.Key, "--authority", ours.Authority, "--observers", logs, "--mesos-root", w.WorkDir(0))
 	w.begin(w.node)
-	job := w.create("web", 1, "echo the answer is $((6*7)); exec sleep 1000")
+	job := w.create("web", 1, "seq 5000; echo the answer is $((6*7)); exec sleep 1000")
 	w.await("the task", func() bool { return len(w.running(job)) == 1 })
 	config, err := ours.Config()
 	if err != nil {
@@ -103,6 +103,15 @@ func TestLogsThroughObserver(t *testing.T) {
 	var cluster v1.Cluster
 	w.do("GET", "/v1/cluster", nil, &cluster)
 	running := w.running(job)[0]
+	whole := w.url + "/logs/" + running.ID
+	for query, want := range map[string]int{"": 5001, "?grep=ANSWER": 1, "?stream=stderr": 0} {
+		if got := fetch(config, whole+query); strings.Count(got, "Z p/0 stdout ") != want || strings.Count(got, "\n") != want {
+			t.Errorf("the download %q has not %d lines: %.500s", query, want, got)
+		}
+	}
+	if got := fetch(config, whole+"?process=other"); !strings.Contains(got, "has no process") {
+		t.Errorf("the download for another process is %s", got)
+	}
 	good := remote.Query{Agent: running.Agent, Framework: cluster.Framework, Executor: running.ID}
 	refused := func(files mtls.Files, q remote.Query, want string) {
 		t.Helper()
@@ -134,7 +143,7 @@ func TestLogsThroughObserver(t *testing.T) {
 	if err := errors.Join(os.Remove(stdout), os.Symlink(agents.Cert, stdout)); err != nil {
 		t.Fatal(err)
 	}
-	if got := fetch(config, page) + fetch(config, page+"?process=p&stream=stdout&line=0-0-0"); strings.Contains(got, "CERTIFICATE") {
+	if got := fetch(config, page) + fetch(config, whole) + fetch(config, page+"?process=p&stream=stdout&line=0-0-0"); strings.Contains(got, "CERTIFICATE") {
 		t.Errorf("a link in place of a log is followed: %s", got)
 	}
 }
