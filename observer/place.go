@@ -7,11 +7,9 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"math"
 	"os"
 	"slices"
 	"syscall"
-	"time"
 
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/supervisor/shim/client"
@@ -191,21 +189,11 @@ func (d *DatedLog) lines(first Line, text []byte) (all []Line, err error) {
 		return nil, fmt.Errorf("read the log: %w", err)
 	}
 	first.Inode = info.Sys().(*syscall.Stat_t).Ino
-	var at time.Time
-	until := int64(-1)
+	all = make([]Line, 0, bytes.Count(text, []byte("\n"))+1)
 	for line := range bytes.Lines(text) {
-		if first.Offset >= until {
-			if at, until, err = d.span(first.Offset); err != nil {
-				return all, err
-			}
-			// The shim writes to the index after the log, so the last record may be missing.
-			if until == math.MaxInt64 {
-				at = info.ModTime()
-			}
-		}
-		first.At, first.Text = at, string(bytes.TrimRight(line, "\r\n"))
+		first.At, first.Text = info.ModTime(), string(bytes.TrimRight(line, "\r\n"))
 		all = append(all, first)
 		first.Offset += int64(len(line))
 	}
-	return all, nil
+	return all, d.date(all)
 }

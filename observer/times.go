@@ -1,10 +1,11 @@
 package observer
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
-	"math"
 	"os"
 	"slices"
 	"sort"
@@ -89,27 +90,48 @@ func (d *DatedLog) closeIndex() error {
 
 // At returns the time at which the byte at an offset was written.
 func (d *DatedLog) At(offset int64) (time.Time, error) {
-	at, _, err := d.span(offset)
-	return at, err
-}
-
-// span also returns the offset at which the next record begins, or the greatest number if there is
-// none.
-func (d *DatedLog) span(offset int64) (at time.Time, until int64, err error) {
-	until = math.MaxInt64
-	after, err := d.search(func(_ time.Time, off int64) bool { return off > offset })
-	if err == nil && after < d.records {
-		_, until, err = d.record(after)
-	}
+	after, err := d.after(offset)
 	if err != nil || after == 0 {
 		info, statErr := d.Stat()
 		if err = errors.Join(err, statErr); err != nil {
-			return time.Time{}, 0, fmt.Errorf("read when the log was written: %w", err)
+			return time.Time{}, fmt.Errorf("read when the log was written: %w", err)
 		}
-		return info.ModTime(), until, nil
+		return info.ModTime(), nil
 	}
-	at, _, err = d.record(after - 1)
-	return at, until, err
+	at, _, err := d.record(after - 1)
+	return at, err
+}
+
+// after returns the number of the first record that begins after an offset.
+func (d *DatedLog) after(offset int64) (int, error) {
+	return d.search(func(_ time.Time, off int64) bool { return off > offset })
+}
+
+// date sets the times of lines, which are in order, with one search in the index. Lines of its last record
+// keep theirs: the shim writes to the index after the log, so a later record may be missing.
+func (d *DatedLog) date(lines []Line) error {
+	if len(lines) == 0 || d.index == nil {
+		return nil
+	}
+	after, err := d.after(lines[0].Offset)
+	if err != nil {
+		return err
+	}
+	first := max(0, after-1)
+	end := min(d.records, after+1+int(lines[len(lines)-1].Offset-lines[0].Offset)) // a valid index has no more records than bytes
+	records := bufio.NewReader(io.NewSectionReader(d.index, int64(first)*shim.TimesRecord, int64(d.records-first)*shim.TimesRecord))
+	var b [shim.TimesRecord]byte
+	for i, at := first, lines[0].At; i < end && len(lines) > 0; i++ {
+		if _, err := io.ReadFull(records, b[:]); err != nil {
+			return fmt.Errorf("read when the log was written: %w", err)
+		}
+		ms, begins := shim.ReadTime(b)
+		for ; len(lines) > 0 && lines[0].Offset < begins; lines = lines[1:] {
+			lines[0].At = at
+		}
+		at = time.UnixMilli(ms)
+	}
+	return nil
 }
 
 // Since returns the offset of the first byte that was written at time t or later, or the log's

@@ -58,7 +58,7 @@ func Spans(line string) []Span {
 // printable replaces characters that are not seen, or that would change the order of others.
 func printable(text string) string {
 	return strings.Map(func(r rune) rune {
-		if r != '\t' && (unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)) {
+		if r != '\t' && (unicode.IsControl(r) || r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r)) {
 			return '·'
 		}
 		return r

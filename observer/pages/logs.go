@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	usualLines = 500
+	usualLines = 200
 	mostLines  = 5000
 )
 
