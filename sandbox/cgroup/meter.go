@@ -1,6 +1,7 @@
 package cgroup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -47,7 +48,8 @@ type gauge struct {
 // in that group waited for memory, none in this group did. It may be nil.
 func (g Group) Meter(within *Meter) (*Meter, error) { return g.meter(within, nil) }
 
-// meter opens the files with these names on v2, or with none all.
+// meter opens the files with these names on v2, or with none all. Those that only v1 has go by the name
+// of their controller.
 func (g Group) meter(within *Meter, only []string) (*Meter, error) {
 	m := &Meter{group: g, within: within, buf: make([]byte, 4096), usage: unknownUsage}
 	err := m.open(only)
@@ -68,7 +70,7 @@ func (m *Meter) open(only []string) error {
 				dir, name = at, one.v1
 			}
 		}
-		if dir == "" || name == "" || only != nil && !slices.Contains(only, one.v2) {
+		if dir == "" || name == "" || only != nil && !slices.Contains(only, cmp.Or(one.v2, one.controller)) {
 			continue
 		}
 		fd, err := open(path.Join(dir, name), unix.O_RDONLY)

@@ -87,3 +87,20 @@ func TestCalm(t *testing.T) {
 	m.within = nil
 	check("nothing is known of what is above", false)
 }
+
+// UsageAndLimits knows those of its values that Usage knows.
+func TestUsageAndLimits(t *testing.T) {
+	g := tree(t).Process("web")
+	if err := g.Make(); err != nil {
+		t.Fatal(err)
+	}
+	values := func(u Usage, err error) [8]int64 {
+		if err != nil {
+			t.Fatal(err)
+		}
+		return [8]int64{int64(u.CPU), int64(u.Throttled), u.Periods, u.Hits, min(0, u.Memory), u.MemoryLimit, u.Pids, u.PidsLimit}
+	}
+	if got, want := values(g.UsageAndLimits()), values(g.Usage()); got != want {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

@@ -45,6 +45,12 @@ func (g Group) BasicUsage() (Usage, error) {
 	return g.readOnce([]string{"cpu.stat", "memory.current", "memory.max", "cpu.pressure", "memory.pressure", "io.pressure"})
 }
 
+// UsageAndLimits is Usage with only CPU and its throttling, and Memory and Pids with their limits. It opens
+// half as many files.
+func (g Group) UsageAndLimits() (Usage, error) {
+	return g.readOnce([]string{"cpu.stat", "cpu", "memory.current", "memory.max", "pids.current", "pids.max"})
+}
+
 func (g Group) readOnce(only []string) (Usage, error) {
 	m, err := g.meter(nil, only)
 	if err != nil {

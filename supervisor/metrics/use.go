@@ -22,7 +22,7 @@ func (t *Task) Use(place cgroup.Place) error {
 }
 
 func (t *Task) use(process string, g cgroup.Group) error {
-	u, err := g.Usage()
+	u, err := g.UsageAndLimits()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
