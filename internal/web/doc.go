@@ -22,6 +22,8 @@
 //	facts     rows of two texts       names, and what is said of them
 //	time      time.Time
 //	line      a text                  a line of a log with the colours of its escape sequences (Spans)
+//	filter    an observer.Filter      fields that choose lines (LogRows); it also needs Processes
+//	unwrap                            a box that keeps the lines of logs from wrapping
 //	graph     Graph (NewGraph)        what comes after what
 //	timeline  Timeline (NewTimeline)  what was when, as bars
 //	chart     Chart (NewChart)        a value over time, with its limit, and marks for what happened

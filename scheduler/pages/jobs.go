@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -62,6 +63,9 @@ func (p *jobsPage) read(s *core.State) {
 		}
 		statuses := s.StatusesOf(j)
 		state, c := stateOf(j, statuses)
+		if c == failing && slices.Contains(statuses, core.TaskPending) {
+			state += " PENDING" // the alert about instances that wait links to this search
+		}
 		if !words.finds(string(key), state) {
 			continue
 		}

@@ -169,3 +169,14 @@ func TestWrongPathsOfPrograms(t *testing.T) {
 	}
 	w.ask("", webJob, url.Values{}, "Accept", "*/*").has(404, `{"error"`)
 }
+
+// A job with an instance that waits is found by that, also if another one fails.
+func TestSearchForPending(t *testing.T) {
+	w := newWorld(t, Config{})
+	w.create("zzz/prod/last", "instances: 2")
+	var id string
+	w.Store.View(func(s *core.State) { id = s.Instances[core.Slot{Job: "zzz/prod/last"}].Task })
+	w.propose(core.Event{Assigned: &core.Assigned{Task: id, Agent: "a", Host: "a"}})
+	w.report("zzz/prod/last", 0, core.TaskFailed)
+	w.ask("", "/?search=pending", nil).has(200, "zzz/prod/last", "FAILING", "www/prod/web")
+}

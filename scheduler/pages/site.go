@@ -177,6 +177,9 @@ type frame struct {
 	Content             any
 }
 
+// Guest reports whether the visitor would see more after signing in.
+func (f frame) Guest() bool { return !f.Who.SignedIn && f.Who.Role < api.Deploy }
+
 // write answers with a page.
 func (v *visit) write(code int, name, title string, content any, up ...web.Link) {
 	here := v.r.URL.RequestURI()

@@ -79,6 +79,7 @@ func TestBrowserOnCluster(t *testing.T) {
 	o := operator{w.person(), b.Open(w.URLs[0]), w.URLs[0]}
 	o.sees("#jobs", "6 running", "3 running", "2 running", "SCHEDULED", "shop / staging")
 	o.sees("#jobs li", "shop/prod/payments", "1 throttled", fatalLine)
+	o.sees("main", "dewar open --cluster")
 
 	o.tab.Go(o.site + "/jobs/shop/prod/payments/0")
 	o.sees("main", "dewar open shop/prod/payments/0")
