@@ -113,6 +113,7 @@ func (all machines) addTasks(s *core.State, tasks []*core.Task, host string) (th
 		}
 		m, r := all.of(t.Host), resourcesOf(s.Config(t))
 		m.Tasks, m.taken = m.Tasks+1, plus(m.taken, place.Room{CPU: r.CPU, RAM: r.RAM, Disk: r.Disk})
+		m.taken = plus(m.taken, place.DefaultOverhead) // of its executor
 		if t.Status == core.TaskPartitioned {
 			m.State, m.concern = string(t.Status), failing
 		} else if m.concern == fine {

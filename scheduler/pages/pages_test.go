@@ -117,12 +117,12 @@ func TestManyJobs(t *testing.T) {
 func TestAgents(t *testing.T) {
 	var free []place.Free
 	for _, host := range []string{"host0", "host1", "host2", "unused"} {
-		free = append(free, place.Free{Agent: place.Agent{Host: host}, Room: place.Room{CPU: 3}, At: time.Now()})
+		free = append(free, place.Free{Agent: place.Agent{Host: host}, Room: place.Room{CPU: 2.99}, At: time.Now()})
 	}
 	w := newWorld(t, Config{Free: func() []place.Free { return free }, Session: func() error { return errors.New("it is away") }})
 	w.fill(0, 1, 3)
 	w.report("www/prod/web", 2, core.TaskPartitioned)
-	w.ask("", "/cluster", nil).has(200, "no session with the Mesos master", "2 of 11", "host2", "LOST", "host0", "1 of 4", `width="25"`, "unused", "IDLE")
+	w.ask("", "/cluster", nil).has(200, "no session with the Mesos master", "2.02 of 10.99", "host2", "LOST", "host0", "1.01 of 4", `width="26"`, "unused", "IDLE")
 	w.ask("", "/cluster?host=host1", nil).has(200, "www/prod/web/1", "!web/0")
 }
 
