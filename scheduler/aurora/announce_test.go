@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"net"
 	"os"
 	"slices"
 	"strings"
@@ -25,6 +26,7 @@ func TestMain(m *testing.M) {
 
 func TestAnnouncer(t *testing.T) {
 	needs.Time(t)
+	t.Parallel()
 	const set, absence = "/aurora/scheduler", 500 * time.Millisecond
 	server := zookeeper.Shared(t)
 	connect := func() *zk.Conn {
@@ -99,5 +101,26 @@ func TestPathWithoutZooKeeper(t *testing.T) {
 		if _, err := NewAnnouncer(where, "m1:5050", "http://s1:8081"); err == nil {
 			t.Errorf("%s is accepted", where)
 		}
+	}
+}
+
+// A ZooKeeper that is starting may accept a connection and never answer on it.
+func TestSilentZooKeeper(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	must(t, err)
+	defer l.Close()
+	must(t, l.SetDeadline(time.Now().Add(40*time.Second)))
+	a, err := NewAnnouncer("zk://"+l.Addr().String()+"/dewar", "", "http://s1:8081")
+	must(t, err)
+	a.Log = t.Logf
+	var leading sync.WaitGroup
+	leading.Go(func() { a.Lead(t.Context(), 1) })
+	t.Cleanup(leading.Wait)
+	for range 2 {
+		c, err := l.Accept()
+		must(t, err)
+		defer c.Close()
 	}
 }

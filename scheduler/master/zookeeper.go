@@ -72,9 +72,27 @@ func (e *Ensemble) Credential() string { return e.auth }
 // Connect begins a session, without the credential. It dials only until ctx ends.
 func (e *Ensemble) Connect(ctx context.Context) (*zk.Conn, <-chan zk.Event, error) {
 	dial := func(network, address string, timeout time.Duration) (net.Conn, error) {
-		return (&net.Dialer{Timeout: timeout}).DialContext(ctx, network, address)
+		c, err := (&net.Dialer{Timeout: timeout}).DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return &impatient{Conn: c}, nil
 	}
 	return zk.Connect(e.servers, zkWithin, zk.WithDialer(dial), zk.WithLogger(mute{}), zk.WithLogInfo(false))
+}
+
+// impatient limits the wait for the first answer, which the library awaits for over a minute.
+// A server that is just starting may accept a connection and never answer on it.
+type impatient struct {
+	net.Conn
+	asked bool
+}
+
+func (c *impatient) SetReadDeadline(t time.Time) error {
+	if !c.asked {
+		c.asked, t = true, time.Now().Add(zkWithin/2)
+	}
+	return c.Conn.SetReadDeadline(t)
 }
 
 // leader returns the address of the leading master. It waits for one while there is none.
