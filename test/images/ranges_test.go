@@ -56,7 +56,7 @@ func TestPoolOfRanges(t *testing.T) {
 		return holder == h.dir+"/tasks/a"
 	})
 
-	h.start("b", head+"processes: [{name: main, max_failures: 0, min_duration: 100ms, argv: [sh, -c, 'touch ~/made']}]")
+	h.start("b", head+"processes: [{name: main, max_failures: 0, min_duration: 100ms, argv: [sh, -c, 'mktemp && touch ~/made']}]")
 	h.until("it has found no range", func() bool { return strings.Contains(h.read("tasks/b/brain.log"), "anna") })
 	h.write("subids", "")
 	h.until("it goes on when there is one", func() bool { return len(h.glob("tasks/b/sandbox/made")) > 0 })
