@@ -117,6 +117,8 @@ func (o operator) followsAlert() {
 	o.tab.Until("fetch(document.querySelector('#places a').href).then(r => r.text()).then(t => window.saved = t) && /^.* stderr .*FATAL.*\\n$/.test(window.saved)")
 	o.tab.Click("#log a")
 	o.sees(".marked", fatalLine)
+	o.tab.Click(".unwrap")
+	o.tab.Until("location.hash === '#line' && getComputedStyle(document.querySelector('.marked')).whiteSpace === 'pre'")
 }
 
 func (o operator) controlsUpdate() {

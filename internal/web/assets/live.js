@@ -100,7 +100,8 @@ function replace(fresh) {
 if (document.querySelector(".follow") && !location.hash) document.documentElement.scrollTop = document.documentElement.scrollHeight;
 
 for (const form of /** @type {NodeListOf<HTMLFormElement>} */ (document.querySelectorAll("form.live"))) {
-	form.addEventListener("input", () => {
+	form.addEventListener("input", event => {
+		if (event.target instanceof HTMLInputElement && !event.target.name) return; // it only changes the look
 		const query = new URLSearchParams();
 		for (const [name, value] of new FormData(form)) if (typeof value === "string" && value) query.set(name, value);
 		history.replaceState(null, "", new URL(location.pathname + (query.size ? "?" + query : ""), location.origin));
