@@ -285,4 +285,4 @@ func agree(t *rapid.T, root map[string]any, text string) (both, neither int) {
 
 // beyondSchema matches those errors of the decoder that no schema can express: a bound
 // value that is invalid, and entries with the same name.
-var beyondSchema = regexp.MustCompile(`^[a-z_\[\]0-9]+: |is there twice|is another way to write|which has the same meaning|has an? (lifecycle|announce), too|list of (tasks|jobs) is empty`)
+var beyondSchema = regexp.MustCompile(`^[a-z_\[\]0-9]+: |is there twice|is another way to write|which has the same meaning|has an? (lifecycle|announce|image), too|list of (tasks|jobs) is empty`)
