@@ -33,7 +33,7 @@ const sameForEveryUser = "^Test(" +
 	"ChangesSurvive|UpdateWaits|Drain|MesosMaintenance|WhyItStays|MixedVersions|OldCommands|LogsThrough|PagesOfFollower|Browser|ManyTabs|Keyboard|" +
 	"Live|Interrupt|Hangup|Terminal|StatusOnTerminal|ProgressOnTerminal|TopLive|MoreProcesses|VerbsLeave|" +
 	"SupervisorDies|SupervisorsAreKilled|SupervisorAway|CrashPoints|DamagedFiles|LostTail|Quarantine|CheckStarved|FairToTheSilent|" +
-	"BadConnection|LostLaunch|MasterAndAgentAway|AgentRestarts)"
+	"AuroraClient|AuroraFindsLeader|Adopt|BadConnection|LostLaunch|MasterAndAgentAway|AgentRestarts)"
 
 // raced are packages whose own code shares memory between goroutines, so that the root
 // lane runs them with the race detector. It would only make the others slower, and the
