@@ -80,6 +80,9 @@
 # name of the cluster: jobs of others are refused
 #cluster: ""
 
+# path in the ZooKeeper of --master, or zk://HOST:PORT,…/PATH, at which Aurora's clients find the leader
+#aurora-zk-path: ""
+
 # how many instances a job may have
 #most-instances: 4000
 
