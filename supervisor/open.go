@@ -66,12 +66,15 @@ func (s *supervisor) furnish() error {
 	}
 	if _, err := s.launch.user(&task.Process{}); err != nil {
 		s.log("the sandbox is left as it is: %v", err)
-		s.launch.noSandbox = true
+		s.launch.postponeSandbox()
 		return nil
 	}
 	s.launch.noteInstalled(s.ContainerBinary)
 	return s.launch.makeSandbox()
 }
+
+// postponeSandbox has the sandbox made before the first run that can start.
+func (l *launched) postponeSandbox() { l.noSandbox = true }
 
 func (l *launched) makeSandbox() error {
 	owner, err := l.user(&task.Process{})

@@ -10,15 +10,22 @@ import (
 
 // keepNetwork begins to keep a private network connected. The supervisor has to be in its own
 // control group by then, which pasta inherits.
-func (s *supervisor) keepNetwork() (err error) {
+func (s *supervisor) keepNetwork() error {
 	l := &s.launch
-	if !l.Task.PrivateNetwork() || s.cleanup.network != nil {
+	if !l.Task.PrivateNetwork() {
 		return nil
 	}
 	config := s.Config // log changes it, and is called by another goroutine
-	s.cleanup.network, err = network.Keep(s.until, network.Config{
+	return s.cleanup.keepNetwork(s.until, network.Config{
 		Dir: s.Dir, TaskID: l.ID, Ports: l.Forwards(), PrivateUsers: l.Task.PrivateUsers(), Inside: l.insideRuns(), Log: config.log,
 	})
+}
+
+// keepNetwork keeps a network connected until endNetwork, unless it does so already.
+func (c *cleanup) keepNetwork(ctx context.Context, config network.Config) (err error) {
+	if c.network == nil {
+		c.network, err = network.Keep(ctx, config)
+	}
 	return err
 }
 

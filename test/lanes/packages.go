@@ -25,7 +25,7 @@ var rootOnly = []string{
 }
 
 // sameForEveryUser matches tests of the other packages that the user lane leaves out: they
-// take long, and are about nodes of the scheduler, terminals, browsers and moments of death,
+// take long, and are about nodes of the scheduler, terminals, browsers, source code and moments of death,
 // not about what a user may do.
 const sameForEveryUser = "^Test(" +
 	"LeaderIs|DiskIsLost|Commands$|ScheduleSurvives|UpdateSurvives|MessageFaults|SchedulerIsKilled|SchedulerDies|FrameworkIs|" +
@@ -33,7 +33,7 @@ const sameForEveryUser = "^Test(" +
 	"ChangesSurvive|UpdateWaits|Drain|MesosMaintenance|WhyItStays|MixedVersions|OldCommands|LogsThrough|PagesOfFollower|Browser|ManyTabs|Keyboard|" +
 	"Live|Interrupt|Hangup|Terminal|StatusOnTerminal|ProgressOnTerminal|TopLive|MoreProcesses|VerbsLeave|" +
 	"SupervisorDies|SupervisorsAreKilled|SupervisorAway|CrashPoints|DamagedFiles|LostTail|Quarantine|CheckStarved|FairToTheSilent|" +
-	"AuroraClient|AuroraFindsLeader|Adopt|BadConnection|LostLaunch|MasterAndAgentAway|AgentRestarts)"
+	"SupervisorParts|AuroraClient|AuroraFindsLeader|Adopt|BadConnection|LostLaunch|MasterAndAgentAway|AgentRestarts)"
 
 // raced are packages whose own code shares memory between goroutines, so that the root
 // lane runs them with the race detector. It would only make the others slower, and the
