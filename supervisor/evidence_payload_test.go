@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -37,7 +38,9 @@ func beSnare(file string) error {
 		goes <- true
 		<-goes
 		_, err := unix.Mmap(-1, 0, 1<<20, unix.PROT_READ, unix.MAP_PRIVATE|unix.MAP_ANON)
-		panic(err)
+		if err := errors.Join(err, os.WriteFile(lockWasFree, nil, 0o644)); err != nil {
+			panic(err)
+		}
 	}()
 	<-goes
 	if err := unix.Close(fd); err != nil && err != unix.ENOSYS {
@@ -58,8 +61,16 @@ func beSnare(file string) error {
 	select {}
 }
 
-// isSnare reports whether a thread of a process waits for the lock of its memory.
+// lockWasFree is a file that beSnare makes when its second thread has got the lock. New
+// kernels release it while they wait for a file, so that only the first thread hangs.
+const lockWasFree = "lock-was-free"
+
+// isSnare reports whether a thread of a process waits for the lock of its memory, or has
+// found it free.
 func isSnare(pid int) bool {
+	if _, err := os.Stat("/proc/" + strconv.Itoa(pid) + "/cwd/" + lockWasFree); err == nil {
+		return true
+	}
 	threads, err := filepath.Glob("/proc/" + strconv.Itoa(pid) + "/task/*/stat")
 	return err == nil && slices.ContainsFunc(threads, func(file string) bool {
 		text, err := os.ReadFile(file)

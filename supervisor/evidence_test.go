@@ -298,7 +298,9 @@ func TestEvidenceOfSnare(t *testing.T) {
 	w.until("a process waits for the memory's lock", func() bool { return isSnare(pid) })
 	w.ask(control.PathKill, `{"grace":"30s"}`, 200)
 	w.untilGathered("a", "stop-timeout")
-	if took := w.gatheredAfter("a"); took < 2*time.Second || took > 10*time.Second {
+	_, err = os.Stat(w.sandbox(lockWasFree))
+	readersWait := err != nil
+	if took := w.gatheredAfter("a"); readersWait && took < 2*time.Second || took > 10*time.Second {
 		t.Errorf("the kill waited for %s", took)
 	}
 	release()
@@ -306,10 +308,10 @@ func TestEvidenceOfSnare(t *testing.T) {
 		t.Errorf("%s, with %d brains", s.State, w.brains())
 	}
 	id := task.RunID{Process: "a"}
-	if got := w.bundle(id, "stop-timeout", "reason.txt"); !strings.Contains(got, "missing: some of data of processes and logs: the time was up") {
+	if got := w.bundle(id, "stop-timeout", "reason.txt"); readersWait && !strings.Contains(got, "missing: some of data of processes and logs: the time was up") {
 		t.Errorf("reason.txt: %s", got)
 	}
-	if got := w.bundle(id, "stop-timeout", "procs.txt"); !strings.Contains(got, "fd 0 -> /dev/null") || !strings.Contains(got, "mmap") {
+	if got := w.bundle(id, "stop-timeout", "procs.txt"); !strings.Contains(got, "fd 0 -> /dev/null") || readersWait && !strings.Contains(got, "mmap") {
 		t.Errorf("procs.txt: %s", got)
 	}
 }
