@@ -52,7 +52,7 @@ func (b *executor) act(ctx context.Context, a session.Act) {
 
 // run reads what is to be run, and starts it, or first the pull of its images.
 func (b *executor) run(ctx context.Context, t session.Task) {
-	o, before, err := b.understand(ctx, t)
+	o, before, err := b.readTaskInfo(ctx, t)
 	if err == nil && !before && len(o.Launch.Task.ImageNames()) > 0 {
 		b.startPull(ctx, o)
 		return
@@ -61,7 +61,7 @@ func (b *executor) run(ctx context.Context, t session.Task) {
 }
 
 // start writes task.json, and starts the task's supervisor. err says what is wrong with the order.
-func (b *executor) start(ctx context.Context, o taskinfo.Order, before bool, err error) {
+func (b *executor) start(ctx context.Context, o taskinfo.Request, before bool, err error) {
 	var member *announce.Member
 	if err == nil {
 		member, err = announce.Open(b.Announce, &o.Launch, b.Supervisor.Dir.Announced())
@@ -89,10 +89,10 @@ func (b *executor) start(ctx context.Context, o taskinfo.Order, before bool, err
 	b.step(ctx, session.TaskRead{Grace: time.Duration(o.Grace), Within: time.Duration(o.Within)})
 }
 
-// understand returns the task to run. before says that an earlier executor process has launched it.
+// readTaskInfo returns the task to run. before says that an earlier executor process has launched it.
 // Such a task continues as task.json describes it, even if it could not be launched now: its user
 // may be unknown for a moment, or the program for its isolation is just being replaced.
-func (b *executor) understand(ctx context.Context, t session.Task) (o taskinfo.Order, before bool, err error) {
+func (b *executor) readTaskInfo(ctx context.Context, t session.Task) (o taskinfo.Request, before bool, err error) {
 	o, err = b.order(ctx, t)
 	if _, missing := os.Lstat(b.Supervisor.Dir.TaskJSON()); missing != nil {
 		return o, false, err
@@ -107,12 +107,12 @@ func (b *executor) understand(ctx context.Context, t session.Task) (o taskinfo.O
 // usualGrace is the grace period of a task of which only task.json can be read.
 const usualGrace = task.Duration(time.Minute)
 
-// order reads a TaskInfo. If there is an error, the Order still has everything that does not depend
+// order reads a TaskInfo. If there is an error, the Request still has everything that does not depend
 // on the place.
-func (b *executor) order(ctx context.Context, t session.Task) (taskinfo.Order, error) {
+func (b *executor) order(ctx context.Context, t session.Task) (taskinfo.Request, error) {
 	var info mesos.TaskInfo
 	if err := info.Unmarshal(t.Info); err != nil {
-		return taskinfo.Order{Grace: usualGrace}, fmt.Errorf("read the launched task: %w", err)
+		return taskinfo.Request{Grace: usualGrace}, fmt.Errorf("read the launched task: %w", err)
 	}
 	at, unknown := b.place(ctx, t)
 	o, err := taskinfo.Read(&info, at)

@@ -34,17 +34,17 @@ func TestUnderstoodBefore(t *testing.T) {
 		return data
 	}
 	gone := session.Task{ID: "t1", Info: info("who-has-just-gone")}
-	if _, before, err := b.understand(t.Context(), gone); before || err == nil {
+	if _, before, err := b.readTaskInfo(t.Context(), gone); before || err == nil {
 		t.Errorf("a new task of a user whom nobody knows: before %t, %v", before, err)
 	}
-	o, _, err := b.understand(t.Context(), session.Task{ID: "t1", Info: info("")})
+	o, _, err := b.readTaskInfo(t.Context(), session.Task{ID: "t1", Info: info("")})
 	if err == nil {
 		err = b.writeTask(o.Launch)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	o, before, err := b.understand(t.Context(), gone)
+	o, before, err := b.readTaskInfo(t.Context(), gone)
 	if err != nil || !before || o.Within != task.Duration(time.Hour) || o.Launch.Task.Announce == nil {
 		t.Errorf("before %t, %v, to end within %s, announced %v", before, err, o.Within, o.Launch.Task.Announce)
 	}

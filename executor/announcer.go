@@ -32,9 +32,9 @@ func (h announcer) leave() func(context.Context) error {
 	return h.Leave
 }
 
-// lastWord removes the announcement of a task that is over, if that is possible within a second.
+// withdrawAtEnd removes the announcement of a task that is over, if that is possible within a second.
 // Otherwise ZooKeeper removes it after the session timeout.
-func (h announcer) lastWord(ctx context.Context) {
+func (h announcer) withdrawAtEnd(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	if err := h.Leave(ctx); err != nil {

@@ -34,7 +34,7 @@ func FromEnv(environ []string) (Config, error) {
 		Agent: agent.FromEnvironment(func(name string) string { return e.vars[name] }),
 		Rules: session.Rules{
 			Executor:   e.vars["MESOS_EXECUTOR_ID"],
-			Checkpoint: e.truth("MESOS_CHECKPOINT"),
+			Checkpoint: e.boolean("MESOS_CHECKPOINT"),
 			Recovery:   e.duration("MESOS_RECOVERY_TIMEOUT"),
 			Backoff:    e.duration("MESOS_SUBSCRIPTION_BACKOFF_MAX"),
 			Shutdown:   e.duration("MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD"),
@@ -67,7 +67,7 @@ func (e *env) text(name string) string {
 	return e.vars[name]
 }
 
-func (e *env) truth(name string) bool {
+func (e *env) boolean(name string) bool {
 	value := e.vars[name]
 	if value == "" {
 		return false

@@ -86,7 +86,7 @@ func (b *executor) loop(ctx context.Context) error {
 	b.step(ctx, session.TakenUp{Version: b.Supervisor.Version, BootID: boot})
 	b.adopt(ctx)
 	for !b.left {
-		b.attendShim()
+		b.connectShim()
 		b.setTimer()
 		select {
 		case n := <-b.agent.News():
@@ -102,7 +102,7 @@ func (b *executor) loop(ctx context.Context) error {
 				return err
 			}
 			if err == nil {
-				return b.lastWord()
+				return b.checkAcknowledged()
 			}
 			b.fault = err
 			b.step(ctx, session.SupervisorExited{Why: sentence(err), Gone: errors.Is(err, supervisor.ErrShimLost)})
@@ -114,11 +114,11 @@ func (b *executor) loop(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 	}
-	return cmp.Or(b.fault, b.lastWord())
+	return cmp.Or(b.fault, b.checkAcknowledged())
 }
 
-// lastWord returns ErrUnacknowledged if the agent has not acknowledged all updates.
-func (b *executor) lastWord() error {
+// checkAcknowledged returns ErrUnacknowledged if the agent has not acknowledged all updates.
+func (b *executor) checkAcknowledged() error {
 	if len(b.session.State().Updates) > 0 {
 		return ErrUnacknowledged
 	}
@@ -161,7 +161,7 @@ func (b *executor) step(ctx context.Context, event session.Event) {
 	for _, a := range ready.Acts {
 		b.act(ctx, a)
 	}
-	connected, made, unacknowledged := b.session.Standing()
+	connected, made, unacknowledged := b.session.Progress()
 	b.handle.show(metrics.Agent{Connected: connected, Updates: made, Unacknowledged: unacknowledged})
 	b.compactIfDue()
 }

@@ -14,10 +14,10 @@ import (
 // clearing is how long the last processes may take to die.
 const clearing = 10 * time.Second
 
-// attendShim connects to the shim while there is no supervisor to do so. The shim then knows that
+// connectShim connects to the shim while there is no supervisor to do so. The shim then knows that
 // this process works, and tells us when everything is to end. If the shim does not answer, the
 // executor continues without it.
-func (b *executor) attendShim() {
+func (b *executor) connectShim() {
 	if b.handle != nil || b.shim != nil || b.alone {
 		return
 	}
@@ -76,7 +76,7 @@ func (b *executor) leave(a session.Leave) {
 	if a.Why != "" {
 		b.log("the executor ends: %s", a.Why)
 	}
-	if b.attendShim(); b.shim != nil {
+	if b.connectShim(); b.shim != nil {
 		b.fault = errors.Join(b.clear(), b.shim.End())
 	}
 }

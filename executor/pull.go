@@ -19,14 +19,14 @@ import (
 
 // pull gets a task's images in a goroutine, because the loop has to serve the agent meanwhile.
 type pull struct {
-	order  taskinfo.Order
+	order  taskinfo.Request
 	cancel context.CancelFunc
 	done   chan struct{} // closed when images and err are set
 	images map[string]task.Image
 	err    error
 }
 
-func (b *executor) startPull(ctx context.Context, o taskinfo.Order) {
+func (b *executor) startPull(ctx context.Context, o taskinfo.Request) {
 	pulling, cancel := context.WithCancel(ctx)
 	p := &pull{order: o, cancel: cancel, done: make(chan struct{}), images: map[string]task.Image{}}
 	program := container.FindBeside(b.Supervisor.ShimBinary, "dewar-image")

@@ -30,7 +30,7 @@ func (b *executor) open() error {
 	})
 	if refused != nil || errors.As(err, new(*journal.Damaged)) {
 		b.log("the session file is damaged and set aside, and the task's state is reported again: %v", err)
-		j, err = b.mend(path)
+		j, err = b.replaceDamaged(path)
 	}
 	if err != nil {
 		return err
@@ -58,9 +58,9 @@ func (b *executor) adopt(ctx context.Context) {
 	b.step(ctx, session.Adopted{Task: cmp.Or(l.KnownAs, l.ID)})
 }
 
-// mend replaces a damaged file by a new one, and keeps the damaged one. If the process is killed
+// replaceDamaged replaces a damaged file by a new one, and keeps the damaged one. If the process is killed
 // meanwhile, one of the two exists.
-func (b *executor) mend(path string) (*journal.Journal, error) {
+func (b *executor) replaceDamaged(path string) (*journal.Journal, error) {
 	b.session.ForgetLastStatus()
 	// Not safefile.Replace: package journal writes the file, and the old one is kept.
 	next, aside := path+".mended", path+".damaged"

@@ -24,7 +24,7 @@ type supervisorHandle struct {
 	announcer announcer
 }
 
-func newSupervisorHandle(ctx context.Context, c supervisor.Config, o taskinfo.Order, h announcer) *supervisorHandle {
+func newSupervisorHandle(ctx context.Context, c supervisor.Config, o taskinfo.Request, h announcer) *supervisorHandle {
 	ctx, cancel := context.WithCancel(ctx)
 	s := &supervisorHandle{
 		status:    make(chan session.StatusChanged, 1),
@@ -44,7 +44,7 @@ func newSupervisorHandle(ctx context.Context, c supervisor.Config, o taskinfo.Or
 }
 
 // callbacks returns the callbacks that connect the supervisor with the loop.
-func (s *supervisorHandle) callbacks(o *taskinfo.Order) supervisor.Callbacks {
+func (s *supervisorHandle) callbacks(o *taskinfo.Request) supervisor.Callbacks {
 	last := session.StatusChanged{}
 	return supervisor.Callbacks{
 		StateChanged: func(m *machine.Machine, why error) {
@@ -67,7 +67,7 @@ func (s *supervisorHandle) callbacks(o *taskinfo.Order) supervisor.Callbacks {
 			put(s.status, last)
 			select {
 			case <-s.settled:
-				s.announcer.lastWord(ctx)
+				s.announcer.withdrawAtEnd(ctx)
 				return nil
 			case <-ctx.Done():
 				return context.Cause(ctx)

@@ -17,7 +17,7 @@ import (
 // linkVolumes makes the persistent volumes visible in the task's sandbox, under their names. The volumes
 // stay where the agent has put them, because it looks for them there; symbolic links lead to them.
 // It must be called before the sandbox is given to the user.
-func (b *executor) linkVolumes(o *taskinfo.Order) error {
+func (b *executor) linkVolumes(o *taskinfo.Request) error {
 	if len(o.Volumes) == 0 {
 		return nil
 	}

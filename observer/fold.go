@@ -211,7 +211,7 @@ func (f *fold) rebooted(boot string) bool {
 func (f *fold) judge(v *View) {
 	wrong := f.wrong
 	switch {
-	case errors.Is(f.why, fs.ErrNotExist) && v.unkept():
+	case errors.Is(f.why, fs.ErrNotExist) && v.abandoned():
 		wrong = ErrNotTask
 	case f.why != nil:
 		wrong = f.why // the journal cannot be folded without the task

@@ -22,10 +22,10 @@ func (f *fold) foldLost(asked *taskdir.EndRequest) error {
 	if asked != nil {
 		kill = machine.KillAsked{By: asked.By, Reason: asked.Reason}
 	}
-	at := f.lastWord()
+	at := f.lastWritten()
 	var next []machine.Record
 	for _, run := range f.machine.Live() {
-		e := f.unheard(run)
+		e := f.unrecordedExit(run)
 		if e.At.Wall > at.Wall {
 			at = e.At
 		}
@@ -42,9 +42,9 @@ func (f *fold) foldLost(asked *taskdir.EndRequest) error {
 	return nil
 }
 
-// unheard returns the end of a run that no supervisor has recorded, as far as the shim wrote it
+// unrecordedExit returns the end of a run that no supervisor has recorded, as far as the shim wrote it
 // down.
-func (f *fold) unheard(run task.RunID) machine.Exit {
+func (f *fold) unrecordedExit(run task.RunID) machine.Exit {
 	e := machine.Exit{RunID: run}
 	s, err := client.ReadStatus(f.dir, run)
 	switch {
@@ -68,8 +68,8 @@ func (f *fold) unheard(run task.RunID) machine.Exit {
 	return e
 }
 
-// lastWord returns the time at which the journal was last written.
-func (f *fold) lastWord() machine.Instant {
+// lastWritten returns the time at which the journal was last written.
+func (f *fold) lastWritten() machine.Instant {
 	at := Now()
 	if info, err := os.Lstat(f.dir.Journal()); err == nil {
 		ago := at.Wall - info.ModTime().UnixNano()

@@ -108,10 +108,10 @@ func (v *View) Over() bool { return v.State.State.Over() }
 
 // Unsupervised says that the task has not ended, and that neither its shim nor its supervisor lives.
 func (v *View) Unsupervised() bool {
-	return !v.Over() && v.unkept() && !errors.Is(v.Quarantine, ErrNotTask)
+	return !v.Over() && v.abandoned() && !errors.Is(v.Quarantine, ErrNotTask)
 }
 
-func (v *View) unkept() bool { return v.Shim == 0 && v.Supervisor == 0 && !v.unsure }
+func (v *View) abandoned() bool { return v.Shim == 0 && v.Supervisor == 0 && !v.unsure }
 
 // Why returns the chain of causes for a process' state, or with "" for the task's, see machine.Why.
 // For a View from Follow it must be called before the callback returns.

@@ -47,7 +47,7 @@ func (s *supervisor) perform(act machine.Act) {
 		s.hooks.closeAll()
 		s.cleanup.killPasta(s.until) // its ports are free when the task is over
 		s.clearing = true
-		s.facts = append(s.facts, s.evidence.overtake()...)
+		s.facts = append(s.facts, s.evidence.abandon()...)
 		s.shim.queue(client.Clear())
 	case machine.End: // drive notices that the task is over
 	}

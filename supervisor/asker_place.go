@@ -88,14 +88,14 @@ func (a *askers) socketPlace(id task.RunID) socket.Place {
 	}
 	place.OwnNetwork = isolation.Network != task.NetworkHost
 	if id.Process != "" {
-		place.ProcDir = behind(func() (string, error) { return dir.Run(id), nil })
+		place.ProcDir = insideOpener(func() (string, error) { return dir.Run(id), nil })
 		return place
 	}
 	var all []string
 	for i := range a.launch.Task.Processes {
 		all = append(all, a.launch.Task.Processes[i].Name)
 	}
-	place.ProcDir = behind(func() (string, error) {
+	place.ProcDir = insideOpener(func() (string, error) {
 		id, err := firstRunning(dir, all)
 		return dir.Run(id), err
 	})
@@ -174,11 +174,11 @@ func newest(dir task.Dir, process string) (task.RunID, error) {
 	return id, nil
 }
 
-// behind returns a function that opens the /proc directory of the process inside a
+// insideOpener returns a function that opens the /proc directory of the process inside a
 // run's isolation. find returns the run's directory; it is called the first time, and
 // again when the process has ended. The returned function must not be called
 // concurrently.
-func behind(find func() (runDir string, err error)) func() (*os.File, error) {
+func insideOpener(find func() (runDir string, err error)) func() (*os.File, error) {
 	var pid int
 	var start uint64
 	return func() (*os.File, error) {

@@ -102,7 +102,7 @@ func (s *served) hears(want string) string {
 			}
 			before = append(before, got)
 		case <-end:
-			s.Fatalf("the customer was told %q, and not %q", before, want)
+			s.Fatalf("the caller was told %q, and not %q", before, want)
 		}
 	}
 }
@@ -112,7 +112,7 @@ func (s *served) isAskedToSettle() {
 	select {
 	case <-s.settles:
 	case <-time.After(patience):
-		s.Fatal("the customer is not asked to settle")
+		s.Fatal("the caller is not asked to settle")
 	}
 }
 
@@ -160,7 +160,7 @@ func TestCallbacks(t *testing.T) {
 	wait, leave := s.run()
 	s.hears("ACTIVE")
 	s.untilStarted("web")
-	s.kills <- machine.KillAsked{Grace: task.Duration(time.Minute), By: "the customer", Reason: "enough"}
+	s.kills <- machine.KillAsked{Grace: task.Duration(time.Minute), By: "the caller", Reason: "enough"}
 	s.hears("KILLED")
 	s.isAskedToSettle()
 	leave()
@@ -171,16 +171,16 @@ func TestCallbacks(t *testing.T) {
 	wait, _ = s.run()
 	s.hears("KILLED")
 	s.isAskedToSettle()
-	s.kills <- machine.KillAsked{By: "the customer, who had forgotten"}
+	s.kills <- machine.KillAsked{By: "the caller, who had forgotten"}
 	if err := syscall.Kill(s.holder(s.dir.ShimLock()), syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	if s.dies(idler, time.Second) {
-		t.Error("the shim takes a brain that waits for its customer for one that hangs")
+		t.Error("the shim takes a supervisor that waits for its caller for one that hangs")
 	}
 	s.ask(control.PathKill, `{}`, 409)
-	if got := s.ask(control.PathStatus, "", 200); !strings.Contains(got, "by the customer: enough") {
-		t.Errorf("the status while the customer settles: %s", got)
+	if got := s.ask(control.PathStatus, "", 200); !strings.Contains(got, "by the caller: enough") {
+		t.Errorf("the status while the caller settles: %s", got)
 	}
 	close(s.settled)
 	if err := wait(); err != nil {
@@ -203,7 +203,7 @@ func TestCallbacksInQuarantine(t *testing.T) {
 	flip(t, s.dir.Journal(), 20)
 	wait, _ = s.run()
 	s.hears("quarantine: ")
-	s.kills <- machine.KillAsked{Lose: true, By: "the customer"}
+	s.kills <- machine.KillAsked{Lose: true, By: "the caller"}
 	s.isAskedToSettle()
 	s.ask(control.PathKill, `{}`, 409)
 	close(s.settled)
@@ -249,7 +249,7 @@ func TestShimOfAContainedTaskDies(t *testing.T) {
 			s.isAskedToSettle()
 			for _, id := range everyRun(s.dir) {
 				if run, err := client.ReadStatus(s.dir, id); err != nil || shim.Alive(run.Pid, run.Start) {
-					t.Errorf("%s lives, and the customer was told that nothing does (%v)", id, err)
+					t.Errorf("%s lives, and the caller was told that nothing does (%v)", id, err)
 				}
 			}
 			close(s.settled)

@@ -198,15 +198,15 @@ func (d *controlServer) pass(w http.ResponseWriter, r *http.Request, decode func
 	if err == nil {
 		var request any
 		if request, err = decode(body); err == nil {
-			reply(w, d.consult(r.Context(), controlRequest{request: request, by: p.String()}))
+			reply(w, d.askLoop(r.Context(), controlRequest{request: request, by: p.String()}))
 			return
 		}
 	}
 	reply(w, answer{refused: http.StatusBadRequest, why: err})
 }
 
-// consult hands a request to the loop and waits for the answer.
-func (d *controlServer) consult(ctx context.Context, a controlRequest) answer {
+// askLoop hands a request to the loop and waits for the answer.
+func (d *controlServer) askLoop(ctx context.Context, a controlRequest) answer {
 	answers := make(chan answer, 1)
 	a.answer = answers
 	select {

@@ -181,9 +181,9 @@ func gatherInTurn(ctx context.Context, slots chan struct{}, c evidence.Case) err
 	}
 }
 
-// conclude takes a bundle that is done. It returns the record of that, and the acts that
+// finish takes a bundle that is done. It returns the record of that, and the acts that
 // waited for it, without those that are done or pointless by now.
-func (e *evidenceBundles) conclude(i *bundle) (facts []machine.Record, acts []machine.Act) {
+func (e *evidenceBundles) finish(i *bundle) (facts []machine.Record, acts []machine.Act) {
 	delete(e.open, i.subject)
 	for _, user := range i.users {
 		if i.err != nil {
@@ -212,9 +212,9 @@ func (e *evidenceBundles) conclude(i *bundle) (facts []machine.Record, acts []ma
 	})
 }
 
-// overtake is called when everything is about to be killed. Acts that wait for evidence
+// abandon is called when everything is about to be killed. Acts that wait for evidence
 // are dropped, because they no longer matter, and there is no time for more evidence.
-func (e *evidenceBundles) overtake() (facts []machine.Record) {
+func (e *evidenceBundles) abandon() (facts []machine.Record) {
 	for _, id := range e.machine.Live() {
 		if run, _ := e.machine.Run(id); run.Stop != nil {
 			_, none := e.gatherBefore(subject{id, evidence.StopTimeout}, "", 0)

@@ -463,7 +463,7 @@ func TestEvidenceCaptureUpgrade(t *testing.T) {
 	t.Parallel()
 	p := sh("a", "touch up; exec sleep 1000")
 	p.Checks = []task.Check{sick(task.Restart, "touch begun; sleep 2; touch late")}
-	w := newWorld(t, tasks(p), "HEIR=next")
+	w := newWorld(t, tasks(p), "SUCCESSOR=next")
 	w.start()
 	w.untilUp()
 	w.write(w.sandbox("sick"), "")

@@ -132,7 +132,7 @@ func (c *Config) status(id task.RunID) (s shim.Status, found bool, err error) {
 	return s, err == nil, err
 }
 
-// thinned queues the records of runs that have lost a process to an OOM kill.
+// oomKilled queues the records of runs that have lost a process to an OOM kill.
 func (s *supervisor) oomKilled(runs []machine.OOMKilled) {
 	for _, r := range runs {
 		s.fact(r.RunID, r)

@@ -186,9 +186,9 @@ func (g *controlGroups) killAll(ctx context.Context) error {
 	return nil
 }
 
-// killOrphans kills what a run of a dead shim has left in its leaf, and waits until it
+// killOrphansOf kills what a run of a dead shim has left in its leaf, and waits until it
 // is empty. Then the leaf is removed in the background.
-func (g *controlGroups) killOrphans(ctx context.Context, process string) error {
+func (g *controlGroups) killOrphansOf(ctx context.Context, process string) error {
 	if g.empty(process) {
 		return nil
 	}

@@ -83,11 +83,11 @@ func (g *controlGroups) place() *cgroup.Place {
 	return &at
 }
 
-// contain makes sure that the control groups exist, that shim and supervisor are
+// setUp makes sure that the control groups exist, that shim and supervisor are
 // outside of the task's limits, and that the limits are in force. If that is
 // impossible, a task that has not begun fails: denied has the record of that. In a task
 // that has begun, what runs goes on, and starts fail until it is possible: see enter.
-func (g *controlGroups) contain(ctx context.Context, shimPid int) (denied []machine.Record) {
+func (g *controlGroups) setUp(ctx context.Context, shimPid int) (denied []machine.Record) {
 	fresh := !g.begun() // a task that has begun is not failed for a lost scope
 	g.shimPid, g.made = shimPid, false
 	if err := g.make(); err != nil {

@@ -40,7 +40,7 @@ func (f *fairAsker) Ask(deadline time.Time) healthcheck.Answer {
 	if answer.Outcome != judge.Fail || !wanted {
 		return answer
 	}
-	if why := f.pressure.take(0).blame(begun); why != "" {
+	if why := f.pressure.take(0).starvation(begun); why != "" {
 		return healthcheck.Inconclusive(answer, why)
 	}
 	return answer
@@ -88,14 +88,14 @@ func (s *pressure) take(age time.Duration) pressureReading {
 	return now
 }
 
-// blame says what the target has lacked since an earlier reading. It is empty if
+// starvation says what the target has lacked since an earlier reading. It is empty if
 // nothing excuses a failure.
-func (s pressureReading) blame(was pressureReading) string {
+func (s pressureReading) starvation(was pressureReading) string {
 	if s.err != nil || was.err != nil || len(s.of) != len(was.of) {
 		return ""
 	}
 	for i := range s.of {
-		if why := s.of[i].Since(was.of[i]).Excuse(s.at.Sub(was.at)); why != "" {
+		if why := s.of[i].Since(was.of[i]).Starvation(s.at.Sub(was.at)); why != "" {
 			return why
 		}
 	}

@@ -54,7 +54,7 @@ func starve(t *testing.T, span time.Duration, change func(live *task.Check)) *wo
 	w.write(w.sandbox("go"), "")
 	w.until("it wants for time", func() bool {
 		is, err := group.Contention()
-		return err == nil && is.Since(was).Excuse(time.Second) != ""
+		return err == nil && is.Since(was).Starvation(time.Second) != ""
 	})
 	return w
 }

@@ -42,7 +42,7 @@ func TestLeaveBeforeTheSignal(t *testing.T) {
 			s.holder(s.dir.ShimLock())
 			wait, die := s.run()
 			s.untilUp()
-			s.kills <- machine.KillAsked{Grace: task.Duration(time.Minute), By: "the customer"}
+			s.kills <- machine.KillAsked{Grace: task.Duration(time.Minute), By: "the caller"}
 			<-asked
 			die()
 			wait()

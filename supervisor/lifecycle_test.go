@@ -287,7 +287,7 @@ func TestSupervisorDiesAtHooks(t *testing.T) {
 		t.Fatalf("only %d points: %v", len(counted), err)
 	}
 	step := max(1, len(counted)/soak.Times(t, 10))
-	soak.Note(t, "SIGKILL to the supervisor at a point of a farewell", len(counted)/step, "each step done, at most twice, in order; one signal")
+	soak.Note(t, "SIGKILL to the supervisor at a point of the lifecycle hooks", len(counted)/step, "each step done, at most twice, in order; one signal")
 	for point := 1; point <= len(counted) && !t.Failed(); point += step {
 		t.Run(strconv.Itoa(point), func(t *testing.T) {
 			t.Parallel()

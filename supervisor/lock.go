@@ -14,7 +14,7 @@ import (
 // takeLock takes the task's lock. It waits for another supervisor that is just ending.
 func takeLock(ctx context.Context, dir task.Dir) (*shim.LockFile, error) {
 	var lock *shim.LockFile
-	err := insist(ctx, func() (bool, error) {
+	err := retryLock(ctx, func() (bool, error) {
 		l, err := shim.Lock(dir.Lock())
 		if errors.As(err, new(*shim.HeldError)) {
 			return false, err
@@ -31,9 +31,9 @@ func takeLock(ctx context.Context, dir task.Dir) (*shim.LockFile, error) {
 	return lock, err
 }
 
-// insist calls try until it is done, or still fails after Patience. It has to poll: the
+// retryLock calls try until it is done, or still fails after Patience. It has to poll: the
 // kernel does not announce that a lock was released.
-func insist(ctx context.Context, try func() (done bool, err error)) error {
+func retryLock(ctx context.Context, try func() (done bool, err error)) error {
 	const pause = 5 * time.Millisecond
 	end := time.Now().Add(Patience)
 	for {

@@ -86,7 +86,7 @@ func executor() string   { return filepath.Join(programs, "dewar-executor") }
 //	POINTS        file that gets a byte for each point
 //	PANIC         file that makes each supervisor panic while it exists
 //	COMPACT       after how many records the journal is compacted
-//	HEIR          version of the program that could take over, or, after a "!",
+//	SUCCESSOR     version of the program that could take over, or, after a "!",
 //	              why it cannot
 func beSupervisor(dir task.Dir) int {
 	signal.Ignore(unix.SIGXFSZ) // a limit on the size of its files is to look like a full disk
@@ -118,10 +118,10 @@ func beSupervisor(dir task.Dir) int {
 		},
 	}
 	c.AskSuccessor = func(context.Context, int) (string, error) {
-		if why, no := strings.CutPrefix(os.Getenv("HEIR"), "!"); no {
+		if why, no := strings.CutPrefix(os.Getenv("SUCCESSOR"), "!"); no {
 			return "", errors.New(why)
 		}
-		return os.Getenv("HEIR"), CanTake(dir, 1)
+		return os.Getenv("SUCCESSOR"), CanTake(dir, 1)
 	}
 	if after, err := strconv.Atoi(os.Getenv("COMPACT")); err == nil {
 		c.CompactAfter = after

@@ -101,9 +101,9 @@ func (o *oomWatch) count(process string) []int {
 	return t.counts()
 }
 
-// mayStarve reports whether the end of a run may have to do with memory: something of
+// mayBeOOMKilled reports whether the end of a run may have to do with memory: something of
 // the run was killed, or there is a memory limit that may have been hit.
-func (o *oomWatch) mayStarve(id task.RunID, s *shim.Status) bool {
+func (o *oomWatch) mayBeOOMKilled(id task.RunID, s *shim.Status) bool {
 	const kill, killed = 9, 128 + 9 // 128 + signal: how a shell reports a killed child
 	return o.tree != nil && (s.Signal == kill || s.Exit == killed || o.machine.Limits("").RAM > 0 || o.machine.Limits(id.Process).RAM > 0)
 }
@@ -137,16 +137,16 @@ func (o *oomWatch) outOfMemory(id task.RunID) *machine.OOM {
 
 // explain handles the OOM kills of a run that has ended. If they are the cause of the
 // end, they become part of its record, and the rest of the task is killed if it is to
-// share them. If not, they are an earlier event of the run, which thinned has.
+// share them. If not, they are an earlier event of the run, which oomKilled has.
 func (o *oomWatch) explain(e *machine.Exit, s *shim.Status) (oomKilled []machine.OOMKilled) {
-	if o.mayStarve(e.RunID, s) {
-		oomKilled = o.blame(e)
+	if o.mayBeOOMKilled(e.RunID, s) {
+		oomKilled = o.attribute(e)
 	}
 	delete(o.killedWithVictim, e.RunID)
 	return oomKilled
 }
 
-func (o *oomWatch) blame(e *machine.Exit) (oomKilled []machine.OOMKilled) {
+func (o *oomWatch) attribute(e *machine.Exit) (oomKilled []machine.OOMKilled) {
 	oom := o.outOfMemory(e.RunID)
 	switch {
 	case oom == nil:
@@ -245,13 +245,13 @@ func (o *oomWatch) ended() error {
 // moment is how long after its notification a group is looked at again.
 const moment = 250 * time.Millisecond
 
-// heed handles an OOM notification of a group. If others are to die with a victim, it
+// readEvents handles an OOM notification of a group. If others are to die with a victim, it
 // looks for one at once. In any case there is a second look after a moment, for two
 // reasons: on v1 the notification may come before the kernel has chosen a victim, and is
 // not repeated; and if the victim is a run's main process, the run has ended by then.
 // The second look also covers all notifications that come before it: on v2 a group that
 // lives at its limit sends a hundred a second.
-func (o *oomWatch) heed(g cgroup.Group) {
+func (o *oomWatch) readEvents(g cgroup.Group) {
 	if o.notified[g] {
 		return
 	}
@@ -290,7 +290,7 @@ func (o *oomWatch) victims(of func(process string) bool) (oomKilled []machine.OO
 			o.killWithVictim(id)
 			return oomKilled
 		default:
-			if run, _ := o.machine.Run(id); !isDoomed(run.Pid) {
+			if run, _ := o.machine.Run(id); !isDying(run.Pid) {
 				oomKilled = append(oomKilled, o.unlessKnown(id, oom)...)
 			}
 		}
@@ -298,8 +298,8 @@ func (o *oomWatch) victims(of func(process string) bool) (oomKilled []machine.OO
 	return oomKilled
 }
 
-// isDoomed reports whether a process is dead, or has a pending SIGKILL.
-func isDoomed(pid int) bool {
+// isDying reports whether a process is dead, or has a pending SIGKILL.
+func isDying(pid int) bool {
 	if pid == 0 { // not known yet
 		return false
 	}

@@ -60,7 +60,7 @@ func (w *world) remove(path string) {
 	}
 }
 
-// thinned waits until it is recorded that so many processes of a live run were killed.
+// oomKilled waits until it is recorded that so many processes of a live run were killed.
 func (w *world) oomKilled(process string, kills int) (r machine.OOMKilled) {
 	w.Helper()
 	w.untilRecord(fmt.Sprintf("of %s %d are said to have been killed", process, kills), func(record machine.Record) (is bool) {

@@ -30,12 +30,12 @@ func (s *supervisor) open() error {
 		return err
 	}
 	s.machine = s.journal.machine
-	return s.furnish()
+	return s.prepareSandbox()
 }
 
-// equip makes the parts of the supervisor that need the task and its machine. In
+// makeParts makes the parts of the supervisor that need the task and its machine. In
 // quarantine there may be neither.
-func (s *supervisor) equip() {
+func (s *supervisor) makeParts() {
 	t := drivenTask{&s.Config, &s.launch, s.machine, s.until}
 	s.groups = newControlGroups(t, s.recordUndead)
 	s.groups.open(s.boot)
@@ -58,9 +58,9 @@ func (s *supervisor) rebooted() bool {
 	return last != "" && last != s.boot
 }
 
-// furnish makes the sandbox. If this machine does not know the task's user, or has no
+// prepareSandbox makes the sandbox. If this machine does not know the task's user, or has no
 // range of ids for it, the supervisor goes on without, and each run reports the error.
-func (s *supervisor) furnish() error {
+func (s *supervisor) prepareSandbox() error {
 	if s.machine.Phase().Over() {
 		return nil
 	}

@@ -126,7 +126,7 @@ func (w *quarantined) hear(event client.Event) error {
 // readKillRequests looks for requests to end the task: the file shutdown, and kills that an earlier
 // supervisor has recorded. Their grace counts from when they were written.
 func (w *quarantined) readKillRequests() {
-	w.heedRecorded()
+	w.findRecordedKill()
 	requested, found, err := readShutdown(w.Dir)
 	if err != nil {
 		w.log("the request to end the task is damaged, and is taken as one without a reason: %v", err)
@@ -141,8 +141,8 @@ func (w *quarantined) readKillRequests() {
 	w.take(requested, passed)
 }
 
-// heedRecorded looks for kills in what can still be read of the journal.
-func (w *quarantined) heedRecorded() {
+// findRecordedKill looks for kills in what can still be read of the journal.
+func (w *quarantined) findRecordedKill() {
 	err := journal.Salvage(w.Dir.Journal(), func(payload []byte) {
 		e, err := machine.Decode(payload)
 		if k, ok := e.Record.(machine.KillAsked); ok && err == nil {

@@ -33,7 +33,7 @@ func alone(t *testing.T, dir string, checks ...task.Check) *supervisor {
 		pending: make(map[task.RunID]bool),
 	}
 	b.journal = &taskJournal{Journal: j, config: &b.Config, machine: b.machine}
-	b.equip()
+	b.makeParts()
 	id := task.RunID{Process: "web"}
 	put(t, b, machine.Created{Format: 1}, machine.TakenUp{BootID: "b"}, machine.Forking{RunID: id}, machine.Started{RunID: id})
 	return b

@@ -59,7 +59,7 @@ func (s *supervisor) compare(ctx context.Context, g client.Greeting) error {
 	for _, r := range g.Runs {
 		known[r.RunID] = r
 	}
-	var gone []orphan
+	var gone []orphanedRun
 	if !s.taken {
 		gone = s.findStale(known)
 	}
@@ -76,7 +76,7 @@ func (s *supervisor) compare(ctx context.Context, g client.Greeting) error {
 			gone = append(gone, o)
 		}
 	}
-	if err := s.killOrphans(ctx, gone); err != nil {
+	if err := s.killOrphanedRuns(ctx, gone); err != nil {
 		return err
 	}
 	s.tidy(g)
@@ -115,8 +115,8 @@ func absent(err error) error {
 	return err
 }
 
-// orphan is a run whose shim is dead, with its last status.
-type orphan struct {
+// orphanedRun is a run whose shim is dead, with its last status.
+type orphanedRun struct {
 	task.RunID
 	status shim.Status
 	after  func() // queues the fact, when nothing of the run lives
@@ -124,37 +124,37 @@ type orphan struct {
 
 // compareUnknown handles a live run that this shim does not know. It returns true if
 // something of the run may live, which must then be killed first.
-func (s *supervisor) compareUnknown(id task.RunID) (orphan, bool) {
+func (s *supervisor) compareUnknown(id task.RunID) (orphanedRun, bool) {
 	status, found, err := s.status(id)
 	switch {
 	case found && status.State == shim.Ended && (status.Left == 0 || status.Boot != s.boot || s.stale[id]):
 		status.Left = 0
 		s.applyStatus(id, status)
-		return orphan{}, false
+		return orphanedRun{}, false
 	case found && status.State == shim.Ended:
-		return orphan{id, status, func() { status.Left = 0; s.applyStatus(id, status) }}, true
+		return orphanedRun{id, status, func() { status.Left = 0; s.applyStatus(id, status) }}, true
 	case s.stale[id]: // what it had left was killed
 		s.lost(id, "the end of the journal is lost, and the exit status of the run is unknown")
-		return orphan{}, false
+		return orphanedRun{}, false
 	case s.rebooted() || found && status.Boot != s.boot:
 		s.lost(id, "the machine was restarted while it ran")
-		return orphan{}, false
+		return orphanedRun{}, false
 	case found:
-		return orphan{id, status, func() { s.lost(id, "the shim died, and left no result") }}, true
+		return orphanedRun{id, status, func() { s.lost(id, "the shim died, and left no result") }}, true
 	case err != nil:
-		return orphan{id, status, func() { s.lost(id, "the shim has exited, and the status of the run is lost: %v", err) }}, true
+		return orphanedRun{id, status, func() { s.lost(id, "the shim has exited, and the status of the run is lost: %v", err) }}, true
 	}
 	if run, _ := s.machine.Run(id); s.cleared || run.Stop != nil || run.Kill != "" {
 		s.queueEnd(machine.Exit{RunID: id, Unspawned: true, At: now()})
 	}
-	return orphan{}, false // it was never started, and Outstanding has it
+	return orphanedRun{}, false // it was never started, and Outstanding has it
 }
 
 // compareOrphans handles a run that has ended and left descendants behind. After a
 // reboot they are gone, and the machine knows that.
-func (s *supervisor) compareOrphans(id task.RunID, known map[task.RunID]client.Run) (orphan, bool) {
+func (s *supervisor) compareOrphans(id task.RunID, known map[task.RunID]client.Run) (orphanedRun, bool) {
 	if s.rebooted() {
-		return orphan{}, false
+		return orphanedRun{}, false
 	}
 	status, found, err := s.status(id)
 	if _, ok := known[id]; ok || found && status.Left == 0 {
@@ -163,16 +163,16 @@ func (s *supervisor) compareOrphans(id task.RunID, known map[task.RunID]client.R
 		} else {
 			s.log("processes of %s may still be running: %v", id, absent(err))
 		}
-		return orphan{}, false
+		return orphanedRun{}, false
 	}
-	return orphan{id, status, func() { s.fact(id, machine.Emptied{RunID: id}) }}, true
+	return orphanedRun{id, status, func() { s.fact(id, machine.Emptied{RunID: id}) }}, true
 }
 
-// killOrphans makes sure that nothing lives of runs whose shim is dead. It kills every
+// killOrphanedRuns makes sure that nothing lives of runs whose shim is dead. It kills every
 // process that has the task's marks in its environment. That cannot hit runs of the
 // present shim, because these are started only when the earlier ones are recorded as
 // over.
-func (s *supervisor) killOrphans(ctx context.Context, gone []orphan) error {
+func (s *supervisor) killOrphanedRuns(ctx context.Context, gone []orphanedRun) error {
 	if len(gone) == 0 {
 		return nil
 	}
@@ -187,7 +187,7 @@ func (s *supervisor) killOrphans(ctx context.Context, gone []orphan) error {
 		return err
 	}
 	for _, o := range gone {
-		if err := s.groups.killOrphans(ctx, o.Process); err != nil {
+		if err := s.groups.killOrphansOf(ctx, o.Process); err != nil {
 			return err
 		}
 	}

@@ -39,7 +39,7 @@ func Run(ctx context.Context, c Config) (err error) {
 
 	var d driver = s
 	why := s.open()
-	s.equip()
+	s.makeParts()
 	if why != nil {
 		if !errors.As(why, new(*unusable)) {
 			return why
@@ -49,7 +49,7 @@ func Run(ctx context.Context, c Config) (err error) {
 	if why == nil {
 		defer s.holdImages()()
 	}
-	return attend(ctx, &s.shim, d)
+	return driveWithShim(ctx, &s.shim, d)
 }
 
 // driver is a supervisor, or what does its work in quarantine.
@@ -62,9 +62,9 @@ type driver interface {
 	endWithoutShim(context.Context) error
 }
 
-// attend drives the task through its shim. If the connection ends while the shim lives,
+// driveWithShim drives the task through its shim. If the connection ends while the shim lives,
 // it connects again.
-func attend(ctx context.Context, l *shimLink, d driver) error {
+func driveWithShim(ctx context.Context, l *shimLink, d driver) error {
 	for {
 		found, err := l.connect(ctx)
 		switch {

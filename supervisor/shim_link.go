@@ -33,7 +33,7 @@ func (l *shimLink) connect(ctx context.Context) (found bool, err error) {
 	}
 	l.greeted, l.requests, l.sent = false, nil, nil
 	dir := l.config.Dir
-	err = insist(ctx, func() (bool, error) {
+	err = retryLock(ctx, func() (bool, error) {
 		conn, said, err := client.Dial(dir)
 		if err == nil {
 			l.conn, l.said = conn, said

@@ -37,7 +37,7 @@ func startShim(ctx context.Context, c *Config) error {
 // if the shim has died before.
 func awaitNewSupervisor(ctx context.Context, dir task.Dir) (kept bool, err error) {
 	seen := false
-	err = insist(ctx, func() (bool, error) {
+	err = retryLock(ctx, func() (bool, error) {
 		conn, g, err := client.Dial(dir)
 		if err == nil {
 			seen, kept = true, g.SupervisorPid != 0

@@ -19,10 +19,10 @@ import (
 // maxShutdown is the largest size at which the file shutdown is read.
 const maxShutdown = 64 << 10
 
-// heedShutdown queues the kill that the file shutdown asks for, if there is one. The file
+// handleShutdown queues the kill that the file shutdown asks for, if there is one. The file
 // stays where it is, because it tells the shim what to do if no supervisor works any
 // more.
-func (s *supervisor) heedShutdown() error {
+func (s *supervisor) handleShutdown() error {
 	s.shutdown = false
 	kill, found, err := readShutdown(s.Dir)
 	if err != nil {

@@ -11,12 +11,12 @@ import (
 // has lost its end, which may happen when the machine crashes. What these runs have
 // left is killed before anything is started. When the machine comes to such a run, it
 // is not started a second time: its status says how it ended, or it is lost.
-func (s *supervisor) findStale(known map[task.RunID]client.Run) []orphan {
+func (s *supervisor) findStale(known map[task.RunID]client.Run) []orphanedRun {
 	s.stale = make(map[task.RunID]bool)
 	if _, err := os.Stat(s.Dir.Runs()); err != nil {
 		return nil // nothing was ever started
 	}
-	var gone []orphan
+	var gone []orphanedRun
 	for i := range s.launch.Task.Processes {
 		id := task.RunID{Process: s.launch.Task.Processes[i].Name}
 		if state, ok := s.machine.Process(id.Process); ok {
@@ -33,7 +33,7 @@ func (s *supervisor) findStale(known map[task.RunID]client.Run) []orphan {
 			s.stale[id] = true
 			s.log("%s has a status, but is not in the journal: the journal has lost its end", id)
 			if _, ok := known[id]; !ok {
-				gone = append(gone, orphan{id, status, func() {}})
+				gone = append(gone, orphanedRun{id, status, func() {}})
 			}
 		}
 	}

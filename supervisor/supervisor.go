@@ -65,7 +65,7 @@ func (s *supervisor) drive(ctx context.Context, g client.Greeting) error {
 	if err := s.compare(ctx, g); err != nil {
 		return err
 	}
-	s.facts = append(s.facts, s.groups.contain(ctx, g.ShimPid)...)
+	s.facts = append(s.facts, s.groups.setUp(ctx, g.ShimPid)...)
 	s.oomKilled(s.groups.oom.victims(nil)) // while no supervisor lived
 	if err := s.openDisk(ctx); err != nil {
 		return err
@@ -146,7 +146,7 @@ func (s *supervisor) wait(ctx context.Context) error {
 	case k := <-s.groups.kills:
 		s.groupKilled(k)
 	case i := <-s.evidence.done:
-		s.conclude(i)
+		s.evidenceDone(i)
 	case r := <-s.hooks.results:
 		if s.hooks.done(r) {
 			s.facts = append(s.facts, r)
@@ -155,7 +155,7 @@ func (s *supervisor) wait(ctx context.Context) error {
 		s.notifier.done(a)
 	case event, ok := <-s.groups.oom.events():
 		if ok {
-			s.groups.oom.heed(event.Group)
+			s.groups.oom.readEvents(event.Group)
 		} else if err := s.groups.oom.ended(); err != nil {
 			s.log("kills for lack of memory are detected only when a process ends: %v", err)
 		}
@@ -254,7 +254,7 @@ func (s *supervisor) step(ctx context.Context) (more bool, err error) {
 		s.redo()
 		return true, nil
 	case s.shutdown:
-		return true, s.heedShutdown()
+		return true, s.handleShutdown()
 	case len(s.kills) > 0:
 		return s.recordKill()
 	}
@@ -268,10 +268,10 @@ func (s *supervisor) step(ctx context.Context) (more bool, err error) {
 	return s.decide(decisions)
 }
 
-// conclude takes a bundle of evidence that is done, and performs the acts that waited for
+// evidenceDone takes a bundle of evidence that is done, and performs the acts that waited for
 // it.
-func (s *supervisor) conclude(i *bundle) {
-	facts, acts := s.evidence.conclude(i)
+func (s *supervisor) evidenceDone(i *bundle) {
+	facts, acts := s.evidence.finish(i)
 	s.facts = append(s.facts, facts...)
 	for _, act := range acts {
 		s.perform(act)
@@ -284,7 +284,7 @@ func (s *supervisor) concludeAll(ctx context.Context) error {
 	for len(s.evidence.open) > 0 {
 		select {
 		case i := <-s.evidence.done:
-			s.conclude(i)
+			s.evidenceDone(i)
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

@@ -24,7 +24,7 @@ func (w *world) takenUp() (pids []int) {
 // On request a supervisor leaves the task to the next one. That starts at once, however
 // often this is repeated; after a second death the shim would wait an hour.
 func TestUpgrade(t *testing.T) {
-	w := newWorld(t, tasks(sh("web", tell+"exec sleep 1000")), "HEIR=next", "DEWAR_BRAIN_RETRY=0s,3600s")
+	w := newWorld(t, tasks(sh("web", tell+"exec sleep 1000")), "SUCCESSOR=next", "DEWAR_BRAIN_RETRY=0s,3600s")
 	w.start()
 	w.untilStarted("web")
 	for n := 1; n <= 4; n++ {
@@ -59,7 +59,7 @@ func TestNoUpgrade(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, tasks(sh("web", "exec sleep 1000")), "HEIR="+c.nextSupervisor)
+			w := newWorld(t, tasks(sh("web", "exec sleep 1000")), "SUCCESSOR="+c.nextSupervisor)
 			w.start()
 			w.untilStarted("web")
 			if c.hurt != nil {

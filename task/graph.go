@@ -96,7 +96,7 @@ func cycles(n int, links []link) [][]link {
 	var found [][]link
 	said := make([]bool, n)
 	for len(found) < maxCycles {
-		before := tangled(n, links, said)
+		before := inCycles(n, links, said)
 		start := slices.IndexFunc(before, func(l int) bool { return l >= 0 })
 		if start < 0 {
 			break
@@ -116,11 +116,11 @@ func cycles(n int, links []link) [][]link {
 	return found
 }
 
-// tangled removes processes from the graph in order of their dependencies and ignores
+// inCycles removes processes from the graph in order of their dependencies and ignores
 // those in without. For each process that can never be removed, because it is in a
 // cycle or depends on one, the result has a link from another such process; for all
 // others it has -1.
-func tangled(n int, links []link, without []bool) []int {
+func inCycles(n int, links []link, without []bool) []int {
 	missing, out := make([]int, n), make([][]int, n)
 	for _, l := range links {
 		if !without[l.from] && !without[l.to] {

@@ -18,7 +18,7 @@ func (t *Task) Warnings() Problems {
 				lasting++
 			}
 		}
-		if program := p.climbs(); program != "" && t.NoNewPrivs {
+		if program := p.setuidProgram(); program != "" && t.NoNewPrivs {
 			warn(at, "process "+Quote(p.Name)+" uses "+program+", which has no power here: set no_new_privs: false for the task, or user for the process")
 		}
 		if p.Final && p.Daemon {
@@ -47,9 +47,9 @@ func (t *Task) Warnings() Problems {
 	return found
 }
 
-// climbs returns the program, such as sudo, with which the process tries to become
+// setuidProgram returns the program, such as sudo, with which the process tries to become
 // another user, or "".
-func (p *Process) climbs() string {
+func (p *Process) setuidProgram() string {
 	words := p.Argv
 	if p.Cmdline != "" {
 		words = strings.FieldsFunc(p.Cmdline, func(r rune) bool { return strings.ContainsRune(" \t\n;|&()`\"'", r) })

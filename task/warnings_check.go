@@ -24,7 +24,7 @@ func (t *Task) checkWarnings(warn func(Path, string)) {
 	}
 	sameQuestions(asked, warn)
 	t.lateRestarts(warn)
-	t.impatience(warn)
+	t.warnShortDeadlines(warn)
 }
 
 // sameQuestions warns if a liveness and a readiness check ask for the same thing: the
@@ -68,9 +68,9 @@ func (t *Task) lateRestarts(warn func(Path, string)) {
 	}
 }
 
-// impatience warns if a process must be healthy in less time than one attempt of its
+// warnShortDeadlines warns if a process must be healthy in less time than one attempt of its
 // check may take.
-func (t *Task) impatience(warn func(Path, string)) {
+func (t *Task) warnShortDeadlines(warn func(Path, string)) {
 	index, said := t.indexes(), make(map[int]bool)
 	for _, l := range t.links(index) {
 		p := &t.Processes[l.from]

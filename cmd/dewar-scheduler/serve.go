@@ -20,7 +20,7 @@ import (
 // warnings in odd.
 func serve(ctx context.Context, s *settings, odd []string) (err error) {
 	api.RaiseMaxProcs()
-	say := teller()
+	say := newLogf()
 	for _, o := range odd {
 		say("%s", o)
 	}
@@ -67,9 +67,9 @@ func together(ctx context.Context, all ...func(context.Context) error) error {
 	return errors.Join(errs...)
 }
 
-// teller returns a function that logs lines, without the time if systemd's journal
+// newLogf returns a function that logs lines, without the time if systemd's journal
 // adds it.
-func teller() func(format string, args ...any) {
+func newLogf() func(format string, args ...any) {
 	flags := log.LstdFlags | log.Lmsgprefix
 	if os.Getenv("JOURNAL_STREAM") != "" {
 		flags = 0

@@ -38,7 +38,7 @@ func (a *app) keys(ctx context.Context, send func(tea.Msg)) keys.Model {
 			ctx, cancel := context.WithCancel(ctx)
 			closeLog = cancel
 			return func() tea.Msg {
-				lines := &speaker{send: func(lines []string) { send(keys.Read{Of: of, Lines: lines}) }}
+				lines := &printableLines{send: func(lines []string) { send(keys.Read{Of: of, Lines: lines}) }}
 				if err := a.writingTo(&batch{to: lines}).readLog(ctx, of); err != nil && ctx.Err() == nil {
 					return keys.Read{Of: of, Lines: []string{"dewar: " + show.Printable(err.Error())}}
 				}

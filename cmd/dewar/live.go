@@ -29,7 +29,7 @@ func (f *follower) live(ctx context.Context, out *os.File, signals <-chan os.Sig
 	program = f.app.liveView(f.tree(ctx, out, send), out)
 	shown := f.app
 	mute := *f.app // messages must not be written into the picture
-	mute.err = &speaker{send: func(lines []string) { send(tree.Said{Lines: lines}) }}
+	mute.err = &printableLines{send: func(lines []string) { send(tree.Said{Lines: lines}) }}
 	f.app = &mute
 
 	model, err := runView(ctx, program, (&watcher{follower: f, send: send}).watchAll, func(ctx context.Context) {
@@ -109,15 +109,15 @@ func (w *watcher) change(c observer.Change) error {
 	return nil
 }
 
-// speaker is a writer that passes on complete lines. Escape sequences and control characters, which
+// printableLines is a writer that passes on complete lines. Escape sequences and control characters, which
 // could change the terminal, are left out.
-type speaker struct {
+type printableLines struct {
 	send func(lines []string)
 	mu   sync.Mutex
 	part []byte // an incomplete line
 }
 
-func (s *speaker) Write(b []byte) (int, error) {
+func (s *printableLines) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.part = append(s.part, b...)

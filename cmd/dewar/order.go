@@ -50,14 +50,14 @@ func (o *orderFlags) add(c *cobra.Command, taskUsage, taskDefault string) {
 	jsonFlag(c, &o.json)
 }
 
-// order converts the flags to a launch.Order. The error contains all faults.
-func (o *orderFlags) order() (launch.Order, error) {
+// order converts the flags to a launch.Request. The error contains all faults.
+func (o *orderFlags) order() (launch.Request, error) {
 	ports, err1 := parsePorts(o.ports)
 	bindings, err2 := parseBindings(o.bindings)
 	if err := errors.Join(err1, err2); err != nil {
-		return launch.Order{}, misuse(err)
+		return launch.Request{}, misuse(err)
 	}
-	out := launch.Order{ID: o.id, Ports: ports, Bindings: bindings, User: o.user, Sync: o.sync, Isolation: launch.Isolation(o.isolation)}
+	out := launch.Request{ID: o.id, Ports: ports, Bindings: bindings, User: o.user, Sync: o.sync, Isolation: launch.Isolation(o.isolation)}
 	if o.preserve {
 		out.BaseEnv = environment(os.Environ())
 	}

@@ -20,7 +20,7 @@ import (
 // printed, to stdout.
 func (f *follower) plain(ctx context.Context, signals <-chan os.Signal) error {
 	ctx, cancel := context.WithCancel(ctx)
-	killer := f.heed(ctx, signals)
+	killer := f.killOnSignal(ctx, signals)
 	p := &printer{follower: f, teller: show.RecordFormatter{Verbose: f.app.verbose}, trouble: f.app.troubles(false)}
 	var logs sync.WaitGroup
 	if f.logs {
@@ -56,9 +56,9 @@ func (f *follower) printLogs(ctx context.Context) {
 	}
 }
 
-// heed requests a kill at each signal until ctx ends. The caller waits for its
+// killOnSignal requests a kill at each signal until ctx ends. The caller waits for its
 // goroutine with the result.
-func (f *follower) heed(ctx context.Context, signals <-chan os.Signal) *sync.WaitGroup {
+func (f *follower) killOnSignal(ctx context.Context, signals <-chan os.Signal) *sync.WaitGroup {
 	var owned sync.WaitGroup
 	owned.Go(func() {
 		for n := 1; ; n++ {

@@ -98,7 +98,7 @@ The output of the command is shown, and also written to the task's logs.`,
 }
 
 // run creates and starts the task, or follows the existing one with this id.
-func (a *app) run(ctx context.Context, o *orderFlags, order launch.Order) error {
+func (a *app) run(ctx context.Context, o *orderFlags, order launch.Request) error {
 	root, err := a.tasksRoot()
 	if err != nil {
 		return err
@@ -176,7 +176,7 @@ func taskThere(root, id string) (task.Dir, bool, error) {
 
 // begun prints which task was started and follows it; with --detach it only waits
 // until the task is active.
-func (a *app) begun(ctx context.Context, o *orderFlags, order launch.Order, l task.Launch, dir task.Dir) error {
+func (a *app) begun(ctx context.Context, o *orderFlags, order launch.Request, l task.Launch, dir task.Dir) error {
 	if o.detach {
 		if err := awaitActive(ctx, dir); err != nil {
 			return err
@@ -226,7 +226,7 @@ func (a *app) announce(l task.Launch, dir task.Dir, given map[string]int, o *ord
 }
 
 // runExisting handles `run` with the id of an existing task.
-func (a *app) runExisting(ctx context.Context, o *orderFlags, order launch.Order, dir task.Dir) error {
+func (a *app) runExisting(ctx context.Context, o *orderFlags, order launch.Request, dir task.Dir) error {
 	v, err := readTask(dir)
 	if err != nil {
 		return err
@@ -255,7 +255,7 @@ func (a *app) runExisting(ctx context.Context, o *orderFlags, order launch.Order
 }
 
 // same returns nil if the task was launched from an equal order.
-func (a *app) same(order launch.Order, v *observer.View) error {
+func (a *app) same(order launch.Request, v *observer.View) error {
 	diff, warnings, err := launch.Compare(order, *v.Launch)
 	a.warn(warnings)
 	if err != nil || len(diff) == 0 {

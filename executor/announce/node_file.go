@@ -34,9 +34,9 @@ func (t *nodeFile) leave(node string) error {
 	return t.say(node)
 }
 
-// doubt changes the file so that it no longer says that the node exists. The path itself is
+// markUnsure changes the file so that it no longer says that the node exists. The path itself is
 // remembered.
-func (t *nodeFile) doubt() error {
+func (t *nodeFile) markUnsure() error {
 	set, _ := path.Split(t.node)
 	return t.say(set)
 }

@@ -48,7 +48,7 @@ func (m *Member) markUnknown() {
 		return
 	}
 	m.watch = nil
-	if err := m.trace.doubt(); err != nil {
+	if err := m.trace.markUnsure(); err != nil {
 		m.log("%v", err)
 	}
 }

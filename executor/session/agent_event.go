@@ -13,7 +13,7 @@ import (
 // takes some ten times as much memory, for a moment.
 const mostInfo = 4 << 20
 
-func (e Heard) happen(s *Session) {
+func (e Heard) apply(s *Session) {
 	switch {
 	case e.Type == executor.Event_SUBSCRIBED && e.Subscribed != nil:
 		s.subscribed(e.Subscribed)

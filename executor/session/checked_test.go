@@ -18,7 +18,7 @@ func TestCheckStatusIsNeverMissing(t *testing.T) {
 		task.Check = &mesos.CheckInfo{Type: mesos.CheckInfo_TCP}
 		g.step(heard(executor.Event{Type: executor.Event_LAUNCH, Launch: &executor.Event_Launch{Task: task}}))
 	}
-	g.command("unfit It cannot be.")
+	g.command("invalid It cannot be.")
 	for _, u := range g.s.State().Updates {
 		if s, err := read(u.Status); err != nil || s.CheckStatus.GetTCP() == nil {
 			t.Errorf("%s has no check_status: %v", showStatus(u.Status), err)

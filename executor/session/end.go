@@ -32,13 +32,13 @@ func (s *Session) begin() {
 	}
 }
 
-func (e TaskRead) happen(s *Session) {
+func (e TaskRead) apply(s *Session) {
 	s.pulling = false
 	s.ordered, s.since, s.grace, s.within = true, s.now.Boot, min(e.Grace, longest), min(e.Within, longest)
 	s.passKill()
 }
 
-func (e TaskInvalid) happen(s *Session) {
+func (e TaskInvalid) apply(s *Session) {
 	s.pulling, s.unsupervised = false, true
 	s.say("the task cannot be run: %s", e.Why)
 	if e.Ours {
@@ -48,12 +48,12 @@ func (e TaskInvalid) happen(s *Session) {
 	s.finish(mesos.TASK_FAILED, mesos.REASON_TASK_INVALID, e.Why)
 }
 
-func (EndRequested) happen(s *Session) {
+func (EndRequested) apply(s *Session) {
 	s.say("everything here is to end")
 	s.kill(ByShutdown, s.grace, s.after(s.grace+s.Shutdown))
 }
 
-func (e StatusChanged) happen(s *Session) {
+func (e StatusChanged) apply(s *Session) {
 	if !s.state.Begun {
 		s.record(Begun{})
 	}
@@ -66,7 +66,7 @@ func (e StatusChanged) happen(s *Session) {
 		s.damage = e.Damage
 		s.kill(ByDamage, s.grace, 0)
 	case e.Status.State != nil:
-		s.stands(e.Status)
+		s.setStatus(e.Status)
 	}
 	if e.Over && (s.wanted == nil || !s.endWanted()) {
 		why := "The task has ended, and nothing says how."
@@ -82,7 +82,7 @@ func (s *Session) endWanted() bool {
 	return err == nil && terminal(state)
 }
 
-func (e SupervisorExited) happen(s *Session) {
+func (e SupervisorExited) apply(s *Session) {
 	switch {
 	case s.unsupervised:
 	case s.state.Task == nil:
@@ -90,7 +90,7 @@ func (e SupervisorExited) happen(s *Session) {
 	case e.Gone:
 		s.unsupervised, s.waits, s.leaving = true, false, false
 		s.finish(mesos.TASK_LOST, mesos.REASON_EXECUTOR_TERMINATED, e.Why)
-	case !s.state.Begun && s.now.Boot >= s.state.Task.At.Boot+int64(beginPatience):
+	case !s.state.Begun && s.now.Boot >= s.state.Task.At.Boot+int64(beginTimeout):
 		s.unsupervised = true
 		s.finish(mesos.TASK_LOST, mesos.REASON_CONTAINER_LAUNCH_FAILED, e.Why)
 	default:
@@ -128,7 +128,7 @@ func (s *Session) kill(why Why, grace time.Duration, leave int64) {
 		current = s.state.Last
 	}
 	if status, err := read(current); err == nil && s.state.Killing {
-		s.stands(status)
+		s.setStatus(status)
 	}
 	s.passKill()
 }
@@ -146,7 +146,7 @@ func (s *Session) agentDeadline() int64 {
 	case s.on:
 		return 0
 	case s.state.Agent == "":
-		return s.state.Since.Boot + int64(max(s.Recovery, leastPatience))
+		return s.state.Since.Boot + int64(max(s.Recovery, minAgentTimeout))
 	case s.state.Away.Wall == 0:
 		return 0
 	case !s.Checkpoint:
@@ -169,9 +169,9 @@ func (s *Session) end() {
 	if t == nil || s.state.Over.Wall != 0 || !s.ordered || s.leaving {
 		return
 	}
-	if !s.state.Begun && s.now.Boot >= s.since+int64(beginPatience) {
+	if !s.state.Begun && s.now.Boot >= s.since+int64(beginTimeout) {
 		s.unsupervised = true
-		s.finish(mesos.TASK_LOST, mesos.REASON_CONTAINER_LAUNCH_FAILED, fmt.Sprintf("The task could not be begun within %s.", beginPatience))
+		s.finish(mesos.TASK_LOST, mesos.REASON_CONTAINER_LAUNCH_FAILED, fmt.Sprintf("The task could not be begun within %s.", beginTimeout))
 		s.act(AbortLaunch{})
 		return
 	}
@@ -214,7 +214,7 @@ func (s *Session) idle() bool {
 	if s.state.Task != nil {
 		return s.state.Over.Wall != 0 && (s.waits || s.unsupervised)
 	}
-	return s.state.Kill != nil || s.state.Spurned > 0 || s.lapsed() || s.on && s.now.Boot >= s.state.Since.Boot+int64(launchPatience)
+	return s.state.Kill != nil || s.state.RefusedCount > 0 || s.lapsed() || s.on && s.now.Boot >= s.state.Since.Boot+int64(launchTimeout)
 }
 
 // late says that the agent need not be waited for any longer after the task's end, and why.
@@ -229,20 +229,20 @@ func (s *Session) late() (why string, late bool) {
 		return "no task was launched", true
 	case s.unknown:
 		return "the agent does not know this executor any more", true
-	case s.neverAcknowledged() || s.now.Boot >= s.lastWord():
+	case s.neverAcknowledged() || s.now.Boot >= s.ackDeadline():
 		return "the agent does not acknowledge the task's end", true
 	}
 	return "", false
 }
 
-// lastWord returns the boot time until which the task's end is reported repeatedly. If there is no
+// ackDeadline returns the boot time until which the task's end is reported repeatedly. If there is no
 // task, it is that of the last task that was refused.
-func (s *Session) lastWord() int64 {
+func (s *Session) ackDeadline() int64 {
 	over := s.state.Over
 	if n := len(s.state.Updates); s.state.Task == nil && n > 0 {
 		over = s.state.Updates[n-1].At
 	}
-	return over.Boot + int64(max(s.Recovery, leastPatience))
+	return over.Boot + int64(max(s.Recovery, minAgentTimeout))
 }
 
 func (s *Session) taskTimes() []int64 {
@@ -255,13 +255,13 @@ func (s *Session) taskTimes() []int64 {
 	}
 	switch {
 	case s.state.Task == nil && len(s.state.Updates) > 0:
-		times = append(times, s.lastWord())
+		times = append(times, s.ackDeadline())
 	case s.state.Task == nil:
-		times = append(times, s.state.Since.Boot+int64(launchPatience))
+		times = append(times, s.state.Since.Boot+int64(launchTimeout))
 	case s.state.Over.Wall != 0:
-		times = append(times, s.lastWord())
+		times = append(times, s.ackDeadline())
 	case !s.state.Begun && !s.pulling:
-		times = append(times, s.since+int64(beginPatience))
+		times = append(times, s.since+int64(beginTimeout))
 	case s.within > 0:
 		times = append(times, s.state.Task.At.Boot+int64(s.within))
 	}

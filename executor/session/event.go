@@ -9,7 +9,7 @@ import (
 )
 
 // Event is an input of a session. TakenUp is one, too.
-type Event interface{ happen(*Session) }
+type Event interface{ apply(*Session) }
 
 type (
 	// Heard: the agent has sent an event.
@@ -112,9 +112,9 @@ func (AbortLaunch) act() {}
 func (Settle) act()      {}
 func (Leave) act()       {}
 
-func (Tick) happen(*Session) {}
+func (Tick) apply(*Session) {}
 
-func (e Adopted) happen(s *Session) {
+func (e Adopted) apply(s *Session) {
 	if s.state.Task == nil && s.state.task(e.Task) == nil {
 		s.say("task %q is here, but its launch is not recorded: it goes on", e.Task)
 		s.record(Launched{Task: e.Task})
@@ -122,16 +122,16 @@ func (e Adopted) happen(s *Session) {
 	}
 }
 
-// happen runs the task again. The exceptions are a task whose end was reported before it had begun,
+// apply runs the task again. The exceptions are a task whose end was reported before it had begun,
 // and one for which all executor processes so far have died: that task has failed.
-func (e TakenUp) happen(s *Session) {
+func (e TakenUp) apply(s *Session) {
 	s.record(e)
 	t := s.state.Task
 	switch {
 	case t == nil:
 	case s.state.Over.Wall != 0 && !s.state.Begun:
 		s.unsupervised = true
-	case !s.state.Begun && s.state.Tries > mostTries && s.now.Boot >= t.At.Boot+int64(tryPatience):
+	case !s.state.Begun && s.state.Tries > mostTries && s.now.Boot >= t.At.Boot+int64(triesTimeout):
 		s.unsupervised = true
 		s.finish(mesos.TASK_FAILED, mesos.REASON_CONTAINER_LAUNCH_FAILED,
 			fmt.Sprintf("The executor has died %d times before the task had begun; its file brain.log may say why.", s.state.Tries))

@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	firstBackoff  = 100 * time.Millisecond
-	steady        = 10 * time.Second // a subscription that lasted so long counts as stable
-	maxRetryAfter = time.Minute      // the longest Retry-After that is respected
-	sayPatience   = time.Minute      // for SUBSCRIBED; the connection's own limit is shorter
-	ackPatience   = 3 * time.Second  // for ACKNOWLEDGED; doubled each time, up to
-	ackLongest    = time.Minute
-	resendPause   = time.Second // after a call that was not accepted
+	firstBackoff     = 100 * time.Millisecond
+	steady           = 10 * time.Second // a subscription that lasted so long counts as stable
+	maxRetryAfter    = time.Minute      // the longest Retry-After that is respected
+	subscribeTimeout = time.Minute      // for SUBSCRIBED; the connection's own limit is shorter
+	ackTimeout       = 3 * time.Second  // for ACKNOWLEDGED; doubled each time, up to
+	maxAckTimeout    = time.Minute
+	resendPause      = time.Second // after a call that was not accepted
 
 	badRequest, serverError = 400, 500 // HTTP statuses
 )
@@ -43,15 +43,15 @@ type delivery struct {
 
 // connect asks for a subscription if there is none and an attempt is due.
 func (s *Session) connect() {
-	if s.asking != 0 && s.now.Boot >= s.asking+int64(sayPatience) {
-		Disconnected{Why: "the agent does not say SUBSCRIBED"}.happen(s)
+	if s.asking != 0 && s.now.Boot >= s.asking+int64(subscribeTimeout) {
+		Disconnected{Why: "the agent does not say SUBSCRIBED"}.apply(s)
 	}
 	if s.on || s.asking != 0 || s.now.Boot < s.next || s.leaving {
 		return
 	}
 	s.asking = s.now.Boot
 	var a Subscribe
-	for _, t := range append(s.state.Refused, s.ours()...) {
+	for _, t := range append(s.state.Refused, s.acceptedTasks()...) {
 		var info mesos.TaskInfo
 		if !t.Known && len(t.Info) > 0 && info.Unmarshal(t.Info) == nil {
 			a.Tasks = append(a.Tasks, info)
@@ -65,7 +65,7 @@ func (s *Session) connect() {
 	s.act(a)
 }
 
-func (s *Session) ours() []Task {
+func (s *Session) acceptedTasks() []Task {
 	if s.state.Task == nil {
 		return nil
 	}
@@ -90,9 +90,9 @@ func (s *Session) subscribed(e *executor.Event_Subscribed) {
 	s.say("subscribed with agent %s", r.Agent)
 }
 
-// happen schedules the next attempt: at once after a stable subscription, else with a growing
+// apply schedules the next attempt: at once after a stable subscription, else with a growing
 // back-off, and never before the time that the agent asks for.
-func (e Disconnected) happen(s *Session) {
+func (e Disconnected) apply(s *Session) {
 	if s.leaving {
 		return
 	}
@@ -129,9 +129,9 @@ func (s *Session) backoff() time.Duration {
 	return d/2 + time.Duration(binary.BigEndian.Uint64(random[:])%uint64(d/2+1))
 }
 
-// send sends the next update. There is only one call at a time, so that none can overtake another;
+// sendOrResend sends the next update. There is only one call at a time, so that none can overtake another;
 // ACKNOWLEDGED is not waited for. An update that is not acknowledged in time is repeated here, too.
-func (s *Session) send() {
+func (s *Session) sendOrResend() {
 	if !s.on || s.inFlight != nil || s.now.Boot < s.pause || s.leaving {
 		return
 	}
@@ -153,7 +153,7 @@ func (s *Session) send() {
 
 // overdue returns the boot time until which an acknowledgement is waited for.
 func (u *Update) overdue() int64 {
-	return u.sent + int64(min(ackPatience<<min(max(u.times-1, 0), 4), ackLongest))
+	return u.sent + int64(min(ackTimeout<<min(max(u.times-1, 0), 4), maxAckTimeout))
 }
 
 // neverAcknowledged says that the agent has accepted each update three times in this subscription, and
@@ -170,7 +170,7 @@ func (s *Session) neverAcknowledged() bool {
 	return s.on && len(s.state.Updates) > 0
 }
 
-func (e Answered) happen(s *Session) {
+func (e Answered) apply(s *Session) {
 	if s.inFlight == nil || !bytes.Equal(s.inFlight, e.UUID) {
 		return // of an earlier subscription
 	}
@@ -191,7 +191,7 @@ func (e Answered) happen(s *Session) {
 			s.say("the agent rejects an update; it is sent again without details: %s", e.Fault)
 			u.plain = true
 		case e.Status >= badRequest && e.Status < serverError: // the agent considers us not subscribed
-			Disconnected{Why: e.Fault}.happen(s)
+			Disconnected{Why: e.Fault}.apply(s)
 		default:
 			s.say("an update was not accepted, and is sent again: %s", e.Fault)
 			s.pause = s.after(resendPause)
@@ -204,7 +204,7 @@ func (s *Session) linkTimes() []int64 {
 	times := []int64{s.pause}
 	switch {
 	case s.asking != 0:
-		times = append(times, s.asking+int64(sayPatience))
+		times = append(times, s.asking+int64(subscribeTimeout))
 	case !s.on:
 		times = append(times, s.next)
 	}

@@ -269,7 +269,7 @@ func (h *theatre) finish() {
 	}
 	for range 200 {
 		h.subscribed()
-		if h.s.state.Task == nil && h.s.state.Spurned == 0 {
+		if h.s.state.Task == nil && h.s.state.RefusedCount == 0 {
 			h.launch()
 		}
 		if h.driven && !h.settled {

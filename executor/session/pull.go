@@ -7,10 +7,10 @@ import (
 )
 
 // A pull is not recorded: the next executor process begins another, which goes on with what is there.
-func (e PullStarted) happen(s *Session) { s.pulling, s.within = true, min(e.Within, longest) }
+func (e PullStarted) apply(s *Session) { s.pulling, s.within = true, min(e.Within, longest) }
 
 // The task is FAILED, not LOST, so that a job with an image that does not exist comes to an end.
-func (e PullFailed) happen(s *Session) {
+func (e PullFailed) apply(s *Session) {
 	s.pulling, s.unsupervised = false, true
 	s.finish(mesos.TASK_FAILED, mesos.REASON_CONTAINER_LAUNCH_FAILED, e.Why)
 }

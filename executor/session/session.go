@@ -21,11 +21,11 @@ type Rules struct {
 
 // Time limits that the agent does not set.
 const (
-	launchPatience = time.Minute     // for a task, after a subscription; Thermos had 10 s
-	beginPatience  = 2 * time.Minute // for a supervisor that can drive the task; as in Thermos
-	mostTries      = 3               // executor processes that may die before the task has begun, and …
-	tryPatience    = 4 * time.Minute // … the least time that they have, within which one that works could report a cause
-	leastPatience  = time.Minute     // for an agent that never answered, and for the last acknowledgement
+	launchTimeout   = time.Minute     // for a task, after a subscription; Thermos had 10 s
+	beginTimeout    = 2 * time.Minute // for a supervisor that can drive the task; as in Thermos
+	mostTries       = 3               // executor processes that may die before the task has begun, and …
+	triesTimeout    = 4 * time.Minute // … the least time that they have, within which one that works could report a cause
+	minAgentTimeout = time.Minute     // for an agent that never answered, and for the last acknowledgement
 )
 
 // longest limits the durations that a framework or an agent sets, so that adding them to a boot
@@ -79,9 +79,9 @@ func (s *Session) Replay(payload []byte) error {
 // change.
 func (s *Session) State() State { return s.state.clone() }
 
-// Standing returns whether the agent is connected, how many updates of our task were made so far,
+// Progress returns whether the agent is connected, how many updates of our task were made so far,
 // and how many updates of all tasks are not acknowledged.
-func (s *Session) Standing() (connected bool, made, unacknowledged int) {
+func (s *Session) Progress() (connected bool, made, unacknowledged int) {
 	return s.on, s.state.Reported, len(s.state.Updates)
 }
 
@@ -111,12 +111,12 @@ type Ready struct {
 // process is TakenUp.
 func (s *Session) Step(now machine.Instant, e Event) Ready {
 	s.now, s.out = now, Ready{}
-	e.happen(s)
+	e.apply(s)
 	s.end()
 	s.tellWanted()
 	s.settle()
 	s.connect()
-	s.send()
+	s.sendOrResend()
 	s.begin()
 	return s.out
 }

@@ -108,7 +108,7 @@ var commands = map[string]func(g *stage, args []string) Event{
 	"adopted": func(_ *stage, a []string) Event { return Adopted{Task: a[0]} },
 	"ordered": func(_ *stage, a []string) Event { return TaskRead{Grace: duration(a[0]), Within: duration(a[1])} },
 	"pulling": func(_ *stage, a []string) Event { return PullStarted{Within: duration(a[0])} },
-	"unfit":   func(_ *stage, a []string) Event { return TaskInvalid{Why: strings.TrimSpace(strings.Join(a, " "))} },
+	"invalid": func(_ *stage, a []string) Event { return TaskInvalid{Why: strings.TrimSpace(strings.Join(a, " "))} },
 	"broken":  func(_ *stage, a []string) Event { return TaskInvalid{Why: "No space left on device.", Ours: true} },
 	"asked":   func(*stage, []string) Event { return EndRequested{} },
 	"stands": func(_ *stage, a []string) Event {

@@ -21,10 +21,10 @@ type State struct {
 	Since machine.Instant `json:"since"`         // time of the first record, or of the last subscription
 	Away  machine.Instant `json:"away,omitzero"` // time since which the agent is away; zero: it is connected, or never was
 
-	Task    *Task    `json:"task,omitempty"`    // the accepted task
-	Refused []Task   `json:"refused,omitempty"` // others, until the agent knows that they are not run
-	Spurned int      `json:"spurned,omitempty"` // how many tasks were refused so far
-	Updates []Update `json:"updates,omitempty"` // not acknowledged, in their order
+	Task         *Task    `json:"task,omitempty"`    // the accepted task
+	Refused      []Task   `json:"refused,omitempty"` // others, until the agent knows that they are not run
+	RefusedCount int      `json:"spurned,omitempty"` // how many tasks were refused so far
+	Updates      []Update `json:"updates,omitempty"` // not acknowledged, in their order
 
 	Last     []byte          `json:"last,omitempty"`    // the last status that was reported for Task, as in Reported
 	LastAt   machine.Instant `json:"last_at,omitzero"`  //
@@ -79,7 +79,7 @@ func (s *State) Apply(at machine.Instant, r Record) error {
 	case Begun:
 		s.Begun = true
 	case Reported:
-		return s.told(at, r)
+		return s.foldReported(at, r)
 	case Acknowledged:
 		s.acknowledged(r.UUID)
 	case Dropped:
@@ -134,7 +134,7 @@ func (s *State) launched(at machine.Instant, r Launched) error {
 	case s.task(r.Task) != nil:
 		return fmt.Errorf("task %q is launched twice", r.Task)
 	case r.Refused:
-		s.Refused, s.Spurned = append(s.Refused, t), s.Spurned+1
+		s.Refused, s.RefusedCount = append(s.Refused, t), s.RefusedCount+1
 	case s.Task != nil:
 		return fmt.Errorf("task %q is launched beside %q", r.Task, s.Task.ID)
 	default:
@@ -154,7 +154,7 @@ func (s *State) task(id string) *Task {
 	return nil
 }
 
-func (s *State) told(at machine.Instant, r Reported) error {
+func (s *State) foldReported(at machine.Instant, r Reported) error {
 	if s.task(r.Task) == nil {
 		return fmt.Errorf("an update was sent for task %q, which was not launched", r.Task)
 	}

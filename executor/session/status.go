@@ -61,8 +61,8 @@ func (s *Session) status(u *Update) mesos.TaskStatus {
 	return t
 }
 
-// stands stores the task's new status, to be reported when it is due.
-func (s *Session) stands(status mesos.TaskStatus) {
+// setStatus stores the task's new status, to be reported when it is due.
+func (s *Session) setStatus(status mesos.TaskStatus) {
 	if s.state.Task == nil || s.state.Over.Wall != 0 {
 		return
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // end fills in the status of a task that is over.
-func end(s *mesos.TaskStatus, m *machine.Machine, o *taskinfo.Order) {
+func end(s *mesos.TaskStatus, m *machine.Machine, o *taskinfo.Request) {
 	state, reason := endStateAndReason(m, o.Plain)
 	s.State = state.Enum()
 	if reason != 0 {
@@ -58,7 +58,7 @@ var reasons = map[machine.Rule]mesos.TaskStatus_Reason{
 	machine.RuleDenied: mesos.REASON_CONTAINER_LAUNCH_FAILED,
 	machine.RuleHealth: mesos.REASON_TASK_HEALTH_CHECK_STATUS_UPDATED,
 	machine.RuleDisk:   mesos.REASON_CONTAINER_LIMITATION_DISK,
-	machine.RuleMemory: mesos.REASON_CONTAINER_LIMITATION_MEMORY,
+	machine.RuleOOM:    mesos.REASON_CONTAINER_LIMITATION_MEMORY,
 }
 
 // limitation returns the resource of which the task had too little, in megabytes.
@@ -80,7 +80,7 @@ func limitation(reason mesos.TaskStatus_Reason, m *machine.Machine) *mesos.TaskR
 
 // message says by which rule the task has ended. If a process is the cause, it also says which run,
 // how that run ended, and its last line of stderr.
-func message(m *machine.Machine, o *taskinfo.Order) string {
+func message(m *machine.Machine, o *taskinfo.Request) string {
 	said := m.Reason
 	if m.Kill != nil && m.Kill.By == ByCompletion {
 		said = fmt.Sprintf("it was not over within max_completion_time, %s, and was killed", o.Within)

@@ -29,21 +29,21 @@ const StderrLabel = "dewar.stderr"
 
 // Status returns the status of a task, without what the session adds: uuid, timestamp, source and
 // ids. If two are equal, the second need not be sent.
-func Status(m *machine.Machine, o *taskinfo.Order) mesos.TaskStatus {
+func Status(m *machine.Machine, o *taskinfo.Request) mesos.TaskStatus {
 	s := mesos.TaskStatus{CheckStatus: checkStatus(m, o.Check)}
 	switch m.Phase() {
 	case machine.Success, machine.Failed, machine.Killed, machine.Lost:
 		end(&s, m, o)
 	default:
-		standing(&s, m, o)
+		active(&s, m, o)
 	}
 	return s
 }
 
-// standing fills in the status of a task that has not ended. An unhealthy Dewar task is STARTING,
+// active fills in the status of a task that has not ended. An unhealthy Dewar task is STARTING,
 // because it may never have been healthy. If RUNNING was reported before, the session changes that
 // to RUNNING.
-func standing(s *mesos.TaskStatus, m *machine.Machine, o *taskinfo.Order) {
+func active(s *mesos.TaskStatus, m *machine.Machine, o *taskinfo.Request) {
 	h := healthOf(m, o.Plain)
 	if m.Sick != nil {
 		h.checked, h.failing, h.why = true, true, m.Sick.Reason

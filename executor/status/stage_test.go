@@ -22,7 +22,7 @@ import (
 
 // stage simulates the environment of a task, and records its statuses.
 type stage struct {
-	order taskinfo.Order
+	order taskinfo.Request
 	m     *machine.Machine
 	now   int64
 	told  mesos.TaskStatus

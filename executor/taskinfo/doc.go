@@ -1,6 +1,6 @@
 // Package taskinfo reads what a framework wants to run.
 //
-//	TaskInfo, Place ──▶ Read ──▶ Order: task.json, and what session and report need
+//	TaskInfo, Place ──▶ Read ──▶ Request: task.json, and what session and report need
 //	                        └──▶ an error for the framework: why it is not run
 //
 // There are two kinds of orders. A plain command, which any framework can send, runs as Mesos' own
@@ -8,10 +8,10 @@
 // is a Dewar task, a task.Assignment as JSON, or Aurora's AssignedTask, whose templates are bound
 // here. docs/mesos.md describes what happens to each field.
 //
-// What is not supported is refused here, at the LAUNCH, and not discovered later: an Order that is
+// What is not supported is refused here, at the LAUNCH, and not discovered later: a Request that is
 // returned can be run, as far as the TaskInfo and the Place tell.
 //
 // Not in this package: users, files, the clock and everything else that is not an argument. The
-// same TaskInfo in the same Place always gives the same Order, so that a later executor process
+// same TaskInfo in the same Place always gives the same Request, so that a later executor process
 // reads the same task.
 package taskinfo

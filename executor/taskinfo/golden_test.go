@@ -37,7 +37,7 @@ func place() Place {
 }
 
 // TestGolden reads the TaskInfos of testdata, *.json, whose data is in *.data if they have any.
-// *.want has the difference between the task and a default one, and the rest of the Order, or the
+// *.want has the difference between the task and a default one, and the rest of the Request, or the
 // error for the framework. Run it with -rewrite to write *.want again, and review the diff.
 func TestGolden(t *testing.T) {
 	names, err := filepath.Glob("testdata/*.json")
@@ -80,7 +80,7 @@ func readInfo(t testing.TB, base string) *mesos.TaskInfo {
 	return &info
 }
 
-// said returns an Order as text.
+// said returns a Request as text.
 func said(info *mesos.TaskInfo) string {
 	o, err := Read(info, place())
 	if err != nil {
@@ -110,7 +110,7 @@ func said(info *mesos.TaskInfo) string {
 }
 
 // plainest returns a default task with processes of the same names.
-func plainest(o *Order) task.Task {
+func plainest(o *Request) task.Task {
 	t := task.DefaultTask()
 	for i := range o.Launch.Task.Processes {
 		p := task.DefaultProcess()

@@ -35,8 +35,8 @@ type Place struct {
 	CheckIsolation func(*task.Task) error
 }
 
-// Order is a task as a framework wants it.
-type Order struct {
+// Request is a task as a framework wants it.
+type Request struct {
 	Launch task.Launch
 	Grace  task.Duration    // for a KILL without a kill policy
 	Within task.Duration    // max_completion_time; 0: no limit
@@ -62,11 +62,11 @@ const (
 	ownGrace   = task.Duration(60 * time.Second)
 )
 
-// Read converts a TaskInfo to an Order. The same arguments always give the same Order. An error is
-// a sentence for the framework: why the task is not run; the Order then has everything except the
+// Read converts a TaskInfo to a Request. The same arguments always give the same Request. An error is
+// a sentence for the framework: why the task is not run; the Request then has everything except the
 // Launch.
-func Read(info *mesos.TaskInfo, at Place) (Order, error) {
-	r := reader{info: info, at: &at, o: Order{Check: info.Check, Plain: info.Command != nil}}
+func Read(info *mesos.TaskInfo, at Place) (Request, error) {
+	r := reader{info: info, at: &at, o: Request{Check: info.Check, Plain: info.Command != nil}}
 	if err := r.read(); err != nil {
 		r.o.Launch = task.Launch{}
 		return r.o, fmt.Errorf("run task %s: %w", task.Quote(info.TaskID.Value), err)
@@ -74,11 +74,11 @@ func Read(info *mesos.TaskInfo, at Place) (Order, error) {
 	return r.o, nil
 }
 
-// reader makes one Order.
+// reader makes one Request.
 type reader struct {
 	info *mesos.TaskInfo
 	at   *Place
-	o    Order
+	o    Request
 }
 
 func (r *reader) read() error {
@@ -188,7 +188,7 @@ func (r *reader) validate() error {
 
 // UseImages completes an order with its images, which have been pulled. The launch keeps its user,
 // to whom sandbox and volumes belong.
-func (o *Order) UseImages(images map[string]task.Image) error {
+func (o *Request) UseImages(images map[string]task.Image) error {
 	l := &o.Launch
 	l.Images = images
 	l.Task.UseImages(images)
@@ -196,7 +196,7 @@ func (o *Order) UseImages(images map[string]task.Image) error {
 }
 
 // OwnRoot reports whether processes of the task see other files than the machine's.
-func (o *Order) OwnRoot() bool {
+func (o *Request) OwnRoot() bool {
 	t := &o.Launch.Task
 	return t.Isolation != nil && (t.Isolation.RootFS != "" || len(t.ImageNames()) > 0)
 }

@@ -22,7 +22,7 @@ type asker struct {
 // Asker returns an Asker that runs a command. The phase of its answers is always healthcheck.Exec,
 // their excerpt the end of the output. Close kills a running command, and returns when that is
 // dead, or after 50 ms.
-func (r *Runner) Asker(c Command) healthcheck.Asker { return &asker{execSlot: r.newCell(&c)} }
+func (r *Runner) Asker(c Command) healthcheck.Asker { return &asker{execSlot: r.newSlot(&c)} }
 
 func (a *asker) Ask(deadline time.Time) healthcheck.Answer {
 	a.asking.Lock()

@@ -126,7 +126,7 @@ func marks(env []string) []string {
 // notExecuted returns the result of a command that was not executed.
 func (c *Command) notExecuted(err error) Result {
 	r := Result{Exit: -1, Why: err.Error(), Ours: true}
-	if f := (*shim.Failure)(nil); errors.As(err, &f) && f.Command && !scarce(err) {
+	if f := (*shim.Failure)(nil); errors.As(err, &f) && f.Command && !isOutOfResources(err) {
 		r.Ours = false
 		r.Gone = slices.Contains(hopeless, f.Errno) && !c.mayAppear()
 	}
@@ -136,8 +136,8 @@ func (c *Command) notExecuted(err error) Result {
 // hopeless are the errors of execve(2) for a program that does not exist or cannot be executed.
 var hopeless = []syscall.Errno{syscall.ENOENT, syscall.ENOTDIR, syscall.EACCES, syscall.ENOEXEC, syscall.EISDIR, syscall.ELOOP}
 
-// scarce says that an error is due to a lack of resources on our side.
-func scarce(err error) bool {
+// isOutOfResources says that an error is due to a lack of resources on our side.
+func isOutOfResources(err error) bool {
 	return slices.ContainsFunc([]error{syscall.EAGAIN, syscall.ENOMEM, syscall.EMFILE, syscall.ENFILE, syscall.EINTR},
 		func(short error) bool { return errors.Is(err, short) })
 }

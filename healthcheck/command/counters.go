@@ -14,7 +14,6 @@ type counters struct {
 	unreadable error // error, if contention is unknown
 }
 
-// counters reads the counters.
 func (x *execSlot) readCounters() counters {
 	s := counters{at: time.Now()}
 	if x.r.tree != nil {
@@ -24,9 +23,9 @@ func (x *execSlot) readCounters() counters {
 	return s
 }
 
-// excuse records in a result what the command lacked since an earlier moment: memory, or else time
+// noteStarvation records in a result what the command lacked since an earlier moment: memory, or else time
 // to run.
-func (s counters) excuse(r *Result, was counters) {
+func (s counters) noteStarvation(r *Result, was counters) {
 	if s.oom.Kills > was.oom.Kills {
 		r.Memory = max(s.oom.Limit, 1)
 		return
@@ -34,5 +33,5 @@ func (s counters) excuse(r *Result, was counters) {
 	if s.unreadable != nil || was.unreadable != nil {
 		return
 	}
-	r.Starved = s.contention.Since(was.contention).Excuse(s.at.Sub(was.at))
+	r.Starved = s.contention.Since(was.contention).Starvation(s.at.Sub(was.at))
 }

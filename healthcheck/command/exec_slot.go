@@ -23,7 +23,7 @@ type execSlot struct {
 	gone  chan struct{} // closed when this cell is gone
 }
 
-func (r *Runner) newCell(c *Command) *execSlot {
+func (r *Runner) newSlot(c *Command) *execSlot {
 	x := &execSlot{r: r, c: c, gone: make(chan struct{})}
 	x.open, x.shut = context.WithCancel(r.open)
 	if r.tree != nil {
@@ -156,7 +156,7 @@ func (x *execSlot) attempt(deadline time.Time) Result {
 	r.Output = out.finish()
 	x.judge(&r, p)
 	if !r.OK() {
-		now.excuse(&r, was)
+		now.noteStarvation(&r, was)
 	}
 	return r
 }
@@ -225,7 +225,7 @@ func (x *execSlot) clear(p *process) {
 // waiting.
 func (x *execSlot) killRemaining(p *process) {
 	if x.r.tree == nil {
-		x.insist(func(ctx context.Context) error {
+		x.retry(func(ctx context.Context) error {
 			return client.KillCommandOrphans(ctx, x.r.dir, mark+x.c.Name, x.c.Spec.UID, p.child.Pid, p.start)
 		})
 		close(p.release)
@@ -234,7 +234,7 @@ func (x *execSlot) killRemaining(p *process) {
 			// On v1 it may not have joined the group yet.
 			_ = syscall.Kill(p.child.Pid, syscall.SIGKILL)
 		}
-		x.insist(x.group.Kill)
+		x.retry(x.group.Kill)
 		if !isClosed(p.release) {
 			close(p.release)
 		}
@@ -249,8 +249,8 @@ func (x *execSlot) killRemaining(p *process) {
 	}
 }
 
-// insist repeats do until it succeeds, or the runner stops waiting.
-func (x *execSlot) insist(do func(context.Context) error) {
+// retry repeats do until it succeeds, or the runner stops waiting.
+func (x *execSlot) retry(do func(context.Context) error) {
 	for x.r.last.Err() == nil && do(x.r.last) != nil {
 		pause(x.r.last)
 	}

@@ -33,7 +33,7 @@ func fork(spec *shim.Spec, in int, out *os.File) (*process, error) {
 		}
 		forked <- err
 		if err == nil {
-			p.attend()
+			p.watch()
 		}
 	}()
 	if err := <-forked; err != nil {
@@ -42,7 +42,7 @@ func fork(spec *shim.Spec, in int, out *os.File) (*process, error) {
 	return p, nil
 }
 
-func (p *process) attend() {
+func (p *process) watch() {
 	defer close(p.reaped)
 	p.end, p.err = p.child.Await()
 	close(p.exited)

@@ -29,7 +29,7 @@ type Runner struct {
 	owned sync.WaitGroup // goroutines that run commands and kill their orphans
 
 	clearing sync.Mutex
-	cleared  *clearance // of commands of an earlier supervisor; nil: not begun
+	cleared  *cleanup // of commands of an earlier supervisor; nil: not begun
 
 	naming sync.Mutex
 	names  map[string]chan struct{} // closed when the last cell with that name is gone
@@ -47,8 +47,8 @@ func New(dir task.Dir, tree *cgroup.Tree, container string) *Runner {
 	return r
 }
 
-// clearance is one attempt to clean up.
-type clearance struct {
+// cleanup is one attempt to clean up.
+type cleanup struct {
 	over   chan struct{} // closed when it has ended, and err is set
 	err    error
 	before error // result of the previous attempt
@@ -64,7 +64,7 @@ var errClearing = errors.New("kill the commands of an earlier executor: it takes
 // supervisor, are killed and removed. The first command starts that, and later commands start it
 // again if it has failed.
 func (r *Runner) clear(ctx context.Context) error {
-	c := r.clearance()
+	c := r.cleanup()
 	select {
 	case <-c.over:
 		return c.err
@@ -73,11 +73,11 @@ func (r *Runner) clear(ctx context.Context) error {
 	}
 }
 
-// clearance returns the attempt that is running or has succeeded, or starts a new one.
-func (r *Runner) clearance() *clearance {
+// cleanup returns the attempt that is running or has succeeded, or starts a new one.
+func (r *Runner) cleanup() *cleanup {
 	r.clearing.Lock()
 	defer r.clearing.Unlock()
-	next := &clearance{over: make(chan struct{})}
+	next := &cleanup{over: make(chan struct{})}
 	if c := r.cleared; c != nil {
 		select {
 		case <-c.over:
@@ -117,7 +117,7 @@ func (r *Runner) clearAll(ctx context.Context) error {
 // Run runs a command until it ends, its deadline passes, or Close is called, and returns at most 50
 // ms later. By then its orphans have been killed, and are dead if the kernel was quick.
 func (r *Runner) Run(c Command, deadline time.Time) Result {
-	cell := r.newCell(&c)
+	cell := r.newSlot(&c)
 	defer cell.close()
 	return cell.run(deadline)
 }

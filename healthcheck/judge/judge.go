@@ -58,7 +58,7 @@ func (r Rule) Judge(s State, o Outcome, at int64) (State, string) {
 	case Fail:
 		return r.fail(s)
 	case Inconclusive:
-		return r.doubt(s, at)
+		return r.inconclusive(s, at)
 	case Misconfigured:
 		return r.markUnhealthy(s, "it cannot be asked, and trying again does not help")
 	}
@@ -100,8 +100,8 @@ func (r Rule) checkTimeLeft(s State) (State, string) {
 	return r.markUnhealthy(s, fmt.Sprintf("not enough successful checks in time: %d in a row are needed, and of %s %d remain", r.MinSuccesses, tries(r.Attempts()), left))
 }
 
-// doubt handles an inconclusive answer, which counts as a failure once there have been too many.
-func (r Rule) doubt(s State, at int64) (State, string) {
+// inconclusive handles an inconclusive answer, which counts as a failure once there have been too many.
+func (r Rule) inconclusive(s State, at int64) (State, string) {
 	if s.Doubts == 0 {
 		s.Since = at
 	}

@@ -36,7 +36,7 @@ func (p Place) relocate(network, _ string, c syscall.RawConn) error {
 
 // borrow returns a socket from dewar-container; its socket.c describes how.
 func (p Place) borrow(network string) (int, error) {
-	ns, err := p.behind("ns/net", unix.O_RDONLY)
+	ns, err := p.openInside("ns/net", unix.O_RDONLY)
 	if err != nil {
 		return -1, err
 	}

@@ -96,13 +96,13 @@ func (p Place) from() (dir *os.File, how *unix.OpenHow, err error) {
 		dir, err = os.OpenFile(cmp.Or(p.Sandbox, "/"), flags, 0)
 	} else {
 		how.Resolve |= unix.RESOLVE_IN_ROOT
-		dir, err = p.behind("root", flags)
+		dir, err = p.openInside("root", flags)
 	}
 	return dir, how, err
 }
 
-// behind opens a file in the /proc directory of a process inside the isolation.
-func (p Place) behind(name string, flags int) (*os.File, error) {
+// openInside opens a file in the /proc directory of a process inside the isolation.
+func (p Place) openInside(name string, flags int) (*os.File, error) {
 	proc, err := p.ProcDir()
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errAway, err)

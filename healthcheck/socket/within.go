@@ -56,7 +56,7 @@ func (p Place) as(do func(back func()) error) error {
 }
 
 func (p Place) enterNetwork() error {
-	ns, err := p.behind("ns/net", unix.O_RDONLY)
+	ns, err := p.openInside("ns/net", unix.O_RDONLY)
 	if err != nil {
 		return err
 	}

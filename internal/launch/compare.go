@@ -9,7 +9,7 @@ import (
 // Compare returns the differences between an order and a task that was launched, one line for each
 // (see task.Diff). Ports and bindings that the order does not have are taken from the launch. The
 // warnings are as Prepare's.
-func Compare(o Order, l task.Launch) (diff, warnings []string, err error) {
+func Compare(o Request, l task.Launch) (diff, warnings []string, err error) {
 	given := task.Launch{
 		ID: l.ID, Instance: l.Instance, Hostname: l.Hostname,
 		Ports: maps.Clone(l.Ports), Bindings: maps.Clone(l.Bindings),

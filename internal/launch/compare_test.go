@@ -7,22 +7,22 @@ import (
 
 func TestCompare(t *testing.T) {
 	const text = "name: t\nprocesses: [{name: p, cmdline: 'echo {{thermos.ports[http]}} {{x.y}}'}]"
-	order := Order{File: parse(t, text), Bindings: map[string]string{"x.y": "1"}}
+	order := Request{File: parse(t, text), Bindings: map[string]string{"x.y": "1"}}
 	l, _, err := Prepare(order, start)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, test := range []struct {
 		name  string
-		order Order
+		order Request
 		want  string // part of the difference; empty: none
 	}{
 		{"the same", order, ""},
-		{"what is not said is as it was", Order{File: parse(t, text)}, ""},
-		{"another binding", Order{File: parse(t, text), Bindings: map[string]string{"x.y": "2"}}, "processes[p].cmdline"},
-		{"another port", Order{File: parse(t, text), Ports: map[string]int{"http": 1}}, "processes[p].cmdline"},
-		{"another file", Order{File: parse(t, strings.Replace(text, "echo", "print", 1))}, "processes[p].cmdline"},
-		{"the same user", Order{File: parse(t, text), User: l.User}, ""},
+		{"what is not said is as it was", Request{File: parse(t, text)}, ""},
+		{"another binding", Request{File: parse(t, text), Bindings: map[string]string{"x.y": "2"}}, "processes[p].cmdline"},
+		{"another port", Request{File: parse(t, text), Ports: map[string]int{"http": 1}}, "processes[p].cmdline"},
+		{"another file", Request{File: parse(t, strings.Replace(text, "echo", "print", 1))}, "processes[p].cmdline"},
+		{"the same user", Request{File: parse(t, text), User: l.User}, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			diff, _, err := Compare(test.order, l)
@@ -34,7 +34,7 @@ func TestCompare(t *testing.T) {
 			}
 		})
 	}
-	if _, _, err := Compare(Order{File: parse(t, text), User: "nobody-knows-me"}, l); err == nil {
+	if _, _, err := Compare(Request{File: parse(t, text), User: "nobody-knows-me"}, l); err == nil {
 		t.Error("an unknown user is no difference and no error")
 	}
 }

@@ -54,9 +54,9 @@ func lookAtHost() (host, error) {
 	return host{mode: h.Mode, why: h.Why, foreignProcs: foreignProcs, own: h.Own[""], inTask: h.InTask}, nil
 }
 
-// contain decides which groups a task gets, and for NoGroups returns the reason. An error means
+// chooseGroups decides which groups a task gets, and for NoGroups returns the reason. An error means
 // that the caller asked for groups that cannot be made.
-func contain(asked Isolation, h host) (groups task.Groups, why string, err error) {
+func chooseGroups(asked Isolation, h host) (groups task.Groups, why string, err error) {
 	if asked == IsolationNone {
 		return task.NoGroups, "it was started with --isolation=none", nil
 	}

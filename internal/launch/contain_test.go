@@ -31,7 +31,7 @@ func TestContain(t *testing.T) {
 		"none, where nothing": {IsolationNone, none, task.NoGroups, "it was started with --isolation=none", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			groups, why, err := contain(c.asked, c.host)
+			groups, why, err := chooseGroups(c.asked, c.host)
 			said := ""
 			if err != nil {
 				said = err.Error()

@@ -9,7 +9,7 @@ import (
 
 // sourceDir returns the directory to which the order's paths are relative: that of its file, or ours
 // if it has none.
-func (o *Order) sourceDir() (string, error) {
+func (o *Request) sourceDir() (string, error) {
 	name := ""
 	if o.File != nil {
 		name = o.File.Name
@@ -22,7 +22,7 @@ func (o *Order) sourceDir() (string, error) {
 }
 
 // settleCwd makes the working directories of a bound task absolute.
-func (o *Order) settleCwd(t *task.Task) error {
+func (o *Request) settleCwd(t *task.Task) error {
 	dir, err := o.sourceDir()
 	if err != nil {
 		return err

@@ -7,7 +7,7 @@ import (
 // UseImages gives a launch the images that its task names, and the task what it leaves to them. pull
 // returns an image by its name. With users: host the images' users are users of the machine, and are
 // not used if the caller has named one.
-func UseImages(l *task.Launch, o Order, pull func(name string) (task.Image, error)) error {
+func UseImages(l *task.Launch, o Request, pull func(name string) (task.Image, error)) error {
 	for _, name := range l.Task.ImageNames() {
 		i, err := pull(name)
 		if err != nil {

@@ -17,8 +17,8 @@ import (
 	"github.com/dewarhq/dewar/task/file"
 )
 
-// Order is what a user wants to run.
-type Order struct {
+// Request is what a user wants to run.
+type Request struct {
 	File     *file.File        // the file that was read; nil: run Single
 	Single   task.Task         // a task without a file; its templates are expanded, too
 	Task     string            // name of the task in a file with several; empty: the only one
@@ -33,10 +33,10 @@ type Order struct {
 	Settings  string    // file with the defaults for tasks of this machine; empty: config.OfTasks
 }
 
-// Prepare turns an Order into a task that can be launched: all templates are bound, and all users
+// Prepare turns a Request into a task that can be launched: all templates are bound, and all users
 // exist. Each warning is one line that begins with its subject. Errors are the caller's fault,
 // except those that are a *SystemError.
-func Prepare(o Order, now time.Time) (l task.Launch, warnings []string, err error) {
+func Prepare(o Request, now time.Time) (l task.Launch, warnings []string, err error) {
 	l, seen, err := draft(o, now)
 	if err != nil {
 		return task.Launch{}, nil, err
@@ -62,15 +62,15 @@ func Prepare(o Order, now time.Time) (l task.Launch, warnings []string, err erro
 }
 
 // contained returns the groups that the task gets.
-func (o *Order) contained() (task.Groups, string, error) {
+func (o *Request) contained() (task.Groups, string, error) {
 	if o.Isolation == IsolationNone {
-		return contain(o.Isolation, host{})
+		return chooseGroups(o.Isolation, host{})
 	}
 	h, err := lookAtHost()
 	if err != nil {
 		return "", "", err
 	}
-	return contain(o.Isolation, h)
+	return chooseGroups(o.Isolation, h)
 }
 
 // SystemError marks an error that is not the caller's fault.
@@ -80,7 +80,7 @@ func (e *SystemError) Error() string { return e.Err.Error() }
 func (e *SystemError) Unwrap() error { return e.Err }
 
 // draft returns the launch without its task, whose templates need the values in it.
-func draft(o Order, now time.Time) (task.Launch, seen, error) {
+func draft(o Request, now time.Time) (task.Launch, seen, error) {
 	s, err := o.look()
 	if err != nil {
 		return task.Launch{}, seen{}, err
@@ -131,7 +131,7 @@ func draft(o Order, now time.Time) (task.Launch, seen, error) {
 // the default. A file that cannot be parsed is ignored here, because the task's supervisor reports
 // it. A file that others may change is refused, because they could choose what the processes
 // execute.
-func (o *Order) path() (string, error) {
+func (o *Request) path() (string, error) {
 	if said := os.Getenv("DEWAR_PATH"); said != "" {
 		return said, nil
 	}
@@ -159,7 +159,7 @@ type seen struct {
 	warnings []file.Error
 }
 
-func (o *Order) look() (seen, error) {
+func (o *Request) look() (seen, error) {
 	if o.File == nil {
 		return seen{name: o.Single.Name, free: o.singlePorts()}, nil
 	}
@@ -173,7 +173,7 @@ func (o *Order) look() (seen, error) {
 
 // bind returns the task with all variables replaced, and the names of the variables that the
 // order's file or command uses.
-func (o *Order) bind(all task.Bindings) (t task.Task, named []string, err error) {
+func (o *Request) bind(all task.Bindings) (t task.Task, named []string, err error) {
 	if o.File == nil {
 		t, named, err = o.bindSingle(all)
 	} else if c, wrong := o.File.Only(o.Task).Bind(all); wrong != nil {

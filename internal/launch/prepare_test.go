@@ -32,7 +32,7 @@ processes:
   - name: serve
     cmdline: "serve --port {{thermos.ports[http]}} --admin {{thermos.ports[admin]}} --id {{thermos.task_id}} {{profile.flags}}"
 `)
-	l, _, err := Prepare(Order{
+	l, _, err := Prepare(Request{
 		File: f, Ports: map[string]int{"http": 8080}, Bindings: map[string]string{"profile.flags": "-x"},
 	}, start)
 	if err != nil {
@@ -66,7 +66,7 @@ processes:
 	if err != nil {
 		t.Fatal(err)
 	}
-	order := Order{File: f, Bindings: map[string]string{"profile.app": "app"}}
+	order := Request{File: f, Bindings: map[string]string{"profile.app": "app"}}
 	l, _, err := Prepare(order, start)
 	if err != nil {
 		t.Fatal(err)
@@ -86,7 +86,7 @@ processes:
 	if err != nil {
 		t.Fatal(err)
 	}
-	if l, _, err = Prepare(Order{Single: single}, start); err != nil || l.Task.Cwd != here {
+	if l, _, err = Prepare(Request{Single: single}, start); err != nil || l.Task.Cwd != here {
 		t.Errorf("a single command runs in %q, want %q (%v)", l.Task.Cwd, here, err)
 	}
 }
@@ -105,7 +105,7 @@ func TestPrepareTakesPath(t *testing.T) {
 		if err := os.WriteFile(settings, []byte(c.file), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		l, _, err := Prepare(Order{Single: Single("p", []string{"true"}), Settings: settings}, start)
+		l, _, err := Prepare(Request{Single: Single("p", []string{"true"}), Settings: settings}, start)
 		if err != nil || l.Path != c.want {
 			t.Errorf("with %q and DEWAR_PATH=%s: PATH is %s, want %s (%v)", c.file, c.env, l.Path, c.want, err)
 		}
@@ -119,7 +119,7 @@ func TestPrepareRefusesWhatOthersMayChange(t *testing.T) {
 	if err := errors.Join(os.WriteFile(settings, []byte("path: /tmp\n"), 0o600), os.Chmod(settings, 0o666)); err != nil {
 		t.Fatal(err)
 	}
-	l, _, err := Prepare(Order{Single: Single("p", []string{"true"}), Settings: settings}, start)
+	l, _, err := Prepare(Request{Single: Single("p", []string{"true"}), Settings: settings}, start)
 	if want := "every user may write it, and so others could change these settings: chmod go-w " + settings; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("PATH is %q, %v; want %s", l.Path, err, want)
 	}
@@ -138,7 +138,7 @@ processes:
       - {name: tcp, tcp: {port: "{{thermos.ports[admin]}}"}}
 lifecycle: {http: {port: admin, shutdown_endpoint: "/{{profile.host}}"}}
 `)
-	l, _, err := Prepare(Order{File: f, Bindings: map[string]string{"profile.host": "shop"}}, start)
+	l, _, err := Prepare(Request{File: f, Bindings: map[string]string{"profile.host": "shop"}}, start)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -171,7 +171,7 @@ func TestPrepareFollowsThePortMap(t *testing.T) {
 processes: [{name: serve, cmdline: "{{thermos.ports[web]}} {{thermos.ports[ops]}} {{thermos.ports[http]}} {{thermos.ports[given]}}"}]
 announce: {primary_port: web, portmap: {web: http, ops: 8081, given: http}}
 `)
-	l, _, err := Prepare(Order{File: f, Ports: map[string]int{"given": 7}}, start)
+	l, _, err := Prepare(Request{File: f, Ports: map[string]int{"given": 7}}, start)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -188,14 +188,14 @@ tasks:
   - {name: a, processes: [{name: p, cmdline: "{{x}} {{thermos.ports[http]}}"}]}
   - {name: b, resources: {cpu: 1, ram: "{{size}}", swap: 1GB}, processes: [{name: p, cmdline: "{{y}} {{thermos.ports[admin]}}", check: {http: {port: admin}}}]}
 `)
-	l, warnings, err := Prepare(Order{File: f, Task: "a", Bindings: map[string]string{"x": "1"}}, start)
+	l, warnings, err := Prepare(Request{File: f, Task: "a", Bindings: map[string]string{"x": "1"}}, start)
 	if err != nil || len(warnings) > 0 {
 		t.Fatal(err, warnings)
 	}
 	if l.Ports["http"] == 0 || len(l.Ports) != 1 {
 		t.Errorf("the ports are %v, and only http is wanted", l.Ports)
 	}
-	_, _, err = Prepare(Order{File: f, Task: "b", Bindings: map[string]string{"x": "1"}}, start)
+	_, _, err = Prepare(Request{File: f, Task: "b", Bindings: map[string]string{"x": "1"}}, start)
 	if err == nil || !strings.Contains(err.Error(), "{{y}} has no value") || !strings.Contains(err.Error(), "{{size}} has no value") {
 		t.Errorf("the other task has no values for y and size, and it says %v", err)
 	}
@@ -210,7 +210,7 @@ tasks:
     processes: [{name: p, cmdline: "{{x}} {{thermos.ports[http]}}"}]
   - {name: b, processes: [{name: p, cmdline: "{{y}} {{thermos.ports[htp]}}"}]}
 `)
-	_, warnings, err := Prepare(Order{File: f, Task: "a",
+	_, warnings, err := Prepare(Request{File: f, Task: "a",
 		Ports:    map[string]int{"http": 1, "htpp": 2, "htp": 3, "admin": 4},
 		Bindings: map[string]string{"x": "{{z}}", "y": "1", "z": "1", "zz": "1"}}, start)
 	want := []string{`--port htpp=2: warning: nothing uses a port "htpp"`, "--bind zz: warning: nothing uses {{zz}}"}
@@ -228,7 +228,7 @@ func TestPrepareRecordsTheSurroundings(t *testing.T) {
 		t.Setenv("DEWAR_PATH", test.set)
 		t.Setenv("LANG", "C.UTF-8")
 		t.Setenv("TZ", "Asia/Tokyo")
-		l, _, err := Prepare(Order{Single: Single("simple", []string{"true"})}, start)
+		l, _, err := Prepare(Request{Single: Single("simple", []string{"true"})}, start)
 		if err != nil || l.Path != test.path || l.Lang != "C.UTF-8" || l.TZ != "Asia/Tokyo" {
 			t.Errorf("PATH %q, LANG %q, TZ %q: %v", l.Path, l.Lang, l.TZ, err)
 		}
@@ -236,7 +236,7 @@ func TestPrepareRecordsTheSurroundings(t *testing.T) {
 }
 
 func TestPrepareSingle(t *testing.T) {
-	l, _, err := Prepare(Order{ID: "one", Single: Single("simple", []string{"echo", "{{thermos.ports[a]}}", "{{x}}", "{{thermos.ports[a]}}"}), Bindings: map[string]string{"x": "y z"}}, start)
+	l, _, err := Prepare(Request{ID: "one", Single: Single("simple", []string{"echo", "{{thermos.ports[a]}}", "{{x}}", "{{thermos.ports[a]}}"}), Bindings: map[string]string{"x": "y z"}}, start)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -244,7 +244,7 @@ func TestPrepareSingle(t *testing.T) {
 	if diff := cmp.Diff([]string{"echo", port, "y z", port}, l.Task.Processes[0].Argv); diff != "" {
 		t.Errorf("argv (-want +got):\n%s", diff)
 	}
-	l, _, err = Prepare(Order{Single: Single("simple", []string{"echo a; echo b"})}, start)
+	l, _, err = Prepare(Request{Single: Single("simple", []string{"echo a; echo b"})}, start)
 	if err != nil || l.Task.Processes[0].Cmdline != "echo a; echo b" || l.Task.Processes[0].Argv != nil {
 		t.Errorf("a command of one word is %+v (%v)", l.Task.Processes, err)
 	}
@@ -256,18 +256,18 @@ func TestPrepareRefuses(t *testing.T) {
 	const user = "processes: [{name: p, cmdline: 'true', user: nobody-knows-me}]"
 	for _, test := range []struct {
 		name  string
-		order Order
+		order Request
 		want  string
 	}{
-		{"several tasks", Order{File: parse(t, two)}, "t.yaml: the file has 2 tasks: say which with --task NAME (a, b)"},
-		{"another task", Order{File: parse(t, two), Task: "c"}, `t.yaml: the file has no task named "c"; it has a, b`},
-		{"id", Order{File: parse(t, two), Task: "a", ID: "../x"}, `the task id "../x" begins with`},
-		{"unbound", Order{Single: Single("s", []string{"echo {{nobody.binds}}"})}, "the command: {{nobody.binds}} has no value"},
-		{"a template in another", Order{Single: Single("s", []string{"echo {{a{{b}}}}"}), Bindings: map[string]string{"b": "1"}}, "the command: there is a template within the template {{aNAME}}"},
-		{"a misspelt port", Order{File: parse(t, port), Ports: map[string]int{"htp": 1}}, `--port htp=1: there is no port "htp"; did you mean "http"?`},
-		{"a misspelt port of a command", Order{Single: Single("s", []string{"echo {{thermos.ports[http]}}"}), Ports: map[string]int{"htp": 1}}, `did you mean "http"?`},
-		{"user", Order{Single: Single("s", []string{"true"}), User: "nobody-knows-me"}, "unknown user nobody-knows-me"},
-		{"user of a process", Order{File: parse(t, user)}, `process "p": unknown user nobody-knows-me`},
+		{"several tasks", Request{File: parse(t, two)}, "t.yaml: the file has 2 tasks: say which with --task NAME (a, b)"},
+		{"another task", Request{File: parse(t, two), Task: "c"}, `t.yaml: the file has no task named "c"; it has a, b`},
+		{"id", Request{File: parse(t, two), Task: "a", ID: "../x"}, `the task id "../x" begins with`},
+		{"unbound", Request{Single: Single("s", []string{"echo {{nobody.binds}}"})}, "the command: {{nobody.binds}} has no value"},
+		{"a template in another", Request{Single: Single("s", []string{"echo {{a{{b}}}}"}), Bindings: map[string]string{"b": "1"}}, "the command: there is a template within the template {{aNAME}}"},
+		{"a misspelt port", Request{File: parse(t, port), Ports: map[string]int{"htp": 1}}, `--port htp=1: there is no port "htp"; did you mean "http"?`},
+		{"a misspelt port of a command", Request{Single: Single("s", []string{"echo {{thermos.ports[http]}}"}), Ports: map[string]int{"htp": 1}}, `did you mean "http"?`},
+		{"user", Request{Single: Single("s", []string{"true"}), User: "nobody-knows-me"}, "unknown user nobody-knows-me"},
+		{"user of a process", Request{File: parse(t, user)}, `process "p": unknown user nobody-knows-me`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			_, _, err := Prepare(test.order, start)
@@ -279,7 +279,7 @@ func TestPrepareRefuses(t *testing.T) {
 	if os.Geteuid() == 0 {
 		return
 	}
-	if _, _, err := Prepare(Order{Single: Single("s", []string{"true"}), User: "root"}, start); err == nil || !strings.Contains(err.Error(), "only root may run processes as another user") {
+	if _, _, err := Prepare(Request{Single: Single("s", []string{"true"}), User: "root"}, start); err == nil || !strings.Contains(err.Error(), "only root may run processes as another user") {
 		t.Errorf("an ordinary user as root: %v", err)
 	}
 }

@@ -27,7 +27,7 @@ func Single(name string, command []string) task.Task {
 }
 
 // words returns the texts of a single task that may contain templates.
-func (o *Order) words() []string {
+func (o *Request) words() []string {
 	p := o.Single.Processes[0]
 	if p.Cmdline != "" {
 		return []string{p.Cmdline}
@@ -36,7 +36,7 @@ func (o *Order) words() []string {
 }
 
 // singlePorts returns the names of the ports that a single task's templates use.
-func (o *Order) singlePorts() []string {
+func (o *Request) singlePorts() []string {
 	var ports []string
 	for _, word := range o.words() {
 		_, unbound := task.Bindings(o.Bindings).Expand(word)
@@ -49,7 +49,7 @@ func (o *Order) singlePorts() []string {
 	return ports
 }
 
-func (o *Order) bindSingle(all task.Bindings) (t task.Task, named []string, err error) {
+func (o *Request) bindSingle(all task.Bindings) (t task.Task, named []string, err error) {
 	t = o.Single
 	p := t.Processes[0]
 	var errs []error

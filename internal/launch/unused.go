@@ -13,7 +13,7 @@ import (
 // variables that are. A port is an error if its name is similar to one in free, the ports without a
 // given number: that port would get a random number, and the service could not be found where it
 // was expected.
-func (o *Order) unused(named, free []string) (warnings []string, err error) {
+func (o *Request) unused(named, free []string) (warnings []string, err error) {
 	var errs []error
 	for _, port := range slices.Sorted(maps.Keys(o.Ports)) {
 		if slices.Contains(named, task.PortVariable(port)) {

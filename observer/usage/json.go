@@ -19,14 +19,14 @@ func (f Figures) MarshalJSON() ([]byte, error) {
 		PressureMemory *float64 `json:"pressure_memory,omitempty"`
 		PressureIO     *float64 `json:"pressure_io,omitempty"`
 	}{
-		told(f.CPU), told(f.Throttled), told(f.Memory), told(f.MemoryLimit), told(f.MemoryPeak), told(f.Swap),
-		told(f.Pids), told(f.PidsLimit), told(f.Read), told(f.Write),
-		told(f.PressureCPU), told(f.PressureMemory), told(f.PressureIO),
+		ifKnown(f.CPU), ifKnown(f.Throttled), ifKnown(f.Memory), ifKnown(f.MemoryLimit), ifKnown(f.MemoryPeak), ifKnown(f.Swap),
+		ifKnown(f.Pids), ifKnown(f.PidsLimit), ifKnown(f.Read), ifKnown(f.Write),
+		ifKnown(f.PressureCPU), ifKnown(f.PressureMemory), ifKnown(f.PressureIO),
 	})
 }
 
-// told returns nil for an unknown value.
-func told[T int64 | float64](n T) *T {
+// ifKnown returns nil for an unknown value.
+func ifKnown[T int64 | float64](n T) *T {
 	if n < 0 {
 		return nil
 	}

@@ -32,7 +32,7 @@ func TestStepOut(t *testing.T) {
 		}
 	}
 	tr := Open(Place{Mode: V2, Unified: path.Join(own, top("a task"))})
-	t.Cleanup(func() { razed(t, tr) })
+	t.Cleanup(func() { removeTree(t, tr) })
 	mkdirs(t, tr.place.Unified)
 	s := start(t, tr.All(), "sleep") // it stands for shim and supervisor
 	put(t, own+"/cgroup.procs", itoa(int64(s.Process.Pid)))

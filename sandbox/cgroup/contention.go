@@ -23,10 +23,10 @@ func (s Contention) Since(was Contention) Contention {
 	return Contention{Throttled: s.Throttled - was.Throttled, Queued: s.Queued - was.Queued, Stalled: s.Stalled - was.Stalled, Machine: s.Machine - was.Machine}
 }
 
-// Excuse returns why a process of the group had no fair chance to do its work within span, if s is
+// Starvation returns why a process of the group had no fair chance to do its work within span, if s is
 // what happened in that time; it is empty if the process had a fair chance. The reasons are a
 // used-up CPU quota, and waiting for more than a quarter of the time.
-func (s Contention) Excuse(span time.Duration) string {
+func (s Contention) Starvation(span time.Duration) string {
 	most := span / 4
 	switch {
 	case s.Throttled > 0:

@@ -80,7 +80,7 @@ func TestPressureOfOthers(t *testing.T) {
 	for end := time.Now().Add(time.Minute); err == nil; time.Sleep(50 * time.Millisecond) {
 		var s Contention
 		s, err = web.Contention()
-		if why := s.Since(was).Excuse(400 * time.Millisecond); strings.HasPrefix(why, "it waited for a processor") {
+		if why := s.Since(was).Starvation(400 * time.Millisecond); strings.HasPrefix(why, "it waited for a processor") {
 			return
 		}
 		if time.Now().After(end) {
@@ -102,7 +102,7 @@ func TestExcuse(t *testing.T) {
 		{Contention{Stalled: 251e6}, "all processes of its group waited for memory meanwhile, for 251ms"},
 		{Contention{Machine: 251e6}, "all processes of this machine waited for memory meanwhile, for 251ms"},
 	} {
-		if got := c.suffered.Excuse(time.Second); got != c.want {
+		if got := c.suffered.Starvation(time.Second); got != c.want {
 			t.Errorf("%+v: %q, want %q", c.suffered, got, c.want)
 		}
 	}

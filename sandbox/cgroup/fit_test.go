@@ -80,7 +80,7 @@ func TestMakeWhatAPayloadHasDamaged(t *testing.T) {
 				}
 				c.spoil(t, dir)
 				if fit, err := g.CanStart(); fit != c.fit || err != nil {
-					t.Errorf("what was spoilt is fit: %v, %v", fit, err)
+					t.Errorf("a group that was changed is fit: %v, %v", fit, err)
 				}
 			}
 			if err := g.Make(); err != nil {

@@ -31,9 +31,9 @@ var gauges = []struct {
 	{"pids", "pids.current", "pids.current", set(func(u *Usage) *int64 { return &u.Pids }), nil, idle},
 	{"pids", "pids.max", "pids.max", set(func(u *Usage) *int64 { return &u.PidsLimit }), nil, always},
 	{"blkio", "blkio.throttle.io_service_bytes_recursive", "io.stat", in(learnIO), in(learnBlkio), idle}, // v1 since 4.12
-	{"", "", "cpu.pressure", press(0), nil, calm(0)},                                                     // since 5.2, also the next two
-	{"", "", "memory.pressure", press(1), nil, calm(1)},
-	{"", "", "io.pressure", press(2), nil, calm(2)},
+	{"", "", "cpu.pressure", press(0), nil, pressureStillZero(0)},                                        // since 5.2, also the next two
+	{"", "", "memory.pressure", press(1), nil, pressureStillZero(1)},
+	{"", "", "io.pressure", press(2), nil, pressureStillZero(2)},
 }
 
 // stalls is how many kinds of pressure there are.
@@ -63,9 +63,9 @@ func swapless(m *Meter) bool { return m.swapless && m.usage.Swap == 0 }
 // waiting process: the kernel updates each every 2 s.
 const settled = 5 * time.Second
 
-// calm says that a pressure is still 0: it was read as 0 when no process in the group above had
+// pressureStillZero says that a pressure is still 0: it was read as 0 when no process in the group above had
 // waited for a while, and none has waited since.
-func calm(kind int) func(*Meter) bool {
+func pressureStillZero(kind int) func(*Meter) bool {
 	return func(m *Meter) bool {
 		w := m.within
 		return w != nil && *m.pressure(kind) == Pressure{} && !w.lastStall[kind].IsZero() && m.asked[kind].Sub(w.lastStall[kind]) > settled

@@ -170,9 +170,9 @@ func (g Group) v1Procs() (left []int, err error) {
 	return slices.Compact(left), nil
 }
 
-// someStrays returns the strays of the first hierarchy that has any: normally v1's freezer. Reading
+// someOrphans returns the orphans of the first hierarchy that has any: normally v1's freezer. Reading
 // one hierarchy is faster than reading all.
-func (g Group) someStrays() (left []int, err error) {
+func (g Group) someOrphans() (left []int, err error) {
 	for _, dir := range g.made() {
 		if dir == g.unified() {
 			continue

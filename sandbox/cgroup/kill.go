@@ -52,7 +52,7 @@ func (g Group) kill(s *stopper) error {
 			err = s.killUnified(g, dir)
 		}
 		if err == nil {
-			err = s.killListed(g.someStrays, g.freezer())
+			err = s.killListed(g.someOrphans, g.freezer())
 		}
 		if err != nil {
 			return err

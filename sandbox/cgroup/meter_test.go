@@ -63,7 +63,7 @@ func TestCalm(t *testing.T) {
 	}
 	check := func(when string, want bool) {
 		t.Helper()
-		if got := calm(1)(m); got != want {
+		if got := pressureStillZero(1)(m); got != want {
 			t.Errorf("%s: calm is %v", when, got)
 		}
 	}

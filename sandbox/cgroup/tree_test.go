@@ -93,15 +93,15 @@ func tree(t testing.TB) *Tree {
 		t.Fatal(err)
 	}
 	tr := Open(place)
-	t.Cleanup(func() { razed(t, tr) })
+	t.Cleanup(func() { removeTree(t, tr) })
 	if err := tr.Make(); err != nil {
 		t.Fatal(err)
 	}
 	return tr
 }
 
-// razed kills and removes a task's groups.
-func razed(t testing.TB, tr *Tree) {
+// removeTree kills and removes a task's groups.
+func removeTree(t testing.TB, tr *Tree) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

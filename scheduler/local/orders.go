@@ -26,7 +26,7 @@ func (c *Cluster) Do(order string) (said string, err error) {
 	case len(words) == 1 && words[0] == "restart-scheduler":
 		said, err = c.restart()
 	case len(words) == 2:
-		said, err = c.hurt(words[0], words[1])
+		said, err = c.injectFault(words[0], words[1])
 	default:
 		err = fmt.Errorf("nothing can be done with %q", order)
 	}
@@ -52,7 +52,7 @@ func (c *Cluster) restart() (string, error) {
 	return fmt.Sprintf("the scheduler (process %d) is killed, and another one started", was), nil
 }
 
-func (c *Cluster) hurt(verb, number string) (string, error) {
+func (c *Cluster) injectFault(verb, number string) (string, error) {
 	n, err := strconv.Atoi(number)
 	if err != nil || n < 1 || n > len(c.agents) {
 		return "", fmt.Errorf("there is no agent %s: they are 1 to %d", number, len(c.agents))

@@ -232,8 +232,8 @@ func (b *OfferPool) random(n int) int {
 	return int((z ^ z>>31) % uint64(max(n, 1)))
 }
 
-// toss is a turn that chooses at random.
-func (b *OfferPool) toss(_, _ *amount) bool { return b.random(2) == 1 }
+// atRandom is a turn that chooses at random.
+func (b *OfferPool) atRandom(_, _ *amount) bool { return b.random(2) == 1 }
 
 // queue is a heap of offers, ordered by due.
 type queue []*offer

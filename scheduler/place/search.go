@@ -38,7 +38,7 @@ func (c *choice) before(d *choice) bool {
 // search looks for a room in some classes. It takes the best one of a sample of buckets.
 // If the sample has none, it takes the first one that it finds anywhere.
 func (h *search) search(classes []*class) bool {
-	turn := h.pool.toss
+	turn := h.pool.atRandom
 	if h.request.need.Pack {
 		turn = inOrder
 	} else if all := h.best(classes); all || h.room != nil {
@@ -80,7 +80,7 @@ func (h *search) best(classes []*class) (all bool) {
 	candidates := h.pool.drawn[:0]
 	draw := func(c *class, most int) {
 		most += len(candidates)
-		h.walk(c, h.pool.toss, func(s *bucket) bool {
+		h.walk(c, h.pool.atRandom, func(s *bucket) bool {
 			candidates = append(candidates, candidate{s, h.request.group.most(s.racks, rack), h.request.share.of(s.rooms.root())})
 			return len(candidates) == most
 		})

@@ -116,13 +116,13 @@ func (q *question) askProcesses(ctx context.Context, all *sync.WaitGroup, note f
 		"cmdlines.txt": {mostCmdlines, fillCmdlines},
 	} {
 		if len(pids) > 0 {
-			all.Go(func() { note("", q.sheet(ctx, name, each.most, pids, each.fill)) })
+			all.Go(func() { note("", q.writeFile(ctx, name, each.most, pids, each.fill)) })
 		}
 	}
 }
 
-func (q *question) sheet(ctx context.Context, name string, most int, pids []int, fill func(context.Context, *limitedFile, []int)) error {
-	s, err := newSheet(filepath.Join(q.Into, name), most)
+func (q *question) writeFile(ctx context.Context, name string, most int, pids []int, fill func(context.Context, *limitedFile, []int)) error {
+	s, err := newLimitedFile(filepath.Join(q.Into, name), most)
 	if err != nil {
 		return err
 	}

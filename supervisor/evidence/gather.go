@@ -129,7 +129,7 @@ func (c *Case) ask(ctx context.Context, part string) (missing []string, err erro
 // capture runs the capture command. A failure of the command is reported as missing, not as
 // an error.
 func (c *Case) capture(ctx context.Context, part string) (missing string, err error) {
-	to, err := newSheet(filepath.Join(part, "capture.txt"), mostCapture)
+	to, err := newLimitedFile(filepath.Join(part, "capture.txt"), mostCapture)
 	if err != nil {
 		return "", err
 	}

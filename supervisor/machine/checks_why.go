@@ -34,7 +34,7 @@ func (w *why) checks(p *process, run *Run) {
 		if s.Judged.Verdict != judge.Unhealthy && s.Judged.Failures == 0 && s.Judged.Doubts == 0 && !s.failsInGrace() {
 			continue
 		}
-		w.say("%s", w.standing(id, &s))
+		w.say("%s", w.describeCheck(id, &s))
 	}
 }
 
@@ -45,9 +45,9 @@ func (s *CheckState) failsInGrace() bool {
 	return s.Judged.Verdict == judge.Starting && n > 0 && s.Answers[n-1].Outcome == judge.Fail
 }
 
-// standing describes the state of a check: "check web/readiness has been unhealthy for 12s:
+// describeCheck describes the state of a check: "check web/readiness has been unhealthy for 12s:
 // it failed 3 times in a row; the last answer: connection refused".
-func (w *why) standing(id CheckID, s *CheckState) string {
+func (w *why) describeCheck(id CheckID, s *CheckState) string {
 	said := "check " + id.String()
 	switch s.Judged.Verdict {
 	case judge.Starting:
@@ -87,14 +87,14 @@ func (w *why) snoozes(p *process) {
 		}
 		w.say("%s snoozed for %s more by %s: %s", what, short(max(0, time.Duration(s.Until.Boot-w.now))), s.By, s.Reason)
 	}
-	if reason := w.m.dozesFor(); reason != "" {
+	if reason := w.m.snoozeFileReason(); reason != "" {
 		w.say("all checks are snoozed: %s", reason)
 	}
 }
 
-// dozesFor returns the reason for which checks are snoozed by a file and not by a request;
+// snoozeFileReason returns the reason for which checks are snoozed by a file and not by a request;
 // "" if there is none.
-func (m *Machine) dozesFor() string {
+func (m *Machine) snoozeFileReason() string {
 	of := func(states []CheckState) string {
 		for i := range states {
 			if s := &states[i]; s.lastSnoozed() && s.Answers[len(s.Answers)-1].Reason != "" {

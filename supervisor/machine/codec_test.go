@@ -25,7 +25,7 @@ func examples() []Record {
 		Exit: num(0), Signal: 9, Core: true, Reason: "r", Rusage: Rusage{1, 2, 3}, Tail: "a\nb", Left: 2,
 		Stop: &Stopped{CauseKill, "TERM", 12, Instant{1, 1}}, Kill: CauseTimeout, Signals: []Sent{{"HUP", 3}},
 		LeftStop: &Stopped{CauseCleanup, "INT", 13, Instant{2, 2}}, LeftKill: CauseNextRun,
-		PreStop: &Parting{CauseStop, 12, Instant{3, 3}, true, "no"},
+		PreStop: &PreStopState{CauseStop, 12, Instant{3, 3}, true, "no"},
 		OOM:     &OOM{LevelProcess, 1, 2, 3}, Stood: 5, Stands: 6,
 		OOMKilled: &SurvivedOOM{OOM{LevelTask, 1, 2, 3}, Instant{6, 7}},
 		Evidence:  []Evidence{{"oom", "no", Instant{8, 9}}},

@@ -80,13 +80,13 @@ func (m *Machine) Condition(now Instant, last Condition) (is Condition, until in
 		return last, 0
 	}
 	is = Well
-	if ill(m.checks, m.Checks) {
+	if anyUnhealthy(m.checks, m.Checks) {
 		is = KeepsFailing
 	}
 	wellAt := int64(0)
 	for i := range m.procs {
 		p := &m.procs[i]
-		if run := p.live(); run != nil && !run.beingStopped() && ill(p.checks, run.Checks) {
+		if run := p.live(); run != nil && !run.beingStopped() && anyUnhealthy(p.checks, run.Checks) {
 			is = KeepsFailing
 		}
 		if p.failed == 0 {
@@ -111,9 +111,9 @@ func (m *Machine) Condition(now Instant, last Condition) (is Condition, until in
 
 func (k *AskedKill) forShutdown() bool { return k != nil && k.Shutdown }
 
-// ill says that one of these checks is unhealthy. Those of readiness do not count, because
+// anyUnhealthy says that one of these checks is unhealthy. Those of readiness do not count, because
 // they may change back and forth.
-func ill(checks []check, states []CheckState) bool {
+func anyUnhealthy(checks []check, states []CheckState) bool {
 	for i := range checks {
 		def := &checks[i].def
 		if s := stateOf(states, def.Name); s != nil && s.Judged.Verdict == judge.Unhealthy && def.Role != task.Readiness {

@@ -32,8 +32,8 @@ func (w *world) happen() {
 		weights = append(weights, "cleared", "cleared", "cleared")
 	}
 	if w.m.callsFirst() || w.parting() != nil {
-		can["farewell"] = w.lifecycleCalls
-		weights = append(weights, "farewell", "farewell", "farewell")
+		can["lifecycle"] = w.lifecycleCalls
+		weights = append(weights, "lifecycle", "lifecycle", "lifecycle")
 	}
 	if len(w.m.Asking()) > 0 {
 		can["answer"], can["snooze"] = w.answer, w.snooze

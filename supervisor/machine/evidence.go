@@ -27,7 +27,7 @@ type Evidence struct {
 
 // String describes the OOM kill, without a subject: "out of memory: the limit of the
 // process, 64MB, was hit".
-func (o *OOM) String() string { return o.said() }
+func (o *OOM) String() string { return o.describe() }
 
 // keptEvidence is how many bundles are kept for each process: the last ones.
 const keptEvidence = 3

@@ -257,7 +257,7 @@ func (m *Machine) foldHooks(r Record) {
 		m.reindexAll()
 	case PreStopping:
 		_, run := m.find(r.RunID)
-		run.PreStop = &Parting{Cause: r.Cause, By: r.By, At: m.at}
+		run.PreStop = &PreStopState{Cause: r.Cause, By: r.By, At: m.at}
 		m.changed(m.index[r.Process])
 	case PreStopped:
 		_, run := m.find(r.RunID)

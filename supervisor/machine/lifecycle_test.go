@@ -33,7 +33,7 @@ func (w words) lifecycle() *task.Lifecycle {
 	}}
 }
 
-// farewell handles "called graceful_shutdown heard" and "prestopped web".
+// lifecycleCalls handles "called graceful_shutdown heard" and "prestopped web".
 func (s *stage) lifecycleCalls(w words) Record {
 	switch w.verb {
 	case "called":
@@ -221,7 +221,7 @@ func (w *world) parting() *task.RunID {
 	return nil
 }
 
-// farewell answers a call or a pre_stop, perhaps too late.
+// lifecycleCalls answers a call or a pre_stop, perhaps too late.
 func (w *world) lifecycleCalls() {
 	if id := w.parting(); id != nil {
 		w.write(PreStopped{*id, one(w.t, "failure", []string{"", "no"})})

@@ -112,8 +112,8 @@ func (w *why) calls() {
 	}
 }
 
-// parting says that the pre_stop of a live run is in progress.
-func (w *why) parting(p *process, run *Run) string {
+// describePreStop says that the pre_stop of a live run is in progress.
+func (w *why) describePreStop(p *process, run *Run) string {
 	left := time.Duration(run.preStopDeadline() - w.now)
 	s := fmt.Sprintf("; its pre_stop is being done (%s)", run.cause())
 	if left > 0 {

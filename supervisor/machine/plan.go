@@ -33,9 +33,9 @@ func (pl *plan) complete() bool { return pl.needed == 0 }
 // stuck says that only a user can make the plan continue.
 func (pl *plan) stuck() bool { return pl.needed > 0 && pl.canProgress == 0 }
 
-// standing is the part of a process' state from which the sets and counters of the plans
+// indexEntry is the part of a process' state from which the sets and counters of the plans
 // are computed.
-type standing struct {
+type indexEntry struct {
 	live, alive, needed, hope, failed bool
 
 	due   bool  // it may start as soon as floor has passed
@@ -59,10 +59,10 @@ func (m *Machine) current(p *process) bool {
 	return m.Phase() == Active
 }
 
-func (m *Machine) standing(p *process) standing {
+func (m *Machine) indexEntry(p *process) indexEntry {
 	run := p.live()
 	free := p.over == "" && p.unmet == 0
-	s := standing{
+	s := indexEntry{
 		live:   run != nil,
 		alive:  p.alive(),
 		needed: p.over == "" && !p.def.Ephemeral,
@@ -229,7 +229,7 @@ func (r *Run) stoppable() bool {
 func (m *Machine) reindex(i int) {
 	p := &m.procs[i]
 	m.updateReadyPause(p)
-	was, is := p.last, m.standing(p)
+	was, is := p.last, m.indexEntry(p)
 	if was == is {
 		return
 	}

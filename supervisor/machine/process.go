@@ -29,12 +29,12 @@ type process struct {
 	oldBoot         bool // its live run is from an earlier boot, and therefore dead
 
 	// Computed.
-	unmet int      // number of incoming edges that are not satisfied
-	met   meets    // which kinds of outgoing edges it satisfies
-	lost  [2]int   // number of unsatisfied incoming edges with on_lost: stop, and with restart
-	above int      // in CLEANING: number of edges to successors that are up
-	up    bool     // in CLEANING: it lives, or a successor is up
-	last  standing // the state that the sets and counters reflect
+	unmet int        // number of incoming edges that are not satisfied
+	met   meets      // which kinds of outgoing edges it satisfies
+	lost  [2]int     // number of unsatisfied incoming edges with on_lost: stop, and with restart
+	above int        // in CLEANING: number of edges to successors that are up
+	up    bool       // in CLEANING: it lives, or a successor is up
+	last  indexEntry // the state that the sets and counters reflect
 }
 
 const keptRuns = 20

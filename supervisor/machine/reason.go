@@ -67,7 +67,7 @@ func (m *Machine) failedNames() string {
 // giveUp describes the run, and the number of its failure, with which a process failed for
 // good.
 func (p *process) giveUp() string {
-	s := p.latest().said()
+	s := p.latest().describe()
 	if p.def.MaxFailures > 1 {
 		s += fmt.Sprintf(", its failure %d of %d", p.failures, p.def.MaxFailures)
 	}
@@ -164,7 +164,7 @@ func (p *process) is() string {
 	case p.over == OverFailed:
 		return fmt.Sprintf("failed for good (%s)", p.giveUp())
 	case p.over == OverFinished && last != nil:
-		return fmt.Sprintf("has finished (%s)", last.said())
+		return fmt.Sprintf("has finished (%s)", last.describe())
 	case run != nil && run.StoppedFor() != "":
 		return fmt.Sprintf("is being stopped (run %d, %s)", run.Run, run.cause())
 	case run != nil:
@@ -172,13 +172,13 @@ func (p *process) is() string {
 	case p.heldBy != "":
 		return "is held (stopped by " + p.heldBy + ")"
 	case last != nil:
-		return fmt.Sprintf("does not run now (%s)", last.said())
+		return fmt.Sprintf("does not run now (%s)", last.describe())
 	}
 	return "has not run yet"
 }
 
-// said describes the state of a run: "run 0 exited with status 3".
-func (r *Run) said() string { return fmt.Sprintf("run %d %s", r.Run, r.How()) }
+// describe describes the state of a run: "run 0 exited with status 3".
+func (r *Run) describe() string { return fmt.Sprintf("run %d %s", r.Run, r.How()) }
 
 // How describes how a run ended, or that it lives: "exited with status 3".
 func (r *Run) How() string {
@@ -200,7 +200,7 @@ func (r *Run) How() string {
 		s += ": " + r.Reason
 	}
 	if r.OOM != nil {
-		s += ": " + r.OOM.said()
+		s += ": " + r.OOM.describe()
 	}
 	return s
 }

@@ -93,8 +93,8 @@ func (c *LifecycleCall) until() int64 {
 	return past
 }
 
-// Parting is the state of a run's pre_stop.
-type Parting struct {
+// PreStopState is the state of a run's pre_stop.
+type PreStopState struct {
 	Cause   Cause   `json:"cause"` // of the stop
 	By      int64   `json:"by"`    // boot time at which the stop signal is sent even if the pre_stop is not over
 	At      Instant `json:"at"`

@@ -53,7 +53,7 @@ func (r *reference) over(now int64) (Cleaning, bool) {
 		if r.budget.epoch == r.epoch {
 			c.By = r.budget.boot
 		}
-	case r.unfit, r.misjudged:
+	case r.overLimit, r.misjudged:
 		c.Result = Failed
 	case most > 0 && r.failed() >= most:
 		c.Result = Failed

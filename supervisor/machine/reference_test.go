@@ -30,9 +30,9 @@ type reference struct {
 	misjudged bool // a verdict ends the task
 	snoozes   []Snoozed
 
-	paused bool
-	last   int64 // boot time of the last record
-	unfit  bool  // over its disk limit, denied, or out of memory with oom: task
+	paused    bool
+	last      int64 // boot time of the last record
+	overLimit bool  // over its disk limit, denied, or out of memory with oom: task
 }
 
 // moment is a boot time in one of several boots.
@@ -130,9 +130,9 @@ func (r *reference) read(at int64, rec Record) {
 	case UnpauseAsked:
 		r.paused = false
 	case OverDisk:
-		r.unfit = r.unfit || r.task.DiskAction != task.DiskWarn
+		r.overLimit = r.overLimit || r.task.DiskAction != task.DiskWarn
 	case Denied:
-		r.unfit = true
+		r.overLimit = true
 	case ResizeAsked, Unkillable:
 	case Cleaning:
 		r.paused = false
@@ -257,7 +257,7 @@ func (r *reference) ended(at int64, rec Ended) {
 	if rec.At == (Instant{}) || t > at && run.epoch == r.epoch {
 		t = at
 	}
-	r.unfit = r.unfit || r.task.OOM == task.OOMTask && rec.OOM != nil && rec.OOM.Kills > 0 && rec.State == RunFailed
+	r.overLimit = r.overLimit || r.task.OOM == task.OOMTask && rec.OOM != nil && rec.OOM.Kills > 0 && rec.State == RunFailed
 	run.end, run.ended, run.left = &rec, moment{run.epoch, t}, rec.Left
 	long := false
 	if b := p.def.Backoff; b != nil && run.started != nil && !(rec.State == RunLost && run.epoch < r.epoch) {

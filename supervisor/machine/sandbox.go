@@ -191,10 +191,10 @@ func (m *Machine) overDisk() string {
 	if m.Disk == nil || m.task.DiskAction == task.DiskWarn {
 		return ""
 	}
-	return m.Disk.said()
+	return m.Disk.describe()
 }
 
-func (r *OverDisk) said() string {
+func (r *OverDisk) describe() string {
 	return fmt.Sprintf("sandbox and logs hold %s, and the task's disk is %s", task.Size(r.Used), task.Size(r.Allowed))
 }
 
@@ -211,9 +211,9 @@ func (m *Machine) oomOfTask() string {
 	return fmt.Sprintf("process %s: run %d %s; oom of the task is task", named(p.def.Name), run.Run, run.How())
 }
 
-// said describes an OOM kill that ended the run: "out of memory: the limit of the process,
+// describe describes an OOM kill that ended the run: "out of memory: the limit of the process,
 // 64MB, was hit".
-func (o *OOM) said() string {
+func (o *OOM) describe() string {
 	var b strings.Builder
 	if o.Kills == 0 {
 		return "it was killed with another process of the task that ran out of memory"
@@ -243,9 +243,9 @@ func (o *OOM) hit() string {
 	return s
 }
 
-// said describes OOM kills that the run survived: "2 of its processes were killed for want
+// describe describes OOM kills that the run survived: "2 of its processes were killed for want
 // of memory, the last 3.1s ago: the limit of the process, 64MB, was hit".
-func (t *SurvivedOOM) said(when string) string {
+func (t *SurvivedOOM) describe(when string) string {
 	if t.Kills == 1 {
 		return fmt.Sprintf("1 of its processes was killed for lack of memory, %s: %s", when, t.hit())
 	}

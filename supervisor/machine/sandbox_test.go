@@ -129,7 +129,7 @@ func (w *world) misfortune() {
 	}
 }
 
-// thinned simulates an OOM kill that a live run survives, which has no effect on decisions.
+// oomKilled simulates an OOM kill that a live run survives, which has no effect on decisions.
 func (w *world) oomKilled() {
 	live := w.m.Live()
 	if len(live) == 0 {

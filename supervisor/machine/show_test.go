@@ -93,7 +93,7 @@ func showEnded(name string, r Ended) string {
 		line += ": " + r.Reason
 	}
 	if r.OOM != nil {
-		line += ": " + r.OOM.said()
+		line += ": " + r.OOM.describe()
 	}
 	if r.Left > 0 {
 		line += fmt.Sprintf(", left %d", r.Left)

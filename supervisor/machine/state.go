@@ -98,29 +98,29 @@ const (
 
 // Run is the state of one run.
 type Run struct {
-	Run      int      `json:"run"`
-	State    RunState `json:"state"`
-	Pid      int      `json:"pid,omitempty"`
-	Start    int64    `json:"start,omitempty"`    // the pid's start time, in clock ticks since boot
-	Forked   Instant  `json:"forked"`             // when it was decided on
-	Started  Instant  `json:"started,omitzero"`   // when its command was executed
-	Ready    Instant  `json:"ready,omitzero"`     // when it sent READY=1
-	Ended    Instant  `json:"ended,omitzero"`     // by the shim's clock
-	Extended int64    `json:"extended,omitempty"` // boot time until which it has asked for more time with EXTEND_TIMEOUT_USEC
-	Exit     *int     `json:"exit,omitempty"`     //
-	Signal   int      `json:"signal,omitempty"`   // that ended it
-	Core     bool     `json:"core,omitempty"`     //
-	Reason   string   `json:"reason,omitempty"`   //
-	Rusage   Rusage   `json:"rusage,omitzero"`    //
-	Tail     string   `json:"tail,omitempty"`     // last lines of stderr, kept for the first failure and the last
-	Left     int      `json:"left,omitempty"`     // number of live descendants
-	OOM      *OOM     `json:"oom,omitempty"`      // set if the run ended because the kernel killed a process for lack of memory
-	Stood    int64    `json:"stood,omitempty"`    // nanoseconds that ready_timeout leaves out, because the task was paused or its checks were snoozed
-	Stands   int64    `json:"stands,omitempty"`   // boot time since which ready_timeout does not count; 0: it counts
-	PreStop  *Parting `json:"pre_stop,omitempty"` // its pre_stop, if that has begun
-	Stop     *Stopped `json:"stop,omitempty"`     // set if it was told to stop
-	Kill     Cause    `json:"kill,omitempty"`     // set if it was killed
-	Signals  []Sent   `json:"signals,omitempty"`  // signals that users asked for
+	Run      int           `json:"run"`
+	State    RunState      `json:"state"`
+	Pid      int           `json:"pid,omitempty"`
+	Start    int64         `json:"start,omitempty"`    // the pid's start time, in clock ticks since boot
+	Forked   Instant       `json:"forked"`             // when it was decided on
+	Started  Instant       `json:"started,omitzero"`   // when its command was executed
+	Ready    Instant       `json:"ready,omitzero"`     // when it sent READY=1
+	Ended    Instant       `json:"ended,omitzero"`     // by the shim's clock
+	Extended int64         `json:"extended,omitempty"` // boot time until which it has asked for more time with EXTEND_TIMEOUT_USEC
+	Exit     *int          `json:"exit,omitempty"`     //
+	Signal   int           `json:"signal,omitempty"`   // that ended it
+	Core     bool          `json:"core,omitempty"`     //
+	Reason   string        `json:"reason,omitempty"`   //
+	Rusage   Rusage        `json:"rusage,omitzero"`    //
+	Tail     string        `json:"tail,omitempty"`     // last lines of stderr, kept for the first failure and the last
+	Left     int           `json:"left,omitempty"`     // number of live descendants
+	OOM      *OOM          `json:"oom,omitempty"`      // set if the run ended because the kernel killed a process for lack of memory
+	Stood    int64         `json:"stood,omitempty"`    // nanoseconds that ready_timeout leaves out, because the task was paused or its checks were snoozed
+	Stands   int64         `json:"stands,omitempty"`   // boot time since which ready_timeout does not count; 0: it counts
+	PreStop  *PreStopState `json:"pre_stop,omitempty"` // its pre_stop, if that has begun
+	Stop     *Stopped      `json:"stop,omitempty"`     // set if it was told to stop
+	Kill     Cause         `json:"kill,omitempty"`     // set if it was killed
+	Signals  []Sent        `json:"signals,omitempty"`  // signals that users asked for
 
 	Healthy        Instant           `json:"healthy,omitzero"`   // when all its checks had passed for the first time
 	Checks         []CheckState      `json:"checks,omitempty"`   // those that have answers; kept for the last two runs

@@ -54,7 +54,7 @@ const (
 	RuleDenied Rule = "denied" // the sandbox that it asked for could not be made
 	RuleHealth Rule = "health" // one of its checks was unhealthy
 	RuleDisk   Rule = "disk"   // it exceeded its disk limit
-	RuleMemory Rule = "memory" // one of its processes ran out of memory
+	RuleOOM    Rule = "memory" // one of its processes ran out of memory
 )
 
 // Rule returns the rule for a task that has FAILED or is about to; otherwise RuleOther.
@@ -68,10 +68,10 @@ func (m *Machine) Rule() Rule {
 	case m.Disk != nil && m.Reason == m.overDisk():
 		return RuleDisk
 	case m.Starved != nil && m.Reason == m.oomOfTask():
-		return RuleMemory
+		return RuleOOM
 	default:
 		if _, run := m.Culprit(); run != nil && run.OOM != nil && run.OOM.Kills > 0 {
-			return RuleMemory
+			return RuleOOM
 		}
 	}
 	return RuleOther

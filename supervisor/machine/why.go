@@ -53,7 +53,7 @@ func (w *why) task() {
 		w.say("the task is %s: %s", m.Stage, m.Reason)
 		w.culprits()
 	case m.Stage == Active:
-		w.say("the task is ACTIVE: %s", w.census())
+		w.say("the task is ACTIVE: %s", w.countByState())
 		if m.Pause != nil {
 			w.say("it was paused by %s %s ago: its processes are frozen until it is unpaused", m.Pause.By, short(time.Duration(w.now-m.Pause.At.Boot)))
 		}
@@ -61,7 +61,7 @@ func (w *why) task() {
 			w.say("it started again after it had been ended %s", m.Back.asked())
 		}
 		if m.Disk != nil {
-			w.say("%s", m.Disk.said())
+			w.say("%s", m.Disk.describe())
 		}
 		if m.Kill != nil {
 			w.say("it is to be killed %s", m.Kill.asked())
@@ -84,8 +84,8 @@ func (w *why) task() {
 	}
 }
 
-// census counts the ordinary processes by state.
-func (w *why) census() string {
+// countByState counts the ordinary processes by state.
+func (w *why) countByState() string {
 	var c Counts
 	for i := range w.m.procs {
 		if p := &w.m.procs[i]; !p.def.Final {
@@ -99,7 +99,7 @@ func (w *why) census() string {
 	return s
 }
 
-// thinned reports the OOM kills that live runs have survived.
+// oomKilled reports the OOM kills that live runs have survived.
 func (w *why) oomKilled() {
 	for i := range w.m.procs {
 		p := &w.m.procs[i]
@@ -111,7 +111,7 @@ func (w *why) oomKilled() {
 
 // outlived describes the OOM kills that a live run has survived.
 func (w *why) outlived(run *Run) string {
-	return run.OOMKilled.said(short(max(0, time.Duration(w.now-run.OOMKilled.At.Boot))) + " ago")
+	return run.OOMKilled.describe(short(max(0, time.Duration(w.now-run.OOMKilled.At.Boot))) + " ago")
 }
 
 func (w *why) notRunning() {
@@ -125,7 +125,7 @@ func (w *why) notRunning() {
 				w.say("%s %s", named(p.def.Name), cause+w.floor(p, cause))
 			}
 			if last := p.latest(); last != nil && last.State == RunFailed {
-				w.say("its %s", last.said())
+				w.say("its %s", last.describe())
 			}
 		}
 	}
@@ -187,7 +187,7 @@ func (w *why) process(i int) {
 		w.before(p)
 		return
 	}
-	w.say("%s is %s%s", name, p.state(), p.overSaid())
+	w.say("%s is %s%s", name, p.state(), p.describeEnd())
 	w.lastEnd(p)
 	for _, cause := range w.m.waits(p, w.now, w.gates) {
 		w.say("%s %s", name, cause+w.floor(p, cause))
@@ -201,7 +201,7 @@ func (w *why) process(i int) {
 	w.predecessors(p)
 }
 
-func (p *process) overSaid() string {
+func (p *process) describeEnd() string {
 	switch {
 	case p.over == OverFailed:
 		return fmt.Sprintf(": it failed for good; its max_failures is %d", p.def.MaxFailures)
@@ -235,7 +235,7 @@ func (w *why) stopped(p *process, run *Run) string {
 		}
 		return s + run.preStopped()
 	case run.inPreStop():
-		return w.parting(p, run)
+		return w.describePreStop(p, run)
 	case w.m.callsFirst():
 		return ""
 	case w.m.Stage == StateCleaning && p.above > 0:
@@ -303,7 +303,7 @@ func (w *why) end(p *process, run *Run) {
 	}
 	if run.OOMKilled != nil && run.OOM == nil {
 		before := time.Duration(run.Ended.Boot - run.OOMKilled.At.Boot)
-		w.say("%s", run.OOMKilled.said(short(max(0, before))+" before its end"))
+		w.say("%s", run.OOMKilled.describe(short(max(0, before))+" before its end"))
 	}
 	w.evidence(p, run)
 	if said := run.LastWords(); said != "" {

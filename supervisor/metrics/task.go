@@ -35,7 +35,7 @@ func (t *Task) ReportProcesses() {
 func (t *Task) process(p *machine.ProcessState) {
 	up := t.Kept && p.State == machine.Running
 	if p.Over == "" && !t.Over {
-		t.Report(processUp, truth(up), t.ID, p.Name)
+		t.Report(processUp, oneIf(up), t.ID, p.Name)
 	}
 	t.Report(processRuns, float64(p.Runs), t.ID, p.Name)
 	t.Report(processFailures, float64(p.Failed), t.ID, p.Name)
@@ -75,7 +75,7 @@ func (t *Task) checks(process string, checks []machine.CheckState, asked bool) {
 // running.
 func (t *Task) reportVerdict(process string, c *machine.CheckState) {
 	if c.Judged.Verdict != judge.Starting {
-		t.Report(checkHealthy, truth(c.Judged.Verdict == judge.Healthy), t.ID, process, c.Name)
+		t.Report(checkHealthy, oneIf(c.Judged.Verdict == judge.Healthy), t.ID, process, c.Name)
 	}
 	until := 0.0
 	if n := len(c.Answers); n > 0 {
@@ -97,7 +97,7 @@ func (t *Task) reportVerdict(process string, c *machine.CheckState) {
 	}
 }
 
-func truth(is bool) float64 {
+func oneIf(is bool) float64 {
 	if is {
 		return 1
 	}

@@ -70,7 +70,7 @@ type Agent struct {
 
 // Agent reports the values of a.
 func (t *Task) Agent(a Agent) {
-	t.Report(agentConnected, truth(a.Connected), t.ID)
+	t.Report(agentConnected, oneIf(a.Connected), t.ID)
 	t.Report(updates, float64(a.Updates), t.ID)
 	t.Report(unacknowledged, float64(a.Unacknowledged), t.ID)
 	if a.Announced {

@@ -146,7 +146,7 @@ func (c *Child) Await() (ChildEnd, error) {
 	if err != nil {
 		return end, &PathError{"wait for", "a command", err}
 	}
-	end.Failure = c.said()
+	end.Failure = c.failure()
 	switch {
 	case end.Failure != nil:
 	case info.code == cldExited:
@@ -165,8 +165,8 @@ func (c *Child) Reap() {
 	c.st.giveBack()
 }
 
-// said returns why the command was not executed, nil if it was.
-func (c *Child) said() *Failure {
+// failure returns why the command was not executed, nil if it was.
+func (c *Child) failure() *Failure {
 	var buf [16]byte
 	ready := false
 	for {

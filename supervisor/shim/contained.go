@@ -187,9 +187,9 @@ func entries(dir string) ([]string, error) {
 	return names, err
 }
 
-// lastWord returns the shim's exit code after a supervisor that had asked it to end. A
+// exitCode returns the shim's exit code after a supervisor that had asked it to end. A
 // contained shim returns the supervisor's own exit code.
-func (s *shim) lastWord(w waitInfo) int {
+func (s *shim) exitCode(w waitInfo) int {
 	switch {
 	case !s.settings.contained:
 		return ExitDone
@@ -199,10 +199,10 @@ func (s *shim) lastWord(w waitInfo) int {
 	return ExitSystem
 }
 
-// isHopeless says that the supervisor of a contained shim can never work, and that there is
+// canNeverWork says that the supervisor of a contained shim can never work, and that there is
 // no task yet that would be affected. The agent should learn that at once instead of
 // waiting for the executor in vain.
-func (s *shim) isHopeless(w waitInfo) bool {
+func (s *shim) canNeverWork(w waitInfo) bool {
 	return s.isVacant() && w.code == cldExited && w.status == ExitMisuse
 }
 

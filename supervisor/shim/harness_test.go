@@ -187,7 +187,7 @@ func (r *rig) stop() {
 	until(r.t, "no brain is left", r.noSupervisor)
 }
 
-// bury does what a supervisor does after the shim's death.
+// killOrphans does what a supervisor does after the shim's death.
 func (r *rig) killOrphans(more ...shim.Status) {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)

@@ -89,7 +89,7 @@ func (s *shim) askToStop(r *run, sig syscall.Signal, group bool, until int64) {
 	switch {
 	case r.st.State == Ended && r.st.StopHeard != 0 && r.stop == int(sig) && BootTime() < r.st.StopUntil:
 		return // its left descendants have got the signal already, and have their time
-	case r.st.State != Ended && r.rest == restTold && r.st.StopUntil == 0:
+	case r.st.State != Ended && r.rest == leftoversTerminated && r.st.StopUntil == 0:
 		return // it has ended by itself, and what is left of its session has its second
 	}
 	r.stop, r.st.StopUntil = int(sig), until

@@ -35,7 +35,7 @@ type shim struct {
 	leaving        []*run          // ended runs with live descendants
 	held           int             // number of zombies that we keep
 	unsentPipes    []*run          // runs whose pipes have not been sent to the supervisor yet
-	nudges         map[int]int     // pidfds by pid, of processes whose death is not reported to us otherwise
+	pidfds         map[int]int     // pidfds by pid, of processes whose death is not reported to us otherwise
 	recheck        bool            // an orphan or a run has ended: check sweeping, leaving and clearing again
 	reapDue        bool            // a child has exited
 	clearing       bool
@@ -79,7 +79,7 @@ const (
 	watchStdout
 	watchStderr
 	watchNotify
-	watchNudge
+	watchPidfd
 	watchExit
 )
 
@@ -193,8 +193,8 @@ func (s *shim) dispatch(fd int, w watch, events uint32) {
 		s.carry(w.run, &w.run.streams[1])
 	case watchNotify:
 		s.notified(w.run)
-	case watchNudge:
-		s.nudged(fd)
+	case watchPidfd:
+		s.pidfdReady(fd)
 	case watchExit:
 		s.drop(&fd)
 		s.reapDue = true

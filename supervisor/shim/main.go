@@ -72,7 +72,7 @@ func Main(args, env []string) int {
 func newShim(dir string, supervisorArgs, env []string, contained bool) (*shim, int, error) {
 	s := &shim{
 		dir: dir, pid: syscall.Getpid(), uid: syscall.Geteuid(), tid: syscall.Getpid(),
-		runs: map[string]*run{}, mains: map[int]*run{}, orphans: map[int]orphan{}, nudges: map[int]int{},
+		runs: map[string]*run{}, mains: map[int]*run{}, orphans: map[int]orphan{}, pidfds: map[int]int{},
 	}
 	s.conn.fd = -1
 	s.stirred = true

@@ -126,7 +126,7 @@ func (s *shim) exited(w waitInfo) *run {
 		s.held++
 		s.handshake(r)
 		s.sweeping = append(s.sweeping, r)
-		r.killAt, r.rest = never, restUntold
+		r.killAt, r.rest = never, leftoversUnsignalled
 	case w.pid == s.supervisor.pid:
 		s.release(w.pid)
 		s.supervisorExited(w)
@@ -189,9 +189,9 @@ func (s *shim) endStatus(r *run, left int) {
 	st.State = Ended
 	st.Exit, st.Signal, st.Error = -1, -1, ""
 	switch {
-	case r.said == saidError:
+	case r.childReport == reportedError:
 		st.Error = r.why
-	case r.said == saidNothing && !(w.code != cldExited && slices.Contains(st.Signals, int(w.status))):
+	case r.childReport == reportedNothing && !(w.code != cldExited && slices.Contains(st.Signals, int(w.status))):
 		st.Error = stepDied(w)
 	case w.code == cldExited:
 		st.Exit = int(w.status)

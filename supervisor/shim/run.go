@@ -8,9 +8,9 @@ type run struct {
 	st  Status
 	pad int // the longest content that its status files have had
 
-	hs   int    // our end of the handshake, -1 when that has ended
-	said said   // what the child has sent before the execve
-	why  string // why the command was not executed
+	hs          int         // our end of the handshake, -1 when that has ended
+	childReport childReport // what the child has sent before the execve
+	why         string      // why the command was not executed
 
 	spec    logSpec
 	streams [2]stream
@@ -42,18 +42,18 @@ type run struct {
 type sessionPhase uint8
 
 const (
-	restUntold sessionPhase = iota
-	restMay                 // the exit status was 0, so they have time to move to a session of their own
-	restTold                // they have got TERM, and are killed at killAt
-	restKilled
+	leftoversUnsignalled sessionPhase = iota
+	leftoversMayLeave                 // the exit status was 0, so they have time to move to a session of their own
+	leftoversTerminated               // they have got TERM, and are killed at killAt
+	leftoversKilled
 )
 
-type said uint8
+type childReport uint8
 
 const (
-	saidNothing said = iota
-	saidReady        // it has sent R: execve is next
-	saidError        // it has sent E: a call failed
+	reportedNothing childReport = iota
+	reportedReady               // it has sent R: execve is next
+	reportedError               // it has sent E: a call failed
 )
 
 // live reports whether the run has a main process that has not exited.

@@ -216,7 +216,7 @@ func (s *shim) handshake(r *run) {
 		s.hear(r, buf[:n])
 	}
 	s.drop(&r.hs)
-	if r.said != saidReady {
+	if r.childReport != reportedReady {
 		return
 	}
 	r.st.StartedWall, r.st.StartedBoot = WallTime(), BootTime()
@@ -232,9 +232,9 @@ func (s *shim) handshake(r *run) {
 // hear handles one packet.
 func (s *shim) hear(r *run, p []byte) {
 	if len(p) == 2 && p[0] == 'R' {
-		r.said = saidReady
+		r.childReport = reportedReady
 	} else if index, errno, ok := parseFailure(p); ok {
-		r.said, r.why = saidError, s.whyNot(r, index, errno)
+		r.childReport, r.why = reportedError, s.whyNot(r, index, errno)
 		s.waste += failureWaste
 	}
 }

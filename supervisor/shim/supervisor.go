@@ -80,7 +80,7 @@ func (s *shim) execSupervisor() error {
 	})
 	if err != nil {
 		b.pid = 0
-		if s.isVacant() && (err == syscall.ENOENT || err == syscall.EACCES) { // see isHopeless
+		if s.isVacant() && (err == syscall.ENOENT || err == syscall.EACCES) { // see canNeverWork
 			s.exit, s.done = ExitMisuse, true
 		}
 		return errors.New("start the supervisor " + b.argv[0] + ": " + err.Error())
@@ -110,14 +110,14 @@ func (s *shim) supervisorExited(w waitInfo) {
 	s.supervisor.pid = 0
 	if s.supervisor.ending {
 		s.clearFailing()
-		s.exit, s.done = s.lastWord(w), true
+		s.exit, s.done = s.exitCode(w), true
 		return
 	}
 	if s.supervisor.leaving {
 		s.supervisor.leaving, s.supervisor.deaths, s.supervisor.startAt = false, 0, BootTime()
 		return
 	}
-	if s.isHopeless(w) {
+	if s.canNeverWork(w) {
 		complain("the supervisor cannot work, and says: " + supervisorLogTail())
 		s.exit, s.done = ExitMisuse, true
 		return

@@ -10,8 +10,8 @@ import (
 // kernel without these files (CONFIG_PROC_CHILDREN) it reads the parent of every process on
 // the machine.
 type tree struct {
-	scan  bool  // the kernel has no children files
-	table []kin // if scan is true: all processes at the last call of look
+	scan  bool           // the kernel has no children files
+	table []pidAndParent // if scan is true: all processes at the last call of look
 	stack []int
 	list  []int
 	seen  Stat // the process that walk visits; a local variable would be garbage
@@ -19,7 +19,7 @@ type tree struct {
 	names [2048]byte
 }
 
-type kin struct{ pid, ppid int }
+type pidAndParent struct{ pid, ppid int }
 
 // probe finds out whether the kernel has children files.
 func (t *tree) probe(self int) {
@@ -46,7 +46,7 @@ func (t *tree) look() error {
 			return
 		}
 		if s, err := ReadStat(int(pid)); err == nil {
-			t.table = append(t.table, kin{int(pid), s.Ppid})
+			t.table = append(t.table, pidAndParent{int(pid), s.Ppid})
 		}
 	})
 }

@@ -79,10 +79,10 @@ func measureIdleExecutors(b *bench) ([]Row, error) {
 		}
 		begun := time.Now()
 		used, err1 := processorTime(pids...)
-		before, err2 := exert(pids...)
+		before, err2 := readEffort(pids...)
 		time.Sleep(12 * b.settle())
 		usedThen, err3 := processorTime(pids...)
-		after, err4 := exert(pids...)
+		after, err4 := readEffort(pids...)
 		span := time.Since(begun)
 		w, err5 := weigh(pids...)
 		return []float64{

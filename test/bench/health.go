@@ -89,7 +89,7 @@ func (b *bench) supervisorAsks(address string) (a asked, err error) {
 	if err != nil {
 		return asked{}, err
 	}
-	a.core = after.minus(before.effort).ticks / time.Since(begun).Seconds() // a tick is 10 ms
+	a.core = after.minus(before.cpuUse).ticks / time.Since(begun).Seconds() // a tick is 10 ms
 	a.files = float64(filesAfter - files)
 	a.memory = after.pss - without.pss
 	a.late, err = r.lateness()
@@ -120,7 +120,7 @@ func (b *bench) watched(address string, checks int) (*running, error) {
 
 // used is the work and the memory of a process.
 type used struct {
-	effort
+	cpuUse
 	weight
 }
 
@@ -131,7 +131,7 @@ func (r *running) supervisorNow() (u used, files int, err error) {
 	if err != nil {
 		return used{}, 0, err
 	}
-	if u.effort, err = exert(brain); err != nil {
+	if u.cpuUse, err = readEffort(brain); err != nil {
 		return used{}, 0, err
 	}
 	u.weight, err = weigh(brain)

@@ -67,30 +67,30 @@ func kilobytes(file, name string) (float64, error) {
 	return kb, nil
 }
 
-// effort is the work that processes have done so far.
-type effort struct {
+// cpuUse is the work that processes have done so far.
+type cpuUse struct {
 	ticks    float64 // of CPU, 10 ms each
 	switches float64 // context switches of all threads, voluntary or not
 }
 
-func exert(pids ...int) (effort, error) {
-	var sum effort
+func readEffort(pids ...int) (cpuUse, error) {
+	var sum cpuUse
 	for _, pid := range pids {
 		_, after, ok := strings.Cut(host.Line(fmt.Sprintf("/proc/%d/stat", pid)), ") ")
 		fields := strings.Fields(after)
 		if !ok || len(fields) < 13 {
-			return effort{}, fmt.Errorf("read the state of process %d: it is gone", pid)
+			return cpuUse{}, fmt.Errorf("read the state of process %d: it is gone", pid)
 		}
 		for _, text := range fields[11:13] { // utime and stime; see proc(5)
 			ticks, err := strconv.ParseFloat(text, 64)
 			if err != nil {
-				return effort{}, err
+				return cpuUse{}, err
 			}
 			sum.ticks += ticks
 		}
 		switches, err := switchesOf(pid)
 		if err != nil {
-			return effort{}, err
+			return cpuUse{}, err
 		}
 		sum.switches += switches
 	}

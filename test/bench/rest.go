@@ -150,32 +150,32 @@ func idleOurs(b *bench, r *running) ([]float64, error) {
 
 // comeToRest waits until processes have done nothing for half a second.
 func comeToRest(pids ...int) error {
-	var last effort
+	var last cpuUse
 	return await("shim and supervisor have come to rest", 30*time.Second, func() bool {
 		before := last
 		time.Sleep(500 * time.Millisecond)
 		var err error
-		last, err = exert(pids...)
+		last, err = readEffort(pids...)
 		return err == nil && last == before
 	})
 }
 
 // watch measures what processes do in 10 s and in 30 s.
-func (b *bench) watch(pids []int) (short, long effort, err error) {
+func (b *bench) watch(pids []int) (short, long cpuUse, err error) {
 	first, rest := 10*time.Second, 20*time.Second
 	if b.quick {
 		first, rest = time.Second, 100*time.Millisecond
 	}
-	var at [3]effort
+	var at [3]cpuUse
 	for i, pause := range []time.Duration{0, first, rest} {
 		time.Sleep(pause)
-		if at[i], err = exert(pids...); err != nil {
-			return effort{}, effort{}, err
+		if at[i], err = readEffort(pids...); err != nil {
+			return cpuUse{}, cpuUse{}, err
 		}
 	}
 	return at[1].minus(at[0]), at[2].minus(at[0]), nil
 }
 
-func (e effort) minus(f effort) effort {
-	return effort{e.ticks - f.ticks, e.switches - f.switches}
+func (e cpuUse) minus(f cpuUse) cpuUse {
+	return cpuUse{e.ticks - f.ticks, e.switches - f.switches}
 }

@@ -51,7 +51,7 @@ func killAll(v *viewer, n int) (rows []Row, err error) {
 func have(n int, groups ...cgroup.Group) (*exec.Cmd, []string, error) {
 	cmd := exec.Command("/proc/self/exe", "family", strconv.Itoa(n))
 	for _, g := range groups {
-		cmd.Args = append(cmd.Args, doors(g)...)
+		cmd.Args = append(cmd.Args, joinFiles(g)...)
 	}
 	cmd.Stderr = os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
@@ -69,8 +69,8 @@ func have(n int, groups ...cgroup.Group) (*exec.Cmd, []string, error) {
 	return cmd, strings.Fields(said), nil
 }
 
-// doors returns the files through which a process joins a control group.
-func doors(g cgroup.Group) []string {
+// joinFiles returns the files through which a process joins a control group.
+func joinFiles(g cgroup.Group) []string {
 	unified, files := g.Entry()
 	if unified != "" {
 		files = append(files, unified+"/cgroup.procs")

@@ -32,7 +32,7 @@ func readUsage(v *viewer) (rows []Row, err error) {
 			State:  machine.State{Processes: []machine.ProcessState{{Name: "0"}, {Name: "1"}, {Name: "2"}}},
 		})
 	}
-	parent, err := inhabit(leaves)
+	parent, err := populate(leaves)
 	if parent != nil {
 		defer func() { err = errors.Join(err, parent.Process.Kill(), killed(parent.Wait())) }()
 	}
@@ -118,14 +118,14 @@ func (v *viewer) tasks(n, processes int) (trees []*cgroup.Tree, leaves []cgroup.
 	return trees, leaves, nil
 }
 
-// inhabit starts a sleeping process in each control group.
-func inhabit(groups []cgroup.Group) (parent *exec.Cmd, err error) {
+// populate starts a sleeping process in each control group.
+func populate(groups []cgroup.Group) (parent *exec.Cmd, err error) {
 	parent, pids, err := have(len(groups))
 	if err != nil {
 		return nil, err
 	}
 	for i, g := range groups {
-		for _, file := range doors(g) {
+		for _, file := range joinFiles(g) {
 			if err := os.WriteFile(file, []byte(pids[i]), 0); err != nil {
 				return parent, err
 			}

@@ -222,35 +222,35 @@ func TestSystemdTorture(t *testing.T) {
 	if err := os.Chmod(filepath.Dir(filepath.Dir(w.books)), 0o755); err != nil { // other users write there
 		t.Fatal(err)
 	}
-	for _, torment := range []string{"bomb", "daemon", "setuid", "stubborn", "vforks", "stopped", "burrow"} {
-		book := filepath.Join(w.books, torment+".begun")
+	for _, payload := range []string{"bomb", "daemon", "setuid", "stubborn", "vforks", "stopped", "burrow"} {
+		book := filepath.Join(w.books, payload+".begun")
 		if err := errors.Join(os.WriteFile(book, nil, 0o666), os.Chmod(book, 0o666)); err != nil { // other users write to it
 			t.Fatal(err)
 		}
-		mark := "dewar-torment-" + torment
+		mark := "dewar-payload-" + payload
 		p := process("p", "")
-		p.Cmdline, p.Argv = "", []string{programs.Path(t, "test/payload"), "-torment", torment, "-book", book, "-mark", mark}
-		hard := w.task(torment, p)
+		p.Cmdline, p.Argv = "", []string{programs.Path(t, "test/payload"), "-payload", payload, "-book", book, "-mark", mark}
+		hard := w.task(payload, p)
 		hard.Data = limited(t, task.Resources{Pids: 64}, p)
 		w.launch(hard)
-		within(t, torment+" has begun", func() bool { info, err := os.Stat(book); return err == nil && info.Size() > 0 })
+		within(t, payload+" has begun", func() bool { info, err := os.Stat(book); return err == nil && info.Size() > 0 })
 		if err := os.Remove(book); err != nil { // this file is no book of runs
 			t.Fatal(err)
 		}
 		shims := w.shims()
 		if len(shims) != 1 {
-			t.Fatalf("%s: shims %v live", torment, shims)
+			t.Fatalf("%s: shims %v live", payload, shims)
 		}
 		unit, err := scope.UnitOf(shims[0])
 		if err != nil || !scope.IsOwn(unit) {
-			t.Errorf("%s: its container is in %q, %v", torment, unit, err)
+			t.Errorf("%s: its container is in %q, %v", payload, unit, err)
 		}
-		w.kill(torment, 500*time.Millisecond)
-		w.until(torment, mesos.TASK_KILLED, 60*time.Second)
+		w.kill(payload, 500*time.Millisecond)
+		w.until(payload, mesos.TASK_KILLED, 60*time.Second)
 		if left := marked(t, mark); len(left) > 0 {
-			t.Errorf("%s is KILLED, and of it live %v", torment, left)
+			t.Errorf("%s is KILLED, and of it live %v", payload, left)
 		}
-		within(t, "the scope of "+torment+" has gone", func() bool {
+		within(t, "the scope of "+payload+" has gone", func() bool {
 			_, err := os.Stat("/sys/fs/cgroup/system.slice/" + unit)
 			return errors.Is(err, fs.ErrNotExist)
 		})

@@ -26,7 +26,7 @@ var pitfalls = []pitfall{
 	}},
 	{"zombies", []remedy{
 		{command + " TestCommandsThatTimeOut", command + "/process.go", `p.child.Reap()`, ``},
-		{command + " TestCommandsThatTimeOut", command + "/exec_slot.go", `x.insist(x.group.Kill)`, ``},
+		{command + " TestCommandsThatTimeOut", command + "/exec_slot.go", `x.retry(x.group.Kill)`, ``},
 	}},
 	{"a grandchild that holds the pipe", []remedy{
 		{command + " TestGrandchildHoldsThePipe", command + "/exec_slot.go", `!populated &&`, `(populated || true) &&`},

@@ -42,7 +42,7 @@ func (m *machine) register() {
 				r.Executors = append(r.Executors, x.Executor)
 			}
 			for _, t := range x.Tasks {
-				r.Tasks = append(r.Tasks, link.Task{Framework: *f.info.ID, Info: t.Info, Latest: t.Latest, Forwarded: t.told()})
+				r.Tasks = append(r.Tasks, link.Task{Framework: *f.info.ID, Info: t.Info, Latest: t.Latest, Forwarded: t.lastSent()})
 			}
 		}
 	}
@@ -104,7 +104,7 @@ func (m *machine) welcome(h link.Registered) {
 		m.info.ID = &h.Agent
 	}
 	m.registered, m.ask, m.silence = true, backoff{}, cmp.Or(h.Silence, 75*time.Second)
-	m.couriers(m.forward)
+	m.eachQueue(m.forward)
 	for _, missing := range h.Missing {
 		f := m.framework(missing.Framework)
 		if f != nil {
@@ -125,7 +125,7 @@ func (m *machine) renew(info mesos.FrameworkInfo) {
 			r.Framework = info
 			m.changed(r)
 		}
-		m.couriers(m.forward)
+		m.eachQueue(m.forward)
 	}
 }
 

@@ -22,7 +22,7 @@ func (m *machine) due() time.Time {
 	}
 	if m.registered {
 		by(m.pinged.Add(m.silence))
-		m.couriers(func(_ mesos.FrameworkID, _ *task, c *updateQueue) { by(c.again.at) })
+		m.eachQueue(func(_ mesos.FrameworkID, _ *task, c *updateQueue) { by(c.again.at) })
 	}
 	for _, f := range m.frameworks {
 		for _, r := range f.runs {
@@ -45,7 +45,7 @@ func (m *machine) tick() {
 		m.register()
 	}
 	if m.registered {
-		m.couriers(func(id mesos.FrameworkID, t *task, c *updateQueue) {
+		m.eachQueue(func(id mesos.FrameworkID, t *task, c *updateQueue) {
 			if c.again.due(m.now) {
 				m.send(id, t, c)
 				c.again.slower(m.now, m.timing.RetryMax)

@@ -39,7 +39,7 @@ func (p *backoff) slower(now time.Time, most time.Duration) { p.start(now, min(2
 
 func (p *backoff) due(now time.Time) bool { return !p.at.IsZero() && !now.Before(p.at) }
 
-// take adds an update. It returns false if the courier had it before.
+// take adds an update. It returns false if the queue had it before.
 func (c *updateQueue) take(s mesos.TaskStatus) bool {
 	if slices.ContainsFunc(c.Seen, func(uuid []byte) bool { return bytes.Equal(uuid, s.UUID) }) {
 		return false
@@ -48,8 +48,8 @@ func (c *updateQueue) take(s mesos.TaskStatus) bool {
 	return true
 }
 
-// told returns the last status that was sent to the scheduler; zero if there was none.
-func (t *task) told() mesos.TaskStatus {
+// lastSent returns the last status that was sent to the scheduler; zero if there was none.
+func (t *task) lastSent() mesos.TaskStatus {
 	switch {
 	case len(t.Updates.Pending) > 0:
 		return t.Updates.Pending[0]
@@ -86,8 +86,8 @@ func (m *machine) send(id mesos.FrameworkID, t *task, c *updateQueue) {
 	m.do(tell{link.Update{Framework: id, Status: c.Pending[0], Latest: latest}})
 }
 
-// couriers calls each for every courier. t is nil for a stray.
-func (m *machine) couriers(each func(mesos.FrameworkID, *task, *updateQueue)) {
+// eachQueue calls each for every queue of updates. t is nil for a stray.
+func (m *machine) eachQueue(each func(mesos.FrameworkID, *task, *updateQueue)) {
 	for _, f := range m.frameworks {
 		for _, r := range f.runs {
 			for _, t := range r.Tasks {

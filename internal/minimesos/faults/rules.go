@@ -99,7 +99,7 @@ func (r *Rules) Match(message string) Injection {
 		if a.left--; a.left == 0 {
 			r.remove(a)
 		}
-		return a.blow()
+		return a.injection()
 	}
 	return Injection{}
 }
@@ -118,7 +118,7 @@ func (r *Rules) remove(a *active) {
 	r.rules = slices.DeleteFunc(r.rules, func(b *active) bool { return a == b })
 }
 
-func (a *active) blow() Injection {
+func (a *active) injection() Injection {
 	b := Injection{Do: a.Do, Status: a.Status}
 	switch a.Do {
 	case Hold:

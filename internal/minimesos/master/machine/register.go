@@ -16,7 +16,7 @@ func (m *Machine) register(line Line, r link.Register) {
 	if id == "" && m.lines[line] != nil {
 		id = m.lines[line].id // it registers again because it has not got the answer yet
 	}
-	if why := m.unwelcome(id, r.Agent.Hostname); why != "" {
+	if why := m.refusal(id, r.Agent.Hostname); why != "" {
 		m.do(Send{Line: line, Message: link.Shutdown{Reason: why}})
 		return
 	}
@@ -46,7 +46,7 @@ func (m *Machine) replace(by link.Register) {
 	}
 }
 
-func (m *Machine) unwelcome(id, host string) string {
+func (m *Machine) refusal(id, host string) string {
 	if away := m.absent[id]; away != nil && away.gone {
 		return markedGone.message
 	}

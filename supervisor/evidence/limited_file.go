@@ -16,8 +16,8 @@ type limitedFile struct {
 
 const cutOff = "\n(cut off here)\n"
 
-// newSheet makes a file in a directory to which only we write.
-func newSheet(path string, most int) (*limitedFile, error) {
+// newLimitedFile makes a file in a directory to which only we write.
+func newLimitedFile(path string, most int) (*limitedFile, error) {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o640)
 	if err != nil {
 		return nil, fmt.Errorf("make a file of evidence: %w", err)
@@ -38,7 +38,7 @@ func (s *limitedFile) Write(b []byte) (int, error) {
 	return len(b), s.err
 }
 
-// full says that the sheet accepts no more text.
+// full says that the file accepts no more text.
 func (s *limitedFile) full() bool { return s.cut || s.err != nil }
 
 func (s *limitedFile) printf(format string, args ...any) {
@@ -55,7 +55,7 @@ func (s *limitedFile) close() error {
 
 // write writes one file, cut off at most bytes.
 func write(path string, most int, text []byte) error {
-	s, err := newSheet(path, most)
+	s, err := newLimitedFile(path, most)
 	if err != nil {
 		return err
 	}

@@ -92,14 +92,14 @@ func (s *shim) stopSession(r *run) {
 	now := BootTime()
 	sig := syscall.Signal(0)
 	switch {
-	case r.killing || r.rest == restKilled:
+	case r.killing || r.rest == leftoversKilled:
 		sig = syscall.SIGKILL
-	case r.rest == restTold:
+	case r.rest == leftoversTerminated:
 	case r.st.StopUntil > now:
 		sig = syscall.SIGTERM
-	case r.rest == restUntold && r.said == saidReady && r.end.code == cldExited && r.end.status == 0:
-		r.rest, r.killAt, r.lookAt = restMay, now+sessionGrace, now+firstLook
-	case r.rest == restUntold || now >= r.killAt:
+	case r.rest == leftoversUnsignalled && r.childReport == reportedReady && r.end.code == cldExited && r.end.status == 0:
+		r.rest, r.killAt, r.lookAt = leftoversMayLeave, now+sessionGrace, now+firstLook
+	case r.rest == leftoversUnsignalled || now >= r.killAt:
 		sig = syscall.SIGTERM
 	}
 	left := 0
@@ -119,7 +119,7 @@ func (s *shim) stopSession(r *run) {
 	case left == 0:
 		s.finish(r)
 	case sig == syscall.SIGTERM:
-		r.rest, r.lookAt, r.killAt = restTold, never, max(now+sessionGrace, r.st.StopUntil)
+		r.rest, r.lookAt, r.killAt = leftoversTerminated, never, max(now+sessionGrace, r.st.StopUntil)
 	}
 }
 
@@ -130,8 +130,8 @@ func (s *shim) sweepLate(r *run, now int64) {
 		return
 	case now < r.killAt: // this doubles the time since the first check
 		r.lookAt = now + max(firstLook, now-(r.killAt-sessionGrace))
-	case r.rest == restTold || r.rest == restKilled:
-		r.rest, r.killAt = restKilled, never
+	case r.rest == leftoversTerminated || r.rest == leftoversKilled:
+		r.rest, r.killAt = leftoversKilled, never
 	}
 	s.adopt()
 	s.stopSession(r)
@@ -162,18 +162,18 @@ func (s *shim) watchDeath(pid int) {
 	if _, ours := s.orphans[pid]; ours {
 		return
 	}
-	if _, known := s.nudges[pid]; known {
+	if _, known := s.pidfds[pid]; known {
 		return
 	}
-	if fd := s.watchPid(pid, watchNudge); fd >= 0 {
-		s.nudges[pid] = fd
+	if fd := s.watchPid(pid, watchPidfd); fd >= 0 {
+		s.pidfds[pid] = fd
 	}
 }
 
-func (s *shim) nudged(fd int) {
-	for pid, x := range s.nudges {
+func (s *shim) pidfdReady(fd int) {
+	for pid, x := range s.pidfds {
 		if x == fd {
-			delete(s.nudges, pid)
+			delete(s.pidfds, pid)
 			break
 		}
 	}
