@@ -65,6 +65,21 @@ func client(t *testing.T, addr string) *zk.Conn {
 	return c
 }
 
+// stopServer kills the server, and closes the stage's client: a server that is starting may
+// accept its connection and never answer, for which the library waits half a minute.
+func (s *stage) stopServer() {
+	s.zk.Close()
+	s.server.Stop()
+}
+
+func (s *stage) startServer() {
+	s.Helper()
+	if err := s.server.Start(); err != nil {
+		s.Fatal(err)
+	}
+	s.zk = client(s.T, s.server.Addr)
+}
+
 func (s *stage) open() *Member {
 	s.Helper()
 	m, err := Open(s.config, s.launch, s.file)

@@ -111,11 +111,9 @@ func TestServerRestart(t *testing.T) {
 	m := s.open()
 	m.Set(true)
 	first := s.await(1)
-	s.server.Stop()
+	s.stopServer()
 	s.until("notice", func() bool { return m.Away() > 0 })
-	if err := s.server.Start(); err != nil {
-		t.Fatal(err)
-	}
+	s.startServer()
 	s.until("new connection", func() bool { return m.Away() == 0 })
 	if now := s.await(1); !slices.Equal(first, now) {
 		t.Errorf("%v became %v", first, now)
@@ -148,15 +146,12 @@ func TestServerEmptied(t *testing.T) {
 	set := s.config.Root + "/www/prod/shop/"
 	node := set + s.await(1)[0]
 	s.until("trace", func() bool { return trace() == node })
-	s.server.Stop()
+	s.stopServer()
 	if err := s.server.Forget(); err != nil {
 		t.Fatal(err)
 	}
 	s.until("doubt", func() bool { return trace() == set })
-	if err := s.server.Start(); err != nil {
-		t.Fatal(err)
-	}
-	s.zk = client(t, s.server.Addr) // the client before has seen more, too
+	s.startServer()
 	again := set + s.await(1)[0]
 	s.until("trace", func() bool { return trace() == again })
 }
