@@ -10,6 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/container"
+	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/network"
 	"github.com/dewarhq/dewar/supervisor/shim"
 	"github.com/dewarhq/dewar/supervisor/shim/client"
@@ -94,7 +95,7 @@ func (c *cleanup) awaitAcknowledged(ctx context.Context, answer answerFunc) erro
 
 // serve answers control requests and the shim until Callbacks.AwaitAcknowledged has
 // returned, unless acknowledged is nil, and nobody is to be notified any more. The latter
-// takes no longer than a minute.
+// takes no longer than a minute, or until a request to kill the task.
 func (c *cleanup) serve(ctx context.Context, acknowledged <-chan error, answer answerFunc) error {
 	notifying, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -124,6 +125,9 @@ func (c *cleanup) serve(ctx context.Context, acknowledged <-chan error, answer a
 				}
 			}
 		case a := <-c.control.requests():
+			if _, kill := a.request.(control.Kill); kill {
+				c.notifier.giveUp()
+			}
 			if err := answer(ctx, a); err != nil {
 				return err
 			}

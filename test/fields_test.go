@@ -35,6 +35,7 @@ func TestFields(t *testing.T) {
 			if exists(h.sandbox(name, "missing")) {
 				t.Errorf("not everybody was asked to end: %s", h.read(name, "asked"))
 			}
+			h.dewar(0, "rm", name) // notify's supervisor is still trying to reach the server that has ended
 		})
 	}
 }

@@ -87,7 +87,7 @@ func (a *app) remove(ctx context.Context, dir task.Dir) error {
 	case !v.Over():
 		return held(fmt.Errorf("remove task %s: it has not ended; dewar kill %s ends it", v.ID, v.ID))
 	}
-	if err := a.awaitKeepers(ctx, dir); err != nil {
+	if err := a.dismissKeepers(ctx, dir); err != nil {
 		return err
 	}
 	err = launch.Remove(filepath.Dir(string(dir)), v.ID, stillOver)
@@ -95,4 +95,18 @@ func (a *app) remove(ctx context.Context, dir task.Dir) error {
 		return nil // another program was faster
 	}
 	return err
+}
+
+// dismissKeepers waits for the shim and the supervisor of a finished task. A supervisor that
+// stays is still trying to notify people, and is asked to give that up.
+func (a *app) dismissKeepers(ctx context.Context, dir task.Dir) error {
+	if err := a.awaitKeepers(ctx, dir); err != nil {
+		return err
+	}
+	asking, cancel := context.WithTimeout(ctx, endTimeout)
+	defer cancel()
+	if err := control.Do(asking, dir, control.PathKill, control.Kill{}, nil); err != nil && !errors.Is(err, control.ErrNoSupervisor) {
+		a.detail("%v", err) // the task is over, so the kill itself is refused
+	}
+	return a.awaitKeepers(ctx, dir)
 }

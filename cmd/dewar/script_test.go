@@ -18,6 +18,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/dewarhq/dewar/internal/launch"
 	"github.com/dewarhq/dewar/internal/taskdir"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/supervisor/shim"
@@ -84,22 +85,23 @@ func setUp(env *testscript.Env, bin string) error {
 	return nil
 }
 
-// endAll ends the processes that a failed script has left. It ignores errors from
-// directories that cannot be read.
+// endAll ends the tasks that a script has left, and removes their control groups: the
+// supervisor of a task that is over stays while it tries to notify people. It ignores errors
+// from directories that cannot be read.
 func endAll(bin, root string) {
 	entries, err := os.ReadDir(root)
 	if err != nil {
 		return
 	}
 	for _, e := range entries {
+		dir := task.Dir(filepath.Join(root, e.Name()))
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		_ = exec.CommandContext(ctx, filepath.Join(bin, "dewar"), "--root", root, "kill", "--now", e.Name()).Run()
 		cancel()
-		for _, lock := range []string{task.Dir(filepath.Join(root, e.Name())).ShimLock(), task.Dir(filepath.Join(root, e.Name())).Lock()} {
-			if pid, err := shim.Holder(lock); err == nil && pid > 1 {
-				_ = syscall.Kill(pid, syscall.SIGKILL)
-			}
+		if k, err := taskdir.ReadHolders(dir); err == nil && k != (taskdir.Holders{}) {
+			_ = killHolders(dir)
 		}
+		_ = launch.RemoveGroups(context.Background(), dir, func(task.Dir) error { return nil })
 	}
 }
 
@@ -227,18 +229,24 @@ func killKeepers(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: kill-keepers TASK")
 	}
-	dir := task.Dir(filepath.Join(ts.Getenv("DEWAR_ROOT"), args[0]))
+	ts.Check(killHolders(task.Dir(filepath.Join(ts.Getenv("DEWAR_ROOT"), args[0]))))
+}
+
+// killHolders kills a task's shim and supervisor, so that neither starts the other again.
+func killHolders(dir task.Dir) error {
 	free := time.Now() // since when neither has been running
 	for end := time.Now().Add(30 * time.Second); ; time.Sleep(5 * time.Millisecond) {
 		k, err := taskdir.ReadHolders(dir)
-		ts.Check(err)
+		if err != nil {
+			return err
+		}
 		if k != (taskdir.Holders{}) {
 			free = time.Now()
 		} else if time.Since(free) > 100*time.Millisecond { // no shim is just being started
-			return
+			return nil
 		}
 		if time.Now().After(end) {
-			ts.Fatalf("%s is still kept: %+v", args[0], k)
+			return fmt.Errorf("%s is still kept: %+v", dir, k)
 		}
 		for _, sig := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGKILL} {
 			for _, pid := range []int{k.Shim, k.Supervisor} {

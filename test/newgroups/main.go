@@ -18,6 +18,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -42,7 +43,7 @@ var hides = map[string]string{"": "", "v1": "cgroup2", "v2": "cgroup"}
 
 func main() {
 	view := flag.String("view", "", "show the command only these control groups: v1 or v2")
-	flag.Usage = func() { fmt.Fprintln(os.Stderr, "usage: own [-view v1|v2] -- COMMAND…") }
+	flag.Usage = func() { fmt.Fprintln(os.Stderr, "usage: newgroups [-view v1|v2] -- COMMAND…") }
 	flag.Parse()
 	if hidden, known := hides[*view]; flag.NArg() == 0 || !known {
 		flag.Usage()
@@ -52,7 +53,7 @@ func main() {
 	}
 	code, err := run(flag.Args())
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "own:", err)
+		fmt.Fprintln(os.Stderr, "newgroups:", err)
 		os.Exit(1)
 	}
 	os.Exit(code)
@@ -191,9 +192,23 @@ func remove(dirs []string) error {
 			time.Sleep(20 * time.Millisecond)
 		}
 		if err != nil {
-			left, _ := filepath.Glob(filepath.Join(dir, "*", "cgroup.procs"))
-			errs = append(errs, fmt.Errorf("remove the group %s, in which there is still %v: %w", dir, left, err))
+			errs = append(errs, fmt.Errorf("remove the group %s, in which there is still %v: %w", dir, below(dir), err))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// below returns all groups below dir, each with the time at which it was made. That and the
+// names of a task's processes lead to the test that has left them.
+func below(dir string) (groups []string) {
+	_ = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.IsDir() || name == "." {
+			return nil
+		}
+		if info, err := entry.Info(); err == nil {
+			groups = append(groups, name+info.ModTime().Format(" (15:04:05)"))
+		}
+		return nil
+	})
+	return groups
 }
