@@ -162,7 +162,7 @@ func (g *controlGroups) close() error {
 // vacate removes the control groups of a task that is over. Shim and supervisor are the
 // last processes in them, and first move back to where they came from. ctl/ stays if
 // the kernel does not allow that (on v2, below a group that also hands controllers down
-// to others), or if `dewar run` is in it, too. launch.Vacate removes it later, which
+// to others), or if `dewar run` is in it, too. launch.RemoveGroups removes it later, which
 // `dewar run` calls.
 func (g *controlGroups) vacate(ctx context.Context, shimPid int) {
 	if g.tree == nil {

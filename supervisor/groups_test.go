@@ -112,7 +112,7 @@ func (w *world) noGroups() {
 		}
 	}
 	place := w.tree().Place()
-	if place.Mode == cgroup.V2 { // where ctl/ may outlive the processes in it: see launch.Vacate
+	if place.Mode == cgroup.V2 { // where ctl/ may outlive the processes in it: see launch.RemoveGroups
 		w.removeGroups()
 	}
 	dirs := []string{place.Unified}

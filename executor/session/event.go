@@ -55,7 +55,7 @@ type (
 
 	// StatusChanged: the task's status has changed.
 	StatusChanged struct {
-		Status mesos.TaskStatus // as returned by report.Status
+		Status mesos.TaskStatus // as returned by status.Status
 		Damage string           // why nothing can be decided about it; then there is no Status
 		Over   bool             // no process of it lives, and its supervisor waits for Settle
 	}

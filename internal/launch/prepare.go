@@ -30,7 +30,7 @@ type Request struct {
 	Sync     bool
 
 	Isolation Isolation // zero: IsolationAuto
-	Settings  string    // file with the defaults for tasks of this machine; empty: config.OfTasks
+	Settings  string    // file with the defaults for tasks of this machine; empty: config.TaskDefaultsFile
 }
 
 // Prepare turns a Request into a task that can be launched: all templates are bound, and all users

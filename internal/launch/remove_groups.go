@@ -14,7 +14,7 @@ import (
 
 // RemoveGroups removes the control groups that are left of a finished task after its supervisor and shim
 // have ended. This is the group that those two were in, if the kernel did not let them leave it.
-// Vacate kills nothing. Like Remove, it takes both locks, and then calls still to check that the
+// RemoveGroups kills nothing. Like Remove, it takes both locks, and then calls still to check that the
 // task is over; if still returns an error, nothing is removed. It does nothing while a shim or a
 // supervisor lives, or if no groups are left. It does not trust another user's task, not even about
 // where its groups are: the error is then a *ForeignError.
@@ -37,7 +37,7 @@ func RemoveGroups(ctx context.Context, dir task.Dir, still func(task.Dir) error)
 		err = errors.Join(err, release())
 	}
 	if err != nil && !errors.Is(err, context.Canceled) {
-		return fmt.Errorf("remove the kernel groups of %s: %w", dir, err)
+		return fmt.Errorf("remove the control groups of %s: %w", dir, err)
 	}
 	return nil
 }

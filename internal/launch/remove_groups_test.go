@@ -16,7 +16,7 @@ import (
 // The control groups of a task are removed only if it is over, its shim and supervisor have ended,
 // and it is ours. This also holds for empty groups, which may be needed in a moment; processes in
 // them are not tested here.
-func TestVacateAsksWhetherTheTaskIsOver(t *testing.T) {
+func TestRemoveGroupsAsksWhetherTheTaskIsOver(t *testing.T) {
 	host, err := cgroup.Look()
 	if err != nil {
 		t.Fatal(err)
@@ -97,7 +97,7 @@ func chown(t *testing.T, dir task.Dir, uid int) {
 
 // A program that has started a task, and is in its ctl/, removes all groups that a supervisor has
 // left, including those beside ctl/.
-func TestVacateFromWithin(t *testing.T) {
+func TestRemoveGroupsFromWithin(t *testing.T) {
 	host, err := cgroup.Look()
 	if err != nil {
 		t.Fatal(err)

@@ -105,7 +105,7 @@ const (
 // If no supervisor answers, Ask waits for one until ctx ends. A shim in a back-off is told to start
 // the next supervisor at once. If there is neither a shim nor a supervisor, Ask calls wake; the
 // task may also have just finished, and an error of wake ends the waiting. The error is wake's, or
-// as control.Do's; it wraps control.ErrNoBrain if no supervisor answered.
+// as control.Do's; it wraps control.ErrNoSupervisor if no supervisor answered.
 func Ask(ctx context.Context, dir task.Dir, path string, request, answer any, wake func() error) error {
 	w, _, err := inotify.Open(string(dir), nameEvents)
 	if err != nil {

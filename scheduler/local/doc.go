@@ -11,7 +11,7 @@
 //
 // Close leaves nothing behind: no process, no control group, and no directory unless
 // Config named it. If a cluster is killed, the next one removes what it has left
-// (left.go).
+// (cleanup.go).
 //
 // Deliberately absent: any display, and the creation of jobs, which works as on any other
 // cluster.

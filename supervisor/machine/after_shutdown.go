@@ -11,7 +11,7 @@ func (s *State) EndedByShutdown() bool {
 // after the boot. They replace the whole journal; see Snapshot. The plan starts from its
 // beginning, because the finalizers may have undone results of the earlier processes. Kept
 // are the users' changes (limits, held processes), the history, and the numbering of the
-// runs. Anew does not change m.
+// runs. AfterShutdown does not change m.
 func (m *Machine) AfterShutdown(at Instant) ([]Record, error) {
 	if s := m.State(); !s.EndedByShutdown() {
 		return nil, errors.New("begin the task anew: it was not ended by a shutdown of the machine")
@@ -32,7 +32,7 @@ func (m *Machine) AfterShutdown(at Instant) ([]Record, error) {
 
 // Stay returns the records with which a task that was ended by a shutdown stays ended,
 // because somebody has killed it afterwards. They replace the whole journal, as those of
-// Anew do. Stay does not change m.
+// AfterShutdown do. Stay does not change m.
 func (m *Machine) Stay(Instant) ([]Record, error) {
 	if s := m.State(); !s.EndedByShutdown() {
 		return nil, errors.New("keep the task ended: it was not ended by a shutdown of the machine")

@@ -9,7 +9,7 @@
 //
 // The supervisor, which decides, and the observer and the CLI, which only read, fold
 // records with the same code. That is why this is a package of its own and not
-// supervisor/machine.go. It imports only task, healthcheck/judge, which is pure as well,
+// a file of package supervisor. It imports only task, healthcheck/judge, which is pure as well,
 // and the standard library; a test checks that.
 //
 //	           the loop (package supervisor)                 machine

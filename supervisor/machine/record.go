@@ -100,7 +100,7 @@ type (
 
 		// Shutdown says that the only reason is the shutdown of the machine. Unless there
 		// is another request to end the task as well, it begins anew after the boot; see
-		// Anew.
+		// AfterShutdown.
 		Shutdown bool `json:"shutdown,omitempty"`
 	}
 

@@ -11,7 +11,7 @@ import (
 	"github.com/dewarhq/dewar/test/transcript"
 )
 
-// Each file of testdata contains a task, the events (see theatre_test.go for the commands),
+// Each file of testdata contains a task, the events (see stage_test.go for the commands),
 // and everything that the machine answered.
 func TestTranscripts(t *testing.T) {
 	transcript.Run(t, 20, func(_ *testing.T, text string) string { return transcript.Blocks(text, newStage().block) })

@@ -118,7 +118,7 @@ type bench struct {
 	self   string // this program, as a payload
 	place  string // for files
 	memory string // the same in memory; empty: not available
-	tools  string // directory of the programs own and vm
+	tools  string // directory of the programs newgroups and vm
 	mark   string // NAME=value in the environment of all started processes
 	times  int
 	quick  bool

@@ -26,7 +26,7 @@ var kernelTests = []struct {
 }{
 	{packages: "./sandbox/cgroup/..."},
 	{packages: "./sandbox/disk", run: "Limit|WhoIsNotStopped|Look|Release|AskedByDevice|Rename"},
-	{packages: "./internal/launch", run: "^Test(RemoveReleases|VacateFromWithin)"},
+	{packages: "./internal/launch", run: "^Test(RemoveReleases|RemoveGroupsFromWithin)"},
 	{packages: "./healthcheck/command", run: "^Test(CommandsThatEat|Place|GrandchildHolds)"},
 	{packages: "./supervisor", run: "^Test(Quota|Groups($|OfChecks|Pids|OutOf|Resize|Limits|OfTheRoot|OfAUser|Tight|MoveNo|OfADetached|Refuse|Damaged)|Undead($|OfA)|Isolation($|Under|OutOf))"},
 	{packages: "./supervisor/shim", run: "^TestGroup"},
