@@ -5,7 +5,7 @@ import "time"
 // Question asks the coordinator of a job whether a task may be ended; see task.SLAPolicy.
 type Question struct {
 	Task     *Task
-	Config   *Config
+	Config   *Config   // the one of its job that names the coordinator; the task may be older
 	Deadline time.Time // from then on the task is ended whatever the answer is
 }
 
@@ -38,7 +38,7 @@ func (l *Leader) permitted(now time.Time, t *Task, d *Decision) bool {
 	if l.asked[t.Job] == "" {
 		made(&l.asked)
 		l.asked[t.Job] = t.ID
-		d.Questions = append(d.Questions, Question{t, l.s.Config(t), l.s.Drains[t.Host].Deadline})
+		d.Questions = append(d.Questions, Question{t, l.s.Jobs[t.Job].policies(), l.s.Drains[t.Host].Deadline})
 	}
 	return false
 }

@@ -148,7 +148,7 @@ func (f *fold) move(m *Moved) *Refusal {
 	if !forced && f.protected(t) && job.sla().Coordinator != "" && !m.Permitted {
 		return refuse(Conflict, "the coordinator of %s has not permitted to move %s", t.Job, t.ID)
 	}
-	update := job.Configs[t.Revision].Job.Update
+	update := job.policies().Job.Update
 	if !forced && f.protected(t) && update != nil && update.Overlap && !inst.Overlap && inst.Updating.IsZero() {
 		next := *inst
 		next.Overlap, next.First = true, f.Made+1

@@ -44,7 +44,7 @@ func (s *State) shortage(job *Job, now time.Time) string {
 	needed, wanted := s.needed(job)
 	policy, rule, long := job.sla(), "", ""
 	switch {
-	case job.Configs[job.Revision].Job.SLA == nil:
+	case job.policies().Job.SLA == nil:
 		rule = fmt.Sprintf("the default sla_policy, percentage: %v,", policy.Percentage)
 	case policy.Percentage > 0:
 		rule = fmt.Sprintf("its sla_policy, percentage: %v,", policy.Percentage)

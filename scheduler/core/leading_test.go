@@ -44,7 +44,7 @@ func (g *stage) decide() {
 		fmt.Fprintf(&g.out, "kill %s on %s\n", g.named(k.Task), k.Agent)
 	}
 	for _, q := range d.Questions {
-		fmt.Fprintf(&g.out, "ask whether #%d may be ended\n", q.Task.Number)
+		fmt.Fprintf(&g.out, "ask %s whether #%d may be ended\n", q.Config.Job.SLA.Coordinator, q.Task.Number)
 		g.questions = append(g.questions, q)
 	}
 	if r := d.Reconcile; r != nil {

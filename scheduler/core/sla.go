@@ -45,9 +45,13 @@ func (s *State) needed(job *Job) (needed, wanted int) {
 	return policy.Needed(wanted), wanted
 }
 
+// policies returns the configuration whose sla_policy and overlap hold for all tasks of a job. A
+// task's own may be older, because an update that changes only these replaces no task.
+func (j *Job) policies() *Config { return j.Configs[j.Revision] }
+
 // sla returns the sla_policy of a job, or the default.
 func (j *Job) sla() task.SLAPolicy {
-	if p := j.Configs[j.Revision].Job.SLA; p != nil {
+	if p := j.policies().Job.SLA; p != nil {
 		return *p
 	}
 	return task.DefaultSLAPolicy()

@@ -19,10 +19,7 @@ type spares struct {
 func (s *State) sparesAt(now time.Time) spares { return spares{s, now, map[Key]int{}} }
 
 // policyOf returns the sla_policy of a job; nil if it has none of its own.
-func (s *State) policyOf(key Key) *task.SLAPolicy {
-	job := s.Jobs[key]
-	return job.Configs[job.Revision].Job.SLA
-}
+func (s *State) policyOf(key Key) *task.SLAPolicy { return s.Jobs[key].policies().Job.SLA }
 
 // of returns the number for a job.
 func (s spares) of(key Key) int {
