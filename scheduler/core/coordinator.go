@@ -24,23 +24,17 @@ type refusal struct {
 	until time.Time // when to ask again
 }
 
-// permitted reports whether the coordinator of its job lets a task go. If that has not been
-// asked, it adds a Question; a job has one at a time.
-func (l *Leader) permitted(now time.Time, t *Task, d *Decision) bool {
-	if l.allowed[t.ID] {
-		delete(l.allowed, t.ID)
-		return true
+// inquire adds a Question about one of some tasks of a job. A job has one at a time.
+func (l *Leader) inquire(now time.Time, tasks []*Task, d *Decision) {
+	for _, t := range tasks {
+		if again := l.refused[t.ID].until; now.Before(again) {
+			d.wake(again)
+		} else if l.asked[t.Job] == "" {
+			made(&l.asked)
+			l.asked[t.Job] = t.ID
+			d.Questions = append(d.Questions, Question{t, l.s.Jobs[t.Job].policies(), l.s.Drains[t.Host].Deadline})
+		}
 	}
-	if again := l.refused[t.ID].until; now.Before(again) {
-		d.wake(again)
-		return false
-	}
-	if l.asked[t.Job] == "" {
-		made(&l.asked)
-		l.asked[t.Job] = t.ID
-		d.Questions = append(d.Questions, Question{t, l.s.Jobs[t.Job].policies(), l.s.Drains[t.Host].Deadline})
-	}
-	return false
 }
 
 // Answer notes the answer to a Question: why the task may not be ended, or "" if it may.

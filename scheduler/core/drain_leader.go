@@ -32,30 +32,41 @@ func (l *Leader) drain(now time.Time, d *Decision) {
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.leaving)) {
-		job := s.Jobs[key]
-		spare, waits := s.spare(job, now), false
-		policy := job.sla()
-		for _, m := range s.leaving[key] {
-			t := s.Tasks[m.id]
-			early := now.Before(s.Drains[t.Host].Deadline)
-			if !s.leaves(t, now) || early && job.everywhere() && others[t.Host] {
+		l.drainJob(now, s.Jobs[key], others, d)
+	}
+}
+
+// drainJob adds an event for each task of a job that can leave its machine now. others are the
+// machines that a job with instances: all may not leave yet.
+func (l *Leader) drainJob(now time.Time, job *Job, others map[string]bool, d *Decision) {
+	s, policy, events := l.s, job.sla(), len(d.Events)
+	spare, waits := s.spare(job, now), false
+	var unasked []*Task
+	for _, m := range s.leaving[job.Key] {
+		t := s.Tasks[m.id]
+		early := now.Before(s.Drains[t.Host].Deadline)
+		if !s.leaves(t, now) || early && job.everywhere() && others[t.Host] {
+			continue
+		}
+		permitted := false
+		if s.protected(t) {
+			if spare--; spare < 0 && early {
+				waits = true
 				continue
 			}
-			permitted := false
-			if s.protected(t) {
-				if spare--; spare < 0 && early {
-					waits = true
-					continue
-				}
-				if permitted = policy.Coordinator != "" && early; permitted && !l.permitted(now, t, d) {
-					continue
-				}
+			if permitted = policy.Coordinator != "" && early; permitted && !l.allowed[t.ID] {
+				unasked = append(unasked, t)
+				continue
 			}
-			d.Events = append(d.Events, Event{At: now, Moved: &Moved{Task: t.ID, Permitted: permitted}})
 		}
-		if waits && policy.Duration > 0 {
-			d.wake(s.matures(job, now, time.Duration(policy.Duration)))
-		}
+		delete(l.allowed, t.ID)
+		d.Events = append(d.Events, Event{At: now, Moved: &Moved{Task: t.ID, Permitted: permitted}})
+	}
+	if len(d.Events) == events { // else a coordinator that looks at the job would still count the tasks that go
+		l.inquire(now, unasked, d)
+	}
+	if waits && policy.Duration > 0 {
+		d.wake(s.matures(job, now, time.Duration(policy.Duration)))
 	}
 }
 

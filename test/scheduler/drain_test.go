@@ -1,6 +1,8 @@
 package scheduler
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -17,6 +19,8 @@ import (
 	"github.com/dewarhq/dewar/internal/minimesos"
 	"github.com/dewarhq/dewar/internal/minimesos/agent"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/client"
+	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/soak"
 )
 
@@ -139,16 +143,40 @@ func (w *world) service(name, fields string) string {
 	return "/v1/jobs/" + me.Username + "/test/" + name
 }
 
+// permitWhenAllRun is a coordinator that answers as soon as all instances of the job are RUNNING.
+func (w *world) permitWhenAllRun(out http.ResponseWriter, r *http.Request) {
+	var question struct{ TaskConfig task.Job }
+	if json.NewDecoder(r.Body).Decode(&question) != nil {
+		return // the scheduler was killed
+	}
+	j := &question.TaskConfig
+	key := j.Role + "/" + j.Environment + "/" + j.Name
+	news := errors.New("there is news")
+	for r.Context().Err() == nil {
+		var is v1.JobStatus
+		if w.Do(r.Context(), "GET", client.At(key), nil, &is) != nil {
+			return
+		}
+		if is.Tasks["RUNNING"] == is.Instances {
+			_, _ = out.Write([]byte(`{"drain": true}`))
+			return
+		}
+		_ = w.Follow(r.Context(), is.Cursor, key, func(v1.Event) error { return news })
+	}
+}
+
 // Each sla_policy is kept while a machine is drained, also if the leader dies. With timeout 0 all
 // tasks leave at once.
 func TestDrainKeepsPolicies(t *testing.T) {
 	var asked atomic.Int32
-	coordinator := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		asked.Add(1)
-		_, _ = w.Write([]byte(`{"drain": true}`))
-	}))
+	coordinator := httptest.NewUnstartedServer(nil)
 	defer coordinator.Close()
-	w := newHosts(t, 2, "--coordinators", strings.TrimPrefix(coordinator.URL, "http://"))
+	w := newHosts(t, 2, "--coordinators", coordinator.Listener.Addr().String())
+	coordinator.Config.Handler = http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		asked.Add(1)
+		w.permitWhenAllRun(out, r)
+	})
+	coordinator.Start()
 	w.drain(0, "host1")       // so all of them begin on host0
 	least := map[string]int{} // by job
 	for name, c := range map[string]struct {
@@ -159,7 +187,7 @@ func TestDrainKeepsPolicies(t *testing.T) {
 		"count":       {`"sla_policy": {"count": 2},`, 2},
 		"percentage":  {`"sla_policy": {"percentage": 75},`, 3},
 		"duration":    {`"sla_policy": {"count": 3, "duration": 1},`, 3},
-		"coordinator": {fmt.Sprintf(`"sla_policy": {"coordinator_url": %q},`, coordinator.URL), 0},
+		"coordinator": {fmt.Sprintf(`"sla_policy": {"coordinator_url": %q},`, coordinator.URL), 3},
 		"overlap":     {`"update_config": {"overlap": true},`, 4},
 	} {
 		least[w.service(name, c.fields)] = c.least
