@@ -173,7 +173,7 @@ func (c *call) status() (any, error) {
 	}
 	if u := v.Update; u != nil {
 		reached := "good"
-		if slices.Contains([]core.UpdateStatus{core.RollingBack, core.BackPaused, core.BackWaits}, u.Status) {
+		if u.Back() {
 			reached = "as they were"
 		}
 		out.Rolling = fmt.Sprintf("update to revision %d: %s, %d of %d instances are %s", u.Revision, u.Status, u.Next-u.Flight-u.Failed, len(u.Order), reached)

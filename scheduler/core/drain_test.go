@@ -95,7 +95,7 @@ func (w *world) sla() *task.SLAPolicy {
 func (w *world) drains(before *State, e *Event) {
 	if e.Preempted != nil {
 		for _, id := range e.Preempted.Victims {
-			if job := before.Jobs[before.Tasks[id].Job]; job.Configs[job.Revision].Job.SLA != nil {
+			if job := before.Jobs[before.Tasks[id].Job]; job.policies().Job.SLA != nil {
 				w.serving(before, before.Tasks[id])
 			}
 		}
@@ -130,11 +130,13 @@ func (w *world) awareUpdates(before *State, o Outcome) {
 // after one of its tasks was taken down. New instances do not count.
 func (w *world) serving(before *State, t *Task) {
 	job := w.s.Jobs[t.Job]
-	config := &job.Configs[job.Revision].Job
+	old, config := before.Jobs[t.Job], &job.policies().Job
 	if !config.Service || t.Status != TaskRunning || before.Instances[t.Slot()].Task != t.ID {
 		return
 	}
-	old := before.Jobs[t.Job]
+	if old.Update != nil && old.sla() != job.sla() { // the update has ended or turned in this event, before or after that
+		return
+	}
 	unaware := old.Update != nil && !old.settings().SLAAware // its timer may take down more after the same event
 	wanted, serving, long := 0, 0, time.Duration(job.sla().Duration)
 	for i := range job.Size {

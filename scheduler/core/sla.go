@@ -46,8 +46,14 @@ func (s *State) needed(job *Job) (needed, wanted int) {
 }
 
 // policies returns the configuration whose sla_policy and overlap hold for all tasks of a job. A
-// task's own may be older, because an update that changes only these replaces no task.
-func (j *Job) policies() *Config { return j.Configs[j.Revision] }
+// task's own may be older, because an update that changes only these replaces no task. As in
+// Aurora, those of an update hold from its beginning, and until it goes back.
+func (j *Job) policies() *Config {
+	if u := j.Update; u != nil && !u.Back() {
+		return j.Configs[u.Revision]
+	}
+	return j.Configs[j.Revision]
+}
 
 // sla returns the sla_policy of a job, or the default.
 func (j *Job) sla() task.SLAPolicy {

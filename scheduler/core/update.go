@@ -124,6 +124,11 @@ func (s *State) Older(slot Slot) *Task {
 	return nil
 }
 
+// Back reports whether an update in progress is on its way back.
+func (u *Update) Back() bool {
+	return u.Status == RollingBack || u.Status == BackPaused || u.Status == BackWaits
+}
+
 // before returns the revision that an instance had before the update; see Before.Revision.
 func (u *Update) before(instance int) int {
 	at, found := slices.BinarySearchFunc(u.Before, instance, func(b Before, i int) int { return b.First - i })

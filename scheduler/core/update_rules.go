@@ -129,7 +129,7 @@ func (u *Update) nextBatch() {
 // target returns the revision that an instance is to have now; see Before.Revision.
 func (u *Update) target(instance int) int {
 	switch {
-	case u.Status == RollingBack || u.Status == BackWaits:
+	case u.Back():
 		return u.before(instance)
 	case instance >= u.To:
 		return 0
