@@ -66,12 +66,16 @@ func (f *fold) advance(key Key) {
 		u.Next, u.Flight, u.Begun = u.Next+1, u.Flight+1, u.Begun+1
 		u.Blocked = time.Time{}
 	}
+	done := u.Next == len(u.Order) && u.Flight == 0
+	if done && forward && u.onlyCanaries(&c) {
+		done = !f.endBatch(key, &u, &c)
+	}
 	f.setUpdate(key, &u)
 	for _, i := range u.Order[first:u.Next] {
 		f.begin(Slot{key, i}, u.target(i), c.Overlap)
 	}
 	switch {
-	case u.Next < len(u.Order) || u.Flight > 0:
+	case !done:
 	case forward:
 		f.endUpdate(key, RolledForward, "")
 	default:
@@ -93,17 +97,7 @@ func (f *fold) failUpdate(key Key, why string) {
 func (f *fold) room(key Key, u *Update, c *task.UpdateConfig) bool {
 	size, whole := c.Batch(u.Batch)
 	if whole && u.Begun == size {
-		if u.Flight > 0 {
-			return false
-		}
-		pause := c.PauseAfterBatch
-		if c.Canary > 0 && u.Batch == 0 {
-			pause = !c.AutoPromote
-		}
-		u.nextBatch()
-		if pause && u.Status == RollingForward {
-			f.by = "" // no user has decided that
-			u.step(f, key, ForwardPaused, "a batch is done; dewar update resume begins with the next")
+		if u.Flight > 0 || f.endBatch(key, u, c) {
 			return false
 		}
 		size, whole = c.Batch(u.Batch)
@@ -114,6 +108,31 @@ func (f *fold) room(key Key, u *Update, c *task.UpdateConfig) bool {
 		return false
 	}
 	return whole || u.Flight < size
+}
+
+// endBatch ends a batch, and reports whether the update has paused.
+func (f *fold) endBatch(key Key, u *Update, c *task.UpdateConfig) bool {
+	pause, why := c.PauseAfterBatch, "a batch is done; dewar update resume begins with the next"
+	if c.Canary > 0 && u.Batch == 0 {
+		pause, why = !c.AutoPromote, "the canaries are good; dewar update resume goes on, and rollback goes back"
+		if u.Failed > 0 {
+			pause, why = true, "a canary has failed; dewar update resume goes on all the same, and rollback goes back"
+		}
+	}
+	u.nextBatch()
+	if !pause || u.Status != RollingForward {
+		return false
+	}
+	f.by = "" // no user has decided that
+	u.step(f, key, ForwardPaused, why)
+	return true
+}
+
+// onlyCanaries reports whether the first batch of an update is one of canaries, has all of its
+// instances, and replaces some.
+func (u *Update) onlyCanaries(c *task.UpdateConfig) bool {
+	replaced := func(i int) bool { return i < u.To && u.before(i) > 0 }
+	return u.Batch == 0 && len(u.Order) <= c.Canary && slices.ContainsFunc(u.Order, replaced)
 }
 
 // nextBatch begins a batch. On the way back, their sizes come in the opposite order.
