@@ -119,6 +119,13 @@ func (f *fold) controlCron(e *CronControlled) *Refusal {
 		return refuse(Conflict, "the job %s has no cron_schedule", e.Job)
 	}
 	c := *job.Cron
+	if c.Held == CronKilled && (e.Action == CronStart || e.Action == CronResume) { // it has given up its part of the quota
+		again := *job
+		again.Cron = &Cron{}
+		if refusal := f.afford(e.Job, f.reserves(&again, nil)); refusal != nil {
+			return refusal
+		}
+	}
 	switch e.Action {
 	case CronStart:
 		switch policy := job.Configs[job.Revision].Job.CronCollision; {

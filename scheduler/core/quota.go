@@ -117,7 +117,7 @@ func (s *State) reserves(job *Job, started map[Slot]bool) (sum Amount) {
 	u, next, size := job.Update, Amount{}, 0
 	if u != nil {
 		next, size = each[u.Revision], u.To
-	} else if job.Scheduled() {
+	} else if job.Scheduled() || job.Cron != nil && job.Cron.Waiting != nil {
 		next, size = each[job.Revision], job.Configs[job.Revision].Job.Instances
 	}
 	changes := job.changes()
