@@ -28,8 +28,11 @@ type waiting struct {
 	json    bool
 }
 
-func (w *waiting) add(c *cobra.Command) {
-	w.timeout = span(10 * time.Minute)
+func (w *waiting) add(c *cobra.Command) { w.addWithin(c, 10*time.Minute) }
+
+// addWithin is add with another default of --timeout.
+func (w *waiting) addWithin(c *cobra.Command, timeout time.Duration) {
+	w.timeout = span(timeout)
 	c.Flags().BoolVar(&w.wait, "wait", false, "wait until it is done, and show the progress")
 	c.Flags().Var(&w.timeout, "timeout", "the longest time to wait; 0: no limit")
 	jsonFlag(c, &w.json)

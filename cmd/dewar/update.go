@@ -58,12 +58,12 @@ With --wait it goes on until the update is over, or waits for a user. The exit s
 				}
 				keys = append(keys, key)
 			}
-			return a.awaitUpdates(c.Context(), s, w, keys)
+			return a.awaitUpdates(c.Context(), s, w, keys, rolledForward)
 		},
 	}
 	c.Flags().StringArrayVar(&bind, "bind", nil, "`NAME=VALUE` of a template variable, as profile.size=3")
 	c.Flags().StringVar(&reason, "reason", "", "the reason, which is stored with the update")
-	w.add(c)
+	w.addWithin(c, 0) // an update has limits of its own, and with the defaults takes 45 s for each instance
 	return c
 }
 
@@ -73,11 +73,11 @@ ROLE/ENVIRONMENT/NAME, as www/prod/web.`
 	return a.group("update", "Watch updates of jobs, and decide on them", long, func(f *schedulerFlags) []*cobra.Command {
 		return []*cobra.Command{
 			a.updateStatusCommand(f), a.updateListCommand(f),
-			a.updateActionCommand(f, "pause", "Begin with no further instances until the update is resumed"),
-			a.updateActionCommand(f, "resume", "Go on with a paused update, or after its canaries"),
-			a.updateActionCommand(f, "abort", "End an update; each instance stays as it is"),
-			a.updateActionCommand(f, "rollback", "Bring all instances back to what they were before the update"),
-			a.updateActionCommand(f, "pulse", "Let an update with a pulse_interval go on for that long"),
+			a.updateActionCommand(f, "pause", "_PAUSED", "Begin with no further instances until the update is resumed"),
+			a.updateActionCommand(f, "resume", rolledForward, "Go on with a paused update, or after its canaries"),
+			a.updateActionCommand(f, "abort", "ABORTED", "End an update; each instance stays as it is"),
+			a.updateActionCommand(f, "rollback", "ROLLED_BACK", "Bring all instances back to what they were before the update"),
+			a.updateActionCommand(f, "pulse", rolledForward, "Let an update with a pulse_interval go on for that long"),
 		}
 	})
 }
@@ -98,8 +98,9 @@ func (a *app) updateListCommand(f *schedulerFlags) *cobra.Command {
 		func(chosen) []string { return []string{"/updates"} }, whole, func(u *v1.Updates) string { return jobs.Updates(u.Updates, time.Now()) })
 }
 
-// updateActionCommand returns a command for a decision on updates in progress.
-func (a *app) updateActionCommand(f *schedulerFlags, action, short string) *cobra.Command {
+// updateActionCommand returns a command for a decision on updates in progress. For goal see
+// awaitUpdates.
+func (a *app) updateActionCommand(f *schedulerFlags, action, goal, short string) *cobra.Command {
 	w := &waiting{}
 	c := &cobra.Command{Use: action + " KEY…", Short: short, Args: atLeast(1, "KEY…")}
 	reason := c.Flags().String("reason", "", "the reason, which is stored with the update")
@@ -113,15 +114,17 @@ func (a *app) updateActionCommand(f *schedulerFlags, action, short string) *cobr
 		if err != nil {
 			return err
 		}
-		return a.awaitUpdates(c.Context(), s, w, keys)
+		return a.awaitUpdates(c.Context(), s, w, keys, goal)
 	}
-	w.add(c)
+	w.addWithin(c, 0)
 	return c
 }
 
-// awaitUpdates waits until updates are over, or wait for a user. The exit status is that of a
-// failure if some instances are not as the new configuration says.
-func (a *app) awaitUpdates(ctx context.Context, s *client.Client, w *waiting, keys []string) error {
+const rolledForward = "ROLLED_FORWARD"
+
+// awaitUpdates waits until updates are over, or wait for a user. It fails unless their statuses
+// then end with goal.
+func (a *app) awaitUpdates(ctx context.Context, s *client.Client, w *waiting, keys []string, goal string) error {
 	if !w.wait {
 		return nil
 	}
@@ -145,7 +148,7 @@ func (a *app) awaitUpdates(ctx context.Context, s *client.Client, w *waiting, ke
 			return fmt.Errorf("the update of %s goes on, but dewar no longer waits for it: dewar update status %[1]s", keys[i])
 		case err != nil:
 			return answered(err)
-		case last.Status == "ROLLED_FORWARD" || last.Status == "":
+		case strings.HasSuffix(last.Status, goal) || last.Status == "":
 			return nil
 		case !last.Over:
 			return held(fmt.Errorf("the update of %s is %s: dewar update resume %[1]s goes on with it, and rollback back", keys[i], last.Status))
