@@ -117,6 +117,9 @@ func (c *call) create() (any, error) {
 		if e.Job.CronSchedule != "" {
 			said += ", and due at " + e.Job.CronSchedule
 		}
+		if core.HasReadiness(e.Job) {
+			c.Store.TryUpgrade(c.Context()) // with older nodes the job runs, too, and counts as ready
+		}
 		done, err := c.propose(core.Event{Created: &core.Created{Job: *e.Job, Ports: e.Ports}}, said)
 		return done, c.alreadyThere(e, err)
 	default:

@@ -28,7 +28,7 @@ func (c *call) endpoints() (any, error) {
 	out := v1.Endpoints{Endpoints: []v1.Endpoint{}}
 	c.Store.View(func(s *core.State) {
 		for _, t := range s.Tasks {
-			if t.Status == core.TaskRunning && len(t.Ports) > 0 && match(t.Job) {
+			if t.Serves() && len(t.Ports) > 0 && match(t.Job) {
 				out.Endpoints = append(out.Endpoints, v1.Endpoint{Job: string(t.Job), Instance: t.Instance, Task: t.ID, Host: t.Host, Ports: t.Ports})
 			}
 		}

@@ -29,7 +29,7 @@ func SLAOf(j *core.Job, tasks []*core.Task, now time.Time) *v1.SLA {
 type slaCollector struct{ *api }
 
 var (
-	uptime = prometheus.NewDesc("dewar_scheduler_job_uptime_ratio", "Share of the last day in which the instances of a service were RUNNING, of the time in which they were to run. Of less than a day if more than 100 of its tasks have ended.", []string{"key"}, nil)
+	uptime = prometheus.NewDesc("dewar_scheduler_job_uptime_ratio", "Share of the last day in which the instances of a service were RUNNING and ready, of the time in which they were to run. Of less than a day if more than 100 of its tasks have ended.", []string{"key"}, nil)
 	starts = prometheus.NewDesc("dewar_scheduler_job_start_seconds", "Median time from the creation of a service's task until it was RUNNING, in the last day.", []string{"key"}, nil)
 )
 

@@ -40,7 +40,7 @@ func (c *call) why() (any, error) {
 		if t == nil && inst.Wanted == core.Scheduled && (only < 0 || only == i) {
 			out.Instances = append(out.Instances, v1.WhyInstance{Instance: i, Status: "SCHEDULED", Since: v.Created, Causes: []string{"it has not run yet; the schedule of its job is " + due(v.Job)}})
 		}
-		if t == nil || only >= 0 && only != i || only < 0 && t.Status == core.TaskRunning && held[t.ID] == "" {
+		if t == nil || only >= 0 && only != i || only < 0 && t.Serves() && held[t.ID] == "" {
 			continue
 		}
 		one := v1.WhyInstance{Instance: i, Status: string(t.Status), Since: t.Since(), Causes: c.causes(inst, t)}

@@ -25,6 +25,8 @@ type jobIndex struct {
 	counts   map[Status]int // number of instances by status, from statuses
 	runs     []bool         // by instance, whether it is to run
 	wanted   int            // number of those
+	serves   []bool         // by instance, whether its newest task serves
+	serving  int            // number of those
 }
 
 // mark is the sort key of a task.
@@ -68,26 +70,22 @@ func (s *State) Counts(job Key) map[Status]int {
 
 // tally updates the indexes of instances after a change of one, or of its newest task.
 func (s *State) tally(slot Slot) {
-	index, now, runs := s.jobs[slot.Job], Status(""), false
+	index, now, runs, serves := s.jobs[slot.Job], Status(""), false, false
 	if index == nil {
 		return
 	}
 	if job, inst := s.Jobs[slot.Job], s.Instances[slot]; job != nil && inst != nil && slot.Instance < job.Size {
 		runs = inst.Wanted == Runs
 		if t := s.Tasks[inst.Task]; t != nil {
-			now = t.Status
+			now, serves = t.Status, t.Serves()
 		}
 	}
 	for len(index.statuses) <= slot.Instance {
 		index.statuses, index.runs = append(index.statuses, ""), append(index.runs, false)
+		index.serves = append(index.serves, false)
 	}
-	if index.runs[slot.Instance] != runs {
-		if index.runs[slot.Instance] = runs; runs {
-			index.wanted++
-		} else {
-			index.wanted--
-		}
-	}
+	index.wanted += set(&index.runs[slot.Instance], runs)
+	index.serving += set(&index.serves[slot.Instance], serves)
 	was := index.statuses[slot.Instance]
 	if was == now {
 		return
@@ -99,6 +97,18 @@ func (s *State) tally(slot Slot) {
 	if now != "" {
 		add(index.counts, now, 1)
 	}
+}
+
+// set sets a flag, and returns by how much that changes the number of those that are set.
+func set(flag *bool, to bool) int {
+	was := *flag
+	switch *flag = to; {
+	case to == was:
+		return 0
+	case to:
+		return 1
+	}
+	return -1
 }
 
 func made[K comparable, V any](m *map[K]V) {

@@ -177,9 +177,9 @@ func (s *State) leaves(t *Task, now time.Time) bool {
 }
 
 // serves reports whether a policy counts the task: it is the newest one of a service's
-// instance, and RUNNING.
+// instance, and serves.
 func (s *State) serves(t *Task) bool {
-	return t.Status == TaskRunning && s.Config(t).Job.Service && s.Instances[t.Slot()].Task == t.ID
+	return t.Serves() && s.Config(t).Job.Service && s.Instances[t.Slot()].Task == t.ID
 }
 
 // over returns when the maintenance ends by itself; zero: never. If the Mesos master has not said

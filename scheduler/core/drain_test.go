@@ -131,7 +131,7 @@ func (w *world) awareUpdates(before *State, o Outcome) {
 func (w *world) serving(before *State, t *Task) {
 	job := w.s.Jobs[t.Job]
 	old, config := before.Jobs[t.Job], &job.policies().Job
-	if !config.Service || t.Status != TaskRunning || before.Instances[t.Slot()].Task != t.ID {
+	if !config.Service || !t.Serves() || before.Instances[t.Slot()].Task != t.ID {
 		return
 	}
 	if old.Update != nil && old.sla() != job.sla() { // the update has ended or turned in this event, before or after that
@@ -153,7 +153,7 @@ func (w *world) serving(before *State, t *Task) {
 			if was := before.Tasks[other.ID]; was != nil && unaware && strings.Contains(other.Doomed, "update") {
 				other = was
 			}
-			if other.Status == TaskRunning && w.s.Now.Sub(other.Since()) >= long {
+			if other.Serves() && w.s.Now.Sub(other.Since()) >= long {
 				serving++
 				break
 			}

@@ -117,6 +117,7 @@ type Reported struct {
 	Machine bool   `json:"machine,omitempty"` // the task itself did not cause its end
 
 	Stderr string `json:"stderr,omitempty" since:"2"` // its last lines; see State.ForLog
+	Ready  *bool  `json:"ready,omitempty" since:"2"`  // whether the checks of a RUNNING task pass; nil: it does not say
 }
 
 // Woken only brings the time.

@@ -27,7 +27,7 @@ func (l *Leader) Held(now time.Time, key Key) map[string]string {
 	if u := job.Update; u != nil && (u.Status == RollingForward || u.Status == RollingBack) && job.settings().SLAAware && !job.settings().Overlap {
 		why := s.shortage(job, now)
 		for _, i := range u.Order[u.Next:] {
-			if id := s.Instances[Slot{key, i}].Task; why != "" && held[id] == "" && s.runs(Slot{key, i}) {
+			if id := s.Instances[Slot{key, i}].Task; why != "" && held[id] == "" && s.serving(Slot{key, i}) {
 				held[id] = "the update of its job has not begun with it (sla_aware), and waits: " + why
 			}
 		}

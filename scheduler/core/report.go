@@ -61,6 +61,7 @@ func (f *fold) report(r Reported) {
 	}
 	next, changes := table[status][r.Status]
 	switch {
+	case r.turnsReady(old):
 	case !changes || next == status:
 		return
 	case next == unwanted:
@@ -93,8 +94,11 @@ func (f *fold) turn(t *Task, next Status, r Reported) {
 	if len(t.Events) == mostSteps { // keep the first and the last steps of a task that changes back and forth
 		t.Events = slices.Delete(slices.Clone(t.Events), mostSteps/2, mostSteps/2+2)
 	}
-	t.Status = next
-	t.Events = append(slices.Clip(t.Events), Step{f.now, next, r.Message, r.Reason})
+	step := Step{At: f.now, Status: next, Message: r.Message, Reason: r.Reason}
+	if next == TaskRunning {
+		f.noteReady(&step, t, &r)
+	}
+	t.Status, t.Events = next, append(slices.Clip(t.Events), step)
 	t.Until = f.limit(t)
 	if next == TaskRunning && t.Ran.IsZero() {
 		t.Ran = f.now
@@ -161,8 +165,12 @@ func refuse(kind Kind, format string, args ...any) *Refusal {
 }
 
 // ForLog returns a status update without what need not be logged: only the history of an
-// update keeps stderr, and without an update some node may be too old to read it.
+// update keeps stderr, and without an update some node may be too old to read it. Neither can
+// such a node read whether a task is ready.
 func (s *State) ForLog(r Reported) Reported {
+	if s.Format < 2 {
+		r.Ready = nil
+	}
 	if t := s.Tasks[r.Task]; t == nil || s.Jobs[t.Job].Update == nil {
 		r.Stderr = ""
 	}
@@ -177,5 +185,5 @@ func (s *State) Changes(r Reported) bool {
 		status = t.Status
 	}
 	next, changes := table[status][r.Status]
-	return changes && next != status
+	return changes && next != status || r.turnsReady(s.Tasks[r.Task])
 }

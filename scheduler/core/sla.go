@@ -13,20 +13,23 @@ import (
 // that no user has named. Its cost depends on the size of the job only if the policy has a duration.
 func (s *State) spare(job *Job, now time.Time) int {
 	needed, _ := s.needed(job)
-	spare, long := s.Counts(job.Key)[TaskRunning]-needed, time.Duration(job.sla().Duration)
+	spare, long := -needed, time.Duration(job.sla().Duration)
+	if index := s.jobs[job.Key]; index != nil {
+		spare += index.serving
+	}
 	for i := 0; long > 0 && i < job.Size; i++ {
-		if t := s.Tasks[s.Instances[Slot{job.Key, i}].Task]; t != nil && t.Status == TaskRunning && now.Sub(t.Since()) < long {
+		if t := s.Tasks[s.Instances[Slot{job.Key, i}].Task]; t.Serves() && now.Sub(t.Since()) < long {
 			spare--
 		}
 	}
 	return spare
 }
 
-// matures returns when the next instance of a job has been RUNNING for a time; zero: all have.
+// matures returns when the next instance of a job has served for a time; zero: all have.
 func (s *State) matures(job *Job, now time.Time, after time.Duration) (next time.Time) {
 	for i := range job.Size {
 		t := s.Tasks[s.Instances[Slot{job.Key, i}].Task]
-		if t == nil || t.Status != TaskRunning {
+		if !t.Serves() {
 			continue
 		}
 		if at := t.Since().Add(after); at.After(now) && (next.IsZero() || at.Before(next)) {
@@ -65,7 +68,7 @@ func (j *Job) sla() task.SLAPolicy {
 
 // SLA is how well the instances of a job have served.
 type SLA struct {
-	Uptime float64       // the share of the time in which they were to run that they were RUNNING
+	Uptime float64       // the share of the time in which they were to run that they served
 	Start  time.Duration // the median time from the creation of a task until it was RUNNING; 0: there was none
 }
 
@@ -92,7 +95,7 @@ func Measure(tasks []*Task, from, to time.Time) (SLA, bool) {
 			if step.Status.Active() {
 				wanted += lengthen(&i.wanted, step.At, end)
 			}
-			if step.Status == TaskRunning {
+			if step.Status == TaskRunning && !step.Unready {
 				up += lengthen(&i.up, step.At, end)
 			}
 		}

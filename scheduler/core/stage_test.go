@@ -39,6 +39,7 @@ func newStage() *stage {
 //	       [tries=1] [failures=1] [stay] [overlap] [aware] [pulse=5m]    pause|resume|abort|rollback|pulse KEY
 //	create|update KEY N when=*/5_*_*_*_* [zone=Europe/Berlin] [collision=skip] [misfire=skip]    cron start|pause|resume KEY
 //	assign #1 AGENT    starting|running|finished|failed|killed|lost|unreachable #1 [machine] [REASON_…] [message]
+//	ready|unready #1 [message]    (create and update: [readiness])
 //	after 30s (applies Woken)    wait 30s (no event)    next (until Due)    show
 //	drain HOST[,HOST] [timeout=2h] [for=3h]    activate HOST        (create and update: [count=2] [percentage=50] [healthy=1m] [coordinator])
 //	lead               disconnect      offer ID AGENT CPUS [RACK]                   decide
@@ -122,6 +123,9 @@ func (g *stage) command(line string) {
 		r := Reported{Task: g.id(about), Status: Status(strings.ToUpper(verb)), Agent: "a1"}
 		if verb == "unreachable" {
 			r.Status = TaskPartitioned
+		}
+		if verb == "ready" || verb == "unready" {
+			r.Status, r.Ready = TaskRunning, new(verb == "ready")
 		}
 		if r.Machine = len(rest) > 0 && rest[0] == "machine"; r.Machine {
 			rest = rest[1:]
@@ -268,6 +272,9 @@ func jobOf(key string, words []string) task.Job {
 	j.PartitionPolicy.Delay, j.PartitionPolicy.Reschedule = delay, !slices.Contains(words, "wait")
 	scheduleOf(&j, words)
 	j.SLA = slaOf(words)
+	if slices.Contains(words, "readiness") {
+		j.Task.Processes = []task.Process{{Name: "p", Checks: []task.Check{{Role: task.Readiness}}}}
+	}
 	if slices.Contains(words, "original") {
 		j.PartitionPolicy.Keep = task.KeepOriginal
 	}

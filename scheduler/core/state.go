@@ -132,6 +132,8 @@ type Step struct {
 	Status  Status    `json:"status"`
 	Message string    `json:"message,omitempty"`
 	Reason  string    `json:"reason,omitempty"` // Mesos' reason
+
+	Unready bool `json:"unready,omitempty" since:"2"` // it is RUNNING, and does not serve: see ready.go
 }
 
 // Agent is a machine on which our tasks run or have run.

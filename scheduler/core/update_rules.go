@@ -35,11 +35,11 @@ func (f *fold) judge(job *Job, slot Slot) {
 	f.advance(slot.Job)
 }
 
-// good reports whether the newest task of an instance is RUNNING, and was for as long as an
+// good reports whether the newest task of an instance serves, and has for as long as an
 // update wants (limit).
 func (f *fold) good(inst *Instance) bool {
 	t := f.Tasks[inst.Task]
-	return t != nil && t.Number >= inst.First && t.Status == TaskRunning && t.Until.IsZero()
+	return t.Serves() && t.Number >= inst.First && t.Until.IsZero()
 }
 
 // advance begins with further instances, or ends the update.
@@ -184,6 +184,11 @@ func (f *fold) begin(slot Slot, revision int, overlap bool) {
 			f.end([]*Task{t}, why)
 		}
 	}
+	if kept != nil && !next.Overlap && kept.Status == TaskRunning && !kept.Serves() { // it has start_timeout to serve again
+		t := *kept
+		t.Until = f.updateLimit(&t)
+		f.put(t.ID, &t)
+	}
 	f.tally(slot)
 	f.touched = append(f.touched, slot)
 }
@@ -200,7 +205,7 @@ func (f *fold) rollBack(key Key, why string) {
 		switch {
 		case u.inTheWay(f.Jobs[key], i):
 			added = append(added, i)
-		case f.Instances[slot].Wanted == Runs && f.runs(slot):
+		case f.Instances[slot].Wanted == Runs && f.serving(slot):
 			up = append(up, i)
 		default:
 			down = append(down, i)
@@ -265,8 +270,8 @@ func (f *fold) setUpdate(key Key, u *Update) {
 	f.Jobs[key] = &job
 }
 
-// updateLimit returns when a task of an instance that is being updated has been RUNNING for
-// long enough, or has not become RUNNING in time.
+// updateLimit returns when a task of an instance that is being updated has served for
+// long enough, or has not come to serve in time.
 func (f *fold) updateLimit(t *Task) time.Time {
 	job := f.Jobs[t.Job]
 	if job.Update == nil {
@@ -282,7 +287,7 @@ func (f *fold) updateLimit(t *Task) time.Time {
 		watch = max(watch, job.sla().Duration)
 	}
 	switch {
-	case t.Status != TaskRunning:
+	case !t.Serves():
 		begun := inst.Updating
 		if inst.After.After(begun) { // it was not to be placed before that
 			begun = inst.After
@@ -294,13 +299,13 @@ func (f *fold) updateLimit(t *Task) time.Time {
 	return f.now.Add(time.Duration(watch))
 }
 
-// updateDue handles the times of updateLimit and chooseLater. A task that is not RUNNING has
+// updateDue handles the times of updateLimit and chooseLater. A task that does not serve has
 // failed its instance, however often that may fail.
 func (f *fold) updateDue(old *Task) {
 	t := *old
 	t.Until = time.Time{}
 	f.save(&t)
-	if t.Status == TaskRunning {
+	if t.Serves() {
 		f.failBlocked(f.Jobs[t.Job])
 		return
 	}
@@ -316,7 +321,10 @@ func (f *fold) updateDue(old *Task) {
 	}
 	c := job.settings()
 	why := fmt.Sprintf("it was not RUNNING within %s (start_timeout)", c.StartTimeout)
-	if t.Status == TaskPending {
+	switch t.Status {
+	case TaskRunning:
+		why = fmt.Sprintf("it is RUNNING, and after %s (start_timeout) %s", c.StartTimeout, t.Events[len(t.Events)-1].Message)
+	case TaskPending:
 		why = fmt.Sprintf("it has found no place within %s (start_timeout)", c.StartTimeout)
 		if vetoes := f.vetoes[t.ID]; vetoes != "" {
 			why += ": " + vetoes
@@ -332,7 +340,7 @@ func (f *fold) updateDue(old *Task) {
 func (f *fold) versionRunsElsewhere(t *Task) bool {
 	for i := range f.Jobs[t.Job].Size {
 		inst := f.Instances[Slot{t.Job, i}]
-		if other := f.Tasks[inst.Task]; inst.Updating.IsZero() && other != nil && other.Status == TaskRunning && other.Revision == t.Revision && other.Agent != t.Agent {
+		if other := f.Tasks[inst.Task]; inst.Updating.IsZero() && other.Serves() && other.Revision == t.Revision && other.Agent != t.Agent {
 			return true
 		}
 	}

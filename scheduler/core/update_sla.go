@@ -13,7 +13,7 @@ import (
 // While it allows none that serves to be taken down, another one comes first.
 func (f *fold) choose(key Key, u *Update, count *allowance) bool {
 	job, slot := f.Jobs[key], Slot{key, u.Order[u.Next]}
-	if !f.runs(slot) {
+	if !f.serving(slot) {
 		return true
 	}
 	if !count.known {
@@ -28,7 +28,7 @@ func (f *fold) choose(key Key, u *Update, count *allowance) bool {
 		count.left--
 		return true
 	}
-	next := slices.IndexFunc(u.Order[u.Next:], func(i int) bool { return !f.runs(Slot{key, i}) })
+	next := slices.IndexFunc(u.Order[u.Next:], func(i int) bool { return !f.serving(Slot{key, i}) })
 	if next < 0 {
 		f.chooseLater(slot, u)
 		return false

@@ -79,10 +79,10 @@ func (w *world) endUpdate(job *Job, u *Update) {
 	}
 }
 
-// endedRunning reports whether a task was RUNNING until it was to end.
+// endedRunning reports whether a task served until it was to end.
 func endedRunning(t *Task) bool {
 	ends := slices.IndexFunc(t.Events, func(s Step) bool { return s.Status == TaskKilling })
-	return ends > 0 && t.Events[ends-1].Status == TaskRunning
+	return ends > 0 && t.Events[ends-1].Status == TaskRunning && !t.Events[ends-1].Unready
 }
 
 // takenDown counts the instances that updates have taken down.

@@ -46,6 +46,8 @@ type life struct {
 	status Status     // its actual status
 	words  []Reported // updates that have not arrived yet
 	stuck  bool       // the master knows the task, but its agent never got it
+
+	unready bool // it is RUNNING, and a check fails
 }
 
 var (
@@ -424,9 +426,15 @@ func (w *world) some(is func(*life) bool) (string, *life) {
 // live changes the status of a random task as if by itself.
 func (w *world) live() bool {
 	id, l := w.some(func(l *life) bool {
-		return !l.stuck && (l.status == TaskAssigned || l.status == TaskStarting || l.status == TaskRunning && !w.calmly)
+		return !l.stuck && (l.status == TaskAssigned || l.status == TaskStarting || l.status == TaskRunning && (!w.calmly || l.unready))
 	})
-	if l != nil {
+	switch {
+	case l == nil:
+	case l.status == TaskRunning && (l.unready || w.draw("a check fails", 3) == 0):
+		l.unready = !l.unready
+		l.turn(id, TaskRunning)
+	default:
+		l.unready = !w.calmly && w.draw("unready", 4) == 0
 		l.turn(id, pick(w, "next", map[Status][]Status{
 			TaskAssigned: {TaskStarting, TaskRunning},
 			TaskStarting: {TaskRunning},
@@ -438,14 +446,18 @@ func (w *world) live() bool {
 
 func (l *life) turn(id string, status Status) {
 	l.status = status
-	l.words = append(l.words, Reported{Task: id, Status: status, Agent: l.agent, Machine: status == TaskLost})
+	r := Reported{Task: id, Status: status, Agent: l.agent, Machine: status == TaskLost}
+	if status == TaskRunning {
+		r.Ready = new(!l.unready)
+	}
+	l.words = append(l.words, r)
 }
 
 // hear delivers one update.
 func (w *world) hear() bool {
 	_, l := w.some(func(l *life) bool { return len(l.words) > 0 && !w.cut[l.agent] })
 	if l != nil {
-		r := l.words[0]
+		r := w.s.ForLog(l.words[0])
 		if !w.missed() { // otherwise the acknowledgement is lost, and the update comes again
 			l.words = l.words[1:]
 		}
@@ -509,6 +521,9 @@ func (w *world) compare() {
 			}
 			if t.Number <= w.old[t.Slot()] {
 				w.Fatalf("%s lives, and people had asked for a new one", id)
+			}
+			if t.Status == TaskRunning && !t.Serves() {
+				w.Fatalf("%s is ready, and does not count", id)
 			}
 			living[t.Slot()]++
 		}

@@ -120,11 +120,29 @@ var machineFaults = map[mesos.TaskStatus_Reason]bool{
 	mesos.REASON_AGENT_REMOVED:                   true,
 }
 
-// stderrLabel is status.StderrLabel, which a scheduler does not import.
-const stderrLabel = "dewar.stderr"
+// These labels are those of executor/status, which a scheduler does not import.
+const (
+	stderrLabel = "dewar.stderr"
+	readyLabel  = "dewar.ready"
+)
+
+// ready returns whether the checks of a task pass; nil if the status does not say. Only the
+// executor's own updates have labels.
+func ready(s *mesos.TaskStatus) *bool {
+	if s.GetState() != mesos.TASK_RUNNING || s.GetSource() != mesos.SOURCE_EXECUTOR {
+		return nil
+	}
+	for _, l := range s.GetLabels().GetLabels() {
+		if l.Key == readyLabel {
+			return new(l.GetValue() == "true" && (s.Healthy == nil || *s.Healthy))
+		}
+	}
+	return s.Healthy
+}
 
 func reported(s *mesos.TaskStatus) *Report {
 	r := &Report{Reported: statuses[s.GetState()], uuid: s.UUID}
+	r.Ready = ready(s)
 	r.Task, r.Agent, r.Message = s.TaskID.Value, s.GetAgentID().GetValue(), s.GetMessage()
 	if s.Reason != nil {
 		r.Reason = s.Reason.String()

@@ -1,6 +1,7 @@
 package master
 
 import (
+	"reflect"
 	"testing"
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
@@ -44,6 +45,32 @@ func TestMeanings(t *testing.T) {
 	} {
 		if r := reported(&mesos.TaskStatus{State: &c.state, Reason: &c.reason, Source: &c.source}); r.Status != c.status || r.Machine != c.machine {
 			t.Errorf("%s, %s: %s, %v", c.state, c.reason, r.Status, r.Machine)
+		}
+	}
+}
+
+// Only an executor says whether a task is ready, and only if its checks have said something.
+func TestReady(t *testing.T) {
+	for _, c := range []struct {
+		source  mesos.TaskStatus_Source
+		healthy *bool
+		label   string
+		want    *bool
+	}{
+		{mesos.SOURCE_EXECUTOR, nil, "", nil},
+		{mesos.SOURCE_EXECUTOR, new(true), "", new(true)},
+		{mesos.SOURCE_EXECUTOR, new(false), "", new(false)},
+		{mesos.SOURCE_EXECUTOR, nil, "true", new(true)},
+		{mesos.SOURCE_EXECUTOR, new(true), "false", new(false)},
+		{mesos.SOURCE_EXECUTOR, new(false), "true", new(false)},
+		{mesos.SOURCE_MASTER, new(true), "", nil},
+	} {
+		s := &mesos.TaskStatus{State: mesos.TASK_RUNNING.Enum(), Source: &c.source, Healthy: c.healthy}
+		if c.label != "" {
+			s.Labels = &mesos.Labels{Labels: []mesos.Label{{Key: readyLabel, Value: &c.label}}}
+		}
+		if got := reported(s).Ready; !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%v: %v", s, got)
 		}
 	}
 }

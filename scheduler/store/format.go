@@ -40,6 +40,13 @@ func (s *Store) require(ctx context.Context, format int) error {
 	return err
 }
 
+// TryUpgrade begins to use the newest format, unless a node is older or does not answer.
+func (s *Store) TryUpgrade(ctx context.Context) {
+	if err := s.require(ctx, core.Format); err != nil {
+		s.config.Log("the log keeps its older format: %v", err)
+	}
+}
+
 // format returns the format that every node knows.
 func (s *Store) format() (format int) {
 	s.View(func(state *core.State) { format = max(state.Format, 1) })

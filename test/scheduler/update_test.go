@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/url"
+	"os"
 	"os/user"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -123,6 +125,41 @@ func TestUpdateKeepsStderr(t *testing.T) {
 	w.updated(w.update("web", 1, "sleep 1000", "watch: 0"))
 	u := w.updated(w.update("web", 1, "seq 7 >&2; exit 3", "watch: 1m, rollback_on_failure: false"))
 	if len(u.Failures) == 0 || u.Failures[0].Stderr != "3\n4\n5\n6\n7" {
+		t.Errorf("the update: %+v", u)
+	}
+}
+
+// An instance whose readiness check does not pass is no endpoint, and fails an update.
+func TestReadiness(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1, false)
+	me, err := user.Current()
+	if err != nil {
+		t.Fatal(err)
+	}
+	job, flag := "/v1/jobs/"+me.Username+"/test/web", filepath.Join(t.TempDir(), "ready")
+	file := func(ready, config string) []byte {
+		return fmt.Appendf(nil, `{"jobs": [{"role": %q, "environment": "test", "name": "web", "cluster": "here", "service": true, %s
+			"task": {"resources": {"cpu": 0.1, "ram": "64MB", "disk": "64MB"}, "processes": [{"name": "p", "cmdline": "sleep 1000 # {{thermos.ports[http]}}",
+			"check": {"role": "readiness", "interval": 0.2, "timeout": 30, "shell": %q}}]}}]}`, me.Username, config, ready)
+	}
+	endpoints := func() int {
+		var all v1.Endpoints
+		w.do("GET", "/v1/endpoints", nil, &all)
+		return len(all.Endpoints)
+	}
+	w.do("POST", "/v1/jobs", file("test -e "+flag, ""), nil)
+	w.await("an instance", func() bool { return len(w.running(job)) == 1 })
+	var why v1.Why
+	if w.do("GET", job+"/why", nil, &why); endpoints() != 0 || len(why.Instances) != 1 || !strings.Contains(why.Instances[0].Causes[0], "it does not serve") {
+		t.Errorf("before it is ready there are %d endpoints, and %+v", endpoints(), why)
+	}
+	if err := os.WriteFile(flag, nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	w.await("an endpoint", func() bool { return endpoints() == 1 })
+	w.do("POST", job+"/update", file("false", `"update_config": {"watch": 0, "start_timeout": 3, "rollback_on_failure": false},`), nil)
+	if u := w.updated(job); u.Status != "FAILED" || len(u.Failures) != 1 || endpoints() != 0 {
 		t.Errorf("the update: %+v", u)
 	}
 }
