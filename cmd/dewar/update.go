@@ -40,6 +40,11 @@ With --wait it goes on until the update is over, or waits for a user. The exit s
 			if err != nil {
 				return err
 			}
+			for _, e := range entries {
+				if len(entries) > 1 && !e.Job.Service && e.Job.CronSchedule == "" {
+					return misuse(fmt.Errorf("the job %s is no service and has no cron_schedule, so it cannot be updated: name the other jobs after the file", keyOf(e.Job)))
+				}
+			}
 			s, err := a.client(f)
 			if err != nil {
 				return err
