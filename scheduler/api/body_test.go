@@ -71,7 +71,8 @@ func TestBackupsAtOnce(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-		answer, err := http.DefaultTransport.RoundTrip(r)
+		r.Header.Set("Expect", "100-continue") // so its first byte is taken only when it is being restored
+		answer, err := (&http.Transport{ExpectContinueTimeout: time.Hour, DisableKeepAlives: true}).RoundTrip(r)
 		if err != nil {
 			t.Error(err)
 			first <- 0
@@ -84,10 +85,8 @@ func TestBackupsAtOnce(t *testing.T) {
 	if _, err := io.WriteString(sender, text[:1]); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(20 * time.Second); w.ask("PUT", "/v1/cluster/backup", text, nil) != http.StatusConflict; {
-		if time.Now().After(end) {
-			t.Fatal("a second backup is taken while the first one comes")
-		}
+	if code := w.ask("PUT", "/v1/cluster/backup", text, nil); code != http.StatusConflict {
+		t.Errorf("a second backup is answered by %d while the first one comes", code)
 	}
 	if _, err := io.WriteString(sender, text[1:]); err != nil {
 		t.Fatal(err)
