@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	securejoin "github.com/cyphar/filepath-securejoin"
 	"github.com/opencontainers/runc/libcontainer/configs"
 	"github.com/opencontainers/runc/libcontainer/exeseal"
 	"golang.org/x/sys/unix"
@@ -34,6 +35,7 @@ type stage struct {
 	users, onDisk      *os.File // user namespaces: the task's, and the one that maps its volumes
 	next               int
 	image              *os.File // locked, so that the image is not removed; nil: there is none
+	imageDirs          []string // what the image names as its volumes and working directory
 }
 
 // writableMount is a writable path of the task: its place on the stage and its path in the
@@ -132,6 +134,9 @@ func (s *stage) compose() error {
 	if err := s.composeVolumes(false); err != nil {
 		return err
 	}
+	if err := s.makeImageDirs(); err != nil {
+		return err
+	}
 	if err := s.composeSandbox(); err != nil {
 		return err
 	}
@@ -199,9 +204,27 @@ func (s *stage) composeImage() error {
 	if err != nil {
 		return err
 	}
-	s.image = lock
+	s.image, s.imageDirs = lock, append(i.Volumes, i.Cwd)
 	process, _, _ := strings.Cut(s.w.Run, "/")
 	return i.Join(s.root(), filepath.Join(s.w.TaskDir, rootfsDir, process), s.owners())
+}
+
+// makeImageDirs makes the directories that the image names and does not have, as Docker does. A
+// volume that covers one may not allow that; the command may not need it, and says so if it does.
+func (s *stage) makeImageDirs() error {
+	for _, path := range s.imageDirs {
+		target, err := securejoin.SecureJoin(s.root(), path) // it may be a link to what is missing
+		if target = strings.TrimPrefix(target, s.root()); err == nil && target != "" && !s.libcontainers(target) {
+			var dir *os.File
+			if dir, err = s.openTarget(target, true, true); err == nil {
+				err = dir.Close()
+			}
+		}
+		if err != nil && !errors.Is(err, unix.EROFS) && !errors.Is(err, os.ErrPermission) {
+			return fmt.Errorf("make the image's directory %s: %w", path, err)
+		}
+	}
+	return nil
 }
 
 // mountAt mounts src at a path of the tree and closes it. The path must exist unless

@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
+	"path"
 	"slices"
 	"syscall"
 	"time"
@@ -61,7 +63,8 @@ func pull(ctx context.Context, store image.Store, from string) (err error) {
 	c := config.Config
 	_, err = store.Put(image.Image{
 		ID: id.String(), Names: []string{from}, Layers: to.Layers(), Pulled: time.Now(),
-		Command: slices.Concat(c.Entrypoint, c.Cmd), Env: c.Env, Cwd: c.WorkingDir, User: who, StopSignal: c.StopSignal,
+		Command: slices.Concat(c.Entrypoint, c.Cmd), Env: c.Env, User: who, StopSignal: c.StopSignal,
+		Cwd: path.Join("/", c.WorkingDir), Volumes: slices.Sorted(maps.Keys(c.Volumes)),
 	})
 	return err
 }

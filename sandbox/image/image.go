@@ -30,7 +30,8 @@ type Image struct {
 	Command    []string `json:"command,omitempty"` // its entry point, with arguments
 	Env        []string `json:"env,omitempty"`     // NAME=value
 	Cwd        string   `json:"cwd,omitempty"`
-	User       string   `json:"user,omitempty"` // "uid:gid"; empty: it names none
+	Volumes    []string `json:"volumes,omitempty"` // directories that it expects to be there
+	User       string   `json:"user,omitempty"`    // "uid:gid"; empty: it names none
 	StopSignal string   `json:"stop_signal,omitempty"`
 
 	path string
