@@ -19,14 +19,22 @@ func capabilitiesOf(w container.Setup) []string {
 	return w.Isolation.CapabilitiesOf(w.UID == 0)
 }
 
-// capabilitySets returns the capability sets, each with exactly the requested
-// capabilities or empty. A user other than root keeps capabilities across an execve
+// boundOf returns the capabilities that the command may acquire. In an image that is by
+// default what root has, as with Docker: execve(2) refuses a program with file capabilities
+// outside of this set, even if no_new_privs would withhold them.
+func boundOf(w container.Setup) []string {
+	return w.Isolation.CapabilitiesOf(w.UID == 0 || w.Image != "")
+}
+
+// capabilitySets returns the capability sets, each but the bounding set with exactly the
+// requested capabilities or empty.
+// A user other than root keeps capabilities across an execve
 // only if they are inheritable and ambient. For root these two sets are empty, since
 // root would pass inheritable capabilities on to programs that are not meant to have
 // them (CVE-2022-24769).
 func capabilitySets(w container.Setup) *configs.Capabilities {
 	list := capabilitiesOf(w)
-	sets := &configs.Capabilities{Bounding: list, Effective: list, Permitted: list}
+	sets := &configs.Capabilities{Bounding: boundOf(w), Effective: list, Permitted: list}
 	if w.UID != 0 {
 		sets.Inheritable, sets.Ambient = list, list
 	}

@@ -61,7 +61,7 @@ func (s *stage) config(shared *sharing) (*configs.Config, error) {
 		}
 	}
 	if iso.Seccomp != task.SeccompNone {
-		filter, err := defaultFilter(capabilitiesOf(s.w))
+		filter, err := defaultFilter(boundOf(s.w))
 		if err != nil {
 			return nil, fmt.Errorf("make the seccomp filter: %w", err)
 		}

@@ -1,8 +1,12 @@
 package images
 
 import (
+	"archive/tar"
+	"errors"
+	"os"
 	"testing"
 
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/registry"
 )
 
@@ -28,5 +32,37 @@ func TestDirectoriesOfTheImage(t *testing.T) {
 	each(t, []way{asRoot, asOrdinary}, func(_ *testing.T, h *home) {
 		volumes := "isolation: {volumes: [{source: " + h.dir + "/volume, target: /ro, read_only: true}]}"
 		h.same("its directories", h.output("a", image, volumes, "pwd; stat -c %u:%a . /var/data /home/web"), "/srv/app 0:755 0:755 12:700")
+	})
+}
+
+// layerOfBusybox returns a layer with one file, a copy of busybox.
+func layerOfBusybox(t *testing.T, h tar.Header) string {
+	program, errRead := os.ReadFile(needs.Program(t, "busybox"))
+	f, err := os.Create(t.TempDir() + "/layer.tar")
+	if err := errors.Join(errRead, err); err != nil {
+		t.Fatal(err)
+	}
+	w := tar.NewWriter(f)
+	h.Mode, h.Size = 0o755, int64(len(program))
+	errHeader := w.WriteHeader(&h)
+	_, err = w.Write(program)
+	if err := errors.Join(errHeader, err, w.Close(), f.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return f.Name()
+}
+
+// The kernel refuses to execute a program whose capabilities are not in the bounding set.
+func TestProgramWithCapabilities(t *testing.T) {
+	needed(t)
+	const bindService = "\x01\x00\x00\x02\x00\x04\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00" // cap_net_bind_service+ep
+	image := pushed(t, registry.Config{User: "web"}, layerOfBusybox(t, tar.Header{Name: "grep", PAXRecords: map[string]string{"SCHILY.xattr.security.capability": bindService}}))
+	const script, none = "grep CapEff /proc/self/status; /grep CapEff /proc/self/status", "CapEff: 0000000000000000 "
+	each(t, allWays, func(_ *testing.T, h *home) {
+		h.same("by default", h.output("a", image, "", script), none+"CapEff: 0000000000000000")
+		h.same("with new privileges", h.output("b", image, "no_new_privs: false", script), none+"CapEff: 0000000000000400")
+		if h.way == asRoot {
+			h.same("with a list", h.output("c", image, "isolation: {capabilities: []}", "grep CapBnd /proc/self/status"), "CapBnd: 0000000000000000")
+		}
 	})
 }
