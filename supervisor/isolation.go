@@ -45,6 +45,9 @@ func (l *launched) isolate(spec *shim.Spec, id task.RunID, program string) error
 		Isolation:  *iso,
 	}
 	w.Image = l.Images[l.Task.ImageOf(*l.processes[id.Process])].Path
+	if w.Image != "" { // HOME may be the image's
+		w.Env = append(slices.Clone(w.Env), "DEWAR_SANDBOX="+l.dir.Sandbox())
+	}
 	w.Secrets = slices.Collect(maps.Keys(l.processes[id.Process].Secrets))
 	w.SecretFiles = slices.Collect(maps.Keys(l.processes[id.Process].SecretFiles))
 	w.Rlimits, w.Defaults = l.rlimits(l.processes[id.Process])

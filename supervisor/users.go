@@ -135,6 +135,13 @@ func (l *launched) addUser(u *privateUsers, p task.Process) error {
 			}
 		}
 	}
+	if l.hasImagesUser(p) {
+		for _, g := range l.Images[l.Task.ImageOf(p)].Groups {
+			if g >= 0 && g < userns.Size && g != in.GID && !slices.Contains(in.Groups, g) {
+				in.Groups = append(in.Groups, g)
+			}
+		}
+	}
 	u.inside[p.Name], u.outside[p.Name] = in, who
 	return nil
 }
@@ -172,10 +179,14 @@ func (l *launched) describeUsers(w *container.Setup, p *task.Process) error {
 	}
 	// The image does not know the name of the task's user. And an entry point that begins
 	// as root often goes on as another user, who cannot enter the sandbox.
+	home := l.Images[l.Task.ImageOf(*p)].Home
 	w.Env = slices.DeleteFunc(slices.Clone(w.Env), func(e string) bool {
 		name, _, _ := strings.Cut(e, "=")
 		_, own := p.Env[name]
-		return !own && (name == "USER" || name == "LOGNAME" || name == "TMPDIR" && in.UID == 0)
+		return !own && (name == "USER" || name == "LOGNAME" || name == "TMPDIR" && in.UID == 0 || name == "HOME" && home != "")
 	})
+	if _, own := p.Env["HOME"]; !own && home != "" {
+		w.Env = append(w.Env, "HOME="+home)
+	}
 	return nil
 }

@@ -14,7 +14,9 @@ type Image struct {
 	Command    []string `json:"command,omitempty"`
 	Env        []string `json:"env,omitempty"` // NAME=value
 	Cwd        string   `json:"cwd,omitempty"`
-	User       string   `json:"user,omitempty"` // "uid:gid"
+	User       string   `json:"user,omitempty"`   // "uid:gid"
+	Groups     []int    `json:"groups,omitempty"` // its user's supplementary groups
+	Home       string   `json:"home,omitempty"`   // its user's; empty: it has none
 	StopSignal Signal   `json:"stop_signal,omitempty"`
 }
 

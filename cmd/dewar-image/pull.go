@@ -56,16 +56,16 @@ func pull(ctx context.Context, store image.Store, from string) (err error) {
 	if err := src.unpack(ctx, to, layers, config.RootFS.DiffIDs, p); err != nil {
 		return err
 	}
-	who, err := userOf(to, config.Config.User)
-	if err != nil {
-		return err
-	}
 	c := config.Config
-	_, err = store.Put(image.Image{
+	i := image.Image{
 		ID: id.String(), Names: []string{from}, Layers: to.Layers(), Pulled: time.Now(),
-		Command: slices.Concat(c.Entrypoint, c.Cmd), Env: c.Env, User: who, StopSignal: c.StopSignal,
+		Command: slices.Concat(c.Entrypoint, c.Cmd), Env: c.Env, StopSignal: c.StopSignal,
 		Cwd: path.Join("/", c.WorkingDir), Volumes: slices.Sorted(maps.Keys(c.Volumes)),
-	})
+	}
+	if err := findUser(&i, to, c.User); err != nil && c.User != "" { // root needs no entry
+		return fmt.Errorf("find the image's user %s: %w", c.User, err)
+	}
+	_, err = store.Put(i)
 	return err
 }
 
@@ -142,26 +142,31 @@ func diskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// userOf finds the numbers of the image's user, "uid:gid", in the image. No user is "".
-func userOf(p *image.Pull, name string) (string, error) {
-	if name == "" {
-		return "", nil
-	}
+// findUser sets the user of an image, with its groups and its home, from the files in the image. An
+// image that names none runs as root.
+func findUser(i *image.Image, p *image.Pull, name string) error {
 	var files [2]io.Reader
-	for i, path := range []string{"/etc/passwd", "/etc/group"} {
+	for n, path := range []string{"/etc/passwd", "/etc/group"} {
 		f, err := p.Open(path)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		if err != nil {
-			return "", fmt.Errorf("find the image's user %s: %w", name, err)
+			return err
 		}
 		defer f.Close()
-		files[i] = f
+		files[n] = f
 	}
 	found, err := user.GetExecUser(name, nil, files[0], files[1])
 	if err != nil {
-		return "", fmt.Errorf("find the image's user %s: %w", name, err)
+		return err
 	}
-	return fmt.Sprintf("%d:%d", found.Uid, found.Gid), nil
+	if name != "" {
+		i.User = fmt.Sprintf("%d:%d", found.Uid, found.Gid)
+	}
+	i.Groups = found.Sgids
+	if home := path.Join("/", found.Home); home != "/" && p.HasDir(home) {
+		i.Home = home
+	}
+	return nil
 }

@@ -32,6 +32,8 @@ type Image struct {
 	Cwd        string   `json:"cwd,omitempty"`
 	Volumes    []string `json:"volumes,omitempty"` // directories that it expects to be there
 	User       string   `json:"user,omitempty"`    // "uid:gid"; empty: it names none
+	Groups     []int    `json:"groups,omitempty"`  // its user's supplementary groups
+	Home       string   `json:"home,omitempty"`    // its user's; empty: it has none but /
 	StopSignal string   `json:"stop_signal,omitempty"`
 
 	path string

@@ -213,6 +213,22 @@ var ErrDigest = errors.New("it is not what the image names")
 // Open opens a file of the layers so far for reading, by its path in the image. The error is
 // fs.ErrNotExist if there is none.
 func (p *Pull) Open(path string) (*os.File, error) {
+	found, err := p.find(path, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer found.Close()
+	return os.Open(fmt.Sprintf("/proc/self/fd/%d", found.Fd()))
+}
+
+// HasDir reports whether the layers so far have a directory.
+func (p *Pull) HasDir(path string) bool {
+	found, err := p.find(path, fs.ModeDir)
+	return err == nil && found.Close() == nil
+}
+
+// find returns what the topmost layer with a path has there, if it is of this type.
+func (p *Pull) find(path string, kind fs.FileMode) (*os.File, error) {
 	for _, name := range p.stack {
 		found, err := pathrs.OpenInRoot(filepath.Join(p.store.layers(), name), path)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -221,12 +237,11 @@ func (p *Pull) Open(path string) (*os.File, error) {
 		if err != nil {
 			return nil, err
 		}
-		defer found.Close()
 		info, err := found.Stat()
-		if err != nil || !info.Mode().IsRegular() { // overlayfs marks a removed file by a device
-			return nil, errors.Join(err, fs.ErrNotExist)
+		if err != nil || info.Mode().Type() != kind { // overlayfs marks a removed file by a device
+			return nil, errors.Join(err, found.Close(), fs.ErrNotExist)
 		}
-		return os.Open(fmt.Sprintf("/proc/self/fd/%d", found.Fd()))
+		return found, nil
 	}
 	return nil, fs.ErrNotExist
 }

@@ -27,5 +27,5 @@ func (s Store) ForTask(name string, pull func() (Image, error)) (task.Image, err
 			return task.Image{}, fmt.Errorf("use the image %s: %w", name, err)
 		}
 	}
-	return task.Image{Path: i.Path(), Command: i.Command, Env: i.Env, Cwd: i.Cwd, User: i.User, StopSignal: signal}, nil
+	return task.Image{Path: i.Path(), Command: i.Command, Env: i.Env, Cwd: i.Cwd, User: i.User, Groups: i.Groups, Home: i.Home, StopSignal: signal}, nil
 }

@@ -66,3 +66,15 @@ func TestProgramWithCapabilities(t *testing.T) {
 		}
 	})
 }
+
+func TestGroupsAndHomeOfTheImage(t *testing.T) {
+	needed(t)
+	image := pushed(t, registry.Config{User: "web"}, pack(t, `mkdir etc; echo web:x:12:34::/home/web:/bin/sh > etc/passwd
+printf 'web:x:34:web\ncert:x:56:web\nother:x:57:\nfar:x:70000:web\n' > etc/group; echo key > key; chown 0:56 key; chmod 640 key`))
+	each(t, allWays, func(_ *testing.T, h *home) {
+		h.same("what its user has", h.output("a", image, "", "id -G; cat /key; echo $HOME $DEWAR_SANDBOX"), "34 56 key /home/web "+h.dir+"/tasks/a/sandbox")
+		if h.way == asRoot {
+			h.same("what another user has", h.output("b", image, `user: "77:78"`, "id -G; echo $HOME"), "78 "+h.dir+"/tasks/b/sandbox")
+		}
+	})
+}
