@@ -5,7 +5,6 @@ package untar
 import (
 	"archive/tar"
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -14,10 +13,29 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// chown sets the owner of a name in a directory, or with "" of an open file. A user namespace may lack
+// ids above 65535; nobody stands for those.
+func chown(at int, name string, h *tar.Header) error {
+	const flags = unix.AT_SYMLINK_NOFOLLOW | unix.AT_EMPTY_PATH
+	err := unix.Fchownat(at, name, h.Uid, h.Gid, flags)
+	if err == unix.EINVAL {
+		err = unix.Fchownat(at, name, small(h.Uid), small(h.Gid), flags)
+	}
+	return err
+}
+
+func small(id int) int {
+	const greatest, nobody = 65535, 65534
+	if id > greatest {
+		return nobody
+	}
+	return id
+}
+
 // attributes sets the owner first, because changing it clears the set-id bits and capabilities.
 func attributes(f *os.File, h *tar.Header) error {
 	fd := int(f.Fd())
-	if err := unix.Fchown(fd, h.Uid, h.Gid); err != nil {
+	if err := chown(fd, "", h); err != nil {
 		return err
 	}
 	if err := unix.Fchmod(fd, uint32(h.Mode&0o7777)); err != nil {
@@ -28,7 +46,9 @@ func attributes(f *os.File, h *tar.Header) error {
 		if !ok || strings.Contains(name, ".overlay.") { // those would tell overlayfs what to show
 			continue
 		}
-		if err := unix.Fsetxattr(fd, name, []byte(value), 0); err != nil && !errors.Is(err, unix.ENOTSUP) {
+		// Root of a user namespace may not set trusted.* and most of security.*, such as SELinux' labels.
+		err := unix.Fsetxattr(fd, name, []byte(value), 0)
+		if err != nil && err != unix.ENOTSUP && (err != unix.EPERM || name == "security.capability") {
 			return fmt.Errorf("set the attribute %s: %w", name, err)
 		}
 	}

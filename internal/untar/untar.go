@@ -114,7 +114,7 @@ func (u *unpacker) create(at int, base string, h *tar.Header, data io.Reader) er
 		if err := unix.Symlinkat(h.Linkname, at, base); err != nil {
 			return err
 		}
-		if err := unix.Fchownat(at, base, h.Uid, h.Gid, unix.AT_SYMLINK_NOFOLLOW); err != nil {
+		if err := chown(at, base, h); err != nil {
 			return err
 		}
 		return unix.UtimesNanoAt(at, base, times(h), unix.AT_SYMLINK_NOFOLLOW)

@@ -78,3 +78,14 @@ printf 'web:x:34:web\ncert:x:56:web\nother:x:57:\nfar:x:70000:web\n' > etc/group
 		}
 	})
 }
+
+// An ordinary user cannot give a file any owner or attribute that the builder's machine had.
+func TestFilesOfAnotherMachine(t *testing.T) {
+	needed(t)
+	image := pushed(t, registry.Config{},
+		layerOfBusybox(t, tar.Header{Name: "far", Uid: 1000650000, Gid: 34}),
+		layerOfBusybox(t, tar.Header{Name: "labelled", PAXRecords: map[string]string{"SCHILY.xattr.trusted.word": "here", "SCHILY.xattr.security.ima": "\x03"}}))
+	each(t, allWays, func(_ *testing.T, h *home) {
+		h.same("the owners", h.output("a", image, "", "stat -c %u:%g /far /labelled"), "65534:34 0:0")
+	})
+}
