@@ -86,12 +86,17 @@ func (s *stage) mounts() []*configs.Mount {
 	add := func(device, target string, flags int, data string) {
 		all = append(all, &configs.Mount{Source: device, Device: device, Destination: target, Flags: flags, Data: data})
 	}
+	bindMachine := func(target string) {
+		if _, err := os.Stat(target); err == nil {
+			all = append(all, &configs.Mount{Source: target, Device: "bind", Destination: target, Flags: unix.MS_BIND | unix.MS_REC})
+		}
+	}
 	// A private root may not mount what shows a namespace of the machine.
 	addOrBind := func(own bool, device, target string, flags int) {
 		if own || s.w.Users == nil {
 			add(device, target, flags, "")
-		} else if _, err := os.Stat(target); err == nil {
-			all = append(all, &configs.Mount{Source: target, Device: "bind", Destination: target, Flags: unix.MS_BIND | unix.MS_REC})
+		} else {
+			bindMachine(target)
 		}
 	}
 	if s.ownRoot() || s.w.Isolation.PID == task.Private {
@@ -105,6 +110,9 @@ func (s *stage) mounts() []*configs.Mount {
 	}
 	if s.ownRoot() {
 		addOrBind(s.w.Isolation.Network != task.NetworkHost, "sysfs", "/sys", closed|unix.MS_RDONLY)
+		if s.w.Image != "" && (s.w.Users == nil || s.w.Isolation.Network != task.NetworkHost) {
+			bindMachine("/sys/fs/cgroup") // a new sysfs has none, and runtimes look for their limits there
+		}
 		add("tmpfs", "/dev", unix.MS_NOSUID|unix.MS_STRICTATIME, "mode=755,size=64k")
 		add("devpts", "/dev/pts", unix.MS_NOSUID|unix.MS_NOEXEC, "newinstance,ptmxmode=0666,mode=0620,gid=5")
 	}

@@ -89,3 +89,13 @@ func TestFilesOfAnotherMachine(t *testing.T) {
 		h.same("the owners", h.output("a", image, "", "stat -c %u:%g /far /labelled"), "65534:34 0:0")
 	})
 }
+
+// Java and Go size their heaps and pools by what they find there.
+func TestControlGroupsInOwnNetwork(t *testing.T) {
+	image := small(t, "")
+	each(t, []way{asRoot, asOrdinary}, func(_ *testing.T, h *home) {
+		const script = `ls /sys/fs/cgroup; echo writable: $(grep -c " /sys/fs/cgroup[^ ]* rw" /proc/self/mountinfo)`
+		want := h.output("a", image, "", script)
+		h.same("with network: none", h.output("b", image, "isolation: {network: none}", script), want)
+	})
+}
