@@ -51,7 +51,7 @@ func (l *diskLimit) open(ctx context.Context, lives bool) error {
 }
 
 // follow adapts the watch to the limit, after resize has changed it. A limit that the
-// kernel enforces is not watched.
+// kernel enforces is not watched; a quota does not cover what is written into images.
 func (l *diskLimit) follow() {
 	allowed := l.machine.Limits("").Disk
 	if allowed == l.allowed {
@@ -62,8 +62,8 @@ func (l *diskLimit) follow() {
 	if l.quota != nil {
 		l.showQuota()
 	}
-	if allowed > 0 && (l.quota == nil || l.bypass) {
-		l.watch = disk.NewWatch(l.until, l.config.Dir.Sandbox(), int64(allowed))
+	if more := l.launch.imageWrites(); allowed > 0 && (l.quota == nil || l.bypass || len(more) > 0) {
+		l.watch = disk.NewWatch(l.until, l.config.Dir.Sandbox(), int64(allowed), more...)
 	}
 }
 

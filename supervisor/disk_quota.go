@@ -134,7 +134,7 @@ func (l *diskLimit) used(ctx context.Context) (disk.Usage, error) {
 	}
 	inTime, cancel := context.WithTimeout(ctx, countWithin)
 	defer cancel()
-	u, err := disk.Count(inTime, l.config.Dir.Sandbox())
+	u, err := disk.Count(inTime, l.config.Dir.Sandbox(), l.launch.imageWrites()...)
 	if err != nil && ctx.Err() == nil && inTime.Err() != nil {
 		err = fmt.Errorf("sandbox and logs hold so many files that %v were not enough to count them", countWithin)
 	}

@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"os"
+	"path/filepath"
 
 	"golang.org/x/sys/unix"
 )
@@ -25,4 +26,15 @@ func (s *supervisor) holdImages() (release func()) {
 			f.Close()
 		}
 	}
+}
+
+// imageWrites returns the directories in which overlayfs keeps what processes write into their
+// images: see Join in sandbox/image.
+func (l *launched) imageWrites() (dirs []string) {
+	for _, p := range l.Task.Processes {
+		if l.Task.ImageOf(p) != "" {
+			dirs = append(dirs, filepath.Join(string(l.dir), "rootfs", p.Name, "files"))
+		}
+	}
+	return dirs
 }

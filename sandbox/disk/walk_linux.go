@@ -2,7 +2,9 @@ package disk
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"runtime"
 	"time"
 
@@ -14,15 +16,22 @@ import (
 // minutes for a million.
 //
 // When ctx ends, Measure returns within a slice, with what it has counted so far and the cause of
-// ctx.
-func Measure(ctx context.Context, dir string) (Usage, error) {
-	return measure(ctx, dir, func(w *walk) error { return w.pause(ctx) })
+// ctx. The directories in more are counted, too, if they exist.
+func Measure(ctx context.Context, dir string, more ...string) (Usage, error) {
+	return measure(ctx, dir, more, func(w *walk) error { return w.pause(ctx) })
 }
 
-func measure(ctx context.Context, dir string, pause func(*walk) error) (Usage, error) {
+func measure(ctx context.Context, dir string, more []string, pause func(*walk) error) (Usage, error) {
 	w := walk{begun: time.Now()}
-	if err := w.run(ctx, dir, func() error { return pause(&w) }); err != nil {
-		return w.usage(), fmt.Errorf("count what %s holds: %w", dir, err)
+	for n, dir := range append([]string{dir}, more...) {
+		err := w.run(ctx, dir, func() error { return pause(&w) })
+		switch {
+		case err == nil, n > 0 && errors.Is(err, fs.ErrNotExist):
+		case n > 0 && errors.Is(err, fs.ErrPermission):
+			w.tally.miss(err)
+		default:
+			return w.usage(), fmt.Errorf("count what %s holds: %w", dir, err)
+		}
 	}
 	u := w.usage()
 	u.Finished = time.Now()
@@ -31,8 +40,8 @@ func measure(ctx context.Context, dir string, pause func(*walk) error) (Usage, e
 
 // Count is Measure without pauses, for callers that wait for the result. It uses a whole CPU. When
 // ctx ends it returns at once.
-func Count(ctx context.Context, dir string) (Usage, error) {
-	return measure(ctx, dir, func(*walk) error { return context.Cause(ctx) })
+func Count(ctx context.Context, dir string, more ...string) (Usage, error) {
+	return measure(ctx, dir, more, func(*walk) error { return context.Cause(ctx) })
 }
 
 // walk is one walk over a tree, in slices.

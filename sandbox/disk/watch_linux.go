@@ -20,11 +20,11 @@ type Watch struct {
 }
 
 // NewWatch starts to watch what a directory holds, until ctx ends or Close is called. limit is in
-// bytes, 0 for none; to change it, start another Watch.
-func NewWatch(ctx context.Context, dir string, limit int64) *Watch {
+// bytes, 0 for none; to change it, start another Watch. more is as for Measure.
+func NewWatch(ctx context.Context, dir string, limit int64, more ...string) *Watch {
 	ctx, stop := context.WithCancel(ctx)
 	w := &Watch{told: make(chan Measurement, 1), stop: stop, done: make(chan struct{})}
-	go w.run(ctx, dir, limit)
+	go w.run(ctx, dir, limit, more)
 	return w
 }
 
@@ -38,13 +38,13 @@ func (w *Watch) Close() {
 	<-w.done
 }
 
-func (w *Watch) run(ctx context.Context, dir string, limit int64) {
+func (w *Watch) run(ctx context.Context, dir string, limit int64, more []string) {
 	defer close(w.done)
 	defer w.stop()
 	before := false
 	for {
 		begun := time.Now()
-		u, err := Measure(ctx, dir)
+		u, err := Measure(ctx, dir, more...)
 		if ctx.Err() != nil {
 			return
 		}

@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"errors"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/dewarhq/dewar/test/needs"
@@ -97,5 +98,14 @@ func TestControlGroupsInOwnNetwork(t *testing.T) {
 		const script = `ls /sys/fs/cgroup; echo writable: $(grep -c " /sys/fs/cgroup[^ ]* rw" /proc/self/mountinfo)`
 		want := h.output("a", image, "", script)
 		h.same("with network: none", h.output("b", image, "isolation: {network: none}", script), want)
+	})
+}
+
+func TestWritesIntoTheImageCountAsDisk(t *testing.T) {
+	image := small(t, "")
+	each(t, []way{asRoot, asOrdinary}, func(_ *testing.T, h *home) {
+		h.start("a", "name: t\nimage: "+image+"\nresources: {disk: 1MB}\nprocesses: [{name: main, argv: [sh, -c, 'cp /bin/busybox /a; cp /a /b; exec sleep 600']}]")
+		h.until("the task has failed", func() bool { out, _ := h.try("status", "a"); return strings.Contains(out, "FAILED") })
+		h.says("disk", "why", "a")
 	})
 }
