@@ -129,7 +129,7 @@ func (s Store) Find(name string) (Image, error) {
 	const shortest = 6
 	bare := strings.TrimPrefix(name, "sha256:")
 	for _, i := range all {
-		if slices.Contains(i.Names, name) {
+		if slices.ContainsFunc(i.Names, func(n string) bool { return sameName(n, name) }) {
 			return i, nil
 		}
 	}
@@ -139,6 +139,28 @@ func (s Store) Find(name string) (Image, error) {
 		}
 	}
 	return Image{}, fmt.Errorf("find the image %s: %w", name, fs.ErrNotExist)
+}
+
+// sameName reports whether two names mean the same to Docker, as redis and
+// docker.io/library/redis:latest do.
+func sameName(a, b string) bool { return shortName(a) == shortName(b) }
+
+func shortName(name string) string {
+	if strings.HasPrefix(name, "/") {
+		return filepath.Clean(name)
+	}
+	name, digest, bound := strings.Cut(name, "@")
+	if host, rest, ok := strings.Cut(name, "/"); ok && strings.TrimPrefix(host, "index.") == "docker.io" {
+		name = rest
+	}
+	name = strings.TrimPrefix(name, "library/")
+	if !bound {
+		return strings.TrimSuffix(name, ":latest")
+	}
+	if tag := strings.LastIndexByte(name, ':'); tag > strings.LastIndexByte(name, '/') {
+		name = name[:tag]
+	}
+	return name + "@" + digest
 }
 
 // Put records an image whose layers are there, and its names, which no longer mean other images.
@@ -162,6 +184,7 @@ func (s Store) Put(i Image) (Image, error) {
 		return Image{}, err
 	}
 	for _, name := range i.Names {
+		maps.DeleteFunc(names, func(n, _ string) bool { return sameName(n, name) })
 		names[name] = i.ID
 	}
 	return i, writeJSON(s.namesFile(), names)

@@ -266,3 +266,26 @@ func TestCopiedImage(t *testing.T) {
 		t.Errorf("the next run has %s, want %s", got, want)
 	}
 }
+
+// A pull by one spelling of a name moves the other, too.
+func TestSpellingsOfAName(t *testing.T) {
+	needs.Root(t)
+	s := Store(t.TempDir() + "/images")
+	if err := s.make(); err != nil {
+		t.Fatal(err)
+	}
+	same := [][2]string{{"host:5000/web", "host:5000/web:latest"}, {"host:5000/web:1@sha256:1", "host:5000/web@sha256:1"}, {"host/web:1", "host/web:1"},
+		{"web:1", "docker.io/library/web:1"}, {"index.docker.io/me/web", "me/web"}, {"/web:latest", "/web:latest"}, {"/web", "/web/"}}
+	for _, names := range same {
+		for _, name := range names {
+			if _, err := s.Put(Image{ID: digest([]byte(name)), Names: []string{name}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	for _, names := range same {
+		if found, err := s.Find(names[0]); err != nil || !slices.Equal(found.Names, names[1:]) {
+			t.Errorf("%s is %v, %v", names[0], found.Names, err)
+		}
+	}
+}
