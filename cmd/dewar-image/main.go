@@ -25,7 +25,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/user"
 	"slices"
+	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -51,6 +53,10 @@ func main() {
 		fmt.Fprintln(os.Stderr, "dewar-image is started by dewar: use dewar image pull NAME")
 		os.Exit(exitMisuse)
 	}
+	if err := findHome(); err != nil {
+		fmt.Fprintln(os.Stderr, "find the logins:", err)
+		os.Exit(exitSystem)
+	}
 	if os.Geteuid() != 0 && args[0] != "digest" {
 		os.Exit(againAsRoot())
 	}
@@ -59,6 +65,18 @@ func main() {
 		fmt.Fprintln(os.Stderr, strings.ReplaceAll(err.Error(), "\n", "; "))
 		os.Exit(exitSystem)
 	}
+}
+
+// findHome sets HOME, where the library looks for logins. Mesos agents and systemd's services have none.
+func findHome() error {
+	if os.Getenv("HOME") != "" {
+		return nil
+	}
+	u, err := user.LookupId(strconv.Itoa(os.Geteuid()))
+	if err != nil {
+		return nil // it has no home, and so no logins there
+	}
+	return os.Setenv("HOME", u.HomeDir)
 }
 
 func run(ctx context.Context, verb, name string) error {

@@ -235,6 +235,15 @@ func TestPullLogsIn(t *testing.T) {
 	}
 	check(t, s, from)
 
+	// An executor has no HOME.
+	home := t.TempDir()
+	shell(t, home, `cp -r "$DOCKER_CONFIG" .docker; echo "root:x:0:0::$PWD:" > passwd`)
+	cmd := exec.Command("unshare", "--mount", "sh", "-ec", `mount --bind "$0" /etc/passwd; exec "$@"`, home+"/passwd", must(os.Executable()), "digest", from)
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "DEWAR_TEST_IS_IMAGE=yes", "GORACE=atexit_sleep_ms=0"}
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("without HOME: %v: %s", err, out)
+	}
+
 	t.Setenv("PATH", os.Getenv("DOCKER_CONFIG")+":"+os.Getenv("PATH"))
 	shell(t, os.Getenv("DOCKER_CONFIG"), `echo '{"credsStore": "test"}' > config.json
 cat > docker-credential-test <<END
