@@ -19,19 +19,48 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/partial"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/google/go-containerregistry/pkg/v1/types"
+	"golang.org/x/sys/unix"
 )
 
-// archive is the path of a tar, which may be compressed by gzip. It is read in place: an image that
-// is in the store already costs no disk.
-type archive string
+// archive is a tar, which may be compressed by gzip. It is read in place: an image that is in the
+// store already costs no disk.
+type archive struct {
+	path  string
+	plain *os.File // a copy that is not compressed, and has no name; nil: there is none
+}
 
 type readCloser struct {
 	io.Reader
 	io.Closer
 }
 
-func (a archive) open() (io.ReadCloser, error) {
-	f, err := os.Open(string(a))
+// decompress makes the copy in a directory, if the archive is compressed: gzip cannot seek, so each
+// layer would take another pass. Where there is no room for it, that is what happens.
+func (a *archive) decompress(dir string) {
+	in, err := a.open()
+	if err != nil {
+		return
+	}
+	defer in.Close()
+	if _, seeks := in.(io.Seeker); seeks {
+		return
+	}
+	f, err := os.OpenFile(dir, os.O_RDWR|unix.O_TMPFILE, 0o600)
+	if err != nil {
+		return
+	}
+	if _, err := io.Copy(f, in); err != nil {
+		f.Close()
+		return
+	}
+	a.plain = f
+}
+
+func (a *archive) open() (io.ReadCloser, error) {
+	if a.plain != nil {
+		return os.Open(fmt.Sprintf("/proc/self/fd/%d", a.plain.Fd()))
+	}
+	f, err := os.Open(a.path)
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +73,7 @@ func (a archive) open() (io.ReadCloser, error) {
 	return f, nil
 }
 
-func (a archive) member(name string) (io.ReadCloser, error) {
+func (a *archive) member(name string) (io.ReadCloser, error) {
 	in, err := a.open()
 	if err != nil {
 		return nil, err
@@ -63,7 +92,7 @@ func (a archive) member(name string) (io.ReadCloser, error) {
 	}
 }
 
-func (a archive) image() (v1.Image, error) {
+func (a *archive) image() (v1.Image, error) {
 	if _, err := tarball.LoadManifest(a.open); err == nil {
 		return tarball.Image(a.open, nil)
 	}

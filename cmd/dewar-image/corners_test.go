@@ -3,6 +3,7 @@
 package main
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -233,4 +234,35 @@ func BenchmarkUnpack(b *testing.B) {
 	b.ReportMetric(ours.Seconds()/float64(b.N), "s/pull")
 	b.ReportMetric(ours.Seconds()/tar.Seconds(), "x-tar")
 	b.ReportMetric(ours.Seconds()/synced.Seconds(), "x-tar+sync")
+}
+
+// gzip can only be read from the beginning, which for each layer would take minutes.
+func TestCompressedArchiveIsNotReadForEachLayer(t *testing.T) {
+	s, i, dir := newStore(t), example(), t.TempDir()
+	for n := range 20 {
+		i = must(mutate.AppendLayers(i, layerOf(fmt.Sprint(n), nil)))
+	}
+	saved, files := tarball.Descriptor{Config: "config.json"}, map[string][]byte{"config.json": must(i.RawConfigFile())}
+	for n, l := range must(i.Layers()) {
+		saved.Layers = append(saved.Layers, fmt.Sprintf("%02d.tar", n))
+		files[saved.Layers[n]] = must(io.ReadAll(must(l.Uncompressed())))
+	}
+	files["manifest.json"] = must(json.Marshal(tarball.Manifest{saved}))
+	for name, data := range files {
+		if err := os.WriteFile(dir+"/"+name, data, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	shell(t, dir, "tar -czf saved.tar.gz *.tar *.json")
+	read := func() (bytes int) {
+		must(fmt.Sscanf(string(must(os.ReadFile("/proc/self/io"))), "rchar: %d", &bytes))
+		return bytes
+	}
+	before := read()
+	if err := pull(t.Context(), s, dir+"/saved.tar.gz"); err != nil {
+		t.Fatal(err)
+	}
+	if times := (read() - before) >> 20; times > 12 { // it has a megabyte
+		t.Errorf("it was read %d times", times)
+	}
 }

@@ -53,7 +53,7 @@ func pull(ctx context.Context, store image.Store, from string) (err error) {
 	if len(layers) == 0 || len(layers) != len(config.RootFS.DiffIDs) {
 		return fmt.Errorf("it has %d layers, and its configuration names %d", len(layers), len(config.RootFS.DiffIDs))
 	}
-	if err := src.unpack(ctx, to, layers, config.RootFS.DiffIDs, p); err != nil {
+	if err := src.unpack(ctx, store, to, layers, config.RootFS.DiffIDs, p); err != nil {
 		return err
 	}
 	c := config.Config
@@ -70,7 +70,7 @@ func pull(ctx context.Context, store image.Store, from string) (err error) {
 }
 
 // unpack adds all layers. Several are fetched at once, and unpacked from the bottom up.
-func (s *source) unpack(ctx context.Context, to *image.Pull, layers []v1.Layer, contents []v1.Hash, p *progress) error {
+func (s *source) unpack(ctx context.Context, store image.Store, to *image.Pull, layers []v1.Layer, contents []v1.Hash, p *progress) error {
 	const downloads = 3
 	next := make([]*image.Layer, len(layers))
 	for i := range layers {
@@ -80,6 +80,10 @@ func (s *source) unpack(ctx context.Context, to *image.Pull, layers []v1.Layer, 
 		}
 		defer l.Close()
 		next[i] = l
+	}
+	if top := len(next) - 1; s.archive != nil && top > 0 && !next[top-1].Ready() { // two or more are missing
+		s.archive.decompress(string(store))
+		defer s.archive.plain.Close()
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(downloads + 1)

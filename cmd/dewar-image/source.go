@@ -21,6 +21,7 @@ type source struct {
 	v1.Image
 	registry *remote.Puller  // nil: the image is on this machine
 	repo     name.Repository // in the registry
+	archive  *archive        // nil: it is in none
 }
 
 var here = v1.Platform{OS: "linux", Architecture: runtime.GOARCH}
@@ -37,7 +38,8 @@ func open(ctx context.Context, from string) (*source, error) {
 	if info.IsDir() {
 		s.Image, err = openDirectory(from)
 	} else {
-		s.Image, err = archive(from).image()
+		s.archive = &archive{path: from}
+		s.Image, err = s.archive.image()
 	}
 	return s, err
 }
