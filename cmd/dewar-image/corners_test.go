@@ -77,6 +77,7 @@ func TestKilledPulls(t *testing.T) {
 	must(puller(s, from).Output())
 	span, want := time.Since(begun), contents(t, s)
 	kills, halfMade := soak.Promised(t, 40, 200), 0
+	soak.Note(t, "SIGKILL to dewar-image while it pulls and unpacks", kills, "the next pull leaves exactly what an undisturbed one does")
 	for killed := 0; killed < kills; {
 		if err := os.RemoveAll(string(s)); err != nil {
 			t.Fatal(err)
