@@ -22,7 +22,7 @@ func Check() (program string, err error) {
 	} else {
 		tun.Close()
 	}
-	if !hasDefaultRoute() {
+	if !ipv4.haveDefault() && !ipv6.haveDefault() {
 		lacks = append(lacks, "the machine has no default route, by which pasta finds its interface: add one with ip route add default via ADDRESS")
 	}
 	if len(lacks) > 0 {
@@ -31,14 +31,20 @@ func Check() (program string, err error) {
 	return program, nil
 }
 
-func hasDefaultRoute() bool {
-	// The columns with the device and with the mask, or its length. IPv6 has one on lo that rejects all.
-	for name, at := range map[string]struct{ device, mask int }{"route": {0, 7}, "ipv6_route": {9, 1}} {
-		table, _ := os.ReadFile("/proc/thread-self/net/" + name) // a kernel may lack IPv6
-		for line := range strings.Lines(string(table)) {
-			if f := strings.Fields(line); len(f) > 9 && f[at.device] != "lo" && strings.Trim(f[at.mask], "0") == "" {
-				return true
-			}
+// routes is a file in /proc/net, with its columns of the device and of the mask, or its length.
+type routes struct {
+	name         string
+	device, mask int
+}
+
+var ipv4, ipv6 = routes{"route", 0, 7}, routes{"ipv6_route", 9, 1}
+
+func (r routes) haveDefault() bool {
+	table, _ := os.ReadFile("/proc/thread-self/net/" + r.name) // a kernel may lack IPv6
+	for line := range strings.Lines(string(table)) {
+		// IPv6 has one on lo that rejects all.
+		if f := strings.Fields(line); len(f) > 9 && f[r.device] != "lo" && strings.Trim(f[r.mask], "0") == "" {
+			return true
 		}
 	}
 	return false

@@ -222,8 +222,14 @@ func (k *Keeper) arguments() []string {
 	if len(k.Ports) == 0 {
 		return append(args, "--tcp-ports", "none")
 	}
+	// pasta accepts a connection by IPv6 and then resets it if the server listens at 0.0.0.0, as most
+	// in images do. Only after a refusal does a client try the IPv4 address of a name.
+	at := ""
+	if ipv4.haveDefault() {
+		at = "0.0.0.0/"
+	}
 	for _, port := range slices.Sorted(maps.Keys(k.Ports)) {
-		args = append(args, "--tcp-ports", fmt.Sprintf("%d:%d", port, k.Ports[port]))
+		args = append(args, "--tcp-ports", fmt.Sprintf("%s%d:%d", at, port, k.Ports[port]))
 	}
 	return args
 }

@@ -269,3 +269,21 @@ func TestNetworkOfAJob(t *testing.T) {
 		}
 	})
 }
+
+// A client that tries IPv6 first, as for localhost, has to get to a server that has only IPv4.
+func TestPublishedOnAMachineWithIPv6(t *testing.T) {
+	needs.File(t, "/proc/net/if_inet6")
+	eachMachine(t, []way{asRoot}, func(m *machine) {
+		m.run("ip", "-n", m.space, "address", "add", "fd00::2/64", "dev", "r-"+m.name, "nodad")
+		m.run("ip", "-n", m.space, "route", "add", "default", "via", "fd00::1")
+		m.start("a", m.server("8080", ""))
+		m.reach("a", 8080)
+		m.must(netns.In(m.space, func() error {
+			if c, err := net.Dial("tcp6", "[::1]:8080"); err == nil {
+				m.t.Error("a connection by IPv6 is accepted")
+				return c.Close()
+			}
+			return nil
+		}))
+	})
+}
