@@ -34,8 +34,9 @@
 //
 // A part of a page with an id and the attribute data-live stays current. The page is fetched again
 // when the server says that it has changed, and these parts are replaced. One of them that contains
-// an element with the class follow stays at its end while it grows. A form with the class live is
-// sent as one types.
+// an element with the class follow, or is in one with the class window, stays at its end while it
+// grows, and stands still while the user has scrolled back. A form with the class live is sent as one
+// types.
 //
 //	tab ──┐                         GET /events?page=/&page=/tasks/web
 //	tab ──┼─▶ assets/events.js ─────────────────────────────────────────▶ Events

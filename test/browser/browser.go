@@ -11,7 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
 	"github.com/dewarhq/dewar/test/needs"
@@ -101,6 +104,14 @@ func do[T any](tab *Tab, what string, action chromedp.Action[T]) T {
 	return result
 }
 
+// call sends the tab a command of Chromium's protocol.
+func call[P, R any](tab *Tab, command cdp.Command[P, R], params P) {
+	tab.t.Helper()
+	if _, err := chromedp.Call(tab.ctx, command, params); err != nil {
+		tab.t.Fatalf("%s: %v", command.Method, err)
+	}
+}
+
 // Go loads another page.
 func (tab *Tab) Go(address string) {
 	tab.t.Helper()
@@ -112,6 +123,24 @@ func (tab *Tab) Go(address string) {
 func (tab *Tab) Click(selector string) {
 	tab.t.Helper()
 	tab.Until(fmt.Sprintf("(found => found && (found.click(), true))(document.querySelector(%q))", selector))
+}
+
+// Hold presses the mouse button on an element, and returns the function that releases it.
+func (tab *Tab) Hold(selector string) (release func()) {
+	tab.t.Helper()
+	at := do(tab, "find "+selector, chromedp.Evaluate[[2]float64](fmt.Sprintf(
+		"(r => [r.x + r.width/2, r.y + r.height/2])(document.querySelector(%q).getBoundingClientRect())", selector)))
+	mouse := func(event string) {
+		call(tab, input.DispatchMouseEvent, input.DispatchMouseEventParams{Type: input.DispatchMouseEventType(event), X: at[0], Y: at[1], Button: "left", ClickCount: 1})
+	}
+	mouse("mousePressed")
+	return func() { mouse("mouseReleased") }
+}
+
+// Before runs a script in each page that is loaded from now on, before the page's own.
+func (tab *Tab) Before(script string) {
+	tab.t.Helper()
+	call(tab, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: script})
 }
 
 // Type types text into an element.

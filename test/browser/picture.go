@@ -48,7 +48,5 @@ func (tab *Tab) Picture(path string, height int) {
 // Front makes the tab the one that is seen.
 func (tab *Tab) Front() {
 	tab.t.Helper()
-	if _, err := chromedp.Call(tab.ctx, page.BringToFront, struct{}{}); err != nil {
-		tab.t.Fatal(err)
-	}
+	call(tab, page.BringToFront, struct{}{})
 }

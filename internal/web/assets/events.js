@@ -1,34 +1,54 @@
 // A shared worker: the one stream of events of all tabs of a browser. Six streams would block every
-// other request to the server.
+// other request to the server. In a browser without shared workers each tab has one of its own.
 
-/** The pages that are seen, by tab. @type {Map<MessagePort, string>} */
+/** @typedef {MessagePort | DedicatedWorkerGlobalScope} Tab */
+
+/** The pages that are seen, by tab. @type {Map<Tab, string>} */
 const pages = new Map();
 /** @type {EventSource | undefined} */
 let stream;
-let watched = "";
+let watched = "", retry = 0;
 
 /** Opens the stream for the pages that are seen now, and closes it when there are none. */
 function listen() {
-	const query = [...new Set(pages.values())].sort().map(page => "page=" + encodeURIComponent(page)).join("&");
-	if (query === watched) return;
-	watched = query;
+	clearTimeout(retry);
 	stream?.close();
-	stream = undefined;
-	if (!query) return;
-	stream = new EventSource("/events?" + query);
+	if (!watched) return;
+	stream = new EventSource("/events?" + watched);
 	stream.onerror = () => {
 		for (const tab of pages.keys()) tab.postMessage(null);
+		// The browser gives up after an answer such as 503, of a proxy or of a scheduler that starts.
+		if (stream?.readyState === EventSource.CLOSED) retry = setTimeout(listen, 2000);
 	};
 	stream.onmessage = event => {
 		for (const [tab, page] of pages) if (page === event.data) tab.postMessage(page);
 	};
 }
 
-self.addEventListener("connect", event => {
-	const [tab] = /** @type {MessageEvent} */ (event).ports;
-	tab.onmessage = ({data}) => {
-		if (data) pages.set(tab, data);
-		else pages.delete(tab);
+/**
+ * Notes which page a tab shows.
+ * @param {Tab} tab
+ * @param {string | null} page null: it is hidden
+ */
+function show(tab, page) {
+	if (page === pages.get(tab)) return;
+	if (page) pages.set(tab, page);
+	else pages.delete(tab);
+	const query = [...new Set(pages.values())].sort().map(one => "page=" + encodeURIComponent(one)).join("&");
+	if (query !== watched) {
+		watched = query;
 		listen();
-	};
-});
+	} else if (page) {
+		tab.postMessage(page); // another tab shows it too, and has had the events so far
+	}
+}
+
+if ("onconnect" in self) {
+	self.addEventListener("connect", event => {
+		const [tab] = /** @type {MessageEvent} */ (event).ports;
+		tab.onmessage = ({data}) => show(tab, data);
+	});
+} else {
+	const tab = /** @type {DedicatedWorkerGlobalScope} */ (/** @type {unknown} */ (self));
+	tab.onmessage = ({data}) => show(tab, data);
+}
