@@ -45,9 +45,13 @@ func TestSpans(t *testing.T) {
 		"":                          nil,
 		"plain <b>":                 {{"", "plain <b>"}},
 		"\x1b[1;31mbad\x1b[0m good": {{"c1 bold", "bad"}, {"", " good"}},
-		"\x1b[92mfine\x1b[39m, \x1b[38;5;200mpink": {{"c2", "fine"}, {"", ", "}, {"", "pink"}},
-		"\x1b]0;title\x07\x1b[2Jcleared\x1b[":      {{"", "cleared·["}},
-		"a\x00b\u202ec\td":                         {{"", "a·b·c\td"}},
+		"\x1b[92mfine\x1b[39m, \x1b[38;5;200mpink":                {{"c2", "fine"}, {"", ", "}, {"c5", "pink"}},
+		"\x1b[31mtput\x1b(B\x1b[m \x1b7sgr0":                      {{"c1", "tput"}, {"", " "}, {"", "sgr0"}},
+		"\x1b[38;5;9;1ma\x1b[38;5;244;22mb\x1b[38;5;208mc":        {{"c1 bold", "a"}, {"", "b"}, {"c3", "c"}},
+		"\x1b[38;2;0;200;80ma\x1b[38:2::255:160:0mb\x1b[38;2;1mc": {{"c2", "a"}, {"c3", "b"}, {"", "c"}},
+		"\x1b[30;42m PASS \x1b[49m ok":                            {{"inverse c2", " PASS "}, {"c0", " ok"}},
+		"\x1b]0;title\x07\x1b[2Jcleared\x1b[":                     {{"", "cleared·["}},
+		"a\x00b\u202ec\td":                                        {{"", "a·b·c\td"}},
 	} {
 		if diff := cmp.Diff(want, Spans(line)); diff != "" {
 			t.Errorf("%q:\n%s", line, diff)

@@ -81,7 +81,7 @@ func locate(texts []string, log []observer.Line) (lines []observer.Line) {
 
 // colourRest matches what is left of a colour's escape sequence in a sentence that quotes a log. The
 // escape character has become a dot or a blank there.
-var colourRest = regexp.MustCompile(`·\[[0-9;]*m|([ "])\[(?:[01];)?(?:[01]|[39][0-9])m`)
+var colourRest = regexp.MustCompile(`·\[[0-9;:]*m|·\(B|([ "])\[(?:[01];)?(?:[01]|[39][0-9])m`)
 
 // plain returns a sentence without the rests of colours.
 func plain(sentence string) string { return colourRest.ReplaceAllString(sentence, "$1") }
