@@ -1,6 +1,7 @@
 package web
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -63,6 +64,12 @@ func TestGraph(t *testing.T) {
 	g := NewGraph([]Node{{Name: "c"}, {Name: "a"}, {Name: "b"}, {Name: "alone"}}, [][2]int{{2, 0}, {1, 2}, {1, 0}})
 	if c, a, b, alone := g.Nodes[0], g.Nodes[1], g.Nodes[2], g.Nodes[3]; !(a.X < b.X && b.X < c.X) || alone.X != a.X || alone.Y <= a.Y {
 		t.Errorf("a comes before b, and both before c: %+v", g.Nodes)
+	}
+	if below := fmt.Sprintf("%d %dH", g.Nodes[2].X, g.Nodes[2].Y+boxHeight+gapY); !strings.Contains(g.Arrows[2], below) {
+		t.Errorf("the arrow from a to c does not pass below b: %s", g.Arrows[2])
+	}
+	if n := NewGraph([]Node{{Last: true}, {}, {}}, [][2]int{{1, 2}}).Nodes; n[0].X <= n[2].X {
+		t.Errorf("the last node is not at the right: %+v", n)
 	}
 	if circle := NewGraph([]Node{{}, {}}, [][2]int{{0, 1}, {1, 0}}); len(circle.Arrows) != 2 {
 		t.Errorf("a circle has %d arrows", len(circle.Arrows))

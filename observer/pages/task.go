@@ -115,7 +115,7 @@ func graph(v *observer.View, in place) web.Graph {
 	at := make(map[string]int)
 	for _, p := range v.Launch.Task.Processes {
 		at[p.Name] = len(nodes)
-		nodes = append(nodes, web.Node{Name: p.Name, To: in.Process(p.Name)})
+		nodes = append(nodes, web.Node{Name: p.Name, To: in.Process(p.Name), Last: p.Final})
 	}
 	for _, p := range v.State.Processes {
 		if i, known := at[p.Name]; known {
