@@ -1,8 +1,11 @@
 package observer
 
 import (
+	"bufio"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"regexp/syntax"
 	"slices"
@@ -39,6 +42,19 @@ func (f Filter) Options(processes []string) (o LinesOptions, err error) {
 		o.Hint, o.Match = hint(f.Grep), func(l Line) bool { return match.MatchString(l.Text) }
 	}
 	return o, nil
+}
+
+// WriteLines writes what Lines reports, each line with its time, run and stream.
+func WriteLines(ctx context.Context, to io.Writer, dir task.Dir, o LinesOptions) error {
+	w := bufio.NewWriterSize(to, 64<<10)
+	err := Lines(ctx, dir, o, func(l Line) error {
+		_, err := fmt.Fprintln(w, l.At.UTC().Format("2006-01-02T15:04:05.000Z"), l.RunID, l.Stream, l.Text)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return w.Flush()
 }
 
 // hint returns the longest ASCII text that everything has which a regular expression matches; "" if

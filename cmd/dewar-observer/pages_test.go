@@ -123,7 +123,7 @@ func TestPages(t *testing.T) {
 	for path, wants := range map[string][]string{
 		"/":               {`<a href="/tasks/hostile-1">hostile-1</a>`, "web failed"},
 		at.Path:           {script, `<span class="c1">red</span>`, " red&#34;", "exit status 3", `/tasks/hostile-1/processes/web`},
-		at.Path + "/logs": {script, `<span class="c1">red</span>`, "/tasks/hostile-1/logs/web/0/stderr"},
+		at.Path + "/logs": {script, `<span class="c1">red</span>`, "/tasks/hostile-1/logs/web/0/stderr", "/logs?download=yes"},
 
 		at.Path + "/processes/web":                    {script, `/tasks/hostile-1/processes/web/0`},
 		at.Path + "/processes/web/0":                  {script, "exit status 3", "/tasks/hostile-1/logs/web/0/stderr"},
@@ -151,6 +151,11 @@ func TestPages(t *testing.T) {
 	}
 	if code, text := h.get(at.Path+"/logs/web/0/stderr?download=yes", at.User); code != http.StatusOK || text != "<script>alert(1)</script> \x1b[31mred\x1b[0m\n" {
 		t.Errorf("the log is %q (%d)", text, code)
+	}
+	for grep, want := range map[string]string{"RED": "Z web/0 stderr <script>alert(1)</script> \x1b[31mred\x1b[0m\n", "blue": ""} {
+		if code, text := h.get(at.Path+"/logs?download=yes&grep="+grep, at.User); code != http.StatusOK || !strings.HasSuffix(text, want) || want == "" && text != "" {
+			t.Errorf("the lines with %s are %q (%d)", grep, text, code)
+		}
 	}
 }
 
@@ -204,7 +209,7 @@ func TestOtherUsers(t *testing.T) {
 			}
 		}
 	}
-	for _, path := range []string{"", "/logs", "/logs/p/0/stdout", "/processes/p", "/processes/p/0", "/files/closed/file"} {
+	for _, path := range []string{"", "/logs", "/logs?download=yes", "/logs/p/0/stdout", "/processes/p", "/processes/p/0", "/files/closed/file"} {
 		path = "/tasks/one" + path
 		for uid, want := range map[int]bool{0: true, owner: false, other: false} {
 			if code, text := as(uid, path); strings.Contains(text, "private") != want || uid == other && code != http.StatusNotFound {

@@ -10,7 +10,7 @@
 //	GET /tasks/ID/processes/PROCESS           process.go  a process
 //	GET /tasks/ID/processes/PROCESS/RUN       process.go  a run
 //	GET /tasks/ID/processes/PROCESS/RUN/evidence/WHY/FILE   files.go
-//	GET /tasks/ID/logs                        logs.go     the latest lines: process, stream, grep, lines
+//	GET /tasks/ID/logs                        logs.go     the latest lines: process, stream, grep, lines, download
 //	GET /tasks/ID/logs/PROCESS/RUN/STREAM     logs.go     any place of one log, as text.go says
 //	GET /tasks/ID/files/PATH                  files.go    the sandbox: a directory, or a file likewise
 //	GET /events?page=…                        stamp.go    which of these pages have changed

@@ -5,8 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"html/template"
-	"io/fs"
+	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"time"
@@ -56,25 +57,38 @@ func (s *Site) logs(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}
-	if err := p.read(r.Context(), v.Dir, mayRead(r)); err != nil {
+	o, err := p.Options(p.Processes)
+	o.MayRead = mayRead(r)
+	if err == nil && r.FormValue("download") != "" {
+		err = web.Download(w, v.ID+".log", func(to io.Writer) error { return observer.WriteLines(r.Context(), to, v.Dir, o) })
+		if err != nil {
+			s.refuse(w, http.StatusInternalServerError, "The log cannot be read: "+err.Error())
+		}
+		return
+	}
+	if err == nil {
+		err = p.read(r.Context(), v.Dir, o)
+	}
+	if err != nil {
 		p.Problem = err.Error()
 	}
 	s.pages.Write(w, http.StatusOK, "logs.html", web.Page{Title: "Log of " + v.ID, Up: []web.Link{top, {Text: v.ID, To: string(p.At)}}, Body: &p})
 }
 
 // read reads the last lines that match.
-func (p *logPage) read(ctx context.Context, dir task.Dir, may func(fs.FileInfo) bool) error {
-	o, err := p.Options(p.Processes)
-	if err != nil {
-		return err
-	}
-	o.Last, o.MayRead = &p.Count, may
+func (p *logPage) read(ctx context.Context, dir task.Dir, o observer.LinesOptions) error {
+	o.Last = &p.Count
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, errors.New("the search took too long: search in one log, below"))
 	defer cancel()
 	return observer.Lines(ctx, dir, o, func(l observer.Line) error {
 		p.Lines = append(p.Lines, shorter(l))
 		return nil
 	})
+}
+
+// Download returns the address at which all lines that match are sent.
+func (p *logPage) Download() string {
+	return p.At.Logs("") + "?" + url.Values{"download": {"yes"}, "process": {p.Process}, "stream": {p.Stream}, "grep": {p.Grep}}.Encode()
 }
 
 // Rows returns the lines, each with a link to its place in its log.

@@ -1,7 +1,6 @@
 package remote
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -82,15 +81,7 @@ func Copy(ctx context.Context, to io.Writer, mesos string, q Query) error {
 	if err != nil {
 		return err
 	}
-	w := bufio.NewWriterSize(to, 64<<10)
-	err = observer.Lines(ctx, dir, o, func(l observer.Line) error {
-		_, err := fmt.Fprintln(w, l.At.UTC().Format("2006-01-02T15:04:05.000Z"), l.RunID, l.Stream, l.Text)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	return w.Flush()
+	return observer.WriteLines(ctx, to, dir, o)
 }
 
 // task returns the directory and the processes of the task.
