@@ -119,6 +119,9 @@ func TestPages(t *testing.T) {
 	if code, _ := h.get("/health", nil); code != http.StatusOK {
 		t.Errorf("/health: %d", code)
 	}
+	name, _ := os.Hostname()
+	zone, _ := time.Now().Zone()
+	h.await(at.Path, " "+name+"</b>", "times in "+strings.ReplaceAll(zone, "+", "&#43;"))
 	const script = "&lt;script&gt;alert(1)&lt;/script&gt;"
 	for path, wants := range map[string][]string{
 		"/":               {`<a href="/tasks/hostile-1">hostile-1</a>`, "web failed"},

@@ -17,6 +17,7 @@
 // {{template "table" .Runs}}.
 //
 //	name      from                    what it is
+//	site      Page                    the name of the machine or cluster, for a menu
 //	state     a text                  a state or verdict with its colour: is-running, is-failed …
 //	table     Table (NewTable)        rows with links; states have colours
 //	facts     rows of two texts       names, and what is said of them

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"net/http"
 	"strings"
+	"time"
 )
 
 //go:embed assets parts.html
@@ -23,9 +24,16 @@ func Assets() http.Handler {
 
 // Page is what the frame around a page needs; Body is for the page itself.
 type Page struct {
+	Site  string // the machine or cluster; empty for those who have not signed in
 	Title string
 	Up    []Link // the pages above this one
 	Body  any
+}
+
+// Zone returns the time zone of all times on the page.
+func (Page) Zone() string {
+	name, _ := time.Now().Zone()
+	return name
 }
 
 // Link is a link with its text.

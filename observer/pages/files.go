@@ -61,7 +61,7 @@ func (s *Site) files(w http.ResponseWriter, r *http.Request) {
 		s.refuse(w, http.StatusInternalServerError, err.Error())
 		return
 	}
-	s.pages.Write(w, http.StatusOK, "files.html", web.Page{Title: title, Up: up, Body: table.WithoutEmpty()})
+	s.write(w, "files.html", web.Page{Title: title, Up: up, Body: table.WithoutEmpty()})
 }
 
 // openDir opens a directory below that of a task, if the user may enter all on the way.

@@ -95,7 +95,7 @@ func (s *Site) list(w http.ResponseWriter, r *http.Request) {
 	if broken > 0 {
 		title = fmt.Sprintf("(%d) %s", broken, title)
 	}
-	s.pages.Write(w, http.StatusOK, "list.html", web.Page{Title: title, Body: p})
+	s.write(w, "list.html", web.Page{Title: title, Body: p})
 }
 
 // listHead are the columns of dewar status, and what a task uses.

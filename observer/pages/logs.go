@@ -72,7 +72,7 @@ func (s *Site) logs(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		p.Problem = err.Error()
 	}
-	s.pages.Write(w, http.StatusOK, "logs.html", web.Page{Title: "Log of " + v.ID, Up: []web.Link{top, {Text: v.ID, To: string(p.At)}}, Body: &p})
+	s.write(w, "logs.html", web.Page{Title: "Log of " + v.ID, Up: []web.Link{top, {Text: v.ID, To: string(p.At)}}, Body: &p})
 }
 
 // read reads the last lines that match.

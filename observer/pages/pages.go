@@ -138,6 +138,12 @@ func (s *Site) signedIn(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
+// write answers a user who has signed in.
+func (s *Site) write(w http.ResponseWriter, name string, p web.Page) {
+	p.Site, _ = os.Hostname() // without one it is called Dewar
+	s.pages.Write(w, http.StatusOK, name, p)
+}
+
 // refuse answers with a page that has one sentence.
 func (s *Site) refuse(w http.ResponseWriter, code int, sentence string) {
 	s.pages.Write(w, code, "refusal.html", web.Page{Title: http.StatusText(code), Up: []web.Link{top}, Body: sentence})

@@ -55,7 +55,7 @@ func (s *Site) process(w http.ResponseWriter, r *http.Request) {
 		ProcessState: *process, At: at, Why: explain(r, v, process.Name, process.Failing(time.Now().UnixNano()) != nil),
 		Runs: runTable([]machine.ProcessState{*process}, at, observer.Now()), Checks: answersOf(process.Checks),
 	}
-	s.pages.Write(w, http.StatusOK, "process.html", web.Page{Title: process.Name, Up: []web.Link{top, {Text: v.ID, To: string(at)}}, Body: p})
+	s.write(w, "process.html", web.Page{Title: process.Name, Up: []web.Link{top, {Text: v.ID, To: string(at)}}, Body: p})
 }
 
 func answersOf(checks []machine.CheckState) (all []checkAnswers) {
@@ -115,7 +115,7 @@ func (s *Site) run(w http.ResponseWriter, r *http.Request) {
 			p.Logs = append(p.Logs, end)
 		}
 	}
-	s.pages.Write(w, http.StatusOK, "run.html", web.Page{
+	s.write(w, "run.html", web.Page{
 		Title: fmt.Sprintf("Run %d of %s", number, process.Name),
 		Up:    []web.Link{top, {Text: v.ID, To: string(p.At)}, {Text: process.Name, To: p.At.Process(process.Name)}}, Body: p,
 	})

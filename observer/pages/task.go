@@ -87,7 +87,7 @@ func (s *Site) task(w http.ResponseWriter, r *http.Request) {
 	}
 	p.Charts = charts(s.used.of(v.Dir), wall, cmp.Or(p.Resized[""].CPUHard, limits.CPUHard), outOfMemory(v))
 	p.Origin = p.Status.Origin(now)
-	s.pages.Write(w, http.StatusOK, "task.html", web.Page{Title: v.ID, Up: []web.Link{top}, Body: p})
+	s.write(w, "task.html", web.Page{Title: v.ID, Up: []web.Link{top}, Body: p})
 }
 
 // runTable returns the runs of processes, with links to their pages.

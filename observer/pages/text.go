@@ -82,7 +82,7 @@ func (s *Site) text(w http.ResponseWriter, r *http.Request, f *observer.TextFile
 			p.Lines[i] = shorter(l)
 		}
 	}
-	s.pages.Write(w, http.StatusOK, "text.html", web.Page{Title: title, Up: up, Body: &p})
+	s.write(w, "text.html", web.Page{Title: title, Up: up, Body: &p})
 }
 
 func (p *textPage) find(ctx context.Context, f *observer.TextFile, from int64) error {

@@ -169,12 +169,12 @@ func (v *visit) signIn() {
 
 // frame is what all pages show around their content.
 type frame struct {
-	Cluster, Path, Zone string
-	Who                 *api.Visitor
-	SignIn              string
-	Trouble             string   // of the scheduler itself
-	Leader              web.Link // to this page there, if another node leads
-	Content             any
+	Path    string
+	Who     *api.Visitor
+	SignIn  string
+	Trouble string   // of the scheduler itself
+	Leader  web.Link // to this page there, if another node leads
+	Content any
 }
 
 // Guest reports whether the visitor would see more after signing in.
@@ -184,9 +184,9 @@ func (f frame) Guest() bool { return !f.Who.SignedIn && f.Who.Role < api.Deploy 
 func (v *visit) write(code int, name, title string, content any, up ...web.Link) {
 	here := v.r.URL.RequestURI()
 	f := frame{Path: v.r.URL.Path, Who: v.who, SignIn: address("/signin", "to", here), Content: content}
-	f.Zone, _ = time.Now().Zone()
+	page := web.Page{Title: cmp.Or(title, http.StatusText(code)), Up: up}
 	if v.who.Role >= api.Read {
-		f.Cluster = v.Cluster
+		page.Site = v.Cluster
 		if leader, known := v.Store.Leader(); !known {
 			f.Trouble = "No node of the scheduler leads. Tasks run on, but none is replaced, and this page may be out of date."
 		} else if v.Store.Age() > 0 {
@@ -197,7 +197,8 @@ func (v *visit) write(code int, name, title string, content any, up ...web.Link)
 			}
 		}
 	}
-	v.templates.Write(v.w, code, name, web.Page{Title: cmp.Or(title, http.StatusText(code)), Up: up, Body: f})
+	page.Body = f
+	v.templates.Write(v.w, code, name, page)
 }
 
 // refuse answers with a page that has one sentence.
