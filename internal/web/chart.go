@@ -2,6 +2,7 @@ package web
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -28,6 +29,22 @@ type Mark struct {
 	At    time.Time
 	Title string
 	X     int // NewChart computes it
+}
+
+// Sparkline returns a small drawing of values, the oldest first, for a Cell. Its scale begins at 0, and
+// it keeps the peaks of values that have no room. It is empty for fewer than two.
+func Sparkline(values []float32) string {
+	const steps, width, height = 24, 48, 14
+	if len(values) < 2 {
+		return ""
+	}
+	n, most := min(len(values), steps+1), max(slices.Max(values), 1e-9)
+	var line []byte
+	for i := range n {
+		peak := slices.Max(values[i*len(values)/n : (i+1)*len(values)/n])
+		line = fmt.Appendf(line, " %d,%d", i*width/(n-1), height-int(height*peak/most))
+	}
+	return string(line[1:])
 }
 
 // ChartWidth and ChartHeight are the measures of a Chart in the units of its points.

@@ -19,7 +19,7 @@
 //	name      from                    what it is
 //	site      Page                    the name of the machine or cluster, for a menu
 //	state     a text                  a state or verdict with its colour: is-running, is-failed …
-//	table     Table (NewTable)        rows with links; states have colours
+//	table     Table (NewTable)        rows with links and sparklines; states have colours
 //	facts     rows of two texts       names, and what is said of them
 //	time      time.Time
 //	line      a text                  a line of a log with the colours of its escape sequences (Spans)

@@ -12,6 +12,7 @@ type Table struct {
 type Cell struct {
 	Text, To string
 	Links    []Link
+	Spark    string // a Sparkline before the text
 }
 
 // NewTable returns a table whose first row is the head, as package show makes them. link, unless nil,

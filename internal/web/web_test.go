@@ -108,6 +108,17 @@ func TestChart(t *testing.T) {
 	}
 }
 
+func TestSparkline(t *testing.T) {
+	if one, three := Sparkline([]float32{1}), Sparkline([]float32{0, 4, 2}); one != "" || three != "0,14 24,0 48,7" {
+		t.Errorf("%q, %q", one, three)
+	}
+	hour := make([]float32, 120)
+	hour[61] = 1
+	if line := Sparkline(hour); strings.Count(line, ",") != 25 || strings.Count(line, ",0 ") != 1 {
+		t.Errorf("an hour with one peak: %q", line)
+	}
+}
+
 // TestParts makes a page of all parts. What users have written stays text in them.
 func TestParts(t *testing.T) {
 	const bad = `"><script>alert(1)</script>`

@@ -129,6 +129,17 @@ func points(all []reading, value func(reading) float32) (some []web.Point) {
 	return some
 }
 
+// sparkline draws one value of all readings that have it.
+func sparkline(all []reading, value func(reading) float32) string {
+	values := make([]float32, 0, len(all))
+	for _, r := range all {
+		if v := value(r); v >= 0 {
+			values = append(values, v)
+		}
+	}
+	return web.Sparkline(values)
+}
+
 // texts says what was read, in words. What is not known is empty.
 func (r reading) texts() (cpu, memory string) {
 	if r.cpu >= 0 {

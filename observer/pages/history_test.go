@@ -1,6 +1,7 @@
 package pages
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -28,6 +29,10 @@ func TestHistory(t *testing.T) {
 	}
 	if some := points(h.of("/t"), func(r reading) float32 { return r.cpu }); len(some) != 2 {
 		t.Errorf("%d points", len(some))
+	}
+	row := (&Site{used: history{tasks: h.tasks}}).row(&known{dir: "/t"}, at, "")
+	if cpu := row[slices.Index(listHead, "CPU")]; cpu.Text != "10 %" || cpu.Spark != "0,0 48,12" {
+		t.Errorf("the list has %+v", cpu)
 	}
 	if u.forget(at.Add(2 * between)); len(h.of("/t")) != 2 || len(h.of("/other")) != 0 {
 		t.Errorf("%d readings are left", len(h.of("/t")))

@@ -107,18 +107,20 @@ func (s *Site) row(t *known, now time.Time, host string) []web.Cell {
 	last := len(texts) - 1
 	cells := web.Cells(texts[:last]...)
 	cells[0].To = address(t.dir)
-	cpu, memory, disk := "", "", ""
+	var cpu, memory, disk web.Cell
 	if all := s.used.of(t.dir); len(all) > 0 && !t.State.Over() {
-		cpu, memory = all[len(all)-1].texts()
+		cpu.Text, memory.Text = all[len(all)-1].texts()
+		cpu.Spark = sparkline(all, func(r reading) float32 { return r.cpu })
+		memory.Spark = sparkline(all, func(r reading) float32 { return r.memory })
 	}
 	if t.Disk != nil {
-		disk = show.Size(t.Disk.Bytes)
+		disk.Text = show.Size(t.Disk.Bytes)
 	}
 	ports := web.Cell{}
 	if !t.State.Over() {
 		ports.Links = portLinks(t.Ports, host)
 	}
-	return slices.Concat(cells, web.Cells(cpu, memory, disk), []web.Cell{ports}, web.Cells(plain(texts[last])))
+	return slices.Concat(cells, []web.Cell{cpu, memory, disk, ports}, web.Cells(plain(texts[last])))
 }
 
 // portLinks returns links to the servers of a task.
