@@ -34,6 +34,7 @@ processes:
       exit 3
     max_failures: 0
     min_duration: 1h
+  - {name: worker, argv: [echo, a b], after: [{process: web}]}
 `
 
 // get asks for a page of the observer.
@@ -128,7 +129,8 @@ func TestPages(t *testing.T) {
 		at.Path:           {script, `<span class="c1">red</span>`, " red&#34;", "exit status 3", `/tasks/hostile-1/processes/web`},
 		at.Path + "/logs": {script, `<span class="c1">red</span>`, "/tasks/hostile-1/logs/web/0/stderr", "/logs?download=yes"},
 
-		at.Path + "/processes/web":                    {script, `/tasks/hostile-1/processes/web/0`},
+		at.Path + "/processes/web":                    {script, `/tasks/hostile-1/processes/web/0`, "<div>mkfifo pipe</div>"},
+		at.Path + "/processes/worker":                 {"echo &#39;a b&#39;<", "web</a> (success)"},
 		at.Path + "/processes/web/0":                  {script, "exit status 3", "/tasks/hostile-1/logs/web/0/stderr"},
 		at.Path + "/logs/web/0/stderr":                {script, `<span class="c1">red</span>`},
 		at.Path + "/logs/web/0/stderr?search=alert":   {script},
@@ -187,7 +189,7 @@ processes:
 func TestOtherUsers(t *testing.T) {
 	needs.Root(t)
 	h := newHost(t)
-	h.run("one", `processes: [{name: p, max_failures: 1, cmdline: "mkdir -m 700 closed; echo private | tee closed/file; exit 1"}]`)
+	h.run("one", `processes: [{name: p, max_failures: 1, cmdline: "mkdir -m 700 closed; echo PRIVATE | tr A-Z a-z | tee closed/file; exit 1"}]`)
 	h.await("/tasks/one", "private", "the task is FAILED")
 	const owner, other = 4001, 4002
 	dir := filepath.Join(h.root, "one")

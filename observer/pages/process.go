@@ -3,8 +3,10 @@ package pages
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/dewarhq/dewar/internal/cli/show"
@@ -21,6 +23,9 @@ type processPage struct {
 	Why    explanation
 	Runs   web.Table
 	Checks []checkAnswers
+
+	Command []string // its lines
+	After   []show.Edge
 }
 
 // checkAnswers are the last answers of a check.
@@ -55,8 +60,34 @@ func (s *Site) process(w http.ResponseWriter, r *http.Request) {
 		ProcessState: *process, At: at, Why: explain(r, v, process.Name, process.Failing(time.Now().UnixNano()) != nil),
 		Runs: runTable([]machine.ProcessState{*process}, at, observer.Now()), Checks: answersOf(process.Checks),
 	}
+	if v.Launch != nil {
+		p.define(v.Launch.Task)
+	}
 	s.write(w, "process.html", web.Page{Title: process.Name, Up: []web.Link{top, {Text: v.ID, To: string(at)}}, Body: p})
 }
+
+// define adds what the task says of the process.
+func (p *processPage) define(t task.Task) {
+	for _, written := range t.Processes {
+		if written.Name != p.Name {
+			continue
+		}
+		text := written.Cmdline
+		for _, arg := range written.Argv {
+			if !plainWord.MatchString(arg) {
+				arg = "'" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
+			}
+			text += arg + " "
+		}
+		for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {
+			p.Command = append(p.Command, web.Printable(line))
+		}
+	}
+	p.After = slices.DeleteFunc(show.Edges(t), func(e show.Edge) bool { return e.To != p.Name })
+}
+
+// plainWord matches arguments that need no quotes in a shell.
+var plainWord = regexp.MustCompile(`^[\w./:=,@+-]+$`)
 
 func answersOf(checks []machine.CheckState) (all []checkAnswers) {
 	for i := range checks {
