@@ -30,7 +30,7 @@ func (r *LogRows) Add(l LogRow) {
 		stream, sign = "stderr", " !"
 	}
 	if !l.At.IsZero() {
-		when = l.At.Local().Format("15:04:05.000")
+		when = LogTime(l.At)
 	}
 	r.b.Grow(256 + len(l.Text)) // this doubles the room, where a write adds only a quarter
 	r.write(begin, stream, `"><a class="from" href="`, html.EscapeString(l.To), `">`, when, " ", html.EscapeString(l.Run), sign, "</a> ")
@@ -38,6 +38,15 @@ func (r *LogRows) Add(l LogRow) {
 		r.write(`<span class="`, span.Class, `">`, html.EscapeString(span.Text), "</span>")
 	}
 	r.write("</div>\n")
+}
+
+// LogTime says when a line was written: with its day, unless that is today.
+func LogTime(at time.Time) string {
+	at = at.Local()
+	if now := time.Now(); at.YearDay() == now.YearDay() && at.Year() == now.Year() {
+		return at.Format("15:04:05.000")
+	}
+	return at.Format("Jan 2 15:04:05.000")
 }
 
 func (r *LogRows) write(parts ...string) {

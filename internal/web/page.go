@@ -45,7 +45,7 @@ type Templates map[string]*template.Template
 // ParseTemplates reads the pages in a directory, each of which defines "body". They can use the
 // parts that all pages share (parts.html), and those of a file parts.html of their own.
 func ParseTemplates(pages fs.FS) (Templates, error) {
-	parts, err := template.New("").Funcs(template.FuncMap{"class": class, "spans": Spans}).ParseFS(files, "parts.html")
+	parts, err := template.New("").Funcs(template.FuncMap{"class": class, "spans": Spans, "logTime": LogTime}).ParseFS(files, "parts.html")
 	if err != nil {
 		return nil, err
 	}

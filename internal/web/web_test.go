@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -58,6 +59,20 @@ func TestSpans(t *testing.T) {
 			t.Errorf("%q:\n%s", line, diff)
 		}
 	}
+}
+
+func TestLogRowsOfOtherDays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // the day does not end meanwhile
+		var rows LogRows
+		today, before := time.Now(), time.Now().AddDate(0, 0, -1)
+		rows.Add(LogRow{At: before})
+		rows.Add(LogRow{At: today})
+		for _, want := range []string{before.Format(">Jan 2 15:04:05"), today.Format(">15:04:05")} {
+			if !strings.Contains(string(rows.HTML()), want) {
+				t.Errorf("there is no %s in %s", want, rows.HTML())
+			}
+		}
+	})
 }
 
 func TestGraph(t *testing.T) {
