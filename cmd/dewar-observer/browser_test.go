@@ -178,7 +178,7 @@ func TestManyTabs(t *testing.T) {
 	}
 }
 
-// TestKeyboard goes to a task without a mouse.
+// TestKeyboard goes to a task without a mouse, and searches without scripts.
 func TestKeyboard(t *testing.T) {
 	h := newHost(t)
 	h.run("one", "processes: [{name: p, argv: [sleep, '1000']}]")
@@ -191,4 +191,11 @@ func TestKeyboard(t *testing.T) {
 	}
 	tab.Press("\r")
 	tab.Until(`location.pathname === "/tasks/one"`)
+
+	// Without scripts a search has a button.
+	tab.WithoutScripts()
+	tab.Go(h.address("/tasks/one/logs"))
+	tab.Type("[type=search]", "nothing")
+	tab.Click("noscript button")
+	tab.Until(`document.body.textContent.includes("No line matches")`)
 }

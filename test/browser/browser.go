@@ -143,6 +143,12 @@ func (tab *Tab) Before(script string) {
 	call(tab, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: script})
 }
 
+// WithoutScripts turns off the scripts of pages that are loaded from now on. Those of tests still run.
+func (tab *Tab) WithoutScripts() {
+	tab.t.Helper()
+	call(tab, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
+}
+
 // Type types text into an element.
 func (tab *Tab) Type(selector, text string) {
 	tab.t.Helper()
@@ -174,21 +180,27 @@ func (tab *Tab) Until(expression string) {
 	}
 }
 
+// narrow and wide are the widths of a phone and of a screen, in pixels.
+const narrow, wide = 360, 1400
+
+// emulate sets the width of the window, and the scheme of colours: light or dark.
+func (tab *Tab) emulate(width int64, scheme string) {
+	tab.t.Helper()
+	do(tab, "resize the window", chromedp.EmulateViewport(width, 900))
+	tab.Until(fmt.Sprintf("innerWidth === %d", width))
+	call(tab, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
+}
+
 // Look checks how the page looks: light and dark, as on a phone and on a wide screen. Nothing may be
 // wider than the window.
 func (tab *Tab) Look(name string) {
 	tab.t.Helper()
 	dir := os.Getenv("DEWAR_SHOTS")
-	for _, width := range []int64{360, 1400} {
-		do(tab, "resize the window", chromedp.EmulateViewport(width, 900))
-		tab.Until(fmt.Sprintf("innerWidth === %d", width))
+	for _, width := range []int64{narrow, wide} {
 		for _, scheme := range []string{"light", "dark"} {
-			features := []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}
-			if _, err := chromedp.Call(tab.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: features}); err != nil {
-				tab.t.Fatal(err)
-			}
-			if wide := do(tab, "measure "+name, chromedp.Evaluate[int64]("document.documentElement.scrollWidth")); wide > width {
-				tab.t.Errorf("%s is %d pixels wide in a window of %d", name, wide, width)
+			tab.emulate(width, scheme)
+			if is := do(tab, "measure "+name, chromedp.Evaluate[int64]("document.documentElement.scrollWidth")); is > width {
+				tab.t.Errorf("%s is %d pixels wide in a window of %d", name, is, width)
 			}
 			if dir == "" {
 				continue
@@ -202,7 +214,7 @@ func (tab *Tab) Look(name string) {
 }
 
 // Accessible checks the page with axe-core, which finds what keeps people with a disability from
-// using it. Only serious findings fail the test.
+// using it. Only serious findings fail the test: in the narrow light page, or in the wide dark one.
 func (tab *Tab) Accessible() {
 	tab.t.Helper()
 	script, err := os.ReadFile(filepath.Join(Tools(tab.t), "node_modules/axe-core/axe.min.js"))
@@ -210,9 +222,13 @@ func (tab *Tab) Accessible() {
 		tab.t.Fatal(err)
 	}
 	do(tab, "load axe-core", chromedp.Evaluate[chromedp.Void](string(script)+";0"))
-	found := do(tab, "run axe-core", chromedp.Evaluate[[]string](`axe.run().then(result => result.violations
+	run := chromedp.Evaluate[[]string](`axe.run({resultTypes: ["violations"]}).then(result => result.violations
 		.filter(v => v.impact === "serious" || v.impact === "critical")
-		.map(v => v.id + ": " + v.help + "\n" + v.nodes.map(n => n.html + " " + n.failureSummary).join("\n")))`, chromedp.EvalAwaitPromise))
+		.map(v => v.id + ": " + v.help + "\n" + v.nodes.map(n => n.html + " " + n.failureSummary).join("\n")))`, chromedp.EvalAwaitPromise)
+	tab.emulate(narrow, "light")
+	found := do(tab, "run axe-core", run)
+	tab.emulate(wide, "dark")
+	found = append(found, do(tab, "run axe-core", run)...)
 	slices.Sort(found)
 	if len(found) > 0 {
 		tab.t.Errorf("%s:\n%s", tab.Eval("location.pathname"), strings.Join(found, "\n"))

@@ -102,6 +102,14 @@ func TestBrowserOnCluster(t *testing.T) {
 		o.picturesObserver()
 	}
 	o.followsLog(b)
+
+	o.tab.WithoutScripts()
+	o.tab.Go(o.site + "/")
+	o.tab.Type("[name=search]", "cache\r")
+	o.tab.Until("document.querySelector('noscript button') && document.querySelectorAll('#jobs li').length === 1")
+	o.tab.Click("#jobs a")
+	o.confirms("kill", "This ends all instances", "no scripts")
+	o.sees("#changes", "no scripts")
 }
 
 // followsAlert needs one click from the link in an alert to the log, and one more for a link to the line.
