@@ -122,17 +122,27 @@ func (f *TextFile) around(offset int64, before, after int, most int64) ([]Line, 
 			from, text = from+int64(n-len(rest)), rest
 		}
 	}
+	begin, end := linesAround(text, int(offset-from), before, after)
 	first := f.first
-	first.Offset = from
-	lines, err := f.lines(first, text)
-	if err != nil {
-		return nil, err
+	first.Offset = from + int64(begin)
+	return f.lines(first, text[begin:end])
+}
+
+// linesAround returns the bounds of the line that has the byte at an index, with up to so many lines
+// before it and after it.
+func linesAround(text []byte, at, before, after int) (begin, end int) {
+	at = max(0, min(at, len(text)-1))
+	begin = bytes.LastIndexByte(text[:at], '\n') + 1
+	for ; before > 0 && begin > 0; before-- {
+		begin = bytes.LastIndexByte(text[:begin-1], '\n') + 1
 	}
-	at := 0
-	for at+1 < len(lines) && lines[at+1].Offset <= offset {
-		at++
+	end = at
+	for line := range bytes.Lines(text[at:]) {
+		if end, after = end+len(line), after-1; after < 0 {
+			break
+		}
 	}
-	return lines[max(0, at-before):min(len(lines), at+1+after)], nil
+	return begin, end
 }
 
 // Find returns up to most lines that contain text, from an offset on. next is where to go on, and

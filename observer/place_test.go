@@ -164,3 +164,18 @@ func TestHugeLog(t *testing.T) {
 		t.Errorf("a search takes %s, and grep -F %s", ours, theirs)
 	}
 }
+
+// TestShortLines: only the lines that are asked for take memory, however many are near them.
+func TestShortLines(t *testing.T) {
+	w := write(t, t.TempDir(), "some-1", task.Process{Name: "a"}).begin()
+	w.logAt(run("a", 0), "stdout", strings.Repeat("\n", 2*window), 1)
+	f, err := OpenLogFile(w.dir, run("a", 0), Stdout, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	lines, err := f.Around(window, 2, 3)
+	if err != nil || len(lines) != 6 || lines[2].Offset != window || cap(lines) > 100 {
+		t.Errorf("%d lines with room for %d (%v)", len(lines), cap(lines), err)
+	}
+}
