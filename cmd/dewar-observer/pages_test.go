@@ -30,6 +30,7 @@ processes:
       echo "<script>alert(1)</script>" >"<b>"
       ln -s /etc outside
       mkfifo pipe
+      touch "$(printf 'a\342\200\256gpj.exe')" $(printf %0200d 7)
       printf "<script>alert(1)</script> \033[31mred\033[0m\n" >&2
       exit 3
     max_failures: 0
@@ -135,8 +136,9 @@ func TestPages(t *testing.T) {
 		at.Path + "/logs/web/0/stderr":                {script, `<span class="c1">red</span>`},
 		at.Path + "/logs/web/0/stderr?search=alert":   {script},
 		at.Path + "/logs/web/0/stderr?search=nothing": {"No line has this text"},
-		at.Path + "/files/":                           {`&lt;b&gt;`, "a link, which is not followed"},
+		at.Path + "/files/":                           {`&lt;b&gt;`, ">a·gpj.exe<", "0…0", "a link, which is not followed"},
 		at.Path + "/files/%3Cb%3E":                    {script},
+		at.Path + "/files/a%E2%80%AEgpj.exe":          {"<h1>a·gpj.exe"},
 		"/?search=nothing":                            {"No task of yours matches"},
 		"/tasks/hostile":                              {script}, // by its name
 		"/assets/style.css":                           {"color-scheme"},

@@ -40,10 +40,10 @@ func (s *Site) files(w http.ResponseWriter, r *http.Request) {
 	up := []web.Link{top, {Text: v.ID, To: string(at)}}
 	title := "Files of " + v.ID
 	if below != "" {
-		up, title = append(up, web.Link{Text: "files", To: at.Files()}), below
+		up, title = append(up, web.Link{Text: "files", To: at.Files()}), web.Printable(below)
 		parts := strings.Split(below, "/")
 		for i, part := range parts[:len(parts)-1] {
-			up = append(up, web.Link{Text: part, To: at.Files() + escaped(strings.Join(parts[:i+1], "/"))})
+			up = append(up, web.Link{Text: fileName(part), To: at.Files() + escaped(strings.Join(parts[:i+1], "/"))})
 		}
 	}
 	dir, err := openDir(r, v.Dir, path)
@@ -105,10 +105,10 @@ func entries(dir *os.File, at string) (web.Table, error) {
 		if unix.Fstatat(int(dir.Fd()), name, &st, unix.AT_SYMLINK_NOFOLLOW) != nil {
 			continue // it was removed meanwhile
 		}
-		row := web.Cells(name, "", time.Unix(st.Mtim.Unix()).Format(time.DateTime), "")
+		row := web.Cells(fileName(name), "", time.Unix(st.Mtim.Unix()).Format(time.DateTime), "")
 		switch st.Mode & unix.S_IFMT {
 		case unix.S_IFDIR:
-			row[0].Text, row[0].To = name+"/", at+url.PathEscape(name)+"/"
+			row[0].Text, row[0].To = row[0].Text+"/", at+url.PathEscape(name)+"/"
 		case unix.S_IFREG:
 			row[0].To, row[1].Text = at+url.PathEscape(name), show.Size(st.Size)
 		case unix.S_IFLNK:
@@ -122,6 +122,16 @@ func entries(dir *os.File, at string) (web.Table, error) {
 		t.Rows = append(t.Rows, web.Cells("…", "", "", fmt.Sprintf("%d more are not shown", more)))
 	}
 	return t, nil
+}
+
+// fileName returns a name as it is shown. Of a long one the middle is left out, so that the columns
+// beside it are seen.
+func fileName(name string) string {
+	const half = 40
+	if letters := []rune(name); len(letters) > 2*half {
+		name = string(letters[:half]) + "…" + string(letters[len(letters)-half:])
+	}
+	return web.Printable(name)
 }
 
 // file shows or sends a file below a task's directory.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/cli/show"
 	"github.com/dewarhq/dewar/internal/cli/why"
+	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer"
 	"github.com/dewarhq/dewar/task"
 )
@@ -83,5 +84,7 @@ func locate(texts []string, log []observer.Line) (lines []observer.Line) {
 // escape character has become a dot or a blank there.
 var colourRest = regexp.MustCompile(`·\[[0-9;:]*m|·\(B|([ "])\[(?:[01];)?(?:[01]|[39][0-9])m`)
 
-// plain returns a sentence without the rests of colours.
-func plain(sentence string) string { return colourRest.ReplaceAllString(sentence, "$1") }
+// plain returns a sentence without the rests of colours, and without characters that reorder it.
+func plain(sentence string) string {
+	return web.Printable(colourRest.ReplaceAllString(sentence, "$1"))
+}
