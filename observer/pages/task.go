@@ -90,17 +90,18 @@ func (s *Site) task(w http.ResponseWriter, r *http.Request) {
 	s.write(w, "task.html", web.Page{Title: v.ID, Up: []web.Link{top}, Body: p})
 }
 
-// runTable returns the runs of processes, with links to their pages.
+// runTable returns the runs of processes, the latest first, with links to their pages.
 func runTable(processes []machine.ProcessState, at place, now machine.Instant) web.Table {
 	t := web.NewTable(show.Runs(processes, now), nil)
-	row := 0
+	row, forked := 0, make(map[string]int64) // by address
 	for _, p := range processes {
 		for i := range p.History {
-			t.Rows[row][0].To = at.Run(task.RunID{Process: p.Name, Run: p.History[i].Run})
+			to := at.Run(task.RunID{Process: p.Name, Run: p.History[i].Run})
+			t.Rows[row][0].To, forked[to] = to, p.History[i].Forked.Wall
 			row++
 		}
 	}
-	slices.Reverse(t.Rows) // the latest first
+	slices.SortStableFunc(t.Rows, func(a, b []web.Cell) int { return cmp.Compare(forked[b[0].To], forked[a[0].To]) })
 	return t
 }
 
