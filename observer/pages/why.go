@@ -18,9 +18,27 @@ import (
 
 // explanation says why something is in its state, with the lines of the logs that show it.
 type explanation struct {
-	Causes []string
+	Causes []sentence
 	Logs   []excerpt
 	Broken bool
+}
+
+// sentence is a text that may end with a link.
+type sentence struct {
+	Text string
+	Link web.Link
+}
+
+// evidencePath matches what task.RunID.EvidenceDir returns, at the end of a text.
+var evidencePath = regexp.MustCompile(`\bruns/([\w.-]+)/(\d+)/evidence/([\w.-]+)$`)
+
+// Linked returns a sentence in which the path of evidence leads to its page.
+func (p place) Linked(text string) sentence {
+	m := evidencePath.FindStringSubmatch(text)
+	if m == nil {
+		return sentence{Text: text}
+	}
+	return sentence{strings.TrimSuffix(text, m[0]), web.Link{Text: m[0], To: p.Process(m[1]) + "/" + m[2] + "#evidence-" + m[3]}}
 }
 
 // excerpt is some lines of a log. Each leads to its place there, unless its Inode is 0.
@@ -36,7 +54,7 @@ func explain(r *http.Request, v *observer.View, process string, broken bool) exp
 	answer := why.For(v, process, look, mayRead(r))
 	e := explanation{Broken: broken}
 	for _, cause := range slices.Concat(answer.Trouble, answer.Causes) {
-		e.Causes = append(e.Causes, plain(cause))
+		e.Causes = append(e.Causes, placeOf(v.Dir).Linked(plain(cause)))
 	}
 	for _, t := range answer.Tails {
 		end := logEnd(r, v.Dir, task.RunID{Process: t.Process, Run: t.Run}, t.Stream, usualLines)
