@@ -16,6 +16,8 @@ type Chart struct {
 	Area  string
 	Limit int // the height of the limit's line; 0: there is none
 	Marks []Mark
+
+	From, Until time.Time
 }
 
 // Point is a value at one moment.
@@ -53,7 +55,7 @@ const ChartWidth, ChartHeight = 300, 60
 // NewChart draws the points, the oldest first, that are between two times. The scale begins at 0 and
 // ends at the greatest value, or at the limit if that is near; a limit of 0 is none.
 func NewChart(name, now string, from, until time.Time, points []Point, limit float64, marks []Mark) Chart {
-	c := Chart{Name: name, Now: now}
+	c := Chart{Name: name, Now: now, From: from, Until: until}
 	most := 0.0
 	for _, p := range points {
 		most = max(most, p.Value)

@@ -156,6 +156,7 @@ func charts(readings []reading, now time.Time, cpuHard float64, marks []web.Mark
 	if len(readings) < 2 {
 		return nil
 	}
+	from := time.Unix(readings[0].at, 0) // in a whole hour the first minutes would be a few pixels
 	add := func(name string, limit float64, text func(float64) string, value func(reading) float32) {
 		some := points(readings, value)
 		if len(some) == 0 {
@@ -166,7 +167,7 @@ func charts(readings []reading, now time.Time, cpuHard float64, marks []web.Mark
 			said += " of " + text(limit)
 		}
 		peak := slices.MaxFunc(some, func(a, b web.Point) int { return cmp.Compare(a.Value, b.Value) })
-		all = append(all, web.NewChart(name, said+", peak "+text(peak.Value), now.Add(-kept), now, some, limit, marks))
+		all = append(all, web.NewChart(name, said+", peak "+text(peak.Value), from, now, some, limit, marks))
 	}
 	size := func(bytes float64) string { return show.Size(int64(bytes)) }
 	add("CPU", 100*cpuHard, percent, func(r reading) float32 { return 100 * r.cpu })

@@ -44,6 +44,9 @@ func TestCharts(t *testing.T) {
 	readings := []reading{{at: 5000, cpu: 1, memory: 90, limit: 100}, {at: 5030, cpu: 0.5, memory: 80, limit: 100}}
 	all := charts(readings, time.Unix(5050, 0), 2, []web.Mark{{At: time.Unix(5040, 0)}})
 	if len(all) != 5 || all[0].Now != "50 % of 200 %, peak 100 %" || all[1].Limit == 0 || len(all[1].Marks) != 1 {
-		t.Errorf("%+v", all)
+		t.Fatalf("%+v", all)
+	}
+	if memory := all[1]; memory.Line != "0,9 180,15" || memory.Marks[0].X != 240 || memory.From.Unix() != 5000 {
+		t.Errorf("the first minute does not fill the chart: %+v", memory)
 	}
 }
