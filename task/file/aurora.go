@@ -18,20 +18,47 @@ type Place struct {
 
 // ParseAurora reads jobs or tasks in JSON as Aurora's client prints them, with or without
 // defaults. places says where each line of the text comes from; errors and warnings then
-// name that place. Without places they name the text.
+// name that place. Without places they name the text. Like Parse, it finds only errors of syntax.
 func ParseAurora(name string, data []byte, places []Place) (*File, error) {
 	top, errs, isJSON := fromJSON(string(data))
 	if !isJSON {
 		errs = Errors{notJSON(string(data))}
 	}
-	f := &File{Name: name, places: places, top: top, lines: strings.Split(string(data), "\n")}
-	if len(errs) == 0 {
-		errs = f.translate()
-	}
+	f := &File{Name: name, places: places, top: top, lines: strings.Split(string(data), "\n"), apart: true}
 	if len(errs) > 0 {
 		return nil, f.named(errs)
 	}
+	f.translate()
 	return f, nil
+}
+
+// runnable returns a file of Aurora's without the entries that are not wanted, because Aurora's
+// client does not look at these. The error says what of the others cannot run here.
+func (f *File) runnable(d decoder) (*File, error) {
+	if f.apart && f.only != nil && len(f.top.fields) == 1 && len(f.top.fields[0].value.items) > 1 {
+		d.begin(f)
+		wanted, err := f.wanted(d.entries(f.top))
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", f.Name, err)
+		}
+		all := f.top.fields[0]
+		kept := &node{kind: list, at: all.value.at}
+		for i, n := range all.value.items {
+			if slices.Contains(wanted, i) {
+				kept.items = append(kept.items, n)
+			}
+		}
+		f = f.Only(f.only...)
+		f.top = single(all.at, all.key, kept)
+		f.notes = slices.DeleteFunc(slices.Clone(f.notes), func(n note) bool { return !slices.Contains(kept.items, n.entry) })
+	}
+	var errs Errors
+	for _, n := range f.notes {
+		if n.refusal {
+			errs = append(errs, errorAt(n.at, "%s", n.sentence))
+		}
+	}
+	return f, f.named(errs)
 }
 
 // IsPython reports whether a file is one of Aurora's or Thermos' in Python. Some people
@@ -63,18 +90,20 @@ func printedByAurora(top *node) bool {
 // translation turns what Aurora and Thermos write into what means the same here. It works
 // on nodes, so that errors keep their places and texts their templates.
 type translation struct {
-	errs  Errors
+	entry *node // the job or task at hand
 	notes []note
 }
 
 // note says what became of something that has no equal here.
 type note struct {
+	entry    *node
 	in       *node // the map that had it
 	at       position
 	sentence string
+	refusal  bool // it is not left out, and the entry cannot run
 }
 
-func (f *File) translate() Errors {
+func (f *File) translate() {
 	t := &translation{}
 	if f.top.field("task") != nil && f.top.field("role") != nil { // a job alone
 		f.top = single(f.top.at, "jobs", &node{kind: list, at: f.top.at, items: []*node{f.top}})
@@ -84,7 +113,7 @@ func (f *File) translate() Errors {
 	}
 	for _, m := range f.top.fields {
 		for _, n := range m.value.items {
-			if f.places == nil { // otherwise Python has done it
+			if t.entry = n; f.places == nil { // otherwise Python has done it
 				n.bindFields(nil, map[*node]bool{})
 			}
 			if m.key == "jobs" {
@@ -96,11 +125,15 @@ func (f *File) translate() Errors {
 		}
 	}
 	f.notes = t.notes
-	return t.errs
 }
 
 func (t *translation) note(in *node, at position, format string, args ...any) {
-	t.notes = append(t.notes, note{in, at, fmt.Sprintf(format, args...)})
+	t.notes = append(t.notes, note{t.entry, in, at, fmt.Sprintf(format, args...), false})
+}
+
+// refuse is for what stays in the entry, so that the file's YAML is refused, too.
+func (t *translation) refuse(at position, format string, args ...any) {
+	t.notes = append(t.notes, note{t.entry, t.entry, at, fmt.Sprintf(format, args...), true})
 }
 
 func (t *translation) job(j *node) {
@@ -110,14 +143,16 @@ func (t *translation) job(j *node) {
 	}
 	t.task(body)
 	t.container(j, body)
-	if m := j.take("executor_config"); m != nil {
-		if name := m.value.field("name"); name != nil && name.value.text != "AuroraExecutor" {
-			t.errs = append(t.errs, errorAt(m.at, "the executor %s cannot be started: Dewar's scheduler starts its own", task.Quote(name.value.text)))
-		}
-	}
+	executor := j.take("executor_config")
 	for _, name := range jobs.later {
 		if m := j.take(name); m != nil && !m.value.isNothing() {
 			t.note(j, m.at, "%s has no equal here, and is left out", m)
+		}
+	}
+	if executor != nil {
+		if name := executor.value.under("name"); name != nil && name.text != "AuroraExecutor" {
+			t.refuse(executor.at, "the executor %s cannot be started: Dewar's scheduler starts its own", task.Quote(name.text))
+			j.add(executor.key, executor.value)
 		}
 	}
 	if j.field("cron_schedule") == nil {

@@ -13,13 +13,17 @@ func (t *translation) container(j, body *node) {
 		}
 	}
 	if p := c.take("parameters"); p != nil && !p.value.isNothing() {
-		t.errs = append(t.errs, errorAt(p.at, "parameters are options of Docker, which is not used here: remove them; volumes can be written as in Mesos(image=DockerImage(…), volumes=[…])"))
+		t.refuse(p.at, "parameters are options of Docker, which is not used here: remove them; volumes can be written as in Mesos(image=DockerImage(…), volumes=[…])")
+		c.fields = append(c.fields, *p)
+		j.add("container", single(m.at, "docker", c))
+		return
 	}
 	switch image := c.under("image"); {
 	case image == nil:
 		moveVolumes(c, body)
 	case image.field("image_id") != nil:
-		t.errs = append(t.errs, errorAt(image.at, "an AppcImage cannot be run: use a DockerImage, which may also be an OCI image"))
+		t.refuse(image.at, "an AppcImage cannot be run: use a DockerImage, which may also be an OCI image")
+		j.add("container", single(m.at, "mesos", c))
 	case len(c.each("volumes")) == 0 && image.kind == scalar:
 		body.add("image", image)
 	default:

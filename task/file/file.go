@@ -24,13 +24,14 @@ type File struct {
 	lines  []string
 	only   []string // names of the wanted tasks; nil: all
 	places []Place  // where the lines come from; nil: from this file
-	notes  []note   // warnings of ParseAurora
+	notes  []note   // warnings and errors of ParseAurora
+	apart  bool     // it is one of Aurora's, of which only the wanted entries have to be valid
 }
 
 // Only selects some of the file's tasks by the names that Contents.Pick takes. Check,
 // Bind and Jobs then return these in the order of names, and only these need values
-// for all their variables. The rest of the file must still be valid. An unknown name
-// is an error, which is not of type Errors.
+// for all their variables. The rest of the file must still be valid, unless it is one of
+// Aurora's. An unknown name is an error, which is not of type Errors.
 func (f *File) Only(names ...string) *File {
 	some := *f
 	some.only = append([]string{}, names...)
@@ -127,9 +128,17 @@ func (f *File) Jobs(b task.Bindings) (*Contents, error) {
 	return f.read(&decoder{bindings: b, late: true, again: true})
 }
 
-func (f *File) read(d *decoder) (*Contents, error) {
+func (d *decoder) begin(f *File) {
 	d.dir, d.readFile = filepath.Dir(f.Name), f.ReadFile
 	d.lines, d.failed, d.pending, d.unbound = f.lines, make(map[string]bool), make(map[int]map[string]bool), make(map[int]Errors)
+}
+
+func (f *File) read(d *decoder) (*Contents, error) {
+	f, err := f.runnable(*d)
+	if err != nil {
+		return nil, err
+	}
+	d.begin(f)
 	for _, name := range slices.Sorted(maps.Keys(d.bindings)) {
 		if !utf8.ValidString(d.bindings[name]) {
 			d.fail(f.top.at, "the value bound to {{%s}} is not UTF-8", name)
