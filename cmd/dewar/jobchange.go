@@ -37,7 +37,7 @@ func (a *app) jobsOf(path string, keys, bind []string) ([]file.Entry, error) {
 	}
 	a.warn(launch.UnusedBindings(bindings, c.Variables))
 	for _, w := range c.Warnings {
-		a.fault(path, "warning: ", fault{w.Line, w.Col, w.Sentence})
+		a.fault(path, "warning: ", faultOf(path, w))
 	}
 	return c.Entries, nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"os"
 
@@ -20,6 +21,7 @@ type verdict struct {
 }
 
 type fault struct {
+	File     string `json:"file,omitempty"` // if it is not the one that was named, but one that this includes
 	Line     int    `json:"line,omitempty"`
 	Column   int    `json:"column,omitempty"`
 	Sentence string `json:"sentence"`
@@ -73,24 +75,31 @@ func (a *app) validate(path string, bindings map[string]string) (v verdict, name
 		c, err = f.Validate(bindings)
 	}
 	if err != nil {
-		v.Errors = faults(err)
+		v.Errors = faults(path, err)
 		return v, nil
 	}
 	v.OK, v.Tasks = true, len(c.Entries)
 	for _, w := range c.Warnings {
-		v.Warnings = append(v.Warnings, fault{w.Line, w.Col, w.Sentence})
+		v.Warnings = append(v.Warnings, faultOf(path, w))
 	}
 	return v, c.Variables
 }
 
-func faults(err error) []fault {
+func faultOf(path string, e file.Error) fault {
+	if e.File == path {
+		e.File = ""
+	}
+	return fault{e.File, e.Line, e.Col, e.Sentence}
+}
+
+func faults(path string, err error) []fault {
 	found, ok := errors.AsType[file.Errors](err)
 	if !ok {
 		return []fault{{Sentence: err.Error()}}
 	}
 	var out []fault
 	for _, e := range found {
-		out = append(out, fault{e.Line, e.Col, e.Sentence})
+		out = append(out, faultOf(path, e))
 	}
 	return out
 }
@@ -121,5 +130,5 @@ func (a *app) fault(path, kind string, f fault) {
 		a.note("%s: %s%s", path, kind, f.Sentence)
 		return
 	}
-	a.note("%s:%d:%d: %s%s", path, f.Line, f.Column, kind, f.Sentence)
+	a.note("%s:%d:%d: %s%s", cmp.Or(f.File, path), f.Line, f.Column, kind, f.Sentence)
 }
