@@ -3,9 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -130,14 +128,14 @@ func (a *app) parseFile(path string, bindings map[string]string) (*file.File, er
 	return f, nil
 }
 
-// parse is parseFile for a file whose text is known. Python runs those of Aurora's, in which
-// the bindings count more than what the file binds.
+// parse is parseFile for a file whose text is known. Python runs those of Aurora's, and binds
+// them by Aurora's rules.
 func (a *app) parse(path string, text []byte, bindings map[string]string) (f *file.File, err error) {
 	if a.former != nil && a.former.JSON {
 		f, err = file.ParseAurora(path, text, nil)
 	} else if file.IsPython(path, text) {
 		python := aurora.Python{Program: a.env("DEWAR_PYTHON"), Out: a.err}
-		f, err = python.Read(path, slices.Sorted(maps.Keys(bindings))...)
+		f, err = python.Read(path, bindings)
 	} else {
 		f, err = file.Parse(path, text)
 	}

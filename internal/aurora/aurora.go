@@ -47,16 +47,16 @@ type Python struct {
 	Limits
 }
 
-// Read runs a file. Templates with one of the names in bound stay as they are, whatever the
-// file binds them to. The error is of type file.Errors if it is one of the file.
-func (p Python) Read(path string, bound ...string) (*file.File, error) {
+// Read runs a file, and binds its jobs or tasks as one more call of bind would. The error is of
+// type file.Errors if it is one of the file.
+func (p Python) Read(path string, bindings map[string]string) (*file.File, error) {
 	program, err := exec.LookPath(cmp.Or(p.Program, "python3"))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: it is written in Python, and there is no %s here: install it, let DEWAR_PYTHON name another one, or convert the file where there is one (dewar convert)", path, cmp.Or(p.Program, "python3"))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	result, err := p.run(ctx, program, path, bound)
+	result, err := p.run(ctx, program, path, bindings)
 	if err != nil {
 		return nil, fmt.Errorf("read %s with %s: %w", path, program, err)
 	}
@@ -64,6 +64,7 @@ func (p Python) Read(path string, bound ...string) (*file.File, error) {
 	var head struct {
 		Error  *place
 		Places []place
+		Used   []string
 	}
 	if err := json.Unmarshal(line, &head); err != nil {
 		return nil, fmt.Errorf("read %s with %s: it has answered with %q", path, program, line[:min(len(line), 80)])
@@ -75,18 +76,25 @@ func (p Python) Read(path string, bound ...string) (*file.File, error) {
 	for i, p := range head.Places {
 		places[i] = p.Place
 	}
-	return file.ParseAurora(path, text, places)
+	f, err := file.ParseAurora(path, text, places)
+	if err == nil {
+		f.Replaced = head.Used
+	}
+	return f, err
 }
 
 // run returns what read.py writes.
-func (p Python) run(ctx context.Context, program, path string, bound []string) ([]byte, error) {
+func (p Python) run(ctx context.Context, program, path string, bindings map[string]string) ([]byte, error) {
 	from, to, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	defer from.Close()
 	seconds := strconv.Itoa(int(cmp.Or(p.Time, 10*time.Second) / time.Second))
-	args := append([]string{"-c", values + schema + python2 + read, "3", path, seconds, strconv.FormatInt(cmp.Or(p.Memory, 2<<30), 10)}, bound...)
+	args := []string{"-c", values + schema + python2 + read, "3", path, seconds, strconv.FormatInt(cmp.Or(p.Memory, 2<<30), 10)}
+	for name, value := range bindings {
+		args = append(args, name+"="+value)
+	}
 	cmd := exec.CommandContext(ctx, program, args...)
 	printed := &limited{to: p.Out, left: cmp.Or(p.Printed, 64<<10)}
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = printed, printed, []*os.File{to}

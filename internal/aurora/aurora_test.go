@@ -3,6 +3,7 @@ package aurora
 import (
 	"bytes"
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -80,7 +81,7 @@ func said(t *testing.T, name string) string {
 // load reads a file in Python, or what Aurora's client has printed.
 func load(name string) (*file.File, error) {
 	if !strings.HasSuffix(name, ".json") {
-		return Python{}.Read(name)
+		return Python{}.Read(name, nil)
 	}
 	text, err := os.ReadFile(name)
 	if err != nil {
@@ -110,7 +111,7 @@ func TestLimits(t *testing.T) {
 			if err := os.WriteFile(path, []byte(c.text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := (Python{Limits: c.limits}).Read(path); err == nil || !strings.Contains(err.Error(), c.want) {
+			if _, err := (Python{Limits: c.limits}).Read(path, nil); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("the error is %v, not %s", err, c.want)
 			}
 		})
@@ -125,27 +126,37 @@ func TestPrint(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	f, err := Python{Out: &out}.Read(path)
+	f, err := Python{Out: &out}.Read(path, nil)
 	if err != nil || out.String() != "here\n" || !strings.Contains(f.YAML(), "name: x") {
 		t.Errorf("%v; printed %q", err, out.String())
 	}
 }
 
-// A name that the reader binds keeps its template.
-func TestBound(t *testing.T) {
+// The command line binds as the file does: what is nearer to a template counts more.
+func TestBindings(t *testing.T) {
 	needs.Program(t, "python3")
 	path := filepath.Join(t.TempDir(), "x.thermos")
-	if err := os.WriteFile(path, []byte("export(SimpleTask('x', '{{a}} {{b.c}}').bind(a = 1, b = {'c': 2}))"), 0o600); err != nil {
+	const text = `p = Process(name = 'p', cmdline = '{{a}} {{b.c}} {{name}} {{own}} {{sizes[{{stage}}]}}').bind(own = 'near')
+export(Task(processes = [p]).bind(a = 1, b = {'c': 2}, sizes = Map(String, Integer)({'test': 3, 'prod': 9})))`
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f, err := Python{}.Read(path, "b.c")
-	if err != nil || !strings.Contains(f.YAML(), `"1 {{b.c}}"`) {
-		t.Errorf("%v\n%s", err, f.YAML())
+	bindings := map[string]string{"b.c": "x=y", "name": "far", "own": "far", "stage": "prod"}
+	f, err := Python{}.Read(path, bindings)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, err := f.Bind(bindings)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := fmt.Sprint(c.Entries[0].Task.Processes[0].Cmdline, c.Variables); got != "1 x=y p near 9[b.c stage]" {
+		t.Error(got)
 	}
 }
 
 func TestNoPython(t *testing.T) {
-	_, err := Python{Program: "no-such-python"}.Read("x.aurora")
+	_, err := Python{Program: "no-such-python"}.Read("x.aurora", nil)
 	if err == nil || !strings.Contains(err.Error(), "there is no no-such-python here") {
 		t.Error(err)
 	}
@@ -172,7 +183,7 @@ func BenchmarkRead(b *testing.B) {
 			b.Fatal(err)
 		}
 		start += time.Since(began)
-		if _, err := (Python{}).Read("testdata/hello.aurora"); err != nil {
+		if _, err := (Python{}).Read("testdata/hello.aurora", nil); err != nil {
 			b.Fatal(err)
 		}
 	}

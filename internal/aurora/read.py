@@ -3,7 +3,8 @@
 # can parse them.
 #
 # The result is in the descriptor that the first argument names. Its first line has the
-# places of all further lines, each a file, a line and a column; or an error.
+# places of all further lines, each a file, a line and a column, and the bindings that were
+# used; or an error.
 import ast
 import functools
 import json
@@ -135,6 +136,21 @@ CLIENT = {
 }
 
 
+class Given(Value):
+    """The bindings of the command line, as NAME=VALUE. It notes which of them are used."""
+
+    def __init__(self, bindings):
+        self.table = {name_of(b.partition('=')[0]): b.partition('=') for b in bindings}
+        self.used = set()
+
+    def find(self, name):
+        if name not in self.table:
+            return None
+        written, _, value = self.table[name]
+        self.used.add(written)
+        return value
+
+
 def sentence_of(error):
     """Returns what an exception says to the author of a file."""
     if isinstance(error, Mistake):
@@ -173,7 +189,7 @@ def limit(kind, most):
     resource.setrlimit(kind, (most if hard == resource.RLIM_INFINITY else min(most, hard), hard))
 
 
-def read(path, seconds, memory):
+def read(path, seconds, memory, given):
     """Returns the two parts of the result."""
     signal.signal(signal.SIGXCPU, signal.default_int_handler)
     limit(resource.RLIMIT_CPU, seconds)
@@ -185,16 +201,15 @@ def read(path, seconds, memory):
         name, values = reader.document()
         writer.map([])
         writer.lines[-1] = '{"%s": ' % name
-        writer.list([(value.in_scope(CLIENT)._expanded(), place) for value, place in values])
+        writer.list([(value.bind(given).in_scope(CLIENT)._expanded(), place) for value, place in values])
         writer.lines[-1] += '}'
     except BaseException as error:
         return {'error': place_of(error, reader, path) + (sentence_of(error),)}, []
-    return {'places': [p or (path, 1, 1) for p in writer.places]}, writer.lines
+    return {'places': [p or (path, 1, 1) for p in writer.places], 'used': sorted(given.used)}, writer.lines
 
 
-def main(descriptor, path, seconds, memory, *bound):
-    later.update(bound)
-    head, lines = read(path, int(seconds), int(memory))
+def main(descriptor, path, seconds, memory, *bindings):
+    head, lines = read(path, int(seconds), int(memory), Given(bindings))
     with open(int(descriptor), 'w') as out:
         out.write('\n'.join([json.dumps(head)] + lines))
 

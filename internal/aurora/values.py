@@ -26,7 +26,6 @@ call = Call()
 
 TEMPLATE = re.compile(r'{{([^{}]+)}}')
 NAME = re.compile(r'[^\W\d]\w*(?:\.[^\W\d]\w*|\[[\w\-./]+\])*')
-later = set()  # names that the reader binds, whatever the file binds them to
 MOST_ROUNDS = 100
 MOST_TEXT = 4 << 20
 
@@ -101,8 +100,7 @@ def expand(text, scopes):
 
         def value(template):
             nonlocal found
-            text = template.group(1).strip()
-            name = None if text in later else name_of(text)
+            name = name_of(template.group(1).strip())
             for scope in scopes if name else ():
                 value = scope.find(name)
                 if value is not None:

@@ -20,6 +20,9 @@ type File struct {
 	// file.
 	ReadFile func(path string) ([]byte, error)
 
+	// Replaced has the variables that were replaced before the text was read. They count as used.
+	Replaced []string
+
 	top    *node
 	lines  []string
 	only   []string // names of the wanted tasks; nil: all
@@ -148,6 +151,9 @@ func (f *File) read(d *decoder) (*Contents, error) {
 	wanted, unknown := f.wanted(entries)
 	c := &Contents{}
 	variables := make(map[string]bool)
+	for _, name := range f.Replaced {
+		variables[name] = true
+	}
 	for i, e := range entries {
 		e.imageDefaults(f.top)
 		isWanted, l := slices.Contains(wanted, i), d.listen(f.top.follow(e.path))
