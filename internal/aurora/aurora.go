@@ -91,7 +91,8 @@ func (p Python) run(ctx context.Context, program, path string, bindings map[stri
 	}
 	defer from.Close()
 	seconds := strconv.Itoa(int(cmp.Or(p.Time, 10*time.Second) / time.Second))
-	args := []string{"-c", values + schema + python2 + read, "3", path, seconds, strconv.FormatInt(cmp.Or(p.Memory, 2<<30), 10)}
+	// With -bb, bytes in a text are an error, not b'…' in a command.
+	args := []string{"-bb", "-c", values + schema + python2 + read, "3", path, seconds, strconv.FormatInt(cmp.Or(p.Memory, 2<<30), 10)}
 	for name, value := range bindings {
 		args = append(args, name+"="+value)
 	}
@@ -120,8 +121,10 @@ func (p Python) run(ctx context.Context, program, path string, bindings map[stri
 		return nil, errors.New("it took too long, and was ended")
 	case printed.left < 0:
 		return nil, errors.New("it prints too much")
+	case cmd.ProcessState.ExitCode() == 1:
+		return nil, errors.New("it has failed without a result: it has to be Python 3.8 or newer")
 	}
-	return nil, fmt.Errorf("it ended without a result: %w", err)
+	return nil, fmt.Errorf("it ended without a result: %v", cmp.Or(err, errors.New("exit status 0")))
 }
 
 // limited passes on what a file prints until that is too much.

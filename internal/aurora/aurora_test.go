@@ -103,6 +103,8 @@ func TestLimits(t *testing.T) {
 		"prints": {"while True: print('x' * 1000)", "prints.aurora:1:1: it prints too much", Limits{}},
 		"exit":   {"import sys\nsys.exit(3)", "exit.aurora:2:1: the file ends Python itself, with exit status 3", Limits{}},
 		"kill":   {"import os\nos.kill(os.getpid(), 9)", "it ended without a result: signal: killed", Limits{}},
+		"quit":   {"import os\nos._exit(0)", "it ended without a result: exit status 0", Limits{}},
+		"bytes":  {"x = 'echo %s' % 'é'.encode('utf-8')", "bytes.aurora:1:1: bytes are used as a text", Limits{}},
 		"itself": {"include('itself.aurora')", "itself.aurora:1:1: ", Limits{}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -156,9 +158,10 @@ export(Task(processes = [p]).bind(a = 1, b = {'c': 2}, sizes = Map(String, Integ
 }
 
 func TestNoPython(t *testing.T) {
-	_, err := Python{Program: "no-such-python"}.Read("x.aurora", nil)
-	if err == nil || !strings.Contains(err.Error(), "there is no no-such-python here") {
-		t.Error(err)
+	for program, want := range map[string]string{"no-such-python": "there is no no-such-python here", "false": "Python 3.8 or newer"} {
+		if _, err := (Python{Program: program}).Read("x.aurora", nil); err == nil || !strings.Contains(err.Error(), want) {
+			t.Error(err)
+		}
 	}
 }
 

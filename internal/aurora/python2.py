@@ -1,5 +1,7 @@
 # What makes Python 3 run a file as Python 2 did.
 import ast
+import functools
+import importlib.machinery
 import itertools
 import os
 
@@ -45,14 +47,19 @@ class Python2(ast.NodeTransformer):
 
     def visit_Attribute(self, node):
         self.generic_visit(node)
-        if isinstance(node.ctx, ast.Load) and node.attr in methods:
+        if isinstance(node.ctx, ast.Load) and (node.attr in methods or node.attr == 'decode'):
             return self.calling(node, ' method', node.value, ast.Constant(node.attr))
         return node
 
 
 def located(index, function):
     """Returns the function. If it is one of ours, it knows where it is called."""
-    if not isinstance(function, (StructType, Struct)) and getattr(function, '__module__', None) != __name__:
+    module = __name__ if isinstance(function, (StructType, Struct)) else getattr(function, '__module__', None)
+    if module == 'subprocess':
+        return lambda *args, **named: as_text(function(*args, **named))
+    if module in ('base64', '_hashlib', 'zlib'):
+        return lambda *args, **named: as_text(function(*map(as_bytes, args), **named))
+    if module != __name__:
         return function
 
     def known(*args, **named):
@@ -63,6 +70,17 @@ def located(index, function):
         finally:
             call.place, call.fields = before
     return known
+
+
+def as_text(value):
+    """Returns a text for bytes, which were the same in Python 2."""
+    if type(value) is tuple:
+        return tuple(map(as_text, value))
+    return value.decode('utf-8', 'surrogateescape') if isinstance(value, bytes) else value
+
+
+def as_bytes(value):
+    return value.encode('utf-8', 'surrogateescape') if isinstance(value, str) else value
 
 
 def divided(a, b):
@@ -105,6 +123,8 @@ methods = {'items': 'items', 'keys': 'keys', 'values': 'values', 'iteritems': 'i
 
 
 def method(value, name):
+    if name == 'decode':
+        return as_bytes(value).decode
     if not isinstance(value, dict) and value is not os.environ:
         return getattr(value, name)
     of_dict = getattr(value, methods[name])
@@ -113,3 +133,29 @@ def method(value, name):
 
 def listing(function):
     return lambda *args: list(function(*args))
+
+
+# What rewritten code finds among its names.
+python2_names = {
+    ' located': located, ' divided': divided, ' divisor': Divisor, ' method': method,
+    'map': mapped, 'filter': filtered, 'zip': listing(zip), 'range': listing(range), 'xrange': range,
+    'reduce': functools.reduce, 'unicode': Unicode, 'basestring': str, 'long': int, 'unichr': chr,
+    'file': open, 'cmp': lambda a, b: (a > b) - (a < b),
+}
+
+
+def import_with(execute):
+    """Has execute run the modules in directories that a file adds to sys.path: they are as old
+    as the file. Installed ones are not."""
+    class Loader(importlib.machinery.SourceFileLoader):
+        def exec_module(self, module):
+            vars(module).update(python2_names)
+            execute(self.path, vars(module))
+
+    installed = tuple(sys.path)
+
+    def finder(path):
+        if path.startswith(installed) or '-packages' in path or not os.path.isdir(path or '.'):
+            raise ImportError(path)
+        return importlib.machinery.FileFinder(path, (Loader, ['.py']))
+    sys.path_hooks.insert(0, finder)

@@ -6,13 +6,13 @@
 # places of all further lines, each a file, a line and a column, and the bindings that were
 # used; or an error.
 import ast
-import functools
 import json
 import os
 import resource
 import signal
 
-functions = 'order', 'combine_tasks', 'concat_tasks', 'java_options', 'python_options'
+# What a file has of values.py.
+VALUES = 'Boolean Choice Default Empty Enum Environment Float Integer List Map Required String Struct'.split()
 
 # Where files import from what they have without that.
 MODULES = ('pystachio', 'apache.aurora.config.schema.base', 'apache.thermos.config.schema',
@@ -34,17 +34,12 @@ class Reader:
 
     def __init__(self):
         self.paths, self.exported, self.sources = [], [], set()
-        self.names = {name: value for name, value in globals().items() if name[0].isupper() or name in functions}
+        self.names = {name: globals()[name] for name in VALUES + schema_names}
         importable(self.names)
-        self.names.update({
-            '__name__': 'configuration', ' located': located, ' divided': divided, ' divisor': Divisor, ' method': method,
-            'include': self.include, 'export': self.export, 'Empty': Empty,
-            'map': mapped, 'filter': filtered, 'zip': listing(zip), 'range': listing(range), 'xrange': range,
-            'reduce': functools.reduce, 'unicode': Unicode, 'basestring': str, 'long': int, 'unichr': chr,
-            'execfile': self.run, 'file': open, 'cmp': lambda a, b: (a > b) - (a < b),
-        })
+        import_with(self.run)
+        self.names.update(python2_names, __name__='configuration', include=self.include, export=self.export, execfile=self.run)
 
-    def run(self, path):
+    def run(self, path, names=None):
         if path in self.paths:
             raise Mistake('%s includes itself' % path)
         try:
@@ -56,7 +51,7 @@ class Reader:
         tree = ast.parse(source, path)
         tree = ast.fix_missing_locations(Python2(path, tree).visit(tree))
         self.paths.append(path)
-        exec(compile(tree, path, 'exec', dont_inherit=True), self.names)
+        exec(compile(tree, path, 'exec', dont_inherit=True), self.names if names is None else names)
         self.paths.pop()
 
     def include(self, path):
@@ -165,6 +160,8 @@ def sentence_of(error):
         return 'it takes too long: Python was still here when it was ended'
     if isinstance(error, BrokenPipeError):
         return 'it prints too much'
+    if isinstance(error, BytesWarning):
+        return 'bytes are used as a text, which they are not in Python 3: add .decode() to them'
     if isinstance(error, SystemExit):
         return 'the file ends Python itself, with exit status %s' % error.code
     return '%s: %s' % (type(error).__name__, error)

@@ -1,5 +1,5 @@
 # The schema of Aurora's and Thermos' files, and the functions that these may use.
-from functools import reduce
+before_schema = set(globals())
 
 BYTES = 1
 KB = 1024
@@ -384,3 +384,6 @@ python_options = Options.python
 combine_tasks = Tasks.combine
 concat_tasks = Tasks.concat
 order = Processes.order
+
+schema_names = [name for name in set(globals()) - before_schema if name[0].isupper()]
+schema_names += ['order', 'combine_tasks', 'concat_tasks', 'java_options', 'python_options']

@@ -45,17 +45,26 @@ def inside(value, name):
     return value.find(name) if isinstance(value, Value) else None
 
 
-class Scope:
+class Environment:
     """Names and their values, as they are given to bind."""
 
-    def __init__(self, given):
+    def __init__(self, *given, **named):
         self.table = {}
+        for each in given + (named,):
+            if isinstance(each, Environment):
+                self.table.update(each.table)
+            elif isinstance(each, dict):
+                self.add(each)
+            else:
+                raise Mistake('%s has no names to bind: give a dict, a Struct or NAME = VALUE' % kind_of(each))
+
+    def add(self, given):
         for key, value in given.items():
             name = name_of(str(key))
             if name is None:
                 raise Mistake('%r cannot be bound: it is no name' % (key,))
-            if isinstance(value, dict):
-                for rest, inner in Scope(value).table.items():
+            if isinstance(value, (dict, Environment)):
+                for rest, inner in Environment(value).table.items():
                     self.table[name + rest] = inner
             elif isinstance(value, (str, int, float, Value)):
                 self.table[name] = value
@@ -157,11 +166,16 @@ class Value:
 
     @staticmethod
     def _as_scopes(given, named):
-        scopes = tuple(g if isinstance(g, Value) else Scope(g) for g in given)
-        return scopes + ((Scope(named),) if named else ())
+        scopes = tuple(g if isinstance(g, Value) else Environment(g) for g in given)
+        return scopes + ((Environment(named),) if named else ())
 
     def scopes(self):
         return self._scopes
+
+    def copy(self):
+        return self
+
+    unwrap = copy  # a Choice is its value
 
     def __mod__(self, given):
         return self.bind(given).interpolate()[0]
@@ -516,6 +530,18 @@ class Struct(Value, metaclass=StructType):
     def json_dumps(self):
         import json
         return json.dumps(self._expanded().get())
+
+    def json_dump(self, file):
+        file.write(self.json_dumps())
+
+    @classmethod
+    def json_loads(cls, text):
+        import json
+        return cls(json.loads(text))
+
+    @classmethod
+    def json_load(cls, file):
+        return cls.json_loads(file.read())
 
 
 def nearest(name, names):
