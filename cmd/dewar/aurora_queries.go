@@ -15,6 +15,7 @@ import (
 	"github.com/dewarhq/dewar/internal/cli/aurora"
 	"github.com/dewarhq/dewar/internal/cli/jobs"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -29,33 +30,87 @@ func (a *app) formerQueries(f *schedulerFlags) []*cobra.Command {
 		return nil
 	}
 	return []*cobra.Command{
-		diff, a.formerJobsCommand(f), a.formerConfigCommand(), a.formerUpdatesCommand(f), a.formerUpdateCommand(f), a.formerWaitCommand(f),
+		diff, a.formerJobsCommand(f), a.formerStatusCommand(f), a.formerInspectCommand(), a.formerConfigCommand(),
+		a.formerUpdatesCommand(f), a.formerUpdateCommand(f), a.formerWaitCommand(f),
 		a.formerSLACommand(f, "up-count", "durations", "1m,10m,1h,12h,7d", aurora.UpCount),
 		a.formerSLACommand(f, "uptime", "percentiles", "99,95,90,85,75,60,50,30,10", aurora.Uptime),
 	}
 }
 
-// formerJobsCommand prints the keys of active jobs, which scripts pass to other verbs.
-func (a *app) formerJobsCommand(f *schedulerFlags) *cobra.Command {
-	c := a.jobListCommand(f)
-	asDewar := c.RunE
-	c.Use = "jobs"
-	c.RunE = func(c *cobra.Command, args []string) error {
+// formerList returns a command that calls do with the jobs that match its argument, which may be none.
+func (a *app) formerList(f *schedulerFlags, name string, do func(context.Context, *client.Client, []v1.Job) error) *cobra.Command {
+	return &cobra.Command{Use: name, RunE: func(c *cobra.Command, args []string) error {
 		s, err := a.client(f)
-		if err != nil || c.Flags().Changed("json") {
-			return asDewar(c, args)
+		if err != nil {
+			return err
 		}
 		var list v1.Jobs
 		if err := s.Do(c.Context(), "GET", "/v1/jobs?job="+url.QueryEscape(args[0]), nil, &list); err != nil {
 			return err
 		}
-		return each(list.Jobs, func(j v1.Job) error {
+		return do(c.Context(), s, list.Jobs)
+	}}
+}
+
+// formerJobsCommand prints the keys of active jobs, which scripts pass to other verbs.
+func (a *app) formerJobsCommand(f *schedulerFlags) *cobra.Command {
+	return a.formerList(f, "jobs", func(_ context.Context, _ *client.Client, all []v1.Job) error {
+		return each(all, func(j v1.Job) error {
 			if j.Cron == "" && !aurora.Active(j.Tasks) {
 				return nil
 			}
 			return a.print("%s/%s\n", a.former.Cluster, j.Key)
 		})
+	})
+}
+
+func (a *app) formerStatusCommand(f *schedulerFlags) *cobra.Command {
+	var asJSON bool
+	c := a.formerList(f, "status", func(ctx context.Context, s *client.Client, all []v1.Job) error {
+		var out []any
+		for _, j := range all {
+			var history v1.Tasks
+			if err := s.Do(ctx, "GET", client.At(j.Key)+"/history", nil, &history); err != nil {
+				return err
+			}
+			out = append(out, aurora.JobStatus(a.former.Cluster, j.Key, history.Tasks))
+		}
+		if out == nil { // as in Aurora, that is an answer
+			return a.json(map[string]string{"error": "No matching jobs found"})
+		}
+		return a.json(out)
+	})
+	jsonFlag(c, &asJSON)
+	inJSON, inText := c.RunE, a.jobStatusCommand(f).RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if asJSON {
+			return inJSON(c, args)
+		}
+		return inText(c, args)
 	}
+	return c
+}
+
+// formerInspectCommand prints JSON as aurora does: the job alone, with a field by which it is
+// known when it is read again.
+func (a *app) formerInspectCommand() *cobra.Command {
+	var asJSON bool
+	c := &cobra.Command{Use: "inspect"}
+	bind := c.Flags().StringArray("bind", nil, "")
+	c.RunE = func(_ *cobra.Command, args []string) error {
+		entries, err := a.jobsOf(args[0], args[1:], *bind)
+		if err != nil {
+			return err
+		}
+		if !asJSON {
+			return a.yaml(fileOf(entries...))
+		}
+		return a.json(struct {
+			*task.Job
+			Hooks bool `json:"enable_hooks"`
+		}{Job: entries[0].Job})
+	}
+	jsonFlag(c, &asJSON)
 	return c
 }
 
@@ -77,18 +132,36 @@ func (a *app) formerConfigCommand() *cobra.Command {
 }
 
 func (a *app) formerUpdatesCommand(f *schedulerFlags) *cobra.Command {
-	c := &cobra.Command{Use: "updates"}
-	statuses, user := c.Flags().StringArray("status", nil, ""), c.Flags().String("user", "", "")
-	return queryCommand(a, f, c, func(chosen) []string { return []string{"/updates"} }, func(_ chosen, all *v1.Updates) error {
-		wanted, err := aurora.UpdateStatuses(*statuses)
+	var statuses []string
+	var user string
+	var asJSON bool
+	c := a.formerList(f, "updates", func(ctx context.Context, s *client.Client, all []v1.Job) error {
+		wanted, err := aurora.UpdateStatuses(statuses)
 		if err != nil {
 			return misuse(err)
 		}
-		all.Updates = slices.DeleteFunc(all.Updates, func(u v1.Update) bool {
-			return wanted != nil && !slices.Contains(wanted, u.Status) || *user != "" && u.Steps[0].By != *user
-		})
-		return nil
-	}, func(u *v1.Updates) string { return jobs.Updates(u.Updates, time.Now()) })
+		lines := []aurora.UpdateLine{}
+		for _, j := range all {
+			var its v1.Updates
+			if err := s.Do(ctx, "GET", client.At(j.Key)+"/updates", nil, &its); err != nil {
+				return err
+			}
+			for _, u := range its.Updates {
+				if l := aurora.LineOf(a.former.Cluster, &u); (wanted == nil || slices.Contains(wanted, l.Status)) && (user == "" || user == l.User) {
+					lines = append(lines, l)
+				}
+			}
+		}
+		slices.SortStableFunc(lines, func(a, b aurora.UpdateLine) int { return strings.Compare(b.Changed, a.Changed) })
+		if asJSON {
+			return a.json(lines)
+		}
+		return a.print("%s", aurora.UpdateTable(lines))
+	})
+	c.Flags().StringArrayVar(&statuses, "status", nil, "")
+	c.Flags().StringVar(&user, "user", "", "")
+	jsonFlag(c, &asJSON)
+	return c
 }
 
 // update returns the update whose revision is the verb's argument, or without one the last.
@@ -113,9 +186,9 @@ func (a *app) formerUpdateCommand(f *schedulerFlags) *cobra.Command {
 		case err != nil:
 			return err
 		case asJSON:
-			return a.json(u)
+			return a.json(aurora.UpdateInfo(a.former.Cluster, u))
 		}
-		return a.print("%s", jobs.Update(u))
+		return a.print("%s\n%s", aurora.UpdateHead(a.former.Cluster, u), jobs.Update(u))
 	})
 	jsonFlag(c, &asJSON)
 	return c

@@ -113,7 +113,11 @@ func (f *File) translate() {
 	}
 	for _, m := range f.top.fields {
 		for _, n := range m.value.items {
-			if t.entry = n; f.places == nil { // otherwise Python has done it
+			if t.entry = n; n.field("placement") != nil { // dewar has printed it, as aurora
+				n.take("enable_hooks")
+				continue
+			}
+			if f.places == nil { // otherwise Python has done it
 				n.bindFields(nil, map[*node]bool{})
 			}
 			if m.key == "jobs" {

@@ -47,15 +47,15 @@ var auroraVerbs = []verb{
 	{name: "job create", takes: "KEY FILE", does: "job create FILE JOB", options: reading.with(options{"--wait-until": waitUntil})},
 	{name: "job add", takes: "KEY/INSTANCES COUNT", does: "former add KEY COUNT", options: everywhere.with(options{"--wait-until": waitUntil})},
 	{name: "job diff", takes: "KEY FILE", does: "former diff FILE JOB", options: reading.with(options{"--from": cannot(true, "a file is compared with the job that it names")})},
-	{name: "job inspect", takes: "KEY FILE", does: "job inspect FILE JOB", options: reading.with(options{"--raw": {}, "--local": {}, "--write-json": flag("--json")})},
+	{name: "job inspect", takes: "KEY FILE", does: "former inspect FILE JOB", options: reading.with(options{"--raw": {}, "--local": {}, "--write-json": flag("--json")})},
 	{name: "job kill", takes: "KEY/INSTANCES", does: "former kill KEY", options: killing},
 	{name: "job killall", takes: "KEY", does: "former kill KEY", options: killing},
 	{name: "job restart", takes: "KEY[/INSTANCES] FILE?", does: "former restart KEY", options: batches.with(options{
 		"--watch-secs": value("--watch-secs"), "--max-total-failures": value("--max-total-failures"),
 		"--max-per-instance-failures": value("--max-per-instance-failures"), "--restart-threshold": {valued: true},
 	})},
-	{name: "job list", takes: "PATTERN", does: "former jobs KEY", options: asJSON},
-	{name: "job status", takes: "PATTERN", does: "job status KEY", options: asJSON},
+	{name: "job list", takes: "PATTERN", does: "former jobs KEY", options: everywhere},
+	{name: "job status", takes: "PATTERN", does: "former status KEY", options: asJSON},
 	{name: "job open", takes: "PATTERN", does: "job open KEY", options: everywhere},
 
 	{name: "update start", takes: "KEY[/INSTANCES] FILE", does: "job update FILE JOB", options: reading.with(message).with(options{"--wait": waitForUpdate})},
@@ -67,7 +67,7 @@ var auroraVerbs = []verb{
 	})},
 	{name: "update list", takes: "PATTERN", does: "former updates KEY", options: asJSON.with(options{"--status": value("--status"), "--user": value("--user")})},
 	{name: "update info", takes: "KEY ID?", does: "former update KEY ID", options: asJSON},
-	{name: "update status", takes: "KEY", does: "update status KEY", options: asJSON},
+	{name: "update status", takes: "KEY", does: "former update KEY", options: asJSON},
 	{name: "update wait", takes: "KEY ID?", does: "former wait KEY ID", options: everywhere},
 
 	{name: "cron schedule", takes: "KEY FILE", does: "former schedule KEY FILE JOB", options: reading},
