@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/internal/cli/aurora"
+	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/task/file"
 )
 
 // formerly runs a command line of aurora or thermos, and returns the exit status that these
@@ -33,36 +33,49 @@ func (a *app) formerly(ctx context.Context, program string, args []string) int {
 	}
 	if err != nil {
 		fmt.Fprintf(a.err, "%s: %v\n", program, err)
-		return formerStatus(program, misuse(err))
+		return a.formerStatus(program, misuse(err))
 	}
 	if c.Help != "" {
-		return formerStatus(program, a.print("%s\n", c.Help))
+		return a.formerStatus(program, a.print("%s\n", c.Help))
 	}
 	a.former = c
 	if err = a.main(ctx, program, c.Args); err == nil && c.Then != nil {
 		err = a.main(ctx, program, c.Then)
 	}
-	return formerStatus(program, err)
+	return a.formerStatus(program, err)
 }
+
+// wrongFile marks an error of the file that a command reads its jobs from.
+type wrongFile struct{ error }
+
+func (w wrongFile) Unwrap() error { return w.error }
+
+// errUnfinished is in the error for an update that has neither rolled forward nor back.
+var errUnfinished = errors.New("each instance stays as it is")
 
 // formerStatus returns the exit status that aurora or thermos has for an error. Aurora's are
 // listed in its client's source.
-func formerStatus(program string, err error) int {
-	_, wrong := errors.AsType[file.Errors](err)
+func (a *app) formerStatus(program string, err error) int {
+	_, wrong := errors.AsType[wrongFile](err)
+	exit, _ := errors.AsType[*exitError](err)
 	refused, _ := errors.AsType[*client.Refused](err)
 	switch {
 	case err == nil:
 		return exitSuccess
 	case program == "thermos":
 		return 1
-	case wrong:
+	case exit != nil && exit.err == nil:
+		return exit.code // of ssh or scp
+	case wrong, errors.Is(err, aurora.ErrNoCluster):
 		return 3 // an invalid configuration
 	case errors.Is(err, aurora.ErrNoVerb):
 		return 5 // an invalid command
 	case refused != nil && (refused.Code == 401 || refused.Code == 403):
 		return 30 // no authorisation
 	case refused != nil:
-		return 10 // the scheduler has refused it
+		return cmp.Or(a.former.Refused, 10) // the scheduler has refused it
+	case errors.Is(err, errUnfinished):
+		return 20 // Aurora calls it unknown
 	case errors.Is(err, aurora.ErrNoLeader), exitCode(err) == exitSystem:
 		return 7 // the network
 	case exitCode(err) == exitMisuse:
@@ -112,6 +125,15 @@ func (a *app) matching(name string, c *cobra.Command, only string) *cobra.Comman
 		return run(c, ids)
 	}
 	return c
+}
+
+// placedAny is placedOne for aurora task ssh, which takes any instance that runs if none is named.
+func (a *app) placedAny(ctx context.Context, f *schedulerFlags, arg string) (*v1.Task, error) {
+	found, err := a.placed(ctx, f, arg)
+	if err != nil {
+		return nil, err
+	}
+	return &found[max(0, slices.IndexFunc(found, func(t v1.Task) bool { return t.Status == "RUNNING" }))], nil
 }
 
 // formerJob is the job that a verb of aurora names.

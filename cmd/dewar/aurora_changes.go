@@ -36,9 +36,30 @@ func (a *app) formerChanges(f *schedulerFlags) []*cobra.Command {
 	schedule.Flags().StringArrayVar(&bind, "bind", nil, "")
 	return []*cobra.Command{
 		kill, restart, schedule, a.formerVerb(f, "deschedule", deschedule), a.formerVerb(f, "add", addInstances),
+		a.formerControl(f, "pause", "ROLL_FORWARD_PAUSED", "ROLL_BACK_PAUSED"), a.formerControl(f, "resume", "ROLLING_FORWARD", "ROLLING_BACK"),
+		a.formerControl(f, "abort"), a.formerControl(f, "rollback", "ROLLING_BACK"),
 		a.formerVerb(f, "running", func(ctx context.Context, j formerJob) error { return j.await(ctx, jobs.Up, nil) }),
 		a.formerVerb(f, "finished", func(ctx context.Context, j formerJob) error { return j.await(ctx, jobs.Gone, nil) }),
 	}
+}
+
+// formerControl decides on the update in progress, unless it has a status to which that leads.
+func (a *app) formerControl(f *schedulerFlags, action string, done ...string) *cobra.Command {
+	var reason string
+	c := a.formerVerb(f, action, func(ctx context.Context, j formerJob) error {
+		var all v1.Updates
+		switch err := j.get(ctx, "/updates", &all); {
+		case err != nil && !isMissing(err):
+			return err
+		case len(all.Updates) == 0 || all.Updates[0].Over:
+			return misuse(fmt.Errorf("the job %s is not being updated", j.key))
+		case slices.Contains(done, all.Updates[0].Status):
+			return a.print("job %s: its update is %s already\n", j.key, all.Updates[0].Status)
+		}
+		return j.post(ctx, "/update/"+action, v1.Reason{Reason: reason})
+	})
+	c.Flags().StringVar(&reason, "reason", "", "")
+	return c
 }
 
 // await waits, without a limit, until instances have reached a goal; none means all.

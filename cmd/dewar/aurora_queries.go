@@ -24,7 +24,8 @@ func (a *app) formerQueries(f *schedulerFlags) []*cobra.Command {
 	diff := a.jobDiffCommand(f)
 	compare := diff.RunE
 	diff.RunE = func(c *cobra.Command, args []string) error {
-		if err := compare(c, args); exitCode(err) != exitFailed { // for aurora a difference is no failure
+		args[1] = strings.Join(strings.Split(args[1], "/")[:4], "/") // all instances are compared
+		if err := compare(c, args); exitCode(err) != exitFailed {    // for aurora a difference is no failure
 			return err
 		}
 		return nil
@@ -211,6 +212,9 @@ func (a *app) formerWaitCommand(f *schedulerFlags) *cobra.Command {
 		})
 		if err = errors.Join(err, failed); err != nil || u.Status == good {
 			return err
+		}
+		if !strings.HasPrefix(u.Status, "ROLLED_") {
+			return fmt.Errorf("the update of %s is %s: %w; aurora update info says more", j.key, u.Status, errUnfinished)
 		}
 		return &exitError{exitFailed, fmt.Errorf("the update of %s is %s; aurora update info says more", j.key, u.Status)}
 	})

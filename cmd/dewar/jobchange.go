@@ -26,14 +26,14 @@ func (a *app) jobsOf(path string, keys, bind []string) ([]file.Entry, error) {
 	}
 	f, err := a.parseFile(path, bindings)
 	if err != nil {
-		return nil, err
+		return nil, wrongFile{err}
 	}
 	if len(keys) > 0 {
 		f = f.Only(keys...)
 	}
 	c, err := f.Jobs(bindings)
 	if err != nil {
-		return nil, misuse(err)
+		return nil, wrongFile{misuse(err)}
 	}
 	a.warn(launch.UnusedBindings(bindings, c.Variables))
 	for _, w := range c.Warnings {

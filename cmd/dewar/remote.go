@@ -48,7 +48,11 @@ func (a *app) taskSSHCommand(f *schedulerFlags) *cobra.Command {
 		Short: "Open a shell in the sandbox of an instance",
 		Args:  between(1, 1, "a KEY/INSTANCE"),
 		RunE: func(c *cobra.Command, args []string) error {
-			t, err := a.placedOne(c.Context(), f, args[0])
+			placed := a.placedOne
+			if a.former != nil {
+				placed = a.placedAny
+			}
+			t, err := placed(c.Context(), f, args[0])
 			if err != nil {
 				return err
 			}

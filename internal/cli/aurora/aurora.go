@@ -44,25 +44,25 @@ var waitUntil = option{valued: true, means: func(state string) (outcome, error) 
 var waitForUpdate = option{means: func(string) (outcome, error) { return outcome{then: "former wait"}, nil }}
 
 var auroraVerbs = []verb{
-	{name: "job create", takes: "KEY FILE", does: "job create FILE JOB", options: reading.with(options{"--wait-until": waitUntil})},
+	{name: "job create", takes: "KEY FILE", refused: 4, does: "job create FILE JOB", options: reading.with(options{"--wait-until": waitUntil})},
 	{name: "job add", takes: "KEY/INSTANCES COUNT", does: "former add KEY COUNT", options: everywhere.with(options{"--wait-until": waitUntil})},
-	{name: "job diff", takes: "KEY FILE", does: "former diff FILE JOB", options: reading.with(options{"--from": cannot(true, "a file is compared with the job that it names")})},
+	{name: "job diff", takes: "KEY[/INSTANCES] FILE", does: "former diff FILE JOB", options: reading.with(options{"--from": cannot(true, "a file is compared with the job that it names")})},
 	{name: "job inspect", takes: "KEY FILE", does: "former inspect FILE JOB", options: reading.with(options{"--raw": {}, "--local": {}, "--write-json": flag("--json")})},
 	{name: "job kill", takes: "KEY/INSTANCES", does: "former kill KEY", options: killing},
 	{name: "job killall", takes: "KEY", does: "former kill KEY", options: killing},
 	{name: "job restart", takes: "KEY[/INSTANCES] FILE?", does: "former restart KEY", options: batches.with(options{
 		"--watch-secs": value("--watch-secs"), "--max-total-failures": value("--max-total-failures"),
-		"--max-per-instance-failures": value("--max-per-instance-failures"), "--restart-threshold": {valued: true},
+		"--max-per-instance-failures": value("--max-per-instance-failures"), "--restart-threshold": {valued: true}, "--force": {},
 	})},
 	{name: "job list", takes: "PATTERN", does: "former jobs KEY", options: everywhere},
-	{name: "job status", takes: "PATTERN", does: "former status KEY", options: asJSON},
+	{name: "job status", takes: "PATTERN", refused: 6, does: "former status KEY", options: asJSON},
 	{name: "job open", takes: "PATTERN", does: "job open KEY", options: everywhere},
 
 	{name: "update start", takes: "KEY[/INSTANCES] FILE", does: "job update FILE JOB", options: reading.with(message).with(options{"--wait": waitForUpdate})},
-	{name: "update pause", takes: "KEY", does: "update pause KEY", options: everywhere.with(message)},
-	{name: "update resume", takes: "KEY", does: "update resume KEY", options: everywhere.with(message)},
-	{name: "update abort", takes: "KEY", does: "update abort KEY", options: everywhere.with(message)},
-	{name: "update rollback", takes: "KEY", does: "update rollback KEY", options: everywhere.with(message).with(options{
+	{name: "update pause", takes: "KEY", does: "former pause KEY", options: everywhere.with(message)},
+	{name: "update resume", takes: "KEY", does: "former resume KEY", options: everywhere.with(message)},
+	{name: "update abort", takes: "KEY", does: "former abort KEY", options: everywhere.with(message)},
+	{name: "update rollback", takes: "KEY", does: "former rollback KEY", options: everywhere.with(message).with(options{
 		"--wait": {means: func(string) (outcome, error) { return outcome{then: "former wait --for=ROLLED_BACK"}, nil }},
 	})},
 	{name: "update list", takes: "PATTERN", does: "former updates KEY", options: asJSON.with(options{"--status": value("--status"), "--user": value("--user")})},
@@ -77,7 +77,7 @@ var auroraVerbs = []verb{
 
 	{name: "config list", takes: "FILE", does: "former config FILE", options: reading},
 
-	{name: "task ssh", takes: "KEY/INSTANCES", does: "task ssh KEY", options: remote.with(options{
+	{name: "task ssh", takes: "KEY[/INSTANCES]", does: "task ssh KEY", options: remote.with(options{
 		"-L": value("--tunnel"), "--tunnels": value("--tunnel"), "-c": value("--command"), "--command": value("--command"),
 	})},
 	{name: "task run", takes: "KEY[/INSTANCES] COMMAND+", does: "task run KEY COMMAND", options: remote},

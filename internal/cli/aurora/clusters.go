@@ -23,6 +23,9 @@ type cluster struct {
 	Path         string      `json:"scheduler_zk_path"`
 }
 
+// ErrNoCluster is in the error for a cluster that clusters.json does not have.
+var ErrNoCluster = errors.New("there is no cluster")
+
 // Scheduler returns the address of a cluster's scheduler, from the clusters.json where Aurora's
 // client looks for it: in AURORA_CONFIG_ROOT or /etc/aurora, and in ~/.aurora, which counts more.
 // It is empty if there is no such file.
@@ -46,7 +49,7 @@ func Scheduler(name string, env func(string) string) (address string, err error)
 	case len(known) == 0:
 		return "", nil
 	case found == nil:
-		return "", fmt.Errorf("there is no cluster %s in clusters.json: it has %s", task.Quote(name), strings.Join(known, ", "))
+		return "", fmt.Errorf("%w %s in clusters.json: it has %s", ErrNoCluster, task.Quote(name), strings.Join(known, ", "))
 	case found.SchedulerURI == "" && found.ZK != "" && found.Path != "":
 		if address, err = found.leader(); err != nil {
 			return "", fmt.Errorf("%w at %s%s: %w", ErrNoLeader, found.ZK, found.Path, err)

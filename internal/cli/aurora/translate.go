@@ -18,6 +18,7 @@ type Command struct {
 	Help    string   // instead of them: what to print
 	JSON    bool     // files are in Aurora's JSON
 	Cluster string   // that the command names; empty: none
+	Refused int      // the exit status if the scheduler refuses it; 0: the usual one
 }
 
 // verb is a verb of aurora or thermos.
@@ -25,6 +26,7 @@ type verb struct {
 	name    string // with its noun
 	takes   string // its arguments. One that ends with ? may be missing, one with + may be several, and one with * both
 	does    string // the command line of dewar, with the same names for arguments; JOB is a KEY with its cluster
+	refused int    // see Command
 	options options
 }
 
@@ -136,7 +138,7 @@ func (v *verb) translate(args []string) (*Command, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Command{JSON: all.json}
+	c := &Command{JSON: all.json, Refused: v.refused}
 	if keys := values["KEY"]; len(keys) > 0 {
 		cluster, rest, _ := strings.Cut(keys[0], "/")
 		c.Cluster, values["KEY"], values["JOB"] = cluster, []string{rest}, keys
