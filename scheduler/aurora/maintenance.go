@@ -24,7 +24,33 @@ type hostStatus struct {
 }
 
 // Aurora's numbers for the modes of a machine.
-const inService, draining, drained = 1, 3, 4
+const inService, scheduled, draining, drained = 1, 2, 3, 4
+
+// mark gives machines the mode SCHEDULED, or takes it away. No decision depends on it, so it is
+// not in the log, and the next leader does not know it.
+func (s *Service) mark(hosts []string, is bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, host := range hosts {
+		if delete(s.marked, host); is {
+			s.marked[host] = true
+		}
+	}
+}
+
+// scheduledHosts returns the machines with that mode that are not drained, sorted.
+func (s *Service) scheduledHosts(drains map[string][]string) []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	hosts := []string{}
+	for host := range s.marked {
+		if _, is := drains[host]; !is {
+			hosts = append(hosts, host)
+		}
+	}
+	slices.Sort(hosts)
+	return hosts
+}
 
 // drains returns the machines that are out of service, with the tasks that are left there.
 func (c *call) drains() map[string][]string {
@@ -57,12 +83,15 @@ func (c *call) maintain(in hostsArgs, change func(hosts []string) error) (_ *set
 		}
 	}
 	all, drains := &setOf[hostStatus]{}, c.drains()
+	marked := c.scheduledHosts(drains)
 	for i, name := range in.Hosts.Items {
 		mode := inService
 		if left, is := drains[hosts[i]]; len(left) > 0 {
 			mode = draining
 		} else if is {
 			mode = drained
+		} else if _, is := slices.BinarySearch(marked, hosts[i]); is {
+			mode = scheduled
 		}
 		all.Items = append(all.Items, hostStatus{name, mode})
 	}
@@ -74,11 +103,14 @@ func (c *call) maintenanceStatus(in hostsArgs, out *result) (err error) {
 	return err
 }
 
-// startMaintenance changes nothing. Clients call it for all machines before they drain the
-// first, so closing them would leave no place for the tasks that move.
+// startMaintenance changes only the mode, for which clients wait. They call it for all machines
+// before they drain the first, so closing them would leave no place for the tasks that move.
 func (c *call) startMaintenance(in hostsArgs, out *result) (err error) {
-	c.say("there is no mode SCHEDULED here: the machines are used until they are drained")
-	out.MaintenanceStarted, err = c.maintain(in, nil)
+	c.say("the machines are used like all others until they are drained")
+	out.MaintenanceStarted, err = c.maintain(in, func(hosts []string) error {
+		c.mark(hosts, true)
+		return nil
+	})
 	return err
 }
 
@@ -93,6 +125,7 @@ func (c *call) slaDrainHosts(in hostsArgs, out *result) (err error) {
 	}
 	timeout := task.Duration(max(-1, min(in.Timeout, math.MaxInt32))) * task.Duration(time.Second)
 	out.Drained, err = c.maintain(in, func(hosts []string) error {
+		c.mark(hosts, false)
 		return c.propose(core.Event{Drained: &core.Drained{Hosts: hosts, Timeout: timeout}})
 	})
 	return err
@@ -100,6 +133,7 @@ func (c *call) slaDrainHosts(in hostsArgs, out *result) (err error) {
 
 func (c *call) endMaintenance(in hostsArgs, out *result) (err error) {
 	out.MaintenanceEnded, err = c.maintain(in, func(hosts []string) error {
+		c.mark(hosts, false)
 		c.Store.View(func(s *core.State) {
 			hosts = slices.DeleteFunc(hosts, func(host string) bool { return s.Drains[host] == nil })
 		})

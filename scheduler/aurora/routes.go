@@ -123,11 +123,12 @@ func (c *call) quotas() {
 
 func (c *call) maintenance() {
 	left, empty := c.drains(), []string{}
+	marked := c.scheduledHosts(left)
 	for _, host := range slices.Sorted(maps.Keys(left)) {
 		if len(left[host]) == 0 {
 			empty = append(empty, host)
 			delete(left, host)
 		}
 	}
-	c.json(object{"SCHEDULED": []string{}, "DRAINING": left, "DRAINED": empty}, nil)
+	c.json(object{"SCHEDULED": marked, "DRAINING": left, "DRAINED": empty}, nil)
 }

@@ -19,12 +19,13 @@ type Service struct {
 	begun time.Time
 
 	mu     sync.Mutex
-	counts map[string]int // for /vars
+	counts map[string]int  // for /vars
+	marked map[string]bool // the machines in the mode SCHEDULED
 }
 
 // New returns a service that passes requests for other addresses to next.
 func New(c api.Config, next func(http.ResponseWriter, *http.Request, *api.Visitor)) *Service {
-	return &Service{Config: c, next: next, begun: time.Now(), counts: map[string]int{}}
+	return &Service{Config: c, next: next, begun: time.Now(), counts: map[string]int{}, marked: map[string]bool{}}
 }
 
 // call is one request.

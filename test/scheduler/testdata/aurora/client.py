@@ -172,7 +172,7 @@ def drain():
     for begin in lambda hosts: api.slaDrainHosts(hosts, None, 600), api.drainHosts:
         host = tasks(statuses={Status.RUNNING})[0].placed.host
         hosts = Names({host})
-        same(ok(api.startMaintenance(hosts)).begun.items, {Host(host, Mode.NONE)})
+        same(ok(api.startMaintenance(hosts)).begun.items, {Host(host, Mode.SCHEDULED)})
         assert ok(begin(hosts)).drained.items < {Host(host, Mode.DRAINING), Host(host, Mode.DRAINED)}
         until(lambda: ok(api.maintenanceStatus(hosts)).modes.items, {Host(host, Mode.DRAINED)})
         until(versions, {0: 2, 1: 4, 2: 4, 3: 4})
@@ -225,6 +225,30 @@ def images():
     ok(api.descheduleCronJob(key))
 
 
+def as_gorealis():
+    """That library writes every field that is not optional, also if it is empty, and its monitors
+    ask by status."""
+    key, query = Key("www", "test", "go"), dict(role="www", env="test", name="go", ids=set(), hosts=set(), jobs=set(), offset=0, limit=0)
+    processes = [dict(name=name, cmdline=command, daemon=False, ephemeral=False, max_failures=1, min_duration=5, final=False)
+                 for name, command in (("serve", "exec sleep 1000"), ("fetch", "true"))]
+    data = {"task": {"processes": processes, "constraints": [{"order": ["fetch", "serve"]}], "resources": {"cpu": 0.1, "ram": 65664, "disk": 65664}}}
+    sent = Config(job=key, is_service=True, priority=0, failures=0, rules=set(), uris=set(), metadata=set(), box=Box(Mesos()),
+                  amounts=amounts(0.1, 64, 64) | {Amount(port="org.apache.aurora.port.0")}, executor=Pair("AuroraExecutor", json.dumps(data)))
+    update = ok(api.startJobUpdate(Request(sent, 2, Settings(size=2, watch=0, rollback=True, only=set())), "")).started.key
+    over = UpdateQuery(job=Key("", "", ""), key=update, limit=1, statuses={Roll.ROLLED_FORWARD, Roll.ROLLED_BACK, Roll.ABORTED, 7, 8})
+    until(lambda: [u.state.status for u in ok(api.getJobUpdateSummaries(over)).updates.items], [Roll.ROLLED_FORWARD])
+    live = query | dict(statuses={Status.RUNNING, Status.KILLING, 12, 13, 17, 18})
+    same([list(t.placed.ports) for t in tasks(**live)], [["org.apache.aurora.port.0"]] * 2)
+    same([len(api.killTasks(key, {1}, "").said) for _ in range(2)], [0, 1])  # a sentence means that nothing was killed
+    ok(api.killTasks(key, set(), ""))
+    until(lambda: tasks(**live), [])
+
+    hosts = Names({"spare"})
+    for call, mode in (api.startMaintenance, Mode.SCHEDULED), (api.endMaintenance, Mode.NONE):
+        ok(call(hosts))
+        same((ok(api.maintenanceStatus(hosts)).modes.items, get("/maintenance")["SCHEDULED"]), ({Host("spare", mode)}, ["spare"] * (mode == Mode.SCHEDULED)))
+
+
 def kill():
     for key in WEB, CRON, BIG:
         ok(api.killTasks(key, None, None))
@@ -238,4 +262,5 @@ drain()
 quotas()
 cron()
 images()
+as_gorealis()
 kill()
