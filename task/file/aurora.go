@@ -159,11 +159,37 @@ func (t *translation) job(j *node) {
 			j.add(executor.key, executor.value)
 		}
 	}
-	if j.field("cron_schedule") == nil {
-		j.take("cron_collision_policy")
+	t.scheduling(j)
+	if ram := body.under("resources", "ram"); ram != nil {
+		if size, err := task.ParseSize(ram.text); err == nil && size > 0 && size < littleRAM {
+			t.note(j, ram.at, "ram is %s, and that is the task's limit here: under Aurora it could also use what Thermos left of the executor's memory", size)
+		}
 	}
 	t.health(j, body)
 	t.stopping(j, body)
+}
+
+// littleRAM is an amount below which a job has probably lived on its executor's memory, as those
+// in Aurora's tutorial do.
+const littleRAM = 32 << 20
+
+// scheduling adapts values that Aurora accepts, and that are mistakes in a file of ours.
+func (t *translation) scheduling(j *node) {
+	if j.field("cron_schedule") == nil {
+		j.take("cron_collision_policy")
+	} else if policy := j.under("cron_collision_policy"); policy != nil && slices.Contains([]string{"kill_existing", "cancel_new"}, strings.ToLower(policy.text)) {
+		policy.text = strings.ToUpper(policy.text)
+	}
+	for _, n := range []*node{j.under("max_task_failures"), j.under("health_check_config", "min_consecutive_successes")} {
+		if n != nil && n.text == "0" { // it acts as 1
+			n.text = "1"
+		}
+	}
+	if j.number("service", "false") == "false" {
+		if m := j.take("sla_policy"); m != nil {
+			t.note(j, m.at, "sla_policy is only for a service here, and is left out")
+		}
+	}
 }
 
 // task leaves out what Thermos reads but never uses.
@@ -179,6 +205,9 @@ func (t *translation) task(n *node) {
 				c.text = c.text[:last+1]
 			}
 			c.text = strings.TrimLeft(c.text, "\n")
+		}
+		if c := p.under("cmdline"); c != nil && c.kind == scalar && c.text == "" { // often an optional step of a profile
+			c.text = "true"
 		}
 		if m := p.take("resources"); m != nil {
 			t.note(p, m.at, "resources of a process have no effect in Thermos, and are left out")

@@ -93,6 +93,7 @@ func (j *thermosJob) complete(check *task.Check, assigned map[string]int) error 
 		}
 	}
 	ports := t.Announce.Ports(assigned)
+	check.MinConsecutiveSuccesses = cmp.Or(check.MinConsecutiveSuccesses, 1)
 	if check.Shell = j.Health.Checker.Shell.Command; check.Shell != "" {
 		t.Check = check
 	} else if h := j.Health.Checker.HTTP; task.HealthPort.Number(ports) != 0 {
@@ -101,6 +102,7 @@ func (j *thermosJob) complete(check *task.Check, assigned map[string]int) error 
 	t.FillIn()
 	t.FinalizationWait = max(task.LeastCall, t.FinalizationWait)
 	for i := range t.Processes {
+		t.Processes[i].Cmdline = cmp.Or(t.Processes[i].Cmdline, "true")
 		t.Processes[i].StopTimeout = t.FinalizationWait // Thermos has no other limit
 	}
 	if t.Announce != nil {

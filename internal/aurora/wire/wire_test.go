@@ -39,6 +39,8 @@ func TestBothTranslationsAgree(t *testing.T) {
 		strings.Replace(healthy, `"user"`, `"finalization_wait": 0, "user"`, 1) + `, "lifecycle": {"http": {"shutdown_wait_secs": 0}}}`,
 		healthy + `, "lifecycle": {"http": {"shutdown_wait_secs": 9}}}`,
 		plain + `, "health_check_config": {"max_consecutive_failures": 2, "health_checker": {"http": {}, "shell": {"shell_command": "true"}}}}`,
+		healthy + `, "health_check_config": {"min_consecutive_successes": 0}}`,
+		`{"task": {"processes": [{"name": "optional", "cmdline": ""}]}}`,
 		plain + `, "announce": {"portmap": {"health": "http", "web": 80}}}`,
 	} {
 		a := assigned(data)
