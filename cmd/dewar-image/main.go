@@ -21,6 +21,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -53,8 +54,8 @@ func main() {
 		fmt.Fprintln(os.Stderr, "dewar-image is started by dewar: use dewar image pull NAME")
 		os.Exit(exitMisuse)
 	}
-	if err := findHome(); err != nil {
-		fmt.Fprintln(os.Stderr, "find the logins:", err)
+	if err := cmp.Or(dieWithParent(), findHome()); err != nil {
+		fmt.Fprintln(os.Stderr, "pull an image:", err)
 		os.Exit(exitSystem)
 	}
 	if os.Geteuid() != 0 && args[0] != "digest" {

@@ -14,8 +14,6 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
-
-	"golang.org/x/sys/unix"
 )
 
 // NewOuter makes the outer namespace of the ordinary user who calls it.
@@ -30,12 +28,13 @@ func CheckOuter() error {
 	return ns.Close()
 }
 
-// RunOuter runs a command as root of the caller's outer namespace. It is killed if the caller dies.
+// RunOuter runs a command as root of the caller's outer namespace. It outlives the caller unless it
+// sets a parent-death signal itself: the kernel clears that when a process gains capabilities.
 func RunOuter(stdout, stderr io.Writer, argv ...string) error {
-	runtime.LockOSThread() // the parent-death signal comes when this thread ends
+	runtime.LockOSThread() // that signal comes when this thread ends
 	defer runtime.UnlockOSThread()
 	cmd := gated(argv...)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr.Pdeathsig = stdout, stderr, unix.SIGKILL
+	cmd.Stdout, cmd.Stderr = stdout, stderr
 	gate, err := start(cmd, mapOuter)
 	if err != nil {
 		return err

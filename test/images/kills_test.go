@@ -1,9 +1,11 @@
 package images
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -12,6 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/registry"
 	"github.com/dewarhq/dewar/test/soak"
 )
 
@@ -59,4 +63,37 @@ processes:
 			h.clear(image)
 		}
 	})
+}
+
+// An ordinary user's pull runs in a child, which must not go on and hold its locks when an executor
+// has killed the program that it started.
+func TestKilledPullOfAnOrdinaryUser(t *testing.T) {
+	needed(t)
+	r, h := registry.Start(t), newHome(t, asOrdinary)
+	r.Push("web", registry.Config{})
+	r.Stall.Store(true)
+	argv := append(h.prefix, programs.Path(t, "dewar-image"), "pull", r.Host+"/web")
+	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd.Env = []string{"PATH=/usr/bin:/bin", "HOME=" + h.dir}
+	h.must(cmd.Start())
+	h.until("it waits for the registry", func() bool { return r.Stalled.Load() == 1 })
+	children, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", cmd.Process.Pid))
+	h.must(err)
+	child := 0
+	for _, path := range children {
+		text, _ := os.ReadFile(path) // the thread may have ended
+		_, _ = fmt.Sscan(string(text), &child)
+	}
+	fd, err := unix.PidfdOpen(child, 0)
+	h.must(errors.Join(err, cmd.Process.Kill()))
+	defer unix.Close(fd)
+	_ = cmd.Wait() // it was killed
+	ended := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
+	const within = 40_000 // ms; after a minute it would give up by itself
+	for err = unix.EINTR; err == unix.EINTR; {
+		_, err = unix.Poll(ended, within)
+	}
+	if ended[0].Revents == 0 {
+		t.Error("its child goes on", err, unix.PidfdSendSignal(fd, unix.SIGKILL, nil, 0))
+	}
 }
