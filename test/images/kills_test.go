@@ -48,10 +48,8 @@ processes:
   - {name: main, restart: always, min_duration: 10ms, argv: [sh, -c, 'exec sh -c "sleep 600; true" $HOME/payload']}`)
 			h.until("the run is being set up", func() bool { return len(h.processes("dewar-container")) > 0 })
 			time.Sleep(rand.N(100 * time.Millisecond))
-			pids := h.processes(victim)
-			if len(pids) == 0 {
-				t.Fatalf("no %s runs", victim)
-			}
+			var pids []int // a process has no command line while it executes a program
+			h.until(victim+" runs", func() bool { pids = h.processes(victim); return len(pids) > 0 })
 			_ = unix.Kill(pids[0], unix.SIGKILL) // it may have been a child that has ended
 			h.until("the process runs once, and its files have their owners", func() bool {
 				out, _ := h.try("exec", id, "--", "stat", "-c", "%u:%a", "/bin/busybox", "/linked", h.dir+"/tasks/"+id+"/sandbox")
