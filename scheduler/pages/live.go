@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	longestRound = 15 * time.Second // also how old a page may be for which there is no event
+	longestRound = 30 * time.Second
+	oldest       = 15 * time.Second // of a page for which there is no event, while rounds are shorter
 	mostAtOnce   = 128              // pages that are being made; each takes a thread
 	mostKept     = 8 << 20          // bytes of pages
 )
@@ -45,7 +46,7 @@ func (r *rounds) advance(now time.Time) {
 		return
 	}
 	r.began, r.spent, r.pages, r.size = now, 0, map[string]*madePage{}, 0
-	if now.Sub(r.renewed) >= longestRound {
+	if now.Sub(r.renewed) >= oldest {
 		r.renewed, r.jobs, r.cursor = now, map[core.Key]uint64{}, r.store.View(func(*core.State) {})
 	}
 	seen := r.cursor

@@ -149,7 +149,13 @@ func TestRounds(t *testing.T) {
 	w.rounds.charge(200*time.Millisecond, 0)
 	changed(2*time.Second, "")
 	changed(8*time.Second, "013")
-	changed(longestRound, "0123")
+	changed(oldest, "0123")
+	w.rounds.charge(time.Minute, 0)
+	changed(longestRound-time.Second, "")
+	changed(time.Second, "0123")
+	w.rounds.charge(time.Second, 0)
+	changed(19*time.Second, "")
+	changed(time.Second, "0123")
 
 	var browsers sync.WaitGroup
 	for range 4 {
