@@ -3,11 +3,13 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -195,6 +197,28 @@ func TestSilentRegistry(t *testing.T) {
 	defer s.Close()
 	if _, err := (&http.Client{Transport: impatient(50 * time.Millisecond), Timeout: time.Minute}).Get(s.URL); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Error(err)
+	}
+}
+
+func TestLoginsOnlyByTLS(t *testing.T) {
+	errDialled := errors.New("the request was let through")
+	transport := loginsByTLS{&http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return nil, errDialled }}}
+	for _, c := range []struct {
+		method, url, login string
+		sent               bool
+	}{
+		{"GET", "https://192.0.2.1/v2/", "Basic eDp5", true},
+		{"GET", "http://127.0.0.1:5000/v2/", "Basic eDp5", true},
+		{"GET", "http://localhost:5000/v2/", "Basic eDp5", true},
+		{"GET", "http://192.0.2.1/v2/", "", true},
+		{"GET", "http://192.0.2.1/v2/", "Basic eDp5", false},
+		{"POST", "http://192.0.2.1/token", "", false},
+	} {
+		r := must(http.NewRequest(c.method, c.url, nil))
+		r.Header.Set("Authorization", c.login)
+		if _, err := transport.RoundTrip(r); errors.Is(err, errDialled) != c.sent {
+			t.Errorf("%+v: %v", c, err)
+		}
 	}
 }
 

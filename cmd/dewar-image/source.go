@@ -69,7 +69,7 @@ func lookUp(ctx context.Context, from string) (*source, *remote.Descriptor, erro
 		return nil, nil, err
 	}
 	registry, err := remote.NewPuller(remote.WithAuthFromKeychain(authn.DefaultKeychain), remote.WithPlatform(here),
-		remote.WithTransport(&resuming{impatient(silence)}), remote.WithUserAgent("dewar/"+version))
+		remote.WithTransport(&resuming{loginsByTLS{impatient(silence)}}), remote.WithUserAgent("dewar/"+version))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/http"
 	"time"
@@ -26,6 +27,23 @@ func impatient(silence time.Duration) http.RoundTripper {
 		return &timedConn{c, silence}, nil
 	}
 	return t
+}
+
+// loginsByTLS is a transport that sends no login to another machine without TLS. The library
+// falls back to HTTP for private addresses, and a machine in between can provoke that.
+type loginsByTLS struct{ next http.RoundTripper }
+
+func (l loginsByTLS) RoundTrip(r *http.Request) (*http.Response, error) {
+	host := r.URL.Hostname()
+	local := host == "localhost" || net.ParseIP(host).IsLoopback()
+	login := r.Header.Get("Authorization") != "" || r.Method == http.MethodPost // a refresh token is posted
+	if r.URL.Scheme == "https" || local || !login {
+		return l.next.RoundTrip(r)
+	}
+	if r.Body != nil {
+		r.Body.Close()
+	}
+	return nil, fmt.Errorf("%s wants a login without TLS, which is sent only to this machine; give the registry a certificate", r.URL.Host)
 }
 
 type timedConn struct {
