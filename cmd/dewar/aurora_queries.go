@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"time"
@@ -153,7 +154,7 @@ func (a *app) formerUpdatesCommand(f *schedulerFlags) *cobra.Command {
 				}
 			}
 		}
-		slices.SortStableFunc(lines, func(a, b aurora.UpdateLine) int { return strings.Compare(b.Changed, a.Changed) })
+		sort.SliceStable(lines, func(a, b int) bool { return lines[a].Changed > lines[b].Changed })
 		if asJSON {
 			return a.json(lines)
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"time"
@@ -62,7 +63,7 @@ func UpCount(uptimes []time.Duration, text string) (string, error) {
 	return fmt.Sprintf("%s\t- %.2f %%", text, 100*float64(len(up))/float64(max(1, len(uptimes)))), nil
 }
 
-// Uptime says for how long a percentage of the instances have been up.
+// Uptime says for how long a percentage of the instances have been up. It sorts uptimes.
 func Uptime(uptimes []time.Duration, text string) (string, error) {
 	percent, err := strconv.ParseFloat(text, 64)
 	if err != nil || !(percent > 0 && percent < 100) {
@@ -70,7 +71,8 @@ func Uptime(uptimes []time.Duration, text string) (string, error) {
 	}
 	var up time.Duration
 	if n := len(uptimes); n > 0 {
-		up = slices.Sorted(slices.Values(uptimes))[max(0, n-1-int(percent*float64(n)/100))]
+		sort.Slice(uptimes, func(a, b int) bool { return uptimes[a] < uptimes[b] })
+		up = uptimes[max(0, n-1-int(percent*float64(n)/100))]
 	}
 	return fmt.Sprintf("%s percentile\t- %d seconds", text, up/time.Second), nil
 }

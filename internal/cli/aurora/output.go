@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"time"
@@ -18,7 +19,7 @@ type object = map[string]any
 
 // JobStatus returns an item of what job status prints with --write-json.
 func JobStatus(cluster, key string, tasks []v1.Task) any {
-	slices.SortStableFunc(tasks, func(a, b v1.Task) int { return a.Instance - b.Instance })
+	sort.SliceStable(tasks, func(a, b int) bool { return tasks[a].Instance < tasks[b].Instance })
 	active, inactive := []object{}, []object{}
 	for _, t := range tasks {
 		if Active(map[string]int{t.Status: 1}) {
