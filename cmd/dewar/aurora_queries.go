@@ -120,15 +120,15 @@ func (a *app) formerConfigCommand() *cobra.Command {
 	c := &cobra.Command{Use: "config"}
 	bind := c.Flags().StringArray("bind", nil, "")
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		entries, err := a.jobsOf(args[0], nil, *bind)
+		bindings, err := parseBindings(*bind)
 		if err != nil {
-			return err
+			return misuse(err)
 		}
-		var keys []string
-		for _, e := range entries {
-			keys = append(keys, e.Job.Key())
+		f, err := a.parseFile(args[0], bindings)
+		if err != nil {
+			return wrongFile{err}
 		}
-		return a.print("jobs=[%s]\n", strings.Join(keys, ", "))
+		return a.print("jobs=[%s]\n", strings.Join(f.Keys(bindings), ", "))
 	}
 	return c
 }

@@ -131,6 +131,18 @@ func (f *File) Jobs(b task.Bindings) (*Contents, error) {
 	return f.read(&decoder{bindings: b, late: true, again: true})
 }
 
+// Keys returns the keys of the file's jobs, whether these are valid or not.
+func (f *File) Keys(b task.Bindings) (keys []string) {
+	d := &decoder{bindings: b, late: true}
+	d.begin(f)
+	for _, e := range d.entries(f.top) {
+		if e.Job != nil {
+			keys = append(keys, e.Job.Key())
+		}
+	}
+	return keys
+}
+
 func (d *decoder) begin(f *File) {
 	d.dir, d.readFile = filepath.Dir(f.Name), f.ReadFile
 	d.lines, d.failed, d.pending, d.unbound = f.lines, make(map[string]bool), make(map[int]map[string]bool), make(map[int]Errors)
