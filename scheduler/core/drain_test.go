@@ -87,7 +87,20 @@ func (w *world) maintain() {
 
 // sla returns a random sla_policy.
 func (w *world) sla() *task.SLAPolicy {
-	return pick(w, "sla", []*task.SLAPolicy{nil, {Count: 1}, {Count: 3}, {Percentage: 50}, {Percentage: 100, Duration: task.Duration(time.Minute)}})
+	return pick(w, "sla", []*task.SLAPolicy{nil, {Count: 1}, {Count: 3}, {Percentage: 50}, {Percentage: 100, Duration: task.Duration(time.Minute)}, {Coordinator: "http://ops/may-go"}})
+}
+
+// coordinate answers a question of the leader at random.
+func (w *world) coordinate() bool {
+	if len(w.questions) == 0 {
+		return false
+	}
+	q := w.questions[0]
+	if w.questions = w.questions[1:]; q.Config.Job.SLA == nil || q.Config.Job.SLA.Coordinator == "" {
+		w.Fatalf("the question about %s names no coordinator", q.Task.ID)
+	}
+	w.l.Answer(w.now, q, pick(w, "answer", []string{"", "", "no"}))
+	return true
 }
 
 // drains checks that no task is moved before its time if then fewer instances serve than the

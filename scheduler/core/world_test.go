@@ -37,6 +37,7 @@ type world struct {
 
 	roomy     bool               // there is always room on each agent
 	preempted map[Slot]time.Time // when an instance was last ended for others
+	questions []Question         // to coordinators, without an answer
 }
 
 // life is a launched task.
@@ -251,6 +252,11 @@ func (w *world) job(key Key) task.Job {
 	if j.Service {
 		j.SLA = w.sla()
 	}
+	if j.Service && w.s.Format > 1 && rapid.Bool().Draw(w.T, "readiness") {
+		check := task.DefaultCheck()
+		check.Name, check.Role, check.Action = "ready", task.Readiness, task.NoAction
+		j.Task.Check = &check
+	}
 	if j.Service && rapid.Bool().Draw(w.T, "update config") {
 		j.Update = &task.UpdateConfig{
 			BatchSize: 1 + w.draw("batch", 3), BatchSizes: pick(w, "sizes", [][]int{nil, nil, {1, 2}, {2, 1, 3}}),
@@ -269,6 +275,7 @@ func (w *world) job(key Key) task.Job {
 func (w *world) lead() {
 	w.l = Lead(w.s, place.Config{Seed: 1})
 	w.l.Subscribed(w.now)
+	w.questions = nil
 	clear(w.offers)
 }
 
@@ -284,7 +291,7 @@ func (w *world) decide() bool {
 	for _, e := range d.Maintain {
 		w.apply(e)
 	}
-	w.wake = d.Wake
+	w.wake, w.questions = d.Wake, append(w.questions, d.Questions...)
 	if len(d.Events)+len(d.Maintain) == 0 {
 		w.l.gained = true // so it examines all queues again
 		if d := w.l.Decide(w.now); len(d.Launches) > 0 {
@@ -502,7 +509,7 @@ func (w *world) calm() {
 func (w *world) rest() {
 	was := w.calmly
 	w.calmly = true
-	for step := 0; w.decide() || w.hear() || w.live(); step++ {
+	for step := 0; w.decide() || w.hear() || w.live() || w.coordinate(); step++ {
 		if step > 10000 {
 			w.Fatal("it does not come to rest")
 		}
