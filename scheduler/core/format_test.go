@@ -70,3 +70,13 @@ func TestFormatOfImagesAndNetworks(t *testing.T) {
 		}
 	}
 }
+
+// Whether a task is ready stays out of a log that older nodes read.
+func TestFormatOfReadiness(t *testing.T) {
+	for format := 1; format <= Format; format++ {
+		r := (&State{Format: format}).ForLog(Reported{Task: "t", Status: TaskRunning, Ready: new(false)})
+		if got := (&Event{Reported: &r}).Needs(); got != min(format, 2) {
+			t.Errorf("in a log of format %d the report needs format %d", format, got)
+		}
+	}
+}
