@@ -124,7 +124,7 @@ var outside = []struct {
 	{"github.com/opencontainers/runc", "cmd/dewar-container", "it is large and needs cgo; only setting up isolation needs it"},
 	{"github.com/google/go-containerregistry", "cmd/dewar-image test", "it is large and runs only while an image is pulled"},
 	{"github.com/prometheus", "observer/metrics cmd/dewar-observer scheduler/api scheduler/aurora scheduler/pages cmd/dewar-scheduler test/sim", "supervisors write their metrics without a library, because there is one for each task"},
-	{"github.com/go-zookeeper/zk", "executor/announce executor cmd/dewar-executor scheduler/master scheduler cmd/dewar-scheduler test", "only executors, which announce tasks, and the scheduler, which finds the master, need it"},
+	{"github.com/go-zookeeper/zk", "internal/cli/aurora cmd/dewar executor/announce executor cmd/dewar-executor scheduler/master scheduler cmd/dewar-scheduler test", "only aurora, which finds the scheduler, executors, which announce tasks, and the scheduler, which finds the master, need it"},
 	{"github.com/goccy/go-yaml", "task/file internal/aurora internal/launch cmd/dewar scheduler/api scheduler/aurora scheduler/pages cmd/dewar-scheduler test/sim", "only programs that read task files need it"},
 	{"github.com/robfig/cron", "scheduler task/file internal/aurora internal/launch cmd/dewar cmd/dewar-scheduler test", "it reads schedules, for which supervisors have no use"},
 	{"github.com/hashicorp", "scheduler cmd/dewar-scheduler test", "only the scheduler has a replicated log"},

@@ -31,6 +31,10 @@ type row[S any] struct {
 	value    func(s *S) any
 }
 
+// field returns the row of a field. If it is inlined, each row gets copies of the three
+// functions, which makes dewar 0.3 MB larger.
+//
+//go:noinline
 func field[S, T any](name string, k kind[T], in func(*S) *T, doc string) row[S] {
 	return row[S]{
 		name:   name,

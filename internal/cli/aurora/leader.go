@@ -10,39 +10,41 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/go-zookeeper/zk"
 )
 
-// zkPatience is how long one server of ZooKeeper may take to name the leader.
+// zkPatience is how long ZooKeeper may take to name the leader.
 const zkPatience = 10 * time.Second
 
 // ErrNoLeader is in the error if ZooKeeper does not name a scheduler.
 var ErrNoLeader = errors.New("find the scheduler in ZooKeeper")
 
-// member returns the leader's node from the first server that answers; nil if there is none.
-func (c *cluster) member() (data []byte, err error) {
-	servers := strings.Split(c.ZK, ",")
-	for _, server := range servers {
-		if !strings.Contains(server, ":") {
-			server = net.JoinHostPort(server, cmp.Or(c.ZKPort.String(), "2181"))
-		}
-		err = withZooKeeper(server, zkPatience, func(s *zkSession) {
-			names := slices.DeleteFunc(s.children(c.Path), func(name string) bool { return !strings.HasPrefix(name, "member_") })
-			if len(names) > 0 {
-				data = s.data(c.Path + "/" + slices.Max(names))
-			}
-		})
-		if err == nil {
-			break
-		}
-	}
-	return data, err
-}
-
 // leader returns the address of the scheduler that is announced at the cluster's path.
 func (c *cluster) leader() (string, error) {
-	data, err := c.member()
-	if err != nil || data == nil {
-		return "", cmp.Or(err, errors.New("none is announced there"))
+	servers := strings.Split(c.ZK, ",")
+	for i, server := range servers {
+		if !strings.Contains(server, ":") {
+			servers[i] = net.JoinHostPort(server, cmp.Or(c.ZKPort.String(), "2181"))
+		}
+	}
+	conn, _, err := zk.Connect(servers, zkPatience, zk.WithLogger(unlogged{}))
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	defer time.AfterFunc(zkPatience, conn.Close).Stop()
+	names, _, err := conn.Children(c.Path)
+	if err != nil {
+		return "", err
+	}
+	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, "member_") })
+	if len(names) == 0 {
+		return "", errors.New("none is announced there")
+	}
+	data, _, err := conn.Get(c.Path + "/" + slices.Max(names))
+	if err != nil {
+		return "", err
 	}
 	var member struct {
 		AdditionalEndpoints map[string]struct {
@@ -60,3 +62,7 @@ func (c *cluster) leader() (string, error) {
 	}
 	return "", errors.New("its node has no endpoint http or https")
 }
+
+type unlogged struct{}
+
+func (unlogged) Printf(string, ...any) {}
