@@ -8,7 +8,7 @@ const (
 	signalWaste     = 32       // for a signal to a run
 	fadingWaste     = 1 << 10  // for an orphan that was exiting when it was found
 	scanWaste       = 1 << 10  // for a run, if the kernel has no close_range
-	supervisorWaste = 16 << 10 // for a start of the supervisor, and its end
+	supervisorWaste = 24 << 10 // for a start of the supervisor, and its end
 
 	muchWaste = 600 << 10 // amount of garbage that is worth a collection
 )

@@ -2,6 +2,7 @@ package shim
 
 import (
 	"bytes"
+	"slices"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -26,6 +27,23 @@ func closeInherited() error {
 			closeFd(int(fd))
 		}
 	})
+}
+
+// ExecFiles returns syscall.ProcAttr.Files for a shim or a supervisor: stdin, out as stdout
+// and stderr, and closed descriptors up to 512, so that the program begins with a table for
+// 1,024. If a process with threads needs a larger table, it waits 10 to 20 ms for RCU, at 64,
+// 128 and so on. Between fork and execve it has one thread, and does not wait. That is worth
+// a fifth of the time of 50 short processes in parallel.
+func ExecFiles(stdin, out uintptr) []uintptr {
+	const closed, padded = ^uintptr(0), 512
+	files := []uintptr{stdin, out, out}
+	var limit syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil || limit.Cur < 2*padded-1 {
+		return files
+	}
+	all := slices.Repeat([]uintptr{closed}, padded) // ForkExec moves a pipe of its own behind the last one
+	copy(all, files)
+	return all
 }
 
 // highestFd returns the highest open descriptor.

@@ -30,6 +30,7 @@ func BenchmarkPrinting(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			r := start(b, withBinary(b))
 			var times [2][]float64
+			var inShim []float64
 			for i := range b.N {
 				for way, begin := range []string{"exec >>own; ", ""} {
 					before := processorTime(b, r.cmd.Process.Pid)
@@ -42,6 +43,9 @@ func BenchmarkPrinting(b *testing.B) {
 					carried := processorTime(b, r.cmd.Process.Pid) - before
 					took := time.Duration(s.UTime+s.STime) + carried
 					times[way] = append(times[way], took.Seconds())
+					if way == 1 {
+						inShim = append(inShim, carried.Seconds())
+					}
 					os.Remove(r.dir.Sandbox() + "/own")
 					os.RemoveAll(r.dir.Logs(id))
 				}
@@ -49,6 +53,7 @@ func BenchmarkPrinting(b *testing.B) {
 			own, ours := median(times[0]), median(times[1])
 			b.ReportMetric(own, "s-itself")
 			b.ReportMetric(ours, "s-shim")
+			b.ReportMetric(median(inShim), "s-of-that-in-shim")
 			b.ReportMetric(ours/own, "times")
 		})
 	}

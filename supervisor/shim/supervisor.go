@@ -75,7 +75,7 @@ func (s *shim) execSupervisor() error {
 	b.pid, err = syscall.ForkExec(b.argv[0], b.argv, &syscall.ProcAttr{
 		Dir:   "/",
 		Env:   b.env,
-		Files: []uintptr{uintptr(s.null), uintptr(log), uintptr(log)},
+		Files: ExecFiles(uintptr(s.null), uintptr(log)),
 		Sys:   &syscall.SysProcAttr{Setsid: true},
 	})
 	if err != nil {

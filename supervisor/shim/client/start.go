@@ -37,7 +37,7 @@ func StartShim(dir task.Dir, shimBinary, supervisorBinary string) error {
 	_, err = syscall.ForkExec(shimBinary, []string{shimBinary, string(dir), "--", supervisorBinary, string(dir)}, &syscall.ProcAttr{
 		Dir:   "/",
 		Env:   shim.Tuned(unmarked(os.Environ())),
-		Files: []uintptr{null.Fd(), console.Fd(), console.Fd()},
+		Files: shim.ExecFiles(null.Fd(), console.Fd()),
 		Sys:   &syscall.SysProcAttr{Setsid: true},
 	})
 	if err != nil {
