@@ -229,7 +229,7 @@ func TestSystemdTorture(t *testing.T) {
 		}
 		mark := "dewar-payload-" + payload
 		p := process("p", "")
-		p.Cmdline, p.Argv = "", []string{programs.Path(t, "test/payload"), "-payload", payload, "-book", book, "-mark", mark}
+		p.Cmdline, p.Argv = "", []string{programs.Path(t, "test/payload"), "-torment", payload, "-book", book, "-mark", mark}
 		hard := w.task(payload, p)
 		hard.Data = limited(t, task.Resources{Pids: 64}, p)
 		w.launch(hard)
