@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/dewarhq/dewar/test/needs"
 )
 
@@ -41,6 +43,14 @@ func TestUpgradeGoesToAgentsOfRoot(t *testing.T) {
 		err = os.WriteFile(shim, sleep, 0o755)
 	}
 	if err != nil {
+		t.Fatal(err)
+	}
+	zombie := exec.Command(shim, "0") // a shim that has just ended has no working directory
+	if err := zombie.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = zombie.Wait() })
+	if err := unix.Waitid(unix.P_PID, zombie.Process.Pid, nil, unix.WEXITED|unix.WNOWAIT, nil); err != nil {
 		t.Fatal(err)
 	}
 	for agent, uid := range map[string]int{"real": 0, "fake": 65534} {
