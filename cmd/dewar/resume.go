@@ -118,6 +118,9 @@ func (a *app) resume(ctx context.Context, dir task.Dir, wait time.Duration) (res
 	if r.Started, err = a.startShim(ctx, dir); err != nil {
 		return r, err
 	}
+	if _, err := launch.AwaitKeeper(ctx, dir); err != nil { // until it has its lock, another shim would be started
+		return r, err
+	}
 	if err := a.awaitSupervisor(ctx, dir, wait); err != nil {
 		return r, fmt.Errorf("resume task %s: %w", v.ID, err)
 	}
