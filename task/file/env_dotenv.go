@@ -8,19 +8,30 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/template"
+
+	"github.com/dewarhq/dewar/task"
 )
 
 // maxDotenvExpansion limits the text that references insert, since each line can double it.
 const maxDotenvExpansion = 4 * MaxEnvFileSize
 
-// parseDotenv parses a file by Compose's rules. Variables that lookup knows take precedence over
-// the file's own in references. It calls warn for each line that refers to an unset variable.
-func parseDotenv(path, text string, warn func(line int, message string), lookup dotenv.LookupFn) (map[string]string, error) {
+// dotenvScope holds what references can see besides the lines of their own file.
+type dotenvScope struct {
+	overriding dotenv.LookupFn // takes precedence over those lines
+	inherited  dotenv.LookupFn
+}
+
+// parseDotenv parses a file by Compose's rules. It calls warn for each line that refers to an
+// unset variable.
+func parseDotenv(path, text string, warn func(line int, message string), scope dotenvScope) (map[string]string, error) {
 	env, unset, inserted := make(map[string]string), make(map[string]bool), 0
 	resolve := func(name string) (string, bool) {
-		value, ok := lookup(name)
+		value, ok := scope.overriding(name)
 		if !ok {
 			value, ok = env[name]
+		}
+		if !ok {
+			value, ok = scope.inherited(name)
 		}
 		unset[name] = unset[name] || !ok
 		inserted += len(value)
@@ -45,6 +56,49 @@ func parseDotenv(path, text string, warn func(line int, message string), lookup 
 		}
 	}
 	return env, nil
+}
+
+// newDotenvScope returns the scope of the files that accompany env. In order of precedence, a
+// reference sees the command's environment, env, its own file, earlier files and taskEnv.
+func (d *decoder) newDotenvScope(env, earlier, taskEnv map[string]string) dotenvScope {
+	return dotenvScope{
+		overriding: func(name string) (string, bool) {
+			if d.lookupEnv != nil {
+				if value, ok := d.lookupEnv(name); ok {
+					return value, true
+				}
+			}
+			value, ok := env[name]
+			return d.markTemplates(value), ok
+		},
+		inherited: func(name string) (string, bool) {
+			if value, ok := earlier[name]; ok {
+				return value, true
+			}
+			value, ok := taskEnv[name]
+			return d.markTemplates(value), ok
+		},
+	}
+}
+
+// templateMark encloses the parts of a value that come from the task file and have templates for
+// a launch to expand. No valid value contains a NUL.
+const templateMark = "\x00template\x00"
+
+func (d *decoder) markTemplates(value string) string {
+	if d.partial && strings.Contains(value, "{{") {
+		return templateMark + value + templateMark
+	}
+	return value
+}
+
+// escapeUnmarked escapes the templates in a value of an env file, except the marked ones.
+func escapeUnmarked(value string) string {
+	parts := strings.Split(value, templateMark)
+	for i := 0; i < len(parts); i += 2 {
+		parts[i] = task.Escape(parts[i])
+	}
+	return strings.Join(parts, "")
 }
 
 var (

@@ -65,17 +65,18 @@ type envFileContents struct {
 }
 
 // withEnvFiles returns env together with the variables of the files. Later files take precedence
-// over earlier ones, and env over all.
-func (d *decoder) withEnvFiles(files []envFile, env map[string]string) map[string]string {
+// over earlier ones, and env over all. taskEnv is only for references.
+func (d *decoder) withEnvFiles(files []envFile, env, taskEnv map[string]string) map[string]string {
 	if d.readFile == nil && d.allowLateVars && !d.partial {
 		return env
 	}
 	merged := make(map[string]string)
+	scope := d.newDotenvScope(env, merged, taskEnv)
 	for _, f := range files {
 		if f.path == "" || d.errs.full() || d.stopped() {
 			continue
 		}
-		vars, err := d.parseEnvFile(f, merged)
+		vars, err := d.parseEnvFile(f, scope)
 		if err != nil && (f.required || !errors.Is(err, fs.ErrNotExist)) {
 			d.descend("env_file", func() { d.fail(f.node.pos, "env_file: %s", err) })
 		}
@@ -88,7 +89,7 @@ func (d *decoder) withEnvFiles(files []envFile, env map[string]string) map[strin
 	}
 	if d.partial {
 		for name, value := range merged {
-			merged[name] = task.Escape(value)
+			merged[name] = escapeUnmarked(value)
 		}
 	}
 	maps.Copy(merged, env)
@@ -104,9 +105,9 @@ func (d *decoder) spendEnv(n *node, env map[string]string) bool {
 	return d.spend(n, len(env), size)
 }
 
-// parseEnvFile returns the variables of a file. earlier holds those of the files before it in
-// the list. Errors and warnings do not quote the file, which may contain secrets.
-func (d *decoder) parseEnvFile(f envFile, earlier map[string]string) (map[string]string, error) {
+// parseEnvFile returns the variables of a file. Errors and warnings do not quote the file, which
+// may contain secrets.
+func (d *decoder) parseEnvFile(f envFile, scope dotenvScope) (map[string]string, error) {
 	if d.readFile == nil {
 		return nil, fmt.Errorf("cannot read %s in this context: put its variables in env", task.Quote(f.path))
 	}
@@ -129,15 +130,7 @@ func (d *decoder) parseEnvFile(f envFile, earlier map[string]string) (map[string
 	if f.format != formatDotenv {
 		return parseLiteralEnv(path, contents.text, warn)
 	}
-	return parseDotenv(path, contents.text, warn, func(name string) (string, bool) {
-		if d.lookupEnv != nil {
-			if value, ok := d.lookupEnv(name); ok {
-				return value, true
-			}
-		}
-		value, ok := earlier[name]
-		return value, ok
-	})
+	return parseDotenv(path, contents.text, warn, scope)
 }
 
 // warnOnce is warn for a message that every process that names the same file would repeat.

@@ -87,7 +87,7 @@ var tasks = structure[taskSpec]{
 	defaults: func() taskSpec { return taskSpec{Task: task.DefaultTask()} },
 	rows: withAttributes(func(t *taskSpec) *task.Attributes { return &t.Attributes },
 		field("name", text, func(t *taskSpec) *string { return &t.Name }, "Name of the task; must be a valid file name. Default: the name of the first process."),
-		field("processes", listOf(processKind), func(t *taskSpec) *[]task.Process { return &t.Processes }, "The task's processes. When several can start, they start in this order.").require(),
+		field("processes", listOf(processKind), func(t *taskSpec) *[]process { return &t.processes }, "The task's processes. When several can start, they start in this order.").require(),
 		field("env", mapOf(text), func(t *taskSpec) *map[string]string { return &t.env }, "Environment variables for all processes and for the task-level check. A process's own variables take precedence."),
 		field("env_file", envFileList, func(t *taskSpec) *[]envFile { return &t.envFiles }, "Like a process's env_file, for all processes and for the task-level check. The task's env takes precedence."),
 		field("artifacts", listOf(artifacts.kind()), func(t *taskSpec) *[]task.Artifact { return &t.Artifacts }, "Files and archives to download into the sandbox, in this order."),

@@ -13,13 +13,10 @@ type process struct {
 	envFiles []envFile
 }
 
-var processKind = kind[task.Process]{
-	decode: func(d *decoder, n *node, to *task.Process) {
-		var p process
-		processFields.decode(d, n, &p)
+var processKind = kind[process]{
+	decode: func(d *decoder, n *node, p *process) {
+		processFields.decode(d, n, p)
 		p.expandRestart(d, n)
-		p.Env = d.withEnvFiles(p.envFiles, p.Env)
-		*to = p.Process
 	},
 	schema: processes.schema,
 }

@@ -10,15 +10,19 @@ import (
 // taskSpec also has the fields that are expanded into others when a file is read.
 type taskSpec struct {
 	task.Task
-	env      map[string]string
-	envFiles []envFile
+	processes []process
+	env       map[string]string
+	envFiles  []envFile
 }
 
 var taskKind = kind[task.Task]{
 	decode: func(d *decoder, n *node, to *task.Task) {
 		var t taskSpec
 		taskFields.decode(d, n, &t)
-		t.shareEnv(d, n)
+		for _, p := range t.processes {
+			t.Processes = append(t.Processes, p.Process)
+		}
+		t.resolveEnv(d, n)
 		t.resolveDependencies(d, n)
 		*to = t.Task
 	},
@@ -27,15 +31,20 @@ var taskKind = kind[task.Task]{
 
 var taskFields = tasks.kind()
 
-// shareEnv adds the task's variables to each process.
-func (t *taskSpec) shareEnv(d *decoder, n *node) {
+// resolveEnv adds the variables of its env files and those of the task to each process.
+func (t *taskSpec) resolveEnv(d *decoder, n *node) {
 	for _, name := range slices.Sorted(maps.Keys(t.env)) {
 		if err := task.CheckEnvName(name); err != nil {
 			d.errs.add(n.positionOf(task.Path{"env", name}), "environment variable %s %s", task.Quote(name), err)
 			delete(t.env, name)
 		}
 	}
-	shared := d.withEnvFiles(t.envFiles, t.env)
+	shared := d.withEnvFiles(t.envFiles, t.env, nil)
+	d.descend("processes", func() {
+		for i, p := range t.processes {
+			d.descend(i, func() { t.Processes[i].Env = d.withEnvFiles(p.envFiles, p.Env, shared) })
+		}
+	})
 	if len(shared) == 0 {
 		return
 	}
@@ -53,7 +62,7 @@ func (t *taskSpec) shareEnv(d *decoder, n *node) {
 }
 
 // shareEnvWithCheck adds the task's variables to a task-level check that runs a command. It is
-// separate from shareEnv because a job may supply the check.
+// separate from resolveEnv because a job may supply the check.
 func shareEnvWithCheck(c *task.Check, shared map[string]string) {
 	if len(shared) == 0 || c == nil || c.Shell == "" && len(c.Argv) == 0 {
 		return
