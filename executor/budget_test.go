@@ -191,7 +191,7 @@ func TestRestartWithoutReply(t *testing.T) {
 }
 
 func TestReleasedExecutorsRejectRestartBudget(t *testing.T) {
-	for _, release := range programs.Releases {
+	for _, release := range programs.Releases[:2] { // later ones support it
 		t.Run(release.String(), func(t *testing.T) {
 			dir := release.Dir(t)
 			f := newFixture(t)

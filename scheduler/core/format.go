@@ -15,7 +15,8 @@ import "github.com/dewarhq/dewar/internal/since"
 //	3  health summaries and the rules that use them; avoidance of agents per job;
 //	   retained revisions (revisions.go) and the removal of jobs;
 //	   the current wording of stored messages (messages.go)
-const Format = 3
+//	4  one rule for stopping an instance (stop_rule.go); urgent stops
+const Format = 4
 
 // Upgraded records that every node supports a format, so later events may require it.
 type Upgraded struct {

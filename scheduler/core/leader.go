@@ -108,7 +108,20 @@ func (l Launch) Granted(outcomes []Outcome) Launch {
 type Kill struct {
 	Task  string
 	Agent string // may be empty: the master knows the agent
+
+	Urgency Urgency
+	Reason  string // why the scheduler stops the task; may be empty
 }
+
+// Urgency is how much of its declared stop time a task gets. A higher value overrides a lower
+// one, also during the stop.
+type Urgency int
+
+const (
+	StopGracefully Urgency = iota // all of it
+	StopPromptly                  // no shutdown_delay, and only the agent's stop-timeout unless the task has storage
+	StopNow                       // none
+)
 
 // Reconcile requests the state of the given tasks from the master (explicit reconciliation).
 // The master reports tasks unknown to it only if they are named.

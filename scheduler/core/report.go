@@ -67,7 +67,7 @@ func (ap *applier) applyStatus(r Reported) {
 	next, changes := nextStatus(old, &r)
 	switch {
 	case next == statusUnwanted:
-		ap.orphan = Kill{r.Task, r.Agent}
+		ap.orphan = Kill{Task: r.Task, Agent: r.Agent}
 		return
 	case !changes && !r.changesHealth(old):
 		return

@@ -23,7 +23,7 @@ func (l *Leader) repeatKills(now time.Time, d *Decision) {
 		k := l.kills[0]
 		l.kills.removeFirst()
 		if t := l.state.Tasks[k.name]; t != nil && t.Status == TaskKilling {
-			d.Kills = append(d.Kills, Kill{t.ID, t.Agent})
+			d.Kills = append(d.Kills, Kill{Task: t.ID, Agent: t.Agent, Reason: Reword(t.KillReason)})
 			k.at = now.Add(min(max(now.Sub(t.Since()), initialKillInterval), maxKillInterval))
 			l.kills.add(k)
 		}

@@ -110,7 +110,10 @@ func TestFormats(t *testing.T) {
 		if err := s.Backup(&got); err != nil {
 			t.Fatal(err)
 		}
-		before, after := strings.Split(string(want), "\n"), strings.Split(strings.Replace(got.String(), `,"restored":{}`, "", 1), "\n")
+		lines := func(backup string) []string {
+			return strings.Split(strings.Replace(backup, `,"restored":{}`, "", 1), "\n")
+		}
+		before, after := lines(string(want)), lines(got.String())
 		for i := 1; i < len(before)-2; i++ { // without the header and the end
 			if len(after) != len(before) || after[i] != before[i] {
 				t.Fatalf("format %d, line %d of %d: %s\nwas %s", format+1, i+1, len(after), after[i], before[i])

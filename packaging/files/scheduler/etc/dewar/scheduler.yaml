@@ -69,7 +69,7 @@
 #join: []
 
 # do not upgrade the log beyond format N, so that an older release can still read it
-#max-log-format: 3
+#max-log-format: 4
 
 # serve the API and the web UI on ADDR
 #listen: 127.0.0.1:8081
