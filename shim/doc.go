@@ -54,8 +54,8 @@
 //	                                           … exits: a zombie
 //	wait until its session is empty. What is left of it has, after exit status 0, one
 //	  second to leave it; then it gets TERM and CONT, and after 1 s KILL. If the run was
-//	  asked to stop, only processes that have not had the signal get TERM, and KILL comes
-//	  at UNTIL
+//	  asked to stop, only processes that existed then and have not had the signal get TERM,
+//	  and KILL comes at UNTIL
 //	drain the log pipes and the notify socket
 //	write the final status; then reap; then bell ended
 //

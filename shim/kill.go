@@ -9,49 +9,74 @@ import (
 	"github.com/dewarhq/dewar/shim/protocol"
 )
 
+// signalTarget selects the processes of a run that receive a signal.
+type signalTarget uint8
+
+const (
+	toMain      signalTarget = iota
+	toAll                    // all processes that exist when the signal is sent
+	toPreceding              // the processes that existed when the stop signal was first sent
+)
+
 // signalRun sends a signal to all live processes of a run: first to the main process's process
 // group, then to its other descendants, session members and orphans. Each process receives the
-// signal once.
+// signal once. A process that a signal handler starts meanwhile does not, unless the signal is
+// SIGKILL.
 func (s *shim) signalRun(r *run, sig syscall.Signal) {
 	group := 0
-	defer clear(s.unsignaled)
 	if r.status.State != protocol.Ended { // the main process is not reaped, so its pid cannot have been reused
 		group = r.status.Pid
-		// A process that dies of the signal during the search below would hide its children, so
-		// search before signaling too. adoptOrphans reports the error.
-		if s.tree.Refresh() == nil {
-			s.walkOutsideGroup(r, group, func(st *proc.Stat) { s.unsignaled[st.Pid] = st.Start })
+	}
+	// Search before signaling too. A process that dies of the signal would hide its children, and
+	// start times are too coarse to identify the processes that precede the signal in this tick.
+	defer clear(s.unsignaled)
+	s.adoptOrphans()
+	tick := currentTick()
+	s.walkRun(r, func(st *proc.Stat) {
+		if st.Pgid != group || st.Start >= tick {
+			s.unsignaled[st.Pid] = st.Start
 		}
-		if r.status.State == protocol.Forked { // it may not be a group leader yet; only SIGKILL is sent this early
-			sendSignal(group, sig)
-		}
+	})
+	if r.status.State == protocol.Forked { // it may not be a group leader yet; only SIGKILL is sent this early
+		sendSignal(group, sig)
+	}
+	if group != 0 {
 		sendSignal(-group, sig)
 	}
 	s.adoptOrphans()
-	s.walkOutsideGroup(r, group, func(st *proc.Stat) {
+	s.walkRun(r, func(st *proc.Stat) {
+		_, found := s.unsignaled[st.Pid]
 		delete(s.unsignaled, st.Pid)
-		sendSignal(st.Pid, sig)
+		if st.Pgid != group && (found || st.Start < tick || sig == syscall.SIGKILL) {
+			sendSignal(st.Pid, sig)
+		}
 	})
 	for pid, start := range s.unsignaled {
-		if proc.Alive(pid, start) {
+		if st, err := proc.ReadStat(pid); err == nil && st.Start == start && st.Pgid != group {
 			sendSignal(pid, sig)
 		}
 	}
 }
 
-// walkOutsideGroup calls f for the live processes of a run that are not in its process group.
-func (s *shim) walkOutsideGroup(r *run, group int, f func(*proc.Stat)) {
-	visit := func(st *proc.Stat) {
-		if st.Pgid != group {
-			f(st)
+// signalPreceding sends a signal to the processes that a run had when its stop began.
+func (s *shim) signalPreceding(r *run, sig syscall.Signal) {
+	s.adoptOrphans()
+	s.walkRun(r, func(st *proc.Stat) {
+		if st.Start < r.status.StopTick || st.Pid == r.status.Pid {
+			sendSignal(st.Pid, sig)
 		}
-	}
+	})
+}
+
+// walkRun calls visit for the live processes of a run. The caller must call adoptOrphans first.
+func (s *shim) walkRun(r *run, visit func(*proc.Stat)) {
 	if r.live() {
 		s.tree.Walk(r.status.Pid, visit)
 	}
+	hasSession := r.status.State != protocol.Ended
 	for pid, o := range s.orphans {
 		s.tree.Walk(pid, func(st *proc.Stat) {
-			if o.run == r || st.Sid == group {
+			if o.run == r || (hasSession && st.Sid == r.status.Pid) {
 				visit(st)
 			}
 		})
@@ -85,7 +110,7 @@ func currentTick() uint64 { return uint64(proc.BootTime() / nsPerTick) }
 
 // requestSignal signals a run on behalf of the supervisor. It records the signal and then
 // delivers it, or defers it if the command has not been executed yet.
-func (s *shim) requestSignal(r *run, sig syscall.Signal, group bool) {
+func (s *shim) requestSignal(r *run, sig syscall.Signal, to signalTarget) {
 	if r.status.State == protocol.Ended && r.orphans == 0 {
 		return
 	}
@@ -98,44 +123,54 @@ func (s *shim) requestSignal(r *run, sig syscall.Signal, group bool) {
 		s.writeStatus(r, false)
 	}
 	if r.status.State == protocol.Forked && sig != syscall.SIGKILL {
-		r.pendingSignals = append(r.pendingSignals, pendingSignal{sig, group})
+		r.pendingSignals = append(r.pendingSignals, pendingSignal{sig, to})
 		return
 	}
-	s.deliverSignal(r, sig, group)
+	s.deliverSignal(r, sig, to)
 }
 
 // requestStop is like requestSignal, for the run's stop signal. until is the boot time by which
-// all processes of the run must exit.
-func (s *shim) requestStop(r *run, sig syscall.Signal, group bool, until int64) {
+// all processes of the run must exit. Until then, further requests spare the processes that were
+// started after the first one, because they may be cleaning up.
+func (s *shim) requestStop(r *run, sig syscall.Signal, to signalTarget, until int64) {
+	underWay := proc.BootTime() < r.status.StopUntil
 	switch {
-	case r.status.State == protocol.Ended && r.status.StopSignalTick != 0 && r.stopSignal == int(sig) && proc.BootTime() < r.status.StopUntil:
+	case r.status.State == protocol.Ended && r.status.StopSignalTick != 0 && r.stopSignal == int(sig) && underWay:
 		return // its remaining descendants already have the signal and are in their grace period
 	case r.status.State != protocol.Ended && r.sessionPhase == leftoversTerminated && r.status.StopUntil == 0:
 		return // it exited by itself, and the rest of its session is in sessionGrace
 	}
+	// All this is recorded before the signal is delivered.
 	r.stopSignal = int(sig)
 	r.status.StopUntil = until
-	if group { // this too is recorded before the signal is delivered
-		r.status.StopSignalTick = currentTick()
+	if !underWay {
+		r.status.StopTick = currentTick()
+		r.status.StopSignalTick = 0
 	}
-	s.requestSignal(r, sig, group)
+	if to == toAll {
+		r.status.StopSignalTick = currentTick()
+		if underWay && sig != syscall.SIGKILL {
+			to = toPreceding
+		}
+	}
+	s.requestSignal(r, sig, to)
 }
 
-func (s *shim) deliverSignal(r *run, sig syscall.Signal, group bool) {
-	if group && int(sig) == r.stopSignal {
-		r.status.StopSignalTick = currentTick()
-	}
-	if group {
-		s.signalRun(r, sig)
-	} else {
+func (s *shim) deliverSignal(r *run, sig syscall.Signal, to signalTarget) {
+	switch to {
+	case toMain:
 		s.signalMain(r, sig)
+	case toAll:
+		s.signalRun(r, sig)
+	case toPreceding:
+		s.signalPreceding(r, sig)
 	}
 }
 
 // deliverPending delivers the signals that were requested before the command was executed.
 func (s *shim) deliverPending(r *run) {
 	for _, p := range r.pendingSignals {
-		s.deliverSignal(r, p.sig, p.group)
+		s.deliverSignal(r, p.sig, p.to)
 	}
 	r.pendingSignals = nil
 }
@@ -143,7 +178,7 @@ func (s *shim) deliverPending(r *run) {
 // killRun kills all processes of a run, including its orphans, until none is left.
 func (s *shim) killRun(r *run) {
 	r.killing = true
-	s.requestSignal(r, syscall.SIGKILL, true)
+	s.requestSignal(r, syscall.SIGKILL, toAll)
 	s.recheck = true
 }
 

@@ -17,7 +17,7 @@ import (
 // whether the main process exits immediately, is the only one signaled, or leaves the other in
 // a new session.
 func TestStopSignalsAllProcesses(t *testing.T) {
-	const server = `sh -c 'trap "echo asked >> output; sleep 1.5; echo saved >> output; exit" TERM; echo up > up; while :; do sleep 0.01; done'`
+	const server = `sh -c 'trap "echo asked >> output; sleep 1.5; echo saved >> output; exit" TERM; sleep 0.01; echo up > up; while :; do sleep 0.01; done'`
 	for name, c := range map[string]struct {
 		script string
 		to     task.StopTo
@@ -64,11 +64,54 @@ func TestStopSignalsAllProcesses(t *testing.T) {
 	})
 }
 
+// TestStopSparesCleanup checks that a command which a signal handler starts gets no signal,
+// whatever makes the shim signal the run's processes again.
+func TestStopSparesCleanup(t *testing.T) {
+	const (
+		cleanup = `sh -c "touch cleaning; sleep 1; echo cleaned > output"`
+		started = ` & until [ -e cleaning ]; do sleep 0.01; done`
+		later   = `sleep 0.02; ` // in a later clock tick than the signal
+	)
+	for name, c := range map[string]struct {
+		handler string
+		to      task.StopTo
+		again   bool // a second stop request follows
+	}{
+		"main process exits":        {later + cleanup + started, task.StopGroup, false},
+		"only main was signaled":    {cleanup + started, task.StopMain, false},
+		"new session during search": {"setsid " + cleanup, task.StopGroup, false},
+		"repeated request":          {`trap : TERM; ` + cleanup, task.StopGroup, true},
+		"request for the orphans":   {"setsid " + cleanup + started, task.StopMain, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := start(t)
+			script := "trap '" + c.handler + "; exit' TERM; touch up; while :; do sleep 0.01; done"
+			if strings.HasSuffix(name, "search") {
+				script = f.delayAdoption() + script
+			}
+			id := f.spawn("p", script)
+			waitFor(t, "the process to start", func() bool { return exists(f.dir.Sandbox() + "/up") })
+			end := proc.BootTime() + int64(waitTimeout)
+			if err := f.conn.Stop(id, 15, c.to, end); err != nil {
+				t.Fatal(err)
+			}
+			if c.again {
+				waitFor(t, "the cleanup to start", func() bool { return exists(f.dir.Sandbox() + "/cleaning") })
+				if err := f.conn.Stop(id, 15, task.StopGroup, end); err != nil {
+					t.Fatal(err)
+				}
+			}
+			waitFor(t, "the cleanup to finish", func() bool { return exists(f.dir.Sandbox() + "/output") })
+		})
+	}
+}
+
 // TestSignalReachesChildOfExitingProcess covers a child in another session that is reparented
-// because its parent dies of the same signal.
+// because its parent dies of the same signal. It has no environment that names its run.
 func TestSignalReachesChildOfExitingProcess(t *testing.T) {
 	f := start(t)
-	id := f.spawn("p", f.delayAdoption()+daemonScript("sleep 1000")+"touch up; wait")
+	id := f.spawn("p", f.delayAdoption()+"env -i "+daemonScript("sleep 1000")+"touch up; wait")
 	waitFor(t, "the processes to start", func() bool { return exists(f.dir.Sandbox() + "/up") })
 	if err := f.conn.Signal(id, 15, task.StopGroup); err != nil {
 		t.Fatal(err)

@@ -89,8 +89,9 @@ func (s *shim) findOwner(st *proc.Stat) (r *run, exiting bool) {
 
 // stopSession checks the session of a run whose main process has exited, and finishes the run
 // if the session is empty. Otherwise its processes get SIGTERM once, and SIGKILL from killAt
-// on. The main process stays a zombie so that the session ID is not reused. The caller must
-// call adoptOrphans first.
+// on. During a stop, SIGTERM is only for processes that preceded the stop signal and did not get
+// it. The main process stays a zombie so that the session ID is not reused. The caller must call
+// adoptOrphans first.
 func (s *shim) stopSession(r *run) {
 	now := proc.BootTime()
 	sig := syscall.Signal(0)
@@ -114,7 +115,8 @@ func (s *shim) stopSession(r *run) {
 				return
 			}
 			remaining++
-			if sig != syscall.SIGTERM || r.status.StopUntil <= now || st.Start > r.status.StopSignalTick {
+			awaitsSignal := r.status.StopSignalTick == 0 && st.Start < r.status.StopTick
+			if sig != syscall.SIGTERM || r.status.StopUntil <= now || awaitsSignal {
 				sendSignal(st.Pid, sig)
 			}
 			s.watchDeath(st.Pid)

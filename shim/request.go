@@ -78,13 +78,16 @@ func (s *shim) handleSignal(dir, signo, target, until []byte) error {
 	if !ok || n == 0 || n > 64 {
 		return errors.New("invalid signal number " + strconv.Quote(string(signo)))
 	}
-	if string(target) != "group" && string(target) != "main" {
+	to := toAll
+	if string(target) == "main" {
+		to = toMain
+	} else if string(target) != "group" {
 		return errors.New("invalid signal target " + strconv.Quote(string(target)) + ": expected group or main")
 	}
 	if deadline, ok := sys.ParseDecimal(until); ok && deadline > 0 {
-		s.requestStop(r, syscall.Signal(n), string(target) == "group", int64(min(deadline, uint64(never-1))))
+		s.requestStop(r, syscall.Signal(n), to, int64(min(deadline, uint64(never-1))))
 	} else {
-		s.requestSignal(r, syscall.Signal(n), string(target) == "group")
+		s.requestSignal(r, syscall.Signal(n), to)
 	}
 	return nil
 }

@@ -47,8 +47,8 @@ type run struct {
 
 // pendingSignal is a signal that was requested before the command was executed.
 type pendingSignal struct {
-	sig   syscall.Signal
-	group bool // for all processes of the run, not only the main one
+	sig syscall.Signal
+	to  signalTarget
 }
 
 // sessionPhase tracks the handling of processes that remain in a run's session after its main

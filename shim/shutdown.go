@@ -118,14 +118,14 @@ func (s *shim) stopAll(now, grace int64) {
 	d.requested = true
 	d.phase = phaseTerm
 	d.killAt = now + grace
-	for _, r := range s.runs {
-		s.requestStop(r, syscall.SIGTERM, true, d.killAt)
-	}
 	s.adoptOrphans()
 	for pid, o := range s.orphans {
 		if o.run == nil {
 			s.tree.Walk(pid, func(st *proc.Stat) { sendSignal(st.Pid, syscall.SIGTERM) })
 		}
+	}
+	for _, r := range s.runs {
+		s.requestStop(r, syscall.SIGTERM, toAll, d.killAt)
 	}
 	s.recheck = true
 }

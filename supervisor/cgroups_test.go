@@ -609,7 +609,7 @@ func TestStopReachesDaemons(t *testing.T) {
 	for _, to := range []task.StopTo{task.StopGroup, task.StopMain} {
 		t.Run(string(to), func(t *testing.T) {
 			a := shellProcess("a", `echo begun >> told
-				setsid sh -c 'trap "echo asked >> told; sleep 1; echo saved >> told; exit" TERM; echo up >> told; while :; do sleep 0.01; done' & wait`)
+				setsid sh -c 'trap "echo asked >> told; sleep 1; echo saved >> told; exit" TERM; sleep 0.01; echo up >> told; while :; do sleep 0.01; done' & wait`)
 			a.Daemon, a.StopTimeout, a.StopTo = true, task.Duration(30*time.Second), to
 			b := shellProcess("b", `setsid sh -c 'trap "" TERM; echo up > deaf; while :; do sleep 0.01; done' & wait`)
 			b.Daemon, b.StopTimeout, b.StopTo = true, task.Duration(time.Second), to

@@ -197,7 +197,7 @@ func TestIsolationKill(t *testing.T) {
 // A stop is one signal and one deadline for all of a run's processes, even if a wrapping shell
 // exits immediately or is the only one signaled.
 func TestIsolationStopReachesAllProcesses(t *testing.T) {
-	const server = `sh -c 'trap "echo asked >> told; sleep 2; echo saved >> told; exit" TERM; touch up; while :; do sleep 0.01; done'`
+	const server = `sh -c 'trap "echo asked >> told; sleep 2; echo saved >> told; exit" TERM; sleep 0.01; touch up; while :; do sleep 0.01; done'`
 	for name, isolation := range map[string]func(*task.Isolation){"init": privatePID, "no init": hostPID} {
 		for to, script := range map[task.StopTo]string{task.StopGroup: server + "; echo over", task.StopMain: server + " & wait"} {
 			t.Run(name+", "+string(to), func(t *testing.T) {
@@ -211,6 +211,28 @@ func TestIsolationStopReachesAllProcesses(t *testing.T) {
 					t.Errorf("%q, told %q", got, f.readFile("told"))
 				}
 				f.checkNothingLeft("")
+			})
+		}
+	}
+}
+
+// A command that a signal handler starts outlives the handler, and gets no signal.
+func TestIsolationStopSparesCleanup(t *testing.T) {
+	const script = `trap 'sleep 0.02; sh -c "touch cleaning; sleep 0.5; echo cleaned > told" & until [ -e cleaning ]; do sleep 0.01; done; exit' TERM
+		touch up; while :; do sleep 0.01; done`
+	for name, isolation := range map[string]func(*task.Isolation){"init": privatePID, "no init": hostPID} {
+		for _, to := range []task.StopTo{task.StopGroup, task.StopMain} {
+			t.Run(name+", "+string(to), func(t *testing.T) {
+				p := shellProcess("web", script)
+				p.StopTo, p.StopTimeout = to, task.Duration(30*time.Second)
+				f := newIsolatedFixture(t, isolation, taskOf(p))
+				f.start()
+				f.waitFor("the process is up", func() bool { return fileExists(f.sandbox("up")) })
+				f.request("/v1/kill", `{"grace":"60s"}`, http.StatusOK)
+				f.waitFinished()
+				if got := f.readFile("told"); got != "cleaned\n" {
+					t.Errorf("the cleanup wrote %q", got)
+				}
 			})
 		}
 	}

@@ -56,6 +56,7 @@ func TestStatusRoundTrip(t *testing.T) {
 			StartedWall: n.Draw(t, "sw"), StartedBoot: n.Draw(t, "sb"), Ready: rapid.Bool().Draw(t, "ready"), Times: rapid.Bool().Draw(t, "times"),
 			Signals: rapid.SliceOfN(rapid.IntRange(1, 64), 1, 3).Draw(t, "signals"), Exit: -1, Signal: -1,
 			StopUntil: rapid.Int64Range(1, 1<<62).Draw(t, "until"), StopSignalTick: rapid.Uint64Range(0, 1<<40).Draw(t, "stop signal tick"),
+			StopTick: rapid.Uint64Range(0, 1<<40).Draw(t, "stop tick"),
 		}
 		if want.State == Ended {
 			switch rapid.IntRange(0, 2).Draw(t, "how") {

@@ -45,8 +45,8 @@
 //
 // A signal with UNTIL, a boot time in ns, is a stop request. Processes that remain in the
 // session after the main process has exited then get no second signal, and have until that
-// time to exit. Older shims ignore the field and treat these processes as if no stop had
-// been requested.
+// time to exit. Processes that start after the request get only SIGKILL. Older shims ignore
+// the field and treat these processes as if no stop had been requested.
 //
 // Any request may be repeated. Notifications can be lost: once 32 KB are unread,
 // notifications about runs are dropped until the supervisor reads again, and it then
@@ -96,6 +96,7 @@
 //	times        1: the logs have a timestamp index, unless they were written at a single time
 //	signals      that the supervisor requested, each once, recorded before delivery
 //	stop_until   boot time in ns by which it must exit, after a stop request
+//	stop_tick    clock tick at which the stop began; absent from older shims
 //	stop_heard   clock tick at which all its processes got the signal; 0: only the main process did
 //
 // and for an ended run also one of error, signal with core, and exit:

@@ -34,6 +34,7 @@ type Status struct {
 
 	// These are 0 unless a stop was requested.
 	StopUntil      int64  // boot time by which all its processes must exit
+	StopTick       uint64 // clock tick at which the stop began; processes that start from then on get no signal
 	StopSignalTick uint64 // clock tick at which all its processes got the signal; 0 if only its main process did
 
 	// Exactly one of Exit, Signal and Error describes the outcome of an Ended run. Exit and
@@ -80,6 +81,7 @@ func (s *Status) visitFields(f *fieldCodec) {
 	f.list("signals", &s.Signals)
 	if f.decoding || s.StopUntil != 0 {
 		numberField(f, "stop_until", &s.StopUntil)
+		numberField(f, "stop_tick", &s.StopTick)
 		numberField(f, "stop_heard", &s.StopSignalTick)
 	}
 	if f.decoding || s.State == Ended {

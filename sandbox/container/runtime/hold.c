@@ -145,7 +145,8 @@ static void pass_on(const struct signalfd_siginfo *s) {
 static struct rest rest_now(void) {
 	char path[PATH_MAX], status[8192] = "";
 	long long now = dewar_now_ms(), until = 0;
-	struct rest r = {0, 0};
+	unsigned long long heard = 0;
+	struct rest r = {0, ULLONG_MAX};
 	snprintf(path, sizeof path, "%s/status", dir);
 	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	ssize_t n = fd < 0 ? 0 : read(fd, status, sizeof status - 1);
@@ -153,11 +154,14 @@ static struct rest rest_now(void) {
 		close(fd);
 	for (char *field = status; field < status + n; field += strlen(field) + 1) {
 		sscanf(field, "stop_until=%lld", &until);
-		sscanf(field, "stop_heard=%llu", &r.heard);
+		sscanf(field, "stop_tick=%llu", &r.before);
+		sscanf(field, "stop_heard=%llu", &heard);
 	}
 	r.until = until / 1000000;
 	if (r.until <= now)
-		r.heard = 0;
+		r.before = ULLONG_MAX;
+	else if (heard) // every process has had the signal, or is younger than it
+		r.before = 0;
 	if (r.until < now + GRACE_MS)
 		r.until = now + GRACE_MS;
 	if (r.until > now + INT_MAX / 2) // the time is an argument of poll(2)
@@ -228,7 +232,7 @@ static int reaped(int *reported, int signals) {
 // lets that end only when everything inside has died, which may never happen.
 static long long send_rest(void) {
 	struct rest rest = rest_now();
-	struct word w = {WORD_REST, 0, (unsigned long long)rest.until, rest.heard};
+	struct word w = {WORD_REST, 0, (unsigned long long)rest.until, rest.before};
 	send(sock, &w, sizeof w, MSG_NOSIGNAL); // this fails if the init was killed
 	return rest.until + GRACE_MS;
 }

@@ -27,10 +27,11 @@
 // and is not forwarded. A signal for the main process alone, whether queued by the shim or sent
 // by another process, is forwarded. @hold exits as the command did: with the same status, or by
 // raising the same fatal signal. Processes that the command leaves behind get SIGTERM, and
-// SIGKILL one second later. If the run was asked to stop, only processes that have not yet been
-// signaled get SIGTERM, and SIGKILL follows at the time that the shim wrote to RUNDIR/status
-// (stop_until, stop_heard), or after one second if an older shim wrote none. If @hold or @init
-// dies, SIGKILL is immediate, through the parent-death signal or the end of the pid namespace.
+// SIGKILL one second later. If the run was asked to stop, only processes that existed then and
+// were not signaled get SIGTERM, and SIGKILL follows at the time that the shim wrote to
+// RUNDIR/status (stop_until, stop_tick, stop_heard), or after one second if an older shim wrote
+// none. If @hold or @init dies, SIGKILL is immediate, through the parent-death signal or the end
+// of the pid namespace.
 //
 // # Enter
 //

@@ -5,6 +5,7 @@
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -56,7 +57,7 @@ static void drain(int children) {
 			_exit(127);
 	while (w.kind != WORD_REST);
 	struct rest rest = {(long long)w.soft, w.hard};
-	if (rest.heard) {
+	if (rest.before != ULLONG_MAX) {
 		dewar_ask(&rest, 0);
 	} else {
 		kill(-1, SIGTERM);

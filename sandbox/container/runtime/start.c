@@ -82,7 +82,7 @@ void dewar_ask(const struct rest *r, pid_t above) {
 	for (struct dirent *e; proc && (e = readdir(proc));) {
 		pid_t parent, pid = atoi(e->d_name);
 		unsigned long long start;
-		if (pid <= 1 || pid == getpid() || !stat_of(pid, &parent, &start) || start <= r->heard || (above && !below(parent, above)))
+		if (pid <= 1 || pid == getpid() || !stat_of(pid, &parent, &start) || start >= r->before || (above && !below(parent, above)))
 			continue;
 		kill(pid, SIGTERM);
 		kill(pid, SIGCONT);

@@ -33,12 +33,11 @@ struct word {
 	unsigned long long soft, hard;
 };
 
-// Processes that the command has left behind may run until this boot time in ms. Those
-// that were started up to the clock tick heard have already had the signal that asks
-// them to stop, and get no TERM.
+// Processes that the command has left behind may run until this boot time in ms. Only
+// those that were started before the clock tick before get TERM.
 struct rest {
 	long long until;
-	unsigned long long heard;
+	unsigned long long before;
 };
 
 // The inner program is started with these descriptors in addition to 0, 1 and 2, and with
