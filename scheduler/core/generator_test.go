@@ -2,9 +2,7 @@ package core
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
-	"hash/crc32"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -13,9 +11,7 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// This file is also compiled into the released source, to record testdata/replay.digests (see
-// replay_test.go). It may only use what the release has, and a change to the events that it
-// generates requires a new recording.
+// A change to the events that this file generates requires a new recording; see replay_test.go.
 
 // generator makes random events for one or two jobs of at most three instances on three agents.
 // Most events fit the state, so that histories reach updates, drains and cron runs. The others
@@ -266,64 +262,4 @@ func (g *generator) taskEvent() Event {
 		r.Ready = oneOf(g, nil, new(true), new(true), new(false))
 	}
 	return Event{Reported: r}
-}
-
-// stateHasher computes a running checksum of states. Jobs, instances, tasks and agents are
-// immutable, so each of them is encoded only once.
-type stateHasher struct {
-	sum     uint32
-	encoded map[any][]byte
-}
-
-func (h *stateHasher) add(s *State) {
-	if h.encoded == nil {
-		h.encoded = map[any][]byte{}
-	}
-	for r := range s.Records() {
-		key := [4]any{r.Job, r.Instance, r.Task, r.Agent}
-		data := h.encoded[key]
-		if data == nil {
-			var err error
-			if data, err = json.Marshal(r); err != nil {
-				panic(err)
-			}
-			if r.Job != nil || r.Instance != nil || r.Task != nil || r.Agent != nil {
-				h.encoded[key] = data
-			}
-		}
-		h.sum = crc32.Update(h.sum, crc32.IEEETable, data)
-	}
-}
-
-const (
-	replayHistories = 300
-	replayEvents    = 300 // per history
-	replayInterval  = 25  // events per digest
-)
-
-// replayHistory generates and applies history number n, which is in format 1, in format 2, or
-// upgrades from 1 to 2. It returns the events, and for every replayInterval events a digest of
-// all states up to there. The history ends before an event that panics.
-func replayHistory(n int) (events []Event, digests []string) {
-	formats := [][2]int{{1, 1}, {1, 2}, {2, 2}, {2, 2}, {2, 2}}[n%5]
-	g := newGenerator(uint64(n), formats[0], formats[1])
-	var hasher stateHasher
-	for i := range replayEvents {
-		e := g.next(uint64(n*replayEvents + i))
-		if applyPanics(g.state, e) {
-			break
-		}
-		events = append(events, e)
-		hasher.add(g.state)
-		if len(events)%replayInterval == 0 {
-			digests = append(digests, fmt.Sprintf("%06x", hasher.sum>>8))
-		}
-	}
-	return events, digests
-}
-
-func applyPanics(s *State, e Event) (panicked bool) {
-	defer func() { panicked = recover() != nil }()
-	s.Apply(e)
-	return false
 }

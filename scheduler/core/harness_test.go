@@ -22,6 +22,9 @@ type harness struct {
 	printedRuns  map[string]bool // cron runs that were already printed
 
 	coordinatorRequests []CoordinatorRequest // outstanding coordinator requests
+
+	fixedFormat bool    // ignore the format command, and drop what the store would not log
+	log         []Event // the applied events
 }
 
 var testStart = time.Date(2026, 1, 1, 8, 0, 0, 0, time.UTC)
@@ -83,7 +86,9 @@ func (h *harness) command(line string) {
 		h.showHealth(Key(subject))
 		return
 	case "format":
-		h.s.Format = parseInt(subject)
+		if !h.fixedFormat {
+			h.s.Format = parseInt(subject)
+		}
 		return
 	case "health":
 		e.Reported = h.healthReport(subject, rest)
@@ -165,6 +170,13 @@ func (h *harness) command(line string) {
 
 func (h *harness) apply(e Event) Outcome {
 	e.At = h.now
+	if h.fixedFormat && e.Reported != nil {
+		e.Reported = new(h.s.ForLog(*e.Reported))
+	}
+	if h.fixedFormat && (e.Upgraded != nil || e.Needs() > h.s.Format) {
+		return Outcome{Rejection: reject(Conflict, "older nodes cannot read the event")}
+	}
+	h.log = append(h.log, e)
 	o := h.s.Apply(e)
 	switch {
 	case o.Rejection != nil:
@@ -298,10 +310,10 @@ func jobOf(key string, words []string) task.Job {
 	j.SLA = slaOf(words)
 	healingOf(&j, words)
 	if slices.Contains(words, "readiness") {
-		j.Task.Processes = []task.Process{{Name: "p", Checks: []task.Check{{Role: task.Readiness}}}}
+		j.Task.Processes = processWithCheck(task.Readiness)
 	}
 	if slices.Contains(words, "check") {
-		j.Task.Processes = []task.Process{{Name: "p", Checks: []task.Check{{Role: task.Liveness}}}}
+		j.Task.Processes = processWithCheck(task.Liveness)
 	}
 	if slices.Contains(words, "original") {
 		j.PartitionPolicy.Keep = task.KeepOriginal
@@ -358,4 +370,11 @@ func must(err error) {
 	if err != nil {
 		panic(err)
 	}
+}
+
+func processWithCheck(role task.Role) []task.Process {
+	process, check := task.DefaultProcess(), task.DefaultCheck()
+	check.Role = role
+	process.Name, process.Checks = "p", []task.Check{check}
+	return []task.Process{process}
 }

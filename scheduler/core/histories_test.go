@@ -56,7 +56,7 @@ type history struct {
 
 // runHistory runs history number n with one step for each seed.
 func runHistory(n uint64, seeds []uint64, used map[string]bool) (h *history, err error) {
-	formats := [][2]int{{1, 1}, {1, Format}, {2, 2}, {2, Format}, {Format, Format}, {Format, Format}, {Format, Format}}[n%7]
+	formats := [][2]int{{1, 2}, {1, Format}, {3, 3}, {2, Format}, {Format, Format}, {3, Format}, {Format, Format}}[n%7]
 	h = &history{generator: newGenerator(n, formats[0], formats[1]), follower: &State{Format: formats[0]}, used: used, hasStorage: n%7 == 6}
 	defer func() {
 		if p := recover(); p != nil {
@@ -89,14 +89,23 @@ func shrinkHistory(n uint64, seeds []uint64) []uint64 {
 	return seeds
 }
 
-func (h *history) step(seed uint64) error {
+// nextEvent is generator.next with the fields and events of formats after 2.
+func (h *history) nextEvent(seed uint64) Event {
 	e := h.next(seed)
 	h.fillNewFields(reflect.ValueOf(&e).Elem(), false)
 	h.addHealing(&e)
 	h.addRevertOrRemoval(&e)
 	h.addVolumes(&e)
-	if err := h.apply(e); err != nil {
+	return e
+}
+
+func (h *history) step(seed uint64) error {
+	if err := h.apply(h.nextEvent(seed)); err != nil {
 		return err
+	}
+	if h.hasStorage && h.oneIn(100) {
+		MarkRestored(h.state)
+		MarkRestored(h.follower)
 	}
 	if h.oneIn(100) {
 		if err := h.reloadFollower(); err != nil {

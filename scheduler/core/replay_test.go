@@ -1,6 +1,8 @@
 package core
 
 import (
+	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,36 +14,91 @@ import (
 	"github.com/dewarhq/dewar/test/transcript"
 )
 
-const replayDigests = "testdata/replay.digests"
+const (
+	replayDigests = "testdata/replay.digests"
+	replayEvents  = 300 // per generated history
+)
 
-// Logs of formats 1 and 2 replay to the same states as in the release, after every event.
-// Otherwise nodes of different versions would diverge. If this fails, a rule in Apply, or text
-// that it stores, has changed without a check of State.Format.
+// Logs of released formats replay to the same states as in the latest release, after every event.
+// Otherwise nodes of different versions would diverge. If this fails although no transcript or
+// generator has changed, a rule in Apply, or text that it stores, lacks a check of State.Format.
+// -rewrite takes the digests from the release, so it cannot hide a difference.
 func TestReplayMatchesRelease(t *testing.T) {
+	release := programs.Releases[len(programs.Releases)-1]
+	histories := 500
+	if testing.Short() && !*transcript.Rewrite {
+		histories /= 20
+	}
+	logs := transcriptLogs(t, release.LogFormat)
+	for n := range histories {
+		logs = append(logs, generatedLog(n))
+	}
 	if *transcript.Rewrite {
-		recordReplay(t)
+		recordReplay(t, release, logs)
 	}
 	data, err := os.ReadFile(replayDigests)
-	if err != nil {
-		t.Fatal(err)
+	must(err)
+	recorded := map[string][]string{}
+	for line := range strings.Lines(string(data)) {
+		fields := strings.Fields(line)
+		recorded[fields[0]] = fields[1:]
 	}
-	lines := strings.Split(strings.TrimSuffix(string(data), "\n"), "\n")
-	if len(lines) != replayHistories {
-		t.Fatalf("%s has %d histories, want %d", replayDigests, len(lines), replayHistories)
-	}
-	if testing.Short() {
-		lines = lines[:len(lines)/10]
-	}
-	for n, line := range lines {
-		events, got := replayHistory(n)
-		for i, want := range strings.Fields(line) {
-			if i < len(got) && got[i] == want {
+	for _, log := range logs {
+		want := recorded[log.Name]
+		for i, got := range log.digests() {
+			if i < len(want) && got == want[i] {
 				continue
 			}
-			first, end := i*replayInterval, min((i+1)*replayInterval, len(events))
-			t.Fatalf("history %d differs from the release, or panics, within events %d to %d:\n%s", n, first, end, describeEvents(events[first:end]))
+			first, end := i*replayInterval, min((i+1)*replayInterval, len(log.Events))
+			t.Fatalf("%s differs from the release within events %d to %d, or requires -rewrite:\n%s", log.Name, first, end, describeEvents(log.Events[first:end]))
 		}
 	}
+}
+
+// generatedLog returns random history number n, which stays in one format or is upgraded.
+func generatedLog(n int) replayLog {
+	formats := [][2]int{{1, 1}, {1, 2}, {2, 2}, {2, 2}, {2, 2}, {1, 3}, {2, 3}, {3, 3}, {3, 3}, {3, 3}}[n%10]
+	h := &history{generator: newGenerator(uint64(n/10), formats[0], formats[1]), hasStorage: n%10 == 9}
+	log := replayLog{Name: fmt.Sprint("history-", n), Format: formats[0]}
+	for i := range replayEvents {
+		e := h.nextEvent(uint64(n*replayEvents + i))
+		if e.Upgraded != nil || e.Needs() <= h.state.Format {
+			h.state.Apply(e)
+			log.Events = append(log.Events, e)
+		}
+	}
+	return log
+}
+
+// transcriptLogs returns the events of each transcript in each format up to maxFormat. They reach
+// rules that random events rarely do.
+func transcriptLogs(t *testing.T, maxFormat int) (logs []replayLog) {
+	paths, err := filepath.Glob("testdata/*.txt")
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("no transcripts: %v", err)
+	}
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		must(err)
+		for format := 1; format <= maxFormat; format++ {
+			name := fmt.Sprintf("%s-%d", strings.TrimSuffix(filepath.Base(path), ".txt"), format)
+			logs = append(logs, replayLog{Name: name, Format: format, Events: transcriptEvents(string(text), format)})
+		}
+	}
+	return logs
+}
+
+// transcriptEvents runs a transcript in a format, as far as its commands make sense there.
+func transcriptEvents(text string, format int) (events []Event) {
+	h := newHarness()
+	h.s.Format = format
+	h.fixedFormat = true
+	defer func() {
+		_ = recover() // a command may refer to a job that the format has rejected
+		events = h.log
+	}()
+	h.transcribe(text)
+	return h.log
 }
 
 func describeEvents(events []Event) string {
@@ -61,26 +118,40 @@ const recorder = `package core
 import ("os"; "strings"; "testing")
 
 func TestRecord(t *testing.T) {
+	var logs []replayLog
+	data, err := os.ReadFile("logs.json")
+	must(err)
+	must(UnmarshalStrict(data, &logs))
 	var out strings.Builder
-	for n := range replayHistories {
-		_, digests := replayHistory(n)
-		out.WriteString(strings.Join(digests, " ") + "\n")
+	for _, log := range logs {
+		out.WriteString(strings.Join(append([]string{log.Name}, log.digests()...), " ") + "\n")
 	}
-	if err := os.WriteFile(os.Getenv("DIGESTS"), []byte(out.String()), 0o644); err != nil {
-		t.Fatal(err)
+	must(os.WriteFile(os.Getenv("DIGESTS"), []byte(out.String()), 0o644))
+}
+
+func must(err error) {
+	if err != nil {
+		panic(err)
 	}
 }
 `
 
-// recordReplay runs generator_test.go with the core of the last release that had format 2, so
-// -rewrite cannot hide a difference.
-func recordReplay(t *testing.T) {
-	release := programs.Releases[slices.IndexFunc(programs.Releases, func(r programs.Release) bool { return r.LogFormat == 2 })]
+// recordReplay applies the logs with the core of a release, and writes their digests.
+func recordReplay(t *testing.T, release programs.Release, logs []replayLog) {
 	dir := filepath.Join(release.Source(t), "scheduler", "core")
-	generator, err := os.ReadFile("generator_test.go")
+	source, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	must(err)
-	must(os.WriteFile(filepath.Join(dir, "generator_test.go"), generator, 0o644))
-	must(os.WriteFile(filepath.Join(dir, "record_test.go"), []byte(recorder), 0o644))
+	source = slices.DeleteFunc(source, func(path string) bool { return !strings.HasSuffix(path, "_test.go") })
+	for _, path := range source {
+		must(os.Remove(path))
+	}
+	digester, err := os.ReadFile("replay_digest_test.go")
+	must(err)
+	encoded, err := json.Marshal(logs)
+	must(err)
+	for name, data := range map[string][]byte{"replay_digest_test.go": digester, "record_test.go": []byte(recorder), "logs.json": encoded} {
+		must(os.WriteFile(filepath.Join(dir, name), data, 0o644))
+	}
 	digests, err := filepath.Abs(replayDigests)
 	must(err)
 	cmd := exec.Command("go", "test", "-vet=off", "-count=1", "-run=^TestRecord$")

@@ -10,13 +10,12 @@ import (
 // Each file of testdata contains commands (see harness_test.go), each followed by its
 // indented results. Lines that begin with # are comments.
 func TestTranscripts(t *testing.T) {
-	transcript.Run(t, 1, func(_ *testing.T, text string) string { return runTranscript(text) })
+	transcript.Run(t, 1, func(_ *testing.T, text string) string { return newHarness().transcribe(text) })
 }
 
-// runTranscript returns the transcript with the current results.
-func runTranscript(text string) string {
+// transcribe returns the transcript with the current results.
+func (h *harness) transcribe(text string) string {
 	var out strings.Builder
-	h := newHarness()
 	for line := range strings.Lines(text) {
 		line = strings.TrimSuffix(line, "\n")
 		if strings.HasPrefix(line, "\t") {

@@ -12,10 +12,6 @@ func (h *history) addVolumes(e *Event) {
 	if !h.hasStorage || h.oneIn(2) {
 		return
 	}
-	if h.oneIn(50) {
-		MarkRestored(h.state)
-		MarkRestored(h.follower)
-	}
 	at := e.At
 	*e = h.volumeEvent()
 	e.At = at
