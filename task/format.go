@@ -10,9 +10,11 @@ import (
 
 // Everything that depends on a field of a Job or a Task is derived from the field's tags:
 //
-//	json    its name in task.json, in assignments and in the scheduler's log
-//	since   the format that added it; a value that uses the field requires that format
-//	secret  how its text is redacted for users who may not see secrets
+//	json     its name in task.json, in assignments and in the scheduler's log
+//	since    the format that added it; a value that uses the field requires that format
+//	secret   how its text is redacted for users who may not see secrets
+//	replace  "no" if a change does not replace the job's tasks; never changes once released
+//	aurora   "keep" if Aurora has no such setting, so that a Thrift client leaves it as it is
 //
 // task.json and assignments share their version numbers with the scheduler's log. A reader
 // rejects a version that it does not know, because ignoring a field would run the task

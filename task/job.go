@@ -12,27 +12,27 @@ type Job struct {
 	Role            string            `json:"role" secret:"no"`
 	Environment     string            `json:"environment" secret:"no"`
 	Cluster         string            `json:"cluster" secret:"no"`            // empty: the scheduler fills it in
-	Instances       int               `json:"instances"`                      // default 1
+	Instances       int               `json:"instances" replace:"no"`         // default 1
 	Everywhere      bool              `json:"everywhere,omitempty" since:"2"` // one instance runs on each eligible host; Instances is then 1
 	Service         bool              `json:"service,omitempty"`
 	Tier            Tier              `json:"tier,omitempty" since:"2"`
 	Priority        int               `json:"priority,omitempty" since:"2"` // compared with jobs of the same role and tier
-	Contact         string            `json:"contact,omitempty" secret:"no"`
+	Contact         string            `json:"contact,omitempty" secret:"no" replace:"no"`
 	Metadata        map[string]string `json:"metadata,omitempty" since:"3" secret:"no"` // published as labels of the Mesos tasks
 	Constraints     map[string]string `json:"constraints,omitempty" secret:"no"`        // by attribute of the agents; each value is an AttributeConstraint
 	Placement       Placement         `json:"placement"`
 	MaxTaskFailures int               `json:"max_task_failures"` // of one instance, for a job that is not a service; default 1; -1: no limit
 	PartitionPolicy PartitionPolicy   `json:"partition_policy"`
-	Update          *UpdateConfig     `json:"update_config,omitempty" since:"2"`             // nil: DefaultUpdateConfig
-	CronSchedule    string            `json:"cron_schedule,omitempty" since:"2" secret:"no"` // in crontab(5) syntax; empty: run immediately
-	CronTimezone    string            `json:"cron_timezone,omitempty" since:"2" secret:"no"` // time zone of CronSchedule; empty: UTC
+	Update          *UpdateConfig     `json:"update_config,omitempty" since:"2" replace:"no" aurora:"keep"` // nil: DefaultUpdateConfig
+	CronSchedule    string            `json:"cron_schedule,omitempty" since:"2" secret:"no"`                // in crontab(5) syntax; empty: run immediately
+	CronTimezone    string            `json:"cron_timezone,omitempty" since:"2" secret:"no"`                // time zone of CronSchedule; empty: UTC
 	CronCollision   Collision         `json:"cron_collision_policy,omitempty" since:"2"`
 	Misfire         Misfire           `json:"misfire,omitempty" since:"2"`
-	SLA             *SLAPolicy        `json:"sla_policy,omitempty" since:"2"`       // nil: DefaultSLAPolicy
-	ShutdownDelay   Duration          `json:"shutdown_delay,omitempty" since:"3"`   // between leaving service discovery and the stop signal
-	RestartBudget   *RestartBudget    `json:"restart_budget,omitempty" since:"3"`   // nil: no limit
-	RescheduleAfter Duration          `json:"reschedule_after,omitempty" since:"3"` // time in a crash loop after which an instance moves; 0: never
-	Compatibility   Compatibility     `json:"compatibility,omitempty" since:"3" secret:"no"`
+	SLA             *SLAPolicy        `json:"sla_policy,omitempty" since:"2" replace:"no"`                     // nil: DefaultSLAPolicy
+	ShutdownDelay   Duration          `json:"shutdown_delay,omitempty" since:"3" aurora:"keep"`                // between leaving service discovery and the stop signal
+	RestartBudget   *RestartBudget    `json:"restart_budget,omitempty" since:"3" aurora:"keep"`                // nil: no limit
+	RescheduleAfter Duration          `json:"reschedule_after,omitempty" since:"3" replace:"no" aurora:"keep"` // time in a crash loop after which an instance moves; 0: never
+	Compatibility   Compatibility     `json:"compatibility,omitempty" since:"3" secret:"no" replace:"no"`      // a change applies to later tasks
 	Task            Task              `json:"task"`
 }
 

@@ -12,7 +12,7 @@ import (
 // RestartBudget limits how many instances of a job may restart at a time because a liveness
 // check fails. Their executors ask the scheduler for permission first.
 type RestartBudget struct {
-	MaxUnavailable InstanceLimit `json:"max_unavailable,omitzero" since:"3"`
+	MaxUnavailable InstanceLimit `json:"max_unavailable,omitzero" since:"3" replace:"no"`
 	Timeout        Duration      `json:"timeout,omitempty" since:"3"` // an executor that hears nothing from the scheduler for this long acts alone
 }
 

@@ -11,15 +11,15 @@ type UpdateConfig struct {
 	Canary          int   `json:"canary,omitempty"`          // size of an initial batch, after which a user promotes or rolls back
 	AutoPromote     bool  `json:"auto_promote,omitempty"`    // promote automatically if all canaries are healthy
 
-	Watch                  Duration `json:"watch"`                     // how long an instance must stay healthy to count as updated
-	StartTimeout           Duration `json:"start_timeout"`             // an instance fails if it is not healthy within this time
-	MaxPerInstanceFailures int      `json:"max_per_instance_failures"` // failures tolerated per instance
-	MaxFailures            int      `json:"max_failures"`              // failed instances tolerated per update
-	Rollback               bool     `json:"rollback_on_failure"`       // roll back when MaxFailures is exceeded; otherwise the update stops
+	Watch                  Duration `json:"watch"`                       // how long an instance must stay healthy to count as updated
+	StartTimeout           Duration `json:"start_timeout" aurora:"keep"` // an instance fails if it is not healthy within this time
+	MaxPerInstanceFailures int      `json:"max_per_instance_failures"`   // failures tolerated per instance
+	MaxFailures            int      `json:"max_failures"`                // failed instances tolerated per update
+	Rollback               bool     `json:"rollback_on_failure"`         // roll back when MaxFailures is exceeded; otherwise the update stops
 
-	SLAAware bool     `json:"sla_aware,omitempty"`      // stop no more instances than the job's SLAPolicy allows
-	Overlap  bool     `json:"overlap,omitempty"`        // stop an instance's old task only after the new one has proven healthy
-	Pulse    Duration `json:"pulse_interval,omitempty"` // the update proceeds only while pulses arrive at least this often; 0: no pulses required
+	SLAAware bool     `json:"sla_aware,omitempty"`             // stop no more instances than the job's SLAPolicy allows
+	Overlap  bool     `json:"overlap,omitempty" aurora:"keep"` // stop an instance's old task only after the new one has proven healthy
+	Pulse    Duration `json:"pulse_interval,omitempty"`        // the update proceeds only while pulses arrive at least this often; 0: no pulses required
 }
 
 // DefaultUpdateConfig returns Aurora's defaults, and a limit for StartTimeout, which Aurora

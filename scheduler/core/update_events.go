@@ -140,26 +140,6 @@ func (ap *applier) planUpdate(job *Job, u *Update, only []int) (order []int, bef
 	return slices.Concat(order, changed, surplus), before
 }
 
-// SameTasks reports whether the tasks of two configurations are the same.
-func SameTasks(a, b *Config) bool {
-	taskFields := func(j task.Job) task.Job {
-		j.Instances = 0
-		j.Contact = ""
-		j.Update = nil
-		j.SLA = nil
-		j.RescheduleAfter = 0
-		if j.RestartBudget != nil { // only the scheduler uses max_unavailable
-			j.RestartBudget = &task.RestartBudget{Timeout: j.RestartBudget.Timeout}
-		}
-		j.Compatibility = "" // not worth a restart; it applies to later tasks
-		return j
-	}
-	if a.Origin != nil && b.Origin != nil && a.Origin.Version != b.Origin.Version {
-		return false
-	}
-	return a == b || len(task.DiffJobs(taskFields(a.Job), taskFields(b.Job))) == 0
-}
-
 // checkNotUpdating returns an error if the job has an update in progress.
 func (ap *applier) checkNotUpdating(key Key) *RejectedError {
 	if job := ap.Jobs[key]; job != nil && job.Update != nil {

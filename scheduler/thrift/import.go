@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -49,13 +51,38 @@ func (c *call) importJob(j wire.JobConfiguration) (*core.Config, error) {
 		}
 	}
 	slices.Sort(e.Ports)
-	if stored := c.viewJob(j.Key); stored.Job != nil { // keep the settings that Aurora cannot express
-		current := &stored.Configs[stored.Revision].Job
-		e.Job.RestartBudget = cmp.Or(e.Job.RestartBudget, current.RestartBudget)
-		e.Job.RescheduleAfter = cmp.Or(e.Job.RescheduleAfter, current.RescheduleAfter)
+	if stored := c.viewJob(j.Key); stored.Job != nil {
+		c.keepSettings(e.Job, &stored.Configs[stored.Revision].Job)
 	}
 	origin, err := newOrigin(j.TaskConfig)
 	return &core.Config{Job: *e.Job, Ports: slices.Compact(e.Ports), Origin: origin}, err
+}
+
+// keepSettings fills in the settings that Aurora cannot express from the job's current
+// configuration, unless they conflict with what the client sent.
+func (c *call) keepSettings(job, current *task.Job) {
+	merged := *job
+	for field, value := range keptFields(&merged) {
+		if value.IsZero() {
+			value.Set(reflect.ValueOf(current).Elem().FieldByIndex(field.Index))
+		}
+	}
+	if problems := merged.Validate(); len(problems) > 0 {
+		c.addDetail("the settings that Aurora cannot express were reset: %s", problems[0].Sentence)
+		return
+	}
+	*job = merged
+}
+
+// keptFields returns the fields with the tag aurora:"keep" of the struct that p points to.
+func keptFields(p any) iter.Seq2[reflect.StructField, reflect.Value] {
+	return func(yield func(reflect.StructField, reflect.Value) bool) {
+		for field, value := range reflect.ValueOf(p).Elem().Fields() {
+			if field.Tag.Get("aurora") == "keep" && !yield(field, value) {
+				return
+			}
+		}
+	}
 }
 
 // newOrigin returns the stored form of a client's configuration. As in Aurora, a change to the
@@ -86,78 +113,6 @@ func (c *call) parseJob(j *wire.JobConfiguration) (*file.Contents, error) {
 		return nil, err
 	}
 	return f.Jobs(nil)
-}
-
-// parseNativeJob parses a Dewar job that a client has read and possibly modified. text holds
-// the fields that Aurora can express; the rest comes from the executor data.
-func parseNativeJob(text []byte, t *wire.TaskConfig) (*file.File, error) {
-	var job map[string]any
-	var original task.Job
-	if err := cmp.Or(json.Unmarshal(text, &job), json.Unmarshal([]byte(t.ExecutorConfig.Data), &original)); err != nil {
-		return nil, fmt.Errorf("read executorConfig.data: %w", err)
-	}
-	if len(original.Task.Processes) > file.MaxJobListSize { // each grows to hundreds of bytes with its defaults
-		return nil, fmt.Errorf("processes has %d items (limit %d)", len(original.Task.Processes), file.MaxJobListSize)
-	}
-	if r, requested := original.Task.Resources, t.Resources.Sum(); r != nil && requested != resourcesOf(*r).Sum() {
-		r.CPU = requested.CPU
-		r.RAM = requested.RAM
-		r.Disk = requested.Disk
-		r.GPU = requested.GPU
-	}
-	original.Task.Artifacts = append(original.Task.Artifacts, t.Artifacts()...)
-	job["task"], job["placement"] = original.Task, original.Placement
-	if len(original.Metadata) > 0 {
-		job["metadata"] = original.Metadata
-	}
-	if original.RestartBudget != nil {
-		job["restart_budget"] = original.RestartBudget
-	}
-	if original.RescheduleAfter != 0 {
-		job["reschedule_after"] = original.RescheduleAfter
-	}
-	if original.Compatibility != "" {
-		job["compatibility"] = original.Compatibility
-	}
-	if p, ok := job["partition_policy"].(map[string]any); ok {
-		p["keep"] = original.PartitionPolicy.Keep
-	}
-	constraints, _ := job["constraints"].(map[string]any)
-	for name, text := range original.Constraints {
-		if sent, ok := constraints[name].(string); ok && sameConstraints(&original, name, sent) {
-			constraints[name] = text // a different spelling would create a new version
-		}
-	}
-	if original.Everywhere {
-		job["instances"] = "all"
-	}
-	if job["cron_schedule"] != nil && original.CronSchedule != "" {
-		job["cron_timezone"], job["misfire"] = original.CronTimezone, original.Misfire
-		if job["cron_collision_policy"] == collisionPolicy(&original).String() {
-			job["cron_collision_policy"] = original.CronCollision
-		}
-	}
-	text, err := json.Marshal(map[string]any{"jobs": []any{job}})
-	if err != nil {
-		return nil, err
-	}
-	return file.ParseJob("job", text)
-}
-
-// sameConstraints reports whether text means the same as the job's constraints on an attribute.
-func sameConstraints(job *task.Job, attribute, text string) bool {
-	normalize := func(text string) []string {
-		probe := task.Job{Compatibility: job.Compatibility, Constraints: map[string]string{attribute: text}}
-		constraints, _ := probe.ConstraintsOn(attribute) // an invalid text equals no valid one
-		var normalized []string
-		for _, c := range constraints {
-			slices.Sort(c.Values)
-			normalized = append(normalized, fmt.Sprintf("%d %t %q", c.Limit, c.Not, c.Values))
-		}
-		slices.Sort(normalized)
-		return normalized
-	}
-	return slices.Equal(normalize(text), normalize(job.Constraints[attribute]))
 }
 
 func coreKey(k wire.JobKey) core.Key { return core.Key(k.String()) }

@@ -2,6 +2,7 @@ package thrift
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -35,8 +36,14 @@ type batches[T any] struct {
 
 const millisecond = task.Duration(time.Millisecond)
 
-func (s *updateSettings) config() *task.UpdateConfig {
+// config converts the settings. Those that Aurora cannot express come from previous, which may be nil.
+func (s *updateSettings) config(previous *task.UpdateConfig) *task.UpdateConfig {
 	u := task.DefaultUpdateConfig()
+	if previous != nil {
+		for field, value := range keptFields(&u) {
+			value.Set(reflect.ValueOf(previous).Elem().FieldByIndex(field.Index))
+		}
+	}
 	u.MaxPerInstanceFailures = s.MaxPerInstanceFailures
 	u.MaxFailures = s.MaxFailures
 	u.Rollback = s.Rollback

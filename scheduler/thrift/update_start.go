@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/aurora/codec"
 	"github.com/dewarhq/dewar/internal/aurora/wire"
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/task"
 )
 
 type updateRequest struct {
@@ -74,9 +74,13 @@ func (p *updatePlan) isNoop() bool {
 	if len(p.add)+len(p.remove)+len(p.update) > 0 {
 		return false
 	}
-	current, desired := &p.Configs[p.Revision].Job, &p.desired.Job
-	return p.only != nil || core.SameTasks(p.Configs[p.Revision], p.desired) && current.Contact == desired.Contact &&
-		current.Compatibility == desired.Compatibility && reflect.DeepEqual(current.SLA, desired.SLA)
+	if p.only != nil {
+		return true
+	}
+	current, desired := p.Configs[p.Revision].Job, p.desired.Job
+	desired.Instances = current.Instances // compared above
+	desired.Update = current.Update       // in Aurora, part of the request and not of the job
+	return core.SameTasks(p.Configs[p.Revision], p.desired) && len(task.DiffJobs(current, desired)) == 0
 }
 
 type diffResult struct {
@@ -146,11 +150,7 @@ func (c *call) startJobUpdate(in startArgs, out *result) error {
 		out.UpdateStarted = &startedUpdate{s.Key, &s}
 		return codedError{codeInvalidRequest, err}
 	}
-	p.desired.Job.Update = r.Settings.config()
-	if p.Job != nil && p.Configs[p.Revision].Job.Update != nil { // keep the settings that Aurora cannot express
-		previous := p.Configs[p.Revision].Job.Update
-		p.desired.Job.Update.Overlap, p.desired.Job.Update.StartTimeout = previous.Overlap, previous.StartTimeout
-	}
+	p.desired.Job.Update = r.Settings.config(p.desired.Job.Update)
 	if problems := p.desired.Job.Validate(); len(problems) > 0 {
 		return errors.New(problems[0].Sentence)
 	}
