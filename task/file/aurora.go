@@ -2,11 +2,8 @@ package file
 
 import (
 	"fmt"
-	"maps"
 	"path"
 	"slices"
-
-	"github.com/dewarhq/dewar/task"
 )
 
 // Origin is a position in a file.
@@ -106,17 +103,4 @@ func isAuroraJSON(top *node) bool {
 		top = list.value.items[0]
 	}
 	return top.field("enable_hooks") != nil
-}
-
-// constraintWarnings reports the constraints of a job that Aurora accepts but no agent satisfies.
-func constraintWarnings(f *File, e locatedEntry) []Error {
-	var found []Error
-	for _, attribute := range slices.Sorted(maps.Keys(e.Job.Constraints)) {
-		constraints, _ := e.Job.ConstraintsOn(attribute) // validation reports the error
-		if slices.ContainsFunc(constraints, task.AttributeConstraint.Unsatisfiable) {
-			pos := f.top.positionOf(f.top.sourcePath(e.path.With("constraints", attribute)))
-			found = append(found, errorAt(pos, "no agent satisfies the constraint %s on %s, so the job stays PENDING", task.Quote(e.Job.Constraints[attribute]), task.Quote(attribute)))
-		}
-	}
-	return found
 }

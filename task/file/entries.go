@@ -233,39 +233,3 @@ func (d *decoder) failedAt(path task.Path) bool {
 	return false
 }
 
-// blocksDrains reports whether the sla_policy of a job allows a drain to stop none of its tasks.
-func blocksDrains(j *task.Job) bool {
-	overlap := j.Update != nil && j.Update.Overlap
-	return j.SLA != nil && j.SLA.Count > 0 && j.SLA.Count >= j.Instances && !j.Everywhere && !overlap
-}
-
-func entryWarnings(f *File, e locatedEntry) []Error {
-	var found []Error
-	path := e.path
-	if e.Job != nil {
-		path = path.With("task")
-	}
-	if e.Job != nil && blocksDrains(e.Job) {
-		pos := f.top.positionOf(f.top.sourcePath(e.path.With("sla_policy", "count")))
-		found = append(found, Error{File: f.Name, Line: pos.line, Col: pos.col, Sentence: fmt.Sprintf(
-			"sla_policy count (%d) is not less than instances (%d), so a drain waits until its deadline: add an instance, lower count, or set overlap: true in update_config",
-			e.Job.SLA.Count, e.Job.Instances)})
-	}
-	if e.Job != nil {
-		found = append(found, constraintWarnings(f, e)...)
-		found = append(found, selfHealingWarnings(f, e)...)
-	}
-	for _, w := range e.Task.Warnings() {
-		pos := f.top.positionOf(f.top.sourcePath(path.With(w.Path...)))
-		found = append(found, Error{File: f.Name, Line: pos.line, Col: pos.col, Sentence: w.Sentence})
-	}
-	for i, p := range e.Task.Processes {
-		written := f.top.follow(path.With("processes", i))
-		if p.Daemon && !p.Final && p.MaxFailures == 1 && written.field("max_failures") == nil {
-			pos := written.positionOf(task.Path{"daemon"})
-			found = append(found, Error{File: f.Name, Line: pos.line, Col: pos.col, Sentence: fmt.Sprintf(
-				"daemon process %s is not restarted after a crash: use restart: always instead of daemon: true, or set max_failures: 1 if that is intended", task.Quote(p.Name))})
-		}
-	}
-	return found
-}

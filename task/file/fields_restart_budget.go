@@ -25,28 +25,3 @@ var restartBudgets = structure[task.RestartBudget]{
 var instanceLimit = scalarKind("an integer or a percentage",
 	schema{"anyOf": []any{schema{"type": "integer", "minimum": 1}, patternSchema(`^[+]?[0-9]+%?$`)}},
 	task.ParseInstanceLimit)
-
-// selfHealingWarnings reports a restart_budget or reschedule_after that has no effect.
-func selfHealingWarnings(f *File, e locatedEntry) []Error {
-	var found []Error
-	warn := func(field, sentence string) {
-		pos := f.top.positionOf(f.top.sourcePath(e.path.With(field)))
-		found = append(found, Error{File: f.Name, Line: pos.line, Col: pos.col, Sentence: sentence})
-	}
-	if pin := e.Job.PinnedBy(); e.Job.RescheduleAfter > 0 && pin != "" {
-		warn("reschedule_after", "reschedule_after has no effect, because instances of a job with "+pin+" never move")
-	}
-	if e.Job.RestartBudget != nil && !hasLivenessCheck(&e.Job.Task) {
-		warn("restart_budget", "restart_budget has no effect, because the task has no liveness check")
-	}
-	return found
-}
-
-func hasLivenessCheck(t *task.Task) bool {
-	for _, c := range t.AllChecks() {
-		if c.Role == task.Liveness {
-			return true
-		}
-	}
-	return false
-}
