@@ -7,7 +7,7 @@ section: admin
 maintainer: Dewar maintainers <dewarhq@users.noreply.github.com>
 vendor: Dewar
 homepage: https://github.com/dewarhq/dewar
-license: Apache-2.0 AND BSD-2-Clause AND BSD-3-Clause AND LGPL-2.1 AND MIT AND MPL-2.0
+license: 0BSD AND Apache-2.0 AND BSD-2-Clause AND BSD-3-Clause AND LGPL-2.1 AND MIT AND MPL-2.0
 description: |
   health-checking process supervisor and Apache Mesos executor
   Dewar runs tasks: groups of processes with dependencies, health checks,

@@ -44,7 +44,7 @@ var restricted = []struct{ pkgs, users, reason string }{
 	{"github.com/shirou/gopsutil", "cli cmd/dewar cmd/dewar-observer cmd/dewar-scheduler observer scheduler/daemon scheduler/web taskdir/usage view/doctor view/why", "the supervisor and the shim run once per task and must stay small"},
 	{"github.com/opencontainers/runc", "cmd/dewar-container sandbox/container/runtime", "it is large and requires cgo"},
 	{"github.com/google/go-containerregistry", "cmd/dewar-image sandbox/image/pull", "it is large and needed only during a pull"},
-	{"github.com/klauspost/compress/zstd github.com/ulikunitz/xz", "cmd/dewar-image internal/unpack sandbox/image/pull", "they are needed only to unpack downloads"},
+	{"github.com/klauspost/compress/zstd github.com/mikelolasagasti/xz", "cmd/dewar-image internal/unpack sandbox/image/pull", "they are needed only to unpack downloads"},
 	{"github.com/containerd/cgroups/v3/cgroup1 github.com/containerd/cgroups/v3/cgroup2", "cmd/dewar-local local", "the simulated Mesos must not share its cgroup code with the supervisor"},
 	{"github.com/prometheus", "cmd/dewar-local cmd/dewar-observer cmd/dewar-scheduler local/console observer scheduler", "supervisors write their metrics without a library"},
 	{"github.com/go-zookeeper/zk", "cli cmd executor internal/serverset internal/zk local scheduler", "only service discovery and leader detection use ZooKeeper"},

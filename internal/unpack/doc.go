@@ -6,6 +6,7 @@
 // entries behind a symlink that leaves it are errors. Symlinks themselves may point anywhere.
 // Owners, extended attributes, setuid, setgid and sticky bits, and write permission for other
 // users are dropped. Devices and FIFOs are skipped. If a name occurs twice, the last entry wins.
+// Compressed data is read to its end, so that its checksum is verified.
 //
 // On error the destination is incomplete, and the caller must remove it.
 package unpack

@@ -1,6 +1,8 @@
 package unpack
 
 import (
+	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -9,22 +11,44 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 )
 
-// ErrTooLarge means that the files exceed Tree.Limit.
-var ErrTooLarge = errors.New("size limit exceeded")
+var (
+	// ErrTooLarge means that the files exceed Tree.Limit.
+	ErrTooLarge = errors.New("size limit exceeded")
 
-// entrySize is what each entry and each implicit directory counts toward the limit, at least. It
-// bounds the number of inodes.
-const entrySize = 512
+	// ErrFormat means that a file is not an archive in a known format.
+	ErrFormat = errors.New("not a tar or zip archive")
+
+	errOutside = errors.New("the path leaves the destination directory")
+)
+
+const (
+	maxPathSize = 4095 // PATH_MAX less its final NUL
+
+	// Besides its content, an entry counts toward the limit with the unused part of its blocks,
+	// within these bounds. The lower one limits the number of inodes. The upper one ignores
+	// what a file system preallocates temporarily.
+	minOverhead = 512
+	maxOverhead = 4096
+
+	// holeRatio is how many bytes of a hole count as one. Holes use no space, but take time.
+	holeRatio = 1024
+
+	// checkInterval is the number of bytes between calls of Tree.Check.
+	checkInterval = 256 << 10
+)
 
 // Tree is a directory into which archives and files are unpacked.
 type Tree struct {
 	Root  *os.Root
-	Limit int64 // maximum total size of everything that is added, in bytes; 0: no limit
+	Limit int64        // maximum total size of everything that is added, in bytes; 0: no limit
+	Check func() error // if not nil, it is called regularly, and an error ends the unpacking
 
-	used int64
+	used      int64
+	unchecked int // bytes since the last call of Check
 }
 
 // entry is a member of an archive.
@@ -34,26 +58,35 @@ type entry struct {
 	modTime  time.Time
 	link     string // target of a symlink or a hard link
 	hardLink bool
+	sparse   bool // zeros in data become holes
+	skip     bool // data is read and counted, but nothing is created
 	data     io.Reader
 }
 
 // AddArchive unpacks an archive into the directory dest, which is created if necessary.
 func (t *Tree) AddArchive(in *io.SectionReader, dest string) error {
-	if err := t.makeDirs(t.Root, dest); err != nil {
-		return err
-	}
-	root, err := t.Root.OpenRoot(dest)
+	root, err := t.openDir(t.Root, dest)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
-	return readArchive(in, func(e entry) error {
+	add := func(e entry) error {
 		e.mode &^= 0o022
-		if err := t.add(root, e); err != nil {
+		err := t.add(root, e)
+		if err != nil && e.name != "" {
 			return fmt.Errorf("entry %.200q: %w", e.name, err)
 		}
-		return nil
-	})
+		return err
+	}
+	stream, err := decompress(bufio.NewReaderSize(in, 64<<10))
+	if err == nil {
+		defer stream.Close()
+		err = readTar(stream, add)
+	}
+	if errors.Is(err, ErrFormat) { // a zip file has no reliable prefix: it may start with a script
+		err = readZip(in, add)
+	}
+	return nameUnsupported(err)
 }
 
 // AddFile copies in to a file with exactly the given permissions.
@@ -61,93 +94,131 @@ func (t *Tree) AddFile(in io.Reader, name string, perm fs.FileMode) error {
 	return t.add(t.Root, entry{name: name, mode: perm, data: in})
 }
 
-var errOutside = errors.New("the path leaves the destination directory")
-
 func (t *Tree) add(root *os.Root, e entry) error {
 	name := path.Clean(e.name)
-	if !filepath.IsLocal(name) {
+	switch {
+	case e.skip:
+		_, err := io.Copy(limitedWriter{tree: t}, e.data)
+		return errors.Join(err, t.spend(minOverhead))
+	case !filepath.IsLocal(name):
 		return errOutside
-	}
-	if len(name) > maxPathSize {
+	case len(name) > maxPathSize:
 		return errors.New("the path is too long")
+	case name == "." && e.mode.IsDir():
+		return t.spend(minOverhead)
 	}
-	if err := t.spend(entrySize); err != nil {
+	dir, err := t.openDir(root, path.Dir(name))
+	if err != nil {
 		return err
 	}
-	if name == "." && e.mode.IsDir() {
-		return nil
-	}
-	if err := t.makeDirs(root, path.Dir(name)); err != nil {
-		return err
-	}
-	if info, err := root.Lstat(name); err == nil {
+	defer dir.Close()
+	base := path.Base(name)
+	if info, err := dir.Lstat(base); err == nil {
 		switch {
 		case info.IsDir() && e.mode.IsDir():
-			return root.Chmod(name, dirPerm(e.mode))
+			return errors.Join(dir.Chmod(base, dirPerm(e.mode)), t.spend(minOverhead))
 		case info.IsDir():
 			return errors.New("a directory with that name exists")
 		case e.hardLink && path.Clean(e.link) == name: // tar writes this for a file that is listed twice
-			return nil
+			return t.spend(minOverhead)
 		}
-		if err := root.Remove(name); err != nil {
+		if err := dir.Remove(base); err != nil {
 			return err
 		}
 	}
-	return t.create(root, name, e)
+	if !e.hardLink {
+		return t.create(dir, base, e)
+	}
+	if !filepath.IsLocal(e.link) {
+		return fmt.Errorf("hard link to %q: %w", e.link, errOutside)
+	}
+	return errors.Join(root.Link(e.link, name), t.spend(minOverhead))
 }
 
 // dirPerm keeps a directory accessible to its owner, who must be able to fill and remove it.
 func dirPerm(mode fs.FileMode) fs.FileMode { return mode.Perm() | 0o700 }
 
-func (t *Tree) create(root *os.Root, name string, e entry) error {
+// create creates a directory, a symlink or a file in dir, and counts it toward the limit.
+func (t *Tree) create(dir *os.Root, base string, e entry) (err error) {
+	before := t.used
 	switch {
-	case e.hardLink && !filepath.IsLocal(e.link):
-		return fmt.Errorf("hard link to %q: %w", e.link, errOutside)
-	case e.hardLink:
-		return root.Link(e.link, name)
 	case e.mode.IsDir():
-		return root.Mkdir(name, dirPerm(e.mode))
+		err = dir.Mkdir(base, dirPerm(e.mode))
 	case e.mode.Type() == fs.ModeSymlink:
-		return root.Symlink(e.link, name)
+		err = dir.Symlink(e.link, base)
+	default:
+		err = t.writeFile(dir, base, e)
 	}
-	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(limitedWriter{t, f}, e.data)
+	info, err := dir.Lstat(base)
+	if err != nil {
+		return err
+	}
+	const blockUnit = 512 // of st_blocks
+	unused := info.Sys().(*syscall.Stat_t).Blocks*blockUnit - (t.used - before)
+	return t.spend(min(max(unused, minOverhead), maxOverhead))
+}
+
+func (t *Tree) writeFile(dir *os.Root, base string, e entry) error {
+	f, err := dir.OpenFile(base, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	size, err := io.Copy(limitedWriter{tree: t, file: f, sparse: e.sparse}, e.data)
+	if err == nil && e.sparse { // it may end in a hole
+		err = f.Truncate(size)
+	}
 	if err := errors.Join(err, f.Chmod(e.mode.Perm()), f.Close()); err != nil {
 		return err
 	}
-	return root.Chtimes(name, time.Time{}, e.modTime)
+	return dir.Chtimes(base, time.Time{}, e.modTime)
 }
 
-// makeDirs creates a directory and its parents. They may be symlinks to directories in root.
-func (t *Tree) makeDirs(root *os.Root, dir string) error {
-	if info, err := root.Stat(dir); err == nil && info.IsDir() {
-		return nil
+// openDir opens a directory, after creating it and its parents if necessary. They may be symlinks
+// to directories in root. Each step starts from the previous one, so the time is linear in the
+// depth.
+func (t *Tree) openDir(root *os.Root, name string) (*os.Root, error) {
+	if dir, err := root.OpenRoot(name); err == nil {
+		return dir, nil
 	}
-	parent := "."
-	for part := range strings.SplitSeq(dir, "/") {
-		parent = path.Join(parent, part)
-		info, err := root.Stat(parent)
-		if err == nil && info.IsDir() {
-			continue
-		}
-		if target, linkErr := root.Readlink(parent); linkErr == nil {
-			return fmt.Errorf("%s is a symbolic link to %s, which is not a directory inside the destination", parent, target)
-		}
-		if err == nil {
-			return fmt.Errorf("%s is not a directory", parent)
-		}
-		if err := errors.Join(t.spend(entrySize), root.Mkdir(parent, 0o755)); err != nil {
-			return err
-		}
+	dir, err := root.OpenRoot(".")
+	for start := 0; err == nil && start < len(name); {
+		base, _, _ := strings.Cut(name[start:], "/")
+		parent := dir
+		dir, err = t.openChild(root, parent, name[:start+len(base)])
+		parent.Close()
+		start += len(base) + 1
 	}
-	return nil
+	return dir, err
 }
 
-func (t *Tree) spend(size int) error {
-	t.used += int64(size)
+// openChild opens or creates the directory name of root, whose parent is already open.
+func (t *Tree) openChild(root, parent *os.Root, name string) (*os.Root, error) {
+	base := path.Base(name)
+	info, err := parent.Lstat(base)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		err = t.create(parent, base, entry{mode: fs.ModeDir | 0o755})
+	case err != nil, info.IsDir():
+	case info.Mode().Type() == fs.ModeSymlink: // it may leave parent, but not root
+		if dir, err := root.OpenRoot(name); err == nil {
+			return dir, nil
+		}
+		target, _ := parent.Readlink(base)
+		err = fmt.Errorf("%s is a symbolic link to %s, which is not a directory inside the destination", name, target)
+	default:
+		err = fmt.Errorf("%s is not a directory", name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return parent.OpenRoot(base)
+}
+
+func (t *Tree) spend(size int64) error {
+	t.used += size
 	if t.Limit > 0 && t.used > t.Limit {
 		return ErrTooLarge
 	}
@@ -157,13 +228,27 @@ func (t *Tree) spend(size int) error {
 // limitedWriter counts what it writes toward the limit of a tree. The sizes that an archive
 // declares cannot be trusted.
 type limitedWriter struct {
-	tree *Tree
-	out  io.Writer
+	tree   *Tree
+	file   *os.File // nil: the data is discarded
+	sparse bool
 }
 
 func (w limitedWriter) Write(b []byte) (int, error) {
-	if err := w.tree.spend(len(b)); err != nil {
-		return 0, err
+	t := w.tree
+	t.unchecked += len(b)
+	if t.Check != nil && t.unchecked >= checkInterval {
+		t.unchecked = 0
+		if err := t.Check(); err != nil {
+			return 0, err
+		}
 	}
-	return w.out.Write(b)
+	size := int64(len(b))
+	if w.sparse && bytes.Count(b, []byte{0}) == len(b) {
+		_, err := w.file.Seek(size, io.SeekCurrent)
+		return len(b), errors.Join(err, t.spend(size/holeRatio))
+	}
+	if err := t.spend(size); err != nil || w.file == nil {
+		return len(b), err
+	}
+	return w.file.Write(b)
 }
