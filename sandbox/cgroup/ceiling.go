@@ -2,6 +2,7 @@ package cgroup
 
 import (
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -14,7 +15,7 @@ type Ceiling struct {
 
 // Ceiling returns the lowest RAM, CPUHard or Pids limit among the visible ancestors of the
 // task's cgroup. An empty Dir means that there is none.
-func (t *Tree) Ceiling(resource Resource) (lowest Ceiling, err error) {
+func (t *Tree) Ceiling(resource Resource) (Ceiling, error) {
 	controller := map[Resource]string{RAM: "memory", CPUHard: "cpu", Pids: "pids"}[resource]
 	dir, read := t.location.V1[controller], limitReadersV1[resource]
 	if dir == "" {
@@ -23,7 +24,47 @@ func (t *Tree) Ceiling(resource Resource) (lowest Ceiling, err error) {
 	if dir == "" {
 		return Ceiling{}, nil
 	}
-	for dir = path.Dir(dir); exists(dir + "/cgroup.procs"); dir = path.Dir(dir) {
+	return lowestLimit(path.Dir(dir), read)
+}
+
+// OwnRAMCeiling returns the lowest memory limit that applies to this process, even where it may
+// not create cgroups. An empty Dir means that there is none.
+func OwnRAMCeiling() (Ceiling, error) {
+	mounts, err := readMounts()
+	if err != nil {
+		return Ceiling{}, err
+	}
+	groups, err := readMembership("/proc/self/cgroup")
+	if err != nil {
+		return Ceiling{}, err
+	}
+	group, isV1 := groups["memory"]
+	read := limitReadersV1[RAM]
+	if !isV1 {
+		group = groups[""]
+		read = limitReadersV2[RAM]
+	}
+	for _, h := range distinctHierarchies(mounts) {
+		hasMemory := (isV1 && slices.Contains(h.controllers, "memory")) || (!isV1 && h.unified)
+		if dir, reason := h.dir(group); hasMemory && reason == "" {
+			return lowestLimit(dir, read)
+		}
+	}
+	return Ceiling{}, nil
+}
+
+// AvailableRAM returns how far the anonymous memory of a cgroup is below its RAM ceiling, in bytes.
+// Unlike the page cache, the kernel cannot reclaim that memory without swap.
+func (c Ceiling) AvailableRAM() (available int64, err error) {
+	err = withFile(c.Dir+"/memory.stat", func(stat []byte) {
+		available = int64(c.Limit) - max(flatValue(stat, "anon"), flatValue(stat, "total_rss")) // v2 and v1
+	})
+	return available, err
+}
+
+// lowestLimit returns the lowest limit of a cgroup and its visible ancestors.
+func lowestLimit(dir string, read func(dir string) (float64, error)) (lowest Ceiling, err error) {
+	for ; exists(dir + "/cgroup.procs"); dir = path.Dir(dir) {
 		allowed, err := read(dir)
 		if isRemoved(err) { // the root has no limits, nor does a cgroup without the controller
 			continue

@@ -29,6 +29,7 @@ type artifactDownload struct {
 	file     *os.File
 	progress *progress
 	furthest int64 // the longest prefix that an attempt has reached
+	unframed bool  // only the end of the connection marked the end of the last response
 }
 
 // checksumError means that a download does not have the expected digest.
@@ -65,6 +66,7 @@ func (d *artifactDownload) attempt(ctx context.Context, e *endpoint) error {
 		_, err := d.fetchFrom(ctx, e, 0)
 		return err
 	}
+	furthest := d.furthest
 	resumed, err := d.fetchFrom(ctx, e, d.size())
 	if err == nil {
 		err = d.verify()
@@ -73,6 +75,10 @@ func (d *artifactDownload) attempt(ctx context.Context, e *endpoint) error {
 		if _, err = d.fetchFrom(ctx, e, 0); err == nil {
 			err = d.verify()
 		}
+	}
+	// An unframed response may have been cut off, unless it ended at the same byte before.
+	if errors.As(err, new(checksumError)) && d.unframed && d.size() != furthest {
+		return interruptedError{fmt.Errorf("the response may be incomplete after %d bytes: %w", d.size(), err), d.size() > furthest}
 	}
 	return err
 }
@@ -114,6 +120,7 @@ func (d *artifactDownload) copyBody(response *http.Response, offset int64) error
 	if _, err := d.file.Seek(offset, io.SeekStart); err != nil {
 		return err
 	}
+	d.unframed = response.ProtoMajor == 1 && response.ContentLength < 0 && len(response.TransferEncoding) == 0
 	d.progress.startDownload(offset, response.ContentLength)
 	n, err := io.Copy(io.MultiWriter(d.file, d.progress), body)
 	progressed := offset+n > d.furthest
@@ -124,7 +131,7 @@ func (d *artifactDownload) copyBody(response *http.Response, offset int64) error
 	case err == nil || errors.As(err, new(*fs.PathError)):
 		return err
 	}
-	return interruptedError{fmt.Errorf("interrupted after %d bytes: %w", offset+n, err), progressed}
+	return interruptedError{fmt.Errorf("interrupted after %d bytes: %w", offset+n, withoutQuotes(err)), progressed}
 }
 
 func (d *artifactDownload) request(ctx context.Context, e *endpoint, offset int64) (*http.Response, error) {
@@ -132,6 +139,7 @@ func (d *artifactDownload) request(ctx context.Context, e *endpoint, offset int6
 	if err != nil {
 		return nil, errors.New("invalid URL")
 	}
+	escapeSpaces(request.URL)
 	// Some servers label a .tar.gz with Content-Encoding: gzip. The digest covers the
 	// compressed file, and this header keeps the client from decompressing it.
 	request.Header.Set("Accept-Encoding", "identity")
@@ -147,12 +155,20 @@ func (d *artifactDownload) request(ctx context.Context, e *endpoint, offset int6
 }
 
 // checkRedirect also rejects a redirect from HTTPS to HTTP, unless a digest protects the content.
+// The credentials in the artifact's URL go to its origin, and to no other.
 func (d *artifactDownload) checkRedirect(r *http.Request, via []*http.Request) error {
 	if d.digest == "" && via[0].URL.Scheme == "https" && r.URL.Scheme != "https" {
 		return errors.New("the server redirects from HTTPS to HTTP, which requires sha256")
 	}
+	if r.URL.User == nil && originOf(r.URL) == originOf(via[0].URL) {
+		r.URL.User = via[0].URL.User
+	}
+	escapeSpaces(r.URL)
 	return checkRedirect(r, via)
 }
+
+// escapeSpaces escapes the spaces in a query, which net/http would send as they are.
+func escapeSpaces(u *url.URL) { u.RawQuery = strings.ReplaceAll(u.RawQuery, " ", "%20") }
 
 // describeRequestError reduces the URL in an error to its host, because the rest may be secret.
 func describeRequestError(err *url.Error, host string) error {
@@ -164,5 +180,24 @@ func describeRequestError(err *url.Error, host string) error {
 	if errors.As(err, new(*tls.CertificateVerificationError)) {
 		return fmt.Errorf("%w; to trust a private CA, add \"ca-file: %s=FILE\" to %s", err, host, settingsPath())
 	}
-	return err
+	if errors.As(err, new(blockedAddressError)) {
+		return err
+	}
+	return rewordedError{fmt.Sprintf("%s %q: %v", err.Op, err.URL, withoutQuotes(err.Err)), err}
 }
+
+// withoutQuotes removes the parts of a response that an error of net/http quotes. They can repeat
+// the request, including a signature.
+func withoutQuotes(err error) error {
+	message, _, _ := strings.Cut(err.Error(), ` "`)
+	return rewordedError{strings.TrimSuffix(message, ":"), err}
+}
+
+// rewordedError is an error with another message.
+type rewordedError struct {
+	message string
+	cause   error
+}
+
+func (e rewordedError) Error() string { return e.message }
+func (e rewordedError) Unwrap() error { return e.cause }

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"net/url"
 	"os"
+	"runtime/debug"
 	"strings"
 	"syscall"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/internal/unpack"
 	"github.com/dewarhq/dewar/sandbox"
+	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/sandbox/image"
 	"github.com/dewarhq/dewar/task"
 )
@@ -60,6 +62,8 @@ func fetchArtifacts(ctx context.Context, cached bool) error {
 		return err
 	}
 	defer w.tree.Root.Close()
+	w.tree.Check = newMemoryCheck()
+	realPaths := inheritedPaths()
 	if err := becomeUser(l.User); err != nil {
 		return fmt.Errorf("download artifacts as user %s: %w", l.User, err)
 	}
@@ -72,10 +76,47 @@ func fetchArtifacts(ctx context.Context, cached bool) error {
 			err = fmt.Errorf("the artifacts exceed the task's disk limit of %s; raise resources.disk", task.Size(w.tree.Limit))
 		}
 		if err != nil {
-			return fmt.Errorf("artifact %s failed: %w", a, err)
+			return fmt.Errorf("artifact %s failed: %w", a, rewordedError{realPaths.Replace(err.Error()), err})
 		}
+		debug.FreeOSMemory() // the next archive's window must not add to this one's
 	}
 	return nil
+}
+
+// inheritedPaths replaces the paths of the inherited directories by those that people know.
+func inheritedPaths() *strings.Replacer {
+	var pairs []string
+	for _, inherited := range []string{workerStaging, workerCache} {
+		if path, err := os.Readlink(inherited); err == nil {
+			pairs = append(pairs, inherited, path)
+		}
+	}
+	return strings.NewReplacer(pairs...)
+}
+
+const memoryRemedy = "raise resources.ram, or compress the archive with a smaller window, as gzip does"
+
+// newMemoryCheck returns a function that fails when this process is about to exceed a memory
+// limit, or nil if there is none. A Mesos agent would destroy the whole container, and nothing
+// could report the cause.
+func newMemoryCheck() func() error {
+	const minAvailable = 4 << 20
+	ceiling, err := cgroup.OwnRAMCeiling()
+	if err != nil || ceiling.Dir == "" || hasFreeSwap() {
+		return nil
+	}
+	return func() error {
+		if available, err := ceiling.AvailableRAM(); err == nil && available < minAvailable {
+			return fmt.Errorf("unpacking ran out of memory (limit %s); %s", task.Size(ceiling.Limit), memoryRemedy)
+		}
+		return nil
+	}
+}
+
+// hasFreeSwap reports whether the host could swap out a whole decompression window.
+func hasFreeSwap() bool {
+	var info unix.Sysinfo_t
+	return unix.Sysinfo(&info) == nil && uint64(info.Freeswap)*uint64(info.Unit) > unpack.MaxWindow
 }
 
 // readLaunch reads a task.Launch from stdin.
@@ -129,7 +170,12 @@ func becomeUser(name string) error {
 func (w *worker) fetch(ctx context.Context, a task.Artifact, e *endpoint) error {
 	p := newProgress(a.String())
 	defer p.Close()
-	f, err := w.download(ctx, a, e, p)
+	cached := a.SHA256 != "" && w.cacheDir != ""
+	f, err := w.download(ctx, a, e, p, cached)
+	if cached && isDiskFull(err) { // the sandbox may be on another disk
+		p.logf("the cache is full; downloading without it")
+		f, err = w.download(ctx, a, e, p, false)
+	}
 	if err != nil {
 		return err
 	}
@@ -150,6 +196,9 @@ func (w *worker) fetch(ctx context.Context, a task.Artifact, e *endpoint) error 
 	if errors.Is(err, unpack.ErrFormat) {
 		return fmt.Errorf("the download is %w; set unpack: false to keep it as a file", err)
 	}
+	if unsupported, ok := errors.AsType[unpack.UnsupportedError](err); ok {
+		return fmt.Errorf("%w; repack the archive as .tar.gz, or set unpack: false and unpack it in a process", unsupported)
+	}
 	if err != nil {
 		return fmt.Errorf("unpack: %w", err)
 	}
@@ -158,9 +207,8 @@ func (w *worker) fetch(ctx context.Context, a task.Artifact, e *endpoint) error 
 
 // download returns a file with the artifact's verified content. A cached file is verified like a
 // download, so a corrupt cache costs only time.
-func (w *worker) download(ctx context.Context, a task.Artifact, e *endpoint, p *progress) (*os.File, error) {
+func (w *worker) download(ctx context.Context, a task.Artifact, e *endpoint, p *progress, cached bool) (*os.File, error) {
 	d := &artifactDownload{url: a.URL, digest: strings.ToLower(a.SHA256), limit: w.tree.Limit, progress: p}
-	cached := d.digest != "" && w.cacheDir != ""
 	var err error
 	if cached {
 		d.file, err = image.LockArtifact(w.cacheDir, d.digest)

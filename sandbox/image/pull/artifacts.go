@@ -115,10 +115,14 @@ func runWorker(l *task.Launch, staging, cache *os.File) error {
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(launch), os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	err = cmd.Run()
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == exitSystem {
+	exit, exited := errors.AsType[*exec.ExitError](err)
+	if exited && exit.ExitCode() == exitSystem {
 		return errReported
 	}
-	if err != nil { // probably killed, for example for lack of memory
+	if exited && exit.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
+		err = fmt.Errorf("%w, probably because unpacking ran out of memory; %s", err, memoryRemedy)
+	}
+	if err != nil {
 		return interruptedError{error: fmt.Errorf("download artifacts: %w", err)}
 	}
 	return nil

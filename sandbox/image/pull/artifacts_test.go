@@ -99,6 +99,16 @@ func (h *artifactHost) install(l task.Launch) string {
 	return dir + "/sandbox/a.jar"
 }
 
+// fail returns the output of an installation that must fail.
+func (h *artifactHost) fail(l task.Launch) string {
+	h.Helper()
+	out, err := h.command(h.TempDir(), l).CombinedOutput()
+	if err == nil {
+		h.Errorf("the installation succeeded: %s", out)
+	}
+	return string(out)
+}
+
 func (h *artifactHost) checkRequests(ranges ...string) {
 	h.Helper()
 	h.mu.Lock()
