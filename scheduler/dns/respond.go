@@ -34,7 +34,6 @@ type responder struct {
 // respond returns the response to a request with one question.
 func (r *responder) respond(req *dns.Msg, overTCP bool) *dns.Msg {
 	resp := new(dns.Msg).SetReply(req)
-	resp.Compress = true
 	maxSize := dns.MinMsgSize
 	opt := req.IsEdns0()
 	if opt != nil {
@@ -55,29 +54,31 @@ func (r *responder) respond(req *dns.Msg, overTCP bool) *dns.Msg {
 	case !r.source.Ready():
 		resp.Rcode = dns.RcodeServerFailure
 	default:
-		complete := r.answer(resp, q, maxSize)
-		resp.Truncated = !complete && !overTCP
+		r.answer(resp, q, maxSize)
+		// Additional records are dropped first, and that is not truncation (RFC 2181, section 9).
+		answers := len(resp.Answer)
+		resp.Truncate(maxSize)
+		resp.Truncated = len(resp.Answer) < answers && !overTCP
+		resp.Compress = true // Truncate turns it off for a message that fits
 	}
 	return resp
 }
 
-// answer adds the records for a question in the zone, and reports whether all of them fit into
+// answer adds the records for a question in the zone. It stops once the answers certainly exceed
 // maxSize bytes.
-func (r *responder) answer(resp *dns.Msg, q dns.Question, maxSize int) (complete bool) {
+func (r *responder) answer(resp *dns.Msg, q dns.Question, maxSize int) {
 	labels := dns.SplitDomainName(strings.ToLower(q.Name))
 	labels = labels[:len(labels)-dns.CountLabel(r.domain)]
 	var n node
 	cursor := r.source.View(func(s *core.State) { n = r.zone.lookup(s, labels) })
 
-	entries, unresolved := r.entries(n, q, maxSize)
-	if len(entries) == 0 && unresolved { // a negative answer would make clients drop the instances
+	if unresolved := r.addTargets(resp, n, q, maxSize); unresolved { // a negative answer would make clients drop the instances
 		resp.Rcode = dns.RcodeServerFailure
-		return true
+		return
 	}
 	resp.Authoritative = true
 	switch {
-	case len(entries) > 0:
-		return addEntries(resp, entries, maxSize)
+	case len(resp.Answer) > 0:
 	case len(labels) == 0 && (q.Qtype == dns.TypeSOA || q.Qtype == dns.TypeANY):
 		resp.Answer = []dns.RR{r.soa(cursor)}
 	case len(labels) == 0 && q.Qtype == dns.TypeNS:
@@ -87,79 +88,52 @@ func (r *responder) answer(resp *dns.Msg, q dns.Question, maxSize int) (complete
 	default:
 		resp.Rcode, resp.Ns = dns.RcodeNameError, []dns.RR{r.soa(cursor)}
 	}
-	return true
 }
 
-// entry is an answer and the additional records that must accompany it.
-type entry struct {
-	answer dns.RR
-	extra  []dns.RR
-}
-
-// entries returns the node's answers in random order. It stops once they certainly exceed
-// maxSize bytes. unresolved reports whether a task was left out for lack of an address.
-func (r *responder) entries(n node, q dns.Question, maxSize int) (entries []entry, unresolved bool) {
+// addTargets adds the records of the node's tasks in random order. unresolved reports that the
+// question is about tasks, none of which has a known address.
+func (r *responder) addTargets(resp *dns.Msg, n node, q dns.Question, maxSize int) (unresolved bool) {
 	wanted := q.Qtype == dns.TypeA || q.Qtype == dns.TypeAAAA
 	if n.service {
 		wanted = q.Qtype == dns.TypeSRV
 	}
 	if !wanted && q.Qtype != dns.TypeANY {
-		return nil, false
+		return false
 	}
 	rand.Shuffle(len(n.targets), func(i, j int) { n.targets[i], n.targets[j] = n.targets[j], n.targets[i] })
-	entries = make([]entry, 0, min(len(n.targets), maxSize/minRecordSize+1))
+	unresolved = len(n.targets) > 0
 	seen := map[netip.Addr]bool{}
 	for _, t := range n.targets {
+		if len(resp.Answer)*minRecordSize > maxSize {
+			break
+		}
 		addrs := r.book.addresses(t)
-		switch {
-		case len(entries)*minRecordSize > maxSize:
-			return entries, unresolved
-		case len(addrs) == 0:
-			unresolved = true
+		if len(addrs) == 0 {
 			continue
-		case n.service:
-			entries = append(entries, serviceEntry(q.Name, t, addrs))
+		}
+		unresolved = false
+		if n.service {
+			addService(resp, q.Name, t, addrs)
 			continue
 		}
 		for _, addr := range addrs {
 			if !seen[addr] && (q.Qtype == dns.TypeANY || q.Qtype == addressType(addr)) {
 				seen[addr] = true
-				entries = append(entries, entry{answer: addressRecord(q.Name, addr)})
+				resp.Answer = append(resp.Answer, addressRecord(q.Name, addr))
 			}
 		}
 	}
-	return entries, unresolved
+	return unresolved
 }
 
-// serviceEntry returns the SRV record of a task. name is _PORT._tcp.JOB.
-func serviceEntry(name string, t target, addrs []netip.Addr) entry {
+// addService adds the SRV record of a task, and its addresses. name is _PORT._tcp.JOB.
+func addService(resp *dns.Msg, name string, t target, addrs []netip.Addr) {
 	job := strings.ToLower(name[dns.Split(name)[2]:])
 	taskName := taskLabel(t.task) + "." + strconv.Itoa(t.task.Instance) + "." + job
 	// HAProxy sends nothing to a server with weight 0.
-	e := entry{answer: &dns.SRV{Hdr: header(name, dns.TypeSRV), Weight: 1, Port: uint16(t.port), Target: taskName}}
+	resp.Answer = append(resp.Answer, &dns.SRV{Hdr: header(name, dns.TypeSRV), Weight: 1, Port: uint16(t.port), Target: taskName})
 	for _, addr := range addrs {
-		e.extra = append(e.extra, addressRecord(taskName, addr))
-	}
-	return e
-}
-
-// addEntries adds as many entries as fit into maxSize bytes, and reports whether that is all of
-// them.
-func addEntries(resp *dns.Msg, entries []entry, maxSize int) (complete bool) {
-	opt := resp.Extra
-	resp.Answer = make([]dns.RR, 0, len(entries))
-	for n := len(entries); ; {
-		resp.Answer, resp.Extra = resp.Answer[:0], nil
-		for _, e := range entries[:n] {
-			resp.Answer = append(resp.Answer, e.answer)
-			resp.Extra = append(resp.Extra, e.extra...)
-		}
-		resp.Extra = append(resp.Extra, opt...)
-		size := resp.Len()
-		if size <= maxSize || n == 0 {
-			return n == len(entries)
-		}
-		n = n * maxSize / size
+		resp.Extra = append(resp.Extra, addressRecord(taskName, addr))
 	}
 }
 

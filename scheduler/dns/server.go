@@ -8,10 +8,8 @@ import (
 	"net"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/miekg/dns"
-	"golang.org/x/net/netutil"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dewarhq/dewar/scheduler/core"
@@ -20,12 +18,6 @@ import (
 
 // DefaultDomain is the default of Config.Domain.
 const DefaultDomain = "dewar.internal"
-
-const (
-	// maxConnections keeps DNS clients from using up the scheduler's file descriptors.
-	maxConnections = 256
-	writeTimeout   = 5 * time.Second
-)
 
 // Source is the state of a node; see store.Store.
 type Source interface {
@@ -78,7 +70,7 @@ func Listen(source Source, c Config) (*Server, error) {
 	}
 	r := &responder{source: source, domain: c.domain(), hostname: nameServer()}
 	r.book.resolver, r.book.logf, r.book.hosts = net.DefaultResolver, c.Log, map[string]hostEntry{}
-	return &Server{responder: r, udp: udp, tcp: netutil.LimitListener(tcp, maxConnections)}, nil
+	return &Server{responder: r, udp: udp, tcp: &listener{Listener: tcp}}, nil
 }
 
 // nameServer returns the name of this host for SOA and NS records.
@@ -101,7 +93,8 @@ func (s *Server) Serve(ctx context.Context) error {
 		return run(ctx, &dns.Server{PacketConn: s.udp, Handler: s.handler(false), UDPSize: dns.DefaultMsgSize})
 	})
 	group.Go(func() error {
-		return run(ctx, &dns.Server{Listener: deadlineListener{s.tcp}, Handler: s.handler(true)})
+		const unlimited = -1
+		return run(ctx, &dns.Server{Listener: s.tcp, Handler: s.handler(true), MaxTCPQueries: unlimited})
 	})
 	return group.Wait()
 }
@@ -134,25 +127,4 @@ func run(ctx context.Context, server *dns.Server) error {
 	case <-ctx.Done():
 		return errors.Join(server.Shutdown(), <-done)
 	}
-}
-
-// deadlineListener accepts connections whose writes time out. dns.Server sets only read
-// deadlines, so a client that stops reading would keep its connection and delay a shutdown.
-type deadlineListener struct{ net.Listener }
-
-func (l deadlineListener) Accept() (net.Conn, error) {
-	conn, err := l.Listener.Accept()
-	if err != nil {
-		return nil, err
-	}
-	return deadlineConn{conn}, nil
-}
-
-type deadlineConn struct{ net.Conn }
-
-func (c deadlineConn) Write(b []byte) (int, error) {
-	if err := c.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
-		return 0, err
-	}
-	return c.Conn.Write(b)
 }

@@ -191,11 +191,11 @@ func TestDig(t *testing.T) {
 		{1, "SRV", 1, 1, false, 512},
 		{50, "A +noedns +ignore", 25, 30, true, 512},
 		{50, "A +noedns", 50, 50, false, 65535}, // dig retries over TCP
-		{50, "SRV +bufsize=1232 +ignore", 10, 20, true, 1232},
+		{50, "SRV +bufsize=1232 +ignore", 18, 21, true, 1232},
 		{50, "SRV +bufsize=8192 +ignore", 50, 50, false, 8192},
 		{4000, "A", 4000, 4000, false, 65535},
-		{4000, "SRV +bufsize=8192 +ignore", 80, 130, true, 8192},
-		{4000, "SRV", 500, 1000, false, 65535},
+		{4000, "SRV +bufsize=8192 +ignore", 115, 140, true, 8192},
+		{4000, "SRV", 950, 1100, false, 65535},
 	} {
 		name := fmt.Sprintf("web%d.prod.www.dewar.internal.", test.instances)
 		if strings.HasPrefix(test.args, "SRV") {
@@ -209,7 +209,8 @@ func TestDig(t *testing.T) {
 				continue
 			}
 			port, _ := strconv.Atoi(record[6])
-			if got, want := resp.additional[record[7]], ipOf(port-portOf(0)); got != want {
+			allFit := len(resp.answer) == test.instances
+			if got, want := resp.additional[record[7]], ipOf(port-portOf(0)); got != want && (got != "" || allFit) {
 				t.Errorf("%s %s: target %s has address %q, want %s", name, test.args, record[7], got, want)
 			}
 		}
