@@ -27,7 +27,7 @@ func (n *Node) IsLeader() bool { return n.store.Age() == 0 }
 
 // IsWorkingLeader reports whether load balancers should choose this node. It ignores the disk: a
 // leader that found no successor with space still serves reads, and there is no better node.
-func (n *Node) IsWorkingLeader() bool { return n.IsLeader() && n.store.Err() == nil }
+func (n *Node) IsWorkingLeader() bool { return n.IsLeader() && n.store.HasTerm() }
 
 // Leader returns the leader, if there is one.
 func (n *Node) Leader() (leader store.Node, known bool) { return n.store.Leader() }
@@ -82,13 +82,14 @@ func (n *Node) MesosStatus() string {
 	}
 }
 
-// Health returns the health of this node. A node is unhealthy if it is low on disk space, or has
-// been out of contact with the leader for so long that its responses are stale.
+// Health returns the health of this node. A node is unhealthy if it is low on disk space, is a
+// leader that cannot write, or has been out of contact with the leader for so long that its
+// responses are stale.
 func (n *Node) Health() (h v1.Health, healthy bool) {
 	const maxAge = 30 * time.Second
 	age := n.Age()
 	h = v1.Health{Leader: age == 0, Age: age.Seconds()}
-	switch err := cmp.Or(n.store.Err(), n.store.Disk().Err()); {
+	switch err := cmp.Or(n.store.Err(), n.store.StallError(), n.store.Disk().Err()); {
 	case err != nil:
 		h.Status = text.RedactURLs(err.Error())
 	case age > maxAge:

@@ -7,6 +7,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/dewarhq/dewar/scheduler/core"
 )
@@ -30,8 +31,23 @@ type Config struct {
 	// core.Format. A lower value keeps the log readable for an older release.
 	MaxFormat int
 
-	apply     func(*core.State, core.Event) core.Outcome // default applyEvent; tests inject panics
-	chunkSize int                                        // default chunkSize; tests use less
+	// RaftMultiplier scales the timeouts after which a follower starts an election and a leader
+	// steps down; default 1. The nodes of a cluster may have different values.
+	RaftMultiplier int
+
+	apply            func(*core.State, core.Event) core.Outcome // default applyEvent; tests inject panics
+	chunkSize        int                                        // default chunkSize; tests use less
+	termStartTimeout time.Duration                              // default termStartElections election timeouts; tests use less
+}
+
+// maxRaftMultiplier keeps a failover shorter than the time after which /health reports that a
+// node has no leader.
+const maxRaftMultiplier = 10
+
+// electionTimeout returns the minimum time without contact with the leader after which this node
+// starts an election. Random jitter is added.
+func (c *Config) electionTimeout() time.Duration {
+	return time.Duration(c.RaftMultiplier) * baseElectionTimeout
 }
 
 // TLS names PEM files. All three are required, and both ends of a connection verify each
@@ -62,6 +78,15 @@ func (c *Config) validate() error {
 	}
 	if c.MaxFormat < 1 || c.MaxFormat > core.Format {
 		fail("invalid --max-log-format %d: expected 1 to %d", c.MaxFormat, core.Format)
+	}
+	if c.RaftMultiplier == 0 {
+		c.RaftMultiplier = 1
+	}
+	if c.RaftMultiplier < 1 || c.RaftMultiplier > maxRaftMultiplier {
+		fail("invalid --raft-multiplier %d: expected 1 to %d", c.RaftMultiplier, maxRaftMultiplier)
+	}
+	if c.termStartTimeout == 0 {
+		c.termStartTimeout = termStartElections * c.electionTimeout()
 	}
 	if c.apply == nil {
 		c.apply = applyEvent

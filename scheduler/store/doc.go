@@ -50,8 +50,10 @@
 //	killed             nothing that was acknowledged is lost; a single node leads again
 //	                   after some milliseconds and the time to read its state
 //	a full disk        ErrFull while less than 16 MB are free; reads still work. A leader
-//	                   transfers the leadership to a node that has space, and the node
+//	                   transfers the leadership to an up-to-date node that has space, and
 //	                   lets others win elections until it has space again (transfer.go)
+//	elected, but       it steps down after ten election timeouts; it stops if raft is stuck
+//	cannot write       in a transfer (leadership.go)
 //	a slow link        batches are bounded in bytes, and timeouts grow with the bytes sent,
 //	                   so the node catches up at 1 Mbit/s or more (raft_transport.go)
 //	a damaged file     Open names it, and says what to do. Nothing is repaired silently
@@ -59,7 +61,7 @@
 //	newer version      must not skip what other nodes have applied
 //	a panic in Apply   likewise; Err is a *PanicError. Recover reads the directory of the
 //	                   stopped node, and returns its state without what panics
-//	cut off, frozen    another node leads after one to three seconds
+//	cut off, frozen    another node leads after one to three election timeouts
 //	a long outage      it gets a snapshot from the leader when it is back
 //	removed            it does not join again by itself when it is restarted
 //	copied             a copy with another address is not admitted while the original runs

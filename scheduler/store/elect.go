@@ -9,11 +9,12 @@ import (
 )
 
 // watchLeader starts an election soon after contact with the leader is lost. Raft by itself
-// checks only at intervals, and may notice up to two seconds later.
+// checks only at intervals, and may notice up to two election timeouts later.
 func (s *Store) watchLeader(ctx context.Context) {
 	for {
 		lastContact := s.raft.LastContact()
-		timeout := electionTimeout + rand.N(electionTimeout/2) // random, to avoid simultaneous elections
+		timeout := s.config.electionTimeout()
+		timeout += rand.N(timeout / 2) // random, to avoid simultaneous elections
 		wait := time.Until(lastContact.Add(timeout))
 		if wait <= 0 { // this node leads, or is a candidate already
 			wait = timeout

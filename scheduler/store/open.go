@@ -14,14 +14,13 @@ import (
 )
 
 const (
-	// electionTimeout is the minimum time without contact with the leader after which a node
-	// starts an election. Random jitter is added.
-	electionTimeout = time.Second
+	// baseElectionTimeout is the election timeout with a RaftMultiplier of 1.
+	baseElectionTimeout = time.Second
 	// leaseDuration is the time after a node's response to its leader in which no other leader
-	// can be elected. It is shorter than electionTimeout to allow for clock drift. A node may
-	// have sent such a response just before a restart, so it accepts no raft connections until
-	// this time has passed.
-	leaseDuration = 3 * electionTimeout / 4
+	// can be elected. It is shorter than the election timeout to allow for clock drift, and is not
+	// scaled, because other nodes may have a lower multiplier. A node may have sent such a response
+	// just before a restart, so it accepts no raft connections until this time has passed.
+	leaseDuration = 3 * baseElectionTimeout / 4
 )
 
 // Open opens the store in c.Dir, or creates one. It returns when the last snapshot is
@@ -63,7 +62,7 @@ func (s *Store) open() error {
 		}
 	}()
 	leaderCh := make(chan bool)
-	config := raftConfig(s.node, s.config.Log, leaderCh)
+	config := s.raftConfig(leaderCh)
 	if fresh && len(s.config.Join) == 0 {
 		if err := s.bootstrap(config, transport); err != nil {
 			return err
@@ -91,12 +90,13 @@ func (s *Store) open() error {
 
 // raftConfig returns raft's configuration. leaderCh receives true when this node gains the
 // leadership, and false when it loses it.
-func raftConfig(self Node, log func(format string, args ...any), leaderCh chan<- bool) *raft.Config {
+func (s *Store) raftConfig(leaderCh chan<- bool) *raft.Config {
 	c := raft.DefaultConfig()
-	c.LocalID = raft.ServerID(self.ID)
-	c.Logger = newLogger(log)
-	c.HeartbeatTimeout, c.ElectionTimeout = electionTimeout+time.Millisecond, electionTimeout+time.Millisecond
-	c.LeaderLeaseTimeout = electionTimeout / 2
+	c.LocalID = raft.ServerID(s.node.ID)
+	c.Logger = newLogger(s.config.Log)
+	c.ElectionTimeout = s.config.electionTimeout() + time.Millisecond
+	c.HeartbeatTimeout = c.ElectionTimeout
+	c.LeaderLeaseTimeout = s.config.electionTimeout() / 2
 	c.MaxAppendEntries = 256
 	c.BatchApplyCh = true
 	c.ShutdownOnRemove = false
@@ -143,7 +143,7 @@ func (s *Store) newTransport(fresh bool) (raft.Transport, error) {
 		// next entries (netPipeline.AppendEntries), and so may Shutdown.
 		MaxRPCsInFlight: 1,
 	})
-	return raftTransport{NetworkTransport: network, mayCampaign: s.mayCampaign}, nil
+	return raftTransport{NetworkTransport: network, mayCampaign: s.mayCampaign, stallError: s.StallError}, nil
 }
 
 // bootstrap creates a cluster that consists of this node.

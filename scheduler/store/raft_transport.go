@@ -23,15 +23,22 @@ const (
 	writeChunk = 64 << 10
 )
 
-// raftTransport is raft's network transport with two additions that do not change the wire format.
+// raftTransport is raft's network transport with additions that do not change the wire format.
 type raftTransport struct {
 	*raft.NetworkTransport
 	mayCampaign func() bool
+	stallError  func() error
 }
 
 // AppendEntries sends at most maxBatchBytes. It shortens the caller's request: raft takes the
 // follower's new position from the last entry of that request, and sends the rest next.
+//
+// A stalled leader sends nothing, not even heartbeats. Raft has no other way to step down without
+// a successor.
 func (t raftTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if err := t.stallError(); err != nil {
+		return err
+	}
 	size := 0
 	for i, e := range req.Entries {
 		size += len(e.Data)

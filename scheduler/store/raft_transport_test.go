@@ -71,12 +71,16 @@ func (l *link) forward(to io.Writer, from io.Reader) {
 
 // openBehindLink starts three nodes, and returns the leader and a follower behind a link. The
 // leader's first Term has been received.
-func openBehindLink(t *testing.T) (leader, follower *Store, l *link) {
+func openBehindLink(t *testing.T, changeLeader ...func(*Config)) (leader, follower *Store, l *link) {
 	t.Helper()
 	configs := threeNodeConfigs(t)
+	configs[0].RaftMultiplier = maxRaftMultiplier
+	for _, change := range changeLeader {
+		change(&configs[0])
+	}
 	l = newLink(t, configs[2].Bind)
 	configs[2].Advertise = l.address
-	leader = openStable(t, configs[0])
+	leader = mustOpen(t, configs[0])
 	waitForTerm(t, leader)
 	openStable(t, configs[1])
 	follower = openStable(t, configs[2])

@@ -50,6 +50,9 @@ type Store struct {
 	rejected   atomic.Pointer[rejection] // the last proposal that was too large for the free space
 	leaderSeen atomic.Pointer[time.Time] // when a leader was last known, or the store was opened
 
+	stalled      atomic.Bool   // the start of the current Term is overdue
+	settledIndex atomic.Uint64 // what this node had applied about diskPollInterval ago
+
 	haltOnce sync.Once
 	ended    chan struct{}
 	err      error // set before ended is closed
@@ -151,6 +154,9 @@ func (s *Store) translateError(err error) error {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		if leader, ok := s.Leader(); ok && leader.ID != s.node.ID {
 			return fmt.Errorf("%w (the leader is %s)", ErrNotLeading, leader.ID)
+		}
+		if errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+			return fmt.Errorf("%w: %w", ErrNotLeading, err)
 		}
 		return fmt.Errorf("%w, and no leader is known", ErrNotLeading)
 	case errors.Is(err, raft.ErrLeadershipLost):

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -19,6 +18,8 @@ type Term struct {
 	store  *Store
 	number uint64 // index of the log entry with which it begins
 	done   chan struct{}
+
+	recorded chan struct{} // closed when that entry is applied
 
 	mu         sync.Mutex
 	leaseStart time.Time // a quorum has acknowledged a message that was sent at this time or later
@@ -105,86 +106,6 @@ func (s *Store) renewLease(sentAt time.Time) {
 	if sentAt.After(t.leaseStart) {
 		t.leaseStart = sentAt
 	}
-}
-
-// watchLeadership begins and ends Terms when raft reports a change of leadership.
-func (s *Store) watchLeadership(ctx context.Context, leaderCh <-chan bool) {
-	for {
-		select {
-		case isLeader := <-leaderCh:
-			if isLeader {
-				s.startTerm()
-			} else {
-				s.endTerm()
-			}
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-// startTerm ends the current Term, and begins a new one.
-func (s *Store) startTerm() {
-	t := &Term{store: s, done: make(chan struct{})}
-	s.replaceTerm(t)
-	s.wg.Go(func() { s.recordTermStart(t) })
-}
-
-// endTerm ends the current Term.
-func (s *Store) endTerm() { s.replaceTerm(nil) }
-
-// replaceTerm ends the current Term, if any, and makes next current. next may be nil.
-func (s *Store) replaceTerm(next *Term) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.term != nil {
-		close(s.term.done)
-		select {
-		case <-s.leading: // remove a Term that was not received
-		default:
-		}
-	}
-	s.term = next
-}
-
-// recordTermStart writes the start of t to the log, and then delivers t on Leading. When that
-// entry is applied, everything before it is applied, too.
-func (s *Store) recordTermStart(t *Term) {
-	s.termStartMu.Lock()
-	defer s.termStartMu.Unlock()
-	if t.isDone() {
-		return
-	}
-	if err := s.updateAddress(); err != nil {
-		s.config.Log("announce this node's address: %v", err)
-	}
-	result, err := s.record(context.Background(), entry{Leads: &s.node})
-	// After a failed leadership transfer, raft rejects entries until its last request returns.
-	for errors.Is(err, ErrNotLeading) && s.raft.State() == raft.Leader && s.Err() == nil {
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-t.done:
-			return
-		}
-		result, err = s.record(context.Background(), entry{Leads: &s.node})
-	}
-	if err != nil {
-		if !t.isDone() {
-			s.config.Log("take over leadership: %v", err)
-		}
-		return
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.term != t {
-		return
-	}
-	t.number = result.(uint64)
-	select {
-	case <-s.leading:
-	default:
-	}
-	s.leading <- t
 }
 
 // isSoleVoter reports whether this node leads and no other node has a vote.

@@ -1,52 +1,49 @@
 package store
 
 import (
-	"reflect"
-	"sync/atomic"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
 )
 
-// stableTimeout replaces raft's timeouts in tests that require the leader to stay the same.
-// With the defaults, a leader steps down if the test process stalls for half a second.
-const stableTimeout = 10 * time.Second
-
-// openStable is mustOpen for a node that neither steps down nor campaigns on a busy host.
+// openStable is mustOpen for a node that neither steps down nor campaigns on a busy host. With the
+// default timeouts, a leader steps down if the test process stalls for half a second.
 func openStable(t testing.TB, c Config) *Store {
 	t.Helper()
+	c.RaftMultiplier = maxRaftMultiplier
+	return mustOpen(t, c)
+}
+
+// openPatientFollower is mustOpen for a node that does not campaign on a busy host until
+// setElectionTimeout is called.
+func openPatientFollower(t testing.TB, c Config) *Store {
+	t.Helper()
 	s := mustOpen(t, c)
-	setElectionTimeout(t, s, stableTimeout)
-	setLeaderLeaseTimeout(s, stableTimeout/2)
-	t.Cleanup(func() { restoreTimeouts(t, s) }) // Close may wait for an election timeout
+	setElectionTimeout(t, maxRaftMultiplier*baseElectionTimeout, s)
 	return s
 }
 
-// restoreTimeouts gives nodes from openStable the default timeouts again.
-func restoreTimeouts(t testing.TB, nodes ...*Store) {
+func setElectionTimeout(t testing.TB, timeout time.Duration, nodes ...*Store) {
 	t.Helper()
 	for _, s := range nodes {
-		defaults := raftConfig(s.node, s.config.Log, nil)
-		setLeaderLeaseTimeout(s, defaults.LeaderLeaseTimeout)
-		setElectionTimeout(t, s, defaults.ElectionTimeout)
+		err := s.reloadConfig(func(c *raft.ReloadableConfig) { c.HeartbeatTimeout, c.ElectionTimeout = timeout, timeout })
+		if err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 
-func setElectionTimeout(t testing.TB, s *Store, timeout time.Duration) {
-	t.Helper()
-	err := s.reloadConfig(func(c *raft.ReloadableConfig) { c.HeartbeatTimeout, c.ElectionTimeout = timeout, timeout })
-	if err != nil {
-		t.Fatal(err)
+func TestRaftMultiplier(t *testing.T) {
+	s := mustOpen(t, Config{Dir: t.TempDir(), RaftMultiplier: 4})
+	c := s.raftConfig(nil)
+	if c.HeartbeatTimeout.Round(time.Second) != 4*time.Second || c.ElectionTimeout != c.HeartbeatTimeout || c.LeaderLeaseTimeout != 2*time.Second {
+		t.Errorf("heartbeat %v, election %v, lease %v", c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout)
 	}
-}
-
-// setLeaderLeaseTimeout does what raft's ReloadConfig does, for a field that ReloadConfig omits.
-func setLeaderLeaseTimeout(s *Store, timeout time.Duration) {
-	s.reloadMu.Lock()
-	defer s.reloadMu.Unlock()
-	current := (*atomic.Value)(reflect.ValueOf(s.raft).Elem().FieldByName("conf").Addr().UnsafePointer())
-	c := current.Load().(raft.Config)
-	c.LeaderLeaseTimeout = timeout
-	current.Store(c)
+	for _, n := range []int{-1, 11} {
+		if err := (Config{Dir: "d", RaftMultiplier: n}).Validate(); err == nil || !strings.Contains(err.Error(), "expected 1 to 10") {
+			t.Errorf("multiplier %d: %v", n, err)
+		}
+	}
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -17,11 +18,10 @@ const (
 	// A node is tried again as a successor after a delay that doubles between these limits.
 	minTransferDelay = 2 * time.Second
 	maxTransferDelay = 5 * time.Minute
-	// campaignDelay is how long a node that is short of disk lets the others elect a leader. After
-	// that it campaigns too, because it may be the only node whose log is complete.
-	campaignDelay = 6 * electionTimeout
-	// closePeersTimeout limits how long Close waits for the state of possible successors.
-	closePeersTimeout = 500 * time.Millisecond
+	// campaignElections is how long a node that is short of disk lets the others elect a leader, in
+	// election timeouts. After that it campaigns too, because it may be the only node whose log is
+	// complete.
+	campaignElections = 6
 )
 
 // transferBackoff delays further transfers to one node.
@@ -38,11 +38,13 @@ func (s *Store) watchDisk(ctx context.Context) {
 	wasShort := false
 	backoffs := map[string]transferBackoff{}
 	for {
+		applied := s.raft.AppliedIndex()
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
 			return
 		}
+		s.settledIndex.Store(applied)
 		if _, id := s.raft.LeaderWithID(); id != "" {
 			s.leaderSeen.Store(new(time.Now()))
 		}
@@ -64,7 +66,7 @@ func (s *Store) watchDisk(ctx context.Context) {
 
 // yieldLeadership transfers the leadership to a node with the required space, if there is one.
 func (s *Store) yieldLeadership(ctx context.Context, required int64, backoffs map[string]transferBackoff) {
-	for _, p := range successors(s.Peers(ctx), s.node.ID, required) {
+	for _, p := range successors(s.currentVoters(ctx), required) {
 		backoff := backoffs[p.ID]
 		if time.Now().Before(backoff.until) {
 			continue
@@ -86,12 +88,21 @@ func (s *Store) yieldLeadership(ctx context.Context, required int64, backoffs ma
 	}
 }
 
-// successors returns the reachable voters that could lead instead of self, best first: those
-// that have the required space, then those of older versions, which do not report it.
-func successors(peers []Peer, self string, required int64) []Peer {
-	peers = slices.DeleteFunc(peers, func(p Peer) bool {
-		short := p.Disk != nil && p.Disk.Free < max(required, p.Disk.Required)+transferMargin
-		return p.ID == self || !p.Voter || p.Trouble != "" || short
+// currentVoters returns the other voters that are reachable and have caught up, so that raft can
+// hand over to them at once. A transfer to a node that is behind interrupts all writes until it
+// times out, and a second one can leave raft stuck; see recordTermStart.
+func (s *Store) currentVoters(ctx context.Context) []Peer {
+	settled := s.settledIndex.Load()
+	return slices.DeleteFunc(s.Peers(ctx), func(p Peer) bool {
+		return p.ID == s.node.ID || !p.Voter || p.Trouble != "" || p.Applied < settled
+	})
+}
+
+// successors returns the voters that could lead, best first: those that have the required space,
+// then those of older versions, which do not report it.
+func successors(voters []Peer, required int64) []Peer {
+	peers := slices.DeleteFunc(slices.Clone(voters), func(p Peer) bool {
+		return p.Disk != nil && p.Disk.Free < max(required, p.Disk.Required)+transferMargin
 	})
 	rank := func(p Peer) int {
 		if p.Disk == nil {
@@ -124,15 +135,20 @@ func (s *Store) transferLeadership(p Peer) error {
 // transferOnClose transfers the leadership of a node that is closing, to one with disk space if
 // possible.
 func (s *Store) transferOnClose() error {
-	ctx, cancel := context.WithTimeout(context.Background(), closePeersTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), s.config.electionTimeout()/2)
 	defer cancel()
-	if best := successors(s.Peers(ctx), s.node.ID, reservedBytes); len(best) > 0 {
-		return s.raft.LeadershipTransferToServer(raft.ServerID(best[0].ID), raft.ServerAddress(best[0].Address)).Error()
+	voters := s.currentVoters(ctx)
+	if len(voters) == 0 {
+		return errors.New("no other node is reachable and up to date")
 	}
-	return s.raft.LeadershipTransfer().Error()
+	next := voters[0]
+	if best := successors(voters, reservedBytes); len(best) > 0 {
+		next = best[0]
+	}
+	return s.raft.LeadershipTransferToServer(raft.ServerID(next.ID), raft.ServerAddress(next.Address)).Error()
 }
 
 // mayCampaign reports whether this node may ask for votes.
 func (s *Store) mayCampaign() bool {
-	return s.Disk().Err() == nil || time.Since(*s.leaderSeen.Load()) > campaignDelay
+	return s.Disk().Err() == nil || time.Since(*s.leaderSeen.Load()) > campaignElections*s.config.electionTimeout()
 }

@@ -36,16 +36,20 @@ func setFreeSpace(t *testing.T, s *Store, free int64) {
 
 // openOnSmallDisks starts three nodes, each on its own file system. The first one is the leader.
 // If ok is false, the test has run in a child process.
-func openOnSmallDisks(t *testing.T) (nodes []*Store, term *Term, ok bool) {
+func openOnSmallDisks(t *testing.T, openFollower func(testing.TB, Config) *Store) (nodes []*Store, term *Term, ok bool) {
 	t.Helper()
 	needs.Time(t)
 	t.Parallel()
 	if _, ok := smallDisk(t, 1); !ok {
 		return nil, nil, false
 	}
-	for _, c := range threeNodeConfigs(t) {
+	for i, c := range threeNodeConfigs(t) {
 		c.Dir, _ = smallDisk(t, 40)
-		nodes = append(nodes, openStable(t, c))
+		if i == 0 {
+			nodes = append(nodes, openStable(t, c))
+		} else {
+			nodes = append(nodes, openFollower(t, c))
+		}
 	}
 	term = waitForTerm(t, nodes[0])
 	for _, s := range nodes {
@@ -65,7 +69,7 @@ func requireStable(t *testing.T, term *Term) {
 }
 
 func TestIdleLeaderShortOfDiskYields(t *testing.T) {
-	nodes, term, ok := openOnSmallDisks(t)
+	nodes, term, ok := openOnSmallDisks(t, openStable)
 	if !ok {
 		return
 	}
@@ -97,7 +101,7 @@ func TestIdleLeaderShortOfDiskYields(t *testing.T) {
 
 // The leader has more than the reserve, but not enough for its events.
 func TestLeaderYieldsAfterRejection(t *testing.T) {
-	nodes, term, ok := openOnSmallDisks(t)
+	nodes, term, ok := openOnSmallDisks(t, openStable)
 	if !ok {
 		return
 	}
@@ -113,7 +117,7 @@ func TestLeaderYieldsAfterRejection(t *testing.T) {
 }
 
 func TestNodeShortOfDiskLosesElection(t *testing.T) {
-	nodes, _, ok := openOnSmallDisks(t)
+	nodes, _, ok := openOnSmallDisks(t, openPatientFollower)
 	if !ok {
 		return
 	}
@@ -121,10 +125,10 @@ func TestNodeShortOfDiskLosesElection(t *testing.T) {
 	for _, s := range nodes {
 		waitFor(t, "equal logs", func() bool { return s.raft.LastIndex() == nodes[0].raft.LastIndex() })
 	}
-	restoreTimeouts(t, nodes...)
+	setElectionTimeout(t, baseElectionTimeout, nodes[1:]...)
 	// The node with space campaigns first, and is denied because the other still has a leader.
 	// That leaves the next turn to the node without space.
-	if err := nodes[2].reloadConfig(func(c *raft.ReloadableConfig) { c.HeartbeatTimeout = electionTimeout * 6 / 10 }); err != nil {
+	if err := nodes[2].reloadConfig(func(c *raft.ReloadableConfig) { c.HeartbeatTimeout = baseElectionTimeout * 6 / 10 }); err != nil {
 		t.Fatal(err)
 	}
 	elected := make(chan raft.Observation, 1)
@@ -139,38 +143,36 @@ func TestNodeShortOfDiskLosesElection(t *testing.T) {
 }
 
 func TestAllShortOfDiskElectLeader(t *testing.T) {
-	nodes, _, ok := openOnSmallDisks(t)
+	nodes, _, ok := openOnSmallDisks(t, openPatientFollower)
 	if !ok {
 		return
 	}
 	for _, s := range slices.Backward(nodes) {
 		setFreeSpace(t, s, 8<<20)
 	}
-	restoreTimeouts(t, nodes...)
+	setElectionTimeout(t, baseElectionTimeout, nodes[1:]...)
 	if err := nodes[0].raft.Shutdown().Error(); err != nil {
 		t.Fatal(err)
 	}
 	waitFor(t, "a new leader", func() bool { return len(nodes[1].Leading())+len(nodes[2].Leading()) > 0 })
 }
 
-// After a transfer that times out, the node is still raft's leader, and needs a Term again.
-func TestFailedTransferStartsNewTerm(t *testing.T) {
+// A node that has space but is still catching up is not tried, so writes are not interrupted.
+func TestNoTransferToLaggingNode(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
-	leader, _, link := openBehindLink(t)
-	link.stalled.Store(true)
-	for _, p := range leader.Peers(t.Context()) {
-		if p.Address != link.address {
-			continue
-		}
-		restoreTimeouts(t, leader)
-		if err := leader.transferLeadership(p); err == nil {
-			t.Fatal("the transfer to an unreachable node succeeded")
-		}
+	leader, follower, link := openBehindLink(t)
+	link.maxBytes.Store(50_000) // enough for heartbeats and status requests, but for no entry
+	proposeLarge(t, leader, 1, 200_000)
+	isCurrent := func() bool {
+		return slices.ContainsFunc(leader.currentVoters(t.Context()), func(p Peer) bool { return p.ID == follower.node.ID })
 	}
-	if _, err := waitForTerm(t, leader).Propose(t.Context(), newEvent("x")); err != nil {
-		t.Error(err)
-	}
+	waitFor(t, "the node to be reachable, but no successor", func() bool {
+		_, reachable := lagOf(t, leader, follower)
+		return reachable && !isCurrent()
+	})
+	link.maxBytes.Store(0)
+	waitFor(t, "the node to be a successor again", isCurrent)
 }
 
 func TestSuccessors(t *testing.T) {
@@ -179,12 +181,10 @@ func TestSuccessors(t *testing.T) {
 	}
 	peers := []Peer{
 		{Node: Node{ID: "older version"}, Voter: true},
-		{Node: Node{ID: "unreachable"}, Voter: true, Trouble: "timeout"},
-		{Node: Node{ID: "joining"}, Disk: &Disk{Free: 1 << 30}},
-		peer("self", 100, 0), peer("short", 8, 0), peer("at the limit", 16, 0), peer("behind", 900, 7), peer("current", 20, 0),
+		peer("short", 8, 0), peer("at the limit", 16, 0), peer("behind", 900, 7), peer("current", 20, 0),
 	}
 	var got []string
-	for _, p := range successors(peers, "self", reservedBytes) {
+	for _, p := range successors(peers, reservedBytes) {
 		got = append(got, p.ID)
 	}
 	if want := []string{"current", "behind", "older version"}; !slices.Equal(got, want) {

@@ -68,6 +68,9 @@
 # join the cluster through the existing node at ADDR; can be repeated
 #join: []
 
+# multiply the Raft timeouts by N (1 to 10), for fewer needless elections on slow hosts and a slower failover
+#raft-multiplier: 1
+
 # do not upgrade the log beyond format N, so that an older release can still read it
 #max-log-format: 4
 
