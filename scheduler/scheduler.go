@@ -50,6 +50,7 @@ type Scheduler struct {
 	mu           sync.Mutex   // locked while the leader is in use
 	leader       *core.Leader // nil if this node does not lead
 	sessionError error        // why there is no session with the master; nil if there is one
+	masterAddr   string       // host:port of the master of the latest session
 }
 
 // New checks the configuration. It does not contact the master yet.
@@ -134,6 +135,7 @@ func (s *Scheduler) trackSession(event *master.Event) {
 		s.sessionError = event.Failed
 	case event.Subscribed != nil:
 		s.sessionError = nil
+		s.masterAddr = event.Subscribed.Master
 	case event.Ended != nil:
 		s.sessionError = event.Ended.Err
 	}
@@ -145,6 +147,16 @@ func (s *Scheduler) Session() error {
 	err := errNotLeading
 	s.withLeader(func(*core.Leader, *core.State) { err = s.sessionError })
 	return err
+}
+
+// MasterAddress returns the host:port of the master with which there is a session, or "".
+func (s *Scheduler) MasterAddress() (address string) {
+	s.withLeader(func(*core.Leader, *core.State) {
+		if s.sessionError == nil {
+			address = s.masterAddr
+		}
+	})
+	return address
 }
 
 // Vetoes explains why a task cannot be placed. The only error is store.ErrNotLeading.

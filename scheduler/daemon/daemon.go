@@ -22,6 +22,7 @@ func Main(version string, args []string) int { return program.Run(rootCommand(ve
 func rootCommand(version string) *cobra.Command {
 	s := &settings{}
 	s.service.Version = version
+	s.store.Version = version
 	root := &cobra.Command{
 		Use:     programName(),
 		Short:   "Keep jobs running on a Mesos cluster",

@@ -40,7 +40,7 @@ func serve(ctx context.Context, s *settings, warnings []string) (err error) {
 	if err != nil {
 		return err
 	}
-	s.service.Loop = service.Loop{Session: loop.Session, Reconcile: loop.Reconcile, Vetoes: loop.Vetoes, Held: loop.Held, Offers: loop.Offers, Free: loop.Free, Agents: loop.Agents, Hosts: loop.Hosts}
+	s.service.Loop = service.Loop{Session: loop.Session, Master: loop.MasterAddress, Reconcile: loop.Reconcile, Vetoes: loop.Vetoes, Held: loop.Held, Offers: loop.Offers, Free: loop.Free, Agents: loop.Agents, Hosts: loop.Hosts}
 	observers := s.newObserverClient()
 	s.service.Observers = observers
 	s.service.Usage = observers

@@ -42,6 +42,9 @@ func (s *Service) Cluster(ctx context.Context, p Principal) (v1.Cluster, error) 
 	if leader, ok := s.store.Leader(); ok {
 		out.Leader, out.URL = leader.ID, leader.URL
 	}
+	if s.config.Loop.Master != nil {
+		out.Master = s.config.Loop.Master()
+	}
 	s.store.View(func(state *core.State) { out.Framework = state.Framework })
 	for _, peer := range s.store.Peers(ctx) {
 		out.Peers = append(out.Peers, peerStatus(peer))
@@ -50,7 +53,7 @@ func (s *Service) Cluster(ctx context.Context, p Principal) (v1.Cluster, error) 
 }
 
 func peerStatus(p store.Peer) v1.Peer {
-	out := v1.Peer{ID: p.ID, Address: p.Address, URL: p.URL, Voter: p.Voter, Leader: p.Leader, Trouble: p.Trouble}
+	out := v1.Peer{ID: p.ID, Address: p.Address, URL: p.URL, Voter: p.Voter, Leader: p.Leader, Trouble: p.Trouble, Version: p.Version}
 	if p.Trouble == "" {
 		out.Lag = new(int(p.Lag))
 	}

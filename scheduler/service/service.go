@@ -48,6 +48,7 @@ type Config struct {
 // store.ErrNotLeading.
 type Loop struct {
 	Session func() error                                            // nil if there is a session with the Mesos master
+	Master  func() string                                           // returns the address of that master, or ""
 	Vetoes  func(context.Context, *core.Task) (place.Vetoes, error) // explains why a pending task cannot be placed
 	Offers  func(context.Context) ([]place.Offer, error)            // returns the outstanding offers
 	Free    func() []place.Free                                     // returns the capacity that agents last offered

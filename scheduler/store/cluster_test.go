@@ -53,6 +53,7 @@ func eventCount(s *Store) (n int) {
 func TestThreeNodes(t *testing.T) {
 	var nodes []*Store
 	for _, c := range threeNodeConfigs(t) {
+		c.Version = "version of " + c.Bind
 		nodes = append(nodes, openStable(t, c))
 	}
 	term := waitForTerm(t, nodes[0])
@@ -71,7 +72,9 @@ func TestThreeNodes(t *testing.T) {
 		t.Log(err)
 	}
 	for _, p := range nodes[2].Peers(context.Background()) {
-		t.Logf("%+v", p)
+		if p.Trouble == "" && p.Version != "version of "+p.Address {
+			t.Errorf("wrong version: %+v", p)
+		}
 	}
 	startedAt := time.Now()
 	if err := nodes[0].Close(); err != nil {

@@ -25,6 +25,8 @@ type Config struct {
 
 	URL string // base URL of this node's API; other nodes redirect changes to it while this node leads
 
+	Version string // of the program, for Peers
+
 	Log func(format string, args ...any) // called rarely; may be nil
 
 	// MaxFormat is the newest log format to which this node agrees to upgrade; default

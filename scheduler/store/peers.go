@@ -20,6 +20,7 @@ type Peer struct {
 	Lag     uint64 // number of entries that another node has applied and this one has not
 	Disk    *Disk  // nil if unknown: the node is unreachable, or of an older version
 	Format  int    // the newest core.Format that the node supports
+	Version string // of its program; empty if the node is unreachable, or too old to report it
 	Trouble string // why the node is unreachable; empty if it responded
 }
 
@@ -37,6 +38,7 @@ type peerResponse struct {
 	Applied uint64 `json:"applied"`
 	Format  int    `json:"format,omitempty"` // the newest core.Format that the node supports; 0 from versions that do not report it
 	Disk    *Disk  `json:"disk,omitempty"`   // nil from versions that do not report it
+	Version string `json:"version,omitempty"`
 	Leader  string `json:"leader,omitempty"` // address of the leader, if the request must be sent there
 	Error   string `json:"error,omitempty"`
 }
@@ -48,7 +50,7 @@ const (
 
 // handleRequest serves a request from another node.
 func (s *Store) handleRequest(ctx context.Context, req peerRequest) peerResponse {
-	resp := peerResponse{Node: s.node, Format: s.config.MaxFormat, Disk: s.Disk()}
+	resp := peerResponse{Node: s.node, Format: s.config.MaxFormat, Disk: s.Disk(), Version: s.config.Version}
 	var err error
 	switch {
 	case req.Join != nil && s.raft.State() != raft.Leader:
@@ -242,6 +244,7 @@ func (s *Store) Peers(ctx context.Context) []Peer {
 		if p.ID == s.node.ID {
 			p.Node, p.Applied, p.Format = s.node, s.raft.AppliedIndex(), s.config.MaxFormat
 			p.Disk = s.Disk()
+			p.Version = s.config.Version
 			continue
 		}
 		if s.peers == nil {
@@ -258,6 +261,7 @@ func (s *Store) Peers(ctx context.Context) []Peer {
 			p.Applied = resp.Applied
 			p.Format = max(resp.Format, 1)
 			p.Disk = resp.Disk
+			p.Version = resp.Version
 		})
 	}
 	wg.Wait()

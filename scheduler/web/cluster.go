@@ -69,7 +69,10 @@ func (req *pageRequest) readNodes(p *clusterPage) {
 		return
 	}
 	p.Facts = [][]string{{"Version", c.Version}, {"Framework", c.Framework}, {"Mesos master", cmp.Or(c.Mesos, "known only to the leader")}}
-	p.Nodes.Head = []string{"NODE", "STATE", "ADDRESS", "URL", "LAG", ""}
+	if c.Master != "" {
+		p.Facts = append(p.Facts, []string{"Master address", c.Master})
+	}
+	p.Nodes.Head = []string{"NODE", "STATE", "ADDRESS", "URL", "LAG", "VERSION", ""}
 	for _, peer := range c.Peers {
 		state := "FOLLOWER"
 		switch {
@@ -80,7 +83,7 @@ func (req *pageRequest) readNodes(p *clusterPage) {
 		case !peer.Voter:
 			state = "JOINING"
 		}
-		row := web.Cells(peer.ID, state, peer.Address, peer.URL, jobs.Lag(peer), cmp.Or(peer.Trouble, peer.DiskError))
+		row := web.Cells(peer.ID, state, peer.Address, peer.URL, jobs.Lag(peer), peer.Version, cmp.Or(peer.Trouble, peer.DiskError))
 		row[3].To = peer.URL
 		p.Nodes.Rows = append(p.Nodes.Rows, row)
 	}

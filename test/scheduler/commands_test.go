@@ -95,7 +95,7 @@ func TestCommands(t *testing.T) {
 		output := c.dewar(0, "job", "why", key("big"))
 		return strings.Contains(output, "not enough CPUs: 100") && strings.Contains(output, "the closest fit is ")
 	})
-	if output := c.dewar(0, "cluster", "status"); !strings.Contains(output, "mesos      connected\n") {
+	if output := c.dewar(0, "cluster", "status"); !strings.Contains(output, "mesos      connected\nmaster     127.0.0.1:") {
 		t.Errorf("cluster status does not report a connected master: %s", output)
 	}
 	if err := f.StopMaster(); err != nil {

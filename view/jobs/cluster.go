@@ -14,7 +14,7 @@ import (
 
 // Cluster describes the scheduler's nodes.
 func Cluster(c *v1.Cluster) string {
-	rows := format.Table{{"NODE", "STATE", "ADDRESS", "API", "LAG", ""}}
+	rows := format.Table{{"NODE", "STATE", "ADDRESS", "API", "LAG", "VERSION", ""}}
 	for _, p := range c.Peers {
 		state := "follower"
 		switch {
@@ -23,9 +23,10 @@ func Cluster(c *v1.Cluster) string {
 		case !p.Voter:
 			state = "catching up"
 		}
-		rows = append(rows, []string{p.ID, state, orDash(p.Address), orDash(p.URL), orDash(Lag(p)), cmp.Or(p.Trouble, p.DiskError)})
+		rows = append(rows, []string{p.ID, state, orDash(p.Address), orDash(p.URL), orDash(Lag(p)), orDash(p.Version), cmp.Or(p.Trouble, p.DiskError)})
 	}
-	out := fmt.Sprintf("version    %s\nframework  %s\nmesos      %s\n\n%s", c.Version, orDash(c.Framework), text.Printable(orDash(c.Mesos)), rows)
+	out := fmt.Sprintf("version    %s\nframework  %s\nmesos      %s\nmaster     %s\n\n%s",
+		c.Version, orDash(c.Framework), text.Printable(orDash(c.Mesos)), text.Printable(orDash(c.Master)), rows)
 	if c.Leader == "" {
 		out += "! no leader\n"
 	}

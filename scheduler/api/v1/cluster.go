@@ -83,6 +83,8 @@ type Cluster struct {
 	Mesos     string  `json:"mesos,omitempty"` // "connected", or the reason why the leader is not connected to the Mesos master; set only by the leader
 	Age       float64 `json:"age"`             // maximum staleness of this response, in seconds
 	Peers     []Peer  `json:"peers"`
+
+	Master string `json:"master,omitempty"` // host:port of the Mesos master to which the leader is connected; set only by the leader
 }
 
 // Peer is a scheduler node that replicates the log. Only the address is required to add a peer.
@@ -96,6 +98,7 @@ type Peer struct {
 
 	Lag       *int   `json:"lag,omitempty"`        // number of log entries that the peer has yet to apply; absent if it is unreachable
 	DiskError string `json:"disk_error,omitempty"` // set while the peer has too little disk space to record changes
+	Version   string `json:"version,omitempty"`    // absent if the peer is unreachable or too old to report it
 }
 
 // Health is the response of /health and /leader.
