@@ -5,8 +5,8 @@ import (
 	"os"
 
 	"github.com/shirou/gopsutil/v3/mem"
-	"golang.org/x/sys/unix"
 
+	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/doctor"
 	"github.com/dewarhq/dewar/view/format"
@@ -41,9 +41,8 @@ func hostGauges(locations taskdir.Locations) (gauges []gauge) {
 		gauges = append(gauges, capacityGauge("Memory", int64(memory.Available), int64(memory.Total)))
 	}
 	for _, mount := range [][2]string{{"Disk", locations.Root}, {"Mesos disk", locations.Mesos}} {
-		var disk unix.Statfs_t
-		if unix.Statfs(mount[1], &disk) == nil {
-			gauges = append(gauges, capacityGauge(mount[0], int64(disk.Bavail)*disk.Bsize, int64(disk.Blocks)*disk.Bsize))
+		if space, err := disk.ReadSpace(mount[1]); err == nil {
+			gauges = append(gauges, capacityGauge(mount[0], space.Free, space.Total))
 		}
 	}
 	for i, file := range []string{"cpu", "memory", "io"} {

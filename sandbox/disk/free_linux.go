@@ -6,6 +6,40 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// Space is the capacity of a file system.
+type Space struct {
+	Total       int64 // bytes
+	Free        int64 // bytes that an ordinary user can write
+	FreeForRoot int64 // also the reserved bytes
+
+	Inodes     int64 // 0: the file system does not limit them
+	FreeInodes int64
+}
+
+// ReadSpace returns the capacity of the file system that contains path.
+func ReadSpace(path string) (Space, error) {
+	var s unix.Statfs_t
+	if err := unix.Statfs(path, &s); err != nil {
+		return Space{}, fmt.Errorf("get the free space of %s: %w", path, err)
+	}
+	return SpaceOf(&s), nil
+}
+
+// SpaceOf converts a result of statfs(2). Its unit is Frsize. Bsize is the preferred size of a
+// transfer, which can be much larger on network and FUSE file systems.
+func SpaceOf(s *unix.Statfs_t) Space {
+	return Space{
+		Total:       int64(s.Blocks) * s.Frsize,
+		Free:        int64(s.Bavail) * s.Frsize,
+		FreeForRoot: int64(s.Bfree) * s.Frsize,
+		Inodes:      int64(s.Files),
+		FreeInodes:  int64(s.Ffree),
+	}
+}
+
+// HasInodes reports whether another file can be created.
+func (s Space) HasInodes() bool { return s.Inodes == 0 || s.FreeInodes != 0 }
+
 // minFreeBytes is the free space required to start a run: enough for a spec, a status and two
 // log files on any file system.
 const minFreeBytes = 256 << 10
@@ -13,13 +47,10 @@ const minFreeBytes = 256 << 10
 // HasSpace reports whether a task directory has enough free space to start another run. If root
 // is set, blocks reserved for root count as free.
 func HasSpace(dir string, root bool) (bool, error) {
-	var s unix.Statfs_t
-	if err := unix.Statfs(dir, &s); err != nil {
-		return false, fmt.Errorf("get the free space of %s: %w", dir, err)
-	}
-	blocks := s.Bavail
+	s, err := ReadSpace(dir)
+	free := s.Free
 	if root {
-		blocks = s.Bfree
+		free = s.FreeForRoot
 	}
-	return blocks*uint64(s.Bsize) >= minFreeBytes && (s.Files == 0 || s.Ffree > 0), nil
+	return free >= minFreeBytes && s.HasInodes(), err
 }

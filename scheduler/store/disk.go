@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/dewarhq/dewar/sandbox/disk"
 )
 
 const (
@@ -42,11 +42,11 @@ type rejection struct {
 // disk returns the free space, and the space that a write of this size requires. It returns nil
 // if the file system does not report it; then the write itself fails if there is a problem.
 func (f *files) disk(bytes int) *Disk {
-	var s unix.Statfs_t
-	if err := unix.Statfs(f.dir, &s); err != nil {
+	space, err := disk.ReadSpace(f.dir)
+	if err != nil {
 		return nil
 	}
-	return &Disk{Free: int64(s.Bavail) * s.Bsize, Required: reservedBytes + 4*int64(bytes)}
+	return &Disk{Free: space.Free, Required: reservedBytes + 4*int64(bytes)}
 }
 
 // requireSpace returns ErrFull if a write of this many bytes would use the reserve.

@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/task"
 	"golang.org/x/sys/unix"
 )
@@ -46,12 +47,12 @@ func Collect(ctx context.Context, c Case) error {
 }
 
 func checkFreeSpace(dir task.Dir) error {
-	var st unix.Statfs_t
-	if err := unix.Statfs(string(dir), &st); err != nil {
-		return fmt.Errorf("read the free disk space: %w", err)
+	space, err := disk.ReadSpace(string(dir))
+	if err != nil {
+		return err
 	}
-	if free := int64(st.Bavail) * st.Bsize; free < minFreeSpace {
-		return fmt.Errorf("%w (%d KiB free, %d KiB required for evidence)", ErrNoSpace, free>>10, minFreeSpace>>10)
+	if space.Free < minFreeSpace {
+		return fmt.Errorf("%w (%d KiB free, %d KiB required for evidence)", ErrNoSpace, space.Free>>10, minFreeSpace>>10)
 	}
 	return nil
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/dewarhq/dewar/sandbox/disk"
 )
 
 // preallocSize is the number of extra bytes allocated in advance.
@@ -75,7 +77,7 @@ func (j *Journal) hasFreeBlocks() (bool, error) {
 	if err := unix.Fstatfs(int(j.file.Fd()), &fs); err != nil {
 		return false, fmt.Errorf("read the free space for journal: %w", err)
 	}
-	return fs.Bavail*uint64(fs.Bsize) >= uint64(max(j.reserve, 0)+preallocSize), nil
+	return disk.SpaceOf(&fs).Free >= max(j.reserve, 0)+preallocSize, nil
 }
 
 // Release frees the blocks allocated after the last record. A later append allocates a new

@@ -32,11 +32,11 @@ func nearestExisting(path string) string {
 }
 
 func checkCapacity(path string) []Fact {
-	var st unix.Statfs_t
-	if err := unix.Statfs(path, &st); err != nil {
-		return []Fact{warnFact("free space", "cannot query: "+err.Error(), "")}
+	space, err := disk.ReadSpace(path)
+	if err != nil {
+		return []Fact{warnFact("free space", "cannot "+err.Error(), "")}
 	}
-	return []Fact{freeSpaceFact(int64(st.Bavail)*st.Bsize, int64(st.Blocks)*st.Bsize), freeInodesFact(int64(st.Ffree), int64(st.Files))}
+	return []Fact{freeSpaceFact(space.Free, space.Total), freeInodesFact(space.FreeInodes, space.Inodes)}
 }
 
 func rootAccessFact(root, path string, err error) Fact {

@@ -8,8 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/format"
@@ -108,14 +107,14 @@ func diagnoseMissingFile(v *taskdir.View, name, line string) string {
 
 // diagnoseFullDisk reports the free space on the file system that contains dir.
 func diagnoseFullDisk(dir string) string {
-	var st unix.Statfs_t
-	if err := unix.Statfs(dir, &st); err != nil {
+	space, err := disk.ReadSpace(dir)
+	if err != nil {
 		return ""
 	}
-	free, capacity := int64(st.Bavail)*st.Bsize, "no free inodes"
-	if hasInodes := st.Files == 0 || st.Ffree > 0; hasInodes {
-		capacity = format.Size(free) + " free"
-		if free > 1<<20 {
+	capacity := "no free inodes"
+	if space.HasInodes() {
+		capacity = format.Size(space.Free) + " free"
+		if space.Free > 1<<20 {
 			return fmt.Sprintf("a disk is full, but not the one that contains %s (%s)", dir, capacity)
 		}
 	}
