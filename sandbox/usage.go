@@ -19,6 +19,10 @@ type DiskUsage struct {
 	disk.Usage
 	Limit int64       `json:"allowed"`         // bytes
 	Quota *disk.Quota `json:"quota,omitempty"` // nil: the limit is checked by walks, and writes do not fail
+
+	// Console is set if the container's stdout and stderr count toward the limit. They do not
+	// for a task that was started by a release without this key.
+	Console bool `json:"console,omitempty"`
 }
 
 // ReadDiskUsage reads the disk file; found is false if it does not exist. With a quota, the

@@ -3,6 +3,9 @@ package supervisor
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/dewarhq/dewar/sandbox"
@@ -18,6 +21,7 @@ type diskLimit struct {
 	limit       task.Size   // 0 if unlimited
 	quota       *disk.Quota // nil if the kernel does not enforce the limit
 	bypass      bool        // one of the task's users can exceed the quota
+	console     bool        // the container's stdout and stderr count toward the limit
 	watcher     *disk.Watch // nil if there is no limit or the kernel enforces it
 	exceeded    bool        // the limit is exceeded and this has been reported
 	published   disk.Usage  // last usage written by publish
@@ -33,6 +37,7 @@ func (l *diskLimit) open(ctx context.Context, running bool) error {
 		return nil
 	}
 	l.opened = true
+	l.console = l.countsConsole()
 	err := l.openQuota(ctx, running)
 	if err != nil {
 		if ctx.Err() != nil {
@@ -49,8 +54,32 @@ func (l *diskLimit) open(ctx context.Context, running bool) error {
 	return err
 }
 
+// countsConsole reports whether a process logs to the console of a Mesos container. It returns
+// false for a task that an earlier release has measured, so that an upgrade does not stop it.
+func (l *diskLimit) countsConsole() bool {
+	if saved, found, _ := sandbox.ReadDiskUsage(l.config.Dir); found { // openQuota reports an error
+		return saved.Console
+	}
+	if _, err := os.Lstat(l.config.Dir.Session()); err != nil { // only an executor creates it
+		return false
+	}
+	return slices.ContainsFunc(l.launch.Task.Processes, func(p task.Process) bool {
+		return p.Logger.Destination == task.ToConsole || p.Logger.Destination == task.ToBoth
+	})
+}
+
+// extraPaths returns what counts toward the limit outside the sandbox.
+func (l *diskLimit) extraPaths() []string {
+	paths := l.launch.imageUpperDirs()
+	if l.console {
+		dir := string(l.config.Dir)
+		paths = append(paths, filepath.Join(dir, "stdout"), filepath.Join(dir, "stderr"))
+	}
+	return paths
+}
+
 // sync updates the watcher after the limit has changed. A limit that the kernel enforces needs
-// no watcher, but a quota does not cover writes to images.
+// no watcher, but a quota covers only the sandbox.
 func (l *diskLimit) sync() {
 	limit := l.machine.Limits("").Disk
 	if limit == l.limit {
@@ -64,8 +93,8 @@ func (l *diskLimit) sync() {
 	if l.quota != nil {
 		l.publishQuota()
 	}
-	if upperDirs := l.launch.imageUpperDirs(); limit > 0 && (l.quota == nil || l.bypass || len(upperDirs) > 0) {
-		l.watcher = disk.NewWatch(l.lifetime, l.config.Dir.Sandbox(), int64(limit), upperDirs...)
+	if extra := l.extraPaths(); limit > 0 && (l.quota == nil || l.bypass || len(extra) > 0) {
+		l.watcher = disk.NewWatch(l.lifetime, l.config.Dir.Sandbox(), int64(limit), extra...)
 	}
 }
 
@@ -102,7 +131,7 @@ func (l *diskLimit) handleMeasurement(m disk.Measurement) (r machine.DiskExceede
 // publish writes the usage to a world-readable file in the task directory.
 func (l *diskLimit) publish(u disk.Usage) {
 	l.published, l.publishedAt = u, time.Now()
-	usage := sandbox.DiskUsage{Usage: u, Limit: int64(l.limit), Quota: l.quota}
+	usage := sandbox.DiskUsage{Usage: u, Limit: int64(l.limit), Quota: l.quota, Console: l.console}
 	if err := usage.Write(l.config.Dir); err != nil {
 		l.config.logf("%v", err)
 	}

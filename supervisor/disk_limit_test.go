@@ -56,3 +56,40 @@ func TestDiskResizeFromNone(t *testing.T) {
 		t.Errorf("got %s: %s; want KILLED within the disk limit", s.State, s.Reason)
 	}
 }
+
+// newConsoleFixture returns a task that logs to the console and has a disk limit of 1 MB. Its
+// container's stdout has 2 MB.
+func newConsoleFixture(t *testing.T) *fixture {
+	spec := taskOf(shellProcess("a", `exec sleep 1000`))
+	spec.Resources = &task.Resources{Disk: 1 << 20}
+	spec.Processes[0].Logger.Destination = task.ToConsole
+	f := newFixture(t, spec)
+	f.fillContainerStdout()
+	return f
+}
+
+func (f *fixture) fillContainerStdout() {
+	f.write(f.dir.Session(), "")
+	f.write(string(f.dir)+"/stdout", strings.Repeat("x", 2<<20))
+}
+
+func TestConsoleCountsTowardDisk(t *testing.T) {
+	f := newConsoleFixture(t)
+	f.start()
+	if u := f.waitForDiskUsage(false); u.Bytes < 2<<20 {
+		t.Fatalf("measured %d bytes, want the container's stdout too", u.Bytes)
+	}
+	if s := f.waitFinished(); s.State != machine.Failed || !f.isOverDisk() {
+		t.Errorf("got %s: %s; want FAILED over the disk limit", s.State, s.Reason)
+	}
+}
+
+// An upgrade must not stop a task whose console output the previous supervisor did not count.
+func TestConsoleOfEarlierRelease(t *testing.T) {
+	f := newConsoleFixture(t)
+	f.write(f.dir.DiskUsage(), `{"bytes":4096,"files":1,"allowed":1048576}`)
+	f.start()
+	if u := f.waitForDiskUsage(false); u.Bytes > 1<<20 || u.Console {
+		t.Errorf("got %+v, want only the sandbox, also for the next supervisor", u)
+	}
+}

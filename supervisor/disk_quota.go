@@ -49,7 +49,7 @@ func (l *diskLimit) openQuota(ctx context.Context, running bool) error {
 // chooseQuota chooses a project ID for the quota and persists it before use.
 func (l *diskLimit) chooseQuota(limit task.Size) (sandbox.DiskUsage, error) {
 	q, err := disk.ChooseProject(l.config.Dir.Sandbox(), l.launch.ID)
-	saved := sandbox.DiskUsage{Limit: int64(limit), Quota: &q}
+	saved := sandbox.DiskUsage{Limit: int64(limit), Quota: &q, Console: l.console}
 	if err == nil {
 		err = saved.Write(l.config.Dir)
 	}
@@ -129,14 +129,18 @@ func (l *diskLimit) resize(ctx context.Context, size task.Size) (undo func(), er
 // measurement. If neither is available, it scans the files for at most scanTimeout.
 func (l *diskLimit) usage(ctx context.Context) (disk.Usage, error) {
 	if l.quota != nil {
-		return l.quota.Usage()
+		u, err := l.quota.Usage()
+		if l.watcher != nil { // it also sees the extra paths
+			u.Bytes = max(u.Bytes, l.published.Bytes)
+		}
+		return u, err
 	}
 	if l.watcher != nil && !l.published.Finished.IsZero() {
 		return l.published, nil
 	}
 	scanCtx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
-	u, err := disk.Count(scanCtx, l.config.Dir.Sandbox(), l.launch.imageUpperDirs()...)
+	u, err := disk.Count(scanCtx, l.config.Dir.Sandbox(), l.extraPaths()...)
 	if err != nil && ctx.Err() == nil && scanCtx.Err() != nil {
 		err = fmt.Errorf("the sandbox has too many files to scan within %v", scanTimeout)
 	}

@@ -219,3 +219,15 @@ func TestQuotaIsResumed(t *testing.T) {
 		f.waitQuotaReleased("another task", q)
 	})
 }
+
+// The container's stdout is outside the sandbox, and so outside its quota.
+func TestQuotaWithConsole(t *testing.T) {
+	needs.Repeat(t, needs.InV2Guest)
+	f := newQuotaFixture(t, "xfs", "nobody", 1<<20, "exec sleep 1000")
+	f.editLaunch(func(l *task.Launch) { l.Task.Processes[0].Logger.Destination = task.ToBoth })
+	f.fillContainerStdout()
+	f.start()
+	if s := f.waitFinished(); s.State != machine.Failed || !f.isOverDisk() {
+		t.Errorf("got %s: %s; want FAILED over the disk limit", s.State, s.Reason)
+	}
+}

@@ -13,20 +13,24 @@ import (
 
 // Measure walks a directory once, throttled; see the package documentation for what it counts.
 // It takes 160 times the CPU time that it uses: negligible for a hundred files, minutes for a
-// million. Directories in extraDirs are included if they exist.
+// million. The files and directories in extraPaths are included if they exist.
 //
 // If ctx is canceled, Measure returns within one time slice, with the partial usage and the
 // context's cause.
-func Measure(ctx context.Context, dir string, extraDirs ...string) (Usage, error) {
-	return measure(ctx, dir, extraDirs, func(w *walk) error { return w.pause(ctx) })
+func Measure(ctx context.Context, dir string, extraPaths ...string) (Usage, error) {
+	return measure(ctx, dir, extraPaths, func(w *walk) error { return w.pause(ctx) })
 }
 
-func measure(ctx context.Context, dir string, extraDirs []string, pause func(*walk) error) (Usage, error) {
+func measure(ctx context.Context, dir string, extraPaths []string, pause func(*walk) error) (Usage, error) {
 	w := walk{start: time.Now()}
-	for n, dir := range append([]string{dir}, extraDirs...) {
+	for n, dir := range append([]string{dir}, extraPaths...) {
 		err := w.run(ctx, dir, func() error { return pause(&w) })
 		switch {
 		case err == nil, n > 0 && errors.Is(err, fs.ErrNotExist):
+		case n > 0 && errors.Is(err, unix.ENOTDIR):
+			if file, err := stat(unix.AT_FDCWD, []byte(dir+"\x00"), 0); err == nil { // otherwise it is gone
+				w.tally.add(file)
+			}
 		case n > 0 && errors.Is(err, fs.ErrPermission):
 			w.tally.addUnreadable(err)
 		default:
@@ -40,8 +44,8 @@ func measure(ctx context.Context, dir string, extraDirs []string, pause func(*wa
 
 // Count is like Measure without throttling, for callers that wait for the result. It uses a
 // full CPU and returns promptly when ctx is canceled.
-func Count(ctx context.Context, dir string, extraDirs ...string) (Usage, error) {
-	return measure(ctx, dir, extraDirs, func(*walk) error { return context.Cause(ctx) })
+func Count(ctx context.Context, dir string, extraPaths ...string) (Usage, error) {
+	return measure(ctx, dir, extraPaths, func(*walk) error { return context.Cause(ctx) })
 }
 
 // walk is one walk over a tree, in slices.

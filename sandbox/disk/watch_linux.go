@@ -20,11 +20,11 @@ type Watch struct {
 }
 
 // NewWatch measures a directory repeatedly until ctx is canceled or Close is called. limit is
-// in bytes, 0 for none; to change it, start another Watch. extraDirs is as for Measure.
-func NewWatch(ctx context.Context, dir string, limit int64, extraDirs ...string) *Watch {
+// in bytes, 0 for none; to change it, start another Watch. extraPaths is as for Measure.
+func NewWatch(ctx context.Context, dir string, limit int64, extraPaths ...string) *Watch {
 	ctx, cancel := context.WithCancel(ctx)
 	w := &Watch{results: make(chan Measurement, 1), cancel: cancel, done: make(chan struct{})}
-	go w.run(ctx, dir, limit, extraDirs)
+	go w.run(ctx, dir, limit, extraPaths)
 	return w
 }
 
@@ -38,13 +38,13 @@ func (w *Watch) Close() {
 	<-w.done
 }
 
-func (w *Watch) run(ctx context.Context, dir string, limit int64, extraDirs []string) {
+func (w *Watch) run(ctx context.Context, dir string, limit int64, extraPaths []string) {
 	defer close(w.done)
 	defer w.cancel()
 	wasExceeded := false
 	for {
 		start := time.Now()
-		u, err := Measure(ctx, dir, extraDirs...)
+		u, err := Measure(ctx, dir, extraPaths...)
 		if ctx.Err() != nil {
 			return
 		}
