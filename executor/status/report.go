@@ -8,6 +8,7 @@ import (
 	"github.com/dewarhq/dewar/executor/taskinfo"
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
@@ -41,6 +42,9 @@ func Status(m *machine.Machine, summary health.Summary, req *taskinfo.Request) m
 		setActiveStatus(&s, m, req)
 	}
 	if !req.Plain {
+		for _, field := range []*string{&summary.Reason, &summary.CrashLoop, &summary.LastFailure.Exit, &summary.LastFailure.Output} {
+			*field = text.RedactURLs(*field)
+		}
 		addLabel(&s, health.Label, summary.Encode())
 	}
 	return s

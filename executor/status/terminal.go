@@ -10,6 +10,7 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
 	"github.com/dewarhq/dewar/executor/taskinfo"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
@@ -27,7 +28,7 @@ func setTerminalStatus(s *mesos.TaskStatus, m *machine.Machine, req *taskinfo.Re
 	s.Limitation = limitation(reason, m)
 	s.Message = formatMessage(terminalMessage(m, req), req)
 	if _, run := m.FirstFailedProcess(); !req.Plain && run != nil && run.Tail != "" {
-		addLabel(s, StderrLabel, strings.ToValidUTF8(run.Tail, "?"))
+		addLabel(s, StderrLabel, strings.ToValidUTF8(text.RedactURLs(run.Tail), "?"))
 	}
 }
 
@@ -106,7 +107,7 @@ func terminalMessage(m *machine.Machine, req *taskinfo.Request) string {
 	}
 	if run != nil && run.ErrorMessage() != "" {
 		stream, _ := run.Output()
-		msg += "; last line of " + stream + ": " + task.Quote(run.ErrorMessage())
+		msg += "; last line of " + stream + ": " + task.Quote(text.RedactURLs(run.ErrorMessage())) // Quote may cut a URL short
 	}
 	return msg
 }
@@ -117,10 +118,10 @@ var plainCheckNames = strings.NewReplacer(
 	"check "+machine.CheckID{Process: taskinfo.Process, Check: taskinfo.HealthCheck}.String(), "the health_check",
 )
 
-// formatMessage formats the message of a status: one line of at most 1 KiB. It is capitalized,
-// unless it starts with the name of a process of a Dewar task.
+// formatMessage formats the message of a status: one line of at most 1 KiB, without URL
+// credentials. It is capitalized, unless it starts with the name of a process of a Dewar task.
 func formatMessage(msg string, req *taskinfo.Request) *string {
-	msg = machine.SanitizeLine(msg)
+	msg = machine.SanitizeLine(text.RedactURLs(msg))
 	startsWithName := func(p task.Process) bool { return strings.HasPrefix(msg, p.Name+" ") }
 	if !req.Plain && slices.ContainsFunc(req.Launch.Task.Processes, startsWithName) {
 		return &msg
