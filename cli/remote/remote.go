@@ -48,7 +48,8 @@ type Options struct {
 	ExpandTemplates bool // bind templates such as {{thermos.ports[http]}} in commands, as Aurora does
 	PrefixHost      bool // RunCommand prints all output on stdout and starts each line with the host, as Aurora does
 
-	local *localctl.Cluster // set by connect if commands run directly on this host
+	local   *localctl.Cluster // set by connect if commands run directly on this host
+	noInput bool              // commands read from /dev/null
 }
 
 func (o *Options) addFlags(cmd *cobra.Command) {
@@ -142,7 +143,10 @@ func (o *Options) run(cmd *exec.Cmd) error {
 	if o.DryRun {
 		return o.IO.Printf("%s\n", shellJoin(cmd.Args))
 	}
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = o.IO.In, o.IO.Out, o.IO.ErrOut
+	cmd.Stdout, cmd.Stderr = o.IO.Out, o.IO.ErrOut
+	if !o.noInput {
+		cmd.Stdin = o.IO.In
+	}
 	err := cmd.Run()
 	exit, exited := errors.AsType[*exec.ExitError](err)
 	switch {

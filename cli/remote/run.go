@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
@@ -15,6 +16,7 @@ func newRunCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *
 	cmd := &cobra.Command{
 		Use:   "run KEY[/INSTANCES] COMMAND...",
 		Short: "Run a shell command in the sandbox of each instance, one at a time",
+		Long:  "Run a shell command in the sandbox of each instance, one at a time. With several instances,\nthe commands get no input, unless it is a terminal.",
 		Args:  cmdutil.MinArgs(2, "a KEY and a COMMAND"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return RunCommand(cmd.Context(), opts, args[0], args[1:])
@@ -35,6 +37,7 @@ func RunCommand(ctx context.Context, opts *Options, key string, command []string
 	if command[0] == "--" && len(command) > 1 {
 		command = command[1:]
 	}
+	opts.noInput = len(tasks) > 1 && !term.IsTerminal(int(opts.IO.In.Fd())) // the first instance would consume all of it
 	var errs []error
 	for _, t := range tasks {
 		opts := opts

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"os"
 	"path"
 	"strings"
 
@@ -17,7 +18,7 @@ func newSCPCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *
 	cmd := &cobra.Command{
 		Use:   "scp SOURCE... DEST",
 		Short: "Copy files to or from the sandbox of an instance",
-		Long:  "Copy files with scp. Write a path in a sandbox as KEY/INSTANCE:PATH.",
+		Long:  "Copy files with scp. Write a path in a sandbox as KEY/INSTANCE:PATH, and a local\npath with a colon as ./PATH.",
 		Args:  cmdutil.MinArgs(2, "a SOURCE and a DEST"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return RunSCP(cmd.Context(), opts, args)
@@ -32,17 +33,20 @@ func RunSCP(ctx context.Context, opts *Options, paths []string) error {
 	args := []string{"-r", "--"}
 	var last *v1.Task
 	for _, arg := range paths {
-		key, name, isRemote := strings.Cut(arg, ":")
-		if !isRemote {
-			args = append(args, arg)
+		if local, ok := localPath(arg); ok {
+			args = append(args, local)
 			continue
 		}
+		key, name, _ := strings.Cut(arg, ":")
 		t, err := opts.findTask(ctx, key)
 		if err != nil {
 			return err
 		}
 		if !path.IsAbs(name) {
 			name = path.Join(t.Directory, name)
+			if strings.HasSuffix(arg, "/") { // it must be a directory
+				name += "/"
+			}
 		}
 		if opts.local == nil {
 			name = opts.destination(t) + ":" + name
@@ -51,7 +55,17 @@ func RunSCP(ctx context.Context, opts *Options, paths []string) error {
 		last = t
 	}
 	if opts.local != nil {
-		return opts.runDirect(ctx, last, "cp", args...)
+		return opts.runDirect(ctx, last, "cp", append([]string{"-H"}, args...)...) // like scp, follow a link to a volume
 	}
 	return opts.execute(ctx, "scp", args...)
+}
+
+// localPath reports whether an argument is a local path, and returns it in a form that scp cannot
+// mistake for HOST:PATH.
+func localPath(arg string) (string, bool) {
+	if !strings.Contains(arg, ":") || path.IsAbs(arg) || strings.HasPrefix(arg, "./") || strings.HasPrefix(arg, "../") {
+		return arg, true
+	}
+	_, err := os.Lstat(arg) // a wildcard may have produced it
+	return "./" + arg, err == nil
 }
