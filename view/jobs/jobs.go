@@ -23,9 +23,9 @@ func List(jobs []v1.Job, now time.Time) string {
 	return rows.String()
 }
 
-// cronSuffix returns the schedule of a cron job as a suffix, or "" for other jobs.
+// cronSuffix returns the schedule of a cron job as a suffix, or "" if the job has none.
 func cronSuffix(j *v1.Job) string {
-	if j.Cron == "" {
+	if j.Cron == "" || j.CronHeld == v1.CronKilled {
 		return ""
 	}
 	return ", cron schedule " + text.Printable(j.Cron)
