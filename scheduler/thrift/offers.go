@@ -21,12 +21,22 @@ func (c *call) serveOffers() {
 }
 
 func exportOffer(o place.Offer) object {
-	scalar := func(name string, value any) object {
-		return object{"name": name, "type": "SCALAR", "scalar": object{"value": value}}
+	resources := []object{} // Mesos omits empty ones
+	addScalar := func(name string, value float64) {
+		if value > 0 {
+			resources = append(resources, object{"name": name, "type": "SCALAR", "scalar": object{"value": value}})
+		}
 	}
+	addScalar("cpus", o.CPU)
+	addScalar("mem", float64(megabytes(o.RAM)))
+	addScalar("disk", float64(megabytes(o.Disk)))
+	addScalar("gpus", float64(o.GPU))
 	ports, attributes := []object{}, []object{}
 	for _, r := range o.Ports {
 		ports = append(ports, object{"begin": r.First, "end": r.Last})
+	}
+	if len(ports) > 0 {
+		resources = append(resources, object{"name": "ports", "type": "RANGES", "ranges": object{"range": ports}})
 	}
 	for _, name := range slices.Sorted(maps.Keys(o.Agent.Attributes)) {
 		for _, value := range o.Agent.Attributes[name] {
@@ -35,9 +45,6 @@ func exportOffer(o place.Offer) object {
 	}
 	return object{
 		"id": object{"value": o.ID}, "agent_id": object{"value": o.Agent.ID}, "hostname": o.Agent.Host, "attributes": attributes,
-		"resources": []object{
-			scalar("cpus", o.CPU), scalar("mem", megabytes(o.RAM)), scalar("disk", megabytes(o.Disk)), scalar("gpus", o.GPU),
-			{"name": "ports", "type": "RANGES", "ranges": object{"range": ports}},
-		},
+		"resources": resources,
 	}
 }
