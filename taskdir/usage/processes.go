@@ -136,6 +136,17 @@ func readProcesses(ids []processID) Reading {
 	return r.withTotals()
 }
 
+// threadsAndSwap returns a process's number of threads, and its swapped memory in bytes.
+func threadsAndSwap(status proc.Status) (threads, swap int64) {
+	if n := status.Ints("Threads"); len(n) > 0 {
+		threads = int64(n[0])
+	}
+	if kB := status.Ints("VmSwap"); len(kB) > 0 { // a zombie has none
+		swap = int64(kB[0]) << 10
+	}
+	return threads, swap
+}
+
 func readProcess(id processID) (cgroup.Usage, error) {
 	u := unknownUsage()
 	p := &process.Process{Pid: int32(id.pid)}
@@ -150,12 +161,12 @@ func readProcess(id processID) (cgroup.Usage, error) {
 	if err != nil {
 		return u, err
 	}
-	u.Memory, u.Swap = int64(memory.RSS), int64(memory.Swap)
-	threads, err := p.NumThreads()
+	u.Memory = int64(memory.RSS)
+	status, err := proc.ReadStatus(id.pid)
 	if err != nil {
 		return u, err
 	}
-	u.Pids = int64(threads)
+	u.Pids, u.Swap = threadsAndSwap(status)
 	if io, err := p.IOCounters(); err == nil { // readable only by the process's owner
 		u.IORead, u.IOWrite = int64(io.ReadBytes), int64(io.WriteBytes)
 	}

@@ -91,6 +91,12 @@ func TestReadProcesses(t *testing.T) {
 	}
 }
 
+func TestThreadsAndSwap(t *testing.T) {
+	if threads, swap := threadsAndSwap("VmPTE:\t      44 kB\nVmSwap:\t    2048 kB\nThreads:\t3\n"); threads != 3 || swap != 2<<20 {
+		t.Errorf("got %d threads and %d bytes, want 3 and 2 MiB", threads, swap)
+	}
+}
+
 func TestReadWithoutProcesses(t *testing.T) {
 	s, err := readOnce(newView(1<<22+1, 5))
 	if err != nil || len(s.Processes) != 1 || s.Task.Pids != -1 {
