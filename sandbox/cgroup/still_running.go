@@ -57,6 +57,7 @@ func (e *StillRunningError) Unwrap() error { return e.Cause }
 // stillRunning returns a *StillRunningError for the processes that remain in the cgroup.
 func (g Group) stillRunning(cause error) error {
 	stillErr := &StillRunningError{Group: g.String(), Cause: cause}
+	seen := map[int]bool{} // a process is in every hierarchy
 	for _, dir := range g.existingDirs() {
 		err := walk(dir, func(sub string) error {
 			found, err := directProcs(sub)
@@ -64,7 +65,10 @@ func (g Group) stillRunning(cause error) error {
 				return err
 			}
 			for _, pid := range found {
-				stillErr.add(pid, strings.TrimPrefix(sub, g.parentPrefix(dir)))
+				if !seen[pid] {
+					seen[pid] = true
+					stillErr.add(pid, strings.TrimPrefix(sub, g.parentPrefix(dir)))
+				}
 			}
 			return nil
 		})
@@ -79,11 +83,6 @@ func (g Group) stillRunning(cause error) error {
 func (g Group) parentPrefix(dir string) string { return strings.TrimSuffix(dir, g.String()) }
 
 func (e *StillRunningError) add(pid int, group string) {
-	for _, p := range e.Procs {
-		if p.Pid == pid {
-			return
-		}
-	}
 	if len(e.Procs) == maxReportedProcs {
 		e.More++
 		return
