@@ -48,7 +48,7 @@ func (conn *Connection) Client() (*client.Client, error) {
 	c := &client.Client{
 		URLs:   strings.Split(cmp.Or(conn.URLs, conn.Getenv("DEWAR_SCHEDULER"), defaultScheduler), ","),
 		CAFile: cmp.Or(conn.CAFile, conn.Getenv("DEWAR_CA_FILE"), conn.Getenv("DEWAR_AUTHORITY")),
-		Token:  conn.Getenv("DEWAR_TOKEN"),
+		Token:  strings.TrimSpace(conn.Getenv("DEWAR_TOKEN")),
 		Note:   conn.IO.Logf,
 	}
 	for _, address := range c.URLs {
@@ -61,7 +61,7 @@ func (conn *Connection) Client() (*client.Client, error) {
 		if err != nil {
 			return nil, UsageErrorf("read token file: %w", err)
 		}
-		c.Token = strings.TrimSpace(string(token))
+		c.Token = strings.TrimSpace(strings.Join(text.Lines(token), "\n"))
 	}
 	if current, err := user.Current(); err == nil {
 		c.User = current.Username

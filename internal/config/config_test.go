@@ -92,11 +92,13 @@ func TestLoad(t *testing.T) {
 	if _, err := Load(path); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("Load() of a missing file = %v, want ErrNotExist", err)
 	}
-	if err := os.WriteFile(path, []byte("a: b\r\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if f, err := Load(path); err != nil || len(f.Entries) != 1 || f.Entries[0].Values[0] != "b" {
-		t.Errorf("Load() = %+v, %v; want a: b", f, err)
+	for _, source := range []string{"a: b\r\n", "# comment\ra: b\r", "\ufeffa: b\n", "\xff\xfea\x00:\x00 \x00b\x00", "a: b # Latin-1 \xe4\n"} {
+		if err := os.WriteFile(path, []byte(source), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if f, err := Load(path); err != nil || f.Value("a") != "b" {
+			t.Errorf("Load() of %q = %+v, %v; want a: b", source, f, err)
+		}
 	}
 }
 
@@ -125,7 +127,7 @@ func FuzzParse(f *testing.F) {
 			return
 		}
 		var reference map[string]any
-		if err := yaml.Unmarshal([]byte(text), &reference); err != nil {
+		if err := yaml.Unmarshal([]byte(parsed.Text), &reference); err != nil {
 			t.Fatalf("%q parses as %v, but is invalid YAML: %v", text, parsed.Entries, err)
 		}
 		for _, e := range parsed.Entries {

@@ -8,13 +8,14 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
 )
 
 // File is a parsed settings file, with its entries in source order.
 type File struct {
 	Path    string // for error messages
-	Text    string
+	Text    string // in UTF-8, with LF line ends
 	Entries []Entry
 }
 
@@ -47,18 +48,17 @@ func (f File) errorf(line int, format string, args ...any) error {
 
 // Parse parses a settings file. The error lists every invalid line, and the returned File
 // contains the valid entries.
-func Parse(path, text string) (File, error) {
-	f := File{Path: path, Text: text}
+func Parse(path, source string) (File, error) {
+	lines := text.Lines([]byte(source))
+	f := File{Path: path, Text: strings.Join(lines, "\n")}
 	var errs []error
 	open := -1 // index of the entry whose values may follow on the next lines
-	for i, line := range strings.Split(text, "\n") {
-		line = strings.TrimRight(line, " \t\r")
+	for i, line := range lines {
+		line = strings.TrimRight(line, " \t")
 		trimmed := strings.TrimLeft(line, " ")
 		item, isItem := strings.CutPrefix(trimmed+" ", "- ")
 		var err error
 		switch {
-		case strings.Contains(line, "\r"):
-			err = errors.New("unexpected carriage return")
 		case trimmed == "" || trimmed[0] == '#' || line == "---" && len(f.Entries) == 0:
 			continue
 		case isItem && open >= 0:

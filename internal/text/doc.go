@@ -1,5 +1,6 @@
 // Package text prepares untrusted text for output: it removes what could control a
-// terminal, hides credentials in URLs, and shortens, counts and quotes.
+// terminal, hides credentials in URLs, and shortens, counts and quotes. It also decodes
+// the text files that people write.
 //
 // It imports only the standard library, and every package except the shim may use it.
 // Its results are for people and may change between releases, so they must not be written

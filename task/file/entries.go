@@ -232,4 +232,3 @@ func (d *decoder) failedAt(path task.Path) bool {
 	}
 	return false
 }
-

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	textutil "github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -91,6 +92,15 @@ func parse(name string, data []byte, l limits) (*File, error) {
 // isExtension reports whether a field at the top of a file is ignored. People use such
 // fields to hold anchors, as in Compose files.
 func isExtension(m member) bool { return strings.HasPrefix(m.key, "x-") }
+
+// decodeText converts a file to UTF-8.
+func decodeText(data []byte) (string, *Error) {
+	decoded, err := textutil.Decode(data)
+	if err != nil {
+		return "", new(errorAfter(decoded, err.Error()))
+	}
+	return decoded, nil
+}
 
 func errorAfter(text, sentence string) Error {
 	return Error{

@@ -1,4 +1,4 @@
-package file
+package text
 
 import (
 	"encoding/binary"
@@ -8,11 +8,11 @@ import (
 	"unicode/utf8"
 )
 
-// decodeText converts a file in one of the encodings of YAML 1.2 (section 5.2) to a
+// Decode converts a file in one of the encodings of YAML 1.2 (section 5.2) to a
 // string. It detects the encoding by a byte-order mark or by the position of the zero
 // bytes in the first character, which is ASCII if there is no mark. The mark is not
-// returned.
-func decodeText(data []byte) (string, *Error) {
+// returned. With an error, the result is the text before the first invalid byte.
+func Decode(data []byte) (string, error) {
 	text, badOffset := "", -1
 	hasPrefix := func(pattern string) bool { // ? matches any nonzero byte
 		for i := range len(pattern) {
@@ -43,8 +43,22 @@ func decodeText(data []byte) (string, *Error) {
 	if badOffset < 0 {
 		return text, nil
 	}
-	err := errorAfter(text, fmt.Sprintf("byte %#02x is not valid %s: save the file as UTF-8", data[badOffset], name))
-	return "", &err
+	return text, fmt.Errorf("byte %#02x is not valid %s: save the file as UTF-8", data[badOffset], name)
+}
+
+// Lines splits a file at LF, CRLF or CR, in any encoding that Decode detects. Invalid bytes are
+// kept, because they may be in a comment. Byte-order marks are removed from all lines, because
+// files may have been concatenated.
+func Lines(data []byte) []string {
+	text, err := Decode(data)
+	if err != nil {
+		text = string(data)
+	}
+	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
+	for i, line := range lines {
+		lines[i] = strings.TrimPrefix(line, "\ufeff")
+	}
+	return lines
 }
 
 // Each of these functions returns the text before the first invalid byte, and that
