@@ -20,7 +20,7 @@
 // # Memory
 //
 // A source buffers at most one chunk, and nothing is requested while a batch is being sent. Chunks
-// are large while all streams together buffer less than sharedBufferSize, and small otherwise.
+// are large while a role's streams together buffer less than sharedBufferSize, and small otherwise.
 //
 // The package does not authorize; see service.Service.Logs.
 package joblogs

@@ -7,11 +7,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/keyed"
+	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
 const (
-	// maxReadsPerHost limits the concurrent requests of all streams to one observer.
+	// maxReadsPerHost limits the concurrent requests of a job role's streams to one observer.
 	maxReadsPerHost = 4
 
 	readTimeout = 10 * time.Second
@@ -26,18 +28,31 @@ type Observers interface {
 	ReadChunk(ctx context.Context, host string, c taskdir.Container, r taskdir.ChunkRequest) (*taskdir.Chunk, error)
 }
 
-// Relay holds the limits that all streams of a scheduler node share. It is safe for concurrent use.
+// Relay opens the streams of a scheduler node. It is safe for concurrent use.
 type Relay struct {
 	observers Observers
-	buffered  atomic.Int64 // bytes that sources have reserved
-	hostSlots sync.Map     // a semaphore (chan struct{}) by host name
+	roles     sync.Map // *roleRelay by job role
 }
 
 // NewRelay returns a Relay that reads from observers.
 func NewRelay(observers Observers) *Relay { return &Relay{observers: observers} }
 
+// roleRelay holds the limits that the streams of one job role share. Roles share none, so that
+// slow searches or clients of one role do not delay another.
+type roleRelay struct {
+	observers Observers
+	buffered  atomic.Int64 // bytes that sources have reserved
+	hostSlots keyed.Semaphore[string]
+}
+
+func (r *Relay) forJob(key core.Key) *roleRelay {
+	role, _, _ := key.Parts()
+	relay, _ := r.roles.LoadOrStore(role, &roleRelay{observers: r.observers})
+	return relay.(*roleRelay)
+}
+
 // reserve returns the size of the next chunk for one of n sources. The caller must release it.
-func (r *Relay) reserve(n int) int {
+func (r *roleRelay) reserve(n int) int {
 	size := minChunkSize
 	if r.buffered.Load() < sharedBufferSize {
 		size = max(size, min(sharedBufferSize/2/n, taskdir.MaxChunkSize))
@@ -46,22 +61,19 @@ func (r *Relay) reserve(n int) int {
 	return size
 }
 
-func (r *Relay) release(size int) { r.buffered.Add(-int64(size)) }
+func (r *roleRelay) release(size int) { r.buffered.Add(-int64(size)) }
 
-func (r *Relay) read(ctx context.Context, host string, c taskdir.Container, request taskdir.ChunkRequest) (*taskdir.Chunk, error) {
+func (r *roleRelay) read(ctx context.Context, host string, c taskdir.Container, request taskdir.ChunkRequest) (*taskdir.Chunk, error) {
 	timeout := readTimeout
 	if request.Last != nil && request.Grep != "" {
 		timeout = seekTimeout
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no response within %v", timeout))
 	defer cancel()
-	value, _ := r.hostSlots.LoadOrStore(host, make(chan struct{}, maxReadsPerHost))
-	slots := value.(chan struct{})
-	select {
-	case slots <- struct{}{}:
-		defer func() { <-slots }()
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+	release, err := r.hostSlots.Acquire(ctx, host, maxReadsPerHost)
+	if err != nil {
+		return nil, err
 	}
+	defer release()
 	return r.observers.ReadChunk(ctx, host, c, request)
 }

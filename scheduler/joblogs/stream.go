@@ -24,7 +24,7 @@ const (
 
 // Stream is the merged logs of a job's tasks. Only the goroutine that calls Run uses its state.
 type Stream struct {
-	relay     *Relay
+	relay     *roleRelay
 	view      func(func(*core.State))
 	key       core.Key
 	query     v1.LogQuery
@@ -59,7 +59,7 @@ type Stream struct {
 
 func newStream(r *Relay, view func(func(*core.State)), key core.Key, q v1.LogQuery) *Stream {
 	s := &Stream{
-		relay: r, view: view, key: key, query: q, instances: map[int]bool{}, opened: time.Now(),
+		relay: r.forJob(key), view: view, key: key, query: q, instances: map[int]bool{}, opened: time.Now(),
 		sources: map[string]*source{}, hosts: map[string]*host{}, results: make(chan readResult), changed: map[string]bool{},
 	}
 	for _, i := range q.Instances {
