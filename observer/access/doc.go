@@ -6,5 +6,6 @@
 //	browser ───── GET /, Authorization: Basic ──▶
 //
 // A token is a UID signed with a key that only the observer's user can read. Tokens are not
-// stored, and remain valid until the key is removed, usually at the next boot.
+// stored, and remain valid until the observer starts without the key, usually at the next boot.
+// So no stream outlives its token.
 package access

@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"embed"
+	"fmt"
 	"io/fs"
 	"log"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/keyed"
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer/access"
 	"github.com/dewarhq/dewar/task"
@@ -21,12 +23,13 @@ var files embed.FS
 
 // Site is the HTTP handler for the web UI.
 type Site struct {
-	tasks   overview
-	history history
-	key     access.Key // if nil, sign-in is unavailable
-	pages   web.Templates
-	runs    latestRuns
-	pacer   web.Pacer[openPage]
+	tasks    overview
+	history  history
+	key      access.Key // if nil, sign-in is unavailable
+	pages    web.Templates
+	runs     latestRuns
+	pacer    web.Pacer[openPage]
+	requests keyed.Semaphore[int] // by UID
 
 	mux        *http.ServeMux
 	guarded    http.Handler // mux wrapped in web.Guard
@@ -136,9 +139,22 @@ func (s *Site) requireToken(next http.HandlerFunc) http.HandlerFunc {
 			w.Header().Set("WWW-Authenticate", `Basic realm="Dewar: run dewar open --print to get the password", charset="UTF-8"`)
 			s.renderError(w, http.StatusUnauthorized, "Run “dewar open” on this host to sign in.")
 		default:
-			next(w, r.WithContext(context.WithValue(r.Context(), uidKey{}, id)))
+			s.serveUser(w, r, id, next)
 		}
 	}
+}
+
+// maxUserRequests limits the concurrent requests of a user, such as page streams and downloads.
+const maxUserRequests = 256
+
+func (s *Site) serveUser(w http.ResponseWriter, r *http.Request, uid int, next http.HandlerFunc) {
+	release, ok := s.requests.TryAcquire(uid, maxUserRequests)
+	if !ok {
+		s.renderError(w, http.StatusTooManyRequests, fmt.Sprintf("You have too many open pages and downloads (limit %d). Close some of them.", maxUserRequests))
+		return
+	}
+	defer release()
+	next(w, r.WithContext(context.WithValue(r.Context(), uidKey{}, uid)))
 }
 
 // render writes a page for an authenticated user.

@@ -30,6 +30,8 @@ func (c *call) authenticate(r *route) error {
 	return c.rejectRebinding()
 }
 
+func (c *call) identity() (any, error) { return c.principal.Identity(), nil }
+
 // bearerToken returns the token in an Authorization header, or "". The scheme is
 // case-insensitive and may be followed by any number of spaces (RFC 9110, section 11).
 func bearerToken(header string) string {

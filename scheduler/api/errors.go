@@ -43,6 +43,7 @@ var statusByCode = map[service.Code]int{
 	service.Uncertain:        http.StatusServiceUnavailable,
 	service.Unavailable:      http.StatusServiceUnavailable,
 	service.NoSpace:          http.StatusInsufficientStorage,
+	service.TooManyStreams:   http.StatusTooManyRequests,
 }
 
 // writeError writes the response for err.

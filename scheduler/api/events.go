@@ -2,7 +2,6 @@ package api
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -16,18 +15,16 @@ import (
 // heartbeatInterval is the maximum time between two writes to an event stream.
 const heartbeatInterval = 15 * time.Second
 
-// streamEvents streams events until the client disconnects or the server shuts down.
-func (c *call) streamEvents() (any, error) {
+// streamEvents streams events until the request is canceled.
+func (c *call) streamEvents() error {
 	after, err := c.cursorParam()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	ctx, cancel := context.WithCancel(c.r.Context())
-	defer cancel()
-	defer context.AfterFunc(c.streamCtx, cancel)()
+	ctx := c.r.Context()
 	sub, err := c.svc.Subscribe(ctx, c.principal, c.query("job"), after)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	c.w.Header().Set("Content-Type", "text/event-stream")
 	c.w.Header().Set("Cache-Control", "no-store")
@@ -36,10 +33,10 @@ func (c *call) streamEvents() (any, error) {
 	for maxWait := time.Duration(0); ; maxWait = heartbeatInterval {
 		events, err := sub.Next(ctx, maxWait)
 		if err != nil {
-			return nil, errResponseWritten // the client gets the error when it reconnects
+			return nil // the client gets the error when it reconnects
 		}
 		if err := writeEvents(c.w, events, sub.Cursor()); err != nil {
-			return nil, errResponseWritten // the client has disconnected
+			return nil // the client has disconnected
 		}
 	}
 }

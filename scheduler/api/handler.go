@@ -33,7 +33,7 @@ func newHandler(svc *service.Service, c Config) (*handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	h.requestMetrics, h.metricsHandler = newMetrics(metricSource{svc.Node(), reader})
+	h.requestMetrics, h.metricsHandler = newMetrics(metricSource{svc: svc, node: svc.Node(), reader: reader})
 	h.streamCtx, h.cancelStreams = context.WithCancel(context.Background())
 	for i := range routes {
 		route := &routes[i]

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -16,19 +15,17 @@ const maxFollowAge = 15 * time.Second
 
 var errNodeStale = errors.New("no contact with the leader")
 
-// streamLogs streams a job's logs until they end, the client disconnects or the server shuts down.
-func (c *call) streamLogs() (any, error) {
+// streamLogs streams a job's logs until they end or the request is canceled.
+func (c *call) streamLogs() error {
 	query, err := decodeBody[v1.LogQuery](c.body)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	logs, err := c.svc.Logs(c.principal, c.jobKey(), query)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	ctx, cancel := context.WithCancel(c.r.Context())
-	defer cancel()
-	defer context.AfterFunc(c.streamCtx, cancel)()
+	ctx := c.r.Context()
 	c.w.Header().Set("Content-Type", "application/jsonl")
 	c.w.Header().Set("Cache-Control", "no-store")
 	c.w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx would buffer the lines
@@ -44,5 +41,5 @@ func (c *call) streamLogs() (any, error) {
 		}
 		return http.NewResponseController(c.w).Flush()
 	})
-	return nil, errResponseWritten
+	return nil
 }

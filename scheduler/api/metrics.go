@@ -29,6 +29,7 @@ func (m *requestMetrics) observe(r *route, code int, elapsed time.Duration) {
 
 // metricSource is where the collectors get their values.
 type metricSource struct {
+	svc    *service.Service
 	node   *service.Node
 	reader *service.Reader
 }
@@ -68,12 +69,13 @@ var (
 	ageDesc            = prometheus.NewDesc("dewar_scheduler_age_seconds", "Time since the last contact with the leader.", nil, nil)
 	eventsDesc         = prometheus.NewDesc("dewar_scheduler_events_total", "Events applied to the state.", nil, nil)
 	jobsDesc           = prometheus.NewDesc("dewar_scheduler_jobs", "Number of jobs.", nil, nil)
+	invalidTokensDesc  = prometheus.NewDesc("dewar_scheduler_token_file_invalid_lines", "Lines of the token file that are ignored because they are invalid. The log names them.", nil, nil)
 	instancesDesc      = prometheus.NewDesc("dewar_scheduler_instances", "Instances by the status of their newest task.", []string{"status"}, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (c stateCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{leaderDesc, mesosConnectedDesc, ageDesc, eventsDesc, jobsDesc, instancesDesc} {
+	for _, d := range []*prometheus.Desc{leaderDesc, mesosConnectedDesc, ageDesc, eventsDesc, jobsDesc, invalidTokensDesc, instancesDesc} {
 		ch <- d
 	}
 }
@@ -95,6 +97,7 @@ func (c stateCollector) Collect(ch chan<- prometheus.Metric) {
 	} else if mesos != "" {
 		gauge(mesosConnectedDesc, 0)
 	}
+	gauge(invalidTokensDesc, float64(c.svc.InvalidTokenLines()))
 	numJobs := 0
 	byStatus := map[core.Status]int{}
 	cursor := c.reader.View(func(state *core.State) {

@@ -31,6 +31,20 @@ func (v *Visitor) NotFound(w http.ResponseWriter, r *http.Request) {
 	c.writeError(pathNotFound(r))
 }
 
+// Stream calls serve for a response of unlimited duration, which ends if the visitor's token is
+// revoked or changed, and at shutdown. If the token has too many streams, it writes an error
+// response instead.
+func (v *Visitor) Stream(w http.ResponseWriter, r *http.Request, serve http.HandlerFunc) {
+	c := &call{handler: v.handler, w: w, r: r, principal: v.Principal}
+	err := c.serveStream(func(stream *call) error {
+		serve(stream.w, stream.r)
+		return nil
+	})
+	if err != nil {
+		c.writeError(err)
+	}
+}
+
 // Admit applies the API's HTTP checks and limits to a request in another protocol, as it would
 // for a route that requires minRole and, if leaderOnly is set, the leader. On success the caller
 // must write its response to the returned writer. Otherwise an error response has been written.

@@ -106,6 +106,7 @@ func (s *settings) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.service.Cluster, "cluster", "", "accept only jobs for the cluster `NAME`")
 	f.StringVar(&s.auroraPath, "aurora-zk-path", "", "announce the leader to Aurora clients at `PATH` in ZooKeeper: a path in the ensemble of --master, or zk://HOST:PORT,…/PATH")
 	f.IntVar(&s.service.MaxInstances, "max-instances", service.DefaultMaxInstances, "allow at most `N` instances per job")
+	f.IntVar(&s.service.MaxStreams, "max-token-streams", service.DefaultMaxStreams, "allow at most `N` open log, event and page streams per token")
 
 	f.StringSliceVar(&s.coordinators, "coordinators", nil, "allow jobs to specify the coordinator at `ADDR` in sla_policy; can be repeated")
 
@@ -158,6 +159,7 @@ func (s *settings) complete() error {
 		s.announcer, err = thrift.NewAnnouncer(s.auroraPath, s.master.Masters, s.store.URL)
 		errs = append(errs, err)
 	}
+	errs = append(errs, s.service.Validate())
 	_, err := master.Open(s.master)
 	return errors.Join(append(errs, err, s.store.Validate(), s.dns.Validate(), s.api.Validate(s.service.Tokens != ""))...)
 }

@@ -11,6 +11,8 @@
 // A token can be limited to the jobs of some roles. Authorize enforces that, and checkPrivileges
 // keeps such a token from starting a task that has more privileges than its role's user.
 //
+// A response of unlimited duration is written inside RunStream, which ends it if its token changes.
+//
 // A mutating operation appends at most one event to the log, so it is never applied partially.
 // Only the leader serves it; other nodes return a *NotLeaderError. Any other expected failure is
 // an *Error, whose Code the transport maps to its own status.

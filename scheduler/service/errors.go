@@ -25,6 +25,7 @@ const (
 	Uncertain                    // the change may or may not have been recorded
 	Unavailable                  // the request may succeed later
 	NoSpace                      // the disk is almost full
+	TooManyStreams               // the token has reached its limit of open streams
 )
 
 // Error is the failure of an operation. Its message is meant for the client.

@@ -38,6 +38,8 @@ type Principal struct {
 	// JobRoles limits the principal to the jobs of these roles. For other jobs, and for NoJob, it
 	// has at most the Read role. Empty means no limit. See also checkPrivileges.
 	JobRoles []string
+
+	token tokenID
 }
 
 // IsLimited reports whether the principal is limited to some job roles.
@@ -104,13 +106,17 @@ func (s *Service) Authenticate(token, claimedName string) (Principal, error) {
 	if s.tokens == nil {
 		return Principal{Role: Admin, AuthDisabled: true}.WithName(claimedName), nil
 	}
-	p, known, err := s.tokens.authenticate(token)
+	table, err := s.tokens.load()
 	if err != nil {
 		s.config.Log("%v", err)
-		return Principal{}, errorf(Internal, "", "cannot verify tokens: the token file is invalid; see the scheduler's log")
+		return Principal{}, errorf(Internal, "", "cannot verify tokens: the token file cannot be read; see the scheduler's log")
 	}
-	p.Authenticated = known
-	return p, nil
+	return table.authenticate(token), nil
+}
+
+// Identity describes the principal to itself.
+func (p Principal) Identity() v1.Identity {
+	return v1.Identity{Name: p.Name, Role: p.Role.String(), JobRoles: p.JobRoles, Authenticated: p.Authenticated}
 }
 
 // sanitizeName removes spaces and everything but printable ASCII from a client-supplied name,

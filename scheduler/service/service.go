@@ -3,8 +3,10 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync"
 
+	"github.com/dewarhq/dewar/internal/keyed"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/joblogs"
 	"github.com/dewarhq/dewar/scheduler/place"
@@ -22,6 +24,7 @@ type Config struct {
 	Tokens       string // path of the token file; "" disables authentication
 	Cluster      string // name of this cluster; jobs for another one are rejected; "" accepts any name
 	MaxInstances int    // maximum number of instances of a job; default DefaultMaxInstances
+	MaxStreams   int    // maximum number of open streams of a token; default DefaultMaxStreams
 
 	// LocalRoot is set in a local cluster that runs every task as root, whatever its role.
 	LocalRoot bool
@@ -42,6 +45,14 @@ type Config struct {
 	Usage UsageReader
 
 	Log func(format string, args ...any)
+}
+
+// Validate returns an error for each invalid limit.
+func (c *Config) Validate() error {
+	if c.MaxStreams < 0 {
+		return errors.New("--max-token-streams must not be negative")
+	}
+	return nil
 }
 
 // Loop holds callbacks into the scheduling loop. Each may be nil. On a follower they return
@@ -74,11 +85,13 @@ type Service struct {
 	restoreMu sync.Mutex     // locked while a backup is restored
 
 	usageSlots chan struct{} // semaphore that limits the requests of Usage
+	streams    keyed.Semaphore[tokenID]
 }
 
 // New returns a Service. It fails if the token file cannot be loaded.
 func New(c Config) (*Service, error) {
 	c.MaxInstances = cmp.Or(c.MaxInstances, DefaultMaxInstances)
+	c.MaxStreams = cmp.Or(c.MaxStreams, DefaultMaxStreams)
 	if c.Log == nil {
 		c.Log = func(string, ...any) {}
 	}
@@ -88,8 +101,8 @@ func New(c Config) (*Service, error) {
 		s.logRelay = joblogs.NewRelay(c.Observers)
 	}
 	if c.Tokens != "" {
-		s.tokens = &tokenFile{path: c.Tokens}
-		if _, _, err := s.tokens.authenticate(""); err != nil {
+		s.tokens = &tokenFile{path: c.Tokens, log: c.Log}
+		if _, err := s.tokens.load(); err != nil {
 			return nil, err
 		}
 	}

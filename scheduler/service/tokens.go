@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/dewarhq/dewar/internal/roletoken"
 	"github.com/dewarhq/dewar/internal/safefile"
@@ -23,82 +22,90 @@ import (
 // where HEX is the SHA-256 of the token; # begins a comment. An unsalted hash is sufficient
 // because tokens are long and random (see "dewar cluster token"). The line "NAME ROLE none"
 // assigns a role to requests without a known token, which are otherwise rejected. Package
-// roletoken describes the entry of a token that is limited to job roles.
+// roletoken describes the entry of a token that is limited to job roles. An invalid line is logged
+// and ignored.
 type tokenFile struct {
 	path string
+	log  func(format string, args ...any)
 
-	mu sync.Mutex
-	tokenTable
-	size    int64
-	modTime time.Time
+	mu    sync.Mutex
+	table *tokenTable
+	info  os.FileInfo // of the file from which table was read
 }
 
+// tokenID identifies an entry of the token file by its hash. It is zero for the anonymous entry.
+type tokenID [sha256.Size]byte
+
+// tokenTable is the contents of a token file. It does not change once it has been parsed.
 type tokenTable struct {
-	known     map[[sha256.Size]byte]Principal
-	limited   []limitedToken
-	anonymous Principal // requests without a known token
-}
-
-// limitedToken is the entry of a token that is limited to job roles.
-type limitedToken struct {
-	Principal
-	hash [sha256.Size]byte // from roletoken.Hash
+	entries   map[tokenID]Principal
+	limited   []Principal // those of the entries that are limited to job roles
+	anonymous Principal   // requests without a known token
+	invalid   []error     // one for each line that was ignored
 }
 
 // authenticate returns the principal for a token, or the anonymous principal if the token is
-// empty or unknown. It returns an error only if the file cannot be loaded.
-func (t *tokenFile) authenticate(token string) (p Principal, known bool, err error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if err := t.refresh(); err != nil {
-		return Principal{}, false, err
+// empty or unknown.
+func (t *tokenTable) authenticate(token string) Principal {
+	if token == "" {
+		return t.anonymous
 	}
-	p, known = t.known[sha256.Sum256([]byte(token))]
-	if known && token != "" {
-		return p, true, nil
+	if p, known := t.entries[sha256.Sum256([]byte(token))]; known && !p.IsLimited() {
+		return p
 	}
-	for _, entry := range t.limited {
-		if token != "" && entry.hash == roletoken.Hash(token, entry.JobRoles) {
-			return entry.Principal, true, nil
+	for _, p := range t.limited {
+		if p.token == roletoken.Hash(token, p.JobRoles) {
+			return p
 		}
 	}
-	return t.anonymous, false, nil
+	return t.anonymous
 }
 
-func (t *tokenFile) refresh() error {
+// grants reports whether the entry from which p was authenticated still has the same permissions.
+func (t *tokenTable) grants(p Principal) bool {
+	current := t.anonymous
+	if p.Authenticated {
+		current = t.entries[p.token]
+	}
+	return current.Role == p.Role && slices.Equal(current.JobRoles, p.JobRoles)
+}
+
+// load returns the current contents of the file.
+func (t *tokenFile) load() (*tokenTable, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	info, err := os.Stat(t.path)
 	if err != nil {
-		return fmt.Errorf("read the token file: %w", err)
+		return nil, fmt.Errorf("read the token file: %w", err)
 	}
-	if t.known != nil && info.Size() == t.size && info.ModTime().Equal(t.modTime) {
-		return nil
+	if os.SameFile(info, t.info) && info.Size() == t.info.Size() && info.ModTime().Equal(t.info.ModTime()) {
+		return t.table, nil
 	}
 	if info.Mode().IsRegular() && info.Mode()&0o002 != 0 {
-		return fmt.Errorf("the token file is world-writable, so any user of this host could become an administrator; run: chmod go-w %s", t.path)
+		return nil, fmt.Errorf("the token file is world-writable, so any user of this host could become an administrator; run: chmod go-w %s", t.path)
 	}
 	data, err := safefile.ReadLimited(t.path, safefile.MaxConfigSize)
 	if err != nil {
-		return fmt.Errorf("read the token file: %w", err)
+		return nil, fmt.Errorf("read the token file: %w", err)
 	}
-	table, err := parseTokens(data)
-	if err != nil {
-		return fmt.Errorf("read %s: %w", t.path, err)
+	t.table, t.info = parseTokens(data), info
+	for _, err := range t.table.invalid[:min(len(t.table.invalid), task.MaxErrors)] {
+		t.log("token file %s: ignoring %v", t.path, err)
 	}
-	t.tokenTable, t.size, t.modTime = table, info.Size(), info.ModTime()
-	return nil
+	return t.table, nil
 }
 
-func parseTokens(data []byte) (tokenTable, error) {
-	table := tokenTable{known: map[[sha256.Size]byte]Principal{}}
-	for i, line := range strings.Split(string(data), "\n") {
+func parseTokens(data []byte) *tokenTable {
+	table := &tokenTable{entries: map[tokenID]Principal{}}
+	for i, line := range text.Lines(data) {
 		entry, comment, _ := strings.Cut(line, "#")
 		if fields := strings.Fields(entry); len(fields) > 0 {
 			if err := table.add(fields, comment); err != nil {
-				return tokenTable{}, fmt.Errorf("line %d: %w", i+1, err)
+				table.invalid = append(table.invalid, fmt.Errorf("line %d: %w", i+1, err))
 			}
 		}
 	}
-	return table, nil
+	return table
 }
 
 // add adds the entry in the fields and the comment of one line.
@@ -129,17 +136,26 @@ func (t *tokenTable) add(fields []string, comment string) error {
 	if !hasPrefix || err != nil || len(decoded) != sha256.Size {
 		return fmt.Errorf(`invalid token hash for %s: expected "sha256:" and 64 hexadecimal digits`, p.Name)
 	}
-	return t.addHash([sha256.Size]byte(decoded), p)
-}
-
-func (t *tokenTable) addHash(sum [sha256.Size]byte, p Principal) error {
-	if p.IsLimited() {
-		t.limited = append(t.limited, limitedToken{p, sum})
-		return nil
-	}
-	if other, duplicate := t.known[sum]; duplicate {
+	p.token = tokenID(decoded)
+	p.Authenticated = true
+	if other, duplicate := t.entries[p.token]; duplicate {
 		return fmt.Errorf("%s has the same token as %s", p.Name, other.Name)
 	}
-	t.known[sum] = p
+	t.entries[p.token] = p
+	if p.IsLimited() {
+		t.limited = append(t.limited, p)
+	}
 	return nil
+}
+
+// InvalidTokenLines returns the number of lines of the token file that are ignored.
+func (s *Service) InvalidTokenLines() int {
+	if s.tokens == nil {
+		return 0
+	}
+	table, err := s.tokens.load()
+	if err != nil { // every request fails and logs the error
+		return 0
+	}
+	return len(table.invalid)
 }

@@ -22,8 +22,29 @@ func TestParseTokens(t *testing.T) {
 		"alice read " + sum + "00":                "invalid token hash for alice",
 		"alice read " + sum + "\nbob read " + sum: "line 2: bob has the same token as alice",
 	} {
-		if _, err := parseTokens([]byte(text)); (err == nil) != (wantErr == "") || err != nil && !strings.Contains(err.Error(), wantErr) {
+		if err := errors.Join(parseTokens([]byte(text)).invalid...); (err == nil) != (wantErr == "") || err != nil && !strings.Contains(err.Error(), wantErr) {
 			t.Errorf("%q: %v, want %q", text, err, wantErr)
+		}
+	}
+}
+
+func TestTokenFileAsEditorsSaveIt(t *testing.T) {
+	first, firstLine := client.NewToken("alice", "admin")
+	second, secondLine := client.NewToken("bob", "read")
+	lines := []string{firstLine + " # on call", secondLine, ""}
+	var utf16 []byte
+	for _, b := range []byte(strings.Join(lines, "\r\n")) {
+		utf16 = append(utf16, b, 0)
+	}
+	for name, data := range map[string]string{
+		"CR":     strings.Join(lines, "\r"),
+		"CRLF":   strings.Join(lines, "\r\n"),
+		"BOM":    "\ufeff" + strings.Join(lines, "\n"),
+		"UTF-16": "\xff\xfe" + string(utf16),
+	} {
+		table := parseTokens([]byte(data))
+		if a, b := table.authenticate(first), table.authenticate(second); a.Name != "alice" || b.Name != "bob" || table.invalid != nil {
+			t.Errorf("%s: got %q and %q, errors %v", name, a.Name, b.Name, table.invalid)
 		}
 	}
 }
@@ -35,7 +56,7 @@ func TestWorldWritableTokenFile(t *testing.T) {
 	if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Chmod(path, 0o666)); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := (&tokenFile{path: path}).authenticate(""); err == nil || !strings.Contains(err.Error(), "chmod go-w "+path) {
+	if _, err := (&tokenFile{path: path}).load(); err == nil || !strings.Contains(err.Error(), "chmod go-w "+path) {
 		t.Error(err)
 	}
 }
@@ -61,11 +82,8 @@ func TestLimitedTokenEntry(t *testing.T) {
 		{strings.Replace(line, "deploy", "admin", 1), token, "line 1: cannot limit ci to job roles"},
 		{"everybody deploy none # dewar:roles=www", "", "line 1: cannot limit everybody to job roles"},
 	} {
-		path := filepath.Join(t.TempDir(), "tokens")
-		if err := os.WriteFile(path, []byte(c.line), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		p, _, err := (&tokenFile{path: path}).authenticate(c.token)
+		table := parseTokens([]byte(c.line))
+		p, err := table.authenticate(c.token), errors.Join(table.invalid...)
 		if got := fmt.Sprintf("%s %s %v %v", p.Name, p.Role, p.JobRoles, err); !strings.Contains(got, c.want) {
 			t.Errorf("%q with token %q: got %q, want %q", c.line, c.token, got, c.want)
 		}

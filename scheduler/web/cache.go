@@ -157,11 +157,11 @@ func withCache(serve func(*pageRequest)) func(*pageRequest) {
 	}
 }
 
-// serveEvents notifies a browser when its open pages change, until siteCtx is done.
-func (req *pageRequest) serveEvents(siteCtx context.Context) {
+// serveEvents notifies a browser when its open pages change.
+func (req *pageRequest) serveEvents() {
 	version := func(_ *http.Request, page string) string {
 		now := time.Now()
 		return req.cache.version(req.reader, page, now) + req.usage.version(page, now)
 	}
-	web.Events(siteCtx.Done(), version).ServeHTTP(req.w, req.r)
+	web.Events(req.r.Context().Done(), version).ServeHTTP(req.w, req.r)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
-// serveDownload streams the complete log of a task. It stops early if siteCtx is done.
-func (req *pageRequest) serveDownload(siteCtx context.Context) {
+// serveDownload streams the complete log of a task.
+func (req *pageRequest) serveDownload() {
 	var t *core.Task
 	var framework string
 	req.reader.View(func(s *core.State) { t, framework = s.Tasks[req.r.PathValue("task")], s.Framework })
@@ -28,10 +28,10 @@ func (req *pageRequest) serveDownload(siteCtx context.Context) {
 	case req.Logs == nil || t.Agent == "":
 		http.Redirect(req.w, req.r, taskURL(t), http.StatusSeeOther) // that page explains why there is no log
 	default:
-		ctx, cancel := context.WithCancel(req.r.Context())
-		defer cancel()
-		defer context.AfterFunc(siteCtx, cancel)()
-		err := web.Download(req.w, t.ID+".log", func(to io.Writer) error { return req.Logs.Copy(ctx, to, t.Host, req.logQuery(framework, t)) })
+		query := req.logQuery(framework, t)
+		err := req.limitSearches(t, query, func(ctx context.Context) error {
+			return web.Download(req.w, t.ID+".log", func(to io.Writer) error { return req.Logs.Copy(ctx, to, t.Host, query) })
+		})
 		if err != nil {
 			req.renderError(http.StatusBadGateway, "Cannot read the log: "+sanitize(err.Error()))
 		}

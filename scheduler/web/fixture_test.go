@@ -29,9 +29,10 @@ const webJob = "/jobs/www/prod/web"
 type fixture struct {
 	testing.TB
 	*Site
-	Store  *store.Store
-	url    string
-	tokens map[string]string // by role; the user with the read role is named read-user
+	Store     *store.Store
+	url       string
+	tokens    map[string]string // by role; the user with the read role is named read-user
+	tokenFile string
 }
 
 // newFixture starts a node with a token for each role; without roles there is no token file.
@@ -57,6 +58,7 @@ func newFixture(t testing.TB, loop service.Loop, roles ...string) *fixture {
 	}
 	if lines != "" {
 		config.Tokens = filepath.Join(t.TempDir(), "tokens")
+		f.tokenFile = config.Tokens
 		f.must(os.WriteFile(config.Tokens, []byte(lines), 0o600))
 	}
 	svc, err := service.New(config)

@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"html/template"
 	"net/http"
@@ -157,10 +158,15 @@ func (req *pageRequest) readLog(p *instancePage) {
 	case p.Agent == "":
 		p.Problem = "this task was never assigned to an agent"
 	default:
-		if log, err := req.Logs.Read(req.r.Context(), p.Task.Host, p.Query); err != nil {
+		err := req.limitSearches(p.Task, p.Query, func(ctx context.Context) error {
+			log, err := req.Logs.Read(ctx, p.Task.Host, p.Query)
+			if err == nil {
+				p.Log = *log
+			}
+			return err
+		})
+		if err != nil {
 			p.Problem = sanitize(err.Error())
-		} else {
-			p.Log = *log
 		}
 	}
 }

@@ -37,7 +37,7 @@ func TestEveryPageWithLimitedTokens(t *testing.T) {
 		"GET /signin":       {expectation{http.StatusSeeOther, ""}, expectation{http.StatusSeeOther, ""}},
 	}
 	paths := strings.NewReplacer("{$}", "", "{role}", "www", "{environment}", "prod", "{name}", "web", "{instance}", "0", "{task}", taskID, "/change", "/change?do=kill&job=www/prod/web")
-	for pattern := range pageRoutes(t.Context()) {
+	for pattern := range pageRoutes() {
 		if pattern == "/" || pattern == "GET /events" { // an error page, and a stream of version numbers
 			continue
 		}

@@ -14,6 +14,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/keyed"
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer/remote"
 	"github.com/dewarhq/dewar/scheduler/api"
@@ -47,9 +48,10 @@ type Site struct {
 	cache       pageCache
 	usage       usageCache
 	renderSlots chan struct{} // semaphore that limits concurrent rendering
+	searchSlots keyed.Semaphore[hostAndRole]
 }
 
-// New returns a Site. Its event streams are closed when ctx is done.
+// New returns a Site. Its background work stops when ctx is done.
 func New(ctx context.Context, svc *service.Service, c Config) (*Site, error) {
 	s := &Site{Config: c, svc: svc, renderSlots: make(chan struct{}, maxConcurrentRenders)}
 	s.usage = usageCache{ctx: ctx, svc: svc, tasks: map[string]*cachedUsage{}}
@@ -62,7 +64,7 @@ func New(ctx context.Context, svc *service.Service, c Config) (*Site, error) {
 	}
 	mux := http.NewServeMux()
 	mux.Handle("GET /assets/", web.Assets())
-	for pattern, serve := range pageRoutes(ctx) {
+	for pattern, serve := range pageRoutes() {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			req := &pageRequest{Site: s, w: w, r: r, visitor: r.Context().Value(visitorKey{}).(*api.Visitor)}
 			if req.authorize() {
@@ -74,8 +76,8 @@ func New(ctx context.Context, svc *service.Service, c Config) (*Site, error) {
 	return s, nil
 }
 
-// pageRoutes returns the handlers by pattern. Those that stream stop when ctx is done.
-func pageRoutes(ctx context.Context) map[string]func(*pageRequest) {
+// pageRoutes returns the handlers by pattern.
+func pageRoutes() map[string]func(*pageRequest) {
 	const job = "GET /jobs/{role}/{environment}/{name}"
 	return map[string]func(*pageRequest){
 		"GET /{$}":          withCache((*pageRequest).serveJobs),
@@ -83,16 +85,26 @@ func pageRoutes(ctx context.Context) map[string]func(*pageRequest) {
 		job + "/versions":   withCache((*pageRequest).serveVersions),
 		job + "/logs":       withCache((*pageRequest).serveLogs),
 		job + "/{instance}": withCache((*pageRequest).serveInstance),
-		"GET /logs/{task}":  func(req *pageRequest) { req.serveDownload(ctx) },
+		"GET /logs/{task}":  asStream((*pageRequest).serveDownload),
 		"GET /cluster":      withCache((*pageRequest).serveCluster),
 		"GET /history":      withCache((*pageRequest).serveHistory),
 		"GET /change":       (*pageRequest).serveChange,
 		"POST /change":      (*pageRequest).serveChange,
 		"GET /signin":       (*pageRequest).serveSignIn,
-		"GET /events":       func(req *pageRequest) { req.serveEvents(ctx) },
+		"GET /events":       asStream((*pageRequest).serveEvents),
 		"/": func(req *pageRequest) {
 			req.renderError(http.StatusNotFound, "Page not found. The API is under /v1.")
 		},
+	}
+}
+
+// asStream marks a handler whose response has no limit on its duration. See api.Visitor.Stream.
+func asStream(serve func(*pageRequest)) func(*pageRequest) {
+	return func(req *pageRequest) {
+		req.visitor.Stream(req.w, req.r, func(w http.ResponseWriter, r *http.Request) {
+			req.w, req.r = w, r
+			serve(req)
+		})
 	}
 }
 

@@ -98,6 +98,9 @@
 # allow at most N instances per job
 #max-instances: 4000
 
+# allow at most N open log, event and page streams per token
+#max-token-streams: 1000
+
 # allow jobs to specify the coordinator at ADDR in sla_policy; can be repeated
 #coordinators: []
 
