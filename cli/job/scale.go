@@ -72,7 +72,7 @@ func runScale(ctx context.Context, opts *scaleOptions) error {
 // resolveWholeJobs is schedutil.Resolve for a command that cannot apply to individual instances.
 // participle names the command's effect in the error.
 func resolveWholeJobs(ctx context.Context, c *client.Client, args []string, participle string) ([]schedutil.Target, error) {
-	targets, err := schedutil.Resolve(ctx, c, args)
+	targets, err := schedutil.ResolveForChange(ctx, c, args)
 	for _, t := range targets {
 		if len(t.Instances) > 0 {
 			return nil, schedutil.UsageErrorf("%s selects instances, but only a whole job can be %s; use %s", task.Quote(t.String()), participle, t.Key)

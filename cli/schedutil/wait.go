@@ -52,7 +52,7 @@ func (o *ChangeOptions) ChangeJobs(ctx context.Context, args []string, goal jobs
 	if err != nil {
 		return err
 	}
-	targets, err := Resolve(ctx, c, args)
+	targets, err := ResolveForChange(ctx, c, args)
 	if err != nil {
 		return err
 	}

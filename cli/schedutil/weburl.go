@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
-
-	"github.com/dewarhq/dewar/internal/localctl"
 )
 
 // WebURL returns the URL of the scheduler's web page for a job key, or of its home page if key is
@@ -32,13 +30,14 @@ func (conn *Connection) WebURL(ctx context.Context, key string) (*url.URL, error
 			page.Path = "/jobs/" + s.Pattern
 		}
 	}
-	if token, owned := localctl.Token(page.Host); token != "" && (owned || c.Token == "") {
-		c.Token = token
+	token, err := c.TokenFor(ctx, c.URLs[0])
+	if err != nil {
+		return nil, err
 	}
-	if c.Token != "" {
+	if token != "" {
 		page.RawQuery = url.Values{"to": {page.RequestURI()}}.Encode()
 		page.Path = "/signin"
-		page.User = url.UserPassword(cmp.Or(c.User, "dewar"), c.Token)
+		page.User = url.UserPassword(cmp.Or(c.User, "dewar"), token)
 	}
 	return page, nil
 }

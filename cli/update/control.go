@@ -66,7 +66,7 @@ func runControl(ctx context.Context, opts *controlOptions) error {
 	if err != nil {
 		return err
 	}
-	targets, err := schedutil.Resolve(ctx, c, opts.keys)
+	targets, err := schedutil.ResolveForChange(ctx, c, opts.keys)
 	if err != nil {
 		return err
 	}

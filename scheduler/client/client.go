@@ -20,7 +20,7 @@ import (
 // is in use.
 type Client struct {
 	URLs   []string // base URLs of nodes; one is enough, because each node redirects to the leader
-	Token  string   // bearer token; "" means none; the token of a `dewar local` cluster is found automatically
+	Token  string   // bearer token; "" means none; see TokenFor
 	User   string   // user name for the audit log, sent if Token is empty
 	CAFile string   // file of CA certificates to trust instead of the system's
 
@@ -42,6 +42,7 @@ type Client struct {
 
 	preferredNode atomic.Pointer[string] // the node that accepted our last change; other nodes may not have replicated it yet
 	retrying      atomic.Bool            // whether the current outage has been reported
+	warnedToken   atomic.Bool            // whether the user was told that Token is not used
 	warnedHidden  atomic.Pointer[string] // the hidden fields of the last notice about them
 }
 
@@ -96,12 +97,14 @@ func (c *Client) Do(ctx context.Context, method, path string, body, result any) 
 
 func (c *Client) header() http.Header {
 	h := http.Header{}
-	if c.Token != "" {
-		h.Set("Authorization", "Bearer "+c.Token)
-	} else if user := cmp.Or(c.User, c.By); user != "" {
+	if user := cmp.Or(c.User, c.By); user != "" && c.Token == "" {
 		h.Set("Dewar-By", user)
 	}
 	return h
+}
+
+func (c *Client) responseTimeout() time.Duration {
+	return cmp.Or(c.ResponseTimeout, c.Silence, 5*time.Second)
 }
 
 var errNoAddress = errors.New("no scheduler address is configured")
@@ -116,7 +119,7 @@ func (c *Client) send(ctx context.Context, r request, body []byte) (*http.Respon
 	}
 	retryTimeout := cmp.Or(c.RetryTimeout, c.Patience, 10*time.Second)
 	deadline := time.Now().Add(retryTimeout)
-	r.timeout = cmp.Or(c.ResponseTimeout, c.Silence, 5*time.Second)
+	r.timeout = c.responseTimeout()
 	nodes := c.URLs
 	if preferred := c.preferredNode.Load(); preferred != nil {
 		nodes = append([]string{*preferred}, nodes...)

@@ -14,7 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/localctl"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/internal/text"
 )
@@ -37,6 +36,14 @@ type request struct {
 // roundTrip sends a request to the node at base, such as http://127.0.0.1:8081. Canceling ctx
 // also aborts reading the response.
 func (c *Client) roundTrip(ctx context.Context, base string, r request) (*http.Response, error) {
+	token, err := c.TokenFor(ctx, base)
+	if err != nil {
+		return nil, err
+	}
+	return c.roundTripWithToken(ctx, base, token, r)
+}
+
+func (c *Client) roundTripWithToken(ctx context.Context, base, token string, r request) (*http.Response, error) {
 	u, err := url.Parse(base)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return nil, fmt.Errorf("invalid scheduler address %q: expected http://HOST:PORT or https://HOST:PORT", text.RedactURL(base))
@@ -47,12 +54,8 @@ func (c *Client) roundTrip(ctx context.Context, base string, r request) (*http.R
 	}
 	req.Header, req.ContentLength = r.header.Clone(), r.size
 	req.Header.Set("User-Agent", "dewar")
-	if u.Scheme == "http" {
-		// A `dewar local` cluster of this user accepts only its own token, whatever
-		// c.Token is.
-		if token, ours := localctl.Token(u.Host); token != "" && (ours || c.Token == "") {
-			req.Header.Set("Authorization", "Bearer "+token)
-		}
+	if token != "" {
+		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	transport, err := c.newTransport(u.Scheme, r.timeout)
 	if err != nil {

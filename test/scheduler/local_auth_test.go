@@ -96,6 +96,44 @@ func TestLocalTakesJobsOfItsUserOnly(t *testing.T) {
 	}
 }
 
+// The owner of a local cluster can rehearse a limited token.
+func TestLocalUsesGivenToken(t *testing.T) {
+	dir := t.TempDir()
+	f := startLocal(t, "--agents", "1", "--dir", dir)
+	for _, role := range []string{"api", "www"} {
+		f.mustDo(http.MethodPost, "/v1/jobs", []byte(`jobs: [{role: `+role+`, environment: prod, name: web, service: true,
+  task: {resources: {cpu: 1000, ram: 64MB}, processes: [{name: p, cmdline: never placed}]}}]`), nil)
+	}
+	token, line, err := client.NewLimitedToken("ci", []string{"api"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	tokens, err := os.ReadFile(filepath.Join(dir, "tokens"))
+	tokenFile := filepath.Join(t.TempDir(), "token")
+	if err := errors.Join(err, os.WriteFile(filepath.Join(dir, "tokens"), append(tokens, line...), 0o600), os.WriteFile(tokenFile, []byte("\ufeff"+token+"\r\n"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		env, key string
+		status   int
+		want     string
+	}{
+		{"DEWAR_TOKEN= " + token + "\n", "www/prod/web", 100, "token ci is limited to the jobs of api"},
+		{"DEWAR_TOKEN_FILE=" + tokenFile, "www/prod/*", 100, "matches none of them"},
+		{"DEWAR_TOKEN=" + token, "*/prod/web", 0, "skipping 1 job of other roles"},
+		{"DEWAR_TOKEN=for-another-cluster", "www/prod/web", 0, "does not know the specified token"},
+	} {
+		cmd := exec.Command(programs.Path(t, "dewar"), "job", "kill", c.key)
+		cmd.Env = []string{"DEWAR_SCHEDULER=http://" + f.address, c.env}
+		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != c.status || strings.Count(string(out), c.want) != 1 {
+			t.Errorf("kill %s with %q: %v, want status %d and %q in:\n%s", c.key, c.env, cmd.ProcessState, c.status, c.want, out)
+		}
+	}
+	if err := errors.Join(f.cluster.Process.Signal(syscall.SIGINT), f.cluster.Wait()); err != nil {
+		t.Error(err)
+	}
+}
+
 // The token of a new cluster is available to its user as soon as the scheduler serves requests.
 func TestLocalHasTokenAtOnce(t *testing.T) {
 	f := startLocal(t, "--agents", "1")
