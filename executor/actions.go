@@ -32,6 +32,16 @@ var killInitiators = map[session.KillCause]string{
 	session.ByCorruption: "the executor: the task's state is corrupt",
 }
 
+// killRecord converts the session's request to the supervisor's.
+func killRecord(a session.KillTask) machine.KillRequested {
+	k := machine.KillRequested{Grace: task.Duration(a.Grace), Lose: a.Cause == session.ByCorruption, By: killInitiators[a.Cause]}
+	if a.Reason != "" {
+		k.By = "the scheduler"
+		k.Reason = machine.SanitizeLine(a.Reason)
+	}
+	return k
+}
+
 func (e *executor) perform(ctx context.Context, a session.Action) {
 	switch a := a.(type) {
 	case session.Subscribe:
@@ -41,7 +51,7 @@ func (e *executor) perform(ctx context.Context, a session.Action) {
 	case session.RunTask:
 		e.launchTask(ctx, a.Task)
 	case session.KillTask:
-		e.handle.kill(machine.KillRequested{Grace: task.Duration(a.Grace), Lose: a.Cause == session.ByCorruption, By: killInitiators[a.Cause]})
+		e.handle.kill(killRecord(a))
 	case session.Unlist:
 		e.handle.announcer.StartLeaving()
 	case session.DeliverReply:
@@ -101,7 +111,12 @@ func (e *executor) startSupervisor(ctx context.Context, req taskinfo.Request, re
 	}
 	e.disconnectShim()
 	e.handle = newSupervisorHandle(ctx, e.Supervisor, req, announcer{member, e.Announce.Early})
-	e.step(ctx, session.TaskRead{Grace: time.Duration(req.Grace), MaxRuntime: time.Duration(req.MaxRuntime), ShutdownDelay: time.Duration(req.ShutdownDelay)})
+	e.step(ctx, session.TaskRead{
+		Grace:         time.Duration(req.DeclaredGrace()),
+		StopTimeout:   time.Duration(req.Grace),
+		MaxRuntime:    time.Duration(req.MaxRuntime),
+		ShutdownDelay: time.Duration(req.ShutdownDelay),
+	})
 }
 
 // readTaskInfo returns the task to run. resumed reports whether an earlier executor process

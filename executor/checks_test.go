@@ -45,7 +45,7 @@ func TestCommandWithChecks(t *testing.T) {
 	f.waitForState("t2", mesos.TASK_FAILED)
 	f.kill("t1", time.Minute)
 	last := f.waitForState("t1", mesos.TASK_KILLED)
-	if want := "Killed on request (Mesos KILL event); the command was killed by SIGTERM after a stop request (kill)"; last.GetMessage() != want {
+	if want := "Killed by a request through Mesos; the command was killed by SIGTERM after a stop request (kill)"; last.GetMessage() != want {
 		t.Errorf("got message %q, want %q", last.GetMessage(), want)
 	}
 	f.waitForExit()

@@ -229,9 +229,11 @@ func (ll *leaderLoop) sendCalls(current *turn, outcomes []core.Outcome) error {
 	for filter, offers := range current.declinesByFilter() {
 		ll.conn.Decline(offers, filter)
 	}
-	for _, k := range current.Kills {
-		ll.conn.Kill(k.Task, k.Agent)
-	}
+	ll.Store.View(func(s *core.State) {
+		for _, k := range current.Kills {
+			ll.conn.Kill(k, s)
+		}
+	})
 	for _, r := range current.Replies {
 		ll.conn.Message(r.Task, r.Encode())
 	}

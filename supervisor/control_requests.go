@@ -89,8 +89,8 @@ func (s *supervisor) applyTentatively(ctx context.Context, record machine.Record
 }
 
 // killRecord converts a kill request to its journal record.
-func killRecord(r control.Kill, by string) (machine.KillRequested, error) {
-	k := machine.KillRequested{Grace: control.DefaultGrace, Lose: r.Lose, By: machine.SanitizeLine(by), Reason: machine.SanitizeLine(r.Reason), Shutdown: r.Shutdown}
+func killRecord(r control.Kill, by string, defaultGrace task.Duration) (machine.KillRequested, error) {
+	k := machine.KillRequested{Grace: defaultGrace, Lose: r.Lose, By: machine.SanitizeLine(by), Reason: machine.SanitizeLine(r.Reason), Shutdown: r.Shutdown}
 	if r.Grace != nil {
 		k.Grace = *r.Grace
 	}

@@ -28,8 +28,8 @@ type controlRoute struct {
 // here, and its path and body in package control.
 func controlRoutes() []controlRoute {
 	return []controlRoute{
-		recordedRoute(control.PathKill, func(_ *supervisor, r control.Kill, by string) (machine.Record, error) {
-			return killRecord(r, by)
+		recordedRoute(control.PathKill, func(s *supervisor, r control.Kill, by string) (machine.Record, error) {
+			return killRecord(r, by, s.defaultGrace())
 		}).inQuarantine((*quarantinedTask).handleKillRequest),
 		recordedRoute(control.PathRestart, func(_ *supervisor, r control.Process, by string) (machine.Record, error) {
 			return machine.RestartRequested{Process: r.Process, By: by}, nil

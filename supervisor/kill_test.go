@@ -17,6 +17,7 @@ import (
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/wait"
 )
@@ -215,5 +216,29 @@ func TestAlwaysPanickingSupervisor(t *testing.T) {
 	s := f.waitFinished()
 	if got := describeRuns(s); len(got) != 1 || got[0] != "web/0 FAILED 5 0 " {
 		t.Errorf("got %q, want one run that failed with status 5", got)
+	}
+}
+
+// A kill without a grace period gets the task's finalization_wait if that is longer than a minute.
+func TestDefaultGraceCoversFinalizationWait(t *testing.T) {
+	for name, kill := range map[string]func(*fixture){
+		"request": func(f *fixture) { f.request("/v1/kill", `{}`, http.StatusOK) },
+		"signal to the shim": func(f *fixture) {
+			if err := unix.Kill(f.lockHolder(f.dir.ShimLock()), unix.SIGTERM); err != nil {
+				t.Error(err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			spec := taskOf(shellProcess("web", "exec sleep 1000"))
+			spec.FinalizationWait = task.Duration(3 * time.Minute)
+			f := newFixture(t, spec)
+			f.start()
+			f.waitStarted("web")
+			kill(f)
+			if got := f.waitFinished().Kill.Grace; got != spec.FinalizationWait {
+				t.Errorf("got a grace period of %s, want %s", got, spec.FinalizationWait)
+			}
+		})
 	}
 }

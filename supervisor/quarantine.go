@@ -257,7 +257,7 @@ func (q *quarantinedTask) handleUpgradeRequest(req controlRequest) error {
 }
 
 func (q *quarantinedTask) handleKillRequest(req controlRequest) error {
-	kill, err := killRecord(req.body.(control.Kill), req.by)
+	kill, err := killRecord(req.body.(control.Kill), req.by, control.DefaultGrace)
 	if err != nil {
 		req.reject(http.StatusBadRequest, err)
 		return nil

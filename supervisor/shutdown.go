@@ -30,11 +30,19 @@ func (s *supervisor) handleShutdown() error {
 	if !found {
 		return nil
 	}
-	if previous := s.machine.State().Kill; strings.HasPrefix(kill.By, protocol.BySignal) && previous != nil {
-		kill.Shutdown = previous.Shutdown // a host that is shutting down sends TERM to all remaining processes
+	if strings.HasPrefix(kill.By, protocol.BySignal) {
+		kill.Grace = s.defaultGrace() // the shim does not know the task's
+		if previous := s.machine.State().Kill; previous != nil {
+			kill.Shutdown = previous.Shutdown // a host that is shutting down sends TERM to all remaining processes
+		}
 	}
 	s.kills = append(s.kills, kill)
 	return s.shim.list() // otherwise the shim considers this supervisor hung
+}
+
+// defaultGrace returns the grace period of a kill request that specifies none.
+func (s *supervisor) defaultGrace() task.Duration {
+	return max(control.DefaultGrace, s.launch.Task.FinalizationWait)
 }
 
 // recordKill records the next queued kill, unless it has no effect, as when it is redelivered

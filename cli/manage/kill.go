@@ -29,7 +29,8 @@ func NewKillCommand(deps Deps) *cobra.Command {
 		Use:   "kill TASK... | --shutdown",
 		Short: "Stop tasks, gracefully or immediately",
 		Long: `Stop tasks and wait for them to finish. Each process receives its stop signal, then the
-final processes run, and anything still running after the grace period is killed.
+final processes run, and anything still running after the grace period is killed. Without
+--grace, that period is one minute or the task's finalization_wait, whichever is longer.
 
 Killing a finished task is not an error. A task that was stopped by a host shutdown
 is no longer resumed after you kill it.
@@ -51,6 +52,7 @@ dewar-tasks.service runs this when the host shuts down.`,
 			case opts.Shutdown:
 				return opts.killForShutdown(cmd.Context())
 			}
+			opts.Exact = cmd.Flags().Changed("grace")
 			dirs, err := opts.Finder.FindAllActive(args)
 			if err != nil {
 				return err

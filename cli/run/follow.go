@@ -100,10 +100,8 @@ func quarantineError(v *taskdir.View) error {
 
 // kill requests that the task stop, immediately if force is set.
 func (f *follower) kill(ctx context.Context, force bool) error {
-	request := taskdir.StopRequest{Grace: tasks.DefaultGrace, By: f.controller.Requester("dewar run"), Reason: "dewar run was interrupted", At: time.Now()}
-	if force {
-		request.Grace = 0
-	}
+	opts := tasks.KillOptions{Grace: tasks.DefaultGrace, Now: force}
+	request := taskdir.StopRequest{Grace: opts.GracePeriod(f.dir), By: f.controller.Requester("dewar run"), Reason: "dewar run was interrupted", At: time.Now()}
 	acknowledged, err := launch.Kill(ctx, f.dir, request, tasks.RequestTimeout, f.controller.ShimStarter(ctx, f.dir))
 	if tasks.IsFinished(err) {
 		return nil

@@ -14,12 +14,13 @@ import (
 	"github.com/dewarhq/dewar/taskdir"
 )
 
-// DefaultGrace is the grace period of a kill unless the user specifies one.
+// DefaultGrace is the minimum grace period of a kill unless the user specifies one.
 const DefaultGrace = time.Duration(control.DefaultGrace)
 
 // KillOptions configures Controller.Kill.
 type KillOptions struct {
 	Grace    time.Duration
+	Exact    bool // the task's finalization_wait does not extend Grace
 	Now      bool // kill immediately; overrides Grace
 	Reason   string
 	Shutdown bool // the host is shutting down, so the task may be resumed later
@@ -27,13 +28,13 @@ type KillOptions struct {
 	JSON     bool
 }
 
-// GracePeriod returns the time a task gets to stop: Grace or, at shutdown, the task's
-// finalization_wait if that is longer.
+// GracePeriod returns the time a task gets to stop: Grace, or the task's finalization_wait if
+// that is longer.
 func (o *KillOptions) GracePeriod(dir task.Dir) time.Duration {
 	if o.Now {
 		return 0
 	}
-	if o.Shutdown {
+	if !o.Exact {
 		if v, err := Read(dir); err == nil && v.Launch != nil {
 			return max(o.Grace, time.Duration(v.Launch.Task.FinalizationWait))
 		}

@@ -110,7 +110,7 @@ func taskOptions() []option {
 	return []option{
 		{"preserve-env", "", "", "pass the executor's environment to task processes", boolOption(func(s *settings) *bool { return &s.defaults.PreserveEnv })},
 		{"execute-as-user", "USER", "", "user that tasks run as (default: the job's role)", stringOption(func(s *settings) *string { return &s.defaults.User })},
-		{"stop-timeout", "DURATION", "60s", "grace period for stopping a task; 3s for a Mesos command task", durationOption(func(s *settings) *task.Duration { return &s.defaults.Grace })},
+		{"stop-timeout", "DURATION", "60s", "minimum grace period for stopping a task; 3s for a Mesos command task", durationOption(func(s *settings) *task.Duration { return &s.defaults.Grace })},
 		{"logger-destination", "DEST", string(defaults.Destination), "where process output goes: file, console, both or none", func(s *settings, v string) error {
 			return oneOf(&logger(s).Destination, v, task.ToFile, task.ToConsole, task.ToBoth, task.ToNone)
 		}},

@@ -132,7 +132,38 @@ func (s *Session) handleKill(e *executor.Event_Kill) {
 	if delay > 0 {
 		s.logf("stopping the task in %s, after its shutdown_delay", delay)
 	}
-	s.killAfter(delay, ByKill, grace, 0)
+	s.requestKill(KillRequested{Cause: ByKill, Grace: int64(grace), Delay: int64(delay)})
+}
+
+// handleMessage handles a framework message.
+func (s *Session) handleMessage(data []byte) {
+	if reply, ok := health.DecodeRestartReply(data); ok {
+		s.handleRestartReply(reply)
+	} else if request, ok := health.DecodeStopRequest(data); ok {
+		s.handleStopRequest(request)
+	} else {
+		s.logf("ignoring a framework message of %d bytes", len(data))
+	}
+}
+
+func (s *Session) handleStopRequest(r health.StopRequest) {
+	if s.state.Task == nil || s.state.Task.ID != r.Task {
+		s.logf("ignoring a stop request for unknown task %q", r.Task)
+		return
+	}
+	delay := s.killDelay()
+	if r.SkipDelay {
+		delay = 0
+	}
+	grace := s.grace
+	switch r.Grace {
+	case health.GraceStopTimeout:
+		grace = s.stopTimeout
+	case health.GraceNone:
+		grace = 0
+	}
+	s.logf("received a stop request with a grace period of %s: %q", grace, r.Reason)
+	s.requestKill(KillRequested{Cause: ByKill, Reason: r.Reason, Grace: int64(grace), Delay: int64(delay)})
 }
 
 // handleShutdown kills the task, reserving part of the agent's grace period for the last

@@ -45,6 +45,7 @@
 //
 //	KILL         uses the grace period of the kill policy, otherwise the task's; a second
 //	             KILL applies if its deadline is earlier
+//	stop request the scheduler's framework message: like KILL, with a reason and an urgency
 //	SHUTDOWN     reserves a quarter of the agent's grace period, at most 5s, for the last updates
 //	terminal     once the update is acknowledged, the supervisor may release the shim; without
 //	             an acknowledgment, it may do so after the SHUTDOWN deadline, the loss of the

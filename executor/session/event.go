@@ -34,8 +34,9 @@ type (
 
 	// TaskRead means that the launch request was parsed successfully.
 	TaskRead struct {
-		Grace      time.Duration // for a KILL without a kill policy
-		MaxRuntime time.Duration // max_completion_time; 0: no limit
+		Grace       time.Duration // for a KILL without a kill policy
+		StopTimeout time.Duration // for health.GraceStopTimeout
+		MaxRuntime  time.Duration // max_completion_time; 0: no limit
 
 		ShutdownDelay time.Duration // before Grace starts
 	}
@@ -101,8 +102,9 @@ type (
 
 	// KillTask tells the supervisor to kill the task.
 	KillTask struct {
-		Cause KillCause
-		Grace time.Duration
+		Cause  KillCause
+		Reason string // from the scheduler; may be empty
+		Grace  time.Duration
 	}
 
 	// AbortLaunch cancels the image pull, or a supervisor that has not started the task in

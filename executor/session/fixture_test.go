@@ -106,13 +106,17 @@ var commands = map[string]func(g *fixture, args []string) Event{
 		data := health.RestartReply{Task: a[0], Request: 7, GrantUntilAge: time.Second}.Encode()
 		return received(executor.Event{Type: executor.Event_MESSAGE, Message: &executor.Event_Message{Data: data}})
 	},
+	"stop": func(_ *fixture, a []string) Event { // TASK REASON [GRACE [skip]]
+		r := health.StopRequest{Task: a[0], Reason: a[1], Grace: health.StopGrace(strings.TrimPrefix(a[2], "declared")), SkipDelay: a[3] == "skip"}
+		return received(executor.Event{Type: executor.Event_MESSAGE, Message: &executor.Event_Message{Data: r.Encode()}})
+	},
 	"error": func(*fixture, []string) Event {
 		return received(executor.Event{Type: executor.Event_ERROR, Error: &executor.Event_Error{Message: "an invalid call"}})
 	},
 	"garbage": func(*fixture, []string) Event { return received(executor.Event{Type: executor.Event_LAUNCH}) },
 	"adopted": func(_ *fixture, a []string) Event { return Adopted{Task: a[0]} },
 	"ordered": func(_ *fixture, a []string) Event {
-		return TaskRead{Grace: duration(a[0]), MaxRuntime: duration(a[1]), ShutdownDelay: duration(a[2])}
+		return TaskRead{Grace: duration(a[0]), MaxRuntime: duration(a[1]), ShutdownDelay: duration(a[2]), StopTimeout: duration(a[3])}
 	},
 	"pulling": func(_ *fixture, a []string) Event { return PullStarted{MaxRuntime: duration(a[0])} },
 	"invalid": func(_ *fixture, a []string) Event {
@@ -199,7 +203,7 @@ func (f *fixture) command(line string) string {
 	if !known {
 		panic("there is no command " + args[0])
 	}
-	return f.step(c(f, append(args[1:], "", "")))
+	return f.step(c(f, append(args[1:], "", "", "")))
 }
 
 func (f *fixture) step(e Event) string {
@@ -308,7 +312,7 @@ func formatAction(a Action) string {
 	case RunTask:
 		return "run " + a.Task.ID
 	case KillTask:
-		return fmt.Sprintf("end by=%s grace=%s", a.Cause, a.Grace)
+		return strings.TrimSpace(fmt.Sprintf("end by=%s grace=%s %s", a.Cause, a.Grace, a.Reason))
 	case Exit:
 		return strings.TrimSpace("leave " + a.Reason + a.Failure)
 	}

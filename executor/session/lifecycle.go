@@ -15,6 +15,7 @@ type volatileState struct {
 	parsed            bool  // the launch request was parsed successfully
 	parsedAt          int64 // boot time at which it was parsed
 	grace, maxRuntime time.Duration
+	stopTimeout       time.Duration // replaces grace if the scheduler cannot wait
 
 	shutdownDelay time.Duration
 	delaying      bool // a kill request is held back until Kill.StopAt
@@ -42,6 +43,7 @@ func (e TaskRead) apply(s *Session) {
 	s.parsed = true
 	s.parsedAt = s.now.Boot
 	s.grace = min(e.Grace, maxDuration)
+	s.stopTimeout = min(e.StopTimeout, maxDuration)
 	s.maxRuntime = min(e.MaxRuntime, maxDuration)
 	s.shutdownDelay = min(e.ShutdownDelay, maxDuration)
 	s.forwardKill()
@@ -134,20 +136,22 @@ func (s *Session) reportEnd(state mesos.TaskState, reason mesos.TaskStatus_Reaso
 // kill requests that the task terminate within grace. If there are several requests, the
 // earliest deadline applies.
 func (s *Session) kill(cause KillCause, grace time.Duration, exitAt int64) {
-	s.killAfter(0, cause, grace, exitAt)
+	s.requestKill(KillRequested{Cause: cause, Grace: int64(grace), ExitAt: exitAt})
 }
 
-// killAfter is like kill, but leaves the task running for delay before grace starts.
-func (s *Session) killAfter(delay time.Duration, cause KillCause, grace time.Duration, exitAt int64) {
-	k := s.state.Kill
-	if s.state.TerminalAt.Wall != 0 && exitAt == 0 {
+// requestKill records and carries out a request, unless it advances no deadline.
+func (s *Session) requestKill(r KillRequested) {
+	if s.state.TerminalAt.Wall != 0 && r.ExitAt == 0 {
 		return
 	}
-	sooner := k == nil || s.after(delay) < k.StopAt || s.after(delay+grace) < k.Deadline || exitAt != 0 && (k.ExitAt == 0 || exitAt < k.ExitAt)
-	if !sooner {
-		return
+	if k := s.state.Kill; k != nil {
+		stopAt := s.now.Boot + r.Delay
+		exitsSooner := r.ExitAt != 0 && (k.ExitAt == 0 || r.ExitAt < k.ExitAt)
+		if stopAt >= k.StopAt && stopAt+r.Grace >= k.Deadline && !exitsSooner {
+			return
+		}
 	}
-	s.record(KillRequested{Cause: cause, Grace: int64(grace), Delay: int64(delay), ExitAt: exitAt})
+	s.record(r)
 	if status, err := s.latestStatus(); err == nil && s.state.Killing {
 		s.setStatus(status)
 	}
@@ -164,7 +168,7 @@ func (s *Session) forwardKill() {
 		s.delaying = true
 		s.act(Unlist{})
 	default:
-		s.act(KillTask{Cause: k.Cause, Grace: time.Duration(max(0, k.Deadline-s.now.Boot))})
+		s.act(KillTask{Cause: k.Cause, Reason: k.Reason, Grace: time.Duration(max(0, k.Deadline-s.now.Boot))})
 	}
 }
 

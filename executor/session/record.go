@@ -61,9 +61,10 @@ type (
 	// KillRequested records a request to kill the task.
 	KillRequested struct {
 		Cause  KillCause `json:"why"`
-		Grace  int64     `json:"grace"`           // nanoseconds
-		Delay  int64     `json:"delay,omitempty"` // nanoseconds before the grace period starts
-		ExitAt int64     `json:"leave,omitempty"` // boot time at which the executor exits even with unacknowledged updates; 0: never
+		Reason string    `json:"reason,omitempty"` // from the scheduler's stop request
+		Grace  int64     `json:"grace"`            // nanoseconds
+		Delay  int64     `json:"delay,omitempty"`  // nanoseconds before the grace period starts
+		ExitAt int64     `json:"leave,omitempty"`  // boot time at which the executor exits even with unacknowledged updates; 0: never
 	}
 
 	// Settled records that the agent knows that the task has terminated, or that the executor
@@ -86,7 +87,7 @@ type (
 type KillCause string
 
 const (
-	ByKill       KillCause = "kill"       // KILL
+	ByKill       KillCause = "kill"       // KILL, or the scheduler's stop request
 	ByShutdown   KillCause = "shutdown"   // SHUTDOWN
 	ByAgentLoss  KillCause = "away"       // the agent did not reconnect in time
 	ByCompletion KillCause = "completion" // max_completion_time

@@ -58,6 +58,7 @@ type Update struct {
 // Kill is a request to kill the task.
 type Kill struct {
 	Cause    KillCause `json:"why"`               // cause of the first request
+	Reason   string    `json:"reason,omitempty"`  // of that request
 	Deadline int64     `json:"by"`                // boot time at which the grace period ends
 	StopAt   int64     `json:"stop_at,omitempty"` // boot time at which the shutdown delay ends; 0: there is none
 	ExitAt   int64     `json:"leave"`             // boot time at which the executor exits; 0: when all updates are acknowledged
@@ -203,7 +204,7 @@ func (s *State) applyKillRequested(at machine.Instant, r KillRequested) {
 		stopAt = at.Boot + r.Delay
 	}
 	if s.Kill == nil {
-		s.Kill = &Kill{Cause: r.Cause, Deadline: by, StopAt: stopAt, ExitAt: r.ExitAt}
+		s.Kill = &Kill{Cause: r.Cause, Reason: r.Reason, Deadline: by, StopAt: stopAt, ExitAt: r.ExitAt}
 		return
 	}
 	s.Kill.Deadline = min(s.Kill.Deadline, by)

@@ -16,7 +16,7 @@ import (
 // Values of machine.KillRequested.By for kills by an executor. Journals store them and
 // this package compares them, so they must not change.
 const (
-	ByAgentKill     = "the agent: KILL"
+	ByAgentKill     = "a request through Mesos"
 	ByAgentShutdown = "the agent: SHUTDOWN"
 	ByRecovery      = "the executor: the agent has not come back"
 	ByCompletion    = "the executor: max_completion_time"

@@ -88,8 +88,7 @@ func limitation(reason mesos.TaskStatus_Reason, m *machine.Machine) *mesos.TaskR
 // terminalMessage describes the rule that ended the task. If a process is the cause, it
 // includes the run, how that run ended, and its last line of output.
 func terminalMessage(m *machine.Machine, req *taskinfo.Request) string {
-	// The stored wording reads as if the agent had sent SIGKILL.
-	msg := strings.Replace(m.Reason, "killed by "+ByAgentKill, "killed on request (Mesos KILL event)", 1)
+	msg := m.Reason
 	if m.Kill != nil && m.Kill.By == ByCompletion {
 		msg = fmt.Sprintf("the task exceeded max_completion_time (%s) and was killed", req.MaxRuntime)
 	}

@@ -14,6 +14,7 @@ func (r *reader) readAssignment() (err error) {
 	}
 	data := r.info.Data
 	if isThrift(data) {
+		r.req.FixedGrace = true // as in Thermos
 		if data, err = r.fromAurora(); err != nil {
 			return err
 		}

@@ -14,6 +14,8 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 	"pgregory.net/rapid"
 
+	"github.com/dewarhq/dewar/internal/aurora/codec"
+	"github.com/dewarhq/dewar/internal/aurora/wire"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -141,5 +143,38 @@ func TestLongGrace(t *testing.T) {
 	}
 	if p := o.Launch.Task.Processes[0]; time.Duration(o.Grace) != days || p.StopTimeout < o.Grace {
 		t.Errorf("with a grace period of %s, the process has stop timeout %s", o.Grace, p.StopTimeout)
+	}
+}
+
+func TestDeclaredGrace(t *testing.T) {
+	const minute = task.Duration(time.Minute)
+	assignment := func(wait string) []byte {
+		return []byte(`{"version": 1, "task": {"name": "t", "finalization_wait": "` + wait + `", "processes": [{"name": "p", "cmdline": "true"}]}}`)
+	}
+	var assigned wire.AssignedTask
+	assigned.Task.ExecutorConfig.Data = `{"task": {"name": "t", "finalization_wait": 180, "processes": [{"name": "p", "cmdline": "true"}]}}`
+	thermos, err := codec.Marshal(assigned)
+	if err != nil {
+		t.Fatal(err)
+	}
+	policy := &mesos.KillPolicy{GracePeriod: &mesos.DurationInfo{Nanoseconds: int64(minute / 2)}}
+	for name, c := range map[string]struct {
+		info        mesos.TaskInfo
+		stopTimeout task.Duration
+		want        task.Duration
+	}{
+		"short finalization_wait": {mesos.TaskInfo{Data: assignment("30s")}, 0, minute},
+		"long finalization_wait":  {mesos.TaskInfo{Data: assignment("3m")}, 0, 3 * minute},
+		"longer stop-timeout":     {mesos.TaskInfo{Data: assignment("3m")}, 5 * minute, 5 * minute},
+		"kill policy":             {mesos.TaskInfo{Data: assignment("3m"), KillPolicy: policy}, 0, minute / 2},
+		"from Aurora":             {mesos.TaskInfo{Data: thermos}, 0, minute},
+	} {
+		host := testHost()
+		host.Defaults.Grace = c.stopTimeout
+		c.info.TaskID.Value = "x"
+		req, err := Read(&c.info, host)
+		if got := req.DeclaredGrace(); err != nil || got != c.want {
+			t.Errorf("%s: got %s, %v; want %s", name, got, err, c.want)
+		}
 	}
 }

@@ -39,7 +39,8 @@ type Host struct {
 // Request is a framework's request to run a task.
 type Request struct {
 	Launch     task.Launch
-	Grace      task.Duration    // for a KILL without a kill policy
+	Grace      task.Duration    // the TaskInfo's kill policy, or the executor's stop-timeout; see DeclaredGrace
+	FixedGrace bool             // finalization_wait does not extend Grace
 	MaxRuntime task.Duration    // max_completion_time; 0: no limit
 	MaxDisk    task.Size        // disk allocated to the task and its executor; 0: none
 	Check      *mesos.CheckInfo // the check whose results the framework receives, or nil
@@ -137,6 +138,7 @@ func (r *reader) readTimeouts() {
 	r.req.Grace = cmp.Or(r.host.Defaults.Grace, r.req.Grace)
 	if g := r.info.GetKillPolicy().GetGracePeriod(); g != nil {
 		r.req.Grace = max(0, task.Duration(g.Nanoseconds))
+		r.req.FixedGrace = true
 	}
 	if m := r.info.MaxCompletionTime; m != nil {
 		r.req.MaxRuntime = max(0, task.Duration(m.Nanoseconds))
@@ -200,6 +202,14 @@ func (r *Request) UseImages(images map[string]task.Image) error {
 	l.Images = images
 	l.Task.UseImages(images)
 	return cmp.Or(l.Task.CheckCommands(), l.Task.Validate().Err())
+}
+
+// DeclaredGrace returns the grace period for a KILL without a kill policy.
+func (r *Request) DeclaredGrace() task.Duration {
+	if r.FixedGrace {
+		return r.Grace
+	}
+	return max(r.Grace, r.Launch.Task.FinalizationWait)
 }
 
 // HasRootFS reports whether the task has its own root file system.

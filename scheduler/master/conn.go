@@ -149,12 +149,6 @@ func refuseFilter(d time.Duration) *mesos.Filters {
 	return &mesos.Filters{RefuseSeconds: &seconds}
 }
 
-// Kill kills a task; agent may be empty. The call may be lost, so repeat it until a terminal
-// status is reported.
-func (c *Conn) Kill(task, agent string) {
-	c.call(&scheduler.Call{Type: scheduler.Call_KILL, Kill: &scheduler.Call_Kill{TaskID: mesos.TaskID{Value: task}, AgentID: agentID(agent)}})
-}
-
 // Message sends data to the executor of a task. It may be lost or arrive late.
 func (c *Conn) Message(t *core.Task, data []byte) {
 	c.call(&scheduler.Call{Type: scheduler.Call_MESSAGE, Message: &scheduler.Call_Message{

@@ -28,7 +28,7 @@ func TestTaskLifecycle(t *testing.T) {
 	f.waitForStatus("stranger", core.TaskPartitioned)
 	f.Reconcile(nil)
 	f.waitForReconciled(id)
-	f.Kill(id, agent)
+	f.Kill(core.Kill{Task: id, Agent: agent}, new(core.State))
 	f.waitForStatus(id, core.TaskKilled)
 	f.waitForRunning()
 }
@@ -83,7 +83,7 @@ func TestSessionEnds(t *testing.T) {
 	f := newFixture(t, newCluster(t))
 	id, agent := f.launch()
 	f.waitForStatus(id, core.TaskRunning)
-	kill := func() { f.Kill(id, agent) }
+	kill := func() { f.Kill(core.Kill{Task: id, Agent: agent}, new(core.State)) }
 	for _, c := range []struct {
 		name string
 		does func() (heal func())

@@ -60,7 +60,7 @@ func TestSecured(t *testing.T) {
 	})
 	id, agent := w.launch()
 	w.waitForStatus(id, core.TaskRunning)
-	w.Kill(id, agent)
+	w.Kill(core.Kill{Task: id, Agent: agent}, new(core.State))
 	w.waitForStatus(id, core.TaskKilled)
 
 	c.Masters, c.Log = endpoint.Listener.Addr().String(), t.Logf

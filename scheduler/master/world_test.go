@@ -328,7 +328,7 @@ func (w *world) queueCalls(t *worldTurn) {
 		w.conn.Decline([]string{d.Offer}, d.Filter)
 	}
 	for _, k := range t.Kills {
-		w.conn.Kill(k.Task, k.Agent)
+		w.conn.Kill(k, w.state)
 	}
 	if r := t.Reconcile; r != nil {
 		w.conn.Reconcile(r.Tasks)

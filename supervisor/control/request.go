@@ -23,12 +23,13 @@ const (
 	PathMetrics  = "/metrics"             // GET; returns the Prometheus text format
 )
 
-// DefaultGrace is the default time that processes have to exit after a kill request.
+// DefaultGrace is the time that processes have to exit after a kill request that specifies none,
+// unless the task's finalization_wait is longer.
 const DefaultGrace = task.Duration(60e9)
 
 // Kill is a request to kill the task.
 type Kill struct {
-	Grace  *task.Duration `json:"grace,omitempty"` // DefaultGrace if nil; 0 kills immediately
+	Grace  *task.Duration `json:"grace,omitempty"` // see DefaultGrace if nil; 0 kills immediately
 	Reason string         `json:"reason,omitempty"`
 	Lose   bool           `json:"lose,omitempty"` // finish as LOST instead of KILLED
 

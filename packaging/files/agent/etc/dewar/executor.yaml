@@ -27,7 +27,7 @@
 # USER: user that tasks run as (default: the job's role)
 #execute-as-user: ""
 
-# DURATION: grace period for stopping a task; 3s for a Mesos command task
+# DURATION: minimum grace period for stopping a task; 3s for a Mesos command task
 #stop-timeout: 60s
 
 # DEST: where process output goes: file, console, both or none
