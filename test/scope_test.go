@@ -78,18 +78,6 @@ func cgroupOf(t *testing.T, dir task.Dir) (cgroup string) {
 	return cgroup
 }
 
-// resume resumes tasks. In a guest, their supervisors can take longer to start than the command
-// waits, so the caller must wait for the tasks.
-func (f *fixture) resume(ids ...string) {
-	f.t.Helper()
-	cmd := exec.Command(programs.Path(f.t, "dewar"), append([]string{"resume", "--root", f.root}, ids...)...)
-	cmd.Env = f.env
-	out, err := cmd.CombinedOutput()
-	if err != nil && !strings.Contains(string(out), "supervisor is not responding") {
-		f.t.Fatalf("dewar resume: %v\n%s", err, out)
-	}
-}
-
 // mainPID waits until the task's only process is running, and returns its pid.
 func (f *fixture) mainPID(id string) int {
 	f.t.Helper()
@@ -197,7 +185,7 @@ func TestSystemdScopeGone(t *testing.T) {
 		if hostCrashed { // the file is not synced
 			write(t, dir.Cgroups(), "")
 		}
-		f.resume("gone")
+		f.dewar(0, "resume", "gone")
 		wait.Until(t, "a new process", func() bool { return f.mainPID("gone") != pid })
 		if after := filepath.Dir(cgroupOf(t, dir)); after == before || !strings.HasSuffix(after, ".scope") {
 			t.Errorf("the task moved from %s to %s, want a new scope", before, after)
@@ -224,7 +212,7 @@ func TestSystemdScopesGone(t *testing.T) {
 		write(t, filepath.Join(before, "cgroup.kill"), "1")
 		waitForRemoval(t, before)
 	}
-	f.resume(ids...)
+	f.dewar(0, "resume", ids...)
 	scopes := map[string]bool{}
 	for _, id := range ids {
 		wait.Until(t, "a new process of "+id, func() bool { return f.mainPID(id) != killed[id] })

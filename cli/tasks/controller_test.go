@@ -14,6 +14,8 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/wait"
 )
 
 // The fake shim exits immediately, so waiting for a task takes RequestTimeout. All shims start
@@ -88,4 +90,18 @@ func createUnstartedTasks(t *testing.T, ids ...string) []task.Dir {
 		dirs = append(dirs, dir)
 	}
 	return dirs
+}
+
+// A supervisor that starts later than the timeout, as on a busy host, is not a failure.
+func TestResumeWaitsForSlowSupervisor(t *testing.T) {
+	env := map[string]string{"DEWAR_LIBEXEC": programs.Dir(t)}
+	c := &Controller{IO: &cmdutil.IOStreams{Out: io.Discard, ErrOut: io.Discard}, Getenv: func(name string) string { return env[name] }}
+	dirs := createUnstartedTasks(t, "a")
+	if err := c.Resume(t.Context(), dirs, time.Nanosecond, false); err != nil {
+		t.Error(err)
+	}
+	wait.Until(t, "the task and its daemons to finish", func() bool {
+		v, err := Read(dirs[0])
+		return err == nil && v.Finished() && v.Shim == 0 && v.Supervisor == 0
+	})
 }

@@ -21,8 +21,8 @@ type resumeResult struct {
 	shimPID, supervisorPID int
 }
 
-// Resume resumes tasks in parallel and prints the results in order. It waits up to timeout
-// for each supervisor to respond.
+// Resume resumes tasks in parallel and prints the results in order. It waits for each supervisor
+// to respond, but only up to timeout for one that is failing.
 func (c *Controller) Resume(ctx context.Context, dirs []task.Dir, timeout time.Duration, asJSON bool) error {
 	results := make([]resumeResult, len(dirs))
 	errs := cmdutil.Parallel(len(dirs), func(i int) (err error) {
@@ -89,12 +89,29 @@ func (c *Controller) resumeTask(ctx context.Context, dir task.Dir, timeout time.
 	if _, err := launch.WaitForLockHolder(ctx, dir); err != nil {
 		return result, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	if err := c.Call(ctx, dir, control.PathStatus, nil, nil); err != nil && !IsFinished(err) {
+	if err := c.waitForSupervisor(ctx, dir, timeout); err != nil && !IsFinished(err) {
 		return result, fmt.Errorf("resume task %s: %w", v.ID, err)
 	}
 	return result, nil
+}
+
+// waitForSupervisor waits up to timeout for a new supervisor to respond. On a busy host it starts
+// late, so it gets another BootTimeout unless it has failed meanwhile.
+func (c *Controller) waitForSupervisor(ctx context.Context, dir task.Dir, timeout time.Duration) error {
+	call := func(timeout time.Duration) error {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return c.Call(ctx, dir, control.PathStatus, nil, nil)
+	}
+	start := time.Now()
+	err := call(timeout)
+	if !errors.Is(err, control.ErrNoSupervisor) || ctx.Err() != nil {
+		return err
+	}
+	if v, readErr := Read(dir); readErr != nil || (v.CrashLoop != nil && v.CrashLoop.At.After(start)) {
+		return err
+	}
+	return call(BootTimeout)
 }
 
 // resetAfterShutdown prepares a task that a host shutdown stopped to start from the
