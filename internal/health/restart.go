@@ -13,13 +13,12 @@ const (
 	// RestartWaiting means that a liveness check is unhealthy and nothing has been stopped.
 	RestartWaiting RestartState = "waiting"
 
-	// RestartGranted means that a grant was used and the task has not recovered since: it has
-	// been neither ready, nor listed with the request's check passing. The task restarts its
-	// processes without asking again.
+	// RestartGranted means that a grant was used and the task has not been listed, with its
+	// checks passing, since. The task restarts its processes without asking again.
 	RestartGranted RestartState = "granted"
 
 	// RestartTimedOut means that the executor acted without a grant because the scheduler was
-	// silent, and that the task has not recovered since. The next restart requires a request.
+	// silent, and that the task has not been listed since. The next restart requires a request.
 	RestartTimedOut RestartState = "timed_out"
 )
 

@@ -123,14 +123,15 @@ func (b restartBudget) actAloneAt() int64 {
 	return addDuration(at, jitter)
 }
 
-// releaseAt returns the boot time at which a restart is complete: the task is ready, or an
-// operator has stopped the process.
+// releaseAt returns the boot time at which a restart is complete: the task is listed, which
+// requires its checks to pass, or an operator has stopped the process. Waiting for readiness would
+// let a task that is degraded for another reason keep the budget from the other instances.
 func (b restartBudget) releaseAt() int64 {
 	if p, _ := b.m.find(task.RunID{Process: b.m.Permission.Process}); p != nil && p.heldBy != "" {
 		return past
 	}
 	if h := b.m.Health(); h.active {
-		return max(past, h.readyAt)
+		return max(past, h.listedAt)
 	}
 	return never
 }

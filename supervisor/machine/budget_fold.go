@@ -106,7 +106,7 @@ func (p *Permission) Describe(now int64) string {
 	since := func(at Instant) string { return formatDuration(max(0, time.Duration(now-at.Boot))) }
 	switch p.State {
 	case health.RestartGranted:
-		return fmt.Sprintf("the scheduler permitted a restart for check %s %s ago; the task holds its share of the restart budget until it is ready", p.CheckID, since(p.ActedAt))
+		return fmt.Sprintf("the scheduler permitted a restart for check %s %s ago; the task holds its share of the restart budget until it is listed and the check passes", p.CheckID, since(p.ActedAt))
 	case health.RestartTimedOut:
 		return fmt.Sprintf("acted on check %s without permission %s ago, because the scheduler did not reply within restart_budget.timeout", p.CheckID, since(p.ActedAt))
 	}

@@ -144,7 +144,7 @@
 //	    stopped or have ended, or the task is paused.
 //	  - HandleRestartReply accepts only replies to the current ID. One record both uses a grant and
 //	    makes the verdicts take effect, so a crash can neither repeat nor lose the restart.
-//	  - After a grant, verdicts take effect at once until the task is ready. After a timeout, the
+//	  - After a grant, verdicts take effect at once until the task is listed. After a timeout, the
 //	    next verdict makes a new request.
 //	  - A check that was healthy stays so for edges, and for service discovery unless the
 //	    scheduler unlists the task. Otherwise a shared cause would still take down every instance.
