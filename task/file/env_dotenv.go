@@ -15,9 +15,9 @@ import (
 // maxDotenvExpansion limits the text that references insert, since each line can double it.
 const maxDotenvExpansion = 4 * MaxEnvFileSize
 
-// dotenvScope holds what references can see besides the lines of their own file.
+// dotenvScope holds the variables that references see from outside their file.
 type dotenvScope struct {
-	overriding dotenv.LookupFn // takes precedence over those lines
+	overriding dotenv.LookupFn // takes precedence over the file's lines
 	inherited  dotenv.LookupFn
 }
 

@@ -31,7 +31,7 @@ var taskKind = kind[task.Task]{
 
 var taskFields = tasks.kind()
 
-// resolveEnv adds the variables of its env files and those of the task to each process.
+// resolveEnv reads the env files, and adds the task's variables to each process.
 func (t *taskSpec) resolveEnv(d *decoder, n *node) {
 	for _, name := range slices.Sorted(maps.Keys(t.env)) {
 		if err := task.CheckEnvName(name); err != nil {

@@ -11,7 +11,6 @@ import (
 	"io/fs"
 	"net/url"
 	"os"
-	"runtime/debug"
 	"strings"
 	"syscall"
 
@@ -20,7 +19,6 @@ import (
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/internal/unpack"
 	"github.com/dewarhq/dewar/sandbox"
-	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/sandbox/image"
 	"github.com/dewarhq/dewar/task"
 )
@@ -62,7 +60,7 @@ func fetchArtifacts(ctx context.Context, cached bool) error {
 		return err
 	}
 	defer w.tree.Root.Close()
-	w.tree.Check = newMemoryCheck()
+	w.tree.Check = newMemoryGuard().check
 	realPaths := inheritedPaths()
 	if err := becomeUser(l.User); err != nil {
 		return fmt.Errorf("download artifacts as user %s: %w", l.User, err)
@@ -78,7 +76,6 @@ func fetchArtifacts(ctx context.Context, cached bool) error {
 		if err != nil {
 			return fmt.Errorf("artifact %s failed: %w", a, rewordedError{realPaths.Replace(err.Error()), err})
 		}
-		debug.FreeOSMemory() // the next archive's window must not add to this one's
 	}
 	return nil
 }
@@ -92,31 +89,6 @@ func inheritedPaths() *strings.Replacer {
 		}
 	}
 	return strings.NewReplacer(pairs...)
-}
-
-const memoryRemedy = "raise resources.ram, or compress the archive with a smaller window, as gzip does"
-
-// newMemoryCheck returns a function that fails when this process is about to exceed a memory
-// limit, or nil if there is none. A Mesos agent would destroy the whole container, and nothing
-// could report the cause.
-func newMemoryCheck() func() error {
-	const minAvailable = 4 << 20
-	ceiling, err := cgroup.OwnRAMCeiling()
-	if err != nil || ceiling.Dir == "" || hasFreeSwap() {
-		return nil
-	}
-	return func() error {
-		if available, err := ceiling.AvailableRAM(); err == nil && available < minAvailable {
-			return fmt.Errorf("unpacking ran out of memory (limit %s); %s", task.Size(ceiling.Limit), memoryRemedy)
-		}
-		return nil
-	}
-}
-
-// hasFreeSwap reports whether the host could swap out a whole decompression window.
-func hasFreeSwap() bool {
-	var info unix.Sysinfo_t
-	return unix.Sysinfo(&info) == nil && uint64(info.Freeswap)*uint64(info.Unit) > unpack.MaxWindow
 }
 
 // readLaunch reads a task.Launch from stdin.

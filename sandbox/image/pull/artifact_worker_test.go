@@ -65,24 +65,26 @@ func TestKilledWorker(t *testing.T) {
 	}
 }
 
-// A large window costs only as much memory as the archive fills.
+// A large window costs only as much memory as the archive fills, and windows do not add up.
 func TestArtifactUnderMemoryLimit(t *testing.T) {
 	needs.Time(t)
 	needs.Root(t)
+	needs.Program(t, "xz")
 	needs.Program(t, "zstd")
 	if hasFreeSwap() {
 		t.Skip(needs.ReasonKernel + "a host without swap")
 	}
 	program := programs.Path(t, "dewar-image")
 	group := needs.CgroupV1(t, "memory")[0] + fmt.Sprintf("/unpack-%d", os.Getpid())
-	if err := errors.Join(os.Mkdir(group, 0o755), os.WriteFile(group+"/memory.limit_in_bytes", []byte("48M"), 0)); err != nil {
+	if err := errors.Join(os.Mkdir(group, 0o755), os.WriteFile(group+"/memory.limit_in_bytes", []byte("56M"), 0)); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { wait.Until(t, "the cgroup to be removed", func() bool { return os.Remove(group) == nil }) })
 	files := t.TempDir()
-	shell(t, files, "for size in 4 100; do truncate -s ${size}M zeros; tar c zeros | zstd --long >$size.tar.zst; done")
+	shell(t, files, `for size in 4 72; do truncate -s ${size}M zeros; tar c zeros | zstd --long >$size.tar.zst; done
+		tar c zeros | for size in 16 24 32 1; do head -c ${size}M | xz --lzma2=preset=0,dict=${size}MiB; done >streams.tar.xz`)
 	h := newArtifactHost(t, func(_ int, w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, files+r.URL.Path) })
-	for name, want := range map[string]string{"4.tar.zst": "", "100.tar.zst": "unpacking ran out of memory (limit 48MB)"} {
+	for name, want := range map[string]string{"4.tar.zst": "", "streams.tar.xz": "", "72.tar.zst": "unpacking ran out of memory (limit 56MB)"} {
 		dir := t.TempDir()
 		template := h.command(dir, h.launch("www", task.Artifact{URL: h.server.URL + "/" + name}))
 		cmd := exec.Command("sh", "-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, group, program, "artifacts", dir)
