@@ -92,6 +92,7 @@ func (j *Job) ValidateForScheduler() Problems {
 		v.add(Path{"task", "resources"}, "job %s/%s/%s must set resources.cpu and resources.ram, because an agent allocates only what a task requests (example: resources: {cpu: 0.5, ram: 128MB})", j.Role, j.Environment, j.Name)
 	}
 	v.jobLimits(j)
+	v.resourceLimits(&j.Task)
 	v.artifactDigests(j)
 	v.agentCwd(Path{"task", "cwd"}, j.Task.Cwd)
 	for i, p := range j.Task.Processes {

@@ -23,6 +23,11 @@ const (
 	// MaxConstraintValues is the maximum number of values in all constraints of a job.
 	// The scheduler compares them with every offer.
 	MaxConstraintValues = 10_000
+
+	// Limits on the resources of one task in a scheduler. They keep the total of MaxInstances
+	// tasks within an int64.
+	maxTaskBytes      Size = 512 << 40 // of memory, and of disk together with storage
+	maxTaskProcessors      = 1_000_000 // CPUs, and GPUs
 )
 
 // Limits on error reports.
@@ -93,6 +98,29 @@ func (v *validator) jobLimits(j *Job) {
 	e.SetEscapeHTML(false)
 	if err := e.Encode(j); err == nil && size > MaxJobSize { // Validate reports values that have no JSON
 		v.add(Path{"task"}, "the job is too large: %d bytes with aliases, templates and defaults expanded (limit %d MiB)", size, MaxJobSize>>20)
+	}
+}
+
+// resourceLimits reports amounts that no agent has, and that would overflow when they are added up.
+func (v *validator) resourceLimits(t *Task) {
+	r, at := t.Limits(), Path{"task", "resources"}
+	if r.CPU > maxTaskProcessors || r.GPU > maxTaskProcessors {
+		v.add(at, "too many CPUs or GPUs for one task (limit %d)", maxTaskProcessors)
+	}
+	if r.RAM > maxTaskBytes {
+		v.add(at.With("ram"), "ram is too large: %s (limit %s)", r.RAM, maxTaskBytes)
+	}
+	if r.Disk > maxTaskBytes {
+		v.add(at.With("disk"), "disk is too large: %s (limit %s)", r.Disk, maxTaskBytes)
+		return
+	}
+	left := maxTaskBytes - max(0, r.Disk)
+	for i, s := range t.Storage {
+		if s.Size > left {
+			v.add(Path{"task", "storage", i, "size"}, "storage size is too large: %s (limit %s, together with disk and other storage)", s.Size, maxTaskBytes)
+			return
+		}
+		left -= max(0, s.Size)
 	}
 }
 
