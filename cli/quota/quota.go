@@ -18,9 +18,9 @@ func NewCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.C
 		Use:     "quota",
 		Short:   "Manage resource quotas",
 		Example: "  dewar quota get",
-		Long: `A quota limits the total resources of a role's jobs with tier: preferred. A job that
-would exceed the quota is rejected. The quota of the role '*' applies to every role
-that has none of its own.`,
+		Long: `A quota limits the total resources of a role's jobs with tier: preferred, and the
+reservations of its jobs with storage. A job that would exceed the quota is rejected.
+The quota of the role '*' applies to every role that has none of its own.`,
 	}
 	newClient := schedutil.NewGroup(cmd, streams, getenv)
 	cmd.AddCommand(newGetCommand(streams, newClient), newSetCommand(streams, newClient))

@@ -10,8 +10,8 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Quota limits the total resources of a role's preferred jobs. A nil field means no limit. Jobs
-// on dedicated hosts (task.Dedicated) do not count.
+// Quota limits the total resources of a role's preferred jobs and, through CheckReservations, of its
+// reservations. A nil field means no limit. Jobs on dedicated hosts (task.Dedicated) do not count.
 type Quota struct {
 	CPU  *float64   `json:"cpu,omitempty"`
 	RAM  *task.Size `json:"ram,omitempty"`

@@ -67,6 +67,18 @@ func (f *durationFlag) Set(text string) error {
 	return err
 }
 
+// sizeFlag is a flag value for a size in the format of task files.
+type sizeFlag task.Size
+
+func (f *sizeFlag) Type() string   { return "size" }
+func (f *sizeFlag) String() string { return task.Size(*f).String() }
+
+func (f *sizeFlag) Set(text string) error {
+	size, err := task.ParseSize(text)
+	*f = sizeFlag(size)
+	return err
+}
+
 // addFlags defines all options, in the order of the help.
 func (s *settings) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.master.Masters, "master", "", "connect to `ADDR`: the Mesos masters (HOST:PORT,…) or their ZooKeeper ensemble (zk://HOST:PORT,…/mesos)")
@@ -106,6 +118,11 @@ func (s *settings) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.service.Cluster, "cluster", "", "accept only jobs for the cluster `NAME`")
 	f.StringVar(&s.auroraPath, "aurora-zk-path", "", "announce the leader to Aurora clients at `PATH` in ZooKeeper: a path in the ensemble of --master, or zk://HOST:PORT,…/PATH")
 	f.IntVar(&s.service.MaxInstances, "max-instances", service.DefaultMaxInstances, "allow at most `N` instances per job")
+	s.service.RoleLimits = service.DefaultRoleLimits()
+	limits := &s.service.RoleLimits
+	f.IntVar(&limits.Instances, "max-role-instances", limits.Instances, "allow at most `N` instances in all jobs of a role")
+	f.IntVar(&limits.Jobs, "max-role-jobs", limits.Jobs, "allow at most `N` jobs per role")
+	f.Var((*sizeFlag)(&limits.ConfigSize), "max-role-config-size", "allow at most `SIZE` of current job configurations per role")
 	f.IntVar(&s.service.MaxStreams, "max-token-streams", service.DefaultMaxStreams, "allow at most `N` open log, event and page streams per token")
 
 	f.StringSliceVar(&s.coordinators, "coordinators", nil, "allow jobs to specify the coordinator at `ADDR` in sla_policy; can be repeated")

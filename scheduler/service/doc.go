@@ -1,8 +1,8 @@
 // Package service implements the operations of the scheduler, independently of any protocol.
 // Packages api (JSON), web (HTML) and thrift (Aurora) are transports over it.
 //
-//	token ─▶ Authenticate ─▶ Principal ─▶ Authorize ─▶ validate ─▶ store.Propose
-//	         tokens.go       principal.go                          store.View ─▶ Redact
+//	token ─▶ Authenticate ─▶ Principal ─▶ Authorize ─▶ validate ─▶ admit ─▶ store.Propose
+//	         tokens.go       principal.go                      role_limits.go   store.View ─▶ Redact
 //
 // Every operation takes a Principal and calls Principal.Authorize with the required role and
 // the key of the job. Results contain only the secrets that the principal may see. A transport

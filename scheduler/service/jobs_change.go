@@ -42,7 +42,7 @@ func (s *Service) CheckCreate(p Principal, jobFile []byte) (v1.Done, error) {
 	}
 	key := core.KeyOf(e.Job)
 	event := core.Event{Created: &core.Created{Job: *e.Job}}
-	if err := cmp.Or(s.authorizeOnLeader(p, Deploy, key), checkPrivileges(s.store, p, &event), checkJobKey(s.store, key), checkStorage(&s.config, e.Job)); err != nil {
+	if err := cmp.Or(s.authorizeOnLeader(p, Deploy, key), checkPrivileges(s.store, p, &event), checkJobKey(s.store, key), checkStorage(&s.config, e.Job), s.checkGrowth(&event)); err != nil {
 		return v1.Done{}, err
 	}
 	var existing *core.Job

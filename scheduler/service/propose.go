@@ -83,6 +83,11 @@ func (s *Service) propose(ctx context.Context, c Caller, e core.Event, message s
 		return v1.Done{}, err
 	}
 	e.At, e.By, e.Request = time.Now(), c.Name, id
+	release, err := s.admit(ctx, &e)
+	if err != nil {
+		return v1.Done{}, err
+	}
+	defer release()
 	before, previous := s.node.cursor(), findJob(s.store, key)
 	outcomes, err := s.appendEvent(ctx, e)
 	if err != nil {

@@ -18,17 +18,17 @@ func (s *Service) Quotas(p Principal, onlyRole string) (v1.Quotas, error) {
 	}
 	out := v1.Quotas{Quotas: []v1.Quota{}}
 	s.store.View(func(state *core.State) {
-		reserved := state.Reserved()
+		usages := state.RoleUsages(onlyRole)
 		if onlyRole != "" {
-			out.Quotas = append(out.Quotas, convertQuota(state, onlyRole, reserved[onlyRole]))
+			out.Quotas = append(out.Quotas, convertQuota(state, onlyRole, usages[onlyRole]))
 			return
 		}
 		for role := range state.Quotas {
-			if _, ok := reserved[role]; !ok {
-				reserved[role] = core.Amount{}
+			if _, ok := usages[role]; !ok {
+				usages[role] = core.RoleUsage{}
 			}
 		}
-		for role, used := range reserved {
+		for role, used := range usages {
 			out.Quotas = append(out.Quotas, convertQuota(state, role, used))
 		}
 	})
@@ -36,11 +36,17 @@ func (s *Service) Quotas(p Principal, onlyRole string) (v1.Quotas, error) {
 	return redacted(p, NoJob, out), nil
 }
 
-func convertQuota(s *core.State, role string, used core.Amount) v1.Quota {
-	cpu, gpu := float64(used[0])/1000, int(used[3])
+func convertAmount(a core.Amount) v1.Resources {
+	return v1.Resources{CPU: new(float64(a[0]) / 1000), RAM: &a[1], Disk: &a[2], GPU: new(int(a[3]))}
+}
+
+func convertQuota(s *core.State, role string, used core.RoleUsage) v1.Quota {
 	out := v1.Quota{Role: role}
 	if role != core.EveryRole {
-		out.Taken = v1.Resources{CPU: &cpu, RAM: &used[1], Disk: &used[2], GPU: &gpu}
+		out.Taken = convertAmount(used.Total)
+	}
+	if used.Reserved != (core.Amount{}) {
+		out.Reserved = new(convertAmount(used.Reserved))
 	}
 	if q := s.QuotaOf(role); q != nil {
 		out.Limits = v1.Resources{CPU: q.CPU, RAM: (*int64)(q.RAM), Disk: (*int64)(q.Disk), GPU: q.GPU}
@@ -55,6 +61,6 @@ func (s *Service) SetQuota(ctx context.Context, c Caller, role string, limits v1
 		return v1.Quota{}, err
 	}
 	var out v1.Quota
-	s.store.View(func(state *core.State) { out = convertQuota(state, role, state.Reserved()[role]) })
+	s.store.View(func(state *core.State) { out = convertQuota(state, role, state.RoleUsages(role)[role]) })
 	return out, nil
 }

@@ -21,10 +21,11 @@ type Config struct {
 	Store   *store.Store
 	Version string // version of this program
 
-	Tokens       string // path of the token file; "" disables authentication
-	Cluster      string // name of this cluster; jobs for another one are rejected; "" accepts any name
-	MaxInstances int    // maximum number of instances of a job; default DefaultMaxInstances
-	MaxStreams   int    // maximum number of open streams of a token; default DefaultMaxStreams
+	Tokens       string     // path of the token file; "" disables authentication
+	Cluster      string     // name of this cluster; jobs for another one are rejected; "" accepts any name
+	MaxInstances int        // maximum number of instances of a job; default DefaultMaxInstances
+	MaxStreams   int        // maximum number of open streams of a token; default DefaultMaxStreams
+	RoleLimits   RoleLimits // a zero field has its value from DefaultRoleLimits
 
 	// LocalRoot is set in a local cluster that runs every task as root, whatever its role.
 	LocalRoot bool
@@ -47,10 +48,10 @@ type Config struct {
 	Log func(format string, args ...any)
 }
 
-// Validate returns an error for each invalid limit.
+// Validate returns an error if a limit is invalid.
 func (c *Config) Validate() error {
-	if c.MaxStreams < 0 {
-		return errors.New("--max-token-streams must not be negative")
+	if l := c.RoleLimits; min(c.MaxStreams, l.Instances, l.Jobs) < 0 || l.ConfigSize < 0 {
+		return errors.New("--max-token-streams, --max-role-instances, --max-role-jobs and --max-role-config-size must not be negative")
 	}
 	return nil
 }
@@ -86,12 +87,19 @@ type Service struct {
 
 	usageSlots chan struct{} // semaphore that limits the requests of Usage
 	streams    keyed.Semaphore[tokenID]
+
+	growingRoles keyed.Semaphore[string] // see admit
+	configSizes  sync.Map                // by role, the last result of measureConfigs
 }
 
 // New returns a Service. It fails if the token file cannot be loaded.
 func New(c Config) (*Service, error) {
 	c.MaxInstances = cmp.Or(c.MaxInstances, DefaultMaxInstances)
 	c.MaxStreams = cmp.Or(c.MaxStreams, DefaultMaxStreams)
+	limits, defaults := &c.RoleLimits, DefaultRoleLimits()
+	limits.Instances = cmp.Or(limits.Instances, defaults.Instances)
+	limits.Jobs = cmp.Or(limits.Jobs, defaults.Jobs)
+	limits.ConfigSize = cmp.Or(limits.ConfigSize, defaults.ConfigSize)
 	if c.Log == nil {
 		c.Log = func(string, ...any) {}
 	}

@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/text"
@@ -10,7 +11,7 @@ import (
 	"github.com/dewarhq/dewar/view/format"
 )
 
-// Quotas returns a line for each role with the usage of its preferred jobs and its limits.
+// Quotas returns a line for each role with the usage and limits, and its reservations if any role has some.
 func Quotas(list []v1.Quota) string { return QuotasWith(list, formatQuotaSize) }
 
 // QuotasWith is Quotas with a given format for sizes.
@@ -25,7 +26,25 @@ func QuotasWith(list []v1.Quota, formatSize func(bytes int64) string) string {
 			formatUsage(q.Taken.GPU, q.Limits.GPU, func(n int) string { return fmt.Sprint(n) }),
 		})
 	}
+	if slices.ContainsFunc(list, func(q v1.Quota) bool { return q.Reserved != nil }) {
+		rows[0] = append(rows[0], "RESERVED")
+		for i, q := range list {
+			rows[i+1] = append(rows[i+1], formatResources(q.Reserved, formatSize))
+		}
+	}
 	return rows.String()
+}
+
+// formatResources formats amounts as one word, such as "cpu=0.5,ram=1GB,disk=0B". r may be nil.
+func formatResources(r *v1.Resources, formatSize func(bytes int64) string) string {
+	if r == nil || r.CPU == nil || r.RAM == nil || r.Disk == nil {
+		return "-"
+	}
+	word := fmt.Sprintf("cpu=%v,ram=%s,disk=%s", *r.CPU, formatSize(*r.RAM), formatSize(*r.Disk))
+	if r.GPU != nil && *r.GPU > 0 {
+		word += fmt.Sprint(",gpu=", *r.GPU)
+	}
+	return word
 }
 
 // formatQuotaSize formats a size exactly if that takes at most four digits, and rounds it otherwise.

@@ -1,10 +1,12 @@
 package v1
 
-// Quota limits the total resources of a role's preferred jobs.
+// Quota limits the total resources of a role's preferred jobs and reservations.
 type Quota struct {
 	Role   string    `json:"role"`   // "*" is the default for roles without a quota of their own
 	Limits Resources `json:"limits"` // a resource that is absent is unlimited
 	Taken  Resources `json:"taken"`  // used by the role's jobs, including instances that are stopped or pending
+
+	Reserved *Resources `json:"reserved,omitempty"` // the part of taken that is reserved for jobs with storage
 }
 
 // Quotas is a list of quotas.

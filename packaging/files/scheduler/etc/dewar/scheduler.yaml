@@ -98,6 +98,15 @@
 # allow at most N instances per job
 #max-instances: 4000
 
+# allow at most N instances in all jobs of a role
+#max-role-instances: 200000
+
+# allow at most N jobs per role
+#max-role-jobs: 10000
+
+# allow at most SIZE of current job configurations per role
+#max-role-config-size: 64MB
+
 # allow at most N open log, event and page streams per token
 #max-token-streams: 1000
 

@@ -1,0 +1,95 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Growth is a request that may increase what a job uses. The leader checks it against limits
+// before it proposes the request; Apply does not.
+type Growth struct {
+	Key    Key
+	Config *Config // of the instances that the request starts or updates
+
+	first, end int   // those instances are first to end-1
+	only       []int // if not empty, they are these instead; sorted
+	replaces   bool  // the job's other configurations and instances are dropped at once
+}
+
+// GrowthOf returns the growth that an event asks for, if it creates, updates or scales a job.
+func (s *State) GrowthOf(e *Event) (_ Growth, ok bool) {
+	switch {
+	case e.Created != nil:
+		c := &Config{Job: e.Created.Job, Origin: e.Created.Origin}
+		return Growth{Key: KeyOf(&c.Job), Config: c, end: c.Job.Instances, replaces: true}, true
+	case e.Updated != nil:
+		c := &Config{Job: e.Updated.Job, Origin: e.Updated.Origin}
+		g := Growth{Key: KeyOf(&c.Job), Config: c, end: c.Job.Instances, only: slices.Sorted(slices.Values(e.Updated.Instances))}
+		if job := s.Jobs[g.Key]; job != nil && (len(g.only) > 0 || c.Job.Everywhere) {
+			g.end = job.Size
+		}
+		return g, true
+	case e.Scaled != nil && s.Jobs[e.Scaled.Job] != nil:
+		job := s.Jobs[e.Scaled.Job]
+		g := Growth{Key: job.Key, Config: job.Configs[job.Revision], first: job.Size, end: e.Scaled.Instances}
+		if copies := e.Scaled.Copies; copies != nil {
+			g.first = copies.First
+			if model := s.Instances[Slot{job.Key, copies.Of}]; model != nil {
+				g.Config = cmp.Or(job.Configs[job.revisionOf(model)], g.Config)
+			}
+		}
+		return g, true
+	}
+	return Growth{}, false
+}
+
+// Instances returns the number of instances of the job after the request.
+func (g *Growth) Instances() int { return g.end }
+
+func (g *Growth) selects(instance int) bool {
+	_, named := slices.BinarySearch(g.only, instance)
+	return g.first <= instance && instance < g.end && (named || len(g.only) == 0)
+}
+
+// CheckReservations rejects a growth after which a role's usage, including its reservations, would
+// exceed its quota. A role that exceeds it already may do everything that adds nothing. Where no
+// reservation is involved, the check is left to Apply.
+func (s *State) CheckReservations(g Growth) *RejectedError {
+	role, _, _ := g.Key.Parts()
+	quota := s.QuotaOf(role)
+	if quota == nil {
+		return nil
+	}
+	used := s.RoleUsages(role)[role]
+	if used.Reserved == (Amount{}) && !g.Config.hasStorage() {
+		return nil
+	}
+	more := s.additionalUsage(g)
+	for i, limit := range quota.limits() {
+		if more[i] > 0 && used.Total[i]+more[i] > limit {
+			return reject(Conflict, `quota exceeded: %s needs %s in addition to the %s that role %s uses, and its quota is %s; `+
+				`jobs with storage count in every tier until "dewar job rm", and volumes until "dewar volume rm"`,
+				g.Key, formatResource(i, more[i]), formatResource(i, used.Total[i]), role, formatResource(i, limit))
+		}
+	}
+	return nil
+}
+
+// additionalUsage returns by how much a growth changes its role's usage.
+func (s *State) additionalUsage(g Growth) (more Amount) {
+	job := s.Jobs[g.Key]
+	configsOf := s.countedConfigs(job)
+	for i := range max(g.end, job.PlannedSize()) {
+		before := configsOf(i)
+		var after []*Config
+		if !g.replaces {
+			after = slices.Clone(before)
+		}
+		if g.selects(i) {
+			after = append(after, g.Config)
+		}
+		slot := Slot{g.Key, i}
+		more = more.plus(s.instanceUsage(slot, after).Total).plus(s.instanceUsage(slot, before).Total.times(-1))
+	}
+	return more
+}
