@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -25,6 +26,7 @@ type agentFacts struct {
 	lost        bool
 	partitioned int // number of its tasks that are unreachable
 	drained     bool
+	lastTask    uint64 // number of its newest task
 }
 
 // Agents lists the agents that have made offers or run tasks. A follower knows only the latter.
@@ -35,9 +37,14 @@ func (s *Service) Agents(p Principal) (v1.Agents, error) {
 	byID := map[string]*agentFacts{}
 	for _, a := range s.config.Loop.knownAgents() {
 		info := a.Offer.Agent
-		byID[info.ID] = &agentFacts{Agent: v1.Agent{ID: info.ID, Host: info.Host}, offered: !a.Offered.IsZero(), lost: !a.Lost.IsZero()}
+		facts := &agentFacts{Agent: v1.Agent{ID: info.ID, Host: info.Host, Attributes: info.Attributes}, offered: !a.Offered.IsZero(), lost: !a.Lost.IsZero()}
+		if free := a.Offer.Resources; facts.offered && !facts.lost {
+			facts.Free = &v1.Resources{CPU: &free.CPU, RAM: new(int64(free.RAM)), Disk: new(int64(free.Disk)), GPU: &free.GPU}
+		}
+		byID[info.ID] = facts
 	}
 	s.store.View(func(state *core.State) { addStoredAgents(byID, state) })
+	removeSuperseded(byID)
 	out := v1.Agents{Agents: []v1.Agent{}}
 	for _, a := range byID {
 		a.State = a.state()
@@ -54,7 +61,7 @@ func (s *Service) Agents(p Principal) (v1.Agents, error) {
 func addStoredAgents(byID map[string]*agentFacts, state *core.State) {
 	for id, stored := range state.Agents {
 		if byID[id] == nil {
-			byID[id] = &agentFacts{Agent: v1.Agent{ID: id, Host: stored.Host}}
+			byID[id] = &agentFacts{Agent: v1.Agent{ID: id, Host: stored.Host, Attributes: stored.Attributes}}
 		}
 		byID[id].Why = stored.Why
 		if stored.Avoided.After(time.Now()) {
@@ -62,16 +69,44 @@ func addStoredAgents(byID map[string]*agentFacts, state *core.State) {
 		}
 	}
 	for _, t := range state.Tasks {
-		if a := byID[t.Agent]; a != nil && t.Status.Active() {
+		a := byID[t.Agent]
+		if a == nil {
+			continue
+		}
+		a.lastTask = max(a.lastTask, t.Number)
+		if t.Status.Active() {
 			a.Tasks++
-			if t.Status == core.TaskPartitioned {
-				a.partitioned++
-			}
+		}
+		if t.Status == core.TaskPartitioned {
+			a.partitioned++
 		}
 	}
-	for _, a := range byID {
+	reserved := state.ReservedByAgent()
+	for id, a := range byID {
 		a.drained = state.Drains[a.Host] != nil
+		if amount, ok := reserved[id]; ok {
+			a.Reserved = new(convertAmount(amount))
+		}
 	}
+}
+
+// removeSuperseded removes the earlier IDs of hosts that have returned under a new one. A host is
+// left with its live agents, or else with the one that had the newest task.
+func removeSuperseded(byID map[string]*agentFacts) {
+	latest := map[string]*agentFacts{} // by host
+	for _, id := range slices.Sorted(maps.Keys(byID)) {
+		a := byID[id]
+		other := latest[a.Host]
+		if other == nil || a.isLive() || (!other.isLive() && a.lastTask >= other.lastTask) {
+			latest[a.Host] = a
+		}
+	}
+	maps.DeleteFunc(byID, func(_ string, a *agentFacts) bool { return a.Host != "" && !a.isLive() && latest[a.Host] != a })
+}
+
+// isLive reports whether the agent makes offers or runs tasks, as far as the scheduler knows.
+func (a *agentFacts) isLive() bool {
+	return !a.lost && (a.Tasks > a.partitioned || (a.offered && a.Tasks == 0))
 }
 
 func (a *agentFacts) state() string {

@@ -3,6 +3,8 @@ package jobs
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -43,15 +45,27 @@ func Lag(p v1.Peer) string {
 
 // Agents returns a line for each agent.
 func Agents(agents []v1.Agent, now time.Time) string {
-	rows := format.Table{{"HOST", "TASKS", "AGENT", "STATE", ""}}
+	rows := format.Table{{"HOST", "TASKS", "AGENT", "STATE", "FREE", "RESERVED", "ATTRIBUTES", ""}}
 	for _, a := range agents {
 		reason := a.Why
 		if a.Avoided.After(now) {
 			reason = fmt.Sprintf("avoided for %s: %s", format.Duration(a.Avoided.Sub(now)), a.Why)
 		}
-		rows = append(rows, []string{orDash(a.Host), strconv.Itoa(a.Tasks), a.ID, orDash(a.State), reason})
+		rows = append(rows, []string{
+			orDash(a.Host), strconv.Itoa(a.Tasks), a.ID, orDash(a.State),
+			formatResources(a.Free, formatQuotaSize), formatResources(a.Reserved, formatQuotaSize), formatAttributes(a.Attributes), reason,
+		})
 	}
 	return rows.String()
+}
+
+// formatAttributes formats the attributes of an agent as Mesos' --attributes does.
+func formatAttributes(attributes map[string][]string) string {
+	var parts []string
+	for _, name := range slices.Sorted(maps.Keys(attributes)) {
+		parts = append(parts, name+":"+strings.Join(attributes[name], ","))
+	}
+	return orDash(strings.Join(parts, ";"))
 }
 
 // Offers returns a line for each offer.

@@ -13,6 +13,10 @@ type Agent struct {
 	Avoided time.Time `json:"avoided,omitzero"` // until this time, tasks are placed on the agent only if no other agent fits
 	Why     string    `json:"why,omitempty"`    // the last failure that counts against the agent
 	State   string    `json:"state,omitempty"`  // one of the agent states, HostDraining or HostDrained
+
+	Free       *Resources          `json:"free,omitempty"`     // what is left of its last offer; absent if it has made none to this node, or is lost
+	Reserved   *Resources          `json:"reserved,omitempty"` // for jobs with storage, whether or not they run
+	Attributes map[string][]string `json:"attributes,omitempty"`
 }
 
 // States of an Agent.
