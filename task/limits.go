@@ -9,7 +9,8 @@ import (
 	"github.com/dewarhq/dewar/internal/text"
 )
 
-// Limits on submitted input. The "Input limits" section of docs/reference/host.md lists them all.
+// Limits on submitted input. The "Input limits" section of docs/reference/host.md lists them all,
+// from test/testdata/limits.md.
 // They do not apply to a stored job or a launched task.
 const (
 	// MaxDepth is the maximum nesting of lists and maps, and of template variables.

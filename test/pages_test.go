@@ -2,7 +2,6 @@ package test
 
 import (
 	"bufio"
-	"flag"
 	"fmt"
 	"io"
 	"io/fs"
@@ -19,9 +18,8 @@ import (
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/transcript"
 )
-
-var rewrite = flag.Bool("rewrite", false, "update the pages with the actual output of their commands")
 
 // The manual shows these paths of an installed package in place of the test's.
 const (
@@ -41,7 +39,7 @@ func TestPages(t *testing.T) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			t.Parallel()
 			updated := newShell(t).runPage(text(t, path))
-			if *rewrite {
+			if *transcript.Rewrite {
 				if err := os.WriteFile(path, []byte(updated), 0o644); err != nil {
 					t.Fatal(err)
 				}
@@ -205,7 +203,7 @@ func (s *shell) runEntry(entry string) string {
 	m := transcriptEntry.FindStringSubmatch(entry)
 	command, want := m[1], normalizeOutput(m[2])
 	retry := readOnlyCommand.MatchString(command)
-	if *rewrite {
+	if *transcript.Rewrite {
 		if retry {
 			time.Sleep(4 * time.Second) // there is no expected output to wait for
 		}

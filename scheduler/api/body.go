@@ -18,6 +18,9 @@ const (
 	// minBodyRate is the minimum upload rate, in bytes per second. A slower client is
 	// disconnected once it has used up stallTimeout, even if it keeps sending.
 	minBodyRate = 64 << 10
+
+	maxHeaderSize      = 32 << 10
+	defaultMaxBodySize = 1e6
 	// maxLogQuerySize fits the cursor of the largest job, at about 100 bytes per process.
 	maxLogQuerySize = 8e6
 )

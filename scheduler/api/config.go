@@ -35,7 +35,7 @@ type Config struct {
 
 func (c Config) withDefaults() Config {
 	c.Listen = cmp.Or(c.Listen, DefaultListen)
-	c.MaxBodySize = cmp.Or(c.MaxBodySize, 1e6)
+	c.MaxBodySize = cmp.Or(c.MaxBodySize, defaultMaxBodySize)
 	if c.Log == nil {
 		c.Log = func(string, ...any) {}
 	}

@@ -33,7 +33,7 @@ func Listen(svc *service.Service, c Config) (*Server, error) {
 		return nil, err
 	}
 	server := web.NewServer(h, log.New(logWriter(c.Log), "", 0))
-	server.MaxHeaderBytes = 32 << 10
+	server.MaxHeaderBytes = maxHeaderSize
 	server.RegisterOnShutdown(h.cancelStreams)
 	if c.Cert != "" {
 		if _, err := mtls.LoadKeyPair(c.Cert, c.Key); err != nil {

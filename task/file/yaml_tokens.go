@@ -87,7 +87,8 @@ func checkLexerCost(text string, l limits) Errors {
 // the line for each tab in quotes, and the rest of a run of < for each of them.
 func findSlowText(text string) int {
 	const maxRescanned = 200_000_000 // bytes; about 0.2 s
-	maxBlankLines := max(20, 50_000_000/(len(text)+1))
+	const blankLineBudget, minBlankLines = 50_000_000, 20
+	maxBlankLines := max(minBlankLines, blankLineBudget/(len(text)+1))
 	var blankLines, tabs, angles, rescanned int
 	for i := range len(text) {
 		c := text[i]
