@@ -99,7 +99,7 @@ func (s *Store) currentVoters(ctx context.Context) []Peer {
 }
 
 // successors returns the voters that could lead, best first: those that have the required space,
-// then those of older versions, which do not report it.
+// then nodes of older versions, which do not report it.
 func successors(voters []Peer, required int64) []Peer {
 	peers := slices.DeleteFunc(slices.Clone(voters), func(p Peer) bool {
 		return p.Disk != nil && p.Disk.Free < max(required, p.Disk.Required)+transferMargin
