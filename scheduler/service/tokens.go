@@ -39,7 +39,7 @@ type tokenID [sha256.Size]byte
 // tokenTable is the contents of a token file. It does not change once it has been parsed.
 type tokenTable struct {
 	entries   map[tokenID]Principal
-	limited   []Principal // those of the entries that are limited to job roles
+	limited   []Principal // the entries that are limited to job roles
 	anonymous Principal   // requests without a known token
 	invalid   []error     // one for each line that was ignored
 }
