@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
@@ -37,9 +38,9 @@ func (s *Service) Agents(p Principal) (v1.Agents, error) {
 	byID := map[string]*agentFacts{}
 	for _, a := range s.config.Loop.knownAgents() {
 		info := a.Offer.Agent
-		facts := &agentFacts{Agent: v1.Agent{ID: info.ID, Host: info.Host, Attributes: info.Attributes}, offered: !a.Offered.IsZero(), lost: !a.Lost.IsZero()}
+		facts := &agentFacts{Agent: v1.Agent{ID: info.ID, Host: info.Host, Attributes: formatAttributes(info.Attributes)}, offered: !a.Offered.IsZero(), lost: !a.Lost.IsZero()}
 		if free := a.Offer.Resources; facts.offered && !facts.lost {
-			facts.Free = &v1.Resources{CPU: &free.CPU, RAM: new(int64(free.RAM)), Disk: new(int64(free.Disk)), GPU: &free.GPU}
+			facts.Free = v1.Capacity{CPU: free.CPU, RAM: int64(free.RAM), Disk: int64(free.Disk), GPU: free.GPU}
 		}
 		byID[info.ID] = facts
 	}
@@ -61,7 +62,7 @@ func (s *Service) Agents(p Principal) (v1.Agents, error) {
 func addStoredAgents(byID map[string]*agentFacts, state *core.State) {
 	for id, stored := range state.Agents {
 		if byID[id] == nil {
-			byID[id] = &agentFacts{Agent: v1.Agent{ID: id, Host: stored.Host, Attributes: stored.Attributes}}
+			byID[id] = &agentFacts{Agent: v1.Agent{ID: id, Host: stored.Host, Attributes: formatAttributes(stored.Attributes)}}
 		}
 		byID[id].Why = stored.Why
 		if stored.Avoided.After(time.Now()) {
@@ -84,10 +85,16 @@ func addStoredAgents(byID map[string]*agentFacts, state *core.State) {
 	reserved := state.ReservedByAgent()
 	for id, a := range byID {
 		a.drained = state.Drains[a.Host] != nil
-		if amount, ok := reserved[id]; ok {
-			a.Reserved = new(convertAmount(amount))
-		}
+		a.Reserved = convertAmount(reserved[id])
 	}
+}
+
+func formatAttributes(attributes map[string][]string) string {
+	var parts []string
+	for _, name := range slices.Sorted(maps.Keys(attributes)) {
+		parts = append(parts, name+":"+strings.Join(attributes[name], ","))
+	}
+	return strings.Join(parts, ";")
 }
 
 // removeSuperseded removes the earlier IDs of hosts that have returned under a new one. A host is

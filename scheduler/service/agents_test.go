@@ -25,7 +25,7 @@ func TestAgentsListEachHostOnce(t *testing.T) {
 		f.must(err)
 	}
 	offered := func(id, host string) core.KnownAgent {
-		agent := place.Agent{ID: id, Host: host, Attributes: map[string][]string{"rack": {"r1"}}}
+		agent := place.Agent{ID: id, Host: host, Attributes: map[string][]string{"zone": {"a", "b"}, "rack": {"r1"}}}
 		return core.KnownAgent{Offered: time.Now(), Offer: place.Offer{Agent: agent, Resources: place.Resources{CPU: 3, Disk: 9 << 30}}}
 	}
 	f.config.Loop.Agents = func() []core.KnownAgent {
@@ -39,10 +39,10 @@ func TestAgentsListEachHostOnce(t *testing.T) {
 		got = append(got, fmt.Sprintf("%s %s %v: free %s, reserved %s", a.Host, a.ID, a.Attributes, describeResources(a.Free), describeResources(a.Reserved)))
 	}
 	want := []string{
-		"h1 a1 map[rack:[r1]]: free 3 CPUs and 9GB, reserved 1.01 CPUs and 1GB",
-		"h2 newer map[]: free none, reserved none",
-		"shared first map[rack:[r1]]: free 3 CPUs and 9GB, reserved none",
-		"shared second map[rack:[r1]]: free 3 CPUs and 9GB, reserved none",
+		"h1 a1 rack:r1;zone:a,b: free 3 CPUs and 9GB, reserved 1.01 CPUs and 1GB",
+		"h2 newer : free none, reserved none",
+		"shared first rack:r1;zone:a,b: free 3 CPUs and 9GB, reserved none",
+		"shared second rack:r1;zone:a,b: free 3 CPUs and 9GB, reserved none",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q\nwant %q", got, want)

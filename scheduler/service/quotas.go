@@ -36,17 +36,14 @@ func (s *Service) Quotas(p Principal, onlyRole string) (v1.Quotas, error) {
 	return redacted(p, NoJob, out), nil
 }
 
-func convertAmount(a core.Amount) v1.Resources {
-	return v1.Resources{CPU: new(float64(a[0]) / 1000), RAM: &a[1], Disk: &a[2], GPU: new(int(a[3]))}
+func convertAmount(a core.Amount) v1.Capacity {
+	return v1.Capacity{CPU: float64(a[0]) / 1000, RAM: a[1], Disk: a[2], GPU: int(a[3])}
 }
 
 func convertQuota(s *core.State, role string, used core.RoleUsage) v1.Quota {
-	out := v1.Quota{Role: role}
-	if role != core.EveryRole {
-		out.Taken = convertAmount(used.Total)
-	}
-	if used.Reserved != (core.Amount{}) {
-		out.Reserved = new(convertAmount(used.Reserved))
+	out := v1.Quota{Role: role, Reserved: convertAmount(used.Reserved)}
+	if total := convertAmount(used.Total); role != core.EveryRole {
+		out.Taken = v1.Resources{CPU: &total.CPU, RAM: &total.RAM, Disk: &total.Disk, GPU: &total.GPU}
 	}
 	if q := s.QuotaOf(role); q != nil {
 		out.Limits = v1.Resources{CPU: q.CPU, RAM: (*int64)(q.RAM), Disk: (*int64)(q.Disk), GPU: q.GPU}

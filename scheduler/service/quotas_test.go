@@ -26,11 +26,11 @@ func (f roleFixture) addVolume(name string) {
 	f.must(err)
 }
 
-func describeResources(r *v1.Resources) string {
-	if r == nil {
+func describeResources(r v1.Capacity) string {
+	if r == (v1.Capacity{}) {
 		return "none"
 	}
-	return fmt.Sprint(*r.CPU, " CPUs and ", task.Size(*r.Disk))
+	return fmt.Sprint(r.CPU, " CPUs and ", task.Size(r.Disk))
 }
 
 func (f roleFixture) wantUsage(want string) {
@@ -38,7 +38,7 @@ func (f roleFixture) wantUsage(want string) {
 	quotas, err := f.Quotas(caller(Read).Principal, "team")
 	f.must(err)
 	q := quotas.Quotas[0]
-	if got := describeResources(&q.Taken) + ", reserved " + describeResources(q.Reserved); got != want {
+	if got := describeResources(v1.Capacity{CPU: *q.Taken.CPU, Disk: *q.Taken.Disk}) + ", reserved " + describeResources(q.Reserved); got != want {
 		f.Errorf("got usage %q, want %q", got, want)
 	}
 }

@@ -3,8 +3,6 @@ package jobs
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -53,19 +51,10 @@ func Agents(agents []v1.Agent, now time.Time) string {
 		}
 		rows = append(rows, []string{
 			orDash(a.Host), strconv.Itoa(a.Tasks), a.ID, orDash(a.State),
-			formatResources(a.Free, formatQuotaSize), formatResources(a.Reserved, formatQuotaSize), formatAttributes(a.Attributes), reason,
+			formatResources(a.Free, formatQuotaSize), formatResources(a.Reserved, formatQuotaSize), orDash(a.Attributes), reason,
 		})
 	}
 	return rows.String()
-}
-
-// formatAttributes formats the attributes of an agent as Mesos' --attributes does.
-func formatAttributes(attributes map[string][]string) string {
-	var parts []string
-	for _, name := range slices.Sorted(maps.Keys(attributes)) {
-		parts = append(parts, name+":"+strings.Join(attributes[name], ","))
-	}
-	return orDash(strings.Join(parts, ";"))
 }
 
 // Offers returns a line for each offer.

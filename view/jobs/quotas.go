@@ -26,7 +26,7 @@ func QuotasWith(list []v1.Quota, formatSize func(bytes int64) string) string {
 			formatUsage(q.Taken.GPU, q.Limits.GPU, func(n int) string { return fmt.Sprint(n) }),
 		})
 	}
-	if slices.ContainsFunc(list, func(q v1.Quota) bool { return q.Reserved != nil }) {
+	if slices.ContainsFunc(list, func(q v1.Quota) bool { return q.Reserved != v1.Capacity{} }) {
 		rows[0] = append(rows[0], "RESERVED")
 		for i, q := range list {
 			rows[i+1] = append(rows[i+1], formatResources(q.Reserved, formatSize))
@@ -35,14 +35,14 @@ func QuotasWith(list []v1.Quota, formatSize func(bytes int64) string) string {
 	return rows.String()
 }
 
-// formatResources formats amounts as one word, such as "cpu=0.5,ram=1GB,disk=0B". r may be nil.
-func formatResources(r *v1.Resources, formatSize func(bytes int64) string) string {
-	if r == nil || r.CPU == nil || r.RAM == nil || r.Disk == nil {
+// formatResources formats a capacity as one word, such as "cpu=0.5,ram=1GB,disk=0B".
+func formatResources(c v1.Capacity, formatSize func(bytes int64) string) string {
+	if c == (v1.Capacity{}) {
 		return "-"
 	}
-	word := fmt.Sprintf("cpu=%v,ram=%s,disk=%s", *r.CPU, formatSize(*r.RAM), formatSize(*r.Disk))
-	if r.GPU != nil && *r.GPU > 0 {
-		word += fmt.Sprint(",gpu=", *r.GPU)
+	word := fmt.Sprintf("cpu=%v,ram=%s,disk=%s", c.CPU, formatSize(c.RAM), formatSize(c.Disk))
+	if c.GPU > 0 {
+		word += fmt.Sprint(",gpu=", c.GPU)
 	}
 	return word
 }

@@ -14,9 +14,9 @@ type Agent struct {
 	Why     string    `json:"why,omitempty"`    // the last failure that counts against the agent
 	State   string    `json:"state,omitempty"`  // one of the agent states, HostDraining or HostDrained
 
-	Free       *Resources          `json:"free,omitempty"`     // what is left of its last offer; absent if it has made none to this node, or is lost
-	Reserved   *Resources          `json:"reserved,omitempty"` // for jobs with storage, whether or not they run
-	Attributes map[string][]string `json:"attributes,omitempty"`
+	Free       Capacity `json:"free,omitzero"`        // what is left of its last offer; absent if it has made none to this node, or is lost
+	Reserved   Capacity `json:"reserved,omitzero"`    // for jobs with storage, whether or not they run
+	Attributes string   `json:"attributes,omitempty"` // example: rack:r1;zone:a,b
 }
 
 // States of an Agent.

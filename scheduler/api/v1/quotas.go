@@ -6,7 +6,7 @@ type Quota struct {
 	Limits Resources `json:"limits"` // a resource that is absent is unlimited
 	Taken  Resources `json:"taken"`  // used by the role's jobs, including instances that are stopped or pending
 
-	Reserved *Resources `json:"reserved,omitempty"` // the part of taken that is reserved for jobs with storage
+	Reserved Capacity `json:"reserved,omitzero"` // the part of taken that is reserved for jobs with storage
 }
 
 // Quotas is a list of quotas.
@@ -20,4 +20,12 @@ type Resources struct {
 	RAM  *int64   `json:"ram,omitempty"`  // bytes
 	Disk *int64   `json:"disk,omitempty"` // bytes
 	GPU  *int     `json:"gpu,omitempty"`
+}
+
+// Capacity is an amount of each resource.
+type Capacity struct {
+	CPU  float64 `json:"cpu"`
+	RAM  int64   `json:"ram"`  // bytes
+	Disk int64   `json:"disk"` // bytes
+	GPU  int     `json:"gpu"`
 }
