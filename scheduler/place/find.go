@@ -2,6 +2,7 @@ package place
 
 import (
 	"maps"
+	"math"
 	"time"
 )
 
@@ -18,10 +19,33 @@ func (p *OfferPool) Find(now time.Time, n Need) (Fit, bool) {
 	if s.capacity == nil {
 		return Fit{}, false
 	}
+	if n.Awaited != nil && s.hostSiblings > 0 && p.fewestAwaitedSiblings(s.request, &n) < s.hostSiblings {
+		return Fit{Postponed: true}, false
+	}
 	fit := p.deduct(s.capacity, &n, s.request.want)
 	p.adjustCount(s.request.group, s.capacity.agent, 1)
 	fit.Penalty = s.maxPenalty
 	return fit, true
+}
+
+// fewestAwaitedSiblings returns the lowest number of siblings on an eligible host whose offer is
+// awaited, or math.MaxInt. It scans the agents once per round.
+func (p *OfferPool) fewestAwaitedSiblings(req *request, n *Need) int {
+	if req.awaitedRound == p.round {
+		return req.awaitedSiblings
+	}
+	fewest := math.MaxInt
+	for _, a := range p.agents {
+		if a.hasOffer() {
+			continue
+		}
+		if siblings := req.group.maxTasks(a.hosts, hostAttribute); siblings < fewest && n.Awaited(a.ID) && p.IsEligible(*n, a.ID) {
+			fewest = siblings
+		}
+	}
+	req.awaitedRound = p.round
+	req.awaitedSiblings = fewest
+	return fewest
 }
 
 // deduct removes want and the ports of n from a capacity, and returns the Fit.
@@ -66,4 +90,5 @@ func (p *OfferPool) Commit() {
 		}
 	}
 	p.used = p.used[:0]
+	p.round++
 }

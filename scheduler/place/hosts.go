@@ -19,6 +19,12 @@ func (p *OfferPool) Hosts(now time.Time, n Need) int {
 	return len(hosts)
 }
 
+// IsEligible reports whether a task may use an agent if that has enough free resources.
+func (p *OfferPool) IsEligible(n Need, agent string) bool {
+	a := p.agents[agent]
+	return a != nil && len(p.constraintObstacles(&n, a)) == 0
+}
+
 // MayFit reports whether a task fits on any agent, judging by its current offers or, if it has
 // none, by what was left of its last offer within 10 minutes.
 func (p *OfferPool) MayFit(now time.Time, n Need) bool {

@@ -9,7 +9,7 @@ import (
 )
 
 // Need describes the requirements of one task. Needs of one Group that differ only in Agent, Avoid,
-// Penalty and SkipPenalized share cached results, which speeds up searches.
+// Penalty, SkipPenalized and Awaited share cached results, which speeds up searches.
 type Need struct {
 	Group string // key of the job; tasks of one group are siblings, which count for limits and spreading
 	Role  string // of the job; agents may be dedicated to a role
@@ -31,6 +31,11 @@ type Need struct {
 
 	// SkipPenalized makes Find fail instead of using an agent with a penalty.
 	SkipPenalized bool
+
+	// Awaited reports whether an agent without an offer is expected to make one soon. If such an
+	// agent is eligible and has fewer siblings than the best fit, Find fails with Fit.Postponed. nil
+	// means that none is.
+	Awaited func(agent string) bool
 
 	// PortInUse reports whether one of the caller's tasks holds a port on an agent. Explain uses
 	// it to tell such a port from one that the agent does not have. It may be nil.
@@ -74,5 +79,6 @@ type Fit struct {
 	Offers []string       // the agent's offers, to be accepted together; see the package documentation
 	Ports  map[string]int // port numbers by the names of Need.Ports and Need.FixedPorts
 
-	Penalty int // of the agent; see Need.Penalty
+	Penalty   int  // of the agent; see Need.Penalty
+	Postponed bool // see Need.Awaited; nothing else is set
 }

@@ -49,6 +49,7 @@ type OfferPool struct {
 	offers     map[string]*offer
 	expiries   offerHeap   // the same offers, as a heap
 	used       []*capacity // capacities allocated from since the last Commit
+	round      uint64      // counts the calls of Commit, from 1
 	lastSweep  time.Time
 
 	indexed         []string // attributes that constraints have used, except host and rack
@@ -79,7 +80,7 @@ func New(c Config) *OfferPool {
 		c.Filter = DefaultFilter
 	}
 	return &OfferPool{
-		config: c, overhead: amountOf(c.Overhead, 0), rngState: c.Seed,
+		config: c, overhead: amountOf(c.Overhead, 0), rngState: c.Seed, round: 1,
 		agents: map[string]*agent{}, groups: map[string]*group{}, attributes: map[[2]string]*attributeValue{}, offers: map[string]*offer{},
 		indexed: []string{task.Dedicated}, classByLabel: map[classLabel]*class{}, bucketSize: 64, exhaustiveLimit: sampleDraws * bucketsPerDraw,
 	}

@@ -17,6 +17,9 @@ type request struct {
 	hosts          []*attributeValue      // the hosts that constraints name; nil means any host
 	checkedClasses int                    // number of the OfferPool's classes that were checked
 	classes        [2][]*class            // classes that satisfy the constraints; [1] is the fallback if nothing fits in [0]
+
+	awaitedRound    uint64 // the round in which awaitedSiblings was computed
+	awaitedSiblings int    // see fewestAwaitedSiblings
 }
 
 // Kinds of constraints, by the level at which they are checked.
@@ -49,7 +52,7 @@ func (p *OfferPool) requestFor(now time.Time, n *Need) *request {
 	}
 	p.indexAttributes(n.Constraints)
 	req := &request{group: g, need: *n, lastUsed: now}
-	req.need.Avoid, req.need.Penalty = nil, nil
+	req.need.Avoid, req.need.Penalty, req.need.Awaited = nil, nil, nil
 	req.want = amountOf(n.Resources, n.numPorts()).plus(p.overhead)
 	req.estimator = newFitEstimator(req.want)
 	for _, c := range n.Constraints {
