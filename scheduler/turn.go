@@ -155,7 +155,7 @@ func (t *turn) handleEvent(now time.Time, event *master.Event, l *core.Leader, s
 		if r := s.ForLog(event.Reported.Reported); t.reported[r.Task] || s.Changes(r) {
 			t.reported[r.Task] = true
 			t.extraEvents = append(t.extraEvents, core.Event{At: now, Reported: &r})
-			l.HandleTaskEnd(now, r)
+			l.HandleReport(now, r)
 		}
 	case event.Ended != nil:
 		t.ended = event.Ended

@@ -3,6 +3,7 @@ package health
 import (
 	"encoding/json"
 	"fmt"
+	"path"
 	"strings"
 )
 
@@ -70,6 +71,11 @@ type Failure struct {
 	// Output is the last line of stderr, or of stdout if stderr is empty. It is untrusted
 	// text.
 	Output string `json:"output,omitempty"`
+}
+
+// Fails reports whether Reason names a failing check. process is empty for the task-level check.
+func (s Summary) Fails(process, check string) bool {
+	return s.Reason == "check "+path.Join(process, check)+" is failing"
 }
 
 // Encode returns s as the value of Label. Long text fields are truncated.

@@ -37,6 +37,7 @@ func (l *Leader) AgentLost(now time.Time, id string) {
 		known.Offer.Agent, found = place.Agent{ID: a.ID, Host: a.Host, Attributes: a.Attributes}, true
 	}
 	if found {
+		l.reexamineRollouts()
 		known.Lost = now
 		l.agents[id] = known
 	}

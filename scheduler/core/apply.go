@@ -62,6 +62,7 @@ type applier struct {
 
 	permitted string // see Permitted
 	unchanged bool   // see Outcome
+	unproven  bool   // see Outcome
 }
 
 func (ap *applier) dispatch(e *Event) *RejectedError {
@@ -113,6 +114,12 @@ func (ap *applier) dispatch(e *Event) *RejectedError {
 			ap.restartTimeouts()
 		}
 		return nil
+	case e.UpdateAdvanced != nil:
+		return ap.applyUpdateStep(e.UpdateAdvanced)
+	case e.RestartAdvanced != nil:
+		return ap.applyRestartStep(e.RestartAdvanced)
+	case e.Evicted != nil:
+		return ap.evict(e.Evicted)
 	case e.RestartsReviewed != nil:
 		return ap.reviewRestarts(e.RestartsReviewed)
 	case e.Rescheduled != nil:
@@ -126,7 +133,7 @@ func (ap *applier) dispatch(e *Event) *RejectedError {
 
 func (ap *applier) outcome() Outcome {
 	ap.recordDrainedHosts()
-	o := Outcome{Kill: ap.orphan.Task, Changes: ap.changes, Unchanged: ap.unchanged}
+	o := Outcome{Kill: ap.orphan.Task, Changes: ap.changes, Unchanged: ap.unchanged, Unproven: ap.unproven}
 	for _, id := range ap.changed {
 		if t := ap.Tasks[id]; t != nil {
 			o.Tasks = append(o.Tasks, t)

@@ -113,6 +113,8 @@ func (l *Leader) assignPending(now time.Time, d *Decision) {
 					q.cursor, assigned = q.cursor+1, assigned+1
 					d.assign(now, l.state, t, fit)
 					l.markDirty(q) // in case the log does not accept the event
+				} else {
+					l.volumes.placeOnReservations(now, q, d)
 				}
 				return !ok
 			})
@@ -210,10 +212,15 @@ func (l *Leader) newWakeEvent(now time.Time) *Woken {
 		t := l.state.Tasks[name]
 		if l.pool != nil && t != nil && t.Status == TaskPending && !t.Until.IsZero() && len(w.Vetoes) < maxVetoes {
 			initMap(&w.Vetoes)
-			w.Vetoes[name] = cmp.Or(l.volumes.explain(t), l.ExplainPending(now, t).String())
+			w.Vetoes[name] = l.explainPlacement(now, t)
 		}
 	})
 	return w
+}
+
+// explainPlacement returns in one line what prevents a pending task from being placed.
+func (l *Leader) explainPlacement(now time.Time, t *Task) string {
+	return cmp.Or(l.volumes.explain(t), l.ExplainPending(now, t).String())
 }
 
 // ExplainPending returns what prevents a pending task from being placed.

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -66,25 +67,35 @@ func (l *Leader) penalty(now time.Time, t *Task, allJobs int) func(agent string)
 	}
 }
 
-// findPreferred is place.OfferPool.Find, except that it uses an agent with a penalty only after
-// the others have had time to make an offer. The resources of a failed task are offered at once,
-// so the task would otherwise often return to the agent where it failed.
+// findPreferred is place.OfferPool.Find, except that it gives better agents time to make an offer.
+// The resources of a failed task are offered at once, so the task would otherwise often return to the
+// agent where it failed. And what one job has left of an offer returns only with the next allocation,
+// so the next job would otherwise crowd the few hosts that remain.
 func (l *Leader) findPreferred(now time.Time, t *Task, need place.Need, d *Decision) (place.Fit, bool) {
-	deadline := l.revivedOffersDue(t)
-	if need.Penalty == nil || !now.Before(deadline) {
-		return l.pool.Find(now, need)
+	var deadline time.Time
+	if due := l.spreadOffersDue(t); !need.Pack && now.Before(due) {
+		penalty := need.Penalty
+		need.Awaited = func(agent string) bool { return !l.agents.isLost(agent) && (penalty == nil || penalty(agent) == 0) }
+		deadline = due
 	}
-	need.SkipPenalized = true
-	if fit, ok := l.pool.Find(now, need); ok {
-		return fit, true
+	if due := l.revivedOffersDue(t); need.Penalty != nil && now.Before(due) {
+		need.SkipPenalized = true
+		deadline = earlier(cmp.Or(deadline, due), due)
 	}
-	if l.allAgentsOffer() {
+	fit, ok := l.pool.Find(now, need)
+	if !ok && need.SkipPenalized && l.allAgentsOffer() {
 		need.SkipPenalized = false
-		return l.pool.Find(now, need)
+		fit, ok = l.pool.Find(now, need)
 	}
-	for _, q := range l.queues[t.Job] {
-		l.markDirty(q)
+	if fit.Postponed && l.needsOffers && l.declined { // the revive must not wait for minReviveInterval
+		l.spreadWaits = true
+		d.wakeAt(l.lastRevive.Add(offerTimeout))
 	}
-	d.wakeAt(deadline)
-	return place.Fit{}, false
+	if !ok && (need.SkipPenalized || fit.Postponed) {
+		for _, q := range l.queues[t.Job] {
+			l.markDirty(q)
+		}
+		d.wakeAt(deadline)
+	}
+	return fit, ok
 }

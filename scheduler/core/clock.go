@@ -56,6 +56,7 @@ func (s *State) rewind(now time.Time) {
 		l.planAll(s)
 		l.volumes.reset(l)
 		l.resetRestartDesks()
+		l.resetRollouts()
 	}
 }
 
@@ -88,6 +89,13 @@ func shiftTime(t time.Time, by time.Duration) time.Time {
 		return t
 	}
 	return t.Add(by)
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
 }
 
 func earlier(a, b time.Time) time.Time {

@@ -28,11 +28,12 @@ type denial struct {
 }
 
 // queryCoordinator adds a CoordinatorRequest for one of the given tasks of a job. Each job has
-// at most one outstanding request.
-func (l *Leader) queryCoordinator(now time.Time, tasks []*Task, d *Decision) {
+// at most one outstanding request. It returns when a denied request is due again, or zero.
+func (l *Leader) queryCoordinator(now time.Time, tasks []*Task, d *Decision) (retry time.Time) {
 	for _, t := range tasks {
 		if retryAt := l.denied[t.ID].retryAt; now.Before(retryAt) {
 			d.wakeAt(retryAt)
+			retry = retryAt
 		} else if l.inFlight[t.Job] == "" {
 			initMap(&l.inFlight)
 			l.inFlight[t.Job] = t.ID
@@ -43,12 +44,20 @@ func (l *Leader) queryCoordinator(now time.Time, tasks []*Task, d *Decision) {
 			d.CoordinatorRequests = append(d.CoordinatorRequests, request)
 		}
 	}
+	return retry
+}
+
+// needsCoordinator reports whether the job's coordinator must allow a task to be stopped. A task that
+// is not ready may be a standby or a replica that is catching up, so only the coordinator can tell.
+func (s *State) needsCoordinator(t *Task) bool {
+	return t != nil && t.Status == TaskRunning && s.Config(t).Job.Service && s.Jobs[t.Job].sla().Coordinator != ""
 }
 
 // HandleCoordinatorResponse records the response to q. reason explains why the task may not be
 // stopped, and is empty if it may.
 func (l *Leader) HandleCoordinatorResponse(now time.Time, q CoordinatorRequest, reason string) {
 	delete(l.inFlight, q.Task.Job)
+	l.reexamineRollouts()
 	initMap(&l.allowed)
 	initMap(&l.denied)
 	delete(l.denied, q.Task.ID)

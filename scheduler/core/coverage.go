@@ -153,6 +153,16 @@ func (s *State) Uncovered(key Key) string {
 	return "starting instances on " + text.Count(missing, "more host")
 }
 
+// AwaitsCoverage reports whether a job with instances: all is about to get more instances, or its hosts
+// have not been counted yet.
+func (s *State) AwaitsCoverage(job *Job) bool {
+	if job.Update != nil || !job.runsEverywhere() || !s.hasWantedInstance(job) {
+		return false
+	}
+	missing, _ := s.coverageDelta(job, job.Machines, s.Now)
+	return job.Machines == 0 || s.instancesWithinQuota(job, missing) > 0
+}
+
 // coverage is the leader's state for jobs with instances: all.
 type coverage struct {
 	jobs map[Key]bool
@@ -163,6 +173,14 @@ const (
 	minCoverageInterval  = 5 * time.Second // minimum interval between two counts
 	idleCoverageInterval = time.Minute     // interval while idle, when only departed hosts change the count
 )
+
+// watch adds a job. A new one is counted in the next decision.
+func (c *coverage) watch(job Key) {
+	if !c.jobs[job] {
+		c.jobs[job] = true
+		c.next = time.Time{}
+	}
+}
 
 // checkCoverage counts the eligible hosts of each job with instances: all.
 func (l *Leader) checkCoverage(now time.Time, d *Decision) {

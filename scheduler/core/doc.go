@@ -38,12 +38,14 @@
 //     A deadline is a time in the State with an entry in timers. If it must not expire while
 //     there is no Mesos session, reset it in restartTimeouts (timeouts.go).
 //  3. Tag each new field of an Event or a Record, including fields nested in a task.Job, with
-//     since:"3" and omitempty (format.go), where 3 is the unreleased Format. The store then
+//     since:"4" and omitempty (format.go), where 4 is the unreleased Format. The store then
 //     rejects the event while the cluster has older nodes, and names them.
 //  4. Events that older nodes understand must have the same result there. So a rule applies
 //     only if one of the new fields is set, and the Leader adds new fields to its own events
 //     only if State.Format allows it.
-//  5. Check State.spareInstances (sla.go) before stopping instances that no user named.
+//  5. Where possible, decide on the leader and log the result, so that the rule can change without
+//     a new format. Consult stopRule before stopping instances that no user named. Give a stored
+//     message a messageCode.
 //  6. Add the event and its invariants to the randomized simulation in TestWorld.
 //
 // The package deliberately contains no I/O and no placement logic (see package place).

@@ -109,7 +109,7 @@ func (ap *applier) drainsChanged(hosts []string) {
 		ap.recordHostChange(host)
 	}
 	if ap.leader != nil {
-		ap.leader.excludeDrainedHosts()
+		ap.leader.drainsChanged()
 	}
 }
 
@@ -151,13 +151,10 @@ func (ap *applier) moveTask(m *Moved) *RejectedError {
 	}
 	job, inst := ap.Jobs[t.Job], ap.Instances[t.Slot()]
 	forced := !ap.now.Before(ap.Drains[t.Host].Deadline)
-	if !forced && ap.isProtected(t) && !ap.policyAllowsMove(t, ap.now) {
-		return reject(Conflict, "too few instances of %s are ready to move task %s", t.Job, t.ID)
+	if rejection := ap.checkMoveFormat3(t, ap.now, m.Permitted); rejection != nil && !forced {
+		return rejection
 	}
-	if !forced && ap.isProtected(t) && job.sla().Coordinator != "" && !m.Permitted {
-		return reject(Conflict, "the coordinator of %s has not allowed task %s to be moved", t.Job, t.ID)
-	}
-	if !forced && ap.isProtected(t) && job.drainOverlaps() && !ap.Config(t).hasStorage() && !inst.Overlap && inst.Updating.IsZero() {
+	if !forced && ap.movesWithOverlap(t) {
 		next := *inst
 		next.Overlap, next.First = true, ap.TasksCreated+1
 		ap.Instances[t.Slot()] = &next
@@ -198,12 +195,6 @@ func (s *State) needsMove(t *Task, now time.Time) bool {
 	return !now.Before(d.Deadline) || t.Status != TaskPartitioned && (!inst.Overlap || t.Number >= inst.First)
 }
 
-// countsAsReady reports whether a task counts toward an sla_policy: it is ready and is the
-// newest task of a service instance.
-func (s *State) countsAsReady(t *Task) bool {
-	return t.Ready() && s.Config(t).Job.Service && s.Instances[t.Slot()].Task == t.ID
-}
-
 // endTime returns when the maintenance ends automatically, or zero if it does not. If the Mesos
 // master gave no duration and never offers the host again, the drain expires together with the
 // history of the host's last tasks.
@@ -214,10 +205,16 @@ func (d *Drain) endTime() time.Time {
 	return d.Until
 }
 
-// isProtected reports whether an sla_policy governs when the task may be moved. A task of a job
-// with instances: all has nowhere to move, and is stopped last.
+// isProtected reports whether t is listed, and is the newest task of a service's instance. A task of a
+// job with instances: all has nowhere to move, and is stopped last instead.
 func (s *State) isProtected(t *Task) bool {
-	return (s.countsAsReady(t) || s.isDegraded(t)) && !s.Jobs[t.Job].runsEverywhere()
+	return t.Listed() && s.Config(t).Job.Service && s.Instances[t.Slot()].Task == t.ID && !s.Jobs[t.Job].runsEverywhere()
+}
+
+// movesWithOverlap reports whether a drain starts the replacement of a task before it stops the task.
+func (s *State) movesWithOverlap(t *Task) bool {
+	inst := s.Instances[t.Slot()]
+	return s.isProtected(t) && s.Jobs[t.Job].drainOverlaps() && !s.Config(t).hasStorage() && !inst.Overlap && inst.Updating.IsZero()
 }
 
 // killReason returns the reason recorded for the tasks that the drain stops.

@@ -11,7 +11,7 @@ import (
 func (l *Leader) drainHosts(now time.Time, d *Decision) {
 	s := l.state
 	if len(s.Drains) == 0 {
-		if len(l.waitingUpdates) == 0 {
+		if len(l.waitingUpdates)+len(l.rollouts) == 0 {
 			l.coordinators = coordinators{inFlight: l.inFlight}
 		}
 		return
@@ -38,66 +38,50 @@ func (l *Leader) drainHosts(now time.Time, d *Decision) {
 // drainJob adds an event for each task of a job that can be moved now. busyHosts are the hosts
 // that a job with instances: all may not leave yet.
 func (l *Leader) drainJob(now time.Time, job *Job, busyHosts map[string]bool, d *Decision) {
-	s, policy, events := l.state, job.sla(), len(d.Events)
-	budget := drainBudget{state: s, job: job, ready: s.drainSpare(job, now)}
-	blocked := false
+	s, events := l.state, len(d.Events)
 	var needPermission []*Task
+	blocked := false
 	for _, m := range s.drainingTasks[job.Key] {
 		t := s.Tasks[m.id]
-		beforeDeadline := now.Before(s.Drains[t.Host].Deadline)
-		if !s.needsMove(t, now) || beforeDeadline && job.runsEverywhere() && busyHosts[t.Host] {
+		switch {
+		case !s.needsMove(t, now):
+			continue
+		case !now.Before(s.Drains[t.Host].Deadline):
+		case job.runsEverywhere():
+			if busyHosts[t.Host] {
+				continue
+			}
+		case l.outdated[job.Key]:
+			continue
+		case !d.stops.allows(t, forDrain), s.checkMoveFormat3(t, now, true) != nil:
+			blocked = true
+			continue
+		case s.needsCoordinator(t) && !l.allowed[t.ID]:
+			needPermission = append(needPermission, t)
 			continue
 		}
-		permitted := false
-		if s.isProtected(t) {
-			if !budget.spend(t) && beforeDeadline {
-				blocked = true
-				continue
-			}
-			permitted = policy.Coordinator != "" && beforeDeadline
-			if permitted && !l.allowed[t.ID] {
-				needPermission = append(needPermission, t)
-				continue
-			}
-		}
+		d.stops.record(t, forDrain)
+		d.Events = append(d.Events, Event{At: now, Moved: &Moved{Task: t.ID, Permitted: l.allowed[t.ID]}})
 		delete(l.allowed, t.ID)
-		d.Events = append(d.Events, Event{At: now, Moved: &Moved{Task: t.ID, Permitted: permitted}})
 	}
 	if len(d.Events) == events { // otherwise the coordinator would still count the tasks being moved
 		l.queryCoordinator(now, needPermission, d)
 	}
-	if blocked && policy.Duration > 0 {
-		d.wakeAt(s.nextMaturity(job, now, time.Duration(policy.Duration)))
+	if blocked {
+		d.wakeAt(d.stops.nextChange(job))
 	}
 }
 
-// drainBudget tracks how many tasks of a job one decision may still move.
-type drainBudget struct {
-	state *State
-	job   *Job
-	ready int // ready tasks that may be moved
-	spent int // ready and degraded tasks that were moved
-
-	listed *int // State.listedSpare; nil until a degraded task needs it
-}
-
-// spend reports whether the protected task t may be moved, and if so deducts it.
-func (b *drainBudget) spend(t *Task) bool {
-	if b.state.isDegraded(t) {
-		if b.listed == nil {
-			b.listed = new(b.state.listedSpare(b.job))
+// drainsChanged is called after a drain has begun, changed or ended.
+func (l *Leader) drainsChanged() {
+	l.excludeDrainedHosts()
+	l.reexamineRollouts()
+	for _, refs := range l.state.drainingTasks {
+		for _, ref := range refs {
+			t := l.state.Tasks[ref.id]
+			l.kills.sendBy(t, l.state.Drains[t.Host].Deadline) // it becomes more urgent then
 		}
-		if b.spent >= *b.listed {
-			return false
-		}
-	} else {
-		if b.ready <= 0 {
-			return false
-		}
-		b.ready--
 	}
-	b.spent++
-	return true
 }
 
 // excludeDrainedHosts recomputes the agents that are excluded from placement by drains.

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -39,13 +40,13 @@ func (h *harness) announce(agent string, words []string) {
 
 // coordinatorResponse delivers a coordinator's response to the oldest request.
 func (h *harness) coordinatorResponse(reason string) {
-	h.l.HandleCoordinatorResponse(h.now, h.coordinatorRequests[0], reason)
+	cmp.Or(h.l, h.pacer).HandleCoordinatorResponse(h.now, h.coordinatorRequests[0], reason)
 	h.coordinatorRequests = h.coordinatorRequests[1:]
 }
 
 // held prints what tasks of a job wait for that are to be replaced.
 func (h *harness) held(key Key) {
-	held := h.l.Held(h.now, key)
+	held := cmp.Or(h.l, h.pacer).Held(h.now, key)
 	for _, t := range h.s.tasksByAge() {
 		if reason := held[t.ID]; reason != "" {
 			fmt.Fprintf(&h.out, "#%d: %s\n", t.Number, reason)

@@ -41,6 +41,10 @@ type Event struct {
 	Covered   *Covered   `json:"covered,omitempty" since:"2"`
 	Framework *Framework `json:"framework,omitempty"`
 
+	UpdateAdvanced  *UpdateAdvanced  `json:"update_advanced,omitempty" since:"4"`
+	RestartAdvanced *RestartAdvanced `json:"restart_advanced,omitempty" since:"4"`
+	Evicted         *Evicted         `json:"evicted,omitempty" since:"4"`
+
 	// From the leader, for jobs with restart_budget or reschedule_after.
 	RestartsReviewed *RestartsReviewed `json:"restarts_reviewed,omitempty" since:"3"`
 	Rescheduled      *Rescheduled      `json:"rescheduled,omitempty" since:"3"`
@@ -91,6 +95,10 @@ type Restarted struct {
 	Instances []int  `json:"instances,omitempty"` // empty means all
 	AtOnce    int    `json:"at_once,omitempty"`   // how many instances may be down at a time; 0 means one
 	Reason    string `json:"reason,omitempty"`
+
+	// Paced makes the restart of a service follow the health of its instances instead; see
+	// restartPlanner.
+	Paced bool `json:"paced,omitempty" since:"4"`
 }
 
 // Killed stops instances until they are restarted.
@@ -100,6 +108,7 @@ type Killed struct {
 	Reason    string `json:"reason,omitempty"`
 
 	OnlySchedule bool `json:"only_schedule,omitempty" since:"2"` // cancel only the cron schedule; a run in progress continues
+	Now          bool `json:"now,omitempty" since:"4"`           // skip all waiting, also in stops that are under way
 }
 
 // Assigned assigns a pending task to an agent. It is logged before the launch, so an
@@ -147,6 +156,9 @@ type Reported struct {
 
 	// Killing is true for TASK_KILLING, regardless of who requested the kill.
 	Killing bool `json:"killing,omitempty" since:"3"`
+
+	// ShimLost marks an exit with Machine that the task may have caused, because its host is still there.
+	ShimLost bool `json:"shim_lost,omitempty" since:"4"`
 }
 
 // Woken advances the State's time so that due timers fire.
@@ -167,6 +179,7 @@ type Outcome struct {
 	Rejection *RejectedError // if set, nothing has changed
 	Duplicate bool           // an event with the same Request was applied before; nothing has changed
 	Unchanged bool           // an Updated event found the job up to date, and created no revision
+	Unproven  bool           // an Updated event replaced no task, and the tasks are not known to work
 	Tasks     []*Task        // created or changed tasks, each once, in their new state
 	Changes   []Change       // changes to updates, cron runs, hosts and restarts
 	Kill      string         // ID of a running task that is unknown or terminal; the leader kills it

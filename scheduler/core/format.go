@@ -15,7 +15,8 @@ import "github.com/dewarhq/dewar/internal/since"
 //	3  health summaries and the rules that use them; avoidance of agents per job;
 //	   retained revisions (revisions.go) and the removal of jobs;
 //	   the current wording of stored messages (messages.go)
-//	4  one rule for stopping an instance (stop_rule.go); urgent stops
+//	4  the leader decides which tasks may stop (stop_rule.go, rollouts.go); messages with codes
+//	   (message_codes.go); unverified revisions
 const Format = 4
 
 // Upgraded records that every node supports a format, so later events may require it.
@@ -32,6 +33,9 @@ func (ap *applier) upgrade(u *Upgraded) *RejectedError {
 		ap.recordOldResults()
 		ap.repairAbsent()
 		ap.resetAgentFailures()
+	}
+	if ap.Format < pacedFormat && u.Format >= pacedFormat {
+		ap.takeOverUpdates()
 	}
 	ap.Format = max(ap.Format, u.Format)
 	return nil

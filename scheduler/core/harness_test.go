@@ -2,11 +2,14 @@ package core
 
 import (
 	"fmt"
-	"github.com/dewarhq/dewar/scheduler/place"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+
+	"github.com/dewarhq/dewar/scheduler/place"
 
 	"github.com/dewarhq/dewar/task"
 )
@@ -15,6 +18,7 @@ import (
 type harness struct {
 	s            State
 	l            *Leader
+	pacer        *Leader // see pace
 	now          time.Time
 	out          strings.Builder
 	known        map[string]Task // each task as it was last printed
@@ -23,6 +27,7 @@ type harness struct {
 
 	coordinatorRequests []CoordinatorRequest // outstanding coordinator requests
 
+	restored    bool    // see the command
 	fixedFormat bool    // ignore the format command, and drop what the store would not log
 	log         []Event // the applied events
 }
@@ -37,7 +42,7 @@ func newHarness() *harness {
 //
 //	create KEY N [service] [max=3] [delay=30s] [wait] [original]    scale KEY N
 //	create|update KEY N [tier=preferred] [priority=3] [dedicated=www/own] [everywhere]    quota ROLE [cpu=4] [ram=4GB]
-//	restart KEY [0,2] [at_once=2]                                   kill KEY [0,2]
+//	restart KEY [0,2] [at_once=2] [unpaced]                         kill KEY [0,2] [now]
 //	update KEY N [cpu=2] [only=0,2] [batch=2] [whole] [sizes=1,2] [stop] [canary=1] [promote] [watch=45s] [start=10m]
 //	       [tries=1] [failures=1] [stay] [overlap] [aware] [pulse=5m]    pause|resume|abort|rollback|pulse KEY
 //	create|update KEY N when=*/5_*_*_*_* [zone=Europe/Berlin] [collision=skip] [misfire=skip]    cron start|pause|resume KEY
@@ -50,8 +55,15 @@ func newHarness() *harness {
 //	drain HOST[,HOST] [timeout=2h] [for=3h]    activate HOST        (create and update: [count=2] [percentage=50] [healthy=1m] [coordinator])
 //	lead               disconnect      offer ID AGENT CPUS [RACK]                   decide
 //	answer [why not]   held KEY                                     announce AGENT begin=10m [for=2h] [offer=ID]    withdraw ID
-//	agents (lists the known ones)    remove AGENT (the master reports it lost)
+//	restored (decide replaces tasks without a host)    revisions KEY    upgrade 4    volume KEY/0 AGENT//	agents (lists the known ones)    remove AGENT (the master reports it lost)
 func (h *harness) command(line string) {
+	h.execute(line)
+	if !strings.HasPrefix(line, "wait ") {
+		h.pace()
+	}
+}
+
+func (h *harness) execute(line string) {
 	words := strings.Fields(line)
 	verb, subject, rest := words[0], "", []string(nil)
 	if len(words) > 1 {
@@ -92,12 +104,26 @@ func (h *harness) command(line string) {
 		return
 	case "health":
 		e.Reported = h.healthReport(subject, rest)
+		e.Reported.ShimLost = h.s.ForLog(*e.Reported).ShimLost
 	case "killing":
 		e.Reported = &Reported{Task: h.taskID(subject), Status: TaskStarting, Agent: "a1", Killing: true}
 	case "lead":
 		h.l = Lead(&h.s, place.Config{Seed: 1})
 		h.l.Subscribed(h.now)
 		return
+	case "revisions":
+		job := h.s.Jobs[Key(subject)]
+		for _, revision := range slices.Sorted(maps.Keys(job.Configs)) {
+			fmt.Fprintf(&h.out, "%d %s\n", revision, h.s.RevisionResult(job, revision))
+		}
+		return
+	case "restored":
+		h.restored = true
+		return
+	case "upgrade":
+		e.Upgraded = &Upgraded{Format: parseInt(subject)}
+	case "volume":
+		e.VolumeSeen = volumeOf(subject, rest[0])
 	case "disconnect":
 		h.l.Disconnected()
 		return
@@ -133,8 +159,9 @@ func (h *harness) command(line string) {
 		e.QuotaSet = &QuotaSet{Role: subject, Quota: quotaOf(rest)}
 	case "restart":
 		e.Restarted = &Restarted{Job: Key(subject), Instances: parseInts(rest), AtOnce: parseInt(option(rest, "at_once", "0"))}
+		e.Restarted.Paced = h.s.Format >= pacedFormat && !slices.Contains(rest, "unpaced")
 	case "kill":
-		e.Killed = &Killed{Job: Key(subject), Instances: parseInts(rest)}
+		e.Killed = &Killed{Job: Key(subject), Instances: parseInts(rest), Now: slices.Contains(rest, "now")}
 	case "update":
 		e.Updated = &Updated{Job: updateOf(subject, rest), Instances: parseInts(strings.Fields(option(rest, "only", "")))}
 	case "pause", "resume", "abort", "rollback", "pulse":
@@ -147,6 +174,7 @@ func (h *harness) command(line string) {
 		e.Activated = &Activated{Hosts: strings.Split(subject, ",")}
 	case "assign":
 		e.Assigned = &Assigned{Task: h.taskID(subject), Agent: rest[0]}
+		h.attachVolumes(e.Assigned)
 	default:
 		r := Reported{Task: h.taskID(subject), Status: Status(strings.ToUpper(verb)), Agent: "a1"}
 		if verb == "unreachable" {
@@ -160,8 +188,11 @@ func (h *harness) command(line string) {
 		}
 		if len(rest) > 0 && strings.HasPrefix(rest[0], "REASON_") {
 			r.Reason, rest = rest[0], rest[1:]
-			h.l.HandleTaskEnd(h.now, r)
 		}
+		if h.l != nil {
+			h.l.detectAgentDrain(h.now, r)
+		}
+		r.ShimLost = h.s.ForLog(r).ShimLost
 		r.Message = strings.Join(rest, " ")
 		e.Reported = &r
 	}
@@ -185,8 +216,16 @@ func (h *harness) apply(e Event) Outcome {
 		h.out.WriteString("had come before\n")
 	case o.Kill != "":
 		fmt.Fprintf(&h.out, "kill %s\n", o.Kill)
+	case e.UpdateAdvanced != nil:
+	case e.RestartAdvanced != nil:
+		if e.RestartAdvanced.End && e.RestartAdvanced.Failure == "" {
+			defer h.out.WriteString("restart complete\n")
+		}
 	case len(o.Tasks) == 0 && !slices.ContainsFunc(o.Changes, func(c Change) bool { return c.About == AboutRestart }) && (e.Woken == nil || !e.Woken.Resumed): // each session begins with that one
 		h.out.WriteString("nothing\n")
+	}
+	if o.Unproven {
+		h.out.WriteString("unproven\n")
 	}
 	h.printRestartChanges(o.Changes)
 	defer h.printUpdates()
@@ -199,7 +238,7 @@ func (h *harness) apply(e Event) Outcome {
 				fmt.Fprintf(&h.out, " %s", t.Agent)
 			}
 			if step.Message != "" {
-				fmt.Fprintf(&h.out, ": %s", h.replaceTaskIDs(step.Message))
+				fmt.Fprintf(&h.out, ": %s", h.replaceTaskIDs(decoded(step.Message)))
 			}
 			if i == len(t.Events)-1 && t.Status.Active() && !t.Until.IsZero() {
 				fmt.Fprintf(&h.out, " (for %s)", t.Until.Sub(h.now).Round(time.Second))
@@ -234,7 +273,7 @@ func (h *harness) printUpdates() {
 				if s.By != "" {
 					by = "by " + s.By + " "
 				}
-				printOnce("update of %s to revision %d: %s %s%s", r.Job.Key, u.Revision, s.Status, by, s.Message)
+				printOnce("update of %s to revision %d: %s %s%s", r.Job.Key, u.Revision, s.Status, by, decoded(s.Message))
 			}
 		}
 	}
@@ -249,6 +288,9 @@ func (h *harness) show() {
 			for _, u := range append(slices.Clone(r.Job.RecentUpdates), r.Job.Update) {
 				if u != nil {
 					fmt.Fprintf(&h.out, "  %s to revision %d, %d of %d begun, %d in flight, %d failed\n", u.Status, u.Revision, u.Next, u.Touched, u.InFlight, u.Failed)
+					if len(u.Skipped) > 0 {
+						fmt.Fprintf(&h.out, "    skipped: %v\n", u.Skipped)
+					}
 					for _, f := range u.Failures {
 						fmt.Fprintf(&h.out, "    instance %d, %s: %s\n", f.Instance, h.replaceTaskIDs(f.Task), f.Message)
 					}
@@ -352,7 +394,7 @@ func option(words []string, name, fallback string) string {
 
 func parseInts(words []string) []int {
 	var all []int
-	if len(words) > 0 && !strings.Contains(words[0], "=") {
+	if len(words) > 0 && unicode.IsDigit(rune(words[0][0])) {
 		for n := range strings.SplitSeq(words[0], ",") {
 			all = append(all, parseInt(n))
 		}

@@ -27,7 +27,7 @@ type RestartWait struct {
 	Unlisted bool      `json:"unlisted,omitempty"`
 }
 
-// RestartHold records that an instance has restarted because of a check, and has not been ready
+// RestartHold records that an instance has restarted because of a check, and has not recovered
 // since. A task passes it on to its replacement, unless a user or an update replaces the task.
 type RestartHold struct {
 	Since    time.Time `json:"since"`
@@ -46,6 +46,7 @@ const (
 	RestartTimedOut  = "timed_out" // the executor acted without a grant
 	RestartRecovered = "recovered"
 	Rescheduling     = "rescheduling"
+	RestartFailed    = "failed" // a rolling restart has ended early
 )
 
 // healing returns a copy of t.Healing, or the zero value. t may be nil.
@@ -119,12 +120,12 @@ func (ap *applier) nextWait(w RestartWait, previous, request health.RestartReque
 
 // nextHold returns the hold of a task whose request has changed from previous to request.
 func (ap *applier) nextHold(t *Task, hold RestartHold, previous, request health.RestartRequest) RestartHold {
-	// A granted request ends only when the task is ready, even if no update has shown that, or
+	// A granted request ends only when the task has recovered, even if no update has shown that, or
 	// when an operator stops the process.
 	wasReady := previous.State == health.RestartGranted && request.ID != previous.ID
 	switch {
 	case hold.Since.IsZero():
-	case wasReady, t.Health != nil && t.Health.Ready && !isRestarting(request):
+	case wasReady, ap.hasRecovered(t, hold, request):
 		ap.recordHealingChange(t, RestartRecovered, "has recovered and released the restart budget after %v", ap.now.Sub(hold.Since).Round(time.Second))
 		hold = RestartHold{}
 	case hold.TimedOut && request.Waiting(): // it never had a grant, so it must wait its turn
@@ -137,9 +138,19 @@ func (ap *applier) nextHold(t *Task, hold RestartHold, previous, request health.
 	if timedOut {
 		ap.recordHealingChange(t, RestartTimedOut, "is restarting without permission, because it did not hear from the scheduler (restart_budget.timeout)")
 	} else {
-		ap.recordHealingChange(t, RestartBegun, "is restarting because check %s fails, and holds the restart budget until it is ready", request.Check)
+		ap.recordHealingChange(t, RestartBegun, "is restarting because check %s fails, and holds the restart budget until it has recovered", request.Check)
 	}
 	return cmp.Or(hold, RestartHold{Since: ap.now, Process: request.Process, Check: request.Check, TimedOut: timedOut})
+}
+
+// hasRecovered reports whether a task is listed again and passes the check that made it restart. Up
+// to format 3, it must be ready.
+func (s *State) hasRecovered(t *Task, hold RestartHold, request health.RestartRequest) bool {
+	if t.Health == nil || isRestarting(request) {
+		return false
+	}
+	failsAgain := request.Waiting() && request.Process == hold.Process && request.Check == hold.Check
+	return t.Health.Ready || (s.Format >= pacedFormat && t.Health.Listed && !failsAgain)
 }
 
 // inheritHealing passes what belongs to the instance from its last task to the new task t.

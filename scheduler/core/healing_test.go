@@ -46,7 +46,7 @@ func restartRequestOf(words []string) health.RestartRequest {
 func (h *harness) printRestartChanges(changes []Change) {
 	for _, c := range changes {
 		if c.About == AboutRestart {
-			fmt.Fprintf(&h.out, "%s: %s\n", c.Status, c.Message)
+			fmt.Fprintf(&h.out, "%s: %s\n", c.Status, decoded(c.Message))
 		}
 	}
 }
@@ -66,7 +66,11 @@ func (h *harness) startAll() {
 	output := h.out.String()
 	for _, t := range h.s.tasksByAge() {
 		if agent := fmt.Sprint("a", t.Instance+1); t.Status == TaskPending {
-			h.apply(Event{Assigned: &Assigned{Task: t.ID, Agent: agent, Host: "host-" + agent}})
+			assigned := &Assigned{Task: t.ID, Agent: agent, Host: "host-" + agent}
+			h.attachVolumes(assigned)
+			if h.apply(Event{Assigned: assigned}).Rejection != nil {
+				continue
+			}
 			h.apply(Event{Reported: h.healthReport(t.ID, []string{"ready"})})
 		}
 	}
@@ -169,5 +173,26 @@ func BenchmarkRestartQueue(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+// addPacing replaces some events of a history in format 4 with steps that no leader might choose.
+func (h *history) addPacing(e *Event) {
+	g := h.generator
+	if h.state.Format < pacedFormat || !g.oneIn(6) {
+		return
+	}
+	job := h.state.Jobs[oneOf(g, g.jobs...)]
+	instances := func() []int { return oneOf(g, nil, nil, []int{g.intN(3)}, []int{g.intN(3), g.intN(3)}) }
+	failure := oneOf(g, "", "", "", codeNoAssignment.with())
+	switch t := g.task(func(t *Task) bool { return t.Status.Active() }); {
+	case job != nil && job.Update != nil:
+		step := &UpdateAdvanced{Job: job.Key, Revision: job.Update.Revision, Status: job.Update.Status, Start: instances(), Skip: instances(), Failure: failure}
+		*e = Event{At: e.At, UpdateAdvanced: step}
+	case job != nil && job.Rolling != nil:
+		stop := []Replaced{{Instance: g.intN(3), Was: oneOf(g, WasReady, WasDegraded, WasUnlisted, WasFailing)}}
+		*e = Event{At: e.At, RestartAdvanced: &RestartAdvanced{Job: job.Key, Began: job.Rolling.Began, Stop: stop, End: g.oneIn(4), Failure: failure}}
+	case t != nil && g.oneIn(4):
+		*e = Event{At: e.At, Evicted: &Evicted{Task: t.ID, Reason: codeNoAssignment.with()}}
 	}
 }

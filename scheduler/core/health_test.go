@@ -23,6 +23,9 @@ func (h *harness) healthReport(name string, words []string) *Reported {
 	if !s.Ready {
 		s.Reason = "process p is not running"
 	}
+	if isRestarting(s.Restart.Request()) && !s.Listed && !s.Stopping {
+		s.Reason = "check db is failing"
+	}
 	if has("loop") {
 		s.CrashLoop = "p"
 	}
@@ -46,6 +49,9 @@ func (h *harness) showHealth(key Key) {
 		t := h.s.Tasks[h.s.Instances[slot].Task]
 		fmt.Fprintf(&h.out, "#%d %s%s%s%s\n", t.Number, t.Status,
 			cond(t.Ready(), ", ready", ""), cond(t.Listed(), ", listed", ""), cond(h.s.CrashLooping(slot, h.now), ", crash loop", ""))
+		if serving := h.s.ServingTask(slot); serving != t {
+			fmt.Fprintf(&h.out, "#%d serves for it\n", serving.Number)
+		}
 	}
 }
 
@@ -153,12 +159,12 @@ func (w *world) checkUpdateHealth(old, job *Job) {
 // only if the count of its sla_policy allowed that.
 func (w *world) checkDrainCount(before *State, t *Task) {
 	job := before.Jobs[t.Job]
-	if w.s.Format < healthFormat || job.drainOverlaps() || !before.countsAsReady(t) {
+	if w.s.Format < healthFormat || job.drainOverlaps() || !t.Ready() || !before.isProtected(t) {
 		return
 	}
 	ready := 0
 	for i := range job.Size {
-		if before.instanceReady(Slot{job.Key, i}) {
+		if before.ServingTask(Slot{job.Key, i}).Ready() {
 			ready++
 		}
 	}

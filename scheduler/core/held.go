@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
@@ -11,87 +12,64 @@ import (
 // Held explains, by task ID, why the job's sla_policy is delaying the replacement of tasks, when
 // those in a crash loop are rescheduled, and why its pending tasks may not preempt others.
 func (l *Leader) Held(now time.Time, key Key) map[string]string {
-	s, held := l.state, map[string]string{}
-	job := s.Jobs[key]
+	job, held := l.state.Jobs[key], map[string]string{}
 	if job == nil {
 		return nil
 	}
-	for _, m := range s.drainingTasks[key] {
-		t := s.Tasks[m.id]
-		d := s.Drains[t.Host]
-		if !s.isProtected(t) || !s.needsMove(t, now) || !now.Before(d.Deadline) {
-			continue
-		}
-		shortage := s.explainShortage(job, now, s.drainReserve(job))
-		if s.isDegraded(t) {
-			shortage = s.listedShortage(job)
-		}
-		if reason := cmp.Or(shortage, l.explainCoordinatorWait(job, t)); reason != "" {
-			held[t.ID] = fmt.Sprintf("waiting to move (%s): %s; the task will be stopped at the drain deadline, %s", d.killReason(), reason, d.Deadline.UTC().Format(time.DateTime+" UTC"))
-		}
-	}
-	if t := s.awaitedTask(job); t != nil {
-		if reason := l.explainCoordinatorWait(job, t); reason != "" && held[t.ID] == "" {
-			held[t.ID] = "waiting to be updated (sla_aware): " + reason
-		}
-	} else if u := job.Update; u != nil && (u.Status == RollingForward || u.Status == RollingBack) && job.updateConfig().SLAAware && !job.updateConfig().Overlap {
-		reason := s.explainShortage(job, now, 0)
-		for _, i := range u.Order[u.Next:] {
-			if id := s.Instances[Slot{key, i}].Task; reason != "" && held[id] == "" && s.instanceReady(Slot{key, i}) {
-				held[id] = "waiting to be updated (sla_aware): " + reason
-			}
-		}
-	}
+	l.explainDrainWaits(now, job, held)
+	l.explainRolloutWaits(now, job, held)
 	l.explainMoves(now, job, held)
 	l.explainPreemptors(now, key, held)
 	l.volumes.explainJob(job, held)
 	return held
 }
 
-// explainShortage explains why no ready instance of a job may be stopped now, or returns "" if
-// one may. reserve is added to the number of instances that must stay ready.
-func (s *State) explainShortage(job *Job, now time.Time, reserve int) string {
-	spare := s.spareInstances(job, now) - reserve
-	if spare > 0 {
-		return ""
+// explainDrainWaits adds to held why tasks are still on draining hosts.
+func (l *Leader) explainDrainWaits(now time.Time, job *Job, held map[string]string) {
+	s, stops := l.state, l.state.newStopRule(now)
+	for _, m := range s.drainingTasks[job.Key] {
+		t := s.Tasks[m.id]
+		d := s.Drains[t.Host]
+		reason := ""
+		switch {
+		case job.runsEverywhere() || !s.needsMove(t, now) || !now.Before(d.Deadline):
+		case !stops.allows(t, forDrain):
+			reason = Reword(stops.objection(t, forDrain))
+		case s.needsCoordinator(t):
+			reason = l.explainCoordinatorWait(job, t)
+		}
+		if reason != "" {
+			held[t.ID] = fmt.Sprintf("waiting to move (%s): %s; the task will be stopped at the drain deadline, %s", d.killReason(), reason, d.Deadline.UTC().Format(time.DateTime+" UTC"))
+		}
 	}
-	needed, wanted := s.requiredInstances(job)
-	needed += reserve
-	policy, rule, duration := job.sla(), "", ""
-	switch {
-	case job.policyConfig().Job.SLA == nil:
-		rule = fmt.Sprintf("the default sla_policy (percentage: %v)", policy.Percentage)
-	case policy.Percentage > 0:
-		rule = fmt.Sprintf("the sla_policy (percentage: %v)", policy.Percentage)
-	default:
-		rule = fmt.Sprintf("the sla_policy (count: %d)", policy.Count)
-	}
-	if policy.Duration > 0 {
-		duration = fmt.Sprintf(" for %s", policy.Duration)
-	}
-	return fmt.Sprintf("%s requires %d of %d instances to be ready%s (ready: %d)", rule, needed, wanted, duration, needed+spare)
 }
 
-// legacyShortage is explainShortage, without a reserve, in the wording that formats 1 and 2 store.
-func (s *State) legacyShortage(job *Job, now time.Time) string {
-	needed, wanted := s.requiredInstances(job)
-	ready := needed + s.spareInstances(job, now)
-	policy := job.sla()
-	rule := fmt.Sprintf("its sla_policy, count: %d,", policy.Count)
+// explainRolloutWaits adds to held why the update or restart of a job does not replace tasks.
+func (l *Leader) explainRolloutWaits(now time.Time, job *Job, held map[string]string) {
+	waits := map[string]string{}
+	awaited := l.state.awaitedTask(job)
+	if r := l.rollouts[job.Key]; r != nil {
+		maps.Copy(waits, r.waits)
+		awaited = cmp.Or(awaited, r.coordinator)
+	}
+	if awaited != nil {
+		waits[awaited.ID] = l.explainCoordinatorWait(job, awaited)
+	}
+	var prefix string
 	switch {
-	case job.policyConfig().Job.SLA == nil:
-		rule = fmt.Sprintf("the default sla_policy, percentage: %v,", policy.Percentage)
-	case policy.Percentage > 0:
-		rule = fmt.Sprintf("its sla_policy, percentage: %v,", policy.Percentage)
+	case job.Update == nil:
+		prefix = "waiting to be restarted: "
+	case job.updateConfig().SLAAware:
+		prefix = "waiting to be updated (sla_aware): "
+		l.state.addWaitsFormat3(job, now, waits)
+	default:
+		prefix = "waiting to be updated while an instance cannot run: "
 	}
-	duration, verb := "", "are"
-	if policy.Duration > 0 {
-		duration = fmt.Sprintf(" for %s", policy.Duration)
+	for id, reason := range waits {
+		if reason != "" && held[id] == "" {
+			held[id] = prefix + Reword(reason)
+		}
 	}
-	if ready == 1 {
-		verb = "is"
-	}
-	return fmt.Sprintf("%s wants %d of %d instances RUNNING%s, and %d %s", rule, needed, wanted, duration, ready, verb)
 }
 
 // explainCoordinatorWait explains why the job's coordinator has not allowed a task to be

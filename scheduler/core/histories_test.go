@@ -96,6 +96,7 @@ func (h *history) nextEvent(seed uint64) Event {
 	h.addHealing(&e)
 	h.addRevertOrRemoval(&e)
 	h.addVolumes(&e)
+	h.addPacing(&e)
 	return e
 }
 

@@ -20,18 +20,20 @@ type indexes struct {
 }
 
 type jobIndex struct {
-	active   map[int][]taskRef // active tasks by instance; usually one each
-	ended    []taskRef         // terminated tasks, in order of exit
-	configs  map[int]int       // number of stored tasks by revision
-	running  map[string]int    // number of RUNNING tasks by agent
-	statuses []Status          // by instance, the status of its newest task; "" if it has none
-	counts   map[Status]int    // number of instances by status, from statuses
-	isWanted []bool            // by instance, whether it should run
-	wanted   int               // number of true values in isWanted
-	isReady  []bool            // by instance, whether its newest task is ready
-	ready    int               // number of true values in isReady
-	steady   []bool            // by instance; see SteadyOf
-	idle     []bool            // by instance; see IdleOf
+	active   map[int][]taskRef   // active tasks by instance; usually one each
+	ended    []taskRef           // terminated tasks, in order of exit
+	configs  map[int]int         // number of stored tasks by revision
+	running  map[string]int      // number of RUNNING tasks by agent
+	statuses []Status            // by instance, the status of its newest task; "" if it has none
+	counts   map[Status]int      // number of instances by status, from statuses
+	isWanted []bool              // by instance, whether it should run
+	wanted   int                 // number of true values in isWanted
+	isReady  []bool              // by instance, whether its newest task is ready
+	ready    int                 // number of true values in isReady
+	levels   []serviceLevel      // by instance, of its ServingTask
+	atLevel  [levelReady + 1]int // number of instances by level, from levels
+	steady   []bool              // by instance; see SteadyOf
+	idle     []bool              // by instance; see IdleOf
 }
 
 // taskRef identifies a task and is its sort key.
@@ -80,13 +82,15 @@ func (s *State) indexInstance(slot Slot) {
 	if index == nil {
 		return
 	}
-	steady, idle := false, false
+	steady, idle, level := false, false, levelDown
 	if job, inst := s.Jobs[slot.Job], s.Instances[slot]; job != nil && inst != nil && slot.Instance < job.Size {
 		runs = inst.Wanted == Runs
 		if t := s.Tasks[inst.Task]; t != nil {
 			status, serves = t.Status, t.Ready()
-			if listed := t.Listed(); serves == listed && s.hasNoFailures(inst, t) {
-				steady, idle = listed, !listed
+			level = s.servingTaskOf(slot, inst, t).level()
+			if s.hasNoFailures(inst, t) {
+				steady = level == levelReady
+				idle = level == levelDown
 			}
 		}
 	}
@@ -94,7 +98,12 @@ func (s *State) indexInstance(slot Slot) {
 		index.statuses, index.isWanted = append(index.statuses, ""), append(index.isWanted, false)
 		index.isReady, index.steady = append(index.isReady, false), append(index.steady, false)
 		index.idle = append(index.idle, false)
+		index.levels = append(index.levels, levelDown)
+		index.atLevel[levelDown]++
 	}
+	index.atLevel[index.levels[slot.Instance]]--
+	index.atLevel[level]++
+	index.levels[slot.Instance] = level
 	index.steady[slot.Instance] = steady
 	index.idle[slot.Instance] = idle
 	index.wanted += setFlag(&index.isWanted[slot.Instance], runs)

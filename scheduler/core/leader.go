@@ -33,7 +33,7 @@ type Leader struct {
 	subscribedAt      time.Time        // when the session started
 	needsResume       bool             // timeouts have not been restarted for this session; see timeouts.go
 	avoided           avoidedAgents
-	kills             timers        // when to repeat the KILL of KILLING tasks
+	kills             killSchedule
 	orphans           []Kill        // unknown or terminal tasks to kill
 	nextReconcile     time.Time     // when to reconcile all tasks next
 	reconcileInterval time.Duration // the interval before that reconciliation; zero until the first one of a session
@@ -45,6 +45,9 @@ type Leader struct {
 
 	restartDesks map[Key]*restartDesk // jobs with open requests to restart
 	moveChecks   map[Key]time.Time    // when to examine the jobs with instances in a crash loop
+	rollouts     map[Key]*rollout     // jobs that may have a paced update or restart
+	unassigned   map[string]bool      // IDs of tasks that may lack their assignment
+	outdated     map[Key]bool         // see HandleReport
 }
 
 // Decision lists the actions that the caller must take, in order. Call Decide again after any
@@ -64,6 +67,7 @@ type Decision struct {
 	Wake                time.Time            // when to call Decide if nothing happens before; zero means never
 
 	launches map[string]int // index in Launches by the id of the first offer
+	stops    *stopRule
 }
 
 // Launch is a single ACCEPT call on the offers of one agent: it applies the operations in order,
@@ -77,10 +81,11 @@ type Launch struct {
 
 // Launched is a task of a Launch.
 type Launched struct {
-	Task    *Task
-	Config  *Config
-	Volumes []place.Owner // by storage entry
-	event   int           // index in Decision.Events of the event that assigns the task
+	Task     *Task
+	Config   *Config
+	Volumes  []place.Owner // by storage entry
+	Reserved bool          // it uses the reservation of its instance, for all but its dynamic ports
+	event    int           // index in Decision.Events of the event that assigns the task
 }
 
 // Granted returns the launch with only those tasks whose assignment was applied, in their
@@ -103,25 +108,6 @@ func (l Launch) Granted(outcomes []Outcome) Launch {
 	})
 	return l
 }
-
-// Kill is a KILL call for a task. It is repeated until the task has ended.
-type Kill struct {
-	Task  string
-	Agent string // may be empty: the master knows the agent
-
-	Urgency Urgency
-	Reason  string // why the scheduler stops the task; may be empty
-}
-
-// Urgency is how much of its declared stop time a task gets. A higher value overrides a lower
-// one, also during the stop.
-type Urgency int
-
-const (
-	StopGracefully Urgency = iota // all of it
-	StopPromptly                  // no shutdown_delay, and only the agent's stop-timeout unless the task has storage
-	StopNow                       // none
-)
 
 // Reconcile requests the state of the given tasks from the master (explicit reconciliation).
 // The master reports tasks unknown to it only if they are named.
@@ -148,6 +134,7 @@ func Lead(s *State, c place.Config) *Leader {
 			l.watchUpdate(key)
 		}
 	}
+	l.resetRollouts()
 	l.planAll(s)
 	l.excludeDrainedHosts()
 	s.leader = l
@@ -168,17 +155,16 @@ func (l *Leader) Subscribed(now time.Time) {
 	l.startSurvey(now)
 	l.maintenance = maintenance{announced: map[string]Maintenance{}, accepted: map[string]Maintenance{}, expected: map[string]time.Time{}} // the master repeats its inverse offers
 	l.subscribedAt, l.needsResume = now, true
-	l.kills = nil
+	l.kills = killSchedule{}
 	l.orphans = nil
 	l.volumes.reset(l)
 	l.resetRestartDesks()
+	l.resetRollouts()
 	l.nextReconcile = now
 	l.reconcileInterval = 0
 	for _, t := range l.state.tasksByAge() {
 		l.syncPool(nil, t)
-		if t.Status == TaskKilling && t.KillReason != "" {
-			l.kills.add(timer{task: t.Number, name: t.ID})
-		}
+		l.kills.sendBy(t, time.Time{})
 	}
 	l.search = nil
 	l.preemptions.next = now.Add(preemptionDelay) // by then the master has offered all free resources
@@ -207,6 +193,16 @@ func (l *Leader) Rescind(offer string) {
 	}
 }
 
+// HandleReport announces a status update that is recorded after the next Decision. If it is about a
+// listed task, that Decision stops no task of the job, because fewer may serve than the State shows.
+func (l *Leader) HandleReport(now time.Time, r Reported) {
+	l.detectAgentDrain(now, r)
+	if t := l.state.Tasks[r.Task]; t.Listed() && (r.Status != TaskRunning || r.Health == nil || !r.Health.Ready) {
+		initMap(&l.outdated)
+		l.outdated[t.Job] = true
+	}
+}
+
 // Offers returns the offers that are held.
 func (l *Leader) Offers() []place.Offer {
 	if l.pool == nil {
@@ -217,7 +213,8 @@ func (l *Leader) Offers() []place.Offer {
 
 // Decide returns the actions to take now.
 func (l *Leader) Decide(now time.Time) Decision {
-	d := Decision{launches: map[string]int{}}
+	d := Decision{launches: map[string]int{}, stops: l.state.newStopRule(now)}
+	defer clear(l.outdated)
 	if l.pool != nil {
 		l.advanceTime(now, &d)
 	}
@@ -228,6 +225,8 @@ func (l *Leader) Decide(now time.Time) Decision {
 		if len(d.Maintain) == 0 { // otherwise draining depends on those events
 			l.drainHosts(now, &d)
 		}
+		l.advanceRollouts(now, &d)
+		l.evictUnassigned(now, &d)
 		l.answerRestarts(now, &d)
 		l.rescheduleCrashLoops(now, &d)
 		l.volumes.requestOffers(now)
@@ -263,7 +262,11 @@ func (l *Leader) taskChanged(old, current *Task) {
 	if current != nil && (old == nil || old.Status != current.Status || old.KillReason != current.KillReason) {
 		l.preemptions.hasRankedJobs = l.preemptions.hasRankedJobs || hasRank(&l.state.Config(current).Job)
 		if job := l.state.Jobs[current.Job]; job.runsEverywhere() || job.Configs[job.Revision].Job.Everywhere {
-			l.coverage.jobs[current.Job] = true
+			l.coverage.watch(current.Job)
+		}
+		if l.state.lacksAssignment(current) {
+			initMap(&l.unassigned)
+			l.unassigned[current.ID] = true
 		}
 		switch current.Status {
 		case TaskPending:
@@ -271,14 +274,18 @@ func (l *Leader) taskChanged(old, current *Task) {
 		case TaskAssigned:
 			l.unconfirmed.add(timer{current.Since().Add(launchReconcileDelay), current.Number, current.ID})
 		case TaskKilling:
-			if current.KillReason != "" { // otherwise its host is stopping it
-				l.kills.add(timer{task: current.Number, name: current.ID})
-			}
+			l.kills.sendBy(current, time.Time{})
 		case TaskLost:
 			if old != nil && old.Status == TaskKilling && !current.Since().Before(old.Until) {
 				l.unconfirmed.add(timer{current.Since(), current.Number, current.ID})
 			}
 		}
+	}
+	if old != nil && current != nil && (old.KillNow != current.KillNow || old.PreemptedFor != current.PreemptedFor) {
+		l.kills.sendBy(current, time.Time{}) // it has become more urgent
+	}
+	if r := l.rollouts[cmp.Or(current, old).Job]; r != nil {
+		r.job = nil
 	}
 	queues := l.queues[cmp.Or(current, old).Job]
 	for _, q := range queues {

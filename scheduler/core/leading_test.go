@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,9 @@ import (
 // decide carries out a Decision as the scheduler's loop does, and writes it to the
 // transcript.
 func (h *harness) decide() {
+	if !h.restored { // most transcripts report tasks without assigning them
+		h.l.unassigned = nil
+	}
 	d := h.l.Decide(h.now)
 	for _, e := range d.Maintain {
 		if e.Activated != nil {
@@ -41,19 +45,54 @@ func (h *harness) decide() {
 		fmt.Fprintf(&h.out, "decline %s for %s\n", r.Offer, r.Filter)
 	}
 	for _, k := range d.Kills {
-		fmt.Fprintf(&h.out, "kill %s on %s\n", h.replaceTaskIDs(k.Task), k.Agent)
+		fmt.Fprintf(&h.out, "kill %s on %s%s\n", h.replaceTaskIDs(k.Task), k.Agent, [...]string{"", ", promptly", ", now"}[k.Urgency])
 	}
 	h.printReplies(d.Replies)
-	for _, q := range d.CoordinatorRequests {
-		fmt.Fprintf(&h.out, "ask %s whether #%d may be ended\n", q.Config.Job.SLA.Coordinator, q.Task.Number)
-		h.coordinatorRequests = append(h.coordinatorRequests, q)
-	}
+	h.printCoordinatorRequests(d.CoordinatorRequests)
 	if r := d.Reconcile; r != nil {
 		fmt.Fprintf(&h.out, "reconcile %d tasks%s\n", len(r.Tasks), cond(r.All, ", and all others", ""))
 	}
 	if delay := d.Wake.Sub(h.now); !d.Wake.IsZero() && delay < 2*time.Minute { // later times are random
 		fmt.Fprintf(&h.out, "wake in %s\n", delay.Round(time.Second))
 	}
+}
+
+// pace applies what a leader decides about paced updates and restarts, so that transcripts about
+// their rules need neither lead nor decide.
+func (h *harness) pace() {
+	if h.s.Format < pacedFormat || h.l != nil && h.l.pool == nil {
+		return
+	}
+	if h.l == nil && h.pacer == nil {
+		h.pacer = Lead(&h.s, place.Config{Seed: 1})
+		h.pacer.Subscribed(h.now)
+	}
+	for {
+		d := Decision{stops: h.s.newStopRule(h.now)}
+		cmp.Or(h.l, h.pacer).advanceRollouts(h.now, &d)
+		h.printCoordinatorRequests(d.CoordinatorRequests)
+		if len(d.Events) == 0 {
+			return
+		}
+		for _, e := range d.Events {
+			if o := h.apply(e); o.Rejection != nil {
+				panic(o.Rejection)
+			}
+		}
+	}
+}
+
+func (h *harness) printCoordinatorRequests(requests []CoordinatorRequest) {
+	for _, q := range requests {
+		fmt.Fprintf(&h.out, "ask %s whether #%d may be ended\n", q.Config.Job.SLA.Coordinator, q.Task.Number)
+		h.coordinatorRequests = append(h.coordinatorRequests, q)
+	}
+}
+
+// decoded returns the text of a message that has a code. Other messages stay as they are stored.
+func decoded(stored string) string {
+	text, _ := decodeMessage(stored)
+	return cmp.Or(text, stored)
 }
 
 func (h *harness) printAgents() {

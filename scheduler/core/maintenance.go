@@ -106,8 +106,8 @@ func (l *Leader) upcomingDrain(now time.Time, agent string) *Drain {
 	return nil
 }
 
-// HandleTaskEnd records an agent's maintenance if Mesos killed the task because of it.
-func (l *Leader) HandleTaskEnd(now time.Time, r Reported) {
+// detectAgentDrain records an agent's maintenance if Mesos killed a task because of it.
+func (l *Leader) detectAgentDrain(now time.Time, r Reported) {
 	if r.Reason == agentDraining {
 		l.Announce(Maintenance{Agent: r.Agent, Begin: now})
 	}

@@ -8,7 +8,8 @@ import (
 
 // storedMessage is a message that Apply writes into the State. Nodes of all versions must store
 // the same bytes, so the legacy text is used until the log is upgraded to wordingFormat. Both
-// texts are format strings whose only verb is %v, and take the same arguments.
+// texts are format strings whose only verb is %v, and take the same arguments. Both are released
+// and cannot change; a new message gets a messageCode instead.
 type storedMessage struct{ legacy, current string }
 
 // wordingFormat is the first format that stores the current text of a storedMessage.
@@ -94,9 +95,12 @@ func compileLegacyPatterns() []*regexp.Regexp {
 	return patterns
 }
 
-// Reword returns the current wording of a message that was stored in format 1 or 2, for display.
-// It returns any other text unchanged.
+// Reword returns the current wording of a stored message, for display: one with a code, or one that
+// was stored in format 1 or 2. It returns any other text unchanged.
 func Reword(stored string) string {
+	if text, ok := decodeMessage(stored); ok {
+		return text
+	}
 	for i, m := range storedMessages {
 		// This function runs for every step of every listed task, and few are legacy messages.
 		prefix, rest, _ := strings.Cut(m.legacy, "%v")

@@ -13,6 +13,7 @@ type offerRequests struct {
 	declined      bool      // some offers were declined and are still filtered
 	needsOffers   bool      // a task has become pending, or may fit now
 	wasIdle       bool      // at some time since the last revive, no task was pending
+	spreadWaits   bool      // a task that could be placed is waiting for declined offers
 	lastRevive    time.Time // when all offers were last requested
 	offerDeadline time.Time // placement waits for a revived offer until this time
 }
@@ -20,6 +21,7 @@ type offerRequests struct {
 const (
 	minReviveInterval = 5 * time.Second // applies while tasks stay pending, because each revive resends all of them
 	offerTimeout      = time.Second
+	spreadTimeout     = offerTimeout + offerTimeout/4 // a little longer than the master's default allocation interval
 )
 
 // revive revives offers if pending tasks need them.
@@ -28,7 +30,11 @@ func (l *Leader) revive(now time.Time, d *Decision) {
 	if !l.needsOffers {
 		return
 	}
-	if next := l.lastRevive.Add(minReviveInterval); l.declined && !l.wasIdle && now.Before(next) {
+	next := l.lastRevive.Add(minReviveInterval)
+	if l.spreadWaits {
+		next = l.lastRevive.Add(offerTimeout)
+	}
+	if l.declined && !l.wasIdle && now.Before(next) {
 		d.wakeAt(next)
 		return
 	}
@@ -52,6 +58,16 @@ func (l *Leader) revivedOffersDue(t *Task) time.Time {
 		return latest
 	}
 	return earlier(l.lastRevive.Add(offerTimeout), latest)
+}
+
+// spreadOffersDue returns until when a pending task waits for the offer of a host with fewer of its
+// siblings.
+func (l *Leader) spreadOffersDue(t *Task) time.Time {
+	latest := t.Since().Add(offerTimeout + spreadTimeout)
+	if l.needsOffers && l.declined { // the revive has been postponed
+		return latest
+	}
+	return earlier(later(t.Since(), l.lastRevive).Add(spreadTimeout), latest)
 }
 
 // allAgentsOffer reports whether the pool holds an offer of every known agent that is not lost.

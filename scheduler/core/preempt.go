@@ -40,11 +40,11 @@ func (ap *applier) preempt(p *Preempted) *RejectedError {
 		return reject(Conflict, "task %s is no longer pending", task.Quote(p.Task))
 	}
 	for _, id := range p.Victims {
-		if v := ap.Tasks[id]; v == nil || v.activeAgent() != p.Agent || v.Status == TaskKilling || !canPreempt(&ap.Config(t).Job, &ap.Config(v).Job) {
+		if v := ap.Tasks[id]; v == nil || v.activeAgent() != p.Agent || !canPreempt(&ap.Config(t).Job, &ap.Config(v).Job) {
 			return reject(Conflict, "task %s can no longer be preempted by %s", task.Quote(id), t.ID)
 		}
 	}
-	if !ap.newDisruptionBudget(ap.now).spend(p.Victims...) {
+	if ap.Format < pacedFormat && !ap.mayPreemptFormat3(p.Victims, ap.now) {
 		return reject(Conflict, "preempting tasks for %s would violate an sla_policy", t.ID)
 	}
 	agent := ap.copyAgent(p.Agent)
@@ -74,6 +74,9 @@ func (ap *applier) preempt(p *Preempted) *RejectedError {
 // isImmune reports whether a task is exempt from preemption because its instance was preempted
 // recently.
 func (s *State) isImmune(t *Task, now time.Time) bool {
+	if t.Status == TaskKilling {
+		return false
+	}
 	var ran time.Duration
 	if !t.Ran.IsZero() {
 		ran = now.Sub(t.Ran)
@@ -89,12 +92,18 @@ func (s *State) isImmune(t *Task, now time.Time) bool {
 	return false
 }
 
-// isPreemptible reports whether a task may be preempted, subject to its job's disruptionBudget.
-// Jobs with a coordinator are exempt, because there is no time to query it, and tasks with
-// storage, because their resources stay reserved.
+// isPreemptible reports whether a task may be preempted, subject to the stopRule. Jobs with a
+// coordinator are exempt, because there is no time to query it, and tasks with storage, because
+// their resources stay reserved. Preempting a task that is being stopped shortens its stop.
 func (s *State) isPreemptible(t *Task) bool {
-	policy := s.policyOf(t.Job)
-	return (policy == nil || policy.Coordinator == "") && (t.Status == TaskRunning || t.Status == TaskStarting) && !s.Instances[t.Slot()].Overlap && !s.Config(t).hasStorage()
+	switch {
+	case s.Config(t).hasStorage():
+		return false
+	case t.Status == TaskKilling:
+		return s.Format >= pacedFormat && t.PreemptedFor == ""
+	}
+	running := t.Status == TaskRunning || t.Status == TaskStarting
+	return running && s.Jobs[t.Job].sla().Coordinator == "" && !s.Instances[t.Slot()].Overlap
 }
 
 // CountPreemptible returns how many tasks a pending task may preempt, and how many more are
@@ -103,13 +112,14 @@ func (s *State) CountPreemptible(t *Task, now time.Time) (eligible, protected in
 	if s.Config(t).hasStorage() {
 		return 0, 0
 	}
-	job, budget := &s.Config(t).Job, s.newDisruptionBudget(now)
+	job, stops := &s.Config(t).Job, s.newStopRule(now)
 	for _, other := range s.Tasks {
 		switch {
 		case !s.isPreemptible(other) || !canPreempt(job, &s.Config(other).Job):
-		case s.isImmune(other, now) || !budget.spend(other.ID):
+		case s.isImmune(other, now) || !stops.allows(other, forReplacement):
 			protected++
 		default:
+			stops.record(other, forReplacement)
 			eligible++
 		}
 	}

@@ -61,11 +61,19 @@ func (l *Leader) excludedAgents(job Key) map[string]string {
 	avoid := maps.Clone(l.avoided.drained)
 	initMap(&avoid)
 	for id := range l.reserved {
-		if a := l.state.Agents[id]; a != nil && a.ReservedFor != job {
-			avoid[id] = "reserved for a task that preempted others"
+		if l.isReservedForOther(id, job) {
+			avoid[id] = reservedForPreemptor
 		}
 	}
 	return avoid
+}
+
+const reservedForPreemptor = "reserved for a task that preempted others"
+
+// isReservedForOther reports whether what an agent has free is kept for a job other than the given one.
+func (l *Leader) isReservedForOther(agent string, job Key) bool {
+	a := l.state.Agents[agent]
+	return l.reserved[agent] && a != nil && a.ReservedFor != job
 }
 
 // preempt searches for victims on behalf of tasks that have been pending too long.
@@ -122,8 +130,7 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) {
 	s.agents = s.agents[len(agents):]
 	last := len(s.agents) == 0
 	byAgent, classes := l.findVictims(now, agents, d)
-	budget := l.state.newDisruptionBudget(now)
-	candidates := func(agent string) []place.Victim { return byAgent.candidates(budget, agent) }
+	candidates := func(agent string) []place.Victim { return byAgent.candidates(d.stops, agent) }
 	for _, tasks := range s.waiting {
 		tasks = slices.DeleteFunc(slices.Clone(tasks), func(t *Task) bool { return !l.isPending(t.ID) })
 		if len(tasks) == 0 {
@@ -136,7 +143,7 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) {
 			k.preemptible = canPreempt(&config.Job, &k.config.Job)
 		}
 		if last { // Vacate also checks whether capacity has become free elsewhere
-			l.evict(now, tasks, l.pool.Vacate(now, need, len(tasks), candidates), byAgent, budget, d)
+			l.evict(now, tasks, l.pool.Vacate(now, need, len(tasks), candidates), byAgent, d)
 			continue
 		}
 		for _, v := range l.pool.VacateAmong(now, need, len(tasks), slices.Values(agents), candidates) {
@@ -154,14 +161,19 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) {
 
 // evict adds an event for each vacancy that the SLA policies allow, and removes its agent from
 // byAgent.
-func (l *Leader) evict(now time.Time, tasks []*Task, vacancies []place.Vacancy, byAgent victims, budget disruptionBudget, d *Decision) {
+func (l *Leader) evict(now time.Time, tasks []*Task, vacancies []place.Vacancy, byAgent victims, d *Decision) {
 	for _, v := range vacancies {
 		p := &Preempted{Task: tasks[0].ID, Agent: v.Agent}
+		var stopped []*Task
 		for _, victim := range v.Victims {
 			p.Victims = append(p.Victims, victim.Task)
+			stopped = append(stopped, l.state.Tasks[victim.Task])
 		}
-		if !budget.spend(p.Victims...) { // other tasks of the same jobs are already being preempted
+		if len(d.stops.allowedTogether(stopped, forReplacement)) < len(stopped) { // other tasks of the same jobs are already being preempted
 			continue
+		}
+		for _, t := range stopped {
+			d.stops.record(t, forReplacement)
 		}
 		d.Events = append(d.Events, Event{At: now, Preempted: p})
 		tasks = tasks[1:]

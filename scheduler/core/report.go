@@ -207,7 +207,7 @@ func reject(kind Kind, format string, args ...any) *RejectedError {
 // ForLog returns a status update without the fields that need not or must not be logged. Stderr
 // is kept only during an update, whose history is its only use; otherwise some node may be too
 // old to read it. Readiness and the health summary are dropped if the State's format lacks
-// them.
+// them. It sets ShimLost.
 func (s *State) ForLog(r Reported) Reported {
 	if s.Format < 2 {
 		r.Ready = nil
@@ -222,7 +222,17 @@ func (s *State) ForLog(r Reported) Reported {
 	if t == nil || t.Health == nil {
 		r.NoHealth = false
 	}
+	r.ShimLost = s.Format >= pacedFormat && t != nil && !t.Ran.IsZero() && r.losesShim()
 	return r
+}
+
+// losesShim reports whether a task has ended because its shim died. Either its supervisor reports
+// that, or the agent reports the end of the container.
+func (r *Reported) losesShim() bool {
+	if r.Status != TaskFailed && r.Status != TaskLost {
+		return false
+	}
+	return (r.Health != nil && r.Health.HostFault) || (r.Machine && r.Reason == "REASON_EXECUTOR_TERMINATED")
 }
 
 // dropHealth clears the fields that require healthFormat.

@@ -30,6 +30,7 @@ func (ap *applier) create(c *Created) *RejectedError {
 		}
 		job = *old
 		job.Scale = nil
+		job.RestartFailure = nil
 	}
 	config := Config{Job: c.Job, Ports: c.Ports, At: ap.now, By: ap.by, Origin: c.Origin}
 	if rejection := ap.checkQuota(key, quotaUsage(&config).times(c.Job.Instances)); rejection != nil {
@@ -171,15 +172,20 @@ func (ap *applier) kill(k *Killed) *RejectedError {
 		if ap.Jobs[k.Job] == nil { // it had no task yet
 			return nil
 		}
-		if ap.Format >= 3 { // endUpdate may have started Absent instances
-			_, slots, _ = ap.findInstances(k.Job, nil)
-		}
+		_, slots, _ = ap.findInstances(k.Job, nil) // endUpdate may have started Absent instances
 	}
 	if job := ap.Jobs[k.Job]; job.Cron != nil && len(k.Instances) == 0 {
 		ap.endCron(job, ap.describeAction("killed", k.Reason), true)
 		if ap.Jobs[k.Job] == nil {
 			return nil
 		}
+	}
+	if job := *ap.Jobs[k.Job]; job.RestartFailure != nil && len(k.Instances) == 0 {
+		job.RestartFailure = nil
+		ap.Jobs[k.Job] = &job
+	}
+	if k.Now {
+		ap.markKillNow(k.Job, k.Instances)
 	}
 	for _, slot := range slots {
 		inst := *ap.Instances[slot]
@@ -189,6 +195,19 @@ func (ap *applier) kill(k *Killed) *RejectedError {
 		ap.touched = append(ap.touched, slot)
 	}
 	return nil
+}
+
+// markKillNow sets KillNow in the active tasks of some instances. An empty list means all tasks of the
+// job, including those of instances that were removed.
+func (ap *applier) markKillNow(key Key, instances []int) {
+	selected := setOf(instances)
+	for _, old := range slices.SortedFunc(ap.ActiveTasks(key), compareAge) {
+		if len(instances) == 0 || selected[old.Instance] {
+			t := *old
+			t.KillNow = true
+			ap.putTask(t.ID, &t)
+		}
+	}
 }
 
 // findInstances returns a job and the given instances, or all instances if none is given.
@@ -225,89 +244,4 @@ func (ap *applier) describeAction(action, reason string) string {
 		action += ": " + reason
 	}
 	return action
-}
-
-// restart begins a rolling restart. Instances that are not RUNNING are replaced at once.
-func (ap *applier) restart(r *Restarted) *RejectedError {
-	job, slots, rejection := ap.findInstances(r.Job, r.Instances)
-	if rejection == nil {
-		rejection = ap.checkNotUpdating(r.Job)
-	}
-	if rejection != nil {
-		return rejection
-	}
-	if job.Cron != nil && ap.isIdle(job) {
-		return reject(Conflict, `cron job %s has no run in progress; run "dewar cron start" to start one`, r.Job)
-	}
-	started := map[Slot]bool{}
-	for _, slot := range slots {
-		started[slot] = true
-	}
-	if rejection := ap.checkQuota(r.Job, ap.reservedQuota(job, started)); rejection != nil {
-		return rejection
-	}
-	if len(slots) == 0 {
-		return ap.restartAbsent(job)
-	}
-	rolling := &Rolling{AtOnce: max(r.AtOnce, 1), Reason: ap.describeAction("restarted", r.Reason)}
-	if job.Rolling != nil { // instances stopped by the previous restart still count as down
-		rolling.Down = job.Rolling.Down
-	}
-	for _, slot := range slots {
-		if ap.instanceRunning(slot) || ap.Instances[slot].Overlap { // the older task keeps running until the new one is ready
-			rolling.Remaining = append(rolling.Remaining, slot.Instance)
-		} else {
-			ap.restartInstance(slot, rolling.Reason)
-		}
-	}
-	ap.waitingFirst(job.Key, rolling.Remaining)
-	rolled := *job
-	rolled.Rolling = rolling
-	ap.Jobs[job.Key] = &rolled
-	ap.touched = append(ap.touched, slots[0])
-	return nil
-}
-
-// restartInstance replaces the task of an instance by a new one. A PENDING task is kept, because it
-// has not been launched yet.
-func (ap *applier) restartInstance(slot Slot, reason string) {
-	ap.startInstance(slot, ap.Instances[slot].Revision)
-	for _, t := range ap.ActiveTasksOf(slot) {
-		if t.Status == TaskPending {
-			inst := *ap.Instances[slot]
-			inst.First = t.Number
-			ap.Instances[slot] = &inst
-			ap.clearHealing(t)
-		} else {
-			ap.killTasks([]*Task{t}, reason)
-		}
-	}
-}
-
-func (s *State) instanceRunning(slot Slot) bool {
-	t := s.Tasks[s.Instances[slot].Task]
-	return t != nil && t.Status == TaskRunning
-}
-
-// continueRestart advances a rolling restart. Instances that are RUNNING again, or no longer
-// wanted, stop counting as down, and the next instances are restarted.
-func (ap *applier) continueRestart(job *Job) {
-	r := *job.Rolling
-	r.Down = slices.DeleteFunc(slices.Clone(r.Down), func(i int) bool {
-		return i >= job.Size || ap.Instances[Slot{job.Key, i}].Wanted != Runs || ap.instanceRunning(Slot{job.Key, i})
-	})
-	for len(r.Remaining) > 0 && len(r.Down) < r.AtOnce {
-		next := Slot{job.Key, r.Remaining[0]}
-		r.Remaining = r.Remaining[1:]
-		if next.Instance < job.Size && ap.Instances[next].Wanted == Runs {
-			r.Down = append(r.Down, next.Instance)
-			ap.restartInstance(next, r.Reason)
-		}
-	}
-	rolled := *job
-	rolled.Rolling = &r
-	if len(r.Down) == 0 {
-		rolled.Rolling = nil
-	}
-	ap.Jobs[job.Key] = &rolled
 }

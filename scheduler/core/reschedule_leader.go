@@ -75,15 +75,27 @@ func (l *Leader) examineCrashLoops(now time.Time, job *Job, d *Decision) (next t
 			continue
 		case due.After(now):
 			check = earlier(check, due)
-		case rules.obstacle(t) == "" && (oldest == nil || t.Healing.CrashLoop.Since.Before(oldest.Healing.CrashLoop.Since)):
+		case rules.obstacle(t) == "" && explainServing(t, d.stops) == "" && (oldest == nil || t.Healing.CrashLoop.Since.Before(oldest.Healing.CrashLoop.Since)):
 			oldest = t
 		}
 		next = check
 	}
-	if oldest != nil && l.fitsOnOtherHost(now, oldest) {
+	if oldest != nil && !l.outdated[job.Key] && l.fitsOnOtherHost(now, oldest) {
+		d.stops.record(oldest, forReplacement)
 		d.Events = append(d.Events, Event{At: now, Rescheduled: &Rescheduled{Task: oldest.ID}})
 	}
 	return next
+}
+
+// explainServing returns why a task that counts as looping is worth keeping, or "".
+func explainServing(t *Task, stops *stopRule) string {
+	switch {
+	case t.Ready():
+		return "it is ready now"
+	case !stops.allows(t, forReplacement):
+		return Reword(stops.objection(t, forReplacement))
+	}
+	return ""
 }
 
 // fitsOnOtherHost reports whether, according to recent offers, a replacement of the looping task t
@@ -126,13 +138,14 @@ func (l *Leader) excludeHost(avoid map[string]string, host string) map[string]st
 // explainMoves adds to held when the looping instances of a job will move, or why they do not.
 func (l *Leader) explainMoves(now time.Time, job *Job, held map[string]string) {
 	rules, fits := moveRules{State: l.state, job: job, now: now}, map[string]bool{}
+	stops := l.state.newStopRule(now)
 	for i := 0; job.rescheduleAfter() > 0 && i < job.Size; i++ {
 		t := l.state.Tasks[l.state.Instances[Slot{job.Key, i}].Task]
 		due := l.state.moveDue(t, now)
 		if due.IsZero() || held[t.ID] != "" || t.Status == TaskPending {
 			continue
 		}
-		reason, agent := rules.obstacle(t), t.Healing.CrashLoop.Agent
+		reason, agent := cmp.Or(rules.obstacle(t), explainServing(t, stops)), t.Healing.CrashLoop.Agent
 		if _, known := fits[agent]; reason == "" && !known {
 			fits[agent] = l.pool == nil || l.fitsOnOtherHost(now, t)
 		}

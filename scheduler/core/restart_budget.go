@@ -15,7 +15,7 @@ import (
 // or fails its task because of a liveness check:
 //
 //	status update: waiting ──▶ Wait ──▶ RestartsReviewed ──▶ Wait.Granted ──▶ replies
-//	status update: granted ──▶ Hold, until the instance is ready
+//	status update: granted ──▶ Hold, until the instance has recovered
 //
 // An instance holds the budget while one of its tasks has a grant or a Hold. The leader proposes a
 // review whenever that would change something, and repeats the replies (restart_leader.go). Only
@@ -26,6 +26,9 @@ import (
 type RestartsReviewed struct {
 	Job     Key      `json:"job"`
 	Expired []string `json:"expired,omitempty"` // IDs of tasks whose grants can no longer be used
+
+	// Stranded lists the IDs of tasks that give up their Hold, because their instances cannot run.
+	Stranded []string `json:"stranded,omitempty" since:"4"`
 }
 
 // RestartQueue describes the use of a job's restart budget.
@@ -101,7 +104,10 @@ func (q *RestartQueue) addInstance(tasks []*Task) (failing checkName) {
 	for _, t := range tasks {
 		h, request := t.healing(), t.restartRequest()
 		if !h.Hold.Since.IsZero() {
-			holder, failing = t, checkName{h.Hold.Process, h.Hold.Check}
+			holder = t
+			if t.isLive() && t.Health != nil && t.Health.Fails(h.Hold.Process, h.Hold.Check) {
+				failing = checkName{h.Hold.Process, h.Hold.Check}
+			}
 		}
 		switch {
 		case h.Wait.Granted:
@@ -171,6 +177,15 @@ func (ap *applier) reviewRestarts(r *RestartsReviewed) *RejectedError {
 			// It goes to the back of the queue, so that an executor that gets no messages does not block the others.
 			ap.changeWait(t, func(w *RestartWait) { w.Granted, w.Queued = false, ap.now })
 			ap.recordHealingChange(t, RestartExpired, "did not use its permission to restart in time")
+		}
+	}
+	for _, id := range r.Stranded {
+		if old := ap.Tasks[id]; !old.healing().Hold.Since.IsZero() && old.Job == r.Job {
+			t, h := *old, old.healing()
+			h.Hold = RestartHold{}
+			t.setHealing(h)
+			ap.putTask(id, &t)
+			ap.recordHealingChange(&t, RestartWithdrawn, "has released the restart budget, because the host of its volume is drained or unreachable")
 		}
 	}
 	q := ap.RestartQueue(job)

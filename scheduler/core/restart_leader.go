@@ -57,10 +57,16 @@ func (l *Leader) watchRestarts(t *Task) {
 	case t == nil:
 	case l.restartDesks[t.Job] != nil:
 		l.restartDesks[t.Job].job = nil
-	case t.WaitsForRestart() || t.healing().Wait.Granted:
+	case t.WaitsForRestart() || t.healing().Wait.Granted || l.mayStrandBudget(t):
 		initMap(&l.restartDesks)
 		l.restartDesks[t.Job] = &restartDesk{}
 	}
+}
+
+// mayStrandBudget reports whether a task holds the restart budget, and depends on a host that may be gone.
+func (l *Leader) mayStrandBudget(t *Task) bool {
+	holds := !t.healing().Hold.Since.IsZero()
+	return holds && t.Status.Active() && !t.isLive() && l.state.Format >= pacedFormat && l.state.Config(t).hasStorage()
 }
 
 // resetRestartDesks restarts the lifetime of all grants, because status updates may have been
@@ -80,15 +86,16 @@ func (l *Leader) answerRestarts(now time.Time, d *Decision) {
 		desk, job := l.restartDesks[key], l.state.Jobs[key]
 		if job != nil && desk.job == job && now.Before(desk.next) {
 			d.wakeAt(desk.next)
-		} else if job == nil || !desk.examine(now, l.state, job, d) {
+		} else if job == nil || !desk.examine(now, l, job, d) {
 			delete(l.restartDesks, key)
 		}
 	}
 }
 
 // examine adds a review of the job if one is needed, and otherwise the replies that are due. It
-// reports whether any request is open.
-func (desk *restartDesk) examine(now time.Time, s *State, job *Job, d *Decision) bool {
+// reports whether the job must be examined again.
+func (desk *restartDesk) examine(now time.Time, l *Leader, job *Job, d *Decision) bool {
+	s := l.state
 	q := s.RestartQueue(job)
 	tasks := slices.Concat(q.granted, q.Waiting)
 	previous := desk.requests
@@ -104,7 +111,16 @@ func (desk *restartDesk) examine(now time.Time, s *State, job *Job, d *Decision)
 			review.Expired = append(review.Expired, t.ID)
 		}
 	}
-	if len(review.Expired)+len(q.grantable())+len(q.misListed()) > 0 {
+	for _, t := range q.Holders {
+		if !l.mayStrandBudget(t) {
+			continue
+		}
+		desk.next = now.Add(maxReplyInterval)
+		if host, _ := l.strandedOn(now, t.Slot(), s.Config(t)); host != "" {
+			review.Stranded = append(review.Stranded, t.ID)
+		}
+	}
+	if len(review.Expired)+len(review.Stranded)+len(q.grantable())+len(q.misListed()) > 0 {
 		for _, id := range review.Expired {
 			desk.requests[id].expires = time.Time{} // the review may grant the request again
 		}
@@ -120,7 +136,7 @@ func (desk *restartDesk) examine(now time.Time, s *State, job *Job, d *Decision)
 	}
 	desk.job = job
 	d.wakeAt(desk.next)
-	return len(tasks) > 0
+	return !desk.next.IsZero()
 }
 
 // replyNote tells a waiting executor who holds the budget, and about a shared cause.

@@ -3,9 +3,6 @@ package core
 import "time"
 
 const (
-	initialKillInterval = 15 * time.Second // delay before a KILL is first repeated; it then doubles
-	maxKillInterval     = 5 * time.Minute
-
 	// All tasks are reconciled after each subscription, again after five minutes, and then at
 	// intervals that double up to an hour, with up to 25% of jitter subtracted. This is
 	// necessary because a restarted master waits ten minutes for its agents. During that time
@@ -16,24 +13,6 @@ const (
 
 	launchReconcileDelay = 30 * time.Second // a launched task that has not been reported after this time is reconciled
 )
-
-// repeatKills adds the KILLs that are due.
-func (l *Leader) repeatKills(now time.Time, d *Decision) {
-	for len(l.kills) > 0 && !l.kills[0].at.After(now) {
-		k := l.kills[0]
-		l.kills.removeFirst()
-		if t := l.state.Tasks[k.name]; t != nil && t.Status == TaskKilling {
-			d.Kills = append(d.Kills, Kill{Task: t.ID, Agent: t.Agent, Reason: Reword(t.KillReason)})
-			k.at = now.Add(min(max(now.Sub(t.Since()), initialKillInterval), maxKillInterval))
-			l.kills.add(k)
-		}
-	}
-	if len(l.kills) > 0 {
-		d.wakeAt(l.kills[0].at)
-	}
-	d.Kills = append(d.Kills, l.orphans...)
-	l.orphans = nil
-}
 
 // RequestReconciliation makes the next decision reconcile all tasks.
 func (l *Leader) RequestReconciliation(now time.Time) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/dewarhq/dewar/task"
 )
@@ -22,10 +23,11 @@ const (
 type Result string
 
 const (
-	ResultCreated   Result = "CREATED"   // the job was created with it
-	ResultScheduled Result = "SCHEDULED" // it became the configuration of a cron job
-	ResultPartial   Result = "PARTIAL"   // an update of selected instances succeeded
-	ResultUnknown   Result = "UNKNOWN"   // an older format did not record the result
+	ResultCreated    Result = "CREATED"    // the job was created with it
+	ResultScheduled  Result = "SCHEDULED"  // it became the configuration of a cron job
+	ResultPartial    Result = "PARTIAL"    // an update of selected instances succeeded
+	ResultUnverified Result = "UNVERIFIED" // its update replaced no task, and the tasks were not known to work
+	ResultUnknown    Result = "UNKNOWN"    // an older format did not record the result
 )
 
 // Complete reports whether the revision became the configuration of the whole job.
@@ -193,25 +195,67 @@ func (s *State) changesNothing(job *Job, u *Update, c *Config) bool {
 
 // skipUpdate handles an update of a service that changes nothing. Clients take the status of the
 // latest update as the result of their request, so it is recorded unless a successful update precedes
-// it. Repeating it therefore does not displace the history of real updates.
+// it, or a failed one after which the job still does not work. Repeating it therefore does not displace the history of real updates.
 func (ap *applier) skipUpdate(job Job, u *Updated) {
 	ap.unchanged = true
+	ap.unproven = ap.Format >= pacedFormat && (!ap.RevisionResult(&job, job.Revision).Complete() || !ap.tasksAreProven(&job))
 	record := Update{Revision: job.Revision, Unchanged: true, Partial: len(u.Instances) > 0, From: job.Size, To: job.Size}
 	if record.Partial {
 		record.Revision = job.revisionOf(ap.Instances[Slot{job.Key, u.Instances[0]}])
 	} else {
-		if !ap.RevisionResult(&job, job.Revision).Complete() {
+		if !ap.unproven && !ap.RevisionResult(&job, job.Revision).Complete() {
 			job.setResult(job.Revision, Result(RolledForward))
 		}
 		if u.RevertsTo == 0 {
 			job.Scale = nil
 		}
 	}
-	if n := len(job.RecentUpdates); n == 0 || job.RecentUpdates[n-1].Status != RolledForward {
+	works := !ap.unproven || ap.allReadyFor(&job, 0)
+	if n := len(job.RecentUpdates); n == 0 || (works && job.RecentUpdates[n-1].Status != RolledForward) {
 		record.setStatus(ap, job.Key, RolledForward, "already up to date")
 		job.addPastUpdate(&record)
 	}
 	ap.Jobs[job.Key] = &job
+}
+
+// tasksAreProven reports whether the tasks that a job runs are known to work: an instance serves, and
+// either they were all rolled out completely, or they have all been ready for watch.
+func (ap *applier) tasksAreProven(job *Job) bool {
+	if ap.servingCount(job.Key) == 0 {
+		return false
+	}
+	checked := map[int]bool{}
+	for i := range job.Size {
+		inst := ap.Instances[Slot{job.Key, i}]
+		revision := job.revisionOf(inst)
+		if inst.Wanted == Runs && !checked[revision] && !ap.wasCompleted(job, job.Configs[revision]) {
+			return ap.allReadyFor(job, time.Duration(job.updateConfig().Watch))
+		}
+		checked[revision] = checked[revision] || inst.Wanted == Runs
+	}
+	return true
+}
+
+// wasCompleted reports whether a job has a complete revision with the same tasks as c.
+func (s *State) wasCompleted(job *Job, c *Config) bool {
+	for revision, other := range job.Configs {
+		inProgress := job.Update != nil && job.Update.Revision == revision
+		if !inProgress && s.RevisionResult(job, revision).Complete() && SameTasks(c, other) {
+			return true
+		}
+	}
+	return false
+}
+
+// allReadyFor reports whether all wanted instances of a job have been ready for a period.
+func (ap *applier) allReadyFor(job *Job, period time.Duration) bool {
+	for i := range job.Size {
+		t := ap.ServingTask(Slot{job.Key, i})
+		if ap.isWanted(job, i) && (!t.Ready() || t.CrashLooping() || ap.now.Sub(t.Since()) < period) {
+			return false
+		}
+	}
+	return true
 }
 
 // recordResult stores the result of a finished update in the caller's copy of its job.
@@ -220,6 +264,9 @@ func (ap *applier) recordResult(job *Job, u *Update) {
 		return
 	}
 	job.setResult(u.Revision, u.result())
+	if ap.unproven && u.result().Complete() {
+		job.setResult(u.Revision, ResultUnverified)
+	}
 	if u.result().Complete() && job.Configs[u.Revision].RevertsTo == 0 {
 		job.Scale = nil
 	}

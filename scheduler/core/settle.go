@@ -28,7 +28,7 @@ func (ap *applier) settle() {
 		if j := ap.Jobs[slot.Job]; j != nil && j.Update != nil && j.updateConfig().SLAAware { // the update may have been waiting for this instance
 			ap.advanceUpdate(slot.Job)
 		}
-		if j := ap.Jobs[slot.Job]; j != nil && j.Rolling != nil {
+		if j := ap.Jobs[slot.Job]; j != nil && j.Rolling != nil && !j.Rolling.Paced {
 			ap.continueRestart(j)
 		}
 		if j := ap.Jobs[slot.Job]; j != nil && j.Cron != nil {

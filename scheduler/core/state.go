@@ -54,6 +54,8 @@ type Job struct {
 	Move *Move `json:"move,omitempty" since:"3"` // the latest move because of reschedule_after
 
 	Scale *ManualScale `json:"scale,omitempty" since:"3"`
+
+	RestartFailure *RestartFailure `json:"restart_failure,omitempty" since:"4"`
 }
 
 // Config is one revision of a job.
@@ -73,14 +75,6 @@ type Config struct {
 type Origin struct {
 	Sent    []byte `json:"sent"`
 	Version string `json:"version"` // tasks of different versions differ even if the translated jobs are equal
-}
-
-// Rolling is a restart in progress.
-type Rolling struct {
-	Remaining []int  `json:"left"` // instances still to be restarted, in this order
-	Down      []int  `json:"away"` // stopped instances that are not yet RUNNING again
-	AtOnce    int    `json:"at_once"`
-	Reason    string `json:"why"`
 }
 
 // Instance is the desired state of one instance of a job, along with the failure history that
@@ -149,6 +143,9 @@ type Task struct {
 
 	// LaunchTimedOut is true if the task is being killed because its launch was never confirmed.
 	LaunchTimedOut bool `json:"launch_timed_out,omitempty" since:"3"`
+
+	// KillNow is true if a user has requested that the task is killed without any waiting.
+	KillNow bool `json:"kill_now,omitempty" since:"4"`
 }
 
 // Slot returns the instance that the task belongs to.

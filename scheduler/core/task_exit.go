@@ -57,6 +57,8 @@ func (ap *applier) attributeExit(inst *Instance, t *Task, previous Status, r Rep
 	if long {
 		inst.ShortRuns = 0
 	}
+	// The executor may be missing on every agent, and a task may kill its shim on every host.
+	mayRepeat := (t.Status == TaskFailed && t.Ran.IsZero()) || (r.ShimLost && !long)
 	switch {
 	case t.Status == TaskKilled || previous == TaskPartitioned && r.Machine: // caused by an operator or by the network
 		return false
@@ -64,7 +66,7 @@ func (ap *applier) attributeExit(inst *Instance, t *Task, previous Status, r Rep
 		return false
 	case r.Machine:
 		ap.recordFailure(inst, t, true)
-		if t.Status == TaskFailed && t.Ran.IsZero() { // the executor is missing, perhaps on every agent
+		if mayRepeat {
 			ap.backOff(inst, t)
 		}
 	case !long:
@@ -76,7 +78,7 @@ func (ap *applier) attributeExit(inst *Instance, t *Task, previous Status, r Rep
 	if t.Status == TaskFailed && !r.Machine {
 		inst.Failures++
 	}
-	return !r.Machine || t.Status == TaskFailed && t.Ran.IsZero()
+	return !r.Machine || mayRepeat
 }
 
 // ranLong reports whether a task that just exited ran for at least minSuccessfulRun.

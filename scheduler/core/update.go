@@ -27,7 +27,7 @@ type Update struct {
 	// Accepted is the number of failed instances that a forced resume has excused.
 	Accepted int `json:"accepted,omitempty" since:"3"`
 
-	// Awaiting is set while the next instance requires the permission of the job's coordinator.
+	// Awaiting is set, in format 3, while the next instance requires the permission of the job's coordinator.
 	Awaiting bool `json:"awaiting,omitempty" since:"3"`
 
 	// Unchanged marks the record of an update that changed nothing. Revision is an existing one.
@@ -37,7 +37,11 @@ type Update struct {
 	// pending; see volume_update.go.
 	Reserving bool `json:"reserving,omitempty" since:"3"`
 
-	Blocked time.Time `json:"blocked,omitzero"` // when the sla_policy blocked the update with no instance in flight; zero if not blocked
+	// Skipped lists the instances that could not run, because the host of their volumes was drained or
+	// away. They have left Order, and their next task has the target revision.
+	Skipped []int `json:"skipped,omitempty" since:"4"`
+
+	Blocked time.Time `json:"blocked,omitzero"` // up to format 3, when the sla_policy blocked the update with no instance in flight; zero if not blocked
 
 	Partial bool     `json:"some,omitempty"`   // a user selected the instances; the others keep their configuration
 	From    int      `json:"from"`             // number of instances before the update; 0 for a new job
@@ -118,9 +122,9 @@ const (
 	maxPastUpdates      = 10 // per job
 )
 
-// updateConfig returns the settings of the job's update in progress.
+// updateConfig returns the settings of the job's update in progress, or else its current ones.
 func (j *Job) updateConfig() task.UpdateConfig {
-	if c := j.Configs[j.Update.Revision].Job.Update; c != nil {
+	if c := j.latestConfig().Job.Update; c != nil {
 		return *c
 	}
 	return task.DefaultUpdateConfig()

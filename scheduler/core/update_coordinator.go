@@ -9,7 +9,7 @@ import (
 )
 
 // If the sla_policy names a coordinator, an update with sla_aware requires its permission for each
-// running instance. Apply records that the update is waiting (Update.Awaiting), the leader queries
+// running instance. From format 4 on, updatePlanner takes care of that. In format 3, Apply records that the update is waiting (Update.Awaiting), the leader queries
 // the coordinator, and a Permitted event lets the update continue. As in Aurora, the wait has no
 // deadline.
 

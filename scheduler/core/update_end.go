@@ -11,6 +11,8 @@ func (ap *applier) endUpdate(key Key, status UpdateStatus, reason string) {
 	job := *ap.Jobs[key]
 	u := *job.Update
 	u.setStatus(ap, key, status, reason)
+	tried := slices.ContainsFunc(u.Order, func(i int) bool { return i < u.To })
+	ap.unproven = ap.Format >= pacedFormat && status == RolledForward && !tried && !ap.tasksAreProven(&job)
 	for _, i := range u.Order[:u.Next] {
 		ap.clearUpdating(Slot{key, i})
 	}

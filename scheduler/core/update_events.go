@@ -81,6 +81,7 @@ func (ap *applier) startUpdate(u *Updated) *RejectedError {
 	}
 	if next.Touched > 0 {
 		job.Rolling = nil
+		job.RestartFailure = nil
 	}
 	next.setStatus(ap, key, RollingForward, u.Reason)
 	job.Update, job.Size = &next, max(next.From, next.To)
@@ -133,7 +134,7 @@ func (ap *applier) planUpdate(job *Job, u *Update, only []int) (order []int, bef
 			surplus = append(surplus, i)
 		case revision <= 0:
 			order = append(order, i)
-		case !isSame(revision):
+		case !isSame(revision), !isSame(ap.RunningRevision(Slot{job.Key, i})):
 			changed = append(changed, i)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 // This file decides what an update counts as a failure of an instance. It only raises
 // Instance.Failures; evaluateInstance compares that with max_per_instance_failures.
 
-// maxHostFaults is the number of consecutive early exits after which a task that never ran
-// counts as a failure even if its host is blamed. Otherwise an image whose pull is killed on
+// maxHostFaults is the number of consecutive early exits after which a task that never ran, or lost
+// its shim, counts as a failure even if its host is blamed. Otherwise an image whose pull is killed on
 // every host would keep an update waiting forever.
 const maxHostFaults = 5
 
@@ -78,10 +78,15 @@ func (s *State) runsNewVersion(t *Task) bool {
 // watchBegan reports whether a task has ever been ready. A task without checks is watched from
 // its start, even if its first failure came before its first status update.
 func (s *State) watchBegan(t *Task) bool {
-	for range s.Config(t).Job.Task.AllChecks() {
-		return slices.ContainsFunc(t.Events, func(step Step) bool { return step.Status == TaskRunning && !step.Unready })
+	wasReady := func(step Step) bool { return step.Status == TaskRunning && !step.Unready }
+	return !s.Config(t).hasChecks() || slices.ContainsFunc(t.Events, wasReady)
+}
+
+func (c *Config) hasChecks() bool {
+	for range c.Job.Task.AllChecks() {
+		return true
 	}
-	return true
+	return false
 }
 
 // describeLastFailure returns the last process failure in the summary of a task.
@@ -100,16 +105,19 @@ func describeLastFailure(t *Task) string {
 // inst is the caller's copy of the instance, and failures is its Failures before the exit.
 func (ap *applier) countExit(inst *Instance, failures int, t *Task, r Reported) {
 	switch {
-	case r.Machine && t.Health != nil && inst.ShortRuns < maxHostFaults: // the executor did start
+	case r.Machine && (t.Health != nil || r.ShimLost) && inst.ShortRuns < maxHostFaults: // the executor did start
 		return
 	case inst.Updating.IsZero():
 		before := *inst
 		before.Failures = failures
-		if ap.Format < healthFormat || r.Machine || !ap.runsNewVersion(t) || !ap.reopen(t, &before) {
+		if ap.Format < healthFormat || (r.Machine && !r.ShimLost) || !ap.runsNewVersion(t) || !ap.reopen(t, &before) {
 			return
 		}
 	}
 	inst.Failures, inst.Updating = failures+1, ap.now
+	if r.ShimLost {
+		inst.Failures = max(inst.Failures, ap.Jobs[t.Job].updateConfig().MaxPerInstanceFailures+1)
+	}
 	ap.recordUpdateFailure(t, strings.TrimSuffix(string(t.Status)+": "+r.Message, ": "), r.Stderr)
 }
 

@@ -9,7 +9,8 @@ import (
 )
 
 // An update proceeds in three steps. evaluateInstance decides whether a changed instance has
-// succeeded or failed. advanceUpdate starts on as many further instances as the settings allow.
+// succeeded or failed. advanceUpdate starts on as many further instances as the settings allow,
+// unless the leader chooses them (update_paced.go).
 // updateInstance sets the desired state of an instance; settle then creates and kills its
 // tasks.
 
@@ -24,7 +25,7 @@ func (ap *applier) evaluateInstance(job *Job, slot Slot) {
 	failed := old.Failures > job.updateConfig().MaxPerInstanceFailures
 	switch {
 	case old.Wanted != Runs && len(ap.ActiveTasksOf(slot)) == 0:
-	case old.Wanted == Runs && ap.passedWatch(old) && (!failed || ap.Format < healthFormat): // a task can outlive the failure of a process
+	case old.Wanted == Runs && ap.passedWatch(old) && !failed: // a task can outlive the failure of a process
 	case failed:
 		u.Failed++
 	default:
@@ -35,7 +36,7 @@ func (ap *applier) evaluateInstance(job *Job, slot Slot) {
 	ap.Instances[slot] = &inst
 	u.InFlight--
 	ap.setUpdate(slot.Job, &u)
-	if ap.Format >= healthFormat && u.IsRollingBack() && inst.Overlap && ap.passedWatch(&inst) {
+	if u.IsRollingBack() && inst.Overlap && ap.passedWatch(&inst) {
 		// advanceUpdate may end the rollback, after which a restored task with a failing
 		// process no longer meets the watch condition, and the task that it replaces would
 		// never be stopped.
@@ -58,7 +59,14 @@ func (ap *applier) advanceUpdate(key Key) {
 	if !forward && u.Status != RollingBack || u.Reserving {
 		return
 	}
+	paced := ap.isPaced(job)
+	if paced && ap.leader != nil {
+		ap.leader.watchRollout(key)
+	}
 	if u.tooManyFailed(c.MaxFailures) {
+		if paced && !forward && u.Next < len(u.Order) { // the leader first restores the instances that are not serving
+			return
+		}
 		reason := ap.message(msgInstancesFailed, u.Failed)
 		if u.Failed == 1 {
 			reason = ap.message(msgInstanceFailed)
@@ -69,7 +77,12 @@ func (ap *applier) advanceUpdate(key Key) {
 	u.Awaiting = false
 	first, spare := u.Next, allowance{}
 	for u.Next < len(u.Order) && ap.canStartNext(key, &u, &c) {
-		if ap.isCoordinated(job) {
+		if paced {
+			// A rollback that waited for the leader would give an instance without a task the bad revision again.
+			if next := ap.Instances[Slot{key, u.Order[u.Next]}]; forward || ap.Tasks[next.Task].isLive() {
+				break
+			}
+		} else if ap.isCoordinated(job) {
 			if !ap.chooseCoordinatedInstance(key, &u) {
 				break
 			}
@@ -109,18 +122,23 @@ func (ap *applier) failUpdate(key Key, reason string) {
 // complete, it starts the next batch or pauses the update.
 func (ap *applier) canStartNext(key Key, u *Update, c *task.UpdateConfig) bool {
 	size, whole := c.Batch(u.Batch)
-	if whole && u.Begun == size {
+	if whole && u.Begun >= size {
 		if u.InFlight > 0 || ap.endBatch(key, u, c) {
 			return false
 		}
 		size, whole = c.Batch(u.Batch)
 	}
-	if c.Pulse > 0 && !ap.now.Before(u.Pulsed.Add(time.Duration(c.Pulse))) {
-		ap.by = ""
-		u.setStatus(ap, key, updateTable[u.Status][Hold], ap.message(msgNoPulse, c.Pulse))
+	return !ap.holdForPulse(key, u, c) && (whole || u.InFlight < size)
+}
+
+// holdForPulse makes an update wait if its last pulse is too old, and reports whether it does.
+func (ap *applier) holdForPulse(key Key, u *Update, c *task.UpdateConfig) bool {
+	if c.Pulse <= 0 || ap.now.Before(u.Pulsed.Add(time.Duration(c.Pulse))) {
 		return false
 	}
-	return whole || u.InFlight < size
+	ap.by = ""
+	u.setStatus(ap, key, updateTable[u.Status][Hold], ap.message(msgNoPulse, c.Pulse))
+	return true
 }
 
 // endBatch ends a batch, and reports whether the update has paused.
@@ -202,7 +220,7 @@ func (ap *applier) rollBack(key Key, reason string) {
 	u := *ap.Jobs[key].Update
 	u.setStatus(ap, key, RollingBack, reason)
 	var added, down, up []int
-	for _, i := range slices.Backward(u.Order[:u.Next]) {
+	for _, i := range slices.Backward(slices.Concat(u.Order[:u.Next], u.Skipped)) {
 		slot := Slot{key, i}
 		ap.clearUpdating(slot)
 		switch {
@@ -215,6 +233,7 @@ func (ap *applier) rollBack(key Key, reason string) {
 		}
 	}
 	u.Order = slices.Concat(added, down, up)
+	u.Skipped = nil
 	u.Awaiting = false
 	u.Reserving = false
 	u.Next = 0

@@ -18,11 +18,21 @@ type victim struct {
 	*victimClass
 }
 
+// rank returns the place.Victim.Rank. A task that is being stopped anyway costs least.
+func (v victim) rank() int64 {
+	if v.task.Status == TaskKilling {
+		return -tierRank
+	}
+	return v.Rank
+}
+
+// tierRank is higher than any priority.
+const tierRank = 1 << 33
+
 // victimClass holds the properties shared by all victims with the same configuration.
 type victimClass struct {
 	place.Victim
 	config      *Config
-	limited     bool // the job has an sla_policy that limits preemption
 	preemptible bool // by the job that is being placed
 }
 
@@ -39,13 +49,13 @@ func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victi
 	}
 	for _, id := range ids {
 		switch t := l.state.Tasks[id]; {
-		case t.Status == TaskAssigned, t.Status == TaskKilling, t.Status == TaskPartitioned, now.Sub(t.Since()) < offerSettleTime:
+		case t.Status == TaskAssigned, t.Status == TaskKilling && t.PreemptedFor != "", t.Status == TaskPartitioned, now.Sub(t.Since()) < offerSettleTime:
 			changing[t.Agent] = true
+		case l.outdated[t.Job]:
 		case l.state.isPreemptible(t) && !l.state.isImmune(t, now):
 			config := l.state.Config(t)
 			if classes[config] == nil {
 				classes[config] = newVictimClass(config)
-				classes[config].limited = l.state.policyOf(t.Job) != nil
 			}
 			byAgent[t.Agent] = append(byAgent[t.Agent], victim{t, classes[config]})
 		}
@@ -55,7 +65,7 @@ func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victi
 	}
 	for _, list := range byAgent {
 		slices.SortFunc(list, func(a, b victim) int {
-			return cmp.Or(cmp.Compare(a.Rank, b.Rank), cmp.Compare(b.task.Number, a.task.Number))
+			return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(b.task.Number, a.task.Number))
 		})
 	}
 	return byAgent, classes
@@ -64,28 +74,28 @@ func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victi
 func newVictimClass(c *Config) *victimClass {
 	v := place.Victim{Rank: int64(c.Job.Priority), Resources: resourcesOf(c), Ports: len(c.Ports) + len(c.Job.Task.Ports)}
 	if c.Job.Tier == task.Preferred {
-		v.Rank += 1 << 33 // above any priority
+		v.Rank += tierRank
 	}
 	return &victimClass{Victim: v, config: c}
 }
 
 // candidates returns the victims on an agent that may be preempted together for the job that is
 // being placed.
-func (vs victims) candidates(s disruptionBudget, agent string) (result []place.Victim) {
-	serving := map[Key]int{}
+func (vs victims) candidates(stops *stopRule, agent string) (result []place.Victim) {
+	var tasks []*Task
 	for _, v := range vs[agent] {
-		if !v.preemptible {
-			continue
+		if v.preemptible {
+			tasks = append(tasks, v.task)
 		}
-		if v.limited && s.countsAsReady(v.task) {
-			serving[v.task.Job]++
-			if serving[v.task.Job] > s.remaining(v.task.Job) {
-				continue
-			}
+	}
+	allowed := stops.allowedTogether(tasks, forReplacement)
+	for _, v := range vs[agent] {
+		if slices.Contains(allowed, v.task) {
+			candidate := v.Victim
+			candidate.Task = v.task.ID
+			candidate.Rank = v.rank()
+			result = append(result, candidate)
 		}
-		candidate := v.Victim
-		candidate.Task = v.task.ID
-		result = append(result, candidate)
 	}
 	return result
 }

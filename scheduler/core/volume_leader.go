@@ -303,13 +303,17 @@ func (r *volumeReconciler) request(now time.Time, o offeredStorage, ops operatio
 // claim deducts what the operations reserve from the offers. need may add ports and a group.
 func (r *volumeReconciler) claim(now time.Time, o offeredStorage, ops operations, need place.Need) (place.Fit, bool) {
 	more := ops.toReserve()
+	initMap(&r.lacks)
+	if !more.isZero() && r.l.isReservedForOther(o.holding.Agent.ID, o.slot.Job) {
+		r.lacks[o.slot] = []string{reservedForPreemptor}
+		return place.Fit{}, false
+	}
 	need.Resources, need.FixedPorts, need.PortInUse = more.resources(), map[string]int{}, r.l.portInUse
 	for _, port := range more.ports {
 		need.FixedPorts[fmt.Sprint(":", port)] = port // cannot be the name of a dynamic port
 	}
 	fit, lacks := r.l.pool.Claim(now, o.holding, need)
 	maps.DeleteFunc(fit.Ports, func(name string, _ int) bool { return need.FixedPorts[name] != 0 })
-	initMap(&r.lacks)
 	r.lacks[o.slot] = lacks
 	return fit, len(lacks) == 0
 }

@@ -66,6 +66,42 @@ func (r *volumeReconciler) placeAtHome(now time.Time, t *Task, set volumeSet, d 
 		r.request(now, o, ops, planned, d)
 		return
 	}
+	r.launch(now, t, o, ops, set.volumes, d)
+}
+
+// placeOnReservations launches the pending tasks of a queue without storage on what is reserved for
+// their instances. An update that adds or removes storage keeps that for the other revision.
+func (r *volumeReconciler) placeOnReservations(now time.Time, q *queue, d *Decision) {
+	s := r.l.state
+	if len(s.Volumes) == 0 || s.Jobs[q.job].Update == nil {
+		return
+	}
+	for ; r.l.nextPending(q) != nil && !r.isFull(d); q.cursor++ {
+		t := r.l.nextPending(q)
+		storage, owner := StorageOf(s, t.Slot()), taskOwner(t.Slot())
+		for _, c := range storage.configs() {
+			home := storage.volumeSet(c).home
+			if home == nil || r.unsettled[t.Slot()] {
+				continue
+			}
+			o, offered := r.offeredAt(t.Slot(), home.Agent, home.Role)
+			need := q.needOf(s, t)
+			need.Avoid = r.l.avoided.drained
+			if !offered || o.reserved[owner].isZero() || !r.l.pool.IsEligible(need, home.Agent) {
+				continue
+			}
+			surplus := o.reserved[owner].minus(r.wantedSpare(o, owner)) // this decision may release it
+			var ops operations
+			ops.add(OpReserve, owner, r.launchShare(s.Config(t)).minus(o.reserved[owner].minus(surplus)))
+			r.launch(now, t, o, ops, nil, d)
+			break
+		}
+	}
+}
+
+// launch launches a task on the reservation of its instance, after ops, if the host has the capacity.
+func (r *volumeReconciler) launch(now time.Time, t *Task, o offeredStorage, ops operations, volumes []*Volume, d *Decision) {
+	s, c := r.l.state, r.l.state.Config(t)
 	fit, ok := r.claim(now, o, ops, place.Need{Group: string(t.Job), Ports: c.Ports})
 	if !ok {
 		return
@@ -78,7 +114,8 @@ func (r *volumeReconciler) placeAtHome(now time.Time, t *Task, set volumeSet, d 
 	assigned, launch := d.Events[len(d.Events)-1].Assigned, d.launchFor(fit)
 	launch.Operations = append(launch.Operations, ops...)
 	launched := &launch.Tasks[len(launch.Tasks)-1]
-	for _, v := range set.volumes {
+	launched.Reserved = true
+	for _, v := range volumes {
 		assigned.Volumes = append(assigned.Volumes, v.ID)
 		launched.Volumes = append(launched.Volumes, v.owner())
 	}
@@ -91,6 +128,9 @@ func (r *volumeReconciler) shortfall(now time.Time, o offeredStorage, c, running
 	wanted := r.launchShare(c)
 	if running != nil {
 		wanted = wanted.minus(r.launchShare(running))
+		for _, t := range r.l.state.ActiveTasksOf(o.slot) { // a dynamic port may become a fixed one
+			wanted = wanted.minus(shareOf(place.Resources{}, slices.Collect(maps.Values(t.Ports))))
+		}
 	}
 	ops.add(OpReserve, taskOwner(o.slot), wanted.minus(o.reserved[taskOwner(o.slot)]))
 	for i, v := range StorageOf(r.l.state, o.slot).volumeSet(c).volumes {
@@ -117,14 +157,17 @@ func (r *volumeReconciler) shortfall(now time.Time, o offeredStorage, c, running
 // newVolume returns a volume for the agent of o. Its ID is also the name of its directory.
 func (r *volumeReconciler) newVolume(now time.Time, o offeredStorage, name string, size task.Size) *Volume {
 	const maxJobLength = 100
-	r.sequence++
 	job := strings.TrimLeft(strings.ReplaceAll(string(o.slot.Job), "/", "-"), "-.")
-	unique := strconv.FormatUint(splitMix64(uint64(now.UnixNano())^splitMix64(r.l.config.Seed+r.sequence)), 36)
-	return &Volume{
-		ID:  fmt.Sprintf("%s-%d-%s-%s", job[:min(len(job), maxJobLength)], o.slot.Instance, name, unique),
+	v := &Volume{
 		Job: o.slot.Job, Instance: o.slot.Instance, Name: name, Size: size,
 		Host: o.holding.Agent.Host, Agent: o.holding.Agent.ID, Role: o.holding.Role, Fresh: true,
 	}
+	for v.ID == "" || r.l.state.Volumes[v.ID] != nil || o.has(v) { // the clock may repeat itself
+		r.sequence++
+		unique := strconv.FormatUint(splitMix64(uint64(now.UnixNano())^splitMix64(r.l.config.Seed+r.sequence)), 36)
+		v.ID = fmt.Sprintf("%s-%d-%s-%s", job[:min(len(job), maxJobLength)], o.slot.Instance, name, unique)
+	}
+	return v
 }
 
 // chooseHosts creates the volumes of tasks of one queue that have none.
@@ -195,6 +238,8 @@ func (r *volumeReconciler) explain(t *Task) string {
 		return fmt.Sprintf(`the instance lacks a volume, but a backup was restored, so the volume may be on an unreachable host; to start with an empty volume, run "dewar volume create %s"`, t.Slot())
 	case home == nil:
 		return ""
+	case s.Drains[home.Host] != nil && s.Drains[home.Host].Announced:
+		return fmt.Sprintf("volume %s is on %s, which the Mesos master drains; the instance stays down until the maintenance or drain ends at the master", home.Name, home.Host)
 	case s.Drains[home.Host] != nil:
 		return fmt.Sprintf(`volume %s is on %s, which is drained; the instance stays down until you run "dewar cluster activate %[2]s"`, home.Name, home.Host)
 	}

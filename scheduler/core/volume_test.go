@@ -2,6 +2,8 @@ package core
 
 import (
 	"fmt"
+	"path"
+	"testing"
 
 	"github.com/dewarhq/dewar/task"
 )
@@ -54,6 +56,25 @@ func (h *history) volumeEvent() Event {
 	)
 }
 
+// volumeOf returns the event that gives an instance the volume "data" on an agent.
+func volumeOf(instance, agent string) *VolumeSeen {
+	key, number := Key(path.Dir(instance)), parseInt(path.Base(instance))
+	v := Volume{ID: instance, Job: key, Instance: number, Name: "data", Size: 1 << 20, Host: "host-" + agent, Agent: agent, Role: "dewar"}
+	return &VolumeSeen{Job: key, Volume: v}
+}
+
+// attachVolumes adds the volumes of its task, if there are any, to an assignment.
+func (h *harness) attachVolumes(a *Assigned) {
+	if t := h.s.Tasks[a.Task]; t != nil {
+		for _, v := range StorageOf(&h.s, t.Slot()).volumeSet(h.s.Config(t)).volumes {
+			if v != nil {
+				a.Host = v.Host
+				a.Volumes = append(a.Volumes, v.ID)
+			}
+		}
+	}
+}
+
 // checkVolumesKept checks that only a user's request gives up a volume that may hold data.
 func checkVolumesKept(before, after *State, e *Event) error {
 	for id, old := range before.Volumes {
@@ -62,4 +83,15 @@ func checkVolumesKept(before, after *State, e *Event) error {
 		}
 	}
 	return nil
+}
+
+// A backup of a format without volumes must stay readable for the release that wrote it.
+func TestRestoreMarksOnlyFormatsWithVolumes(t *testing.T) {
+	for format := 1; format <= Format; format++ {
+		s := &State{Format: format}
+		MarkRestored(s)
+		if marked := s.Restored != nil; marked != (format >= volumeFormat) {
+			t.Errorf("format %d: marked as restored: %t", format, marked)
+		}
+	}
 }

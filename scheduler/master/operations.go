@@ -106,10 +106,9 @@ func (b *acceptBuilder) allocateDisk(r place.Reservation) (mesos.Resource, error
 	return disk, nil
 }
 
-// task returns the TaskInfo for a task. A task with volumes uses the reservation of its instance
-// for everything except its dynamic ports.
+// task returns the TaskInfo for a task.
 func (b *acceptBuilder) task(l core.Launched, framework string) (mesos.TaskInfo, error) {
-	if len(l.Volumes) == 0 {
+	if !l.Reserved {
 		return b.taskInfo(l, framework, &b.shared)
 	}
 	dynamic := maps.Clone(l.Task.Ports)

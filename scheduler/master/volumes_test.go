@@ -267,3 +267,50 @@ func TestHostVolumesPreferPreviousHost(t *testing.T) {
 		t.Errorf("the task is %s on %s, want RUNNING on another host", got.Status, got.Host)
 	}
 }
+
+// An update that adds or removes storage keeps the reservation of the revision that has it. The
+// other revision must be able to use that, because no other host may have its fixed port.
+func TestTaskWithoutStorageUsesItsReservation(t *testing.T) {
+	withPort := func(j *task.Job) { j.Task.Ports = map[string]int{"db": 5000} }
+	w, home := newDatabase(t, 1, withPort)
+	for _, cpu := range []float64{1, 7.5} {
+		plain := service("db", 1, cpu)
+		withPort(&plain)
+		w.must(w.update(plain))
+		w.wantRunningOn(home)
+		if u := w.state.Jobs[dbKey].RecentUpdates; len(u) == 0 || u[len(u)-1].Status != core.RolledForward {
+			w.failf("the update without storage and with %v CPUs has not succeeded", cpu)
+		}
+		stateful := service("db", 1, 1, storage("data", 100))
+		withPort(&stateful)
+		w.must(w.update(stateful))
+		w.wantRunningOn(home)
+	}
+	w.checkSettled()
+}
+
+func TestDynamicPortBecomesFixed(t *testing.T) {
+	w, home := newDatabase(t, 1)
+	fixed := service("db", 1, 1, storage("data", 100))
+	fixed.Task.Ports = map[string]int{"db": w.task(0).Ports["http"]}
+	w.must(w.update(fixed))
+	w.wantRunningOn(home)
+	if got := w.task(0).Ports["db"]; got != fixed.Task.Ports["db"] {
+		w.failf("the task has port %d, want %d", got, fixed.Task.Ports["db"])
+	}
+}
+
+func TestIncreaseLeavesPreemptedRoomAlone(t *testing.T) {
+	w, _ := newDatabase(t, 1)
+	w.must(w.create(service("low", 1, 6.5)))
+	w.run(time.Minute, nil)
+	larger, high := service("db", 1, 5, storage("data", 100)), service("high", 1, 6)
+	larger.Update.StartTimeout = task.Duration(time.Hour)
+	high.Tier = task.Preferred
+	w.must(w.update(larger))
+	w.must(w.create(high))
+	w.run(5*time.Minute, nil)
+	if got := w.state.Counts("www/prod/high"); got[core.TaskRunning] != 1 {
+		w.failf("the preferred job has the tasks %v", got)
+	}
+}

@@ -38,11 +38,14 @@ func (w *world) volumeDestroyed(id string) {
 func (w *world) taskStarts(h *host, info *mesos.TaskInfo) {
 	all := slices.Concat(info.Resources, info.Executor.Resources)
 	first := slices.IndexFunc(all, func(r mesos.Resource) bool { return volumeID(&r) != "" })
+	t := w.state.Tasks[info.TaskID.Value]
 	var want place.Owner
 	if first >= 0 {
 		want, _ = ownerOf(&all[first])
-	} else if t := w.state.Tasks[info.TaskID.Value]; t != nil && len(w.state.Config(t).Job.Task.Storage) > 0 {
+	} else if t != nil && len(w.state.Config(t).Job.Task.Storage) > 0 {
 		w.failf("task %s starts without its volumes", t.ID)
+	} else if own, _ := ownerOf(&all[0]); t != nil && own.Job != "" {
+		want = place.Owner{Job: string(t.Job), Instance: t.Instance}
 	}
 	for _, r := range all {
 		owner, _ := ownerOf(&r)

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// An update with sla_aware waits while too few instances are ready. Instances in flight have
-// their own deadlines. Others may never become ready, so that wait has a deadline too.
+// These are the rules of sla_aware up to format 3; see format3_stops.go. The update waits while too
+// few instances are ready. Instances in flight have their own deadlines. Others may never become
+// ready, so that wait has a deadline too.
 
 // chooseNextInstance reports whether the job's sla_policy lets the update start on another
 // instance. While no ready instance may be stopped, it moves an unready one to the front.
@@ -49,9 +50,6 @@ func (u *Update) moveToFront(offset int) {
 // spareInstances does not count because a process keeps failing. The old version will not
 // recover, so the rollback must not wait for them.
 func (ap *applier) restoredButUnready(job *Job, u *Update) int {
-	if ap.Format < healthFormat {
-		return 0
-	}
 	n, minAge := 0, time.Duration(job.sla().Duration)
 	for i := range job.Size {
 		inst := ap.Instances[Slot{job.Key, i}]
@@ -102,12 +100,26 @@ func (u *Update) blockedUntil(job *Job) time.Time {
 	return u.Blocked.Add(time.Duration(job.updateConfig().StartTimeout)).Add(time.Duration(job.sla().Duration))
 }
 
+// addWaitsFormat3 adds to waits, by task ID, why an update with sla_aware does not replace tasks.
+func (s *State) addWaitsFormat3(job *Job, now time.Time, waits map[string]string) {
+	u := job.Update
+	if s.isPaced(job) || s.isCoordinated(job) || job.updateConfig().Overlap || (u.Status != RollingForward && u.Status != RollingBack) {
+		return
+	}
+	reason := s.explainShortage(job, now)
+	for _, i := range u.Order[u.Next:] {
+		if slot := (Slot{job.Key, i}); s.instanceReady(slot) {
+			waits[s.Instances[slot].Task] = reason
+		}
+	}
+}
+
 // failBlocked fails the update of a job if its sla_policy has blocked it for too long.
 func (ap *applier) failBlocked(job *Job) {
 	if u := job.Update; u == nil || u.Blocked.IsZero() || ap.now.Before(u.blockedUntil(job)) {
 		return
 	}
-	if reason := ap.explainShortage(job, ap.now, 0); reason != "" {
+	if reason := ap.explainShortage(job, ap.now); reason != "" {
 		if ap.Format < wordingFormat {
 			reason = ap.legacyShortage(job, ap.now)
 		}

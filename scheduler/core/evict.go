@@ -1,0 +1,48 @@
+package core
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/dewarhq/dewar/task"
+)
+
+// Evicted stops a task that the leader has found unfit. Its instance gets a new one.
+type Evicted struct {
+	Task   string `json:"task"`
+	Reason string `json:"reason"` // a stored message
+}
+
+func (ap *applier) evict(e *Evicted) *RejectedError {
+	t := ap.Tasks[e.Task]
+	if !t.isLive() || e.Reason == "" {
+		return reject(Conflict, "task %s cannot be evicted", task.Quote(e.Task))
+	}
+	ap.killTasks([]*Task{t}, e.Reason)
+	return nil
+}
+
+// lacksAssignment reports whether a task runs, but the State does not have its host or ports. That
+// happens if a backup from before its launch is restored. Nothing can find or drain such a task.
+func (s *State) lacksAssignment(t *Task) bool {
+	if !t.isLive() {
+		return false
+	}
+	c := s.Config(t)
+	return t.Host == "" || (len(t.Ports) == 0 && len(c.Ports)+len(c.Job.Task.Ports) > 0)
+}
+
+// evictUnassigned adds an event for each task that lacks its assignment.
+func (l *Leader) evictUnassigned(now time.Time, d *Decision) {
+	if len(l.unassigned) == 0 || l.state.Format < pacedFormat {
+		return
+	}
+	for _, id := range slices.Sorted(maps.Keys(l.unassigned)) {
+		if l.state.lacksAssignment(l.state.Tasks[id]) {
+			d.Events = append(d.Events, Event{At: now, Evicted: &Evicted{Task: id, Reason: codeNoAssignment.with()}})
+		} else {
+			delete(l.unassigned, id)
+		}
+	}
+}

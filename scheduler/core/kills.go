@@ -1,0 +1,87 @@
+package core
+
+import "time"
+
+const (
+	initialKillInterval = 15 * time.Second // delay before a KILL is first repeated; it then doubles
+	maxKillInterval     = 5 * time.Minute
+)
+
+// Kill is a KILL call for a task. It is repeated until the task has ended.
+type Kill struct {
+	Task  string
+	Agent string // may be empty: the master knows the agent
+
+	Urgency Urgency
+	Reason  string // why the scheduler stops the task; may be empty
+}
+
+// Urgency is how much of its declared stop time a task gets. A higher value overrides a lower
+// one, also during the stop.
+type Urgency int
+
+const (
+	StopGracefully Urgency = iota // all of it
+	StopPromptly                  // no shutdown_delay, and only the agent's stop-timeout unless the task has storage
+	StopNow                       // none
+)
+
+// urgency returns the Urgency of a task that is being killed. No job may hold up another one, or a
+// drain beyond its deadline.
+func (s *State) urgency(t *Task, now time.Time) Urgency {
+	drain := s.Drains[t.Host]
+	switch {
+	case t.KillNow:
+		return StopNow
+	case t.PreemptedFor != "", drain != nil && !now.Before(drain.Deadline):
+		return StopPromptly
+	}
+	return StopGracefully
+}
+
+// killSchedule holds when the KILL of each KILLING task is sent next.
+type killSchedule struct {
+	timers timers
+	due    map[string]time.Time // by task ID; a timer with another time is stale
+}
+
+// sendBy schedules the KILL of a task for at, unless it is due earlier. Zero means at once.
+func (k *killSchedule) sendBy(t *Task, at time.Time) {
+	if t.Status != TaskKilling || t.KillReason == "" { // without a reason, its host is stopping it
+		return
+	}
+	if due, scheduled := k.due[t.ID]; scheduled && !at.Before(due) {
+		return
+	}
+	initMap(&k.due)
+	k.due[t.ID] = at
+	k.timers.add(timer{at, t.Number, t.ID})
+}
+
+// repeatKills adds the KILLs that are due.
+func (l *Leader) repeatKills(now time.Time, d *Decision) {
+	kills := &l.kills
+	for len(kills.timers) > 0 && !kills.timers[0].at.After(now) {
+		k := kills.timers[0]
+		kills.timers.removeFirst()
+		if due, scheduled := kills.due[k.name]; !scheduled || !due.Equal(k.at) {
+			continue
+		}
+		delete(kills.due, k.name)
+		t := l.state.Tasks[k.name]
+		if t == nil || t.Status != TaskKilling {
+			continue
+		}
+		d.Kills = append(d.Kills, Kill{Task: t.ID, Agent: t.Agent, Urgency: l.state.urgency(t, now), Reason: Reword(t.KillReason)})
+		next := now.Add(min(max(now.Sub(t.Since()), initialKillInterval), maxKillInterval))
+		if drain := l.state.Drains[t.Host]; drain != nil && drain.Deadline.After(now) {
+			next = earlier(next, drain.Deadline)
+		}
+		kills.sendBy(t, next)
+	}
+	if len(kills.timers) > 0 {
+		d.wakeAt(kills.timers[0].at)
+	}
+	d.Kills = append(d.Kills, l.orphans...)
+	l.orphans = nil
+}

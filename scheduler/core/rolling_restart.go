@@ -1,0 +1,233 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/dewarhq/dewar/task"
+)
+
+// Rolling is a restart in progress.
+type Rolling struct {
+	Remaining []int  `json:"left"` // instances still to be restarted, in this order
+	Down      []int  `json:"away"` // unless Paced, the stopped instances that are not yet RUNNING again
+	AtOnce    int    `json:"at_once"`
+	Reason    string `json:"why"`
+
+	// Paced is set if the leader chooses when each instance is restarted; see Restarted.
+	Paced    bool       `json:"paced,omitempty" since:"4"`
+	Named    bool       `json:"named,omitempty" since:"4"` // a user selected the instances
+	Began    time.Time  `json:"began,omitzero" since:"4"`  // identifies the restart
+	Replaced []Replaced `json:"replaced,omitempty" since:"4"`
+}
+
+// Replaced is an instance that a paced restart has stopped.
+type Replaced struct {
+	Instance int         `json:"instance"`
+	Was      PriorHealth `json:"was"`
+}
+
+// PriorHealth is the health of an instance before its restart. It determines what its replacement
+// must achieve.
+type PriorHealth string
+
+const (
+	WasReady    PriorHealth = "ready"
+	WasDegraded PriorHealth = "degraded"
+	WasUnlisted PriorHealth = "unlisted" // it may be a standby
+	WasFailing  PriorHealth = "failing"  // in a crash loop, and not listed
+)
+
+func (h PriorHealth) served() bool { return h == WasReady || h == WasDegraded }
+
+// RestartAdvanced is the leader's choice of the next step of a paced restart.
+type RestartAdvanced struct {
+	Job   Key       `json:"job"`
+	Began time.Time `json:"began"` // see Rolling
+
+	Stop    []Replaced `json:"stop,omitempty"`    // instances to replace now
+	End     bool       `json:"end,omitempty"`     // the restart then ends
+	Failure string     `json:"failure,omitempty"` // why it ends early, as a stored message
+}
+
+// RestartFailure describes a restart that has ended early. A job keeps it until it is next restarted,
+// updated, killed or created.
+type RestartFailure struct {
+	At        time.Time `json:"at"`
+	Message   string    `json:"message"`        // a stored message
+	Remaining []int     `json:"left,omitempty"` // instances that were not restarted
+}
+
+// restart begins a rolling restart.
+func (ap *applier) restart(r *Restarted) *RejectedError {
+	job, slots, rejection := ap.findInstances(r.Job, r.Instances)
+	if rejection == nil {
+		rejection = ap.checkNotUpdating(r.Job)
+	}
+	if rejection != nil {
+		return rejection
+	}
+	if job.Cron != nil && ap.isIdle(job) {
+		return reject(Conflict, `cron job %s has no run in progress; run "dewar cron start" to start one`, r.Job)
+	}
+	started := map[Slot]bool{}
+	for _, slot := range slots {
+		started[slot] = true
+	}
+	if rejection := ap.checkQuota(r.Job, ap.reservedQuota(job, started)); rejection != nil {
+		return rejection
+	}
+	if len(slots) == 0 {
+		return ap.restartAbsent(job)
+	}
+	rolling := &Rolling{AtOnce: max(r.AtOnce, 1), Reason: ap.describeAction("restarted", r.Reason)}
+	if r.Paced && job.Configs[job.Revision].Job.Service {
+		rolling.Paced = true
+		rolling.Named = len(r.Instances) > 0
+		rolling.Began = ap.now
+		ap.beginPacedRestart(job, slots, rolling)
+	} else {
+		ap.beginUnpacedRestart(job, slots, rolling)
+	}
+	ap.waitingFirst(job.Key, rolling.Remaining)
+	rolled := *job
+	rolled.Rolling = rolling
+	rolled.RestartFailure = nil
+	if rolling.Paced && job.Rolling == nil && len(rolling.Remaining) == 0 {
+		rolled.Rolling = nil
+	}
+	ap.Jobs[job.Key] = &rolled
+	ap.touched = append(ap.touched, slots[0])
+	return nil
+}
+
+// beginUnpacedRestart replaces the instances among slots that are not RUNNING, and leaves the others to
+// continueRestart. Instances that an earlier restart has stopped still count as down.
+func (ap *applier) beginUnpacedRestart(job *Job, slots []Slot, rolling *Rolling) {
+	if earlier := job.Rolling; earlier != nil {
+		rolling.Down = earlier.Down
+		for _, r := range earlier.Replaced {
+			rolling.Down = append(slices.Clip(rolling.Down), r.Instance)
+		}
+	}
+	for _, slot := range slots {
+		if ap.instanceRunning(slot) || ap.Instances[slot].Overlap { // the older task keeps running until the new one is ready
+			rolling.Remaining = append(rolling.Remaining, slot.Instance)
+		} else {
+			ap.restartInstance(slot, rolling.Reason)
+		}
+	}
+}
+
+// restartInstance replaces the task of an instance by a new one. A PENDING task is kept, because it
+// has not been launched yet.
+func (ap *applier) restartInstance(slot Slot, reason string) {
+	ap.startInstance(slot, ap.Instances[slot].Revision)
+	for _, t := range ap.ActiveTasksOf(slot) {
+		if t.Status == TaskPending {
+			inst := *ap.Instances[slot]
+			inst.First = t.Number
+			ap.Instances[slot] = &inst
+			ap.clearHealing(t)
+		} else {
+			ap.killTasks([]*Task{t}, reason)
+		}
+	}
+}
+
+func (s *State) instanceRunning(slot Slot) bool {
+	t := s.Tasks[s.Instances[slot].Task]
+	return t != nil && t.Status == TaskRunning
+}
+
+// continueRestart advances a restart that is not paced. Instances that are RUNNING again, or no
+// longer wanted, stop counting as down, and the next instances are restarted.
+func (ap *applier) continueRestart(job *Job) {
+	r := *job.Rolling
+	r.Down = slices.DeleteFunc(slices.Clone(r.Down), func(i int) bool {
+		return i >= job.Size || ap.Instances[Slot{job.Key, i}].Wanted != Runs || ap.instanceRunning(Slot{job.Key, i})
+	})
+	for len(r.Remaining) > 0 && len(r.Down) < r.AtOnce {
+		next := Slot{job.Key, r.Remaining[0]}
+		r.Remaining = r.Remaining[1:]
+		if next.Instance < job.Size && ap.Instances[next].Wanted == Runs {
+			r.Down = append(r.Down, next.Instance)
+			ap.restartInstance(next, r.Reason)
+		}
+	}
+	rolled := *job
+	rolled.Rolling = &r
+	if len(r.Down) == 0 {
+		rolled.Rolling = nil
+	}
+	ap.Jobs[job.Key] = &rolled
+}
+
+// beginPacedRestart starts the stopped instances among slots, and leaves the others to the leader. It
+// still waits for the instances that an earlier restart has stopped.
+func (ap *applier) beginPacedRestart(job *Job, slots []Slot, rolling *Rolling) {
+	if earlier := job.Rolling; earlier != nil {
+		rolling.Replaced = earlier.Replaced
+		for _, i := range earlier.Down {
+			rolling.noteReplaced(Replaced{Instance: i, Was: WasReady})
+		}
+	}
+	for _, slot := range slots {
+		if ap.Instances[slot].Wanted == Runs {
+			rolling.Remaining = append(rolling.Remaining, slot.Instance)
+		} else {
+			ap.restartInstance(slot, rolling.Reason)
+			rolling.noteReplaced(Replaced{Instance: slot.Instance, Was: WasUnlisted})
+		}
+	}
+	if ap.leader != nil {
+		delete(ap.leader.rollouts, job.Key) // its timeouts start over
+		ap.leader.watchRollout(job.Key)
+	}
+}
+
+// noteReplaced adds an instance to Replaced in a copy of a restart. If an earlier restart has stopped
+// it while it served, it must still serve again.
+func (r *Rolling) noteReplaced(next Replaced) {
+	at := slices.IndexFunc(r.Replaced, func(old Replaced) bool { return old.Instance == next.Instance })
+	switch {
+	case at < 0:
+		r.Replaced = append(slices.Clip(r.Replaced), next)
+	case next.Was.served() || !r.Replaced[at].Was.served():
+		r.Replaced = slices.Clone(r.Replaced)
+		r.Replaced[at] = next
+	}
+}
+
+// applyRestartStep carries out the leader's choice.
+func (ap *applier) applyRestartStep(e *RestartAdvanced) *RejectedError {
+	old := ap.Jobs[e.Job]
+	if old == nil || old.Rolling == nil || !old.Rolling.Paced || !old.Rolling.Began.Equal(e.Began) {
+		return reject(Conflict, "the restart of %s has ended", task.Quote(string(e.Job)))
+	}
+	job, rolling := *old, *old.Rolling
+	open := setOf(rolling.Remaining)
+	for _, stop := range e.Stop {
+		if open[stop.Instance] && ap.isWanted(old, stop.Instance) {
+			ap.restartInstance(Slot{e.Job, stop.Instance}, rolling.Reason)
+			rolling.noteReplaced(stop)
+		}
+		delete(open, stop.Instance)
+	}
+	rolling.Remaining = slices.DeleteFunc(slices.Clone(rolling.Remaining), func(i int) bool { return !open[i] || !ap.isWanted(old, i) })
+	job.Rolling = &rolling
+	if e.End {
+		job.Rolling = nil
+	}
+	if e.End && e.Failure != "" {
+		job.RestartFailure = &RestartFailure{At: ap.now, Message: e.Failure, Remaining: rolling.Remaining}
+		ap.changes = append(ap.changes, Change{About: AboutRestart, Job: e.Job, Status: RestartFailed, Message: e.Failure})
+	}
+	ap.Jobs[e.Job] = &job
+	return nil
+}
+
+// isWanted reports whether a job has an instance with this number, and the instance should run.
+func (s *State) isWanted(job *Job, instance int) bool {
+	return instance < job.Size && s.Instances[Slot{job.Key, instance}].Wanted == Runs
+}

@@ -1,0 +1,247 @@
+package core
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"time"
+)
+
+// minUncheckedRun is how long a replacement without checks must run before the restart continues.
+// It is ready as soon as it has started, even if it is about to exit.
+const minUncheckedRun = time.Second
+
+// restartPlanner chooses the next step of a paced restart.
+type restartPlanner struct {
+	*Leader
+	rollout  *rollout
+	job      *Job
+	now      time.Time
+	decision *Decision
+
+	step      RestartAdvanced
+	awaited   []Replaced // instances whose replacements have not proven themselves yet
+	failing   []int      // instances that were in a crash loop, and do not serve after their restart either
+	objection string     // why the first instance that may not stop is kept
+}
+
+func newRestartPlanner(l *Leader, r *rollout, job *Job, now time.Time, d *Decision) *restartPlanner {
+	step := RestartAdvanced{Job: job.Key, Began: job.Rolling.Began}
+	return &restartPlanner{Leader: l, rollout: r, job: job, now: now, decision: d, step: step}
+}
+
+// plan adds an event if the restart can make progress or must end. Instances that are not serving go
+// first, and no serving instance stops before their replacements have proven themselves.
+func (p *restartPlanner) plan() {
+	idle, unlisted, serving := p.classifyRemaining()
+	p.checkReplacements()
+	awaitsServing, awaitsOthers := false, false
+	for _, r := range p.awaited {
+		awaitsServing = awaitsServing || r.Was.served()
+		awaitsOthers = awaitsOthers || !r.Was.served()
+	}
+	room := p.job.Rolling.AtOnce - len(p.awaited)
+	if p.state.servingCount(p.job.Key) == 0 { // a lost quorum needs all of them to form again
+		room = math.MaxInt
+	}
+	switch {
+	case len(idle)+len(unlisted)+len(serving) == 0 && !awaitsServing:
+		p.step.End = true
+		p.step.Failure = ""
+	case p.step.Failure != "":
+	case len(idle)+len(unlisted) > 0:
+		p.stop(unlisted, room)
+		p.stop(idle, math.MaxInt)
+	case !awaitsOthers:
+		p.stop(serving, room)
+	}
+	if p.objection != "" {
+		p.rollout.wakeAt(p.decision.stops.nextChange(p.job))
+	}
+	if p.objection == "" || len(p.step.Stop)+len(p.awaited) > 0 {
+		p.rollout.blocked = time.Time{}
+	} else if p.step.Failure == "" {
+		p.step.Failure = p.rollout.blockedTooLong(p.now, p.job, p.objection)
+	}
+	p.step.End = p.step.End || p.step.Failure != ""
+	if p.step.End || len(p.step.Stop) > 0 {
+		p.decision.Events = append(p.decision.Events, Event{At: p.now, RestartAdvanced: &p.step})
+	}
+}
+
+// classifyRemaining returns the instances still to be restarted that have no live task, those whose
+// task is not listed, and those that serve. One that could not start again is put last.
+func (p *restartPlanner) classifyRemaining() (idle, unlisted, serving []int) {
+	var pinned []int
+	for _, i := range p.job.Rolling.Remaining {
+		if !p.state.isWanted(p.job, i) {
+			continue
+		}
+		switch t := p.state.ServingTask(p.slot(i)); {
+		case !t.isLive():
+			idle = append(idle, i)
+		case p.pinnedHost(t) != "":
+			pinned = append(pinned, i)
+		case t.Listed():
+			serving = append(serving, i)
+		default:
+			unlisted = append(unlisted, i)
+		}
+	}
+	if len(unlisted)+len(serving) == 0 {
+		serving = pinned
+	}
+	return idle, unlisted, serving
+}
+
+// pinnedHost returns the draining host that has the volumes of a live task, or "". A user who names
+// the instance may stop it regardless.
+func (p *restartPlanner) pinnedHost(t *Task) string {
+	if p.job.Rolling.Named || p.state.Drains[t.Host] == nil || !p.state.Config(t).hasStorage() {
+		return ""
+	}
+	return t.Host
+}
+
+// stop adds up to limit of the instances to the step, in order, skipping those that may not stop.
+func (p *restartPlanner) stop(instances []int, limit int) {
+	stops, named := p.decision.stops, p.job.Rolling.Named
+	for _, i := range instances {
+		t := p.state.ServingTask(p.slot(i))
+		switch {
+		case limit <= 0:
+			return
+		case t.isLive() && p.pinnedHost(t) != "":
+			p.failIfIdle(codePinnedToDrain.with(i, t.Host))
+		case !named && t.Listed() && len(p.failing) > 0 && stops.countsOf(p.job.Key).listed == 1:
+			p.failIfIdle(codeLastServing.with(i, p.failing[0]))
+		case !named && !stops.allows(t, forReplacement):
+			p.rollout.waits[t.ID] = stops.objection(t, forReplacement)
+			p.objection = cmp.Or(p.objection, p.rollout.waits[t.ID])
+		default:
+			stops.record(t, forReplacement)
+			p.step.Stop = append(p.step.Stop, Replaced{Instance: i, Was: p.priorHealth(i, t)})
+			limit--
+		}
+	}
+}
+
+// failIfIdle ends the restart, unless a replacement is still starting.
+func (p *restartPlanner) failIfIdle(message string) {
+	if len(p.awaited)+len(p.step.Stop) == 0 {
+		p.step.Failure = cmp.Or(p.step.Failure, message)
+	}
+}
+
+func (p *restartPlanner) priorHealth(instance int, t *Task) PriorHealth {
+	switch {
+	case t.Ready():
+		return WasReady
+	case t.Listed():
+		return WasDegraded
+	case p.state.CrashLooping(p.slot(instance), p.now):
+		return WasFailing
+	}
+	return WasUnlisted
+}
+
+// checkReplacements finds the replacements that are awaited. One that has passed is awaited again if
+// it fails later.
+func (p *restartPlanner) checkReplacements() {
+	again := setOf(p.job.Rolling.Remaining)
+	since := p.rollout.awaitedSince
+	p.rollout.awaitedSince = map[int]time.Time{}
+	for _, r := range p.job.Rolling.Replaced {
+		if again[r.Instance] || !p.state.isWanted(p.job, r.Instance) {
+			continue
+		}
+		inst := p.state.Instances[p.slot(r.Instance)]
+		t := p.state.Tasks[inst.Task]
+		if t == nil || t.Number < inst.First { // the old task is still stopping
+			p.awaited = append(p.awaited, r)
+			continue
+		}
+		start := earlier(cmp.Or(since[r.Instance], p.now), p.now)
+		if p.hasPassed(r, start) {
+			continue
+		}
+		p.rollout.awaitedSince[r.Instance] = start
+		p.awaited = append(p.awaited, r)
+		p.step.Failure = cmp.Or(p.step.Failure, p.replacementFailure(r, t, start))
+	}
+}
+
+// hasPassed reports whether a replacement, awaited since start, is at least as healthy as its
+// predecessor.
+func (p *restartPlanner) hasPassed(r Replaced, start time.Time) bool {
+	t := p.state.ServingTask(p.slot(r.Instance))
+	watch := time.Duration(p.job.updateConfig().Watch)
+	minRun := time.Duration(0)
+	if !p.state.Config(t).hasChecks() {
+		minRun = min(minUncheckedRun, watch)
+	}
+	switch {
+	case t.Ready() && !t.CrashLooping():
+		return p.hasElapsed(t.Since(), minRun)
+	case r.Was == WasReady:
+		return false
+	case r.Was == WasDegraded:
+		return t.Listed() && p.hasElapsed(t.Ran, minRun)
+	case r.Was == WasFailing && p.state.CrashLooping(t.Slot(), p.now) && !t.Listed():
+		if !p.hasElapsed(start, watch) {
+			return false
+		}
+		p.rollout.awaitedSince[r.Instance] = start
+		p.failing = append(p.failing, r.Instance)
+		return true
+	}
+	return t.Status == TaskRunning && (t.Listed() || !t.CrashLooping()) && p.hasElapsed(t.Ran, watch)
+}
+
+// hasElapsed reports whether a period has ended, and otherwise examines the job again when it does.
+func (p *restartPlanner) hasElapsed(start time.Time, period time.Duration) bool {
+	end := start.Add(period)
+	if period > 0 && p.now.Before(end) {
+		p.rollout.wakeAt(end)
+		return false
+	}
+	return true
+}
+
+// replacementFailure returns why the restart must end because of an awaited task, or "". A process
+// that made its predecessor degraded may loop while the others are still starting.
+func (p *restartPlanner) replacementFailure(r Replaced, t *Task, start time.Time) string {
+	c := p.job.updateConfig()
+	timeout := time.Duration(c.StartTimeout)
+	if !r.Was.served() {
+		timeout += time.Duration(c.Watch)
+	}
+	switch {
+	case r.Was == WasFailing:
+	case t.Status == TaskThrottled:
+		return codeCrashLoop.with(r.Instance, describeExit(p.state.Tasks[t.Ancestor]))
+	case t.CrashLooping() && !t.Listed() && r.Was != WasDegraded, t.CrashLooping() && r.Was == WasReady:
+		return codeCrashLoop.with(r.Instance, describeLastFailure(t))
+	}
+	if !p.hasElapsed(start, timeout) {
+		return ""
+	}
+	cause := string(t.Status)
+	if t.Status == TaskPending {
+		cause = fmt.Sprintf("%s: %s", t.Status, p.explainPlacement(p.now, t))
+	} else if t.Health != nil && t.Health.Reason != "" {
+		cause = t.Health.Reason
+	}
+	return codeStartTimeout.with(r.Instance, c.StartTimeout, cause)
+}
+
+// describeExit returns how a terminated task has exited. t may be nil.
+func describeExit(t *Task) string {
+	if t == nil {
+		return "its tasks keep exiting"
+	}
+	last := t.Events[len(t.Events)-1]
+	return cmp.Or(last.Message, string(last.Status))
+}
+
+func (p *restartPlanner) slot(instance int) Slot { return Slot{p.job.Key, instance} }

@@ -1,0 +1,139 @@
+package core
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// The leader paces the restarts of services (rolling_restart_leader.go) and the updates that must
+// look at health or hosts (update_leader.go): it chooses the instances, and Apply only carries out
+// the choice. Their timeouts are on the leader's clock and start over with each Mesos session.
+
+// pacedFormat is the first format in which the leader alone decides which tasks may stop.
+const pacedFormat = 4
+
+// rollout is the leader's state for a job with a paced update or restart.
+type rollout struct {
+	job     *Job      // as it was last examined; nil if it must be examined again
+	next    time.Time // when to examine it again; zero means after the next change
+	blocked time.Time // since when no instance may be stopped and none is in flight; zero if that is not so
+
+	awaitedSince map[int]time.Time // by instance, since when a restart is waiting for its replacement
+
+	waits       map[string]string // by task ID, why the task is not replaced yet, as a stored message
+	coordinator *Task             // the task that is waiting for the job's coordinator, or nil
+}
+
+// watchRollout makes the next decision examine a job that may have a paced update or restart.
+func (l *Leader) watchRollout(key Key) {
+	if l.rollouts[key] == nil {
+		initMap(&l.rollouts)
+		l.rollouts[key] = &rollout{}
+	}
+	l.rollouts[key].job = nil
+}
+
+// reexamineRollouts is called after a change that is not in any job or task.
+func (l *Leader) reexamineRollouts() {
+	for _, r := range l.rollouts {
+		r.job = nil
+	}
+}
+
+// resetRollouts finds all paced updates and restarts, and restarts their timeouts.
+func (l *Leader) resetRollouts() {
+	l.rollouts = nil
+	for key, job := range l.state.Jobs {
+		if job.Update != nil || job.Rolling != nil {
+			l.watchRollout(key)
+		}
+	}
+}
+
+// advanceRollouts adds the next step of each paced update and restart.
+func (l *Leader) advanceRollouts(now time.Time, d *Decision) {
+	if len(l.rollouts) == 0 {
+		return
+	}
+	for _, key := range slices.Sorted(maps.Keys(l.rollouts)) {
+		r, job := l.rollouts[key], l.state.Jobs[key]
+		if job != nil && r.job == job && (r.next.IsZero() || now.Before(r.next)) {
+			d.wakeAt(r.next)
+			continue
+		}
+		if l.outdated[key] {
+			continue
+		}
+		events := len(d.Events)
+		r.next = time.Time{}
+		r.waits = map[string]string{}
+		r.coordinator = nil
+		switch {
+		case job != nil && job.Update != nil && l.state.isPaced(job):
+			newUpdatePlanner(l, r, job, now, d).plan()
+		case job != nil && job.Rolling != nil && job.Rolling.Paced:
+			newRestartPlanner(l, r, job, now, d).plan()
+		default:
+			delete(l.rollouts, key)
+			continue
+		}
+		r.job = nil
+		if len(d.Events) == events && len(l.state.drainingTasks[key]) == 0 { // a drain shares the stopRule and the coordinator
+			r.job = job
+		}
+		d.wakeAt(r.next)
+	}
+}
+
+// wakeAt makes the leader examine the job again no later than at, unless that is zero.
+func (r *rollout) wakeAt(at time.Time) {
+	if !at.IsZero() && (r.next.IsZero() || at.Before(r.next)) {
+		r.next = at
+	}
+}
+
+// blockedTooLong records that a job is blocked, and returns the message with which its update or
+// restart fails, or "" if it may still wait. An instance that starts now must be able to count toward
+// the sla_policy before then.
+func (r *rollout) blockedTooLong(now time.Time, job *Job, objection string) string {
+	if r.blocked.IsZero() || now.Before(r.blocked) {
+		r.blocked = now
+	}
+	timeout := job.updateConfig().StartTimeout
+	deadline := r.blocked.Add(time.Duration(timeout)).Add(time.Duration(job.sla().Duration))
+	if now.Before(deadline) {
+		r.wakeAt(deadline)
+		return ""
+	}
+	return codeBlocked.with(timeout, objection)
+}
+
+// strandedOn returns the host of an instance's volumes if that is drained or away, so that a new task
+// with the configuration could not run. Otherwise it returns "", and when that may change although no
+// event occurs; zero means never.
+func (l *Leader) strandedOn(now time.Time, slot Slot, c *Config) (host string, recheck time.Time) {
+	s := l.state
+	if c == nil || !c.hasStorage() {
+		return "", time.Time{}
+	}
+	home := StorageOf(s, slot).volumeSet(c).home
+	if home == nil || home.State != VolumeReady {
+		return "", time.Time{}
+	}
+	t := s.Tasks[s.Instances[slot].Task]
+	_, known := l.agents[home.Agent]
+	switch {
+	case s.Drains[home.Host] != nil:
+		return home.Host, time.Time{}
+	case t == nil || t.isLive():
+	case t.Status == TaskPartitioned || l.agents.isLost(home.Agent):
+		return home.Host, time.Time{}
+	case t.Status == TaskPending && !known: // the master does not report agents that were lost before this session
+		recheck = later(t.Since(), l.subscribedAt).Add(previousHostWait)
+		if !now.Before(recheck) {
+			return home.Host, time.Time{}
+		}
+	}
+	return "", recheck
+}

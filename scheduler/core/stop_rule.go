@@ -1,0 +1,273 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// No operation that the scheduler chooses takes a service below what its sla_policy allows. Drains,
+// preemption, rescheduling, restarts and updates all consult stopRule.allows on the leader, and log
+// only the result. So the rule can change without a new format.
+
+// serviceLevel is what a task or an instance does for the clients of its job.
+type serviceLevel int
+
+const (
+	levelDown     serviceLevel = iota // not listed
+	levelDegraded                     // listed, but a process such as a log shipper is down
+	levelReady
+)
+
+// level returns the serviceLevel of a task, which may be nil.
+func (t *Task) level() serviceLevel {
+	switch {
+	case t.Ready():
+		return levelReady
+	case t.Listed():
+		return levelDegraded
+	}
+	return levelDown
+}
+
+// isLive reports whether a task was launched, can be reached and is not being stopped. t may be nil.
+func (t *Task) isLive() bool {
+	return t != nil && (t.Status == TaskAssigned || t.Status == TaskStarting || t.Status == TaskRunning)
+}
+
+// ServingTask returns the task that represents an instance to its clients: the newest one or, during
+// an overlap, the older one if that is in better health. It returns nil if there is none.
+func (s *State) ServingTask(slot Slot) *Task {
+	inst := s.Instances[slot]
+	return s.servingTaskOf(slot, inst, s.Tasks[inst.Task])
+}
+
+func (s *State) servingTaskOf(slot Slot, inst *Instance, newest *Task) *Task {
+	best := newest
+	if !inst.Overlap {
+		return best
+	}
+	for _, t := range s.ActiveTasksOf(slot) {
+		if t.level() > best.level() {
+			best = t
+		}
+	}
+	return best
+}
+
+// servingCount returns the number of a job's instances that are listed.
+func (s *State) servingCount(key Key) int {
+	index := s.jobs[key]
+	if index == nil {
+		return 0
+	}
+	return index.atLevel[levelDegraded] + index.atLevel[levelReady]
+}
+
+// stopPurpose is why the scheduler wants to stop a task.
+type stopPurpose int
+
+const (
+	// forUpdate obeys the job's policy or the default one, but may always stop one instance of a
+	// job in which all are ready.
+	forUpdate stopPurpose = iota
+
+	// forRemoval is forUpdate for an instance that a rollback must remove before it can restore
+	// others. The policy applies to the instances that stay.
+	forRemoval
+
+	// forDrain also honors a count that allows no instance to stop, because a drain has a deadline.
+	forDrain
+
+	// forReplacement is for restarts, rescheduling and preemption. It ignores the default policy,
+	// which would keep most of a preemptible job running while preferred jobs are pending.
+	forReplacement
+)
+
+// stopRule decides which tasks may be stopped at one moment. It remembers the stops of one Decision,
+// because they are not in the State yet.
+type stopRule struct {
+	state   *State
+	now     time.Time
+	counts  map[Key]*instanceCounts
+	stopped map[Slot]bool
+}
+
+// instanceCounts are the numbers of a job's instances that count toward its sla_policy.
+type instanceCounts struct {
+	wanted   int
+	ready    int // for the policy's duration
+	listed   int
+	restored int // not ready, but as good as the rollback in progress can make them
+}
+
+func (s *State) newStopRule(now time.Time) *stopRule {
+	return &stopRule{state: s, now: now}
+}
+
+// allows reports whether the scheduler may stop a task now. A ready task may stop if enough instances
+// stay ready. One shared cause can degrade every instance, so a degraded one may stop only if enough
+// stay listed. t may be nil.
+func (r *stopRule) allows(t *Task, purpose stopPurpose) bool {
+	if !r.reducesService(t, purpose) {
+		return true
+	}
+	available := r.available(t, purpose)
+	if !t.Ready() || r.isMature(t.Slot()) {
+		available--
+	}
+	return available >= r.required(t, purpose)
+}
+
+// reducesService reports whether stopping a task lowers the serviceLevel of a service's instance. Only
+// a drain stops one task of an overlap and leaves the other.
+func (r *stopRule) reducesService(t *Task, purpose stopPurpose) bool {
+	if t.level() == levelDown || !r.state.Config(t).Job.Service || r.stopped[t.Slot()] {
+		return false
+	}
+	if purpose == forDrain {
+		for _, other := range r.state.ActiveTasksOf(t.Slot()) {
+			if other != t && other.level() >= t.level() {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// available returns the number of instances that count at the level of t.
+func (r *stopRule) available(t *Task, purpose stopPurpose) int {
+	counts := r.countsOf(t.Job)
+	switch {
+	case !t.Ready():
+		return counts.listed
+	case purpose == forUpdate || purpose == forRemoval:
+		return counts.ready + counts.restored
+	}
+	return counts.ready
+}
+
+// required returns the number of instances that must remain when t is stopped.
+func (r *stopRule) required(t *Task, purpose stopPurpose) int {
+	job, wanted := r.state.Jobs[t.Job], r.countsOf(t.Job).wanted
+	policy := job.sla()
+	switch {
+	case purpose == forReplacement && !job.hasExplicitSLA():
+		return 0
+	case purpose == forRemoval:
+		return policy.MinAvailable(wanted - 1)
+	case purpose == forDrain && policy.Count >= wanted && !r.state.movesWithOverlap(t):
+		return wanted
+	}
+	return policy.MinAvailable(wanted)
+}
+
+// isMature reports whether an instance has been ready for the duration of its job's sla_policy.
+func (r *stopRule) isMature(slot Slot) bool {
+	duration := time.Duration(r.state.Jobs[slot.Job].sla().Duration)
+	return slices.ContainsFunc(r.state.ActiveTasksOf(slot), func(t *Task) bool {
+		return t.Ready() && (duration == 0 || r.now.Sub(t.Since()) >= duration)
+	})
+}
+
+// countsOf returns the counts of a job. Its cost depends on the size of the job only if the policy has
+// a duration, or during a rollback.
+func (r *stopRule) countsOf(key Key) *instanceCounts {
+	if counts := r.counts[key]; counts != nil {
+		return counts
+	}
+	s, job, index := r.state, r.state.Jobs[key], r.state.jobs[key]
+	counts := &instanceCounts{wanted: index.wanted, ready: index.atLevel[levelReady], listed: s.servingCount(key)}
+	if job.sla().Duration > 0 || s.rollingBack(key) {
+		counts.ready = 0
+		for i := range job.Size {
+			if r.isMature(Slot{key, i}) {
+				counts.ready++
+			} else if r.isRestored(job, s.ServingTask(Slot{key, i})) {
+				counts.restored++
+			}
+		}
+	}
+	initMap(&r.counts)
+	r.counts[key] = counts
+	return counts
+}
+
+// isRestored reports whether a task serves with the revision that a rollback restores, and has a
+// process that keeps failing. That revision will not recover, so the rollback must not wait for it.
+func (r *stopRule) isRestored(job *Job, t *Task) bool {
+	if !r.state.rollingBack(job.Key) || !t.Listed() || t.Health == nil || t.Health.Failures == 0 {
+		return false
+	}
+	inFlight := !r.state.Instances[t.Slot()].Updating.IsZero()
+	return t.Revision != job.Update.Revision && !inFlight && r.now.Sub(t.Ran) >= time.Duration(job.sla().Duration)
+}
+
+// record deducts a task that is about to be stopped, whether or not the rule allows that. The result
+// reverts the deduction.
+func (r *stopRule) record(t *Task, purpose stopPurpose) (undo func()) {
+	if !r.reducesService(t, purpose) {
+		return func() {}
+	}
+	counts := r.countsOf(t.Job)
+	before := *counts
+	counts.listed--
+	if r.isMature(t.Slot()) {
+		counts.ready--
+	}
+	initMap(&r.stopped)
+	r.stopped[t.Slot()] = true
+	return func() {
+		*counts = before
+		delete(r.stopped, t.Slot())
+	}
+}
+
+// allowedTogether returns those of the tasks that may all be stopped, preferring the first ones.
+func (r *stopRule) allowedTogether(tasks []*Task, purpose stopPurpose) (allowed []*Task) {
+	for _, t := range tasks {
+		if r.allows(t, purpose) {
+			undo := r.record(t, purpose)
+			defer undo()
+			allowed = append(allowed, t)
+		}
+	}
+	return allowed
+}
+
+// objection returns why the rule does not allow a task to stop, as a stored message.
+func (r *stopRule) objection(t *Task, purpose stopPurpose) string {
+	job := r.state.Jobs[t.Job]
+	required, wanted, available := r.required(t, purpose), r.countsOf(t.Job).wanted, r.available(t, purpose)
+	if !t.Ready() {
+		return codeTooFewListed.with(required, wanted, available)
+	}
+	policy := job.sla()
+	kind, setting, duration := "", fmt.Sprintf("count: %d", policy.Count), ""
+	if !job.hasExplicitSLA() {
+		kind = "default "
+	}
+	if policy.Percentage > 0 {
+		setting = fmt.Sprintf("percentage: %v", policy.Percentage)
+	}
+	if policy.Duration > 0 {
+		duration = fmt.Sprintf(" for %s", policy.Duration)
+	}
+	return codeTooFewReady.with(kind, setting, required, wanted, duration, available)
+}
+
+// nextChange returns when the rule may allow more for a job although no task changes, or zero.
+func (r *stopRule) nextChange(job *Job) (next time.Time) {
+	duration := time.Duration(job.sla().Duration)
+	if duration == 0 {
+		return time.Time{}
+	}
+	for t := range r.state.ActiveTasks(job.Key) {
+		for _, at := range [...]time.Time{t.Since().Add(duration), t.Ran.Add(duration)} {
+			if t.Listed() && at.After(r.now) && (next.IsZero() || at.Before(next)) {
+				next = at
+			}
+		}
+	}
+	return next
+}

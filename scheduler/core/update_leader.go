@@ -1,0 +1,219 @@
+package core
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/dewarhq/dewar/internal/text"
+)
+
+// updatePlanner chooses the next step of a paced update.
+type updatePlanner struct {
+	*Leader
+	rollout  *rollout
+	job      *Job
+	now      time.Time
+	decision *Decision
+
+	stranded    map[int]string // by instance, the drained or absent host that has its volumes
+	step        UpdateAdvanced
+	objection   string // why the first instance that may not stop is kept
+	coordinator *Task  // the task for which the coordinator must be asked
+}
+
+func newUpdatePlanner(l *Leader, r *rollout, job *Job, now time.Time, d *Decision) *updatePlanner {
+	step := UpdateAdvanced{Job: job.Key, Revision: job.Update.Revision, Status: job.Update.Status}
+	return &updatePlanner{Leader: l, rollout: r, job: job, now: now, decision: d, step: step}
+}
+
+// plan adds an event if the update can make progress or must fail.
+func (p *updatePlanner) plan() {
+	u := p.job.Update
+	if (u.Status != RollingForward && u.Status != RollingBack) || u.Reserving {
+		p.rollout.blocked = time.Time{}
+		return
+	}
+	p.findStranded()
+	if u.IsRollingBack() {
+		p.planRollback()
+	} else {
+		p.planForward()
+	}
+	progress := len(p.step.Start)+len(p.step.Skip) > 0
+	p.rollout.coordinator = p.coordinator
+	if p.coordinator != nil && !progress { // otherwise the coordinator would still count the tasks being stopped
+		p.rollout.wakeAt(p.queryCoordinator(p.now, []*Task{p.coordinator}, p.decision))
+	}
+	if p.objection != "" {
+		p.rollout.wakeAt(p.decision.stops.nextChange(p.job))
+	}
+	if progress || p.objection == "" || p.coordinator != nil || u.InFlight > 0 {
+		p.rollout.blocked = time.Time{}
+	} else if p.step.Failure == "" {
+		p.step.Failure = p.rollout.blockedTooLong(p.now, p.job, p.objection)
+	}
+	if progress || p.step.Failure != "" {
+		p.rollout.blocked = time.Time{}
+		p.decision.Events = append(p.decision.Events, Event{At: p.now, UpdateAdvanced: &p.step})
+	}
+}
+
+func (p *updatePlanner) findStranded() {
+	if len(p.state.Volumes) == 0 {
+		return
+	}
+	for i := range p.job.Size {
+		host, recheck := p.strandedOn(p.now, p.slot(i), p.job.Configs[p.job.Update.targetRevision(i)])
+		p.rollout.wakeAt(recheck)
+		if host != "" {
+			initMap(&p.stranded)
+			p.stranded[i] = host
+		}
+	}
+}
+
+// planForward updates stranded instances last, because their hosts may return in the meantime. It
+// skips them only if another instance tries the new revision.
+func (p *updatePlanner) planForward() {
+	u := p.job.Update
+	remaining := u.Order[u.Next:]
+	maySkip := len(p.stranded) > 0 && p.canTryRevision()
+	if maySkip {
+		p.skipStrandedInFlight()
+	}
+	movable := slices.DeleteFunc(slices.Clone(remaining), p.isStranded)
+	switch {
+	case len(movable) > 0:
+		p.start(movable, u.room(p.job.updateConfig()))
+	case u.InFlight > 0:
+	case maySkip:
+		p.step.Skip = append(p.step.Skip, remaining...)
+	default:
+		var down []int
+		for _, i := range remaining {
+			if t := p.state.ServingTask(p.slot(i)); t.isLive() {
+				p.hold(t, codePinnedToDrain.with(i, p.stranded[i]))
+			} else {
+				down = append(down, i)
+			}
+		}
+		p.start(down, u.room(p.job.updateConfig()))
+	}
+}
+
+// canTryRevision reports whether an instance that is not stranded has the tasks of the new revision,
+// or is going to get them.
+func (p *updatePlanner) canTryRevision() bool {
+	u := p.job.Update
+	if slices.ContainsFunc(u.Order, func(i int) bool { return i < u.To && !p.isStranded(i) }) {
+		return true
+	}
+	for i := range u.To {
+		inst := p.state.Instances[p.slot(i)]
+		if inst.Wanted == Runs && !p.isStranded(i) && SameTasks(p.job.Configs[p.job.revisionOf(inst)], p.job.Configs[u.Revision]) {
+			return true
+		}
+	}
+	return false
+}
+
+// skipStrandedInFlight skips the instances whose host has gone since the update started on them.
+func (p *updatePlanner) skipStrandedInFlight() {
+	u := p.job.Update
+	for _, i := range u.Order[:u.Next] {
+		inst := p.state.Instances[p.slot(i)]
+		if p.isStranded(i) && !inst.Updating.IsZero() && !p.state.Tasks[inst.Task].isLive() {
+			p.step.Skip = append(p.step.Skip, i)
+		}
+	}
+}
+
+// planRollback restores the instances that are not serving first. It restores all of them at once if
+// none serves, so that a lost quorum can form again, and before it gives up.
+func (p *updatePlanner) planRollback() {
+	u, c := p.job.Update, p.job.updateConfig()
+	failed := u.tooManyFailed(c.MaxFailures)
+	p.skipStrandedInFlight()
+	var blocking, down, serving []int
+	for _, i := range u.Order[u.Next:] {
+		t := p.state.ServingTask(p.slot(i))
+		switch {
+		case p.isStranded(i) && (!t.isLive() || t.Revision != u.Revision):
+			p.step.Skip = append(p.step.Skip, i)
+		case p.isStranded(i):
+			if !(failed && t.Listed()) && p.mayStop(i) {
+				p.step.Skip = append(p.step.Skip, i)
+			}
+		case u.blocksRollback(p.job, i) && !failed:
+			blocking = append(blocking, i)
+		case t.Listed():
+			serving = append(serving, i)
+		default:
+			down = append(down, i)
+		}
+	}
+	switch {
+	case failed:
+		p.start(down, math.MaxInt)
+		if p.coordinator == nil {
+			p.step.Failure = codeInstancesFailed.with(text.Count(u.Failed, "instance"))
+		}
+	case p.state.servingCount(p.job.Key) == 0:
+		p.start(slices.Concat(blocking, down), math.MaxInt)
+	default:
+		p.start(slices.Concat(blocking, down, serving), u.room(c))
+	}
+}
+
+// start adds up to limit of the instances to the step, in order, skipping those that may not stop.
+func (p *updatePlanner) start(instances []int, limit int) {
+	for _, i := range instances {
+		if len(p.step.Start) >= limit {
+			return
+		}
+		if p.mayStop(i) {
+			p.step.Start = append(p.step.Start, i)
+		}
+	}
+}
+
+// mayStop reports whether the update may stop an instance now, and if so records that it does. With
+// overlap, the old task stays until the new one is healthy, so only a coordinator can object.
+func (p *updatePlanner) mayStop(instance int) bool {
+	u, c, stops := p.job.Update, p.job.updateConfig(), p.decision.stops
+	t := p.state.ServingTask(p.slot(instance))
+	purpose := forUpdate
+	if u.InFlight == 0 && u.blocksRollback(p.job, instance) {
+		purpose = forRemoval
+	}
+	skips := len(p.stranded)+len(u.Skipped) > 0
+	obeysPolicy := c.SLAAware || (skips && p.job.hasExplicitSLA())
+	switch {
+	case !obeysPolicy:
+	case p.state.needsCoordinator(t):
+		if p.coordinator != nil || !p.allowed[t.ID] { // it is asked about one instance at a time, in order
+			p.coordinator = cmp.Or(p.coordinator, t)
+			return false
+		}
+		delete(p.allowed, t.ID)
+	case !c.Overlap && !stops.allows(t, purpose):
+		p.hold(t, stops.objection(t, purpose))
+		return false
+	}
+	if !c.Overlap {
+		stops.record(t, purpose)
+	}
+	return true
+}
+
+// hold records why a task is not replaced yet.
+func (p *updatePlanner) hold(t *Task, objection string) {
+	p.objection = cmp.Or(p.objection, objection)
+	p.rollout.waits[t.ID] = objection
+}
+
+func (p *updatePlanner) slot(instance int) Slot { return Slot{p.job.Key, instance} }
+
+func (p *updatePlanner) isStranded(instance int) bool { return p.stranded[instance] != "" }

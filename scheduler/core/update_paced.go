@@ -1,0 +1,161 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/dewarhq/dewar/task"
+)
+
+// UpdateAdvanced is the leader's choice of the next step of a paced update.
+type UpdateAdvanced struct {
+	Job      Key          `json:"job"`
+	Revision int          `json:"revision"` // the target of the update
+	Status   UpdateStatus `json:"status"`   // that the update must still have
+
+	Start   []int  `json:"start,omitempty"`   // instances to replace now
+	Skip    []int  `json:"skip,omitempty"`    // instances that cannot run; see Update.Skipped
+	Failure string `json:"failure,omitempty"` // if set, the update then fails with this stored message
+}
+
+// isPaced reports whether the leader chooses the instances of the job's update in progress.
+func (s *State) isPaced(job *Job) bool {
+	return s.Format >= pacedFormat && (job.Update.IsRollingBack() || job.updateConfig().SLAAware || job.latestConfig().hasStorage())
+}
+
+// room returns on how many more instances the current batch lets an update start.
+func (u *Update) room(c task.UpdateConfig) int {
+	size, whole := c.Batch(u.Batch)
+	if whole {
+		return size - u.Begun
+	}
+	return size - u.InFlight
+}
+
+// applyUpdateStep carries out the leader's choice.
+func (ap *applier) applyUpdateStep(e *UpdateAdvanced) *RejectedError {
+	job := ap.Jobs[e.Job]
+	if job == nil || !ap.fitsUpdate(job, e) {
+		return reject(Conflict, "the update of %s has changed", task.Quote(string(e.Job)))
+	}
+	u, c := *job.Update, job.updateConfig()
+	if ap.holdForPulse(e.Job, &u, &c) {
+		ap.setUpdate(e.Job, &u)
+		return nil
+	}
+	u.takeOut(e.Skip)
+	u.start(e.Start)
+	ap.setUpdate(e.Job, &u)
+	for _, i := range e.Skip {
+		ap.skipInstance(Slot{e.Job, i}, &u)
+	}
+	for _, i := range e.Start {
+		ap.updateInstance(Slot{e.Job, i}, u.targetRevision(i), c.Overlap)
+	}
+	if e.Failure != "" {
+		ap.failUpdate(e.Job, e.Failure)
+	} else {
+		ap.advanceUpdate(e.Job)
+	}
+	return nil
+}
+
+// fitsUpdate reports whether a step is still possible: each of its instances is named once, and is
+// waiting for its turn or, if it is skipped, in flight.
+func (s *State) fitsUpdate(job *Job, e *UpdateAdvanced) bool {
+	u := job.Update
+	if u == nil || u.Revision != e.Revision || u.Status != e.Status || u.Reserving || (u.Status != RollingForward && u.Status != RollingBack) {
+		return false
+	}
+	open := setOf(u.Order[u.Next:])
+	for _, i := range e.Start {
+		if !open[i] {
+			return false
+		}
+		delete(open, i)
+	}
+	for _, i := range u.Order[:u.Next] {
+		open[i] = !s.Instances[Slot{job.Key, i}].Updating.IsZero()
+	}
+	for _, i := range e.Skip {
+		if !open[i] || u.targetRevision(i) <= 0 {
+			return false
+		}
+		delete(open, i)
+	}
+	return true
+}
+
+// takeOut moves instances from Order to Skipped in a copy of an update, so that they count neither
+// toward a batch nor as canaries.
+func (u *Update) takeOut(instances []int) {
+	for _, i := range instances {
+		at := slices.Index(u.Order, i)
+		u.Order = slices.Delete(slices.Clone(u.Order), at, at+1)
+		if at < u.Next {
+			u.Next--
+			u.InFlight--
+			u.Begun = max(0, u.Begun-1)
+		}
+		u.Skipped = append(slices.Clip(u.Skipped), i)
+	}
+}
+
+// start moves instances that are waiting for their turn into the current batch of a copy of an update.
+func (u *Update) start(instances []int) {
+	started := setOf(instances)
+	rest := slices.DeleteFunc(slices.Clone(u.Order[u.Next:]), func(i int) bool { return started[i] })
+	u.Order = slices.Concat(u.Order[:u.Next], instances, rest)
+	u.Next += len(instances)
+	u.InFlight += len(instances)
+	u.Begun += len(instances)
+}
+
+// skipInstance gives an instance the target revision without waiting for a task. A task that still
+// runs could not be replaced, so it stays unless it has the revision that is being rolled back.
+func (ap *applier) skipInstance(slot Slot, u *Update) {
+	inst, revision := *ap.Instances[slot], u.targetRevision(slot.Instance)
+	t := ap.Tasks[inst.Task]
+	isCurrent := t != nil && t.Status.Active() && t.KillReason == "" && t.Revision == revision
+	if isCurrent || (t.isLive() && !(u.IsRollingBack() && t.Revision == u.Revision)) {
+		inst.Revision = revision
+		ap.Instances[slot] = &inst
+	} else {
+		ap.updateInstance(slot, revision, false)
+	}
+	ap.clearUpdating(slot)
+}
+
+// RunningRevision returns the revision that an instance runs now. It differs from that of its next
+// task only if an update has skipped the instance and left its task running.
+func (s *State) RunningRevision(slot Slot) int {
+	inst := s.Instances[slot]
+	if t := s.Tasks[inst.Task]; inst.Revision != 0 && t != nil && t.Status.Active() && t.KillReason == "" && t.Number >= inst.First {
+		return t.Revision
+	}
+	return s.Jobs[slot.Job].revisionOf(inst)
+}
+
+// takeOverUpdates hands the updates that wait under the rules of format 3 to the leader.
+func (ap *applier) takeOverUpdates() {
+	for key, job := range ap.Jobs {
+		if job.Update == nil {
+			continue
+		}
+		u := *job.Update
+		u.Awaiting = false
+		u.Blocked = time.Time{}
+		ap.setUpdate(key, &u)
+	}
+	if ap.leader != nil {
+		ap.leader.resetRollouts()
+	}
+}
+
+func setOf(instances []int) map[int]bool {
+	set := make(map[int]bool, len(instances))
+	for _, i := range instances {
+		set[i] = true
+	}
+	return set
+}
