@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/dewarhq/dewar/cli/schedutil"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -137,6 +137,9 @@ func (o *batchOptions) restartBatch(ctx context.Context, t target, batch []int) 
 		return nil, err
 	}
 	isSettled := func(current *v1.JobStatus) (settled bool, err error) {
+		if f := current.RestartFailure; f != nil && len(f.Remaining) > 0 { // they would be awaited forever
+			return false, schedutil.FailureErrorf("the restart of %s has failed: %s", t.Key, jobs.RestartFailure(f))
+		}
 		failed, settled = evaluateRestart(before, current, batch)
 		return settled, nil
 	}

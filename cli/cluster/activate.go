@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"time"
 
@@ -11,7 +13,8 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
@@ -42,6 +45,13 @@ func runActivate(ctx context.Context, opts *activateOptions) error {
 		return err
 	}
 	remaining, err := c.ActivateHosts(ctx, opts.hosts)
+	if client.StatusCode(err) == http.StatusConflict && len(opts.hosts) > 1 { // the request was rejected as a whole
+		var errs []error
+		for _, host := range opts.hosts {
+			errs = append(errs, runActivate(ctx, &activateOptions{Printer: opts.Printer, client: opts.client, hosts: []string{host}}))
+		}
+		return errors.Join(errs...)
+	}
 	if err != nil {
 		return schedutil.WithExitCode(err)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
 )
@@ -16,6 +16,7 @@ type killOptions struct {
 	schedutil.ChangeOptions
 	keys   []string
 	reason string
+	now    bool
 }
 
 func newKillCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
@@ -33,6 +34,7 @@ leaves the schedule in place.`,
 			return runKill(cmd.Context(), opts)
 		},
 	}
+	cmd.Flags().BoolVar(&opts.now, "now", false, "kill at once, also tasks that are already stopping")
 	schedutil.AddReasonFlag(cmd, &opts.reason)
 	opts.Confirm.AddFlag(cmd, "kill")
 	opts.AddFlags(cmd, schedutil.DefaultWaitTimeout)
@@ -41,6 +43,6 @@ leaves the schedule in place.`,
 
 func runKill(ctx context.Context, opts *killOptions) error {
 	return opts.ChangeJobs(ctx, opts.keys, jobs.Terminated, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
-		return c.KillJob(ctx, t.Key, v1.Kill{Instances: t.Instances, Reason: opts.reason})
+		return c.KillJob(ctx, t.Key, v1.Kill{Instances: t.Instances, Reason: opts.reason, Now: opts.now})
 	})
 }

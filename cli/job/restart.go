@@ -7,7 +7,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
 )
@@ -24,7 +24,13 @@ func newRestartCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFun
 	cmd := &cobra.Command{
 		Use:   "restart KEY[/INSTANCES]...",
 		Short: "Start a rolling restart of jobs or instances",
-		Args:  cmdutil.MinArgs(1, "at least one KEY"),
+		Long: `Replace the tasks of jobs, or of some of their instances, and start stopped instances.
+
+A service continues when a replacement is as healthy as its predecessor, and obeys an
+explicit sla_policy unless INSTANCES is given. If a replacement fails, the restart ends
+and the other instances keep running; with --wait, the exit status is then 1. The default
+--timeout starts over with each instance.`,
+		Args: cmdutil.MinArgs(1, "at least one KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.keys = args
 			return runRestart(cmd.Context(), opts)
@@ -42,7 +48,7 @@ func runRestart(ctx context.Context, opts *restartOptions) error {
 	if opts.batchSize < 1 {
 		return schedutil.UsageErrorf("--batch-size must be at least 1")
 	}
-	return opts.ChangeJobs(ctx, opts.keys, jobs.Settled, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
+	return opts.ChangeJobs(ctx, opts.keys, jobs.Restarted, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
 		return c.RestartJob(ctx, t.Key, v1.Restart{Instances: t.Instances, AtOnce: opts.batchSize, Reason: opts.reason})
 	})
 }

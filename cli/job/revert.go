@@ -8,7 +8,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
 )
@@ -60,13 +60,18 @@ func runRevert(ctx context.Context, opts *revertOptions) error {
 	if len(targets) > 1 && opts.request.Revision != 0 {
 		return schedutil.UsageErrorf("--to requires a single job, but %s matches %d", opts.key, len(targets))
 	}
+	var responses []*v1.Done
 	changed, err := opts.ChangeTargets(c, targets, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
-		return c.RevertJob(ctx, t.Key, opts.request)
+		done, err := c.RevertJob(ctx, t.Key, opts.request)
+		if err == nil {
+			responses = append(responses, done)
+		}
+		return done, err
 	})
 	if len(changed) == 0 {
 		return err
 	}
-	return errors.Join(err, opts.WaitForUpdates(ctx, c, schedutil.Keys(changed), v1.UpdateRolledForward))
+	return errors.Join(err, opts.WaitForRollouts(ctx, c, responses))
 }
 
 func newRevisionsCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
 )
@@ -32,7 +32,8 @@ update_config. A job that does not exist yet is created through a rolling update
 If INSTANCES is given, only those instances are updated.
 
 With --wait, the command returns when the update has finished or is paused. The exit
-status is 0 if all instances were updated, 5 if the update is paused, and 1 otherwise.`,
+status is 0 if all instances were updated, 5 if the update is paused, and 1 otherwise.
+If no task is replaced and the job is not known to work, it waits as "job create" does.`,
 		Args: cmdutil.MinArgs(1, "a FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.Path, opts.Keys = args[0], args[1:]
@@ -68,7 +69,7 @@ func RunUpdate(ctx context.Context, opts *UpdateOptions) error {
 	if err != nil {
 		return schedutil.WithExitCode(err)
 	}
-	var updated []string
+	var responses []*v1.Done
 	for _, spec := range specs {
 		key := client.JobKey(spec)
 		done, err := c.UpdateJob(ctx, spec, client.UpdateOptions{Instances: instances[key], Reason: opts.Reason})
@@ -78,9 +79,9 @@ func RunUpdate(ctx context.Context, opts *UpdateOptions) error {
 		if err := opts.PrintWarnedChange(done, warned[key]); err != nil {
 			return err
 		}
-		updated = append(updated, key)
+		responses = append(responses, done)
 	}
-	return opts.WaitForUpdates(ctx, c, updated, v1.UpdateRolledForward)
+	return opts.WaitForRollouts(ctx, c, responses)
 }
 
 // warnBeforeUpdate prints the scheduler's warning for each service whose update would undo a

@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
 )
@@ -30,6 +31,8 @@ type ChangeOptions struct {
 	Wait    bool
 	Timeout cmdutil.Duration // 0 means no limit
 	Confirm Confirmation
+
+	timeoutFlag *pflag.Flag // nil if the command has none
 }
 
 // NewChangeOptions returns options that print text and do not wait.
@@ -42,8 +45,12 @@ func (o *ChangeOptions) AddFlags(cmd *cobra.Command, defaultTimeout time.Duratio
 	o.Timeout = cmdutil.Duration(defaultTimeout)
 	cmd.Flags().BoolVar(&o.Wait, "wait", false, "wait for the change to complete and show its progress")
 	cmd.Flags().Var(&o.Timeout, "timeout", "maximum time to wait; 0 means no limit")
+	o.timeoutFlag = cmd.Flags().Lookup("timeout")
 	cmdutil.AddJSONFlag(cmd, &o.JSON)
 }
+
+// timeoutGiven reports whether Timeout is the user's choice and not the command's default.
+func (o *ChangeOptions) timeoutGiven() bool { return o.timeoutFlag == nil || o.timeoutFlag.Changed }
 
 // ChangeJobs calls change for each job that args select and prints the responses. If o.Wait is
 // set, it then waits for the changed jobs to reach goal.
@@ -86,17 +93,20 @@ func NotifyInterrupt(ctx context.Context) (context.Context, context.CancelFunc) 
 	return signal.NotifyContext(ctx, os.Interrupt, unix.SIGTERM)
 }
 
-// waitContext returns a context that is canceled by the timeout or by an interrupt.
-func (o *ChangeOptions) waitContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, stop := NotifyInterrupt(ctx)
+// withTimeout returns a context that the timeout cancels with the cause context.DeadlineExceeded.
+// restart makes the timeout start over.
+func (o *ChangeOptions) withTimeout(parent context.Context) (ctx context.Context, restart, stop func()) {
+	ctx, cancel := context.WithCancelCause(parent)
 	if o.Timeout <= 0 {
-		return ctx, stop
+		return ctx, func() {}, func() { cancel(nil) }
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(o.Timeout))
-	return ctx, func() {
-		cancel()
-		stop()
+	timer := time.AfterFunc(time.Duration(o.Timeout), func() { cancel(context.DeadlineExceeded) })
+	restart = func() { timer.Reset(time.Duration(o.Timeout)) }
+	stop = func() {
+		timer.Stop()
+		cancel(nil)
 	}
+	return ctx, restart, stop
 }
 
 var taskExitCodes = map[string]int{
@@ -111,16 +121,22 @@ func (o *ChangeOptions) WaitForJobs(ctx context.Context, c *client.Client, targe
 	if !o.Wait {
 		return nil
 	}
-	ctx, stop := o.waitContext(ctx)
+	ctx, stop := NotifyInterrupt(ctx)
 	defer stop()
 	display := NewProgressDisplay(o.IO, len(targets), o.JSON)
 	progress := make([]jobs.Progress, len(targets))
 	errs := cmdutil.Parallel(len(targets), func(i int) error {
-		key := targets[i].Key
+		key, rollout := targets[i].Key, ""
+		ctx, restartTimeout, stop := o.withTimeout(ctx)
+		defer stop()
 		err := WatchJob(ctx, c, key, func(status *v1.JobStatus) (bool, error) {
 			progress[i] = jobs.ComputeProgress(status, goal, targets[i].Instances)
 			display.Update(i, key, progress[i])
-			return progress[i].Done() || progress[i].CrashLoop != "", nil
+			if goal == jobs.Restarted && status.Rolling != rollout && !o.timeoutGiven() {
+				rollout = status.Rolling
+				restartTimeout()
+			}
+			return progress[i].Done() || progress[i].CrashLoop != "" || progress[i].RestartFailure != "", nil
 		})
 		if client.IsNotFound(err) && goal == jobs.Terminated {
 			return nil // a killed job that never had a task is deleted immediately
@@ -152,6 +168,8 @@ func (o *ChangeOptions) jobWaitError(key string, p jobs.Progress, err error) err
 		return fmt.Errorf("interrupted while waiting for job %s; the change continues", key)
 	case err != nil:
 		return WithExitCode(err)
+	case p.RestartFailure != "":
+		return FailureErrorf(`the restart of %s has failed: %s; see "dewar job why %[1]s"`, key, p.RestartFailure)
 	case p.CrashLoop != "":
 		return FailureErrorf(`%s; the scheduler keeps retrying, see "dewar job why %s"`, p.CrashLoop, key)
 	}
@@ -165,7 +183,12 @@ var errEventReceived = errors.New("event received")
 
 // WatchJob calls check with the status of a job, and again after each of the job's events, until
 // check returns true or an error.
-func WatchJob(ctx context.Context, c *client.Client, key string, check func(*v1.JobStatus) (bool, error)) error {
+func WatchJob(ctx context.Context, c *client.Client, key string, check func(*v1.JobStatus) (bool, error)) (err error) {
+	defer func() {
+		if errors.Is(err, context.Canceled) && errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
+			err = context.DeadlineExceeded
+		}
+	}()
 	for {
 		status, err := c.JobStatus(ctx, key)
 		if err != nil {

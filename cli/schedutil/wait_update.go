@@ -8,10 +8,32 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
 )
+
+// WaitForRollouts waits for the updates or reverts to which the scheduler has given these responses,
+// if o.Wait is set. If one replaced no task and proves nothing, it waits for readiness instead.
+func (o *ChangeOptions) WaitForRollouts(ctx context.Context, c *client.Client, responses []*v1.Done) error {
+	var updated []string
+	var unproven []Target
+	for _, done := range responses {
+		if done.Unproven {
+			unproven = append(unproven, Target{Key: done.Job})
+		} else {
+			updated = append(updated, done.Job)
+		}
+	}
+	err := o.WaitForUpdates(ctx, c, updated, v1.UpdateRolledForward)
+	if err != nil || len(unproven) == 0 {
+		return err
+	}
+	if !o.timeoutGiven() {
+		o.Timeout = cmdutil.Duration(DefaultWaitTimeout)
+	}
+	return o.WaitForJobs(ctx, c, unproven, jobs.Settled)
+}
 
 // WaitForUpdates waits until the latest update of each job has finished or is paused, if o.Wait is
 // set. It returns an error unless each update then has one of the wanted statuses.
@@ -19,7 +41,9 @@ func (o *ChangeOptions) WaitForUpdates(ctx context.Context, c *client.Client, ke
 	if !o.Wait {
 		return nil
 	}
-	ctx, stop := o.waitContext(ctx)
+	ctx, stopSignals := NotifyInterrupt(ctx)
+	defer stopSignals()
+	ctx, _, stop := o.withTimeout(ctx)
 	defer stop()
 	display := NewProgressDisplay(o.IO, len(keys), o.JSON)
 	return JoinDistinct(cmdutil.Parallel(len(keys), func(i int) error {

@@ -27,7 +27,7 @@ func TestRestartBudgetViews(t *testing.T) {
 	f.reportHealth(5, core.TaskRunning, readySummary)
 	f.propose(core.Event{RestartsReviewed: &core.RestartsReviewed{Job: "www/prod/web"}})
 	request.State = health.RestartGranted
-	f.reportHealth(0, core.TaskRunning, health.Summary{Restart: request.Handle()})
+	f.reportHealth(0, core.TaskRunning, health.Summary{Reason: "check app/db is failing", Restart: request.Handle()})
 
 	status := f.jobStatus()
 	var why, whyOne v1.Why

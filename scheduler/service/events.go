@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
@@ -164,6 +164,10 @@ func JobOf(e *core.Event) core.Key {
 		return e.CronControlled.Job
 	case e.Triggered != nil:
 		return e.Triggered.Job
+	case e.UpdateAdvanced != nil:
+		return e.UpdateAdvanced.Job
+	case e.RestartAdvanced != nil:
+		return e.RestartAdvanced.Job
 	case e.RestartsReviewed != nil:
 		return e.RestartsReviewed.Job
 	case e.VolumeRemoved != nil:

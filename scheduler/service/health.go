@@ -3,7 +3,7 @@ package service
 import (
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 )
 
@@ -14,7 +14,9 @@ func InstanceHealth(s *core.State, slot core.Slot, now time.Time) v1.InstanceHea
 	if newest == nil {
 		return v1.InstanceHealth{}
 	}
-	h := v1.InstanceHealth{Ready: newest.Ready(), Listed: newest.Listed(), CrashLoop: s.CrashLooping(slot, now)}
+	serving := s.ServingTask(slot)
+	h := v1.InstanceHealth{Ready: serving.Ready(), Listed: serving.Listed()}
+	h.CrashLoop = s.CrashLooping(slot, now) && !hasOutlivedCrashLoop(newest, s.Tasks[newest.Ancestor], now)
 	for t := newest; t != nil && (t == newest || t.Number >= inst.First); t = s.Tasks[t.Ancestor] {
 		if t != newest && (t.Status == core.TaskFailed || t.Status == core.TaskFinished) {
 			h.Restarts++
@@ -28,6 +30,20 @@ func InstanceHealth(s *core.State, slot core.Slot, now time.Time) v1.InstanceHea
 		}
 	}
 	return h
+}
+
+// hasOutlivedCrashLoop reports whether a task has been ready for much longer than its ancestor ran, which
+// may be nil. The scheduler's own rules wait a full minute.
+func hasOutlivedCrashLoop(t, ancestor *core.Task, now time.Time) bool {
+	const minReadyTime = 10 * time.Second
+	if !t.Ready() || t.CrashLooping() || ancestor == nil {
+		return false
+	}
+	var ran time.Duration
+	if !ancestor.Ran.IsZero() {
+		ran = ancestor.Since().Sub(ancestor.Ran)
+	}
+	return now.Sub(t.Since()) >= max(minReadyTime, 2*ran)
 }
 
 // JobHealth sums the health of a job's instances.

@@ -2,12 +2,10 @@ package service
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/task"
@@ -80,6 +78,8 @@ type jobView struct {
 	older     []*core.Task // by instance: see core.State.Older
 	budget    *v1.RestartBudget
 	canaries  map[int]*core.Task
+	rollout   string           // see describeRollout
+	others    []v1.RevisionUse // see otherRevisions
 	framework string
 	cursor    uint64
 }
@@ -97,6 +97,8 @@ func (s *Service) viewJob(p Principal, key core.Key) (*jobView, error) {
 		}
 		v = &jobView{Job: j, summary: jobSummary(state, j), framework: state.Framework, allTasks: state.TasksOf(key), budget: RestartBudget(state, j)}
 		v.canaries = state.Canaries(j)
+		v.rollout = describeRollout(state, j)
+		v.others = otherRevisions(state, j)
 		now := time.Now()
 		for i := range j.Size {
 			slot := core.Slot{Job: key, Instance: i}
@@ -121,8 +123,9 @@ func (s *Service) JobStatus(p Principal, key core.Key) (v1.JobStatus, error) {
 		return v1.JobStatus{}, err
 	}
 	out := v1.JobStatus{
-		Job: v.summary, Contact: v.Configs[v.Revision].Job.Contact, Rolling: describeRollout(v.Job), Due: describeSchedule(v.Job),
+		Job: v.summary, Contact: v.Configs[v.Revision].Job.Contact, Rolling: v.rollout, Due: describeSchedule(v.Job),
 		SLA: SLAOf(v.Job, v.allTasks, time.Now()), Each: []v1.Instance{}, Cursor: formatCursor(v.cursor), RestartBudget: v.budget,
+		RestartFailure: convertRestartFailure(v.RestartFailure), OtherRevisions: v.others,
 	}
 	convert := func(t *core.Task) *v1.Task {
 		if t == nil {
@@ -134,21 +137,6 @@ func (s *Service) JobStatus(p Principal, key core.Key) (v1.JobStatus, error) {
 		out.Each = append(out.Each, v1.Instance{Instance: i, Wanted: string(inst.Wanted), Health: &v.health[i], Task: convert(v.tasks[i]), Older: convert(v.older[i]), Canary: v.canaries[i] != nil})
 	}
 	return redacted(p, key, out), nil
-}
-
-// describeRollout describes the update or rolling restart in progress, or returns "".
-func describeRollout(j *core.Job) string {
-	if u := j.Update; u != nil {
-		outcome := "updated"
-		if u.IsRollingBack() {
-			outcome = "rolled back"
-		}
-		return fmt.Sprintf("update to revision %d: %s, %d of %s %s", u.Revision, u.Status, u.Next-u.InFlight-u.Failed, text.Count(len(u.Order), "instance"), outcome)
-	}
-	if j.Rolling != nil {
-		return j.Rolling.Reason
-	}
-	return ""
 }
 
 // JobConfig returns the current configuration of a job, and the fields in it whose secrets are
@@ -183,6 +171,7 @@ func (s *Service) Diff(p Principal, key core.Key, jobFile []byte) (_ v1.Diff, hi
 		hidden = HideSecrets(p, &current, e.Job)
 		out.Lines = append(out.Lines, task.DiffJobs(current, *e.Job)...)
 		out.Scripts = diffScripts(&current, e.Job)
+		out.Lines = append(out.Lines, s.diffRunning(p, key, e.Job)...)
 	}
 	return redacted(p, key, out), hidden, nil
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/task"
 )
@@ -99,8 +99,16 @@ func (s *Service) Restart(ctx context.Context, c Caller, key core.Key, in v1.Res
 	if err := cmp.Or(checkReason(in.Reason), checkInstanceList(in.Instances)); err != nil {
 		return v1.Done{}, err
 	}
-	event := core.Event{Restarted: &core.Restarted{Job: key, Instances: in.Instances, AtOnce: in.AtOnce, Reason: in.Reason}}
-	return s.propose(ctx, c, event, "restarting "+DescribeInstances(in.Instances))
+	restart := core.Restarted{Job: key, Instances: in.Instances, AtOnce: in.AtOnce, Reason: in.Reason}
+	c.request = core.Event{Restarted: new(restart)} // the format may change before a retry
+	restart.Paced = true
+	event := core.Event{Restarted: &restart}
+	s.store.View(func(state *core.State) { restart.Paced = event.Needs() <= state.Format })
+	done, err := s.propose(ctx, c, event, "restarting "+DescribeInstances(in.Instances))
+	if err == nil && !restart.Paced {
+		done.Warning = "the scheduler's log has an older format, so the restart waits neither for readiness nor for the sla_policy"
+	}
+	return done, err
 }
 
 // Kill stops instances of a job.
@@ -108,7 +116,7 @@ func (s *Service) Kill(ctx context.Context, c Caller, key core.Key, in v1.Kill) 
 	if err := cmp.Or(checkReason(in.Reason), checkInstanceList(in.Instances)); err != nil {
 		return v1.Done{}, err
 	}
-	event := core.Event{Killed: &core.Killed{Job: key, Instances: in.Instances, Reason: in.Reason}}
+	event := core.Event{Killed: &core.Killed{Job: key, Instances: in.Instances, Reason: in.Reason, Now: in.Now}}
 	return s.propose(ctx, c, event, "killing "+DescribeInstances(in.Instances))
 }
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/task"
@@ -99,7 +99,7 @@ func (s *Service) propose(ctx context.Context, c Caller, e core.Event, message s
 		}
 		return v1.Done{}, rejectionError(rejection)
 	}
-	done := v1.Done{Job: string(key), Said: message, Again: outcomes[0].Duplicate, Unchanged: outcomes[0].Unchanged, Cursor: formatCursor(before)}
+	done := v1.Done{Job: string(key), Said: message, Again: outcomes[0].Duplicate, Unchanged: outcomes[0].Unchanged, Unproven: outcomes[0].Unproven, Cursor: formatCursor(before)}
 	if job := submittedJob(&e); job != nil {
 		done.Warning = s.jobWarning(job)
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/task"
 )
@@ -71,7 +71,7 @@ func restartCauses(b *v1.RestartBudget, now time.Time) map[int]string {
 		case v1.RestartTimedOut:
 			causes[r.Instance] = fmt.Sprintf("check %s failed, and the executor restarted without permission (restart_budget.timeout); holding the restart budget%s", r.Check, elapsed)
 		default:
-			causes[r.Instance] = fmt.Sprintf("restarted because check %s failed; holding the restart budget%s until it is ready", r.Check, elapsed)
+			causes[r.Instance] = fmt.Sprintf("restarted because check %s failed; holding the restart budget%s until it has recovered", r.Check, elapsed)
 		}
 	}
 	return causes

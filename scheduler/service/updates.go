@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 )
 
@@ -102,6 +103,7 @@ func (s *Service) Updates(p Principal, key core.Key) (v1.Updates, error) {
 			Job: string(key), Revision: u.Revision, AuroraID: auroraUpdateID(u), Status: string(u.Status), Over: u != j.Update,
 			Touched: u.Touched, Done: u.Next - u.InFlight - u.Failed, Flight: u.InFlight, Failed: u.Failed, Steps: []v1.UpdateStep{},
 		}
+		update.Skipped = slices.Sorted(slices.Values(u.Skipped))
 		if !update.Over {
 			update.UnhealthyCanaries = unhealthy
 		}

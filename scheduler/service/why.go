@@ -10,7 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/scheduler/store"
@@ -36,7 +36,8 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 			return v1.Why{}, s.node.classify(err)
 		}
 	}
-	out := v1.Why{Job: string(key), Instances: []v1.WhyInstance{}, Rolling: describeRollout(v.Job), RestartBudget: v.budget}
+	out := v1.Why{Job: string(key), Instances: []v1.WhyInstance{}, Rolling: v.rollout, RestartBudget: v.budget}
+	out.RestartFailure = convertRestartFailure(v.RestartFailure)
 	var elapsedAt time.Time
 	if selected == AllInstances {
 		out.Size, out.Health = v.Size, v.summary.Health

@@ -44,7 +44,7 @@ func TestPagesShowRestartBudget(t *testing.T) {
 	}
 	f.propose(core.Event{RestartsReviewed: &core.RestartsReviewed{Job: "www/prod/web"}})
 	request.State = health.RestartGranted
-	f.reportHealth(0, health.Summary{Restart: request.Handle()})
+	f.reportHealth(0, health.Summary{Reason: "check db is failing", Restart: request.Handle()})
 
 	const cause = "3 of 3 instances fail check db; a shared dependency is the likely cause"
 	f.do("", webJob, nil).expect(200, cause, "1 of 1 in use by instance 0", "instances 1-2 waiting for", `id="instances"`, "UNHEALTHY", "waiting to restart since")

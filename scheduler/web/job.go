@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/web"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
@@ -165,6 +165,9 @@ func jobFacts(j *core.Job, tasks []*core.Task) [][]string {
 	}
 	if r := j.Rolling; r != nil {
 		facts = append(facts, []string{"In progress", fmt.Sprintf("%s; %d remaining", sanitize(r.Reason), len(r.Remaining)+len(r.Down))})
+	}
+	if f := j.RestartFailure; f != nil {
+		facts = append(facts, []string{"Restart failed", sanitize(core.Reword(f.Message))})
 	}
 	return slices.DeleteFunc(facts, func(fact []string) bool { return fact[1] == "" })
 }

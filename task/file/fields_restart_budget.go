@@ -16,7 +16,7 @@ var restartBudgets = structure[task.RestartBudget]{
 	defaults: task.DefaultRestartBudget,
 	rows: []row[task.RestartBudget]{
 		field("max_unavailable", instanceLimit, func(b *task.RestartBudget) *task.InstanceLimit { return &b.MaxUnavailable },
-			"Number of instances, or a percentage such as 25%, which is rounded down to at least 1. An instance counts until it is ready again."),
+			"Number of instances, or a percentage such as 25%, which is rounded down to at least 1. An instance counts until it serves again."),
 		field("timeout", duration, func(b *task.RestartBudget) *task.Duration { return &b.Timeout },
 			"A waiting instance that hears nothing from the scheduler for this long, plus jitter, restarts without permission. Changing it replaces the tasks."),
 	},

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/view/format"
 )
 
@@ -60,7 +60,7 @@ func Agents(agents []v1.Agent, now time.Time) string {
 // Offers returns a line for each offer.
 func Offers(offers []v1.Offer) string {
 	if len(offers) == 0 {
-		return "no offers: the scheduler holds offers only while tasks are pending\n"
+		return "no offers: the scheduler declines those that no pending task can use; see \"dewar cluster agents\"\n"
 	}
 	rows := format.Table{{"HOST", "CPU", "RAM", "DISK", "PORTS", "OFFER"}}
 	for _, o := range offers {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/view/format"
 )
 
@@ -66,6 +66,9 @@ func Status(j *v1.JobStatus, now time.Time) string {
 	fmt.Fprintf(&b, "%s %s  %s\n", kind, j.Key, strings.TrimSuffix(text.Count(j.Instances, "instance")+", "+FormatCounts(j.Tasks), ", "))
 	explained := writeCrashLoops(&b, j.Each)
 	fmt.Fprintf(&b, "revision   %d, first created %s ago\n", j.Revision, format.Duration(now.Sub(j.Created)))
+	for _, use := range j.OtherRevisions {
+		fmt.Fprintf(&b, "running    revision %d on %s %s\n", use.Revision, instanceNoun(use.Instances), FormatRanges(use.Instances))
+	}
 	if j.Contact != "" {
 		fmt.Fprintf(&b, "contact    %s\n", text.Printable(j.Contact))
 	}
@@ -82,6 +85,9 @@ func Status(j *v1.JobStatus, now time.Time) string {
 	if j.Rolling != "" {
 		fmt.Fprintf(&b, "rollout    %s\n", text.Printable(j.Rolling))
 	}
+	if f := j.RestartFailure; f != nil {
+		fmt.Fprintf(&b, "restart    failed %s ago: %s\n", format.Duration(now.Sub(f.At)), RestartFailure(f))
+	}
 	rows := format.Table{{"INSTANCE", "STATE", "FOR", "HOST", "PORTS", "READY", "RESTARTS", ""}}
 	budgetNotes := restartNotes(j.RestartBudget, now)
 	for _, i := range j.Each {
@@ -97,12 +103,24 @@ func Status(j *v1.JobStatus, now time.Time) string {
 			if i.Canary {
 				note = strings.TrimSuffix("canary; "+note, "; ")
 			}
-			rows = append(rows, taskRow(t, i.Health, note, now))
+			health := i.Health
+			if health != nil && i.Older != nil { // it may describe the older task
+				health = &v1.InstanceHealth{Restarts: health.Restarts}
+			}
+			rows = append(rows, taskRow(t, health, note, now))
 		} else {
 			rows = append(rows, []string{strconv.Itoa(i.Instance), strings.ToUpper(i.Wanted), "", "", "", "", "", ""})
 		}
 	}
 	return b.String() + "\n" + rows.String()
+}
+
+// RestartFailure explains why a restart has ended early, and names the instances that it left alone.
+func RestartFailure(f *v1.RestartFailure) string {
+	if len(f.Remaining) == 0 {
+		return text.Printable(f.Message)
+	}
+	return fmt.Sprintf("%s; not restarted: %s %s", text.Printable(f.Message), instanceNoun(f.Remaining), FormatRanges(f.Remaining))
 }
 
 // taskRow returns the row of a task. h is nil if the task is not its instance's newest, or if

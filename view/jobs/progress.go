@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 // Goal is the job state that a command waits for.
@@ -18,6 +18,7 @@ const (
 	Terminated             // all instances have terminated
 	Finished               // like Terminated, but an instance that did not succeed is a failure
 	Serving                // like Settled, but it is a failure if all instances are stopped
+	Restarted              // like Settled, but it is a failure if the restart ends early
 )
 
 // Progress counts the desired instances that have reached the goal.
@@ -27,6 +28,7 @@ type Progress struct {
 	Summary         string // number of instances by status; with goal Serving, also the awaited rollout
 	Rollout         string // describes an update or restart, if only that keeps the job from the goal
 	CrashLoop       string // with goal Settled or Serving, describes a crash-looping service instance
+	RestartFailure  string // with goal Restarted, why the restart has ended early
 }
 
 // Done reports whether the goal is reached.
@@ -35,6 +37,9 @@ func (p Progress) Done() bool { return p.Reached == p.Wanted }
 // ComputeProgress returns the progress of a job, or of the instances in only.
 func ComputeProgress(j *v1.JobStatus, goal Goal, only []int) Progress {
 	p := Progress{Summary: FormatHealthCounts(j.Tasks, j.Health)}
+	if goal == Restarted && j.RestartFailure != nil {
+		p.RestartFailure = RestartFailure(j.RestartFailure)
+	}
 	selected := map[int]bool{}
 	for _, i := range only {
 		selected[i] = true
@@ -60,7 +65,7 @@ func ComputeProgress(j *v1.JobStatus, goal Goal, only []int) Progress {
 				p.CrashLoop = describeCrashLoop(j.Key, &i)
 			}
 		case j.Service:
-			reached = Ready(i.Task)
+			reached = Ready(i.Task) || Ready(i.Older)
 		}
 		if i.Wanted == v1.InstanceStopped {
 			stopped++

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/view/format"
 )
 
@@ -18,6 +18,10 @@ func UpdateProgress(u *v1.Update) Progress {
 	if u.Failed > 0 {
 		p.Summary += fmt.Sprintf(", %d failed", u.Failed)
 	}
+	if len(u.Skipped) > 0 {
+		p.Wanted -= len(u.Skipped)
+		p.Summary += fmt.Sprintf(", skipped %s %s", instanceNoun(u.Skipped), FormatRanges(u.Skipped))
+	}
 	return p
 }
 
@@ -26,6 +30,9 @@ func Update(u *v1.Update) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "update of %s to revision %d  %s\n", u.Job, u.Revision, u.Status)
 	b.WriteString(describeUpdateCounts(u) + "\n")
+	if len(u.Skipped) > 0 {
+		fmt.Fprintf(&b, "%s\n", Skipped(u))
+	}
 	if len(u.UnhealthyCanaries) > 0 {
 		fmt.Fprintf(&b, "%s\n", UnhealthyCanaries(u))
 	}
@@ -51,6 +58,11 @@ func Update(u *v1.Update) string {
 	return b.String()
 }
 
+// Skipped names the instances that an update has skipped.
+func Skipped(u *v1.Update) string {
+	return fmt.Sprintf("skipped %s %s: the volume's host is drained or away, so only the next task gets the target revision", instanceNoun(u.Skipped), FormatRanges(u.Skipped))
+}
+
 // UnhealthyCanaries names the canaries that keep an update from being resumed, and the commands
 // that end the wait.
 func UnhealthyCanaries(u *v1.Update) string {
@@ -64,7 +76,7 @@ func UnhealthyCanaries(u *v1.Update) string {
 // describeUpdateCounts reports how many instances an update has changed or rolled back.
 func describeUpdateCounts(u *v1.Update) string {
 	rolledBack := slices.ContainsFunc(u.Steps, func(s v1.UpdateStep) bool { return s.Status == v1.UpdateRollingBack })
-	if u.Status == v1.UpdateRolledBack && u.Failed == 0 {
+	if u.Status == v1.UpdateRolledBack && u.Failed+len(u.Skipped) == 0 {
 		return fmt.Sprintf("all instances were rolled back; the update had reached %d of %d", u.Done, u.Touched)
 	}
 	doneLabel, activeLabel := "updated", "in progress"

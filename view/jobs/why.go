@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 // maxWhyCauses is the number of distinct causes that Why explains in full.
@@ -27,6 +27,9 @@ func Why(w *v1.Why) string {
 		if w.Rolling != "" { // it may be paused, which nothing else here would show
 			fmt.Fprintf(&b, "  %s\n", text.Printable(w.Rolling))
 		}
+	}
+	if f := w.RestartFailure; f != nil {
+		fmt.Fprintf(&b, "job %s: the last restart failed: %s\n", w.Job, RestartFailure(f))
 	}
 	if len(w.Instances) == 0 {
 		return b.String()

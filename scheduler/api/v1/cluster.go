@@ -59,7 +59,7 @@ type Event struct {
 	Cursor string          `json:"cursor"` // pass it as the after parameter to resume the stream after this event
 	At     time.Time       `json:"at"`
 	By     string          `json:"by,omitempty"`
-	Kind   string          `json:"kind"`            // created, scaled, restarted, killed, removed, updated, update_controlled, cron_controlled, quota_set, triggered, drained, activated, moved, preempted, covered, restarts_reviewed, rescheduled, volume_removed, volumes_confirmed, volumes_planned, volume_seen, volume_dropped, increase_reserved, assigned, reported, woken, framework or upgraded
+	Kind   string          `json:"kind"`            // created, scaled, restarted, killed, removed, updated, update_controlled, cron_controlled, quota_set, triggered, drained, activated, moved, permitted, update_advanced, restart_advanced, evicted, preempted, covered, restarts_reviewed, rescheduled, volume_removed, volumes_confirmed, volumes_planned, volume_seen, volume_dropped, increase_reserved, assigned, reported, woken, framework or upgraded
 	Detail json.RawMessage `json:"detail"`          // the event's payload, which depends on its kind
 	Tasks  []Task          `json:"tasks,omitempty"` // tasks that the event created or changed, as of that event, each with only its latest task event
 
@@ -68,10 +68,10 @@ type Event struct {
 
 // Change is a status change of an update, a cron run, a host or a restart.
 type Change struct {
-	About   string `json:"about"`          // "update", "run" (a cron run), "machine" (a host) or "restart" (an instance under restart_budget or reschedule_after)
+	About   string `json:"about"`          // "update", "run" (a cron run), "machine" (a host) or "restart" (a rolling restart, or an instance under restart_budget or reschedule_after)
 	Job     string `json:"job,omitempty"`  // job key, except for a host
 	Host    string `json:"host,omitempty"` // host name, for a host
-	Status  string `json:"status"`         // as in Update and CronRun; for a host, "draining", "drained" (no tasks remain) or "active"; for a restart, as in HealthRestart, or "withdrawn", "expired", "recovered" or "rescheduling"
+	Status  string `json:"status"`         // as in Update and CronRun; for a host, "draining", "drained" (no tasks remain) or "active"; for a restart, as in HealthRestart, or "withdrawn", "expired", "recovered", "rescheduling" or "failed" (a rolling restart has ended early)
 	Message string `json:"message,omitempty"`
 }
 

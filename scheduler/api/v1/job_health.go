@@ -12,7 +12,7 @@ type JobHealth struct {
 
 // InstanceHealth is the health of an instance.
 type InstanceHealth struct {
-	Ready       bool            `json:"ready"`                  // its newest task passes all checks, runs all non-ephemeral processes and is not being stopped
+	Ready       bool            `json:"ready"`                  // its newest task, or either task of an overlap, passes all checks, runs all non-ephemeral processes and is not being stopped
 	Listed      bool            `json:"listed"`                 // the same, ignoring processes with neither a check nor a named port; the condition for being an endpoint
 	CrashLoop   bool            `json:"crash_loop"`             // one of its processes, or the whole task, keeps failing
 	Restarts    int             `json:"restarts"`               // restarts of failed processes and of exited tasks since the instance was last started or updated, counted over its retained tasks

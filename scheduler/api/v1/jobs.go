@@ -33,6 +33,22 @@ type JobStatus struct {
 	Cursor  string     `json:"cursor"`            // position in the event stream at which this status was read
 
 	RestartBudget *RestartBudget `json:"restart_budget,omitempty"` // set for a job with a restart_budget
+
+	RestartFailure *RestartFailure `json:"restart_failure,omitempty"` // set from the early end of a restart until the job is next changed
+	OtherRevisions []RevisionUse   `json:"other_revisions,omitempty"` // revisions that instances of a service run, and whose tasks differ from the job's
+}
+
+// RestartFailure describes a rolling restart that has ended early.
+type RestartFailure struct {
+	At        time.Time `json:"at"`
+	Message   string    `json:"message"`
+	Remaining []int     `json:"remaining,omitempty"` // instances that were not restarted, in ascending order
+}
+
+// RevisionUse lists the instances that run a revision.
+type RevisionUse struct {
+	Revision  int   `json:"revision"`
+	Instances []int `json:"instances"` // in ascending order
 }
 
 // SLA holds the availability figures of a service.
@@ -105,6 +121,7 @@ type Restart struct {
 // Kill is a request to stop the given instances, or the whole job if none is given. They stay
 // stopped until they are restarted.
 type Kill struct {
+	Now       bool   `json:"now,omitempty"` // skip shutdown_delay and all other waiting, also in stops that are under way
 	Instances []int  `json:"instances,omitempty"`
 	Reason    string `json:"reason,omitempty"`
 }
@@ -119,6 +136,7 @@ type Done struct {
 	Warning string `json:"warning,omitempty"` // what the user should know about the change, for display
 
 	Unchanged bool `json:"unchanged,omitempty"` // whether an update or revert found the job up to date, and created no revision
+	Unproven  bool `json:"unproven,omitempty"`  // whether an update or revert replaced no task, although the tasks are not known to work
 }
 
 // Diff lists the differences between a job file and the scheduler's configuration of the job.
@@ -149,6 +167,8 @@ type Why struct {
 	Health *JobHealth `json:"health,omitempty"` // absent if the request names an instance
 
 	RestartBudget *RestartBudget `json:"restart_budget,omitempty"` // set for a job with a restart_budget
+
+	RestartFailure *RestartFailure `json:"restart_failure,omitempty"` // as in JobStatus
 }
 
 // WhyInstance explains the status of one instance as a chain of causes, the most immediate

@@ -8,7 +8,7 @@ type Revision struct {
 	At        time.Time `json:"at"`                   // when it was submitted
 	By        string    `json:"by,omitempty"`         // the user who submitted it
 	Reason    string    `json:"reason,omitempty"`     // the reason for its update, while that update is retained
-	Result    string    `json:"result"`               // the status of its update, or CREATED, SCHEDULED, PARTIAL or UNKNOWN
+	Result    string    `json:"result"`               // the status of its update, or CREATED, SCHEDULED, PARTIAL, UNVERIFIED or UNKNOWN
 	Complete  bool      `json:"complete"`             // whether it was rolled out to the whole job
 	Current   bool      `json:"current"`              // whether it is the job's configuration
 	Tasks     int       `json:"tasks"`                // number of active tasks that run it
@@ -17,10 +17,11 @@ type Revision struct {
 
 // Values of Revision.Result, in addition to the update statuses.
 const (
-	RevisionCreated   = "CREATED"   // the job was created with it
-	RevisionScheduled = "SCHEDULED" // it became the configuration of a cron job
-	RevisionPartial   = "PARTIAL"   // an update of selected instances succeeded
-	RevisionUnknown   = "UNKNOWN"   // an older scheduler did not record the result
+	RevisionCreated    = "CREATED"    // the job was created with it
+	RevisionScheduled  = "SCHEDULED"  // it became the configuration of a cron job
+	RevisionPartial    = "PARTIAL"    // an update of selected instances succeeded
+	RevisionUnverified = "UNVERIFIED" // its update replaced no task, and the tasks were not known to work
+	RevisionUnknown    = "UNKNOWN"    // an older scheduler did not record the result
 )
 
 // Revisions lists the retained revisions of a job, newest first.

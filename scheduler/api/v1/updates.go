@@ -18,6 +18,8 @@ type Update struct {
 	AuroraID string `json:"aurora_id,omitempty"` // ID in the Thrift API, if the update was started there
 
 	UnhealthyCanaries []int `json:"unhealthy_canaries,omitempty"` // instances that keep a paused update from being resumed without force
+
+	Skipped []int `json:"skipped,omitempty"` // instances whose volume's host was drained or away; their next task has the target revision
 }
 
 // UpdateStep is a status change of an update.

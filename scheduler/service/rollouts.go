@@ -1,0 +1,81 @@
+package service
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/dewarhq/dewar/internal/text"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/task"
+)
+
+// describeRollout describes the update, rolling restart or other change of a job's instances that is
+// in progress, or returns "".
+func describeRollout(s *core.State, j *core.Job) string {
+	switch u, r := j.Update, j.Rolling; {
+	case u != nil:
+		outcome := "updated"
+		if u.IsRollingBack() {
+			outcome = "rolled back"
+		}
+		return fmt.Sprintf("update to revision %d: %s, %d of %s %s", u.Revision, u.Status, u.Next-u.InFlight-u.Failed, text.Count(len(u.Order), "instance"), outcome)
+	case r != nil:
+		return fmt.Sprintf("%s; %s to go", r.Reason, text.Count(len(r.Remaining), "more instance"))
+	case s.AwaitsCoverage(j):
+		return "adding an instance for each eligible host"
+	}
+	return ""
+}
+
+func convertRestartFailure(f *core.RestartFailure) *v1.RestartFailure {
+	if f == nil {
+		return nil
+	}
+	return &v1.RestartFailure{At: f.At, Message: core.Reword(f.Message), Remaining: slices.Sorted(slices.Values(f.Remaining))}
+}
+
+// otherRevisions returns the revisions that wanted instances of a service run, and whose tasks differ
+// from those of the job's own revision.
+func otherRevisions(s *core.State, j *core.Job) (others []v1.RevisionUse) {
+	current := j.Configs[j.Revision]
+	if !current.Job.Service || len(j.Configs) == 1 {
+		return nil
+	}
+	instances := map[int][]int{}
+	for i := range j.Size {
+		if slot := (core.Slot{Job: j.Key, Instance: i}); s.Instances[slot].Wanted == core.Runs {
+			revision := s.RunningRevision(slot)
+			instances[revision] = append(instances[revision], i)
+		}
+	}
+	for _, revision := range slices.Sorted(maps.Keys(instances)) {
+		if !core.SameTasks(j.Configs[revision], current) {
+			others = append(others, v1.RevisionUse{Revision: revision, Instances: instances[revision]})
+		}
+	}
+	return others
+}
+
+// diffRunning returns a line of a diff for each of a job's otherRevisions. The secrets of desired must
+// have been hidden from the principal.
+func (s *Service) diffRunning(p Principal, key core.Key, desired *task.Job) (lines []string) {
+	var j *core.Job
+	var others []v1.RevisionUse
+	s.store.View(func(state *core.State) {
+		if j = state.Jobs[key]; j != nil {
+			others = otherRevisions(state, j)
+		}
+	})
+	for _, use := range others {
+		running := j.Configs[use.Revision].Job
+		HideSecrets(p, &running)
+		relation := "differs from"
+		if core.SameTasks(&core.Config{Job: running}, &core.Config{Job: *desired}) {
+			relation = "matches"
+		}
+		lines = append(lines, fmt.Sprintf("running: %s with revision %d, which %s the file", text.Count(len(use.Instances), "instance"), use.Revision, relation))
+	}
+	return lines
+}
