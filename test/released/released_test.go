@@ -35,7 +35,11 @@ func TestCommands(t *testing.T) {
 	eachRelease(t, func(t *testing.T, release programs.Release) {
 		for program, verb := range map[string]string{"dewar": "manual", "dewar-scheduler": "manual", "dewar-observer": "manual", "dewar-executor": "--manual"} {
 			old := withoutKeys(runJSON(t, release.Dir(t), program, verb), "text", "short", "long", "use", "example", "value", "chapter")
-			checkCompatible(t, program, byName(old), byName(runJSON(t, programs.Dir(t), program, verb)))
+			named := byName(old).(object)
+			if options, _ := named["options"].(object); options["max-log-format"] != nil {
+				delete(options["max-log-format"].(object), "usual") // the default is always the newest format
+			}
+			checkCompatible(t, program, named, byName(runJSON(t, programs.Dir(t), program, verb)))
 		}
 	})
 }
@@ -134,6 +138,9 @@ func inspectArgs(t *testing.T, file string) [][]string {
 	}
 	if bytes.Contains(text, []byte("{{profile.ca}}")) {
 		args = append(args, "--bind", "profile.ca=/srv/ca.pem")
+	}
+	if bytes.Contains(text, []byte("{{profile.repo}}")) {
+		args = append(args, "--bind", "profile.repo=https://example.com", "--bind", "profile.sha256="+strings.Repeat("0", 64))
 	}
 	var doc struct{ Jobs []struct{ Name string } }
 	if err := yaml.Unmarshal(text, &doc); err != nil {
