@@ -35,7 +35,7 @@ func (ap *applier) upgrade(u *Upgraded) *RejectedError {
 		ap.resetAgentFailures()
 	}
 	if ap.Format < pacedFormat && u.Format >= pacedFormat {
-		ap.takeOverUpdates()
+		ap.clearUpdateWaits()
 	}
 	ap.Format = max(ap.Format, u.Format)
 	return nil

@@ -198,7 +198,7 @@ func (ap *applier) kill(k *Killed) *RejectedError {
 }
 
 // markKillNow sets KillNow in the active tasks of some instances. An empty list means all tasks of the
-// job, including those of instances that were removed.
+// job, also of instances that were removed.
 func (ap *applier) markKillNow(key Key, instances []int) {
 	selected := setOf(instances)
 	for _, old := range slices.SortedFunc(ap.ActiveTasks(key), compareAge) {

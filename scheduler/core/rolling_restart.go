@@ -169,7 +169,7 @@ func (ap *applier) beginPacedRestart(job *Job, slots []Slot, rolling *Rolling) {
 	if earlier := job.Rolling; earlier != nil {
 		rolling.Replaced = earlier.Replaced
 		for _, i := range earlier.Down {
-			rolling.noteReplaced(Replaced{Instance: i, Was: WasReady})
+			rolling.addReplaced(Replaced{Instance: i, Was: WasReady})
 		}
 	}
 	for _, slot := range slots {
@@ -177,7 +177,7 @@ func (ap *applier) beginPacedRestart(job *Job, slots []Slot, rolling *Rolling) {
 			rolling.Remaining = append(rolling.Remaining, slot.Instance)
 		} else {
 			ap.restartInstance(slot, rolling.Reason)
-			rolling.noteReplaced(Replaced{Instance: slot.Instance, Was: WasUnlisted})
+			rolling.addReplaced(Replaced{Instance: slot.Instance, Was: WasUnlisted})
 		}
 	}
 	if ap.leader != nil {
@@ -186,9 +186,9 @@ func (ap *applier) beginPacedRestart(job *Job, slots []Slot, rolling *Rolling) {
 	}
 }
 
-// noteReplaced adds an instance to Replaced in a copy of a restart. If an earlier restart has stopped
+// addReplaced adds an instance to Replaced in a copy of a restart. If an earlier restart has stopped
 // it while it served, it must still serve again.
-func (r *Rolling) noteReplaced(next Replaced) {
+func (r *Rolling) addReplaced(next Replaced) {
 	at := slices.IndexFunc(r.Replaced, func(old Replaced) bool { return old.Instance == next.Instance })
 	switch {
 	case at < 0:
@@ -210,7 +210,7 @@ func (ap *applier) applyRestartStep(e *RestartAdvanced) *RejectedError {
 	for _, stop := range e.Stop {
 		if open[stop.Instance] && ap.isWanted(old, stop.Instance) {
 			ap.restartInstance(Slot{e.Job, stop.Instance}, rolling.Reason)
-			rolling.noteReplaced(stop)
+			rolling.addReplaced(stop)
 		}
 		delete(open, stop.Instance)
 	}

@@ -27,7 +27,7 @@ func (j *Job) sla() task.SLAPolicy {
 	return task.DefaultSLAPolicy()
 }
 
-// hasExplicitSLA reports whether a job has an sla_policy of its own.
+// hasExplicitSLA reports whether a job specifies an sla_policy.
 func (j *Job) hasExplicitSLA() bool { return j.policyConfig().Job.SLA != nil }
 
 // TasksOf returns the stored tasks of a job, in unspecified order.

@@ -223,7 +223,7 @@ func (r *stopRule) record(t *Task, purpose stopPurpose) (undo func()) {
 	}
 }
 
-// allowedTogether returns those of the tasks that may all be stopped, preferring the first ones.
+// allowedTogether returns the tasks that may all be stopped, preferring the first ones.
 func (r *stopRule) allowedTogether(tasks []*Task, purpose stopPurpose) (allowed []*Task) {
 	for _, t := range tasks {
 		if r.allows(t, purpose) {

@@ -43,7 +43,7 @@ func (ap *applier) applyUpdateStep(e *UpdateAdvanced) *RejectedError {
 		ap.setUpdate(e.Job, &u)
 		return nil
 	}
-	u.takeOut(e.Skip)
+	u.markSkipped(e.Skip)
 	u.start(e.Start)
 	ap.setUpdate(e.Job, &u)
 	for _, i := range e.Skip {
@@ -86,9 +86,9 @@ func (s *State) fitsUpdate(job *Job, e *UpdateAdvanced) bool {
 	return true
 }
 
-// takeOut moves instances from Order to Skipped in a copy of an update, so that they count neither
+// markSkipped moves instances from Order to Skipped in a copy of an update, so that they count neither
 // toward a batch nor as canaries.
-func (u *Update) takeOut(instances []int) {
+func (u *Update) markSkipped(instances []int) {
 	for _, i := range instances {
 		at := slices.Index(u.Order, i)
 		u.Order = slices.Delete(slices.Clone(u.Order), at, at+1)
@@ -126,7 +126,7 @@ func (ap *applier) skipInstance(slot Slot, u *Update) {
 	ap.clearUpdating(slot)
 }
 
-// RunningRevision returns the revision that an instance runs now. It differs from that of its next
+// RunningRevision returns the revision that an instance runs now. It differs from the revision of its next
 // task only if an update has skipped the instance and left its task running.
 func (s *State) RunningRevision(slot Slot) int {
 	inst := s.Instances[slot]
@@ -136,8 +136,8 @@ func (s *State) RunningRevision(slot Slot) int {
 	return s.Jobs[slot.Job].revisionOf(inst)
 }
 
-// takeOverUpdates hands the updates that wait under the rules of format 3 to the leader.
-func (ap *applier) takeOverUpdates() {
+// clearUpdateWaits hands the updates that wait under the rules of format 3 to the leader.
+func (ap *applier) clearUpdateWaits() {
 	for key, job := range ap.Jobs {
 		if job.Update == nil {
 			continue
