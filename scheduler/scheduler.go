@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/aurora/wire"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/master"
 	"github.com/dewarhq/dewar/scheduler/place"
@@ -169,7 +170,7 @@ func (s *Scheduler) Vetoes(_ context.Context, t *core.Task) (v place.Vetoes, err
 
 // Held reports what delays the replacement of a job's tasks (see core.Leader.Held). The only
 // error is store.ErrNotLeading.
-func (s *Scheduler) Held(_ context.Context, job core.Key) (held map[string]string, err error) {
+func (s *Scheduler) Held(_ context.Context, job core.Key) (held map[string]v1.Cause, err error) {
 	if !s.withLeader(func(l *core.Leader, _ *core.State) { held = l.Held(time.Now(), job) }) {
 		return nil, errNotLeading
 	}

@@ -2,6 +2,9 @@ package api
 
 import (
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"os"
 	"regexp"
 	"strings"
@@ -55,4 +58,28 @@ func routeTable() string {
 		fmt.Fprintf(&b, "| `%s %s` | %s | %s |\n", r.method, path, role, description)
 	}
 	return b.String()
+}
+
+// TestCauseReference compares the manual's list of codes with their constants.
+func TestCauseReference(t *testing.T) {
+	file, err := parser.ParseFile(token.NewFileSet(), "v1/causes.go", nil, parser.ParseComments)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var b strings.Builder
+	b.WriteString("| Of | Code | Meaning |\n|---|---|---|\n")
+	for _, decl := range file.Decls {
+		group, ok := decl.(*ast.GenDecl)
+		if !ok || group.Tok != token.CONST {
+			continue
+		}
+		subject := regexp.MustCompile(`^Codes \w+ ([^.]+)`).FindStringSubmatch(group.Doc.Text())[1]
+		for _, spec := range group.Specs {
+			constant := spec.(*ast.ValueSpec)
+			code := strings.Trim(constant.Values[0].(*ast.BasicLit).Value, `"`)
+			fmt.Fprintf(&b, "| %s | `%s` | %s |\n", subject, code, strings.TrimSpace(constant.Comment.Text()))
+			subject = ""
+		}
+	}
+	transcript.Section(t, "../../docs/reference/states.md", "causes", b.String())
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -65,5 +66,41 @@ func TestWhyQuota(t *testing.T) {
 	f.mustDo(http.MethodGet, webPath+"/why", "", &why)
 	if !strings.Contains(why.Missing, "its quota is 1.5 CPUs") {
 		t.Errorf("Missing = %q, want the quota as the reason", why.Missing)
+	}
+}
+
+// details returns the codes and commands that why reports for a job and then for its instances.
+func (f *fixture) details() (lines []string) {
+	f.Helper()
+	var why v1.Why
+	f.mustDo(http.MethodGet, webPath+"/why", "", &why)
+	causes := why.Details
+	for _, i := range why.Instances {
+		if !slices.EqualFunc(i.Details, i.Causes, func(c v1.Cause, message string) bool { return c.Message == message }) {
+			f.Errorf("details %+v do not match causes %q", i.Details, i.Causes)
+		}
+		causes = append(causes, i.Details...)
+	}
+	for _, c := range causes {
+		lines = append(lines, strings.Join(append([]string{c.Code}, c.Commands...), ": "))
+	}
+	return lines
+}
+
+func TestWhyHasCodesAndCommands(t *testing.T) {
+	f := newMixedService(t)
+	f.mustDo(http.MethodPost, webPath+"/kill", `{"instances": [0]}`, nil)
+	want := []string{"stopped: dewar job restart www/prod/web/0", "not_ready", "process_failed", "crash_loop", "not_ready"}
+	if diff := cmp.Diff(want, f.details()); diff != "" {
+		t.Errorf("mismatch (-want +got):\n%s", diff)
+	}
+
+	f = newUpdatingService(t, "batch_size: 1")
+	if diff := cmp.Diff([]string{"updating", "stopping"}, f.details()); diff != "" {
+		t.Errorf("during an update (-want +got):\n%s", diff)
+	}
+	f.mustDo(http.MethodPost, webPath+"/update/pause", "{}", nil)
+	if diff := cmp.Diff([]string{"update_paused: dewar update resume www/prod/web", "stopping"}, f.details()); diff != "" {
+		t.Errorf("during a pause (-want +got):\n%s", diff)
 	}
 }

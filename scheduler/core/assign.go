@@ -220,7 +220,7 @@ func (l *Leader) newWakeEvent(now time.Time) *Woken {
 
 // explainPlacement returns in one line what prevents a pending task from being placed.
 func (l *Leader) explainPlacement(now time.Time, t *Task) string {
-	return cmp.Or(l.volumes.explain(t), l.ExplainPending(now, t).String())
+	return cmp.Or(l.volumes.explain(t).Message, l.ExplainPending(now, t).String())
 }
 
 // ExplainPending returns what prevents a pending task from being placed.

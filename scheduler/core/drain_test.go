@@ -48,7 +48,7 @@ func (h *harness) coordinatorResponse(reason string) {
 func (h *harness) held(key Key) {
 	held := cmp.Or(h.l, h.pacer).Held(h.now, key)
 	for _, t := range h.s.tasksByAge() {
-		if reason := held[t.ID]; reason != "" {
+		if reason := held[t.ID].Message; reason != "" {
 			fmt.Fprintf(&h.out, "#%d: %s\n", t.Number, reason)
 		}
 	}

@@ -4,15 +4,40 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"strings"
 	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
+
+// Command is a command line of dewar that a message advises.
+type Command string
+
+// Advise returns the command "dewar VERB ARG".
+func Advise(verb string, arg any) Command {
+	word := fmt.Sprint(arg)
+	if strings.HasPrefix(word, "-") {
+		word = "-- " + word
+	}
+	return Command("dewar " + verb + " " + word)
+}
+
+// Causef returns a cause with a formatted message. The arguments of type Command are its commands.
+func Causef(code, format string, args ...any) v1.Cause {
+	c := v1.Cause{Code: code, Message: fmt.Sprintf(format, args...)}
+	for _, arg := range args {
+		if command, ok := arg.(Command); ok {
+			c.Commands = append(c.Commands, string(command))
+		}
+	}
+	return c
+}
 
 // Held explains, by task ID, why the job's sla_policy is delaying the replacement of tasks, when
 // those in a crash loop are rescheduled, and why its pending tasks may not preempt others.
-func (l *Leader) Held(now time.Time, key Key) map[string]string {
-	job, held := l.state.Jobs[key], map[string]string{}
+func (l *Leader) Held(now time.Time, key Key) map[string]v1.Cause {
+	job, held := l.state.Jobs[key], map[string]v1.Cause{}
 	if job == nil {
 		return nil
 	}
@@ -25,35 +50,32 @@ func (l *Leader) Held(now time.Time, key Key) map[string]string {
 }
 
 // explainDrainWaits adds to held why tasks are still on draining hosts.
-func (l *Leader) explainDrainWaits(now time.Time, job *Job, held map[string]string) {
+func (l *Leader) explainDrainWaits(now time.Time, job *Job, held map[string]v1.Cause) {
 	s, stops := l.state, l.state.newStopRule(now)
 	for _, m := range s.drainingTasks[job.Key] {
 		t := s.Tasks[m.id]
 		d := s.Drains[t.Host]
-		reason := ""
+		var cause v1.Cause
 		switch {
 		case job.runsEverywhere() || !s.needsMove(t, now) || !now.Before(d.Deadline):
 		case !stops.allows(t, forDrain):
-			reason = Reword(stops.objection(t, forDrain))
+			cause = explainObjection(stops.objection(t, forDrain))
 		case s.needsCoordinator(t):
-			reason = l.explainCoordinatorWait(job, t)
+			cause = l.explainCoordinatorWait(job, t)
 		}
-		if reason != "" {
-			held[t.ID] = fmt.Sprintf("waiting to move (%s): %s; the task will be stopped at the drain deadline, %s", d.killReason(), reason, d.Deadline.UTC().Format(time.DateTime+" UTC"))
+		if cause.Code != "" {
+			held[t.ID] = Causef(cause.Code, "waiting to move (%s): %s; the task will be stopped at the drain deadline, %s", d.killReason(), cause.Message, d.Deadline.UTC().Format(time.DateTime+" UTC"))
 		}
 	}
 }
 
 // explainRolloutWaits adds to held why the update or restart of a job does not replace tasks.
-func (l *Leader) explainRolloutWaits(now time.Time, job *Job, held map[string]string) {
-	waits := map[string]string{}
+func (l *Leader) explainRolloutWaits(now time.Time, job *Job, held map[string]v1.Cause) {
+	objections := map[string]string{}
 	awaited := l.state.awaitedTask(job)
 	if r := l.rollouts[job.Key]; r != nil {
-		maps.Copy(waits, r.waits)
+		maps.Copy(objections, r.waits)
 		awaited = cmp.Or(awaited, r.coordinator)
-	}
-	if awaited != nil {
-		waits[awaited.ID] = l.explainCoordinatorWait(job, awaited)
 	}
 	var prefix string
 	switch {
@@ -61,26 +83,42 @@ func (l *Leader) explainRolloutWaits(now time.Time, job *Job, held map[string]st
 		prefix = "waiting to be restarted: "
 	case job.updateConfig().SLAAware:
 		prefix = "waiting to be updated (sla_aware): "
-		l.state.addWaitsFormat3(job, now, waits)
+		l.state.addWaitsFormat3(job, now, objections)
 	default:
 		prefix = "waiting to be updated while an instance cannot run: "
 	}
-	for id, reason := range waits {
-		if reason != "" && held[id] == "" {
-			held[id] = prefix + Reword(reason)
+	waits := map[string]v1.Cause{}
+	for id, objection := range objections {
+		waits[id] = explainObjection(objection)
+	}
+	if awaited != nil {
+		waits[awaited.ID] = l.explainCoordinatorWait(job, awaited)
+	}
+	for id, cause := range waits {
+		if cause.Message != "" && held[id].Code == "" {
+			cause.Message = prefix + cause.Message
+			held[id] = cause
 		}
 	}
 }
 
+// explainObjection converts the stored message that tells why a task may not stop.
+func explainObjection(stored string) v1.Cause {
+	if strings.HasPrefix(stored, codedPrefix+string(codePinnedToDrain)) {
+		return v1.Cause{Code: v1.CauseVolumeHostDrained, Message: Reword(stored)}
+	}
+	return v1.Cause{Code: v1.CauseSLAPolicy, Message: Reword(stored)}
+}
+
 // explainCoordinatorWait explains why the job's coordinator has not allowed a task to be
-// stopped. It returns "" if the job has no coordinator or the coordinator has allowed it.
-func (l *Leader) explainCoordinatorWait(job *Job, t *Task) string {
+// stopped. The result is zero if the job has no coordinator or the coordinator has allowed it.
+func (l *Leader) explainCoordinatorWait(job *Job, t *Task) v1.Cause {
 	policy := job.sla()
 	switch {
 	case policy.Coordinator == "" || l.allowed[t.ID]:
-		return ""
+		return v1.Cause{}
 	case l.denied[t.ID].reason != "":
-		return fmt.Sprintf("the SLA coordinator %s denied the request: %s", text.RedactWebhooks(policy.Coordinator), l.denied[t.ID].reason)
+		return Causef(v1.CauseCoordinator, "the SLA coordinator %s denied the request: %s", text.RedactWebhooks(policy.Coordinator), l.denied[t.ID].reason)
 	}
-	return fmt.Sprintf("the SLA coordinator %s has not responded yet", text.RedactWebhooks(policy.Coordinator))
+	return Causef(v1.CauseCoordinator, "the SLA coordinator %s has not responded yet", text.RedactWebhooks(policy.Coordinator))
 }

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 // Mesos offers the resources of a preempted task to whichever framework has the lowest share, so
@@ -93,7 +95,7 @@ func explainNoPreemption(lost map[string]lostPreemption, job Key, now time.Time)
 }
 
 // explainPreemptors adds to held why the pending tasks of a job may not preempt others.
-func (l *Leader) explainPreemptors(now time.Time, job Key, held map[string]string) {
+func (l *Leader) explainPreemptors(now time.Time, job Key, held map[string]v1.Cause) {
 	if l.pool == nil || len(l.queues[job]) == 0 || now.Sub(l.subscribedAt) < freedOfferTimeout {
 		return
 	}
@@ -101,7 +103,7 @@ func (l *Leader) explainPreemptors(now time.Time, job Key, held map[string]strin
 	for _, q := range l.queues[job] {
 		for _, id := range q.tasks {
 			if reason != "" && l.isPending(id) && (hasRank(l.state.jobOf(q)) || l.state.Tasks[id].hasPreempted()) {
-				held[id] = reason
+				held[id] = v1.Cause{Code: v1.CausePreemptionSuspended, Message: reason}
 			}
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 const (
@@ -136,13 +138,13 @@ func (l *Leader) excludeHost(avoid map[string]string, host string) map[string]st
 }
 
 // explainMoves adds to held when the looping instances of a job will move, or why they do not.
-func (l *Leader) explainMoves(now time.Time, job *Job, held map[string]string) {
+func (l *Leader) explainMoves(now time.Time, job *Job, held map[string]v1.Cause) {
 	rules, fits := moveRules{State: l.state, job: job, now: now}, map[string]bool{}
 	stops := l.state.newStopRule(now)
 	for i := 0; job.rescheduleAfter() > 0 && i < job.Size; i++ {
 		t := l.state.Tasks[l.state.Instances[Slot{job.Key, i}].Task]
 		due := l.state.moveDue(t, now)
-		if due.IsZero() || held[t.ID] != "" || t.Status == TaskPending {
+		if due.IsZero() || held[t.ID].Code != "" || t.Status == TaskPending {
 			continue
 		}
 		reason, agent := cmp.Or(rules.obstacle(t), explainServing(t, stops)), t.Healing.CrashLoop.Agent
@@ -151,11 +153,11 @@ func (l *Leader) explainMoves(now time.Time, job *Job, held map[string]string) {
 		}
 		switch {
 		case reason != "":
-			held[t.ID] = "not rescheduled: " + reason
+			held[t.ID] = Causef(v1.CauseNotRescheduled, "not rescheduled: %s", reason)
 		case !fits[agent]:
-			held[t.ID] = "not rescheduled: no other host has capacity for it"
+			held[t.ID] = Causef(v1.CauseNotRescheduled, "not rescheduled: no other host has capacity for it")
 		default:
-			held[t.ID] = "will move to another host at " + due.UTC().Format(time.DateTime+" UTC") + " (reschedule_after)"
+			held[t.ID] = Causef(v1.CauseRescheduling, "will move to another host at %s (reschedule_after)", due.UTC().Format(time.DateTime+" UTC"))
 		}
 	}
 }

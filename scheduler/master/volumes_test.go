@@ -28,7 +28,7 @@ func newDatabase(t *testing.T, hosts int, changes ...func(*task.Job)) (*world, *
 func (w *world) wantWaiting(reason string) {
 	w.Helper()
 	t := w.task(0)
-	if got := w.leader.Held(w.now, dbKey)[t.ID]; t.Status != core.TaskPending || !strings.Contains(got, reason) {
+	if got := w.leader.Held(w.now, dbKey)[t.ID].Message; t.Status != core.TaskPending || !strings.Contains(got, reason) {
 		w.failf("the task is %s (%s), want PENDING with %q", t.Status, got, reason)
 	}
 }
@@ -140,7 +140,7 @@ func TestUpdateWithoutCapacityStopsNothing(t *testing.T) {
 	w.run(time.Minute, nil)
 	w.must(w.update(service("db", 1, 3, storage("data", 100))))
 	w.run(time.Minute, nil)
-	if got := w.leader.Held(w.now, dbKey)[first]; !strings.Contains(got, "CPUs: 2 needed, 0.98 free") {
+	if got := w.leader.Held(w.now, dbKey)[first].Message; !strings.Contains(got, "CPUs: 2 needed, 0.98 free") {
 		t.Errorf("the update is waiting because of %q, want the lack of CPUs", got)
 	}
 	w.run(5*time.Minute, nil)
@@ -205,7 +205,7 @@ func TestNewStorageEntryAfterRestore(t *testing.T) {
 	w.restore(w.backup())
 	w.must(w.update(service("db", 1, 1, storage("data", 100), storage("logs", 20))))
 	w.run(time.Minute, nil)
-	if got := w.leader.Held(w.now, dbKey)[first]; !strings.Contains(got, "dewar volume create") || len(w.volumes()) != 1 {
+	if got := w.leader.Held(w.now, dbKey)[first].Message; !strings.Contains(got, "dewar volume create") || len(w.volumes()) != 1 {
 		w.failf("the update is waiting because of %q, want the confirmation", got)
 	}
 	w.must(w.apply(core.Event{VolumesConfirmed: &core.VolumesConfirmed{}}).Rejection)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -39,6 +40,7 @@ func (v Vetoes) String() string {
 type Veto struct {
 	Agents int    `json:"agents"`
 	Reason string `json:"reason"` // "not enough CPUs: 4.01 needed"
+	Code   string `json:"code"`   // as in v1.Veto
 }
 
 // Nearest is the agent that comes closest to fitting the task.
@@ -50,6 +52,7 @@ type Nearest struct {
 
 // obstacle is one reason why a task does not fit on an agent.
 type obstacle struct {
+	code   string // as in v1.Veto
 	weight float64
 	reason string // usually the same for all agents with this obstacle
 	detail string // agent-specific details; may be empty
@@ -71,7 +74,7 @@ const reasonNoOffer = "no current offer"
 // user's request.
 func (p *OfferPool) Explain(now time.Time, n Need) Vetoes {
 	var v Vetoes
-	counts, minWeight := map[string]int{}, 0.0
+	counts, minWeight := map[Veto]int{}, 0.0
 	for _, a := range p.agents {
 		found, ok := p.obstacles(now, &n, a)
 		if !ok {
@@ -82,7 +85,7 @@ func (p *OfferPool) Explain(now time.Time, n Need) Vetoes {
 			v.Fit++
 			continue
 		}
-		counts[found[0].reason]++
+		counts[Veto{Reason: found[0].reason, Code: found[0].code}]++
 		sum := 0.0
 		for _, l := range found {
 			sum += l.weight
@@ -94,8 +97,9 @@ func (p *OfferPool) Explain(now time.Time, n Need) Vetoes {
 	if v.Fit > 0 {
 		v.Nearest = nil
 	}
-	for reason, agents := range counts {
-		v.Reasons = append(v.Reasons, Veto{agents, reason})
+	for veto, agents := range counts {
+		veto.Agents = agents
+		v.Reasons = append(v.Reasons, veto)
 	}
 	slices.SortFunc(v.Reasons, func(a, p Veto) int {
 		return cmp.Or(p.Agents-a.Agents, strings.Compare(a.Reason, p.Reason))
@@ -131,21 +135,21 @@ func (p *OfferPool) obstacles(now time.Time, n *Need, a *agent) (fewest []obstac
 func (p *OfferPool) constraintObstacles(n *Need, a *agent) []obstacle {
 	var result []obstacle
 	if reason, avoid := n.Avoid[a.ID]; avoid {
-		result = append(result, obstacle{weight: weightAvoided, reason: reason})
+		result = append(result, obstacle{code: v1.VetoExcluded, weight: weightAvoided, reason: reason})
 	}
 	if n.excluded(a.attributes) {
-		result = append(result, obstacle{weight: weightReserved, reason: "dedicated to other jobs"})
+		result = append(result, obstacle{code: v1.VetoDedicated, weight: weightReserved, reason: "dedicated to other jobs"})
 	}
 	if a.hasGPUs && p.reservesGPUsFrom(n) && !n.namesHost() {
-		result = append(result, obstacle{weight: weightReserved, reason: "reserved for GPU jobs"})
+		result = append(result, obstacle{code: v1.VetoDedicated, weight: weightReserved, reason: "reserved for GPU jobs"})
 	}
 	g := p.groups[n.Group]
 	for i := range n.Constraints {
 		switch c := &n.Constraints[i]; {
 		case !c.matches(a.attributes):
-			result = append(result, obstacle{weight: weightMismatch, reason: c.mismatchReason(), detail: c.mismatchDetail(&a.Agent)})
+			result = append(result, obstacle{code: v1.VetoConstraint, weight: weightMismatch, reason: c.mismatchReason(), detail: c.mismatchDetail(&a.Agent)})
 		case c.Limit > 0 && g != nil && g.maxTasks(a.attributes, c.Attribute) >= c.Limit:
-			result = append(result, obstacle{weight: weightLimitReached, reason: fmt.Sprintf("limit:%d reached for this %s", c.Limit, c.Attribute)})
+			result = append(result, obstacle{code: v1.VetoLimit, weight: weightLimitReached, reason: fmt.Sprintf("limit:%d reached for this %s", c.Limit, c.Attribute)})
 		}
 	}
 	return result
@@ -185,10 +189,10 @@ func (c *capacity) resourceObstacles(now time.Time, n *Need, want amount) []obst
 		want.ports = int64(len(n.Ports))
 	}
 	if n.Reserve && c.role == defaultRole {
-		result = append(result, obstacle{weight: weightMismatch, reason: `offered to the Mesos role "*", for which nothing can be reserved`})
+		result = append(result, obstacle{code: v1.VetoDefaultRole, weight: weightMismatch, reason: `offered to the Mesos role "*", for which nothing can be reserved`})
 	}
 	if !c.isOpen(now) {
-		result = append(result, obstacle{weight: weightMismatch, reason: "maintenance is scheduled"})
+		result = append(result, obstacle{code: v1.VetoMaintenance, weight: weightMismatch, reason: "maintenance is scheduled"})
 	}
 	for _, res := range []struct {
 		what            string
@@ -204,6 +208,7 @@ func (c *capacity) resourceObstacles(now time.Time, n *Need, want amount) []obst
 		if res.available < res.want {
 			needed := res.text(res.want, math.Ceil)
 			result = append(result, obstacle{
+				code:   v1.VetoResources,
 				weight: float64(res.want-res.available) / float64(res.want),
 				reason: fmt.Sprintf("not enough %s: %s needed", res.what, needed),
 				detail: fmt.Sprintf("%s: %s needed, %s free", res.what, needed, res.text(res.available, math.Floor)),
@@ -211,7 +216,7 @@ func (c *capacity) resourceObstacles(now time.Time, n *Need, want amount) []obst
 		}
 	}
 	if len(result) == 0 && len(c.offers) == 0 {
-		result = append(result, obstacle{weight: weightNoOffer, reason: reasonNoOffer})
+		result = append(result, obstacle{code: v1.VetoNoOffer, weight: weightNoOffer, reason: reasonNoOffer})
 	}
 	return result
 }

@@ -43,13 +43,13 @@ func TestExplain(t *testing.T) {
 	want := Vetoes{
 		Agents: 8,
 		Reasons: []Veto{
-			{2, "rack is not r1 or r2"},
-			{1, "dedicated to other jobs"},
-			{1, "its tasks keep failing"},
-			{1, "limit:1 reached for this zone"},
-			{1, "maintenance is scheduled"},
-			{1, "no current offer"},
-			{1, "not enough memory: 2.04GB needed"},
+			{2, "rack is not r1 or r2", "constraint"},
+			{1, "dedicated to other jobs", "dedicated"},
+			{1, "its tasks keep failing", "excluded"},
+			{1, "limit:1 reached for this zone", "limit"},
+			{1, "maintenance is scheduled", "maintenance"},
+			{1, "no current offer", "no_offer"},
+			{1, "not enough memory: 2.04GB needed", "resources"},
 		},
 		Nearest: &Nearest{"taken", "host-taken", []string{"no current offer"}},
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 // hasPorts reports whether ranges include all of ports.
@@ -51,9 +53,10 @@ func fixedPortObstacles(n *Need, c *capacity) []obstacle {
 		switch {
 		case indexOfPort(c.knownPorts(), port) >= 0:
 		case n.PortInUse != nil && n.PortInUse(c.agent.ID, port):
-			result = append(result, obstacle{weight: weightLimitReached, reason: fmt.Sprintf("port %d is in use", port)})
+			result = append(result, obstacle{code: v1.VetoFixedPort, weight: weightLimitReached, reason: fmt.Sprintf("port %d is in use", port)})
 		default:
 			result = append(result, obstacle{
+				code:   v1.VetoFixedPort,
 				weight: weightMismatch,
 				reason: fmt.Sprintf("port %d is not in the agent's port range", port),
 				detail: fmt.Sprintf("port %d is not offered (free ports: %s); add it to the agent's ports resource", port, formatRanges(c.knownPorts())),

@@ -34,7 +34,7 @@ func TestFixedPorts(t *testing.T) {
 
 	pool.Commit()
 	db.PortInUse = func(agent string, port int) bool { return agent == "wide" && port == 5432 }
-	want := []Veto{{1, "port 5432 is in use"}, {1, "port 5432 is not in the agent's port range"}}
+	want := []Veto{{1, "port 5432 is in use", "fixed_port"}, {1, "port 5432 is not in the agent's port range", "fixed_port"}}
 	if got := pool.Explain(now, db); !reflect.DeepEqual(got.Reasons, want) {
 		t.Errorf("Explain() = %+v, want %+v", got.Reasons, want)
 	}

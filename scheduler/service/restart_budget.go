@@ -49,11 +49,11 @@ func convertHolder(t *core.Task) v1.HealthRestart {
 
 // restartCauses explains, by instance, what the restart budget means for it. b may be nil. The
 // result has durations only if now is not zero, because they keep instances from being grouped.
-func restartCauses(b *v1.RestartBudget, now time.Time) map[int]string {
+func restartCauses(key core.Key, b *v1.RestartBudget, now time.Time) map[int]v1.Cause {
 	if b == nil {
 		return nil
 	}
-	causes := map[int]string{}
+	causes := map[int]v1.Cause{}
 	for _, r := range slices.Concat(b.Waiting, b.Holders) {
 		elapsed := ""
 		if !now.IsZero() {
@@ -65,13 +65,14 @@ func restartCauses(b *v1.RestartBudget, now time.Time) map[int]string {
 			if r.Listed {
 				listing = "still listed"
 			}
-			causes[r.Instance] = fmt.Sprintf("check %s fails; waiting%s for permission to restart (restart_budget); %s", r.Check, elapsed, listing)
+			causes[r.Instance] = withCommand(core.Causef(v1.CauseBudgetWaiting, "check %s fails; waiting%s for permission to restart (restart_budget); %s", r.Check, elapsed, listing),
+				core.Advise("job restart", core.Slot{Job: key, Instance: r.Instance}))
 		case v1.RestartGranted:
-			causes[r.Instance] = fmt.Sprintf("check %s fails; the permission to restart is on its way to the executor", r.Check)
+			causes[r.Instance] = core.Causef(v1.CauseBudgetHeld, "check %s fails; the permission to restart is on its way to the executor", r.Check)
 		case v1.RestartTimedOut:
-			causes[r.Instance] = fmt.Sprintf("check %s failed, and the executor restarted without permission (restart_budget.timeout); holding the restart budget%s", r.Check, elapsed)
+			causes[r.Instance] = core.Causef(v1.CauseBudgetHeld, "check %s failed, and the executor restarted without permission (restart_budget.timeout); holding the restart budget%s", r.Check, elapsed)
 		default:
-			causes[r.Instance] = fmt.Sprintf("restarted because check %s failed; holding the restart budget%s until it has recovered", r.Check, elapsed)
+			causes[r.Instance] = core.Causef(v1.CauseBudgetHeld, "restarted because check %s failed; holding the restart budget%s until it has recovered", r.Check, elapsed)
 		}
 	}
 	return causes

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/dewarhq/dewar/internal/keyed"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/joblogs"
 	"github.com/dewarhq/dewar/scheduler/place"
@@ -72,7 +73,7 @@ type Loop struct {
 
 	// Held returns, by task ID, why the replacement of a job's tasks is blocked, or why its pending
 	// tasks may not preempt others.
-	Held func(context.Context, core.Key) (map[string]string, error)
+	Held func(context.Context, core.Key) (map[string]v1.Cause, error)
 }
 
 // Service implements the scheduler's operations. It is safe for concurrent use.

@@ -29,7 +29,7 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 	if selected >= v.Size {
 		return v1.Why{}, instanceNotFound(v.Job, selected)
 	}
-	held := map[string]string{}
+	held := map[string]v1.Cause{}
 	if s.config.Loop.Held != nil {
 		held, err = s.config.Loop.Held(ctx, key)
 		if err != nil {
@@ -44,19 +44,22 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 	} else {
 		elapsedAt = time.Now()
 	}
-	restarts := restartCauses(v.budget, elapsedAt)
-	s.store.View(func(state *core.State) { out.Missing = state.Uncovered(key) })
+	restarts := restartCauses(key, v.budget, elapsedAt)
+	s.store.View(func(state *core.State) {
+		out.Missing = state.Uncovered(key)
+		out.Details = explainJob(state, key)
+	})
 	vetoes := map[int]*v1.Vetoes{} // by revision, because tasks of the same revision have the same vetoes
 	for i, t := range v.tasks {
-		healthy := v.health[i].Ready && !v.health[i].CrashLoop && held[t.ID] == ""
+		healthy := v.health[i].Ready && !v.health[i].CrashLoop && held[t.ID].Code == ""
 		if selected != AllInstances && selected != i || selected == AllInstances && healthy {
 			continue
 		}
 		explanation := explainInstance(s.store, v, i, held, restarts[i])
 		if t != nil && t.Status == core.TaskPending && s.config.Loop.Vetoes != nil {
-			waitsForVolume := held[t.ID] != "" && len(v.Configs[t.Revision].Job.Task.Storage) > 0 // other agents are irrelevant
+			waitsForVolume := held[t.ID].Code != "" && len(v.Configs[t.Revision].Job.Task.Storage) > 0 // other agents are irrelevant
 			if vetoes[t.Revision] == nil && !waitsForVolume {
-				vetoes[t.Revision], err = s.findVetoes(ctx, t, held[t.ID] != "")
+				vetoes[t.Revision], err = s.findVetoes(ctx, t, held[t.ID].Code != "")
 				if err != nil {
 					return v1.Why{}, err
 				}
@@ -65,8 +68,11 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 				explanation.Vetoes = vetoes[t.Revision]
 			}
 			if mesos := s.node.MesosStatus(); mesos != "" && mesos != v1.Connected {
-				explanation.Causes = append(explanation.Causes, "the scheduler is not connected to the Mesos master: "+mesos)
+				explanation.Details = append(explanation.Details, core.Causef(v1.CauseDisconnected, "the scheduler is not connected to the Mesos master: %s", mesos))
 			}
+		}
+		for _, cause := range explanation.Details {
+			explanation.Causes = append(explanation.Causes, cause.Message)
 		}
 		out.Instances = append(out.Instances, explanation)
 	}
@@ -76,47 +82,56 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 // explainInstance returns the causes of an instance's state. A failure that keeps the instance
 // from being ready comes first. held is the result of Loop.Held, and restartCause the instance's
 // entry of restartCauses.
-func explainInstance(st *store.Store, v *jobView, i int, held map[string]string, restartCause string) v1.WhyInstance {
+func explainInstance(st *store.Store, v *jobView, i int, held map[string]v1.Cause, restartCause v1.Cause) v1.WhyInstance {
 	inst, t, h := v.instances[i], v.tasks[i], &v.health[i]
 	if t == nil {
-		return v1.WhyInstance{Instance: i, Status: strings.ToUpper(string(inst.Wanted)), Since: v.Created, Causes: []string{explainNoTask(v.Job, i, inst)}}
+		return v1.WhyInstance{Instance: i, Status: strings.ToUpper(string(inst.Wanted)), Since: v.Created, Details: []v1.Cause{explainNoTask(v.Job, i, inst)}}
 	}
-	causes := listCauses(st, inst, t)
-	if reason := held[t.ID]; reason != "" && t.Status == core.TaskPending { // its last message announced the preemption
-		causes[0] = string(t.Status) + ": " + reason
-	} else if reason != "" {
-		causes = slices.Insert(causes, 1, reason)
+	causes := []v1.Cause{explainStatus(v.Job, inst, t, time.Now())}
+	if cause := held[t.ID]; cause.Code != "" && t.Status == core.TaskPending { // its last message announced the preemption
+		cause.Message = string(t.Status) + ": " + cause.Message
+		causes[0] = cause
+	} else if cause.Code != "" {
+		causes = append(causes, cause)
 	}
+	causes = append(causes, listHistory(st, inst, t)...)
 	if c := v.Configs[t.Revision]; c != nil && isBeingFetched(t) && len(c.Job.Task.Artifacts) > 0 {
-		causes = slices.Insert(causes, 1, "no process has started yet: downloading "+text.Count(len(c.Job.Task.Artifacts), "artifact"))
+		causes = slices.Insert(causes, 1, core.Causef(v1.CauseDownloading, "no process has started yet: downloading %s", text.Count(len(c.Job.Task.Artifacts), "artifact")))
 	}
 	if v.Cron != nil && inst.Wanted != core.Runs {
-		causes = append(causes, "cron schedule: "+describeSchedule(v.Job))
+		causes = append(causes, explainSchedule(v.Job, v1.CauseCronSchedule, ""))
 	}
-	restarts := text.Count(h.Restarts, "restart")
-	switch {
-	case h.CrashLoop && t.Status == core.TaskThrottled: // its status reports the crash loop
-		if h.LastFailure != nil {
-			causes = slices.Insert(causes, 0, h.LastFailure.String())
-		}
-	case h.CrashLoop && h.LastFailure != nil:
-		causes = slices.Insert(causes, 0, h.LastFailure.String(), "crash loop: "+restarts+" so far")
-	case h.CrashLoop:
-		causes = slices.Insert(causes, 1, "crash loop: "+restarts+" so far")
-	case h.LastFailure != nil && failureIsCause(t, h.LastFailure):
-		causes = slices.Insert(causes, 0, h.LastFailure.String())
-	case h.LastFailure != nil:
-		causes = append(causes, "last failure: "+h.LastFailure.String()+"; "+restarts+" so far")
-	}
+	causes = addFailures(causes, t, h)
 	st.View(func(state *core.State) {
-		if cause := explainOldExecutor(state, t); cause != "" {
-			causes = slices.Insert(causes, 0, cause)
+		if message := explainOldExecutor(state, t); message != "" {
+			causes = slices.Insert(causes, 0, v1.Cause{Code: v1.CauseOldExecutor, Message: message})
 		}
 	})
-	if restartCause != "" {
+	if restartCause.Code != "" {
 		causes = slices.Insert(causes, 0, restartCause)
 	}
-	return v1.WhyInstance{Instance: i, Status: string(t.Status), Since: t.Since(), Causes: causes, CrashLoop: h.CrashLoop}
+	return v1.WhyInstance{Instance: i, Status: string(t.Status), Since: t.Since(), Details: causes, CrashLoop: h.CrashLoop}
+}
+
+// addFailures adds the last failure and the crash loop of an instance to causes, which start with
+// the status of its newest task t.
+func addFailures(causes []v1.Cause, t *core.Task, h *v1.InstanceHealth) []v1.Cause {
+	restarts := text.Count(h.Restarts, "restart")
+	if h.CrashLoop && t.Status != core.TaskThrottled { // that status reports the crash loop
+		position := 0
+		if h.LastFailure == nil {
+			position = 1
+		}
+		causes = slices.Insert(causes, position, core.Causef(v1.CauseCrashLoop, "crash loop: %s so far", restarts))
+	}
+	switch f := h.LastFailure; {
+	case f == nil:
+		return causes
+	case h.CrashLoop || failureIsCause(t, f):
+		return slices.Insert(causes, 0, v1.Cause{Code: v1.CauseProcessFailed, Message: f.String()})
+	default:
+		return append(causes, core.Causef(v1.CauseLastFailure, "last failure: %s; %s so far", f.String(), restarts))
+	}
 }
 
 // failureIsCause reports whether an instance's last failure explains why its newest task is
@@ -134,19 +149,34 @@ func failureIsCause(t *core.Task, f *v1.ProcessFailure) bool {
 }
 
 // explainNoTask explains an instance that has never had a task, or whose tasks have expired.
-func explainNoTask(j *core.Job, instance int, inst *core.Instance) string {
+func explainNoTask(j *core.Job, instance int, inst *core.Instance) v1.Cause {
 	u := j.Update
 	switch {
 	case inst.Wanted == core.Scheduled:
-		return "has not run yet; cron schedule: " + describeSchedule(j)
+		return explainSchedule(j, v1.CauseNotStarted, "has not run yet; ")
 	case u != nil && !u.IsRollingBack() && instance < u.To && slices.Contains(u.Order[u.Next:], instance):
-		return fmt.Sprintf("not started yet: waiting for the update to revision %d (%s)", u.Revision, u.Status)
+		return core.Causef(v1.CauseNotStarted, "not started yet: waiting for the update to revision %d (%s)", u.Revision, u.Status)
 	case inst.Wanted == core.Absent:
-		return "not running: the job has more instances than hosts"
+		return core.Causef(v1.CauseNoHost, "not running: the job has more instances than hosts")
 	case j.Cron != nil:
-		return "not running; cron schedule: " + describeSchedule(j)
+		return explainSchedule(j, v1.CauseNotStarted, "not running; ")
 	}
-	return fmt.Sprintf(`not running (%s); run "dewar job restart %s/%d" to start it`, inst.Wanted, j.Key, instance)
+	return core.Causef(v1.CauseStopped, "not running (%s); run %q to start it", inst.Wanted, core.Advise("job restart", core.Slot{Job: j.Key, Instance: instance}))
+}
+
+// explainSchedule returns a cause that describes the schedule of a cron job.
+func explainSchedule(j *core.Job, code, prefix string) v1.Cause {
+	cause := v1.Cause{Code: code, Message: prefix + "cron schedule: " + describeSchedule(j)}
+	if j.Cron != nil && j.Cron.Held != "" {
+		return withCommand(cause, core.Advise("cron resume", j.Key))
+	}
+	return cause
+}
+
+// withCommand adds a command that the message of a cause does not quote.
+func withCommand(cause v1.Cause, command core.Command) v1.Cause {
+	cause.Commands = append(cause.Commands, string(command))
+	return cause
 }
 
 // findVetoes asks the leader why a pending task fits on no agent.
@@ -180,13 +210,11 @@ func convertVetoes(p place.Vetoes) *v1.Vetoes {
 	return out
 }
 
-// listCauses explains the state of an instance: first its current task, then how its ancestors
-// terminated.
-func listCauses(st *store.Store, inst *core.Instance, t *core.Task) []string {
-	causes := []string{describeStatus(inst, t, time.Now())}
+// listHistory explains how the ancestors of an instance's task terminated.
+func listHistory(st *store.Store, inst *core.Instance, t *core.Task) (causes []v1.Cause) {
 	st.View(func(state *core.State) {
 		if inst.Avoid != "" {
-			causes = append(causes, "avoiding agent "+agentName(state, inst.Avoid)+", where the previous task terminated")
+			causes = append(causes, core.Causef(v1.CauseAvoidingAgent, "avoiding agent %s, where the previous task terminated", agentName(state, inst.Avoid)))
 		}
 		previous := ""
 		for range maxAncestors {
@@ -200,29 +228,44 @@ func listCauses(st *store.Store, inst *core.Instance, t *core.Task) []string {
 			} else {
 				previous = outcome
 			}
-			causes = append(causes, fmt.Sprintf("previous task %s%s %s", t.ID, hostSuffix(t), outcome))
+			causes = append(causes, core.Causef(v1.CausePreviousTask, "previous task %s%s %s", t.ID, hostSuffix(t), outcome))
 		}
 	})
 	return causes
 }
 
-func describeStatus(inst *core.Instance, t *core.Task, now time.Time) string {
+// explainStatus explains the status of an instance's newest task.
+func explainStatus(j *core.Job, inst *core.Instance, t *core.Task, now time.Time) v1.Cause {
 	status := fmt.Sprintf("%s%s%s", t.Status, hostSuffix(t), statusDetail(t))
+	restart := core.Advise("job restart", t.Slot())
+	code := v1.CauseStopping
 	switch {
+	case inst.Wanted == core.Stopped && j.Scheduled():
+		return core.Causef(v1.CauseStopped, "%s; the instance starts again with the next cron run", status)
 	case inst.Wanted == core.Stopped:
-		return status + "; the instance stays stopped until it is restarted"
+		return withCommand(core.Causef(v1.CauseStopped, "%s; the instance stays stopped until it is restarted", status), restart)
 	case inst.Wanted == core.Absent:
-		return status + "; the job runs one instance per host, and there are fewer hosts now"
+		return core.Causef(v1.CauseNoHost, "%s; the job runs one instance per host, and there are fewer hosts now", status)
 	case inst.Wanted == core.Done && t.Status == core.TaskFinished:
-		return status + "; the instance is complete"
+		return core.Causef(v1.CauseComplete, "%s; the instance is complete", status)
+	case inst.Wanted == core.Done && j.Cron != nil:
+		return core.Causef(v1.CauseNoRetries, "%s; no retries left (max_task_failures) in this cron run", status)
 	case inst.Wanted == core.Done:
-		return status + "; no retries left (max_task_failures), so the instance stays stopped until it is restarted"
+		return withCommand(core.Causef(v1.CauseNoRetries, "%s; no retries left (max_task_failures), so the instance stays stopped until it is restarted", status), restart)
 	case t.Status == core.TaskThrottled:
-		return fmt.Sprintf("%s; retrying in %v", status, max(0, t.Until.Sub(now)).Round(time.Second))
+		return core.Causef(v1.CauseThrottled, "%s; retrying in %v", status, max(0, t.Until.Sub(now)).Round(time.Second))
 	case t.Status == core.TaskPending:
-		return status + "; waiting for an agent with enough capacity"
+		return core.Causef(v1.CausePending, "%s; waiting for an agent with enough capacity", status)
+	case t.Status == core.TaskAssigned, t.Status == core.TaskStarting:
+		code = v1.CauseStarting
+	case t.Status == core.TaskPartitioned:
+		code = v1.CauseUnreachable
+	case t.Ready():
+		code = v1.CauseReady
+	case t.Status == core.TaskRunning:
+		code = v1.CauseNotReady
 	}
-	return status
+	return v1.Cause{Code: code, Message: status}
 }
 
 // agentName returns the host name of an agent, or its ID if the name is unknown.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/place"
 )
@@ -19,8 +20,8 @@ func TestWhyOfSuspendedPreemption(t *testing.T) {
 		}
 	})
 	s.config.Loop = Loop{
-		Held: func(context.Context, core.Key) (map[string]string, error) {
-			return map[string]string{pending.ID: reason}, nil
+		Held: func(context.Context, core.Key) (map[string]v1.Cause, error) {
+			return map[string]v1.Cause{pending.ID: {Code: v1.CausePreemptionSuspended, Message: reason}}, nil
 		},
 		Vetoes: func(context.Context, *core.Task) (place.Vetoes, error) { return place.Vetoes{Agents: 2}, nil },
 	}

@@ -40,7 +40,8 @@ func (req *pageRequest) explainJob(key core.Key, instance int, tasks []*core.Tas
 		status := core.Status(i.Status)
 		return instance == service.AllInstances && !i.CrashLoop && severityOf(status) < severityWaiting && status != core.TaskRunning // a running instance is listed if its replacement is blocked
 	})
-	why.Health = nil // the page has its own tally
+	why.Health = nil  // the page has its own tally
+	why.Details = nil // and shows the update with its controls
 	if len(why.Instances) == 0 && why.Missing == "" && !jobs.BudgetInUse(why.RestartBudget) {
 		return nil
 	}

@@ -19,14 +19,18 @@ const maxWhyCauses = 5
 func Why(w *v1.Why) string {
 	var b strings.Builder
 	writeBudgetCause(&b, w, time.Now())
+	paused := slices.IndexFunc(w.Details, func(c v1.Cause) bool { return c.Code == v1.CauseUpdatePaused })
 	switch {
 	case w.Missing != "":
 		fmt.Fprintf(&b, "job %s: %s\n", w.Job, text.Printable(w.Missing))
 	case len(w.Instances) == 0 && !BudgetInUse(w.RestartBudget):
 		fmt.Fprintf(&b, "job %s: all instances are ready\n", w.Job)
-		if w.Rolling != "" { // it may be paused, which nothing else here would show
+		if w.Rolling != "" && paused < 0 {
 			fmt.Fprintf(&b, "  %s\n", text.Printable(w.Rolling))
 		}
+	}
+	if paused >= 0 {
+		fmt.Fprintf(&b, "job %s: %s\n", w.Job, text.Printable(w.Details[paused].Message))
 	}
 	if f := w.RestartFailure; f != nil {
 		fmt.Fprintf(&b, "job %s: the last restart failed: %s\n", w.Job, RestartFailure(f))

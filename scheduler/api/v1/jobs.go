@@ -169,6 +169,8 @@ type Why struct {
 	RestartBudget *RestartBudget `json:"restart_budget,omitempty"` // set for a job with a restart_budget
 
 	RestartFailure *RestartFailure `json:"restart_failure,omitempty"` // as in JobStatus
+
+	Details []Cause `json:"details,omitempty"` // causes that concern the job as a whole
 }
 
 // WhyInstance explains the status of one instance as a chain of causes, the most immediate
@@ -180,7 +182,8 @@ type WhyInstance struct {
 	Causes   []string  `json:"causes"`
 	Vetoes   *Vetoes   `json:"vetoes,omitempty"` // set for an instance that is waiting for placement
 
-	CrashLoop bool `json:"crash_loop,omitempty"`
+	CrashLoop bool    `json:"crash_loop,omitempty"`
+	Details   []Cause `json:"details,omitempty"` // the same causes in the same order, with codes; absent from older schedulers
 }
 
 // Vetoes summarizes why a task does not fit on the agents that have recently made offers.
@@ -201,6 +204,7 @@ type Vetoes struct {
 type Veto struct {
 	Agents int    `json:"agents"`
 	Reason string `json:"reason"`
+	Code   string `json:"code,omitempty"` // stable; absent from older schedulers
 }
 
 // Nearest is the agent that comes closest to fitting a task.

@@ -1,0 +1,83 @@
+package v1
+
+// Cause is one line of the explanation of an instance or a job.
+type Cause struct {
+	Code     string   `json:"code"`               // stable; later versions may add codes
+	Message  string   `json:"message"`            // for display; its wording may change
+	Commands []string `json:"commands,omitempty"` // command lines that address the cause, to be run in order; words are separated by spaces and never quoted
+}
+
+// Codes for the status. Each explanation of an instance has one, unless a more specific cause
+// takes the place of CausePending.
+const (
+	CauseReady       = "ready"       // the instance is ready
+	CauseNotReady    = "not_ready"   // the task is RUNNING, but degraded or not ready
+	CausePending     = "pending"     // the task is waiting for placement; the vetoes have the reasons
+	CauseThrottled   = "throttled"   // the task is backing off after early failures
+	CauseStarting    = "starting"    // the task is ASSIGNED or STARTING
+	CauseStopping    = "stopping"    // the task is being stopped
+	CauseUnreachable = "unreachable" // the task is PARTITIONED
+	CauseStopped     = "stopped"     // a user has stopped the instance
+	CauseComplete    = "complete"    // the instance has succeeded
+	CauseNoRetries   = "no_retries"  // the instance has failed max_task_failures times
+	CauseNoHost      = "no_host"     // the job has instances: all, and more instances than hosts
+	CauseNotStarted  = "not_started" // the instance has no task, and is waiting for an update or a cron run
+)
+
+// Codes for failures and history.
+const (
+	CauseProcessFailed = "process_failed" // a failed process keeps the instance from being ready
+	CauseCrashLoop     = "crash_loop"     // a process or the task keeps failing
+	CauseLastFailure   = "last_failure"   // an earlier failure, which is not the current problem
+	CausePreviousTask  = "previous_task"  // how an earlier task ended
+	CauseAvoidingAgent = "avoiding_agent" // the next task avoids the agent of the previous one
+	CauseDownloading   = "downloading"    // the executor is fetching artifacts
+	CauseOldExecutor   = "old_executor"   // the agent's executor is too old for the job
+	CauseCronSchedule  = "cron_schedule"  // when the job runs next
+	CauseDisconnected  = "disconnected"   // the scheduler has no session with the Mesos master
+)
+
+// Codes for waiting operations.
+const (
+	CauseSLAPolicy           = "sla_policy"           // the sla_policy delays a drain, an update or a restart
+	CauseCoordinator         = "coordinator"          // the SLA coordinator has not allowed the task to stop
+	CauseBudgetWaiting       = "budget_waiting"       // a check fails, and the instance is waiting for the restart budget
+	CauseBudgetHeld          = "budget_held"          // the instance holds the restart budget
+	CauseRescheduling        = "rescheduling"         // the instance will move because of reschedule_after
+	CauseNotRescheduled      = "not_rescheduled"      // something prevents that move
+	CausePreemptionSuspended = "preemption_suspended" // another framework took the resources that preemption freed
+	CauseReserving           = "reserving"            // an update is reserving more resources on the host of the volumes
+)
+
+// Codes for volumes.
+const (
+	CauseVolumeCreating    = "volume_creating"     // Mesos is creating or growing the volume
+	CauseVolumeNotOffered  = "volume_not_offered"  // the host has not offered the volume yet
+	CauseVolumeHostDrained = "volume_host_drained" // the host is drained, by a user or by the Mesos master
+	CauseVolumeHostFull    = "volume_host_full"    // the host lacks resources for the task
+	CauseVolumeHostLost    = "volume_host_lost"    // the host is unreachable
+	CauseVolumeUnconfirmed = "volume_unconfirmed"  // after a restore, a new volume requires a confirmation
+	CauseVolumeAmbiguous   = "volume_ambiguous"    // a storage entry has several volumes, or the volumes are on different hosts
+)
+
+// Codes for the whole job.
+const (
+	CauseUpdating      = "updating"       // an update or rollback is in progress
+	CauseUpdatePaused  = "update_paused"  // the update is waiting for a user or a pulse
+	CauseRestarting    = "restarting"     // a rolling restart is in progress
+	CauseRestartFailed = "restart_failed" // the last rolling restart ended early
+	CauseHostsMissing  = "hosts_missing"  // the job has instances: all, and some hosts have no instance
+)
+
+// Codes of a veto.
+const (
+	VetoResources   = "resources"    // the agent has too little CPU, memory, disk, GPUs or ports free
+	VetoFixedPort   = "fixed_port"   // a fixed port is in use or not offered
+	VetoConstraint  = "constraint"   // a constraint does not match
+	VetoLimit       = "limit"        // a limit constraint is reached
+	VetoDedicated   = "dedicated"    // the agent is for other jobs, or for jobs with GPUs
+	VetoExcluded    = "excluded"     // the agent is drained, lost, kept for a preemptor, or being left by the instance
+	VetoMaintenance = "maintenance"  // the Mesos master has scheduled maintenance
+	VetoDefaultRole = "default_role" // storage cannot use an offer to the Mesos role *
+	VetoNoOffer     = "no_offer"     // the task would fit, but the agent has no current offer
+)

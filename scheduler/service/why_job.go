@@ -1,0 +1,44 @@
+package service
+
+import (
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/core"
+)
+
+// explainJob returns the causes that concern a job as a whole. The job need not exist.
+func explainJob(s *core.State, key core.Key) (causes []v1.Cause) {
+	j := s.Jobs[key]
+	if j == nil {
+		return nil
+	}
+	switch {
+	case j.Update != nil:
+		causes = append(causes, explainUpdate(s, j))
+	case j.Rolling != nil:
+		causes = append(causes, v1.Cause{Code: v1.CauseRestarting, Message: describeRollout(s, j)})
+	}
+	if f := j.RestartFailure; f != nil {
+		causes = append(causes, core.Causef(v1.CauseRestartFailed, "the last restart failed: %s", core.Reword(f.Message)))
+	}
+	if missing := s.Uncovered(key); missing != "" {
+		causes = append(causes, v1.Cause{Code: v1.CauseHostsMissing, Message: missing})
+	}
+	return causes
+}
+
+// explainUpdate describes the update of a job and, if it is paused, the command that lets it go on.
+func explainUpdate(s *core.State, j *core.Job) v1.Cause {
+	progress, u := describeRollout(s, j), j.Update
+	action, note := v1.ActionResume, ""
+	switch {
+	case u.Status == core.RollingForward || u.Status == core.RollingBack:
+		return v1.Cause{Code: v1.CauseUpdating, Message: progress}
+	case u.Status == core.ForwardWaits || u.Status == core.BackWaits:
+		action = v1.ActionPulse
+	case len(s.UnhealthyCanaries(j)) > 0:
+		action, note = v1.ActionRollback, "a canary is not healthy; "
+	case len(s.Canaries(j)) > 0 && u.Batch == 1:
+		action, note = "promote", "the canaries are healthy; "
+	}
+	return core.Causef(v1.CauseUpdatePaused, "%s; %srun %q", progress, note, core.Advise("update "+action, j.Key))
+}
