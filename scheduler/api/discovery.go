@@ -16,7 +16,11 @@ func (c *call) endpoints() (any, error) {
 	if format != "" && format != "prometheus" {
 		return nil, invalidf("format", "invalid format %s: expected prometheus", task.Quote(format))
 	}
-	out, err := c.svc.Endpoints(c.principal, c.query("job"), c.query("port"))
+	all, err := c.boolParam("all")
+	if err != nil {
+		return nil, err
+	}
+	out, err := c.svc.Endpoints(c.principal, c.query("job"), c.query("port"), all)
 	if err != nil || format == "" {
 		return out, err
 	}
@@ -35,6 +39,7 @@ func targetGroups(endpoints []v1.Endpoint) []v1.TargetGroup {
 				Labels: map[string]string{
 					"__meta_dewar_job": e.Job, "__meta_dewar_role": role, "__meta_dewar_environment": environment, "__meta_dewar_name": name,
 					"__meta_dewar_instance": strconv.Itoa(e.Instance), "__meta_dewar_task": e.Task, "__meta_dewar_host": e.Host, "__meta_dewar_port": port,
+					"__meta_dewar_address": e.Address,
 				},
 			})
 		}

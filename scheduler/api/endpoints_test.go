@@ -8,11 +8,31 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/view/jobs"
 )
+
+func TestEndpointsOfUnlistedInstances(t *testing.T) {
+	f := newFixture(t, service.Config{DNSName: func(core.Key) string { return "web.example" }})
+	f.propose(core.Event{Upgraded: &core.Upgraded{Format: core.Format}})
+	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 3), nil)
+	status := f.jobStatus()
+	f.propose(core.Event{Assigned: &core.Assigned{Task: status.Each[1].Task.ID, Agent: "A2", Host: "h2", IP: "10.0.0.2", Ports: map[string]int{"http": 31000}}})
+	f.reportHealth(0, core.TaskRunning, readySummary)
+	var list v1.Endpoints
+	f.mustDo(http.MethodGet, "/v1/endpoints?all=true", "", &list)
+	if e := list.Endpoints; len(e) != 2 || e[0].Unlisted || !e[1].Unlisted || e[1].Address != "10.0.0.2" {
+		t.Errorf("got %+v, want instance 0, and instance 1 unlisted with its address", e)
+	}
+	if got := jobs.Status(&status, time.Now()); !strings.Contains(got, "\ndns        web.example\n") {
+		t.Errorf("the status lacks the DNS name:\n%s", got)
+	}
+}
 
 func TestEndpoints(t *testing.T) {
 	f := newFixture(t, service.Config{})

@@ -40,3 +40,10 @@ func (c *Client) ListEndpoints(ctx context.Context, pattern, port string) ([]v1.
 	err := c.Do(ctx, http.MethodGet, withQuery("/v1/endpoints", "job", pattern, "port", port), nil, &list)
 	return list.Endpoints, err
 }
+
+// ListAllEndpoints is like ListEndpoints, but includes the instances that are not listed.
+func (c *Client) ListAllEndpoints(ctx context.Context, pattern, port string) ([]v1.Endpoint, error) {
+	var list v1.Endpoints
+	err := c.Do(ctx, http.MethodGet, withQuery("/v1/endpoints", "job", pattern, "port", port, "all", "true"), nil, &list)
+	return list.Endpoints, err
+}

@@ -13,6 +13,9 @@ import (
 // volumeFormat is the first format with volumes.
 const volumeFormat = 3
 
+// volumeDetailFormat is the first format that records the addresses of volumes.
+const volumeDetailFormat = 4
+
 // Volume is a Mesos persistent volume that holds one storage entry of one instance. It does not
 // depend on its job, and is deleted only at a user's request.
 //
@@ -39,6 +42,8 @@ type Volume struct {
 
 	// OtherUser is set if the task that was last assigned to it has a user other than its job's role.
 	OtherUser bool `json:"other_user,omitempty"`
+
+	IP string `json:"ip,omitempty" since:"4"` // of the agent, whose own record expires with its last task
 }
 
 // VolumeState is the stage of a volume's life.

@@ -171,9 +171,12 @@ func (r *volumeReconciler) observe(now time.Time, o offeredStorage, d *Decision)
 	s, agent := r.l.state, o.holding.Agent
 	for _, owner := range slices.SortedFunc(maps.Keys(o.volumes), compareOwners) {
 		seen := Volume{ID: owner.Volume, Job: o.slot.Job, Instance: o.slot.Instance, Name: owner.Storage, Size: o.volumes[owner], Host: agent.Host, Agent: agent.ID, Role: o.holding.Role}
+		if s.Format >= volumeDetailFormat {
+			seen.IP = agent.IP
+		}
 		switch v := s.Volumes[seen.ID]; {
 		case v != nil && v.owner() != owner: // the ID belongs to a different volume
-		case v == nil || v.State == VolumeCreating || v.Size != seen.Size || v.Agent != seen.Agent || v.Host != seen.Host:
+		case v == nil || v.State == VolumeCreating || v.Size != seen.Size || v.Agent != seen.Agent || v.Host != seen.Host || v.IP != seen.IP:
 			r.record(now, o.slot, Event{VolumeSeen: &VolumeSeen{Job: seen.Job, Volume: seen}}, d)
 		case v.Used && v.State == VolumeReady:
 			r.reportGoneTasks(now, v, d)

@@ -36,6 +36,7 @@ func serve(ctx context.Context, s *settings, warnings []string) (err error) {
 	s.announcer.Hosts = func(ctx context.Context) []string { return thrift.SchedulerHosts(ctx, s.service.Store) }
 	s.service.LocalRoot = s.isLocalRoot()
 	s.service.CanReserve = s.master.CanReserve()
+	s.service.DNSName = s.dns.JobName
 	loop, err := scheduler.New(scheduler.Config{Store: s.service.Store, Master: s.master, Place: s.placeConfig(), Coordinators: s.coordinators, AuroraTask: thrift.ScheduledTask, Leads: s.announcer.Lead, Log: logf, Crash: crashHook()})
 	if err != nil {
 		return err

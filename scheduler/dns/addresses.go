@@ -38,12 +38,12 @@ type hostEntry struct {
 
 // addresses returns the addresses of a target. It does not block.
 func (b *addressBook) addresses(t target) []netip.Addr {
-	if addr, err := netip.ParseAddr(t.ip); err == nil {
+	if addr, err := netip.ParseAddr(t.IP); err == nil {
 		return []netip.Addr{addr}
 	}
 	b.mu.RLock()
 	defer b.mu.RUnlock()
-	return b.hosts[t.task.Host].addrs
+	return b.hosts[t.Host].addrs
 }
 
 // run keeps the book current until ctx is done.
@@ -67,6 +67,11 @@ func (b *addressBook) refresh(ctx context.Context, source Source) {
 		for _, a := range s.Agents {
 			if a.IP == "" && a.Host != "" {
 				needed[a.Host] = true
+			}
+		}
+		for _, v := range s.Volumes {
+			if s.VolumeIP(v) == "" {
+				needed[v.Host] = true
 			}
 		}
 	})

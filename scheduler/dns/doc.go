@@ -5,6 +5,7 @@
 //	N.NAME.ENV.ROLE.DOMAIN           A or AAAA of instance N, listed or not
 //	task-T.N.NAME.ENV.ROLE.DOMAIN    A or AAAA of the task with number T, while it is active
 //	_PORT._tcp.NAME.ENV.ROLE.DOMAIN  SRV of the listed instances; the targets are task names
+//	all.NAME.ENV.ROLE.DOMAIN         like the job's name, also below _PORT._tcp, for all instances; the targets are instance names
 //
 // Label defines how a name that is not a DNS label is written.
 //

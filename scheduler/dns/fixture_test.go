@@ -69,7 +69,7 @@ func (f *fixture) apply(e core.Event) []*core.Task {
 }
 
 // create creates a service with the port http, and returns its pending tasks by instance.
-func (f *fixture) create(key core.Key, instances int) []*core.Task {
+func (f *fixture) create(key core.Key, instances int, changes ...func(*task.Job)) []*core.Task {
 	f.Helper()
 	job := task.DefaultJob()
 	job.Role, job.Environment, job.Name = key.Parts()
@@ -77,6 +77,9 @@ func (f *fixture) create(key core.Key, instances int) []*core.Task {
 	process := task.DefaultProcess()
 	process.Name, process.Cmdline = "web", "serve {{thermos.ports[http]}}"
 	job.Task.Processes, job.Task.Resources = []task.Process{process}, &task.Resources{CPU: 1, RAM: 1 << 20}
+	for _, change := range changes {
+		change(&job)
+	}
 	job.Task.FillIn()
 	tasks := f.apply(core.Event{Created: &core.Created{Job: job, Ports: []string{"http"}}})
 	slices.SortFunc(tasks, func(a, b *core.Task) int { return a.Instance - b.Instance })

@@ -3,7 +3,6 @@ package dns
 import (
 	"math/rand/v2"
 	"net/netip"
-	"strconv"
 	"strings"
 
 	"github.com/miekg/dns"
@@ -94,7 +93,7 @@ func (r *responder) answer(resp *dns.Msg, q dns.Question, maxSize int) {
 // question is about tasks, none of which has a known address.
 func (r *responder) addTargets(resp *dns.Msg, n node, q dns.Question, maxSize int) (unresolved bool) {
 	wanted := q.Qtype == dns.TypeA || q.Qtype == dns.TypeAAAA
-	if n.service {
+	if n.port != "" {
 		wanted = q.Qtype == dns.TypeSRV
 	}
 	if !wanted && q.Qtype != dns.TypeANY {
@@ -112,8 +111,8 @@ func (r *responder) addTargets(resp *dns.Msg, n node, q dns.Question, maxSize in
 			continue
 		}
 		unresolved = false
-		if n.service {
-			addService(resp, q.Name, t, addrs)
+		if n.port != "" {
+			addService(resp, q.Name, t.name()+"."+n.job+"."+r.domain, t.Ports[n.port], addrs)
 			continue
 		}
 		for _, addr := range addrs {
@@ -126,14 +125,12 @@ func (r *responder) addTargets(resp *dns.Msg, n node, q dns.Question, maxSize in
 	return unresolved
 }
 
-// addService adds the SRV record of a task, and its addresses. name is _PORT._tcp.JOB.
-func addService(resp *dns.Msg, name string, t target, addrs []netip.Addr) {
-	job := strings.ToLower(name[dns.Split(name)[2]:])
-	taskName := taskLabel(t.task) + "." + strconv.Itoa(t.task.Instance) + "." + job
+// addService adds the SRV record of a target, and its addresses.
+func addService(resp *dns.Msg, name, targetName string, port int, addrs []netip.Addr) {
 	// HAProxy sends nothing to a server with weight 0.
-	resp.Answer = append(resp.Answer, &dns.SRV{Hdr: header(name, dns.TypeSRV), Weight: 1, Port: uint16(t.port), Target: taskName})
+	resp.Answer = append(resp.Answer, &dns.SRV{Hdr: header(name, dns.TypeSRV), Weight: 1, Port: uint16(port), Target: targetName})
 	for _, addr := range addrs {
-		resp.Extra = append(resp.Extra, addressRecord(taskName, addr))
+		resp.Extra = append(resp.Extra, addressRecord(targetName, addr))
 	}
 }
 

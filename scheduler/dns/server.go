@@ -48,6 +48,15 @@ func (c Config) Validate() error {
 
 func (c Config) domain() string { return dns.CanonicalName(cmp.Or(c.Domain, DefaultDomain)) }
 
+// JobName returns the domain name of a job, or "" if DNS is disabled.
+func (c Config) JobName(key core.Key) string {
+	if c.Listen == "" {
+		return ""
+	}
+	role, environment, name := key.Parts()
+	return strings.Join([]string{Label(name), Label(environment), Label(role), strings.TrimSuffix(c.domain(), ".")}, ".")
+}
+
 // Server answers queries over UDP and TCP.
 type Server struct {
 	responder *responder

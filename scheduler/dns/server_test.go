@@ -12,6 +12,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/wait"
 )
@@ -51,6 +52,35 @@ func TestRecords(t *testing.T) {
 	f.check(web, dns.TypeA, "NOERROR", "SOA")
 	f.check("_http._tcp."+web, dns.TypeSRV, "NOERROR", srv(2))
 	f.check("task-1.0."+web, dns.TypeA, "NOERROR", "10.0.0.1")
+}
+
+func TestMembersFindEachOther(t *testing.T) {
+	f := newFixture(t)
+	tasks := f.create("www/prod/web", 3, func(j *task.Job) {
+		j.Task.Storage = []task.Storage{{Name: "data", Size: 1 << 20}}
+		j.Task.Ports = map[string]int{"peer": 2380}
+	})
+	// Instance 0 is starting, 1 is waiting for the host of its volume, and 2 has no volume yet.
+	for i := range 2 {
+		host := "host" + strconv.Itoa(i)
+		v := core.Volume{ID: host, Job: "www/prod/web", Instance: i, Name: "data", Size: 1 << 20, Host: host, Agent: host, IP: ipOf(i)}
+		f.apply(core.Event{VolumeSeen: &core.VolumeSeen{Job: v.Job, Volume: v}})
+	}
+	f.apply(core.Event{Assigned: &core.Assigned{Task: tasks[0].ID, Agent: "host0", Host: "host0", IP: ipOf(0), Ports: map[string]int{"http": 31000, "peer": 2380}, Volumes: []string{"host0"}}})
+
+	f.check("_peer._tcp."+web, dns.TypeSRV, "NOERROR", "SOA")
+	f.check("_peer._tcp.all."+web, dns.TypeSRV, "NOERROR", "0 1 2380 0."+web, "0 1 2380 1."+web)
+	f.check("_http._tcp.all."+web, dns.TypeSRV, "NOERROR", "0 1 31000 0."+web)
+	f.check("all."+web, dns.TypeA, "NOERROR", ipOf(0), ipOf(1))
+	f.check("1."+web, dns.TypeA, "NOERROR", ipOf(1))
+	f.check("2."+web, dns.TypeA, "NOERROR", "SOA")
+	f.check("_tcp.all."+web, dns.TypeA, "NOERROR", "SOA")
+	for _, name := range []string{"0.all.", "all.all.", "all._tcp.", "_admin._tcp.all."} {
+		f.check(name+web, dns.TypeA, "NXDOMAIN", "SOA")
+	}
+	if got := (Config{Listen: f.addr}).JobName("www/prod/web"); got+"." != web {
+		t.Errorf("JobName() = %q, want %q", got, web)
+	}
 }
 
 func TestZoneApex(t *testing.T) {

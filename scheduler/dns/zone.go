@@ -10,20 +10,32 @@ import (
 	"github.com/dewarhq/dewar/scheduler/core"
 )
 
-const taskPrefix = "task-"
+const (
+	taskPrefix = "task-"
+	jobLabels  = 3
+	allLabel   = "all" // below it, names include the instances that are not listed
+)
 
 // node is what a name in the zone refers to.
 type node struct {
 	exists  bool     // the name exists, although it may have no records
-	service bool     // it is an SRV name
-	targets []target // the tasks that its records describe
+	port    string   // set for an SRV name
+	job     string   // for an SRV name, the labels of the job
+	targets []target // what its records describe
 }
 
-// target is a task that is assigned to an agent.
+// target is an instance, or one of its tasks.
 type target struct {
-	task *core.Task
-	ip   string // the agent's address, if the state has it
-	port int    // for an SRV name
+	core.Location
+	isTask bool
+}
+
+// name returns the labels of t below those of its job.
+func (t *target) name() string {
+	if t.isTask {
+		return taskLabel(t.Task) + "." + strconv.Itoa(t.Instance)
+	}
+	return strconv.Itoa(t.Instance)
 }
 
 // zone resolves names against a state. It is safe for concurrent use.
@@ -35,7 +47,6 @@ type zone struct {
 
 // lookup returns the node of a name. labels are lowercase and exclude the domain.
 func (z *zone) lookup(s *core.State, labels []string) node {
-	const jobLabels = 3
 	if len(labels) == 0 {
 		return node{exists: true}
 	}
@@ -45,13 +56,21 @@ func (z *zone) lookup(s *core.State, labels []string) node {
 	}
 	prefix := labels[:len(labels)-jobLabels]
 	job := z.job(s, labels[len(prefix):])
+	all := len(prefix) > 0 && prefix[len(prefix)-1] == allLabel
+	if all {
+		prefix = prefix[:len(prefix)-1]
+	}
 	switch {
 	case job == nil || len(prefix) > 2:
 		return node{}
 	case len(prefix) == 0:
-		return node{exists: true, targets: listedTargets(s, job, "")}
+		return node{exists: true, targets: jobTargets(s, job, all)}
 	case prefix[len(prefix)-1] == "_tcp":
-		return serviceNode(s, job, prefix)
+		n := serviceNode(s, job, prefix, all)
+		n.job = strings.Join(labels[len(labels)-jobLabels:], ".")
+		return n
+	case all:
+		return node{}
 	}
 	return instanceNode(s, job, prefix)
 }
@@ -92,35 +111,35 @@ func (z *zone) index(s *core.State) {
 	}
 }
 
-// listedTargets returns the listed tasks of a job. If port is not empty, it returns only those
-// that have this port.
-func listedTargets(s *core.State, job *core.Job, port string) []target {
+// jobTargets returns the listed tasks of a job or, if all is set, each instance that has a location.
+func jobTargets(s *core.State, job *core.Job, all bool) []target {
 	targets := make([]target, 0, job.Size)
+	if all {
+		for i := range job.Size {
+			if location, found := s.Locate(core.Slot{Job: job.Key, Instance: i}); found {
+				targets = append(targets, target{Location: location})
+			}
+		}
+		return targets
+	}
 	for t := range s.ActiveTasks(job.Key) {
-		if t.Listed() && (port == "" || t.Ports[port] != 0) {
-			targets = append(targets, newTarget(s, t, t.Ports[port]))
+		if t.Listed() {
+			targets = append(targets, target{Location: s.LocateTask(t), isTask: true})
 		}
 	}
 	return targets
 }
 
-func newTarget(s *core.State, t *core.Task, port int) target {
-	result := target{task: t, port: port}
-	if agent := s.Agents[t.Agent]; agent != nil {
-		result.ip = agent.IP
-	}
-	return result
-}
-
 // serviceNode returns the node with the prefix _tcp or _PORT._tcp.
-func serviceNode(s *core.State, job *core.Job, prefix []string) node {
+func serviceNode(s *core.State, job *core.Job, prefix []string, all bool) node {
 	for _, config := range job.Configs {
 		for _, port := range slices.Concat(config.Ports, config.Job.Task.FixedPortNames()) {
 			if len(prefix) == 1 {
 				return node{exists: true}
 			}
 			if portLabel(port) == prefix[0] {
-				return node{exists: true, service: true, targets: listedTargets(s, job, port)}
+				targets := slices.DeleteFunc(jobTargets(s, job, all), func(t target) bool { return t.Ports[port] == 0 })
+				return node{exists: true, port: port, targets: targets}
 			}
 		}
 	}
@@ -134,19 +153,19 @@ func instanceNode(s *core.State, job *core.Job, prefix []string) node {
 	if err != nil || instance < 0 || strconv.Itoa(instance) != label {
 		return node{}
 	}
-	// An instance has two tasks while one replaces the other. It means the listed one, and
-	// otherwise the newer one.
-	var best *core.Task
-	for _, t := range s.ActiveTasksOf(core.Slot{Job: job.Key, Instance: instance}) {
-		selected := len(prefix) == 1 || prefix[0] == taskLabel(t)
-		if selected && t.Agent != "" && (t.Listed() || !best.Listed()) {
-			best = t
+	slot := core.Slot{Job: job.Key, Instance: instance}
+	if len(prefix) == 1 {
+		if location, found := s.Locate(slot); found {
+			return node{exists: true, targets: []target{{Location: location}}}
+		}
+		return node{exists: instance < job.Size}
+	}
+	for _, t := range s.ActiveTasksOf(slot) {
+		if t.Agent != "" && prefix[0] == taskLabel(t) {
+			return node{exists: true, targets: []target{{Location: s.LocateTask(t), isTask: true}}}
 		}
 	}
-	if best == nil {
-		return node{exists: len(prefix) == 1 && instance < job.Size}
-	}
-	return node{exists: true, targets: []target{newTarget(s, best, 0)}}
+	return node{}
 }
 
 func taskLabel(t *core.Task) string { return taskPrefix + strconv.FormatUint(t.Number, 10) }

@@ -10,22 +10,17 @@ import (
 
 // Endpoints returns the addresses of the listed tasks of the jobs that match a pattern. If port
 // is not empty, it selects one named port. A task that is being stopped is omitted, so that
-// clients move away before it exits.
-func (s *Service) Endpoints(p Principal, pattern, port string) (v1.Endpoints, error) {
+// clients move away before it exits. With all, the other instances whose host is known are included.
+func (s *Service) Endpoints(p Principal, pattern, port string, all bool) (v1.Endpoints, error) {
 	match, err := authorizeList(p, pattern)
 	if err != nil {
 		return v1.Endpoints{}, err
 	}
 	out := v1.Endpoints{Endpoints: []v1.Endpoint{}}
 	s.store.View(func(state *core.State) {
-		for key := range state.Jobs {
-			if !match(key) {
-				continue
-			}
-			for t := range state.ActiveTasks(key) {
-				if t.Listed() && len(t.Ports) > 0 {
-					out.Endpoints = append(out.Endpoints, v1.Endpoint{Job: string(t.Job), Instance: t.Instance, Task: t.ID, Host: t.Host, Ports: t.Ports})
-				}
+		for key, job := range state.Jobs {
+			if match(key) {
+				out.Endpoints = append(out.Endpoints, jobEndpoints(state, job, all)...)
 			}
 		}
 	})
@@ -39,4 +34,29 @@ func (s *Service) Endpoints(p Principal, pattern, port string) (v1.Endpoints, er
 		return cmp.Or(cmp.Compare(a.Job, b.Job), cmp.Compare(a.Instance, b.Instance), cmp.Compare(a.Task, b.Task))
 	})
 	return redacted(p, NoJob, out), nil
+}
+
+func jobEndpoints(state *core.State, job *core.Job, all bool) (endpoints []v1.Endpoint) {
+	for t := range state.ActiveTasks(job.Key) {
+		if t.Listed() && (all || len(t.Ports) > 0) {
+			endpoints = append(endpoints, convertLocation(job.Key, state.LocateTask(t)))
+		}
+	}
+	for i := 0; all && i < job.Size; i++ {
+		if location, found := state.Locate(core.Slot{Job: job.Key, Instance: i}); found && !location.Task.Listed() {
+			endpoints = append(endpoints, convertLocation(job.Key, location))
+		}
+	}
+	return endpoints
+}
+
+func convertLocation(key core.Key, l core.Location) v1.Endpoint {
+	e := v1.Endpoint{Job: string(key), Instance: l.Instance, Host: l.Host, Address: l.IP, Ports: l.Ports, Unlisted: !l.Task.Listed()}
+	if l.Task != nil {
+		e.Task = l.Task.ID
+	}
+	if e.Ports == nil {
+		e.Ports = map[string]int{}
+	}
+	return e
 }

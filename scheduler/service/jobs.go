@@ -127,6 +127,9 @@ func (s *Service) JobStatus(p Principal, key core.Key) (v1.JobStatus, error) {
 		SLA: SLAOf(v.Job, v.allTasks, time.Now()), Each: []v1.Instance{}, Cursor: formatCursor(v.cursor), RestartBudget: v.budget,
 		RestartFailure: convertRestartFailure(v.RestartFailure), OtherRevisions: v.others,
 	}
+	if s.config.DNSName != nil {
+		out.DNSName = s.config.DNSName(key)
+	}
 	convert := func(t *core.Task) *v1.Task {
 		if t == nil {
 			return nil

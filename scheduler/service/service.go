@@ -40,6 +40,9 @@ type Config struct {
 	// Directory returns the path of a task's sandbox on its host; nil if unknown.
 	Directory func(framework string, t *core.Task) string
 
+	// DNSName returns the domain name of a job, or ""; may be nil.
+	DNSName func(core.Key) string
+
 	// Observers reads the logs of tasks on agents; nil if that is not configured.
 	Observers joblogs.Observers
 

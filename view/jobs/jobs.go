@@ -72,6 +72,9 @@ func Status(j *v1.JobStatus, now time.Time) string {
 	if j.Contact != "" {
 		fmt.Fprintf(&b, "contact    %s\n", text.Printable(j.Contact))
 	}
+	if j.DNSName != "" {
+		fmt.Fprintf(&b, "dns        %s\n", text.Printable(j.DNSName))
+	}
 	if j.Due != "" {
 		fmt.Fprintf(&b, "schedule   %s\n", text.Printable(j.Due))
 	}

@@ -36,6 +36,8 @@ type JobStatus struct {
 
 	RestartFailure *RestartFailure `json:"restart_failure,omitempty"` // set from the early end of a restart until the job is next changed
 	OtherRevisions []RevisionUse   `json:"other_revisions,omitempty"` // revisions that instances of a service run, and whose tasks differ from the job's
+
+	DNSName string `json:"dns_name,omitempty"` // set if the node serves DNS
 }
 
 // RestartFailure describes a rolling restart that has ended early.
