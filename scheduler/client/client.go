@@ -55,6 +55,15 @@ func (c *Client) logf(format string, args ...any) {
 // maxResponseSize limits the size of a buffered response. A list of 100,000 tasks is smaller.
 const maxResponseSize = 256 << 20
 
+type idempotencyKey struct{}
+
+// WithIdempotencyKey returns a context whose request has the given Idempotency-Key instead of a
+// random one. For 24 hours, the scheduler applies the requests of one user with that key only once,
+// and responds to the others with Done.Again.
+func WithIdempotencyKey(ctx context.Context, key string) context.Context {
+	return context.WithValue(ctx, idempotencyKey{}, key)
+}
+
 // Do sends a request and decodes the JSON response into result, unless that is nil. A body of
 // type []byte is sent unchanged, any other value as JSON; nil means no body. The error is a
 // *StatusError if the scheduler rejected the request. After any other error, the request may have
@@ -69,7 +78,8 @@ func (c *Client) Do(ctx context.Context, method, path string, body, result any) 
 	}
 	r := request{method: method, path: path, header: c.header()}
 	if method != http.MethodGet {
-		r.header.Set("Idempotency-Key", rand.Text())
+		key, _ := ctx.Value(idempotencyKey{}).(string)
+		r.header.Set("Idempotency-Key", cmp.Or(key, rand.Text()))
 		r.header.Set("Content-Type", "application/json")
 	}
 	var data []byte

@@ -3,6 +3,8 @@ package core
 import (
 	"cmp"
 	"slices"
+
+	"github.com/dewarhq/dewar/task"
 )
 
 // Growth is a request that may increase what a job uses. The leader checks it against limits
@@ -73,6 +75,13 @@ func (s *State) CheckReservations(g Growth) *RejectedError {
 		}
 	}
 	return nil
+}
+
+// CheckJob rejects a job that Apply would reject for its quota or the sizes of its storage, whether it
+// is created or updated. An update may require more quota than this checks.
+func (s *State) CheckJob(j *task.Job) *RejectedError {
+	usage := quotaUsage(&Config{Job: *j}).times(j.Instances)
+	return cmp.Or(volumeRules{&applier{State: s}}.checkSizes(j), s.checkQuota(KeyOf(j), usage))
 }
 
 // additionalUsage returns by how much a growth changes its role's usage.

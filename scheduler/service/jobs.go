@@ -175,6 +175,11 @@ func (s *Service) Diff(p Principal, key core.Key, jobFile []byte) (_ v1.Diff, hi
 		out.Lines = append(out.Lines, task.DiffJobs(current, *e.Job)...)
 		out.Scripts = diffScripts(&current, e.Job)
 		out.Lines = append(out.Lines, s.diffRunning(p, key, e.Job)...)
+		if u := existing.Update; u != nil {
+			target := existing.Configs[u.Revision].Job
+			HideSecrets(p, &target)
+			out.MatchesUpdate = new(!u.Partial && len(task.DiffJobs(target, *e.Job)) == 0)
+		}
 	}
 	return redacted(p, key, out), hidden, nil
 }

@@ -34,7 +34,8 @@ func (s *Service) Create(ctx context.Context, c Caller, jobFile []byte) (v1.Done
 }
 
 // CheckCreate reports whether Create would succeed now, without changing anything. The actual
-// decision is made when the event is applied.
+// decision is made when the event is applied. A conflict has a Field unless it only means that the
+// job is active.
 func (s *Service) CheckCreate(p Principal, jobFile []byte) (v1.Done, error) {
 	e, err := s.parseJob(NoJob, jobFile)
 	if err != nil {
@@ -42,18 +43,26 @@ func (s *Service) CheckCreate(p Principal, jobFile []byte) (v1.Done, error) {
 	}
 	key := core.KeyOf(e.Job)
 	event := core.Event{Created: &core.Created{Job: *e.Job}}
-	if err := cmp.Or(s.authorizeOnLeader(p, Deploy, key), checkPrivileges(s.store, p, &event), checkJobKey(s.store, key), checkStorage(&s.config, e.Job), s.checkGrowth(&event)); err != nil {
+	if err := cmp.Or(s.authorizeOnLeader(p, Deploy, key), checkPrivileges(s.store, p, &event), checkJobKey(s.store, key), checkStorage(&s.config, e.Job)); err != nil {
 		return v1.Done{}, err
 	}
+	if err := s.checkGrowth(&event); err != nil {
+		return v1.Done{}, errorf(Conflict, "jobs[0]", "%v", err)
+	}
 	var existing *core.Job
+	var rejection *core.RejectedError
 	active := false
 	cursor := s.store.View(func(state *core.State) {
+		rejection = state.CheckJob(e.Job)
 		existing = state.Jobs[key]
 		active = existing != nil && existing.Scheduled()
 		for i := 0; existing != nil && i < existing.Size; i++ {
 			active = active || state.Instances[core.Slot{Job: key, Instance: i}].Wanted == core.Runs
 		}
 	})
+	if rejection != nil {
+		return v1.Done{}, errorf(Conflict, "jobs[0]", "%v", rejection)
+	}
 	if active {
 		return v1.Done{}, explainConflict(existing, e.Job, errorf(Conflict, "", "job %s already exists", key))
 	}

@@ -149,6 +149,8 @@ type Diff struct {
 
 	Warning string       `json:"warning,omitempty"` // what the user should know before updating the job, for display
 	Scripts []ScriptDiff `json:"scripts,omitempty"` // the full text of the changed command lines that have several lines
+
+	MatchesUpdate *bool `json:"matches_update,omitempty"` // whether the update in progress moves the whole job to the file's configuration; absent without an update, and from older schedulers
 }
 
 // ScriptDiff is a change to a command line that has several lines.
