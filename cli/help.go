@@ -17,6 +17,7 @@ const exitCodesHelp = `Exit statuses of dewar:
     4    The task was LOST.
     5    Conflict: the task is in use, belongs to another user or has already finished,
          or the request conflicts with the current state of a job.
+    6    "dewar job run" only: healthy canaries are waiting to be promoted.
     100  Invalid input, such as a bad flag or file or an unknown task. Do not retry.
     111  System failure. A retry may succeed.
 

@@ -48,7 +48,7 @@ func TestHelpTopicListsEveryExitCode(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, code := range []int{
-		cmdutil.ExitSuccess, cmdutil.ExitFailed, cmdutil.ExitKilled, cmdutil.ExitLost, cmdutil.ExitConflict, cmdutil.ExitUsage, cmdutil.ExitSystem,
+		cmdutil.ExitSuccess, cmdutil.ExitFailed, cmdutil.ExitKilled, cmdutil.ExitLost, cmdutil.ExitConflict, cmdutil.ExitCanaries, cmdutil.ExitUsage, cmdutil.ExitSystem,
 	} {
 		if !strings.Contains(out.String(), fmt.Sprintf("\n    %d ", code)) {
 			t.Errorf("exit status %d is missing from:\n%s", code, out)

@@ -14,6 +14,7 @@ const (
 	ExitKilled   = 3
 	ExitLost     = 4
 	ExitConflict = 5   // in use, owned by another user, or already finished
+	ExitCanaries = 6   // "job run" only: healthy canaries are waiting to be promoted
 	ExitUsage    = 100 // invalid input; do not retry
 	ExitSystem   = 111 // system failure; a retry may succeed
 )

@@ -14,12 +14,13 @@ func NewCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.C
 	cmd := &cobra.Command{
 		Use:     "job",
 		Short:   "Manage jobs on a cluster",
-		Example: "  dewar job create jobs.yaml",
+		Example: "  dewar job run jobs.yaml",
 		Long:    "A job is a service, batch job or cron job that the scheduler runs on a cluster.\n\n" + schedutil.KeyHelp,
 	}
 	newClient := schedutil.NewGroup(cmd, streams, getenv)
 	loader := schedutil.NewJobLoader(streams, getenv)
 	cmd.AddCommand(
+		newRunCommand(streams, newClient, loader),
 		newCreateCommand(streams, newClient, loader),
 		newUpdateCommand(streams, newClient, loader),
 		newRevertCommand(streams, newClient),

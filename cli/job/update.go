@@ -58,7 +58,7 @@ func RunUpdate(ctx context.Context, opts *UpdateOptions) error {
 	}
 	for _, spec := range specs {
 		if len(specs) > 1 && !spec.Service && spec.CronSchedule == "" {
-			return schedutil.UsageErrorf("job %s is a batch job and cannot be updated; list the keys of the other jobs after the file name", client.JobKey(spec))
+			return schedutil.UsageErrorf("job %s is a batch job and cannot be updated; use \"dewar job run\", or list the keys of the other jobs after the file name", client.JobKey(spec))
 		}
 	}
 	c, err := opts.Client()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -27,6 +28,8 @@ type JobLoader struct {
 	Files    *taskfile.Loader
 	Getenv   func(string) string
 	Bindings []string // NAME=VALUE
+
+	FileOrder bool // return jobs in the order of the file, not of the keys that select them
 }
 
 // NewJobLoader returns a loader that prints warnings to the stderr of streams.
@@ -103,6 +106,11 @@ func (l *JobLoader) Load(path string, keys []string) ([]*task.Job, error) {
 	loaded := []*task.Job{}
 	for _, entry := range checked.Entries {
 		loaded = append(loaded, entry.Job)
+	}
+	if l.FileOrder && len(keys) > 1 {
+		order := f.Keys(bindings)
+		slices.SortFunc(loaded, func(a, b *task.Job) int { return slices.Index(order, a.Key()) - slices.Index(order, b.Key()) })
+		loaded = slices.Compact(loaded)
 	}
 	return loaded, nil
 }

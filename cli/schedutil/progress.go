@@ -1,8 +1,10 @@
 package schedutil
 
 import (
+	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -12,6 +14,8 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/internal/text"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
@@ -37,6 +41,11 @@ func NewProgressDisplay(streams *cmdutil.IOStreams, n int, plain bool) *Progress
 		}
 	}
 	return d
+}
+
+// Row returns a function that sets the progress of job number i.
+func (d *ProgressDisplay) Row(i int, label string) func(jobs.Progress) {
+	return func(p jobs.Progress) { d.Update(i, label, p) }
 }
 
 // Update sets the progress of job number i.
@@ -65,4 +74,44 @@ func (d *ProgressDisplay) Update(i int, label string, p jobs.Progress) {
 	}
 	d.drawn = true
 	fmt.Fprint(d.streams.ErrOut, b.String())
+}
+
+// pendingInterval is how long an instance is pending before the reason is shown, and how often that
+// is refreshed. To find the reason, the leader evaluates every agent.
+const pendingInterval = 3 * time.Second
+
+// pendingNote explains why the first pending instance of a job is not placed.
+type pendingNote struct {
+	task   string
+	next   time.Time // when to request the reason
+	reason string
+}
+
+// addTo returns p with the reason in its summary, if there is one.
+func (n *pendingNote) addTo(ctx context.Context, c *client.Client, status *v1.JobStatus, p jobs.Progress) jobs.Progress {
+	i := slices.IndexFunc(status.Each, func(i v1.Instance) bool { return i.Task != nil && i.Task.Status == v1.TaskPending })
+	if i < 0 {
+		return p
+	}
+	if id := status.Each[i].Task.ID; id != n.task {
+		*n = pendingNote{task: id, next: time.Now().Add(pendingInterval)}
+	}
+	if !time.Now().Before(n.next) {
+		n.reason = InstanceCause(ctx, c, status.Key, i)
+		n.next = time.Now().Add(pendingInterval)
+	}
+	if n.reason != "" {
+		p.Summary += "; " + n.reason
+	}
+	return p
+}
+
+// InstanceCause explains the state of an instance in one line. It returns "" if the scheduler does
+// not respond, because the cause only adds detail to another message.
+func InstanceCause(ctx context.Context, c *client.Client, key string, instance int) string {
+	why, err := c.ExplainJob(ctx, key, instance)
+	if err != nil || len(why.Instances) == 0 {
+		return ""
+	}
+	return jobs.Cause(&why.Instances[0])
 }

@@ -109,7 +109,8 @@ func (o *ChangeOptions) withTimeout(parent context.Context) (ctx context.Context
 	return ctx, restart, stop
 }
 
-var taskExitCodes = map[string]int{
+// TaskExitCodes maps the statuses of tasks that did not succeed to exit statuses.
+var TaskExitCodes = map[string]int{
 	v1.TaskFailed: cmdutil.ExitFailed,
 	v1.TaskKilled: cmdutil.ExitKilled,
 	v1.TaskLost:   cmdutil.ExitLost,
@@ -125,36 +126,45 @@ func (o *ChangeOptions) WaitForJobs(ctx context.Context, c *client.Client, targe
 	defer stop()
 	display := NewProgressDisplay(o.IO, len(targets), o.JSON)
 	progress := make([]jobs.Progress, len(targets))
-	errs := cmdutil.Parallel(len(targets), func(i int) error {
-		key, rollout := targets[i].Key, ""
-		ctx, restartTimeout, stop := o.withTimeout(ctx)
-		defer stop()
-		err := WatchJob(ctx, c, key, func(status *v1.JobStatus) (bool, error) {
-			progress[i] = jobs.ComputeProgress(status, goal, targets[i].Instances)
-			display.Update(i, key, progress[i])
-			if goal == jobs.Restarted && status.Rolling != rollout && !o.timeoutGiven() {
-				rollout = status.Rolling
-				restartTimeout()
-			}
-			return progress[i].Done() || progress[i].CrashLoop != "" || progress[i].RestartFailure != "", nil
-		})
-		if client.IsNotFound(err) && goal == jobs.Terminated {
-			return nil // a killed job that never had a task is deleted immediately
-		}
-		if client.IsNotFound(err) && goal == jobs.Finished { // removed before its last status could be read
-			return ConflictErrorf("job %s was removed while waiting for it, so its result is unknown", key)
-		}
-		return o.jobWaitError(key, progress[i], err)
+	errs := cmdutil.Parallel(len(targets), func(i int) (err error) {
+		progress[i], err = o.WaitForJob(ctx, c, targets[i], goal, display.Row(i, targets[i].Key))
+		return err
 	})
 	if err := JoinDistinct(errs...); err != nil {
 		return err
 	}
 	for _, p := range progress {
-		if code, failed := taskExitCodes[p.Failed]; failed {
+		if code, failed := TaskExitCodes[p.Failed]; failed {
 			return cmdutil.SilentExit(code)
 		}
 	}
 	return nil
+}
+
+// WaitForJob waits for one job to reach goal, and calls show with its progress. An instance that has
+// terminated unsuccessfully is not an error; see Progress.Failed.
+func (o *ChangeOptions) WaitForJob(ctx context.Context, c *client.Client, t Target, goal jobs.Goal, show func(jobs.Progress)) (jobs.Progress, error) {
+	ctx, restartTimeout, stop := o.withTimeout(ctx)
+	defer stop()
+	var p jobs.Progress
+	var pending pendingNote
+	rollout := ""
+	err := WatchJob(ctx, c, t.Key, func(status *v1.JobStatus) (bool, error) {
+		p = jobs.ComputeProgress(status, goal, t.Instances)
+		show(pending.addTo(ctx, c, status, p))
+		if goal == jobs.Restarted && status.Rolling != rollout && !o.timeoutGiven() {
+			rollout = status.Rolling
+			restartTimeout()
+		}
+		return p.Done() || p.CrashLoop != "" || p.RestartFailure != "", nil
+	})
+	if client.IsNotFound(err) && goal == jobs.Terminated {
+		return p, nil // a killed job that never had a task is deleted immediately
+	}
+	if client.IsNotFound(err) && goal == jobs.Finished { // removed before its last status could be read
+		return p, ConflictErrorf("job %s was removed while waiting for it, so its result is unknown", t.Key)
+	}
+	return p, o.jobWaitError(t.Key, p, err)
 }
 
 func (o *ChangeOptions) jobWaitError(key string, p jobs.Progress, err error) error {
@@ -179,10 +189,11 @@ func (o *ChangeOptions) jobWaitError(key string, p jobs.Progress, err error) err
 // watchDelay lets a burst of events cause only one status request.
 const watchDelay = 100 * time.Millisecond
 
-var errEventReceived = errors.New("event received")
+var errStatusOutdated = errors.New("the status is outdated")
 
 // WatchJob calls check with the status of a job, and again after each of the job's events, until
-// check returns true or an error.
+// check returns true or an error. While an instance is pending, it also calls check every
+// pendingInterval, because the reason for that changes without an event.
 func WatchJob(ctx context.Context, c *client.Client, key string, check func(*v1.JobStatus) (bool, error)) (err error) {
 	defer func() {
 		if errors.Is(err, context.Canceled) && errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
@@ -197,8 +208,7 @@ func WatchJob(ctx context.Context, c *client.Client, key string, check func(*v1.
 		if done, err := check(status); done || err != nil {
 			return err
 		}
-		err = c.Follow(ctx, status.Cursor, key, func(v1.Event) error { return errEventReceived })
-		if !errors.Is(err, errEventReceived) && client.StatusCode(err) != http.StatusGone {
+		if err := waitForEvent(ctx, c, status); err != nil {
 			return err
 		}
 		select {
@@ -207,4 +217,18 @@ func WatchJob(ctx context.Context, c *client.Client, key string, check func(*v1.
 			return context.Cause(ctx)
 		}
 	}
+}
+
+// waitForEvent returns when it is time to read a job's status again.
+func waitForEvent(ctx context.Context, c *client.Client, status *v1.JobStatus) error {
+	if status.Tasks[v1.TaskPending] > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, pendingInterval, errStatusOutdated)
+		defer cancel()
+	}
+	err := c.Follow(ctx, status.Cursor, status.Key, func(v1.Event) error { return errStatusOutdated })
+	if errors.Is(err, errStatusOutdated) || errors.Is(context.Cause(ctx), errStatusOutdated) || client.StatusCode(err) == http.StatusGone {
+		return nil
+	}
+	return err
 }

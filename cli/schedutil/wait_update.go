@@ -47,16 +47,7 @@ func (o *ChangeOptions) WaitForUpdates(ctx context.Context, c *client.Client, ke
 	defer stop()
 	display := NewProgressDisplay(o.IO, len(keys), o.JSON)
 	return JoinDistinct(cmdutil.Parallel(len(keys), func(i int) error {
-		var latest *v1.Update
-		err := WatchJob(ctx, c, keys[i], func(*v1.JobStatus) (bool, error) {
-			updates, err := c.ListUpdates(ctx, keys[i])
-			if err != nil || len(updates) == 0 {
-				return true, err
-			}
-			latest = &updates[0]
-			display.Update(i, keys[i], jobs.UpdateProgress(latest))
-			return latest.Over || latest.Paused(), nil
-		})
+		latest, err := WatchUpdate(ctx, c, keys[i], display.Row(i, keys[i]))
 		switch {
 		case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 			return fmt.Errorf(`stopped waiting for the update of %s, which continues; see "dewar update status %[1]s"`, keys[i])
@@ -65,8 +56,30 @@ func (o *ChangeOptions) WaitForUpdates(ctx context.Context, c *client.Client, ke
 		case latest == nil || slices.Contains(wanted, latest.Status):
 			return nil
 		}
-		return updateError(latest)
+		return UpdateError(latest)
 	})...)
+}
+
+// WatchUpdate calls show with the progress of a job's latest update, and returns that update when it
+// has finished or is paused. It returns nil if the job has never been updated.
+func WatchUpdate(ctx context.Context, c *client.Client, key string, show func(jobs.Progress)) (latest *v1.Update, err error) {
+	var pending pendingNote
+	err = WatchJob(ctx, c, key, func(status *v1.JobStatus) (bool, error) {
+		updates, err := c.ListUpdates(ctx, key)
+		if err != nil || len(updates) == 0 {
+			return true, err
+		}
+		latest = &updates[0]
+		show(pending.addTo(ctx, c, status, jobs.UpdateProgress(latest)))
+		return latest.Over || latest.Paused(), nil
+	})
+	return latest, err
+}
+
+// AwaitsPromotion reports whether an update is paused only so that a user can promote its healthy
+// canaries.
+func AwaitsPromotion(u *v1.Update) bool {
+	return u.Status == v1.UpdateForwardPaused && continueCommand(u) == "promote" && u.Failed+len(u.UnhealthyCanaries) == 0
 }
 
 // continueCommand returns the subcommand of "dewar update" that continues a paused update. It is
@@ -78,8 +91,8 @@ func continueCommand(u *v1.Update) string {
 	return "resume"
 }
 
-// updateError explains why an update is paused or did not reach its goal.
-func updateError(u *v1.Update) error {
+// UpdateError explains why an update is paused or did not reach its goal.
+func UpdateError(u *v1.Update) error {
 	switch {
 	case len(u.UnhealthyCanaries) > 0:
 		return ConflictErrorf("update of %s is %s: %s", u.Job, u.Status, jobs.UnhealthyCanaries(u))

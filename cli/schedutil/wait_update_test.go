@@ -16,8 +16,8 @@ func TestUpdateErrorGivesReasonOfRollback(t *testing.T) {
 			{Status: v1.UpdateRolledBack},
 		}}
 		want := "update of www/prod/db is " + result + `; see "dewar update status www/prod/db"`
-		if got := updateError(u).Error(); got != want {
-			t.Errorf("updateError() = %q, want %q", got, want)
+		if got := UpdateError(u).Error(); got != want {
+			t.Errorf("UpdateError() = %q, want %q", got, want)
 		}
 	}
 }

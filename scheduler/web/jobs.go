@@ -9,6 +9,7 @@ import (
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/view/jobs"
 )
 
 // jobsPage is the home page.
@@ -112,23 +113,10 @@ func (req *pageRequest) explainPending(groups []jobGroup) {
 			remaining--
 			why := req.why(row.pending.Job, row.pending.Instance)
 			if len(why.Instances) > 0 && why.Instances[0].Vetoes != nil {
-				row.Note = sanitize(summarizeVetoes(why.Instances[0].Vetoes))
+				row.Note = sanitize(jobs.Cause(&why.Instances[0]))
 			}
 		}
 	}
-}
-
-// summarizeVetoes explains in one line why a task is pending.
-func summarizeVetoes(v *v1.Vetoes) string {
-	switch {
-	case v.Agents == 0:
-		return "no offers from any agent"
-	case v.Fit > 0:
-		return "about to be placed"
-	case len(v.Reasons) > 0:
-		return "no agent fits: " + v.Reasons[0].Reason
-	}
-	return "no agent fits"
 }
 
 func (counts *jobCounts) add(j *core.Job, level severity, statuses []core.Status) {

@@ -73,3 +73,18 @@ func healthSummary(h *v1.JobHealth, instances int) string {
 	}
 	return summary
 }
+
+// Cause returns the most immediate cause of an instance's state, in one line.
+func Cause(i *v1.WhyInstance) string {
+	switch v := i.Vetoes; {
+	case v == nil || i.CrashLoop:
+		return strings.Join(i.Causes[:min(1, len(i.Causes))], "")
+	case v.Agents == 0:
+		return "no offers from any agent"
+	case v.Fit > 0:
+		return "about to be placed"
+	case len(v.Reasons) > 0:
+		return "no agent fits: " + v.Reasons[0].Reason
+	}
+	return "no agent fits"
+}

@@ -29,6 +29,10 @@ type Progress struct {
 	Rollout         string // describes an update or restart, if only that keeps the job from the goal
 	CrashLoop       string // with goal Settled or Serving, describes a crash-looping service instance
 	RestartFailure  string // with goal Restarted, why the restart has ended early
+
+	// Blocking is the instance that CrashLoop or Failed is about, or else the first that has not
+	// reached the goal. It may be nil.
+	Blocking *v1.Instance
 }
 
 // Done reports whether the goal is reached.
@@ -63,6 +67,7 @@ func ComputeProgress(j *v1.JobStatus, goal Goal, only []int) Progress {
 		case j.Service && crashLooping(&i):
 			if p.CrashLoop == "" && j.Rolling == "" { // a restart or an update may be about to replace it
 				p.CrashLoop = describeCrashLoop(j.Key, &i)
+				p.Blocking = &i
 			}
 		case j.Service:
 			reached = Ready(i.Task) || Ready(i.Older)
@@ -75,6 +80,11 @@ func ComputeProgress(j *v1.JobStatus, goal Goal, only []int) Progress {
 		}
 		if goal != Terminated && i.Wanted == v1.InstanceDone && status != v1.TaskFinished && p.Failed == "" {
 			p.Failed = status
+			p.Blocking = &i
+		}
+		killed := i.Wanted == v1.InstanceStopped && goal == Finished
+		if p.Blocking == nil && (!reached || killed) {
+			p.Blocking = &i
 		}
 	}
 	if p.Failed == "" && stopped > 0 && (goal == Finished || goal == Serving && stopped == p.Wanted) {

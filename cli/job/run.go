@@ -1,0 +1,155 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/scheduler/client"
+	"github.com/dewarhq/dewar/view/jobs"
+)
+
+type runOptions struct {
+	schedutil.Printer
+	newClient schedutil.ClientFunc
+	loader    *schedutil.JobLoader
+	path      string
+	keys      []string // empty means all jobs of the file
+	reason    string
+	timeout   cmdutil.Duration // for the whole command; 0 means no limit
+	rerun     bool
+	dryRun    bool
+}
+
+// runResult is the last line of output with --json.
+type runResult struct {
+	ExitStatus int     `json:"exit_status"`
+	Error      string  `json:"error,omitempty"`
+	Jobs       []*step `json:"jobs"`
+}
+
+func newRunCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc, loader *schedutil.JobLoader) *cobra.Command {
+	opts := &runOptions{Printer: schedutil.Printer{IO: streams}, newClient: newClient, loader: loader}
+	cmd := &cobra.Command{
+		Use:   "run FILE [KEY...]",
+		Short: "Deploy the jobs of a file and wait until they are ready",
+		Long: `Deploy all jobs in FILE, or only the named ones, after checking all of them. The command
+is safe to repeat, also after an interruption. It removes no job, and resumes no paused
+update or schedule.
+
+New and stopped services start together. Changed services are updated in the order of
+the file, and cron jobs are scheduled. A batch job starts when the jobs before it are
+ready, and the jobs after it wait for its success. It is skipped while the scheduler
+retains a success with the same configuration, normally for 48 hours.
+
+The exit status is 0 if every service is ready and every batch job has succeeded, 1 after
+a failure, 5 if an update is paused or another change is in progress, and 6 if canaries
+are waiting to be promoted. With --json, the last line is the result.`,
+		Example: "  dewar job run shop.yaml\n  dewar job run --dry-run shop.yaml\n  dewar job run --rerun shop.yaml migrate",
+		Args:    cmdutil.MinArgs(1, "a FILE"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			opts.path, opts.keys = args[0], args[1:]
+			return opts.run(cmd.Context())
+		},
+	}
+	loader.AddFlags(cmd)
+	schedutil.AddReasonFlag(cmd, &opts.reason)
+	cmdutil.AddJSONFlag(cmd, &opts.JSON)
+	cmd.Flags().BoolVar(&opts.dryRun, "dry-run", false, "print the differences and the steps, and change nothing")
+	cmd.Flags().BoolVar(&opts.rerun, "rerun", false, "also run batch jobs that have already succeeded")
+	cmd.Flags().Var(&opts.timeout, "timeout", "maximum total time (default: each service has its start_timeout to become ready)")
+	return cmd
+}
+
+func (o *runOptions) run(ctx context.Context) error {
+	ctx, stop := schedutil.NotifyInterrupt(ctx)
+	defer stop()
+	if o.timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Duration(o.timeout))
+		defer cancel()
+	}
+	d := &deployment{runOptions: o, steps: []*step{}}
+	err := d.explainStop(ctx, schedutil.WithExitCode(d.run(ctx)))
+	if !o.JSON {
+		return err
+	}
+	result := runResult{ExitStatus: cmdutil.ExitCode(err), Jobs: d.steps}
+	if err != nil {
+		result.Error = err.Error()
+		o.IO.Logf("dewar: %v", err) // before the result, which must be last even if the streams are merged
+	}
+	if err := o.IO.PrintJSON(result); err != nil {
+		return err
+	}
+	return cmdutil.SilentExit(result.ExitStatus)
+}
+
+// explainStop adds how to continue to an error that an interruption or --timeout has caused.
+func (d *deployment) explainStop(ctx context.Context, err error) error {
+	if err == nil || ctx.Err() == nil {
+		return err
+	}
+	advice := "the changes made so far continue on the cluster; to deploy the rest, run the same command again"
+	if d.rerun {
+		advice += ", but note that --rerun repeats batch jobs that have finished"
+	}
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return fmt.Errorf("interrupted: %s", advice)
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("timed out after %v: %s", &d.timeout, advice)
+	}
+	return fmt.Errorf("%w\n%s", err, advice)
+}
+
+// load reads the selected jobs, and makes a step for each.
+func (d *deployment) load(ctx context.Context) error {
+	d.loader.FileOrder = true
+	specs, err := d.loader.LoadPinned(ctx, d.path, d.keys)
+	if err != nil {
+		return err
+	}
+	seen := map[string]bool{}
+	for _, spec := range specs {
+		key := client.JobKey(spec)
+		if seen[key] {
+			return schedutil.UsageErrorf("%s defines job %s for several clusters; specify the keys to deploy", d.path, key)
+		}
+		seen[key] = true
+		d.steps = append(d.steps, &step{Job: key, Kind: kindOf(spec.Service, spec.CronSchedule), State: stateWaiting, spec: spec})
+	}
+	d.client, err = d.newClient()
+	return err
+}
+
+// printPlan prints the differences and the steps.
+func (d *deployment) printPlan() error {
+	var b strings.Builder
+	for _, s := range d.steps {
+		s.Diff = s.diff
+		b.WriteString(jobs.Diff(s.diff))
+	}
+	if d.JSON {
+		return nil
+	}
+	b.WriteString("\nsteps:\n")
+	for _, stage := range d.stages() {
+		for _, s := range stage.services {
+			fmt.Fprintf(&b, "  %s: %s\n", s.Job, s.describe())
+		}
+		if awaited := stage.awaited(); len(awaited) > 0 {
+			b.WriteString("  wait until these services are ready\n")
+		}
+		if s := stage.batch; s != nil {
+			fmt.Fprintf(&b, "  %s: %s\n", s.Job, s.describe())
+		}
+	}
+	return d.IO.Printf("%s", b.String())
+}

@@ -1,0 +1,164 @@
+package job
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/cli/schedutil"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/client"
+)
+
+// deployment is one invocation of "dewar job run". It stores nothing: each step is planned from the
+// state of the cluster, so that another invocation can continue at any point.
+type deployment struct {
+	*runOptions
+	client *client.Client
+	steps  []*step // in the order of the file
+}
+
+// stage holds the jobs between two batch jobs, and the batch job that follows them.
+type stage struct {
+	services []*step // including cron jobs; new services come first
+	batch    *step   // nil in the last stage
+}
+
+func (d *deployment) stages() []stage {
+	var stages []stage
+	var created, others []*step
+	for _, s := range d.steps {
+		switch {
+		case s.Kind == kindBatch:
+			stages = append(stages, stage{services: slices.Concat(created, others), batch: s})
+			created, others = nil, nil
+		case s.Kind == kindService && s.Action == actionCreate:
+			created = append(created, s)
+		default:
+			others = append(others, s)
+		}
+	}
+	return append(stages, stage{services: slices.Concat(created, others)})
+}
+
+// awaited returns the services of a stage without its cron jobs.
+func (st stage) awaited() []*step {
+	return slices.DeleteFunc(slices.Clone(st.services), func(s *step) bool { return s.Kind == kindCron })
+}
+
+func (d *deployment) run(ctx context.Context) error {
+	if err := d.load(ctx); err != nil {
+		return err
+	}
+	var errs []error
+	for _, s := range d.steps {
+		err := schedutil.WithExitCode(d.check(ctx, s))
+		errs = append(errs, err)
+		if cmdutil.ExitCode(err) == cmdutil.ExitSystem { // the scheduler is unavailable
+			break
+		}
+	}
+	if err := schedutil.JoinDistinct(errs...); err != nil {
+		return err
+	}
+	if d.dryRun {
+		return d.printPlan()
+	}
+	var services []*step
+	for _, stage := range d.stages() {
+		for _, s := range stage.services {
+			if err := d.deployService(ctx, s); err != nil {
+				return err
+			}
+		}
+		// Readiness is awaited only here, so that a broken service cannot block the update that
+		// repairs its dependency. Services of earlier stages must still be ready.
+		services = append(services, stage.awaited()...)
+		if err := d.waitUntilReady(ctx, services); err != nil {
+			return err
+		}
+		if stage.batch != nil {
+			if err := d.runBatch(ctx, stage.batch); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// deployService starts a service or schedules a cron job. It waits only for an update.
+func (d *deployment) deployService(ctx context.Context, s *step) error {
+	done, err := d.start(ctx, s)
+	switch {
+	case err != nil:
+		return err
+	case s.Kind == kindCron:
+		s.State = stateScheduled
+		return nil
+	case s.Action == actionCreate, s.Action == actionNone, done != nil && done.Unchanged:
+		return nil
+	}
+	if err := d.waitForUpdate(ctx, s); err != nil {
+		return err
+	}
+	if s.joinsUnknownUpdate() {
+		return d.deployService(ctx, s)
+	}
+	// An update can succeed although it has replaced no task, or skipped or tolerated some.
+	return d.waitUntilReady(ctx, []*step{s})
+}
+
+func (d *deployment) runBatch(ctx context.Context, s *step) error {
+	if _, err := d.start(ctx, s); err != nil {
+		return err
+	}
+	if s.Action == actionNone {
+		s.State = stateSucceeded
+		return nil
+	}
+	return d.waitForSuccess(ctx, s)
+}
+
+// start plans a step again, because much time may have passed since its check, and sends its
+// request. It returns nil if none was necessary.
+func (d *deployment) start(ctx context.Context, s *step) (*v1.Done, error) {
+	reusedKeys, conflicted := 0, false
+	for {
+		if err := d.plan(ctx, s); err != nil {
+			return nil, err
+		}
+		done, err := d.send(ctx, s, reusedKeys)
+		switch {
+		case client.StatusCode(err) == http.StatusConflict && !conflicted: // another command may have been faster
+			conflicted = true
+			continue
+		case err != nil:
+			return nil, err
+		case done != nil && done.Again: // the next plan joins that request's run, unless the job was removed since
+			reusedKeys++
+			continue
+		}
+		s.State = stateStarted
+		if done != nil {
+			return done, d.PrintWarnedChange(done, s.diff.Warning)
+		}
+		if d.JSON {
+			return nil, nil
+		}
+		return nil, d.IO.Printf("job %s: %s\n", s.Job, s.describe())
+	}
+}
+
+// send sends the request for the action of a step, if it has one.
+func (d *deployment) send(ctx context.Context, s *step, reusedKeys int) (*v1.Done, error) {
+	switch {
+	case s.Action == actionUpdate:
+		return d.client.UpdateJob(ctx, s.spec, client.UpdateOptions{Reason: d.reason})
+	case s.Action == actionCreate && s.Kind == kindBatch:
+		return d.client.CreateJob(client.WithIdempotencyKey(ctx, s.idempotencyKey(reusedKeys)), s.spec)
+	case s.Action == actionCreate:
+		return d.client.CreateJob(ctx, s.spec)
+	}
+	return nil, nil
+}

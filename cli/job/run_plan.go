@@ -1,0 +1,286 @@
+package job
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/dewarhq/dewar/cli/schedutil"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/client"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/view/jobs"
+)
+
+// Values of step.Kind.
+const (
+	kindService = "service"
+	kindBatch   = "batch"
+	kindCron    = "cron"
+)
+
+// Values of step.Action.
+const (
+	actionCreate = "create"
+	actionUpdate = "update"
+	actionJoin   = "join" // wait for an identical update or batch run that is in progress
+	actionNone   = "none"
+)
+
+// Values of step.State.
+const (
+	stateWaiting   = "waiting" // the command has not reached the job
+	stateStarted   = "started"
+	stateReady     = "ready"
+	stateSucceeded = "succeeded"
+	stateScheduled = "scheduled"
+	statePaused    = "paused"
+	stateFailed    = "failed"
+)
+
+// step is the deployment of one job by "dewar job run". The exported fields are part of its result.
+type step struct {
+	Job    string   `json:"job"`
+	Kind   string   `json:"kind"`
+	Action string   `json:"action,omitempty"` // empty if the job could not be checked
+	State  string   `json:"state"`
+	Diff   *v1.Diff `json:"diff,omitempty"` // only with --dry-run
+
+	spec *task.Job
+	observation
+	warned []string
+}
+
+// observation is the state of a job on the cluster.
+type observation struct {
+	status *v1.JobStatus // nil if the job does not exist
+	diff   *v1.Diff
+	update *v1.Update // the latest; nil if there is none
+}
+
+func kindOf(service bool, cronSchedule string) string {
+	switch {
+	case cronSchedule != "":
+		return kindCron
+	case service:
+		return kindService
+	}
+	return kindBatch
+}
+
+// observe reads the state of a job. It repeats the requests if the job is revised between them,
+// because one configuration's success must not be taken for another's.
+func observe(ctx context.Context, c *client.Client, spec *task.Job) (observation, error) {
+	var o observation
+	for {
+		status, err := c.JobStatus(ctx, client.JobKey(spec))
+		if err != nil && !client.IsNotFound(err) {
+			return o, err
+		}
+		if o.diff != nil && version(status) == version(o.status) {
+			o.status = status
+			return o, nil
+		}
+		o = observation{status: status}
+		if o.diff, err = c.DiffJob(ctx, spec); err != nil {
+			return o, err
+		}
+		if status == nil || !status.Service {
+			continue
+		}
+		updates, err := c.ListUpdates(ctx, status.Key)
+		if err != nil && !client.IsNotFound(err) {
+			return o, err
+		}
+		if len(updates) > 0 {
+			o.update = &updates[0]
+		}
+	}
+}
+
+// version identifies the revision of a job, which may be nil. A removed job starts at revision 1 again.
+func version(status *v1.JobStatus) string {
+	if status == nil {
+		return ""
+	}
+	return fmt.Sprint(status.Created.UnixNano(), status.Revision)
+}
+
+// instances returns the instances that have a desired state.
+func (o *observation) instances(wanted string) (found []int) {
+	for _, i := range o.status.Each {
+		if i.Wanted == wanted {
+			found = append(found, i.Instance)
+		}
+	}
+	return found
+}
+
+func (o *observation) isUpdating() bool { return o.update != nil && !o.update.Over }
+
+func (o *observation) isScheduled() bool {
+	return o.status.Cron != "" && o.status.CronHeld != v1.CronKilled
+}
+
+// hasSucceeded reports whether every instance has succeeded with the job's current revision.
+func (o *observation) hasSucceeded() bool {
+	return !slices.ContainsFunc(o.status.Each, func(i v1.Instance) bool {
+		return i.Task == nil || i.Task.Status != v1.TaskFinished || i.Task.Revision != o.status.Revision
+	})
+}
+
+// mayBeMixed reports whether the last update may have left instances with another configuration
+// than the job's. The diff of an older scheduler does not show those.
+func (o *observation) mayBeMixed() bool {
+	u := o.update
+	if u == nil || u.Revision < o.status.Revision {
+		return false
+	}
+	return u.Revision > o.status.Revision || u.Status != v1.UpdateRolledForward
+}
+
+// plan chooses the action for a new observation of the job, or returns a conflict.
+func (s *step) plan(o observation, rerun bool) (err error) {
+	// Another pipeline may have run the batch job since the last observation. Its result counts,
+	// even if that is a failure, so that the job runs once.
+	shared := s.Action == actionJoin || (s.Action != "" && version(o.status) != version(s.status))
+	s.observation = o
+	s.Action, err = s.chooseAction(rerun, shared)
+	return err
+}
+
+func (s *step) chooseAction(rerun, shared bool) (string, error) {
+	if s.status == nil {
+		return actionCreate, nil
+	}
+	same := len(s.diff.Lines) == 0
+	active := len(s.instances(v1.InstanceRunning)) > 0 || s.isScheduled() || s.isUpdating()
+	switch deployed := kindOf(s.status.Service, s.status.Cron); {
+	case s.Kind == kindBatch && same && (active || shared):
+		return actionJoin, nil
+	case s.Kind == kindBatch && same && !rerun && s.hasSucceeded():
+		return actionNone, nil
+	case !active:
+		return actionCreate, nil
+	case deployed != s.Kind, s.Kind == kindCron && !s.isScheduled():
+		if deployed != kindService {
+			deployed += " job"
+		}
+		return "", schedutil.ConflictErrorf(`job %s is active as a %s; to replace it, run "dewar job kill --wait %[1]s" first`, s.Job, deployed)
+	case s.Kind == kindBatch:
+		return "", schedutil.ConflictErrorf(`batch job %s is running with a different configuration; run "dewar job wait %[1]s" or "dewar job kill %[1]s" first`, s.Job)
+	case s.isUpdating():
+		return s.chooseJoin()
+	case !same, s.Kind == kindService && (len(s.instances(v1.InstanceStopped)) > 0 || s.mayBeMixed()):
+		return actionUpdate, nil
+	}
+	return actionNone, nil
+}
+
+// chooseJoin is chooseAction for a service with an update in progress.
+func (s *step) chooseJoin() (string, error) {
+	switch s.update.Status {
+	case v1.UpdateRollingBack, v1.UpdateBackPaused, v1.UpdateBackAwaitingPulse:
+		return "", schedutil.ConflictErrorf(`a rollback of %s is in progress (%s); see "dewar update status %[1]s"`, s.Job, s.update.Status)
+	}
+	if matches := s.diff.MatchesUpdate; matches != nil && !*matches {
+		return "", schedutil.ConflictErrorf(`a different update of %s is in progress (%s); wait for it, or run "dewar update rollback %[1]s"`, s.Job, s.update.Status)
+	}
+	return actionJoin, nil
+}
+
+// joinsUnknownUpdate reports whether the step waits for an update that an older scheduler cannot
+// compare with the file. The job is planned again after it.
+func (s *step) joinsUnknownUpdate() bool {
+	return s.Kind == kindService && s.Action == actionJoin && s.diff.MatchesUpdate == nil
+}
+
+func (s *step) changesJob() bool { return s.Action == actionCreate || s.Action == actionUpdate }
+
+// check plans a step, and returns an error if the scheduler would reject it.
+func (d *deployment) check(ctx context.Context, s *step) error {
+	// This request comes first, because it requires the permission to see secrets. Without that, a
+	// diff would ignore them.
+	rejection := d.client.CheckCreateJob(ctx, s.spec)
+	conflict, ok := errors.AsType[*client.StatusError](rejection)
+	if rejection != nil && (!ok || conflict.Code != http.StatusConflict) {
+		return rejection
+	}
+	if err := d.plan(ctx, s); err != nil {
+		return err
+	}
+	if ok && conflict.Field != "" && s.changesJob() { // without a field, the job is merely active
+		return rejection
+	}
+	if s.joinsUnknownUpdate() && slices.ContainsFunc(d.steps, (*step).changesJob) {
+		return schedutil.ConflictErrorf(`an update of %s is in progress, and the scheduler is too old to compare it with the file; run "dewar job wait --ready %[1]s" first`, s.Job)
+	}
+	return nil
+}
+
+// plan observes the job of a step, chooses the action, and prints the warnings that are new.
+func (d *deployment) plan(ctx context.Context, s *step) error {
+	o, err := observe(ctx, d.client, s.spec)
+	if err != nil {
+		return err
+	}
+	if err := s.plan(o, d.rerun); err != nil {
+		return err
+	}
+	if warning := s.warning(); warning != "" && !slices.Contains(s.warned, warning) {
+		s.warned = append(s.warned, warning)
+		d.IO.Logf("warning: %s", warning)
+	}
+	return nil
+}
+
+// warning returns what the action undoes or leaves paused, or "".
+func (s *step) warning() string {
+	if s.status == nil || s.Kind == kindBatch {
+		return ""
+	}
+	stopped := slices.DeleteFunc(s.instances(v1.InstanceStopped), func(i int) bool { return i >= s.spec.Instances && !s.spec.Everywhere })
+	var warning string
+	switch {
+	case s.status.CronHeld == v1.CronPaused:
+		return fmt.Sprintf(`the schedule of %s stays paused; run "dewar cron resume %[1]s" to resume it`, s.Job)
+	case !s.changesJob():
+		return ""
+	case s.Action == actionCreate:
+		warning = fmt.Sprintf("job %s was stopped, and will be started again", s.Job)
+	case s.Kind == kindService && len(stopped) > 0:
+		warning = fmt.Sprintf("%s/%s was stopped, and will be started again", s.Job, jobs.FormatRanges(stopped))
+	}
+	if warning != "" && s.diff.Warning != "" {
+		warning += "; "
+	}
+	return warning + s.diff.Warning
+}
+
+// describe returns the action in words.
+func (s *step) describe() string {
+	return map[[2]string]string{
+		{kindService, actionCreate}: "start all instances",
+		{kindService, actionUpdate}: "rolling update",
+		{kindService, actionJoin}:   "waiting for the update in progress",
+		{kindService, actionNone}:   "unchanged",
+		{kindBatch, actionCreate}:   "run, and wait for its success",
+		{kindBatch, actionJoin}:     "already started; waiting for its success",
+		{kindBatch, actionNone}:     "already succeeded; --rerun runs it again",
+		{kindCron, actionCreate}:    "schedule",
+		{kindCron, actionUpdate}:    "update from its next run",
+		{kindCron, actionNone}:      "unchanged",
+	}[[2]string{s.Kind, s.Action}]
+}
+
+// idempotencyKey returns the same key to all commands that are about to create this configuration
+// after the same revision. The scheduler remembers a key for a day even if the job is removed, so
+// reused counts the keys that turned out to be spent.
+func (s *step) idempotencyKey(reused int) string {
+	config, _ := json.Marshal(s.spec) // it has been sent already
+	return fmt.Sprintf("run-%.16x-%d", sha256.Sum256(append(config, version(s.status)...)), reused)
+}
