@@ -1,12 +1,14 @@
-# A web application with a database and a load balancer.
-# Requires python3, redis-server and haproxy.
+# A web application with a database, a migration and a load balancer.
+# Requires python3, redis-server and haproxy. Start a cluster:
 #
-#   dewar local --dns-listen 127.0.0.1:8053 examples/shop/shop.yaml
+#   dewar local --dns-listen 127.0.0.1:8053
+#
+# In another shell, deploy the application:
+#
+#   dewar job run examples/shop/shop.yaml
 #   curl http://127.0.0.1:8080/
 #
-# To see a rolling update, change the greeting and run:
-#
-#   dewar job update --wait examples/shop/shop.yaml web
+# To see a rolling update, change the greeting and deploy it again.
 jobs:
   - name: db
     role: shop
@@ -33,6 +35,16 @@ jobs:
       files: [{path: app.py, source: app.py, template: false}]
       processes:
         - {name: serve, cmdline: "exec python3 -m http.server --bind 127.0.0.1 {{thermos.ports[http]}}"}
+
+  # A batch job: it starts when the jobs above are ready, and those below wait for its success.
+  # It runs again if it changes or its record expires, so it must tolerate repetition.
+  - name: migrate
+    role: shop
+    environment: dev
+    task:
+      resources: {cpu: 0.1, ram: 64MB, disk: 32MB}
+      processes:
+        - {name: migrate, cmdline: exec redis-cli -e -p 6380 SETNX visits 1000, max_failures: 5}
 
   - name: web
     role: shop
@@ -74,4 +86,7 @@ jobs:
       ports: {http: 8080}
       files: [{path: haproxy.cfg, source: haproxy.cfg}]
       processes:
-        - {name: haproxy, cmdline: exec haproxy -db -f haproxy.cfg}
+        - name: haproxy
+          cmdline: exec haproxy -db -f haproxy.cfg
+          checks:
+            - {role: readiness, http: {port: http, endpoint: /ready}, interval: 5s, timeout: 5s}

@@ -1,12 +1,15 @@
 package scheduler
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -15,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/ports"
 )
@@ -26,7 +30,7 @@ func copyShop(t *testing.T) (file, dnsAddress, shopAddress string) {
 	first := ports.Range(t, 4)
 	var pairs []string
 	for i, port := range []string{"8053", "8080", "8090", "6380"} {
-		for _, prefix := range []string{":", ": ", "= "} {
+		for _, prefix := range []string{":", ": ", "= ", "-p "} {
 			pairs = append(pairs, prefix+port, prefix+strconv.Itoa(first+i))
 		}
 	}
@@ -59,8 +63,8 @@ type visitor struct {
 
 // visit sends one request. The counter must have grown since the last one.
 func (v *visitor) visit() error {
-	client := http.Client{Timeout: waitTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
-	resp, err := client.Get(v.url)
+	httpClient := http.Client{Timeout: waitTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
+	resp, err := httpClient.Get(v.url)
 	if err != nil {
 		return err
 	}
@@ -130,31 +134,102 @@ func replaceInFile(t *testing.T, path, old, replacement string) {
 	}
 }
 
-// TestShop deploys examples/shop with one command. No request fails while the web application is
-// updated, reverted and moved, and Redis keeps its data.
+// interruptDeployments starts "dewar job run" and interrupts it after a random number of lines of output
+// and a random delay, until one of them completes.
+func (c cliUser) interruptDeployments(file string) {
+	c.Helper()
+	seed := uint64(time.Now().UnixNano())
+	if fixed, err := strconv.ParseUint(os.Getenv("DEWAR_SEED"), 10, 64); err == nil {
+		seed = fixed
+	}
+	c.Logf("DEWAR_SEED=%d", seed)
+	random := rand.New(rand.NewPCG(seed, 0))
+	for round, deadline := 0, time.Now().Add(waitTimeout); time.Now().Before(deadline); round++ {
+		cmd := exec.Command(c.program, "job", "run", file)
+		cmd.Env = c.env
+		output, err := cmd.StdoutPipe()
+		if err != nil {
+			c.Fatal(err)
+		}
+		cmd.Stderr = cmd.Stdout
+		if err := cmd.Start(); err != nil {
+			c.Fatal(err)
+		}
+		lines, last := bufio.NewScanner(output), ""
+		for n := random.IntN(8 + round/4); n > 0 && lines.Scan(); n-- {
+			last = lines.Text()
+		}
+		time.Sleep(time.Duration(random.Int64N(int64(20 * time.Millisecond))))
+		signal := []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGKILL}[random.IntN(3)]
+		c.Logf("round %d: %v after %q", round, signal, last)
+		_ = cmd.Process.Signal(signal) // it may have exited
+		rest, _ := io.ReadAll(output)
+		if cmd.Wait() == nil {
+			return
+		}
+		if status := cmd.ProcessState.ExitCode(); status != -1 && status != 111 {
+			c.Fatalf("round %d: exit status %d after signal %q:\n%s", round, status, signal, rest)
+		}
+	}
+	c.Fatal("no deployment completed")
+}
+
+// deployedState describes the revisions, updates and tasks of the jobs that match a pattern.
+func (c cliUser) deployedState(pattern string) string {
+	c.Helper()
+	state := c.dewar(0, "job", "revisions", pattern) + c.dewar(0, "update", "list", "--json", pattern)
+	tasks, err := c.ListTasks(c.Context(), client.TaskFilter{Job: pattern})
+	if err != nil {
+		c.Fatal(err)
+	}
+	for _, task := range tasks {
+		state += task.ID + "\n"
+	}
+	return state
+}
+
+// TestShop deploys examples/shop with one command, which is interrupted at random points. The
+// migration runs once, and deploying again changes nothing. No request fails while the web
+// application is updated, reverted and moved, and Redis keeps its data.
 func TestShop(t *testing.T) {
 	needs.Program(t, "python3")
 	needs.Program(t, "redis-server")
+	needs.Program(t, "redis-cli")
 	needs.Program(t, "haproxy")
 	const web, db = "shop/dev/web", "shop/dev/db"
 	groups := localCgroups(t)
 	file, dnsAddress, shopAddress := copyShop(t)
 	t.Setenv("DEWAR_IMAGES", filepath.Join(t.TempDir(), "images")) // or the artifact would stay in the host's cache
-	f := startLocal(t, "--dns-listen", dnsAddress, file)
+	f := startLocal(t, "--dns-listen", dnsAddress)
 	t.Cleanup(func() {
 		if f.cluster.ProcessState == nil && f.cluster.Process.Signal(syscall.SIGINT) == nil {
 			_ = f.cluster.Wait() // the test has already failed
 		}
 	})
 	c := f.newCLIUser()
+	c.interruptDeployments(file)
+	before := c.deployedState("shop/dev/*")
+	c.dewar(0, "job", "run", file)
+	if after := c.deployedState("shop/dev/*"); after != before {
+		t.Errorf("deploying again changed\n%s\nto\n%s", before, after)
+	}
+	redisPort := strconv.Itoa(f.running("/v1/jobs/" + db)[0].Ports["redis"])
+	stats, err := exec.Command("redis-cli", "-p", redisPort, "INFO", "commandstats").Output()
+	if err != nil || !strings.Contains(string(stats), "cmdstat_setnx:calls=1,") {
+		t.Errorf("the migration did not run exactly once: %v\n%s", err, stats)
+	}
+
 	v := &visitor{url: "http://" + shopAddress + "/"}
+	if err := v.visit(); err != nil || v.visits != 1001 {
+		t.Errorf("the first visit after the deployment counted %d, want 1001: %v", v.visits, err)
+	}
 	for _, greeting := range []string{"Welcome to instance 0", "Welcome to instance 1"} {
 		f.waitFor(greeting, func() bool { return v.visit() == nil && v.greeted(greeting)() })
 	}
 
 	stop := v.browse(t)
 	replaceInFile(t, file, "greeting = Welcome", "greeting = Welcome back")
-	c.dewar(0, "job", "update", "--wait", file, web)
+	c.dewar(0, "job", "run", file)
 	f.waitFor("the new greeting", v.greeted("Welcome back to instance 1"))
 	c.dewar(0, "job", "revert", "--wait", web)
 	f.waitFor("the old greeting", v.greeted("Welcome to instance 1"))
