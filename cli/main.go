@@ -41,9 +41,19 @@ func Main(argv []string, build BuildInfo) int {
 	if slices.Contains(aurora.Names, name) {
 		return aurora.Main(ctx, name, args, auroraConfig(inv))
 	}
+	return inv.run(ctx)
+}
+
+// Run runs a dewar command line, given without the program name, and returns the exit status.
+func Run(ctx context.Context, args []string, streams *cmdutil.IOStreams, getenv func(string) string) int {
+	return invocation{io: streams, getenv: getenv, args: args}.run(ctx)
+}
+
+// run runs the command line, prints its error, and returns the exit status.
+func (inv invocation) run(ctx context.Context) int {
 	err := inv.execute(ctx)
 	if err != nil && err.Error() != "" {
-		streams.Logf("dewar: %v", err)
+		inv.io.Logf("dewar: %v", err)
 	}
 	return cmdutil.ExitCode(err)
 }

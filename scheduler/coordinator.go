@@ -32,7 +32,7 @@ func (ll *leaderLoop) queryCoordinators(questions []core.CoordinatorRequest) {
 
 // queryCoordinator reports whether the coordinator of q's job allows the task to stop.
 func (ll *leaderLoop) queryCoordinator(ctx context.Context, q core.CoordinatorRequest) (bool, error) {
-	request := coordinator.Request{Job: &q.Config.Job, Instance: q.Task.Instance, TaskID: q.Task.ID, Deadline: q.Deadline}
+	request := coordinator.Request{Job: &q.Config.Job, Instance: q.Task.Instance, TaskID: q.Task.ID, Deadline: q.Deadline, Transport: ll.CoordinatorTransport}
 	if q.Config.Job.IsAurora() && ll.AuroraTask != nil {
 		config := q.Config
 		ll.Store.View(func(s *core.State) {

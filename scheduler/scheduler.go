@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"sync"
 	"time"
 
@@ -26,6 +27,8 @@ type Config struct {
 	// as its coordinator. Other hosts are never contacted, so their tasks wait for the deadline
 	// of a drain.
 	Coordinators []string
+
+	CoordinatorTransport http.RoundTripper // default http.DefaultTransport
 
 	// AuroraTask describes a task to a coordinator that was written for Aurora. If it is nil, all
 	// coordinators get Dewar's request.

@@ -1,9 +1,11 @@
 package cmdutil
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"strings"
 
@@ -20,6 +22,9 @@ type IOStreams struct {
 	ErrOut io.Writer
 
 	Verbose bool // enables Debugf
+
+	// Dial connects to schedulers. If it is nil, the operating system's network is used.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Printf writes to stdout, replacing control characters other than newline and tab,

@@ -50,6 +50,7 @@ func (conn *Connection) Client() (*client.Client, error) {
 		CAFile: cmp.Or(conn.CAFile, conn.Getenv("DEWAR_CA_FILE"), conn.Getenv("DEWAR_AUTHORITY")),
 		Token:  strings.TrimSpace(conn.Getenv("DEWAR_TOKEN")),
 		Note:   conn.IO.Logf,
+		Dial:   conn.IO.Dial,
 	}
 	for _, address := range c.URLs {
 		if u, err := url.Parse(address); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {

@@ -57,7 +57,11 @@ func (conn *connection) isReusable() bool {
 	if tlsConn, ok := inner.(interface{ NetConn() net.Conn }); ok {
 		inner = tlsConn.NetConn()
 	}
-	raw, err := inner.(syscall.Conn).SyscallConn()
+	socket, ok := inner.(syscall.Conn)
+	if !ok { // from Peer.Dial
+		return true
+	}
+	raw, err := socket.SyscallConn()
 	if err != nil {
 		return false
 	}

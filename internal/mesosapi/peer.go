@@ -47,6 +47,9 @@ type Peer struct {
 	// Timeout limits the time from the first byte of a call to the end of the response's
 	// headers. Zero means DefaultTimeout.
 	Timeout time.Duration
+
+	// Dial connects to Endpoint. If it is nil, the operating system's network is used.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // connection is an HTTP/1.1 connection to a Peer. The response to one call must be read
@@ -81,6 +84,9 @@ func (p *Peer) connect(ctx context.Context) (*connection, error) {
 // dial enables TCP keep-alive to detect a dead peer, because an event stream may be idle for
 // half an hour.
 func (p *Peer) dial(ctx context.Context) (net.Conn, error) {
+	if p.Dial != nil {
+		return p.Dial(ctx, "tcp", p.Endpoint)
+	}
 	dialer := net.Dialer{KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: time.Minute, Interval: 15 * time.Second, Count: 4}}
 	if p.Socket == "" {
 		return dialer.DialContext(ctx, "tcp", p.Endpoint)

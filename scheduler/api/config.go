@@ -21,6 +21,8 @@ type Config struct {
 	Key      string
 	Insecure bool // allow non-loopback addresses without tokens or TLS
 
+	Listener net.Listener // if set, it is used instead of a socket on Listen
+
 	MaxBodySize task.Size // maximum size of a request's body; default 1 MB; backups may be larger
 
 	// FormatJob formats a job as text for a browser. If it is nil, browsers get JSON.

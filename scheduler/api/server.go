@@ -44,11 +44,12 @@ func Listen(svc *service.Service, c Config) (*Server, error) {
 			return &pair, err
 		}}
 	}
-	l, err := net.Listen("tcp", c.Listen)
-	if err != nil {
-		return nil, fmt.Errorf("serve the API: %w", err)
+	if c.Listener == nil {
+		if c.Listener, err = net.Listen("tcp", c.Listen); err != nil {
+			return nil, fmt.Errorf("serve the API: %w", err)
+		}
 	}
-	return &Server{http: server, listener: l, handler: h}, nil
+	return &Server{http: server, listener: c.Listener, handler: h}, nil
 }
 
 // RaiseMaxProcs sets GOMAXPROCS to at least four, unless the environment sets it. Call it from

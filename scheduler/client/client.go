@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -28,6 +29,9 @@ type Client struct {
 	ResponseTimeout time.Duration // how long to wait for an unresponsive node before trying the next; 0 means 5 s
 
 	Note func(format string, args ...any) // prints notices for the user, such as retries and stale responses; may be nil
+
+	// Dial connects to a node. If it is nil, a net.Dialer is used.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 	// Deprecated: Use User.
 	By string

@@ -88,7 +88,7 @@ func (c *Client) roundTripWithToken(ctx context.Context, base, token string, r r
 // connections, because a Client is never closed.
 func (c *Client) newTransport(scheme string, timeout time.Duration) (*http.Transport, error) {
 	t := &http.Transport{
-		DialContext:           dial,
+		DialContext:           c.dial,
 		TLSHandshakeTimeout:   dialTimeout,
 		ResponseHeaderTimeout: timeout,
 		ExpectContinueTimeout: time.Second,
@@ -110,8 +110,12 @@ func (c *Client) newTransport(scheme string, timeout time.Duration) (*http.Trans
 	return t, nil
 }
 
-func dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, address)
+func (c *Client) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	dial := c.Dial
+	if dial == nil {
+		dial = (&net.Dialer{Timeout: dialTimeout}).DialContext
+	}
+	conn, err := dial(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}

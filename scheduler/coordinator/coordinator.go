@@ -30,6 +30,8 @@ type Request struct {
 	// Aurora is the task as Aurora describes it. If it is set, the request and the response follow
 	// Aurora's protocol exactly.
 	Aurora *wire.ScheduledTask
+
+	Transport http.RoundTripper // default http.DefaultTransport
 }
 
 const countdownKey = "forceMaintenanceCountdownMs"
@@ -93,7 +95,7 @@ func MayStop(ctx context.Context, hosts []string, r Request) (bool, error) {
 		password, _ := u.User.Password()
 		req.SetBasicAuth(u.User.Username(), password)
 	}
-	resp, err := http.DefaultTransport.RoundTrip(req) // an http.Client would make dewar larger
+	resp, err := cmp.Or(r.Transport, http.DefaultTransport).RoundTrip(req) // an http.Client would make dewar larger
 	if err != nil {
 		return false, err
 	}

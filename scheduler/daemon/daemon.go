@@ -9,6 +9,7 @@ import (
 	"github.com/dewarhq/dewar/internal/config/describe"
 	"github.com/dewarhq/dewar/internal/config/flags"
 	"github.com/dewarhq/dewar/internal/program"
+	"github.com/dewarhq/dewar/scheduler/api"
 )
 
 const longHelp = `Dewar-scheduler keeps jobs running on a Mesos cluster.
@@ -34,7 +35,12 @@ func rootCommand(version string) *cobra.Command {
 			if err := errors.Join(err, s.complete()); err != nil {
 				return program.UsageError(err)
 			}
-			return serve(c.Context(), s, warnings)
+			api.RaiseMaxProcs()
+			logf := newLogf()
+			for _, warning := range warnings {
+				logf("%s", warning)
+			}
+			return serve(c.Context(), s, logf)
 		},
 	}
 	root.Flags().SortFlags = false

@@ -20,14 +20,8 @@ import (
 	"github.com/dewarhq/dewar/scheduler/web"
 )
 
-// serve logs the warnings, and then runs a node until ctx is done or one of its components
-// fails.
-func serve(ctx context.Context, s *settings, warnings []string) (err error) {
-	api.RaiseMaxProcs()
-	logf := newLogf()
-	for _, warning := range warnings {
-		logf("%s", warning)
-	}
+// serve runs a node until ctx is done or one of its components fails.
+func serve(ctx context.Context, s *settings, logf func(string, ...any)) (err error) {
 	s.store.Log, s.service.Log, s.api.Log, s.announcer.Log = logf, logf, logf, logf
 	if s.service.Store, err = store.Open(s.store); err != nil {
 		return err
@@ -37,7 +31,7 @@ func serve(ctx context.Context, s *settings, warnings []string) (err error) {
 	s.service.LocalRoot = s.isLocalRoot()
 	s.service.CanReserve = s.master.CanReserve()
 	s.service.DNSName = s.dns.JobName
-	loop, err := scheduler.New(scheduler.Config{Store: s.service.Store, Master: s.master, Place: s.placeConfig(), Coordinators: s.coordinators, AuroraTask: thrift.ScheduledTask, Leads: s.announcer.Lead, Log: logf, Crash: crashHook()})
+	loop, err := scheduler.New(scheduler.Config{Store: s.service.Store, Master: s.master, Place: s.placeConfig(), Coordinators: s.coordinators, CoordinatorTransport: s.coordinatorTransport, AuroraTask: thrift.ScheduledTask, Leads: s.announcer.Lead, Log: logf, Crash: crashHook()})
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -53,6 +54,8 @@ type settings struct {
 	coordinators []string
 	auroraPath   string
 	announcer    thrift.Announcer
+
+	coordinatorTransport http.RoundTripper // set only by Run
 }
 
 // durationFlag is a flag value for a duration in the format of task files.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"net"
 	"net/netip"
 	"sync"
 	"time"
@@ -24,7 +23,7 @@ const (
 // addressBook resolves the host names of agents whose address is not in the state, because their
 // tasks were placed before log format 3. It is safe for concurrent use.
 type addressBook struct {
-	resolver *net.Resolver
+	resolver Resolver
 	logf     func(format string, args ...any)
 
 	mu    sync.RWMutex

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"strings"
 
@@ -30,6 +31,14 @@ type Config struct {
 	Listen string // host:port, for UDP and TCP
 	Domain string // default DefaultDomain
 	Log    func(format string, args ...any)
+
+	Listener net.Listener // if set, it is used instead of both sockets on Listen
+	Resolver Resolver     // for the host names of agents; default net.DefaultResolver
+}
+
+// Resolver looks up host names; see net.Resolver.
+type Resolver interface {
+	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
 }
 
 // Validate returns an error if the configuration is invalid. Listen may be empty.
@@ -69,6 +78,11 @@ func Listen(source Source, c Config) (*Server, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
+	r := &responder{source: source, domain: c.domain(), hostname: nameServer()}
+	r.book = addressBook{resolver: cmp.Or[Resolver](c.Resolver, net.DefaultResolver), logf: c.Log, hosts: map[string]hostEntry{}}
+	if c.Listener != nil {
+		return &Server{responder: r, tcp: &listener{Listener: c.Listener}}, nil
+	}
 	tcp, err := net.Listen("tcp", c.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("serve DNS: %w", err)
@@ -77,8 +91,6 @@ func Listen(source Source, c Config) (*Server, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("serve DNS: %w", err), tcp.Close())
 	}
-	r := &responder{source: source, domain: c.domain(), hostname: nameServer()}
-	r.book.resolver, r.book.logf, r.book.hosts = net.DefaultResolver, c.Log, map[string]hostEntry{}
 	return &Server{responder: r, udp: udp, tcp: &listener{Listener: tcp}}, nil
 }
 
@@ -98,9 +110,11 @@ func (s *Server) Addr() string { return s.tcp.Addr().String() }
 func (s *Server) Serve(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return s.responder.book.run(ctx, s.responder.source) })
-	group.Go(func() error {
-		return run(ctx, &dns.Server{PacketConn: s.udp, Handler: s.handler(false), UDPSize: dns.DefaultMsgSize})
-	})
+	if s.udp != nil {
+		group.Go(func() error {
+			return run(ctx, &dns.Server{PacketConn: s.udp, Handler: s.handler(false), UDPSize: dns.DefaultMsgSize})
+		})
+	}
 	group.Go(func() error {
 		const unlimited = -1
 		return run(ctx, &dns.Server{Listener: s.tcp, Handler: s.handler(true), MaxTCPQueries: unlimited})

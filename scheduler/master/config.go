@@ -2,6 +2,7 @@ package master
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -21,6 +22,9 @@ type Config struct {
 	Masters string       // host:port, several separated by commas; or zk://[user:password@]host:port,…/path
 	Secure  bool         // use https
 	TLS     mesosapi.TLS // used if Secure
+
+	// Dial connects to masters. If it is nil, the operating system's network is used.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 	Principal, Secret string // credentials for the master; empty disables authentication
 

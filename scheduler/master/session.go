@@ -114,7 +114,7 @@ func (s *session) subscribe(ctx context.Context) (*mesosapi.Peer, *mesosapi.Stre
 func (s *session) newPeer(master string) *mesosapi.Peer {
 	peer := &mesosapi.Peer{
 		Name: "master", Endpoint: master, URL: url.URL{Scheme: "http", Host: master, Path: "/api/v1/scheduler"},
-		Codec: codecs.ByMediaType[codecs.MediaTypeProtobuf], Header: http.Header{}, MaxEventSize: maxEventSize,
+		Codec: codecs.ByMediaType[codecs.MediaTypeProtobuf], Header: http.Header{}, MaxEventSize: maxEventSize, Dial: s.Dial,
 	}
 	if s.Secure {
 		peer.URL.Scheme, peer.TLS = "https", s.TLS.Config("master", peer.URL.Hostname())

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -22,6 +23,10 @@ type Config struct {
 	Join      []string // Advertise addresses of some nodes of the cluster to join; ignored if this node is a member already
 	TLS       TLS      // for the connections between nodes
 	Insecure  bool     // allow connections without TLS on addresses other than loopback
+
+	// Listener and Dial replace the operating system's network if they are set.
+	Listener net.Listener
+	Dial     func(ctx context.Context, network, address string) (net.Conn, error)
 
 	URL string // base URL of this node's API; other nodes redirect changes to it while this node leads
 

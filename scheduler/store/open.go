@@ -34,6 +34,9 @@ func Open(c Config) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{config: c, files: f, leading: make(chan *Term, 1), ended: make(chan struct{})}
+	s.gate = newWaitLock()
+	s.termStartMu = newWaitLock()
+	s.formatMu = newWaitLock()
 	s.leaderSeen.Store(new(time.Now()))
 	s.fsm = newStateMachine(&s.config, s.halt)
 	if err := s.open(); err != nil {

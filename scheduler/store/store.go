@@ -36,16 +36,16 @@ type Store struct {
 	wasMember   bool           // whether this node was a member of its cluster before it was opened
 	peers       *peerTransport // the connections to other nodes; nil for a single node
 
-	gate   sync.RWMutex // locked for reading by proposals, and for writing by Restore, Close and transferLeadership
-	closed bool         // guarded by gate
+	gate   waitLock // locked for reading by proposals, and for writing by Restore, Close and transferLeadership
+	closed bool     // guarded by gate
 
 	leading     chan *Term
 	mu          sync.Mutex // guards term
 	term        *Term      // the current Term, whether Leading has delivered it yet or not; nil if this node does not lead
-	termStartMu sync.Mutex // held while the start of a Term is logged, so that Terms begin in order
+	termStartMu waitLock   // held while the start of a Term is logged, so that Terms begin in order
 
 	reloadMu sync.Mutex // held while raft's configuration is reloaded
-	formatMu sync.Mutex // held while a node is added, and while the supported formats are queried
+	formatMu waitLock   // held while a node is added, and while the supported formats are queried
 
 	rejected   atomic.Pointer[rejection] // the last proposal that was too large for the free space
 	leaderSeen atomic.Pointer[time.Time] // when a leader was last known, or the store was opened

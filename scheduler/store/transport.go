@@ -54,9 +54,12 @@ func listen(c *Config, handler func(context.Context, peerRequest) peerResponse) 
 	if _, err := c.TLS.config(); c.TLS.enabled() && err != nil {
 		return nil, err
 	}
-	listener, err := net.Listen("tcp", c.Bind)
-	if err != nil {
-		return nil, fmt.Errorf("listen for other nodes: %w", err)
+	listener := c.Listener
+	if listener == nil {
+		var err error
+		if listener, err = net.Listen("tcp", c.Bind); err != nil {
+			return nil, fmt.Errorf("listen for other nodes: %w", err)
+		}
 	}
 	t := &peerTransport{config: c, listener: listener, handler: handler, raftConns: make(chan net.Conn)}
 	t.cluster.Store("")
@@ -180,18 +183,7 @@ func (t *peerTransport) call(ctx context.Context, address string, req peerReques
 func (t *peerTransport) dial(ctx context.Context, address, kind string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	dialer := &net.Dialer{LocalAddr: t.localAddr()}
-	var conn net.Conn
-	var err error
-	if t.config.TLS.enabled() {
-		var config *tls.Config
-		if config, err = t.config.TLS.config(); err != nil {
-			return nil, err
-		}
-		conn, err = (&tls.Dialer{NetDialer: dialer, Config: config}).DialContext(ctx, "tcp", address)
-	} else {
-		conn, err = dialer.DialContext(ctx, "tcp", address)
-	}
+	conn, err := t.connect(ctx, address)
 	if err != nil {
 		return nil, fmt.Errorf("connect to node %s: %w", address, err)
 	}
@@ -200,6 +192,34 @@ func (t *peerTransport) dial(ctx context.Context, address, kind string) (net.Con
 		return nil, fmt.Errorf("send handshake to node %s: %w", address, err)
 	}
 	return conn, nil
+}
+
+// connect opens a connection, and completes the TLS handshake if TLS is enabled.
+func (t *peerTransport) connect(ctx context.Context, address string) (net.Conn, error) {
+	dial := t.config.Dial
+	if dial == nil {
+		dial = (&net.Dialer{LocalAddr: t.localAddr()}).DialContext
+	}
+	if !t.config.TLS.enabled() {
+		return dial(ctx, "tcp", address)
+	}
+	config, err := t.config.TLS.config()
+	if err != nil {
+		return nil, err
+	}
+	if config.ServerName, _, err = net.SplitHostPort(address); err != nil {
+		return nil, err
+	}
+	conn, err := dial(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	secured := tls.Client(conn, config)
+	if err := secured.HandshakeContext(ctx); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return secured, nil
 }
 
 // localAddr returns the source address for connections to other nodes: the listen address, if

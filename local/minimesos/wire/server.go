@@ -29,6 +29,8 @@ type Server struct {
 
 	reservedFD int // a bound socket that reserves the port and does not listen
 
+	newListener func() (net.Listener, error) // replaces the sockets if it is set
+
 	mu          sync.Mutex // guards the fields below
 	handler     http.Handler
 	refuseCount int       // number of active Refuse calls
@@ -62,6 +64,11 @@ func Listen(port int, socket string) (*Server, error) {
 			return nil, fmt.Errorf("bind loopback port %d: %w", candidate, err)
 		}
 	}
+}
+
+// NewServer returns a server without sockets. It calls listen whenever it starts serving.
+func NewServer(port int, listen func() (net.Listener, error)) *Server {
+	return &Server{Port: port, reservedFD: -1, newListener: listen}
 }
 
 // reservePort binds a socket so that a second one can listen on the same port. If exclusive is
@@ -157,6 +164,10 @@ func (s *Server) restart() error {
 }
 
 func (s *Server) listen() ([]net.Listener, error) {
+	if s.newListener != nil {
+		l, err := s.newListener()
+		return []net.Listener{l}, err
+	}
 	tcp, err := net.Listen("tcp4", s.Address())
 	if err != nil || s.Socket == "" {
 		return []net.Listener{tcp}, err
@@ -210,7 +221,11 @@ func (inst *instance) close() {
 // shutdownListener shuts down a listening socket. Closing is not enough: a child process that
 // is being forked holds a copy of the socket until its execve.
 func shutdownListener(l net.Listener) {
-	if raw, err := l.(syscall.Conn).SyscallConn(); err == nil {
+	socket, ok := l.(syscall.Conn)
+	if !ok {
+		return
+	}
+	if raw, err := socket.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) { _ = unix.Shutdown(int(fd), unix.SHUT_RDWR) })
 	}
 }

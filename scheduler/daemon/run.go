@@ -1,0 +1,41 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+
+	"github.com/spf13/pflag"
+
+	"github.com/dewarhq/dewar/scheduler/dns"
+)
+
+// Network replaces the operating system's network.
+type Network interface {
+	Listen(address string) (net.Listener, error)
+	Dial(ctx context.Context, network, address string) (net.Conn, error)
+	dns.Resolver
+}
+
+// Run runs a node with the given flags inside the calling process, until ctx is done. It reads
+// neither the environment nor a configuration file. Only ZooKeeper and observers are not reached
+// through network. The caller closes the listeners that remain after an error.
+func Run(ctx context.Context, args []string, network Network, logf func(string, ...any)) error {
+	s := &settings{coordinatorTransport: &http.Transport{DialContext: network.Dial}}
+	flagSet := pflag.NewFlagSet("dewar-scheduler", pflag.ContinueOnError)
+	s.addFlags(flagSet)
+	err := errors.Join(flagSet.Parse(args), s.complete())
+	for listener, address := range map[*net.Listener]string{&s.api.Listener: s.api.Listen, &s.store.Listener: s.store.Bind, &s.dns.Listener: s.dns.Listen} {
+		if err == nil && address != "" {
+			*listener, err = network.Listen(address)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	s.store.Dial = network.Dial
+	s.master.Dial = network.Dial
+	s.dns.Resolver = network
+	return serve(ctx, s, logf)
+}
