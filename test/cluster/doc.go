@@ -1,0 +1,45 @@
+// Package cluster runs a whole Dewar cluster in one testing/synctest bubble: in virtual time, with
+// production timeouts, on the in-memory network of package memnet.
+//
+// The scheduler nodes (loop, store, API, web UI, DNS), the CLI and the minimesos master are the real
+// ones. Agents and processes are simulated, around the executor's and the supervisor's real state
+// machines. There are no logs of tasks, no observers and no ZooKeeper.
+//
+//	cluster.Run(t, cluster.Config{}, func(t *testing.T, c *cluster.Cluster) {
+//		c.Dewar("job", "create", "--wait", c.JobFile("web", "instances: 2, "+cluster.Service("ready=20s")))
+//		c.Tasks("www/prod/web")[0].Host.Crash()
+//		time.Sleep(3 * time.Minute)
+//		status, err := c.Client.JobStatus(t.Context(), "www/prod/web")
+//		...
+//	})
+//
+// time.Sleep and Cluster.Until advance the clock, which starts at 2000-01-01 00:00 UTC. The order of
+// goroutines is not fixed, so assert invariants, not transcripts. A failed test prints the end of
+// the cluster's log.
+//
+// # Acting and observing
+//
+//	as a user      Cluster.Dewar, TryDewar, Client, Get and HTTP; Node.LookupSRV
+//	the truth      Cluster.Tasks and Launches; Task.Health; Host.Volumes and Reserved
+//	processes      Task.Exit, Hang, SetUnready and LoseShim
+//	hosts          Host.Crash, Partition, Recover, Reconnect and RenewID; Cluster.AddHost
+//	schedulers     Node.Kill, Stop and Start; Cluster.AddNode and Leader
+//	Mesos          Cluster.StopMaster and StartMaster; the operator API at MasterURL
+//	connections    Cluster.Net.Partition, Delay and Reset
+//	messages       Cluster.Mesos.Calls and Events, Host.ToMaster and ToAgent; see package faults
+//	sla_policy     CoordinatorURL and Cluster.SetCoordinator
+//
+// # Behaviors
+//
+// No command is executed. A process runs until it is stopped and passes every check, unless words
+// in its cmdline say otherwise. Times count from the start of each run, and may be "never".
+//
+//	ready=20s       readiness and startup checks fail until then
+//	exit=1m         it exits then, with status 1 or status=N
+//	hang=1m         from then on, it fails all checks and ignores its stop signal
+//	stop=30s        it takes this long to exit after the stop signal
+//	lose-shim=5s    its container dies then
+//	on=host2        the other words apply only on this host
+//
+// pre_stop hooks and lifecycle calls time out.
+package cluster

@@ -1,0 +1,5 @@
+package cluster
+
+import "github.com/dewarhq/dewar/test/needs"
+
+var _ = needs.Package{AnyUser: true}
