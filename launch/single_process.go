@@ -40,7 +40,7 @@ func (r *Request) commandWords() []string {
 func (r *Request) singlePorts() []string {
 	var ports []string
 	for _, word := range r.commandWords() {
-		_, unbound := task.Bindings(r.Bindings).Expand(word)
+		_, unbound := task.Bindings(r.Bindings).WithShortNames(word).Expand(word)
 		for _, u := range unbound {
 			if port := task.PortOf(u.Variable); port != "" {
 				ports = append(ports, port)
@@ -59,6 +59,7 @@ func (r *Request) bindSingle(bindings task.Bindings) (t task.Task, used []string
 			errs = append(errs, fmt.Errorf("invalid command: %w", err))
 			return text
 		}
+		bindings := bindings.WithShortNames(text)
 		used = slices.AppendSeq(used, maps.Keys(bindings.Variables(text)))
 		text, unbound := bindings.Expand(text)
 		for _, u := range unbound {

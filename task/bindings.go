@@ -84,6 +84,9 @@ func (b Bindings) unboundMessage(name string) string {
 	hint := didYouMean(name, slices.Sorted(maps.Keys(b)))
 	if hint == "" {
 		hint = fmt.Sprintf("; use --bind %s=VALUE, or write {{&%s}} for literal text", name, name)
+		if builtIn := nearestBuiltIn(name); builtIn != "" && builtIn != name {
+			hint = fmt.Sprintf("; did you mean {{%s}}? Otherwise,%s", builtIn, hint[1:])
+		}
 	}
 	return fmt.Sprintf("{{%s}} is not bound%s", name, hint)
 }

@@ -123,7 +123,11 @@ func (d *decoder) text(n *node, expected string) (text string, ok bool) {
 		d.fail(n.pos, "%s must be %s, not %s", d.subject(), expected, n.kind)
 		return "", false
 	}
-	if !d.spend(n, 1+strings.Count(n.text, "{{"), len(n.text)) || !d.spend(n, 0, d.bindings.InsertedSize(n.text)) {
+	if !d.spend(n, 1+strings.Count(n.text, "{{"), len(n.text)) {
+		return "", false
+	}
+	bindings := d.bindings.WithShortNames(n.text)
+	if !d.spend(n, 0, bindings.InsertedSize(n.text)) {
 		return "", false
 	}
 	if offset, err := task.CheckNesting(n.text); err != nil {
@@ -131,9 +135,9 @@ func (d *decoder) text(n *node, expected string) (text string, ok bool) {
 		d.markFailed()
 		return "", false
 	}
-	expand := d.bindings.Expand
+	expand := bindings.Expand
 	if d.partial {
-		expand = d.bindings.ExpandPartial
+		expand = bindings.ExpandPartial
 	}
 	text, unbound := expand(n.text)
 	for _, u := range unbound {

@@ -93,3 +93,36 @@ func TestJobsRoundTrip(t *testing.T) {
 		}
 	})
 }
+
+// The short names of launch variables give the same job as the long ones, so that a change of the
+// spelling replaces no task and older executors run it.
+func TestShortVariableNames(t *testing.T) {
+	read := func(port, instance string, b task.Bindings) *Entry {
+		t.Helper()
+		f, err := Parse("job.yaml", []byte(strings.NewReplacer("PORT", port, "INSTANCE", instance).Replace(`jobs:
+- role: www
+  environment: prod
+  task:
+    resources: {cpu: 1, ram: 64MB}
+    env: {ID: "{{INSTANCE}}", URL: "{{url}}"}
+    files: [{path: conf, content: "listen {{PORT}} {{&ports.admin}}"}]
+    processes: [{name: web, cmdline: serve, check: {shell: "probe {{PORT}}"}}]`)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		b["url"] = "http://localhost:{{" + port + "}}"
+		c, err := f.Jobs(b)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return &c.Entries[0]
+	}
+	long := read("thermos.ports[http]", "mesos.instance", task.Bindings{})
+	if diff := cmp.Diff(long, read("ports.http", "task.instance", task.Bindings{})); diff != "" {
+		t.Errorf("the short names give another job (-long +short):\n%s", diff)
+	}
+	bound := read("ports.http", "task.instance", task.Bindings{"ports.http": "80", "task.instance": "a"})
+	if env := bound.Task.Processes[0].Env; env["ID"] != "a" || env["URL"] != "http://localhost:80" || len(bound.Ports) > 0 {
+		t.Errorf("with bound names, env = %v and ports = %v", env, bound.Ports)
+	}
+}

@@ -68,7 +68,7 @@ func (u *portUsage) walk(n *node, isClient bool) {
 	for _, item := range n.items {
 		u.walk(item, isClient)
 	}
-	for variable, offset := range u.bindings.Variables(n.text) {
+	for variable, offset := range u.bindings.WithShortNames(n.text).Variables(n.text) {
 		port := task.PortOf(variable)
 		_, known := u.requested[port]
 		switch {
