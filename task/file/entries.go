@@ -94,6 +94,10 @@ func (d *decoder) entries(top *node) []locatedEntry {
 		d.fail(top.pos, "the file contains %s, not a task: expected a map with fields such as name and processes", top.kind)
 		return nil
 	}
+	if isBareJob(top) {
+		d.fail(top.pos, `the file is a job, which must be an item of jobs: add the line "jobs:" at the top, indent the rest, and start it with "- "`)
+		return nil
+	}
 	if top.field("task") == nil && top.field("tasks") == nil && top.field("jobs") == nil {
 		doc.Task = new(task.Task)
 		taskKind.decode(d, top, doc.Task)
@@ -127,6 +131,14 @@ func (d *decoder) entries(top *node) []locatedEntry {
 		d.checkUniqueNames(top, found)
 	}
 	return found
+}
+
+// isBareJob reports whether the top of a file has the fields of a job.
+func isBareJob(top *node) bool {
+	isJobField := func(m member) bool {
+		return slices.Contains([]string{"role", "environment", "service", "instances"}, m.key)
+	}
+	return top.field("jobs") == nil && top.field("task") != nil && slices.ContainsFunc(top.fields, isJobField)
 }
 
 // normalize moves the fields that Aurora has in a job into the job's task.

@@ -148,11 +148,19 @@ func (f *File) Bind(b task.Bindings) (*Contents, error) { return f.read(&decoder
 // task.Assignment. Strings keep the templates that the executor binds, and the escaped ones
 // ({{&x}}). Other values must not depend on a launch, and every entry must be a job.
 func (f *File) Jobs(b task.Bindings) (*Contents, error) {
-	if f.top.kind == object && f.top.field("jobs") == nil {
-		return nil, f.fileError(Errors{{Line: f.top.pos.line, Col: f.top.pos.col, Sentence: "the file has no jobs: a scheduler requires jobs: [...], each with role, environment, cluster and task"}})
+	if f.top.kind == object && f.top.field("jobs") == nil && !isBareJob(f.top) {
+		return nil, f.fileError(Errors{{Line: f.top.pos.line, Col: f.top.pos.col, Sentence: noJobsMessage}})
 	}
 	return f.read(&decoder{bindings: b, allowLateVars: true, partial: true})
 }
+
+const noJobsMessage = `the file has no jobs; to run its task on a cluster, put it below these lines:
+  jobs:
+    - role: www
+      environment: dev
+      service: true # omit this for a batch job
+      task:
+        resources: {cpu: 0.5, ram: 128MB}`
 
 // Keys returns the keys of the file's jobs, whether these are valid or not.
 func (f *File) Keys(b task.Bindings) (keys []string) {

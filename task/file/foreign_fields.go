@@ -4,7 +4,7 @@ import (
 	"strings"
 )
 
-// foreignFieldHints maps fields of Compose, supervisord and pm2 files to their Dewar
+// foreignFieldHints maps fields of Compose, Kubernetes, supervisord and pm2 files to their Dewar
 // equivalents, keyed by the name of the structure in which users write them.
 var foreignFieldHints = map[string]map[string]string{
 	"a task": {
@@ -14,6 +14,10 @@ var foreignFieldHints = map[string]map[string]string{
 		"depends_on":  "after: [{process: NAME, when: started}] in the dependent process",
 		"environment": "env: {NAME: VALUE}",
 		"healthcheck": "check: {shell: COMMAND}",
+		"instances":   jobHint,
+		"replicas":    jobHint,
+		"role":        jobHint,
+		"service":     jobHint,
 		"programs":    processHint,
 		"services":    processHint,
 	},
@@ -36,6 +40,19 @@ var foreignFieldHints = map[string]map[string]string{
 		"volumes":           "isolation: {volumes: [{source: DIRECTORY, target: DIRECTORY}]} in the task; without isolation, all host files are visible",
 		"working_dir":       directoryHint,
 	},
+	"a job": {
+		"count":     "instances: 3",
+		"processes": "task: {processes: [...]}",
+		"replicas":  "instances: 3",
+		"resources": "task: {resources: {cpu: 0.5, ram: 128MB}}",
+		"schedule":  `cron_schedule: "0 3 * * *"`,
+	},
+	"resources": {
+		"limits":   "cpu: 0.5 and ram: 128MB directly in resources",
+		"mem":      "ram: 128MB",
+		"memory":   "ram: 128MB",
+		"requests": "cpu: 0.5 and ram: 128MB directly in resources",
+	},
 	"isolation": {"publish": "publish: {http: 80} in the task, next to isolation"},
 	"a check": {
 		"retries":      "max_consecutive_failures: 2 to act on the third consecutive failure",
@@ -45,6 +62,7 @@ var foreignFieldHints = map[string]map[string]string{
 }
 
 const (
+	jobHint       = "jobs: [{role: ROLE, environment: ENVIRONMENT, service: true, instances: 3, task: {...}}] for a job on a cluster"
 	processHint   = "processes: [{name: NAME, cmdline: COMMAND}]"
 	commandHint   = "cmdline: COMMAND for a bash command, or argv: [PROGRAM, ARGUMENT]"
 	directoryHint = "cwd: DIRECTORY, which may be relative to this file"

@@ -3,6 +3,7 @@ package file
 import (
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/dewarhq/dewar/task"
 )
@@ -88,10 +89,13 @@ var number = scalarKind("a number",
 	schema{"anyOf": []any{schema{"type": "number", "exclusiveMinimum": 0}, patternSchema(`^[+]?[0-9.]+(e[+-]?[0-9]+)?$`)}},
 	func(text string) (float64, error) {
 		f, err := strconv.ParseFloat(text, 64)
-		if err != nil {
-			return 0, fmt.Errorf("invalid number %s", task.Quote(text))
+		if err == nil {
+			return f, nil
 		}
-		return f, nil
+		if thousandths, err := strconv.Atoi(strings.TrimSuffix(text, "m")); err == nil { // as in Kubernetes
+			return 0, fmt.Errorf("invalid number %s: write %v", task.Quote(text), float64(thousandths)/1000)
+		}
+		return 0, fmt.Errorf("invalid number %s", task.Quote(text))
 	})
 
 var duration = scalarKind("a duration",
