@@ -41,6 +41,7 @@ func commandGroups(inv invocation, finder *tasks.Finder) []commandGroup {
 
 	return []commandGroup{
 		{"Common commands", []*cobra.Command{
+			taskfile.NewInitCommand(streams),
 			run.NewRunCommand(runDeps, loader),
 			inspect.NewStatusCommand(streams, finder),
 			inspect.NewWhyCommand(streams, finder),
