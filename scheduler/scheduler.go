@@ -99,7 +99,10 @@ func (s *Scheduler) lead(ctx context.Context, term *store.Term) {
 	s.mu.Lock()
 	placeConfig := s.Place
 	placeConfig.Seed = rand.Uint64()
-	cursor := s.Store.View(func(state *core.State) { s.leader = core.Lead(state, placeConfig) })
+	cursor := s.Store.View(func(state *core.State) {
+		s.leader = core.Lead(state, placeConfig)
+		s.leader.SetIdentity(s.conn.Identity())
+	})
 	s.sessionError = errors.New("no response yet")
 	s.mu.Unlock()
 	workers.Go(func() { loop.watchStore(cursor) })
@@ -107,6 +110,9 @@ func (s *Scheduler) lead(ctx context.Context, term *store.Term) {
 		workers.Go(func() { s.Leads(ctx, term.Number()) })
 	}
 	s.Log("this node is now the leader")
+	for _, warning := range s.Warnings() {
+		s.Log("warning: %s", warning.Message)
+	}
 	loop.run()
 	s.Log("this node is no longer the leader")
 	s.conn.Leave()
@@ -178,6 +184,12 @@ func (s *Scheduler) Held(_ context.Context, job core.Key) (held map[string]v1.Ca
 		return nil, errNotLeading
 	}
 	return held, nil
+}
+
+// Warnings returns core.Leader.Warnings, or nil if this node is not the leader.
+func (s *Scheduler) Warnings() (warnings []v1.Cause) {
+	s.withLeader(func(l *core.Leader, _ *core.State) { warnings = l.Warnings(time.Now()) })
+	return warnings
 }
 
 // Offers returns the offers that are held. The only error is store.ErrNotLeading.

@@ -152,6 +152,7 @@ func (t *turn) handleEvent(now time.Time, event *master.Event, l *core.Leader, s
 		l.RescindInverse(now, event.Withdrawn)
 	case event.Reported != nil:
 		t.reports = append(t.reports, *event.Reported)
+		l.Confirm(event.Reported.Reported)
 		if r := s.ForLog(event.Reported.Reported); t.reported[r.Task] || s.Changes(r) {
 			t.reported[r.Task] = true
 			t.extraEvents = append(t.extraEvents, core.Event{At: now, Reported: &r})

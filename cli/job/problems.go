@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -36,7 +37,19 @@ func explainAllJobs(ctx context.Context, opts *schedutil.QueryOptions) error {
 			return err
 		}
 	}
-	if found || opts.JSON {
+	if opts.JSON {
+		return nil
+	}
+	status, err := c.ClusterStatus(ctx)
+	if err != nil {
+		return err
+	}
+	for _, warning := range status.Warnings {
+		if err := opts.IO.Printf("cluster: %s\n", text.Printable(warning.Message)); err != nil {
+			return err
+		}
+	}
+	if found || len(status.Warnings) > 0 {
 		return nil
 	}
 	return opts.IO.Printf("no problems found\n")

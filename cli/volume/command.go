@@ -26,6 +26,6 @@ their tasks and jobs: only "dewar volume rm" deletes data.`,
 		Example: "  dewar volume list",
 	}
 	d := deps{schedutil.Printer{IO: streams}, finder, schedutil.NewGroup(cmd, streams, getenv)}
-	cmd.AddCommand(newListCommand(d, getenv), newRemoveCommand(d), newCreateCommand(d))
+	cmd.AddCommand(newListCommand(d, getenv), newRemoveCommand(d), newCreateCommand(d), newUseCommand(d))
 	return cmd
 }

@@ -32,8 +32,9 @@ func newRemoveCommand(d deps) *cobra.Command {
 		Long: `Delete the volumes of a job's instances. NAME selects a single storage entry. The
 instances must be stopped. The command lists the volumes and asks for confirmation.
 
---abandon is for a volume whose host is lost. The scheduler forgets the volume, and the
-instance starts with an empty one. If the host returns, the old volume is listed as unused.`,
+--abandon is for a volume whose host is lost or being retired. The instance starts with an
+empty volume. Once its host offers it, the old one is listed as unused, and "dewar volume
+use" returns to it.`,
 		Example: "  dewar volume rm www/prod/redis/0\n  dewar volume rm --abandon www/prod/redis/0\n  dewar volume rm --local redis data",
 		Args:    cmdutil.RangeArgs(1, 2, "a KEY and optionally a NAME, or an ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -64,12 +65,20 @@ func (o *removeOptions) confirm(request string, volumes []string) error {
 	if o.yes {
 		return nil
 	}
+	return o.deps.confirm(request, volumes)
+}
+
+func (d *deps) confirm(request string, volumes []string) error {
 	list := "\n  " + strings.Join(printable(volumes...), "\n  ")
-	if !schedutil.CanPrompt(o.IO) {
+	if !schedutil.CanPrompt(d.IO) {
 		return schedutil.UsageErrorf("stdin is not a terminal, so --yes is required to %s:%s", request, list)
 	}
-	fmt.Fprintln(o.IO.ErrOut, list[1:])
-	return schedutil.Prompt(o.IO, request)
+	fmt.Fprintln(d.IO.ErrOut, list[1:])
+	return schedutil.Prompt(d.IO, request)
+}
+
+func describeVolume(v v1.Volume) string {
+	return fmt.Sprintf("%s of %s (%s on %s)", v.Name, instanceKey(v), task.Size(v.Size), v.Host)
 }
 
 func deleteRequest(count int) string {
@@ -152,7 +161,7 @@ func (o *removeOptions) removeFromCluster(ctx context.Context) error {
 			return schedutil.ConflictErrorf(`volume %s of %s is in use; run "dewar job kill --wait %[2]s" first, or use --abandon if %s is lost`,
 				v.Name, instanceKey(v), v.Host)
 		}
-		lines = append(lines, fmt.Sprintf("%s of %s (%s on %s)", v.Name, instanceKey(v), task.Size(v.Size), v.Host))
+		lines = append(lines, describeVolume(v))
 	}
 	if err := o.confirm(request, lines); err != nil {
 		return err
@@ -184,6 +193,12 @@ func (o *removeOptions) selectVolumes(all []v1.Volume) (selected []v1.Volume, er
 		}
 		job = v.Job
 		if !matchesKey(o.owner, v) || o.name != "" && v.Name != o.name {
+			continue
+		}
+		isReplaced := func(other v1.Volume) bool {
+			return other.State == v1.VolumeAttached && other.ID != v.ID && instanceKey(other) == instanceKey(v) && other.Name == v.Name
+		}
+		if o.abandon && slices.ContainsFunc(all, isReplaced) { // only the one in use matters
 			continue
 		}
 		if n := len(selected); n > 0 && selected[n-1].Instance == v.Instance && selected[n-1].Name == v.Name {

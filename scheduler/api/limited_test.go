@@ -51,8 +51,8 @@ func (f *fixture) requestRoute(r *route, taskID, token string) (status int, text
 	switch {
 	case r.path == "/v1/events":
 		path += "?after=0"
-	case r.path == "/v1/volumes/{id}":
-		path = "/v1/volumes/volume1"
+	case strings.HasPrefix(r.path, "/v1/volumes/{id}"):
+		path = strings.Replace(r.path, "{id}", "volume1", 1)
 	case r.path == "/v1/volumes/confirm":
 		body = `{"job": "www/prod/web"}`
 	case r.in == (jobFile{}):

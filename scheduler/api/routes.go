@@ -66,6 +66,7 @@ var routes = []route{
 	{http.MethodGet, "/v1/volumes", service.Read, false, "Lists the persistent volumes, including unused ones.", []parameter{jobParameter}, nil, v1.Volumes{}, (*call).listVolumes},
 	{http.MethodDelete, "/v1/volumes/{id}", service.Deploy, true, "Deletes a volume and its data. Its instance must be stopped.",
 		[]parameter{{"abandon", "if true, only forget the volume, because its host is lost; its instance then gets an empty one"}}, nil, v1.Done{}, (*call).removeVolume},
+	{http.MethodPost, "/v1/volumes/{id}/use", service.Deploy, true, "Makes an instance use one of its unused volumes, and restarts it.", nil, nil, v1.Done{}, (*call).useVolume},
 	{http.MethodPost, "/v1/volumes/confirm", service.Deploy, true, "Allows instances without a known volume to get an empty one after a backup was restored.", nil, v1.VolumeConfirmation{}, v1.Done{}, clusterOperation((*service.Service).ConfirmVolumes)},
 	{http.MethodGet, "/v1/usage", service.Read, false, "Measures the CPU, memory and disk usage of running tasks, through the observers on their hosts. Hosts that do not respond within two seconds are listed as problems.",
 		[]parameter{jobParameter, {"instances", "measure only these instances (example: 0,3)"}}, nil, v1.Usage{}, (*call).measureUsage},

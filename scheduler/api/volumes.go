@@ -9,3 +9,7 @@ func (c *call) removeVolume() (any, error) {
 	}
 	return c.svc.RemoveVolume(c.r.Context(), c.caller(), c.r.PathValue("id"), abandon)
 }
+
+func (c *call) useVolume() (any, error) {
+	return c.svc.UseVolume(c.r.Context(), c.caller(), c.r.PathValue("id"))
+}

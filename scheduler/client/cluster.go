@@ -18,6 +18,7 @@ func (c *Client) ClusterStatus(ctx context.Context) (*v1.Cluster, error) {
 		var fromLeader v1.Cluster
 		if c.getFromLeader(ctx, status.URL, "/v1/cluster", &fromLeader) {
 			status.Mesos = fromLeader.Mesos
+			status.Warnings = fromLeader.Warnings
 		}
 	}
 	return status, err

@@ -25,6 +25,12 @@ func (c *Client) AbandonVolume(ctx context.Context, id string) (*v1.Done, error)
 	return call[v1.Done](ctx, c, http.MethodDelete, withQuery("/v1/volumes/"+escapeSegment(id), "abandon", "true"), nil)
 }
 
+// UseVolume makes an instance use one of its unused volumes, and restarts it if it is running. No
+// data is deleted.
+func (c *Client) UseVolume(ctx context.Context, id string) (*v1.Done, error) {
+	return call[v1.Done](ctx, c, http.MethodPost, "/v1/volumes/"+escapeSegment(id)+"/use", nil)
+}
+
 // ConfirmVolumes allows new, empty volumes after a backup was restored.
 func (c *Client) ConfirmVolumes(ctx context.Context, request v1.VolumeConfirmation) (*v1.Done, error) {
 	return call[v1.Done](ctx, c, http.MethodPost, "/v1/volumes/confirm", request)

@@ -25,6 +25,30 @@ type knownAgents map[string]KnownAgent
 
 func (k knownAgents) isLost(id string) bool { return !k[id].Lost.IsZero() }
 
+// hasSuccessor reports whether a host has made offers under an agent ID other than id, later than
+// under that one.
+func (k knownAgents) hasSuccessor(id, host string) bool {
+	for other, a := range k {
+		if other != id && a.Offer.Agent.Host == host && a.Lost.IsZero() && a.Offered.After(k[id].Offered) {
+			return true
+		}
+	}
+	return false
+}
+
+// Confirm records that the master has reported a task with a status that requires a reachable agent.
+func (l *Leader) Confirm(r Reported) {
+	if t := l.state.Tasks[r.Task]; t != nil && r.Status != TaskPartitioned && r.Status != TaskLost {
+		initMap(&l.confirmed)
+		l.confirmed[t.Agent] = true
+	}
+}
+
+// hasHeardFrom reports whether an agent has made an offer or confirmed a task in this session.
+func (l *Leader) hasHeardFrom(agent string) bool {
+	return l.confirmed[agent] || !l.agents[agent].Offered.IsZero()
+}
+
 // forgetLost deletes the agents that were lost long ago.
 func (k knownAgents) forgetLost(now time.Time) {
 	maps.DeleteFunc(k, func(_ string, a KnownAgent) bool { return !a.Lost.IsZero() && now.Sub(a.Lost) >= lostAgentRetention })

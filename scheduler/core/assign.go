@@ -220,7 +220,7 @@ func (l *Leader) newWakeEvent(now time.Time) *Woken {
 
 // explainPlacement returns in one line what prevents a pending task from being placed.
 func (l *Leader) explainPlacement(now time.Time, t *Task) string {
-	return cmp.Or(l.volumes.explain(t).Message, l.ExplainPending(now, t).String())
+	return cmp.Or(l.volumes.explain(now, t).Message, l.ExplainPending(now, t).String())
 }
 
 // ExplainPending returns what prevents a pending task from being placed.
@@ -229,6 +229,7 @@ func (l *Leader) ExplainPending(now time.Time, t *Task) place.Vetoes {
 		return place.Vetoes{}
 	}
 	need := storageNeed(t.Job, l.state.Config(t))
+	need.Owner = taskOwner(t.Slot())
 	need.Avoid, need.PortInUse = l.excludedFor(now, t), l.portInUse
 	return l.pool.Explain(now, need)
 }

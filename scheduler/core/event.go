@@ -49,9 +49,10 @@ type Event struct {
 	RestartsReviewed *RestartsReviewed `json:"restarts_reviewed,omitempty" since:"3"`
 	Rescheduled      *Rescheduled      `json:"rescheduled,omitempty" since:"3"`
 
-	// About volumes. The first two are from users, and the others from the leader.
+	// About volumes. The first three are from users, and the others from the leader.
 	VolumeRemoved    *VolumeRemoved    `json:"volume_removed,omitempty" since:"3"`
 	VolumesConfirmed *VolumesConfirmed `json:"volumes_confirmed,omitempty" since:"3"`
+	VolumeSelected   *VolumeSelected   `json:"volume_selected,omitempty" since:"4"`
 	VolumesPlanned   *VolumesPlanned   `json:"volumes_planned,omitempty" since:"3"`
 	VolumeSeen       *VolumeSeen       `json:"volume_seen,omitempty" since:"3"`
 	VolumeDropped    *VolumeDropped    `json:"volume_dropped,omitempty" since:"3"`

@@ -16,7 +16,7 @@ import "github.com/dewarhq/dewar/internal/since"
 //	   retained revisions (revisions.go) and the removal of jobs;
 //	   the current wording of stored messages (messages.go)
 //	4  the leader decides which tasks may stop (stop_rule.go, rollouts.go); messages with codes
-//	   (message_codes.go); unverified revisions
+//	   (message_codes.go); unverified revisions; abandoned and deleted volumes are remembered
 const Format = 4
 
 // Upgraded records that every node supports a format, so later events may require it.

@@ -45,8 +45,23 @@ func (l *Leader) Held(now time.Time, key Key) map[string]v1.Cause {
 	l.explainRolloutWaits(now, job, held)
 	l.explainMoves(now, job, held)
 	l.explainPreemptors(now, key, held)
-	l.volumes.explainJob(job, held)
+	l.volumes.explainJob(now, job, held)
+	l.explainUnconfirmed(now, job, held)
 	return held
+}
+
+// explainUnconfirmed adds to held the live tasks of whose agent nothing was heard in this session. A
+// new master does not respond to their reconciliation until the agent has registered or timed out.
+func (l *Leader) explainUnconfirmed(now time.Time, job *Job, held map[string]v1.Cause) {
+	if l.pool == nil || now.Sub(l.subscribedAt) < surveyDuration {
+		return
+	}
+	for t := range l.state.ActiveTasks(job.Key) {
+		if t.isLive() && t.Since().Before(l.subscribedAt) && !l.hasHeardFrom(t.Agent) && held[t.ID].Code == "" {
+			held[t.ID] = Causef(v1.CauseUnconfirmed, "the Mesos master has not confirmed this status since the scheduler connected at %s; %s may be down",
+				l.subscribedAt.UTC().Format(time.DateTime+" UTC"), t.Host)
+		}
+	}
 }
 
 // explainDrainWaits adds to held why tasks are still on draining hosts.

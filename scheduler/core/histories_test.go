@@ -184,7 +184,7 @@ func (h *history) apply(e Event) error {
 func sameRecords(a, b *State) bool {
 	return maps.Equal(a.Jobs, b.Jobs) && maps.Equal(a.Instances, b.Instances) && maps.Equal(a.Tasks, b.Tasks) &&
 		maps.Equal(a.Agents, b.Agents) && maps.Equal(a.Drains, b.Drains) && maps.Equal(a.Quotas, b.Quotas) &&
-		maps.Equal(a.Volumes, b.Volumes) && a.Restored == b.Restored
+		maps.Equal(a.Volumes, b.Volumes) && maps.Equal(a.Abandoned, b.Abandoned) && a.Restored == b.Restored
 }
 
 // checkAbsent checks that, from format 3 on, an update leaves absent instances only in a job with

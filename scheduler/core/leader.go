@@ -16,16 +16,18 @@ import (
 // changed. Its methods and Lead must not be called concurrently with each other or with Apply.
 // Methods that only read the State may run concurrently.
 type Leader struct {
-	state  *State
-	config place.Config
+	state    *State
+	config   place.Config
+	identity Identity
 	schedules
 	maintenance
 	coordinators
 	pool *place.OfferPool // nil while there is no session with the master
 	offerRequests
 	survey
-	agents knownAgents
-	drains drainSummary
+	agents    knownAgents
+	confirmed map[string]bool // by agent ID; see Confirm
+	drains    drainSummary
 
 	queues            map[Key][]*queue // pending tasks by job
 	dirtyQueues       []*queue         // the queues to examine in the next decision
@@ -141,6 +143,15 @@ func Lead(s *State, c place.Config) *Leader {
 	return l
 }
 
+// Identity is how the scheduler registers with Mesos. It determines which reservations it can use.
+type Identity struct {
+	Name  string
+	Roles []string
+}
+
+// SetIdentity lets the Leader recognize volumes that were created with another identity.
+func (l *Leader) SetIdentity(id Identity) { l.identity = id }
+
 // Resign detaches the Leader from the State.
 func (l *Leader) Resign() {
 	if l.state.leader == l {
@@ -152,6 +163,7 @@ func (l *Leader) Resign() {
 func (l *Leader) Subscribed(now time.Time) {
 	l.pool, l.offerRequests = place.New(l.config), offerRequests{}
 	l.agents = knownAgents{} // the master does not report agents that were lost between sessions
+	l.confirmed = nil
 	l.startSurvey(now)
 	l.maintenance = maintenance{announced: map[string]Maintenance{}, accepted: map[string]Maintenance{}, expected: map[string]time.Time{}} // the master repeats its inverse offers
 	l.subscribedAt, l.needsResume = now, true

@@ -100,18 +100,18 @@ func (ops operations) changesVolumes() bool {
 type offeredStorage struct {
 	holding  *place.Holding
 	slot     Slot
-	reserved map[place.Owner]share     // without the volumes
-	volumes  map[place.Owner]task.Size // the persistent volumes
+	reserved map[place.Owner]share             // without the volumes
+	volumes  map[place.Owner]place.Reservation // the persistent volumes
 }
 
 // offeredTo returns the part of a holding that is reserved for an instance.
 func offeredTo(slot Slot, h *place.Holding) offeredStorage {
-	o := offeredStorage{h, slot, map[place.Owner]share{}, map[place.Owner]task.Size{}}
+	o := offeredStorage{h, slot, map[place.Owner]share{}, map[place.Owner]place.Reservation{}}
 	for _, r := range h.Reservations {
 		switch {
 		case r.Job != string(slot.Job) || r.Instance != slot.Instance:
 		case r.Persistent:
-			o.volumes[r.Owner] = r.Disk
+			o.volumes[r.Owner] = r
 		default:
 			o.reserved[r.Owner] = o.reserved[r.Owner].plus(shareOf(r.Resources, r.Ports))
 		}

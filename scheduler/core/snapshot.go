@@ -26,6 +26,8 @@ type Record struct {
 
 	Role  string `json:"role,omitempty" since:"2"` // the key of Quota
 	Quota *Quota `json:"quota,omitempty" since:"2"`
+
+	Abandoned *Volume `json:"abandoned,omitempty" since:"4"`
 }
 
 // Head holds the scalar fields of a State.
@@ -45,7 +47,7 @@ func (s *State) Copy() *State {
 		Format: s.Format, Now: s.Now, TasksCreated: s.TasksCreated, Framework: s.Framework, Quotas: s.Quotas,
 		Jobs: maps.Clone(s.Jobs), Instances: maps.Clone(s.Instances), Tasks: maps.Clone(s.Tasks),
 		Agents: maps.Clone(s.Agents), Requests: maps.Clone(s.Requests), Drains: maps.Clone(s.Drains),
-		Volumes: maps.Clone(s.Volumes), Restored: s.Restored,
+		Volumes: maps.Clone(s.Volumes), Restored: s.Restored, Abandoned: maps.Clone(s.Abandoned),
 	}
 }
 
@@ -61,6 +63,7 @@ func (s *State) Records() iter.Seq[Record] {
 			!slices.ContainsFunc(s.tasksByAge(), func(t *Task) bool { return !yield(Record{Task: t}) }) &&
 			forEachSorted(s.Agents, cmp.Compare, func(_ string, a *Agent) bool { return yield(Record{Agent: a}) }) &&
 			forEachSorted(s.Volumes, cmp.Compare, func(_ string, v *Volume) bool { return yield(Record{Volume: v}) }) &&
+			forEachSorted(s.Abandoned, cmp.Compare, func(_ string, v *Volume) bool { return yield(Record{Abandoned: v}) }) &&
 			forEachSorted(s.Requests, cmp.Compare, func(name string, at time.Time) bool { return yield(Record{Request: name, At: at}) }) &&
 			forEachSorted(s.Quotas, cmp.Compare, func(role string, q *Quota) bool { return yield(Record{Role: role, Quota: q}) })
 	}
@@ -102,6 +105,9 @@ func Load(records iter.Seq2[Record, error]) (*State, error) {
 			s.Restored = r.State.Restored
 		case r.Volume != nil:
 			putVolume(s, r.Volume.ID, r.Volume)
+		case r.Abandoned != nil:
+			initMap(&s.Abandoned)
+			s.Abandoned[r.Abandoned.ID] = r.Abandoned
 		case r.Drain != nil:
 			initMap(&s.Drains)
 			s.Drains[r.Drain.Host] = r.Drain

@@ -30,6 +30,8 @@ type State struct {
 	Volumes  map[string]*Volume `json:"volumes,omitempty" since:"3"`  // by ID
 	Restored *Restored          `json:"restored,omitempty" since:"3"` // nil unless new volumes require a confirmation
 
+	Abandoned map[string]*Volume `json:"abandoned,omitempty" since:"4"` // by ID, as they were then; see volume_choice.go
+
 	*indexes `json:"-"`
 	leader   *Leader // notified of every task change; nil unless this replica is the leader
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dewarhq/dewar/scheduler/place"
@@ -13,16 +14,17 @@ import (
 // volumeFormat is the first format with volumes.
 const volumeFormat = 3
 
-// volumeDetailFormat is the first format that records the addresses of volumes.
+// volumeDetailFormat is the first format that records the addresses and frameworks of volumes, and
+// remembers those that were abandoned or deleted.
 const volumeDetailFormat = 4
 
 // Volume is a Mesos persistent volume that holds one storage entry of one instance. It does not
 // depend on its job, and is deleted only at a user's request.
 //
-//	VolumesPlanned ─▶ creating ── VolumeSeen ─▶ ready ── VolumeRemoved ─▶ deleting ── VolumeDropped ─▶
+//	VolumesPlanned ─▶ creating ── VolumeSeen ─▶ ready ── VolumeRemoved ─▶ deleting ── VolumeDropped ─▶ discarded
 //	                     └─ VolumeDropped ─▶ discarded ── VolumeDropped ─▶
 //
-// No task is launched before a volume is ready, so a volume that is creating or discarded is empty.
+// No task is launched before a volume is ready, so a volume that is creating is empty.
 type Volume struct {
 	ID       string      `json:"id"` // the persistence ID; never reused
 	Job      Key         `json:"job"`
@@ -33,7 +35,7 @@ type Volume struct {
 	Agent    string      `json:"agent"` // changes if the host returns under a new agent ID
 	Role     string      `json:"role"`  // the Mesos role
 	State    VolumeState `json:"state,omitempty"`
-	Created  time.Time   `json:"created,omitzero"` // when it was planned or adopted
+	Created  time.Time   `json:"created,omitzero"` // when it was planned or adopted, or destroyed
 	Used     bool        `json:"used,omitempty"`   // a task was assigned to it
 
 	// Fresh is set from planning until a task is known to have started with the volume. The master
@@ -43,7 +45,8 @@ type Volume struct {
 	// OtherUser is set if the task that was last assigned to it has a user other than its job's role.
 	OtherUser bool `json:"other_user,omitempty"`
 
-	IP string `json:"ip,omitempty" since:"4"` // of the agent, whose own record expires with its last task
+	IP        string `json:"ip,omitempty" since:"4"`        // of the agent, whose own record expires with its last task
+	Framework string `json:"framework,omitempty" since:"4"` // the name in its labels
 }
 
 // VolumeState is the stage of a volume's life.
@@ -53,11 +56,16 @@ const (
 	VolumeCreating  VolumeState = "creating"  // no offer has shown it yet
 	VolumeReady     VolumeState = "ready"     // it exists, and may hold data
 	VolumeDeleting  VolumeState = "deleting"  // a user has removed it
-	VolumeDiscarded VolumeState = "discarded" // its creation was given up; it is destroyed if it appears after all
+	VolumeDiscarded VolumeState = "discarded" // it was given up or destroyed; it is destroyed if it appears after all
 )
 
 // Slot returns the instance that the volume belongs to.
 func (v *Volume) Slot() Slot { return Slot{v.Job, v.Instance} }
+
+// Path returns the directory of the volume, relative to the work directory of its agent.
+func (v *Volume) Path() string {
+	return "volumes/roles/" + strings.ReplaceAll(v.Role, "/", " ") + "/" + v.ID
+}
 
 // isUnwanted reports whether the volume is to be destroyed.
 func (v *Volume) isUnwanted() bool { return v.State == VolumeDeleting || v.State == VolumeDiscarded }
@@ -157,7 +165,7 @@ func (is InstanceStorage) candidates(name string) []*Volume {
 	var ready, creating []*Volume
 	for _, id := range is.state.slotVolumes[is.slot] {
 		switch v := is.state.Volumes[id]; {
-		case v.Name != name || v.isUnwanted():
+		case v.Name != name || v.isUnwanted() || is.state.Abandoned[id] != nil:
 		case v.Used:
 			return []*Volume{v}
 		case v.State == VolumeReady:

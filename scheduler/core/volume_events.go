@@ -50,6 +50,8 @@ func (vr volumeRules) dispatch(e *Event) (_ *RejectedError, handled bool) {
 		return vr.remove(e.VolumeRemoved), true
 	case e.VolumesConfirmed != nil:
 		return vr.confirm(e.VolumesConfirmed), true
+	case e.VolumeSelected != nil:
+		return vr.selectVolume(e.VolumeSelected), true
 	case e.VolumesPlanned != nil:
 		return vr.plan(e.VolumesPlanned), true
 	case e.VolumeSeen != nil:
@@ -65,7 +67,7 @@ func (vr volumeRules) dispatch(e *Event) (_ *RejectedError, handled bool) {
 func (vr volumeRules) plan(p *VolumesPlanned) *RejectedError {
 	for _, v := range p.Volumes {
 		storage := StorageOf(vr.State, v.Slot())
-		if v.ID == "" || vr.Volumes[v.ID] != nil || len(storage.candidates(v.Name)) > 0 {
+		if v.ID == "" || vr.Volumes[v.ID] != nil || vr.Abandoned[v.ID] != nil || len(storage.candidates(v.Name)) > 0 {
 			return reject(Conflict, "instance %s already has a volume for storage %s", v.Slot(), v.Name)
 		}
 		if !storage.mayCreate() {
@@ -91,6 +93,9 @@ func (vr volumeRules) observe(seen Volume) *RejectedError {
 	}
 	seen.State, seen.Created = VolumeReady, vr.now
 	seen.Used, seen.Fresh = false, false
+	if abandoned := vr.Abandoned[seen.ID]; abandoned != nil {
+		seen.OtherUser = abandoned.OtherUser
+	}
 	if old != nil {
 		seen.Created, seen.Used, seen.Fresh = old.Created, old.Used, old.Fresh
 		seen.OtherUser = old.OtherUser
@@ -109,6 +114,13 @@ func (vr volumeRules) drop(d *VolumeDropped) *RejectedError {
 		return reject(Conflict, "volume %s cannot be dropped in its current state", task.Quote(d.Volume))
 	case v.State == VolumeCreating:
 		vr.setState(*v, VolumeDiscarded)
+	case v.State == VolumeDeleting && vr.Format >= volumeDetailFormat:
+		// The master reports a deletion before the agent has carried it out, and a frozen one never may.
+		destroyed := *v
+		destroyed.Used = false
+		destroyed.Created = vr.now
+		vr.setState(destroyed, VolumeDiscarded)
+		delete(vr.Abandoned, v.ID)
 	default:
 		putVolume(vr.State, v.ID, nil)
 	}
@@ -128,14 +140,16 @@ func (vr volumeRules) remove(r *VolumeRemoved) *RejectedError {
 	storage := StorageOf(vr.State, v.Slot())
 	t, attached := storage.TaskOn(v), storage.IsAttached(v)
 	switch {
-	case v.State == VolumeCreating:
+	case v.State == VolumeCreating && r.Abandon:
 		vr.setState(*v, VolumeDiscarded)
+	case v.State == VolumeCreating:
+		vr.destroy(v, VolumeDiscarded)
 	case t != nil && t.Status == TaskKilling:
 		return reject(Conflict, "volume %s is in use by task %s, which is being stopped; try again when it has exited", v.ID, t.ID)
 	case t != nil && t.Status != TaskPartitioned:
 		return reject(Conflict, `volume %s is in use by task %s; run "dewar job kill %s" first`, v.ID, t.ID, v.Slot())
 	case r.Abandon:
-		putVolume(vr.State, v.ID, nil)
+		vr.abandon(v)
 		if inst := vr.Instances[v.Slot()]; attached && inst.Wanted == Runs {
 			vr.supersede(v.Slot(), *inst, vr.describeAction("its volume "+v.Name+" was abandoned", ""))
 		}
@@ -144,12 +158,12 @@ func (vr volumeRules) remove(r *VolumeRemoved) *RejectedError {
 	case attached || t != nil:
 		return reject(Conflict, `volume %s belongs to instance %s, which should run; run "dewar job kill %[2]s" first, or use --abandon if %s is lost`, v.ID, v.Slot(), v.Host)
 	default:
-		vr.setState(*v, VolumeDeleting)
+		vr.destroy(v, VolumeDeleting)
 	}
 	return nil
 }
 
-// supersede replaces the tasks of an instance whose volume was abandoned. A lost task that comes
+// supersede replaces the tasks of an instance that gets another volume. A lost task that comes
 // back is then killed regardless of the partition_policy, because its data is outdated.
 func (vr volumeRules) supersede(slot Slot, inst Instance, reason string) {
 	inst.First = vr.TasksCreated + 1
@@ -254,6 +268,9 @@ func checkVolumes(s *State) error {
 	for id, v := range s.Volumes {
 		if v.ID != id || v.Used && v.State != VolumeReady && v.State != VolumeDeleting {
 			return fmt.Errorf("volume %s is %s, but has been used or has another ID", id, v.State)
+		}
+		if v.Used && s.Abandoned[id] != nil {
+			return fmt.Errorf("volume %s is used, but was abandoned", id)
 		}
 		if v.isUnwanted() || v.State == VolumeReady && !v.Used {
 			continue

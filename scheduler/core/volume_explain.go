@@ -1,38 +1,52 @@
 package core
 
 import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
 	"strings"
+	"time"
 
+	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/place"
 )
 
-// explainJob adds to held, by task ID, what the tasks of a job are waiting for.
-func (r *volumeReconciler) explainJob(job *Job, held map[string]v1.Cause) {
+// explainJob adds to held, by task ID, what the tasks of a job are waiting for, and which of them
+// could not get their volumes again.
+func (r *volumeReconciler) explainJob(now time.Time, job *Job, held map[string]v1.Cause) {
 	s := r.l.state
-	for _, q := range r.l.queues[job.Key] {
-		for _, id := range q.tasks {
-			if t := s.Tasks[id]; r.l.isPending(id) && s.Config(t).hasStorage() {
-				if cause := r.explain(t); cause.Code != "" {
-					held[id] = cause
-				}
-			}
+	for t := range s.ActiveTasks(job.Key) {
+		if !s.Config(t).hasStorage() {
+			continue
+		}
+		cause := r.explainOwner(StorageOf(s, t.Slot()).volumeSet(s.Config(t)).home)
+		if t.Status == TaskPending {
+			cause = r.explain(now, t)
+		}
+		if cause.Code != "" {
+			held[t.ID] = cause
 		}
 	}
 	for _, t := range r.awaitingIncrease(job) {
-		held[t.ID] = Causef(v1.CauseReserving, "waiting to be updated: reserving additional resources on %s", r.describeLack(t))
+		held[t.ID] = Causef(v1.CauseReserving, "waiting to be updated: reserving additional resources on %s", r.describeLack(now, t))
 	}
 }
 
 // explain returns why a pending task waits for its volumes. The result is zero if it has no
 // storage, or may get volumes on any host.
-func (r *volumeReconciler) explain(t *Task) v1.Cause {
+func (r *volumeReconciler) explain(now time.Time, t *Task) v1.Cause {
 	s, c := r.l.state, r.l.state.Config(t)
 	storage := StorageOf(s, t.Slot())
 	set := storage.volumeSet(c)
-	switch home := set.home; {
+	home := set.home
+	const choose = `choose one with "dewar volume use ID"`
+	elsewhere := slices.IndexFunc(set.volumes, func(v *Volume) bool { return v != nil && v.State == VolumeReady && v.Host != home.Host })
+	switch {
 	case set.ambiguous != nil:
 		a, b := set.ambiguous[0], set.ambiguous[1]
-		return Causef(v1.CauseVolumeAmbiguous, `storage %s has several volumes, such as %s on %s and %s on %s; delete all but one with "dewar volume rm ID"`, a.Name, a.ID, a.Host, b.ID, b.Host)
+		return Causef(v1.CauseVolumeAmbiguous, "storage %s has several volumes, such as %s on %s and %s on %s; "+choose, a.Name, a.ID, a.Host, b.ID, b.Host)
 	case storage.NeedsConfirmation(&c.Job):
 		return Causef(v1.CauseVolumeUnconfirmed, "the instance lacks a volume, but a backup was restored, so the volume may be on an unreachable host; to start with an empty volume, run %q", Advise("volume create", t.Slot()))
 	case home == nil:
@@ -41,26 +55,116 @@ func (r *volumeReconciler) explain(t *Task) v1.Cause {
 		return Causef(v1.CauseVolumeHostDrained, "volume %s is on %s, which the Mesos master drains; the instance stays down until the maintenance or drain ends at the master", home.Name, home.Host)
 	case s.Drains[home.Host] != nil:
 		return Causef(v1.CauseVolumeHostDrained, "volume %s is on %s, which is drained; the instance stays down until you run %q", home.Name, home.Host, Advise("cluster activate", home.Host))
+	case elsewhere >= 0:
+		v := set.volumes[elsewhere]
+		return Causef(v1.CauseVolumeAmbiguous, `volume %s is on %s, but volume %s is on %s; remove one of them with "dewar volume rm", or `+choose, home.Name, home.Host, v.Name, v.Host)
 	}
-	return r.explainAtHome(t.Slot(), set)
-}
-
-func (r *volumeReconciler) explainAtHome(slot Slot, set volumeSet) v1.Cause {
-	home := set.home
-	for _, v := range set.volumes {
-		if v != nil && v.State == VolumeReady && v.Host != home.Host {
-			return Causef(v1.CauseVolumeAmbiguous, `volume %s is on %s, but volume %s is on %s; remove one of them with "dewar volume rm"`, home.Name, home.Host, v.Name, v.Host)
-		}
+	if cause := r.explainOwner(home); cause.Code != "" {
+		return cause
 	}
-	const hint = "if the host will not return, %q lets the instance start with an empty volume"
-	abandon := Advise("volume rm --abandon", slot)
-	switch lacks := r.lacks[slot]; {
-	case home.State == VolumeCreating:
-		return Causef(v1.CauseVolumeCreating, "waiting for Mesos to create volume %s on %s; if this persists, see the log of the Mesos master", home.Name, home.Host)
-	case r.l.agents.isLost(home.Agent):
-		return Causef(v1.CauseVolumeHostLost, "waiting for %s, which has volume %s and is unreachable; "+hint, home.Host, home.Name, abandon)
+	if cause := r.explainLoss(now, t, set); cause.Code != "" {
+		return cause
+	}
+	switch attempt, lacks := r.attempts[t.Slot()], r.lacks[t.Slot()]; {
 	case len(lacks) > 0:
 		return Causef(v1.CauseVolumeHostFull, "volume %s is on %s, which lacks capacity: %s", home.Name, home.Host, strings.Join(lacks, "; "))
+	case attempt.hasFailed(now):
+		return Causef(v1.CauseMesosOperation, "volume %s on %s: %s", home.Name, home.Host, attempt.describeFailure())
+	case home.State == VolumeCreating:
+		return Causef(v1.CauseVolumeCreating, "waiting for Mesos to create volume %s on %s; if this persists, see the log of the Mesos master", home.Name, home.Host)
 	}
-	return Causef(v1.CauseVolumeNotOffered, "waiting for %s to offer volume %s; "+hint, home.Host, home.Name, abandon)
+	return Causef(v1.CauseVolumeNotOffered, "waiting for %s to offer volume %s; if this persists, check at the Mesos master whether it exists, and whether another task or framework holds it", home.Host, home.Name)
+}
+
+// explainLoss returns a cause if the host of a pending task's volumes is lost, or one of them is. Only
+// then is abandoning advised, because it starts the instance without its data.
+func (r *volumeReconciler) explainLoss(now time.Time, t *Task, set volumeSet) v1.Cause {
+	l, home := r.l, set.home
+	if home.State != VolumeReady || l.pool == nil {
+		return v1.Cause{}
+	}
+	const hint = "%q lets the instance start with an empty volume"
+	abandon := Advise("volume rm --abandon", t.Slot())
+	since := later(t.Since(), l.subscribedAt)
+	offersAreDue := now.Sub(since) >= previousHostWait
+	switch away := l.agents.isLost(home.Agent) || (offersAreDue && !l.hasHeardFrom(home.Agent)); {
+	case away && l.agents.hasSuccessor(home.Agent, home.Host):
+		return Causef(v1.CauseVolumeLost, "%s has returned under a new agent ID without volume %s; if only the agent's meta directory was removed, the data is still in %s in its work directory; "+hint,
+			home.Host, home.Name, home.Path(), abandon)
+	case away:
+		return Causef(v1.CauseVolumeHostLost, "waiting for %s, which has volume %s and is unreachable; if the host will not return, "+hint, home.Host, home.Name, abandon)
+	}
+	// A task that had the volumes would also have the resources of its instance.
+	o := offeredTo(t.Slot(), &place.Holding{Reservations: l.pool.RecentReservations(home.Agent)})
+	unused := r.launchShare(l.state.Config(t)).minus(o.reserved[taskOwner(t.Slot())]).isZero()
+	for _, v := range set.volumes {
+		if v != nil && !o.has(v) && !o.mayLack(v) && unused && offersAreDue && !l.agents[home.Agent].Offered.Before(since) {
+			if len(set.volumes) > 1 {
+				abandon = Advise("volume rm --abandon", v.ID)
+			}
+			return Causef(v1.CauseVolumeLost, "%s offers the instance's reservation without volume %s, which was destroyed outside Dewar; "+hint, v.Host, v.Name, abandon)
+		}
+	}
+	return v1.Cause{}
+}
+
+// explainOwner returns a cause if this scheduler's settings keep it from using a volume, which may be nil.
+func (r *volumeReconciler) explainOwner(v *Volume) v1.Cause {
+	setting, value := r.requiredSetting(v)
+	if setting == "" {
+		return v1.Cause{}
+	}
+	return Causef(v1.CauseVolumeOwner, "volume %s on %s was created with --%s %s, so no new task can use it until the scheduler has that setting again", v.Name, v.Host, setting, value)
+}
+
+// requiredSetting returns the setting that the scheduler lacks for using a volume, if any. v may be nil.
+func (r *volumeReconciler) requiredSetting(v *Volume) (setting, value string) {
+	id := r.l.identity
+	if v == nil || v.State == VolumeDiscarded || id.Name == "" {
+		return "", ""
+	}
+	if !slices.ContainsFunc(id.Roles, func(role string) bool { return canUse(role, v.Role) }) {
+		return "role", v.Role
+	}
+	if name := cmp.Or(r.foreign[v.ID], v.Framework, id.Name); name != id.Name {
+		return "framework", name
+	}
+	return "", ""
+}
+
+// Warnings returns the problems with volumes and reservations that an operator must solve.
+func (l *Leader) Warnings(now time.Time) (warnings []v1.Cause) {
+	r, counts := &l.volumes, map[string]int{}
+	for _, v := range l.state.Volumes {
+		if setting, value := r.requiredSetting(v); setting != "" {
+			counts["--"+setting+" "+value]++
+		}
+	}
+	for _, flag := range slices.Sorted(maps.Keys(counts)) {
+		warnings = append(warnings, Causef(v1.CauseVolumeOwner, "no new task can use %s created with %s until the scheduler has that setting again", text.Count(counts[flag], "volume"), flag))
+	}
+	const maxWarnings = 10
+	for _, slot := range slices.SortedFunc(maps.Keys(r.attempts), Slot.compare) {
+		if a := r.attempts[slot]; a.repeats > 0 && a.hasFailed(now) && len(warnings) < maxWarnings {
+			warnings = append(warnings, Causef(v1.CauseMesosOperation, "instance %s on %s: %s", slot, a.host, a.describeFailure()))
+		}
+	}
+	return warnings
+}
+
+// hasFailed reports whether Mesos seems not to carry out the operations. After they have been
+// repeated, that holds until the next offer has had time to arrive.
+func (a operationAttempt) hasFailed(now time.Time) bool {
+	if a.stillNeeded {
+		return now.Sub(a.at) <= createTimeout
+	}
+	return a.repeats > 0 && now.Sub(a.at) < initialOperationDelay
+}
+
+func (a operationAttempt) describeFailure() string {
+	var kinds []string
+	for _, op := range a.operations {
+		kinds = append(kinds, string(op.Kind))
+	}
+	return fmt.Sprintf("Mesos has not carried out %s; the usual reasons are an ACL or a quota, and the log of the Mesos master has the actual one", strings.Join(slices.Compact(kinds), " and "))
 }

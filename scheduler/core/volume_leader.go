@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -36,6 +37,7 @@ type volumeReconciler struct {
 	attempts  map[Slot]operationAttempt
 	lacks     map[Slot][]string // what the host of an instance lacked at the last try
 	updates   map[Key]*increase // jobs with volumes that are being updated
+	foreign   map[string]string // by volume ID, the other framework name with which it was offered
 
 	wantsOffers bool      // reserved resources may need attention, but be suppressed or declined
 	lastSurvey  time.Time // when that was last acted on
@@ -45,12 +47,22 @@ type volumeReconciler struct {
 
 // operationAttempt is the last request to change the reservations of an instance.
 type operationAttempt struct {
-	operations string
-	at         time.Time
-	delay      time.Duration // before the same operations may be repeated
+	agent, host string
+	operations  operations
+	at          time.Time
+	repeats     int  // how often the same operations were requested before
+	stillNeeded bool // a later offer has called for them again
 }
 
-func describeOperations(agent string, ops operations) string { return fmt.Sprint(agent, ops) }
+func newAttempt(now time.Time, agent place.Agent, ops operations) operationAttempt {
+	return operationAttempt{agent: agent.ID, host: agent.Host, operations: slices.Clone(ops), at: now}
+}
+
+// due returns when the operations may be repeated.
+func (a operationAttempt) due() time.Time {
+	const maxDoublings = 10
+	return a.at.Add(min(initialOperationDelay<<min(a.repeats, maxDoublings), maxOperationDelay))
+}
 
 // reset starts a session with the master.
 func (r *volumeReconciler) reset(l *Leader) {
@@ -80,6 +92,12 @@ func (r *volumeReconciler) offered(o *place.Offer) {
 		r.agents[o.Agent.ID], r.dirty = true, true
 	}
 	r.dirty = r.dirty || len(r.updates) > 0
+	for id, framework := range o.ForeignVolumes {
+		if r.l.state.Volumes[id] != nil {
+			initMap(&r.foreign)
+			r.foreign[id] = framework
+		}
+	}
 }
 
 // recheckAt schedules a look at all offers.
@@ -170,13 +188,15 @@ func (r *volumeReconciler) record(now time.Time, slot Slot, e Event, d *Decision
 func (r *volumeReconciler) observe(now time.Time, o offeredStorage, d *Decision) {
 	s, agent := r.l.state, o.holding.Agent
 	for _, owner := range slices.SortedFunc(maps.Keys(o.volumes), compareOwners) {
-		seen := Volume{ID: owner.Volume, Job: o.slot.Job, Instance: o.slot.Instance, Name: owner.Storage, Size: o.volumes[owner], Host: agent.Host, Agent: agent.ID, Role: o.holding.Role}
+		seen := Volume{ID: owner.Volume, Job: o.slot.Job, Instance: o.slot.Instance, Name: owner.Storage, Size: o.volumes[owner].Disk, Host: agent.Host, Agent: agent.ID}
+		seen.Role = cmp.Or(o.volumes[owner].Role, o.holding.Role)
 		if s.Format >= volumeDetailFormat {
 			seen.IP = agent.IP
+			seen.Framework = r.l.identity.Name
 		}
 		switch v := s.Volumes[seen.ID]; {
 		case v != nil && v.owner() != owner: // the ID belongs to a different volume
-		case v == nil || v.State == VolumeCreating || v.Size != seen.Size || v.Agent != seen.Agent || v.Host != seen.Host || v.IP != seen.IP:
+		case v == nil || v.State == VolumeCreating || !v.matches(&seen):
 			r.record(now, o.slot, Event{VolumeSeen: &VolumeSeen{Job: seen.Job, Volume: seen}}, d)
 		case v.Used && v.State == VolumeReady:
 			r.reportGoneTasks(now, v, d)
@@ -184,10 +204,15 @@ func (r *volumeReconciler) observe(now time.Time, o offeredStorage, d *Decision)
 	}
 	// OpDestroy leaves the disk reserved, so that its next offer confirms the deletion.
 	for _, owner := range slices.SortedFunc(maps.Keys(o.reserved), compareOwners) {
-		if v := s.Volumes[owner.Volume]; v != nil && v.isUnwanted() && !o.has(v) && diskShare(v.Size).minus(o.reserved[owner]).isZero() {
+		if v := s.Volumes[owner.Volume]; v != nil && v.State == VolumeDeleting && !o.has(v) && diskShare(v.Size).minus(o.reserved[owner]).isZero() {
 			r.record(now, o.slot, Event{VolumeDropped: &VolumeDropped{Job: v.Job, Volume: v.ID, State: v.State}}, d)
 		}
 	}
+}
+
+// matches reports whether an offer describes the volume as it is recorded.
+func (v *Volume) matches(seen *Volume) bool {
+	return v.Size == seen.Size && v.Agent == seen.Agent && v.Host == seen.Host && v.IP == seen.IP && v.Role == seen.Role && v.Framework == seen.Framework
 }
 
 func compareOwners(a, b place.Owner) int { return strings.Compare(a.Volume, b.Volume) }
@@ -244,7 +269,7 @@ func (r *volumeReconciler) surplus(o offeredStorage) (ops operations) {
 	}
 	for _, owner := range slices.SortedFunc(maps.Keys(o.volumes), compareOwners) {
 		if v := s.Volumes[owner.Volume]; v != nil && v.isUnwanted() && v.owner() == owner {
-			ops.add(OpDestroy, owner, diskShare(o.volumes[owner]))
+			ops.add(OpDestroy, owner, diskShare(o.volumes[owner].Disk))
 		}
 	}
 	return ops
@@ -290,13 +315,15 @@ func (r *volumeReconciler) request(now time.Time, o offeredStorage, ops operatio
 	if len(ops) == 0 {
 		return
 	}
-	last, next := r.attempts[o.slot], operationAttempt{describeOperations(o.holding.Agent.ID, ops), now, initialOperationDelay}
-	if last.operations == next.operations {
-		if due := last.at.Add(last.delay); now.Before(due) {
-			r.recheckAt(due)
+	last, next := r.attempts[o.slot], newAttempt(now, o.holding.Agent, ops)
+	if last.agent == next.agent && reflect.DeepEqual(last.operations, ops) {
+		last.stillNeeded = last.stillNeeded || now.After(last.at)
+		r.attempts[o.slot] = last
+		if now.Before(last.due()) {
+			r.recheckAt(last.due())
 			return
 		}
-		next.delay = min(2*last.delay, maxOperationDelay)
+		next.repeats = last.repeats + 1
 	}
 	if fit, ok := r.claim(now, o, ops, place.Need{}); ok {
 		r.send(o.slot, fit, ops, planned, next, d)
@@ -311,6 +338,7 @@ func (r *volumeReconciler) claim(now time.Time, o offeredStorage, ops operations
 		r.lacks[o.slot] = []string{reservedForPreemptor}
 		return place.Fit{}, false
 	}
+	need.Owner = taskOwner(o.slot)
 	need.Resources, need.FixedPorts, need.PortInUse = more.resources(), map[string]int{}, r.l.portInUse
 	for _, port := range more.ports {
 		need.FixedPorts[fmt.Sprint(":", port)] = port // cannot be the name of a dynamic port
@@ -333,5 +361,5 @@ func (r *volumeReconciler) send(slot Slot, fit place.Fit, ops operations, planne
 	launch.Operations = append(launch.Operations, ops...)
 	initMap(&r.attempts)
 	r.attempts[slot] = a
-	r.recheckAt(a.at.Add(a.delay))
+	r.recheckAt(a.due())
 }

@@ -40,14 +40,25 @@ func (r *volumeReconciler) isFull(d *Decision) bool {
 	return full
 }
 
-// offeredAt returns what an agent offers to a Mesos role for an instance.
-func (r *volumeReconciler) offeredAt(slot Slot, agent, role string) (offeredStorage, bool) {
+// offeredAt returns what an agent offers for an instance to a Mesos role that can use the
+// reservations of the given one. Of several such roles, it prefers the one that is offered the volumes.
+func (r *volumeReconciler) offeredAt(slot Slot, agent, role string) (best offeredStorage, found bool) {
 	for _, h := range r.l.pool.Holdings(agent) {
-		if h.Role == role {
-			return offeredTo(slot, &h), true
+		if !canUse(h.Role, role) {
+			continue
+		}
+		o := offeredTo(slot, &h)
+		if more := len(o.volumes) - len(best.volumes); !found || more > 0 || (more == 0 && h.Role == role) {
+			best = o
+			found = true
 		}
 	}
-	return offeredStorage{}, false
+	return best, found
+}
+
+// canUse reports whether Mesos offers to a role what is reserved for another: itself or an ancestor.
+func canUse(role, reservedFor string) bool {
+	return role == reservedFor || strings.HasPrefix(role, reservedFor+"/")
 }
 
 // placeAtHome launches a task on the host of its volumes, once they are all offered. Mesos offers a
@@ -57,6 +68,9 @@ func (r *volumeReconciler) placeAtHome(now time.Time, t *Task, set volumeSet, d 
 	o, ok := r.offeredAt(t.Slot(), set.home.Agent, set.home.Role)
 	missing := func(v *Volume) bool {
 		return v != nil && (v.Agent != set.home.Agent || !o.has(v) && !o.mayLack(v))
+	}
+	if ok {
+		delete(r.lacks, t.Slot())
 	}
 	if !ok || s.Drains[set.home.Host] != nil || slices.ContainsFunc(set.volumes, missing) {
 		return
@@ -146,6 +160,9 @@ func (r *volumeReconciler) shortfall(now time.Time, o offeredStorage, c, running
 		if !o.mayLack(v) || running != nil && storageSize(&running.Job, name) > 0 {
 			kind, disk = OpGrow, diskShare(storageSize(&c.Job, name)).minus(disk)
 		}
+		if kind == OpGrow && v.Role != o.holding.Role { // see reserveFor
+			continue
+		}
 		ops.add(OpReserve, v.owner(), disk.minus(o.reserved[v.owner()]))
 		if kind == OpCreate || running == nil { // a volume in use cannot grow
 			ops.add(kind, v.owner(), disk)
@@ -189,7 +206,7 @@ func (r *volumeReconciler) chooseHosts(now time.Time, tasks []*Task, d *Decision
 		// What the agent has reserved for the instance is surplus, which this decision may release.
 		o := offeredTo(t.Slot(), &place.Holding{Agent: fit.Agent, Role: fit.Role})
 		ops, planned := r.shortfall(now, o, c, nil)
-		r.send(t.Slot(), fit, ops, planned, operationAttempt{describeOperations(fit.Agent.ID, ops), now, initialOperationDelay}, d)
+		r.send(t.Slot(), fit, ops, planned, newAttempt(now, fit.Agent, ops), d)
 	}
 	for _, agent := range counted {
 		l.pool.RemoveTask(string(job), agent)

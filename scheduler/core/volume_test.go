@@ -28,6 +28,9 @@ func (h *history) volumeEvent() Event {
 		State: oneOf(g, VolumeCreating, VolumeReady, VolumeDeleting, VolumeDiscarded), Created: h.now, Used: g.oneIn(2), Fresh: g.oneIn(2),
 	}
 	v.ID = fmt.Sprint(v.Name, v.Instance, "-", g.intN(2))
+	if h.state.Format >= volumeDetailFormat && g.oneIn(10) {
+		return Event{VolumeSelected: &VolumeSelected{Job: key, Volume: v.ID}}
+	}
 	assigned := &Assigned{Agent: "a1", Host: "a1"}
 	if t := g.task(func(t *Task) bool { return t.Status == TaskPending }); t != nil {
 		assigned.Task = t.ID

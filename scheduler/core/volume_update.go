@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -134,7 +135,7 @@ func (r *volumeReconciler) reserveIncrease(now time.Time, job *Job, d *Decision)
 			r.recheckAt(now.Add(increaseRetryInterval))
 			return
 		}
-		result.Failure = fmt.Sprintf("could not reserve the additional resources of instance %d within %s (start_timeout) on %s", waiting[0].Instance, timeout, r.describeLack(waiting[0]))
+		result.Failure = fmt.Sprintf("could not reserve the additional resources of instance %d within %s (start_timeout) on %s", waiting[0].Instance, timeout, r.describeLack(now, waiting[0]))
 	}
 	d.Events = append(d.Events, Event{At: now, IncreaseReserved: result})
 	r.dirty = true // in case the event is rejected
@@ -147,29 +148,45 @@ func (r *volumeReconciler) reserveFor(now time.Time, t *Task, target *Config, d 
 	if r.unsettled[t.Slot()] {
 		return false
 	}
-	home := StorageOf(s, t.Slot()).volumeSet(s.Config(t)).home
-	for _, h := range r.l.pool.Holdings(t.Agent) {
-		if home != nil && h.Role != home.Role || h.Role == "*" {
-			continue
+	storage, role := StorageOf(s, t.Slot()), ""
+	if home := storage.volumeSet(s.Config(t)).home; home != nil {
+		role = home.Role
+	} else { // its volumes are adopted when it exits
+		for _, h := range r.l.pool.Holdings(t.Agent) {
+			if h.Role != "*" {
+				role = cmp.Or(role, h.Role)
+			}
 		}
-		o := offeredTo(t.Slot(), &h)
-		ops, planned := r.shortfall(now, o, target, s.Config(t))
-		if len(planned) > 0 && !StorageOf(s, t.Slot()).mayCreate() {
-			initMap(&r.lacks)
-			r.lacks[t.Slot()] = []string{fmt.Sprintf(`a backup was restored, so a new volume requires "dewar volume create %s"`, t.Slot())}
+	}
+	o, offered := r.offeredAt(t.Slot(), t.Agent, role)
+	if !offered {
+		return false
+	}
+	initMap(&r.lacks)
+	for _, v := range storage.volumeSet(target).volumes {
+		// A framework can reserve only for its own role, and a volume has a single reservation.
+		if v != nil && v.Role != o.holding.Role && storageSize(&target.Job, v.Name) > v.Size {
+			r.lacks[t.Slot()] = []string{fmt.Sprintf("volume %s can grow only if the scheduler has --role %s", v.Name, v.Role)}
 			return false
 		}
-		r.request(now, o, ops, planned, d)
-		r.updates[t.Job].reserved[t.Instance] = len(ops) == 0
-		return len(ops) == 0
 	}
-	return false
+	ops, planned := r.shortfall(now, o, target, s.Config(t))
+	if len(planned) > 0 && !storage.mayCreate() {
+		r.lacks[t.Slot()] = []string{fmt.Sprintf(`a backup was restored, so a new volume requires "dewar volume create %s"`, t.Slot())}
+		return false
+	}
+	r.request(now, o, ops, planned, d)
+	r.updates[t.Job].reserved[t.Instance] = len(ops) == 0
+	return len(ops) == 0
 }
 
 // describeLack returns the host of a task and what it lacks, if that is known.
-func (r *volumeReconciler) describeLack(t *Task) string {
+func (r *volumeReconciler) describeLack(now time.Time, t *Task) string {
 	if lacks := r.lacks[t.Slot()]; len(lacks) > 0 {
 		return t.Host + " (" + strings.Join(lacks, "; ") + ")"
+	}
+	if attempt := r.attempts[t.Slot()]; attempt.hasFailed(now) {
+		return t.Host + " (" + attempt.describeFailure() + ")"
 	}
 	return t.Host
 }

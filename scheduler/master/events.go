@@ -55,6 +55,7 @@ func convertOffer(o *mesos.Offer, framework string) place.Offer {
 		ID: o.ID.Value, Role: o.AllocationInfo.GetRole(),
 		Agent:     place.Agent{ID: o.AgentID.Value, Host: o.Hostname, IP: agentIP(o), Attributes: convertAttributes(o.Attributes)},
 		Resources: p.total(), Static: static.total(), Reservations: offered.reservations(),
+		OtherDisks: p.otherDisks(), ForeignVolumes: offered.foreign,
 	}
 	for _, r := range p.ports() {
 		out.Ports = append(out.Ports, place.Range{First: int(r.Begin), Last: int(r.End)})

@@ -6,7 +6,9 @@ import (
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
+	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/place"
+	"github.com/dewarhq/dewar/task"
 )
 
 // The labels of a reservation. They are all that ties it to an instance once the scheduler's
@@ -25,6 +27,7 @@ type offeredResources struct {
 	owners  []place.Owner                   // the keys of owned, in the order of the offers
 	owned   map[place.Owner]resourcePool    // reserved, but not volumes
 	volumes map[place.Owner]*mesos.Resource // persistent volumes
+	foreign map[string]string               // see place.Offer.ForeignVolumes
 }
 
 // splitResources separates offered resources. It omits the reservations of other Dewar frameworks.
@@ -33,14 +36,19 @@ func splitResources(resources []mesos.Resource, framework string) *offeredResour
 	if !slices.ContainsFunc(resources, func(r mesos.Resource) bool { return reservationLabel(&r, jobLabel) != "" }) {
 		return o
 	}
-	o = &offeredResources{owned: map[place.Owner]resourcePool{}, volumes: map[place.Owner]*mesos.Resource{}}
+	o = &offeredResources{owned: map[place.Owner]resourcePool{}, volumes: map[place.Owner]*mesos.Resource{}, foreign: map[string]string{}}
 	for _, r := range resources {
 		owner, valid := ownerOf(&r)
 		switch {
 		case owner.Job == "":
 			o.shared = append(o.shared, r)
 			continue
-		case !valid || reservationLabel(&r, frameworkLabel) != framework:
+		case !valid:
+			continue
+		case reservationLabel(&r, frameworkLabel) != framework:
+			if id := r.GetDisk().GetPersistence().GetID(); id != "" {
+				o.foreign[id] = reservationLabel(&r, frameworkLabel)
+			}
 			continue
 		case isPlain(&r):
 			o.owned[owner] = append(o.owned[owner], r)
@@ -68,7 +76,7 @@ func (o *offeredResources) reservations() []place.Reservation {
 			out = append(out, r)
 		}
 		if v := o.volumes[owner]; v != nil {
-			out = append(out, place.Reservation{Owner: owner, Resources: place.Resources{Disk: megabytes(v.GetScalar().GetValue())}, Persistent: true})
+			out = append(out, place.Reservation{Owner: owner, Resources: place.Resources{Disk: megabytes(v.GetScalar().GetValue())}, Persistent: true, Role: reservationRole(v)})
 		}
 	}
 	return out
@@ -77,6 +85,16 @@ func (o *offeredResources) reservations() []place.Reservation {
 // total returns the sum of the plain resources.
 func (p resourcePool) total() place.Resources {
 	return place.Resources{CPU: p.sum("cpus"), RAM: megabytes(p.sum("mem")), Disk: megabytes(p.sum("disk")), GPU: int(p.sum("gpus"))}
+}
+
+// otherDisks returns the size of the MOUNT and PATH disks that hold no volume.
+func (p resourcePool) otherDisks() (size task.Size) {
+	for i := range p {
+		if d := p[i].Disk; d != nil && d.Source != nil && d.Persistence == nil {
+			size += megabytes(p[i].GetScalar().GetValue())
+		}
+	}
+	return size
 }
 
 // partition returns the reserved and the unreserved resources of p.
@@ -103,6 +121,14 @@ func reservationLabel(r *mesos.Resource, key string) string {
 		}
 	}
 	return ""
+}
+
+// reservationRole returns the role for which a resource is reserved, in either format of Mesos.
+func reservationRole(r *mesos.Resource) string {
+	if n := len(r.Reservations); n > 0 {
+		return r.Reservations[n-1].GetRole()
+	}
+	return r.GetRole()
 }
 
 // ownerOf returns the owner that the labels of a resource name, and whether they are valid.
@@ -134,6 +160,11 @@ func (c *Config) optionalPrincipal() *string {
 		return nil
 	}
 	return &c.Principal
+}
+
+// Identity returns the name and the roles of the framework.
+func (c *Conn) Identity() core.Identity {
+	return core.Identity{Name: c.config.Name, Roles: c.config.Roles}
 }
 
 // CanReserve reports whether the framework has a role for which resources can be reserved.

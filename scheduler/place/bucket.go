@@ -19,6 +19,7 @@ type capacity struct {
 	spent      []string  // offers that fits have used since the last Commit
 	lastFree   amount    // what was free when the last offer went away
 	lastPorts  []Range   // the ports of lastFree
+	recent     []*offer  // the offers that were held when the last one arrived
 	bucket     *bucket
 	leaf       int
 }

@@ -181,6 +181,9 @@ func (c *capacity) resourceObstacles(now time.Time, n *Need, want amount) []obst
 	available := c.free
 	if len(c.offers) == 0 {
 		available = c.lastFree
+		if n.Reserve {
+			available = maxAmount(new(available.minus(c.recentStatic())), &amount{})
+		}
 	} else if n.Reserve {
 		available = c.limitToReservable(available)
 	}
@@ -194,31 +197,42 @@ func (c *capacity) resourceObstacles(now time.Time, n *Need, want amount) []obst
 	if !c.isOpen(now) {
 		result = append(result, obstacle{code: v1.VetoMaintenance, weight: weightMismatch, reason: "maintenance is scheduled"})
 	}
-	for _, res := range []struct {
-		what            string
-		want, available int64
-		text            func(n int64, round func(float64) float64) string
-	}{
-		{"CPUs", want.cpu, available.cpu, formatCPUs},
-		{"memory", want.ram, available.ram, formatSize},
-		{"disk", want.disk, available.disk, formatSize},
-		{"GPUs", want.gpu, available.gpu, formatCount},
-		{"ports", want.ports, available.ports, formatCount},
-	} {
-		if res.available < res.want {
-			needed := res.text(res.want, math.Ceil)
-			result = append(result, obstacle{
-				code:   v1.VetoResources,
-				weight: float64(res.want-res.available) / float64(res.want),
-				reason: fmt.Sprintf("not enough %s: %s needed", res.what, needed),
-				detail: fmt.Sprintf("%s: %s needed, %s free", res.what, needed, res.text(res.available, math.Floor)),
-			})
+	for _, res := range resourceKinds {
+		missing := res.part(want) - res.part(available)
+		if missing <= 0 {
+			continue
 		}
+		needed := res.text(res.part(want), math.Ceil)
+		lack := obstacle{
+			code:   v1.VetoResources,
+			weight: float64(missing) / float64(res.part(want)),
+			reason: fmt.Sprintf("not enough %s: %s needed", res.name, needed),
+			detail: fmt.Sprintf("%s: %s needed, %s free", res.name, needed, res.text(res.part(available), math.Floor)),
+		}
+		if code, clause := c.explainShortage(n, missing, res.part); code != "" {
+			lack.code = code
+			lack.reason += " (" + clause + ")"
+			lack.detail += " (" + clause + ")"
+		}
+		result = append(result, lack)
 	}
 	if len(result) == 0 && len(c.offers) == 0 {
 		result = append(result, obstacle{code: v1.VetoNoOffer, weight: weightNoOffer, reason: reasonNoOffer})
 	}
 	return result
+}
+
+// resourceKinds describes the fields of an amount.
+var resourceKinds = []struct {
+	name string
+	part func(amount) int64
+	text func(n int64, round func(float64) float64) string
+}{
+	{"CPUs", func(a amount) int64 { return a.cpu }, formatCPUs},
+	{"memory", func(a amount) int64 { return a.ram }, formatSize},
+	{"disk", func(a amount) int64 { return a.disk }, formatSize},
+	{"GPUs", func(a amount) int64 { return a.gpu }, formatCount},
+	{"ports", func(a amount) int64 { return a.ports }, formatCount},
 }
 
 func formatCount(n int64, _ func(float64) float64) string { return fmt.Sprint(n) }

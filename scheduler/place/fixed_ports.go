@@ -50,8 +50,10 @@ func (a *agent) hasFixedPorts(n *Need) bool {
 func fixedPortObstacles(n *Need, c *capacity) []obstacle {
 	var result []obstacle
 	for _, port := range slices.Sorted(maps.Values(n.FixedPorts)) {
-		switch {
+		switch holder, reserved := c.portHolder(n, port); {
 		case indexOfPort(c.knownPorts(), port) >= 0:
+		case reserved:
+			result = append(result, obstacle{code: v1.VetoReservation, weight: weightLimitReached, reason: fmt.Sprintf("port %d is %s", port, reservedFor(holder))})
 		case n.PortInUse != nil && n.PortInUse(c.agent.ID, port):
 			result = append(result, obstacle{code: v1.VetoFixedPort, weight: weightLimitReached, reason: fmt.Sprintf("port %d is in use", port)})
 		default:

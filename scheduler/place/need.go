@@ -40,6 +40,9 @@ type Need struct {
 	// PortInUse reports whether one of the caller's tasks holds a port on an agent. Explain uses
 	// it to tell such a port from one that the agent does not have. It may be nil.
 	PortInUse func(agent string, port int) bool
+
+	// Owner is the instance of the task. Explain does not blame its reservations for a shortage.
+	Owner Owner
 }
 
 // numPorts returns the number of ports that the task requires.

@@ -17,6 +17,10 @@ type Offer struct {
 
 	Static       Resources     // the part of Resources that is reserved for the role already, so that it cannot be reserved
 	Reservations []Reservation // not included in Resources and Ports
+
+	// These serve only to explain why a task cannot be placed.
+	OtherDisks     task.Size         // MOUNT and PATH disks
+	ForeignVolumes map[string]string // by volume ID, the framework name in its labels if that is another one
 }
 
 // Agent is a Mesos agent. Constraints apply to its Attributes, and to Host as the attribute

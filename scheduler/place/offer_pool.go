@@ -102,6 +102,10 @@ func (p *OfferPool) Add(now time.Time, in Offer) {
 	p.offers[in.ID] = o
 	heap.Push(&p.expiries, o)
 	o.capacity.offers = append(slices.Clip(o.capacity.offers), in.ID)
+	o.capacity.recent = o.capacity.recent[:0]
+	for _, id := range o.capacity.offers {
+		o.capacity.recent = append(o.capacity.recent, p.offers[id])
+	}
 	p.recomputeFree(o.capacity)
 }
 

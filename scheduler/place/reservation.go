@@ -22,7 +22,8 @@ type Reservation struct {
 	Owner
 	Resources
 	Ports      []int
-	Persistent bool // the disk is a persistent volume, not just reserved for one
+	Persistent bool   // the disk is a persistent volume, not just reserved for one
+	Role       string // for which a volume is reserved; it may be an ancestor of the offer's role
 }
 
 // Holding is what the pool holds of one agent for one Mesos role.

@@ -45,6 +45,9 @@ func (s *Service) Cluster(ctx context.Context, p Principal) (v1.Cluster, error) 
 	if s.config.Loop.Master != nil {
 		out.Master = s.config.Loop.Master()
 	}
+	if s.config.Loop.Warnings != nil {
+		out.Warnings = s.config.Loop.Warnings()
+	}
 	s.store.View(func(state *core.State) { out.Framework = state.Framework })
 	for _, peer := range s.store.Peers(ctx) {
 		out.Peers = append(out.Peers, peerStatus(peer))

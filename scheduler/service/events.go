@@ -174,6 +174,8 @@ func JobOf(e *core.Event) core.Key {
 		return e.VolumeRemoved.Job
 	case e.VolumesConfirmed != nil:
 		return e.VolumesConfirmed.Job
+	case e.VolumeSelected != nil:
+		return e.VolumeSelected.Job
 	case e.VolumesPlanned != nil:
 		return e.VolumesPlanned.Job
 	case e.VolumeSeen != nil:

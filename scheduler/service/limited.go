@@ -47,7 +47,7 @@ func findForeignVolume(st *store.Store, e *core.Event) (found *core.Volume) {
 	key, job := JobOf(e), submittedJob(e)
 	isAffected := func(v *core.Volume) bool {
 		if job == nil {
-			return e.VolumeRemoved != nil && e.VolumeRemoved.Volume == v.ID
+			return (e.VolumeRemoved != nil && e.VolumeRemoved.Volume == v.ID) || (e.VolumeSelected != nil && v.State == core.VolumeReady)
 		}
 		return v.State == core.VolumeReady && slices.ContainsFunc(job.Task.Storage, func(s task.Storage) bool { return s.Name == v.Name })
 	}

@@ -227,9 +227,10 @@ func TestLimitedTokenCannotTakeVolumeOfAnotherUser(t *testing.T) {
 	adoptVolume(t, s, "v1", 0) // an offer shows it again
 	_, checkErr := s.CheckCreate(ci.Principal, plain)
 	_, removeErr := s.RemoveVolume(ctx, ci, "v1", true)
+	_, useErr := s.UseVolume(ctx, ci, "v1")
 	_, createErr := s.Create(ctx, ci, plain)
 	_, updateErr := s.Update(ctx, ci, webKey, UpdateRequest{JobFile: plain})
-	for i, err := range []error{checkErr, removeErr, createErr, updateErr} {
+	for i, err := range []error{checkErr, removeErr, useErr, createErr, updateErr} {
 		if !isDenied(err) || !strings.Contains(err.Error(), "volume v1") {
 			t.Fatalf("request %d: got %v, want permission denied for the volume", i, err)
 		}

@@ -45,7 +45,7 @@ func requiredRole(e *core.Event) (_ Role, ok bool) {
 	switch {
 	case e.Created != nil, e.Updated != nil, e.Scaled != nil, e.Restarted != nil, e.Killed != nil, e.Removed != nil, e.UpdateControlled != nil, e.CronControlled != nil:
 		return Deploy, true
-	case e.VolumeRemoved != nil, e.VolumesConfirmed != nil && e.VolumesConfirmed.Job != NoJob:
+	case e.VolumeRemoved != nil, e.VolumeSelected != nil, e.VolumesConfirmed != nil && e.VolumesConfirmed.Job != NoJob:
 		return Deploy, true
 	case e.VolumesConfirmed != nil, e.Drained != nil, e.Activated != nil, e.QuotaSet != nil:
 		return Admin, true
@@ -94,7 +94,7 @@ func (s *Service) propose(ctx context.Context, c Caller, e core.Event, message s
 		return v1.Done{}, s.node.classify(err)
 	}
 	if rejection := outcomes[0].Rejection; rejection != nil {
-		if rejection.Kind == core.Missing && e.VolumeRemoved == nil && findJob(s.store, key) == nil {
+		if rejection.Kind == core.Missing && e.VolumeRemoved == nil && e.VolumeSelected == nil && findJob(s.store, key) == nil {
 			return v1.Done{}, s.jobNotFound(key) // its message may suggest a similar name
 		}
 		return v1.Done{}, rejectionError(rejection)

@@ -71,6 +71,9 @@ type Loop struct {
 	Agents  func() []core.KnownAgent                                // returns the agents that have made offers, including idle ones
 	Hosts   func() map[string]string                                // returns a new map with only the host names of those agents, by ID
 
+	// Warnings returns the problems that an operator must solve.
+	Warnings func() []v1.Cause
+
 	// Reconcile starts a reconciliation of all tasks.
 	Reconcile func() error
 

@@ -55,19 +55,37 @@ func convertVolume(state *core.State, v *core.Volume) v1.Volume {
 
 // RemoveVolume deletes a volume and its data or, with abandon, forgets it.
 func (s *Service) RemoveVolume(ctx context.Context, c Caller, id string, abandon bool) (v1.Done, error) {
-	if err := cmp.Or(c.AuthorizeAny(Deploy), s.node.RequireLeader()); err != nil {
+	v, err := s.findVolume(c, id)
+	if err != nil {
 		return v1.Done{}, err
-	}
-	var v *core.Volume
-	s.store.View(func(state *core.State) { v = state.Volumes[id] })
-	if v == nil || v.State == core.VolumeDiscarded {
-		return v1.Done{}, errorf(NotFound, "", `volume %s not found; run "dewar volume list"`, task.Quote(id))
 	}
 	message := fmt.Sprintf("deleting volume %s of instance %d on %s", v.Name, v.Instance, v.Host)
 	if abandon {
 		message = fmt.Sprintf("abandoned volume %s of instance %d on %s", v.Name, v.Instance, v.Host)
 	}
 	return s.propose(ctx, c, core.Event{VolumeRemoved: &core.VolumeRemoved{Job: v.Job, Volume: id, Abandon: abandon}}, message)
+}
+
+// UseVolume makes an instance use one of its volumes.
+func (s *Service) UseVolume(ctx context.Context, c Caller, id string) (v1.Done, error) {
+	v, err := s.findVolume(c, id)
+	if err != nil {
+		return v1.Done{}, err
+	}
+	message := fmt.Sprintf("instance %d now uses volume %s on %s", v.Instance, v.Name, v.Host)
+	return s.propose(ctx, c, core.Event{VolumeSelected: &core.VolumeSelected{Job: v.Job, Volume: id}}, message)
+}
+
+// findVolume returns the volume that a change is about. It may be an abandoned one.
+func (s *Service) findVolume(c Caller, id string) (v *core.Volume, _ error) {
+	if err := cmp.Or(c.AuthorizeAny(Deploy), s.node.RequireLeader()); err != nil {
+		return nil, err
+	}
+	s.store.View(func(state *core.State) { v = cmp.Or(state.Volumes[id], state.Abandoned[id]) })
+	if v == nil || v.State == core.VolumeDiscarded {
+		return nil, errorf(NotFound, "", `volume %s not found; run "dewar volume list"`, task.Quote(id))
+	}
+	return v, nil
 }
 
 // ConfirmVolumes allows instances without a known volume to get an empty one after a restore.

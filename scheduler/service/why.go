@@ -66,6 +66,9 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 			}
 			if !waitsForVolume {
 				explanation.Vetoes = vetoes[t.Revision]
+				if s.config.CanReserve && time.Since(t.Since()) >= quotaHintDelay && lacksOffers(explanation.Vetoes) {
+					explanation.Details = slices.Insert(explanation.Details, 1, quotaHint)
+				}
 			}
 			if mesos := s.node.MesosStatus(); mesos != "" && mesos != v1.Connected {
 				explanation.Details = append(explanation.Details, core.Causef(v1.CauseDisconnected, "the scheduler is not connected to the Mesos master: %s", mesos))
@@ -177,6 +180,17 @@ func explainSchedule(j *core.Job, code, prefix string) v1.Cause {
 func withCommand(cause v1.Cause, command core.Command) v1.Cause {
 	cause.Commands = append(cause.Commands, string(command))
 	return cause
+}
+
+// Offers do not show that a quota limits them. A quota requires a role, as reservations do.
+var quotaHint = v1.Cause{Code: v1.CauseQuotaHint, Message: "if agents have more free than they offer, check the Mesos quota of the scheduler's role"}
+
+const quotaHintDelay = 10 * time.Second
+
+// lacksOffers reports whether more or larger offers would let a task be placed.
+func lacksOffers(v *v1.Vetoes) bool {
+	isTooSmall := func(r v1.Veto) bool { return r.Code == v1.VetoResources || r.Code == v1.VetoNoOffer }
+	return v.Agents == 0 || (v.Fit == 0 && slices.ContainsFunc(v.Reasons, isTooSmall))
 }
 
 // findVetoes asks the leader why a pending task fits on no agent.

@@ -30,6 +30,9 @@ func Cluster(c *v1.Cluster) string {
 	if c.Leader == "" {
 		out += "! no leader\n"
 	}
+	for _, warning := range c.Warnings {
+		out += "! " + text.Printable(warning.Message) + "\n"
+	}
 	return out
 }
 

@@ -35,6 +35,8 @@ const (
 	CauseOldExecutor   = "old_executor"   // the agent's executor is too old for the job
 	CauseCronSchedule  = "cron_schedule"  // when the job runs next
 	CauseDisconnected  = "disconnected"   // the scheduler has no session with the Mesos master
+	CauseUnconfirmed   = "unconfirmed"    // the Mesos master has not confirmed the task in this session
+	CauseQuotaHint     = "quota_hint"     // offers are too small, which a Mesos quota can also cause
 )
 
 // Codes for waiting operations.
@@ -51,11 +53,14 @@ const (
 
 // Codes for volumes.
 const (
-	CauseVolumeCreating    = "volume_creating"     // Mesos is creating or growing the volume
+	CauseVolumeCreating    = "volume_creating"     // Mesos is creating the volume
 	CauseVolumeNotOffered  = "volume_not_offered"  // the host has not offered the volume yet
 	CauseVolumeHostDrained = "volume_host_drained" // the host is drained, by a user or by the Mesos master
 	CauseVolumeHostFull    = "volume_host_full"    // the host lacks resources for the task
 	CauseVolumeHostLost    = "volume_host_lost"    // the host is unreachable
+	CauseVolumeLost        = "volume_lost"         // the host is there, but the volume is not
+	CauseVolumeOwner       = "volume_owner"        // the volume was created with another --role or --framework
+	CauseMesosOperation    = "mesos_operation"     // Mesos has not carried out an operation on a volume or reservation
 	CauseVolumeUnconfirmed = "volume_unconfirmed"  // after a restore, a new volume requires a confirmation
 	CauseVolumeAmbiguous   = "volume_ambiguous"    // a storage entry has several volumes, or the volumes are on different hosts
 )
@@ -71,13 +76,16 @@ const (
 
 // Codes of a veto.
 const (
-	VetoResources   = "resources"    // the agent has too little CPU, memory, disk, GPUs or ports free
-	VetoFixedPort   = "fixed_port"   // a fixed port is in use or not offered
-	VetoConstraint  = "constraint"   // a constraint does not match
-	VetoLimit       = "limit"        // a limit constraint is reached
-	VetoDedicated   = "dedicated"    // the agent is for other jobs, or for jobs with GPUs
-	VetoExcluded    = "excluded"     // the agent is drained, lost, kept for a preemptor, or being left by the instance
-	VetoMaintenance = "maintenance"  // the Mesos master has scheduled maintenance
-	VetoDefaultRole = "default_role" // storage cannot use an offer to the Mesos role *
-	VetoNoOffer     = "no_offer"     // the task would fit, but the agent has no current offer
+	VetoResources         = "resources"          // the agent has too little CPU, memory, disk, GPUs or ports free
+	VetoFixedPort         = "fixed_port"         // a fixed port is in use or not offered
+	VetoConstraint        = "constraint"         // a constraint does not match
+	VetoLimit             = "limit"              // a limit constraint is reached
+	VetoDedicated         = "dedicated"          // the agent is for other jobs, or for jobs with GPUs
+	VetoExcluded          = "excluded"           // the agent is drained, lost, kept for a preemptor, or being left by the instance
+	VetoMaintenance       = "maintenance"        // the Mesos master has scheduled maintenance
+	VetoDefaultRole       = "default_role"       // storage cannot use an offer to the Mesos role *
+	VetoReservation       = "reservation"        // what is missing is reserved for an instance with storage
+	VetoStaticReservation = "static_reservation" // it is reserved statically, so storage cannot use it
+	VetoDiskType          = "disk_type"          // it is on a MOUNT or PATH disk
+	VetoNoOffer           = "no_offer"           // the task would fit, but the agent has no current offer
 )

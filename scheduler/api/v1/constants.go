@@ -116,6 +116,7 @@ const (
 	EventRescheduled      = "rescheduled"
 	EventVolumeRemoved    = "volume_removed"
 	EventVolumesConfirmed = "volumes_confirmed"
+	EventVolumeSelected   = "volume_selected"
 	EventVolumesPlanned   = "volumes_planned"
 	EventVolumeSeen       = "volume_seen"
 	EventVolumeDropped    = "volume_dropped"
