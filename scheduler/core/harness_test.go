@@ -30,6 +30,7 @@ type harness struct {
 	restored    bool    // see the command
 	fixedFormat bool    // ignore the format command, and drop what the store would not log
 	log         []Event // the applied events
+	decided     []Event // the Events of all decisions
 }
 
 var testStart = time.Date(2026, 1, 1, 8, 0, 0, 0, time.UTC)
@@ -55,7 +56,7 @@ func newHarness() *harness {
 //	drain HOST[,HOST] [timeout=2h] [for=3h]    activate HOST        (create and update: [count=2] [percentage=50] [healthy=1m] [coordinator])
 //	lead               disconnect      offer ID AGENT CPUS [RACK]                   decide
 //	answer [why not]   held KEY                                     announce AGENT begin=10m [for=2h] [offer=ID]    withdraw ID
-//	restored (decide replaces tasks without a host)    revisions KEY    upgrade 4    volume KEY/0 AGENT//	agents (lists the known ones)    remove AGENT (the master reports it lost)
+//	restored (decide replaces tasks without a host)    moved #1    revisions KEY    upgrade 4    volume KEY/0 AGENT//	agents (lists the known ones)    remove AGENT (the master reports it lost)
 func (h *harness) command(line string) {
 	h.execute(line)
 	if !strings.HasPrefix(line, "wait ") {
@@ -117,6 +118,8 @@ func (h *harness) execute(line string) {
 			fmt.Fprintf(&h.out, "%d %s\n", revision, h.s.RevisionResult(job, revision))
 		}
 		return
+	case "moved":
+		e.Moved = &Moved{Task: h.taskID(subject)}
 	case "restored":
 		h.restored = true
 		return

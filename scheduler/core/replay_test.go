@@ -29,7 +29,10 @@ func TestReplayMatchesRelease(t *testing.T) {
 	if testing.Short() && !*transcript.Rewrite {
 		histories /= 20
 	}
-	logs := transcriptLogs(t, release.LogFormat)
+	var logs []replayLog
+	forEachTranscript(t, release.LogFormat, func(name string, h *harness) { // they reach rules that random events rarely do
+		logs = append(logs, replayLog{Name: name, Format: h.s.Format, Events: h.log})
+	})
 	for n := range histories {
 		logs = append(logs, generatedLog(n))
 	}
@@ -55,6 +58,17 @@ func TestReplayMatchesRelease(t *testing.T) {
 	}
 }
 
+// The store rejects a whole turn if one of its events requires a newer format.
+func TestLeaderKeepsToFormat(t *testing.T) {
+	forEachTranscript(t, Format-1, func(name string, h *harness) {
+		for _, e := range h.decided {
+			if e.Needs() > h.s.Format {
+				t.Errorf("%s: the leader proposes an event of format %d:\n%s", name, e.Needs(), describeEvents([]Event{e}))
+			}
+		}
+	})
+}
+
 // generatedLog returns random history number n, which stays in one format or is upgraded.
 func generatedLog(n int) replayLog {
 	formats := [][2]int{{1, 1}, {1, 2}, {2, 2}, {2, 2}, {2, 2}, {1, 3}, {2, 3}, {3, 3}, {3, 3}, {3, 3}}[n%10]
@@ -70,9 +84,9 @@ func generatedLog(n int) replayLog {
 	return log
 }
 
-// transcriptLogs returns the events of each transcript in each format up to maxFormat. They reach
-// rules that random events rarely do.
-func transcriptLogs(t *testing.T, maxFormat int) (logs []replayLog) {
+// forEachTranscript runs each transcript in each format up to maxFormat, as far as its commands make
+// sense there, and calls visit with the result.
+func forEachTranscript(t *testing.T, maxFormat int, visit func(name string, h *harness)) {
 	paths, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("no transcripts: %v", err)
@@ -81,24 +95,16 @@ func transcriptLogs(t *testing.T, maxFormat int) (logs []replayLog) {
 		text, err := os.ReadFile(path)
 		must(err)
 		for format := 1; format <= maxFormat; format++ {
-			name := fmt.Sprintf("%s-%d", strings.TrimSuffix(filepath.Base(path), ".txt"), format)
-			logs = append(logs, replayLog{Name: name, Format: format, Events: transcriptEvents(string(text), format)})
+			h := newHarness()
+			h.s.Format = format
+			h.fixedFormat = true
+			func() {
+				defer func() { _ = recover() }() // a command may refer to a job that the format has rejected
+				h.transcribe(string(text))
+			}()
+			visit(fmt.Sprintf("%s-%d", strings.TrimSuffix(filepath.Base(path), ".txt"), format), h)
 		}
 	}
-	return logs
-}
-
-// transcriptEvents runs a transcript in a format, as far as its commands make sense there.
-func transcriptEvents(text string, format int) (events []Event) {
-	h := newHarness()
-	h.s.Format = format
-	h.fixedFormat = true
-	defer func() {
-		_ = recover() // a command may refer to a job that the format has rejected
-		events = h.log
-	}()
-	h.transcribe(text)
-	return h.log
 }
 
 func describeEvents(events []Event) string {
