@@ -77,6 +77,15 @@ groups:
           description: "The task fails if it exceeds the limit, unless it sets `disk_action: warn`."
           page: http://{{ $labels.instance }}/tasks/{{ $labels.task }}
 
+      - alert: DewarVolumeAlmostFull
+        expr: dewar_volume_free_bytes / dewar_volume_size_bytes < 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Volume {{ $labels.storage }} of {{ $labels.task }} has less than 10% of its size free"
+          description: "Either the volume or its file system is filling up. `dewar volume list` shows the used and free space."
+          page: http://{{ $labels.instance }}/tasks/{{ $labels.task }}
+
       - alert: DewarProcessorHeldBack
         expr: rate(dewar_cpu_throttled_periods_total[10m]) / rate(dewar_cpu_periods_total[10m]) > 0.25
         for: 15m

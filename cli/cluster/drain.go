@@ -69,9 +69,11 @@ func runDrain(ctx context.Context, opts *drainOptions) error {
 		return err
 	}
 	var drains []v1.Drain
+	warned := false
 	if len(opts.request.Hosts) == 0 {
 		drains, err = c.ListDrains(ctx)
 	} else {
+		warned = warnPinnedInstances(ctx, c, opts)
 		drains, err = c.DrainHosts(ctx, opts.request)
 		warnUnknownHosts(opts.IO, drains)
 	}
@@ -83,7 +85,27 @@ func runDrain(ctx context.Context, opts *drainOptions) error {
 			return err
 		}
 	}
+	if warned && !opts.JSON { // do not repeat it
+		for i := range drains {
+			drains[i].Down = nil
+		}
+	}
 	return opts.Print(v1.Drains{Drains: drains}, jobs.Drains(drains, time.Now()))
+}
+
+// warnPinnedInstances names the instances that cannot leave the hosts.
+func warnPinnedInstances(ctx context.Context, c *client.Client, opts *drainOptions) (warned bool) {
+	all, err := c.ListVolumes(ctx, "")
+	if err != nil {
+		return false // the scheduler may be too old for volumes; the drain reports any other problem
+	}
+	for _, host := range opts.request.Hosts {
+		if warning := jobs.DrainWarning(host, all.Volumes); warning != "" {
+			opts.IO.Logf("warning: %s", text.Printable(warning))
+			warned = true
+		}
+	}
+	return warned
 }
 
 // warnUnknownHosts warns about hosts that may be misspelled. The scheduler accepts them, because

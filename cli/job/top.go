@@ -123,7 +123,7 @@ func (o *topOptions) printOnce(query *schedutil.QueryOptions, usage *v1.Usage, t
 	default:
 		err = query.IO.Printf("%s", table(usage.Tasks, o.sortBy))
 	}
-	query.IO.PrintWarnings(jobs.UsageProblems(usage.Problems))
+	query.IO.PrintWarnings(jobs.UsageProblems("tasks", usage.Problems))
 	hosts := map[string]bool{}
 	for _, u := range usage.Tasks {
 		hosts[u.Host] = true

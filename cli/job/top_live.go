@@ -76,7 +76,7 @@ func (m topModel) View() string {
 	if len(m.usage.Tasks) > 0 {
 		rows = strings.Split(strings.TrimSuffix(m.table(m.usage.Tasks, m.sortBy), "\n"), "\n")
 	}
-	footer := append([]string{""}, jobs.UsageProblems(m.usage.Problems)...)
+	footer := append([]string{""}, jobs.UsageProblems("tasks", m.usage.Problems)...)
 	if m.err != nil {
 		footer = append(footer, "these values are out of date: "+m.err.Error())
 	}

@@ -90,7 +90,7 @@ func warnBeforeUpdate(ctx context.Context, c *client.Client, streams *cmdutil.IO
 	warnings := map[string]string{}
 	for _, spec := range specs {
 		key := client.JobKey(spec)
-		if !spec.Service || len(instances[key]) > 0 {
+		if len(instances[key]) > 0 {
 			continue
 		}
 		diff, err := c.DiffJob(ctx, spec)

@@ -19,6 +19,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/format"
+	"github.com/dewarhq/dewar/view/jobs"
 )
 
 type listOptions struct {
@@ -49,7 +50,8 @@ func newListCommand(d deps, getenv func(string) string) *cobra.Command {
 		Use:   "list [KEY]",
 		Short: "List volumes, including unused ones",
 		Long: `List the volumes of the cluster and the local volumes of this host. KEY selects the
-volumes of the matching jobs, which need not exist any more.`,
+volumes of the matching jobs, which need not exist any more. USED and FREE are measured
+by the observers; FREE is limited by SIZE and by the file system.`,
 		Example: "  dewar volume list\n  dewar volume list www/prod/redis\n  dewar volume list --local",
 		Args:    cmdutil.RangeArgs(0, 1, "at most one KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -87,6 +89,7 @@ func (o *listOptions) run(ctx context.Context) (err error) {
 	if len(all.Volumes.Volumes)+len(all.Local) == 0 && err == nil {
 		o.IO.Logf("no volumes")
 	}
+	o.IO.PrintWarnings(jobs.UsageProblems("volumes", measurementProblems(all.Volumes.Volumes)))
 	if all.Restored {
 		o.IO.Logf(`a backup was restored, so volumes on unreachable hosts may be missing; new volumes require "dewar volume create"`)
 	}
@@ -108,7 +111,7 @@ func (o *listOptions) addCluster(ctx context.Context, all *listing) error {
 	if o.schedulerOptional {
 		c.RetryTimeout, c.Note = time.Nanosecond, nil // try once
 	}
-	list, err := c.ListVolumes(ctx, selector.Pattern)
+	list, err := c.MeasureVolumes(ctx, selector.Pattern)
 	if o.schedulerOptional && errors.Is(err, syscall.ECONNREFUSED) {
 		return nil
 	}
@@ -151,11 +154,30 @@ func (d *deps) localVolumes(taskName string) ([]launch.Volume, error) {
 }
 
 func clusterTable(volumes []v1.Volume) string {
-	rows := format.Table{{"INSTANCE", "NAME", "SIZE", "HOST", "STATE", "ID"}}
+	rows := format.Table{{"INSTANCE", "NAME", "SIZE", "HOST", "STATE", "USED", "FREE", "ID"}}
 	for _, v := range volumes {
-		rows = append(rows, printable(instanceKey(v), v.Name, task.Size(v.Size).String(), v.Host, v.State, v.ID))
+		rows = append(rows, printable(instanceKey(v), v.Name, task.Size(v.Size).String(), v.Host, v.State, formatSpace(v.Used), formatSpace(v.Free), v.ID))
 	}
 	return rows.String()
+}
+
+func formatSpace(n *int64) string {
+	if n == nil {
+		return "-"
+	}
+	return format.Size(*n)
+}
+
+// measurementProblems returns the first reason for each host why a volume was not measured.
+func measurementProblems(volumes []v1.Volume) (problems []v1.UsageProblem) {
+	seen := map[string]bool{}
+	for _, v := range volumes {
+		if v.Error != "" && !seen[v.Host] {
+			seen[v.Host] = true
+			problems = append(problems, v1.UsageProblem{Host: v.Host, Error: v.Error})
+		}
+	}
+	return problems
 }
 
 func localTable(volumes []localVolume) string {

@@ -5,5 +5,6 @@
 // reported as a metric of that task and does not affect the others.
 //
 // Between scrapes, it keeps the state of each active task and the samples of each finished one.
-// Every scrape verifies them against the task directory, so no value is older than the scrape.
+// Every scrape verifies them against the task directory, so no value is older than the scrape,
+// except the usage of a volume whose walk takes long.
 package metrics

@@ -13,12 +13,15 @@ import (
 	"github.com/dewarhq/dewar/supervisor/metrics"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/taskdir/usage"
 )
 
 // host gathers the metrics of all tasks on a host.
 type host struct {
 	locations taskdir.Locations
 	now       func() time.Time
+
+	meter usage.VolumeMeter
 
 	mu    sync.Mutex
 	tasks map[task.Dir]*scrapedTask // the tasks of the last scrape
@@ -32,6 +35,7 @@ type scrapedTask struct {
 	settled bool
 	stamp   taskdir.Stamp // if not zero, the task is settled and samples belongs to this stamp
 	samples []sample
+	volumes []volume
 }
 
 // NewHost returns a gatherer for all tasks in locations.
@@ -53,6 +57,7 @@ func (h *host) Gather() ([]*dto.MetricFamily, error) {
 	}
 	var families familySet
 	var errs []error
+	var volumes []volume
 	tasks := make(map[task.Dir]*scrapedTask, len(dirs))
 	for _, dir := range dirs {
 		t := h.tasks[dir]
@@ -64,6 +69,7 @@ func (h *host) Gather() ([]*dto.MetricFamily, error) {
 			continue // removed since it was listed
 		}
 		tasks[dir] = t
+		volumes = append(volumes, t.volumes...)
 		for _, s := range samples {
 			if err := families.add(s); err != nil {
 				errs = append(errs, err)
@@ -74,6 +80,9 @@ func (h *host) Gather() ([]*dto.MetricFamily, error) {
 		}
 	}
 	h.tasks = tasks
+	for _, s := range h.measureVolumes(volumes) {
+		errs = append(errs, families.add(s))
+	}
 	for state, n := range count {
 		errs = append(errs, families.add(sample{metrics.Tasks, float64(n), []string{string(state)}}))
 	}
@@ -103,6 +112,7 @@ func (t *scrapedTask) read(dir task.Dir, now time.Time) ([]sample, error) {
 	}
 	t.state, t.settled, t.count = v.State.State, v.Settled(), len(samples)
 	t.stamp, t.samples = 0, nil
+	t.volumes = volumesOf(v)
 	if t.settled {
 		t.stamp, t.samples = stamp, samples
 	}

@@ -1,12 +1,14 @@
 package metrics
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/test/wait"
 )
 
 // A framework may reuse the ID of a finished task, and the agent keeps both directories. Their
@@ -45,5 +47,37 @@ func TestTasksWithSameID(t *testing.T) {
 	}
 	if !tasks["c1"] || !tasks["c2"] || len(tasks) != 2 {
 		t.Errorf("got metrics for %v, want c1 and c2", tasks)
+	}
+}
+
+func TestVolumeMetrics(t *testing.T) {
+	const written, size = 1 << 20, 8 << 20
+	locations, volume := taskdir.Locations{Root: t.TempDir(), Mesos: t.TempDir()}, t.TempDir()
+	db := task.DefaultTask()
+	db.Name, db.Processes = "db", []task.Process{task.DefaultProcess()}
+	db.Processes[0].Name, db.Processes[0].Cmdline = "p", "true"
+	db.Storage = []task.Storage{{Name: "data", Size: size}}
+	launch, err := task.Launch{Version: task.LaunchVersion, ID: "db-1", Task: db}.Encode()
+	dir := filepath.Join(locations.Mesos, "slaves/S1/frameworks/F1/executors/e1/runs/c1")
+	err = errors.Join(err, os.MkdirAll(dir, 0o755),
+		os.WriteFile(filepath.Join(dir, "task.json"), launch, 0o644),
+		os.Symlink(volume, filepath.Join(dir, db.Storage[0].ContainerPath())),
+		os.WriteFile(filepath.Join(volume, "table"), make([]byte, written), 0o644))
+	if err != nil {
+		t.Fatal(err)
+	}
+	host, values := NewHost(locations), map[string]float64{}
+	wait.Until(t, "the volume to be measured", func() bool {
+		families, err := host.Gather()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, f := range families {
+			values[f.GetName()] = f.Metric[0].GetGauge().GetValue()
+		}
+		return values["dewar_volume_size_bytes"] == size
+	})
+	if used, free := values["dewar_volume_used_bytes"], values["dewar_volume_free_bytes"]; used < written || used+free != size {
+		t.Errorf("got %v bytes used and %v free", used, free)
 	}
 }

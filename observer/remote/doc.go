@@ -5,10 +5,11 @@
 //	Client.Copy ─────── POST /v1/logs/text ─────────▶ Serve ─▶ Copy
 //	Client.ReadChunk ── POST /v1/logs/chunk ────────▶ Serve ─▶ taskdir.ReadChunk
 //	Client.ReadUsage ── POST /v1/usage ─────────────▶ Serve ─▶ usage.Sampler
+//	Client.ReadVolumes ─ POST /v1/volumes ──────────▶ Serve ─▶ usage.VolumeMeter
 //
 // Responses contain data rather than HTML, so a compromised agent can inject only text. The
 // observer authenticates the scheduler by its certificate; the scheduler decides which user may
 // see a log.
 //
-// By design, the package serves only logs and usage, and only for tasks started by a Mesos agent.
+// By design, the package serves only logs and usage, and only for the tasks and volumes of a Mesos agent.
 package remote

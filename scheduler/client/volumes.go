@@ -13,6 +13,15 @@ func (c *Client) ListVolumes(ctx context.Context, pattern string) (*v1.Volumes, 
 	return call[v1.Volumes](ctx, c, http.MethodGet, withQuery("/v1/volumes", "job", pattern), nil)
 }
 
+// MeasureVolumes is like ListVolumes, and adds their used and free space if the scheduler can measure it.
+func (c *Client) MeasureVolumes(ctx context.Context, pattern string) (*v1.Volumes, error) {
+	list, err := call[v1.Volumes](ctx, c, http.MethodGet, withQuery("/v1/volumes", "job", pattern, "usage", "true"), nil)
+	if StatusCode(err) == http.StatusBadRequest { // an older scheduler rejects the parameter
+		return c.ListVolumes(ctx, pattern)
+	}
+	return list, err
+}
+
 // RemoveVolume deletes a volume and its data. Its instance must be stopped. The volume is listed
 // as [v1.VolumeDeleting] until Mesos has destroyed it.
 func (c *Client) RemoveVolume(ctx context.Context, id string) (*v1.Done, error) {

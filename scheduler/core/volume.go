@@ -62,9 +62,9 @@ const (
 // Slot returns the instance that the volume belongs to.
 func (v *Volume) Slot() Slot { return Slot{v.Job, v.Instance} }
 
-// Path returns the directory of the volume, relative to the work directory of its agent.
-func (v *Volume) Path() string {
-	return "volumes/roles/" + strings.ReplaceAll(v.Role, "/", " ") + "/" + v.ID
+// VolumePath returns the directory of a volume, relative to the work directory of its agent.
+func VolumePath(role, id string) string {
+	return "volumes/roles/" + strings.ReplaceAll(role, "/", " ") + "/" + id
 }
 
 // isUnwanted reports whether the volume is to be destroyed.

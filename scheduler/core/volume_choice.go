@@ -17,12 +17,22 @@ type VolumeSelected struct {
 	Volume string `json:"volume"`
 }
 
-// current returns the volume that the instance uses for a storage entry, or nil.
-func (is InstanceStorage) current(name string) *Volume {
+// volumeFor returns the volume that the instance uses for a storage entry, or nil.
+func (is InstanceStorage) volumeFor(name string) *Volume {
 	if found := is.candidates(name); len(found) == 1 {
 		return found[0]
 	}
 	return nil
+}
+
+// Current returns the existing volumes that the instance uses for the storage of a job.
+func (is InstanceStorage) Current(j *task.Job) (volumes []*Volume) {
+	for _, entry := range j.Task.Storage {
+		if v := is.volumeFor(entry.Name); v != nil && v.State == VolumeReady {
+			volumes = append(volumes, v)
+		}
+	}
+	return volumes
 }
 
 // existing returns the instance's volumes that are not going to be destroyed.
@@ -38,7 +48,7 @@ func (is InstanceStorage) existing() (volumes []*Volume) {
 // abandon forgets a volume. If its instance was using it, the next one is empty.
 func (vr volumeRules) abandon(v *Volume) {
 	if vr.Format >= volumeDetailFormat {
-		if StorageOf(vr.State, v.Slot()).current(v.Name) == v {
+		if StorageOf(vr.State, v.Slot()).volumeFor(v.Name) == v {
 			vr.abandonOthers(v)
 		}
 		initMap(&vr.Abandoned)
@@ -67,7 +77,7 @@ func (vr volumeRules) abandonOthers(v *Volume) {
 // destroy marks a volume for deletion. If its instance was using it, the abandoned volumes of that
 // storage entry may be used again.
 func (vr volumeRules) destroy(v *Volume, state VolumeState) {
-	if StorageOf(vr.State, v.Slot()).current(v.Name) == v {
+	if StorageOf(vr.State, v.Slot()).volumeFor(v.Name) == v {
 		maps.DeleteFunc(vr.Abandoned, func(_ string, old *Volume) bool { return old.Slot() == v.Slot() && old.Name == v.Name })
 	}
 	vr.setState(*v, state)

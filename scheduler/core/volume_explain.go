@@ -90,7 +90,7 @@ func (r *volumeReconciler) explainLoss(now time.Time, t *Task, set volumeSet) v1
 	switch away := l.agents.isLost(home.Agent) || (offersAreDue && !l.hasHeardFrom(home.Agent)); {
 	case away && l.agents.hasSuccessor(home.Agent, home.Host):
 		return Causef(v1.CauseVolumeLost, "%s has returned under a new agent ID without volume %s; if only the agent's meta directory was removed, the data is still in %s in its work directory; "+hint,
-			home.Host, home.Name, home.Path(), abandon)
+			home.Host, home.Name, VolumePath(home.Role, home.ID), abandon)
 	case away:
 		return Causef(v1.CauseVolumeHostLost, "waiting for %s, which has volume %s and is unreachable; if the host will not return, "+hint, home.Host, home.Name, abandon)
 	}

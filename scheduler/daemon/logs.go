@@ -16,12 +16,13 @@ type observerClient interface {
 	web.Logs
 	joblogs.Observers
 	service.UsageReader
+	service.VolumeReader
 }
 
 // newObserverClient returns nil if access to the observers is not configured.
 func (s *settings) newObserverClient() observerClient {
 	if s.observers == localLogs {
-		return remote.Local(s.mesosRoot)
+		return &remote.MeteredLocal{Local: remote.Local(s.mesosRoot)}
 	}
 	if s.cert == "" || s.caFile == "" {
 		return nil

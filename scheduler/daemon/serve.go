@@ -39,6 +39,7 @@ func serve(ctx context.Context, s *settings, logf func(string, ...any)) (err err
 	observers := s.newObserverClient()
 	s.service.Observers = observers
 	s.service.Usage = observers
+	s.service.Volumes = observers
 	svc, err := service.New(s.service)
 	if err != nil {
 		return err

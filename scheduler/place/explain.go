@@ -131,6 +131,20 @@ func (p *OfferPool) obstacles(now time.Time, n *Need, a *agent) (fewest []obstac
 	return fewest, ok
 }
 
+// FindViolation returns the first of the agents of a job's instances that does not meet its
+// constraints, and why. The reason is empty if all do.
+func FindViolation(job *task.Job, agents []Agent) (index int, reason string) {
+	constraints, _ := Constraints(job) // an invalid one is reported by validation
+	p, n := New(Config{}), Need{Group: job.Name, Role: job.Role, Constraints: constraints}
+	for i, a := range agents {
+		if found := p.constraintObstacles(&n, p.upsertAgent(a)); len(found) > 0 {
+			return i, details(found)[0]
+		}
+		p.AddTask(n.Group, a, 0)
+	}
+	return 0, ""
+}
+
 // constraintObstacles returns the obstacles that do not depend on free resources.
 func (p *OfferPool) constraintObstacles(n *Need, a *agent) []obstacle {
 	var result []obstacle
@@ -212,7 +226,9 @@ func (c *capacity) resourceObstacles(now time.Time, n *Need, want amount) []obst
 		if code, clause := c.explainShortage(n, missing, res.part); code != "" {
 			lack.code = code
 			lack.reason += " (" + clause + ")"
-			lack.detail += " (" + clause + ")"
+			if !slices.ContainsFunc(result, func(earlier obstacle) bool { return strings.Contains(earlier.detail, clause) }) {
+				lack.detail += " (" + clause + ")"
+			}
 		}
 		result = append(result, lack)
 	}

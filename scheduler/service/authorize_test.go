@@ -69,7 +69,7 @@ var requiredRoles = map[string]Role{
 
 	"CheckCreate": Deploy, "ControlCron": Deploy, "ControlUpdate": Deploy, "Create": Deploy, "Kill": Deploy,
 	"Logs": Deploy, "Propose": Deploy, "Remove": Deploy, "Restart": Deploy, "Revert": Deploy, "Scale": Deploy, "Update": Deploy,
-	"ConfirmVolumes": Deploy, "RemoveVolume": Deploy, "UseVolume": Deploy,
+	"ConfirmVolumes": Deploy, "RemoveVolume": Deploy, "UseVolume": Deploy, "MeasureVolumes": Read,
 
 	"Activate": Admin, "AddPeer": Admin, "Backup": Admin, "Drain": Admin, "RemovePeer": Admin, "Restore": Admin, "SetQuota": Admin,
 	"Reconcile": Admin, "SaveBackup": Admin, "SavedBackups": Admin, "Snapshot": Admin,

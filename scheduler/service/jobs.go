@@ -80,6 +80,7 @@ type jobView struct {
 	canaries  map[int]*core.Task
 	rollout   string           // see describeRollout
 	others    []v1.RevisionUse // see otherRevisions
+	warning   string           // see SharedHostWarning
 	framework string
 	cursor    uint64
 }
@@ -99,6 +100,7 @@ func (s *Service) viewJob(p Principal, key core.Key) (*jobView, error) {
 		v.canaries = state.Canaries(j)
 		v.rollout = describeRollout(state, j)
 		v.others = otherRevisions(state, j)
+		v.warning = SharedHostWarning(state, j)
 		now := time.Now()
 		for i := range j.Size {
 			slot := core.Slot{Job: key, Instance: i}
@@ -125,7 +127,7 @@ func (s *Service) JobStatus(p Principal, key core.Key) (v1.JobStatus, error) {
 	out := v1.JobStatus{
 		Job: v.summary, Contact: v.Configs[v.Revision].Job.Contact, Rolling: v.rollout, Due: describeSchedule(v.Job),
 		SLA: SLAOf(v.Job, v.allTasks, time.Now()), Each: []v1.Instance{}, Cursor: formatCursor(v.cursor), RestartBudget: v.budget,
-		RestartFailure: convertRestartFailure(v.RestartFailure), OtherRevisions: v.others,
+		RestartFailure: convertRestartFailure(v.RestartFailure), OtherRevisions: v.others, Warning: v.warning,
 	}
 	if s.config.DNSName != nil {
 		out.DNSName = s.config.DNSName(key)
@@ -168,7 +170,7 @@ func (s *Service) Diff(p Principal, key core.Key, jobFile []byte) (_ v1.Diff, hi
 		return v1.Diff{}, nil, err
 	}
 	existing := findJob(s.store, key)
-	out := v1.Diff{Job: string(key), New: existing == nil, Lines: []string{}, Warning: scaleWarning(existing, e.Job)}
+	out := v1.Diff{Job: string(key), New: existing == nil, Lines: []string{}, Warning: joinWarnings(scaleWarning(existing, e.Job), s.volumeChangeWarning(e.Job))}
 	if existing != nil {
 		current := existing.CurrentJob()
 		hidden = HideSecrets(p, &current, e.Job)

@@ -89,6 +89,10 @@ func (s *Service) propose(ctx context.Context, c Caller, e core.Event, message s
 	}
 	defer release()
 	before, previous := s.node.cursor(), findJob(s.store, key)
+	volumeWarning := ""
+	if job := submittedJob(&e); job != nil {
+		volumeWarning = s.volumeChangeWarning(job)
+	}
 	outcomes, err := s.appendEvent(ctx, e)
 	if err != nil {
 		return v1.Done{}, s.node.classify(err)
@@ -101,10 +105,10 @@ func (s *Service) propose(ctx context.Context, c Caller, e core.Event, message s
 	}
 	done := v1.Done{Job: string(key), Said: message, Again: outcomes[0].Duplicate, Unchanged: outcomes[0].Unchanged, Unproven: outcomes[0].Unproven, Cursor: formatCursor(before)}
 	if job := submittedJob(&e); job != nil {
-		done.Warning = s.jobWarning(job)
+		done.Warning = joinWarnings(volumeWarning, s.jobWarning(job))
 	}
 	if u := e.Updated; u != nil && len(u.Instances) == 0 {
-		done.Warning = strings.Trim(scaleWarning(previous, &u.Job)+"; "+done.Warning, "; ")
+		done.Warning = joinWarnings(scaleWarning(previous, &u.Job), done.Warning)
 	}
 	return done, nil
 }

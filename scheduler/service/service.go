@@ -49,6 +49,9 @@ type Config struct {
 	// Usage measures tasks on agents; nil if that is not configured.
 	Usage UsageReader
 
+	// Volumes measures volumes on agents; nil if that is not configured.
+	Volumes VolumeReader
+
 	Log func(format string, args ...any)
 }
 

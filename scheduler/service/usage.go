@@ -39,7 +39,6 @@ type UsageQuery struct {
 type hostTasks struct {
 	containers []taskdir.Container
 	usage      []v1.TaskUsage
-	err        error // why they were not measured
 }
 
 // Usage measures the running tasks that q selects. Nothing is stored.
@@ -52,12 +51,21 @@ func (s *Service) Usage(ctx context.Context, p Principal, q UsageQuery) (v1.Usag
 		return v1.Usage{}, ErrNoObservers
 	}
 	hosts := findRunningTasks(s.store, match, q.Instances)
-	s.measureHosts(ctx, hosts)
+	var volumes map[string][]v1.Volume
+	var wg sync.WaitGroup
+	wg.Go(func() { volumes = s.measureVolumesOf(ctx, match, q.Instances) })
+	failed := queryHosts(ctx, s.usageSlots, hosts, s.measureTasks)
+	wg.Wait()
 	out := v1.Usage{Tasks: []v1.TaskUsage{}}
 	for _, name := range slices.Sorted(maps.Keys(hosts)) {
 		out.Tasks = append(out.Tasks, hosts[name].usage...)
-		if err := hosts[name].err; err != nil {
+		if err := failed[name]; err != nil {
 			out.Problems = append(out.Problems, v1.UsageProblem{Host: name, Error: task.TruncateMessage(err.Error())})
+		}
+	}
+	for i, u := range out.Tasks {
+		if own := volumes[u.ID]; own != nil {
+			out.Tasks[i].Volumes = &own
 		}
 	}
 	slices.SortFunc(out.Tasks, func(a, b v1.TaskUsage) int {
@@ -116,35 +124,43 @@ func newTaskUsage(state *core.State, t *core.Task, config *core.Config) v1.TaskU
 	return u
 }
 
-// measureHosts asks the observers of all hosts, concurrently.
-func (s *Service) measureHosts(ctx context.Context, hosts map[string]*hostTasks) {
+// queryHosts calls query for all hosts concurrently, and returns the errors by host.
+func queryHosts[T any](ctx context.Context, slots chan struct{}, hosts map[string]T, query func(context.Context, string, T) error) map[string]error {
 	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
 	defer cancel()
+	names := slices.Collect(maps.Keys(hosts))
+	errs := make([]error, len(names))
 	var wg sync.WaitGroup
-	for name, h := range hosts {
+	for i, name := range names {
 		select {
-		case s.usageSlots <- struct{}{}:
+		case slots <- struct{}{}:
 			wg.Go(func() {
-				defer func() { <-s.usageSlots }()
-				h.measure(ctx, s.config.Usage, name)
+				defer func() { <-slots }()
+				ctx, cancel := context.WithTimeout(ctx, hostUsageTimeout)
+				defer cancel()
+				errs[i] = query(ctx, name, hosts[name])
+				if errs[i] != nil && ctx.Err() != nil {
+					errs[i] = fmt.Errorf("the observer did not respond in time (limit %v)", hostUsageTimeout)
+				}
 			})
 		case <-ctx.Done():
-			h.err = fmt.Errorf("not queried within %v, because too many hosts are being measured; select fewer jobs", usageTimeout)
+			errs[i] = fmt.Errorf("not queried within %v, because too many hosts are being measured; select fewer jobs", usageTimeout)
 		}
 	}
 	wg.Wait()
+	failed := map[string]error{}
+	for i, err := range errs {
+		if err != nil {
+			failed[names[i]] = err
+		}
+	}
+	return failed
 }
 
-func (h *hostTasks) measure(ctx context.Context, reader UsageReader, host string) {
-	ctx, cancel := context.WithTimeout(ctx, hostUsageTimeout)
-	defer cancel()
-	var measured []v1.TaskUsage
-	measured, h.err = reader.ReadUsage(ctx, host, h.containers)
-	if h.err != nil {
-		if ctx.Err() != nil {
-			h.err = fmt.Errorf("the observer did not respond in time (limit %v)", hostUsageTimeout)
-		}
-		return
+func (s *Service) measureTasks(ctx context.Context, host string, h *hostTasks) error {
+	measured, err := s.config.Usage.ReadUsage(ctx, host, h.containers)
+	if err != nil {
+		return err
 	}
 	for i, m := range measured {
 		u := &h.usage[i]
@@ -152,4 +168,5 @@ func (h *hostTasks) measure(ctx context.Context, reader UsageReader, host string
 		// The host's limits differ from the job's after "dewar resize".
 		u.Limits.RAM, u.Limits.Disk = cmp.Or(m.Limits.RAM, u.Limits.RAM), cmp.Or(m.Limits.Disk, u.Limits.Disk)
 	}
+	return nil
 }

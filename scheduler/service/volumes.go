@@ -18,8 +18,12 @@ func (s *Service) Volumes(p Principal, pattern string) (v1.Volumes, error) {
 	if err != nil {
 		return v1.Volumes{}, err
 	}
+	return listVolumes(s.store, match), nil
+}
+
+func listVolumes(st *store.Store, match func(core.Key) bool) v1.Volumes {
 	out := v1.Volumes{Volumes: []v1.Volume{}}
-	s.store.View(func(state *core.State) {
+	st.View(func(state *core.State) {
 		out.Restored = state.Restored != nil
 		for _, v := range state.Volumes {
 			if v.State != core.VolumeDiscarded && match(v.Job) {
@@ -30,7 +34,7 @@ func (s *Service) Volumes(p Principal, pattern string) (v1.Volumes, error) {
 	slices.SortFunc(out.Volumes, func(a, b v1.Volume) int {
 		return cmp.Or(cmp.Compare(a.Job, b.Job), a.Instance-b.Instance, cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
-	return out, nil
+	return out
 }
 
 func convertVolume(state *core.State, v *core.Volume) v1.Volume {

@@ -11,12 +11,14 @@ import (
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/view/jobs"
 )
 
 // changePage is the confirmation form for a change.
 type changePage struct {
 	action
 	Name, Reason, Problem string
+	Warning               string
 	Size                  int
 	Target                web.Link
 	Key                   string // idempotency key, in case the form is submitted twice
@@ -41,6 +43,9 @@ func (req *pageRequest) serveChange() {
 	}
 	if !req.requireRole(t.permission()) {
 		return
+	}
+	if p.Name == "drain" {
+		p.Warning = sanitize(jobs.DrainWarning(t.host, req.volumesOf(service.NoJob)))
 	}
 	code := http.StatusOK
 	if req.r.Method == http.MethodPost {

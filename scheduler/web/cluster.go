@@ -6,7 +6,9 @@ import (
 	"net/http"
 
 	"github.com/dewarhq/dewar/internal/web"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/jobs"
 )
@@ -17,7 +19,8 @@ type clusterPage struct {
 	Total         hostRow
 	Count, More   int
 	Hosts         []*hostRow
-	Tasks         web.Table // of Host
+	Tasks         web.Table  // of Host
+	Volumes       volumeList // likewise
 	Offers, Nodes web.Table
 	Facts         [][]string
 }
@@ -47,6 +50,8 @@ func (req *pageRequest) serveCluster() {
 	req.readOffers(p)
 	if p.Host == "" {
 		req.readNodes(p)
+	} else {
+		p.Volumes = req.listVolumes(service.NoJob, func(v v1.Volume) bool { return v.Host == p.Host })
 	}
 	req.render(http.StatusOK, "cluster.html", cmp.Or(sanitize(p.Host), "Cluster"), p)
 }
@@ -71,6 +76,9 @@ func (req *pageRequest) readNodes(p *clusterPage) {
 	p.Facts = [][]string{{"Version", c.Version}, {"Framework", c.Framework}, {"Mesos master", cmp.Or(c.Mesos, "known only to the leader")}}
 	if c.Master != "" {
 		p.Facts = append(p.Facts, []string{"Master address", c.Master})
+	}
+	for _, warning := range c.Warnings {
+		p.Facts = append(p.Facts, []string{"Warning", sanitize(warning.Message)})
 	}
 	p.Nodes.Head = []string{"NODE", "STATE", "ADDRESS", "URL", "LAG", "VERSION", ""}
 	for _, peer := range c.Peers {

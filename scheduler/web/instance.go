@@ -12,6 +12,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer/remote"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/format"
@@ -35,6 +36,7 @@ type instancePage struct {
 	Steps      web.Table
 	Usage      [][]string
 	UsageNotes []string
+	Volumes    volumeList
 
 	remote.Query
 	remote.Log
@@ -80,6 +82,7 @@ func (req *pageRequest) serveInstance() {
 		p.Usage, p.UsageNotes = req.usageFacts(p.Task)
 		req.readLog(p)
 	}
+	p.Volumes = req.listVolumes(j.Key, func(v v1.Volume) bool { return v.Instance == number })
 	req.render(http.StatusOK, "instance.html", core.Slot{Job: j.Key, Instance: number}.String(), p, homeLink, jobLink(j.Key))
 }
 

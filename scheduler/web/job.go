@@ -30,6 +30,8 @@ type jobPage struct {
 	Instances  web.Table
 	More       int // instances that are not in the table
 	UsageNotes []string
+	Volumes    volumeList
+	SharedHost string
 	Failures   web.Table
 	Changes    []event
 }
@@ -62,11 +64,13 @@ func (req *pageRequest) serveJob() {
 	j := req.withJob(func(s *core.State, j *core.Job) {
 		p.jobRow, tasks = newJobRow(s, j, 500), s.TasksOf(j.Key)
 		listed = p.readInstances(s, j)
+		p.SharedHost = sanitize(service.SharedHostWarning(s, j))
 	})
 	if j == nil {
 		return
 	}
 	p.UsageNotes = req.addUsageColumns(&p.Instances, listed)
+	p.Volumes = req.listVolumes(j.Key, func(v1.Volume) bool { return true })
 	p.Facts, p.Failures = jobFacts(j, tasks), failuresTable(tasks)
 	p.Buttons = req.buttons(target{job: j}, "run", "pause-schedule", "resume-schedule", "scale", "restart", "kill")
 	p.Why = req.explainJob(j.Key, service.AllInstances, tasks)

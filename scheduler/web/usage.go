@@ -155,7 +155,7 @@ func (req *pageRequest) measureTasks(tasks []*core.Task) (byID map[string]measur
 	for _, host := range slices.Sorted(maps.Keys(hostErrors)) {
 		problems = append(problems, v1.UsageProblem{Host: host, Error: hostErrors[host]})
 	}
-	for _, line := range jobs.UsageProblems(problems) {
+	for _, line := range jobs.UsageProblems("tasks", problems) {
 		notes = append(notes, sanitize(line))
 	}
 	return byID, notes

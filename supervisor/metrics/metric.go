@@ -60,6 +60,13 @@ var (
 	diskLimit        = gauge("disk_limit_bytes", "Disk limit of the sandbox.", "task")
 )
 
+// The volumes of active tasks. Only the observer reports them.
+var (
+	VolumeUsed = gauge("volume_used_bytes", "Disk usage of the volume when it was last measured. Only from the observer.", "task", "storage")
+	VolumeFree = gauge("volume_free_bytes", "Bytes until the volume reaches its size or its file system is full. Only from the observer.", "task", "storage")
+	VolumeSize = gauge("volume_size_bytes", "Size of the storage entry. Only from the observer.", "task", "storage")
+)
+
 // The task's connection to its Mesos agent.
 var (
 	agentConnected        = gauge("agent_connected", "1 if the executor is connected to the Mesos agent.", "task")
@@ -75,6 +82,7 @@ func All() []*Metric {
 		processUp, processCrashLoop, processRuns, processFailures, processEvidence,
 		checkResults, checkMissed, checkHealthy, checkLatency, checkSnoozed,
 		cpu, throttled, periods, throttledPeriods, memory, memoryLimit, pids, pidsLimit, disk, diskLimit,
+		VolumeUsed, VolumeFree, VolumeSize,
 		agentConnected, updates, unacknowledged, announcerDisconnected,
 	}
 }

@@ -284,3 +284,63 @@ func TestHostLostWithTheMaster(t *testing.T) {
 		d.wantCause(dbJob, v1.CauseUnconfirmed, d.first.Host.Name+" may be down")
 	})
 }
+
+func TestUpdateWarnsAboutVolumes(t *testing.T) {
+	runDatabase(t, Config{}, twoVolumes, func(d *database) {
+		host := d.first.Host.Name
+		for want, job := range map[string]string{
+			"":                                  Service("ready=1s", twoVolumes) + ", constraints: {host: " + host + ", rack: 'limit:1'}",
+			"removes or renames storage wal":    Service("", strings.Replace(twoVolumes, "wal", "log", 1)),
+			"from www to postgres":              Service("", twoVolumes, "user: postgres"),
+			"stays with its volumes on " + host: Service("", twoVolumes) + ", constraints: {host: '!" + host + "'}",
+		} {
+			file := d.JobFile("db", job)
+			diff, _ := d.TryDewar("job", "diff", file)
+			update := d.Dewar("job", "update", "--wait", file)
+			for _, output := range []string{diff, update} {
+				if n := strings.Count(output, "\nwarning:"); n != min(len(want), 1) || !strings.Contains(output, want) {
+					d.Errorf("got %d warnings, want %q:\n%s", n, want, output)
+				}
+			}
+			d.Dewar("job", "update", "--wait", d.JobFile("db", Service("", twoVolumes)))
+		}
+	})
+}
+
+func TestOperatorsSeeVolumes(t *testing.T) {
+	runDatabase(t, Config{Hosts: 1}, oneVolume, func(d *database) {
+		wantIn := func(text string, wants ...string) {
+			d.Helper()
+			for _, want := range wants {
+				if !strings.Contains(text, want) {
+					d.Errorf("missing %q in:\n%s", want, text)
+				}
+			}
+		}
+		page := func(path string) string {
+			_, body := d.Get(d.Nodes[0].URL + path)
+			return body
+		}
+		if status := d.Dewar("job", "status", dbJob); strings.Contains(status, "warning") {
+			d.Errorf("with one instance:\n%s", status)
+		}
+		d.Dewar("job", "scale", "--wait", dbJob, "2")
+		const shared, pinned = "2 of 2 instances have their volumes on host1", "stay down until it is activated: www/prod/db/0, www/prod/db/1"
+		wantIn(d.Dewar("job", "status", dbJob), shared)
+		diff, _ := d.TryDewar("job", "diff", d.JobFile("db", Service("", oneVolume)+", instances: 2, constraints: {host: 'limit:1'}"))
+		wantIn(diff, "www/prod/db/1 stays with its volumes on host1", "limit:1")
+
+		id := d.first.Volumes[0]
+		wantIn(page("/jobs/"+dbJob), id, shared)
+		wantIn(page("/jobs/"+dbJob+"/0"), id)
+		wantIn(page("/cluster?host=host1"), id)
+		wantIn(page("/change?do=drain&host=host1"), pinned)
+		wantIn(d.Dewar("cluster", "drain", "--wait", "--timeout", "0", "host1"), "warning: host1 has the storage", pinned)
+		wantIn(d.Dewar("cluster", "drain"), pinned)
+
+		endpoints, err := d.Client.ListAllEndpoints(d.Context(), dbJob, "")
+		if err != nil || len(endpoints) != 2 || endpoints[0].Host != "host1" || endpoints[0].Address == "" {
+			d.Errorf("while the host is drained: got the endpoints %+v, %v", endpoints, err)
+		}
+	})
+}

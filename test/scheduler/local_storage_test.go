@@ -142,7 +142,7 @@ func TestLocalRedisKeepsItsData(t *testing.T) {
 	f.mustRun("job", "kill", redisKey)
 	f.waitForStop()
 	f.mustRun("job", "rm", redisKey)
-	if list := f.mustRun("volume", "list", "redis/0"); !regexp.MustCompile(redisKey + `/0 +data +200MB +` + volume.Host + ` +unused +` + volume.ID).MatchString(list) {
+	if list := f.mustRun("volume", "list", "redis/0"); !regexp.MustCompile(redisKey + `/0 +data +200MB +` + volume.Host + ` +unused +[0-9.]+ .?B +[0-9.]+ MB +` + volume.ID).MatchString(list) {
 		t.Errorf("dewar volume list does not show the unused volume:\n%s", list)
 	}
 	f.mustRun("job", "create", larger)

@@ -17,6 +17,10 @@ tests:
       - {series: 'dewar_memory_limit_bytes{task="web-1",process=""}', values: "100x40"}
       - {series: 'dewar_disk_bytes{task="web-1"}', values: "91x40"}
       - {series: 'dewar_disk_limit_bytes{task="web-1"}', values: "100x40"}
+      - {series: 'dewar_volume_free_bytes{task="db-1",storage="data"}', values: "9x40"}
+      - {series: 'dewar_volume_size_bytes{task="db-1",storage="data"}', values: "100x40"}
+      - {series: 'dewar_volume_free_bytes{task="db-1",storage="wal"}', values: "11x40"}
+      - {series: 'dewar_volume_size_bytes{task="db-1",storage="wal"}', values: "100x40"}
       - {series: 'dewar_cpu_throttled_seconds_total{task="web-1",process=""}', values: "0+30x40"}
       - {series: 'dewar_cpu_throttled_periods_total{task="web-1",process=""}', values: "0+300x40"}
       - {series: 'dewar_cpu_periods_total{task="web-1",process=""}', values: "0+600x40"}
@@ -50,6 +54,7 @@ tests:
           - {labels: '{alertname="DewarTaskTrouble"}', value: 1}
           - {labels: '{alertname="DewarMemoryNearLimit"}', value: 1}
           - {labels: '{alertname="DewarDiskNearLimit"}', value: 1}
+          - {labels: '{alertname="DewarVolumeAlmostFull"}', value: 1}
           - {labels: '{alertname="DewarProcessorHeldBack"}', value: 1}
           - {labels: '{alertname="DewarSchedulerDown"}', value: 1}
           - {labels: '{alertname="DewarNobodyLeads"}', value: 1}

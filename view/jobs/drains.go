@@ -42,10 +42,30 @@ func Drains(drains []v1.Drain, now time.Time) string {
 	out := rows.String()
 	for _, d := range drains {
 		if len(d.Down) > 0 {
-			out += fmt.Sprintf("%s has the storage of instances that will stay down until it is activated: %s\n", d.Host, strings.Join(d.Down, ", "))
+			out += describePinned(d.Host, d.Down) + "\n"
 		}
 	}
 	return out
+}
+
+// DrainWarning names the instances that a drain would keep down, or returns "". host is as in
+// v1.Maintenance, and volumes are sorted by instance.
+func DrainWarning(host string, volumes []v1.Volume) string {
+	var pinned []string
+	for _, v := range volumes {
+		short, _, _ := strings.Cut(v.Host, ".")
+		if v.State == v1.VolumeAttached && (strings.EqualFold(host, v.Host) || strings.EqualFold(host, short) || host == v.Agent) {
+			pinned = append(pinned, fmt.Sprint(v.Job, "/", v.Instance))
+		}
+	}
+	if len(pinned) == 0 {
+		return ""
+	}
+	return describePinned(host, slices.Compact(pinned))
+}
+
+func describePinned(host string, instances []string) string {
+	return fmt.Sprintf("%s has the storage of instances that will stay down until it is activated: %s", host, strings.Join(instances, ", "))
 }
 
 // Uptime describes a service's availability and startup time.

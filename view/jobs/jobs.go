@@ -85,6 +85,9 @@ func Status(j *v1.JobStatus, now time.Time) string {
 	if j.SLA != nil {
 		fmt.Fprintf(&b, "uptime     %s\n", Uptime(j.SLA))
 	}
+	if j.Warning != "" {
+		fmt.Fprintf(&b, "warning    %s\n", text.Printable(j.Warning))
+	}
 	if j.Rolling != "" {
 		fmt.Fprintf(&b, "rollout    %s\n", text.Printable(j.Rolling))
 	}

@@ -3,8 +3,10 @@ package jobs
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
@@ -68,11 +70,45 @@ func InstanceUsage(tasks []v1.TaskUsage, sortBy string) string {
 	for _, u := range tasks {
 		table = append(table, slices.Concat([]string{fmt.Sprint(u.Job, "/", u.Instance), u.Host}, UsageCells(&u), []string{formatRestarts(u.Restarts), u.Error}))
 	}
-	return table.String()
+	return withVolumes(table, tasks).String()
+}
+
+// withVolumes adds a column with the volumes of tasks before the last one, unless they have none.
+func withVolumes(table format.Table, tasks []v1.TaskUsage) format.Table {
+	if !slices.ContainsFunc(tasks, func(u v1.TaskUsage) bool { return u.Volumes != nil }) {
+		return table
+	}
+	column := len(table[0]) - 1
+	table[0] = slices.Insert(table[0], column, "VOLUMES")
+	for i, u := range tasks {
+		var parts []string
+		for _, v := range *cmp.Or(u.Volumes, &[]v1.Volume{}) {
+			part := v.Name + " " + againstLimit(v.Used, &v.Size, format.Size)
+			if v.Free != nil {
+				part += ", " + format.Size(*v.Free) + " free"
+			}
+			parts = append(parts, part)
+		}
+		table[i+1] = slices.Insert(table[i+1], column, orDash(strings.Join(parts, "; ")))
+	}
+	return table
+}
+
+// fullestVolumes returns, for each storage entry, the volume of either list with the least free space.
+func fullestVolumes(a, b *[]v1.Volume) *[]v1.Volume {
+	if a == nil || b == nil {
+		return cmp.Or(a, b)
+	}
+	all, unknown := slices.Concat(*a, *b), new(int64(math.MaxInt64))
+	slices.SortFunc(all, func(a, b v1.Volume) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(*cmp.Or(a.Free, unknown), *cmp.Or(b.Free, unknown)))
+	})
+	return new(slices.CompactFunc(all, func(a, b v1.Volume) bool { return a.Name == b.Name }))
 }
 
 // JobUsage returns a table with the totals of each job, sorted by a column. tasks must be sorted by
-// job. A task that was not measured counts toward neither the usage nor the limits.
+// job. A task that was not measured counts toward neither the usage nor the limits. Of its volumes, the
+// fullest are shown.
 func JobUsage(tasks []v1.TaskUsage, sortBy string) string {
 	var totals []v1.TaskUsage
 	running, unmeasured := map[string]int{}, map[string]int{}
@@ -89,6 +125,7 @@ func JobUsage(tasks []v1.TaskUsage, sortBy string) string {
 		addMeasured(&total.Used.RAM, &total.Limits.RAM, u.Used.RAM, u.Limits.RAM)
 		addMeasured(&total.Used.Disk, &total.Limits.Disk, u.Used.Disk, u.Limits.Disk)
 		addKnown(&total.Restarts, u.Restarts)
+		total.Volumes = fullestVolumes(total.Volumes, u.Volumes)
 	}
 	SortUsage(totals, sortBy)
 	table := format.Table{slices.Concat([]string{"JOB", "TASKS"}, UsageHeader, []string{"RESTARTS", ""})}
@@ -99,7 +136,7 @@ func JobUsage(tasks []v1.TaskUsage, sortBy string) string {
 		}
 		table = append(table, slices.Concat([]string{u.Job, strconv.Itoa(running[u.Job])}, UsageCells(&u), []string{formatRestarts(u.Restarts), note}))
 	}
-	return table.String()
+	return withVolumes(table, totals).String()
 }
 
 func addMeasured[T int64 | float64](totalUsed, totalLimit **T, used, limit *T) {
@@ -122,11 +159,11 @@ func formatRestarts(n *int) string {
 	return strconv.Itoa(*n)
 }
 
-// UsageProblems returns a line for each of the first hosts that were not measured.
-func UsageProblems(problems []v1.UsageProblem) (lines []string) {
+// UsageProblems returns a line for each of the first hosts whose tasks or volumes were not measured.
+func UsageProblems(what string, problems []v1.UsageProblem) (lines []string) {
 	const maxHosts = 5
 	for _, p := range problems[:min(len(problems), maxHosts)] {
-		lines = append(lines, fmt.Sprintf("cannot measure the tasks on %s: %s", p.Host, p.Error))
+		lines = append(lines, fmt.Sprintf("cannot measure the %s on %s: %s", what, p.Host, p.Error))
 	}
 	if more := len(problems) - maxHosts; more > 0 {
 		lines = append(lines, "and on "+text.Count(more, "more host"))

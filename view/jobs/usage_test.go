@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
@@ -30,5 +31,18 @@ a/prod/db   1      0.10 / 0.50 (20%)   90.0 MB / 100.0 MB (90%)  -     0
 		if got != want {
 			t.Errorf("got\n%swant\n%s", got, want)
 		}
+	}
+}
+
+func TestUsageOfVolumes(t *testing.T) {
+	volume := func(used int64) *[]v1.Volume {
+		return &[]v1.Volume{{Name: "data", Size: 100 << 20, Used: new(used << 20), Free: new((100 - used) << 20)}}
+	}
+	tasks := []v1.TaskUsage{{Job: "db", Volumes: volume(10)}, {Job: "db", Instance: 1, Volumes: volume(75)}, {Job: "web"}}
+	if got := InstanceUsage(tasks, "name"); !strings.Contains(got, "(10%), 90") || !strings.Contains(got, "(75%), 25") {
+		t.Errorf("want each volume:\n%s", got)
+	}
+	if got := JobUsage(tasks, "name"); strings.Contains(got, "(10%)") || !strings.Contains(got, "(75%), 25") {
+		t.Errorf("want the fullest volume:\n%s", got)
 	}
 }

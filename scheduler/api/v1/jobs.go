@@ -38,6 +38,7 @@ type JobStatus struct {
 	OtherRevisions []RevisionUse   `json:"other_revisions,omitempty"` // revisions that instances of a service run, and whose tasks differ from the job's
 
 	DNSName string `json:"dns_name,omitempty"` // set if the node serves DNS
+	Warning string `json:"warning,omitempty"`  // a risk in how the job is deployed, for display
 }
 
 // RestartFailure describes a rolling restart that has ended early.

@@ -16,6 +16,8 @@ type TaskUsage struct {
 	Limits   Resources `json:"limits"`             // a resource is absent if it is unlimited; a task may exceed cpu while its host has idle CPUs
 	Restarts *int      `json:"restarts,omitempty"` // restarts after a failure, including those of the instance's earlier tasks; absent if the executor does not report them
 	Error    string    `json:"error,omitempty"`    // why the host's observer could not measure this task
+
+	Volumes *[]Volume `json:"volumes,omitempty"` // with their used and free space; absent if the task has none
 }
 
 // UsageProblem explains why no task on a host was measured.

@@ -23,6 +23,11 @@ type Volume struct {
 	State    string    `json:"state"`          // creating, attached, unused or deleting
 	Task     string    `json:"task,omitempty"` // ID of the active task that has the volume
 	Created  time.Time `json:"created"`        // when it was created or adopted
+
+	// These are set only on request, if the scheduler has access to the observers.
+	Used  *int64 `json:"used,omitempty"`  // in bytes; for a volume with many files, it may be minutes old
+	Free  *int64 `json:"free,omitempty"`  // bytes until it reaches its size or its file system is full
+	Error string `json:"error,omitempty"` // why it was not measured
 }
 
 // Volumes is a list of volumes, sorted by job, instance and name.
