@@ -21,7 +21,7 @@ func (r *volumeReconciler) explainJob(now time.Time, job *Job, held map[string]v
 		if !s.Config(t).hasStorage() {
 			continue
 		}
-		cause := r.explainOwner(StorageOf(s, t.Slot()).volumeSet(s.Config(t)).home)
+		cause := r.explainOwner(StorageOf(s, t.Slot()).volumeSet(s.Config(t)))
 		if t.Status == TaskPending {
 			cause = r.explain(now, t)
 		}
@@ -59,7 +59,7 @@ func (r *volumeReconciler) explain(now time.Time, t *Task) v1.Cause {
 		v := set.volumes[elsewhere]
 		return Causef(v1.CauseVolumeAmbiguous, `volume %s is on %s, but volume %s is on %s; remove one of them with "dewar volume rm", or `+choose, home.Name, home.Host, v.Name, v.Host)
 	}
-	if cause := r.explainOwner(home); cause.Code != "" {
+	if cause := r.explainOwner(set); cause.Code != "" {
 		return cause
 	}
 	if cause := r.explainLoss(now, t, set); cause.Code != "" {
@@ -108,13 +108,14 @@ func (r *volumeReconciler) explainLoss(now time.Time, t *Task, set volumeSet) v1
 	return v1.Cause{}
 }
 
-// explainOwner returns a cause if this scheduler's settings keep it from using a volume, which may be nil.
-func (r *volumeReconciler) explainOwner(v *Volume) v1.Cause {
-	setting, value := r.requiredSetting(v)
-	if setting == "" {
-		return v1.Cause{}
+// explainOwner returns a cause if this scheduler's settings keep it from using one of the volumes.
+func (r *volumeReconciler) explainOwner(set volumeSet) v1.Cause {
+	for _, v := range set.volumes {
+		if setting, value := r.requiredSetting(v); setting != "" {
+			return Causef(v1.CauseVolumeOwner, "volume %s on %s was created with --%s %s, so no new task can use it until the scheduler has that setting again", v.Name, v.Host, setting, value)
+		}
 	}
-	return Causef(v1.CauseVolumeOwner, "volume %s on %s was created with --%s %s, so no new task can use it until the scheduler has that setting again", v.Name, v.Host, setting, value)
+	return v1.Cause{}
 }
 
 // requiredSetting returns the setting that the scheduler lacks for using a volume, if any. v may be nil.

@@ -214,6 +214,9 @@ func TestChildRole(t *testing.T) {
 		if !strings.Contains(output, "can grow only if the scheduler has --role dewar") || !task.Ended().IsZero() {
 			d.Errorf("growing the volume stopped the task at %v, and printed:\n%s", task.Ended(), output)
 		}
+		d.restartWith("--role", "dewar")
+		d.wantCause(dbJob, v1.CauseVolumeOwner, "volume wal")
+		d.restartWith("--role", "dewar/db")
 		d.Dewar("job", "kill", "--wait", dbJob)
 		d.Dewar("volume", "rm", "--yes", dbJob)
 		d.Until("nothing to be reserved", func() bool { return len(task.Host.Reserved()) == 0 })
