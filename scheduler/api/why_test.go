@@ -104,3 +104,13 @@ func TestWhyHasCodesAndCommands(t *testing.T) {
 		t.Errorf("during a pause (-want +got):\n%s", diff)
 	}
 }
+
+func TestWhyOfFailedCronRun(t *testing.T) {
+	f := newFixture(t, service.Config{})
+	f.mustDo(http.MethodPost, "/v1/jobs", strings.Replace(jobFileText("web", 1), `"service": true`, `"cron_schedule": "0 3 * * *"`, 1), nil)
+	f.mustDo(http.MethodPost, webPath+"/cron/start", "{}", nil)
+	f.reportHealth(0, core.TaskFailed, readySummary)
+	if got := strings.Join(f.causes("")[0], "\n"); strings.Contains(got, "stays stopped") || !strings.Contains(got, "in this cron run\ncron schedule: 0 3 * * *, next run") {
+		t.Errorf("want the next run:\n%s", got)
+	}
+}

@@ -227,7 +227,7 @@ func convertVetoes(p place.Vetoes) *v1.Vetoes {
 // listHistory explains how the ancestors of an instance's task terminated.
 func listHistory(st *store.Store, inst *core.Instance, t *core.Task) (causes []v1.Cause) {
 	st.View(func(state *core.State) {
-		if inst.Avoid != "" {
+		if inst.Avoid != "" && inst.Wanted == core.Runs {
 			causes = append(causes, core.Causef(v1.CauseAvoidingAgent, "avoiding agent %s, where the previous task terminated", agentName(state, inst.Avoid)))
 		}
 		previous := ""

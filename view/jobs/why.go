@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"regexp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,6 +14,10 @@ import (
 
 // maxWhyCauses is the number of distinct causes that Why explains in full.
 const maxWhyCauses = 5
+
+// sandboxPath matches the sandbox of a task under Mesos, which differs between instances with the same
+// failure. The middle of a long message may have been cut, at any point of the path.
+var sandboxPath = regexp.MustCompile(`/[^\s"']*/slaves/[^\s"'…]*(…([^\s"']*/sandbox\b)?|/runs/[^\s"'/]+(/sandbox\b)?)`)
 
 // Why explains why instances are not ready. Instances with the same causes are explained together,
 // and each explanation starts with the most immediate cause.
@@ -39,12 +44,17 @@ func Why(w *v1.Why) string {
 		return b.String()
 	}
 	var groups instanceGroups
+	exact := map[int]string{}
 	for _, i := range w.Instances {
-		groups.add(formatCauses(&i), i.Instance)
+		exact[i.Instance] = formatCauses(&i)
+		groups.add(sandboxPath.ReplaceAllLiteralString(exact[i.Instance], "SANDBOX"), i.Instance)
 	}
 	shown := min(maxWhyCauses, len(groups.causes))
 	for _, cause := range groups.causes[:shown] {
 		members := groups.instances[cause]
+		if len(members) == 1 {
+			cause = exact[members[0]]
+		}
 		fmt.Fprintf(&b, "%s %s/%s: %s\n", instanceNoun(members), w.Job, FormatRanges(members), cause)
 	}
 	var others []int
