@@ -46,6 +46,7 @@ func Prepare(req Request, now time.Time) (l task.Launch, warnings []string, err 
 		return task.Launch{}, nil, err
 	}
 	l.Task = bound
+	l.StrictStorage = len(bound.Storage) > 0
 	warnings, err = req.checkUnused(used, info.freePorts)
 	if err != nil {
 		return task.Launch{}, nil, err

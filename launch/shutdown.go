@@ -2,13 +2,12 @@ package launch
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"time"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/dewarhq/dewar/internal/filelock"
+	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 )
@@ -22,7 +21,7 @@ func Shutdown(dir task.Dir, r taskdir.StopRequest) error {
 		return err
 	}
 	writeErr := storeEarliest(dir, r)
-	sent, err := signalShim(dir, unix.SIGTERM)
+	sent, err := client.SignalShim(dir, unix.SIGTERM)
 	if writeErr == nil || sent {
 		return nil
 	}
@@ -50,29 +49,4 @@ func storeEarliest(dir task.Dir, r taskdir.StopRequest) error {
 	}
 	r.Shutdown = both
 	return r.Write(dir)
-}
-
-// signalShim signals the process that holds the shim lock. To guard against PID reuse, it opens
-// a pidfd and then checks the lock again. If no process holds the lock, sent is false.
-func signalShim(dir task.Dir, signal unix.Signal) (sent bool, err error) {
-	pid, err := filelock.Holder(dir.ShimLock())
-	if err != nil || pid == 0 {
-		return false, err
-	}
-	fd, err := unix.PidfdOpen(pid, 0)
-	if errors.Is(err, unix.ESRCH) {
-		return false, nil
-	}
-	if err != nil {
-		return false, fmt.Errorf("open pidfd of the shim (pid %d): %w", pid, err)
-	}
-	defer unix.Close(fd)
-	if holder, err := filelock.Holder(dir.ShimLock()); err != nil || holder != pid {
-		return false, err
-	}
-	err = unix.PidfdSendSignal(fd, signal, nil, 0)
-	if err != nil && !errors.Is(err, unix.ESRCH) {
-		return false, fmt.Errorf("send %s to the shim (pid %d): %w", unix.SignalName(signal), pid, err)
-	}
-	return err == nil, nil
 }

@@ -141,7 +141,7 @@ func callWithRetry(ctx context.Context, w *inotify.Watcher, dir task.Dir, path s
 			lastWake = time.Now()
 		}
 		if holders.Shim != 0 && holders.Supervisor == 0 && time.Since(lastSignal) > shimLockTimeout {
-			_, _ = signalShim(dir, startSupervisorNow) // if this fails, the shim starts it after its back-off
+			_, _ = client.SignalShim(dir, startSupervisorNow) // if this fails, the shim starts it after its back-off
 			lastSignal = time.Now()
 		}
 		if _, err := w.Wait(ctx, time.Now().Add(delay)); err != nil {

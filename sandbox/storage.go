@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -48,6 +49,62 @@ func AttachStorage(dir task.Dir, l *task.Launch) error {
 		}
 	}
 	return nil
+}
+
+// DetachedError reports that something has replaced the link to a volume in a sandbox.
+type DetachedError struct {
+	Name   string // of the storage entry
+	Stray  string // the path of the link
+	Volume string
+}
+
+func (e *DetachedError) Error() string {
+	return fmt.Sprintf("storage %s is detached: its link in the sandbox was replaced, so writes went to %s instead of the volume %s", e.Name, e.Stray, e.Volume)
+}
+
+// CheckStorageLink restores the link to a volume in the sandbox of a task without isolation, if it
+// is missing. If something else is in its place, it changes nothing and returns a *DetachedError.
+func CheckStorageLink(dir task.Dir, s task.Storage) error {
+	sandbox, err := safefile.OpenDir(string(dir), dir.Sandbox())
+	if err != nil {
+		return fmt.Errorf("check storage %s: %w", s.Name, err)
+	}
+	defer sandbox.Close()
+	link, want := filepath.Join(dir.Sandbox(), s.Name), "../"+s.ContainerPath()
+	target, err := os.Readlink(link)
+	if errors.Is(err, fs.ErrNotExist) {
+		if err = unix.Symlinkat(want, int(sandbox.Fd()), s.Name); err == nil {
+			return nil
+		}
+		if err == unix.EEXIST { // a process was faster
+			target, err = os.Readlink(link)
+		}
+	}
+	switch {
+	case err != nil && !errors.Is(err, unix.EINVAL):
+		return fmt.Errorf("check storage %s: %w", s.Name, err)
+	case target == want:
+		return nil
+	}
+	volume := VolumePath(dir, s)
+	linked, linkErr := os.Stat(link)
+	if info, err := os.Stat(volume); err == nil && linkErr == nil && os.SameFile(info, linked) {
+		return nil // a process has made its own link
+	}
+	return &DetachedError{Name: s.Name, Stray: link, Volume: volume}
+}
+
+// VolumePath returns the directory on the host that holds the data of a storage entry.
+func VolumePath(dir task.Dir, s task.Storage) string {
+	path := filepath.Join(string(dir), s.ContainerPath())
+	target, err := os.Readlink(path)
+	switch {
+	case err != nil: // it is mounted there
+		return path
+	case filepath.IsAbs(target):
+		return filepath.Clean(target)
+	}
+	return filepath.Join(string(dir), target)
 }
 
 // ChownStorage gives the directories of a task's storage, but not their contents, to the task's

@@ -145,6 +145,7 @@ func (s *supervisor) handleShimResponse(r client.Request, rejected *client.Rejec
 // finish completes a finished task that has no processes left: it waits for
 // Callbacks.AwaitAcknowledged, then lets the shim exit.
 func (s *supervisor) finish(ctx context.Context) error {
+	s.storage.release()
 	if err := restoreTask(&s.Config, &s.launch); err != nil {
 		s.logf("cannot repair task.json: %v", err)
 	}

@@ -248,7 +248,7 @@ func TestContainedTaskIsLostWhenShimDies(t *testing.T) {
 			s.killLockHolder(s.dir.ShimLock())
 			s.waitForState(state)
 			s.waitForAwaitAcknowledged()
-			for _, id := range listRuns(s.dir) {
+			for _, id := range client.ListRuns(s.dir) {
 				if run, err := client.ReadStatus(s.dir, id); err != nil || proc.Alive(run.Pid, run.Start) {
 					t.Errorf("%s is still running after the task was reported as finished (%v)", id, err)
 				}

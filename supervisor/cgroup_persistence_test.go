@@ -120,7 +120,7 @@ func (f *fixture) reboot(boot string) {
 	f.kill(supervisorPid)
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
-	for _, id := range listRuns(f.dir) {
+	for _, id := range client.ListRuns(f.dir) {
 		s, err := client.ReadStatus(f.dir, id)
 		if err == nil {
 			err = client.KillOrphans(ctx, f.dir, f.id, []protocol.Status{s})

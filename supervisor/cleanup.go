@@ -3,9 +3,7 @@ package supervisor
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
-	"strconv"
 	"time"
 
 	"github.com/dewarhq/dewar/sandbox"
@@ -199,25 +197,4 @@ func (c *cleanup) taskID() string {
 		return c.launch.ID
 	}
 	return filepath.Base(string(c.Dir))
-}
-
-// listRuns returns all runs of a task that have a directory.
-func listRuns(dir task.Dir) []task.RunID {
-	var ids []task.RunID
-	processes, err := os.ReadDir(dir.Runs())
-	if err != nil {
-		return nil
-	}
-	for _, p := range processes {
-		runs, err := os.ReadDir(filepath.Join(dir.Runs(), p.Name()))
-		if err != nil {
-			continue
-		}
-		for _, r := range runs {
-			if n, err := strconv.Atoi(r.Name()); err == nil {
-				ids = append(ids, task.RunID{Process: p.Name(), Run: n})
-			}
-		}
-	}
-	return ids
 }

@@ -29,7 +29,7 @@ type controlRoute struct {
 func controlRoutes() []controlRoute {
 	return []controlRoute{
 		recordedRoute(control.PathKill, func(s *supervisor, r control.Kill, by string) (machine.Record, error) {
-			return killRecord(r, by, s.defaultGrace())
+			return killRecord(r, by, s.launch.defaultGrace())
 		}).inQuarantine((*quarantinedTask).handleKillRequest),
 		recordedRoute(control.PathRestart, func(_ *supervisor, r control.Process, by string) (machine.Record, error) {
 			return machine.RestartRequested{Process: r.Process, By: by}, nil

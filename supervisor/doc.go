@@ -42,7 +42,8 @@
 // A full disk blocks only starts: facts and kills are written to the journal's reserve. If the
 // reserve is exhausted too, the shim retains the fact, because it is told to forget a run only
 // after the run's exit is recorded. The loop polls, every few seconds, only while the disk is
-// full or dewar-container is missing because its package was removed.
+// full, dewar-container is missing because its package was removed, or the task has storage that
+// it is waiting for or that is linked into its sandbox.
 //
 // The caller of Run may supply callbacks (callbacks.go) that receive the task's state. The shim
 // may exit only after the callback for the task's completion has returned. If the shim is the
@@ -86,6 +87,7 @@
 //	evidenceCollector  saves evidence from a run before it is killed
 //	notifier           sends failure and recovery notifications
 //	diskLimit          enforces the sandbox's disk limit with a quota or a watcher
+//	storageGuard       claims the task's volumes and checks their links
 //	controlServer      serves user requests
 //	upgrader           hands the task over to the installed binary
 //	cleanup            the final steps after the task finishes or its shim dies

@@ -120,7 +120,7 @@ func (f *fixture) clean() {
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	var statuses []protocol.Status
-	for _, id := range listRuns(f.dir) {
+	for _, id := range client.ListRuns(f.dir) {
 		if s, err := client.ReadStatus(f.dir, id); err == nil {
 			statuses = append(statuses, s)
 		}

@@ -75,7 +75,7 @@ func (q *quarantinedTask) drive(ctx context.Context, g client.Greeting) error {
 			}
 			if event.Kind == protocol.EventCleared && q.clearing {
 				// Processes left by an earlier shim are not children of this one.
-				if err := q.killOrphans(ctx, listRuns(q.Dir)); err != nil {
+				if err := q.killOrphans(ctx, client.ListRuns(q.Dir)); err != nil {
 					return err
 				}
 				if err := q.writeFinalJournal(); err != nil {

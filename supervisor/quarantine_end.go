@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/supervisor/machine"
 )
 
@@ -43,14 +44,14 @@ func (q *quarantinedTask) finalRecords() []machine.Record {
 
 // restartShim starts a new shim, whose supervisor quarantines the task again.
 func (q *quarantinedTask) restartShim(ctx context.Context) error {
-	return q.cleanup.restartShim(ctx, listRuns(q.Dir))
+	return q.cleanup.restartShim(ctx, client.ListRuns(q.Dir))
 }
 
 // finishWithoutShim finishes a contained task whose shim has died.
 func (q *quarantinedTask) finishWithoutShim(ctx context.Context) error {
 	q.logf("the container's shim died; killing its remaining processes")
 	if !journalFinished(q.Dir.Journal()) {
-		if err := q.killAll(ctx, listRuns(q.Dir)); err != nil {
+		if err := q.killAll(ctx, client.ListRuns(q.Dir)); err != nil {
 			return err // not ErrShimLost: processes may remain
 		}
 		q.acceptKill(shimLostKill(), 0)

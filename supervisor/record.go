@@ -72,6 +72,7 @@ func (s *supervisor) afterRecord(fact machine.Record) {
 		if f.Orphans == 0 {
 			s.shim.queue(client.Seen(f.RunID))
 		}
+		s.facts = append(s.facts, s.storage.checkLinks()...) // before the exit can finish the task
 	case machine.OrphansExited:
 		s.shim.queue(client.Seen(f.RunID))
 	case machine.EvidenceCollected:

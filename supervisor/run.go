@@ -114,5 +114,5 @@ func (s *supervisor) close() error {
 	s.notifier.wg.Wait()
 	s.upgrader.wg.Wait()
 	s.evidence.wg.Wait()
-	return errors.Join(append(errs, s.cgroups.close(), s.alarm.close())...)
+	return errors.Join(append(errs, s.cgroups.close(), s.storage.close(), s.alarm.close())...)
 }

@@ -36,6 +36,7 @@ func (s *supervisor) finishWithoutShim(ctx context.Context) error {
 			s.logf("cannot record in the journal that the task is lost: %v", err)
 		}
 	}
+	s.storage.release()
 	s.reportState()
 	return s.cleanup.finishWithoutShim(ctx, s.handleRequest)
 }

@@ -31,7 +31,7 @@ func (s *supervisor) handleShutdown() error {
 		return nil
 	}
 	if strings.HasPrefix(kill.By, protocol.BySignal) {
-		kill.Grace = s.defaultGrace() // the shim does not know the task's
+		kill.Grace = s.launch.defaultGrace() // the shim does not know the task's
 		if previous := s.machine.State().Kill; previous != nil {
 			kill.Shutdown = previous.Shutdown // a host that is shutting down sends TERM to all remaining processes
 		}
@@ -41,8 +41,8 @@ func (s *supervisor) handleShutdown() error {
 }
 
 // defaultGrace returns the grace period of a kill request that specifies none.
-func (s *supervisor) defaultGrace() task.Duration {
-	return max(control.DefaultGrace, s.launch.Task.FinalizationWait)
+func (l *launchedTask) defaultGrace() task.Duration {
+	return max(control.DefaultGrace, l.Task.FinalizationWait)
 }
 
 // recordKill records the next queued kill, unless it has no effect, as when it is redelivered

@@ -37,6 +37,7 @@ type supervisor struct {
 	evidence evidenceCollector
 	notifier *notifier
 	disk     diskLimit
+	storage  storageGuard
 	starter  runStarter
 	cleanup  cleanup
 	clearing bool // the shim was asked to clear
@@ -72,6 +73,11 @@ func (s *supervisor) drive(ctx context.Context, g client.Greeting) error {
 	if err := s.openDisk(ctx); err != nil {
 		return err
 	}
+	facts, err := s.storage.open(ctx, s.bootID, g.ShimPid, s.cgroups.place())
+	if err != nil {
+		return err
+	}
+	s.facts = append(s.facts, facts...)
 	if err := s.startNetwork(); err != nil {
 		return err
 	}
@@ -114,7 +120,7 @@ func (s *supervisor) openDisk(ctx context.Context) error {
 // retrying.
 func (s *supervisor) nextWakeup() int64 {
 	at, ok := s.machine.Deadline()
-	for _, due := range []int64{s.notifier.due, s.healthDue} {
+	for _, due := range []int64{s.notifier.due, s.healthDue, s.storage.due} {
 		if due != 0 && (!ok || due < at) {
 			at, ok = due, true
 		}
@@ -269,6 +275,9 @@ func (s *supervisor) step(ctx context.Context) (more bool, err error) {
 		return true, s.handleShutdown()
 	case len(s.kills) > 0:
 		return s.recordKill()
+	case s.storage.due != 0 && now().Boot >= s.storage.due:
+		s.facts = append(s.facts, s.storage.poll(ctx, true)...)
+		return true, nil
 	}
 	decisions := s.machine.Decide(now())
 	if len(decisions) == 0 {

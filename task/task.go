@@ -168,6 +168,10 @@ type Launch struct {
 
 	// RestartBudgetTimeout is copied from the task's Assignment.
 	RestartBudgetTimeout Duration `json:"restart_budget_timeout,omitempty" since:"3"`
+
+	// StrictStorage makes the task fail if the link to a volume in its sandbox is replaced. A task
+	// that an earlier release has launched lacks it, and only gets a warning.
+	StrictStorage bool `json:"strict_storage,omitempty"`
 }
 
 // CgroupMode specifies whether a task's processes run in their own cgroups.

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"strconv"
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
@@ -70,6 +71,9 @@ func setActiveStatus(s *mesos.TaskStatus, m *machine.Machine, req *taskinfo.Requ
 		if m.Unhealthy != nil {
 			s.State = mesos.TASK_KILLING.Enum() // the session changes this for frameworks that do not know KILLING
 		}
+	}
+	if warning := cmp.Or(m.StorageWait, m.Detached.Reason); warning != "" {
+		s.Message = formatMessage(warning, req)
 	}
 	switch {
 	case v.failing:

@@ -17,6 +17,7 @@ import (
 // Each storage entry of the task requires a volume, which package sandbox attaches.
 func (r *reader) readPersistentVolumes() error {
 	storage := r.req.Launch.Task.Storage
+	r.req.Launch.StrictStorage = len(storage) > 0
 	var seen []string
 	for _, res := range slices.Concat(r.info.Resources, r.info.GetExecutor().GetResources()) {
 		name := res.GetDisk().GetVolume().GetContainerPath()

@@ -3,6 +3,8 @@ package client
 import (
 	"fmt"
 	"os"
+	"path/filepath"
+	"strconv"
 
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/shim/protocol"
@@ -65,3 +67,24 @@ const (
 	maxStatusSize = 64 << 10
 	maxSpecSize   = 16 << 20 // the kernel accepts at most 6 MB of arguments and environment
 )
+
+// ListRuns returns all runs of a task that have a directory.
+func ListRuns(dir task.Dir) []task.RunID {
+	var ids []task.RunID
+	processes, err := os.ReadDir(dir.Runs())
+	if err != nil {
+		return nil
+	}
+	for _, p := range processes {
+		runs, err := os.ReadDir(filepath.Join(dir.Runs(), p.Name()))
+		if err != nil {
+			continue
+		}
+		for _, r := range runs {
+			if n, err := strconv.Atoi(r.Name()); err == nil {
+				ids = append(ids, task.RunID{Process: p.Name(), Run: n})
+			}
+		}
+	}
+	return ids
+}

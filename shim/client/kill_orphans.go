@@ -32,17 +32,10 @@ import (
 // process is in a recorded session, the error names it, because its run is not over. Otherwise
 // it belongs to no run and is ignored.
 func KillOrphans(ctx context.Context, dir task.Dir, taskID string, runs []protocol.Status) error {
-	k := orphanKiller{mark: "DEWAR_TASK_ID=" + taskID, dir: filepath.Clean(string(dir))}
-	boot, err := proc.BootID()
-	if err != nil {
-		return fmt.Errorf("kill the processes of %s: %w", dir, err)
+	k, err := newOrphanKiller(dir, taskID, runs)
+	if err == nil {
+		err = k.killAll(ctx)
 	}
-	for _, s := range runs {
-		if s.Boot == boot && s.Pid > 1 {
-			k.mains = append(k.mains, s)
-		}
-	}
-	err = k.killAll(ctx)
 	if err == nil {
 		err = k.unkillableError()
 	}
@@ -50,6 +43,30 @@ func KillOrphans(ctx context.Context, dir task.Dir, taskID string, runs []protoc
 		return fmt.Errorf("kill the processes of %s: %w", dir, err)
 	}
 	return RemoveNotify(task.Dir(k.dir))
+}
+
+// FindOrphans returns the processes that KillOrphans would kill.
+func FindOrphans(ctx context.Context, dir task.Dir, taskID string, runs []protocol.Status) (pids []int, err error) {
+	k, err := newOrphanKiller(dir, taskID, runs)
+	for scans := 0; scans < 2 && err == nil && len(pids) == 0; scans++ { // see killAll
+		var found []proc.Stat
+		found, err = k.find(ctx)
+		for _, s := range found {
+			pids = append(pids, s.Pid)
+		}
+	}
+	return pids, err
+}
+
+func newOrphanKiller(dir task.Dir, taskID string, runs []protocol.Status) (*orphanKiller, error) {
+	k := &orphanKiller{mark: "DEWAR_TASK_ID=" + taskID, dir: filepath.Clean(string(dir))}
+	boot, err := proc.BootID()
+	for _, s := range runs {
+		if s.Boot == boot && s.Pid > 1 {
+			k.mains = append(k.mains, s)
+		}
+	}
+	return k, err
 }
 
 // KillCommandOrphans kills the remains of a command that the shim did not start: the main

@@ -104,5 +104,5 @@ var recordTypes = []Record{
 	ResizeRequested{}, PauseRequested{}, UnpauseRequested{}, DiskExceeded{}, Denied{}, Unkillable{},
 	OOMKilled{}, Calling{}, Called{}, HooksDone{}, PreStopping{}, PreStopped{}, Probed{},
 	Snoozed{}, Unsnoozed{}, EvidenceCollected{}, Cleaning{}, Finalizing{}, Clearing{}, Cleared{},
-	Finished{}, PermissionChanged{}, Snapshot{}, SnapshotRest{},
+	Finished{}, PermissionChanged{}, StorageWaiting{}, StorageDetached{}, Snapshot{}, SnapshotRest{},
 }

@@ -96,6 +96,8 @@ func examples() []Record {
 		Unknown{"frozen"},
 		Extended{id, 9},
 		PermissionChanged{PermissionDeferred, CheckID{"web", "live"}, true, "n"},
+		StorageWaiting{"in use"},
+		StorageDetached{"replaced", true},
 	}
 }
 

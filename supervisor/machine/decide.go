@@ -66,10 +66,12 @@ func (m *Machine) decideFinalizing(now int64) []Decision {
 	switch {
 	case !m.Swept:
 		return decideClear()
-	case (pl.complete() || m.stuck(pl) || expired) && !m.Cleared:
+	case (pl.complete() || m.stuck(pl) || expired || m.StorageWait != "") && !m.Cleared:
 		return decideClear()
 	case pl.complete():
 		return m.decideFinish("")
+	case m.StorageWait != "":
+		return m.decideFinish("; the final processes were skipped because the task did not have its storage")
 	case m.stuck(pl):
 		return m.decideFinish("; the final processes are blocked: " + m.describeStuck(pl))
 	case expired && m.plans[final].started == 0:
@@ -84,10 +86,14 @@ func decideClear() []Decision { return []Decision{{Clearing{}, Clear{}}} }
 
 const finalizersSkippedNote = "; the final processes were skipped because the stop deadline had passed"
 
-// decideFinish ends the task. The note is added to the reason if the task has finalizers.
+// decideFinish ends the task. The note is added to the reason if the task has finalizers. So
+// is detached storage that did not decide the result.
 func (m *Machine) decideFinish(note string) []Decision {
 	if m.plans[final].size == 0 {
 		note = ""
+	}
+	if detached := m.Detached.Reason; detached != "" && detached != m.Reason {
+		note += "; " + detached
 	}
 	return []Decision{{Finished{State: m.Result, Reason: m.Reason + note}, End{}}}
 }
@@ -227,7 +233,7 @@ func (m *Machine) appendStarts(d []Decision, pl *plan, now int64) []Decision {
 // freeSlots returns how many runs the plan may start now.
 func (m *Machine) freeSlots(pl *plan) int {
 	switch {
-	case m.diskFull || m.Pause != nil:
+	case m.diskFull || m.Pause != nil || m.StorageWait != "":
 		return 0
 	case m.task.MaxConcurrency <= 0:
 		return math.MaxInt

@@ -1,6 +1,10 @@
 package machine
 
-import "github.com/dewarhq/dewar/task"
+import (
+	"strings"
+
+	"github.com/dewarhq/dewar/task"
+)
 
 // FailureRule identifies the rule that failed a task. It is derived from the state and never
 // stored, so it is also known for journals written by older versions.
@@ -14,6 +18,7 @@ const (
 	FailedByOOM                            // a run was OOM-killed, and the task has "oom: task"
 	FailedByMaxFailures                    // the task's max_failures was reached
 	FailedByDeadlock                       // no process was running, and none could start
+	FailedByStorage                        // the link to a volume was replaced; see State.Detached
 )
 
 // FailureRule returns the rule by which the task has failed or is about to.
@@ -23,6 +28,8 @@ func (m *Machine) FailureRule() FailureRule {
 		return NotFailed
 	case m.Denied != "":
 		return FailedByEnvironment
+	case m.Detached.Fatal && strings.HasPrefix(m.Reason, m.Detached.Reason):
+		return FailedByStorage
 	case m.Unhealthy != nil:
 		return FailedByHealthCheck
 	case m.Disk != nil && m.task.DiskAction != task.DiskWarn:

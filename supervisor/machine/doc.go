@@ -227,7 +227,8 @@
 //   - While the task is paused, nothing is started and no ready_timeout expires. A kill, or
 //     any other end of the ordinary plan, unpauses the task.
 //   - Denied, DiskExceeded (unless the task requested only a warning) and, with oom: task, an
-//     OOM kill end the ordinary plan as FAILED.
+//     OOM kill end the ordinary plan as FAILED. So does a fatal StorageDetached.
+//   - After StorageWaiting nothing is started, and a task that ends skips its finalizers.
 //   - Restart, stop and start apply to ordinary processes while the task is ACTIVE. A
 //     signal may be sent to any live run.
 //

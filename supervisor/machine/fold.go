@@ -48,7 +48,7 @@ func (m *Machine) fold(at Instant, r Record) {
 		m.budget().fold(r)
 	case Probed, Snoozed, Unsnoozed:
 		m.foldCheck(r)
-	case ResizeRequested, PauseRequested, UnpauseRequested, DiskExceeded, Denied, Unkillable:
+	case ResizeRequested, PauseRequested, UnpauseRequested, DiskExceeded, Denied, Unkillable, StorageWaiting, StorageDetached:
 		m.foldSandbox(r)
 	case Calling, Called, HooksDone, PreStopping, PreStopped:
 		m.foldHooks(r)

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -100,7 +101,7 @@ func (m *Machine) Health() Health {
 		h.crashLoops = m.crashLoops()
 		ready, listedAt := m.readiness()
 		h.active, h.readyAt, h.listedAt = true, ready.at, listedAt
-		h.summary.Reason = ready.reason()
+		h.summary.Reason = cmp.Or(m.StorageWait, ready.reason())
 		if request.Waiting() {
 			h.readyAt = never // even if the request is about to be withdrawn
 			h.summary.Reason = upCondition{process: request.Process, check: request.Check, problem: "is failing"}.reason()

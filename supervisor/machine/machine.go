@@ -62,6 +62,9 @@ type head struct {
 	Unhealthy  *UnhealthyVerdict         `json:"sick,omitempty"`       // the verdict that ends the task
 	Permission *Permission               `json:"permission,omitempty"` // the request under a restart budget
 
+	StorageWait string          `json:"storage_wait,omitempty"` // why no process may start; see StorageWaiting
+	Detached    StorageDetached `json:"detached,omitzero"`      // the last one
+
 	LastFailure health.Failure `json:"last_failure,omitzero"` // of a required process; see recordFailure
 	// SkippedFailure is set if a run failed without becoming LastFailure while that was empty.
 	SkippedFailure bool `json:"skipped_failure,omitempty"`

@@ -15,7 +15,7 @@ import (
 // it starts no goroutine.
 func TestPure(t *testing.T) {
 	allowed := []string{
-		"bytes", "encoding/json", "errors", "fmt", "hash/fnv", "iter", "maps", "math", "math/bits", "reflect", "slices", "strconv", "strings", "unicode", "unicode/utf8",
+		"bytes", "cmp", "encoding/json", "errors", "fmt", "hash/fnv", "iter", "maps", "math", "math/bits", "reflect", "slices", "strconv", "strings", "unicode", "unicode/utf8",
 		"time", // for time.Duration; see below
 		"github.com/dewarhq/dewar/task",
 		"github.com/dewarhq/dewar/healthcheck/judge", // pure as well

@@ -58,7 +58,7 @@ const (
 // Rule returns the rule for a task that has FAILED or is about to; otherwise RuleOther.
 func (m *Machine) Rule() Rule {
 	switch m.FailureRule() {
-	case NotFailed:
+	case NotFailed, FailedByStorage:
 	case FailedByEnvironment:
 		return RuleDenied
 	case FailedByHealthCheck:

@@ -24,6 +24,8 @@ func (m *Machine) planResult(now int64) (Cleaning, bool) {
 		return Cleaning{Killed, "killed " + m.Kill.describe(), m.Budget}, true
 	case m.Denied != "":
 		return Cleaning{Failed, m.Denied, budget}, true
+	case m.Detached.Fatal:
+		return Cleaning{Failed, m.Detached.Reason, budget}, true
 	case m.Unhealthy != nil:
 		return Cleaning{Failed, m.Unhealthy.Reason, budget}, true
 	case m.diskFailureReason() != "":

@@ -32,6 +32,19 @@ type (
 		Reason string `json:"reason"`
 	}
 
+	// StorageWaiting records why the task has no claim to one of its volumes. No process starts
+	// until a record with an empty Reason follows.
+	StorageWaiting struct {
+		Reason string `json:"reason,omitempty"`
+	}
+
+	// StorageDetached records that something has replaced the link to a volume in the sandbox.
+	// Reason is empty if the link is back.
+	StorageDetached struct {
+		Reason string `json:"reason,omitempty"`
+		Fatal  bool   `json:"fatal,omitempty"` // it fails the task; otherwise it is a warning
+	}
+
 	// Unkillable lists processes that were killed but have not exited. The task does not finish
 	// until they are gone.
 	Unkillable struct {
@@ -51,6 +64,8 @@ func (PauseRequested) record() string   { return "pause asked" }
 func (UnpauseRequested) record() string { return "unpause asked" }
 func (DiskExceeded) record() string     { return "over disk" }
 func (Denied) record() string           { return "denied" }
+func (StorageWaiting) record() string   { return "storage waiting" }
+func (StorageDetached) record() string  { return "storage detached" }
 func (Unkillable) record() string       { return "unkillable" }
 func (OOMKilled) record() string        { return "thinned" }
 

@@ -156,6 +156,10 @@ func (m *Machine) foldSandbox(r Record) {
 		m.Denied = r.Reason
 	case Unkillable:
 		m.Unkillable = r.Processes
+	case StorageWaiting:
+		m.StorageWait = r.Reason
+	case StorageDetached:
+		m.Detached = r
 	}
 }
 

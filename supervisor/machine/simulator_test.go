@@ -129,6 +129,10 @@ func (s *simulator) parseRecord(w commandLine) Record {
 		return DiskExceeded{Used: int64(w.int("used", 0)), Allowed: int64(w.int("allowed", 0))}
 	case "denied":
 		return Denied{strings.Join(w.args, " ")}
+	case "storage-wait":
+		return StorageWaiting{strings.Join(w.args, " ")}
+	case "detached":
+		return StorageDetached{Reason: strings.Join(w.args, " "), Fatal: w.options["fatal"] == "true"}
 	case "unkillable":
 		return Unkillable{[]UnkillableProcess{{Pid: w.int("pid", 0), Command: w.options["command"], State: "D", Channel: w.options["channel"]}}}
 	case "apply":

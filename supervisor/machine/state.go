@@ -23,6 +23,9 @@ type State struct {
 	Disk         *DiskExceeded       `json:"disk,omitempty"`     // set if it has exceeded its disk limit
 	Unkillable   []UnkillableProcess `json:"undead,omitempty"`   // processes that were killed but have not exited
 
+	StorageWait string `json:"storage_wait,omitempty"` // why the task has no claim to a volume
+	Detached    string `json:"detached,omitempty"`     // how the link to a volume was replaced
+
 	Checks    []CheckState      `json:"checks,omitempty"`  // of the task's own checks
 	Snoozes   []Snooze          `json:"snoozes,omitempty"` // those that have not ended
 	Unhealthy *UnhealthyVerdict `json:"sick,omitempty"`    // the verdict that has ended the task

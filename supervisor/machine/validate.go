@@ -43,7 +43,7 @@ func (m *Machine) validate(r Record) error {
 		return m.budget().validate(r)
 	case Probed, Snoozed, Unsnoozed:
 		return m.validateCheck(r)
-	case ResizeRequested, PauseRequested, UnpauseRequested, DiskExceeded, Denied, Unkillable:
+	case ResizeRequested, PauseRequested, UnpauseRequested, DiskExceeded, Denied, Unkillable, StorageWaiting, StorageDetached:
 		return m.validateSandbox(r)
 	case Calling, Called, HooksDone, PreStopping, PreStopped:
 		return m.validateHooks(r)

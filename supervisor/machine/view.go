@@ -19,6 +19,7 @@ func (m *Machine) State() State {
 		Pause: clone(m.Pause), Disk: clone(m.Disk), Unkillable: slices.Clone(m.Unkillable), Resized: maps.Clone(m.Resized),
 		Calls:  slices.Clone(m.Calls),
 		Checks: checkViews(m.checks, m.Checks), Snoozes: slices.Clone(m.Snoozes), Unhealthy: clone(m.Unhealthy),
+		StorageWait: m.StorageWait, Detached: m.Detached.Reason,
 		Permission: m.budget().view(),
 		Processes:  make([]ProcessState, 0, len(m.procs)),
 	}
@@ -98,6 +99,8 @@ func (m *Machine) startBlocker(pl *plan) string {
 	switch {
 	case m.diskFull:
 		return "cannot start while the disk is full"
+	case m.StorageWait != "":
+		return "cannot start without the task's storage"
 	case m.Pause != nil:
 		return "cannot start while the task is paused"
 	case m.freeSlots(pl) == 0:

@@ -26,6 +26,9 @@ func (p Problem) String() string {
 	return p.Text + "; " + p.Fix
 }
 
+// DetachedFix is the advice for a task whose link to a volume was replaced.
+const DetachedFix = "move the files to the volume before the task's directory is removed; change the command to replace only the contents of the directory"
+
 // SupervisionProblems is like Problems, but returns one line for each. The result is not nil.
 func SupervisionProblems(v *taskdir.View, now time.Time) []string {
 	lines := []string{}
@@ -59,6 +62,12 @@ func Problems(v *taskdir.View, now time.Time) []Problem {
 	}
 	if !v.DisconnectedAt.IsZero() {
 		add(fmt.Sprintf("the Mesos agent has been disconnected for %s; the task keeps running, but will be killed unless the agent reconnects in time", format.Duration(now.Sub(v.DisconnectedAt))), "")
+	}
+	if v.State.StorageWait != "" && !v.Finished() {
+		add(v.State.StorageWait, "")
+	}
+	if v.State.Detached != "" && !v.Finished() {
+		add(v.State.Detached, DetachedFix)
 	}
 	if v.State.DiskFull {
 		add("the disk is full, so no process can start", `free up space, for example by removing finished tasks with "dewar rm"`)

@@ -1,6 +1,7 @@
 package taskview
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -88,6 +89,10 @@ func (f *RecordFormatter) formatTaskRecord(r machine.Record) (line string, ok bo
 		return fmt.Sprintf("disk limit exceeded: sandbox and logs use %s of %s", format.Size(r.Used), format.Size(r.Allowed)), true
 	case machine.Denied:
 		return "the task's environment could not be created: " + r.Reason, true
+	case machine.StorageWaiting:
+		return cmp.Or(r.Reason, "storage is available"), true
+	case machine.StorageDetached:
+		return cmp.Or(r.Reason, "storage is attached again"), true
 	case machine.Unkillable:
 		return strings.Join(describeUnkillable(r.Processes), "; "), len(r.Processes) > 0
 	case machine.Cleaning:

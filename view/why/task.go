@@ -62,6 +62,9 @@ func (x *explainer) explainResult() {
 	case machine.FailedByDiskLimit:
 		x.add("rule", "exceeding resources.disk fails the task")
 	}
+	if s.Detached != "" && v.Finished() {
+		x.addDetail("fix", taskview.DetachedFix)
+	}
 	if s.EndedByShutdown() && v.Container == nil {
 		x.addDetail("fix", fmt.Sprintf(`run "dewar resume %s" to restart the task`, v.ID))
 	}

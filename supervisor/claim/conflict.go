@@ -1,0 +1,128 @@
+package claim
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/dewarhq/dewar/internal/filelock"
+	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/sandbox/cgroup"
+	"github.com/dewarhq/dewar/shim/client"
+	"github.com/dewarhq/dewar/supervisor/control"
+	"github.com/dewarhq/dewar/supervisor/machine"
+)
+
+// stepTimeout limits each request to a holder's supervisor, and each wait for killed processes.
+const stepTimeout = 2 * time.Second
+
+// Conflict describes another task that may still use a volume.
+type Conflict struct {
+	Holder Holder
+
+	// Superseded is set if the holder is the newer task. The caller must stop its own task
+	// instead of calling Evict.
+	Superseded bool
+
+	supervised bool // it has a shim or a supervisor, and has not finished
+	stopping   bool // its supervisor is already stopping it
+	pids       []int
+}
+
+// inspect returns nil if the holder has no processes and cannot start any. locked specifies
+// whether another process has the lock. See Holder.processes for volume.
+func inspect(ctx context.Context, h Holder, locked bool, volume string) (_ *Conflict, err error) {
+	c := &Conflict{Holder: h}
+	if shim, err := filelock.Holder(h.Dir.ShimLock()); shim != 0 || err != nil {
+		requestCtx, cancel := context.WithTimeout(ctx, stepTimeout)
+		defer cancel()
+		var status control.Status
+		c.supervised = true
+		if control.Do(requestCtx, h.Dir, control.PathStatus, nil, &status) == nil && status.State != nil {
+			c.supervised = !status.State.State.IsTerminal()
+			c.stopping = status.State.State != machine.Active
+		}
+	} else if locked { // its supervisor may be killing what the shim has left
+		c.stopping = true
+	}
+	if c.pids, err = h.processes(ctx, volume); err != nil {
+		return nil, fmt.Errorf("find the processes of task %s: %w", h.ID, err)
+	}
+	if !c.supervised && len(c.pids) == 0 {
+		return nil, nil
+	}
+	return c, nil
+}
+
+// String names the holder and its processes, and states what will end the conflict.
+func (c *Conflict) String() string {
+	user := "task " + c.Holder.ID
+	if len(c.pids) > 0 {
+		user = describeProcesses(c.pids) + " of " + user
+	}
+	switch {
+	case c.Superseded:
+		return "in use by " + user + ", which is newer"
+	case c.supervised || c.Holder.Cgroups != nil:
+		return "in use by " + user + ", which is being stopped"
+	}
+	return "in use by " + user + ", which has no supervisor and no cgroup; stop the processes on the host"
+}
+
+// describeProcesses names a few of the processes. It omits children, so that short-lived ones do
+// not keep changing the task's status, and command lines, which may contain secrets.
+func describeProcesses(pids []int) string {
+	const maxNamed = 5
+	var names []string
+	for _, pid := range pids {
+		s, err := proc.ReadStat(pid)
+		if err != nil || slices.Contains(pids, s.Ppid) || len(names) == maxNamed {
+			continue
+		}
+		var name [64]byte
+		if n, err := proc.ReadEntry(pid, "comm", name[:]); err == nil {
+			names = append(names, fmt.Sprintf("%s (pid %d)", strings.TrimSpace(string(name[:n])), pid))
+		}
+	}
+	return cmp.Or(strings.Join(names, ", "), "processes")
+}
+
+// Evict takes the next step to stop the holder of a conflict that Try has just returned. It does
+// not wait for the result: the caller repeats Try and Evict until the conflict is gone.
+func (c *Claim) Evict(ctx context.Context, conflict *Conflict) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	h := &conflict.Holder
+	switch {
+	case conflict.stopping:
+		return nil
+	case conflict.supervised:
+		kill := control.Kill{Reason: fmt.Sprintf("task %s has taken over storage %s", c.self.ID, c.storage.Name)}
+		if control.Do(ctx, h.Dir, control.PathKill, kill, nil) == nil {
+			return nil
+		}
+		_, err := client.SignalShim(h.Dir, syscall.SIGTERM) // it replaces a hung supervisor, or stops the task itself
+		return err
+	case h.Cgroups == nil:
+		return nil
+	}
+	tree := cgroup.Open(*h.Cgroups)
+	if c.signaled != h.ID { // many programs treat a second signal as "exit immediately"
+		c.signaled = h.ID
+		c.signaledAt = time.Now()
+		var errs []error
+		for name, signal := range h.StopSignals {
+			errs = append(errs, tree.Process(name).Signal(syscall.Signal(signal.Number())))
+		}
+		return errors.Join(append(errs, tree.Task().Thaw())...) // the task may have been paused
+	}
+	if time.Since(c.signaledAt) < time.Duration(h.StopTimeout) {
+		return nil
+	}
+	return errors.Join(tree.Task().Kill(ctx), tree.Checks().Kill(ctx))
+}

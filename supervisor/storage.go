@@ -1,0 +1,144 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/dewarhq/dewar/internal/filelock"
+	"github.com/dewarhq/dewar/sandbox"
+	"github.com/dewarhq/dewar/sandbox/cgroup"
+	"github.com/dewarhq/dewar/supervisor/claim"
+	"github.com/dewarhq/dewar/supervisor/machine"
+)
+
+// storageGuard claims the task's volumes, and checks that their links in the sandbox are intact.
+type storageGuard struct {
+	taskContext
+	claims  []*claim.Claim // one for each storage entry
+	waiting time.Time      // when the wait for the claims began; zero if there is none
+	due     int64          // boot time of the next poll; 0 if there is none
+}
+
+const (
+	minClaimInterval  = 50 * time.Millisecond
+	linkCheckInterval = 3 * time.Second // also the maximum interval between attempts to claim
+)
+
+// open claims the volumes that are free. It returns the records that must precede any start.
+func (g *storageGuard) open(ctx context.Context, bootID string, shimPid int, cgroups *cgroup.Location) ([]machine.Record, error) {
+	if len(g.launch.Task.Storage) == 0 {
+		return nil, nil
+	}
+	if g.claims == nil {
+		self, err := claim.NewHolder(g.config.Dir, g.launch.Launch, bootID, shimPid, cgroups)
+		if err != nil {
+			return nil, fmt.Errorf("claim the task's storage: %w", err)
+		}
+		for _, s := range g.launch.Task.Storage {
+			g.claims = append(g.claims, claim.New(self, s))
+		}
+	}
+	g.waiting = time.Now()
+	return g.poll(ctx, false), nil // there may be a pending request to kill this task
+}
+
+// poll tries to get the missing claims, checks the links, and returns what has changed. If evict
+// is true, it also works toward stopping the tasks that have the claims.
+func (g *storageGuard) poll(ctx context.Context, evict bool) (facts []machine.Record) {
+	if !g.waiting.IsZero() {
+		facts = g.tryClaims(ctx, evict)
+	}
+	switch {
+	case !g.waiting.IsZero():
+		g.due = now().Boot + int64(min(minClaimInterval+time.Since(g.waiting)/8, linkCheckInterval))
+	case g.launch.Task.Isolation.Enabled():
+		g.due = 0
+	default:
+		g.due = now().Boot + int64(linkCheckInterval)
+	}
+	return append(facts, g.checkLinks()...)
+}
+
+func (g *storageGuard) tryClaims(ctx context.Context, evict bool) (facts []machine.Record) {
+	started := g.machine.HasStarted()
+	reason, done := "", true
+	for i := 0; i < len(g.claims) && reason == ""; i++ {
+		name := g.launch.Task.Storage[i].Name
+		switch conflict, err := g.claims[i].Try(ctx, started); {
+		case conflict != nil:
+			reason = machine.SanitizeLine(fmt.Sprintf("storage %s is %s", name, conflict))
+			facts = g.resolve(ctx, g.claims[i], conflict, reason, evict)
+		case err == nil:
+		case !started:
+			reason = machine.SanitizeLine(fmt.Sprintf("cannot claim storage %s: %v", name, err))
+		case errors.As(err, new(*filelock.HeldError)): // another task is looking at this one's record
+			done = false
+		default:
+			g.config.logf("the task keeps running without a claim to storage %s: %v", name, err)
+		}
+	}
+	if done && reason == "" {
+		g.waiting = time.Time{}
+	}
+	if reason != g.machine.StorageWait {
+		facts = append(facts, machine.StorageWaiting{Reason: reason})
+	}
+	return facts
+}
+
+// resolve stops the older of two tasks that have one volume, unless this one is already stopping.
+func (g *storageGuard) resolve(ctx context.Context, c *claim.Claim, conflict *claim.Conflict, reason string, evict bool) []machine.Record {
+	switch {
+	case g.machine.Kill != nil || g.machine.Result != "":
+	case conflict.Superseded:
+		return []machine.Record{machine.KillRequested{Grace: g.launch.defaultGrace(), By: "the supervisor", Reason: reason}}
+	case evict:
+		if err := c.Evict(ctx, conflict); err != nil {
+			g.config.logf("cannot stop task %s: %v", conflict.Holder.ID, err)
+		}
+	}
+	return nil
+}
+
+// checkLinks restores missing links, and returns a record if one has been replaced or repaired.
+// An isolated process cannot replace its storage, which is a mount point.
+func (g *storageGuard) checkLinks() []machine.Record {
+	if len(g.claims) == 0 || g.launch.Task.Isolation.Enabled() || g.machine.Detached.Fatal {
+		return nil
+	}
+	var found machine.StorageDetached
+	for _, s := range g.launch.Task.Storage {
+		err := sandbox.CheckStorageLink(g.config.Dir, s)
+		if errors.As(err, new(*sandbox.DetachedError)) {
+			found = machine.StorageDetached{Reason: err.Error(), Fatal: g.launch.StrictStorage}
+			break
+		}
+		if err != nil {
+			g.config.logf("%v", err)
+		}
+	}
+	if found == g.machine.Detached {
+		return nil
+	}
+	return []machine.Record{found}
+}
+
+// release gives up the claims of a task that has finished. The next task need not wait until the
+// result is acknowledged.
+func (g *storageGuard) release() {
+	for _, c := range g.claims {
+		if err := c.Release(); err != nil {
+			g.config.logf("cannot release the claim to a volume: %v", err)
+		}
+	}
+}
+
+func (g *storageGuard) close() error {
+	var errs []error
+	for _, c := range g.claims {
+		errs = append(errs, c.Close())
+	}
+	return errors.Join(errs...)
+}
