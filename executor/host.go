@@ -24,6 +24,7 @@ func (e *executor) describeHost(ctx context.Context, t session.Task) (taskinfo.H
 	if host, _, err := net.SplitHostPort(e.Agent.Endpoint); err == nil {
 		h.IP = host
 	}
+	h.StoragePaths = func(t *task.Task) map[string]string { return sandbox.StoragePaths(h.Dir, t, sandbox.VolumePath) }
 	self, err := sandbox.LookupUser("")
 	if err != nil {
 		return h, err

@@ -22,7 +22,13 @@ func Compare(req Request, l task.Launch) (diff, warnings []string, err error) {
 	}
 	maps.Copy(current.Ports, req.Ports)
 	maps.Copy(current.Bindings, req.Bindings)
-	t, used, err := req.bind(current.AllBindings())
+	merged := req
+	merged.Bindings = current.Bindings
+	info, err := merged.inspect()
+	if err != nil {
+		return nil, nil, err
+	}
+	t, used, err := req.bind(&current, &info.draft)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 
 // Request describes a task that a user wants to run.
 type Request struct {
+	Root     string            // the task root
 	File     *file.File        // parsed task file; if nil, Single is run
 	Single   task.Task         // task without a file; its templates are also expanded
 	Task     string            // task to select from the file; may be empty if there is only one
@@ -41,7 +43,7 @@ func Prepare(req Request, now time.Time) (l task.Launch, warnings []string, err 
 	if err != nil {
 		return task.Launch{}, nil, err
 	}
-	bound, used, err := req.bind(l.AllBindings())
+	bound, used, err := req.bind(&l, &info.draft)
 	if err != nil {
 		return task.Launch{}, nil, err
 	}
@@ -115,15 +117,15 @@ func draftLaunch(req Request, now time.Time) (task.Launch, requestInfo, error) {
 		return task.Launch{}, requestInfo{}, err
 	}
 	if l.ID == "" {
-		l.ID = task.NewID(info.name, now, randomNumber())
+		l.ID = task.NewID(info.draft.Name, now, randomNumber())
 	} else if err := task.CheckID(l.ID); err != nil {
 		return task.Launch{}, requestInfo{}, err
 	}
-	info.freePorts = slices.DeleteFunc(info.announce.RequiredPorts(info.freePorts), func(p string) bool { return req.Ports[p] != 0 })
+	info.freePorts = slices.DeleteFunc(info.draft.Announce.RequiredPorts(info.freePorts), func(p string) bool { return req.Ports[p] != 0 })
 	given := map[string]int{}
-	maps.Copy(given, info.fixedPorts)
+	maps.Copy(given, info.draft.Ports)
 	maps.Copy(given, req.Ports)
-	l.Ports, err = info.announce.BindPorts(given, info.freePorts, FreePorts)
+	l.Ports, err = info.draft.Announce.BindPorts(given, info.freePorts, FreePorts)
 	if err != nil {
 		return task.Launch{}, requestInfo{}, &SystemError{err}
 	}
@@ -156,28 +158,31 @@ func randomNumber() uint32 {
 
 // requestInfo holds what is known about a request before its templates are bound.
 type requestInfo struct {
-	name       string         // the task's name
-	freePorts  []string       // ports used by templates but not specified in the request
-	fixedPorts map[string]int // the task's, which the request may override
-	announce   *task.Announce
-	warnings   []file.Error
+	draft     task.Task // without the values that require a launch
+	freePorts []string  // ports used by templates but not specified in the request
+	warnings  []file.Error
 }
 
 func (r *Request) inspect() (requestInfo, error) {
 	if r.File == nil {
-		return requestInfo{name: r.Single.Name, freePorts: r.singlePorts()}, nil
+		return requestInfo{draft: r.Single, freePorts: r.singlePorts()}, nil
 	}
 	c, err := r.File.Only(r.Task).Check(r.Bindings)
 	if err != nil {
 		return requestInfo{}, err
 	}
 	chosen := &c.Entries[0]
-	return requestInfo{chosen.Task.Name, chosen.Ports, chosen.Task.Ports, chosen.Task.Announce, c.Warnings}, nil
+	return requestInfo{draft: chosen.Task, freePorts: chosen.Ports, warnings: c.Warnings}, nil
 }
 
 // bind returns the task with all variables expanded, and the names of the variables that the
-// request's file or command uses.
-func (r *Request) bind(bindings task.Bindings) (t task.Task, used []string, err error) {
+// request's file or command uses. draft is that of requestInfo.
+func (r *Request) bind(l *task.Launch, draft *task.Task) (t task.Task, used []string, err error) {
+	volumePath := func(_ task.Dir, s task.Storage) string {
+		return Volume{Root: r.Root, Task: draft.Name, Name: s.Name}.Path()
+	}
+	bindings := l.AllBindings()
+	bindings.AddHost("127.0.0.1", sandbox.StoragePaths(task.Dir(filepath.Join(r.Root, l.ID)), draft, volumePath))
 	if r.File == nil {
 		t, used, err = r.bindSingle(bindings)
 	} else if c, bindErr := r.File.Only(r.Task).Bind(bindings); bindErr != nil {

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/dewarhq/dewar/task"
 )
@@ -25,6 +26,7 @@ type EnvConfig struct {
 	TZ         string            // from the executor's environment; empty: not set
 	Base       map[string]string // the caller's environment, with --preserve-env
 	Env        map[string]string // from the process' definition
+	Storage    map[string]string // see StoragePaths
 	Profile    bool              // .thermos_profile exists
 	StopReason string            // stop reason, for runs started because the task is stopping; otherwise empty
 }
@@ -54,6 +56,9 @@ func Environ(s EnvConfig) []string {
 	env["LOGNAME"] = s.User
 	if s.Profile {
 		env["BASH_ENV"] = s.Sandbox + "/" + Profile
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.Storage)) { // of a-b and a_b, the latter gets the variable
+		env["DEWAR_STORAGE_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_"))] = s.Storage[name]
 	}
 	maps.Copy(env, s.Env)
 

@@ -94,6 +94,20 @@ func CheckStorageLink(dir task.Dir, s task.Storage) error {
 	return &DetachedError{Name: s.Name, Stray: link, Volume: volume}
 }
 
+// StoragePaths returns, by name, the paths at which the processes of a task reach its storage
+// without the links in the sandbox, which they can replace. volumePath is like VolumePath.
+func StoragePaths(dir task.Dir, t *task.Task, volumePath func(task.Dir, task.Storage) string) map[string]string {
+	paths := make(map[string]string, len(t.Storage))
+	for _, s := range t.Storage {
+		if t.Isolation.Enabled() || len(t.ImageNames()) > 0 {
+			paths[s.Name] = filepath.Join(dir.Sandbox(), s.Name) // a mount point
+		} else {
+			paths[s.Name] = volumePath(dir, s)
+		}
+	}
+	return paths
+}
+
 // VolumePath returns the directory on the host that holds the data of a storage entry.
 func VolumePath(dir task.Dir, s task.Storage) string {
 	path := filepath.Join(string(dir), s.ContainerPath())

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -82,6 +83,7 @@ func (f *proberFactory) socketPlace(id task.RunID) socket.ProcessContext {
 		Started: bootToTime(run.Forked.Boot), UnpausedSince: bootToTime(f.machine.UnpausedAt),
 		Container: f.config.ContainerBinary,
 	}
+	place.Address, _ = netip.ParseAddr(f.launch.Address) // invalid if there is none
 	isolation, dir := f.launch.Task.Isolation, f.launch.dir
 	if !isolation.Enabled() {
 		return place

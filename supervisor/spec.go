@@ -48,6 +48,7 @@ func (l *launchedTask) specWithoutCommand(m *machine.Machine, p *task.Process, i
 			TZ:         l.TZ,
 			Base:       l.BaseEnv,
 			Env:        envWithWatchdog(p),
+			Storage:    sandbox.StoragePaths(l.dir, &l.Task, sandbox.VolumePath),
 			Profile:    sandbox.HasProfile(l.dir),
 			StopReason: stopped,
 		}),

@@ -20,7 +20,7 @@ const AssignmentVersion = 1
 // Its JSON is the data field of a Mesos TaskInfo; docs/reference/executor-protocol.md has
 // an example.
 type Assignment struct {
-	Version  int               `json:"version"` // of this format: 1 to 3
+	Version  int               `json:"version"` // of this format: 1 to 4
 	Job      JobKey            `json:"job"`
 	Instance int               `json:"instance"`
 	Task     Task              `json:"task"`               // may contain templates, which Bind replaces
@@ -53,6 +53,19 @@ func (a Assignment) Encode() ([]byte, error) {
 	settings := a
 	settings.Task = Task{}
 	a.Version = max(formatVersion(&a.Task, ""), since.RequiredFormat(&settings))
+	data, err := a.marshal()
+	if err != nil || !bytes.Contains(data, []byte(AddressVariable)) && !bytes.Contains(data, []byte(storageScope)) {
+		return data, err
+	}
+	assigned, err := ReadAssignment(data)
+	if err != nil || len(assigned.HostVariables()) == 0 {
+		return data, err
+	}
+	a.Version = max(a.Version, hostVariableVersion)
+	return a.marshal()
+}
+
+func (a *Assignment) marshal() ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
@@ -105,6 +118,21 @@ func (a *Assigned) PortNames() []string {
 	return slices.Sorted(maps.Keys(found))
 }
 
+// HostVariables returns the sorted variables that the task's templates require from
+// Bindings.AddHost.
+func (a *Assigned) HostVariables() []string {
+	found := map[string]bool{}
+	mapTemplates(a.task, func(text string) string {
+		for variable := range Bindings(a.Bindings).Variables(text) {
+			if _, bound := a.Bindings[variable]; !bound && isHostVariable(variable) {
+				found[variable] = true
+			}
+		}
+		return text
+	})
+	return slices.Sorted(maps.Keys(found))
+}
+
 // FixedPorts returns the task's Ports, which are available before Bind. Invalid ones are reported
 // by Bind.
 func (a *Assigned) FixedPorts() map[string]int {
@@ -145,7 +173,7 @@ func (a *Assigned) Bind(b Bindings) (Task, error) {
 	bound := mapTemplates(a.task, func(text string) string {
 		text, unbound := b.Expand(text)
 		for _, u := range unbound {
-			if u.Variable != "" && !isReserved(u.Variable) && b[u.Variable] == "" {
+			if u.Variable != "" && !isReserved(u.Variable) && !isHostVariable(u.Variable) && b[u.Variable] == "" {
 				u.Reason = fmt.Sprintf("{{%s}} is not bound: add it to the assignment's bindings, or write {{&%[1]s}} for literal text", u.Variable)
 			}
 			if !reported[u.Reason] && len(errs) < MaxErrors {

@@ -20,6 +20,41 @@ const (
 	HostnameVariable = "mesos.hostname"
 )
 
+// AddressVariable is the IP address of the agent. Like the variables of storage, it is bound at
+// launch only if the user has not bound it, because these names were not always reserved.
+const AddressVariable = "task.address"
+
+// storageScope precedes the name of a storage entry in the variable that holds its path.
+const storageScope = "storage."
+
+// StorageOf returns the name of the storage entry that a variable stands for, or "" if it stands
+// for none.
+func StorageOf(variable string) string {
+	if name, ok := strings.CutPrefix(variable, storageScope); ok && CheckStorageName(name) == nil {
+		return name
+	}
+	return ""
+}
+
+// isHostVariable reports whether a variable is bound by AddHost.
+func isHostVariable(variable string) bool {
+	return variable == AddressVariable || StorageOf(variable) != ""
+}
+
+// AddHost binds the host's address and the paths of storage, which are keyed by name. It keeps
+// existing values.
+func (b Bindings) AddHost(address string, storagePaths map[string]string) {
+	add := func(variable, value string) {
+		if _, bound := b[variable]; !bound && value != "" {
+			b[variable] = Escape(value)
+		}
+	}
+	add(AddressVariable, address)
+	for name, path := range storagePaths {
+		add(storageScope+name, path)
+	}
+}
+
 // PortVariable returns the variable of a named port.
 func PortVariable(port string) string { return "thermos.ports[" + port + "]" }
 
@@ -34,13 +69,13 @@ func PortOf(variable string) string {
 
 // IsLaunchVariable reports whether a variable is bound only when a task is launched.
 func IsLaunchVariable(variable string) bool {
-	return PortOf(variable) != "" || slices.Contains(launchVariables, variable)
+	return PortOf(variable) != "" || slices.Contains(launchVariables, variable) || isHostVariable(variable)
 }
 
 var launchVariables = []string{TaskIDVariable, InstanceVariable, HostnameVariable}
 
 // AllBindings returns the bindings that were given for the launch and those that the launch
-// itself binds. Reading the task's file with them gives the same task again.
+// itself binds, except those of AddHost. Reading the task's file with both gives the same task again.
 func (l *Launch) AllBindings() Bindings {
 	b := Bindings{}
 	maps.Copy(b, l.Bindings)
@@ -71,7 +106,8 @@ func isReserved(name string) bool {
 
 // unboundMessage returns the error message for a variable that has no value.
 func (b Bindings) unboundMessage(name string) string {
-	if IsLaunchVariable(name) {
+	storage := StorageOf(name)
+	if IsLaunchVariable(name) && storage == "" {
 		return fmt.Sprintf("{{%s}} is not bound until the task is launched", name)
 	}
 	if isReserved(name) {
@@ -87,6 +123,9 @@ func (b Bindings) unboundMessage(name string) string {
 		if builtIn := nearestBuiltIn(name); builtIn != "" && builtIn != name {
 			hint = fmt.Sprintf("; did you mean {{%s}}? Otherwise,%s", builtIn, hint[1:])
 		}
+	}
+	if storage != "" {
+		hint = ", and the task has no storage named " + Quote(storage) + hint
 	}
 	return fmt.Sprintf("{{%s}} is not bound%s", name, hint)
 }

@@ -21,7 +21,7 @@ import (
 // differently.
 
 // latestVersion is the newest version of task.json and of an Assignment that this package reads.
-const latestVersion = 3
+const latestVersion = 4
 
 // userGroupVersion is the version that added the "user:group" syntax. Only supervisors interpret
 // users, so the scheduler's log does not depend on it.
@@ -30,6 +30,10 @@ const userGroupVersion = 2
 // ephemeralDependencyVersion is the version from which a process that is not ephemeral may wait
 // for one that is. Older supervisors would consider such a task stuck.
 const ephemeralDependencyVersion = 3
+
+// hostVariableVersion is the version of an Assignment from which an executor binds the variables
+// of Bindings.AddHost. It does not affect task.json, which has no templates.
+const hostVariableVersion = 4
 
 // formatVersion returns the oldest format version for a task that runs as user.
 func formatVersion(t *Task, user string) int {

@@ -55,7 +55,7 @@ func TestFormatSamples(t *testing.T) {
 			t.Fatal(err)
 		}
 		l, err := ReadLaunch(data)
-		if got := formatVersion(&l.Task, l.User); err != nil || got != version {
+		if got := formatVersion(&l.Task, l.User); err != nil || got != l.Version {
 			t.Errorf("task-%d.json requires version %d: %v", version, got, err)
 		}
 		data, err = os.ReadFile(fmt.Sprintf("testdata/assignment-%d.json", version))
@@ -66,7 +66,9 @@ func TestFormatSamples(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		bound, err := assigned.Bind(l.AllBindings())
+		bindings := l.AllBindings()
+		bindings.AddHost(l.Address, map[string]string{"data": "/volumes/data"})
+		bound, err := assigned.Bind(bindings)
 		if err != nil || !reflect.DeepEqual(bound, l.Task) {
 			t.Errorf("assignment-%d.json binds to %+v, %v; want %+v", version, bound, err, l.Task)
 		}
@@ -139,6 +141,33 @@ func TestShutdownDelayRequiresVersion3(t *testing.T) {
 		}
 		if a, err := ReadAssignment(data); err != nil || a.Version != want {
 			t.Errorf("with shutdown_delay %s: version %d, %v; want %d", delay, a.Version, err, want)
+		}
+	}
+}
+
+// An older executor cannot bind these variables, but it can run a task that binds them itself.
+func TestHostVariablesRequireVersion4(t *testing.T) {
+	for name, tc := range map[string]struct {
+		cmdline  string
+		bindings map[string]string
+		file     File
+		want     int
+	}{
+		"address":          {cmdline: "db {{ task.address }}", want: 4},
+		"storage":          {cmdline: "db {{storage.data}}", want: 4},
+		"in a value":       {cmdline: "db {{dir}}", bindings: map[string]string{"dir": "{{storage.data}}"}, want: 4},
+		"in a file":        {file: File{Content: "{{task.address}}"}, want: 4},
+		"in a plain file":  {file: File{Content: "{{task.address}}", Template: new(false)}, want: 3},
+		"bound by a user":  {cmdline: "db {{task.address}}", bindings: map[string]string{"task.address": "x"}, want: 3},
+		"not in templates": {cmdline: "db {{&task.address}} storage.data", want: 3},
+	} {
+		task := Task{Processes: []Process{{Name: "db", Cmdline: tc.cmdline}}, Files: []File{tc.file}}
+		data, err := Assignment{Task: task, Bindings: tc.bindings}.Encode()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if a, err := ReadAssignment(data); err != nil || a.Version != tc.want {
+			t.Errorf("%s: got version %d, %v; want %d", name, a.Version, err, tc.want)
 		}
 	}
 }

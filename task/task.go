@@ -169,6 +169,10 @@ type Launch struct {
 	// RestartBudgetTimeout is copied from the task's Assignment.
 	RestartBudgetTimeout Duration `json:"restart_budget_timeout,omitempty" since:"3"`
 
+	// Address is the agent's IP address, if the task is likely to listen on it instead of on
+	// localhost. Checks try both.
+	Address string `json:"address,omitempty"`
+
 	// StrictStorage makes the task fail if the link to a volume in its sandbox is replaced. A task
 	// that an earlier release has launched lacks it, and only gets a warning.
 	StrictStorage bool `json:"strict_storage,omitempty"`

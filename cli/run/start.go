@@ -30,6 +30,7 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 	if err != nil {
 		return err
 	}
+	request.Root = root
 	dir, err := findByID(root, request.ID)
 	if err != nil {
 		return err

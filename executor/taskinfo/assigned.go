@@ -3,6 +3,8 @@ package taskinfo
 import (
 	"errors"
 	"maps"
+	"slices"
+	"strings"
 
 	"github.com/dewarhq/dewar/task"
 )
@@ -57,5 +59,28 @@ func (r *reader) readAssignment() (err error) {
 func (r *reader) bind(a *task.Assigned) (task.Task, error) {
 	vars := r.req.Launch.AllBindings()
 	vars[task.TaskIDVariable] = r.info.TaskID.Value
+	used := a.HostVariables()
+	if slices.Contains(used, task.AddressVariable) || isLoopbackAlias(r.host.IP) {
+		r.req.Launch.Address = r.host.IP
+	}
+	vars.AddHost(r.host.IP, nil)
+	if slices.ContainsFunc(used, func(v string) bool { return task.StorageOf(v) != "" }) {
+		// The paths depend on the task's storage and isolation, so bind it twice.
+		draft := maps.Clone(vars)
+		for _, variable := range used {
+			draft.AddHost("", map[string]string{task.StorageOf(variable): "/"})
+		}
+		t, err := a.Bind(draft)
+		if err != nil {
+			return t, err
+		}
+		vars.AddHost("", r.host.StoragePaths(&t))
+	}
 	return a.Bind(vars)
+}
+
+// isLoopbackAlias reports whether ip is a loopback address other than localhost, such as an agent
+// has that shares its host with others.
+func isLoopbackAlias(ip string) bool {
+	return strings.HasPrefix(ip, "127.") && ip != "127.0.0.1"
 }

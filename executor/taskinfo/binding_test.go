@@ -10,19 +10,22 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
 	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/task/file"
 )
 
 // portMapTasks use a port map in each way that a task can.
 var portMapTasks = map[string]string{
-	"alias": `{announce: {portmap: {web: http}}, processes: [{name: p, cmdline: "echo {{thermos.ports[http]}} {{thermos.ports[web]}}"}]}`,
-	"chain": `{announce: {portmap: {a: b, b: http}}, processes: [{name: p, argv: [echo, "{{thermos.ports[a]}}"], env: {B: "{{thermos.ports[b]}}"}}]}`,
-	"fixed": `{announce: {portmap: {http: 8080, web: http}}, processes: [{name: p, cmdline: "echo {{thermos.ports[http]}} {{thermos.ports[web]}}"}]}`,
-	"mixed": `{announce: {portmap: {admin: 9000}}, processes: [{name: p, cmdline: "echo {{thermos.ports[admin]}} {{thermos.ports[http]}}"}]}`,
-	"check": `{announce: {portmap: {health: http}}, health_check_config: {}, processes: [{name: p, cmdline: "echo {{thermos.ports[http]}}"}]}`,
-	"hook":  `{announce: {portmap: {health: 8080}}, lifecycle: {http: {}}, processes: [{name: p, cmdline: "echo {{thermos.ports[http]}}"}]}`,
-	"plain": `{announce: {}, processes: [{name: p, cmdline: "echo {{thermos.ports[aurora]}}"}]}`,
+	"alias":    `{announce: {portmap: {web: http}}, processes: [{name: p, cmdline: "echo {{thermos.ports[http]}} {{thermos.ports[web]}}"}]}`,
+	"chain":    `{announce: {portmap: {a: b, b: http}}, processes: [{name: p, argv: [echo, "{{thermos.ports[a]}}"], env: {B: "{{thermos.ports[b]}}"}}]}`,
+	"fixed":    `{announce: {portmap: {http: 8080, web: http}}, processes: [{name: p, cmdline: "echo {{thermos.ports[http]}} {{thermos.ports[web]}}"}]}`,
+	"mixed":    `{announce: {portmap: {admin: 9000}}, processes: [{name: p, cmdline: "echo {{thermos.ports[admin]}} {{thermos.ports[http]}}"}]}`,
+	"check":    `{announce: {portmap: {health: http}}, health_check_config: {}, processes: [{name: p, cmdline: "echo {{thermos.ports[http]}}"}]}`,
+	"hook":     `{announce: {portmap: {health: 8080}}, lifecycle: {http: {}}, processes: [{name: p, cmdline: "echo {{thermos.ports[http]}}"}]}`,
+	"plain":    `{announce: {}, processes: [{name: p, cmdline: "echo {{thermos.ports[aurora]}}"}]}`,
+	"host":     `{storage: [{name: data, size: 1GB}], processes: [{name: p, cmdline: "echo {{task.address}} {{storage.data}}"}]}`,
+	"isolated": `{storage: [{name: data, size: 1GB}], isolation: {}, processes: [{name: p, cmdline: "echo {{storage.data}}"}]}`,
 	"publish": `{announce: {portmap: {web: http}}, isolation: {network: private}, publish: {web: 80},
   processes: [{name: p, cmdline: "echo {{thermos.ports[http]}}"}]}`,
 }
@@ -89,7 +92,9 @@ func compareBinding(t *testing.T, f *file.File, entry file.Entry) {
 			Persistence: &mesos.Resource_DiskInfo_Persistence{ID: s.Name}, Volume: &mesos.Volume{ContainerPath: s.ContainerPath()},
 		}})
 	}
-	got, err := Read(&info, Host{Hostname: want.Hostname, User: want.Owner})
+	got, err := Read(&info, Host{Hostname: want.Hostname, User: want.Owner, IP: "127.0.0.1", StoragePaths: func(t *task.Task) map[string]string {
+		return sandbox.StoragePaths("one", t, func(_ task.Dir, s task.Storage) string { return launch.Volume{Task: t.Name, Name: s.Name}.Path() })
+	}})
 	if err != nil {
 		t.Fatalf("%s under an executor: %v", selector, err)
 	}

@@ -27,6 +27,8 @@ type Host struct {
 	// LookupUser returns the name of a user that the task may run as, or an error if it may not. If
 	// nil, users are not looked up.
 	LookupUser func(user string) (string, error)
+	// StoragePaths returns the values of the variables of a task's storage, by name.
+	StoragePaths func(*task.Task) map[string]string
 	// Cgroups specifies which cgroups the task can have. For task.CgroupsNone, NoCgroupsReason is the
 	// reason, as a sentence fragment.
 	Cgroups         task.CgroupMode

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -48,6 +49,9 @@ func newTarget(host string, port task.Port, socket string, p ProcessContext) (*t
 	if host == "" || host == "localhost" {
 		t.name = "localhost"
 		t.addrs = []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()}
+		if p.Address.IsValid() && !p.OwnNetwork && !slices.Contains(t.addrs, p.Address) {
+			t.addrs = slices.Insert(t.addrs, 0, p.Address)
+		}
 	} else if addr, err := netip.ParseAddr(host); err == nil {
 		t.addrs = []netip.Addr{addr}
 	} else if p.OwnNetwork {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"time"
@@ -17,6 +18,7 @@ import (
 // ProcessContext describes the process that a check targets.
 type ProcessContext struct {
 	Ports   map[string]int // the launch's ports, by name
+	Address netip.Addr     // if valid, "localhost" includes it
 	Sandbox string         // absolute path of the sandbox, as the process sees it
 
 	// ResolveIDs returns the IDs of the process. Sockets are opened and connected, and files are

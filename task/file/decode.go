@@ -1,6 +1,7 @@
 package file
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/dewarhq/dewar/task"
@@ -29,6 +30,7 @@ type decoder struct {
 	failed         map[string]bool           // true: the value at this path is invalid; false: something inside it is
 	failures       int                       // number of failures
 	pending        map[int]map[string]bool   // by entry: missing launch variables
+	storageUses    map[int][]unboundVariable // by entry: templates that require storage of their name
 	deferredUses   int                       // number of uses of a missing launch variable
 }
 
@@ -144,6 +146,9 @@ func (d *decoder) text(n *node, expected string) (text string, ok bool) {
 		switch {
 		case d.allowLateVars && task.IsLaunchVariable(u.Variable):
 			d.deferVariable(u.Variable)
+			if entry := d.currentEntry(); task.StorageOf(u.Variable) != "" {
+				d.storageUses[entry] = append(d.storageUses[entry], unboundVariable{n, u})
+			}
 		case u.Variable != "":
 			if entry := d.currentEntry(); len(d.unbound[entry]) <= task.MaxErrors {
 				d.unbound[entry] = append(d.unbound[entry], unboundVariable{n, u})
@@ -169,6 +174,15 @@ func (d *decoder) currentEntry() int {
 		return entry
 	}
 	return 0
+}
+
+// checkStorageUses counts the variable of storage that an entry does not have as unbound.
+func (d *decoder) checkStorageUses(entry int, t *task.Task) {
+	for _, u := range d.storageUses[entry] {
+		if !slices.ContainsFunc(t.Storage, func(s task.Storage) bool { return s.Name == task.StorageOf(u.Variable) }) {
+			d.unbound[entry] = append(d.unbound[entry], u)
+		}
+	}
 }
 
 // deferVariable records that the current entry needs a variable that a launch binds.

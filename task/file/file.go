@@ -180,6 +180,7 @@ func (d *decoder) reset(f *File) {
 	d.envFiles = make(map[string]*envFileContents)
 	d.fileContents = make(map[*node]fileContent)
 	d.taskEnv = make(map[int]map[string]string)
+	d.storageUses = make(map[int][]unboundVariable)
 	d.warnings = make(map[int]Errors)
 	d.source, d.budget = newSource(f.source), budget{limits: f.limits}
 	d.failed, d.pending, d.unbound = make(map[string]bool), make(map[int]map[string]bool), make(map[int][]unboundVariable)
@@ -246,6 +247,7 @@ func (f *File) checkEntries(d *decoder, entries []locatedEntry, selected []int) 
 			usage.served[port] = true
 		}
 		usage.addTo(variables, &e.Task)
+		d.checkStorageUses(i, &e.Task)
 		if isSelected[i] {
 			d.reportUnbound(i)
 		} else if len(d.unbound[i]) > 0 {

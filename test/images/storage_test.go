@@ -10,7 +10,7 @@ func TestStorageInImage(t *testing.T) {
 	image := pushSmallImage(t, "web")
 	forEachMode(t, []mode{asRoot, forRole, asOrdinary}, func(_ *testing.T, f *fixture) {
 		const fields = "storage: [{name: data, size: 1GB, path: /var/lib/db}]\nisolation: {read_only: [/var]}"
-		const script = `echo path >>/var/lib/db/log; echo sandbox >>$DEWAR_SANDBOX/data/log; echo $(stat -c %u:%a /var/lib/db) $(wc -l </var/lib/db/log)`
+		const script = `echo path >>/var/lib/db/log; echo sandbox >>$DEWAR_SANDBOX/data/log; echo $(stat -c %u:%a $DEWAR_STORAGE_DATA) $(wc -l <{{storage.data}}/log)`
 		f.checkEqual("the first task's output", f.runScript("a", image, fields, script), "12:700 2")
 		f.checkEqual("the second task's output", f.runScript("b", image, fields, script), "12:700 4")
 		owner := f.uid
