@@ -163,6 +163,15 @@ func (c *Cluster) RenewAgentID(i int) error {
 	if err := c.KillHost(i); err != nil {
 		return err
 	}
+	return c.RestartWithNewID(i)
+}
+
+// RestartWithNewID is like RenewAgentID without the reboot. Containers without cgroups keep
+// running, although the new agent does not know them.
+func (c *Cluster) RestartWithNewID(i int) error {
+	if err := c.StopAgent(i); err != nil {
+		return err
+	}
 	if err := agent.ForgetID(c.nodes[i].dir); err != nil {
 		return err
 	}

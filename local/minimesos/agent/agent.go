@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -68,6 +69,9 @@ func (a *Agent) recoverCheckpoint() error {
 		return err
 	}
 	if a.m.reservations, err = a.meta.loadReservations(); err != nil {
+		return err
+	}
+	if err := a.destroyOrphans(false); err != nil {
 		return err
 	}
 	if err := a.checkOrphanCgroups(runs); err != nil {
@@ -161,7 +165,7 @@ func (a *Agent) Close() error {
 		return nil // the executors belong to another agent
 	}
 	defer a.meta.close()
-	return a.killContainers(func(*framework) bool { return true })
+	return errors.Join(a.killContainers(func(*framework) bool { return true }), a.destroyOrphans(true))
 }
 
 // halt stops the loop, the server, and the goroutines that wait for containers.

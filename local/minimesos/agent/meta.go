@@ -21,10 +21,16 @@ import (
 //	meta/agent.json          an agentRecord
 //	meta/resources.json      the reservations
 //	meta/runs/<container>    a run
+//	meta/orphans/<container> a run of an earlier agent ID
 type metaStore struct {
 	dir      string
 	lockFile *os.File
 }
+
+const (
+	runsDir    = "runs"
+	orphansDir = "orphans"
+)
 
 // agentRecord identifies an agent to its master and its executors.
 type agentRecord struct {
@@ -35,8 +41,10 @@ type agentRecord struct {
 
 func openMeta(workDir string) (m metaStore, err error) {
 	m.dir = filepath.Join(workDir, "meta")
-	if err := os.MkdirAll(filepath.Join(m.dir, "runs"), 0o755); err != nil {
-		return m, err
+	for _, dir := range []string{runsDir, orphansDir} {
+		if err := os.MkdirAll(filepath.Join(m.dir, dir), 0o755); err != nil {
+			return m, err
+		}
 	}
 	return m, m.lock()
 }
@@ -76,29 +84,34 @@ func (m *metaStore) load() (record agentRecord, runs []*run, err error) {
 	if err != nil {
 		return record, nil, fmt.Errorf("recover the agent's checkpoint: %w", err)
 	}
-	entries, err := os.ReadDir(filepath.Join(m.dir, "runs"))
+	runs, err = m.loadRuns(runsDir)
+	return record, runs, err
+}
+
+func (m *metaStore) loadRuns(dir string) (runs []*run, err error) {
+	entries, err := os.ReadDir(filepath.Join(m.dir, dir))
 	if err != nil {
-		return record, nil, err
+		return nil, err
 	}
 	for _, entry := range entries {
 		if strings.Contains(entry.Name(), ".new") {
 			continue
 		}
 		r := &run{}
-		b, err := os.ReadFile(filepath.Join(m.dir, "runs", entry.Name()))
+		b, err := os.ReadFile(filepath.Join(m.dir, dir, entry.Name()))
 		if err == nil {
 			err = json.Unmarshal(b, r)
 		}
 		if err != nil {
-			return record, nil, fmt.Errorf("recover the agent's executors: %w", err)
+			return nil, fmt.Errorf("recover the agent's executors: %w", err)
 		}
 		runs = append(runs, r)
 	}
-	return record, runs, nil
+	return runs, nil
 }
 
 func (m *metaStore) saveAgent(record agentRecord) error { return m.replace("agent.json", record) }
-func (m *metaStore) saveRun(r *run) error               { return m.replace(filepath.Join("runs", r.Container), r) }
+func (m *metaStore) saveRun(r *run) error               { return m.replace(filepath.Join(runsDir, r.Container), r) }
 func (m *metaStore) replace(name string, v any) error {
 	b, err := json.Marshal(v)
 	if err != nil {
@@ -108,7 +121,7 @@ func (m *metaStore) replace(name string, v any) error {
 }
 
 func (m *metaStore) removeRun(container string) error {
-	err := os.Remove(filepath.Join(m.dir, "runs", container))
+	err := os.Remove(filepath.Join(m.dir, runsDir, container))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}

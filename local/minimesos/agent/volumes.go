@@ -135,9 +135,3 @@ func (a *Agent) linkVolumes(r *run, dir string, owner *syscall.Credential) error
 	}
 	return nil
 }
-
-// ForgetID makes the next agent in a work directory register as a new agent, with the
-// reservations and volumes of the old one. No agent may be running there.
-func ForgetID(workDir string) error {
-	return os.Remove(filepath.Join(workDir, "meta", "agent.json"))
-}
