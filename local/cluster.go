@@ -22,14 +22,15 @@ import (
 	"github.com/dewarhq/dewar/sandbox/userns"
 )
 
-// Config configures a Cluster. All fields are required, except Dir, SwitchUser, the DNS settings
-// and OnChange.
+// Config configures a Cluster. All fields are required, except Dir, SwitchUser, AgentIPs, the DNS
+// settings and OnChange.
 type Config struct {
 	Dir    string // state directory; "" means a temporary directory, which Close removes
 	Agents int
 	Listen string // host:port of the scheduler's API; if the port is in use, a free one is chosen
 
 	SwitchUser bool // run each job as its role instead of as the current user; requires root
+	AgentIPs   bool // give each agent its own loopback address, and the fixed ports
 
 	DNSListen, DNSDomain string // the scheduler's flags; empty means its default
 
@@ -193,11 +194,17 @@ func (c *Cluster) mesosConfig() minimesos.Config {
 	config.Agent.RetryMin = time.Second
 	config.Agent.RecoveryTimeout = 10 * time.Second // if this process is killed, the executors exit after this timeout
 	config.Agent.Environment = imageEnv()
+	config.UsedPorts = []int{portOf(c.address), portOf(c.config.DNSListen)}
+	if c.config.AgentIPs {
+		for i := range c.agents {
+			config.AgentIPs = append(config.AgentIPs, c.ports.address(i))
+		}
+	}
 	config.ConfigureAgent = func(i int, agentConfig *agent.Config) {
 		agentConfig.Hostname = c.agents[i].Host
 		agentConfig.Resources = []mesos.Resource{
 			resources.NewCPUs(agentCPUs).Resource, resources.NewMemory(agentRAM).Resource, resources.NewDisk(agentDisk).Resource,
-			c.ports.resource(i),
+			c.ports.resource(i, i == 0 || c.config.AgentIPs),
 		}
 		agentConfig.Attributes = []mesos.Attribute{{Name: "rack", Type: mesos.TEXT, Text: &mesos.Value_Text{Value: c.agents[i].Rack}}}
 		agentConfig.Cgroup = c.cgroups.forAgent(i)

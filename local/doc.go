@@ -9,8 +9,9 @@
 //
 // A Watcher reports the status of the jobs whenever it may have changed.
 //
-// Close removes all processes and cgroups, and the state directory unless Config specified it.
-// If a cluster is killed, the next one cleans up after it (cleanup.go).
+// StopTasks stops the tasks gracefully. Close removes all processes and cgroups, and the state
+// directory unless Config specified it. If a cluster is killed, the next one cleans up after it
+// (cleanup.go).
 //
 // The package does not display anything or create jobs. Jobs are created as on any other
 // cluster.

@@ -63,6 +63,7 @@ func newSettings(c *cobra.Command, o localcmd.Options) (*settings, error) {
 		}
 	}
 	s := &settings{Config: local.Config{Dir: o.Dir, Agents: o.Agents, Listen: o.Listen, SwitchUser: o.SwitchUser}, demo: o.Demo, files: o.Files}
+	s.AgentIPs = o.AgentIPs
 	s.DNSListen, s.DNSDomain = o.DNSListen, o.DNSDomain
 	if err := (dns.Config{Listen: o.DNSListen, Domain: o.DNSDomain}).Validate(); err != nil {
 		return nil, program.UsageError(err)

@@ -18,7 +18,7 @@ import (
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/local"
 	"github.com/dewarhq/dewar/scheduler/api"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
 )
@@ -36,10 +36,14 @@ type screen interface {
 type session struct {
 	*settings
 	screen
-	interactive bool // run until the user quits, even after a demo
+	interactive bool           // run until the user quits, even after a demo
+	cluster     *local.Cluster // nil until it has started
 }
 
 func (s *settings) run(ctx context.Context) error {
+	interrupts := make(chan os.Signal, 2)
+	signal.Notify(interrupts, unix.SIGINT, unix.SIGTERM)
+	defer signal.Stop(interrupts)
 	ctx, stop := signal.NotifyContext(ctx, unix.SIGHUP) // the terminal is closed
 	defer stop()
 	// Otherwise SIGPIPE would kill the process when the reader of its output exits, and leave
@@ -50,11 +54,34 @@ func (s *settings) run(ctx context.Context) error {
 	if term.IsTerminal(int(os.Stdout.Fd())) && term.IsTerminal(int(os.Stdin.Fd())) && os.Getenv("TERM") != "dumb" {
 		ui.screen, ui.interactive = newTerminalScreen(), true
 	}
-	return program.RunAll(ctx, ui.screen.run, ui.runCluster)
+	err := program.RunAll(ctx, ui.screen.run, ui.runCluster)
+	if ui.cluster == nil {
+		return err
+	}
+	if ctx.Err() != nil && len(interrupts) > 0 {
+		<-interrupts // the one that ended the session
+	}
+	return errors.Join(err, stopTasks(ui.cluster, interrupts), ui.cluster.Close())
 }
 
-// runCluster starts the cluster, runs its jobs and closes it.
-func (s *session) runCluster(ctx context.Context) (err error) {
+// stopTasks stops the tasks of a cluster gracefully. It returns early after an interrupt.
+func stopTasks(c *local.Cluster, interrupts <-chan os.Signal) error {
+	stop := func(ctx context.Context) error {
+		return c.StopTasks(ctx, func(tasks int) {
+			newLineScreen().printLine(fmt.Sprintf("stopping %s; press Ctrl-C to kill instead", text.Count(tasks, "task")), true)
+		})
+	}
+	return program.RunAll(context.Background(), stop, func(ctx context.Context) error {
+		select {
+		case <-interrupts:
+		case <-ctx.Done():
+		}
+		return nil
+	})
+}
+
+// runCluster starts the cluster and runs its jobs.
+func (s *session) runCluster(ctx context.Context) error {
 	s.OnChange = func(message string, agents []local.Agent) {
 		s.printLine(message, true)
 		s.setAgents(agents)
@@ -65,7 +92,7 @@ func (s *session) runCluster(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, c.Close()) }()
+	s.cluster = c
 	s.printLine(describeCluster(c), false)
 	if c.URL() != "http://"+localcmd.ClientAddress(api.DefaultListen) {
 		s.printLine("to use this cluster from another shell, run: export DEWAR_SCHEDULER="+c.URL(), true)

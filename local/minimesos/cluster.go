@@ -3,11 +3,15 @@ package minimesos
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
+
+	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
 	"github.com/dewarhq/dewar/local/minimesos/agent"
 	"github.com/dewarhq/dewar/local/minimesos/faults"
@@ -29,6 +33,12 @@ type Config struct {
 
 	// ConfigureAgent adjusts the configuration of individual agents. It may be nil.
 	ConfigureAgent func(agent int, config *agent.Config)
+
+	// AgentIPs are the loopback addresses of the agents. If it is nil, all have 127.0.0.1.
+	AgentIPs []netip.Addr
+
+	// UsedPorts are never offered, like the ports of the master and the agents.
+	UsedPorts []int
 
 	// Socket makes executors connect to a Unix socket in their agent's directory, instead
 	// of its port.
@@ -64,7 +74,7 @@ func (c *Cluster) start() (err error) {
 	if err := os.MkdirAll(c.config.Dir, 0o755); err != nil {
 		return err
 	}
-	if c.server, err = listen(c.config.Dir, ""); err != nil {
+	if c.server, err = listen(wire.Localhost, c.config.Dir, ""); err != nil {
 		return err
 	}
 	seedRules(c.config.Seed, &c.server.Calls, &c.server.Events)
@@ -77,6 +87,8 @@ func (c *Cluster) start() (err error) {
 			return err
 		}
 		c.nodes = append(c.nodes, n)
+	}
+	for i := range c.nodes {
 		if err := c.StartAgent(i); err != nil {
 			return err
 		}
@@ -139,11 +151,32 @@ func (c *Cluster) StartAgent(i int) (err error) {
 		c.config.ConfigureAgent(i, &config)
 	}
 	config.Server, config.WorkDir = n.server, n.dir
+	config.Resources = c.withoutOwnPorts(config.Resources)
 	if n.agent, err = agent.Start(config); err != nil {
 		return err
 	}
 	c.connect(n)
 	return nil
+}
+
+// withoutOwnPorts returns an agent's resources without the ports that the cluster listens on.
+func (c *Cluster) withoutOwnPorts(offered []mesos.Resource) []mesos.Resource {
+	used := append([]int{c.server.Port}, c.config.UsedPorts...)
+	for _, n := range c.nodes {
+		used = append(used, n.server.Port)
+	}
+	offered = slices.Clone(offered)
+	for i, r := range offered {
+		if r.Name != "ports" || r.Ranges == nil {
+			continue
+		}
+		ranges := mesos.Ranges(r.Ranges.Range).Clone()
+		for _, port := range used {
+			ranges = ranges.Remove(mesos.Value_Range{Begin: uint64(port), End: uint64(port)})
+		}
+		offered[i].Ranges = &mesos.Value_Ranges{Range: ranges}
+	}
+	return offered
 }
 
 // KillHost kills an agent and everything that it started, like a power failure. A later
@@ -240,7 +273,11 @@ func newNode(config Config, i int) (*node, error) {
 	if config.Socket {
 		socket = filepath.Join(n.dir, "socket")
 	}
-	server, err := listen(n.dir, socket)
+	ip := wire.Localhost
+	if config.AgentIPs != nil {
+		ip = config.AgentIPs[i]
+	}
+	server, err := listen(ip, n.dir, socket)
 	if err != nil {
 		return nil, err
 	}
@@ -251,14 +288,14 @@ func newNode(config Config, i int) (*node, error) {
 
 // listen listens on the port that is stored in dir. If none is stored, it chooses one and
 // stores it.
-func listen(dir, socket string) (*wire.Server, error) {
+func listen(ip netip.Addr, dir, socket string) (*wire.Server, error) {
 	path, port := filepath.Join(dir, "port"), 0
 	if text, err := os.ReadFile(path); err == nil {
 		if port, err = strconv.Atoi(string(text)); err != nil {
 			return nil, fmt.Errorf("read %s: %w", path, err)
 		}
 	}
-	server, err := wire.Listen(port, socket)
+	server, err := wire.ListenOn(ip, port, socket)
 	if err != nil {
 		return nil, err
 	}

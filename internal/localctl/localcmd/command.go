@@ -18,8 +18,8 @@ import (
 
 const longHelp = `Run a complete cluster on this host and create the jobs of each FILE in it. The cluster has
 several agents, each simulating a separate host, and a scheduler that "dewar job" finds
-without any flags. On a terminal, a live view is shown until you press q. All tasks stop
-when the command exits.
+without any flags. On a terminal, a live view is shown until you press q. Quitting stops
+all tasks gracefully; interrupt the command again to kill them.
 
 To see how the scheduler handles failures, kill or freeze an agent or restart the scheduler:
 use the keys shown on the terminal, or run a subcommand from another shell.`
@@ -33,6 +33,7 @@ type Options struct {
 	Files  []string // job files
 
 	SwitchUser bool
+	AgentIPs   bool
 
 	DNSListen, DNSDomain string // the scheduler's flags; empty if they are not set
 }
@@ -42,6 +43,9 @@ func (o Options) Args() []string {
 	args := []string{"--agents=" + strconv.Itoa(o.Agents), "--demo=" + strconv.FormatBool(o.Demo), "--dir=" + o.Dir, "--listen=" + o.Listen}
 	if o.SwitchUser {
 		args = append(args, "--switch-user")
+	}
+	if o.AgentIPs {
+		args = append(args, "--agent-ips")
 	}
 	if o.DNSListen != "" {
 		args = append(args, "--dns-listen="+o.DNSListen)
@@ -69,6 +73,7 @@ func New(defaultListen string, run func(*cobra.Command, Options) error) *cobra.C
 	f := c.Flags()
 	f.SortFlags = false
 	f.IntVar(&options.Agents, "agents", 4, "run `N` agents")
+	f.BoolVar(&options.AgentIPs, "agent-ips", false, "give each agent its own loopback address, {{task.address}}, so that all of them can offer fixed ports")
 	f.BoolVar(&options.Demo, "demo", false, "kill an agent, deploy a broken update, fail a shared dependency, and wait for recovery; without a terminal, exit afterward (status 1 if the cluster did not recover)")
 	f.StringVar(&options.Dir, "dir", "", "keep the cluster's state in `DIR`, to resume it later (default: a temporary directory)")
 	c.PersistentFlags().StringVar(&options.Listen, "listen", defaultListen, "serve the scheduler on `ADDR`; a new cluster picks another port if this one is in use")

@@ -100,7 +100,7 @@ func newUUID() []byte {
 	return b
 }
 
-// Port returns the port of its API on 127.0.0.1.
+// Port returns the port of its API.
 func (a *Agent) Port() int { return int(*a.m.info.Port) }
 
 // Connect gives the agent a new connection to the master, which replaces the current one.

@@ -75,6 +75,14 @@ func (c Config) withDefaults() (Config, error) {
 	return c, nil
 }
 
+// ip returns the agent's address.
+func (c Config) ip() string {
+	if c.Server == nil {
+		return wire.Localhost.String()
+	}
+	return c.Server.IP.String()
+}
+
 // formatDuration formats a duration like Mesos: in the largest unit that fits, or in the next
 // smaller one if only that gives a whole number.
 func formatDuration(d time.Duration) string {

@@ -34,7 +34,7 @@ func (m *machine) setConnected(connected bool) {
 
 // register sends the master a list of everything on this agent.
 func (m *machine) register() {
-	r := link.Register{Agent: m.info, Port: int(*m.info.Port), Reserved: m.reservations.Reserved, Operations: m.reservations.Operations}
+	r := link.Register{Agent: m.info, IP: m.config.ip(), Port: int(*m.info.Port), Reserved: m.reservations.Reserved, Operations: m.reservations.Operations}
 	for _, f := range m.frameworks {
 		r.Frameworks = append(r.Frameworks, f.info)
 		for _, x := range f.runs {

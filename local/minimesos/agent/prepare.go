@@ -96,8 +96,8 @@ func (a *Agent) makeDir(r *run) (string, error) {
 // real agent, with the PATH that the launcher adds. Variables in the executor's
 // CommandInfo take precedence.
 func (a *Agent) environment(r *run, command *mesos.CommandInfo, dir string) []string {
-	endpoint := fmt.Sprintf("127.0.0.1:%d", *a.m.info.Port)
-	env := map[string]string{"LIBPROCESS_IP": "127.0.0.1", "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
+	endpoint := fmt.Sprintf("%s:%d", a.config.ip(), *a.m.info.Port)
+	env := map[string]string{"LIBPROCESS_IP": a.config.ip(), "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
 	maps.Copy(env, a.config.Environment)
 	maps.Copy(env, map[string]string{
 		"LIBPROCESS_PORT":                      "0",

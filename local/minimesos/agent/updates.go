@@ -189,7 +189,7 @@ func (m *machine) containerStatus(r *run, reported *mesos.ContainerStatus) *meso
 	pid := uint32(r.Process.Pid)
 	s.ContainerID, s.ExecutorPID = &mesos.ContainerID{Value: r.Container}, &pid
 	if len(s.NetworkInfos) == 0 {
-		address := "127.0.0.1"
+		address := m.config.ip()
 		s.NetworkInfos = []mesos.NetworkInfo{{IPAddresses: []mesos.NetworkInfo_IPAddress{{IPAddress: &address}}}}
 	}
 	for _, info := range s.NetworkInfos {

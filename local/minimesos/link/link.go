@@ -16,7 +16,8 @@ type (
 	// Register registers an agent. Agent.ID is nil the first time.
 	Register struct {
 		Agent      mesos.AgentInfo
-		Port       int // of the agent's API
+		IP         string // of the agent's API; default 127.0.0.1
+		Port       int    // of the agent's API
 		Frameworks []mesos.FrameworkInfo
 		Executors  []mesos.ExecutorInfo // without the agent's own executors for tasks with only a command
 		Tasks      []Task               // all tasks on the agent

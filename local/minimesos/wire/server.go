@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"sync"
 	"syscall"
@@ -22,6 +23,7 @@ import (
 // Server is a loopback HTTP server that supports replacing its handler and injecting faults.
 // Without a handler, connections are refused.
 type Server struct {
+	IP     netip.Addr // an IPv4 loopback address
 	Port   int
 	Socket string // path of a Unix socket that serves the same handler; "" means none
 	Calls  faults.Rules
@@ -38,7 +40,7 @@ type Server struct {
 }
 
 // The range of randomly chosen ports. It overlaps neither the kernel's ephemeral ports nor the
-// ports that agents offer.
+// ports that agents offer by default.
 const (
 	firstPort = 20000
 	numPorts  = 10000
@@ -46,7 +48,13 @@ const (
 
 // Listen reserves a port; 0 means any free one. The socket's path may have at most 107
 // bytes.
-func Listen(port int, socket string) (*Server, error) {
+func Listen(port int, socket string) (*Server, error) { return ListenOn(Localhost, port, socket) }
+
+// Localhost is the default address of a Server.
+var Localhost = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+
+// ListenOn is like Listen for any IPv4 loopback address.
+func ListenOn(ip netip.Addr, port int, socket string) (*Server, error) {
 	if len(socket) > 107 {
 		return nil, fmt.Errorf("serve at %s: the socket path is too long (%d bytes; the limit is 107)", socket, len(socket))
 	}
@@ -56,8 +64,8 @@ func Listen(port int, socket string) (*Server, error) {
 			return nil, fmt.Errorf("create a socket: %w", err)
 		}
 		candidate := cmp.Or(port, firstPort+rand.IntN(numPorts))
-		if err = reservePort(fd, candidate, port == 0); err == nil {
-			return &Server{Port: candidate, Socket: socket, reservedFD: fd}, nil
+		if err = reservePort(fd, ip, candidate, port == 0); err == nil {
+			return &Server{IP: ip, Port: candidate, Socket: socket, reservedFD: fd}, nil
 		}
 		unix.Close(fd)
 		if port != 0 || !errors.Is(err, unix.EADDRINUSE) {
@@ -74,8 +82,8 @@ func NewServer(port int, listen func() (net.Listener, error)) *Server {
 // reservePort binds a socket so that a second one can listen on the same port. If exclusive is
 // true, the port must be unused; otherwise connections from an earlier use of the port may
 // still exist.
-func reservePort(fd, port int, exclusive bool) error {
-	addr := &unix.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}}
+func reservePort(fd int, ip netip.Addr, port int, exclusive bool) error {
+	addr := &unix.SockaddrInet4{Port: port, Addr: ip.As4()}
 	if exclusive {
 		if err := unix.Bind(fd, addr); err != nil {
 			return err
@@ -89,7 +97,7 @@ func reservePort(fd, port int, exclusive bool) error {
 }
 
 // Address returns host:port.
-func (s *Server) Address() string { return fmt.Sprintf("127.0.0.1:%d", s.Port) }
+func (s *Server) Address() string { return fmt.Sprintf("%s:%d", s.IP, s.Port) }
 
 // Serve starts serving h, replacing the previous handler.
 func (s *Server) Serve(h http.Handler) error {

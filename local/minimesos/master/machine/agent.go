@@ -24,6 +24,7 @@ type agent struct {
 	seq            int
 	id             string
 	info           mesos.AgentInfo
+	ip             string
 	port           int
 	conn           ConnID // 0 if it is disconnected
 	recoveringConn ConnID // the connection of a restarted agent that has not registered yet

@@ -242,7 +242,7 @@ func (m *Machine) info() *mesos.MasterInfo {
 	host, version := "localhost", Version
 	return &mesos.MasterInfo{
 		ID: m.config.ID, IP: 0x0100007f, Port: &port, PID: &pid, Hostname: &host, Version: &version,
-		Address: address(host, m.config.Port),
+		Address: address(host, localhost, m.config.Port),
 		Capabilities: []mesos.MasterInfo_Capability{
 			{Type: mesos.MasterInfo_Capability_AGENT_UPDATE},
 			{Type: mesos.MasterInfo_Capability_AGENT_DRAINING},
@@ -251,7 +251,8 @@ func (m *Machine) info() *mesos.MasterInfo {
 	}
 }
 
-func address(host string, port int) *mesos.Address {
-	ip := "127.0.0.1"
+const localhost = "127.0.0.1"
+
+func address(host, ip string, port int) *mesos.Address {
 	return &mesos.Address{Hostname: &host, IP: &ip, Port: int32(port)}
 }

@@ -262,5 +262,5 @@ func (m *Machine) revive(f *framework, roles []string) {
 
 func (a *agent) url() *mesos.URL {
 	path := "/slave(1)"
-	return &mesos.URL{Scheme: "http", Address: *address(a.info.Hostname, a.port), Path: &path}
+	return &mesos.URL{Scheme: "http", Address: *address(a.info.Hostname, a.ip, a.port), Path: &path}
 }

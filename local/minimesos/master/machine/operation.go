@@ -17,7 +17,7 @@ func (m *Machine) applyOperation(ao *acceptedOffers, op *mesos.Offer_Operation) 
 	c, problem := requester{ao.f.info.Principal, ao.role}.conversionFor(ao.a, op)
 	switch {
 	case problem != "":
-		m.rejectOperation(ao.f, op, fmt.Sprintf("%s; on agent %s at slave(1)@127.0.0.1:%d (%s)", problem, ao.a.id, ao.a.port, ao.a.info.Hostname))
+		m.rejectOperation(ao.f, op, fmt.Sprintf("%s; on agent %s at slave(1)@%s:%d (%s)", problem, ao.a.id, ao.a.ip, ao.a.port, ao.a.info.Hostname))
 	case !ao.remaining.contains(c.consumed):
 		m.rejectOperation(ao.f, op, ao.remaining.format(ao.role)+" does not contain "+c.consumed.format(ao.role))
 	default:

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -65,6 +66,7 @@ func (m *Machine) reregister(a *agent, conn ConnID, r link.Register) {
 	}
 	a.conn = conn
 	a.recoveringConn = 0
+	a.ip = cmp.Or(r.IP, localhost)
 	a.port = r.Port
 	a.responded = true
 	a.missedPings = 0
@@ -125,6 +127,7 @@ func (m *Machine) admit(id string, conn ConnID, r link.Register) *agent {
 	a.info = r.Agent
 	a.info.ID = &mesos.AgentID{Value: a.id}
 	a.conn = conn
+	a.ip = cmp.Or(r.IP, localhost)
 	a.port = r.Port
 	a.registered = true
 	a.responded = true

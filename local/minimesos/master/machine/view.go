@@ -122,7 +122,7 @@ func (m *Machine) viewAgents() *master.Response_GetAgents {
 }
 
 func (m *Machine) viewAgent(a *agent, offered resourceSet) master.Response_GetAgents_Agent {
-	pid, total, deactivated := fmt.Sprintf("slave(1)@127.0.0.1:%d", a.port), a.total, a.deactivated
+	pid, total, deactivated := fmt.Sprintf("slave(1)@%s:%d", a.ip, a.port), a.total, a.deactivated
 	v := master.Response_GetAgents_Agent{
 		AgentInfo: a.info, Active: a.active(), Deactivated: &deactivated, Version: Version, PID: &pid,
 		RegisteredTime: timeInfo(a.registeredAt), ReregisteredTime: timeInfo(a.reregisteredAt), TotalResources: total.resources(""),
