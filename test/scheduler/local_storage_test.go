@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/ports"
 )
@@ -168,4 +168,42 @@ func TestLocalRedisKeepsItsData(t *testing.T) {
 		left, _ := filepath.Glob(filepath.Join(dir, "agent*/volumes/roles/*/*"))
 		return len(left)+len(f.volumes()) == 0
 	})
+}
+
+// TestStatefulServicesGuide runs the guide's commands to back up, restore and move a volume.
+func TestStatefulServicesGuide(t *testing.T) {
+	needs.Time(t)
+	needs.Program(t, "redis-server")
+	needs.Program(t, "redis-cli")
+	t.Parallel()
+	const page = "guides/stateful-services.md"
+	r := startTutorial(t, t.TempDir(), "--agents", "2")
+	redis := func(command, want string) {
+		t.Helper()
+		var out []byte
+		r.waitFor("Redis to respond to "+command, func() bool {
+			port := r.running("/v1/jobs/" + redisKey)[0].Ports["db"]
+			var err error
+			out, err = r.command(fmt.Sprint("redis-cli -e -p ", port, " ", command)).Output()
+			return err == nil
+		})
+		if got := strings.Join(strings.Fields(string(out)), " "); got != want {
+			t.Fatalf("%s: got %q, want %q", command, got, want)
+		}
+	}
+	r.follow(page, "In a cluster")
+	redis("SET before 1", "OK")
+	r.follow(page, "Back up a volume")
+	redis("SET after 2", "OK")
+	r.follow(page, "Restore a volume")
+	redis("KEYS '*'", "before")
+
+	redis("SET last 3", "OK")
+	r.host = r.running("/v1/jobs/" + redisKey)[0].Host
+	r.follow(page, "Retire a host")
+	redis("MGET before last", "1 3")
+	if host := r.running("/v1/jobs/" + redisKey)[0].Host; host == r.host {
+		t.Errorf("the instance is still on %s", host)
+	}
+	r.runLine("dewar task scp redis/0:data copy && test -d copy/appendonlydir -o -f copy/appendonly.aof")
 }

@@ -20,17 +20,7 @@ import (
 func TestTutorial(t *testing.T) {
 	needs.Time(t)
 	needs.Program(t, "python3")
-	r := &tutorial{localFixture: startLocal(t), dir: t.TempDir()}
-	t.Cleanup(func() {
-		if err := r.cluster.Process.Signal(syscall.SIGINT); err != nil {
-			t.Error(err)
-		}
-		if err := r.cluster.Wait(); err != nil {
-			t.Errorf("dewar local: %v", err)
-		}
-	})
-	r.waitFor("the scheduler", func() bool { return r.command("dewar job list").Run() == nil })
-
+	r := startTutorial(t, t.TempDir())
 	r.follow("start/first-cluster.md", "Deploy a service", "Find out why it crashes")
 	r.follow("guides/deployments.md", "Canary releases", "Rollbacks")
 	r.follow("operations/draining.md", "Drain a host")
@@ -45,6 +35,22 @@ type tutorial struct {
 	*localFixture
 	dir    string
 	output string // of the last command
+	host   string // replaces host1 in commands
+}
+
+// startTutorial starts `dewar local` with the given arguments.
+func startTutorial(t *testing.T, dir string, args ...string) *tutorial {
+	r := &tutorial{localFixture: startLocal(t, args...), dir: dir, host: "host1"}
+	t.Cleanup(func() {
+		if err := r.cluster.Process.Signal(syscall.SIGINT); err != nil {
+			t.Error(err)
+		}
+		if err := r.cluster.Wait(); err != nil {
+			t.Errorf("dewar local: %v", err)
+		}
+	})
+	r.waitFor("the scheduler", func() bool { return r.command("dewar job list").Run() == nil })
+	return r
 }
 
 var (
@@ -78,7 +84,7 @@ func (tu *tutorial) follow(page string, headings ...string) {
 				}
 			case language == "sh":
 				for line := range strings.Lines(body) {
-					tu.runLine(line)
+					tu.runLine(strings.ReplaceAll(line, "host1", tu.host))
 				}
 			case language == "text":
 				tu.checkOutput(page, body)
