@@ -208,7 +208,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 		fmt.Sprintf("variables | %d levels", task.MaxDepth),
 		fmt.Sprintf("path | %d bytes", maxParsedSize),
 		fmt.Sprintf("`env_file` | %d MiB", MaxEnvFileSize>>20),
-		fmt.Sprintf("`portmap` | %d entries", maxPortMapSize),
+		fmt.Sprintf("%d in `portmap`", maxPortMapSize),
 		fmt.Sprintf("of a job | %d values", task.MaxConstraintValues),
 		fmt.Sprintf("| %d of %d bytes each", task.MaxErrors, task.MaxMessageSize),
 	} {
