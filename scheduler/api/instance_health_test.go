@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/view/jobs"
 )
 
 var (
@@ -160,5 +162,24 @@ func TestBatchFailureMetric(t *testing.T) {
 	f.wantMetrics(regexp.QuoteMeta(series) + ` 1\.\d+e\+09`)
 	if h := f.jobStatus().Health; h.CrashLooping != 0 {
 		t.Errorf("a job that has ended is in a crash loop: %+v", h)
+	}
+}
+
+// A change of readiness moves since, but not the time for which "job status" shows the task as RUNNING.
+func TestStatusSinceIgnoresReadiness(t *testing.T) {
+	f := newFixture(t, service.Config{})
+	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 1), nil)
+	f.reportHealth(0, core.TaskRunning, readySummary)
+	started := f.jobStatus().Each[0].Task.Since
+	f.reportHealth(0, core.TaskRunning, health.Summary{Reason: "app is not running"})
+	f.reportHealth(0, core.TaskRunning, readySummary)
+	status := f.jobStatus()
+	task := status.Each[0].Task
+	if !task.StatusSince.Equal(started) || !task.Since.After(started) {
+		t.Errorf("status_since = %v and since = %v for a task that started at %v", task.StatusSince, task.Since, started)
+	}
+	task.Since = started.Add(time.Minute)
+	if text := jobs.Status(&status, started.Add(90*time.Second)); !regexp.MustCompile(`RUNNING +1m30s `).MatchString(text) {
+		t.Errorf("the task is not shown as RUNNING for 1m30s:\n%s", text)
 	}
 }

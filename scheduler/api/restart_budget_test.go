@@ -35,7 +35,7 @@ func TestRestartBudgetViews(t *testing.T) {
 	f.mustDo(http.MethodGet, webPath+"/why?instance=2", "", &whyOne)
 	const (
 		shared = "5 of 6 instances fail check db; a shared dependency is the likely cause"
-		use    = `1 of 1 in use by instance 0 for \S+; instances 1-4 waiting for up to \S+`
+		use    = `1 of 1 in use by instance 0 for \S+; instances 1-4 waiting, the longest for \S+`
 	)
 	for output, patterns := range map[string][]string{
 		jobs.Status(&status, time.Now()): {shared, use, `(?m)^0 .* holding the restart budget for \S+: check db failed`, `(?m)^4 .* waiting to restart for \S+: check db failed`},

@@ -37,6 +37,12 @@ func jobSummary(s *core.State, j *core.Job) v1.Job {
 		Tasks: map[string]int{}, Revision: j.Revision, Created: j.Created, Cron: config.CronSchedule,
 		Health: JobHealth(s, j, time.Now()),
 	}
+	states := InstanceStates(s, j)
+	state, severity := JobState(j, states)
+	summary.State = state
+	summary.Severity = int(severity)
+	summary.UpdateState = UpdateBadge(j)
+	summary.Cause, _ = JobCause(s, j, states)
 	if j.Cron != nil {
 		summary.CronHeld = string(j.Cron.Held)
 	}

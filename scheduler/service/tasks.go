@@ -150,6 +150,9 @@ func (s *Service) convertTask(t *core.Task, config *core.Config, framework strin
 	if last := len(t.Events) - 1; last >= 0 {
 		out.Since, out.Message = t.Events[last].At, ExplainingStep(t).Message
 	}
+	for i := len(t.Events) - 2; i >= 0 && t.Events[i].Status == t.Status; i-- {
+		out.StatusSince = t.Events[i].At
+	}
 	if delay := time.Until(t.Until).Round(time.Second); t.Status == core.TaskThrottled && delay > 0 {
 		out.Message += "; retrying in " + delay.String()
 	}

@@ -29,7 +29,7 @@ func (req *pageRequest) serveCluster() {
 	p := &clusterPage{Search: req.r.FormValue("search"), Host: req.r.FormValue("host")}
 	hosts, hostTasks := req.readHosts(nil, p.Host)
 	p.Tasks = tasksTable("INSTANCE", hostTasks, func(t *core.Task) web.Cell {
-		return web.Cell{Text: t.Slot().String(), To: taskURL(t), Broken: severityOf(taskState(t)) == severityFailing}
+		return web.Cell{Text: t.Slot().String(), To: taskURL(t), Broken: service.SeverityOf(service.TaskState(t)) == service.SeverityFailing}
 	})
 	words := parseSearch(p.Search)
 	for _, row := range hosts {
@@ -38,7 +38,7 @@ func (req *pageRequest) serveCluster() {
 		}
 		p.Count++
 		p.Total.Tasks, p.Total.used = p.Total.Tasks+row.Tasks, addResources(p.Total.used, row.used)
-		if row.severity == severityOK && !row.lastOffer.IsZero() { // the capacity of other hosts is unusable
+		if row.severity == service.SeverityOK && !row.lastOffer.IsZero() { // the capacity of other hosts is unusable
 			p.Total.free, p.Total.lastOffer = addResources(p.Total.free, row.free), row.lastOffer
 		}
 		p.Hosts = insertBounded(p.Hosts, row, worstHostFirst)

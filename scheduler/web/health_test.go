@@ -47,7 +47,7 @@ func TestPagesShowRestartBudget(t *testing.T) {
 	f.reportHealth(0, health.Summary{Reason: "check db is failing", Restart: request.Handle()})
 
 	const cause = "3 of 3 instances fail check db; a shared dependency is the likely cause"
-	f.do("", webJob, nil).expect(200, cause, "1 of 1 in use by instance 0", "instances 1-2 waiting for", `id="instances"`, "UNHEALTHY", "waiting to restart since")
+	f.do("", webJob, nil).expect(200, cause, "1 of 1 in use by instance 0", "instances 1-2 waiting, the longest for", `id="instances"`, "UNHEALTHY", "waiting to restart since")
 	f.do("", webJob+"/1", nil).expect(200, cause, "for permission to restart")
 	f.do("", "/history?kind=restart", nil).expect(200, "instance 0 is restarting", cause)
 }

@@ -110,14 +110,14 @@ func (later laterStates) record(e *event) (superseded bool) {
 	case next == e.State, e.State == v1.TaskKilling && next == v1.TaskKilled:
 		return true
 	}
-	return severityOf(core.Status(e.State)) < severityFailing && isStarting(e.task.Events)
+	return service.SeverityOf(core.Status(e.State)) < service.SeverityFailing && service.IsStarting(e.task.Events)
 }
 
 // changeState returns the state that pages show for a change to an update, a cron run, a host or a restart.
 func changeState(c core.Change) string {
 	switch c.About {
 	case core.AboutUpdate:
-		return updateStates[core.UpdateStatus(c.Status)]
+		return service.UpdateStates[core.UpdateStatus(c.Status)]
 	case core.AboutRun:
 		return cronRunState(c.Status)
 	}
@@ -125,12 +125,12 @@ func changeState(c core.Change) string {
 }
 
 func (f *eventFilter) matches(e *event) bool {
-	level := severityOf(core.Status(e.State))
+	level := service.SeverityOf(core.Status(e.State))
 	switch {
-	case f.Job != "" && e.job != f.Job, f.brief && (level == severityChanging || e.State == v1.TaskPending):
+	case f.Job != "" && e.job != f.Job, f.brief && (level == service.SeverityChanging || e.State == v1.TaskPending):
 		return false
 	case f.Kind == "failures":
-		return level == severityFailing || e.State == updateStates[core.RolledBack] || e.State == updateStates[core.UpdateFailed]
+		return level == service.SeverityFailing || e.State == service.UpdateStates[core.RolledBack] || e.State == service.UpdateStates[core.UpdateFailed]
 	}
 	return f.Kind == "" || f.Kind == e.kind
 }
@@ -151,7 +151,7 @@ func eventsOf(applied *store.AppliedEvent) iter.Seq[event] {
 			}
 		}
 		for _, t := range slices.Backward(applied.Tasks) {
-			if !yield(event{State: string(taskState(t)), Host: t.Host, Note: eventNote(t), job: t.Job, task: t, kind: "task"}) {
+			if !yield(event{State: string(service.TaskState(t)), Host: t.Host, Note: eventNote(t), job: t.Job, task: t, kind: "task"}) {
 				return
 			}
 		}
@@ -160,7 +160,7 @@ func eventsOf(applied *store.AppliedEvent) iter.Seq[event] {
 
 // eventNote explains the state of a task; a crash loop, by its last failure.
 func eventNote(t *core.Task) string {
-	if taskState(t) != crashLoop || t.Health.LastFailure.Process == "" {
+	if service.TaskState(t) != service.StateCrashLoop || t.Health.LastFailure.Process == "" {
 		return service.ExplainingStep(t).Message
 	}
 	f := t.Health.LastFailure

@@ -12,6 +12,7 @@ import (
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/place"
+	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/format"
 )
 
@@ -25,7 +26,7 @@ type hostRow struct {
 	used, free          place.Resources
 	lastOffer, lastLoss time.Time // times of the last offer and the last lost task
 	lastStart           time.Time // when a task last started to run
-	severity            severity
+	severity            service.Severity
 	drain               *core.Drain
 }
 
@@ -104,7 +105,7 @@ func (req *pageRequest) lostHosts() map[string]time.Time {
 func (h *hostRow) markLost(note string) {
 	h.State = "LOST"
 	h.Note = note
-	h.severity = severityFailing
+	h.severity = service.SeverityFailing
 	h.free = place.Resources{}
 }
 
@@ -138,9 +139,9 @@ func (hosts hostRows) addTasks(s *core.State, tasks []*core.Task, host string) (
 		row.Tasks, row.used = row.Tasks+1, addResources(row.used, place.Resources{CPU: r.CPU, RAM: r.RAM, Disk: r.Disk})
 		row.used = addResources(row.used, place.DefaultOverhead) // of its executor
 		if t.Status == core.TaskPartitioned {
-			row.State, row.severity = string(t.Status), severityFailing
+			row.State, row.severity = string(t.Status), service.SeverityFailing
 			row.Note = "unreachable since " + formatTime(t.Since()) + "; its tasks may still be running"
-		} else if row.severity == severityOK {
+		} else if row.severity == service.SeverityOK {
 			row.State = "ACTIVE"
 		}
 		if t.Host == host {
@@ -160,14 +161,14 @@ func (hosts hostRows) markUnavailable(s *core.State, now time.Time) {
 		}
 		if row.Tasks == 0 && row.lastLoss.After(row.lastOffer) && row.lastLoss.After(row.lastStart) {
 			row.markLost("its tasks were lost at " + formatTime(row.lastLoss) + "; no offers since then")
-		} else if a.Avoided.After(now) && row.severity == severityOK {
-			row.State, row.severity, row.Note = "AVOIDED", severityFailing, "until "+formatTime(a.Avoided)+": "+sanitize(a.Why)
+		} else if a.Avoided.After(now) && row.severity == service.SeverityOK {
+			row.State, row.severity, row.Note = "AVOIDED", service.SeverityFailing, "until "+formatTime(a.Avoided)+": "+sanitize(a.Why)
 		}
 	}
 	for host, d := range s.Drains {
 		row := hosts.getOrCreate(host)
 		row.drain = d
-		row.severity = max(row.severity, severityWaiting)
+		row.severity = max(row.severity, service.SeverityWaiting)
 		row.State = "DRAINED"
 		row.Note = strings.TrimSuffix("since "+formatTime(d.At)+byUser(d.By)+": "+sanitize(d.Reason), ": ")
 		if row.Tasks > 0 {
@@ -184,7 +185,7 @@ func worstHostFirst(a, b *hostRow) int {
 }
 
 // Class returns the CSS class of the host's row.
-func (h *hostRow) Class() string { return h.severity.Class() }
+func (h *hostRow) Class() string { return severityClass(h.severity) }
 
 func addResources(a, b place.Resources) place.Resources {
 	return place.Resources{CPU: a.CPU + b.CPU, RAM: a.RAM + b.RAM, Disk: a.Disk + b.Disk}

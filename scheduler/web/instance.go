@@ -23,7 +23,7 @@ const taskExpiredMessage = "This task has expired. Terminated tasks are retained
 // instancePage is the page of an instance.
 type instancePage struct {
 	State    string
-	Severity severity
+	Severity service.Severity
 	Canary   bool
 	Buttons  []web.Link
 	Why      []explanation
@@ -53,8 +53,8 @@ func (req *pageRequest) serveInstance() {
 		tasks = slices.DeleteFunc(s.TasksOf(j.Key), func(t *core.Task) bool { return t.Instance != number })
 		slot := core.Slot{Job: j.Key, Instance: number}
 		if inst := s.Instances[slot]; inst != nil && s.Tasks[inst.Task] != nil {
-			state := instanceState(s, slot, time.Now())
-			p.State, p.Severity, p.Task = string(state), severityOf(state), taskWithLog(s, s.Tasks[inst.Task])
+			state := service.InstanceState(s, slot, time.Now())
+			p.State, p.Severity, p.Task = string(state), service.SeverityOf(state), service.TaskWithLog(s, s.Tasks[inst.Task])
 			p.Canary = s.Canaries(j)[number] != nil
 		}
 	})
@@ -84,14 +84,6 @@ func (req *pageRequest) serveInstance() {
 	}
 	p.Volumes = req.listVolumes(j.Key, func(v v1.Volume) bool { return v.Instance == number })
 	req.render(http.StatusOK, "instance.html", core.Slot{Job: j.Key, Instance: number}.String(), p, homeLink, jobLink(j.Key))
-}
-
-// taskWithLog returns t or, if t has not started, its ancestor, whose log explains the restart.
-func taskWithLog(s *core.State, t *core.Task) *core.Task {
-	if ancestor := s.Tasks[t.Ancestor]; ancestor != nil && (t.Agent == "" || t.Status == core.TaskAssigned) {
-		return ancestor
-	}
-	return t
 }
 
 // describeTasks builds the tables and the timeline for tasks, which are sorted newest first.
@@ -125,12 +117,12 @@ func (p *instancePage) describeTasks(tasks []*core.Task) {
 func stepsTable(steps []core.Step) web.Table {
 	rows := [][]string{{"TIME", "STATE", "REASON", ""}}
 	for i, s := range slices.Backward(steps) {
-		starting := s.Status != core.TaskThrottled && isStarting(steps[:i+1])
-		if starting && i+1 < len(steps) && (steps[i+1].Status == core.TaskRunning || isStarting(steps[:i+2])) {
+		starting := s.Status != core.TaskThrottled && service.IsStarting(steps[:i+1])
+		if starting && i+1 < len(steps) && (steps[i+1].Status == core.TaskRunning || service.IsStarting(steps[:i+2])) {
 			continue
 		}
 		note := withoutEnums(core.Reword(s.Message))
-		if note == "" && i > 0 && s.Status == core.TaskRunning && isStarting(steps[:i]) {
+		if note == "" && i > 0 && s.Status == core.TaskRunning && service.IsStarting(steps[:i]) {
 			note = format.Duration(s.At.Sub(steps[0].At)) + " after the task was created"
 		}
 		rows = append(rows, []string{formatTime(s.At), string(stepState(s)), sanitize(enumWords(service.StepReason(s))), sanitize(note)})
@@ -140,7 +132,7 @@ func stepsTable(steps []core.Step) web.Table {
 
 func stepState(s core.Step) core.Status {
 	if s.Status == core.TaskRunning && s.Unready {
-		return unready
+		return service.StateNotReady
 	}
 	return s.Status
 }
@@ -175,7 +167,7 @@ func (req *pageRequest) readLog(p *instancePage) {
 }
 
 // TaskState returns the state of the task whose log is shown.
-func (p *instancePage) TaskState() core.Status { return taskState(p.Task) }
+func (p *instancePage) TaskState() core.Status { return service.TaskState(p.Task) }
 
 const logPositionFormat = "%d-%d-%d"
 
@@ -213,3 +205,6 @@ func (req *pageRequest) logQuery(framework string, t *core.Task) remote.Query {
 	q.Process, q.Stream, q.Grep = req.r.FormValue("process"), req.r.FormValue("stream"), req.r.FormValue("grep")
 	return q
 }
+
+// Class returns the CSS class of the boxes that explain the instance's state.
+func (p *instancePage) Class() string { return severityClass(p.Severity) }

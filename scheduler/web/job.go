@@ -75,7 +75,7 @@ func (req *pageRequest) serveJob() {
 	p.Buttons = req.buttons(target{job: j}, "run", "pause-schedule", "resume-schedule", "scale", "restart", "kill")
 	p.Why = req.explainJob(j.Key, service.AllInstances, tasks)
 	p.Definition = req.describeJob(j.Configs[j.Revision].Job)
-	if u := lastUpdate(j); u != nil && u.Status != core.RolledForward {
+	if u := service.LastUpdate(j); u != nil && u.Status != core.RolledForward {
 		p.Update = req.newUpdateView(j, u)
 	}
 	if j.Cron != nil {
@@ -98,7 +98,7 @@ func (p *jobPage) readInstances(s *core.State, j *core.Job) []*core.Task {
 	for i := range j.Size {
 		slot := core.Slot{Job: j.Key, Instance: i}
 		for _, t := range []*core.Task{s.Older(slot), s.Tasks[s.Instances[slot].Task]} {
-			if t != nil && words.matches(strconv.Itoa(i), string(t.Status), string(taskState(t)), t.Host, tag(t)) {
+			if t != nil && words.matches(strconv.Itoa(i), string(t.Status), string(service.TaskState(t)), t.Host, tag(t)) {
 				p.More++
 				first = insertBounded(first, t, worstTaskFirst)
 			}
@@ -106,13 +106,13 @@ func (p *jobPage) readInstances(s *core.State, j *core.Job) []*core.Task {
 	}
 	p.More -= len(first)
 	p.Instances = tasksTable("INSTANCE", first, func(t *core.Task) web.Cell {
-		return web.Cell{Text: instanceName(t), To: instancePath(t.Job, t.Instance), Tag: tag(t), Broken: severityOf(taskState(t)) == severityFailing}
+		return web.Cell{Text: instanceName(t), To: instancePath(t.Job, t.Instance), Tag: tag(t), Broken: service.SeverityOf(service.TaskState(t)) == service.SeverityFailing}
 	})
 	return first
 }
 
 func worstTaskFirst(a, b *core.Task) int {
-	return cmp.Or(cmp.Compare(severityOf(taskState(b)), severityOf(taskState(a))), cmp.Compare(a.Job, b.Job), a.Instance-b.Instance, cmp.Compare(a.Number, b.Number))
+	return cmp.Or(cmp.Compare(service.SeverityOf(service.TaskState(b)), service.SeverityOf(service.TaskState(a))), cmp.Compare(a.Job, b.Job), a.Instance-b.Instance, cmp.Compare(a.Number, b.Number))
 }
 
 func instanceName(t *core.Task) string {
@@ -124,7 +124,7 @@ func instanceName(t *core.Task) string {
 func tasksTable(head string, tasks []*core.Task, first func(*core.Task) web.Cell) web.Table {
 	table := web.Table{Head: []string{head, "STATE", "SINCE", "HOST", "REVISION", "PORTS", "RESTARTS", ""}}
 	for _, t := range tasks {
-		row := web.Cells("", string(taskState(t)), formatTime(t.Since())+formatAge(t.Since()), sanitize(t.Host), strconv.Itoa(t.Revision), "", "", statusMessage(t))
+		row := web.Cells("", string(service.TaskState(t)), formatTime(t.Since())+formatAge(t.Since()), sanitize(t.Host), strconv.Itoa(t.Revision), "", "", statusMessage(t))
 		row[0] = first(t)
 		if t.Host != "" {
 			row[3].To = hostURL(t.Host)

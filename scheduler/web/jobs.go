@@ -9,6 +9,7 @@ import (
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
@@ -47,7 +48,7 @@ type jobRow struct {
 // rankedJob is a job with its severity.
 type rankedJob struct {
 	*core.Job
-	severity severity
+	severity service.Severity
 }
 
 func (req *pageRequest) serveJobs() {
@@ -67,12 +68,12 @@ func (p *jobsPage) read(s *core.State) {
 		if p.Role != "" && role != p.Role {
 			continue
 		}
-		statuses := instanceStates(s, j)
-		state, level := jobState(j, statuses)
-		if level >= severityWaiting && state != v1.TaskPending && s.Counts(key)[core.TaskPending] > 0 {
+		statuses := service.InstanceStates(s, j)
+		state, level := service.JobState(j, statuses)
+		if level >= service.SeverityWaiting && state != v1.TaskPending && s.Counts(key)[core.TaskPending] > 0 {
 			state += " " + v1.TaskPending // the alert about pending instances links to this search
 		}
-		if !words.matches(string(key), state, updateBadge(j)) {
+		if !words.matches(string(key), state, service.UpdateBadge(j)) {
 			continue
 		}
 		if roles[role] == nil {
@@ -86,7 +87,7 @@ func (p *jobsPage) read(s *core.State) {
 	}
 	for _, j := range shown {
 		row, title := newJobRow(s, j.Job, 24), "Needs attention"
-		if role, environment, name := j.Key.Parts(); j.severity == severityOK {
+		if role, environment, name := j.Key.Parts(); j.severity == service.SeverityOK {
 			title, row.Text = role+" / "+environment, name
 		}
 		if len(p.Groups) == 0 || p.Groups[len(p.Groups)-1].Title != title {
@@ -119,9 +120,9 @@ func (req *pageRequest) explainPending(groups []jobGroup) {
 	}
 }
 
-func (counts *jobCounts) add(j *core.Job, level severity, statuses []core.Status) {
+func (counts *jobCounts) add(j *core.Job, level service.Severity, statuses []core.Status) {
 	counts.Jobs++
-	if level > severityOK {
+	if level > service.SeverityOK {
 		counts.Unhealthy++
 	}
 	if j.Update != nil {
@@ -133,9 +134,9 @@ func (counts *jobCounts) add(j *core.Job, level severity, statuses []core.Status
 			counts.Running++
 		case status == core.TaskPending:
 			counts.Waiting++
-		case status == degraded, status == unready:
+		case status == service.StateDegraded, status == service.StateNotReady:
 			counts.NotReady++
-		case severityOf(status) == severityFailing:
+		case service.SeverityOf(status) == service.SeverityFailing:
 			counts.Failing++
 		}
 	}

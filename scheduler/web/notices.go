@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/scheduler/service"
 )
 
 // agentNotices are the hosts that the home page announces: those that are lost, unreachable,
@@ -38,7 +39,7 @@ func (req *pageRequest) readAgentNotices() (notices agentNotices) {
 	}
 	hosts, _ := req.readHosts(suspects, "")
 	for _, row := range hosts {
-		if row.severity > severityOK {
+		if row.severity > service.SeverityOK {
 			notices.More++
 			notices.Hosts = insertBounded(notices.Hosts, row, worstHostFirst)
 		}

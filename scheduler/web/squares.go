@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/scheduler/service"
 )
 
 // squares is the instance grid of a job. More is the number of omitted instances.
@@ -43,12 +44,12 @@ func (s squares) Links() template.HTML {
 // then canaries.
 func squaresOf(j *core.Job, statuses []core.Status, canaries map[int]*core.Task, limit int) squares {
 	out := squares{Path: jobPath(j.Key)}
-	for level := severityFailing; level >= severityOK; level-- {
+	for level := service.SeverityFailing; level >= service.SeverityOK; level-- {
 		for i := 0; i < j.Size && len(out.Items) < limit; i++ {
 			status := cmp.Or(statuses[i], "idle")
-			rank, canary := severityOf(status), canaries[i] != nil
+			rank, canary := service.SeverityOf(status), canaries[i] != nil
 			if canary {
-				rank = max(rank, severityChanging)
+				rank = max(rank, service.SeverityChanging)
 			}
 			if rank == level {
 				out.Items = append(out.Items, square{i, strings.ToLower(string(status)), canary})

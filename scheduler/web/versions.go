@@ -65,7 +65,7 @@ func (req *pageRequest) serveVersions() {
 		}
 		view := version{
 			Revision: n, Tasks: r.Tasks, Created: formatTime(r.At) + byUser(r.By), Current: r.Current, File: req.jobYAML(j.Configs[n].Job),
-			Result: cmp.Or(updateStates[core.UpdateStatus(r.Result)], r.Result), RevertsTo: r.RevertsTo,
+			Result: cmp.Or(service.UpdateStates[core.UpdateStatus(r.Result)], r.Result), RevertsTo: r.RevertsTo,
 		}
 		if !r.Current || isDefault {
 			view.Buttons = req.buttons(target{job: j, revision: n}, "revert")
@@ -115,7 +115,7 @@ func (req *pageRequest) newUpdateView(j *core.Job, u *core.Update) *updateView {
 	out := &updateView{Update: u, Diff: req.diffRevisions(j, j.Revision, u.Revision)}
 	rows := [][]string{{"TIME", "STATE", "BY", ""}}
 	for _, s := range slices.Backward(u.Steps) {
-		rows = append(rows, []string{formatTime(s.At), updateStates[s.Status], sanitize(s.By), sanitize(core.Reword(s.Message))})
+		rows = append(rows, []string{formatTime(s.At), service.UpdateStates[s.Status], sanitize(s.By), sanitize(core.Reword(s.Message))})
 	}
 	out.History = web.NewTable(rows[:min(len(rows), maxRows)], nil).WithoutEmpty()
 	for _, f := range u.Failures {
@@ -125,7 +125,7 @@ func (req *pageRequest) newUpdateView(j *core.Job, u *core.Update) *updateView {
 		return out
 	}
 	out.Buttons = req.buttons(target{job: j}, "pause", "resume", "force-resume", "rollback", "abort")
-	out.Progress = formatProgress(u)
+	out.Progress = service.FormatUpdateProgress(u)
 	x := 0.0
 	for i, n := range []int{countDone(u), u.Failed, u.InFlight} {
 		width := 100 * float64(n) / float64(max(1, len(u.Order)))
@@ -136,25 +136,9 @@ func (req *pageRequest) newUpdateView(j *core.Job, u *core.Update) *updateView {
 }
 
 // State returns the state that pages show for the update.
-func (v *updateView) State() string { return updateStates[v.Status] }
+func (v *updateView) State() string { return service.UpdateStates[v.Status] }
 
 func countDone(u *core.Update) int { return u.Next - u.InFlight - u.Failed }
-
-// formatProgress describes an active update: "2 of 6 updated, 1 in progress".
-func formatProgress(u *core.Update) string {
-	outcome := "updated"
-	if u.IsRollingBack() {
-		outcome = "rolled back"
-	}
-	progress := fmt.Sprintf("%d of %d %s", countDone(u), len(u.Order), outcome)
-	if u.InFlight > 0 {
-		progress += fmt.Sprintf(", %d in progress", u.InFlight)
-	}
-	if u.Failed > 0 {
-		progress += fmt.Sprintf(", %d failed", u.Failed)
-	}
-	return progress
-}
 
 func describeFailure(f core.Failure) string {
 	return fmt.Sprintf("instance %d: %s", f.Instance, sanitize(withoutEnums(core.Reword(f.Message))))

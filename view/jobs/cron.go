@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -12,6 +13,23 @@ import (
 
 const minuteLayout = "Mon 2006-01-02 15:04"
 
+// CronList returns a line for each cron job.
+func CronList(schedules []*v1.Cron, now time.Time) string {
+	rows := format.Table{{"JOB", "SCHEDULE", "TIMEZONE", "NEXT", "LAST RUN"}}
+	for _, c := range schedules {
+		next, last := orDash(c.Held), "-"
+		if c.Held == "" && len(c.Next) > 0 {
+			next = "in " + format.Duration(c.Next[0].Sub(now))
+		}
+		if len(c.Runs) > 0 {
+			r := &c.Runs[0]
+			last = fmt.Sprintf("%s ago: %s", format.Duration(max(0, now.Sub(r.Due))), cmp.Or(FormatCounts(r.Tasks), r.Status))
+		}
+		rows = append(rows, []string{c.Job, c.Schedule, c.Timezone, next, last})
+	}
+	return rows.String()
+}
+
 // CronNext lists the next scheduled runs of a cron job.
 func CronNext(c *v1.Cron, now time.Time) string {
 	header := fmt.Sprintf("job %s: %s in %s\n", c.Job, text.Printable(c.Schedule), c.Timezone)
@@ -19,7 +37,7 @@ func CronNext(c *v1.Cron, now time.Time) string {
 	case v1.CronPaused:
 		return header + fmt.Sprintf("the schedule is paused; run \"dewar cron resume %s\"\n", c.Job)
 	case v1.CronKilled:
-		return header + "the job was killed; run \"dewar job create\" to schedule it again\n"
+		return header + "the job was killed; run \"dewar job run FILE\" to schedule it again\n"
 	}
 	rows := format.Table{{strings.ToUpper(c.Timezone), "UTC", "IN"}}
 	for _, t := range c.Next {

@@ -29,6 +29,9 @@ func Drains(drains []v1.Drain, now time.Time) string {
 				deadline = "in " + format.Duration(d.Deadline.Sub(now))
 			}
 		}
+		if d.Tasks == 0 && !d.Seen { // it may be misspelled, and the intended host still has its tasks
+			state = "unknown"
+		}
 		if !d.Until.IsZero() {
 			until = d.Until.Local().Format(time.DateTime)
 		}

@@ -77,8 +77,10 @@ func healthSummary(h *v1.JobHealth, instances int) string {
 // Cause returns the most immediate cause of an instance's state, in one line.
 func Cause(i *v1.WhyInstance) string {
 	switch v := i.Vetoes; {
-	case v == nil || i.CrashLoop:
-		return strings.Join(i.Causes[:min(1, len(i.Causes))], "")
+	case len(i.Causes) > 0 && (v == nil || i.CrashLoop):
+		return strings.TrimLeft(strings.TrimPrefix(i.Causes[0], v1.TaskPending), ";: ")
+	case v == nil:
+		return ""
 	case v.Agents == 0:
 		return "no offers from any agent"
 	case v.Fit > 0:

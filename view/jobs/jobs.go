@@ -14,11 +14,17 @@ import (
 	"github.com/dewarhq/dewar/view/format"
 )
 
-// List returns a line for each job.
+// List returns a line for each job. Older schedulers report neither state nor cause.
 func List(jobs []v1.Job, now time.Time) string {
-	rows := format.Table{{"JOB", "INSTANCES", "FOR", ""}}
+	const maxCauseSize = 200
+	rows := format.Table{{"JOB", "INSTANCES", "FOR", "TASKS", "STATE", "CAUSE"}}
+	if len(jobs) == 0 || jobs[0].State == "" {
+		rows[0] = rows[0][:3]
+	}
 	for _, j := range jobs {
-		rows = append(rows, []string{j.Key, strconv.Itoa(j.Instances), format.Duration(now.Sub(j.Created)), strings.TrimPrefix(FormatHealthCounts(j.Tasks, j.Health)+cronSuffix(&j), ", ")})
+		tasks := strings.TrimPrefix(FormatHealthCounts(j.Tasks, j.Health)+cronSuffix(&j), ", ")
+		state := strings.TrimSuffix(j.State+", "+j.UpdateState, ", ")
+		rows = append(rows, []string{j.Key, strconv.Itoa(j.Instances), format.Duration(now.Sub(j.Created)), tasks, state, text.Truncate(j.Cause, maxCauseSize)})
 	}
 	return rows.String()
 }
@@ -141,7 +147,7 @@ func taskRow(t *v1.Task, h *v1.InstanceHealth, note string, now time.Time) []str
 	if h != nil {
 		restarts = strconv.Itoa(h.Restarts)
 	}
-	return []string{strconv.Itoa(t.Instance), t.Status, format.Duration(now.Sub(t.Since)), orDash(t.Host), Ports(t.Ports), ready, restarts, note}
+	return []string{strconv.Itoa(t.Instance), t.Status, format.Duration(now.Sub(cmp.Or(t.StatusSince, t.Since))), orDash(t.Host), Ports(t.Ports), ready, restarts, note}
 }
 
 func orDash(s string) string { return cmp.Or(s, "-") }
@@ -199,4 +205,9 @@ func writeCrashLoops(b *strings.Builder, instances []v1.Instance) map[int]bool {
 		}
 	}
 	return covered
+}
+
+// FormatInstances names instances, given in ascending order: "instances 0,3-5".
+func FormatInstances(instances []int) string {
+	return instanceNoun(instances) + " " + FormatRanges(instances)
 }

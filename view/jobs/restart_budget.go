@@ -38,9 +38,9 @@ func describeRestarts(restarts []v1.HealthRestart, activity string, now time.Tim
 	instances = slices.Compact(instances)
 	elapsed := format.Duration(longest)
 	if len(instances) > 1 {
-		elapsed = "up to " + elapsed
+		activity += ", the longest"
 	}
-	return fmt.Sprintf("%s %s%s for %s", instanceNoun(instances), FormatRanges(instances), activity, elapsed)
+	return fmt.Sprintf("%s%s for %s", FormatInstances(instances), activity, elapsed)
 }
 
 // writeBudgetStatus writes the lines of Status about a restart budget. b may be nil.

@@ -15,6 +15,11 @@ type Job struct {
 	CronHeld  string         `json:"cron_held,omitempty"`     // CronPaused or CronKilled if the schedule is not in effect
 
 	Health *JobHealth `json:"health,omitempty"` // absent from older schedulers
+
+	State       string `json:"state,omitempty"`        // one word for display, such as RUNNING, DEGRADED or FAILING; absent from older schedulers
+	UpdateState string `json:"update_state,omitempty"` // such as UPDATE_PAUSED, if an update is waiting, is rolling back or has failed in the last hour
+	Severity    int    `json:"severity,omitempty"`     // how much attention the job needs: 0 (none), 1 (its update), 2 (pending or degraded) or 3 (failing)
+	Cause       string `json:"cause,omitempty"`        // explains the state by the worst instance or the last update, for display
 }
 
 // Jobs is a list of jobs.
@@ -92,6 +97,8 @@ type Task struct {
 	Events    []TaskEvent    `json:"events,omitempty"`    // oldest first
 
 	Ready *bool `json:"ready,omitempty"` // as in InstanceHealth; absent from older schedulers
+
+	StatusSince time.Time `json:"status_since,omitzero"` // when the task entered its status, if a change of readiness has moved since
 }
 
 // TaskEvent is a status change of a task.

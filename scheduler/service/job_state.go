@@ -1,0 +1,137 @@
+package service
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/view/jobs"
+)
+
+// JobState returns a one-word state for a job, and its severity. An update that needs attention
+// raises the severity, but the state still describes the instances.
+func JobState(j *core.Job, statuses []core.Status) (string, Severity) {
+	state, level := summarizeInstances(j, statuses)
+	if UpdateBadge(j) != "" {
+		level = max(level, SeverityChanging)
+	}
+	return state, level
+}
+
+// UpdateBadge returns the state of the job's update if it needs attention, and "" otherwise.
+func UpdateBadge(j *core.Job) string {
+	u := LastUpdate(j)
+	switch {
+	case u == nil, u.Status == core.RollingForward, u.Status == core.RolledForward, u.Status == core.UpdateAborted:
+		return ""
+	case u != j.Update && (len(u.Steps) == 0 || time.Since(u.Steps[len(u.Steps)-1].At) > time.Hour):
+		return ""
+	}
+	return UpdateStates[u.Status]
+}
+
+func summarizeInstances(j *core.Job, statuses []core.Status) (string, Severity) {
+	worst, runs, killed, killing := SeverityOK, false, false, false
+	for _, status := range statuses {
+		worst = max(worst, SeverityOf(status))
+		runs = runs || status == core.TaskRunning
+		killed = killed || status == core.TaskKilled
+		killing = killing || status == core.TaskKilling
+	}
+	switch {
+	case worst == SeverityFailing:
+		return "FAILING", SeverityFailing
+	case !runs && slices.Contains(statuses, StateNotReady) && !slices.Contains(statuses, StateDegraded) && j.Configs[j.Revision].Job.Service:
+		return "UNAVAILABLE", SeverityFailing
+	case slices.Contains(statuses, StateDegraded) || slices.Contains(statuses, StateNotReady):
+		return string(StateDegraded), SeverityWaiting
+	case worst == SeverityWaiting:
+		return v1.TaskPending, SeverityWaiting
+	case j.Update != nil && j.Update.Status == core.RollingForward:
+		return "UPDATING", SeverityOK
+	case runs:
+		return v1.TaskRunning, SeverityOK
+	case killing:
+		return v1.TaskKilling, SeverityOK
+	case worst == SeverityChanging:
+		return v1.TaskStarting, SeverityOK
+	case j.Cron != nil && j.Cron.Held == "":
+		return "SCHEDULED", SeverityOK
+	case j.Cron != nil && j.Cron.Held == core.CronPaused:
+		return "SCHEDULE_PAUSED", SeverityOK
+	case killed || j.Cron != nil:
+		return "STOPPED", SeverityOK
+	}
+	return v1.TaskFinished, SeverityOK
+}
+
+// JobCause explains the state of a job in one line, by its worst instance or else by its last update.
+// It returns "" if there is nothing to explain. If no instance is worse than pending, it also
+// returns the first pending task, whose cause only the leader knows.
+func JobCause(s *core.State, j *core.Job, states []core.Status) (cause string, pending *core.Task) {
+	worst := slices.IndexFunc(states, func(state core.Status) bool { return SeverityOf(state) == SeverityFailing })
+	if worst < 0 {
+		worst = slices.IndexFunc(states, func(state core.Status) bool { return state == StateDegraded || state == StateNotReady })
+	}
+	if worst >= 0 {
+		return instanceCause(s, core.Slot{Job: j.Key, Instance: worst}), nil
+	}
+	if i := slices.Index(states, core.TaskPending); i >= 0 {
+		pending = s.Tasks[s.Instances[core.Slot{Job: j.Key, Instance: i}].Task]
+	}
+	if u := LastUpdate(j); u != nil && u.Status != core.RolledForward {
+		cause = updateNote(j, u)
+	}
+	return cause, pending
+}
+
+func instanceCause(s *core.State, slot core.Slot) string {
+	t := TaskWithLog(s, s.Tasks[s.Instances[slot].Task])
+	step := ExplainingStep(t)
+	message := cmp.Or(step.Message, step.Reason)
+	if t.WaitsForRestart() {
+		message = "check " + t.Health.Restart.Request().Check + " fails; waiting to restart"
+	}
+	return jobs.InstanceNote(&v1.Instance{Health: new(InstanceHealth(s, slot, time.Now())), Task: &v1.Task{Message: message}})
+}
+
+// updateNote describes an update by its first failure, or else by its progress or outcome.
+func updateNote(j *core.Job, u *core.Update) string {
+	prefix := fmt.Sprintf("update to revision %d: ", u.Revision)
+	switch {
+	case len(u.Failures) > 0 && UpdateBadge(j) != "":
+		return prefix + fmt.Sprintf("instance %d: %s", u.Failures[0].Instance, core.Reword(u.Failures[0].Message))
+	case u == j.Update:
+		return prefix + FormatUpdateProgress(u)
+	}
+	return prefix + strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(UpdateStates[u.Status], "UPDATE_"), "_", " "))
+}
+
+// FormatUpdateProgress describes an active update: "2 of 6 updated, 1 in progress".
+func FormatUpdateProgress(u *core.Update) string {
+	outcome := "updated"
+	if u.IsRollingBack() {
+		outcome = "rolled back"
+	}
+	progress := fmt.Sprintf("%d of %d %s", u.Next-u.InFlight-u.Failed, len(u.Order), outcome)
+	if u.InFlight > 0 {
+		progress += fmt.Sprintf(", %d in progress", u.InFlight)
+	}
+	if u.Failed > 0 {
+		progress += fmt.Sprintf(", %d failed", u.Failed)
+	}
+	return progress
+}
+
+// LastUpdate returns the update in progress or else the most recent one, or nil if there is
+// none.
+func LastUpdate(j *core.Job) *core.Update {
+	if j.Update == nil && len(j.RecentUpdates) > 0 {
+		return j.RecentUpdates[len(j.RecentUpdates)-1]
+	}
+	return j.Update
+}
