@@ -10,6 +10,15 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// addCommandHint adds at most one hint to the exit record of a failed run whose command was not found.
+func (l *launchedTask) addCommandHint(ended *machine.Ended) {
+	reason := ended.Reason
+	l.addCwdHint(ended)
+	if ended.Reason == reason {
+		l.addPathHint(ended)
+	}
+}
+
 // addCwdHint adds a hint to the exit record of a failed run if its command was not found in the
 // sandbox but exists next to the task file, or in the directory where dewar simplerun was
 // invoked.
@@ -37,6 +46,19 @@ func (l *launchedTask) addCwdHint(ended *machine.Ended) {
 		hint = ended.Reason + "; " + hint
 	}
 	ended.Reason = hint
+}
+
+// addPathHint adds a hint to the exit record of a failed run if its command was not found in PATH.
+// Users of dewar run expect the PATH of their shell.
+func (l *launchedTask) addPathHint(ended *machine.Ended) {
+	p := l.processes[ended.Process]
+	name := missingCommand(p, ended)
+	notFound := strings.HasSuffix(ended.Tail, ": command not found") || strings.HasSuffix(ended.Reason, name+`": no such file or directory`)
+	if l.SourceDir == "" || l.Task.ImageOf(*p) != "" || name == "" || strings.Contains(name, "/") || !notFound {
+		return
+	}
+	hint := "tasks do not inherit PATH: use the absolute path of " + name + ", or set PATH in env"
+	ended.Reason = strings.TrimPrefix(ended.Reason+"; "+hint, "; ")
 }
 
 // missingCommand returns the name of the command that was not found: either the process's own,

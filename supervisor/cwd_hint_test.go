@@ -40,11 +40,14 @@ func TestCwdHint(t *testing.T) {
 		"outside":             {argv("../" + filepath.Base(dir) + "/serve.sh"), machine.Ended{Reason: missing}, missing},
 		"other exit status":   {task.Process{Cmdline: "./serve.sh"}, shell(1, "line 1: ./serve.sh: No such file or directory"), ""},
 		"signal":              {argv("./serve.sh"), machine.Ended{Signal: 9}, ""},
-		"custom cwd":          {withCwd, machine.Ended{Reason: missing}, missing},
+		"not in PATH": {task.Process{Cmdline: "tool"}, shell(127, "/bin/bash: line 1: tool: command not found"),
+			"tasks do not inherit PATH: use the absolute path of tool, or set PATH in env"},
+		"not executable": {argv("tool"), machine.Ended{Reason: `execute "tool": permission denied`}, `execute "tool": permission denied`},
+		"custom cwd":     {withCwd, machine.Ended{Reason: missing}, missing},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLaunchedTask("", task.Launch{SourceFile: "t.yaml", SourceDir: dir, Task: taskOf(c.process)})
-			if l.addCwdHint(&c.end); c.end.Reason != c.want {
+			if l.addCommandHint(&c.end); c.end.Reason != c.want {
 				t.Errorf("got reason %q, want %q", c.end.Reason, c.want)
 			}
 		})

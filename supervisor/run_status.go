@@ -71,7 +71,7 @@ func (s *supervisor) applyLiveStatus(id task.RunID, run machine.Run, status prot
 			ended.Tail, ended.StdoutTail = s.launch.outputTails(id, status)
 		}
 		if ended.State == machine.RunFailed {
-			s.launch.addCwdHint(&ended)
+			s.launch.addCommandHint(&ended)
 		}
 		s.queueFacts(id, ended)
 	}
