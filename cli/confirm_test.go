@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"regexp"
 	"testing"
 	"time"
 
@@ -46,6 +47,50 @@ func TestShortNameAsksOnTerminal(t *testing.T) {
 		s.View(func(state *core.State) { stopped = state.Counts("www/prod/web")[core.TaskKilled] })
 		if status != c.status || stopped != c.stopped {
 			t.Errorf("%s with answer %q: exit status %d and %d stopped, want %d and %d\n%s", c.key, c.answer, status, stopped, c.status, c.stopped, p.output())
+		}
+	}
+}
+
+// On a terminal, "job list" starts with the jobs that need attention, and only "job stop" asks
+// before a pattern stops several jobs.
+func TestJobsOnTerminal(t *testing.T) {
+	needs.AnyUser(t)
+	s, err := startScheduler(t.TempDir(), "", t.Logf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		if err := s.close(); err != nil {
+			t.Error(err)
+		}
+	}()
+	for name, status := range map[string]core.Status{"a": core.TaskRunning, "b": core.TaskFailed} {
+		job := task.DefaultJob()
+		job.Role, job.Environment, job.Name = "www", "prod", name
+		if _, err := s.Propose(t.Context(), core.Event{At: time.Now(), Created: &core.Created{Job: job}}); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.setTaskStatus(core.Slot{Job: core.KeyOf(&job)}, status, "no such table"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	start := func(args ...string) *terminal {
+		return startOnTerminal(t, []string{"DEWAR_SCHEDULER=" + s.url}, append([]string{programs.Path(t, "dewar"), "job"}, args...)...)
+	}
+	p := start("ls")
+	p.waitForOutput("www/prod/a")
+	if p.wait(); !regexp.MustCompile(`www/prod/b .* FAILING +no such table\s+www/prod/a `).MatchString(p.output()) {
+		t.Errorf("the failed job is not listed first:\n%s", p.output())
+	}
+	p = start("stop", "www/*/*")
+	p.waitForOutput("Really stop www/prod/a, www/prod/b? [y/N] ")
+	p.send("n\n")
+	if status := p.wait(); status != cmdutil.ExitFailed {
+		t.Errorf("after the answer no, the exit status is %d", status)
+	}
+	for _, args := range [][]string{{"stop", "www/*/a"}, {"stop", "www/prod/a", "www/prod/b"}, {"stop", "--yes", "www/*/*"}, {"kill", "www/*/*"}} {
+		if p := start(args...); p.wait() != cmdutil.ExitSuccess {
+			t.Errorf("job %s failed:\n%s", args, p.output())
 		}
 	}
 }

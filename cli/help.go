@@ -52,8 +52,11 @@ func helpTopics() []*cobra.Command {
 // Dewar's equivalent.
 func hintCommands() []*cobra.Command {
 	const removeHint = `use "dewar stop TASK" to stop a task and "dewar rm TASK" to remove it`
+	const deployHint = `use "dewar job run FILE" for a cluster, or "dewar run FILE" for this host`
 	hints := map[string]string{
 		"up":     `use "dewar run --detach FILE" to start a task, adding --replace if it is already running`,
+		"apply":  deployHint,
+		"deploy": deployHint,
 		"down":   removeHint,
 		"delete": removeHint,
 		"reload": `use "dewar run --detach --replace FILE" to apply a changed file, or "dewar signal TASK PROCESS" to send SIGHUP`,

@@ -73,11 +73,11 @@ func (inv invocation) execute(ctx context.Context) error {
 	started := false
 	root.PersistentPreRun = func(*cobra.Command, []string) { started = true }
 	root.SetArgs(inv.args)
-	err := root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
 	if err != nil && !started { // cobra rejected a flag or an argument
 		return cmdutil.UsageError(err)
 	}
-	return err
+	return addHint(cmd, err)
 }
 
 // auroraConfig gives the emulated aurora and thermos programs access to the tasks on this host.

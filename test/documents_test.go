@@ -110,7 +110,7 @@ func findUnknownWord(t *testing.T, help map[string]string, program string, words
 			return command + " has no " + flag
 		case flag != "" || !inCommand:
 		case strings.Contains(helpText(t, help, command), "\n  "+command+" [command]\n") && regexp.MustCompile(`^[a-z-]+$`).MatchString(word):
-			if !strings.Contains(helpText(t, help, command), "\n  "+word+" ") {
+			if helpText(t, help, command+" "+word) == helpText(t, help, command) { // the list in the help omits aliases
 				return command + " has no " + word
 			}
 			command += " " + word

@@ -23,6 +23,9 @@ FILE is Python, like .aurora and .thermos files, or the JSON that aurora prints 
 		RunE: func(_ *cobra.Command, args []string) error {
 			loader := taskfile.Loader{IO: streams, Python: getenv("DEWAR_PYTHON")}
 			f, err := loader.Load(args[0], nil)
+			if err == nil && !f.IsAurora() {
+				streams.Logf("warning: %s is not an Aurora or Thermos file, so nothing was converted; for Compose and systemd, see the migration guide (migration/compose-systemd.md in the manual)", args[0])
+			}
 			if err != nil {
 				return err
 			}

@@ -42,6 +42,7 @@ until you run "dewar cluster activate" or the --until time is reached.
 HOST is a full or short host name, or an agent ID. For a host that is already being
 drained, only the options that you specify are changed. Without HOST, the command lists
 all drains.`,
+		Example: "  dewar cluster drain --wait --until 3h --reason upgrade agent1\n  dewar cluster drain",
 		RunE: func(cmd *cobra.Command, hosts []string) (err error) {
 			opts.request.Hosts = hosts
 			if cmd.Flags().Changed("timeout") {

@@ -1,10 +1,13 @@
 package cmdutil
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/dewarhq/dewar/task"
 )
@@ -46,9 +49,29 @@ func RequireSubcommand(cmd *cobra.Command) *cobra.Command {
 		if failed == cmd && cmd.Flags().NArg() > 0 { // the flag may belong to the misspelled subcommand
 			return unknownCommand(cmd, cmd.Flags().Arg(0))
 		}
+		if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+			if hint := foreignFlagHint(failed, unknown.GetSpecifiedName()); hint != "" {
+				return fmt.Errorf("%w; %s", err, hint)
+			}
+		}
 		return err
 	})
 	return cmd
+}
+
+// foreignFlagHint returns what to use instead of a flag of docker or kubectl, or "".
+func foreignFlagHint(cmd *cobra.Command, name string) string {
+	switch {
+	case name == "tail" && cmd.Flag("lines") != nil:
+		return "use -n N for the last N lines"
+	case (name == "o" || name == "output" || name == "format") && cmd.Flag("json") != nil:
+		return "use --json for JSON"
+	case slices.Contains([]string{"i", "t", "interactive", "tty", "stdin"}, name) && cmd.Name() == "exec":
+		return "it is not needed: the command always gets stdin, and a terminal if you have one"
+	case (name == "f" || name == "file" || name == "filename") && strings.HasPrefix(cmd.Use, cmd.Name()+" FILE"):
+		return "specify the file without a flag"
+	}
+	return ""
 }
 
 func unknownCommand(parent *cobra.Command, name string) error {
@@ -56,6 +79,9 @@ func unknownCommand(parent *cobra.Command, name string) error {
 	for _, sub := range parent.Commands() {
 		if sub.Hidden || sub.IsAdditionalHelpTopicCommand() {
 			continue
+		}
+		if slices.Contains(sub.SuggestFor, name) {
+			return UsageError(fmt.Errorf("unknown command %s for %q; use %q", task.Quote(name), parent.CommandPath(), sub.CommandPath()))
 		}
 		names = append(names, sub.Name())
 		if len(sub.Name()) > 2 { // gc and rm are close to every short word

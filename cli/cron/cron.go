@@ -19,13 +19,14 @@ func NewCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.C
 		Use:     "cron",
 		Short:   "Manage cron jobs",
 		Example: "  dewar cron next www/prod/backup",
-		Long: `A cron job is a job with a cron_schedule. "dewar job create" and "dewar job update" set
-its schedule, and "dewar job kill" removes it.
+		Long: `A cron job is a job with a cron_schedule. "dewar job run" sets its schedule,
+and "dewar job kill" removes it.
 
 ` + schedutil.KeyHelp,
 	}
 	newClient := schedutil.NewGroup(cmd, streams, getenv)
 	cmd.AddCommand(
+		newListCommand(streams, newClient),
 		newNextCommand(streams, newClient),
 		newHistoryCommand(streams, newClient),
 		newControlCommand(streams, newClient, v1.ActionStart, "Run cron jobs now, in addition to their schedules"),
@@ -33,6 +34,48 @@ its schedule, and "dewar job kill" removes it.
 		newControlCommand(streams, newClient, v1.ActionResume, "Resume the schedules of paused cron jobs"),
 	)
 	return cmd
+}
+
+func newListCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
+	return schedutil.NewQueryCommand(&cobra.Command{
+		Use:   "list",
+		Short: "List cron jobs with their next and last runs",
+		Args:  cmdutil.NoArgs,
+	}, streams, newClient, runList)
+}
+
+func runList(ctx context.Context, opts *schedutil.QueryOptions) error {
+	c, err := opts.Client()
+	if err != nil {
+		return err
+	}
+	list, err := c.ListJobs(ctx, "")
+	if err != nil {
+		return err
+	}
+	var schedules []*v1.Cron
+	for _, job := range list {
+		if job.Cron == "" {
+			continue
+		}
+		status, err := c.CronStatus(ctx, job.Key, 1)
+		if err == nil && opts.JSON {
+			err = opts.IO.PrintJSON(status)
+		}
+		if err == nil {
+			schedules = append(schedules, status)
+		} else if !client.IsNotFound(err) { // removed in the meantime
+			return err
+		}
+	}
+	switch {
+	case opts.JSON:
+		return nil
+	case len(schedules) == 0:
+		opts.IO.Logf("no cron jobs found")
+		return nil
+	}
+	return opts.IO.Printf("%s", jobs.CronList(schedules, time.Now()))
 }
 
 func newNextCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {

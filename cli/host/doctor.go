@@ -84,5 +84,8 @@ func (o *doctorOptions) print(facts []doctor.Fact) error {
 			b.WriteString("      → " + text.Printable(f.Remedy) + "\n")
 		}
 	}
+	if verdict := doctor.Verdict(facts); verdict != "" {
+		b.WriteString("\n" + verdict + "\n")
+	}
 	return o.io.Printf("%s", b.String())
 }

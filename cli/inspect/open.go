@@ -122,7 +122,8 @@ func observerURL(getenv func(string) string) (u *url.URL, isLocal bool, err erro
 	}
 	u, err = access.RequestURL(int(port), getenv)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, false, fmt.Errorf("dewar-observer is not running on port %d; start it or set DEWAR_OBSERVER", port)
+		return nil, false, fmt.Errorf(`dewar-observer is not running on port %d; start it with "systemctl start dewar-observer" or "dewar-observer &", `+
+			`or set DEWAR_OBSERVER; for the web UI of a cluster, run "dewar open --cluster"`, port)
 	}
 	return u, true, err
 }

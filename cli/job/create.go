@@ -30,7 +30,8 @@ them, none is created.
 With --wait, the command returns when all instances of a service are ready, or when all
 instances of a batch job have finished. The exit status is 1 if an instance of a service
 is in a crash loop, or if an instance of a batch job has failed.`,
-		Args: cmdutil.MinArgs(1, "a FILE"),
+		Example: "  dewar job create --wait jobs.yaml\n  dewar job create jobs.yaml www/prod/web --bind profile.size=3",
+		Args:    cmdutil.MinArgs(1, "a FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.Path, opts.Keys = args[0], args[1:]
 			return RunCreate(cmd.Context(), opts)

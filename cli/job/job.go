@@ -7,6 +7,7 @@ import (
 	"github.com/dewarhq/dewar/cli/logs"
 	"github.com/dewarhq/dewar/cli/remote"
 	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/update"
 )
 
 // NewCommand returns "dewar job".
@@ -30,6 +31,7 @@ func NewCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.C
 		newScaleCommand(streams, newClient),
 		newRestartCommand(streams, newClient),
 		newKillCommand(streams, newClient),
+		newStartCommand(streams, newClient),
 		newWaitCommand(streams, newClient),
 		newRemoveCommand(streams, newClient),
 		newHistoryCommand(streams, newClient),
@@ -42,5 +44,6 @@ func NewCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.C
 		newOpenCommand(streams, newClient, loader, getenv),
 		newImportCommand(streams, newClient, loader),
 	)
+	cmd.AddCommand(update.NewJobAliases(streams, newClient)...)
 	return cmd
 }

@@ -22,15 +22,22 @@ type killOptions struct {
 func newKillCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
 	opts := &killOptions{ChangeOptions: schedutil.NewChangeOptions(streams, newClient)}
 	cmd := &cobra.Command{
-		Use:   "kill KEY[/INSTANCES]...",
-		Short: "Stop jobs or instances",
-		Long: `Stop jobs, or some of their instances. They stay stopped until they are restarted.
+		Use:     "kill KEY[/INSTANCES]...",
+		Aliases: []string{"stop"},
+		Short:   "Stop jobs or instances",
+		Long: `Stop jobs, or some of their instances. They stay stopped until "dewar job start" or
+the next deployment. "dewar job stop" is the same command, except that it asks on a
+terminal before a pattern stops several jobs.
 
 Killing a whole cron job also removes its schedule. Killing individual instances
 leaves the schedule in place.`,
 		Args: cmdutil.MinArgs(1, "at least one KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.keys = args
+			if cmd.CalledAs() == "stop" {
+				opts.Confirm.Action = "stop"
+				opts.Confirm.Patterns = true
+			}
 			return runKill(cmd.Context(), opts)
 		},
 	}

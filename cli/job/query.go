@@ -13,43 +13,6 @@ import (
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
-func newListCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	return schedutil.NewQueryCommand(&cobra.Command{
-		Use:   "list [KEY]",
-		Short: "List jobs",
-		Args:  cmdutil.RangeArgs(0, 1, "at most one KEY"),
-	}, streams, newClient, runList)
-}
-
-func runList(ctx context.Context, opts *schedutil.QueryOptions) error {
-	c, err := opts.Client()
-	if err != nil {
-		return err
-	}
-	var pattern string
-	if len(opts.Args) == 1 {
-		if pattern, err = schedutil.ListPattern(opts.Args[0]); err != nil {
-			return err
-		}
-	}
-	list, err := c.ListJobs(ctx, pattern)
-	switch {
-	case err != nil:
-		return err
-	case opts.JSON:
-		for _, job := range list {
-			if err := opts.IO.PrintJSON(job); err != nil {
-				return err
-			}
-		}
-		return nil
-	case len(list) == 0:
-		opts.IO.Logf("no jobs found")
-		return nil
-	}
-	return opts.IO.Printf("%s", jobs.List(list, time.Now()))
-}
-
 func newStatusCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
 	return schedutil.NewQueryCommand(&cobra.Command{
 		Use:   "status [KEY[/INSTANCES]...]",

@@ -37,8 +37,9 @@ type runResult struct {
 func newRunCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc, loader *schedutil.JobLoader) *cobra.Command {
 	opts := &runOptions{Printer: schedutil.Printer{IO: streams}, newClient: newClient, loader: loader}
 	cmd := &cobra.Command{
-		Use:   "run FILE [KEY...]",
-		Short: "Deploy the jobs of a file and wait until they are ready",
+		Use:        "run FILE [KEY...]",
+		SuggestFor: []string{"apply", "deploy", "submit", "up"},
+		Short:      "Deploy the jobs of a file and wait until they are ready",
 		Long: `Deploy all jobs in FILE, or only the named ones, after checking all of them. The command
 is safe to repeat, also after an interruption. It removes no job, and resumes no paused
 update or schedule.

@@ -110,16 +110,6 @@ func version(status *v1.JobStatus) string {
 	return fmt.Sprint(status.Created.UnixNano(), status.Revision)
 }
 
-// instances returns the instances that have a desired state.
-func (o *observation) instances(wanted string) (found []int) {
-	for _, i := range o.status.Each {
-		if i.Wanted == wanted {
-			found = append(found, i.Instance)
-		}
-	}
-	return found
-}
-
 func (o *observation) isUpdating() bool { return o.update != nil && !o.update.Over }
 
 func (o *observation) isScheduled() bool {
@@ -158,7 +148,7 @@ func (s *step) chooseAction(rerun, shared bool) (string, error) {
 		return actionCreate, nil
 	}
 	same := len(s.diff.Lines) == 0
-	active := len(s.instances(v1.InstanceRunning)) > 0 || s.isScheduled() || s.isUpdating()
+	active := len(instancesThatAre(s.status, v1.InstanceRunning)) > 0 || s.isScheduled() || s.isUpdating()
 	switch deployed := kindOf(s.status.Service, s.status.Cron); {
 	case s.Kind == kindBatch && same && (active || shared):
 		return actionJoin, nil
@@ -175,7 +165,7 @@ func (s *step) chooseAction(rerun, shared bool) (string, error) {
 		return "", schedutil.ConflictErrorf(`batch job %s is running with a different configuration; run "dewar job wait %[1]s" or "dewar job kill %[1]s" first`, s.Job)
 	case s.isUpdating():
 		return s.chooseJoin()
-	case !same, s.Kind == kindService && (len(s.instances(v1.InstanceStopped)) > 0 || s.mayBeMixed()):
+	case !same, s.Kind == kindService && (len(instancesThatAre(s.status, v1.InstanceStopped)) > 0 || s.mayBeMixed()):
 		return actionUpdate, nil
 	}
 	return actionNone, nil
@@ -243,7 +233,7 @@ func (s *step) warning() string {
 	if s.status == nil || s.Kind == kindBatch {
 		return ""
 	}
-	stopped := slices.DeleteFunc(s.instances(v1.InstanceStopped), func(i int) bool { return i >= s.spec.Instances && !s.spec.Everywhere })
+	stopped := slices.DeleteFunc(instancesThatAre(s.status, v1.InstanceStopped), func(i int) bool { return i >= s.spec.Instances && !s.spec.Everywhere })
 	var warning string
 	switch {
 	case s.status.CronHeld == v1.CronPaused:
@@ -253,7 +243,7 @@ func (s *step) warning() string {
 	case s.Action == actionCreate:
 		warning = fmt.Sprintf("job %s was stopped, and will be started again", s.Job)
 	case s.Kind == kindService && len(stopped) > 0:
-		warning = fmt.Sprintf("%s/%s was stopped, and will be started again", s.Job, jobs.FormatRanges(stopped))
+		warning = fmt.Sprintf("job %s has stopped instances; this update starts %s", s.Job, jobs.FormatInstances(stopped))
 	}
 	if warning != "" && s.diff.Warning != "" {
 		warning += "; "

@@ -34,7 +34,8 @@ If INSTANCES is given, only those instances are updated.
 With --wait, the command returns when the update has finished or is paused. The exit
 status is 0 if all instances were updated, 5 if the update is paused, and 1 otherwise.
 If no task is replaced and the job is not known to work, it waits as "job create" does.`,
-		Args: cmdutil.MinArgs(1, "a FILE"),
+		Example: "  dewar job update --wait web.yaml\n  dewar job update web.yaml www/prod/web/0,3",
+		Args:    cmdutil.MinArgs(1, "a FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.Path, opts.Keys = args[0], args[1:]
 			return RunUpdate(cmd.Context(), opts)

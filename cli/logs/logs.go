@@ -7,14 +7,12 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
-	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 )
@@ -24,6 +22,7 @@ type logsOptions struct {
 	finder *tasks.Finder
 
 	lineOptions
+	runNumber int
 }
 
 // NewLogsCommand returns "dewar logs".
@@ -50,14 +49,12 @@ For a job on a cluster, use "dewar job logs".`,
 		},
 	}
 	opts.addFlags(cmd, "stream new output, across restarts, until the task finishes")
+	cmd.Flags().IntVar(&opts.runNumber, "run", 0, "print only run `N` of PROCESS (default: all runs)")
 	return cmd
 }
 
 func (o *logsOptions) run(ctx context.Context, query string, processes []string) error {
 	v, err := o.finder.View(query)
-	if notFound, ok := errors.AsType[*taskdir.NotFoundError](err); ok && mayNameJob(notFound) {
-		return cmdutil.UsageError(fmt.Errorf(`%w; for a job on a cluster, run "dewar job logs %s"`, notFound, text.ShellQuote(query)))
-	}
 	if err != nil {
 		return err
 	}
@@ -66,6 +63,9 @@ func (o *logsOptions) run(ctx context.Context, query string, processes []string)
 		errs = append(errs, tasks.CheckProcess(v, process))
 	}
 	selection, err := o.selection()
+	if o.cmd.Flags().Changed("run") {
+		errs = append(errs, o.selectRun(v, processes, &selection))
+	}
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return cmdutil.UsageError(err)
 	}
@@ -77,9 +77,19 @@ func (o *logsOptions) run(ctx context.Context, query string, processes []string)
 	return printLines(ctx, v.Dir, selection, printer)
 }
 
-// mayNameJob reports whether a query that matches no task could be a job's key or name.
-func mayNameJob(e *taskdir.NotFoundError) bool {
-	return e.Query != "" && !e.Ambiguous && !strings.HasPrefix(e.Query, "/") && (len(e.Candidates) == 0 || strings.Contains(e.Query, "/"))
+// selectRun restricts a selection to the run that --run names.
+func (o *logsOptions) selectRun(v *taskdir.View, processes []string, selection *taskdir.LinesOptions) error {
+	if len(processes) != 1 {
+		return errRunWithoutProcess
+	}
+	for _, p := range v.State.Processes {
+		if last := p.Last(); p.Name == processes[0] && (last == nil || o.runNumber < 0 || o.runNumber > last.Run) {
+			return fmt.Errorf("process %s has no run %d", p.Name, o.runNumber)
+		}
+	}
+	matchesText := selection.Match
+	selection.Match = func(l taskdir.Line) bool { return l.Run == o.runNumber && (matchesText == nil || matchesText(l)) }
+	return nil
 }
 
 // printLines prints the selected lines until there are no more or the user interrupts.

@@ -11,7 +11,10 @@ import (
 	"github.com/dewarhq/dewar/taskdir"
 )
 
-var errNegativeLines = errors.New("--lines must not be negative")
+var (
+	errNegativeLines     = errors.New("--lines must not be negative")
+	errRunWithoutProcess = errors.New("--run requires one PROCESS, because each process numbers its own runs")
+)
 
 // lineOptions are the flags that "dewar logs" and "dewar job logs" share.
 type lineOptions struct {

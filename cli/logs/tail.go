@@ -79,7 +79,7 @@ func (o *tailOptions) run(ctx context.Context, args []string) error {
 
 func (o *tailOptions) tailAll(ctx context.Context, dir task.Dir) error {
 	if o.runNumber != nil {
-		return cmdutil.UsageError(errors.New("--run requires PROCESS, because each process numbers its own runs"))
+		return cmdutil.UsageError(errRunWithoutProcess)
 	}
 	selection := taskdir.LinesOptions{Follow: o.follow, Last: o.lines}
 	if o.stderr {

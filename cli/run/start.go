@@ -46,6 +46,7 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 	if err != nil {
 		return err
 	}
+	isSecondCopy := o.detach && !o.replace && request.ID == "" && request.File != nil && isNameActive(root, l.Task.Name)
 	dir, err = launch.CreateDirWith(root, l, func(partial task.Dir) error {
 		if err := o.populateSandbox(ctx, partial, l); err != nil || !o.replace {
 			return err
@@ -68,6 +69,9 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 		return errors.Join(err, os.RemoveAll(string(dir)))
 	}
 	o.IO.Debugf("started %s for %s", programs.Shim, dir)
+	if isSecondCopy {
+		o.IO.Logf("warning: another task named %s is active, so commands that change one require its ID; to replace a task instead of starting a copy, use --replace", l.Task.Name)
+	}
 	if o.detach {
 		return o.detachWhenActive(ctx, l, dir, request.Ports)
 	}
@@ -76,6 +80,13 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 		o.printAssignedPorts(l, request.Ports)
 	}
 	return o.follow(ctx, dir, false)
+}
+
+// isNameActive reports whether at least one active task has a name.
+func isNameActive(root, name string) bool {
+	dir, err := taskdir.Locations{Root: root}.Active(name)
+	_, several := errors.AsType[*taskdir.NotFoundError](err)
+	return dir != "" || several
 }
 
 // prepare binds the task, resolves its images and checks that this host can run it.
@@ -103,13 +114,19 @@ func (o *options) prepare(ctx context.Context, request launch.Request, programs 
 	}
 	catchSIGPIPE()
 	o.Controller.WarnAboutNetwork(ctx, &l)
-	if l.Groups == task.CgroupsNone && request.Isolation != launch.IsolationNone {
+	if l.Groups == task.CgroupsNone && request.Isolation != launch.IsolationNone && hasCgroupLimits(&l.Task) {
 		o.IO.Logf("cgroups are unavailable, so limits are not enforced: %s", l.GroupsWhy)
 	}
 	if l.Task.Announce != nil {
 		o.IO.Logf("ignoring announce: only tasks that run on Mesos are announced")
 	}
 	return l, nil
+}
+
+// hasCgroupLimits reports whether a task or one of its processes sets a limit that requires cgroups.
+func hasCgroupLimits(t *task.Task) bool {
+	isSet := func(r *task.Resources) bool { return r != nil && *r != task.Resources{Disk: r.Disk, GPU: r.GPU} }
+	return isSet(t.Resources) || slices.ContainsFunc(t.Processes, func(p task.Process) bool { return isSet(p.Resources) })
 }
 
 // checkIsolation returns an error if the task requires isolation that this host cannot provide.

@@ -15,20 +15,23 @@ import (
 
 // Confirmation protects a destructive command from a short name that selects an unexpected job.
 type Confirmation struct {
-	Action string // what the command does to a job, such as "kill"; empty means it is not destructive
-	Yes    bool
+	Action   string // what the command does to a job, such as "kill"; empty means it is not destructive
+	Yes      bool
+	Patterns bool // on a terminal, also ask if patterns select several jobs
 }
 
 // AddFlag marks cmd as destructive and adds --yes to it.
 func (c *Confirmation) AddFlag(cmd *cobra.Command, action string) {
 	c.Action = action
-	cmd.Flags().BoolVarP(&c.Yes, "yes", "y", false, "do not ask for confirmation if KEY is a short name")
+	cmd.Flags().BoolVarP(&c.Yes, "yes", "y", false, "do not ask for confirmation, as for a short name")
 }
 
 // Check returns an error unless the command may proceed. If one of the targets was selected by a
 // short name, it prints their full keys and asks the user. Without a terminal, it requires --yes.
 func (c *Confirmation) Check(streams *cmdutil.IOStreams, targets []Target) error {
-	if c.Action == "" || c.Yes || !slices.ContainsFunc(targets, func(t Target) bool { return t.Short }) {
+	short := slices.ContainsFunc(targets, func(t Target) bool { return t.Short })
+	broad := c.Patterns && slices.ContainsFunc(targets, func(t Target) bool { return t.Broad }) && CanPrompt(streams)
+	if c.Action == "" || c.Yes || (!short && !broad) {
 		return nil
 	}
 	keys := make([]string, len(targets))

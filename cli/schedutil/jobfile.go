@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -48,6 +50,9 @@ func (l *JobLoader) parse(path string) (*file.File, map[string]string, error) {
 		return nil, nil, cmdutil.UsageError(err)
 	}
 	f, err := l.Files.Load(path, bindings)
+	if errors.Is(err, fs.ErrNotExist) && filepath.Ext(path) == "" {
+		err = fmt.Errorf("%w; this command requires the file that defines the job, optionally followed by its key", err)
+	}
 	if err != nil {
 		return nil, nil, &FileError{err}
 	}

@@ -78,6 +78,7 @@ type Target struct {
 	Key       string
 	Instances []int // empty means all
 	Short     bool  // the argument was a short name
+	Broad     bool  // the argument was a pattern that selects several jobs to change
 }
 
 // String returns the full key, followed by the selected instances.

@@ -63,11 +63,15 @@ func NewQueryCommand(cmd *cobra.Command, streams *cmdutil.IOStreams, newClient C
 	return cmd
 }
 
-// ForEachJob calls fn for each job that o.Args select, like the function ForEachJob.
+// ForEachJob calls fn for each job that o.Args select, like the function ForEachJob. Without
+// arguments, it calls fn for all jobs.
 func (o *QueryOptions) ForEachJob(ctx context.Context, fn func(*client.Client, Target) error) error {
 	c, err := o.Client()
 	if err != nil {
 		return err
+	}
+	if len(o.Args) == 0 {
+		return forAllJobs(ctx, c, fn)
 	}
 	resolve := resolveArg
 	if o.FullKeys {
@@ -78,6 +82,19 @@ func (o *QueryOptions) ForEachJob(ctx context.Context, fn func(*client.Client, T
 		return err
 	}
 	return forEachTarget(targets, func(t Target) error { return fn(c, t) })
+}
+
+func forAllJobs(ctx context.Context, c *client.Client, fn func(*client.Client, Target) error) error {
+	list, err := c.ListJobs(ctx, "")
+	if err != nil {
+		return err
+	}
+	for _, job := range list {
+		if err := fn(c, Target{Key: job.Key}); err != nil && !client.IsNotFound(err) { // removed in the meantime
+			return err
+		}
+	}
+	return nil
 }
 
 // AddReasonFlag adds --reason to a command that changes the cluster.

@@ -1,10 +1,10 @@
 package schedutil
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -76,34 +76,52 @@ func (d *ProgressDisplay) Update(i int, label string, p jobs.Progress) {
 	fmt.Fprint(d.streams.ErrOut, b.String())
 }
 
-// pendingInterval is how long an instance is pending before the reason is shown, and how often that
-// is refreshed. To find the reason, the leader evaluates every agent.
-const pendingInterval = 3 * time.Second
+// delayInterval is how long an instance is pending or unready before the reason is shown, and how often
+// that is refreshed. For a pending one, the leader evaluates every agent.
+const delayInterval = 3 * time.Second
 
-// pendingNote explains why the first pending instance of a job is not placed.
-type pendingNote struct {
+// delayNote explains why a job makes no progress.
+type delayNote struct {
 	task   string
-	next   time.Time // when to request the reason
+	next   time.Time // when to refresh the reason
 	reason string
 }
 
 // addTo returns p with the reason in its summary, if there is one.
-func (n *pendingNote) addTo(ctx context.Context, c *client.Client, status *v1.JobStatus, p jobs.Progress) jobs.Progress {
-	i := slices.IndexFunc(status.Each, func(i v1.Instance) bool { return i.Task != nil && i.Task.Status == v1.TaskPending })
-	if i < 0 {
+func (n *delayNote) addTo(ctx context.Context, c *client.Client, status *v1.JobStatus, p jobs.Progress) jobs.Progress {
+	t := delayedTask(status)
+	if t == nil {
 		return p
 	}
-	if id := status.Each[i].Task.ID; id != n.task {
-		*n = pendingNote{task: id, next: time.Now().Add(pendingInterval)}
+	if id := t.ID + t.Status; id != n.task {
+		*n = delayNote{task: id, next: time.Now().Add(delayInterval)}
 	}
 	if !time.Now().Before(n.next) {
-		n.reason = InstanceCause(ctx, c, status.Key, i)
-		n.next = time.Now().Add(pendingInterval)
+		n.reason = t.Message
+		if t.Status == v1.TaskPending {
+			n.reason = InstanceCause(ctx, c, status.Key, t.Instance)
+		}
+		n.next = time.Now().Add(delayInterval)
 	}
 	if n.reason != "" {
 		p.Summary += "; " + n.reason
 	}
 	return p
+}
+
+// delayedTask returns the first task that is pending, or else the first of a service that has started but is
+// not ready, or nil.
+func delayedTask(status *v1.JobStatus) (unready *v1.Task) {
+	for _, i := range status.Each {
+		switch t := i.Task; {
+		case t == nil || jobs.Ready(t):
+		case t.Status == v1.TaskPending:
+			return t
+		case status.Service && (t.Status == v1.TaskStarting || t.Status == v1.TaskRunning):
+			unready = cmp.Or(unready, t)
+		}
+	}
+	return unready
 }
 
 // InstanceCause explains the state of an instance in one line. It returns "" if the scheduler does

@@ -13,7 +13,13 @@ import (
 // ResolveForChange is Resolve for a command that changes jobs. If the token is limited to job roles,
 // a wildcard selects only their jobs.
 func ResolveForChange(ctx context.Context, c *client.Client, args []string) ([]Target, error) {
-	return resolveAll(ctx, c, args, resolveOwnJobs)
+	return resolveAll(ctx, c, args, func(ctx context.Context, c *client.Client, arg string) ([]Target, error) {
+		targets, err := resolveOwnJobs(ctx, c, arg)
+		for i := range targets {
+			targets[i].Broad = len(targets) > 1
+		}
+		return targets, err
+	})
 }
 
 func resolveOwnJobs(ctx context.Context, c *client.Client, arg string) ([]Target, error) {

@@ -147,11 +147,11 @@ func (o *ChangeOptions) WaitForJob(ctx context.Context, c *client.Client, t Targ
 	ctx, restartTimeout, stop := o.withTimeout(ctx)
 	defer stop()
 	var p jobs.Progress
-	var pending pendingNote
+	var delay delayNote
 	rollout := ""
 	err := WatchJob(ctx, c, t.Key, func(status *v1.JobStatus) (bool, error) {
 		p = jobs.ComputeProgress(status, goal, t.Instances)
-		show(pending.addTo(ctx, c, status, p))
+		show(delay.addTo(ctx, c, status, p))
 		if goal == jobs.Restarted && status.Rolling != rollout && !o.timeoutGiven() {
 			rollout = status.Rolling
 			restartTimeout()
@@ -192,8 +192,8 @@ const watchDelay = 100 * time.Millisecond
 var errStatusOutdated = errors.New("the status is outdated")
 
 // WatchJob calls check with the status of a job, and again after each of the job's events, until
-// check returns true or an error. While an instance is pending, it also calls check every
-// pendingInterval, because the reason for that changes without an event.
+// check returns true or an error. While an instance is pending or unready, it also calls check
+// every delayInterval, because the reason for that changes without an event.
 func WatchJob(ctx context.Context, c *client.Client, key string, check func(*v1.JobStatus) (bool, error)) (err error) {
 	defer func() {
 		if errors.Is(err, context.Canceled) && errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
@@ -221,9 +221,9 @@ func WatchJob(ctx context.Context, c *client.Client, key string, check func(*v1.
 
 // waitForEvent returns when it is time to read a job's status again.
 func waitForEvent(ctx context.Context, c *client.Client, status *v1.JobStatus) error {
-	if status.Tasks[v1.TaskPending] > 0 {
+	if delayedTask(status) != nil {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, pendingInterval, errStatusOutdated)
+		ctx, cancel = context.WithTimeoutCause(ctx, delayInterval, errStatusOutdated)
 		defer cancel()
 	}
 	err := c.Follow(ctx, status.Cursor, status.Key, func(v1.Event) error { return errStatusOutdated })

@@ -63,14 +63,14 @@ func (o *ChangeOptions) WaitForUpdates(ctx context.Context, c *client.Client, ke
 // WatchUpdate calls show with the progress of a job's latest update, and returns that update when it
 // has finished or is paused. It returns nil if the job has never been updated.
 func WatchUpdate(ctx context.Context, c *client.Client, key string, show func(jobs.Progress)) (latest *v1.Update, err error) {
-	var pending pendingNote
+	var delay delayNote
 	err = WatchJob(ctx, c, key, func(status *v1.JobStatus) (bool, error) {
 		updates, err := c.ListUpdates(ctx, key)
 		if err != nil || len(updates) == 0 {
 			return true, err
 		}
 		latest = &updates[0]
-		show(pending.addTo(ctx, c, status, jobs.UpdateProgress(latest)))
+		show(delay.addTo(ctx, c, status, jobs.UpdateProgress(latest)))
 		return latest.Over || latest.Paused(), nil
 	})
 	return latest, err

@@ -3,16 +3,12 @@ package tasks
 import (
 	"errors"
 	"fmt"
-	"regexp"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 )
-
-// jobKeyPattern matches [CLUSTER/]ROLE/ENVIRONMENT/NAME[/INSTANCE].
-var jobKeyPattern = regexp.MustCompile(`^\w[\w.-]*(/[\w.-]+){2,4}$`)
 
 // Finder locates tasks by name, ID or ID prefix.
 type Finder struct {
@@ -70,8 +66,6 @@ func (f *Finder) find(lookup func(taskdir.Locations, string) (task.Dir, error), 
 	if notFound, ok := errors.AsType[*taskdir.NotFoundError](err); ok {
 		if notFound.Active {
 			err = fmt.Errorf("%w; specify the task ID", err)
-		} else if !notFound.Ambiguous && jobKeyPattern.MatchString(query) {
-			err = fmt.Errorf(`%w; if this is a job key, "dewar job history %s" lists its tasks and their hosts`, err, query)
 		}
 		return "", cmdutil.UsageError(err)
 	}

@@ -2,6 +2,8 @@ package update
 
 import (
 	"context"
+	"fmt"
+	"net/http"
 
 	"github.com/spf13/cobra"
 
@@ -31,6 +33,20 @@ var actions = []action{
 	{v1.ActionPulse, "Let an update continue for another pulse_interval", []string{v1.UpdateRolledForward}, ""},
 }
 
+func (a action) hasJobAlias() bool { return a.name == actionPromote || a.name == v1.ActionRollback }
+
+// NewJobAliases returns the commands that "dewar job" also accepts, but does not list.
+func NewJobAliases(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) (aliases []*cobra.Command) {
+	for _, a := range actions {
+		if a.hasJobAlias() {
+			cmd := newControlCommand(streams, newClient, a)
+			cmd.Hidden = true
+			aliases = append(aliases, cmd)
+		}
+	}
+	return aliases
+}
+
 type controlOptions struct {
 	schedutil.ChangeOptions
 	action action
@@ -49,6 +65,9 @@ func newControlCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFun
 			opts.keys = args
 			return runControl(cmd.Context(), opts)
 		},
+	}
+	if a.hasJobAlias() {
+		cmd.Long = fmt.Sprintf("%s.\n\n\"dewar update %s\" and \"dewar job %[2]s\" are the same command.", a.short, a.name)
 	}
 	schedutil.AddReasonFlag(cmd, &opts.reason)
 	if a.name == v1.ActionResume || a.name == actionPromote {
@@ -78,7 +97,11 @@ func runControl(ctx context.Context, opts *controlOptions) error {
 			}
 			name = v1.ActionResume
 		}
-		return c.ControlUpdate(ctx, t.Key, name, client.ControlOptions{Reason: opts.reason, Force: opts.force})
+		done, err := c.ControlUpdate(ctx, t.Key, name, client.ControlOptions{Reason: opts.reason, Force: opts.force})
+		if name == v1.ActionRollback && client.StatusCode(err) == http.StatusConflict {
+			err = explainLateRollback(ctx, c, t.Key, err)
+		}
+		return done, err
 	})
 	if err != nil {
 		return err
@@ -98,4 +121,16 @@ func checkPromotable(ctx context.Context, c *client.Client, key string) error {
 		return schedutil.ConflictErrorf(`the update of %s is %s, not paused after its canaries; see "dewar update status %[1]s"`, key, updates[0].Status)
 	}
 	return nil
+}
+
+// explainLateRollback adds advice to the rejection of a rollback, if the last update has ended.
+func explainLateRollback(ctx context.Context, c *client.Client, key string, rejection error) error {
+	updates, err := c.ListUpdates(ctx, key)
+	switch {
+	case err != nil || len(updates) == 0 || !updates[0].Over:
+		return rejection
+	case updates[0].Status == v1.UpdateRolledBack: // a revert would go back further
+		return fmt.Errorf("%w; its last update has already been rolled back", rejection)
+	}
+	return fmt.Errorf(`%w; to undo its last update, run "dewar job revert %s"`, rejection, key)
 }

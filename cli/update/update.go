@@ -20,7 +20,7 @@ func NewCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.C
 		Use:     "update",
 		Short:   "Monitor and control rolling updates",
 		Example: "  dewar update status www/prod/web",
-		Long:    "Monitor and control rolling updates. To start one, run \"dewar job update\".\n\n" + schedutil.KeyHelp,
+		Long:    "Monitor and control rolling updates. To start one, run \"dewar job run\".\n\n" + schedutil.KeyHelp,
 	}
 	newClient := schedutil.NewGroup(cmd, streams, getenv)
 	cmd.AddCommand(newStatusCommand(streams, newClient), newListCommand(streams, newClient))
@@ -32,30 +32,37 @@ func NewCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.C
 
 func newStatusCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
 	return schedutil.NewQueryCommand(&cobra.Command{
-		Use:   "status KEY...",
+		Use:   "status [KEY...]",
 		Short: "Show the status of each job's latest update",
-		Args:  cmdutil.MinArgs(1, "at least one KEY"),
+		Long:  "Show the status of each job's latest update. Without KEY, show all updates in progress.",
 	}, streams, newClient, runStatus)
 }
 
 func runStatus(ctx context.Context, opts *schedutil.QueryOptions) error {
-	return opts.ForEachJob(ctx, func(c *client.Client, t schedutil.Target) error {
+	all, found := len(opts.Args) == 0, false
+	err := opts.ForEachJob(ctx, func(c *client.Client, t schedutil.Target) error {
 		updates, err := c.ListUpdates(ctx, t.Key)
-		if err != nil {
+		switch {
+		case err != nil:
 			return err
-		}
-		if len(updates) == 0 {
+		case all && (len(updates) == 0 || updates[0].Over):
+			return nil
+		case len(updates) == 0:
 			return schedutil.ConflictErrorf("job %s has never been updated", t.Key)
 		}
+		found = true
 		return opts.Print(v1.Updates{Updates: updates[:1]}, jobs.Update(&updates[0]))
 	})
+	if err == nil && !found {
+		opts.IO.Logf(`no update is in progress; "dewar update list" shows past ones`)
+	}
+	return err
 }
 
 func newListCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
 	return schedutil.NewQueryCommand(&cobra.Command{
-		Use:   "list KEY...",
-		Short: "List the updates of jobs, newest first",
-		Args:  cmdutil.MinArgs(1, "at least one KEY"),
+		Use:   "list [KEY...]",
+		Short: "List the updates of the given jobs, or of all, newest first",
 	}, streams, newClient, runList)
 }
 

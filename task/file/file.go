@@ -37,6 +37,9 @@ type File struct {
 	isAurora bool              // in an Aurora file, only the selected entries must be valid
 }
 
+// IsAurora reports whether the file was translated from Aurora's or Thermos's format.
+func (f *File) IsAurora() bool { return f.isAurora }
+
 // Only selects some of the file's tasks by the names that Contents.Pick takes. Check,
 // Bind and Jobs then return these in the order of names, and only these need values
 // for all their variables. The rest of the file must still be valid, unless it is one of

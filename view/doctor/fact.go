@@ -3,6 +3,7 @@ package doctor
 import (
 	"os"
 	"slices"
+	"strings"
 )
 
 // State is the severity of a Fact.
@@ -45,6 +46,18 @@ func AnyBad(facts []Fact) bool {
 		}
 	}
 	return false
+}
+
+// Verdict says what works despite the Bad facts, or returns "" if there are none.
+func Verdict(facts []Fact) string {
+	switch {
+	case slices.ContainsFunc(facts, func(f Fact) bool { return f.State == Bad && !strings.HasPrefix(f.Name, "cgroup ") }):
+		return "Tasks cannot be started on this host until the bad results are fixed."
+	case AnyBad(facts):
+		return "Tasks, health checks, logs and \"dewar local\" work on this host. Without cgroups, CPU and memory limits\n" +
+			"are not enforced, and a process may outlive its task if the shim is killed."
+	}
+	return ""
 }
 
 // Options holds the inputs that are not read from the host.

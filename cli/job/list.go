@@ -1,0 +1,81 @@
+package job
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/cli/schedutil"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/client"
+	"github.com/dewarhq/dewar/view/jobs"
+)
+
+func newListCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
+	return schedutil.NewQueryCommand(&cobra.Command{
+		Use:     "list [KEY]",
+		Aliases: []string{"ls"},
+		Short:   "List jobs",
+		Long: `List jobs with their state and its cause. On a terminal, jobs that need attention come
+first. "dewar job ls" is the same command.`,
+		Args: cmdutil.RangeArgs(0, 1, "at most one KEY"),
+	}, streams, newClient, runList)
+}
+
+func runList(ctx context.Context, opts *schedutil.QueryOptions) error {
+	c, err := opts.Client()
+	if err != nil {
+		return err
+	}
+	var pattern string
+	if len(opts.Args) == 1 {
+		if pattern, err = schedutil.ListPattern(opts.Args[0]); err != nil {
+			return err
+		}
+	}
+	list, err := c.ListJobs(ctx, pattern)
+	switch {
+	case err != nil:
+		return err
+	case opts.JSON:
+		for _, job := range list {
+			if err := opts.IO.PrintJSON(job); err != nil {
+				return err
+			}
+		}
+		return nil
+	case len(list) == 0:
+		opts.IO.Logf("no jobs found")
+		return nil
+	}
+	if opts.IO.IsStdoutTTY() {
+		slices.SortStableFunc(list, func(a, b v1.Job) int { return b.Severity - a.Severity })
+	}
+	explainPending(ctx, c, list)
+	return opts.IO.Printf("%s", jobs.List(list, time.Now()))
+}
+
+// explainPending sets the cause of the first few pending jobs. Only the leader knows it, and has to
+// evaluate every agent, so the list must not depend on the result.
+func explainPending(ctx context.Context, c *client.Client, list []v1.Job) {
+	const maxJobs, timeout = 10, 2 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	explained := 0
+	for i, job := range list {
+		if job.State != v1.TaskPending || explained == maxJobs {
+			continue
+		}
+		explained++
+		why, err := c.ExplainJob(ctx, job.Key, client.AllInstances)
+		if err != nil {
+			return
+		}
+		if n := slices.IndexFunc(why.Instances, func(i v1.WhyInstance) bool { return i.Status == v1.TaskPending }); n >= 0 {
+			list[i].Cause = jobs.Cause(&why.Instances[n])
+		}
+	}
+}

@@ -1,0 +1,21 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/scheduler/client"
+	"github.com/dewarhq/dewar/test/ports"
+)
+
+func TestHintWithoutScheduler(t *testing.T) {
+	c := &client.Client{URLs: []string{"http://" + ports.Address(t)}, RetryTimeout: time.Nanosecond}
+	_, err := c.ListJobs(t.Context(), "")
+	root, _ := newTestRoot()
+	err = addHint(root, err)
+	if cmdutil.ExitCode(err) != cmdutil.ExitSystem || !strings.Contains(err.Error(), `"dewar local", or set DEWAR_SCHEDULER`) {
+		t.Errorf("exit status %d: %v", cmdutil.ExitCode(err), err)
+	}
+}
