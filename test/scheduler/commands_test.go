@@ -46,6 +46,15 @@ func (c cliUser) dewar(want int, args ...string) string {
 	return output.String()
 }
 
+func (c cliUser) checkContains(text string, parts ...string) {
+	c.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			c.Errorf("output does not contain %q:\n%s", part, text)
+		}
+	}
+}
+
 // Users can create, find, change and kill jobs, and see why one is not running.
 func TestCommands(t *testing.T) {
 	needs.AnyUser(t)

@@ -40,15 +40,6 @@ func (m migration) importArgs(name string, more ...string) []string {
 	return append([]string{"job", "import", "--from", m.fakeAurora.url, "--dir", m.dir, "--login-file", filepath.Join(m.dir, "login"), m.job(name)}, more...)
 }
 
-func (m migration) checkContains(text string, parts ...string) {
-	m.Helper()
-	for _, part := range parts {
-		if !strings.Contains(text, part) {
-			m.Errorf("output does not contain %q:\n%s", part, text)
-		}
-	}
-}
-
 func (m migration) read(path string) string {
 	text, err := os.ReadFile(path)
 	if err != nil {
