@@ -1,3 +1,3 @@
 // Package taskfile loads the task and job files named on a command line, in any supported
-// format, and implements the commands that only work on files: validate and schema.
+// format, and implements the commands that only work on files: init, validate and schema.
 package taskfile

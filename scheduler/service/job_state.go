@@ -9,7 +9,6 @@ import (
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
-	"github.com/dewarhq/dewar/view/jobs"
 )
 
 // JobState returns a one-word state for a job, and its severity. An update that needs attention
@@ -96,7 +95,8 @@ func instanceCause(s *core.State, slot core.Slot) string {
 	if t.WaitsForRestart() {
 		message = "check " + t.Health.Restart.Request().Check + " fails; waiting to restart"
 	}
-	return jobs.InstanceNote(&v1.Instance{Health: new(InstanceHealth(s, slot, time.Now())), Task: &v1.Task{Message: message}})
+	instance := v1.Instance{Health: new(InstanceHealth(s, slot, time.Now())), Task: &v1.Task{Message: message}}
+	return instance.Note()
 }
 
 // updateNote describes an update by its first failure, or else by its progress or outcome.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -26,11 +25,6 @@ func newJobRow(s *core.State, j *core.Job, maxSquares int) jobRow {
 	row.Note = cmp.Or(sanitize(withoutEnums(cause)), row.Note)
 	row.pending = pending
 	return row
-}
-
-// instanceNote explains the state of an instance by its crash loop, or else by the message of t.
-func instanceNote(h v1.InstanceHealth, t *core.Task) string {
-	return sanitize(jobs.InstanceNote(&v1.Instance{Health: &h, Task: &v1.Task{Message: statusMessage(t)}}))
 }
 
 func formatInstanceCounts(s *core.State, j *core.Job) string {

@@ -31,21 +31,6 @@ func crashLooping(i *v1.Instance) bool {
 	return i.Task != nil && i.Task.Status == v1.TaskThrottled
 }
 
-// InstanceNote returns a one-line explanation of an instance's state, which may be empty. The
-// instance must have a task.
-func InstanceNote(i *v1.Instance) string {
-	h := i.Health
-	switch {
-	case h == nil:
-		return i.Task.Message
-	case h.CrashLoop && h.LastFailure != nil:
-		return "crash loop: " + h.LastFailure.String()
-	case h.CrashLoop:
-		return strings.TrimSuffix("crash loop: "+strings.TrimPrefix(i.Task.Message, "crash loop: "), ": ")
-	}
-	return i.Task.Message
-}
-
 // FormatHealthCounts is like FormatCounts, followed by what the statuses hide: "3 running (2 ready); 1 in a crash loop".
 func FormatHealthCounts(tasks map[string]int, h *v1.JobHealth) string {
 	tally := FormatCounts(tasks)

@@ -1,6 +1,9 @@
 package v1
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 // JobHealth summarizes the health of a job's instances.
 type JobHealth struct {
@@ -33,4 +36,19 @@ func (f *ProcessFailure) String() string {
 		return f.Process + " " + f.Exit
 	}
 	return f.Process + " " + f.Exit + ": " + strconv.Quote(f.Output)
+}
+
+// Note returns a one-line explanation of an instance's state, which may be empty. The
+// instance must have a task.
+func (i *Instance) Note() string {
+	h := i.Health
+	switch {
+	case h == nil:
+		return i.Task.Message
+	case h.CrashLoop && h.LastFailure != nil:
+		return "crash loop: " + h.LastFailure.String()
+	case h.CrashLoop:
+		return strings.TrimSuffix("crash loop: "+strings.TrimPrefix(i.Task.Message, "crash loop: "), ": ")
+	}
+	return i.Task.Message
 }
