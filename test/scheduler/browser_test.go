@@ -97,6 +97,7 @@ func TestBrowserOnCluster(t *testing.T) {
 	o.followAlert()
 	o.controlUpdate()
 	o.drainHost()
+	o.viewVolumes()
 	o.checkHostileTask()
 	if *transcript.Rewrite {
 		o.screenshotObserver()
@@ -187,6 +188,24 @@ func (o operator) drainHost() {
 	o.screenshot("jobs", 760)
 	o.tab.Navigate(o.site + "/history?job=shop/prod/payments")
 	o.looks("history")
+}
+
+// viewVolumes follows the volumes of a job to a host, and to the dialog that drains it.
+func (o operator) viewVolumes() {
+	o.mustDo(http.MethodPost, "/v1/jobs", []byte(`jobs: [{role: shop, environment: prod, name: db, cluster: local, service: true, instances: 2, constraints: {host: agent2},
+  task: {resources: {cpu: 0.1, ram: 64MB}, storage: [{name: data, size: 100MB}], processes: [{name: db, cmdline: "head -c 3M /dev/zero >data/table; exec sleep 1000"}]}}]`), nil)
+	o.tab.Navigate(o.site + "/jobs/shop/prod/db")
+	o.waitForText("#volumes", "attached", "3.0 MB", "97.0 MB", "have their volumes on agent2")
+	o.looks("volumes-job")
+	o.tab.Navigate(o.site + "/jobs/shop/prod/db/0")
+	o.waitForText("#instance", "attached", "97.0 MB")
+	o.looks("volumes-instance")
+	o.tab.Click("#instance a[href$=agent2]")
+	o.waitForText("#rest", "Volumes", "shop-prod-db-1-data-")
+	o.looks("volumes-host")
+	o.tab.Click("a[href*='do=drain&']")
+	o.waitForText("main", "stay down", "shop/prod/db/0, shop/prod/db/1")
+	o.looks("volumes-drain")
 }
 
 // checkHostileTask checks that a job's output is shown as text, and that a page on another port
