@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
@@ -45,7 +46,7 @@ func (req *pageRequest) serveChange() {
 		return
 	}
 	if p.Name == "drain" {
-		p.Warning = sanitize(jobs.DrainWarning(t.host, req.volumesOf(service.NoJob)))
+		p.Warning = text.Printable(jobs.DrainWarning(t.host, req.volumesOf(service.NoJob)))
 	}
 	code := http.StatusOK
 	if req.r.Method == http.MethodPost {
@@ -66,8 +67,8 @@ func (req *pageRequest) parseTarget() (t target, exists bool) {
 		t = target{job: s.Jobs[core.Key(query.Get("job"))], host: query.Get("host"), drained: s.Drains[query.Get("host")] != nil}
 	})
 	t.revision, _ = strconv.Atoi(req.r.URL.Query().Get("revision")) // no action applies to revision 0
-	if text := req.r.FormValue("instance"); text != "" {
-		i, err := strconv.Atoi(text)
+	if number := req.r.FormValue("instance"); number != "" {
+		i, err := strconv.Atoi(number)
 		t.instances = []int{i}
 		return t, err == nil
 	}

@@ -157,6 +157,12 @@ func TestRestoreUndoesAbandon(t *testing.T) {
 		restored := d.awaitSuccessor(newer)
 		d.wantVolumes(restored, d.first.Volumes)
 		d.awaitListed(newer.Volumes[0])
+
+		// An adopted volume does not take the place of an abandoned one either.
+		d.Dewar("cluster", "drain", "--wait", restored.Host.Name)
+		d.Dewar("volume", "rm", "--abandon", "--yes", dbJob+"/0")
+		time.Sleep(time.Minute)
+		d.wantCause(dbJob, v1.CauseVolumeUnconfirmed, "dewar volume create")
 		d.Dewar("volume", "use", "--yes", newer.Volumes[0])
 		d.wantVolumes(d.awaitSuccessor(restored), newer.Volumes)
 	})
