@@ -9,11 +9,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
+	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/supervisor/metrics"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/taskdir/usage"
 )
 
 // host gathers the metrics of all tasks on a host.
@@ -21,7 +21,7 @@ type host struct {
 	locations taskdir.Locations
 	now       func() time.Time
 
-	meter usage.VolumeMeter
+	meter disk.VolumeMeter
 
 	mu    sync.Mutex
 	tasks map[task.Dir]*scrapedTask // the tasks of the last scrape

@@ -5,7 +5,7 @@
 //	Client.Copy ─────── POST /v1/logs/text ─────────▶ Serve ─▶ Copy
 //	Client.ReadChunk ── POST /v1/logs/chunk ────────▶ Serve ─▶ taskdir.ReadChunk
 //	Client.ReadUsage ── POST /v1/usage ─────────────▶ Serve ─▶ usage.Sampler
-//	Client.ReadVolumes ─ POST /v1/volumes ──────────▶ Serve ─▶ usage.VolumeMeter
+//	Client.ReadVolumes ─ POST /v1/volumes ──────────▶ Serve ─▶ disk.VolumeMeter
 //
 // Responses contain data rather than HTML, so a compromised agent can inject only text. The
 // observer authenticates the scheduler by its certificate; the scheduler decides which user may

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/taskdir/usage"
 )
 
 const (
@@ -25,7 +25,7 @@ type volumesQuery struct {
 
 // ReadVolumes asks the observer on host to measure persistent volumes, whose paths are relative to
 // the agent's work directory. The result has an element for each.
-func (c *Client) ReadVolumes(ctx context.Context, host string, paths []string) (spaces []usage.VolumeSpace, _ error) {
+func (c *Client) ReadVolumes(ctx context.Context, host string, paths []string) (spaces []disk.VolumeSpace, _ error) {
 	if err := c.post(ctx, host, volumesPath, volumesQuery{paths}, decodeInto(&spaces)); err != nil {
 		return nil, err
 	}
@@ -38,16 +38,16 @@ func (c *Client) ReadVolumes(ctx context.Context, host string, paths []string) (
 // MeteredLocal is a Local that also measures volumes.
 type MeteredLocal struct {
 	Local
-	meter usage.VolumeMeter
+	meter disk.VolumeMeter
 }
 
 // ReadVolumes measures volumes.
-func (l *MeteredLocal) ReadVolumes(ctx context.Context, host string, paths []string) ([]usage.VolumeSpace, error) {
+func (l *MeteredLocal) ReadVolumes(ctx context.Context, host string, paths []string) ([]disk.VolumeSpace, error) {
 	return readVolumes(ctx, &l.meter, l.workDir(host), paths)
 }
 
 func volumesHandler(workDir string) http.Handler {
-	var meter usage.VolumeMeter
+	var meter disk.VolumeMeter
 	return jsonHandler(func(ctx context.Context, w http.ResponseWriter, q volumesQuery) error {
 		spaces, err := readVolumes(ctx, &meter, workDir, q.Paths)
 		if err == nil {
@@ -58,7 +58,7 @@ func volumesHandler(workDir string) http.Handler {
 	})
 }
 
-func readVolumes(ctx context.Context, meter *usage.VolumeMeter, workDir string, paths []string) ([]usage.VolumeSpace, error) {
+func readVolumes(ctx context.Context, meter *disk.VolumeMeter, workDir string, paths []string) ([]disk.VolumeSpace, error) {
 	var dirs []string
 	for _, path := range paths {
 		if matches, _ := filepath.Match("volumes/roles/*/*", path); !matches || filepath.Clean(path) != path {

@@ -30,7 +30,7 @@ type target struct {
 	isTask bool
 }
 
-// name returns the labels of t below those of its job.
+// name returns the labels that precede the job's name.
 func (t *target) name() string {
 	if t.isTask {
 		return taskLabel(t.Task) + "." + strconv.Itoa(t.Instance)

@@ -28,7 +28,7 @@ func (c *capacity) recentStatic() (sum amount) {
 	return sum
 }
 
-// reservationsOfOthers returns what the latest offers hold for instances other than that of n.
+// reservationsOfOthers returns what the latest offers hold for instances other than n.Owner.
 func (c *capacity) reservationsOfOthers(n *Need) (others []Reservation) {
 	for _, o := range c.recent {
 		for _, r := range o.Reservations {
@@ -69,7 +69,7 @@ func (c *capacity) explainShortage(n *Need, missing int64, part func(amount) int
 	return "", ""
 }
 
-// portHolder returns the instance other than that of n for which a port is reserved.
+// portHolder returns the instance other than n.Owner for which a port is reserved.
 func (c *capacity) portHolder(n *Need, port int) (_ Owner, found bool) {
 	for _, r := range c.reservationsOfOthers(n) {
 		if slices.Contains(r.Ports, port) {

@@ -4,17 +4,17 @@ import (
 	"context"
 	"slices"
 
+	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/taskdir/usage"
 )
 
 // VolumeReader measures volumes on their hosts.
 type VolumeReader interface {
 	// ReadVolumes returns an element for each path, which is relative to the agent's work directory.
 	// It must return when ctx is done.
-	ReadVolumes(ctx context.Context, host string, paths []string) ([]usage.VolumeSpace, error)
+	ReadVolumes(ctx context.Context, host string, paths []string) ([]disk.VolumeSpace, error)
 }
 
 // MeasureVolumes is like Volumes, and adds their used and free space. Nothing is stored.

@@ -26,7 +26,7 @@ func explainJob(s *core.State, key core.Key) (causes []v1.Cause) {
 	return causes
 }
 
-// explainUpdate describes the update of a job and, if it is paused, the command that lets it go on.
+// explainUpdate describes the update of a job and, if it is paused, the command that continues it.
 func explainUpdate(s *core.State, j *core.Job) v1.Cause {
 	progress, u := describeRollout(s, j), j.Update
 	action, note := v1.ActionResume, ""

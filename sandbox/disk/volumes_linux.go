@@ -1,4 +1,4 @@
-package usage
+package disk
 
 import (
 	"context"
@@ -6,8 +6,6 @@ import (
 	"maps"
 	"sync"
 	"time"
-
-	"github.com/dewarhq/dewar/sandbox/disk"
 )
 
 const (
@@ -55,9 +53,9 @@ func (m *VolumeMeter) Measure(ctx context.Context, dirs []string) []VolumeSpace 
 		m.mu.Lock()
 		used, err := v.used, v.err
 		m.mu.Unlock()
-		var space disk.Space
+		var space Space
 		if err == nil {
-			space, err = disk.ReadSpace(dirs[i])
+			space, err = ReadSpace(dirs[i])
 		}
 		spaces[i] = VolumeSpace{Used: used, Available: space.Free}
 		if err != nil {
@@ -93,7 +91,7 @@ func (m *VolumeMeter) start(dirs []string) (volumes []*meteredVolume, walks []ch
 }
 
 func (m *VolumeMeter) walk(dir string, v *meteredVolume) {
-	usage, err := disk.Measure(context.Background(), dir)
+	usage, err := Measure(context.Background(), dir)
 	if err == nil && usage.Partial() && usage.Files <= 1 { // nothing could be read
 		err = errors.New(usage.FirstError)
 	}
