@@ -32,7 +32,7 @@ func newStartCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc)
 	return cmd
 }
 
-// startStopped restarts those of the selected instances that are stopped.
+// startStopped restarts the selected instances that are stopped.
 func startStopped(ctx context.Context, c *client.Client, t schedutil.Target, reason string) (*v1.Done, error) {
 	status, err := c.JobStatus(ctx, t.Key)
 	if err != nil {
