@@ -42,7 +42,7 @@ func runInsideServer(output, addr, socket, beat string) error {
 	if err != nil {
 		return err
 	}
-	go server.Serve(local) //nolint:errcheck // the other server reports errors
+	go server.Serve(local) // the other server reports errors
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return err

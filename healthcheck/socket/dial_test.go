@@ -30,7 +30,7 @@ func TestAddressFamilies(t *testing.T) {
 	// An ephemeral port of one family may be in use by another program in the other family.
 	four, six := listen(t, "tcp4", ports.Address(t)), listen(t, "tcp6", fmt.Sprintf("[::1]:%d", ports.Port(t)))
 	for _, l := range []net.Listener{four, six} {
-		go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok") })) //nolint:errcheck // until it is closed
+		go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok") }))
 	}
 	port := func(l net.Listener) string { return strconv.Itoa(l.Addr().(*net.TCPAddr).Port) }
 	for _, c := range []struct {
@@ -85,7 +85,7 @@ func TestFallbackToOtherFamily(t *testing.T) {
 		t.Skipf("needs: ::1: %v", err)
 	}
 	t.Cleanup(func() { reachable.Close() })
-	go http.Serve(reachable, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok") })) //nolint:errcheck // until it is closed
+	go http.Serve(reachable, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok") }))
 	prober, err := socket.New(httpCheck(fmt.Sprintf("localhost:%d", port)), socket.ProcessContext{})
 	if err != nil {
 		t.Fatal(err)
@@ -139,7 +139,7 @@ func TestRequestIsSentOnce(t *testing.T) {
 	}
 	t.Cleanup(func() { l.Close() })
 	var received atomic.Int32
-	go http.Serve(l, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { //nolint:errcheck // until it is closed
+	go http.Serve(l, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		received.Add(1)
 		<-r.Context().Done()
 	}))

@@ -60,7 +60,7 @@ func (c borrowedConn) Close() error {
 func (p *grpcProber) call(l *probeConn, deadline time.Time) healthcheck.Result {
 	ctx, cancel := context.WithDeadline(p.ctx, deadline)
 	defer cancel()
-	l.plain.SetDeadline(time.Time{}) //nolint:errcheck // it is open; the context ends the call, and the cancellation must still be written
+	l.plain.SetDeadline(time.Time{}) // the context ends the call, and the cancellation must still be written
 	released := make(chan struct{})
 	l.returned = released
 	conn := borrowedConn{l.Conn, sync.OnceFunc(func() { close(released) })}
@@ -81,7 +81,7 @@ func (p *grpcProber) call(l *probeConn, deadline time.Time) healthcheck.Result {
 	if err != nil {
 		return errorResult(healthcheck.Headers, err)
 	}
-	defer resp.Body.Close() //nolint:errcheck // it is only read
+	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		return healthcheck.Result{Outcome: judge.Fail, Phase: healthcheck.Headers, Reason: fmt.Sprintf("HTTP status %d", resp.StatusCode)}
 	}

@@ -37,7 +37,7 @@ func grpcCheckFor(t testing.TB, h http.Handler) *task.Check {
 	server := &http.Server{Handler: h, Protocols: new(http.Protocols)}
 	server.Protocols.SetUnencryptedHTTP2(true)
 	t.Cleanup(func() { server.Close() })
-	go server.Serve(l) //nolint:errcheck // until it is closed
+	go server.Serve(l)
 	return grpcCheck(l.Addr().String())
 }
 

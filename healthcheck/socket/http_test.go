@@ -104,7 +104,7 @@ func TestRequest(t *testing.T) {
 		_, _ = io.WriteString(w, "ok")
 	})}
 	t.Cleanup(func() { server.Close() })
-	go server.Serve(l) //nolint:errcheck // until it is closed
+	go server.Serve(l)
 	check := httpCheck(l.Addr().String())
 	check.HTTP.Method, check.HTTP.Endpoint = http.MethodPost, "/well?deep=1"
 	check.HTTP.Headers = map[string]string{"Host": "example.org", "X-Token": "s e", "User-Agent": "ua"}

@@ -31,7 +31,7 @@ const (
 // would send a reset, which crashes some servers.
 func (c *probeConn) lingeringClose() {
 	defer c.plain.Close()
-	c.plain.SetDeadline(time.Now().Add(lingerTimeout)) //nolint:errcheck // the connection is open
+	c.plain.SetDeadline(time.Now().Add(lingerTimeout)) // fails only on a closed connection
 	if c.returned != nil {
 		select {
 		case <-c.returned:
@@ -39,19 +39,19 @@ func (c *probeConn) lingeringClose() {
 		}
 	}
 	if secured, ok := c.Conn.(*tls.Conn); ok {
-		secured.CloseWrite() //nolint:errcheck // the other side may have closed it
+		secured.CloseWrite() // the other side may have closed it
 	}
-	c.plain.CloseWrite()                                        //nolint:errcheck // the peer may have closed it
-	io.Copy(io.Discard, io.LimitReader(c.plain, maxDrainBytes)) //nolint:errcheck // ends at end of file, or at the deadline
+	c.plain.CloseWrite()                                        // the peer may have closed it
+	io.Copy(io.Discard, io.LimitReader(c.plain, maxDrainBytes)) // ends at end of file, or at the deadline
 }
 
 // applyDeadline makes reads and writes fail at the deadline, or when Close is called. The
 // returned function undoes the latter.
 func (t *target) applyDeadline(conn net.Conn, deadline time.Time) (release func()) {
-	conn.SetDeadline(deadline) //nolint:errcheck // the connection is open
+	conn.SetDeadline(deadline) // fails only on a closed connection
 	interrupted := make(chan struct{})
 	stop := context.AfterFunc(t.ctx, func() {
-		conn.SetDeadline(time.Unix(1, 0)) //nolint:errcheck // the connection is open
+		conn.SetDeadline(time.Unix(1, 0)) // fails only on a closed connection
 		close(interrupted)
 	})
 	return func() {

@@ -83,7 +83,7 @@ func probeIsolated() (map[string]healthcheck.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	go http.Serve(l, http.NotFoundHandler()) //nolint:errcheck // until it ends
+	go http.Serve(l, http.NotFoundHandler())
 	results := map[string]healthcheck.Result{}
 	once := func(name string, check *task.Check) error {
 		prober, err := socket.New(check, socket.ProcessContext{})

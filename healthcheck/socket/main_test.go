@@ -217,7 +217,7 @@ func TestUnixSocket(t *testing.T) {
 	}
 	defer dir.Close()
 	l := listen(t, "unix", fmt.Sprintf("/proc/self/fd/%d/s", dir.Fd()))
-	go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok") })) //nolint:errcheck // until it is closed
+	go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok") }))
 	h := task.DefaultHTTP()
 	h.Socket = "s"
 	check := &task.Check{HTTP: &h}

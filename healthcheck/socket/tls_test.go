@@ -70,7 +70,7 @@ func TestTLS(t *testing.T) {
 		})
 	}
 	plain := listen(t, "tcp4", "127.0.0.1:0")
-	go http.Serve(plain, http.NotFoundHandler()) //nolint:errcheck // until it is closed
+	go http.Serve(plain, http.NotFoundHandler())
 	expect(t, probeOnce(t, tlsCheck(plain.Addr().String(), &task.TLS{CA: ca}), 10*time.Second), judge.Fail, healthcheck.TLS, "first record")
 	silent := listen(t, "tcp4", "127.0.0.1:0").Addr().String()
 	expectTimeout(t, tlsCheck(silent, &task.TLS{CA: ca}), healthcheck.TLS)

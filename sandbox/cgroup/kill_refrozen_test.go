@@ -23,7 +23,7 @@ func TestKillThawsCgroupFrozenAfterSIGKILL(t *testing.T) {
 	if err := g.Freeze(timeoutContext(t, time.Minute)); err != nil {
 		t.Fatal(err)
 	}
-	defer g.Thaw() //nolint:errcheck // only needed for the cleanup after a failure
+	defer g.Thaw() // only needed for the cleanup after a failure
 	pids, err := g.Procs()
 	if err != nil {
 		t.Fatal(err)
