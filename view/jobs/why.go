@@ -1,8 +1,8 @@
 package jobs
 
 import (
-	"regexp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
