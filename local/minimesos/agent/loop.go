@@ -81,7 +81,7 @@ func (a *Agent) flush() bool {
 		if len(actions) == 0 {
 			return true
 		}
-		for _, act := range actions {
+		for i, act := range actions {
 			switch act := act.(type) {
 			case sendToMaster:
 				if a.conn != nil {
@@ -94,7 +94,7 @@ func (a *Agent) flush() bool {
 			case launch:
 				a.launch(act.run)
 			case saveReservations:
-				if err := a.saveReservations(act); err != nil {
+				if err := a.saveReservations(act, actions[i+1:]); err != nil {
 					a.config.Log("Shutting down the agent: cannot save its reservations: %v", err)
 					return false
 				}

@@ -82,10 +82,17 @@ func (m *metaStore) loadReservations() (r reservations, err error) {
 	return r, nil
 }
 
-func (a *Agent) saveReservations(act saveReservations) error {
+// saveReservations does not store reservations that the next action replaces, because each action
+// has all of them.
+func (a *Agent) saveReservations(act saveReservations, later []action) error {
 	for _, r := range act.destroyed {
 		if err := userns.RemoveAll(a.volumeDir(r)); err != nil {
 			return err
+		}
+	}
+	if len(later) > 0 {
+		if _, replaced := later[0].(saveReservations); replaced {
+			return nil
 		}
 	}
 	for _, r := range act.Reserved {

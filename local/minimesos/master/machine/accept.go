@@ -11,6 +11,7 @@ import (
 
 // acceptedOffers holds the resources of an ACCEPT while its operations are applied.
 type acceptedOffers struct {
+	unsent    bool // the agent's total has changed; see flushOperations
 	f         *framework
 	a         *agent
 	role      string
@@ -39,15 +40,18 @@ func (m *Machine) accept(f *framework, call *scheduler.Call_Accept) {
 			}
 			m.rejectTasks(f, tasks, mesos.TASK_ERROR, reason, "The `id` field cannot be set on "+op.Type.String()+" operations")
 		case op.Type == mesos.Offer_Operation_LAUNCH:
+			m.flushOperations(&ao)
 			for i := range tasks {
 				m.launch(&ao, tasks[i])
 			}
 		case op.Type == mesos.Offer_Operation_LAUNCH_GROUP && op.LaunchGroup != nil:
+			m.flushOperations(&ao)
 			m.launchGroup(&ao, op.LaunchGroup.Executor, tasks)
 		default:
 			m.applyOperation(&ao, &op)
 		}
 	}
+	m.flushOperations(&ao)
 	if problem == "" {
 		m.addFilter(f, offerFilter{agent: ao.a.id, role: ao.role, resources: ao.remaining.minus(ao.converted)}, call.Filters)
 	}

@@ -23,12 +23,27 @@ func (m *Machine) applyOperation(ao *acceptedOffers, op *mesos.Offer_Operation) 
 	default:
 		ao.remaining = c.applyTo(ao.remaining)
 		ao.converted = c.applyTo(ao.converted)
+		if op.ID == nil && len(c.destroyed) == 0 {
+			ao.a.total = c.applyTo(ao.a.total)
+			ao.unsent = true
+			return
+		}
+		m.flushOperations(ao)
 		message := ao.a.convert(c)
 		if op.ID != nil {
 			message.Operation = &link.Operation{Framework: mesos.FrameworkID{Value: ao.f.id}, ID: *op.ID}
 			ao.a.operations = append(ao.a.operations, *message.Operation)
 		}
 		m.send(ao.a, message)
+	}
+}
+
+// flushOperations completes the operations that applyOperation has batched. An ACCEPT can have
+// thousands, and each message to the agent has all of its reservations.
+func (m *Machine) flushOperations(ao *acceptedOffers) {
+	if ao.unsent {
+		ao.unsent = false
+		m.send(ao.a, ao.a.convert(conversion{}))
 	}
 }
 

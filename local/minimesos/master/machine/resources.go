@@ -69,11 +69,15 @@ func (a resourceSet) plus(b resourceSet) resourceSet {
 // minus subtracts b. No resource becomes negative.
 func (a resourceSet) minus(b resourceSet) resourceSet {
 	rest := append(make(resourceSet, 0, len(a)), a...)
+	from := 0 // large sets are mostly in the same order, so try after the previous match first
 	for _, q := range b {
-		i := slices.IndexFunc(rest, q.sameKind)
-		if i < 0 {
+		i := slices.IndexFunc(rest[from:], q.sameKind)
+		if i >= 0 {
+			i += from
+		} else if i = slices.IndexFunc(rest[:from], q.sameKind); i < 0 {
 			continue
 		}
+		from = i
 		rest[i].milli = max(0, rest[i].milli-q.milli)
 		for _, r := range q.ranges {
 			rest[i].ranges = rest[i].ranges.Remove(r)
