@@ -2,8 +2,10 @@ package master
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"strconv"
+	"strings"
 	"time"
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
@@ -183,6 +185,11 @@ func convertStatus(s *mesos.TaskStatus) *Report {
 	if s.Reason != nil {
 		r.Reason = s.Reason.String()
 		r.Machine = r.Machine || r.Status == core.TaskFailed && hostFaultReasons[*s.Reason] && s.GetSource() != mesos.SOURCE_EXECUTOR
+	}
+	for _, limited := range s.GetLimitation().GetResources() { // the disk/du isolator names only the sizes
+		if name, ok := strings.CutPrefix(limited.GetDisk().GetVolume().GetContainerPath(), task.Storage{}.ContainerPath()); ok {
+			r.Message = fmt.Sprintf("storage %s exceeded its size, which this agent enforces: %s", name, r.Message)
+		}
 	}
 	for _, l := range s.GetLabels().GetLabels() {
 		if l.Key == stderrLabel {

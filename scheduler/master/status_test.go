@@ -74,3 +74,18 @@ func TestReady(t *testing.T) {
 		}
 	}
 }
+
+// The message of Mesos' disk/du isolator does not name the directory that is too large.
+func TestDiskLimitationNamesStorage(t *testing.T) {
+	const message = "Disk usage (6372KB) exceeds quota (2MB)"
+	for path, want := range map[string]string{
+		"dewar-storage-data": "storage data exceeded its size, which this agent enforces: " + message,
+		"":                   message,
+	} {
+		disk := mesos.Resource{Name: "disk", Disk: &mesos.Resource_DiskInfo{Volume: &mesos.Volume{ContainerPath: path}}}
+		s := &mesos.TaskStatus{State: mesos.TASK_FAILED.Enum(), Message: new(message), Limitation: &mesos.TaskResourceLimitation{Resources: []mesos.Resource{disk}}}
+		if got := convertStatus(s).Message; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
