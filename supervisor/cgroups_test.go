@@ -434,8 +434,9 @@ func TestPause(t *testing.T) {
 		t.Helper()
 		frozen, err := f.tree().Task().Frozen()
 		before := len(f.readFile("ticks"))
-		if err != nil || !frozen || len(f.readFile("ticks")) != before {
-			t.Errorf("frozen %v, %v", frozen, err)
+		time.Sleep(300 * time.Millisecond) // a running process ticks up to 30 times
+		if after := len(f.readFile("ticks")); err != nil || !frozen || after != before {
+			t.Errorf("Frozen() = %v, %v; the file grew from %d to %d bytes", frozen, err, before, after)
 		}
 	}
 	isStopped()

@@ -22,19 +22,12 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// keyMeasurements are the measurements of what users feel first. They are short.
-var keyMeasurements = []string{"start, first exec", underMesos, "100 × true in sequence", "memory, 1 sleeping process", oneExecutor}
+// memoryMargin allows for the variation between runs.
+const memoryMargin = 1.25
 
-// The factors by which TestTargets relaxes the targets. A single sample of a duration must
-// tolerate a stall of several seconds, because tests run on busy hosts.
-const (
-	memorySlack   = 20
-	durationSlack = 500
-)
-
-// TestTargets makes some measurements once and compares the results with relaxed targets.
-// make bench makes all of them.
-func TestTargets(t *testing.T) {
+// TestMemoryTargets checks the targets for the private memory of a shim and an executor, which does
+// not depend on the load of the host. make bench checks the others.
+func TestMemoryTargets(t *testing.T) {
 	needs.Time(t)
 	tempDir, err := os.MkdirTemp("", "dewar-bench-") // short names, accessible to the measured programs
 	if err != nil {
@@ -49,38 +42,18 @@ func TestTargets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wanted := func(work string) bool { return slices.Contains(keyMeasurements, work) }
-	report, err := b.measure(wanted)
+	rows := map[string]string{"memory, 1 sleeping process": "shim, own", oneExecutor: "dewar, own"}
+	report, err := b.measure(func(work string) bool { return rows[work] != "" })
 	if err != nil {
 		t.Fatal(err)
 	}
-	medians := map[string]map[string]float64{}
-	slack := map[string]float64{}
-	for _, row := range report.Rows {
-		slack[row.Work] = durationSlack
-		if row.Unit == "MB" {
-			slack[row.Work] = memorySlack
+	for work, by := range rows {
+		i := slices.IndexFunc(report.Rows, func(r Row) bool { return r.Work == work && r.By == by })
+		if i < 0 {
+			t.Fatalf("%s: %s was not measured", work, by)
 		}
-		if medians[row.Work] == nil {
-			medians[row.Work] = map[string]float64{}
-		}
-		medians[row.Work][row.By] = row.Median
-	}
-	for work, rows := range targets {
-		if !wanted(work) {
-			continue
-		}
-		for by, p := range rows {
-			median, measured := medians[work][by]
-			if !measured && p.view {
-				continue
-			}
-			if !measured {
-				t.Errorf("%s: %s was not measured", work, by)
-			}
-			if goal, kept, _ := checkTarget(work, by, median, medians[work], slack[work]); kept != nil && !*kept {
-				t.Errorf("%s: %s = %v, want within a factor of %v of %s", work, by, median, slack[work], goal)
-			}
+		if got, limit := report.Rows[i].Median, targets[work][by].limit; got <= 0 || got > memoryMargin*limit {
+			t.Errorf("%s: %s = %.2f MB, and the target is %g MB", work, by, got, limit)
 		}
 	}
 }
@@ -134,7 +107,7 @@ func TestJudge(t *testing.T) {
 		{"idle, 50 sleeping processes", "dewar, CPU over 30 s", 0, "0", "yes"},
 		{"idle, 50 sleeping processes", "dewar, CPU over 30 s", 1, "0", "NO"},
 	} {
-		goal, kept, _ := checkTarget(c.work, c.by, c.median, medians, 1)
+		goal, kept, _ := checkTarget(c.work, c.by, c.median, medians)
 		if goal != c.goal || verdict(kept) != c.kept {
 			t.Errorf("judge(%s, %s, %v) = %q %q, want %q %q", c.work, c.by, c.median, goal, verdict(kept), c.goal, c.kept)
 		}

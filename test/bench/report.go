@@ -48,7 +48,7 @@ func (r *Report) add(work string, rows []Row) {
 		medians[row.By] = row.Median
 	}
 	for _, row := range rows {
-		row.Promise, row.Kept, row.Thermos = checkTarget(work, row.By, row.Median, medians, 1)
+		row.Promise, row.Kept, row.Thermos = checkTarget(work, row.By, row.Median, medians)
 		r.Rows = append(r.Rows, row)
 	}
 }

@@ -81,9 +81,9 @@ func isBaseline(row Row) bool {
 	return false
 }
 
-// checkTarget returns the target for a row and whether it was met, with limits relaxed by
-// the factor slack. medians are those of the same measurement.
-func checkTarget(work, by string, median float64, medians map[string]float64, slack float64) (goal string, kept *bool, thermos string) {
+// checkTarget returns the target for a row and whether it was met. medians are those
+// of the same measurement.
+func checkTarget(work, by string, median float64, medians map[string]float64) (goal string, kept *bool, thermos string) {
 	p, ok := targets[work][by]
 	if !ok {
 		return "", nil, ""
@@ -91,18 +91,18 @@ func checkTarget(work, by string, median float64, medians map[string]float64, sl
 	var met bool
 	switch {
 	case p.zero:
-		goal, met = "0", median <= slack-1
+		goal, met = "0", median == 0
 	case p.least > 0:
-		goal, met = fmt.Sprintf("≥ %g", p.least), median >= p.least/slack
+		goal, met = fmt.Sprintf("≥ %g", p.least), median >= p.least
 	case p.ratio > 0:
 		base, ok := medians[p.than]
 		goal = fmt.Sprintf("≤ %g × %s", p.ratio, p.than)
 		if !ok {
 			return goal, nil, p.thermo
 		}
-		met = median <= p.ratio*base*slack
+		met = median <= p.ratio*base
 	default:
-		goal, met = fmt.Sprintf("≤ %g", p.limit), median <= p.limit*slack
+		goal, met = fmt.Sprintf("≤ %g", p.limit), median <= p.limit
 	}
 	return goal, &met, p.thermo
 }
