@@ -1,7 +1,6 @@
 package shim_test
 
 import (
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"strconv"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
+	"github.com/dewarhq/dewar/test/soak"
 )
 
 // saturateCPUs keeps the CPUs busy until the test ends.
@@ -77,6 +77,7 @@ func TestBurst(t *testing.T) {
 // TestShimKilledDuringBurst checks that no child survives the shim, wherever it is between fork and
 // exec.
 func TestShimKilledDuringBurst(t *testing.T) {
+	rng := soak.NewRand(t)
 	for range 10 {
 		f := start(t, withBinary(t))
 		var requests []byte
@@ -91,7 +92,7 @@ func TestShimKilledDuringBurst(t *testing.T) {
 		if _, err := c.Write(requests); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Duration(rand.Int64N(int64(30 * time.Millisecond))))
+		time.Sleep(rng.Duration(30 * time.Millisecond))
 		if err := f.cmd.Process.Kill(); err != nil {
 			t.Fatal(err)
 		}

@@ -2,7 +2,6 @@ package supervisor
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"os"
 	"strconv"
@@ -52,13 +51,14 @@ func TestChecksSurviveSupervisorKill(t *testing.T) {
 	checks, kills := soak.Promised(t, 30, 300), soak.Promised(t, 6, 100)
 	soak.Record(t, fmt.Sprintf("SIGKILL to the supervisor at a random moment of %d checks", checks), kills, "no verdict changed")
 	p := newFakeTargets(t)
+	rng := soak.NewRand(t)
 	var all []task.Check
 	states := []string{"ok", "ok", "ok", "ill", "hung"}
 	for i := range checks {
 		name := fmt.Sprintf("c%d", i)
 		c := p.check(name)
 		c.Action = task.NoAction
-		c.Interval = task.Duration(100+rand.IntN(900)) * 1e6
+		c.Interval = task.Duration(100+rng.IntN(900)) * 1e6
 		state := states[i%len(states)]
 		p.setState(name, state)
 		if state == "hung" {
@@ -71,7 +71,7 @@ func TestChecksSurviveSupervisorKill(t *testing.T) {
 	seen := make(verdicts)
 	for range kills {
 		f.lockHolder(f.dir.Lock())
-		time.Sleep(time.Duration(rand.IntN(1000)) * time.Millisecond) // at random
+		time.Sleep(rng.Duration(time.Second))
 		f.killLockHolder(f.dir.Lock())
 		seen.update(f)
 	}

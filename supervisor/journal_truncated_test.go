@@ -2,7 +2,6 @@ package supervisor
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
@@ -21,7 +20,7 @@ func TestTruncatedJournal(t *testing.T) {
 	for _, shimDies := range []bool{false, true} {
 		t.Run(fmt.Sprintf("shim dies %v", shimDies), func(t *testing.T) {
 			t.Parallel()
-			for keep, more := rand.IntN(every), true; more && !t.Failed(); keep += every {
+			for keep, more := soak.NewRand(t).IntN(every), true; more && !t.Failed(); keep += every {
 				more = false // stays so if the subtest is skipped
 				t.Run(fmt.Sprintf("%d records", keep), func(t *testing.T) { more = runTruncatedAt(t, keep, shimDies) })
 			}

@@ -2,7 +2,6 @@ package supervisor
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -141,13 +140,14 @@ func TestSupervisorDiesOften(t *testing.T) {
 	needs.AnyUser(t)
 	times := soak.Times(t, 2)
 	deaths := 0
+	rng := soak.NewRand(t)
 	for range times {
-		deaths += dieOften(t)
+		deaths += dieOften(t, rng)
 	}
 	soak.Record(t, "SIGKILL to the supervisor at a random moment", deaths, "every run and exit status as without it")
 }
 
-func dieOften(t *testing.T) (deaths int) {
+func dieOften(t *testing.T, rng soak.Rand) (deaths int) {
 	spec, want := mixedTask()
 	// The plan takes a second, so that supervisors die at all of its stages.
 	spec.Processes[0].Cmdline = logRunScript + "sleep 0.5"
@@ -164,7 +164,7 @@ func dieOften(t *testing.T) (deaths int) {
 		if f.isFinished() {
 			break
 		}
-		time.Sleep(rand.N(time.Duration(deaths+1) * time.Millisecond))
+		time.Sleep(rng.Duration(time.Duration(deaths+1) * time.Millisecond))
 		f.kill(supervisorPid)
 		deaths++
 	}

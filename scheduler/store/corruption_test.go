@@ -199,7 +199,7 @@ func TestDamagedLog(t *testing.T) {
 	for _, field := range []string{"Index", "Type", "Servers", "pages-"} { // raft's own fields have no checksum
 		checkLog(field+" is misspelt", bytes.ReplaceAll(intact, []byte(field), []byte("x"+field[1:])))
 	}
-	rng := newRand(t)
+	rng := soak.NewRand(t)
 	for range soak.Promised(t, 10, 1000) {
 		data, offset := bytes.Clone(intact), rng.IntN(used)
 		data[offset] ^= 1 << rng.IntN(8)

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -27,13 +26,14 @@ func TestRecoveryAfterKill(t *testing.T) {
 	needs.Time(t)
 	times := soak.Promised(t, 8, 300)
 	cfg := childConfig{Dir: t.TempDir(), Name: "alone", Proposers: 50}
+	rng := soak.NewRand(t)
 	var acks []string
 	for range times {
 		c := startChild(t, cfg)
 		startedAt := time.Now()
 		waitFor(t, "the restarted node to lead", func() bool { term, _ := c.progress(); return term > 0 })
 		restartTime := time.Since(startedAt)
-		time.Sleep(rand.N(60 * time.Millisecond))
+		time.Sleep(rng.Duration(60 * time.Millisecond))
 		c.kill()
 		acks = append(acks, c.acks...)
 		t.Logf("leads %v after its start, %d events acknowledged", restartTime, len(c.acks))

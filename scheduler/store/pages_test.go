@@ -3,9 +3,7 @@ package store
 import (
 	"bytes"
 	"errors"
-	"math/rand/v2"
 	"os"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -15,18 +13,6 @@ import (
 
 	"github.com/dewarhq/dewar/test/soak"
 )
-
-// newRand returns a generator that is seeded like the property tests: by RAPID_SEED, which make
-// check sets, or else at random.
-func newRand(t *testing.T) *rand.Rand {
-	t.Helper()
-	seed, err := strconv.ParseUint(os.Getenv("RAPID_SEED"), 10, 64)
-	if err != nil {
-		seed = rand.Uint64()
-	}
-	t.Logf("RAPID_SEED=%d", seed)
-	return rand.New(rand.NewPCG(seed, 0))
-}
 
 // openUnsynced opens a log with fsync disabled.
 func openUnsynced(t *testing.T, path string) *raftboltdb.BoltStore {
@@ -66,7 +52,7 @@ func TestDamagedPages(t *testing.T) {
 		}
 		return errors.Join(log.DeleteRange(1, entries), log.Close())
 	}
-	rng := newRand(t)
+	rng := soak.NewRand(t)
 	for offset := range intact {
 		if offset%os.Getpagesize() >= 48 && !bytes.HasPrefix(intact[offset:], []byte("logs")) {
 			continue
@@ -90,7 +76,7 @@ func TestIntactPages(t *testing.T) {
 	f := files{dir: t.TempDir()}
 	path := f.path("log.db")
 	first, next := uint64(1), uint64(1)
-	rng := newRand(t)
+	rng := soak.NewRand(t)
 	for range soak.Times(t, 100) {
 		log := openUnsynced(t, path)
 		var err error

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -28,19 +27,19 @@ const (
 type corruption struct {
 	name  string
 	file  func(task.Dir) string
-	apply func([]byte) []byte
+	apply func(soak.Rand, []byte) []byte
 }
 
-func truncate(b []byte) []byte { return b[:rand.IntN(len(b)+1)] }
+func truncate(rng soak.Rand, b []byte) []byte { return b[:rng.IntN(len(b)+1)] }
 
-func flipByte(b []byte) []byte {
-	b[rand.IntN(len(b))] ^= byte(1 + rand.IntN(255))
+func flipByte(rng soak.Rand, b []byte) []byte {
+	b[rng.IntN(len(b))] ^= byte(1 + rng.IntN(255))
 	return b
 }
 
-func randomize(b []byte) []byte {
+func randomize(rng soak.Rand, b []byte) []byte {
 	for i := range b {
-		b[i] = byte(rand.Uint32())
+		b[i] = byte(rng.Uint32())
 	}
 	return b
 }
@@ -96,7 +95,7 @@ func corruptAndKill(t *testing.T, c corruption) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	corrupted := c.apply(data)
+	corrupted := c.apply(soak.NewRand(t), data)
 	if err := os.WriteFile(path, corrupted, 0o640); err != nil {
 		t.Fatal(err)
 	}
@@ -143,17 +142,18 @@ func TestTruncatedJournal(t *testing.T) {
 	needs.AnyUser(t)
 	rounds := soak.Times(t, 10)
 	soak.Record(t, "journal truncated after killing supervisor and shim", rounds, "task finished, no run started twice")
+	rng := soak.NewRand(t)
 	for range rounds {
 		f := newFixture(t, programs.Dir(t))
 		g := listeners(t)
 		f.launch(g)
-		time.Sleep(time.Duration(rand.Int64N(int64(250 * time.Millisecond))))
+		time.Sleep(rng.Duration(250 * time.Millisecond))
 		if !f.killBoth() {
 			continue
 		}
 		data, err := os.ReadFile(f.dir().Journal())
 		if err == nil {
-			err = os.WriteFile(f.dir().Journal(), truncateAfterFirstRecord(data), 0o640)
+			err = os.WriteFile(f.dir().Journal(), truncateAfterFirstRecord(rng, data), 0o640)
 		}
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			t.Fatal(err)
@@ -172,10 +172,10 @@ func TestTruncatedJournal(t *testing.T) {
 }
 
 // truncateAfterFirstRecord keeps the first record, because a journal without it is corrupt.
-func truncateAfterFirstRecord(b []byte) []byte {
+func truncateAfterFirstRecord(rng soak.Rand, b []byte) []byte {
 	if len(b) < 8 {
 		return nil
 	}
 	first := 8 + int(binary.BigEndian.Uint32(b))
-	return b[:first+rand.IntN(len(b)-first+1)]
+	return b[:first+rng.IntN(len(b)-first+1)]
 }

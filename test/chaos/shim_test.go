@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"strings"
 	"testing"
@@ -36,6 +35,7 @@ func TestKillShim(t *testing.T) {
 	needs.Smoke(t)
 	want := soak.Times(t, scaleForGuest(10))
 	soak.Record(t, "SIGKILL to the shim at a random moment", want, "runs LOST after their processes exited, repeated without overlap")
+	rng := soak.NewRand(t)
 	for kills := 0; kills < want && !t.Failed(); {
 		f := newFixture(t, programs.Dir(t))
 		g := listeners(t)
@@ -46,7 +46,7 @@ func TestKillShim(t *testing.T) {
 			return err == nil
 		})
 		for range 3 {
-			time.Sleep(time.Duration(rand.Int64N(int64(150 * time.Millisecond))))
+			time.Sleep(rng.Duration(150 * time.Millisecond))
 			if kill(f.shimPID()) {
 				kills++
 			}
@@ -64,11 +64,12 @@ func TestKillBoth(t *testing.T) {
 	needs.Repeat(t, needs.InViews|needs.InOtherGuests)
 	want := soak.Times(t, scaleForGuest(10))
 	soak.Record(t, "SIGKILL to shim and supervisor together", want, "dewar resume recovered the task, no run overlapped")
+	rng := soak.NewRand(t)
 	for kills := 0; kills < want && !t.Failed(); {
 		f := newFixture(t, programs.Dir(t))
 		g := listeners(t)
 		f.launch(g)
-		time.Sleep(time.Duration(rand.Int64N(int64(150 * time.Millisecond))))
+		time.Sleep(rng.Duration(150 * time.Millisecond))
 		if !f.killBoth() {
 			continue
 		}

@@ -1,7 +1,6 @@
 package chaos
 
 import (
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -24,11 +23,12 @@ func TestKillSupervisor(t *testing.T) {
 	needs.Smoke(t)
 	want := soak.Times(t, scaleForGuest(50))
 	soak.Record(t, "SIGKILL to the supervisor at a random moment, 60 processes", want, "every run, exit status and log line accounted for")
+	rng := soak.NewRand(t)
 	for kills := 0; kills < want && !t.Failed(); {
 		f := newFixture(t, programs.Dir(t))
 		g := sixtyProcesses(10 * time.Millisecond)
 		f.launch(g)
-		kills += f.killSupervisorsUntilDone()
+		kills += f.killSupervisorsUntilDone(rng)
 		f.check(g, false)
 		t.Logf("%d kills so far", kills)
 	}
@@ -36,7 +36,7 @@ func TestKillSupervisor(t *testing.T) {
 
 // killSupervisorsUntilDone kills supervisors until the task has finished. The intervals grow,
 // so that supervisors make progress on a host of any speed.
-func (f *fixture) killSupervisorsUntilDone() int {
+func (f *fixture) killSupervisorsUntilDone(rng soak.Rand) int {
 	maxPause := 40 * time.Millisecond
 	if inGuest() {
 		maxPause = 4 * time.Second
@@ -44,7 +44,7 @@ func (f *fixture) killSupervisorsUntilDone() int {
 	kills := 0
 	done := f.wait()
 	for {
-		pause := time.Duration(rand.Int64N(int64(maxPause)))
+		pause := rng.Duration(maxPause)
 		select {
 		case code := <-done:
 			if code != exitSuccess {
@@ -114,7 +114,7 @@ func TestCrashPoints(t *testing.T) {
 	soak.Record(t, "SIGKILL to the supervisor at one crash point, 60 processes", times, "every run, exit status and log line accounted for")
 	step := max(1, total/times)
 	tried := 0
-	for point := 1 + rand.IntN(step); point <= total && !t.Failed(); point += step {
+	for point := 1 + soak.NewRand(t).IntN(step); point <= total && !t.Failed(); point += step {
 		once := filepath.Join(t.TempDir(), "crashed")
 		f := newFixture(t, programs.WithCrashPoints(t), "DEWAR_CRASH_AT="+strconv.Itoa(point), "DEWAR_CRASH_ONCE="+once)
 		f.launch(g)

@@ -3,7 +3,6 @@ package images
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -42,13 +41,14 @@ func TestKillDuringSetup(t *testing.T) {
 	forEachMode(t, []mode{asRoot, onOldKernel, asOrdinary}, func(t *testing.T, f *fixture) {
 		times := soak.Times(t, 3)
 		soak.Record(t, "SIGKILL to dewar-container, supervisor or shim while private users are set up", times, "the task runs; no process or file is left")
+		rng := soak.NewRand(t)
 		for n := range times {
 			id, victim := fmt.Sprint("t", n), []string{"dewar-container", "dewar-executor", "dewar-shim"}[n%3]
 			f.start(id, "name: t\nimage: "+image+`
 processes:
   - {name: main, restart: always, min_duration: 10ms, argv: [sh, -c, 'exec sh -c "sleep 600; true" $HOME/payload']}`)
 			f.waitUntil("dewar-container to start", func() bool { return len(f.processes("dewar-container")) > 0 })
-			time.Sleep(rand.N(100 * time.Millisecond))
+			time.Sleep(rng.Duration(100 * time.Millisecond))
 			var pids []int // a process has no command line while it executes a program
 			f.waitUntil(victim+" to start", func() bool { pids = f.processes(victim); return len(pids) > 0 })
 			_ = unix.Kill(pids[0], unix.SIGKILL) // it may have been a child that has exited

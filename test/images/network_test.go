@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -203,9 +202,10 @@ func TestNetworkAfterKills(t *testing.T) {
 		m.connect("a", 8080)
 		m.checkEqual("the namespace", m.exec("a", readNetns), namespace)
 		m.checkEqual("runs", len(m.glob("tasks/a/runs/main/*")), 1)
+		rng := soak.NewRand(m.t)
 		for n := range soak.Times(m.t, 3) {
 			m.waitUntil("the restart to be accepted", func() bool { _, err := m.try("restart", "a", "main"); return err == nil })
-			time.Sleep(rand.N(200 * time.Millisecond)) // any moment of the start will do
+			time.Sleep(rng.Duration(200 * time.Millisecond)) // any moment of the start will do
 			m.kill([]string{"lock", "network", "shim.lock"}[n%3])
 			m.connect("a", 8080)
 			m.waitUntil("exactly one pasta", func() bool { return len(m.pastaPIDs()) == 1 })

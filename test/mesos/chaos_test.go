@@ -2,7 +2,6 @@ package mesos
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"syscall"
 	"testing"
@@ -27,6 +26,7 @@ func TestSupervisorsAreKilled(t *testing.T) {
 		c.Agent.Environment = map[string]string{"DEWAR_BRAIN_RETRY": "0s"}
 		c.Agent.ReregistrationTimeout = reregistrationTimeout
 	})
+	rng := soak.NewRand(t)
 	kills := 0
 	for round := 0; kills < want && !t.Failed(); round++ {
 		var ids []string
@@ -35,7 +35,7 @@ func TestSupervisorsAreKilled(t *testing.T) {
 			ids = append(ids, id)
 			f.launch(f.threeProcessTask(id))
 		}
-		kills += f.killSupervisors(ids, want-kills)
+		kills += f.killSupervisors(rng, ids, want-kills)
 		for _, id := range ids {
 			f.checkUpdates(id)
 		}
@@ -60,31 +60,31 @@ func (f *fixture) threeProcessTask(id string) mesos.TaskInfo {
 
 // killSupervisors kills up to maxKills supervisors until the tasks have finished. It restarts
 // an agent from time to time.
-func (f *fixture) killSupervisors(ids []string, maxKills int) (kills int) {
+func (f *fixture) killSupervisors(rng soak.Rand, ids []string, maxKills int) (kills int) {
 	f.t.Helper()
 	pause := 20 * time.Millisecond
 	end := time.Now().Add(3 * time.Minute)
-	restart := time.Now().Add(rand.N(reregistrationTimeout))
+	restart := time.Now().Add(rng.Duration(reregistrationTimeout))
 	for !f.allTerminal(ids) {
 		if time.Now().After(end) {
 			f.logExecutors()
 			f.waitForEvent("all tasks to finish", 0, func() bool { return false })
 		}
-		time.Sleep(rand.N(pause))
+		time.Sleep(rng.Duration(pause))
 		if kills >= maxKills {
 			continue
 		}
-		if supervisors := f.supervisors(); len(supervisors) > 0 && syscall.Kill(supervisors[rand.N(len(supervisors))], syscall.SIGKILL) == nil {
+		if supervisors := f.supervisors(); len(supervisors) > 0 && syscall.Kill(supervisors[rng.IntN(len(supervisors))], syscall.SIGKILL) == nil {
 			kills++
 			pause += pause / 50 // so that supervisors make progress on a host of any speed
 		}
 		if time.Now().After(restart) {
-			restart = time.Now().Add(2*reregistrationTimeout + rand.N(reregistrationTimeout))
-			i := rand.N(f.config.Agents)
+			restart = time.Now().Add(2*reregistrationTimeout + rng.Duration(reregistrationTimeout))
+			i := rng.IntN(f.config.Agents)
 			if err := f.cluster.StopAgent(i); err != nil {
 				f.t.Error(err)
 			}
-			time.Sleep(rand.N(200 * time.Millisecond))
+			time.Sleep(rng.Duration(200 * time.Millisecond))
 			if err := f.cluster.StartAgent(i); err != nil {
 				f.t.Fatal(err)
 			}

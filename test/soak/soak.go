@@ -1,5 +1,5 @@
-// Package soak controls how often tests repeat, and records their results for docs/contributing/soak.json.
-// It does not evaluate the results: a test that finds a problem fails.
+// Package soak controls how often tests repeat, seeds their random faults, and records their results
+// for docs/contributing/soak.json. It does not evaluate the results: a test that finds a problem fails.
 //
 // make soak sets these variables:
 //

@@ -43,3 +43,17 @@ func TestRecord(t *testing.T) {
 		t.Fatalf("got %+v, want %+v", r, want)
 	}
 }
+
+func TestNewRand(t *testing.T) {
+	draw := func(seed string) uint64 {
+		t.Setenv("RAPID_SEED", seed)
+		return NewRand(t).Uint64()
+	}
+	first := draw("1")
+	if again, other := draw("1"), draw("2"); again != first || other == first {
+		t.Errorf("got %d and %d with one seed, and %d with another", first, again, other)
+	}
+	if random := draw(""); random == draw("") {
+		t.Errorf("got %d twice without a seed", random)
+	}
+}

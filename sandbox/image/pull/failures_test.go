@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -78,6 +77,7 @@ func TestKilledPulls(t *testing.T) {
 	span, want := time.Since(start), listStore(t, s)
 	kills, partial := soak.Promised(t, 40, 200), 0
 	soak.Record(t, "SIGKILL to dewar-image while it pulls and unpacks", kills, "the next pull leaves exactly what an undisturbed one does")
+	rng := soak.NewRand(t)
 	for killed := 0; killed < kills; {
 		if err := os.RemoveAll(string(s)); err != nil {
 			t.Fatal(err)
@@ -86,7 +86,7 @@ func TestKilledPulls(t *testing.T) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(rand.N(span)) // not a wait for an event: any delay will do
+		time.Sleep(rng.Duration(span)) // not a wait for an event: any delay will do
 		if err := cmd.Process.Kill(); err != nil {
 			t.Fatal(err)
 		}
