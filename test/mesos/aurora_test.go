@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -102,7 +103,8 @@ func TestUnderAurora(t *testing.T) {
 		}
 		return string(text)
 	}
-	if got, want := read("sandbox/.logs/fetch/0/stdout")+read("stderr"), fmt.Sprintf("7 web %d 80\n", port); got != want {
+	fetcherLines := regexp.MustCompile(`(?m)^[IW]\d{4} .*\n`) // of a real Mesos
+	if got, want := read("sandbox/.logs/fetch/0/stdout")+fetcherLines.ReplaceAllString(read("stderr"), ""), fmt.Sprintf("7 web %d 80\n", port); got != want {
 		t.Errorf("output of task and executor: got %q, want %q", got, want)
 	}
 	l, err := task.ReadLaunch([]byte(read("task.json")))

@@ -40,11 +40,11 @@ func TestUnreliableConnection(t *testing.T) {
 			{Fault: faults.Drop}, {Fault: faults.DropResponse}, {Fault: faults.Duplicate}, {Fault: faults.Delay, Duration: 50 * time.Millisecond}, {Fault: faults.Reject, Status: 503}, {Fault: faults.Reject, Status: 500},
 		} {
 			rule.Message, rule.Probability = call, 0.05
-			removers = append(removers, f.cluster.Inject(minimesos.FromExecutors(0), rule))
+			removers = append(removers, f.cluster.Minimesos().Inject(minimesos.FromExecutors(0), rule))
 		}
 	}
 	for _, rule := range []faults.Fault{faults.Drop, faults.Duplicate} {
-		removers = append(removers, f.cluster.Inject(minimesos.ToExecutors(0), faults.Rule{Message: "ACKNOWLEDGED", Probability: 0.1, Fault: rule}))
+		removers = append(removers, f.cluster.Minimesos().Inject(minimesos.ToExecutors(0), faults.Rule{Message: "ACKNOWLEDGED", Probability: 0.1, Fault: rule}))
 	}
 	var ids []string
 	for i := range n {
@@ -56,7 +56,7 @@ func TestUnreliableConnection(t *testing.T) {
 		if time.Now().After(end) {
 			f.waitForEvent("all tasks to finish", 0, func() bool { return false })
 		}
-		f.cluster.CutExecutors(0)
+		f.cluster.Minimesos().CutExecutors(0)
 	}
 	for _, id := range ids {
 		f.checkUpdates(id)
@@ -64,7 +64,7 @@ func TestUnreliableConnection(t *testing.T) {
 	for _, remove := range removers {
 		remove()
 	}
-	f.cluster.CutExecutors(0) // with a new subscription, lost messages are repeated at once
+	f.cluster.Minimesos().CutExecutors(0) // with a new subscription, lost messages are repeated at once
 }
 
 // With the cgroup launcher the agent itself kills the processes of the container. None

@@ -18,6 +18,7 @@ import (
 	"github.com/dewarhq/dewar/local/minimesos"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/mesostest"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
 	"github.com/dewarhq/dewar/test/wait"
@@ -37,7 +38,7 @@ func TestMain(m *testing.M) {
 // fixture is a cluster with a framework, whose tasks record their runs in ledgers.
 type fixture struct {
 	*framework
-	cluster   *minimesos.Cluster
+	cluster   *mesostest.Cluster
 	config    minimesos.Config
 	ledgerDir string
 	mark      string // in the environment of all its executors
@@ -64,10 +65,7 @@ func newFixture(t *testing.T, change ...func(*minimesos.Config)) *fixture {
 	for _, c := range change {
 		c(&f.config)
 	}
-	var err error
-	if f.cluster, err = minimesos.Start(f.config); err != nil {
-		t.Fatal(err)
-	}
+	f.cluster = mesostest.Start(t, f.config)
 	t.Cleanup(func() {
 		f.waitForExecutors()
 		if err := f.cluster.Close(); err != nil {

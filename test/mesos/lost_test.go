@@ -16,7 +16,7 @@ import (
 func TestLostLaunch(t *testing.T) {
 	needs.AnyUser(t)
 	f := newFixture(t)
-	f.cluster.Inject(minimesos.ToExecutors(0), faults.Rule{Message: "LAUNCH", Count: 1, Fault: faults.Disconnect})
+	f.cluster.Minimesos().Inject(minimesos.ToExecutors(0), faults.Rule{Message: "LAUNCH", Count: 1, Fault: faults.Disconnect})
 	f.launch(f.task("web", process("server", f.recordRun("web", "server")+"sleep 1000")))
 	start := time.Now()
 	f.waitForState("web", mesos.TASK_DROPPED, 20*time.Second)
@@ -38,7 +38,7 @@ func TestUnreachableAgent(t *testing.T) {
 	})
 	f.launch(f.task("web", process("server", f.recordRun("web", "server")+"sleep 1000")))
 	f.waitForState("web", mesos.TASK_RUNNING, 30*time.Second)
-	thaw := f.cluster.Freeze(0)
+	thaw := f.cluster.Minimesos().Freeze(0)
 	f.waitForState("web", mesos.TASK_UNREACHABLE, 30*time.Second)
 	thaw()
 	f.waitForEvent("TASK_RUNNING after the thaw", 30*time.Second, func() bool {

@@ -18,7 +18,7 @@ import (
 
 	"github.com/dewarhq/dewar/local/minimesos"
 	"github.com/dewarhq/dewar/local/minimesos/agent"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/needs"
@@ -290,7 +290,7 @@ func TestMesosMaintenance(t *testing.T) {
 	}
 	f.waitFor("an instance on each host", func() bool { return slices.Equal(hosts(), []string{"host0", "host1"}) })
 	start := time.Now()
-	f.callOperatorAPI(fmt.Sprintf(`{"type": "UPDATE_MAINTENANCE_SCHEDULE", "update_maintenance_schedule": {"schedule": {"windows": [{"machine_ids": [{"hostname": "host0"}],
+	f.callOperatorAPI(fmt.Sprintf(`{"type": "UPDATE_MAINTENANCE_SCHEDULE", "update_maintenance_schedule": {"schedule": {"windows": [{"machine_ids": [{"hostname": "host0", "ip": "127.0.0.1"}],
 		"unavailability": {"start": {"nanoseconds": %d}, "duration": {"nanoseconds": %d}}}]}}}`, time.Now().Add(5*time.Minute).UnixNano(), time.Hour))
 	f.waitFor("both on host1", func() bool { return slices.Equal(hosts(), []string{"host1"}) && len(f.running(job)) == 2 })
 	if _, is := f.drainedHosts()["host0"]; !is || f.minRunning(job, start) < 1 {
@@ -318,7 +318,7 @@ func TestCanceledMaintenance(t *testing.T) {
 	f := newHosts(t, 1, "--min-offer-hold", "1s")
 	job := f.createService("web", `"sla_policy": {"count": 3, "duration": 3600},`) // so the drain waits
 	f.waitFor("all instances", func() bool { return len(f.running(job)) == 4 })
-	f.callOperatorAPI(fmt.Sprintf(`{"type": "UPDATE_MAINTENANCE_SCHEDULE", "update_maintenance_schedule": {"schedule": {"windows": [{"machine_ids": [{"hostname": "host0"}],
+	f.callOperatorAPI(fmt.Sprintf(`{"type": "UPDATE_MAINTENANCE_SCHEDULE", "update_maintenance_schedule": {"schedule": {"windows": [{"machine_ids": [{"hostname": "host0", "ip": "127.0.0.1"}],
 		"unavailability": {"start": {"nanoseconds": %d}}}]}}}`, time.Now().Add(5*time.Minute).UnixNano()))
 	f.waitFor("the drain", func() bool { return len(f.drainedHosts()) == 1 })
 	idle := time.Now().Add(2 * time.Second)

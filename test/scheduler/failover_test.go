@@ -11,8 +11,9 @@ import (
 
 	"github.com/mesos/mesos-go/api/v1/lib/scheduler"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
+	"github.com/dewarhq/dewar/test/mesostest"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/ports"
 	"github.com/dewarhq/dewar/test/soak"
@@ -57,6 +58,7 @@ func (c *haCluster) addLocalNode(n *node) {
 // The leader of three nodes is killed, or frozen until another node takes over.
 func TestLeaderIsLost(t *testing.T) {
 	needs.AnyUser(t)
+	mesostest.RequireMinimesos(t)
 	want := soak.Promised(t, 4, 100)
 	c := newHACluster(t)
 	for range 3 {

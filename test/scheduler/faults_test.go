@@ -8,6 +8,7 @@ import (
 
 	"github.com/dewarhq/dewar/local/minimesos"
 	"github.com/dewarhq/dewar/local/minimesos/faults"
+	"github.com/dewarhq/dewar/test/mesostest"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/soak"
 )
@@ -17,6 +18,7 @@ import (
 // forgotten, and every instance gets exactly one live task.
 func TestMessageFaults(t *testing.T) {
 	needs.AnyUser(t)
+	mesostest.RequireMinimesos(t)
 	want := soak.Promised(t, 12, 300)
 	soak.Record(t, "messages lost, late or doubled, agents cut off and the master started anew, while jobs change", want,
 		"nothing forgotten, every instance with exactly one living task")
@@ -38,7 +40,7 @@ func TestMessageFaults(t *testing.T) {
 func (f *fixture) injectFault() (name string, heal func()) {
 	f.Helper()
 	some := func(at minimesos.InjectionPoint, does ...faults.Fault) func() {
-		return f.Inject(at, faults.Rule{Probability: 0.3, Fault: does[rand.N(len(does))], Duration: 500 * time.Millisecond, Status: 503})
+		return f.Minimesos().Inject(at, faults.Rule{Probability: 0.3, Fault: does[rand.N(len(does))], Duration: 500 * time.Millisecond, Status: 503})
 	}
 	const late, lost = faults.Delay, faults.Drop
 	agent := rand.N(3)
@@ -64,7 +66,7 @@ func (f *fixture) injectFault() (name string, heal func()) {
 		return "what an agent says is hurt", some(minimesos.ToMaster(agent), lost, late, faults.Duplicate)
 	case 7: // without launches: a lost one is only noticed after five minutes, which package core tests
 		kind := []string{"Kill", "Acknowledge", "Ping", "Registered"}[rand.N(4)]
-		return "an agent hears no " + kind, f.Inject(minimesos.ToAgent(agent), faults.Rule{Message: kind, Fault: lost})
+		return "an agent hears no " + kind, f.Minimesos().Inject(minimesos.ToAgent(agent), faults.Rule{Message: kind, Fault: lost})
 	}
 	return "what an agent hears is hurt", some(minimesos.ToAgent(agent), late, faults.Duplicate)
 }
@@ -80,11 +82,11 @@ func (f *fixture) breakAgent() (name string, heal func()) {
 	}
 	switch rand.N(4) {
 	case 0:
-		return fmt.Sprintf("agent %d is cut off", agent), f.Partition(agent)
+		return fmt.Sprintf("agent %d is cut off", agent), f.Minimesos().Partition(agent)
 	case 1:
-		return fmt.Sprintf("agent %d is frozen", agent), f.Freeze(agent)
+		return fmt.Sprintf("agent %d is frozen", agent), f.Minimesos().Freeze(agent)
 	case 2:
-		if err := f.KillHost(agent); err != nil {
+		if err := f.Minimesos().KillHost(agent); err != nil {
 			f.Fatal(err)
 		}
 		return fmt.Sprintf("agent %d is lost with all that runs there", agent), start

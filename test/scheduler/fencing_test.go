@@ -102,7 +102,7 @@ func (f *writerFixture) must(err error) {
 func TestOneWriterPerVolume(t *testing.T) {
 	needs.Time(t)
 	for name, orphan := range map[string]func(*writerFixture){
-		"new agent ID": func(f *writerFixture) { f.must(f.RestartWithNewID(0)) },
+		"new agent ID": func(f *writerFixture) { f.must(f.Minimesos().RestartWithNewID(0)) },
 		"teardown": func(f *writerFixture) {
 			id := f.queryMaster("GET_FRAMEWORKS").GetFrameworks.Frameworks[0].FrameworkInfo.ID.Value
 			call := fmt.Sprintf(`{"type": "TEARDOWN", "teardown": {"framework_id": {"value": %q}}}`, id)
@@ -161,6 +161,6 @@ func TestUpgradedTaskClaimsItsVolume(t *testing.T) {
 			t.Errorf("dewar %s printed:\n%s", command, out)
 		}
 	}
-	f.must(f.RestartWithNewID(0))
+	f.must(f.Minimesos().RestartWithNewID(0))
 	f.checkHandover()
 }

@@ -24,10 +24,11 @@ import (
 	"github.com/dewarhq/dewar/local/minimesos"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/idleexecutor"
+	"github.com/dewarhq/dewar/test/mesostest"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/ports"
 	"github.com/dewarhq/dewar/test/programs"
@@ -48,7 +49,7 @@ const waitTimeout = time.Minute
 // fixture is a cluster with a scheduler that can be killed.
 type fixture struct {
 	*testing.T
-	*minimesos.Cluster
+	*mesostest.Cluster
 	*client.Client
 	*node // the first
 	nodes []*node
@@ -122,10 +123,7 @@ func newClusterOf(t *testing.T, c minimesos.Config, idleExecutors bool) *fixture
 			resources.Build().Name(resources.NamePorts).Ranges(resources.BuildRanges().Span(first, first+199).Ranges).Resource,
 		}
 	}
-	cluster, err := minimesos.Start(c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	cluster := mesostest.Start(t, c)
 	t.Cleanup(func() {
 		if err := cluster.Close(); err != nil {
 			t.Error(err)

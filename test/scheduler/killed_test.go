@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/test/mesostest"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/soak"
 )
@@ -18,6 +19,7 @@ import (
 // instance gets exactly one live task.
 func TestSchedulerIsKilled(t *testing.T) {
 	needs.AnyUser(t)
+	mesostest.RequireMinimesos(t)
 	want := soak.Promised(t, 10, 300)
 	soak.Record(t, "SIGKILL to the scheduler at a random moment, while jobs change and agents are lost", want,
 		"nothing forgotten, every instance with exactly one living task")
@@ -42,6 +44,7 @@ func TestSchedulerIsKilled(t *testing.T) {
 // master.
 func TestSchedulerDiesAnywhere(t *testing.T) {
 	needs.AnyUser(t)
+	mesostest.RequireMinimesos(t)
 	want := soak.Promised(t, 10, 300)
 	soak.Record(t, "death of the scheduler before or after a write or a call to the master, while jobs change and agents are lost", want,
 		"nothing forgotten, every instance with exactly one living task")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/scheduler/client"
+	"github.com/dewarhq/dewar/test/mesostest"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/netns"
 	"github.com/dewarhq/dewar/test/soak"
@@ -20,6 +21,7 @@ import (
 // nodes only, so that it still reaches the master and clients, and from everything.
 func TestLeaderIsCutOff(t *testing.T) {
 	needs.AnyUser(t)
+	mesostest.RequireMinimesos(t)
 	want := soak.Promised(t, 4, 100)
 	c := newHACluster(t)
 	peerNet, clientNet := netns.NewSwitch(t, "between", "10.0.0"), netns.NewSwitch(t, "front", "10.0.1")
