@@ -101,4 +101,24 @@
 // Deliberately absent: the rules (supervisor/machine), the file formats (supervisor/journal,
 // shim), any knowledge of Mesos, and panic recovery, since the shim starts the next
 // supervisor.
+//
+// # Design notes
+//
+//   - The groups file is written before any cgroup is created, so a later supervisor can always
+//     limit, kill and clean up.
+//   - task.json and the journal are reread when a task finishes, and rewritten if they are
+//     damaged (restore.go). Otherwise readers would see the task as quarantined forever.
+//   - Notifications are recorded in the notified file before and after each attempt, because only
+//     a new supervisor may follow a task's end in the journal. A crash can duplicate one. Their
+//     reason comes from running "dewar why", whose libraries the supervisor does not link.
+//   - A process's cgroup is recreated after it is killed. Since Linux 6.14, a process that is
+//     cloned into a cgroup with another count of kills (kill_seq) than its parent's dies. A root
+//     process can also make its own cgroup unusable (cgroup_enter.go).
+//   - The cgroup of an unfinished run is kept even if it is empty: on v1 its process may be
+//     joining it.
+//   - Lifecycle requests and pre_stop run at least once: a crash repeats them.
+//   - A child process collects evidence, because reading a command line can block
+//     uninterruptibly, and a blocked supervisor would keep the task's lock from its successor.
+//   - After a host's shutdown a task starts over in the same journal. It cannot continue as after
+//     a crash, because its finalizers have run.
 package supervisor

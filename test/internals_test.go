@@ -3,36 +3,28 @@ package test
 import (
 	"os/exec"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
 
-// The architecture page has exactly one row for each package outside test/ and cmd/.
+// Each package has a doc comment, and the architecture page lists the top-level directories.
 func TestPackagesAreDocumented(t *testing.T) {
-	list := exec.Command("go", "list", "-find", "./...")
+	list := exec.Command("go", "list", "-find", "-f", "{{if .GoFiles}}{{.ImportPath}} {{.Doc}}{{end}}", "./...")
 	list.Dir = ".."
 	output, err := list.Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
-	var documented []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\|").FindAllStringSubmatch(section(t, "architecture.md", "Packages"), -1) {
-		documented = append(documented, row[1])
-	}
-	for _, path := range strings.Fields(string(output)) {
+	documented := section(t, "architecture.md", "Packages")
+	for line := range strings.Lines(string(output)) {
+		path, synopsis, _ := strings.Cut(strings.TrimSpace(line), " ")
 		pkg := strings.TrimPrefix(path, module)
-		if top, _, _ := strings.Cut(pkg, "/"); top == "test" || top == "cmd" {
-			continue
+		if synopsis == "" {
+			t.Errorf("package %s has no doc comment", pkg)
 		}
-		if i := slices.Index(documented, pkg); i >= 0 {
-			documented = slices.Delete(documented, i, i+1)
-		} else {
-			t.Errorf("docs/contributing/architecture.md does not list the package %s", pkg)
+		if top, _, _ := strings.Cut(pkg, "/"); !strings.Contains(documented, "| `"+top+"` |") {
+			t.Errorf("docs/contributing/architecture.md does not list the directory %s", top)
 		}
-	}
-	for _, pkg := range documented {
-		t.Errorf("docs/contributing/architecture.md lists %s twice, or the package does not exist", pkg)
 	}
 }
 

@@ -40,4 +40,17 @@
 //
 // Cgroups (the run starts in its own, which is at most readable from inside), ID ranges
 // (sandbox/userns) and pasta (supervisor/network) are handled elsewhere.
+//
+// # Design notes
+//
+//   - Each run has its own pid namespace, because a shared one would end with its first process.
+//   - Cgroups are mounted read-only, because libcontainer leaves them alone only if it cannot
+//     write to them. No cgroup restricts devices, so root lacks CAP_MKNOD by default.
+//   - Mounts are made read-only before they are attached. In a shared root file system, one run
+//     could otherwise move the target while the next is being set up.
+//   - An extracted tar is under a directory that only root can enter, so that host users cannot
+//     run its setuid programs.
+//   - A /dev that is bound from the host is not populated, which would replace the host's
+//     devices.
+//   - Rlimits apply only to the command, because a Go runtime cannot start under tight ones.
 package container

@@ -25,4 +25,14 @@
 //	artifacts/…/<sha256>   held while downloading, verifying or removing the artifact
 //	images/                held while changing names
 //	images/<id>.json       shared by each run of the image and its supervisor; exclusive to remove it
+//
+// # Design notes
+//
+//   - A layer that two images use on different bases is stored twice.
+//   - The overlay onto which a layer is unpacked is mounted in a namespace that only an open file
+//     keeps alive, so a kill leaves no mount.
+//   - Each process has its own writable layer, because an upper directory cannot be mounted
+//     twice.
+//   - The artifact cache holds downloads, not unpacked trees, and is verified at each use. No
+//     task can corrupt another's code, and the cache needs no fsync.
 package image

@@ -20,4 +20,16 @@
 // newuidmap(1) gives a user one namespace, the outer namespace, in which the user is root and
 // its subordinate IDs are 1 to 65536. Dewar's programs work there as they otherwise do as root.
 // A task's namespace is nested in it, and its range starts at 0.
+//
+// # Design notes
+//
+//   - The image's user maps to the task's user, so the sandbox, logs and checks need no mapping.
+//     Root's sandbox belongs to an ID in the range, or a task could leave a setuid-root program
+//     there.
+//   - All runs of a task share one user namespace, because it owns their other shared namespaces.
+//   - Volumes are mapped and never chowned, which is slow and can be interrupted. Users whose
+//     uids differ by a multiple of 2047 share an on-disk range.
+//   - A range is released when its task finishes, not when it is removed, or a cron job would
+//     exhaust the pool. A later task may therefore get the IDs of files in an old sandbox.
+//   - Without ID-mapped mounts layers are copied, because ordinary users cannot use metacopy.
 package userns

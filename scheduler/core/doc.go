@@ -49,4 +49,15 @@
 //  6. Add the event and its invariants to the randomized simulation in TestWorld.
 //
 // The package deliberately contains no I/O and no placement logic (see package place).
+//
+// # Design notes
+//
+//   - A grant of the restart budget is in the log, but its lifetime is on the leader's clock. A
+//     new leader gives each inherited grant a full lifetime, so no clocks are compared.
+//   - After a preemption, the agent is reserved for the preempting job. Otherwise the victims'
+//     replacements could take the capacity, and be preempted again.
+//   - Only the leader computes when a cron job is due, because nodes may have different time zone
+//     rules.
+//   - A deleted volume's disk stays reserved until the next offer proves the deletion. Whatever
+//     an offer reserves beyond an instance's needs is released, which undoes repeated operations.
 package core
