@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -12,13 +13,11 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"testing"
 	"time"
 
 	"github.com/dewarhq/dewar/local/minimesos"
 	"github.com/dewarhq/dewar/local/minimesos/agent"
 	"github.com/dewarhq/dewar/local/minimesos/master"
-	"github.com/dewarhq/dewar/test/ports"
 	"github.com/dewarhq/dewar/test/wait"
 )
 
@@ -28,29 +27,28 @@ type installed struct {
 	agents []*daemon
 }
 
-func startInstalled(t testing.TB, prefix string, config minimesos.Config) *installed {
-	t.Helper()
-	if !config.Agent.Cgroup.IsZero() {
-		RequireMinimesos(t)
-	}
-	c := &installed{master: newDaemon(t, prefix, "mesos-master", filepath.Join(config.Dir, "master"))}
+// StartInstalled starts the daemons of the Mesos installation at prefix, without cgroups. They write
+// to log, which may be nil, and listen on ports from newPort.
+func StartInstalled(prefix string, config minimesos.Config, log io.Writer, newPort func() int) (Daemons, error) {
+	c := &installed{master: newDaemon(prefix, "mesos-master", filepath.Join(config.Dir, "master"), newPort())}
 	c.master.args = append(c.master.args, masterFlags(config.Master)...)
 	for i := range max(1, config.Agents) {
 		agentConfig := config.Agent
 		if config.ConfigureAgent != nil {
 			config.ConfigureAgent(i, &agentConfig)
 		}
-		d := newDaemon(t, prefix, "mesos-agent", filepath.Join(config.Dir, fmt.Sprint("agent-", i)))
+		d := newDaemon(prefix, "mesos-agent", filepath.Join(config.Dir, fmt.Sprint("agent-", i)), newPort())
 		d.args = append(d.args, "--master="+c.Master(), "--launcher_dir="+filepath.Join(prefix, "libexec/mesos"))
-		d.args = append(d.args, agentFlags(t, d.dir, agentConfig)...)
+		d.args = append(d.args, agentFlags(d.dir, agentConfig)...)
 		c.agents = append(c.agents, d)
 	}
 	for _, d := range append([]*daemon{c.master}, c.agents...) {
+		d.log = log
 		if err := d.start(); err != nil {
-			t.Fatal(errors.Join(err, c.Close()))
+			return nil, errors.Join(err, c.Close())
 		}
 	}
-	return c
+	return c, nil
 }
 
 func masterFlags(c master.Config) []string {
@@ -63,11 +61,11 @@ func masterFlags(c master.Config) []string {
 	}
 }
 
-func agentFlags(t testing.TB, dir string, c agent.Config) []string {
+func agentFlags(dir string, c agent.Config) []string {
 	toJSON := func(v any) string {
 		data, err := json.Marshal(v)
 		if err != nil {
-			t.Fatal(err)
+			panic(err) // resources and strings can always be encoded
 		}
 		return string(data)
 	}
@@ -128,7 +126,7 @@ func killContainers(dir string) (n int) {
 
 // daemon is a master or an agent.
 type daemon struct {
-	t       testing.TB
+	log     io.Writer
 	address string
 	dir     string
 	args    []string
@@ -136,10 +134,10 @@ type daemon struct {
 	exited  chan struct{}
 }
 
-func newDaemon(t testing.TB, prefix, program, dir string) *daemon {
-	port := strconv.Itoa(ports.Port(t))
+func newDaemon(prefix, program, dir string, portNumber int) *daemon {
+	port := strconv.Itoa(portNumber)
 	args := []string{filepath.Join(prefix, "sbin", program), "--ip=127.0.0.1", "--port=" + port, "--work_dir=" + dir, "--logging_level=WARNING"}
-	return &daemon{t: t, address: "127.0.0.1:" + port, dir: dir, args: args}
+	return &daemon{address: "127.0.0.1:" + port, dir: dir, args: args}
 }
 
 // start replaces the daemon's process, and waits until it responds.
@@ -148,11 +146,11 @@ func (d *daemon) start() error {
 		return err
 	}
 	cmd := exec.Command(d.args[0], d.args[1:]...)
-	cmd.Stderr = d.t.Output()
+	cmd.Stderr = d.log
 	cmd.WaitDelay = time.Second // a container may have inherited stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("%s: %w", prefixEnv, err)
+		return fmt.Errorf("%s: %w", PrefixEnv, err)
 	}
 	exited := make(chan struct{})
 	d.process = cmd.Process

@@ -11,12 +11,14 @@ import (
 
 	"github.com/dewarhq/dewar/local/minimesos"
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/ports"
 )
 
-const prefixEnv = "DEWAR_TEST_MESOS"
+// PrefixEnv is the environment variable that names a Mesos installation.
+const PrefixEnv = "DEWAR_TEST_MESOS"
 
-// daemons is what both kinds of cluster can do; see minimesos.Cluster.
-type daemons interface {
+// Daemons is what both kinds of cluster can do; see minimesos.Cluster.
+type Daemons interface {
 	Master() string
 	WorkDir(agent int) string
 	StopMaster() error
@@ -28,15 +30,22 @@ type daemons interface {
 
 // Cluster is a master with its agents. The caller must close it.
 type Cluster struct {
-	daemons
+	Daemons
 	t testing.TB
 }
 
 // Start returns when the master is reachable. The agents register afterward.
 func Start(t testing.TB, config minimesos.Config) *Cluster {
 	t.Helper()
-	if prefix := os.Getenv(prefixEnv); prefix != "" {
-		return &Cluster{startInstalled(t, prefix, config), t}
+	if prefix := os.Getenv(PrefixEnv); prefix != "" {
+		if !config.Agent.Cgroup.IsZero() {
+			RequireMinimesos(t)
+		}
+		daemons, err := StartInstalled(prefix, config, t.Output(), func() int { return ports.Port(t) })
+		if err != nil {
+			t.Fatal(err)
+		}
+		return &Cluster{daemons, t}
 	}
 	simulated, err := minimesos.Start(config)
 	if err != nil {
@@ -49,13 +58,13 @@ func Start(t testing.TB, config minimesos.Config) *Cluster {
 func (c *Cluster) Minimesos() *minimesos.Cluster {
 	c.t.Helper()
 	RequireMinimesos(c.t)
-	return c.daemons.(*minimesos.Cluster)
+	return c.Daemons.(*minimesos.Cluster)
 }
 
 // RequireMinimesos skips t on a real Mesos.
 func RequireMinimesos(t testing.TB) {
 	t.Helper()
-	if os.Getenv(prefixEnv) != "" {
+	if os.Getenv(PrefixEnv) != "" {
 		t.Skip(needs.Prefix + "minimesos")
 	}
 }
