@@ -114,9 +114,12 @@ soak:
 remedies: build
 	@DEWAR_BIN=$(abspath $(BIN)) $(OWN) go run ./test/remedies $(REMEDIES)
 
+# NOMAD is a Nomad binary and BASELINE the bin directory of another build, to compare with.
+# ONLY selects measurements with a regular expression. BENCH_ARGS: see test/bench.
 bench: build
-	$(OWN) go run ./test/bench -bin $(BIN) -json docs/contributing/bench.json -doc docs/contributing/benchmarks.md
-	@$(MAKE) --no-print-directory sim
+	$(OWN) go run ./test/bench -bin $(BIN) -nomad '$(NOMAD)' -baseline '$(BASELINE)' -only '$(ONLY)' \
+		-json docs/contributing/bench.json -doc docs/contributing/benchmarks.md $(BENCH_ARGS)
+	$(if $(ONLY),,@$(MAKE) --no-print-directory sim)
 
 # SIM_ARGS: see test/sim.
 sim:

@@ -22,13 +22,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// memoryMargin allows for the variation between runs.
-const memoryMargin = 1.25
-
-// TestMemoryTargets checks the targets for the private memory of a shim and an executor, which does
-// not depend on the load of the host. make bench checks the others.
-func TestMemoryTargets(t *testing.T) {
-	needs.Time(t)
+func newTestBench(t *testing.T, bin string) *bench {
+	t.Helper()
 	tempDir, err := os.MkdirTemp("", "dewar-bench-") // short names, accessible to the measured programs
 	if err != nil {
 		t.Fatal(err)
@@ -38,35 +33,35 @@ func TestMemoryTargets(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	b, err := newBench(programs.Dir(t), tempDir, 1, true)
+	b, err := newBench(options{bin: bin, quick: true}, tempDir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := map[string]string{"memory, 1 sleeping process": "shim, own", oneExecutor: "dewar, own"}
-	report, err := b.measure(func(work string) bool { return rows[work] != "" })
-	if err != nil {
-		t.Fatal(err)
-	}
-	for work, by := range rows {
-		i := slices.IndexFunc(report.Rows, func(r Row) bool { return r.Work == work && r.By == by })
-		if i < 0 {
-			t.Fatalf("%s: %s was not measured", work, by)
-		}
-		if got, limit := report.Rows[i].Median, targets[work][by].limit; got <= 0 || got > memoryMargin*limit {
-			t.Errorf("%s: %s = %.2f MB, and the target is %g MB", work, by, got, limit)
-		}
-	}
+	return b
 }
 
-// TestEveryTargetIsMeasured checks that every target has a measurement.
-func TestEveryTargetIsMeasured(t *testing.T) {
-	measured := map[string]bool{}
-	for _, w := range measurements {
-		measured[w.name] = true
-	}
-	for work := range targets {
-		if !measured[work] {
-			t.Errorf("%s has a target but was not measured", work)
+// TestPrivateMemory limits the private memory of a shim and an executor, which does not depend on
+// the load of the host.
+func TestPrivateMemory(t *testing.T) {
+	needs.Time(t)
+	b := newTestBench(t, programs.Dir(t))
+	for _, c := range []struct {
+		work, by string
+		maxMB    float64
+	}{
+		{memoryOf1, "shim, own", 1},
+		{oneExecutor, "dewar, own", 6.25},
+	} {
+		report, err := b.measure(func(work string) bool { return work == c.work })
+		if err != nil {
+			t.Fatal(err)
+		}
+		i := slices.IndexFunc(report.Rows, func(r Row) bool { return r.By == c.by })
+		if i < 0 {
+			t.Fatalf("%s: %s was not measured", c.work, c.by)
+		}
+		if got := report.Rows[i].Median; got <= 0 || got > c.maxMB {
+			t.Errorf("%s: %s = %.2f MB, want at most %g MB", c.work, c.by, got, c.maxMB)
 		}
 	}
 }
@@ -90,39 +85,13 @@ func TestQuantile(t *testing.T) {
 	}
 }
 
-func TestJudge(t *testing.T) {
-	medians := map[string]float64{"bash": 100}
-	for _, c := range []struct {
-		work, by string
-		median   float64
-		goal     string
-		kept     string
-	}{
-		{"start, first exec", dewarRow, 40, "≤ 40", "yes"},
-		{"start, first exec", dewarRow, 40.1, "≤ 40", "NO"},
-		{"start, first exec", "s6", 1, "", ""},
-		{"50 × true in parallel", cgroupRow, 200, "≤ 2 × bash", "yes"},
-		{"50 × true in parallel", cgroupRow, 201, "≤ 2 × bash", "NO"},
-		{"1,000 processes, max_concurrency 64", dewarRow, 399, "≥ 400", "NO"},
-		{"idle, 50 sleeping processes", "dewar, CPU over 30 s", 0, "0", "yes"},
-		{"idle, 50 sleeping processes", "dewar, CPU over 30 s", 1, "0", "NO"},
-	} {
-		goal, kept, _ := checkTarget(c.work, c.by, c.median, medians)
-		if goal != c.goal || verdict(kept) != c.kept {
-			t.Errorf("judge(%s, %s, %v) = %q %q, want %q %q", c.work, c.by, c.median, goal, verdict(kept), c.goal, c.kept)
-		}
-	}
-}
-
-func TestTable(t *testing.T) {
+func TestPrint(t *testing.T) {
 	var r Report
-	r.add("start, first exec", []Row{{By: "bash", Unit: "ms", Values: []float64{3}}, {By: dewarRow, Unit: "ms", Values: []float64{30, 50}}})
+	r.add(firstExec, []Row{{By: dewarRow, Unit: "ms", Values: []float64{50, 30}}})
 	var out strings.Builder
 	r.print(&out)
-	for _, want := range []string{"dewar  40", "≤ 40", "yes", "240"} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("the table lacks %q:\n%s", want, out.String())
-		}
+	if want := "dewar 40 30 50 ms 2"; !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
+		t.Errorf("the table lacks %q:\n%s", want, out.String())
 	}
 }
 
@@ -156,25 +125,21 @@ func TestKeep(t *testing.T) {
 	}
 }
 
-func TestPutInto(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "doc")
-	update := func(content string) error {
-		if err := os.WriteFile(file, []byte(content), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return (&Report{}).updateDocument(file)
-	}
-	if err := update("no marks\n"); err == nil {
-		t.Error("a document without markers was accepted")
-	}
-	if err := update("above\n" + tableBegins + "old\n" + tableEnds + "below\n"); err != nil {
+// TestPage checks that the tables of the manual show the recorded results.
+func TestPage(t *testing.T) {
+	var r Report
+	if err := r.mergePrevious("../../docs/contributing/bench.json"); err != nil {
 		t.Fatal(err)
 	}
-	got, err := os.ReadFile(file)
+	page, err := os.ReadFile("../../docs/contributing/benchmarks.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text := string(got); !strings.HasPrefix(text, "above\n"+tableBegins+"\n| ") || !strings.HasSuffix(text, "|\n\n"+tableEnds+"below\n") || strings.Contains(text, "old") {
-		t.Errorf("unexpected document:\n%s", text)
+	stale := strings.Replace(string(page), "| Search them |", "| stale |", 1)
+	if got, err := r.fillTables(stale); err != nil || got != string(page) {
+		t.Errorf("benchmarks.md differs from bench.json (error: %v); run make bench ONLY=none", err)
+	}
+	if _, err := r.fillTables("no markers\n"); err == nil {
+		t.Error("a page without markers was accepted")
 	}
 }

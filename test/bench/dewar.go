@@ -42,6 +42,9 @@ type (
 	}
 )
 
+// dewarRow is the row for Dewar as a whole.
+const dewarRow = "dewar"
+
 // runningTask is one task that Dewar runs.
 type runningTask struct {
 	b    *bench
@@ -51,10 +54,8 @@ type runningTask struct {
 
 const taskID = "t"
 
-func (b *bench) newRun(g taskFile) (*runningTask, error) { return b.newRunIn(b.tempDir, g) }
-
-func (b *bench) newRunIn(parent string, g taskFile) (*runningTask, error) {
-	root, err := b.dirIn(parent)
+func (b *bench) newRun(g taskFile) (*runningTask, error) {
+	root, err := b.dir()
 	if err != nil {
 		return nil, err
 	}

@@ -1,31 +1,23 @@
-// Command bench measures Dewar and comparable programs on any host, and compares the results
-// with the targets.
+// Command bench measures Dewar and comparable programs, and writes the tables of
+// docs/contributing/benchmarks.md, which describes the methods.
 //
-//	go run ./test/bench -bin bin [-n 10] [-quick] [-guests=false] [-only RE] [-json FILE] [-doc FILE]
+//	go run ./test/bench -bin bin [-nomad PATH] [-baseline DIR] [-only RE] [-json FILE] [-doc FILE]
 //
 // It measures the programs in -bin and the peers that are installed (bash, runc, s6, runit,
-// supervisord). It prints a table (median, p95, number of
-// measurements, target, whether it was met) and the same as JSON with facts about
-// the host. Measurements that are compared alternate between Dewar and the other
-// program, so that a busy moment affects both.
+// supervisord). Programs that are compared take turns, so that a busy moment affects all of them.
 //
-// The targets are in targets.go. The numbers for Thermos come from a run of the real
-// one on a host like the developers' (two cores, CPython 2.7); they are only for
-// comparison.
+// The measurement "cluster" requires root. It compares dewar local with -nomad, with the build in
+// -baseline, and with Dewar on the Mesos in DEWAR_TEST_MESOS, and is skipped without any of them.
+// Each run has new mount, network and PID namespaces with only a loopback interface. Nomad is never
+// executed outside of them, or on a host that has another Nomad.
 //
-// Measurements with cgroups are made once with each available kind: the
-// host's own; on a hybrid host also v1 and v2 alone, in a mount namespace
-// without the other (test/newgroups), where v2 has no controllers; and v2 with controllers,
-// in an emulated guest (test/vm). There are no targets for emulated rows.
-// -guests=false leaves them out.
+// Measurements of cgroups are made once with each available kind: the host's own; on a hybrid host
+// also v1 and v2 alone (test/newgroups), where v2 has no controllers; and v2 with controllers in an
+// emulated guest (test/vm), unless -guests=false.
 //
-// Measurements with Mesos use minimesos, which runs in this program, with real
-// executors. The times of a launch's stages come from the files that shim and
-// supervisor write anyway, and from the moments at which their programs are opened.
+// Measurements of executors use minimesos, which runs in this program. The times of a launch's
+// stages come from the files that shim and supervisor write anyway, and from the moments at which
+// their programs are opened.
 //
-// This program is its own payload: `bench stamp FILE` writes the time at which it
-// started, `bench view WORK …` makes one measurement with the cgroups that it
-// sees, `bench family N` is a process with N sleeping children.
-//
-// A missed target does not change the exit status, because the host may be busy.
+// This program is its own payload; see commands.
 package main

@@ -14,7 +14,6 @@ import (
 // These are the names of the measurement and its rows.
 const (
 	thousandChecks = "1,000 HTTP checks at 1 Hz"
-	ofACore        = "dewar, of a core"
 	bareCalls      = "bare system calls"
 )
 
@@ -28,8 +27,8 @@ func measureChecks(b *bench) (rows []Row, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
-	rows = append(newRows("%", dewarRow, ofACore, bareCalls),
-		Row{By: "dewar, memory", Unit: "MB"}, Row{By: lateness, Unit: "ms"}, Row{By: openFiles, Unit: ""})
+	rows = append(newRows("%", dewarRow, bareCalls),
+		Row{By: "dewar, memory", Unit: "MB"}, Row{By: "dewar, p99 of lateness", Unit: "ms"}, Row{By: "dewar, descriptors", Unit: ""})
 	for range min(b.times, 3) {
 		us, err := b.measureSupervisorProbes(address)
 		if err != nil {
@@ -39,7 +38,7 @@ func measureChecks(b *bench) (rows []Row, err error) {
 		if err != nil {
 			return nil, err
 		}
-		for i, v := range []float64{us.core, us.core, bare, us.memory, us.late, us.files} {
+		for i, v := range []float64{us.core, bare, us.memory, us.late, us.files} {
 			rows[i].Values = append(rows[i].Values, v)
 		}
 	}

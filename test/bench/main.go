@@ -9,10 +9,9 @@ import (
 	"regexp"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/test/host"
+	"github.com/dewarhq/dewar/test/mesostest"
 )
 
 func main() {
@@ -20,24 +19,29 @@ func main() {
 		exitOn(commands[os.Args[1]](os.Args[2:]))
 		return
 	}
-	bin := flag.String("bin", "bin", "directory of Dewar's programs")
-	times := flag.Int("n", 10, "repetitions of each measurement")
-	quick := flag.Bool("quick", false, "one repetition and short waits: shows that it works, measures little")
-	guests := flag.Bool("guests", true, "also measure cgroups in a guest if the host has no v2 controllers")
-	only := flag.String("only", "", "only work whose name matches; with none, -json and -doc write the known results again")
-	jsonFile := flag.String("json", "", "write the results there too; what is there of work that is not done now is kept")
-	document := flag.String("doc", "", "put the table into this document, between its marks")
+	var o options
+	flag.StringVar(&o.bin, "bin", "bin", "directory of Dewar's programs")
+	flag.StringVar(&o.nomad, "nomad", "", "compare with the Nomad binary at this path")
+	flag.StringVar(&o.baseline, "baseline", "", "compare with dewar local of the build in this directory")
+	flag.IntVar(&o.times, "n", 10, "maximum repetitions of each measurement")
+	flag.BoolVar(&o.quick, "quick", false, "one repetition and short waits: shows that it works, measures little")
+	flag.BoolVar(&o.guests, "guests", true, "also measure cgroups in a guest if the host has no v2 controllers")
+	flag.StringVar(&o.only, "only", "", "make only the measurements whose name matches this regular expression")
+	flag.StringVar(&o.json, "json", "", "write the results to this file, and keep its other results")
+	flag.StringVar(&o.document, "doc", "", "update the tables of this page from the results in -json")
 	flag.Parse()
-	exitOn(run(options{*bin, *times, *quick, *guests, *only, *jsonFile, *document}))
+	o.mesos = os.Getenv(mesostest.PrefixEnv)
+	exitOn(run(o))
 }
 
 // commands are the modes in which this program is its own payload.
 var commands = map[string]func(args []string) error{
-	"stamp":  func(args []string) error { return stamp(args[0]) },
-	"view":   view,
-	"family": family,
-	"wells":  healthServer,
-	"asks":   runBareProbes,
+	"stamp":   func(args []string) error { return stamp(args[0]) },
+	"view":    view,
+	"cluster": clusterMain,
+	"family":  family,
+	"wells":   healthServer,
+	"asks":    runBareProbes,
 }
 
 func exitOn(err error) {
@@ -47,13 +51,15 @@ func exitOn(err error) {
 	}
 }
 
-// options are the flags.
+// options are the flags, and the prefix of a Mesos installation.
 type options struct {
-	bin            string
-	times          int
-	quick, guests  bool
-	only           string
-	json, document string
+	bin                    string // directory of Dewar's programs
+	nomad, mesos, baseline string // the other contestants; each may be empty
+	times                  int
+	quick                  bool
+	guests                 bool // also measure in guests
+	only                   string
+	json, document         string
 }
 
 func run(o options) (err error) {
@@ -66,16 +72,9 @@ func run(o options) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(tempDir)) }()
-	b, err := newBench(o.bin, tempDir, o.times, o.quick)
+	b, err := newBench(o, tempDir)
 	if err != nil {
 		return err
-	}
-	b.guests = o.guests && !o.quick && os.Geteuid() == 0
-	if isMemory("/dev/shm") {
-		if b.tmpfsDir, err = os.MkdirTemp("/dev/shm", "dewar-bench-"); err != nil {
-			return err
-		}
-		defer func() { err = errors.Join(err, os.RemoveAll(b.tmpfsDir)) }()
 	}
 	report, err := b.measure(wanted.MatchString)
 	report.print(os.Stdout)
@@ -114,25 +113,30 @@ func (b *bench) measure(wanted func(work string) bool) (Report, error) {
 
 // bench holds what the measurements share.
 type bench struct {
-	bin       string // directory of Dewar's programs
+	options
 	self      string // this program, as a payload
 	tempDir   string // for files
-	tmpfsDir  string // the same in memory; empty: not available
 	tools     string // directory of the programs newgroups and vm
 	markerEnv string // NAME=value in the environment of all started processes
-	times     int
-	quick     bool
-	guests    bool // also measure in guests
 	next      int
 }
 
-func newBench(bin, place string, times int, quick bool) (*bench, error) {
-	bin, err := filepath.Abs(bin)
-	if err != nil {
-		return nil, err
+func newBench(o options, tempDir string) (*bench, error) {
+	for _, path := range []*string{&o.bin, &o.nomad, &o.mesos, &o.baseline} {
+		if *path == "" {
+			continue
+		}
+		abs, err := filepath.Abs(*path)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := os.Stat(abs); err != nil {
+			return nil, err
+		}
+		*path = abs
 	}
 	for _, name := range []string{"dewar", "dewar-executor", "dewar-shim"} {
-		if _, err := os.Stat(filepath.Join(bin, name)); err != nil {
+		if _, err := os.Stat(filepath.Join(o.bin, name)); err != nil {
 			return nil, fmt.Errorf("find Dewar's programs (make builds them): %w", err)
 		}
 	}
@@ -140,29 +144,18 @@ func newBench(bin, place string, times int, quick bool) (*bench, error) {
 	if err != nil {
 		return nil, err
 	}
-	if quick {
-		times = 1
+	if o.quick {
+		o.times = 1
 	}
-	b := &bench{
-		bin: bin, self: self, tempDir: place, times: times, quick: quick,
-		markerEnv: fmt.Sprintf("DEWAR_BENCH=%d", os.Getpid()),
-	}
-	return b, b.buildTools()
+	o.guests = o.guests && !o.quick && os.Geteuid() == 0
+	return &bench{options: o, self: self, tempDir: tempDir, markerEnv: fmt.Sprintf("DEWAR_BENCH=%d", os.Getpid())}, nil
 }
 
 // dir creates a directory with a short name.
-func (b *bench) dir() (string, error) { return b.dirIn(b.tempDir) }
-
-func (b *bench) dirIn(parent string) (string, error) {
+func (b *bench) dir() (string, error) {
 	b.next++
-	dir := filepath.Join(parent, fmt.Sprint(b.next))
+	dir := filepath.Join(b.tempDir, fmt.Sprint(b.next))
 	return dir, os.Mkdir(dir, 0o755)
-}
-
-// isMemory reports whether dir is on a file system in memory.
-func isMemory(dir string) bool {
-	var fs unix.Statfs_t
-	return unix.Statfs(dir, &fs) == nil && fs.Type == unix.TMPFS_MAGIC
 }
 
 // settleTime returns how long to wait until memory usage is stable.

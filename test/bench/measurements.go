@@ -11,6 +11,16 @@ import (
 	"time"
 )
 
+// Names of measurements.
+const (
+	firstExec  = "start, first exec"
+	inSequence = "100 × true in sequence"
+	inParallel = "50 × true in parallel"
+	memoryOf1  = "memory, 1 sleeping process"
+	memoryOf10 = "memory, 10 sleeping processes"
+	memoryOf50 = "memory, 50 sleeping processes"
+)
+
 // measurements lists all measurements in order. The last ones leave thousands of control
 // groups and processes to the kernel, which needs many seconds to clean them up and
 // would slow down any measurement after them.
@@ -18,18 +28,19 @@ var measurements = []struct {
 	name    string
 	measure func(*bench) ([]Row, error)
 }{
-	{"start, first exec", measureStart},
+	{clusters, measureClusters},
+	{firstExec, measureStart},
 	{runOne, measureRunOne},
 	{runContainer, measureRunContainer},
 	{underMesos, measureLaunch},
-	{"100 × true in sequence", func(b *bench) ([]Row, error) { return compare(b, chain(100), bashChain(100)) }},
-	{"50 × true in parallel", func(b *bench) ([]Row, error) { return compare(b, wide("wide", 50, 0), bashWide(50)) }},
+	{inSequence, func(b *bench) ([]Row, error) { return compare(b, chain(100), bashChain(100)) }},
+	{inParallel, func(b *bench) ([]Row, error) { return compare(b, wide("wide", 50, 0), bashWide(50)) }},
 	{"1,000 processes, max_concurrency 64", measureThousand},
 	{inAGroup, inViews(inAGroup)},
 	{killFew, inViews(killFew)},
-	{"memory, 1 sleeping process", func(b *bench) ([]Row, error) { return measureMemory(b, 1) }},
-	{"memory, 10 sleeping processes", func(b *bench) ([]Row, error) { return measureMemory(b, 10) }},
-	{"memory, 50 sleeping processes", func(b *bench) ([]Row, error) { return measureMemory(b, 50) }},
+	{memoryOf1, func(b *bench) ([]Row, error) { return measureMemory(b, 1) }},
+	{memoryOf10, func(b *bench) ([]Row, error) { return measureMemory(b, 10) }},
+	{memoryOf50, func(b *bench) ([]Row, error) { return measureMemory(b, 50) }},
 	{"idle, 50 sleeping processes", measureIdle},
 	{oneExecutor, measureExecutor},
 	{idleExecutors, measureIdleExecutors},
@@ -120,18 +131,10 @@ const (
 // possible.
 const cgroupRow = "dewar with cgroups"
 
-// tmpfsRow is the row for a task whose directory is in memory: the difference to the
-// previous row is the cost of the file system.
-const tmpfsRow = "dewar, files in memory"
-
 // compare measures a task and an equivalent command line of bash in turn. Bash runs in an empty
 // directory.
 func compare(b *bench, t taskFile, script string) ([]Row, error) {
 	rows := newRows("ms", "bash", dewarRow, cgroupRow)
-	variants := []struct{ place, flag string }{{b.tempDir, isolationNone}, {b.tempDir, isolationAuto}}
-	if b.tmpfsDir != "" {
-		rows, variants = append(rows, Row{By: tmpfsRow, Unit: "ms"}), append(variants, struct{ place, flag string }{b.tmpfsDir, isolationNone})
-	}
 	for range b.times {
 		bash := exec.Command("bash", "-c", script)
 		var err error
@@ -143,12 +146,12 @@ func compare(b *bench, t taskFile, script string) ([]Row, error) {
 			return nil, err
 		}
 		rows[0].Values = append(rows[0].Values, ms)
-		for i, variant := range variants {
-			run, err := b.newRunIn(variant.place, t)
+		for i, isolation := range []string{isolationNone, isolationAuto} {
+			run, err := b.newRun(t)
 			if err != nil {
 				return nil, err
 			}
-			if ms, err = timed(run.command(variant.flag)); err != nil {
+			if ms, err = timed(run.command(isolation)); err != nil {
 				return nil, err
 			}
 			rows[1+i].Values = append(rows[1+i].Values, ms)

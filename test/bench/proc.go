@@ -12,21 +12,29 @@ import (
 	"github.com/dewarhq/dewar/test/host"
 )
 
+// allPids returns the pids in /proc.
+func allPids() []int {
+	dirs, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid
+	var pids []int
+	for _, dir := range dirs {
+		if pid, err := strconv.Atoi(filepath.Base(dir)); err == nil {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
+}
+
 // markedPids returns the pids of live processes with the bench's mark in their environment
 // and, unless names is nil, with one of these names.
 func (b *bench) markedPids(names []string) []int {
-	all, err := filepath.Glob("/proc/[0-9]*")
-	if err != nil {
-		panic(err) // the pattern is fixed
-	}
 	var found []int
-	for _, dir := range all {
+	for _, pid := range allPids() {
+		dir := fmt.Sprint("/proc/", pid)
 		environ, err := os.ReadFile(dir + "/environ")
 		if err != nil || !slices.ContainsFunc(bytes.Split(environ, []byte{0}), func(e []byte) bool { return string(e) == b.markerEnv }) {
 			continue
 		}
-		pid, err := strconv.Atoi(filepath.Base(dir))
-		if err == nil && pid != os.Getpid() && (names == nil || slices.Contains(names, host.FirstLine(dir+"/comm"))) {
+		if pid != os.Getpid() && (names == nil || slices.Contains(names, host.FirstLine(dir+"/comm"))) {
 			found = append(found, pid)
 		}
 	}

@@ -26,9 +26,6 @@ type Row struct {
 	P95      float64   `json:"p95"`
 	Load     float64   `json:"load"`               // the host's load average at the time
 	Measured string    `json:"measured,omitempty"` // date and commit, if they differ from the report's
-	Promise  string    `json:"promise,omitempty"`
-	Kept     *bool     `json:"kept,omitempty"`
-	Thermos  string    `json:"thermos,omitempty"`
 }
 
 // Report holds the results of one execution.
@@ -40,15 +37,10 @@ type Report struct {
 
 // add adds the rows of one measurement.
 func (r *Report) add(work string, rows []Row) {
-	medians := map[string]float64{}
-	for i := range rows {
-		row := &rows[i]
-		row.Work, row.Load = work, host.LoadAverage()
-		row.Median, row.P95 = quantile(row.Values, 0.5), quantile(row.Values, 0.95)
-		medians[row.By] = row.Median
-	}
 	for _, row := range rows {
-		row.Promise, row.Kept, row.Thermos = checkTarget(work, row.By, row.Median, medians)
+		row.Work = work
+		row.Load = host.LoadAverage()
+		row.Median, row.P95 = quantile(row.Values, 0.5), quantile(row.Values, 0.95)
 		r.Rows = append(r.Rows, row)
 	}
 }
@@ -108,7 +100,7 @@ func (r *Report) print(w io.Writer) {
 	fmt.Fprintf(w, "%s, %d cores, Linux %s, %s, commit %s; load %.2f before, %.2f after\n\n",
 		r.Host.CPU, r.Host.Cores, r.Host.Kernel, r.Host.Go, r.Host.Commit, r.Host.LoadBefore, r.Host.LoadAfter)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "work\tby\tmedian\tp95\tunit\tn\tload\tto reach\t\tThermos\tmeasured")
+	fmt.Fprintln(t, "work\tby\tmedian\tmin\tmax\tunit\tn\tload")
 	last := ""
 	for _, row := range r.Rows {
 		work := row.Work
@@ -116,20 +108,10 @@ func (r *Report) print(w io.Writer) {
 			work = ""
 		}
 		last = row.Work
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%d\t%.1f\t%s\t%s\t%s\t%s\n", work, row.By, formatNumber(row.Median), formatNumber(row.P95),
-			row.Unit, len(row.Values), row.Load, row.Promise, verdict(row.Kept), row.Thermos, row.Measured)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%d\t%.1f\n", work, row.By, formatNumber(row.Median),
+			formatNumber(quantile(row.Values, 0)), formatNumber(quantile(row.Values, 1)), row.Unit, len(row.Values), row.Load)
 	}
 	exitOn(t.Flush())
-}
-
-func verdict(kept *bool) string {
-	switch {
-	case kept == nil:
-		return ""
-	case *kept:
-		return "yes"
-	}
-	return "NO"
 }
 
 // formatNumber formats a number with three significant digits.
@@ -149,33 +131,4 @@ func (r *Report) write(file string) error {
 		return err
 	}
 	return os.WriteFile(file, append(content, '\n'), 0o644)
-}
-
-// These lines enclose the table in a Markdown file.
-const (
-	tableBegins = "<!-- what follows is written by make bench -->\n"
-	tableEnds   = "<!-- until here -->\n"
-)
-
-// updateDocument replaces the table in a Markdown file. It has the rows with a goal, and those
-// that a goal is relative to.
-func (r *Report) updateDocument(file string) error {
-	content, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	before, rest, hasStart := strings.Cut(string(content), tableBegins)
-	_, after, hasEnd := strings.Cut(rest, tableEnds)
-	if !hasStart || !hasEnd {
-		return fmt.Errorf("update the table in %s: missing marker %q or %q", file, tableBegins, tableEnds)
-	}
-	var text strings.Builder
-	text.WriteString(before + tableBegins + "\n| measurement | program | median | goal | reached | Thermos |\n|---|---|---|---|---|---|\n")
-	for _, row := range r.Rows {
-		if row.Promise != "" || isBaseline(row) {
-			fmt.Fprintf(&text, "| %s | %s | %s %s | %s | %s | %s |\n", row.Work, row.By, formatNumber(row.Median), row.Unit, row.Promise, verdict(row.Kept), row.Thermos)
-		}
-	}
-	text.WriteString("\n" + tableEnds + after)
-	return os.WriteFile(file, []byte(text.String()), 0o644)
 }

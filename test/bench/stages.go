@@ -18,8 +18,8 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// underMesos measures the launch of a task on a small Mesos cluster. The target is
-// about the time from the executor's LAUNCH to the scheduler's TASK_RUNNING.
+// underMesos measures the launch of a task on a small Mesos cluster. Its main
+// result is the time from the executor's LAUNCH to the scheduler's TASK_RUNNING.
 const underMesos = "LAUNCH to TASK_RUNNING"
 
 // These are the stages of a launch, in order. The time of each begins at the previous

@@ -19,6 +19,9 @@ import (
 // are those of an emulated CPU.
 func inViews(work string) func(*bench) ([]Row, error) {
 	return func(b *bench) ([]Row, error) {
+		if err := b.buildTools(); err != nil {
+			return nil, err
+		}
 		native, err := b.measureView(work)
 		if err != nil {
 			return nil, err
@@ -40,7 +43,7 @@ func inViews(work string) func(*bench) ([]Row, error) {
 	}
 }
 
-// tool returns the path of a program of test/ that newBench has built.
+// tool returns the path of a program of test/ that buildTools has built.
 func (b *bench) tool(name string) string { return filepath.Join(b.tools, name) }
 
 // measureView makes a measurement in the environment that the command through creates.
@@ -87,40 +90,12 @@ func (b *bench) inGuest(work string, rows []Row) ([]Row, error) {
 	if !seen.Limits {
 		return nil, errors.New("limits are unavailable in the cgroup v2 guest")
 	}
-	return append(append(rows, seen.rows("v2, emulated")...), estimate(work, rows, seen.Rows)...), nil
+	return append(rows, seen.rows("v2, emulated")...), nil
 }
 
-// estimate derives the time on the host itself from emulated results: the emulated
-// start in a cgroup takes a certain multiple of one without, and the time
-// without is known for the host.
-func estimate(work string, native, emulated []Row) []Row {
-	if work != inAGroup {
-		return nil
-	}
-	var rows []Row
-	for _, name := range []string{"cold", "warm"} {
-		emulatedWith, without := median(emulated, "v2, emulated, "+name), median(emulated, "v2, emulated, without, "+name)
-		nativeCost := median(native, "v2"+unlimited+", without, "+name)
-		if without > 0 && nativeCost > 0 {
-			rows = append(rows, Row{By: "v2, estimated, " + name, Unit: "ms", Values: []float64{emulatedWith / without * nativeCost}})
-		}
-	}
-	return rows
-}
-
-// median returns the median of the row with this name, or 0 if there is none.
-func median(rows []Row, by string) float64 {
-	for _, row := range rows {
-		if row.By == by {
-			return quantile(row.Values, 0.5)
-		}
-	}
-	return 0
-}
-
-// buildTools builds the programs that create the environments. They need root.
+// buildTools builds the programs that create the environments, once. They need root.
 func (b *bench) buildTools() error {
-	if os.Geteuid() != 0 {
+	if os.Geteuid() != 0 || b.tools != "" {
 		return nil
 	}
 	b.tools = filepath.Join(b.tempDir, "tools")

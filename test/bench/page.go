@@ -1,0 +1,96 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+)
+
+// updateDocument replaces the generated tables of a Markdown file.
+func (r *Report) updateDocument(file string) error {
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	page, err := r.fillTables(string(content))
+	if err != nil {
+		return fmt.Errorf("update %s: %w", file, err)
+	}
+	return os.WriteFile(file, []byte(page), 0o644)
+}
+
+// fillTables replaces what page has between the markers of each table.
+func (r *Report) fillTables(page string) (string, error) {
+	const end = "<!-- end -->\n"
+	for name, lines := range map[string][][]string{"cluster": r.clusterTable(), "floor": r.floorTable(), "growth": r.growthTable()} {
+		start := "<!-- make bench: " + name + " -->\n"
+		before, rest, _ := strings.Cut(page, start)
+		_, after, found := strings.Cut(rest, end)
+		if !found {
+			return "", fmt.Errorf("missing marker %q or %q", start, end)
+		}
+		table := ""
+		for i, cells := range lines {
+			table += "| " + strings.Join(cells, " | ") + " |\n"
+			if i == 0 {
+				table += strings.Repeat("|---", len(cells)) + "|\n"
+			}
+		}
+		page = before + start + "\n" + table + "\n" + end + after
+	}
+	return page, nil
+}
+
+// cell returns a row's median with its unit, or "" if it was not measured.
+func (r *Report) cell(work, by string) string {
+	i := slices.IndexFunc(r.Rows, func(row Row) bool { return row.Work == work && row.By == by })
+	if i < 0 {
+		return ""
+	}
+	if r.Rows[i].Unit == "%" {
+		return formatNumber(r.Rows[i].Median) + "%"
+	}
+	return formatNumber(r.Rows[i].Median) + " " + r.Rows[i].Unit
+}
+
+func (r *Report) clusterTable() [][]string {
+	lines := [][]string{{"", nomadColumn, mesosColumn, "`" + localColumn + "`"}}
+	for _, m := range clusterMetrics {
+		line := []string{m.name}
+		for _, column := range []string{nomadColumn, mesosColumn, localColumn} {
+			line = append(line, r.cell(clusters, m.of(column)))
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+func (r *Report) floorTable() [][]string {
+	lines := [][]string{{"", "Dewar", "Floor", "Program"}}
+	for _, l := range []struct{ title, work, dewar, floor string }{
+		{"Start a task's first process", firstExec, cgroupRow, "bash"},
+		{"Run one `true`", runOne, cgroupRow, runcRow},
+		{"The same in a container", runContainer, cgroupRow, runcRow},
+		{"100 processes in sequence", inSequence, cgroupRow, "bash"},
+		{"50 processes in parallel", inParallel, cgroupRow, "bash"},
+		{"1,000 HTTP checks per second, of a core", thousandChecks, dewarRow, bareCalls},
+		{"Print 2 million log lines", printLogs, dewarRow, sedRow},
+		{"Search them", searchLogs, dewarRow, grepRow},
+	} {
+		lines = append(lines, []string{l.title, r.cell(l.work, l.dewar), r.cell(l.work, l.floor), l.floor})
+	}
+	return lines
+}
+
+func (r *Report) growthTable() [][]string {
+	lines := [][]string{{"Memory to supervise", "1 process", "10", "50"}}
+	programs := []string{dewarRow}
+	for _, p := range allPeers {
+		programs = append(programs, p.name)
+	}
+	for _, by := range programs {
+		lines = append(lines, []string{by, r.cell(memoryOf1, by), r.cell(memoryOf10, by), r.cell(memoryOf50, by)})
+	}
+	return lines
+}
