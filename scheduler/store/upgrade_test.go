@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"testing"
 	"time"
@@ -55,25 +56,29 @@ func TestRestoreUpgradesBackup(t *testing.T) {
 	}
 }
 
-// The events in testdata use every field of format 3. Each is still read without loss, and
-// accepted.
-func TestEventsOfFormat3(t *testing.T) {
-	data, err := os.ReadFile("testdata/events-3.jsonl")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var state core.State
-	for line := range bytes.Lines(data) {
-		var e core.Event
-		err := unmarshalStrict(line, &e)
+// The events in testdata use every field that their format has added. Each is still read without
+// loss, and accepted. An upgraded event begins a new history.
+func TestStoredEvents(t *testing.T) {
+	for format := 3; format <= core.Format; format++ {
+		data, err := os.ReadFile(fmt.Sprintf("testdata/events-%d.jsonl", format))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if encoded, err := e.Encode(); err != nil || !bytes.Equal(encoded, bytes.TrimSpace(line)) {
-			t.Errorf("Encode() = %s, %v, want %s", encoded, err, line)
-		}
-		if o := state.Apply(e); o.Rejection != nil || o.Kill != "" {
-			t.Fatalf("Apply(%s) = %+v", line, o)
+		var state core.State
+		for line := range bytes.Lines(data) {
+			var e core.Event
+			if err := unmarshalStrict(line, &e); err != nil {
+				t.Fatal(err)
+			}
+			if encoded, err := e.Encode(); err != nil || !bytes.Equal(encoded, bytes.TrimSpace(line)) {
+				t.Errorf("Encode() = %s, %v, want %s", encoded, err, line)
+			}
+			if e.Upgraded != nil {
+				state = core.State{}
+			}
+			if o := state.Apply(e); o.Rejection != nil || o.Kill != "" {
+				t.Fatalf("Apply(%s) = %+v", line, o)
+			}
 		}
 	}
 }
