@@ -17,81 +17,89 @@ groups:
           summary: The observer on {{ $labels.instance }} is unreachable
           description: Tasks keep running, but their alerts cannot fire. Check `systemctl status dewar-observer` on that host.
 
+      # The alerts below get their labels key, job_instance and subject from this rule. The subject
+      # is KEY/INSTANCE, or else the task. Older observers do not export dewar_task_info.
+      - record: task:subject:info
+        expr: >-
+          label_join(group by (instance, task, key, job_instance) (dewar_task_info{key!=""}), "subject", "/", "key", "job_instance")
+          or on (instance, task)
+          label_join(group by (instance, task) (dewar_task_info or dewar_task_state or dewar_task_trouble), "subject", "", "task")
+
       - alert: DewarCheckUnhealthy
-        expr: dewar_check_healthy == 0
+        expr: (dewar_check_healthy == 0) * on (instance, task) group_left (key, job_instance, subject) task:subject:info
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.task }}: check {{ $labels.process }}/{{ $labels.check }} is unhealthy"
+          summary: "{{ $labels.subject }}: check {{ $labels.process }}/{{ $labels.check }} is unhealthy"
           description: Run `dewar why {{ $labels.task }}` on {{ $labels.instance }} for the last probe result.
           page: http://{{ $labels.instance }}/tasks/{{ $labels.task }}
 
       - alert: DewarCheckCannotBeAsked
-        expr: rate(dewar_check_answers_total{outcome="inconclusive"}[10m]) > 0
+        expr: (rate(dewar_check_answers_total{outcome="inconclusive"}[10m]) > 0) * on (instance, task) group_left (key, job_instance, subject) task:subject:info
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.task }}: probes of check {{ $labels.process }}/{{ $labels.check }} are inconclusive"
+          summary: "{{ $labels.subject }}: probes of check {{ $labels.process }}/{{ $labels.check }} are inconclusive"
           description: The process or the host is short of CPU or memory.
           page: http://{{ $labels.instance }}/tasks/{{ $labels.task }}
 
       - alert: DewarCheckSnoozedForLong
-        expr: dewar_check_snoozed_until_timestamp_seconds > time() + 4 * 3600
+        expr: (dewar_check_snoozed_until_timestamp_seconds > time() + 4 * 3600) * on (instance, task) group_left (key, job_instance, subject) task:subject:info
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.task }}: check {{ $labels.process }}/{{ $labels.check }} is snoozed for more than four hours"
+          summary: "{{ $labels.subject }}: check {{ $labels.process }}/{{ $labels.check }} is snoozed for more than four hours"
           description: "`dewar status {{ $labels.task }}` shows who snoozed it and why. Run `dewar unsnooze {{ $labels.task }}` to resume it."
           page: http://{{ $labels.instance }}/tasks/{{ $labels.task }}
 
       - alert: DewarProcessKeepsFailing
-        expr: increase(dewar_process_failures_total[10m]) > 3
+        expr: (increase(dewar_process_failures_total[10m]) > 3) * on (instance, task) group_left (key, job_instance, subject) task:subject:info
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.task }}: {{ $labels.process }} failed {{ $value | humanize }} times in ten minutes"
+          summary: "{{ $labels.subject }}: {{ $labels.process }} failed {{ $value | humanize }} times in ten minutes"
           description: Run `dewar why {{ $labels.task }} {{ $labels.process }}` for the cause.
           page: http://{{ $labels.instance }}/tasks/{{ $labels.task }}
 
       - alert: DewarTaskTrouble
-        expr: dewar_task_trouble == 1
+        expr: (dewar_task_trouble == 1) * on (instance, task) group_left (key, job_instance, subject) task:subject:info
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.task }}: {{ $labels.trouble }}"
+          summary: "{{ $labels.subject }}: {{ $labels.trouble }}"
           description: Dewar cannot supervise the task, although its processes may be running. Run `dewar status {{ $labels.task }}` on {{ $labels.instance }} for the fix.
           page: http://{{ $labels.instance }}/tasks/{{ $labels.task }}
 
       - alert: DewarMemoryNearLimit
-        expr: dewar_memory_bytes / dewar_memory_limit_bytes > 0.95
+        expr: (dewar_memory_bytes / dewar_memory_limit_bytes > 0.95) * on (instance, task) group_left (key, job_instance, subject) task:subject:info
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.task }} {{ $labels.process }} has used over 95% of its memory limit for 15 minutes"
+          summary: "{{ $labels.subject }} {{ $labels.process }} has used over 95% of its memory limit for 15 minutes"
           description: Usage includes the page cache, which the kernel reclaims when necessary. `dewar top` shows the peak.
           page: http://{{ $labels.instance }}/tasks/{{ $labels.task }}
 
       - alert: DewarDiskNearLimit
-        expr: dewar_disk_bytes / dewar_disk_limit_bytes > 0.9
+        expr: (dewar_disk_bytes / dewar_disk_limit_bytes > 0.9) * on (instance, task) group_left (key, job_instance, subject) task:subject:info
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.task }} uses over 90% of its disk limit"
+          summary: "{{ $labels.subject }} uses over 90% of its disk limit"
           description: "The task fails if it exceeds the limit, unless it sets `disk_action: warn`."
           page: http://{{ $labels.instance }}/tasks/{{ $labels.task }}
 
       - alert: DewarVolumeAlmostFull
-        expr: dewar_volume_free_bytes / dewar_volume_size_bytes < 0.1
+        expr: (dewar_volume_free_bytes / dewar_volume_size_bytes < 0.1) * on (instance, task) group_left (key, job_instance, subject) task:subject:info
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Volume {{ $labels.storage }} of {{ $labels.task }} has less than 10% of its size free"
+          summary: "Volume {{ $labels.storage }} of {{ $labels.subject }} has less than 10% of its size free"
           description: "Either the volume or its file system is filling up. `dewar volume list` shows the used and free space."
           page: http://{{ $labels.instance }}/tasks/{{ $labels.task }}
 
       - alert: DewarProcessorHeldBack
-        expr: rate(dewar_cpu_throttled_periods_total[10m]) / rate(dewar_cpu_periods_total[10m]) > 0.25
+        expr: (rate(dewar_cpu_throttled_periods_total[10m]) / rate(dewar_cpu_periods_total[10m]) > 0.25) * on (instance, task) group_left (key, job_instance, subject) task:subject:info
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.task }} {{ $labels.process }} is throttled by cpu_hard over 25% of the time"
+          summary: "{{ $labels.subject }} {{ $labels.process }} is throttled by cpu_hard over 25% of the time"
           description: Run `dewar resize {{ $labels.task }} --cpu-hard N` to raise the limit without a restart.
           page: http://{{ $labels.instance }}/tasks/{{ $labels.task }}
 

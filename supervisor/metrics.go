@@ -14,10 +14,11 @@ func (s *supervisor) metricsRenderer() renderFunc {
 	state, ended, agent := s.machine.State(), s.machine.Phase().IsTerminal(), s.Callbacks.Agent
 	health, boot := s.machine.Health(), now().Boot
 	place := s.cgroups.place()
-	dir := s.Dir
+	dir, launch := s.Dir, s.launch.Launch
 	return func() []byte {
 		var text metrics.Text
 		t := metrics.Task{ID: filepath.Base(string(dir)), State: &state, Health: health, Now: boot, Finished: ended, Supervised: !ended, Report: text.Add}
+		t.ReportInfo(&launch)
 		t.ReportState()
 		t.ReportHealth()
 		t.ReportProcesses()
@@ -38,12 +39,15 @@ func (s *supervisor) metricsRenderer() renderFunc {
 	}
 }
 
-// metricsRenderer reports only that the task is quarantined, because the readable data does not
-// reflect its real state.
+// metricsRenderer reports only the task's identity and its quarantine, because the readable data
+// does not reflect its real state.
 func (q *quarantinedTask) metricsRenderer() renderFunc {
+	launch := q.launch.Launch
 	return func() []byte {
 		var text metrics.Text
-		text.Add(metrics.Trouble, 1, filepath.Base(string(q.Dir)), "quarantine")
+		t := metrics.Task{ID: filepath.Base(string(q.Dir)), Report: text.Add}
+		t.ReportInfo(&launch)
+		text.Add(metrics.Trouble, 1, t.ID, "quarantine")
 		return text.Bytes()
 	}
 }

@@ -14,6 +14,7 @@ func (v *View) Label() string { return filepath.Base(string(v.Dir)) }
 // not be read; all others are still reported.
 func (v *View) Metrics(report metrics.Report) error {
 	t := metrics.Task{ID: v.Label(), State: &v.State, Health: v.Health, Now: Now().Boot, Finished: v.Finished(), Supervised: !v.Finished() && !v.Unsupervised(), Report: report}
+	t.ReportInfo(v.Launch)
 	t.ReportState()
 	notTask := errors.Is(v.Quarantine, ErrNotTask)
 	for trouble, present := range map[string]bool{

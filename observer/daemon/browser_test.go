@@ -125,7 +125,7 @@ processes: [{name: p, max_failures: 1, cmdline: "seq 2000 >&2; echo no database 
 	rules, err := os.ReadFile("../../docs/alerts.yaml")
 	h.must(err)
 	links := strings.Count(string(rules), "page: "+strings.NewReplacer("job-1", "{{ $labels.task }}", "127.0.0.1:1338", "{{ $labels.instance }}").Replace(link))
-	if all := strings.Count(string(rules), `summary: "{{ $labels.task }}`); links != all {
+	if all := strings.Count(string(rules), "{{ $labels.subject }}"); links != all {
 		t.Fatalf("%d of %d alerts about tasks have a link like %s", links, all, link)
 	}
 	tab := browser.New(t).Open(h.signIn().String(), "net::ERR_")

@@ -218,12 +218,15 @@ func TestMetrics(t *testing.T) {
 		return s["dewar_check_healthy"+live] == 1 && s["dewar_check_latency_seconds"+live] > 0 && s[ok] > 10
 	})
 	for name, want := range map[string]float64{
-		"dewar_tasks{state=ACTIVE}":                           1,
-		"dewar_task_trouble{task=spoilt,trouble=quarantine}":  1,
-		"dewar_task_trouble{task=nothing,trouble=unreadable}": 1,
-		"dewar_process_up{process=web,task=web-1}":            1,
-		"dewar_process_runs_total{process=web,task=web-1}":    1,
-		"dewar_task_state{name=web,state=ACTIVE,task=web-1}":  1,
+		"dewar_tasks{state=ACTIVE}":                                   1,
+		"dewar_task_trouble{task=spoilt,trouble=quarantine}":          1,
+		"dewar_task_trouble{task=nothing,trouble=unreadable}":         1,
+		"dewar_process_up{process=web,task=web-1}":                    1,
+		"dewar_task_info{id=web-1,job_instance=,key=,task=web-1}":     1,
+		"dewar_task_info{id=spoilt,job_instance=,key=,task=spoilt}":   1,
+		"dewar_task_info{id=nothing,job_instance=,key=,task=nothing}": 1,
+		"dewar_process_runs_total{process=web,task=web-1}":            1,
+		"dewar_task_state{name=web,state=ACTIVE,task=web-1}":          1,
 	} {
 		if got := first[name]; got != want {
 			t.Errorf("%s = %v, want %v", name, got, want)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/dewarhq/dewar/task"
@@ -12,13 +13,14 @@ import (
 )
 
 // A framework may reuse the ID of a finished task, and the agent keeps both directories. Their
-// metrics must not collide.
+// metrics must not collide, and must name the job.
 func TestTasksWithSameID(t *testing.T) {
 	locations := taskdir.Locations{Root: t.TempDir(), Mesos: t.TempDir()}
 	web := task.DefaultTask()
 	web.Name, web.Processes = "web", []task.Process{task.DefaultProcess()}
 	web.Processes[0].Name, web.Processes[0].Cmdline = "p", "true"
-	launch, err := task.Launch{Version: task.LaunchVersion, ID: "web-1", Task: web}.Encode()
+	job := task.JobKey{Cluster: "c", Role: "www", Environment: "prod", Name: "web"}
+	launch, err := task.Launch{Version: task.LaunchVersion, ID: "web-1", Job: job, Instance: 2, Task: web}.Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,22 +33,12 @@ func TestTasksWithSameID(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	families, err := NewHost(locations).Gather()
-	if err != nil {
-		t.Error(err)
-	}
-	tasks := make(map[string]bool)
-	for _, f := range families {
-		for _, m := range f.Metric {
-			for _, l := range m.Label {
-				if f.GetName() == "dewar_task_trouble" && l.GetName() == "task" {
-					tasks[l.GetValue()] = true
-				}
-			}
-		}
-	}
-	if !tasks["c1"] || !tasks["c2"] || len(tasks) != 2 {
-		t.Errorf("got metrics for %v, want c1 and c2", tasks)
+	got, failed := gatherText(t, NewHost(locations).Gather)
+	const want = `dewar_task_info{id="web-1",job_instance="2",key="www/prod/web",task="c1"} 1
+dewar_task_info{id="web-1",job_instance="2",key="www/prod/web",task="c2"} 1
+`
+	if failed || !strings.Contains(got, want) {
+		t.Errorf("got (failed: %v)\n%s\nwant\n%s", failed, got, want)
 	}
 }
 

@@ -26,6 +26,7 @@ var (
 )
 
 var (
+	taskInfo  = gauge("task_info", "Always 1. Links the task to its ID and, if a scheduler started it, to its job's key and its instance number.", "task", "id", "key", "job_instance")
 	taskState = gauge("task_state", "1 for the task's current state.", "task", "name", "state")
 
 	taskReady    = gauge("task_ready", "1 if the task is ready: its checks pass and its processes are running. Absent once it has finished.", "task")
@@ -56,8 +57,8 @@ var (
 	memoryLimit      = gauge("memory_limit_bytes", "Memory limit.", "task", "process")
 	pids             = gauge("pids", "Number of processes and threads.", "task", "process")
 	pidsLimit        = gauge("pids_limit", "Maximum number of processes and threads.", "task", "process")
-	disk             = gauge("disk_bytes", "Disk usage of the sandbox when it was last measured. Only for tasks with a disk limit.", "task")
-	diskLimit        = gauge("disk_limit_bytes", "Disk limit of the sandbox.", "task")
+	disk             = gauge("disk_bytes", "Disk usage of the sandbox when it was last measured. Only for unfinished tasks with a disk limit.", "task")
+	diskLimit        = gauge("disk_limit_bytes", "Disk limit of the sandbox. Absent once the task has finished.", "task")
 )
 
 // The volumes of active tasks. Only the observer reports them.
@@ -78,7 +79,7 @@ var (
 // All returns every metric, in the order in which they are written.
 func All() []*Metric {
 	return []*Metric{
-		Tasks, taskState, taskReady, taskListed, taskRestarts, Trouble,
+		Tasks, taskInfo, taskState, taskReady, taskListed, taskRestarts, Trouble,
 		processUp, processCrashLoop, processRuns, processFailures, processEvidence,
 		checkResults, checkMissed, checkHealthy, checkLatency, checkSnoozed,
 		cpu, throttled, periods, throttledPeriods, memory, memoryLimit, pids, pidsLimit, disk, diskLimit,

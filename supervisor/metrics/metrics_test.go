@@ -68,6 +68,18 @@ func seriesOf(reason, excerpt string) (all []string) {
 	return all
 }
 
+// An alert about disk usage must resolve when the task finishes.
+func TestDiskGaugesEndWithTask(t *testing.T) {
+	for finished, want := range map[bool]int{false: 2, true: 0} {
+		got := 0
+		task := Task{Finished: finished, Report: func(*Metric, float64, ...string) { got++ }}
+		task.ReportDisk(sandbox.DiskUsage{Limit: 8})
+		if got != want {
+			t.Errorf("finished = %v: got %d samples, want %d", finished, got, want)
+		}
+	}
+}
+
 // The reference lists the task metrics with their labels and help texts.
 func TestMetricsReference(t *testing.T) {
 	var table strings.Builder

@@ -1,11 +1,14 @@
 package metrics
 
 import (
+	"cmp"
 	"math"
+	"strconv"
 	"time"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
 )
 
 // Task is the source of a task's metrics. Its methods pass values to Report.
@@ -17,6 +20,19 @@ type Task struct {
 	Finished   bool  // the task has reached a terminal state
 	Supervised bool  // the task is unfinished and has a live supervisor, so its run states are current
 	Report
+}
+
+// ReportInfo reports the task's identity. l is nil or empty if task.json cannot be read.
+func (t *Task) ReportInfo(l *task.Launch) {
+	if l == nil {
+		l = &task.Launch{}
+	}
+	var key, instance string
+	if j := l.Job; j != (task.JobKey{}) {
+		key = j.Role + "/" + j.Environment + "/" + j.Name
+		instance = strconv.Itoa(l.Instance)
+	}
+	t.Report(taskInfo, 1, t.ID, cmp.Or(l.ID, t.ID), key, instance)
 }
 
 // ReportState reports the task's state. It reports nothing if the state is not known.

@@ -50,8 +50,11 @@ func (t *Task) reportCgroup(process string, g cgroup.Group) error {
 	return nil
 }
 
-// ReportDisk reports the sandbox's disk usage.
+// ReportDisk reports the sandbox's disk usage, unless the task has finished.
 func (t *Task) ReportDisk(u sandbox.DiskUsage) {
+	if t.Finished {
+		return
+	}
 	t.Report(disk, float64(u.Bytes), t.ID)
 	if u.Limit > 0 {
 		t.Report(diskLimit, float64(u.Limit), t.ID)

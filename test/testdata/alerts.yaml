@@ -5,25 +5,32 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'up{job="dewar-observer",instance="a:1338"}', values: "1 1 0x30"}
+      - {series: 'dewar_task_info{task="web-1",id="www-prod-web-2-x",key="www/prod/web",job_instance="2",instance="a:1338"}', values: "1x40"}
+      - {series: 'dewar_task_state{task="web-1",name="web",state="ACTIVE",instance="a:1338"}', values: "1x40"}
+      # Another host has a task of the same name, which belongs to no job.
+      - {series: 'dewar_task_info{task="web-1",id="web-1",instance="b:1338"}', values: "1x40"}
+      # An older observer has no dewar_task_info.
+      - {series: 'dewar_task_state{task="db-1",name="db",state="ACTIVE"}', values: "1x40"}
+      - {series: 'dewar_task_state{task="wide",name="wide",state="ACTIVE"}', values: "1x40"}
       - {series: 'dewar_check_healthy{task="web-1",process="web",check="live",instance="a:1338"}', values: "1x4 0x30"}
-      - {series: 'dewar_check_answers_total{task="web-1",process="web",check="live",outcome="inconclusive"}', values: "0x4 1+1x40"}
-      - {series: 'dewar_check_answers_total{task="web-1",process="web",check="live",outcome="ok"}', values: "0+6x40"}
-      - {series: 'dewar_check_snoozed_until_timestamp_seconds{task="web-1",process="web",check="ready"}', values: "20000x30"}
-      - {series: 'dewar_check_snoozed_until_timestamp_seconds{task="web-1",process="web",check="short"}', values: "3600x30"}
-      - {series: 'dewar_process_failures_total{task="web-1",process="job"}', values: "0x5 1+1x30"}
-      - {series: 'dewar_process_failures_total{task="web-1",process="once"}', values: "0x5 1x30"}
+      - {series: 'dewar_check_answers_total{task="web-1",process="web",check="live",outcome="inconclusive",instance="a:1338"}', values: "0x4 1+1x40"}
+      - {series: 'dewar_check_answers_total{task="web-1",process="web",check="live",outcome="ok",instance="a:1338"}', values: "0+6x40"}
+      - {series: 'dewar_check_snoozed_until_timestamp_seconds{task="web-1",process="web",check="ready",instance="a:1338"}', values: "20000x30"}
+      - {series: 'dewar_check_snoozed_until_timestamp_seconds{task="web-1",process="web",check="short",instance="a:1338"}', values: "3600x30"}
+      - {series: 'dewar_process_failures_total{task="web-1",process="job",instance="a:1338"}', values: "0x5 1+1x30"}
+      - {series: 'dewar_process_failures_total{task="web-1",process="once",instance="a:1338"}', values: "0x5 1x30"}
       - {series: 'dewar_task_trouble{task="old",trouble="orphaned",instance="a:1338"}', values: "1x30"}
-      - {series: 'dewar_memory_bytes{task="web-1",process=""}', values: "99x40"}
-      - {series: 'dewar_memory_limit_bytes{task="web-1",process=""}', values: "100x40"}
-      - {series: 'dewar_disk_bytes{task="web-1"}', values: "91x40"}
-      - {series: 'dewar_disk_limit_bytes{task="web-1"}', values: "100x40"}
+      - {series: 'dewar_memory_bytes{task="web-1",process="",instance="a:1338"}', values: "99x40"}
+      - {series: 'dewar_memory_limit_bytes{task="web-1",process="",instance="a:1338"}', values: "100x40"}
+      - {series: 'dewar_disk_bytes{task="web-1",instance="a:1338"}', values: "91x40"}
+      - {series: 'dewar_disk_limit_bytes{task="web-1",instance="a:1338"}', values: "100x40"}
       - {series: 'dewar_volume_free_bytes{task="db-1",storage="data"}', values: "9x40"}
       - {series: 'dewar_volume_size_bytes{task="db-1",storage="data"}', values: "100x40"}
       - {series: 'dewar_volume_free_bytes{task="db-1",storage="wal"}', values: "11x40"}
       - {series: 'dewar_volume_size_bytes{task="db-1",storage="wal"}', values: "100x40"}
-      - {series: 'dewar_cpu_throttled_seconds_total{task="web-1",process=""}', values: "0+30x40"}
-      - {series: 'dewar_cpu_throttled_periods_total{task="web-1",process=""}', values: "0+300x40"}
-      - {series: 'dewar_cpu_periods_total{task="web-1",process=""}', values: "0+600x40"}
+      - {series: 'dewar_cpu_throttled_seconds_total{task="web-1",process="",instance="a:1338"}', values: "0+30x40"}
+      - {series: 'dewar_cpu_throttled_periods_total{task="web-1",process="",instance="a:1338"}', values: "0+300x40"}
+      - {series: 'dewar_cpu_periods_total{task="web-1",process="",instance="a:1338"}', values: "0+600x40"}
       # A tenth of the time, on each of four processors.
       - {series: 'dewar_cpu_throttled_seconds_total{task="wide",process=""}', values: "0+24x40"}
       - {series: 'dewar_cpu_throttled_periods_total{task="wide",process=""}', values: "0+60x40"}
@@ -74,10 +81,18 @@ tests:
           - {labels: '{alertname="DewarCheckSnoozedForLong"}', value: 1}
           - {labels: '{alertname="DewarDiskNearLimit"}', value: 1}
     alert_rule_test:
+      - alertname: DewarDiskNearLimit
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {task: web-1, key: www/prod/web, job_instance: "2", subject: www/prod/web/2, instance: "a:1338", severity: warning}
+            exp_annotations:
+              summary: www/prod/web/2 uses over 90% of its disk limit
+              page: http://a:1338/tasks/web-1
+              description: "The task fails if it exceeds the limit, unless it sets `disk_action: warn`."
       - alertname: DewarTaskTrouble
         eval_time: 10m
         exp_alerts:
-          - exp_labels: {task: old, trouble: orphaned, instance: "a:1338", severity: warning}
+          - exp_labels: {task: old, subject: old, trouble: orphaned, instance: "a:1338", severity: warning}
             exp_annotations:
               summary: "old: orphaned"
               page: http://a:1338/tasks/old
