@@ -230,6 +230,7 @@ func (l *Leader) ExplainPending(now time.Time, t *Task) place.Vetoes {
 	}
 	need := storageNeed(t.Job, l.state.Config(t))
 	need.Owner = taskOwner(t.Slot())
+	need.Lost = l.agents.isLost
 	need.Avoid, need.PortInUse = l.excludedFor(now, t), l.portInUse
 	return l.pool.Explain(now, need)
 }

@@ -14,7 +14,7 @@ import (
 
 // Vetoes explains why a task cannot be placed.
 type Vetoes struct {
-	Agents  int      `json:"agents"`            // number of agents that have made an offer within the last 10 minutes
+	Agents  int      `json:"agents"`            // number of agents that have made an offer within the last 10 minutes, and are not lost
 	Fit     int      `json:"fit,omitempty"`     // number of these agents on which the task fits right now
 	Reasons []Veto   `json:"reasons,omitempty"` // the most frequent first; each agent is counted once
 	Nearest *Nearest `json:"nearest,omitempty"` // nil if the task fits somewhere, or if there are no agents
@@ -77,7 +77,7 @@ func (p *OfferPool) Explain(now time.Time, n Need) Vetoes {
 	counts, minWeight := map[Veto]int{}, 0.0
 	for _, a := range p.agents {
 		found, ok := p.obstacles(now, &n, a)
-		if !ok {
+		if !ok || (n.Lost != nil && n.Lost(a.ID)) {
 			continue
 		}
 		v.Agents++

@@ -110,6 +110,9 @@ func explainInstance(st *store.Store, v *jobView, i int, held map[string]v1.Caus
 			causes = slices.Insert(causes, 0, v1.Cause{Code: v1.CauseOldExecutor, Message: message})
 		}
 	})
+	if v.Update != nil {
+		restartCause.Commands = nil // a job cannot be restarted during an update
+	}
 	if restartCause.Code != "" {
 		causes = slices.Insert(causes, 0, restartCause)
 	}
@@ -163,6 +166,8 @@ func explainNoTask(j *core.Job, instance int, inst *core.Instance) v1.Cause {
 		return core.Causef(v1.CauseNoHost, "not running: the job has more instances than hosts")
 	case j.Cron != nil:
 		return explainSchedule(j, v1.CauseNotStarted, "not running; ")
+	case u != nil:
+		return core.Causef(v1.CauseStopped, "not running, unless the update starts it")
 	}
 	return core.Causef(v1.CauseStopped, "not running (%s); run %q to start it", inst.Wanted, core.Advise("job restart", core.Slot{Job: j.Key, Instance: instance}))
 }
@@ -256,6 +261,8 @@ func explainStatus(j *core.Job, inst *core.Instance, t *core.Task, now time.Time
 	switch {
 	case inst.Wanted == core.Stopped && j.Scheduled():
 		return core.Causef(v1.CauseStopped, "%s; the instance starts again with the next cron run", status)
+	case inst.Wanted == core.Stopped && j.Update != nil:
+		return core.Causef(v1.CauseStopped, "%s; the instance stays stopped unless the update starts it", status)
 	case inst.Wanted == core.Stopped:
 		return withCommand(core.Causef(v1.CauseStopped, "%s; the instance stays stopped until it is restarted", status), restart)
 	case inst.Wanted == core.Absent:
