@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/master"
 	"github.com/dewarhq/dewar/scheduler/store"
@@ -95,6 +96,7 @@ type turn struct {
 	extraEvents   []core.Event       // events to record in addition to Decision.Events
 	reported      map[string]bool    // ids of the tasks that have a report in extraEvents
 	reports       []master.Report    // to be acknowledged after they are recorded
+	stale         []*core.Task       // that the master has reported, and whose executors must repeat their health
 	inverseOffers []core.Maintenance // inverse offers to accept
 	ended         *master.Ended
 }
@@ -152,6 +154,9 @@ func (t *turn) handleEvent(now time.Time, event *master.Event, l *core.Leader, s
 		l.RescindInverse(now, event.Withdrawn)
 	case event.Reported != nil:
 		t.reports = append(t.reports, *event.Reported)
+		if task := s.Tasks[event.Reported.Task]; task != nil && task.StaleHealth && event.Reported.Health == nil && !event.Reported.NoHealth {
+			t.stale = append(t.stale, task)
+		}
 		l.Confirm(event.Reported.Reported)
 		if r := s.ForLog(event.Reported.Reported); t.reported[r.Task] || s.Changes(r) {
 			t.reported[r.Task] = true
@@ -248,6 +253,9 @@ func (ll *leaderLoop) sendCalls(current *turn, outcomes []core.Outcome) error {
 	}
 	for _, r := range current.reports {
 		ll.conn.Acknowledge(r)
+	}
+	for _, t := range current.stale {
+		ll.conn.Message(t, []byte(health.ReportRequest))
 	}
 	for _, m := range current.inverseOffers {
 		ll.conn.AcceptInverseOffer(m)

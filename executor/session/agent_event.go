@@ -141,6 +141,8 @@ func (s *Session) handleMessage(data []byte) {
 		s.handleRestartReply(reply)
 	} else if request, ok := health.DecodeStopRequest(data); ok {
 		s.handleStopRequest(request)
+	} else if string(data) == health.ReportRequest {
+		s.repeatStatus()
 	} else {
 		s.logf("ignoring a framework message of %d bytes", len(data))
 	}

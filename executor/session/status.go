@@ -112,6 +112,15 @@ func (s *Session) delayFor(last, next mesos.TaskStatus) time.Duration {
 	return updateInterval
 }
 
+// repeatStatus reports the task's last status again, unless an update is on its way or the task has
+// terminated.
+func (s *Session) repeatStatus() {
+	last, err := unmarshalStatus(s.state.Last)
+	if err == nil && s.state.Task != nil && s.state.TerminalAt.Wall == 0 && len(s.state.Updates) == 0 {
+		s.addUpdate(s.state.Task.ID, last)
+	}
+}
+
 // latestStatus returns the newest status of the task, whether or not it has been reported.
 func (s *Session) latestStatus() (mesos.TaskStatus, error) {
 	if s.pendingStatus != nil {

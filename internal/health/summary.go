@@ -10,6 +10,9 @@ import (
 // Label is the key of the status update label whose value is an encoded Summary.
 const Label = "dewar.health"
 
+// ReportRequest is the framework message that makes an executor repeat its latest status update.
+const ReportRequest = `{"dewar.report":true}`
+
 const (
 	// maxTextBytes bounds each text field of a Summary.
 	maxTextBytes = 512
