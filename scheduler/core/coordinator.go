@@ -10,17 +10,21 @@ type CoordinatorRequest struct {
 	Deadline time.Time // when the task is stopped regardless of the response; zero means never
 }
 
-// coordinatorRetryInterval is the delay before a denied or failed request is retried.
-const coordinatorRetryInterval = time.Minute
+const (
+	coordinatorRetryInterval = time.Minute      // before a denied or failed request is retried
+	permissionLifetime       = 10 * time.Second // a permission is about the job as it is now, so one that is not used expires
+)
 
 // coordinators caches the responses of coordinators. A new leader repeats the requests.
 type coordinators struct {
-	inFlight map[Key]string    // by job, the ID of the task with an outstanding request
-	allowed  map[string]bool   // by task
-	denied   map[string]denial // by task
+	inFlight map[Key]string       // by job, the ID of the task with an outstanding request
+	allowed  map[string]time.Time // by task, when its permission expires
+	denied   map[string]denial    // by task
 
 	waitingUpdates map[Key]bool // jobs whose update may be waiting for its coordinator
 }
+
+func (c *coordinators) permits(now time.Time, t *Task) bool { return now.Before(c.allowed[t.ID]) }
 
 type denial struct {
 	reason  string
@@ -62,7 +66,7 @@ func (l *Leader) HandleCoordinatorResponse(now time.Time, q CoordinatorRequest, 
 	initMap(&l.denied)
 	delete(l.denied, q.Task.ID)
 	if reason == "" {
-		l.allowed[q.Task.ID] = true
+		l.allowed[q.Task.ID] = now.Add(permissionLifetime)
 	} else {
 		l.denied[q.Task.ID] = denial{reason, now.Add(coordinatorRetryInterval)}
 	}

@@ -51,17 +51,17 @@ func (l *Leader) drainJob(now time.Time, job *Job, busyHosts map[string]bool, d 
 			if busyHosts[t.Host] {
 				continue
 			}
-		case l.outdated[job.Key]:
+		case l.isOutdated(now, job.Key, d):
 			continue
 		case !d.stops.allows(t, forDrain), s.checkMoveFormat3(t, now, true) != nil:
 			blocked = true
 			continue
-		case s.needsCoordinator(t) && !l.allowed[t.ID]:
+		case s.needsCoordinator(t) && !l.permits(now, t):
 			needPermission = append(needPermission, t)
 			continue
 		}
 		d.stops.record(t, forDrain)
-		d.Events = append(d.Events, Event{At: now, Moved: &Moved{Task: t.ID, Permitted: l.allowed[t.ID]}})
+		d.Events = append(d.Events, Event{At: now, Moved: &Moved{Task: t.ID, Permitted: l.permits(now, t)}})
 		delete(l.allowed, t.ID)
 	}
 	if len(d.Events) == events { // otherwise the coordinator would still count the tasks being moved

@@ -76,7 +76,7 @@ func (l *Leader) explainDrainWaits(now time.Time, job *Job, held map[string]v1.C
 		case !stops.allows(t, forDrain):
 			cause = explainObjection(stops.objection(t, forDrain))
 		case s.needsCoordinator(t):
-			cause = l.explainCoordinatorWait(job, t)
+			cause = l.explainCoordinatorWait(now, job, t)
 		}
 		if cause.Code != "" {
 			held[t.ID] = Causef(cause.Code, "waiting to move (%s): %s; the task will be stopped at the drain deadline, %s", d.killReason(), cause.Message, d.Deadline.UTC().Format(time.DateTime+" UTC"))
@@ -107,7 +107,7 @@ func (l *Leader) explainRolloutWaits(now time.Time, job *Job, held map[string]v1
 		waits[id] = explainObjection(objection)
 	}
 	if awaited != nil {
-		waits[awaited.ID] = l.explainCoordinatorWait(job, awaited)
+		waits[awaited.ID] = l.explainCoordinatorWait(now, job, awaited)
 	}
 	for id, cause := range waits {
 		if cause.Message != "" && held[id].Code == "" {
@@ -127,10 +127,10 @@ func explainObjection(stored string) v1.Cause {
 
 // explainCoordinatorWait explains why the job's coordinator has not allowed a task to be
 // stopped. The result is zero if the job has no coordinator or the coordinator has allowed it.
-func (l *Leader) explainCoordinatorWait(job *Job, t *Task) v1.Cause {
+func (l *Leader) explainCoordinatorWait(now time.Time, job *Job, t *Task) v1.Cause {
 	policy := job.sla()
 	switch {
-	case policy.Coordinator == "" || l.allowed[t.ID]:
+	case policy.Coordinator == "" || l.permits(now, t):
 		return v1.Cause{}
 	case l.denied[t.ID].reason != "":
 		return Causef(v1.CauseCoordinator, "the SLA coordinator %s denied the request: %s", text.RedactWebhooks(policy.Coordinator), l.denied[t.ID].reason)

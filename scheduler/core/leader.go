@@ -50,6 +50,7 @@ type Leader struct {
 	rollouts     map[Key]*rollout     // jobs that may have a paced update or restart
 	unassigned   map[string]bool      // IDs of tasks that may lack their assignment
 	outdated     map[Key]bool         // see HandleReport
+	caughtUp     time.Time            // when the status updates that were missed before this session will have arrived
 }
 
 // Decision lists the actions that the caller must take, in order. Call Decide again after any
@@ -177,6 +178,9 @@ func (l *Leader) Subscribed(now time.Time) {
 	for _, t := range l.state.tasksByAge() {
 		l.syncPool(nil, t)
 		l.kills.sendBy(t, time.Time{})
+		if t.Listed() {
+			l.caughtUp = now.Add(catchUpTime)
+		}
 	}
 	l.search = nil
 	l.preemptions.next = now.Add(preemptionDelay) // by then the master has offered all free resources
@@ -213,6 +217,19 @@ func (l *Leader) HandleReport(now time.Time, r Reported) {
 		initMap(&l.outdated)
 		l.outdated[t.Job] = true
 	}
+}
+
+// catchUpTime is how long agents take to repeat their status updates after a subscription.
+const catchUpTime = time.Second
+
+// isOutdated reports whether fewer instances of a job may serve than the State shows. No task is
+// stopped then. A later Decision examines the job again.
+func (l *Leader) isOutdated(now time.Time, job Key, d *Decision) bool {
+	if wait := l.caughtUp.Sub(now); wait > 0 && wait <= catchUpTime { // otherwise the clock was set back
+		d.wakeAt(l.caughtUp)
+		return true
+	}
+	return l.outdated[job]
 }
 
 // Offers returns the offers that are held.

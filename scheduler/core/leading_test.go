@@ -67,6 +67,7 @@ func (h *harness) pace() {
 	if h.l == nil && h.pacer == nil {
 		h.pacer = Lead(&h.s, place.Config{Seed: 1})
 		h.pacer.Subscribed(h.now)
+		h.pacer.caughtUp = time.Time{}
 	}
 	for {
 		d := Decision{stops: h.s.newStopRule(h.now)}

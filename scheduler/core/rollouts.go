@@ -62,7 +62,7 @@ func (l *Leader) advanceRollouts(now time.Time, d *Decision) {
 			d.wakeAt(r.next)
 			continue
 		}
-		if l.outdated[key] {
+		if l.isOutdated(now, key, d) {
 			continue
 		}
 		events := len(d.Events)

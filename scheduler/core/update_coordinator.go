@@ -84,7 +84,7 @@ func (l *Leader) coordinateUpdates(now time.Time, d *Decision) {
 		switch t := l.state.awaitedTask(l.state.Jobs[key]); {
 		case t == nil:
 			delete(l.waitingUpdates, key)
-		case l.allowed[t.ID]:
+		case l.permits(now, t):
 			delete(l.allowed, t.ID)
 			d.Events = append(d.Events, Event{At: now, Permitted: &Permitted{Task: t.ID}})
 		default:

@@ -193,7 +193,7 @@ func (p *updatePlanner) mayStop(instance int) bool {
 	switch {
 	case !obeysPolicy:
 	case p.state.needsCoordinator(t):
-		if p.coordinator != nil || !p.allowed[t.ID] { // it is asked about one instance at a time, in order
+		if p.coordinator != nil || !p.permits(p.now, t) { // it is asked about one instance at a time, in order
 			p.coordinator = cmp.Or(p.coordinator, t)
 			return false
 		}
