@@ -69,7 +69,7 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 	var kept, before *Task
 	for _, t := range active { // the oldest first
 		switch {
-		case inst.Overlap && before == nil && t.Number < inst.First && t.Status != TaskKilling:
+		case inst.Overlap && before == nil && t.Number < inst.First && t.Status != TaskKilling && !ap.isUselessToRollback(t):
 			before = t
 		case t.Number < inst.First:
 			ap.killTasks([]*Task{t}, cmp.Or(reason, ap.supersededReason(t, &inst)))
@@ -94,6 +94,12 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 			ap.killTasks([]*Task{t}, ap.message(msgDuplicate, kept.ID))
 		}
 	}
+}
+
+// isUselessToRollback reports whether a task has the revision that is being rolled back, and does not
+// serve. An overlap would keep it running if its replacement failed too.
+func (s *State) isUselessToRollback(t *Task) bool {
+	return s.Format >= pacedFormat && s.rollingBack(t.Job) && t.Revision == s.Jobs[t.Job].Update.Revision && !t.Listed()
 }
 
 // supersededReason returns the reason for killing a task that is older than its instance's last

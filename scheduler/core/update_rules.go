@@ -193,9 +193,9 @@ func (ap *applier) updateInstance(slot Slot, revision int, overlap bool) {
 	for _, t := range tasks { // the oldest first
 		switch {
 		case kept != nil || t.KillReason != "":
+		case overlap && ap.Format >= pacedFormat && !t.Listed() && ap.ServingTask(slot).Listed(): // the other task of an overlap serves
 		case old.Overlap && t.Number < old.First && t.Revision == revision: // roll back to a task that is still running
 			kept, next.First, next.Task = t, t.Number, t.ID
-		case ap.isUselessToRollback(t):
 		case overlap && revision > 0 && (t.Status == TaskRunning || t.Status == TaskPartitioned):
 			kept, next.Overlap = t, true
 		}
@@ -213,12 +213,6 @@ func (ap *applier) updateInstance(slot Slot, revision int, overlap bool) {
 	}
 	ap.indexInstance(slot)
 	ap.touched = append(ap.touched, slot)
-}
-
-// isUselessToRollback reports whether a task has the revision that is being rolled back, and does not
-// serve. An overlap would keep it running if its replacement failed too.
-func (s *State) isUselessToRollback(t *Task) bool {
-	return s.Format >= pacedFormat && s.rollingBack(t.Job) && t.Revision == s.Jobs[t.Job].Update.Revision && !t.Listed()
 }
 
 // rollBack reverts all instances that the update has started on: first those that block the
