@@ -93,11 +93,12 @@ func (s *State) isImmune(t *Task, now time.Time) bool {
 }
 
 // isPreemptible reports whether a task may be preempted, subject to the stopRule. Jobs with a
-// coordinator are exempt, because there is no time to query it, and tasks with storage, because
-// their resources stay reserved. Preempting a task that is being stopped shortens its stop.
+// coordinator are exempt, because there is no time to query it, and instances with storage in
+// either revision of an update, because their resources stay reserved. Preempting a task that is being
+// stopped shortens its stop.
 func (s *State) isPreemptible(t *Task) bool {
 	switch {
-	case s.Config(t).hasStorage():
+	case s.Config(t).hasStorage(), len(s.slotVolumes[t.Slot()]) > 0 && len(StorageOf(s, t.Slot()).configs()) > 0:
 		return false
 	case t.Status == TaskKilling:
 		return s.Format >= pacedFormat && t.PreemptedFor == ""
