@@ -154,7 +154,7 @@ func (t *turn) handleEvent(now time.Time, event *master.Event, l *core.Leader, s
 		l.RescindInverse(now, event.Withdrawn)
 	case event.Reported != nil:
 		t.reports = append(t.reports, *event.Reported)
-		if task := s.Tasks[event.Reported.Task]; task != nil && task.StaleHealth && event.Reported.Health == nil && !event.Reported.NoHealth {
+		if task := s.Tasks[event.Reported.Task]; task != nil && task.FromBackup && event.Reported.Health == nil && !event.Reported.NoHealth {
 			t.stale = append(t.stale, task)
 		}
 		l.Confirm(event.Reported.Reported)

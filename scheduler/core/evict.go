@@ -16,18 +16,24 @@ type Evicted struct {
 
 func (ap *applier) evict(e *Evicted) *RejectedError {
 	t := ap.Tasks[e.Task]
-	if !t.isLive() || e.Reason == "" {
+	if !(t.isLive() || t.mayBeLaunched()) || e.Reason == "" {
 		return reject(Conflict, "task %s cannot be evicted", task.Quote(e.Task))
 	}
 	ap.killTasks([]*Task{t}, e.Reason)
 	return nil
 }
 
-// lacksAssignment reports whether a task runs, but the State does not have its host or ports. That
+// mayBeLaunched reports whether a task is waiting for placement only according to a backup. Mesos would
+// reject a second launch with its ID. t may be nil.
+func (t *Task) mayBeLaunched() bool {
+	return t != nil && t.FromBackup && (t.Status == TaskPending || t.Status == TaskThrottled)
+}
+
+// lacksAssignment reports whether a task may run, but the State does not have its host or ports. That
 // happens if a backup from before its launch is restored. Nothing can find or drain such a task.
 func (s *State) lacksAssignment(t *Task) bool {
 	if !t.isLive() {
-		return false
+		return t.mayBeLaunched()
 	}
 	c := s.Config(t)
 	return t.Host == "" || (len(t.Ports) == 0 && len(c.Ports)+len(c.Job.Task.Ports) > 0)

@@ -32,7 +32,7 @@ var messageTexts = map[messageCode]string{
 	codeLastServing:     "instance %v is the last one that serves, and instance %v still fails after its restart",
 	codeCrashLoop:       "the replacement of instance %v is in a crash loop: %v",
 	codeStartTimeout:    "the replacement of instance %v is not ready after %v (start_timeout): %v",
-	codeNoAssignment:    "replaced, because the scheduler has no record of its host and ports (for example after a restore)",
+	codeNoAssignment:    "replaced, because the scheduler has no record of its launch (for example after a restore)",
 }
 
 // codedMessage is the stored form of a message with a code.

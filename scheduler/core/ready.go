@@ -75,7 +75,7 @@ func (r *Reported) changesHealth(t *Task) bool {
 	switch {
 	case t == nil || !t.Status.Active():
 		return false
-	case r.Health != nil && (t.Health == nil || *t.Health != *r.Health || t.StaleHealth), r.NoHealth && t.Health != nil:
+	case r.Health != nil && (t.Health == nil || *t.Health != *r.Health || t.FromBackup), r.NoHealth && t.Health != nil:
 		return true
 	}
 	return r.Ready != nil && r.Status == TaskRunning && t.Status == TaskRunning && *r.Ready == t.checksFail()
@@ -84,7 +84,7 @@ func (r *Reported) changesHealth(t *Task) bool {
 // storeHealth copies the summary of a status update into a copy of a task. An update from the
 // master has none, and leaves the stored one as it is.
 func (ap *applier) storeHealth(t *Task, r *Reported) {
-	t.StaleHealth = t.StaleHealth && r.Health == nil && !r.NoHealth
+	t.FromBackup = t.FromBackup && r.Health == nil && !r.NoHealth
 	if r.NoHealth && t.Health != nil {
 		r.Ready = cmp.Or(r.Ready, new(!t.ChecksFail))
 		t.Health, t.ChecksFail = nil, false
@@ -96,13 +96,13 @@ func (ap *applier) storeHealth(t *Task, r *Reported) {
 	t.Health = cmp.Or(r.Health, t.Health)
 }
 
-// markHealthStale marks the launched tasks of a State that was restored from a backup. Their executors
-// report only changes, and reconciliation includes no summaries.
-func (s *State) markHealthStale() {
+// markTasksFromBackup marks the active tasks of a State that was restored. Their health is outdated,
+// because executors report only changes, and reconciliation includes no summaries.
+func (s *State) markTasksFromBackup() {
 	for id, old := range s.Tasks {
-		if s.Format >= pacedFormat && old.activeAgent() != "" {
+		if s.Format >= pacedFormat && old.Status.Active() {
 			t := *old
-			t.StaleHealth = true
+			t.FromBackup = true
 			s.Tasks[id] = &t
 		}
 	}

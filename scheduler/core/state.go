@@ -148,8 +148,8 @@ type Task struct {
 
 	// KillNow is true if a user has requested that the task is killed without any waiting.
 	KillNow bool `json:"kill_now,omitempty" since:"4"`
-	// StaleHealth is true from the restore of a backup until the task's executor reports its health.
-	StaleHealth bool `json:"stale_health,omitempty" since:"4"`
+	// FromBackup is true from the restore of a backup until the task's executor reports its health.
+	FromBackup bool `json:"from_backup,omitempty" since:"4"`
 }
 
 // Slot returns the instance that the task belongs to.

@@ -86,7 +86,7 @@ func MarkRestored(s *State) {
 	if s.Format < volumeFormat {
 		return
 	}
-	s.markHealthStale()
+	s.markTasksFromBackup()
 	s.Restored = &Restored{}
 	for id, v := range s.Volumes {
 		if v.State != VolumeReady {
