@@ -55,7 +55,7 @@ const MasterURL = "http://" + masterAddress
 
 const (
 	masterAddress = "master:5050"
-	latency       = time.Millisecond // between the nodes and the master
+	latency       = time.Millisecond // between the nodes and the master, and from the master to the agents
 	waitTimeout   = time.Hour
 	maxLogLines   = 300 // printed after a failure
 )

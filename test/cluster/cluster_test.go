@@ -32,9 +32,9 @@ func TestLostHostAndLeader(t *testing.T) {
 
 func TestRollbackKeepsVolumes(t *testing.T) {
 	Run(t, Config{}, func(t *testing.T, c *Cluster) {
-		const job, storage = "www/prod/db", "storage: [{name: data, size: 100MB}]"
-		c.Dewar("job", "create", "--wait", c.JobFile("db", Service("", storage)))
-		output, status := c.TryDewar("job", "update", "--wait", c.JobFile("db", Service("exit=10s", storage)))
+		const job, data = "www/prod/db", "storage: [{name: data, size: 100MB}]"
+		c.Dewar("job", "create", "--wait", c.JobFile("db", Service("", data)))
+		output, status := c.TryDewar("job", "update", "--wait", c.JobFile("db", Service("exit=10s", data)))
 		if status != 1 || !strings.Contains(output, "ROLLED_BACK") {
 			t.Errorf("the update exited with status %d:\n%s", status, output)
 		}

@@ -1,22 +1,25 @@
 package cluster
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 )
 
 // CoordinatorURL is the coordinator_url that jobs can use.
 const CoordinatorURL = "http://" + coordinatorAddress
 
-const coordinatorAddress = "coordinator:80"
+const (
+	coordinatorAddress = "coordinator:80"
+	coordinatorLatency = 2 * time.Second
+)
 
 // coordinator is the server that an sla_policy can name.
 type coordinator struct {
 	server  *http.Server
 	denies  bool
-	allowed map[string]time.Time // by task ID, when it last allowed the task to stop
+	allowed map[string]time.Time // by JOB/INSTANCE, when it last allowed the instance to stop
 }
 
 // SetCoordinator sets whether the coordinator allows tasks to stop. At first it does.
@@ -35,17 +38,14 @@ func (c *Cluster) startCoordinator() {
 }
 
 func (c *Cluster) serveCoordinator(w http.ResponseWriter, r *http.Request) {
-	var request struct{ Task string }
-	if err := json.NewDecoder(r.Body).Decode(&request); err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
-	}
+	_, instance, _ := strings.Cut(r.URL.Query().Get("task"), "/") // after the cluster
+	time.Sleep(coordinatorLatency)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	allow := !c.coordinator.denies
 	if allow {
-		c.coordinator.allowed[request.Task] = time.Now()
+		c.coordinator.allowed[instance] = time.Now()
 	}
-	c.logLocked("coordinator: may %s stop? %v", request.Task, allow)
+	c.logLocked("coordinator: may %s stop? %v", instance, allow)
 	fmt.Fprintf(w, `{"drain": %v}`, allow)
 }

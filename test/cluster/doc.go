@@ -42,4 +42,13 @@
 //	on=host2        the other words apply only on this host
 //
 // pre_stop hooks and lifecycle calls time out.
+//
+// # The simulation
+//
+// TestSimulation generates histories of commands and faults (generate_test.go), and checks the cluster
+// after every decision and every ten seconds (check_*_test.go). A check uses only the public API
+// (observe_test.go) and the simulated hosts (truth_test.go), and allows for what the scheduler cannot
+// know yet. A failure prints a shortened history; testdata/README.md describes its lines.
+//
+//	go test ./test/cluster -run Simulation -seed 5000 -histories 1000
 package cluster

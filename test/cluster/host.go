@@ -136,6 +136,7 @@ func (h *Host) serve(conn *link.Conn, masterDone <-chan struct{}) {
 		retry := false
 		select {
 		case <-conn.Ready():
+			time.Sleep(latency)
 		case <-ticker.C:
 			retry = true
 		case <-masterDone:

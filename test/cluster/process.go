@@ -100,6 +100,7 @@ func (e *executorLoop) performForMachine(action machine.Action) {
 // kill kills a process, which may be nil.
 func (e *executorLoop) kill(p *process) {
 	if p != nil {
+		e.task.cutShort = e.task.cutShort || !p.isHung()
 		p.signals = append(p.signals, sigkill)
 		e.reap(p, machine.Exit{Signal: sigkill})
 	}

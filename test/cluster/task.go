@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -32,6 +33,7 @@ type Task struct {
 	unacknowledged []*report
 	ended          time.Time // when its last process exited
 	unready        bool
+	cutShort       bool // a process was killed, although it would have obeyed its stop signal
 }
 
 // report is a status update that the agent has accepted.
@@ -45,7 +47,8 @@ type report struct {
 func newTask(h *Host, framework mesos.FrameworkID, info mesos.TaskInfo) *Task {
 	t := &Task{ID: info.TaskID.Value, Host: h, Volumes: volumeIDs(info.Resources), Launched: time.Now(), framework: framework, info: info}
 	t.latest = mesos.TaskStatus{TaskID: info.TaskID, State: mesos.TASK_STAGING.Enum()}
-	if a, err := task.ReadAssignment(info.Data); err == nil { // the executor reports an error
+	var a task.Assignment
+	if json.Unmarshal(info.Data, &a) == nil { // otherwise the executor reports an error
 		t.Job = a.Job.Role + "/" + a.Job.Environment + "/" + a.Job.Name
 		t.Instance = a.Instance
 		t.Spec = a.Task

@@ -57,7 +57,7 @@ func (c *Cluster) JobFile(name, fields string) string {
 // Service returns the task field of a job whose process "web" has the port "http", a readiness
 // check and a liveness check, and the given behavior. fields are further fields of the task.
 func Service(behavior string, fields ...string) string {
-	const checks = "[{role: liveness, interval: 5s, http: {port: http, path: /}}, {role: readiness, interval: 2s, http: {port: http, path: /}}]"
+	const checks = "[{role: liveness, interval: 5s, http: {port: http, path: /}}, {role: readiness, interval: 2s, http: {port: http, path: /ready}}]"
 	process := fmt.Sprintf(`{name: web, cmdline: "serve {{thermos.ports[http]}} %s", restart: always, checks: %s}`, behavior, checks)
 	fields = append(fields, "resources: {cpu: 1, ram: 64MB, disk: 64MB}", "processes: ["+process+"]")
 	return "service: true, task: {" + strings.Join(fields, ", ") + "}"

@@ -1,0 +1,220 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dewarhq/dewar/internal/health"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/task"
+)
+
+// checkPlacement checks that no task waits while a host has room for it, and that jobs spread.
+func (h *history) checkPlacement() {
+	for _, t := range h.active {
+		j := h.jobs[t.Job]
+		c := h.config(j, t.Revision)
+		switch t.Status {
+		case v1.TaskPending:
+			h.checkPending(j, t, c)
+		case v1.TaskThrottled:
+			h.suspect(6*time.Minute, "%s stays THROTTLED", t.ID)
+		case v1.TaskRunning:
+			if t.Host == "" || t.Ports["http"] == 0 {
+				h.suspect(30*time.Second, "%s runs without a host or ports", t.ID)
+			}
+		}
+		if t.Host != "" && t.Ancestor == "" && time.Since(t.Since) < stepInterval {
+			h.checkSpread(j, t, c)
+		}
+	}
+}
+
+func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
+	if h.restored && len(c.Task.Storage) > 0 && j.explains(t.Instance, v1.CauseVolumeUnconfirmed) {
+		return
+	}
+	for _, host := range h.Hosts {
+		kept := slices.ContainsFunc(h.active, func(other v1.Task) bool {
+			return other.Job != t.Job && other.Status == v1.TaskPending && h.preemptions[other.ID] == host.Name
+		})
+		stays := func(other *Task) bool {
+			yields := h.status[other.ID] == v1.TaskKilling && len(other.Volumes) == 0 && other.Job != j.Key && other.info.Labels.Labels[0].GetValue() == "preemptible"
+			return other.isAlive() && !yields
+		}
+		switch {
+		case kept:
+		case h.hasRoom(host, j, t.Instance, c, (*Task).isAlive):
+			h.suspect(100*time.Second, "%s is PENDING although %s has room for it", t.ID, host.Name) // reschedule_after excludes a host for a minute
+		case c.Tier == task.Preferred && len(c.Task.Storage) == 0 && h.hasRoom(host, j, t.Instance, c, stays) && !slices.Contains(h.lacks(host, j.Key, t.Instance, c, (*Task).isAlive), v1.VetoFixedPort):
+			h.suspect(5*time.Minute, "the preferred task %s waits for preemptible tasks on %s to stop", t.ID, host.Name)
+		}
+	}
+	if host := h.Host(h.preemptions[t.ID]); h.isSteady(host, time.Since(t.Since)) && h.drainChanged[host.Name].IsZero() && t.Since.After(h.unsettledUntil) {
+		stopping := func(other *Task) bool { return other.Host == host && other.isAlive() && h.stops[other.ID] != nil }
+		sibling := func(other *Task) bool { return other.Job == j.Key && other.Launched.After(t.Since) }
+		if !slices.ContainsFunc(h.tasks, stopping) && !slices.ContainsFunc(h.tasks, sibling) && len(h.violates(host, j, c)) == 0 {
+			h.suspect(25*time.Second, "%s has not got the room that its preemption freed on %s", t.ID, host.Name)
+		}
+	}
+}
+
+// checkSpread checks the first task of an instance while nothing gives the scheduler a reason to avoid
+// a host.
+func (h *history) checkSpread(j *job, t v1.Task, c *task.Job) {
+	eventful := len(h.hostChanged)+len(h.drainChanged)+len(h.stops) > 0 || !h.unsettledUntil.IsZero()
+	eventful = eventful || slices.ContainsFunc(h.tasks, func(other *Task) bool { return !other.isAlive() })
+	if eventful || c.Placement != task.Spread || len(c.Constraints) > 0 || len(h.volumes) > 0 {
+		return
+	}
+	siblings := map[string]int{}
+	for _, other := range h.active {
+		if other.Job == j.Key {
+			siblings[other.Host]++
+		}
+	}
+	for _, host := range h.Hosts {
+		if siblings[t.Host] > 1 && siblings[host.Name] == 0 && siblings[""] == 0 && j.Revision == 1 && j.update == nil && h.hasRoom(host, j, t.Instance, c, (*Task).isAlive) {
+			h.failf("%s shares %s with a sibling, although %s has room and none", t.ID, t.Host, host.Name)
+		}
+	}
+}
+
+// checkProgress checks that launches are bounded, and that an update or a restart ends or names what it
+// waits for.
+func (h *history) checkProgress(j *job) {
+	for _, i := range j.wanted() {
+		const period, maxLaunches = 2 * time.Minute, 10
+		recent := slices.DeleteFunc(h.launched(j.Key, i), func(t *Task) bool { return time.Since(t.Launched) > period || t.Launched.Before(h.lastLine) })
+		if len(recent) > maxLaunches {
+			h.failf("%s/%d was launched more than %d times in %v", j.Key, i, maxLaunches, period)
+		}
+	}
+	waits := j.explains(-1, v1.CauseCoordinator, v1.CauseUnreachable) || !j.Service
+	if j.Rolling == "" || waits || (j.isUpdating() && j.update.Status != v1.UpdateRollingForward && j.update.Status != v1.UpdateRollingBack) {
+		return
+	}
+	c := h.policyConfig(j)
+	settings, duration := updateConfig(c), time.Duration(0)
+	if j.isUpdating() {
+		settings = updateConfig(h.config(j, j.update.Revision))
+	}
+	if c.SLA != nil {
+		duration = time.Duration(c.SLA.Duration)
+	}
+	const stopAndBackoff = 15 * time.Minute
+	attempt := time.Duration(settings.StartTimeout+settings.Watch) + duration
+	limit := stopAndBackoff + time.Duration(settings.MaxPerInstanceFailures+2)*attempt
+	if j.isUpdating() {
+		h.suspect(limit, "the update of %s makes no progress: %s, step %d, %d failed", j.Key, j.Rolling, len(j.update.Steps), j.update.Failed)
+	} else if !c.Everywhere || !strings.HasPrefix(j.Rolling, "adding") {
+		h.suspect(limit, "the restart of %s at %v makes no progress: %s", j.Key, j.rollout.began, j.Rolling)
+	}
+}
+
+// checkUpdateResult checks an update that has got a new status.
+func (h *history) checkUpdateResult(j *job, status string, at time.Time) {
+	u := j.update
+	if u == nil || u.Status != status {
+		return
+	}
+	target := h.config(j, u.Revision)
+	for _, f := range u.Failures {
+		t := h.find(f.Task)
+		period, stranded := h.strandedFor(j.Key, f.Instance, h.policyConfig(j))
+		othersTry := j.rolledBack() && f.At.After(u.Steps[len(u.Steps)-2].At) && status == v1.UpdateFailed || status == v1.UpdateRollingBack && slices.ContainsFunc(j.wanted(), func(i int) bool {
+			_, stranded := h.strandedFor(j.Key, i, target)
+			return !stranded && i < target.Instances && len(target.Task.Storage) > 0
+		})
+		drained := slices.ContainsFunc(h.volumes, func(v v1.Volume) bool {
+			return v.Job == j.Key && v.Instance == f.Instance && !h.drains[v.Host].At.IsZero()
+		})
+		if f.At.Equal(at) && t == nil && stranded && othersTry && (drained || period > 3*time.Minute) && at.Sub(h.unsettledUntil) > time.Minute {
+			h.failf("the update of %s is %s because of instance %d, which cannot run", j.Key, status, f.Instance)
+		}
+	}
+	switch {
+	case status == v1.UpdateRolledForward && u.Failed == 0:
+		h.checkRolledForward(j, target, at)
+	case status == v1.UpdateRolledBack, status == v1.UpdateFailed && j.rolledBack():
+		for _, t := range h.active {
+			task := h.find(t.ID)
+			if t.Job != j.Key || t.Revision != u.Revision || t.Status == v1.TaskKilling || t.Revision == j.Revision {
+				continue
+			}
+			if status == v1.UpdateRolledBack && u.Failed == 0 {
+				h.failf("%s has the revision that was rolled back", t.ID)
+			} else if task == nil || h.belief(task, at).best == down {
+				h.failf("%s does not serve, and a failed rollback has left it with the new revision", t.ID)
+			}
+		}
+	}
+}
+
+// checkRolledForward checks that a revision is complete only if its tasks have worked.
+func (h *history) checkRolledForward(j *job, target *task.Job, at time.Time) {
+	i := slices.IndexFunc(j.revisions, func(r v1.Revision) bool { return r.Revision == j.update.Revision })
+	if r := j.revisions[i]; !r.Complete || r.Result != v1.UpdateRolledForward {
+		return
+	}
+	worked := slices.ContainsFunc(h.tasks, func(t *Task) bool {
+		return t.Job == j.Key && version(&t.Spec) == version(&target.Task) && (t.reached(degraded, j.update.Steps[0].At) || h.belief(t, at).best > down)
+	})
+	if !worked {
+		h.failf("revision %d of %s is complete, although none of its tasks has served", j.update.Revision, j.Key)
+	}
+}
+
+// checkWaitedForUpdate checks a successful "job update --wait".
+func (h *history) checkWaitedForUpdate(key string, start time.Time) {
+	h.handleEvents()
+	j := h.jobs[key]
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	served := slices.ContainsFunc(h.tasks, func(t *Task) bool {
+		return t.Job == key && (t.reached(degraded, start) || h.belief(t, start).best > down)
+	})
+	if j != nil && j.Service && j.update != nil && j.update.Status == v1.UpdateRolledForward && j.update.Failed == 0 && !served {
+		h.failf("job update --wait succeeded, although no instance of %s has served", key)
+	}
+}
+
+// checkHealing checks that a hung process is restarted unless other instances use up the restart budget,
+// that the budget holds, and that a shared dependency is blamed only if most instances fail.
+func (h *history) checkHealing(j *job) {
+	var hung, granted []*Task
+	recovering := 0
+	for _, i := range j.wanted() {
+		recovered := false
+		for _, t := range h.alive(j.Key, i) {
+			if p := t.executor.processes["web"]; p != nil && p.isHung() && len(t.Spec.Processes[0].Checks) > 0 && h.stops[t.ID] == nil {
+				hung = append(hung, t)
+			}
+			request := t.health().Restart.Request()
+			if request.State == health.RestartGranted && h.stops[t.ID] == nil {
+				granted = append(granted, t)
+			}
+			recovered = recovered || (t.Host.isReachable() && t.ID == j.Each[i].Task.ID && (t.level() > down || request.Waiting()))
+		}
+		_, stranded := h.strandedFor(j.Key, i, h.policyConfig(j))
+		if !recovered && !(stranded && j.Each[i].Task != nil && j.Each[i].Task.Status == v1.TaskPending) {
+			recovering++
+		}
+	}
+	for _, t := range hung {
+		if h.isSteady(t.Host, 0) && (j.RestartBudget == nil || recovering < j.RestartBudget.MaxUnavailable) {
+			h.suspect(3*time.Minute, "run %d of %s hangs and is not restarted", t.executor.processes["web"].id.Run, t)
+		}
+	}
+	if b := j.RestartBudget; b != nil && len(granted) > b.MaxUnavailable && len(j.revisions) == 1 && len(j.wanted()) == h.config(j, j.Revision).Instances && len(h.hostChanged) == 0 && !h.restored && !strings.Contains(h.config(j, j.Revision).RestartBudget.MaxUnavailable.String(), "%") {
+		h.failf("%d instances of %s use a restart budget of %d", len(granted), j.Key, b.MaxUnavailable)
+	}
+	if b := j.RestartBudget; b != nil && b.SharedCause != "" && 2*len(hung) <= len(j.wanted()) && h.allSteady(0) {
+		h.suspect(time.Minute, "%s: %q, but %d fail", j.Key, b.SharedCause, len(hung))
+	}
+}
+
+func (h *history) allSteady(period time.Duration) bool {
+	return !slices.ContainsFunc(h.Hosts, func(host *Host) bool { return !h.isSteady(host, period) })
+}

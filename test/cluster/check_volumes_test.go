@@ -1,0 +1,77 @@
+package cluster
+
+import (
+	"slices"
+	"time"
+
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+)
+
+// checkData checks that no volume has two writers, and that an instance keeps its data unless a user
+// has decided otherwise.
+func (h *history) checkData() {
+	writer := map[string]*Task{}   // by volume, the latest
+	previous := map[string]*Task{} // by instance, its latest task with a volume
+	for _, t := range h.tasks {
+		if len(t.Volumes) == 0 {
+			continue
+		}
+		id, key := t.Volumes[0], instanceKey(t.Job, t.Instance)
+		if other := writer[id]; other != nil && (other.isAlive() || other.ended.After(t.Launched)) {
+			h.failf("%s and %s use volume %s at the same time", other, t, id)
+		}
+		if before := previous[key]; before != nil && before.Volumes[0] != id {
+			decided := slices.MaxFunc([]time.Time{h.volumesChanged[t.Job], h.volumesChanged[""]}, time.Time.Compare)
+			if decided.IsZero() || (decided.Before(writer[before.Volumes[0]].Launched) && !h.restored && !h.removedVolumes[before.Volumes[0]] && before.Launched.Sub(decided) > time.Minute) {
+				h.failf("%s has volume %s instead of %s", t, id, before.Volumes[0])
+			}
+		}
+		writer[id], previous[key] = t, t
+	}
+	for _, host := range h.Hosts {
+		for _, id := range host.destroyed {
+			if writer[id] != nil && !h.removedVolumes[id] {
+				h.failf("volume %s was destroyed, although no user removed it", id)
+			}
+		}
+	}
+}
+
+// checkReservations checks that the scheduler lists the volumes that exist, and that nothing else stays
+// reserved.
+func (h *history) checkReservations() {
+	const limit = 7 * time.Minute // an idle scheduler requests offers every five
+	for _, host := range h.Hosts {
+		if !h.isSteady(host, 0) {
+			continue
+		}
+		ids := volumeIDs(host.reserved)
+		for _, id := range ids {
+			inUse := slices.ContainsFunc(host.tasks, func(t *Task) bool { return slices.Contains(t.Volumes, id) })
+			if !inUse && !slices.ContainsFunc(h.volumes, func(v v1.Volume) bool { return v.ID == id && v.State != v1.VolumeDeleting }) {
+				h.suspect(limit, "volume %s on %s is neither listed nor destroyed", id, host.Name)
+			}
+		}
+		allowed := map[string]float64{} // CPUs by instance
+		for _, v := range h.volumes {
+			if v.Host == host.Name && !slices.Contains(ids, v.ID) && !h.restored {
+				h.suspect(limit, "volume %s is listed as %s, but is not on %s", v.ID, v.State, host.Name)
+			}
+			if j := h.jobs[v.Job]; j != nil && v.Host == host.Name {
+				for _, r := range j.revisions {
+					key := instanceKey(v.Job, v.Instance)
+					allowed[key] = max(allowed[key], h.config(j, r.Revision).Task.Limits().CPU+executorCPUs)
+				}
+			}
+		}
+		for _, t := range host.tasks {
+			key := instanceKey(t.Job, t.Instance)
+			allowed[key] = max(allowed[key], t.Spec.Limits().CPU+executorCPUs)
+		}
+		for _, r := range host.reserved {
+			if r.Name == "cpus" && r.Scalar.Value > allowed[owner(&r)]+1e-6 {
+				h.suspect(limit, "%v CPUs stay reserved for %s on %s", r.Scalar.Value, owner(&r), host.Name)
+			}
+		}
+	}
+}

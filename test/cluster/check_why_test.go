@@ -1,0 +1,166 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	mesos "github.com/mesos/mesos-go/api/v1/lib"
+
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/task"
+)
+
+// explains reports whether job why has one of the codes for an instance, or for any if instance is -1.
+func (j *job) explains(instance int, codes ...string) bool {
+	return j.why != nil && slices.ContainsFunc(j.why.Instances, func(w v1.WhyInstance) bool {
+		return (instance < 0 || w.Instance == instance) && slices.ContainsFunc(w.Details, func(c v1.Cause) bool { return slices.Contains(codes, c.Code) })
+	})
+}
+
+func (j *job) explainsJob(code string) bool {
+	return j.why != nil && slices.ContainsFunc(j.why.Details, func(c v1.Cause) bool { return c.Code == code })
+}
+
+// checkWhy checks that job why explains each instance that is not ready, and that its causes are true.
+func (h *history) checkWhy(j *job) {
+	if j.why == nil {
+		return
+	}
+	for _, inst := range j.Each {
+		if !inst.Health.Ready && !slices.ContainsFunc(j.why.Instances, func(w v1.WhyInstance) bool { return w.Instance == inst.Instance && len(w.Details) > 0 }) {
+			h.suspect(deliveryTime, "job why omits %s/%d, which is not ready", j.Key, inst.Instance)
+		}
+	}
+	for _, w := range j.why.Instances {
+		if w.Instance >= len(j.Each) || j.Each[w.Instance].Task == nil {
+			continue
+		}
+		t := j.Each[w.Instance].Task
+		c := h.config(j, t.Revision)
+		for _, cause := range w.Details {
+			if !h.isTrue(cause.Code, j, t, c) {
+				h.suspect(h.lossTime(), "job why gives the false cause %s for %s", cause.Code, t.ID)
+			}
+		}
+		if w.Vetoes == nil {
+			continue
+		}
+		for _, veto := range w.Vetoes.Reasons {
+			if hosts := h.countVetoed(veto.Code, j, t, c); hosts < veto.Agents {
+				h.suspect(h.lossTime(), "job why gives the veto %s for %s on %d agents, but it is true for %d: %s", veto.Code, t.ID, veto.Agents, hosts, veto.Reason)
+			}
+		}
+	}
+}
+
+// isTrue reports whether a cause fits the newest task of an instance. It accepts unknown codes.
+func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool {
+	t := h.find(newest.ID)
+	home, _ := h.home(j.Key, newest.Instance, c)
+	if t != nil && !h.isSteady(t.Host, 0) { // the scheduler cannot know
+		return true
+	}
+	failed := slices.ContainsFunc(h.launched(j.Key, newest.Instance), func(t *Task) bool {
+		return t.health().LastFailure.Process != "" || (!t.isAlive() && t.latest.GetState() != mesos.TASK_KILLED)
+	})
+	switch code {
+	case v1.CauseReady:
+		return t != nil && t.level() == ready
+	case v1.CauseNotReady:
+		return t != nil && t.isAlive() && t.level() != ready
+	case v1.CauseStarting:
+		return !h.isSteady(h.Host(newest.Host), 0) || (t != nil && t.isAlive() && t.level() == down)
+	case v1.CauseUnreachable:
+		return t == nil || !t.isAlive() || h.restored
+	case v1.CauseStopping:
+		return t == nil || !t.isAlive() || t.health().Stopping
+	case v1.CauseComplete:
+		return t != nil && t.latest.GetState() == mesos.TASK_FINISHED
+	case v1.CauseProcessFailed, v1.CauseCrashLoop, v1.CauseNoRetries, v1.CauseThrottled:
+		return failed
+	case v1.CauseCoordinator:
+		return h.coordinator.denies
+	case v1.CauseSLAPolicy:
+		policy := h.policyConfig(j).SLA
+		return j.Health.Ready < len(j.wanted()) || (policy != nil && (policy.Count >= len(j.wanted()) || policy.Duration > 0))
+	case v1.CauseBudgetWaiting:
+		return slices.ContainsFunc(h.alive(j.Key, newest.Instance), func(t *Task) bool { return t.health().Restart.Request().Waiting() })
+	case v1.CauseBudgetHeld:
+		return t == nil || t.level() == down || len(h.alive(j.Key, newest.Instance)) > 1
+	case v1.CausePreemptionSuspended, v1.CauseDisconnected, v1.CauseOldExecutor, v1.CauseDownloading:
+		return false
+	case v1.CauseVolumeUnconfirmed:
+		return h.restored
+	case v1.CauseVolumeHostDrained:
+		return home != nil && !h.drains[home.Name].At.IsZero()
+	case v1.CauseVolumeHostLost:
+		return home != nil && !h.isSteady(home, 0)
+	case v1.CauseVolumeHostFull:
+		return home != nil && (!h.hasRoom(home, j, newest.Instance, c, (*Task).isAlive) || len(h.preemptions) > 0)
+	case v1.CauseVolumeNotOffered:
+		return home == nil || !h.isSteady(home, 0) || len(h.alive(j.Key, newest.Instance)) > 0 || h.restored
+	}
+	return true
+}
+
+// countVetoed returns the number of hosts on which a veto can be true.
+func (h *history) countVetoed(code string, j *job, t *v1.Task, c *task.Job) (hosts int) {
+	for _, host := range h.Hosts {
+		_, drained := h.drains[host.Name]
+		switch code {
+		case v1.VetoResources, v1.VetoFixedPort, v1.VetoLimit, v1.VetoConstraint:
+			if !h.isSteady(host, 0) || slices.Contains(slices.Concat(h.lacks(host, "", 0, c, (*Task).isAlive), h.violates(host, j, c)), code) {
+				hosts++
+			}
+		case v1.VetoExcluded:
+			if drained || !h.isSteady(host, 0) || len(h.preemptions) > 0 {
+				hosts++
+			}
+		default:
+			hosts++
+		}
+	}
+	return hosts
+}
+
+// followAdvice runs the commands of the first cause in job why that has any, and checks that they
+// remove the cause. The other checks then expect the instance to start, with the promised data.
+func (h *history) followAdvice(key string) {
+	type advice struct {
+		instance int
+		v1.Cause
+	}
+	list := func() (all []advice) {
+		var why v1.Why
+		h.get("/v1/jobs/"+key+"/why", &why)
+		for _, w := range append([]v1.WhyInstance{{Instance: -1, Details: why.Details}}, why.Instances...) {
+			for _, cause := range w.Details {
+				if len(cause.Commands) > 0 {
+					all = append(all, advice{w.Instance, cause})
+				}
+			}
+		}
+		return all
+	}
+	all := list()
+	if len(all) == 0 || !h.isSettled() {
+		return
+	}
+	given := all[0]
+	for _, command := range given.Commands {
+		command = strings.TrimPrefix(command, "dewar ")
+		if strings.HasPrefix(command, "volume rm") {
+			command += " --yes"
+		}
+		if output, status := h.runCommand(command); status != 0 && !strings.Contains(output, "quota") {
+			h.failf("the advice for %s is rejected: %s: %s", given.Code, command, output)
+		}
+	}
+	h.wait(5 * time.Second)
+	if slices.ContainsFunc(list(), func(a advice) bool {
+		return a.instance == given.instance && a.Code == given.Code && a.Message == given.Message
+	}) {
+		h.failf("the advice for %s has no effect: %s", given.Code, given.Message)
+	}
+}

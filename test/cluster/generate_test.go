@@ -1,0 +1,243 @@
+package cluster
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A feature is a list of choices that are separated by "|": fields of a job, words of its task, or
+// lines of a history. Each history enables a random subset of the features, and those of one theme.
+var (
+	taskFeatures = []string{"cpu=0.5|cpu=1.5|cpu=1.9|cpu=2.5|cpu=3.5", "port=5000|port=5001", "restart=no", "checks=no", "stop=20s|stop=90s"}
+	jobFeatures  = []string{
+		"placement: pack", "shutdown_delay: 10s|shutdown_delay: 8m", "reschedule_after: 30s",
+		"partition_policy: {reschedule: false}|partition_policy: {delay_secs: 3m}|partition_policy: {keep: original}",
+		"restart_budget: {max_unavailable: 1}|restart_budget: {max_unavailable: 50%, timeout: 2m}",
+		"contact: ops|metadata: {team: web}|cluster: default|compatibility: aurora",
+	}
+	updateFeatures = []string{
+		"sla_aware: true", "batch_size: 2|batch_size: 3, wait_for_batch_completion: true|batch_sizes: [1, 2]",
+		"canary: 1|canary: 1, auto_promote: true|autopause_after_batch: true|pulse_interval: 2m",
+		"max_failures: 1|max_per_instance_failures: 1|rollback_on_failure: false",
+	}
+	actionFeatures = []string{
+		"UPDATE|UPDATE|UPDATE|RESHAPE|REPEAT|REPLACE",
+		"dewar job restart KEY|dewar job restart KEY|dewar job restart KEY --batch-size 2|dewar job restart KEY/INDEX",
+		"dewar job kill KEY|dewar job kill KEY/INDEX|dewar job kill --now KEY|dewar job rm KEY|REPEAT",
+		"dewar job scale KEY SIZE|dewar quota set www --cpu 6|request PUT /v1/quotas?role=www|add-host",
+		"dewar update rollback KEY|dewar update abort KEY|dewar update pause KEY|dewar update resume KEY|dewar update promote --force KEY|dewar update pulse KEY|dewar job revert KEY",
+		"dewar cron start www/prod/c|dewar cron pause www/prod/c|dewar cron resume www/prod/c|request POST /v1/jobs/www/prod/c/cron/deschedule",
+		"dewar cluster drain HOST|dewar cluster drain HOST|dewar cluster drain HOST --timeout 1m|dewar cluster drain HOST --timeout 0 --until 5m|dewar cluster activate HOST",
+		"dewar volume rm --yes KEY/INDEX|dewar volume rm --yes --abandon KEY/INDEX|request POST /v1/volumes/none/use",
+		"dewar cluster backup BACKUP|dewar cluster restore BACKUP|dewar volume create KEY|dewar volume create --all",
+		"advise NAME", "coordinator denies|coordinator allows",
+		"hang NAME/INDEX|hang NAME|exit NAME/INDEX|exit NAME|lose-shim NAME/INDEX|unready NAME/INDEX|unready NAME",
+		"crash HOST LATER|partition HOST LATER|recover HOST|renew HOST",
+		"lose HOST SOON|delay HOST SOON|duplicate HOST Update SOON",
+		"lose master SOON|lose master ACCEPT SOON|interrupt master SOON|duplicate master SOON|delay master SOON|partition master SOON|kill master SOON",
+		"kill leader SOON|stop leader SOON|partition leader SOON|kill follower LATER|dewar cluster peers add node2:8082|dewar cluster peers remove node9",
+	}
+)
+
+const (
+	tiers       = "tier: preferred|priority: 5|tier: preferred, priority: 1"
+	constraints = `constraints: {host: "limit:1"}|constraints: {rack: "limit:2"}|constraints: {rack: r1}`
+	policies    = `sla_policy: {count: 2}|sla_policy: {count: 1, duration: 40s}|sla_policy: {percentage: 60}|sla_policy: {coordinator_url: "` + CoordinatorURL + `", status_key: drain}`
+	storage     = "storage=100MB|storage=200MB"
+	batch       = `max_task_failures: 1|max_task_failures: 3|cron_schedule: "*/5 * * * *"|cron_schedule: "*/5 * * * *", cron_timezone: Asia/Tokyo, cron_collision_policy: skip, misfire: skip`
+	defects     = "ready=never|exit=2s|exit=25s|exit=90s|exit=3s on=host1|hang=30s|hang=3m|lose-shim=4s|lose-shim=20s|sidecar=1s|sidecar=30s"
+)
+
+// themes lists features that meet often in practice, by parts of their choices. Those choices are preferred.
+var themes = []string{
+	"",
+	"{count: 2}|instances: 3|instances: 2|sidecar=1s|sla_aware|cluster drain|UPDATE|unready NAME/",
+	"{count: 2}|instances: 3|sidecar=1s|watch: 45s|job restart|unready",
+	"instances: 3|watch: 45s|job restart KEY|unready NAME/|exit NAME|ready=never",
+	"storage=|{count: 2}|instances: 3|UPDATE|cluster drain|crash|exit=25s|rollback KEY",
+	"storage=|instances: 1|instances: 2|UPDATE|cluster drain|partition HOST|advise|activate",
+	"storage=|cpu=2.5|cpu=3.5|instances: 2|RESHAPE|volume rm|renew|advise",
+	"tier: preferred|cpu=1.9|{count: 2}|instances: 3|shutdown_delay: 8m|stop=90s|job kill KEY|job scale",
+	"tier: preferred|cpu=1.5|cpu=1.9|storage=|stop=20s|RESHAPE|job scale|wait 50s",
+	"max_unavailable: 1|instances: 3|sidecar=1s|hang NAME|wait 2m",
+	"max_unavailable: 1|instances: 3|ready=40s|storage=|hang NAME|--timeout 0|--timeout 1m|crash|wait 20s",
+	"overlap|UPDATE|cluster drain|rollback KEY|unready NAME/|exit=|ready=40s",
+	"shutdown_delay|stop=90s|storage=|--timeout|job kill|job restart",
+	"backup|restore|cpu=3.5|add-host|job scale|job restart|unready",
+	"reschedule_after|restart=no|instances: 1|instances: 2|exit=90s|exit NAME/|UPDATE",
+	"batch_size: 3|instances: 4|UPDATE|REPEAT|lose-shim=|ready=never|exit=25s|rollback_on_failure|update abort",
+	"coordinator|sla_aware|UPDATE|cluster drain|unready NAME/|update pause|update resume",
+}
+
+// generator writes a history without running it.
+type generator struct {
+	*rand.Rand
+	theme   []string
+	share   float64 // of the features that are enabled
+	enabled map[string]bool
+	hosts   int
+	jobs    map[string]jobText // the last one that was submitted, by name
+	lines   []string
+}
+
+// jobText is a job as a history has it.
+type jobText struct {
+	size     int
+	fields   []string
+	shape    []string
+	behavior string
+}
+
+func (j jobText) String() string {
+	return fmt.Sprintf("{%s} %s %s", strings.Join(j.fields, ", "), strings.Join(j.shape, " "), j.behavior)
+}
+
+// generate returns the history of a seed.
+func generate(seed uint64) []string {
+	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), enabled: map[string]bool{}, jobs: map[string]jobText{}}
+	g.theme = strings.FieldsFunc(themes[seed%uint64(len(themes))], func(r rune) bool { return r == '|' })
+	g.share = 0.3 * g.Float64()
+	g.hosts = 2 + g.IntN(2)
+	nodes, jobs := 1, 1+g.IntN(5)/4
+	if len(g.theme) == 0 {
+		g.share += 0.2
+		g.hosts += g.IntN(2)
+	}
+	if len(g.theme) == 0 || g.has(tiers) || g.has(batch) {
+		jobs = 3
+	}
+	if seed%50 == 25 {
+		nodes = 3
+		g.theme = append(g.theme, "leader", "follower")
+	}
+	g.addf("cluster nodes=%d hosts=%d", nodes, g.hosts)
+	for _, name := range []string{"a", "b", "c"}[:jobs] {
+		g.jobs[name] = g.newJob(name)
+		g.addf("dewar job create %s %s", name, g.jobs[name])
+	}
+	for range 3 + g.IntN(10) {
+		g.addf("%s", g.choose("|wait 1s|wait 7s|wait 20s|wait 20s|wait 50s|wait 50s|wait 2m|wait 4m"))
+		g.act()
+	}
+	return g.lines
+}
+
+func (g *generator) addf(format string, args ...any) {
+	if words := strings.Fields(fmt.Sprintf(format, args...)); len(words) > 0 {
+		g.lines = append(g.lines, strings.Join(words, " "))
+	}
+}
+
+func (g *generator) isInTheme(text string) bool {
+	return slices.ContainsFunc(g.theme, func(part string) bool { return strings.Contains(text, part) })
+}
+
+// has reports whether the history has a feature.
+func (g *generator) has(feature string) bool {
+	if _, decided := g.enabled[feature]; !decided {
+		g.enabled[feature] = g.isInTheme(feature) || g.Float64() < g.share
+	}
+	return g.enabled[feature]
+}
+
+// choose returns one of the choices of a feature.
+func (g *generator) choose(feature string) string {
+	choices := strings.Split(feature, "|")
+	if g.isInTheme(feature) && g.IntN(5) > 0 {
+		choices = slices.DeleteFunc(choices, func(choice string) bool { return !g.isInTheme(choice) })
+	}
+	return choices[g.IntN(len(choices))]
+}
+
+// some returns a choice for most of the features that the history has.
+func (g *generator) some(features ...string) (chosen []string) {
+	for _, feature := range features {
+		if g.has(feature) && g.IntN(5) > 0 {
+			chosen = append(chosen, g.choose(feature))
+		}
+	}
+	return chosen
+}
+
+func (g *generator) newJob(name string) jobText {
+	j := jobText{size: 1, fields: g.some(jobFeatures...), shape: g.some(taskFeatures...), behavior: g.newBehavior(5)}
+	if name == "c" || g.IntN(8) == 0 {
+		j.fields = append(j.fields, g.some(tiers)...)
+	}
+	settings := g.some(updateFeatures...)
+	if g.has("instances: all") && g.IntN(3) == 0 {
+		j.fields = append(j.fields, "instances: all")
+	} else {
+		instances := g.choose("instances: 1|instances: 2|instances: 3|instances: 4")
+		j.size, _ = strconv.Atoi(strings.TrimPrefix(instances, "instances: "))
+		j.fields = append(append(j.fields, instances), g.some(constraints)...)
+		if g.has(storage) && (name == "a" || g.IntN(3) == 0) {
+			j.shape = append(j.shape, g.choose(storage))
+		} else {
+			settings = append(settings, g.some("overlap: true")...)
+		}
+		if name == "c" && g.has(batch) {
+			j.fields = append(j.fields, g.choose(batch))
+			j.behavior = "restart=no " + g.choose("exit=30s status=0|exit=10s|exit=7m status=0")
+			return j
+		}
+	}
+	settings = append(settings, g.choose("watch: 10s|watch: 10s|watch: 45s|watch: 0s"), g.choose("start_timeout: 1m|start_timeout: 90s|start_timeout: 4m"))
+	j.fields = append(append(j.fields, g.some(policies)...), "service: true", "update_config: {"+strings.Join(settings, ", ")+"}")
+	return j
+}
+
+// newBehavior returns the hidden behavior of a revision, which has a defect once in odds times.
+func (g *generator) newBehavior(odds int) string {
+	behavior := fmt.Sprintf("v=%d %s", len(g.lines), g.choose("|ready=3s|ready=12s|ready=40s"))
+	if g.IntN(odds) == 0 || (g.isInTheme(defects) && g.IntN(3) == 0) {
+		behavior += " " + g.choose(defects)
+	}
+	return behavior
+}
+
+// act adds the line of one action.
+func (g *generator) act() {
+	name := g.choose(strings.Join(slices.Sorted(maps.Keys(g.jobs)), "|"))
+	features := slices.DeleteFunc(slices.Clone(actionFeatures), func(feature string) bool { return !g.has(feature) })
+	if len(features) == 0 || g.IntN(10) == 0 {
+		features = actionFeatures[:1]
+	} else if preferred := slices.DeleteFunc(slices.Clone(features), func(feature string) bool { return !g.isInTheme(feature) }); len(preferred) > 0 && g.IntN(3) > 0 {
+		features = preferred
+	}
+	line := g.choose(features[g.IntN(len(features))])
+	if strings.ToUpper(line) == line {
+		g.submit(name, line)
+		return
+	}
+	g.addf("%s", strings.NewReplacer(
+		"NAME", name, "KEY", jobKey(name), "HOST", fmt.Sprint("host", 1+g.IntN(g.hosts)), "INDEX", fmt.Sprint(g.IntN(g.jobs[name].size)), "SIZE", fmt.Sprint(1+g.IntN(4)),
+		"SOON", g.choose("for 3s|for 20s|for 2m"), "LATER", g.choose("||for 20s|for 3m|for 8m"),
+	).Replace(line))
+}
+
+// submit submits a job again: with a new behavior, with other resources, unchanged, or entirely new.
+func (g *generator) submit(name, change string) {
+	j := g.jobs[name]
+	switch text := j.String(); {
+	case change == "REPLACE":
+		j = g.newJob(name)
+	case change == "UPDATE" && strings.Contains(text, "service"):
+		j.behavior = g.newBehavior(3)
+	case change == "RESHAPE":
+		j.shape = g.some(taskFeatures...)
+		if !strings.Contains(text, "overlap") && !strings.Contains(text, "instances: all") && g.IntN(2) == 0 {
+			j.shape = append(j.shape, g.some(storage)...)
+		}
+	}
+	g.jobs[name] = j
+	command := g.choose("update NAME|update NAME|update NAME|update NAME|update NAME|update NAME|update --wait --timeout 3m NAME|update NAME/0")
+	if change == "REPEAT" {
+		command = g.choose("update NAME|update --wait --timeout 3m NAME|update --wait --timeout 3m NAME|create NAME")
+	}
+	g.addf("dewar job %s %s", strings.Replace(command, "NAME", name, 1), j)
+}

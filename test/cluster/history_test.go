@@ -1,0 +1,386 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/dewarhq/dewar/local/minimesos/faults"
+)
+
+// history runs the lines of a history, and checks the cluster at every step. testdata/README.md
+// describes the lines.
+type history struct {
+	*Cluster
+	observer
+	failure string // the first violation
+
+	suspicions      map[string]*suspicion
+	heals           []heal
+	unsettledUntil  time.Time           // the scheduler and the master may not have recovered before this
+	hostChanged     map[*Host]time.Time // by the end of its last fault
+	lossyUntil      time.Time           // until then, messages between scheduler and master may be lost or late
+	masterRestarted bool
+	lastLine        time.Time            // when a user or a fault last interfered
+	sent            func(request string) // receives the first line of each request of the CLI
+}
+
+// suspicion is a state that is a violation if it lasts.
+type suspicion struct {
+	since   time.Time
+	renewed bool
+}
+
+type heal struct {
+	at time.Time
+	fn func()
+}
+
+const (
+	// stepInterval is the longest time between two steps. It is no multiple of any period in the cluster.
+	stepInterval = 9973 * time.Millisecond
+
+	// After its last line and the last heal, a history runs for minTail, and then until the suspicions of that time are resolved.
+	minTail = 2 * time.Minute
+
+	// recoveryTime covers three missed heartbeats of the master, and the scheduler's backoff.
+	recoveryTime = time.Minute
+)
+
+// runHistory returns the first violation, or "", and the log.
+func runHistory(t *testing.T, lines []string, sent func(string)) (failure string, log []string) {
+	size := parseOptions(lines[0])
+	Run(t, Config{Nodes: size.number("nodes"), Hosts: size.number("hosts")}, func(t *testing.T, c *Cluster) {
+		h := &history{Cluster: c, suspicions: map[string]*suspicion{}, hostChanged: map[*Host]time.Time{}, sent: sent}
+		h.startObserver()
+		for _, line := range lines[1:] {
+			if h.failure == "" {
+				h.run(line)
+			}
+		}
+		for h.failure == "" && (len(h.heals) > 0 || !h.isSettled()) {
+			h.wait(stepInterval)
+		}
+		h.wait(minTail)
+		for end := time.Now(); h.failure == "" && h.suspectsSince(end); {
+			h.wait(3 * stepInterval)
+		}
+		for _, j := range h.jobs {
+			if h.failure != "" {
+				status, _ := h.TryDewar("job", "status", j.Key)
+				why, _ := h.TryDewar("job", "why", j.Key)
+				h.Logf("%s%s", status, why)
+			}
+		}
+		h.stopFollowing()
+		failure, log = h.failure, c.Log()
+	})
+	return failure, log
+}
+
+func (h *history) failf(format string, args ...any) {
+	if h.failure == "" {
+		h.failure = time.Now().UTC().Format(time.TimeOnly) + " " + fmt.Sprintf(format, args...)
+	}
+}
+
+// suspect reports a violation if it is called with the same message in every step for a period.
+func (h *history) suspect(period time.Duration, format string, args ...any) {
+	message := fmt.Sprintf(format, args...)
+	s := cmp.Or(h.suspicions[message], &suspicion{since: time.Now()})
+	s.renewed = true
+	h.suspicions[message] = s
+	if time.Since(s.since) >= period {
+		h.failf(format+" (for %v)", append(args, period)...)
+	}
+}
+
+func (h *history) suspectsSince(at time.Time) bool {
+	for _, s := range h.suspicions {
+		if !s.since.After(at) {
+			return true
+		}
+	}
+	return false
+}
+
+func (h *history) isSettled() bool { return !time.Now().Before(h.unsettledUntil) }
+
+// isSteady reports whether a host has been reachable and free of faults for a period.
+func (h *history) isSteady(host *Host, period time.Duration) bool {
+	return host != nil && host.isReachable() && time.Since(h.hostChanged[host]) >= period
+}
+
+func (h *history) wait(d time.Duration) {
+	done := make(chan struct{})
+	defer time.AfterFunc(d, func() { close(done) }).Stop()
+	h.stepUntil(done)
+	if d >= time.Minute && h.failure == "" {
+		h.checkOtherViews()
+	}
+}
+
+// stepUntil observes and checks the cluster until done is closed or a check fails.
+func (h *history) stepUntil(done <-chan struct{}) {
+	for h.failure == "" {
+		next := h.lastStep.Add(stepInterval)
+		for _, pending := range h.heals {
+			next = slices.MinFunc([]time.Time{next, pending.at}, time.Time.Compare)
+		}
+		select {
+		case <-done:
+			return
+		case <-h.arrived:
+			h.handleEvents()
+		case <-time.After(time.Until(next)):
+			h.healDue()
+			h.step()
+		}
+	}
+}
+
+func (h *history) healDue() {
+	pending := h.heals
+	h.heals = nil
+	for _, p := range pending {
+		if time.Now().Before(p.at) {
+			h.heals = append(h.heals, p)
+		} else {
+			p.fn()
+		}
+	}
+}
+
+// concurrently calls fn, which may take time, while the checks continue.
+func (h *history) concurrently(fn func()) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		fn()
+	}()
+	h.stepUntil(done)
+	<-done
+}
+
+func (h *history) run(line string) {
+	line, lasts, _ := strings.Cut(line, " for ")
+	words := strings.Fields(line)
+	if words[0] == "wait" {
+		h.wait(h.duration(words[1]))
+		return
+	}
+	h.Logf("> %s", line)
+	switch words[0] {
+	case "dewar":
+		h.runCommand(strings.TrimPrefix(line, "dewar "))
+	case "advise":
+		h.followAdvice(jobKey(words[1]))
+	case "request":
+		h.concurrently(func() { _ = h.Client.Do(h.t.Context(), words[1], words[2], []byte("{}"), nil) }) // it may be rejected
+	case "coordinator":
+		h.SetCoordinator(words[1] == "allows")
+	case "hang", "exit", "lose-shim", "unready":
+		h.injectIntoTasks(words[0], words[1])
+	case "add-host":
+		h.hostChanged[h.AddHost()] = time.Now()
+	default:
+		h.injectFault(words[0], words[1], words[2:], h.duration(cmp.Or(lasts, "0s")))
+	}
+	h.lastLine = time.Now()
+	h.wait(10 * time.Millisecond)
+}
+
+func (h *history) duration(text string) time.Duration {
+	d, err := time.ParseDuration(text)
+	h.must(err)
+	return d
+}
+
+func jobKey(name string) string { return "www/prod/" + name }
+
+// runCommand runs the CLI. A job in the command line is replaced by the name of its file.
+func (h *history) runCommand(line string) (output string, status int) {
+	line, job, hasJob := strings.Cut(line, " {")
+	args := strings.Fields(strings.ReplaceAll(line, "BACKUP", filepath.Join(h.Dir, "backup")))
+	if hasJob {
+		name, instances, partial := strings.Cut(args[len(args)-1], "/")
+		end := strings.LastIndex(job, "}")
+		args[len(args)-1] = h.JobFile(name, strings.TrimPrefix(job[:end]+", ", ", ")+expandTask(job[end+1:]))
+		if partial {
+			args = append(args, jobKey(name)+"/"+instances)
+		}
+	}
+	switch args[1] {
+	case "backup":
+		os.Remove(args[2])
+	case "restore":
+		h.restored = true
+		defer h.wait(2 * time.Second) // until the events are followed again
+		defer h.unsettle(recoveryTime)
+	}
+	start := time.Now()
+	h.concurrently(func() { output, status = h.TryDewar(args...) })
+	h.Logf("exit status %d: %s", status, strings.TrimSpace(output))
+	if hasJob && strings.Contains(output, ".yaml:") && !strings.Contains(output, "warning") {
+		h.failf("invalid job in the history: %s", output)
+	}
+	if status == 0 && args[1] == "update" && slices.Contains(args, "--wait") && strings.HasSuffix(args[len(args)-1], ".yaml") {
+		h.checkWaitedForUpdate(jobKey(strings.TrimSuffix(filepath.Base(args[len(args)-1]), ".yaml")), start)
+	}
+	return output, status
+}
+
+// options are the words NAME=VALUE of a line.
+type options map[string]string
+
+func parseOptions(line string) options {
+	o := options{}
+	for word := range strings.FieldsSeq(line) {
+		name, value, _ := strings.Cut(word, "=")
+		o[name] = value
+	}
+	return o
+}
+
+func (o options) number(name string) int {
+	n, _ := strconv.Atoi(o[name])
+	return n
+}
+
+// expandTask returns the task field that the words after a job describe.
+func expandTask(words string) string {
+	o := parseOptions(words)
+	fields := fmt.Sprintf("resources: {cpu: %s, ram: 64MB, disk: 64MB}, finalization_wait: 3m", cmp.Or(o["cpu"], "1"))
+	if o["port"] != "" {
+		fields += fmt.Sprintf(", ports: {db: %s}", o["port"])
+	}
+	if o["storage"] != "" {
+		fields += fmt.Sprintf(", storage: [{name: data, size: %s}]", o["storage"])
+	}
+	web := fmt.Sprintf(`name: web, cmdline: "serve {{thermos.ports[http]}}%s"`, words)
+	if o["stop"] != "" {
+		web += ", stop_timeout: 2m"
+	}
+	if o["restart"] != "no" {
+		web += ", restart: always"
+	}
+	if o["checks"] != "no" {
+		web += ", checks: [{role: liveness, interval: 5s, http: {port: http, path: /}}, {role: readiness, interval: 5s, http: {port: http, path: /ready}}]"
+	}
+	if o["sidecar"] != "" {
+		web += fmt.Sprintf(`}, {name: sidecar, restart: always, cmdline: "ship exit=%s"`, o["sidecar"])
+	}
+	return fmt.Sprintf("task: {%s, processes: [{%s}]}", fields, web)
+}
+
+// injectIntoTasks injects a fault into the tasks of JOB or JOB/INSTANCE.
+func (h *history) injectIntoTasks(fault, target string) {
+	name, instance, _ := strings.Cut(target, "/")
+	for _, t := range h.Tasks(jobKey(name)) {
+		if instance == "" || instance == strconv.Itoa(t.Instance) {
+			map[string]func(){
+				"hang": t.Hang, "lose-shim": t.LoseShim, "exit": func() { t.Exit(1) }, "unready": func() { t.SetUnready(true) },
+			}[fault]()
+		}
+	}
+}
+
+// injectFault injects a fault into a host, a node or the master, and heals it after lasts. A fault of
+// a host or a follower that lasts 0 never heals by itself.
+func (h *history) injectFault(fault, target string, args []string, lasts time.Duration) {
+	var undo func()
+	switch {
+	case strings.HasPrefix(target, "host"):
+		host := h.Host(target)
+		if host == nil {
+			return
+		}
+		repair := h.injectIntoHost(fault, host, args)
+		h.hostChanged[host] = time.Now().Add(lasts)
+		undo = func() {
+			repair()
+			h.hostChanged[host] = time.Now()
+		}
+	case target == "master":
+		undo = h.injectIntoMaster(fault, args)
+		h.unsettle(lasts + recoveryTime)
+	default:
+		undo = h.injectIntoNode(fault, target == "leader")
+		h.unsettle(lasts + recoveryTime)
+	}
+	if fault != "kill" && fault != "stop" && !strings.HasPrefix(target, "host") {
+		h.lossyUntil = h.unsettledUntil
+	}
+	if lasts > 0 {
+		h.heals = append(h.heals, heal{time.Now().Add(lasts), undo})
+	}
+}
+
+func (h *history) unsettle(d time.Duration) {
+	h.unsettledUntil = slices.MaxFunc([]time.Time{h.unsettledUntil, time.Now().Add(d)}, time.Time.Compare)
+}
+
+// messageRule returns the rule for a fault of messages, such as "lose master ACCEPT".
+func messageRule(fault string, args []string) faults.Rule {
+	kind := map[string]faults.Fault{"lose": faults.Drop, "delay": faults.Delay, "duplicate": faults.Duplicate, "interrupt": faults.DropResponse}[fault]
+	return faults.Rule{Fault: kind, Message: strings.Join(args, ""), Duration: 3 * time.Second, Probability: 0.5}
+}
+
+func (h *history) injectIntoHost(fault string, host *Host, args []string) (undo func()) {
+	switch fault {
+	case "crash":
+		host.Crash()
+	case "partition":
+		host.Partition()
+	case "recover":
+		host.Recover()
+	case "renew":
+		host.RenewID()
+	default:
+		up, down := host.ToMaster.Add(messageRule(fault, args)), host.ToAgent.Add(messageRule(fault, args))
+		return func() {
+			up()
+			down()
+			host.Reconnect() // TCP loses messages only with their connection
+		}
+	}
+	return host.Recover
+}
+
+func (h *history) injectIntoMaster(fault string, args []string) (undo func()) {
+	switch fault {
+	case "kill":
+		h.StopMaster()
+		h.masterRestarted = true
+		return h.StartMaster
+	case "partition":
+		return h.Net.Partition("master", "")
+	case "delay":
+		return h.Net.Delay("master", "", 2*time.Second)
+	}
+	return h.Mesos.Calls.Add(messageRule(fault, args))
+}
+
+func (h *history) injectIntoNode(fault string, leader bool) (undo func()) {
+	h.findLeader()
+	i := slices.IndexFunc(h.Nodes, func(n *Node) bool { return (n == h.leader) == leader })
+	if i < 0 || (!leader && slices.ContainsFunc(h.Nodes, func(n *Node) bool { return n.cancel == nil })) {
+		return func() {}
+	}
+	n := h.Nodes[i]
+	switch fault {
+	case "partition":
+		return h.Net.Partition(n.Name, "")
+	case "stop":
+		n.Stop()
+	default:
+		n.Kill()
+	}
+	return n.Start
+}

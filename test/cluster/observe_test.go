@@ -1,0 +1,386 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"testing/synctest"
+	"time"
+
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/client"
+	"github.com/dewarhq/dewar/task"
+)
+
+// observer is what a history knows from the leader's public API.
+type observer struct {
+	leader        *Node // whose events are followed; nil if there is none
+	stopFollowing func()
+	events        chan v1.Event
+	arrived       chan struct{} // signaled after an event
+	cursor        string
+	stale         map[string]bool // the jobs with events since the last refresh; "" stands for all
+	lastStep      time.Time
+
+	jobs      map[string]*job
+	active    []v1.Task
+	endpoints []v1.Endpoint
+	volumes   []v1.Volume
+	drains    map[string]v1.Drain
+
+	configs        map[int64]*task.Job  // by the time of submission
+	status         map[string]string    // of each task, as of the last handled event
+	stops          map[string]*stop     // by task ID
+	preemptions    map[string]string    // by the ID of a pending task, the host on which it has preempted others
+	drainChanged   map[string]time.Time // by host
+	removedVolumes map[string]bool      // IDs of the volumes that a user has deleted
+	volumesChanged map[string]time.Time // by job or "", when a user last removed, confirmed or chose a volume
+	restored       bool
+}
+
+// job is the state of a job.
+type job struct {
+	*v1.JobStatus
+	revisions    []v1.Revision
+	update       *v1.Update // the latest, or nil
+	why          *v1.Why    // as of the current step; nil if there is nothing to explain
+	wantedBefore int        // instances that should run, before the last refresh
+	rollout      rollout
+}
+
+// detail has the fields of v1.Event.Detail that the checks use.
+type detail struct {
+	Job       json.RawMessage // a key or a configuration
+	Instances json.RawMessage // a list or a number
+	AtOnce    int             `json:"at_once"`
+	Now       bool
+	Task      string
+	Victims   []string
+	Volume    json.RawMessage
+	Abandon   bool
+}
+
+// decode returns the zero value if data has another type.
+func decode[T any](data json.RawMessage) (v T) {
+	_ = json.Unmarshal(data, &v)
+	return v
+}
+
+func (h *history) startObserver() {
+	h.observer = observer{
+		stopFollowing: func() {}, events: make(chan v1.Event, 1000), arrived: make(chan struct{}, 1), cursor: "0", lastStep: time.Now(),
+		stale: map[string]bool{}, jobs: map[string]*job{}, configs: map[int64]*task.Job{}, status: map[string]string{}, stops: map[string]*stop{}, preemptions: map[string]string{},
+		drainChanged: map[string]time.Time{}, removedVolumes: map[string]bool{}, volumesChanged: map[string]time.Time{},
+	}
+	dial := h.Client.Dial
+	h.Client.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		return tappedConn{conn, h.sent}, err
+	}
+	h.HTTP.Timeout = time.Second
+	h.findLeader()
+}
+
+// tappedConn reports the request lines that are written to it.
+type tappedConn struct {
+	net.Conn
+	report func(string)
+}
+
+func (c tappedConn) Write(p []byte) (int, error) {
+	if request, _, found := strings.Cut(string(p), " HTTP/1.1\r\n"); found {
+		c.report(request)
+	}
+	return c.Conn.Write(p)
+}
+
+// findLeader follows the events of the leader, unless it does already.
+func (h *history) findLeader() {
+	if h.leader != nil && h.get("/leader", &v1.Health{}) {
+		return
+	}
+	h.stopFollowing()
+	for len(h.events) > 0 { // they are sent again
+		<-h.events
+	}
+	if h.leader = h.Leader(); h.leader == nil {
+		return
+	}
+	ctx, cancel := context.WithCancel(h.t.Context())
+	h.stopFollowing = func() {
+		cancel()
+		synctest.Wait()
+	}
+	follower := &client.Client{URLs: []string{h.leader.URL}, Dial: h.Net.Host("client").Dial, RetryTimeout: time.Hour}
+	go func(cursor string) {
+		for ctx.Err() == nil {
+			err := follower.Follow(ctx, cursor, "", func(e v1.Event) error {
+				cursor = e.Cursor
+				h.pushEvent(e)
+				return nil
+			})
+			if status, ok := errors.AsType[*client.StatusError](err); ok && status.Code == http.StatusGone {
+				cursor = ""
+				h.pushEvent(v1.Event{Kind: "restored"})
+			}
+			time.Sleep(time.Millisecond)
+		}
+	}(h.cursor)
+}
+
+func (h *history) pushEvent(e v1.Event) {
+	h.events <- e
+	select {
+	case h.arrived <- struct{}{}:
+	default:
+	}
+}
+
+// get decodes the leader's response, and reports whether that succeeded.
+func (h *history) get(path string, v any) bool {
+	if h.leader == nil {
+		return false
+	}
+	status, body := h.Get(h.leader.URL + path)
+	return status == http.StatusOK && json.Unmarshal([]byte(body), v) == nil
+}
+
+// handleEvents takes the events that have arrived, and checks the decisions among them.
+func (h *history) handleEvents() {
+	synctest.Wait()
+	var events []v1.Event
+	decisions := false
+	for len(h.events) > 0 {
+		e := <-h.events
+		events = append(events, e)
+		h.cursor = e.Cursor
+		h.mu.Lock()
+		h.markStale(e)
+		h.mu.Unlock()
+		if e.Kind == v1.EventCreated || e.Kind == v1.EventUpdated {
+			h.configs[e.At.UnixNano()] = decode[*task.Job](decode[detail](e.Detail).Job)
+		}
+		stops := slices.ContainsFunc(e.Tasks, func(t v1.Task) bool { return t.Status == v1.TaskKilling && h.stops[t.ID] == nil })
+		decisions = decisions || stops || len(e.Changes) > 0 || e.By != "" || e.Kind == "restored"
+		if e.Kind != v1.EventReported && e.Kind != v1.EventWoken && e.Kind != v1.EventAssigned {
+			h.Logf("event %s %.200s", e.Kind, e.Detail)
+		}
+	}
+	fresh := decisions && h.refresh()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, e := range events {
+		h.handleEvent(e, fresh && time.Since(e.At) < 20*latency)
+	}
+}
+
+func (h *history) markStale(e v1.Event) {
+	if e.By != "" || len(e.Changes) > 0 || len(e.Tasks) == 0 && e.Kind != v1.EventReported {
+		h.stale[""] = true
+	}
+	for _, t := range e.Tasks {
+		h.stale[t.Job] = true
+	}
+	if t := h.find(decode[detail](e.Detail).Task); t != nil {
+		h.stale[t.Job] = true
+	}
+}
+
+// handleEvent records an event. It is judged only if the observer has the state that it resulted in.
+func (h *history) handleEvent(e v1.Event, judge bool) {
+	d := decode[detail](e.Detail)
+	key, instances := decode[string](d.Job), decode[[]int](d.Instances)
+	switch {
+	case e.Kind == "restored":
+		clear(h.status)
+		clear(h.stops)
+		clear(h.preemptions)
+		for _, j := range h.jobs {
+			j.rollout = rollout{}
+		}
+	case e.Kind == v1.EventRestarted && h.jobs[key] != nil:
+		h.jobs[key].rollout = rollout{earlier: h.jobs[key].rollout.replaced, began: e.At, named: instances, batchSize: max(1, d.AtOnce), replaced: map[int]replacement{}}
+	case strings.HasPrefix(e.Kind, "volume") && e.By != "":
+		h.volumesChanged[key] = e.At
+		if e.Kind == v1.EventVolumeRemoved && !d.Abandon {
+			h.removedVolumes[decode[string](d.Volume)] = true
+		}
+	}
+	for _, change := range e.Changes {
+		h.logLocked("change: %s %s%s %s %s", change.About, change.Job, change.Host, change.Status, change.Message)
+		if change.About == v1.AboutHost && change.Status != v1.HostDrained {
+			h.drainChanged[change.Host] = e.At
+		}
+		switch j := h.jobs[change.Job]; {
+		case j == nil || !judge:
+		case change.About == v1.AboutUpdate:
+			h.checkUpdateResult(j, change.Status, e.At)
+		case change.About == v1.AboutRestart && change.Status == "failed":
+			h.checkRestartFailure(j, e.At)
+		}
+	}
+	for _, t := range e.Tasks {
+		h.logLocked("scheduler: %s (revision %d) is %s %s %s", t.ID, t.Revision, t.Status, t.Host, t.Message)
+		if t.Status == v1.TaskKilling && h.stops[t.ID] == nil {
+			h.stops[t.ID] = &stop{at: e.At}
+			if j := h.jobs[t.Job]; j != nil && judge {
+				h.checkStop(j, t, e.At)
+			}
+		}
+		h.status[t.ID] = t.Status
+	}
+	for _, t := range h.tasks {
+		switch s := h.stops[t.ID]; {
+		case s == nil:
+		case slices.Contains(d.Victims, t.ID):
+			s.preempted = cmp.Or(s.preempted, e.At)
+			h.preemptions[d.Task] = t.Host.Name
+		case d.Now && t.Job == key && (len(instances) == 0 || slices.Contains(instances, t.Instance)):
+			s.killedNow = cmp.Or(s.killedNow, e.At)
+		}
+	}
+}
+
+// refresh reads from the leader what may have changed, and reports whether that succeeded.
+func (h *history) refresh() bool {
+	if len(h.stale) == 0 {
+		return true
+	}
+	var all struct { // the lists have different keys
+		v1.Jobs
+		v1.Tasks
+		v1.Endpoints
+		v1.Volumes
+		v1.Drains
+	}
+	paths := []string{"/v1/tasks?status=active", "/v1/endpoints", "/v1/jobs", "/v1/volumes", "/v1/cluster/drains"}
+	if slices.ContainsFunc(paths, func(path string) bool { return !h.get(path, &all) }) {
+		return false
+	}
+	jobs := map[string]*job{}
+	for _, summary := range all.Jobs.Jobs {
+		j := cmp.Or(h.jobs[summary.Key], &job{JobStatus: &v1.JobStatus{}})
+		if (h.stale[summary.Key] || h.stale[""]) && !h.refreshJob(j, "/v1/jobs/"+summary.Key) {
+			return false
+		}
+		jobs[summary.Key] = j
+	}
+	h.jobs = jobs
+	h.active = all.Tasks.Tasks
+	h.endpoints = all.Endpoints.Endpoints
+	h.volumes = all.Volumes.Volumes
+	h.drains = map[string]v1.Drain{}
+	for _, d := range all.Drains.Drains {
+		h.drains[d.Host] = d
+	}
+	clear(h.stale)
+	return true
+}
+
+func (h *history) refreshJob(j *job, path string) bool {
+	var status v1.JobStatus
+	if !h.get(path, &status) {
+		return false
+	}
+	j.wantedBefore = len(j.wanted())
+	j.JobStatus = &status
+	if !h.stale[""] && !j.isUpdating() {
+		return true
+	}
+	var revisions v1.Revisions
+	var updates v1.Updates
+	if !h.get(path+"/revisions", &revisions) || !h.get(path+"/updates", &updates) {
+		return false
+	}
+	j.revisions = revisions.Revisions
+	j.update = nil
+	if len(updates.Updates) > 0 {
+		j.update = &updates.Updates[0]
+	}
+	return true
+}
+
+// step runs the checks that compare the scheduler's state with the truth.
+func (h *history) step() {
+	h.lastStep = time.Now()
+	h.findLeader()
+	h.handleEvents()
+	observed := h.leader != nil && h.isSettled() && h.refresh()
+	for _, j := range h.jobs {
+		j.why = nil
+		if observed && (j.Rolling != "" || len(h.drains) > 0 || j.Health.Ready < j.Instances) {
+			observed = h.get("/v1/jobs/"+j.Key+"/why", &j.why)
+		}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.checkData()
+	h.checkStopTimes()
+	if observed {
+		for _, key := range slices.Sorted(maps.Keys(h.jobs)) {
+			j := h.jobs[key]
+			h.checkAgreement(j)
+			h.checkProgress(j)
+			h.checkRestartOrder(j)
+			h.checkHealing(j)
+			h.checkWhy(j)
+		}
+		h.checkPlacement()
+		h.checkReservations()
+	} else if h.isSettled() {
+		h.suspect(30*time.Second, "no leader responds")
+	}
+	for message, s := range h.suspicions {
+		if !s.renewed {
+			delete(h.suspicions, message)
+		}
+		s.renewed = false
+	}
+}
+
+// config returns a revision of a job. If its submission was not observed, the history fails.
+func (h *history) config(j *job, revision int) *task.Job {
+	for _, r := range j.revisions {
+		if c := h.configs[r.At.UnixNano()]; r.Revision == revision && c != nil {
+			return c
+		}
+	}
+	h.failf("revision %d of %s is unknown", revision, j.Key)
+	return &task.Job{Task: task.Task{Processes: []task.Process{{}}}}
+}
+
+// policyConfig returns the configuration whose policies apply: that of an update from its start until
+// it rolls back.
+func (h *history) policyConfig(j *job) *task.Job {
+	if j.isUpdating() && !j.rolledBack() {
+		return h.config(j, j.update.Revision)
+	}
+	return h.config(j, j.Revision)
+}
+
+func updateConfig(c *task.Job) task.UpdateConfig {
+	return *cmp.Or(c.Update, new(task.DefaultUpdateConfig()))
+}
+
+func (j *job) isUpdating() bool { return j.update != nil && !j.update.Over }
+
+// rolledBack reports whether the latest update has begun to roll back.
+func (j *job) rolledBack() bool {
+	return j.update != nil && slices.ContainsFunc(j.update.Steps, func(s v1.UpdateStep) bool { return s.Status == v1.UpdateRollingBack })
+}
+
+// wanted returns the instances that should run.
+func (j *job) wanted() (instances []int) {
+	for _, inst := range j.Each {
+		if inst.Wanted == v1.InstanceRunning {
+			instances = append(instances, inst.Instance)
+		}
+	}
+	return instances
+}

@@ -1,0 +1,155 @@
+package cluster
+
+import (
+	"cmp"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/soak"
+)
+
+var (
+	firstSeed    = flag.Uint64("seed", 0, "start with the history of this `seed`")
+	historyCount = flag.Int("histories", 0, "run `N` generated histories")
+)
+
+// The numbers of histories take about 10 and 60 seconds of one core.
+const (
+	shortHistories = 30
+	fullHistories  = 280
+)
+
+// TestCases runs the histories that have shown a bug. With -v, it prints their logs.
+func TestCases(t *testing.T) {
+	paths, err := filepath.Glob("testdata/*.txt")
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("no cases found: %v", err)
+	}
+	for _, path := range paths {
+		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
+			data, err := os.ReadFile(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			lines := slices.DeleteFunc(strings.Split(string(data), "\n"), func(line string) bool { return line == "" || line[0] == '#' })
+			if failure, log := runHistory(t, lines, func(string) {}); failure != "" {
+				t.Errorf("%s\n%s", failure, strings.Join(log, "\n"))
+			}
+		})
+	}
+}
+
+// TestSimulation runs generated histories with fixed seeds.
+func TestSimulation(t *testing.T) {
+	count := cmp.Or(*historyCount, fullHistories)
+	if testing.Short() {
+		count = shortHistories
+	}
+	var requests sync.Map
+	for seed := *firstSeed; seed < *firstSeed+uint64(count) && !t.Failed(); seed++ {
+		runSeed(t, seed, func(request string) { requests.Store(request, true) })
+	}
+	if count >= fullHistories && !t.Failed() {
+		checkRoutes(t, &requests)
+	}
+}
+
+// TestFreshSeeds runs new histories for 30 minutes in make soak.
+func TestFreshSeeds(t *testing.T) {
+	needs.Time(t)
+	duration := time.Duration(soak.Promised(t, 0, 1800)) * time.Second
+	first, count := rand.Uint64N(1<<40), 0
+	if duration == 0 { // outside a soak, only one history with a fixed seed
+		first = fullHistories
+	}
+	for start := time.Now(); count == 0 || (time.Since(start) < duration && !t.Failed()); count++ {
+		runSeed(t, first+uint64(count), func(string) {})
+	}
+	soak.Record(t, "random histories of a simulated cluster", count, "every check held at every step")
+}
+
+func runSeed(t *testing.T, seed uint64, sent func(string)) {
+	t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+		lines := generate(seed)
+		if failure, _ := runHistory(t, lines, sent); failure != "" {
+			lines, failure = shrink(t, lines, failure)
+			t.Errorf("%s\nRepeat this with -seed %d -histories 1, or save this history in testdata to see its log:\n%s", failure, seed, strings.Join(lines, "\n"))
+		}
+	})
+}
+
+// shrink removes the lines without which a history fails in the same way.
+func shrink(t *testing.T, lines []string, failure string) ([]string, string) {
+	for i := len(lines) - 1; i > 0; i-- {
+		shorter := slices.Delete(slices.Clone(lines), i, i+1)
+		if other, _ := runHistory(t, shorter, func(string) {}); failureKind(other) == failureKind(failure) {
+			lines, failure = shorter, other
+		}
+	}
+	return lines, failure
+}
+
+// failureKind returns a failure without its names and numbers.
+func failureKind(failure string) string {
+	return regexp.MustCompile(`\S*(www|\d)\S*`).ReplaceAllString(failure, "_")
+}
+
+// checkRoutes checks that every route that changes something was requested.
+func checkRoutes(t *testing.T, requests *sync.Map) {
+	var api struct {
+		Paths map[string]map[string]json.RawMessage
+	}
+	if err := json.Unmarshal([]byte(v1.OpenAPI), &api); err != nil {
+		t.Fatal(err)
+	}
+	mux, missing := http.NewServeMux(), map[string]bool{}
+	for path, methods := range api.Paths {
+		for _, method := range []string{"post", "put", "delete"} {
+			if methods[method] != nil && !strings.HasSuffix(path, "/logs") && !strings.HasSuffix(path, "/diff") {
+				mux.Handle(strings.ToUpper(method)+" "+path, http.NotFoundHandler())
+				missing[strings.ToUpper(method)+" "+path] = true
+			}
+		}
+	}
+	for request := range requests.Range {
+		method, target, _ := strings.Cut(request.(string), " ")
+		_, route := mux.Handler(httptest.NewRequest(method, target, nil))
+		delete(missing, route)
+	}
+	for route := range missing {
+		t.Errorf("no history requests %s; add it to actionFeatures", route)
+	}
+}
+
+// TestEveryJobFieldIsGenerated looks for each field of a job and of its policies in the histories.
+func TestEveryJobFieldIsGenerated(t *testing.T) {
+	var all strings.Builder
+	for seed := range uint64(fullHistories) {
+		fmt.Fprintln(&all, generate(seed))
+	}
+	text := strings.ReplaceAll(all.String(), "instances: all", "everywhere: true") + " name: role: environment: task:"
+	for _, value := range []any{task.Job{}, task.UpdateConfig{}, task.SLAPolicy{}, task.PartitionPolicy{}, task.RestartBudget{}} {
+		for field := range reflect.TypeOf(value).Fields() {
+			name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+			if !strings.Contains(text, " "+name+":") && !strings.Contains(text, "{"+name+":") {
+				t.Errorf("no history sets %s of %T; add it to a feature", name, value)
+			}
+		}
+	}
+}
