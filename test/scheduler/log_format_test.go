@@ -2,7 +2,8 @@ package scheduler
 
 import (
 	"net/http"
-	"slices"
+	"os"
+	"regexp"
 	"strconv"
 	"testing"
 
@@ -10,32 +11,43 @@ import (
 	"github.com/dewarhq/dewar/test/programs"
 )
 
-// With --max-log-format, a release can still open the log that this version has written.
-func TestDowngradeWithMaxLogFormat(t *testing.T) {
+// A node follows the steps of docs/operations/upgrading.md. The release starts with the limit
+// on the log format already in place, and again after this version has written to the log.
+func TestUpgradeAndDowngradeWithMaxLogFormat(t *testing.T) {
 	needs.Time(t)
+	page, err := os.ReadFile("../../docs/operations/upgrading.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	variable := regexp.MustCompile(`Environment=(\w+=)\d`).FindSubmatch(page)
+	if variable == nil {
+		t.Fatal("the page sets no environment variable")
+	}
 	for _, release := range programs.Releases {
 		t.Run(release.String(), func(t *testing.T) {
 			released := release.Dir(t) // may skip the test
 			f := newCluster(t, 2, false)
 			n := f.newNode()
-			options := slices.Clone(n.options)
-			n.options = append(n.options, "--max-log-format", strconv.Itoa(release.LogFormat))
+			n.wrapper = []string{"env", string(variable[1]) + strconv.Itoa(release.LogFormat)}
+			n.bin = released
 			f.startNode(n)
 			f.node = n
-			web := f.create("web", 2, "exec sleep 1000")
-			f.waitFor("two running instances", func() bool { return len(f.running(web)) == 2 })
-			before := f.running(web)
+			web := f.create("web", 1, "exec sleep 1000")
+			f.waitFor("a running instance", func() bool { return len(f.running(web)) == 1 })
 
-			n.kill()
-			n.bin = released
-			n.options = options
-			n.start()
-			f.mustDo(http.MethodPost, web+"/scale", map[string]int{"instances": 3}, nil)
-			f.waitFor("three running instances", func() bool { return len(f.running(web)) == 3 })
-			after := f.running(web)
-			for instance, task := range before {
-				if after[instance].ID != task.ID {
-					t.Errorf("instance %d runs task %s after the downgrade, want %s", instance, after[instance].ID, task.ID)
+			for _, step := range []struct{ name, bin string }{{"upgrade", ""}, {"downgrade", released}} {
+				before := f.running(web)
+				n.kill()
+				n.bin = step.bin
+				n.start()
+				instances := len(before) + 1
+				f.mustDo(http.MethodPost, web+"/scale", map[string]int{"instances": instances}, nil)
+				f.waitFor("another instance after the "+step.name, func() bool { return len(f.running(web)) == instances })
+				after := f.running(web)
+				for instance, task := range before {
+					if after[instance].ID != task.ID {
+						t.Errorf("instance %d runs task %s after the %s, want %s", instance, after[instance].ID, step.name, task.ID)
+					}
 				}
 			}
 		})
