@@ -61,7 +61,7 @@ func fetch(config *tls.Config, address string) string {
 func certificates(t *testing.T) (scheduler, agent mtls.Files) {
 	t.Helper()
 	needs.Program(t, "openssl")
-	manual, err := os.ReadFile("../../docs/operations/security.md")
+	manual, err := os.ReadFile("../../docs/operations/set-up-a-cluster.md")
 	if err != nil {
 		t.Fatal(err)
 	}
