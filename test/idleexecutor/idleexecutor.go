@@ -11,6 +11,7 @@
 package idleexecutor
 
 import (
+	"crypto/rand"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -77,7 +78,6 @@ type idleExecutor struct {
 	acked          bool                   // the agent has acknowledged that the task is running
 	finished       bool
 	disconnectedAt time.Time // when the connection was lost; zero while connected
-	sent           int
 }
 
 func (e *idleExecutor) handle(report agent.Report) {
@@ -152,9 +152,10 @@ func (e *idleExecutor) finish(state mesos.TaskState) {
 }
 
 func (e *idleExecutor) sendUpdate(state mesos.TaskState) {
-	e.sent++
 	source, now := mesos.SOURCE_EXECUTOR, float64(time.Now().UnixNano())/1e9
-	uuid := fmt.Appendf(nil, "%08x%08x", os.Getpid(), e.sent)
+	uuid := make([]byte, 16)
+	rand.Read(uuid)
+	uuid[6] = 0x40 // version 4; Mesos rejects a UUID without a known version
 	u := executor.Call_Update{Status: mesos.TaskStatus{TaskID: e.task.TaskID, State: &state, Source: &source, Timestamp: &now, UUID: uuid}}
 	e.unacked = append(e.unacked, u)
 	e.Send(&executor.Call{Type: executor.Call_UPDATE, Update: &u})
