@@ -24,7 +24,7 @@ func TestListOfMasters(t *testing.T) {
 		w.WriteHeader(http.StatusTemporaryRedirect)
 	}))
 	defer follower.Close()
-	c := connect(t, "no..such.host:5050, 127.0.0.1:1, "+follower.Listener.Addr().String())
+	c := open(t, master.Config{Masters: "no..such.host:5050, 127.0.0.1:1, " + follower.Listener.Addr().String()})
 	c.Subscribe("")
 	if n := <-c.Events(); n.Subscribed == nil || n.Subscribed.Master != cluster.Master() {
 		t.Errorf("got %+v, want a subscription", n)
@@ -52,7 +52,7 @@ func TestElectedMaster(t *testing.T) {
 	node := fmt.Sprintf("/mesos-%d", time.Now().UnixNano())
 	create(node, "")
 	create(node+"/log_replicas", "")
-	c := connect(t, "zk://no..such.host,"+server.Addr+node) // a name that does not resolve is skipped
+	c := open(t, master.Config{Masters: "zk://no..such.host," + server.Addr + node}) // a name that does not resolve is skipped
 	c.Subscribe("")
 	_, port, _ := strings.Cut(cluster.Master(), ":")
 	create(node+"/json.info_0000000007", `{"address":{"hostname":"localhost","ip":"127.0.0.1","port":`+port+`},"hostname":"localhost","id":"x","ip":16777343,"pid":"master@127.0.0.1:`+port+`","port":`+port+`,"version":"1.11.0"}`)
@@ -64,16 +64,6 @@ func TestElectedMaster(t *testing.T) {
 	if n := <-c.Events(); n.Subscribed == nil || n.Subscribed.Master != cluster.Master() {
 		t.Errorf("got %+v, want a subscription", n)
 	}
-}
-
-func connect(t *testing.T, masters string) *master.Conn {
-	t.Helper()
-	c, err := master.Open(master.Config{Masters: masters, Log: t.Logf})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { c.Close() })
-	return c
 }
 
 // Open reports an invalid configuration, without the password.

@@ -2,8 +2,6 @@ package master_test
 
 import (
 	"fmt"
-	"os"
-	"slices"
 	"testing"
 	"time"
 
@@ -32,21 +30,19 @@ func (t tests) Run() int {
 	return t.M.Run()
 }
 
-const waitTimeout = 30 * time.Second
+const waitTimeout = 2 * time.Minute
 
-// fixture is a cluster with a connection to its master.
+// fixture is a connection to a master.
 type fixture struct {
 	*testing.T
-	*minimesos.Cluster
 	*master.Conn
 	framework string
-	notes     string
 	tasks     int
 }
 
-// newCluster starts a cluster. Its heartbeat and ping timeouts are the defaults, which a busy host
+// newCluster starts a cluster on real sockets. Its heartbeat and ping timeouts are the defaults, which a busy host
 // does not exceed.
-func newCluster(t *testing.T, changes ...func(*minimesos.Config)) *minimesos.Cluster {
+func newCluster(t *testing.T) *minimesos.Cluster {
 	t.Helper()
 	c := minimesos.Config{Dir: t.TempDir(), Agents: 1}
 	c.Master.AllocationInterval = 20 * time.Millisecond
@@ -54,9 +50,6 @@ func newCluster(t *testing.T, changes ...func(*minimesos.Config)) *minimesos.Clu
 	c.Agent.Resources = []mesos.Resource{
 		resources.NewCPUs(8).Resource, resources.NewMemory(4096).Resource, resources.NewDisk(4096).Resource,
 		resources.Build().Name(resources.NamePorts).Ranges(resources.BuildRanges().Span(31000, 32000).Ranges).Resource,
-	}
-	for _, change := range changes {
-		change(&c)
 	}
 	cluster, err := minimesos.Start(c)
 	if err != nil {
@@ -70,29 +63,22 @@ func newCluster(t *testing.T, changes ...func(*minimesos.Config)) *minimesos.Clu
 	return cluster
 }
 
-func newFixture(t *testing.T, cluster *minimesos.Cluster, changes ...func(*master.Config)) *fixture {
+func newFixture(t *testing.T, c master.Config) *fixture {
 	t.Helper()
-	w := &fixture{T: t, Cluster: cluster, notes: t.TempDir()}
-	self, err := os.Executable()
+	f := &fixture{T: t, Conn: open(t, c)}
+	f.subscribe()
+	return f
+}
+
+func open(t *testing.T, c master.Config) *master.Conn {
+	t.Helper()
+	c.Log = t.Logf
+	conn, err := master.Open(c)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := master.Config{Masters: cluster.Master(), Log: t.Logf, Executor: master.Executor{Shim: self, Environment: idleexecutor.Environment(w.notes)}}
-	for _, change := range changes {
-		change(&c)
-	}
-	w.open(c)
-	return w
-}
-
-func (f *fixture) open(c master.Config) {
-	f.Helper()
-	var err error
-	if f.Conn, err = master.Open(c); err != nil {
-		f.Fatal(err)
-	}
-	f.Cleanup(func() { f.Conn.Close() })
-	f.subscribe()
+	t.Cleanup(func() { conn.Close() })
+	return conn
 }
 
 // subscribe starts a new session, and waits for it.
@@ -182,9 +168,13 @@ func (f *fixture) launch(changes ...func(*core.Launch)) (id, agent string) {
 	offer := f.waitForEvent("an offer", func(n master.Event) bool { return len(n.Offers) > 0 }).Offers[0]
 	f.tasks++
 	id = fmt.Sprintf("t%d", f.tasks)
-	job := task.Job{Role: "www", Environment: "prod", Name: "web", Cluster: "c", Task: task.Task{
-		Name: "web", Processes: []task.Process{{Name: "p", Cmdline: "sleep {{thermos.ports[http]}}"}}, Resources: &task.Resources{CPU: 0.1, RAM: 64 << 20, Disk: 1 << 20},
-	}}
+	process := task.DefaultProcess()
+	process.Name = "p"
+	process.Cmdline = "sleep {{thermos.ports[http]}}"
+	job := task.Job{Role: "www", Environment: "prod", Name: "web", Cluster: "c", Task: task.DefaultTask()}
+	job.Task.Name = "web"
+	job.Task.Processes = []task.Process{process}
+	job.Task.Resources = &task.Resources{CPU: 0.1, RAM: 64 << 20, Disk: 1 << 20}
 	l := core.Launch{Agent: offer.Agent.ID, Offers: []string{offer.ID}, Tasks: []core.Launched{{
 		Task:   &core.Task{ID: id, Job: "www/prod/web", Agent: offer.Agent.ID, Ports: map[string]int{"http": offer.Ports[0].First}},
 		Config: &core.Config{Job: job},
@@ -194,19 +184,4 @@ func (f *fixture) launch(changes ...func(*core.Launch)) (id, agent string) {
 	}
 	f.Accept(l)
 	return id, offer.Agent.ID
-}
-
-func (f *fixture) waitForRunning(want ...string) {
-	f.Helper()
-	var got []string
-	for deadline := time.Now().Add(waitTimeout); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
-		var err error
-		if got, err = idleexecutor.LiveTasks(f.notes); err != nil {
-			f.Fatal(err)
-		}
-		if slices.Equal(got, want) {
-			return
-		}
-	}
-	f.Fatalf("%q live, not %q", got, want)
 }

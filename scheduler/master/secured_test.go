@@ -17,6 +17,7 @@ import (
 	"github.com/dewarhq/dewar/internal/mesosapi"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/master"
+	"github.com/dewarhq/dewar/test/idleexecutor"
 )
 
 var discard = log.New(io.Discard, "", 0)
@@ -25,6 +26,7 @@ var discard = log.New(io.Discard, "", 0)
 // is rejected, and so is a master with an untrusted certificate.
 func TestSecured(t *testing.T) {
 	t.Parallel()
+	notes := t.TempDir() // outlives the cluster
 	cluster := newCluster(t)
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: cluster.Master()})
 	// Closing any httptest server closes the idle connections of the default transport, which can
@@ -54,30 +56,28 @@ func TestSecured(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := master.Config{Secure: true, TLS: mesosapi.TLS{Verify: true, CAPath: caFile}, Principal: "dewar", Secret: "hunter2"}
-	w := newFixture(t, cluster, func(cfg *master.Config) {
-		cfg.Masters = endpoint.Listener.Addr().String()
-		cfg.Secure, cfg.TLS, cfg.Principal, cfg.Secret = c.Secure, c.TLS, c.Principal, c.Secret
-	})
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Masters = endpoint.Listener.Addr().String()
+	c.Executor = master.Executor{Shim: self, Environment: idleexecutor.Environment(notes)}
+	w := newFixture(t, c)
 	id, agent := w.launch()
 	w.waitForStatus(id, core.TaskRunning)
 	w.Kill(core.Kill{Task: id, Agent: agent}, new(core.State))
 	w.waitForStatus(id, core.TaskKilled)
 
-	c.Masters, c.Log = endpoint.Listener.Addr().String(), t.Logf
 	for name, change := range map[string]func(*master.Config){
 		"401":         func(c *master.Config) { c.Secret = "hunter3" },
 		"certificate": func(c *master.Config) { c.TLS.CAPath = "" },
 	} {
 		invalid := c
 		change(&invalid)
-		conn, err := master.Open(invalid)
-		if err != nil {
-			t.Fatal(err)
-		}
+		conn := open(t, invalid)
 		conn.Subscribe("")
 		if n := <-conn.Events(); n.Failed == nil || !strings.Contains(n.Failed.Error(), name) || strings.Contains(n.Failed.Error(), "hunter") {
 			t.Errorf("%s: got %+v, want a failure that omits the secret", name, n)
 		}
-		conn.Close()
 	}
 }
