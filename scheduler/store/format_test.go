@@ -10,74 +10,77 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/scheduler/core"
-	"github.com/dewarhq/dewar/test/ports"
 )
 
 // An event that an older node could not read is rejected, and the error names the node. When
 // all nodes are upgraded it is accepted, and from then on no older node is admitted.
 func TestOldNodes(t *testing.T) {
-	c := threeNodeConfigs(t)
-	c[2].MaxFormat = 1
-	nodes, term := openCluster(t, c)
-	newer := core.Event{Upgraded: &core.Upgraded{Format: 2}}
-	expectRejected := func(suffix string) {
-		t.Helper()
-		_, err := nodes[0].Propose(t.Context(), newer)
-		if !errors.Is(err, ErrOldNodes) || !strings.Contains(err.Error(), nodes[2].node.ID+suffix) {
-			t.Errorf("with an older node: got %v, want ErrOldNodes naming the node", err)
+	runVirtual(t, func(t *testing.T, v *virtualNet) {
+		c := v.configs(3)
+		c[2].MaxFormat = 1
+		nodes, term := v.openCluster(c)
+		newer := core.Event{Upgraded: &core.Upgraded{Format: 2}}
+		expectRejected := func(suffix string) {
+			t.Helper()
+			_, err := nodes[0].Propose(t.Context(), newer)
+			if !errors.Is(err, ErrOldNodes) || !strings.Contains(err.Error(), nodes[2].node.ID+suffix) {
+				t.Errorf("with an older node: got %v, want ErrOldNodes naming the node", err)
+			}
+			t.Log(err)
 		}
-		t.Log(err)
-	}
-	expectRejected(" supports only format 1")
-	if _, err := term.Propose(t.Context(), newEvent("old")); err != nil {
-		t.Error(err)
-	}
-	if err := nodes[2].Close(); err != nil {
-		t.Fatal(err)
-	}
-	expectRejected(" is unreachable")
-	c[2].MaxFormat = 0
-	mustOpen(t, c[2])
-	if _, err := nodes[0].Propose(t.Context(), newer); err != nil {
-		t.Fatal(err)
-	}
+		expectRejected(" supports only format 1")
+		if _, err := term.Propose(t.Context(), newEvent("old")); err != nil {
+			t.Error(err)
+		}
+		if err := nodes[2].Close(); err != nil {
+			t.Fatal(err)
+		}
+		expectRejected(" is unreachable")
+		c[2].MaxFormat = 0
+		v.open(c[2])
+		if _, err := nodes[0].Propose(t.Context(), newer); err != nil {
+			t.Fatal(err)
+		}
 
-	older := mustOpen(t, Config{Dir: t.TempDir(), Name: "n4", Bind: ports.Address(t), Join: []string{ports.Address(t)}, MaxFormat: 1})
-	if err := nodes[0].AddPeer(context.Background(), older.node.Address); err == nil || !strings.Contains(err.Error(), "supports only log format 1") {
-		t.Errorf("adding an older node: unexpected result %v", err)
-	} else {
-		t.Log(err)
-	}
+		older := v.open(Config{Dir: t.TempDir(), Name: "n4", Bind: "n4:7000", Join: []string{"nowhere:7000"}, Insecure: true, MaxFormat: 1})
+		if err := nodes[0].AddPeer(context.Background(), older.node.Address); err == nil || !strings.Contains(err.Error(), "supports only log format 1") {
+			t.Errorf("adding an older node: unexpected result %v", err)
+		} else {
+			t.Log(err)
+		}
+	})
 }
 
 func TestUpgradeFormat(t *testing.T) {
-	c := threeNodeConfigs(t)
-	c[1].MaxFormat = 2
-	nodes, _ := openCluster(t, c)
-	upgrade := func(wantFormat int, wantError string) {
-		t.Helper()
-		err := nodes[0].UpgradeFormat(t.Context())
-		if (err == nil) != (wantError == "") || err != nil && !strings.Contains(err.Error(), wantError) {
-			t.Errorf("UpgradeFormat() = %v, want %q", err, wantError)
+	runVirtual(t, func(t *testing.T, v *virtualNet) {
+		c := v.configs(3)
+		c[1].MaxFormat = 2
+		nodes, _ := v.openCluster(c)
+		upgrade := func(wantFormat int, wantError string) {
+			t.Helper()
+			err := nodes[0].UpgradeFormat(t.Context())
+			if (err == nil) != (wantError == "") || err != nil && !strings.Contains(err.Error(), wantError) {
+				t.Errorf("UpgradeFormat() = %v, want %q", err, wantError)
+			}
+			if got := nodes[0].format(); got != wantFormat {
+				t.Errorf("the log has format %d, want %d", got, wantFormat)
+			}
 		}
-		if got := nodes[0].format(); got != wantFormat {
-			t.Errorf("the log has format %d, want %d", got, wantFormat)
+		if err := nodes[1].Close(); err != nil {
+			t.Fatal(err)
 		}
-	}
-	if err := nodes[1].Close(); err != nil {
-		t.Fatal(err)
-	}
-	upgrade(1, "is unreachable")
+		upgrade(1, "is unreachable")
 
-	nodes[1] = mustOpen(t, c[1])
-	upgrade(2, "supports only format 2")
+		nodes[1] = v.open(c[1])
+		upgrade(2, "supports only format 2")
 
-	if err := nodes[1].Close(); err != nil {
-		t.Fatal(err)
-	}
-	c[1].MaxFormat = 0
-	mustOpen(t, c[1])
-	upgrade(core.Format, "")
+		if err := nodes[1].Close(); err != nil {
+			t.Fatal(err)
+		}
+		c[1].MaxFormat = 0
+		v.open(c[1])
+		upgrade(core.Format, "")
+	})
 }
 
 func TestMaxFormatOfLeader(t *testing.T) {

@@ -15,38 +15,35 @@ import (
 // After a transfer that times out, raft rejects entries until its request to the successor has
 // timed out too. The node is still the leader, and needs a Term again.
 func TestFailedTransferStartsNewTerm(t *testing.T) {
-	needs.Time(t)
-	t.Parallel()
-	leader, follower, link := openBehindLink(t, func(c *Config) { c.RaftMultiplier = 4 })
-	link.stalled.Store(true)
-	t.Log(leader.transferLeadership(Peer{Node: follower.node}))
-	if _, err := waitForTerm(t, leader).Propose(t.Context(), newEvent("x")); err != nil || !leader.HasTerm() {
-		t.Errorf("Propose = %v, HasTerm = %v", err, leader.HasTerm())
-	}
+	runVirtual(t, func(t *testing.T, v *virtualNet) {
+		leader, follower, link := v.openBehindLink()
+		link.stalled.Store(true)
+		t.Log(leader.transferLeadership(Peer{Node: follower.node}))
+		if _, err := waitForTerm(t, leader).Propose(t.Context(), newEvent("x")); err != nil || !leader.HasTerm() {
+			t.Errorf("Propose = %v, HasTerm = %v", err, leader.HasTerm())
+		}
+	})
 }
 
 // The second transfer to a node that is receiving a large entry blocks inside raft.
 func TestStuckTransferStopsNode(t *testing.T) {
-	needs.Time(t)
-	t.Parallel()
-	leader, follower, link := openBehindLink(t, func(c *Config) {
-		c.RaftMultiplier = 3
-		c.termStartTimeout = 2 * time.Second
-	})
-	link.stalled.Store(true)
-	proposeLarge(t, leader, 1, 4<<20) // extends the request's deadline by half a minute
-	for leader.Err() == nil {
-		t.Log(leader.transferLeadership(Peer{Node: follower.node}))
-		select {
-		case <-leader.Leading(): // this transfer has not blocked
-		case <-leader.Ended():
-		case <-time.After(waitTimeout):
-			t.Fatal("the leader neither writes nor stops")
+	runVirtual(t, func(t *testing.T, v *virtualNet) {
+		leader, follower, link := v.openBehindLink()
+		link.stalled.Store(true)
+		proposeLarge(t, leader, 1, 4<<20) // extends the request's deadline by half a minute
+		for leader.Err() == nil {
+			t.Log(leader.transferLeadership(Peer{Node: follower.node}))
+			select {
+			case <-leader.Leading(): // this transfer has not blocked
+			case <-leader.Ended():
+			case <-time.After(waitTimeout):
+				t.Fatal("the leader neither writes nor stops")
+			}
 		}
-	}
-	if err := leader.Err(); !strings.Contains(err.Error(), "leadership transfer in progress") || leader.HasTerm() {
-		t.Errorf("Err = %v, HasTerm = %v", err, leader.HasTerm())
-	}
+		if err := leader.Err(); !strings.Contains(err.Error(), "leadership transfer in progress") || leader.HasTerm() {
+			t.Errorf("Err = %v, HasTerm = %v", err, leader.HasTerm())
+		}
+	})
 }
 
 // A leader whose state machine hangs still sends heartbeats, so no follower would replace it.

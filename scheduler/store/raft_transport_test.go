@@ -3,7 +3,6 @@ package store
 import (
 	"fmt"
 	"io"
-	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -11,11 +10,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/dewarhq/dewar/test/needs"
 )
 
-// link is a TCP proxy in front of a node. Its limits apply to the bytes sent to the node.
+// link is a proxy in front of a node. Its limits apply to the bytes sent to the node.
 type link struct {
 	address  string
 	rate     atomic.Int64 // bytes per second and connection; 0: unlimited
@@ -23,11 +20,8 @@ type link struct {
 	stalled  atomic.Bool  // discard everything
 }
 
-func newLink(t *testing.T, target string) *link {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+func (v *virtualNet) newLink(target string) *link {
+	t, listener := v.t, v.listen("link-"+target)
 	l := &link{address: listener.Addr().String()}
 	var wg sync.WaitGroup
 	t.Cleanup(func() { listener.Close(); wg.Wait() })
@@ -37,7 +31,7 @@ func newLink(t *testing.T, target string) *link {
 			if err != nil {
 				return
 			}
-			server, err := net.Dial("tcp", target)
+			server, err := v.Host("link").Dial(t.Context(), "tcp", target)
 			if err != nil {
 				client.Close()
 				continue
@@ -71,21 +65,14 @@ func (l *link) forward(to io.Writer, from io.Reader) {
 
 // openBehindLink starts three nodes, and returns the leader and a follower behind a link. The
 // leader's first Term has been received.
-func openBehindLink(t *testing.T, changeLeader ...func(*Config)) (leader, follower *Store, l *link) {
-	t.Helper()
-	configs := threeNodeConfigs(t)
-	configs[0].RaftMultiplier = maxRaftMultiplier
-	for _, change := range changeLeader {
-		change(&configs[0])
-	}
-	l = newLink(t, configs[2].Bind)
+func (v *virtualNet) openBehindLink() (leader, follower *Store, l *link) {
+	v.t.Helper()
+	configs := v.configs(3)
+	l = v.newLink(configs[2].Bind)
 	configs[2].Advertise = l.address
-	leader = mustOpen(t, configs[0])
-	waitForTerm(t, leader)
-	openStable(t, configs[1])
-	follower = openStable(t, configs[2])
-	waitFor(t, "three voters", func() bool { return follower.servers().voterCount() == 3 })
-	return leader, follower, l
+	nodes, _ := v.openCluster(configs)
+	waitFor(v.t, "three voters", func() bool { return nodes[2].servers().voterCount() == 3 })
+	return nodes[0], nodes[2], l
 }
 
 // proposeLarge records count events of about size bytes each.
@@ -109,88 +96,88 @@ func lagOf(t *testing.T, observer, node *Store) (lag uint64, known bool) {
 
 // A follower catches up although no connection lasts for its whole backlog.
 func TestBatchesAreBoundedInBytes(t *testing.T) {
-	needs.Time(t)
-	t.Parallel()
-	leader, follower, link := openBehindLink(t)
-	link.maxBytes.Store(50_000) // enough for heartbeats and status requests, but for no entry
-	const count = 30
-	proposeLarge(t, leader, count, 200_000)
-	waitFor(t, "the lag to be reported", func() bool {
-		lag, known := lagOf(t, leader, follower)
-		return known && lag >= count
-	})
-	link.maxBytes.Store(3 * maxBatchBytes)
-	waitFor(t, "the follower to have all events", func() bool { return eventCount(follower) == count })
-	waitFor(t, "no lag", func() bool {
-		lag, known := lagOf(t, follower, follower)
-		return known && lag == 0
+	runVirtual(t, func(t *testing.T, v *virtualNet) {
+		leader, follower, link := v.openBehindLink()
+		link.maxBytes.Store(50_000) // enough for heartbeats and status requests, but for no entry
+		const count = 30
+		proposeLarge(t, leader, count, 200_000)
+		waitFor(t, "the lag to be reported", func() bool {
+			lag, known := lagOf(t, leader, follower)
+			return known && lag >= count
+		})
+		link.maxBytes.Store(3 * maxBatchBytes)
+		waitFor(t, "the follower to have all events", func() bool { return eventCount(follower) == count })
+		waitFor(t, "no lag", func() bool {
+			lag, known := lagOf(t, follower, follower)
+			return known && lag == 0
+		})
 	})
 }
 
 // Raft must count only the entries that were sent as replicated, or it would commit too early.
 func TestShortenedBatchIsNotAcknowledgedWhole(t *testing.T) {
-	needs.Time(t)
-	t.Parallel()
-	configs := threeNodeConfigs(t)
-	link := newLink(t, configs[1].Bind)
-	configs[1].Advertise = link.address
-	leader := openStable(t, configs[0])
-	waitForTerm(t, leader)
-	follower := openStable(t, configs[1])
-	waitFor(t, "two voters", func() bool { return follower.servers().voterCount() == 2 })
-	link.rate.Store(10 << 20)
-	var futures []raft.ApplyFuture
-	data, err := entry{Leads: &Node{ID: strings.Repeat("x", 300_000)}}.encode()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for range 8 {
-		futures = append(futures, leader.raft.Apply(data, 0))
-	}
-	for _, f := range futures {
-		if f.Error() == nil && follower.raft.LastIndex() < f.Index() {
-			t.Fatalf("entry %d is committed, but the follower's log ends at %d", f.Index(), follower.raft.LastIndex())
+	runVirtual(t, func(t *testing.T, v *virtualNet) {
+		configs := v.configs(3)
+		link := v.newLink(configs[1].Bind)
+		configs[1].Advertise = link.address
+		leader := v.open(configs[0])
+		waitForTerm(t, leader)
+		follower := v.open(configs[1])
+		waitFor(t, "two voters", func() bool { return follower.servers().voterCount() == 2 })
+		link.rate.Store(10 << 20)
+		var futures []raft.ApplyFuture
+		data, err := entry{Leads: &Node{ID: strings.Repeat("x", 300_000)}}.encode()
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
+		for range 8 {
+			futures = append(futures, leader.raft.Apply(data, 0))
+		}
+		for _, f := range futures {
+			if f.Error() == nil && follower.raft.LastIndex() < f.Index() {
+				t.Fatalf("entry %d is committed, but the follower's log ends at %d", f.Index(), follower.raft.LastIndex())
+			}
+		}
+	})
 }
 
 const tenMbit = 1_250_000 // bytes per second
 
 // Sending the entry takes longer than rpcTimeout.
 func TestLargeEntryPassesSlowLink(t *testing.T) {
-	needs.Time(t)
-	t.Parallel()
-	leader, follower, link := openBehindLink(t)
-	link.rate.Store(tenMbit / 4)
-	proposeLarge(t, leader, 1, 2<<20)
-	// A request that times out still drains from the socket buffers, so the first event may
-	// arrive regardless. The second does only if the leader has seen a response.
-	if _, err := leader.Propose(t.Context(), newEvent("next")); err != nil {
-		t.Fatal(err)
-	}
-	waitFor(t, "the follower to have both events", func() bool { return eventCount(follower) == 2 })
+	runVirtual(t, func(t *testing.T, v *virtualNet) {
+		leader, follower, link := v.openBehindLink()
+		link.rate.Store(tenMbit / 4)
+		proposeLarge(t, leader, 1, 2<<20)
+		// A request that times out still drains from the link, so the first event may
+		// arrive regardless. The second does only if the leader has seen a response.
+		if _, err := leader.Propose(t.Context(), newEvent("next")); err != nil {
+			t.Fatal(err)
+		}
+		waitFor(t, "the follower to have both events", func() bool { return eventCount(follower) == 2 })
+	})
 }
 
 func TestSnapshotPassesSlowLink(t *testing.T) {
-	needs.Time(t)
-	t.Parallel()
-	configs := threeNodeConfigs(t)
-	leader := mustOpen(t, configs[0])
-	waitForTerm(t, leader)
-	const count = 10
-	proposeLarge(t, leader, count, 400_000)
-	if err := leader.reloadConfig(func(c *raft.ReloadableConfig) { c.TrailingLogs = 0 }); err != nil {
-		t.Fatal(err)
-	}
-	if err := leader.raft.Snapshot().Error(); err != nil {
-		t.Fatal(err)
-	}
-	link := newLink(t, configs[1].Bind)
-	link.rate.Store(leader.files.snapshots.latestSize() / 6) // longer than rpcTimeout
-	configs[1].Advertise = link.address
-	follower := mustOpen(t, configs[1])
-	waitFor(t, "the follower to become a voter", func() bool { return follower.servers().voterCount() == 2 })
-	if eventCount(follower) != count || follower.files.snapshots.latestSize() == 0 {
-		t.Errorf("the follower has %d events, and a snapshot of %d bytes", eventCount(follower), follower.files.snapshots.latestSize())
-	}
+	runVirtual(t, func(t *testing.T, v *virtualNet) {
+		configs := v.configs(3)
+		leader := v.open(configs[0])
+		waitForTerm(t, leader)
+		const count = 10
+		proposeLarge(t, leader, count, 400_000)
+		if err := leader.reloadConfig(func(c *raft.ReloadableConfig) { c.TrailingLogs = 0 }); err != nil {
+			t.Fatal(err)
+		}
+		if err := leader.raft.Snapshot().Error(); err != nil {
+			t.Fatal(err)
+		}
+		link := v.newLink(configs[1].Bind)
+		link.rate.Store(leader.files.snapshots.latestSize() / 6) // longer than rpcTimeout
+		configs[1].Advertise = link.address
+		follower := v.open(configs[1])
+		waitFor(t, "the follower to become a voter", func() bool { return follower.servers().voterCount() == 2 })
+		if eventCount(follower) != count || follower.files.snapshots.latestSize() == 0 {
+			t.Errorf("the follower has %d events, and a snapshot of %d bytes", eventCount(follower), follower.files.snapshots.latestSize())
+		}
+	})
 }

@@ -136,63 +136,64 @@ func appendUncommitted(t *testing.T, dir string, entries ...entry) {
 // A batch with two bad events stops three nodes. Each node's directory yields the state that
 // results from the other events, and a new cluster accepts it.
 func TestRecoverThreeNodes(t *testing.T) {
-	needs.Time(t)
-	c := threeNodeConfigs(t)
-	for i := range c {
-		c[i].apply = panicOnBug
-	}
-	nodes, _ := openCluster(t, c)
-	mustPropose(t, nodes[0], createEvent("snapshot", 2))
-	if err := nodes[0].raft.Snapshot().Error(); err != nil {
-		t.Fatal(err)
-	}
-	mustPropose(t, nodes[0], createEvent("log", 1))
-	batch := []core.Event{createEvent("before", 1), withBug(core.Event{Killed: &core.Killed{Job: "r/e/snapshot"}}), createEvent("between", 1), withBug(createEvent("bad", 3)), createEvent("after", 1)}
-	want := stateOf(nodes[0])
-	for _, i := range []int{0, 2, 4} {
-		e, err := decodeEvent(batch[i])
-		if err != nil {
+	runVirtual(t, func(t *testing.T, v *virtualNet) {
+		c := v.configs(3)
+		for i := range c {
+			c[i].apply = panicOnBug
+		}
+		nodes, _ := v.openCluster(c)
+		mustPropose(t, nodes[0], createEvent("snapshot", 2))
+		if err := nodes[0].raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
-		want.Apply(e)
-	}
-	index := nodes[0].raft.LastIndex() + 1
-	if _, err := nodes[0].Propose(t.Context(), batch...); err == nil {
-		t.Fatal("the batch was acknowledged")
-	}
-	for _, s := range nodes {
-		p := waitForPanic(t, s)
-		if want := fmt.Sprintf(`panic in log entry %d, event 2 of 5 ("killed", job r/e/snapshot, by "bug"): injected`, index); p.Error() != want {
-			t.Errorf("error = %s, want %s", p, want)
+		mustPropose(t, nodes[0], createEvent("log", 1))
+		batch := []core.Event{createEvent("before", 1), withBug(core.Event{Killed: &core.Killed{Job: "r/e/snapshot"}}), createEvent("between", 1), withBug(createEvent("bad", 3)), createEvent("after", 1)}
+		want := stateOf(nodes[0])
+		for _, i := range []int{0, 2, 4} {
+			e, err := decodeEvent(batch[i])
+			if err != nil {
+				t.Fatal(err)
+			}
+			want.Apply(e)
 		}
-		if !bytes.Contains(p.Stack, []byte("panicOnBug")) || s.Replayed(p.Index) {
-			t.Errorf("replayed = %v, stack:\n%s", s.Replayed(p.Index), p.Stack)
+		index := nodes[0].raft.LastIndex() + 1
+		if _, err := nodes[0].Propose(t.Context(), batch...); err == nil {
+			t.Fatal("the batch was acknowledged")
 		}
-	}
-	if _, err := recoverState(c[0].Dir, nil, panicOnBug); err == nil || !strings.Contains(err.Error(), "in use") {
-		t.Errorf("directory in use: got %v", err)
-	}
-	mustClose(t, nodes[2], nodes[1], nodes[0])
+		for _, s := range nodes {
+			p := waitForPanic(t, s)
+			if want := fmt.Sprintf(`panic in log entry %d, event 2 of 5 ("killed", job r/e/snapshot, by "bug"): injected`, index); p.Error() != want {
+				t.Errorf("error = %s, want %s", p, want)
+			}
+			if !bytes.Contains(p.Stack, []byte("panicOnBug")) || s.Replayed(p.Index) {
+				t.Errorf("replayed = %v, stack:\n%s", s.Replayed(p.Index), p.Stack)
+			}
+		}
+		if _, err := recoverState(c[0].Dir, nil, panicOnBug); err == nil || !strings.Contains(err.Error(), "in use") {
+			t.Errorf("directory in use: got %v", err)
+		}
+		mustClose(t, nodes[2], nodes[1], nodes[0])
 
-	var backup *bytes.Buffer
-	for i := range c {
-		var r *Recovery
-		r, backup = mustRecover(t, c[i])
-		if len(r.Skipped) != 2 || r.Skipped[1].Describe() != fmt.Sprintf(`log entry %d, event 4 of 5 ("created", job r/e/bad, by "bug")`, index) || r.Later != 2 {
-			t.Errorf("node %d: skipped %v, and kept %d later events", i, r.Skipped, r.Later)
+		var backup *bytes.Buffer
+		for i := range c {
+			var r *Recovery
+			r, backup = mustRecover(t, c[i])
+			if len(r.Skipped) != 2 || r.Skipped[1].Describe() != fmt.Sprintf(`log entry %d, event 4 of 5 ("created", job r/e/bad, by "bug")`, index) || r.Later != 2 {
+				t.Errorf("node %d: skipped %v, and kept %d later events", i, r.Skipped, r.Later)
+			}
+			if diff := diffStates(want, r.State); diff != "" {
+				t.Errorf("node %d: recovered state differs (-want +got):\n%s", i, diff)
+			}
+			c[i].Dir = t.TempDir()
 		}
-		if diff := diffStates(want, r.State); diff != "" {
-			t.Errorf("node %d: recovered state differs (-want +got):\n%s", i, diff)
+		nodes, _ = v.openCluster(c)
+		if err := nodes[0].Restore(t.Context(), backup); err != nil {
+			t.Fatal(err)
 		}
-		c[i].Dir = t.TempDir()
-	}
-	nodes, _ = openCluster(t, c)
-	if err := nodes[0].Restore(t.Context(), backup); err != nil {
-		t.Fatal(err)
-	}
-	for _, s := range nodes {
-		waitFor(t, "the recovered state", func() bool { return diffStates(want, stateOf(s)) == "" })
-	}
+		for _, s := range nodes {
+			waitFor(t, "the recovered state", func() bool { return diffStates(want, stateOf(s)) == "" })
+		}
+	})
 }
 
 // decodeEvent returns an event as a node reads it from the log.

@@ -182,39 +182,39 @@ func loggedParts(t *testing.T, s *Store) (parts []*backupPart) {
 // A long line is split across log entries, so that it can be replicated over a slow link,
 // unless a node is too old to join the pieces. Either way it survives a restart.
 func TestRestoreLongLineOnThreeNodes(t *testing.T) {
-	needs.Time(t)
 	for _, format := range []int{chunkFormat - 1, chunkFormat} {
 		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
-			t.Parallel()
-			const size = 4096
-			c := threeNodeConfigs(t)
-			c[0].chunkSize, c[2].MaxFormat = size, format
-			nodes, _ := openCluster(t, c)
-			mustPropose(t, nodes[0], core.Event{Created: &core.Created{Job: testService("a", 1, strings.Repeat("é\"", 5*size))}})
-			want, backup := stateOf(nodes[0]), backupOf(t, nodes[0])
-			mustPropose(t, nodes[0], newEvent("after the backup"))
-			if err := nodes[0].Restore(t.Context(), bytes.NewReader(backup)); err != nil {
-				t.Fatal(err)
-			}
-			for _, p := range loggedParts(t, nodes[0]) {
-				if format >= chunkFormat && len(p.data()) > size {
-					t.Errorf("a log entry has %d bytes of the backup, want at most %d", len(p.data()), size)
+			runVirtual(t, func(t *testing.T, v *virtualNet) {
+				const size = 4096
+				c := v.configs(3)
+				c[0].chunkSize, c[2].MaxFormat = size, format
+				nodes, _ := v.openCluster(c)
+				mustPropose(t, nodes[0], core.Event{Created: &core.Created{Job: testService("a", 1, strings.Repeat("é\"", 5*size))}})
+				want, backup := stateOf(nodes[0]), backupOf(t, nodes[0])
+				mustPropose(t, nodes[0], newEvent("after the backup"))
+				if err := nodes[0].Restore(t.Context(), bytes.NewReader(backup)); err != nil {
+					t.Fatal(err)
 				}
-				if format < chunkFormat && (p.Chunk != nil || p.Lines != "" && !strings.HasSuffix(p.Lines, "\n")) {
-					t.Error("a log entry is unreadable for an older node")
+				for _, p := range loggedParts(t, nodes[0]) {
+					if format >= chunkFormat && len(p.data()) > size {
+						t.Errorf("a log entry has %d bytes of the backup, want at most %d", len(p.data()), size)
+					}
+					if format < chunkFormat && (p.Chunk != nil || p.Lines != "" && !strings.HasSuffix(p.Lines, "\n")) {
+						t.Error("a log entry is unreadable for an older node")
+					}
 				}
-			}
-			want.Format = stateOf(nodes[0]).Format
-			if diff := diffStates(want, stateOf(nodes[0])); diff != "" {
-				t.Errorf("restored state differs (-want +got):\n%s", diff)
-			}
-			mustPropose(t, nodes[0], newEvent("after the restore"))
-			want = stateOf(nodes[0])
-			mustClose(t, nodes[2])
-			nodes[2] = mustOpen(t, c[2])
-			for _, s := range nodes {
-				waitFor(t, "the restored state", func() bool { return diffStates(want, stateOf(s)) == "" })
-			}
+				want.Format = stateOf(nodes[0]).Format
+				if diff := diffStates(want, stateOf(nodes[0])); diff != "" {
+					t.Errorf("restored state differs (-want +got):\n%s", diff)
+				}
+				mustPropose(t, nodes[0], newEvent("after the restore"))
+				want = stateOf(nodes[0])
+				mustClose(t, nodes[2])
+				nodes[2] = v.open(c[2])
+				for _, s := range nodes {
+					waitFor(t, "the restored state", func() bool { return diffStates(want, stateOf(s)) == "" })
+				}
+			})
 		})
 	}
 }

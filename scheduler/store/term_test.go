@@ -35,26 +35,28 @@ func TestUnreadableLogEntry(t *testing.T) {
 	t.Log(s.Err())
 }
 
-// TestLeaderLeaves removes the leader while the only other node is frozen.
+// TestLeaderLeaves removes the leader while the only other node is unreachable.
 func TestLeaderLeaves(t *testing.T) {
-	c := threeNodeConfigs(t)
-	s := mustOpen(t, c[0])
-	term := waitForTerm(t, s)
-	other := startChild(t, childConfig{Dir: c[1].Dir, Name: c[1].Name, Bind: c[1].Bind, Join: c[1].Join})
-	waitForVoters(t, s, 2)
-	if err := term.Confirm(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	freeze(t, other)
-	removed := s.raft.RemoveServer(raft.ServerID(s.node.ID), 0, 0)
-	waitFor(t, "the other node to be the only voter", func() bool { return s.servers().voterCount() == 1 })
-	if s.isSoleVoter() {
-		t.Error("isSoleVoter() = true although only the other node can lead")
-	}
-	waitForTermEnd(t, term)
-	if err := removed.Error(); err == nil {
-		t.Error("the removal succeeded without the other node's acknowledgment")
-	}
+	runVirtual(t, func(t *testing.T, v *virtualNet) {
+		c := v.configs(3)
+		s := v.open(c[0])
+		term := waitForTerm(t, s)
+		v.open(c[1])
+		waitForVoters(t, s, 2)
+		if err := term.Confirm(context.Background()); err != nil {
+			t.Fatal(err)
+		}
+		v.Partition("n1", "n2")
+		removed := s.raft.RemoveServer(raft.ServerID(s.node.ID), 0, 0)
+		waitFor(t, "the other node to be the only voter", func() bool { return s.servers().voterCount() == 1 })
+		if s.isSoleVoter() {
+			t.Error("isSoleVoter() = true although only the other node can lead")
+		}
+		waitForTermEnd(t, term)
+		if err := removed.Error(); err == nil {
+			t.Error("the removal succeeded without the other node's acknowledgment")
+		}
+	})
 }
 
 // TestConfirmWhileBusy delays the first response of the other nodes until it is too old to

@@ -159,20 +159,20 @@ func TestAllShortOfDiskElectLeader(t *testing.T) {
 
 // A node that has space but is still catching up is not tried, so writes are not interrupted.
 func TestNoTransferToLaggingNode(t *testing.T) {
-	needs.Time(t)
-	t.Parallel()
-	leader, follower, link := openBehindLink(t)
-	link.maxBytes.Store(50_000) // enough for heartbeats and status requests, but for no entry
-	proposeLarge(t, leader, 1, 200_000)
-	isCurrent := func() bool {
-		return slices.ContainsFunc(leader.currentVoters(t.Context()), func(p Peer) bool { return p.ID == follower.node.ID })
-	}
-	waitFor(t, "the node to be reachable, but no successor", func() bool {
-		_, reachable := lagOf(t, leader, follower)
-		return reachable && !isCurrent()
+	runVirtual(t, func(t *testing.T, v *virtualNet) {
+		leader, follower, link := v.openBehindLink()
+		link.maxBytes.Store(50_000) // enough for heartbeats and status requests, but for no entry
+		proposeLarge(t, leader, 1, 200_000)
+		isCurrent := func() bool {
+			return slices.ContainsFunc(leader.currentVoters(t.Context()), func(p Peer) bool { return p.ID == follower.node.ID })
+		}
+		waitFor(t, "the node to be reachable, but no successor", func() bool {
+			_, reachable := lagOf(t, leader, follower)
+			return reachable && !isCurrent()
+		})
+		link.maxBytes.Store(0)
+		waitFor(t, "the node to be a successor again", isCurrent)
 	})
-	link.maxBytes.Store(0)
-	waitFor(t, "the node to be a successor again", isCurrent)
 }
 
 func TestSuccessors(t *testing.T) {
