@@ -46,6 +46,20 @@ func TestDeclarationsSelectTests(t *testing.T) {
 	}
 }
 
+func TestUserLaneOmitsIndifferentPackages(t *testing.T) {
+	for source, want := range map[string]bool{
+		`func TestA(t *testing.T) {}`:                            false,
+		`func TestA(t *testing.T) { needs.User(t) }`:             true,
+		`var isRoot = os.Geteuid() == 0`:                         true,
+		`func TestA(t *testing.T) { programs.Path(t, "dewar") }`: true,
+		`var _, _ = needs.Package{AnyUser: true}, os.Geteuid()`:  false,
+	} {
+		if p, err := scanSource(t, source); err != nil || p.dependsOnUser() != want {
+			t.Errorf("%s: dependsOnUser() = %v (error: %v), want %v", source, p.dependsOnUser(), err, want)
+		}
+	}
+}
+
 func TestIneffectiveDeclarationsAreRejected(t *testing.T) {
 	for source, want := range map[string]string{
 		"func helper(t *testing.T) { needs.Repeat(t, needs.InViews) }": "x_test.go:2:29: needs.Repeat must be called in the test function",

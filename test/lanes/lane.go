@@ -25,7 +25,7 @@ type lane struct {
 	packages    []string      // import paths; nil in a guest lane
 	run         string        // the default for -run
 	idleTimeout time.Duration // stop the lane if it prints nothing for this long; 0 means never
-	secondary   bool          // runs in the second sequence; see runLanes
+	secondary   bool          // may run alongside any other lane; see runLanes
 	race        bool          // use the race detector
 	raceDir     string        // receives the reports of the race detector; set if it is used
 }

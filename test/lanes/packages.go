@@ -19,17 +19,19 @@ import (
 type testPackage struct {
 	ImportPath   string
 	Dir          string
+	GoFiles      []string
 	TestGoFiles  []string
 	XTestGoFiles []string
 
-	declared  declarations
-	testBytes int64 // total size of its test files
+	declared   declarations
+	testBytes  int64 // total size of its test files
+	checksUser bool  // its code or its tests match userCheck
 }
 
 // loadPackages returns the matching packages that have tests. Those likely to take longest
 // come first, so that they start early: integration packages, and larger before smaller.
 func loadPackages(tree string, patterns []string) ([]*testPackage, error) {
-	out, err := goTool(tree, append([]string{"list", "-json=ImportPath,Dir,TestGoFiles,XTestGoFiles"}, patterns...)...)
+	out, err := goTool(tree, append([]string{"list", "-json=ImportPath,Dir,GoFiles,TestGoFiles,XTestGoFiles"}, patterns...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +68,22 @@ func (p *testPackage) scan() error {
 			return err
 		}
 	}
+	for _, name := range slices.Concat(p.GoFiles, p.TestGoFiles, p.XTestGoFiles) {
+		source, err := os.ReadFile(filepath.Join(p.Dir, name))
+		if err != nil {
+			return err
+		}
+		p.checksUser = p.checksUser || userCheck.Match(source)
+	}
 	return nil
+}
+
+// userCheck matches code that asks who runs it.
+var userCheck = regexp.MustCompile(`\b(Gete?uid|user\.Current|needs\.(Root|User))\(`)
+
+// dependsOnUser reports whether the package's tests are worth repeating as an ordinary user.
+func (p *testPackage) dependsOnUser() bool {
+	return !p.declared.AnyUser && (p.declared.Integration || p.checksUser)
 }
 
 // importPaths returns the import paths of the packages for which keep returns true.

@@ -181,7 +181,7 @@ func (p *planner) ordinaryUserLane() (*lane, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := p.hostLane(userLane, fmt.Sprintf("uid %d, %s", u.UID, name), func(pkg *testPackage) bool { return !pkg.declared.AnyUser })
+	l := p.hostLane(userLane, fmt.Sprintf("uid %d, %s", u.UID, name), (*testPackage).dependsOnUser)
 	l.exec = strings.Join(append([]string{quote(self)}, u.args()...), " ")
 	if !isWorldReadable(p.tree) {
 		l.tree = filepath.Join(p.workDir, "tree")

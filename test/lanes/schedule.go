@@ -13,27 +13,33 @@ import (
 	"github.com/dewarhq/dewar/test/soak"
 )
 
-// runLanes runs the lanes in two concurrent sequences, because tests mostly wait. With more
-// concurrency, tests that measure time fail too often. Failed tests are rerun afterwards, on
-// an otherwise idle host. The results are in the order of the lanes.
+// runLanes runs two lanes at a time, because tests mostly wait. With more concurrency, tests that
+// measure time fail too often. One of the two is always a secondary lane. Failed tests are rerun
+// afterwards, on an otherwise idle host. The results are in the order of the lanes.
 func runLanes(w io.Writer, lanes []*lane, o options) ([]results, error) {
 	w = &lockedWriter{w: w}
 	all := make([]results, len(lanes))
+	primary, secondary := queueLanes(lanes, false), queueLanes(lanes, true)
 	group, ctx := errgroup.WithContext(context.Background())
-	for _, secondary := range []bool{false, true} {
-		group.Go(func() (err error) {
-			for i, l := range lanes {
-				if l.secondary != secondary || ctx.Err() != nil {
-					continue
-				}
-				all[i], err = l.runTimed(w, o, len(lanes) > 1)
-				if err != nil {
-					return fmt.Errorf("lane %s: %w", l.name, err)
-				}
+	runQueue := func(queue <-chan int) (err error) {
+		for i := range queue {
+			if ctx.Err() != nil {
+				break
 			}
-			return nil
-		})
+			all[i], err = lanes[i].runTimed(w, o, len(lanes) > 1)
+			if err != nil {
+				return fmt.Errorf("lane %s: %w", lanes[i].name, err)
+			}
+		}
+		return nil
 	}
+	group.Go(func() error { return runQueue(secondary) })
+	group.Go(func() error {
+		if err := runQueue(primary); err != nil {
+			return err
+		}
+		return runQueue(secondary)
+	})
 	err := group.Wait()
 	if err != nil || o.noRetry {
 		return all, err
@@ -45,6 +51,18 @@ func runLanes(w io.Writer, lanes []*lane, o options) ([]results, error) {
 		}
 	}
 	return all, nil
+}
+
+// queueLanes returns a closed channel with the indexes of the secondary lanes, or of the others.
+func queueLanes(lanes []*lane, secondary bool) <-chan int {
+	queue := make(chan int, len(lanes))
+	for i, l := range lanes {
+		if l.secondary == secondary {
+			queue <- i
+		}
+	}
+	close(queue)
+	return queue
 }
 
 // numSlowest is how many of a lane's slowest tests are printed.
