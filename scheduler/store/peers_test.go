@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 func proposeEvents(t *testing.T, term *Term, prefix string, n int) {
@@ -26,6 +28,7 @@ func proposeEvents(t *testing.T, term *Term, prefix string, n int) {
 // TestNodeCatchesUp keeps a node away until the logs of the others no longer contain what it has
 // missed. Then the node comes back with an even older copy of its directory.
 func TestNodeCatchesUp(t *testing.T) {
+	needs.Time(t)
 	runVirtual(t, func(t *testing.T, v *virtualNet) {
 		c := v.configs(3)
 		nodes, term := v.openCluster(c)

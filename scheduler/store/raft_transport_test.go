@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // link is a proxy in front of a node. Its limits apply to the bytes sent to the node.
@@ -96,6 +98,7 @@ func lagOf(t *testing.T, observer, node *Store) (lag uint64, known bool) {
 
 // A follower catches up although no connection lasts for its whole backlog.
 func TestBatchesAreBoundedInBytes(t *testing.T) {
+	needs.Time(t)
 	runVirtual(t, func(t *testing.T, v *virtualNet) {
 		leader, follower, link := v.openBehindLink()
 		link.maxBytes.Store(50_000) // enough for heartbeats and status requests, but for no entry

@@ -182,6 +182,7 @@ func loggedParts(t *testing.T, s *Store) (parts []*backupPart) {
 // A long line is split across log entries, so that it can be replicated over a slow link,
 // unless a node is too old to join the pieces. Either way it survives a restart.
 func TestRestoreLongLineOnThreeNodes(t *testing.T) {
+	needs.Time(t)
 	for _, format := range []int{chunkFormat - 1, chunkFormat} {
 		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
 			runVirtual(t, func(t *testing.T, v *virtualNet) {

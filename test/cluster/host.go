@@ -34,8 +34,8 @@ type Host struct {
 	destroyed   []string         // IDs of the volumes that were deleted
 }
 
-// AddHost starts another host.
-func (c *Cluster) AddHost() *Host {
+// AddHost starts another host, which may have further resources.
+func (c *Cluster) AddHost(extra ...mesos.Resource) *Host {
 	number := len(c.Hosts) + 1
 	h := &Host{Name: fmt.Sprint("host", number), cluster: c, frameworks: map[string]mesos.FrameworkInfo{}}
 	ports := resources.Build().Name(resources.NamePorts).Ranges(resources.BuildRanges().Span(5000, 5009).Span(31000, 31999).Ranges)
@@ -44,6 +44,7 @@ func (c *Cluster) AddHost() *Host {
 		Resources:  []mesos.Resource{resources.NewCPUs(cmp.Or(c.config.CPUs, 4)).Resource, resources.NewMemory(4096).Resource, resources.NewDisk(4096).Resource, ports.Resource},
 		Attributes: []mesos.Attribute{{Name: "rack", Type: mesos.TEXT, Text: &mesos.Value_Text{Value: fmt.Sprint("r", number%2)}}},
 	}
+	h.info.Resources = append(h.info.Resources, extra...)
 	c.Hosts = append(c.Hosts, h)
 	h.Reconnect()
 	return h

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/scheduler/daemon"
 )
 
@@ -24,19 +25,32 @@ type Node struct {
 
 // AddNode starts another node, which joins through the first one.
 func (c *Cluster) AddNode() *Node {
+	n := c.newNode()
+	for _, other := range c.Nodes {
+		n.Flags = append(n.Flags, "--join", other.PeerAddress())
+	}
+	c.Nodes = append(c.Nodes, n)
+	c.Client.URLs = append(c.Client.URLs, n.URL)
+	n.Start()
+	return n
+}
+
+// AddScheduler starts a node that is a scheduler of its own, and returns a client of it.
+func (c *Cluster) AddScheduler() *client.Client {
+	n := c.newNode()
+	c.Nodes = append(c.Nodes, n)
+	n.Start()
+	return &client.Client{URLs: []string{n.URL}, User: c.Client.User, Dial: c.Client.Dial}
+}
+
+func (c *Cluster) newNode() *Node {
 	name := fmt.Sprint("node", len(c.Nodes)+1)
 	n := &Node{Name: name, URL: "http://" + name + ":8081", Dir: filepath.Join(c.Dir, name), cluster: c}
 	n.Flags = []string{
 		"--name", name, "--dir", n.Dir, "--insecure", "--listen", name + ":8081", "--peers", n.PeerAddress(), "--dns-listen", name + ":53",
 		"--master", masterAddress, "--role", "dewar", "--coordinators", coordinatorAddress,
 	}
-	for _, other := range c.Nodes {
-		n.Flags = append(n.Flags, "--join", other.PeerAddress())
-	}
 	n.Flags = append(n.Flags, c.config.Flags...)
-	c.Nodes = append(c.Nodes, n)
-	c.Client.URLs = append(c.Client.URLs, n.URL)
-	n.Start()
 	return n
 }
 

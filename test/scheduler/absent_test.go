@@ -13,6 +13,7 @@ import (
 func TestLogThatPanickedOpens(t *testing.T) {
 	needs.Time(t)
 	needs.Root(t) // the role of the service
+	t.Parallel()
 	tar := needs.Program(t, "tar")
 	f := newCluster(t, 1, false)
 	f.node = f.newNode()

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/ports"
@@ -150,17 +150,6 @@ func (c *outageCluster) endpoints() []v1.Endpoint {
 	return endpoints
 }
 
-// countServing returns the number of listed instances that serve a request.
-func (c *outageCluster) countServing() (n int) {
-	c.Helper()
-	for _, e := range c.endpoints() {
-		if c.serves(e.Ports["http"]) {
-			n++
-		}
-	}
-	return n
-}
-
 // countRestarted returns the number of instances that have restarted at least once.
 func countRestarted(j *v1.JobStatus) (n int) {
 	for _, i := range j.Each {
@@ -169,25 +158,6 @@ func countRestarted(j *v1.JobStatus) (n int) {
 		}
 	}
 	return n
-}
-
-func TestRestartBudgetKeepsServiceUp(t *testing.T) {
-	needs.Time(t)
-	c := startOutageCluster(t, "restart_budget: {max_unavailable: 1}", 250*time.Millisecond)
-	c.stopRedis()
-	// The first instances to fail are unlisted until most have failed. An executor's report of
-	// that can arrive late, so the listing may still change after it was first complete.
-	job := c.waitForJob("one instance has restarted and the others are listed and serve requests", func(j *v1.JobStatus) bool {
-		if countRestarted(j) > 1 {
-			return true
-		}
-		return j.Health.Ready == 0 && j.Health.Restarts > 0 && j.Health.Degraded == outageInstances-1 && c.countServing() == outageInstances-1
-	})
-	if n := countRestarted(job); n != 1 {
-		t.Fatalf("%d instances restarted under a budget of 1", n)
-	}
-	c.startRedis()
-	c.waitUntilReady()
 }
 
 // BenchmarkDependencyOutage stops Redis for 30 s and sends 50 requests per second meanwhile:

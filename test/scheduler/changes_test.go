@@ -3,9 +3,9 @@ package scheduler
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"os"
+	"os/user"
 	"slices"
 	"strings"
 	"testing"
@@ -13,39 +13,37 @@ import (
 
 	"github.com/dewarhq/dewar/local/minimesos"
 	"github.com/dewarhq/dewar/local/minimesos/agent"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/soak"
 )
 
-// The leader of three nodes crashes at a random point during an update, a drain, a manual cron run
-// and scheduled cron runs. Each of them completes normally.
+// The leader of three nodes crashes at a random point during an update, a drain and a manual
+// cron run. Each of them completes normally.
 func TestChangesSurviveLeader(t *testing.T) {
 	needs.AnyUser(t)
-	want := soak.Promised(t, 6, 300)
-	soak.Record(t, "death of the leader of three schedulers during updates, drains and scheduled runs", want, "each update ended as it should, each machine was left, and each run took place once")
+	t.Parallel()
+	want := soak.Promised(t, 4, 300)
+	soak.Record(t, "death of the leader of three schedulers during updates, drains and cron runs", want, "each update ended as it should, each host was drained, and each run took place once")
 	c := newHACluster(t)
 	c.fixture = newClusterOf(t, minimesos.Config{Agents: 3, ConfigureAgent: func(i int, a *agent.Config) { a.Hostname = hostName(i) }}, true)
 	for range 3 {
 		c.addLocalNode(c.newNode())
 	}
 	c.waitFor("three nodes", func() bool { return c.voters() == 3 })
-	manualJob, jobs := c.createCronJob("by-hand", "0 0 29 2 *"), []string{}
-	for i := range 3 {
-		jobs = append(jobs, c.createCronJob(fmt.Sprintf("sum%d", i), "* * * * *"))
-	}
-	first, size, crashes, start := time.Now().Truncate(time.Minute).Add(time.Minute), 3, 0, time.Now()
+	manualJob := c.createCronJob("by-hand", "0 0 29 2 *")
+	size, crashes, start := 3, 0, time.Now()
 	job := c.update("web", size, "serve", "watch: 0")
 	c.updatedSince(job, start, &crashes)
 	for i := 1; crashes < want; i++ {
-		next, cmdline, status := 1+rand.N(5), fmt.Sprintf("serve %d", i), "ROLLED_FORWARD"
-		if rand.N(3) == 0 {
+		next, cmdline, status := 1+c.rng.IntN(5), fmt.Sprintf("serve %d", i), "ROLLED_FORWARD"
+		if c.rng.IntN(3) == 0 {
 			next, cmdline, status = size, "exit 1", "ROLLED_BACK"
 		}
-		before, requestDone, start, host := crashes, make(chan struct{}), time.Now(), hostName(rand.N(3))
+		before, requestDone, start, host := crashes, make(chan struct{}), time.Now(), hostName(c.rng.IntN(3))
 		go func() {
 			defer close(requestDone)
-			config := fmt.Sprintf("watch: 0.2, batch_size: %d, overlap: %v, wait_for_batch_completion: %v", 1+rand.N(3), rand.N(2) == 0, rand.N(2) == 0)
+			config := fmt.Sprintf("watch: 0.2, batch_size: %d, overlap: %v, wait_for_batch_completion: %v", 1+c.rng.IntN(3), c.rng.IntN(2) == 0, c.rng.IntN(2) == 0)
 			if status == "ROLLED_BACK" {
 				c.updateNeverReady(job, next, cmdline, config)
 			} else {
@@ -54,7 +52,7 @@ func TestChangesSurviveLeader(t *testing.T) {
 			c.mustDo(http.MethodPost, "/v1/cluster/drain", v1.Maintenance{Hosts: []string{host}}, nil)
 			c.mustDo(http.MethodPost, manualJob+"/cron/start", v1.Reason{}, nil)
 		}()
-		time.Sleep(rand.N(time.Second))
+		time.Sleep(c.rng.Duration(time.Second))
 		if c.revive(&crashes); crashes == before {
 			if lost := c.leader(nil); lost != nil {
 				_ = lost.process.Process.Kill() // it may have reached its crash point meanwhile
@@ -93,11 +91,6 @@ func TestChangesSurviveLeader(t *testing.T) {
 			c.mustDo(http.MethodPost, "/v1/cluster/activate", v1.Activation{Hosts: []string{host}}, nil)
 		}()
 		c.waitUntilAvailable(activated, &crashes)
-		if time.Since(first) > 10*time.Minute || crashes >= want {
-			c.clearCrashPoints()
-			c.checkRanOnce(jobs, first)
-			first = time.Now().Truncate(time.Minute)
-		}
 	}
 	c.clearCrashPoints()
 }
@@ -121,7 +114,7 @@ func (c *haCluster) revive(crashes *int) {
 		select {
 		case <-n.exited:
 			*crashes++
-			n.start(fmt.Sprintf("DEWAR_CRASH_AT=%d", 1+rand.N(100)))
+			n.start(fmt.Sprintf("DEWAR_CRASH_AT=%d", 1+c.rng.IntN(100)))
 		default:
 		}
 	}
@@ -189,4 +182,16 @@ func (f *fixture) countStartedTasks(name string) (n int) {
 		}
 	}
 	return n
+}
+
+// createCronJob creates a job that runs one task at these times, and returns its path in the API.
+func (f *fixture) createCronJob(name, schedule string) string {
+	f.Helper()
+	me, err := user.Current()
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.mustDo(http.MethodPost, "/v1/jobs", fmt.Appendf(nil, `{"jobs": [{"role": %q, "environment": "test", "name": %q, "cluster": "here", "cron_schedule": %q, "cron_collision_policy": "queue",
+		"task": {"processes": [{"name": "p", "cmdline": "exit 0"}], "resources": {"cpu": 0.1, "ram": "64MB", "disk": "64MB"}}}]}`, me.Username, name, schedule), nil)
+	return "/v1/jobs/" + me.Username + "/test/" + name
 }

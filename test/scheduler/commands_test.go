@@ -58,6 +58,7 @@ func (c cliUser) checkContains(text string, parts ...string) {
 // Users can create, find, change and kill jobs, and see why one is not running.
 func TestCommands(t *testing.T) {
 	needs.AnyUser(t)
+	t.Parallel()
 	f := newFixture(t, 1, false)
 	f.kill()
 	f.options = append(f.options, "--mesos-root", f.WorkDir(0))

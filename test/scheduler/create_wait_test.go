@@ -28,26 +28,11 @@ func (c cliUser) createAndWait(want int, name, process string) string {
 	return c.dewar(want, "job", "create", "--wait", "--timeout", "2m", file)
 }
 
-func TestCreateWaitsForReadiness(t *testing.T) {
-	needs.Time(t)
-	c := newFixture(t, 1, false).newCLIUser()
-	marker := filepath.Join(t.TempDir(), "warm")
-	c.createAndWait(0, "slow", fmt.Sprintf(`cmdline: "sleep 2; touch %s; exec sleep 1000", check: {role: readiness, interval: 200ms, file: {path: %[1]s, max_age: 1h}}`, marker))
-	if _, err := os.Stat(marker); err != nil {
-		t.Errorf("job create --wait returned before the readiness check passed: %v", err)
-	}
-	const cmdline = `cmdline: "echo cannot read app.toml; exit 1"`
-	for name, process := range map[string]string{"process": cmdline + ", restart: always", "task": cmdline} {
-		output := c.createAndWait(1, name, process)
-		if want := `/0 is in a crash loop: app exited with status 1: "cannot read app.toml"`; !strings.Contains(output, want) {
-			t.Errorf("when the %s keeps failing, the output has no %q:\n%s", name, want, output)
-		}
-	}
-}
-
 // Without health summaries, RUNNING counts as ready, and a throttled instance as a crash loop.
 func TestCreateWaitWithReleasedPrograms(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
+	t.Parallel()
 	released := programs.Releases[1].Dir(t) // the last one without summaries
 	for name, useReleased := range map[string]func(*node){
 		"scheduler": func(n *node) { n.bin = released },

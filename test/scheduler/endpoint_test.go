@@ -33,12 +33,6 @@ type acceptedCall struct {
 // newEndpoint connects clients of l to the master.
 func newEndpoint(t *testing.T, l net.Listener, master string) *masterProxy {
 	d := &masterProxy{master: master}
-	serve(t, l, d.forward)
-	return d
-}
-
-// serve calls forward for each connection until the test ends.
-func serve(t *testing.T, l net.Listener, pass func(net.Conn)) {
 	t.Cleanup(func() { l.Close() })
 	go func() {
 		for {
@@ -46,9 +40,10 @@ func serve(t *testing.T, l net.Listener, pass func(net.Conn)) {
 			if err != nil {
 				return
 			}
-			go pass(conn)
+			go d.forward(conn)
 		}
 	}()
+	return d
 }
 
 // forward returns when either side closes its connection.

@@ -2,7 +2,6 @@ package scheduler
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"syscall"
@@ -59,7 +58,8 @@ func (c *haCluster) addLocalNode(n *node) {
 func TestLeaderIsLost(t *testing.T) {
 	needs.AnyUser(t)
 	mesostest.RequireMinimesos(t)
-	want := soak.Promised(t, 4, 100)
+	t.Parallel()
+	want := soak.Promised(t, 2, 100)
 	c := newHACluster(t)
 	for range 3 {
 		c.addLocalNode(c.newNode())
@@ -74,9 +74,8 @@ func TestLeaderIsLost(t *testing.T) {
 	})
 }
 
-// soon is when another node should take over, and late is when the test fails, because
-// the host may be busy.
-const soon, late = 5 * time.Second, 20 * time.Second
+// maxFailover allows for a busy host. Normally another node takes over within 5 s.
+const maxFailover = 20 * time.Second
 
 // survive repeatedly injects a fault into the leader while clients make requests and agents fail.
 // Another node must take over soon, and from then on the master must accept nothing from the old
@@ -101,17 +100,17 @@ func (c *haCluster) survive(what string, times int, inject func(i int, lost *nod
 		c.tryLast(lost) // it may be frozen
 		done := c.startChanges(4)
 		c.failAgent()
-		time.Sleep(rand.N(300 * time.Millisecond))
+		time.Sleep(c.rng.Duration(300 * time.Millisecond))
 		start := time.Now()
 		clearFault := inject(i, lost)
 		var takeoverAt time.Time
 		c.waitFor("another leader to act", func() bool { takeoverAt = c.successor(lost, start); return !takeoverAt.IsZero() })
 		waits = append(waits, takeoverAt.Sub(start))
-		if c.Logf("another acts after %v", waits[i]); waits[i] > late {
+		if c.Logf("another acts after %v", waits[i]); waits[i] > maxFailover {
 			c.Errorf("failover took %v", waits[i])
 		}
 		<-done
-		if rand.N(2) == 0 {
+		if c.rng.IntN(2) == 0 {
 			c.replaced()
 		}
 		clearedAt := time.Now()

@@ -32,6 +32,7 @@ import (
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/ports"
 	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/soak"
 	"github.com/dewarhq/dewar/test/wait"
 	"github.com/dewarhq/dewar/test/zookeeper"
 )
@@ -53,6 +54,7 @@ type fixture struct {
 	*client.Client
 	*node // the first
 	nodes []*node
+	rng   soak.Rand
 	notes string // directory for the notes of understudies, which run nothing; "": dewar-executor runs the tasks
 }
 
@@ -130,7 +132,7 @@ func newClusterOf(t *testing.T, c minimesos.Config, idleExecutors bool) *fixture
 		}
 		removeCgroups(t, c.Dir)
 	})
-	f := &fixture{T: t, Cluster: cluster, Client: &client.Client{RetryTimeout: waitTimeout}}
+	f := &fixture{T: t, Cluster: cluster, Client: &client.Client{RetryTimeout: waitTimeout}, rng: soak.NewRand(t)}
 	if idleExecutors {
 		f.notes = t.TempDir()
 	}

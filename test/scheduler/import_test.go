@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/test/needs"
 )
 
@@ -65,6 +65,7 @@ func (m migration) checkInstances(name, wantAurora string, wantDewar int) {
 // started twice.
 func TestAdopt(t *testing.T) {
 	needs.AnyUser(t)
+	t.Parallel()
 	m := newMigration(t, map[string]*auroraJob{
 		"web":  {active: []int{0, 1, 2}, cmdline: "exec sleep 1000", sla: `"countSlaPolicy": {"count": 2, "durationSecs": 1}`},
 		"sum":  {cron: "0 3 29 2 *", cmdline: "true"},
@@ -112,6 +113,7 @@ func TestAdopt(t *testing.T) {
 // An instance that cannot be adopted stays in Aurora and is not duplicated.
 func TestAdoptStops(t *testing.T) {
 	needs.AnyUser(t)
+	t.Parallel()
 	var requests atomic.Int32
 	coordinator := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"go": %t}`, requests.Add(1) > 1)
@@ -158,6 +160,8 @@ func TestAdoptStops(t *testing.T) {
 
 // The aurora subcommands that require running tasks.
 func TestAuroraCommands(t *testing.T) {
+	needs.AnyUser(t)
+	t.Parallel()
 	flag := filepath.Join(t.TempDir(), "broken")
 	m := newMigration(t, map[string]*auroraJob{"web": {active: []int{0, 1}, cmdline: "test ! -e " + flag + "{{mesos.instance}} && exec sleep {{thermos.ports[http]}}"}})
 	m.dewar(0, m.importArgs("web")...)

@@ -20,7 +20,7 @@ import (
 	"github.com/dewarhq/dewar/local/minimesos"
 	"github.com/dewarhq/dewar/local/minimesos/agent"
 	"github.com/dewarhq/dewar/observer/remote"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/ports"
@@ -128,6 +128,7 @@ func (f *fixture) linesWritten(task string) (n int) {
 func TestJobLogsFollowEachLineOnce(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Time(t)
+	t.Parallel()
 	const instances = 20
 	f, tlsConfig := newTLSCluster(t)
 	me, err := user.Current()
@@ -222,6 +223,7 @@ func TestJobLogsFollowEachLineOnce(t *testing.T) {
 func TestJobLogsFromOlderObserver(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Time(t)
+	t.Parallel()
 	schedulers, agents := certificates(t)
 	const firstWithLogs = 1
 	program := programs.Releases[firstWithLogs].Program(t, "dewar-observer")

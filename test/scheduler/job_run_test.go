@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
@@ -92,6 +92,7 @@ func TestJobRunChecksPermissionsFirst(t *testing.T) {
 func TestJobRunWithReleasedScheduler(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Time(t)
+	t.Parallel()
 	for _, release := range programs.Releases[1:] { // the first has no updates
 		t.Run(release.String(), func(t *testing.T) {
 			f := newCluster(t, 1, false)

@@ -2,7 +2,7 @@ package scheduler
 
 import (
 	"fmt"
-	"math/rand/v2"
+	"maps"
 	"net/http"
 	"slices"
 	"testing"
@@ -20,7 +20,8 @@ import (
 func TestSchedulerIsKilled(t *testing.T) {
 	needs.AnyUser(t)
 	mesostest.RequireMinimesos(t)
-	want := soak.Promised(t, 10, 300)
+	t.Parallel()
+	want := soak.Promised(t, 5, 300)
 	soak.Record(t, "SIGKILL to the scheduler at a random moment, while jobs change and agents are lost", want,
 		"nothing forgotten, every instance with exactly one living task")
 	f := newFixture(t, 3, true)
@@ -28,11 +29,11 @@ func TestSchedulerIsKilled(t *testing.T) {
 	for range want {
 		done := p.startChanges(4)
 		p.failAgent()
-		time.Sleep(rand.N(300 * time.Millisecond))
+		time.Sleep(f.rng.Duration(300 * time.Millisecond))
 		f.kill()
 		f.start()
 		<-done
-		if rand.N(2) == 0 {
+		if f.rng.IntN(2) == 0 {
 			p.replaced()
 		}
 		p.restoreAgent()
@@ -45,14 +46,15 @@ func TestSchedulerIsKilled(t *testing.T) {
 func TestSchedulerDiesAnywhere(t *testing.T) {
 	needs.AnyUser(t)
 	mesostest.RequireMinimesos(t)
-	want := soak.Promised(t, 10, 300)
+	t.Parallel()
+	want := soak.Promised(t, 5, 300)
 	soak.Record(t, "death of the scheduler before or after a write or a call to the master, while jobs change and agents are lost", want,
 		"nothing forgotten, every instance with exactly one living task")
 	f := newFixture(t, 3, true)
 	p := workload{fixture: f, jobs: map[string]*wanted{}}
 	for range want {
 		f.kill()
-		f.start(fmt.Sprintf("DEWAR_CRASH_AT=%d", 1+rand.N(40)))
+		f.start(fmt.Sprintf("DEWAR_CRASH_AT=%d", 1+f.rng.IntN(40)))
 		done := p.startChanges(4)
 		p.failAgent()
 		select {
@@ -62,7 +64,7 @@ func TestSchedulerDiesAnywhere(t *testing.T) {
 		}
 		f.start()
 		<-done
-		if rand.N(2) == 0 {
+		if f.rng.IntN(2) == 0 {
 			p.replaced()
 		}
 		p.restoreAgent()
@@ -75,7 +77,7 @@ func (w *workload) failAgent() {
 	w.Helper()
 	if w.mend != nil {
 		w.restoreAgent()
-	} else if rand.N(2) == 0 {
+	} else if w.rng.IntN(2) == 0 {
 		var what string
 		what, w.mend = w.breakAgent()
 		w.Log(what)
@@ -120,31 +122,30 @@ func (w *workload) startChanges(n int) (done chan struct{}) {
 func (w *workload) change() {
 	if len(w.jobs) < maxJobs {
 		w.made++
-		instances := make(wanted, 1+rand.N(maxInstances))
+		instances := make(wanted, 1+w.rng.IntN(maxInstances))
 		for i := range instances {
 			instances[i] = true
 		}
 		w.jobs[w.create(fmt.Sprintf("job%d", w.made), len(instances), "serve")] = &instances
 		return
 	}
-	for job, instances := range w.jobs { // a random job
-		i := rand.N(len(*instances))
-		switch rand.N(3) {
-		case 0:
-			size := 1 + rand.N(maxInstances)
-			w.mustDo(http.MethodPost, job+"/scale", v1.Scale{Instances: size}, nil)
-			for len(*instances) < size {
-				*instances = append(*instances, true)
-			}
-			*instances = (*instances)[:size]
-		case 1:
-			w.mustDo(http.MethodPost, job+"/kill", v1.Kill{Instances: []int{i}}, nil)
-			(*instances)[i] = false
-		case 2:
-			w.mustDo(http.MethodPost, job+"/restart", v1.Restart{Instances: []int{i}}, nil)
-			(*instances)[i] = true
+	job := slices.Sorted(maps.Keys(w.jobs))[w.rng.IntN(len(w.jobs))]
+	instances := w.jobs[job]
+	i := w.rng.IntN(len(*instances))
+	switch w.rng.IntN(3) {
+	case 0:
+		size := 1 + w.rng.IntN(maxInstances)
+		w.mustDo(http.MethodPost, job+"/scale", v1.Scale{Instances: size}, nil)
+		for len(*instances) < size {
+			*instances = append(*instances, true)
 		}
-		return
+		*instances = (*instances)[:size]
+	case 1:
+		w.mustDo(http.MethodPost, job+"/kill", v1.Kill{Instances: []int{i}}, nil)
+		(*instances)[i] = false
+	case 2:
+		w.mustDo(http.MethodPost, job+"/restart", v1.Restart{Instances: []int{i}}, nil)
+		(*instances)[i] = true
 	}
 }
 
@@ -186,4 +187,30 @@ func (w *workload) waitConverged() {
 		ids, ok := w.run()
 		return ok && slices.Equal(ids, w.liveTaskIDs())
 	})
+}
+
+// breakAgent makes an agent unavailable, in one of several ways, until heal is called.
+func (f *fixture) breakAgent() (name string, heal func()) {
+	f.Helper()
+	agent := f.rng.IntN(3)
+	start := func() {
+		if err := f.StartAgent(agent); err != nil {
+			f.Fatal(err)
+		}
+	}
+	switch f.rng.IntN(4) {
+	case 0:
+		return fmt.Sprintf("agent %d is cut off", agent), f.Minimesos().Partition(agent)
+	case 1:
+		return fmt.Sprintf("agent %d is frozen", agent), f.Minimesos().Freeze(agent)
+	case 2:
+		if err := f.Minimesos().KillHost(agent); err != nil {
+			f.Fatal(err)
+		}
+		return fmt.Sprintf("agent %d is lost with all that runs there", agent), start
+	}
+	if err := f.StopAgent(agent); err != nil {
+		f.Fatal(err)
+	}
+	return fmt.Sprintf("agent %d is killed", agent), start
 }

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
@@ -17,6 +17,7 @@ import (
 func TestReleasedSchedulersRejectLimitedToken(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Time(t)
+	t.Parallel()
 	unlimited, line := client.NewToken("ada", v1.RoleDeploy)
 	limited, limitedLine, err := client.NewLimitedToken("ci", []string{"www"})
 	if err != nil {

@@ -14,7 +14,9 @@ import (
 // A node follows the steps of docs/operations/upgrading.md. The release starts with the limit
 // on the log format already in place, and again after this version has written to the log.
 func TestUpgradeAndDowngradeWithMaxLogFormat(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
+	t.Parallel()
 	page, err := os.ReadFile("../../docs/operations/upgrading.md")
 	if err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/observer/remote"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/ports"
 	"github.com/dewarhq/dewar/test/programs"
@@ -83,6 +83,7 @@ func certificates(t *testing.T) (scheduler, agent mtls.Files) {
 func TestLogsThroughObserver(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Time(t)
+	t.Parallel()
 	schedulerCerts, agents := certificates(t)
 	f, logs := newCluster(t, 1, false), ports.Address(t)
 	f.node = f.newNode()

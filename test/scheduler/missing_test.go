@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/test/needs"
 )
 
@@ -14,6 +14,7 @@ import (
 // reports what is missing.
 func TestExecutorIsMissing(t *testing.T) {
 	needs.AnyUser(t)
+	t.Parallel()
 	f := newStableFixture(t, 3, false)
 	f.kill()
 	f.options = append(f.options, "--executor", "/nowhere/dewar-executor")

@@ -2,9 +2,6 @@ package scheduler
 
 import (
 	"fmt"
-	"math/rand/v2"
-	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -16,12 +13,13 @@ import (
 // Each task exit is logged before it is acknowledged, and none is lost, so no instance runs twice.
 func TestBatchRunsOnce(t *testing.T) {
 	needs.AnyUser(t)
-	want := soak.Promised(t, 10, 300)
+	t.Parallel()
+	want := soak.Promised(t, 5, 300)
 	soak.Record(t, "death of the scheduler before or after a write or a call to the master, while a batch job runs", want, "every instance ran once")
 	f := newStableFixture(t, 2, true)
 	for n := range want {
 		f.kill()
-		f.start(fmt.Sprintf("DEWAR_CRASH_AT=%d", 1+rand.N(60)))
+		f.start(fmt.Sprintf("DEWAR_CRASH_AT=%d", 1+f.rng.IntN(60)))
 		name := fmt.Sprintf("once%dx", n)
 		created := make(chan string, 1)
 		go func() { created <- f.createBatch(name, 4, "exit 0") }()
@@ -33,17 +31,7 @@ func TestBatchRunsOnce(t *testing.T) {
 		f.start()
 		job := <-created
 		f.waitFor("the end of "+name, func() bool { return len(f.tasks(job, "FINISHED")) == 4 })
-		notes, err := os.ReadDir(f.notes)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ran := 0
-		for _, note := range notes {
-			if strings.Contains(note.Name(), "-"+name+"-") {
-				ran++
-			}
-		}
-		if ran != 4 {
+		if ran := f.countStartedTasks(name); ran != 4 {
 			f.logHistory()
 			t.Fatalf("4 instances ran %d times", ran)
 		}

@@ -13,15 +13,18 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/test/idleexecutor"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
 )
 
 // An event panics on three nodes. The operator runs the command that a node prints, and
 // follows the steps in docs/operations/high-availability.md. No task is stopped.
 func TestRecoverFromPanic(t *testing.T) {
+	needs.AnyUser(t)
+	t.Parallel()
 	c := newStableHACluster(t)
 	logs := t.TempDir()
 	logOf := func(n *node) string { return filepath.Join(logs, strings.TrimPrefix(n.url, "http://")) }
@@ -155,4 +158,14 @@ func runPrintedRecovery(t *testing.T, logFile string) string {
 func newStableHACluster(t *testing.T) *haCluster {
 	t.Helper()
 	return &haCluster{workload: workload{fixture: newCluster(t, 3, true)}, doors: map[*node]*masterProxy{}}
+}
+
+// masterSession returns the state of the Mesos session of the scheduler at a URL.
+func masterSession(f *fixture, url string) string {
+	var is v1.Cluster
+	one := client.Client{URLs: []string{url}, RetryTimeout: waitTimeout}
+	if err := one.Do(f.Context(), http.MethodGet, "/v1/cluster", nil, &is); err != nil {
+		f.Error(err)
+	}
+	return is.Mesos
 }

@@ -8,12 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/test/needs"
 )
 
 // The scheduler's reason for a stop reaches the signal handlers of the task.
 func TestStopReasonReachesProcesses(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel()
 	f := newStableFixture(t, 1, false)

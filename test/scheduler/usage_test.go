@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/observer/remote"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/ports"
@@ -18,6 +18,7 @@ import (
 func TestUsageThroughObserver(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Time(t)
+	t.Parallel()
 	schedulerCerts, agentCerts := certificates(t)
 	f, observer := newCluster(t, 1, false), ports.Address(t)
 	f.node = f.newNode()

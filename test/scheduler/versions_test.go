@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
@@ -24,6 +24,7 @@ import (
 func TestMixedVersions(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Time(t)
+	t.Parallel()
 	old := programs.Releases[0].Dir(t)
 	c := newStableHACluster(t)
 	for range 3 {
@@ -156,6 +157,7 @@ func (c *haCluster) sendNewRequest(what, config string) error {
 func TestOldCommands(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Time(t)
+	t.Parallel()
 	old := programs.Releases[0].Dir(t)
 	for name, one := range map[string]struct{ scheduler, dewar string }{
 		"old dewar":     {"", filepath.Join(old, "dewar")},
