@@ -4,6 +4,7 @@
   GET /          responds with $GREETING
   GET /health    responds with "ok", or with status 503 while --database is unreachable
   GET /ready     is like /health, but has status 503 after /drain
+  GET /count     counts visits in a file in --data
   GET /drain     makes /ready fail
   GET /hang      makes the server ignore all further requests
   GET /crash     makes the server exit with status 1
@@ -12,6 +13,7 @@
 import argparse
 import http.server
 import os
+import pathlib
 import signal
 import socket
 import socketserver
@@ -26,11 +28,13 @@ parser.add_argument("--port", type=int, required=True, help="port to listen on")
 parser.add_argument("--bind", default="127.0.0.1", help="address to listen on")
 parser.add_argument("--delay", type=float, default=0, help="seconds to wait before listening")
 parser.add_argument("--database", type=int, metavar="PORT", help="local port that /health needs")
+parser.add_argument("--data", default=".", metavar="DIR", help="directory for /count")
 parser.add_argument("--fail", action="store_true", help="exit with status 1 instead of starting")
 args = parser.parse_args()
 
 draining = threading.Event()
 hung = threading.Event()
+counter_lock = threading.Lock()
 
 
 def database_is_up() -> bool:
@@ -43,6 +47,14 @@ def database_is_up() -> bool:
     return True
 
 
+def count_visit() -> int:
+    path = pathlib.Path(args.data, "count")
+    with counter_lock:
+        count = int(path.read_text()) + 1 if path.exists() else 1
+        path.write_text(str(count))
+    return count
+
+
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         if hung.is_set():
@@ -53,6 +65,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.respond(503, "draining")
         elif self.path in ("/health", "/ready"):
             self.respond(200, "ok")
+        elif self.path == "/count":
+            self.respond(200, str(count_visit()))
         elif self.path == "/drain":
             draining.set()
             self.respond(200, "draining")
