@@ -101,6 +101,7 @@ func TestDocumentedDetectionTimes(t *testing.T) {
 	}
 	_, section, _ := strings.Cut(string(text), "\n## Liveness, readiness and startup\n")
 	example, want := firstBlock(t, section, "yaml"), firstBlock(t, section, "text")
+	example = strings.Replace(example, "source: server.py", `content: ""`, 1)
 	root, output := newTestRoot()
 	root.SetArgs([]string{"inspect", newShell(t).writeTaskFile(example)})
 	if err := root.Execute(); err != nil {

@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -64,6 +65,44 @@ func hasHeading(t *testing.T, page, name string) bool {
 		}
 	}
 	return false
+}
+
+var (
+	yamlBlock = regexp.MustCompile("(?ms)(?:`([\\w-]+\\.yaml)`:\n\n)?^```yaml\n(.*?)^```$")
+	shBlock   = regexp.MustCompile("(?ms)^```sh\n.*?^```$")
+	// auroraSpelling matches what only the pages about Aurora should teach.
+	auroraSpelling = regexp.MustCompile(`thermos\.ports|mesos\.instance|\b(daemon: true|endpoint: /|order: \[)|dewar job create`)
+)
+
+// TestEveryExampleRuns checks that each task and job file in Start and Guides is either marked,
+// or used by a command that a test runs. It also keeps these pages in one dialect.
+func TestEveryExampleRuns(t *testing.T) {
+	// The tests in test/scheduler run the sh blocks of these pages.
+	followed := []string{"first-cluster.md", "stateful-services.md"}
+	for _, path := range pages(t) {
+		if dir := filepath.Base(filepath.Dir(path)); dir != "start" && dir != "guides" && path != "../README.md" {
+			continue
+		}
+		page := text(t, path)
+		if spelling := auroraSpelling.FindString(page); spelling != "" {
+			t.Errorf("%s uses Aurora's spelling %q", path, spelling)
+		}
+		blocks := runnableBlock.FindAllString(page, -1)
+		if slices.Contains(followed, filepath.Base(path)) {
+			blocks = append(blocks, shBlock.FindAllString(page, -1)...)
+		}
+		commands := strings.Join(blocks, "\n")
+		for _, m := range yamlBlock.FindAllStringSubmatch(page, -1) {
+			name, file := m[1], m[2]
+			if !strings.Contains(file, "processes:") || strings.HasPrefix(file, "# Fragment") || strings.HasPrefix(file, "# Requires ") {
+				continue
+			}
+			run := regexp.MustCompile(`dewar (run|job run|job update) (.* )?` + regexp.QuoteMeta(name))
+			if name == "" || !run.MatchString(commands) {
+				t.Errorf("%s: no test runs this file, and it starts with neither \"# Fragment\" nor \"# Requires\":\n%s", path, file)
+			}
+		}
+	}
 }
 
 var (

@@ -9,7 +9,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -17,6 +19,7 @@ import (
 
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/ports"
 	"github.com/dewarhq/dewar/test/programs"
 	"github.com/dewarhq/dewar/test/transcript"
 )
@@ -25,35 +28,72 @@ import (
 const (
 	installedExamples = "/usr/share/doc/dewar-agent/examples"
 	installedRoot     = "/var/lib/dewar/tasks"
+	userRoot          = "/home/alice/.local/state/dewar/tasks"
+)
+
+const (
+	maxConcurrentPages = 6
+	retryTimeout       = 2 * time.Minute  // for a command to print what the page shows
+	rewriteTimeout     = 20 * time.Second // the same with -rewrite, where the page may be wrong
+)
+
+// examplePorts are the fixed ports that pages may use.
+var examplePorts = []string{"8080", "8090"}
+
+var (
+	runnableBlock = regexp.MustCompile("(?ms)^```(?:console|sh run).*?^```$")
+	usesCluster   = regexp.MustCompile("(?m)^```(?:console|sh run)\n(?:[^`].*\n)*(?:\\$ )?dewar job ")
 )
 
 // TestPages runs the transcripts of each page in a shell and compares the output with the
 // page, ignoring times, IDs and details of the host. It recognizes this markup:
 //
-//	```console           commands after "$ ", each followed by its output
+//	```console           commands after "$ ", each followed by its output; "…" omits lines
 //	```console groups    the same, but only if cgroups can enforce limits
+//	```sh run            commands that must succeed, or have the "# exit status N" they name
 //	`x.yaml`:            before a YAML block: the block is written to that file
 //	<!-- run: … -->      a hidden command; also <!-- run groups: … -->
+//	<!-- check: … -->    a hidden command that must eventually succeed
+//
+// Each page has a directory with the sample server, and free ports in place of examplePorts.
+// The pages that deploy jobs share one "dewar local", so their job names must differ.
 func TestPages(t *testing.T) {
+	cluster := newSharedCluster(t)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	// The pages mostly wait, so more of them run at once than t.Parallel would allow.
+	slots := make(chan struct{}, maxConcurrentPages)
 	for _, path := range pagesWithTranscripts(t) {
-		t.Run(filepath.Base(path), func(t *testing.T) {
-			t.Parallel()
-			updated := newShell(t).runPage(text(t, path))
+		test := func(t *testing.T) {
+			if filepath.Base(path) != "first-task.md" {
+				needs.Time(t)
+			}
+			page := text(t, path)
+			s := newShell(t)
+			if usesCluster.MatchString(page) {
+				cluster.connect(s)
+			}
+			updated := s.runPage(page)
 			if *transcript.Rewrite {
 				if err := os.WriteFile(path, []byte(updated), 0o644); err != nil {
 					t.Fatal(err)
 				}
 			}
+		}
+		slots <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-slots }()
+			t.Run(filepath.Base(path), test)
 		})
 	}
 }
 
-// pagesWithTranscripts returns the README and every page that has a console block.
+// pagesWithTranscripts returns the README and every page that has commands to run.
 func pagesWithTranscripts(t *testing.T) []string {
 	t.Helper()
 	paths := []string{"../README.md"}
 	err := filepath.WalkDir("../docs", func(path string, _ fs.DirEntry, err error) error {
-		if err == nil && filepath.Ext(path) == ".md" && strings.Contains(text(t, path), "\n```console") {
+		if err == nil && filepath.Ext(path) == ".md" && runnableBlock.MatchString(text(t, path)) {
 			paths = append(paths, path)
 		}
 		return err
@@ -73,24 +113,19 @@ func TestCommandsAreRepeatable(t *testing.T) {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
 			s := newShell(t)
-			s.do("ln -s $EXAMPLES examples")
 			for _, m := range fileOrCommand.FindAllStringSubmatch(text(t, page), -1) {
 				if m[1] != "" {
 					s.writeFile(m[1], m[2])
 					continue
 				}
 				command := m[3]
-				if strings.Contains(command, "TASK") {
-					s.do("dewar run --detach --replace greeter.yaml; until dewar status greeter | grep -q '^greet *RUNNING'; do sleep 0.1; done")
-					command = strings.NewReplacer("TASK", "greeter", "PROCESS", "greet").Replace(command)
-				}
-				if strings.Contains(command, " -f ") {
-					command = "timeout 1 " + command
+				if strings.HasPrefix(command, "dewar job ") {
+					continue // TestShop repeats deployments
 				}
 				s.do(command)
-				first := strings.TrimSpace(s.do("echo $?"))
+				first := s.status()
 				output := s.do(command)
-				second := strings.TrimSpace(s.do("echo $?"))
+				second := s.status()
 				if first != second || first == "100" || first == "111" {
 					t.Errorf("%s: exit status %s, then %s; output:\n%s", command, first, second, output)
 				}
@@ -107,6 +142,7 @@ type shell struct {
 	dir     string
 	cgroups bool              // cgroups can enforce limits
 	paths   *strings.Replacer // maps the test's paths to the documented ones
+	ports   *strings.Replacer // maps the documented ports to the test's
 }
 
 func newShell(t *testing.T) *shell {
@@ -121,6 +157,13 @@ func newShell(t *testing.T) *shell {
 	s := &shell{t: t, dir: t.TempDir(), cgroups: os.Geteuid() == 0 && host.Controllers["memory"].Usable}
 	root := filepath.Join(s.dir, "tasks")
 	s.paths = strings.NewReplacer(root, installedRoot, examples, installedExamples)
+	var portPairs []string
+	for _, port := range examplePorts {
+		portPairs = append(portPairs, port, strconv.Itoa(ports.Port(t)))
+	}
+	s.ports = strings.NewReplacer(portPairs...)
+	needs.Program(t, "python3")
+	needs.Program(t, "curl")
 	cmd := exec.Command(needs.Program(t, "bash"), "--noprofile", "--norc")
 	cmd.Dir = s.dir
 	cmd.Env = append(os.Environ(), "PATH="+programs.Dir(t)+":"+os.Getenv("PATH"), "DEWAR_ROOT="+root, "EXAMPLES="+examples)
@@ -148,13 +191,14 @@ func newShell(t *testing.T) *shell {
 			t.Errorf("bash: %v", err)
 		}
 	})
+	s.do("ln -s $EXAMPLES examples && cp examples/server.py .")
 	return s
 }
 
 // do runs a command in the shell and returns its output.
 func (s *shell) do(command string) string {
 	s.t.Helper()
-	command = strings.ReplaceAll(command, installedExamples, "$EXAMPLES")
+	command = s.ports.Replace(strings.ReplaceAll(command, installedExamples, "$EXAMPLES"))
 	if _, err := fmt.Fprintf(s.in, "{ %s\n} 2>&1 </dev/null; status=$?; printf '\\036'; (exit $status)\n", command); err != nil {
 		s.t.Fatal(err)
 	}
@@ -167,13 +211,14 @@ func (s *shell) do(command string) string {
 
 func (s *shell) writeFile(name, content string) {
 	s.t.Helper()
-	if err := os.WriteFile(filepath.Join(s.dir, name), []byte(content), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(s.dir, name), []byte(s.ports.Replace(content)), 0o644); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
 var (
-	pageMarkup      = regexp.MustCompile("(?ms)^<!-- run( groups)?: (.*?) -->$|`([\\w-]+\\.yaml)`:\n\n```yaml\n(.*?)^```$|^```console( groups)?\n(.*?)^```$")
+	pageMarkup      = regexp.MustCompile("(?ms)^<!-- run( groups)?: (.*?) -->$|`([\\w-]+\\.yaml)`:\n\n```yaml\n(.*?)^```$|^```console( groups)?\n(.*?)^```$|^```sh run\n(.*?)^```$|^<!-- check: (.*?) -->$")
+	exitStatus      = regexp.MustCompile(`# exit status (\d+)`)
 	transcriptEntry = regexp.MustCompile(`(?m)^\$ (.*)\n((?:[^$\n].*\n|\n|\$[^ ].*\n)*)`)
 )
 
@@ -187,6 +232,12 @@ func (s *shell) runPage(page string) string {
 			s.do(m[2])
 		case m[3] != "":
 			s.writeFile(m[3], m[4])
+		case m[7] != "":
+			for line := range strings.Lines(m[7]) {
+				s.runLine(line)
+			}
+		case m[8] != "":
+			s.check(m[8])
 		default:
 			return "```console" + m[5] + "\n" + transcriptEntry.ReplaceAllStringFunc(m[6], s.runEntry) + "```"
 		}
@@ -194,30 +245,71 @@ func (s *shell) runPage(page string) string {
 	})
 }
 
-// readOnlyCommand matches commands that can be retried until the task has reached the
+// status returns the exit status of the last command.
+func (s *shell) status() string {
+	return strings.TrimSpace(s.do("echo $?"))
+}
+
+// runLine runs a command, which must succeed unless its comment names an exit status.
+func (s *shell) runLine(line string) {
+	want := "0"
+	if m := exitStatus.FindStringSubmatch(line); m != nil {
+		want = m[1]
+	}
+	output := s.do(line)
+	if got := s.status(); got != want {
+		s.t.Fatalf("%sexit status %s, want %s; output:\n%s", line, got, want, output)
+	}
+}
+
+// check repeats a command until it succeeds.
+func (s *shell) check(command string) {
+	var output string
+	if !poll(retryTimeout, func() bool {
+		output = s.do(command)
+		return s.status() == "0"
+	}) {
+		s.t.Fatalf("%s keeps failing; output:\n%s", command, output)
+	}
+}
+
+// poll is like wait.Poll, for conditions that are expensive because they start programs.
+func poll(timeout time.Duration, done func() bool) bool {
+	for deadline := time.Now().Add(timeout); !done(); time.Sleep(250 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			return false
+		}
+	}
+	return true
+}
+
+// repeatableCommand matches commands that can be retried until the task has reached the
 // state that the page shows.
-var readOnlyCommand = regexp.MustCompile(`^dewar (status|why|logs|tail|top|inspect)\b`)
+var repeatableCommand = regexp.MustCompile(`^(dewar (job )?(status|why|logs|tail|top|inspect)|curl)\b`)
 
 // runEntry runs one command of a transcript and checks its output.
 func (s *shell) runEntry(entry string) string {
 	m := transcriptEntry.FindStringSubmatch(entry)
 	command, want := m[1], normalizeOutput(m[2])
-	retry := readOnlyCommand.MatchString(command)
-	if *transcript.Rewrite {
-		if retry {
-			time.Sleep(4 * time.Second) // there is no expected output to wait for
-		}
-		return "$ " + command + "\n" + s.do(command)
+	pattern := regexp.MustCompile("^" + omission.ReplaceAllString(regexp.QuoteMeta(want), `(?:.*\n)*`) + "$")
+	timeout := retryTimeout
+	switch {
+	case !repeatableCommand.MatchString(command):
+		timeout = 0
+	case *transcript.Rewrite:
+		timeout = rewriteTimeout
 	}
-	got := normalizeOutput(s.do(command))
-	for deadline := time.Now().Add(30 * time.Second); retry && got != want && time.Now().Before(deadline); {
-		time.Sleep(100 * time.Millisecond)
-		got = normalizeOutput(s.do(command))
+	var output string
+	if poll(timeout, func() bool {
+		output = s.do(command)
+		return pattern.MatchString(normalizeOutput(output))
+	}) {
+		return entry
 	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		s.t.Errorf("$ %s\noutput mismatch (-page +actual):\n%s", command, diff)
+	if !*transcript.Rewrite {
+		s.t.Fatalf("$ %s\noutput mismatch (-page +actual):\n%s", command, cmp.Diff(want, normalizeOutput(output)))
 	}
-	return entry
+	return "$ " + command + "\n" + output
 }
 
 // testCgroup matches the cgroups that test/newgroups creates.
@@ -230,7 +322,15 @@ var (
 	userPattern    = regexp.MustCompile(`(uid \d+ \([^)]*\)|by \w+ from)`)
 	numberPattern  = regexp.MustCompile(`\d[\d.]*(ns|µs|ms|[\d.hms]+|[ \d.hms]+(ago|more))?\b`)
 	spaces         = regexp.MustCompile(` +`)
+	numberList     = regexp.MustCompile(`0([,-]0)+`)
+	omission       = regexp.MustCompile(`(?m)^ *…\n`)
+	// exactNumber matches numbers that never vary: exit statuses and counts of instances.
+	exactNumber = regexp.MustCompile(`(?m)^\d$|status \d+|\b\d of \d\b`)
 )
+
+// spellDigits hides digits from numberPattern.
+var spellDigits = strings.NewReplacer("0", "zero", "1", "one", "2", "two", "3", "three", "4", "four",
+	"5", "five", "6", "six", "7", "seven", "8", "eight", "9", "nine")
 
 // normalizeOutput removes the details that differ between runs and hosts.
 func normalizeOutput(output string) string {
@@ -238,6 +338,9 @@ func normalizeOutput(output string) string {
 	output = taskIDSuffix.ReplaceAllString(output, "-ID")
 	output = versionPattern.ReplaceAllString(output, "version V")
 	output = userPattern.ReplaceAllString(output, "USER")
+	output = strings.ReplaceAll(output, userRoot, installedRoot)
+	output = exactNumber.ReplaceAllStringFunc(output, spellDigits.Replace)
 	output = numberPattern.ReplaceAllString(output, "0")
+	output = numberList.ReplaceAllString(output, "0")
 	return spaces.ReplaceAllString(output, " ")
 }

@@ -34,7 +34,8 @@ func checkExample(t *testing.T, path, text string) (warnings int) {
 	return len(checked.Warnings)
 }
 
-// Every task and job file in the manual is valid and causes no warnings.
+// Every task and job file in the manual is valid and causes no warnings. It is read as if it
+// were next to the sample server.
 func TestDocumentedFiles(t *testing.T) {
 	paths := []string{"../../README.md", "../../docs/reference/task-behavior.md"}
 	for _, dir := range []string{"start", "guides", "operations", "migration"} {
@@ -52,7 +53,7 @@ func TestDocumentedFiles(t *testing.T) {
 				continue
 			}
 			found++
-			if n := checkExample(t, path, m[1]); n > 0 {
+			if n := checkExample(t, "../../examples/"+filepath.Base(path), m[1]); n > 0 {
 				t.Errorf("%s: %d warnings for\n%s", path, n, m[1])
 			}
 		}

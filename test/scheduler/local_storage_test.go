@@ -173,37 +173,29 @@ func TestLocalRedisKeepsItsData(t *testing.T) {
 // TestStatefulServicesGuide runs the guide's commands to back up, restore and move a volume.
 func TestStatefulServicesGuide(t *testing.T) {
 	needs.Time(t)
-	needs.Program(t, "redis-server")
-	needs.Program(t, "redis-cli")
+	needs.Program(t, "python3")
 	t.Parallel()
-	const page = "guides/stateful-services.md"
+	const page, job = "guides/stateful-services.md", "/v1/jobs/www/prod/counter"
 	r := startTutorial(t, t.TempDir(), "--agents", "2")
-	redis := func(command, want string) {
+	visit := func(want string) {
 		t.Helper()
-		var out []byte
-		r.waitFor("Redis to respond to "+command, func() bool {
-			port := r.running("/v1/jobs/" + redisKey)[0].Ports["db"]
-			var err error
-			out, err = r.command(fmt.Sprint("redis-cli -e -p ", port, " ", command)).Output()
-			return err == nil
-		})
-		if got := strings.Join(strings.Fields(string(out)), " "); got != want {
-			t.Fatalf("%s: got %q, want %q", command, got, want)
+		if got := r.get(r.running(job)[0], "/count"); got != want {
+			t.Fatalf("the counter is %q, want %q", got, want)
 		}
 	}
 	r.follow(page, "In a cluster")
-	redis("SET before 1", "OK")
+	visit("1")
 	r.follow(page, "Back up a volume")
-	redis("SET after 2", "OK")
+	visit("2")
+	visit("3")
 	r.follow(page, "Restore a volume")
-	redis("KEYS '*'", "before")
+	visit("2")
 
-	redis("SET last 3", "OK")
-	r.host = r.running("/v1/jobs/" + redisKey)[0].Host
+	r.host = r.running(job)[0].Host
 	r.follow(page, "Retire a host")
-	redis("MGET before last", "1 3")
-	if host := r.running("/v1/jobs/" + redisKey)[0].Host; host == r.host {
+	visit("3")
+	if host := r.running(job)[0].Host; host == r.host {
 		t.Errorf("the instance is still on %s", host)
 	}
-	r.runLine("dewar task scp redis/0:data copy && test -d copy/appendonlydir -o -f copy/appendonly.aof")
+	r.runLine("dewar task scp counter/0:data copy && grep -x 3 copy/count")
 }

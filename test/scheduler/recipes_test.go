@@ -25,14 +25,16 @@ type recipe struct {
 const (
 	serviceRecipe  = "Run a service"
 	databaseRecipe = "Dependencies"
-	httpPort       = "{{thermos.ports[http]}}"
+	httpPort       = "{{ports.http}}"
+	sampleFiles    = "files: [{path: server.py, source: server.py}]"
+	sampleServer   = "python3 server.py"
 	smallResources = "resources: {cpu: 0.05, ram: 128MB, disk: 16MB}"
 )
 
-// A job needs resources and an absolute cwd, and only named ports are announced.
+// A job needs resources, and the stand-ins replace the sample server.
 var (
-	serviceEdits  = []string{"cwd: .", "cwd: $DIR\n" + smallResources, "--port 8080", "--port " + httpPort, "port: 8080", "port: http"}
-	databaseEdits = []string{"cwd: .", "cwd: $DIR\n" + smallResources, "-D /srv/db", "-p {{thermos.ports[db]}}", "port: 5432", "port: db", "./serve", "./serve --port " + httpPort}
+	serviceEdits  = []string{sampleFiles, "cwd: $DIR\n" + smallResources, sampleServer, "./serve"}
+	databaseEdits = slices.Concat(serviceEdits, []string{sampleServer, "./serve", "curl -fsS localhost:{{ports.db}}", "./migrate"})
 )
 
 var recipes = []recipe{
@@ -41,7 +43,7 @@ var recipes = []recipe{
 	{name: "batch", title: "Run a batch job", victim: "fetch", failsTask: true,
 		edits: []string{"name: report", "name: report\n" + smallResources, "8080", httpPort}},
 	{name: "settings", title: "Prepare a service for production", victim: "web",
-		edits: []string{"user: www", "user: $USER", "resources: {ram: 1GB, cpu: 2}", smallResources, "cwd: /srv/shop", "cwd: $DIR", "./serve", "./serve --port " + httpPort}},
+		edits: slices.Concat([]string{"user: www", "user: $USER", "resources: {ram: 1GB, cpu: 2}\n", ""}, serviceEdits)},
 
 	// Variations that reach rules which the recipes alone do not.
 	{name: "service with an http check", title: serviceRecipe, victim: "web", check: "http", faults: []fault{hangs},
@@ -61,14 +63,14 @@ func readRecipes(t *testing.T) map[string]string {
 		t.Fatal(err)
 	}
 	files := map[string]string{}
-	taskFile := regexp.MustCompile("(?ms)^```yaml\n(name: .*?)^```")
+	taskFile := regexp.MustCompile("(?ms)^```yaml\n(?:#[^\n]*\n)?(name: .*?)^```")
 	for section := range strings.SplitSeq(string(page), "\n## ") {
 		if m := taskFile.FindStringSubmatch(section); m != nil {
 			title, _, _ := strings.Cut(section, "\n")
 			files[title] = m[1]
 		}
 	}
-	if blocks := strings.Count(string(page), "```yaml\nname: "); blocks != len(files) {
+	if blocks := strings.Count(string(page), "```yaml\n"); blocks != len(files) {
 		t.Fatalf("found %d task files, but only these titles: %q", blocks, slices.Sorted(maps.Keys(files)))
 	}
 	return files

@@ -54,7 +54,7 @@ func installStandIns(t *testing.T) string {
 	}
 	dir := t.TempDir()
 	server := fmt.Sprintf(`%s=%s exec %s "$@"`, standInDirEnv, text.ShellQuote(dir), text.ShellQuote(self))
-	for name, script := range map[string]string{"serve": server, "postgres": server, "curl": server, "ship": server, "migrate": "true"} {
+	for name, script := range map[string]string{"serve": server, "curl": server, "ship": server, "migrate": "true"} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755); err != nil {
 			t.Fatal(err)
 		}

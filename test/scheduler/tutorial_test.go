@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,18 +12,31 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/ports"
 	"github.com/dewarhq/dewar/test/programs"
 )
 
 // TestTutorial follows the manual on `dewar local`: it deploys a service, debugs a crash, rolls
-// out a canary, drains a host and restores a backup.
+// out a canary, finds the instances, rolls back, reverts, drains a host and restores a backup.
 func TestTutorial(t *testing.T) {
 	needs.Time(t)
 	needs.Program(t, "python3")
-	r := startTutorial(t, t.TempDir())
+	needs.Program(t, "curl")
+	needs.Program(t, "dig")
+	dnsPort := strconv.Itoa(ports.Port(t))
+	r := startTutorial(t, t.TempDir(), "--dns-listen", "127.0.0.1:"+dnsPort)
+	r.dnsPort = dnsPort
 	r.follow("start/first-cluster.md", "Deploy a service", "Find out why it crashes")
+	r.checkGreetings("version 1")
+	r.follow("start/first-cluster.md", "Release a new version")
+	r.checkGreetings("version 2")
+	r.follow("guides/service-discovery.md", "DNS", "HTTP API")
 	r.follow("guides/deployments.md", "Canary releases", "Rollbacks")
+	r.checkGreetings("version 3")
+	r.follow("guides/deployments.md", "Revert a deployment")
+	r.checkGreetings("version 2")
 	r.follow("operations/draining.md", "Drain a host")
 	r.follow("operations/high-availability.md", "Back up and restore")
 	r.waitFor("the restored service", func() bool {
@@ -33,14 +47,15 @@ func TestTutorial(t *testing.T) {
 // tutorial runs the commands of the manual in a directory.
 type tutorial struct {
 	*localFixture
-	dir    string
-	output string // of the last command
-	host   string // replaces host1 in commands
+	dir     string
+	output  string // of the last command
+	host    string // replaces host1 in commands
+	dnsPort string // replaces 8053 in commands
 }
 
-// startTutorial starts `dewar local` with the given arguments.
+// startTutorial starts `dewar local` with the given arguments, and copies the sample server to dir.
 func startTutorial(t *testing.T, dir string, args ...string) *tutorial {
-	r := &tutorial{localFixture: startLocal(t, args...), dir: dir, host: "host1"}
+	r := &tutorial{localFixture: startLocal(t, args...), dir: dir, host: "host1", dnsPort: "8053"}
 	t.Cleanup(func() {
 		if err := r.cluster.Process.Signal(syscall.SIGINT); err != nil {
 			t.Error(err)
@@ -50,14 +65,35 @@ func startTutorial(t *testing.T, dir string, args ...string) *tutorial {
 		}
 	})
 	r.waitFor("the scheduler", func() bool { return r.command("dewar job list").Run() == nil })
+	server, err := os.ReadFile("../../examples/server.py")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "server.py"), server, 0o644); err != nil {
+		t.Fatal(err)
+	}
 	return r
+}
+
+// get returns the response of a task's sample server, or the error.
+func (tu *tutorial) get(task v1.Task, path string) string {
+	return strings.TrimSpace(fetch(nil, fmt.Sprint("http://127.0.0.1:", task.Ports["http"], path)))
+}
+
+// checkGreetings waits until the three instances of the tutorial's job respond with want.
+func (tu *tutorial) checkGreetings(want string) {
+	for i := range 3 {
+		tu.waitFor(fmt.Sprintf("instance %d to respond with %q", i, want), func() bool {
+			return tu.get(tu.running("/v1/jobs/www/prod/web")[i], "/") == want
+		})
+	}
 }
 
 var (
 	codeBlock  = regexp.MustCompile("(?ms)(?:`([\\w.]+)`:\n\n)?^```(\\w+)\n(.*?)^```$")
 	exitStatus = regexp.MustCompile(`# exit status (\d+)`)
 	// varyingText matches task IDs, user names, the path of Python, numbers and durations.
-	varyingText = regexp.MustCompile(`www-prod-\S+|by \S+$|[^"\s]*python3[\d.]*:|\d[\d.:-]*(?:[hmµn]?s|[hm])?(?:\d+s)?`)
+	varyingText = regexp.MustCompile(`www-prod-\S+|by \S+$|\d\d:\d\d:\d\d [a-z]\S*|[^"\s]*python3[\d.]*:|\d[\d.:-]*(?:[hmµn]?s|[hm])?(?:\d+s)?`)
 	// shortenWaits also makes the example's check tolerate a busy host.
 	shortenWaits = strings.NewReplacer("watch: 10s", "watch: 200ms", "interval: 2s", "interval: 200ms, timeout: 30s, initial_interval: 2m")
 )
@@ -84,7 +120,7 @@ func (tu *tutorial) follow(page string, headings ...string) {
 				}
 			case language == "sh":
 				for line := range strings.Lines(body) {
-					tu.runLine(strings.ReplaceAll(line, "host1", tu.host))
+					tu.runLine(strings.NewReplacer("host1", tu.host, "8053", tu.dnsPort, "127.0.0.1:8081", tu.address).Replace(line))
 				}
 			case language == "text":
 				tu.checkOutput(page, body)
