@@ -14,7 +14,7 @@ import (
 type Watcher struct {
 	Client  *client.Client
 	OnEvent func(v1.Event)       // called for each new event, in order
-	OnJobs  func([]v1.JobStatus) // called with the status of all jobs after a batch of events; one call at a time
+	OnJobs  func([]v1.JobStatus) // called with the status of all jobs after a batch of events, one call at a time; may be nil
 }
 
 // minRefreshInterval is the minimum interval between two calls of OnJobs.
@@ -27,7 +27,9 @@ func (w *Watcher) Run(ctx context.Context) error {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		w.refreshJobs(ctx, changed)
+		if w.OnJobs != nil {
+			w.refreshJobs(ctx, changed)
+		}
 	}()
 	for cursor := cmp.Or(w.currentCursor(ctx), "0"); ctx.Err() == nil; {
 		err := w.Client.Follow(ctx, cursor, "", func(e v1.Event) error {

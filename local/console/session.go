@@ -102,10 +102,13 @@ func (s *session) runCluster(ctx context.Context) error {
 	s.setCluster(c)
 
 	demo := &recoveryDemo{Cluster: c, client: &client.Client{URLs: []string{c.URL()}}, report: s.printLine, statusCh: make(chan []v1.JobStatus, 1)}
-	watch := local.Watcher{Client: demo.client, OnEvent: s.printEvent, OnJobs: func(statuses []v1.JobStatus) {
-		s.setJobs(statuses)
-		demo.setStatuses(statuses)
-	}}
+	watch := local.Watcher{Client: demo.client, OnEvent: s.printEvent}
+	if s.interactive || s.demo { // nothing else uses the statuses, and fetching them slows the cluster down
+		watch.OnJobs = func(statuses []v1.JobStatus) {
+			s.setJobs(statuses)
+			demo.setStatuses(statuses)
+		}
+	}
 	return program.RunAll(ctx, watch.Run, func(ctx context.Context) error {
 		if err := s.createJobs(ctx, c); err != nil {
 			return err
