@@ -34,7 +34,7 @@
 // cannot replace a walk, and on an idle one walking a small tree costs no more than waking up
 // to call it. Instead, the cost of the walk is bounded: it runs for at most 2 ms of CPU time,
 // then sleeps until its CPU time is 1/160 of the elapsed time. A task without a limit is walked
-// only on request (Measure).
+// only on request (Measure), and a small tree whose size has not changed only every 8 s.
 //
 //	NewWatch ──▶ walk ─┬─ slice 2 ms ─ sleep ─ slice ─ … ─┬──▶ Results ──▶ the loop
 //	               ▲   └──────────────────────────────────┘

@@ -11,7 +11,7 @@ import (
 const (
 	maxOpenDirs = 24      // directories that are open at once
 	maxDepth    = 1 << 16 // levels
-	bufSize     = 16 << 10
+	bufSize     = 4 << 10 // each walk allocates one per level; at 16 KB that was a seventh of an idle task's CPU time
 )
 
 // tree iterates over the files below a directory. It is safe against concurrent changes by the

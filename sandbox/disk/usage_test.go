@@ -67,7 +67,7 @@ func TestNextWalkDelay(t *testing.T) {
 		{25 * ms, 3 * ms, false, 3997e6},                  //
 		{30 * ms, walkInterval + time.Second, false, 0},   //
 	} {
-		if got := nextWalkDelay(c.cpu, c.elapsed, c.confirm); got != c.want {
+		if got := nextWalkDelay(c.cpu, c.elapsed, c.confirm, false); got != c.want {
 			t.Errorf("delay after %v of CPU in %v, confirm %v: got %v, want %v", c.cpu, c.elapsed, c.confirm, got, c.want)
 		}
 	}
@@ -79,7 +79,7 @@ func TestOverrunDetectionBound(t *testing.T) {
 	for cpu := time.Duration(0); cpu <= 16*time.Millisecond; cpu += time.Millisecond {
 		walk := max(cpu, throttleDelay(cpu-timeSlice, 0)) // there is no sleep after the last slice
 		// In the worst case the limit is exceeded just after the walk has passed that place.
-		late := walk + nextWalkDelay(cpu, walk, false) + walk + nextWalkDelay(cpu, walk, true) + walk
+		late := walk + nextWalkDelay(cpu, walk, false, true) + walk + nextWalkDelay(cpu, walk, true, false) + walk
 		if late > 10*time.Second {
 			t.Errorf("with a walk that costs %v, an overrun is reported after %v", cpu, late)
 		}

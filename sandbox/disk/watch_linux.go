@@ -42,6 +42,7 @@ func (w *Watch) run(ctx context.Context, dir string, limit int64, extraPaths []s
 	defer close(w.done)
 	defer w.cancel()
 	wasExceeded := false
+	lastBytes := int64(-1)
 	for {
 		start := time.Now()
 		u, err := Measure(ctx, dir, extraPaths...)
@@ -51,10 +52,12 @@ func (w *Watch) run(ctx context.Context, dir string, limit int64, extraPaths []s
 		exceeded := err == nil && u.Exceeds(limit)
 		m := Measurement{Usage: u, Exceeded: exceeded && wasExceeded, Err: err}
 		w.publish(m)
-		if sleep(ctx, nextWalkDelay(u.CPU, time.Since(start), exceeded && !wasExceeded)) != nil {
+		confirm := exceeded && !wasExceeded
+		if sleep(ctx, nextWalkDelay(u.CPU, time.Since(start), confirm, u.Bytes == lastBytes)) != nil {
 			return
 		}
 		wasExceeded = exceeded
+		lastBytes = u.Bytes
 	}
 }
 

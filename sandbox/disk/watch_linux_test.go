@@ -89,8 +89,28 @@ func TestWatchKeepsLatestResult(t *testing.T) {
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		m := <-w.Results()
-		if age := time.Since(m.Finished); age > walkInterval {
+		if age := time.Since(m.Finished); age > idleWalkInterval {
 			t.Errorf("the result is %v old", age)
+		}
+	})
+}
+
+func TestWatchSlowsDownWhileUnchanged(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		w := NewWatch(t.Context(), dir, 1<<30)
+		defer w.Close()
+		last := <-w.Results()
+		for i, want := range []time.Duration{walkInterval, idleWalkInterval, idleWalkInterval, walkInterval} {
+			if i == 2 {
+				writeFile(t, dir+"/new", 1<<20)
+			}
+			m := <-w.Results()
+			slow := max(last.CPU, m.CPU) > timeSlice // on a busy host
+			if got := m.Started.Sub(last.Started); got != want && !slow {
+				t.Errorf("walk %d started after %v, want %v", i+2, got, want)
+			}
+			last = m
 		}
 	})
 }

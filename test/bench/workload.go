@@ -52,14 +52,14 @@ type workload struct {
 	values [len(clusterMetrics)]float64
 
 	repeats, rolled, many int           // short measurements, and instances of the two larger services
-	pause, idle           time.Duration // between steps; and before and during the idle measurement
+	pause                 time.Duration // between steps
 }
 
 // runWorkload starts a cluster and returns its clusterMetrics.
 func runWorkload(c contestant) (values []float64, err error) {
-	w := &workload{dir: c.Dir, repeats: 5, rolled: 10, many: 50, pause: 500 * time.Millisecond, idle: 10 * time.Second}
+	w := &workload{dir: c.Dir, repeats: 5, rolled: 10, many: 50, pause: 500 * time.Millisecond}
 	if c.Quick {
-		w = &workload{dir: c.Dir, repeats: 1, rolled: 1, many: 2, idle: 100 * time.Millisecond}
+		w = &workload{dir: c.Dir, repeats: 1, rolled: 1, many: 2, pause: 10 * time.Millisecond}
 	}
 	fifo := filepath.Join(c.Dir, "starts")
 	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
@@ -130,8 +130,8 @@ func (w *workload) measureMany() error {
 		return err
 	}
 	w.values[submitMany] = elapsed.Seconds()
-	time.Sleep(w.idle)
-	if w.values[idleCPU], err = overheadCPU(w.idle); err != nil {
+	time.Sleep(20 * w.pause)
+	if w.values[idleCPU], err = overheadCPU(32 * w.pause); err != nil { // a multiple of the intervals of disk.Watch
 		return err
 	}
 	total, err := overheadMemory()
