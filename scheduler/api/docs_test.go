@@ -67,18 +67,17 @@ func TestCauseReference(t *testing.T) {
 		t.Fatal(err)
 	}
 	var b strings.Builder
-	b.WriteString("| Of | Code | Meaning |\n|---|---|---|\n")
 	for _, decl := range file.Decls {
 		group, ok := decl.(*ast.GenDecl)
 		if !ok || group.Tok != token.CONST {
 			continue
 		}
 		subject := regexp.MustCompile(`^Codes \w+ ([^.]+)`).FindStringSubmatch(group.Doc.Text())[1]
+		fmt.Fprintf(&b, "\nCodes of %s:\n\n", subject)
 		for _, spec := range group.Specs {
 			constant := spec.(*ast.ValueSpec)
 			code := strings.Trim(constant.Values[0].(*ast.BasicLit).Value, `"`)
-			fmt.Fprintf(&b, "| %s | `%s` | %s |\n", subject, code, strings.TrimSpace(constant.Comment.Text()))
-			subject = ""
+			fmt.Fprintf(&b, "- `%s`: %s\n", code, strings.TrimSpace(constant.Comment.Text()))
 		}
 	}
 	transcript.Section(t, "../../docs/reference/states.md", "causes", b.String())

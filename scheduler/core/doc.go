@@ -12,8 +12,8 @@
 // An event changes the desired state of an instance or reports the status of a task (table.go).
 // A single function, settle, reconciles the two: a wanted instance gets a new task when it has
 // no active one, and if it has several, all but one are killed. A new kind of event therefore
-// needs no rules for replacing tasks. docs/reference/states.md is generated from the transition
-// tables.
+// needs no rules for replacing tasks. The statuses in docs/reference/states.md are generated from
+// table.go.
 //
 // # The caller
 //

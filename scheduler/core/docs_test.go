@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -25,28 +24,6 @@ func TestReferenceStatuses(t *testing.T) {
 		fmt.Fprintf(&out, "| %s | %s | %s | %s |\n", s, descriptions[s], limit, next)
 	}
 	transcript.Section(t, statesPage, "statuses", out.String())
-}
-
-// The reference matches transitionTable.
-func TestReferenceTransitions(t *testing.T) {
-	var out strings.Builder
-	columns := append([]Status{TaskKilling}, reportableStatuses...)
-	row := func(first string, cell func(Status) string) {
-		out.WriteString("| " + first + " |")
-		for _, c := range columns {
-			out.WriteString(" " + cell(c) + " |")
-		}
-		out.WriteString("\n")
-	}
-	headings := map[Status]string{TaskAssigned: "Placed, or STAGING", TaskKilling: "Kill requested", TaskPartitioned: "UNREACHABLE, UNKNOWN"}
-	row("", func(s Status) string { return cmp.Or(headings[s], string(s)) })
-	row("---", func(Status) string { return "---" })
-	for _, s := range append(Statuses, statusUnknown) {
-		row(cmp.Or(string(s), "Unknown task"), func(to Status) string {
-			return cond(transitionTable[s][to] == s, "", strings.ToUpper(string(transitionTable[s][to])))
-		})
-	}
-	transcript.Section(t, statesPage, "transitions", out.String())
 }
 
 // The reference matches what the core does after each kind of exit.
@@ -102,7 +79,7 @@ func statusComments(t *testing.T) map[Status]string {
 func describeTimeout(s Status) (limit, next string) {
 	switch {
 	case s.isTerminal():
-		return "2 days, or 1 h once the job has 100 newer finished tasks", "deleted"
+		return "retention", "deleted"
 	case s == TaskThrottled:
 		limit = minutes(maxBackoff)
 	case s == TaskAssigned:

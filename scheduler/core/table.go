@@ -9,8 +9,8 @@ const (
 	TaskThrottled   Status = "THROTTLED"   // Waiting for a backoff delay because earlier tasks of the instance failed soon after starting.
 	TaskPending     Status = "PENDING"     // Waiting for an agent with enough capacity.
 	TaskAssigned    Status = "ASSIGNED"    // Assigned to an agent; the launch request was sent to Mesos.
-	TaskStarting    Status = "STARTING"    // Launched, but not yet healthy.
-	TaskRunning     Status = "RUNNING"     // Healthy, or running without health checks.
+	TaskStarting    Status = "STARTING"    // Launched, but its liveness and startup checks have not passed yet.
+	TaskRunning     Status = "RUNNING"     // Has passed its liveness and startup checks, if it has any. It stays RUNNING if it becomes unhealthy or enters a crash loop.
 	TaskPartitioned Status = "PARTITIONED" // The agent is unreachable. The task may still be running.
 	TaskKilling     Status = "KILLING"     // Being stopped. The scheduler repeats its kill request until Mesos confirms the exit.
 	TaskFinished    Status = "FINISHED"    // Exited successfully.
