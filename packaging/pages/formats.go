@@ -46,12 +46,11 @@ func (p program) settingsPage(c manual.Command, date time.Time) string {
 }
 
 var (
-	fieldRow    = regexp.MustCompile("^\\| `([^`]+)` \\| (.*?) ?\\| (.*) \\| `(.*)` \\(\\[.*\\) \\|$")
+	fieldItem   = regexp.MustCompile("^- `([^`]+)` (\\(.*?\\)): (.*)$")
 	sectionLink = regexp.MustCompile(`\[([^]]*)\]\([^)#]*#[^)]*\)`)
-	pageLink    = regexp.MustCompile(`\[([^]]*)\]\([^)]*\)`)
 )
 
-// readFieldReference returns the manual's tables of task and job fields. root is the root
+// readFieldReference returns the manual's lists of task and job fields. root is the root
 // of the source tree.
 func readFieldReference(root string) (string, error) {
 	var b strings.Builder
@@ -69,21 +68,19 @@ func readFieldReference(root string) (string, error) {
 func taskFilePage(document string, date time.Time) string {
 	var b strings.Builder
 	b.WriteString("Task and job files are written in YAML or JSON. dewar validate reports all errors in a file,\nand dewar schema prints the JSON Schema. Durations are seconds or strings (250ms, 2m, 1h30m).\nSizes are bytes or strings (512KB, 128MB, powers of 1024).\n")
-	for line := range strings.Lines(document) {
+	inSection := false
+	for line := range strings.Lines(sectionLink.ReplaceAllString(document, "$1")) {
 		line = strings.TrimSpace(line)
-		if title, ok := strings.CutPrefix(line, "## "); ok {
-			fmt.Fprintf(&b, "\n# %s\n", strings.ToUpper(title))
-			continue
-		}
-		if m := fieldRow.FindStringSubmatch(line); m != nil {
-			head, example := m[1], strings.ReplaceAll(m[4], `\|`, "|")
-			if m[2] != "" {
-				head += " (default " + strings.Trim(m[2], "`") + ")"
-			}
-			text := sectionLink.ReplaceAllStringFunc(strings.ReplaceAll(m[3], `\|`, "|"), func(link string) string {
-				return strings.ToUpper(sectionLink.FindStringSubmatch(link)[1])
-			})
-			b.WriteString(formatEntry(head, pageLink.ReplaceAllString(text, "$1")+" Example: `"+example+"`"))
+		switch m := fieldItem.FindStringSubmatch(line); {
+		case strings.HasPrefix(line, "## "):
+			inSection = true
+			fmt.Fprintf(&b, "\n# %s\n", strings.ToUpper(line[3:]))
+		case strings.HasPrefix(line, "<!--"): // the next page begins
+			inSection = false
+		case m != nil:
+			b.WriteString(formatEntry(m[1], m[2]+" "+m[3]))
+		case inSection && line != "":
+			b.WriteString("\n" + line + "\n")
 		}
 	}
 	b.WriteString("\n# SEE ALSO\ndewar-run(1), dewar-validate(1), dewar-schema(1), dewar-job(1)\n")

@@ -65,7 +65,7 @@ func TestPages(t *testing.T) {
 		t.Fatal(err)
 	}
 	fields := taskFilePage(document, time.Now())
-	if got, want := strings.Count(fields, "\n\\fB"), strings.Count(document, "\n| `"); got < want || want < 100 {
+	if got, want := strings.Count(fields, "\n\\fB"), strings.Count(document, "\n- `"); got < want || want < 100 {
 		t.Errorf("dewar-file(5) has %d fields, but the reference has %d", got, want)
 	}
 	for _, p := range documented {

@@ -37,7 +37,7 @@ func checkExample(t *testing.T, path, text string) (warnings int) {
 // Every task and job file in the manual is valid and causes no warnings. It is read as if it
 // were next to the sample server.
 func TestDocumentedFiles(t *testing.T) {
-	paths := []string{"../../README.md", "../../docs/reference/task-behavior.md"}
+	paths := []string{"../../README.md", "../../docs/reference/aurora-compatibility.md"}
 	for _, dir := range []string{"start", "guides", "operations", "migration"} {
 		pages, err := filepath.Glob("../../docs/" + dir + "/*.md")
 		if err != nil {

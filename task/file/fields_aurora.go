@@ -47,9 +47,9 @@ var auroraHTTP = structure[task.HTTPCheck]{
 	doc:      "A GET request to the health port.",
 	defaults: task.DefaultHTTP,
 	rows: []row[task.HTTPCheck]{
-		field("endpoint", text, func(h *task.HTTPCheck) *string { return &h.Endpoint }, "Request path, with an optional query."),
+		field("endpoint", text, func(h *task.HTTPCheck) *string { return &h.Endpoint }, "Alias of path."),
 		pathRow,
-		field("expected_response", text, func(h *task.HTTPCheck) *string { return &h.Expect }, `Expected response body, ignoring case and surrounding white space. "": any body.`),
+		field("expected_response", text, func(h *task.HTTPCheck) *string { return &h.Expect }, `Expected response body, ignoring case and surrounding white space. "": any body. Default: any body with path or in a hook; otherwise ok.`),
 		field("expected_response_code", integer(0), func(h *task.HTTPCheck) *int { return &h.Code }, "Expected status code. 0: any status below 400."),
 	},
 }
@@ -115,7 +115,7 @@ var preStops = structure[task.PreStop]{
 	defaults: task.DefaultPreStop,
 	rows: []row[task.PreStop]{
 		field("cmdline", text, func(p *task.PreStop) *string { return &p.Cmdline }, "Command to run with /bin/bash -c in the process's environment."),
-		field("argv", listOf(text), func(p *task.PreStop) *[]string { return &p.Argv }, "Command and arguments to run without a shell in the process's environment."),
+		field("argv", listOf(text), func(p *task.PreStop) *[]string { return &p.Argv }, "Like cmdline, but executed without a shell."),
 		field("http", optional(preStopRequests.kind()), func(p *task.PreStop) **task.HTTPCheck { return &p.HTTP }, "HTTP request to send."),
 		field("timeout", positive(duration), func(p *task.PreStop) *task.Duration { return &p.Timeout }, "Time after which the signal is sent even if the hook has not finished."),
 	},

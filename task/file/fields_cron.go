@@ -12,15 +12,15 @@ var cronFields = []row[job]{
 	field("cron_schedule", scalarKind("a schedule", schema{"type": "string"}, func(text string) (string, error) {
 		_, err := cron.Parse(text, "")
 		return text, err
-	}), func(j *job) *string { return &j.CronSchedule }, "Schedule in crontab(5) syntax (minute, hour, day of month, month, day of week), or @hourly, @daily, @weekly, @monthly or @yearly. Default: run immediately."),
+	}), func(j *job) *string { return &j.CronSchedule }, "Schedule in crontab(5) syntax, or @hourly, @daily, @weekly, @monthly or @yearly."),
 	field("cron_timezone", scalarKind("a time zone", schema{"type": "string"}, func(text string) (string, error) {
 		_, err := cron.Zone(text)
 		return text, err
-	}), func(j *job) *string { return &j.CronTimezone }, "The time zone of cron_schedule, such as Europe/Berlin. Default: UTC."),
+	}), func(j *job) *string { return &j.CronTimezone }, "Time zone of cron_schedule. Default: UTC."),
 	field("cron_collision_policy", collision, func(j *job) *task.Collision { return &j.CronCollision },
-		"Action when the job is due while its previous run is still active. kill (the default; KILL_EXISTING in Aurora): stop the previous run first. skip (CANCEL_NEW): skip the new run. queue: start the new run afterward; at most one is queued."),
+		"Action when the job is due while its previous run is active. kill: stop that run first. skip: skip the new run. queue: start it afterward; at most one is queued. Default: kill."),
 	field("misfire", choice(task.Misfires), func(j *job) *task.Misfire { return &j.Misfire },
-		"Action when the job was due while the scheduler had no leader. once (the default): run once, late, however many runs were missed. skip: wait for the next scheduled time."),
+		"Action when the job was due while the scheduler had no leader. once: run once, late, however many runs were missed. skip: wait for the next scheduled time. Default: once."),
 }
 
 // collision also accepts Aurora's policy names.

@@ -40,7 +40,7 @@ var files = structure[fileSpec]{
 		field("path", text, func(f *fileSpec) *string { return &f.Path }, "Path relative to the sandbox. In a task with an image or a rootfs, an absolute path is mounted there read-only.").require(),
 		field("content", verbatim, func(f *fileSpec) *string { return &f.Content }, "Text of the file."),
 		alternativeTo("content", field("source", envPath, func(f *fileSpec) *string { return &f.source }, "Local file to read the content from, relative to the task file. Only the dewar command reads it; the API rejects it.")),
-		field("mode", optional(fileMode), func(f *fileSpec) **task.FileMode { return &f.Mode }, "Permissions, in octal. Default: 0644."),
+		field("mode", optional(fileMode), func(f *fileSpec) **task.FileMode { return &f.Mode }, "Permissions of the file. Default: 0644."),
 		field("template", optional(boolean), func(f *fileSpec) **bool { return &f.Template }, "false: do not expand templates in the content. Default: true."),
 	},
 }
@@ -154,7 +154,7 @@ var artifacts = structure[task.Artifact]{
 		field("sha256", sha256Digest, func(a *task.Artifact) *string { return &a.SHA256 }, "SHA-256 digest of the download, in hexadecimal. Required in jobs. Without it, the artifact is neither verified nor cached."),
 		field("dest", text, func(a *task.Artifact) *string { return &a.Dest },
 			"Path relative to the sandbox: the directory into which an archive is unpacked, or the path of a file. With a final slash, a file keeps its name from the URL. Default: the sandbox."),
-		field("unpack", optional(boolean), func(a *task.Artifact) **bool { return &a.Unpack }, "Unpack the download. Default: true if the URL's path ends in a tar or zip suffix and mode is not set."),
-		field("mode", optional(fileMode), func(a *task.Artifact) **task.FileMode { return &a.Mode }, "Permissions of a file that is not unpacked, in octal. Default: 0644."),
+		field("unpack", optional(boolean), func(a *task.Artifact) **bool { return &a.Unpack }, "Unpack the download. Default: true for a tar or zip suffix, unless mode is set."),
+		field("mode", optional(fileMode), func(a *task.Artifact) **task.FileMode { return &a.Mode }, "Permissions of a file that is not unpacked. Default: 0644."),
 	},
 }

@@ -7,27 +7,27 @@ var checks = structure[task.Check]{
 	doc:      "A periodic health check. Set exactly one of http, tcp, shell, argv, grpc, file and notify.",
 	defaults: task.DefaultCheck,
 	rows: []row[task.Check]{
-		field("name", text, func(c *task.Check) *string { return &c.Name }, "Name of the check; must be a valid file name and unique in the process. Default: the role, or health for the task-level check."),
+		field("name", text, func(c *task.Check) *string { return &c.Name }, "Name of the check, unique in the process. Default: the role; health for the task-level check."),
 		field("role", choice(task.Roles), func(c *task.Check) *task.Role { return &c.Role },
 			"liveness: whether the process is healthy. readiness: whether it can serve traffic; never kills it. startup: whether it has started; its other checks begin once this one passes."),
 		field("action", choice(task.Actions), func(c *task.Check) *task.Action { return &c.Action },
-			"Action when the check is unhealthy. fail_task: fail the task. restart: restart the process and count a failure. none: only report it. Default: fail_task, or none for a readiness check."),
+			"Action when the check is unhealthy. restart counts as a failure of the process; none only reports the result. Default: fail_task; restart with a restart policy; always none for readiness."),
 		field("http", optional(withPath(httpChecks.kind())), func(c *task.Check) **task.HTTPCheck { return &c.HTTP }, "Send an HTTP request."),
 		field("tcp", optional(tcpChecks.kind()), func(c *task.Check) **task.TCPCheck { return &c.TCP }, "Open a TCP connection."),
 		field("shell", text, func(c *task.Check) *string { return &c.Shell }, "Run a command with /bin/bash -c in the process's environment. Exit status 0 means healthy."),
-		field("argv", listOf(text), func(c *task.Check) *[]string { return &c.Argv }, "Run a command without a shell in the process's environment. Exit status 0 means healthy."),
-		field("env", mapOf(text), func(c *task.Check) *map[string]string { return &c.Env }, "Additional environment variables for the command. They override the variables of the process."),
-		field("grpc", optional(grpcChecks.kind()), func(c *task.Check) **task.GRPCCheck { return &c.GRPC }, "Use the gRPC health protocol, grpc.health.v1."),
+		field("argv", listOf(text), func(c *task.Check) *[]string { return &c.Argv }, "Like shell, but executed without a shell."),
+		field("env", mapOf(text), func(c *task.Check) *map[string]string { return &c.Env }, "Environment variables for the command, which override those of the process."),
+		field("grpc", optional(grpcChecks.kind()), func(c *task.Check) **task.GRPCCheck { return &c.GRPC }, "Use the gRPC health protocol."),
 		field("file", optional(fileChecks.kind()), func(c *task.Check) **task.FileCheck { return &c.File }, "Check the age of a file."),
-		field("notify", optional(notifyChecks.kind()), func(c *task.Check) **task.NotifyCheck { return &c.Notify }, "Expect the process to send WATCHDOG=1 to $NOTIFY_SOCKET."),
+		field("notify", optional(notifyChecks.kind()), func(c *task.Check) **task.NotifyCheck { return &c.Notify }, "Expect watchdog messages."),
 		field("interval", positive(duration), func(c *task.Check) *task.Duration { return &c.Interval }, "Time between the starts of consecutive probes."),
 		field("timeout", positive(duration), func(c *task.Check) *task.Duration { return &c.Timeout }, "Timeout of one probe, including reading the response."),
-		field("initial_interval", duration, func(c *task.Check) *task.Duration { return &c.InitialInterval }, "Grace period: failures of the first ⌈initial_interval ÷ interval⌉ probes are ignored. Default: 15s, or 0 for a readiness check."),
-		field("max_consecutive_failures", integer(0), func(c *task.Check) *int { return &c.MaxConsecutiveFailures }, "Number of consecutive failures to tolerate. One more makes the check unhealthy."),
+		field("initial_interval", duration, func(c *task.Check) *task.Duration { return &c.InitialInterval }, "Grace period: failures of the first ⌈initial_interval ÷ interval⌉ probes are ignored. Default: 15s; 0s for readiness."),
+		field("max_consecutive_failures", integer(0), func(c *task.Check) *int { return &c.MaxConsecutiveFailures }, "Number of consecutive failures to tolerate. One more makes the check unhealthy. Default: 0; 2 with a restart policy and the action restart."),
 		field("min_consecutive_successes", integer(1), func(c *task.Check) *int { return &c.MinConsecutiveSuccesses }, "Number of consecutive successes required to become healthy."),
-		field("max_inconclusive", integer(1), func(c *task.Check) *int { return &c.MaxInconclusive }, "Number of consecutive inconclusive probes after which further ones count as failures, once they also span inconclusive_for."),
-		field("inconclusive_for", duration, func(c *task.Check) *task.Duration { return &c.InconclusiveFor }, "Minimum time that inconclusive probes must span before they count as failures. See max_inconclusive."),
-		field("capture", text, func(c *task.Check) *string { return &c.Capture }, `Command to run before this check kills a process, such as "jstack $DEWAR_PID". Its output is kept as evidence.`),
+		field("max_inconclusive", integer(1), func(c *task.Check) *int { return &c.MaxInconclusive }, "Number of inconclusive probes after which further ones count as failures."),
+		field("inconclusive_for", duration, func(c *task.Check) *task.Duration { return &c.InconclusiveFor }, "Minimum time that inconclusive probes must span before they count as failures."),
+		field("capture", text, func(c *task.Check) *string { return &c.Capture }, "Command to run before this check kills a process. Its output is kept as evidence."),
 	},
 }
 
@@ -38,19 +38,19 @@ var httpChecks = structure[task.HTTPCheck]{
 	rows:     httpRows,
 }
 
-var pathRow = alternativeTo("endpoint", field("path", text, func(h *task.HTTPCheck) *string { return &h.Endpoint }, "Like endpoint, but any response body is accepted unless expected_response is set."))
+var pathRow = alternativeTo("endpoint", field("path", text, func(h *task.HTTPCheck) *string { return &h.Endpoint }, "Request path, with an optional query. Default: /health; required in a hook."))
 
 var httpRows = []row[task.HTTPCheck]{
-	field("host", text, func(h *task.HTTPCheck) *string { return &h.Host }, "Host to connect to. Default: localhost, which succeeds on either 127.0.0.1 or ::1."),
+	field("host", text, func(h *task.HTTPCheck) *string { return &h.Host }, "Host to connect to. For localhost, either 127.0.0.1 or ::1 may respond. Default: localhost."),
 	field("port", port, func(h *task.HTTPCheck) *task.Port { return &h.Port }, "Port number, or the name of one of the task's ports. Default: health."),
 	field("socket", text, func(h *task.HTTPCheck) *string { return &h.Socket }, "Path of a Unix socket, relative to the sandbox, to use instead of host and port."),
-	field("endpoint", text, func(h *task.HTTPCheck) *string { return &h.Endpoint }, "Request path, with an optional query."),
+	field("endpoint", text, func(h *task.HTTPCheck) *string { return &h.Endpoint }, "Alias of path."),
 	pathRow,
 	field("method", text, func(h *task.HTTPCheck) *string { return &h.Method }, "Request method."),
 	field("headers", mapOf(text), func(h *task.HTTPCheck) *map[string]string { return &h.Headers }, "Request headers."),
-	field("expected_response", text, func(h *task.HTTPCheck) *string { return &h.Expect }, `Expected response body, ignoring case and surrounding white space. "": any body.`),
+	field("expected_response", text, func(h *task.HTTPCheck) *string { return &h.Expect }, `Expected response body, ignoring case and surrounding white space. "": any body. Default: any body with path or in a hook; otherwise ok.`),
 	field("expected_response_code", integer(0), func(h *task.HTTPCheck) *int { return &h.Code }, "Expected status code. 0: any status below 400."),
-	field("tls", optional(tlsConfigs.kind()), func(h *task.HTTPCheck) **task.TLS { return &h.TLS }, "Use HTTPS. {}: verify the server's certificate with the system's CA certificates."),
+	field("tls", optional(tlsConfigs.kind()), func(h *task.HTTPCheck) **task.TLS { return &h.TLS }, "Use TLS. {} selects the defaults."),
 }
 
 var tlsConfigs = structure[task.TLS]{
@@ -69,7 +69,7 @@ var tcpChecks = structure[task.TCPCheck]{
 	doc:      "A TCP connection. Without expect, the check also passes for a hung server as long as the kernel accepts connections.",
 	defaults: zero[task.TCPCheck],
 	rows: []row[task.TCPCheck]{
-		field("host", text, func(c *task.TCPCheck) *string { return &c.Host }, "Host to connect to. Default: localhost, which succeeds on either 127.0.0.1 or ::1."),
+		field("host", text, func(c *task.TCPCheck) *string { return &c.Host }, "Host to connect to. For localhost, either 127.0.0.1 or ::1 may respond. Default: localhost."),
 		field("port", port, func(c *task.TCPCheck) *task.Port { return &c.Port }, "Port number, or the name of one of the task's ports. Default: health."),
 		field("socket", text, func(c *task.TCPCheck) *string { return &c.Socket }, "Path of a Unix socket, relative to the sandbox, to use instead of host and port."),
 		field("send", text, func(c *task.TCPCheck) *string { return &c.Send }, "Data to send."),
@@ -82,10 +82,10 @@ var grpcChecks = structure[task.GRPCCheck]{
 	doc:      "A call of grpc.health.v1.Health/Check.",
 	defaults: zero[task.GRPCCheck],
 	rows: []row[task.GRPCCheck]{
-		field("host", text, func(c *task.GRPCCheck) *string { return &c.Host }, "Host to connect to. Default: localhost, which succeeds on either 127.0.0.1 or ::1."),
+		field("host", text, func(c *task.GRPCCheck) *string { return &c.Host }, "Host to connect to. For localhost, either 127.0.0.1 or ::1 may respond. Default: localhost."),
 		field("port", port, func(c *task.GRPCCheck) *task.Port { return &c.Port }, "Port number, or the name of one of the task's ports. Default: health."),
 		field("service", text, func(c *task.GRPCCheck) *string { return &c.Service }, "Name of the service to check. Default: the whole server."),
-		field("tls", optional(tlsConfigs.kind()), func(c *task.GRPCCheck) **task.TLS { return &c.TLS }, "Use TLS. Default: plain text."),
+		field("tls", optional(tlsConfigs.kind()), func(c *task.GRPCCheck) **task.TLS { return &c.TLS }, "Use TLS. {} selects the defaults."),
 	},
 }
 
@@ -101,7 +101,7 @@ var fileChecks = structure[task.FileCheck]{
 
 var notifyChecks = structure[task.NotifyCheck]{
 	name:     "a notify check",
-	doc:      "WATCHDOG=1 on $NOTIFY_SOCKET, like WatchdogSec in systemd.",
+	doc:      "The process must send WATCHDOG=1 to $NOTIFY_SOCKET, as with WatchdogSec in systemd.",
 	defaults: zero[task.NotifyCheck],
 	rows: []row[task.NotifyCheck]{
 		field("max_age", positive(duration), func(c *task.NotifyCheck) *task.Duration { return &c.MaxAge }, "Maximum age of the last message. Default: the check's interval."),

@@ -19,9 +19,9 @@ var edges = structure[task.Edge]{
 	rows: []row[task.Edge]{
 		field("process", text, func(e *task.Edge) *string { return &e.Process }, "Name of the process to wait for.").require(),
 		field("when", choice(task.Whens), func(e *task.Edge) *task.When { return &e.When },
-			"Condition to wait for. success: the process has succeeded. started: it has started. ready: it has sent READY=1 to $NOTIFY_SOCKET. healthy: all its checks have passed. exit: it has succeeded or failed permanently."),
+			"Condition to wait for. ready: the process has sent READY=1 to $NOTIFY_SOCKET. healthy: all its checks have passed. exit: it has succeeded or failed permanently."),
 		field("on_lost", choice(task.OnLosts), func(e *task.Edge) *task.OnLost { return &e.OnLost },
-			"Action when a ready or healthy condition no longer holds. ignore (the default): none. stop: stop this process, and start it when the condition holds again. restart: keep it running, and restart it when the condition holds again."),
+			"Action when a ready or healthy condition is lost. stop: stop this process until the condition holds again. restart: keep it running, and restart it then. Default: ignore."),
 	},
 }
 
@@ -52,7 +52,7 @@ var loggers = structure[task.Logger]{
 	doc:      "Where stdout and stderr of a process go.",
 	defaults: task.DefaultLogger,
 	rows: []row[task.Logger]{
-		field("destination", choice(task.Destinations), func(l *task.Logger) *task.Destination { return &l.Destination }, "Where to write logs: files in the sandbox, the task's console, both, or nowhere."),
+		field("destination", choice(task.Destinations), func(l *task.Logger) *task.Destination { return &l.Destination }, "Where to write logs. The files are in the sandbox."),
 		field("mode", choice(task.LogModes), func(l *task.Logger) *task.LogMode { return &l.Mode }, "standard: no size limit. rotate: rotate the log files."),
 		field("rotate", rotations.kind(), func(l *task.Logger) *task.Rotate { return &l.Rotate }, "Limits for mode: rotate."),
 	},

@@ -4,7 +4,7 @@ import "github.com/dewarhq/dewar/task"
 
 var selfHealingFields = []row[job]{
 	field("restart_budget", optional(restartBudgets.kind()), func(j *job) **task.RestartBudget { return &j.RestartBudget },
-		"How many instances may restart at a time because a liveness check fails. Default: no limit. Adding or removing it replaces the tasks."),
+		"Limits restarts by liveness checks. Adding or removing it replaces the tasks. Default: no limit."),
 	field("reschedule_after", positive(duration), func(j *job) *task.Duration { return &j.RescheduleAfter },
 		"Move an instance to another host after it has been in a crash loop for this long. Default: never."),
 }
@@ -16,7 +16,7 @@ var restartBudgets = structure[task.RestartBudget]{
 	defaults: task.DefaultRestartBudget,
 	rows: []row[task.RestartBudget]{
 		field("max_unavailable", instanceLimit, func(b *task.RestartBudget) *task.InstanceLimit { return &b.MaxUnavailable },
-			"Number of instances, or a percentage such as 25%, which is rounded down to at least 1. An instance counts until it serves again."),
+			"Number of instances, or a percentage, which is rounded down to at least 1. An instance counts until it serves again."),
 		field("timeout", duration, func(b *task.RestartBudget) *task.Duration { return &b.Timeout },
 			"A waiting instance that hears nothing from the scheduler for this long, plus jitter, restarts without permission. Changing it replaces the tasks."),
 	},

@@ -5,7 +5,7 @@ import "github.com/dewarhq/dewar/task"
 var slaPolicies = structure[task.SLAPolicy]{
 	name:     "a service level policy",
 	label:    "sla_policy",
-	doc:      "How many instances of a service must stay available while a host is drained. Set exactly one of count, percentage and coordinator_url.",
+	doc:      "Limits the instances that drains, restarts and preemption may stop. Set exactly one of count, percentage and coordinator_url.",
 	defaults: zero[task.SLAPolicy],
 	rows: []row[task.SLAPolicy]{
 		field("count", positive(integer(1)), func(p *task.SLAPolicy) *int { return &p.Count }, "Number of instances that must stay ready. If that is all of them, a drain without overlap waits until its deadline."),
@@ -16,4 +16,4 @@ var slaPolicies = structure[task.SLAPolicy]{
 	},
 }
 
-var slaDuration = field("duration", duration, func(p *task.SLAPolicy) *task.Duration { return &p.Duration }, "How long an instance must have been ready before it counts.")
+var slaDuration = field("duration", duration, func(p *task.SLAPolicy) *task.Duration { return &p.Duration }, "How long an instance must have been ready before it counts. Default: 0s.")

@@ -1,8 +1,10 @@
 package file
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,20 +13,63 @@ import (
 	"testing"
 )
 
+const (
+	referenceDir = "../../docs/reference/"
+	auroraPage   = "aurora-compatibility.md"
+)
+
 // TestReference checks that docs/reference/task-file.md and job-file.md match the schema.
-// The example of each field comes from examples/fields, whose files package test runs.
 func TestReference(t *testing.T) {
-	r := reference{schema: schemaOf(t)["$defs"].(map[string]any), shown: map[string]example{}}
-	files, err := filepath.Glob("../../examples/fields/*.yaml")
+	const examples = "testdata/reference/fields.yaml"
+	checkExample(t, examples, readPage(t, examples))
+	r := newReference(t, examples)
+	for _, page := range referencePages {
+		path, want := referenceDir+page.file, r.render(t, page)
+		if *rewrite {
+			if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if readPage(t, path) != want {
+			t.Errorf("%s is out of date: run go test ./task/file -run Reference -rewrite", path)
+		}
+	}
+}
+
+// Each field is in a file of examples/fields, which package test runs. A field that the field
+// references do not describe is on Aurora's page.
+func TestReferenceIsComplete(t *testing.T) {
+	r := newReference(t, "../../examples/fields/*.yaml")
+	_, aurora, _ := strings.Cut(readPage(t, referenceDir+auroraPage), "\n## Aurora syntax\n")
+	aurora, _, _ = strings.Cut(aurora, "\n## ")
+	for definition := range r.schema {
+		for field := range r.properties(definition) {
+			if r.values[definition+"."+field] == nil {
+				t.Errorf("no file in examples/fields has the field %s of %s", field, definition)
+			}
+			isAurora := pageOf(definition) == "" && !strings.HasPrefix(definition, "limit") || slices.Contains(auroraFields[definition], field)
+			if isAurora && !regexp.MustCompile(`\b`+field+`\b`).MatchString(aurora) {
+				t.Errorf("the field %s of %s is neither in a field reference nor in %s", field, definition, auroraPage)
+			}
+		}
+	}
+}
+
+// reference is the schema, with the first value of each field by "definition.field".
+type reference struct {
+	schema map[string]any
+	values map[string]*node
+}
+
+// newReference takes the values from the files that match a pattern.
+func newReference(t *testing.T, pattern string) reference {
+	r := reference{schema: schemaOf(t)["$defs"].(map[string]any), values: map[string]*node{}}
+	files, err := filepath.Glob(pattern)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range files {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		f, err := Parse(name, text)
+		f, err := Parse(name, []byte(readPage(t, name)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -32,39 +77,13 @@ func TestReference(t *testing.T) {
 		if len(f.top.fields) == 1 {
 			top = "file"
 		}
-		r.collect(top, f.top, filepath.Base(name))
+		r.collect(top, f.top)
 	}
-	for name := range r.schema {
-		if pageOf(name) == "" {
-			t.Errorf("%s has no section in the reference", name)
-		}
-	}
-	for _, page := range referencePages {
-		path, want := "../../docs/reference/"+page.file, r.render(t, page)
-		if *rewrite {
-			if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		got, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if string(got) != want {
-			t.Errorf("%s is out of date: run go test ./task/file -run Reference -rewrite", path)
-		}
-	}
+	return r
 }
 
-// reference is the schema, with an example of each field by "definition.field".
-type reference struct {
-	schema map[string]any
-	shown  map[string]example
-}
-
-type example struct{ text, file string }
-
-// referencePage is a generated page, with one section for each of its definitions.
+// referencePage is a generated page, with one section for each of its definitions. Its complete
+// example is the YAML file of the same name in testdata/reference.
 type referencePage struct {
 	file, intro string
 	definitions []string
@@ -75,27 +94,35 @@ var referencePages = []referencePage{
 		file: "task-file.md",
 		intro: `# Task file reference
 
-This page lists every field of a task file. [Task behavior](task-behavior.md#file-format) describes the syntax of durations, sizes and templates, and the corner cases of each feature. The [job file reference](job-file.md) lists the fields that a scheduler uses.
+This page lists the fields of a task. [Task behavior](task-behavior.md#file-format) describes the syntax of durations, sizes and templates, and the corner cases. A field without a default is unset. A *restart policy* is ` + "`restart: always` or `on-failure`." + `
 `,
 		definitions: []string{
-			"file", "task", "process", "env-file", "artifact", "sandbox-file", "constraint", "edge", "backoff", "logger", "rotation", "resources", "io", "limit", "limit-in-bytes",
-			"check", "http-check", "tls", "tcp-check", "grpc-check", "file-check", "notify-check", "lifecycle", "http-lifecycle", "pre-stop", "call",
-			"isolation", "volume", "storage", "announcement", "notification",
-			"health-check-config", "health-checker", "http-health-checker", "shell-health-checker",
+			"task", "process", "edge", "backoff", "env-file", "artifact", "sandbox-file", "logger", "rotation", "resources", "io",
+			"check", "http-check", "tls", "tcp-check", "grpc-check", "file-check", "notify-check", "pre-stop", "call",
+			"isolation", "volume", "storage", "announcement", "notification", "file",
 		},
 	},
 	{
 		file: "job-file.md",
 		intro: `# Job file reference
 
-A job file is a [task file](task-file.md) with a list of jobs. Each job contains a task and the settings that a scheduler uses to run it. This page lists those settings.
+A job file is a [task file](task-file.md) with a list of jobs. [Scheduler behavior](scheduler.md) describes the corner cases.
 `,
-		definitions: []string{
-			"job", "partition-policy", "update-config", "update-strategy", "service-level-policy", "restart-budget",
-			"container", "docker-container", "mesos-container", "docker-image", "mesos-volume",
-		},
+		definitions: []string{"job", "update-config", "service-level-policy", "restart-budget", "partition-policy"},
 	},
 }
+
+// auroraFields are only named in the field references, and described on Aurora's page.
+var auroraFields = map[string][]string{
+	"task":          {"constraints", "health_check_config", "lifecycle"},
+	"process":       {"daemon"},
+	"job":           {"announce", "compatibility", "container", "health_check_config", "lifecycle", "production"},
+	"update-config": {"update_strategy"},
+}
+
+// sharesFieldsWith maps a definition to an earlier one. Fields that are identical in both are
+// described once.
+var sharesFieldsWith = map[string]string{"process": "task", "tcp-check": "http-check", "grpc-check": "http-check", "call": "http-check"}
 
 // pageOf returns the file that documents a definition, or "" if there is none.
 func pageOf(definition string) string {
@@ -107,22 +134,56 @@ func pageOf(definition string) string {
 	return ""
 }
 
+func (r reference) properties(definition string) map[string]any {
+	def, _ := r.schema[definition].(map[string]any)
+	properties, _ := def["properties"].(map[string]any)
+	return properties
+}
+
 func (r reference) render(t *testing.T, page referencePage) string {
+	path := "testdata/reference/" + strings.TrimSuffix(page.file, ".md") + ".yaml"
+	example := readPage(t, path)
+	if n := checkExample(t, path, example); n > 0 {
+		t.Errorf("%s has %d warnings", path, n)
+	}
+	text := "<!-- Generated by go test ./task/file -run Reference -rewrite. Do not edit. -->\n\n" + page.intro + "\n```yaml\n" + example + "```\n"
+	for _, definition := range page.definitions {
+		text += r.section(t, definition, page.file)
+	}
+	return text
+}
+
+func (r reference) section(t *testing.T, definition, page string) string {
+	def, properties := r.schema[definition].(map[string]any), r.properties(definition)
 	var b strings.Builder
-	b.WriteString("<!-- Generated by go test ./task/file -run Reference -rewrite. Do not edit. -->\n\n" + page.intro)
-	for _, name := range page.definitions {
-		def := r.schema[name].(map[string]any)
-		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n| Field | Default | Description | Example |\n|---|---|---|---|\n", title(name), def["description"])
-		properties := def["properties"].(map[string]any)
-		for _, field := range fieldsInOrder(name, properties) {
-			e, ok := r.shown[name+"."+field]
-			if !ok {
-				t.Errorf("no file in examples/fields has the field %s of %s", field, name)
+	fmt.Fprintf(&b, "\n## %s\n\n%s\n\n", title(definition), def["description"])
+	var shared, aurora []string
+	other := sharesFieldsWith[definition]
+	for _, field := range fieldsInOrder(properties) {
+		p := properties[field].(map[string]any)
+		text := describe(p, required(def, field), page)
+		counterpart, _ := r.properties(other)[field].(map[string]any)
+		target, isAlias := strings.CutPrefix(p["description"].(string), "Alias of ")
+		switch {
+		case isAlias:
+			aurora = append(aurora, fmt.Sprintf("`%s` (alias of `%s`)", field, strings.TrimSuffix(target, ".")))
+		case slices.Contains(auroraFields[definition], field):
+			aurora = append(aurora, "`"+field+"`")
+		case counterpart != nil && text == describe(counterpart, required(def, field), page):
+			shared = append(shared, "`"+field+"`")
+		default:
+			example := r.values[definition+"."+field]
+			if example == nil && len(references(p)) == 0 {
+				t.Errorf("testdata/reference/fields.yaml lacks the field %s of %s", field, definition)
 			}
-			p := properties[field].(map[string]any)
-			description := formatDescription(p, required(def, field), page.file)
-			fmt.Fprintf(&b, "| `%s` | %s | %s | `%s` ([%s](../../examples/fields/%[5]s)) |\n", field, formatDefault(p), description, e.text, e.file)
+			fmt.Fprintf(&b, "- `%s` %s%s\n", field, text, exampleSentence(p, example))
 		}
+	}
+	if len(shared) > 0 {
+		fmt.Fprintf(&b, "\nAlso as in %s: %s.\n", sectionLink(other, page), strings.Join(shared, ", "))
+	}
+	if len(aurora) > 0 {
+		fmt.Fprintf(&b, "\n[Aurora syntax](%s#aurora-syntax): %s.\n", auroraPage, strings.Join(aurora, ", "))
 	}
 	return b.String()
 }
@@ -135,16 +196,13 @@ var titles = map[string]string{
 	"file":                 "Top level",
 	"grpc-check":           "gRPC check",
 	"http-check":           "HTTP check",
-	"http-health-checker":  "HTTP health checker",
-	"http-lifecycle":       "HTTP lifecycle",
 	"io":                   "Block IO",
-	"limit":                "Rlimit",
-	"limit-in-bytes":       "Rlimit in bytes",
 	"notification":         "Notify",
 	"pre-stop":             "Pre-stop hook",
 	"service-level-policy": "SLA policy",
 	"tcp-check":            "TCP check",
 	"tls":                  "TLS",
+	"volume":               "Host mount",
 }
 
 func title(definition string) string {
@@ -154,26 +212,21 @@ func title(definition string) string {
 	return strings.ToUpper(definition[:1]) + strings.ReplaceAll(definition[1:], "-", " ")
 }
 
+func sectionLink(definition, page string) string {
+	anchor := strings.ReplaceAll(strings.ToLower(title(definition)), " ", "-")
+	return fmt.Sprintf("[%s](%s#%s)", title(definition), strings.TrimPrefix(pageOf(definition), page), anchor)
+}
+
 // fieldsInOrder sorts the fields, since JSON has lost the order of the decoder's
-// tables: required ones first, then alphabetically.
-func fieldsInOrder(definition string, properties map[string]any) []string {
-	leading := map[string]int{"name": 1, "processes": 2, "cmdline": 2, "argv": 3, "process": 1, "when": 2, "soft": 1, "source": 1, "target": 2}
-	var names []string
-	for name := range properties {
-		names = append(names, name)
+// tables: the most important ones first, then alphabetically.
+func fieldsInOrder(properties map[string]any) []string {
+	leading := []string{"name", "processes", "cmdline", "process", "when", "path", "source", "target"}
+	names := slices.DeleteFunc(slices.Clone(leading), func(name string) bool { return properties[name] == nil })
+	for _, name := range slices.Sorted(maps.Keys(properties)) {
+		if !slices.Contains(leading, name) {
+			names = append(names, name)
+		}
 	}
-	slices.SortFunc(names, func(a, b string) int {
-		rank := func(name string) int {
-			if n := leading[name]; n > 0 {
-				return n
-			}
-			return 9
-		}
-		if d := rank(a) - rank(b); d != 0 {
-			return d
-		}
-		return strings.Compare(a, b)
-	})
 	return names
 }
 
@@ -182,44 +235,77 @@ func required(def map[string]any, field string) bool {
 	return slices.Contains(list, any(field))
 }
 
+// describe returns the type, the default and the description of a property. A final sentence that
+// starts with "Default:" takes precedence over the schema's default, which cannot depend on other
+// fields.
+func describe(property map[string]any, required bool, page string) string {
+	description, stated, _ := strings.Cut(property["description"].(string), " Default: ")
+	facts := formatType(property, page)
+	if value := cmp.Or(strings.TrimSuffix(stated, "."), formatDefault(property)); required {
+		facts += "; required"
+	} else if value != "" {
+		facts += "; default: " + value
+	}
+	return "(" + facts + "): " + description
+}
+
 func formatDefault(property map[string]any) string {
 	switch d := property["default"].(type) {
-	case nil, map[string]any:
+	case nil:
+		if formatType(property, "") == "boolean" {
+			return "false"
+		}
+		return ""
+	case map[string]any: // its section has the defaults
 		return ""
 	case float64:
 		if d >= 1<<20 {
 			return fmt.Sprintf("%gMB", d/(1<<20))
 		}
-		return fmt.Sprint(d)
-	default:
-		return fmt.Sprint(d)
 	}
+	return fmt.Sprint(property["default"])
 }
 
-// formatDescription returns the description with links and the allowed values.
-func formatDescription(property map[string]any, required bool, page string) string {
-	description := strings.ReplaceAll(property["description"].(string), "|", `\|`)
-	if required {
-		description = "Required. " + description
+// scalarTypes names the kinds whose JSON type says too little.
+var scalarTypes = map[string]func(schema) schema{
+	"boolean": boolean.schema, "duration": duration.schema, "size": size.schema, "signal": signal.schema, "port": port.schema,
+	"octal": umask.schema, "integer or `all`": instanceCount.schema, "integer or percentage": instanceLimit.schema,
+	"number or `true`": hardCPUs.schema,
+}
+
+// formatType describes the values of a property, with links to the sections that they use.
+func formatType(s map[string]any, page string) string {
+	options := alternatives(s)
+	switch to := references(s); {
+	case s["type"] == "array":
+		return formatType(s["items"].(map[string]any), page) + " list"
+	case s["properties"] != nil: // rlimits, which have no section
+		return "[Rlimit](task-behavior.md#rlimits) map"
+	case s["type"] == "object":
+		return formatType(s["additionalProperties"].(map[string]any), page) + " map"
+	case len(to) > 0 && len(options) > 0: // oneOrMore
+		return sectionLink(to[0], page) + " list"
+	case len(to) > 0:
+		return sectionLink(to[0], page)
+	case len(options) == 0:
+		return "string"
 	}
-	for _, to := range references(property) {
-		target := strings.TrimPrefix(pageOf(to), page) + "#" + headingLink(title(to))
-		description += fmt.Sprintf(" See [%s](%s).", title(to), target)
-	}
-	for _, of := range alternatives(property) {
-		if words, ok := of["enum"].([]any); ok {
-			list := make([]string, len(words))
-			for i, w := range words {
-				list[i] = fmt.Sprintf("`%s`", w)
+	if words, ok := options[0]["enum"].([]any); ok {
+		var list []string
+		for _, w := range words {
+			if word := w.(string); word == strings.ToLower(word) { // not Aurora's names, nor the many capabilities
+				list = append(list, "`"+word+"`")
 			}
-			description += " One of " + strings.Join(list, ", ") + "."
+		}
+		return cmp.Or(strings.Join(list, ", "), "string")
+	}
+	for name, kindSchema := range scalarTypes {
+		known := kindSchema(nil)["anyOf"].([]any)
+		if known[len(known)-1].(schema)["pattern"] == options[len(options)-1]["pattern"] {
+			return name
 		}
 	}
-	return description
-}
-
-func headingLink(heading string) string {
-	return strings.ReplaceAll(strings.ToLower(heading), " ", "-")
+	return options[0]["type"].(string)
 }
 
 func alternatives(s map[string]any) (all []map[string]any) {
@@ -245,54 +331,55 @@ func references(s map[string]any) (to []string) {
 	return to
 }
 
-// collect records an example of each field, preferring the simplest.
-func (r reference) collect(definition string, n *node, file string) {
-	properties := r.schema[definition].(map[string]any)["properties"].(map[string]any)
+// collect records the first value of each field in a map, or in the maps of a list.
+func (r reference) collect(definition string, n *node) {
+	for _, item := range n.items {
+		r.collect(definition, item)
+	}
 	for _, m := range n.fields {
-		p, ok := properties[m.key].(map[string]any)
+		p, ok := r.properties(definition)[m.key].(map[string]any)
 		if !ok {
 			return
 		}
-		e := example{m.key + ": " + formatExample(m.value), file}
-		if old, ok := r.shown[definition+"."+m.key]; !ok || isSimpler(e.text, old.text) {
-			r.shown[definition+"."+m.key] = e
+		if key := definition + "." + m.key; r.values[key] == nil {
+			r.values[key] = m.value
 		}
-		r.follow(p, m.value, file)
+		r.follow(p, m.value)
 	}
 }
 
 // follow visits the definitions that a value uses.
-func (r reference) follow(property map[string]any, n *node, file string) {
+func (r reference) follow(property map[string]any, n *node) {
 	if named, ok := property["properties"].(map[string]any); ok { // rlimits has a property for each limit
 		for _, m := range n.fields {
 			if p, ok := named[m.key].(map[string]any); ok {
-				r.follow(p, m.value, file)
+				r.follow(p, m.value)
 			}
 		}
 		return
 	}
 	for _, to := range references(property) {
-		r.visit(to, n, file)
+		r.collect(to, n)
 	}
 }
 
-// visit visits a value and the items of lists.
-func (r reference) visit(definition string, n *node, file string) {
-	for _, item := range n.items {
-		r.visit(definition, item, file)
+// exampleSentence returns "" if the type already lists all values, and for a long map or list,
+// whose section has an example of each field.
+func exampleSentence(property map[string]any, n *node) string {
+	const maxLength = 40
+	if kind := formatType(property, ""); n == nil || kind == "boolean" || strings.HasPrefix(kind, "`") {
+		return ""
 	}
-	r.collect(definition, n, file)
+	switch text := formatExample(n); {
+	case len(text) <= maxLength:
+		return " Example: `" + text + "`"
+	case n.kind == scalar:
+		return " Example: `" + text[:12] + "…`"
+	}
+	return ""
 }
 
-// isSimpler prefers complete examples, and then short ones.
-func isSimpler(a, b string) bool {
-	if whole := !strings.Contains(a, "…"); whole == strings.Contains(b, "…") {
-		return whole
-	}
-	return len(a) < len(b)
-}
-
-// formatExample returns a value on one line, shortened for a table.
+// formatExample returns a value as YAML on one line.
 func formatExample(n *node) string {
 	var parts []string
 	switch n.kind {
@@ -300,29 +387,15 @@ func formatExample(n *node) string {
 		for _, m := range n.fields {
 			parts = append(parts, m.key+": "+formatExample(m.value))
 		}
-		return abbreviate("{" + strings.Join(parts, ", ") + "}")
+		return "{" + strings.Join(parts, ", ") + "}"
 	case list:
 		for _, item := range n.items {
 			parts = append(parts, formatExample(item))
 		}
-		return abbreviate("[" + strings.Join(parts, ", ") + "]")
+		return "[" + strings.Join(parts, ", ") + "]"
 	}
-	text := strings.ReplaceAll(strings.TrimSpace(strings.ReplaceAll(n.text, "\n", " ")), "|", `\|`)
-	if text == "" || strings.HasPrefix(text, "{{") || strings.ContainsAny(text, ":#,") {
-		text = fmt.Sprintf("%q", text)
+	if strings.ContainsAny(n.text, ":#,\n") {
+		return fmt.Sprintf("%q", n.text)
 	}
-	return abbreviate(text)
-}
-
-func abbreviate(text string) string {
-	if len(text) <= 72 {
-		return text
-	}
-	if strings.HasPrefix(text, "{") {
-		return "{…}"
-	}
-	if strings.HasPrefix(text, "[") {
-		return "[…]"
-	}
-	return text[:50] + "…"
+	return n.text
 }

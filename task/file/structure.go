@@ -55,7 +55,7 @@ func (r row[S]) require() row[S] {
 // alias returns the field under another name.
 func (r row[S]) alias(name string) row[S] {
 	other := r
-	other.name = name
+	other.name, other.doc = name, "Alias of "+r.name+"."
 	return alternativeTo(r.name, other)
 }
 
