@@ -3,11 +3,11 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/config"
 	"github.com/dewarhq/dewar/internal/config/manual"
 	"github.com/dewarhq/dewar/test/programs"
 	"github.com/dewarhq/dewar/test/transcript"
@@ -25,7 +25,7 @@ func TestReference(t *testing.T) {
 		}
 		manuals[p.name] = c
 		if p.settingsFile != "" {
-			transcript.Section(t, referenceDir+"settings.md", p.settingsFile, settingsTable(c))
+			transcript.Section(t, referenceDir+"settings.md", p.settingsFile, settingsList(c))
 		}
 	}
 	dewar := manuals["dewar"]
@@ -41,10 +41,12 @@ func TestReference(t *testing.T) {
 	dewar.Commands = slices.DeleteFunc(slices.Clone(dewar.Commands), func(c manual.Command) bool {
 		return slices.Contains([]string{"dewar environment", "dewar exit-codes", "dewar local"}, c.Name)
 	})
-	local := commandText(manuals["dewar-local"], "##")
-	local = strings.ReplaceAll(local, "dewar-local", "dewar local")
-	daemons := commandText(subcommand(t, manuals["dewar-scheduler"], "recover"), "##") + commandText(subcommand(t, manuals["dewar-observer"], "metrics"), "##")
-	transcript.Section(t, referenceDir+"cli.md", "commands", commandIndex(dewar)+commandText(dewar, "##")+local+daemons)
+	page := newCommandPage(dewar)
+	page.describe(dewar, "##")
+	page.describe(manuals["dewar-local"], "##")
+	page.describe(subcommand(t, manuals["dewar-scheduler"], "recover"), "##")
+	page.describe(subcommand(t, manuals["dewar-observer"], "metrics"), "##")
+	transcript.Section(t, referenceDir+"cli.md", "commands", strings.ReplaceAll(page.String(), "dewar-local", "dewar local"))
 }
 
 func subcommand(t *testing.T, parent manual.Command, name string) manual.Command {
@@ -62,77 +64,120 @@ func codeBlock(language, text string) string {
 
 var escapeMarkdown = strings.NewReplacer("|", `\|`, "<", `\<`, "*", `\*`).Replace
 
-// commandIndex returns a table with a link to each subcommand.
-func commandIndex(c manual.Command) string {
-	var b strings.Builder
-	b.WriteString("| Command | Description |\n|---|---|\n")
-	for _, sub := range c.Commands {
-		fmt.Fprintf(&b, "| [`%s`](#%s) | %s |\n", sub.Name, strings.ReplaceAll(sub.Name, " ", "-"), sub.Short)
-	}
-	return b.String() + "\n"
+// commandPage is the text of cli.md. It describes a flag or prints a paragraph only once, even if
+// the help of several commands has it.
+type commandPage struct {
+	strings.Builder
+	flagUses map[string]int // by the result of flagItem
+	printed  map[string]bool
 }
 
-// commandText describes a command and its subcommands. Commands such as "dewar job create" get a
-// deeper heading.
-func commandText(c manual.Command, heading string) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s %s\n\n%s", heading, c.Name, codeBlock("text", c.Use))
-	for paragraph := range strings.SplitSeq(strings.TrimSpace(cmp.Or(c.Long, c.Short+".")), "\n\n") {
-		if strings.HasPrefix(paragraph, " ") || strings.Contains(paragraph, "\n ") {
-			b.WriteString(codeBlock("text", paragraph))
-		} else {
-			b.WriteString(escapeMarkdown(strings.ReplaceAll(paragraph, "\n", " ")) + "\n\n")
+// minCommonUses is the number of commands that makes a flag a common one.
+const minCommonUses = 3
+
+// newCommandPage starts a page with the index and the common flags.
+func newCommandPage(root manual.Command) *commandPage {
+	p := &commandPage{flagUses: map[string]int{}, printed: map[string]bool{}}
+	p.countFlags(root)
+	var links []string
+	for _, c := range root.Commands {
+		name := strings.TrimPrefix(c.Name, root.Name+" ")
+		links = append(links, fmt.Sprintf("[%s](#%s-%[1]s)", name, root.Name))
+	}
+	p.WriteString("Commands: " + strings.Join(links, ", ") + ".\n\n## Common flags\n\nA synopsis shows which of these flags a command accepts, and their defaults.\n\n")
+	for _, item := range slices.Sorted(maps.Keys(p.flagUses)) {
+		if p.flagUses[item] >= minCommonUses {
+			p.WriteString(item + "\n")
 		}
 	}
-	b.WriteString(flagTable(c))
-	if c.Example != "" {
-		b.WriteString(codeBlock("sh", strings.ReplaceAll("\n"+c.Example, "\n  ", "\n")))
+	p.WriteString("\n")
+	return p
+}
+
+func (p *commandPage) countFlags(c manual.Command) {
+	for _, o := range c.Options {
+		if o.AliasOf == "" {
+			p.flagUses[flagItem(c, o)]++
+		}
+	}
+	for _, sub := range c.Commands {
+		p.countFlags(sub)
+	}
+}
+
+// describe adds a command and its subcommands. Commands such as "dewar job create" get a deeper
+// heading.
+func (p *commandPage) describe(c manual.Command, heading string) {
+	var common, flags string
+	for _, o := range c.Options {
+		switch item := flagItem(c, o); {
+		case o.AliasOf != "":
+		case p.flagUses[item] >= minCommonUses:
+			common += " [--" + strings.TrimSuffix(o.Name+"="+defaultValue(o), "=") + "]"
+		default:
+			flags += item + defaultNote(o) + "\n"
+		}
+	}
+	arguments := strings.Replace(strings.TrimPrefix(c.Use, c.Name), " [flags]", "", 1)
+	fmt.Fprintf(p, "%s %s\n\n", heading, c.Name)
+	if before, command, found := strings.Cut(arguments, " -- "); found {
+		arguments, common = before+common, " -- "+command
+	}
+	if synopsis := strings.TrimSpace(arguments + common); synopsis != "" {
+		fmt.Fprintf(p, "`%s`\n\n", synopsis)
+	}
+	for paragraph := range strings.SplitSeq(strings.TrimSpace(cmp.Or(c.Long, c.Short+".")), "\n\n") {
+		switch {
+		case strings.HasPrefix(paragraph, "KEY is ") && p.printed[paragraph]:
+		case strings.HasPrefix(paragraph, " ") || strings.Contains(paragraph, "\n "):
+			p.WriteString(codeBlock("text", paragraph))
+		default:
+			p.WriteString(escapeMarkdown(strings.ReplaceAll(paragraph, "\n", " ")) + "\n\n")
+		}
+		p.printed[paragraph] = true
+	}
+	if flags != "" {
+		p.WriteString(flags + "\n")
 	}
 	if c.Name != "dewar" {
 		heading = "###"
 	}
 	for _, sub := range c.Commands {
-		b.WriteString(commandText(sub, heading))
+		p.describe(sub, heading)
 	}
-	return b.String()
 }
 
-func flagTable(c manual.Command) string {
-	var rows strings.Builder
-	for _, o := range c.Options {
-		if o.AliasOf != "" {
-			continue
-		}
-		name := "`" + strings.TrimSpace("--"+o.Name+" "+strings.ReplaceAll(o.Value, "|", `\|`)) + "`"
-		if o.Shorthand != "" {
-			name = "`-" + o.Shorthand + "`, " + name
-		}
-		fmt.Fprintf(&rows, "| %s | %s | %s |\n", name, defaultCell(o), escapeMarkdown(o.Text)+aliasNote(c, o, "--"))
+// flagItem describes a flag as an item of a list, without its default.
+func flagItem(c manual.Command, o manual.Option) string {
+	name := "`" + strings.TrimSpace("--"+o.Name+" "+o.Value) + "`"
+	if o.Shorthand != "" {
+		name += ", `-" + o.Shorthand + "`"
 	}
-	if rows.Len() == 0 {
-		return ""
-	}
-	return "| Flag | Default | Description |\n|---|---|---|\n" + rows.String() + "\n"
+	return "- " + name + ": " + escapeMarkdown(o.Text) + aliasNote(c, o, "--")
 }
 
-func settingsTable(c manual.Command) string {
+// defaultNote returns the default for the end of a flag's description.
+func defaultNote(o manual.Option) string {
+	if value := defaultValue(o); value != "" {
+		return " (default: `" + value + "`)"
+	}
+	return ""
+}
+
+func settingsList(c manual.Command) string {
 	var b strings.Builder
-	const header = "| Setting | Variable | Default | Description |\n|---|---|---|---|\n"
-	forEachSetting(c, func(section string) { fmt.Fprintf(&b, "\n### %s\n\n%s", section, header) }, func(o manual.Option) {
-		if b.Len() == 0 {
-			b.WriteString(header)
-		}
-		fmt.Fprintf(&b, "| `%s` | `%s` | %s | %s |\n", o.Name, config.Variable(o.Name), defaultCell(o), escapeMarkdown(o.Text)+aliasNote(c, o, ""))
+	forEachSetting(c, func(section string) { fmt.Fprintf(&b, "\n### %s\n\n", section) }, func(o manual.Option) {
+		fmt.Fprintf(&b, "- `%s`: %s\n", o.Name, escapeMarkdown(o.Text)+aliasNote(c, o, "")+defaultNote(o))
 	})
 	return b.String()
 }
 
-func defaultCell(o manual.Option) string {
+func defaultValue(o manual.Option) string {
 	value := strings.Join(o.Default, ",")
 	if slices.Contains([]string{"", "false", "0", "0s"}, value) {
 		return ""
 	}
-	return "`" + value + "`"
+	return value
 }
 
 func aliasNote(c manual.Command, o manual.Option, prefix string) string {
