@@ -64,12 +64,11 @@ func codeBlock(language, text string) string {
 
 var escapeMarkdown = strings.NewReplacer("|", `\|`, "<", `\<`, "*", `\*`).Replace
 
-// commandPage is the text of cli.md. It describes a flag or prints a paragraph only once, even if
-// the help of several commands has it.
+// commandPage is the text of cli.md. It describes KEY and the common flags only once, although the
+// help of several commands has them.
 type commandPage struct {
 	strings.Builder
 	flagUses map[string]int // by the result of flagItem
-	printed  map[string]bool
 }
 
 // minCommonUses is the number of commands that makes a flag a common one.
@@ -77,7 +76,7 @@ const minCommonUses = 3
 
 // newCommandPage starts a page with the index and the common flags.
 func newCommandPage(root manual.Command) *commandPage {
-	p := &commandPage{flagUses: map[string]int{}, printed: map[string]bool{}}
+	p := &commandPage{flagUses: map[string]int{}}
 	p.countFlags(root)
 	var links []string
 	for _, c := range root.Commands {
@@ -128,13 +127,12 @@ func (p *commandPage) describe(c manual.Command, heading string) {
 	}
 	for paragraph := range strings.SplitSeq(strings.TrimSpace(cmp.Or(c.Long, c.Short+".")), "\n\n") {
 		switch {
-		case strings.HasPrefix(paragraph, "KEY is ") && p.printed[paragraph]:
+		case strings.HasPrefix(paragraph, "KEY is ") && c.Name != "dewar job":
 		case strings.HasPrefix(paragraph, " ") || strings.Contains(paragraph, "\n "):
 			p.WriteString(codeBlock("text", paragraph))
 		default:
 			p.WriteString(escapeMarkdown(strings.ReplaceAll(paragraph, "\n", " ")) + "\n\n")
 		}
-		p.printed[paragraph] = true
 	}
 	if flags != "" {
 		p.WriteString(flags + "\n")
