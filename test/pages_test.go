@@ -300,10 +300,14 @@ func (s *shell) runEntry(entry string) string {
 		timeout = rewriteTimeout
 	}
 	var output string
-	if poll(timeout, func() bool {
+	poll(timeout, func() bool {
 		output = s.do(command)
+		if strings.HasPrefix(command, "curl ") {
+			return output != "" // a request that was served may have had an effect
+		}
 		return pattern.MatchString(normalizeOutput(output))
-	}) {
+	})
+	if pattern.MatchString(normalizeOutput(output)) {
 		return entry
 	}
 	if !*transcript.Rewrite {
