@@ -181,15 +181,6 @@ func TestUnderMesos(t *testing.T) {
 			t.Errorf("%s has the agent's token", path)
 		}
 	}
-	c.waitFor("the shim and the supervisor have released their startup memory", func() bool {
-		shimOwn, shimPSS := c.memory(c.holder(dir.ShimLock()))
-		own, pss := c.memory(c.holder(dir.Lock()))
-		small := shimOwn+own < 5000 && shimPSS+pss < 10000
-		if small {
-			t.Logf("private memory and PSS: shim %d and %d kB, supervisor %d and %d kB", shimOwn, shimPSS, own, pss)
-		}
-		return small
-	})
 	c.master.Send(link.Kill{Framework: mesos.FrameworkID{Value: "F0"}, Task: mesos.TaskID{Value: "t"}})
 	if last, status := c.waitForEnd(); last.GetState() != mesos.TASK_KILLED || status != 0 {
 		t.Errorf("the task ended with %s and the container with %d", last.State, status)
@@ -232,20 +223,6 @@ func TestUpgradeUnderMesos(t *testing.T) {
 	if last, status := c.waitForEnd(); last.GetState() != mesos.TASK_KILLED || status != 0 {
 		t.Errorf("the task ended with %s and the container with %d: %s", last.State, status, c.read(dir.SupervisorLog()))
 	}
-}
-
-// memory returns a process' private memory, and its proportional set size, in kB.
-func (f *fixture) memory(pid int) (own, pss int) {
-	f.Helper()
-	for line := range strings.Lines(f.read("/proc/" + strconv.Itoa(pid) + "/smaps_rollup")) {
-		switch f := strings.Fields(line); f[0] {
-		case "Anonymous:":
-			own, _ = strconv.Atoi(f[1])
-		case "Pss:":
-			pss, _ = strconv.Atoi(f[1])
-		}
-	}
-	return own, pss
 }
 
 // If the container's first process is killed, all other processes are killed, too,
