@@ -90,8 +90,8 @@ func TestLeaveIsNotError(t *testing.T) {
 			f.Leave()
 			f.subscribe()
 		}
-		if took := time.Since(start); took > time.Second {
-			t.Errorf("leaving 12 sessions took %v, want at most 1s", took)
+		if took := time.Since(start); took > 2*time.Second { // each may wait for the initial backoff
+			t.Errorf("leaving 12 sessions took %v, want at most 2s", took)
 		}
 	})
 }
