@@ -19,7 +19,7 @@ type gauge struct {
 }
 
 func capacityGauge(name string, free, total int64) gauge {
-	return gauge{name, format.Size(free) + " free", 100 - 100*free/max(total, 1)}
+	return gauge{name + " used", format.Size(total-free) + " of " + format.Size(total), 100 - 100*free/max(total, 1)}
 }
 
 // hostFacts returns the facts that dewar doctor reports for the host, and the subset that are
@@ -34,7 +34,7 @@ func hostFacts(root string) (facts format.Table, problems []doctor.Fact) {
 	return facts, problems
 }
 
-// hostGauges returns the host's free capacity and resource pressure. Values that the kernel
+// hostGauges returns the host's utilization and resource pressure. Values that the kernel
 // does not report are omitted.
 func hostGauges(locations taskdir.Locations) (gauges []gauge) {
 	if memory, err := mem.VirtualMemory(); err == nil && memory.Total > 0 {

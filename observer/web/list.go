@@ -154,13 +154,22 @@ func checkFailure(s taskview.Status) string {
 	return ""
 }
 
-// portLinks returns a link to each of a task's ports.
+// portLinks returns an entry for each of a task's ports. It has a URL only if the port's name
+// suggests HTTP.
 func portLinks(ports map[string]int, host string) (links []web.Link) {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}
 	for _, name := range slices.Sorted(maps.Keys(ports)) {
-		links = append(links, web.Link{Text: fmt.Sprintf("%s %d", name, ports[name]), To: "http://" + net.JoinHostPort(strings.Trim(host, "[]"), fmt.Sprint(ports[name])) + "/"})
+		link := web.Link{Text: fmt.Sprintf("%s %d", name, ports[name])}
+		address := net.JoinHostPort(strings.Trim(host, "[]"), fmt.Sprint(ports[name]))
+		switch {
+		case strings.Contains(name, "https"):
+			link.To = "https://" + address + "/"
+		case strings.Contains(name, "http"), slices.Contains([]string{"admin", "health", "metrics", "ui", "web"}, name):
+			link.To = "http://" + address + "/"
+		}
+		links = append(links, link)
 	}
 	return links
 }

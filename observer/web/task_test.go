@@ -1,9 +1,12 @@
 package web
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/supervisor/machine"
 )
 
@@ -21,5 +24,33 @@ func TestRunTableOrder(t *testing.T) {
 	}
 	if !slices.Equal(got, []string{"a/1 /processes/a/1", "b/0 /processes/b/0", "a/0 /processes/a/0"}) {
 		t.Errorf("got rows %q, want the newest first", got)
+	}
+}
+
+func TestCauseIsShownOnce(t *testing.T) {
+	const result = "dial tcp 127.0.0.1:6379: connection refused"
+	p := taskPage{
+		Why:    explanation{Causes: []sentence{{Text: "check ping is unhealthy: " + result}, {Text: "also: " + result}}},
+		Runs:   web.NewTable([][]string{{"RUN", ""}, {"redis/0", "last probe: " + result + "; sent TERM"}}, nil),
+		Events: []event{{Text: "check ping unhealthy: " + result}, {Text: "check ping unhealthy: timeout"}},
+	}
+	p.abbreviateCause()
+	got := fmt.Sprint(p.Why, p.Runs, p.Events[0].Text, p.Events[1].Text)
+	if strings.Count(got, result) != 1 || strings.Count(got, "see above") != 3 || !strings.Contains(got, "timeout") {
+		t.Errorf("got %s, want the result once", got)
+	}
+}
+
+func TestOnlyWebPortsAreLinks(t *testing.T) {
+	got := portLinks(map[string]int{"http": 80, "https": 443, "redis": 6379}, "h:1338")
+	want := []web.Link{{Text: "http 80", To: "http://h:80/"}, {Text: "https 443", To: "https://h:443/"}, {Text: "redis 6379"}}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestGaugeTextMatchesBar(t *testing.T) {
+	if got, want := capacityGauge("Disk", 3<<30, 4<<30), (gauge{"Disk used", "1.0 GB of 4.0 GB", 25}); got != want {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
