@@ -10,8 +10,8 @@ import (
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
-// explainAllJobs explains the instances of all jobs that have a problem. Instances that were
-// stopped, have succeeded or wait for their schedule have none.
+// explainAllJobs explains the instances that have a problem, and the updates that "job list" flags.
+// Instances that were stopped, have succeeded or wait for their schedule have none.
 func explainAllJobs(ctx context.Context, opts *schedutil.QueryOptions) error {
 	c, err := opts.Client()
 	if err != nil {
@@ -29,7 +29,7 @@ func explainAllJobs(ctx context.Context, opts *schedutil.QueryOptions) error {
 			continue
 		case err != nil:
 			return err
-		case len(why.Instances) == 0 && why.Missing == "":
+		case len(why.Instances) == 0 && why.Missing == "" && job.UpdateState == "":
 			continue
 		}
 		found = true

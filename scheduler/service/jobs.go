@@ -181,7 +181,7 @@ func (s *Service) Diff(p Principal, key core.Key, jobFile []byte) (_ v1.Diff, hi
 		current := existing.CurrentJob()
 		hidden = HideSecrets(p, &current, e.Job)
 		out.Lines = append(out.Lines, task.DiffJobs(current, *e.Job)...)
-		out.Scripts = diffScripts(&current, e.Job)
+		out.Scripts = DiffScripts(&current, e.Job)
 		out.Lines = append(out.Lines, s.diffRunning(p, key, e.Job)...)
 		if u := existing.Update; u != nil {
 			target := existing.Configs[u.Revision].Job

@@ -7,9 +7,9 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// diffScripts returns the changed command lines that span several lines. task.DiffJobs shows only
+// DiffScripts returns the changed command lines that span several lines. task.DiffJobs shows only
 // an excerpt of them.
-func diffScripts(current, desired *task.Job) (scripts []v1.ScriptDiff) {
+func DiffScripts(current, desired *task.Job) (scripts []v1.ScriptDiff) {
 	before := map[string]string{}
 	for _, p := range current.Task.Processes {
 		before[p.Name] = p.Cmdline

@@ -1,6 +1,8 @@
 package service
 
 import (
+	"fmt"
+
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 )
@@ -16,6 +18,9 @@ func explainJob(s *core.State, key core.Key) (causes []v1.Cause) {
 		causes = append(causes, explainUpdate(s, j))
 	case j.Rolling != nil:
 		causes = append(causes, v1.Cause{Code: v1.CauseRestarting, Message: describeRollout(s, j)})
+	}
+	if j.Update == nil && UpdateBadge(j) != "" {
+		causes = append(causes, explainFailedUpdate(j))
 	}
 	if f := j.RestartFailure; f != nil {
 		causes = append(causes, core.Causef(v1.CauseRestartFailed, "the last restart failed: %s", core.Reword(f.Message)))
@@ -41,4 +46,17 @@ func explainUpdate(s *core.State, j *core.Job) v1.Cause {
 		action, note = "promote", "the canaries are healthy; "
 	}
 	return core.Causef(v1.CauseUpdatePaused, "%s; %srun %q", progress, note, core.Advise("update "+action, j.Key))
+}
+
+// explainFailedUpdate describes the outcome of a job's last update, and its first failure.
+func explainFailedUpdate(j *core.Job) v1.Cause {
+	u := LastUpdate(j)
+	outcome := "failed"
+	if u.Status == core.RolledBack {
+		outcome = "was rolled back"
+	}
+	if len(u.Failures) > 0 {
+		outcome += fmt.Sprintf(": instance %d: %s", u.Failures[0].Instance, core.Reword(u.Failures[0].Message))
+	}
+	return core.Causef(v1.CauseUpdateFailed, "the update to revision %d %s; see %q", u.Revision, outcome, core.Advise("update status", j.Key))
 }

@@ -173,7 +173,7 @@ func checkJobStatus(r *round, c *healthCase) error {
 		cause, _, _ = strings.Cut(rest, "\n")
 	}
 	err := errors.Join(expect("READY", row[1], c.want.pick("yes", "degraded", "no")),
-		expectText(status, c.want.pick("1 of 1 ready", "0 of 1 ready, 1 degraded", "0 of 1 ready")),
+		expectText(status, c.want.pick("1 of 1 ready", "0 of 1 ready, 1 serving", "0 of 1 ready")),
 		c.expectCrashLoop(strings.Contains(row[3], "crash loop")), expectText(cause, c.cause()...))
 	if c.want.crashLoop || !c.want.failed {
 		err = errors.Join(err, expect("restarted", row[2] != "0", c.want.crashLoop))

@@ -20,34 +20,46 @@ func Diff(d *v1.Diff) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "job %s differs\n", d.Job)
 	for _, line := range d.Lines {
-		if i := slices.IndexFunc(d.Scripts, func(s v1.ScriptDiff) bool { return strings.HasPrefix(line, s.Field+": ") }); i >= 0 {
-			writeScriptDiff(&b, &d.Scripts[i])
-		} else {
+		field, script := ScriptLines(d.Scripts, line)
+		if script == nil {
 			fmt.Fprintf(&b, "  %s\n", text.Printable(text.EscapeJSON(line)))
+			continue
+		}
+		fmt.Fprintf(&b, "  %s:\n", text.Printable(field))
+		for _, l := range script {
+			fmt.Fprintf(&b, "    %s %s\n", l.Mark, text.Printable(l.Text))
 		}
 	}
 	return b.String()
 }
 
-// writeScriptDiff writes the lines of a script, marking those that were removed and added.
-func writeScriptDiff(b *strings.Builder, s *v1.ScriptDiff) {
-	fmt.Fprintf(b, "  %s:\n", text.Printable(s.Field))
-	write := func(mark string, lines []string) {
-		for _, line := range lines {
-			fmt.Fprintf(b, "    %s %s\n", mark, text.Printable(line))
+// DiffLine is a line that was removed ("-"), added ("+") or kept (" ").
+type DiffLine struct{ Mark, Text string }
+
+// ScriptLines expands a line of task.DiffJobs that is about one of the scripts. It returns nil for
+// any other line.
+func ScriptLines(scripts []v1.ScriptDiff, summary string) (field string, lines []DiffLine) {
+	n := slices.IndexFunc(scripts, func(s v1.ScriptDiff) bool { return strings.HasPrefix(summary, s.Field+": ") })
+	if n < 0 {
+		return "", nil
+	}
+	add := func(mark string, texts []string) {
+		for _, t := range texts {
+			lines = append(lines, DiffLine{mark, t})
 		}
 	}
-	before, after := splitScripts(s.Old, s.New)
+	before, after := splitScripts(scripts[n].Old, scripts[n].New)
 	for len(before)+len(after) > 0 {
 		i, j := nextCommonLine(before, after)
-		write("-", before[:i])
-		write("+", after[:j])
+		add("-", before[:i])
+		add("+", after[:j])
 		if i == len(before) {
-			return
+			break
 		}
-		write(" ", before[i:i+1])
+		add(" ", before[i:i+1])
 		before, after = before[i+1:], after[j+1:]
 	}
+	return scripts[n].Field, lines
 }
 
 // splitScripts returns the lines of two scripts. A final newline counts only if one of them lacks it.

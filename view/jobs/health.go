@@ -31,15 +31,16 @@ func crashLooping(i *v1.Instance) bool {
 	return i.Task != nil && i.Task.Status == v1.TaskThrottled
 }
 
-// FormatHealthCounts is like FormatCounts, followed by what the statuses hide: "3 running (2 ready); 1 in a crash loop".
+// FormatHealthCounts is like FormatCounts, followed by what the statuses hide:
+// "3 running (1 ready, 2 serving); 1 in a crash loop".
 func FormatHealthCounts(tasks map[string]int, h *v1.JobHealth) string {
 	tally := FormatCounts(tasks)
 	if h == nil {
 		return tally
 	}
-	if running := tasks[v1.TaskRunning]; h.Ready < running {
+	if running := tasks[v1.TaskRunning]; h.Ready < running || h.Degraded > 0 {
 		counted := fmt.Sprintf("%d running", running)
-		tally = strings.Replace(tally, counted, fmt.Sprintf("%s (%d ready)", counted, h.Ready), 1)
+		tally = strings.Replace(tally, counted, fmt.Sprintf("%s (%d ready%s)", counted, h.Ready, servingSuffix(h)), 1)
 	}
 	if h.CrashLooping > 0 {
 		tally += fmt.Sprintf("; %d in a crash loop", h.CrashLooping)
@@ -47,12 +48,17 @@ func FormatHealthCounts(tasks map[string]int, h *v1.JobHealth) string {
 	return tally
 }
 
-// healthSummary describes the health of all instances of a job.
-func healthSummary(h *v1.JobHealth, instances int) string {
-	summary := fmt.Sprintf("%d of %d ready", h.Ready, instances)
-	if h.Degraded > 0 {
-		summary += fmt.Sprintf(", %d degraded", h.Degraded)
+// servingSuffix returns how many instances are listed as endpoints, if that differs from how many are ready.
+func servingSuffix(h *v1.JobHealth) string {
+	if h.Degraded == 0 {
+		return ""
 	}
+	return fmt.Sprintf(", %d serving", h.Ready+h.Degraded)
+}
+
+// HealthSummary describes the health of all instances of a job.
+func HealthSummary(h *v1.JobHealth, instances int) string {
+	summary := fmt.Sprintf("%d of %d ready%s", h.Ready, instances, servingSuffix(h))
 	if h.CrashLooping > 0 {
 		summary += fmt.Sprintf(", %d in a crash loop", h.CrashLooping)
 	}

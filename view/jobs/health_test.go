@@ -28,7 +28,7 @@ func TestStatusShowsHealth(t *testing.T) {
 	want := `service www/prod/web  3 instances, 3 running
 failing    app exited with status 1: "no \x1b[2Jroute" (instance 2)
 revision   1, first created 1m00s ago
-health     1 of 3 ready, 1 degraded, 1 in a crash loop; 5 restarts
+health     1 of 3 ready, 2 serving, 1 in a crash loop; 5 restarts
 
 INSTANCE  STATE    FOR    HOST  PORTS  READY     RESTARTS
 0         RUNNING  1m00s  h     -      yes       0
@@ -38,7 +38,7 @@ INSTANCE  STATE    FOR    HOST  PORTS  READY     RESTARTS
 	if diff := cmp.Diff(want, Status(j, now.Add(time.Minute))); diff != "" {
 		t.Errorf("mismatch (-want +got):\n%s", diff)
 	}
-	if got := List([]v1.Job{j.Job}, now); !strings.Contains(got, "3 running (1 ready); 1 in a crash loop\n") {
+	if got := List([]v1.Job{j.Job}, now); !strings.Contains(got, "3 running (1 ready, 2 serving); 1 in a crash loop\n") {
 		t.Errorf("List() = %q, want the health counts", got)
 	}
 }

@@ -85,7 +85,7 @@ func Status(j *v1.JobStatus, now time.Time) string {
 		fmt.Fprintf(&b, "schedule   %s\n", text.Printable(j.Due))
 	}
 	if j.Health != nil && (j.Service || j.Health.Restarts > 0) {
-		fmt.Fprintf(&b, "health     %s; %s\n", healthSummary(j.Health, j.Instances), text.Count(j.Health.Restarts, "restart"))
+		fmt.Fprintf(&b, "health     %s; %s\n", HealthSummary(j.Health, j.Instances), text.Count(j.Health.Restarts, "restart"))
 	}
 	writeBudgetStatus(&b, j.RestartBudget, now)
 	if j.SLA != nil {

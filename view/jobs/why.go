@@ -24,18 +24,22 @@ var sandboxPath = regexp.MustCompile(`/[^\s"']*/slaves/[^\s"'…]*(…([^\s"']*/
 func Why(w *v1.Why) string {
 	var b strings.Builder
 	writeBudgetCause(&b, w, time.Now())
-	paused := slices.IndexFunc(w.Details, func(c v1.Cause) bool { return c.Code == v1.CauseUpdatePaused })
+	update := slices.IndexFunc(w.Details, func(c v1.Cause) bool { return c.Code == v1.CauseUpdatePaused || c.Code == v1.CauseUpdateFailed })
 	switch {
 	case w.Missing != "":
 		fmt.Fprintf(&b, "job %s: %s\n", w.Job, text.Printable(w.Missing))
 	case len(w.Instances) == 0 && !BudgetInUse(w.RestartBudget):
-		fmt.Fprintf(&b, "job %s: all instances are ready\n", w.Job)
-		if w.Rolling != "" && paused < 0 {
+		summary := "all instances are ready"
+		if w.Health != nil && w.Health.Ready < w.Size { // the caller has omitted the others
+			summary = HealthSummary(w.Health, w.Size)
+		}
+		fmt.Fprintf(&b, "job %s: %s\n", w.Job, summary)
+		if w.Rolling != "" && update < 0 {
 			fmt.Fprintf(&b, "  %s\n", text.Printable(w.Rolling))
 		}
 	}
-	if paused >= 0 {
-		fmt.Fprintf(&b, "job %s: %s\n", w.Job, text.Printable(w.Details[paused].Message))
+	if update >= 0 {
+		fmt.Fprintf(&b, "job %s: %s\n", w.Job, text.Printable(w.Details[update].Message))
 	}
 	if f := w.RestartFailure; f != nil {
 		fmt.Fprintf(&b, "job %s: the last restart failed: %s\n", w.Job, RestartFailure(f))
@@ -65,7 +69,7 @@ func Why(w *v1.Why) string {
 		fmt.Fprintf(&b, "%s with other causes; for example, run \"dewar job why %s/%d\"\n", text.Count(len(others), "more instance"), w.Job, slices.Min(others))
 	}
 	if w.Health != nil {
-		fmt.Fprintf(&b, "job %s: %s\n", w.Job, healthSummary(w.Health, w.Size))
+		fmt.Fprintf(&b, "job %s: %s\n", w.Job, HealthSummary(w.Health, w.Size))
 	}
 	return b.String()
 }

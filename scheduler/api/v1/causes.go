@@ -69,6 +69,7 @@ const (
 const (
 	CauseUpdating      = "updating"       // an update or rollback is in progress
 	CauseUpdatePaused  = "update_paused"  // the update is waiting for a user or a pulse
+	CauseUpdateFailed  = "update_failed"  // the last update was rolled back or failed, less than an hour ago
 	CauseRestarting    = "restarting"     // a rolling restart is in progress
 	CauseRestartFailed = "restart_failed" // the last rolling restart ended early
 	CauseHostsMissing  = "hosts_missing"  // the job has instances: all, and some hosts have no instance
