@@ -22,7 +22,7 @@ func TaskState(t *core.Task) core.Status {
 		return t.Status
 	case t.CrashLooping():
 		return StateCrashLoop
-	case t.WaitsForRestart():
+	case t.WaitsForRestart() && !t.Listed():
 		return StateUnhealthy
 	case t.Ready() || t.Status == core.TaskStarting:
 		return t.Status

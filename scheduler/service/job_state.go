@@ -68,15 +68,19 @@ func summarizeInstances(j *core.Job, statuses []core.Status) (string, Severity) 
 	return v1.TaskFinished, SeverityOK
 }
 
-// JobCause explains the state of a job in one line, by its worst instance or else by its last update.
-// It returns "" if there is nothing to explain. If no instance is worse than pending, it also
-// returns the first pending task, whose cause only the leader knows.
+// JobCause explains the state of a job in one line, by the check that most instances fail, by its
+// worst instance, or else by its last update. It returns "" if there is nothing to explain. If no
+// instance is worse than pending, it also returns the first pending task, whose cause only the
+// leader knows.
 func JobCause(s *core.State, j *core.Job, states []core.Status) (cause string, pending *core.Task) {
 	worst := slices.IndexFunc(states, func(state core.Status) bool { return SeverityOf(state) == SeverityFailing })
 	if worst < 0 {
 		worst = slices.IndexFunc(states, func(state core.Status) bool { return state == StateDegraded || state == StateNotReady })
 	}
 	if worst >= 0 {
+		if budget := RestartBudget(s, j); budget != nil && budget.SharedCause != "" {
+			return budget.SharedCause, nil
+		}
 		return instanceCause(s, core.Slot{Job: j.Key, Instance: worst}), nil
 	}
 	if i := slices.Index(states, core.TaskPending); i >= 0 {

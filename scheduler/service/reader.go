@@ -11,8 +11,9 @@ import (
 // Reader gives a transport direct access to the state, for views that are specific to its
 // protocol. Nothing that it returns is redacted; see Redact.
 type Reader struct {
-	node *Node
-	loop Loop
+	node    *Node
+	loop    Loop
+	dnsName func(core.Key) string // may be nil
 }
 
 // NewReader returns a Reader if the principal may read all jobs.
@@ -20,7 +21,7 @@ func (s *Service) NewReader(p Principal) (*Reader, error) {
 	if err := p.Authorize(Read, NoJob); err != nil {
 		return nil, err
 	}
-	return &Reader{node: s.node, loop: s.config.Loop}, nil
+	return &Reader{node: s.node, loop: s.config.Loop, dnsName: s.config.DNSName}, nil
 }
 
 // View calls fn with the state, which fn must not modify, and returns the state's cursor. The
@@ -29,6 +30,14 @@ func (r *Reader) View(fn func(*core.State)) (cursor uint64) { return r.node.stor
 
 // RecentEvents returns the retained events, oldest first.
 func (r *Reader) RecentEvents() []store.AppliedEvent { return r.node.store.Recent() }
+
+// DNSName returns the domain name of a job, or "" if it has none.
+func (r *Reader) DNSName(key core.Key) string {
+	if r.dnsName == nil {
+		return ""
+	}
+	return r.dnsName(key)
+}
 
 // Peers returns the scheduler's nodes.
 func (r *Reader) Peers(ctx context.Context) []store.Peer { return r.node.store.Peers(ctx) }

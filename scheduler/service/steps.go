@@ -19,6 +19,7 @@ func ExplainingStep(t *core.Task) (e core.Step) {
 		e = t.Events[n-2]
 	}
 	e.Message, e.Reason = core.Reword(e.Message), StepReason(e)
+	e.Message = strings.Replace(e.Message, "not ready: Check ", "not ready: check ", 1) // the executor capitalizes its messages
 	if reason := unreadyReason(t); reason != "" && !(t.ChecksFail && isAboutCheck(reason) && isAboutCheck(e.Message)) {
 		e.Message = "not ready: " + reason // the step has the first reason; of a check, with the probe's result
 	}

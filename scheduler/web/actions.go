@@ -98,13 +98,21 @@ func (t target) updateAction(name, reason string) (a action, applies bool) {
 	}
 	control := core.UpdateControlled{Job: t.job.Key, Action: core.Action(name), Reason: reason}
 	applies = u.Allows(control.Action)
+	config := t.job.Configs[u.Revision].Job.Update
+	promotes := u.Status == core.ForwardPaused && config != nil && config.Canary > 0 && u.Batch == 1 && u.Begun == 0
 	switch name {
 	case "pause":
 		a = action{Label: "Pause", Effect: "No more instances are updated until you resume the update. Meanwhile, the job may run two revisions."}
 	case "resume":
 		a = action{Label: "Resume", Effect: "The update continues with the next instances."}
+		if promotes {
+			a.Label = "Promote canaries"
+		}
 	case "force-resume":
 		a = action{Label: "Resume anyway", Effect: "The update continues although canaries or other updated instances have failed. Those failures no longer count.", Danger: true}
+		if promotes {
+			a.Label = "Promote anyway"
+		}
 		control.Action = core.Resume
 		control.Force = true
 		applies = u.Status == core.ForwardPaused && len(u.Failures) > 0

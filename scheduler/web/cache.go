@@ -15,6 +15,7 @@ import (
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/scheduler/store"
 )
 
 const (
@@ -59,7 +60,7 @@ func (c *pageCache) advance(reader *service.Reader, now time.Time) {
 			break
 		}
 		c.cursor = max(c.cursor, applied.Cursor)
-		for e := range eventsOf(&applied) {
+		for e := range eventsOf([]store.AppliedEvent{applied}) {
 			c.jobs[e.job] = c.cursor
 		}
 	}

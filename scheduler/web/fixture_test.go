@@ -45,7 +45,10 @@ func newFixture(t testing.TB, loop service.Loop, roles ...string) *fixture {
 	f.must(err)
 	t.Cleanup(func() { f.must(f.Store.Close()) })
 	<-f.Store.Leading()
-	config := service.Config{Store: f.Store, Loop: loop}
+	config := service.Config{Store: f.Store, Loop: loop, DNSName: func(key core.Key) string {
+		role, environment, name := key.Parts()
+		return name + "." + environment + "." + role + ".test"
+	}}
 	lines := ""
 	for _, role := range roles {
 		token, line := client.NewToken(role+"-user", role)

@@ -18,7 +18,7 @@ func TestPagesShowHealth(t *testing.T) {
 	f := newFixture(t, service.Loop{})
 	f.populate(0, 1, 1)
 	f.reportHealth(1, health.Summary{Listed: true, Reason: "ship is not running"})
-	f.do("", "/", nil).expect(200, "Needs attention", "DEGRADED", `title="1: degraded"`, "3 running (2 ready)", "ship is not running")
+	f.do("", "/", nil).expect(200, "Needs attention", "DEGRADED", `title="1: degraded"`, "3 running (2 ready, 3 serving)", "ship is not running")
 	f.do("", "/?search=pending", nil).expect(200, "No matching jobs")
 
 	f.reportHealth(2, health.Summary{Reason: "app is in a crash loop", CrashLoop: "app", Restarts: 17, Failures: 18,
@@ -47,7 +47,18 @@ func TestPagesShowRestartBudget(t *testing.T) {
 	f.reportHealth(0, health.Summary{Reason: "check db is failing", Restart: request.Handle()})
 
 	const cause = "3 of 3 instances fail check db; a shared dependency is the likely cause"
-	f.do("", webJob, nil).expect(200, cause, "1 of 1 in use by instance 0", "instances 1-2 waiting, the longest for", `id="instances"`, "UNHEALTHY", "waiting to restart since")
-	f.do("", webJob+"/1", nil).expect(200, cause, "for permission to restart")
+	f.do("", webJob, nil).expect(200, cause, "1 of 1 in use by instance 0", "instances 1-2 waiting, the longest for", `id="instances"`, "DEGRADED", "waiting to restart since").
+		expect(200, cause, "0 of 3 ready, 2 serving", "not ready: check db is failing", `class="panel`).expectCount("causes reasons", 1)
+	f.do("", webJob+"/1", nil).expect(200, cause, "for permission to restart").expectCount("causes reasons", 1)
+	f.do("", "/", nil).expect(200, ">3</b> instances running", ">3</b> not ready (2 still serving)", `title="1: degraded"`, "3 running (0 ready, 2 serving)", cause)
 	f.do("", "/history?kind=restart", nil).expect(200, "instance 0 is restarting", cause)
+}
+
+func TestBannerHasProbeResult(t *testing.T) {
+	f := newRunningFixture(t, service.Loop{})
+	f.propose(core.Event{Reported: &core.Reported{
+		Task: f.taskID(webKey, 0), Status: core.TaskRunning, Ready: new(false),
+		Message: "Check p/db is failing: status 503", Health: &health.Summary{Reason: "check p/db is failing"},
+	}})
+	f.do("", webJob+"/0", nil).expect(200, "causes reasons", "check p/db is failing: status 503", "<h2>Log of")
 }

@@ -34,8 +34,14 @@ type eventFilter struct {
 	Kind   string // people, failures, task, or a core.Subject
 	Search string
 	before uint64 // a cursor
-	brief  bool   // omit transient task statuses
+	brief  bool   // omit transient task statuses, and all but the newest events of a cron job
 }
+
+// Limits of a brief list.
+const (
+	maxCronRows     = 2    // for each cron job: the outcome of its last run, and the task that caused it
+	maxBriefEntries = 2000 // log entries to search
+)
 
 type historyPage struct {
 	eventFilter
@@ -62,7 +68,10 @@ func (req *pageRequest) serveHistory() {
 // more. For a log entry that changed many tasks, only the first tasks are listed.
 func (req *pageRequest) findEvents(f eventFilter, maxEvents int) (found []event, older uint64) {
 	recent, words := req.reader.RecentEvents(), parseSearch(f.Search)
-	later := laterStates{}
+	later, cronRows := laterStates{}, map[core.Key]int{}
+	if f.brief {
+		recent = recent[max(0, len(recent)-maxBriefEntries):]
+	}
 	for i := len(recent) - 1; i >= 0; i-- {
 		applied := &recent[i]
 		if f.Kind == "people" && f.Job != "" && service.JobOf(&applied.Event) != f.Job {
@@ -72,13 +81,19 @@ func (req *pageRequest) findEvents(f eventFilter, maxEvents int) (found []event,
 		if f.before > 0 && applied.Cursor >= f.before {
 			limit = 0 // on an earlier page, but its events still supersede others
 		}
-		for e := range eventsOf(applied) {
+		for e := range eventsOf(recent[:i+1]) {
 			if !f.matches(&e) || len(words) > 0 && !words.matches(string(e.job), e.Text, e.State, e.By, e.Host, text.RedactURLs(e.Note)) {
 				continue
 			}
 			superseded := later.record(&e)
 			if superseded || len(found) >= limit {
 				continue
+			}
+			if f.brief && (e.kind == v1.AboutRun || cronRows[e.job] > 0) {
+				cronRows[e.job]++
+				if cronRows[e.job] > maxCronRows {
+					continue
+				}
 			}
 			if e.task != nil {
 				e.Link = web.Link{Text: e.task.Slot().String(), To: taskURL(e.task)}
@@ -135,14 +150,43 @@ func (f *eventFilter) matches(e *event) bool {
 	return f.Kind == "" || f.Kind == e.kind
 }
 
-// eventsOf yields the user request in a log entry, if any, followed by the changes it caused.
-func eventsOf(applied *store.AppliedEvent) iter.Seq[event] {
+// runFailed reports whether an instance failed in the cron run that the last of the entries ends.
+// The last task of each instance decides, because it may be a retry.
+func runFailed(entries []store.AppliedEvent, key core.Key) bool {
+	decided := map[int]bool{}
+	begins := func(c core.Change) bool {
+		return c.Job == key && c.About == core.AboutRun && c.Status == core.RunBegins
+	}
+	for i := len(entries) - 1; i >= 0; i-- {
+		if i < len(entries)-1 && slices.ContainsFunc(entries[i].Changes, begins) {
+			break
+		}
+		for _, t := range entries[i].Tasks {
+			if t.Job != key || t.Status.Active() || decided[t.Instance] {
+				continue
+			}
+			if t.Status == core.TaskFailed || t.Status == core.TaskLost {
+				return true
+			}
+			decided[t.Instance] = true
+		}
+	}
+	return false
+}
+
+// eventsOf yields the user request in the last of the log entries, if any, followed by the
+// changes it caused.
+func eventsOf(entries []store.AppliedEvent) iter.Seq[event] {
+	applied := &entries[len(entries)-1]
 	return func(yield func(event) bool) {
 		if e, ok := describeRequest(&applied.Event); ok && !yield(e) {
 			return
 		}
 		for _, c := range applied.Changes {
 			e := event{Link: jobLink(c.Job), State: changeState(c), Note: core.Reword(c.Message), job: c.Job, kind: string(c.About)}
+			if c.About == core.AboutRun && c.Status == core.RunEnded && runFailed(entries, c.Job) {
+				e.State = v1.TaskFailed
+			}
 			if c.Host != "" {
 				e.Link = web.Link{Text: c.Host, To: hostURL(c.Host)}
 			}

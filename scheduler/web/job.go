@@ -71,7 +71,8 @@ func (req *pageRequest) serveJob() {
 	}
 	p.UsageNotes = req.addUsageColumns(&p.Instances, listed)
 	p.Volumes = req.listVolumes(j.Key, func(v1.Volume) bool { return true })
-	p.Facts, p.Failures = jobFacts(j, tasks), failuresTable(tasks)
+	p.Facts = append(req.endpointFacts(j.Key), jobFacts(j, tasks)...)
+	p.Failures = failuresTable(tasks)
 	p.Buttons = req.buttons(target{job: j}, "run", "pause-schedule", "resume-schedule", "scale", "restart", "kill")
 	p.Why = req.explainJob(j.Key, service.AllInstances, tasks)
 	p.Definition = req.describeJob(j.Configs[j.Revision].Job)

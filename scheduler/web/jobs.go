@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
@@ -26,8 +27,11 @@ type jobsPage struct {
 
 // jobCounts counts jobs and their instances.
 type jobCounts struct {
-	role                                                          string
-	Jobs, Unhealthy, Updates, Running, Waiting, NotReady, Failing int
+	role                      string
+	Jobs, Unhealthy, Updates  int
+	Running, Waiting, Failing int
+	NotReady                  int // running, but not ready
+	Degraded                  int // not ready, but serving
 }
 
 type jobGroup struct {
@@ -62,6 +66,7 @@ func (req *pageRequest) serveJobs() {
 
 func (p *jobsPage) read(s *core.State) {
 	var shown []rankedJob
+	now := time.Now()
 	words, roles := parseSearch(p.Search), map[string]*jobCounts{}
 	for key, j := range s.Jobs {
 		role, _, _ := key.Parts()
@@ -79,8 +84,13 @@ func (p *jobsPage) read(s *core.State) {
 		if roles[role] == nil {
 			roles[role] = &jobCounts{role: role}
 		}
-		roles[role].add(j, level, statuses)
-		p.Total.add(j, level, statuses)
+		tasks, health := s.Counts(key), service.JobHealth(s, j, now)
+		for _, counts := range []*jobCounts{roles[role], &p.Total} {
+			counts.add(j, level, statuses)
+			counts.Running += tasks[core.TaskRunning]
+			counts.NotReady += max(0, tasks[core.TaskRunning]-health.Ready)
+			counts.Degraded += health.Degraded
+		}
 		shown = insertBounded(shown, rankedJob{j, level}, func(a, b rankedJob) int {
 			return cmp.Or(cmp.Compare(b.severity, a.severity), cmp.Compare(a.Key, b.Key))
 		})
@@ -130,12 +140,8 @@ func (counts *jobCounts) add(j *core.Job, level service.Severity, statuses []cor
 	}
 	for _, status := range statuses {
 		switch {
-		case status == core.TaskRunning:
-			counts.Running++
 		case status == core.TaskPending:
 			counts.Waiting++
-		case status == service.StateDegraded, status == service.StateNotReady:
-			counts.NotReady++
 		case service.SeverityOf(status) == service.SeverityFailing:
 			counts.Failing++
 		}
@@ -149,7 +155,9 @@ func rolesTable(roles map[string]*jobCounts) web.Table {
 	}
 	rows := [][]string{{"ROLE", "JOBS", "NEED ATTENTION", "INSTANCES"}}
 	for _, counts := range shown {
-		rows = append(rows, []string{counts.role, strconv.Itoa(counts.Jobs), strconv.Itoa(counts.Unhealthy), fmt.Sprintf("%d running, %d pending, %d not ready, %d failing", counts.Running, counts.Waiting, counts.NotReady, counts.Failing)})
+		health := &v1.JobHealth{Ready: counts.Running - counts.NotReady, Degraded: counts.Degraded}
+		running := jobs.FormatHealthCounts(map[string]int{v1.TaskRunning: counts.Running}, health)
+		rows = append(rows, []string{counts.role, strconv.Itoa(counts.Jobs), strconv.Itoa(counts.Unhealthy), fmt.Sprintf("%s, %d pending, %d failing", running, counts.Waiting, counts.Failing)})
 	}
 	return web.NewTable(rows, func(role string) string { return buildURL("/", "role", role) })
 }

@@ -107,7 +107,7 @@ func TestManyJobs(t *testing.T) {
 	f.create("zzz/prod/last", "instances: 150")
 	f.populate(120, 1, 130)
 	f.report("zzz/prod/last", 149, core.TaskFailed)
-	f.do("", "/", nil).expect(200, "Needs attention", `title="149: failed"`, "+126", "out of luck", "role0 / prod", "22 more jobs", "149 running, 0 pending, 0 not ready, 1 failing")
+	f.do("", "/", nil).expect(200, "Needs attention", `title="149: failed"`, "+126", "out of luck", "role0 / prod", "22 more jobs", "149 running, 0 pending, 1 failing")
 	f.do("", "/?role=role9", nil).expect(200, "role9 / prod", "!role0 / prod", "!more jobs")
 	f.do("", "/jobs/zzz/prod/last", nil).expect(200, `id="instances"`, ">last/149<", ">last/0<", "50 more")
 	f.do("", "/cluster", nil).expect(200, "30 more")

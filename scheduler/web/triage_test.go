@@ -122,7 +122,7 @@ func TestPausedUpdateWithCanary(t *testing.T) {
 	f.report(webKey, 0, core.TaskKilled)
 	f.start(webKey, 0, "host0")
 	f.do("", "/?search=paused", nil).expect(200, "Needs attention", ">RUNNING<", ">UPDATE PAUSED<", `class="is-running canary"`, "1 canary", "1 of 3 updated", "!>PAUSED<")
-	f.do("", webJob, nil).expect(200, "<h1>", ">RUNNING<", "</h1>", ">UPDATE PAUSED<", `>web/0</a> <span class="tag">canary<`, ">web/1<").
+	f.do("", webJob, nil).expect(200, "<h1>", ">RUNNING<", "</h1>", ">UPDATE PAUSED<", ">Promote canaries…<", "!>Resume…<", `>web/0</a> <span class="tag">canary<`, ">web/1<").
 		expectCount(` canary"`, 1).expectCount(">canary<", 1)
 	f.do("", webJob+"/0", nil).expect(200, "<h1>", ">canary<", "</h1>")
 	for _, path := range []string{"/", webJob, webJob + "/versions", "/history"} {
@@ -131,6 +131,47 @@ func TestPausedUpdateWithCanary(t *testing.T) {
 
 	f.propose(core.Event{UpdateControlled: &core.UpdateControlled{Job: webKey, Action: core.Resume}})
 	f.do("", webJob, nil).expect(200, "<h1>", ">UPDATING<", "</h1>", `! canary"`, "!>canary<")
+	f.propose(core.Event{UpdateControlled: &core.UpdateControlled{Job: webKey, Action: core.Pause}})
+	f.do("", webJob, nil).expect(200, ">Resume…<", "!Promote")
+}
+
+func TestScriptsAreDiffedByLine(t *testing.T) {
+	f := newFixture(t, service.Loop{}, "read")
+	const job = `jobs: [{role: www, environment: prod, name: web, cluster: c, service: true, instances: 3, task: {resources: {cpu: 1, ram: 1GB, disk: 1GB},
+		processes: [{name: p, cmdline: "cd /srv\nserve\nping db://app:hunter2@db"}]}}]`
+	f.propose(core.Event{Updated: &core.Updated{Job: f.parseJob(job)}})
+	f.do("read", webJob, nil).expect(200, "<ins>+ cd /srv</ins><span>  serve</span><ins>+ ping db://", "!hunter2")
+}
+
+func TestJobPageShowsEndpoints(t *testing.T) {
+	f := newFixture(t, service.Loop{})
+	f.propose(core.Event{Upgraded: &core.Upgraded{Format: core.Format}})
+	for i, status := range []core.Status{core.TaskRunning, core.TaskStarting} {
+		id := f.taskID(webKey, i)
+		f.propose(core.Event{Assigned: &core.Assigned{Task: id, Agent: "a", Host: "h", Ports: map[string]int{"http": 31000 + i}}},
+			core.Event{Reported: &core.Reported{Task: id, Status: status}})
+	}
+	f.do("", webJob, nil).expect(200, "DNS name", "web.prod.www.test", "Endpoints (http)", "<dd>h:31000</dd>")
+}
+
+func TestCronRunsInEvents(t *testing.T) {
+	f := newRunningFixture(t, service.Loop{})
+	const key = "a/prod/report"
+	f.create(key, `cron_schedule: "* * * * *", instances: 2`)
+	run := func(first core.Status) {
+		f.propose(core.Event{CronControlled: &core.CronControlled{Job: key, Action: core.CronStart}})
+		for i, status := range []core.Status{first, core.TaskFinished} {
+			f.start(key, i, "h")
+			f.report(key, i, status)
+		}
+	}
+	for range 4 {
+		run(core.TaskFinished)
+	}
+	run(core.TaskFailed)
+	f.do("", "/", nil).expect(200, "Recent events", ">"+key+"<", ">FAILED<", ">www/prod/web/").expectCount(">"+key, 1+maxCronRows)
+	run(core.TaskFinished)
+	f.do("", "/history?kind=run", nil).expect(200, ">FINISHED<", ">FAILED<", ">FINISHED<").expectCount(">FAILED<", 1)
 }
 
 func TestStartIsOneRow(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/task/file"
+	"github.com/dewarhq/dewar/view/jobs"
 )
 
 // updateView is a job update as pages show it.
@@ -33,7 +34,10 @@ type segment struct {
 }
 
 // fieldDiff is a field that differs between two revisions.
-type fieldDiff struct{ Field, Old, New string }
+type fieldDiff struct {
+	Field string
+	Lines []jobs.DiffLine
+}
 
 type version struct {
 	Revision, Before, Tasks int
@@ -103,10 +107,19 @@ func (req *pageRequest) diffRevisions(j *core.Job, from, to int) (diffs []fieldD
 	}
 	a, b := j.Configs[from].Job, j.Configs[to].Job
 	service.HideSecrets(req.visitor.Principal, &a, &b)
+	scripts := service.DiffScripts(&a, &b)
 	for _, line := range task.DiffJobs(a, b) {
-		field, values, _ := strings.Cut(sanitize(line), ": ")
-		before, after, _ := strings.Cut(values, " → ")
-		diffs = append(diffs, fieldDiff{field, before, after})
+		field, lines := jobs.ScriptLines(scripts, line)
+		if lines == nil {
+			var values string
+			field, values, _ = strings.Cut(sanitize(line), ": ")
+			before, after, _ := strings.Cut(values, " → ")
+			lines = slices.DeleteFunc([]jobs.DiffLine{{Mark: "-", Text: before}, {Mark: "+", Text: after}}, func(l jobs.DiffLine) bool { return l.Text == "nothing" })
+		}
+		for i := range lines {
+			lines[i].Text = sanitize(lines[i].Text)
+		}
+		diffs = append(diffs, fieldDiff{field, lines})
 	}
 	return diffs
 }

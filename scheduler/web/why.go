@@ -40,12 +40,13 @@ func (req *pageRequest) explainJob(key core.Key, instance int, tasks []*core.Tas
 		status := core.Status(i.Status)
 		return instance == service.AllInstances && !i.CrashLoop && service.SeverityOf(status) < service.SeverityWaiting && status != core.TaskRunning // a running instance is listed if its replacement is blocked
 	})
-	why.Health = nil  // the page has its own tally
-	why.Details = nil // and shows the update with its controls
+	why.Details = nil // the page shows the update with its controls
 	if len(why.Instances) == 0 && why.Missing == "" && !jobs.BudgetInUse(why.RestartBudget) {
 		return nil
 	}
 	omitListedFacts(why.Instances, tasks)
+	budgetLines := takeBudgetCauses(&why, instance)
+	why.Health = nil // the page has its own tally
 	for line := range strings.Lines(jobs.Why(&why)) {
 		text := sanitize(withoutEnums(strings.TrimRight(strings.TrimPrefix(line, "  "), "\n")))
 		if strings.HasPrefix(line, " ") {
@@ -61,7 +62,42 @@ func (req *pageRequest) explainJob(key core.Key, instance int, tasks []*core.Tas
 		}
 		explanations = append(explanations, explanation{Cause: cause, Subject: subject})
 	}
+	if len(budgetLines) > 0 { // jobs.Why starts with the budget
+		explanations[0].Lines = append(budgetLines, explanations[0].Lines...)
+	}
 	return explanations
+}
+
+// takeBudgetCauses removes the instances that hold the restart budget or wait for it, because they
+// are one incident. It returns the lines that its banner needs in their place.
+func takeBudgetCauses(why *v1.Why, selected int) (lines []string) {
+	const maxLines = 5
+	if !jobs.BudgetInUse(why.RestartBudget) {
+		return nil
+	}
+	if why.Health != nil {
+		lines = append(lines, jobs.HealthSummary(why.Health, why.Size))
+	}
+	restarts := slices.Concat(why.RestartBudget.Holders, why.RestartBudget.Waiting)
+	var others []v1.WhyInstance
+	for _, i := range why.Instances {
+		if i.Vetoes != nil || !slices.ContainsFunc(restarts, func(r v1.HealthRestart) bool { return r.Instance == i.Instance }) {
+			others = append(others, i)
+			continue
+		}
+		causes := i.Causes
+		if selected == service.AllInstances {
+			causes = causes[1:min(2, len(causes))] // the first is its place in the queue, which the table shows
+		}
+		for _, cause := range causes {
+			line := sanitize(withoutEnums(cause))
+			if len(lines) < maxLines && !slices.Contains(lines, line) {
+				lines = append(lines, line)
+			}
+		}
+	}
+	why.Instances = others
+	return lines
 }
 
 // omitListedFacts removes from the causes what the page's tables of tasks show: earlier tasks,

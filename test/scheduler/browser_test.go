@@ -140,7 +140,7 @@ func (o operator) controlUpdate() {
 	}
 	web, _, _ := strings.Cut(string(text), "  - {role: shop, environment: prod, name: payments")
 	o.mustDo(http.MethodPost, "/v1/jobs/shop/prod/web/update", []byte(strings.Replace(web, "1.4", "1.5", 1)), nil)
-	o.waitForText("#job", "UPDATE PAUSED", "2 canaries", "2 of 6 updated", `+ "1.5"`, "Uptime")
+	o.waitForText("#job", "UPDATE PAUSED", "2 canaries", "Promote canaries", "2 of 6 updated", `+ "1.5"`, "Uptime")
 	o.looks("job")
 	o.screenshot("job", 880)
 	o.confirm("rollback", "returns to its previous revision", "slow checkout")
