@@ -34,12 +34,12 @@ type eventFilter struct {
 	Kind   string // people, failures, task, or a core.Subject
 	Search string
 	before uint64 // a cursor
-	brief  bool   // omit transient task statuses, and all but the newest events of a cron job
+	brief  bool   // omit transient task statuses, and all but the newest events of a noisy job
 }
 
 // Limits of a brief list.
 const (
-	maxCronRows     = 2    // for each cron job: the outcome of its last run, and the task that caused it
+	maxNoisyRows    = 2    // for each job with cron runs or budgeted restarts, which would fill the list
 	maxBriefEntries = 2000 // log entries to search
 )
 
@@ -68,7 +68,7 @@ func (req *pageRequest) serveHistory() {
 // more. For a log entry that changed many tasks, only the first tasks are listed.
 func (req *pageRequest) findEvents(f eventFilter, maxEvents int) (found []event, older uint64) {
 	recent, words := req.reader.RecentEvents(), parseSearch(f.Search)
-	later, cronRows := laterStates{}, map[core.Key]int{}
+	later, noisyRows := laterStates{}, map[core.Key]int{}
 	if f.brief {
 		recent = recent[max(0, len(recent)-maxBriefEntries):]
 	}
@@ -89,9 +89,9 @@ func (req *pageRequest) findEvents(f eventFilter, maxEvents int) (found []event,
 			if superseded || len(found) >= limit {
 				continue
 			}
-			if f.brief && (e.kind == v1.AboutRun || cronRows[e.job] > 0) {
-				cronRows[e.job]++
-				if cronRows[e.job] > maxCronRows {
+			if f.brief && (e.kind == v1.AboutRun || e.kind == v1.AboutRestart || noisyRows[e.job] > 0) {
+				noisyRows[e.job]++
+				if noisyRows[e.job] > maxNoisyRows {
 					continue
 				}
 			}

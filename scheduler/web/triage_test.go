@@ -169,7 +169,7 @@ func TestCronRunsInEvents(t *testing.T) {
 		run(core.TaskFinished)
 	}
 	run(core.TaskFailed)
-	f.do("", "/", nil).expect(200, "Recent events", ">"+key+"<", ">FAILED<", ">www/prod/web/").expectCount(">"+key, 1+maxCronRows)
+	f.do("", "/", nil).expect(200, "Recent events", ">"+key+"<", ">FAILED<", ">www/prod/web/").expectCount(">"+key, 1+maxNoisyRows)
 	run(core.TaskFinished)
 	f.do("", "/history?kind=run", nil).expect(200, ">FINISHED<", ">FAILED<", ">FINISHED<").expectCount(">FAILED<", 1)
 }
