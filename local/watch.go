@@ -62,7 +62,7 @@ func (w *Watcher) refreshJobs(ctx context.Context, changed chan struct{}) {
 			return
 		case <-changed:
 		}
-		jobs, err := w.fetchJobs(ctx)
+		jobs, err := FetchJobs(ctx, w.Client)
 		if err == nil {
 			w.OnJobs(jobs)
 		} else {
@@ -76,13 +76,14 @@ func (w *Watcher) refreshJobs(ctx context.Context, changed chan struct{}) {
 	}
 }
 
-func (w *Watcher) fetchJobs(ctx context.Context) (jobs []v1.JobStatus, err error) {
-	list, err := w.Client.ListJobs(ctx, "")
+// FetchJobs returns the status of all jobs.
+func FetchJobs(ctx context.Context, c *client.Client) (jobs []v1.JobStatus, err error) {
+	list, err := c.ListJobs(ctx, "")
 	if err != nil {
 		return nil, err
 	}
 	for _, j := range list {
-		status, err := w.Client.JobStatus(ctx, j.Key)
+		status, err := c.JobStatus(ctx, j.Key)
 		if err != nil {
 			return nil, err
 		}
@@ -93,7 +94,7 @@ func (w *Watcher) fetchJobs(ctx context.Context) (jobs []v1.JobStatus, err error
 
 // currentCursor returns a cursor from which to follow events, or "" if none is known.
 func (w *Watcher) currentCursor(ctx context.Context) string {
-	if jobs, err := w.fetchJobs(ctx); err == nil && len(jobs) > 0 {
+	if jobs, err := FetchJobs(ctx, w.Client); err == nil && len(jobs) > 0 {
 		return jobs[0].Cursor
 	}
 	return ""

@@ -57,10 +57,10 @@ func (db *demoDatabase) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 
 // runOutage creates a service with a restart budget, makes its database fail, and checks that the
 // service stays up and recovers. It then kills the service.
-func (d *recoveryDemo) runOutage(ctx context.Context) (err error) {
+func (d *recoveryDemo) runOutage(ctx context.Context) (outcome string, err error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return fmt.Errorf("start the demo's database: %w", err)
+		return "", fmt.Errorf("start the demo's database: %w", err)
 	}
 	db := new(demoDatabase)
 	server, served := &http.Server{Handler: db, ReadHeaderTimeout: time.Minute}, make(chan struct{})
@@ -73,16 +73,16 @@ func (d *recoveryDemo) runOutage(ctx context.Context) (err error) {
 		<-served
 	}()
 	if err := d.createOutageJob(ctx, listener.Addr().(*net.TCPAddr).Port); err != nil {
-		return notRecovered(ctx, err.Error())
+		return "", notRecovered(ctx, err.Error())
 	}
 	defer func() { err = errors.Join(err, d.killOutageJob(ctx)) }()
 	return d.failDatabase(ctx, db)
 }
 
-func (d *recoveryDemo) failDatabase(ctx context.Context, db *demoDatabase) error {
+func (d *recoveryDemo) failDatabase(ctx context.Context, db *demoDatabase) (string, error) {
 	allReady := func(j *v1.JobStatus) bool { return j.Health.Ready == j.Instances }
 	if d.awaitOutageJob(ctx, allReady) == nil {
-		return notRecovered(ctx, outageJobKey+" did not start")
+		return "", notRecovered(ctx, outageJobKey+" did not start")
 	}
 	d.report("the database of "+outageJobKey+" is down, so all instances fail their liveness check", true)
 	start := time.Now()
@@ -91,22 +91,20 @@ func (d *recoveryDemo) failDatabase(ctx context.Context, db *demoDatabase) error
 		return j.Health.Ready == 0 && j.Health.Restarts > 0 && j.Health.Degraded >= j.Instances-1
 	})
 	if during == nil {
-		return notRecovered(ctx, outageJobKey+" did not stay listed")
+		return "", notRecovered(ctx, outageJobKey+" did not stay listed")
 	}
-	d.report(fmt.Sprintf("the restart budget lets 1 instance restart; %d keep running and stay listed", during.Health.Degraded), true)
+	d.report(fmt.Sprintf("the restart budget lets 1 instance restart; %d keep serving", during.Health.Degraded), true)
 	if !pause(ctx) {
-		return nil
+		return "", nil
 	}
 	db.down.Store(false)
 	outage := time.Since(start)
 	after := d.awaitOutageJob(ctx, allReady)
 	if after == nil {
-		return notRecovered(ctx, outageJobKey+" is not ready after its database has returned")
+		return "", notRecovered(ctx, outageJobKey+" is not ready after its database has returned")
 	}
 	undisturbed := slices.DeleteFunc(slices.Clone(after.Each), func(i v1.Instance) bool { return i.Health == nil || i.Health.Restarts > 0 })
-	d.report(fmt.Sprintf("recovered: %s outlasted a database outage of %s; %d of %d instances never restarted",
-		outageJobKey, format.Duration(outage), len(undisturbed), after.Instances), true)
-	return nil
+	return fmt.Sprintf("%d of %d instances served throughout the %s outage", len(undisturbed), after.Instances, format.Duration(outage)), nil
 }
 
 // awaitOutageJob waits until the status of outageJob satisfies cond. It returns nil on timeout.

@@ -18,8 +18,12 @@ import (
 const failingCommand = `echo "this version cannot start" >&2; exit 1`
 
 // runFailingUpdate updates the largest service to a version that fails, and checks that the
-// scheduler rolls it back. Without a service it does nothing.
-func (d *recoveryDemo) runFailingUpdate(ctx context.Context, before []v1.JobStatus) error {
+// scheduler rolls it back.
+func (d *recoveryDemo) runFailingUpdate(ctx context.Context) (string, error) {
+	before := d.await(ctx, func([]v1.JobStatus) bool { return true })
+	if before == nil {
+		return "", notRecovered(ctx, "not all jobs are running")
+	}
 	var job *v1.JobStatus
 	for i := range before {
 		if j := &before[i]; j.Service && j.Key != outageJobKey && (job == nil || j.Instances > job.Instances) {
@@ -27,12 +31,12 @@ func (d *recoveryDemo) runFailingUpdate(ctx context.Context, before []v1.JobStat
 		}
 	}
 	if job == nil {
-		return nil
+		return "", errSkipped
 	}
 	d.report(fmt.Sprintf("updating %s to a version that cannot start", job.Key), true)
 	start := time.Now()
 	if err := d.submitFailingUpdate(ctx, job.Key); err != nil {
-		return notRecovered(ctx, err.Error())
+		return "", notRecovered(ctx, err.Error())
 	}
 	var last v1.Update
 	after := d.await(ctx, func([]v1.JobStatus) bool {
@@ -42,11 +46,9 @@ func (d *recoveryDemo) runFailingUpdate(ctx context.Context, before []v1.JobStat
 		return last.Over
 	})
 	if after == nil || last.Status != v1.UpdateRolledBack {
-		return notRecovered(ctx, fmt.Sprintf("the update of %s is %s", job.Key, last.Status))
+		return "", notRecovered(ctx, fmt.Sprintf("the update of %s is %s", job.Key, last.Status))
 	}
-	d.report(fmt.Sprintf("recovered: %s was rolled back after %s; %d of %d instances kept running throughout",
-		job.Key, format.Duration(time.Since(start)), countUnchanged(job, after), job.Instances), true)
-	return nil
+	return fmt.Sprintf("rolled back in %s; %d of %d instances kept running", format.Duration(time.Since(start)), countUnchanged(job, after), job.Instances), nil
 }
 
 // submitFailingUpdate starts the update.
@@ -64,6 +66,11 @@ func (d *recoveryDemo) submitFailingUpdate(ctx context.Context, key string) erro
 	job := &file.Jobs[0]
 	process := task.DefaultProcess()
 	process.Name, process.Cmdline = "new", failingCommand
+	neverReady := task.DefaultCheck() // on a busy host, the process can take longer to fail than it is watched
+	neverReady.Name = "ready"
+	neverReady.Role = task.Readiness
+	neverReady.Shell = "false"
+	process.Checks = []task.Check{neverReady}
 	failing := task.DefaultTask()
 	failing.Name = job.Task.Name
 	failing.Resources = job.Task.Resources

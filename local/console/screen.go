@@ -21,9 +21,12 @@ import (
 
 // lineScreen is a screen that prints one line for each event. It closes when its output is a
 // broken pipe.
-type lineScreen struct{ brokenPipe chan struct{} }
+type lineScreen struct {
+	brokenPipe chan struct{}
+	printed    map[string]bool // lines of the checklist; only the demo uses it
+}
 
-func newLineScreen() lineScreen { return lineScreen{make(chan struct{}, 1)} }
+func newLineScreen() lineScreen { return lineScreen{make(chan struct{}, 1), map[string]bool{}} }
 
 func (l lineScreen) run(ctx context.Context) error {
 	select {
@@ -36,6 +39,16 @@ func (l lineScreen) run(ctx context.Context) error {
 func (lineScreen) setAgents([]local.Agent)   {}
 func (lineScreen) setJobs([]v1.JobStatus)    {}
 func (lineScreen) setCluster(*local.Cluster) {}
+
+// setChecklist prints the lines that are new.
+func (l lineScreen) setChecklist(lines []string) {
+	for _, line := range lines {
+		if !l.printed[line] {
+			l.printed[line] = true
+			l.printLine(line, true)
+		}
+	}
+}
 
 func (l lineScreen) printLine(line string, _ bool) {
 	_, err := fmt.Println(time.Now().Format("15:04:05.000"), text.Printable(line))
@@ -84,6 +97,8 @@ func (t *terminalScreen) setCluster(c *local.Cluster) {
 	t.cluster.Store(c)
 	t.program.Send(cluster.TitleMsg(describeCluster(c)))
 }
+
+func (t *terminalScreen) setChecklist(lines []string) { t.program.Send(cluster.ChecklistMsg(lines)) }
 
 func (t *terminalScreen) setJobs(statuses []v1.JobStatus) { t.program.Send(cluster.JobsMsg(statuses)) }
 

@@ -27,6 +27,7 @@ import (
 type screen interface {
 	run(context.Context) error // returns when the user closes the screen or ctx ends
 	printLine(line string, highlight bool)
+	setChecklist(lines []string) // of the demo
 	setAgents([]local.Agent)
 	setJobs([]v1.JobStatus)
 	setCluster(*local.Cluster) // sets the cluster to show, on which the keys also act
@@ -101,13 +102,10 @@ func (s *session) runCluster(ctx context.Context) error {
 	s.setAgents(c.Agents())
 	s.setCluster(c)
 
-	demo := &recoveryDemo{Cluster: c, client: &client.Client{URLs: []string{c.URL()}}, report: s.printLine, statusCh: make(chan []v1.JobStatus, 1)}
+	demo := &recoveryDemo{Cluster: c, client: &client.Client{URLs: []string{c.URL()}}, report: s.printLine, show: s.setChecklist, next: s.nextCommand()}
 	watch := local.Watcher{Client: demo.client, OnEvent: s.printEvent}
-	if s.interactive || s.demo { // nothing else uses the statuses, and fetching them slows the cluster down
-		watch.OnJobs = func(statuses []v1.JobStatus) {
-			s.setJobs(statuses)
-			demo.setStatuses(statuses)
-		}
+	if s.interactive { // nothing else uses the statuses, and fetching them slows the cluster down
+		watch.OnJobs = s.setJobs
 	}
 	return program.RunAll(ctx, watch.Run, func(ctx context.Context) error {
 		if err := s.createJobs(ctx, c); err != nil {
@@ -125,6 +123,21 @@ func (s *session) runCluster(ctx context.Context) error {
 		}
 		return demoErr
 	})
+}
+
+// nextCommand suggests what to run after the demo. After "make run", dewar is not in PATH.
+func (s *session) nextCommand() string {
+	dewar := "dewar"
+	if _, err := exec.LookPath(dewar); err != nil {
+		dewar = s.dewar
+		if cwd, err := os.Getwd(); err == nil && strings.HasPrefix(dewar, cwd+"/") {
+			dewar = "." + strings.TrimPrefix(dewar, cwd)
+		}
+	}
+	if s.interactive {
+		return "Next, in another terminal: " + dewar + " open --cluster"
+	}
+	return "Next, keep a cluster running: " + dewar + " local " + strings.Join(s.files, " ")
 }
 
 // describeCluster describes the cluster in one line.

@@ -219,10 +219,12 @@ func TestDemonstration(t *testing.T) {
 	groups := localCgroups(t)
 	f := startLocal(t, "--demo", localFile(t))
 	f.checkExited(0, groups)
-	for _, healed := range []string{"recovered: the tasks of agent", "recovered: anybody/test/web was rolled back", "; 3 of 4 instances kept running throughout",
-		"; 3 keep running and stay listed", "recovered: dewar/demo/catalog outlasted a database outage"} {
-		if !strings.Contains(f.said.String(), healed) {
-			t.Errorf("the demonstration did not print %q", healed)
+	rest := f.said.String()
+	for _, want := range []string{"Demo: three things go wrong", "[ ] A database goes down", "[x] An agent dies", " moved from agent",
+		"[x] A bad version ships", "; 3 of 4 instances kept running", "; 3 keep serving", "[x] A database goes down", "recovered from 3 incidents", "dewar local "} {
+		var found bool
+		if _, rest, found = strings.Cut(rest, want); !found {
+			t.Fatalf("the demonstration did not print %q in its place:\n%s", want, f.said.String())
 		}
 	}
 }

@@ -21,9 +21,9 @@ import (
 )
 
 const (
-	columns, lines = 108, 30
-	width, height  = 8.4, 19           // of a character, in pixels
-	doneMessage    = "never restarted" // part of the demo's last message
+	columns, lines = 108, 32
+	width, height  = 8.4, 19            // of a character, in pixels
+	doneMessage    = "Next, in another" // part of the demo's last message
 )
 
 func main() {
@@ -82,7 +82,7 @@ func waitForExit(tmux func(...string) (string, error)) error {
 	return nil
 }
 
-const svgHeader = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %g %d" role="img" aria-label="A terminal: dewar local after a database outage">
+const svgHeader = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %g %d" role="img" aria-label="A terminal: the demo of dewar local after its three incidents">
 <style>
 rect { fill: #f6f8fa; stroke: #d0d7de }
 text { font: 14px ui-monospace, SFMono-Regular, Menlo, Consolas, "DejaVu Sans Mono", monospace; fill: #1f2328; white-space: pre }

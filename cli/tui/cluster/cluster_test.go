@@ -148,3 +148,13 @@ func TestKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestChecklistOutlastsEvents(t *testing.T) {
+	m := feed(degradedCluster(nil), ChecklistMsg{"[ ] first"}, ChecklistMsg{"[x] first", "[>] second"})
+	for range maxEvents {
+		m = feed(m, EventMsg{At: noon, Text: "event"})
+	}
+	if got := m.View(); !strings.Contains(got, ":8081\n\n[x] first\n[>] second\n\n   AGENT") {
+		t.Errorf("want the checklist below the title:\n%s", got)
+	}
+}

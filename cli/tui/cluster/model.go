@@ -14,6 +14,8 @@ import (
 type (
 	// TitleMsg is the first line.
 	TitleMsg string
+	// ChecklistMsg replaces the lines that stay below the title.
+	ChecklistMsg []string
 	// AgentsMsg replaces the state of all agents.
 	AgentsMsg []Agent
 	// JobsMsg replaces the state of all jobs.
@@ -47,6 +49,7 @@ type Model struct {
 	Styles     tree.Styles
 
 	title         TitleMsg
+	checklist     ChecklistMsg
 	agents        []Agent
 	jobs          []v1.JobStatus
 	events        []EventMsg
@@ -77,6 +80,8 @@ func (m Model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		return m.handleKey(msg)
 	case TitleMsg:
 		m.title = msg
+	case ChecklistMsg:
+		m.checklist = msg
 	case AgentsMsg:
 		m.agents = msg
 	case JobsMsg:

@@ -29,7 +29,11 @@ func (m Model) View() string {
 	if height <= 0 {
 		height = defaultHeight
 	}
-	lines := append([]string{m.Styles.Bold.Render(string(m.title)), ""}, m.agentLines()...)
+	lines := []string{m.Styles.Bold.Render(string(m.title)), ""}
+	if len(m.checklist) > 0 {
+		lines = append(append(lines, m.checklist...), "")
+	}
+	lines = append(lines, m.agentLines()...)
 	lines = append(lines, "")
 	if len(m.jobs) > 0 {
 		lines = append(append(lines, m.jobLines()...), "")
@@ -92,6 +96,8 @@ func healthMark(i *v1.Instance) string {
 	switch {
 	case i.Health != nil && i.Health.CrashLoop:
 		return "(crash loop)"
+	case i.Health != nil && i.Health.Listed && !i.Health.Ready:
+		return "(degraded)"
 	case i.Task.Status == v1.TaskRunning && !jobs.Ready(i.Task):
 		return "(not ready)"
 	}
