@@ -16,7 +16,7 @@ var checks = structure[task.Check]{
 		field("tcp", optional(tcpChecks.kind()), func(c *task.Check) **task.TCPCheck { return &c.TCP }, "Open a TCP connection."),
 		field("shell", text, func(c *task.Check) *string { return &c.Shell }, "Run a command with /bin/bash -c in the process's environment. Exit status 0 means healthy."),
 		field("argv", listOf(text), func(c *task.Check) *[]string { return &c.Argv }, "Like shell, but executed without a shell."),
-		field("env", mapOf(text), func(c *task.Check) *map[string]string { return &c.Env }, "Environment variables for the command, which override those of the process."),
+		field("env", mapOf(text), func(c *task.Check) *map[string]string { return &c.Env }, "Environment variables for the command, which override the process's variables."),
 		field("grpc", optional(grpcChecks.kind()), func(c *task.Check) **task.GRPCCheck { return &c.GRPC }, "Use the gRPC health protocol."),
 		field("file", optional(fileChecks.kind()), func(c *task.Check) **task.FileCheck { return &c.File }, "Check the age of a file."),
 		field("notify", optional(notifyChecks.kind()), func(c *task.Check) **task.NotifyCheck { return &c.Notify }, "Expect watchdog messages."),

@@ -40,7 +40,7 @@ func withAttributes[S any](attrs func(*S) *task.Attributes, rows ...row[S]) []ro
 	return slices.Concat(rows, []row[S]{
 		field("cwd", text, func(s *S) *string { return &attrs(s).Cwd }, "Working directory, relative to this file; absolute in a job. Default: the sandbox, or the image's directory."),
 		field("image", text, func(s *S) *string { return &attrs(s).Image }, "Registry reference, or the absolute path of an archive or an OCI layout. The image supplies defaults for the command, environment, working directory, user and stop signal."),
-		field("rlimits", rlimits, func(s *S) *map[string]task.Rlimit { return &attrs(s).Rlimits }, "setrlimit(2) limits by name. Default: mostly those of a systemd service."),
+		field("rlimits", rlimits, func(s *S) *map[string]task.Rlimit { return &attrs(s).Rlimits }, "setrlimit(2) limits by name. Default: mostly as for a systemd service."),
 		field("nice", optional(signed(-20, 19)), func(s *S) **int { return &attrs(s).Nice }, "Nice value, from -20 to 19 (the lowest priority). Negative values require root. Default: 0."),
 		field("oom_score_adj", optional(signed(-1000, 1000)), func(s *S) **int { return &attrs(s).OOMScoreAdj }, "From -1000 to 1000 (killed first when the host is out of memory). A value below the caller's requires root. Default: 100."),
 		field("umask", optional(umask), func(s *S) **task.Umask { return &attrs(s).Umask }, "File mode creation mask. Default: 022."),
