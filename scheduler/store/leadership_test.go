@@ -44,6 +44,9 @@ func TestStuckTransferStopsNode(t *testing.T) {
 		if err := leader.Err(); !strings.Contains(err.Error(), "leadership transfer in progress") || leader.HasTerm() {
 			t.Errorf("Err = %v, HasTerm = %v", err, leader.HasTerm())
 		}
+		// Raft leaks the goroutine of a transfer that is still blocked when it shuts down.
+		link.stalled.Store(false)
+		time.Sleep(2 * maxStall)
 	})
 }
 
