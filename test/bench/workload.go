@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -187,7 +188,8 @@ func (w *workload) awaitStarts(n int) ([]int, error) {
 	return pids, nil
 }
 
-// stop removes a service, and waits until its processes have exited.
+// stop removes a service. It waits until its processes have exited, and also Dewar's executors, which
+// first remove their cgroups.
 func (w *workload) stop(name string) error {
 	time.Sleep(w.pause / 5) // until the last instance has executed sleep
 	if _, err := timed(w.remove(name)); err != nil {
@@ -195,21 +197,23 @@ func (w *workload) stop(name string) error {
 	}
 	err := waitFor("the instances of "+name+" have exited", waitTimeout, func() bool {
 		time.Sleep(20 * time.Millisecond)
-		return !slices.ContainsFunc(allPids(), isInstance)
+		return !slices.ContainsFunc(allPids(), func(pid int) bool {
+			return isInstance(pid) || strings.Contains(commandLine(pid), "dewar-shim\x00--\x00")
+		})
 	})
 	time.Sleep(w.pause)
 	return err
 }
 
-func isInstance(pid int) bool {
-	return host.FirstLine(fmt.Sprintf("/proc/%d/cmdline", pid)) == "sleep\x003600\x00"
-}
+// commandLine returns the NUL-terminated arguments of a process, or "" if it has exited.
+func commandLine(pid int) string { return host.FirstLine(fmt.Sprintf("/proc/%d/cmdline", pid)) }
+
+func isInstance(pid int) bool { return commandLine(pid) == "sleep\x003600\x00" }
 
 // overheadPids returns the live processes of the namespace, except this one and the instances.
 func overheadPids() []int {
 	return slices.DeleteFunc(allPids(), func(pid int) bool {
-		exited := host.FirstLine(fmt.Sprintf("/proc/%d/cmdline", pid)) == ""
-		return exited || pid == os.Getpid() || isInstance(pid)
+		return commandLine(pid) == "" || pid == os.Getpid() || isInstance(pid)
 	})
 }
 
