@@ -46,7 +46,8 @@
 //  5. Where possible, decide on the leader and log the result, so that the rule can change without
 //     a new format. Consult stopRule before stopping instances that no user named. Give a stored
 //     message a messageCode.
-//  6. Add the event and its invariants to the randomized simulation in TestWorld.
+//  6. Add the event to the generator of TestLongHistories, and its command and rules to the
+//     simulation in test/cluster.
 //
 // The package deliberately contains no I/O and no placement logic (see package place).
 //

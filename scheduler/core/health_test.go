@@ -3,7 +3,6 @@ package core
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -52,124 +51,6 @@ func (h *harness) showHealth(key Key) {
 		if serving := h.s.ServingTask(slot); serving != t {
 			fmt.Fprintf(&h.out, "#%d serves for it\n", serving.Number)
 		}
-	}
-}
-
-// degraded reports whether a process of the task is down, or its agent is stopping it.
-func (st *simTask) degraded() bool { return st.killing || st.health != nil && st.health.Reason != "" }
-
-// changeHealth may let a process of a RUNNING task fail or recover, or let its agent begin to
-// stop it. It reports whether it did.
-func (w *world) changeHealth(l *simTask) bool {
-	if w.faultFree && !l.degraded() {
-		return false
-	}
-	switch change := w.draw("health", 8); {
-	case l.degraded() && (w.faultFree || change < 4):
-		l.health.Reason, l.health.CrashLoop = "", ""
-	case change == 0:
-		l.killing = true
-	case change < 5 && l.health != nil || l.degraded():
-		l.health.Failures++
-		l.health.Reason = pick(w, "reason", []string{"", "p is not running"}) // a restart can fit between two updates
-		l.health.CrashLoop = ""
-		if l.health.Reason != "" && change%2 == 0 {
-			l.health.CrashLoop = "p"
-		}
-	default:
-		return false
-	}
-	return true
-}
-
-// addHealth completes a status update as the task's executor does.
-func (st *simTask) addHealth(r *Reported) {
-	if st.killing && r.Status == TaskRunning {
-		r.Status, r.Ready, r.Killing = TaskStarting, nil, true
-	}
-	if st.health == nil {
-		return
-	}
-	s := *st.health
-	s.Listed = r.Status == TaskRunning && !st.unready
-	s.Ready = s.Listed && s.Reason == ""
-	if r.Killing {
-		s = s.BeingStopped()
-	} else if !r.Status.Active() {
-		s = s.Ended(r.Machine)
-	}
-	r.Health = &s
-}
-
-// checkHealth checks what summaries promise, after each accepted event.
-func (w *world) checkHealth(before *State, e *Event) {
-	for id, t := range w.s.Tasks {
-		old := before.Tasks[id]
-		switch {
-		case w.s.Format < healthFormat && (t.Health != nil || t.Status == TaskKilling && t.KillReason == ""):
-			w.Fatalf("in format %d, %s has a state that older nodes do not reach", w.s.Format, id)
-		case old != nil && old.Health != nil && t.Health == nil:
-			w.Fatalf("the summary of %s was erased", id)
-		case t.Health != nil && t.Status == TaskRunning && t.Ready() != t.Health.Ready:
-			w.Fatalf("%s: Ready() = %v, but its summary is %+v", id, t.Ready(), t.Health)
-		case t.Ready() && !t.Listed():
-			w.Fatalf("%s is ready but not listed", id)
-		}
-	}
-	if r := e.Reported; r != nil && r.Health != nil && before.Tasks[r.Task] != nil && before.Tasks[r.Task].Status.Active() {
-		if t := w.s.Tasks[r.Task]; t != nil && (t.Health == nil || *t.Health != *r.Health) {
-			w.Fatalf("%s has the summary %+v, want %+v", t.ID, t.Health, r.Health)
-		}
-	}
-	for key, job := range w.s.Jobs {
-		w.checkUpdateHealth(before.Jobs[key], job)
-	}
-}
-
-// checkUpdateHealth checks that a crash loop always counts against an update that rolls forward,
-// and that process failures never count against a rollback.
-func (w *world) checkUpdateHealth(old, job *Job) {
-	u := job.Update
-	if u == nil {
-		return
-	}
-	if u.IsRollingBack() {
-		if old == nil || old.Update == nil || !old.Update.IsRollingBack() {
-			return
-		}
-		for _, failure := range u.Failures[len(old.Update.Failures):] {
-			if strings.Contains(failure.Message, "a process failed") {
-				w.Fatalf("a rollback counts %+v", failure)
-			}
-		}
-		return
-	}
-	looping := 0
-	for i := range job.Size {
-		if t := w.s.Tasks[w.s.Instances[Slot{job.Key, i}].Task]; t.CrashLooping() && t.Revision == u.Revision {
-			looping++
-		}
-	}
-	if looping > u.Failed {
-		w.Fatalf("%d updated instances of %s are in a crash loop, but %d have failed:\n%s", looping, job.Key, u.Failed, stateText(w.s))
-	}
-}
-
-// checkDrainCount checks that a drain without overlap stopped a ready task before its deadline
-// only if the count of its sla_policy allowed that.
-func (w *world) checkDrainCount(before *State, t *Task) {
-	job := before.Jobs[t.Job]
-	if w.s.Format < healthFormat || job.drainOverlaps() || !t.Ready() || !before.isProtected(t) {
-		return
-	}
-	ready := 0
-	for i := range job.Size {
-		if before.ServingTask(Slot{job.Key, i}).Ready() {
-			ready++
-		}
-	}
-	if count := job.sla().Count; ready <= count {
-		w.Fatalf("a drain stopped %s while %d instances were ready, with count: %d", t.ID, ready, count)
 	}
 }
 

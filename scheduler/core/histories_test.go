@@ -1,6 +1,7 @@
 package core
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -288,4 +289,30 @@ func markFields(v reflect.Value, used map[string]bool) {
 			markFields(value, used)
 		}
 	}
+}
+
+// roundTripRecords returns the records of a state after they were encoded and decoded as JSON.
+func roundTripRecords(s *State) func(func(Record, error) bool) {
+	return func(yield func(Record, error) bool) {
+		for r := range s.Records() {
+			data, err := json.Marshal(r)
+			if err != nil {
+				panic(err)
+			}
+			var decoded Record
+			if err := json.Unmarshal(data, &decoded); !yield(decoded, err) {
+				return
+			}
+		}
+	}
+}
+
+func stateText(s *State) string {
+	var lines []byte
+	for r := range s.Records() {
+		data, err := json.Marshal(r)
+		must(err)
+		lines = append(append(lines, data...), '\n')
+	}
+	return string(lines)
 }

@@ -29,25 +29,3 @@ func tierOf(j *task.Job, words []string) {
 		j.Constraints = map[string]string{task.Dedicated: dedicated}
 	}
 }
-
-// checkQuotas checks that no role takes more than its quota.
-func (w *world) checkQuotas() {
-	reserved := w.s.Reserved()
-	for role, sum := range reserved {
-		quota := w.s.QuotaOf(role)
-		for i := range sum {
-			if quota != nil && sum[i] > quota.limits()[i] {
-				w.Fatalf("the jobs of %s use %s, want at most %s", role, formatResource(i, sum[i]), formatResource(i, quota.limits()[i]))
-			}
-		}
-	}
-	var running Amount // of the only role
-	for _, t := range w.s.Tasks {
-		if t.Status == TaskRunning && !w.s.Instances[t.Slot()].Overlap {
-			running = running.plus(quotaUsage(w.s.Config(t)))
-		}
-	}
-	if running[0] > reserved["www"][0] {
-		w.Fatalf("running tasks use %s, but only %s is reserved", formatResource(0, running[0]), formatResource(0, reserved["www"][0]))
-	}
-}
