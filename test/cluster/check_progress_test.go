@@ -37,7 +37,8 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 	}
 	for _, host := range h.Hosts {
 		kept := slices.ContainsFunc(h.active, func(other v1.Task) bool {
-			return other.Job != t.Job && other.Status == v1.TaskPending && h.preemptions[other.ID] == host.Name
+			mayPreempt := other.Job != t.Job && other.Status == v1.TaskPending && len(h.config(h.jobs[other.Job], other.Revision).Task.Storage) == 0
+			return mayPreempt && h.keptFor[host.Name] == other.Job
 		})
 		stays := func(other *Task) bool {
 			yields := h.status[other.ID] == v1.TaskKilling && len(other.Volumes) == 0 && other.Job != j.Key && other.info.Labels.Labels[0].GetValue() == "preemptible"

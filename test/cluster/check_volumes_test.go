@@ -1,11 +1,44 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
+
+// choice is a user's decision to abandon the volume of an instance, or to use one.
+type choice struct {
+	at         time.Time
+	volume     string
+	abandon    bool
+	wasCurrent bool // the instance's latest task had the volume
+}
+
+// recordChoice records a user's request about a volume.
+func (h *history) recordChoice(e v1.Event, id string, abandon bool) {
+	if e.Kind == v1.EventVolumeRemoved && !abandon {
+		h.removedVolumes[id] = true
+	}
+	i := slices.IndexFunc(h.tasks, func(t *Task) bool { return slices.Contains(t.Volumes, id) })
+	if i < 0 { // it is empty, so it is as good as a new one
+		if e.Kind != v1.EventVolumesConfirmed {
+			clear(h.choices)
+		}
+		return
+	}
+	key := instanceKey(h.tasks[i].Job, h.tasks[i].Instance)
+	switch earlier := h.choices[key]; {
+	case e.Kind == v1.EventVolumeSelected:
+		h.choices[key] = &choice{at: e.At, volume: id}
+	case abandon && !h.restored && (earlier == nil || earlier.abandon || earlier.volume == id):
+		tasks := h.launched(h.tasks[i].Job, h.tasks[i].Instance)
+		h.choices[key] = &choice{at: e.At, volume: id, abandon: true, wasCurrent: slices.Contains(tasks[len(tasks)-1].Volumes, id)}
+	default: // deleting a volume makes the abandoned ones eligible again
+		delete(h.choices, key)
+	}
+}
 
 // checkData checks that no volume has two writers, and that an instance keeps its data unless a user
 // has decided otherwise.
@@ -20,6 +53,16 @@ func (h *history) checkData() {
 		if other := writer[id]; other != nil && (other.isAlive() || other.ended.After(t.Launched)) {
 			h.failf("%s and %s use volume %s at the same time", other, t, id)
 		}
+		if other := writer[id]; other != nil && other.orphan && !t.started.IsZero() && cmp.Or(other.released, time.Now()).After(t.started) {
+			h.failf("%s has started before the orphan %s exited", t, other)
+		}
+		switch c := h.chosen[t.ID]; {
+		case c == nil:
+		case c.abandon && (id == c.volume || (c.wasCurrent && writer[id] != nil && writer[id].Launched.Before(c.at))):
+			h.failf("%s has the old volume %s after %s was abandoned", t, id, c.volume)
+		case !c.abandon && id != c.volume:
+			h.failf("%s has volume %s, although a user selected %s", t, id, c.volume)
+		}
 		if before := previous[key]; before != nil && before.Volumes[0] != id {
 			decided := slices.MaxFunc([]time.Time{h.volumesChanged[t.Job], h.volumesChanged[""]}, time.Time.Compare)
 			if decided.IsZero() || (decided.Before(writer[before.Volumes[0]].Launched) && !h.restored && !h.removedVolumes[before.Volumes[0]] && before.Launched.Sub(decided) > time.Minute) {
@@ -33,6 +76,16 @@ func (h *history) checkData() {
 			if writer[id] != nil && !h.removedVolumes[id] {
 				h.failf("volume %s was destroyed, although no user removed it", id)
 			}
+		}
+	}
+}
+
+// checkChoices checks that an instance leaves its volume when a user abandons it or selects another one.
+func (h *history) checkChoices() {
+	for _, t := range h.tasks {
+		c := h.choices[instanceKey(t.Job, t.Instance)]
+		if c != nil && len(t.Volumes) > 0 && (t.Volumes[0] == c.volume) == c.abandon && t.isAlive() && !t.health().Stopping && h.isSteady(t.Host, 0) {
+			h.suspect(deliveryTime, "%s keeps volume %s against a user's decision", t, t.Volumes[0])
 		}
 	}
 }

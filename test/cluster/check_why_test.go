@@ -27,6 +27,10 @@ func (h *history) checkWhy(j *job) {
 	if j.why == nil {
 		return
 	}
+	paused := j.isUpdating() && j.update.Status != v1.UpdateRollingForward && j.update.Status != v1.UpdateRollingBack
+	if j.explainsJob(v1.CauseUpdatePaused) != paused || j.explainsJob(v1.CauseUpdating) != (j.isUpdating() && !paused) {
+		h.suspect(deliveryTime, "job why and update list disagree about %s", j.Key)
+	}
 	for _, inst := range j.Each {
 		if !inst.Health.Ready && !slices.ContainsFunc(j.why.Instances, func(w v1.WhyInstance) bool { return w.Instance == inst.Instance && len(w.Details) > 0 }) {
 			h.suspect(deliveryTime, "job why omits %s/%d, which is not ready", j.Key, inst.Instance)
@@ -39,8 +43,16 @@ func (h *history) checkWhy(j *job) {
 		t := j.Each[w.Instance].Task
 		c := h.config(j, t.Revision)
 		for _, cause := range w.Details {
+			if strings.Contains(cause.Message, "--abandon") && cause.Code != v1.CauseVolumeHostLost && cause.Code != v1.CauseVolumeLost {
+				h.failf("job why advises abandoning a volume that is not lost: %s", cause.Message)
+			}
 			if !h.isTrue(cause.Code, j, t, c) {
 				h.suspect(h.lossTime(), "job why gives the false cause %s for %s", cause.Code, t.ID)
+			}
+		}
+		if waiting := h.find(t.ID); waiting != nil && waiting.isAlive() && waiting.holder() != nil && h.isSteady(waiting.Host, 0) && h.stops[t.ID] == nil {
+			if id := waiting.holder().ID; !slices.ContainsFunc(w.Causes, func(cause string) bool { return strings.Contains(cause, id) }) {
+				h.suspect(deliveryTime, "job why does not say that %s waits for %s", t.ID, id)
 			}
 		}
 		if w.Vetoes == nil {
@@ -54,7 +66,7 @@ func (h *history) checkWhy(j *job) {
 	}
 }
 
-// isTrue reports whether a cause fits the newest task of an instance. It accepts unknown codes.
+// isTrue reports whether a cause fits the newest task of an instance.
 func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool {
 	t := h.find(newest.ID)
 	home, _ := h.home(j.Key, newest.Instance, c)
@@ -88,8 +100,34 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 		return slices.ContainsFunc(h.alive(j.Key, newest.Instance), func(t *Task) bool { return t.health().Restart.Request().Waiting() })
 	case v1.CauseBudgetHeld:
 		return t == nil || t.level() == down || len(h.alive(j.Key, newest.Instance)) > 1
-	case v1.CausePreemptionSuspended, v1.CauseDisconnected, v1.CauseOldExecutor, v1.CauseDownloading:
-		return false
+	case v1.CausePreemptionSuspended, v1.CauseDisconnected, v1.CauseOldExecutor, v1.CauseDownloading, v1.CauseVolumeOwner:
+		return false // no history has their conditions
+	case v1.CausePending:
+		return t == nil || !t.isAlive() || h.restored
+	case v1.CauseStopped, v1.CauseNoHost, v1.CauseNotStarted:
+		return t == nil || !t.isAlive() || t.health().Stopping
+	case v1.CauseLastFailure:
+		return failed
+	case v1.CausePreviousTask, v1.CauseAvoidingAgent:
+		return newest.Ancestor != "" || len(h.launched(j.Key, newest.Instance)) > 0
+	case v1.CauseCronSchedule:
+		return h.config(j, j.Revision).CronSchedule != ""
+	case v1.CauseUnconfirmed:
+		return t == nil || !t.isAlive() || !h.isSteady(h.Host(newest.Host), 0)
+	case v1.CauseQuotaHint: // it makes no claim
+		return true
+	case v1.CauseRescheduling, v1.CauseNotRescheduled:
+		return failed && c.RescheduleAfter > 0
+	case v1.CauseReserving:
+		return j.isUpdating()
+	case v1.CauseVolumeCreating, v1.CauseMesosOperation:
+		return !h.isSteady(home, 0)
+	case v1.CauseVolumeAmbiguous:
+		return h.restored || len(h.removedVolumes) > 0
+	case v1.CauseVolumeLost:
+		return home != nil && slices.ContainsFunc(h.volumes, func(v v1.Volume) bool {
+			return v.Job == j.Key && v.Instance == newest.Instance && !slices.Contains(volumeIDs(h.Host(v.Host).reserved), v.ID)
+		})
 	case v1.CauseVolumeUnconfirmed:
 		return h.restored
 	case v1.CauseVolumeHostDrained:
@@ -101,7 +139,8 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 	case v1.CauseVolumeNotOffered:
 		return home == nil || !h.isSteady(home, 0) || len(h.alive(j.Key, newest.Instance)) > 0 || h.restored
 	}
-	return true
+	h.failf("no check for the cause %s; add one to isTrue", code)
+	return false
 }
 
 // countVetoed returns the number of hosts on which a veto can be true.
@@ -117,7 +156,11 @@ func (h *history) countVetoed(code string, j *job, t *v1.Task, c *task.Job) (hos
 			if drained || !h.isSteady(host, 0) || len(h.preemptions) > 0 {
 				hosts++
 			}
-		default:
+		case v1.VetoReservation:
+			if !h.isSteady(host, 0) || len(host.reserved) > 0 {
+				hosts++
+			}
+		case v1.VetoNoOffer: // checkPending limits how long that lasts
 			hosts++
 		}
 	}

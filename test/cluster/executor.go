@@ -83,6 +83,9 @@ func (e *executorLoop) untilNextDeadline() time.Duration {
 	if e.machine != nil {
 		at, _ := e.machine.Deadline()
 		deadlines = append(deadlines, at, e.machine.Health().NextChange(boot))
+		if e.machine.StorageWait != "" {
+			deadlines = append(deadlines, boot+int64(claimInterval))
+		}
 	}
 	for _, p := range e.processes {
 		deadlines = append(deadlines, p.exitAt.UnixNano(), p.loseShimAt.UnixNano())
@@ -118,15 +121,19 @@ func (e *executorLoop) performForSession(action session.Action) {
 		if a.Reason != "" {
 			kill.By = "the scheduler"
 		}
-		if decision, err := e.machine.HandleRequest(kill); err == nil { // otherwise the task has finished
-			e.apply(decision.Record)
-		}
+		e.requestKill(kill)
 	case session.DeliverReply:
 		if record, ok := e.machine.HandleRestartReply(now(), a.Reply); ok {
 			e.apply(record)
 		}
 	case session.Settle, session.Exit:
 		t.destroy(mesos.TASK_FAILED, mesos.REASON_EXECUTOR_TERMINATED)
+	}
+}
+
+func (e *executorLoop) requestKill(kill machine.KillRequested) {
+	if decision, err := e.machine.HandleRequest(kill); err == nil { // otherwise the task has finished
+		e.apply(decision.Record)
 	}
 }
 
@@ -140,11 +147,15 @@ func (e *executorLoop) readTask() session.Event {
 	e.machine = machine.NewForLaunch(&e.request.Launch)
 	e.apply(machine.Created{ID: t.ID, Name: r.Launch.Task.Name, Format: 1})
 	e.apply(machine.Attached{Pid: 1, BootID: "boot"})
+	e.claimVolumes()
 	return session.TaskRead{Grace: time.Duration(r.DeclaredGrace()), StopTimeout: time.Duration(r.Grace), ShutdownDelay: time.Duration(r.ShutdownDelay)}
 }
 
 // supervise lets the processes and the supervisor act, and tells the session about a new status.
 func (e *executorLoop) supervise() {
+	if e.machine.StorageWait != "" && !e.done {
+		e.claimVolumes()
+	}
 	for e.runProcesses(); e.task.executor == e; e.runProcesses() {
 		decisions := e.machine.Decide(now())
 		if len(decisions) == 0 {

@@ -32,11 +32,11 @@ var (
 		"dewar update rollback KEY|dewar update abort KEY|dewar update pause KEY|dewar update resume KEY|dewar update promote --force KEY|dewar update pulse KEY|dewar job revert KEY",
 		"dewar cron start www/prod/c|dewar cron pause www/prod/c|dewar cron resume www/prod/c|request POST /v1/jobs/www/prod/c/cron/deschedule",
 		"dewar cluster drain HOST|dewar cluster drain HOST|dewar cluster drain HOST --timeout 1m|dewar cluster drain HOST --timeout 0 --until 5m|dewar cluster activate HOST",
-		"dewar volume rm --yes KEY/INDEX|dewar volume rm --yes --abandon KEY/INDEX|request POST /v1/volumes/none/use",
+		"dewar volume rm --yes KEY/INDEX|dewar volume rm --yes --abandon KEY/INDEX|use NAME",
 		"dewar cluster backup BACKUP|dewar cluster restore BACKUP|dewar volume create KEY|dewar volume create --all",
 		"advise NAME", "coordinator denies|coordinator allows",
 		"hang NAME/INDEX|hang NAME|exit NAME/INDEX|exit NAME|lose-shim NAME/INDEX|unready NAME/INDEX|unready NAME",
-		"crash HOST LATER|partition HOST LATER|recover HOST|renew HOST",
+		"crash HOST LATER|partition HOST LATER|recover HOST|renew HOST|orphan HOST",
 		"lose HOST SOON|delay HOST SOON|duplicate HOST Update SOON",
 		"lose master SOON|lose master ACCEPT SOON|interrupt master SOON|duplicate master SOON|delay master SOON|partition master SOON|kill master SOON",
 		"kill leader SOON|stop leader SOON|partition leader SOON|kill follower LATER|dewar cluster peers add node2:8082|dewar cluster peers remove node9",
@@ -71,6 +71,20 @@ var themes = []string{
 	"reschedule_after|restart=no|instances: 1|instances: 2|exit=90s|exit NAME/|UPDATE",
 	"batch_size: 3|instances: 4|UPDATE|REPEAT|lose-shim=|ready=never|exit=25s|rollback_on_failure|update abort",
 	"coordinator|sla_aware|UPDATE|cluster drain|unready NAME/|update pause|update resume",
+	"storage=|instances: 1|--timeout 0|--abandon|use NAME|activate|wait 20s|wait 50s",
+	"storage=|instances: 1|instances: 2|stop=90s|orphan|crash|--abandon|use NAME|advise|wait 2m",
+}
+
+// endings are sequences of lines that chance rarely produces. Half of the histories whose theme has the
+// part end with them.
+var endings = []struct{ part, lines string }{
+	{"restore", "dewar job scale KEY 9;dewar cluster backup BACKUP;add-host;wait 20s;dewar cluster restore BACKUP"},
+	{"use NAME", "dewar cluster drain HOST --timeout 0;wait 2m;dewar volume rm --yes --abandon KEY/INDEX;wait 20s;dewar cluster activate HOST;wait 20s;use NAME"},
+	{"max_unavailable: 1", "hang NAME;wait 20s;crash HOST;wait 2m"},
+	{"job kill KEY", "dewar job create d {instances: 6, service: true, shutdown_delay: 8m} cpu=1.5;wait 7s;dewar job kill www/prod/d;" +
+		"dewar job create e {instances: 6, service: true, tier: preferred} cpu=1.5"},
+	{"RESHAPE", "dewar job create d {service: true} cpu=0.1 storage=100MB;dewar job create e {instances: 7, service: true} cpu=1.5;wait 7s;" +
+		"dewar job update d {service: true} cpu=1.9 storage=100MB;dewar job create f {instances: 3, service: true, tier: preferred} cpu=1.9"},
 }
 
 // generator writes a history without running it.
@@ -122,6 +136,18 @@ func generate(seed uint64) []string {
 	for range 3 + g.IntN(10) {
 		g.addf("%s", g.choose("|wait 1s|wait 7s|wait 20s|wait 20s|wait 50s|wait 50s|wait 2m|wait 4m"))
 		g.act()
+	}
+	if g.IntN(2) == 0 {
+		g.addLines("a", "wait 2m;advise NAME")
+	}
+	for _, ending := range endings {
+		if slices.Contains(g.theme, ending.part) && g.IntN(2) == 0 {
+			g.addLines("a", ending.lines)
+		}
+	}
+	if len(g.theme) == 0 && g.IntN(2) == 0 { // while a task is pending, offers return slowly
+		const fields = " {instances: 2, service: true} cpu=0.01 checks=no"
+		g.lines = slices.Insert(g.lines, 1, "dewar job create x {service: true} cpu=9", "wait 7s", "dewar job create y"+fields, "dewar job create z"+fields)
 	}
 	return g.lines
 }
@@ -214,10 +240,18 @@ func (g *generator) act() {
 		g.submit(name, line)
 		return
 	}
-	g.addf("%s", strings.NewReplacer(
+	g.addLines(name, line)
+}
+
+// addLines adds lines that are separated by ";", after filling in their placeholders for a job.
+func (g *generator) addLines(name, lines string) {
+	lines = strings.NewReplacer(
 		"NAME", name, "KEY", jobKey(name), "HOST", fmt.Sprint("host", 1+g.IntN(g.hosts)), "INDEX", fmt.Sprint(g.IntN(g.jobs[name].size)), "SIZE", fmt.Sprint(1+g.IntN(4)),
 		"SOON", g.choose("for 3s|for 20s|for 2m"), "LATER", g.choose("||for 20s|for 3m|for 8m"),
-	).Replace(line))
+	).Replace(lines)
+	for line := range strings.SplitSeq(lines, ";") {
+		g.addf("%s", line)
+	}
 }
 
 // submit submits a job again: with a new behavior, with other resources, unchanged, or entirely new.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/local/minimesos/faults"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 // history runs the lines of a history, and checks the cluster at every step. testdata/README.md
@@ -181,6 +182,8 @@ func (h *history) run(line string) {
 		h.runCommand(strings.TrimPrefix(line, "dewar "))
 	case "advise":
 		h.followAdvice(jobKey(words[1]))
+	case "use":
+		h.useOtherVolume(jobKey(words[1]))
 	case "request":
 		h.concurrently(func() { _ = h.Client.Do(h.t.Context(), words[1], words[2], []byte("{}"), nil) }) // it may be rejected
 	case "coordinator":
@@ -234,6 +237,18 @@ func (h *history) runCommand(line string) (output string, status int) {
 		h.checkWaitedForUpdate(jobKey(strings.TrimSuffix(filepath.Base(args[len(args)-1]), ".yaml")), start)
 	}
 	return output, status
+}
+
+// useOtherVolume selects an unused volume of a job, or else any.
+func (h *history) useOtherVolume(key string) {
+	h.step()
+	id := "none"
+	for _, v := range h.volumes {
+		if v.Job == key && (id == "none" || v.State == v1.VolumeUnused) {
+			id = v.ID
+		}
+	}
+	h.runCommand("volume use --yes " + id)
 }
 
 // options are the words NAME=VALUE of a line.
@@ -342,6 +357,8 @@ func (h *history) injectIntoHost(fault string, host *Host, args []string) (undo 
 		host.Recover()
 	case "renew":
 		host.RenewID()
+	case "orphan":
+		host.OrphanTasks()
 	default:
 		up, down := host.ToMaster.Add(messageRule(fault, args)), host.ToAgent.Add(messageRule(fault, args))
 		return func() {

@@ -73,6 +73,11 @@ func (h *Host) Crash() {
 		for _, t := range h.tasks {
 			t.destroy(mesos.TASK_GONE, mesos.REASON_AGENT_RESTARTED)
 		}
+		for _, t := range h.cluster.tasks {
+			if t.Host == h && t.orphan {
+				t.destroy(mesos.TASK_GONE, mesos.REASON_AGENT_RESTARTED)
+			}
+		}
 	})
 }
 
@@ -88,6 +93,10 @@ func (h *Host) Recover() {
 // RenewID reboots the host, and starts its agent under a new ID with the same volumes.
 func (h *Host) RenewID() {
 	h.Crash()
+	h.restartWithNewID()
+}
+
+func (h *Host) restartWithNewID() {
 	h.change("lost its agent ID", func() {
 		h.info.ID = nil
 		h.tasks = nil

@@ -38,9 +38,12 @@ type observer struct {
 	status         map[string]string    // of each task, as of the last handled event
 	stops          map[string]*stop     // by task ID
 	preemptions    map[string]string    // by the ID of a pending task, the host on which it has preempted others
+	keptFor        map[string]string    // by host, the job that has last preempted tasks there
 	drainChanged   map[string]time.Time // by host
 	removedVolumes map[string]bool      // IDs of the volumes that a user has deleted
 	volumesChanged map[string]time.Time // by job or "", when a user last removed, confirmed or chose a volume
+	choices        map[string]*choice   // by instance, the latest
+	chosen         map[string]*choice   // by task ID, that of its instance when it was assigned
 	restored       bool
 }
 
@@ -77,6 +80,7 @@ func (h *history) startObserver() {
 		stopFollowing: func() {}, events: make(chan v1.Event, 1000), arrived: make(chan struct{}, 1), cursor: "0", lastStep: time.Now(),
 		stale: map[string]bool{}, jobs: map[string]*job{}, configs: map[int64]*task.Job{}, status: map[string]string{}, stops: map[string]*stop{}, preemptions: map[string]string{},
 		drainChanged: map[string]time.Time{}, removedVolumes: map[string]bool{}, volumesChanged: map[string]time.Time{},
+		keptFor: map[string]string{}, choices: map[string]*choice{}, chosen: map[string]*choice{},
 	}
 	dial := h.Client.Dial
 	h.Client.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -200,6 +204,7 @@ func (h *history) handleEvent(e v1.Event, judge bool) {
 	case e.Kind == "restored":
 		clear(h.status)
 		clear(h.stops)
+		clear(h.choices)
 		clear(h.preemptions)
 		for _, j := range h.jobs {
 			j.rollout = rollout{}
@@ -208,9 +213,7 @@ func (h *history) handleEvent(e v1.Event, judge bool) {
 		h.jobs[key].rollout = rollout{earlier: h.jobs[key].rollout.replaced, began: e.At, named: instances, batchSize: max(1, d.AtOnce), replaced: map[int]replacement{}}
 	case strings.HasPrefix(e.Kind, "volume") && e.By != "":
 		h.volumesChanged[key] = e.At
-		if e.Kind == v1.EventVolumeRemoved && !d.Abandon {
-			h.removedVolumes[decode[string](d.Volume)] = true
-		}
+		h.recordChoice(e, decode[string](d.Volume), d.Abandon)
 	}
 	for _, change := range e.Changes {
 		h.logLocked("change: %s %s%s %s %s", change.About, change.Job, change.Host, change.Status, change.Message)
@@ -233,6 +236,9 @@ func (h *history) handleEvent(e v1.Event, judge bool) {
 				h.checkStop(j, t, e.At)
 			}
 		}
+		if t.Status == v1.TaskAssigned && h.status[t.ID] != t.Status {
+			h.chosen[t.ID] = h.choices[instanceKey(t.Job, t.Instance)]
+		}
 		h.status[t.ID] = t.Status
 	}
 	for _, t := range h.tasks {
@@ -241,6 +247,9 @@ func (h *history) handleEvent(e v1.Event, judge bool) {
 		case slices.Contains(d.Victims, t.ID):
 			s.preempted = cmp.Or(s.preempted, e.At)
 			h.preemptions[d.Task] = t.Host.Name
+			if i := slices.IndexFunc(h.active, func(other v1.Task) bool { return other.ID == d.Task }); i >= 0 {
+				h.keptFor[t.Host.Name] = h.active[i].Job
+			}
 		case d.Now && t.Job == key && (len(instances) == 0 || slices.Contains(instances, t.Instance)):
 			s.killedNow = cmp.Or(s.killedNow, e.At)
 		}
@@ -332,6 +341,7 @@ func (h *history) step() {
 			h.checkWhy(j)
 		}
 		h.checkPlacement()
+		h.checkChoices()
 		h.checkReservations()
 	} else if h.isSettled() {
 		h.suspect(30*time.Second, "no leader responds")

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -77,6 +78,7 @@ func (e *executorLoop) performForMachine(action machine.Action) {
 	case machine.Spawn:
 		i := slices.IndexFunc(e.request.Launch.Task.Processes, func(p task.Process) bool { return p.Name == a.Process })
 		e.processes[a.Process] = newProcess(a.RunID, e.request.Launch.Task.Processes[i].Cmdline, e.task.Host.Name)
+		e.task.started = cmp.Or(e.task.started, time.Now())
 		e.apply(machine.Started{RunID: a.RunID, Pid: 2, Start: 1})
 	case machine.Stop:
 		if p := e.processes[a.Process]; p != nil {
@@ -94,6 +96,7 @@ func (e *executorLoop) performForMachine(action machine.Action) {
 		e.apply(machine.Cleared{})
 	case machine.End:
 		e.done = true
+		e.task.released = time.Now()
 	}
 }
 

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -32,6 +33,9 @@ type Task struct {
 	reports        []*report
 	unacknowledged []*report
 	ended          time.Time // when its last process exited
+	started        time.Time // when its first process started
+	released       time.Time // when it gave up its volumes; later than ended for an orphan
+	orphan         bool      // it has outlived its agent's ID
 	unready        bool
 	cutShort       bool // a process was killed, although it would have obeyed its stop signal
 }
@@ -164,6 +168,10 @@ func (t *Task) destroy(state mesos.TaskState, reason mesos.TaskStatus_Reason) {
 	if t.executor != nil {
 		t.executor.timer.Stop()
 		t.executor = nil
+	}
+	t.released = cmp.Or(t.released, time.Now())
+	if t.orphan {
+		return
 	}
 	t.Host.send(link.ExecutorExited{Framework: t.framework, Executor: t.info.Executor.ExecutorID})
 	t.update(t.Host.agentStatus(t.info.TaskID, state, reason))

@@ -131,7 +131,8 @@ func (h *history) home(key string, instance int, c *task.Job) (host *Host, ok bo
 		host = h.Host(v.Host)
 	}
 	hasOthers := slices.ContainsFunc(h.volumes, func(v v1.Volume) bool { return v.Job == key && v.Instance == instance })
-	return host, host != nil || len(c.Task.Storage) == 0 || !hasOthers
+	choice := h.choices[instanceKey(key, instance)]
+	return host, host != nil || len(c.Task.Storage) == 0 || !hasOthers || (choice != nil && choice.wasCurrent)
 }
 
 // strandedFor returns for how long the host of an instance's volume has been drained or unreachable.
