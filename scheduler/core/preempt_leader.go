@@ -43,13 +43,19 @@ type search struct {
 func (l *Leader) releaseReservations(now time.Time, d *Decision) {
 	for id := range l.reserved {
 		a := l.state.Agents[id]
-		if a == nil || !now.Before(a.ReservedUntil) || !slices.ContainsFunc(l.queues[a.ReservedFor], func(q *queue) bool { return slices.ContainsFunc(q.tasks, l.isPending) }) {
+		if a == nil || !now.Before(a.ReservedUntil) || !slices.ContainsFunc(l.queues[a.ReservedFor], l.awaitsFreedCapacity) {
 			delete(l.reserved, id)
 			l.hasNewOffers = true
 		} else {
 			d.wakeAt(a.ReservedUntil)
 		}
 	}
+}
+
+// awaitsFreedCapacity reports whether a queue has a pending task that can have preempted others. An
+// update may have replaced the preemptor by a task with storage, which cannot.
+func (l *Leader) awaitsFreedCapacity(q *queue) bool {
+	return slices.ContainsFunc(q.tasks, func(id string) bool { return l.isPending(id) && !l.state.Config(l.state.Tasks[id]).hasStorage() })
 }
 
 // excludedAgents returns the place.Need.Avoid of a job: agents that are drained or reserved for
