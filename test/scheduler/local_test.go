@@ -84,10 +84,12 @@ func (f *localFixture) checkExited(status int, groups []string) {
 	if left := processes(f, f.temporary); len(left) > 0 {
 		f.Errorf("still running: %q", left)
 	}
-	// Tests of other packages run clusters in the same cgroup, which remove their own cgroups.
+	// Other tests run clusters in the same cgroup. Those have tasks, or soon remove their cgroups.
 	var added []string
 	if !wait.Poll(waitTimeout, func() bool {
-		added = slices.DeleteFunc(localCgroups(f), func(dir string) bool { return slices.Contains(groups, dir) })
+		added = slices.DeleteFunc(localCgroups(f), func(dir string) bool {
+			return slices.Contains(groups, dir) || hasProcesses(filepath.Dir(dir))
+		})
 		return len(added) == 0
 	}) {
 		f.Errorf("left behind: %q", added)
@@ -139,6 +141,18 @@ func processes(f *localFixture, text string) (found []string) {
 			found = append(found, filepath.Base(dir)+" "+strings.ReplaceAll(string(command), "\x00", " "))
 		}
 	}
+	return found
+}
+
+// hasProcesses reports whether a process is in a cgroup or in one of its descendants.
+func hasProcesses(cgroupDir string) (found bool) {
+	_ = filepath.WalkDir(cgroupDir, func(path string, _ fs.DirEntry, _ error) error { // cgroups may be removed meanwhile
+		if filepath.Base(path) == "cgroup.procs" {
+			pids, _ := os.ReadFile(path)
+			found = found || len(pids) > 0
+		}
+		return nil
+	})
 	return found
 }
 
