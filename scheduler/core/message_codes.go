@@ -13,6 +13,7 @@ type messageCode string
 const (
 	codeTooFewReady     messageCode = "too_few_ready"
 	codeTooFewListed    messageCode = "too_few_listed"
+	codeMayRecover      messageCode = "may_recover"
 	codeBlocked         messageCode = "blocked"
 	codeInstancesFailed messageCode = "instances_failed"
 	codePinnedToDrain   messageCode = "pinned_to_drain"
@@ -26,6 +27,7 @@ const (
 var messageTexts = map[messageCode]string{
 	codeTooFewReady:     "the %vsla_policy (%v) requires %v of %v instances to be ready%v (ready: %v)",
 	codeTooFewListed:    "the task is degraded but still listed, and the sla_policy requires %v of %v instances (listed: %v)",
+	codeMayRecover:      "the task was ready less than %v ago and may recover, and the sla_policy requires %v of %v instances (listed: %v)",
 	codeBlocked:         "no instance could be stopped within %v (start_timeout): %v",
 	codeInstancesFailed: "%v failed",
 	codePinnedToDrain:   "instance %v has its volume on %v, which is being drained, so it could not start again",

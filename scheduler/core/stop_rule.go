@@ -109,6 +109,9 @@ func (s *State) newStopRule(now time.Time) *stopRule {
 // stay ready. One shared cause can degrade every instance, so a degraded one may stop only if enough
 // stay listed. t may be nil.
 func (r *stopRule) allows(t *Task, purpose stopPurpose) bool {
+	if r.now.Before(r.recoveryDeadline(t)) {
+		return false
+	}
 	if !r.reducesService(t, purpose) {
 		return true
 	}
@@ -117,6 +120,35 @@ func (r *stopRule) allows(t *Task, purpose stopPurpose) bool {
 		available--
 	}
 	return available >= r.required(t, purpose)
+}
+
+// recoveryTime is how long a task that was ready may need to become ready again by itself. When a
+// quorum loses its leader, the other members fail their checks until they have elected a new one.
+const recoveryTime = 30 * time.Second
+
+// recoveryDeadline returns until when a task must be kept although it is not listed, or zero. While a
+// job is below its explicit sla_policy, stopping such a task could turn an election into an outage.
+func (r *stopRule) recoveryDeadline(t *Task) time.Time {
+	if t == nil || t.Status != TaskRunning || t.Listed() || t.CrashLooping() {
+		return time.Time{}
+	}
+	if t.restartRequest().State != "" { // a liveness check has failed
+		return time.Time{}
+	}
+	job := r.state.Jobs[t.Job]
+	if !job.hasExplicitSLA() || !r.state.Config(t).Job.Service {
+		return time.Time{}
+	}
+	policy := job.sla()
+	if counts := r.countsOf(t.Job); counts.listed >= policy.MinAvailable(counts.wanted) {
+		return time.Time{}
+	}
+	for i := len(t.Events) - 2; i >= 0; i-- {
+		if t.Events[i].Status == TaskRunning && !t.Events[i].Unready {
+			return t.Events[i+1].At.Add(recoveryTime)
+		}
+	}
+	return time.Time{}
 }
 
 // reducesService reports whether stopping a task lowers the serviceLevel of a service's instance. Only
@@ -239,6 +271,9 @@ func (r *stopRule) allowedTogether(tasks []*Task, purpose stopPurpose) (allowed 
 func (r *stopRule) objection(t *Task, purpose stopPurpose) string {
 	job := r.state.Jobs[t.Job]
 	required, wanted, available := r.required(t, purpose), r.countsOf(t.Job).wanted, r.available(t, purpose)
+	if !t.Listed() {
+		return codeMayRecover.with(recoveryTime, required, wanted, available)
+	}
 	if !t.Ready() {
 		return codeTooFewListed.with(required, wanted, available)
 	}
@@ -259,10 +294,13 @@ func (r *stopRule) objection(t *Task, purpose stopPurpose) string {
 // nextChange returns when the rule may allow more for a job although no task changes, or zero.
 func (r *stopRule) nextChange(job *Job) (next time.Time) {
 	duration := time.Duration(job.sla().Duration)
-	if duration == 0 {
+	if duration == 0 && !job.hasExplicitSLA() {
 		return time.Time{}
 	}
 	for t := range r.state.ActiveTasks(job.Key) {
+		if at := r.recoveryDeadline(t); at.After(r.now) && (next.IsZero() || at.Before(next)) {
+			next = at
+		}
 		for _, at := range [...]time.Time{t.Since().Add(duration), t.Ran.Add(duration)} {
 			if t.Listed() && at.After(r.now) && (next.IsZero() || at.Before(next)) {
 				next = at
