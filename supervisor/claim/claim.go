@@ -24,6 +24,7 @@ type Claim struct {
 	storage task.Storage
 	self    Holder
 	path    string               // of the two files, without their suffixes; set by Try
+	record  string               // the path of the record, which is elsewhere if the disk was full
 	lock    *filelock.RecordLock // nil unless the task has the claim
 
 	signaled   string // the ID of the holder to which Evict has sent a signal
@@ -58,15 +59,17 @@ func (c *Claim) Try(ctx context.Context, started bool) (_ *Conflict, err error) 
 			err = errors.Join(err, lock.Close())
 		}
 	}()
-	holder, found, err := readRecord(c.path + recordSuffix)
+	c.record = c.findRecord(volume)
+	holder, found, err := readRecord(c.record)
 	if err != nil {
 		return nil, err
 	}
 	if found && holder.Boot == c.self.Boot && !holder.is(c.self.ID, c.self.Launched) && !holder.replaced() {
+		searched := volume
 		if started {
-			volume = "" // the open files would include the task's own
+			searched = "" // the open files would include the task's own
 		}
-		conflict, err := inspect(ctx, holder, locked, volume)
+		conflict, err := inspect(ctx, holder, locked, searched)
 		if conflict != nil {
 			conflict.Superseded = conflict.supervised && holder.ShimStart > c.self.ShimStart
 		}
@@ -77,11 +80,43 @@ func (c *Claim) Try(ctx context.Context, started bool) (_ *Conflict, err error) 
 	if locked { // another task is inspecting, writing or removing the record
 		return nil, held
 	}
-	if err := writeRecord(c.path+recordSuffix, c.self); err != nil {
+	if err := c.replaceRecord(volume); err != nil {
 		return nil, err
 	}
 	c.lock = lock
 	return nil, nil
+}
+
+// findRecord returns the path of the current record, which need not exist.
+func (c *Claim) findRecord(volume string) string {
+	if path, err := runtimePath(volume); err == nil {
+		if _, err := os.Lstat(path + recordSuffix); err == nil {
+			return path + recordSuffix
+		}
+	}
+	return c.path + recordSuffix
+}
+
+// replaceRecord names this task in the record. A database must be able to start on a full disk,
+// so the record then moves to the runtime directory.
+func (c *Claim) replaceRecord(volume string) error {
+	err := writeRecord(c.record, c.self)
+	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
+		return err
+	}
+	path, runtimeErr := makeRuntimePath(volume)
+	if runtimeErr != nil || path+recordSuffix == c.record {
+		return err
+	}
+	if err := writeRecord(path+recordSuffix, c.self); err != nil {
+		return err
+	}
+	outdated := c.record
+	c.record = path + recordSuffix
+	if err := os.Remove(outdated); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }
 
 // Release gives up the claim of a task that has finished. It does nothing without the claim.
@@ -89,7 +124,7 @@ func (c *Claim) Release() error {
 	if c.lock == nil {
 		return nil
 	}
-	return errors.Join(os.Remove(c.path+recordSuffix), os.Remove(c.path+lockSuffix), c.Close())
+	return errors.Join(os.Remove(c.record), os.Remove(c.path+lockSuffix), c.Close())
 }
 
 // Close releases the lock and leaves the record, for the task's next supervisor.
@@ -109,29 +144,41 @@ func locate(dir task.Dir, path string) (string, error) {
 	if info, err := os.Stat(parent); err == nil && parent != filepath.Clean(string(dir)) && safefile.Owner(info) == os.Geteuid() {
 		return filepath.Join(parent, "."+filepath.Base(path)), nil
 	}
-	var volume syscall.Stat_t
-	if err := syscall.Stat(path, &volume); err != nil {
-		return "", &fs.PathError{Op: "stat", Path: path, Err: err}
-	}
-	runtimeDir, err := makeRuntimeDir()
-	return fmt.Sprintf("%s/%d-%d", runtimeDir, volume.Dev, volume.Ino), err
+	return makeRuntimePath(path)
 }
 
-// makeRuntimeDir creates a private directory that lasts until the next reboot. It is not in /tmp,
-// from which old files are removed.
-func makeRuntimeDir() (string, error) {
-	dir := "/run/dewar-claims"
+// runtimeDir returns a directory that lasts until the next reboot. It is not in /tmp, from which
+// old files are removed.
+func runtimeDir() string {
 	if uid := os.Geteuid(); uid != 0 {
-		dir = "/dev/shm/dewar-claims-" + strconv.Itoa(uid)
+		return "/dev/shm/dewar-claims-" + strconv.Itoa(uid)
 	}
-	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+	return "/run/dewar-claims"
+}
+
+// makeRuntimePath is runtimePath, but creates the directory if necessary.
+func makeRuntimePath(volume string) (string, error) {
+	if err := os.Mkdir(runtimeDir(), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return "", err
 	}
+	return runtimePath(volume)
+}
+
+// runtimePath returns the path of a volume's files in the runtime directory, without their suffixes.
+func runtimePath(volume string) (string, error) {
+	dir := runtimeDir()
 	info, err := os.Lstat(dir)
-	if err == nil && (!info.IsDir() || safefile.Owner(info) != os.Geteuid()) {
+	if err != nil {
+		return "", err
+	}
+	if !info.IsDir() || safefile.Owner(info) != os.Geteuid() {
 		return "", fmt.Errorf("%s is not a directory of uid %d; remove it", dir, os.Geteuid())
 	}
-	return dir, err
+	var stat syscall.Stat_t
+	if err := syscall.Stat(volume, &stat); err != nil {
+		return "", &fs.PathError{Op: "stat", Path: volume, Err: err}
+	}
+	return fmt.Sprintf("%s/%d-%d", dir, stat.Dev, stat.Ino), nil
 }
 
 // readRecord ignores a malformed record. Records are replaced atomically but not synced, so only a

@@ -8,7 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 var data = task.Storage{Name: "data", Size: 1 << 20}
@@ -110,5 +113,43 @@ func TestMountedVolumeIsClaimedOutsideTheTask(t *testing.T) {
 	}
 	if second, err := locate(task.Dir(filepath.Dir(other)), other); err != nil || second != first {
 		t.Errorf("two tasks have their claims at %q and %q (%v)", first, second, err)
+	}
+}
+
+// A database that has filled its disk can start again, and is still its only user.
+func TestClaimOnFullDisk(t *testing.T) {
+	needs.Root(t)
+	disk := t.TempDir()
+	if err := unix.Mount("full", disk, "tmpfs", 0, "size=64k"); err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Unmount(disk, unix.MNT_DETACH)
+	volume := filepath.Join(disk, "data")
+	if err := os.Mkdir(volume, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	writeFile(t, filepath.Join(volume, "db"), make([]byte, 64<<10))
+
+	holder := newHolder(t, "old", volume)
+	first := New(holder, data)
+	if conflict, err := first.Try(t.Context(), false); conflict != nil || err != nil || first.Close() != nil {
+		t.Fatalf("claim a full volume: %v, %v", conflict, err)
+	}
+	cmd := exec.Command("sleep", "100")
+	cmd.Dir, cmd.Env = string(holder.Dir), []string{"DEWAR_TASK_ID=old"}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	next := New(newHolder(t, "next", volume), data)
+	if conflict, err := next.Try(t.Context(), false); conflict == nil || err != nil {
+		t.Errorf("next to the holder: got conflict %v and error %v; want a conflict", conflict, err)
+	}
+	_ = cmd.Process.Kill()
+	_ = cmd.Wait()
+	if conflict, err := next.Try(t.Context(), false); conflict != nil || err != nil {
+		t.Errorf("after the holder has exited: %v, %v", conflict, err)
+	}
+	if err := next.Release(); err != nil {
+		t.Error(err)
 	}
 }

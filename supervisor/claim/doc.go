@@ -7,6 +7,8 @@
 //	.NAME.lock    locked by the holder's supervisor
 //	.NAME.claim   the record of the holder, which outlives its supervisors
 //
+// If that file system is full, the record is in a runtime directory instead.
+//
 // A task starts processes only while its supervisor has the lock and the record names it. The
 // record is replaced only under the lock, and only when its holder has no processes and cannot
 // start any:
