@@ -26,7 +26,7 @@ processes:
     restart: always
     # Replace this with your server. {{ports.http}} is a free port for it.
     cmdline: while true; do echo "$(cat greeting.txt) on port {{ports.http}}"; sleep 5; done
-    # checks: [{role: readiness, http: {port: http, endpoint: /}}]
+    # checks: [{role: readiness, http: {port: http, path: /}}]
 `
 	starterJob = `# A job runs instances of a task on a cluster. Its key is ROLE/ENVIRONMENT/NAME.
 jobs:
@@ -42,7 +42,7 @@ jobs:
         - name: greet
           # Replace this with your server. {{ports.http}} is a free port for it.
           cmdline: while true; do echo "Hello from instance {{task.instance}} on port {{ports.http}}"; sleep 5; done
-          # checks: [{role: readiness, http: {port: http, endpoint: /}}]
+          # checks: [{role: readiness, http: {port: http, path: /}}]
 `
 )
 
