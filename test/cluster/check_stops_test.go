@@ -22,7 +22,7 @@ type rollout struct {
 	named     []int // the instances of a restart, if the user named them
 	batchSize int
 	replaced  map[int]replacement
-	earlier   map[int]replacement // of the rollout that a restart may have superseded
+	earlier   map[int]replacement // of the rollouts that a restart may have superseded
 }
 
 type replacement struct {
@@ -136,7 +136,7 @@ func (h *history) checkRestartStop(j *job, t *Task, at time.Time) {
 
 // checkRestartOrder checks that a restart replaces all instances at once if none serves.
 func (h *history) checkRestartOrder(j *job) {
-	if !j.explainsJob(v1.CauseRestarting) || j.rollout.replaced == nil || j.rollout.named != nil || len(h.drains) > 0 || j.Health.Ready+j.Health.Degraded > 0 {
+	if !j.Service || !j.explainsJob(v1.CauseRestarting) || j.rollout.replaced == nil || j.rollout.named != nil || len(h.drains) > 0 || j.Health.Ready+j.Health.Degraded > 0 {
 		return
 	}
 	limit := stepInterval

@@ -196,7 +196,11 @@ func (h *history) followAdvice(key string) {
 		if strings.HasPrefix(command, "volume rm") {
 			command += " --yes"
 		}
-		if output, status := h.runCommand(command); status != 0 && !strings.Contains(output, "quota") {
+		output, status := h.runCommand(command)
+		if status != 0 && strings.Contains(output, "quota") { // the command names the next obstacle
+			return
+		}
+		if status != 0 {
 			h.failf("the advice for %s is rejected: %s: %s", given.Code, command, output)
 		}
 	}

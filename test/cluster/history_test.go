@@ -387,7 +387,8 @@ func (h *history) injectIntoMaster(fault string, args []string) (undo func()) {
 func (h *history) injectIntoNode(fault string, leader bool) (undo func()) {
 	h.findLeader()
 	i := slices.IndexFunc(h.Nodes, func(n *Node) bool { return (n == h.leader) == leader })
-	if i < 0 || (!leader && slices.ContainsFunc(h.Nodes, func(n *Node) bool { return n.cancel == nil })) {
+	noneToSpare := len(h.Nodes) == 1 || slices.ContainsFunc(h.Nodes, func(n *Node) bool { return n.cancel == nil })
+	if i < 0 || (!leader && noneToSpare) {
 		return func() {}
 	}
 	n := h.Nodes[i]

@@ -210,7 +210,12 @@ func (h *history) handleEvent(e v1.Event, judge bool) {
 			j.rollout = rollout{}
 		}
 	case e.Kind == v1.EventRestarted && h.jobs[key] != nil:
-		h.jobs[key].rollout = rollout{earlier: h.jobs[key].rollout.replaced, began: e.At, named: instances, batchSize: max(1, d.AtOnce), replaced: map[int]replacement{}}
+		previous := h.jobs[key].rollout
+		earlier := previous.replaced
+		for i, r := range previous.earlier {
+			earlier[i] = cmp.Or(earlier[i], r)
+		}
+		h.jobs[key].rollout = rollout{earlier: earlier, began: e.At, named: instances, batchSize: max(1, d.AtOnce), replaced: map[int]replacement{}}
 	case strings.HasPrefix(e.Kind, "volume") && e.By != "":
 		h.volumesChanged[key] = e.At
 		h.recordChoice(e, decode[string](d.Volume), d.Abandon)
