@@ -128,7 +128,7 @@ func (s *settings) addFlags(f *pflag.FlagSet) {
 	f.Var((*sizeFlag)(&limits.ConfigSize), "max-role-config-size", "allow at most `SIZE` of current job configurations per role")
 	f.IntVar(&s.service.MaxStreams, "max-token-streams", service.DefaultMaxStreams, "allow at most `N` open log, event and page streams per token")
 
-	f.StringSliceVar(&s.coordinators, "coordinators", nil, "allow jobs to specify the coordinator at `ADDR` in sla_policy; can be repeated")
+	f.StringSliceVar(&s.coordinators, "coordinators", nil, "allow calls to the sla_policy coordinator at `ADDR`; can be repeated")
 
 	f.StringVar(&s.cert, "cert", "", "read this node's TLS certificate, for the API and for other nodes, from `FILE`")
 	f.StringVar(&s.key, "key", "", "read the private key for --cert from `FILE`")

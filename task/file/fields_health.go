@@ -25,7 +25,7 @@ var checks = structure[task.Check]{
 		field("initial_interval", duration, func(c *task.Check) *task.Duration { return &c.InitialInterval }, "Grace period: failures of the first ⌈initial_interval ÷ interval⌉ probes are ignored. Default: 15s; 0s for readiness."),
 		field("max_consecutive_failures", integer(0), func(c *task.Check) *int { return &c.MaxConsecutiveFailures }, "Number of consecutive failures to tolerate. One more makes the check unhealthy. Default: 0; 2 with a restart policy and the action restart."),
 		field("min_consecutive_successes", integer(1), func(c *task.Check) *int { return &c.MinConsecutiveSuccesses }, "Number of consecutive successes required to become healthy."),
-		field("max_inconclusive", integer(1), func(c *task.Check) *int { return &c.MaxInconclusive }, "Number of inconclusive probes after which further ones count as failures."),
+		field("max_inconclusive", integer(1), func(c *task.Check) *int { return &c.MaxInconclusive }, "Number of inconclusive probes at which they start to count as failures."),
 		field("inconclusive_for", duration, func(c *task.Check) *task.Duration { return &c.InconclusiveFor }, "Minimum time that inconclusive probes must span before they count as failures."),
 		field("capture", text, func(c *task.Check) *string { return &c.Capture }, "Command to run before this check kills a process. Its output is kept as evidence."),
 	},

@@ -110,7 +110,7 @@
 # allow at most N open log, event and page streams per token
 #max-token-streams: 1000
 
-# allow jobs to specify the coordinator at ADDR in sla_policy; can be repeated
+# allow calls to the sla_policy coordinator at ADDR; can be repeated
 #coordinators: []
 
 # read this node's TLS certificate, for the API and for other nodes, from FILE
