@@ -58,5 +58,5 @@ func explainFailedUpdate(j *core.Job) v1.Cause {
 	if len(u.Failures) > 0 {
 		outcome += fmt.Sprintf(": instance %d: %s", u.Failures[0].Instance, core.Reword(u.Failures[0].Message))
 	}
-	return core.Causef(v1.CauseUpdateFailed, "the update to revision %d %s; see %q", u.Revision, outcome, core.Advise("update status", j.Key))
+	return core.Causef(v1.CauseUpdateFailed, "the update to revision %d %s; see \"dewar update status %s\"", u.Revision, outcome, j.Key)
 }
