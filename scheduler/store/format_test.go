@@ -96,7 +96,7 @@ func TestMaxFormatOfLeader(t *testing.T) {
 }
 
 // testdata has a backup of each format, which must survive a restore and a backup unchanged,
-// except for the mark that the restore adds. The first is from the release that had only one format.
+// except for the marks that the restore adds. The first is from the release that had only one format.
 func TestFormats(t *testing.T) {
 	for format := range core.Format {
 		want, err := os.ReadFile(fmt.Sprintf("testdata/backup-%d.jsonl", format+1))
@@ -114,7 +114,7 @@ func TestFormats(t *testing.T) {
 			t.Fatal(err)
 		}
 		lines := func(backup string) []string {
-			return strings.Split(strings.Replace(backup, `,"restored":{}`, "", 1), "\n")
+			return strings.Split(strings.NewReplacer(`,"restored":{}`, "", `,"from_backup":true`, "").Replace(backup), "\n")
 		}
 		before, after := lines(string(want)), lines(got.String())
 		for i := 1; i < len(before)-2; i++ { // without the header and the end
