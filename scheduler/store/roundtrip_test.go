@@ -39,7 +39,8 @@ func stateOf(s *Store) (state *core.State) {
 // diffStates compares the values themselves, so it also sees what JSON would lose. It ignores
 // the mark that a restore adds.
 func diffStates(want, got *core.State) string {
-	return cmp.Diff(slices.Collect(want.Records()), slices.Collect(got.Records()), cmpopts.EquateEmpty(), cmpopts.IgnoreFields(core.Head{}, "Restored"))
+	return cmp.Diff(slices.Collect(want.Records()), slices.Collect(got.Records()), cmpopts.EquateEmpty(),
+		cmpopts.IgnoreFields(core.Head{}, "Restored"), cmpopts.IgnoreFields(core.Task{}, "FromBackup"))
 }
 
 func backupOf(t rapid.TB, s *Store) []byte {
