@@ -20,7 +20,7 @@ import (
 )
 
 func main() {
-	only := flag.String("run", "run only the entries whose pitfall, test or file matches `regexp`", "only the lines that match, such as a pitfall, a test or a file")
+	only := flag.String("run", "", "run only the entries whose pitfall, test or file matches `regexp`")
 	flag.Parse()
 	wanted, err := regexp.Compile(*only)
 	if err == nil {
@@ -58,6 +58,9 @@ func verifyAll(wanted *regexp.Regexp) error {
 			}
 			fmt.Printf("%s %s (%.0f s)\n           %s\n", result, line, time.Since(start).Seconds(), message)
 		}
+	}
+	if total == 0 {
+		return fmt.Errorf("no entry matches %q", wanted)
 	}
 	fmt.Printf("%d remedies in %.0f s\n", total, time.Since(began).Seconds())
 	if missed > 0 {

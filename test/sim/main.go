@@ -51,16 +51,16 @@ func main() {
 		return
 	}
 	var o options
-	flag.IntVar(&o.agents, "agents", 10000, "how many agents there are")
-	flag.IntVar(&o.jobs, "jobs", 500, "how many jobs")
-	flag.IntVar(&o.tasks, "tasks", 100000, "how many tasks they have together")
+	flag.IntVar(&o.agents, "agents", 10000, "number of agents")
+	flag.IntVar(&o.jobs, "jobs", 500, "number of jobs")
+	flag.IntVar(&o.tasks, "tasks", 100000, "total number of tasks")
 	flag.IntVar(&o.updates, "updates", 1000, "number of updates of one job")
 	flag.IntVar(&o.hosts, "hosts", 80000, "number of hosts to drain and activate")
 	flag.Func("only", "comma-separated `measurements` to run: "+strings.Join(measurements, ", "), o.selectMeasurements)
-	flag.BoolVar(&o.brief, "brief", false, "do no more than place the tasks")
+	flag.BoolVar(&o.brief, "brief", false, "only place the tasks")
 	flag.BoolVar(&o.dns, "dns", false, "place the tasks, then measure the DNS server and its effect on placement")
-	flag.StringVar(&o.dir, "dir", "", "parent directory of the store; default: where temporary files are")
-	flag.StringVar(&o.profile, "profile", "", "write a profile of the processors' time there")
+	flag.StringVar(&o.dir, "dir", "", "parent directory of the store; default: the temporary directory")
+	flag.StringVar(&o.profile, "profile", "", "write a CPU profile to this `file`")
 	flag.Parse()
 	exitOn(run(o))
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"slices"
@@ -9,7 +10,7 @@ import (
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 )
 
-// hostEnvironment is the unmodified host, on which all tests run.
+// hostEnvironment is the unmodified host, on which all repeating tests run.
 const hostEnvironment = "host"
 
 // environment is a cgroup configuration, with the command that runs tests in it.
@@ -42,12 +43,8 @@ func environmentNames() []string {
 
 // environments returns the requested environments.
 func (o options) environments() (list []environment) {
-	packages := o.packages
-	if len(packages) == 0 {
-		packages = []string{"./..."}
-	}
 	if slices.Contains(o.envNames, hostEnvironment) {
-		list = append(list, environment{name: hostEnvironment, times: o.times, argv: o.goTest(packages)})
+		list = append(list, environment{name: hostEnvironment, times: o.times, argv: o.goTest(o.packages)})
 	}
 	for _, other := range otherEnvironments {
 		if !slices.Contains(o.envNames, other.name) {
@@ -72,11 +69,32 @@ func (o options) environments() (list []environment) {
 }
 
 func (o options) goTest(packages []string) []string {
-	argv := []string{"go", "test", "-json", "-count=1", "-timeout=12h"}
+	// Four packages at a time, because the longest tests mostly wait.
+	argv := []string{"go", "test", "-json", "-p=4", "-vet=off", "-count=1", "-timeout=12h"}
 	if o.run != "" {
 		argv = append(argv, "-run", o.run)
 	}
 	return append(argv, packages...)
+}
+
+// repeatingPackages returns the packages whose tests do more in a soak than in make check: those
+// that ask package soak how often to repeat, and those with property tests, which get new seeds.
+func repeatingPackages() ([]string, error) {
+	const format = `{{.ImportPath}} {{join .TestImports " "}} {{join .XTestImports " "}}`
+	cmd := exec.Command("go", "list", "-f", format, "./...")
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("go list: %w", err)
+	}
+	var packages []string
+	for line := range strings.Lines(string(out)) {
+		paths := strings.Fields(line)
+		if slices.Contains(paths[1:], "github.com/dewarhq/dewar/test/soak") || slices.Contains(paths[1:], "pgregory.net/rapid") {
+			packages = append(packages, paths[0])
+		}
+	}
+	return packages, nil
 }
 
 // whyNoViews returns why views are unavailable on this host, or "".

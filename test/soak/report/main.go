@@ -4,10 +4,10 @@
 //	go run ./test/soak/report -times 10 -file docs/contributing/soak.json [-in ENV,...] [-run RE] [packages]
 //
 // The file describes the host and has a row for each soak.Result, with its date and commit. Rows
-// of tests that did not run are kept, so a soak can be done in parts.
+// of tests that were not selected are kept, so a soak can be done in parts.
 //
-// All packages run on the unmodified host. test/chaos also runs in the other environments of
-// environments.go.
+// The packages that repeat run on the unmodified host. test/chaos also runs in the other
+// environments of environments.go.
 package main
 
 import (
@@ -33,9 +33,9 @@ func main() {
 	var o options
 	flag.IntVar(&o.times, "times", 10, "multiply the repetitions of make check by `N`")
 	flag.IntVar(&o.guestTimes, "guest-times", 1, "like -times, for guests, which are five to twenty times slower")
-	flag.StringVar(&o.file, "file", "JSON `file` to update", "the JSON file")
-	flag.StringVar(&o.run, "run", "run only the tests that match `regexp`, as for go test", "only tests that match, as for go test")
-	in := flag.String("in", strings.Join(environmentNames(), "comma-separated environments"), "where, separated by commas")
+	flag.StringVar(&o.file, "file", "docs/contributing/soak.json", "JSON `file` to update")
+	flag.StringVar(&o.run, "run", "", "run only the tests that match `regexp`, as for go test")
+	in := flag.String("in", strings.Join(environmentNames(), ","), "comma-separated `environments`")
 	flag.Parse()
 	o.packages = flag.Args()
 	o.envNames = strings.FieldsFunc(*in, func(r rune) bool { return r == ',' })
@@ -59,6 +59,18 @@ type options struct {
 func run(o options) (ok bool, err error) {
 	if _, err := os.Stat(o.file); err != nil {
 		return false, err
+	}
+	for _, name := range o.envNames {
+		if !slices.Contains(environmentNames(), name) {
+			return false, fmt.Errorf("unknown environment %q (valid: %s)", name, strings.Join(environmentNames(), ", "))
+		}
+	}
+	complete := o.run == "" && len(o.packages) == 0 && slices.Equal(o.envNames, environmentNames())
+	if len(o.packages) == 0 {
+		o.packages, err = repeatingPackages()
+		if err != nil {
+			return false, err
+		}
 	}
 	dir, err := os.MkdirTemp("", "dewar-soak-")
 	if err != nil {
@@ -84,9 +96,15 @@ func run(o options) (ok bool, err error) {
 		failed = append(failed, f...)
 		ok = ok && succeeded
 	}
+	if ok && len(records) == 0 {
+		return false, errors.New("no selected test recorded a result")
+	}
 	r, err := readReport(o.file) // another soak may have changed the file since it was read
 	if err != nil {
 		return false, err
+	}
+	if complete {
+		r.Rows = nil // some may be of tests that no longer exist
 	}
 	r.Host, r.Failed = facts, failed
 	r.merge(records, date+", "+facts.Commit)
