@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/soak"
 )
 
 // chunkReader polls a task's logs as the scheduler does.
@@ -130,7 +131,7 @@ func TestReadChunkReportsRemovedFile(t *testing.T) {
 
 // A reader that starts while the log is being rotated begins with the first line.
 func TestReadChunkDuringRotation(t *testing.T) {
-	for range soakCount(20) {
+	for range soak.Times(t, 20) {
 		readDuringRotation(t)
 	}
 }

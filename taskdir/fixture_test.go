@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -76,14 +75,6 @@ func holdLocks(t testing.TB, paths ...string) (pid int, release func()) {
 	}
 	t.Cleanup(release)
 	return cmd.Process.Pid, release
-}
-
-// soakCount returns n multiplied by DEWAR_SOAK.
-func soakCount(n int) int {
-	if k, err := strconv.Atoi(os.Getenv("DEWAR_SOAK")); err == nil && k > 0 {
-		return n * k
-	}
-	return n
 }
 
 // testTask is a task directory that the test writes as a supervisor would.

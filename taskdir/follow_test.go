@@ -11,6 +11,7 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/soak"
 )
 
 // testTimeout bounds the wait for expected events.
@@ -127,7 +128,7 @@ func TestFollowConcurrentWrites(t *testing.T) {
 	f := followTask(t, w.dir)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		for i := range soakCount(300) {
+		for i := range soak.Times(t, 300) {
 			w.start(runID("a", i))
 			w.end(runID("a", i), 0)
 			if i%17 == 16 {

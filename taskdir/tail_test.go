@@ -14,6 +14,7 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/soak"
 )
 
 func tailToString(t *testing.T, w *testTask, o TailOptions) (string, error) {
@@ -252,7 +253,7 @@ func TestTailAcrossRotation(t *testing.T) {
 	want := strings.Builder{}
 	want.WriteString("==> a/0\n")
 	logs := w.dir.Logs(id)
-	rotations := soakCount(200)
+	rotations := soak.Times(t, 200)
 	for i := range rotations * 10 {
 		line := fmt.Sprintf("line %d\n", i)
 		want.WriteString(line)

@@ -18,6 +18,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/soak"
 )
 
 func TestConditions(t *testing.T) {
@@ -347,7 +348,7 @@ func TestListDuringRemoval(t *testing.T) {
 		}
 	})
 	seen := 0
-	for range soakCount(1000) {
+	for range soak.Times(t, 1000) {
 		all, err := Locations{Root: root}.List()
 		if err != nil {
 			t.Fatal(err)

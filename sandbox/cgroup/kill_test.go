@@ -14,16 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/soak"
 	"github.com/dewarhq/dewar/test/wait"
 )
-
-// scaled returns how often a test is repeated: n times DEWAR_SOAK.
-func scaled(n int) int {
-	if more, err := strconv.Atoi(os.Getenv("DEWAR_SOAK")); err == nil && more > 0 {
-		return n * more
-	}
-	return n
-}
 
 // Kill returns nil only when no process is left, whatever is running in the cgroup.
 func TestKill(t *testing.T) {
@@ -32,7 +25,7 @@ func TestKill(t *testing.T) {
 		name, _, _ := strings.Cut(what, " ")
 		t.Run(name, func(t *testing.T) {
 			tr := newTestTree(t)
-			for range scaled(3) {
+			for range soak.Times(t, 3) {
 				checkKill(t, tr, what)
 			}
 		})
@@ -167,7 +160,7 @@ func countWrites(t *testing.T, file string) func() int {
 func TestKillThousands(t *testing.T) {
 	needs.Repeat(t, needs.InViews|needs.InOtherGuests)
 	n := 1000
-	if scaled(1) > 1 {
+	if soak.Times(t, 1) > 1 {
 		n = 10000
 	}
 	tr := newTestTree(t)

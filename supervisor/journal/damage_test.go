@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/soak"
 )
 
 // checkRecovery opens content as a journal and with a Reader. Both must return a prefix of
@@ -168,7 +169,7 @@ func TestRecordsAcrossWindows(t *testing.T) {
 // TestFindRecordTriesEveryOffset compares the search with a simple and slow one.
 func TestFindRecordTriesEveryOffset(t *testing.T) {
 	needs.Time(t)
-	for seed := range soak(20) {
+	for seed := range soak.Times(t, 20) {
 		rnd := rand.New(rand.NewPCG(uint64(seed), 1))
 		content := make([]byte, rnd.IntN(3*checksumStride))
 		for i := range content {

@@ -13,14 +13,6 @@ import (
 	"testing"
 )
 
-// soak returns n, multiplied by DEWAR_SOAK if that is set.
-func soak(n int) int {
-	if k, err := strconv.Atoi(os.Getenv("DEWAR_SOAK")); err == nil && k > 0 {
-		return n * k
-	}
-	return n
-}
-
 // openAndReplay opens the journal at path and returns it with copies of its payloads.
 func openAndReplay(t testing.TB, path string, o Options) (*Journal, [][]byte, error) {
 	t.Helper()

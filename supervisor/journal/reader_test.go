@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/soak"
 )
 
 // drain reads until there is an error, and returns the payloads and the error.
@@ -161,7 +162,7 @@ func TestConcurrentReadersAndWriter(t *testing.T) {
 	for range readers {
 		go func() { results <- follow(path, done) }()
 	}
-	for i := 1; i < soak(3000); i++ {
+	for i := 1; i < soak.Times(t, 3000); i++ {
 		var err error
 		switch {
 		case i%97 == 0:

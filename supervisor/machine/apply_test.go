@@ -12,6 +12,7 @@ import (
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/soak"
 )
 
 // drawRecord draws a record that may or may not be valid.
@@ -76,7 +77,7 @@ func drawRecord(t *rapid.T) Record {
 func TestApplyAnything(t *testing.T) {
 	needs.Time(t)
 	accepted := 0
-	for range 2 * soakFactor(t) {
+	for range 2 * soak.Times(t, 1) {
 		rapid.Check(t, func(t *rapid.T) {
 			m := New(drawTask(t))
 			if err := m.Apply(Instant{Boot: 1}, Created{Format: 1}); err != nil {

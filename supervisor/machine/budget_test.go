@@ -11,6 +11,7 @@ import (
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/soak"
 )
 
 func (s *simulator) newMachine() *Machine {
@@ -210,7 +211,7 @@ func (w *budgetWorld) step() {
 // twice or late, and a task that keeps waiting acts in the end.
 func TestBudgetProperties(t *testing.T) {
 	needs.Time(t)
-	for range soakFactor(t) {
+	for range soak.Times(t, 1) {
 		rapid.Check(t, func(t *rapid.T) {
 			w := newBudgetWorld(t)
 			for i := 0; i < 120 && w.m.Phase() == Active; i++ {

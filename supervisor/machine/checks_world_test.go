@@ -10,6 +10,7 @@ import (
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/soak"
 )
 
 // drawCheck draws a check.
@@ -124,7 +125,7 @@ func drawHealthDependentTask(t *rapid.T) task.Task {
 // This is TestProperties for tasks in which nearly everything depends on checks.
 func TestCheckProperties(t *testing.T) {
 	needs.Time(t)
-	for range 2 * soakFactor(t) {
+	for range 2 * soak.Times(t, 1) {
 		rapid.Check(t, func(t *rapid.T) { simulate(t, drawHealthDependentTask(t), 150).finish() })
 	}
 }

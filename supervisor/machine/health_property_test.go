@@ -9,13 +9,14 @@ import (
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/soak"
 )
 
 // After every record of any history, the summary is consistent, its counts never decrease,
 // it changes only at the announced times, and a snapshot preserves it.
 func TestHealthProperties(t *testing.T) {
 	needs.Time(t)
-	for range soakFactor(t) {
+	for range soak.Times(t, 1) {
 		rapid.Check(t, func(t *rapid.T) {
 			w := simulate(t, restartingTask(t), 120)
 			w.finish()

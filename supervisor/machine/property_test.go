@@ -3,9 +3,7 @@ package machine
 import (
 	"fmt"
 	"math/bits"
-	"os"
 	"reflect"
-	"strconv"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -13,16 +11,8 @@ import (
 
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/soak"
 )
-
-// soakFactor returns the factor for the number of repetitions.
-func soakFactor(t *testing.T) int {
-	n, err := strconv.Atoi(os.Getenv("DEWAR_SOAK"))
-	if err != nil && os.Getenv("DEWAR_SOAK") != "" {
-		t.Fatalf("DEWAR_SOAK: %v", err)
-	}
-	return max(1, n)
-}
 
 // draw returns a uniformly distributed number from lo to hi. rapid's own numbers are mostly
 // small, which would make the tests' tasks short-lived.
@@ -151,7 +141,7 @@ func (w *world) finish() {
 // checks, and reaches the task's end.
 func TestProperties(t *testing.T) {
 	needs.Time(t)
-	for range 4 * soakFactor(t) { // rapid makes 100 of each
+	for range 4 * soak.Times(t, 1) { // rapid makes 100 of each
 		rapid.Check(t, func(t *rapid.T) { simulateRandomTask(t, 150).finish() })
 	}
 }
@@ -160,7 +150,7 @@ func TestProperties(t *testing.T) {
 // the same end. The same is true for a snapshot at any point with the records after it.
 func TestEveryPrefixRecovers(t *testing.T) {
 	needs.Time(t)
-	for range 2 * soakFactor(t) {
+	for range 2 * soak.Times(t, 1) {
 		rapid.Check(t, func(t *rapid.T) {
 			w := simulateRandomTask(t, 80)
 			w.finish()
