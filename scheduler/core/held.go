@@ -119,7 +119,7 @@ func (l *Leader) explainRolloutWaits(now time.Time, job *Job, held map[string]v1
 
 // explainObjection converts the stored message that tells why a task may not stop.
 func explainObjection(stored string) v1.Cause {
-	if strings.HasPrefix(stored, codedPrefix+string(codePinnedToDrain)) {
+	if codePinnedToDrain.matches(stored) {
 		return v1.Cause{Code: v1.CauseVolumeHostDrained, Message: Reword(stored)}
 	}
 	return v1.Cause{Code: v1.CauseSLAPolicy, Message: Reword(stored)}

@@ -27,7 +27,7 @@ const (
 var messageTexts = map[messageCode]string{
 	codeTooFewReady:     "the %vsla_policy (%v) requires %v of %v instances to be ready%v (ready: %v)",
 	codeTooFewListed:    "the task is degraded but still listed, and the sla_policy requires %v of %v instances (listed: %v)",
-	codeMayRecover:      "the task was ready less than %v ago and may recover, and the sla_policy requires %v of %v instances (listed: %v)",
+	codeMayRecover:      "the task was serving less than %v ago and may recover, and the sla_policy requires %v of %v instances (listed: %v)",
 	codeBlocked:         "no instance could be stopped within %v (start_timeout): %v",
 	codeInstancesFailed: "%v failed",
 	codePinnedToDrain:   "instance %v has its volume on %v, which is being drained, so it could not start again",
@@ -57,6 +57,11 @@ func (c messageCode) with(args ...any) string {
 		panic(err) // strings always encode
 	}
 	return string(data)
+}
+
+// matches reports whether a stored message has the code.
+func (c messageCode) matches(stored string) bool {
+	return strings.HasPrefix(stored, codedPrefix+string(c)+`"`)
 }
 
 // decodeMessage returns the text of a stored message that has a code. A code from a newer version is

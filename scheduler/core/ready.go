@@ -162,6 +162,9 @@ func (ap *applier) refreshHealth(old, t *Task, r Reported) {
 		if ap.meetsWatchCondition(t) != ap.meetsWatchCondition(old) || newFailures(old, t) > 0 && !ap.rollingBack(t.Job) {
 			t.Until = ap.updateDeadline(t) // the watch starts over
 		}
+		if ap.Format >= pacedFormat && old.Listed() && !t.Listed() {
+			t.ListedUntil = ap.now
+		}
 	}
 	if t.Ready() != old.Ready() || t.Listed() != old.Listed() || t.CrashLooping() != old.CrashLooping() {
 		ap.saveTask(t)

@@ -95,13 +95,16 @@ func (r *rollout) wakeAt(at time.Time) {
 
 // blockedTooLong records that a job is blocked, and returns the message with which its update or
 // restart fails, or "" if it may still wait. An instance that starts now must be able to count toward
-// the sla_policy before then.
+// the sla_policy before then, and one that may recover must get its recoveryTime.
 func (r *rollout) blockedTooLong(now time.Time, job *Job, objection string) string {
 	if r.blocked.IsZero() || now.Before(r.blocked) {
 		r.blocked = now
 	}
 	timeout := job.updateConfig().StartTimeout
 	deadline := r.blocked.Add(time.Duration(timeout)).Add(time.Duration(job.sla().Duration))
+	if slices.ContainsFunc(slices.Collect(maps.Values(r.waits)), codeMayRecover.matches) {
+		deadline = deadline.Add(recoveryTime)
+	}
 	if now.Before(deadline) {
 		r.wakeAt(deadline)
 		return ""

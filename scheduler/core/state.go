@@ -150,6 +150,8 @@ type Task struct {
 	KillNow bool `json:"kill_now,omitempty" since:"4"`
 	// FromBackup is true from the restore of a backup until the task's executor reports its health.
 	FromBackup bool `json:"from_backup,omitempty" since:"4"`
+	// ListedUntil is when a change of its health last removed the running task from service discovery.
+	ListedUntil time.Time `json:"listed_until,omitzero" since:"4"`
 }
 
 // Slot returns the instance that the task belongs to.

@@ -122,14 +122,14 @@ func (r *stopRule) allows(t *Task, purpose stopPurpose) bool {
 	return available >= r.required(t, purpose)
 }
 
-// recoveryTime is how long a task that was ready may need to become ready again by itself. When a
+// recoveryTime is how long a task that was listed may need to be listed again by itself. When a
 // quorum loses its leader, the other members fail their checks until they have elected a new one.
 const recoveryTime = 30 * time.Second
 
 // recoveryDeadline returns until when a task must be kept although it is not listed, or zero. While a
 // job is below its explicit sla_policy, stopping such a task could turn an election into an outage.
 func (r *stopRule) recoveryDeadline(t *Task) time.Time {
-	if t == nil || t.Status != TaskRunning || t.Listed() || t.CrashLooping() {
+	if t == nil || t.Status != TaskRunning || t.Listed() || t.ListedUntil.IsZero() || t.CrashLooping() {
 		return time.Time{}
 	}
 	if t.restartRequest().State != "" { // a liveness check has failed
@@ -143,12 +143,7 @@ func (r *stopRule) recoveryDeadline(t *Task) time.Time {
 	if counts := r.countsOf(t.Job); counts.listed >= policy.MinAvailable(counts.wanted) {
 		return time.Time{}
 	}
-	for i := len(t.Events) - 2; i >= 0; i-- {
-		if t.Events[i].Status == TaskRunning && !t.Events[i].Unready {
-			return t.Events[i+1].At.Add(recoveryTime)
-		}
-	}
-	return time.Time{}
+	return t.ListedUntil.Add(recoveryTime)
 }
 
 // reducesService reports whether stopping a task lowers the serviceLevel of a service's instance. Only

@@ -157,7 +157,7 @@ func (p *updatePlanner) planRollback() {
 	switch {
 	case failed:
 		p.start(down, math.MaxInt)
-		if p.coordinator == nil {
+		if p.coordinator == nil && p.objection == "" { // otherwise one of them is still to be restored
 			p.step.Failure = codeInstancesFailed.with(text.Count(u.Failed, "instance"))
 		}
 	case p.state.servingCount(p.job.Key) == 0:
