@@ -18,7 +18,11 @@ var reservedHeaders = []string{"Connection", "Content-Length", "Transfer-Encodin
 // http validates an HTTP request.
 func (v *validator) http(at Path, h *HTTPCheck) {
 	v.target(at, h.Host, h.Port, h.Socket)
-	v.endpoint(at.With("endpoint"), h.Endpoint)
+	if h.Endpoint == "" {
+		v.add(at.With("endpoint"), "an HTTP request requires a path (example: path: /drain)")
+	} else {
+		v.endpoint(at.With("endpoint"), h.Endpoint)
+	}
 	if method := maskTemplates(h.Method, "x"); method == "" || strings.Trim(method, tokenChars) != "" {
 		v.add(at.With("method"), "invalid method %s (example: GET)", Quote(h.Method))
 	}
