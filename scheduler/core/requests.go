@@ -152,9 +152,15 @@ func (ap *applier) startInstance(slot Slot, revision int) {
 	ap.touched = append(ap.touched, slot)
 }
 
-// kill stops instances until they are restarted.
+// kill stops instances until they are restarted. With Now, it also accepts those that a scale-down has
+// removed and that are still stopping.
 func (ap *applier) kill(k *Killed) *RejectedError {
-	job, slots, rejection := ap.findInstances(k.Job, k.Instances)
+	existing := slices.DeleteFunc(slices.Clone(k.Instances), func(i int) bool { return k.Now && ap.isBeingRemoved(Slot{k.Job, i}) })
+	if len(existing) == 0 && len(k.Instances) > 0 {
+		ap.markKillNow(k.Job, k.Instances)
+		return nil
+	}
+	job, slots, rejection := ap.findInstances(k.Job, existing)
 	if rejection == nil && len(k.Instances) > 0 {
 		rejection = ap.checkNotUpdating(k.Job)
 	}
@@ -195,6 +201,12 @@ func (ap *applier) kill(k *Killed) *RejectedError {
 		ap.touched = append(ap.touched, slot)
 	}
 	return nil
+}
+
+// isBeingRemoved reports whether an instance is no longer part of its job, but still has an active task.
+func (s *State) isBeingRemoved(slot Slot) bool {
+	job := s.Jobs[slot.Job]
+	return job != nil && slot.Instance >= job.Size && len(s.ActiveTasksOf(slot)) > 0
 }
 
 // markKillNow sets KillNow in the active tasks of some instances. An empty list means all tasks of the
