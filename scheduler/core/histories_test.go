@@ -144,7 +144,7 @@ func (h *history) decide(seed uint64) error {
 	}
 	if t := h.task(func(t *Task) bool { return t.Status == TaskPending }); t != nil {
 		h.leader.ExplainPending(h.now, t)
-		h.state.CountPreemptible(t, h.now)
+		h.state.CountPreemptible(t, h.now, nil)
 	}
 	h.state.Reserved()
 	return nil

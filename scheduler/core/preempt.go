@@ -108,15 +108,15 @@ func (s *State) isPreemptible(t *Task) bool {
 }
 
 // CountPreemptible returns how many tasks a pending task may preempt, and how many more are
-// temporarily protected.
-func (s *State) CountPreemptible(t *Task, now time.Time) (eligible, protected int) {
+// temporarily protected. It ignores the tasks on the unsuitable agents.
+func (s *State) CountPreemptible(t *Task, now time.Time, unsuitable map[string]bool) (eligible, protected int) {
 	if s.Config(t).hasStorage() {
 		return 0, 0
 	}
 	job, stops := &s.Config(t).Job, s.newStopRule(now)
 	for _, other := range s.Tasks {
 		switch {
-		case !s.isPreemptible(other) || !canPreempt(job, &s.Config(other).Job):
+		case unsuitable[other.Agent] || !s.isPreemptible(other) || !canPreempt(job, &s.Config(other).Job):
 		case s.isImmune(other, now) || !stops.allows(other, forReplacement):
 			protected++
 		default:

@@ -44,7 +44,7 @@ func TestCountPreemptible(t *testing.T) {
 	for _, line := range []string{"create www/prod/web 3 service count=2", "running #1", "running #2", "running #3", "create ads/prod/web 1 service tier=preferred"} {
 		h.command(line)
 	}
-	if preemptible, spared := h.s.CountPreemptible(h.s.Tasks[h.taskID("#4")], h.now); preemptible != 1 || spared != 2 {
+	if preemptible, spared := h.s.CountPreemptible(h.s.Tasks[h.taskID("#4")], h.now, nil); preemptible != 1 || spared != 2 {
 		t.Errorf("CountPreemptible = %d, %d, want 1, 2", preemptible, spared)
 	}
 }

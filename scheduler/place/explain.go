@@ -18,6 +18,9 @@ type Vetoes struct {
 	Fit     int      `json:"fit,omitempty"`     // number of these agents on which the task fits right now
 	Reasons []Veto   `json:"reasons,omitempty"` // the most frequent first; each agent is counted once
 	Nearest *Nearest `json:"nearest,omitempty"` // nil if the task fits somewhere, or if there are no agents
+
+	// Unsuitable has the IDs of the agents on which preemption cannot make the task fit.
+	Unsuitable map[string]bool `json:"-"`
 }
 
 // String returns a one-line summary.
@@ -59,7 +62,8 @@ type obstacle struct {
 }
 
 // Weights of reasons. A reason weighs more if it is less likely to go away by itself. The
-// weight of a missing resource is the missing fraction, from 0 to 1.
+// weight of a missing resource is the missing fraction, from 0 to 1. Preemption can remove only
+// reasons that weigh less than weightAvoided.
 const (
 	weightReserved     = 1e4
 	weightMismatch     = 1e3
@@ -73,10 +77,16 @@ const reasonNoOffer = "no current offer"
 // Explain explains why a task cannot be placed. It examines every agent, so call it only on a
 // user's request.
 func (p *OfferPool) Explain(now time.Time, n Need) Vetoes {
-	var v Vetoes
+	v := Vetoes{Unsuitable: map[string]bool{}}
 	counts, minWeight := map[Veto]int{}, 0.0
 	for _, a := range p.agents {
 		found, ok := p.obstacles(now, &n, a)
+		if !ok { // a full agent makes no offers
+			found = p.constraintObstacles(&n, a)
+		}
+		if slices.ContainsFunc(found, func(o obstacle) bool { return o.weight >= weightAvoided }) {
+			v.Unsuitable[a.ID] = true
+		}
 		if !ok || (n.Lost != nil && n.Lost(a.ID)) {
 			continue
 		}

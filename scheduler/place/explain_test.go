@@ -52,6 +52,8 @@ func TestExplain(t *testing.T) {
 			{1, "not enough memory: 2.04GB needed", "resources"},
 		},
 		Nearest: &Nearest{"taken", "host-taken", []string{"no current offer"}},
+
+		Unsuitable: map[string]bool{"other": true, "plain": true, "theirs": true, "closing": true, "hated": true, "crowded": true, "silent": true},
 	}
 	if got := pool.Explain(now, need); !reflect.DeepEqual(got, want) {
 		t.Errorf("Explain = %+v, nearest %+v; want %+v, nearest %+v", got, got.Nearest, want, want.Nearest)

@@ -211,7 +211,7 @@ func (s *Service) findVetoes(ctx context.Context, t *core.Task, preemptionSuspen
 	}
 	s.store.View(func(state *core.State) {
 		if j := state.Jobs[t.Job]; j != nil && j.Configs[t.Revision] != nil {
-			vetoes.Yield, vetoes.Spared = state.CountPreemptible(t, time.Now())
+			vetoes.Yield, vetoes.Spared = state.CountPreemptible(t, time.Now(), placeVetoes.Unsuitable)
 		}
 	})
 	return vetoes, nil
