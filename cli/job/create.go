@@ -8,6 +8,7 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
 	"github.com/dewarhq/dewar/scheduler/client"
+	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
@@ -53,11 +54,7 @@ func RunCreate(ctx context.Context, opts *CreateOptions) error {
 		return err
 	}
 	if len(specs) > 1 {
-		var errs []error
-		for _, spec := range specs {
-			errs = append(errs, c.CheckCreateJob(ctx, spec))
-		}
-		if err := schedutil.JoinDistinct(errs...); err != nil {
+		if err := checkCreate(ctx, c, specs); err != nil {
 			return schedutil.WithExitCode(err)
 		}
 	}
@@ -73,4 +70,24 @@ func RunCreate(ctx context.Context, opts *CreateOptions) error {
 		created = append(created, schedutil.Target{Key: client.JobKey(spec)})
 	}
 	return opts.WaitForJobs(ctx, c, created, jobs.Settled)
+}
+
+// checkCreate returns an error if the scheduler would reject one of the jobs.
+func checkCreate(ctx context.Context, c *client.Client, specs []*task.Job) error {
+	var errs []error
+	for _, spec := range specs {
+		errs = append(errs, c.CheckCreateJob(ctx, spec))
+	}
+	if err := schedutil.JoinDistinct(errs...); err != nil {
+		return err
+	}
+	var steps []quotaStep
+	for _, spec := range specs {
+		diff, err := c.DiffJob(ctx, spec)
+		if err != nil {
+			return err
+		}
+		steps = append(steps, quotaStep{diff: diff})
+	}
+	return checkQuotaPlan(steps)
 }

@@ -42,6 +42,18 @@ func (d *deployment) stages() []stage {
 	return append(stages, stage{services: slices.Concat(created, others)})
 }
 
+// quotaSteps returns the steps that do something, in the order in which they run.
+func (d *deployment) quotaSteps() (steps []quotaStep) {
+	for _, stage := range d.stages() {
+		for _, s := range append(stage.services, stage.batch) {
+			if s != nil && s.Action != actionNone {
+				steps = append(steps, quotaStep{diff: s.diff, temporary: s.Kind == kindBatch})
+			}
+		}
+	}
+	return steps
+}
+
 // awaited returns the services of a stage without its cron jobs.
 func (st stage) awaited() []*step {
 	return slices.DeleteFunc(slices.Clone(st.services), func(s *step) bool { return s.Kind == kindCron })
@@ -60,6 +72,9 @@ func (d *deployment) run(ctx context.Context) error {
 		}
 	}
 	if err := schedutil.JoinDistinct(errs...); err != nil {
+		return err
+	}
+	if err := checkQuotaPlan(d.quotaSteps()); err != nil {
 		return err
 	}
 	if d.dryRun {

@@ -66,7 +66,8 @@ func (s *State) CheckReservations(g Growth) *RejectedError {
 	if used.Reserved == (Amount{}) && !g.Config.hasStorage() {
 		return nil
 	}
-	more := s.additionalUsage(g)
+	before, after := s.usageAround(g)
+	more := after.plus(before.times(-1))
 	for i, limit := range quota.limits() {
 		if more[i] > 0 && used.Total[i]+more[i] > limit {
 			return reject(Conflict, `quota exceeded: %s needs %s in addition to the %s that role %s uses, and its quota is %s; `+
@@ -84,8 +85,19 @@ func (s *State) CheckJob(j *task.Job) *RejectedError {
 	return cmp.Or(volumeRules{&applier{State: s}}.checkSizes(j), s.checkQuota(KeyOf(j), usage))
 }
 
-// additionalUsage returns by how much a growth changes its role's usage.
-func (s *State) additionalUsage(g Growth) (more Amount) {
+// UsageChange returns what a job counts toward its role's quota now, and once all its instances have
+// the given configuration.
+func (s *State) UsageChange(j *task.Job) (before, after Amount) {
+	g, _ := s.GrowthOf(&Event{Created: &Created{Job: *j}})
+	before, after = s.usageAround(g)
+	if job := s.Jobs[g.Key]; job != nil {
+		before = before.max(s.reservedQuota(job, nil)) // which includes an overlap
+	}
+	return before, after
+}
+
+// usageAround returns the usage of a job's instances before and after a growth.
+func (s *State) usageAround(g Growth) (sumBefore, sumAfter Amount) {
 	job := s.Jobs[g.Key]
 	configsOf := s.countedConfigs(job)
 	for i := range max(g.end, job.PlannedSize()) {
@@ -98,7 +110,8 @@ func (s *State) additionalUsage(g Growth) (more Amount) {
 			after = append(after, g.Config)
 		}
 		slot := Slot{g.Key, i}
-		more = more.plus(s.instanceUsage(slot, after).Total).plus(s.instanceUsage(slot, before).Total.times(-1))
+		sumBefore = sumBefore.plus(s.instanceUsage(slot, before).Total)
+		sumAfter = sumAfter.plus(s.instanceUsage(slot, after).Total)
 	}
-	return more
+	return sumBefore, sumAfter
 }

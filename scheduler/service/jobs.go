@@ -177,6 +177,7 @@ func (s *Service) Diff(p Principal, key core.Key, jobFile []byte) (_ v1.Diff, hi
 	}
 	existing := findJob(s.store, key)
 	out := v1.Diff{Job: string(key), New: existing == nil, Lines: []string{}, Warning: joinWarnings(scaleWarning(existing, e.Job), s.volumeChangeWarning(e.Job))}
+	out.Quota = s.quotaChange(e.Job)
 	if existing != nil {
 		current := existing.CurrentJob()
 		hidden = HideSecrets(p, &current, e.Job)

@@ -51,6 +51,29 @@ func convertQuota(s *core.State, role string, used core.RoleUsage) v1.Quota {
 	return out
 }
 
+// quotaChange returns how a job would change the usage of its role's quota, or nil if it does not
+// count toward one.
+func (s *Service) quotaChange(job *task.Job) (change *v1.QuotaChange) {
+	s.store.View(func(state *core.State) {
+		if state.QuotaOf(job.Role) == nil {
+			return
+		}
+		before, after := state.UsageChange(job)
+		if before == (core.Amount{}) && after == (core.Amount{}) {
+			return
+		}
+		used := state.RoleUsages(job.Role)[job.Role]
+		change = &v1.QuotaChange{
+			Role:   job.Role,
+			Limits: convertQuota(state, job.Role, used).Limits,
+			Taken:  convertAmount(used.Total),
+			Before: convertAmount(before),
+			After:  convertAmount(after),
+		}
+	})
+	return change
+}
+
 // SetQuota replaces the quota of a job role. A quota without any limit is removed.
 func (s *Service) SetQuota(ctx context.Context, c Caller, role string, limits v1.Resources) (v1.Quota, error) {
 	quota := core.Quota{CPU: limits.CPU, RAM: (*task.Size)(limits.RAM), Disk: (*task.Size)(limits.Disk), GPU: limits.GPU}

@@ -159,6 +159,8 @@ type Diff struct {
 	Scripts []ScriptDiff `json:"scripts,omitempty"` // the full text of the changed command lines that have several lines
 
 	MatchesUpdate *bool `json:"matches_update,omitempty"` // whether the update in progress moves the whole job to the file's configuration; absent without an update, and from older schedulers
+
+	Quota *QuotaChange `json:"quota,omitempty"` // absent if the job does not count toward a quota, and from older schedulers
 }
 
 // ScriptDiff is a change to a command line that has several lines.
@@ -204,7 +206,7 @@ type Vetoes struct {
 	Fit     int      `json:"fit"`    // how many of them have enough capacity now
 	Reasons []Veto   `json:"reasons,omitempty"`
 	Nearest *Nearest `json:"nearest,omitempty"`
-	Yield   int      `json:"yield,omitempty"`  // number of other tasks that may be preempted to free capacity
+	Yield   int      `json:"yield,omitempty"`  // number of other tasks that may be preempted to free capacity on a suitable agent
 	Spared  int      `json:"spared,omitempty"` // number of further tasks that cannot be preempted now, because their instances were preempted in the last ten minutes or their job's sla_policy requires them
 
 	// PreemptionSuspended is set if no tasks are preempted for this one, because the resources of

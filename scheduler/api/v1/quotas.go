@@ -9,6 +9,15 @@ type Quota struct {
 	Reserved Capacity `json:"reserved,omitzero"` // the part of taken that is reserved for jobs with storage
 }
 
+// QuotaChange is what a job counts toward the quota of its role, before and after a job file is deployed.
+type QuotaChange struct {
+	Role   string    `json:"role"`
+	Limits Resources `json:"limits"` // as in Quota
+	Taken  Capacity  `json:"taken"`  // as in Quota
+	Before Capacity  `json:"before"` // the job's part of taken
+	After  Capacity  `json:"after"`  // once the deployment is complete; for a batch job, while it runs
+}
+
 // Quotas is a list of quotas.
 type Quotas struct {
 	Quotas []Quota `json:"quotas"`
