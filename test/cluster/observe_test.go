@@ -33,6 +33,7 @@ type observer struct {
 	endpoints []v1.Endpoint
 	volumes   []v1.Volume
 	drains    map[string]v1.Drain
+	quota     v1.Quota // of the role www; its Role is empty until a quota has been set
 
 	configs        map[int64]*task.Job  // by the time of submission
 	status         map[string]string    // of each task, as of the last handled event
@@ -45,6 +46,8 @@ type observer struct {
 	choices        map[string]*choice   // by instance, the latest
 	chosen         map[string]*choice   // by task ID, that of its instance when it was assigned
 	restored       bool
+
+	scheduleChanged time.Time // when a user last did something that may cancel a due time of a cron job
 }
 
 // job is the state of a job.
@@ -53,7 +56,8 @@ type job struct {
 	revisions    []v1.Revision
 	update       *v1.Update // the latest, or nil
 	why          *v1.Why    // as of the current step; nil if there is nothing to explain
-	wantedBefore int        // instances that should run, before the last refresh
+	runs         []v1.CronRun
+	wantedBefore int // instances that should run, before the last refresh
 	rollout      rollout
 }
 
@@ -188,6 +192,9 @@ func (h *history) markStale(e v1.Event) {
 	if e.By != "" || len(e.Changes) > 0 || len(e.Tasks) == 0 && e.Kind != v1.EventReported {
 		h.stale[""] = true
 	}
+	if e.Kind == v1.EventQuotaSet {
+		h.quota.Role = "www"
+	}
 	for _, t := range e.Tasks {
 		h.stale[t.Job] = true
 	}
@@ -200,6 +207,9 @@ func (h *history) markStale(e v1.Event) {
 func (h *history) handleEvent(e v1.Event, judge bool) {
 	d := decode[detail](e.Detail)
 	key, instances := decode[string](d.Job), decode[[]int](d.Instances)
+	if slices.Contains([]string{v1.EventCreated, v1.EventUpdated, v1.EventCronControlled, "restored"}, e.Kind) {
+		h.scheduleChanged = time.Now()
+	}
 	switch {
 	case e.Kind == "restored":
 		clear(h.status)
@@ -272,8 +282,12 @@ func (h *history) refresh() bool {
 		v1.Endpoints
 		v1.Volumes
 		v1.Drains
+		v1.Quotas
 	}
 	paths := []string{"/v1/tasks?status=active", "/v1/endpoints", "/v1/jobs", "/v1/volumes", "/v1/cluster/drains"}
+	if h.quota.Role != "" {
+		paths = append(paths, "/v1/quotas?role="+h.quota.Role)
+	}
 	if slices.ContainsFunc(paths, func(path string) bool { return !h.get(path, &all) }) {
 		return false
 	}
@@ -289,6 +303,9 @@ func (h *history) refresh() bool {
 	h.active = all.Tasks.Tasks
 	h.endpoints = all.Endpoints.Endpoints
 	h.volumes = all.Volumes.Volumes
+	if len(all.Quotas.Quotas) > 0 {
+		h.quota = all.Quotas.Quotas[0]
+	}
 	h.drains = map[string]v1.Drain{}
 	for _, d := range all.Drains.Drains {
 		h.drains[d.Host] = d
@@ -299,9 +316,11 @@ func (h *history) refresh() bool {
 
 func (h *history) refreshJob(j *job, path string) bool {
 	var status v1.JobStatus
-	if !h.get(path, &status) {
+	var cron v1.Cron
+	if !h.get(path, &status) || (status.Cron != "" && !h.get(path+"/cron", &cron)) {
 		return false
 	}
+	j.runs = cron.Runs
 	j.wantedBefore = len(j.wanted())
 	j.JobStatus = &status
 	if !h.stale[""] && !j.isUpdating() {
@@ -343,8 +362,10 @@ func (h *history) step() {
 			h.checkProgress(j)
 			h.checkRestartOrder(j)
 			h.checkHealing(j)
+			h.checkCron(j)
 			h.checkWhy(j)
 		}
+		h.checkQuota()
 		h.checkPlacement()
 		h.checkChoices()
 		h.checkReservations()
