@@ -261,6 +261,8 @@ func explainStatus(j *core.Job, inst *core.Instance, t *core.Task, now time.Time
 	switch {
 	case inst.Wanted == core.Stopped && j.Scheduled():
 		return core.Causef(v1.CauseStopped, "%s; the instance starts again with the next cron run", status)
+	case inst.Wanted == core.Stopped && j.Cron != nil:
+		return explainSchedule(j, v1.CauseStopped, status+"; ")
 	case inst.Wanted == core.Stopped && j.Update != nil:
 		return core.Causef(v1.CauseStopped, "%s; the instance stays stopped unless the update starts it", status)
 	case inst.Wanted == core.Stopped:
