@@ -61,7 +61,7 @@ build() {
 			"CC=$triplet-gcc --sysroot=$root -B$root/usr/lib/$triplet/ -isystem $root/usr/include/$triplet -isystem $root/usr/include"
 			"PKG_CONFIG_SYSROOT_DIR=$root" "PKG_CONFIG_LIBDIR=$root/usr/lib/$triplet/pkgconfig"
 		)
-		libraries=$(for p in libc6-dev libseccomp-dev; do zcat "$root/usr/share/doc/$p/changelog.Debian.gz" | sed -n '1s/ (\(.*\)) .*/ \1, /p'; done)
+		libraries=$(for p in libc6-dev libseccomp-dev; do zcat "$root/usr/share/doc/$p/changelog.Debian.gz" | sed -n '1s/ (\(.*\)) .*/ \1, /p'; done | tr -d '\n')
 	fi
 	env GOFLAGS= GOARCH="$arch" "${cross[@]}" make --no-print-directory build BIN="$work/$arch" VERSION="$VERSION" COMMIT="$COMMIT" \
 		DATE="$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y-%m-%dT%H:%M:%SZ)" >"$work/log" 2>&1 || { cat "$work/log" >&2; exit 1; }
