@@ -136,7 +136,7 @@ func (e environment) run(results string) (failed []string, succeeded bool, err e
 	if e.guest {
 		failed, readErr = readGuestOutput(out, results)
 	} else {
-		failed, readErr = readEvents(out)
+		failed, readErr = readEvents(out, os.Stdout)
 	}
 	waitErr := cmd.Wait()
 	var exit *exec.ExitError
@@ -170,19 +170,36 @@ func readGuestOutput(in io.Reader, results string) (failed []string, err error) 
 	return failed, lines.Err()
 }
 
-// readEvents reads the events of go test and prints their output, except for framing lines. It
-// returns the failed tests.
-func readEvents(in io.Reader) (failed []string, err error) {
+// readEvents reads the events of go test. It prints the output of packages and of failed tests,
+// each in one piece, and returns the failed tests.
+func readEvents(in io.Reader, out io.Writer) (failed []string, err error) {
+	type testID struct{ pkg, name string }
+	pending := map[testID][]byte{} // the output of running tests, with their subtests
 	lines := bufio.NewReader(in)
 	for {
 		line, err := lines.ReadBytes('\n')
-		var e struct{ Action, Test, Output string }
+		var e struct{ Action, Package, Test, Output string }
 		if len(line) > 0 && json.Unmarshal(line, &e) == nil {
-			if strings.HasPrefix(e.Output, "--- FAIL") || strings.HasPrefix(e.Output, "    ") || e.Test == "" {
-				fmt.Print(e.Output)
-			}
-			if e.Action == "fail" && e.Test != "" && !strings.Contains(e.Test, "/") {
-				failed = append(failed, e.Test)
+			name, _, isSubtest := strings.Cut(e.Test, "/")
+			id := testID{e.Package, name}
+			switch {
+			case e.Action == "fail" && !isSubtest:
+				for other, output := range pending {
+					// A test that panics or times out has no event of its own.
+					if other == id || name == "" && other.pkg == e.Package {
+						fmt.Fprintf(out, "%s", output)
+						failed = append(failed, other.name)
+						delete(pending, other)
+					}
+				}
+			case name == "":
+				fmt.Fprint(out, e.Output)
+			case e.Action == "pass" || e.Action == "skip":
+				if !isSubtest {
+					delete(pending, id)
+				}
+			default:
+				pending[id] = append(pending[id], e.Output...)
 			}
 		}
 		if err == io.EOF {
