@@ -239,13 +239,15 @@ func TestClear(t *testing.T) {
 	})
 }
 
+// descendants reads the processes only once, because a fork chain has a new one every time.
 func descendants(t *testing.T, root int) []int {
 	t.Helper()
 	var list []int
+	all := processes(t)
 	below := map[int]bool{root: true}
 	for grown := true; grown; {
 		grown = false
-		for _, p := range processes(t) {
+		for _, p := range all {
 			if below[p.Ppid] && !below[p.Pid] && !p.Dead() {
 				below[p.Pid], grown = true, true
 				list = append(list, p.Pid)

@@ -123,7 +123,7 @@ func (f *fixture) checkResults(process string) (all []machine.ProbeResult) {
 func TestCheckCgroups(t *testing.T) {
 	needs.Repeat(t, needs.InViews|needs.InV2Guest|needs.InOtherGuests)
 	requireCgroups(t)
-	times := soak.Promised(t, 30, 3000)
+	times := soak.Times(t, 30)
 	seconds := "1002." + strconv.Itoa(os.Getpid()) // other lanes run this test at the same time
 	spec := taskOf(withCheck(shellProcess("web", "exec sleep 1000"), task.Check{
 		Shell:   "s=" + seconds + "; echo $DEWAR_PROCESS/$DEWAR_RUN of $PPID; (setsid sleep $s &); setsid -f sleep $s; sleep $s",
@@ -131,15 +131,13 @@ func TestCheckCgroups(t *testing.T) {
 	}))
 	f := newFixture(t, spec)
 	f.start()
-	killed := false
-	f.waitFor("enough probes complete", func() bool {
-		n := len(f.checkResults("web"))
-		if !killed && n >= times/2 {
+	const round = 15
+	for n := round; n <= times; n += round {
+		f.waitFor("enough probes complete", func() bool { return len(f.checkResults("web")) >= n })
+		if n == times/2 {
 			f.killLockHolder(f.dir.Lock())
-			killed = true
 		}
-		return n >= times
-	})
+	}
 	for _, result := range f.checkResults("web") {
 		if result.Outcome == judge.Inconclusive { // the supervisor was late, on a busy machine
 			continue

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
-	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -93,21 +92,25 @@ func TestCheckStarvedHung(t *testing.T) {
 	if err := syscall.Kill(f.lastRun("web").Pid, syscall.SIGSTOP); err != nil { // pause would wait for its starved threads
 		t.Fatal(err)
 	}
-	begin := proc.BootTime()
 	time.Sleep(tolerated) // it cannot be over sooner
 	s := f.waitFinished()
 	if s.State != machine.Failed || !strings.Contains(s.Reason, "inconclusive for") {
 		t.Errorf("got %s: %s; want FAILED because of inconclusive probes", s.State, s.Reason)
 	}
-	results := f.checkResults("web")
-	elapsed, upper := time.Duration(results[len(results)-1].At.Boot-begin), time.Duration(output.Running+output.Starved)
-	soak.Record(t, "SIGSTOP to a server, with stress-ng on all processors and in its task, which has a tenth of one", 1,
-		fmt.Sprintf("killed after %v; dewar inspect says %v at most", elapsed.Round(time.Second), upper.Round(time.Second)))
-	for _, a := range results {
-		upper += time.Duration(a.Missed) * time.Second // the supervisor was late itself
+	// Probes are counted instead of timed, because a starved process may take seconds to stop,
+	// and a busy host delays the supervisor too.
+	probes := 0
+	for _, result := range f.checkResults("web") {
+		probes++
+		if result.Outcome == judge.OK {
+			probes = 0
+		}
 	}
-	if elapsed > upper {
-		t.Errorf("took %v, want at most %v", elapsed, upper)
+	limit := time.Duration(output.Running + output.Starved)
+	soak.Record(t, "SIGSTOP to a server, with stress-ng on all processors and in its task, which has a tenth of one", 1,
+		fmt.Sprintf("killed after %d probes, one per second; dewar inspect says %v at most", probes, limit.Round(time.Second)))
+	if time.Duration(probes)*time.Second > limit {
+		t.Errorf("killed after %d probes, one per second; want at most %v", probes, limit)
 	}
 }
 

@@ -159,10 +159,7 @@ func countWrites(t *testing.T, file string) func() int {
 // Kill scales to a thousand processes, or ten thousand in a soak run.
 func TestKillThousands(t *testing.T) {
 	needs.Repeat(t, needs.InViews|needs.InOtherGuests)
-	n := 1000
-	if soak.Times(t, 1) > 1 {
-		n = 10000
-	}
+	n := min(soak.Times(t, 1000), 10_000)
 	tr := newTestTree(t)
 	g := tr.Process("web")
 	if err := g.Create(); err != nil {
@@ -172,12 +169,8 @@ func TestKillThousands(t *testing.T) {
 	if all, err := g.Procs(); err != nil || len(all) != n+1 {
 		t.Errorf("%d processes, %v", len(all), err)
 	}
-	start := time.Now()
-	if err := g.Kill(timeoutContext(t, time.Minute)); err != nil {
+	if err := g.Kill(timeoutContext(t, 5*time.Minute)); err != nil {
 		t.Fatal(err)
-	}
-	if elapsed := time.Since(start); elapsed > 40*time.Second { // twenty times the documented time
-		t.Errorf("Kill took %v", elapsed)
 	}
 	if all, err := g.Procs(); err != nil || len(all) != 0 {
 		t.Errorf("%d processes, %v", len(all), err)

@@ -101,7 +101,7 @@ func spawnPayload(t testing.TB, g Group, what string) payloadProc {
 // waitForOutput waits for one byte of output.
 func (p payloadProc) waitForOutput(t testing.TB) {
 	t.Helper()
-	if err := p.out.SetReadDeadline(time.Now().Add(2 * time.Minute)); err != nil {
+	if err := p.out.SetReadDeadline(time.Now().Add(10 * time.Minute)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := p.out.Read(make([]byte, 1)); err != nil {

@@ -55,7 +55,7 @@ func TestV1Only(t *testing.T) {
 		t.Skip(needs.Prefix + "a hybrid cgroup host")
 	}
 	cmd := exec.Command("/proc/self/exe", "-test.timeout=5m", "-test.v")
-	cmd.Env = append(os.Environ(), v1Env+"=1")
+	cmd.Env = append(os.Environ(), v1Env+"=1", "DEWAR_SOAK=")
 	out, err := cmd.CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "--- PASS: TestKill ") {
 		t.Errorf("%v\n%s", err, out)
