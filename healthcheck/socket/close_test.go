@@ -186,6 +186,17 @@ func TestNoLeaksOrResets(t *testing.T) {
 	soak.Record(t, "one second of 2,000 HTTP probes, and some of nine other kinds", seconds, "no port exhaustion, descriptor leak or reset")
 }
 
+// noEOFConn turns the end of a connection into an error, as OpenSSL does if TLS was not shut down.
+type noEOFConn struct{ net.Conn }
+
+func (c noEOFConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if err == io.EOF {
+		err = errors.New("the connection ended without close_notify")
+	}
+	return n, err
+}
+
 // A server that has not responded in time, or whose check was closed, sees EOF and no reset,
 // because resets crash some servers. A gRPC call is canceled first.
 func TestAbandonedProbeClosesCleanly(t *testing.T) {
@@ -215,9 +226,6 @@ func TestAbandonedProbeClosesCleanly(t *testing.T) {
 			for _, closed := range []bool{false, true} {
 				t.Run(fmt.Sprintf("%s, TLS %v, closed %v", name, secured != nil, closed), func(t *testing.T) {
 					l := listen(t, "tcp4", "127.0.0.1:0")
-					if secured != nil {
-						l = tls.NewListener(l, certificates.TLS)
-					}
 					prober, err := socket.New(c.check(l.Addr().String()), socket.ProcessContext{})
 					if err != nil {
 						t.Fatal(err)
@@ -231,6 +239,9 @@ func TestAbandonedProbeClosesCleanly(t *testing.T) {
 					conn, err := l.Accept()
 					if err != nil {
 						t.Fatal(err)
+					}
+					if secured != nil {
+						conn = tls.Server(noEOFConn{conn}, certificates.TLS)
 					}
 					defer conn.Close()
 					received := make([]byte, 0, 1<<10)
