@@ -36,12 +36,29 @@ func (k knownAgents) hasSuccessor(id, host string) bool {
 	return false
 }
 
-// Confirm records that the master has reported a task with a status that requires a reachable agent.
+// Confirm records what a report shows about its agent: that it is reachable, or that it runs a task
+// that the state does not have, as after a restore.
 func (l *Leader) Confirm(r Reported) {
-	if t := l.state.Tasks[r.Task]; t != nil && r.Status != TaskPartitioned && r.Status != TaskLost {
+	delete(l.strays, r.Task)
+	switch t := l.state.Tasks[r.Task]; {
+	case r.Status == TaskPartitioned || r.Status == TaskLost:
+	case t != nil:
 		initMap(&l.confirmed)
 		l.confirmed[t.Agent] = true
+	case r.Status.Active():
+		initMap(&l.strays)
+		l.strays[r.Task] = r.Agent
 	}
+}
+
+// hasStray reports whether a host runs a task that the state does not have.
+func (l *Leader) hasStray(host string) bool {
+	for _, agent := range l.strays {
+		if l.agents[agent].Offer.Agent.Host == host {
+			return true
+		}
+	}
+	return false
 }
 
 // hasHeardFrom reports whether an agent has made an offer or confirmed a task in this session.

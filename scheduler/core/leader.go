@@ -26,7 +26,8 @@ type Leader struct {
 	offerRequests
 	survey
 	agents    knownAgents
-	confirmed map[string]bool // by agent ID; see Confirm
+	confirmed map[string]bool   // by agent ID; see Confirm
+	strays    map[string]string // the agents of running tasks that the state does not have, by task ID
 	drains    drainSummary
 
 	queues            map[Key][]*queue // pending tasks by job
@@ -164,7 +165,7 @@ func (l *Leader) Resign() {
 func (l *Leader) Subscribed(now time.Time) {
 	l.pool, l.offerRequests = place.New(l.config), offerRequests{}
 	l.agents = knownAgents{} // the master does not report agents that were lost between sessions
-	l.confirmed = nil
+	l.confirmed, l.strays = nil, nil
 	l.startSurvey(now)
 	l.maintenance = maintenance{announced: map[string]Maintenance{}, accepted: map[string]Maintenance{}, expected: map[string]time.Time{}} // the master repeats its inverse offers
 	l.subscribedAt, l.needsResume = now, true
