@@ -21,11 +21,12 @@ func (s *State) rollingBack(key Key) bool {
 }
 
 // meetsWatchCondition reports whether a task, which may be nil, is in the state that it must keep during
-// watch. A rollback looks only at checks: it must be able to restore a version in which a
-// process keeps failing.
+// watch. A rollback accepts a task that has started and passes its checks: it must be able to
+// restore a version in which a process keeps failing.
 func (s *State) meetsWatchCondition(t *Task) bool {
 	if t != nil && s.rollingBack(t.Job) {
-		return t.Status == TaskRunning && !t.checksFail()
+		starting := s.Format >= pacedFormat && t.Health != nil && !t.Health.Listed && t.Health.Failures == 0
+		return t.Status == TaskRunning && !t.checksFail() && !starting
 	}
 	return t.Ready() && !t.CrashLooping()
 }
