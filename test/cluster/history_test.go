@@ -317,10 +317,10 @@ func (h *history) injectFault(fault, target string, args []string, lasts time.Du
 			return
 		}
 		repair := h.injectIntoHost(fault, host, args)
-		h.hostChanged[host] = time.Now().Add(lasts)
+		h.hostChanged[host] = later(h.hostChanged[host], time.Now().Add(lasts)) // faults may overlap
 		undo = func() {
 			repair()
-			h.hostChanged[host] = time.Now()
+			h.hostChanged[host] = later(h.hostChanged[host], time.Now())
 		}
 	case target == "master":
 		undo = h.injectIntoMaster(fault, args)
@@ -338,8 +338,10 @@ func (h *history) injectFault(fault, target string, args []string, lasts time.Du
 }
 
 func (h *history) unsettle(d time.Duration) {
-	h.unsettledUntil = slices.MaxFunc([]time.Time{h.unsettledUntil, time.Now().Add(d)}, time.Time.Compare)
+	h.unsettledUntil = later(h.unsettledUntil, time.Now().Add(d))
 }
+
+func later(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
 
 // messageRule returns the rule for a fault of messages, such as "lose master ACCEPT".
 func messageRule(fault string, args []string) faults.Rule {
