@@ -59,7 +59,7 @@ func (ap *applier) settleInstance(slot Slot) {
 // when one that was considered lost comes back, or during an update with overlap.
 func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 	reason := ""
-	if inst.Overlap && ap.passedWatch(&inst) {
+	if inst.Overlap && ap.passedWatch(&inst) && (!ap.isBeingRolledBack(ap.Tasks[inst.Task]) || ap.isBeingRolledBack(active[0])) {
 		inst.Overlap, reason = false, ap.message(msgReplacedByUpdate, inst.Task)
 		if d := ap.Drains[active[0].Host]; d != nil {
 			reason = d.killReason()
@@ -69,7 +69,7 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 	var kept, before *Task
 	for _, t := range active { // the oldest first
 		switch {
-		case inst.Overlap && before == nil && t.Number < inst.First && t.Status != TaskKilling && !ap.isUselessToRollback(t):
+		case inst.Overlap && before == nil && t.Number < inst.First && t.Status != TaskKilling && (t.Listed() || !ap.isBeingRolledBack(t)):
 			before = t
 		case t.Number < inst.First:
 			ap.killTasks([]*Task{t}, cmp.Or(reason, ap.supersededReason(t, &inst)))
@@ -96,10 +96,10 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 	}
 }
 
-// isUselessToRollback reports whether a task has the revision that is being rolled back, and does not
-// serve. An overlap would keep it running if its replacement failed too.
-func (s *State) isUselessToRollback(t *Task) bool {
-	return s.Format >= pacedFormat && s.rollingBack(t.Job) && t.Revision == s.Jobs[t.Job].Update.Revision && !t.Listed()
+// isBeingRolledBack reports whether a task has the revision that a rollback is removing. In an overlap,
+// such a task never replaces one of another revision, and is itself kept only while it serves.
+func (s *State) isBeingRolledBack(t *Task) bool {
+	return s.Format >= pacedFormat && s.rollingBack(t.Job) && t.Revision == s.Jobs[t.Job].Update.Revision
 }
 
 // supersededReason returns the reason for killing a task that is older than its instance's last
