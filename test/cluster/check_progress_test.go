@@ -173,10 +173,13 @@ func (h *history) checkWaitedForUpdate(key string, start time.Time) {
 	j := h.jobs[key]
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	served := slices.ContainsFunc(h.tasks, func(t *Task) bool {
-		return t.Job == key && (t.reached(degraded, start) || h.belief(t, start).best > down)
-	})
-	if j != nil && j.Service && j.update != nil && j.update.Status == v1.UpdateRolledForward && j.update.Failed == 0 && !served {
+	if j == nil || !j.Service || j.update == nil || j.update.Status != v1.UpdateRolledForward || j.update.Failed > 0 {
+		return
+	}
+	if !slices.ContainsFunc(h.tasks, func(t *Task) bool {
+		kept := t.isAlive() && t.Launched.Before(start) && version(&t.Spec) == version(&h.config(j, j.update.Revision).Task) // as when it only removes instances
+		return t.Job == key && (kept || t.reached(degraded, start) || h.belief(t, start).best > down)
+	}) {
 		h.failf("job update --wait succeeded, although no instance of %s has served", key)
 	}
 }
