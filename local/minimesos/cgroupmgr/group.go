@@ -58,18 +58,6 @@ func (g Group) Create(limits Limits) error {
 	return nil
 }
 
-// JoinV1 moves a process into the cgroup in the v1 hierarchies.
-func (g Group) JoinV1(pid int) error {
-	m, err := g.loadV1()
-	if err == nil {
-		err = m.AddProc(uint64(pid))
-	}
-	if err != nil {
-		return fmt.Errorf("move process %d into its cgroups: %w", pid, err)
-	}
-	return nil
-}
-
 func (l Limits) v1() *specs.LinuxResources {
 	var r specs.LinuxResources
 	if l.CPUs > 0 {

@@ -107,10 +107,8 @@ func startFrozen(t *testing.T, g Group) *exec.Cmd {
 			t.Error(err)
 		}
 	}
-	if len(g.V1) > 0 {
-		if err := g.JoinV1(cmd.Process.Pid); err != nil {
-			t.Error(err)
-		}
+	for _, dir := range g.V1 {
+		write(dir, "cgroup.procs", strconv.Itoa(cmd.Process.Pid))
 	}
 	write(g.Unified, "cgroup.procs", strconv.Itoa(cmd.Process.Pid))
 	write(g.Unified, "cgroup.freeze", "1")

@@ -2,6 +2,7 @@ package container
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/local/minimesos/cgroupmgr"
 	"github.com/dewarhq/dewar/test/needs"
 )
 
@@ -114,5 +116,44 @@ func TestOtherUser(t *testing.T) {
 	out, err := os.ReadFile(filepath.Join(dir, "stdout"))
 	if err != nil || string(out) == fmt.Sprintln(os.Getuid()) {
 		t.Errorf("got UID %s, %v, want that of nobody", out, err)
+	}
+}
+
+// v1Cgroup returns a new child of the test's v1 cgroups.
+func v1Cgroup(t *testing.T) cgroupmgr.Group {
+	t.Helper()
+	needs.Root(t)
+	dirs := needs.CgroupV1(t, "memory", "pids")
+	return cgroupmgr.Group{V1: map[string]string{"memory": dirs[0], "pids": dirs[1]}}.Child("dewar-test-" + rand.Text())
+}
+
+// The program starts inside its cgroups, and cannot use the descriptors that moved it there.
+func TestStartInV1(t *testing.T) {
+	s := sh("cat /proc/self/cgroup; ls -l /proc/self/fd")
+	s.Cgroup = v1Cgroup(t)
+	s.Dir = t.TempDir()
+	s.User = "nobody"
+	if err := os.Chmod(filepath.Dir(s.Dir), 0o711); err != nil {
+		t.Fatal(err)
+	}
+	if status, err := start(t, s).Wait(t.Context()); status != 0 || err != nil {
+		t.Errorf("Wait = %d, %v, want 0", status, err)
+	}
+	out, err := os.ReadFile(filepath.Join(s.Dir, "stdout"))
+	name := filepath.Base(s.Cgroup.V1["pids"])
+	if err != nil || strings.Count(string(out), name+"\n") != 2 || strings.Contains(string(out), "/tasks") {
+		t.Errorf("got %s, %v; want two cgroups named %s and no open tasks file", out, err, name)
+	}
+}
+
+func TestKillBeforeEnteringV1(t *testing.T) {
+	group := v1Cgroup(t)
+	p := start(t, sh("exec sleep 1000"))
+	p.Cgroup = group
+	if err := Kill(t.Context(), p); err != nil {
+		t.Fatal(err)
+	}
+	if proc.Alive(p.Pid, p.Start) {
+		t.Error("the first process is still running")
 	}
 }

@@ -1,15 +1,16 @@
 package container
 
 import (
-	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 )
 
 // start starts the process in its cgroups, if it has any. The kernel clones it into the cgroup
-// directory unified; for cgroup v1, forkIntoV1 moves it.
+// directory unified; for cgroup v1, see forkIntoV1.
 func (p *Process) start(unified, path string, args []string, attr *syscall.ProcAttr) error {
 	if unified != "" {
 		fd, err := unix.Open(unified, unix.O_DIRECTORY|unix.O_PATH|unix.O_CLOEXEC, 0)
@@ -34,26 +35,25 @@ func (p *Process) fork(path string, args []string, attr *syscall.ProcAttr) error
 	return nil
 }
 
-// forkIntoV1 starts a shell that waits for a line on stdin. Once the shell has been moved into
-// its cgroups, it executes the actual program.
+// forkIntoV1 starts a shell that moves itself into its cgroups, and then executes the actual
+// program. If it cannot move, it exits with a message on stderr. The shell may still be outside
+// the cgroups when forkIntoV1 returns.
+//
+// A thread that writes 0 to a tasks file moves without a lock. Moving another process blocks all
+// forks on the host, and first waits for an RCU grace period (8 to 12 ms).
 func (p *Process) forkIntoV1(path string, args []string, attr *syscall.ProcAttr) error {
-	var pipe [2]int
-	if err := unix.Pipe2(pipe[:], unix.O_CLOEXEC); err != nil {
-		return fmt.Errorf("create a pipe: %w", err)
+	var join, closeFiles string
+	for _, dir := range p.Cgroup.V1 {
+		tasks, err := os.OpenFile(filepath.Join(dir, "tasks"), os.O_WRONLY, 0) // the shell may run as another user
+		if err != nil {
+			return err
+		}
+		defer tasks.Close()
+		fd := len(attr.Files)
+		attr.Files = append(attr.Files, tasks.Fd())
+		join += fmt.Sprintf("echo 0 >&%d && ", fd)
+		closeFiles += fmt.Sprintf(" %d>&-", fd)
 	}
-	attr.Files[0] = uintptr(pipe[0])
-	err := p.fork("/bin/sh", append([]string{"sh", "-c", `read go && exec "$0" "$@" </dev/null`, path}, args[1:]...), attr)
-	unix.Close(pipe[0])
-	if err == nil {
-		err = p.Cgroup.JoinV1(p.Pid)
-	}
-	if err == nil {
-		_, err = unix.Write(pipe[1], []byte("\n"))
-	}
-	unix.Close(pipe[1])
-	if err != nil && p.Pid > 0 { // the pipe is closed, so the shell exits
-		_, reapErr := p.reap()
-		p.Pid, err = 0, errors.Join(err, reapErr)
-	}
-	return err
+	script := join + `exec "$0" "$@"` + closeFiles
+	return p.fork("/bin/sh", append([]string{"sh", "-c", script, path}, args[1:]...), attr)
 }

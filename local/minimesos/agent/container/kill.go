@@ -19,7 +19,7 @@ func Kill(ctx context.Context, containers ...Process) error {
 	for _, p := range containers {
 		switch {
 		case !p.Cgroup.IsZero():
-			if err := p.Cgroup.Kill(ctx); err != nil {
+			if err := p.killCgroup(ctx); err != nil {
 				return err
 			}
 		case p.Pid > 1: // otherwise it was never started
@@ -44,6 +44,22 @@ func Kill(ctx context.Context, containers ...Process) error {
 		}
 	}
 	return nil
+}
+
+// killCgroup kills the processes in the container's cgroups. With cgroup v1 alone, the first
+// process may not have entered them yet; once it is stopped, it can start no other.
+func (p Process) killCgroup(ctx context.Context) error {
+	if p.Cgroup.Unified != "" || p.Pid <= 1 {
+		return p.Cgroup.Kill(ctx)
+	}
+	first := proc.Stat{Pid: p.Pid, Start: p.Start}
+	if err := signal(first, unix.SIGSTOP); err != nil {
+		return err
+	}
+	if err := errors.Join(p.Cgroup.Kill(ctx), signal(first, unix.SIGKILL)); err != nil {
+		return err
+	}
+	return p.waitExit(ctx)
 }
 
 // stopMembers sends SIGSTOP to all members of the given containers. A stopped process cannot
