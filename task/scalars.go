@@ -49,9 +49,14 @@ func fieldType(t reflect.Type, name string) reflect.Type {
 	case reflect.Map:
 		elemType = t.Elem()
 	case reflect.Struct:
-		for _, f := range reflect.VisibleFields(t) {
+		for i := range t.NumField() { // not VisibleFields, which allocates a list for each name
+			f := t.Field(i)
 			if own, _, _ := strings.Cut(f.Tag.Get("json"), ","); own == name {
 				elemType = f.Type
+				break
+			}
+			if f.Anonymous && elemType == nil {
+				elemType = fieldType(f.Type, name)
 			}
 		}
 	}

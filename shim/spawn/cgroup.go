@@ -114,11 +114,11 @@ func (p *Plan) addCgroupJoins() {
 
 // lacksCloneIntoCgroup reports whether the kernel lacks CLONE_INTO_CGROUP. It probes once with
 // an invalid cgroup descriptor: a kernel with support returns EBADF, an older one E2BIG or
-// EINVAL, and one without clone3 ENOSYS.
+// EINVAL, and one without clone3 ENOSYS. Without CLONE_VM it would first copy the page tables.
 func (p *Plan) lacksCloneIntoCgroup() bool {
 	if p.cloneSupport == 0 {
 		p.cloneSupport = 1
-		args := cloneArgs{flags: unix.CLONE_INTO_CGROUP, exitSignal: uint64(syscall.SIGCHLD), cgroup: 1<<31 - 1}
+		args := cloneArgs{flags: unix.CLONE_INTO_CGROUP | unix.CLONE_VM, exitSignal: uint64(syscall.SIGCHLD), cgroup: 1<<31 - 1}
 		if _, _, err := syscall.Syscall(unix.SYS_CLONE3, uintptr(unsafe.Pointer(&args)), unsafe.Sizeof(args), 0); err != syscall.EBADF {
 			p.cloneSupport = -1
 		}
