@@ -158,9 +158,7 @@ func (s *shim) setUp() error {
 	if err != nil {
 		return errors.New("catch signals: " + err.Error())
 	}
-	if err := slowSysmon(); err != nil {
-		return errors.New("restore the timer slack: " + err.Error())
-	}
+	slowSysmon()
 	watchRemoval()
 	return s.listen()
 }

@@ -89,6 +89,29 @@ func TestShimDies(t *testing.T) {
 	}
 }
 
+// Processes and checks do not inherit the supervisor's timer slack, even through a shim that it
+// has started.
+func TestTimerSlackIsNotInherited(t *testing.T) {
+	const report = "cat /proc/self/timerslack_ns >> "
+	want, err := os.ReadFile("/proc/self/timerslack_ns")
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := newFixture(t, taskOf(withCheck(shellProcess("web", report+"process; exec sleep 1000"), task.Check{Shell: report + "check"})))
+	f.supervisorBinary = executor()
+	f.start()
+	f.waitFor("the process and the check report", func() bool { return f.readFile("process") != "" && f.readFile("check") != "" })
+	f.killLockHolder(f.dir.ShimLock())
+	f.waitFor("the process reports again", func() bool { return strings.Count(f.readFile("process"), "\n") == 2 })
+	for _, name := range []string{"process", "check"} {
+		for got := range strings.Lines(f.readFile(name)) {
+			if got != string(want) {
+				t.Errorf("the %s has a timer slack of %q ns, want %q", name, got, want)
+			}
+		}
+	}
+}
+
 // Processes that the shim's runs left in separate sessions are also killed.
 func TestShimDiesWithDaemons(t *testing.T) {
 	p := shellProcess("daemon", `setsid sleep 1000 & echo $! >> "$HOME/daemon"; exec sleep 1000`)

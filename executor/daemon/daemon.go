@@ -30,6 +30,10 @@ const (
 	exitSystem = 111
 )
 
+// timerSlack is no longer than the resolution of the runtime's timers. Without it, sysmon uses a
+// tenth of the CPU time of a start, and a third of that of an idle task with a disk limit.
+const timerSlack = time.Millisecond
+
 // Main runs dewar-executor with the given arguments and returns its exit status.
 func Main(version string, args []string) int {
 	if len(args) == 2 && args[0] == evidence.ChildArgument { // a helper process of a supervisor, for reads that may hang
@@ -58,6 +62,7 @@ func Main(version string, args []string) int {
 // otherwise logged: a running task must not lose its supervisor because of them.
 func runTask(s settings, args []string, settingsErr error) error {
 	limitMemory()
+	proc.SlowSysmon(timerSlack)
 	signal.Ignore(syscall.SIGXFSZ) // treat a file size limit like a full disk
 	dir, err := filepath.Abs(s.dir)
 	if err != nil {
@@ -102,7 +107,7 @@ func limitMemory() {
 	if tuneGC {
 		debug.SetGCPercent(200)
 	}
-	const startupTime = 500 * time.Millisecond // startup is complete by then
+	const startupTime = 2 * time.Second // also if many tasks start at once
 	time.AfterFunc(startupTime, func() {
 		if tuneGC {
 			debug.SetGCPercent(50)

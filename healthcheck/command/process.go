@@ -28,6 +28,7 @@ func fork(spec *protocol.Spec, in int, out *os.File) (*process, error) {
 	go func() {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
+		proc.RestoreTimerSlack()
 		var err error
 		if p.child, err = spawn.Fork(spec, in, int(out.Fd())); err == nil {
 			st, _ := proc.ReadStat(p.child.Pid) // it exists until it is reaped

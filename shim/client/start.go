@@ -3,10 +3,12 @@ package client
 import (
 	"fmt"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
 
+	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/shim/spawn"
 	"github.com/dewarhq/dewar/task"
@@ -33,6 +35,9 @@ func StartShim(dir task.Dir, shimBinary, supervisorBinary string) error {
 		return fmt.Errorf("start the shim of %s: %w", dir, err)
 	}
 	defer null.Close()
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	proc.RestoreTimerSlack() // the task's processes inherit the shim's
 	_, err = syscall.ForkExec(shimBinary, []string{shimBinary, string(dir), "--", supervisorBinary, string(dir)}, &syscall.ProcAttr{
 		Dir:   "/",
 		Env:   protocol.TunedEnv(withoutTaskMarkers(os.Environ())),
