@@ -247,11 +247,16 @@ func (s *State) wasCompleted(job *Job, c *Config) bool {
 	return false
 }
 
-// allReadyFor reports whether all wanted instances of a job have been ready for a period.
+// allReadyFor reports whether all wanted instances of a job have been ready for a period. The older
+// task of an overlap counts only if it is like its replacement.
 func (ap *applier) allReadyFor(job *Job, period time.Duration) bool {
 	for i := range job.Size {
-		t := ap.ServingTask(Slot{job.Key, i})
-		if ap.isWanted(job, i) && (!t.Ready() || t.CrashLooping() || ap.now.Sub(t.Since()) < period) {
+		if !ap.isWanted(job, i) {
+			continue
+		}
+		slot := Slot{job.Key, i}
+		t, wanted := ap.ServingTask(slot), job.Configs[job.revisionOf(ap.Instances[slot])]
+		if !t.Ready() || t.CrashLooping() || ap.now.Sub(t.Since()) < period || !SameTasks(job.Configs[t.Revision], wanted) {
 			return false
 		}
 	}

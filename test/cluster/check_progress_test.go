@@ -177,7 +177,7 @@ func (h *history) checkWaitedForUpdate(key string, start time.Time) {
 		return
 	}
 	if !slices.ContainsFunc(h.tasks, func(t *Task) bool {
-		kept := t.isAlive() && t.Launched.Before(start) && version(&t.Spec) == version(&h.config(j, j.update.Revision).Task) // as when it only removes instances
+		kept := t.Launched.Before(start) && version(&t.Spec) == version(&h.config(j, j.update.Revision).Task) // as when it only removes instances
 		return t.Job == key && (kept || t.reached(degraded, start) || h.belief(t, start).best > down)
 	}) {
 		h.failf("job update --wait succeeded, although no instance of %s has served", key)
