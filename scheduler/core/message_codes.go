@@ -30,7 +30,7 @@ var messageTexts = map[messageCode]string{
 	codeMayRecover:      "the task was serving less than %v ago and may recover, and the sla_policy requires %v of %v instances (listed: %v)",
 	codeBlocked:         "no instance could be stopped within %v (start_timeout): %v",
 	codeInstancesFailed: "%v failed",
-	codePinnedToDrain:   "instance %v has its volume on %v, which is being drained, so it could not start again",
+	codePinnedToDrain:   "instance %v has its volume on %v, which is drained or away, so it could not start again",
 	codeLastServing:     "instance %v is the last one that serves, and instance %v still fails after its restart",
 	codeCrashLoop:       "the replacement of instance %v is in a crash loop: %v",
 	codeStartTimeout:    "the replacement of instance %v is not ready after %v (start_timeout): %v",

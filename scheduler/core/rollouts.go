@@ -129,7 +129,7 @@ func (l *Leader) strandedOn(now time.Time, slot Slot, c *Config) (host string, r
 	switch {
 	case s.Drains[home.Host] != nil:
 		return home.Host, time.Time{}
-	case t == nil || t.isLive():
+	case t == nil || (t.isLive() && t.Host == home.Host): // a revision without storage may run elsewhere
 	case t.Status == TaskPartitioned || l.agents.isLost(home.Agent):
 		return home.Host, time.Time{}
 	case t.Status == TaskPending && !known: // the master does not report agents that were lost before this session
