@@ -15,6 +15,7 @@ import (
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/soak"
 )
 
 // TestDevStdout opens /dev/stdout and /dev/stderr by their names. That neither erases the
@@ -124,7 +125,7 @@ func TestLogTruncated(t *testing.T) {
 		}
 		return info.Size()
 	}
-	for range 200 {
+	for range soak.Times(t, 20) {
 		if err := os.Truncate(path, 0); err != nil {
 			t.Fatal(err)
 		}

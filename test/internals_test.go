@@ -5,10 +5,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // Each package has a doc comment, and the architecture page lists the top-level directories.
 func TestPackagesAreDocumented(t *testing.T) {
+	needs.AnyUser(t)
 	list := exec.Command("go", "list", "-find", "-f", "{{if .GoFiles}}{{.ImportPath}} {{.Doc}}{{end}}", "./...")
 	list.Dir = ".."
 	output, err := list.Output()

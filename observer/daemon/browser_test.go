@@ -116,6 +116,7 @@ func TestBrowser(t *testing.T) {
 
 // TestAlertLink goes from the link in a notification to the line that explains it, with one click.
 func TestAlertLink(t *testing.T) {
+	needs.AnyUser(t)
 	h := newHost(t)
 	h.run("job-1", `
 notify: {command: printenv DEWAR_TEXT >text && mv text alert}
@@ -146,6 +147,7 @@ processes: [{name: p, max_failures: 1, cmdline: "seq 2000 >&2; echo no database 
 
 // TestHostileServer follows the link to a task's port. Its page tries to use the user's token.
 func TestHostileServer(t *testing.T) {
+	needs.AnyUser(t)
 	h := newHost(t)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if credentials := r.Header.Get("Authorization") + r.Header.Get("Cookie"); credentials != "" || strings.Contains(r.Referer(), h.pageURL("")) {

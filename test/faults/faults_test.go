@@ -8,11 +8,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/soak"
 )
 
 // fixture is a task root on which tests run dewar.
@@ -181,10 +183,10 @@ func TestNames(t *testing.T) {
 	}
 }
 
-func TestTenThousandProcesses(t *testing.T) {
+func TestThousandsOfProcesses(t *testing.T) {
 	needs.AnyUser(t)
 	f := newFixture(t)
-	processes := make([]object, 10_000)
+	processes := make([]object, min(soak.Times(t, 1000), 10_000))
 	for i := range processes {
 		processes[i] = object{"name": fmt.Sprintf("p%d", i), "argv": []string{"/bin/true"}}
 	}
@@ -195,5 +197,5 @@ func TestTenThousandProcesses(t *testing.T) {
 	if code != 0 {
 		t.Fatalf("dewar read: exit status %d: %s", code, out)
 	}
-	f.check(0, []string{"10000", "SUCCESS"}, "status", "many")
+	f.check(0, []string{strconv.Itoa(len(processes)), "SUCCESS"}, "status", "many")
 }

@@ -192,6 +192,7 @@ func (c cliUser) deployedState(pattern string) string {
 // migration runs once, and deploying again changes nothing. No request fails while the web
 // application is updated, reverted and moved, and Redis keeps its data.
 func TestShop(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Program(t, "python3")
 	needs.Program(t, "redis-server")
 	needs.Program(t, "redis-cli")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/soak"
 	"github.com/dewarhq/dewar/test/wait"
 )
 
@@ -65,11 +66,11 @@ func TestGuests(t *testing.T) {
 func TestGuestSurvivesKernelPatching(t *testing.T) {
 	const script = `mkdir /sys/fs/cgroup/limited
 while :; do /bin/true; done >/dev/null 2>&1 &
-for i in $(seq 700); do
+for i in $(seq "$0"); do
 	echo 50000 >/sys/fs/cgroup/limited/cpu.max
 	echo max >/sys/fs/cgroup/limited/cpu.max
 done`
-	if out, err := vmCommand(t, "sh", "-ec", script).CombinedOutput(); err != nil {
+	if out, err := vmCommand(t, "sh", "-ec", script, strconv.Itoa(soak.Times(t, 100))).CombinedOutput(); err != nil {
 		t.Errorf("vm: %v\n%s", err, out)
 	}
 }
