@@ -100,7 +100,7 @@ func instanceCause(s *core.State, slot core.Slot) string {
 		message = "check " + t.Health.Restart.Request().Check + " fails; waiting to restart"
 	}
 	instance := v1.Instance{Health: new(InstanceHealth(s, slot, time.Now())), Task: &v1.Task{Message: message}}
-	return instance.Note()
+	return instance.Explain()
 }
 
 // updateNote describes an update by its first failure, or else by its progress or outcome.

@@ -45,7 +45,7 @@ func (req *pageRequest) explainJob(key core.Key, instance int, tasks []*core.Tas
 		return nil
 	}
 	omitListedFacts(why.Instances, tasks)
-	budgetLines := takeBudgetCauses(&why, instance)
+	budgetLines := extractBudgetCauses(&why, instance)
 	why.Health = nil // the page has its own tally
 	for line := range strings.Lines(jobs.Why(&why)) {
 		text := sanitize(withoutEnums(strings.TrimRight(strings.TrimPrefix(line, "  "), "\n")))
@@ -68,9 +68,9 @@ func (req *pageRequest) explainJob(key core.Key, instance int, tasks []*core.Tas
 	return explanations
 }
 
-// takeBudgetCauses removes the instances that hold the restart budget or wait for it, because they
+// extractBudgetCauses removes the instances that hold the restart budget or wait for it, because they
 // are one incident. It returns the lines that its banner needs in their place.
-func takeBudgetCauses(why *v1.Why, selected int) (lines []string) {
+func extractBudgetCauses(why *v1.Why, selected int) (lines []string) {
 	const maxLines = 5
 	if !jobs.BudgetInUse(why.RestartBudget) {
 		return nil

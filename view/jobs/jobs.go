@@ -107,7 +107,7 @@ func Status(j *v1.JobStatus, now time.Time) string {
 			rows = append(rows, taskRow(t, nil, cmp.Or(budgetNotes[t.ID], t.Message, "runs until its replacement is healthy"), now))
 		}
 		if t := i.Task; t != nil {
-			note := i.Note()
+			note := i.Explain()
 			if explained[i.Instance] {
 				note = "crash loop"
 			}

@@ -38,9 +38,9 @@ func (f *ProcessFailure) String() string {
 	return f.Process + " " + f.Exit + ": " + strconv.Quote(f.Output)
 }
 
-// Note returns a one-line explanation of an instance's state, which may be empty. The
+// Explain returns a one-line explanation of an instance's state, which may be empty. The
 // instance must have a task.
-func (i *Instance) Note() string {
+func (i *Instance) Explain() string {
 	h := i.Health
 	switch {
 	case h == nil:
