@@ -65,6 +65,9 @@ func (h *Host) handle(message link.Message) {
 		h.frameworks[m.Framework.ID.Value] = m.Framework
 		h.retry()
 	case link.Run:
+		if h.info.ID == nil { // the response to its first registration was lost
+			return
+		}
 		h.frameworks[m.Framework.ID.Value] = m.Framework
 		for _, info := range m.Tasks {
 			h.launch(m.Framework, info)
