@@ -88,7 +88,8 @@ func (s *State) CheckJob(j *task.Job) *RejectedError {
 // UsageChange returns what a job counts toward its role's quota now, and once all its instances have
 // the given configuration.
 func (s *State) UsageChange(j *task.Job) (before, after Amount) {
-	g, _ := s.GrowthOf(&Event{Created: &Created{Job: *j}})
+	g, _ := s.GrowthOf(&Event{Updated: &Updated{Job: *j}})
+	g.replaces = true
 	before, after = s.usageAround(g)
 	if job := s.Jobs[g.Key]; job != nil {
 		before = before.max(s.reservedQuota(job, nil)) // which includes an overlap

@@ -13,7 +13,7 @@ import (
 )
 
 // preferredJobs writes a file of preferred jobs, each given as NAME=CPUS. Those whose name starts with
-// "migrate" are batch jobs.
+// "migrate" are batch jobs, and "daemon" runs on every host.
 func (f fixture) preferredJobs(jobs string) string {
 	text := "jobs:\n"
 	for job := range strings.FieldsSeq(jobs) {
@@ -21,6 +21,9 @@ func (f fixture) preferredJobs(jobs string) string {
 		fields := "service: true, " + taskOf("cpu: "+cpus, "cmdline: serve")
 		if strings.HasPrefix(name, "migrate") {
 			fields = taskOf("cpu: "+cpus, "cmdline: migrate exit=5s status=0")
+		}
+		if name == "daemon" {
+			fields += ", instances: all"
 		}
 		text += fmt.Sprintf("- {role: www, environment: prod, name: %s, tier: preferred, %s}\n", name, fields)
 	}
@@ -50,6 +53,16 @@ func TestQuotaCoversWholeFile(t *testing.T) {
 		if revision := must(f.Client.JobStatus(f.Context(), "www/prod/db")).Revision; revision != 2 {
 			f.Errorf("db has revision %d, want 2", revision)
 		}
+	})
+}
+
+func TestQuotaCountsEveryHost(t *testing.T) {
+	run(t, cluster.Config{Hosts: 3}, func(f fixture) {
+		f.Dewar("quota", "set", "www", "--cpu", "3")
+		f.expect(cmdutil.ExitSuccess, "job run "+f.preferredJobs("daemon=0.5"))
+		f.awaitRunning("www/prod/daemon", 3)
+		f.expect(cmdutil.ExitConflict, "job run "+f.preferredJobs("web=1 daemon=0.9"), "would use 3.7 CPUs")
+		f.expect(cmdutil.ExitUsage, "job status "+web)
 	})
 }
 
