@@ -121,7 +121,7 @@ func (ap *applier) skipInstance(slot Slot, u *Update) {
 		inst.Revision = revision
 		ap.Instances[slot] = &inst
 	} else {
-		ap.updateInstance(slot, revision, false)
+		ap.updateInstance(slot, revision, t.Listed() && ap.Jobs[slot.Job].updateConfig().Overlap)
 	}
 	ap.clearUpdating(slot)
 }

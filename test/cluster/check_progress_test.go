@@ -144,7 +144,8 @@ func (h *history) checkUpdateResult(j *job, status string, at time.Time) {
 			if t.Job != j.Key || t.Revision != u.Revision || t.Status == v1.TaskKilling || t.Revision == j.Revision {
 				continue
 			}
-			if status == v1.UpdateRolledBack && u.Failed == 0 {
+			overlaps := updateConfig(target).Overlap && slices.Contains(u.Skipped, t.Instance) // its replacement cannot run
+			if status == v1.UpdateRolledBack && u.Failed == 0 && !overlaps {
 				h.failf("%s has the revision that was rolled back", t.ID)
 			} else if task == nil || h.belief(task, at).best == down {
 				h.failf("%s does not serve, and a failed rollback has left it with the new revision", t.ID)
