@@ -159,11 +159,11 @@ func (ap *applier) refreshHealth(old, t *Task, r Reported) {
 		if step := ap.newStep(t, TaskRunning, r); step.Unready != old.unready() {
 			t.appendStep(step)
 		}
-		if ap.meetsWatchCondition(t) != ap.meetsWatchCondition(old) || newFailures(old, t) > 0 && !ap.rollingBack(t.Job) {
-			t.Until = ap.updateDeadline(t) // the watch starts over
-		}
 		if ap.Format >= pacedFormat && old.Listed() && !t.Listed() {
 			t.ListedUntil = ap.now
+		}
+		if ap.meetsWatchCondition(t) != ap.meetsWatchCondition(old) || newFailures(old, t) > 0 && !ap.rollingBack(t.Job) {
+			t.Until = ap.updateDeadline(t) // the watch starts over
 		}
 	}
 	if t.Ready() != old.Ready() || t.Listed() != old.Listed() || t.CrashLooping() != old.CrashLooping() {

@@ -19,6 +19,7 @@ type rollout struct {
 	next    time.Time // when to examine it again; zero means after the next change
 	blocked time.Time // since when no instance may be stopped and none is in flight; zero if that is not so
 
+	recovery     time.Duration     // recoveryTime, if an instance could recover at some point since blocked
 	awaitedSince map[int]time.Time // by instance, since when a restart is waiting for its replacement
 
 	waits       map[string]string // by task ID, why the task is not replaced yet, as a stored message
@@ -98,13 +99,13 @@ func (r *rollout) wakeAt(at time.Time) {
 // the sla_policy before then, and one that may recover must get its recoveryTime.
 func (r *rollout) blockedTooLong(now time.Time, job *Job, objection string) string {
 	if r.blocked.IsZero() || now.Before(r.blocked) {
-		r.blocked = now
+		r.blocked, r.recovery = now, 0
+	}
+	if slices.ContainsFunc(slices.Collect(maps.Values(r.waits)), codeMayRecover.matches) {
+		r.recovery = recoveryTime
 	}
 	timeout := job.updateConfig().StartTimeout
-	deadline := r.blocked.Add(time.Duration(timeout)).Add(time.Duration(job.sla().Duration))
-	if slices.ContainsFunc(slices.Collect(maps.Values(r.waits)), codeMayRecover.matches) {
-		deadline = deadline.Add(recoveryTime)
-	}
+	deadline := r.blocked.Add(time.Duration(timeout)).Add(time.Duration(job.sla().Duration)).Add(r.recovery)
 	if now.Before(deadline) {
 		r.wakeAt(deadline)
 		return ""

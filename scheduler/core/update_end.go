@@ -16,6 +16,11 @@ func (ap *applier) endUpdate(key Key, status UpdateStatus, reason string) {
 	for _, i := range u.Order[:u.Next] {
 		ap.clearUpdating(Slot{key, i})
 	}
+	for i := range job.Size {
+		if slot := (Slot{key, i}); ap.Format >= pacedFormat && ap.Instances[slot].Overlap { // a rollback may have kept it from ending
+			ap.touched = append(ap.touched, slot)
+		}
+	}
 	minSize := max(1, min(u.From, u.To))
 	switch {
 	case status == RolledForward:

@@ -25,7 +25,7 @@ func (s *State) rollingBack(key Key) bool {
 // restore a version in which a process keeps failing.
 func (s *State) meetsWatchCondition(t *Task) bool {
 	if t != nil && s.rollingBack(t.Job) {
-		starting := s.Format >= pacedFormat && t.Health != nil && !t.Health.Listed && t.Health.Failures == 0
+		starting := s.Format >= pacedFormat && t.Health != nil && !t.Health.Listed && t.ListedUntil.IsZero() && t.Health.Failures == 0
 		return t.Status == TaskRunning && !t.checksFail() && !starting
 	}
 	return t.Ready() && !t.CrashLooping()

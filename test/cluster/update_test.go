@@ -99,3 +99,52 @@ func TestUpdateWaitsForMasterAndLeader(t *testing.T) {
 		}
 	})
 }
+
+func TestAbortedRollbackEndsOverlap(t *testing.T) {
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+		config := fmt.Sprintf("update_config: {overlap: true, watch: 30s, sla_aware: true}, sla_policy: {coordinator_url: %q}, ", cluster.CoordinatorURL)
+		f.create("web", config+serviceOf(1, "cmdline: serve"))
+		f.Dewar("job", "update", f.JobFile("web", config+serviceOf(1, "cmdline: serve v=2")))
+		time.Sleep(15 * time.Second)
+		f.SetCoordinator(false)
+		f.Dewar("update", "rollback", web)
+		time.Sleep(time.Minute)
+		if tasks := f.Tasks(web); len(tasks) != 2 {
+			f.Fatalf("%v are alive while the rollback waits, want both revisions", tasks)
+		}
+		f.Dewar("update", "abort", web)
+		f.awaitRunning(web, 1)
+	})
+}
+
+// Such a process has not failed, but is briefly unlisted after each exit.
+func TestRollbackToProcessThatKeepsFinishing(t *testing.T) {
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+		const config = "update_config: {watch: 45s, start_timeout: 1m}, "
+		f.create("web", config+serviceOf(2, `restart: always, cmdline: "serve {{thermos.ports[http]}} exit=20s status=0"`))
+		f.expect(1, "job update --wait "+f.JobFile("web", config+serviceOf(2, "restart: always, cmdline: serve exit=3s")), "is ROLLED_BACK")
+	})
+}
+
+// The time that instances take to recover does not count toward start_timeout, even once they have.
+func TestUpdateOutlastsRecovery(t *testing.T) {
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+		const config = "update_config: {watch: 5s, start_timeout: 10s, sla_aware: true}, sla_policy: {count: 2, duration: 30s}, "
+		const process = "restart: always, checks: [{role: readiness, interval: 1s, shell: probe}], cmdline: serve"
+		f.create("web", config+serviceOf(3, process))
+		time.Sleep(time.Minute)
+		setUnready := func(unready bool) {
+			for _, task := range f.Tasks(web) {
+				task.SetUnready(unready)
+			}
+		}
+		setUnready(true)
+		f.Until("no ready instance", func() bool { return f.countReady(web) == 0 })
+		f.Dewar("job", "update", f.JobFile("web", config+serviceOf(3, process+" v=2")))
+		time.Sleep(20 * time.Second)
+		setUnready(false)
+		if u := f.awaitUpdate(web); u.Status != "ROLLED_FORWARD" {
+			f.Errorf("got %+v, want ROLLED_FORWARD", u)
+		}
+	})
+}
