@@ -87,6 +87,15 @@ func (g Group) v1Subsystems() ([]cgroup1.Subsystem, error) {
 	return slices.DeleteFunc(all, func(s cgroup1.Subsystem) bool { return g.V1[string(s.Name())] == "" }), nil
 }
 
+// V1Dirs returns the v1 directories that Create creates. There are at most five.
+func (g Group) V1Dirs() (dirs []string) {
+	subsystems, _ := g.v1Subsystems() // it cannot fail
+	for _, s := range subsystems {
+		dirs = append(dirs, g.V1[string(s.Name())])
+	}
+	return dirs
+}
+
 // v1Path returns the cgroup's path relative to /<controller>, where the subsystems of
 // v1Subsystems expect their hierarchy. A hierarchy can be mounted under any name.
 func (g Group) v1Path(controller cgroup1.Name) (string, error) {

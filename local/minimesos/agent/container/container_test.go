@@ -124,7 +124,7 @@ func v1Cgroup(t *testing.T) cgroupmgr.Group {
 	t.Helper()
 	needs.Root(t)
 	dirs := needs.CgroupV1(t, "memory", "pids")
-	return cgroupmgr.Group{V1: map[string]string{"memory": dirs[0], "pids": dirs[1]}}.Child("dewar-test-" + rand.Text())
+	return cgroupmgr.Group{V1: map[string]string{"memory": dirs[0], "pids": dirs[1], "unsupported": t.TempDir()}}.Child("dewar-test-" + rand.Text())
 }
 
 // The program starts inside its cgroups, and cannot use the descriptors that moved it there.

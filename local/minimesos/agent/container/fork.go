@@ -43,13 +43,13 @@ func (p *Process) fork(path string, args []string, attr *syscall.ProcAttr) error
 // forks on the host, and first waits for an RCU grace period (8 to 12 ms).
 func (p *Process) forkIntoV1(path string, args []string, attr *syscall.ProcAttr) error {
 	var join, closeFiles string
-	for _, dir := range p.Cgroup.V1 {
+	for _, dir := range p.Cgroup.V1Dirs() {
 		tasks, err := os.OpenFile(filepath.Join(dir, "tasks"), os.O_WRONLY, 0) // the shell may run as another user
 		if err != nil {
 			return err
 		}
 		defer tasks.Close()
-		fd := len(attr.Files)
+		fd := len(attr.Files) // a shell accepts only one digit
 		attr.Files = append(attr.Files, tasks.Fd())
 		join += fmt.Sprintf("echo 0 >&%d && ", fd)
 		closeFiles += fmt.Sprintf(" %d>&-", fd)
