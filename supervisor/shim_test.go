@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net/http"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -93,7 +94,7 @@ func TestShimDies(t *testing.T) {
 // has started.
 func TestTimerSlackIsNotInherited(t *testing.T) {
 	const report = "cat /proc/self/timerslack_ns >> "
-	want, err := os.ReadFile("/proc/self/timerslack_ns")
+	want, err := exec.Command("cat", "/proc/self/timerslack_ns").Output() // only root can read it from another thread
 	if err != nil {
 		t.Fatal(err)
 	}
