@@ -90,7 +90,11 @@ func (rn *runner) verify(r remedy) (message string, err error) {
 	if err := build(pkg, binary, "-overlay", overlay); err != nil {
 		return "", fmt.Errorf("without the remedy: %w", err)
 	}
-	outcome, message := rn.run(binary, pkg, test)
+	const attempts = 5 // some remedies prevent a race, which a single run may not hit
+	outcome, message := "PASS", ""
+	for i := 0; i < attempts && outcome == "PASS"; i++ {
+		outcome, message = rn.run(binary, pkg, test)
+	}
 	if outcome != "FAIL" {
 		return "", fmt.Errorf("without the remedy: got %s, want FAIL: %s", outcome, message)
 	}
