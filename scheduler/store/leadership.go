@@ -35,6 +35,10 @@ func (s *Store) watchLeadership(ctx context.Context, leaderCh <-chan bool) {
 func (s *Store) startTerm() {
 	t := &Term{store: s, done: make(chan struct{}), recorded: make(chan struct{})}
 	s.replaceTerm(t)
+	if s.Err() != nil { // halt has already ended what it took for the last Term
+		s.endTerm()
+		return
+	}
 	s.wg.Go(func() { s.recordTermStart(t) })
 	s.wg.Go(func() { s.watchTermStart(t) })
 }

@@ -84,3 +84,18 @@ func TestStalledLeaderStepsDown(t *testing.T) {
 		t.Errorf("the old leader has stopped: %v", err)
 	}
 }
+
+// Raft may report an election while the store is being closed. Close would wait for that Term forever.
+func TestNoTermAfterHalt(t *testing.T) {
+	runVirtual(t, func(t *testing.T, v *virtualNet) {
+		s := v.open(v.configs(3)[0])
+		waitForTerm(t, s)
+		s.halt(errors.New("the store is closed"))
+		s.startTerm()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.term != nil {
+			t.Error("a halted store has a Term, which nothing will end")
+		}
+	})
+}
