@@ -31,7 +31,7 @@ const (
 )
 
 // timerSlack is no longer than the resolution of the runtime's timers. Without it, sysmon uses a
-// tenth of the CPU time of a start, and a third of that of an idle task with a disk limit.
+// tenth of the executor's CPU time during a start.
 const timerSlack = time.Millisecond
 
 // Main runs dewar-executor with the given arguments and returns its exit status.

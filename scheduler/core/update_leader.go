@@ -184,7 +184,9 @@ func (p *updatePlanner) start(instances []int, limit int) {
 func (p *updatePlanner) mayStop(instance int) bool {
 	u, c, stops := p.job.Update, p.job.updateConfig(), p.decision.stops
 	t := p.state.ServingTask(p.slot(instance))
-	if inst := p.state.Instances[p.slot(instance)]; inst.Overlap && t.isLive() && t.Number < inst.First && t.Revision == u.targetRevision(instance) {
+	inst := p.state.Instances[p.slot(instance)]
+	olderServes := inst.Overlap && t.isLive() && t.Number < inst.First
+	if olderServes && t.Revision == u.targetRevision(instance) {
 		return true // the serving task is kept
 	}
 	purpose := forUpdate

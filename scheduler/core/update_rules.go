@@ -196,7 +196,7 @@ func (ap *applier) updateInstance(slot Slot, revision int, overlap bool) {
 		case overlap && ap.Format >= pacedFormat && !t.Listed() && ap.ServingTask(slot).Listed(): // the other task of an overlap serves
 		case old.Overlap && t.Number < old.First && t.Revision == revision: // roll back to a task that is still running
 			kept, next.First, next.Task = t, t.Number, t.ID
-		case ap.isBeingRolledBack(t) && !t.Listed():
+		case ap.isBeingRolledBack(t) && !t.Listed(): // it would only hold resources
 		case overlap && revision > 0 && (t.Status == TaskRunning || t.Status == TaskPartitioned):
 			kept, next.Overlap = t, true
 		}

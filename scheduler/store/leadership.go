@@ -35,7 +35,7 @@ func (s *Store) watchLeadership(ctx context.Context, leaderCh <-chan bool) {
 func (s *Store) startTerm() {
 	t := &Term{store: s, done: make(chan struct{}), recorded: make(chan struct{})}
 	s.replaceTerm(t)
-	if s.Err() != nil { // halt has already ended what it took for the last Term
+	if s.Err() != nil { // the store has halted, so nothing else would end this Term
 		s.endTerm()
 		return
 	}

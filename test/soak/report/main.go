@@ -185,7 +185,7 @@ func readEvents(in io.Reader, out io.Writer) (failed []string, err error) {
 			switch {
 			case e.Action == "fail" && !isSubtest:
 				for other, output := range pending {
-					// A test that panics or times out has no event of its own.
+					// If a test panics or times out, only its package is reported as failed.
 					if other == id || name == "" && other.pkg == e.Package {
 						fmt.Fprintf(out, "%s", output)
 						failed = append(failed, other.name)
