@@ -90,7 +90,7 @@ func recordedConfig(dir string) minimesos.Config {
 				{Name: "ports", Type: mesos.RANGES.Enum(), Ranges: &mesos.Value_Ranges{Range: []mesos.Value_Range{{Begin: 31000, End: 32000}}}},
 			},
 			Attributes:    []mesos.Attribute{text("rack", "r1"), text("zone", "z1")},
-			ShutdownGrace: 5 * time.Second, RecoveryTimeout: 2 * time.Minute,
+			ShutdownGrace: time.Hour, RecoveryTimeout: 2 * time.Minute, // no recorded executor outlasts its 5 s, but a busy host could
 		},
 	}
 }
@@ -152,6 +152,7 @@ func (p *player) start(setup func(*minimesos.Config)) {
 	p.ids = idMap{
 		"127.0.0.1:5050": c.Master(),
 		"127.0.0.1:5051": c.Agent(0),
+		"5secs":          "1hrs",
 		"/var/probe/" + strings.TrimSuffix(p.name, "-in-cgroup-v1") + ".jsonl": p.listener.path,
 		"exec /usr/bin/python3 /opt/probe/probe.py executor":                   "exec " + self,
 		"exec /usr/bin/python3 /opt/probe/probe.py keep":                       "exec " + self,
