@@ -117,7 +117,7 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 	case v1.CauseQuotaHint: // it makes no claim
 		return true
 	case v1.CauseRescheduling, v1.CauseNotRescheduled:
-		return failed && c.RescheduleAfter > 0
+		return failed && h.policyConfig(j).RescheduleAfter > 0
 	case v1.CauseReserving:
 		return j.isUpdating()
 	case v1.CauseVolumeCreating, v1.CauseMesosOperation:

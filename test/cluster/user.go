@@ -42,6 +42,7 @@ func (c *Cluster) TryDewar(args ...string) (output string, status int) {
 	streams := &cmdutil.IOStreams{In: stdin, Out: &stdout, ErrOut: &stderr, Dial: c.Client.Dial}
 	c.Logf("$ dewar %s", strings.Join(args, " "))
 	status = cli.Run(ctx, args, streams, func(name string) string { return env[name] })
+	*streams = cmdutil.IOStreams{} // cobra keeps completion functions forever, and they would keep the cluster
 	return stdout.String() + stderr.String(), status
 }
 
