@@ -174,16 +174,6 @@ func (ap *applier) moveTask(m *Moved) *RejectedError {
 	return nil
 }
 
-// overlapDeadline returns when a task that replaces an older one outside an update has passed its
-// watch. It has no start_timeout: the old task stays until the drain's deadline.
-func (ap *applier) overlapDeadline(inst *Instance, t *Task) time.Time {
-	c := ap.Jobs[t.Job].policyConfig().Job.Update
-	if ap.Format < healthFormat || !inst.Overlap || c == nil || c.Watch == 0 || !ap.meetsWatchCondition(t) {
-		return time.Time{}
-	}
-	return ap.now.Add(time.Duration(c.Watch))
-}
-
 // needsMove reports whether a task must be moved off a draining host. Before the deadline, it
 // excludes tasks whose replacement is already starting, and unreachable tasks, which their
 // partition_policy handles.

@@ -66,11 +66,11 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 		}
 		ap.Instances[slot] = &inst
 	}
-	var kept, before *Task
+	var kept *Task
+	before := ap.predecessor(slot)
 	for _, t := range active { // the oldest first
 		switch {
-		case inst.Overlap && before == nil && t.Number < inst.First && t.Status != TaskKilling && (t.Listed() || !ap.isBeingRolledBack(t)):
-			before = t
+		case t == before:
 		case t.Number < inst.First:
 			ap.killTasks([]*Task{t}, cmp.Or(reason, ap.supersededReason(t, &inst)))
 		case t.Status == TaskKilling:
@@ -94,12 +94,6 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 			ap.killTasks([]*Task{t}, ap.message(msgDuplicate, kept.ID))
 		}
 	}
-}
-
-// isBeingRolledBack reports whether a task has the revision that a rollback is removing. In an overlap,
-// such a task never replaces one of another revision, and is itself kept only while it serves.
-func (s *State) isBeingRolledBack(t *Task) bool {
-	return s.Format >= pacedFormat && s.rollingBack(t.Job) && t.Revision == s.Jobs[t.Job].Update.Revision
 }
 
 // supersededReason returns the reason for killing a task that is older than its instance's last

@@ -21,8 +21,12 @@ func (s *State) UnhealthyCanaries(job *Job) []int {
 	var unhealthy []int
 	for _, i := range u.Order[:u.Next] {
 		inst := s.Instances[Slot{job.Key, i}]
+		canary := s.Tasks[inst.Task]
+		if t := s.ServingTask(Slot{job.Key, i}); s.Format >= pacedFormat && t != nil && t.Revision == u.Revision { // a drain may be moving it
+			canary = t
+		}
 		failed := inst.Failures > c.MaxPerInstanceFailures && u.tooManyFailed(c.MaxFailures)
-		if inst.Wanted == Runs && (failed || !inst.Updating.IsZero() || !s.meetsWatchCondition(s.Tasks[inst.Task])) {
+		if inst.Wanted == Runs && (failed || !inst.Updating.IsZero() || !s.meetsWatchCondition(canary)) {
 			unhealthy = append(unhealthy, i)
 		}
 	}

@@ -103,7 +103,7 @@ func (ap *applier) startUpdate(u *Updated) *RejectedError {
 }
 
 // planUpdate returns the instances that an update changes, in order: new, changed, then
-// surplus. It also returns the current revision of every instance.
+// surplus. It also returns the revision to which a rollback would restore each instance.
 func (ap *applier) planUpdate(job *Job, u *Update, only []int) (order []int, before []Before) {
 	same := map[int]bool{} // by revision of an instance, whether its tasks would be the same
 	isSame := func(revision int) bool {
@@ -120,7 +120,7 @@ func (ap *applier) planUpdate(job *Job, u *Update, only []int) (order []int, bef
 	for i := range max(u.From, u.To) {
 		revision := 0
 		if inst := ap.Instances[Slot{job.Key, i}]; i < u.From && inst.Wanted == Runs {
-			revision = job.revisionOf(inst)
+			revision = ap.fallbackRevision(Slot{job.Key, i})
 		} else if i < u.From && inst.Wanted == Absent {
 			revision = absentRevision
 		}

@@ -184,9 +184,7 @@ func (p *updatePlanner) start(instances []int, limit int) {
 func (p *updatePlanner) mayStop(instance int) bool {
 	u, c, stops := p.job.Update, p.job.updateConfig(), p.decision.stops
 	t := p.state.ServingTask(p.slot(instance))
-	inst := p.state.Instances[p.slot(instance)]
-	olderServes := inst.Overlap && t.isLive() && t.Number < inst.First
-	if olderServes && t.Revision == u.targetRevision(instance) {
+	if t != nil && t == p.state.restorableTask(p.slot(instance), u.targetRevision(instance), c.Overlap) {
 		return true // the serving task is kept
 	}
 	purpose := forUpdate

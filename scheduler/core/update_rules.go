@@ -189,17 +189,12 @@ func (ap *applier) updateInstance(slot Slot, revision int, overlap bool) {
 	if revision == absentRevision {
 		next.Wanted = Absent
 	}
-	var kept *Task
-	for _, t := range tasks { // the oldest first
-		switch {
-		case kept != nil || t.KillReason != "":
-		case overlap && ap.Format >= pacedFormat && !t.Listed() && ap.ServingTask(slot).Listed(): // the other task of an overlap serves
-		case old.Overlap && t.Number < old.First && t.Revision == revision: // roll back to a task that is still running
-			kept, next.First, next.Task = t, t.Number, t.ID
-		case ap.isBeingRolledBack(t) && !t.Listed(): // it would only hold resources
-		case overlap && revision > 0 && (t.Status == TaskRunning || t.Status == TaskPartitioned):
-			kept, next.Overlap = t, true
-		}
+	kept := ap.restorableTask(slot, revision, overlap)
+	if kept != nil {
+		next.First, next.Task = kept.Number, kept.ID
+	} else if overlap && revision > 0 {
+		kept = ap.choosePredecessor(slot)
+		next.Overlap = kept != nil
 	}
 	ap.Instances[slot] = &next
 	for _, t := range tasks {

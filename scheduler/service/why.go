@@ -20,7 +20,7 @@ import (
 const maxAncestors = 5
 
 // Why explains the state of one instance of a job. With AllInstances, it explains those that are
-// not healthy, or whose replacement is blocked. Only the leader knows the reasons.
+// not healthy, or whose replacement is blocked or not ready. Only the leader knows the reasons.
 func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected int) (v1.Why, error) {
 	v, err := s.viewJob(p, key)
 	if err := cmp.Or(err, s.node.RequireLeader()); err != nil {
@@ -51,7 +51,8 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 	})
 	vetoes := map[int]*v1.Vetoes{} // by revision, because tasks of the same revision have the same vetoes
 	for i, t := range v.tasks {
-		healthy := v.health[i].Ready && !v.health[i].CrashLoop && held[t.ID].Code == ""
+		awaitsReplacement := v.instances[i].Overlap && !t.Ready() // its health is that of the older task
+		healthy := v.health[i].Ready && !v.health[i].CrashLoop && !awaitsReplacement && held[t.ID].Code == ""
 		if selected != AllInstances && selected != i || selected == AllInstances && healthy {
 			continue
 		}

@@ -36,6 +36,9 @@ func (h *history) checkStop(j *job, stopped v1.Task, at time.Time) {
 	if t == nil || !j.Service {
 		return
 	}
+	if slices.Contains(h.spared, t) {
+		h.failf("%s was to be spared, but was stopped: %s", t, stopped.Message)
+	}
 	was, policy := h.belief(t, at), h.policyConfig(j).SLA
 	switch reason := stopped.Message; {
 	case strings.HasPrefix(reason, "drained"):

@@ -29,6 +29,8 @@ type history struct {
 	lossyUntil      time.Time           // until then, messages between scheduler and master may be lost or late
 	masterRestarted bool
 	lastLine        time.Time            // when a user or a fault last interfered
+	output          string               // of the last command
+	spared          []*Task              // the scheduler must not stop them
 	sent            func(request string) // receives the first line of each request of the CLI
 }
 
@@ -179,7 +181,13 @@ func (h *history) run(line string) {
 	h.Logf("> %s", line)
 	switch words[0] {
 	case "dewar":
-		h.runCommand(strings.TrimPrefix(line, "dewar "))
+		h.output, _ = h.runCommand(strings.TrimPrefix(line, "dewar "))
+	case "expect":
+		if want := strings.TrimPrefix(line, "expect "); !strings.Contains(h.output, want) {
+			h.failf("the last command did not print %q", want)
+		}
+	case "spare":
+		h.spare(jobKey(words[1]), words[2])
 	case "advise":
 		h.followAdvice(jobKey(words[1]))
 	case "use":
@@ -237,6 +245,15 @@ func (h *history) runCommand(line string) (output string, status int) {
 		h.checkWaitedForUpdate(jobKey(strings.TrimSuffix(filepath.Base(args[len(args)-1]), ".yaml")), start)
 	}
 	return output, status
+}
+
+// spare forbids the scheduler to stop the oldest or the newest running task of a job's first instance.
+func (h *history) spare(key, which string) {
+	tasks := h.alive(key, 0)
+	if which == "newest" {
+		slices.Reverse(tasks)
+	}
+	h.spared = append(h.spared, tasks[0])
 }
 
 // useOtherVolume selects an unused volume of a job, or else any.

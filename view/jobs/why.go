@@ -25,6 +25,10 @@ func Why(w *v1.Why) string {
 	var b strings.Builder
 	writeBudgetCause(&b, w, time.Now())
 	update := slices.IndexFunc(w.Details, func(c v1.Cause) bool { return c.Code == v1.CauseUpdatePaused || c.Code == v1.CauseUpdateFailed })
+	progress := ""
+	if w.Rolling != "" && update < 0 {
+		progress = "  " + text.Printable(w.Rolling) + "\n"
+	}
 	switch {
 	case w.Missing != "":
 		fmt.Fprintf(&b, "job %s: %s\n", w.Job, text.Printable(w.Missing))
@@ -33,10 +37,7 @@ func Why(w *v1.Why) string {
 		if w.Health != nil && w.Health.Ready < w.Size { // the caller has omitted the others
 			summary = HealthSummary(w.Health, w.Size)
 		}
-		fmt.Fprintf(&b, "job %s: %s\n", w.Job, summary)
-		if w.Rolling != "" && update < 0 {
-			fmt.Fprintf(&b, "  %s\n", text.Printable(w.Rolling))
-		}
+		fmt.Fprintf(&b, "job %s: %s\n%s", w.Job, summary, progress)
 	}
 	if update >= 0 {
 		fmt.Fprintf(&b, "job %s: %s\n", w.Job, text.Printable(w.Details[update].Message))
@@ -69,7 +70,7 @@ func Why(w *v1.Why) string {
 		fmt.Fprintf(&b, "%s with other causes; for example, run \"dewar job why %s/%d\"\n", text.Count(len(others), "more instance"), w.Job, slices.Min(others))
 	}
 	if w.Health != nil {
-		fmt.Fprintf(&b, "job %s: %s\n", w.Job, HealthSummary(w.Health, w.Size))
+		fmt.Fprintf(&b, "job %s: %s\n%s", w.Job, HealthSummary(w.Health, w.Size), progress)
 	}
 	return b.String()
 }

@@ -1,0 +1,97 @@
+package core
+
+import (
+	"cmp"
+	"time"
+)
+
+// This file decides which of an instance's tasks stay while it has two: the predecessor, which is
+// older than Instance.First, and its replacement.
+
+// predecessor returns the task that an overlap keeps until its replacement has passed its watch, or nil.
+// If a lost task returns, the one that has been there all along stays.
+func (s *State) predecessor(slot Slot) *Task {
+	inst := s.Instances[slot]
+	if !inst.Overlap {
+		return nil
+	}
+	var kept *Task
+	for _, t := range s.ActiveTasksOf(slot) { // the oldest first
+		switch {
+		case t.Number >= inst.First || t.Status == TaskKilling || s.isUseless(t):
+		case kept == nil, s.Format >= pacedFormat && t.isLive() && (!kept.isLive() || t.Since().Before(kept.Since())):
+			kept = t
+		}
+	}
+	return kept
+}
+
+// restorableTask returns the predecessor if an instance can move to a revision by keeping it, or nil.
+func (s *State) restorableTask(slot Slot, revision int, overlap bool) *Task {
+	t := s.predecessor(slot)
+	switch {
+	case t == nil || t.KillReason != "" || revision <= 0:
+		return nil
+	case s.Format < pacedFormat && t.Revision == revision:
+		return t
+	case s.Format < pacedFormat || !t.isLive() || (overlap && s.isOutserved(t)):
+		return nil
+	case SameTasks(s.Config(t), s.Jobs[slot.Job].Configs[revision]):
+		return t
+	}
+	return nil
+}
+
+// choosePredecessor returns the task that is to stay during a new overlap, or nil. It is the oldest that
+// can serve, unless a drain has already started the same task on another host.
+func (s *State) choosePredecessor(slot Slot) *Task {
+	var kept *Task
+	for _, t := range s.ActiveTasksOf(slot) { // the oldest first
+		switch {
+		case t.KillReason != "" || (t.Status != TaskRunning && t.Status != TaskPartitioned) || s.isOutserved(t) || s.isUseless(t):
+		case kept == nil:
+			kept = t
+		case s.Format >= pacedFormat && s.Drains[kept.Host] != nil && s.Drains[t.Host] == nil && t.Ready() && SameTasks(s.Config(t), s.Config(kept)):
+			kept = t
+		}
+	}
+	return kept
+}
+
+// fallbackRevision returns the revision to which a rollback restores a wanted instance. In an overlap
+// that an earlier update has left behind, that is the revision that serves.
+func (s *State) fallbackRevision(slot Slot) int {
+	job := s.Jobs[slot.Job]
+	revision := job.revisionOf(s.Instances[slot])
+	if t := s.predecessor(slot); s.Format >= pacedFormat && t.Listed() && !SameTasks(s.Config(t), job.Configs[revision]) {
+		return t.Revision
+	}
+	return revision
+}
+
+// overlapDeadline returns when a task that replaces an older one outside an update has passed its
+// watch. It has no start_timeout: the old task stays until the drain's deadline.
+func (ap *applier) overlapDeadline(inst *Instance, t *Task) time.Time {
+	c := ap.Jobs[t.Job].policyConfig().Job.Update
+	if ap.Format >= pacedFormat && !ap.Jobs[t.Job].drainOverlaps() { // an update that has ended asked for the overlap
+		c = cmp.Or(ap.Config(t).Job.Update, c)
+	}
+	if ap.Format < healthFormat || !inst.Overlap || c == nil || c.Watch == 0 || !ap.meetsWatchCondition(t) {
+		return time.Time{}
+	}
+	return ap.now.Add(time.Duration(c.Watch))
+}
+
+// isOutserved reports whether a task does not serve, but the other task of its instance does.
+func (s *State) isOutserved(t *Task) bool {
+	return s.Format >= pacedFormat && !t.Listed() && s.ServingTask(t.Slot()).Listed()
+}
+
+// isUseless reports whether a task would only hold resources in an overlap.
+func (s *State) isUseless(t *Task) bool { return s.isBeingRolledBack(t) && !t.Listed() }
+
+// isBeingRolledBack reports whether a task has the revision that a rollback is removing. In an overlap,
+// such a task never replaces one of another revision, and is itself kept only while it serves.
+func (s *State) isBeingRolledBack(t *Task) bool {
+	return s.Format >= pacedFormat && s.rollingBack(t.Job) && t.Revision == s.Jobs[t.Job].Update.Revision
+}
