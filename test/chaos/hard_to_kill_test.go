@@ -77,14 +77,14 @@ func TestHardToKill(t *testing.T) {
 			if m.name == "bomb" {
 				requireCgroups(t, "pids")
 			}
-			base, first := len(stopMethods), 0
+			base, promised, first := len(stopMethods), 200, 0
 			if m.children > 0 {
-				base = 2 // each takes seconds
+				base, promised = 2, 20 // each takes seconds
 			}
 			if inGuest() {
 				base, first = 1, i
 			}
-			times := soak.Promised(t, base, 200)
+			times := soak.Promised(t, base, promised)
 			soak.Record(t, m.describe(), times, "all cgroups empty when the exit was recorded, nothing leaked")
 			for n := range times {
 				e := stopMethods[(first+n)%len(stopMethods)]
