@@ -9,7 +9,7 @@ import (
 // older than Instance.First, and its replacement.
 
 // predecessor returns the task that an overlap keeps until its replacement has passed its watch, or nil.
-// If a lost task returns, the one that has been there all along stays.
+// If a lost task returns, the one that has been there all along stays, unless only the other is listed.
 func (s *State) predecessor(slot Slot) *Task {
 	inst := s.Instances[slot]
 	if !inst.Overlap {
@@ -19,27 +19,53 @@ func (s *State) predecessor(slot Slot) *Task {
 	for _, t := range s.ActiveTasksOf(slot) { // the oldest first
 		switch {
 		case t.Number >= inst.First || t.Status == TaskKilling || s.isUseless(t):
-		case kept == nil, s.Format >= pacedFormat && t.isLive() && (!kept.isLive() || t.Since().Before(kept.Since())):
+		case kept == nil:
+			kept = t
+		case s.Format < pacedFormat:
+		case t.Listed() && !kept.Listed(), t.Listed() == kept.Listed() && t.Since().Before(kept.Since()):
 			kept = t
 		}
 	}
 	return kept
 }
 
-// restorableTask returns the predecessor if an instance can move to a revision by keeping it, or nil.
+// restorableTask returns the task that an instance can keep instead of starting one of a revision, or
+// nil. That is its predecessor or, in a rollback, a task that the update has kept.
 func (s *State) restorableTask(slot Slot, revision int, overlap bool) *Task {
-	t := s.predecessor(slot)
-	switch {
-	case t == nil || t.KillReason != "" || revision <= 0:
+	job, t := s.Jobs[slot.Job], s.predecessor(slot)
+	if s.Format < pacedFormat {
+		if t != nil && t.KillReason == "" && t.Revision == revision {
+			return t
+		}
 		return nil
-	case s.Format < pacedFormat && t.Revision == revision:
-		return t
-	case s.Format < pacedFormat || !t.isLive() || (overlap && s.isOutserved(t)):
-		return nil
-	case SameTasks(s.Config(t), s.Jobs[slot.Job].Configs[revision]):
-		return t
 	}
-	return nil
+	rollback := s.rollingBack(slot.Job)
+	if own := s.Tasks[s.Instances[slot].Task]; t == nil && rollback && own.Listed() && !s.isBeingRolledBack(own) {
+		t = own
+	}
+	switch {
+	case !t.isLive() || t.KillReason != "" || revision <= 0 || !SameTasks(s.Config(t), job.Configs[revision]):
+		return nil
+	case overlap && s.isOutserved(t), !rollback && !s.meetsWatchCondition(t):
+		return nil
+	}
+	return t
+}
+
+// cancelOverlap makes the predecessor the task of its instance again if its replacement would be the
+// same and has not been launched. That happens when a predecessor recovers or its drain ends.
+func (ap *applier) cancelOverlap(slot Slot, inst *Instance) {
+	old, next := ap.predecessor(slot), ap.Tasks[inst.Task]
+	if ap.Format < pacedFormat || !old.Listed() || !ap.meetsWatchCondition(old) || ap.Drains[old.Host] != nil {
+		return
+	}
+	if next == nil || (next.Status != TaskPending && next.Status != TaskThrottled) || !SameTasks(ap.Config(old), ap.Config(next)) {
+		return
+	}
+	inst.Overlap = false
+	inst.First, inst.Task = old.Number, old.ID
+	ap.Instances[slot] = new(*inst)
+	ap.touched = append(ap.touched, slot)
 }
 
 // choosePredecessor returns the task that is to stay during a new overlap, or nil. It is the oldest that
@@ -59,11 +85,11 @@ func (s *State) choosePredecessor(slot Slot) *Task {
 }
 
 // fallbackRevision returns the revision to which a rollback restores a wanted instance. In an overlap
-// that an earlier update has left behind, that is the revision that serves.
+// that an earlier update has left behind, that is the predecessor's, unless only the other task serves.
 func (s *State) fallbackRevision(slot Slot) int {
 	job := s.Jobs[slot.Job]
 	revision := job.revisionOf(s.Instances[slot])
-	if t := s.predecessor(slot); s.Format >= pacedFormat && t.Listed() && !SameTasks(s.Config(t), job.Configs[revision]) {
+	if t := s.predecessor(slot); s.Format >= pacedFormat && t != nil && !s.isOutserved(t) && !SameTasks(s.Config(t), job.Configs[revision]) {
 		return t.Revision
 	}
 	return revision
@@ -73,8 +99,8 @@ func (s *State) fallbackRevision(slot Slot) int {
 // watch. It has no start_timeout: the old task stays until the drain's deadline.
 func (ap *applier) overlapDeadline(inst *Instance, t *Task) time.Time {
 	c := ap.Jobs[t.Job].policyConfig().Job.Update
-	if ap.Format >= pacedFormat && !ap.Jobs[t.Job].drainOverlaps() { // an update that has ended asked for the overlap
-		c = cmp.Or(ap.Config(t).Job.Update, c)
+	if old := ap.predecessor(t.Slot()); ap.Format >= pacedFormat && old != nil && !SameTasks(ap.Config(old), ap.Config(t)) {
+		c = cmp.Or(ap.Config(t).Job.Update, c) // of the update that began the overlap and has ended
 	}
 	if ap.Format < healthFormat || !inst.Overlap || c == nil || c.Watch == 0 || !ap.meetsWatchCondition(t) {
 		return time.Time{}

@@ -58,10 +58,14 @@ func (ap *applier) settleInstance(slot Slot) {
 // killDuplicates kills all but one of the tasks of an instance. An instance has several tasks
 // when one that was considered lost comes back, or during an update with overlap.
 func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
-	reason := ""
-	if inst.Overlap && ap.passedWatch(&inst) && (!ap.isBeingRolledBack(ap.Tasks[inst.Task]) || ap.isBeingRolledBack(active[0])) {
+	ap.cancelOverlap(slot, &inst)
+	reason, old := "", active[0]
+	if ap.Format >= pacedFormat {
+		old = cmp.Or(ap.predecessor(slot), old)
+	}
+	if inst.Overlap && ap.passedWatch(&inst) && (!ap.isBeingRolledBack(ap.Tasks[inst.Task]) || ap.isBeingRolledBack(old)) {
 		inst.Overlap, reason = false, ap.message(msgReplacedByUpdate, inst.Task)
-		if d := ap.Drains[active[0].Host]; d != nil {
+		if d := ap.Drains[old.Host]; d != nil {
 			reason = d.killReason()
 		}
 		ap.Instances[slot] = &inst

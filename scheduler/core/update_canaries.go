@@ -22,7 +22,7 @@ func (s *State) UnhealthyCanaries(job *Job) []int {
 	for _, i := range u.Order[:u.Next] {
 		inst := s.Instances[Slot{job.Key, i}]
 		canary := s.Tasks[inst.Task]
-		if t := s.ServingTask(Slot{job.Key, i}); s.Format >= pacedFormat && t != nil && t.Revision == u.Revision { // a drain may be moving it
+		if t := s.ServingTask(Slot{job.Key, i}); s.Format >= pacedFormat && t.Listed() && SameTasks(s.Config(t), job.Configs[u.Revision]) { // a drain may be moving it
 			canary = t
 		}
 		failed := inst.Failures > c.MaxPerInstanceFailures && u.tooManyFailed(c.MaxFailures)
