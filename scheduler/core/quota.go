@@ -142,7 +142,7 @@ func (s *State) reservedQuota(job *Job, started map[Slot]bool) (sum Amount) {
 			}
 			instanceUsage = instanceUsage.max(next)
 		}
-		if inst := s.Instances[slot]; s.Format >= pacedFormat && i < job.Size && inst.Wanted == Runs { // see fallbackRevision
+		if inst := s.Instances[slot]; s.Format >= pacedFormat && i < job.Size && inst != nil && inst.Wanted == Runs { // see fallbackRevision
 			instanceUsage = instanceUsage.max(usage(job.revisionOf(inst)))
 		}
 		sum = sum.plus(instanceUsage)
