@@ -335,6 +335,9 @@ func (h *history) injectFault(fault, target string, args []string, lasts time.Du
 		}
 		repair := h.injectIntoHost(fault, host, args)
 		h.hostChanged[host] = later(h.hostChanged[host], time.Now().Add(lasts)) // faults may overlap
+		if (fault == "renew" || fault == "orphan") && h.masterRestarted {       // a new master may still wait for the old agent ID
+			h.hostChanged[host] = later(h.hostChanged[host], time.Now().Add(h.lossTime()))
+		}
 		undo = func() {
 			repair()
 			h.hostChanged[host] = later(h.hostChanged[host], time.Now())
