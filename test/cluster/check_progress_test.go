@@ -140,14 +140,18 @@ func (h *history) checkUpdateResult(j *job, status string, at time.Time) {
 		h.checkRolledForward(j, target, at)
 	case status == v1.UpdateRolledBack, status == v1.UpdateFailed && j.rolledBack():
 		for _, t := range h.active {
-			task := h.find(t.ID)
 			if t.Job != j.Key || t.Revision != u.Revision || t.Status == v1.TaskKilling || t.Revision == j.Revision {
 				continue
 			}
 			overlaps := updateConfig(target).Overlap && slices.Contains(u.Skipped, t.Instance) // its replacement cannot run
+			serves := slices.ContainsFunc(h.active, func(other v1.Task) bool { // t, or the one that it replaces in a drain
+				task := h.find(other.ID)
+				same := other.Job == t.Job && other.Instance == t.Instance && other.Revision == t.Revision
+				return same && task != nil && h.belief(task, at).best > down
+			})
 			if status == v1.UpdateRolledBack && u.Failed == 0 && !overlaps {
 				h.failf("%s has the revision that was rolled back", t.ID)
-			} else if task == nil || h.belief(task, at).best == down {
+			} else if !serves {
 				h.failf("%s does not serve, and a failed rollback has left it with the new revision", t.ID)
 			}
 		}
