@@ -144,7 +144,7 @@ func (h *history) checkUpdateResult(j *job, status string, at time.Time) {
 				continue
 			}
 			overlaps := updateConfig(target).Overlap && slices.Contains(u.Skipped, t.Instance) // its replacement cannot run
-			serves := slices.ContainsFunc(h.active, func(other v1.Task) bool { // t, or the one that it replaces in a drain
+			serves := slices.ContainsFunc(h.active, func(other v1.Task) bool {                 // t, or the one that it replaces in a drain
 				task := h.find(other.ID)
 				same := other.Job == t.Job && other.Instance == t.Instance && other.Revision == t.Revision
 				return same && task != nil && h.belief(task, at).best > down

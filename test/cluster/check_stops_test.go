@@ -13,6 +13,7 @@ import (
 
 // stop is the scheduler's decision to stop a task, with the times at which it became urgent.
 type stop struct {
+	task                              v1.Task
 	at, preempted, overdue, killedNow time.Time
 }
 

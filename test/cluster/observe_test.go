@@ -246,7 +246,7 @@ func (h *history) handleEvent(e v1.Event, judge bool) {
 	for _, t := range e.Tasks {
 		h.logLocked("scheduler: %s (revision %d) is %s %s %s", t.ID, t.Revision, t.Status, t.Host, t.Message)
 		if t.Status == v1.TaskKilling && h.stops[t.ID] == nil {
-			h.stops[t.ID] = &stop{at: e.At}
+			h.stops[t.ID] = &stop{task: t, at: e.At}
 			if j := h.jobs[t.Job]; j != nil && judge {
 				h.checkStop(j, t, e.At)
 			}
@@ -256,14 +256,13 @@ func (h *history) handleEvent(e v1.Event, judge bool) {
 		}
 		h.status[t.ID] = t.Status
 	}
-	for _, t := range h.tasks {
-		switch s := h.stops[t.ID]; {
-		case s == nil:
+	for _, s := range h.stops { // the task may still be on its way to the host
+		switch t := s.task; {
 		case slices.Contains(d.Victims, t.ID):
 			s.preempted = cmp.Or(s.preempted, e.At)
-			h.preemptions[d.Task] = t.Host.Name
+			h.preemptions[d.Task] = t.Host
 			if i := slices.IndexFunc(h.active, func(other v1.Task) bool { return other.ID == d.Task }); i >= 0 {
-				h.keptFor[t.Host.Name] = h.active[i].Job
+				h.keptFor[t.Host] = h.active[i].Job
 			}
 		case d.Now && t.Job == key && (len(instances) == 0 || slices.Contains(instances, t.Instance)):
 			s.killedNow = cmp.Or(s.killedNow, e.At)
