@@ -119,9 +119,11 @@ func (h *history) checkReservations() {
 				}
 			}
 		}
+		used := map[string]float64{} // a task with an abandoned volume may still be stopping next to the new one
 		for _, t := range host.tasks {
 			key := instanceKey(t.Job, t.Instance)
-			allowed[key] = max(allowed[key], t.Spec.Limits().CPU+executorCPUs)
+			used[key] += t.Spec.Limits().CPU + executorCPUs
+			allowed[key] = max(allowed[key], used[key])
 		}
 		for _, r := range host.reserved {
 			if r.Name == "cpus" && r.Scalar.Value > allowed[owner(&r)]+1e-6 {
