@@ -119,10 +119,14 @@ func (l *Leader) explainRolloutWaits(now time.Time, job *Job, held map[string]v1
 
 // explainObjection converts the stored message that tells why a task may not stop.
 func explainObjection(stored string) v1.Cause {
-	if codePinnedToDrain.matches(stored) {
-		return v1.Cause{Code: v1.CauseVolumeHostDrained, Message: Reword(stored)}
+	code := v1.CauseSLAPolicy
+	switch {
+	case codePinnedToDrain.matches(stored):
+		code = v1.CauseVolumeHostDrained
+	case codePinnedToLost.matches(stored):
+		code = v1.CauseVolumeHostLost
 	}
-	return v1.Cause{Code: v1.CauseSLAPolicy, Message: Reword(stored)}
+	return v1.Cause{Code: code, Message: Reword(stored)}
 }
 
 // explainCoordinatorWait explains why the job's coordinator has not allowed a task to be

@@ -17,6 +17,7 @@ const (
 	codeBlocked         messageCode = "blocked"
 	codeInstancesFailed messageCode = "instances_failed"
 	codePinnedToDrain   messageCode = "pinned_to_drain"
+	codePinnedToLost    messageCode = "pinned_to_lost"
 	codeLastServing     messageCode = "last_serving"
 	codeCrashLoop       messageCode = "replacement_crash_loop"
 	codeStartTimeout    messageCode = "replacement_start_timeout"
@@ -30,7 +31,8 @@ var messageTexts = map[messageCode]string{
 	codeMayRecover:      "the task was serving less than %v ago and may recover, and the sla_policy requires %v of %v instances (listed: %v)",
 	codeBlocked:         "no instance could be stopped within %v (start_timeout): %v",
 	codeInstancesFailed: "%v failed",
-	codePinnedToDrain:   "instance %v has its volume on %v, which is drained or away, so it could not start again",
+	codePinnedToDrain:   "instance %v has its volume on %v, which is drained, so it could not start again",
+	codePinnedToLost:    "instance %v has its volume on %v, which is unreachable, so it could not start again",
 	codeLastServing:     "instance %v is the last one that serves, and instance %v still fails after its restart",
 	codeCrashLoop:       "the replacement of instance %v is in a crash loop: %v",
 	codeStartTimeout:    "the replacement of instance %v is not ready after %v (start_timeout): %v",

@@ -93,10 +93,13 @@ func (p *updatePlanner) planForward() {
 	default:
 		var down []int
 		for _, i := range remaining {
-			if t := p.state.ServingTask(p.slot(i)); t.isLive() {
-				p.hold(t, codePinnedToDrain.with(i, p.stranded[i]))
-			} else {
+			switch t, host := p.state.ServingTask(p.slot(i)), p.stranded[i]; {
+			case !t.isLive():
 				down = append(down, i)
+			case p.state.Drains[host] != nil:
+				p.hold(t, codePinnedToDrain.with(i, host))
+			default:
+				p.hold(t, codePinnedToLost.with(i, host))
 			}
 		}
 		p.start(down, u.room(p.job.updateConfig()))

@@ -70,6 +70,11 @@ func (h *history) checkWhy(j *job) {
 func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool {
 	t := h.find(newest.ID)
 	home, _ := h.home(j.Key, newest.Instance, c)
+	if len(c.Task.Storage) == 0 && j.isUpdating() { // the update may be waiting to give the instance its volume back
+		if i := slices.IndexFunc(h.volumes, func(v v1.Volume) bool { return v.Job == j.Key && v.Instance == newest.Instance }); i >= 0 {
+			home = h.Host(h.volumes[i].Host)
+		}
+	}
 	if t != nil && !h.isSteady(t.Host, 0) { // the scheduler cannot know
 		return true
 	}
