@@ -115,9 +115,10 @@ func TestOneWriterPerVolume(t *testing.T) {
 			if err != nil || holders.Shim == 0 || holders.Supervisor == 0 {
 				f.Fatalf("got %+v, %v", holders, err)
 			}
-			f.must(syscall.Kill(holders.Supervisor, syscall.SIGSTOP))
+			// A supervisor that outlived the shim would kill the writer, and a running shim would restart it.
+			f.must(syscall.Kill(holders.Shim, syscall.SIGSTOP))
+			f.must(syscall.Kill(holders.Supervisor, syscall.SIGKILL))
 			f.must(syscall.Kill(holders.Shim, syscall.SIGKILL))
-			_ = syscall.Kill(holders.Supervisor, syscall.SIGKILL) // the agent may be faster
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
