@@ -63,7 +63,8 @@ func (ap *applier) cancelOverlap(slot Slot, inst *Instance) {
 		return
 	}
 	inst.Overlap = false
-	inst.First, inst.Task = old.Number, old.ID
+	inst.First = old.Number
+	inst.Task = old.ID
 	ap.Instances[slot] = new(*inst)
 	ap.touched = append(ap.touched, slot)
 }
@@ -77,11 +78,17 @@ func (s *State) choosePredecessor(slot Slot) *Task {
 		case t.KillReason != "" || (t.Status != TaskRunning && t.Status != TaskPartitioned) || s.isOutserved(t) || s.isUseless(t):
 		case kept == nil:
 			kept = t
-		case s.Format >= pacedFormat && s.Drains[kept.Host] != nil && s.Drains[t.Host] == nil && t.Ready() && SameTasks(s.Config(t), s.Config(kept)):
+		case s.Format >= pacedFormat && s.isDrainReplacement(t, kept):
 			kept = t
 		}
 	}
 	return kept
+}
+
+// isDrainReplacement reports whether t is a ready copy of old, and only old is on a draining host.
+func (s *State) isDrainReplacement(t, old *Task) bool {
+	moved := s.Drains[old.Host] != nil && s.Drains[t.Host] == nil
+	return moved && t.Ready() && SameTasks(s.Config(t), s.Config(old))
 }
 
 // fallbackRevision returns the revision to which a rollback restores a wanted instance. In an overlap

@@ -191,7 +191,8 @@ func (ap *applier) updateInstance(slot Slot, revision int, overlap bool) {
 	}
 	kept := ap.restorableTask(slot, revision, overlap)
 	if kept != nil {
-		next.First, next.Task = kept.Number, kept.ID
+		next.First = kept.Number
+		next.Task = kept.ID
 	} else if overlap && revision > 0 {
 		kept = ap.choosePredecessor(slot)
 		next.Overlap = kept != nil

@@ -51,7 +51,7 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 	})
 	vetoes := map[int]*v1.Vetoes{} // by revision, because tasks of the same revision have the same vetoes
 	for i, t := range v.tasks {
-		// In an overlap, the health is that of the better task. Outside an update, no timeout reports the other.
+		// An overlap reports its healthier task, and outside an update no timeout exposes a stuck replacement.
 		awaitsReplacement := v.instances[i].Overlap && v.instances[i].Updating.IsZero() && !t.Ready()
 		healthy := v.health[i].Ready && !v.health[i].CrashLoop && !awaitsReplacement && held[t.ID].Code == ""
 		if selected != AllInstances && selected != i || selected == AllInstances && healthy {
