@@ -42,6 +42,9 @@ func (h *Host) register() {
 }
 
 func (h *Host) retry() {
+	if time.Since(h.lastPing) > h.pingTimeout { // the master has probably given up on this agent
+		h.registered = false
+	}
 	if !h.registered {
 		h.register()
 	}
@@ -53,10 +56,13 @@ func (h *Host) retry() {
 func (h *Host) handle(message link.Message) {
 	switch m := message.(type) {
 	case link.Ping:
+		h.lastPing = time.Now()
 		h.send(link.Pong{})
 	case link.Registered:
 		h.info.ID = &m.Agent
 		h.registered = true
+		h.lastPing = time.Now()
+		h.pingTimeout = m.Silence
 		h.retry()
 		for _, missing := range m.Missing {
 			h.reportUnknown(missing.Framework, missing.Task, mesos.REASON_RECONCILIATION)

@@ -27,6 +27,8 @@ type Host struct {
 	partitioned bool
 	conn        *link.Conn // nil while there is none
 	registered  bool
+	lastPing    time.Time
+	pingTimeout time.Duration
 	draining    bool // by DRAIN_AGENT
 	frameworks  map[string]mesos.FrameworkInfo
 	tasks       []*Task          // until their terminal update is acknowledged
