@@ -48,8 +48,8 @@ func (f *fixture) auroraTask(id, flags string, data []byte, files ...string) mes
 	info.Executor.Resources = []mesos.Resource{scalar("cpus", 0.25), scalar("mem", 128)}
 	c := info.Executor.Command
 	c.Shell, c.Arguments, c.Value = nil, nil, new("${MESOS_SANDBOX=.}/dewar-thermos "+flags)
-	c.Environment.Variables = append(c.Environment.Variables,
-		mesos.Environment_Variable{Name: "DEWAR_LIBEXEC", Value: new(filepath.Dir(programs.Path(f.t, "dewar-shim")))})
+	libexec := filepath.Dir(programs.Path(f.t, "dewar-shim"))
+	c.Environment = &mesos.Environment{Variables: []mesos.Environment_Variable{{Name: "DEWAR_LIBEXEC", Value: &libexec}}}
 	for _, file := range append(files, thermosScript) {
 		path, err := filepath.Abs(file)
 		if err != nil {

@@ -23,7 +23,7 @@ func TestSupervisorsAreKilled(t *testing.T) {
 		"no task lost, no process started twice, every terminal state reported once")
 	f := newFixture(t, func(c *minimesos.Config) {
 		c.Agents = 2
-		c.Agent.Environment = map[string]string{"DEWAR_BRAIN_RETRY": "0s"}
+		c.Agent.Environment["DEWAR_BRAIN_RETRY"] = "0s"
 		c.Agent.ReregistrationTimeout = reregistrationTimeout
 	})
 	rng := soak.NewRand(t)

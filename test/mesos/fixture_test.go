@@ -35,6 +35,9 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+// markEnv identifies the executors of a fixture. The agent sets it, so no test can omit it.
+const markEnv = "DEWAR_TEST_FIXTURE"
+
 // fixture is a cluster with a framework, whose tasks record their runs in ledgers.
 type fixture struct {
 	*framework
@@ -53,7 +56,7 @@ func newFixture(t *testing.T, change ...func(*minimesos.Config)) *fixture {
 		t.Skipf("%scgroup limits: %s", needs.ReasonKernel, host.Controllers["cpu"].Reason)
 	}
 	dir := t.TempDir()
-	f := &fixture{ledgerDir: filepath.Join(dir, "books"), mark: "DEWAR_TEST_FIXTURE=" + dir}
+	f := &fixture{ledgerDir: filepath.Join(dir, "books"), mark: markEnv + "=" + dir}
 	if err := os.Mkdir(f.ledgerDir, 0o777); err != nil {
 		t.Fatal(err)
 	}
@@ -62,6 +65,7 @@ func newFixture(t *testing.T, change ...func(*minimesos.Config)) *fixture {
 	f.config.Agent.Resources = []mesos.Resource{scalar("cpus", 32), scalar("mem", 8192), scalar("disk", 8192)}
 	f.config.Agent.RetryMin = time.Second
 	f.config.Agent.Log = t.Logf
+	f.config.Agent.Environment = map[string]string{markEnv: dir}
 	for _, c := range change {
 		c(&f.config)
 	}
@@ -122,13 +126,11 @@ func (f *fixture) task(id string, processes ...task.Process) mesos.TaskInfo {
 // executor returns Dewar as a custom executor, as described in docs/reference/executor-protocol.md.
 func (f *fixture) executor(id string) *mesos.ExecutorInfo {
 	no, name, value := false, "dewar", programs.Path(f.t, "dewar-shim")
-	mark, in, _ := strings.Cut(f.mark, "=")
 	return &mesos.ExecutorInfo{
 		Type: mesos.ExecutorInfo_CUSTOM, ExecutorID: mesos.ExecutorID{Value: id}, Name: &name,
 		Resources: []mesos.Resource{scalar("cpus", 0.1), scalar("mem", 32)},
 		Command: &mesos.CommandInfo{
 			Shell: &no, Value: &value, Arguments: []string{"dewar-shim", "--", programs.Path(f.t, "dewar-executor")},
-			Environment: &mesos.Environment{Variables: []mesos.Environment_Variable{{Name: mark, Value: &in}}},
 		},
 	}
 }
