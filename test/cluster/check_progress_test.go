@@ -35,6 +35,9 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 	if h.restored && len(c.Task.Storage) > 0 && j.explains(t.Instance, v1.CauseVolumeUnconfirmed) {
 		return
 	}
+	if j.explains(t.Instance, v1.CauseVolumeLost) { // checkWhy checks that
+		return
+	}
 	for _, host := range h.Hosts {
 		kept := slices.ContainsFunc(h.active, func(other v1.Task) bool {
 			mayPreempt := other.Job != t.Job && other.Status == v1.TaskPending && len(h.config(h.jobs[other.Job], other.Revision).Task.Storage) == 0

@@ -352,6 +352,9 @@ func (h *history) step() {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if observed && h.restored {
+		h.adoptStops()
+	}
 	h.checkData()
 	h.checkStopTimes()
 	if observed {
@@ -376,6 +379,15 @@ func (h *history) step() {
 			delete(h.suspicions, message)
 		}
 		s.renewed = false
+	}
+}
+
+// adoptStops records the stops that a restored backup contains, which have no events.
+func (h *history) adoptStops() {
+	for _, t := range h.active {
+		if t.Status == v1.TaskKilling && h.stops[t.ID] == nil {
+			h.stops[t.ID] = &stop{task: t, at: t.Since}
+		}
 	}
 }
 
