@@ -99,6 +99,7 @@ func (ap *applier) activate(a *Activated) *RejectedError {
 	for _, host := range a.Hosts {
 		delete(ap.Drains, host)
 	}
+	ap.touchDrainingOverlaps()
 	ap.drainsChanged(a.Hosts)
 	return nil
 }
@@ -202,9 +203,19 @@ func (s *State) isProtected(t *Task) bool {
 }
 
 // movesWithOverlap reports whether a drain starts the replacement of a task before it stops the task.
-func (s *State) movesWithOverlap(t *Task) bool {
-	inst := s.Instances[t.Slot()]
-	return s.isProtected(t) && s.Jobs[t.Job].drainOverlaps() && !s.Config(t).hasStorage() && !inst.Overlap && inst.Updating.IsZero()
+func (s *State) movesWithOverlap(t *Task) bool { return s.wantsOverlap(t) && !s.isOnWatch(t.Slot()) }
+
+// awaitsOverlap reports whether a task must pass its own watch before it can move with overlap.
+func (s *State) awaitsOverlap(t *Task) bool { return s.wantsOverlap(t) && s.isOnWatch(t.Slot()) }
+
+func (s *State) wantsOverlap(t *Task) bool {
+	return s.isProtected(t) && s.Jobs[t.Job].drainOverlaps() && !s.Config(t).hasStorage()
+}
+
+// isOnWatch reports whether an update or an overlap is waiting for the newest task of an instance.
+func (s *State) isOnWatch(slot Slot) bool {
+	inst := s.Instances[slot]
+	return inst.Overlap || !inst.Updating.IsZero()
 }
 
 // killReason returns the reason recorded for the tasks that the drain stops.

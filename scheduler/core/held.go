@@ -71,15 +71,21 @@ func (l *Leader) explainDrainWaits(now time.Time, job *Job, held map[string]v1.C
 		t := s.Tasks[m.id]
 		d := s.Drains[t.Host]
 		var cause v1.Cause
+		shownWith, subject := t.ID, "the task"
 		switch {
-		case job.runsEverywhere() || !s.needsMove(t, now) || !now.Before(d.Deadline):
+		case job.runsEverywhere() || !now.Before(d.Deadline):
+		case t == s.predecessor(t.Slot()):
+			cause = explainObjection(codeOnWatch.with(t.Instance))
+			shownWith = s.Instances[t.Slot()].Task
+			subject = "the old task"
+		case !s.needsMove(t, now):
 		case !stops.allows(t, forDrain):
 			cause = explainObjection(stops.objection(t, forDrain))
 		case s.needsCoordinator(t):
 			cause = l.explainCoordinatorWait(now, job, t)
 		}
 		if cause.Code != "" {
-			held[t.ID] = Causef(cause.Code, "waiting to move (%s): %s; the task will be stopped at the drain deadline, %s", d.killReason(), cause.Message, d.Deadline.UTC().Format(time.DateTime+" UTC"))
+			held[shownWith] = Causef(cause.Code, "waiting to move (%s): %s; %s will be stopped at the drain deadline, %s", d.killReason(), cause.Message, subject, d.Deadline.UTC().Format(time.DateTime+" UTC"))
 		}
 	}
 }
@@ -125,6 +131,8 @@ func explainObjection(stored string) v1.Cause {
 		code = v1.CauseVolumeHostDrained
 	case codePinnedToLost.matches(stored):
 		code = v1.CauseVolumeHostLost
+	case codeOnWatch.matches(stored):
+		code = v1.CauseOverlap
 	}
 	return v1.Cause{Code: code, Message: Reword(stored)}
 }

@@ -18,6 +18,7 @@ const (
 	codeInstancesFailed messageCode = "instances_failed"
 	codePinnedToDrain   messageCode = "pinned_to_drain"
 	codePinnedToLost    messageCode = "pinned_to_lost"
+	codeOnWatch         messageCode = "on_watch"
 	codeLastServing     messageCode = "last_serving"
 	codeCrashLoop       messageCode = "replacement_crash_loop"
 	codeStartTimeout    messageCode = "replacement_start_timeout"
@@ -33,6 +34,7 @@ var messageTexts = map[messageCode]string{
 	codeInstancesFailed: "%v failed",
 	codePinnedToDrain:   "instance %v has its volume on %v, which is drained, so it could not start again",
 	codePinnedToLost:    "instance %v has its volume on %v, which is unreachable, so it could not start again",
+	codeOnWatch:         "the new task of instance %v has not passed its watch (overlap)",
 	codeLastServing:     "instance %v is the last one that serves, and instance %v still fails after its restart",
 	codeCrashLoop:       "the replacement of instance %v is in a crash loop: %v",
 	codeStartTimeout:    "the replacement of instance %v is not ready after %v (start_timeout): %v",

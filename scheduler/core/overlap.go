@@ -2,6 +2,8 @@ package core
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -12,13 +14,13 @@ import (
 // If a lost task returns, the one that has been there all along stays, unless only the other is listed.
 func (s *State) predecessor(slot Slot) *Task {
 	inst := s.Instances[slot]
-	if !inst.Overlap {
+	if inst == nil || !inst.Overlap {
 		return nil
 	}
 	var kept *Task
 	for _, t := range s.ActiveTasksOf(slot) { // the oldest first
 		switch {
-		case t.Number >= inst.First || t.Status == TaskKilling || s.isUseless(t):
+		case t.Number >= inst.First || t.Status == TaskKilling || s.isObsolete(t):
 		case kept == nil:
 			kept = t
 		case s.Format < pacedFormat:
@@ -46,7 +48,7 @@ func (s *State) restorableTask(slot Slot, revision int, overlap bool) *Task {
 	switch {
 	case !t.isLive() || t.KillReason != "" || revision <= 0 || !SameTasks(s.Config(t), job.Configs[revision]):
 		return nil
-	case overlap && s.isOutserved(t), !rollback && !s.meetsWatchCondition(t):
+	case overlap && s.onlySiblingServes(t), !rollback && !s.meetsWatchCondition(t):
 		return nil
 	}
 	return t
@@ -69,13 +71,24 @@ func (ap *applier) cancelOverlap(slot Slot, inst *Instance) {
 	ap.touched = append(ap.touched, slot)
 }
 
+// touchDrainingOverlaps lets cancelOverlap examine the instances with a predecessor in the drain index.
+func (ap *applier) touchDrainingOverlaps() {
+	for _, key := range slices.Sorted(maps.Keys(ap.drainingTasks)) {
+		for _, ref := range ap.drainingTasks[key] {
+			if t := ap.Tasks[ref.id]; ap.Format >= pacedFormat && t == ap.predecessor(t.Slot()) {
+				ap.touched = append(ap.touched, t.Slot())
+			}
+		}
+	}
+}
+
 // choosePredecessor returns the task that is to stay during a new overlap, or nil. It is the oldest that
 // can serve, unless a drain has already started the same task on another host.
 func (s *State) choosePredecessor(slot Slot) *Task {
 	var kept *Task
 	for _, t := range s.ActiveTasksOf(slot) { // the oldest first
 		switch {
-		case t.KillReason != "" || (t.Status != TaskRunning && t.Status != TaskPartitioned) || s.isOutserved(t) || s.isUseless(t):
+		case t.KillReason != "" || (t.Status != TaskRunning && t.Status != TaskPartitioned) || s.onlySiblingServes(t) || s.isObsolete(t):
 		case kept == nil:
 			kept = t
 		case s.Format >= pacedFormat && s.isDrainReplacement(t, kept):
@@ -95,11 +108,19 @@ func (s *State) isDrainReplacement(t, old *Task) bool {
 // that an earlier update has left behind, that is the predecessor's, unless only the other task serves.
 func (s *State) fallbackRevision(slot Slot) int {
 	job := s.Jobs[slot.Job]
-	revision := job.revisionOf(s.Instances[slot])
-	if t := s.predecessor(slot); s.Format >= pacedFormat && t != nil && !s.isOutserved(t) && !SameTasks(s.Config(t), job.Configs[revision]) {
+	if t := s.leftoverPredecessor(job, slot); t != nil && !s.onlySiblingServes(t) {
 		return t.Revision
 	}
-	return revision
+	return job.revisionOf(s.Instances[slot])
+}
+
+// leftoverPredecessor returns the predecessor of an instance if it differs from the instance's next task.
+func (s *State) leftoverPredecessor(job *Job, slot Slot) *Task {
+	t := s.predecessor(slot)
+	if s.Format < pacedFormat || t == nil || SameTasks(s.Config(t), job.Configs[job.revisionOf(s.Instances[slot])]) {
+		return nil
+	}
+	return t
 }
 
 // overlapDeadline returns when a task that replaces an older one outside an update has passed its
@@ -115,13 +136,16 @@ func (ap *applier) overlapDeadline(inst *Instance, t *Task) time.Time {
 	return ap.now.Add(time.Duration(c.Watch))
 }
 
-// isOutserved reports whether a task does not serve, but the other task of its instance does.
-func (s *State) isOutserved(t *Task) bool {
-	return s.Format >= pacedFormat && !t.Listed() && s.ServingTask(t.Slot()).Listed()
+// onlySiblingServes reports whether a task does not serve, but the other task of its instance does.
+func (s *State) onlySiblingServes(t *Task) bool {
+	if s.Format < pacedFormat || t.Listed() {
+		return false
+	}
+	return slices.ContainsFunc(s.ActiveTasksOf(t.Slot()), func(other *Task) bool { return other.ID != t.ID && other.Listed() })
 }
 
-// isUseless reports whether a task would only hold resources in an overlap.
-func (s *State) isUseless(t *Task) bool { return s.isBeingRolledBack(t) && !t.Listed() }
+// isObsolete reports whether a task would only hold resources in an overlap.
+func (s *State) isObsolete(t *Task) bool { return s.isBeingRolledBack(t) && !t.Listed() }
 
 // isBeingRolledBack reports whether a task has the revision that a rollback is removing. In an overlap,
 // such a task never replaces one of another revision, and is itself kept only while it serves.

@@ -95,7 +95,7 @@ func (s *State) isImmune(t *Task, now time.Time) bool {
 // isPreemptible reports whether a task may be preempted, subject to the stopRule. Jobs with a
 // coordinator are exempt, because there is no time to query it, and instances with storage in
 // either revision of an update, because their resources stay reserved. Preempting a task that is being
-// stopped shortens its stop.
+// stopped shortens its stop. An overlap protects the older task, and during an update both.
 func (s *State) isPreemptible(t *Task) bool {
 	switch {
 	case s.Config(t).hasStorage(), len(s.slotVolumes[t.Slot()]) > 0 && len(StorageOf(s, t.Slot()).configs()) > 0:
@@ -103,8 +103,12 @@ func (s *State) isPreemptible(t *Task) bool {
 	case t.Status == TaskKilling:
 		return s.Format >= pacedFormat && t.PreemptedFor == ""
 	}
-	running := t.Status == TaskRunning || t.Status == TaskStarting
-	return running && s.Jobs[t.Job].sla().Coordinator == "" && !s.Instances[t.Slot()].Overlap
+	if t.Status != TaskRunning && t.Status != TaskStarting {
+		return false
+	}
+	inst := s.Instances[t.Slot()]
+	protected := inst.Overlap && (t.Number < inst.First || !inst.Updating.IsZero())
+	return !protected && s.Jobs[t.Job].sla().Coordinator == ""
 }
 
 // CountPreemptible returns how many tasks a pending task may preempt, and how many more are

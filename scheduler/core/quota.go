@@ -109,7 +109,7 @@ func quotaUsage(c *Config) Amount {
 // reservedQuota returns how much of its role's quota a job reserves for its wanted instances
 // and for those in started. A cron job reserves a full run even while idle. During an update,
 // each instance counts with the larger of its old and new configuration, and those that may
-// overlap count with both.
+// overlap count with both, as do those that an earlier update has left in an overlap.
 func (s *State) reservedQuota(job *Job, started map[Slot]bool) (sum Amount) {
 	if !job.usesQuota() {
 		return Amount{}
@@ -137,17 +137,28 @@ func (s *State) reservedQuota(job *Job, started map[Slot]bool) (sum Amount) {
 			instanceUsage = usage(job.revisionOf(inst))
 		}
 		if i < size && changes(i) {
-			if least := instanceUsage.min(next); overlaps > 0 && least != (Amount{}) {
+			if least := instanceUsage.min(next); overlaps > 0 && least != (Amount{}) && !s.restoresPredecessor(job, i) {
 				overlapUsage, overlaps = overlapUsage.plus(least), overlaps-1
 			}
 			instanceUsage = instanceUsage.max(next)
 		}
 		if inst := s.Instances[slot]; s.Format >= pacedFormat && i < job.Size && inst != nil && inst.Wanted == Runs { // see fallbackRevision
-			instanceUsage = instanceUsage.max(usage(job.revisionOf(inst)))
+			own := usage(job.revisionOf(inst))
+			if old := s.leftoverPredecessor(job, slot); old != nil && (u == nil || !changes(i)) {
+				own = own.plus(usage(old.Revision))
+			}
+			instanceUsage = instanceUsage.max(own)
 		}
 		sum = sum.plus(instanceUsage)
 	}
 	return sum.plus(overlapUsage)
+}
+
+// restoresPredecessor reports whether the update in progress returns an instance to the tasks that it
+// had before an overlap, so that it needs no room for a further version.
+func (s *State) restoresPredecessor(job *Job, instance int) bool {
+	previous := job.Configs[job.Update.previousRevision(instance)]
+	return s.Format >= pacedFormat && previous != nil && SameTasks(previous, job.Configs[job.Update.Revision])
 }
 
 // usesQuota reports whether any revision of the job counts toward a quota.

@@ -122,7 +122,7 @@ func (r *moveRules) obstacle(t *Task) string {
 	switch pin := r.Config(t).Job.PinnedBy(); {
 	case pin != "":
 		return "instances of a job with " + pin + " never move"
-	case !inst.Updating.IsZero() || inst.Overlap:
+	case !inst.Updating.IsZero(), r.predecessor(t.Slot()) != nil, inst.Overlap && r.Format < pacedFormat:
 		return "an update or a drain is replacing it"
 	case t.Status == TaskPartitioned || t.Status == TaskKilling:
 		return "its task is " + string(t.Status)

@@ -108,6 +108,7 @@ func (p *restartPlanner) stop(instances []int, limit int) {
 	stops, named := p.decision.stops, p.job.Rolling.Named
 	for _, i := range instances {
 		t := p.state.ServingTask(p.slot(i))
+		newest := p.state.Tasks[p.state.Instances[p.slot(i)].Task]
 		switch {
 		case limit <= 0:
 			return
@@ -115,15 +116,22 @@ func (p *restartPlanner) stop(instances []int, limit int) {
 			p.failIfIdle(codePinnedToDrain.with(i, t.Host))
 		case !named && t.Listed() && len(p.failing) > 0 && stops.countsOf(p.job.Key).listed == 1:
 			p.failIfIdle(codeLastServing.with(i, p.failing[0]))
+		case !named && t.Listed() && !newest.Listed(): // the next task would be like the newest
+			p.hold(newest, codeOnWatch.with(i))
 		case !named && !stops.allows(t, forReplacement):
-			p.rollout.waits[t.ID] = stops.objection(t, forReplacement)
-			p.objection = cmp.Or(p.objection, p.rollout.waits[t.ID])
+			p.hold(t, stops.objection(t, forReplacement))
 		default:
 			stops.record(t, forReplacement)
 			p.step.Stop = append(p.step.Stop, Replaced{Instance: i, Was: p.priorHealth(i, t)})
 			limit--
 		}
 	}
+}
+
+// hold records why the instance of a task is not restarted yet.
+func (p *restartPlanner) hold(t *Task, objection string) {
+	p.rollout.waits[t.ID] = objection
+	p.objection = cmp.Or(p.objection, objection)
 }
 
 // failIfIdle ends the restart, unless a replacement is still starting.

@@ -115,6 +115,9 @@ func (r *stopRule) allows(t *Task, purpose stopPurpose) bool {
 	if !r.reducesService(t, purpose) {
 		return true
 	}
+	if purpose == forDrain && r.state.awaitsOverlap(t) {
+		return false
+	}
 	available := r.available(t, purpose)
 	if !t.Ready() || r.isMature(t.Slot()) {
 		available--
@@ -264,6 +267,9 @@ func (r *stopRule) allowedTogether(tasks []*Task, purpose stopPurpose) (allowed 
 
 // objection returns why the rule does not allow a task to stop, as a stored message.
 func (r *stopRule) objection(t *Task, purpose stopPurpose) string {
+	if purpose == forDrain && r.state.awaitsOverlap(t) {
+		return codeOnWatch.with(t.Instance)
+	}
 	job := r.state.Jobs[t.Job]
 	required, wanted, available := r.required(t, purpose), r.countsOf(t.Job).wanted, r.available(t, purpose)
 	if !t.Listed() {

@@ -22,11 +22,11 @@ func (s *State) rollingBack(key Key) bool {
 
 // meetsWatchCondition reports whether a task, which may be nil, is in the state that it must keep during
 // watch. A rollback accepts a task that has started and passes its checks: it must be able to
-// restore a version in which a process keeps failing.
+// restore a version in which a process keeps failing. It does not give up a serving task for that.
 func (s *State) meetsWatchCondition(t *Task) bool {
 	if t != nil && s.rollingBack(t.Job) {
 		starting := s.Format >= pacedFormat && t.Health != nil && !t.Health.Listed && t.ListedUntil.IsZero() && t.Health.Failures == 0
-		return t.Status == TaskRunning && !t.checksFail() && !starting
+		return t.Status == TaskRunning && !t.checksFail() && !starting && !s.onlySiblingServes(t)
 	}
 	return t.Ready() && !t.CrashLooping()
 }

@@ -61,7 +61,7 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 		if t != nil && t.Status == core.TaskPending && s.config.Loop.Vetoes != nil {
 			waitsForVolume := held[t.ID].Code != "" && len(v.Configs[t.Revision].Job.Task.Storage) > 0 // other agents are irrelevant
 			if vetoes[t.Revision] == nil && !waitsForVolume {
-				vetoes[t.Revision], err = s.findVetoes(ctx, t, held[t.ID].Code != "")
+				vetoes[t.Revision], err = s.findVetoes(ctx, t, held[t.ID].Code == v1.CausePreemptionSuspended)
 				if err != nil {
 					return v1.Why{}, err
 				}
@@ -93,7 +93,7 @@ func explainInstance(st *store.Store, v *jobView, i int, held map[string]v1.Caus
 		return v1.WhyInstance{Instance: i, Status: strings.ToUpper(string(inst.Wanted)), Since: v.Created, Details: []v1.Cause{explainNoTask(v.Job, i, inst)}}
 	}
 	causes := []v1.Cause{explainStatus(v.Job, inst, t, time.Now())}
-	if cause := held[t.ID]; cause.Code != "" && t.Status == core.TaskPending { // its last message announced the preemption
+	if cause := held[t.ID]; cause.Code != "" && cause.Code != v1.CauseOverlap && t.Status == core.TaskPending { // its last message announced the preemption
 		cause.Message = string(t.Status) + ": " + cause.Message
 		causes[0] = cause
 	} else if cause.Code != "" {

@@ -101,6 +101,9 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 	case v1.CauseSLAPolicy:
 		policy := h.policyConfig(j).SLA
 		return j.Health.Ready < len(j.wanted()) || (policy != nil && (policy.Count >= len(j.wanted()) || policy.Duration > 0))
+	case v1.CauseOverlap:
+		tasks := h.alive(j.Key, newest.Instance)
+		return len(tasks) > 1 || (len(tasks) == 1 && tasks[0] != t) || j.isUpdating() || h.mayBeOnWatch(j, t)
 	case v1.CauseBudgetWaiting:
 		return slices.ContainsFunc(h.alive(j.Key, newest.Instance), func(t *Task) bool { return t.health().Restart.Request().Waiting() })
 	case v1.CauseBudgetHeld:
@@ -146,6 +149,19 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 	}
 	h.failf("no check for the cause %s; add one to isTrue", code)
 	return false
+}
+
+// mayBeOnWatch reports whether a task, which may be nil, has never been ready for a whole watch period.
+func (h *history) mayBeOnWatch(j *job, t *Task) bool {
+	if t == nil {
+		return true
+	}
+	var watch time.Duration
+	for _, r := range j.revisions {
+		watch = max(watch, time.Duration(updateConfig(h.config(j, r.Revision)).Watch))
+	}
+	since := h.belief(t, time.Now()).readySince
+	return since.IsZero() || time.Since(since) <= watch
 }
 
 // countVetoed returns the number of hosts on which a veto can be true.

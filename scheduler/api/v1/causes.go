@@ -43,6 +43,7 @@ const (
 const (
 	CauseSLAPolicy           = "sla_policy"           // the sla_policy delays a drain, an update or a restart
 	CauseCoordinator         = "coordinator"          // the SLA coordinator has not allowed the task to stop
+	CauseOverlap             = "overlap"              // a drain or a restart is waiting for the instance's new task to pass its watch
 	CauseBudgetWaiting       = "budget_waiting"       // a check fails, and the instance is waiting for the restart budget
 	CauseBudgetHeld          = "budget_held"          // the instance holds the restart budget
 	CauseRescheduling        = "rescheduling"         // the instance will move because of reschedule_after
