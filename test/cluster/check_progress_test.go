@@ -110,10 +110,11 @@ func (h *history) checkProgress(j *job) {
 	const stopAndBackoff = 15 * time.Minute
 	attempt := time.Duration(settings.StartTimeout+settings.Watch) + duration
 	limit := stopAndBackoff + time.Duration(settings.MaxPerInstanceFailures+2)*attempt
+	since := h.lastLine.UTC().Format(time.TimeOnly) // a user or a fault may cause another stop
 	if j.isUpdating() {
-		h.suspect(limit, "the update of %s makes no progress: %s, step %d, %d failed", j.Key, j.Rolling, len(j.update.Steps), j.update.Failed)
+		h.suspect(limit, "the update of %s makes no progress since %s: %s, step %d, %d failed", j.Key, since, j.Rolling, len(j.update.Steps), j.update.Failed)
 	} else if !c.Everywhere || !strings.HasPrefix(j.Rolling, "adding") {
-		h.suspect(limit, "the restart of %s at %v makes no progress: %s", j.Key, j.rollout.began, j.Rolling)
+		h.suspect(limit, "the restart of %s makes no progress since %s: %s", j.Key, since, j.Rolling)
 	}
 }
 
