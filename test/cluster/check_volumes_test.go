@@ -107,9 +107,9 @@ func (h *history) checkReservations() {
 		}
 		allowed := map[string]float64{} // CPUs by instance
 		for _, v := range h.volumes {
-			// The master confirms a new volume before its agent does. It is created again once a task needs it and fits.
-			explained := h.jobs[v.Job] != nil && h.jobs[v.Job].explains(v.Instance, v1.CauseVolumeHostFull, v1.CauseVolumeLost)
-			neverUsed := (v.State == v1.VolumeUnused || explained) && !slices.ContainsFunc(h.tasks, func(t *Task) bool { return slices.Contains(t.Volumes, v.ID) })
+			// The master confirms a new volume before its agent does. checkPending expects it to be created again.
+			hadFault := !h.hostChanged[host].IsZero()
+			neverUsed := (v.State == v1.VolumeUnused || hadFault) && !slices.ContainsFunc(h.tasks, func(t *Task) bool { return slices.Contains(t.Volumes, v.ID) })
 			if v.Host == host.Name && !slices.Contains(ids, v.ID) && !h.restored && !neverUsed {
 				h.suspect(limit, "volume %s is listed as %s, but is not on %s", v.ID, v.State, host.Name)
 			}
