@@ -168,8 +168,12 @@ func (h *history) checkRolledForward(j *job, target *task.Job, at time.Time) {
 	if r := j.revisions[i]; !r.Complete || r.Result != v1.UpdateRolledForward {
 		return
 	}
+	since := j.update.Steps[0].At
+	if len(j.update.Skipped) > 0 { // it may have had no task to try
+		since = time.Time{}
+	}
 	worked := slices.ContainsFunc(h.tasks, func(t *Task) bool {
-		return t.Job == j.Key && version(&t.Spec) == version(&target.Task) && (t.reached(degraded, j.update.Steps[0].At) || h.belief(t, at).best > down)
+		return t.Job == j.Key && version(&t.Spec) == version(&target.Task) && (t.reached(degraded, since) || h.belief(t, at).best > down)
 	})
 	if !worked {
 		h.failf("revision %d of %s is complete, although none of its tasks has served", j.update.Revision, j.Key)
