@@ -87,7 +87,7 @@ func (h *history) checkUpdateStop(j *job, t *Task, at time.Time) {
 	}
 	skips := len(j.update.Skipped) > 0 || slices.ContainsFunc(j.wanted(), func(i int) bool {
 		period, stranded := h.strandedFor(j.Key, i, target)
-		return stranded && period > 3*time.Minute && !j.rolledBack() && h.isSettled()
+		return stranded && i < target.Instances && period > 3*time.Minute && !j.rolledBack() && h.isSettled()
 	})
 	if settings.SLAAware || (skips && policy != nil) {
 		h.checkCoordinator("an update", t, at, policy)
@@ -210,7 +210,8 @@ func (h *history) checkPolicy(operation string, j *job, t *Task, at time.Time, p
 	for _, other := range h.tasks {
 		b := h.belief(other, at)
 		counts := b.best == ready && at.Sub(b.readySince) >= time.Duration(policy.Duration)
-		restored := j.rolledBack() && operation == "an update" && other.health().Failures > 0 // it cannot get any better
+		hasFailed := slices.ContainsFunc(other.reports, func(r *report) bool { return r.health.Failures > 0 })
+		restored := j.rolledBack() && operation == "an update" && hasFailed // it cannot get any better
 		if was.worst == degraded || restored {
 			counts = b.best > down
 		}
