@@ -353,7 +353,7 @@ func (h *history) step() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if observed && h.restored {
-		h.adoptStops()
+		h.adoptRestoredTasks()
 	}
 	h.checkData()
 	h.checkStopTimes()
@@ -382,9 +382,12 @@ func (h *history) step() {
 	}
 }
 
-// adoptStops records the stops that a restored backup contains, which have no events.
-func (h *history) adoptStops() {
+// adoptRestoredTasks records the stopping and unreachable tasks whose events a restore has hidden.
+func (h *history) adoptRestoredTasks() {
 	for _, t := range h.active {
+		if t.Status == v1.TaskKilling || t.Status == v1.TaskPartitioned {
+			h.status[t.ID] = cmp.Or(h.status[t.ID], t.Status)
+		}
 		if t.Status == v1.TaskKilling && h.stops[t.ID] == nil {
 			h.stops[t.ID] = &stop{task: t, at: t.Since}
 		}
