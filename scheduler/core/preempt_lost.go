@@ -85,9 +85,9 @@ func explainNoPreemption(lost map[string]lostPreemption, job Key, now time.Time)
 	for _, id := range slices.Sorted(maps.Keys(lost)) {
 		switch p := lost[id]; {
 		case p.agent.ReservedFor == job:
-			return fmt.Sprintf("the resources that preemption freed on %s went to another framework, so no more tasks are preempted for this job; to try again, kill and restart its pending instances", p.agent.Host)
+			return fmt.Sprintf("the resources that preemption freed on %s went to another framework or to an instance with storage, so no more tasks are preempted for this job; to try again, kill and restart its pending instances", p.agent.Host)
 		case now.Sub(p.freed) < preemptionPause:
-			reason = fmt.Sprintf("the resources that preemption freed on %s for %s went to another framework, so preemption is paused until %s",
+			reason = fmt.Sprintf("the resources that preemption freed on %s for %s went to another framework or to an instance with storage, so preemption is paused until %s",
 				p.agent.Host, p.agent.ReservedFor, p.freed.Add(preemptionPause).UTC().Format(time.DateTime+" UTC"))
 		}
 	}

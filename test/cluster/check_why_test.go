@@ -108,7 +108,9 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 		return slices.ContainsFunc(h.alive(j.Key, newest.Instance), func(t *Task) bool { return t.health().Restart.Request().Waiting() })
 	case v1.CauseBudgetHeld:
 		return t == nil || t.level() == down || len(h.alive(j.Key, newest.Instance)) > 1
-	case v1.CausePreemptionSuspended, v1.CauseDisconnected, v1.CauseOldExecutor, v1.CauseDownloading, v1.CauseVolumeOwner:
+	case v1.CausePreemptionSuspended: // there is no other framework
+		return slices.ContainsFunc(h.volumes, func(v v1.Volume) bool { return h.keptFor[v.Host] != "" })
+	case v1.CauseDisconnected, v1.CauseOldExecutor, v1.CauseDownloading, v1.CauseVolumeOwner:
 		return false // no history has their conditions
 	case v1.CausePending:
 		return t == nil || !t.isAlive() || h.restored

@@ -48,7 +48,7 @@ const (
 	CauseBudgetHeld          = "budget_held"          // the instance holds the restart budget
 	CauseRescheduling        = "rescheduling"         // the instance will move because of reschedule_after
 	CauseNotRescheduled      = "not_rescheduled"      // something prevents that move
-	CausePreemptionSuspended = "preemption_suspended" // another framework took the resources that preemption freed
+	CausePreemptionSuspended = "preemption_suspended" // the resources that preemption freed were not offered
 	CauseReserving           = "reserving"            // an update is reserving more resources on the host of the volumes
 )
 
