@@ -202,6 +202,10 @@ func (h *history) checkPolicy(operation string, j *job, t *Task, at time.Time, p
 		return
 	}
 	wanted := min(len(j.wanted()), j.wantedBefore)
+	if h.policyConfig(j).Everywhere { // instances without a host may come and go in the same decision
+		usable := slices.DeleteFunc(slices.Clone(h.Hosts), func(host *Host) bool { return !host.isReachable() || !h.drains[host.Name].At.IsZero() })
+		wanted = min(wanted, len(usable))
+	}
 	required := min(policy.Count, wanted-spare)
 	if policy.Percentage > 0 {
 		required = min(int(math.Ceil(float64(wanted)*policy.Percentage/100)), wanted-1)
