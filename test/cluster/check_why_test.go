@@ -213,7 +213,7 @@ func (h *history) followAdvice(key string) {
 	if len(all) == 0 || !h.isSettled() {
 		return
 	}
-	given := all[0]
+	given, start := all[0], time.Now()
 	for _, command := range given.Commands {
 		command = strings.TrimPrefix(command, "dewar ")
 		if strings.HasPrefix(command, "volume rm") {
@@ -228,6 +228,10 @@ func (h *history) followAdvice(key string) {
 		}
 	}
 	h.wait(5 * time.Second)
+	isNew := func(s v1.UpdateStep) bool { return !s.At.Before(start) }
+	if given.Code == v1.CauseUpdatePaused && slices.ContainsFunc(h.jobs[key].update.Steps, isNew) {
+		return // it may pause again, because a batch has ended in the meantime
+	}
 	if slices.ContainsFunc(list(), func(a advice) bool {
 		return a.instance == given.instance && a.Code == given.Code && a.Message == given.Message
 	}) {
