@@ -58,10 +58,27 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 	if host := h.Host(h.preemptions[t.ID]); h.isSteady(host, time.Since(t.Since)) && h.drainChanged[host.Name].IsZero() && t.Since.After(h.unsettledUntil) {
 		stopping := func(other *Task) bool { return other.Host == host && other.isAlive() && h.stops[other.ID] != nil }
 		sibling := func(other *Task) bool { return other.Job == j.Key && other.Launched.After(t.Since) }
-		if !slices.ContainsFunc(h.tasks, stopping) && !slices.ContainsFunc(h.tasks, sibling) && len(h.violates(host, j, c)) == 0 {
+		if !slices.ContainsFunc(h.tasks, stopping) && !slices.ContainsFunc(h.tasks, sibling) && len(h.violates(host, j, c)) == 0 && !h.victimHasStorage(host) {
 			h.suspect(25*time.Second, "%s has not got the room that its preemption freed on %s", t.ID, host.Name)
 		}
 	}
+}
+
+// victimHasStorage reports whether an update has given storage back to an instance that was preempted on
+// a host. The instance then keeps the reservation that its task used.
+func (h *history) victimHasStorage(host *Host) bool {
+	for _, s := range h.stops {
+		if s.preempted.IsZero() || s.task.Host != host.Name {
+			continue
+		}
+		isAttached := func(v v1.Volume) bool {
+			return v.Job == s.task.Job && v.Instance == s.task.Instance && v.Host == host.Name && v.State == v1.VolumeAttached
+		}
+		if slices.ContainsFunc(h.volumes, isAttached) {
+			return true
+		}
+	}
+	return false
 }
 
 // checkSpread checks the first task of an instance while nothing gives the scheduler a reason to avoid
