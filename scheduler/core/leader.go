@@ -195,6 +195,9 @@ func (l *Leader) Disconnected() { l.pool = nil }
 func (l *Leader) Offer(now time.Time, o place.Offer) {
 	if l.pool != nil {
 		l.pool.Add(now, o)
+		if l.agents[o.Agent.ID].Offered.IsZero() {
+			l.reconcileLostKills(now, o.Agent.ID)
+		}
 		l.agents[o.Agent.ID] = KnownAgent{Offer: o, Offered: now}
 		l.excludeIfDrained(o.Agent.ID, o.Agent.Host)
 		l.recordAvailable(&o)

@@ -20,6 +20,16 @@ func (l *Leader) RequestReconciliation(now time.Time) {
 	l.reconcileInterval /= 2 // reconcileDue doubles it again
 }
 
+// reconcileLostKills makes the next decision reconcile the tasks on an agent whose kill was never
+// confirmed. If the agent returns while a new master still waits for it, no update announces them.
+func (l *Leader) reconcileLostKills(now time.Time, agent string) {
+	for _, id := range l.tasksOn[agent] {
+		if t := l.state.Tasks[id]; t.Status == TaskLost && t.KillReason != "" {
+			l.unconfirmed.add(timer{now, t.Number, t.ID})
+		}
+	}
+}
+
 // reconcileDue adds a reconciliation if one is due: either a periodic one of all tasks, or one
 // of the tasks that have had no status update since they were launched or killed. A killed task
 // that turns out to be running is killed again.
