@@ -73,7 +73,7 @@ func Record(t testing.TB, what string, times int, seen string) {
 	}
 	start := time.Now()
 	t.Cleanup(func() {
-		r := Result{t.Name(), os.Getenv("DEWAR_SOAK_WHERE"), what, times, seen, time.Since(start).Seconds(), t.Failed()}
+		r := Result{t.Name(), os.Getenv("DEWAR_SOAK_WHERE"), what, times, seen, time.Since(start).Round(time.Second).Seconds(), t.Failed()}
 		if err := appendLine(path, r); err != nil {
 			t.Errorf("record the soak result: %v", err)
 		}
