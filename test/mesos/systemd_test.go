@@ -38,6 +38,7 @@ func runCluster(dir string) error {
 	c.Master.AllocationInterval = 20 * time.Millisecond
 	c.Agent.Resources = []mesos.Resource{scalar("cpus", 32), scalar("mem", 8192), scalar("disk", 8192)}
 	c.Agent.ReregistrationTimeout = 30 * time.Second
+	c.Agent.Environment = map[string]string{markEnv: dir}
 	cluster, err := minimesos.Start(c)
 	if err != nil {
 		return err
@@ -88,7 +89,7 @@ func TestSystemdAgentRestarts(t *testing.T) {
 	systemctl("daemon-reload")
 	systemctl("start", service)
 
-	f := &fixture{ledgerDir: filepath.Join(dir, "books"), mark: "DEWAR_TEST_FIXTURE=" + dir, config: minimesos.Config{Dir: dir}}
+	f := &fixture{ledgerDir: filepath.Join(dir, "books"), mark: markEnv + "=" + dir, config: minimesos.Config{Dir: dir}}
 	if err := os.Mkdir(f.ledgerDir, 0o777); err != nil {
 		t.Fatal(err)
 	}
