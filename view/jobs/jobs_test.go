@@ -93,6 +93,9 @@ func TestUpdate(t *testing.T) {
 func TestProgress(t *testing.T) {
 	batch := newJobStatus("", "runs RUNNING", "done FINISHED")
 	batch.Service = false
+	failedRestart := newJobStatus("", "runs RUNNING", "runs STARTING", "runs RUNNING")
+	failedRestart.Each[1].Older = failedRestart.Each[0].Task
+	failedRestart.RestartFailure = &v1.RestartFailure{Message: "instance 1 is not ready", Remaining: []int{2}}
 	for _, test := range []struct {
 		job     *v1.JobStatus
 		goal    Goal
@@ -104,6 +107,8 @@ func TestProgress(t *testing.T) {
 		{newJobStatus("", "runs RUNNING", "runs STARTING", "stopped KILLED"), Settled, nil, 2, 3, ""},
 		{newJobStatus("", "runs RUNNING", "runs STARTING"), Settled, []int{0}, 1, 1, ""},
 		{newJobStatus("restarted", "runs RUNNING", "runs RUNNING"), Settled, nil, 1, 2, ""},
+		{failedRestart, Settled, nil, 3, 3, ""},
+		{failedRestart, Restarted, nil, 1, 3, ""},
 		{batch, Settled, nil, 1, 2, ""},
 		{batch, Up, nil, 2, 2, ""},
 		{newJobStatus("", "done FINISHED", "done FAILED"), Settled, nil, 2, 2, "FAILED"},

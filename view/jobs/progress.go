@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/text"
@@ -69,6 +70,8 @@ func ComputeProgress(j *v1.JobStatus, goal Goal, only []int) Progress {
 				p.CrashLoop = describeCrashLoop(j.Key, &i)
 				p.Blocking = &i
 			}
+		case j.Service && p.RestartFailure != "": // a task that still serves was not restarted
+			reached = Ready(i.Task) && !slices.Contains(j.RestartFailure.Remaining, i.Instance)
 		case j.Service:
 			reached = Ready(i.Task) || Ready(i.Older)
 		}
