@@ -170,6 +170,10 @@ func (h *history) checkUpdateResult(j *job, status string, at time.Time) {
 				same := other.Job == t.Job && other.Instance == t.Instance && other.Revision == t.Revision
 				return same && task != nil && h.belief(task, at).best > down
 			})
+			policy, task := h.policyConfig(j).SLA, h.find(t.ID)
+			if policy != nil && (policy.Count > 0 || policy.Percentage > 0) && task != nil { // it has 30 seconds to recover
+				serves = serves || task.reached(degraded, at.Add(-31*time.Second))
+			}
 			if status == v1.UpdateRolledBack && u.Failed == 0 && !overlaps {
 				h.failf("%s has the revision that was rolled back", t.ID)
 			} else if !serves {
