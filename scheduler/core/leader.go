@@ -179,7 +179,7 @@ func (l *Leader) Subscribed(now time.Time) {
 	for _, t := range l.state.tasksByAge() {
 		l.syncPool(nil, t)
 		l.kills.sendBy(t, time.Time{})
-		if t.Listed() {
+		if t.isLive() {
 			l.caughtUp = now.Add(catchUpTime)
 		}
 	}
@@ -226,7 +226,7 @@ func (l *Leader) HandleReport(now time.Time, r Reported) {
 // catchUpTime is how long agents take to repeat their status updates after a subscription.
 const catchUpTime = time.Second
 
-// isOutdated reports whether fewer instances of a job may serve than the State shows. No task is
+// isOutdated reports whether the State may be wrong about which instances of a job serve. No task is
 // stopped then. A later Decision examines the job again.
 func (l *Leader) isOutdated(now time.Time, job Key, d *Decision) bool {
 	if wait := l.caughtUp.Sub(now); wait > 0 && wait <= catchUpTime { // otherwise the clock was set back
