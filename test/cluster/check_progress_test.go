@@ -45,6 +45,9 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 		})
 		stays := func(other *Task) bool {
 			yields := h.status[other.ID] == v1.TaskKilling && len(other.Volumes) == 0 && other.Job != j.Key && other.info.Labels.Labels[0].GetValue() == "preemptible"
+			if owner := h.jobs[other.Job]; yields && owner != nil && owner.isUpdating() { // it may add or remove storage
+				yields = len(h.config(owner, owner.Revision).Task.Storage)+len(h.config(owner, owner.update.Revision).Task.Storage) == 0
+			}
 			return other.isAlive() && !yields
 		}
 		switch {
