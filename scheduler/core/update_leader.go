@@ -133,13 +133,13 @@ func (p *updatePlanner) skipStrandedInFlight() {
 	}
 }
 
-// planRollback restores the instances that are not serving first. It restores all of them at once if
-// none serves, so that a lost quorum can form again, and before it gives up.
+// planRollback first restores the instances for which it stops no serving task. It restores all of them
+// at once if none serves, so that a lost quorum can form again, and before it gives up.
 func (p *updatePlanner) planRollback() {
 	u, c := p.job.Update, p.job.updateConfig()
 	failed := u.tooManyFailed(c.MaxFailures)
 	p.skipStrandedInFlight()
-	var blocking, down, serving []int
+	var blocking, harmless, serving []int
 	for _, i := range u.Order[u.Next:] {
 		t := p.state.ServingTask(p.slot(i))
 		switch {
@@ -151,22 +151,22 @@ func (p *updatePlanner) planRollback() {
 			}
 		case u.blocksRollback(p.job, i) && !failed:
 			blocking = append(blocking, i)
-		case t.Listed():
+		case t.Listed() && !p.keepsServingTask(i):
 			serving = append(serving, i)
 		default:
-			down = append(down, i)
+			harmless = append(harmless, i)
 		}
 	}
 	switch {
 	case failed:
-		p.start(down, math.MaxInt)
+		p.start(harmless, math.MaxInt)
 		if p.coordinator == nil && p.objection == "" { // otherwise one of them is still to be restored
 			p.step.Failure = codeInstancesFailed.with(text.Count(u.Failed, "instance"))
 		}
 	case p.state.servingCount(p.job.Key) == 0:
-		p.start(slices.Concat(blocking, down), math.MaxInt)
+		p.start(slices.Concat(blocking, harmless), math.MaxInt)
 	default:
-		p.start(slices.Concat(blocking, down, serving), u.room(c))
+		p.start(slices.Concat(blocking, harmless, serving), u.room(c))
 	}
 }
 
@@ -185,11 +185,11 @@ func (p *updatePlanner) start(instances []int, limit int) {
 // mayStop reports whether the update may stop an instance now, and if so records that it does. With
 // overlap, the old task stays until the new one is healthy, so only a coordinator can object.
 func (p *updatePlanner) mayStop(instance int) bool {
+	if p.keepsServingTask(instance) {
+		return true
+	}
 	u, c, stops := p.job.Update, p.job.updateConfig(), p.decision.stops
 	t := p.state.ServingTask(p.slot(instance))
-	if t != nil && t == p.state.restorableTask(p.slot(instance), u.targetRevision(instance), c.Overlap) {
-		return true // the serving task is kept
-	}
 	purpose := forUpdate
 	if u.InFlight == 0 && u.blocksRollback(p.job, instance) {
 		purpose = forRemoval
@@ -212,6 +212,13 @@ func (p *updatePlanner) mayStop(instance int) bool {
 		stops.record(t, purpose)
 	}
 	return true
+}
+
+// keepsServingTask reports whether the task that serves for an instance is already what the update wants.
+func (p *updatePlanner) keepsServingTask(instance int) bool {
+	slot := p.slot(instance)
+	t := p.state.ServingTask(slot)
+	return t != nil && t == p.state.restorableTask(slot, p.job.Update.targetRevision(instance), p.job.updateConfig().Overlap)
 }
 
 // hold records why a task is not replaced yet.
