@@ -77,12 +77,26 @@ func (l *loop) handleConnEvent(event connEvent) {
 	}
 	id := l.connIDs[event.conn]
 	for _, message := range event.messages {
-		l.step(machine.AgentMessage{Conn: id, Message: message}, nil)
+		if !isStaleRegistration(event.conn, message) {
+			l.step(machine.AgentMessage{Conn: id, Message: message}, nil)
+		}
 	}
 	if event.closed {
 		delete(l.conns, id)
 		delete(l.connIDs, event.conn)
 		l.step(machine.AgentDisconnected{Conn: id}, nil)
+	}
+}
+
+// isStaleRegistration reports whether a message is a registration on a closed connection. Accepting
+// it would displace the connection that the agent has opened since.
+func isStaleRegistration(conn *link.Conn, message link.Message) bool {
+	select {
+	case <-conn.Done():
+		_, registers := message.(link.Register)
+		return registers
+	default:
+		return false
 	}
 }
 
