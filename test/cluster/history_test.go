@@ -202,6 +202,9 @@ func (h *history) run(line string) {
 		h.hostChanged[h.AddHost()] = time.Now()
 	default:
 		h.injectFault(words[0], words[1], words[2:], h.duration(cmp.Or(lasts, "0s")))
+		if words[0] == "recover" {
+			h.step() // it ends suspicions even if the next line breaks the host again
+		}
 	}
 	h.lastLine = time.Now()
 	h.wait(10 * time.Millisecond)
