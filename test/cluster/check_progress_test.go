@@ -224,7 +224,8 @@ func (h *history) checkWaitedForUpdate(key string, start time.Time) {
 // checkHealing checks that a hung process is restarted unless other instances use up the restart budget,
 // that the budget holds, and that a shared dependency is blamed only if most instances fail.
 func (h *history) checkHealing(j *job) {
-	var hung, granted []*Task
+	var hung []*Task
+	granted := map[int]bool{} // by instance, which has two tasks during an overlap
 	recovering := 0
 	for _, i := range j.wanted() {
 		recovered := false
@@ -234,7 +235,7 @@ func (h *history) checkHealing(j *job) {
 			}
 			request := t.health().Restart.Request()
 			if request.State == health.RestartGranted && h.stops[t.ID] == nil {
-				granted = append(granted, t)
+				granted[i] = true
 			}
 			recovered = recovered || (t.Host.isReachable() && t.ID == j.Each[i].Task.ID && (t.level() > down || request.Waiting()))
 		}
