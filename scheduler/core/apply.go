@@ -126,6 +126,9 @@ func (ap *applier) dispatch(e *Event) *RejectedError {
 		return ap.rescheduleTask(e.Rescheduled)
 	}
 	if rejection, handled := (volumeRules{ap}).dispatch(e); handled {
+		if ap.leader != nil { // it may strand an instance, or free one
+			ap.leader.reexamineRollouts()
+		}
 		return rejection
 	}
 	return reject(Invalid, "empty event")
