@@ -68,16 +68,18 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 }
 
 // victimHasStorage reports whether an update has given storage back to an instance that was preempted on
-// a host. The instance then keeps the reservation that its task used.
+// a host, even if it was then rolled back. The instance keeps the reservation that its task used.
 func (h *history) victimHasStorage(host *Host) bool {
 	for _, s := range h.stops {
 		if s.preempted.IsZero() || s.task.Host != host.Name {
 			continue
 		}
-		isAttached := func(v v1.Volume) bool {
-			return v.Job == s.task.Job && v.Instance == s.task.Instance && v.Host == host.Name && v.State == v1.VolumeAttached
+		owner := h.jobs[s.task.Job]
+		updated := owner != nil && owner.update != nil && owner.update.Steps[0].At.After(s.preempted)
+		wasAttached := func(v v1.Volume) bool {
+			return v.Job == s.task.Job && v.Instance == s.task.Instance && v.Host == host.Name && (v.State == v1.VolumeAttached || updated)
 		}
-		if slices.ContainsFunc(h.volumes, isAttached) {
+		if slices.ContainsFunc(h.volumes, wasAttached) {
 			return true
 		}
 	}
