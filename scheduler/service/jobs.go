@@ -82,6 +82,7 @@ type jobView struct {
 	health    []v1.InstanceHealth
 	allTasks  []*core.Task // every retained task of the job
 	older     []*core.Task // by instance: see core.State.Older
+	serving   []*core.Task // by instance: see core.State.ServingTask
 	budget    *v1.RestartBudget
 	canaries  map[int]*core.Task
 	rollout   string           // see describeRollout
@@ -115,6 +116,7 @@ func (s *Service) viewJob(p Principal, key core.Key) (*jobView, error) {
 			v.tasks = append(v.tasks, state.Tasks[inst.Task])
 			v.health = append(v.health, InstanceHealth(state, slot, now))
 			v.older = append(v.older, state.Older(slot))
+			v.serving = append(v.serving, state.ServingTask(slot))
 		}
 	})
 	if v == nil {

@@ -53,7 +53,7 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 	for i, t := range v.tasks {
 		// An overlap reports its healthier task, and outside an update no timeout exposes a stuck replacement.
 		awaitsReplacement := v.instances[i].Overlap && v.instances[i].Updating.IsZero() && !t.Ready()
-		healthy := v.health[i].Ready && !v.health[i].CrashLoop && !awaitsReplacement && held[t.ID].Code == ""
+		healthy := v.health[i].Ready && !v.health[i].CrashLoop && !awaitsReplacement && held[t.ID].Code == "" && held[v.serving[i].ID].Code == ""
 		if selected != AllInstances && selected != i || selected == AllInstances && healthy {
 			continue
 		}
@@ -97,6 +97,11 @@ func explainInstance(st *store.Store, v *jobView, i int, held map[string]v1.Caus
 		cause.Message = string(t.Status) + ": " + cause.Message
 		causes[0] = cause
 	} else if cause.Code != "" {
+		causes = append(causes, cause)
+	}
+	if old := v.serving[i]; old != t && held[old.ID].Code != "" {
+		cause := held[old.ID]
+		cause.Message = fmt.Sprintf("old task%s: %s", hostSuffix(old), cause.Message)
 		causes = append(causes, cause)
 	}
 	causes = append(causes, listHistory(st, inst, t)...)

@@ -123,7 +123,10 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 	case v1.CauseCronSchedule:
 		return h.config(j, j.Revision).CronSchedule != ""
 	case v1.CauseUnconfirmed:
-		return t == nil || !t.isAlive() || !h.isSteady(h.Host(newest.Host), 0)
+		return t == nil || !t.isAlive() || slices.ContainsFunc(h.active, func(other v1.Task) bool { // an overlap has two
+			task := h.find(other.ID)
+			return other.Job == j.Key && other.Instance == newest.Instance && task != nil && (!task.isAlive() || !h.isSteady(task.Host, 0))
+		})
 	case v1.CauseQuotaHint: // it makes no claim
 		return true
 	case v1.CauseRescheduling, v1.CauseNotRescheduled:
