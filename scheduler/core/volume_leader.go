@@ -81,7 +81,8 @@ func (r *volumeReconciler) stateChanged() {
 
 // taskChanged is called with the arguments of Leader.taskChanged.
 func (r *volumeReconciler) taskChanged(old, current *Task) {
-	if old != nil && len(r.l.state.slotVolumes[old.Slot()]) > 0 && (current == nil || current.Status != old.Status && current.Status != TaskAssigned) {
+	changed := old == nil || current == nil || (current.Status != old.Status && current.Status != TaskAssigned)
+	if changed && len(r.l.state.slotVolumes[cmp.Or(current, old).Slot()]) > 0 {
 		r.stateChanged()
 	}
 }
