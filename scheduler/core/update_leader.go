@@ -214,11 +214,11 @@ func (p *updatePlanner) mayStop(instance int) bool {
 	return true
 }
 
-// keepsServingTask reports whether the task that serves for an instance is already what the update wants.
+// keepsServingTask reports whether an instance has a task that the update wants, and none that is healthier.
 func (p *updatePlanner) keepsServingTask(instance int) bool {
 	slot := p.slot(instance)
-	t := p.state.ServingTask(slot)
-	return t != nil && t == p.state.restorableTask(slot, p.job.Update.targetRevision(instance), p.job.updateConfig().Overlap)
+	t := p.state.restorableTask(slot, p.job.Update.targetRevision(instance), p.job.updateConfig().Overlap)
+	return t != nil && t.level() >= p.state.ServingTask(slot).level()
 }
 
 // hold records why a task is not replaced yet.
