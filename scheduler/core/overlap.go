@@ -55,20 +55,23 @@ func (s *State) restorableTask(slot Slot, revision int, overlap bool) *Task {
 }
 
 // cancelOverlap makes the predecessor the task of its instance again if its replacement would be the
-// same and has not been launched. That happens when a predecessor recovers or its drain ends.
-func (ap *applier) cancelOverlap(slot Slot, inst *Instance) {
+// same and does not serve. That happens when a predecessor recovers or its drain ends. An update keeps
+// a replacement that it has launched, because start_timeout limits the wait.
+func (ap *applier) cancelOverlap(slot Slot, inst Instance) (canceled bool) {
 	old, next := ap.predecessor(slot), ap.Tasks[inst.Task]
 	if ap.Format < pacedFormat || !old.Listed() || !ap.meetsWatchCondition(old) || ap.Drains[old.Host] != nil {
-		return
+		return false
 	}
-	if next == nil || (next.Status != TaskPending && next.Status != TaskThrottled) || !SameTasks(ap.Config(old), ap.Config(next)) {
-		return
+	if next == nil || next.Listed() || (next.Agent != "" && !inst.Updating.IsZero()) || !SameTasks(ap.Config(old), ap.Config(next)) {
+		return false
 	}
+	ap.killTasks([]*Task{next}, ap.message(msgDuplicate, old.ID))
 	inst.Overlap = false
 	inst.First = old.Number
 	inst.Task = old.ID
-	ap.Instances[slot] = new(*inst)
+	ap.Instances[slot] = &inst
 	ap.touched = append(ap.touched, slot)
+	return true
 }
 
 // touchDrainingOverlaps lets cancelOverlap examine the instances with a predecessor in the drain index.
@@ -98,10 +101,12 @@ func (s *State) choosePredecessor(slot Slot) *Task {
 	return kept
 }
 
-// isDrainReplacement reports whether t is a ready copy of old, and only old is on a draining host.
+// isDrainReplacement reports whether t is a ready copy of old that has never failed, and only old is on
+// a draining host.
 func (s *State) isDrainReplacement(t, old *Task) bool {
 	moved := s.Drains[old.Host] != nil && s.Drains[t.Host] == nil
-	return moved && t.Ready() && SameTasks(s.Config(t), s.Config(old))
+	failed := t.Ancestor != old.ID || (t.Health != nil && t.Health.Failures > 0)
+	return moved && t.Ready() && !failed && SameTasks(s.Config(t), s.Config(old))
 }
 
 // fallbackRevision returns the revision to which a rollback restores a wanted instance. In an overlap

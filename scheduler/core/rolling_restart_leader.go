@@ -114,9 +114,9 @@ func (p *restartPlanner) stop(instances []int, limit int) {
 			return
 		case t.isLive() && p.pinnedHost(t) != "":
 			p.failIfIdle(codePinnedToDrain.with(i, t.Host))
-		case !named && t.Listed() && len(p.failing) > 0 && stops.countsOf(p.job.Key).listed == 1:
+		case !named && t.Listed() && len(p.failing) > 0 && stops.countsOf(p.job.Key).listed <= 1:
 			p.failIfIdle(codeLastServing.with(i, p.failing[0]))
-		case !named && t.Listed() && !newest.Listed(): // the next task would be like the newest
+		case !named && p.state.predecessor(p.slot(i)).Listed(): // the next task would be like the newest
 			p.hold(newest, codeOnWatch.with(i))
 		case !named && !stops.allows(t, forReplacement):
 			p.hold(t, stops.objection(t, forReplacement))

@@ -96,13 +96,18 @@ func (r *rollout) wakeAt(at time.Time) {
 
 // blockedTooLong records that a job is blocked, and returns the message with which its update or
 // restart fails, or "" if it may still wait. An instance that starts now must be able to count toward
-// the sla_policy before then, and one that may recover must get its recoveryTime.
+// the sla_policy before then, one that may recover must get its recoveryTime, and an overlap its watch.
 func (r *rollout) blockedTooLong(now time.Time, job *Job, objection string) string {
 	if r.blocked.IsZero() || now.Before(r.blocked) {
 		r.blocked, r.recovery = now, 0
 	}
-	if slices.ContainsFunc(slices.Collect(maps.Values(r.waits)), codeMayRecover.matches) {
-		r.recovery = recoveryTime
+	for _, wait := range r.waits {
+		switch {
+		case codeMayRecover.matches(wait):
+			r.recovery = max(r.recovery, recoveryTime)
+		case codeOnWatch.matches(wait):
+			r.recovery = max(r.recovery, time.Duration(job.updateConfig().Watch))
+		}
 	}
 	timeout := job.updateConfig().StartTimeout
 	deadline := r.blocked.Add(time.Duration(timeout)).Add(time.Duration(job.sla().Duration)).Add(r.recovery)

@@ -58,7 +58,9 @@ func (ap *applier) settleInstance(slot Slot) {
 // killDuplicates kills all but one of the tasks of an instance. An instance has several tasks
 // when one that was considered lost comes back, or during an update with overlap.
 func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
-	ap.cancelOverlap(slot, &inst)
+	if ap.cancelOverlap(slot, inst) {
+		return
+	}
 	reason, old := "", active[0]
 	if ap.Format >= pacedFormat {
 		old = cmp.Or(ap.predecessor(slot), old)
@@ -67,6 +69,8 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 		inst.Overlap, reason = false, ap.message(msgReplacedByUpdate, inst.Task)
 		if d := ap.Drains[old.Host]; d != nil {
 			reason = d.killReason()
+		} else if ap.Format >= pacedFormat && ap.Jobs[slot.Job].Update == nil && old.Revision == ap.Tasks[inst.Task].Revision { // its drain was canceled
+			reason = ap.message(msgDuplicate, inst.Task)
 		}
 		ap.Instances[slot] = &inst
 	}
