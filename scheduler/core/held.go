@@ -50,23 +50,29 @@ func (l *Leader) Held(now time.Time, key Key) map[string]v1.Cause {
 	return held
 }
 
-// explainUnconfirmed adds to held the live tasks of whose agent nothing was heard in this session. A
+// explainUnconfirmed adds to held the live tasks that the master has not reported in this session. A
 // new master does not respond to their reconciliation until the agent has registered or timed out.
 func (l *Leader) explainUnconfirmed(now time.Time, job *Job, held map[string]v1.Cause) {
 	if l.pool == nil || now.Sub(l.subscribedAt) < surveyDuration {
 		return
 	}
 	for t := range l.state.ActiveTasks(job.Key) {
-		if t.isLive() && t.Since().Before(l.subscribedAt) && !l.hasHeardFrom(t.Agent) && held[t.ID].Code == "" {
-			held[t.ID] = Causef(v1.CauseUnconfirmed, "the Mesos master has not confirmed this status since the scheduler connected at %s; %s may be down",
-				l.subscribedAt.UTC().Format(time.DateTime+" UTC"), t.Host)
+		if !t.isLive() || !l.unanswered[t.ID] {
+			continue
 		}
+		cause := Causef(v1.CauseUnconfirmed, "the Mesos master has not confirmed this status since the scheduler connected at %s; %s may be down",
+			l.subscribedAt.UTC().Format(time.DateTime+" UTC"), t.Host)
+		if other := held[t.ID]; other.Code != "" {
+			other.Message += "; " + cause.Message
+			cause = other
+		}
+		held[t.ID] = cause
 	}
 }
 
 // explainDrainWaits adds to held why tasks are still on draining hosts.
 func (l *Leader) explainDrainWaits(now time.Time, job *Job, held map[string]v1.Cause) {
-	s, stops := l.state, l.state.newStopRule(now)
+	s, stops := l.state, l.newStopRule(now)
 	for _, m := range s.drainingTasks[job.Key] {
 		t := s.Tasks[m.id]
 		d := s.Drains[t.Host]

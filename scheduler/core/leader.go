@@ -37,10 +37,12 @@ type Leader struct {
 	needsResume       bool             // timeouts have not been restarted for this session; see timeouts.go
 	avoided           avoidedAgents
 	kills             killSchedule
-	orphans           []Kill        // unknown or terminal tasks to kill
-	nextReconcile     time.Time     // when to reconcile all tasks next
-	reconcileInterval time.Duration // the interval before that reconciliation; zero until the first one of a session
-	unconfirmed       timers        // when to reconcile ASSIGNED tasks, and LOST ones whose end was never reported
+	orphans           []Kill          // unknown or terminal tasks to kill
+	nextReconcile     time.Time       // when to reconcile all tasks next
+	reconcileInterval time.Duration   // the interval before that reconciliation; zero until the first one of a session
+	unconfirmed       timers          // when to reconcile ASSIGNED tasks, and LOST ones whose end was never reported
+	unanswered        map[string]bool // IDs of the tasks that may be running, and that the master has not reported in this session
+	nextInquiry       time.Time       // when to reconcile those again
 
 	preemptions
 	coverage
@@ -176,9 +178,14 @@ func (l *Leader) Subscribed(now time.Time) {
 	l.resetRollouts()
 	l.nextReconcile = now
 	l.reconcileInterval = 0
+	l.unanswered = map[string]bool{}
+	l.nextInquiry = now
 	for _, t := range l.state.tasksByAge() {
 		l.syncPool(nil, t)
 		l.kills.sendBy(t, time.Time{})
+		if t.mayRun() {
+			l.unanswered[t.ID] = true
+		}
 		if t.isLive() {
 			l.caughtUp = now.Add(catchUpTime)
 		}
@@ -195,9 +202,6 @@ func (l *Leader) Disconnected() { l.pool = nil }
 func (l *Leader) Offer(now time.Time, o place.Offer) {
 	if l.pool != nil {
 		l.pool.Add(now, o)
-		if l.agents[o.Agent.ID].Offered.IsZero() {
-			l.reconcileLostKills(now, o.Agent.ID)
-		}
 		l.agents[o.Agent.ID] = KnownAgent{Offer: o, Offered: now}
 		l.excludeIfDrained(o.Agent.ID, o.Agent.Host)
 		l.recordAvailable(&o)
@@ -246,7 +250,7 @@ func (l *Leader) Offers() []place.Offer {
 
 // Decide returns the actions to take now.
 func (l *Leader) Decide(now time.Time) Decision {
-	d := Decision{launches: map[string]int{}, stops: l.state.newStopRule(now)}
+	d := Decision{launches: map[string]int{}, stops: l.newStopRule(now)}
 	defer clear(l.outdated)
 	if l.pool != nil {
 		l.advanceTime(now, &d)

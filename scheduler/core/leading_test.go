@@ -52,6 +52,12 @@ func (h *harness) decide() {
 	h.printCoordinatorRequests(d.CoordinatorRequests)
 	if r := d.Reconcile; r != nil {
 		fmt.Fprintf(&h.out, "reconcile %d tasks%s\n", len(r.Tasks), cond(r.All, ", and all others", ""))
+		for _, t := range r.Tasks {
+			if h.s.Tasks[t.ID].WatchSuspended {
+				fmt.Fprintf(&h.out, "the master confirms #%d\n", t.Number)
+				h.apply(Event{Reported: &Reported{Task: t.ID, Status: TaskRunning}})
+			}
+		}
 	}
 	if delay := d.Wake.Sub(h.now); !d.Wake.IsZero() && delay < 2*time.Minute { // later times are random
 		fmt.Fprintf(&h.out, "wake in %s\n", delay.Round(time.Second))

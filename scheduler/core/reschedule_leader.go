@@ -140,7 +140,7 @@ func (l *Leader) excludeHost(avoid map[string]string, host string) map[string]st
 // explainMoves adds to held when the looping instances of a job will move, or why they do not.
 func (l *Leader) explainMoves(now time.Time, job *Job, held map[string]v1.Cause) {
 	rules, fits := moveRules{State: l.state, job: job, now: now}, map[string]bool{}
-	stops := l.state.newStopRule(now)
+	stops := l.newStopRule(now)
 	for i := 0; job.rescheduleAfter() > 0 && i < job.Size; i++ {
 		t := l.state.Tasks[l.state.Instances[Slot{job.Key, i}].Task]
 		due := l.state.moveDue(t, now)

@@ -1,15 +1,20 @@
 package core
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const (
 	// All tasks are reconciled after each subscription, again after five minutes, and then at
-	// intervals that double up to an hour, with up to 25% of jitter subtracted. This is
-	// necessary because a restarted master waits ten minutes for its agents. During that time
-	// it does not report missing agents, and afterward it sends no unsolicited updates for
-	// their tasks.
+	// intervals that double up to an hour, with up to 25% of jitter subtracted.
 	minReconcileInterval = 5 * time.Minute
 	maxReconcileInterval = time.Hour
+
+	// A restarted master waits ten minutes for its agents. During that time it does not respond
+	// about the tasks of a missing agent, and it announces neither the agent's return nor its loss.
+	// So those tasks are reconciled at this interval until it responds.
+	inquiryInterval = 15 * time.Second
 
 	launchReconcileDelay = 30 * time.Second // a launched task that has not been reported after this time is reconciled
 )
@@ -20,19 +25,27 @@ func (l *Leader) RequestReconciliation(now time.Time) {
 	l.reconcileInterval /= 2 // reconcileDue doubles it again
 }
 
-// reconcileLostKills makes the next decision reconcile the tasks on an agent whose kill was never
-// confirmed. If the agent returns while a new master still waits for it, no update announces them.
-func (l *Leader) reconcileLostKills(now time.Time, agent string) {
-	for _, id := range l.tasksOn[agent] {
-		if t := l.state.Tasks[id]; t.Status == TaskLost && t.KillReason != "" {
-			l.unconfirmed.add(timer{now, t.Number, t.ID})
+// mayRun reports whether a task is active on an agent, or was given up without its kill being confirmed.
+func (t *Task) mayRun() bool {
+	return t != nil && (t.activeAgent() != "" || (t.Status == TaskLost && t.KillReason != ""))
+}
+
+// unansweredTasks returns the tasks that the master has not reported in this session, the oldest first.
+func (l *Leader) unansweredTasks() (tasks []*Task) {
+	for id := range l.unanswered {
+		if t := l.state.Tasks[id]; t.mayRun() {
+			tasks = append(tasks, t)
+		} else {
+			delete(l.unanswered, id)
 		}
 	}
+	slices.SortFunc(tasks, compareAge)
+	return tasks
 }
 
 // reconcileDue adds a reconciliation if one is due: either a periodic one of all tasks, or one
-// of the tasks that have had no status update since they were launched or killed. A killed task
-// that turns out to be running is killed again.
+// of the tasks that have had no status update in this session, or since they were launched or
+// killed. A killed task that turns out to be running is killed again.
 func (l *Leader) reconcileDue(now time.Time, d *Decision) {
 	var r Reconcile
 	for len(l.unconfirmed) > 0 {
@@ -47,6 +60,13 @@ func (l *Leader) reconcileDue(now time.Time, d *Decision) {
 		if unconfirmed {
 			r.Tasks = append(r.Tasks, t)
 		}
+	}
+	if !l.nextInquiry.After(now) {
+		r.Tasks = append(r.Tasks, l.unansweredTasks()...)
+		l.nextInquiry = now.Add(inquiryInterval)
+	}
+	if len(l.unanswered) > 0 {
+		d.wakeAt(l.nextInquiry)
 	}
 	if !l.nextReconcile.After(now) {
 		r = Reconcile{All: true}

@@ -87,10 +87,11 @@ const (
 // stopRule decides which tasks may be stopped at one moment. It remembers the stops of one Decision,
 // because they are not in the State yet.
 type stopRule struct {
-	state   *State
-	now     time.Time
-	counts  map[Key]*instanceCounts
-	stopped map[Slot]bool
+	state      *State
+	now        time.Time
+	counts     map[Key]*instanceCounts
+	stopped    map[Slot]bool
+	unanswered map[string]bool // see Leader; these tasks do not count, because their hosts may be down
 }
 
 // instanceCounts are the numbers of a job's instances that count toward its sla_policy.
@@ -103,6 +104,10 @@ type instanceCounts struct {
 
 func (s *State) newStopRule(now time.Time) *stopRule {
 	return &stopRule{state: s, now: now}
+}
+
+func (l *Leader) newStopRule(now time.Time) *stopRule {
+	return &stopRule{state: l.state, now: now, unanswered: l.unanswered}
 }
 
 // allows reports whether the scheduler may stop a task now. A ready task may stop if enough instances
@@ -201,7 +206,7 @@ func (r *stopRule) isMature(slot Slot) bool {
 }
 
 // countsOf returns the counts of a job. Its cost depends on the size of the job only if the policy has
-// a duration, or during a rollback.
+// a duration, during a rollback, or while the master has not reported all tasks.
 func (r *stopRule) countsOf(key Key) *instanceCounts {
 	if counts := r.counts[key]; counts != nil {
 		return counts
@@ -215,6 +220,13 @@ func (r *stopRule) countsOf(key Key) *instanceCounts {
 				counts.ready++
 			} else if r.isRestored(job, s.ServingTask(Slot{key, i})) {
 				counts.restored++
+			}
+		}
+	}
+	if len(r.unanswered) > 0 {
+		for t := range s.ActiveTasks(key) {
+			if r.unanswered[t.ID] && t.Listed() && t.Instance < job.Size && t == s.ServingTask(t.Slot()) {
+				r.deduct(counts, t.Slot())
 			}
 		}
 	}
@@ -241,15 +253,20 @@ func (r *stopRule) record(t *Task, purpose stopPurpose) (undo func()) {
 	}
 	counts := r.countsOf(t.Job)
 	before := *counts
-	counts.listed--
-	if r.isMature(t.Slot()) {
-		counts.ready--
-	}
+	r.deduct(counts, t.Slot())
 	initMap(&r.stopped)
 	r.stopped[t.Slot()] = true
 	return func() {
 		*counts = before
 		delete(r.stopped, t.Slot())
+	}
+}
+
+// deduct removes a listed instance from counts.
+func (r *stopRule) deduct(counts *instanceCounts, slot Slot) {
+	counts.listed--
+	if r.isMature(slot) {
+		counts.ready--
 	}
 }
 

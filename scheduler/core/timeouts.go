@@ -44,6 +44,7 @@ func (ap *applier) restartTimeouts() {
 		if reconciled := ap.now.Add(reconcileTimeout); t.Until.Before(reconciled) {
 			t.Until = reconciled
 		}
+		t.WatchSuspended = ap.Format >= pacedFormat && ap.meetsWatchCondition(&t) // its host may have failed in the meantime
 		ap.putTask(t.ID, &t)
 	}
 	if ap.leader != nil {
@@ -60,6 +61,7 @@ func (l *Leader) advanceTime(now time.Time, d *Decision) {
 		d.wakeAt(reconciled)
 	case l.state.Format >= 2 && (l.needsResume || ok && now.Sub(due) > reconcileTimeout):
 		d.Events = append(d.Events, Event{At: now, Woken: &Woken{Resumed: true}})
+		l.RequestReconciliation(now)
 	case ok && due.After(now) && !l.state.isAheadOf(now):
 		d.wakeAt(due)
 	case ok:

@@ -100,7 +100,7 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 		return h.coordinator.denies
 	case v1.CauseSLAPolicy:
 		policy := h.policyConfig(j).SLA
-		return j.Health.Ready < len(j.wanted()) || (policy != nil && (policy.Count >= len(j.wanted()) || policy.Duration > 0))
+		return j.Health.Ready < len(j.wanted()) || !h.allSteady(0) || (policy != nil && (policy.Count >= len(j.wanted()) || policy.Duration > 0))
 	case v1.CauseOverlap:
 		tasks := h.alive(j.Key, newest.Instance)
 		return len(tasks) > 1 || (len(tasks) == 1 && tasks[0] != t) || j.isUpdating() || h.mayBeOnWatch(j, t)
