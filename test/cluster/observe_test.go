@@ -63,6 +63,7 @@ type job struct {
 
 // detail has the fields of v1.Event.Detail that the checks use.
 type detail struct {
+	Status    string
 	Job       json.RawMessage // a key or a configuration
 	Instances json.RawMessage // a list or a number
 	AtOnce    int             `json:"at_once"`
@@ -219,6 +220,8 @@ func (h *history) handleEvent(e v1.Event, judge bool) {
 		for _, j := range h.jobs {
 			j.rollout = rollout{}
 		}
+	case e.Kind == v1.EventReported && d.Status == v1.TaskPartitioned && h.stops[d.Task] == nil: // the same event may stop the task
+		h.status[d.Task] = d.Status
 	case e.Kind == v1.EventRestarted && h.jobs[key] != nil:
 		previous := h.jobs[key].rollout
 		earlier := previous.replaced
