@@ -103,10 +103,13 @@ func TestUpdateWaitsForMasterAndLeader(t *testing.T) {
 func TestAbortedRollbackEndsOverlap(t *testing.T) {
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 		config := fmt.Sprintf("update_config: {overlap: true, watch: 30s, sla_aware: true}, sla_policy: {coordinator_url: %q}, ", cluster.CoordinatorURL)
-		f.create("web", config+serviceOf(1, "cmdline: serve"))
-		f.Dewar("job", "update", f.JobFile("web", config+serviceOf(1, "cmdline: serve v=2")))
+		const process = "checks: [{role: readiness, interval: 1s, shell: probe}], cmdline: serve"
+		f.create("web", config+serviceOf(1, process))
+		f.Dewar("job", "update", f.JobFile("web", config+serviceOf(1, process+" v=2")))
 		time.Sleep(15 * time.Second)
 		f.SetCoordinator(false)
+		f.Tasks(web)[0].SetUnready(true) // so the rollback cannot simply keep the old task
+		time.Sleep(10 * time.Second)
 		f.Dewar("update", "rollback", web)
 		time.Sleep(time.Minute)
 		if tasks := f.Tasks(web); len(tasks) != 2 {
