@@ -26,6 +26,14 @@ type rollout struct {
 	earlier   map[int]replacement // of the rollouts that a restart may have superseded
 }
 
+// remember records that an instance has served before a restart, and so is not a standby.
+func (r *rollout) remember(instance int, at time.Time) {
+	if r.earlier == nil {
+		r.earlier = map[int]replacement{}
+	}
+	r.earlier[instance] = replacement{at: at}
+}
+
 type replacement struct {
 	at  time.Time
 	was belief

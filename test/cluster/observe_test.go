@@ -70,8 +70,12 @@ type detail struct {
 	Now       bool
 	Task      string
 	Victims   []string
-	Volume    json.RawMessage
-	Abandon   bool
+	Stop      []struct { // of a restart
+		Instance int
+		Was      string
+	}
+	Volume  json.RawMessage
+	Abandon bool
 }
 
 // decode returns the zero value if data has another type.
@@ -258,6 +262,11 @@ func (h *history) handleEvent(e v1.Event, judge bool) {
 			h.chosen[t.ID] = h.choices[instanceKey(t.Job, t.Instance)]
 		}
 		h.status[t.ID] = t.Status
+	}
+	for _, s := range d.Stop {
+		if j := h.jobs[key]; j != nil && j.rollout.replaced != nil && s.Was == "ready" && j.rollout.replaced[s.Instance].at.Before(e.At) { // a drain has stopped it first
+			j.rollout.remember(s.Instance, e.At)
+		}
 	}
 	for _, s := range h.stops { // the task may still be on its way to the host
 		switch t := s.task; {
