@@ -40,10 +40,7 @@ func (k knownAgents) hasSuccessor(id, host string) bool {
 // that the state does not have, as after a restore.
 func (l *Leader) Confirm(r Reported) {
 	delete(l.strays, r.Task)
-	if t := l.state.Tasks[r.Task]; t != nil && l.unanswered[t.ID] && l.rollouts[t.Job] != nil {
-		l.rollouts[t.Job].job = nil // the task counts toward the sla_policy again
-	}
-	delete(l.unanswered, r.Task)
+	l.recordAnswer(r.Task)
 	switch t := l.state.Tasks[r.Task]; {
 	case r.Status == TaskPartitioned || r.Status == TaskLost:
 	case t != nil:

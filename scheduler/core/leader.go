@@ -321,9 +321,7 @@ func (l *Leader) taskChanged(old, current *Task) {
 	if old != nil && current != nil && (old.KillNow != current.KillNow || old.PreemptedFor != current.PreemptedFor) {
 		l.kills.sendBy(current, time.Time{}) // it has become more urgent
 	}
-	if r := l.rollouts[cmp.Or(current, old).Job]; r != nil {
-		r.job = nil
-	}
+	l.reexamineRollout(cmp.Or(current, old).Job)
 	queues := l.queues[cmp.Or(current, old).Job]
 	for _, q := range queues {
 		l.markDirty(q)

@@ -53,9 +53,10 @@ func (h *harness) decide() {
 	if r := d.Reconcile; r != nil {
 		fmt.Fprintf(&h.out, "reconcile %d tasks%s\n", len(r.Tasks), cond(r.All, ", and all others", ""))
 		for _, t := range r.Tasks {
-			if h.s.Tasks[t.ID].WatchSuspended {
+			if h.s.Tasks[t.ID].Unconfirmed {
 				fmt.Fprintf(&h.out, "the master confirms #%d\n", t.Number)
 				h.apply(Event{Reported: &Reported{Task: t.ID, Status: TaskRunning}})
+				delete(h.l.unanswered, t.ID)
 			}
 		}
 	}

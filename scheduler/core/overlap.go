@@ -55,14 +55,16 @@ func (s *State) restorableTask(slot Slot, revision int, overlap bool) *Task {
 }
 
 // cancelOverlap makes the predecessor the task of its instance again if its replacement would be the
-// same and does not serve. That happens when a predecessor recovers or its drain ends. An update keeps
+// same and is not ready. That happens when a predecessor recovers or its drain ends. An update keeps
 // a replacement that it has launched, because start_timeout limits the wait.
 func (ap *applier) cancelOverlap(slot Slot, inst Instance) (canceled bool) {
 	old, next := ap.predecessor(slot), ap.Tasks[inst.Task]
-	if ap.Format < pacedFormat || !old.Listed() || !ap.meetsWatchCondition(old) || ap.Drains[old.Host] != nil {
+	switch {
+	case ap.Format < pacedFormat || !old.isKnownToServe() || ap.Drains[old.Host] != nil:
 		return false
-	}
-	if next == nil || next.Listed() || (next.Agent != "" && !inst.Updating.IsZero()) || !SameTasks(ap.Config(old), ap.Config(next)) {
+	case next == nil || next.Ready() || !SameTasks(ap.Config(old), ap.Config(next)):
+		return false
+	case !inst.Updating.IsZero() && (next.Agent != "" || !ap.meetsWatchCondition(old)):
 		return false
 	}
 	ap.killTasks([]*Task{next}, ap.message(msgDuplicate, old.ID))
@@ -105,7 +107,9 @@ func (s *State) choosePredecessor(slot Slot) *Task {
 // a draining host.
 func (s *State) isDrainReplacement(t, old *Task) bool {
 	moved := s.Drains[old.Host] != nil && s.Drains[t.Host] == nil
-	failed := t.Ancestor != old.ID || (t.Health != nil && t.Health.Failures > 0)
+	ancestor := s.Tasks[t.Ancestor]
+	retried := ancestor != nil && (ancestor.Status == TaskFailed || ancestor.Status == TaskFinished)
+	failed := retried || (t.Health != nil && t.Health.Failures > 0)
 	return moved && t.Ready() && !failed && SameTasks(s.Config(t), s.Config(old))
 }
 
@@ -143,11 +147,13 @@ func (ap *applier) overlapDeadline(inst *Instance, t *Task) time.Time {
 
 // onlySiblingServes reports whether a task does not serve, but the other task of its instance does.
 func (s *State) onlySiblingServes(t *Task) bool {
-	if s.Format < pacedFormat || t.Listed() {
+	if s.Format < pacedFormat || t.isKnownToServe() {
 		return false
 	}
-	return slices.ContainsFunc(s.ActiveTasksOf(t.Slot()), func(other *Task) bool { return other.ID != t.ID && other.Listed() })
+	return slices.ContainsFunc(s.ActiveTasksOf(t.Slot()), func(other *Task) bool { return other.ID != t.ID && other.isKnownToServe() })
 }
+
+func (t *Task) isKnownToServe() bool { return t.Listed() && !t.Unconfirmed }
 
 // isObsolete reports whether a task would only hold resources in an overlap.
 func (s *State) isObsolete(t *Task) bool { return s.isBeingRolledBack(t) && !t.Listed() }

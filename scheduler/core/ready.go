@@ -75,7 +75,7 @@ func (r *Reported) changesHealth(t *Task) bool {
 	switch {
 	case t == nil || !t.Status.Active():
 		return false
-	case t.WatchSuspended, r.Health != nil && (t.Health == nil || *t.Health != *r.Health || t.FromBackup), r.NoHealth && t.Health != nil:
+	case t.Unconfirmed, r.Health != nil && (t.Health == nil || *t.Health != *r.Health || t.FromBackup), r.NoHealth && t.Health != nil:
 		return true
 	}
 	return r.Ready != nil && r.Status == TaskRunning && t.Status == TaskRunning && *r.Ready == t.checksFail()
@@ -84,7 +84,7 @@ func (r *Reported) changesHealth(t *Task) bool {
 // storeHealth copies the summary of a status update into a copy of a task. An update from the
 // master has none, and leaves the stored one as it is.
 func (ap *applier) storeHealth(t *Task, r *Reported) {
-	t.WatchSuspended = false
+	t.Unconfirmed = false
 	t.FromBackup = t.FromBackup && r.Health == nil && !r.NoHealth
 	if r.NoHealth && t.Health != nil {
 		r.Ready = cmp.Or(r.Ready, new(!t.ChecksFail))
@@ -163,7 +163,7 @@ func (ap *applier) refreshHealth(old, t *Task, r Reported) {
 		if ap.Format >= pacedFormat && old.Listed() && !t.Listed() {
 			t.ListedUntil = ap.now
 		}
-		if old.WatchSuspended || ap.meetsWatchCondition(t) != ap.meetsWatchCondition(old) || newFailures(old, t) > 0 && !ap.rollingBack(t.Job) {
+		if old.Unconfirmed || ap.meetsWatchCondition(t) != ap.meetsWatchCondition(old) || newFailures(old, t) > 0 && !ap.rollingBack(t.Job) {
 			t.Until = ap.updateDeadline(t) // the watch starts over
 		}
 	}

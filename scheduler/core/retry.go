@@ -43,6 +43,19 @@ func (l *Leader) unansweredTasks() (tasks []*Task) {
 	return tasks
 }
 
+// recordAnswer records that the master has reported a task.
+func (l *Leader) recordAnswer(id string) {
+	t := l.state.Tasks[id]
+	if t == nil || !l.unanswered[id] {
+		return
+	}
+	delete(l.unanswered, id)
+	l.reexamineRollout(t.Job)    // the task counts toward the sla_policy again
+	if t.Status == TaskKilling { // the master drops the kills of tasks that it does not know
+		l.kills.sendBy(t, time.Time{})
+	}
+}
+
 // reconcileDue adds a reconciliation if one is due: either a periodic one of all tasks, or one
 // of the tasks that have had no status update in this session, or since they were launched or
 // killed. A killed task that turns out to be running is killed again.

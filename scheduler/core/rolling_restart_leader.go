@@ -109,6 +109,7 @@ func (p *restartPlanner) stop(instances []int, limit int) {
 	for _, i := range instances {
 		t := p.state.ServingTask(p.slot(i))
 		newest := p.state.Tasks[p.state.Instances[p.slot(i)].Task]
+		old := p.state.predecessor(p.slot(i))
 		switch {
 		case limit <= 0:
 			return
@@ -116,7 +117,7 @@ func (p *restartPlanner) stop(instances []int, limit int) {
 			p.failIfIdle(codePinnedToDrain.with(i, t.Host))
 		case !named && t.Listed() && len(p.failing) > 0 && stops.countsOf(p.job.Key).listed <= 1:
 			p.failIfIdle(codeLastServing.with(i, p.failing[0]))
-		case !named && p.state.predecessor(p.slot(i)).Listed(): // the next task would be like the newest
+		case !named && (old.Ready() || old.level() > newest.level()): // the next task would be like the newest
 			p.hold(newest, codeOnWatch.with(i))
 		case !named && !stops.allows(t, forReplacement):
 			p.hold(t, stops.objection(t, forReplacement))

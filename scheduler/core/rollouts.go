@@ -35,6 +35,13 @@ func (l *Leader) watchRollout(key Key) {
 	l.rollouts[key].job = nil
 }
 
+// reexamineRollout is called after a change of one of a job's instances or tasks.
+func (l *Leader) reexamineRollout(key Key) {
+	if r := l.rollouts[key]; r != nil {
+		r.job = nil
+	}
+}
+
 // reexamineRollouts is called after a change that is not in any job or task.
 func (l *Leader) reexamineRollouts() {
 	for _, r := range l.rollouts {

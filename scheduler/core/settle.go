@@ -16,6 +16,9 @@ func (ap *applier) settle() {
 	for len(ap.touched) > 0 {
 		slot := ap.touched[0]
 		ap.touched = ap.touched[1:]
+		if ap.leader != nil {
+			ap.leader.reexamineRollout(slot.Job)
+		}
 		if j := ap.Jobs[slot.Job]; j != nil && j.Update != nil {
 			ap.indexInstance(slot)
 			ap.evaluateInstance(j, slot)
@@ -69,7 +72,7 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 		inst.Overlap, reason = false, ap.message(msgReplacedByUpdate, inst.Task)
 		if d := ap.Drains[old.Host]; d != nil {
 			reason = d.killReason()
-		} else if ap.Format >= pacedFormat && ap.Jobs[slot.Job].Update == nil && old.Revision == ap.Tasks[inst.Task].Revision { // its drain was canceled
+		} else if ap.Format >= pacedFormat && ap.Jobs[slot.Job].Update == nil && SameTasks(ap.Config(old), ap.Config(ap.Tasks[inst.Task])) { // its drain was canceled
 			reason = ap.message(msgDuplicate, inst.Task)
 		}
 		ap.Instances[slot] = &inst

@@ -150,8 +150,9 @@ type Task struct {
 	KillNow bool `json:"kill_now,omitempty" since:"4"`
 	// FromBackup is true from the restore of a backup until the task's executor reports its health.
 	FromBackup bool `json:"from_backup,omitempty" since:"4"`
-	// WatchSuspended is true if the task was on watch when a Mesos session began, until it is reported again.
-	WatchSuspended bool `json:"watch_suspended,omitempty" since:"4"`
+	// Unconfirmed is true if the task was on watch or in an overlap when a Mesos session began, until
+	// it is reported again. Its host may have failed in the meantime.
+	Unconfirmed bool `json:"unconfirmed,omitempty" since:"4"`
 	// ListedUntil is when a change of its health last removed the running task from service discovery.
 	ListedUntil time.Time `json:"listed_until,omitzero" since:"4"`
 }

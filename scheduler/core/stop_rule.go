@@ -124,7 +124,7 @@ func (r *stopRule) allows(t *Task, purpose stopPurpose) bool {
 		return false
 	}
 	available := r.available(t, purpose)
-	if !t.Ready() || r.isMature(t.Slot()) {
+	if (!t.Ready() && r.isListed(t.Slot())) || (t.Ready() && r.isMature(t.Slot())) {
 		available--
 	}
 	return available >= r.required(t, purpose)
@@ -162,7 +162,7 @@ func (r *stopRule) reducesService(t *Task, purpose stopPurpose) bool {
 	}
 	if purpose == forDrain {
 		for _, other := range r.state.ActiveTasksOf(t.Slot()) {
-			if other != t && other.level() >= t.level() {
+			if other != t && r.levelOf(other) >= t.level() {
 				return false
 			}
 		}
@@ -197,11 +197,24 @@ func (r *stopRule) required(t *Task, purpose stopPurpose) int {
 	return policy.MinAvailable(wanted)
 }
 
+// levelOf returns the serviceLevel with which a task counts.
+func (r *stopRule) levelOf(t *Task) serviceLevel {
+	if r.unanswered[t.ID] {
+		return levelDown
+	}
+	return t.level()
+}
+
+// isListed reports whether an instance counts as listed.
+func (r *stopRule) isListed(slot Slot) bool {
+	return slices.ContainsFunc(r.state.ActiveTasksOf(slot), func(t *Task) bool { return r.levelOf(t) > levelDown })
+}
+
 // isMature reports whether an instance has been ready for the duration of its job's sla_policy.
 func (r *stopRule) isMature(slot Slot) bool {
 	duration := time.Duration(r.state.Jobs[slot.Job].sla().Duration)
 	return slices.ContainsFunc(r.state.ActiveTasksOf(slot), func(t *Task) bool {
-		return t.Ready() && (duration == 0 || r.now.Sub(t.Since()) >= duration)
+		return r.levelOf(t) == levelReady && (duration == 0 || r.now.Sub(t.Since()) >= duration)
 	})
 }
 
@@ -213,20 +226,16 @@ func (r *stopRule) countsOf(key Key) *instanceCounts {
 	}
 	s, job, index := r.state, r.state.Jobs[key], r.state.jobs[key]
 	counts := &instanceCounts{wanted: index.wanted, ready: index.atLevel[levelReady], listed: s.servingCount(key)}
-	if job.sla().Duration > 0 || s.rollingBack(key) {
+	if job.sla().Duration > 0 || s.rollingBack(key) || len(r.unanswered) > 0 {
 		counts.ready = 0
 		for i := range job.Size {
+			if s.ServingTask(Slot{key, i}).Listed() && !r.isListed(Slot{key, i}) {
+				counts.listed--
+			}
 			if r.isMature(Slot{key, i}) {
 				counts.ready++
 			} else if r.isRestored(job, s.ServingTask(Slot{key, i})) {
 				counts.restored++
-			}
-		}
-	}
-	if len(r.unanswered) > 0 {
-		for t := range s.ActiveTasks(key) {
-			if r.unanswered[t.ID] && t.Listed() && t.Instance < job.Size && t == s.ServingTask(t.Slot()) {
-				r.deduct(counts, t.Slot())
 			}
 		}
 	}
@@ -253,20 +262,17 @@ func (r *stopRule) record(t *Task, purpose stopPurpose) (undo func()) {
 	}
 	counts := r.countsOf(t.Job)
 	before := *counts
-	r.deduct(counts, t.Slot())
+	if r.isListed(t.Slot()) {
+		counts.listed--
+	}
+	if r.isMature(t.Slot()) {
+		counts.ready--
+	}
 	initMap(&r.stopped)
 	r.stopped[t.Slot()] = true
 	return func() {
 		*counts = before
 		delete(r.stopped, t.Slot())
-	}
-}
-
-// deduct removes a listed instance from counts.
-func (r *stopRule) deduct(counts *instanceCounts, slot Slot) {
-	counts.listed--
-	if r.isMature(slot) {
-		counts.ready--
 	}
 }
 

@@ -44,11 +44,28 @@ func (ap *applier) restartTimeouts() {
 		if reconciled := ap.now.Add(reconcileTimeout); t.Until.Before(reconciled) {
 			t.Until = reconciled
 		}
-		t.WatchSuspended = ap.Format >= pacedFormat && ap.meetsWatchCondition(&t) // its host may have failed in the meantime
 		ap.putTask(t.ID, &t)
 	}
+	ap.markUnconfirmed()
 	if ap.leader != nil {
 		ap.leader.needsResume = false
+	}
+}
+
+// markUnconfirmed marks the tasks on whose health Apply itself decides to stop another task. Marking all
+// would add an event for each task to every session.
+func (ap *applier) markUnconfirmed() {
+	for _, old := range ap.Tasks {
+		if ap.Format < pacedFormat || old.Status != TaskRunning || ap.Instances[old.Slot()] == nil || !ap.isOnWatch(old.Slot()) {
+			continue
+		}
+		t := *old
+		t.Unconfirmed = true
+		ap.putTask(t.ID, &t)
+		if ap.leader != nil {
+			initMap(&ap.leader.unanswered)
+			ap.leader.unanswered[t.ID] = true
+		}
 	}
 }
 

@@ -48,7 +48,7 @@ func (ap *applier) evaluateInstance(job *Job, slot Slot) {
 // passedWatch reports whether the newest task of an instance has passed its watch (updateDeadline).
 func (ap *applier) passedWatch(inst *Instance) bool {
 	t := ap.Tasks[inst.Task]
-	return ap.meetsWatchCondition(t) && t.Number >= inst.First && t.Until.IsZero() && !t.WatchSuspended
+	return ap.meetsWatchCondition(t) && t.Number >= inst.First && t.Until.IsZero() && !t.Unconfirmed
 }
 
 // advanceUpdate starts updating further instances, or ends the update.
