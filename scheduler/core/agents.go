@@ -40,7 +40,7 @@ func (k knownAgents) hasSuccessor(id, host string) bool {
 // that the state does not have, as after a restore.
 func (l *Leader) Confirm(r Reported) {
 	delete(l.strays, r.Task)
-	l.recordAnswer(r.Task)
+	l.markReported(r.Task)
 	switch t := l.state.Tasks[r.Task]; {
 	case r.Status == TaskPartitioned || r.Status == TaskLost:
 	case t != nil:

@@ -111,7 +111,7 @@ func (h *harness) execute(line string) {
 	case "lead":
 		h.l = Lead(&h.s, place.Config{Seed: 1})
 		h.l.Subscribed(h.now)
-		clear(h.l.unanswered)      // the master confirms every task at once
+		clear(h.l.unreported)      // the master confirms every task at once
 		h.l.caughtUp = time.Time{} // a transcript has no status updates in flight
 		return
 	case "revisions":

@@ -30,19 +30,19 @@ type Leader struct {
 	strays    map[string]string // the agents of running tasks that the state does not have, by task ID
 	drains    drainSummary
 
-	queues            map[Key][]*queue // pending tasks by job
-	dirtyQueues       []*queue         // the queues to examine in the next decision
-	hasNewOffers      bool             // there are new offers, so every queue has to be examined
-	subscribedAt      time.Time        // when the session started
-	needsResume       bool             // timeouts have not been restarted for this session; see timeouts.go
-	avoided           avoidedAgents
-	kills             killSchedule
-	orphans           []Kill          // unknown or terminal tasks to kill
-	nextReconcile     time.Time       // when to reconcile all tasks next
-	reconcileInterval time.Duration   // the interval before that reconciliation; zero until the first one of a session
-	unconfirmed       timers          // when to reconcile ASSIGNED tasks, and LOST ones whose end was never reported
-	unanswered        map[string]bool // IDs of the tasks that may be running, and that the master has not reported in this session
-	nextInquiry       time.Time       // when to reconcile those again
+	queues                  map[Key][]*queue // pending tasks by job
+	dirtyQueues             []*queue         // the queues to examine in the next decision
+	hasNewOffers            bool             // there are new offers, so every queue has to be examined
+	subscribedAt            time.Time        // when the session started
+	needsResume             bool             // timeouts have not been restarted for this session; see timeouts.go
+	avoided                 avoidedAgents
+	kills                   killSchedule
+	orphans                 []Kill          // unknown or terminal tasks to kill
+	nextReconcile           time.Time       // when to reconcile all tasks next
+	reconcileInterval       time.Duration   // the interval before that reconciliation; zero until the first one of a session
+	unconfirmed             timers          // when to reconcile ASSIGNED tasks, and LOST ones whose end was never reported
+	unreported              map[string]bool // IDs of the tasks that may be running, and that the master has not reported in this session
+	nextUnreportedReconcile time.Time       // when to reconcile those again
 
 	preemptions
 	coverage
@@ -178,13 +178,13 @@ func (l *Leader) Subscribed(now time.Time) {
 	l.resetRollouts()
 	l.nextReconcile = now
 	l.reconcileInterval = 0
-	l.unanswered = map[string]bool{}
-	l.nextInquiry = now
+	l.unreported = map[string]bool{}
+	l.nextUnreportedReconcile = now
 	for _, t := range l.state.tasksByAge() {
 		l.syncPool(nil, t)
 		l.kills.sendBy(t, time.Time{})
 		if t.mayRun() {
-			l.unanswered[t.ID] = true
+			l.unreported[t.ID] = true
 		}
 		if t.isLive() {
 			l.caughtUp = now.Add(catchUpTime)

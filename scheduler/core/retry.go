@@ -14,7 +14,7 @@ const (
 	// A restarted master waits ten minutes for its agents. During that time it does not respond
 	// about the tasks of a missing agent, and it announces neither the agent's return nor its loss.
 	// So those tasks are reconciled at this interval until it responds.
-	inquiryInterval = 15 * time.Second
+	unreportedReconcileInterval = 15 * time.Second
 
 	launchReconcileDelay = 30 * time.Second // a launched task that has not been reported after this time is reconciled
 )
@@ -30,26 +30,26 @@ func (t *Task) mayRun() bool {
 	return t != nil && (t.activeAgent() != "" || (t.Status == TaskLost && t.KillReason != ""))
 }
 
-// unansweredTasks returns the tasks that the master has not reported in this session, the oldest first.
-func (l *Leader) unansweredTasks() (tasks []*Task) {
-	for id := range l.unanswered {
+// unreportedTasks returns the tasks that the master has not reported in this session, the oldest first.
+func (l *Leader) unreportedTasks() (tasks []*Task) {
+	for id := range l.unreported {
 		if t := l.state.Tasks[id]; t.mayRun() {
 			tasks = append(tasks, t)
 		} else {
-			delete(l.unanswered, id)
+			delete(l.unreported, id)
 		}
 	}
 	slices.SortFunc(tasks, compareAge)
 	return tasks
 }
 
-// recordAnswer records that the master has reported a task.
-func (l *Leader) recordAnswer(id string) {
+// markReported records that the master has reported a task.
+func (l *Leader) markReported(id string) {
 	t := l.state.Tasks[id]
-	if t == nil || !l.unanswered[id] {
+	if t == nil || !l.unreported[id] {
 		return
 	}
-	delete(l.unanswered, id)
+	delete(l.unreported, id)
 	l.reexamineRollout(t.Job)    // the task counts toward the sla_policy again
 	if t.Status == TaskKilling { // the master drops the kills of tasks that it does not know
 		l.kills.sendBy(t, time.Time{})
@@ -74,12 +74,12 @@ func (l *Leader) reconcileDue(now time.Time, d *Decision) {
 			r.Tasks = append(r.Tasks, t)
 		}
 	}
-	if !l.nextInquiry.After(now) {
-		r.Tasks = append(r.Tasks, l.unansweredTasks()...)
-		l.nextInquiry = now.Add(inquiryInterval)
+	if !l.nextUnreportedReconcile.After(now) {
+		r.Tasks = append(r.Tasks, l.unreportedTasks()...)
+		l.nextUnreportedReconcile = now.Add(unreportedReconcileInterval)
 	}
-	if len(l.unanswered) > 0 {
-		d.wakeAt(l.nextInquiry)
+	if len(l.unreported) > 0 {
+		d.wakeAt(l.nextUnreportedReconcile)
 	}
 	if !l.nextReconcile.After(now) {
 		r = Reconcile{All: true}

@@ -91,7 +91,7 @@ type stopRule struct {
 	now        time.Time
 	counts     map[Key]*instanceCounts
 	stopped    map[Slot]bool
-	unanswered map[string]bool // see Leader; these tasks do not count, because their hosts may be down
+	unreported map[string]bool // see Leader; these tasks do not count, because their hosts may be down
 }
 
 // instanceCounts are the numbers of a job's instances that count toward its sla_policy.
@@ -107,7 +107,7 @@ func (s *State) newStopRule(now time.Time) *stopRule {
 }
 
 func (l *Leader) newStopRule(now time.Time) *stopRule {
-	return &stopRule{state: l.state, now: now, unanswered: l.unanswered}
+	return &stopRule{state: l.state, now: now, unreported: l.unreported}
 }
 
 // allows reports whether the scheduler may stop a task now. A ready task may stop if enough instances
@@ -199,7 +199,7 @@ func (r *stopRule) required(t *Task, purpose stopPurpose) int {
 
 // levelOf returns the serviceLevel with which a task counts.
 func (r *stopRule) levelOf(t *Task) serviceLevel {
-	if r.unanswered[t.ID] {
+	if r.unreported[t.ID] {
 		return levelDown
 	}
 	return t.level()
@@ -226,7 +226,7 @@ func (r *stopRule) countsOf(key Key) *instanceCounts {
 	}
 	s, job, index := r.state, r.state.Jobs[key], r.state.jobs[key]
 	counts := &instanceCounts{wanted: index.wanted, ready: index.atLevel[levelReady], listed: s.servingCount(key)}
-	if job.sla().Duration > 0 || s.rollingBack(key) || len(r.unanswered) > 0 {
+	if job.sla().Duration > 0 || s.rollingBack(key) || len(r.unreported) > 0 {
 		counts.ready = 0
 		for i := range job.Size {
 			if s.ServingTask(Slot{key, i}).Listed() && !r.isListed(Slot{key, i}) {

@@ -63,8 +63,8 @@ func (ap *applier) markUnconfirmed() {
 		t.Unconfirmed = true
 		ap.putTask(t.ID, &t)
 		if ap.leader != nil {
-			initMap(&ap.leader.unanswered)
-			ap.leader.unanswered[t.ID] = true
+			initMap(&ap.leader.unreported)
+			ap.leader.unreported[t.ID] = true
 		}
 	}
 }
