@@ -131,8 +131,12 @@ func (j *Job) updateConfig() task.UpdateConfig {
 }
 
 // Older returns an active task of an instance that also has a newer task, or nil. Such a task
-// is either being replaced by an update with overlap, or has come back and is being killed.
+// is either being replaced by an update with overlap, or has come back and is being killed. If the
+// instance has both, the result is the former.
 func (s *State) Older(slot Slot) *Task {
+	if t := s.predecessor(slot); t != nil && t.ID != s.Instances[slot].Task {
+		return t
+	}
 	if tasks := s.ActiveTasksOf(slot); len(tasks) > 0 && tasks[0].ID != s.Instances[slot].Task {
 		return tasks[0]
 	}
