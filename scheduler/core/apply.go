@@ -113,6 +113,9 @@ func (ap *applier) dispatch(e *Event) *RejectedError {
 		if e.Woken.Resumed {
 			ap.restartTimeouts()
 		}
+		for _, id := range e.Woken.Unconfirmed {
+			ap.markUnconfirmed(ap.Tasks[id])
+		}
 		return nil
 	case e.UpdateAdvanced != nil:
 		return ap.applyUpdateStep(e.UpdateAdvanced)

@@ -167,6 +167,8 @@ type Woken struct {
 	Resumed bool `json:"resumed,omitempty" since:"2"` // there was no Mesos session for a while; see timeouts.go
 
 	Vetoes map[string]string `json:"vetoes,omitempty" since:"2"` // by task ID, why tasks whose update timed out could not be placed
+
+	Unconfirmed []string `json:"unconfirmed,omitempty" since:"4"` // IDs of the tasks to mark; see Task.Unconfirmed
 }
 
 // Framework records the Mesos framework ID. The ID is empty if the master has removed the

@@ -43,6 +43,7 @@ type Leader struct {
 	unconfirmed             timers          // when to reconcile ASSIGNED tasks, and LOST ones whose end was never reported
 	unreported              map[string]bool // IDs of the tasks that may be running, and that the master has not reported in this session
 	nextUnreportedReconcile time.Time       // when to reconcile those again
+	lateOverlaps            []string        // IDs of unreported tasks that have got a replacement
 
 	preemptions
 	coverage
@@ -254,6 +255,7 @@ func (l *Leader) Decide(now time.Time) Decision {
 	defer clear(l.outdated)
 	if l.pool != nil {
 		l.advanceTime(now, &d)
+		l.markLateOverlaps(now, &d)
 	}
 	l.triggerDueJobs(now, &d)
 	if l.pool != nil {
@@ -320,6 +322,9 @@ func (l *Leader) taskChanged(old, current *Task) {
 	}
 	if old != nil && current != nil && (old.KillNow != current.KillNow || old.PreemptedFor != current.PreemptedFor) {
 		l.kills.sendBy(current, time.Time{}) // it has become more urgent
+	}
+	if old == nil && l.unreported[current.Ancestor] {
+		l.lateOverlaps = append(l.lateOverlaps, current.Ancestor)
 	}
 	l.reexamineRollout(cmp.Or(current, old).Job)
 	queues := l.queues[cmp.Or(current, old).Job]

@@ -1,9 +1,6 @@
 package core
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 const (
 	// All tasks are reconciled after each subscription, again after five minutes, and then at
@@ -23,37 +20,6 @@ const (
 func (l *Leader) RequestReconciliation(now time.Time) {
 	l.nextReconcile = now
 	l.reconcileInterval /= 2 // reconcileDue doubles it again
-}
-
-// mayRun reports whether a task is active on an agent, or was given up without its kill being confirmed.
-func (t *Task) mayRun() bool {
-	return t != nil && (t.activeAgent() != "" || (t.Status == TaskLost && t.KillReason != ""))
-}
-
-// unreportedTasks returns the tasks that the master has not reported in this session, the oldest first.
-func (l *Leader) unreportedTasks() (tasks []*Task) {
-	for id := range l.unreported {
-		if t := l.state.Tasks[id]; t.mayRun() {
-			tasks = append(tasks, t)
-		} else {
-			delete(l.unreported, id)
-		}
-	}
-	slices.SortFunc(tasks, compareAge)
-	return tasks
-}
-
-// markReported records that the master has reported a task.
-func (l *Leader) markReported(id string) {
-	t := l.state.Tasks[id]
-	if t == nil || !l.unreported[id] {
-		return
-	}
-	delete(l.unreported, id)
-	l.reexamineRollout(t.Job)    // the task counts toward the sla_policy again
-	if t.Status == TaskKilling { // the master drops the kills of tasks that it does not know
-		l.kills.sendBy(t, time.Time{})
-	}
 }
 
 // reconcileDue adds a reconciliation if one is due: either a periodic one of all tasks, or one

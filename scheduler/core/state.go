@@ -150,8 +150,8 @@ type Task struct {
 	KillNow bool `json:"kill_now,omitempty" since:"4"`
 	// FromBackup is true from the restore of a backup until the task's executor reports its health.
 	FromBackup bool `json:"from_backup,omitempty" since:"4"`
-	// Unconfirmed is true if the task was on watch or in an overlap when a Mesos session began, until
-	// it is reported again. Its host may have failed in the meantime.
+	// Unconfirmed is true if the task is on watch or in an overlap, and the master has not reported it
+	// in the current session. Its host may have failed.
 	Unconfirmed bool `json:"unconfirmed,omitempty" since:"4"`
 	// ListedUntil is when a change of its health last removed the running task from service discovery.
 	ListedUntil time.Time `json:"listed_until,omitzero" since:"4"`

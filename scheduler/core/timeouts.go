@@ -46,26 +46,11 @@ func (ap *applier) restartTimeouts() {
 		}
 		ap.putTask(t.ID, &t)
 	}
-	ap.markUnconfirmed()
+	for _, t := range ap.Tasks {
+		ap.markUnconfirmed(t)
+	}
 	if ap.leader != nil {
 		ap.leader.needsResume = false
-	}
-}
-
-// markUnconfirmed marks the tasks on whose health Apply itself decides to stop another task. Marking all
-// would add an event for each task to every session.
-func (ap *applier) markUnconfirmed() {
-	for _, old := range ap.Tasks {
-		if ap.Format < pacedFormat || old.Status != TaskRunning || ap.Instances[old.Slot()] == nil || !ap.isOnWatch(old.Slot()) {
-			continue
-		}
-		t := *old
-		t.Unconfirmed = true
-		ap.putTask(t.ID, &t)
-		if ap.leader != nil {
-			initMap(&ap.leader.unreported)
-			ap.leader.unreported[t.ID] = true
-		}
 	}
 }
 

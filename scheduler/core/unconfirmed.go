@@ -1,0 +1,75 @@
+package core
+
+import (
+	"slices"
+	"time"
+)
+
+// A restarted master is silent about a dead host for ten minutes, so the scheduler does not rely on a
+// task until the master has reported it in the current session. The leader's rules read
+// Leader.unreported. Apply cannot, so the few tasks that it judges are marked in the State too.
+
+// mayRun reports whether a task is active on an agent, or was given up without its kill being confirmed.
+func (t *Task) mayRun() bool {
+	return t != nil && (t.activeAgent() != "" || (t.Status == TaskLost && t.KillReason != ""))
+}
+
+// unreportedTasks returns the tasks that the master has not reported in this session, the oldest first.
+func (l *Leader) unreportedTasks() (tasks []*Task) {
+	for id := range l.unreported {
+		if t := l.state.Tasks[id]; t.mayRun() {
+			tasks = append(tasks, t)
+		} else {
+			delete(l.unreported, id)
+		}
+	}
+	slices.SortFunc(tasks, compareAge)
+	return tasks
+}
+
+// markReported records that the master has reported a task.
+func (l *Leader) markReported(id string) {
+	t := l.state.Tasks[id]
+	if t == nil || !l.unreported[id] {
+		return
+	}
+	delete(l.unreported, id)
+	l.reexamineRollout(t.Job)    // the task counts toward the sla_policy again
+	if t.Status == TaskKilling { // the master drops the kills of tasks that it does not know
+		l.kills.sendBy(t, time.Time{})
+	}
+}
+
+// needsUnconfirmedMark reports whether Apply may stop another task because of the health of t, which may
+// be nil. Marking all tasks would add an event for each to every session.
+func (s *State) needsUnconfirmedMark(t *Task) bool {
+	if s.Format < pacedFormat || t == nil || t.Status != TaskRunning {
+		return false
+	}
+	return s.Instances[t.Slot()] != nil && s.isOnWatch(t.Slot())
+}
+
+// markUnconfirmed sets Task.Unconfirmed if Apply depends on the task, which may be nil.
+func (ap *applier) markUnconfirmed(old *Task) {
+	if !ap.needsUnconfirmedMark(old) {
+		return
+	}
+	t := *old
+	t.Unconfirmed = true
+	ap.putTask(t.ID, &t)
+	if ap.leader != nil {
+		initMap(&ap.leader.unreported)
+		ap.leader.unreported[t.ID] = true
+	}
+}
+
+// markLateOverlaps adds an event that marks the unreported tasks whose overlap began during the session.
+func (l *Leader) markLateOverlaps(now time.Time, d *Decision) {
+	l.lateOverlaps = slices.DeleteFunc(l.lateOverlaps, func(id string) bool {
+		t := l.state.Tasks[id]
+		return !l.unreported[id] || !l.state.needsUnconfirmedMark(t) || t.Unconfirmed
+	})
+	if len(l.lateOverlaps) > 0 {
+		d.Events = append(d.Events, Event{At: now, Woken: &Woken{Unconfirmed: slices.Clone(l.lateOverlaps)}})
+	}
+}
