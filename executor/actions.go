@@ -145,9 +145,13 @@ func (e *executor) parseRequest(ctx context.Context, t session.Task) (taskinfo.R
 	if err := info.Unmarshal(t.Info); err != nil {
 		return taskinfo.Request{Grace: fallbackGrace}, fmt.Errorf("read the launched task: %w", err)
 	}
-	host, hostErr := e.describeHost(ctx, t)
+	host, hostErr := e.describeHost(t)
 	req, err := taskinfo.Read(&info, host)
-	return req, cmp.Or(hostErr, err)
+	if err := cmp.Or(hostErr, err); err != nil {
+		return req, err
+	}
+	req.Launch.Groups, req.Launch.GroupsWhy = e.chooseCgroups(ctx, &req.Launch.Task)
+	return req, nil
 }
 
 // readLaunch reads the task from task.json.

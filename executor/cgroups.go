@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/sandbox/cgroup/scope"
 	"github.com/dewarhq/dewar/task"
@@ -19,7 +20,7 @@ import (
 //
 // If this process is killed meanwhile, the next one finds the container in its scope, or moves
 // it. An already launched task stays where it is, and the result is unused.
-func (e *executor) chooseCgroups(ctx context.Context) (mode task.CgroupMode, reason string) {
+func (e *executor) chooseCgroups(ctx context.Context, t *task.Task) (mode task.CgroupMode, reason string) {
 	if _, err := os.Lstat(e.Supervisor.Dir.TaskJSON()); err == nil {
 		return task.CgroupsAuto, ""
 	}
@@ -42,7 +43,7 @@ func (e *executor) chooseCgroups(ctx context.Context) (mode task.CgroupMode, rea
 	if os.Geteuid() != 0 {
 		return task.CgroupsNone, reason + "; run the executor as root to get a dedicated cgroup from systemd"
 	}
-	if err := scope.Own(ctx, container...); err != nil {
+	if err := scope.Own(ctx, sandbox.TaskWeights(t, t.Limits()), container...); err != nil {
 		return task.CgroupsNone, fmt.Sprintf("%s, and creating a systemd scope failed: %v", reason, err)
 	}
 	return task.CgroupsExclusive, ""

@@ -2,7 +2,6 @@ package executor
 
 import (
 	"cmp"
-	"context"
 	"net"
 
 	"github.com/dewarhq/dewar/executor/session"
@@ -14,7 +13,7 @@ import (
 
 // describeHost returns what the host and the agent report about the environment in which the
 // task will run.
-func (e *executor) describeHost(ctx context.Context, t session.Task) (taskinfo.Host, error) {
+func (e *executor) describeHost(t session.Task) (taskinfo.Host, error) {
 	s := e.session.State()
 	h := e.Host
 	h.Dir = e.Supervisor.Dir
@@ -38,6 +37,5 @@ func (e *executor) describeHost(ctx context.Context, t session.Task) (taskinfo.H
 	h.CheckIsolation = func(t *task.Task) error {
 		return container.AvailableFor(t, cmp.Or(c.ContainerBinary, container.Find(c.SupervisorBinary)))
 	}
-	h.Cgroups, h.NoCgroupsReason = e.chooseCgroups(ctx)
 	return h, nil
 }

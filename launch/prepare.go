@@ -14,6 +14,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/config"
 	"github.com/dewarhq/dewar/sandbox"
+	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/task/file"
 )
@@ -33,6 +34,10 @@ type Request struct {
 
 	Isolation Isolation // defaults to IsolationAuto
 	Settings  string    // file with the host's task defaults; defaults to config.TaskDefaultsFile
+
+	// EnterScope, if not nil, is called with the task's weights before its cgroups are chosen;
+	// see the function EnterScope.
+	EnterScope func(cgroup.Weights)
 }
 
 // Prepare turns a Request into a launchable task: all templates are bound and all users exist.
@@ -59,6 +64,9 @@ func Prepare(req Request, now time.Time) (l task.Launch, warnings []string, err 
 	l.User, err = resolveUser(l.Task, req.User)
 	if err != nil {
 		return task.Launch{}, nil, err
+	}
+	if req.EnterScope != nil {
+		req.EnterScope(sandbox.TaskWeights(&l.Task, l.Task.Limits()))
 	}
 	l.Groups, l.GroupsWhy, err = req.cgroups()
 	if err != nil {

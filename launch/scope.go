@@ -17,7 +17,7 @@ import (
 // (such as the shell) or belongs to another user. It is a no-op if cgroups are available or not
 // requested, without systemd, and inside a Dewar task, which no process may leave. On error
 // nothing has changed, and Prepare reports the consequences for the task.
-func EnterScope(ctx context.Context, isolation Isolation) error {
+func EnterScope(ctx context.Context, isolation Isolation, w cgroup.Weights) error {
 	if isolation == IsolationNone {
 		return nil
 	}
@@ -25,13 +25,13 @@ func EnterScope(ctx context.Context, isolation Isolation) error {
 	if err != nil || !h.needsScope() {
 		return err
 	}
-	_, err = enterScope(ctx)
+	_, err = enterScope(ctx, w)
 	return err
 }
 
 // enterScope moves this process into a new scope. Without systemd it does nothing.
-func enterScope(ctx context.Context) (entered bool, err error) {
-	err = scope.Own(ctx)
+func enterScope(ctx context.Context, w cgroup.Weights) (entered bool, err error) {
+	err = scope.Own(ctx, w)
 	if errors.Is(err, scope.ErrNoSystemd) {
 		return false, nil
 	}
@@ -61,7 +61,7 @@ func reenterScope(ctx context.Context, dir task.Dir) error {
 	if !scopeState.entered && !(h.needsScope() && hasLostScope(dir)) {
 		return nil
 	}
-	entered, err := enterScope(ctx)
+	entered, err := enterScope(ctx, cgroup.Weights{}) // the supervisor sets them, because a resize may have changed them
 	scopeState.entered = scopeState.entered || entered
 	return err
 }

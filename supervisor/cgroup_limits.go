@@ -25,6 +25,9 @@ func (cg *taskCgroups) limitTask() error {
 
 func (cg *taskCgroups) taskLimits(limits, requested task.Resources) cgroup.Limits {
 	l := sandbox.Limits(limits, requested, cg.config.Dir)
+	if l.CPU > 0 {
+		l.CPU = cg.weights(limits).CPU // task/ competes with ctl/, which must keep a useful part of the weight
+	}
 	if cg.launch.oomKillsTask() {
 		l.OOMGroup = true
 		l.Defaults[cgroup.OOMGroup] = true // kernel support is optional; see oomKillsTask
@@ -68,7 +71,12 @@ func (cg *taskCgroups) resize(r machine.ResizeRequested) (undo func(), err error
 		return func() {}, err
 	}
 	before, requested := cg.machine.Limits(r.Process), cg.machine.RequestedLimits(r.Process)
+	undoWeights, err := cg.resizeWeights(r)
+	if err != nil {
+		return func() {}, err
+	}
 	undo = func() {
+		undoWeights()
 		if err := cg.applyLimits(r.Process, before, requested); err != nil {
 			cg.config.logf("cannot restore the limits after a failed change: %v", err)
 		}

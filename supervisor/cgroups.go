@@ -136,6 +136,7 @@ func (cg *taskCgroups) ensureCreated() error {
 		if err := cg.tree.Create(cg.ctlPids()...); err != nil {
 			return err
 		}
+		cg.initWeights()
 		if err := cg.limitTask(); err != nil {
 			return err
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/sandbox/userns"
 	"github.com/dewarhq/dewar/supervisor/network"
@@ -91,8 +92,10 @@ func isNameActive(root, name string) bool {
 
 // prepare binds the task, resolves its images and checks that this host can run it.
 func (o *options) prepare(ctx context.Context, request launch.Request, programs launch.Programs) (task.Launch, error) {
-	if err := launch.EnterScope(ctx, request.Isolation); err != nil {
-		o.IO.Debugf("%v", err)
+	request.EnterScope = func(w cgroup.Weights) {
+		if err := launch.EnterScope(ctx, request.Isolation, w); err != nil {
+			o.IO.Debugf("%v", err)
+		}
 	}
 	l, warnings, err := launch.Prepare(request, time.Now())
 	if _, ok := errors.AsType[*launch.SystemError](err); ok {

@@ -29,10 +29,6 @@ type Host struct {
 	LookupUser func(user string) (string, error)
 	// StoragePaths returns the values of the variables of a task's storage, by name.
 	StoragePaths func(*task.Task) map[string]string
-	// Cgroups specifies which cgroups the task can have. For task.CgroupsNone, NoCgroupsReason is the
-	// reason, as a sentence fragment.
-	Cgroups         task.CgroupMode
-	NoCgroupsReason string
 	// CheckIsolation, if not nil, returns an error if the task's isolation is unavailable on
 	// this host.
 	CheckIsolation func(*task.Task) error
@@ -125,7 +121,6 @@ func (r *reader) initLaunch() {
 		Version: task.LaunchVersion, ID: task.IDFor(id, sha256.Sum256([]byte(id))),
 		Hostname: r.host.Hostname, Owner: r.host.User, Launched: r.host.LaunchedAt, BaseEnv: r.baseEnv(),
 		Path: r.host.Env["DEWAR_PATH"], Lang: r.host.Env["LANG"], TZ: r.host.Env["TZ"],
-		Groups: r.host.Cgroups, GroupsWhy: r.host.NoCgroupsReason,
 	}
 	if l.ID != id {
 		l.KnownAs = id

@@ -17,6 +17,7 @@ import (
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/local"
+	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/scheduler/api"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -88,7 +89,7 @@ func (s *session) runCluster(ctx context.Context) error {
 		s.setAgents(agents)
 	}
 	// Without a scope the agents use cgroups if they can, as on a host without systemd.
-	_ = launch.EnterScope(ctx, launch.IsolationAuto)
+	_ = launch.EnterScope(ctx, launch.IsolationAuto, cgroup.Weights{})
 	c, err := local.Start(ctx, s.Config)
 	if err != nil {
 		return err

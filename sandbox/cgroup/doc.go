@@ -5,7 +5,7 @@
 // and bytes. The kernel holds all state: a caller stores only the Location, and everything else is
 // read back from there.
 //
-//	<own cgroup>/dewar-<hash>/     one in each hierarchy that is used
+//	<own cgroup>/dewar-<hash>/     one in each hierarchy that is used; has the task's Weights
 //	  ctl/                         the supervisor and the shim
 //	  task/                        the task's limits
 //	    p-<name>/                  one leaf per process

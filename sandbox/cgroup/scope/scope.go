@@ -25,6 +25,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	godbus "github.com/godbus/dbus/v5"
+
+	"github.com/dewarhq/dewar/sandbox/cgroup"
 )
 
 // ErrNoSystemd means that the host does not run systemd.
@@ -33,45 +35,62 @@ var ErrNoSystemd = errors.New("systemd is not running")
 // Own moves this process and the given others into a new scope for one task; see Enter. It
 // waits up to 30 seconds, because a busy host may be slow and without a scope the task may
 // never get its limits.
-func Own(ctx context.Context, others ...int) error {
+func Own(ctx context.Context, w cgroup.Weights, others ...int) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	return Enter(ctx, ownPrefix+strings.ToLower(rand.Text()[:12]), "Dewar task", others...)
+	return Enter(ctx, ownPrefix+strings.ToLower(rand.Text()[:ownSuffixLen]), "Dewar task", w, others...)
 }
 
-const ownPrefix = "dewar-"
+// The name of a task's scope is ownPrefix and ownSuffixLen random characters.
+const (
+	ownPrefix    = "dewar-"
+	ownSuffixLen = 12
+)
 
-// Enter moves this process and the given others into a new scope name.scope with Delegate=yes.
-// Root uses the system instance of systemd. Other users need their own instance, which runs
-// after a login or with `loginctl enable-linger`. Enter waits, bounded by ctx, until systemd
-// has moved the processes, and verifies the move.
+// Enter moves this process and the given others into a new scope name.scope with Delegate=yes
+// and the given weights. It waits, bounded by ctx, until systemd has moved the processes, and
+// verifies the move.
 //
 // The error wraps ErrNoSystemd if /run/systemd/system does not exist. The name must be unused
 // and consist of letters, digits and ":-_.\".
-func Enter(ctx context.Context, name, description string, others ...int) error {
-	if err := enter(ctx, name, description, append([]int{os.Getpid()}, others...)); err != nil {
+func Enter(ctx context.Context, name, description string, w cgroup.Weights, others ...int) error {
+	if err := enter(ctx, name, description, w, append([]int{os.Getpid()}, others...)); err != nil {
 		return fmt.Errorf("enter systemd scope: %w", err)
 	}
 	return nil
 }
 
-func enter(ctx context.Context, name, description string, pids []int) error {
+// connect connects to the system instance of systemd for root. Other users need their own
+// instance, which runs after a login or with `loginctl enable-linger`.
+func connect(ctx context.Context) (*dbus.Conn, error) {
 	// As sd_booted(3) does.
 	if _, err := os.Lstat("/run/systemd/system"); err != nil {
-		return fmt.Errorf("%w (%w)", ErrNoSystemd, err)
+		return nil, fmt.Errorf("%w (%w)", ErrNoSystemd, err)
 	}
-	connect := dbus.NewUserConnectionContext
+	dial := dbus.NewUserConnectionContext
 	if os.Geteuid() == 0 {
-		connect = dbus.NewSystemdConnectionContext // does not need a bus
+		dial = dbus.NewSystemdConnectionContext // does not need a bus
 	}
+	conn, err := dial(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("connect to systemd: %w", err)
+	}
+	return conn, nil
+}
+
+func enter(ctx context.Context, name, description string, w cgroup.Weights, pids []int) error {
 	conn, err := connect(ctx)
 	if err != nil {
-		return fmt.Errorf("connect to systemd: %w", err)
+		return err
 	}
 	defer conn.Close()
 	unitName := name + ".scope"
 	done := make(chan string, 1)
-	if _, err := conn.StartTransientUnitContext(ctx, unitName, "fail", properties(description, pids), done); err != nil {
+	props := properties(description, pids)
+	if w != (cgroup.Weights{}) {
+		props = append(props, weightProperties(w)...)
+	}
+	if _, err := conn.StartTransientUnitContext(ctx, unitName, "fail", props, done); err != nil {
 		return fmt.Errorf("start %s: %w", unitName, err)
 	}
 	select {

@@ -34,10 +34,10 @@ func TestMain(m *testing.M) {
 func enterScope(name string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	if err := Enter(ctx, name, "a test of Dewar"); err != nil {
+	if err := Enter(ctx, name, "a test of Dewar", cgroup.Weights{}); err != nil {
 		return err
 	}
-	if err := Enter(ctx, name, "a test of Dewar"); err == nil {
+	if err := Enter(ctx, name, "a test of Dewar", cgroup.Weights{}); err == nil {
 		return errors.New("a scope name that is in use was accepted")
 	}
 	h, err := cgroup.Detect()
@@ -86,7 +86,7 @@ func TestWithoutSystemd(t *testing.T) {
 	if _, err := os.Lstat("/run/systemd/system"); err == nil {
 		t.Skip(needs.Prefix + "a host without systemd")
 	}
-	if err := Enter(t.Context(), "x", "y"); !errors.Is(err, ErrNoSystemd) {
+	if err := Enter(t.Context(), "x", "y", cgroup.Weights{}); !errors.Is(err, ErrNoSystemd) {
 		t.Error(err)
 	}
 }

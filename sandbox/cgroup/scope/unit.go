@@ -42,3 +42,10 @@ func Unit(group string) string {
 func IsOwn(unit string) bool {
 	return strings.HasPrefix(unit, ownPrefix) && strings.HasSuffix(unit, ".scope")
 }
+
+// IsGenerated is a stricter IsOwn, for changing a scope: it also rejects a name such as
+// dewar-web.scope, which an operator may have chosen.
+func IsGenerated(unit string) bool {
+	suffix := strings.TrimSuffix(strings.TrimPrefix(unit, ownPrefix), ".scope")
+	return IsOwn(unit) && len(suffix) == ownSuffixLen && strings.Trim(suffix, "abcdefghijklmnopqrstuvwxyz234567") == ""
+}

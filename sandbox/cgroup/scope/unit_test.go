@@ -29,4 +29,9 @@ func TestUnitOf(t *testing.T) {
 			t.Errorf("IsOwn(%q) = %v", unit, !own)
 		}
 	}
+	for unit, want := range map[string]bool{"dewar-k3xq7mzt2wfa.scope": true, "dewar-web.scope": false, "dewar-shop-backend.scope": false, "k3xq7mzt2wfa": false} {
+		if IsGenerated(unit) != want {
+			t.Errorf("IsGenerated(%q) = %v", unit, !want)
+		}
+	}
 }
