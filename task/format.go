@@ -21,7 +21,7 @@ import (
 // differently.
 
 // latestVersion is the newest version of task.json and of an Assignment that this package reads.
-const latestVersion = 4
+const latestVersion = 5
 
 // userGroupVersion is the version that added the "user:group" syntax. Only supervisors interpret
 // users, so the scheduler's log does not depend on it.

@@ -22,6 +22,7 @@ var Releases = []Release{
 	{Commit: "4b318407001240aefdc514ba1c4d23dad2f7c17b", LogFormat: 1},
 	{Commit: "0c739e7db14cb98ce55c500f7642cdb159b78e1f", LogFormat: 2},
 	{Commit: "ae750d3311b5fe2e3f9b4e47e98180991175dad9", LogFormat: 3},
+	{Commit: "ae190f74b677c51733927e7b0d3c685db644c31b", LogFormat: 4},
 }
 
 // String returns the abbreviated commit.
