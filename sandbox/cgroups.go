@@ -17,7 +17,20 @@ import (
 type Cgroups struct {
 	Location  cgroup.Location    `json:"place"`
 	Reason    string             `json:"why,omitempty"`       // reason there are no cgroups, as a clause
-	Unapplied []cgroup.Unapplied `json:"unapplied,omitempty"` // default limits that this kernel does not support
+	Unapplied []cgroup.Unapplied `json:"unapplied,omitempty"` // settings that do not take effect on this host
+}
+
+// NotApplied describes the requested settings that do not take effect. c may be nil.
+func (c *Cgroups) NotApplied() (settings []string) {
+	if c == nil {
+		return nil
+	}
+	for _, u := range c.Unapplied {
+		if !u.Default {
+			settings = append(settings, u.String())
+		}
+	}
+	return settings
 }
 
 // maxStateFileSize is the maximum size of the groups and disk files.

@@ -19,6 +19,11 @@ type Callbacks struct {
 	// quarantined task, m is nil and reason is set.
 	StateChanged func(m *machine.Machine, reason error)
 
+	// NotApplied is called from the loop with a line that describes the requested settings that do
+	// not take effect, or "". It is called before the first process starts, and when that may have
+	// changed.
+	NotApplied func(description string)
+
 	// Kills delivers requests to kill the task. A request that has an effect is recorded like a
 	// user's request. Requests may be redelivered after a restart. The channel is read until
 	// Run returns.

@@ -12,15 +12,9 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// limitTask applies the task's limits and records which default limits the kernel does not
-// support.
+// limitTask applies the task's limits.
 func (cg *taskCgroups) limitTask() error {
-	unsupported, err := cg.tree.Task().Limit(cg.taskLimits(cg.machine.Limits(""), cg.machine.RequestedLimits("")))
-	if err != nil || len(unsupported) == 0 {
-		return err
-	}
-	groups := sandbox.Cgroups{Location: cg.tree.Location(), Unapplied: unsupported}
-	return groups.Write(cg.config.Dir)
+	return cg.applyLimits("", cg.machine.Limits(""), cg.machine.RequestedLimits(""))
 }
 
 func (cg *taskCgroups) taskLimits(limits, requested task.Resources) cgroup.Limits {
@@ -91,7 +85,10 @@ func (cg *taskCgroups) resize(r machine.ResizeRequested) (undo func(), err error
 // applyLimits applies limits to a process's cgroup, or to the task's if process is "".
 func (cg *taskCgroups) applyLimits(process string, limits, requested task.Resources) error {
 	if process == "" {
-		_, err := cg.tree.Task().Limit(cg.taskLimits(limits, requested))
+		unsupported, err := cg.tree.Task().Limit(cg.taskLimits(limits, requested))
+		if err == nil {
+			cg.setUnapplied("limits", unsupported)
+		}
 		return err
 	}
 	leaf := cg.tree.Process(process)

@@ -32,6 +32,9 @@ type taskCgroups struct {
 	limited map[string]bool // processes whose leaf this supervisor has created and limited
 	fresh   map[string]bool // the subset of limited whose OOM counters are still zero
 
+	unapplied      map[string][]cgroup.Unapplied // by source; see setUnapplied
+	savedUnapplied []cgroup.Unapplied            // the list in the groups file
+
 	frozen       bool // the task is paused
 	freezerKnown bool // frozen matches the state of the kernel's freezer
 
@@ -46,6 +49,7 @@ func newTaskCgroups(t taskContext, recordUnkillable func([]machine.UnkillablePro
 		limited: make(map[string]bool), fresh: make(map[string]bool),
 		beingKilled: make(map[string]bool), killReports: make(chan killReport),
 	}
+	g.unapplied = make(map[string][]cgroup.Unapplied)
 	g.oom = newOOMWatcher(t, func() { g.kill("") })
 	return g
 }
@@ -61,6 +65,7 @@ func (cg *taskCgroups) open(bootID string) {
 		cg.lost = true
 		return
 	}
+	cg.savedUnapplied = groups.Unapplied
 	if !found || !groups.Used() {
 		return
 	}
@@ -141,6 +146,7 @@ func (cg *taskCgroups) ensureCreated() error {
 			return err
 		}
 	}
+	cg.setUnapplied("kernel", nil)
 	cg.created = true
 	return nil
 }
@@ -220,7 +226,7 @@ func (cg *taskCgroups) choosePlace() error {
 	if cg.tree != nil {
 		return nil
 	}
-	groups := sandbox.Cgroups{Reason: cg.launch.GroupsWhy}
+	groups := sandbox.Cgroups{Reason: cg.launch.GroupsWhy, Unapplied: cg.savedUnapplied}
 	if cg.launch.Groups != task.CgroupsNone {
 		host, err := cgroup.Detect()
 		if err != nil {

@@ -46,7 +46,11 @@ func (o *doctorOptions) run() error {
 	if err != nil {
 		return err
 	}
-	facts := doctor.CheckAll(doctor.Options{Root: root, Programs: o.installedPrograms(), Version: o.version})
+	views, err := o.finder.List()
+	if err != nil { // the check of the task directory reports the problem
+		o.io.Debugf("%v", err)
+	}
+	facts := doctor.CheckAll(doctor.Options{Root: root, Programs: o.installedPrograms(), Version: o.version, Tasks: views})
 	if err := o.print(facts); err != nil {
 		return err
 	}

@@ -32,6 +32,9 @@ func (o *options) detachWhenActive(ctx context.Context, l task.Launch, dir task.
 	if err != nil {
 		return err
 	}
+	if v, err := tasks.Read(dir); err == nil { // a finished task may have been removed
+		tasks.WarnNotApplied(o.IO, v, nil)
+	}
 	if o.json {
 		return o.IO.PrintJSON(detachResult{l.ID, string(dir), l.Ports})
 	}

@@ -90,7 +90,7 @@ func newHost(mounted []hierarchy, own map[string]string) Host {
 	h := Host{Own: map[string]string{}, Controllers: map[string]ControllerStatus{}}
 	reasons := map[string]string{}
 	if inMesosLeaf(own[""]) {
-		reasons[""] = mesosLeafReason
+		reasons[""] = MesosLeafReason
 		mounted = nil
 	}
 	for _, m := range mounted {

@@ -40,19 +40,12 @@ const (
 	RAMSoft  Resource = "ram_soft"
 	Swap     Resource = "swap"
 	Pids     Resource = "pids"
-	IOWeight Resource = "io_weight"
-	IORead   Resource = "io_read"
-	IOWrite  Resource = "io_write"
+	IOWeight Resource = "io.weight"
+	IORead   Resource = "io.read"
+	IOWrite  Resource = "io.write"
 	CPUSet   Resource = "cpuset"
 	OOMGroup Resource = "oom_group"
 )
-
-// Unapplied is a default limit that the kernel does not support. OOMGroup is always Unapplied
-// on v1, where the program that watches for OOM kills must kill the other processes itself.
-type Unapplied struct {
-	Resource Resource `json:"what"`
-	Reason   string   `json:"why"`
-}
 
 // BelowUsageError is returned by Limit for a limit below the current usage. The kernel would
 // reject it (v1 memory), kill processes (v2 memory), or fail every fork (pids).
@@ -125,7 +118,7 @@ func (g Group) limitController(controller string, l Limits) (unapplied []Unappli
 		case err == nil:
 		case !s.requested && (isUnavailable(err) || controllerErr != nil): // no such limit exists, and none was requested
 		case s.requested && l.Defaults[s.resource] && isUnavailable(err), s.resource == OOMGroup && isUnavailable(err):
-			unapplied = append(unapplied, Unapplied{Resource: s.resource, Reason: err.Error()})
+			unapplied = append(unapplied, Unapplied{Resource: s.resource, Reason: err.Error(), Default: l.Defaults[s.resource]})
 		default:
 			return unapplied, fmt.Errorf("%s: %w", s.resource, err)
 		}

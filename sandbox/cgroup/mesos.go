@@ -29,8 +29,8 @@ func inMesosLeaf(group string) bool {
 	return false
 }
 
-// mesosLeafReason is Host.Reason in a cgroup for which inMesosLeaf is true.
-const mesosLeafReason = "the Mesos agent does not allow cgroups inside its containers; only the limits of the whole container apply"
+// MesosLeafReason is Host.Reason in a cgroup for which inMesosLeaf is true.
+const MesosLeafReason = "the Mesos agent does not allow cgroups inside its containers; only the limits of the whole container apply"
 
 // isUUID reports whether name is a UUID in its canonical form.
 func isUUID(name string) bool {

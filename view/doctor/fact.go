@@ -4,6 +4,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/dewarhq/dewar/taskdir"
 )
 
 // State is the severity of a Fact.
@@ -65,6 +67,8 @@ type Options struct {
 	Root     string   // task root directory
 	Programs Programs // Dewar's binaries
 	Version  string   // version of the calling binary
+
+	Tasks []*taskdir.View // the tasks on this host
 }
 
 // CheckAll runs all checks. The program must handle network.ProbeStepName.
@@ -76,7 +80,8 @@ func CheckAll(o Options) []Fact {
 	facts = append(facts, checkClock(), checkPrivateUsers())
 	facts = append(facts, checkPrivateNetwork()...)
 	facts = append(facts, o.Programs.checkVersions(o.Version)...)
-	return append(facts, checkTaskRoot(o.Root)...)
+	facts = append(facts, checkTaskRoot(o.Root)...)
+	return append(facts, checkUnapplied(o.Tasks)...)
 }
 
 // CheckHost runs only the checks whose results are the same for every process. An unprivileged

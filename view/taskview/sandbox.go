@@ -55,12 +55,12 @@ func describeResized(limits map[string]task.Resources) []string {
 	return notes
 }
 
-// describeUnapplied lists the default limits that this kernel does not support.
+// describeUnapplied lists the settings that do not take effect, including defaults.
 func describeUnapplied(g *sandbox.Cgroups) []string {
 	var notes []string
 	if g != nil {
 		for _, u := range g.Unapplied {
-			notes = append(notes, fmt.Sprintf("%s: %s", u.Resource, u.Reason))
+			notes = append(notes, u.String())
 		}
 	}
 	return notes
@@ -74,7 +74,7 @@ func EnvironmentNotes(v *taskdir.View) []string {
 		notes = append(notes, "no cgroups, so limits are not enforced: "+g.Reason)
 	}
 	for _, u := range describeUnapplied(v.Cgroups) {
-		notes = append(notes, "default limit not applied: "+u)
+		notes = append(notes, "not applied: "+u)
 	}
 	for _, r := range describeResized(v.State.Resized) {
 		notes = append(notes, "limits were changed for "+r)

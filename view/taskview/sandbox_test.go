@@ -106,7 +106,7 @@ func TestDescribeDiskUsage(t *testing.T) {
 }
 
 func TestEnvironmentNotes(t *testing.T) {
-	want := []string{"default limit not applied: swap: no such file", "limits were changed for the task: ram=1MB", "limits were changed for process web: cpu=2"}
+	want := []string{"not applied: swap: no such file", "limits were changed for the task: ram=1MB", "limits were changed for process web: cpu=2"}
 	if diff := cmp.Diff(want, EnvironmentNotes(constrainedView())); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
