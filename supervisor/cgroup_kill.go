@@ -8,8 +8,10 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
 )
 
 // killTimeout is how long killed processes may take to die before they are reported as
@@ -61,9 +63,41 @@ func (cg *taskCgroups) killRun(process string) {
 		return
 	}
 	if p := cg.launch.processes[process]; p != nil && p.Leave {
+		cg.unthrottleUntilExit(process)
 		return
 	}
 	cg.kill(process)
+}
+
+// unthrottleUntilExit keeps I/O limits from delaying the exit of a main process that the shim has
+// killed, as Group.Kill would.
+func (cg *taskCgroups) unthrottleUntilExit(process string) {
+	state, _ := cg.machine.Process(process)
+	run := state.Last()
+	if run == nil || (cg.taskIO == task.IO{} && cg.machine.Limits(process).IO == nil) {
+		return
+	}
+	status, found, err := cg.config.readStatus(task.RunID{Process: process, Run: run.Run})
+	if err != nil || !found { // the loop reports an unreadable status
+		return
+	}
+	leaf := cg.tree.Process(process)
+	cg.wg.Go(func() {
+		_ = leaf.UnthrottleDuring(func() error { // after an error, the next supervisor or resize restores the limits
+			for cg.lifetime.Err() == nil && proc.Alive(status.Pid, status.Start) {
+				time.Sleep(50 * time.Millisecond)
+			}
+			return nil
+		})
+	})
+}
+
+// unthrottleDuring keeps I/O limits from delaying kill, which waits for the processes that it kills.
+func (cg *taskCgroups) unthrottleDuring(kill func() error) error {
+	if cg.tree == nil {
+		return kill()
+	}
+	return cg.tree.Task().UnthrottleDuring(kill)
 }
 
 // killCgroup is the goroutine started by taskCgroups.kill.

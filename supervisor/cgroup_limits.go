@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"strconv"
@@ -26,6 +27,13 @@ func (cg *taskCgroups) taskLimits(limits, requested task.Resources) cgroup.Limit
 		l.OOMGroup = true
 		l.Defaults[cgroup.OOMGroup] = true // kernel support is optional; see oomKillsTask
 	}
+	return l
+}
+
+func (cg *taskCgroups) processLimits(limits, requested task.Resources) cgroup.Limits {
+	l := sandbox.Limits(limits, requested, cg.config.Dir)
+	l.TaskIORead = int64(cg.taskIO.Read)
+	l.TaskIOWrite = int64(cg.taskIO.Write)
 	return l
 }
 
@@ -61,7 +69,7 @@ func (cg *taskCgroups) resize(r machine.ResizeRequested) (undo func(), err error
 	if cg.tree == nil {
 		return func() {}, errNoCgroups
 	}
-	if err := cg.checkCeilings(r.Limits); err != nil {
+	if err := cmp.Or(cg.checkCeilings(r.Limits), cg.checkEffective(r)); err != nil {
 		return func() {}, err
 	}
 	before, requested := cg.machine.Limits(r.Process), cg.machine.RequestedLimits(r.Process)
@@ -86,16 +94,17 @@ func (cg *taskCgroups) resize(r machine.ResizeRequested) (undo func(), err error
 func (cg *taskCgroups) applyLimits(process string, limits, requested task.Resources) error {
 	if process == "" {
 		unsupported, err := cg.tree.Task().Limit(cg.taskLimits(limits, requested))
-		if err == nil {
-			cg.setUnapplied("limits", unsupported)
+		if err != nil {
+			return err
 		}
-		return err
+		cg.setUnapplied("limits", unsupported)
+		return cg.inheritTaskIO(limits)
 	}
 	leaf := cg.tree.Process(process)
 	if err := leaf.CreateIfMissing(); err != nil {
 		return err
 	}
-	_, err := leaf.Limit(sandbox.Limits(limits, requested, cg.config.Dir))
+	_, err := leaf.Limit(cg.processLimits(limits, requested))
 	return err
 }
 

@@ -31,6 +31,7 @@ type taskCgroups struct {
 	created bool            // the task's cgroup exists with its limits, or the task uses none
 	limited map[string]bool // processes whose leaf this supervisor has created and limited
 	fresh   map[string]bool // the subset of limited whose OOM counters are still zero
+	taskIO  task.IO         // the I/O limits of task/
 
 	unapplied      map[string][]cgroup.Unapplied // by source; see setUnapplied
 	savedUnapplied []cgroup.Unapplied            // the list in the groups file
@@ -146,7 +147,7 @@ func (cg *taskCgroups) ensureCreated() error {
 			return err
 		}
 	}
-	cg.setUnapplied("kernel", nil)
+	cg.reportUnenforced()
 	cg.created = true
 	return nil
 }

@@ -56,6 +56,10 @@ func (s *supervisor) commitRequest(ctx context.Context, req controlRequest, reco
 		s.dispatch(d.Action)
 	}
 	s.disk.sync()
+	if _, resized := d.Record.(machine.ResizeRequested); resized {
+		s.cgroups.reportUnenforced()
+		s.reportState()
+	}
 	if _, unpause := d.Record.(machine.UnpauseRequested); unpause { // thaw the task before responding
 		if err := s.cgroups.syncFreezer(ctx); err != nil {
 			req.reject(http.StatusInternalServerError, err)

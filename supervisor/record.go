@@ -66,6 +66,7 @@ func (s *supervisor) afterRecord(fact machine.Record) {
 		s.attached = true
 	case machine.Started:
 		s.starter.linkLogs(f.RunID)
+		s.cgroups.limitStarted(f.Process)
 	case machine.Ended:
 		s.hooks.cancel(f.RunID)
 		s.starter.forget(f.RunID)

@@ -180,7 +180,7 @@ func (s *supervisor) killOrphanedRuns(ctx context.Context, orphaned []orphanedRu
 	if err := s.cgroups.killPaused(); err != nil {
 		return err
 	}
-	if err := client.KillOrphans(ctx, s.Dir, s.launch.ID, statuses); err != nil {
+	if err := s.cgroups.unthrottleDuring(func() error { return client.KillOrphans(ctx, s.Dir, s.launch.ID, statuses) }); err != nil {
 		return err
 	}
 	for _, o := range orphaned {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/taskdir"
 )
 
 // Deps holds what the commands of this package depend on.
@@ -26,7 +27,12 @@ func (o *actionOptions) send(ctx context.Context, query, path string, request an
 	if err != nil {
 		return err
 	}
-	action, err = o.Controller.Send(ctx, v, path, request, action)
+	return o.sendTo(ctx, v, path, request, action)
+}
+
+// sendTo sends a request to a task and prints the result.
+func (o *actionOptions) sendTo(ctx context.Context, v *taskdir.View, path string, request any, action tasks.Action) error {
+	action, err := o.Controller.Send(ctx, v, path, request, action)
 	if err != nil {
 		return err
 	}

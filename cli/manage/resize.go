@@ -28,9 +28,9 @@ func NewResizeCommand(deps Deps) *cobra.Command {
 		Long: `Change the specified limits and leave the others unchanged. A process is bound by
 both its own limits and those of the task.
 
-The command returns when the new limits are in effect. If the kernel rejects a limit, or
-one is below current usage, no limit is changed and the reason is printed. Changes are
-recorded in the journal and survive a crash of the shim or supervisor.
+The command returns when the new limits are in effect. If a limit is rejected by the kernel,
+would have no effect or is below current usage, no limit is changed and the reason is
+printed. Changes survive a crash of the shim or supervisor.
 
 Sizes use the syntax of task files: 1048576, 128MB, 1.5GB.`,
 		Example: `  dewar resize web --ram 512MB
@@ -54,7 +54,17 @@ func (o *resizeOptions) run(ctx context.Context, query, process string) error {
 		return cmdutil.UsageError(errors.New("--disk applies to a task, not to a process"))
 	}
 	request := control.Resize{Process: process, Limits: o.limits}
-	return o.send(ctx, query, control.PathResize, request, tasks.Action{Command: "resize", Process: process, Done: true, Limits: &o.limits})
+	v, err := o.Finder.ViewActive(query)
+	if err != nil {
+		return err
+	}
+	known := v.Cgroups.NotApplied()
+	if err := o.sendTo(ctx, v, control.PathResize, request, tasks.Action{Command: "resize", Process: process, Done: true, Limits: &o.limits}); err != nil {
+		return err
+	}
+	v.Refresh()
+	tasks.WarnNotApplied(o.IO, v, known)
+	return nil
 }
 
 func addLimitFlags(flags *pflag.FlagSet, r *task.Resources) {

@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
+
+	"github.com/dewarhq/dewar/task"
 )
 
 // cpusetV2 writes cpuset.cpus (since 5.0). An empty value inherits the parent's CPUs.
@@ -27,6 +30,26 @@ func cpusetV1(l Limits) []setting {
 		s.write = func(dir string) error { return copyFromParent(dir, "cpuset.cpus") }
 	}
 	return []setting{s}
+}
+
+// unenforcedCPUSet checks a set against the CPUs that the enclosing cgroups allow. v2 accepts any
+// set, and uses the allowed CPUs in it or, if there are none, all allowed CPUs. v1 rejects the set.
+func (t *Tree) unenforcedCPUSet(set string) []Unapplied {
+	if t.location.Unified == "" || t.Task().v1("cpuset") != "" {
+		return nil
+	}
+	effective, err := readFile(path.Dir(t.location.Unified) + "/cpuset.cpus.effective")
+	if err != nil { // without the controller, Limit fails
+		return nil
+	}
+	wanted, wantedErr := task.ParseCPUSet(set)
+	allowed, allowedErr := task.ParseCPUSet(effective)
+	usable := slices.DeleteFunc(slices.Clone(wanted), func(cpu int) bool { return !slices.Contains(allowed, cpu) })
+	if wantedErr != nil || allowedErr != nil || len(usable) == len(wanted) {
+		return nil
+	}
+	reason := fmt.Sprintf("%s was requested, but the enclosing cgroup allows only %s", set, effective)
+	return []Unapplied{{Resource: CPUSet, Reason: reason, Partial: len(usable) > 0}}
 }
 
 // inheritCPUSet copies the parent's CPUs and memory nodes to a new v1 cgroup. No process can

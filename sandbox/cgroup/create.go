@@ -85,7 +85,7 @@ func (g Group) CanStart() (bool, error) {
 // process may be about to join them.
 func (g Group) CreateIfMissing() error {
 	for _, controller := range g.tree.controllers() {
-		if controller == "blkio" || controller == "cpuset" {
+		if slices.Contains(onDemandV1, controller) {
 			continue
 		}
 		if err := makeDir(g.v1(controller)); err != nil {

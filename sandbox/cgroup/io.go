@@ -15,13 +15,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ioV2 writes io.max, since 4.5 (with BLK_DEV_THROTTLING), and io.weight where an I/O scheduler
-// supports it (iocost since 5.4; bfq as io.bfq.weight since 5.0).
+// ioV2 writes io.max, since 4.5 (with BLK_DEV_THROTTLING), and the weight.
 func ioV2(l Limits) []setting {
-	settings := []setting{weightSetting(l, "io.weight", "io.bfq.weight")}
+	settings := []setting{ioWeightSetting(l, ioWeightFilesV2)}
 	if l.IORead == 0 && l.IOWrite == 0 {
 		return append(settings, setting{resource: IORead, file: "io.max",
-			force: true, write: func(dir string) error { return clearIOMax(dir) }})
+			force: true, write: func(dir string) error { return clearIOMax(dir + "/io.max") }})
 	}
 	resource := IORead
 	if l.IORead == 0 {
@@ -40,33 +39,42 @@ func writeIOMax(dir string, l Limits) error {
 }
 
 // clearIOMax removes the limits of all devices.
-func clearIOMax(dir string) error {
-	text, err := readFile(dir + "/io.max")
+func clearIOMax(file string) error {
+	text, err := readFile(file)
 	if err != nil {
 		return err
 	}
 	for line := range strings.Lines(text) {
 		device, _, _ := strings.Cut(line, " ")
-		if err := writeFile(dir+"/io.max", device+" rbps=max wbps=max"); err != nil {
+		if err := writeFile(file, device+" rbps=max wbps=max"); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// ioV1 writes blkio.throttle.*_bps_device, which exists where the kernel was built with
-// BLK_DEV_THROTTLING, and a weight. blkio.bfq.weight goes up to 1000; blkio.weight (CFQ, before
-// 5.0) from 10 to 1000, and its default is 500.
+// The v1 files with rate limits, which exist where the kernel was built with BLK_DEV_THROTTLING.
+const (
+	readThrottleV1  = "blkio.throttle.read_bps_device"
+	writeThrottleV1 = "blkio.throttle.write_bps_device"
+)
+
+// ioV1 writes the rate limits and the weight.
 func ioV1(l Limits) []setting {
 	return []setting{
-		weightSetting(l, "blkio.bfq.weight", "blkio.weight"),
-		throttleV1(IORead, l.IORead, l.IOPath, "blkio.throttle.read_bps_device"),
-		throttleV1(IOWrite, l.IOWrite, l.IOPath, "blkio.throttle.write_bps_device"),
+		ioWeightSetting(l, ioWeightFilesV1),
+		throttleV1(IORead, l.IORead, l.TaskIORead, l.IOPath, readThrottleV1),
+		throttleV1(IOWrite, l.IOWrite, l.TaskIOWrite, l.IOPath, writeThrottleV1),
 	}
 }
 
-func throttleV1(resource Resource, rate int64, diskPath, file string) setting {
-	return setting{resource: resource, requested: rate > 0, file: file,
+// throttleV1 writes the lower of two rates, because a v1 limit does not apply to child cgroups.
+func throttleV1(resource Resource, own, inherited int64, diskPath, file string) setting {
+	rate := own
+	if own == 0 || (inherited > 0 && inherited < own) {
+		rate = inherited
+	}
+	return setting{resource: resource, requested: own > 0, file: file,
 		force: true,
 		write: func(dir string) error {
 			if rate == 0 {
@@ -94,40 +102,35 @@ func clearThrottleV1(file string) error {
 	return nil
 }
 
-// weightSetting uses the first of files that exists.
-func weightSetting(l Limits, files ...string) setting {
-	want := l.IOWeight
-	if want == 0 {
-		want = 100
+// unenforcedIORates checks the rate limits in l.
+func (t *Tree) unenforcedIORates(l Limits) (found []Unapplied) {
+	add := func(resource Resource, reason string) {
+		found = append(found, Unapplied{Resource: resource, Reason: reason, Partial: true})
 	}
-	return setting{
-		resource: IOWeight, requested: l.IOWeight > 0,
-		resolve: func(dir string) (string, string) {
-			for _, name := range files {
-				if exists(dir + "/" + name) {
-					return name, itoa(weightFor(name, want))
-				}
-			}
-			return files[0], "" // reading the missing file produces the error
-		},
-		matches: func(current string) bool {
-			first, _, _ := strings.Cut(current, "\n")
-			value := strings.TrimPrefix(first, "default ")
-			return slices.ContainsFunc(files, func(name string) bool { return value == itoa(weightFor(name, want)) })
-		},
+	if t.Task().v1("blkio") == "" {
+		if l.IOWrite > 0 && !t.hasMemoryV2() { // writeback is charged to the cgroup that owns the page
+			add(IOWrite, "buffered writes are not limited without the memory controller of cgroup v2")
+		}
+		return found
 	}
+	if l.IOWrite > 0 {
+		add(IOWrite, "cgroup v1 does not limit buffered writes")
+	}
+	if l.hasIO() && (l.TaskIORead > 0 || l.TaskIOWrite > 0) {
+		add("io", "cgroup v1 applies the task's I/O limits to this process separately, so the total can exceed them")
+	}
+	return found
 }
 
-func weightFor(name string, want int) int64 {
-	switch name {
-	case "io.weight":
-		return int64(want)
-	case "blkio.weight":
-		return clamp(float64(want)*5, 10, 1000)
-	default:
-		return clamp(float64(want), 1, 1000)
-	}
+func (t *Tree) hasMemoryV2() bool {
+	controllers, err := readFields(path.Dir(t.location.Unified) + "/cgroup.controllers")
+	return err == nil && slices.Contains(controllers, "memory")
 }
+
+func (l Limits) hasIO() bool { return l.IOWeight > 0 || l.IORead > 0 || l.IOWrite > 0 }
+
+// blockDevices has a directory for each block device, named major:minor.
+const blockDevices = "/sys/dev/block"
 
 // deviceOf returns the major:minor of the whole disk that holds a path's file system or, for a
 // block device, that contains the device. The kernel throttles only whole disks, not
@@ -150,7 +153,7 @@ func deviceOf(name string) (string, error) {
 			return "", err
 		}
 	}
-	return wholeDisk(fmt.Sprintf("%d:%d", unix.Major(number), unix.Minor(number)), "/sys/dev/block")
+	return wholeDisk(fmt.Sprintf("%d:%d", unix.Major(number), unix.Minor(number)), blockDevices)
 }
 
 // backingDevice returns the block device that is mounted with the given anonymous device

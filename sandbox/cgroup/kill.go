@@ -25,7 +25,7 @@ const (
 // Kill kills all processes in the cgroup and its descendants, whatever their state, and waits
 // until they are gone. A nil error means that all these cgroups were seen empty in every
 // hierarchy. If ctx is done first, the error is a *StillRunningError. Without a deadline, Kill
-// may wait forever.
+// may wait forever. It does not wait for I/O limits; see UnthrottleDuring.
 //
 // On v1 a process that is frozen by an ancestor does not die: thaw the ancestor first.
 func (g Group) Kill(ctx context.Context) error { return g.killWith(ctx, g.kill) }
@@ -47,7 +47,7 @@ func (g Group) killWith(ctx context.Context, kill func(*waiter) error) error {
 	if err != nil {
 		return err
 	}
-	err = kill(w)
+	err = g.UnthrottleDuring(func() error { return kill(w) })
 	if closeErr := w.close(); err == nil {
 		err = closeErr
 	}

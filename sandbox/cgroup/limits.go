@@ -22,6 +22,9 @@ type Limits struct {
 	IOWrite  int64  // bytes/s, for the same device
 	IOPath   string // a file, a directory or a block device; required with IORead and IOWrite
 
+	// TaskIORead and TaskIOWrite are the task's rates, for a leaf. v1 does not inherit them.
+	TaskIORead, TaskIOWrite int64
+
 	CPUSet   string // "0-3,7"
 	OOMGroup bool   // an OOM kill kills the whole cgroup
 
@@ -75,8 +78,6 @@ type setting struct {
 	value       string
 	unsupported string // if not empty, why the limit is unsupported
 
-	// resolve chooses the file and value if they depend on which files exist.
-	resolve func(dir string) (file, value string)
 	// matches reports whether the file already has the value. If nil, the text is compared.
 	matches func(current string) bool
 	// write sets the value if a single write is not enough. If force is set, the current value
@@ -85,7 +86,7 @@ type setting struct {
 	force bool
 }
 
-// Limit applies l to the cgroup. It is idempotent and writes only values that differ. If the
+// Limit applies l to the cgroup and its running processes. It is idempotent. If the
 // kernel rejects a requested limit, the error names the file, value and errno; a limit below
 // the current usage is a *BelowUsageError. Values written before an error remain in effect.
 func (g Group) Limit(l Limits) ([]Unapplied, error) {
@@ -123,7 +124,8 @@ func (g Group) limitController(controller string, l Limits) (unapplied []Unappli
 			return unapplied, fmt.Errorf("%s: %w", s.resource, err)
 		}
 	}
-	return unapplied, nil
+	limited := slices.ContainsFunc(settings, func(s setting) bool { return s.requested })
+	return unapplied, g.syncMembers(v1Name(controller), limited && controllerErr == nil)
 }
 
 // settings returns one controller's settings for l and the directory of its files.
@@ -147,11 +149,6 @@ func (g Group) settings(controller string, l Limits) (settings []setting, dir st
 		controllerErr = g.ensureController(controller)
 	case !exists(groupDir) && requested:
 		controllerErr = g.makeIn(v1Name(controller))
-	}
-	for i, s := range settings {
-		if s.resolve != nil {
-			settings[i].file, settings[i].value = s.resolve(groupDir)
-		}
 	}
 	return settings, groupDir, controllerErr
 }

@@ -18,3 +18,15 @@ func (u Unapplied) String() string {
 	}
 	return string(u.Resource) + " of process " + u.Process + ": " + u.Reason
 }
+
+// Unenforced returns the limits in l that the kernel accepts for the task or one of its processes,
+// but does not enforce in full. The tree need not exist.
+func (t *Tree) Unenforced(l Limits) (found []Unapplied) {
+	if l.CPUSet != "" {
+		found = append(found, t.unenforcedCPUSet(l.CPUSet)...)
+	}
+	if l.IOWeight > 0 {
+		found = append(found, t.unenforcedIOWeight(l)...)
+	}
+	return append(found, t.unenforcedIORates(l)...)
+}

@@ -81,6 +81,7 @@ func CheckAll(o Options) []Fact {
 	facts = append(facts, checkPrivateNetwork()...)
 	facts = append(facts, o.Programs.checkVersions(o.Version)...)
 	facts = append(facts, checkTaskRoot(o.Root)...)
+	facts = append(facts, checkIO(o.Root)...)
 	return append(facts, checkUnapplied(o.Tasks)...)
 }
 

@@ -3,8 +3,31 @@ package doctor
 import (
 	"fmt"
 
+	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/taskdir"
 )
+
+// ioRemedies explains how to make each I/O setting take effect.
+var ioRemedies = map[cgroup.Resource]string{
+	cgroup.IOWeight: "if tasks set io.weight, write bfq to /sys/block/DISK/queue/scheduler for the disk of the task directory",
+	cgroup.IOWrite:  "if tasks set io.write, use cgroup v2 with the io and memory controllers",
+}
+
+// checkIO reports the I/O settings that would not take effect for a task in root.
+func checkIO(root string) (facts []Fact) {
+	h, err := cgroup.Detect()
+	if err != nil || !h.Controllers["io"].Usable { // checkCgroups reports both
+		return nil
+	}
+	location, err := h.Locate(root)
+	if err != nil {
+		return nil
+	}
+	for _, u := range cgroup.Open(location).Unenforced(cgroup.Limits{IOWeight: 1, IOWrite: 1, IOPath: nearestExisting(root)}) {
+		facts = append(facts, warnFact(string(u.Resource), "not applied: "+u.Reason, ioRemedies[u.Resource]))
+	}
+	return facts
+}
 
 // checkUnapplied reports the requested settings of active tasks that do not take effect. Tasks
 // with the same problem share a fact.

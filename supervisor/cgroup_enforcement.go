@@ -1,0 +1,83 @@
+package supervisor
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/dewarhq/dewar/sandbox/cgroup"
+	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
+)
+
+// reportUnenforced reports the limits that the kernel accepts but does not enforce in full,
+// including those of processes that have not started.
+func (cg *taskCgroups) reportUnenforced() {
+	var found []cgroup.Unapplied
+	if cg.tree != nil {
+		found = cg.findUnenforced("", cg.machine.RequestedLimits(""))
+		for _, p := range cg.launch.Task.Processes {
+			found = append(found, cg.findUnenforced(p.Name, cg.machine.RequestedLimits(p.Name))...)
+		}
+	}
+	cg.setUnapplied("kernel", found)
+}
+
+// findUnenforced checks limits for a process, or for the task if process is "".
+func (cg *taskCgroups) findUnenforced(process string, limits task.Resources) []cgroup.Unapplied {
+	if limits.IO == nil && limits.CPUSet == "" {
+		return nil
+	}
+	l := cg.processLimits(limits, limits)
+	if process == "" || len(cg.launch.Task.Processes) == 1 { // no other process shares the task's limits
+		l.TaskIORead = 0
+		l.TaskIOWrite = 0
+	}
+	found := cg.tree.Unenforced(l)
+	for i := range found {
+		found[i].Process = process
+	}
+	return found
+}
+
+// checkEffective rejects a resize that would have no effect.
+func (cg *taskCgroups) checkEffective(r machine.ResizeRequested) error {
+	for _, u := range cg.findUnenforced(r.Process, r.Limits) {
+		if !u.Partial {
+			return fmt.Errorf("%s would have no effect: %s", u.Resource, u.Reason)
+		}
+	}
+	return nil
+}
+
+// inheritTaskIO passes the task's I/O limits on to the leaves that have their own. Only v1
+// requires that.
+func (cg *taskCgroups) inheritTaskIO(limits task.Resources) error {
+	io := *cmp.Or(limits.IO, &task.IO{})
+	if io == cg.taskIO {
+		return nil
+	}
+	cg.taskIO = io
+	for _, p := range cg.launch.Task.Processes {
+		own := cg.machine.Limits(p.Name)
+		if own.IO == nil || !cg.tree.Process(p.Name).Exists() || cg.isBeingKilled(p.Name) {
+			continue
+		}
+		if err := cg.applyLimits(p.Name, own, cg.machine.RequestedLimits(p.Name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// limitStarted applies the limits again after a run of a resized task has started. On v1, a run
+// that was starting during the resize has joined the cgroups of the old limits.
+func (cg *taskCgroups) limitStarted(process string) {
+	if cg.tree == nil || cg.tree.Location().Mode == cgroup.V2 || len(cg.machine.Resized) == 0 || cg.isBeingKilled(process) {
+		return
+	}
+	err := errors.Join(cg.limitTask(), cg.applyLimits(process, cg.machine.Limits(process), cg.machine.RequestedLimits(process)))
+	if err != nil {
+		cg.config.logf("the limits of %s may not be enforced: %v", process, err)
+	}
+}
