@@ -14,14 +14,14 @@ import (
 )
 
 // foldLost synthesizes the end of a task whose container exited before the end was recorded. No
-// supervisor will resume such a task, and the agent kills the remaining processes. The task
+// supervisor will resume such a task; see View.Orphan for its remaining processes. The task
 // becomes lost unless its outcome was already decided or a stop was requested.
 func (r *taskReader) foldLost(request *StopRequest) error {
 	kill := machine.KillRequested{Lose: true, By: "the agent", Reason: "the container exited before the task's result was recorded"}
 	if request != nil {
 		kill = machine.KillRequested{By: request.By, Reason: request.Reason}
 	}
-	at := r.lastWritten()
+	at := r.containerExit()
 	var next []machine.Record
 	for _, run := range r.machine.Live() {
 		e := r.unrecordedExit(run)
@@ -67,12 +67,18 @@ func (r *taskReader) unrecordedExit(run task.RunID) machine.Exit {
 	return e
 }
 
-// lastWritten returns the time at which the journal was last written.
-func (r *taskReader) lastWritten() machine.Instant {
-	at := Now()
-	if info, err := os.Lstat(r.dir.Journal()); err == nil {
-		ago := at.Wall - info.ModTime().UnixNano()
-		at.Wall, at.Boot = at.Wall-ago, max(1, at.Boot-ago) // possibly during an earlier boot
+// containerExit estimates when the container exited. The agent touches its directory at that time,
+// for garbage collection. Until it has, the result is the latest sign of life.
+func (r *taskReader) containerExit() machine.Instant {
+	now := Now()
+	var wall int64
+	for _, path := range []string{r.dir.Journal(), string(r.dir)} {
+		if info, err := os.Lstat(path); err == nil {
+			wall = max(wall, info.ModTime().UnixNano())
+		}
 	}
-	return at
+	if wall == 0 {
+		return now
+	}
+	return machine.Instant{Wall: wall, Boot: max(1, now.Boot-(now.Wall-wall))} // possibly during an earlier boot
 }

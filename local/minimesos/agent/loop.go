@@ -2,6 +2,8 @@ package agent
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/dewarhq/dewar/local/minimesos/agent/container"
@@ -163,8 +165,20 @@ func (a *Agent) watch(id string, p container.Process) {
 		if err != nil {
 			a.config.Log("Container %s: %v", id, err)
 		}
-		a.runOnLoop(a.ctx, func() { a.m.handleExit(id, status) })
+		a.runOnLoop(a.ctx, func() {
+			a.touchDir(id)
+			a.m.handleExit(id, status)
+		})
 	})
+}
+
+// touchDir sets the modification time of an exited container's directory, as Mesos does for its
+// garbage collection.
+func (a *Agent) touchDir(id string) {
+	if _, r := a.m.container(id); r != nil && r.state != terminated {
+		dir := filepath.Join(a.config.WorkDir, "slaves", a.m.info.ID.GetValue(), "frameworks", r.Framework.ID.GetValue(), "executors", r.Executor.ExecutorID.Value, "runs", id)
+		_ = os.Chtimes(dir, a.m.now, a.m.now) // it may have been removed
+	}
 }
 
 func (a *Agent) destroy(id string) {
