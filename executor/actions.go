@@ -71,9 +71,12 @@ func (e *executor) perform(ctx context.Context, a session.Action) {
 // launchTask parses the TaskInfo and starts the task, fetching its images and artifacts first.
 func (e *executor) launchTask(ctx context.Context, t session.Task) {
 	req, resumed, err := e.readTaskInfo(ctx, t)
-	if err == nil && !resumed && len(req.Launch.Task.ImageNames())+len(req.Launch.Task.Artifacts) > 0 {
-		e.startPull(ctx, req)
-		return
+	if err == nil && !resumed {
+		orphans := e.stopOrphans(ctx, &req)
+		if len(orphans)+len(req.Launch.Task.ImageNames())+len(req.Launch.Task.Artifacts) > 0 {
+			e.startPull(ctx, req, orphans)
+			return
+		}
 	}
 	e.startSupervisor(ctx, req, resumed, err)
 }
@@ -110,7 +113,9 @@ func (e *executor) startSupervisor(ctx context.Context, req taskinfo.Request, re
 		e.logUnenforcedLimits(&req.Launch)
 	}
 	e.disconnectShim()
-	e.handle = newSupervisorHandle(ctx, e.Supervisor, req, announcer{member, e.Announce.Early})
+	config := e.Supervisor
+	config.Callbacks.CgroupsReady = e.registerFunc(req.Volumes)
+	e.handle = newSupervisorHandle(ctx, config, req, announcer{member, e.Announce.Early})
 	e.step(ctx, session.TaskRead{
 		Grace:         time.Duration(req.DeclaredGrace()),
 		StopTimeout:   time.Duration(req.Grace),

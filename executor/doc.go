@@ -11,9 +11,9 @@
 // executor process continues where a dead one stopped. docs/contributing/architecture.md has the steps
 // from LAUNCH to TASK_RUNNING.
 //
-// One goroutine owns session, journal and connection. The only other one here is the supervisor's.
-// It reports the task's status through a channel that holds only the latest value, and at the end
-// it waits until the agent knows that status.
+// One goroutine owns session, journal and connection. Others pull images and stop orphans. The
+// supervisor's goroutine reports the task's status through a channel that holds only the latest
+// value, and at the end it waits until the agent knows that status.
 //
 // Not in this package: what is due when (executor/session), the wire format (executor/agent), the
 // meaning of a TaskInfo (executor/taskinfo), and the translation of a task's state for Mesos

@@ -9,12 +9,12 @@ import (
 	"io/fs"
 	"os"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/dewarhq/dewar/executor/agent"
 	"github.com/dewarhq/dewar/executor/session"
 	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/supervisor"
 	"github.com/dewarhq/dewar/supervisor/journal"
@@ -44,6 +44,7 @@ func Run(ctx context.Context, c Config) error {
 	}
 	err = e.loop(ctx)
 	e.stopPull()
+	e.orphans.close()
 	return errors.Join(err, e.close())
 }
 
@@ -58,11 +59,13 @@ type executor struct {
 	shim            *client.Conn      // used only while no supervisor is running; nil if not connected
 	shimUnreachable bool              // the shim does not respond
 	pull            *imagePull        // nil unless an image pull is in progress
+	orphans         orphanGuard
 	timer           *time.Timer
 
 	compactedSize int64 // the journal's size after the last compaction
 
 	agentDisconnected      bool  // the agent-away file exists
+	agentForgot            bool  // that file is not empty
 	disconnectedFileSynced bool  // this process has made the file match agentDisconnected
 	done                   bool  // the loop must exit
 	exitErr                error // if set, another executor process must take over
@@ -103,6 +106,7 @@ func (e *executor) loop(ctx context.Context) error {
 				return err
 			}
 			if err == nil {
+				e.orphans.registration.Load().Remove()
 				return e.checkAcknowledged()
 			}
 			e.exitErr = err
@@ -170,9 +174,11 @@ func (e *executor) step(ctx context.Context, event session.Event) {
 // syncDisconnectedFile creates or removes the file that tells users that the agent is unreachable.
 func (e *executor) syncDisconnectedFile() {
 	away := e.session.Disconnected()
-	if e.disconnectedFileSynced && away == e.agentDisconnected {
+	forgotten := e.session.Forgotten()
+	if e.disconnectedFileSynced && away == e.agentDisconnected && forgotten == e.agentForgot {
 		return
 	}
+	e.agentForgot = forgotten
 	e.disconnectedFileSynced, e.agentDisconnected = true, away
 	path := e.Supervisor.Dir.AgentDisconnected()
 	if !away {
@@ -181,9 +187,13 @@ func (e *executor) syncDisconnectedFile() {
 		}
 		return
 	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0o640) // an existing file keeps its original timestamp
+	var content []byte
+	if forgotten {
+		content = []byte("forgotten\n")
+	}
+	err := safefile.Replace(path, content, 0o640, safefile.NoSync)
 	if err == nil {
-		err = f.Close()
+		err = os.Chtimes(path, time.Time{}, time.Unix(0, e.session.State().DisconnectedAt.Wall))
 	}
 	if err != nil {
 		e.log("record that the agent is disconnected: %v", err)

@@ -19,8 +19,8 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// imagePull fetches a task's images and artifacts in a goroutine, so that the loop can keep
-// serving the agent.
+// imagePull fetches a task's images and artifacts, and waits for the orphans that are in its way.
+// It runs in a goroutine, so that the loop can keep serving the agent.
 type imagePull struct {
 	request taskinfo.Request
 	cancel  context.CancelFunc
@@ -29,12 +29,15 @@ type imagePull struct {
 	err     error
 }
 
-func (e *executor) startPull(ctx context.Context, req taskinfo.Request) {
+func (e *executor) startPull(ctx context.Context, req taskinfo.Request, orphans []blockingOrphan) {
 	pullCtx, cancel := context.WithCancel(ctx)
 	p := &imagePull{request: req, cancel: cancel, done: make(chan struct{}), images: map[string]task.Image{}}
 	program := container.FindSibling(e.Supervisor.ShimBinary, "dewar-image")
 	go func() {
 		defer close(p.done)
+		if p.err = awaitOrphans(pullCtx, orphans); p.err != nil {
+			return
+		}
 		for _, name := range req.Launch.Task.ImageNames() {
 			e.log("pulling image %s", name)
 			if p.images[name], p.err = useImage(pullCtx, program, name); p.err != nil {
@@ -47,7 +50,11 @@ func (e *executor) startPull(ctx context.Context, req taskinfo.Request) {
 		}
 	}()
 	e.pull = p
-	e.step(ctx, session.PullStarted{MaxRuntime: time.Duration(req.MaxRuntime), Artifacts: len(req.Launch.Task.Artifacts) > 0})
+	started := session.PullStarted{MaxRuntime: time.Duration(req.MaxRuntime), Artifacts: len(req.Launch.Task.Artifacts) > 0}
+	if len(orphans) > 0 {
+		started.Orphan = orphans[0].reason
+	}
+	e.step(ctx, started)
 }
 
 // transientPullError is a pull failure that is not caused by the image or the artifact.

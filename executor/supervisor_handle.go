@@ -42,7 +42,9 @@ func newSupervisorHandle(ctx context.Context, c supervisor.Config, req taskinfo.
 		handle.replies = make(chan health.RestartReply, 1)
 	}
 	handle.agent.Store(new(metrics.Agent))
-	c.Callbacks = handle.callbacks(ctx, &req)
+	callbacks := handle.callbacks(ctx, &req)
+	callbacks.CgroupsReady = c.Callbacks.CgroupsReady
+	c.Callbacks = callbacks
 	go func() {
 		defer close(handle.done)
 		handle.err = supervisor.Run(ctx, c)

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/supervisor/metrics"
 	"github.com/dewarhq/dewar/task"
@@ -23,6 +24,10 @@ type Callbacks struct {
 	// not take effect, or "". It is called before the first process starts, and when that may have
 	// changed.
 	NotApplied func(description string)
+
+	// CgroupsReady is called from the loop if the task has cgroups, before this supervisor starts
+	// any process.
+	CgroupsReady func(l task.Launch, shimPid int, cgroups cgroup.Location)
 
 	// Kills delivers requests to kill the task. A request that has an effect is recorded like a
 	// user's request. Requests may be redelivered after a restart. The channel is read until

@@ -69,6 +69,9 @@ func (s *supervisor) drive(ctx context.Context, g client.Greeting) error {
 		return err
 	}
 	s.facts = append(s.facts, s.cgroups.setUp(ctx, g.ShimPid)...)
+	if place := s.cgroups.place(); place != nil && s.Callbacks.CgroupsReady != nil {
+		s.Callbacks.CgroupsReady(s.launch.Launch, g.ShimPid, *place)
+	}
 	s.queueOOMKills(s.cgroups.oom.findVictims(nil)) // OOM kills while no supervisor was running
 	if err := s.openDisk(ctx); err != nil {
 		return err

@@ -27,7 +27,7 @@ import (
 //	disk                   the last measured size of the sandbox, or its quota project
 //	announced              the ZooKeeper node that announces the task; absent if there is none
 //	notified               the task condition in the last notification; absent if none was sent
-//	agent-away             empty; exists while the executor cannot reach the Mesos agent
+//	agent-away             exists while the executor is disconnected; empty unless the Mesos agent has forgotten it
 //	ids                    the task's ID range, with users: private
 //	network, network.sock  the pasta process of a private network, and the socket on which runs request it
 //	members, members.lock  the processes whose namespaces the task's runs share; owned by dewar-container

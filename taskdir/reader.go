@@ -16,6 +16,7 @@ import (
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/disk"
+	"github.com/dewarhq/dewar/supervisor/claim"
 	"github.com/dewarhq/dewar/supervisor/journal"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -199,6 +200,10 @@ func (r *taskReader) view(holders LockHolders, holdersErr error) *View {
 		v.TornBytes = r.tornBytes
 	}
 	r.classifyErrors(v)
+	if v.Container != nil && v.Unsupervised() && v.Launch != nil && v.Cgroups != nil {
+		v.Orphan, err = claim.OrphanIn(r.dir, v.Launch, v.Cgroups.Location)
+		v.addProblem(err)
+	}
 	if v.Container != nil && v.Unsupervised() && v.Quarantine == nil && v.State.State != "" {
 		v.addProblem(r.foldLost(v.StopRequest))
 		v.State = r.machine.State()
@@ -258,9 +263,11 @@ func (v *View) Refresh() {
 		v.Disk = &d
 	}
 	v.DisconnectedAt = time.Time{}
+	v.Forgotten = false
 	if v.Container != nil && !v.Finished() && v.Supervisor != 0 {
 		if marker, err := os.Lstat(v.Dir.AgentDisconnected()); err == nil {
 			v.DisconnectedAt = marker.ModTime()
+			v.Forgotten = marker.Size() > 0
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			v.addProblem(err)
 		}

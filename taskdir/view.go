@@ -13,6 +13,7 @@ import (
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
+	"github.com/dewarhq/dewar/supervisor/claim"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
@@ -47,6 +48,11 @@ type View struct {
 	// DisconnectedAt is the time at which the executor lost its connection to the Mesos agent, or zero if
 	// it is connected.
 	DisconnectedAt time.Time
+	// Forgotten is true if the agent is reachable again, but does not know the task.
+	Forgotten bool
+
+	// Orphan is set for a Mesos task that has processes, but no shim or supervisor.
+	Orphan *claim.Orphan
 
 	// Quarantine is the reason why an unfinished task can only be killed. It is a
 	// *journal.CorruptError for a damaged journal, and ErrNotTask if there is no task to kill.

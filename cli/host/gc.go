@@ -13,6 +13,7 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/internal/filelock"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox/image"
 	"github.com/dewarhq/dewar/taskdir"
@@ -48,7 +49,7 @@ Also remove incomplete task directories left by an interrupted command, unused i
 that were pulled more than --max-age ago, and cached artifacts that were not used for as long.
 
 Tasks that are active or unreadable, or that still have a shim or supervisor, are kept.
-Mesos tasks are removed by the agent; this command removes only their leftover empty cgroups.`,
+Mesos tasks are removed by the agent; this command only stops orphaned ones and removes leftover cgroups.`,
 		Example: `  dewar gc --max-age 7d
   dewar gc --max-size 10GB --dry-run`,
 		Args: cmdutil.NoArgs,
@@ -79,7 +80,7 @@ func (o *gcOptions) run(ctx context.Context) error {
 		return err
 	}
 	now := time.Now()
-	errs := []error{o.removeMesosCgroups(ctx)}
+	errs := []error{o.stopOrphans(ctx), o.removeMesosCgroups(ctx)}
 	for _, expired := range launch.SelectExpired(candidates, o.policy, now) {
 		errs = append(errs, o.removeTask(root, expired, now))
 	}
@@ -132,6 +133,25 @@ func (o *gcOptions) removeTask(root string, t launch.ExpiredTask, now time.Time)
 		}
 	}
 	return o.print(t, fmt.Sprintf(" (%s, finished %s ago)", format.Size(t.Size), format.Duration(now.Sub(t.Ended))))
+}
+
+// stopOrphans stops the processes of Mesos tasks that have no shim or supervisor.
+func (o *gcOptions) stopOrphans(ctx context.Context) error {
+	orphans, findErr := o.finder.Orphans(ctx)
+	reasons := make([]string, len(orphans))
+	for i, orphan := range orphans {
+		reasons[i] = "orphaned: " + text.Printable(orphan.Processes())
+	}
+	errs := make([]error, len(orphans))
+	if !o.dryRun {
+		errs = tasks.StopOrphans(ctx, orphans)
+	}
+	for i, orphan := range orphans {
+		if errs[i] == nil {
+			errs[i] = o.printOther("processes of "+orphan.ID, reasons[i])
+		}
+	}
+	return errors.Join(append(errs, findErr)...)
 }
 
 // removeMesosCgroups removes the cgroups of finished Mesos tasks. An executor that is killed

@@ -20,13 +20,14 @@ const shutdownMargin = 15 * time.Second
 type killOptions struct {
 	Deps
 	tasks.KillOptions
+	orphans bool
 }
 
 // NewKillCommand returns "dewar kill".
 func NewKillCommand(deps Deps) *cobra.Command {
 	opts := &killOptions{Deps: deps, KillOptions: tasks.KillOptions{Grace: tasks.DefaultGrace}}
 	cmd := &cobra.Command{
-		Use:   "kill TASK... | --shutdown",
+		Use:   "kill TASK... | --shutdown | --orphans",
 		Short: "Stop tasks, gracefully or immediately",
 		Long: `Stop tasks and wait for them to finish. Each process receives its stop signal, then the
 final processes run, and anything still running after the grace period is killed. Without
@@ -40,13 +41,21 @@ it is carried out, and the shim is notified.
 
 With --shutdown, stop all of your tasks that run in systemd scopes, giving each at least
 its finalization_wait, so that "dewar resume" can start them again.
-dewar-tasks.service runs this when the host shuts down.`,
+dewar-tasks.service runs this when the host shuts down.
+
+An orphaned Mesos task gets only its stop signals and stop_timeout, and is always waited for.
+dewar-orphans.timer runs --orphans every minute.`,
 		Example: `  dewar kill --grace 10s web
   dewar kill --now web worker`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case opts.Now && cmd.Flags().Changed("grace"):
 				return cmdutil.UsageError(errors.New("--now cannot be combined with --grace"))
+			case opts.orphans && (opts.Shutdown || len(args) > 0):
+				return cmdutil.UsageError(errors.New("--orphans cannot be combined with TASK or --shutdown"))
+			case opts.orphans:
+				opts.Exact = cmd.Flags().Changed("grace")
+				return opts.Controller.KillOrphans(cmd.Context(), opts.KillOptions)
 			case opts.Shutdown == (len(args) > 0):
 				return cmdutil.UsageError(errors.New(`kill requires either TASK... or --shutdown; see "dewar help kill"`))
 			case opts.Shutdown:
@@ -66,6 +75,7 @@ dewar-tasks.service runs this when the host shuts down.`,
 	flags.StringVar(&opts.Reason, "reason", "", "record `TEXT` in the journal as the reason")
 	flags.BoolVar(&opts.NoWait, "no-wait", false, "return without waiting for the tasks to finish")
 	flags.BoolVar(&opts.Shutdown, "shutdown", false, "stop all tasks for a host shutdown, to be resumed after boot")
+	flags.BoolVar(&opts.orphans, "orphans", false, "stop the processes of all Mesos tasks whose shim and supervisor are dead")
 	cmdutil.AddJSONFlag(cmd, &opts.JSON)
 	return cmd
 }

@@ -1,13 +1,16 @@
 package tasks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/supervisor/claim"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -48,6 +51,9 @@ type killResult struct {
 	State           machine.TaskState `json:"state"` // may not be terminal with --no-wait
 	AlreadyFinished bool              `json:"before"`
 	Acknowledged    bool              `json:"answered"` // by a supervisor; otherwise the request is stored in the task directory
+
+	Survivors     []int `json:"survivors,omitempty"` // the PIDs of an orphan that was stopped
+	survivorNames string
 }
 
 // Kill sends a stop request to all tasks in parallel, then waits for each and prints the
@@ -55,13 +61,20 @@ type killResult struct {
 func (c *Controller) Kill(ctx context.Context, dirs []task.Dir, opts KillOptions) error {
 	results := make([]killResult, len(dirs))
 	requests := make([]taskdir.StopRequest, len(dirs))
+	orphans := make([]*claim.Orphan, len(dirs))
 	errs := cmdutil.Parallel(len(dirs), func(i int) (err error) {
 		requests[i] = taskdir.StopRequest{
 			Grace: opts.GracePeriod(dirs[i]), By: c.Requester("dewar kill"), Reason: opts.Reason, At: time.Now(), Shutdown: opts.Shutdown,
 		}
-		results[i], err = c.requestKill(ctx, dirs[i], requests[i])
+		results[i], orphans[i], err = c.requestKill(ctx, dirs[i], requests[i])
+		if orphans[i] != nil {
+			opts.prepareOrphan(orphans[i], &results[i])
+		}
 		return err
 	})
+	for i, err := range StopOrphans(ctx, orphans) {
+		errs[i] = cmp.Or(errs[i], err)
+	}
 	for i, dir := range dirs {
 		if errs[i] != nil {
 			continue
@@ -86,11 +99,24 @@ func (c *Controller) Stop(ctx context.Context, dir task.Dir, reason string, shut
 	return toStderr.Kill(ctx, []task.Dir{dir}, KillOptions{Grace: DefaultGrace, Reason: reason, Shutdown: shutdown})
 }
 
-func (c *Controller) requestKill(ctx context.Context, dir task.Dir, request taskdir.StopRequest) (killResult, error) {
+// requestKill asks the task's supervisor to stop it. If the task is an orphan, the caller must.
+func (c *Controller) requestKill(ctx context.Context, dir task.Dir, request taskdir.StopRequest) (killResult, *claim.Orphan, error) {
 	v, err := Read(dir)
 	if err != nil {
-		return killResult{}, err
+		return killResult{}, nil, err
 	}
+	if v.Orphan == nil {
+		result, err := c.sendKill(ctx, v, request)
+		return result, nil, err
+	}
+	if err := launch.CheckOwner(dir); err != nil {
+		return killResult{}, nil, wrapLaunchError(err)
+	}
+	return killResult{ID: v.ID, State: v.State.State, AlreadyFinished: true}, v.Orphan, nil
+}
+
+func (c *Controller) sendKill(ctx context.Context, v *taskdir.View, request taskdir.StopRequest) (_ killResult, err error) {
+	dir := v.Dir
 	result := killResult{ID: v.ID, State: v.State.State, AlreadyFinished: v.Finished()}
 	if result.AlreadyFinished {
 		if v.State.EndedByShutdown() && v.Container == nil && !request.Shutdown {
@@ -159,6 +185,8 @@ func (c *Controller) printKillResult(result killResult, opts KillOptions) error 
 	switch {
 	case opts.JSON:
 		return c.IO.PrintJSON(result)
+	case len(result.Survivors) > 0:
+		return c.IO.Printf("task %s was orphaned; stopped %s\n", result.ID, text.Printable(result.survivorNames))
 	case result.AlreadyFinished:
 		return c.IO.Printf("task %s already finished: %s\n", result.ID, result.State)
 	case opts.NoWait:

@@ -51,7 +51,8 @@ type (
 	// TaskInvalid or PullFailed follows.
 	PullStarted struct {
 		MaxRuntime time.Duration
-		Artifacts  bool // the task has artifacts
+		Artifacts  bool   // the task has artifacts
+		Orphan     string // why the task waits for another one first; may be empty
 	}
 
 	// PullFailed means that one of the task's images or artifacts could not be fetched.

@@ -12,6 +12,7 @@ type volatileState struct {
 	startPending      bool  // the task must be started or resumed
 	pulling           bool  // the task's images are being pulled
 	hasArtifacts      bool  // the pull includes artifacts
+	awaitsOrphan      bool  // the pull follows a wait for another task
 	parsed            bool  // the launch request was parsed successfully
 	parsedAt          int64 // boot time at which it was parsed
 	grace, maxRuntime time.Duration

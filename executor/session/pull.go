@@ -11,6 +11,17 @@ import (
 func (e PullStarted) apply(s *Session) {
 	s.pulling, s.maxRuntime = true, min(e.MaxRuntime, maxDuration)
 	s.hasArtifacts = e.Artifacts
+	s.awaitsOrphan = e.Orphan != ""
+	status, err := s.latestStatus()
+	if !s.awaitsOrphan || err != nil {
+		return
+	}
+	status.Message = &e.Orphan
+	if summary, ok := summaryOf(&status); ok {
+		summary.Reason = e.Orphan
+		status.Labels = withSummary(status.Labels, summary)
+	}
+	s.setStatus(status)
 }
 
 // apply reports TASK_FAILED rather than TASK_LOST, so that a job with a nonexistent image
@@ -26,6 +37,9 @@ func (s *Session) abortPullIfDue() {
 	activity, subject := "image was being pulled", "Pulling the task's image"
 	if s.hasArtifacts {
 		activity, subject = "artifacts were being downloaded", "Downloading the task's artifacts"
+	}
+	if s.awaitsOrphan {
+		activity, subject = "start was delayed by an orphaned task", "Waiting for an orphaned task"
 	}
 	switch {
 	case !s.pulling || s.exiting:

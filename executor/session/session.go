@@ -90,6 +90,10 @@ func (s *Session) Progress() (connected bool, created, unacknowledged int) {
 // Disconnected reports whether the agent was connected before but is not now.
 func (s *Session) Disconnected() bool { return s.state.DisconnectedAt.Wall != 0 }
 
+// Forgotten reports whether the agent has rejected the last subscription because it does not know
+// this executor.
+func (s *Session) Forgotten() bool { return s.unknownToAgent }
+
 // Snapshot returns the record that replaces all records so far; ok is false if some of them are
 // unknown to this version.
 func (s *Session) Snapshot() (r Record, ok bool) {

@@ -11,6 +11,7 @@
 //	    p-<name>/                  one leaf per process
 //	  checks/                      exec checks, outside the task's limits
 //	    p-<name>/                  one leaf per check
+//	  stopping/                    empty; see Tree.MarkStopping
 //
 // What each hierarchy is used for:
 //

@@ -63,6 +63,7 @@ func (t *Tree) Create(pids ...int) error {
 			return err
 		}
 	}
+	_ = syscall.Rmdir(t.stopMark()) // it exists only if the task is resumed after another one has stopped it
 	if err := t.MoveToCtl(pids...); err != nil {
 		return err
 	}

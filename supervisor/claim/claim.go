@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"syscall"
-	"time"
 
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/internal/safefile"
@@ -27,8 +26,7 @@ type Claim struct {
 	record  string               // the path of the record, which is elsewhere if the disk was full
 	lock    *filelock.RecordLock // nil unless the task has the claim
 
-	signaled   string // the ID of the holder to which Evict has sent a signal
-	signaledAt time.Time
+	stopper stopper
 }
 
 const (
@@ -164,21 +162,25 @@ func makeRuntimePath(volume string) (string, error) {
 	return runtimePath(volume)
 }
 
+// checkRuntimeDir returns an error unless the runtime directory exists and belongs to this user.
+func checkRuntimeDir() error {
+	info, err := os.Lstat(runtimeDir())
+	if err == nil && (!info.IsDir() || safefile.Owner(info) != os.Geteuid()) {
+		return fmt.Errorf("%s is not a directory of uid %d; remove it", runtimeDir(), os.Geteuid())
+	}
+	return err
+}
+
 // runtimePath returns the path of a volume's files in the runtime directory, without their suffixes.
 func runtimePath(volume string) (string, error) {
-	dir := runtimeDir()
-	info, err := os.Lstat(dir)
-	if err != nil {
+	if err := checkRuntimeDir(); err != nil {
 		return "", err
-	}
-	if !info.IsDir() || safefile.Owner(info) != os.Geteuid() {
-		return "", fmt.Errorf("%s is not a directory of uid %d; remove it", dir, os.Geteuid())
 	}
 	var stat syscall.Stat_t
 	if err := syscall.Stat(volume, &stat); err != nil {
 		return "", &fs.PathError{Op: "stat", Path: volume, Err: err}
 	}
-	return fmt.Sprintf("%s/%d-%d", dir, stat.Dev, stat.Ino), nil
+	return fmt.Sprintf("%s/%d-%d", runtimeDir(), stat.Dev, stat.Ino), nil
 }
 
 // readRecord ignores a malformed record. Records are replaced atomically but not synced, so only a

@@ -3,7 +3,6 @@ package claim
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/internal/proc"
-	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -111,18 +109,5 @@ func (c *Claim) Evict(ctx context.Context, conflict *Conflict) error {
 	case h.Cgroups == nil:
 		return nil
 	}
-	tree := cgroup.Open(*h.Cgroups)
-	if c.signaled != h.ID { // many programs treat a second signal as "exit immediately"
-		c.signaled = h.ID
-		c.signaledAt = time.Now()
-		var errs []error
-		for name, signal := range h.StopSignals {
-			errs = append(errs, tree.Process(name).Signal(syscall.Signal(signal.Number())))
-		}
-		return errors.Join(append(errs, tree.Task().Thaw())...) // the task may have been paused
-	}
-	if time.Since(c.signaledAt) < time.Duration(h.StopTimeout) {
-		return nil
-	}
-	return errors.Join(tree.Task().Kill(ctx), tree.Checks().Kill(ctx))
+	return c.stopper.step(ctx, h)
 }

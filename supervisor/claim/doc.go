@@ -24,4 +24,10 @@
 // its successor.
 //
 // A supervisor of release ae750d33 makes no claim. Its successor does, for the running task.
+//
+// # Orphans
+//
+// An Orphan is stopped in the same way, whether or not it has storage. So that it can be found
+// cheaply, each Mesos task with cgroups has a Registration in the runtime directory. A task of
+// "dewar run" has none, because it can be resumed.
 package claim

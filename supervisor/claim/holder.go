@@ -31,15 +31,22 @@ type Holder struct {
 // NewHolder returns the record of a task whose shim is running.
 func NewHolder(dir task.Dir, l task.Launch, boot string, shimPid int, cgroups *cgroup.Location) (Holder, error) {
 	shim, err := proc.ReadStat(shimPid)
+	h := describeTask(dir, &l, boot, cgroups)
+	h.ShimStart = shim.Start
+	return h, err
+}
+
+// describeTask returns the record of a task, without ShimStart.
+func describeTask(dir task.Dir, l *task.Launch, boot string, cgroups *cgroup.Location) Holder {
 	h := Holder{
-		ID: l.ID, Launched: l.Launched, Dir: dir, Boot: boot, ShimStart: shim.Start, Cgroups: cgroups,
+		ID: l.ID, Launched: l.Launched, Dir: dir, Boot: boot, Cgroups: cgroups,
 		StopSignals: make(map[string]task.Signal),
 	}
 	for _, p := range l.Task.Processes {
 		h.StopSignals[p.Name] = p.StopSignal
 		h.StopTimeout = max(h.StopTimeout, p.StopTimeout)
 	}
-	return h, err
+	return h
 }
 
 func (h *Holder) is(id string, launched int64) bool { return h.ID == id && h.Launched == launched }

@@ -89,6 +89,14 @@ func (p *pasta) wait(ctx context.Context) error {
 	return err
 }
 
+// Pid returns the PID of a task's pasta process, or 0 if none is running.
+func Pid(dir task.Dir) int {
+	if p := loadPasta(dir); p != nil {
+		return p.Pid
+	}
+	return 0
+}
+
 // Kill kills a task's pasta process, if any, and returns when its ports are free.
 func Kill(ctx context.Context, dir task.Dir) error {
 	p := loadPasta(dir)

@@ -33,6 +33,7 @@ beating lasting
 
 systemctl is-active dewar-observer.service
 systemctl is-active dewar-tasks.service
+systemctl is-active dewar-orphans.timer
 refuse systemctl restart dewar-tasks.service
 
 # a user who has logged out

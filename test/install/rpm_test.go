@@ -23,7 +23,7 @@ try-restart UNIT
 TASKSdaemon-reload
 
 stop UNIT
---quiet disable UNIT
+TIMER--quiet disable UNIT
 daemon-reload
 
 `
@@ -55,10 +55,12 @@ func testRPM(t *testing.T, dist string) {
 		}
 		got, err := os.ReadFile(log)
 		tasks := "" // the agent also has a unit that stops tasks; an upgrade starts it if it was missing
+		timer := ""
 		if name == "dewar-agent" {
-			tasks = "start dewar-tasks.service\n"
+			tasks = "start dewar-tasks.service\nstart dewar-orphans.timer\n"
+			timer = "stop dewar-orphans.timer\n"
 		}
-		want := strings.NewReplacer("UNIT", unit, "TASKS", tasks).Replace(wantSystemctlCalls)
+		want := strings.NewReplacer("UNIT", unit, "TASKS", tasks, "TIMER", timer).Replace(wantSystemctlCalls)
 		if diff := cmp.Diff(want, string(got)); err != nil || diff != "" {
 			t.Errorf("%s: systemctl calls (%v) (-want +got):\n%s", name, err, diff)
 		}

@@ -5,6 +5,7 @@ set -eux
 
 systemctl is-active dewar-observer.service
 systemctl is-active dewar-tasks.service
+systemctl is-active dewar-orphans.timer
 await sh -c 'test $(wc -l </var/lib/dewar/tasks/pair/sandbox/starts) = 2'
 printf 'app\ndb\n' | cmp - /var/lib/dewar/tasks/pair/sandbox/stops
 says 'restarted after' dewar why pair

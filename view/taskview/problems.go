@@ -51,7 +51,9 @@ func Problems(v *taskdir.View, now time.Time) []Problem {
 	case v.Quarantine != nil:
 		add(fmt.Sprintf("quarantined: %v", v.Quarantine), fmt.Sprintf(`the task can only be killed: run "dewar kill %s"`, v.ID))
 	}
-	if v.Unsupervised() {
+	if v.Orphan != nil {
+		add("orphaned: the shim and the supervisor are dead, but not "+v.Orphan.Processes(), fmt.Sprintf(`run "dewar kill %s"`, v.ID))
+	} else if v.Unsupervised() {
 		problems = append(problems, orphanProblem(v))
 	}
 	if v.CrashLoop != nil && !v.Finished() {
@@ -60,7 +62,9 @@ func Problems(v *taskdir.View, now time.Time) []Problem {
 	if v.StopRequest != nil && !v.Finished() {
 		add(fmt.Sprintf("kill requested by %s, grace period %s", v.StopRequest.By, format.Duration(v.StopRequest.Grace)), "")
 	}
-	if !v.DisconnectedAt.IsZero() {
+	if v.Forgotten {
+		add("the Mesos agent no longer knows the task, probably because the agent has a new ID; the task keeps running until the agent's recovery timeout expires", fmt.Sprintf(`run "dewar kill %s" to stop it now`, v.ID))
+	} else if !v.DisconnectedAt.IsZero() {
 		add(fmt.Sprintf("the Mesos agent has been disconnected for %s; the task keeps running, but will be killed unless the agent reconnects in time", format.Duration(now.Sub(v.DisconnectedAt))), "")
 	}
 	if v.State.StorageWait != "" && !v.Finished() {

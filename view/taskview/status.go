@@ -57,10 +57,11 @@ type Status struct {
 	Permission *machine.Permission `json:"permission,omitempty"` // the request under a restart budget
 
 	Paused     *machine.PauseRequest       `json:"paused,omitempty"`
-	Cgroups    *sandbox.Cgroups            `json:"groups,omitempty"`  // location of the task's cgroups, or why it has none
-	Resized    map[string]task.Resources   `json:"resized,omitempty"` // limits changed at run time, by process; "" is the task
-	Unkillable []machine.UnkillableProcess `json:"undead,omitempty"`  // processes that were killed but are still alive
-	Disk       *sandbox.DiskUsage          `json:"disk,omitempty"`    // last measured size of the sandbox
+	Cgroups    *sandbox.Cgroups            `json:"groups,omitempty"`    // location of the task's cgroups, or why it has none
+	Resized    map[string]task.Resources   `json:"resized,omitempty"`   // limits changed at run time, by process; "" is the task
+	Unkillable []machine.UnkillableProcess `json:"undead,omitempty"`    // processes that were killed but are still alive
+	Survivors  []int                       `json:"survivors,omitempty"` // PIDs of a Mesos task that has no shim or supervisor
+	Disk       *sandbox.DiskUsage          `json:"disk,omitempty"`      // last measured size of the sandbox
 
 	Announced *string `json:"announced,omitempty"` // the task's ZooKeeper node; empty if it should be announced but is not
 }
@@ -79,6 +80,9 @@ func NewStatus(v *taskdir.View, now time.Time) Status {
 	s.Health = s.healthWord(v)
 	for _, p := range s.Processes {
 		s.Restarts += max(0, p.Runs-1)
+	}
+	if v.Orphan != nil {
+		s.Survivors = v.Orphan.Pids
 	}
 	if b := v.State.Supervisor; b != nil {
 		s.Version = b.Version
