@@ -137,6 +137,21 @@ groups:
           summary: The disk of the leading scheduler on {{ $labels.instance }} is almost full
           description: No other node can take over. Tasks keep running, but lost instances are not replaced and jobs cannot be changed.
 
+      - alert: DewarCertificateExpires
+        expr: (dewar_scheduler_certificate_expiry_timestamp_seconds or dewar_observer_certificate_expiry_timestamp_seconds) - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: The {{ $labels.certificate }} certificate on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}
+          description: After that, its connections fail. Replace the files; no restart is needed.
+
+      - alert: DewarCertificateInvalid
+        expr: (dewar_scheduler_certificate_error or dewar_observer_certificate_error) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate files on {{ $labels.instance }} are invalid
+          description: The daemon's log has the reason. Replace the files before it restarts.
+
       - alert: DewarMesosDoesNotHear
         expr: dewar_scheduler_mesos_connected == 0
         for: 5m

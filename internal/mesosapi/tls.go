@@ -20,6 +20,8 @@ type TLS struct {
 	Verify    bool   // the peer's certificate must be trusted, and valid for its address or a host name of it
 	CAPath    string // PEM file of CA certificates, or a directory of them; empty: the system's
 	Cert, Key string // PEM files with the client certificate and key, in case the peer requests them
+
+	Loader *mtls.Loader // if not nil, it is used instead of Cert and Key
 }
 
 // Config returns the configuration for connections to host; peerName names the peer in error
@@ -41,6 +43,9 @@ func (t TLS) Config(peerName, host string) *tls.Config {
 			return nil
 		},
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			if t.Loader != nil {
+				return t.Loader.Certificate()
+			}
 			if t.Cert == "" {
 				return new(tls.Certificate), nil
 			}

@@ -3,37 +3,14 @@ package mtls
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 
 	"github.com/dewarhq/dewar/internal/safefile"
 )
 
-// Files holds the paths of PEM files: a certificate, its key, and the CA certificate.
+// Files holds the paths of PEM files: a certificate, its key, and the CA certificates.
 type Files struct{ Cert, Key, CAFile string }
-
-// Config reads the files. The result is for both ends of a connection, because each has to verify
-// the other. Call it for each connection, so that the files can be replaced at any time.
-func (f Files) Config() (*tls.Config, error) {
-	pair, err := LoadKeyPair(f.Cert, f.Key)
-	if err != nil {
-		return nil, fmt.Errorf("read this node's certificate: %w", err)
-	}
-	pem, err := safefile.ReadLimited(f.CAFile, safefile.MaxConfigSize)
-	if err != nil {
-		return nil, fmt.Errorf("read CA certificate: %w", err)
-	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("read CA certificate: no certificates found in %s", f.CAFile)
-	}
-	return &tls.Config{
-		MinVersion:   tls.VersionTLS13,
-		Certificates: []tls.Certificate{pair},
-		RootCAs:      roots,
-		ClientCAs:    roots,
-		ClientAuth:   tls.RequireAndVerifyClientCert,
-	}, nil
-}
 
 // LoadKeyPair is tls.LoadX509KeyPair with a limit on the size of each file.
 func LoadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
@@ -45,5 +22,38 @@ func LoadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	return tls.X509KeyPair(cert, key)
+	pair, err := tls.X509KeyPair(cert, key)
+	if err == nil && pair.Leaf == nil { // GODEBUG can turn it off
+		pair.Leaf, err = x509.ParseCertificate(pair.Certificate[0])
+	}
+	if err != nil {
+		return tls.Certificate{}, fmt.Errorf("%s and %s: %w", certFile, keyFile, err)
+	}
+	return pair, nil
+}
+
+// loadCAs returns the certificates in a file. Like x509.CertPool, it skips what it cannot parse.
+func loadCAs(file string) ([]*x509.Certificate, error) {
+	data, err := safefile.ReadLimited(file, safefile.MaxConfigSize)
+	if err != nil {
+		return nil, err
+	}
+	var cas []*x509.Certificate
+	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
+		if ca, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {
+			cas = append(cas, ca)
+		}
+	}
+	if len(cas) == 0 {
+		return nil, fmt.Errorf("no certificates found in %s", file)
+	}
+	return cas, nil
+}
+
+func newPool(certs []*x509.Certificate) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, c := range certs {
+		pool.AddCert(c)
+	}
+	return pool
 }

@@ -27,11 +27,11 @@ func TestConfigLimitsFileSizes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := (Files{small, small, small}).Config(); err != nil {
+	if _, err := (&Loader{Files: Files{small, small, small}}).Config(); err != nil {
 		t.Fatal(err)
 	}
 	for _, files := range []Files{{large, small, small}, {small, large, small}, {small, small, large}} {
-		if _, err := files.Config(); err == nil || !strings.Contains(err.Error(), large+": file is too large") {
+		if _, err := (&Loader{Files: files}).Config(); err == nil || !strings.Contains(err.Error(), large+": file is too large") {
 			t.Errorf("Config of %+v returned %v, want an error about the size", files, err)
 		}
 	}

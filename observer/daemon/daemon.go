@@ -10,6 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/config/describe"
 	"github.com/dewarhq/dewar/internal/config/flags"
+	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/internal/program"
 	"github.com/dewarhq/dewar/taskdir"
 )
@@ -51,7 +52,9 @@ func rootCommand(version string) *cobra.Command {
 		Version: version,
 		Args:    program.NoArgs,
 		RunE: withLocations(func(c *cobra.Command, locations taskdir.Locations) error {
-			return logs.serveDuring(c.Context(), locations.Mesos, func(ctx context.Context) error { return serve(ctx, listen, locations) })
+			return logs.serveDuring(c.Context(), locations.Mesos, func(ctx context.Context, certificates *mtls.Loader) error {
+				return serve(ctx, listen, locations, certificates)
+			})
 		}),
 	}
 	persistent := root.PersistentFlags()

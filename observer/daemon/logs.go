@@ -29,15 +29,18 @@ func (s *logSettings) addFlags(f *pflag.FlagSet) {
 }
 
 // serveDuring calls run, and concurrently serves the logs of a Mesos agent's tasks if
-// --logs-listen is set. When either returns, the other is canceled.
-func (s *logSettings) serveDuring(ctx context.Context, mesosRoot string, run func(context.Context) error) error {
+// --logs-listen is set. When either returns, the other is canceled. run receives the loader of
+// the certificates, or nil.
+func (s *logSettings) serveDuring(ctx context.Context, mesosRoot string, run func(context.Context, *mtls.Loader) error) error {
 	if s.listen == "" {
-		return run(ctx)
+		return run(ctx, nil)
 	}
 	if s.files.Cert == "" || s.files.Key == "" || s.files.CAFile == "" {
 		return program.UsageError(errors.New("--logs-listen requires --logs-cert, --logs-key and --logs-ca-file"))
 	}
-	l, err := remote.Listen(s.listen, s.files)
+	logger := log.New(text.LogWriter{W: os.Stderr}, "dewar-observer: ", 0)
+	certificates := remote.NewLoader(s.files, logger.Printf)
+	l, err := remote.Listen(s.listen, certificates)
 	if err != nil {
 		return fmt.Errorf("serve logs: %w", err)
 	}
@@ -45,9 +48,9 @@ func (s *logSettings) serveDuring(ctx context.Context, mesosRoot string, run fun
 	done := make(chan error, 1)
 	go func() {
 		defer cancel()
-		done <- remote.Serve(ctx, l, mesosRoot, log.New(text.LogWriter{W: os.Stderr}, "dewar-observer: ", 0))
+		done <- remote.Serve(ctx, l, mesosRoot, logger)
 	}()
-	err = run(ctx)
+	err = run(ctx, certificates)
 	cancel()
 	return errors.Join(err, <-done)
 }

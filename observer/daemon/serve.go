@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/prometheus/common/expfmt"
 
+	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer/access"
@@ -22,8 +23,8 @@ import (
 	"github.com/dewarhq/dewar/taskdir"
 )
 
-// serve serves HTTP requests until ctx is done.
-func serve(ctx context.Context, address string, locations taskdir.Locations) error {
+// serve serves HTTP requests until ctx is done. certificates may be nil.
+func serve(ctx context.Context, address string, locations taskdir.Locations, certificates *mtls.Loader) error {
 	l, err := net.Listen("tcp", address)
 	if err != nil {
 		return fmt.Errorf("serve: %w", err)
@@ -47,7 +48,8 @@ func serve(ctx context.Context, address string, locations taskdir.Locations) err
 	mux.Handle("/", site)
 	workers.Go(func() { site.Sample(ctx, logger) })
 	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok\n") })
-	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics.NewHost(locations), promhttp.HandlerOpts{
+	gatherer := metrics.WithCertificates(metrics.NewHost(locations), certificates)
+	mux.Handle("GET /metrics", promhttp.HandlerFor(gatherer, promhttp.HandlerOpts{
 		ErrorLog: logger, ErrorHandling: promhttp.ContinueOnError, MaxRequestsInFlight: maxConcurrentScrapes,
 	}))
 	if _, err := systemd.SdNotify(true, systemd.SdNotifyReady); err != nil {

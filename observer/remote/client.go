@@ -31,9 +31,9 @@ type Client struct {
 
 // NewClient returns a client for observers at address (HOST:PORT), in which {host} is replaced
 // by the agent's host name.
-func NewClient(address string, files mtls.Files) *Client {
+func NewClient(address string, certificates *mtls.Loader) *Client {
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
-		config, err := files.Config()
+		config, err := certificates.Config()
 		if err != nil {
 			return nil, err
 		}

@@ -3,14 +3,12 @@ package remote
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"io"
 	"log"
 	"net"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/dewarhq/dewar/internal/mtls"
@@ -19,18 +17,17 @@ import (
 
 const readPath, copyPath = "/v1/logs", "/v1/logs/text"
 
-// Listen listens for clients with a certificate signed by the CA. It rejects a server
-// certificate that is also valid for clients, because with its key an agent could read the logs
-// of all other agents and join the scheduler.
-func Listen(address string, files mtls.Files) (net.Listener, error) {
-	config, err := files.Config()
-	if err != nil {
+// NewLoader returns the loader for the certificates of an observer.
+func NewLoader(files mtls.Files, logf func(string, ...any)) *mtls.Loader {
+	return &mtls.Loader{Files: files, Needs: mtls.Needs{ServerOnly: true}, Log: logf}
+}
+
+// Listen listens for clients with a certificate signed by the CA. certificates is from NewLoader.
+func Listen(address string, certificates *mtls.Loader) (net.Listener, error) {
+	if _, err := certificates.Config(); err != nil {
 		return nil, err
 	}
-	if !slices.Equal(config.Certificates[0].Leaf.ExtKeyUsage, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}) {
-		return nil, fmt.Errorf("certificate %s would let this host impersonate a scheduler; use one with only extendedKeyUsage=serverAuth", files.Cert)
-	}
-	return tls.Listen("tcp", address, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return files.Config() }})
+	return tls.Listen("tcp", address, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return certificates.Config() }})
 }
 
 // Serve serves queries about the tasks in a Mesos agent's work directory until ctx is done.

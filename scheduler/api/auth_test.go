@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -24,8 +25,8 @@ func TestListenRejectsUnsafeConfig(t *testing.T) {
 		{Config{Listen: ":0"}, "", "without tokens"},
 		{Config{Listen: "0.0.0.0:0"}, tokens, "without TLS"},
 		{Config{Listen: "8081"}, "", "HOST:PORT"},
-		{Config{Cert: "cert.pem"}, "", "its key"},
-		{Config{Cert: "missing.pem", Key: "missing.pem", Listen: "127.0.0.1:0"}, "", "certificate"},
+		{Config{TLS: &mtls.Loader{Files: mtls.Files{Cert: "cert.pem"}}}, "", "its key"},
+		{Config{TLS: &mtls.Loader{Files: mtls.Files{Cert: "missing.pem", Key: "missing.pem"}}, Listen: "127.0.0.1:0"}, "", "certificate"},
 		{Config{Listen: "127.0.0.1:0"}, "missing", "missing"},
 	} {
 		svc, err := service.New(service.Config{Tokens: tc.tokens})

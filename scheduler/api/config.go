@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 
+	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 )
@@ -16,10 +17,9 @@ const DefaultListen = "127.0.0.1:8081"
 
 // Config configures the API server.
 type Config struct {
-	Listen   string // host:port; default DefaultListen
-	Cert     string // PEM file of the TLS certificate; it and Key are read for each new connection; "" means plain HTTP
-	Key      string
-	Insecure bool // allow non-loopback addresses without tokens or TLS
+	Listen   string       // host:port; default DefaultListen
+	TLS      *mtls.Loader // nil means plain HTTP
+	Insecure bool         // allow non-loopback addresses without tokens or TLS
 
 	Listener net.Listener // if set, it is used instead of a socket on Listen
 
@@ -52,14 +52,14 @@ func (c Config) Validate(hasTokens bool) error {
 	if _, _, err := net.SplitHostPort(c.Listen); err != nil {
 		errs = append(errs, fmt.Errorf("invalid listen address: expected HOST:PORT: %w", err))
 	}
-	if (c.Cert == "") != (c.Key == "") {
+	if c.TLS != nil && (c.TLS.Cert == "" || c.TLS.Key == "") {
 		errs = append(errs, errors.New("TLS requires both a certificate and its key"))
 	}
 	if !c.Insecure && !isLoopback(c.Listen) {
 		if !hasTokens {
 			errs = append(errs, fmt.Errorf("without tokens, any client that can reach %s could change all jobs; set --tokens, or allow this with --insecure", c.Listen))
 		}
-		if c.Cert == "" {
+		if c.TLS == nil {
 			errs = append(errs, fmt.Errorf("without TLS, tokens are sent to %s in plain text; set --cert and --key, or allow this with --insecure", c.Listen))
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"os"
 	"runtime"
 
-	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
@@ -35,14 +34,11 @@ func Listen(svc *service.Service, c Config) (*Server, error) {
 	server := web.NewServer(h, log.New(logWriter(c.Log), "", 0))
 	server.MaxHeaderBytes = maxHeaderSize
 	server.RegisterOnShutdown(h.cancelStreams)
-	if c.Cert != "" {
-		if _, err := mtls.LoadKeyPair(c.Cert, c.Key); err != nil {
-			return nil, fmt.Errorf("read the API's certificate: %w", err)
+	if c.TLS != nil {
+		if _, err := c.TLS.Certificate(); err != nil {
+			return nil, err
 		}
-		server.TLSConfig = &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-			pair, err := mtls.LoadKeyPair(c.Cert, c.Key)
-			return &pair, err
-		}}
+		server.TLSConfig = &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return c.TLS.Certificate() }}
 	}
 	if c.Listener == nil {
 		if c.Listener, err = net.Listen("tcp", c.Listen); err != nil {
@@ -65,7 +61,7 @@ func RaiseMaxProcs() {
 
 // URL returns the base URL of the API.
 func (s *Server) URL() string {
-	if s.handler.config.Cert != "" {
+	if s.handler.config.TLS != nil {
 		return "https://" + s.listener.Addr().String()
 	}
 	return "http://" + s.listener.Addr().String()

@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/scheduler/api"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -111,7 +112,7 @@ func TestTLSAndTokens(t *testing.T) {
 		t.Fatal(err)
 	}
 	address := ports.Address(t)
-	n := startNode(t, store.Config{}, api.Config{Listen: address, Cert: cert, Key: key}, tokens)
+	n := startNode(t, store.Config{}, api.Config{Listen: address, TLS: &mtls.Loader{Files: mtls.Files{Cert: cert, Key: key}}}, tokens)
 	<-n.Leading()
 	c := client.Client{URLs: []string{"https://" + address}, CAFile: cert, RetryTimeout: time.Millisecond, ResponseTimeout: time.Minute}
 	do := func(token, method, path string, body any) error {

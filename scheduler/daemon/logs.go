@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/observer/remote"
 	"github.com/dewarhq/dewar/scheduler/joblogs"
 	"github.com/dewarhq/dewar/scheduler/service"
@@ -27,5 +26,5 @@ func (s *settings) newObserverClient() observerClient {
 	if s.cert == "" || s.caFile == "" {
 		return nil
 	}
-	return remote.NewClient(s.observers, mtls.Files{Cert: s.cert, Key: s.key, CAFile: s.caFile})
+	return remote.NewClient(s.observers, s.tls)
 }

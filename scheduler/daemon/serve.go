@@ -23,6 +23,9 @@ import (
 // serve runs a node until ctx is done or one of its components fails.
 func serve(ctx context.Context, s *settings, logf func(string, ...any)) (err error) {
 	s.store.Log, s.service.Log, s.api.Log, s.announcer.Log = logf, logf, logf, logf
+	if s.tls != nil {
+		s.tls.Log = logf
+	}
 	if s.service.Store, err = store.Open(s.store); err != nil {
 		return err
 	}
@@ -44,7 +47,7 @@ func serve(ctx context.Context, s *settings, logf func(string, ...any)) (err err
 	if err != nil {
 		return err
 	}
-	site, err := web.New(ctx, svc, web.Config{URL: s.store.URL, Cert: s.cert, Logs: observers})
+	site, err := web.New(ctx, svc, web.Config{URL: s.store.URL, TLS: s.tls, Logs: observers})
 	if err != nil {
 		return err
 	}

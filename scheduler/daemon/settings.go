@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/dewarhq/dewar/internal/config/flags"
+	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/scheduler/api"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
@@ -33,6 +34,8 @@ import (
 
 // settings holds the options, mostly as configurations of the packages that use them.
 type settings struct {
+	tls *mtls.Loader // nil without TLS
+
 	store   store.Config
 	master  master.Config
 	service service.Config
@@ -142,12 +145,12 @@ func (s *settings) addFlags(f *pflag.FlagSet) {
 func (s *settings) complete() error {
 	var errs []error
 	s.master.TLS.Verify = s.master.TLS.CAPath != ""
-	s.master.TLS.Cert, s.master.TLS.Key = s.cert, s.key
-	s.api.Cert, s.api.Key, s.api.Insecure = s.cert, s.key, s.insecure
+	s.tls = s.newTLSLoader()
+	s.master.TLS.Loader = s.tls
+	s.api.TLS = s.tls
+	s.store.TLS = s.tls
+	s.api.Insecure = s.insecure
 	s.store.Insecure = s.insecure
-	if s.store.Bind != "" && s.caFile != "" {
-		s.store.TLS = store.TLS{Cert: s.cert, Key: s.key, CAFile: s.caFile}
-	}
 	s.master.FailoverTimeout = time.Duration(s.failoverTimeout)
 	s.service.Directory = s.sandboxDir
 	s.api.FormatJob = func(j *v1.JobStatus) string { return jobs.Status(j, time.Now()) }

@@ -3,6 +3,8 @@ package service
 import (
 	"cmp"
 	"context"
+	"slices"
+	"time"
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
@@ -51,6 +53,7 @@ func (s *Service) Cluster(ctx context.Context, p Principal) (v1.Cluster, error) 
 	s.store.View(func(state *core.State) { out.Framework = state.Framework })
 	for _, peer := range s.store.Peers(ctx) {
 		out.Peers = append(out.Peers, peerStatus(peer))
+		out.Warnings = slices.Concat(out.Warnings, certificateWarnings(peer.ID, peer.Certificate, time.Now()))
 	}
 	return redacted(p, NoJob, out), nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
@@ -103,6 +104,9 @@ func (n *Node) Health() (h v1.Health, healthy bool) {
 
 // Disk returns the space in the data directory, or nil if it is unknown.
 func (n *Node) Disk() *store.Disk { return n.store.Disk() }
+
+// Certificate describes the certificates of this node. It returns nil if there are none.
+func (n *Node) Certificate() *mtls.Status { return n.store.Certificate() }
 
 // cursor returns the cursor of the last applied event.
 func (n *Node) cursor() uint64 { return n.store.View(func(*core.State) {}) }

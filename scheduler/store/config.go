@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/scheduler/core"
 )
 
@@ -21,8 +22,10 @@ type Config struct {
 	Bind      string   // host:port to listen on for other nodes; "" means a single node without a socket
 	Advertise string   // host:port under which other nodes reach this one; default Bind
 	Join      []string // Advertise addresses of some nodes of the cluster to join; ignored if this node is a member already
-	TLS       TLS      // for the connections between nodes
 	Insecure  bool     // allow connections without TLS on addresses other than loopback
+
+	// TLS has this node's certificate, or is nil. With a CA file, nodes verify each other with it.
+	TLS *mtls.Loader
 
 	// Listener and Dial replace the operating system's network if they are set.
 	Listener net.Listener
@@ -57,15 +60,8 @@ func (c *Config) electionTimeout() time.Duration {
 	return time.Duration(c.RaftMultiplier) * baseElectionTimeout
 }
 
-// TLS names PEM files. All three are required, and both ends of a connection verify each
-// other's certificate. The files are read for each new connection, so they can be
-// replaced at any time.
-type TLS struct {
-	Cert, Key string
-	CAFile    string // certificate of the CA that has signed the certificates of all nodes
-}
-
-func (t TLS) enabled() bool { return t != TLS{} }
+// usesTLS reports whether connections between nodes use mutual TLS.
+func (c *Config) usesTLS() bool { return c.TLS != nil && c.TLS.CAFile != "" }
 
 // Validate returns all errors that Open would find in c. It has no side effects.
 func (c Config) Validate() error { return c.validate() }
@@ -126,10 +122,10 @@ func (c *Config) validate() error {
 			fail("other nodes cannot connect to %q; specify the address to advertise", c.Advertise)
 		}
 	}
-	if t := c.TLS; t.enabled() && (t.Cert == "" || t.Key == "" || t.CAFile == "") {
+	if c.usesTLS() && (c.TLS.Cert == "" || c.TLS.Key == "") {
 		fail("TLS between nodes requires a certificate, its key and a CA certificate")
 	}
-	if !c.TLS.enabled() && !c.Insecure && !isLoopback(c.Bind) {
+	if !c.usesTLS() && !c.Insecure && !isLoopback(c.Bind) {
 		fail("without TLS, any client that can reach %s can change all jobs; specify a certificate, its key and a CA certificate, or explicitly allow insecure peers", c.Bind)
 	}
 	return errors.Join(errs...)

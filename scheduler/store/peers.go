@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/dewarhq/dewar/internal/mtls"
 )
 
 // Peer describes a member of the cluster and its state.
@@ -22,6 +24,8 @@ type Peer struct {
 	Format  int    // the newest core.Format that the node supports
 	Version string // of its program; empty if the node is unreachable, or too old to report it
 	Trouble string // why the node is unreachable; empty if it responded
+
+	Certificate *mtls.Status // nil if the node has none, is unreachable, or is too old to report it
 }
 
 // peerRequest is a request from one node to another. For an empty request, the other node only
@@ -41,6 +45,8 @@ type peerResponse struct {
 	Version string `json:"version,omitempty"`
 	Leader  string `json:"leader,omitempty"` // address of the leader, if the request must be sent there
 	Error   string `json:"error,omitempty"`
+
+	Certificate *mtls.Status `json:"certificate,omitempty"`
 }
 
 const (
@@ -51,6 +57,7 @@ const (
 // handleRequest serves a request from another node.
 func (s *Store) handleRequest(ctx context.Context, req peerRequest) peerResponse {
 	resp := peerResponse{Node: s.node, Format: s.config.MaxFormat, Disk: s.Disk(), Version: s.config.Version}
+	resp.Certificate = s.Certificate()
 	var err error
 	switch {
 	case req.Join != nil && s.raft.State() != raft.Leader:
@@ -245,6 +252,7 @@ func (s *Store) Peers(ctx context.Context) []Peer {
 			p.Node, p.Applied, p.Format = s.node, s.raft.AppliedIndex(), s.config.MaxFormat
 			p.Disk = s.Disk()
 			p.Version = s.config.Version
+			p.Certificate = s.Certificate()
 			continue
 		}
 		if s.peers == nil {
@@ -262,12 +270,16 @@ func (s *Store) Peers(ctx context.Context) []Peer {
 			p.Format = max(resp.Format, 1)
 			p.Disk = resp.Disk
 			p.Version = resp.Version
+			p.Certificate = resp.Certificate
 		})
 	}
 	wg.Wait()
 	setLag(peers)
 	return peers
 }
+
+// Certificate describes the certificates of this node. It returns nil if there are none.
+func (s *Store) Certificate() *mtls.Status { return s.config.TLS.Status() }
 
 // setLag compares each reachable node with the one that has applied the most.
 func setLag(peers []Peer) {

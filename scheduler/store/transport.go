@@ -14,8 +14,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/dewarhq/dewar/internal/mtls"
 )
 
 // peerTransport handles the connections between nodes, on one port. A connection begins with a
@@ -51,8 +49,10 @@ const (
 )
 
 func listen(c *Config, handler func(context.Context, peerRequest) peerResponse) (*peerTransport, error) {
-	if _, err := c.TLS.config(); c.TLS.enabled() && err != nil {
-		return nil, err
+	if c.usesTLS() {
+		if _, err := c.TLS.Config(); err != nil {
+			return nil, err
+		}
 	}
 	listener := c.Listener
 	if listener == nil {
@@ -103,8 +103,8 @@ func (t *peerTransport) handleConn(accepted net.Conn) error {
 	if err := conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
 		return err
 	}
-	if t.config.TLS.enabled() {
-		config, err := t.config.TLS.config()
+	if t.config.usesTLS() {
+		config, err := t.config.TLS.Config()
 		if err != nil {
 			return err
 		}
@@ -200,10 +200,10 @@ func (t *peerTransport) connect(ctx context.Context, address string) (net.Conn, 
 	if dial == nil {
 		dial = (&net.Dialer{LocalAddr: t.localAddr()}).DialContext
 	}
-	if !t.config.TLS.enabled() {
+	if !t.config.usesTLS() {
 		return dial(ctx, "tcp", address)
 	}
-	config, err := t.config.TLS.config()
+	config, err := t.config.TLS.Config()
 	if err != nil {
 		return nil, err
 	}
@@ -284,7 +284,3 @@ type advertisedAddr string
 
 func (advertisedAddr) Network() string  { return "tcp" }
 func (a advertisedAddr) String() string { return string(a) }
-
-// config returns a configuration for both ends of a connection, because each has to verify the
-// other.
-func (t TLS) config() (*tls.Config, error) { return mtls.Files(t).Config() }

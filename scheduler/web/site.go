@@ -3,18 +3,16 @@ package web
 import (
 	"cmp"
 	"context"
-	"crypto/x509"
 	"embed"
-	"encoding/pem"
 	"fmt"
 	"io"
 	"io/fs"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/keyed"
+	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer/remote"
 	"github.com/dewarhq/dewar/scheduler/api"
@@ -27,9 +25,9 @@ var files embed.FS
 
 // Config configures a Site. All fields are optional.
 type Config struct {
-	URL  string // URL of this node; its host name is accepted in the Host header
-	Cert string // certificate file; its names are accepted too
-	Logs Logs   // if nil, pages explain how to set up log access
+	URL  string       // URL of this node; its host name is accepted in the Host header
+	TLS  *mtls.Loader // the names in its certificate are accepted too
+	Logs Logs         // if nil, pages explain how to set up log access
 }
 
 // Logs reads the log of a task on a host.
@@ -133,13 +131,11 @@ func (s *Site) isOwnHost(host string) bool {
 	if u, err := url.Parse(s.URL); web.OwnHost(host) || err == nil && strings.EqualFold(u.Hostname(), name) {
 		return true
 	}
-	text, _ := os.ReadFile(s.Cert) // an unreadable file contributes no names
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
-			return cert.VerifyHostname(name) == nil
-		}
+	if s.TLS == nil {
+		return false
 	}
-	return false
+	cert, err := s.TLS.Certificate()
+	return err == nil && cert.Leaf.VerifyHostname(name) == nil
 }
 
 // pageRequest holds the state of one request.

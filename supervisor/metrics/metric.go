@@ -61,6 +61,12 @@ var (
 	diskLimit        = gauge("disk_limit_bytes", "Disk limit of the sandbox. Absent once the task has finished.", "task")
 )
 
+// The certificates with which the observer serves logs.
+var (
+	CertificateExpiry = gauge("observer_certificate_expiry_timestamp_seconds", "When the certificate of the node or of the ca expires. Only with logs-listen.", "certificate")
+	CertificateError  = gauge("observer_certificate_error", "1 if the certificate files are invalid. The log has the reason.")
+)
+
 // The volumes of active tasks. Only the observer reports them.
 var (
 	VolumeUsed = gauge("volume_used_bytes", "Disk usage of the volume when it was last measured. Only from the observer.", "task", "storage")
@@ -84,6 +90,7 @@ func All() []*Metric {
 		checkResults, checkMissed, checkHealthy, checkLatency, checkSnoozed,
 		cpu, throttled, periods, throttledPeriods, memory, memoryLimit, pids, pidsLimit, disk, diskLimit,
 		VolumeUsed, VolumeFree, VolumeSize,
+		CertificateExpiry, CertificateError,
 		agentConnected, updates, unacknowledged, announcerDisconnected,
 	}
 }

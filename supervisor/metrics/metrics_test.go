@@ -85,7 +85,8 @@ func TestMetricsReference(t *testing.T) {
 	var table strings.Builder
 	table.WriteString("| Metric | Description |\n|---|---|\n")
 	for _, m := range All() {
-		fmt.Fprintf(&table, "| `%s{%s}` | %s |\n", m.Name, strings.Join(m.Labels, ","), m.Help)
+		series := fmt.Sprintf("%s{%s}", m.Name, strings.Join(m.Labels, ","))
+		fmt.Fprintf(&table, "| `%s` | %s |\n", strings.TrimSuffix(series, "{}"), m.Help)
 	}
 	transcript.Section(t, "../../docs/reference/metrics.md", "task", table.String())
 }

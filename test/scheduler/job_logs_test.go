@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/local/minimesos"
 	"github.com/dewarhq/dewar/local/minimesos/agent"
 	"github.com/dewarhq/dewar/observer/remote"
@@ -229,7 +230,7 @@ func TestJobLogsFromOlderObserver(t *testing.T) {
 	program := programs.Releases[firstWithLogs].Program(t, "dewar-observer")
 	address := ports.Address(t)
 	(&fixture{T: t}).startObserverProgram(program, t.TempDir(), "--logs-listen", address, "--logs-cert", agents.Cert, "--logs-key", agents.Key, "--logs-authority", agents.CAFile)
-	_, err := remote.NewClient(address, schedulers).ReadChunk(t.Context(), "", taskdir.Container{}, taskdir.ChunkRequest{})
+	_, err := remote.NewClient(address, &mtls.Loader{Files: schedulers}).ReadChunk(t.Context(), "", taskdir.Container{}, taskdir.ChunkRequest{})
 	if err == nil || !strings.Contains(err.Error(), "upgrade dewar-observer") {
 		t.Errorf("got %v, want an error that asks for an upgrade", err)
 	}

@@ -92,7 +92,7 @@ func TestLogsThroughObserver(t *testing.T) {
 	f.startNode(f.node)
 	job := f.create("web", 1, "seq 5000; echo the answer is $((6*7)); exec sleep 1000")
 	f.waitFor("the task", func() bool { return len(f.running(job)) == 1 })
-	config, err := schedulerCerts.Config()
+	config, err := (&mtls.Loader{Files: schedulerCerts}).Config()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,7 +124,7 @@ func TestLogsThroughObserver(t *testing.T) {
 	validQuery := remote.Query{Agent: running.Agent, Framework: cluster.Framework, Executor: running.ID}
 	refused := func(files mtls.Files, q remote.Query, want string) {
 		t.Helper()
-		client := remote.NewClient(strings.Replace(logs, "127.0.0.1", "{host}", 1), files)
+		client := remote.NewClient(strings.Replace(logs, "127.0.0.1", "{host}", 1), &mtls.Loader{Files: files})
 		if log, err := client.Read(t.Context(), "127.0.0.1", q); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v with %+v gets %v, %v; want %q", files, q, log, err, want)
 		}
@@ -133,7 +133,7 @@ func TestLogsThroughObserver(t *testing.T) {
 	refused(agents, validQuery, "connect to the observer")
 	refused(mtls.Files{Cert: untrustedCerts.Cert, Key: untrustedCerts.Key, CAFile: schedulerCerts.CAFile}, validQuery, "connect to the observer")
 	refused(mtls.Files{Cert: schedulerCerts.Cert, Key: schedulerCerts.Key, CAFile: untrustedCerts.CAFile}, validQuery, "unknown authority")
-	if _, err := remote.Listen("127.0.0.1:0", schedulerCerts); err == nil {
+	if _, err := remote.Listen("127.0.0.1:0", remote.NewLoader(schedulerCerts, t.Logf)); err == nil {
 		t.Error("Listen with a scheduler's certificate succeeded, want an error")
 	}
 	for want, change := range map[string]func(*remote.Query){

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/observer/remote"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/taskdir"
@@ -68,7 +69,7 @@ func TestUsageThroughObserver(t *testing.T) {
 	var results []v1.TaskUsage
 	f.waitFor("a response about unknown tasks", func() bool {
 		containers := []taskdir.Container{{Agent: "a", Framework: "f", Executor: "gone"}, {Agent: "..", Framework: "f", Executor: "e"}}
-		results, err = remote.NewClient(observer, schedulerCerts).ReadUsage(t.Context(), host, containers)
+		results, err = remote.NewClient(observer, &mtls.Loader{Files: schedulerCerts}).ReadUsage(t.Context(), host, containers)
 		return err == nil
 	})
 	if !strings.Contains(results[0].Error, "task directory not found") || !strings.Contains(results[1].Error, "invalid Mesos ID") {

@@ -130,6 +130,24 @@ tests:
         exp_samples:
           - {labels: '{alertname="DewarLeaderDiskFull",instance="s2"}', value: 1}
 
+  # Certificates that expire in 29 and 31 days, and renewals that stay invalid or take a minute.
+  - interval: 1m
+    input_series:
+      - {series: 'dewar_scheduler_certificate_expiry_timestamp_seconds{instance="s1",certificate="ca"}', values: "2505600x10"}
+      - {series: 'dewar_scheduler_certificate_expiry_timestamp_seconds{instance="s2",certificate="ca"}', values: "2678400x10"}
+      - {series: 'dewar_observer_certificate_expiry_timestamp_seconds{instance="a1",certificate="node"}', values: "2505600x10"}
+      - {series: 'dewar_scheduler_certificate_error{instance="s1"}', values: "0x8 1 1"}
+      - {series: 'dewar_scheduler_certificate_error{instance="s2"}', values: "1x10"}
+      - {series: 'dewar_observer_certificate_error{instance="a2"}', values: "1x10"}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="DewarCertificateExpires",instance="s1"}', value: 1}
+          - {labels: '{alertname="DewarCertificateExpires",instance="a1"}', value: 1}
+          - {labels: '{alertname="DewarCertificateInvalid",instance="s2"}', value: 1}
+          - {labels: '{alertname="DewarCertificateInvalid",instance="a2"}', value: 1}
+
   # A restart that does not succeed, and one that does after eight minutes.
   - interval: 1m
     input_series:

@@ -76,6 +76,11 @@ const (
 	CauseHostsMissing  = "hosts_missing"  // the job has instances: all, and some hosts have no instance
 )
 
+// Codes of a warning about a scheduler node.
+const (
+	CauseCertificate = "certificate" // its certificate or CA is invalid, or expires within 30 days
+)
+
 // Codes of a veto.
 const (
 	VetoResources         = "resources"          // the agent has too little CPU, memory, disk, GPUs or ports free

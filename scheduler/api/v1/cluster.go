@@ -90,7 +90,7 @@ type Cluster struct {
 
 	Master string `json:"master,omitempty"` // host:port of the Mesos master to which the leader is connected; set only by the leader
 
-	Warnings []Cause `json:"warnings,omitempty"` // problems with volumes and reservations; set only by the leader
+	Warnings []Cause `json:"warnings,omitempty"` // problems with certificates and, only from the leader, with volumes and reservations
 }
 
 // Peer is a scheduler node that replicates the log. Only the address is required to add a peer.

@@ -1,0 +1,99 @@
+package certs
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"net"
+	"os"
+	"testing"
+	"time"
+)
+
+// Host is the address for which certificates are valid.
+const Host = "127.0.0.1"
+
+// CA signs certificates.
+type CA struct {
+	cert *x509.Certificate
+	key  ed25519.PrivateKey
+}
+
+// Options describes a certificate.
+type Options struct {
+	After    time.Duration      // from now until it becomes valid
+	For      time.Duration      // its lifetime
+	Usages   []x509.ExtKeyUsage // nil allows all
+	Nameless bool               // it does not name Host
+}
+
+// NewCA returns a CA that is valid from now on.
+func NewCA(tb testing.TB, lifetime time.Duration) *CA {
+	tb.Helper()
+	template := &x509.Certificate{IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
+	cert, key := sign(tb, template, Options{For: lifetime}, nil)
+	return &CA{cert: cert, key: key}
+}
+
+// Issue writes a new certificate and its key.
+func (ca *CA) Issue(tb testing.TB, certFile, keyFile string, o Options) {
+	tb.Helper()
+	template := &x509.Certificate{ExtKeyUsage: o.Usages}
+	if !o.Nameless {
+		template.IPAddresses = []net.IP{net.ParseIP(Host)}
+	}
+	cert, key := sign(tb, template, o, ca)
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	writePEM(tb, certFile, "CERTIFICATE", cert.Raw)
+	writePEM(tb, keyFile, "PRIVATE KEY", der)
+}
+
+// WriteCAs writes a CA file.
+func WriteCAs(tb testing.TB, file string, cas ...*CA) {
+	tb.Helper()
+	var blocks [][]byte
+	for _, ca := range cas {
+		blocks = append(blocks, ca.cert.Raw)
+	}
+	writePEM(tb, file, "CERTIFICATE", blocks...)
+}
+
+// sign completes template and signs it, with its own key if ca is nil.
+func sign(tb testing.TB, template *x509.Certificate, o Options, ca *CA) (*x509.Certificate, ed25519.PrivateKey) {
+	tb.Helper()
+	public, key, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	template.Subject = pkix.Name{CommonName: rand.Text()}
+	template.NotBefore = time.Now().Add(o.After - time.Second)
+	template.NotAfter = template.NotBefore.Add(o.For)
+	if ca == nil {
+		ca = &CA{cert: template, key: key}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, ca.cert, public, ca.key)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	cert, err := x509.ParseCertificate(der)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return cert, key
+}
+
+func writePEM(tb testing.TB, file, kind string, blocks ...[]byte) {
+	tb.Helper()
+	var data []byte
+	for _, block := range blocks {
+		data = append(data, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: block})...)
+	}
+	if err := os.WriteFile(file, data, 0o600); err != nil {
+		tb.Fatal(err)
+	}
+}

@@ -1,0 +1,2 @@
+// Package certs creates CAs and certificates for tests, with any lifetime and usages.
+package certs
