@@ -63,6 +63,9 @@ func (conn *Connection) Client() (*client.Client, error) {
 			return nil, UsageErrorf("read token file: %w", err)
 		}
 		c.Token = strings.TrimSpace(strings.Join(text.Lines(token), "\n"))
+		if c.Token == "" { // not an error: the scheduler may accept requests without a token
+			conn.IO.Logf("warning: the token file %s is empty", path)
+		}
 	}
 	if current, err := user.Current(); err == nil {
 		c.User = current.Username

@@ -92,6 +92,9 @@ func (t *tokenFile) load() (*tokenTable, error) {
 	for _, err := range t.table.invalid[:min(len(t.table.invalid), task.MaxErrors)] {
 		t.log("token file %s: ignoring %v", t.path, err)
 	}
+	if len(t.table.entries) == 0 && t.table.anonymous.Role == Nobody {
+		t.log(`token file %s has no tokens, so every request is rejected; add one with "dewar cluster token"`, t.path)
+	}
 	return t.table, nil
 }
 

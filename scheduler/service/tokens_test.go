@@ -61,6 +61,25 @@ func TestWorldWritableTokenFile(t *testing.T) {
 	}
 }
 
+func TestTokenFileWithoutTokensIsLogged(t *testing.T) {
+	for text, want := range map[string]int{"": 1, "# nobody yet\n": 1, "everybody read none\n": 0} {
+		path := filepath.Join(t.TempDir(), "tokens")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		lines := 0
+		file := &tokenFile{path: path, log: func(string, ...any) { lines++ }}
+		for range 2 {
+			if _, err := file.load(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if lines != want {
+			t.Errorf("%q: logged %d lines, want %d", text, lines, want)
+		}
+	}
+}
+
 func TestLimitedTokenEntry(t *testing.T) {
 	token, line, err := client.NewLimitedToken("ci", []string{"www", "api"})
 	if err != nil {

@@ -122,6 +122,7 @@ func TestLocalUsesGivenToken(t *testing.T) {
 		{"DEWAR_TOKEN_FILE=" + tokenFile, "www/prod/*", 100, "matches none of them"},
 		{"DEWAR_TOKEN=" + token, "*/prod/web", 0, "skipping 1 job of other roles"},
 		{"DEWAR_TOKEN=for-another-cluster", "www/prod/web", 0, "does not know the specified token"},
+		{"DEWAR_TOKEN_FILE=/dev/null", "www/prod/web", 0, "the token file /dev/null is empty"},
 	} {
 		cmd := exec.Command(programs.Path(t, "dewar"), "job", "kill", c.key)
 		cmd.Env = []string{"DEWAR_SCHEDULER=http://" + f.address, c.env}
