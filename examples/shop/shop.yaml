@@ -1,14 +1,17 @@
 # A web application with a database, a migration and a load balancer.
-# Requires python3, redis-server and haproxy. Start a cluster:
+# Requires python3, redis-server, haproxy and dig. Start a cluster:
 #
-#   dewar local --dns-listen 127.0.0.1:8053
+#   dewar local --agent-ips --dns-listen 127.0.0.1:8053
 #
 # In another shell, deploy the application:
 #
 #   dewar job run examples/shop/shop.yaml
-#   curl http://127.0.0.1:8080/
+#   curl "http://$(dig +short @127.0.0.1 -p 8053 proxy.dev.shop.dewar.internal):8080/"
 #
 # To see a rolling update, change the greeting and deploy it again.
+#
+# On a real cluster, the agents need the user shop and must offer the ports 6380 and 8080.
+# Set DNS_HOST to the address of a scheduler, and change the password or make it a secret.
 jobs:
   - name: db
     role: shop
@@ -18,23 +21,21 @@ jobs:
       resources: {cpu: 0.2, ram: 128MB, disk: 32MB}
       ports: {redis: 6380}
       storage: [{name: data, size: 256MB}]
+      env:
+        REDIS_PASSWORD: &password change-me
       processes:
         - name: redis
-          cmdline: exec redis-server --bind 127.0.0.1 --port {{thermos.ports[redis]}} --dir data --appendonly yes
+          # Redis reads its settings from stdin, so that ps does not show the password.
+          cmdline: |
+            exec redis-server - <<END
+            bind {{task.address}}
+            port {{ports.redis}}
+            requirepass "$REDIS_PASSWORD"
+            dir data
+            appendonly yes
+            END
           checks:
             - {role: readiness, tcp: {port: redis}}
-
-  # Stands in for the server to which your builds publish their artifacts.
-  - name: repo
-    role: shop
-    environment: dev
-    service: true
-    task:
-      resources: {cpu: 0.1, ram: 64MB, disk: 32MB}
-      ports: {http: 8090}
-      files: [{path: app.py, source: app.py, template: false}]
-      processes:
-        - {name: serve, cmdline: "exec python3 -m http.server --bind 127.0.0.1 {{thermos.ports[http]}}"}
 
   # A batch job: it starts when the jobs above are ready, and those below wait for its success.
   # It runs again if it changes or its record expires, so it must tolerate repetition.
@@ -43,8 +44,16 @@ jobs:
     environment: dev
     task:
       resources: {cpu: 0.1, ram: 64MB, disk: 32MB}
+      env:
+        REDISCLI_AUTH: *password
+        DNS_HOST: &dns-host 127.0.0.1
+        DNS_PORT: &dns-port "8053"
       processes:
-        - {name: migrate, cmdline: exec redis-cli -e -p 6380 SETNX visits 1000, max_failures: 5}
+        - name: migrate
+          cmdline: |
+            db=$(dig +short "@$DNS_HOST" -p "$DNS_PORT" db.dev.shop.dewar.internal)
+            exec redis-cli -e -h "$db" -p 6380 SETNX visits 1000
+          max_failures: 5
 
   - name: web
     role: shop
@@ -56,26 +65,27 @@ jobs:
     update_config: {watch: 2s}
     task:
       resources: {cpu: 0.5, ram: 128MB, disk: 32MB}
-      artifacts:
-        - url: http://127.0.0.1:8090/app.py
-          sha256: bd23c900de0fcb0440e032b77d50e67a4b01ecb2044693f861c50f7eb7802416
-          dest: app.py
+      env:
+        REDIS_PASSWORD: *password
+        DNS_HOST: *dns-host
+        DNS_PORT: *dns-port
       files:
+        - {path: app.py, source: app.py, template: false} # a larger application comes as artifacts
         - path: shop.ini
           content: |
             [web]
-            port = {{thermos.ports[http]}}
+            address = {{task.address}}
+            port = {{ports.http}}
             greeting = Welcome to instance {{mesos.instance}}
 
             [redis]
-            # Where the resolver forwards dewar.internal, use db.dev.shop.dewar.internal.
-            host = 127.0.0.1
+            name = db.dev.shop.dewar.internal
             port = 6380
       processes:
         - name: web
           cmdline: exec python3 app.py shop.ini
           checks:
-            - {role: readiness, http: {port: http, endpoint: /ready}, interval: 5s, timeout: 5s}
+            - {role: readiness, http: {port: http, path: /ready}, interval: 5s, timeout: 5s}
 
   - name: proxy
     role: shop
@@ -84,9 +94,12 @@ jobs:
     task:
       resources: {cpu: 0.2, ram: 128MB, disk: 32MB}
       ports: {http: 8080}
+      env:
+        DNS_HOST: *dns-host
+        DNS_PORT: *dns-port
       files: [{path: haproxy.cfg, source: haproxy.cfg}]
       processes:
         - name: haproxy
           cmdline: exec haproxy -db -f haproxy.cfg
           checks:
-            - {role: readiness, http: {port: http, endpoint: /ready}, interval: 5s, timeout: 5s}
+            - {role: readiness, http: {port: http, path: /ready}, interval: 5s, timeout: 5s}

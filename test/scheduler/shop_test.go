@@ -24,15 +24,17 @@ import (
 )
 
 // copyShop copies examples/shop, with free ports in place of the fixed ones. It returns the job
-// file and the addresses of DNS and of the load balancer.
-func copyShop(t *testing.T) (file, dnsAddress, shopAddress string) {
+// file, the address of DNS and the port of the load balancer. Only the web servers may run on
+// other agents than agent1, so that one of those can be drained without an outage.
+func copyShop(t *testing.T) (file, dnsAddress, shopPort string) {
 	t.Helper()
-	first := ports.Range(t, 4)
+	first := ports.Range(t, 3)
 	var pairs []string
-	for i, port := range []string{"8053", "8080", "8090", "6380"} {
-		for _, prefix := range []string{":", ": ", "= ", "-p "} {
-			pairs = append(pairs, prefix+port, prefix+strconv.Itoa(first+i))
-		}
+	for i, port := range []string{"8053", "8080", "6380"} {
+		pairs = append(pairs, port, strconv.Itoa(first+i))
+	}
+	for _, job := range []string{"\n  - name: db\n", "\n  - name: proxy\n"} {
+		pairs = append(pairs, job, job+"    constraints: {host: agent1}\n")
 	}
 	dir := t.TempDir()
 	for _, name := range []string{"shop.yaml", "haproxy.cfg", "app.py"} {
@@ -47,7 +49,7 @@ func copyShop(t *testing.T) (file, dnsAddress, shopAddress string) {
 			t.Fatal(err)
 		}
 	}
-	return filepath.Join(dir, "shop.yaml"), fmt.Sprint("127.0.0.1:", first), fmt.Sprint("127.0.0.1:", first+1)
+	return filepath.Join(dir, "shop.yaml"), fmt.Sprint("127.0.0.1:", first), strconv.Itoa(first + 1)
 }
 
 var errDataLost = errors.New("the counter went back")
@@ -188,20 +190,21 @@ func (c cliUser) deployedState(pattern string) string {
 	return state
 }
 
-// TestShop deploys examples/shop with one command, which is interrupted at random points. The
-// migration runs once, and deploying again changes nothing. No request fails while the web
-// application is updated, reverted and moved, and Redis keeps its data.
+// TestShop deploys examples/shop on agents with their own addresses, with one command that is
+// interrupted at random points. The migration runs once, and deploying again changes nothing. No
+// request fails while the web application is updated, reverted and moved. Redis requires its
+// password, and keeps its data.
 func TestShop(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Program(t, "python3")
 	needs.Program(t, "redis-server")
 	needs.Program(t, "redis-cli")
 	needs.Program(t, "haproxy")
+	needs.Program(t, "dig")
 	const web, db = "shop/dev/web", "shop/dev/db"
 	groups := localCgroups(t)
-	file, dnsAddress, shopAddress := copyShop(t)
-	t.Setenv("DEWAR_IMAGES", filepath.Join(t.TempDir(), "images")) // or the artifact would stay in the host's cache
-	f := startLocal(t, "--dns-listen", dnsAddress)
+	file, dnsAddress, shopPort := copyShop(t)
+	f := startLocal(t, "--agent-ips", "--dns-listen", dnsAddress)
 	t.Cleanup(func() {
 		if f.cluster.ProcessState == nil && f.cluster.Process.Signal(syscall.SIGINT) == nil {
 			_ = f.cluster.Wait() // the test has already failed
@@ -215,12 +218,22 @@ func TestShop(t *testing.T) {
 		t.Errorf("deploying again changed\n%s\nto\n%s", before, after)
 	}
 	redisPort := strconv.Itoa(f.running("/v1/jobs/" + db)[0].Ports["redis"])
-	stats, err := exec.Command("redis-cli", "-p", redisPort, "INFO", "commandstats").Output()
+	const agent1 = "127.0.10.1"
+	redis := func(args ...string) ([]byte, error) {
+		return exec.Command("redis-cli", append([]string{"-h", agent1, "-p", redisPort}, args...)...).CombinedOutput()
+	}
+	if reply, err := redis("GET", "visits"); !strings.Contains(string(reply), "NOAUTH") {
+		t.Errorf("without a password, Redis replied %q (%v)", reply, err)
+	}
+	if reply, err := redis("-a", "change-me", "CONFIG", "GET", "protected-mode"); !strings.Contains(string(reply), "yes") {
+		t.Errorf("protected mode is %q (%v)", reply, err)
+	}
+	stats, err := redis("-a", "change-me", "INFO", "commandstats")
 	if err != nil || !strings.Contains(string(stats), "cmdstat_setnx:calls=1,") {
 		t.Errorf("the migration did not run exactly once: %v\n%s", err, stats)
 	}
 
-	v := &visitor{url: "http://" + shopAddress + "/"}
+	v := &visitor{url: "http://" + agent1 + ":" + shopPort + "/"}
 	if err := v.visit(); err != nil || v.visits != 1001 {
 		t.Errorf("the first visit after the deployment counted %d, want 1001: %v", v.visits, err)
 	}
@@ -235,7 +248,6 @@ func TestShop(t *testing.T) {
 	c.dewar(0, "job", "revert", "--wait", web)
 	f.waitFor("the old greeting", v.greeted("Welcome to instance 1"))
 
-	// The other jobs have fixed ports, so they run on agent1.
 	instances := f.running("/v1/jobs/" + web)
 	moved := instances[0]
 	if moved.Host == "agent1" {
