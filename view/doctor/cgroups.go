@@ -220,10 +220,13 @@ func (h host) exclusiveCgroupRemedy() string {
 // cgroup v1 up to version 1.11; its fork Clusterd also supports v2.
 func (h host) checkMesosAgent() Fact {
 	const name = "mesos agent"
-	const clusterd = "; with Clusterd, --launcher=linux --isolation=cgroups/cpu,cgroups/mem --agent_subsystems=cpu,memory also works, but limits only whole containers, not single processes"
+	const clusterd = "; with Clusterd, --launcher=linux --isolation=cgroups/cpu,cgroups/mem --agent_subsystems=cpu,memory --no-systemd_enable_support also works, but limits only whole containers, not single processes"
+	const linux = "use --launcher=linux --isolation=cgroups/cpu,cgroups/mem; each container gets its own cgroups"
 	switch {
+	case h.Mode == cgroup.Hybrid:
+		return okFact(name, "with Mesos 1.11, "+linux+"; Clusterd's agent does not start on a hybrid host, so boot with systemd.unified_cgroup_hierarchy=1 for it")
 	case h.Mode != cgroup.V2:
-		return okFact(name, "use --launcher=linux --isolation=cgroups/cpu,cgroups/mem; each container gets its own cgroups")
+		return okFact(name, linux)
 	case !h.systemd:
 		return okFact(name, "use --launcher=posix --no-systemd_enable_support; task limits are not enforced without systemd"+clusterd)
 	}
