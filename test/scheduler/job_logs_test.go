@@ -54,7 +54,7 @@ func newTLSCluster(t *testing.T) (*fixture, *tls.Config) {
 		f.startNode(n)
 	}
 	f.waitFor("three nodes", func() bool { return f.voters() == 3 })
-	config, err := schedulers.Config()
+	config, err := (&mtls.Loader{Files: schedulers}).Config()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,7 +35,7 @@ func TestUsageThroughObserver(t *testing.T) {
 		out, _ := cmd.CombinedOutput() // the caller checks the status
 		return string(out), cmd.ProcessState.ExitCode()
 	}
-	config, err := schedulerCerts.Config()
+	config, err := (&mtls.Loader{Files: schedulerCerts}).Config()
 	if err != nil {
 		t.Fatal(err)
 	}
