@@ -218,7 +218,11 @@ func TestShop(t *testing.T) {
 		t.Errorf("deploying again changed\n%s\nto\n%s", before, after)
 	}
 	redisPort := strconv.Itoa(f.running("/v1/jobs/" + db)[0].Ports["redis"])
-	const agent1 = "127.0.10.1"
+	endpoints, err := c.ListEndpoints(t.Context(), db, "redis")
+	if err != nil || len(endpoints) != 1 {
+		t.Fatalf("got the endpoints %+v (%v), want one", endpoints, err)
+	}
+	agent1 := endpoints[0].Address
 	redis := func(args ...string) ([]byte, error) {
 		return exec.Command("redis-cli", append([]string{"-h", agent1, "-p", redisPort}, args...)...).CombinedOutput()
 	}
@@ -234,6 +238,11 @@ func TestShop(t *testing.T) {
 	}
 
 	v := &visitor{url: "http://" + agent1 + ":" + shopPort + "/"}
+	defer func() {
+		if t.Failed() {
+			t.Logf("next visit: %v\n%s", v.visit(), c.dewar(0, "job", "logs", "shop/dev/proxy"))
+		}
+	}()
 	if err := v.visit(); err != nil || v.visits != 1001 {
 		t.Errorf("the first visit after the deployment counted %d, want 1001: %v", v.visits, err)
 	}
