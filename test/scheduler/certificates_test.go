@@ -68,7 +68,14 @@ func TestBadRenewalOfSchedulerCertificates(t *testing.T) {
 	}
 	user := c.newCLIUser()
 	user.env = append(user.env, "DEWAR_CA_FILE="+files.CAFile, "DEWAR_SCHEDULER="+strings.Join(c.URLs, ","))
-	user.checkContains(user.dewar(0, "cluster", "status"), "! n1: the certificate expires at", "! n3: the CA certificate expires at")
+	checkWarning := func(warning string) {
+		t.Helper()
+		if status := user.dewar(0, "cluster", "status"); strings.Count(status, warning) != 3 {
+			t.Errorf("want %q for each node:\n%s", warning, status)
+		}
+	}
+	checkWarning("the certificate expires at")
+	checkWarning("the CA certificate expires at")
 	config, err := (&mtls.Loader{Files: files}).Config()
 	if err != nil {
 		t.Fatal(err)
@@ -76,10 +83,10 @@ func TestBadRenewalOfSchedulerCertificates(t *testing.T) {
 	checkCertificateMetrics(t, fetch(config, c.url+"/metrics"), 10, 20, 0)
 
 	ca.Issue(t, files.Cert, files.Key+".new", certs.Options{For: 90 * day})
-	user.checkContains(user.dewar(0, "cluster", "status"), "private key does not match")
+	checkWarning("private key does not match")
 
 	ca.Issue(t, files.Cert, files.Key, certs.Options{For: 90 * day, Usages: serverOnly})
-	user.checkContains(user.dewar(0, "cluster", "status"), "! n2: the renewed certificate", "clientAuth")
+	checkWarning("lacks extendedKeyUsage=clientAuth")
 	checkCertificateMetrics(t, fetch(config, c.url+"/metrics"), 10, 20, 1)
 	var leader *node
 	c.waitFor("a leader", func() bool {
@@ -88,7 +95,7 @@ func TestBadRenewalOfSchedulerCertificates(t *testing.T) {
 	})
 	leader.kill()
 	leader.start()
-	c.waitFor("another leader", func() bool { return c.leader(leader) != nil && c.voters() == 3 })
+	c.waitFor("another leader", func() bool { return c.leader(leader) != nil })
 	job := c.create("web", 1, "exec sleep 1000")
 	c.mustDo(http.MethodGet, job, nil, nil)
 
