@@ -23,10 +23,6 @@ func (cg *taskCgroups) taskLimits(limits, requested task.Resources) cgroup.Limit
 	if l.CPU > 0 {
 		l.CPU = cg.weights(limits).CPU // task/ competes with ctl/, which must keep a useful part of the weight
 	}
-	if cg.launch.oomKillsTask() {
-		l.OOMGroup = true
-		l.Defaults[cgroup.OOMGroup] = true // kernel support is optional; see oomKillsTask
-	}
 	return l
 }
 
@@ -51,7 +47,7 @@ func (cg *taskCgroups) limitProcess(name string, makeLeaf func(cgroup.Group) err
 		return err
 	}
 	limits := cg.machine.Limits(name)
-	if !fresh || limits != (task.Resources{}) {
+	if !fresh || limits != (task.Resources{}) || cg.launch.oomKillsTask() {
 		if err := cg.applyLimits(name, limits, cg.machine.RequestedLimits(name)); err != nil {
 			return err
 		}
@@ -104,7 +100,9 @@ func (cg *taskCgroups) applyLimits(process string, limits, requested task.Resour
 	if err := leaf.CreateIfMissing(); err != nil {
 		return err
 	}
-	_, err := leaf.Limit(cg.processLimits(limits, requested))
+	l := cg.processLimits(limits, requested)
+	l.OOMGroup = cg.launch.oomKillsTask() // on task/, every leaf would count a kill, which hides the victim
+	_, err := leaf.Limit(l)
 	return err
 }
 

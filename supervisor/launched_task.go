@@ -99,8 +99,8 @@ func (l *launchedTask) check(id machine.CheckID) *task.Check {
 	return nil
 }
 
-// oomKillsTask reports whether an OOM kill must kill the whole task. The kernel does this only
-// on cgroup v2, and only when the task's own limit is hit; otherwise the supervisor does it.
+// oomKillsTask reports whether an OOM kill must kill the whole task. On cgroup v2 the kernel
+// kills the victim's run, and the supervisor the other runs; on v1 the supervisor kills all.
 func (l *launchedTask) oomKillsTask() bool {
 	return l.Task.OOM == task.OOMGroup || l.Task.OOM == task.OOMTask
 }

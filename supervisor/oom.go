@@ -26,6 +26,7 @@ type oomWatcher struct {
 	notified         map[cgroup.Group]bool       // cgroups with an OOM event that await a recheck
 	recheck          *time.Timer                 // armed only while notified is not empty
 	killedWithVictim map[task.RunID]*machine.OOM // runs killed along with an OOM victim whose exit is not yet recorded
+	victim           task.RunID                  // the run that they were killed with
 	savedCounters    map[string]oomCounters      // last counters of removed leaves
 }
 
@@ -122,6 +123,9 @@ func (o *oomWatcher) oomForRun(id task.RunID) *machine.OOM {
 		return o.killedWithVictim[id]
 	}
 	oom := &machine.OOM{Limit: machine.LevelMachine, Kills: after[0] - before[0], Peak: max(0, c.leaf.Peak)}
+	if o.launch.oomKillsTask() {
+		oom.Kills = 1 // v2 also counts the processes that it kills with the victim, and may count the victim twice
+	}
 	switch {
 	case c.leaf.Limit > 0 && after[1] > before[1]:
 		oom.Limit, oom.Bytes = machine.LevelProcess, c.leaf.Limit
@@ -316,9 +320,21 @@ func (o *oomWatcher) killWithVictim(id task.RunID) {
 		return
 	}
 	o.config.logf("%s is out of memory; killing the whole task", id)
+	o.victim = id
 	o.killedWithVictim = make(map[task.RunID]*machine.OOM)
 	for _, live := range o.machine.Live() {
-		o.killedWithVictim[live] = &machine.OOM{Limit: machine.LevelTask}
+		o.killedWithVictim[live] = &machine.OOM{Limit: machine.LevelTask, Victim: id.Process}
 	}
 	o.killTask()
+}
+
+// awaitsVictim reports whether the exit of a run must not be recorded yet, because it was killed
+// with an OOM victim that is still exiting. The victim has the most memory to free and so exits
+// last, but its failure must come first to be the cause of the task's.
+func (o *oomWatcher) awaitsVictim(id task.RunID) bool {
+	if id == o.victim || o.killedWithVictim[id] == nil || o.killedWithVictim[o.victim] == nil {
+		return false
+	}
+	victim, known := o.machine.Run(o.victim)
+	return known && victim.Live() && len(o.machine.Unkillable) == 0
 }

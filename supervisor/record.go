@@ -67,7 +67,12 @@ func (s *supervisor) afterRecord(fact machine.Record) {
 	case machine.Started:
 		s.starter.linkLogs(f.RunID)
 		s.cgroups.limitStarted(f.Process)
+	case machine.Unkillable:
+		s.relist = true // see awaitsVictim
 	case machine.Ended:
+		if f.RunID == s.cgroups.oom.victim {
+			s.relist = true // see awaitsVictim
+		}
 		s.hooks.cancel(f.RunID)
 		s.starter.forget(f.RunID)
 		if f.Orphans == 0 {

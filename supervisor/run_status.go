@@ -60,7 +60,7 @@ func (s *supervisor) applyLiveStatus(id task.RunID, run machine.Run, status prot
 	if status.Extended > run.Extended && status.State == protocol.Running {
 		s.queueFacts(id, machine.Extended{RunID: id, By: status.Extended})
 	}
-	if status.State == protocol.Ended {
+	if status.State == protocol.Ended && !s.cgroups.oom.awaitsVictim(id) {
 		e := s.exitFromStatus(id, status)
 		s.queueOOMKills(s.cgroups.oom.handleExit(&e, &status))
 		if e.Orphans == 0 {

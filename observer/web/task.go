@@ -212,7 +212,7 @@ func oomMarks(v *taskdir.View) (marks []web.Mark) {
 		for i := range p.History {
 			r := &p.History[i]
 			title := fmt.Sprintf("%s/%d: out of memory", p.Name, r.Run)
-			if r.OOM != nil {
+			if r.OOM != nil && r.OOM.Kills > 0 {
 				marks = append(marks, web.Mark{At: time.Unix(0, r.Ended.Wall), Title: title})
 			}
 			if r.OOMKilled != nil {

@@ -26,8 +26,8 @@ func examples() []Record {
 		Stop: &StopState{CauseKill, "TERM", 12, Instant{1, 1}}, Kill: CauseTimeout, Signals: []SignalRequest{{"HUP", 3}},
 		OrphanStop: &StopState{CauseCleanup, "INT", 13, Instant{2, 2}}, OrphanKill: CauseNextRun,
 		PreStop: &PreStopState{CauseStop, 12, Instant{3, 3}, true, "no"},
-		OOM:     &OOM{LevelProcess, 1, 2, 3}, SuspendedFor: 5, SuspendedSince: 6,
-		OOMKilled: &SurvivedOOM{OOM{LevelTask, 1, 2, 3}, Instant{6, 7}},
+		OOM:     &OOM{LevelProcess, 1, 2, 3, ""}, SuspendedFor: 5, SuspendedSince: 6,
+		OOMKilled: &SurvivedOOM{OOM{LevelTask, 1, 2, 3, ""}, Instant{6, 7}},
 		Evidence:  []Evidence{{"oom", "no", Instant{8, 9}}},
 	}
 	procs := []SnapshotProcess{{
@@ -42,7 +42,7 @@ func examples() []Record {
 		Ready{id},
 		Stopping{RunID: id, Cause: CauseNotReady, Signal: "TERM", By: 77},
 		Killing{RunID: id, Cause: CauseTimeout},
-		Ended{RunID: id, State: RunFailed, Exit: intPtr(0), Signal: 9, Core: true, Reason: `exec "x": no`, At: Instant{1, -2}, Rusage: Rusage{1, 2, 3}, Tail: "a\n\tb\r\x01\\", Orphans: 2, OOM: &OOM{LevelTask, 1, 2, 3}},
+		Ended{RunID: id, State: RunFailed, Exit: intPtr(0), Signal: 9, Core: true, Reason: `exec "x": no`, At: Instant{1, -2}, Rusage: Rusage{1, 2, 3}, Tail: "a\n\tb\r\x01\\", Orphans: 2, OOM: &OOM{LevelTask, 1, 2, 3, ""}},
 		Ended{RunID: id, State: RunFailed, Signal: 9, OOM: &OOM{Limit: LevelMachine, Kills: 1}},
 		ResizeRequested{Process: "web", Limits: task.Resources{CPU: 1.5, RAM: 7}, By: "me"},
 		PauseRequested{"me"},
@@ -50,7 +50,7 @@ func examples() []Record {
 		DiskExceeded{1, 2},
 		Denied{"no room"},
 		Unkillable{[]UnkillableProcess{{1, "dd", "D", "io_schedule"}}},
-		OOMKilled{id, OOM{LevelTask, 1, 2, 3}},
+		OOMKilled{id, OOM{LevelTask, 1, 2, 3, ""}},
 		Calling{GracefulShutdown, 5, 6},
 		Called{Shutdown, true, "was answered 200"},
 		Called{Step: GracefulShutdown, Result: "x"},
@@ -98,6 +98,7 @@ func examples() []Record {
 		PermissionChanged{PermissionDeferred, CheckID{"web", "live"}, true, "n"},
 		StorageWaiting{"in use"},
 		StorageDetached{"replaced", true},
+		Ended{RunID: id, State: RunFailed, Signal: 9, OOM: &OOM{Limit: LevelTask, Victim: "hog"}},
 	}
 }
 

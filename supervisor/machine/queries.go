@@ -68,7 +68,7 @@ func (m *Machine) Rule() Rule {
 	case FailedByOOM:
 		return RuleOOM
 	default:
-		if _, run := m.FirstFailedProcess(); run != nil && run.OOM != nil && run.OOM.Kills > 0 {
+		if _, run := m.FirstFailedProcess(); run != nil && run.OOM != nil {
 			return RuleOOM
 		}
 	}

@@ -83,6 +83,9 @@ type OOM struct {
 	Bytes int64 `json:"bytes"`          // the limit; 0: not known
 	Peak  int64 `json:"peak,omitempty"` // the highest memory usage of the run's cgroup; 0: not known
 	Kills int   `json:"kills"`          // number of killed processes; 0: the victim belonged to another run, and all of the task was killed with it
+
+	// Victim is the process that ran out of memory, if Kills is 0. Older journals lack it.
+	Victim string `json:"victim,omitempty"`
 }
 
 // Level identifies which memory limit was reached.

@@ -222,13 +222,21 @@ func (m *Machine) oomFailureReason() string {
 func (o *OOM) describe() string {
 	var b strings.Builder
 	if o.Kills == 0 {
-		return "another process of the task ran out of memory"
+		return o.DescribeVictim()
 	}
 	b.WriteString("out of memory: " + o.describeLimit())
 	if o.Kills > 1 {
 		fmt.Fprintf(&b, ", %d processes were killed", o.Kills)
 	}
 	return b.String()
+}
+
+// DescribeVictim returns why a run with no OOM kills of its own was killed.
+func (o *OOM) DescribeVictim() string {
+	if o.Victim == "" {
+		return "another process of the task ran out of memory"
+	}
+	return displayName(o.Victim) + " ran out of memory"
 }
 
 // describeLimit describes which limit was reached: "process limit of 64MB reached (peak 64MB)".

@@ -48,11 +48,20 @@ func FatalRun(v *taskdir.View) (process *machine.ProcessState, run *machine.Run)
 		case machine.FailedByMaxFailures, machine.FailedByDeadlock:
 			fatal = p.Retired == machine.RetiredFailed
 		}
-		if fatal && (run == nil || last.Ended.Wall < run.Ended.Wall) {
+		if fatal && (run == nil || failedFirst(last, run)) {
 			process, run = p, last
 		}
 	}
 	return process, run
+}
+
+// failedFirst reports whether the failure of a preceded that of b. An OOM victim fails before the
+// runs that are killed with it, even if it takes longer to exit.
+func failedFirst(a, b *machine.Run) bool {
+	if a.OOM != nil && b.OOM != nil && (a.OOM.Kills > 0) != (b.OOM.Kills > 0) {
+		return a.OOM.Kills > 0
+	}
+	return a.Ended.Wall < b.Ended.Wall
 }
 
 // FailedCheck returns the check that made the task fail, or nil if there is none or its results
@@ -130,7 +139,7 @@ func DescribeRun(v *taskdir.View, process string, r *machine.Run) string {
 	}
 	switch {
 	case r.OOM != nil && r.OOM.Kills == 0:
-		return process + " was killed" + after + " because another process of the task ran out of memory"
+		return process + " was killed" + after + " because " + r.OOM.DescribeVictim()
 	case r.OOM != nil:
 		return process + " ran out of memory" + after + " (" + describeOOMLimit(r.OOM) + ")"
 	case r.State == machine.RunLost:

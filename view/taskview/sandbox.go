@@ -149,6 +149,9 @@ func DescribeOOM(o *machine.OOM) string {
 	if o == nil {
 		return ""
 	}
+	if o.Kills == 0 {
+		return o.DescribeVictim()
+	}
 	return "out of memory (" + describeOOMLimit(o) + ")"
 }
 

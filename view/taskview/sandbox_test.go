@@ -34,13 +34,14 @@ func TestDescribeOOM(t *testing.T) {
 		"": nil,
 		"out of memory (process limit 64.0 MB, peak 63.9 MB)":                 {Limit: machine.LevelProcess, Bytes: 64 << 20, Peak: 67004006, Kills: 1},
 		"out of memory (task limit, 3 processes killed)":                      {Limit: machine.LevelTask, Kills: 3},
-		"out of memory (host memory or a parent cgroup's limit, peak 1.0 GB)": {Limit: machine.LevelMachine, Peak: 1 << 30},
+		"out of memory (host memory or a parent cgroup's limit, peak 1.0 GB)": {Limit: machine.LevelMachine, Peak: 1 << 30, Kills: 1},
+		"hog ran out of memory":                                               {Limit: machine.LevelTask, Victim: "hog"},
 	} {
 		if got := DescribeOOM(o); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	oomKilled := machine.Run{Run: 1, State: machine.RunFailed, Exit: new(int), OOMKilled: &machine.SurvivedOOM{OOM: machine.OOM{Limit: machine.LevelTask}}}
+	oomKilled := machine.Run{Run: 1, State: machine.RunFailed, Exit: new(int), OOMKilled: &machine.SurvivedOOM{OOM: machine.OOM{Limit: machine.LevelTask, Kills: 1}}}
 	if got := RunNote(&oomKilled); got != "exit status 0, a child process was killed earlier: out of memory (task limit)" {
 		t.Errorf("RunNote = %q", got)
 	}
