@@ -21,6 +21,7 @@ func (cg *taskCgroups) reportUnenforced() {
 		}
 	}
 	cg.setUnapplied("kernel", found)
+	cg.reportUnappliedCPU()
 }
 
 // findUnenforced checks limits for a process, or for the task if process is "".

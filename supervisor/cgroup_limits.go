@@ -46,6 +46,7 @@ func (cg *taskCgroups) limitProcess(name string, makeLeaf func(cgroup.Group) err
 	if err := makeLeaf(leaf); err != nil {
 		return err
 	}
+	delete(cg.leafCPU, name)
 	limits := cg.machine.Limits(name)
 	if !fresh || limits != (task.Resources{}) || cg.launch.oomKillsTask() {
 		if err := cg.applyLimits(name, limits, cg.machine.RequestedLimits(name)); err != nil {
@@ -101,6 +102,10 @@ func (cg *taskCgroups) applyLimits(process string, limits, requested task.Resour
 		return err
 	}
 	l := cg.processLimits(limits, requested)
+	if weight, divided := cg.leafCPU[process]; divided {
+		l.Defaults[cgroup.CPU] = l.CPU == 0
+		l.CPU = weight
+	}
 	l.OOMGroup = cg.launch.oomKillsTask() // on task/, every leaf would count a kill, which hides the victim
 	_, err := leaf.Limit(l)
 	return err

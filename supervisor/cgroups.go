@@ -39,6 +39,9 @@ type taskCgroups struct {
 	frozen       bool // the task is paused
 	freezerKnown bool // frozen matches the state of the kernel's freezer
 
+	processShares bool               // a process sets its own cpu or nice
+	leafCPU       map[string]float64 // the weights that divideCPU has set, by process
+
 	beingKilled map[string]bool // kills in progress, by process name; "" is the whole task
 	killReports chan killReport // reports from the kill goroutines
 	wg          sync.WaitGroup  // tracks the kill goroutines
@@ -49,6 +52,7 @@ func newTaskCgroups(t taskContext, recordUnkillable func([]machine.UnkillablePro
 		taskContext: t, recordUnkillable: recordUnkillable,
 		limited: make(map[string]bool), fresh: make(map[string]bool),
 		beingKilled: make(map[string]bool), killReports: make(chan killReport),
+		processShares: hasProcessShares(&t.launch.Task), leafCPU: make(map[string]float64),
 	}
 	g.unapplied = make(map[string][]cgroup.Unapplied)
 	g.oom = newOOMWatcher(t, func() { g.kill("") })

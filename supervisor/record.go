@@ -65,6 +65,7 @@ func (s *supervisor) afterRecord(fact machine.Record) {
 	case machine.Attached:
 		s.attached = true
 	case machine.Started:
+		s.cgroups.niceAutogroup(f)
 		s.starter.linkLogs(f.RunID)
 		s.cgroups.limitStarted(f.Process)
 	case machine.Unkillable:

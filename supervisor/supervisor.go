@@ -236,6 +236,7 @@ func (s *supervisor) settle(ctx context.Context) error {
 			return err
 		}
 		if !more && s.shim.idle() {
+			s.cgroups.divideCPU()
 			s.checks.sync()
 			if len(s.facts) == 0 { // otherwise the record of a bundle may be waiting for disk space
 				s.evidence.collectDeferred()

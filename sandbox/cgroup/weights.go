@@ -16,6 +16,9 @@ type Weights struct {
 	CPU float64 // cores
 }
 
+// MaxCPUWeight is the highest CPU weight that cgroup v2 supports, in cores.
+const MaxCPUWeight = 100
+
 // CPUWeight returns w.CPU in the unit of cpu.weight and of systemd's CPUWeight.
 func (w Weights) CPUWeight() uint64 { return uint64(cpuWeight(w.CPU)) }
 
@@ -40,6 +43,11 @@ func (g Group) SetCPUWeight(cores float64) ([]Unapplied, error) {
 		return nil, nil
 	}
 	return []Unapplied{{Resource: CPU, Reason: err.Error()}}, nil
+}
+
+// HasCPUWeights reports whether the task's cgroups have the cpu controller.
+func (t *Tree) HasCPUWeights() bool {
+	return t.location.V1["cpu"] != "" || (t.location.Unified != "" && exists(t.location.Unified+"/cpu.weight"))
 }
 
 // Parent is the cgroup that contains a task's cgroup, in the hierarchy of one controller.

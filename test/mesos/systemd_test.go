@@ -177,12 +177,12 @@ func TestSystemdLimits(t *testing.T) {
 
 	p := process("server", f.recordRun("held", "server")+"exec sleep 1000")
 	held := f.task("held", p)
-	held.Data = encodeWithLimits(t, task.Resources{CPUHard: 0.5, Pids: 20, RAM: 64 << 20}, p)
+	held.Data = encodeWithLimits(t, task.Resources{Pids: 20, RAM: 64 << 20}, p)
 	f.launch(held)
 	f.waitForState("held", mesos.TASK_RUNNING, 60*time.Second)
 	f.waitForRun("held", "server")
 	group := filepath.Dir(cgroupOf(t, f.ledger("held", "server")[0].pid))
-	for name, want := range map[string]string{"cpu.max": "50000 100000", "pids.max": "20", "memory.max": strconv.Itoa(64 << 20)} {
+	for name, want := range map[string]string{"pids.max": "20", "memory.max": strconv.Itoa(64 << 20)} {
 		if got, err := os.ReadFile(filepath.Join(group, name)); err != nil || strings.TrimSpace(string(got)) != want {
 			t.Errorf("%s is %q, %v; want %s", name, got, err, want)
 		}

@@ -1,0 +1,103 @@
+// Package cpuload runs busy loops that compete for one CPU, and measures the CPU time that they
+// get. Tests compare loops with each other, so other load on the host does not change the result.
+package cpuload
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/wait"
+)
+
+// Loops is a set of named busy loops.
+type Loops struct {
+	CPU int // the CPU on which they run
+
+	t   *testing.T
+	dir string // has a file with the pid of each loop
+}
+
+// New returns an empty set.
+func New(t *testing.T) *Loops {
+	t.Helper()
+	needs.Program(t, "taskset")
+	var allowed unix.CPUSet
+	if err := unix.SchedGetaffinity(0, &allowed); err != nil {
+		t.Fatal(err)
+	}
+	l := &Loops{t: t, dir: t.TempDir()}
+	for !allowed.IsSet(l.CPU) {
+		l.CPU++
+	}
+	return l
+}
+
+// Cmdline returns the shell command of a loop. It exits after two minutes of CPU time.
+func (l *Loops) Cmdline(name string) string {
+	return fmt.Sprintf(`ulimit -t 120; exec taskset -c %d sh -c 'echo $$ >%s; while :; do :; done'`, l.CPU, filepath.Join(l.dir, name))
+}
+
+// Used waits until a loop has started, and returns its CPU time so far.
+func (l *Loops) Used(name string) time.Duration {
+	l.t.Helper()
+	var pid []byte
+	wait.Until(l.t, "loop "+name+" to start", func() bool {
+		pid, _ = os.ReadFile(filepath.Join(l.dir, name))
+		return len(pid) > 0
+	})
+	stat, err := os.ReadFile("/proc/" + strings.TrimSpace(string(pid)) + "/schedstat")
+	if err != nil {
+		l.t.Fatalf("loop %s: %v", name, err)
+	}
+	nanoseconds, err := strconv.ParseInt(strings.Fields(string(stat))[0], 10, 64)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	return time.Duration(nanoseconds)
+}
+
+const (
+	// sampleTime is the CPU time that two loops use in one measurement: over 100 time slices.
+	sampleTime = 500 * time.Millisecond
+	// tolerance is the factor by which a measured ratio may differ from the expected one.
+	tolerance = 1.5
+	// maxSamples allows for a change that takes effect during the first measurement.
+	maxSamples = 4
+)
+
+// CheckRatio fails the test unless loop a gets about want times as much CPU time as loop b.
+func (l *Loops) CheckRatio(a, b string, want float64) {
+	l.t.Helper()
+	var got float64
+	for range maxSamples {
+		got = l.ratio(a, b)
+		if got >= want/tolerance && got <= want*tolerance {
+			l.t.Logf("%s got %.1f times as much CPU time as %s, want %.1f", a, got, b, want)
+			return
+		}
+	}
+	l.t.Errorf("%s got %.1f times as much CPU time as %s, want %.1f", a, got, b, want)
+}
+
+// ratio measures the CPU time of a relative to that of b.
+func (l *Loops) ratio(a, b string) float64 {
+	l.t.Helper()
+	l.Used(b) // both must be running
+	startA := l.Used(a)
+	startB := l.Used(b)
+	var usedA, usedB time.Duration
+	wait.Until(l.t, "the loops to run", func() bool {
+		usedA = l.Used(a) - startA
+		usedB = l.Used(b) - startB
+		return usedA+usedB >= sampleTime
+	})
+	return float64(usedA) / float64(max(1, usedB))
+}

@@ -1,0 +1,137 @@
+package mesos
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	mesos "github.com/mesos/mesos-go/api/v1/lib"
+
+	"github.com/dewarhq/dewar/local/minimesos"
+	"github.com/dewarhq/dewar/local/minimesos/cgroupmgr"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/cpuload"
+	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/wait"
+)
+
+// busyTask returns a task with the given CPUs that runs a busy loop, and other processes.
+func (f *fixture) busyTask(loops *cpuload.Loops, id string, cpus float64, others ...task.Process) mesos.TaskInfo {
+	info := f.task(id, append(others, process("loop", loops.Cmdline(id)))...)
+	info.Resources[0] = scalar("cpus", cpus)
+	return info
+}
+
+// killAll kills tasks and waits until they have finished.
+func (f *fixture) killAll(ids ...string) {
+	f.t.Helper()
+	for _, id := range ids {
+		f.kill(id, 0)
+		f.waitForState(id, mesos.TASK_KILLED, wait.DefaultTimeout)
+	}
+}
+
+// The tasks of an agent that creates no cgroups divide a CPU in proportion to their CPUs.
+func TestSystemdTasksShareCPU(t *testing.T) {
+	needs.Systemd(t)
+	needs.Root(t)
+	loops := cpuload.New(t)
+	f := newFixture(t)
+	f.launch(f.busyTask(loops, "small", 0.25), f.busyTask(loops, "large", 2))
+	loops.CheckRatio("large", "small", 8)
+	f.killAll("small", "large")
+}
+
+// Where the agent creates a cgroup for each container, that cgroup decides the share, so a resize
+// of cpu fails.
+func TestContainerKeepsItsShare(t *testing.T) {
+	needs.Root(t)
+	own := cgroupmgr.Group{V1: map[string]string{"cpu": needs.CgroupV1(t, "cpu")[0]}}
+	root := own.Child(fmt.Sprint("dewar-shares-test-", os.Getpid()))
+	if err := root.Create(cgroupmgr.Limits{}); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { wait.RemoveCgroup(t, root.V1["cpu"]) })
+	loops := cpuload.New(t)
+	f := newFixture(t, func(c *minimesos.Config) { c.Agent.Cgroup = root })
+	f.launch(f.busyTask(loops, "small", 0.1), f.busyTask(loops, "large", 0.7))
+	loops.CheckRatio("large", "small", 4) // each executor adds 0.1
+
+	dir, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", f.shims()[0]))
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, err := exec.Command(programs.Path(t, "dewar"), "resize", dir, "--cpu", "0.4").CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "the task's share is set by the task's Mesos container") {
+		t.Errorf("dewar resize: %v: %s", err, out)
+	}
+	f.killAll("small", "large")
+}
+
+// On cgroup v1 the supervisor is outside the task's cgroup, so a restart of the agent shows nothing.
+func TestSmallTaskOnSaturatedCPU(t *testing.T) {
+	needs.Root(t)
+	needs.CgroupV1(t, "cpu")
+	checkSmallTask(t, false)
+}
+
+// In a scope, the supervisor shares the task's weight.
+func TestSystemdSmallTaskOnSaturatedCPU(t *testing.T) {
+	needs.Systemd(t)
+	needs.Root(t)
+	checkSmallTask(t, true)
+}
+
+// checkSmallTask runs the smallest possible task, with its shim and supervisor, on a CPU that is
+// fully allocated and busy. Its checks run, it survives a restart of the agent, and it stops within
+// its grace period.
+func checkSmallTask(t *testing.T, restartAgent bool) {
+	loops := cpuload.New(t)
+	f := newFixture(t, func(c *minimesos.Config) { c.Agent.ReregistrationTimeout = reregistrationTimeout })
+	dir := t.TempDir()
+	probes := func() int {
+		data, _ := os.ReadFile(filepath.Join(dir, "probes")) // missing until the first probe
+		return len(data)
+	}
+	server := process("server", f.recordRun("small", "server")+"trap 'echo >"+dir+"/stopped; exit' TERM; sleep 1000 & wait")
+	check := task.DefaultCheck()
+	check.Shell = "echo >>" + dir + "/probes"
+	check.Interval = task.Duration(time.Second)
+	check.Timeout = task.Duration(10 * time.Second)
+	server.Checks = []task.Check{check}
+	small := f.busyTask(loops, "small", 0.01, server)
+	pinned := fmt.Sprintf("exec taskset -c %d %s -- %s", loops.CPU, programs.Path(t, "dewar-shim"), programs.Path(t, "dewar-executor"))
+	small.Executor.Command = &mesos.CommandInfo{Value: &pinned}
+	f.launch(small)
+	f.waitForState("small", mesos.TASK_RUNNING, wait.DefaultTimeout)
+	f.launch(f.busyTask(loops, "large", 0.9))
+	loops.Used("large")
+
+	before := probes()
+	wait.Until(t, "the check to run", func() bool { return probes() >= before+2 })
+
+	if restartAgent {
+		if err := f.cluster.StartAgent(0); err != nil {
+			t.Fatalf("restart the agent: %v", err)
+		}
+	}
+	const grace = 20 * time.Second
+	wait.Until(t, "the kill to arrive", func() bool {
+		f.kill("small", grace) // a KILL is lost until the executor has resubscribed
+		return wait.Poll(200*time.Millisecond, func() bool { return slices.ContainsFunc(f.states("small"), isTerminal) })
+	})
+	status := f.waitForState("small", mesos.TASK_KILLED, 0)
+	if _, err := os.Stat(filepath.Join(dir, "stopped")); err != nil || status.GetSource() != mesos.SOURCE_EXECUTOR {
+		t.Errorf("the task did not stop gracefully: %v; %s: %s", err, status.GetSource(), status.GetMessage())
+	}
+	if runs := f.ledger("small", "server"); len(runs) != 1 {
+		t.Errorf("the server ran %d times, want once", len(runs))
+	}
+	f.killAll("large")
+}

@@ -1,0 +1,77 @@
+package shares
+
+import (
+	"testing"
+	"time"
+
+	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/wait"
+)
+
+// The running processes without cpu divide what the others leave.
+func TestProcessShares(t *testing.T) {
+	needs.Repeat(t, needs.InV2Guest|needs.InOtherGuests)
+	requireCPUController(t)
+	f := newFixture(t)
+	f.run("t", `{resources: {cpu: 0.5}, processes: [
+  {name: migrate, cmdline: "true", resources: {cpu: 0.5}},
+  {LOOP(server), resources: {cpu: 0.4}, after: [migrate]},
+  {LOOP(worker), after: [migrate]},
+  {LOOP(indexer), after: [migrate]},
+  {name: report, cmdline: "true", final: true}]}`)
+	f.CheckRatio("server", "worker", 8)
+
+	f.dewar("stop", "t", "indexer")
+	f.CheckRatio("server", "worker", 4)
+
+	f.dewar("resize", "t", "server", "--cpu", "0.5") // leaves nothing
+	f.CheckRatio("server", "worker", 10)
+
+	f.dewar("resize", "t", "--cpu", "2")
+	f.CheckRatio("worker", "server", 3)
+}
+
+// Nice scales the share of a process, relative to the other processes of its task.
+func TestProcessNice(t *testing.T) {
+	needs.Repeat(t, needs.InV2Guest)
+	requireCPUController(t)
+	f := newFixture(t)
+	f.run("t", `{nice: 2, processes: [{LOOP(normal)}, {LOOP(low), nice: 7}, {LOOP(large), nice: 7, resources: {cpu: 3}}]}`)
+	f.CheckRatio("normal", "low", 3)
+	f.CheckRatio("large", "normal", 1)
+}
+
+// cpu_hard limits a task and a process although the CPU has time left, also after a resize.
+func TestHardLimit(t *testing.T) {
+	needs.Repeat(t, needs.InV2Guest|needs.InOtherGuests)
+	requireCPUController(t)
+	f := newFixture(t)
+	f.run("limited", `{resources: {cpu_hard: 0.04}, processes: [{LOOP(first)}, {LOOP(second)}]}`)
+	f.run("open", `{processes: [{LOOP(free)}, {LOOP(capped), resources: {cpu_hard: 0.04}}, {LOOP(resized)}]}`)
+	f.dewar("resize", "open", "resized", "--cpu-hard", "0.04")
+
+	// Without limits, each of these would get at least as much as free.
+	groups := [][]string{{"first", "second"}, {"capped"}, {"resized"}}
+	used := func(loops ...string) (sum time.Duration) {
+		for _, name := range loops {
+			sum += f.Used(name)
+		}
+		return sum
+	}
+	used("first", "second", "capped", "resized", "free") // all must be running
+	start := time.Now()
+	var before []time.Duration
+	for _, loops := range groups {
+		before = append(before, used(loops...))
+	}
+	const sampleTime = time.Second
+	target := used("free") + sampleTime
+	wait.Until(t, "the unlimited loop to run", func() bool { return used("free") >= target })
+	for i, loops := range groups {
+		cores := float64(used(loops...)-before[i]) / float64(time.Since(start))
+		t.Logf("%v used %.3f CPUs", loops, cores)
+		if cores == 0 || cores > 0.06 {
+			t.Errorf("%v used %.3f CPUs, want at most 0.04", loops, cores)
+		}
+	}
+}
