@@ -71,6 +71,12 @@ func (e *executor) perform(ctx context.Context, a session.Action) {
 // launchTask parses the TaskInfo and starts the task, fetching its images and artifacts first.
 func (e *executor) launchTask(ctx context.Context, t session.Task) {
 	req, resumed, err := e.readTaskInfo(ctx, t)
+	if err == nil {
+		if unusable := e.identifyStorage(&req, resumed); unusable != nil {
+			e.step(ctx, session.TaskInvalid{Message: formatSentence(unusable), HostFault: true})
+			return
+		}
+	}
 	if err == nil && !resumed {
 		orphans := e.stopOrphans(ctx, &req)
 		if len(orphans)+len(req.Launch.Task.ImageNames())+len(req.Launch.Task.Artifacts) > 0 {

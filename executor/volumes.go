@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,8 +12,34 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/executor/taskinfo"
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/sandbox"
 )
+
+// identifyStorage sets the identities in req.Storage to those that the directories have now. It returns
+// an error if a task that is not resumed must not start with them.
+func (e *executor) identifyStorage(req *taskinfo.Request, resumed bool) error {
+	dir := e.Supervisor.Dir
+	for i := range req.Storage {
+		v := &req.Storage[i]
+		known := cmp.Or(sandbox.RecordedIdentity(dir, v.Entry), v.Identity)
+		identity, err := sandbox.IdentifyVolume(dir, v.Entry, known)
+		switch vanished, ok := errors.AsType[*sandbox.VanishedError](err); {
+		case err == nil:
+			v.Identity = identity
+		case resumed: // its supervisor starts no further process
+			v.Identity = known
+		case ok:
+			return errors.New("volume " + v.ID + health.VanishedMarker + vanished.Problem)
+		default:
+			return fmt.Errorf("check storage %s: %w", v.Entry.Name, err)
+		}
+		if err := sandbox.RecordIdentity(dir, v.Entry, v.Identity); err != nil {
+			e.log("%v", err)
+		}
+	}
+	return nil
+}
 
 // linkVolumes creates a symbolic link in the task's sandbox for each persistent volume. The
 // volumes stay where the agent put them, because the agent expects them there. It must be

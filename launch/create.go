@@ -55,6 +55,9 @@ func commitPartial(root, partial string, l task.Launch, populate func(task.Dir) 
 		return "", fmt.Errorf("lock new task directory: %w", err)
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
+	if err := inheritIdentities(root, task.Dir(partial), &l); err != nil { // populate may remove the previous task
+		return "", err
+	}
 	if err := populate(task.Dir(partial)); err != nil {
 		return "", err
 	}

@@ -1,11 +1,13 @@
 package launch
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/internal/safefile"
@@ -34,7 +36,7 @@ func (v Volume) Path() string { return filepath.Join(v.Root, volumesDir, v.Task,
 
 // linkIn returns the path of the volume's symlink in a task directory.
 func (v Volume) linkIn(dir task.Dir) string {
-	return filepath.Join(string(dir), task.Storage{Name: v.Name}.ContainerPath())
+	return filepath.Join(string(dir), v.storage().ContainerPath())
 }
 
 // linkTarget is relative, so that the task root can be moved.
@@ -50,13 +52,16 @@ func (e *VolumeInUseError) Error() string {
 	return fmt.Sprintf(`storage %s of %s is in use by task %s; run "dewar stop %[3]s" first`, e.Volume.Name, task.Quote(e.Volume.Task), e.ID)
 }
 
-// ListVolumes returns the volumes under root, sorted by task name and name.
+// ListVolumes returns the volumes under root, including missing ones, sorted by task name and name.
 func ListVolumes(root string) ([]Volume, error) {
 	tasks, err := os.ReadDir(filepath.Join(root, volumesDir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("list volumes: %w", err)
 	}
-	var volumes []Volume
+	volumes, err := missingVolumes(root)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("list volumes: %w", err)
+	}
 	for _, t := range tasks {
 		if !t.IsDir() {
 			continue
@@ -71,20 +76,21 @@ func ListVolumes(root string) ([]Volume, error) {
 			}
 		}
 	}
-	return volumes, nil
+	slices.SortFunc(volumes, func(a, b Volume) int { return cmp.Or(cmp.Compare(a.Task, b.Task), cmp.Compare(a.Name, b.Name)) })
+	return slices.Compact(volumes), nil
 }
 
 // ActiveTask returns the ID of the unfinished task that has the volume, or "".
 func (v Volume) ActiveTask() (string, error) { return v.activeTaskExcept("") }
 
 func (v Volume) activeTaskExcept(except string) (string, error) {
-	ids, err := taskdir.IDs(v.Root)
+	dirs, err := v.taskDirs()
 	if err != nil {
 		return "", err
 	}
-	for _, id := range ids {
-		dir := task.Dir(filepath.Join(v.Root, id))
-		if target, _ := os.Readlink(v.linkIn(dir)); id == except || target != v.linkTarget() {
+	for _, dir := range dirs {
+		id := filepath.Base(string(dir))
+		if id == except {
 			continue
 		}
 		view, err := taskdir.Read(dir)
@@ -98,8 +104,14 @@ func (v Volume) activeTaskExcept(except string) (string, error) {
 	return "", nil
 }
 
-// CheckUnused returns a *VolumeInUseError if a task has the volume.
-func (v Volume) CheckUnused() error { return v.checkUnusedExcept("") }
+// CheckUnused returns a *VolumeInUseError if a task has the volume, unless that task is waiting for it.
+func (v Volume) CheckUnused() error {
+	err := v.checkUnusedExcept("")
+	if inUse, ok := errors.AsType[*VolumeInUseError](err); ok && v.isAwaitedBy(inUse.ID) {
+		return nil
+	}
+	return err
+}
 
 func (v Volume) checkUnusedExcept(except string) error {
 	id, err := v.activeTaskExcept(except)
@@ -109,14 +121,19 @@ func (v Volume) checkUnusedExcept(except string) error {
 	return err
 }
 
-// Remove deletes the volume and its data. It returns a *VolumeInUseError if a task has it.
+// Remove deletes the volume and its data. It returns a *VolumeInUseError if a task has it. A task
+// that is waiting because the volume has vanished gets an empty one.
 func (v Volume) Remove() error {
 	lock, err := lockVolumes(v.Root)
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
-	if err := v.CheckUnused(); err != nil {
+	err = v.checkUnusedExcept("")
+	if inUse, ok := errors.AsType[*VolumeInUseError](err); ok && v.isAwaitedBy(inUse.ID) {
+		return errors.Join(v.create(), v.forgetIdentity())
+	}
+	if err != nil {
 		return err
 	}
 	// After an interruption, no task must find a part of the data.
@@ -125,8 +142,8 @@ func (v Volume) Remove() error {
 	if err == nil {
 		err = os.Rename(v.Path(), trash)
 	}
-	if err == nil {
-		err = userns.RemoveAll(trash)
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
+		err = errors.Join(v.forgetIdentity(), userns.RemoveAll(trash))
 	}
 	if err != nil {
 		return fmt.Errorf("remove storage %s of %s: %w", v.Name, task.Quote(v.Task), err)
@@ -159,7 +176,7 @@ func makeTraversableDir(dir string) error {
 	return errors.Join(os.Chmod(dir, 0o711), safefile.SyncDir(filepath.Dir(dir))) // independent of the umask
 }
 
-// claimVolumes creates the missing volumes of l and links them into dir, which is in root. No
+// claimVolumes creates the new volumes of l and links them into dir, which is in root. No
 // other task can claim them before release is called; by then, dir must hold an unfinished task.
 func claimVolumes(root string, dir task.Dir, l *task.Launch) (release func(), err error) {
 	if len(l.Task.Storage) == 0 {
@@ -181,7 +198,10 @@ func (v Volume) claim(dir task.Dir, id string) error {
 	if err := v.checkUnusedExcept(id); err != nil {
 		return err
 	}
-	err := errors.Join(makeTraversableDir(filepath.Dir(v.Path())), makeTraversableDir(v.Path()))
+	var err error
+	if sandbox.RecordedIdentity(dir, v.storage()) == "" {
+		err = v.create()
+	}
 	if err == nil {
 		err = os.Symlink(v.linkTarget(), v.linkIn(dir))
 	}
@@ -191,10 +211,19 @@ func (v Volume) claim(dir task.Dir, id string) error {
 	return nil
 }
 
+// create creates the volume's directory, unless it exists.
+func (v Volume) create() error {
+	return errors.Join(makeTraversableDir(filepath.Dir(v.Path())), makeTraversableDir(v.Path()))
+}
+
 // reclaimVolumes is claimVolumes for a finished task that is about to start again. Other tasks
 // may have used its volumes in the meantime.
 func reclaimVolumes(dir task.Dir, l *task.Launch) (release func(), err error) {
-	release, err = claimVolumes(filepath.Dir(string(dir)), dir, l)
+	root := filepath.Dir(string(dir))
+	if err := inheritIdentities(root, dir, l); err != nil {
+		return nil, &CannotStartError{err}
+	}
+	release, err = claimVolumes(root, dir, l)
 	if err != nil {
 		return nil, &CannotStartError{err}
 	}

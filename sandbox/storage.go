@@ -123,7 +123,7 @@ func VolumePath(dir task.Dir, s task.Storage) string {
 
 // ChownStorage gives the directories of a task's storage, but not their contents, to the task's
 // user. It makes empty ones as private as the sandbox. It must not be called while the task
-// runs, because its processes may have chosen another owner.
+// runs, because its processes may have chosen another owner. It skips volumes that have vanished.
 func ChownStorage(dir task.Dir, l *task.Launch) error {
 	owner, err := storageOwner(l)
 	if err != nil {
@@ -134,6 +134,9 @@ func ChownStorage(dir task.Dir, l *task.Launch) error {
 		mode = 0o711
 	}
 	for _, s := range l.Task.Storage {
+		if RecordedIdentity(dir, s) != "" && HasVanished(dir, s) {
+			continue
+		}
 		if err := chownStorageDir(filepath.Join(string(dir), s.ContainerPath()), owner, mode); err != nil {
 			return fmt.Errorf("prepare storage %s: %w", s.Name, err)
 		}

@@ -4,16 +4,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/dewarhq/dewar/internal/filelock"
+	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/supervisor/claim"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
 )
 
-// storageGuard claims the task's volumes, and checks that their links in the sandbox are intact.
+// storageGuard claims the task's volumes unless they have vanished, and checks that their links in the
+// sandbox are intact.
 type storageGuard struct {
 	taskContext
 	claims  []*claim.Claim // one for each storage entry
@@ -63,7 +68,7 @@ func (g *storageGuard) poll(ctx context.Context, evict bool) (facts []machine.Re
 
 func (g *storageGuard) tryClaims(ctx context.Context, evict bool) (facts []machine.Record) {
 	started := g.machine.HasStarted()
-	reason, done := "", true
+	reason, done := g.checkVolumes(), true
 	for i := 0; i < len(g.claims) && reason == ""; i++ {
 		name := g.launch.Task.Storage[i].Name
 		switch conflict, err := g.claims[i].Try(ctx, started); {
@@ -86,6 +91,39 @@ func (g *storageGuard) tryClaims(ctx context.Context, evict bool) (facts []machi
 		facts = append(facts, machine.StorageWaiting{Reason: reason})
 	}
 	return facts
+}
+
+// checkVolumes returns why no process may start with the directories that the volumes have now, or "".
+func (g *storageGuard) checkVolumes() string {
+	dir := g.config.Dir
+	for _, s := range g.launch.Task.Storage {
+		identity, err := sandbox.IdentifyVolume(dir, s, sandbox.RecordedIdentity(dir, s))
+		if err != nil {
+			return machine.SanitizeLine(g.describeUnusable(s, err))
+		}
+		if err := sandbox.RecordIdentity(dir, s, identity); err != nil { // a database must be able to start on a full disk
+			g.config.logf("%v", err)
+		}
+	}
+	hasReturned := strings.Contains(g.machine.StorageWait, health.VanishedMarker)
+	if hasReturned && len(g.machine.Live())+len(g.machine.Orphans()) == 0 {
+		if err := sandbox.ChownStorage(dir, &g.launch.Launch); err != nil {
+			g.config.logf("%v", err)
+		}
+	}
+	return ""
+}
+
+// describeUnusable explains an error of sandbox.IdentifyVolume.
+func (g *storageGuard) describeUnusable(s task.Storage, err error) string {
+	if !errors.As(err, new(*sandbox.VanishedError)) {
+		return fmt.Sprintf("cannot check storage %s: %v", s.Name, err)
+	}
+	reason := err.Error() + "; its disk is probably not mounted or was replaced"
+	if g.config.Callbacks.Contained {
+		return reason
+	}
+	return fmt.Sprintf(`%s; the task starts when it is back, or with an empty volume after "dewar volume rm --local %s %s"`, reason, text.ShellQuote(g.launch.Task.Name), s.Name)
 }
 
 // resolve stops the older of two tasks that have one volume, unless this one is already stopping.

@@ -33,6 +33,10 @@ type Assignment struct {
 	RestartBudgetTimeout Duration `json:"restart_budget_timeout,omitempty" since:"3"`
 
 	ShutdownDelay Duration `json:"shutdown_delay,omitempty" since:"3"` // see Job.ShutdownDelay
+
+	// Volumes holds, by persistence ID, the identities that executors have reported for the volumes
+	// of the task's storage. It has no since tag, because older executors must still run the task.
+	Volumes map[string]string `json:"volumes,omitempty"`
 }
 
 // JobKey identifies a job.

@@ -36,6 +36,7 @@ import (
 //	.files/<n>             the files with an absolute path, which are mounted
 //	.artifacts             artifacts that are being unpacked; owned by dewar-image
 //	dewar-storage-<name>   a symlink to the task's storage, or its mount point
+//	dewar-storage-<name>.id   the identity of the storage's directory at its last use
 //	runs/<process>/<n>/    spec, status and isolation of one run
 //	runs/<process>/<n>/evidence/<reason>/   the run's state when it failed a check, hung, or crashed
 //	sandbox/               the processes' working directory

@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"encoding/json"
 	"strconv"
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
@@ -48,7 +49,20 @@ func Status(m *machine.Machine, summary health.Summary, req *taskinfo.Request) m
 		}
 		addLabel(&s, health.Label, summary.Encode())
 	}
+	if len(req.Storage) > 0 {
+		addLabel(&s, health.VolumesLabel, encodeIdentities(req.Storage))
+	}
 	return s
+}
+
+// encodeIdentities returns the value of health.VolumesLabel.
+func encodeIdentities(volumes []taskinfo.StorageVolume) string {
+	identities := map[string]string{}
+	for _, v := range volumes {
+		identities[v.ID] = v.Identity
+	}
+	data, _ := json.Marshal(identities) // strings always encode
+	return string(data)
 }
 
 // setActiveStatus fills in the status of a task that has not ended. An unhealthy Dewar task is STARTING,

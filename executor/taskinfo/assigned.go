@@ -32,6 +32,7 @@ func (r *reader) readAssignment() (err error) {
 	l.Sync = a.Sync
 	l.RestartBudgetTimeout = a.RestartBudgetTimeout
 	r.req.ShutdownDelay = max(0, a.ShutdownDelay)
+	r.identities = a.Volumes
 	assigned := map[string]int{}
 	maps.Copy(assigned, a.Ports)
 	maps.Copy(assigned, a.FixedPorts())

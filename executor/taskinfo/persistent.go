@@ -25,7 +25,9 @@ func (r *reader) readPersistentVolumes() error {
 			continue
 		}
 		seen = append(seen, name)
-		if slices.ContainsFunc(storage, func(s task.Storage) bool { return s.ContainerPath() == name }) {
+		if i := slices.IndexFunc(storage, func(s task.Storage) bool { return s.ContainerPath() == name }); i >= 0 {
+			id := res.Disk.Persistence.ID
+			r.req.Storage = append(r.req.Storage, StorageVolume{Entry: storage[i], ID: id, Identity: r.identities[id]})
 			continue
 		}
 		v := Volume{Name: name, ID: res.Disk.Persistence.ID}

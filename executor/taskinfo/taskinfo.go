@@ -49,6 +49,16 @@ type Request struct {
 	// Volumes are the persistent volumes. The agent puts them into the task's directory, and the
 	// task expects them in its sandbox.
 	Volumes []Volume
+
+	// Storage lists the persistent volumes of the task's storage, which are not in Volumes.
+	Storage []StorageVolume
+}
+
+// StorageVolume is the persistent volume of a storage entry.
+type StorageVolume struct {
+	Entry    task.Storage
+	ID       string // the persistence ID
+	Identity string // of its directory: first as assigned, then as the executor has found it; "" if unknown
 }
 
 // Volume is a persistent volume of the agent.
@@ -81,6 +91,8 @@ type reader struct {
 	info *mesos.TaskInfo
 	host *Host
 	req  Request
+
+	identities map[string]string // see task.Assignment.Volumes
 }
 
 func (r *reader) read() error {

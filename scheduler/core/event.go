@@ -160,6 +160,12 @@ type Reported struct {
 
 	// ShimLost marks an exit with Machine that the task may have caused, because its host is still there.
 	ShimLost bool `json:"shim_lost,omitempty" since:"4"`
+
+	// Identities holds, by volume ID, the identities of the directories that the task has accepted.
+	Identities map[string]string `json:"identities,omitempty" since:"5"`
+
+	// Vanished is set if the task could not start because a volume has vanished.
+	Vanished *VolumeVanished `json:"vanished,omitempty" since:"5"`
 }
 
 // Woken advances the State's time so that due timers fire.

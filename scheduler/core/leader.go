@@ -93,6 +93,8 @@ type Launched struct {
 	Volumes  []place.Owner // by storage entry
 	Reserved bool          // it uses the reservation of its instance, for all but its dynamic ports
 	event    int           // index in Decision.Events of the event that assigns the task
+
+	Identities map[string]string // by volume ID; see Volume.Identity
 }
 
 // Granted returns the launch with only those tasks whose assignment was applied, in their

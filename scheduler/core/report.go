@@ -69,7 +69,7 @@ func (ap *applier) applyStatus(r Reported) {
 	case next == statusUnwanted:
 		ap.orphan = Kill{Task: r.Task, Agent: r.Agent}
 		return
-	case !changes && !r.changesHealth(old):
+	case !changes && !r.changesHealth(old) && !r.changesVolumes(old):
 		return
 	}
 	t := *old
@@ -84,6 +84,7 @@ func (ap *applier) applyStatus(r Reported) {
 	}
 	ap.adoptAgent(&t, r.Agent)
 	volumeRules{ap}.recordStart(&t, r.Status)
+	volumeRules{ap}.recordDirectories(&t, &r)
 	ap.trackRestart(old, &t, cmp.Or(next, old.Status))
 	if next.Active() {
 		ap.countProcessFailures(old, &t)
@@ -207,7 +208,7 @@ func reject(kind Kind, format string, args ...any) *RejectedError {
 // ForLog returns a status update without the fields that need not or must not be logged. Stderr
 // is kept only during an update, whose history is its only use; otherwise some node may be too
 // old to read it. Readiness and the health summary are dropped if the State's format lacks
-// them. It sets ShimLost.
+// them. It sets ShimLost and Vanished.
 func (s *State) ForLog(r Reported) Reported {
 	if s.Format < 2 {
 		r.Ready = nil
@@ -223,6 +224,7 @@ func (s *State) ForLog(r Reported) Reported {
 		r.NoHealth = false
 	}
 	r.ShimLost = s.Format >= pacedFormat && t != nil && !t.Ran.IsZero() && r.losesShim()
+	s.describeVolumes(t, &r)
 	return r
 }
 
@@ -243,5 +245,5 @@ func (r *Reported) dropHealth() { r.Health, r.NoHealth, r.Killing = nil, false, 
 func (s *State) Changes(r Reported) bool {
 	t := s.Tasks[r.Task]
 	_, changes := nextStatus(t, &r)
-	return changes || r.changesHealth(t)
+	return changes || r.changesHealth(t) || r.changesVolumes(t)
 }

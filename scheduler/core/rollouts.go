@@ -125,15 +125,16 @@ func (r *rollout) blockedTooLong(now time.Time, job *Job, objection string) stri
 	return codeBlocked.with(timeout, objection)
 }
 
-// strandedOn returns the host of an instance's volumes if that is drained or away, so that a new task
-// with the configuration could not run. Otherwise it returns "", and when that may change although no
-// event occurs; zero means never.
+// strandedOn returns the host of an instance's volumes if that is drained or away, or if a volume has
+// vanished, so that a new task with the configuration could not run. Otherwise it returns "", and when
+// that may change although no event occurs; zero means never.
 func (l *Leader) strandedOn(now time.Time, slot Slot, c *Config) (host string, recheck time.Time) {
 	s := l.state
 	if c == nil || !c.hasStorage() {
 		return "", time.Time{}
 	}
-	home := StorageOf(s, slot).volumeSet(c).home
+	set := StorageOf(s, slot).volumeSet(c)
+	home := set.home
 	if home == nil || home.State != VolumeReady {
 		return "", time.Time{}
 	}
@@ -141,6 +142,8 @@ func (l *Leader) strandedOn(now time.Time, slot Slot, c *Config) (host string, r
 	_, known := l.agents[home.Agent]
 	switch {
 	case s.Drains[home.Host] != nil:
+		return home.Host, time.Time{}
+	case set.vanished() != nil && t != nil && s.vanishedVolume(t) != nil: // otherwise no task would find out that it is back
 		return home.Host, time.Time{}
 	case t == nil || (t.isLive() && t.Host == home.Host): // a revision without storage may run elsewhere
 	case t.Status == TaskPartitioned || l.agents.isLost(home.Agent):

@@ -36,7 +36,7 @@ func (ap *applier) handleTaskExit(t *Task, previous Status, r Reported) {
 		if ap.ranLong(t) && !ap.Jobs[t.Job].isMoving(t.Instance) {
 			inst.FailedOn = nil
 		}
-		if t.KillReason == "" || t.launchTimedOut() {
+		if (t.KillReason == "" || t.launchTimedOut()) && r.Vanished == nil {
 			failures := inst.Failures
 			if own := ap.attributeExit(&inst, t, previous, r); own {
 				ap.countExit(&inst, failures, t, r)

@@ -38,7 +38,7 @@ type Update struct {
 	Reserving bool `json:"reserving,omitempty" since:"3"`
 
 	// Skipped lists the instances that could not run, because the host of their volumes was drained or
-	// away. They have left Order, and their next task has the target revision.
+	// away, or a volume had vanished. They have left Order, and their next task has the target revision.
 	Skipped []int `json:"skipped,omitempty" since:"4"`
 
 	Blocked time.Time `json:"blocked,omitzero"` // up to format 3, when the sla_policy blocked the update with no instance in flight; zero if not blocked

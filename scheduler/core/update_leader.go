@@ -17,7 +17,7 @@ type updatePlanner struct {
 	now      time.Time
 	decision *Decision
 
-	stranded    map[int]string // by instance, the drained or absent host that has its volumes
+	stranded    map[int]string // by instance, the result of strandedOn
 	step        UpdateAdvanced
 	objection   string // why the first instance that may not stop is kept
 	coordinator *Task  // the task for which the coordinator must be asked
@@ -94,7 +94,7 @@ func (p *updatePlanner) planForward() {
 		var down []int
 		for _, i := range remaining {
 			switch t, host := p.state.ServingTask(p.slot(i)), p.stranded[i]; {
-			case !t.isLive():
+			case !t.isLive() || p.state.vanishedVolume(t) != nil:
 				down = append(down, i)
 			case p.state.Drains[host] != nil:
 				p.hold(t, codePinnedToDrain.with(i, host))

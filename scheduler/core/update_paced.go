@@ -117,7 +117,7 @@ func (ap *applier) skipInstance(slot Slot, u *Update) {
 	inst, revision := *ap.Instances[slot], u.targetRevision(slot.Instance)
 	t := ap.Tasks[inst.Task]
 	isCurrent := t != nil && t.Status.Active() && t.KillReason == "" && t.Revision == revision
-	if isCurrent || (t.isLive() && !(u.IsRollingBack() && t.Revision == u.Revision)) {
+	if isCurrent || (t.isLive() && ap.vanishedVolume(t) == nil && !(u.IsRollingBack() && t.Revision == u.Revision)) {
 		inst.Revision = revision
 		ap.Instances[slot] = &inst
 	} else {

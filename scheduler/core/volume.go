@@ -47,6 +47,10 @@ type Volume struct {
 
 	IP        string `json:"ip,omitempty" since:"4"`        // of the agent, whose own record expires with its last task
 	Framework string `json:"framework,omitempty" since:"4"` // the name in its labels
+
+	// Identity is that of its directory, as the last task has reported it; see volume_vanished.go.
+	Identity string    `json:"identity,omitempty" since:"5"`
+	Vanished *Vanished `json:"vanished,omitempty" since:"5"`
 }
 
 // VolumeState is the stage of a volume's life.

@@ -95,10 +95,13 @@ func (vr volumeRules) observe(seen Volume) *RejectedError {
 	seen.Used, seen.Fresh = false, false
 	if abandoned := vr.Abandoned[seen.ID]; abandoned != nil {
 		seen.OtherUser = abandoned.OtherUser
+		seen.Identity = abandoned.Identity
 	}
 	if old != nil {
 		seen.Created, seen.Used, seen.Fresh = old.Created, old.Used, old.Fresh
 		seen.OtherUser = old.OtherUser
+		seen.Identity = old.Identity
+		seen.Vanished = old.Vanished
 		if old.isUnwanted() {
 			seen.State = old.State
 		}
@@ -139,6 +142,9 @@ func (vr volumeRules) remove(r *VolumeRemoved) *RejectedError {
 	}
 	storage := StorageOf(vr.State, v.Slot())
 	t, attached := storage.TaskOn(v), storage.IsAttached(v)
+	if t != nil && r.Abandon && vr.vanishedVolume(t) != nil { // it was launched only to check for the volume
+		t = nil
+	}
 	switch {
 	case v.State == VolumeCreating && r.Abandon:
 		vr.setState(*v, VolumeDiscarded)

@@ -21,9 +21,12 @@ func (r *volumeReconciler) explainJob(now time.Time, job *Job, held map[string]v
 		if !s.Config(t).hasStorage() {
 			continue
 		}
-		cause := r.explainOwner(StorageOf(s, t.Slot()).volumeSet(s.Config(t)))
+		set := StorageOf(s, t.Slot()).volumeSet(s.Config(t))
+		cause := r.explainOwner(set)
 		if t.Status == TaskPending {
 			cause = r.explain(now, t)
+		} else if cause.Code == "" && t.isLive() {
+			cause = explainVanished(set)
 		}
 		if cause.Code != "" {
 			held[t.ID] = cause
@@ -64,6 +67,9 @@ func (r *volumeReconciler) explain(now time.Time, t *Task) v1.Cause {
 	}
 	if cause := r.explainLoss(now, t, set); cause.Code != "" {
 		return cause
+	}
+	if set.vanished() != nil && len(r.lacks[t.Slot()]) == 0 {
+		return explainVanished(set)
 	}
 	switch attempt, lacks := r.attempts[t.Slot()], r.lacks[t.Slot()]; {
 	case len(lacks) > 0:

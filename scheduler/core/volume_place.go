@@ -72,7 +72,7 @@ func (r *volumeReconciler) placeAtHome(now time.Time, t *Task, set volumeSet, d 
 	if ok {
 		delete(r.lacks, t.Slot())
 	}
-	if !ok || s.Drains[set.home.Host] != nil || slices.ContainsFunc(set.volumes, missing) {
+	if !ok || s.Drains[set.home.Host] != nil || slices.ContainsFunc(set.volumes, missing) || r.awaitsRetry(now, set) {
 		return
 	}
 	ops, planned := r.shortfall(now, o, c, nil)
@@ -132,6 +132,10 @@ func (r *volumeReconciler) launch(now time.Time, t *Task, o offeredStorage, ops 
 	for _, v := range volumes {
 		assigned.Volumes = append(assigned.Volumes, v.ID)
 		launched.Volumes = append(launched.Volumes, v.owner())
+		if v.Identity != "" {
+			initMap(&launched.Identities)
+			launched.Identities[v.ID] = v.Identity
+		}
 	}
 	r.dirty = true // in case the event is rejected
 }

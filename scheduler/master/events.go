@@ -195,6 +195,9 @@ func convertStatus(s *mesos.TaskStatus) *Report {
 		if l.Key == stderrLabel {
 			r.Stderr = l.GetValue()
 		}
+		if l.Key == health.VolumesLabel && s.GetSource() == mesos.SOURCE_EXECUTOR {
+			r.Identities = health.DecodeVolumes(l.GetValue())
+		}
 	}
 	return r
 }

@@ -133,7 +133,9 @@ func (h *Host) launch(framework mesos.FrameworkInfo, info mesos.TaskInfo) {
 		return
 	}
 	h.cluster.tasks = append(h.cluster.tasks, t)
-	startExecutor(t, framework)
+	if !h.rejectMissingVolume(t) {
+		startExecutor(t, framework)
+	}
 }
 
 // reportUnknown reports a task as dropped, unless it is on this agent.

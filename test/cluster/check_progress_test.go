@@ -36,6 +36,7 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 		return
 	}
 	if j.explains(t.Instance, v1.CauseVolumeLost) { // checkWhy checks that
+		h.checkReturn(j, t)
 		return
 	}
 	for _, host := range h.Hosts {
@@ -113,7 +114,8 @@ func (h *history) checkProgress(j *job) {
 	for _, i := range j.wanted() {
 		const period, maxLaunches = 2 * time.Minute, 10
 		recent := slices.DeleteFunc(h.launched(j.Key, i), func(t *Task) bool { return time.Since(t.Launched) > period || t.Launched.Before(h.lastLine) })
-		if len(recent) > maxLaunches {
+		const maxChecks = 13 // for a volume that has vanished, one every ten seconds
+		if started := slices.DeleteFunc(slices.Clone(recent), func(t *Task) bool { return t.rejected }); len(started) > maxLaunches || len(recent)-len(started) > maxChecks {
 			h.failf("%s/%d was launched more than %d times in %v", j.Key, i, maxLaunches, period)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	mesos "github.com/mesos/mesos-go/api/v1/lib"
+
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
@@ -69,6 +71,9 @@ func (h *history) checkData() {
 				h.failf("%s has volume %s instead of %s", t, id, before.Volumes[0])
 			}
 		}
+		if t.startedEmpty && !h.restored && slices.ContainsFunc(h.tasks, func(other *Task) bool { return other.reportedVolume(id, t.Launched) }) {
+			h.failf("%s has started with an empty directory in the place of volume %s", t, id)
+		}
 		writer[id], previous[key] = t, t
 	}
 	for _, host := range h.Hosts {
@@ -131,5 +136,32 @@ func (h *history) checkReservations() {
 				h.suspect(limit, "%v CPUs stay reserved for %s on %s", r.Scalar.Value, owner(&r), host.Name)
 			}
 		}
+	}
+}
+
+// reportedVolume reports whether the scheduler knew before some time that the task had run with the real
+// directory of a volume.
+func (t *Task) reportedVolume(id string, before time.Time) bool {
+	return slices.Contains(t.Volumes, id) && !t.startedEmpty && slices.ContainsFunc(t.reports, func(r *report) bool {
+		return r.status.GetState() == mesos.TASK_RUNNING && !r.acknowledged.IsZero() && r.acknowledged.Before(before)
+	})
+}
+
+// hasVanished reports whether the disk of an instance's volume is away.
+func (h *history) hasVanished(key string, instance int) bool {
+	return slices.ContainsFunc(h.volumes, func(v v1.Volume) bool {
+		_, isAway := h.Host(v.Host).unmounted[v.ID]
+		return isAway && v.Job == key && v.Instance == instance && v.State == v1.VolumeAttached
+	})
+}
+
+// checkReturn checks that a pending task whose volume is reported lost starts when the disk is back.
+func (h *history) checkReturn(j *job, t v1.Task) {
+	home, _ := h.home(j.Key, t.Instance, h.config(j, t.Revision))
+	if home == nil || home.mounted.IsZero() || home.unmounted != nil || !h.hasRoom(home, j, t.Instance, h.config(j, t.Revision), (*Task).isAlive) {
+		return
+	}
+	if tasks := h.launched(j.Key, t.Instance); len(tasks) > 0 && tasks[len(tasks)-1].rejected {
+		h.suspect(100*time.Second, "%s is PENDING although its volume is back on %s", t.ID, home.Name)
 	}
 }

@@ -138,6 +138,9 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 	case v1.CauseVolumeAmbiguous:
 		return h.restored || len(h.removedVolumes) > 0
 	case v1.CauseVolumeLost:
+		if home != nil && h.hasVanished(j.Key, newest.Instance) {
+			return true
+		}
 		return home != nil && slices.ContainsFunc(h.volumes, func(v v1.Volume) bool {
 			return v.Job == j.Key && v.Instance == newest.Instance && !slices.Contains(volumeIDs(h.Host(v.Host).reserved), v.ID)
 		})

@@ -3,7 +3,7 @@
 //
 // The scheduler nodes (loop, store, API, web UI, DNS), the CLI and the minimesos master are the real
 // ones. Agents and processes are simulated, around the executor's and the supervisor's real state
-// machines. Claims to volumes are simulated too. There are no logs of tasks,
+// machines. Claims to volumes and their directories are simulated too. There are no logs of tasks,
 // no observers and no ZooKeeper.
 //
 //	cluster.Run(t, cluster.Config{}, func(t *testing.T, c *cluster.Cluster) {
@@ -23,7 +23,7 @@
 //	as a user      Cluster.Dewar, TryDewar, Client, Get and HTTP; Node.LookupSRV
 //	the truth      Cluster.Tasks and Launches; Task.Health; Host.Volumes and Reserved
 //	processes      Task.Exit, Hang, SetUnready and LoseShim
-//	hosts          Host.Crash, Partition, Recover, Reconnect, RenewID and OrphanTasks; Cluster.AddHost
+//	hosts          Host.Crash, Partition, Recover, Reconnect, RenewID, OrphanTasks, Unmount and Mount; Cluster.AddHost
 //	schedulers     Node.Kill, Stop and Start; Cluster.AddNode and Leader
 //	Mesos          Cluster.StopMaster and StartMaster; the operator API at MasterURL
 //	connections    Cluster.Net.Partition, Delay and Reset

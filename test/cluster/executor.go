@@ -144,6 +144,9 @@ func (e *executorLoop) readTask() session.Event {
 		return session.TaskInvalid{Message: err.Error()}
 	}
 	e.request = r
+	if invalid := e.identifyStorage(); invalid != nil {
+		return invalid
+	}
 	e.machine = machine.NewForLaunch(&e.request.Launch)
 	e.apply(machine.Created{ID: t.ID, Name: r.Launch.Task.Name, Format: 1})
 	e.apply(machine.Attached{Pid: 1, BootID: "boot"})

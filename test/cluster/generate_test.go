@@ -36,7 +36,7 @@ var (
 		"dewar cluster backup BACKUP|dewar cluster restore BACKUP|dewar volume create KEY|dewar volume create --all",
 		"advise NAME", "coordinator denies|coordinator allows",
 		"hang NAME/INDEX|hang NAME|exit NAME/INDEX|exit NAME|lose-shim NAME/INDEX|unready NAME/INDEX|unready NAME",
-		"crash HOST LATER|partition HOST LATER|recover HOST|renew HOST|orphan HOST",
+		"crash HOST LATER|partition HOST LATER|recover HOST|renew HOST|orphan HOST|unmount HOST LATER|unmount HOST missing LATER",
 		"lose HOST SOON|delay HOST SOON|duplicate HOST Update SOON",
 		"lose master SOON|lose master ACCEPT SOON|interrupt master SOON|duplicate master SOON|delay master SOON|partition master SOON|kill master SOON",
 		"kill leader SOON|stop leader SOON|partition leader SOON|kill follower LATER|dewar cluster peers add node2:8082|dewar cluster peers remove node9",
@@ -73,6 +73,7 @@ var themes = []string{
 	"coordinator|sla_aware|UPDATE|cluster drain|unready NAME/|update pause|update resume",
 	"storage=|instances: 1|--timeout 0|--abandon|use NAME|activate|wait 20s|wait 50s",
 	"storage=|instances: 1|instances: 2|stop=90s|orphan|crash|--abandon|use NAME|advise|wait 2m",
+	"storage=|instances: 2|instances: 3|unmount|UPDATE|advise|rollback KEY|job restart",
 }
 
 // endings are sequences of lines that chance rarely produces. Half of the histories whose theme has the

@@ -337,6 +337,11 @@ func (h *history) injectFault(fault, target string, args []string, lasts time.Du
 			return
 		}
 		repair := h.injectIntoHost(fault, host, args)
+		if fault == "unmount" { // the host itself is back at once
+			h.hostChanged[host] = later(h.hostChanged[host], time.Now())
+			undo = repair
+			break
+		}
 		h.hostChanged[host] = later(h.hostChanged[host], time.Now().Add(lasts)) // faults may overlap
 		if (fault == "renew" || fault == "orphan") && h.masterRestarted {       // a new master may still wait for the old agent ID
 			h.hostChanged[host] = later(h.hostChanged[host], time.Now().Add(h.lossTime()))
@@ -384,6 +389,9 @@ func (h *history) injectIntoHost(fault string, host *Host, args []string) (undo 
 		host.RenewID()
 	case "orphan":
 		host.OrphanTasks()
+	case "unmount":
+		host.Unmount(slices.Contains(args, "missing"))
+		return host.Mount
 	default:
 		up, down := host.ToMaster.Add(messageRule(fault, args)), host.ToAgent.Add(messageRule(fault, args))
 		return func() {

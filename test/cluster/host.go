@@ -34,6 +34,9 @@ type Host struct {
 	tasks       []*Task          // until their terminal update is acknowledged
 	reserved    []mesos.Resource // reservations and volumes
 	destroyed   []string         // IDs of the volumes that were deleted
+
+	unmounted map[string]string // by volume ID, the identity of the directory in its place; "" if there is none
+	mounted   time.Time         // when the last Unmount ended
 }
 
 // AddHost starts another host, which may have further resources.

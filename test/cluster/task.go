@@ -38,6 +38,8 @@ type Task struct {
 	orphan         bool      // it has outlived its agent's ID
 	unready        bool
 	cutShort       bool // a process was killed, although it would have obeyed its stop signal
+	rejected       bool // it was not started, because a volume had vanished
+	startedEmpty   bool // it has accepted an empty directory in the place of a volume
 }
 
 // report is a status update that the agent has accepted.

@@ -60,7 +60,7 @@ func Update(u *v1.Update) string {
 
 // Skipped names the instances that an update has skipped.
 func Skipped(u *v1.Update) string {
-	return fmt.Sprintf("skipped %s %s: the volume's host is drained or away, so only the next task gets the target revision", instanceNoun(u.Skipped), FormatRanges(u.Skipped))
+	return fmt.Sprintf("skipped %s %s: the volume has vanished or its host is drained or away, so only the next task gets the target revision", instanceNoun(u.Skipped), FormatRanges(u.Skipped))
 }
 
 // UnhealthyCanaries names the canaries that keep an update from being resumed, and the commands

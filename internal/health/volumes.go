@@ -1,0 +1,24 @@
+package health
+
+import (
+	"encoding/json"
+	"maps"
+)
+
+// VolumesLabel is the key of the status update label with the identities of the directories of a task's
+// storage: a JSON object by persistence ID. The scheduler returns them in the next task's assignment.
+const VolumesLabel = "dewar.volumes"
+
+// VanishedMarker follows the persistence ID, and precedes the problem, in the message of a task that
+// was not started because a volume has vanished. It must not change.
+const VanishedMarker = " has vanished: "
+
+// DecodeVolumes parses the value of VolumesLabel. It omits what is invalid, which must not hold up the
+// rest of a status update.
+func DecodeVolumes(value string) (identities map[string]string) {
+	if len(value) > maxEncodedBytes || json.Unmarshal([]byte(value), &identities) != nil {
+		return nil
+	}
+	maps.DeleteFunc(identities, func(_, identity string) bool { return identity == "" || len(identity) > maxTextBytes })
+	return identities
+}
