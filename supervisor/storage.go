@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -41,6 +42,7 @@ func (g *storageGuard) open(ctx context.Context, bootID string, shimPid int, cgr
 		if err != nil {
 			return nil, fmt.Errorf("claim the task's storage: %w", err)
 		}
+		self.Users = g.listUsers()
 		for _, s := range g.launch.Task.Storage {
 			g.claims = append(g.claims, claim.New(self, s))
 		}
@@ -49,21 +51,46 @@ func (g *storageGuard) open(ctx context.Context, bootID string, shimPid int, cgr
 	return g.poll(ctx, false), nil // there may be a pending request to kill this task
 }
 
+// listUsers returns the UIDs of the task's processes.
+func (g *storageGuard) listUsers() (uids []int) {
+	for _, p := range g.launch.processes {
+		if u, err := g.launch.user(p); err == nil { // otherwise the process cannot start
+			uids = append(uids, u.UID)
+		}
+	}
+	slices.Sort(uids)
+	return slices.Compact(uids)
+}
+
 // poll tries to get the missing claims, checks the links, and returns what has changed. If evict
 // is true, it also works toward stopping the tasks that have the claims.
 func (g *storageGuard) poll(ctx context.Context, evict bool) (facts []machine.Record) {
+	g.verifyClaims()
 	if !g.waiting.IsZero() {
 		facts = g.tryClaims(ctx, evict)
 	}
 	switch {
 	case !g.waiting.IsZero():
 		g.due = now().Boot + int64(min(minClaimInterval+time.Since(g.waiting)/8, linkCheckInterval))
-	case g.launch.Task.Isolation.Enabled():
+	case g.launch.Task.Isolation.Enabled() && !slices.ContainsFunc(g.claims, (*claim.Claim).IsVolatile):
 		g.due = 0
 	default:
 		g.due = now().Boot + int64(linkCheckInterval)
 	}
 	return append(facts, g.checkLinks()...)
+}
+
+// verifyClaims arranges for claims whose files were deleted to be made again.
+func (g *storageGuard) verifyClaims() {
+	for _, c := range g.claims {
+		if !c.IsVolatile() {
+			continue
+		}
+		if exists, err := c.Verify(); !exists {
+			g.config.logf("%v", errors.Join(errors.New("the claim to a volume was deleted; claiming it again"), err))
+			g.waiting = time.Now()
+		}
+	}
 }
 
 func (g *storageGuard) tryClaims(ctx context.Context, evict bool) (facts []machine.Record) {
@@ -167,7 +194,7 @@ func (g *storageGuard) checkLinks() []machine.Record {
 // result is acknowledged.
 func (g *storageGuard) release() {
 	for _, c := range g.claims {
-		if err := c.Release(); err != nil {
+		if err := c.Release(g.lifetime); err != nil {
 			g.config.logf("cannot release the claim to a volume: %v", err)
 		}
 	}

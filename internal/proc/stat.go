@@ -17,6 +17,8 @@ type Stat struct {
 	Exiting bool // the process, or at least its main thread, is exiting
 	Threads int
 	Start   uint64 // clock ticks since boot
+
+	HasTerminal bool // a controlling terminal
 }
 
 // pfExiting is the kernel's PF_EXITING bit in the flags field.
@@ -51,6 +53,8 @@ func ParseStat(b []byte) (Stat, error) {
 			s.Pgid = int(n)
 		case 6:
 			s.Sid = int(n)
+		case 7:
+			s.HasTerminal = rest[0] != '0'
 		case 9:
 			s.Exiting = n&pfExiting != 0
 		case 20:

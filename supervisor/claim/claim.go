@@ -1,6 +1,7 @@
 package claim
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -62,15 +63,8 @@ func (c *Claim) Try(ctx context.Context, started bool) (_ *Conflict, err error) 
 	if err != nil {
 		return nil, err
 	}
-	if found && holder.Boot == c.self.Boot && !holder.is(c.self.ID, c.self.Launched) && !holder.replaced() {
-		searched := volume
-		if started {
-			searched = "" // the open files would include the task's own
-		}
-		conflict, err := inspect(ctx, holder, locked, searched)
-		if conflict != nil {
-			conflict.Superseded = conflict.supervised && holder.ShimStart > c.self.ShimStart
-		}
+	if found && holder.Boot == c.self.Boot {
+		conflict, err := c.findConflict(ctx, holder, volume, locked, started)
 		if conflict != nil || err != nil {
 			return conflict, err
 		}
@@ -83,6 +77,34 @@ func (c *Claim) Try(ctx context.Context, started bool) (_ *Conflict, err error) 
 	}
 	c.lock = lock
 	return nil, nil
+}
+
+// findConflict returns nil if the holder that a record of this boot names cannot use the volume any more.
+// locked specifies whether another process has the lock.
+func (c *Claim) findConflict(ctx context.Context, holder Holder, volume string, locked, started bool) (*Conflict, error) {
+	isSelf := holder.is(c.self.ID, c.self.Launched)
+	switch {
+	case holder.Ended:
+		return inspectEnded(ctx, holder, volume)
+	case isSelf && holder.Cgroups == nil && holder.ShimStart != c.self.ShimStart: // its runs were lost with that shim
+		c.self.FirstShimStart = cmp.Or(holder.FirstShimStart, holder.ShimStart)
+		holder.Users = c.self.Users
+		holder.Ended = true
+		return inspectEnded(ctx, holder, volume)
+	case isSelf:
+		c.self.FirstShimStart = holder.FirstShimStart
+		return nil, nil
+	case holder.replaced():
+		return nil, nil
+	}
+	if started {
+		volume = "" // the open files would include the task's own
+	}
+	conflict, err := inspect(ctx, holder, locked, volume)
+	if conflict != nil {
+		conflict.Superseded = conflict.supervised && holder.ShimStart > c.self.ShimStart
+	}
+	return conflict, err
 }
 
 // findRecord returns the path of the current record, which need not exist.
@@ -117,12 +139,34 @@ func (c *Claim) replaceRecord(volume string) error {
 	return nil
 }
 
-// Release gives up the claim of a task that has finished. It does nothing without the claim.
-func (c *Claim) Release() error {
+// Release gives up the claim of a task that has finished. If the task has no cgroups and may have left
+// processes, the record stays for the next task. Release does nothing without the claim.
+func (c *Claim) Release(ctx context.Context) error {
 	if c.lock == nil {
 		return nil
 	}
+	if c.self.Cgroups == nil {
+		volume := sandbox.VolumePath(c.self.Dir, c.storage)
+		if pids, err := c.self.leftovers(ctx, volume); len(pids) > 0 || err != nil {
+			c.self.Ended = true
+			return errors.Join(err, c.replaceRecord(volume), c.Close())
+		}
+	}
 	return errors.Join(os.Remove(c.record), os.Remove(c.path+lockSuffix), c.Close())
+}
+
+// IsVolatile reports whether the task has the claim, and systemd-logind may delete its files. With
+// RemoveIPC, that happens to all of a user's files in /dev/shm when the user logs out.
+func (c *Claim) IsVolatile() bool {
+	return c.lock != nil && os.Geteuid() != 0 && filepath.Dir(c.record) == runtimeDir()
+}
+
+// Verify reports whether the record of a volatile claim still exists. If not, the caller must call Try.
+func (c *Claim) Verify() (bool, error) {
+	if _, err := os.Lstat(c.record); !errors.Is(err, fs.ErrNotExist) {
+		return true, nil
+	}
+	return false, c.Close()
 }
 
 // Close releases the lock and leaves the record, for the task's next supervisor.

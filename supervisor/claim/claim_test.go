@@ -18,7 +18,12 @@ var data = task.Storage{Name: "data", Size: 1 << 20}
 
 // The record is read by other versions while its task runs.
 func TestRecordFormat(t *testing.T) {
-	const sample = "testdata/claim-1.json"
+	for _, sample := range []string{"testdata/claim-1.json", "testdata/claim-1-ended.json"} {
+		checkSample(t, sample)
+	}
+}
+
+func checkSample(t *testing.T, sample string) {
 	h, found, err := readRecord(sample)
 	if err != nil || !found {
 		t.Fatalf("found: %v, error: %v", found, err)
@@ -149,7 +154,7 @@ func TestClaimOnFullDisk(t *testing.T) {
 	if conflict, err := next.Try(t.Context(), false); conflict != nil || err != nil {
 		t.Errorf("after the holder has exited: %v, %v", conflict, err)
 	}
-	if err := next.Release(); err != nil {
+	if err := next.Release(t.Context()); err != nil {
 		t.Error(err)
 	}
 }

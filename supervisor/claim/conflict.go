@@ -57,6 +57,18 @@ func inspect(ctx context.Context, h Holder, locked bool, volume string) (_ *Conf
 	return c, nil
 }
 
+// inspectEnded is inspect for a holder that has ended.
+func inspectEnded(ctx context.Context, h Holder, volume string) (*Conflict, error) {
+	pids, err := h.leftovers(ctx, volume)
+	if err != nil {
+		return nil, fmt.Errorf("find the processes of task %s: %w", h.ID, err)
+	}
+	if len(pids) == 0 {
+		return nil, nil
+	}
+	return &Conflict{Holder: h, pids: pids}, nil
+}
+
 // String names the holder and its processes, and states what will end the conflict.
 func (c *Conflict) String() string {
 	user := "task " + c.Holder.ID
@@ -68,6 +80,8 @@ func (c *Conflict) String() string {
 		return "in use by " + user + ", which is newer"
 	case c.supervised || c.Holder.Cgroups != nil:
 		return "in use by " + user + ", which is being stopped"
+	case c.Holder.Ended:
+		return "in use by " + user + ", which has left processes behind and has no cgroup; stop them on the host"
 	}
 	return "in use by " + user + ", which has no supervisor and no cgroup; stop the processes on the host"
 }
@@ -82,9 +96,8 @@ func describeProcesses(pids []int) string {
 		if err != nil || slices.Contains(pids, s.Ppid) || len(names) == maxNamed {
 			continue
 		}
-		var name [64]byte
-		if n, err := proc.ReadEntry(pid, "comm", name[:]); err == nil {
-			names = append(names, fmt.Sprintf("%s (pid %d)", strings.TrimSpace(string(name[:n])), pid))
+		if name := readName(pid); name != "" {
+			names = append(names, fmt.Sprintf("%s (pid %d)", name, pid))
 		}
 	}
 	return cmp.Or(strings.Join(names, ", "), "processes")

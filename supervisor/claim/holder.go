@@ -3,10 +3,6 @@ package claim
 import (
 	"context"
 	"os"
-	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
@@ -26,6 +22,11 @@ type Holder struct {
 	Cgroups     *cgroup.Location       `json:"cgroups,omitempty"` // nil if it has none
 	StopSignals map[string]task.Signal `json:"stop_signals"`      // by process
 	StopTimeout task.Duration          `json:"stop_timeout"`      // the longest of its processes
+
+	// The other fields are for tasks without cgroups; see leftovers.
+	Users          []int  `json:"users,omitempty"`            // the UIDs of its processes
+	FirstShimStart uint64 `json:"first_shim_start,omitempty"` // set if its shim has been replaced
+	Ended          bool   `json:"ended,omitempty"`            // it has no runs and starts none, but has left processes
 }
 
 // NewHolder returns the record of a task whose shim is running.
@@ -85,29 +86,5 @@ func (h *Holder) processes(ctx context.Context, volume string) ([]int, error) {
 	if err != nil || len(pids) > 0 || volume == "" {
 		return pids, err
 	}
-	volume, err = filepath.EvalSymlinks(volume)
-	if err != nil {
-		return nil, err
-	}
-	return findUsers(volume)
-}
-
-// findUsers returns the processes that have their working directory or an open file in dir.
-func findUsers(dir string) (pids []int, err error) {
-	isInDir := func(link string) bool {
-		target, _ := os.Readlink(link) // fails if the process has exited or belongs to another user
-		return target == dir || strings.HasPrefix(target, dir+"/")
-	}
-	entries, err := os.ReadDir("/proc")
-	for _, e := range entries {
-		pid, err := strconv.Atoi(e.Name())
-		if err != nil {
-			continue
-		}
-		files, _ := filepath.Glob("/proc/" + e.Name() + "/fd/*") // the pattern is valid
-		if isInDir("/proc/"+e.Name()+"/cwd") || slices.ContainsFunc(files, isInDir) {
-			pids = append(pids, pid)
-		}
-	}
-	return pids, err
+	return findUsers(volume, func(int) bool { return true })
 }

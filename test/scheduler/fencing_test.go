@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -20,8 +21,9 @@ import (
 )
 
 // writerScript runs in a child, which outlives a shim. After its stop signal, it waits for the
-// file "release" in the volume.
+// file "release" in the volume. Its lock detects another writer.
 const writerScript = `cd data; (
+	exec 9>lock; flock -w 1 9 || echo overlap >>log
 	trap 'echo stopping >>log; until [ -e release ]; do sleep 0.1; done; echo down >>log; exit' TERM
 	echo $BASHPID >pid; echo up >>log; while :; do sleep 0.1; done
 ) 2>/dev/null & wait`
@@ -86,7 +88,7 @@ func (f *writerFixture) checkHandover() {
 	f.waitFor("the stop signal", func() bool { return f.read("log") != "up" })
 	f.must(os.WriteFile(filepath.Join(f.volume, "release"), nil, 0o644))
 	f.waitFor("the next task", func() bool { return strings.Count(f.read("log"), "up") > 1 })
-	if log := f.read("log"); !strings.HasSuffix(log, "stopping down up") {
+	if log := f.read("log"); !strings.HasSuffix(log, "stopping down up") || strings.Contains(log, "overlap") {
 		f.Errorf("the tasks wrote %q", log)
 	}
 }
@@ -116,7 +118,13 @@ func TestOneWriterPerVolume(t *testing.T) {
 				f.Fatalf("got %+v, %v", holders, err)
 			}
 			// A supervisor that outlived the shim would kill the writer, and a running shim would restart it.
-			f.must(syscall.Kill(holders.Shim, syscall.SIGSTOP))
+			for _, pid := range []int{holders.Shim, holders.Supervisor} {
+				f.must(syscall.Kill(pid, syscall.SIGSTOP))
+				f.waitFor("the process to stop", func() bool {
+					s, err := proc.ReadStat(pid)
+					return err == nil && s.State == 'T'
+				})
+			}
 			f.must(syscall.Kill(holders.Supervisor, syscall.SIGKILL))
 			f.must(syscall.Kill(holders.Shim, syscall.SIGKILL))
 		},
