@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -99,14 +100,21 @@ func CheckStorageLink(dir task.Dir, s task.Storage) error {
 func StoragePaths(dir task.Dir, t *task.Task, volumePath func(task.Dir, task.Storage) string) map[string]string {
 	paths := make(map[string]string, len(t.Storage))
 	for _, s := range t.Storage {
-		if t.Isolation.Enabled() || len(t.ImageNames()) > 0 {
+		switch path := volumePath(dir, s); {
+		case t.Isolation.Enabled() || len(t.ImageNames()) > 0:
 			paths[s.Name] = filepath.Join(dir.Sandbox(), s.Name) // a mount point
-		} else {
-			paths[s.Name] = volumePath(dir, s)
+		case hasSpace(path) && !hasSpace(string(dir)):
+			// A shell would split the path. Mesos writes the slashes of a role as spaces, and a task's name
+			// may have some. With the slash, commands such as find and chown -R follow the link.
+			paths[s.Name] = filepath.Join(string(dir), s.ContainerPath()) + "/"
+		default:
+			paths[s.Name] = path
 		}
 	}
 	return paths
 }
+
+func hasSpace(path string) bool { return strings.ContainsAny(path, " \t\n") }
 
 // VolumePath returns the directory on the host that holds the data of a storage entry.
 func VolumePath(dir task.Dir, s task.Storage) string {
