@@ -224,5 +224,13 @@ func resolveUser(t task.Task, override string) (string, error) {
 			return "", fmt.Errorf("process %s: %w", task.Quote(p.Name), err)
 		}
 	}
+	for _, s := range t.Storage {
+		if s.User == "" {
+			continue
+		}
+		if _, err := sandbox.LookupUser(s.User); err != nil {
+			return "", fmt.Errorf("storage %s: %w", s.Name, err)
+		}
+	}
 	return user.String(), nil
 }

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/dewarhq/dewar/task"
 )
@@ -58,7 +57,7 @@ func Environ(s EnvConfig) []string {
 		env["BASH_ENV"] = s.Sandbox + "/" + Profile
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Storage)) { // of a-b and a_b, the latter gets the variable
-		env["DEWAR_STORAGE_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_"))] = s.Storage[name]
+		env[task.Storage{Name: name}.Variable()] = s.Storage[name]
 	}
 	maps.Copy(env, s.Env)
 

@@ -129,14 +129,10 @@ func VolumePath(dir task.Dir, s task.Storage) string {
 	return filepath.Join(string(dir), target)
 }
 
-// ChownStorage gives the directories of a task's storage, but not their contents, to the task's
-// user. It makes empty ones as private as the sandbox. It must not be called while the task
+// ChownStorage gives the directories of a task's storage, but not their contents, to their
+// users. It makes empty ones as private as the sandbox. It must not be called while the task
 // runs, because its processes may have chosen another owner. It skips volumes that have vanished.
 func ChownStorage(dir task.Dir, l *task.Launch) error {
-	owner, err := storageOwner(l)
-	if err != nil {
-		return err
-	}
 	mode := fs.FileMode(0o700)
 	if slices.ContainsFunc(l.Task.Processes, func(p task.Process) bool { return p.User != "" && p.User != l.User }) || len(l.Images) > 1 {
 		mode = 0o711
@@ -145,7 +141,11 @@ func ChownStorage(dir task.Dir, l *task.Launch) error {
 		if RecordedIdentity(dir, s) != "" && HasVanished(dir, s) {
 			continue
 		}
-		if err := chownStorageDir(filepath.Join(string(dir), s.ContainerPath()), owner, mode); err != nil {
+		owner, err := storageOwner(l, s)
+		if err == nil {
+			err = chownStorageDir(filepath.Join(string(dir), s.ContainerPath()), owner, mode)
+		}
+		if err != nil {
 			return fmt.Errorf("prepare storage %s: %w", s.Name, err)
 		}
 	}
@@ -175,9 +175,12 @@ func chownStorageDir(path string, owner User, emptyMode fs.FileMode) error {
 	return nil
 }
 
-// storageOwner returns the owner that files in storage have on disk. That is the task's user,
-// unless a process runs as the user of its image and that user is not mapped to the task's.
-func storageOwner(l *task.Launch) (User, error) {
+// storageOwner returns the owner that files in storage have on disk. By default that is the task's
+// user, unless a process runs as the user of its image and that user is not mapped to the task's.
+func storageOwner(l *task.Launch, s task.Storage) (User, error) {
+	if s.User != "" {
+		return LookupUser(s.User)
+	}
 	owner, err := LookupUser(l.User)
 	if err != nil || l.Task.User != "" || l.Task.PrivateUsers() && owner.UID != 0 {
 		return owner, err

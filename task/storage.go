@@ -12,6 +12,7 @@ type Storage struct {
 	Name string `json:"name,omitempty" since:"3" secret:"no"`
 	Size Size   `json:"size,omitempty" since:"3"`             // not included in Resources.Disk
 	Path string `json:"path,omitempty" since:"3" secret:"no"` // where it is also mounted in an image or a root file system
+	User string `json:"user,omitempty" since:"5" secret:"no"` // the owner of the directory; default: the task's user
 }
 
 const (
@@ -26,6 +27,11 @@ const (
 // ContainerPath returns the name under which the storage is linked or mounted in the task's
 // directory. Under Mesos, it is the container_path of the persistent volume.
 func (s Storage) ContainerPath() string { return storagePrefix + s.Name }
+
+// Variable returns the name of the environment variable that holds the path of the storage.
+func (s Storage) Variable() string {
+	return "DEWAR_STORAGE_" + strings.ToUpper(strings.ReplaceAll(s.Name, "-", "_"))
+}
 
 // Megabytes returns Size in the unit of a Mesos disk resource, rounded up.
 func (s Storage) Megabytes() float64 { return math.Ceil(float64(s.Size) / (1 << 20)) }

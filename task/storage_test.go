@@ -16,21 +16,21 @@ func TestValidateStorage(t *testing.T) {
 		isolation *Isolation
 		want      string
 	}{
-		"valid":             {[]Storage{{"data", gb, ""}, {"journal", gb, ""}}, nil, ""},
-		"nested paths":      {[]Storage{{"data", gb, "/db"}, {"wal", gb, "/db/wal"}}, &rootFS, ""},
-		"volume inside":     {[]Storage{{"data", gb, "/etc"}}, &rootFS, ""},
-		"no name":           {[]Storage{{"", gb, ""}}, nil, "is empty"},
-		"slash":             {[]Storage{{"a/b", gb, ""}}, nil, "is invalid"},
-		"template":          {[]Storage{{"d{{mesos.instance}}", gb, ""}}, nil, "is invalid"},
-		"duplicate":         {[]Storage{{"data", gb, ""}, {"data", gb, ""}}, nil, "duplicate storage name"},
-		"no size":           {[]Storage{{"data", 0, ""}}, nil, "at least 1MB"},
+		"valid":             {[]Storage{{Name: "data", Size: gb}, {Name: "journal", Size: gb}}, nil, ""},
+		"nested paths":      {[]Storage{{Name: "data", Size: gb, Path: "/db"}, {Name: "wal", Size: gb, Path: "/db/wal"}}, &rootFS, ""},
+		"volume inside":     {[]Storage{{Name: "data", Size: gb, Path: "/etc"}}, &rootFS, ""},
+		"no name":           {[]Storage{{Name: "", Size: gb}}, nil, "is empty"},
+		"slash":             {[]Storage{{Name: "a/b", Size: gb}}, nil, "is invalid"},
+		"template":          {[]Storage{{Name: "d{{mesos.instance}}", Size: gb}}, nil, "is invalid"},
+		"duplicate":         {[]Storage{{Name: "data", Size: gb}, {Name: "data", Size: gb}}, nil, "duplicate storage name"},
+		"no size":           {[]Storage{{Name: "data", Size: 0}}, nil, "at least 1MB"},
 		"too many":          {make([]Storage, 9), nil, "too many entries"},
-		"path without root": {[]Storage{{"data", gb, "/db"}}, nil, "requires an image"},
-		"relative path":     {[]Storage{{"data", gb, "db"}}, &rootFS, "must be an absolute path"},
-		"kernel path":       {[]Storage{{"data", gb, "/proc/db"}}, &rootFS, "reserved for the kernel"},
-		"covers storage":    {[]Storage{{"wal", gb, "/db/wal"}, {"data", gb, "/db"}}, &rootFS, `would cover storage "wal"`},
-		"below a volume":    {[]Storage{{"data", gb, "/etc/db/data"}}, &rootFS, "covered by the volume"},
-		"hidden":            {[]Storage{{"data", gb, "/home/db"}}, &rootFS, "inside the hidden path"},
+		"path without root": {[]Storage{{Name: "data", Size: gb, Path: "/db"}}, nil, "requires an image"},
+		"relative path":     {[]Storage{{Name: "data", Size: gb, Path: "db"}}, &rootFS, "must be an absolute path"},
+		"kernel path":       {[]Storage{{Name: "data", Size: gb, Path: "/proc/db"}}, &rootFS, "reserved for the kernel"},
+		"covers storage":    {[]Storage{{Name: "wal", Size: gb, Path: "/db/wal"}, {Name: "data", Size: gb, Path: "/db"}}, &rootFS, `would cover storage "wal"`},
+		"below a volume":    {[]Storage{{Name: "data", Size: gb, Path: "/etc/db/data"}}, &rootFS, "covered by the volume"},
+		"hidden":            {[]Storage{{Name: "data", Size: gb, Path: "/home/db"}}, &rootFS, "inside the hidden path"},
 	} {
 		p := DefaultProcess()
 		p.Name = "db"
@@ -44,5 +44,17 @@ func TestValidateStorage(t *testing.T) {
 		if (err == nil) != (tc.want == "") || err != nil && !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%s: got %v, want %q", name, err, tc.want)
 		}
+	}
+}
+
+// An older executor ignores the identities, but would reject a higher version.
+func TestIdentitiesDoNotRaiseVersion(t *testing.T) {
+	a := Assignment{Task: Task{Storage: []Storage{{Name: "data", Size: 1 << 20}}}, Volumes: map[string]string{"v1": "2-1.000000000"}}
+	data, err := a.Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := ReadAssignment(data); err != nil || got.Version != 3 || got.Volumes["v1"] != a.Volumes["v1"] {
+		t.Errorf("got %+v, %v; want version 3 with the identity", got.Assignment, err)
 	}
 }

@@ -171,6 +171,9 @@ func (r *reader) resolveUser() error {
 	for i := range l.Task.Processes {
 		names = append(names, &l.Task.Processes[i].User)
 	}
+	for i := range l.Task.Storage {
+		names = append(names, &l.Task.Storage[i].User)
+	}
 	for _, name := range names {
 		if *name == "" {
 			continue

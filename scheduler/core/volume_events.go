@@ -226,7 +226,8 @@ func (vr volumeRules) attach(t *Task, a *Assigned) *RejectedError {
 func hasOtherUser(j *task.Job) bool {
 	isOther := func(user string) bool { return user != "" && user != j.Role }
 	usesImageUser := len(j.Task.ImageNames()) > 0 && !j.Task.PrivateUsers()
-	return usesImageUser || isOther(j.Task.User) || slices.ContainsFunc(j.Task.Processes, func(p task.Process) bool { return isOther(p.User) })
+	hasOtherOwner := slices.ContainsFunc(j.Task.Storage, func(s task.Storage) bool { return isOther(s.User) })
+	return usesImageUser || hasOtherOwner || isOther(j.Task.User) || slices.ContainsFunc(j.Task.Processes, func(p task.Process) bool { return isOther(p.User) })
 }
 
 // recordStart records that the volumes of a task may hold data, if its reported status implies that.

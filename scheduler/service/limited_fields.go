@@ -77,6 +77,8 @@ var restrictedFields = map[string]fieldRule{
 	"Process.secrets":      restrict(checkSecrets),
 	"Process.secret_files": restrict(checkSecrets),
 
+	"Storage.user": restrict(checkUser),
+
 	"Attributes.rlimits":       restrict(checkRlimits),
 	"Attributes.nice":          atLeast(task.DefaultNice),
 	"Attributes.oom_score_adj": atLeast(task.DefaultOOMScoreAdj),

@@ -106,6 +106,7 @@ func TestLimitedTokenFields(t *testing.T) {
 		{task: "user: root,", denied: "task.user"},
 		{task: "user: 'www:docker',", denied: "task.user"},
 		{task: "user: '{{mesos.instance}}',", denied: "task.user"},
+		{task: "storage: [{name: data, size: 1GB, user: api}],", denied: "task.storage[0].user"},
 		{process: "user: api,", denied: "task.processes[0].user"},
 		{task: "no_new_privs: false,", denied: "task.no_new_privs"},
 		{task: "isolation: {network: private},", denied: "task.isolation.network"},
@@ -236,6 +237,11 @@ func TestLimitedTokenCannotTakeVolumeOfAnotherUser(t *testing.T) {
 		}
 	}
 	must(s.CheckCreate(ci.Principal, webFileWith("", "storage: [{name: other, size: 1GB}]")))
+
+	useVolume("storage: [{name: data, size: 1GB, user: postgres}]")
+	if _, err := s.CheckCreate(ci.Principal, plain); !isDenied(err) {
+		t.Fatalf("got %v, want permission denied for a volume that another user owns", err)
+	}
 
 	useVolume(dataStorage) // an unlimited token gives it to the role
 	must(s.CheckCreate(ci.Principal, plain))

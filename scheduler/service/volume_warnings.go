@@ -58,7 +58,7 @@ func (s *Service) volumeChangeWarning(desired *task.Job) string {
 	return joinWarnings(warnings...)
 }
 
-// describeUsers returns the users that the processes of a job run as.
+// describeUsers returns the users that the processes of a job run as, and those that own its storage.
 func describeUsers(j *task.Job) string {
 	fallback := j.Role
 	if len(j.Task.ImageNames()) > 0 && !j.Task.PrivateUsers() {
@@ -67,6 +67,11 @@ func describeUsers(j *task.Job) string {
 	users := map[string]bool{}
 	for _, p := range j.Task.Processes {
 		users[cmp.Or(p.User, j.Task.User, fallback)] = true
+	}
+	for _, s := range j.Task.Storage {
+		if s.User != "" {
+			users[s.User] = true
+		}
 	}
 	return strings.Join(slices.Sorted(maps.Keys(users)), " and ")
 }

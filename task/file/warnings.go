@@ -30,6 +30,9 @@ func entryWarnings(f *File, e locatedEntry) []Error {
 	for i := range e.Task.Processes {
 		c.checkRestart(&e.Task.Processes[i], c.taskPath.With("processes", i))
 	}
+	for _, s := range e.Task.Storage {
+		c.checkStorageOwner(s)
+	}
 	return c.warnings
 }
 

@@ -103,7 +103,7 @@ jobs:
     task:
       image: redis:7
       publish: {db: 6379}
-      storage: [{name: data, size: 10GB, path: /data}]
+      storage: [{name: data, size: 10GB, path: /data, user: redis}]
       announce: {primary_port: db, portmap: {redis: db}, zk_path: /services/cache}
       rlimits: {nofile: {soft: 1024, hard: 4096}, stack: {soft: 8MB, hard: unlimited}}
       resources: {cpu: 2, cpu_hard: 4, cpuset: 0-3, ram: 2GB, ram_soft: 768MB, swap: 256MB, pids: 512, disk: 10GB, gpu: 1, io: {weight: 50, read: 100MB, write: 20MB}}
