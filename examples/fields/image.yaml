@@ -6,6 +6,6 @@ user: nobody
 isolation:
   rootfs: "{{profile.image}}"
 storage:
-  - {name: data, size: 10MB, path: /var/lib/app}
+  - {name: data, size: 10MB, path: /var/lib/app, user: nobody}
 processes:
   - {name: look, argv: [/bin/sh, -c, "test ! -e /usr"]}
