@@ -32,9 +32,9 @@ func newRemoveCommand(d deps) *cobra.Command {
 		Long: `Delete the volumes of a job's instances. NAME selects a single storage entry. The
 instances must be stopped. The command lists the volumes and asks for confirmation.
 
---abandon is for a volume whose host is lost or being retired. The instance starts with an
-empty volume. Once its host offers it, the old one is listed as unused, and "dewar volume
-use" returns to it.`,
+--abandon is for a volume whose disk or host is lost or being retired. The instance starts
+with an empty volume. Once its host offers it, the old one is listed as unused, and "dewar
+volume use" returns to it.`,
 		Example: "  dewar volume rm www/prod/redis/0\n  dewar volume rm --abandon www/prod/redis/0\n  dewar volume rm --local redis data",
 		Args:    cmdutil.RangeArgs(1, 2, "a KEY and optionally a NAME, or an ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
