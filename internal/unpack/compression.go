@@ -33,6 +33,16 @@ var otherFormats = map[string]string{
 	"\x1f\x9d":           "compress (.Z)",
 }
 
+// readCompressed calls read with the uncompressed content of in.
+func readCompressed(in io.Reader, read func(io.Reader) error) error {
+	stream, err := decompress(bufio.NewReaderSize(in, 64<<10))
+	if err != nil {
+		return err
+	}
+	defer stream.Close()
+	return read(stream)
+}
+
 // decompress returns the uncompressed content of in, which need not be compressed.
 func decompress(in *bufio.Reader) (io.ReadCloser, error) {
 	head, _ := in.Peek(10) // a read error is returned again by the next read
@@ -78,6 +88,20 @@ func (r gzipMembers) Read(b []byte) (int, error) {
 		return n, r.Reset(r.in)
 	}
 	return n, io.EOF
+}
+
+// truncatedTrailerError means that the input ended unexpectedly after the end of the tar in it.
+type truncatedTrailerError struct{ error }
+
+// classifyTrailerError returns the error to report for one that occurred after the end of a tar.
+func classifyTrailerError(err error) error {
+	switch {
+	case isPadding(err):
+		return nil
+	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, xz.ErrBuf):
+		return truncatedTrailerError{err}
+	}
+	return err
 }
 
 // isPadding reports whether a decompressor failed on the bytes after a complete, verified stream.

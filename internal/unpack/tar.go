@@ -28,10 +28,7 @@ func readTar(stream io.Reader, add func(entry) error) error {
 		h, err := r.Next()
 		switch {
 		case err == io.EOF: // a decompressor verifies its checksum only at the end of the stream
-			if err := add(entry{skip: true, data: in}); !isPadding(err) {
-				return err
-			}
-			return nil
+			return classifyTrailerError(add(entry{skip: true, data: in}))
 		case first && errors.Is(err, tar.ErrHeader):
 			return ErrFormat
 		case err != nil:

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -39,6 +40,10 @@ func TestArchivesOfTools(t *testing.T) {
 		"tar c . | split -b 10000 --filter=bzip2 >../a",
 		"tar c . | zstd --long >../a",
 		"tar cz . >../a; echo >>../a",
+		"tar cj . >../a; echo >>../a",
+		"tar cJ . >../a; echo >>../a",
+		"tar c --zstd . >../a; echo >>../a",
+		`tar c --zstd . >../a; printf '\r\n' >>../a`,
 		"tar cz . | dd conv=sync bs=10240 iflag=fullblock >../a",
 		"tar cj . | dd conv=sync bs=10240 iflag=fullblock >../a",
 		"tar cJ . | dd conv=sync bs=10240 iflag=fullblock >../a",
@@ -81,6 +86,10 @@ func TestCorruptArchives(t *testing.T) {
 		for _, cut := range []int{1, 4, 9, len(archive) / 2} {
 			if _, err := extractWithLimit(t, archive[:len(archive)-cut], 0); err == nil {
 				t.Errorf("%s: no error without the last %d bytes", command, cut)
+			}
+			withNewline := append(slices.Clone(archive[:len(archive)-cut-1]), '\n')
+			if _, err := extractWithLimit(t, withNewline, 0); err == nil {
+				t.Errorf("%s: no error with a newline in place of the last %d bytes", command, cut+1)
 			}
 		}
 		for _, back := range []int{2, 5, 30, len(archive) / 2} {

@@ -1,7 +1,6 @@
 package unpack
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -78,15 +77,33 @@ func (t *Tree) AddArchive(in *io.SectionReader, dest string) error {
 		}
 		return err
 	}
-	stream, err := decompress(bufio.NewReaderSize(in, 64<<10))
-	if err == nil {
-		defer stream.Close()
-		err = readTar(stream, add)
+	err = readCompressed(in, func(stream io.Reader) error { return readTar(stream, add) })
+	if errors.As(err, new(truncatedTrailerError)) && t.isCompleteWithoutNewline(in) {
+		return nil
 	}
 	if errors.Is(err, ErrFormat) { // a zip file has no reliable prefix: it may start with a script
 		err = readZip(in, add)
 	}
 	return nameUnsupported(err)
+}
+
+// isCompleteWithoutNewline reports whether in is a complete compressed file followed by a line
+// break. Decompressors report a few extra bytes just like a truncated checksum, and only
+// decompressing the file again without them distinguishes the two.
+func (t *Tree) isCompleteWithoutNewline(in *io.SectionReader) bool {
+	verify := func(stream io.Reader) error {
+		_, err := io.Copy(limitedWriter{tree: &Tree{Check: t.Check}}, stream)
+		return err
+	}
+	for _, newline := range []string{"\n", "\r\n"} {
+		size := in.Size() - int64(len(newline))
+		end := make([]byte, len(newline))
+		_, _ = in.ReadAt(end, size) // after an error, end does not match
+		if string(end) == newline && readCompressed(io.NewSectionReader(in, 0, size), verify) == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // AddFile copies in to a file with exactly the given permissions.
