@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -93,9 +94,28 @@ func (l *diskLimit) sync() {
 	if l.quota != nil {
 		l.publishQuota()
 	}
-	if extra := l.extraPaths(); limit > 0 && (l.quota == nil || l.bypass || len(extra) > 0) {
-		l.watcher = disk.NewWatch(l.lifetime, l.config.Dir.Sandbox(), int64(limit), extra...)
+	if limit > 0 && (l.quota == nil || l.bypass || len(l.extraPaths()) > 0) {
+		l.watcher = disk.NewWatch(l.lifetime, l.watchConfig())
 	}
+}
+
+func (l *diskLimit) watchConfig() disk.WatchConfig {
+	shimLock := l.config.Dir.ShimLock()
+	config := disk.WatchConfig{
+		Dir:        l.config.Dir.Sandbox(),
+		ExtraPaths: l.extraPaths(),
+		Limit:      int64(l.limit),
+		Parent: func() int {
+			pid, _ := filelock.Holder(shimLock) // 0 after an error, as without a shim
+			return pid
+		},
+	}
+	isolation := l.launch.Task.Isolation
+	privateTmp := isolation.Enabled() && isolation.Tmp == task.Private
+	if privateTmp || len(l.launch.imageUpperDirs()) > 0 {
+		config.Aliases = []string{"/tmp"}
+	}
+	return config
 }
 
 func (l *diskLimit) close() {
@@ -122,10 +142,11 @@ func (l *diskLimit) handleMeasurement(m disk.Measurement) (r machine.DiskExceede
 	exceeded = m.Exceeded && !l.exceeded
 	l.exceeded = m.Exceeded
 	delta := m.Bytes - l.published.Bytes
-	if time.Since(l.publishedAt) > time.Minute || 100*max(delta, -delta) > l.published.Bytes { // changed by more than 1%
+	changed := 100*max(delta, -delta) > l.published.Bytes // by more than 1%
+	if changed || m.Unlinked != l.published.Unlinked || time.Since(l.publishedAt) > time.Minute {
 		l.publish(m.Usage)
 	}
-	return machine.DiskExceeded{Used: m.Bytes, Allowed: int64(l.limit)}, exceeded
+	return machine.DiskExceeded{Used: m.LinkedBytes(), Allowed: int64(l.limit)}, exceeded
 }
 
 // publish writes the usage to a world-readable file in the task directory.

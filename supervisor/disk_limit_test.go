@@ -10,10 +10,11 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// A watched disk limit can be changed, but not to less than the measured usage. Processes have
-// no disk limit.
+// A watched disk limit can be changed, but not to less than the measured usage, and the new limit
+// is enforced. Processes have no disk limit.
 func TestDiskResize(t *testing.T) {
-	spec := taskOf(shellProcess("a", `head -c 3000000 /dev/zero > big; exec sleep 1000`))
+	t.Parallel()
+	spec := taskOf(shellProcess("a", `head -c 3000000 /dev/zero > big; until [ -e go ]; do sleep 0.05; done; head -c 3000000 /dev/zero > copy; exec sleep 1000`))
 	spec.Resources = &task.Resources{Disk: 8 << 20}
 	f := newFixture(t, spec)
 	f.start()
@@ -32,9 +33,9 @@ func TestDiskResize(t *testing.T) {
 	}
 	f.request("/v1/resize", `{"limits":{"disk":"4MB"}}`, http.StatusOK)
 	f.waitFor("disk usage is measured again", counted(4<<20))
-	f.request("/v1/kill", `{"grace":0}`, http.StatusOK)
-	if s := f.waitFinished(); s.State != machine.Killed || f.isOverDisk() {
-		t.Errorf("got %s: %s; want KILLED within the disk limit", s.State, s.Reason)
+	f.write(f.sandbox("go"), "")
+	if s := f.waitFinished(); s.State != machine.Failed || !f.isOverDisk() || !fileExists(f.sandbox("copy")) {
+		t.Errorf("got %s: %s; want FAILED over the new disk limit", s.State, s.Reason)
 	}
 }
 

@@ -111,7 +111,7 @@ func (l *diskLimit) resize(ctx context.Context, size task.Size) (undo func(), er
 		return undo, fmt.Errorf("cannot set disk to %s: %w", size, err)
 	}
 	if used.Exceeds(int64(size)) {
-		return undo, fmt.Errorf("cannot set disk to %s: the sandbox already uses %s", size, task.Size(used.Bytes))
+		return undo, fmt.Errorf("cannot set disk to %s: the sandbox already uses %s", size, task.Size(used.LinkedBytes()))
 	}
 	if q == nil {
 		return undo, nil
@@ -131,7 +131,7 @@ func (l *diskLimit) usage(ctx context.Context) (disk.Usage, error) {
 	if l.quota != nil {
 		u, err := l.quota.Usage()
 		if l.watcher != nil { // it also sees the extra paths
-			u.Bytes = max(u.Bytes, l.published.Bytes)
+			u.Bytes = max(u.Bytes, l.published.LinkedBytes())
 		}
 		return u, err
 	}

@@ -10,7 +10,7 @@
 //	                 The file system must be mounted with prjquota, and setting a limit
 //	                 requires CAP_SYS_ADMIN.
 //	walk             This package stats each file, without opening it, and detects an
-//	                 exceeded limit a few seconds later.
+//	                 exceeded limit within a minute.
 //
 // # Limitations of project quotas
 //
@@ -21,7 +21,7 @@
 // quota therefore stops accidental growth, not deliberate evasion. To catch that too, also run
 // a Watch.
 //
-// A quota counts deleted files that are still open, which a walk cannot see. Renaming or
+// A quota limits deleted files that are still open, which a Watch only reports. Renaming or
 // linking into a sandbox with a project fails with EXDEV, as it would across file systems; mv
 // falls back to copying. A kernel built without quota support for ext4 (CONFIG_QFMT_V2) or xfs
 // (CONFIG_XFS_QUOTA) rejects the mount.
@@ -38,7 +38,14 @@
 //
 //	NewWatch ──▶ walk ─┬─ slice 2 ms ─ sleep ─ slice ─ … ─┬──▶ Results ──▶ the loop
 //	               ▲   └──────────────────────────────────┘
-//	               └─ every 4 s, or sooner to confirm ────┘
+//	               └─ every 4 s, or at once if urgent ────┘
+//
+// At that pace, 100,000 files take over a minute. So once its last measurement is 25 s old, a
+// Watch starts over at a quarter of a CPU if the tree may have outgrown its limit: one of the
+// task's processes has run, and either their write counters or the file system's used space have
+// grown by more than the task had left. Such urgent walks use at most 1/20 of a CPU on average,
+// and an idle task has only its first, whatever its neighbors write. Growth that neither figure
+// shows, such as fallocate while others delete as much, is found by the slow walks.
 //
 // A walk is not a snapshot. Files moved during it may be counted twice or not at all, so a
 // limit is considered exceeded only after two consecutive walks agree. A walk keeps at most 24

@@ -14,6 +14,17 @@ const (
 	// idleWalkInterval replaces walkInterval for an unchanged tree that is walked in one slice,
 	// which keeps that bound. These walks are nearly all the CPU time of an idle task.
 	idleWalkInterval = 8 * time.Second
+
+	// maxAge is the age of a measurement from which a Watch checks, every pollInterval, whether
+	// the tree may have outgrown its limit. If so, it makes an urgent walk.
+	maxAge       = 25 * time.Second
+	pollInterval = 10 * time.Second
+	// urgentShareDivisor limits an urgent walk to a quarter of a CPU while it lasts, and
+	// busyShareDivisor limits a series of them to 1/20.
+	urgentShareDivisor = 4
+	busyShareDivisor   = 20
+	// unlinkedShareDivisor limits the search for deleted files that are still open to 0.1% of a CPU.
+	unlinkedShareDivisor = 1000
 )
 
 // throttleDelay returns how long a walk must sleep to stay within its CPU share, given its CPU
@@ -23,15 +34,23 @@ func throttleDelay(cpu, elapsed time.Duration) time.Duration {
 }
 
 // nextWalkDelay returns the delay before the next walk, given the CPU time and elapsed time of
-// the last, and whether it found the same size as the one before. A confirming walk need not wait
-// for an interval, but must stay within the CPU share.
-func nextWalkDelay(cpu, elapsed time.Duration, confirm, unchanged bool) time.Duration {
+// the last, and whether it found the same size as the one before.
+func nextWalkDelay(cpu, elapsed time.Duration, unchanged bool) time.Duration {
 	interval := walkInterval
-	switch {
-	case confirm:
-		interval = 0
-	case unchanged && cpu <= timeSlice:
+	if unchanged && cpu <= timeSlice {
 		interval = idleWalkInterval
 	}
 	return max(interval-elapsed, throttleDelay(cpu, elapsed))
+}
+
+// urgentWalkInterval returns the minimum time from the start of a walk that used cpu to the
+// start of an urgent one, unless that confirms it.
+func urgentWalkInterval(cpu time.Duration) time.Duration {
+	return max(maxAge, cpu*busyShareDivisor)
+}
+
+// needsBaseline reports whether two walks that each use cpu might not finish within maxAge. It
+// leaves a margin for walks that take twice as long.
+func needsBaseline(cpu time.Duration) bool {
+	return 2*2*cpu*cpuShareDivisor > maxAge
 }

@@ -7,6 +7,9 @@ type Usage struct {
 	Bytes int64 `json:"bytes"` // allocated blocks, not file sizes; a file with several links counts once
 	Files int64 `json:"files"` // files of every kind, including directories
 
+	// Unlinked is the part of Bytes that is in deleted files which are still open. Only a Watch sets it.
+	Unlinked int64 `json:"unlinked,omitempty"`
+
 	Started  time.Time     `json:"begun"`
 	Finished time.Time     `json:"finished"` // time of the measurement; equal to Begun if the walk was interrupted
 	CPU      time.Duration `json:"cpu"`      // CPU time of the walk, in nanoseconds
@@ -19,8 +22,12 @@ type Usage struct {
 // Partial reports whether some files could not be counted.
 func (u Usage) Partial() bool { return u.Unreadable > 0 }
 
-// Exceeds reports whether more than limit bytes are used. A limit of 0 means no limit.
-func (u Usage) Exceeds(limit int64) bool { return limit > 0 && u.Bytes > limit }
+// LinkedBytes returns the size of the files that have a name.
+func (u Usage) LinkedBytes() int64 { return u.Bytes - u.Unlinked }
+
+// Exceeds reports whether the files that have a name use more than limit bytes. A limit of 0
+// means no limit.
+func (u Usage) Exceeds(limit int64) bool { return limit > 0 && u.LinkedBytes() > limit }
 
 // node is the metadata of one file.
 type node struct {

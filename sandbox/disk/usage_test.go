@@ -51,24 +51,19 @@ func TestNextWalkDelay(t *testing.T) {
 	const ms = time.Millisecond
 	for _, c := range []struct {
 		cpu, elapsed time.Duration
-		confirm      bool
 		want         time.Duration
 	}{
-		{0, 0, false, walkInterval},
-		{ms, ms, false, walkInterval - ms},                // a small tree
-		{ms, ms, true, 159 * ms},                          // over the limit: walked again at once, within the share
-		{50 * ms, 60 * ms, false, 7940 * ms},              // walked without a pause
-		{5 * time.Second, 800 * time.Second, false, 0},    // it has slept during the walk
-		{5 * time.Second, 800 * time.Second, true, 0},     //
-		{5 * time.Second, 900 * time.Second, true, 0},     // it has waited for a disk
-		{5 * time.Second, 760 * time.Second, true, 40e9},  //
-		{5 * time.Second, 760 * time.Second, false, 40e9}, //
-		{25 * ms, 0, false, walkInterval},                 // the most expensive walk that the period pays for
-		{25 * ms, 3 * ms, false, 3997e6},                  //
-		{30 * ms, walkInterval + time.Second, false, 0},   //
+		{0, 0, walkInterval},
+		{ms, ms, walkInterval - ms},             // a small tree
+		{50 * ms, 60 * ms, 7940 * ms},           // walked without a pause
+		{5 * time.Second, 800 * time.Second, 0}, // it has slept during the walk
+		{5 * time.Second, 760 * time.Second, 40e9},
+		{25 * ms, 0, walkInterval}, // the most expensive walk that the period pays for
+		{25 * ms, 3 * ms, 3997e6},
+		{30 * ms, walkInterval + time.Second, 0},
 	} {
-		if got := nextWalkDelay(c.cpu, c.elapsed, c.confirm, false); got != c.want {
-			t.Errorf("delay after %v of CPU in %v, confirm %v: got %v, want %v", c.cpu, c.elapsed, c.confirm, got, c.want)
+		if got := nextWalkDelay(c.cpu, c.elapsed, false); got != c.want {
+			t.Errorf("delay after %v of CPU in %v: got %v, want %v", c.cpu, c.elapsed, got, c.want)
 		}
 	}
 }
@@ -79,7 +74,7 @@ func TestOverrunDetectionBound(t *testing.T) {
 	for cpu := time.Duration(0); cpu <= 16*time.Millisecond; cpu += time.Millisecond {
 		walk := max(cpu, throttleDelay(cpu-timeSlice, 0)) // there is no sleep after the last slice
 		// In the worst case the limit is exceeded just after the walk has passed that place.
-		late := walk + nextWalkDelay(cpu, walk, false, true) + walk + nextWalkDelay(cpu, walk, true, false) + walk
+		late := walk + nextWalkDelay(cpu, walk, true) + walk + cpu*urgentShareDivisor
 		if late > 10*time.Second {
 			t.Errorf("with a walk that costs %v, an overrun is reported after %v", cpu, late)
 		}

@@ -14,7 +14,7 @@ func TestWatchReportsOverrun(t *testing.T) {
 	needs.Time(t)
 	dir := t.TempDir()
 	writeFile(t, dir+"/.logs/web/0/stdout", 10_000)
-	w := NewWatch(t.Context(), dir, 1<<20)
+	w := NewWatch(t.Context(), WatchConfig{Dir: dir, Limit: 1 << 20})
 	defer w.Close()
 	first := <-w.Results()
 	if first.Exceeded || first.Err != nil || first.Files != 5 {
@@ -59,7 +59,7 @@ func TestWatchConfirmsOverrun(t *testing.T) {
 	writeFile(t, dir+"/big", 2<<20)
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
-		w := NewWatch(t.Context(), dir, 1<<20)
+		w := NewWatch(t.Context(), WatchConfig{Dir: dir, Limit: 1 << 20})
 		first := <-w.Results()
 		if first.Exceeded || !first.Usage.Exceeds(1<<20) {
 			t.Errorf("first walk: got %+v, want an unconfirmed overrun", first)
@@ -84,7 +84,7 @@ func TestWatchConfirmsOverrun(t *testing.T) {
 func TestWatchKeepsLatestResult(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		w := NewWatch(t.Context(), dir, 0)
+		w := NewWatch(t.Context(), WatchConfig{Dir: dir, Limit: 0})
 		defer w.Close()
 		time.Sleep(time.Minute)
 		synctest.Wait()
@@ -98,7 +98,7 @@ func TestWatchKeepsLatestResult(t *testing.T) {
 func TestWatchSlowsDownWhileUnchanged(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		w := NewWatch(t.Context(), dir, 1<<30)
+		w := NewWatch(t.Context(), WatchConfig{Dir: dir, Limit: 1 << 30})
 		defer w.Close()
 		last := <-w.Results()
 		for i, want := range []time.Duration{walkInterval, idleWalkInterval, idleWalkInterval, walkInterval} {
@@ -118,7 +118,7 @@ func TestWatchSlowsDownWhileUnchanged(t *testing.T) {
 func TestWatchReportsErrors(t *testing.T) {
 	dir := t.TempDir() + "/none"
 	synctest.Test(t, func(t *testing.T) {
-		w := NewWatch(t.Context(), dir, 1)
+		w := NewWatch(t.Context(), WatchConfig{Dir: dir, Limit: 1})
 		defer w.Close()
 		if m := <-w.Results(); !errors.Is(m.Err, os.ErrNotExist) || m.Exceeded {
 			t.Errorf("missing directory: got %+v", m)

@@ -79,6 +79,9 @@ func EnvironmentNotes(v *taskdir.View) []string {
 	for _, r := range describeResized(v.State.Resized) {
 		notes = append(notes, "limits were changed for "+r)
 	}
+	if warning := unlinkedFilesWarning(v.Disk); warning != "" && !v.Finished() {
+		notes = append(notes, warning)
+	}
 	if v.Announced != nil && *v.Announced == "" {
 		notes = append(notes, "not announced in ZooKeeper: "+unannouncedReason)
 	}
@@ -127,7 +130,19 @@ func (s Status) sandboxRows(now machine.Instant) format.Table {
 	if d := s.Disk; d != nil {
 		rows = append(rows, []string{"disk", describeDiskUsage(d, now)})
 	}
+	if warning := unlinkedFilesWarning(s.Disk); warning != "" {
+		rows = append(rows, []string{"warning", warning})
+	}
 	return rows
+}
+
+// unlinkedFilesWarning returns a warning if only deleted files take the sandbox over its limit,
+// and "" otherwise.
+func unlinkedFilesWarning(d *sandbox.DiskUsage) string {
+	if d == nil || d.Bytes <= d.Limit || d.Exceeds(d.Limit) || d.Unlinked == 0 {
+		return ""
+	}
+	return fmt.Sprintf("deleted files that are still open use %s; with them the task is over its disk limit, which is not enforced for such files", format.Size(d.Unlinked))
 }
 
 // describeDiskUsage reports the size of the sandbox, and when and how it was measured.
