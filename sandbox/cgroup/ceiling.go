@@ -1,6 +1,7 @@
 package cgroup
 
 import (
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -30,6 +31,21 @@ func (t *Tree) Ceiling(resource Resource) (Ceiling, error) {
 // OwnRAMCeiling returns the lowest memory limit that applies to this process, even where it may
 // not create cgroups. An empty Dir means that there is none.
 func OwnRAMCeiling() (Ceiling, error) {
+	return lowestOwnMemoryLimit(limitReadersV1[RAM], limitReadersV2[RAM])
+}
+
+// OwnFreeSwap returns how many more bytes the cgroups of this process allow it to swap out, or
+// math.MaxInt64 if they set no limit.
+func OwnFreeSwap() (int64, error) {
+	lowest, err := lowestOwnMemoryLimit(readFreeSwapV1, readFreeSwapV2)
+	if err == nil && lowest.Dir == "" {
+		return math.MaxInt64, nil
+	}
+	return int64(lowest.Limit), err
+}
+
+// lowestOwnMemoryLimit applies lowestLimit to the memory cgroup of this process.
+func lowestOwnMemoryLimit(readV1, readV2 func(dir string) (float64, error)) (Ceiling, error) {
 	mounts, err := readMounts()
 	if err != nil {
 		return Ceiling{}, err
@@ -39,10 +55,10 @@ func OwnRAMCeiling() (Ceiling, error) {
 		return Ceiling{}, err
 	}
 	group, isV1 := groups["memory"]
-	read := limitReadersV1[RAM]
+	read := readV1
 	if !isV1 {
 		group = groups[""]
-		read = limitReadersV2[RAM]
+		read = readV2
 	}
 	for _, h := range distinctHierarchies(mounts) {
 		hasMemory := (isV1 && slices.Contains(h.controllers, "memory")) || (!isV1 && h.unified)
@@ -51,6 +67,34 @@ func OwnRAMCeiling() (Ceiling, error) {
 		}
 	}
 	return Ceiling{}, nil
+}
+
+// readFreeSwapV1 returns the swap that is left to a cgroup that has reached its RAM limit.
+func readFreeSwapV1(dir string) (float64, error) {
+	ram, err := readNumber(dir + "/memory.limit_in_bytes")
+	if err != nil || ram < 0 {
+		return -1, err
+	}
+	swappiness, err := readNumber(dir + "/memory.swappiness")
+	if err != nil || swappiness == 0 { // the kernel then kills rather than swaps
+		return 0, err
+	}
+	combined, err := readNumber(dir + "/memory.memsw.limit_in_bytes")
+	if err != nil || combined < 0 {
+		return -1, err
+	}
+	var used int64
+	err = withFile(dir+"/memory.stat", func(stat []byte) { used = flatValue(stat, "total_swap") })
+	return float64(max(0, combined-ram-used)), err
+}
+
+func readFreeSwapV2(dir string) (float64, error) {
+	limit, err := readNumber(dir + "/memory.swap.max")
+	if err != nil || limit < 0 {
+		return -1, err
+	}
+	used, err := readNumber(dir + "/memory.swap.current")
+	return float64(max(0, limit-used)), err
 }
 
 // AvailableRAM returns how far the anonymous memory of a cgroup is below its RAM ceiling, in bytes.

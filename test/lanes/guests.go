@@ -27,7 +27,7 @@ type guest struct {
 
 var guests = []guest{
 	{"v2", []string{"-c", "v2", "-quota"}, repeatedIn(needs.InV2Guest), false},
-	{"v1", []string{"-c", "v1"}, repeatedIn(needs.InOtherGuests), true},
+	{"v1", []string{"-c", "v1", "-quota"}, repeatedIn(needs.InOtherGuests), true},
 	{"hybrid", []string{"-c", "hybrid"}, repeatedIn(needs.InOtherGuests), true},
 	{"user-v2", []string{"-c", "v2", "-delegate", "-user", "nobody"}, repeatedIn(needs.InOtherGuests), false},
 	{"systemd", []string{"-systemd"}, needsSystemd, false},

@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/dewarhq/dewar/internal/unpack"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/task"
 )
@@ -23,13 +22,13 @@ const (
 
 // memoryGuard watches the worker's memory while it unpacks.
 type memoryGuard struct {
-	ceiling   cgroup.Ceiling // zero if there is none, or if exceeding it only causes swapping
+	ceiling   cgroup.Ceiling // zero if there is none
 	allocated uint64         // bytes since the process started, at the last check
 }
 
 func newMemoryGuard() *memoryGuard {
 	ceiling, err := cgroup.OwnRAMCeiling()
-	if err != nil || hasFreeSwap() {
+	if err != nil {
 		return &memoryGuard{}
 	}
 	return &memoryGuard{ceiling: ceiling}
@@ -49,14 +48,22 @@ func (g *memoryGuard) check() error {
 	if g.ceiling.Dir == "" {
 		return nil
 	}
-	if available, err := g.ceiling.AvailableRAM(); err == nil && available < minAvailableMemory {
-		return fmt.Errorf("unpacking ran out of memory (limit %s); %s", task.Size(g.ceiling.Limit), memoryRemedy)
+	available, err := g.ceiling.AvailableRAM()
+	if err != nil || available >= minAvailableMemory || freeSwap() >= minAvailableMemory-available {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("unpacking ran out of memory (limit %s); %s", task.Size(g.ceiling.Limit), memoryRemedy)
 }
 
-// hasFreeSwap reports whether the host could swap out a whole decompression window.
-func hasFreeSwap() bool {
+// freeSwap returns how many more bytes both the host and the worker's cgroups can swap out.
+func freeSwap() int64 {
 	var info unix.Sysinfo_t
-	return unix.Sysinfo(&info) == nil && uint64(info.Freeswap)*uint64(info.Unit) > unpack.MaxWindow
+	if unix.Sysinfo(&info) != nil {
+		return 0
+	}
+	free := int64(info.Freeswap) * int64(info.Unit)
+	if allowed, err := cgroup.OwnFreeSwap(); err == nil {
+		return min(free, allowed)
+	}
+	return free
 }
