@@ -18,6 +18,10 @@ func (cg *taskCgroups) reportUnenforced() {
 		found = cg.findUnenforced("", cg.machine.RequestedLimits(""))
 		for _, p := range cg.launch.Task.Processes {
 			found = append(found, cg.findUnenforced(p.Name, cg.machine.RequestedLimits(p.Name))...)
+			if cg.launch.Task.RlimitsOf(p)["rtprio"].Hard > 0 && cg.tree.ForbidsRealTime() {
+				reason := "this kernel gives the task's cgroup no real-time CPU budget"
+				found = append(found, cgroup.Unapplied{Resource: "rlimits.rtprio", Reason: reason, Process: p.Name})
+			}
 		}
 	}
 	cg.setUnapplied("kernel", found)
@@ -26,7 +30,7 @@ func (cg *taskCgroups) reportUnenforced() {
 
 // findUnenforced checks limits for a process, or for the task if process is "".
 func (cg *taskCgroups) findUnenforced(process string, limits task.Resources) []cgroup.Unapplied {
-	if limits.IO == nil && limits.CPUSet == "" {
+	if limits.IO == nil && limits.CPUSet == "" && limits.RAMSoft == 0 && limits.Swap == 0 {
 		return nil
 	}
 	l := cg.processLimits(limits, limits)

@@ -31,7 +31,15 @@ func (t *Task) Warnings() Problems {
 		if p.Logger.Mode != LogRotate && p.Logger.Rotate != DefaultLogger().Rotate {
 			warn(at.With("logger", "rotate"), "rotate has no effect unless the logger's mode is rotate")
 		}
+		if p.Limits().Disk > 0 {
+			warn(at.With("resources", "disk"), "disk has no effect on a process, because all processes share the sandbox: set it on the task")
+		}
+		if p.Limits().GPU > 0 {
+			warn(at.With("resources", "gpu"), "gpu has no effect on a process: set it on the task")
+		}
+		warnIgnoredRlimits(warn, at.With("rlimits"), p.Rlimits)
 	}
+	warnIgnoredRlimits(warn, Path{"rlimits"}, t.Rlimits)
 	t.checkWarnings(warn)
 	if message := t.stopBudgetMessage(t.links(t.indexes())); message != "" && !t.hasStopHooks() {
 		warn(Path{"finalization_wait"}, message)
@@ -48,6 +56,16 @@ func (t *Task) Warnings() Problems {
 		warn(Path{"processes"}, "all processes are ephemeral, so the task finishes immediately")
 	}
 	return warnings
+}
+
+// warnIgnoredRlimits warns about the limits that Linux accepts but does not enforce; see setrlimit(2).
+func warnIgnoredRlimits(warn func(Path, string), at Path, limits map[string]Rlimit) {
+	if r, ok := limits["rss"]; ok && r.Soft != Unlimited {
+		warn(at.With("rss"), "the rlimit rss has no effect on Linux: set resources.ram")
+	}
+	if r, ok := limits["locks"]; ok && r.Soft != Unlimited {
+		warn(at.With("locks"), "the rlimit locks has no effect on Linux")
+	}
 }
 
 // lacksGPUDevices reports whether the task has its own /dev and mounts no GPU in it.

@@ -1,5 +1,7 @@
 package cgroup
 
+import "golang.org/x/sys/unix"
+
 // Unapplied is a setting that has no effect on this host, or only part of its effect. OOMGroup is
 // always Unapplied on v1, where the program that watches for OOM kills must kill the other
 // processes itself.
@@ -22,6 +24,7 @@ func (u Unapplied) String() string {
 // Unenforced returns the limits in l that the kernel accepts for the task or one of its processes,
 // but does not enforce in full. The tree need not exist.
 func (t *Tree) Unenforced(l Limits) (found []Unapplied) {
+	found = t.unenforcedMemory(l)
 	if l.CPUSet != "" {
 		found = append(found, t.unenforcedCPUSet(l.CPUSet)...)
 	}
@@ -29,4 +32,28 @@ func (t *Tree) Unenforced(l Limits) (found []Unapplied) {
 		found = append(found, t.unenforcedIOWeight(l)...)
 	}
 	return append(found, t.unenforcedIORates(l)...)
+}
+
+// unenforcedMemory returns the memory limits that do less on this host than their names promise.
+func (t *Tree) unenforcedMemory(l Limits) (found []Unapplied) {
+	if l.RAMSoft > 0 && t.location.V1["memory"] != "" {
+		reason := "cgroup v1 does not throttle, and reclaims memory only when the host is short of it"
+		found = append(found, Unapplied{Resource: RAMSoft, Reason: reason, Partial: true})
+	}
+	var host unix.Sysinfo_t
+	if l.Swap != nil && *l.Swap > 0 && unix.Sysinfo(&host) == nil && host.Totalswap == 0 {
+		found = append(found, Unapplied{Resource: Swap, Reason: "the host has no swap space", Partial: true})
+	}
+	return found
+}
+
+// ForbidsRealTime reports whether the task's processes cannot use a real-time scheduling policy.
+// With CONFIG_RT_GROUP_SCHED, a new v1 cgroup has no budget for it.
+func (t *Tree) ForbidsRealTime() bool {
+	dir := t.Task().v1("cpu")
+	if dir == "" {
+		return false
+	}
+	budget, err := readFile(dir + "/cpu.rt_runtime_us")
+	return err == nil && budget == "0"
 }

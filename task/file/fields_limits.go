@@ -19,7 +19,7 @@ var resources = structure[task.Resources]{
 		field("pids", positive(integer(1)), func(r *task.Resources) *int { return &r.Pids }, "Maximum number of processes and threads. Default: 4096 for a task; none for a process."),
 		field("io", optional(ios.kind()), func(r *task.Resources) **task.IO { return &r.IO }, "Block I/O limits."),
 		field("cpuset", text, func(r *task.Resources) *string { return &r.CPUSet }, "CPUs to run on. Default: all."),
-		field("disk", positive(size), func(r *task.Resources) *task.Size { return &r.Disk }, "Disk limit for the sandbox, including logs; see the task's disk_action."),
+		field("disk", positive(size), func(r *task.Resources) *task.Size { return &r.Disk }, "Disk limit for the sandbox, including logs; see disk_action. No effect on a process."),
 		field("gpu", integer(0), func(r *task.Resources) *int { return &r.GPU }, "Number of GPUs. Used only for scheduling; GPU access is not restricted. Default: 0."),
 	},
 }

@@ -7,3 +7,5 @@ processes:
   - {name: ends, cmdline: x, final: true, daemon: true, resources: {ram: 1MB}}
   - {name: logs, cmdline: x, ephemeral: true, logger: {rotate: {backups: 1}}}
   - {name: left, cmdline: x, ephemeral: true, leave: true}
+  - {name: idle, cmdline: x, ephemeral: true, resources: {disk: 1MB, gpu: 1}, rlimits: {rss: 1MB, locks: unlimited}}
+rlimits: {locks: 10}
