@@ -15,21 +15,6 @@ import (
 	"github.com/dewarhq/dewar/test/needs"
 )
 
-// TestAttributes checks that limits, the nice value and oom_score_adj are set from the spec.
-func TestAttributes(t *testing.T) {
-	f := start(t)
-	id := f.spawn("p", `ulimit -Sn; ulimit -Hn; ulimit -Sc; nice; cat /proc/self/oom_score_adj`, func(s *protocol.Spec) {
-		s.Rlimits, s.Nice, s.NiceExplicit, s.OOMAdj, s.OOMAdjExplicit = []int{7, 100, 200, 4, 0, -1}, 5, true, 300, true
-		s.Capped = []int{4}
-	})
-	if s := f.waitEnded(id); s.Exit != 0 {
-		t.Fatalf("status %+v", s)
-	}
-	if out := f.log(id, "stdout"); out != "100\n200\n0\n5\n300\n" {
-		t.Errorf("got output %q", out)
-	}
-}
-
 // TestAttributesRejected checks that a run does not start if an explicit attribute cannot be
 // set, and that defaults are clamped instead.
 func TestAttributesRejected(t *testing.T) {

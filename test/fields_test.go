@@ -158,9 +158,10 @@ func TestFieldsOfLimits(t *testing.T) {
 func TestFieldsOfDevices(t *testing.T) {
 	needs.Repeat(t, needs.InV2Guest)
 	needs.CgroupV2(t, "memory", "io")
+	requireController(t, "io")
 	h := newFixture(t)
 	h.root = filepath.Join(needs.ProjectQuota(t, "ext4"), "tasks")
-	h.run(0, "devices", "fields/devices.yaml")
+	h.run(0, "devices", "fields/devices.yaml", "--isolation", "cgroup")
 }
 
 func TestFieldsOfIsolation(t *testing.T) {

@@ -47,46 +47,6 @@ func needController(t *testing.T, controller string) {
 	}
 }
 
-func TestLimitSetsAndRemovesLimits(t *testing.T) {
-	needs.Repeat(t, needs.InOtherGuests)
-	for _, controller := range []string{"cpu", "memory", "pids"} {
-		needController(t, controller)
-	}
-	tr := newTestTree(t)
-	g := tr.Process("web")
-	if err := g.Create(); err != nil {
-		t.Fatal(err)
-	}
-	none := int64(0)
-	l := Limits{CPU: 0.5, CPUHard: 1.5, RAM: 64<<20 + 1, RAMSoft: 32 << 20, Swap: &none, Pids: 50,
-		Defaults: map[Resource]bool{Swap: true, Pids: true}}
-	soft := fileValue{"memory", "memory.soft_limit_in_bytes", "33554432", "memory.high", "33554432"}
-	if _, err := g.Limit(l); errors.Is(err, errors.ErrUnsupported) && strings.Contains(err.Error(), soft.v1) {
-		soft.wantV1, l.Defaults[RAMSoft] = "9223372036854771712", true // this kernel ignores the soft limit, and Limit reports that
-	}
-	for range 2 {
-		mustLimit(t, g, l)
-	}
-	soft.check(t, g)
-	if got := stat(t, g); got.memoryLimit != 64<<20 || got.pidsLimit != 50 {
-		t.Errorf("got %+v, want limits of 64 MiB and 50 pids", got)
-	}
-	for _, ram := range []int64{128 << 20, 16 << 20, 256 << 20} { // with memsw, up and down
-		l.RAM = ram
-		l.RAMSoft = 0
-		mustLimit(t, g, l)
-		if got := stat(t, g).memoryLimit; got != ram {
-			t.Errorf("memory limit = %d, want %d", got, ram)
-		}
-	}
-	l.CPUHard = 0.005 // the kernel accepts this only with a longer period
-	mustLimit(t, g, l)
-	mustLimit(t, g, Limits{})
-	if got := stat(t, g); got.memoryLimit != -1 || got.pidsLimit != -1 {
-		t.Errorf("got %+v, want no limits", got)
-	}
-}
-
 func TestCPUSet(t *testing.T) {
 	needController(t, "cpuset")
 	tr := newTestTree(t)

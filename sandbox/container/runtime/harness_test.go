@@ -33,7 +33,6 @@ type fixture struct {
 	runs       int
 	noNewPrivs bool
 	cwd        string // working directory of the runs; empty: the sandbox
-	rlimits    map[string]task.Rlimit
 
 	wrapper []string // command that executes dewar-container; nil: none
 
@@ -123,7 +122,7 @@ func (f *fixture) startIn(group string, iso task.Isolation, uid int, command ...
 	setup := container.Setup{
 		TaskDir: f.dir, Run: fmt.Sprintf("web/%d", f.runs), Args: command, Cwd: cmp.Or(f.cwd, f.dir+"/sandbox"),
 		Env: []string{"PATH=/usr/local/bin:/usr/bin:/bin:/sbin", "HOME=" + f.dir + "/sandbox", "WHO=the command"},
-		UID: uid, GID: uid, Umask: 0o027, NoNewPrivs: f.noNewPrivs, Rlimits: f.rlimits, Isolation: iso,
+		UID: uid, GID: uid, Umask: 0o027, NoNewPrivs: f.noNewPrivs, Isolation: iso,
 	}
 	if f.secret != nil {
 		setup.SecretFiles = []string{"SECRET_FILE"}

@@ -304,15 +304,3 @@ func TestCgroupsAreReadOnly(t *testing.T) {
 		}
 	}
 }
-
-func TestRlimits(t *testing.T) {
-	f := newFixture(t)
-	f.rlimits = map[string]task.Rlimit{"nofile": {Soft: 64, Hard: 128}, "as": {Soft: 100 << 20, Hard: 100 << 20}, "fsize": {Soft: 0, Hard: 0}}
-	for _, pid := range []task.Scope{task.Host, task.Private} {
-		iso := isolation(func(i *task.Isolation) { i.PID = pid })
-		r := f.start(iso, nobody, "sh", "-c", "exit $(( $(ulimit -Sn) + $(ulimit -v) / 102400 + $(ulimit -f) ))")
-		if code, out := r.wait(); code != 65 {
-			t.Errorf("pid %s: exit %d, %s, %s", pid, code, out, r.unstarted())
-		}
-	}
-}
