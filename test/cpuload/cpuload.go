@@ -13,11 +13,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/wait"
 )
 
-// Loops is a set of named busy loops.
+// Loops is a set of named busy loops. They are stopped except while they are measured, so that
+// they do not slow down the rest of a test.
 type Loops struct {
 	CPU int // the CPU on which they run
 
@@ -42,18 +44,47 @@ func New(t *testing.T) *Loops {
 
 // Cmdline returns the shell command of a loop. It exits after two minutes of CPU time.
 func (l *Loops) Cmdline(name string) string {
-	return fmt.Sprintf(`ulimit -t 120; exec taskset -c %d sh -c 'echo $$ >%s; while :; do :; done'`, l.CPU, filepath.Join(l.dir, name))
+	return fmt.Sprintf(`ulimit -t 120; exec taskset -c %d sh -c 'echo $$ >%s; kill -STOP $$; while :; do :; done'`, l.CPU, filepath.Join(l.dir, name))
 }
 
-// Used waits until a loop has started, and returns its CPU time so far.
+// pid waits until a loop has started, and returns its pid.
+func (l *Loops) pid(name string) (pid int) {
+	l.t.Helper()
+	wait.Until(l.t, "loop "+name+" to start", func() bool {
+		text, _ := os.ReadFile(filepath.Join(l.dir, name)) // missing or empty at first
+		pid, _ = strconv.Atoi(strings.TrimSpace(string(text)))
+		return pid != 0
+	})
+	return pid
+}
+
+// Run waits until the named loops have started, and lets them run until stop is called.
+func (l *Loops) Run(names ...string) (stop func()) {
+	l.t.Helper()
+	var pids []int
+	for _, name := range names {
+		pid := l.pid(name)
+		wait.Until(l.t, "loop "+name+" to be stopped", func() bool {
+			s, err := proc.ReadStat(pid)
+			return err == nil && s.State == 'T'
+		})
+		pids = append(pids, pid)
+	}
+	signal := func(sig unix.Signal) {
+		for _, pid := range pids {
+			if err := unix.Kill(pid, sig); err != nil {
+				l.t.Errorf("send %v to loop %d: %v", sig, pid, err)
+			}
+		}
+	}
+	signal(unix.SIGCONT)
+	return func() { signal(unix.SIGSTOP) }
+}
+
+// Used returns the CPU time of a loop so far.
 func (l *Loops) Used(name string) time.Duration {
 	l.t.Helper()
-	var pid []byte
-	wait.Until(l.t, "loop "+name+" to start", func() bool {
-		pid, _ = os.ReadFile(filepath.Join(l.dir, name))
-		return len(pid) > 0
-	})
-	stat, err := os.ReadFile("/proc/" + strings.TrimSpace(string(pid)) + "/schedstat")
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", l.pid(name)))
 	if err != nil {
 		l.t.Fatalf("loop %s: %v", name, err)
 	}
@@ -76,6 +107,8 @@ const (
 // CheckRatio fails the test unless loop a gets about want times as much CPU time as loop b.
 func (l *Loops) CheckRatio(a, b string, want float64) {
 	l.t.Helper()
+	stop := l.Run(a, b)
+	defer stop()
 	var got float64
 	for range maxSamples {
 		got = l.ratio(a, b)
@@ -90,7 +123,6 @@ func (l *Loops) CheckRatio(a, b string, want float64) {
 // ratio measures the CPU time of a relative to that of b.
 func (l *Loops) ratio(a, b string) float64 {
 	l.t.Helper()
-	l.Used(b) // both must be running
 	startA := l.Used(a)
 	startB := l.Used(b)
 	var usedA, usedB time.Duration

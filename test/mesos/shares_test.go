@@ -111,7 +111,7 @@ func checkSmallTask(t *testing.T, restartAgent bool) {
 	f.launch(small)
 	f.waitForState("small", mesos.TASK_RUNNING, wait.DefaultTimeout)
 	f.launch(f.busyTask(loops, "large", 0.9))
-	loops.Used("large")
+	loops.Run("small", "large")
 
 	before := probes()
 	wait.Until(t, "the check to run", func() bool { return probes() >= before+2 })

@@ -17,7 +17,7 @@ func TestProcessShares(t *testing.T) {
   {name: migrate, cmdline: "true", resources: {cpu: 0.5}},
   {LOOP(server), resources: {cpu: 0.4}, after: [migrate]},
   {LOOP(worker), after: [migrate]},
-  {LOOP(indexer), after: [migrate]},
+  {name: indexer, argv: [sleep, "1000"], after: [migrate]},
   {name: report, cmdline: "true", final: true}]}`)
 	f.CheckRatio("server", "worker", 8)
 
@@ -58,7 +58,8 @@ func TestHardLimit(t *testing.T) {
 		}
 		return sum
 	}
-	used("first", "second", "capped", "resized", "free") // all must be running
+	stop := f.Run("first", "second", "capped", "resized", "free")
+	defer stop()
 	start := time.Now()
 	var before []time.Duration
 	for _, loops := range groups {

@@ -41,7 +41,10 @@ func TestSystemdTaskShares(t *testing.T) {
 		t.Fatal(err)
 	}
 	wait.Until(t, "the next supervisor", func() bool { return f.supervisorPid("large") != supervisor })
-	f.dewar("resize", "large", "--pids", "100") // waits until it serves requests
+	wait.Until(t, "the supervisor to serve requests", func() bool {
+		_, err := f.try("resize", "large", "--pids", "100")
+		return err == nil
+	})
 	f.CheckRatio("small", "large", 2.5)
 
 	f.dewar("resize", "large", "--cpu-hard", "0.1")
@@ -67,7 +70,7 @@ func TestSystemdServiceKeepsItsShare(t *testing.T) {
 	f := newFixture(t)
 	const unit = "dewar-test-shares.service"
 	file := f.writeTask(`{nice: 1, resources: {cpu: 2}, processes: [{LOOP(service)}]}`)
-	out, err := exec.Command("systemd-run", "--collect", "--unit", unit, "-p", "Delegate=yes", "-p", "CPUWeight=25",
+	out, err := exec.Command("systemd-run", "--collect", "--unit", unit, "-p", "Delegate=yes", "-p", "CPUWeight=25", "-p", "TimeoutStopSec=1",
 		programs.Path(t, "dewar"), "run", "--root", f.root, "--task-id", "service", file).CombinedOutput()
 	if err != nil {
 		t.Fatalf("systemd-run: %v: %s", err, out)

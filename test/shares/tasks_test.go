@@ -106,10 +106,11 @@ func TestUpgradeSetsShares(t *testing.T) {
 	install(programs.Releases[3].Dir(t)) // ae190f74, which sets no weights between tasks
 	f.env = []string{"DEWAR_LIBEXEC=" + libexec}
 	f.run("small", smallTask)
-	f.run("large", `{resources: {cpu: 2}, processes: [{LOOP(large)}, {LOOP(low), nice: 19}]}`)
-	f.CheckRatio("small", "large", 2)
+	f.run("large", `{resources: {cpu: 2}, processes: [{LOOP(large)}, {LOOP(low), nice: 5}]}`)
+	f.CheckRatio("large", "small", 1)
 
 	install(programs.Dir(t))
 	f.dewar("upgrade", "--all")
 	f.CheckRatio("large", "small", 8)
+	f.CheckRatio("large", "low", 3)
 }
