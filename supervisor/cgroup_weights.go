@@ -24,7 +24,7 @@ func (cg *taskCgroups) initWeights() {
 		return
 	}
 	if _, err := cg.setWeights(w); err != nil {
-		cg.config.logf("%v", err)
+		cg.setUnapplied("weights", []cgroup.Unapplied{{Resource: "share between tasks", Reason: err.Error()}})
 	}
 }
 
@@ -49,6 +49,7 @@ func (cg *taskCgroups) resizeWeights(r machine.ResizeRequested) (undo func(), er
 		undo()
 		return nil, err
 	}
+	cg.setUnapplied("weights", nil)
 	return undo, nil
 }
 
