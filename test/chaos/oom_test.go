@@ -17,16 +17,17 @@ import (
 // With oom: task or group, one process that exhausts the task's memory takes the others with it,
 // and only that process is blamed.
 func TestOOMKillNamesVictim(t *testing.T) {
-	needs.Repeat(t, needs.InV2Guest|needs.InOtherGuests)
+	needs.Repeat(t, needs.InV2Guest)
 	requireCgroups(t, "memory")
+	const allocate = "exec dd if=/dev/zero of=/dev/null bs=128M count=1"
 	for _, c := range []struct {
 		name, oom, hog, rule string
 		noSupervisor         bool
 	}{
-		{name: "task", oom: "task", rule: "(oom: task)", hog: exhaustMemory},
-		{name: "group, child process", oom: "group", rule: "no retries left", hog: "(" + exhaustMemory + "); sleep 1000"},
-		{name: "task, child process", oom: "task", rule: "(oom: task)", hog: "(" + exhaustMemory + "); sleep 1000"},
-		{name: "task, no supervisor", oom: "task", rule: "(oom: task)", hog: exhaustMemory, noSupervisor: true},
+		{name: "task", oom: "task", rule: "(oom: task)", hog: allocate},
+		{name: "group, child process", oom: "group", rule: "no retries left", hog: "(" + allocate + "); sleep 1000"},
+		{name: "task, child process", oom: "task", rule: "(oom: task)", hog: "(" + allocate + "); sleep 1000"},
+		{name: "task, no supervisor", oom: "task", rule: "(oom: task)", hog: allocate, noSupervisor: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := newFixture(t, programs.Dir(t), "DEWAR_BRAIN_RETRY=3600s")

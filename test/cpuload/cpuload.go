@@ -47,10 +47,13 @@ func (l *Loops) Cmdline(name string) string {
 	return fmt.Sprintf(`ulimit -t 120; exec taskset -c %d sh -c 'echo $$ >%s; kill -STOP $$; while :; do :; done'`, l.CPU, filepath.Join(l.dir, name))
 }
 
+// startTimeout allows for the start of several tasks in an emulated guest on a busy host.
+const startTimeout = 3 * time.Minute
+
 // pid waits until a loop has started, and returns its pid.
 func (l *Loops) pid(name string) (pid int) {
 	l.t.Helper()
-	wait.Until(l.t, "loop "+name+" to start", func() bool {
+	wait.UntilWithin(l.t, startTimeout, "loop "+name+" to start", func() bool {
 		text, _ := os.ReadFile(filepath.Join(l.dir, name)) // missing or empty at first
 		pid, _ = strconv.Atoi(strings.TrimSpace(string(text)))
 		return pid != 0

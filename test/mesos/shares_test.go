@@ -109,9 +109,9 @@ func checkSmallTask(t *testing.T, restartAgent bool) {
 	pinned := fmt.Sprintf("exec taskset -c %d %s -- %s", loops.CPU, programs.Path(t, "dewar-shim"), programs.Path(t, "dewar-executor"))
 	small.Executor.Command = &mesos.CommandInfo{Value: &pinned}
 	f.launch(small)
-	f.waitForState("small", mesos.TASK_RUNNING, wait.DefaultTimeout)
 	f.launch(f.busyTask(loops, "large", 0.9))
 	loops.Run("small", "large")
+	f.waitForState("small", mesos.TASK_RUNNING, wait.DefaultTimeout)
 
 	before := probes()
 	wait.Until(t, "the check to run", func() bool { return probes() >= before+2 })
