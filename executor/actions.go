@@ -71,6 +71,9 @@ func (e *executor) perform(ctx context.Context, a session.Action) {
 // launchTask parses the TaskInfo and starts the task, fetching its images and artifacts first.
 func (e *executor) launchTask(ctx context.Context, t session.Task) {
 	req, resumed, err := e.readTaskInfo(ctx, t)
+	if e.scopeFailed && e.rejectIfHostStopping(ctx) {
+		return
+	}
 	if err == nil {
 		if unusable := e.identifyStorage(&req, resumed); unusable != nil {
 			e.step(ctx, session.TaskInvalid{Message: formatSentence(unusable), HostFault: true})

@@ -2,9 +2,11 @@ package executor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 
+	"github.com/dewarhq/dewar/executor/session"
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
@@ -44,9 +46,27 @@ func (e *executor) chooseCgroups(ctx context.Context, t *task.Task) (mode task.C
 		return task.CgroupsNone, reason + "; run the executor as root to get a dedicated cgroup from systemd"
 	}
 	if err := scope.Own(ctx, sandbox.TaskWeights(t, t.Limits()), container...); err != nil {
+		e.scopeFailed = true
 		return task.CgroupsNone, fmt.Sprintf("%s, and creating a systemd scope failed: %v", reason, err)
 	}
 	return task.CgroupsExclusive, ""
+}
+
+// rejectIfHostStopping rejects the task if the host is shutting down, and reports whether it has.
+// Nothing would stop that task gracefully. A scope that was just created proves that the host is
+// not, so most starts need not ask.
+func (e *executor) rejectIfHostStopping(ctx context.Context) bool {
+	if os.Geteuid() != 0 {
+		return false
+	}
+	stopping, err := scope.SystemStopping(ctx)
+	if err != nil && !errors.Is(err, scope.ErrNoSystemd) {
+		e.log("cannot determine whether the host is shutting down: %v", err)
+	}
+	if stopping {
+		e.step(ctx, session.HostStopping{})
+	}
+	return stopping
 }
 
 // useOwnCgroup is chooseCgroups for a container that has a v2 cgroup to itself. Mesos tasks have

@@ -60,6 +60,7 @@ type executor struct {
 	shimUnreachable bool              // the shim does not respond
 	pull            *imagePull        // nil unless an image pull is in progress
 	orphans         orphanGuard
+	scopeFailed     bool // systemd has not created a scope for the task
 	timer           *time.Timer
 
 	compactedSize int64 // the journal's size after the last compaction

@@ -123,6 +123,7 @@ func (e *executor) finishPull(ctx context.Context) {
 	e.stopPull()
 	switch {
 	case ctx.Err() != nil: // the next executor process retries
+	case e.rejectIfHostStopping(ctx):
 	case p.err != nil:
 		e.step(ctx, session.PullFailed{Message: formatSentence(p.err), HostFault: errors.As(p.err, new(transientPullError))})
 	default:

@@ -64,3 +64,32 @@ func TestExposure(t *testing.T) {
 		t.Errorf("docs/operations/security.md does not contain %q", want)
 	}
 }
+
+// Tasks stop before the agent. That must not create a cycle with an agent that starts last.
+func TestOrderWithAgent(t *testing.T) {
+	analyze := needs.Program(t, "systemd-analyze")
+	dir := t.TempDir()
+	if out, err := exec.Command("cp", "-a", "files/agent/usr/lib/systemd/system/.", dir).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for _, name := range []string{"mesos-agent.service", "mesos-slave.service"} {
+		unit := "[Unit]\nAfter=multi-user.target\n[Service]\nExecStart=/bin/true\n"
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(unit), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Symlink("../"+name, filepath.Join(dir, "multi-user.target.wants", name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	cmd := exec.Command(analyze, "verify", "--man=no", "multi-user.target")
+	cmd.Env = append(os.Environ(), "SYSTEMD_UNIT_PATH="+dir+":", "SYSTEMD_LOG_LEVEL=debug")
+	out, _ := cmd.CombinedOutput() // it fails if the programs are not installed
+	for _, want := range []string{"Installed new job dewar-tasks.service/start", "Installed new job mesos-agent.service/start", "Installed new job dewar-orphans.timer/start"} {
+		if !strings.Contains(string(out), want) {
+			t.Errorf("systemd-analyze did not print %q", want)
+		}
+	}
+	if cycle := regexp.MustCompile(`.*ordering cycle.*`).Find(out); cycle != nil {
+		t.Errorf("%s", cycle)
+	}
+}

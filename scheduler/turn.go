@@ -158,6 +158,9 @@ func (t *turn) handleEvent(now time.Time, event *master.Event, l *core.Leader, s
 			t.stale = append(t.stale, task)
 		}
 		l.Confirm(event.Reported.Reported)
+		if event.Reported.HostShutdown {
+			l.HostShuttingDown(now, event.Reported.Task, event.Reported.Sent)
+		}
 		if r := s.ForLog(event.Reported.Reported); t.reported[r.Task] || s.Changes(r) {
 			t.reported[r.Task] = true
 			t.extraEvents = append(t.extraEvents, core.Event{At: now, Reported: &r})

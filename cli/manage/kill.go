@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -11,11 +12,18 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
 )
 
 // shutdownMargin is how long to wait for a task beyond its grace period at shutdown. Processes
 // that are still alive then are unkillable and go down with the host.
 const shutdownMargin = 15 * time.Second
+
+const (
+	executorExitTimeout = 5 * time.Second
+	forwardTime         = 2 * time.Second // the agent forwards each update only after the scheduler has acknowledged the previous one
+)
 
 type killOptions struct {
 	Deps
@@ -94,5 +102,27 @@ func (o *killOptions) killForShutdown(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, longestGrace+tasks.RequestTimeout+shutdownMargin)
 	defer cancel()
-	return o.Controller.Kill(ctx, dirs, o.KillOptions)
+	err = o.Controller.Kill(ctx, dirs, o.KillOptions)
+	if !o.NoWait {
+		o.awaitReports(ctx, dirs)
+	}
+	return err
+}
+
+// awaitReports gives the Mesos agent, which systemd stops next, the time to forward the final
+// status of its tasks. An executor exits when the agent has stored that status.
+func (o *killOptions) awaitReports(ctx context.Context, dirs []task.Dir) {
+	dirs = slices.DeleteFunc(slices.Clone(dirs), func(dir task.Dir) bool { return taskdir.ContainerOf(dir) == nil })
+	if len(dirs) == 0 {
+		return
+	}
+	exitCtx, cancel := context.WithTimeout(ctx, executorExitTimeout)
+	defer cancel()
+	for _, dir := range dirs {
+		_ = o.Controller.WaitForCleanup(exitCtx, dir) // the agent may be down
+	}
+	select {
+	case <-time.After(forwardTime):
+	case <-ctx.Done():
+	}
 }

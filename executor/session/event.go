@@ -61,6 +61,9 @@ type (
 		HostFault bool // the pull was killed or failed transiently, so the image may be fine
 	}
 
+	// HostStopping takes the place of TaskRead if the host is shutting down.
+	HostStopping struct{}
+
 	// ShutdownRequested is a local request to stop the task and the executor.
 	ShutdownRequested struct{}
 

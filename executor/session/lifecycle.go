@@ -5,6 +5,8 @@ import (
 	"time"
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
+
+	"github.com/dewarhq/dewar/internal/health"
 )
 
 // volatileState is the task state that is not persisted in records.
@@ -25,6 +27,7 @@ type volatileState struct {
 	delay         time.Duration // minimum interval between the last update and pendingStatus
 
 	unsupervised   bool   // the task has no supervisor and will not get one
+	hostStopping   bool   // the task is rejected because the host is shutting down
 	awaitingSettle bool   // the supervisor is waiting for Settle
 	corruption     string // why the task's state is unusable
 	exiting        bool   // this process is exiting
@@ -58,6 +61,11 @@ func (e TaskInvalid) apply(s *Session) {
 		return
 	}
 	s.finish(mesos.TASK_FAILED, mesos.REASON_TASK_INVALID, e.Message)
+}
+
+func (HostStopping) apply(s *Session) {
+	s.hostStopping = true
+	TaskInvalid{Message: "The task was not started because the host is shutting down.", HostFault: true}.apply(s)
 }
 
 func (ShutdownRequested) apply(s *Session) {
@@ -130,6 +138,9 @@ func (s *Session) reportEnd(state mesos.TaskState, reason mesos.TaskStatus_Reaso
 	}
 	if summary, ok := summaryOf(&latest); ok {
 		status.Labels = withSummary(nil, summary.Ended(hostFault))
+	}
+	if s.hostStopping {
+		status.Labels = &mesos.Labels{Labels: append(status.Labels.GetLabels(), mesos.Label{Key: health.ShutdownLabel, Value: new("true")})}
 	}
 	s.addUpdate(s.state.Task.ID, status)
 }

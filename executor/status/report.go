@@ -43,6 +43,9 @@ func Status(m *machine.Machine, summary health.Summary, req *taskinfo.Request) m
 	default:
 		setActiveStatus(&s, m, req)
 	}
+	if m.Kill != nil && m.Kill.Shutdown {
+		addLabel(&s, health.ShutdownLabel, "true")
+	}
 	if !req.Plain {
 		for _, field := range []*string{&summary.Reason, &summary.CrashLoop, &summary.LastFailure.Exit, &summary.LastFailure.Output} {
 			*field = text.RedactURLs(*field)

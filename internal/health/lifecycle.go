@@ -3,6 +3,10 @@ package health
 // ReasonStarting is the Reason of a task whose supervisor has not started yet.
 const ReasonStarting = "the task is starting"
 
+// ShutdownLabel is the key of a label on the status updates of a task that is stopped or rejected
+// because its host is shutting down. Its value is "true".
+const ShutdownLabel = "dewar.host_shutdown"
+
 // BeingStopped returns the summary of the same task after a stop request.
 func (s Summary) BeingStopped() Summary {
 	s = s.down("the task is being stopped")

@@ -113,6 +113,9 @@ func (ap *applier) dispatch(e *Event) *RejectedError {
 		if e.Woken.Resumed {
 			ap.restartTimeouts()
 		}
+		for _, id := range e.Woken.AwaitingHost {
+			ap.restartStartTimeout(ap.Tasks[id])
+		}
 		for _, id := range e.Woken.Unconfirmed {
 			ap.markUnconfirmed(ap.Tasks[id])
 		}

@@ -166,6 +166,9 @@ type Reported struct {
 
 	// Vanished is set if the task could not start because a volume has vanished.
 	Vanished *VolumeVanished `json:"vanished,omitempty" since:"5"`
+
+	// HostShutdown marks a task that was stopped or rejected because its host is shutting down.
+	HostShutdown bool `json:"host_shutdown,omitempty" since:"5"`
 }
 
 // Woken advances the State's time so that due timers fire.
@@ -175,6 +178,8 @@ type Woken struct {
 	Vetoes map[string]string `json:"vetoes,omitempty" since:"2"` // by task ID, why tasks whose update timed out could not be placed
 
 	Unconfirmed []string `json:"unconfirmed,omitempty" since:"4"` // IDs of the tasks to mark; see Task.Unconfirmed
+
+	AwaitingHost []string `json:"awaiting_host,omitempty" since:"5"` // IDs of pending tasks whose start_timeout starts over; see host_shutdown.go
 }
 
 // Framework records the Mesos framework ID. The ID is empty if the master has removed the

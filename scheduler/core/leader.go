@@ -29,6 +29,7 @@ type Leader struct {
 	confirmed map[string]bool   // by agent ID; see Confirm
 	strays    map[string]string // the agents of running tasks that the state does not have, by task ID
 	drains    drainSummary
+	shutdowns hostShutdowns
 
 	queues                  map[Key][]*queue // pending tasks by job
 	dirtyQueues             []*queue         // the queues to examine in the next decision
@@ -171,6 +172,7 @@ func (l *Leader) Subscribed(now time.Time) {
 	l.pool, l.offerRequests = place.New(l.config), offerRequests{}
 	l.agents = knownAgents{} // the master does not report agents that were lost between sessions
 	l.confirmed, l.strays = nil, nil
+	l.shutdowns = hostShutdowns{}
 	l.startSurvey(now)
 	l.maintenance = maintenance{announced: map[string]Maintenance{}, accepted: map[string]Maintenance{}, expected: map[string]time.Time{}} // the master repeats its inverse offers
 	l.subscribedAt, l.needsResume = now, true
@@ -203,7 +205,7 @@ func (l *Leader) Disconnected() { l.pool = nil }
 
 // Offer adds an offer from the master.
 func (l *Leader) Offer(now time.Time, o place.Offer) {
-	if l.pool != nil {
+	if l.pool != nil && !l.withholdOffer(now, o) {
 		l.pool.Add(now, o)
 		l.agents[o.Agent.ID] = KnownAgent{Offer: o, Offered: now}
 		l.excludeIfDrained(o.Agent.ID, o.Agent.Host)
@@ -217,6 +219,7 @@ func (l *Leader) Offer(now time.Time, o place.Offer) {
 func (l *Leader) Rescind(offer string) {
 	if l.pool != nil {
 		l.pool.Rescind(offer)
+		l.shutdowns.rescind(offer)
 	}
 }
 
@@ -257,6 +260,7 @@ func (l *Leader) Decide(now time.Time) Decision {
 	defer clear(l.outdated)
 	if l.pool != nil {
 		l.advanceTime(now, &d)
+		l.expireShutdowns(now, &d)
 		l.markLateOverlaps(now, &d)
 	}
 	l.triggerDueJobs(now, &d)

@@ -113,9 +113,10 @@ func (l *Leader) declineOffers(now time.Time, d *Decision) {
 }
 
 // awaitsAgents reports whether offers are needed although no task is pending: to find new hosts
-// for jobs with instances: all, or to see that an agent has returned from maintenance at the master.
+// for jobs with instances: all, to see that an agent has returned from maintenance at the master, or
+// to see one disconnect at a shutdown.
 func (l *Leader) awaitsAgents() bool {
-	return l.drains.announced || len(l.coverage.jobs) > 0
+	return l.drains.announced || len(l.coverage.jobs) > 0 || l.shutdowns.lackOffer()
 }
 
 // survey is the schedule on which an idle scheduler asks for offers, only to learn which agents

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -58,14 +59,17 @@ func (l *Leader) awaitsFreedCapacity(q *queue) bool {
 	return slices.ContainsFunc(q.tasks, func(id string) bool { return l.isPending(id) && !l.state.Config(l.state.Tasks[id]).hasStorage() })
 }
 
-// excludedAgents returns the place.Need.Avoid of a job: agents that are drained or reserved for
-// other jobs.
+// excludedAgents returns the place.Need.Avoid of a job: agents that are drained, shutting down, or
+// reserved for other jobs.
 func (l *Leader) excludedAgents(job Key) map[string]string {
-	if len(l.reserved) == 0 {
+	if len(l.reserved)+len(l.shutdowns.agents) == 0 {
 		return l.avoided.drained
 	}
 	avoid := maps.Clone(l.avoided.drained)
 	initMap(&avoid)
+	for id := range l.shutdowns.agents {
+		avoid[id] = cmp.Or(avoid[id], reasonShuttingDown)
+	}
 	for id := range l.reserved {
 		if l.isReservedForOther(id, job) {
 			avoid[id] = reservedForPreemptor

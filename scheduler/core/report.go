@@ -216,6 +216,9 @@ func (s *State) ForLog(r Reported) Reported {
 	if s.Format < healthFormat {
 		r.dropHealth()
 	}
+	if s.Format < hostShutdownFormat {
+		r.HostShutdown = false
+	}
 	t := s.Tasks[r.Task]
 	if t == nil || s.Jobs[t.Job].Update == nil {
 		r.Stderr = ""

@@ -58,7 +58,7 @@ func (p *restartPlanner) plan() {
 	if p.objection != "" {
 		p.rollout.wakeAt(p.decision.stops.nextChange(p.job))
 	}
-	if p.objection == "" || len(p.step.Stop)+len(p.awaited) > 0 {
+	if p.objection == "" || len(p.step.Stop)+len(p.awaited) > 0 || p.jobAwaitsHost(p.job.Key) {
 		p.rollout.blocked = time.Time{}
 	} else if p.step.Failure == "" {
 		p.step.Failure = p.rollout.blockedTooLong(p.now, p.job, p.objection)
@@ -166,7 +166,7 @@ func (p *restartPlanner) checkReplacements() {
 		}
 		inst := p.state.Instances[p.slot(r.Instance)]
 		t := p.state.Tasks[inst.Task]
-		if t == nil || t.Number < inst.First { // the old task is still stopping
+		if t == nil || t.Number < inst.First || p.awaitsHost(t) { // the old task is still stopping, or the host is rebooting
 			p.awaited = append(p.awaited, r)
 			continue
 		}

@@ -60,6 +60,11 @@ func (ap *applier) attributeExit(inst *Instance, t *Task, previous Status, r Rep
 	// The executor may be missing on every agent, and a task may kill its shim on every host.
 	mayRepeat := (t.Status == TaskFailed && t.Ran.IsZero()) || (r.ShimLost && !long)
 	switch {
+	case r.HostShutdown:
+		if !inst.Updating.IsZero() { // the next task gets the full start_timeout
+			inst.Updating = ap.now
+		}
+		return false
 	case t.Status == TaskKilled || previous == TaskPartitioned && r.Machine: // caused by an operator or by the network
 		return false
 	case previous == TaskAssigned && slices.Contains(notLaunchedReasons, r.Reason):

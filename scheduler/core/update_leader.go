@@ -49,7 +49,7 @@ func (p *updatePlanner) plan() {
 	if p.objection != "" {
 		p.rollout.wakeAt(p.decision.stops.nextChange(p.job))
 	}
-	if progress || p.objection == "" || p.coordinator != nil || u.InFlight > 0 {
+	if progress || p.objection == "" || p.coordinator != nil || u.InFlight > 0 || p.jobAwaitsHost(p.job.Key) {
 		p.rollout.blocked = time.Time{}
 	} else if p.step.Failure == "" {
 		p.step.Failure = p.rollout.blockedTooLong(p.now, p.job, p.objection)

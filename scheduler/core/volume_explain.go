@@ -58,6 +58,8 @@ func (r *volumeReconciler) explain(now time.Time, t *Task) v1.Cause {
 		return Causef(v1.CauseVolumeHostDrained, "volume %s is on %s, which the Mesos master drains; the instance stays down until the maintenance or drain ends at the master", home.Name, home.Host)
 	case s.Drains[home.Host] != nil:
 		return Causef(v1.CauseVolumeHostDrained, "volume %s is on %s, which is drained; the instance stays down until you run %q", home.Name, home.Host, Advise("cluster activate", home.Host))
+	case r.l.awaitsHost(t) && !r.l.agents.isLost(home.Agent):
+		return Causef(v1.CauseVolumeHostLost, "waiting for %s, which has volume %s and is shutting down or rebooting", home.Host, home.Name)
 	case elsewhere >= 0:
 		v := set.volumes[elsewhere]
 		return Causef(v1.CauseVolumeAmbiguous, `volume %s is on %s, but volume %s is on %s; remove one of them with "dewar volume rm", or `+choose, home.Name, home.Host, v.Name, v.Host)

@@ -39,7 +39,8 @@ type Subscribed struct {
 // state.
 type Report struct {
 	core.Reported
-	uuid []byte // nil if the update needs no acknowledgment
+	Sent time.Time // on the clock of the sender
+	uuid []byte    // nil if the update needs no acknowledgment
 }
 
 // Ended reports why a session ended.

@@ -175,7 +175,7 @@ func healthSummary(s *mesos.TaskStatus) *health.Summary {
 }
 
 func convertStatus(s *mesos.TaskStatus) *Report {
-	r := &Report{Reported: statuses[s.GetState()], uuid: s.UUID}
+	r := &Report{Reported: statuses[s.GetState()], uuid: s.UUID, Sent: time.UnixMicro(int64(s.GetTimestamp() * 1e6))}
 	r.Ready = readiness(s)
 	if s.GetSource() == mesos.SOURCE_EXECUTOR {
 		r.Health = healthSummary(s)
@@ -197,6 +197,9 @@ func convertStatus(s *mesos.TaskStatus) *Report {
 		}
 		if l.Key == health.VolumesLabel && s.GetSource() == mesos.SOURCE_EXECUTOR {
 			r.Identities = health.DecodeVolumes(l.GetValue())
+		}
+		if l.Key == health.ShutdownLabel && s.GetSource() == mesos.SOURCE_EXECUTOR {
+			r.HostShutdown = true
 		}
 	}
 	return r

@@ -23,7 +23,7 @@
 //	as a user      Cluster.Dewar, TryDewar, Client, Get and HTTP; Node.LookupSRV
 //	the truth      Cluster.Tasks and Launches; Task.Health; Host.Volumes and Reserved
 //	processes      Task.Exit, Hang, SetUnready and LoseShim
-//	hosts          Host.Crash, Partition, Recover, Reconnect, RenewID, OrphanTasks, Unmount and Mount; Cluster.AddHost
+//	hosts          Host.Crash, BeginShutdown, PowerOff, Partition, Recover, Reconnect, RenewID, OrphanTasks, Unmount and Mount; Cluster.AddHost
 //	schedulers     Node.Kill, Stop and Start; Cluster.AddNode and Leader
 //	Mesos          Cluster.StopMaster and StartMaster; the operator API at MasterURL
 //	connections    Cluster.Net.Partition, Delay and Reset

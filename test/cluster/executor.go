@@ -139,6 +139,9 @@ func (e *executorLoop) requestKill(kill machine.KillRequested) {
 
 func (e *executorLoop) readTask() session.Event {
 	t := e.task
+	if t.Host.stopping {
+		return session.HostStopping{}
+	}
 	r, err := taskinfo.Read(&t.info, taskinfo.Host{Hostname: t.Host.Name, IP: "127.0.0.1", Dir: "/task", User: "www"})
 	if err != nil {
 		return session.TaskInvalid{Message: err.Error()}

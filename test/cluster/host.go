@@ -24,6 +24,7 @@ type Host struct {
 	cluster     *Cluster
 	info        mesos.AgentInfo
 	crashed     bool
+	stopping    bool // systemd is shutting the host down
 	partitioned bool
 	conn        *link.Conn // nil while there is none
 	registered  bool
@@ -90,6 +91,7 @@ func (h *Host) Crash() {
 func (h *Host) Recover() {
 	h.change("recovered", func() {
 		h.crashed = false
+		h.stopping = false
 		h.partitioned = false
 		h.connect()
 	})

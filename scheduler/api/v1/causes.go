@@ -88,7 +88,7 @@ const (
 	VetoConstraint        = "constraint"         // a constraint does not match
 	VetoLimit             = "limit"              // a limit constraint is reached
 	VetoDedicated         = "dedicated"          // the agent is for other jobs, or for jobs with GPUs
-	VetoExcluded          = "excluded"           // the agent is drained, lost, kept for a preemptor, or being left by the instance
+	VetoExcluded          = "excluded"           // the agent is drained, shutting down, lost, kept for a preemptor, or being left by the instance
 	VetoMaintenance       = "maintenance"        // the Mesos master has scheduled maintenance
 	VetoDefaultRole       = "default_role"       // storage cannot use an offer to the Mesos role *
 	VetoReservation       = "reservation"        // what is missing is reserved for an instance with storage

@@ -1,0 +1,221 @@
+package core
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/dewarhq/dewar/scheduler/place"
+)
+
+// A host that shuts down stops its tasks while its agent still makes offers. The leader keeps those
+// offers out of the pool without declining them. The master rescinds them when the agent disconnects,
+// so the next offer shows that the agent is back. A new session forgets all of this; at worst, an
+// executor then rejects one more task.
+
+const (
+	hostShutdownFormat = 5
+
+	shutdownExclusion = 5 * time.Minute  // an agent that stays connected is used again after this time
+	maxRebootTime     = time.Hour        // how long updates and restarts wait for a host
+	shutdownReportAge = 15 * time.Second // an older report may have been delivered after the reboot
+
+	reasonShuttingDown = "the host is shutting down or rebooting"
+)
+
+// hostShutdown is what the leader knows about an agent whose host is shutting down.
+type hostShutdown struct {
+	host         string
+	began        time.Time
+	lastReport   time.Time
+	offers       []place.Offer // withheld from the pool
+	disconnected bool
+}
+
+// hostShutdowns holds the leader's state for hosts that shut down.
+type hostShutdowns struct {
+	agents   map[string]*hostShutdown // by agent ID
+	returned map[string]time.Time     // when an agent recently reconnected, by ID
+	released []string                 // IDs of the tasks whose wait has just ended
+}
+
+// HostShuttingDown records that an executor has stopped or rejected its task because the host is
+// shutting down. sent is the time of the status update, on the agent's clock.
+func (l *Leader) HostShuttingDown(now time.Time, task string, sent time.Time) {
+	t := l.state.Tasks[task]
+	if l.pool == nil || t.activeAgent() == "" {
+		return
+	}
+	if t.Ran.IsZero() { // a rejection must count even if the agent's clock is behind
+		sent = later(sent, t.assignedAt())
+	}
+	if sent.Before(l.subscribedAt) || sent.Before(l.shutdowns.returned[t.Agent]) || now.Sub(sent) > shutdownReportAge {
+		return
+	}
+	if down := l.shutdowns.agents[t.Agent]; down != nil {
+		down.lastReport = now
+		return
+	}
+	down := &hostShutdown{host: t.Host, began: now, lastReport: now}
+	for _, o := range l.pool.Offers() {
+		if o.Agent.ID == t.Agent {
+			down.offers = append(down.offers, o)
+			l.pool.Rescind(o.ID)
+		}
+	}
+	initMap(&l.shutdowns.agents)
+	l.shutdowns.agents[t.Agent] = down
+	if len(down.offers) == 0 { // request one, whether or not tasks are pending
+		l.needsOffers = true
+		l.nextSurvey = now
+	}
+}
+
+// assignedAt returns when the task was assigned to its agent, or zero.
+func (t *Task) assignedAt() time.Time {
+	if i := slices.IndexFunc(t.Events, func(s Step) bool { return s.Status == TaskAssigned }); i >= 0 {
+		return t.Events[i].At
+	}
+	return time.Time{}
+}
+
+// withholdOffer keeps an offer if its host is shutting down, and reports whether it has.
+func (l *Leader) withholdOffer(now time.Time, o place.Offer) bool {
+	for id, down := range l.shutdowns.agents {
+		hasNewID := down.disconnected && down.host == o.Agent.Host && l.agents[o.Agent.ID].Offered.IsZero()
+		switch {
+		case id != o.Agent.ID && !hasNewID:
+		case down.disconnected, len(down.offers) == 0 && now.Sub(down.lastReport) > shutdownReportAge: // there was no offer to rescind
+			l.endShutdown(now, id)
+			initMap(&l.shutdowns.returned)
+			l.shutdowns.returned[id] = now
+		default:
+			down.offers = append(down.offers, o)
+			return true
+		}
+	}
+	return false
+}
+
+// rescind forgets a withheld offer. Without the last one, its agent counts as disconnected.
+func (h *hostShutdowns) rescind(offer string) {
+	for _, down := range h.agents {
+		if i := slices.IndexFunc(down.offers, func(o place.Offer) bool { return o.ID == offer }); i >= 0 {
+			down.offers = slices.Delete(down.offers, i, i+1)
+			down.disconnected = len(down.offers) == 0
+		}
+	}
+}
+
+// agentLost is for an agent that has disconnected before it made an offer.
+func (h *hostShutdowns) agentLost(id string) {
+	if down := h.agents[id]; down != nil {
+		down.offers = nil
+		down.disconnected = true
+	}
+}
+
+// lackOffer reports whether an offer is needed to see an agent disconnect.
+func (h *hostShutdowns) lackOffer() bool {
+	for _, down := range h.agents {
+		if !down.disconnected && len(down.offers) == 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// endShutdown makes an agent usable again.
+func (l *Leader) endShutdown(now time.Time, agent string) {
+	for _, queues := range l.queues {
+		for _, q := range queues {
+			for _, id := range q.tasks {
+				if t := l.state.Tasks[id]; l.awaitsHost(t) && !t.Until.IsZero() {
+					l.shutdowns.released = append(l.shutdowns.released, id)
+				}
+			}
+		}
+	}
+	offers := l.shutdowns.agents[agent].offers
+	delete(l.shutdowns.agents, agent)
+	l.reexamineRollouts()
+	l.needsOffers = true
+	for _, o := range offers {
+		l.Offer(now, o)
+	}
+}
+
+// expireShutdowns ends the waits that have lasted too long, and gives the tasks whose wait has ended
+// their full start_timeout.
+func (l *Leader) expireShutdowns(now time.Time, d *Decision) {
+	for _, id := range slices.Sorted(maps.Keys(l.shutdowns.agents)) {
+		down := l.shutdowns.agents[id]
+		end := down.began.Add(shutdownExclusion)
+		if down.disconnected {
+			end = down.began.Add(maxRebootTime)
+		}
+		if now.Before(end) && !now.Before(down.began) {
+			d.wakeAt(end)
+		} else {
+			l.endShutdown(now, id)
+		}
+	}
+	maps.DeleteFunc(l.shutdowns.returned, func(_ string, at time.Time) bool { return now.Sub(at) > shutdownReportAge })
+	waiting := l.shutdowns.released
+	l.shutdowns.released = nil
+	if len(l.shutdowns.agents) > 0 {
+		l.state.timers.forEachDue(now, 0, func(name string) {
+			if t := l.state.Tasks[name]; l.awaitsHost(t) && !t.Until.IsZero() && !t.Until.After(now) {
+				waiting = append(waiting, name)
+			}
+		})
+	}
+	if len(waiting) == 0 || l.state.Format < hostShutdownFormat {
+		return
+	}
+	slices.Sort(waiting)
+	if len(d.Events) == 0 { // otherwise advanceTime has added the event, which fires the due timers
+		d.Events = append(d.Events, Event{At: now, Woken: &Woken{}})
+	}
+	d.Events[0].Woken.AwaitingHost = slices.Compact(waiting)
+}
+
+// awaitsHost reports whether a task, which may be nil, is pending and can only run on a host that has
+// shut down. The tasks of a job with instances: all can swap hosts, so any host counts for them, as
+// long as the job counts it.
+func (l *Leader) awaitsHost(t *Task) bool {
+	if len(l.shutdowns.agents) == 0 || t == nil || t.Status != TaskPending {
+		return false
+	}
+	s := l.state
+	if home := StorageOf(s, t.Slot()).volumeSet(s.Config(t)).home; home != nil {
+		return l.shutdowns.agents[home.Agent] != nil
+	}
+	if !s.Config(t).Job.Everywhere {
+		return false
+	}
+	present, removable := s.countPresent(s.Jobs[t.Job])
+	return present <= s.Jobs[t.Job].Machines || removable == 0
+}
+
+// jobAwaitsHost reports whether awaitsHost is true for a task of the job.
+func (l *Leader) jobAwaitsHost(job Key) bool {
+	return len(l.shutdowns.agents) > 0 && slices.ContainsFunc(l.queues[job], func(q *queue) bool {
+		return slices.ContainsFunc(q.tasks, func(id string) bool { return l.awaitsHost(l.state.Tasks[id]) })
+	})
+}
+
+// restartStartTimeout makes the start_timeout of a pending task, which may be nil, begin now.
+func (ap *applier) restartStartTimeout(old *Task) {
+	if old == nil || old.Status != TaskPending || old.Until.IsZero() {
+		return
+	}
+	if current := ap.Instances[old.Slot()]; current != nil && !current.Updating.IsZero() {
+		inst := *current
+		inst.Updating = ap.now
+		ap.Instances[old.Slot()] = &inst
+		t := *old
+		t.Until = ap.statusDeadline(&t)
+		ap.putTask(t.ID, &t)
+	}
+}
