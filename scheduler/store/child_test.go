@@ -52,7 +52,7 @@ type childConfig struct {
 }
 
 func (c childConfig) config() Config {
-	return Config{Dir: c.Dir, Name: c.Name, Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, TLS: c.TLS, Insecure: c.Namespace != ""}
+	return Config{Dir: c.Dir, Name: c.Name, Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, TLS: c.TLS, Insecure: c.Namespace != "", listenTime: time.Millisecond}
 }
 
 func runChild(encoded string) {

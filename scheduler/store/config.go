@@ -21,7 +21,7 @@ type Config struct {
 
 	Bind      string   // host:port to listen on for other nodes; "" means a single node without a socket
 	Advertise string   // host:port under which other nodes reach this one; default Bind
-	Join      []string // Advertise addresses of some nodes of the cluster to join; ignored if this node is a member already
+	Join      []string // Advertise addresses of nodes of the cluster to join or found; see "Founding" in the package documentation
 	Insecure  bool     // allow connections without TLS on addresses other than loopback
 
 	// TLS has this node's certificate, or is nil. With a CA file, nodes verify each other with it.
@@ -30,6 +30,10 @@ type Config struct {
 	// Listener and Dial replace the operating system's network if they are set.
 	Listener net.Listener
 	Dial     func(ctx context.Context, network, address string) (net.Conn, error)
+
+	// BeforeWrite, if not nil, is called before each write of the log or the vote. A simulated disk
+	// hangs in it.
+	BeforeWrite func()
 
 	URL string // base URL of this node's API; other nodes redirect changes to it while this node leads
 
@@ -45,9 +49,10 @@ type Config struct {
 	// steps down; default 1. The nodes of a cluster may have different values.
 	RaftMultiplier int
 
-	apply            func(*core.State, core.Event) core.Outcome // default applyEvent; tests inject panics
-	chunkSize        int                                        // default chunkSize; tests use less
-	termStartTimeout time.Duration                              // default termStartElections election timeouts; tests use less
+	apply        func(*core.State, core.Event) core.Outcome // default applyEvent; tests inject panics
+	chunkSize    int                                        // default chunkSize; tests use less
+	stallTimeout time.Duration                              // default stallElections election timeouts; tests use less
+	listenTime   time.Duration                              // how long an empty node listens before it founds a cluster; tests use less
 }
 
 // maxRaftMultiplier keeps a failover shorter than the time after which /health reports that a
@@ -88,8 +93,11 @@ func (c *Config) validate() error {
 	if c.RaftMultiplier < 1 || c.RaftMultiplier > maxRaftMultiplier {
 		fail("invalid --raft-multiplier %d: expected 1 to %d", c.RaftMultiplier, maxRaftMultiplier)
 	}
-	if c.termStartTimeout == 0 {
-		c.termStartTimeout = termStartElections * c.electionTimeout()
+	if c.stallTimeout == 0 {
+		c.stallTimeout = stallElections * c.electionTimeout()
+	}
+	if c.listenTime == 0 { // a node without a leader requests votes at least every two election timeouts
+		c.listenTime = 2*c.electionTimeout() + time.Second
 	}
 	if c.apply == nil {
 		c.apply = applyEvent

@@ -11,6 +11,8 @@ const (
 	// reservedBytes is how much disk space proposals leave free, because raft does not recover
 	// well from failed writes.
 	reservedBytes = 16 << 20
+	// reservedInodes is enough for a snapshot, a backup and a new identity.
+	reservedInodes = 8
 	// rejectionTTL is how long the size of a rejected proposal counts as required. Without it,
 	// a node with just over the reserve would look healthy while it rejects its events.
 	rejectionTTL = time.Minute
@@ -20,6 +22,9 @@ const (
 type Disk struct {
 	Free     int64 `json:"free"`
 	Required int64 `json:"required"` // to record events
+
+	// NoInodes is set if almost no file can be created. Free is 0 then.
+	NoInodes bool `json:"no_inodes,omitempty"`
 }
 
 // Err returns ErrFull with the sizes if less is free than required. A nil Disk, whose space is
@@ -27,6 +32,9 @@ type Disk struct {
 func (d *Disk) Err() error {
 	if d == nil || d.Free >= d.Required {
 		return nil
+	}
+	if d.NoInodes {
+		return fmt.Errorf("%w (fewer than %d inodes free)", ErrFull, reservedInodes)
 	}
 	free := d.Free >> 20
 	required := max(d.Required>>20, free+1) // rounding must not make them equal
@@ -46,7 +54,11 @@ func (f *files) disk(bytes int) *Disk {
 	if err != nil {
 		return nil
 	}
-	return &Disk{Free: space.Free, Required: reservedBytes + 4*int64(bytes)}
+	required := reservedBytes + 4*int64(bytes)
+	if space.Inodes > 0 && space.FreeInodes >= 0 && space.FreeInodes < reservedInodes { // negative: too many for an int64
+		return &Disk{Required: required, NoInodes: true}
+	}
+	return &Disk{Free: space.Free, Required: required}
 }
 
 // requireSpace returns ErrFull if a write of this many bytes would use the reserve.

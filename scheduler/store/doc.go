@@ -14,6 +14,16 @@
 // started with Join. A cluster of three or five survives the loss of one or two nodes.
 // Two nodes are worse than one, because neither may fail.
 //
+// # Founding
+//
+// An empty directory may be a lost disk, so an empty node with Bind founds a cluster only in two
+// cases (found.go). In both, no other cluster may have called it for a few seconds.
+//
+//   - Its Join names at least three nodes, each of which reports the same list and no state, and this
+//     node is the first of them in sorted order.
+//   - It has no Join. If another cluster calls before a user's first change, it stops with
+//     ErrOtherCluster, and Open returns that error from then on.
+//
 // # The leader
 //
 // One node is the leader, and only the leader makes calls to Mesos. Leading delivers a
@@ -49,11 +59,12 @@
 //
 //	killed             nothing that was acknowledged is lost; a single node leads again
 //	                   after some milliseconds and the time to read its state
-//	a full disk        ErrFull while less than 16 MB are free; reads still work. A leader
+//	a full disk        ErrFull while less than 16 MB or 8 inodes are free; reads work. A leader
 //	                   transfers the leadership to an up-to-date node that has space, and
 //	                   lets others win elections until it has space again (transfer.go)
-//	elected, but       it steps down after ten election timeouts; it stops if raft is stuck
-//	cannot write       in a transfer (leadership.go)
+//	a write hangs      after ten election timeouts, StallError is set until the write returns,
+//	                   and a leader steps down unless it is alone (writes.go). So does one that
+//	                   cannot begin its Term; it stops if raft is stuck in a transfer (leadership.go)
 //	a slow link        batches are bounded in bytes, and timeouts grow with the bytes sent,
 //	                   so the node catches up at 1 Mbit/s or more (raft_transport.go)
 //	a damaged file     Open names it, and says what to do. Nothing is repaired silently
@@ -63,6 +74,7 @@
 //	                   stopped node, and returns its state without what panics
 //	cut off, frozen    another node leads after one to three election timeouts
 //	a long outage      it gets a snapshot from the leader when it is back
+//	emptied            it joins under a new id, which replaces the old one at its address
 //	removed            it does not join again by itself when it is restarted
 //	copied             a copy with another address is not admitted while the original runs
 //

@@ -32,6 +32,9 @@ type identity struct {
 	ID      string `json:"id"`
 	Cluster string `json:"cluster,omitempty"` // empty if the node has not joined a cluster yet
 	Member  bool   `json:"member,omitempty"`  // whether the node has ever been a member of the cluster
+
+	// Superseded is set if the node has stopped with ErrOtherCluster.
+	Superseded bool `json:"superseded,omitempty"`
 }
 
 // voteDBSize is more than vote.db ever needs, in bytes.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
@@ -25,6 +26,9 @@ type stateMachine struct {
 
 	wakeMu sync.Mutex    // guards wake; lock it before mu, never after
 	wake   chan struct{} // closed at the next event; nil if no goroutine waits
+
+	// used is set by a user's first change or restore. A snapshot sets it too, because it may contain one.
+	used atomic.Bool
 
 	snapshotDue chan struct{}
 	restoring   *snapshotReader // the backup that is being restored; nil if there is none
@@ -122,11 +126,22 @@ func (m *stateMachine) apply(log *raft.Log, e entry, decodeErr error) any {
 			m.config.Log("%v\n%s", panicked, panicked.Stack)
 			return m.fail(panicked)
 		}
+		if e.Term == 0 && outcomes[i].Rejection == nil && isUserChange(&event) {
+			m.used.Store(true)
+		}
 		if o := outcomes[i]; o.Rejection == nil && !o.Duplicate && (event.Woken == nil || len(o.Tasks)+len(o.Changes) > 0) {
 			m.current.recent.add(event, &o)
 		}
 	}
 	return outcomes
+}
+
+// isUserChange reports whether an event that was proposed outside a Term comes from a user. The
+// scheduler itself proposes upgrades, and the maintenance that the Mesos master announces. An
+// activation only undoes a drain.
+func isUserChange(e *core.Event) bool {
+	announced := e.Drained != nil && e.Drained.Announced
+	return e.Upgraded == nil && e.Activated == nil && !announced
 }
 
 // fail stops the node, and returns err. The Term ends while mu is still locked, so the leader
@@ -166,6 +181,7 @@ func (m *stateMachine) restore(index uint64, p *backupPart) any {
 	}
 	restored.state.Format = max(restored.state.Format, m.current.state.Format) // the log has entries that need it
 	core.MarkRestored(restored.state)
+	m.used.Store(true)
 	m.current.state, m.current.term = restored.state, index
 	m.current.recent.reset(restored.recent.last)
 	return nil
@@ -191,6 +207,7 @@ func (m *stateMachine) Restore(snapshot io.ReadCloser) error {
 	if err != nil {
 		return err
 	}
+	m.used.Store(true)
 	m.mu.Lock()
 	m.current, m.restoring, m.grown = restored, nil, growth{}
 	m.mu.Unlock()

@@ -9,27 +9,53 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// termStartElections is the time that a leader has to record its Term, in election timeouts. It
-// covers the two rpcTimeouts, to connect and to send, for which a failed transfer can block the log.
-const termStartElections = 10
+// stallElections is the time that a write may hang, and that a leader has to record its Term, in
+// election timeouts. It covers the two rpcTimeouts, to connect and to send, for which a failed transfer
+// can block the log.
+const stallElections = 10
 
-var errStalled = errors.New("this node was elected but cannot write to the log")
+var (
+	errStalled   = errors.New("this node was elected but cannot write to the log")
+	errDiskHangs = errors.New("this node's disk does not complete writes")
+)
 
-// watchLeadership begins and ends Terms when raft reports a change of leadership.
+// watchLeadership begins and ends Terms when raft reports a change of leadership, and when the disk
+// hangs or recovers. Raft reports nothing while it waits for a write.
 func (s *Store) watchLeadership(ctx context.Context, leaderCh <-chan bool) {
+	elected := false  // raft's last report
+	resigned := false // whether a hang has ended the Term since then
 	for {
 		select {
-		case isLeader := <-leaderCh:
-			if isLeader {
+		case elected = <-leaderCh:
+			resigned = false
+			if elected {
 				s.startTerm()
 			} else {
 				s.endTerm()
+			}
+		case <-s.writes.changed:
+			if s.writes.hangTime() > 0 {
+				s.config.Log("%s: a write has been hanging for %v", s.files.dir, s.config.stallTimeout)
+			} else {
+				s.config.Log("%s: the disk completes writes again", s.files.dir)
+			}
+			switch {
+			case elected && s.hasResigned():
+				s.config.Log("%v; stepping down", errDiskHangs)
+				resigned = true
+				s.endTerm()
+			case resigned && s.raft.State() == raft.Leader: // raft ends this Term if there is a successor
+				resigned = false
+				s.startTerm()
 			}
 		case <-ctx.Done():
 			return
 		}
 	}
 }
+
+// hasResigned reports whether this node leaves the leadership to others because its disk hangs.
+func (s *Store) hasResigned() bool { return s.writes.hangTime() > 0 && s.servers().voterCount() > 1 }
 
 // startTerm ends the current Term, and begins a new one.
 func (s *Store) startTerm() {
@@ -63,7 +89,7 @@ func (s *Store) replaceTerm(next *Term) {
 // recordTermStart writes the start of t to the log, and then delivers t on Leading. When that
 // entry is applied, everything before it is applied, too.
 func (s *Store) recordTermStart(t *Term) {
-	deadline := time.Now().Add(s.config.termStartTimeout)
+	deadline := time.Now().Add(s.config.stallTimeout)
 	s.termStartMu.Lock()
 	defer s.termStartMu.Unlock()
 	if t.isDone() {
@@ -78,7 +104,7 @@ func (s *Store) recordTermStart(t *Term) {
 		if time.Now().After(deadline) {
 			// Raft can lose track of a failed transfer, and then rejects entries in every later term
 			// (https://github.com/hashicorp/raft/issues/696). Only a restart clears that.
-			s.halt(fmt.Errorf("%w: raft has reported a leadership transfer in progress for %v; restart the node", errStalled, s.config.termStartTimeout))
+			s.halt(fmt.Errorf("%w: raft has reported a leadership transfer in progress for %v; restart the node", errStalled, s.config.stallTimeout))
 			return
 		}
 		select {
@@ -115,13 +141,13 @@ func (s *Store) watchTermStart(t *Term) {
 		return
 	case <-t.done:
 		return
-	case <-time.After(s.config.termStartTimeout):
+	case <-time.After(s.config.stallTimeout):
 	}
 	if s.isSoleVoter() {
 		return
 	}
 	// The node keeps running, because after a restart it would serve no reads without a leader.
-	s.config.Log("%v (timeout: %v); stepping down", errStalled, s.config.termStartTimeout)
+	s.config.Log("%v (timeout: %v); stepping down", errStalled, s.config.stallTimeout)
 	s.stalled.Store(true)
 	defer s.stalled.Store(false)
 	select {
@@ -130,9 +156,12 @@ func (s *Store) watchTermStart(t *Term) {
 	}
 }
 
-// StallError returns an error while this node is stepping down because it cannot write. That
-// lasts as long as its disk hangs.
+// StallError returns an error while this node cannot write: its disk hangs, or the start of its Term is
+// overdue.
 func (s *Store) StallError() error {
+	if hang := s.writes.hangTime(); hang > 0 {
+		return fmt.Errorf("%w (waiting for %v)", errDiskHangs, hang.Round(time.Second))
+	}
 	if s.stalled.Load() {
 		return errStalled
 	}

@@ -56,7 +56,7 @@ func TestStalledLeaderStepsDown(t *testing.T) {
 	t.Parallel()
 	configs := threeNodeConfigs(t)
 	configs[0].RaftMultiplier = 3
-	configs[0].termStartTimeout = time.Second
+	configs[0].stallTimeout = time.Second
 	leader := mustOpen(t, configs[0])
 	waitForTerm(t, leader)
 	others := []*Store{openPatientFollower(t, configs[1]), openPatientFollower(t, configs[2])}

@@ -2,12 +2,10 @@ package store
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -24,7 +22,7 @@ const (
 )
 
 // Open opens the store in c.Dir, or creates one. It returns when the last snapshot is
-// loaded. A single node becomes the leader a few milliseconds later.
+// loaded. A single node without Bind becomes the leader a few milliseconds later.
 func Open(c Config) (*Store, error) {
 	if err := c.validate(); err != nil {
 		return nil, fmt.Errorf("open store: %w", err)
@@ -37,7 +35,11 @@ func Open(c Config) (*Store, error) {
 	s.gate = newWaitLock()
 	s.termStartMu = newWaitLock()
 	s.formatMu = newWaitLock()
-	s.leaderSeen.Store(new(time.Now()))
+	s.identityMu = newWaitLock()
+	s.openedAt = time.Now()
+	s.leaderSeen.Store(&s.openedAt)
+	s.quietSince.Store(&s.openedAt)
+	s.writes = newWriteMonitor(&s.config)
 	s.fsm = newStateMachine(&s.config, s.halt)
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.Close())
@@ -54,6 +56,7 @@ func (s *Store) open() error {
 		return fmt.Errorf("read log: %w", err)
 	}
 	s.node = Node{ID: self.ID, Address: s.config.Advertise, URL: s.config.URL}
+	s.self = self
 	s.wasMember = self.Member
 	transport, err := s.newTransport(fresh)
 	if err != nil {
@@ -66,26 +69,28 @@ func (s *Store) open() error {
 	}()
 	leaderCh := make(chan bool)
 	config := s.raftConfig(leaderCh)
-	if fresh && len(s.config.Join) == 0 {
-		if err := s.bootstrap(config, transport); err != nil {
+	switch {
+	case self.Cluster != "":
+	case fresh: // a node that was killed while founding has a term already, which raft would reject
+		if err := s.files.vote.SetUint64([]byte("CurrentTerm"), 0); err != nil {
+			return fmt.Errorf("initialize log: %w", err)
+		}
+	default: // it was killed a moment later
+		if err := s.saveIdentity(founderIdentity(self.ID)); err != nil {
 			return err
 		}
 	}
-	if self.Cluster == "" && (!fresh || len(s.config.Join) == 0) {
-		self.Cluster, self.Member = strings.ToLower(rand.Text()[:clusterIDSize]), true
-		if err := s.files.saveIdentity(self); err != nil {
-			return err
-		}
-	}
+	log := monitoredDB{s.files.log, s.writes}
+	vote := monitoredDB{s.files.vote, s.writes}
 	err = catchPanic(func() (err error) {
-		s.raft, err = raft.NewRaft(config, s.fsm, s.files.log, s.files.vote, s.files.snapshots, transport)
+		s.raft, err = raft.NewRaft(config, s.fsm, log, vote, s.files.snapshots, transport)
 		return err
 	})
 	if err != nil {
 		return s.files.corruptionError("", err)
 	}
 	if s.peers != nil {
-		s.peers.cluster.Store(self.Cluster)
+		s.peers.cluster.Store(s.self.Cluster)
 		s.peers.wg.Go(s.peers.serve)
 	}
 	return s.start(leaderCh)
@@ -117,10 +122,26 @@ func (s *Store) loadIdentity() (self identity, fresh bool, err error) {
 	if self, err = s.files.loadIdentity(s.config.Name, fresh); err != nil {
 		return self, fresh, err
 	}
+	if self.Superseded && (!fresh || len(s.config.Join) == 0) {
+		return self, fresh, s.otherClusterError()
+	}
+	self.Superseded = false
 	if fresh && self.Cluster != "" && len(s.config.Join) == 0 {
 		return self, fresh, errors.New("this node was added to a cluster but has not received its log yet; specify a node to join")
 	}
 	return self, fresh, nil
+}
+
+// saveIdentity replaces the node's identity. Once raft runs, the caller holds identityMu.
+func (s *Store) saveIdentity(self identity) error {
+	if err := s.files.saveIdentity(self); err != nil {
+		return err
+	}
+	s.self = self
+	if s.peers != nil {
+		s.peers.cluster.Store(self.Cluster)
+	}
+	return nil
 }
 
 func (s *Store) newTransport(fresh bool) (raft.Transport, error) {
@@ -135,6 +156,7 @@ func (s *Store) newTransport(fresh bool) (raft.Transport, error) {
 	if !fresh {
 		t.acceptAfter = time.Now().Add(leaseDuration)
 	}
+	t.onForeignCall = s.handleForeignCall
 	s.peers = t
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:  t,
@@ -149,23 +171,7 @@ func (s *Store) newTransport(fresh bool) (raft.Transport, error) {
 	return raftTransport{NetworkTransport: network, mayCampaign: s.mayCampaign, stallError: s.StallError}, nil
 }
 
-// bootstrap creates a cluster that consists of this node.
-func (s *Store) bootstrap(config *raft.Config, transport raft.Transport) error {
-	// A node that was killed during this has a term already, which BootstrapCluster would
-	// reject.
-	if err := s.files.vote.SetUint64([]byte("CurrentTerm"), 0); err != nil {
-		return fmt.Errorf("initialize log: %w", err)
-	}
-	err := raft.BootstrapCluster(config, s.files.log, s.files.vote, s.files.snapshots, transport, raft.Configuration{
-		Servers: []raft.Server{{ID: config.LocalID, Address: s.node.raftAddress()}},
-	})
-	if err != nil {
-		return fmt.Errorf("initialize log: %w", err)
-	}
-	return nil
-}
-
-// start starts the background goroutines, and then campaigns or joins the cluster as needed.
+// start starts the background goroutines, and then campaigns, or founds or joins a cluster as needed.
 func (s *Store) start(leaderCh <-chan bool) error {
 	ctx, stop := context.WithCancel(context.Background())
 	s.cancel = stop
@@ -177,7 +183,12 @@ func (s *Store) start(leaderCh <-chan bool) error {
 		s.wg.Go(func() { s.watchLeader(ctx) })
 	}
 	alone := s.servers().voterCount() == 1 && len(s.servers()) == 1 && string(s.servers()[0].ID) == s.node.ID
+	founder := s.raft.LastIndex() == 0 && len(s.config.Join) == 0
 	switch {
+	case founder && s.peers == nil:
+		return s.found()
+	case founder:
+		s.wg.Go(func() { s.foundAfterListening(ctx) })
 	case alone:
 		// No other node can lead, so do not wait for one.
 		if err := s.checkLeaderTimeout(); err != nil {

@@ -13,21 +13,6 @@ import (
 	"github.com/dewarhq/dewar/internal/mtls"
 )
 
-// Peer describes a member of the cluster and its state.
-type Peer struct {
-	Node
-	Voter   bool   // a node has no vote while it catches up
-	Leader  bool   // whether it is the leader, as far as this node knows
-	Applied uint64 // index of the last log entry that it has applied
-	Lag     uint64 // number of entries that another node has applied and this one has not
-	Disk    *Disk  // nil if unknown: the node is unreachable, or of an older version
-	Format  int    // the newest core.Format that the node supports
-	Version string // of its program; empty if the node is unreachable, or too old to report it
-	Trouble string // why the node is unreachable; empty if it responded
-
-	Certificate *mtls.Status // nil if the node has none, is unreachable, or is too old to report it
-}
-
 // peerRequest is a request from one node to another. For an empty request, the other node only
 // identifies itself.
 type peerRequest struct {
@@ -47,6 +32,14 @@ type peerResponse struct {
 	Error   string `json:"error,omitempty"`
 
 	Certificate *mtls.Status `json:"certificate,omitempty"`
+
+	Stall   string      `json:"stall,omitempty"`
+	LastLog LogPosition `json:"last_log,omitzero"`
+	Ready   bool        `json:"ready,omitempty"`
+
+	// EmptyWithJoin is the node's join list while it has no state. Older versions never set it, so they
+	// count as having state.
+	EmptyWithJoin []string `json:"empty_with_join,omitempty"`
 }
 
 const (
@@ -56,8 +49,7 @@ const (
 
 // handleRequest serves a request from another node.
 func (s *Store) handleRequest(ctx context.Context, req peerRequest) peerResponse {
-	resp := peerResponse{Node: s.node, Format: s.config.MaxFormat, Disk: s.Disk(), Version: s.config.Version}
-	resp.Certificate = s.Certificate()
+	resp := s.describe()
 	var err error
 	switch {
 	case req.Join != nil && s.raft.State() != raft.Leader:
@@ -114,7 +106,11 @@ func (s *Store) requirePeers() error {
 func (s *Store) admit(ctx context.Context, n Node) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	resp, err := s.peers.call(ctx, n.Address, peerRequest{Invited: s.peers.cluster.Load().(string)})
+	cluster := s.peers.clusterID()
+	if cluster == "" {
+		return fmt.Errorf("cannot add %s: the cluster is still being founded", n.ID)
+	}
+	resp, err := s.peers.call(ctx, n.Address, peerRequest{})
 	if err != nil {
 		return fmt.Errorf("cannot add %s: %w", n.ID, err)
 	}
@@ -136,6 +132,11 @@ func (s *Store) admit(ctx context.Context, n Node) error {
 				return err
 			}
 		}
+	}
+	// An invited node accepts raft's requests. If it were invited while its predecessor is still a voter,
+	// it could vote in that node's name, without that node's log.
+	if _, err := s.peers.call(ctx, n.Address, peerRequest{Invited: cluster}); err != nil {
+		return fmt.Errorf("cannot add %s: %w", n.ID, err)
 	}
 	added, err := s.addNonvoter(resp)
 	if err != nil {
@@ -233,63 +234,4 @@ func (s *Store) RemovePeer(ctx context.Context, id string) error {
 		return fmt.Errorf("cannot remove %s: only %d of the remaining %d nodes are reachable, which is not a quorum", id, reachable, remaining)
 	}
 	return s.awaitFuture("remove "+id, s.raft.RemoveServer(raft.ServerID(id), 0, peerTimeout))
-}
-
-// Peers returns all members of the cluster, including this node. It queries each of them for
-// its current state.
-func (s *Store) Peers(ctx context.Context) []Peer {
-	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
-	defer cancel()
-	leader, _ := s.Leader()
-	servers := s.servers()
-	peers := make([]Peer, len(servers))
-	var wg sync.WaitGroup
-	for i, server := range servers {
-		p := &peers[i]
-		p.Node = Node{ID: string(server.ID), Address: string(server.Address)}
-		p.Voter, p.Leader = server.Suffrage == raft.Voter, leader.ID == p.ID
-		if p.ID == s.node.ID {
-			p.Node, p.Applied, p.Format = s.node, s.raft.AppliedIndex(), s.config.MaxFormat
-			p.Disk = s.Disk()
-			p.Version = s.config.Version
-			p.Certificate = s.Certificate()
-			continue
-		}
-		if s.peers == nil {
-			p.Trouble = s.requirePeers().Error()
-			continue
-		}
-		wg.Go(func() {
-			resp, err := s.peers.call(ctx, p.Address, peerRequest{})
-			if err != nil {
-				p.Trouble = err.Error()
-				return
-			}
-			p.URL = resp.URL
-			p.Applied = resp.Applied
-			p.Format = max(resp.Format, 1)
-			p.Disk = resp.Disk
-			p.Version = resp.Version
-			p.Certificate = resp.Certificate
-		})
-	}
-	wg.Wait()
-	setLag(peers)
-	return peers
-}
-
-// Certificate describes the certificates of this node. It returns nil if there are none.
-func (s *Store) Certificate() *mtls.Status { return s.config.TLS.Status() }
-
-// setLag compares each reachable node with the one that has applied the most.
-func setLag(peers []Peer) {
-	var newest uint64
-	for _, p := range peers {
-		newest = max(newest, p.Applied)
-	}
-	for i, p := range peers {
-		if p.Trouble == "" {
-			peers[i].Lag = newest - p.Applied
-		}
-	}
 }

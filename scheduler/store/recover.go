@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -57,6 +58,9 @@ func recoverState(dir string, withoutJobs []core.Key, apply applyFunc) (*Recover
 	fsm := newStateMachine(&Config{apply: r.applyOrSkip, Log: func(string, ...any) {}}, func(error) {})
 	if err := catchPanic(func() error { return node.replay(fsm, r.beginEntry) }); err != nil {
 		return nil, err
+	}
+	if fsm.current.index == 0 {
+		return nil, node.readError(errors.New("the log is empty"))
 	}
 	r.State = fsm.current.state
 	r.Index = fsm.current.index

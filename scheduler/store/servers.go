@@ -28,6 +28,16 @@ func (l serverList) hasVoter(n Node) bool {
 	})
 }
 
+// addressOf returns the node's stored address, or its current one if none is stored.
+func (l serverList) addressOf(n Node) string {
+	for _, server := range l {
+		if string(server.ID) == n.ID && server.Address != placeholderAddress {
+			return string(server.Address)
+		}
+	}
+	return n.Address
+}
+
 func (l serverList) voterCount() int {
 	n := 0
 	for _, server := range l {

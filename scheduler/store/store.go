@@ -36,6 +36,14 @@ type Store struct {
 	wasMember   bool           // whether this node was a member of its cluster before it was opened
 	peers       *peerTransport // the connections to other nodes; nil for a single node
 
+	identityMu waitLock // guards self
+	self       identity
+
+	openedAt   time.Time
+	quietSince atomic.Pointer[time.Time] // when another cluster last called, or the store was opened
+	joinError  atomic.Pointer[error]     // why the last attempt to join has failed
+	writes     *writeMonitor
+
 	gate   waitLock // locked for reading by proposals, and for writing by Restore, Close and transferLeadership
 	closed bool     // guarded by gate
 
@@ -114,14 +122,41 @@ func (s *Store) record(ctx context.Context, e entry) (any, error) {
 			return nil, fmt.Errorf("%w: %w", ErrUnreadable, err)
 		}
 	}
+	if s.hasResigned() {
+		return nil, fmt.Errorf("%w: %w", ErrNotLeading, errDiskHangs)
+	}
 	if len(e.Events) > 0 {
 		if err := s.checkSpace(len(data)); err != nil {
 			return nil, err
 		}
 	}
-	s.gate.RLock()
-	defer s.gate.RUnlock()
-	return s.write(ctx, data)
+	return s.writeUnlessHung(ctx, data)
+}
+
+// writeUnlessHung is like write, but locks gate itself, and stops waiting if this node resigns because
+// its disk hangs. The write then continues in the background; Close waits for it through gate.
+func (s *Store) writeUnlessHung(ctx context.Context, data []byte) (any, error) {
+	var result any
+	done := make(chan error, 1)
+	go func() {
+		s.gate.RLock()
+		defer s.gate.RUnlock()
+		var err error
+		result, err = s.write(ctx, data)
+		done <- err
+	}()
+	hung := s.writes.whenHung()
+	for {
+		select {
+		case err := <-done:
+			return result, err
+		case <-hung:
+			if s.servers().voterCount() > 1 {
+				return nil, fmt.Errorf("%w: %w", ErrUncertain, errDiskHangs)
+			}
+			hung = nil
+		}
+	}
 }
 
 // write writes an encoded entry. It is called with gate locked.
@@ -187,23 +222,30 @@ func (s *Store) Ready() bool {
 }
 
 // Age returns how old the state of this node may be: the time since the last contact with
-// the leader, or since the last event if there was no contact yet. It is 0 on the leader.
+// the leader, or since the last event if there was no contact yet, or else since the store was opened.
+// It is 0 on the leader, and only there.
 func (s *Store) Age() time.Duration {
-	if s.raft.State() == raft.Leader {
+	if s.raft.State() == raft.Leader && !s.hasResigned() {
 		return 0
+	}
+	if hang := s.writes.hangTime(); hang > 0 { // heartbeats still arrive, but no entries
+		return hang
 	}
 	lastContact := s.raft.LastContact()
 	if lastContact.IsZero() {
 		s.View(func(state *core.State) { lastContact = state.Now })
 	}
-	return time.Since(lastContact)
+	if lastContact.IsZero() {
+		lastContact = s.openedAt
+	}
+	return max(time.Since(lastContact), time.Nanosecond)
 }
 
 // Leader returns the leader, as far as this node knows it. The URL may be missing at the
 // very beginning of a term.
 func (s *Store) Leader() (Node, bool) {
 	address, id := s.raft.LeaderWithID()
-	if id == "" {
+	if id == "" || (string(id) == s.node.ID && s.hasResigned()) {
 		return Node{}, false
 	}
 	s.fsm.mu.RLock()

@@ -27,6 +27,9 @@ func mustOpen(t testing.TB, c Config) *Store {
 	if c.Log == nil {
 		c.Log = func(format string, args ...any) { t.Logf(c.Name+": "+format, args...) }
 	}
+	if c.Listener == nil { // in real time
+		c.listenTime = time.Millisecond
+	}
 	s, err := Open(c)
 	if err != nil {
 		t.Fatal(err)

@@ -94,7 +94,7 @@ func (s *Store) yieldLeadership(ctx context.Context, required int64, backoffs ma
 func (s *Store) currentVoters(ctx context.Context) []Peer {
 	settled := s.settledIndex.Load()
 	return slices.DeleteFunc(s.Peers(ctx), func(p Peer) bool {
-		return p.ID == s.node.ID || !p.Voter || p.Trouble != "" || p.Applied < settled
+		return p.ID == s.node.ID || !p.Voter || p.Trouble != "" || p.Stall != "" || p.Applied < settled
 	})
 }
 

@@ -31,6 +31,8 @@ type peerTransport struct {
 	raftConns   chan net.Conn
 	acceptAfter time.Time // no connection is passed to raft before this time; see leaseDuration
 
+	onForeignCall func() // called for each raft connection from another cluster
+
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -47,6 +49,8 @@ const (
 	handshakeTimeout = 5 * time.Second
 	maxMessageBytes  = 1 << 20 // maximum size of a request or a response
 )
+
+var errDifferentCluster = errors.New("the peer belongs to a different cluster")
 
 func listen(c *Config, handler func(context.Context, peerRequest) peerResponse) (*peerTransport, error) {
 	if c.usesTLS() {
@@ -66,6 +70,8 @@ func listen(c *Config, handler func(context.Context, peerRequest) peerResponse) 
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t, nil
 }
+
+func (t *peerTransport) clusterID() string { return t.cluster.Load().(string) }
 
 // serve accepts connections until Close.
 func (t *peerTransport) serve() {
@@ -115,8 +121,20 @@ func (t *peerTransport) handleConn(accepted net.Conn) error {
 		return fmt.Errorf("read handshake: %w", err)
 	}
 	kind, cluster := string(buf[:len(raftProtocol)]), strings.TrimSpace(string(buf[len(raftProtocol):]))
-	if localCluster := t.cluster.Load(); kind != raftProtocol && kind != peerProtocol || cluster != localCluster && (kind == raftProtocol || cluster != "" && localCluster != "") {
-		return fmt.Errorf("the peer belongs to a different cluster")
+	local := t.clusterID()
+	switch {
+	case kind != raftProtocol && kind != peerProtocol:
+		return errors.New("the peer is not a scheduler node")
+	case kind == raftProtocol && cluster == "":
+		return errors.New("the peer belongs to no cluster")
+	case kind == raftProtocol && cluster != local:
+		t.onForeignCall()
+		if local == "" { // the callers expect the node that had this address before
+			return nil
+		}
+		return errDifferentCluster
+	case cluster != local && cluster != "" && local != "":
+		return errDifferentCluster
 	}
 	if kind == peerProtocol {
 		return t.serveRequest(conn)
