@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
@@ -84,6 +85,9 @@ func (c *call) fromServiceError(e *service.Error) *statusError {
 }
 
 func (c *call) redirectToLeader(e *service.NotLeaderError) *statusError {
+	if e.Outage == nil { // longer than a failover, so that a client that gives up learns the reason
+		c.w.Header().Set("Dewar-Retry-For", strconv.Itoa(int(1.5*c.svc.Node().FailoverTime().Seconds())))
+	}
 	if e.Leader.URL == "" {
 		c.w.Header().Set("Retry-After", "1")
 		return statusErrorf(http.StatusServiceUnavailable, "", "%v", e)

@@ -115,6 +115,9 @@ func (c *call) checkNode(r *route) error {
 	if r.minRole == service.Nobody {
 		return nil
 	}
+	if r.path == clusterPath && c.svc.Node().Outage() != nil { // it explains the outage, and requires no state
+		return nil
+	}
 	if err := c.svc.Node().RequireReady(); err != nil || !r.leaderOnly {
 		return err
 	}

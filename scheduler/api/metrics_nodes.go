@@ -14,7 +14,7 @@ const peerScrapeTimeout = time.Second
 type nodeCollector struct{ metricSource }
 
 var (
-	diskFree     = prometheus.NewDesc("dewar_scheduler_disk_free_bytes", "Free space on the file system of the data directory.", nil, nil)
+	diskFree     = prometheus.NewDesc("dewar_scheduler_disk_free_bytes", "Free space on the file system of the data directory; 0 if it is out of inodes.", nil, nil)
 	diskRequired = prometheus.NewDesc("dewar_scheduler_disk_required_bytes", "Free space that this node requires to record changes.", nil, nil)
 	nodeLag      = prometheus.NewDesc("dewar_scheduler_node_lag_entries", "Log entries that a reachable node has yet to apply. Only the leader reports it.", []string{"node"}, nil)
 

@@ -26,7 +26,10 @@ type (
 	stream  struct{} // lines of text
 )
 
-const jobPattern = "/v1/jobs/{role}/{environment}/{name}"
+const (
+	jobPattern  = "/v1/jobs/{role}/{environment}/{name}"
+	clusterPath = "/v1/cluster"
+)
 
 var jobParameter = parameter{"job", "pattern of job keys, with * and ? as wildcards (example: www/prod/*)"}
 
@@ -77,7 +80,7 @@ var routes = []route{
 	{http.MethodGet, "/v1/events", service.Read, false, "Streams server-sent events whose data is an Event. Secrets in jobs are hidden as in config. The ID of each event is its cursor, so a client that reconnects with Last-Event-ID misses nothing. Status 410 means that the events after the cursor have expired: read the jobs again and continue from their cursor.",
 		[]parameter{{"after", "return only the events after this cursor; 0 returns all retained events; default: only new events"}, jobParameter}, nil, stream{}, streaming((*call).streamEvents)},
 	{http.MethodGet, "/v1/identity", service.Read, false, "Returns the name and permissions of the request's token.", nil, nil, v1.Identity{}, (*call).identity},
-	{http.MethodGet, "/v1/cluster", service.Read, false, "Describes the scheduler's nodes.", nil, nil, v1.Cluster{}, (*call).clusterStatus},
+	{http.MethodGet, clusterPath, service.Read, false, "Describes the scheduler's nodes.", nil, nil, v1.Cluster{}, (*call).clusterStatus},
 	{http.MethodGet, "/v1/cluster/drains", service.Read, false, "Lists the drained and draining hosts, with their remaining tasks.", nil, nil, v1.Drains{}, (*call).listDrains},
 	{http.MethodPost, "/v1/cluster/drain", service.Admin, true, "Drains hosts: their tasks are replaced on other hosts, as many at a time as each job's sla_policy allows.", nil, v1.Maintenance{}, v1.Drains{}, clusterOperation((*service.Service).Drain)},
 	{http.MethodPost, "/v1/cluster/activate", service.Admin, true, "Returns drained hosts to service.", nil, v1.Activation{}, v1.Drains{}, clusterOperation((*service.Service).Activate)},

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"net"
 	"net/http"
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
@@ -60,21 +59,40 @@ func (t tailBuffer) endsBackup() bool {
 	return ended && bytes.HasPrefix(text[bytes.LastIndexByte(text, '\n')+1:], []byte(`{"end":`))
 }
 
-// Put sends a body that may be large. It skips nodes to which it cannot connect, and does not
-// retry otherwise. result is as in Do.
+// Put sends a body that may be large. It skips nodes to which it cannot connect. If body is an
+// io.Seeker, it also waits for a leader. It does not retry otherwise. result is as in Do.
 func (c *Client) Put(ctx context.Context, path string, body io.Reader, size int64, result any) error {
-	err := errNoAddress
-	for _, base := range c.URLs {
-		err = c.putAt(ctx, base, path, body, size, result)
-		if op, ok := errors.AsType[*net.OpError](err); !ok || op.Op != "dial" {
-			break
+	if len(c.URLs) == 0 {
+		return errNoAddress
+	}
+	retry := c.newRetrier()
+	for n := 1; ; n++ {
+		leaderless := false
+		for _, base := range c.URLs {
+			err := c.putAt(ctx, base, path, body, size, result, retry)
+			_, noLeader := errors.AsType[noLeaderError](err)
+			if !noLeader && !isDialError(err) {
+				return err
+			}
+			leaderless = leaderless || noLeader
+			retry.record(err)
+		}
+		if !leaderless || retry.expired() {
+			return retry.err
+		}
+		if err := retry.wait(ctx, n); err != nil {
+			return err
 		}
 	}
-	return err
 }
 
+// noLeaderError is the response of a node that knows no leader. The body of the request has been rewound.
+type noLeaderError struct{ error }
+
+func (e noLeaderError) Unwrap() error { return e.error }
+
 // putAt sends a body to the node at base, or to the one to which it redirects.
-func (c *Client) putAt(ctx context.Context, base, path string, body io.Reader, size int64, result any) error {
+func (c *Client) putAt(ctx context.Context, base, path string, body io.Reader, size int64, result any, retry *retrier) error {
 	r := request{method: http.MethodPut, path: path, header: c.header(), size: size, timeout: math.MaxInt64 / 8}
 	r.header.Set("Expect", "100-continue") // a node that rejects or redirects the request does not get the body
 	for range maxRedirects {
@@ -94,7 +112,9 @@ func (c *Client) putAt(ctx context.Context, base, path string, body io.Reader, s
 			}
 			return json.Unmarshal(data, result)
 		}
-		if base, err = redirectTarget(base, path, resp); err != nil {
+		retry.extend(resp.Header)
+		noLeader := resp.StatusCode == http.StatusServiceUnavailable && resp.Header.Get("Retry-After") != ""
+		if base, err = redirectTarget(base, path, resp); err != nil && !noLeader {
 			return parseErrorResponse(resp.StatusCode, data)
 		}
 		<-sent.Done()
@@ -104,6 +124,9 @@ func (c *Client) putAt(ctx context.Context, base, path string, body io.Reader, s
 		}
 		if _, err := seeker.Seek(0, io.SeekStart); err != nil {
 			return err
+		}
+		if noLeader {
+			return noLeaderError{parseErrorResponse(resp.StatusCode, data)}
 		}
 	}
 	return errors.New("too many redirects between scheduler nodes")

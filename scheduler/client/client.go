@@ -25,7 +25,7 @@ type Client struct {
 	User   string   // user name for the audit log, sent if Token is empty
 	CAFile string   // file of CA certificates to trust instead of the system's
 
-	RetryTimeout    time.Duration // how long to retry while nodes are unreachable or have no leader; 0 means 10 s
+	RetryTimeout    time.Duration // how long to retry while nodes are unreachable or have no leader; 0 means 10 s, or as long as the nodes say that a failover may take
 	ResponseTimeout time.Duration // how long to wait for an unresponsive node before trying the next; 0 means 5 s
 
 	Note func(format string, args ...any) // prints notices for the user, such as retries and stale responses; may be nil
@@ -131,8 +131,7 @@ func (c *Client) send(ctx context.Context, r request, body []byte) (*http.Respon
 	if len(c.URLs) == 0 {
 		return nil, errNoAddress
 	}
-	retryTimeout := cmp.Or(c.RetryTimeout, c.Patience, 10*time.Second)
-	deadline := time.Now().Add(retryTimeout)
+	retry := c.newRetrier()
 	r.timeout = c.responseTimeout()
 	nodes := c.URLs
 	if preferred := c.preferredNode.Load(); preferred != nil {
@@ -153,6 +152,7 @@ func (c *Client) send(ctx context.Context, r request, body []byte) (*http.Respon
 		default:
 			data, _ := readResponse(resp) // a truncated error body is acceptable
 			err = parseErrorResponse(resp.StatusCode, data)
+			retry.extend(resp.Header)
 			if next, redirectErr := redirectTarget(base, r.path, resp); redirectErr == nil && redirectCount < maxRedirects {
 				base = next
 				redirectCount++
@@ -162,17 +162,13 @@ func (c *Client) send(ctx context.Context, r request, body []byte) (*http.Respon
 				return nil, err
 			}
 		}
-		if ctx.Err() != nil || !time.Now().Before(deadline) && n >= len(nodes) {
-			return nil, err
-		}
-		if !c.retrying.Swap(true) {
-			c.logf("scheduler is unavailable; retrying for %v", retryTimeout)
+		retry.record(err)
+		if ctx.Err() != nil || (retry.expired() && n >= len(nodes)) {
+			return nil, retry.err
 		}
 		base, redirectCount = nodes[(r.firstNode+n)%len(nodes)], 0
-		select {
-		case <-time.After(min(time.Duration(n)*100*time.Millisecond, time.Second)):
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
+		if err := retry.wait(ctx, n); err != nil {
+			return nil, err
 		}
 	}
 }

@@ -11,12 +11,19 @@ import (
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
-// ClusterStatus returns the status of the scheduler's nodes.
+// ClusterStatus returns the status of the scheduler's nodes. It prefers the view of a node that knows
+// a leader, and then of one that is a member.
 func (c *Client) ClusterStatus(ctx context.Context) (*v1.Cluster, error) {
 	status, err := call[v1.Cluster](ctx, c, http.MethodGet, "/v1/cluster", nil)
+	for i := 0; err == nil && status.Leader == "" && len(c.URLs) > 1 && i < len(c.URLs); i++ {
+		var other v1.Cluster
+		if c.getFrom(ctx, c.URLs[i], "/v1/cluster", &other) && (other.Leader != "" || len(other.Peers) > len(status.Peers)) {
+			status = &other
+		}
+	}
 	if err == nil && status.Mesos == "" { // only the leader knows
 		var fromLeader v1.Cluster
-		if c.getFromLeader(ctx, status.URL, "/v1/cluster", &fromLeader) {
+		if c.getFrom(ctx, status.URL, "/v1/cluster", &fromLeader) {
 			status.Mesos = fromLeader.Mesos
 			status.Warnings = fromLeader.Warnings
 		}
@@ -24,12 +31,12 @@ func (c *Client) ClusterStatus(ctx context.Context) (*v1.Cluster, error) {
 	return status, err
 }
 
-// leaderTimeout is how long the leader may take to complete a follower's response.
+// leaderTimeout is how long the leader, or another node, may take to complete a follower's response.
 const leaderTimeout = 3 * time.Second
 
-// getFromLeader makes one attempt to read path from the leader at base, and reports whether it
+// getFrom makes one attempt to read path from the node at base, and reports whether it
 // succeeded. Like a redirect, it never sends the token without TLS if the client uses TLS.
-func (c *Client) getFromLeader(ctx context.Context, base, path string, result any) bool {
+func (c *Client) getFrom(ctx context.Context, base, path string, result any) bool {
 	isTLS := func(url string) bool { return strings.HasPrefix(url, "https:") }
 	if base == "" || !isTLS(base) && slices.ContainsFunc(c.URLs, isTLS) {
 		return false
@@ -58,7 +65,7 @@ func (c *Client) ListAgents(ctx context.Context) ([]v1.Agent, error) {
 	var list v1.Agents
 	err := c.Do(ctx, http.MethodGet, "/v1/agents", nil, &list)
 	var fromLeader v1.Agents
-	if err == nil && c.getFromLeader(ctx, list.LeaderURL, "/v1/agents", &fromLeader) {
+	if err == nil && c.getFrom(ctx, list.LeaderURL, "/v1/agents", &fromLeader) {
 		return fromLeader.Agents, nil
 	}
 	return list.Agents, err

@@ -51,9 +51,13 @@ func (s *Service) Cluster(ctx context.Context, p Principal) (v1.Cluster, error) 
 		out.Warnings = s.config.Loop.Warnings()
 	}
 	s.store.View(func(state *core.State) { out.Framework = state.Framework })
-	for _, peer := range s.store.Peers(ctx) {
+	peers := s.store.Peers(ctx)
+	for _, peer := range peers {
 		out.Peers = append(out.Peers, peerStatus(peer))
 		out.Warnings = slices.Concat(out.Warnings, certificateWarnings(peer.ID, peer.Certificate, time.Now()))
+	}
+	if out.Leader == "" {
+		out.Warnings = append(out.Warnings, explainNoLeader(s.store.Outage(), peers)...)
 	}
 	return redacted(p, NoJob, out), nil
 }
@@ -66,5 +70,6 @@ func peerStatus(p store.Peer) v1.Peer {
 	if err := p.Disk.Err(); err != nil {
 		out.DiskError = err.Error()
 	}
+	out.DiskError = cmp.Or(p.Stall, out.DiskError)
 	return out
 }

@@ -56,10 +56,13 @@ func wrapError(code Code, cause error) *Error {
 // NotLeaderError means that the request must be sent to the leader.
 type NotLeaderError struct {
 	Leader store.Node // zero if there is no leader; its URL may be unknown
+	Outage error      // why there is no leader; nil if one is known, or an election may be in progress
 }
 
 func (e *NotLeaderError) Error() string {
 	switch {
+	case e.Outage != nil:
+		return fmt.Sprintf(`the scheduler has no leader: %v; "dewar cluster status" shows what to do`, e.Outage)
 	case e.Leader.ID == "":
 		return "the scheduler has no leader; retry in a second"
 	case e.Leader.URL == "":

@@ -26,9 +26,20 @@ func (n *Node) Age() time.Duration { return n.store.Age() }
 // IsLeader reports whether this node is the leader.
 func (n *Node) IsLeader() bool { return n.store.Age() == 0 }
 
-// IsWorkingLeader reports whether load balancers should choose this node. It ignores the disk: a
+// IsWorkingLeader reports whether load balancers should choose this node. It ignores free space: a
 // leader that found no successor with space still serves reads, and there is no better node.
-func (n *Node) IsWorkingLeader() bool { return n.IsLeader() && n.store.HasTerm() }
+func (n *Node) IsWorkingLeader() bool {
+	return n.IsLeader() && n.store.HasTerm() && n.StallError() == nil
+}
+
+// StallError returns an error while this node cannot write.
+func (n *Node) StallError() error { return n.store.StallError() }
+
+// Outage explains why this node has known no leader for longer than FailoverTime, or returns nil.
+func (n *Node) Outage() error { return n.store.Outage() }
+
+// FailoverTime returns how long the nodes may take to replace their leader.
+func (n *Node) FailoverTime() time.Duration { return n.store.FailoverTime() }
 
 // Leader returns the leader, if there is one.
 func (n *Node) Leader() (leader store.Node, known bool) { return n.store.Leader() }
@@ -54,9 +65,9 @@ func (n *Node) RequireReady() error {
 
 func (n *Node) notLeaderError() *NotLeaderError {
 	if leader, known := n.store.Leader(); known {
-		return &NotLeaderError{leader}
+		return &NotLeaderError{Leader: leader}
 	}
-	return &NotLeaderError{}
+	return &NotLeaderError{Outage: n.Outage()}
 }
 
 // Session returns why there is no session with the Mesos master, or nil if there is one.
@@ -83,14 +94,23 @@ func (n *Node) MesosStatus() string {
 	}
 }
 
-// Health returns the health of this node. A node is unhealthy if it is low on disk space, is a
-// leader that cannot write, or has been out of contact with the leader for so long that its
+var errNotReady = errors.New("this node has not loaded the state yet")
+
+// Health returns the health of this node. A node is unhealthy if it cannot write, is low on disk
+// space, has not loaded the state, or has been out of contact with the leader for so long that its
 // responses are stale.
 func (n *Node) Health() (h v1.Health, healthy bool) {
 	const maxAge = 30 * time.Second
 	age := n.Age()
 	h = v1.Health{Leader: age == 0, Age: age.Seconds()}
-	switch err := cmp.Or(n.store.Err(), n.store.StallError(), n.store.Disk().Err()); {
+	err := cmp.Or(n.store.Err(), n.StallError())
+	if err == nil { // statfs may hang along with the writes
+		err = n.store.Disk().Err()
+	}
+	if err == nil && !n.store.Ready() {
+		err = cmp.Or(n.Outage(), errNotReady)
+	}
+	switch {
 	case err != nil:
 		h.Status = text.RedactURLs(err.Error())
 	case age > maxAge:

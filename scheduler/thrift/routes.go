@@ -43,6 +43,8 @@ func (c *call) serveLeaderHealth() {
 	switch leader, known := c.svc.Node().Leader(); {
 	case c.svc.Node().IsWorkingLeader():
 		fmt.Fprintln(c.w, "this node is the leader")
+	case c.svc.Node().StallError() != nil:
+		http.Error(c.w, "this node cannot write", http.StatusServiceUnavailable)
 	case c.svc.Node().IsLeader():
 		http.Error(c.w, "this node was elected but does not accept changes yet", http.StatusServiceUnavailable)
 	case known:

@@ -79,6 +79,8 @@ const (
 // Codes of a warning about a scheduler node.
 const (
 	CauseCertificate = "certificate" // its certificate or CA is invalid, or expires within 30 days
+	CauseNoLeader    = "no_leader"   // it has known no leader for longer than an election takes
+	CauseNoQuorum    = "no_quorum"   // too few nodes respond to elect one
 )
 
 // Codes of a veto.

@@ -90,7 +90,7 @@ type Cluster struct {
 
 	Master string `json:"master,omitempty"` // host:port of the Mesos master to which the leader is connected; set only by the leader
 
-	Warnings []Cause `json:"warnings,omitempty"` // problems with certificates and, only from the leader, with volumes and reservations
+	Warnings []Cause `json:"warnings,omitempty"` // problems with certificates, with elections and, only from the leader, with volumes and reservations
 }
 
 // Peer is a scheduler node that replicates the log. Only the address is required to add a peer.
@@ -103,7 +103,7 @@ type Peer struct {
 	Trouble string `json:"trouble,omitempty"` // why the peer is unreachable
 
 	Lag       *int   `json:"lag,omitempty"`        // number of log entries that the peer has yet to apply; absent if it is unreachable
-	DiskError string `json:"disk_error,omitempty"` // set while the peer has too little disk space to record changes
+	DiskError string `json:"disk_error,omitempty"` // set while the peer has too little disk space to record changes, or cannot write
 	Version   string `json:"version,omitempty"`    // absent if the peer is unreachable or too old to report it
 }
 

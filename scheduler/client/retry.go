@@ -1,0 +1,66 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"strconv"
+	"time"
+)
+
+const (
+	defaultRetryTimeout = 10 * time.Second
+	maxRetrySeconds     = 120 // limits what a node can request
+)
+
+// retrier decides how long one request is retried.
+type retrier struct {
+	client  *Client
+	start   time.Time
+	timeout time.Duration
+	logged  time.Duration // the timeout that this request has reported to the user; 0 if none
+	err     error         // the error to return after the last attempt
+}
+
+func (c *Client) newRetrier() *retrier {
+	return &retrier{client: c, start: time.Now(), timeout: cmp.Or(c.RetryTimeout, c.Patience, defaultRetryTimeout)}
+}
+
+// extend raises the default timeout to what a node's response requests. Elections take longer with a
+// raft-multiplier.
+func (r *retrier) extend(header http.Header) {
+	seconds, err := strconv.Atoi(header.Get("Dewar-Retry-For"))
+	if err == nil && cmp.Or(r.client.RetryTimeout, r.client.Patience) == 0 {
+		r.timeout = max(r.timeout, time.Duration(min(seconds, maxRetrySeconds))*time.Second)
+	}
+}
+
+// record notes the error of an attempt. A node that is down does not hide the response of another.
+func (r *retrier) record(err error) {
+	if !isDialError(err) || StatusCode(r.err) == 0 {
+		r.err = err
+	}
+}
+
+func (r *retrier) expired() bool { return time.Since(r.start) >= r.timeout }
+
+// wait pauses after a failed attempt, counted from 1. It fails if ctx is done.
+func (r *retrier) wait(ctx context.Context, attempt int) error {
+	if !r.client.retrying.Swap(true) || (r.logged != 0 && r.logged != r.timeout) {
+		r.logged = r.timeout
+		r.client.logf("scheduler is unavailable; retrying for %v", r.timeout)
+	}
+	select {
+	case <-time.After(min(time.Duration(attempt)*100*time.Millisecond, time.Second)):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func isDialError(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial"
+}
