@@ -1,16 +1,19 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/view/jobs"
 )
 
 type backupOptions struct {
@@ -24,7 +27,7 @@ func newBackupCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc
 	return &cobra.Command{
 		Use:   "backup [FILE]",
 		Short: "Back up the scheduler's state",
-		Long:  "Write the scheduler's entire state as JSON lines to FILE, or to stdout.",
+		Long:  "Write the scheduler's entire state as JSON lines to FILE, or to stdout, and print the time of its last entry. A node without a leader may lack the last changes.",
 		Args:  cmdutil.RangeArgs(0, 1, "at most one FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
@@ -44,7 +47,11 @@ func runBackup(ctx context.Context, opts *backupOptions) error {
 		return err
 	}
 	if opts.path == "" {
-		return schedutil.WithExitCode(c.Backup(ctx, opts.streams.Out))
+		summary, err := downloadBackup(ctx, c, opts.streams.Out)
+		if err == nil {
+			opts.streams.Logf("wrote %s", summary)
+		}
+		return err
 	}
 	if info, err := os.Stat(opts.path); err == nil && info.IsDir() {
 		return schedutil.UsageErrorf("write backup: %s is a directory", task.Quote(opts.path))
@@ -55,49 +62,30 @@ func runBackup(ctx context.Context, opts *backupOptions) error {
 	if err != nil {
 		return schedutil.UsageErrorf("write backup: %w", err)
 	}
-	err = errors.Join(schedutil.WithExitCode(c.Backup(ctx, f)), f.Sync(), f.Close())
+	summary, err := downloadBackup(ctx, c, f)
+	err = errors.Join(err, f.Sync(), f.Close())
 	if err == nil {
 		err = os.Rename(f.Name(), opts.path)
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
-	return nil
+	return opts.streams.Printf("wrote %s: %s\n", task.Quote(opts.path), summary)
 }
 
-func newRestoreCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	opts := &backupOptions{streams: streams, client: newClient}
-	return &cobra.Command{
-		Use:   "restore FILE",
-		Short: "Replace the scheduler's entire state with a backup",
-		Args:  cmdutil.RangeArgs(1, 1, "a FILE"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			opts.path = args[0]
-			return runRestore(cmd.Context(), opts)
-		},
-	}
-}
-
-func runRestore(ctx context.Context, opts *backupOptions) error {
-	f, err := os.Open(opts.path)
+// downloadBackup writes a backup to w, and summarizes it.
+func downloadBackup(ctx context.Context, c *client.Client, w io.Writer) (*backupSummary, error) {
+	reader, writer := io.Pipe()
+	downloaded := make(chan error)
+	go func() {
+		err := c.Backup(ctx, io.MultiWriter(w, writer))
+		writer.Close()
+		downloaded <- schedutil.WithExitCode(err)
+	}()
+	summary, err := summarizeBackup(reader)
 	if err != nil {
-		return schedutil.UsageErrorf("read backup: %w", err)
+		err = fmt.Errorf("read backup: %w", err)
 	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil || !info.Mode().IsRegular() {
-		return schedutil.UsageErrorf("read backup: %s is not a regular file", task.Quote(opts.path))
-	}
-	c, err := opts.client()
-	if err != nil {
-		return err
-	}
-	status, err := c.Restore(ctx, f, info.Size())
-	if err != nil {
-		return schedutil.WithExitCode(err)
-	}
-	if status.Mesos == "" {
-		status.Mesos = `not connected yet; see "dewar cluster status"`
-	}
-	return opts.streams.Printf("restored the scheduler's state from %s\n\n%s", task.Quote(opts.path), jobs.Cluster(status))
+	_, _ = io.Copy(io.Discard, reader) // the pipe cannot fail
+	return summary, cmp.Or(<-downloaded, err)
 }
