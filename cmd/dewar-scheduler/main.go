@@ -3,7 +3,7 @@
 //
 //	dewar-scheduler --master HOST:PORT,… | zk://HOST:PORT,…/mesos [option…]
 //	dewar-scheduler local [FILE…]            execute dewar-local
-//	dewar-scheduler recover --dir DIR FILE   a backup without the log entries that panic
+//	dewar-scheduler recover --dir DIR FILE   a backup from a stopped node, without entries that panic
 //
 // One node is enough. Three or five, started with --peers and --join, tolerate one or two
 // failures. Every option can also be set in the environment (--tokens as DEWAR_TOKENS)
@@ -11,7 +11,8 @@
 // keep running, and no state is lost.
 //
 // Exit status: 0 stopped on request; 1 from check-configured: no master is configured;
-// 100 usage error, or a panic that recurs at every start; 111 system error.
+// 100 usage error, a panic that recurs at every start, or an empty directory in place of a
+// member's; 111 system error.
 package main
 
 import (

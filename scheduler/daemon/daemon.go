@@ -10,6 +10,7 @@ import (
 	"github.com/dewarhq/dewar/internal/config/flags"
 	"github.com/dewarhq/dewar/internal/program"
 	"github.com/dewarhq/dewar/scheduler/api"
+	"github.com/dewarhq/dewar/scheduler/store"
 )
 
 const longHelp = `Dewar-scheduler keeps jobs running on a Mesos cluster.
@@ -40,7 +41,11 @@ func rootCommand(version string) *cobra.Command {
 			for _, warning := range warnings {
 				logf("%s", warning)
 			}
-			return serve(c.Context(), s, logf)
+			err = serve(c.Context(), s, logf)
+			if errors.Is(err, store.ErrOtherCluster) { // a restart does not help
+				return &program.ExitError{Status: program.ExitUsage, Err: err}
+			}
+			return err
 		},
 	}
 	root.Flags().SortFlags = false

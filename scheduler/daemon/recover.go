@@ -17,19 +17,19 @@ import (
 	"github.com/dewarhq/dewar/scheduler/store"
 )
 
-const recoverHelp = `Write a backup from the directory of a stopped scheduler that panics while
-applying its log. Events that cause a panic are omitted and listed, timers that cause one
-are canceled, and everything else is kept. The directory is not modified.
+const recoverHelp = `Write a backup from the directory of a stopped scheduler, if the cluster has lost its
+majority or panics while applying its log. Events that cause a panic are omitted and listed,
+timers that cause one are canceled, and everything else is kept. The directory is not modified.
 
-Run this on a node that reported the panic, with the same version of the program. Then restore
-FILE into an empty cluster with "dewar cluster restore".`
+Run this on the node with the newest log, or on one that reported the panic, with the same
+version of the program. Then restore FILE into an empty cluster with "dewar cluster restore".`
 
 func recoverCommand() *cobra.Command {
 	var dir string
 	var without []string
 	c := &cobra.Command{
 		Use:   "recover --dir DIR FILE",
-		Short: "Write a backup without the log entries that panic",
+		Short: "Write a backup from the directory of a stopped scheduler",
 		Long:  recoverHelp,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 || dir == "" {
@@ -94,8 +94,8 @@ func isInside(dir, path string) bool {
 // recoveryReport describes what the backup lacks, and what to do next.
 func recoveryReport(r *store.Recovery, path string, without []string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "wrote %s: %s and %s as of %s (log entry %d)\n", path,
-		text.Count(len(r.State.Jobs), "job"), text.Count(len(r.State.Tasks), "task"), r.State.Now.Format(time.RFC3339), r.Index)
+	fmt.Fprintf(&b, "wrote %s: %s and %s; the last entry (number %d) is from %s\n", path,
+		text.Count(len(r.State.Jobs), "job"), text.Count(len(r.State.Tasks), "task"), r.Index, r.State.Now.Format(time.RFC3339))
 	for _, p := range r.Skipped {
 		fmt.Fprintf(&b, "  omitted: %s: %v\n", p.Describe(), p.Value)
 	}
@@ -112,8 +112,8 @@ func recoveryReport(r *store.Recovery, path string, without []string) string {
 		b.WriteString("A task whose timer was canceled no longer times out. Restart its instance if it is stuck.\n")
 	}
 	if len(r.Skipped)+len(r.Canceled) == 0 {
-		b.WriteString("warning: nothing in this log panics. If this node reported the panic, just start it again.\n" +
-			"Otherwise its log may be behind: use the directory of a node that reported the panic.\n")
+		b.WriteString("This node may lack the last changes; if others have survived, use the one with the latest entry.\n" +
+			"Nothing in this log panics. If this node reported a panic, just start it again; if another did, use its directory.\n")
 	}
 	if r.UnknownLaunches > 0 {
 		fmt.Fprintf(&b, "warning: the backup lacks %s launched after the panicking event, and a restore kills such tasks.\n"+
@@ -125,16 +125,18 @@ func recoveryReport(r *store.Recovery, path string, without []string) string {
 		fmt.Fprintf(&b, "warning: this version will panic again after the restore (%v); install a different version first\n", p.Value)
 	}
 	fmt.Fprintf(&b, nextSteps, text.ShellQuote(path))
+	if len(r.Skipped)+len(r.Canceled) > 0 {
+		b.WriteString("If the same job causes another panic, recover again with --without-job KEY.\n")
+	}
 	return b.String()
 }
 
 const nextSteps = `
 Next steps (tasks keep running meanwhile):
   1. On every node, stop dewar-scheduler and move its directory aside.
-  2. Start one node, without the join option.
+  2. Start all nodes with the same join list, or one node without join.
   3. Run: dewar cluster restore %s
-  4. Start the other nodes, with the join option.
-If the same job causes another panic, recover again with --without-job KEY.
+  4. Start any other nodes, with join.
 `
 
 // explainPanic adds the recovery command to err if applying the log has panicked. The first

@@ -112,7 +112,7 @@ func (s *settings) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.store.Name, "name", "", "identify this node as `NAME`, which must be unique (default: the host name)")
 	f.StringVar(&s.store.Bind, "peers", "", "listen on `ADDR` for other scheduler nodes; if unset, this is the only node")
 	f.StringVar(&s.store.Advertise, "peers-advertise", "", "advertise `ADDR` to other nodes (default: --peers)")
-	f.StringSliceVar(&s.store.Join, "join", nil, "join the cluster through the existing node at `ADDR`; can be repeated")
+	f.StringSliceVar(&s.store.Join, "join", nil, "join the cluster through the node at `ADDR`; can be repeated; three or more empty nodes that all list each other and themselves found one")
 	f.IntVar(&s.store.RaftMultiplier, "raft-multiplier", 1, "multiply the Raft timeouts by `N` (1 to 10), for fewer needless elections on slow hosts and a slower failover")
 	f.IntVar(&s.store.MaxFormat, "max-log-format", core.Format, "do not upgrade the log beyond format `N`, so that an older release can still read it")
 

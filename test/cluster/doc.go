@@ -24,7 +24,7 @@
 //	the truth      Cluster.Tasks and Launches; Task.Health; Host.Volumes and Reserved
 //	processes      Task.Exit, Hang, SetUnready and LoseShim
 //	hosts          Host.Crash, BeginShutdown, PowerOff, Partition, Recover, Reconnect, RenewID, OrphanTasks, Unmount and Mount; Cluster.AddHost
-//	schedulers     Node.Kill, Stop and Start; Cluster.AddNode and Leader
+//	schedulers     Node.Kill, Stop, Start, Empty and HangDisk; Cluster.AddNode and Leader
 //	Mesos          Cluster.StopMaster and StartMaster; the operator API at MasterURL
 //	connections    Cluster.Net.Partition, Delay and Reset
 //	messages       Cluster.Mesos.Calls and Events, Host.ToMaster and ToAgent; see package faults

@@ -39,7 +39,7 @@ var (
 		"crash HOST LATER|partition HOST LATER|recover HOST|renew HOST|orphan HOST|unmount HOST LATER|unmount HOST missing LATER",
 		"lose HOST SOON|delay HOST SOON|duplicate HOST Update SOON",
 		"lose master SOON|lose master ACCEPT SOON|interrupt master SOON|duplicate master SOON|delay master SOON|partition master SOON|kill master SOON",
-		"kill leader SOON|stop leader SOON|partition leader SOON|kill follower LATER|dewar cluster peers add node2:8082|dewar cluster peers remove node9",
+		"kill leader SOON|stop leader SOON|partition leader SOON|kill follower LATER|empty leader SOON|empty follower SOON|hang-disk leader SOON|hang-disk follower SOON|dewar cluster peers add node2:8082|dewar cluster peers remove node9",
 	}
 )
 

@@ -28,6 +28,7 @@ type history struct {
 	hostChanged     map[*Host]time.Time // by the end of its last fault
 	lossyUntil      time.Time           // until then, messages between scheduler and master may be lost or late
 	masterRestarted bool
+	nodeEmptied     bool
 	lastLine        time.Time            // when a user or a fault last interfered
 	output          string               // of the last command
 	spared          []*Task              // the scheduler must not stop them
@@ -421,17 +422,35 @@ func (h *history) injectIntoNode(fault string, leader bool) (undo func()) {
 	h.findLeader()
 	i := slices.IndexFunc(h.Nodes, func(n *Node) bool { return (n == h.leader) == leader })
 	noneToSpare := len(h.Nodes) == 1 || slices.ContainsFunc(h.Nodes, func(n *Node) bool { return n.cancel == nil })
-	if i < 0 || (!leader && noneToSpare) {
+	if !noneToSpare && (fault == "empty" || h.nodeEmptied) {
+		noneToSpare = !h.allNodesVote()
+	}
+	if i < 0 || (noneToSpare && (!leader || fault == "empty")) {
 		return func() {}
 	}
 	n := h.Nodes[i]
 	switch fault {
 	case "partition":
 		return h.Net.Partition(n.Name, "")
+	case "hang-disk":
+		n.HangDisk()
+		return n.ResumeDisk
+	case "empty":
+		h.nodeEmptied = true
+		n.Empty()
 	case "stop":
 		n.Stop()
 	default:
 		n.Kill()
 	}
 	return n.Start
+}
+
+// allNodesVote reports whether the leader reaches every node, and counts it as a voter.
+func (h *history) allNodesVote() bool {
+	var status v1.Cluster
+	if !h.get("/v1/cluster", &status) || len(status.Peers) != len(h.Nodes) {
+		return false
+	}
+	return !slices.ContainsFunc(status.Peers, func(p v1.Peer) bool { return !p.Voter || p.Trouble != "" })
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/scheduler/daemon"
@@ -21,13 +23,19 @@ type Node struct {
 	cluster *Cluster
 	cancel  context.CancelFunc // nil while it is stopped
 	exited  chan struct{}
+	resumed atomic.Pointer[chan struct{}] // closed when the disk works again; nil unless it hangs
 }
 
-// AddNode starts another node, which joins through the first one.
+// AddNode starts another node. Its join list has all nodes if Config.Nodes is enough to found a
+// cluster that way, and otherwise the earlier ones.
 func (c *Cluster) AddNode() *Node {
 	n := c.newNode()
-	for _, other := range c.Nodes {
-		n.Flags = append(n.Flags, "--join", other.PeerAddress())
+	listed := len(c.Nodes)
+	if c.config.Nodes >= 3 {
+		listed = max(listed, c.config.Nodes)
+	}
+	for i := range listed {
+		n.Flags = append(n.Flags, "--join", fmt.Sprintf("node%d:8082", i+1))
 	}
 	c.Nodes = append(c.Nodes, n)
 	c.Client.URLs = append(c.Client.URLs, n.URL)
@@ -69,14 +77,15 @@ func (n *Node) Start() {
 	go func() {
 		defer close(n.exited)
 		logf := func(format string, args ...any) { c.Logf(n.Name+": "+format, args...) }
-		if err := daemon.Run(ctx, flags, c.Net.Host(n.Name), logf); err != nil {
+		if err := daemon.Run(ctx, flags, c.Net.Host(n.Name), n.awaitDisk, logf); err != nil {
 			c.t.Errorf("%s exited: %v", n.Name, err)
 		}
 	}()
 }
 
-// Stop stops the node as SIGTERM does, so a leader hands over first.
+// Stop stops the node as SIGTERM does, so a leader hands over first. A disk that hangs resumes.
 func (n *Node) Stop() {
+	n.ResumeDisk()
 	if n.cancel != nil {
 		n.cancel()
 		<-n.exited
@@ -91,6 +100,28 @@ func (n *Node) Kill() {
 	network.Reset(n.Name, "")
 	n.Stop()
 	heal()
+}
+
+// Empty kills the node, and removes its directory.
+func (n *Node) Empty() {
+	n.Kill()
+	n.cluster.must(os.RemoveAll(n.Dir))
+}
+
+// HangDisk blocks the node's writes until ResumeDisk.
+func (n *Node) HangDisk() { n.resumed.CompareAndSwap(nil, new(make(chan struct{}))) }
+
+// ResumeDisk completes the writes that HangDisk has blocked.
+func (n *Node) ResumeDisk() {
+	if resumed := n.resumed.Swap(nil); resumed != nil {
+		close(*resumed)
+	}
+}
+
+func (n *Node) awaitDisk() {
+	if resumed := n.resumed.Load(); resumed != nil {
+		<-*resumed
+	}
 }
 
 // Leader returns a node that reports that it leads, or nil.

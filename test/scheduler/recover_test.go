@@ -53,8 +53,7 @@ func TestRecoverFromPanic(t *testing.T) {
 	}
 	backup := runPrintedRecovery(t, logOf(restartUntilFailed(t, leader, others[0])))
 	for _, n := range c.nodes {
-		dir := n.options[slices.Index(n.options, "--dir")+1]
-		if err := os.Rename(dir, dir+".old"); err != nil {
+		if err := os.Rename(n.dir(), n.dir()+".old"); err != nil {
 			t.Fatal(err)
 		}
 	}
