@@ -65,7 +65,7 @@
 # advertise ADDR to other nodes (default: --peers)
 #peers-advertise: ""
 
-# join the cluster through the existing node at ADDR; can be repeated
+# join the cluster through the node at ADDR; can be repeated; three or more empty nodes that all list each other and themselves found one
 #join: []
 
 # multiply the Raft timeouts by N (1 to 10), for fewer needless elections on slow hosts and a slower failover
