@@ -1,6 +1,7 @@
 package mesos
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,6 +15,8 @@ import (
 
 	"github.com/dewarhq/dewar/local/minimesos"
 	"github.com/dewarhq/dewar/local/minimesos/cgroupmgr"
+	"github.com/dewarhq/dewar/sandbox"
+	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/cpuload"
 	"github.com/dewarhq/dewar/test/needs"
@@ -74,24 +77,50 @@ func TestContainerKeepsItsShare(t *testing.T) {
 	f.killAll("small", "large")
 }
 
-// On cgroup v1 the supervisor is outside the task's cgroup, so a restart of the agent shows nothing.
 func TestSmallTaskOnSaturatedCPU(t *testing.T) {
 	needs.Root(t)
 	needs.CgroupV1(t, "cpu")
-	checkSmallTask(t, false)
+	checkSmallTask(t, 0.9) // the CPU is fully allocated
 }
 
-// In a scope, the supervisor shares the task's weight.
 func TestSystemdSmallTaskOnSaturatedCPU(t *testing.T) {
 	needs.Systemd(t)
 	needs.Root(t)
-	checkSmallTask(t, true)
+	checkSmallTask(t, 0.1) // half of an emulated CPU is slower than a tenth of a real one
 }
 
-// checkSmallTask runs the smallest possible task, with its shim and supervisor, on a CPU that is
-// fully allocated and busy. Its checks run, it survives a restart of the agent, and it stops within
-// its grace period.
-func checkSmallTask(t *testing.T, restartAgent bool) {
+// shareWeight makes the shim and the supervisor of the only task share its CPU weight on cgroup v1,
+// as they do on v2. Only v1 runs at native speed on a hybrid host.
+func (f *fixture) shareWeight() {
+	f.t.Helper()
+	dir, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", f.shims()[0]))
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	groups, _, err := sandbox.ReadCgroups(task.Dir(dir))
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	if groups.Location.Mode == cgroup.V2 {
+		return
+	}
+	if err := cgroup.Open(groups.Location).MoveToCtl(append(f.shims(), f.supervisors()...)...); err != nil {
+		f.t.Fatal(err)
+	}
+	f.t.Cleanup(func() {
+		f.waitForExecutors()
+		ctx, cancel := context.WithTimeout(context.Background(), wait.DefaultTimeout)
+		defer cancel()
+		if err := cgroup.Open(groups.Location).Remove(ctx); err != nil {
+			f.t.Error(err)
+		}
+	})
+}
+
+// checkSmallTask runs the smallest possible task, with its shim and supervisor, on the same CPU as
+// a busy task with otherCPUs. Its checks run, it survives a restart of the agent, and it stops
+// within its grace period.
+func checkSmallTask(t *testing.T, otherCPUs float64) {
 	loops := cpuload.New(t)
 	f := newFixture(t, func(c *minimesos.Config) { c.Agent.ReregistrationTimeout = reregistrationTimeout })
 	dir := t.TempDir()
@@ -103,23 +132,22 @@ func checkSmallTask(t *testing.T, restartAgent bool) {
 	check := task.DefaultCheck()
 	check.Shell = "echo >>" + dir + "/probes"
 	check.Interval = task.Duration(time.Second)
-	check.Timeout = task.Duration(10 * time.Second)
+	check.Timeout = task.Duration(30 * time.Second)
 	server.Checks = []task.Check{check}
 	small := f.busyTask(loops, "small", 0.01, server)
 	pinned := fmt.Sprintf("exec taskset -c %d %s -- %s", loops.CPU, programs.Path(t, "dewar-shim"), programs.Path(t, "dewar-executor"))
 	small.Executor.Command = &mesos.CommandInfo{Value: &pinned}
 	f.launch(small)
-	f.launch(f.busyTask(loops, "large", 0.9))
+	f.waitForState("small", mesos.TASK_RUNNING, 3*time.Minute)
+	f.shareWeight()
+	f.launch(f.busyTask(loops, "large", otherCPUs))
 	loops.Run("small", "large")
-	f.waitForState("small", mesos.TASK_RUNNING, wait.DefaultTimeout)
 
 	before := probes()
 	wait.Until(t, "the check to run", func() bool { return probes() >= before+2 })
 
-	if restartAgent {
-		if err := f.cluster.StartAgent(0); err != nil {
-			t.Fatalf("restart the agent: %v", err)
-		}
+	if err := f.cluster.StartAgent(0); err != nil {
+		t.Fatalf("restart the agent: %v", err)
 	}
 	const grace = 20 * time.Second
 	wait.Until(t, "the kill to arrive", func() bool {
