@@ -98,6 +98,37 @@ func TestLeftoversAreAwaited(t *testing.T) {
 	}
 }
 
+// Redis overwrites its environment, so only its parent shows that "dewar exec" has started it.
+func TestExecWithoutEnvironmentIsAwaited(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	v := newTestVolume(t)
+	old, next := v.withoutCgroups(), v.newTask(nextWriter())
+	v.startWriter(old)
+	cli := filepath.Join(t.TempDir(), "dewar")
+	if err := os.Symlink("/bin/sh", cli); err != nil {
+		t.Fatal(err)
+	}
+	v.startOutsider(func(cmd *exec.Cmd) {
+		cmd.Path = cli
+		cmd.Args = []string{cli, "-c", `setsid -c sh -c 'cd "$0"; echo $$ >"$1"; exec sleep 100' "$@"; exit`, "sh", v.path, old.sandbox("command")}
+		cmd.Dir = "/"
+		v.giveTerminal(cmd)
+		cmd.SysProcAttr.Setctty = false
+	})
+	old.waitFor("the command", func() bool {
+		data, _ := os.ReadFile(old.sandbox("command"))
+		return len(data) > 0
+	})
+	old.request("/v1/kill", `{}`, http.StatusOK)
+	old.waitFinished()
+	next.start()
+	next.waitForReason(fmt.Sprintf("(pid %d)", old.readPid("command")))
+	old.kill(old.readPid("command"))
+	next.waitFinished()
+	v.checkLog("up next")
+}
+
 func TestOutsidersDoNotDelayRestart(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()

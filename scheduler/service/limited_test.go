@@ -106,7 +106,6 @@ func TestLimitedTokenFields(t *testing.T) {
 		{task: "user: root,", denied: "task.user"},
 		{task: "user: 'www:docker',", denied: "task.user"},
 		{task: "user: '{{mesos.instance}}',", denied: "task.user"},
-		{task: "storage: [{name: data, size: 1GB, user: api}],", denied: "task.storage[0].user"},
 		{process: "user: api,", denied: "task.processes[0].user"},
 		{task: "no_new_privs: false,", denied: "task.no_new_privs"},
 		{task: "isolation: {network: private},", denied: "task.isolation.network"},
@@ -238,7 +237,12 @@ func TestLimitedTokenCannotTakeVolumeOfAnotherUser(t *testing.T) {
 	}
 	must(s.CheckCreate(ci.Principal, webFileWith("", "storage: [{name: other, size: 1GB}]")))
 
-	useVolume("storage: [{name: data, size: 1GB, user: postgres}]")
+	const otherOwner = "storage: [{name: data, size: 1GB, user: postgres}]"
+	if _, err := s.CheckCreate(ci.Principal, webFileWith("", otherOwner)); !isDenied(err) || !strings.Contains(err.Error(), "task.storage[0].user") {
+		t.Fatalf("got %v, want permission denied for the user of the storage", err)
+	}
+	useVolume(dataStorage)
+	useVolume(otherOwner)
 	if _, err := s.CheckCreate(ci.Principal, plain); !isDenied(err) {
 		t.Fatalf("got %v, want permission denied for a volume that another user owns", err)
 	}

@@ -48,7 +48,7 @@ func TestVanishedVolume(t *testing.T) {
 			if leavesDirectory {
 				f.must(os.Mkdir(f.volume, 0o755))
 			}
-			t.Log(dewar("job", "restart"))
+			t.Log(dewar("job", "restart", "--yes"))
 			f.waitFor("job why to name the volume", func() bool {
 				why := dewar("job", "why")
 				return (strings.Contains(why, "not mounted") && strings.Contains(why, f.volume)) || f.read("log") != ""
