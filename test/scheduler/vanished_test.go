@@ -8,6 +8,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/dewarhq/dewar/test/needs"
@@ -46,7 +47,7 @@ func TestVanishedVolume(t *testing.T) {
 			unmounted := f.volume + ".unmounted"
 			f.must(os.Rename(f.volume, unmounted))
 			if leavesDirectory {
-				f.must(os.Mkdir(f.volume, 0o755))
+				f.must(os.MkdirAll(f.volume, 0o755))
 			}
 			t.Log(dewar("job", "restart", "--yes"))
 			f.waitFor("job why to name the volume", func() bool {
@@ -57,8 +58,7 @@ func TestVanishedVolume(t *testing.T) {
 				t.Fatalf("a task has written %v to the empty directory", entries)
 			}
 			t.Log(dewar("job", "why"))
-			f.must(os.RemoveAll(f.volume))
-			f.must(os.Rename(unmounted, f.volume))
+			f.must(syscall.Rename(unmounted, f.volume)) // it replaces an empty directory, which the agent may create at any time
 			f.waitForLog("up up")
 		})
 	}
