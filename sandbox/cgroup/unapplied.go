@@ -1,6 +1,10 @@
 package cgroup
 
-import "golang.org/x/sys/unix"
+import (
+	"encoding/json"
+
+	"golang.org/x/sys/unix"
+)
 
 // Unapplied is a setting that has no effect on this host, or only part of its effect. OOMGroup is
 // always Unapplied on v1, where the program that watches for OOM kills must kill the other
@@ -9,8 +13,16 @@ type Unapplied struct {
 	Resource Resource `json:"what"`              // as a task file names it
 	Reason   string   `json:"why"`               // a clause
 	Process  string   `json:"process,omitempty"` // empty for a setting of the task
-	Default  bool     `json:"default,omitempty"` // the user did not request the setting
+	Default  bool     `json:"default"`           // the user did not request the setting
 	Partial  bool     `json:"partial,omitempty"` // the setting has an effect, except as Reason states
+}
+
+// UnmarshalJSON treats an entry without the key "default" as a default. Releases up to ae190f74
+// stored only those, and their supervisors may still be running.
+func (u *Unapplied) UnmarshalJSON(data []byte) error {
+	type plain Unapplied
+	*u = Unapplied{Default: true}
+	return json.Unmarshal(data, (*plain)(u))
 }
 
 // String returns a text such as "io.weight of process db: disk vda ignores weights".
