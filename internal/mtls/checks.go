@@ -74,8 +74,12 @@ func chains(pair *tls.Certificate, cas []*x509.Certificate, now time.Time) [][]*
 // remains in the file after a rotation therefore does not count.
 func caExpiry(pair *tls.Certificate, cas []*x509.Certificate, now time.Time) time.Time {
 	byExpiry := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+	paths := chains(pair, cas, now)
+	if paths == nil { // they may have expired, which must not end the warning
+		paths = chains(pair, cas, pair.Leaf.NotBefore)
+	}
 	var limiting []*x509.Certificate
-	for _, chain := range chains(pair, cas, now) {
+	for _, chain := range paths {
 		if issuers := chain[1:]; len(issuers) > 0 {
 			limiting = append(limiting, slices.MinFunc(issuers, byExpiry))
 		}

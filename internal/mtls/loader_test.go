@@ -155,3 +155,16 @@ func TestCARotation(t *testing.T) {
 		}
 	}
 }
+
+func TestExpiredCAStillCounts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, next := certs.NewCA(t, 10*day), certs.NewCA(t, 365*day)
+		l, _ := newLoader(t, peerNeeds, next, old)
+		old.Issue(t, l.Cert, l.Key, certs.Options{For: 100 * day})
+		want := l.Status().CAExpires
+		time.Sleep(11 * day)
+		if got := l.Status().CAExpires; !got.Equal(want) {
+			t.Errorf("the CA is reported to expire at %v, want %v", got, want)
+		}
+	})
+}
