@@ -69,7 +69,9 @@ func (h *supervisorHandle) callbacks(ctx context.Context, req *taskinfo.Request)
 		mustDeliver = req.Plain && next.Status.GetState() == mesos.TASK_RUNNING && last.Status.GetState() != mesos.TASK_RUNNING
 		last = next
 	}
+	notApplied := ""
 	return supervisor.Callbacks{
+		NotApplied: func(description string) { notApplied = description },
 		StateChanged: func(m *machine.Machine, damage error) {
 			next := last
 			if damage != nil {
@@ -78,6 +80,9 @@ func (h *supervisorHandle) callbacks(ctx context.Context, req *taskinfo.Request)
 				summary := m.Health().At(now().Boot)
 				h.announcer.update(m, summary)
 				next.Status = status.Status(m, summary, req)
+				if !req.Plain && !m.Phase().IsTerminal() {
+					status.AddNotApplied(&next.Status, notApplied)
+				}
 			}
 			if next.Corruption != last.Corruption || last.Status.State == nil || !next.Status.Equal(&last.Status) {
 				send(next)

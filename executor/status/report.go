@@ -110,6 +110,13 @@ func setActiveStatus(s *mesos.TaskStatus, m *machine.Machine, req *taskinfo.Requ
 	}
 }
 
+// AddNotApplied adds health.NotAppliedLabel to a status, unless description is empty.
+func AddNotApplied(s *mesos.TaskStatus, description string) {
+	if description != "" {
+		addLabel(s, health.NotAppliedLabel, machine.SanitizeLine(description))
+	}
+}
+
 func addLabel(s *mesos.TaskStatus, key, value string) {
 	s.Labels = &mesos.Labels{Labels: append(s.Labels.GetLabels(), mesos.Label{Key: key, Value: &value})}
 }

@@ -10,6 +10,10 @@ import (
 // Label is the key of the status update label whose value is an encoded Summary.
 const Label = "dewar.health"
 
+// NotAppliedLabel is the key of the status update label that describes, in one line, the requested
+// settings that do not take effect on the task's host.
+const NotAppliedLabel = "dewar.not_applied"
+
 // ReportRequest is the framework message that makes an executor repeat its latest status update.
 const ReportRequest = `{"dewar.report":true}`
 

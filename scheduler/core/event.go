@@ -151,6 +151,9 @@ type Reported struct {
 	// Health is nil if the update has no summary: it comes from the master or from an older executor.
 	Health *health.Summary `json:"health,omitempty" since:"3"`
 
+	// NotApplied describes the settings that do not take effect on the host. It comes with Health.
+	NotApplied string `json:"not_applied,omitempty" since:"5"`
+
 	// NoHealth marks a RUNNING update from an executor that sends no summary. A stored one is
 	// outdated, because the task's executor was replaced by an older one.
 	NoHealth bool `json:"no_health,omitempty" since:"3"`

@@ -77,6 +77,8 @@ func (r *Reported) changesHealth(t *Task) bool {
 		return false
 	case t.Unconfirmed, r.Health != nil && (t.Health == nil || *t.Health != *r.Health || t.FromBackup), r.NoHealth && t.Health != nil:
 		return true
+	case r.Health != nil && r.NotApplied != t.NotApplied:
+		return true
 	}
 	return r.Ready != nil && r.Status == TaskRunning && t.Status == TaskRunning && *r.Ready == t.checksFail()
 }
@@ -86,6 +88,9 @@ func (r *Reported) changesHealth(t *Task) bool {
 func (ap *applier) storeHealth(t *Task, r *Reported) {
 	t.Unconfirmed = false
 	t.FromBackup = t.FromBackup && r.Health == nil && !r.NoHealth
+	if r.Health != nil || r.NoHealth {
+		t.NotApplied = r.NotApplied
+	}
 	if r.NoHealth && t.Health != nil {
 		r.Ready = cmp.Or(r.Ready, new(!t.ChecksFail))
 		t.Health, t.ChecksFail = nil, false

@@ -205,6 +205,9 @@ func reject(kind Kind, format string, args ...any) *RejectedError {
 	return &RejectedError{kind, fmt.Sprintf(format, args...)}
 }
 
+// notAppliedFormat is the first format with Reported.NotApplied.
+const notAppliedFormat = 5
+
 // ForLog returns a status update without the fields that need not or must not be logged. Stderr
 // is kept only during an update, whose history is its only use; otherwise some node may be too
 // old to read it. Readiness and the health summary are dropped if the State's format lacks
@@ -218,6 +221,9 @@ func (s *State) ForLog(r Reported) Reported {
 	}
 	if s.Format < hostShutdownFormat {
 		r.HostShutdown = false
+	}
+	if s.Format < notAppliedFormat {
+		r.NotApplied = ""
 	}
 	t := s.Tasks[r.Task]
 	if t == nil || s.Jobs[t.Job].Update == nil {

@@ -134,6 +134,9 @@ type Task struct {
 	// Health is the last summary that the task's executor sent, or nil.
 	Health *health.Summary `json:"health,omitempty" since:"3"`
 
+	// NotApplied is the Reported.NotApplied that came with Health.
+	NotApplied string `json:"not_applied,omitempty" since:"5"`
+
 	// Healing is nil unless the task is subject to restart_budget or reschedule_after right now.
 	Healing *Healing `json:"healing,omitempty" since:"3"`
 

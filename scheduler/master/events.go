@@ -13,6 +13,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/mesosapi"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/task"
@@ -146,6 +147,9 @@ const (
 	readyLabel  = "dewar.ready"
 )
 
+// maxNotAppliedBytes bounds what the log stores of health.NotAppliedLabel.
+const maxNotAppliedBytes = 1 << 10
+
 // readiness returns whether a task's checks pass, or nil if the status does not report it. Only
 // the executor's own updates have labels.
 func readiness(s *mesos.TaskStatus) *bool {
@@ -192,8 +196,11 @@ func convertStatus(s *mesos.TaskStatus) *Report {
 		}
 	}
 	for _, l := range s.GetLabels().GetLabels() {
-		if l.Key == stderrLabel {
+		switch {
+		case l.Key == stderrLabel:
 			r.Stderr = l.GetValue()
+		case l.Key == health.NotAppliedLabel && r.Health != nil:
+			r.NotApplied = strings.ToValidUTF8(text.Truncate(l.GetValue(), maxNotAppliedBytes), "")
 		}
 		if l.Key == health.VolumesLabel && s.GetSource() == mesos.SOURCE_EXECUTOR {
 			r.Identities = health.DecodeVolumes(l.GetValue())

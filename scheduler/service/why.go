@@ -49,6 +49,7 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 		out.Missing = state.Uncovered(key)
 		out.Details = explainJob(state, key)
 	})
+	out.Details = append(out.Details, explainNotApplied(v.serving, selected)...)
 	vetoes := map[int]*v1.Vetoes{} // by revision, because tasks of the same revision have the same vetoes
 	for i, t := range v.tasks {
 		// An overlap reports its healthier task, and outside an update no timeout exposes a stuck replacement.

@@ -21,7 +21,18 @@ var sandboxPath = regexp.MustCompile(`/[^\s"']*/slaves/[^\s"'…]*(…([^\s"']*/
 
 // Why explains why instances are not ready. Instances with the same causes are explained together,
 // and each explanation starts with the most immediate cause.
+// Settings that are not applied come last.
 func Why(w *v1.Why) string {
+	explanation := explainReadiness(w)
+	for _, cause := range w.Details {
+		if cause.Code == v1.CauseNotApplied {
+			explanation += fmt.Sprintf("job %s: %s\n", w.Job, text.Printable(cause.Message))
+		}
+	}
+	return explanation
+}
+
+func explainReadiness(w *v1.Why) string {
 	var b strings.Builder
 	writeBudgetCause(&b, w, time.Now())
 	update := slices.IndexFunc(w.Details, func(c v1.Cause) bool { return c.Code == v1.CauseUpdatePaused || c.Code == v1.CauseUpdateFailed })

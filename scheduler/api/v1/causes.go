@@ -74,6 +74,7 @@ const (
 	CauseRestarting    = "restarting"     // a rolling restart is in progress
 	CauseRestartFailed = "restart_failed" // the last rolling restart ended early
 	CauseHostsMissing  = "hosts_missing"  // the job has instances: all, and some hosts have no instance
+	CauseNotApplied    = "not_applied"    // a setting does not take effect on the host of an instance
 )
 
 // Codes of a warning about a scheduler node.
