@@ -20,6 +20,9 @@ const MinTaskCPU = 0.1
 // limits. The CPU weight is the task's cpu, at most the host's CPUs, lowered by a positive TaskNice.
 func TaskWeights(t *task.Task, limits task.Resources) cgroup.Weights {
 	var w cgroup.Weights
+	if limits.IO != nil {
+		w.IO = limits.IO.Weight
+	}
 	nice := max(0, TaskNice(t))
 	if limits.CPU > 0 || nice > 0 {
 		cores := cmp.Or(limits.CPU, 1)

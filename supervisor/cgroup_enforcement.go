@@ -39,6 +39,11 @@ func (cg *taskCgroups) findUnenforced(process string, limits task.Resources) []c
 		l.TaskIOWrite = 0
 	}
 	found := cg.tree.Unenforced(l)
+	if process == "" && l.IOWeight > 0 {
+		if err := cg.checkWeightOwner("io"); err != nil {
+			found = append(found, cgroup.Unapplied{Resource: cgroup.IOWeight, Reason: err.Error()})
+		}
+	}
 	for i := range found {
 		found[i].Process = process
 	}

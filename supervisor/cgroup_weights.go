@@ -63,12 +63,17 @@ func (cg *taskCgroups) setWeights(w cgroup.Weights) (unapplied []cgroup.Unapplie
 		return nil, err
 	}
 	unit := cg.ownScope("cpu")
-	if unit == "" || cg.tree.ParentHasWeights(w) {
+	hasIOWeight := func() bool { return cg.tree.ParentHasIOWeight(w.IO, cg.config.Dir.Sandbox()) }
+	if unit == "" || (cg.tree.ParentHasWeights(w) && hasIOWeight()) {
 		return unapplied, nil
 	}
 	ctx, cancel := context.WithTimeout(cg.lifetime, scopeTimeout)
 	defer cancel()
-	return unapplied, scope.SetWeights(ctx, unit, w)
+	err = scope.SetWeights(ctx, unit, w)
+	if err == nil && !hasIOWeight() { // this version of systemd scales the weight for BFQ
+		err = scope.SetWeights(ctx, unit, cgroup.Weights{CPU: w.CPU, IO: scope.IOWeightForBFQ(w.IO)})
+	}
+	return unapplied, err
 }
 
 // weights returns the task's weights for the given limits.

@@ -28,15 +28,10 @@ func ioWeightSetting(l Limits, files []string) setting {
 // writeIOWeight writes a weight, or the default for 0, to all of the files that exist, because
 // each disk can have a different scheduler. Tree.Unenforced finds out whether any is read.
 func writeIOWeight(dir string, files []string, weight int) error {
-	if weight == 0 {
-		weight = defaultIOWeight
-	}
 	for _, name := range files {
-		want := itoa(weightFor(name, weight))
-		current, err := readFile(dir + "/" + name)
-		first, _, _ := strings.Cut(current, "\n")
-		if err == nil && strings.TrimPrefix(first, "default ") != want {
-			err = writeFile(dir+"/"+name, want)
+		has, err := hasIOWeight(dir, name, weight)
+		if err == nil && !has {
+			err = writeFile(dir+"/"+name, itoa(weightFor(name, weight)))
 		}
 		if ignoreRemoved(err) != nil {
 			return err
@@ -45,8 +40,45 @@ func writeIOWeight(dir string, files []string, weight int) error {
 	return nil
 }
 
+// setIOWeight is Limit for Limits.IOWeight alone. It ignores a missing controller, which Limit
+// reports for task/.
+func (g Group) setIOWeight(weight int) error {
+	settings, dir, err := g.settings("io", Limits{IOWeight: weight})
+	if err == nil {
+		err = settings[0].apply(dir) // the others are the rates
+	}
+	if err != nil && !isUnavailable(err) {
+		return fmt.Errorf("set the I/O weight of cgroup %s: %w", g, err)
+	}
+	return nil
+}
+
+// ParentHasIOWeight reports whether the parent cgroup has an I/O weight for the disk of diskPath.
+// It is true if the parent has no v2 file for that weight.
+func (t *Tree) ParentHasIOWeight(weight int, diskPath string) bool {
+	file := "io.weight"
+	if weight > 0 {
+		disks, _ := disksOf(diskPath) // Unenforced reports a path without a disk
+		if slices.ContainsFunc(disks, hasWeightedScheduler) && !slices.ContainsFunc(disks, t.usesIOCost) {
+			file = "io.bfq.weight"
+		}
+	}
+	has, err := hasIOWeight(t.Parent("io").Dir, file, weight)
+	return has || isRemoved(err)
+}
+
+// hasIOWeight reports whether a file has a weight, or the default for 0.
+func hasIOWeight(dir, name string, weight int) (bool, error) {
+	current, err := readFile(dir + "/" + name)
+	first, _, _ := strings.Cut(current, "\n")
+	return strings.TrimPrefix(first, "default ") == itoa(weightFor(name, weight)), err
+}
+
 // weightFor converts a weight to the scale of a file. CFQ's default is 500.
 func weightFor(name string, weight int) int64 {
+	if weight == 0 {
+		weight = defaultIOWeight
+	}
 	switch name {
 	case "io.weight":
 		return int64(weight)
@@ -59,11 +91,10 @@ func weightFor(name string, weight int) int64 {
 
 // unenforcedIOWeight checks whether the disk of l.IOPath divides its time by weight.
 func (t *Tree) unenforcedIOWeight(l Limits) []Unapplied {
-	device, err := deviceOf(l.IOPath)
+	disks, err := disksOf(l.IOPath)
 	if err != nil {
 		return []Unapplied{{Resource: IOWeight, Reason: "the sandbox is not on a block device"}}
 	}
-	disks := underlyingDisks(device)
 	switch {
 	case slices.ContainsFunc(disks, t.usesIOCost):
 		return nil
@@ -77,6 +108,15 @@ func (t *Tree) unenforcedIOWeight(l Limits) []Unapplied {
 		return []Unapplied{{Resource: IOWeight, Partial: true, Reason: fmt.Sprintf("the disk's scheduler counts at most %d", maxBFQWeight)}}
 	}
 	return nil
+}
+
+// disksOf returns the underlyingDisks of a path.
+func disksOf(name string) ([]string, error) {
+	device, err := deviceOf(name)
+	if err != nil {
+		return nil, err
+	}
+	return underlyingDisks(device), nil
 }
 
 // underlyingDisks returns a disk and, if it is a virtual one such as a logical volume, the disks

@@ -25,7 +25,11 @@ func (g Group) syncMembers(controller string, limited bool) error {
 	case dir == "" || !slices.Contains(onDemandV1, controller):
 		return nil
 	case limited:
-		return moveProcs(dir, func() ([]int, error) { return g.procsOutside(dir) })
+		err := moveProcs(dir, func() ([]int, error) { return g.procsOutside(dir) })
+		if err == nil && path.Dir(g.path) == g.tree.Task().path { // a weight counts only against the processes in task/
+			err = g.tree.Task().syncMembers(controller, true)
+		}
+		return err
 	case !g.isLeaf() || !exists(dir):
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 // other tasks: dewar-<hash>, or its parent if the task is alone there; see Parent.
 type Weights struct {
 	CPU float64 // cores
+	IO  int     // as Limits.IOWeight
 }
 
 // MaxCPUWeight is the highest CPU weight that cgroup v2 supports, in cores.
@@ -25,6 +26,9 @@ func (w Weights) CPUWeight() uint64 { return uint64(cpuWeight(w.CPU)) }
 // SetWeights sets the weights of dewar-<hash>. It skips those that the kernel does not support,
 // and returns them.
 func (t *Tree) SetWeights(w Weights) ([]Unapplied, error) {
+	if err := t.All().setIOWeight(w.IO); err != nil {
+		return nil, err
+	}
 	return t.All().SetCPUWeight(w.CPU)
 }
 

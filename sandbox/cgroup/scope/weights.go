@@ -3,6 +3,7 @@ package scope
 import (
 	"context"
 	"fmt"
+	"math"
 
 	"github.com/coreos/go-systemd/v22/dbus"
 	godbus "github.com/godbus/dbus/v5"
@@ -25,10 +26,24 @@ func SetWeights(ctx context.Context, unit string, w cgroup.Weights) error {
 	return nil
 }
 
+// IOWeightForBFQ returns the IOWeight for which systemd gives BFQ the given weight. Since version
+// 250, it maps 100 to 10000 onto BFQ's 100 to 1000, so that 900 would count as 172.
+func IOWeightForBFQ(weight int) int {
+	if weight <= 100 {
+		return weight
+	}
+	return 100 + 11*(min(weight, 1000)-100)
+}
+
 // weightProperties returns the unit properties for w; see systemd.resource-control(5). On cgroup
 // v1, systemd converts them.
 func weightProperties(w cgroup.Weights) []dbus.Property {
+	ioWeight := uint64(w.IO)
+	if ioWeight == 0 {
+		ioWeight = math.MaxUint64 // unset
+	}
 	return []dbus.Property{
+		{Name: "IOWeight", Value: godbus.MakeVariant(ioWeight)},
 		{Name: "CPUWeight", Value: godbus.MakeVariant(w.CPUWeight())},
 	}
 }
