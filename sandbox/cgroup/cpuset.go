@@ -5,20 +5,32 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"syscall"
 
 	"github.com/dewarhq/dewar/task"
 )
 
 // cpusetV2 writes cpuset.cpus (since 5.0). An empty value inherits the parent's CPUs.
 func cpusetV2(l Limits) []setting {
-	value := l.CPUSet
-	if value == "" {
-		value = "\n"
+	s := setting{resource: CPUSet, requested: l.CPUSet != "", file: "cpuset.cpus", value: l.CPUSet}
+	if l.CPUSet == "" {
+		s.write = clearCPUSetV2
 	}
-	return []setting{{
-		resource: CPUSet, requested: l.CPUSet != "", file: "cpuset.cpus", value: value,
-		matches: func(current string) bool { return current == l.CPUSet },
-	}}
+	return []setting{s}
+}
+
+// clearCPUSetV2 removes a limit. The kernel rejects the empty set for a cgroup with processes, but
+// the set of all CPUs has the same effect.
+func clearCPUSetV2(dir string) error {
+	err := writeFile(dir+"/cpuset.cpus", "\n")
+	if !errors.Is(err, syscall.ENOSPC) {
+		return err
+	}
+	all, err := readFile("/sys/devices/system/cpu/possible")
+	if err != nil {
+		return err
+	}
+	return writeFile(dir+"/cpuset.cpus", all)
 }
 
 // cpusetV1 writes cpuset.cpus. Without a limit it copies the parent's CPUs, because no process
