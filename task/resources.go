@@ -6,7 +6,7 @@ import "cmp"
 // bytes. Zero means no limit, with two exceptions: a task always has a process limit
 // (Task.Limits), and with RAM set there is no swap unless Swap is set. GPU is only recorded.
 //
-// All limits except Disk and GPU require cgroups. If a requested limit cannot be applied, the
+// All limits except Disk and GPU require cgroups. If the kernel rejects a requested limit, the
 // start fails.
 type Resources struct {
 	CPU     float64 `json:"cpu,omitempty"`      // cores; a weight: when CPU time is short, it is shared in this proportion

@@ -120,6 +120,9 @@ func (o *options) prepare(ctx context.Context, request launch.Request, programs 
 	if l.Groups == task.CgroupsNone && request.Isolation != launch.IsolationNone && hasCgroupLimits(&l.Task) {
 		o.IO.Logf("cgroups are unavailable, so limits are not enforced: %s", l.GroupsWhy)
 	}
+	if l.Groups != task.CgroupsNone && limitsWritesButNotLogs(&l.Task) {
+		o.IO.Logf("note: io.write does not limit the task's logs")
+	}
 	if l.Task.Announce != nil {
 		o.IO.Logf("ignoring announce: only tasks that run on Mesos are announced")
 	}
@@ -130,6 +133,16 @@ func (o *options) prepare(ctx context.Context, request launch.Request, programs 
 func hasCgroupLimits(t *task.Task) bool {
 	isSet := func(r *task.Resources) bool { return r != nil && *r != task.Resources{Disk: r.Disk, GPU: r.GPU} }
 	return isSet(t.Resources) || slices.ContainsFunc(t.Processes, func(p task.Process) bool { return isSet(p.Resources) })
+}
+
+// limitsWritesButNotLogs reports whether io.write applies to a process that has log files. The shim
+// writes those from outside the task's cgroup.
+func limitsWritesButNotLogs(t *task.Task) bool {
+	isSet := func(r task.Resources) bool { return r.IO != nil && r.IO.Write > 0 }
+	return slices.ContainsFunc(t.Processes, func(p task.Process) bool {
+		hasLogs := p.Logger.Destination == task.ToFile || p.Logger.Destination == task.ToBoth
+		return hasLogs && (isSet(t.Limits()) || isSet(p.Limits()))
+	})
 }
 
 // checkIsolation returns an error if the task requires isolation that this host cannot provide.

@@ -8,7 +8,7 @@ import (
 
 var resources = structure[task.Resources]{
 	name:     "resources",
-	doc:      "Resource limits. The task fails to start if a requested limit cannot be applied. All except disk and gpu require cgroups.",
+	doc:      "Resource limits. A limit that the kernel rejects fails the task; one that it ignores gets a warning. All except disk and gpu require cgroups.",
 	defaults: zero[task.Resources],
 	rows: []row[task.Resources]{
 		field("cpu", positive(number), func(r *task.Resources) *float64 { return &r.CPU }, "Number of CPUs, as a weight: it sets the share of CPU time under contention."),
