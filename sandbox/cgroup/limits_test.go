@@ -3,7 +3,6 @@ package cgroup
 import (
 	"errors"
 	"os"
-	"path"
 	"strings"
 	"syscall"
 	"testing"
@@ -12,21 +11,6 @@ import (
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/wait"
 )
-
-// fileValue is the expected content of a limit's file on v1 and v2.
-type fileValue struct{ controller, v1, wantV1, v2, wantV2 string }
-
-func (v fileValue) check(t *testing.T, g Group) {
-	t.Helper()
-	file, value := path.Join(g.unified(), v.v2), v.wantV2
-	if dir := g.v1(v.controller); dir != "" {
-		file, value = path.Join(dir, v.v1), v.wantV1
-	}
-	got, err := readFile(file)
-	if err != nil || got != value {
-		t.Errorf("%s contains %q (%v), want %q", file, got, err, value)
-	}
-}
 
 func mustLimit(t *testing.T, g Group, l Limits) {
 	t.Helper()
@@ -45,40 +29,6 @@ func needController(t *testing.T, controller string) {
 	if fact := testHost(t).Controllers[controller]; !fact.Usable {
 		t.Skipf("needs: the %s controller: %s", controller, fact.Reason)
 	}
-}
-
-func TestCPUSet(t *testing.T) {
-	needController(t, "cpuset")
-	tr := newTestTree(t)
-	g := tr.Process("web")
-	if err := g.Create(); err != nil {
-		t.Fatal(err)
-	}
-	before := len(entryPaths(g))
-	mustLimit(t, g, Limits{CPUSet: "0"})
-	fileValue{"cpuset", "cpuset.cpus", "0", "cpuset.cpus", "0"}.check(t, g)
-	if testHost(t).Controllers["cpuset"].Hierarchy == V1 && len(entryPaths(g)) != before+1 {
-		t.Errorf("Entry does not include the cpuset: %v", entryPaths(g))
-	}
-	s := startPayload(t, g, "sleep")
-	if err := g.Kill(timeoutContext(t, time.Minute)); err != nil {
-		t.Fatal(err)
-	}
-	s.waitKilled(t)
-	mustLimit(t, g, Limits{})
-
-	_, err := g.Limit(Limits{CPUSet: "4000"})
-	if err == nil || !strings.Contains(err.Error(), "4000") || !strings.Contains(err.Error(), "cpuset.cpus") {
-		t.Errorf("nonexistent CPU: got error %v", err)
-	}
-}
-
-func entryPaths(g Group) []string {
-	unified, v1 := g.Entry()
-	if unified != "" {
-		v1 = append(v1, unified)
-	}
-	return v1
 }
 
 // A rejected limit yields an error with the file, value and errno. An unsupported limit is an

@@ -76,8 +76,12 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	return c, errors.Join(errs...)
 }
 
-// baseModules are the kernel modules that every guest needs.
-var baseModules = []string{"virtio_pci", "virtio_console", "virtiofs", "overlay"}
+// baseModules are the kernel modules that every guest has. With the second line, a test can create
+// a slow disk of its own.
+var baseModules = []string{
+	"virtio_pci", "virtio_console", "virtiofs", "overlay",
+	"null_blk", "bfq", "ext4", "crc32c_generic",
+}
 
 // prepare finds or creates everything that the guest needs.
 func (c config) prepare() (m machine, modules []string, j job, err error) {
