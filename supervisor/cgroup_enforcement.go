@@ -70,7 +70,7 @@ func (cg *taskCgroups) inheritTaskIO(limits task.Resources) error {
 	cg.taskIO = io
 	for _, p := range cg.launch.Task.Processes {
 		own := cg.machine.Limits(p.Name)
-		if own.IO == nil || !cg.tree.Process(p.Name).Exists() || cg.isBeingKilled(p.Name) {
+		if (own.IO == nil && !cg.defaultIOWeight) || !cg.tree.Process(p.Name).Exists() || cg.isBeingKilled(p.Name) {
 			continue
 		}
 		if err := cg.applyLimits(p.Name, own, cg.machine.RequestedLimits(p.Name)); err != nil {
@@ -78,6 +78,16 @@ func (cg *taskCgroups) inheritTaskIO(limits task.Resources) error {
 		}
 	}
 	return nil
+}
+
+// withDefaultIOWeight adds a weight to l if the host requires one. A leaf gets none if the task has
+// rate limits, which it could then no longer share.
+func (cg *taskCgroups) withDefaultIOWeight(l cgroup.Limits) cgroup.Limits {
+	if cg.defaultIOWeight && l.IOWeight == 0 && l.TaskIORead == 0 && l.TaskIOWrite == 0 {
+		l.IOWeight = cgroup.DefaultIOWeight
+		l.Defaults[cgroup.IOWeight] = true
+	}
+	return l
 }
 
 // limitStarted applies the limits again after a run of a resized task has started. On v1, a run

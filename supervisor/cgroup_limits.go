@@ -48,7 +48,7 @@ func (cg *taskCgroups) limitProcess(name string, makeLeaf func(cgroup.Group) err
 	}
 	delete(cg.leafCPU, name)
 	limits := cg.machine.Limits(name)
-	if !fresh || limits != (task.Resources{}) || cg.launch.oomKillsTask() {
+	if !fresh || limits != (task.Resources{}) || cg.defaultIOWeight || cg.launch.oomKillsTask() {
 		if err := cg.applyLimits(name, limits, cg.machine.RequestedLimits(name)); err != nil {
 			return err
 		}
@@ -90,7 +90,7 @@ func (cg *taskCgroups) resize(r machine.ResizeRequested) (undo func(), err error
 // applyLimits applies limits to a process's cgroup, or to the task's if process is "".
 func (cg *taskCgroups) applyLimits(process string, limits, requested task.Resources) error {
 	if process == "" {
-		unsupported, err := cg.tree.Task().Limit(cg.taskLimits(limits, requested))
+		unsupported, err := cg.tree.Task().Limit(cg.withDefaultIOWeight(cg.taskLimits(limits, requested)))
 		if err != nil {
 			return err
 		}
@@ -107,7 +107,7 @@ func (cg *taskCgroups) applyLimits(process string, limits, requested task.Resour
 		l.CPU = weight
 	}
 	l.OOMGroup = cg.launch.oomKillsTask() // on task/, every leaf would count a kill, which hides the victim
-	_, err := leaf.Limit(l)
+	_, err := leaf.Limit(cg.withDefaultIOWeight(l))
 	return err
 }
 

@@ -36,6 +36,8 @@ type taskCgroups struct {
 	unapplied      map[string][]cgroup.Unapplied // by source; see setUnapplied
 	savedUnapplied []cgroup.Unapplied            // the list in the groups file
 
+	defaultIOWeight bool // see cgroup.Tree.NeedsDefaultIOWeight
+
 	frozen       bool // the task is paused
 	freezerKnown bool // frozen matches the state of the kernel's freezer
 
@@ -146,6 +148,7 @@ func (cg *taskCgroups) ensureCreated() error {
 		if err := cg.tree.Create(cg.ctlPids()...); err != nil {
 			return err
 		}
+		cg.defaultIOWeight = cg.tree.NeedsDefaultIOWeight(cg.config.Dir.Sandbox())
 		cg.initWeights()
 		if err := cg.limitTask(); err != nil {
 			return err

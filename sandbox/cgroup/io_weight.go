@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-const (
-	defaultIOWeight = 100
-	maxBFQWeight    = 1000
-)
+// DefaultIOWeight is the weight of a cgroup that sets none.
+const DefaultIOWeight = 100
+
+const maxBFQWeight = 1000
 
 // The files that hold an I/O weight. Each exists only if the kernel has the code that reads it:
 // iocost (since 5.4), BFQ (since 4.12) or CFQ (before 5.0).
@@ -77,7 +77,7 @@ func hasIOWeight(dir, name string, weight int) (bool, error) {
 // weightFor converts a weight to the scale of a file. CFQ's default is 500.
 func weightFor(name string, weight int) int64 {
 	if weight == 0 {
-		weight = defaultIOWeight
+		weight = DefaultIOWeight
 	}
 	switch name {
 	case "io.weight":
@@ -108,6 +108,17 @@ func (t *Tree) unenforcedIOWeight(l Limits) []Unapplied {
 		return []Unapplied{{Resource: IOWeight, Partial: true, Reason: fmt.Sprintf("the disk's scheduler counts at most %d", maxBFQWeight)}}
 	}
 	return nil
+}
+
+// NeedsDefaultIOWeight reports whether processes without a weight must be given DefaultIOWeight,
+// so that they have a v1 cgroup. Otherwise BFQ weighs each of their threads separately, and at
+// first 12 times as high as a cgroup.
+func (t *Tree) NeedsDefaultIOWeight(diskPath string) bool {
+	if t.Task().v1("blkio") == "" {
+		return false
+	}
+	disks, _ := disksOf(diskPath) // without a disk, no weight counts
+	return slices.ContainsFunc(disks, hasWeightedScheduler)
 }
 
 // disksOf returns the underlyingDisks of a path.
