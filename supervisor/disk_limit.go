@@ -118,6 +118,13 @@ func (l *diskLimit) watchConfig() disk.WatchConfig {
 	return config
 }
 
+// noteStarted lets the watcher find the processes of a new run.
+func (l *diskLimit) noteStarted() {
+	if l.watcher != nil {
+		l.watcher.NoteFork()
+	}
+}
+
 func (l *diskLimit) close() {
 	if l.watcher != nil {
 		l.watcher.Close()

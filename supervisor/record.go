@@ -68,6 +68,7 @@ func (s *supervisor) afterRecord(fact machine.Record) {
 		s.cgroups.niceAutogroup(f)
 		s.starter.linkLogs(f.RunID)
 		s.cgroups.limitStarted(f.Process)
+		s.disk.noteStarted()
 	case machine.Unkillable:
 		s.relist = true // see awaitsVictim
 	case machine.Ended:

@@ -161,7 +161,7 @@ func TestIneffectiveSettingsAreReported(t *testing.T) {
 func TestUnlinkedFileIsShown(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	f.start(`{resources: {disk: 1MB}, processes: [{name: p, cmdline: %q}]}`,
+	f.start(`{resources: {disk: 1MB}, processes: [{name: first, cmdline: "sleep 1"}, {name: p, after: [first], cmdline: %q}]}`,
 		`exec 3>$TMPDIR/file; rm $TMPDIR/file; head -c 3M /dev/zero >&3; until [ -e go ]; do sleep 0.1; done`)
 	wait.Until(t, "the file to be measured", func() bool { return strings.Contains(f.dewar(0, "status", "t"), "3.0 MB of 1.0 MB") })
 	for _, verb := range []string{"status", "why"} {

@@ -33,7 +33,7 @@ type Watch struct {
 	cancel  context.CancelFunc
 	done    chan struct{}
 
-	// The remaining fields belong to the goroutine.
+	// The remaining fields belong to the goroutine, except for writers.forks.
 	config   WatchConfig
 	writers  writers
 	last     Usage     // of the last complete walk
@@ -44,7 +44,7 @@ type Watch struct {
 
 // counters show, without a walk, whether a tree may have grown.
 type counters struct {
-	activity int64 // see writers.refresh
+	activity int64 // see writers.activity
 	written  int64 // by the writers, to any disk; fallocate and writes to tmpfs do not count
 	used     int64 // in the whole file system; deletions by others hide growth
 }
@@ -52,7 +52,7 @@ type counters struct {
 // unlinkedScan is the last search for deleted files that are still open.
 type unlinkedScan struct {
 	bytes    int64
-	activity int64     // see writers.refresh
+	activity int64     // see writers.activity
 	next     time.Time // the earliest time of the next search
 }
 
@@ -74,6 +74,9 @@ func NewWatch(ctx context.Context, config WatchConfig) *Watch {
 // Results returns the channel of results. It holds only the newest one: a result that was not received
 // is replaced. It is never closed.
 func (w *Watch) Results() <-chan Measurement { return w.results }
+
+// NoteFork must be called after the process that Parent returns has started a child.
+func (w *Watch) NoteFork() { w.writers.forks.Add(1) }
 
 // Close stops the watch and waits for its goroutine to exit.
 func (w *Watch) Close() {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"golang.org/x/sys/unix"
 
@@ -15,19 +16,20 @@ import (
 // writers are the processes that can write to a watched directory: one process and its
 // descendants, except this process and its children.
 type writers struct {
-	root func() int // 0 if there is none
-	pids []int
-	cpu  int64 // their CPU time before pids was last listed, so that a fork during the listing is noticed
+	root   func() int   // 0 if there is none
+	forks  atomic.Int64 // of the root, whose CPU time is ignored: an idle Go program wakes up every minute
+	pids   []int        // the root first
+	listed int64        // the activity before pids was listed, so that a fork during the listing is noticed
 }
 
-// refresh updates pids and returns a number that changes whenever a writer has run. While none
-// runs, none can fork, so that costs only one system call for each.
-func (w *writers) refresh() (activity int64) {
-	cpu := w.cpuTime()
-	if cpu == w.cpu && cpu != 0 {
-		return cpu
+// refresh updates pids and returns their activity. While no writer runs, none can fork, so that
+// costs only one system call for each.
+func (w *writers) refresh() int64 {
+	activity := w.activity()
+	if activity == w.listed && len(w.pids) > 0 {
+		return activity
 	}
-	w.cpu = cpu
+	w.listed = activity
 	w.pids = w.pids[:0]
 	root := w.root()
 	if root == 0 {
@@ -41,16 +43,17 @@ func (w *writers) refresh() (activity int64) {
 			w.pids = append(w.pids, p.Pid)
 		}
 	}
-	return w.cpuTime()
+	return w.activity()
 }
 
-// cpuTime returns the CPU time of the writers that still exist, in nanoseconds. It requires no
-// permission; see clock_getcpuclockid(3).
-func (w *writers) cpuTime() (total int64) {
+// activity returns a number that changes whenever the root has forked or another writer has run.
+// Reading the CPU time of a process requires no permission; see clock_getcpuclockid(3).
+func (w *writers) activity() int64 {
 	const schedClock = 2 // CPUCLOCK_SCHED in the kernel
-	for _, pid := range w.pids {
+	total := w.forks.Load()
+	for i, pid := range w.pids {
 		var ts unix.Timespec
-		if unix.ClockGettime(^int32(pid)<<3|schedClock, &ts) == nil {
+		if i > 0 && unix.ClockGettime(^int32(pid)<<3|schedClock, &ts) == nil {
 			total += ts.Nano()
 		}
 	}

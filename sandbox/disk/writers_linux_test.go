@@ -15,10 +15,10 @@ import (
 	"github.com/dewarhq/dewar/test/needs"
 )
 
-// startShell starts a shell in dir. It returns the shell's PID, and a function that runs a
+// startShell starts a shell in dir. It returns the PID of its parent, and a function that runs a
 // command in it and returns once the shell waits for the next.
 func startShell(t *testing.T, dir string) (pid func() int, run func(command string)) {
-	cmd := exec.Command("sh", "-e")
+	cmd := exec.Command("sh", "-ec", "sh -e; :")
 	cmd.Dir = dir
 	stdin, err := cmd.StdinPipe()
 	must(t, err)
