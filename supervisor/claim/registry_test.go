@@ -3,9 +3,13 @@ package claim
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
+	"os/exec"
+	"syscall"
 	"testing"
 
+	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -35,5 +39,43 @@ func TestRegistrationFormat(t *testing.T) {
 		if got := r.Cgroups.IsFor(string(tc.dir), tc.boot); got != tc.want {
 			t.Errorf("IsFor(%s, %s) = %v, want %v", tc.dir, tc.boot, got, tc.want)
 		}
+	}
+}
+
+// BenchmarkStart measures what orphans add to the start of a task, next to other running tasks.
+func BenchmarkStart(b *testing.B) {
+	register := func(b *testing.B, shimPid int) *Registration {
+		r, err := Register("/task", task.Launch{ID: "web"}, shimPid, cgroup.Location{}, nil)
+		if err != nil {
+			b.Fatal(err)
+		}
+		return r
+	}
+	cpuTime := func() int64 {
+		var usage syscall.Rusage
+		_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // the arguments are valid
+		return usage.Utime.Nano() + usage.Stime.Nano()
+	}
+	for _, running := range []int{0, 50} {
+		b.Run(fmt.Sprint("running=", running), func(b *testing.B) {
+			for range running {
+				shim := exec.Command("sleep", "100")
+				if err := shim.Start(); err != nil {
+					b.Fatal(err)
+				}
+				defer shim.Wait()
+				defer shim.Process.Kill()
+				defer register(b, shim.Process.Pid).Remove()
+			}
+			agentDir := b.TempDir()
+			start := cpuTime()
+			for b.Loop() {
+				if _, err := FindOrphans(b.Context(), agentDir); err != nil {
+					b.Fatal(err)
+				}
+				register(b, os.Getpid()).Remove()
+			}
+			b.ReportMetric(float64(cpuTime()-start)/float64(b.N), "cpu-ns/op")
+		})
 	}
 }
