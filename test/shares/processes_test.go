@@ -46,12 +46,13 @@ func TestHardLimit(t *testing.T) {
 	needs.Repeat(t, needs.InV2Guest|needs.InOtherGuests)
 	requireCPUController(t)
 	f := newFixture(t)
-	f.run("limited", `{resources: {cpu_hard: 0.04}, processes: [{LOOP(first)}, {LOOP(second)}]}`)
+	f.run("limited", `{resources: {cpu_hard: 0.15}, processes: [{LOOP(first)}, {LOOP(second)}]}`)
 	f.run("open", `{processes: [{LOOP(free)}, {LOOP(capped), resources: {cpu_hard: 0.04}}, {LOOP(resized)}]}`)
 	f.dewar("resize", "open", "resized", "--cpu-hard", "0.04")
 
 	// Without limits, each of these would get at least as much as free.
 	groups := [][]string{{"first", "second"}, {"capped"}, {"resized"}}
+	limits := []float64{0.15, 0.04, 0.04}
 	used := func(loops ...string) (sum time.Duration) {
 		for _, name := range loops {
 			sum += f.Used(name)
@@ -71,8 +72,8 @@ func TestHardLimit(t *testing.T) {
 	for i, loops := range groups {
 		cores := float64(used(loops...)-before[i]) / float64(time.Since(start))
 		t.Logf("%v used %.3f CPUs", loops, cores)
-		if cores == 0 || cores > 0.06 {
-			t.Errorf("%v used %.3f CPUs, want at most 0.04", loops, cores)
+		if cores == 0 || cores > 1.5*limits[i] {
+			t.Errorf("%v used %.3f CPUs, want at most %v", loops, cores, limits[i])
 		}
 	}
 }
