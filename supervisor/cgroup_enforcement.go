@@ -18,6 +18,7 @@ func (cg *taskCgroups) reportUnenforced() {
 		found = cg.findUnenforced("", cg.machine.RequestedLimits(""))
 		for _, p := range cg.launch.Task.Processes {
 			found = append(found, cg.findUnenforced(p.Name, cg.machine.RequestedLimits(p.Name))...)
+			found = append(found, cg.findUncontested(p.Name, cg.machine.RequestedLimits(p.Name))...)
 			if cg.launch.Task.RlimitsOf(p)["rtprio"].Hard > 0 && cg.tree.ForbidsRealTime() {
 				reason := "this kernel gives the task's cgroup no real-time CPU budget"
 				found = append(found, cgroup.Unapplied{Resource: "rlimits.rtprio", Reason: reason, Process: p.Name})
@@ -50,9 +51,27 @@ func (cg *taskCgroups) findUnenforced(process string, limits task.Resources) []c
 	return found
 }
 
+// findUncontested returns the shares in limits if they are for a task's only process, because a
+// process's share counts only against the other processes of its task. It omits those that the task
+// has as well, and a cpu that is the value of cpu_hard.
+func (cg *taskCgroups) findUncontested(process string, limits task.Resources) (found []cgroup.Unapplied) {
+	if process == "" || len(cg.launch.Task.Processes) > 1 {
+		return nil
+	}
+	const reason = "the task has no other process to share with; set it on the task"
+	shared := cg.machine.Limits("")
+	if limits.CPU > 0 && limits.CPU != shared.CPU && limits.CPU != limits.CPUHard {
+		found = append(found, cgroup.Unapplied{Resource: cgroup.CPU, Reason: reason, Process: process})
+	}
+	if io := limits.IO; io != nil && io.Weight > 0 && (shared.IO == nil || shared.IO.Weight != io.Weight) {
+		found = append(found, cgroup.Unapplied{Resource: cgroup.IOWeight, Reason: reason, Process: process})
+	}
+	return found
+}
+
 // checkEffective rejects a resize that would have no effect.
 func (cg *taskCgroups) checkEffective(r machine.ResizeRequested) error {
-	for _, u := range cg.findUnenforced(r.Process, r.Limits) {
+	for _, u := range append(cg.findUncontested(r.Process, r.Limits), cg.findUnenforced(r.Process, r.Limits)...) {
 		if !u.Partial {
 			return fmt.Errorf("%s would have no effect: %s", u.Resource, u.Reason)
 		}
