@@ -61,6 +61,10 @@ const (
 
 // ioV1 writes the rate limits and the weight.
 func ioV1(l Limits) []setting {
+	if !l.hasIO() { // such a leaf has no cgroup here, and its processes are in the task's
+		l.TaskIORead = 0
+		l.TaskIOWrite = 0
+	}
 	return []setting{
 		ioWeightSetting(l, ioWeightFilesV1),
 		throttleV1(IORead, l.IORead, l.TaskIORead, l.IOPath, readThrottleV1),

@@ -16,7 +16,7 @@ import (
 	"github.com/dewarhq/dewar/test/wait"
 )
 
-// io.read and io.write limit a task and a process, also a process with I/O limits of its own, and
+// io.read and io.write limit a task and a process, also a process with limits of its own, and
 // also if a resize sets the first limit.
 func TestIORates(t *testing.T) {
 	needs.Repeat(t, needs.InV2Guest|needs.InOtherGuests)
@@ -24,7 +24,8 @@ func TestIORates(t *testing.T) {
 	f := newFixture(t)
 	f.useAnyDisk()
 	l := newIOLoads(t)
-	f.run("shared", fmt.Sprintf(`{resources: {io: {read: 128KB, write: 128KB}}, processes: [{%s}, {%s}, {%s}]}`,
+	f.run("shared", fmt.Sprintf(`{resources: {io: {read: 128KB, write: 128KB}}, processes: [
+  {%s}, {%s, resources: {pids: 100}}, {%s}]}`,
 		l.process("first", writer), l.process("second", writer), l.process("reader", reader)))
 	out := f.run("nested", fmt.Sprintf(`{resources: {io: {read: 128KB, write: 128KB}}, processes: [
   {%s, resources: {io: {read: 128KB}}}, {%s, resources: {io: {write: 128KB}}}]}`,
