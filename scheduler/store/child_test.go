@@ -45,14 +45,13 @@ func TestMain(m *testing.M) {
 type childConfig struct {
 	Dir, Name, Bind, Advertise string
 	Join                       []string
-	TLS                        TLS
 	Proposers                  int
 	PrintEvents                bool   // whether it prints its events when it begins to lead
 	Namespace                  string // its network namespace; empty to use the test's
 }
 
 func (c childConfig) config() Config {
-	return Config{Dir: c.Dir, Name: c.Name, Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, TLS: c.TLS, Insecure: c.Namespace != "", listenTime: time.Millisecond}
+	return Config{Dir: c.Dir, Name: c.Name, Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, Insecure: c.Namespace != "", listenTime: time.Millisecond}
 }
 
 func runChild(encoded string) {
