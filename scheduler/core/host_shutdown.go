@@ -150,6 +150,9 @@ func (l *Leader) endShutdown(now time.Time, agent string) {
 func (l *Leader) expireShutdowns(now time.Time, d *Decision) {
 	for _, id := range slices.Sorted(maps.Keys(l.shutdowns.agents)) {
 		down := l.shutdowns.agents[id]
+		if down == nil { // ended by an offer that this loop has released
+			continue
+		}
 		end := down.began.Add(shutdownExclusion)
 		if down.disconnected {
 			end = down.began.Add(maxRebootTime)
