@@ -150,7 +150,9 @@ func (h *systemdHost) checkOrphanTimer() {
 }
 
 func (h *systemdHost) checkShutdown() {
-	h.create("web", 1, fmt.Sprintf(`cd %s; : {{ports.http}}; trap 'echo stopping >>web; until [ -e release ]; do sleep 0.2; done; echo down >>web; exit' TERM; echo up >>web; sleep 1000 & wait`, h.dir))
+	script := fmt.Sprintf(`cd %s; : {{ports.http}}; trap 'echo stopping >>web; until [ -e release ]; do sleep 0.2; done; echo down >>web; exit' TERM; echo up >>web; sleep 1000 & wait`, h.dir)
+	h.mustDo(http.MethodPost, "/v1/jobs", fmt.Appendf(nil, `{"jobs": [{"role": "root", "environment": "test", "name": "web", "service": true, "task": {"finalization_wait": "11m",
+		"processes": [{"name": "p", "cmdline": %q, "stop_timeout": "10m"}], "resources": {"cpu": 0.1, "ram": "64MB", "disk": "64MB"}}}]}`, script), nil)
 	endpoints := func() []v1.Endpoint {
 		listed, err := h.ListEndpoints(h.Context(), "root/test/web", "")
 		if err != nil {
@@ -162,7 +164,7 @@ func (h *systemdHost) checkShutdown() {
 	web := endpoints()[0].Task
 
 	start := time.Now()
-	h.run("systemctl", "--no-block", "poweroff")
+	h.run("systemctl", "start", "--no-block", "--job-mode=replace-irreversibly", "poweroff.target") // as logind does
 	h.waitFor("web to be unlisted", func() bool { return len(endpoints()) == 0 })
 	h.Logf("web left the endpoints %s after the start of the shutdown", time.Since(start).Round(time.Millisecond))
 	h.waitFor("the stop signal", func() bool { return h.read("web") == "up stopping" })
@@ -171,8 +173,11 @@ func (h *systemdHost) checkShutdown() {
 	h.node.start()
 	h.create("late", 1, "echo up >"+h.dir+"/late; exec sleep 1000")
 	h.waitFor("the executor to reject a task", func() bool {
-		return slices.Contains(h.taskStatuses("late"), "LOST")
+		return slices.Contains(h.taskStatuses("late"), "LOST") || h.read("late") != ""
 	})
+	if h.read("late") != "" {
+		h.Fatalf("a task has started during the shutdown:\n%s", h.run("sh", "-c", "cat "+h.WorkDir(0)+"/slaves/*/frameworks/*/executors/*-late-*/runs/latest/brain.log "+h.WorkDir(0)+"/slaves/*/frameworks/*/executors/*-late-*/runs/latest/groups; systemctl is-system-running; true"))
+	}
 
 	if h.read("agent") != "" {
 		h.Fatal("the agent was stopped before its tasks")

@@ -9,7 +9,7 @@ import (
 // SystemStopping reports whether systemd is shutting the host down. It then rejects new scopes. The
 // caller must be root. The error wraps ErrNoSystemd if systemd is not running.
 func SystemStopping(ctx context.Context) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second) // as in Own; systemd is busy during a shutdown
 	defer cancel()
 	conn, err := connect(ctx)
 	if err != nil {
