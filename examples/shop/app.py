@@ -34,7 +34,8 @@ def count_visit() -> int:
     address = (resolve(config["redis"]["name"]), config["redis"].getint("port", 6379))
     password = os.environb[b"REDIS_PASSWORD"]
     with socket.create_connection(address, timeout=30) as conn, conn.makefile() as replies:
-        conn.sendall(b"*2\r\n$4\r\nAUTH\r\n$%d\r\n%s\r\nINCR visits\r\n" % (len(password), password))
+        auth = b"*2\r\n$4\r\nAUTH\r\n$%d\r\n%s\r\n" % (len(password), password)
+        conn.sendall(auth + b"INCR visits\r\n")
         reply = replies.readline().strip()
         if reply == "+OK":
             reply = replies.readline().strip()
