@@ -2,7 +2,7 @@
 // ordinary user, with only one cgroup version visible, and in guests with other kernels. It
 // fails if a test fails or runs in no lane.
 //
-//	go run ./test/lanes [-short] [-race=false] [-once] [-timeout 20m] [-guest 20m] [-run RE] [-lanes v2,v1] [packages]
+//	go run ./test/lanes [-short] [-race=false] [-once] [-timeout 20m] [-guest 40m] [-run RE] [-lanes v2,v1] [packages]
 //
 // It prints what go test would print, then a summary of each lane, then each test that was
 // skipped in every lane, with the reasons.

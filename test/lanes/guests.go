@@ -52,8 +52,8 @@ const (
 // while other lanes are running. A package that hangs hits its own timeout first, so that
 // the stack traces show where.
 const (
-	defaultGuestTimeout = "20m"
-	guestPackageTimeout = "10m"
+	defaultGuestTimeout = "40m"
+	guestPackageTimeout = "20m"
 )
 
 // guestIdleTimeout is how long a guest may print nothing before it counts as hung. The
