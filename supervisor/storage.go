@@ -134,7 +134,7 @@ func (g *storageGuard) checkVolumes() string {
 	}
 	hasReturned := strings.Contains(g.machine.StorageWait, health.VanishedMarker)
 	if hasReturned && len(g.machine.Live())+len(g.machine.Orphans()) == 0 {
-		if err := sandbox.ChownStorage(dir, &g.launch.Launch); err != nil {
+		if err := sandbox.ChownStorage(dir, new(g.launch.Launch)); err != nil {
 			g.config.logf("%v", err)
 		}
 	}
