@@ -64,7 +64,7 @@ func runHistory(n uint64, seeds []uint64, used map[string]bool) (h *history, err
 			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
 		}
 	}()
-	if n%7 == 5 {
+	if n%8 == 5 {
 		if err := h.startWithMove(); err != nil {
 			return h, err
 		}
