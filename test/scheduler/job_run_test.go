@@ -88,12 +88,12 @@ func TestJobRunChecksPermissionsFirst(t *testing.T) {
 	c.checkContains(c.dewar(100, "job", "run", file, "report"), "permission denied")
 }
 
-// A released scheduler cannot tell whether an update in progress matches the file.
+// An older scheduler cannot tell whether an update in progress matches the file.
 func TestJobRunWithReleasedScheduler(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel()
-	for _, release := range programs.Releases[1:] { // the first has no updates
+	for _, release := range programs.Releases[1:3] { // the first has no updates, and later ones can tell
 		t.Run(release.String(), func(t *testing.T) {
 			f := newCluster(t, 1, false)
 			f.node = f.newNode()
