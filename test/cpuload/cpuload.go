@@ -3,6 +3,7 @@
 package cpuload
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -21,6 +22,9 @@ import (
 // Loops is a set of named busy loops. They are stopped except while they are measured, so that
 // they do not slow down the rest of a test.
 type Loops struct {
+	// Tolerance is the factor by which a measured ratio may differ from the expected one. Zero means 1.5.
+	Tolerance float64
+
 	CPU int // the CPU on which they run
 
 	t   *testing.T
@@ -100,9 +104,8 @@ func (l *Loops) Used(name string) time.Duration {
 
 const (
 	// sampleTime is the CPU time that two loops use in one measurement: over 100 time slices.
-	sampleTime = 500 * time.Millisecond
-	// tolerance is the factor by which a measured ratio may differ from the expected one.
-	tolerance = 1.5
+	sampleTime       = 500 * time.Millisecond
+	defaultTolerance = 1.5
 	// maxSamples allows for a change that takes effect during the first measurement.
 	maxSamples = 4
 )
@@ -112,6 +115,7 @@ func (l *Loops) CheckRatio(a, b string, want float64) {
 	l.t.Helper()
 	stop := l.Run(a, b)
 	defer stop()
+	tolerance := cmp.Or(l.Tolerance, defaultTolerance)
 	var got float64
 	for range maxSamples {
 		got = l.ratio(a, b)

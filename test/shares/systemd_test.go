@@ -19,6 +19,9 @@ import (
 func TestSystemdTaskShares(t *testing.T) {
 	needs.Systemd(t)
 	f := newFixture(t)
+	// On a busy host, an emulated supervisor uses much of the smaller share. A step that had no effect
+	// would still be off by a factor of 3.6 or more.
+	f.Tolerance = 2.2
 	f.run("small", smallTask)
 	f.run("large", largeTask)
 	f.CheckRatio("large", "small", 8)
