@@ -57,8 +57,8 @@ const (
 )
 
 // guestIdleTimeout is how long a guest may print nothing before it counts as hung. The
-// longest test takes a minute.
-const guestIdleTimeout = 3 * time.Minute
+// longest test takes almost three minutes on a busy host.
+const guestIdleTimeout = 8 * time.Minute
 
 // guestLanes returns the requested guest lanes and compiles their tests. If guests cannot be
 // booted it returns no lanes and the reason, which is an error with DEWAR_TEST_STRICT=1.
