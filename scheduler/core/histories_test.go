@@ -98,7 +98,21 @@ func (h *history) nextEvent(seed uint64) Event {
 	h.addRevertOrRemoval(&e)
 	h.addVolumes(&e)
 	h.addPacing(&e)
+	h.addIdentities(&e)
 	return e
+}
+
+// addIdentities lets a report name the directories of all volumes, also those of other tasks.
+func (h *history) addIdentities(e *Event) {
+	const identityFormat = 5
+	if h.state.Format < identityFormat || e.Reported == nil || !h.oneIn(3) {
+		return
+	}
+	identity := oneOf(h.generator, "1-100.0", "2-200.0")
+	e.Reported.Identities = map[string]string{"unknown": identity}
+	for id := range h.state.Volumes {
+		e.Reported.Identities[id] = identity
+	}
 }
 
 func (h *history) step(seed uint64) error {
