@@ -42,7 +42,7 @@ func (s *runStarter) start(id task.RunID) error {
 		s.deferred[id] = true
 		return nil
 	}
-	s.prune(id)
+	s.prune(id.Process)
 	err := s.writeSpec(id)
 	switch {
 	case err == nil:
@@ -105,40 +105,32 @@ func (s *runStarter) linkLogs(id task.RunID) {
 	}
 }
 
-// prune deletes a run's directory once the process has 20 newer runs. If the machine still
-// retains that run, pruneAll deletes it after a later supervisor restart.
-func (s *runStarter) prune(id task.RunID) {
-	const keepRuns = 20
-	old := task.RunID{Process: id.Process, Run: id.Run - keepRuns}
-	if old.Run < 0 || s.machine.RetainsRun(old) {
+// prune deletes the directories and logs of the runs of a process that are no longer retained.
+func (s *runStarter) prune(process string) {
+	state, ok := s.machine.Process(process)
+	if !ok || state.Runs <= len(state.History) {
 		return
 	}
-	if err := sandbox.Prune(s.config.Dir, old); err != nil {
-		s.config.logf("cannot remove an old run: %v", err)
+	entries, err := os.ReadDir(filepath.Join(s.config.Dir.Runs(), process))
+	if err != nil {
+		s.config.logf("cannot remove old runs of %s: %v", process, err)
+		return
+	}
+	for _, e := range entries {
+		n, err := strconv.Atoi(e.Name())
+		id := task.RunID{Process: process, Run: n}
+		if err != nil || n >= state.Runs || s.machine.RetainsRun(id) {
+			continue
+		}
+		if err := sandbox.Prune(s.config.Dir, id); err != nil {
+			s.config.logf("cannot remove an old run: %v", err)
+		}
 	}
 }
 
 // pruneAll deletes old runs that a crashed supervisor failed to prune.
 func (s *runStarter) pruneAll() {
 	for _, p := range s.launch.Task.Processes {
-		state, ok := s.machine.Process(p.Name)
-		if !ok || state.Runs <= len(state.History) {
-			continue
-		}
-		entries, err := os.ReadDir(filepath.Join(s.config.Dir.Runs(), p.Name))
-		if err != nil {
-			s.config.logf("cannot remove old runs of %s: %v", p.Name, err)
-			continue
-		}
-		for _, e := range entries {
-			n, err := strconv.Atoi(e.Name())
-			id := task.RunID{Process: p.Name, Run: n}
-			if err != nil || n >= state.Runs || s.machine.RetainsRun(id) {
-				continue
-			}
-			if err := sandbox.Prune(s.config.Dir, id); err != nil {
-				s.config.logf("cannot remove an old run: %v", err)
-			}
-		}
+		s.prune(p.Name)
 	}
 }

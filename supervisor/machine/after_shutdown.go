@@ -37,6 +37,7 @@ func (m *Machine) StartOver(at Instant) ([]Record, error) {
 		p.history = old.history
 		p.runs = old.runs
 		p.failed = old.failed
+		p.streak = old.streak
 		p.heldBy = old.heldBy
 		p.exhausted = old.exhausted
 	}

@@ -1,58 +1,9 @@
 package machine
 
 import (
-	"slices"
-	"time"
-
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/task"
 )
-
-// Failing describes the consecutive failures of a process's most recent runs. Only retained
-// runs are counted.
-type Failing struct {
-	Count       int     // consecutive failures
-	Since       Instant // when the first of these runs was decided on
-	Last        *Run    // the latest of them
-	RecoveredAt int64   // wall time at which the process has recovered if its live run lasts until then; 0: no live run
-}
-
-// Failing returns nil if the process is not failing. A failing process has recovered when a run
-// has lasted twice as long as each of the failed ones, and at least ten seconds.
-func (p *ProcessState) Failing(wall int64) *Failing {
-	history := make([]*Run, len(p.History))
-	for i := range p.History {
-		history[i] = &p.History[i]
-	}
-	return recentFailures(history, p.Retired, p.HeldBy, wall)
-}
-
-func recentFailures(history []*Run, retired Retirement, heldBy string, wall int64) *Failing {
-	f := &Failing{}
-	recoveryTime, liveSince := int64(10*time.Second), int64(0)
-	for _, run := range slices.Backward(history) {
-		if run.Live() {
-			liveSince = run.Forked.Wall
-			continue
-		}
-		if run.State != RunFailed {
-			break
-		}
-		f.Count++
-		if f.Count == 1 {
-			f.Last = run
-		}
-		f.Since = run.Forked
-		recoveryTime = max(recoveryTime, 2*(run.Ended.Wall-run.Forked.Wall))
-	}
-	if liveSince != 0 {
-		f.RecoveredAt = liveSince + recoveryTime
-	}
-	if f.Count == 0 || liveSince != 0 && wall >= f.RecoveredAt || retired == RetiredFinished || heldBy != "" {
-		return nil
-	}
-	return f
-}
 
 // Condition is the coarse state of a task. A change of it triggers a notification.
 type Condition string
@@ -91,14 +42,11 @@ func (m *Machine) Condition(now Instant, last Condition) (current Condition, unt
 		if run := p.live(); run != nil && !run.beingStopped() && anyUnhealthy(p.checks, run.Checks) {
 			current = ConditionFailing
 		}
-		if p.failed == 0 {
-			continue
-		}
-		f := recentFailures(p.history, p.retired, p.heldBy, now.Wall)
+		f := p.failing(now.Wall)
 		switch {
 		case f == nil:
 			continue
-		case f.Count >= crashLoopThreshold || p.retired == RetiredFailed:
+		case f.Repeated() || p.retired == RetiredFailed:
 			current = ConditionFailing
 		case current == ConditionOK:
 			current = last

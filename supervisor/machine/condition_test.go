@@ -23,6 +23,7 @@ func machineWithFailures(failures int, change func(m *Machine, api *process)) *M
 	m.Stage, api.failed = Active, failures
 	for i := range failures {
 		api.history = append(api.history, &Run{Run: i, State: RunFailed, Forked: second(2 * i), Ended: second(2*i + 1)})
+		api.updateStreak()
 	}
 	if change != nil {
 		change(m, api)

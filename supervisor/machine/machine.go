@@ -195,7 +195,8 @@ func (m *Machine) Run(id task.RunID) (Run, bool) {
 }
 
 // RetainsRun reports whether a run's directory and logs are retained: true for the last 20 runs of a
-// process, its first failure, and all runs with live processes.
+// process, its first failure, the failure that began its current outage, and all
+// runs with live processes.
 func (m *Machine) RetainsRun(id task.RunID) bool {
 	_, run := m.find(id)
 	return run != nil

@@ -22,6 +22,7 @@ type process struct {
 	failures        int    // failures that count towards max_failures
 	failed          int    // all failed runs; never decreases
 	exhausted       int    // how often it has exhausted max_failures; never decreases
+	streak          Streak
 	retired         Retirement
 	heldBy          string // the user who stopped it; "": it is not held
 	restartAfterEnd bool   // a user requested another run after this one
@@ -85,7 +86,7 @@ func (p *process) pruneHistory() {
 	failure := p.firstFailure()
 	oldest := p.runs - maxKeptRuns
 	p.history = slices.DeleteFunc(p.history, func(run *Run) bool {
-		return run.Run < oldest && run != failure && run.Orphans == 0
+		return run.Run < oldest && run != failure && !p.beganOutage(run) && run.Orphans == 0
 	})
 }
 
@@ -99,14 +100,15 @@ func (p *process) firstFailure() *Run {
 	return nil
 }
 
-// pruneOutput drops the stored output of all runs but the first failed one and the given one.
+// pruneOutput drops the stored output of all runs but the first failed one, the one that began
+// the current outage, and the given one.
 func (p *process) pruneOutput(last *Run) {
 	if last.Tail == "" && last.StdoutTail == "" {
 		return
 	}
 	failure := p.firstFailure()
 	for _, run := range p.history {
-		if run != failure && run != last {
+		if run != failure && !p.beganOutage(run) && run != last {
 			run.Tail, run.StdoutTail = "", ""
 		}
 	}

@@ -33,6 +33,7 @@ type (
 		Failures       int        `json:"failures,omitempty"`
 		Failed         int        `json:"failed,omitempty"`
 		Exhausted      int        `json:"exhausted,omitempty"`
+		Streak         Streak     `json:"streak,omitzero"`
 		Retired        Retirement `json:"over,omitempty"`
 		HeldBy         string     `json:"held_by,omitempty"`
 		RestartPending bool       `json:"again,omitempty"`
@@ -95,7 +96,7 @@ func (p *process) untouched() bool {
 func (p *process) snapshot() (SnapshotProcess, int) {
 	s := SnapshotProcess{
 		Name: p.def.Name, Runs: p.runs, Failures: p.failures, Failed: p.failed, Retired: p.retired, HeldBy: p.heldBy, RestartPending: p.restartAfterEnd,
-		Floor: p.floor, Delay: int64(p.delay), Started: p.started, OldBoot: p.oldBoot, Exhausted: p.exhausted,
+		Floor: p.floor, Delay: int64(p.delay), Started: p.started, OldBoot: p.oldBoot, Exhausted: p.exhausted, Streak: p.streak,
 	}
 	size := 200 + len(s.Name)
 	for _, run := range p.history {
@@ -219,6 +220,7 @@ func (m *Machine) restoreProcesses(procs []SnapshotProcess) {
 				p.orphaned = append(p.orphaned, &c)
 			}
 		}
+		p.restoreStreak(s.Streak)
 		m.planOf(p).started += p.runs
 	}
 	for i := range m.procs {

@@ -82,6 +82,7 @@ type ProcessState struct {
 	NextStart      int64      `json:"next_start,omitempty"` // boot time before which the next run does not start
 	WaitReasons    []string   `json:"waits,omitempty"`      // reasons why it does not run, as sentences
 
+	Streak  Streak       `json:"streak,omitzero"`
 	Checks  []CheckState `json:"checks,omitempty"`  // all checks of the process, with their state in the live or the last run
 	History []Run        `json:"history,omitempty"` // the runs that are kept, the live one last
 }
@@ -118,7 +119,7 @@ type Run struct {
 	Core           bool            `json:"core,omitempty"`     //
 	Reason         string          `json:"reason,omitempty"`   //
 	Rusage         Rusage          `json:"rusage,omitzero"`    //
-	Tail           string          `json:"tail,omitempty"`     // last lines of stderr, kept for the first failure and the last
+	Tail           string          `json:"tail,omitempty"`     // last lines of stderr; see pruneOutput for the runs that keep them
 	Orphans        int             `json:"left,omitempty"`     // number of live descendants
 	OOM            *OOM            `json:"oom,omitempty"`      // set if the run ended because the kernel killed a process for lack of memory
 	SuspendedFor   int64           `json:"stood,omitempty"`    // nanoseconds excluded from ready_timeout, because the task was paused or its checks were snoozed

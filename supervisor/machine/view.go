@@ -60,7 +60,7 @@ func (m *Machine) view(p *process, blockers [2]string) ProcessState {
 	v := ProcessState{
 		Name: p.def.Name, Final: p.def.Final, Daemon: p.def.Daemon, Ephemeral: p.def.Ephemeral,
 		State: p.state(), Retired: p.retired, HeldBy: p.heldBy, RestartPending: p.restartAfterEnd,
-		Runs: p.runs, Failures: p.failures, Failed: p.failed, NextStart: m.nextStart(p),
+		Runs: p.runs, Failures: p.failures, Failed: p.failed, Streak: p.streak, NextStart: m.nextStart(p),
 		WaitReasons: m.waitReasons(p, m.at.Boot, blockers),
 	}
 	for _, run := range p.history {

@@ -9,7 +9,7 @@ import (
 	"github.com/dewarhq/dewar/view/format"
 )
 
-// FailingProcess describes a process whose most recent runs failed. Only retained runs are counted.
+// FailingProcess describes a process whose most recent runs failed.
 type FailingProcess struct {
 	Process string    `json:"process"`
 	Times   int       `json:"times"`  // consecutive failures
@@ -32,7 +32,11 @@ func failingProcesses(processes []machine.ProcessState, now time.Time) []Failing
 	var failing []FailingProcess
 	for _, p := range processes {
 		if f := p.Failing(now.UnixNano()); f != nil {
-			failing = append(failing, FailingProcess{p.Name, f.Count, time.Unix(0, f.Since.Wall), time.Unix(0, f.Last.Ended.Wall), exitNote(f.Last)})
+			reason := exitNote(f.Last)
+			if f.Last.State == machine.RunSuccess {
+				reason = "exit status 0 before it was ready"
+			}
+			failing = append(failing, FailingProcess{p.Name, f.Count, time.Unix(0, f.Since.Wall), time.Unix(0, f.Last.Ended.Wall), reason})
 		}
 	}
 	return failing

@@ -67,6 +67,9 @@ func (x *explainer) explainProcess(p *machine.ProcessState) {
 func (x *explainer) explainFailure(p *machine.ProcessState, run *machine.Run, fatal bool) {
 	x.explained[p.Name] = true
 	x.addCause(taskview.DescribeRun(x.view, p.Name, run))
+	if run.State == machine.RunSuccess {
+		x.addf("hint", "%s may be going into the background; a server must stay in the foreground (turn off its daemon mode)", p.Name)
+	}
 	hasOutput := x.explainOutput(p)
 	if fatal {
 		x.add("rule", x.describeFatalRule(p))
@@ -121,6 +124,8 @@ func (x *explainer) describeRetryRule(p *machine.ProcessState) string {
 		return rule
 	case p.Retired == machine.RetiredFinished:
 		return rule + "; the process is ephemeral, so the task is not affected"
+	case failing != nil && failing.Last.State == machine.RunSuccess:
+		rule = fmt.Sprintf("%d consecutive exits without becoming ready", failing.Count)
 	case limit > 0:
 		rule = fmt.Sprintf("%s (max_failures: %d)", text.Count(p.Failures, "failure"), limit)
 	case failing != nil && failing.Count > 1:

@@ -1,0 +1,133 @@
+package machine
+
+import (
+	"slices"
+	"time"
+)
+
+// A failing process has recovered when a run has lasted twice as long as the shortest of its
+// last recoverySamples failed runs, within these bounds. A process that fails at regular
+// intervals therefore does not recover between its failures.
+const (
+	minRecoveryTime = int64(10 * time.Second)
+	maxRecoveryTime = int64(15 * 60 * time.Second) // a run of this length also starts a new Streak
+	recoverySamples = 3
+)
+
+// Streak describes the consecutive failures of a process up to its last exit, including runs
+// that are no longer retained. A server's premature exit with status 0 counts as a failure here,
+// but not for restarts, the task's result or its Health.
+type Streak struct {
+	Count    int     `json:"count"`
+	Since    Instant `json:"since"`    // when the first of these runs was decided on
+	Origin   int     `json:"origin"`   // the run whose failure began the current outage
+	Recovery int64   `json:"recovery"` // nanoseconds that the next run must last for the process to recover
+}
+
+// updateStreak accounts for the last run of the history, which has exited.
+func (p *process) updateStreak() {
+	run := p.latest()
+	switch {
+	case run.State != RunFailed && !p.exitedPrematurely(run):
+		p.streak = Streak{}
+		return
+	case p.streak.Count == 0 || run.lifetime() >= maxRecoveryTime:
+		p.streak = Streak{Since: run.Forked, Origin: run.Run}
+	case run.State == RunFailed && (run.lifetime() >= p.streak.Recovery || !p.failedEarly(run)):
+		p.streak.Origin = run.Run // the process was working in between
+	}
+	p.streak.Count++
+	recovery := maxRecoveryTime
+	samples := min(p.streak.Count, recoverySamples, len(p.history))
+	for _, failed := range p.history[len(p.history)-samples:] {
+		recovery = min(recovery, 2*failed.lifetime())
+	}
+	p.streak.Recovery = max(minRecoveryTime, recovery)
+}
+
+// restoreStreak sets a stored streak. Older versions store none, so an empty one is derived from
+// the retained runs.
+func (p *process) restoreStreak(stored Streak) {
+	if stored.Count > 0 {
+		p.streak = stored
+		return
+	}
+	history := p.history
+	for i, run := range history {
+		if i > 0 && history[i-1].Run != run.Run-1 {
+			p.streak = Streak{}
+		}
+		p.history = history[:i+1]
+		if !run.Live() {
+			p.updateStreak()
+		}
+	}
+}
+
+// lifetime returns the nanoseconds from the decision to start a run to its exit. It uses wall
+// times, which remain comparable after a reboot.
+func (r *Run) lifetime() int64 { return r.Ended.Wall - r.Forked.Wall }
+
+// exitedPrematurely reports whether a server exited with status 0 right after its start and before
+// it was ready, as one does that goes into the background.
+func (p *process) exitedPrematurely(run *Run) bool {
+	switch {
+	case run.State != RunSuccess || !p.def.Daemon || run.Ready != (Instant{}) || run.lifetime() >= minRecoveryTime:
+		return false
+	case len(p.checks) > 0:
+		return !p.passedChecks(run)
+	}
+	wasReady := run.Started != (Instant{}) && run.Ended.Boot >= addDuration(run.Started.Boot, startupUptime)
+	return p.role.ownsPort && !wasReady
+}
+
+// beganOutage reports whether a run is the origin of the current streak.
+func (p *process) beganOutage(run *Run) bool {
+	return p.streak.Count > 0 && run.Run == p.streak.Origin
+}
+
+// Failing describes a process that has not recovered from its most recent failures.
+type Failing struct {
+	Streak
+	Last        *Run  // the latest failure; its state is SUCCESS if a server exited prematurely
+	RecoveredAt int64 // wall time at which the process has recovered if its live run lasts until then; 0: no live run
+}
+
+// Repeated reports whether the process has failed often enough for its task to count as failing.
+func (f *Failing) Repeated() bool { return f.Count >= crashLoopThreshold }
+
+// Failing returns nil if the process is not failing at a wall time.
+func (p *ProcessState) Failing(wall int64) *Failing {
+	folded := process{retired: p.Retired, heldBy: p.HeldBy}
+	for i := range p.History {
+		folded.history = append(folded.history, &p.History[i])
+	}
+	folded.restoreStreak(p.Streak)
+	return folded.failing(wall)
+}
+
+func (p *process) failing(wall int64) *Failing {
+	last := p.lastEnded()
+	if p.streak.Count == 0 || last == nil || p.retired == RetiredFinished || p.heldBy != "" {
+		return nil
+	}
+	f := &Failing{Streak: p.streak, Last: last}
+	if last.State == RunSuccess && !f.Repeated() {
+		return nil
+	}
+	if run := p.live(); run != nil {
+		f.RecoveredAt = run.Forked.Wall + f.Recovery
+		if wall >= f.RecoveredAt {
+			return nil
+		}
+	}
+	return f
+}
+
+// FindRun returns the run with a number, or nil if it is not retained.
+func (p *ProcessState) FindRun(number int) *Run {
+	if i := slices.IndexFunc(p.History, func(r Run) bool { return r.Run == number }); i >= 0 {
+		return &p.History[i]
+	}
+	return nil
+}
