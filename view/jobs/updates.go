@@ -60,7 +60,16 @@ func Update(u *v1.Update) string {
 
 // Skipped names the instances that an update has skipped.
 func Skipped(u *v1.Update) string {
-	return fmt.Sprintf("skipped %s %s: the volume has vanished or its host is drained or away, so only the next task gets the target revision", instanceNoun(u.Skipped), FormatRanges(u.Skipped))
+	var parts []string
+	describe := func(instances []int, cause string) {
+		if len(instances) > 0 {
+			parts = append(parts, fmt.Sprintf("skipped %s %s: %s", instanceNoun(instances), FormatRanges(instances), cause))
+		}
+	}
+	stranded := slices.DeleteFunc(slices.Clone(u.Skipped), func(i int) bool { return slices.Contains(u.Unplaced, i) })
+	describe(u.Unplaced, "no host fits")
+	describe(stranded, "the volume has vanished or its host is drained or away")
+	return strings.Join(parts, "; ") + ", so only the next task gets the target revision"
 }
 
 // UnhealthyCanaries names the canaries that keep an update from being resumed, and the commands

@@ -19,7 +19,8 @@ type Update struct {
 
 	UnhealthyCanaries []int `json:"unhealthy_canaries,omitempty"` // instances that keep a paused update from being resumed without force
 
-	Skipped []int `json:"skipped,omitempty"` // instances whose volume's host was drained or away; their next task has the target revision
+	Skipped  []int `json:"skipped,omitempty"`  // instances that could not run; their next task has the target revision
+	Unplaced []int `json:"unplaced,omitempty"` // those of them that fit on no host; for the others, a volume was unavailable
 }
 
 // UpdateStep is a status change of an update.
