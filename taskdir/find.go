@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -77,10 +78,10 @@ func (e *NotFoundError) message() string {
 }
 
 // Find returns the directory of the task identified by an ID, a name, or a unique ID prefix, in
-// that order. A name refers to the newest task with that name. Find also accepts the
-// scheduler's task name, the Mesos container ID and the directory path. If a framework has
-// reused an ID, the latest task is returned. If there is no unique match, the error is a
-// *NotFoundError.
+// that order. A name refers to the newest task with that name, and a job key with an instance
+// counts as a name. Find also accepts the scheduler's task name, the Mesos container ID and the
+// directory path. If a framework has reused an ID, the latest task is returned. If there is no
+// unique match, the error is a *NotFoundError.
 func (l Locations) Find(query string) (task.Dir, error) { return l.find(query, false) }
 
 // FindActive is like Find, but prefers the active task among those with the same name. It is
@@ -189,12 +190,28 @@ func matchName(tasks []TaskRef, name string) (matches []TaskRef, names []string)
 			}
 		}
 		names = append(names, f.Name)
-		if f.Name == name {
+		if f.Name == name || f.isInstance(name) {
 			matches = append(matches, f)
 		}
 	}
 	slices.SortStableFunc(matches, func(a, b TaskRef) int { return launchTime(a).Compare(launchTime(b)) })
 	return matches, names
+}
+
+// isInstance reports whether name identifies the task's job and instance, either as
+// [CLUSTER/]ROLE/ENV/NAME/N, or as ROLE-ENV-NAME-N, with which its ID starts.
+func (r TaskRef) isInstance(name string) bool {
+	if r.Job == (task.JobKey{}) {
+		return false
+	}
+	key := r.Job.Role + "/" + r.Job.Environment + "/" + r.Job.Name + "/"
+	for _, prefix := range []string{key, r.Job.String() + "/", strings.ReplaceAll(key, "/", "-")} {
+		if instance, ok := strings.CutPrefix(name, prefix); ok {
+			l := newTaskReader(r.Dir).launch
+			return l != nil && instance == strconv.Itoa(l.Instance)
+		}
+	}
+	return false
 }
 
 // dropSuperseded omits tasks whose ID was later reused by their framework, which is allowed

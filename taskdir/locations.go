@@ -29,6 +29,7 @@ type TaskRef struct {
 	Name    string // the name in the task file; empty for a task under Root (see matchName)
 	Hidden  bool   // permission was denied, so the names are unknown
 	Dir     task.Dir
+	Job     task.JobKey // zero unless a scheduler launched the task
 }
 
 // String returns Root and the agent's directory, with a note if the latter is unusable. A
@@ -164,7 +165,7 @@ func readNames(dir task.Dir) (TaskRef, error) {
 			return found, err
 		}
 		if name == "job" { // the only field that is not a scalar
-			if err := d.Decode(new(task.JobKey)); err != nil {
+			if err := d.Decode(&found.Job); err != nil {
 				return found, err
 			}
 			continue

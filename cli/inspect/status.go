@@ -23,6 +23,8 @@ type statusOptions struct {
 	finder *tasks.Finder
 
 	filter  string
+	pid     int
+	port    int
 	json    bool
 	thermos bool // print the fixed labels of "thermos status"
 }
@@ -46,11 +48,22 @@ With --json, the command prints one object per line, sorted by ID. The list omit
 		Example: `  dewar status
   dewar status web
   dewar status --only failing`,
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			if opts.filter != "" && !slices.Contains(filters, opts.filter) {
 				return cmdutil.UsageError(fmt.Errorf("invalid --only %q: expected active, finished or failing", opts.filter))
 			}
-			if len(args) == 0 {
+			byPID := cmd.Flags().Changed("pid")
+			byPort := cmd.Flags().Changed("port")
+			switch {
+			case (byPID && byPort) || ((byPID || byPort) && (len(args) > 0 || opts.filter != "")):
+				return cmdutil.UsageError(errors.New("--pid and --port cannot be combined with each other, TASK or --only"))
+			case byPID && opts.pid <= 0:
+				return cmdutil.UsageError(errors.New("--pid must be positive"))
+			case byPID:
+				return opts.showOwners("", opts.pid)
+			case byPort:
+				return opts.showPortOwners()
+			case len(args) == 0:
 				return opts.list()
 			}
 			return opts.show(args)
@@ -58,6 +71,8 @@ With --json, the command prints one object per line, sorted by ID. The list omit
 	}
 	cmd.Flags().StringVar(&opts.filter, "only", "", "list only tasks in `STATE`: active, finished or failing")
 	_ = cmd.RegisterFlagCompletionFunc("only", cobra.FixedCompletions(filters, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
+	cmd.Flags().IntVar(&opts.pid, "pid", 0, "show the task and process that own `PID`")
+	cmd.Flags().IntVar(&opts.port, "port", 0, "show the task and process that listen on `PORT`")
 	cmdutil.AddJSONFlag(cmd, &opts.json)
 	cmd.Flags().BoolVar(&opts.thermos, "thermos", false, "use the labels of thermos status")
 	cmd.Flags().Lookup("thermos").Hidden = true

@@ -18,5 +18,7 @@
 // Without cgroups, the values for a process are sums over its live process tree. Memory is then
 // RSS, so shared memory is counted more than once, and limits and pressure are unavailable.
 //
-// The package does no formatting and never sleeps: the caller decides when to sample.
+// FindOwner and Listeners look in the other direction, from a PID or port to its task.
+//
+// The package never sleeps: the caller decides when to sample.
 package usage

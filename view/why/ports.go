@@ -1,20 +1,18 @@
 package why
 
 import (
-	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	psnet "github.com/shirou/gopsutil/v3/net"
-	"github.com/shirou/gopsutil/v3/process"
-	"golang.org/x/sys/unix"
-
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/taskdir/usage"
 )
 
 // diagnosePortInUse names the process that listens on the port that a task process failed to
@@ -24,13 +22,13 @@ func diagnosePortInUse(v *taskdir.View, name, line string) string {
 	if v.Launch != nil {
 		ports = append(ports, candidatePorts(v.Launch, name)...)
 	}
-	listeners, err := tcpListeners()
+	listeners, err := usage.Listeners("tcp")
 	if err != nil {
 		return fmt.Sprintf("cannot determine which process uses the port: %v", err)
 	}
 	for _, port := range ports {
-		if pid, inUse := listeners[port]; inUse {
-			return fmt.Sprintf("port %s is in use by %s", port, describeProcess(pid))
+		if number, err := strconv.Atoi(port); err == nil && len(listeners[number]) > 0 {
+			return fmt.Sprintf("port %s is in use by %s", port, describeListener(v, listeners[number][0]))
 		}
 	}
 	return "none of the ports that the process may have used is in use now"
@@ -104,48 +102,19 @@ func addressPorts(text string) (ports []string) {
 	return ports
 }
 
-// tcpListeners returns the PID of the process that listens on each TCP port. It is 0 if the
-// caller may not inspect that process.
-func tcpListeners() (map[string]int32, error) {
-	sockets, err := psnet.ConnectionsWithoutUids("tcp")
-	if errors.Is(err, unix.ESRCH) { // a process exited during the scan
-		sockets, err = psnet.ConnectionsWithoutUids("tcp")
+// describeListener names a process and its task, which it looks for next to v and in the default
+// locations.
+func describeListener(v *taskdir.View, pid int) string {
+	locations := taskdir.Locations{Root: filepath.Dir(string(v.Dir)), Mesos: taskdir.MesosRoot("", os.Getenv)}
+	if v.Container != nil {
+		locations.Mesos, _, _ = strings.Cut(string(v.Dir), "/slaves/"+v.Container.Agent)
+		locations.Root, _ = taskdir.Root("", os.Getenv) // without a root, only the agent is searched
 	}
+	owner, err := usage.FindOwner(locations, pid)
 	if err != nil {
-		return nil, err
+		return fmt.Sprintf("process %d", pid)
 	}
-	pids := make(map[string]int32)
-	for _, s := range sockets {
-		if port := strconv.Itoa(int(s.Laddr.Port)); s.Status == "LISTEN" && pids[port] == 0 {
-			pids[port] = s.Pid
-		}
-	}
-	return pids, nil
-}
-
-// describeProcess names a process and the task to which it belongs.
-func describeProcess(pid int32) string {
-	if pid == 0 {
-		return "another user's process (run as root to identify it)"
-	}
-	p := &process.Process{Pid: pid}
-	description := fmt.Sprintf("process %d", pid)
-	if name, err := p.Name(); err == nil {
-		description += " (" + name + ")"
-	}
-	env, err := p.Environ()
-	if err != nil {
-		return description
-	}
-	vars := make(map[string]string)
-	for _, variable := range env {
-		name, value, _ := strings.Cut(variable, "=")
-		vars[name] = value
-	}
-	if id := vars["DEWAR_TASK_ID"]; id != "" {
-		description += fmt.Sprintf(", run %s of %s in task %s", vars["DEWAR_RUN"], vars["DEWAR_PROCESS"], id)
-	}
-	return description
+	return owner.String()
 }
 
 // diagnosePrivilegedPort explains why root in a task cannot bind a low port. It ignores errors

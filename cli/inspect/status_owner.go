@@ -1,0 +1,78 @@
+package inspect
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/taskdir/usage"
+	"github.com/dewarhq/dewar/view/taskview"
+)
+
+// ownerResult is the output of "dewar status --json" with --pid or --port.
+type ownerResult struct {
+	taskview.Status
+	Match usage.Owner `json:"match"`
+}
+
+// showPortOwners implements --port.
+func (o *statusOptions) showPortOwners() error {
+	listeners, err := usage.Listeners("inet")
+	if err != nil {
+		return err
+	}
+	if len(listeners[o.port]) == 0 {
+		return cmdutil.UsageError(fmt.Errorf("no process listens on port %d", o.port))
+	}
+	return o.showOwners(fmt.Sprintf("port %d is in use by ", o.port), listeners[o.port]...)
+}
+
+// showOwners prints each task to which one of the processes belongs, and fails if there is none.
+// prefix precedes the description of a process.
+func (o *statusOptions) showOwners(prefix string, pids ...int) error {
+	locations, err := o.finder.Locations()
+	if err != nil {
+		return err
+	}
+	var notFound error
+	shown := make(map[task.Dir]bool)
+	for _, pid := range pids {
+		owner, err := usage.FindOwner(locations, pid)
+		heading := prefix + text.Printable(owner.String())
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+			notFound = fmt.Errorf("process %d not found", pid)
+		case err != nil:
+			return err
+		case pid == 0:
+			notFound = errors.New(heading)
+		case owner.Task == nil:
+			notFound = fmt.Errorf("%s: not part of any task that you can read in %s", heading, locations)
+		case !shown[owner.Task.Dir]:
+			if len(shown) > 0 {
+				heading = "\n" + heading
+			}
+			shown[owner.Task.Dir] = true
+			if err := o.printOwner(heading, owner); err != nil {
+				return err
+			}
+		}
+	}
+	if len(shown) == 0 {
+		return cmdutil.UsageError(notFound)
+	}
+	return nil
+}
+
+func (o *statusOptions) printOwner(heading string, owner usage.Owner) error {
+	status := taskview.NewStatus(owner.Task, time.Now())
+	if o.json {
+		return o.io.PrintJSON(ownerResult{Status: status, Match: owner})
+	}
+	return o.io.Printf("%s\n\n%s", heading, status.Text(taskdir.Now()))
+}

@@ -1,0 +1,48 @@
+package taskdir
+
+import (
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/dewarhq/dewar/task"
+)
+
+// makeInstance creates a task of the job east/www/ENVIRONMENT/web that was launched age ago.
+func makeInstance(t *testing.T, l Locations, environment string, instance int, age time.Duration) task.Dir {
+	t.Helper()
+	id := fmt.Sprintf("www-%s-web-%d-%s", environment, instance, age)
+	dir := makeContainer(t, l.Mesos, id, "container", fmt.Sprintf(`{"version": 1, "id": %q,
+		"job": {"cluster": "east", "role": "www", "environment": %q, "name": "web"},
+		"task": {"name": "web", "processes": [{"name": "p", "cmdline": "true"}]}, "instance": %d}`, id, environment, instance))
+	if err := os.Chtimes(dir.TaskJSON(), time.Time{}, time.Now().Add(-age)); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func TestFindByInstance(t *testing.T) {
+	l := Locations{Root: t.TempDir(), Mesos: t.TempDir()}
+	replaced := makeInstance(t, l, "prod", 1, 4*time.Hour)
+	current := makeInstance(t, l, "prod", 1, 3*time.Hour)
+	tenth := makeInstance(t, l, "prod", 10, 2*time.Hour)
+	makeInstance(t, l, "test", 1, time.Hour)
+	for query, want := range map[string]task.Dir{
+		"www/prod/web/1":      current,
+		"east/www/prod/web/1": current,
+		"www-prod-web-1":      current,
+		"www-prod-web-1-4":    replaced,
+		"www/prod/web/10":     tenth,
+		"www/prod/web/0":      "",
+		"www/prod/web":        "",
+		"west/www/prod/web/1": "",
+	} {
+		if got, err := l.Find(query); got != want {
+			t.Errorf("Find(%q) = %q, %v; want %q", query, got, err, want)
+		}
+	}
+	if dir, err := l.FindActive("www/prod/web/1"); err == nil {
+		t.Errorf("FindActive chose %s among two unfinished tasks", dir)
+	}
+}
