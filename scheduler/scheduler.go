@@ -55,6 +55,9 @@ type Scheduler struct {
 	leader       *core.Leader // nil if this node does not lead
 	sessionError error        // why there is no session with the master; nil if there is one
 	masterAddr   string       // host:port of the master of the latest session
+	subscribedAt time.Time    // when that session began
+	outageStart  time.Time    // when the latest period without a working session began
+	confirming   []*core.Task // see turn.confirming
 }
 
 // New checks the configuration. It does not contact the master yet.
@@ -71,7 +74,9 @@ func New(c Config) (*Scheduler, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Scheduler{Config: c, conn: conn, changed: make(chan struct{}, 1)}, nil
+	s := &Scheduler{Config: c, conn: conn, changed: make(chan struct{}, 1)}
+	c.Store.SetStalenessSource(s.staleness)
+	return s, nil
 }
 
 // Run acts as the leader during each term of the store, until ctx is done. If the store stops,
@@ -104,6 +109,7 @@ func (s *Scheduler) lead(ctx context.Context, term *store.Term) {
 		s.leader.SetIdentity(s.conn.Identity())
 	})
 	s.sessionError = errors.New("no response yet")
+	s.outageStart = time.Now()
 	s.mu.Unlock()
 	workers.Go(func() { loop.watchStore(cursor) })
 	if s.Leads != nil {
@@ -142,12 +148,13 @@ var errNotLeading = fmt.Errorf("only the leader has offers from the Mesos master
 func (s *Scheduler) trackSession(event *master.Event) {
 	switch {
 	case event.Failed != nil:
-		s.sessionError = event.Failed
+		s.endSession(event.Failed)
 	case event.Subscribed != nil:
 		s.sessionError = nil
+		s.subscribedAt = time.Now()
 		s.masterAddr = event.Subscribed.Master
 	case event.Ended != nil:
-		s.sessionError = event.Ended.Err
+		s.endSession(event.Ended.Err)
 	}
 }
 

@@ -86,7 +86,7 @@ func (ll *leaderLoop) finishTurn(err error) {
 	ll.conn.Leave()
 	ll.withLeader(func(l *core.Leader, _ *core.State) {
 		l.Disconnected()
-		ll.sessionError = err
+		ll.endSession(err)
 	})
 }
 
@@ -97,6 +97,7 @@ type turn struct {
 	reported      map[string]bool    // ids of the tasks that have a report in extraEvents
 	reports       []master.Report    // to be acknowledged after they are recorded
 	stale         []*core.Task       // that the master has reported, and whose executors must repeat their health
+	confirming    []*core.Task       // whose first report of the session is in extraEvents; they are stale until the next turn
 	inverseOffers []core.Maintenance // inverse offers to accept
 	ended         *master.Ended
 }
@@ -112,9 +113,10 @@ func (ll *leaderLoop) runTurn(incoming []master.Event) (next time.Time, err erro
 			ll.trackSession(&incoming[i])
 			ll.observe(now, &incoming[i])
 			if ll.mustYield() {
-				ll.sessionError = errDuplicateFramework
+				ll.endSession(errDuplicateFramework)
 			}
 		}
+		ll.confirming = current.confirming
 		current.Decision = l.Decide(now)
 	})
 	ll.recordMaintenance(current.Maintain)
@@ -157,6 +159,7 @@ func (t *turn) handleEvent(now time.Time, event *master.Event, l *core.Leader, s
 		if task := s.Tasks[event.Reported.Task]; task != nil && task.FromBackup && event.Reported.Health == nil && !event.Reported.NoHealth {
 			t.stale = append(t.stale, task)
 		}
+		unconfirmed := l.IsUnconfirmed(event.Reported.Task)
 		l.Confirm(event.Reported.Reported)
 		if event.Reported.HostShutdown {
 			l.HostShuttingDown(now, event.Reported.Task, event.Reported.Sent)
@@ -165,6 +168,9 @@ func (t *turn) handleEvent(now time.Time, event *master.Event, l *core.Leader, s
 			t.reported[r.Task] = true
 			t.extraEvents = append(t.extraEvents, core.Event{At: now, Reported: &r})
 			l.HandleReport(now, r)
+			if unconfirmed {
+				t.confirming = append(t.confirming, s.Tasks[r.Task])
+			}
 		}
 	case event.Ended != nil:
 		t.ended = event.Ended

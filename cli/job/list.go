@@ -66,7 +66,7 @@ func explainPending(ctx context.Context, c *client.Client, list []v1.Job) {
 	defer cancel()
 	explained := 0
 	for i, job := range list {
-		if job.State != v1.TaskPending || explained == maxJobs {
+		if job.State != v1.TaskPending || job.Stale != nil || explained == maxJobs {
 			continue
 		}
 		explained++

@@ -29,7 +29,7 @@ func explainAllJobs(ctx context.Context, opts *schedutil.QueryOptions) error {
 			continue
 		case err != nil:
 			return err
-		case len(why.Instances) == 0 && why.Missing == "" && job.UpdateState == "":
+		case len(why.Instances) == 0 && why.Missing == "" && why.Stale == nil && job.UpdateState == "":
 			continue
 		}
 		found = true

@@ -57,7 +57,7 @@ func (l *Leader) explainUnconfirmed(now time.Time, job *Job, held map[string]v1.
 		return
 	}
 	for t := range l.state.ActiveTasks(job.Key) {
-		if !t.isLive() || !l.unreported[t.ID] {
+		if !l.IsUnconfirmed(t.ID) {
 			continue
 		}
 		cause := Causef(v1.CauseUnconfirmed, "the Mesos master has not confirmed this status since the scheduler connected at %s; %s may be down",

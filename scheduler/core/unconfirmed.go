@@ -27,6 +27,22 @@ func (l *Leader) unreportedTasks() (tasks []*Task) {
 	return tasks
 }
 
+// IsUnconfirmed reports whether a task is live, but the master has not reported it in this session.
+func (l *Leader) IsUnconfirmed(id string) bool {
+	t := l.state.Tasks[id]
+	return t != nil && l.unreported[id] && t.isLive()
+}
+
+// UnconfirmedTasks returns the tasks for which IsUnconfirmed is true, in any order.
+func (l *Leader) UnconfirmedTasks() (tasks []*Task) {
+	for id := range l.unreported {
+		if l.IsUnconfirmed(id) {
+			tasks = append(tasks, l.state.Tasks[id])
+		}
+	}
+	return tasks
+}
+
 // markReported records that the master has reported a task.
 func (l *Leader) markReported(id string) {
 	t := l.state.Tasks[id]

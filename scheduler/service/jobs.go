@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
@@ -18,10 +19,11 @@ func (s *Service) Jobs(p Principal, pattern string) (v1.Jobs, error) {
 		return v1.Jobs{}, err
 	}
 	list := []v1.Job{}
+	staleness := s.store.Staleness()
 	s.store.View(func(state *core.State) {
 		for key, j := range state.Jobs {
 			if match(key) {
-				list = append(list, jobSummary(state, j))
+				list = append(list, jobSummary(state, j, staleness))
 			}
 		}
 	})
@@ -30,7 +32,7 @@ func (s *Service) Jobs(p Principal, pattern string) (v1.Jobs, error) {
 }
 
 // jobSummary returns a job's entry in the job list.
-func jobSummary(s *core.State, j *core.Job) v1.Job {
+func jobSummary(s *core.State, j *core.Job, staleness store.Staleness) v1.Job {
 	config := &j.Configs[j.Revision].Job
 	summary := v1.Job{
 		Key: string(j.Key), Cluster: config.Cluster, Service: config.Service, Instances: j.Size,
@@ -43,6 +45,11 @@ func jobSummary(s *core.State, j *core.Job) v1.Job {
 	summary.Severity = int(severity)
 	summary.UpdateState = UpdateBadge(j)
 	summary.Cause, _ = JobCause(s, j, states)
+	summary.Stale = JobStale(s, j.Key, staleness)
+	if summary.Stale != nil { // older clients show these fields too
+		summary.Severity = int(max(severity, SeverityWaiting))
+		summary.Cause = strings.TrimSuffix(summary.Stale.String()+"; "+summary.Cause, "; ")
+	}
 	if j.Cron != nil {
 		summary.CronHeld = string(j.Cron.Held)
 	}
@@ -98,12 +105,13 @@ func (s *Service) viewJob(p Principal, key core.Key) (*jobView, error) {
 		return nil, err
 	}
 	var v *jobView
+	staleness := s.store.Staleness()
 	cursor := s.store.View(func(state *core.State) {
 		j := state.Jobs[key]
 		if j == nil {
 			return
 		}
-		v = &jobView{Job: j, summary: jobSummary(state, j), framework: state.Framework, allTasks: state.TasksOf(key), budget: RestartBudget(state, j)}
+		v = &jobView{Job: j, summary: jobSummary(state, j, staleness), framework: state.Framework, allTasks: state.TasksOf(key), budget: RestartBudget(state, j)}
 		v.canaries = state.Canaries(j)
 		v.rollout = describeRollout(state, j)
 		v.others = otherRevisions(state, j)

@@ -38,6 +38,9 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 	}
 	out := v1.Why{Job: string(key), Instances: []v1.WhyInstance{}, Rolling: v.rollout, RestartBudget: v.budget}
 	out.RestartFailure = convertRestartFailure(v.RestartFailure)
+	if selected == AllInstances || v.summary.Stale.Affects(selected) {
+		out.Stale = v.summary.Stale
+	}
 	var elapsedAt time.Time
 	if selected == AllInstances {
 		out.Size, out.Health = v.Size, v.summary.Health

@@ -19,6 +19,8 @@ type peerRequest struct {
 	Join    *Node  `json:"join,omitempty"`    // the node that requests to join
 	Invited string `json:"invited,omitempty"` // id of the cluster that admits the other node
 	Applied uint64 `json:"applied,omitempty"` // index of a log entry; the other node responds when it has applied it
+
+	Staleness bool `json:"staleness,omitempty"` // requests peerResponse.Staleness
 }
 
 // peerResponse is the response to a peerRequest.
@@ -32,6 +34,7 @@ type peerResponse struct {
 	Error   string `json:"error,omitempty"`
 
 	Certificate *mtls.Status `json:"certificate,omitempty"`
+	Staleness   Staleness    `json:"staleness,omitzero"`
 
 	Stall   string      `json:"stall,omitempty"`
 	LastLog LogPosition `json:"last_log,omitzero"`
@@ -62,20 +65,27 @@ func (s *Store) handleRequest(ctx context.Context, req peerRequest) peerResponse
 		err = s.admit(ctx, *req.Join)
 	case req.Invited != "":
 		err = s.acceptInvitation(req.Invited)
+	case req.Staleness:
+		resp.Staleness = s.ownStaleness()
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	for req.Applied > s.raft.AppliedIndex() && ctx.Err() == nil { // polling is enough: this is rare and short
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
-		}
-	}
+	s.awaitApplied(ctx, req.Applied)
 	if err != nil {
 		resp.Error = err.Error()
 	}
 	resp.Applied = s.raft.AppliedIndex()
 	return resp
+}
+
+// awaitApplied returns when this node has applied a log entry, or ctx is done.
+func (s *Store) awaitApplied(ctx context.Context, index uint64) {
+	for index > s.raft.AppliedIndex() && ctx.Err() == nil { // polling is enough: this is rare and short
+		select {
+		case <-time.After(20 * time.Millisecond):
+		case <-ctx.Done():
+		}
+	}
 }
 
 // AddPeer admits a node that was started with Join and waits. The node gets a vote only

@@ -61,6 +61,9 @@ type Store struct {
 	stalled      atomic.Bool   // the start of the current Term is overdue
 	settledIndex atomic.Uint64 // what this node had applied about diskPollInterval ago
 
+	stalenessSource atomic.Pointer[func() Staleness]
+	leaderStaleness atomic.Pointer[leaderStaleness]
+
 	haltOnce sync.Once
 	ended    chan struct{}
 	err      error // set before ended is closed

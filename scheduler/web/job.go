@@ -45,7 +45,7 @@ type schedule struct {
 // withJob calls inspect with the job named in the request path and returns the job. If the job
 // does not exist, it writes an error page and returns nil.
 func (req *pageRequest) withJob(inspect func(*core.State, *core.Job)) (j *core.Job) {
-	key := req.r.PathValue("role") + "/" + req.r.PathValue("environment") + "/" + req.r.PathValue("name")
+	key := req.jobPath()
 	req.reader.View(func(s *core.State) {
 		j = s.Jobs[core.Key(key)]
 		if j != nil {
@@ -210,4 +210,9 @@ func (req *pageRequest) loadSchedule(key core.Key) *schedule {
 // resourcesOf returns the resources that each instance requests.
 func resourcesOf(c *core.Config) *task.Resources {
 	return cmp.Or(c.Job.Task.Resources, &task.Resources{})
+}
+
+// jobPath returns the job key in the URL, without validating it.
+func (req *pageRequest) jobPath() string {
+	return req.r.PathValue("role") + "/" + req.r.PathValue("environment") + "/" + req.r.PathValue("name")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
@@ -23,6 +24,7 @@ type jobsPage struct {
 	More         int       // jobs that are not shown
 	Roles        web.Table // set if More is positive
 	Events       []event
+	staleness    store.Staleness
 }
 
 // jobCounts counts jobs and their instances.
@@ -56,7 +58,7 @@ type rankedJob struct {
 }
 
 func (req *pageRequest) serveJobs() {
-	p := &jobsPage{Search: req.r.FormValue("search"), Role: req.r.FormValue("role")}
+	p := &jobsPage{Search: req.r.FormValue("search"), Role: req.r.FormValue("role"), staleness: req.staleness}
 	req.reader.View(p.read)
 	req.explainPending(p.Groups)
 	p.Agents = req.readAgentNotices()
@@ -78,6 +80,9 @@ func (p *jobsPage) read(s *core.State) {
 		if level >= service.SeverityWaiting && state != v1.TaskPending && s.Counts(key)[core.TaskPending] > 0 {
 			state += " " + v1.TaskPending // the alert about pending instances links to this search
 		}
+		if len(p.staleness.Unconfirmed[key]) > 0 {
+			level = max(level, service.SeverityWaiting)
+		}
 		if !words.matches(string(key), state, service.UpdateBadge(j)) {
 			continue
 		}
@@ -97,6 +102,10 @@ func (p *jobsPage) read(s *core.State) {
 	}
 	for _, j := range shown {
 		row, title := newJobRow(s, j.Job, 24), "Needs attention"
+		if len(p.staleness.Unconfirmed[j.Key]) > 0 { // the header has the causes that affect all jobs
+			row.Note = service.JobStale(s, j.Key, p.staleness).String()
+			row.pending = nil
+		}
 		if role, environment, name := j.Key.Parts(); j.severity == service.SeverityOK {
 			title, row.Text = role+" / "+environment, name
 		}

@@ -48,3 +48,16 @@ func (req *pageRequest) readAgentNotices() (notices agentNotices) {
 	notices.More -= len(notices.Hosts)
 	return notices
 }
+
+// staleWarning explains why the tasks of the cluster, or of the page's job, may have another status
+// than the page shows. It returns "" if the page is current.
+func (req *pageRequest) staleWarning() string {
+	stale := service.ClusterStale(req.staleness)
+	if key := core.Key(req.jobPath()); len(req.staleness.Unconfirmed[key]) > 0 {
+		req.reader.View(func(s *core.State) { stale = service.JobStale(s, key, req.staleness) })
+	}
+	if stale == nil {
+		return ""
+	}
+	return "The status of tasks is " + sanitize(stale.String())
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/scheduler/store"
 )
 
 const killWeb = "/change?do=kill&job=www/prod/web"
@@ -124,6 +125,7 @@ func TestClusterPage(t *testing.T) {
 	f := newFixture(t, service.Loop{Free: func() []place.Free { return free }, Session: func() error { return errors.New("it is away") }})
 	f.populate(0, 1, 3)
 	f.report("www/prod/web", 2, core.TaskPartitioned)
+	f.Store.SetStalenessSource(func() store.Staleness { return store.Staleness{Reason: "not connected to the Mesos master"} })
 	f.do("", "/cluster", nil).expect(200, "not connected to the Mesos master", "2.02 of 10.99", "host2", "LOST", "host0", "1.01 of 4", `width="26"`, "unused", "IDLE")
 	f.do("", "/cluster?host=host1", nil).expect(200, "www/prod/web/1", "!web/0")
 }

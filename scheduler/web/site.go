@@ -18,6 +18,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/api"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/scheduler/store"
 )
 
 //go:embed html
@@ -145,6 +146,8 @@ type pageRequest struct {
 	r       *http.Request
 	visitor *api.Visitor
 	reader  *service.Reader // set by authorize
+
+	staleness store.Staleness // read before the state
 }
 
 // authorize reports whether a page can be served to the visitor. If not, it writes an error
@@ -157,6 +160,7 @@ func (req *pageRequest) authorize() bool {
 		req.challenge()
 		return false
 	}
+	req.staleness = req.reader.Staleness()
 	if req.svc.Node().RequireReady() != nil {
 		req.w.Header().Set("Refresh", "2")
 		req.renderError(http.StatusServiceUnavailable, "This node is starting and has not loaded the jobs yet.")
@@ -206,13 +210,10 @@ func (req *pageRequest) render(code int, name, title string, content any, up ...
 	page := web.Page{Title: cmp.Or(title, http.StatusText(code)), Up: up}
 	if req.reader != nil {
 		page.Site = req.svc.ClusterName()
+		frame.Warning = req.staleWarning()
 		node := req.svc.Node()
-		if leader, known := node.Leader(); !known {
-			frame.Warning = "The scheduler has no leader. Tasks keep running, but none are replaced, and this page may be out of date."
-		} else if !node.IsLeader() {
+		if leader, known := node.Leader(); known && !node.IsLeader() {
 			frame.Leader = web.Link{Text: leader.ID, To: strings.TrimSuffix(leader.URL, "/") + requestURI}
-		} else if err := node.Session(); err != nil {
-			frame.Warning = "The scheduler is not connected to the Mesos master, so no tasks are started or replaced: " + err.Error()
 		}
 	}
 	page.Body = frame

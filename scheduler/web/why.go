@@ -41,6 +41,7 @@ func (req *pageRequest) explainJob(key core.Key, instance int, tasks []*core.Tas
 		return instance == service.AllInstances && !i.CrashLoop && service.SeverityOf(status) < service.SeverityWaiting && status != core.TaskRunning // a running instance is listed if its replacement is blocked
 	})
 	why.Details = nil // the page shows the update with its controls
+	why.Stale = nil   // and this in its header
 	if len(why.Instances) == 0 && why.Missing == "" && !jobs.BudgetInUse(why.RestartBudget) {
 		return nil
 	}

@@ -24,6 +24,9 @@ func List(jobs []v1.Job, now time.Time) string {
 	for _, j := range jobs {
 		tasks := strings.TrimPrefix(FormatHealthCounts(j.Tasks, j.Health)+cronSuffix(&j), ", ")
 		state := strings.TrimSuffix(j.State+", "+j.UpdateState, ", ")
+		if j.Stale != nil {
+			state += ", STALE"
+		}
 		rows = append(rows, []string{j.Key, strconv.Itoa(j.Instances), format.Duration(now.Sub(j.Created)), tasks, state, text.Truncate(j.Cause, maxCauseSize)})
 	}
 	return rows.String()
@@ -70,6 +73,9 @@ func Status(j *v1.JobStatus, now time.Time) string {
 		kind = "service"
 	}
 	fmt.Fprintf(&b, "%s %s  %s\n", kind, j.Key, strings.TrimSuffix(text.Count(j.Instances, "instance")+", "+FormatCounts(j.Tasks), ", "))
+	if j.Stale != nil {
+		fmt.Fprintf(&b, "warning    this status is %s\n", text.Printable(j.Stale.String()))
+	}
 	explained := writeCrashLoops(&b, j.Each)
 	fmt.Fprintf(&b, "revision   %d, first created %s ago\n", j.Revision, format.Duration(now.Sub(j.Created)))
 	for _, use := range j.OtherRevisions {
@@ -114,6 +120,9 @@ func Status(j *v1.JobStatus, now time.Time) string {
 			note = cmp.Or(budgetNotes[t.ID], note)
 			if i.Canary {
 				note = strings.TrimSuffix("canary; "+note, "; ")
+			}
+			if j.Stale.Affects(i.Instance) && j.Stale.Code == v1.CauseUnconfirmed {
+				note = strings.TrimSuffix("unconfirmed; "+note, "; ")
 			}
 			health := i.Health
 			if health != nil && i.Older != nil { // it may describe the older task

@@ -34,6 +34,9 @@ func Why(w *v1.Why) string {
 
 func explainReadiness(w *v1.Why) string {
 	var b strings.Builder
+	if w.Stale != nil {
+		fmt.Fprintf(&b, "job %s: this status is %s\n", w.Job, text.Printable(w.Stale.String()))
+	}
 	writeBudgetCause(&b, w, time.Now())
 	update := slices.IndexFunc(w.Details, func(c v1.Cause) bool { return c.Code == v1.CauseUpdatePaused || c.Code == v1.CauseUpdateFailed })
 	progress := ""
@@ -45,6 +48,9 @@ func explainReadiness(w *v1.Why) string {
 		fmt.Fprintf(&b, "job %s: %s\n", w.Job, text.Printable(w.Missing))
 	case len(w.Instances) == 0 && !BudgetInUse(w.RestartBudget):
 		summary := "all instances are ready"
+		if w.Stale != nil {
+			summary = "all instances were ready when they last reported"
+		}
 		if w.Health != nil && w.Health.Ready < w.Size { // the caller has omitted the others
 			summary = HealthSummary(w.Health, w.Size)
 		}

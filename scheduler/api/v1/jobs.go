@@ -15,10 +15,11 @@ type Job struct {
 	CronHeld  string         `json:"cron_held,omitempty"`     // CronPaused or CronKilled if the schedule is not in effect
 
 	Health *JobHealth `json:"health,omitempty"` // absent from older schedulers
+	Stale  *Stale     `json:"stale,omitempty"`  // set while the status of active tasks, and all that follows from it, may be out of date
 
 	State       string `json:"state,omitempty"`        // one word for display, such as RUNNING, DEGRADED or FAILING; absent from older schedulers
 	UpdateState string `json:"update_state,omitempty"` // such as UPDATE_PAUSED, if an update is waiting, is rolling back or has failed in the last hour
-	Severity    int    `json:"severity,omitempty"`     // how much attention the job needs: 0 (none), 1 (its update), 2 (pending or degraded) or 3 (failing)
+	Severity    int    `json:"severity,omitempty"`     // how much attention the job needs: 0 (none), 1 (its update), 2 (pending, degraded or stale) or 3 (failing)
 	Cause       string `json:"cause,omitempty"`        // explains the state by the worst instance or the last update, for display
 }
 
@@ -179,6 +180,7 @@ type Why struct {
 
 	Size   int        `json:"size,omitempty"`   // number of instances of the job; set together with health
 	Health *JobHealth `json:"health,omitempty"` // absent if the request names an instance
+	Stale  *Stale     `json:"stale,omitempty"`  // as in Job
 
 	RestartBudget *RestartBudget `json:"restart_budget,omitempty"` // set for a job with a restart_budget
 
