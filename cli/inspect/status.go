@@ -39,10 +39,8 @@ func NewStatusCommand(streams *cmdutil.IOStreams, finder *tasks.Finder) *cobra.C
 		Short:   "List tasks or show their status",
 		Long: `List all tasks, or show the named tasks with their processes.
 
-The list puts failing tasks first and finished tasks last. It shows the health,
-restart count and failing processes of each task; "dewar why" explains the cause. It
-also reports problems with Dewar itself, such as a crashing supervisor, a corrupt
-journal or a missing shim, and the command that fixes them.
+The list puts failing tasks first and finished tasks last. "dewar why" explains failures.
+Problems with Dewar itself, such as a corrupt journal, are listed with their fix.
 
 With --json, the command prints one object per line, sorted by ID. The list omits processes.`,
 		Example: `  dewar status

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -19,6 +20,7 @@ type waitResult struct {
 	ID     string            `json:"id"`
 	State  machine.TaskState `json:"state"`
 	Reason string            `json:"reason,omitempty"`
+	Ready  *bool             `json:"ready,omitempty"` // with --ready, unless the task has finished
 }
 
 type waitOptions struct {
@@ -26,7 +28,9 @@ type waitOptions struct {
 	finder     *tasks.Finder
 	controller *tasks.Controller
 
-	json bool
+	ready   bool
+	timeout cmdutil.Duration
+	json    bool
 }
 
 // NewWaitCommand returns "dewar wait".
@@ -34,11 +38,13 @@ func NewWaitCommand(streams *cmdutil.IOStreams, finder *tasks.Finder, controller
 	opts := &waitOptions{io: streams, finder: finder, controller: controller}
 	cmd := &cobra.Command{
 		Use:   "wait TASK...",
-		Short: "Wait for tasks to finish",
+		Short: "Wait for tasks to finish or become ready",
 		Long: `Wait for all named tasks to finish and print their results.
 
-The command does not recover tasks. If a task has no shim or supervisor, it prints a hint
-and keeps waiting until the task is resumed.
+With --ready, a ready task counts as SUCCESS, and one in a crash loop as FAILED, although
+it keeps running. Failures are explained on stderr.
+
+If a task has no shim or supervisor, the command waits for "dewar resume".
 
 Exit status: 0 if all tasks succeeded; otherwise the result of the first task on the command
 line that did not: 1 FAILED, 3 KILLED, 4 LOST.`,
@@ -46,6 +52,8 @@ line that did not: 1 FAILED, 3 KILLED, 4 LOST.`,
 		Args:    cmdutil.MinArgs(1, "TASK..."),
 		RunE:    func(cmd *cobra.Command, args []string) error { return opts.run(cmd.Context(), args) },
 	}
+	cmd.Flags().BoolVar(&opts.ready, "ready", false, "wait only until the tasks are ready")
+	cmd.Flags().Var(&opts.timeout, "timeout", "exit with status 111 after `DURATION`, stopping nothing")
 	cmdutil.AddJSONFlag(cmd, &opts.json)
 	return cmd
 }
@@ -55,11 +63,17 @@ func (o *waitOptions) run(ctx context.Context, queries []string) error {
 	if err != nil {
 		return err
 	}
+	ctx, cancel := tasks.WithTimeout(ctx, o.timeout)
+	defer cancel()
+	wait := o.controller.Wait
+	if o.ready {
+		wait = o.controller.WaitReady
+	}
 	views := make([]*taskdir.View, len(dirs))
 	errs := make([]error, len(dirs))
 	var wg sync.WaitGroup
 	for i, dir := range dirs {
-		wg.Go(func() { views[i], errs[i] = o.controller.Wait(ctx, dir) })
+		wg.Go(func() { views[i], errs[i] = wait(ctx, dir) })
 	}
 	wg.Wait()
 	code := cmdutil.ExitSuccess
@@ -67,10 +81,16 @@ func (o *waitOptions) run(ctx context.Context, queries []string) error {
 		if errs[i] != nil {
 			continue
 		}
-		if code == cmdutil.ExitSuccess {
-			code = cmdutil.StateExitCode(v.State.State)
+		taskCode := cmdutil.StateExitCode(v.State.State)
+		if o.ready {
+			taskCode = tasks.ReportReadiness(o.io, o.finder, v)
 		}
-		errs[i] = o.print(waitResult{v.ID, v.State.State, v.State.Reason})
+		code = cmp.Or(code, taskCode)
+		result := waitResult{ID: v.ID, State: v.State.State, Reason: v.State.Reason}
+		if !v.Finished() {
+			result.Ready = new(taskCode == cmdutil.ExitSuccess)
+		}
+		errs[i] = o.print(result)
 	}
 	if err := errors.Join(errs...); err != nil {
 		return err
@@ -82,6 +102,10 @@ func (o *waitOptions) print(result waitResult) error {
 	switch {
 	case o.json:
 		return o.io.PrintJSON(result)
+	case result.Ready != nil && *result.Ready:
+		return o.io.Printf("task %s is ready\n", result.ID)
+	case result.Ready != nil:
+		return o.io.Printf("task %s is failing\n", result.ID)
 	case result.Reason != "":
 		return o.io.Printf("task %s %s: %s\n", result.ID, result.State, text.Printable(result.Reason))
 	}

@@ -36,6 +36,8 @@ type options struct {
 	isolation   isolationValue
 	preserveEnv bool
 	detach      bool
+	wait        bool
+	timeout     cmdutil.Duration
 	replace     bool
 	sync        bool
 	json        bool
@@ -50,9 +52,8 @@ func NewRunCommand(deps Deps, loader *taskfile.Loader) *cobra.Command {
 		Short: "Run a task from a file",
 		Long: `Start the task defined in FILE and follow it until it finishes.
 
-On a terminal, the command shows a live process tree. Use the arrow keys to select a process,
-l to view its log, r to restart it, s to stop it, d to detach and ? for help.
-Without a terminal, it prints one line per event to stderr; processes that log to the
+On a terminal, the command shows a live process tree; press d to detach, or ? for help.
+Otherwise, it prints one line per event to stderr; processes that log to the
 console write to stdout. With --json, it prints only journal records, one per line.
 
 SIGINT (Ctrl-C), SIGTERM and SIGHUP stop the task with a grace period of one minute.
@@ -65,17 +66,14 @@ with that process's status. Ignoring ephemeral and final processes, the main pro
 the first one that no other process depends on; --init=PROCESS selects another.
 
 With --detach, the command prints the task ID and returns as soon as the task is active. If the
-task does not become active, the exit status is 111; you can still inspect the task with
-"dewar status" and stop it with "dewar kill".
+task does not become active, it is kept, and the exit status is 111.
 
-Every invocation creates a new task, and the name in FILE refers to the newest one.
-With --replace, the active task of that name is stopped gracefully first, but only
-if FILE is valid. The new task has a new, empty sandbox.
+Every invocation creates a new task with an empty sandbox. --replace stops the old task
+gracefully, and only if FILE is valid.
 
 If --task-id names an active task, the command attaches to it, starting a shim if necessary;
 FILE must match what the task was launched from. If it names a finished task, the command
-prints the result and exits with status 5. With --replace, the existing task is
-stopped and removed along with its logs, and the new task reuses the ID.
+prints the result and exits with status 5. --replace removes that task, including its logs.
 
 Exit status: 0 SUCCESS, 1 FAILED, 3 KILLED, 4 LOST, 5 already finished.`,
 		Example: `  dewar run web.yaml

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -20,11 +21,17 @@ type detachResult struct {
 	Ports     map[string]int `json:"ports"`
 }
 
-// detachWhenActive waits until the task is active and prints its ID.
+// detachWhenActive waits until the task is active and prints its ID. With --wait, it then waits
+// until the task is ready.
 func (o *options) detachWhenActive(ctx context.Context, l task.Launch, dir task.Dir, specifiedPorts map[string]int) error {
+	ctx, cancel := tasks.WithTimeout(ctx, o.timeout)
+	defer cancel()
 	err := waitActive(ctx, dir, tasks.RequestTimeout)
 	if errors.Is(err, context.DeadlineExceeded) { // on a busy host the supervisor starts late
 		err = waitActive(ctx, dir, tasks.BootTimeout)
+	}
+	if o.wait && (ctx.Err() != nil || taskdir.EndsFinished(dir)) {
+		err = nil // WaitReady reports both
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("task %s did not become active within %v; see %s", l.ID, tasks.RequestTimeout+tasks.BootTimeout, dir.SupervisorLog())
@@ -36,10 +43,19 @@ func (o *options) detachWhenActive(ctx context.Context, l task.Launch, dir task.
 		tasks.WarnNotApplied(o.IO, v, nil)
 	}
 	if o.json {
-		return o.IO.PrintJSON(detachResult{l.ID, string(dir), l.Ports})
+		err = o.IO.PrintJSON(detachResult{l.ID, string(dir), l.Ports})
+	} else {
+		o.printAssignedPorts(l, specifiedPorts)
+		err = o.IO.Printf("%s\n", l.ID)
 	}
-	o.printAssignedPorts(l, specifiedPorts)
-	return o.IO.Printf("%s\n", l.ID)
+	if err != nil || !o.wait {
+		return err
+	}
+	v, err := o.Controller.WaitReady(ctx, dir)
+	if err != nil {
+		return err
+	}
+	return cmdutil.SilentExit(tasks.ReportReadiness(o.IO, o.Finder, v))
 }
 
 // waitActive waits until a new task is ACTIVE and has started a process, so that every

@@ -23,6 +23,8 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.StringVar(&o.user, "user", "", "run the processes as `USER` (default: the task's user, or the current user)")
 	flags.BoolVar(&o.preserveEnv, "preserve-env", false, "pass the current environment to the processes")
 	flags.BoolVarP(&o.detach, "detach", "d", false, "run in the background and print the task ID")
+	flags.BoolVar(&o.wait, "wait", false, `with --detach, continue like "dewar wait --ready"`)
+	flags.Var(&o.timeout, "timeout", "limit --wait to `DURATION`")
 	flags.BoolVar(&o.replace, "replace", false, "first stop the active task of the same name; with --task-id, stop and remove that task")
 	flags.BoolVar(&o.sync, "sync", false, "sync each journal record to disk so that it survives a host crash")
 	flags.Var(&o.isolation, "isolation", "how to enforce limits: auto (use cgroups if available), cgroup (require cgroups) or none")
@@ -36,11 +38,16 @@ func (o *options) addFlags(cmd *cobra.Command) {
 func (o *options) launchRequest() (launch.Request, error) {
 	ports, portErr := parsePorts(o.ports)
 	bindings, bindErr := taskfile.ParseBindings(o.bindings)
-	var initErr error
-	if o.mainProcess != "" && o.detach {
-		initErr = errors.New("--init cannot be combined with --detach")
+	var modeErr error
+	switch {
+	case o.mainProcess != "" && o.detach:
+		modeErr = errors.New("--init cannot be combined with --detach")
+	case o.wait && !o.detach:
+		modeErr = errors.New("--wait requires --detach")
+	case o.timeout != 0 && !o.wait:
+		modeErr = errors.New("--timeout requires --wait")
 	}
-	if err := errors.Join(portErr, bindErr, initErr); err != nil {
+	if err := errors.Join(portErr, bindErr, modeErr); err != nil {
 		return launch.Request{}, cmdutil.UsageError(err)
 	}
 	request := launch.Request{ID: o.id, Ports: ports, Bindings: bindings, User: o.user, Sync: o.sync, Isolation: launch.Isolation(o.isolation)}

@@ -100,6 +100,11 @@ func shimExitedError(dir task.Dir) error {
 // the final view. It does not start a shim: if the task has none, it prints a hint once and
 // keeps waiting.
 func (c *Controller) Wait(ctx context.Context, dir task.Dir) (*taskdir.View, error) {
+	return c.waitPassively(ctx, dir, func(*taskdir.View) {})
+}
+
+// waitPassively is Wait, and calls observe with every view of the task.
+func (c *Controller) waitPassively(ctx context.Context, dir task.Dir, observe func(*taskdir.View)) (*taskdir.View, error) {
 	onUnsupervised := func() error {
 		v, err := Read(dir)
 		if err != nil || !v.Unsupervised() {
@@ -112,7 +117,14 @@ func (c *Controller) Wait(ctx context.Context, dir task.Dir) (*taskdir.View, err
 		return ErrStopMonitoring
 	}
 	reporter := &ProblemReporter{IO: c.IO}
-	return c.wait(ctx, dir, onUnsupervised, reporter.Report)
+	v, err := c.wait(ctx, dir, onUnsupervised, func(v *taskdir.View) {
+		reporter.Report(v)
+		observe(v)
+	})
+	if errors.Is(err, context.DeadlineExceeded) {
+		return nil, waitTimeoutError(dir)
+	}
+	return v, err
 }
 
 // wait is Wait with the callback of Watch. It calls observe with every view of the task.

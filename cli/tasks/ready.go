@@ -1,0 +1,103 @@
+package tasks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/why"
+)
+
+// WithTimeout applies a --timeout flag, of which zero means no timeout.
+func WithTimeout(ctx context.Context, timeout cmdutil.Duration) (context.Context, context.CancelFunc) {
+	if timeout == 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, time.Duration(timeout))
+}
+
+// WaitReady is like Wait, but also returns when the task is ready or keeps failing.
+func (c *Controller) WaitReady(ctx context.Context, dir task.Dir) (*taskdir.View, error) {
+	start := taskdir.Now()
+	for {
+		// Time alone can make a task ready, so a timer ends the watch, and the next one checks again.
+		watchCtx, stopWatching := context.WithCancel(ctx)
+		timer := time.AfterFunc(time.Hour, stopWatching)
+		var result *taskdir.View
+		finished, err := c.waitPassively(watchCtx, dir, func(v *taskdir.View) {
+			now := taskdir.Now()
+			if v.Health.At(now.Boot).Ready || keepsFailing(v, start, now) {
+				result = v
+				stopWatching()
+			} else if next := v.Health.NextChange(now.Boot); next > now.Boot {
+				timer.Reset(time.Duration(next - now.Boot))
+			}
+		})
+		timer.Stop()
+		stopWatching()
+		if result != nil {
+			return result, nil
+		}
+		if !errors.Is(err, context.Canceled) || ctx.Err() != nil {
+			return finished, err
+		}
+	}
+}
+
+// keepsFailing reports whether a required process is in a crash loop, or is a server that keeps
+// exiting prematurely. Failures before start do not count while a new attempt is under way, because
+// the user may just have fixed their cause.
+func keepsFailing(v *taskdir.View, start, now machine.Instant) bool {
+	if v.State.State != machine.Active || v.State.Kill != nil {
+		return false // the task's result decides
+	}
+	return slices.ContainsFunc(v.State.Processes, func(p machine.ProcessState) bool {
+		streak := p.Failing(now.Wall)
+		if streak == nil || !streak.Repeated() {
+			return false
+		}
+		failedAt := streak.Last.Ended.Wall
+		retrying := p.Last().Run != streak.Last.Run || failedAt < v.State.Since.Wall
+		if retrying && failedAt < start.Wall {
+			return false
+		}
+		if p.Ephemeral { // it delays readiness only through its checks
+			return v.Launch != nil && slices.ContainsFunc(v.Launch.Task.Processes, func(def task.Process) bool { return def.Name == p.Name && len(def.Checks) > 0 })
+		}
+		return streak.Last.State == machine.RunSuccess || v.Health.InCrashLoop(p.Name, now.Boot)
+	})
+}
+
+// ReportReadiness returns the exit status for a result of WaitReady. Unless that is ExitSuccess, it
+// prints the output of "dewar why" to stderr.
+func ReportReadiness(streams *cmdutil.IOStreams, finder *Finder, v *taskdir.View) int {
+	if v.Summary().Ready || v.State.State == machine.Success {
+		return cmdutil.ExitSuccess
+	}
+	explanation := why.Explain(v, "", true)
+	explanation.AppendLogsFlags(finder.Flags())
+	_ = streams.Redirect(streams.ErrOut, streams.ErrOut).Printf("%s", explanation) // the status matters more
+	if v.Finished() {
+		return cmdutil.StateExitCode(v.State.State)
+	}
+	return cmdutil.ExitFailed
+}
+
+// waitTimeoutError describes a task for which a wait has timed out.
+func waitTimeoutError(dir task.Dir) error {
+	v, err := Read(dir)
+	if err != nil {
+		return err
+	}
+	state := string(v.State.State)
+	if summary := v.Summary(); !summary.Ready {
+		state = "not ready: " + summary.Reason
+	}
+	return fmt.Errorf("timed out waiting for task %s, which was not stopped and is %s", v.ID, state)
+}
