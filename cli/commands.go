@@ -60,6 +60,7 @@ func commandGroups(inv invocation, finder *tasks.Finder) []commandGroup {
 			inspect.NewWaitCommand(streams, finder, controller),
 			manage.NewStartCommand(manageDeps),
 			manage.NewKillCommand(manageDeps),
+			manage.NewReloadCommand(manageDeps),
 			manage.NewSignalCommand(manageDeps),
 			manage.NewPauseCommand(manageDeps),
 			manage.NewUnpauseCommand(manageDeps),

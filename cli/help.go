@@ -10,7 +10,7 @@ import (
 
 const exitCodesHelp = `Exit statuses of dewar:
 
-    0    Success. For run and wait, the task finished as SUCCESS.
+    0    Success. For run and wait, the task finished as SUCCESS or became ready.
     1    The task FAILED, or the operation did not succeed, such as an upgrade, an
          update or a check by doctor.
     3    The task was KILLED.
@@ -59,7 +59,6 @@ func hintCommands() []*cobra.Command {
 		"deploy": deployHint,
 		"down":   removeHint,
 		"delete": removeHint,
-		"reload": `use "dewar run --detach --replace FILE" to apply a changed file, or "dewar signal TASK PROCESS" to send SIGHUP`,
 	}
 	var cmds []*cobra.Command
 	for name, hint := range hints {

@@ -1,5 +1,5 @@
 // Package enter runs a command in the context of a task's process: with its user, working
-// directory, environment, umask, limits and cgroups.
+// directory, environment, umask, limits and cgroups. It also signals the server in that process.
 //
 // It takes a View of a task with a running process and returns the command's exit status. The
 // kernel enforces permissions: the package does nothing that the caller could not do without

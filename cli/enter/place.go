@@ -55,6 +55,9 @@ type NotRunningError struct{ error }
 // commands in its environment.
 type PermissionError struct{ error }
 
+// TargetError means that a request does not identify exactly one suitable process.
+type TargetError struct{ error }
+
 // Find returns the environment of a task's process. An empty name selects the only
 // running process.
 func Find(v *taskdir.View, process string) (Place, error) {
@@ -117,7 +120,7 @@ func selectRun(v *taskdir.View, process string) (*machine.Run, error) {
 		for _, n := range names {
 			quoted = append(quoted, task.Quote(n))
 		}
-		return nil, fmt.Errorf("task %s has %d running processes; specify one of: %s", v.ID, len(names), strings.Join(quoted, ", "))
+		return nil, TargetError{fmt.Errorf("task %s has %d running processes; specify one of: %s", v.ID, len(names), strings.Join(quoted, ", "))}
 	case process == "":
 		process = names[0]
 	}
@@ -138,7 +141,7 @@ func selectRun(v *taskdir.View, process string) (*machine.Run, error) {
 // everything else.
 func (p *Place) loadContainerSetup(dir task.Dir) error {
 	if info, err := os.Stat(string(dir)); err == nil && safefile.Owner(info) != os.Geteuid() {
-		return PermissionError{fmt.Errorf("enter %s: the container belongs to uid %d; run \"dewar exec\" as that user", p.Run, safefile.Owner(info))}
+		return PermissionError{fmt.Errorf("enter %s: the container belongs to uid %d; run the command as that user", p.Run, safefile.Owner(info))}
 	}
 	if _, building, err := container.Unstarted(p.RunDir); err == nil && building {
 		return NotRunningError{fmt.Errorf("run %d of %s is still starting", p.Run.Run, task.Quote(p.Run.Process))}
@@ -173,10 +176,12 @@ func (p *Place) loadSpec(v *taskdir.View) error {
 	p.User = spec.User
 	p.Umask, p.NoNewPrivs = spec.Umask, spec.NoNewPrivs
 	for _, e := range spec.Env {
-		if !strings.HasPrefix(e, "NOTIFY_SOCKET=") { // only the run itself may report that it is ready
+		// Only the run itself may report that it is ready.
+		if !strings.HasPrefix(e, "NOTIFY_SOCKET=") && !strings.HasPrefix(e, "DEWAR_PID=") {
 			p.Env = append(p.Env, e)
 		}
 	}
+	p.Env = append(p.Env, "DEWAR_PID="+strconv.Itoa(p.Main))
 	p.Foreign = owner != os.Geteuid()
 	if !p.Foreign {
 		p.secrets = spec

@@ -33,16 +33,14 @@ func NewExecCommand(deps Deps) *cobra.Command {
 isolation of a running process. PROCESS may be omitted if only one is running. On a
 terminal, the command gets its own pseudo-terminal.
 
-The command is not part of the task: it is not restarted, and its exit does not affect
-the task. It counts against the limits of the process, and is killed with that cgroup
-when the run is cleaned up or the task finishes. It is also killed if "dewar exec" exits.
-In a task without cgroups, it is killed only when "dewar exec" exits.
+The command is not restarted, and its exit does not affect the task. It is killed if
+"dewar exec" exits and, with cgroups, when the run is cleaned up or the task finishes.
 
-No additional privileges are granted. Only root can enter the tasks of other users,
+Only root can enter the tasks of other users,
 and only the user who started an isolated task can enter it.
 
 Exit status: the command's status, or 128+N if signal N killed it; 5 if the process is
-not running; 100 or 111 as described in "dewar help exit-codes".`,
+not running; otherwise 100 or 111.`,
 		Example: "  dewar exec web server -- sh",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if dash := cmd.ArgsLenAtDash(); dash < 1 || dash > 2 || len(args) <= dash {
@@ -63,13 +61,7 @@ func (o *execOptions) run() error {
 	if err != nil {
 		return err
 	}
-	if err := o.checkEnterable(v); err != nil {
-		return err
-	}
-	target, err := enter.Find(v, o.process)
-	if errors.As(err, &enter.NotRunningError{}) || errors.As(err, &enter.PermissionError{}) {
-		return cmdutil.ConflictError(err)
-	}
+	target, err := findRunning(v, o.process)
 	if err != nil {
 		return err
 	}
@@ -88,17 +80,30 @@ func (o *execOptions) run() error {
 	return cmdutil.SilentExit(status)
 }
 
-func (o *execOptions) checkEnterable(v *taskdir.View) error {
+// findRunning returns a process that is running and not paused. An empty name selects the only one.
+func findRunning(v *taskdir.View, process string) (enter.Place, error) {
 	if err := tasks.CheckActive(v); err != nil {
-		return err
+		return enter.Place{}, err
 	}
-	if o.process != "" {
-		if err := tasks.CheckProcess(v, o.process); err != nil {
-			return err
+	if process != "" {
+		if err := tasks.CheckProcess(v, process); err != nil {
+			return enter.Place{}, err
 		}
 	}
 	if v.State.Pause != nil {
-		return cmdutil.ConflictError(fmt.Errorf(`task %s is paused, so the command would be frozen too; run "dewar unpause %s" first`, v.ID, v.ID))
+		return enter.Place{}, cmdutil.ConflictError(fmt.Errorf(`task %s is paused; run "dewar unpause %[1]s" first`, v.ID))
 	}
-	return nil
+	place, err := enter.Find(v, process)
+	return place, wrapEnterError(err)
+}
+
+// wrapEnterError sets the exit status for an error from package enter.
+func wrapEnterError(err error) error {
+	switch {
+	case errors.As(err, &enter.NotRunningError{}) || errors.As(err, &enter.PermissionError{}):
+		return cmdutil.ConflictError(err)
+	case errors.As(err, &enter.TargetError{}):
+		return cmdutil.UsageError(err)
+	}
+	return err
 }

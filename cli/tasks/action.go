@@ -23,6 +23,7 @@ type Action struct {
 	Command string          `json:"asked"`
 	Done    bool            `json:"done,omitempty"` // already in effect; otherwise recorded in the journal and pending
 	Signal  task.Signal     `json:"signal,omitempty"`
+	PID     int             `json:"pid,omitempty"` // the only recipient of Signal
 	Limits  *task.Resources `json:"limits,omitempty"`
 	Check   string          `json:"check,omitempty"` // snoozed check; empty means all
 	Until   time.Time       `json:"until,omitzero"`  // end of the snooze
@@ -41,6 +42,8 @@ func (a Action) String() string {
 	switch {
 	case a.Directory != "":
 		summary = fmt.Sprintf("saved evidence for %s in %s", process, a.Directory)
+	case a.PID != 0:
+		summary = fmt.Sprintf("sent %s to %s (pid %d)", a.Signal, process, a.PID)
 	case a.Limits != nil && process != "":
 		summary = fmt.Sprintf("resized %s to %s", process, taskview.FormatLimits(*a.Limits))
 	case a.Limits != nil:

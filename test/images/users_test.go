@@ -231,5 +231,5 @@ func TestAdvice(t *testing.T) {
 	f.start("b", head+"argv: [sh, -c, 'echo up; exec sleep 600']")
 	f.waitForOutput("b", "main")
 	root := fixture{mode: asRoot, t: t, dir: f.dir}
-	root.wantOutput("belongs to uid 65534; run \"dewar exec\" as that user", "exec", "b", "--", "id")
+	root.wantOutput("belongs to uid 65534; run the command as that user", "exec", "b", "--", "id")
 }

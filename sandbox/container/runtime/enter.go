@@ -125,7 +125,7 @@ func (req *enterRequest) environ(env []string, initPID int, setup container.Setu
 	if term := os.Getenv("TERM"); term != "" {
 		extra = append(extra, "TERM="+term)
 	}
-	if pid := innerMainPID(initPID, setup); req.keepCgroups && pid != "" {
+	if pid := innerMainPID(initPID, setup); pid != "" {
 		extra = append(extra, "DEWAR_PID="+pid)
 	}
 	for _, e := range extra {
