@@ -107,6 +107,8 @@ func (e *evidenceCollector) newCase(key bundleKey, reason string) (evidence.Case
 	verdict := cmp.Or(e.unhealthyVerdict(key.RunID), deferredVerdict(e.machine.DeferredVerdicts(), key.RunID))
 	if verdict != nil && key.trigger == evidence.Health {
 		c.Capture = e.captureFunc(key.RunID, verdict)
+	} else if c.Pid != 0 && key.trigger == evidence.Requested {
+		c.Capture = e.captureFunc(key.RunID, nil)
 	}
 	return c, nil
 }
@@ -133,14 +135,17 @@ func (e *evidenceCollector) checkStatesJSON(id task.RunID) []byte {
 }
 
 // captureFunc returns a function that runs the capture command of the failed check, or nil if
-// the check has none.
+// the check has none. Without a verdict, it uses the first check that has one, the task's last.
 func (e *evidenceCollector) captureFunc(id task.RunID, verdict *machine.UnhealthyVerdict) func(context.Context, io.Writer) error {
 	checks := e.launch.processes[id.Process].Checks
-	if verdict.Process == "" && e.launch.Task.Check != nil {
-		checks = []task.Check{*e.launch.Task.Check}
+	switch taskCheck := e.launch.Task.Check; {
+	case taskCheck != nil && verdict == nil:
+		checks = append(slices.Clone(checks), *taskCheck)
+	case taskCheck != nil && verdict.Process == "":
+		checks = []task.Check{*taskCheck}
 	}
-	index := slices.IndexFunc(checks, func(c task.Check) bool { return c.Name == verdict.Check })
-	if index < 0 || checks[index].Capture == "" {
+	index := slices.IndexFunc(checks, func(c task.Check) bool { return c.Capture != "" && (verdict == nil || c.Name == verdict.Check) })
+	if index < 0 {
 		return nil
 	}
 	runner := e.probers.commands()
@@ -151,6 +156,9 @@ func (e *evidenceCollector) captureFunc(id task.RunID, verdict *machine.Unhealth
 		}
 		deadline, _ := ctx.Deadline()
 		name := fmt.Sprintf("capture-%d", place.Main)
+		if verdict == nil { // both kinds may run at once
+			name += "-requested"
+		}
 		r := runner.Run(command.Command{ExecContext: place, Name: name, Shell: checks[index].Capture, TailSize: 256 << 10}, deadline)
 		if _, err := w.Write(r.Output); err != nil {
 			return err

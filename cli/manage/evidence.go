@@ -21,11 +21,11 @@ func NewEvidenceCommand(deps Deps) *cobra.Command {
 		Use:   "evidence TASK PROCESS",
 		Short: "Capture diagnostics from a hung process",
 		Long: `Save the state of a running process: its threads and what they are blocked on, open
-files, sockets, cgroups, recent health check results and the end of its logs. Dewar
-collects the same evidence before it kills a hung process.
+files, sockets, cgroups, recent health check results, the end of its logs, and the output
+of the first capture command among its checks and the task's.
 
-The process keeps running. Collection takes at most three seconds. The command prints
-the evidence directory and the kernel function in which each process is waiting.`,
+The process keeps running. Within three seconds, the command prints the evidence
+directory and each process's wait channel.`,
 		Example: "  dewar evidence web server",
 		Args:    cmdutil.RangeArgs(2, 2, "TASK PROCESS"),
 		RunE: func(cmd *cobra.Command, args []string) error {
