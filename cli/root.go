@@ -15,7 +15,7 @@ of a cluster.
 
 TASK is a task's name, its ID, or a unique ID prefix. A name refers to the newest task
 of that name or, for commands that change a task, to the active one; if several are
-active, use the ID.`
+active, use the ID. On an agent, ROLE/ENV/NAME/INSTANCE is also a name.`
 
 func newRootCommand(inv invocation) *cobra.Command {
 	root := cmdutil.RequireSubcommand(&cobra.Command{

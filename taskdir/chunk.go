@@ -28,6 +28,7 @@ type ChunkRequest struct {
 	Streams   []Stream  `json:"streams,omitempty"`   // empty for both
 	Grep      string    `json:"grep,omitempty"`      // regular expression
 	Since     time.Time `json:"since,omitzero"`      // skip earlier lines
+	Until     time.Time `json:"until,omitzero"`      // skip later lines; older observers ignore it
 
 	From Positions `json:"from,omitempty"`
 	Size int       `json:"size"` // stop when the sizes of the lines add up to this
@@ -133,6 +134,7 @@ func (m *lineMerger) readChunk(ctx context.Context, r ChunkRequest) (*Chunk, err
 // initChunk creates the sources that r selects, at their positions.
 func (m *lineMerger) initChunk(r ChunkRequest) error {
 	m.Streams, m.Since, m.Last = r.Streams, r.Since, r.Last
+	m.Until = r.Until
 	if r.Grep == "" && r.Last == nil {
 		m.blockSize = r.Size / 2 // most of a small chunk's cost would be for lines that do not fit
 	}

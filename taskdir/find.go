@@ -164,6 +164,23 @@ func (l Locations) Newest(name string) (task.Dir, error) {
 	return matches[len(matches)-1].Dir, nil
 }
 
+// Predecessors returns the earlier tasks of the same job instance or, for a task without a job, of
+// the same name, oldest first.
+func (l Locations) Predecessors(v *View) ([]TaskRef, error) {
+	tasks, err := l.Tasks()
+	if err != nil || v.Launch == nil {
+		return nil, err
+	}
+	name := v.Launch.Task.Name
+	if v.Launch.Job != (task.JobKey{}) {
+		name = fmt.Sprintf("%s/%d", v.Launch.Job, v.Launch.Instance)
+	}
+	matches, _ := matchName(tasks, name)
+	matches = slices.DeleteFunc(matches, func(f TaskRef) bool { return f.Job != v.Launch.Job })
+	self := slices.IndexFunc(matches, func(f TaskRef) bool { return f.Dir == v.Dir })
+	return matches[:max(self, 0)], nil
+}
+
 func (l Locations) uniqueActive(matches []TaskRef, name string) (task.Dir, error) {
 	active := slices.DeleteFunc(slices.Clone(matches), func(f TaskRef) bool {
 		if EndsFinished(f.Dir) {

@@ -46,3 +46,18 @@ func TestFindByInstance(t *testing.T) {
 		t.Errorf("FindActive chose %s among two unfinished tasks", dir)
 	}
 }
+
+func TestPredecessorsOfInstance(t *testing.T) {
+	l := Locations{Root: t.TempDir(), Mesos: t.TempDir()}
+	makeInstance(t, l, "test", 1, 5*time.Hour)
+	makeInstance(t, l, "prod", 2, 4*time.Hour)
+	want := makeInstance(t, l, "prod", 1, 3*time.Hour)
+	v, err := Read(makeInstance(t, l, "prod", 1, 2*time.Hour))
+	if err != nil {
+		t.Fatal(err)
+	}
+	makeInstance(t, l, "prod", 1, time.Hour)
+	if got, err := l.Predecessors(v); len(got) != 1 || got[0].Dir != want {
+		t.Errorf("Predecessors = %v, %v; want only %s", got, err, want)
+	}
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/shim/client"
+	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -37,11 +38,17 @@ type LinesOptions struct {
 	Processes []string  // empty for all
 	Streams   []Stream  // empty for both
 	Since     time.Time // skip earlier lines
+	Until     time.Time // if not zero, stop at the first later line
 	Follow    bool      // continue until the task finishes
 	Match     func(Line) bool
 	Last      *int // report only this many of the existing lines; nil for all
 	Width     int  // if positive, Text is truncated to this many bytes after Match, which bounds the memory for Last
 
+	// FollowRestart makes Follow continue when "dewar restart" finishes the task.
+	FollowRestart bool
+	// Events, if not nil, converts each journal entry to lines that are merged with the logs. Match
+	// does not apply to them.
+	Events func(machine.Entry) []Line
 	// OnIdle, if not nil, is called with Follow before each wait for more output.
 	OnIdle func() error
 	// MayRead, if not nil, is called for each file. If it returns false, the error is
@@ -84,7 +91,8 @@ type lineMerger struct {
 	emit        func(Line) error
 	holdPartial bool // wait for the rest of an unterminated line while its run is live
 	sources     []*lineSource
-	caughtUp    bool // the lines that existed at the start have been reported
+	events      lineSource // holds only lines
+	caughtUp    bool       // the lines that existed at the start have been reported
 	buf         [MaxLineSize]byte
 }
 
@@ -144,8 +152,15 @@ func (m *lineMerger) run(ctx context.Context) error {
 // the selected processes have all finished.
 func (m *lineMerger) refresh() (done bool, err error) {
 	m.readEntries()
-	m.pending = nil
 	done = true
+	if m.Events != nil {
+		for _, e := range m.pending {
+			m.events.lines = append(m.events.lines, m.Events(e)...)
+		}
+		slices.SortStableFunc(m.events.lines, func(a, b Line) int { return a.At.Compare(b.At) })
+		done = len(m.Processes) > 0 || m.machine.Phase().IsTerminal() // the task's result is an event
+	}
+	m.pending = nil
 	for _, s := range m.sources {
 		s.process, err = m.logProcess(s.run.Process)
 		if err != nil {
@@ -153,6 +168,9 @@ func (m *lineMerger) refresh() (done bool, err error) {
 		}
 		s.drained = false
 		done = done && s.process.final
+	}
+	if m.FollowRestart && m.isRestarting() {
+		return false, nil
 	}
 	return done, nil
 }
@@ -162,6 +180,9 @@ func (m *lineMerger) refresh() (done bool, err error) {
 func (m *lineMerger) next(ctx context.Context) (*lineSource, error) {
 	for {
 		var oldest *lineSource
+		if len(m.events.lines) > 0 {
+			oldest = &m.events
+		}
 		for _, s := range m.sources {
 			if len(s.lines) == 0 && !s.drained {
 				if err := m.fill(ctx, s); err != nil {
@@ -172,10 +193,10 @@ func (m *lineMerger) next(ctx context.Context) (*lineSource, error) {
 				oldest = s
 			}
 		}
-		if oldest == nil {
+		if oldest == nil || (!m.Until.IsZero() && oldest.lines[0].At.After(m.Until)) {
 			return nil, nil
 		}
-		if line := &oldest.lines[0]; !line.At.Before(m.Since) && (m.Match == nil || m.Match(*line)) {
+		if line := &oldest.lines[0]; !line.At.Before(m.Since) && (m.Match == nil || oldest == &m.events || m.Match(*line)) {
 			return oldest, nil
 		}
 		oldest.lines = oldest.lines[1:]
@@ -235,11 +256,17 @@ func (m *lineMerger) fill(ctx context.Context, s *lineSource) error {
 			if err != nil {
 				return err
 			}
+			if m.Events != nil {
+				s.process.clampTimes(s.run.Run, s.lines)
+			}
 			if more {
 				continue
 			}
 		}
 		next := s.process.nextRun(s.run.Run)
+		if next != nil && m.Follow && m.Events != nil && s.process.isStarting(next.Run) {
+			next = nil // report the start before the output
+		}
 		if next == nil || s.run.Run >= 0 && !s.process.hasEnded(s.run.Run) {
 			s.drained = true
 			return nil
@@ -280,7 +307,7 @@ func (m *lineMerger) openLog(s *lineSource) error {
 		}
 		s.gap = true // rotation removes the oldest file, so all that remain are newer
 	}
-	if !m.caughtUp && m.Last != nil && m.Match == nil && m.Since.IsZero() {
+	if !m.caughtUp && m.Last != nil && m.Match == nil && m.Since.IsZero() && m.Until.IsZero() {
 		// One more, because the last line does not count if it is still being written.
 		if err := s.log.openTail(min(*m.Last, math.MaxInt-1) + 1); err != nil || s.log.off > 0 {
 			return err // the newest file has enough lines, so older files are not needed

@@ -18,6 +18,7 @@ type Stream string
 const (
 	Stdout Stream = "stdout"
 	Stderr Stream = "stderr"
+	Event  Stream = "event" // not a log; see LinesOptions.Events
 )
 
 // OpenLog opens the newest file of a run's log. It does not follow symlinks or block on special

@@ -64,3 +64,6 @@ func (r *StopRequest) Write(dir task.Dir) error {
 	}
 	return nil
 }
+
+// RestartReason is the Reason of the StopRequest with which "dewar restart" begins.
+const RestartReason = "restart requested"

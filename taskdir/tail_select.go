@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -28,7 +29,11 @@ func (t *tailer) process() (*logProcess, error) {
 		}
 		t.name = name
 	}
-	return t.logProcess(t.name)
+	p, err := t.logProcess(t.name)
+	if err == nil && t.isRestarting() {
+		p.final = false
+	}
+	return p, err
 }
 
 func (r *taskReader) logProcess(name string) (*logProcess, error) {
@@ -37,6 +42,15 @@ func (r *taskReader) logProcess(name string) (*logProcess, error) {
 		return nil, fmt.Errorf("the task no longer has a process %s", task.Quote(name))
 	}
 	return &logProcess{name: p.Name, runs: p.History, final: p.Retired != "" || r.machine.Phase().IsTerminal()}, nil
+}
+
+// isRestarting reports whether the task is stopping, or has stopped, only to be started again.
+func (r *taskReader) isRestarting() bool {
+	if phase := r.machine.Phase(); phase.IsTerminal() && phase != machine.Killed {
+		return false
+	}
+	kill := r.machine.Kill
+	return kill != nil && kill.Shutdown && kill.Reason == RestartReason
 }
 
 // selectProcess returns the name of the selected process.
@@ -114,6 +128,26 @@ func (p *logProcess) hasEnded(run int) bool {
 func (p *logProcess) isStarting(run int) bool {
 	return slices.ContainsFunc(p.runs, func(r machine.Run) bool { return r.Run == run && r.State == machine.Forked })
 }
+
+// clampTimes moves the lines of a run between its start and its exit. Timestamps of logs are
+// coarser than the journal's, and the shim may read the last output just after the exit.
+func (p *logProcess) clampTimes(run int, lines []Line) {
+	index := slices.IndexFunc(p.runs, func(r machine.Run) bool { return r.Run == run })
+	if index < 0 {
+		return
+	}
+	r := &p.runs[index]
+	for i := range lines {
+		at := lines[i].At.UnixNano()
+		if late := time.Duration(at - r.Ended.Wall); late >= 0 && late < maxDrainDelay {
+			at = r.Ended.Wall - 1
+		}
+		lines[i].At = time.Unix(0, max(at, r.Started.Wall))
+	}
+}
+
+// maxDrainDelay is how long after its exit output is attributed to a run rather than its orphans.
+const maxDrainDelay = 5 * time.Second
 
 // nextRun returns the first retained run after the given one, or nil.
 func (p *logProcess) nextRun(run int) *task.RunID {

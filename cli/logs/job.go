@@ -36,9 +36,8 @@ func NewJobCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *
 		Short: "Print or follow the logs of a job",
 		Long: `Print the output of the current tasks of a job's instances, merged in time order.
 
-Each line starts with the instance number and the process name, followed by the run
-number after a restart. "|" marks stdout and "!" marks stderr. --lines counts the
-lines of all instances together.
+Each line starts with the instance number; the rest, and TIME, are as in "dewar logs".
+--lines counts the lines of all instances together.
 
 --follow continues through restarts, updates and moves to other hosts, and resumes
 after a lost connection. Logs that cannot be read are reported on stderr while the
@@ -69,7 +68,7 @@ func (o *jobOptions) run(ctx context.Context, arg string) error {
 		return err
 	}
 	query := v1.LogQuery{
-		Instances: target.Instances, Processes: o.processes, Grep: o.grep, Since: selection.Since,
+		Instances: target.Instances, Processes: o.processes, Grep: o.grep, Since: selection.Since, Until: selection.Until,
 		Lines: selection.Last, Previous: o.previous, Follow: o.follow,
 	}
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
@@ -88,6 +87,8 @@ func (o *jobOptions) run(ctx context.Context, arg string) error {
 		return nil
 	case client.IsNotFound(err) && strings.Contains(err.Error(), "/v1/openapi.json"): // the route is unknown
 		return schedutil.UsageErrorf(`the scheduler is too old for "dewar job logs"; upgrade it, or run "dewar logs" on the agent`)
+	case err != nil && strings.Contains(err.Error(), `unknown field "until"`):
+		return schedutil.UsageErrorf("the scheduler is too old for --until; upgrade it")
 	case err == nil && incomplete && !o.follow:
 		return errors.New("some logs could not be read")
 	}

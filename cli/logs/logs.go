@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -23,6 +24,8 @@ type logsOptions struct {
 
 	lineOptions
 	runNumber int
+	events    bool
+	all       bool
 }
 
 // NewLogsCommand returns "dewar logs".
@@ -34,11 +37,11 @@ func NewLogsCommand(streams *cmdutil.IOStreams, finder *tasks.Finder) *cobra.Com
 		Long: `Print the output of all processes of a task, or of the named ones, in time order.
 
 Each line starts with the process name, followed by the run number after a restart.
-"|" marks stdout and "!" marks stderr. On a terminal, colors are kept and other
-escape sequences are removed.
+"|" marks stdout, "!" stderr and "--" an event. Logs without timestamps, from older
+versions of Dewar, are sorted by the time of their last line.
 
-Logs written by older versions of Dewar have no timestamps. They
-are sorted by the time of their last line.
+TIME is an age (20m), a local time (03:15, yesterday, "2026-12-24 03:15") or RFC 3339.
+A clock time is the latest one or, in --until, the first after a --since time.
 
 For a job on a cluster, use "dewar job logs".`,
 		Example: `  dewar logs -f web
@@ -50,6 +53,8 @@ For a job on a cluster, use "dewar job logs".`,
 	}
 	opts.addFlags(cmd, "stream new output, across restarts, until the task finishes")
 	cmd.Flags().IntVar(&opts.runNumber, "run", 0, "print only run `N` of PROCESS (default: all runs)")
+	cmd.Flags().BoolVar(&opts.events, "events", false, "include starts, exits, OOM kills and health changes")
+	cmd.Flags().BoolVar(&opts.all, "all", false, "include earlier tasks of the same name or job instance")
 	return cmd
 }
 
@@ -74,11 +79,68 @@ func (o *logsOptions) run(ctx context.Context, query string, processes []string)
 	for _, process := range v.State.Processes {
 		printer.style(process.Name) // assign colors in a fixed order, whichever process writes first
 	}
-	return printLines(ctx, v.Dir, selection, printer)
+	if o.all {
+		return o.printAll(ctx, v, selection, printer)
+	}
+	return printLines(ctx, v.Dir, o.withEvents(selection), printer)
+}
+
+// printAll prints the logs of a task's predecessors, and then its own. A task that cannot be read
+// does not hide the others.
+func (o *logsOptions) printAll(ctx context.Context, v *taskdir.View, selection taskdir.LinesOptions, printer *Printer) error {
+	locations, err := o.finder.Locations()
+	if err != nil {
+		return err
+	}
+	refs, err := locations.Predecessors(v)
+	if err != nil {
+		return err
+	}
+	refs = append(refs, taskdir.TaskRef{ID: v.ID, Dir: v.Dir})
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	selection.Follow = false
+	selections := make([]taskdir.LinesOptions, len(refs))
+	for i, ref := range slices.Backward(refs) { // --lines counts from the newest task
+		selections[i] = o.withEvents(selection)
+		if selection.Last == nil || *selection.Last == 0 {
+			continue
+		}
+		remaining := *selection.Last
+		_ = taskdir.Lines(ctx, ref.Dir, o.withEvents(selection), func(taskdir.Line) error { // printing reports errors
+			remaining--
+			return nil
+		})
+		selection.Last = &remaining
+	}
+	selections[len(refs)-1].Follow = o.follow
+	for i, ref := range refs {
+		printer.task = ref.ID
+		err = errors.Join(err, printLines(ctx, ref.Dir, selections[i], printer))
+	}
+	return err
+}
+
+// withEvents applies --events to a selection, which is then valid for one call of taskdir.Lines.
+func (o *logsOptions) withEvents(selection taskdir.LinesOptions) taskdir.LinesOptions {
+	if !o.events {
+		return selection
+	}
+	formatter := &eventFormatter{selects: func(id task.RunID) bool {
+		if o.cmd.Flags().Changed("run") && id.Run != o.runNumber {
+			return false
+		}
+		return len(selection.Processes) == 0 || slices.Contains(selection.Processes, id.Process)
+	}}
+	selection.Events = formatter.format
+	return selection
 }
 
 // selectRun restricts a selection to the run that --run names.
 func (o *logsOptions) selectRun(v *taskdir.View, processes []string, selection *taskdir.LinesOptions) error {
+	if o.all {
+		return errors.New("--run cannot be combined with --all")
+	}
 	if len(processes) != 1 {
 		return errRunWithoutProcess
 	}
@@ -100,6 +162,7 @@ func printLines(ctx context.Context, dir task.Dir, selection taskdir.LinesOption
 	if printer.isTerminal { // show each match of a long search as soon as it is found
 		emit = printer.Print
 	}
+	selection.FollowRestart = true
 	selection.OnIdle = printer.flush
 	err := taskdir.Lines(ctx, dir, selection, emit)
 	err = cmp.Or(err, printer.flush())

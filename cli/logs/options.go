@@ -19,7 +19,8 @@ var (
 // lineOptions are the flags that "dewar logs" and "dewar job logs" share.
 type lineOptions struct {
 	follow     bool
-	since      cmdutil.Duration
+	since      string
+	until      string
 	grep       string
 	lines      int
 	timestamps bool
@@ -32,7 +33,8 @@ func (o *lineOptions) addFlags(cmd *cobra.Command, followUsage string) {
 	o.cmd = cmd
 	flags := cmd.Flags()
 	flags.BoolVarP(&o.follow, "follow", "f", false, followUsage)
-	flags.Var(&o.since, "since", "print only lines from the last `DURATION`, such as 90s or 1h30m")
+	flags.StringVar(&o.since, "since", "", "skip lines before `TIME`")
+	flags.StringVar(&o.until, "until", "", "skip lines after `TIME`")
 	flags.StringVar(&o.grep, "grep", "", "print only lines that match `REGEXP`")
 	flags.IntVarP(&o.lines, "lines", "n", 0, "start with the last `N` lines (default: all)")
 	flags.BoolVarP(&o.timestamps, "timestamps", "t", false, "prefix each line with its timestamp")
@@ -53,10 +55,12 @@ func (o *lineOptions) selection() (taskdir.LinesOptions, error) {
 	if err := selection.SetSearch(o.grep, false); err != nil {
 		errs = append(errs, fmt.Errorf("--grep: %w", err))
 	}
-	if o.since > 0 {
-		selection.Since = time.Now().Add(-time.Duration(o.since))
+	if o.follow && o.until != "" {
+		errs = append(errs, errors.New("--until cannot be combined with --follow"))
 	}
-	return selection, errors.Join(errs...)
+	var err error
+	selection.Since, selection.Until, err = parseTimeRange(o.since, o.until, time.Now())
+	return selection, errors.Join(append(errs, err)...)
 }
 
 func (o *lineOptions) newPrinter(streams *cmdutil.IOStreams) *Printer {

@@ -21,7 +21,8 @@ type jsonLine struct {
 	Run     int            `json:"run"`
 	Stream  taskdir.Stream `json:"stream"`
 	Line    string         `json:"line"`
-	Time    time.Time      `json:"time,omitzero"` // set only by dewar logs
+	Time    time.Time      `json:"time,omitzero"`  // set only by dewar logs
+	Task    string         `json:"task,omitempty"` // set only with --all
 }
 
 const timestampLayout = "2006-01-02 15:04:05.000 "
@@ -40,6 +41,8 @@ type Printer struct {
 	isTerminal bool
 	timestamps bool
 	json       bool
+	task       string // with --all, the ID of the task that is being printed
+	lastTask   string // of the previous line
 
 	styles        map[string]lipgloss.Style // by process or instance
 	nameWidth     int                       // longest name so far
@@ -93,7 +96,13 @@ func (p *Printer) add(l taskdir.Line) error {
 		}
 	}
 	if p.json {
-		return p.buffered.PrintJSON(jsonLine{l.Process, l.Run, l.Stream, l.Text, l.At})
+		return p.buffered.PrintJSON(jsonLine{Process: l.Process, Run: l.Run, Stream: l.Stream, Line: l.Text, Time: l.At, Task: p.task})
+	}
+	if p.task != p.lastTask {
+		p.lastTask = p.task
+		if err := p.buffered.Printf("==> %s <==\n", p.task); err != nil {
+			return err
+		}
 	}
 	return p.addText(l.Process, &l)
 }
@@ -129,6 +138,9 @@ func wrapWriteError(err error) error {
 }
 
 func (p *Printer) prefix(colorOf string, id logID) string {
+	if id.stream == taskdir.Event {
+		return "-- "
+	}
 	if prefix, ok := p.prefixes[id]; ok {
 		return prefix
 	}

@@ -33,8 +33,7 @@ func NewTailCommand(streams *cmdutil.IOStreams, finder *tasks.Finder) *cobra.Com
 		Use:   "tail TASK [PROCESS]",
 		Short: "Print or follow the raw log of one process",
 		Long: `Print the stdout or stderr of the latest run of a process, without prefixes.
-With --follow, continue across log rotation and restarts until the process has finished
-and will not restart.
+With --follow, continue across log rotation and restarts until its last run exits.
 
 If PROCESS is omitted and the task has several processes, print all of them in the
 format of "dewar logs".`,

@@ -3,6 +3,7 @@ package manage
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -10,12 +11,12 @@ import (
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
 )
 
 const asyncNote = `
 
-For a process, the command returns once the request is recorded in the journal,
-without waiting for the request to take effect.`
+For a process, the command returns as soon as the request is recorded.`
 
 // NewStopCommand returns "dewar stop".
 func NewStopCommand(deps Deps) *cobra.Command {
@@ -50,7 +51,8 @@ func NewRestartCommand(deps Deps) *cobra.Command {
 		Use:   "restart TASK [PROCESS]",
 		Short: "Restart a task or one of its processes",
 		Long: `Stop a task gracefully and start it again from the beginning, with the same ID,
-sandbox, ports and configuration. To apply a changed file, use "dewar run --replace".
+sandbox, ports and configuration. To apply a changed task file or env_file, use
+"dewar run --replace".
 
 With PROCESS, stop that process if it is running and start a new run. A restart does
 not count as a failure.` + asyncNote,
@@ -58,14 +60,29 @@ not count as a failure.` + asyncNote,
   dewar restart web server`,
 		Args: cmdutil.RangeArgs(1, 2, "TASK [PROCESS]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 2 {
-				return opts.sendToProcess(cmd.Context(), args[0], args[1], "restart", control.PathRestart)
+			v, err := deps.Finder.ViewActive(args[0])
+			if err != nil {
+				return err
 			}
-			return opts.restartTask(cmd.Context(), args[0])
+			if len(args) == 2 {
+				err = opts.sendTo(cmd.Context(), v, control.PathRestart, control.Process{Process: args[1]}, tasks.Action{Command: "restart", Process: args[1]})
+			} else {
+				err = opts.restartTask(cmd.Context(), v)
+			}
+			if err == nil && !opts.json && hasEnvFromFile(v) {
+				deps.IO.Logf(`note: env and env_file keep their original values; to apply changes, use "dewar run --replace"`)
+			}
+			return err
 		},
 	}
 	cmdutil.AddJSONFlag(cmd, &opts.json)
 	return cmd
+}
+
+// hasEnvFromFile reports whether a standalone task sets variables. A launch does not record which
+// of them came from an env_file.
+func hasEnvFromFile(v *taskdir.View) bool {
+	return v.Container == nil && v.Launch != nil && slices.ContainsFunc(v.Launch.Task.Processes, func(p task.Process) bool { return len(p.Env) > 0 })
 }
 
 func (o *actionOptions) sendToProcess(ctx context.Context, query, process, command, path string) error {
@@ -73,18 +90,14 @@ func (o *actionOptions) sendToProcess(ctx context.Context, query, process, comma
 }
 
 // restartTask stops a task the way a host shutdown does, which allows it to be resumed.
-func (o *actionOptions) restartTask(ctx context.Context, query string) error {
-	v, err := o.Finder.ViewActive(query)
-	if err != nil {
-		return err
-	}
+func (o *actionOptions) restartTask(ctx context.Context, v *taskdir.View) error {
 	if v.Container != nil {
 		return cmdutil.ConflictError(fmt.Errorf(`cannot restart task %s: it is managed by Mesos; use "dewar job restart"`, v.ID))
 	}
 	if err := tasks.CheckActive(v); err != nil && !v.State.EndedByShutdown() {
 		return fmt.Errorf(`%w; use "dewar start %s" to start it again`, err, v.ID)
 	}
-	if err := o.Controller.Stop(ctx, v.Dir, "restart requested", true); err != nil {
+	if err := o.Controller.Stop(ctx, v.Dir, taskdir.RestartReason, true); err != nil {
 		return err
 	}
 	return o.Controller.Resume(ctx, []task.Dir{v.Dir}, tasks.RequestTimeout, o.json)
@@ -98,8 +111,8 @@ func NewSignalCommand(deps Deps) *cobra.Command {
 		Short: "Send a signal to a process",
 		Long: `Send SIG (default: HUP) to a running process and its descendants, or only to the main
 process if the task sets stop_to: main. An exit caused by the signal does not count as
-a failure.`,
-		Example: "  dewar signal web server HUP",
+a failure. To spare a server's workers, use "dewar reload".`,
+		Example: "  dewar signal web server USR1",
 		Args:    cmdutil.RangeArgs(2, 3, "TASK PROCESS [SIG]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := "HUP"

@@ -37,6 +37,8 @@ type logFixture struct {
 	local remote.Local
 	down  sync.Map     // hosts that cannot be reached
 	read  atomic.Int64 // lines that the agents have returned
+
+	ignoreUntil atomic.Bool // as older observers do
 }
 
 func newLogFixture(t *testing.T, instances int) *logFixture {
@@ -50,6 +52,9 @@ func newLogFixture(t *testing.T, instances int) *logFixture {
 func (f *logFixture) ReadChunk(ctx context.Context, host string, c taskdir.Container, r taskdir.ChunkRequest) (*taskdir.Chunk, error) {
 	if _, down := f.down.Load(host); down {
 		return nil, errors.New("connection refused")
+	}
+	if f.ignoreUntil.Load() {
+		r.Until = time.Time{}
 	}
 	chunk, err := f.local.ReadChunk(ctx, host, c, r)
 	f.read.Add(int64(len(chunk.Lines)))
@@ -169,6 +174,8 @@ func TestLogsSelection(t *testing.T) {
 		{v1.LogQuery{Lines: new(0)}, "[]"},
 		{v1.LogQuery{Lines: new(99)}, "[3 4 5 6 7 8]"},
 		{v1.LogQuery{Lines: new(2), Grep: "[3-6]"}, "[5 6]"},
+		{v1.LogQuery{Since: time.Unix(4, 0), Until: time.Unix(6, 0)}, "[4 5 6]"},
+		{v1.LogQuery{Until: time.Unix(3, 0), Lines: new(1)}, "[3]"},
 		{v1.LogQuery{Since: time.Unix(6, 0)}, "[6 7 8]"},
 		{v1.LogQuery{Stream: "stderr"}, "[]"},
 		{v1.LogQuery{Previous: true}, "[1 2]"},
@@ -177,6 +184,7 @@ func TestLogsSelection(t *testing.T) {
 		{v1.LogQuery{Instances: []int{2}}, "has started yet"},
 		{v1.LogQuery{Instances: []int{3}}, "has no instance 3"},
 		{v1.LogQuery{Processes: []string{"q"}}, `has no process "q"`},
+		{v1.LogQuery{Until: time.Unix(3, 0), Follow: true}, "cannot be combined"},
 		{v1.LogQuery{Grep: "("}, "invalid search"},
 		{v1.LogQuery{Lines: new(-1)}, "must be between"},
 		{v1.LogQuery{Cursor: map[string]string{"x": "y"}}, "invalid cursor"},

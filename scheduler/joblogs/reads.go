@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
@@ -86,7 +87,7 @@ func (s *Stream) startReads(ctx context.Context) {
 
 func (s *Stream) chunkRequest(src *source) taskdir.ChunkRequest {
 	r := taskdir.ChunkRequest{
-		Processes: s.query.Processes, Grep: s.query.Grep, Since: s.query.Since, Follow: s.query.Follow,
+		Processes: s.query.Processes, Grep: s.query.Grep, Since: s.query.Since, Until: s.query.Until, Follow: s.query.Follow,
 		From: src.positions, Stamp: src.stamp, Size: src.reserved, Ended: !src.task.Status.Active(),
 	}
 	if s.query.Stream != "" {
@@ -178,6 +179,9 @@ func (s *Stream) acceptChunk(src *source, chunk *taskdir.Chunk) {
 	for _, name := range chunk.Gaps {
 		s.warnTask(src.task, "part of "+name+" was removed before it was read; lines may be missing")
 	}
+	if !s.query.Until.IsZero() {
+		s.dropLateLines(src, chunk)
+	}
 	if src.seek {
 		s.lastLines += chunk.Count
 	}
@@ -188,6 +192,19 @@ func (s *Stream) acceptChunk(src *source, chunk *taskdir.Chunk) {
 		return
 	}
 	heap.Push(&s.heap, src)
+}
+
+// dropLateLines applies the query's Until to a chunk from an older observer, which ignores it.
+func (s *Stream) dropLateLines(src *source, chunk *taskdir.Chunk) {
+	i := slices.IndexFunc(chunk.Lines, func(l taskdir.ChunkLine) bool { return l.At.After(s.query.Until) })
+	if i < 0 {
+		return
+	}
+	chunk.Lines = chunk.Lines[:i]
+	chunk.More = false
+	if s.query.Lines != nil {
+		s.warnTask(src.task, "dewar-observer is too old to find the last lines before a time; lines may be missing")
+	}
 }
 
 // finishChunk is called when all lines of a source's chunk have been merged.

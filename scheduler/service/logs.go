@@ -54,6 +54,9 @@ func validateLogQuery(q v1.LogQuery) error {
 	if s := taskdir.Stream(q.Stream); s != "" && s != taskdir.Stdout && s != taskdir.Stderr {
 		return errorf(Invalid, "stream", "invalid stream %s: expected stdout or stderr", task.Quote(q.Stream))
 	}
+	if q.Follow && !q.Until.IsZero() {
+		return errorf(Invalid, "until", "until cannot be combined with follow")
+	}
 	if q.Lines != nil && (*q.Lines < 0 || *q.Lines > taskdir.MaxLastLines) {
 		return errorf(Invalid, "lines", "the number of lines must be between 0 and %d", taskdir.MaxLastLines)
 	}

@@ -13,6 +13,7 @@ type LogQuery struct {
 	Stream    string    `json:"stream,omitempty"`    // stdout or stderr; default: both
 	Grep      string    `json:"grep,omitempty"`      // regular expression that lines must match
 	Since     time.Time `json:"since,omitzero"`      // skip earlier lines
+	Until     time.Time `json:"until,omitzero"`      // skip later lines; invalid with follow
 	Lines     *int      `json:"lines,omitempty"`     // start with this many of the last lines, counted over all instances; default: all
 	Previous  bool      `json:"previous,omitempty"`  // select the task before the current one of each instance
 	Follow    bool      `json:"follow,omitempty"`    // stream new lines, also of later tasks, until the job has terminated
