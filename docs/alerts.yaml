@@ -69,12 +69,12 @@ groups:
           page: http://{{ $labels.instance }}/tasks/{{ $labels.task }}
 
       - alert: DewarMemoryNearLimit
-        expr: (dewar_memory_bytes / dewar_memory_limit_bytes > 0.95) * on (instance, task) group_left (key, job_instance, subject) task:subject:info
+        expr: ((dewar_memory_unreclaimable_bytes or dewar_memory_bytes) / dewar_memory_limit_bytes > 0.95) * on (instance, task) group_left (key, job_instance, subject) task:subject:info
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.subject }} {{ $labels.process }} has used over 95% of its memory limit for 15 minutes"
-          description: Usage includes the page cache, which the kernel reclaims when necessary. `dewar top` shows the peak.
+          description: Usage excludes reclaimable cache, unless the observer is too old to report that. `dewar top` shows both.
           page: http://{{ $labels.instance }}/tasks/{{ $labels.task }}
 
       - alert: DewarDiskNearLimit

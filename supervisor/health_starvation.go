@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"fmt"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -37,7 +38,17 @@ func (f *fairProber) Probe(deadline time.Time) healthcheck.Result {
 		baseline, f.lastReading = f.lastReading, baseline
 		slow = true
 	}
-	if result.Outcome != judge.Fail || !slow {
+	if result.Outcome != judge.Fail {
+		return result
+	}
+	// A server that cannot accept connections often spins, and then appears to be starved of CPU.
+	for _, g := range f.pressure.groups {
+		if files := g.OpenFiles(); files.Exhausted() {
+			result.Reason += fmt.Sprintf(" (out of file descriptors: process %d had %d of %d open files)", files.Pid, files.Open, files.Limit)
+			return result
+		}
+	}
+	if !slow {
 		return result
 	}
 	if reason := f.pressure.read(0).starvation(baseline); reason != "" {

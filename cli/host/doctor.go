@@ -42,7 +42,7 @@ Exit status: 1 if tasks cannot be started or contained on this host.`,
 }
 
 func (o *doctorOptions) run() error {
-	root, err := o.finder.RootDir()
+	locations, err := o.finder.Locations()
 	if err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (o *doctorOptions) run() error {
 	if err != nil { // the check of the task directory reports the problem
 		o.io.Debugf("%v", err)
 	}
-	facts := doctor.CheckAll(doctor.Options{Root: root, Programs: o.installedPrograms(), Version: o.version, Tasks: views})
+	facts := doctor.CheckAll(doctor.Options{Root: locations.Root, Mesos: locations.Mesos, Programs: o.installedPrograms(), Version: o.version, Tasks: views})
 	if err := o.print(facts); err != nil {
 		return err
 	}

@@ -29,6 +29,7 @@ type topOptions struct {
 
 	sort     sortKeyValue
 	interval cmdutil.Duration
+	disk     bool
 	once     bool
 	json     bool
 }
@@ -61,6 +62,7 @@ processes:
   - bytes read and written per second
   - pressure (PSI): the percentage of the last 10 seconds spent waiting for CPU,
     memory or I/O
+  - memory without reclaimable cache, and open files with their limit
 
 "-" means that the kernel does not report the value or that no limit is set. The values
 come from cgroups. For a task without cgroups they are sums over its running processes,
@@ -70,12 +72,14 @@ Press c, m, p or i to sort, the arrow keys to select a process, l to view its lo
 restart it, s to stop it, q to quit and ? for help. With --once or --json, or without a
 terminal, the command prints one report and exits.`,
 		Example: `  dewar top
-  dewar top web --once --sort memory`,
+  dewar top web --once --sort memory
+  dewar top --disk`,
 		RunE: func(cmd *cobra.Command, args []string) error { return opts.run(cmd.Context(), args) },
 	}
 	cmd.Flags().Var(&opts.sort, "sort", "column to sort by")
 	cmd.Flags().Var(&opts.interval, "interval", "time between samples")
 	cmd.Flags().BoolVar(&opts.once, "once", false, "print one report and exit")
+	cmd.Flags().BoolVar(&opts.disk, "disk", false, "measure disk usage instead, also of finished tasks, and exit")
 	cmdutil.AddJSONFlag(cmd, &opts.json)
 	return cmd
 }
@@ -91,6 +95,9 @@ func (o *topOptions) run(ctx context.Context, queries []string) error {
 	dirs, err := o.finder.FindAll(queries)
 	if err != nil {
 		return err
+	}
+	if o.disk {
+		return o.printDisk(ctx, locations, dirs)
 	}
 	sampler := &usage.Sampler{Locations: locations}
 	if len(dirs) > 0 {

@@ -30,6 +30,7 @@ type history struct {
 // series is the usage history of one task.
 type series struct {
 	cpu      time.Duration // CPU counter at the last reading
+	detail   detail        // for the next reading
 	readings []reading     // oldest first
 }
 
@@ -41,6 +42,13 @@ type reading struct {
 	memory   float32    // bytes
 	limit    float32    // memory limit in bytes
 	pressure [3]float32 // percent of the last 10s in which some process stalled on CPU, memory, I/O
+	detail
+}
+
+// detail is the part of a reading that is not read again while a task is idle. Unknown values are 0.
+type detail struct {
+	unreclaimable     float32 // bytes
+	files, filesLimit float32 // of the process that is closest to its limit
 }
 
 // record adds a reading for each task and drops expired ones.
@@ -51,7 +59,7 @@ func (h *history) record(tasks []*cachedTask, now time.Time) error {
 		h.mu.Lock()
 		s := h.tasks[t.dir]
 		h.mu.Unlock()
-		usage, ok, err := readUsage(t)
+		group, usage, ok, err := readUsage(t)
 		if err != nil {
 			errs = append(errs, err)
 		}
@@ -60,6 +68,9 @@ func (h *history) record(tasks []*cachedTask, now time.Time) error {
 		}
 		if s == nil {
 			s = &series{cpu: -1, readings: make([]reading, 0, historyRetention/sampleInterval+2)}
+		}
+		if ok && (usage.CPU != s.cpu || usage.CPU < 0) {
+			s.detail = readDetail(group)
 		}
 		h.mu.Lock()
 		if ok {
@@ -77,25 +88,32 @@ func (h *history) record(tasks []*cachedTask, now time.Time) error {
 	return errors.Join(errs...)
 }
 
-// readUsage returns a task's resource usage. ok is false if the task has finished or has no
+// readUsage returns a task's cgroup and its usage. ok is false if the task has finished or has no
 // cgroups.
-func readUsage(t *cachedTask) (u cgroup.Usage, ok bool, err error) {
+func readUsage(t *cachedTask) (group cgroup.Group, u cgroup.Usage, ok bool, err error) {
 	if t.State.IsTerminal() {
-		return u, false, nil
+		return group, u, false, nil
 	}
 	g, found, err := sandbox.ReadCgroups(t.dir)
 	if err != nil || !found || !g.Used() {
-		return u, false, nil // the task page reports the error
+		return group, u, false, nil // the task page reports the error
 	}
-	u, err = cgroup.Open(g.Location).Task().BasicUsage()
+	group = cgroup.Open(g.Location).Task()
+	u, err = group.BasicUsage()
 	if errors.Is(err, fs.ErrNotExist) {
-		return u, false, nil
+		return group, u, false, nil
 	}
-	return u, err == nil, err
+	return group, u, err == nil, err
+}
+
+func readDetail(g cgroup.Group) detail {
+	u, _ := g.UsageAndLimits() // readUsage reports an unreadable cgroup
+	files := g.OpenFiles()
+	return detail{unreclaimable: float32(max(0, u.Unreclaimable)), files: float32(files.Open), filesLimit: float32(files.Limit)}
 }
 
 func (s *series) add(now time.Time, usage cgroup.Usage) {
-	r := reading{at: now.Unix(), cpu: -1, memory: float32(usage.Memory), limit: float32(usage.MemoryLimit)}
+	r := reading{at: now.Unix(), cpu: -1, memory: float32(usage.Memory), limit: float32(usage.MemoryLimit), detail: s.detail}
 	r.pressure = [...]float32{float32(usage.PressureCPU.Some), float32(usage.PressureMemory.Some), float32(usage.PressureIO.Some)}
 	if n := len(s.readings); n > 0 && s.cpu >= 0 && usage.CPU >= s.cpu {
 		if elapsed := r.at - s.readings[n-1].at; elapsed > 0 {
@@ -174,6 +192,10 @@ func charts(readings []reading, now time.Time, cpuHard float64, marks []web.Mark
 	add("CPU", web.Axis{Limit: 100 * cpuHard, MinTop: 100, Format: percent}, func(r reading) float32 { return 100 * r.cpu })
 	memoryLimit := max(0, float64(readings[len(readings)-1].limit))
 	add("Memory", web.Axis{Limit: memoryLimit, MinTop: 16 << 20, Format: size}, func(r reading) float32 { return r.memory })
+	add("Memory without cache", web.Axis{Limit: memoryLimit, MinTop: 16 << 20, Format: size}, func(r reading) float32 { return cmp.Or(r.unreclaimable, -1) })
+	count := func(n float64) string { return fmt.Sprintf("%.0f", n) }
+	filesLimit := float64(readings[len(readings)-1].filesLimit)
+	add("Open files", web.Axis{Limit: filesLimit, MinTop: 16, Format: count}, func(r reading) float32 { return cmp.Or(r.files, -1) })
 	for i, name := range pressureNames {
 		add(name, web.Axis{MinTop: 100, Format: percent}, func(r reading) float32 { return r.pressure[i] })
 	}

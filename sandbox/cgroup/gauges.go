@@ -5,7 +5,7 @@ import "time"
 // unknownUsage is a Usage in which every value is unknown.
 var unknownUsage = Usage{
 	CPU: -1, User: -1, System: -1, Throttled: -1, Periods: -1, ThrottledPeriods: -1,
-	Memory: -1, MemoryPeak: -1, MemoryLimit: -1, Swap: -1, Pids: -1, PidsLimit: -1, IORead: -1, IOWrite: -1,
+	Memory: -1, Unreclaimable: -1, MemoryPeak: -1, MemoryLimit: -1, Swap: -1, Pids: -1, PidsLimit: -1, IORead: -1, IOWrite: -1,
 	PressureCPU: Pressure{-1, -1}, PressureMemory: Pressure{-1, -1}, PressureIO: Pressure{-1, -1},
 }
 
@@ -25,6 +25,7 @@ var gauges = []struct {
 	{"cpuacct", "cpuacct.usage_sys", "", nil, usageParser(parseCPUSystem), isIdle}, // since 4.6
 	{"cpu", "cpu.stat", "", nil, usageParser(parseThrottling), hasNoQuota},         // since 3.2
 	{"memory", "memory.usage_in_bytes", "memory.current", fieldParser(func(u *Usage) *int64 { return &u.Memory }), nil, nil},
+	{"memory", "memory.stat", "memory.stat", usageParser(parseMemoryStat), nil, isIdle},
 	{"memory", "memory.max_usage_in_bytes", "memory.peak", fieldParser(func(u *Usage) *int64 { return &u.MemoryPeak }), nil, always}, // v2 since 5.19
 	{"memory", "memory.limit_in_bytes", "memory.max", fieldParser(func(u *Usage) *int64 { return &u.MemoryLimit }), nil, always},
 	{"memory", "memory.memsw.usage_in_bytes", "memory.swap.current", fieldParser(func(u *Usage) *int64 { return &u.Swap }), usageParser(parseSwapV1), hasNoSwap},
@@ -136,6 +137,15 @@ func parseThrottling(u *Usage, text []byte) {
 	if n := flatValue(text, "throttled_time"); n >= 0 {
 		u.Throttled = time.Duration(n)
 	}
+}
+
+// parseMemoryStat subtracts the reclaimable cache from memory usage. The kernel's file lists exclude
+// tmpfs, shared memory and locked pages. On v1, only the "total_" counters include descendants.
+func parseMemoryStat(u *Usage, text []byte) {
+	cache := max(0, flatValue(text, "active_file"), flatValue(text, "total_active_file"))
+	cache += max(0, flatValue(text, "inactive_file"), flatValue(text, "total_inactive_file"))
+	cache += max(0, flatValue(text, "slab_reclaimable")) // v2 only
+	u.Unreclaimable = max(0, u.Memory-cache)
 }
 
 // parseSwapV1 subtracts memory usage, because v1 reports the sum of memory and swap. The two

@@ -32,7 +32,7 @@ type Meter struct {
 }
 
 // MeterFiles is the maximum number of descriptors that a Meter holds.
-const MeterFiles = 14
+const MeterFiles = 15
 
 // gauge is an open file and its parser.
 type gauge struct {
@@ -94,7 +94,7 @@ const fullReadInterval = 8
 
 // Read reads the cgroup's files. Memory is always current. Some values may be up to seven
 // readings old: limits, a peak above the highest usage seen, whether the host has swap, and,
-// for an idle cgroup, the process count and bytes written back late.
+// for an idle cgroup, the process count, Unreclaimable and bytes written back late.
 func (m *Meter) Read() (Usage, error) {
 	first := m.now.IsZero()
 	m.now, m.prevCPU = time.Now(), m.usage.CPU
@@ -112,6 +112,7 @@ func (m *Meter) Read() (Usage, error) {
 	if m.usage.MemoryPeak >= 0 {
 		m.usage.MemoryPeak = max(m.usage.MemoryPeak, m.usage.Memory)
 	}
+	m.usage.Unreclaimable = min(m.usage.Unreclaimable, m.usage.Memory)
 	m.cycle = (m.cycle + 1) % fullReadInterval
 	if first { // spreads the full readings of many Meters over time
 		m.cycle = m.files[0].fd % fullReadInterval

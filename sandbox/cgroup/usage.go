@@ -1,8 +1,11 @@
 package cgroup
 
 import (
+	"cmp"
 	"errors"
 	"time"
+
+	"github.com/dewarhq/dewar/internal/proc"
 )
 
 // Usage is the resource usage of a cgroup and its descendants. -1 means unknown or, for a
@@ -23,6 +26,8 @@ type Usage struct {
 	PidsLimit   int64 `json:"pids_limit"`
 	IORead      int64 `json:"io_read"` // bytes
 	IOWrite     int64 `json:"io_write"`
+
+	Unreclaimable int64 `json:"unreclaimable"` // Memory without the cache that the kernel can reclaim
 
 	PressureCPU    Pressure `json:"pressure_cpu"`
 	PressureMemory Pressure `json:"pressure_memory"`
@@ -45,10 +50,10 @@ func (g Group) BasicUsage() (Usage, error) {
 	return g.readOnce([]string{"cpu.stat", "memory.current", "memory.max", "cpu.pressure", "memory.pressure", "io.pressure"})
 }
 
-// UsageAndLimits is Usage with only CPU and its throttling, and Memory and Pids with their limits. It opens
-// half as many files.
+// UsageAndLimits is Usage with only CPU and its throttling, Unreclaimable, and Memory and Pids with
+// their limits. It opens half as many files.
 func (g Group) UsageAndLimits() (Usage, error) {
-	return g.readOnce([]string{"cpu.stat", "cpu", "memory.current", "memory.max", "pids.current", "pids.max"})
+	return g.readOnce([]string{"cpu.stat", "cpu", "memory.current", "memory.stat", "memory.max", "pids.current", "pids.max"})
 }
 
 func (g Group) readOnce(only []string) (Usage, error) {
@@ -58,4 +63,14 @@ func (g Group) readOnce(only []string) (Usage, error) {
 	}
 	u, err := m.Read()
 	return u, errors.Join(err, m.Close())
+}
+
+// OpenFiles returns the descriptor usage of the process in the cgroup that is closest to its limit.
+// Unlike Procs it reads one hierarchy, and it omits what it cannot read.
+func (g Group) OpenFiles() (fullest proc.OpenFiles) {
+	pids, _ := appendProcs(nil, cmp.Or(g.unified(), g.v1("pids"), g.v1("memory")))
+	for _, pid := range pids {
+		fullest = fullest.Fuller(proc.ReadOpenFiles(pid))
+	}
+	return fullest
 }

@@ -99,3 +99,11 @@ func (w *writers) unlinkedBytes(dirs []string) (total int64) {
 	}
 	return total
 }
+
+// CountUnlinked returns the size of the files that were deleted from dirs and that a process or its
+// descendants still have open. It returns 0 if pid is 0.
+func CountUnlinked(pid int, dirs []string) int64 {
+	w := writers{root: func() int { return pid }}
+	w.refresh()
+	return w.unlinkedBytes(dirs)
+}

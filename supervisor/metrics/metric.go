@@ -54,9 +54,12 @@ var (
 	periods          = counter("cpu_periods_total", "Number of cpu_hard periods in which a process was runnable.", "task", "process")
 	throttledPeriods = counter("cpu_throttled_periods_total", "Number of cpu_hard periods in which a process was throttled.", "task", "process")
 	memory           = gauge("memory_bytes", "Memory in use, including the page cache.", "task", "process")
+	unreclaimable    = gauge("memory_unreclaimable_bytes", "Memory in use, without reclaimable cache.", "task", "process")
 	memoryLimit      = gauge("memory_limit_bytes", "Memory limit.", "task", "process")
 	pids             = gauge("pids", "Number of processes and threads.", "task", "process")
 	pidsLimit        = gauge("pids_limit", "Maximum number of processes and threads.", "task", "process")
+	openFiles        = gauge("open_files", "Open files of the PID that is closest to its limit. Only for processes.", "task", "process")
+	openFilesLimit   = gauge("open_files_limit", "Maximum number of open files of that PID.", "task", "process")
 	disk             = gauge("disk_bytes", "Disk usage of the sandbox when it was last measured. Only for unfinished tasks with a disk limit.", "task")
 	diskLimit        = gauge("disk_limit_bytes", "Disk limit of the sandbox. Absent once the task has finished.", "task")
 )
@@ -88,7 +91,7 @@ func All() []*Metric {
 		Tasks, taskInfo, taskState, taskReady, taskListed, taskRestarts, Trouble,
 		processUp, processCrashLoop, processRuns, processFailures, processEvidence,
 		checkResults, checkMissed, checkHealthy, checkLatency, checkSnoozed,
-		cpu, throttled, periods, throttledPeriods, memory, memoryLimit, pids, pidsLimit, disk, diskLimit,
+		cpu, throttled, periods, throttledPeriods, memory, unreclaimable, memoryLimit, pids, pidsLimit, openFiles, openFilesLimit, disk, diskLimit,
 		VolumeUsed, VolumeFree, VolumeSize,
 		CertificateExpiry, CertificateError,
 		agentConnected, updates, unacknowledged, announcerDisconnected,

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 )
@@ -29,6 +30,10 @@ func (t *Task) reportCgroup(process string, g cgroup.Group) error {
 	if err != nil {
 		return err
 	}
+	var files proc.OpenFiles
+	if process != "" {
+		files = g.OpenFiles()
+	}
 	for _, sample := range []struct {
 		*Metric
 		value float64
@@ -39,9 +44,12 @@ func (t *Task) reportCgroup(process string, g cgroup.Group) error {
 		{periods, float64(u.Periods), u.Periods >= 0},
 		{throttledPeriods, float64(u.ThrottledPeriods), u.ThrottledPeriods >= 0},
 		{memory, float64(u.Memory), u.Memory >= 0},
+		{unreclaimable, float64(u.Unreclaimable), u.Unreclaimable >= 0},
 		{memoryLimit, float64(u.MemoryLimit), u.MemoryLimit >= 0},
 		{pids, float64(u.Pids), u.Pids >= 0},
 		{pidsLimit, float64(u.PidsLimit), u.PidsLimit >= 0},
+		{openFiles, float64(files.Open), files.Limit > 0},
+		{openFilesLimit, float64(files.Limit), files.Limit > 0},
 	} {
 		if sample.known {
 			t.Report(sample.Metric, sample.value, t.ID, process)

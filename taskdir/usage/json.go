@@ -18,10 +18,14 @@ func (s Stats) MarshalJSON() ([]byte, error) {
 		PressureCPU    *float64 `json:"pressure_cpu,omitempty"`
 		PressureMemory *float64 `json:"pressure_memory,omitempty"`
 		PressureIO     *float64 `json:"pressure_io,omitempty"`
+		Unreclaimable  *int64   `json:"memory_unreclaimable,omitempty"`
+		OpenFiles      int64    `json:"open_files,omitempty"`
+		OpenFilesLimit int64    `json:"open_files_limit,omitempty"`
 	}{
 		ifKnown(s.CPU), ifKnown(s.Throttled), ifKnown(s.Memory), ifKnown(s.MemoryLimit), ifKnown(s.MemoryPeak), ifKnown(s.Swap),
 		ifKnown(s.Pids), ifKnown(s.PidsLimit), ifKnown(s.Read), ifKnown(s.Write),
 		ifKnown(s.PressureCPU), ifKnown(s.PressureMemory), ifKnown(s.PressureIO),
+		ifKnown(s.Unreclaimable), s.Files.Open, s.Files.Limit,
 	})
 }
 

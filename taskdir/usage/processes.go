@@ -20,7 +20,7 @@ import (
 func unknownUsage() cgroup.Usage {
 	none := cgroup.Pressure{Some: -1, Full: -1}
 	return cgroup.Usage{
-		Memory: -1, MemoryPeak: -1, MemoryLimit: -1, Swap: -1, Pids: -1, PidsLimit: -1, IORead: -1, IOWrite: -1,
+		Memory: -1, Unreclaimable: -1, MemoryPeak: -1, MemoryLimit: -1, Swap: -1, Pids: -1, PidsLimit: -1, IORead: -1, IOWrite: -1,
 		PressureCPU: none, PressureMemory: none, PressureIO: none,
 	}
 }
@@ -167,6 +167,9 @@ func readProcess(id processID) (cgroup.Usage, error) {
 		return u, err
 	}
 	u.Pids, u.Swap = threadsAndSwap(status)
+	for _, kB := range append(status.Ints("RssAnon"), status.Ints("RssShmem")...) {
+		addKnown(&u.Unreclaimable, int64(kB)<<10)
+	}
 	if io, err := p.IOCounters(); err == nil { // readable only by the process's owner
 		u.IORead, u.IOWrite = int64(io.ReadBytes), int64(io.WriteBytes)
 	}
@@ -191,6 +194,7 @@ func (r Reading) withTotals() Reading {
 		r.User += u.User
 		r.System += u.System
 		addKnown(&r.Memory, u.Memory)
+		addKnown(&r.Unreclaimable, u.Unreclaimable)
 		addKnown(&r.Swap, u.Swap)
 		addKnown(&r.Pids, u.Pids)
 		addKnown(&r.IORead, u.IORead)

@@ -19,13 +19,7 @@ func Rows(before *Sample, now Sample) []Row {
 	}
 	rows := []Row{{"", ComputeStats(prev.Task, now.Task, elapsed)}}
 	for _, p := range now.Processes {
-		var earlier Reading
-		for _, old := range prev.Processes {
-			if old.Name == p.Name {
-				earlier = old.Reading
-			}
-		}
-		rows = append(rows, Row{p.Name, ComputeStats(earlier, p.Reading, elapsed)})
+		rows = append(rows, Row{p.Name, ComputeStats(prev.reading(p.Name), p.Reading, elapsed)})
 	}
 	return rows
 }

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/taskdir"
@@ -37,6 +38,7 @@ type Process struct {
 // unknown or, for a limit, unlimited.
 type Reading struct {
 	cgroup.Usage
+	Files      proc.OpenFiles             // of the process that is closest to its limit
 	perProcess map[processID]cgroup.Usage // for SourceProcesses: the counters of each process
 }
 
@@ -51,6 +53,44 @@ type Disk struct {
 	Used  int64     `json:"used"`
 	Limit int64     `json:"allowed,omitempty"`
 	At    time.Time `json:"at"`
+}
+
+// Read samples a task once.
+func Read(v *taskdir.View) (Sample, error) {
+	s, err := read(v, newTableLoader(), readCgroupsOnce)
+	s.countOpenFiles(v, nil)
+	return s, err
+}
+
+// countOpenFiles sets Files. Processes that have not run since prev, which may be nil, are not
+// inspected again.
+func (s *Sample) countOpenFiles(v *taskdir.View, prev *Sample) {
+	for i := range s.Processes {
+		p := &s.Processes[i]
+		switch earlier := prev.reading(p.Name); {
+		case s.Source == SourceProcesses:
+			for id := range p.perProcess {
+				p.Files = p.Files.Fuller(proc.ReadOpenFiles(id.pid))
+			}
+		case p.CPU > 0 && p.CPU == earlier.CPU:
+			p.Files = earlier.Files
+		default:
+			p.Files = cgroup.Open(v.Cgroups.Location).Process(p.Name).OpenFiles()
+		}
+		s.Task.Files = s.Task.Files.Fuller(p.Files)
+	}
+}
+
+// reading returns the reading of a process, or the zero value if s is nil or has none.
+func (s *Sample) reading(process string) Reading {
+	if s != nil {
+		for i := range s.Processes {
+			if s.Processes[i].Name == process {
+				return s.Processes[i].Reading
+			}
+		}
+	}
+	return Reading{}
 }
 
 // read samples a task, omitting cgroups and processes that no longer exist. It returns an error

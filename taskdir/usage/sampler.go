@@ -174,6 +174,7 @@ func (t *cachedTask) snapshot(loadTable tableLoader, spare *int) Snapshot {
 		t.prev = nil
 		return s
 	}
+	s.Sample.countOpenFiles(s.View, t.prev)
 	s.Rows = Rows(t.prev, s.Sample)
 	t.prev = &s.Sample
 	return s

@@ -3,6 +3,7 @@ package usage
 import (
 	"time"
 
+	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 )
 
@@ -20,6 +21,9 @@ type Stats struct {
 	Read        float64 // bytes per second
 	Write       float64
 
+	Unreclaimable int64          // Memory without reclaimable cache
+	Files         proc.OpenFiles // see Reading
+
 	PressureCPU    float64 // percent of the last 10s in which some process was stalled
 	PressureMemory float64
 	PressureIO     float64
@@ -31,7 +35,7 @@ func ComputeStats(before, now Reading, elapsed time.Duration) Stats {
 	s := Stats{
 		CPU: -1, Throttled: -1, Read: -1, Write: -1,
 		Memory: now.Memory, MemoryLimit: now.MemoryLimit, MemoryPeak: now.MemoryPeak, Swap: now.Swap,
-		Pids: now.Pids, PidsLimit: now.PidsLimit,
+		Pids: now.Pids, PidsLimit: now.PidsLimit, Unreclaimable: now.Unreclaimable, Files: now.Files,
 		PressureCPU: now.PressureCPU.Some, PressureMemory: now.PressureMemory.Some, PressureIO: now.PressureIO.Some,
 	}
 	if elapsed <= 0 {

@@ -21,6 +21,10 @@ tests:
       - {series: 'dewar_process_failures_total{task="web-1",process="once",instance="a:1338"}', values: "0x5 1x30"}
       - {series: 'dewar_task_trouble{task="old",trouble="orphaned",instance="a:1338"}', values: "1x30"}
       - {series: 'dewar_memory_bytes{task="web-1",process="",instance="a:1338"}', values: "99x40"}
+      - {series: 'dewar_memory_unreclaimable_bytes{task="web-1",process="",instance="a:1338"}', values: "98x40"}
+      - {series: 'dewar_memory_bytes{task="web-1",process="cached",instance="a:1338"}', values: "99x40"}
+      - {series: 'dewar_memory_unreclaimable_bytes{task="web-1",process="cached",instance="a:1338"}', values: "5x40"}
+      - {series: 'dewar_memory_limit_bytes{task="web-1",process="cached",instance="a:1338"}', values: "100x40"}
       - {series: 'dewar_memory_limit_bytes{task="web-1",process="",instance="a:1338"}', values: "100x40"}
       - {series: 'dewar_disk_bytes{task="web-1",instance="a:1338"}', values: "91x40"}
       - {series: 'dewar_disk_limit_bytes{task="web-1",instance="a:1338"}', values: "100x40"}

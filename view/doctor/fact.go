@@ -65,6 +65,7 @@ func Verdict(facts []Fact) string {
 // Options holds the inputs that are not read from the host.
 type Options struct {
 	Root     string   // task root directory
+	Mesos    string   // work directory of a Mesos agent, which need not exist
 	Programs Programs // Dewar's binaries
 	Version  string   // version of the calling binary
 
@@ -81,6 +82,7 @@ func CheckAll(o Options) []Fact {
 	facts = append(facts, checkPrivateNetwork()...)
 	facts = append(facts, o.Programs.checkVersions(o.Version)...)
 	facts = append(facts, checkTaskRoot(o.Root)...)
+	facts = append(facts, checkAgentDisk(o.Mesos)...)
 	facts = append(facts, checkIO(o.Root)...)
 	return append(facts, checkUnapplied(o.Tasks)...)
 }

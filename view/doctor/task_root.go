@@ -21,6 +21,22 @@ func checkTaskRoot(root string) []Fact {
 	return append(facts, quotaFact(disk.Detect(path)))
 }
 
+// checkAgentDisk checks the capacity of a Mesos agent's work directory, if it exists.
+func checkAgentDisk(dir string) []Fact {
+	if _, err := os.Stat(dir); err != nil {
+		return nil
+	}
+	facts := checkCapacity(dir)
+	for i := range facts {
+		f := &facts[i]
+		f.Name = "agent " + f.Name
+		if f.Remedy != "" {
+			f.Remedy = `run "dewar top --disk" to find the largest tasks in ` + dir
+		}
+	}
+	return facts
+}
+
 // nearestExisting returns path or its nearest existing ancestor.
 func nearestExisting(path string) string {
 	for {
@@ -56,7 +72,7 @@ func freeSpaceFact(free, total int64) Fact {
 	const name, minimum = "free space", 256 * megabyte
 	detail := format.Size(free) + " of " + format.Size(total)
 	if free < minimum {
-		return warnFact(name, detail, `processes cannot start on a full disk; run "dewar gc" to remove old tasks`)
+		return warnFact(name, detail, `processes cannot start on a full disk; run "dewar top --disk" to find the largest tasks, or "dewar gc" to remove old ones`)
 	}
 	return okFact(name, detail)
 }

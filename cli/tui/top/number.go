@@ -50,3 +50,10 @@ func formatPids(f usage.Stats) string {
 	}
 	return text
 }
+
+func formatFiles(f usage.Stats) string {
+	if f.Files.Limit == 0 {
+		return unknown
+	}
+	return strconv.FormatInt(f.Files.Open, 10) + "/" + strconv.FormatInt(f.Files.Limit, 10)
+}

@@ -65,7 +65,7 @@ func Sort(tasks []Task, by SortKey) []Task {
 	return tasks
 }
 
-var header = []string{"TASK", "CPU%", "HELD%", "MEMORY", "LIMIT", "PEAK", "PIDS", "READ/s", "WRITE/s", "PSI-CPU", "MEM", "IO", ""}
+var header = []string{"TASK", "CPU%", "HELD%", "MEMORY", "LIMIT", "PEAK", "PIDS", "READ/s", "WRITE/s", "PSI-CPU", "MEM", "IO", "NOCACHE", "FILES", ""}
 
 // buildTable returns the tasks as rows of cells, starting with the header.
 func buildTable(tasks []Task, now time.Time) [][]string {
@@ -88,7 +88,8 @@ func buildTable(tasks []Task, now time.Time) [][]string {
 func rowCells(title string, f usage.Stats, note string) []string {
 	return []string{
 		title, formatPercent(f.CPU), formatPercent(f.Throttled), formatSize(f.Memory), formatSize(f.MemoryLimit), formatSize(f.MemoryPeak),
-		formatPids(f), formatRate(f.Read), formatRate(f.Write), formatPercent(f.PressureCPU), formatPercent(f.PressureMemory), formatPercent(f.PressureIO), note,
+		formatPids(f), formatRate(f.Read), formatRate(f.Write), formatPercent(f.PressureCPU), formatPercent(f.PressureMemory), formatPercent(f.PressureIO),
+		formatSize(f.Unreclaimable), formatFiles(f), note,
 	}
 }
 
@@ -114,7 +115,7 @@ func displayName(s string) string { return ansi.Truncate(text.Printable(s), maxN
 
 // optionalColumns are the columns that are dropped, in this order, when the window is too
 // narrow.
-var optionalColumns = []string{"IO", "MEM", "PSI-CPU", "HELD%", "PEAK", "LIMIT", "WRITE/s", "READ/s"}
+var optionalColumns = []string{"IO", "MEM", "PSI-CPU", "HELD%", "PEAK", "FILES", "NOCACHE", "LIMIT", "WRITE/s", "READ/s"}
 
 // minNoteWidth is the width reserved for the last column.
 const minNoteWidth = 8

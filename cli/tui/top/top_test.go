@@ -17,7 +17,7 @@ var now = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 func newRow(process string, cpu float64, memory, pids int64) usage.Row {
 	return usage.Row{Process: process, Stats: usage.Stats{
 		CPU: cpu, Throttled: -1, Memory: memory, MemoryLimit: -1, MemoryPeak: -1, Pids: pids, PidsLimit: -1, Read: -1, Write: -1,
-		PressureCPU: -1, PressureMemory: -1, PressureIO: -1,
+		PressureCPU: -1, PressureMemory: -1, PressureIO: -1, Unreclaimable: -1,
 	}}
 }
 
@@ -34,15 +34,19 @@ func sampleTasks() []Task {
 }
 
 func TestText(t *testing.T) {
-	const want = `TASK     CPU%  HELD%  MEMORY  LIMIT  PEAK     PIDS  READ/s  WRITE/s  PSI-CPU  MEM    IO
-busy      150   12.5    300M   512M  310M  12/4096       0     1.5K      1.2  0.0  99.9  disk 5.0M/1.0G, 3s old
-  web     100      -    100M      -     -       10       -        -        -    -     -
-  db     50.0      -    200M      -     -        2       -        -        -    -     -
-idle      0.0      -    1.0M      -     -        1       -        -        -    -     -  paused
-  sleep   0.0      -    1.0M      -     -        1       -        -        -    -     -
-gone                                                                                     KILLED
+	const want = `TASK     CPU%  HELD%  MEMORY  LIMIT  PEAK     PIDS  READ/s  WRITE/s  PSI-CPU  MEM    IO  NOCACHE  FILES
+busy      150   12.5    300M   512M  310M  12/4096       0     1.5K      1.2  0.0  99.9      20M   9/64  disk 5.0M/1.0G, 3s old
+  web     100      -    100M      -     -       10       -        -        -    -     -        -      -
+  db     50.0      -    200M      -     -        2       -        -        -    -     -        -      -
+idle      0.0      -    1.0M      -     -        1       -        -        -    -     -        -      -  paused
+  sleep   0.0      -    1.0M      -     -        1       -        -        -    -     -        -      -
+gone                                                                                                     KILLED
 `
-	if diff := cmp.Diff(want, Text(sampleTasks(), ByCPU, now)); diff != "" {
+	tasks := sampleTasks()
+	busy := &tasks[1].Rows[0]
+	busy.Unreclaimable = 20 << 20
+	busy.Files.Open, busy.Files.Limit = 9, 64
+	if diff := cmp.Diff(want, Text(tasks, ByCPU, now)); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }
@@ -152,7 +156,7 @@ func TestNarrowWindow(t *testing.T) {
 		by    SortKey
 		head  []string
 	}{
-		{200, ByCPU, header[:12]},
+		{200, ByCPU, header[:14]},
 		{90, ByCPU, header[:10]},
 		{80, ByCPU, header[:9]},
 		{64, ByIO, []string{"TASK", "CPU%", "MEMORY", "LIMIT", "PIDS", "READ/s", "WRITE/s"}},
@@ -169,7 +173,7 @@ func TestNarrowWindow(t *testing.T) {
 	}
 	tasks := sampleTasks()[:1] // a task about which little is known
 	m, _ := feed(Model{SortBy: ByCPU}, tea.WindowSizeMsg{Width: 80, Height: 24}, SampleMsg{Tasks: tasks, At: now})
-	if diff := cmp.Diff(header[:9], strings.Fields(strings.Split(m.View(), "\n")[0])); diff != "" {
+	if diff := cmp.Diff(strings.Fields("TASK CPU% MEMORY LIMIT PIDS READ/s WRITE/s NOCACHE FILES"), strings.Fields(strings.Split(m.View(), "\n")[0])); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
 }
