@@ -3,8 +3,10 @@ package supervisor
 import (
 	"os"
 	"strings"
+	"time"
 	"unicode/utf8"
 
+	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -18,7 +20,7 @@ const (
 )
 
 // outputTails returns the last lines of a failed run's stderr, which the shim may have put in
-// its status, or else from its stdout. Unreadable output counts as empty.
+// its status, and of its stdout if stderr is empty or old. Unreadable output counts as empty.
 func (l *launchedTask) outputTails(id task.RunID, s protocol.Status) (stderr, stdout string) {
 	switch {
 	case s.Tail != "":
@@ -28,10 +30,30 @@ func (l *launchedTask) outputTails(id task.RunID, s protocol.Status) (stderr, st
 	default:
 		stderr = l.logTail(id, "stderr")
 	}
-	if stderr != "" {
+	if stderr != "" && (s.Dropped > 0 || !l.stderrIsOld(id)) { // an incomplete log does not show its age
 		return stderr, ""
 	}
-	return "", l.logTail(id, "stdout")
+	return stderr, l.logTail(id, "stdout")
+}
+
+// stderrIsOld reports whether a run kept writing to stdout after its last write to stderr.
+func (l *launchedTask) stderrIsOld(id task.RunID) bool {
+	stderr := l.lastWrite(id, "stderr")
+	return !stderr.IsZero() && l.lastWrite(id, "stdout").Sub(stderr) > machine.FinalOutputWindow
+}
+
+// lastWrite returns the modification time of a log file, or the zero time if it cannot be read.
+func (l *launchedTask) lastWrite(id task.RunID, stream string) time.Time {
+	f, err := safefile.Open(string(l.dir), l.dir.Logs(id)+"/"+stream)
+	if err != nil {
+		return time.Time{}
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
 }
 
 // logTail returns the last lines of one of a run's log files, or "" if it cannot be read.

@@ -32,7 +32,7 @@ func TestWhyNamesCause(t *testing.T) {
 		{"a port in use", "argv: [" + programs.Path(t, "dewar-observer") + ", --listen, '127.0.0.1:" + port + "']", "port " + port + ` is in use by process \d+ \(test.test\)`},
 		{"a missing file", "cmdline: cat conf/app.yaml", `/conf/app.yaml is missing: "conf" does not exist in `},
 		{"out of memory", "cmdline: tail /dev/zero, resources: {ram: 32MB}", `api ran out of memory .*\(process limit 32.0 MB`},
-		{"a full disk", "cmdline: echo data >/dev/full", "a disk is full, but not the one that contains .* free"},
+		{"a full disk", "cmdline: echo data >/dev/full", "a disk was full; the one that contains .* free now.*dewar top --disk"},
 		{"a failing check", "argv: [sleep, '1000'], check: {initial_interval: 0, timeout: 10s, shell: echo no connection to the store; exit 2}", "check api/.* no connection to the store"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/taskview"
@@ -32,7 +33,8 @@ func NewWhyCommand(streams *cmdutil.IOStreams, finder *tasks.Finder) *cobra.Comm
 		Use:   "why [TASK [PROCESS]]",
 		Short: "Explain why a task or process is in its current state",
 		Long: `Explain the state of a task or process from its journal: which run failed, how it
-exited, the last lines of its stderr (or stdout), and the rule that applied.
+exited, the last lines of its stderr and stdout, and the rule that applied. It also shows
+the failure that began a crash loop, and memory or open files near their limits.
 
 If the output mentions a port in use, a missing file or a full disk, the command also shows
 which process holds the port, which path is missing, or how much space is free.
@@ -70,7 +72,7 @@ func (o *whyOptions) explainFailing() error {
 	if err != nil {
 		return err
 	}
-	failing := slices.DeleteFunc(taskview.WithoutSuperseded(all), func(s taskview.Status) bool { return !s.Broken() })
+	failing := slices.DeleteFunc(taskview.WithoutSuperseded(all), func(s taskview.Status) bool { return !needsAttention(s) })
 	if len(failing) == 0 {
 		o.io.Logf("no failing tasks")
 		return nil
@@ -97,6 +99,15 @@ func (o *whyOptions) explainFailing() error {
 		o.io.Logf(`and %d more; see "dewar status --only failing"`, omitted)
 	}
 	return nil
+}
+
+// needsAttention reports whether a task is failing or has exhausted a resource.
+func needsAttention(s taskview.Status) bool {
+	if s.Broken() || s.State != machine.Active {
+		return s.Broken()
+	}
+	v, err := taskdir.Read(task.Dir(s.Directory))
+	return err == nil && why.ExhaustsResource(v)
 }
 
 func (o *whyOptions) explain(v *taskdir.View, process string) error {

@@ -3,6 +3,7 @@ package machine
 import (
 	"slices"
 	"strings"
+	"time"
 )
 
 // isErrorLine reports whether a line names the error of a Go, Java, Python, Node.js or Ruby
@@ -44,17 +45,27 @@ func ErrorLine(lines []string) int {
 // ends with a longer stack trace, they begin with its error.
 func LastLines(text string, n int) []string {
 	lines := strings.Split(strings.TrimRight(text, " \t\r\n"), "\n")
-	from := max(0, len(lines)-n)
+	from, to := LastLinesRange(lines, n)
+	return lines[from:to]
+}
+
+// LastLinesRange returns the bounds of the lines that LastLines selects.
+func LastLinesRange(lines []string, n int) (from, to int) {
+	from = max(0, len(lines)-n)
 	if i := ErrorLine(lines); i >= 0 {
 		from = min(from, i)
 	}
-	return lines[from:min(len(lines), from+n)]
+	return from, min(len(lines), from+n)
 }
 
-// Output returns the last lines that a failed run wrote to stderr, or to stdout if stderr is empty,
-// and the name of that stream.
+// FinalOutputWindow is how long before a run's last output a line may have been written to count
+// as an explanation of its failure.
+const FinalOutputWindow = time.Second
+
+// Output returns the last lines that a failed run wrote to stderr, or to stdout if stderr is empty
+// or old, and the name of that stream.
 func (r *Run) Output() (stream, text string) {
-	if r.Tail == "" && r.StdoutTail != "" {
+	if r.StdoutTail != "" {
 		return "stdout", r.StdoutTail
 	}
 	return "stderr", r.Tail

@@ -129,7 +129,7 @@ type Run struct {
 	Kill           Cause           `json:"kill,omitempty"`     // set if it was killed
 	Signals        []SignalRequest `json:"signals,omitempty"`  // signals that users requested
 
-	StdoutTail string `json:"stdout_tail,omitempty"` // last lines of stdout if Tail is empty; kept like Tail
+	StdoutTail string `json:"stdout_tail,omitempty"` // last lines of stdout if Tail is empty or old; kept like Tail
 
 	Healthy              Instant           `json:"healthy,omitzero"`   // when all its checks had passed for the first time
 	Checks               []CheckState      `json:"checks,omitempty"`   // those that have results; kept for the last two runs

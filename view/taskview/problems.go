@@ -26,6 +26,9 @@ func (p Problem) String() string {
 	return p.Text + "; " + p.Fix
 }
 
+// DiskFullFix is the advice for a full disk.
+const DiskFullFix = `run "dewar top --disk" to see which tasks use the space`
+
 // DetachedFix is the advice for a task whose link to a volume was replaced.
 const DetachedFix = "move the files to the volume before the task's directory is removed; change the command to replace only the contents of the directory"
 
@@ -74,7 +77,7 @@ func Problems(v *taskdir.View, now time.Time) []Problem {
 		add(v.State.Detached, DetachedFix)
 	}
 	if v.State.DiskFull {
-		add("the disk is full, so no process can start", `free up space, for example by removing finished tasks with "dewar rm"`)
+		add("the disk is full, so no process can start", DiskFullFix)
 	}
 	if v.TornBytes > 0 && v.Quarantine == nil {
 		add(fmt.Sprintf("the journal ends with an incomplete record (%s), which the next supervisor will remove", text.Count(int(v.TornBytes), "byte")), "")

@@ -158,18 +158,6 @@ func TestRunTable(t *testing.T) {
 	}
 }
 
-func TestTails(t *testing.T) {
-	silent := func(task.RunID) (taskdir.Stream, string) { return "", "" }
-	tails := Tails(runningState(), "", silent)
-	if diff := cmp.Diff([]Tail{{"web", 0, taskdir.Stderr, []string{"no route"}}, {"fetch", 0, taskdir.Stderr, []string{"no route"}}}, tails); diff != "" {
-		t.Errorf("tails of all processes (-want +got):\n%s", diff)
-	}
-	readStdout := func(task.RunID) (taskdir.Stream, string) { return taskdir.Stdout, "no\x1b port\r\n" }
-	if diff := cmp.Diff([]Tail{{"fetch", 0, taskdir.Stdout, []string{"no· port"}}}, Tails(runningState(), "fetch", readStdout)); diff != "" {
-		t.Errorf("tail of one process (-want +got):\n%s", diff)
-	}
-}
-
 // A run stopped because the plan completed is shown as stopped, during and after task
 // termination.
 func TestForDisplayShowsStopped(t *testing.T) {

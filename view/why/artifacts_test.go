@@ -6,7 +6,6 @@ import (
 
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/view/taskview"
 )
 
 func TestDiagnoseNotExecutable(t *testing.T) {
@@ -20,7 +19,7 @@ func TestDiagnoseNotExecutable(t *testing.T) {
 		"bash: line 1: ./ok.sh: Permission denied":              "",
 		"cat: /etc/shadow: Permission denied":                   "",
 	} {
-		if got := diagnose(v, taskview.Tail{Lines: []string{line}}); !strings.HasSuffix(got, want) || want == "" && got != "" {
+		if got := diagnoseFile(v, "", line); !strings.HasSuffix(got, want) || want == "" && got != "" {
 			t.Errorf("%s\ngot %q, want suffix %q", line, got, want)
 		}
 	}

@@ -11,43 +11,77 @@ import (
 	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/taskdir/usage"
 	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/taskview"
 )
 
 var (
-	portInUseRE   = regexp.MustCompile(`(?i)address (is )?already in use|EADDRINUSE|port is already allocated`)
-	bindDeniedRE  = regexp.MustCompile(`(?i)\b(bind|listen(ing)?)\b.*(permission denied|EACCES)|permission denied.*\bbind\b`)
-	missingFileRE = regexp.MustCompile(`(?i)no such file|ENOENT|can't open file|cannot find module '/`)
-	diskFullRE    = regexp.MustCompile(`(?i)no space left on device|ENOSPC`)
+	portInUseRE    = regexp.MustCompile(`(?i)(address|port \d+) (is |was )?(already )?in use|EADDRINUSE|port is already allocated|already running on port|\] can't connect to \('`)
+	bindDeniedRE   = regexp.MustCompile(`(?i)\b(bind|listen(ing)?)\b.*(permission denied|EACCES)|permission denied.*\bbind\b`)
+	missingFileRE  = regexp.MustCompile(`(?i)no such file|ENOENT|can't open file|cannot find module '/`)
+	diskFullRE     = regexp.MustCompile(`(?i)no space left on device|ENOSPC|disk is full`)
+	tooManyFilesRE = regexp.MustCompile(`(?i)too many open files|\bEMFILE\b`)
+	warningRE      = regexp.MustCompile(`(?i)\bwarn(ing)?\b`)
 
 	numberRE          = regexp.MustCompile(`\d+`)
-	dateOrTimeRE      = regexp.MustCompile(`\d+([-/:]\d\d){2}`)
 	quotedPathRE      = regexp.MustCompile("(?:^|[\\s(:])['\"‘]([^'\"’]+)['\"’]") // 'config.yaml'
-	pathBeforeErrorRE = regexp.MustCompile(`([^\s:'"]+): (?i:no such file)`)      // cat: config.yaml: No such file or directory
+	absolutePathRE    = regexp.MustCompile(`(?:^|[\s'"‘])(/[^\s:'"’]+)`)
+	pathBeforeErrorRE = regexp.MustCompile(`([^\s:'"]+): (?i:no such file)`) // cat: config.yaml: No such file or directory
 )
 
-// diagnose inspects the host to explain a common error in a run's output: a port in use, a
-// privileged port, a missing or non-executable file, or a full disk.
-func diagnose(v *taskdir.View, t taskview.Tail) (hint string) {
-	for _, line := range t.Lines {
-		switch {
-		case portInUseRE.MatchString(line):
-			hint = diagnosePortInUse(v, t.Process, line)
-		case bindDeniedRE.MatchString(line):
-			hint = diagnosePrivilegedPort(v, line)
-		case missingFileRE.MatchString(line):
-			hint = diagnoseMissingFile(v, t.Process, line)
-		case deniedPathRE.MatchString(line):
-			hint = diagnoseNotExecutable(v, t.Process, line)
-		case diskFullRE.MatchString(line):
-			hint = diagnoseFullDisk(workingDir(v, t.Process))
-		}
-		if hint != "" {
-			break
+// diagnose inspects the host to explain a common error in the final lines of a run's output.
+func diagnose(v *taskdir.View, o output) string {
+	if o.run.OOM != nil {
+		return ""
+	}
+	for _, line := range o.finalLines(maxReadLines) {
+		if hint := diagnoseResource(v, o.id.Process, line); hint != "" {
+			return hint
 		}
 	}
-	return hint
+	if o.dropped > 0 && !v.State.DiskFull { // the error itself may have been dropped
+		if hint := describeIfFull(v.Dir.Sandbox()); hint != "" {
+			return hint
+		}
+	}
+	// Programs often survive errors about files, so those explain only an exit that follows them.
+	if o.run.Exit == nil || o.run.Stop != nil || o.end.Sub(o.last) > maxExitDelay {
+		return ""
+	}
+	for _, line := range o.finalLines(maxTailLines) {
+		if hint := diagnoseFile(v, o.id.Process, line); hint != "" {
+			return hint
+		}
+	}
+	return ""
+}
+
+// diagnoseResource explains an error about a port, disk space or file descriptors.
+func diagnoseResource(v *taskdir.View, process, line string) string {
+	switch {
+	case portInUseRE.MatchString(line):
+		return diagnosePortInUse(v, process, line)
+	case bindDeniedRE.MatchString(line):
+		return diagnosePrivilegedPort(v, line)
+	case diskFullRE.MatchString(line) && !v.State.DiskFull: // which is reported as a problem
+		return diagnoseFullDisk(v, process, line)
+	case tooManyFilesRE.MatchString(line) && !strings.Contains(line, "in system"):
+		return process + ` ran out of file descriptors; look for a leak with "dewar top", or raise nofile in rlimits`
+	}
+	return ""
+}
+
+// diagnoseFile explains an error about a missing or non-executable file.
+func diagnoseFile(v *taskdir.View, process, line string) string {
+	switch {
+	case warningRE.MatchString(line):
+	case missingFileRE.MatchString(line):
+		return diagnoseMissingFile(v, process, line)
+	case deniedPathRE.MatchString(line):
+		return diagnoseNotExecutable(v, process, line)
+	}
+	return ""
 }
 
 // workingDir returns the directory in which a process is started.
@@ -105,18 +139,36 @@ func diagnoseMissingFile(v *taskdir.View, name, line string) string {
 	return fmt.Sprintf("%s is missing: %s does not exist in %s", path, task.Quote(missing), ancestor)
 }
 
-// diagnoseFullDisk reports the free space on the file system that contains dir.
-func diagnoseFullDisk(dir string) string {
-	space, err := disk.ReadSpace(dir)
+// diagnoseFullDisk reports which of the disks that a process may have written to is full.
+func diagnoseFullDisk(v *taskdir.View, process, line string) string {
+	cwd := workingDir(v, process)
+	dirs := append(usage.VolumeDirs(v), cwd, v.Dir.Sandbox())
+	if match := absolutePathRE.FindStringSubmatch(line); match != nil && !hasOwnRootFS(v, process) {
+		dirs = append(dirs, filepath.Dir(match[1]))
+	}
+	for _, dir := range dirs {
+		if hint := describeIfFull(dir); hint != "" {
+			return hint
+		}
+	}
+	space, err := disk.ReadSpace(cwd)
 	if err != nil {
 		return ""
 	}
-	capacity := "no free inodes"
-	if space.HasInodes() {
-		capacity = format.Size(space.Free) + " free"
-		if space.Free > 1<<20 {
-			return fmt.Sprintf("a disk is full, but not the one that contains %s (%s)", dir, capacity)
-		}
+	return fmt.Sprintf("a disk was full; the one that contains %s has %s free now; %s", cwd, format.Size(space.Free), taskview.DiskFullFix)
+}
+
+// describeIfFull returns "" unless the file system that contains dir is known to be full.
+func describeIfFull(dir string) string {
+	const minFree = 1 << 20
+	space, err := disk.ReadSpace(dir)
+	switch {
+	case err != nil || space.Total == 0: // such as /proc
+		return ""
+	case !space.HasInodes():
+		return fmt.Sprintf("the disk that contains %s is full (no free inodes); %s", dir, taskview.DiskFullFix)
+	case space.Free <= minFree:
+		return fmt.Sprintf("the disk that contains %s is full (%s free); %s", dir, format.Size(space.Free), taskview.DiskFullFix)
 	}
-	return fmt.Sprintf(`the disk that contains %s is full (%s); remove finished tasks with "dewar rm"`, dir, capacity)
+	return ""
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/view/taskview"
 )
 
 // The path is extracted from the missing-file errors of programs in several languages.
@@ -38,7 +37,7 @@ func TestDiagnoseMissingFile(t *testing.T) {
 			t.Errorf("%s\ngot %q, want %q", line, got, want)
 		}
 	}
-	if got := diagnoseFullDisk(sandbox); !strings.Contains(got, " free)") {
+	if got := diagnoseFullDisk(v, "", ""); !strings.Contains(got, ` free now; run "dewar top --disk"`) {
 		t.Errorf("diagnoseFullDisk = %q", got)
 	}
 }
@@ -55,8 +54,9 @@ func TestDiagnosePortInUse(t *testing.T) {
 	if got, want := diagnosePortInUse(&taskdir.View{}, "web", line), fmt.Sprintf("port %d is in use by process %d ", port, os.Getpid()); !strings.HasPrefix(got, want) {
 		t.Errorf("got %q, want prefix %q", got, want)
 	}
-	if got := dateOrTimeRE.ReplaceAllString("2026-12-20T17:22:05.7 [::1]:8022", ""); len(numberRE.FindAllString(got, -1)) != 3 {
-		t.Errorf("line without timestamps = %q, want 3 numbers", got)
+	const structured = `{"time":"2026-12-20T17:22:05.7+05:30","pid":53,"addr":"[::1]:8022"}`
+	if got := addressPorts(notAnAddressRE.ReplaceAllString(structured, "")); len(got) != 1 || got[0] != "8022" {
+		t.Errorf("ports = %q, want only 8022", got)
 	}
 }
 
@@ -72,7 +72,7 @@ func TestDiagnosePrivilegedPort(t *testing.T) {
 		"cat: /etc/shadow: Permission denied":                                          false,
 	} {
 		for _, isolation.Users = range task.Scopes {
-			got := diagnose(v, taskview.Tail{Lines: []string{line}})
+			got := diagnoseResource(v, "", line)
 			if strings.Contains(got, "publish") != (want && isolation.Users == task.Private) {
 				t.Errorf("%s\nwith users: %s: got %q", line, isolation.Users, got)
 			}

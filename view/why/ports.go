@@ -16,11 +16,11 @@ import (
 )
 
 // diagnosePortInUse names the process that listens on the port that a task process failed to
-// bind. Many programs do not print the port, so the ports in the task's definition are tried too.
+// bind. If the error does not name the port, those in the task's definition are tried.
 func diagnosePortInUse(v *taskdir.View, name, line string) string {
-	ports := numberRE.FindAllString(dateOrTimeRE.ReplaceAllString(line, ""), -1)
-	if v.Launch != nil {
-		ports = append(ports, candidatePorts(v.Launch, name)...)
+	ports := addressPorts(notAnAddressRE.ReplaceAllString(line, ""))
+	if len(ports) == 0 && v.Launch != nil {
+		ports = candidatePorts(v.Launch, name)
 	}
 	listeners, err := usage.Listeners("tcp")
 	if err != nil {
@@ -91,10 +91,14 @@ func envPorts(env map[string]string) []string {
 
 var (
 	listenVariableRE = regexp.MustCompile(`(?i)^((HTTPS?|APP|SERVER|WEB)_)?(PORT|ADDR(ESS)?)$|LISTEN|BIND`)
-	addressPortRE    = regexp.MustCompile(`(?i)(?::|port[= ])(\d{2,5})\b`)
+	addressPortRE    = regexp.MustCompile(`(?i)(?::|port[= :"]+|', )(\d{2,5})\b`)
+
+	// notAnAddressRE matches times, source positions, JSON numbers other than ports, and errno.
+	notAnAddressRE = regexp.MustCompile(`\d\d(:\d\d){2}([.,]\d+)?( ?[-+]\d\d:\d\d)?|\.(c|cc|cpp|go|java|js|py|rb|rs|ts)(:\d+)+|[^t]":\d+|:98\b`)
 )
 
-// addressPorts returns the ports in text that are written as in "host:8080" or "--port=8080".
+// addressPorts returns the ports in text that are written as in "host:8080", "--port=8080" or
+// "('host', 8080)".
 func addressPorts(text string) (ports []string) {
 	for _, match := range addressPortRE.FindAllStringSubmatch(text, -1) {
 		ports = append(ports, match[1])

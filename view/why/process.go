@@ -42,8 +42,8 @@ func (x *explainer) explainProcess(p *machine.ProcessState) {
 		x.explainEarlierRun(p, exited)
 	case exited != nil:
 		x.addCause(taskview.DescribeRun(x.view, p.Name, exited))
-		x.explainOutput(p)
 		if exited.State == machine.RunFailed {
+			x.explainOutput(p.Name, exited)
 			x.add("rule", x.describeRetryRule(p))
 		}
 		x.explainRunDetails(p.Name, exited)
@@ -70,7 +70,7 @@ func (x *explainer) explainFailure(p *machine.ProcessState, run *machine.Run, fa
 	if run.State == machine.RunSuccess {
 		x.addf("hint", "%s may be going into the background; a server must stay in the foreground (turn off its daemon mode)", p.Name)
 	}
-	hasOutput := x.explainOutput(p)
+	hasOutput := x.explainOutput(p.Name, run)
 	if fatal {
 		x.add("rule", x.describeFatalRule(p))
 	} else {
@@ -81,25 +81,56 @@ func (x *explainer) explainFailure(p *machine.ProcessState, run *machine.Run, fa
 	if hasOutput {
 		x.addLogsCommand(p.Name, run)
 	}
+	x.explainOrigin(p, run)
 }
 
-// explainOutput adds the last output of a process's failed run, preceded by a diagnosis if it
-// contains a common error. It reports whether there is any output.
-func (x *explainer) explainOutput(p *machine.ProcessState) bool {
-	tails := taskview.Tails(machine.State{Processes: []machine.ProcessState{*p}}, p.Name, x.readOutput)
-	if len(tails) == 0 {
-		return false
-	}
+// explainOutput adds the last output of a run, preceded by a diagnosis if it contains a common
+// error. It reports whether there is any output.
+func (x *explainer) explainOutput(process string, run *machine.Run) bool {
+	o := x.readOutput(process, run)
 	if x.inspectHost {
-		if hint := diagnose(x.view, tails[0]); hint != "" {
+		if hint := diagnose(x.view, o); hint != "" {
 			x.add("hint", hint)
 		}
 	}
-	const maxLines = 5 // keeps the error of a long stack trace near the top
-	lines := machine.LastLines(strings.Join(tails[0].Lines, "\n"), maxLines)
-	x.addDetail(string(tails[0].Stream), strings.Join(lines, "\n"))
-	return true
+	x.addOutput(o)
+	return len(o.streams) > 0
 }
+
+// explainOrigin adds the failure that began a crash loop, if it differs from the latest. The
+// first is often the cause, and the others come from what it left behind, such as a lock file.
+func (x *explainer) explainOrigin(p *machine.ProcessState, latest *machine.Run) {
+	first := originOf(p)
+	if first == nil || failureKind(first) == failureKind(latest) {
+		return
+	}
+	x.addf("first", "the failures began %s ago, when %s (run %d)", x.since(first.Ended), taskview.DescribeRun(x.view, p.Name, first), first.Run)
+	o := x.readOutput(p.Name, first)
+	x.addOutput(o)
+	x.addTails(o)
+	x.explainRunDetails(p.Name, first)
+	if len(o.streams) > 0 {
+		x.addLogsCommand(p.Name, first)
+	}
+}
+
+// originOf returns the run that began the current failures of a process, or nil.
+func originOf(p *machine.ProcessState) *machine.Run {
+	if p.Streak.Count == 0 {
+		return nil
+	}
+	return p.FindRun(p.Streak.Origin)
+}
+
+// failureKind returns a text that is equal for runs that failed in the same way. It ignores the
+// numbers in their errors, such as times and PIDs.
+func failureKind(r *machine.Run) string {
+	return fmt.Sprint(taskview.DescribeExit(r.Exit, r.Signal, r.Core), r.OOM != nil, r.StoppedFor(), numberRE.ReplaceAllString(r.ErrorMessage(), ""))
+}
+
+// isOOMVictim reports whether a run, which may be nil, ran out of memory itself, as opposed to
+// being killed together with one that did.
+func isOOMVictim(r *machine.Run) bool { return r != nil && r.OOM != nil && r.OOM.Kills > 0 }
 
 // describeFatalRule describes the rule by which the failure of a process failed the task.
 func (x *explainer) describeFatalRule(p *machine.ProcessState) string {
@@ -210,7 +241,9 @@ func (x *explainer) explainLiveRun(p *machine.ProcessState) {
 func (x *explainer) explainEarlierRun(p *machine.ProcessState, run *machine.Run) {
 	if run != nil {
 		x.addf("earlier", "%s ago, %s", x.since(run.Ended), taskview.DescribeRun(x.view, p.Name, run))
-		x.explainOutput(p)
+		if run.State == machine.RunFailed {
+			x.explainOutput(p.Name, run)
+		}
 		x.explainRunDetails(p.Name, run)
 	}
 }

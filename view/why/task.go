@@ -57,6 +57,9 @@ func (x *explainer) explainResult() {
 			x.add("rule", c.Why+", so the task failed")
 		}
 		if s.Unhealthy.Process != "" {
+			if run := x.process(s.Unhealthy.Process).FindRun(s.Unhealthy.Run); run != nil {
+				x.explainOutput(s.Unhealthy.Process, run)
+			}
 			x.addLogsCommand(s.Unhealthy.Process, nil)
 		}
 	case machine.FailedByDiskLimit:
@@ -94,6 +97,7 @@ func (x *explainer) explainActive() {
 	for i := range s.Processes {
 		x.explainStopped(&s.Processes[i])
 	}
+	x.explainExhausted(labelFiles, labelPids)
 	x.explainFailingProcesses()
 	x.explainChecks("", s.Checks)
 	for i := range s.Processes {
@@ -104,6 +108,7 @@ func (x *explainer) explainActive() {
 			x.explainHeld(p)
 		}
 	}
+	x.explainExhausted(labelMemory) // last, because a process can work well close to this limit
 	if len(x.Causes) == causes {
 		x.addCause(x.describeHealthy())
 	}
@@ -123,7 +128,7 @@ func (x *explainer) describeHealthy() string {
 // explainActiveNotes adds the facts about an active task that are not failures.
 func (x *explainer) explainActiveNotes() {
 	s := &x.view.State
-	lastFailure := x.view.Summary().LastFailure
+	lastFailed := x.lastFailedProcess()
 	for i := range s.Processes {
 		p := &s.Processes[i]
 		switch {
@@ -134,7 +139,7 @@ func (x *explainer) explainActiveNotes() {
 				x.add("waiting", reason)
 			}
 		}
-		if run := taskview.LastExitedRun(p); p.Name == lastFailure.Process && !x.explained[p.Name] && run != nil && run.State == machine.RunFailed {
+		if run := taskview.LastExitedRun(p); p.Name == lastFailed && !x.explained[p.Name] && run != nil && run.State == machine.RunFailed {
 			x.addf("earlier", "%s ago, %s", x.since(run.Ended), taskview.DescribeRun(x.view, p.Name, run))
 		}
 	}
@@ -147,20 +152,34 @@ func (x *explainer) explainActiveNotes() {
 	}
 }
 
-// explainFailingProcesses explains the processes whose most recent runs failed, those in a crash
-// loop first.
+// lastFailedProcess names the process that failed last or, if that was killed because another one
+// ran out of memory, the other one.
+func (x *explainer) lastFailedProcess() string {
+	name := x.view.Summary().LastFailure.Process
+	if p := x.process(name); p != nil {
+		if run := taskview.LastExitedRun(p); run != nil && run.OOM != nil && x.process(run.OOM.Victim) != nil {
+			return run.OOM.Victim
+		}
+	}
+	return name
+}
+
+// explainFailingProcesses explains the processes whose most recent runs failed, first those that
+// ran out of memory, which may have brought down the others, and then those in a crash loop.
 func (x *explainer) explainFailingProcesses() {
-	var looping, others []*machine.ProcessState
+	var victims, looping, others []*machine.ProcessState
 	for i := range x.view.State.Processes {
 		switch p := &x.view.State.Processes[i]; {
 		case x.explained[p.Name] || p.Failing(x.now.Wall) == nil:
+		case isOOMVictim(taskview.LastExitedRun(p)) || isOOMVictim(originOf(p)):
+			victims = append(victims, p)
 		case x.view.Health.InCrashLoop(p.Name, x.now.Boot):
 			looping = append(looping, p)
 		default:
 			others = append(others, p)
 		}
 	}
-	failing := append(looping, others...)
+	failing := slices.Concat(victims, looping, others)
 	for _, p := range failing[:min(len(failing), maxFailingProcesses)] {
 		x.explainFailure(p, taskview.LastExitedRun(p), false)
 	}
@@ -185,6 +204,7 @@ func (x *explainer) explainChecks(process string, checks []machine.CheckState) {
 		}
 	}
 	if unhealthy && process != "" && !x.explained[process] {
+		x.explainOutput(process, x.process(process).Last())
 		x.addLogsCommand(process, nil)
 	}
 }

@@ -1,17 +1,13 @@
 package why
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"io/fs"
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
-	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/taskview"
@@ -92,10 +88,14 @@ func Explain(v *taskdir.View, process string, inspectHost bool) Explanation {
 
 // ExplainWithAccess is like Explain, but reads only the logs that mayRead allows.
 func ExplainWithAccess(v *taskdir.View, process string, inspectHost bool, mayRead func(fs.FileInfo) bool) Explanation {
-	x := &explainer{view: v, now: taskdir.Now(), inspectHost: inspectHost, readOutput: lastOutput(v.Dir, mayRead), explained: map[string]bool{}}
+	x := &explainer{view: v, now: taskdir.Now(), inspectHost: inspectHost, mayRead: mayRead, explained: map[string]bool{}}
 	x.Explanation = Explanation{
 		ID: v.ID, Process: process, State: v.State.State,
-		Details: []Detail{}, Problems: []string{}, Causes: []string{}, Tails: taskview.Tails(v.State, process, x.readOutput),
+		Details: []Detail{}, Problems: []string{}, Causes: []string{}, Tails: []taskview.Tail{},
+	}
+	x.addFailedTails(process)
+	if inspectHost {
+		x.resources = readResources(v, process)
 	}
 	if !v.Finished() { // a problem makes the recorded state unreliable, so it comes first
 		x.explainProblems()
@@ -103,9 +103,12 @@ func ExplainWithAccess(v *taskdir.View, process string, inspectHost bool, mayRea
 	if process == "" {
 		x.explainTask()
 	} else if p := x.process(process); p != nil {
+		x.explainExhausted(labelFiles, labelPids)
 		x.explainProcess(p)
+		x.explainExhausted(labelMemory)
 		x.explainShutdown()
 	}
+	x.explainUsage()
 	if v.Finished() {
 		x.explainProblems()
 	}
@@ -124,7 +127,8 @@ type explainer struct {
 	view        *taskdir.View
 	now         machine.Instant
 	inspectHost bool
-	readOutput  func(task.RunID) (taskdir.Stream, string)
+	mayRead     func(fs.FileInfo) bool
+	resources   []resource
 	explained   map[string]bool // by process name
 }
 
@@ -193,23 +197,4 @@ func (x *explainer) since(at machine.Instant) string {
 // belongs to an earlier boot.
 func (x *explainer) until(boot int64) (remaining string, ok bool) {
 	return format.Duration(time.Duration(boot - x.now.Boot)), boot > x.now.Boot && !x.view.Rebooted
-}
-
-// lastOutput returns a function that reads the tail of a run's stderr, or of its stdout if
-// stderr is empty. Unreadable logs count as empty; dewar logs reports the error.
-func lastOutput(dir task.Dir, mayRead func(fs.FileInfo) bool) func(task.RunID) (taskdir.Stream, string) {
-	return func(id task.RunID) (taskdir.Stream, string) {
-		for _, s := range []taskdir.Stream{taskdir.Stderr, taskdir.Stdout} {
-			f, err := taskdir.OpenLog(dir, id, s)
-			if err != nil {
-				continue
-			}
-			tail, err := safefile.End(f, 16<<10)
-			info, statErr := f.Stat()
-			if errors.Join(err, statErr, f.Close()) == nil && mayRead(info) && len(bytes.TrimSpace(tail)) > 0 {
-				return s, string(tail)
-			}
-		}
-		return "", ""
-	}
 }

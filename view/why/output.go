@@ -1,0 +1,179 @@
+package why
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/shim/client"
+	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/format"
+	"github.com/dewarhq/dewar/view/taskview"
+)
+
+// Limits on the lines of one stream.
+const (
+	maxReadLines  = 200 // searched for an error
+	maxTailLines  = 10  // in Explanation.Tails
+	maxShownLines = 5   // in a Detail
+	maxLineBytes  = 2 << 10
+)
+
+// maxExitDelay is how long a program may take to exit after it has printed a fatal error.
+const maxExitDelay = 10 * time.Second
+
+// output is the end of what a run has written.
+type output struct {
+	id      task.RunID
+	run     *machine.Run
+	streams [][]taskdir.Line // none is empty; the one that is more likely to have the error comes first
+	last    time.Time        // when the last line was written
+	end     time.Time        // when the run exited, or now
+	dropped int64            // bytes that are missing from the logs
+}
+
+// readOutput reads the logs of a run. It falls back to the lines that were stored with its exit.
+func (x *explainer) readOutput(process string, run *machine.Run) output {
+	o := output{id: task.RunID{Process: process, Run: run.Run}, run: run, end: time.Unix(0, run.Ended.Wall)}
+	if run.Live() {
+		o.end = time.Unix(0, x.now.Wall)
+	}
+	stderr := x.readLog(o.id, taskdir.Stderr)
+	stdout := x.readLog(o.id, taskdir.Stdout)
+	if len(stderr)+len(stdout) == 0 {
+		stream, stored := run.Output()
+		o.add(storedLines(taskdir.Stream(stream), stored, o.end))
+	}
+	if status, err := client.ReadStatus(x.view.Dir, o.id); err == nil && x.inspectHost && status.Dropped > 0 {
+		o.dropped = status.Dropped
+		if len(o.streams) == 0 && !endsWith(status.Tail, stderr) { // the shim keeps the end of stderr in memory
+			stderr = storedLines(taskdir.Stderr, status.Tail, o.end)
+		}
+	}
+	o.add(stderr)
+	o.add(stdout)
+	if len(o.streams) > 1 && !slices.ContainsFunc(stderr, o.isFinal) {
+		slices.Reverse(o.streams)
+	}
+	return o
+}
+
+// readLog returns the last lines of a log. An unreadable log counts as empty; dewar logs reports
+// the error.
+func (x *explainer) readLog(id task.RunID, stream taskdir.Stream) []taskdir.Line {
+	f, err := taskdir.OpenLogFile(x.view.Dir, id, stream, 0)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	if info, err := f.Stat(); err != nil || !x.mayRead(info) {
+		return nil
+	}
+	lines, _ := f.Around(math.MaxInt64, maxReadLines-1, 0)
+	for len(lines) > 0 && strings.TrimSpace(lines[len(lines)-1].Text) == "" {
+		lines = lines[:len(lines)-1]
+	}
+	return lines
+}
+
+func storedLines(stream taskdir.Stream, stored string, at time.Time) (lines []taskdir.Line) {
+	for line := range strings.Lines(strings.TrimRight(stored, " \t\r\n")) {
+		lines = append(lines, taskdir.Line{Stream: stream, At: at, Text: strings.TrimSuffix(line, "\n")})
+	}
+	return lines
+}
+
+// endsWith reports whether stored output ends with the last line of a log.
+func endsWith(stored string, log []taskdir.Line) bool {
+	return stored == "" || (len(log) > 0 && strings.HasSuffix(strings.TrimSpace(stored), strings.TrimSpace(log[len(log)-1].Text)))
+}
+
+func (o *output) add(lines []taskdir.Line) {
+	if len(lines) == 0 {
+		return
+	}
+	o.streams = append(o.streams, lines)
+	if at := lines[len(lines)-1].At; at.After(o.last) {
+		o.last = at
+	}
+}
+
+// isFinal reports whether a line was written together with the run's last output.
+func (o *output) isFinal(l taskdir.Line) bool { return o.last.Sub(l.At) <= machine.FinalOutputWindow }
+
+// finalLines returns the final ones among n lines of each stream, the most likely error first.
+func (o *output) finalLines(n int) (texts []string) {
+	for _, lines := range o.streams {
+		for _, l := range slices.Backward(lastLines(lines, n)) {
+			if o.isFinal(l) {
+				texts = append(texts, l.Text)
+			}
+		}
+	}
+	return texts
+}
+
+// lastLines is like machine.LastLines, but keeps the timestamps and makes the lines printable.
+func lastLines(lines []taskdir.Line, n int) []taskdir.Line {
+	var texts []string
+	for _, l := range lines {
+		texts = append(texts, strings.TrimRight(l.Text, "\r"))
+	}
+	from, to := machine.LastLinesRange(texts, n)
+	lines = slices.Clone(lines[from:to])
+	for i, line := range texts[from:to] {
+		if len(line) > maxLineBytes {
+			line = strings.ToValidUTF8(line[:maxLineBytes], "") + "…"
+		}
+		lines[i].Text = text.Printable(line)
+	}
+	return lines
+}
+
+// addOutput adds the last lines of each stream, with the age of those that are old.
+func (x *explainer) addOutput(o output) {
+	reference := " before the exit]"
+	if o.run.Live() {
+		reference = " ago]"
+	}
+	for _, lines := range o.streams {
+		var texts []string
+		for _, l := range lastLines(lines, maxShownLines) {
+			if age := o.end.Sub(l.At); !o.isFinal(l) || age > maxExitDelay {
+				l.Text += "  [" + format.Duration(age) + reference
+			}
+			texts = append(texts, l.Text)
+		}
+		x.addDetail(string(lines[0].Stream), strings.Join(texts, "\n"))
+	}
+	if o.dropped > 0 {
+		x.addf("warning", "%s of the output of %s could not be logged", format.Size(o.dropped), o.id.Process)
+	}
+}
+
+// addTails adds the output of a run to Explanation.Tails.
+func (x *explainer) addTails(o output) {
+	for _, lines := range o.streams {
+		tail := taskview.Tail{Process: o.id.Process, Run: o.id.Run, Stream: lines[0].Stream}
+		for _, l := range lastLines(lines, maxTailLines) {
+			tail.Lines = append(tail.Lines, l.Text)
+		}
+		x.Tails = append(x.Tails, tail)
+	}
+}
+
+// addFailedTails adds the tails of a process, or of any if process is "", whose last run failed.
+func (x *explainer) addFailedTails(process string) {
+	const maxTails = 2 * maxFailingProcesses
+	for i := range x.view.State.Processes {
+		p := &x.view.State.Processes[i]
+		selected := process == "" || p.Name == process
+		if run := taskview.LastExitedRun(p); selected && run != nil && run.State == machine.RunFailed && len(x.Tails) < maxTails {
+			x.addTails(x.readOutput(p.Name, run))
+		}
+	}
+}

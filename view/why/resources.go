@@ -1,0 +1,114 @@
+package why
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/taskdir/usage"
+	"github.com/dewarhq/dewar/view/format"
+)
+
+// Shares of a limit, in percent.
+const (
+	notablePercent   = 50 // from which usage is shown
+	lowMemoryPercent = 90 // from which memory without cache counts as exhausted
+)
+
+// Labels of resources.
+const (
+	labelFiles  = "files"
+	labelMemory = "memory"
+	labelPids   = "pids"
+)
+
+// resource describes a notable use of a limited resource.
+type resource struct {
+	Detail
+	exhausted bool
+}
+
+// ExhaustsResource reports whether a task or one of its processes is at its limit of open files,
+// processes or memory, even if nothing has failed yet.
+func ExhaustsResource(v *taskdir.View) bool {
+	return slices.ContainsFunc(readResources(v, ""), func(r resource) bool { return r.exhausted })
+}
+
+// readResources returns the notable resources of a task and of a process, or of all its processes
+// if process is "". Usage that cannot be read is omitted; dewar top reports the error.
+func readResources(v *taskdir.View, process string) []resource {
+	if v.Finished() || v.Rebooted {
+		return nil
+	}
+	sample, err := usage.Read(v)
+	if err != nil {
+		return nil
+	}
+	return describeResources(sample, process)
+}
+
+func describeResources(s usage.Sample, process string) (all []resource) {
+	for _, p := range s.Processes {
+		if process != "" && p.Name != process {
+			continue
+		}
+		switch f := p.Files; {
+		case f.Exhausted():
+			text := fmt.Sprintf("%s has run out of file descriptors: process %d has %d of %d open files (rlimits: nofile)", p.Name, f.Pid, f.Open, f.Limit)
+			all = append(all, resource{Detail: Detail{labelFiles, text}, exhausted: true})
+		case reaches(f.Open, f.Limit, notablePercent):
+			all = append(all, resource{Detail: Detail{labelFiles, fmt.Sprintf("%s has %d of %d open files (process %d)", p.Name, f.Open, f.Limit, f.Pid)}})
+		}
+		all = append(all, describeCgroup(p.Name, p.Reading, nil)...)
+	}
+	return append(all, describeCgroup("the task", s.Task, s.Processes)...)
+}
+
+// describeCgroup describes the notable resources of a cgroup, and which of its members uses the most.
+func describeCgroup(name string, r usage.Reading, members []usage.Process) (all []resource) {
+	if reaches(r.Pids, r.PidsLimit, 100) {
+		text := fmt.Sprintf("%s cannot fork: it has %d of %d processes and threads (resources: pids)", name, r.Pids, r.PidsLimit)
+		if len(members) > 1 {
+			p := slices.MaxFunc(members, func(a, b usage.Process) int { return cmp.Compare(a.Pids, b.Pids) })
+			text += fmt.Sprintf("; %s has the most (%d)", p.Name, p.Pids)
+		}
+		all = append(all, resource{Detail: Detail{labelPids, text}, exhausted: true})
+	}
+	if r.Unreclaimable < 0 || !reaches(r.Memory, r.MemoryLimit, notablePercent) {
+		return all
+	}
+	low := reaches(r.Unreclaimable, r.MemoryLimit, lowMemoryPercent)
+	if low {
+		name += " is almost out of memory: it"
+	}
+	text := fmt.Sprintf("%s uses %s of %s (%d%%), plus %s of reclaimable cache", name,
+		format.Size(r.Unreclaimable), format.Size(r.MemoryLimit), 100*r.Unreclaimable/r.MemoryLimit, format.Size(r.Memory-r.Unreclaimable))
+	if len(members) > 1 {
+		p := slices.MaxFunc(members, func(a, b usage.Process) int { return cmp.Compare(a.Unreclaimable, b.Unreclaimable) })
+		text += fmt.Sprintf("; %s uses the most (%s)", p.Name, format.Size(p.Unreclaimable))
+	}
+	return append(all, resource{Detail: Detail{labelMemory, text}, exhausted: low})
+}
+
+func reaches(used, limit, percent int64) bool {
+	return limit > 0 && 100*float64(used) >= float64(percent)*float64(limit)
+}
+
+// explainExhausted adds the exhausted resources with one of the labels as causes.
+func (x *explainer) explainExhausted(labels ...string) {
+	for _, r := range x.resources {
+		if r.exhausted && slices.Contains(labels, r.Label) {
+			x.addCause(r.Text)
+		}
+	}
+}
+
+// explainUsage adds the notable resources that are not exhausted.
+func (x *explainer) explainUsage() {
+	for _, r := range x.resources {
+		if !r.exhausted {
+			x.addDetail(r.Label, r.Text)
+		}
+	}
+}
