@@ -118,6 +118,11 @@ func (c *call) checkNode(r *route) error {
 	if r.path == clusterPath && c.svc.Node().Outage() != nil { // it explains the outage, and requires no state
 		return nil
 	}
+	if c.r.Header.Get("Dewar-Consistent") == "true" {
+		if err := c.svc.Node().RequireCurrent(); err != nil {
+			return err
+		}
+	}
 	if err := c.svc.Node().RequireReady(); err != nil || !r.leaderOnly {
 		return err
 	}

@@ -98,7 +98,11 @@ func (c *call) updateJob() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.svc.Update(c.r.Context(), c.caller(), c.jobKey(), service.UpdateRequest{JobFile: c.body, Instances: instances, Reason: c.query("reason")})
+	in := service.UpdateRequest{JobFile: c.body, Instances: instances, Reason: c.query("reason")}
+	if in.CanaryIfReplacing, err = c.boolParam("canary_if_replacing"); err != nil {
+		return nil, err
+	}
+	return c.svc.Update(c.r.Context(), c.caller(), c.jobKey(), in)
 }
 
 func (c *call) controlUpdate() (any, error) {

@@ -19,7 +19,7 @@ import (
 
 // caller returns the sender of a mutating request.
 func (c *call) caller() service.Caller {
-	return service.Caller{Principal: c.principal, IdempotencyKey: c.r.Header.Get("Idempotency-Key")}
+	return service.Caller{Principal: c.principal, IdempotencyKey: c.r.Header.Get("Idempotency-Key"), IfVersion: c.query("if_version")}
 }
 
 // jobKey returns the job key in the request path.

@@ -33,10 +33,12 @@ const (
 
 var jobParameter = parameter{"job", "pattern of job keys, with * and ? as wildcards (example: www/prod/*)"}
 
+var versionParameter = parameter{"if_version", "the version in a diff; respond with 409 if the job has since got a configuration other than that one or the submitted one"}
+
 // routes lists all operations.
 var routes = []route{
 	{http.MethodGet, "/v1/jobs", service.Read, false, "Lists jobs.", []parameter{jobParameter}, nil, v1.Jobs{}, (*call).listJobs},
-	{http.MethodPost, "/v1/jobs", service.Deploy, true, "Creates a job, or starts a terminated one again.", []parameter{{"check", "if true, only validate the request"}}, jobFile{}, v1.Done{}, (*call).createJob},
+	{http.MethodPost, "/v1/jobs", service.Deploy, true, "Creates a job, or starts a terminated one again.", []parameter{{"check", "if true, only validate the request"}, versionParameter}, jobFile{}, v1.Done{}, (*call).createJob},
 	{http.MethodGet, jobPattern, service.Read, false, "Returns the state of a job and its instances. Browsers (Accept: text/html) get plain text.", nil, nil, v1.JobStatus{}, (*call).jobStatus},
 	{http.MethodDelete, jobPattern, service.Deploy, true, "Removes a stopped job, with its revisions and task history.", []parameter{{"reason", "reason to record with the removal"}}, nil, v1.Done{}, (*call).removeJob},
 	{http.MethodGet, jobPattern + "/config", service.Read, false, "Returns the current configuration as a job file with one job. For the read role, each value in env and headers is replaced with \"set\", and credentials in URLs are hidden.", nil, nil, jobFile{}, (*call).jobConfig},
@@ -50,7 +52,8 @@ var routes = []route{
 	{http.MethodPost, jobPattern + "/restart", service.Deploy, true, "Replaces the tasks of instances, in batches.", nil, v1.Restart{}, v1.Done{}, jobOperation((*service.Service).Restart)},
 	{http.MethodPost, jobPattern + "/kill", service.Deploy, true, "Stops instances.", nil, v1.Kill{}, v1.Done{}, jobOperation((*service.Service).Kill)},
 	{http.MethodPost, jobPattern + "/update", service.Deploy, true, "Starts a rolling update to the configuration in a job file, as specified by its update_config.",
-		[]parameter{{"instances", "update only these instances, and keep the instance count (example: 0,3)"}, {"reason", "reason to record with the update"}}, jobFile{}, v1.Done{}, (*call).updateJob},
+		[]parameter{{"instances", "update only these instances, and keep the instance count (example: 0,3)"}, {"reason", "reason to record with the update"},
+			versionParameter, {"canary_if_replacing", "if true, an update that only adds or removes instances has no canary"}}, jobFile{}, v1.Done{}, (*call).updateJob},
 	{http.MethodPost, jobPattern + "/update/{action}", service.Deploy, true, "Controls the update in progress. The action is pause, resume, abort, rollback or pulse.",
 		[]parameter{{"force", "if true, resume although canaries or other updated instances have failed"}}, v1.Reason{}, v1.Done{}, (*call).controlUpdate},
 	{http.MethodGet, jobPattern + "/updates", service.Read, false, "Lists the retained updates of a job, newest first.", nil, nil, v1.Updates{}, (*call).listUpdates},

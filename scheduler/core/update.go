@@ -33,6 +33,9 @@ type Update struct {
 	// Unchanged marks the record of an update that changed nothing. Revision is an existing one.
 	Unchanged bool `json:"unchanged,omitempty" since:"3"`
 
+	// NoCanary overrides the canary setting; see Updated.CanaryIfReplacing.
+	NoCanary bool `json:"no_canary,omitempty" since:"5"`
+
 	// Reserving is set while no instance may be stopped, because an increase of its reservation is
 	// pending; see volume_update.go.
 	Reserving bool `json:"reserving,omitempty" since:"3"`
@@ -124,10 +127,14 @@ const (
 
 // updateConfig returns the settings of the job's update in progress, or else its current ones.
 func (j *Job) updateConfig() task.UpdateConfig {
-	if c := j.latestConfig().Job.Update; c != nil {
-		return *c
+	c := task.DefaultUpdateConfig()
+	if own := j.latestConfig().Job.Update; own != nil {
+		c = *own
 	}
-	return task.DefaultUpdateConfig()
+	if j.Update != nil && j.Update.NoCanary {
+		c.Canary = 0
+	}
+	return c
 }
 
 // Older returns an active task of an instance that also has a newer task, or nil. Such a task

@@ -84,8 +84,12 @@ func (s *State) canaryMessage(key Key, failed bool) string {
 // onlyCanaries reports whether the first batch of an update is one of canaries, has all of its
 // instances, and replaces some.
 func (u *Update) onlyCanaries(canaries int) bool {
-	replaced := func(i int) bool { return i < u.To && u.previousRevision(i) > 0 }
-	return u.Batch == 0 && len(u.Order) <= canaries && slices.ContainsFunc(u.Order, replaced)
+	return u.Batch == 0 && len(u.Order) <= canaries && slices.ContainsFunc(u.Order, u.replaces)
+}
+
+// replaces reports whether an instance in Order runs both before and after the update.
+func (u *Update) replaces(instance int) bool {
+	return instance < u.To && u.previousRevision(instance) > 0
 }
 
 // Canaries returns the newest tasks of the instances that are the canaries of the job's update,
@@ -95,12 +99,8 @@ func (s *State) Canaries(j *Job) map[int]*Task {
 	if u == nil || u.IsRollingBack() || u.Batch > 1 || u.Batch == 1 && u.Begun > 0 {
 		return nil
 	}
-	config := j.Configs[u.Revision].Job.Update
-	if config == nil {
-		return nil
-	}
 	canaries := map[int]*Task{}
-	for _, i := range u.Order[:min(config.Canary, u.Next)] {
+	for _, i := range u.Order[:min(j.updateConfig().Canary, u.Next)] {
 		inst := s.Instances[Slot{Job: j.Key, Instance: i}]
 		if inst == nil {
 			continue

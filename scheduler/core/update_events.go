@@ -20,6 +20,9 @@ type Updated struct {
 
 	// RevertsTo is the earlier revision of which Job is a copy. Job must have the current instance count.
 	RevertsTo int `json:"reverts_to,omitempty" since:"3"`
+
+	// CanaryIfReplacing omits the canary if the update only adds or removes instances.
+	CanaryIfReplacing bool `json:"canary_if_replacing,omitempty" since:"5"`
 }
 
 // config returns the configuration that an update installs.
@@ -72,6 +75,7 @@ func (ap *applier) startUpdate(u *Updated) *RejectedError {
 	next.Revision = job.Newest
 	next.Order, next.Before = ap.planUpdate(&job, &next, u.Instances)
 	next.Touched = len(next.Order)
+	next.NoCanary = u.CanaryIfReplacing && !slices.ContainsFunc(next.Order, next.replaces)
 	if ap.changesNothing(old, &next, job.Configs[next.Revision]) {
 		ap.skipUpdate(*old, u)
 		return nil

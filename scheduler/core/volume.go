@@ -51,6 +51,9 @@ type Volume struct {
 	// Identity is that of its directory, as the last task has reported it; see volume_vanished.go.
 	Identity string    `json:"identity,omitempty" since:"5"`
 	Vanished *Vanished `json:"vanished,omitempty" since:"5"`
+
+	// Adopted is set if the volume existed before the scheduler knew it.
+	Adopted bool `json:"adopted,omitempty" since:"5"`
 }
 
 // VolumeState is the stage of a volume's life.

@@ -93,6 +93,7 @@ func (vr volumeRules) observe(seen Volume) *RejectedError {
 	}
 	seen.State, seen.Created = VolumeReady, vr.now
 	seen.Used, seen.Fresh = false, false
+	seen.Adopted = vr.Format >= volumeIdentityFormat
 	if abandoned := vr.Abandoned[seen.ID]; abandoned != nil {
 		seen.OtherUser = abandoned.OtherUser
 		seen.Identity = abandoned.Identity
@@ -102,6 +103,7 @@ func (vr volumeRules) observe(seen Volume) *RejectedError {
 		seen.OtherUser = old.OtherUser
 		seen.Identity = old.Identity
 		seen.Vanished = old.Vanished
+		seen.Adopted = old.Adopted
 		if old.isUnwanted() {
 			seen.State = old.State
 		}

@@ -42,6 +42,7 @@ func jobSummary(s *core.State, j *core.Job, staleness store.Staleness) v1.Job {
 	states := InstanceStates(s, j)
 	state, severity := JobState(j, states)
 	summary.State = state
+	summary.NewestRevision = versionOf(j).newest
 	summary.Severity = int(severity)
 	summary.UpdateState = UpdateBadge(j)
 	summary.Cause, _ = JobCause(s, j, states)
@@ -143,7 +144,7 @@ func (s *Service) JobStatus(p Principal, key core.Key) (v1.JobStatus, error) {
 	out := v1.JobStatus{
 		Job: v.summary, Contact: v.Configs[v.Revision].Job.Contact, Rolling: v.rollout, Due: describeSchedule(v.Job),
 		SLA: SLAOf(v.Job, v.allTasks, time.Now()), Each: []v1.Instance{}, Cursor: formatCursor(v.cursor), RestartBudget: v.budget,
-		RestartFailure: convertRestartFailure(v.RestartFailure), OtherRevisions: v.others, Warning: v.warning,
+		RestartFailure: convertRestartFailure(v.RestartFailure), OtherRevisions: v.others, Warning: v.warning, Time: time.Now().UTC(),
 	}
 	if s.config.DNSName != nil {
 		out.DNSName = s.config.DNSName(key)
@@ -188,7 +189,12 @@ func (s *Service) Diff(p Principal, key core.Key, jobFile []byte) (_ v1.Diff, hi
 	existing := findJob(s.store, key)
 	out := v1.Diff{Job: string(key), New: existing == nil, Lines: []string{}, Warning: joinWarnings(scaleWarning(existing, e.Job), s.volumeChangeWarning(e.Job))}
 	out.Quota = s.quotaChange(e.Job)
-	if existing != nil {
+	out.Version = versionOf(existing).String()
+	if existing == nil {
+		s.store.View(func(state *core.State) {
+			out.JobsLeft = new(max(0, s.config.RoleLimits.Jobs-len(jobsOfRole(state, e.Job.Role))))
+		})
+	} else {
 		current := existing.CurrentJob()
 		hidden = HideSecrets(p, &current, e.Job)
 		out.Lines = append(out.Lines, task.DiffJobs(current, *e.Job)...)

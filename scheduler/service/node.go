@@ -52,6 +52,15 @@ func (n *Node) RequireLeader() error {
 	return n.notLeaderError()
 }
 
+// RequireCurrent is like RequireLeader, but also fails until a new leader has applied all that its
+// predecessors have committed.
+func (n *Node) RequireCurrent() error {
+	if n.IsLeader() && !n.store.HasTerm() {
+		return &NotLeaderError{}
+	}
+	return n.RequireLeader()
+}
+
 // RequireReady returns a *NotLeaderError until this node has loaded the state.
 func (n *Node) RequireReady() error {
 	switch {

@@ -24,6 +24,9 @@ type Caller struct {
 	// applied only once. It may be empty.
 	IdempotencyKey string
 
+	// IfVersion, if not empty, is the v1.Diff.Version on which the submission of a job is based.
+	IfVersion string
+
 	// request, if not nil, identifies a retry in place of the event, which may depend on the state.
 	request any
 }
@@ -88,6 +91,9 @@ func (s *Service) propose(ctx context.Context, c Caller, e core.Event, message s
 		return v1.Done{}, err
 	}
 	defer release()
+	if err := s.checkVersion(c.IfVersion, &e); err != nil {
+		return v1.Done{}, err
+	}
 	before, previous := s.node.cursor(), findJob(s.store, key)
 	volumeWarning := ""
 	if job := submittedJob(&e); job != nil {
@@ -104,8 +110,13 @@ func (s *Service) propose(ctx context.Context, c Caller, e core.Event, message s
 		return v1.Done{}, rejectionError(rejection)
 	}
 	done := v1.Done{Job: string(key), Said: message, Again: outcomes[0].Duplicate, Unchanged: outcomes[0].Unchanged, Unproven: outcomes[0].Unproven, Cursor: formatCursor(before)}
+	done.Revision = versionOf(previous).newest
 	if job := submittedJob(&e); job != nil {
+		done.Revision = versionOf(findJob(s.store, key)).newest // admit holds back other submissions
 		done.Warning = joinWarnings(volumeWarning, s.jobWarning(job))
+	}
+	if done.Again {
+		s.store.View(func(state *core.State) { describeRetry(state, id, e.Updated != nil, &done) })
 	}
 	if u := e.Updated; u != nil && len(u.Instances) == 0 {
 		done.Warning = joinWarnings(scaleWarning(previous, &u.Job), done.Warning)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
@@ -78,7 +77,9 @@ func (s *Service) Revert(ctx context.Context, c Caller, key core.Key, in v1.Reve
 	})
 	switch {
 	case applied:
-		return v1.Done{Job: string(key), Said: "reverted by an earlier attempt of this request", Again: true, Cursor: formatCursor(cursor)}, nil
+		done := v1.Done{Job: string(key), Said: "reverted by an earlier attempt of this request", Again: true, Cursor: formatCursor(cursor)}
+		s.store.View(func(state *core.State) { describeRetry(state, id, true, &done) })
+		return done, nil
 	case j == nil:
 		return v1.Done{}, s.jobNotFound(key)
 	}
@@ -157,13 +158,10 @@ func scaleWarning(j *core.Job, desired *task.Job) string {
 	if j == nil || j.Scale == nil || !desired.Service || desired.Instances == j.Size && !desired.Everywhere {
 		return ""
 	}
-	by, count := "", fmt.Sprint(desired.Instances)
-	if j.Scale.By != "" {
-		by = " by " + j.Scale.By
-	}
+	count := fmt.Sprint(desired.Instances)
 	if desired.Everywhere {
 		count = "all"
 	}
-	return fmt.Sprintf("job %s was scaled to %s%s at %s; this update undoes that, because it specifies instances: %s",
-		j.Key, text.Count(j.Size, "instance"), by, j.Scale.At.UTC().Format(time.DateTime+" MST"), count)
+	return fmt.Sprintf("job %s was scaled to %s%s; this update undoes that, because it specifies instances: %s",
+		j.Key, text.Count(j.Size, "instance"), describeAuthor(j.Scale.By, j.Scale.At), count)
 }

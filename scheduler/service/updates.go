@@ -16,6 +16,8 @@ type UpdateRequest struct {
 	JobFile   []byte // a job file with exactly one job
 	Instances []int  // the instances to update; nil means all
 	Reason    string
+
+	CanaryIfReplacing bool // see core.Updated; ignored while the log has an older format
 }
 
 // Update starts a rolling update of a job to the configuration in a job file.
@@ -24,7 +26,14 @@ func (s *Service) Update(ctx context.Context, c Caller, key core.Key, in UpdateR
 	if err := cmp.Or(err, checkReason(in.Reason)); err != nil {
 		return v1.Done{}, err
 	}
-	return s.proposeUpdate(ctx, c, &core.Updated{Job: *e.Job, Ports: e.Ports, Instances: in.Instances, Reason: in.Reason})
+	update := core.Updated{Job: *e.Job, Ports: e.Ports, Instances: in.Instances, Reason: in.Reason}
+	if in.CanaryIfReplacing {
+		c.request = core.Event{Updated: new(update)} // the format may change before a retry
+		update.CanaryIfReplacing = true
+		event := core.Event{Updated: &update}
+		s.store.View(func(state *core.State) { update.CanaryIfReplacing = event.Needs() <= state.Format })
+	}
+	return s.proposeUpdate(ctx, c, &update)
 }
 
 // proposeUpdate starts the update to a validated job, and describes its effect.
@@ -37,7 +46,7 @@ func (s *Service) proposeUpdate(ctx context.Context, c Caller, update *core.Upda
 	}
 	if update.Job.CronSchedule != "" {
 		done.Said = "the next run will use this configuration"
-	} else if u := j.UpdateTo(j.Newest); u != nil && u.Touched > 0 {
+	} else if u := j.UpdateTo(done.Revision); u != nil && u.Touched > 0 {
 		done.Said = fmt.Sprintf(`%s to update; see "dewar update status %s"`, text.Count(u.Touched, "instance"), j.Key)
 	} else if update.RevertsTo != 0 {
 		done.Said = "no instance needs to be replaced"

@@ -40,7 +40,7 @@ func listVolumes(st *store.Store, match func(core.Key) bool) v1.Volumes {
 func convertVolume(state *core.State, v *core.Volume) v1.Volume {
 	out := v1.Volume{
 		ID: v.ID, Job: string(v.Job), Instance: v.Instance, Name: v.Name, Size: int64(v.Size),
-		Host: v.Host, Agent: v.Agent, Role: v.Role, State: v1.VolumeUnused, Created: v.Created,
+		Host: v.Host, Agent: v.Agent, Role: v.Role, State: v1.VolumeUnused, Created: v.Created, Adopted: v.Adopted,
 	}
 	storage := core.StorageOf(state, v.Slot())
 	if t := storage.TaskOn(v); t != nil {

@@ -99,7 +99,7 @@ func (t target) updateAction(name, reason string) (a action, applies bool) {
 	control := core.UpdateControlled{Job: t.job.Key, Action: core.Action(name), Reason: reason}
 	applies = u.Allows(control.Action)
 	config := t.job.Configs[u.Revision].Job.Update
-	promotes := u.Status == core.ForwardPaused && config != nil && config.Canary > 0 && u.Batch == 1 && u.Begun == 0
+	promotes := u.Status == core.ForwardPaused && config != nil && config.Canary > 0 && !u.NoCanary && u.Batch == 1 && u.Begun == 0
 	switch name {
 	case "pause":
 		a = action{Label: "Pause", Effect: "No more instances are updated until you resume the update. Meanwhile, the job may run two revisions."}

@@ -20,6 +20,8 @@ type InstanceHealth struct {
 	CrashLoop   bool            `json:"crash_loop"`             // one of its processes, or the whole task, keeps failing
 	Restarts    int             `json:"restarts"`               // restarts of failed processes and of exited tasks since the instance was last started or updated, counted over its retained tasks
 	LastFailure *ProcessFailure `json:"last_failure,omitempty"` // the most recent failure in the same period
+
+	AwaitsRestart bool `json:"awaits_restart,omitempty"` // a process has failed, and restarts does not count that yet
 }
 
 // ProcessFailure is a failed run of a process.

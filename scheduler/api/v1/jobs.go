@@ -21,6 +21,8 @@ type Job struct {
 	UpdateState string `json:"update_state,omitempty"` // such as UPDATE_PAUSED, if an update is waiting, is rolling back or has failed in the last hour
 	Severity    int    `json:"severity,omitempty"`     // how much attention the job needs: 0 (none), 1 (its update), 2 (pending, degraded or stale) or 3 (failing)
 	Cause       string `json:"cause,omitempty"`        // explains the state by the worst instance or the last update, for display
+
+	NewestRevision int `json:"newest_revision,omitempty"` // greater than revision during an update, and after one that did not succeed; absent from older schedulers
 }
 
 // Jobs is a list of jobs.
@@ -45,6 +47,8 @@ type JobStatus struct {
 
 	DNSName string `json:"dns_name,omitempty"` // set if the node serves DNS
 	Warning string `json:"warning,omitempty"`  // a risk in how the job is deployed, for display
+
+	Time time.Time `json:"time,omitzero"` // when this status was read, on the scheduler's clock; absent from older schedulers
 }
 
 // RestartFailure describes a rolling restart that has ended early.
@@ -148,6 +152,8 @@ type Done struct {
 
 	Unchanged bool `json:"unchanged,omitempty"` // whether an update or revert found the job up to date, and created no revision
 	Unproven  bool `json:"unproven,omitempty"`  // whether an update or revert replaced no task, although the tasks are not known to work
+
+	Revision int `json:"revision,omitempty"` // the job's newest revision when the request was applied, including one that it created; absent from older schedulers
 }
 
 // Diff lists the differences between a job file and the scheduler's configuration of the job.
@@ -162,6 +168,9 @@ type Diff struct {
 	MatchesUpdate *bool `json:"matches_update,omitempty"` // whether the update in progress moves the whole job to the file's configuration; absent without an update, and from older schedulers
 
 	Quota *QuotaChange `json:"quota,omitempty"` // absent if the job does not count toward a quota, and from older schedulers
+
+	Version  string `json:"version,omitempty"`   // identifies what the file was compared with, for the parameter if_version; absent from older schedulers
+	JobsLeft *int   `json:"jobs_left,omitempty"` // for a new job, how many more jobs its role may have
 }
 
 // ScriptDiff is a change to a command line that has several lines.

@@ -28,6 +28,8 @@ type Volume struct {
 	Used  *int64 `json:"used,omitempty"`  // in bytes; for a volume with many files, it may be minutes old
 	Free  *int64 `json:"free,omitempty"`  // bytes until it reaches its size or its file system is full
 	Error string `json:"error,omitempty"` // why it was not measured
+
+	Adopted bool `json:"adopted,omitempty"` // it was found on its host, so its data is older than created
 }
 
 // Volumes is a list of volumes, sorted by job, instance and name.
