@@ -28,6 +28,11 @@ type Client struct {
 	RetryTimeout    time.Duration // how long to retry while nodes are unreachable or have no leader; 0 means 10 s, or as long as the nodes say that a failover may take
 	ResponseTimeout time.Duration // how long to wait for an unresponsive node before trying the next; 0 means 5 s
 
+	// OutageTimeout is for a caller that waits for the result of a change. If it is set, all requests go
+	// to the leader, and once anything has responded, each is retried for at least this long. The error
+	// then wraps ErrUnavailable.
+	OutageTimeout time.Duration
+
 	Note func(format string, args ...any) // prints notices for the user, such as retries and stale responses; may be nil
 
 	// Dial connects to a node. If it is nil, a net.Dialer is used.
@@ -45,6 +50,7 @@ type Client struct {
 	TLS func() (program string, err error)
 
 	preferredNode atomic.Pointer[string] // the node that accepted our last change; other nodes may not have replicated it yet
+	reached       atomic.Bool            // whether a node or a proxy has ever responded
 	retrying      atomic.Bool            // whether the current outage has been reported
 	warnedToken   atomic.Bool            // whether the user was told that Token is not used
 	warnedHidden  atomic.Pointer[string] // the hidden fields of the last notice about them
@@ -80,14 +86,15 @@ func (c *Client) Do(ctx context.Context, method, path string, body, result any) 
 			return fmt.Errorf("encode request: %w", err)
 		}
 	}
-	r := request{method: method, path: path, header: c.header()}
+	r := request{method: method, path: path, header: c.header(), retryIfLimited: true}
 	if method != http.MethodGet {
 		key, _ := ctx.Value(idempotencyKey{}).(string)
 		r.header.Set("Idempotency-Key", cmp.Or(key, rand.Text()))
 		r.header.Set("Content-Type", "application/json")
 	}
 	var data []byte
-	for retried := false; ; retried = true { // a repeated request has the same Idempotency-Key
+	retry := c.newRetrier()
+	for n := 1; ; n++ { // a repeated request has the same Idempotency-Key
 		resp, err := c.send(ctx, r, payload)
 		if err != nil {
 			return err
@@ -96,8 +103,12 @@ func (c *Client) Do(ctx context.Context, method, path string, body, result any) 
 		if err == nil {
 			break
 		}
-		if retried || ctx.Err() != nil {
-			return fmt.Errorf("read scheduler response: %w", err)
+		retry.record(fmt.Errorf("read scheduler response: %w", err))
+		if ctx.Err() != nil || (n > 1 && (c.OutageTimeout == 0 || retry.expired())) {
+			return retry.failure()
+		}
+		if err := retry.wait(ctx, n); err != nil {
+			return err
 		}
 	}
 	if result == nil {
@@ -113,6 +124,9 @@ func (c *Client) header() http.Header {
 	h := http.Header{}
 	if user := cmp.Or(c.User, c.By); user != "" && c.Token == "" {
 		h.Set("Dewar-By", user)
+	}
+	if c.OutageTimeout > 0 {
+		h.Set("Dewar-Consistent", "true")
 	}
 	return h
 }
@@ -143,6 +157,9 @@ func (c *Client) send(ctx context.Context, r request, body []byte) (*http.Respon
 			r.body, r.size = bytes.NewReader(body), int64(len(body))
 		}
 		resp, err := c.roundTrip(ctx, base, r)
+		if err == nil {
+			c.reached.Store(true)
+		}
 		switch {
 		case err != nil:
 			c.dropPreference(base)
@@ -158,13 +175,13 @@ func (c *Client) send(ctx context.Context, r request, body []byte) (*http.Respon
 				redirectCount++
 				continue
 			}
-			if resp.StatusCode != http.StatusServiceUnavailable && resp.StatusCode != http.StatusTemporaryRedirect {
+			if !r.isRetriedAfter(resp.StatusCode) {
 				return nil, err
 			}
 		}
 		retry.record(err)
 		if ctx.Err() != nil || (retry.expired() && n >= len(nodes)) {
-			return nil, retry.err
+			return nil, retry.failure()
 		}
 		base, redirectCount = nodes[(r.firstNode+n)%len(nodes)], 0
 		if err := retry.wait(ctx, n); err != nil {
@@ -185,6 +202,8 @@ func (c *Client) recordSuccess(base, method string, header http.Header) {
 		c.preferredNode.Store(&base)
 	} else if c.warnIfStale(header) {
 		c.dropPreference(base)
+	} else if c.OutageTimeout > 0 { // which saves a redirect
+		c.preferredNode.Store(&base)
 	}
 }
 

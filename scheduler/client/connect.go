@@ -30,7 +30,8 @@ type request struct {
 	size    int64         // of body, in bytes
 	timeout time.Duration // timeout for the response header; each read of the body gets eight times as long
 
-	firstNode int // index of the node to try first, modulo the number of nodes
+	firstNode      int  // index of the node to try first, modulo the number of nodes
+	retryIfLimited bool // retry after status 429; a stream does not, because the limit on streams lasts
 }
 
 // roundTrip sends a request to the node at base, such as http://127.0.0.1:8081. Canceling ctx

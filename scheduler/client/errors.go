@@ -9,6 +9,9 @@ import (
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
+// ErrUnavailable means that a client with an OutageTimeout has given up. The request may have been applied.
+var ErrUnavailable = errors.New("the scheduler is unavailable")
+
 // StatusError is an error response. Nothing was changed, unless Code is 5xx and the message says
 // otherwise.
 type StatusError struct {

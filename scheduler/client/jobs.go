@@ -50,7 +50,12 @@ func (c *Client) ExplainJob(ctx context.Context, key string, instance int) (*v1.
 
 // CreateJob creates a job, or starts a stopped job with the same key again.
 func (c *Client) CreateJob(ctx context.Context, job *task.Job) (*v1.Done, error) {
-	return postJob[v1.Done](ctx, c, "/v1/jobs", job)
+	return c.CreateJobIfVersion(ctx, job, "")
+}
+
+// CreateJobIfVersion is like CreateJob, with the condition that [UpdateOptions] describes for IfVersion.
+func (c *Client) CreateJobIfVersion(ctx context.Context, job *task.Job, version string) (*v1.Done, error) {
+	return postJob[v1.Done](ctx, c, withQuery("/v1/jobs", "if_version", version), job)
 }
 
 // CheckCreateJob returns the error that [Client.CreateJob] would return. It changes nothing.

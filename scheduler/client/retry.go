@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"strconv"
@@ -42,9 +43,34 @@ func (r *retrier) record(err error) {
 	if !isDialError(err) || StatusCode(r.err) == 0 {
 		r.err = err
 	}
+	if r.outlastsOutages() {
+		r.timeout = max(r.timeout, r.client.OutageTimeout)
+	}
 }
 
 func (r *retrier) expired() bool { return time.Since(r.start) >= r.timeout }
+
+// failure returns the error of a request that is not retried again.
+func (r *retrier) failure() error {
+	if !r.outlastsOutages() {
+		return r.err
+	}
+	return fmt.Errorf("%w: %v", ErrUnavailable, r.err) // not its status: 429 would pass for a rejection
+}
+
+// outlastsOutages reports whether OutageTimeout applies. A wrong address is reported without it.
+func (r *retrier) outlastsOutages() bool {
+	return r.client.OutageTimeout > 0 && r.client.reached.Load()
+}
+
+// isRetriedAfter reports whether an HTTP status from a node, or from a proxy before it, is temporary.
+func (r *request) isRetriedAfter(status int) bool {
+	switch status {
+	case http.StatusTemporaryRedirect, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return true
+	}
+	return status == http.StatusTooManyRequests && r.retryIfLimited
+}
 
 // wait pauses after a failed attempt, counted from 1. It fails if ctx is done.
 func (r *retrier) wait(ctx context.Context, attempt int) error {

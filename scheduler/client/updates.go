@@ -12,12 +12,23 @@ import (
 type UpdateOptions struct {
 	Instances []int  // update only these instances, and keep the instance count; empty means all
 	Reason    string // recorded with the update
+
+	// IfVersion is the Version of an earlier diff. The request fails with status 409 if the job has since
+	// got a configuration other than that one or the submitted one. A scheduler whose diffs have no
+	// Version rejects this option and the next.
+	IfVersion string
+
+	// CanaryIfReplacing omits the canary if the update only adds or removes instances.
+	CanaryIfReplacing bool
 }
 
 // UpdateJob starts a rolling update to the configuration in job. It creates the job if necessary.
 func (c *Client) UpdateJob(ctx context.Context, job *task.Job, opts UpdateOptions) (*v1.Done, error) {
-	path := withQuery(JobPath(JobKey(job))+"/update", "instances", joinInstances(opts.Instances), "reason", opts.Reason)
-	return postJob[v1.Done](ctx, c, path, job)
+	query := []string{"instances", joinInstances(opts.Instances), "reason", opts.Reason, "if_version", opts.IfVersion}
+	if opts.CanaryIfReplacing {
+		query = append(query, "canary_if_replacing", "true")
+	}
+	return postJob[v1.Done](ctx, c, withQuery(JobPath(JobKey(job))+"/update", query...), job)
 }
 
 // ControlOptions are the optional parameters of [Client.ControlUpdate].
