@@ -40,6 +40,8 @@ type Contents struct {
 	Entries   []Entry
 	Variables []string // sorted names of all variables that the file uses, bound or not
 	Warnings  []Error  // sorted by position
+
+	ExplicitWatch []*task.Job // the jobs that specify update_config.watch, instead of leaving it to its default
 }
 
 // Pick returns the task with this name, or the job with this key. Leading parts of the key may

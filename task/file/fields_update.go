@@ -48,6 +48,18 @@ var (
 	pulse            = field("pulse_interval", duration, func(u *update) *task.Duration { return &u.Pulse }, "The update proceeds only while dewar update pulse is called at least this often. 0: no pulses are required.")
 )
 
+// specifiesWatch reports whether an entry is a job for which the file spells out watch.
+func (f *File) specifiesWatch(e locatedEntry) bool {
+	if e.Job == nil || e.Job.Update == nil {
+		return false
+	}
+	if f.isAurora { // its defaults have been filled in
+		return e.Job.Update.Watch != task.DefaultUpdateConfig().Watch
+	}
+	config := f.top.follow(e.path).follow(task.Path{"update_config"})
+	return config.field("watch") != nil || config.field("watch_secs") != nil
+}
+
 // strategy is Aurora's QueueUpdateStrategy, which has no pause; its BatchUpdateStrategy; or
 // its VariableBatchUpdateStrategy, which has sizes.
 type strategy struct {

@@ -215,6 +215,9 @@ func (f *File) read(d *decoder) (*Contents, error) {
 	c := &Contents{Variables: variables, Warnings: warnings.sorted()}
 	for _, i := range selected {
 		c.Entries = append(c.Entries, entries[i].Entry)
+		if f.specifiesWatch(entries[i]) {
+			c.ExplicitWatch = append(c.ExplicitWatch, entries[i].Job)
+		}
 	}
 	return c, nil
 }
