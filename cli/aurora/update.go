@@ -48,10 +48,15 @@ func (p *program) addUpdateStart(noun *cobra.Command) {
 		if err != nil {
 			return err
 		}
-		if err := t.report(t.client.UpdateJob(ctx, spec, client.UpdateOptions{Instances: t.Instances, Reason: message})); err != nil || !wait {
+		done, err := t.client.UpdateJob(ctx, spec, client.UpdateOptions{Instances: t.Instances, Reason: message})
+		if err := t.report(done, err); err != nil || !wait {
 			return err
 		}
-		return p.waitForUpdates(ctx, args.key, "", v1.UpdateRolledForward)
+		id := ""
+		if done.Revision != 0 && !done.Unchanged {
+			id = strconv.Itoa(done.Revision)
+		}
+		return p.waitForUpdates(ctx, args.key, id, v1.UpdateRolledForward)
 	})
 	addMessageFlag(flags, &message)
 	flags.BoolVar(&wait, "wait", false, "")

@@ -69,6 +69,9 @@ func runDrain(ctx context.Context, opts *drainOptions) error {
 	if err != nil {
 		return err
 	}
+	if opts.wait {
+		c.OutageTimeout = schedutil.OutageTimeout
+	}
 	var drains []v1.Drain
 	warned := false
 	if len(opts.request.Hosts) == 0 {
@@ -160,7 +163,7 @@ func waitForDrains(ctx context.Context, c *client.Client, initial []v1.Drain, di
 		}
 		var err error
 		if current, err = c.ListDrains(ctx); err != nil {
-			return nil, err
+			return nil, fmt.Errorf(`%w; the drain continues, see "dewar cluster drain --wait"`, err)
 		}
 	}
 }

@@ -67,7 +67,7 @@ func RunCreate(ctx context.Context, opts *CreateOptions) error {
 		if err := opts.PrintChange(done); err != nil {
 			return err
 		}
-		created = append(created, schedutil.Target{Key: client.JobKey(spec)})
+		created = append(created, schedutil.Target{Key: client.JobKey(spec), Revision: done.Revision})
 	}
 	return opts.WaitForJobs(ctx, c, created, jobs.Settled)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/dewarhq/dewar/cli/schedutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
@@ -31,6 +32,9 @@ var quotaResources = []struct {
 // checkQuotaPlan returns a conflict if one of the steps would exceed a quota after those before it.
 // The scheduler checks each job alone, so the command would otherwise stop halfway.
 func checkQuotaPlan(steps []quotaStep) error {
+	if err := checkJobLimit(steps); err != nil {
+		return err
+	}
 	steps = slices.DeleteFunc(slices.Clone(steps), func(s quotaStep) bool { return s.diff.Quota == nil })
 	for _, r := range quotaResources {
 		used := map[string]int64{} // by role
@@ -53,6 +57,25 @@ func checkQuotaPlan(steps []quotaStep) error {
 				used[q.Role] -= r.amount(q.After)
 			}
 		}
+	}
+	return nil
+}
+
+// checkJobLimit returns a conflict if the steps would create more jobs than a role may have.
+func checkJobLimit(steps []quotaStep) error {
+	left := map[string]int{} // by role, starting from its first diff
+	for _, s := range steps {
+		if s.diff.JobsLeft == nil {
+			continue
+		}
+		role, _, _ := strings.Cut(s.diff.Job, "/")
+		if _, known := left[role]; !known {
+			left[role] = *s.diff.JobsLeft
+		}
+		if left[role] == 0 {
+			return schedutil.ConflictErrorf("with %s, role %s would exceed the scheduler's max-role-jobs; no job was changed", s.diff.Job, role)
+		}
+		left[role]--
 	}
 	return nil
 }

@@ -1,9 +1,11 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
 	"github.com/dewarhq/dewar/scheduler/client"
+	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
@@ -42,7 +45,7 @@ func newRunCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc, l
 		Short:      "Deploy the jobs of a file and wait until they are ready",
 		Long: `Deploy all jobs in FILE, or only the named ones, after checking all of them. The command
 is safe to repeat, also after an interruption. It removes no job, and resumes no paused
-update or schedule.
+update or schedule. FILE may be - for stdin.
 
 New and stopped services start together. Changed services are updated in the order of
 the file, and cron jobs are scheduled. A batch job starts when the jobs before it are
@@ -50,8 +53,9 @@ ready, and the jobs after it wait for its success. It is skipped while the sched
 retains a success with the same configuration, normally for 48 hours.
 
 The exit status is 0 if every service is ready and every batch job has succeeded, 1 after
-a failure, 5 if an update is paused or another change is in progress, and 6 if canaries
-are waiting to be promoted. With --json, the last line is the result.`,
+a failure, 5 if an update is paused or someone else has changed a job, 6 if canaries are
+waiting to be promoted, and 111 if the result is unknown. With --json, the last line is
+the result.`,
 		Example: "  dewar job run shop.yaml\n  dewar job run --dry-run shop.yaml\n  dewar job run --rerun shop.yaml migrate",
 		Args:    cmdutil.MinArgs(1, "a FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -79,6 +83,9 @@ func (o *runOptions) run(ctx context.Context) error {
 	d := &deployment{runOptions: o, steps: []*step{}}
 	err := d.explainStop(ctx, schedutil.WithExitCode(d.run(ctx)))
 	if !o.JSON {
+		if err != nil {
+			d.printStates()
+		}
 		return err
 	}
 	result := runResult{ExitStatus: cmdutil.ExitCode(err), Jobs: d.steps}
@@ -92,9 +99,10 @@ func (o *runOptions) run(ctx context.Context) error {
 	return cmdutil.SilentExit(result.ExitStatus)
 }
 
-// explainStop adds how to continue to an error that an interruption or --timeout has caused.
+// explainStop adds how to continue to an error that an interruption, an outage or --timeout has caused.
 func (d *deployment) explainStop(ctx context.Context, err error) error {
-	if err == nil || ctx.Err() == nil {
+	isOutage := errors.Is(err, client.ErrUnavailable) || errors.Is(err, errStale)
+	if err == nil || (ctx.Err() == nil && !isOutage) {
 		return err
 	}
 	advice := "the changes made so far continue on the cluster; to deploy the rest, run the same command again"
@@ -112,22 +120,43 @@ func (d *deployment) explainStop(ctx context.Context, err error) error {
 
 // load reads the selected jobs, and makes a step for each.
 func (d *deployment) load(ctx context.Context) error {
-	d.loader.FileOrder = true
-	specs, err := d.loader.LoadPinned(ctx, d.path, d.keys)
+	selection, err := d.loader.Select(d.path, d.keys)
 	if err != nil {
 		return err
 	}
+	if err := d.loader.PinImages(ctx, selection.Jobs); err != nil {
+		return err
+	}
+	d.fileKeys = selection.FileKeys
+	position := func(j *task.Job) int { return slices.Index(d.fileKeys, client.JobKey(j)) }
+	slices.SortStableFunc(selection.Jobs, func(a, b *task.Job) int { return position(a) - position(b) })
 	seen := map[string]bool{}
-	for _, spec := range specs {
+	for _, spec := range slices.Compact(selection.Jobs) {
 		key := client.JobKey(spec)
 		if seen[key] {
 			return schedutil.UsageErrorf("%s defines job %s for several clusters; specify the keys to deploy", d.path, key)
 		}
 		seen[key] = true
-		d.steps = append(d.steps, &step{Job: key, Kind: kindOf(spec.Service, spec.CronSchedule), State: stateWaiting, spec: spec})
+		s := &step{Job: key, Kind: kindOf(spec.Service, spec.CronSchedule), State: stateWaiting, spec: spec}
+		s.explicitWatch = slices.Contains(selection.ExplicitWatch, spec)
+		d.steps = append(d.steps, s)
 	}
-	d.client, err = d.newClient()
-	return err
+	if d.client, err = d.newClient(); err != nil {
+		return err
+	}
+	d.client.OutageTimeout = cmp.Or(time.Duration(d.timeout), schedutil.OutageTimeout)
+	return nil
+}
+
+// printStates prints how far each job has come, if the command has stopped partway through several.
+func (d *deployment) printStates() {
+	if len(d.steps) == 1 || !slices.ContainsFunc(d.steps, func(s *step) bool { return s.State != stateWaiting }) {
+		return
+	}
+	d.IO.Logf("the deployment is incomplete:")
+	for _, s := range d.steps {
+		d.IO.Logf("  %-9s  %s", s.State, s.Job)
+	}
 }
 
 // printPlan prints the differences and the steps.

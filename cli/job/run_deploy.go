@@ -17,6 +17,8 @@ type deployment struct {
 	*runOptions
 	client *client.Client
 	steps  []*step // in the order of the file
+
+	fileKeys []string // see schedutil.Selection
 }
 
 // stage holds the jobs between two batch jobs, and the batch job that follows them.
@@ -104,6 +106,11 @@ func (d *deployment) run(ctx context.Context) error {
 
 // deployService starts a service or schedules a cron job. It waits only for an update.
 func (d *deployment) deployService(ctx context.Context, s *step) error {
+	if s.Kind == kindService && s.Action == actionUpdate {
+		if err := d.waitWhileStarting(ctx, d.steps[:slices.Index(d.steps, s)]); err != nil {
+			return err
+		}
+	}
 	done, err := d.start(ctx, s)
 	switch {
 	case err != nil:
@@ -118,6 +125,7 @@ func (d *deployment) deployService(ctx context.Context, s *step) error {
 		return err
 	}
 	if s.joinsUnknownUpdate() {
+		s.checked = nil // that update has changed the job
 		return d.deployService(ctx, s)
 	}
 	// An update can succeed although it has replaced no task, or skipped or tolerated some.
@@ -150,12 +158,13 @@ func (d *deployment) start(ctx context.Context, s *step) (*v1.Done, error) {
 			continue
 		case err != nil:
 			return nil, err
-		case done != nil && done.Again: // the next plan joins that request's run, unless the job was removed since
+		case s.Kind == kindBatch && done != nil && done.Again: // the next plan joins that request's run, unless the job was removed since
 			reusedKeys++
 			continue
 		}
 		s.State = stateStarted
 		if done != nil {
+			s.revision = done.Revision
 			return done, d.PrintWarnedChange(done, s.diff.Warning)
 		}
 		if d.JSON {
@@ -167,13 +176,17 @@ func (d *deployment) start(ctx context.Context, s *step) (*v1.Done, error) {
 
 // send sends the request for the action of a step, if it has one.
 func (d *deployment) send(ctx context.Context, s *step, reusedKeys int) (*v1.Done, error) {
+	var version string
+	if s.hasVersions() {
+		version = s.checked.diff.Version
+	}
 	switch {
 	case s.Action == actionUpdate:
-		return d.client.UpdateJob(ctx, s.spec, client.UpdateOptions{Reason: d.reason})
+		return d.client.UpdateJob(ctx, s.spec, client.UpdateOptions{Reason: d.reason, IfVersion: version, CanaryIfReplacing: s.hasVersions()})
 	case s.Action == actionCreate && s.Kind == kindBatch:
-		return d.client.CreateJob(client.WithIdempotencyKey(ctx, s.idempotencyKey(reusedKeys)), s.spec)
+		return d.client.CreateJobIfVersion(client.WithIdempotencyKey(ctx, s.idempotencyKey(reusedKeys)), s.spec, version)
 	case s.Action == actionCreate:
-		return d.client.CreateJob(ctx, s.spec)
+		return d.client.CreateJobIfVersion(ctx, s.spec, version)
 	}
 	return nil, nil
 }

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -50,16 +51,15 @@ type step struct {
 	State  string   `json:"state"`
 	Diff   *v1.Diff `json:"diff,omitempty"` // only with --dry-run
 
-	spec *task.Job
-	observation
-	warned []string
-}
+	spec          *task.Job
+	explicitWatch bool // the file specifies update_config.watch
 
-// observation is the state of a job on the cluster.
-type observation struct {
-	status *v1.JobStatus // nil if the job does not exist
-	diff   *v1.Diff
-	update *v1.Update // the latest; nil if there is none
+	observation               // the latest plan is based on it
+	checked      *observation // the first plan was based on it
+	revision     int          // known to have the file's configuration; 0 if none is
+	confirmed    string       // the last version of the job that a wait has accepted
+	startAwaited bool         // an update of a later service has waited for this one
+	warned       []string
 }
 
 func kindOf(service bool, cronSchedule string) string {
@@ -72,74 +72,22 @@ func kindOf(service bool, cronSchedule string) string {
 	return kindBatch
 }
 
-// observe reads the state of a job. It repeats the requests if the job is revised between them,
-// because one configuration's success must not be taken for another's.
-func observe(ctx context.Context, c *client.Client, spec *task.Job) (observation, error) {
-	var o observation
-	for {
-		status, err := c.JobStatus(ctx, client.JobKey(spec))
-		if err != nil && !client.IsNotFound(err) {
-			return o, err
-		}
-		if o.diff != nil && version(status) == version(o.status) {
-			o.status = status
-			return o, nil
-		}
-		o = observation{status: status}
-		if o.diff, err = c.DiffJob(ctx, spec); err != nil {
-			return o, err
-		}
-		if status == nil || !status.Service {
-			continue
-		}
-		updates, err := c.ListUpdates(ctx, status.Key)
-		if err != nil && !client.IsNotFound(err) {
-			return o, err
-		}
-		if len(updates) > 0 {
-			o.update = &updates[0]
-		}
-	}
-}
-
-// version identifies the revision of a job, which may be nil. A removed job starts at revision 1 again.
-func version(status *v1.JobStatus) string {
-	if status == nil {
-		return ""
-	}
-	return fmt.Sprint(status.Created.UnixNano(), status.Revision)
-}
-
-func (o *observation) isUpdating() bool { return o.update != nil && !o.update.Over }
-
-func (o *observation) isScheduled() bool {
-	return o.status.Cron != "" && o.status.CronHeld != v1.CronKilled
-}
-
-// hasSucceeded reports whether every instance has succeeded with the job's current revision.
-func (o *observation) hasSucceeded() bool {
-	return !slices.ContainsFunc(o.status.Each, func(i v1.Instance) bool {
-		return i.Task == nil || i.Task.Status != v1.TaskFinished || i.Task.Revision != o.status.Revision
-	})
-}
-
-// mayBeMixed reports whether the last update may have left instances with another configuration
-// than the job's. The diff of an older scheduler does not show those.
-func (o *observation) mayBeMixed() bool {
-	u := o.update
-	if u == nil || u.Revision < o.status.Revision {
-		return false
-	}
-	return u.Revision > o.status.Revision || u.Status != v1.UpdateRolledForward
-}
-
 // plan chooses the action for a new observation of the job, or returns a conflict.
 func (s *step) plan(o observation, rerun bool) (err error) {
 	// Another pipeline may have run the batch job since the last observation. Its result counts,
 	// even if that is a failure, so that the job runs once.
 	shared := s.Action == actionJoin || (s.Action != "" && version(o.status) != version(s.status))
 	s.observation = o
+	s.checked = cmp.Or(s.checked, &o)
 	s.Action, err = s.chooseAction(rerun, shared)
+	switch {
+	case err != nil, s.changesJob(), s.joinsUnknownUpdate():
+		s.revision = 0
+	case s.isUpdating():
+		s.revision = s.update.Revision
+	default:
+		s.revision = s.status.Revision
+	}
 	return err
 }
 
@@ -150,6 +98,8 @@ func (s *step) chooseAction(rerun, shared bool) (string, error) {
 	same := len(s.diff.Lines) == 0
 	active := len(instancesThatAre(s.status, v1.InstanceRunning)) > 0 || s.isScheduled() || s.isUpdating()
 	switch deployed := kindOf(s.status.Service, s.status.Cron); {
+	case s.newDatabase != "" && !active:
+		return actionCreate, nil
 	case s.Kind == kindBatch && same && (active || shared):
 		return actionJoin, nil
 	case s.Kind == kindBatch && same && !rerun && s.hasSucceeded():
@@ -162,7 +112,8 @@ func (s *step) chooseAction(rerun, shared bool) (string, error) {
 		}
 		return "", schedutil.ConflictErrorf(`job %s is active as a %s; to replace it, run "dewar job kill --wait %[1]s" first`, s.Job, deployed)
 	case s.Kind == kindBatch:
-		return "", schedutil.ConflictErrorf(`batch job %s is running with a different configuration; run "dewar job wait %[1]s" or "dewar job kill %[1]s" first`, s.Job)
+		return "", schedutil.ConflictErrorf(`batch job %s is active with a different configuration (%s); run "dewar job wait %[1]s" or "dewar job stop %[1]s" first`,
+			s.Job, jobs.FormatCounts(s.status.Tasks))
 	case s.isUpdating():
 		return s.chooseJoin()
 	case !same, s.Kind == kindService && (len(instancesThatAre(s.status, v1.InstanceStopped)) > 0 || s.mayBeMixed()):
@@ -191,6 +142,11 @@ func (s *step) joinsUnknownUpdate() bool {
 
 func (s *step) changesJob() bool { return s.Action == actionCreate || s.Action == actionUpdate }
 
+// hasVersions reports whether the scheduler can protect the job from being overwritten.
+func (s *step) hasVersions() bool { return s.diff.Version != "" && s.checked.diff.Version != "" }
+
+func (s *step) startsBatch() bool { return s.Kind == kindBatch && s.changesJob() }
+
 // check plans a step, and returns an error if the scheduler would reject it.
 func (d *deployment) check(ctx context.Context, s *step) error {
 	// This request comes first, because it requires the permission to see secrets. Without that, a
@@ -206,6 +162,11 @@ func (d *deployment) check(ctx context.Context, s *step) error {
 	if ok && conflict.Field != "" && s.changesJob() { // without a field, the job is merely active
 		return rejection
 	}
+	// Healthy canaries are not reported yet: they must not be promoted before the batch job has run.
+	if s.isUpdating() && s.update.Paused() && !schedutil.AwaitsPromotion(s.update) && slices.ContainsFunc(d.steps, (*step).startsBatch) {
+		s.State = statePaused
+		return schedutil.UpdateError(s.update)
+	}
 	if s.joinsUnknownUpdate() && slices.ContainsFunc(d.steps, (*step).changesJob) {
 		return schedutil.ConflictErrorf(`an update of %s is in progress, and the scheduler is too old to compare it with the file; run "dewar job wait --ready %[1]s" first`, s.Job)
 	}
@@ -218,7 +179,17 @@ func (d *deployment) plan(ctx context.Context, s *step) error {
 	if err != nil {
 		return err
 	}
-	if err := s.plan(o, d.rerun); err != nil {
+	if s.Kind == kindBatch && o.matchesFile() && o.hasSucceeded() {
+		if o.newDatabase, err = d.findNewDatabase(ctx, o.status); err != nil {
+			return err
+		}
+	}
+	err = s.plan(o, d.rerun)
+	isSuperseded := version(o.status) != version(s.checked.status) && !o.matchesFile()
+	if isSuperseded && (err != nil || !s.hasVersions()) { // otherwise the scheduler decides
+		return errors.Join(schedutil.SupersededError(ctx, d.client, s.Job), err)
+	}
+	if err != nil {
 		return err
 	}
 	if warning := s.warning(); warning != "" && !slices.Contains(s.warned, warning) {
@@ -230,6 +201,9 @@ func (d *deployment) plan(ctx context.Context, s *step) error {
 
 // warning returns what the action undoes or leaves paused, or "".
 func (s *step) warning() string {
+	if s.newDatabase != "" {
+		return fmt.Sprintf("job %s runs again, because the volumes of %s are newer than its success", s.Job, s.newDatabase)
+	}
 	if s.status == nil || s.Kind == kindBatch {
 		return ""
 	}
@@ -272,5 +246,8 @@ func (s *step) describe() string {
 // reused counts the keys that turned out to be spent.
 func (s *step) idempotencyKey(reused int) string {
 	config, _ := json.Marshal(s.spec) // it has been sent already
-	return fmt.Sprintf("run-%.16x-%d", sha256.Sum256(append(config, version(s.status)...)), reused)
+	if s.status != nil {              // not version: the clients of all releases must agree
+		config = fmt.Append(config, s.status.Created.UnixNano(), s.status.Revision)
+	}
+	return fmt.Sprintf("run-%.16x-%d", sha256.Sum256(config), reused)
 }

@@ -6,31 +6,84 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
-const (
-	failureLogLines = 10               // number of log lines that follow the cause of a failure
-	explainTimeout  = 10 * time.Second // limit for reading that cause and those lines
-)
+// maxReadinessRounds limits how often services are awaited again, because one of them was no longer
+// ready when the last had become so.
+const maxReadinessRounds = 5
+
+var errStale = errors.New("the result is unknown")
+
+// watch is Watcher.Watch, except that a status which stays stale counts as an outage.
+func (d *deployment) watch(ctx context.Context, w *schedutil.Watcher, s *step, check schedutil.CheckFunc) error {
+	var stale *v1.Stale
+	var rollout string
+	lastEvidence := time.Now()
+	err := w.Watch(ctx, s.Job, func(status *v1.JobStatus) (bool, time.Duration, error) {
+		if stale == nil || status.Stale == nil || status.Rolling != rollout {
+			lastEvidence = time.Now()
+		}
+		stale = status.Stale
+		rollout = status.Rolling
+		if time.Since(lastEvidence) >= d.client.OutageTimeout {
+			return false, 0, context.DeadlineExceeded
+		}
+		return check(status)
+	})
+	switch {
+	case client.IsNotFound(err):
+		return schedutil.RemovedError(s.Job)
+	case errors.Is(err, context.DeadlineExceeded) && stale != nil:
+		return fmt.Errorf("%w, because the status of %s is %s", errStale, s.Job, text.Printable(stale.String()))
+	}
+	return err
+}
+
+// confirm returns a status that is about the file's configuration: the given one, or a later one. It
+// returns a conflict if another command has replaced that configuration.
+func (d *deployment) confirm(ctx context.Context, s *step, status *v1.JobStatus) (*v1.JobStatus, error) {
+	isOwn := s.confirmed == "" && status.Revision == s.revision && status.NewestRevision == s.revision
+	if !isOwn && version(status) != s.confirmed {
+		o, err := observe(ctx, d.client, s.spec)
+		if err != nil {
+			return nil, err
+		}
+		if !o.matchesFile() {
+			return nil, schedutil.SupersededError(ctx, d.client, s.Job)
+		}
+		if o.diff.MatchesUpdate != nil { // which may yet be rolled back
+			o.status.Rolling = cmp.Or(o.status.Rolling, "an update is ending")
+			return o.status, nil
+		}
+		status = o.status
+	}
+	s.confirmed = version(status)
+	return status, nil
+}
 
 // waitForUpdate waits for the update of a service, and returns an error unless it succeeds.
 func (d *deployment) waitForUpdate(ctx context.Context, s *step) error {
 	display := schedutil.NewProgressDisplay(d.IO, 1, d.JSON)
-	u, err := schedutil.WatchUpdate(ctx, d.client, s.Job, display.Row(0, s.Job))
+	wait := schedutil.UpdateWait{Client: d.client, Revision: s.revision, Show: display.Row(0, s.Job)}
+	err := d.watch(ctx, schedutil.NewWatcher(d.client, 1), s, wait.CheckFunc(ctx))
+	u := wait.Update
 	switch {
 	case err != nil || u == nil:
 		return err
+	case u.Status == v1.UpdateRolledForward && len(u.Unplaced) > 0:
+		s.State = stateFailed
+		return schedutil.FailureErrorf(`the update of %s %s; the other instances have the new version; see "dewar job why %[1]s"`, s.Job, jobs.Skipped(u))
 	case u.Status == v1.UpdateRolledForward:
 		if len(u.Skipped) > 0 {
 			d.IO.Logf("warning: the update of %s %s", s.Job, jobs.Skipped(u))
@@ -52,104 +105,169 @@ func (d *deployment) waitForUpdate(ctx context.Context, s *step) error {
 	return withLog(schedutil.UpdateError(u), cmp.Or(lastLogLines(ctx, d.client, s.Job, f.Instance, f.Task), f.Stderr))
 }
 
-// waitUntilReady waits until services are ready, or one of them fails. It shows progress only for
-// those that are not ready at once.
-func (d *deployment) waitUntilReady(ctx context.Context, services []*step) error {
-	var unready []*step
-	for _, s := range services {
-		status, err := d.client.JobStatus(ctx, s.Job)
+// waitWhileStarting gives the services among steps one chance to become ready. It does not judge them,
+// because they may depend on the update that follows.
+func (d *deployment) waitWhileStarting(ctx context.Context, steps []*step) error {
+	start := time.Now()
+	for _, s := range steps {
+		if s.Kind != kindService || s.State == stateReady || s.startAwaited {
+			continue
+		}
+		s.startAwaited = true
+		timeout := time.Duration(updateConfig(s.spec).StartTimeout)
+		display := schedutil.NewProgressDisplay(d.IO, 1, d.JSON)
+		var delay schedutil.DelayNote
+		err := d.watch(ctx, schedutil.NewWatcher(d.client, 1), s, func(status *v1.JobStatus) (bool, time.Duration, error) {
+			if time.Since(start) >= timeout || !isStarting(status, timeout, time.Now()) {
+				return true, 0, nil
+			}
+			display.Update(0, s.Job, delay.AddTo(ctx, d.client, status, jobs.ComputeProgress(status, jobs.Serving, nil)))
+			return false, 0, nil
+		})
 		if err != nil {
 			return err
 		}
-		s.State = stateReady
-		if p := jobs.ComputeProgress(status, jobs.Serving, nil); !p.Done() || p.Failed != "" {
-			s.State = stateStarted
-			unready = append(unready, s)
+	}
+	return nil
+}
+
+// waitUntilReady waits until services are ready at the same time, or one of them fails.
+func (d *deployment) waitUntilReady(ctx context.Context, services []*step) error {
+	for range maxReadinessRounds {
+		pending, err := d.omitStillReady(ctx, services)
+		if err != nil {
+			return err
+		}
+		var waited atomic.Bool
+		display := schedutil.NewProgressDisplay(d.IO, len(pending), d.JSON)
+		w := schedutil.NewWatcher(d.client, len(pending))
+		group, ctx := errgroup.WithContext(ctx)
+		for i, s := range pending {
+			group.Go(func() error {
+				return d.waitForService(ctx, w, s, func(p jobs.Progress) {
+					if !p.Done() {
+						waited.Store(true)
+					}
+					display.Update(i, s.Job, p)
+				})
+			})
+		}
+		if err := group.Wait(); err != nil || !waited.Load() || len(services) == 1 {
+			return err
 		}
 	}
-	display := schedutil.NewProgressDisplay(d.IO, len(unready), d.JSON)
-	group, ctx := errgroup.WithContext(ctx)
-	for i, s := range unready {
-		timeout := cmdutil.Duration(cmp.Or(s.spec.Update, new(task.DefaultUpdateConfig())).StartTimeout)
-		group.Go(func() error {
-			return d.waitFor(ctx, s, jobs.Serving, cmp.Or(d.timeout, timeout), display.Row(i, s.Job))
-		})
+	return schedutil.FailureErrorf(`the services were never ready at the same time; see "dewar job why"`)
+}
+
+// omitStillReady returns the services without those that were found ready, and still are. It requires
+// one request for each environment.
+func (d *deployment) omitStillReady(ctx context.Context, services []*step) (pending []*step, err error) {
+	lists := map[string][]v1.Job{} // by pattern
+	for _, s := range services {
+		pattern := s.spec.Role + "/" + s.spec.Environment + "/*"
+		if s.State == stateReady && lists[pattern] == nil {
+			if lists[pattern], err = d.client.ListJobs(ctx, pattern); err != nil {
+				return nil, err
+			}
+		}
+		if s.State != stateReady || !slices.ContainsFunc(lists[pattern], s.isStillReady) {
+			s.State = stateStarted
+			pending = append(pending, s)
+		}
 	}
-	return group.Wait()
+	return pending, nil
+}
+
+func (s *step) isStillReady(j v1.Job) bool {
+	if j.Key != s.Job || j.NewestRevision == 0 || j.Stale != nil || version(&v1.JobStatus{Job: j}) != s.confirmed {
+		return false
+	}
+	return j.Health.Ready == j.Instances && j.Health.CrashLooping == 0
+}
+
+// waitForService waits until a service has proved that it works.
+func (d *deployment) waitForService(ctx context.Context, w *schedutil.Watcher, s *step, show func(jobs.Progress)) error {
+	r := readiness{spec: s.spec}
+	var v verdict
+	var delay schedutil.DelayNote
+	var watchedAsOf, notice string
+	err := d.watch(ctx, w, s, func(status *v1.JobStatus) (bool, time.Duration, error) {
+		status, err := d.confirm(ctx, s, status)
+		if err == nil && version(status) != watchedAsOf {
+			watchedAsOf = version(status)
+			r.watched, err = d.readRevisionsToWatch(ctx, s, status)
+		}
+		if err != nil {
+			return false, 0, err
+		}
+		v = r.judge(status, time.Now())
+		notice = cmp.Or(notice, v.notice)
+		if v.CrashLoop != "" && v.failure == "" {
+			v.Summary += "; " + notice
+		}
+		show(delay.AddTo(ctx, d.client, status, v.Progress))
+		return v.Done() || v.failure != "" || (v.overdue && d.timeout == 0), v.recheck, nil
+	})
+	timeout := updateConfig(s.spec).StartTimeout
+	switch {
+	case err != nil && !errors.Is(err, context.DeadlineExceeded):
+		return err
+	case v.failure != "":
+		s.State = stateFailed
+		return withFailureLog(ctx, d.client, schedutil.FailureErrorf(`%s; see "dewar job why %s"`, v.failure, s.Job), v.Blocking)
+	case v.overdue && v.Rollout != "":
+		return fmt.Errorf(`timed out after %s waiting for the rollout of job %s (%s); see "dewar job status %[2]s"`, timeout, s.Job, v.Rollout)
+	case v.overdue:
+		s.State = stateFailed
+		const format = `job %s is not ready within %s (start_timeout): %d of %s ready with this version; see "dewar job why %[1]s"`
+		return withCause(ctx, d.client, schedutil.FailureErrorf(format, s.Job, timeout, v.Reached, text.Count(v.Wanted, "instance")), v.Blocking)
+	}
+	return d.conclude(ctx, s, stateReady, v.Progress, err)
+}
+
+// readRevisionsToWatch requests the arguments of revisionsToWatch.
+func (d *deployment) readRevisionsToWatch(ctx context.Context, s *step, status *v1.JobStatus) (map[int]bool, error) {
+	list, err := d.client.ListRevisions(ctx, s.Job)
+	if client.IsNotFound(err) { // the scheduler is too old to know
+		return map[int]bool{status.Revision: s.explicitWatch}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	updates, err := d.client.ListUpdates(ctx, s.Job)
+	return revisionsToWatch(list.Revisions, updates, s.explicitWatch), err
 }
 
 func (d *deployment) waitForSuccess(ctx context.Context, s *step) error {
 	display := schedutil.NewProgressDisplay(d.IO, 1, d.JSON)
-	return d.waitFor(ctx, s, jobs.Finished, d.timeout, display.Row(0, s.Job))
+	var p jobs.Progress
+	var delay schedutil.DelayNote
+	err := d.watch(ctx, schedutil.NewWatcher(d.client, 1), s, func(status *v1.JobStatus) (bool, time.Duration, error) {
+		status, err := d.confirm(ctx, s, status)
+		if err != nil {
+			return false, 0, err
+		}
+		p = jobs.ComputeProgress(status, jobs.Finished, nil)
+		display.Update(0, s.Job, delay.AddTo(ctx, d.client, status, p))
+		return p.Done(), 0, nil
+	})
+	return d.conclude(ctx, s, stateSucceeded, p, err)
 }
 
-// waitFor waits for the job of a step to reach a goal. Its error ends with the cause and the log of
-// an instance that has not.
-func (d *deployment) waitFor(ctx context.Context, s *step, goal jobs.Goal, timeout cmdutil.Duration, show func(jobs.Progress)) error {
-	waiter := schedutil.ChangeOptions{Timeout: timeout}
-	p, err := waiter.WaitForJob(ctx, d.client, schedutil.Target{Key: s.Job}, goal, show)
+// conclude returns the result of a wait that has ended with err, and moves the step to the given state
+// if that is a success.
+func (d *deployment) conclude(ctx context.Context, s *step, state string, p jobs.Progress, err error) error {
 	switch {
-	case err == nil && p.Failed == "" && goal == jobs.Finished:
-		s.State = stateSucceeded
-		return nil
-	case err == nil && p.Failed == "":
-		s.State = stateReady
-		return nil
-	case errors.Is(ctx.Err(), context.Canceled):
+	case errors.Is(err, context.DeadlineExceeded):
+		err = fmt.Errorf(`timed out after %v waiting for job %s (%s); see "dewar job why %[2]s"`, &d.timeout, s.Job, cmp.Or(p.Summary, "no response"))
+	case err != nil:
 		return err
-	case err == nil:
+	case p.Failed != "":
 		s.State = stateFailed
 		err = &cmdutil.ExitError{Code: schedutil.TaskExitCodes[p.Failed], Err: fmt.Errorf("job %s is %s", s.Job, p.Failed)}
-	case p.CrashLoop != "":
-		s.State = stateFailed
+	default:
+		s.State = state
+		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), explainTimeout)
-	defer cancel()
-	i := p.Blocking
-	if i == nil || i.Task == nil {
-		return err
-	}
-	if p.CrashLoop == "" { // whose description includes the cause
-		if cause := schedutil.InstanceCause(ctx, d.client, s.Job, i.Instance); cause != "" {
-			err = fmt.Errorf("%w\ninstance %d: %s", err, i.Instance, cause)
-		}
-	}
-	id := i.Task.ID
-	if h := i.Health; h != nil && h.CrashLoop && h.LastFailure != nil {
-		id = h.LastFailure.Task
-	}
-	return withLog(err, lastLogLines(ctx, d.client, s.Job, i.Instance, id))
-}
-
-// lastLogLines returns the end of the log of an instance's current or previous task. It returns ""
-// if that cannot be read, for example because the host has no observer.
-func lastLogLines(ctx context.Context, c *client.Client, key string, instance int, taskID string) string {
-	ctx, cancel := context.WithTimeout(ctx, explainTimeout)
-	defer cancel()
-	for _, previous := range []bool{false, true} {
-		var lines []v1.LogLine
-		query := v1.LogQuery{Instances: []int{instance}, Lines: new(failureLogLines), Previous: previous}
-		err := c.Logs(ctx, key, query, func(batch *v1.LogBatch) error {
-			lines = append(lines, batch.Lines...)
-			return nil
-		})
-		lines = slices.DeleteFunc(lines, func(l v1.LogLine) bool { return l.Task != taskID })
-		if err != nil || len(lines) == 0 {
-			continue
-		}
-		var b strings.Builder
-		for _, l := range lines {
-			fmt.Fprintf(&b, "%s: %s\n", l.Process, l.Line)
-		}
-		return b.String()
-	}
-	return ""
-}
-
-// withLog appends lines of a log to an error.
-func withLog(err error, log string) error {
-	for line := range strings.Lines(log) {
-		err = fmt.Errorf("%w\n  | %s", err, strings.TrimSuffix(line, "\n"))
-	}
-	return err
+	return withCause(ctx, d.client, err, p.Blocking)
 }

@@ -7,14 +7,15 @@ import (
 	"io/fs"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/taskfile"
+	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/task/file"
 )
@@ -31,7 +32,7 @@ type JobLoader struct {
 	Getenv   func(string) string
 	Bindings []string // NAME=VALUE
 
-	FileOrder bool // return jobs in the order of the file, not of the keys that select them
+	stdin []byte // kept, because a command may parse its file twice
 }
 
 // NewJobLoader returns a loader that prints warnings to the stderr of streams.
@@ -50,6 +51,9 @@ func (l *JobLoader) parse(path string) (*file.File, map[string]string, error) {
 		return nil, nil, cmdutil.UsageError(err)
 	}
 	f, err := l.Files.Load(path, bindings)
+	if errors.Is(err, fs.ErrNotExist) && path == "-" {
+		f, err = l.parseStdin(bindings)
+	}
 	if errors.Is(err, fs.ErrNotExist) && filepath.Ext(path) == "" {
 		err = fmt.Errorf("%w; this command requires the file that defines the job, optionally followed by its key", err)
 	}
@@ -57,6 +61,29 @@ func (l *JobLoader) parse(path string) (*file.File, map[string]string, error) {
 		return nil, nil, &FileError{err}
 	}
 	return f, bindings, nil
+}
+
+func (l *JobLoader) parseStdin(bindings map[string]string) (f *file.File, err error) {
+	if l.stdin == nil {
+		l.stdin, err = safefile.ReadAllLimited(l.Files.IO.In, file.MaxSize)
+	}
+	if err == nil {
+		f, err = l.Files.Parse("stdin", l.stdin, bindings)
+	}
+	if err != nil {
+		return nil, cmdutil.UsageError(err)
+	}
+	return f, nil
+}
+
+// withoutClusters removes the cluster from each job key that has one.
+func withoutClusters(keys []string) []string {
+	for i, key := range keys {
+		if strings.Count(key, "/") == 3 {
+			_, keys[i], _ = strings.Cut(key, "/")
+		}
+	}
+	return keys
 }
 
 // Keys returns the keys of the jobs in a file, without validating the jobs.
@@ -82,63 +109,76 @@ func (l *JobLoader) ParseInstances(path, arg string) (Selector, error) {
 	if err != nil || len(keys) == 0 { // Load explains an invalid file
 		return Selector{}, err
 	}
-	for i, key := range keys {
-		if strings.Count(key, "/") == 3 {
-			_, keys[i], _ = strings.Cut(key, "/")
-		}
-	}
-	t, err := MatchName(arg, keys)
+	t, err := MatchName(arg, withoutClusters(keys))
 	return Selector{Pattern: t.Key, Instances: t.Instances}, err
 }
 
-// Load returns the jobs of a file that keys name, or all of them if keys is empty.
-func (l *JobLoader) Load(path string, keys []string) ([]*task.Job, error) {
+// Selection holds the selected jobs of a file.
+type Selection struct {
+	Jobs          []*task.Job
+	ExplicitWatch []*task.Job // see file.Contents
+	FileKeys      []string    // of all jobs in the file, in its order and without clusters
+}
+
+// Select returns the jobs of a file that keys name, or all of them if keys is empty.
+func (l *JobLoader) Select(path string, keys []string) (Selection, error) {
 	f, bindings, err := l.parse(path)
 	if err != nil {
-		return nil, err
+		return Selection{}, err
 	}
+	s := Selection{Jobs: []*task.Job{}}
 	if len(keys) > 0 {
+		s.FileKeys = withoutClusters(f.Keys(bindings))
 		f = f.Only(keys...)
 	}
 	checked, err := f.Jobs(bindings)
 	if err != nil {
-		return nil, &FileError{cmdutil.UsageError(err)}
+		return Selection{}, &FileError{cmdutil.UsageError(err)}
 	}
 	l.Files.IO.PrintWarnings(launch.UnusedBindings(bindings, checked.Variables))
 	for _, warning := range checked.Warnings {
 		l.Files.IO.Logf("%s", taskfile.NewDiagnostic(path, warning).Format(path, "warning: "))
 	}
-	loaded := []*task.Job{}
+	s.ExplicitWatch = checked.ExplicitWatch
 	for _, entry := range checked.Entries {
-		loaded = append(loaded, entry.Job)
+		s.Jobs = append(s.Jobs, entry.Job)
+		if len(keys) == 0 {
+			s.FileKeys = append(s.FileKeys, client.JobKey(entry.Job))
+		}
 	}
-	if l.FileOrder && len(keys) > 1 {
-		order := f.Keys(bindings)
-		slices.SortFunc(loaded, func(a, b *task.Job) int { return slices.Index(order, a.Key()) - slices.Index(order, b.Key()) })
-		loaded = slices.Compact(loaded)
-	}
-	return loaded, nil
+	return s, nil
 }
 
-// LoadPinned is like Load, but pins each image in a registry to the current digest of its tag, as
-// the scheduler requires. Jobs with the same tag get the same digest.
+// Load is like Select, but returns only the jobs.
+func (l *JobLoader) Load(path string, keys []string) ([]*task.Job, error) {
+	s, err := l.Select(path, keys)
+	return s.Jobs, err
+}
+
+// LoadPinned is Load followed by PinImages.
 func (l *JobLoader) LoadPinned(ctx context.Context, path string, keys []string) ([]*task.Job, error) {
 	loaded, err := l.Load(path, keys)
 	if err != nil {
 		return nil, err
 	}
+	return loaded, l.PinImages(ctx, loaded)
+}
+
+// PinImages pins each image in a registry to the current digest of its tag, as the scheduler
+// requires. Jobs with the same tag get the same digest.
+func (l *JobLoader) PinImages(ctx context.Context, loaded []*task.Job) (err error) {
 	digests := map[string]string{}
 	for _, job := range loaded {
 		for _, image := range job.Task.UnboundImages() {
 			if digests[image] == "" {
 				if digests[image], err = l.resolveDigest(ctx, image); err != nil {
-					return nil, err
+					return err
 				}
 			}
 			job.Task.BindImage(image, digests[image])
 		}
 	}
-	return loaded, nil
+	return nil
 }
 
 func (l *JobLoader) resolveDigest(ctx context.Context, image string) (string, error) {

@@ -79,6 +79,8 @@ type Target struct {
 	Instances []int // empty means all
 	Short     bool  // the argument was a short name
 	Broad     bool  // the argument was a pattern that selects several jobs to change
+
+	Revision int // the v1.Done.Revision of the change to wait for; 0 if any will do
 }
 
 // String returns the full key, followed by the selected instances.
@@ -87,15 +89,6 @@ func (t Target) String() string {
 		return t.Key
 	}
 	return t.Key + "/" + jobs.FormatRanges(t.Instances)
-}
-
-// Keys returns the job keys of targets.
-func Keys(targets []Target) []string {
-	keys := make([]string, len(targets))
-	for i, t := range targets {
-		keys[i] = t.Key
-	}
-	return keys
 }
 
 // Filter returns the selected instances among all instances of the job. It modifies all.

@@ -80,21 +80,25 @@ func (d *ProgressDisplay) Update(i int, label string, p jobs.Progress) {
 // that is refreshed. For a pending one, the leader evaluates every agent.
 const delayInterval = 3 * time.Second
 
-// delayNote explains why a job makes no progress.
-type delayNote struct {
+// DelayNote explains why a job makes no progress.
+type DelayNote struct {
 	task   string
 	next   time.Time // when to refresh the reason
 	reason string
 }
 
-// addTo returns p with the reason in its summary, if there is one.
-func (n *delayNote) addTo(ctx context.Context, c *client.Client, status *v1.JobStatus, p jobs.Progress) jobs.Progress {
+// AddTo returns p with the reason in its summary, if there is one.
+func (n *DelayNote) AddTo(ctx context.Context, c *client.Client, status *v1.JobStatus, p jobs.Progress) jobs.Progress {
+	if status.Stale != nil {
+		p.Summary += "; " + text.Printable(status.Stale.String())
+		return p
+	}
 	t := delayedTask(status)
 	if t == nil {
 		return p
 	}
 	if id := t.ID + t.Status; id != n.task {
-		*n = delayNote{task: id, next: time.Now().Add(delayInterval)}
+		*n = DelayNote{task: id, next: time.Now().Add(delayInterval)}
 	}
 	if !time.Now().Before(n.next) {
 		n.reason = t.Message
@@ -124,9 +128,14 @@ func delayedTask(status *v1.JobStatus) (unready *v1.Task) {
 	return unready
 }
 
+// ExplainTimeout limits a request that only adds detail to a message.
+const ExplainTimeout = 10 * time.Second
+
 // InstanceCause explains the state of an instance in one line. It returns "" if the scheduler does
 // not respond, because the cause only adds detail to another message.
 func InstanceCause(ctx context.Context, c *client.Client, key string, instance int) string {
+	ctx, cancel := context.WithTimeout(ctx, ExplainTimeout)
+	defer cancel()
 	why, err := c.ExplainJob(ctx, key, instance)
 	if err != nil || len(why.Instances) == 0 {
 		return ""

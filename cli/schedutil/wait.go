@@ -1,10 +1,10 @@
 package schedutil
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"os/signal"
 	"time"
@@ -26,18 +26,30 @@ const DefaultWaitTimeout = 10 * time.Minute
 
 // ChangeOptions are the options shared by commands that change jobs.
 type ChangeOptions struct {
-	Client ClientFunc
 	Printer
 	Wait    bool
 	Timeout cmdutil.Duration // 0 means no limit
 	Confirm Confirmation
 
+	newClient   ClientFunc
 	timeoutFlag *pflag.Flag // nil if the command has none
 }
 
 // NewChangeOptions returns options that print text and do not wait.
 func NewChangeOptions(streams *cmdutil.IOStreams, newClient ClientFunc) ChangeOptions {
-	return ChangeOptions{Client: newClient, Printer: Printer{IO: streams}}
+	return ChangeOptions{newClient: newClient, Printer: Printer{IO: streams}}
+}
+
+// Client returns a client for the scheduler, which outlasts outages if the command waits.
+func (o *ChangeOptions) Client() (*client.Client, error) {
+	c, err := o.newClient()
+	if err == nil && o.Wait {
+		c.OutageTimeout = OutageTimeout
+		if o.timeoutGiven() && o.Timeout > 0 {
+			c.OutageTimeout = time.Duration(o.Timeout)
+		}
+	}
+	return c, err
 }
 
 // AddFlags adds --wait, --timeout and --json to cmd.
@@ -82,6 +94,7 @@ func (o *ChangeOptions) ChangeTargets(c *client.Client, targets []Target, change
 		if err != nil {
 			return err
 		}
+		t.Revision = done.Revision
 		changed = append(changed, t)
 		return o.PrintChange(done)
 	})
@@ -126,12 +139,17 @@ func (o *ChangeOptions) WaitForJobs(ctx context.Context, c *client.Client, targe
 	defer stop()
 	display := NewProgressDisplay(o.IO, len(targets), o.JSON)
 	progress := make([]jobs.Progress, len(targets))
-	errs := cmdutil.Parallel(len(targets), func(i int) (err error) {
-		progress[i], err = o.WaitForJob(ctx, c, targets[i], goal, display.Row(i, targets[i].Key))
+	w := NewWatcher(c, len(targets))
+	err := w.forEach(ctx, func(ctx context.Context, i int) (err error) {
+		progress[i], err = o.waitForJob(ctx, w, targets[i], goal, display.Row(i, targets[i].Key))
 		return err
 	})
-	if err := JoinDistinct(errs...); err != nil {
-		return err
+	if err != nil {
+		command := "dewar job wait"
+		if goal != jobs.Terminated && goal != jobs.Finished {
+			command += " --ready"
+		}
+		return explainOutage(err, command, targets)
 	}
 	for _, p := range progress {
 		if code, failed := TaskExitCodes[p.Failed]; failed {
@@ -141,30 +159,74 @@ func (o *ChangeOptions) WaitForJobs(ctx context.Context, c *client.Client, targe
 	return nil
 }
 
-// WaitForJob waits for one job to reach goal, and calls show with its progress. An instance that has
+// explainOutage adds the command with which to continue, if a wait has given up on the scheduler.
+func explainOutage(err error, command string, targets []Target) error {
+	if !errors.Is(err, client.ErrUnavailable) {
+		return err
+	}
+	keys := "KEY..."
+	if len(targets) == 1 {
+		keys = targets[0].String()
+	}
+	return fmt.Errorf("%w\nthe result is unknown; when the scheduler is back, run \"%s %s\"", err, command, keys)
+}
+
+// waitForJob waits for one job to reach goal, and calls show with its progress. An instance that has
 // terminated unsuccessfully is not an error; see Progress.Failed.
-func (o *ChangeOptions) WaitForJob(ctx context.Context, c *client.Client, t Target, goal jobs.Goal, show func(jobs.Progress)) (jobs.Progress, error) {
+func (o *ChangeOptions) waitForJob(ctx context.Context, w *Watcher, t Target, goal jobs.Goal, show func(jobs.Progress)) (jobs.Progress, error) {
 	ctx, restartTimeout, stop := o.withTimeout(ctx)
 	defer stop()
 	var p jobs.Progress
-	var delay delayNote
+	var delay DelayNote
+	var created time.Time
 	rollout := ""
-	err := WatchJob(ctx, c, t.Key, func(status *v1.JobStatus) (bool, error) {
+	err := w.Watch(ctx, t.Key, func(status *v1.JobStatus) (bool, time.Duration, error) {
+		created = cmp.Or(created, status.Created)
+		if t.isSuperseded(status, created, goal) {
+			return false, 0, SupersededError(ctx, w.client, t.Key)
+		}
 		p = jobs.ComputeProgress(status, goal, t.Instances)
-		show(delay.addTo(ctx, c, status, p))
+		show(delay.AddTo(ctx, w.client, status, p))
 		if goal == jobs.Restarted && status.Rolling != rollout && !o.timeoutGiven() {
 			rollout = status.Rolling
 			restartTimeout()
 		}
-		return p.Done() || p.CrashLoop != "" || p.RestartFailure != "", nil
+		return p.Done() || p.CrashLoop != "" || p.RestartFailure != "", 0, nil
 	})
 	if client.IsNotFound(err) && goal == jobs.Terminated {
 		return p, nil // a killed job that never had a task is deleted immediately
 	}
-	if client.IsNotFound(err) && goal == jobs.Finished { // removed before its last status could be read
-		return p, ConflictErrorf("job %s was removed while waiting for it, so its result is unknown", t.Key)
+	if client.IsNotFound(err) && goal == jobs.Finished {
+		return p, RemovedError(t.Key)
 	}
 	return p, o.jobWaitError(t.Key, p, err)
+}
+
+// isSuperseded reports whether a status is no longer about the target's revision. created is from the
+// first status of the wait.
+func (t Target) isSuperseded(status *v1.JobStatus, created time.Time, goal jobs.Goal) bool {
+	switch {
+	case t.Revision == 0 || status.NewestRevision == 0:
+		return false
+	case goal == jobs.Restarted && status.NewestRevision == status.Revision: // a mere change of settings lets it continue
+		return false
+	}
+	return status.NewestRevision != t.Revision || !status.Created.Equal(created)
+}
+
+// SupersededError returns the conflict for a job that another command has changed, and names its user.
+func SupersededError(ctx context.Context, c *client.Client, key string) error {
+	author := ""
+	if list, err := c.ListRevisions(ctx, key); err == nil && len(list.Revisions) > 0 { // it only adds detail
+		newest := list.Revisions[0]
+		author = fmt.Sprintf(" by %s (revision %d)", text.Printable(cmp.Or(newest.By, "another command")), newest.Revision)
+	}
+	return ConflictErrorf(`job %s was changed%s while this command was running; see "dewar job revisions %[1]s"`, key, author)
+}
+
+// RemovedError returns the conflict for a job that was removed before its last status could be read.
+func RemovedError(key string) error {
+	return ConflictErrorf("job %s was removed while waiting for it, so its result is unknown", key)
 }
 
 func (o *ChangeOptions) jobWaitError(key string, p jobs.Progress, err error) error {
@@ -184,51 +246,4 @@ func (o *ChangeOptions) jobWaitError(key string, p jobs.Progress, err error) err
 		return FailureErrorf(`%s; the scheduler keeps retrying, see "dewar job why %s"`, p.CrashLoop, key)
 	}
 	return nil
-}
-
-// watchDelay lets a burst of events cause only one status request.
-const watchDelay = 100 * time.Millisecond
-
-var errStatusOutdated = errors.New("the status is outdated")
-
-// WatchJob calls check with the status of a job, and again after each of the job's events, until
-// check returns true or an error. While an instance is pending or unready, it also calls check
-// every delayInterval, because the reason for that changes without an event.
-func WatchJob(ctx context.Context, c *client.Client, key string, check func(*v1.JobStatus) (bool, error)) (err error) {
-	defer func() {
-		if errors.Is(err, context.Canceled) && errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
-			err = context.DeadlineExceeded
-		}
-	}()
-	for {
-		status, err := c.JobStatus(ctx, key)
-		if err != nil {
-			return err
-		}
-		if done, err := check(status); done || err != nil {
-			return err
-		}
-		if err := waitForEvent(ctx, c, status); err != nil {
-			return err
-		}
-		select {
-		case <-time.After(watchDelay):
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-}
-
-// waitForEvent returns when it is time to read a job's status again.
-func waitForEvent(ctx context.Context, c *client.Client, status *v1.JobStatus) error {
-	if delayedTask(status) != nil {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, delayInterval, errStatusOutdated)
-		defer cancel()
-	}
-	err := c.Follow(ctx, status.Cursor, status.Key, func(v1.Event) error { return errStatusOutdated })
-	if errors.Is(err, errStatusOutdated) || errors.Is(context.Cause(ctx), errStatusOutdated) || client.StatusCode(err) == http.StatusGone {
-		return nil
-	}
-	return err
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
@@ -16,15 +17,18 @@ import (
 // WaitForRollouts waits for the updates or reverts to which the scheduler has given these responses,
 // if o.Wait is set. If one replaced no task and proves nothing, it waits for readiness instead.
 func (o *ChangeOptions) WaitForRollouts(ctx context.Context, c *client.Client, responses []*v1.Done) error {
-	var updated []string
-	var unproven []Target
+	var updated, unproven []Target
 	for _, done := range responses {
-		if done.Unproven {
-			unproven = append(unproven, Target{Key: done.Job})
-		} else {
-			updated = append(updated, done.Job)
+		t := Target{Key: done.Job, Revision: done.Revision}
+		switch {
+		case done.Unproven:
+			unproven = append(unproven, t)
+		case !done.Unchanged:
+			updated = append(updated, t)
 		}
 	}
+	ctx, _, stop := o.withTimeout(ctx) // for both waits together
+	defer stop()
 	err := o.WaitForUpdates(ctx, c, updated, v1.UpdateRolledForward)
 	if err != nil || len(unproven) == 0 {
 		return err
@@ -35,9 +39,9 @@ func (o *ChangeOptions) WaitForRollouts(ctx context.Context, c *client.Client, r
 	return o.WaitForJobs(ctx, c, unproven, jobs.Settled)
 }
 
-// WaitForUpdates waits until the latest update of each job has finished or is paused, if o.Wait is
+// WaitForUpdates waits until the update of each target has finished or is paused, if o.Wait is
 // set. It returns an error unless each update then has one of the wanted statuses.
-func (o *ChangeOptions) WaitForUpdates(ctx context.Context, c *client.Client, keys []string, wanted ...string) error {
+func (o *ChangeOptions) WaitForUpdates(ctx context.Context, c *client.Client, targets []Target, wanted ...string) error {
 	if !o.Wait {
 		return nil
 	}
@@ -45,35 +49,63 @@ func (o *ChangeOptions) WaitForUpdates(ctx context.Context, c *client.Client, ke
 	defer stopSignals()
 	ctx, _, stop := o.withTimeout(ctx)
 	defer stop()
-	display := NewProgressDisplay(o.IO, len(keys), o.JSON)
-	return JoinDistinct(cmdutil.Parallel(len(keys), func(i int) error {
-		latest, err := WatchUpdate(ctx, c, keys[i], display.Row(i, keys[i]))
+	display := NewProgressDisplay(o.IO, len(targets), o.JSON)
+	w := NewWatcher(c, len(targets))
+	err := w.forEach(ctx, func(ctx context.Context, i int) error {
+		t := targets[i]
+		wait := UpdateWait{Client: c, Revision: t.Revision, Show: display.Row(i, t.Key)}
+		err := w.Watch(ctx, t.Key, wait.CheckFunc(ctx))
 		switch {
 		case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-			return fmt.Errorf(`stopped waiting for the update of %s, which continues; see "dewar update status %[1]s"`, keys[i])
+			return fmt.Errorf(`stopped waiting for the update of %s, which continues; see "dewar update status %[1]s"`, t.Key)
 		case err != nil:
 			return WithExitCode(err)
-		case latest == nil || slices.Contains(wanted, latest.Status):
+		case wait.Update == nil || slices.Contains(wanted, wait.Update.Status):
 			return nil
 		}
-		return UpdateError(latest)
-	})...)
+		return UpdateError(wait.Update)
+	})
+	return explainOutage(err, "dewar update status", targets)
 }
 
-// WatchUpdate calls show with the progress of a job's latest update, and returns that update when it
-// has finished or is paused. It returns nil if the job has never been updated.
-func WatchUpdate(ctx context.Context, c *client.Client, key string, show func(jobs.Progress)) (latest *v1.Update, err error) {
-	var delay delayNote
-	err = WatchJob(ctx, c, key, func(status *v1.JobStatus) (bool, error) {
-		updates, err := c.ListUpdates(ctx, key)
-		if err != nil || len(updates) == 0 {
-			return true, err
+// UpdateWait follows one update until it has finished or is paused.
+type UpdateWait struct {
+	Client   *client.Client
+	Revision int // of the update; 0, as from an older scheduler, selects the one that is the latest at first
+	Show     func(jobs.Progress)
+
+	Update *v1.Update // as last seen; nil if the change required none
+}
+
+// CheckFunc returns the argument for Watcher.Watch.
+func (w *UpdateWait) CheckFunc(ctx context.Context) CheckFunc {
+	var delay DelayNote
+	return func(status *v1.JobStatus) (bool, time.Duration, error) {
+		updates, err := w.Client.ListUpdates(ctx, status.Key)
+		if err != nil || (w.Update == nil && status.Cron != "") || (w.Revision == 0 && len(updates) == 0) {
+			return true, 0, err
 		}
-		latest = &updates[0]
-		show(delay.addTo(ctx, c, status, jobs.UpdateProgress(latest)))
-		return latest.Over || latest.Paused(), nil
-	})
-	return latest, err
+		if w.Revision == 0 {
+			w.Revision = updates[0].Revision
+		}
+		w.Update = w.find(updates)
+		if w.Update == nil {
+			return false, 0, SupersededError(ctx, w.Client, status.Key)
+		}
+		w.Show(delay.AddTo(ctx, w.Client, status, jobs.UpdateProgress(w.Update)))
+		return w.Update.Over || w.Update.Paused(), 0, nil
+	}
+}
+
+// find returns the awaited update, or nil. Later entries with its revision are requests that changed
+// nothing, or belong to a job that was removed and created again.
+func (w *UpdateWait) find(updates []v1.Update) *v1.Update {
+	for _, u := range slices.Backward(updates) {
+		if u.Revision == w.Revision && (w.Update == nil || w.Update.Steps[0].At.Equal(u.Steps[0].At)) {
+			return &u
+		}
+	}
+	return nil
 }
 
 // AwaitsPromotion reports whether an update is paused only so that a user can promote its healthy

@@ -106,7 +106,7 @@ func runControl(ctx context.Context, opts *controlOptions) error {
 	if err != nil {
 		return err
 	}
-	return opts.WaitForUpdates(ctx, c, schedutil.Keys(changed), opts.action.goal...)
+	return opts.WaitForUpdates(ctx, c, changed, opts.action.goal...)
 }
 
 // checkPromotable returns an error unless resuming the update of a job would move it forward.

@@ -42,6 +42,7 @@ jobs:
   - name: migrate
     role: shop
     environment: dev
+    partition_policy: {reschedule: false} # no second run while its host is unreachable
     task:
       resources: {cpu: 0.1, ram: 64MB, disk: 32MB}
       env:

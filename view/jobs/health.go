@@ -22,9 +22,9 @@ func Ready(t *v1.Task) bool {
 	return t.Status == v1.TaskRunning && !strings.HasPrefix(t.Message, legacyUnready)
 }
 
-// crashLooping reports whether an instance is in a crash loop. An older scheduler only shows
+// CrashLooping reports whether an instance is in a crash loop. An older scheduler only shows
 // that its tasks keep failing.
-func crashLooping(i *v1.Instance) bool {
+func CrashLooping(i *v1.Instance) bool {
 	if i.Health != nil {
 		return i.Health.CrashLoop
 	}

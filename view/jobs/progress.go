@@ -63,9 +63,10 @@ func ComputeProgress(j *v1.JobStatus, goal Goal, only []int) Progress {
 		switch {
 		case goal == Terminated || goal == Finished || i.Wanted != v1.InstanceRunning:
 			reached = status == "" || statusRank(status) >= statusRank(v1.TaskFinished)
+		case j.Stale.Affects(i.Instance):
 		case goal == Up:
 			reached = status == v1.TaskRunning
-		case j.Service && crashLooping(&i):
+		case j.Service && CrashLooping(&i):
 			if p.CrashLoop == "" && j.Rolling == "" { // a restart or an update may be about to replace it
 				p.CrashLoop = describeCrashLoop(j.Key, &i)
 				p.Blocking = &i

@@ -1,0 +1,94 @@
+package job
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/client"
+	"github.com/dewarhq/dewar/task"
+)
+
+// observation is the state of a job on the cluster.
+type observation struct {
+	status *v1.JobStatus // nil if the job does not exist
+	diff   *v1.Diff
+	update *v1.Update // the latest; nil if there is none
+
+	newDatabase string // for a batch job that has succeeded, see findNewDatabase
+}
+
+// observe reads the state of a job. It repeats the requests if the job is revised between them,
+// because one configuration's success must not be taken for another's.
+func observe(ctx context.Context, c *client.Client, spec *task.Job) (observation, error) {
+	var o observation
+	for {
+		status, err := c.JobStatus(ctx, client.JobKey(spec))
+		if err != nil && !client.IsNotFound(err) {
+			return o, err
+		}
+		if o.diff != nil && version(status) == version(o.status) {
+			o.status = status
+			return o, nil
+		}
+		o = observation{status: status}
+		if o.diff, err = c.DiffJob(ctx, spec); err != nil {
+			return o, err
+		}
+		if status == nil || !status.Service {
+			continue
+		}
+		updates, err := c.ListUpdates(ctx, status.Key)
+		if err != nil && !client.IsNotFound(err) {
+			return o, err
+		}
+		if len(updates) > 0 {
+			o.update = &updates[0]
+		}
+	}
+}
+
+// version identifies the revisions of a job, which may be nil. A removed job starts at revision 1 again.
+func version(status *v1.JobStatus) string {
+	if status == nil {
+		return ""
+	}
+	return fmt.Sprint(status.Created.UnixNano(), status.Revision, max(status.Revision, status.NewestRevision))
+}
+
+// matchesFile reports whether the job has the file's configuration, or is being updated to it.
+func (o *observation) matchesFile() bool {
+	switch {
+	case o.status == nil:
+		return false
+	case o.diff.MatchesUpdate != nil:
+		return *o.diff.MatchesUpdate
+	}
+	isLater := func(use v1.RevisionUse) bool { return use.Revision > o.status.Revision }
+	others := o.status.OtherRevisions // the diff has a line for each
+	return len(o.diff.Lines) <= len(others) && !slices.ContainsFunc(others, isLater)
+}
+
+func (o *observation) isUpdating() bool { return o.update != nil && !o.update.Over }
+
+func (o *observation) isScheduled() bool {
+	return o.status.Cron != "" && o.status.CronHeld != v1.CronKilled
+}
+
+// hasSucceeded reports whether every instance has succeeded with the job's current revision.
+func (o *observation) hasSucceeded() bool {
+	return !slices.ContainsFunc(o.status.Each, func(i v1.Instance) bool {
+		return i.Task == nil || i.Task.Status != v1.TaskFinished || i.Task.Revision != o.status.Revision
+	})
+}
+
+// mayBeMixed reports whether the last update may have left instances with another configuration
+// than the job's. The diff of an older scheduler does not show those.
+func (o *observation) mayBeMixed() bool {
+	u := o.update
+	if u == nil || u.Revision < o.status.Revision {
+		return false
+	}
+	return u.Revision > o.status.Revision || u.Status != v1.UpdateRolledForward
+}

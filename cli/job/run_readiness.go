@@ -1,0 +1,219 @@
+package job
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/dewarhq/dewar/internal/text"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/view/jobs"
+)
+
+// crashLoopRecovery is how long a successful attempt may still be reported as a crash loop.
+const crashLoopRecovery = time.Minute
+
+// readiness decides from successive statuses whether a service works. It performs no I/O.
+type readiness struct {
+	spec    *task.Job
+	watched map[int]bool // the revisions whose tasks must stay ready for watch
+
+	start     time.Time // when start_timeout began; it starts over while the service cannot make an attempt
+	instances map[int]*attempts
+}
+
+// attempts is what a wait has seen of one instance.
+type attempts struct {
+	task     string // its newest task, as of the last status
+	isOld    bool   // that task was launched before the wait
+	restarts int    // InstanceHealth.Restarts when the task was first seen
+	retried  bool   // an attempt has begun and failed during the wait
+	excused  bool   // its crash loop has postponed start_timeout
+
+	watchBegan bool
+	failures   int // when the watch began
+}
+
+// verdict is the state of a wait after one status.
+type verdict struct {
+	jobs.Progress
+	failure string        // why the service has failed, or ""
+	overdue bool          // an instance has missed start_timeout
+	recheck time.Duration // until the last watch ends; 0 if none is running
+	notice  string        // when a crash loop makes its next attempt; set once for each instance
+}
+
+func updateConfig(spec *task.Job) *task.UpdateConfig {
+	return cmp.Or(spec.Update, new(task.DefaultUpdateConfig()))
+}
+
+// revisionsToWatch returns the revisions that have not passed watch. Those that were rolled out without
+// one, as to a new service, are exempt unless the file specifies it.
+func revisionsToWatch(revisions []v1.Revision, updates []v1.Update, explicit bool) map[int]bool {
+	watched := map[int]bool{}
+	for _, r := range revisions {
+		watched[r.Revision] = explicit || !r.Complete
+		for _, u := range updates {
+			if r.Complete && u.Revision == r.Revision && u.Touched > len(u.Skipped) {
+				watched[r.Revision] = u.Failed > 0
+			}
+		}
+	}
+	return watched
+}
+
+// judge returns the verdict for a status that was read at now.
+func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
+	v := verdict{Progress: jobs.ComputeProgress(status, jobs.Serving, nil)}
+	config := updateConfig(r.spec)
+	if r.instances == nil {
+		r.instances = map[int]*attempts{}
+		r.start = now
+	}
+	if status.Stale != nil {
+		r.postpone(now)
+	}
+	var watch time.Duration
+	unproven := 0
+	for n := range status.Each {
+		i := &status.Each[n]
+		if i.Wanted != v1.InstanceRunning || i.Task == nil || status.Stale.Affects(n) {
+			continue
+		}
+		a := r.track(i)
+		if r.watched[i.Task.Revision] {
+			watch = time.Duration(config.Watch)
+		}
+		isOutdated := func(use v1.RevisionUse) bool { return slices.Contains(use.Instances, n) }
+		switch {
+		case a.watchBegan && failuresOf(i)-a.failures > config.MaxPerInstanceFailures:
+			v.failure = fmt.Sprintf("instance %s/%d failed within %s (watch)%s", status.Key, n, config.Watch, describeLastFailure(i))
+		case jobs.CrashLooping(i) && a.retried && status.Rolling == "":
+			v.failure = fmt.Sprintf("instance %s/%d is in a crash loop%s; the scheduler keeps retrying", status.Key, n, describeLastFailure(i))
+		case jobs.CrashLooping(i):
+			v.notice = cmp.Or(v.notice, r.awaitAttempt(i, a, now))
+		case i.Task.Status == v1.TaskKilling: // its successor cannot start yet
+			r.postpone(now)
+		case !jobs.Ready(i.Task) && !jobs.Ready(i.Older):
+		case slices.ContainsFunc(status.OtherRevisions, isOutdated):
+			unproven++
+		case r.watched[i.Task.Revision]:
+			if remaining := a.remainingWatch(i, watch, cmp.Or(status.Time, now)); remaining > 0 {
+				v.recheck = max(v.recheck, remaining)
+				unproven++
+			}
+		}
+		if v.failure != "" {
+			v.Blocking = i
+			return v
+		}
+	}
+	v.Reached = max(0, v.Reached-unproven)
+	if v.recheck > 0 {
+		v.Summary += fmt.Sprintf("; must stay ready for %s (watch)", config.Watch)
+	}
+	v.overdue = !v.Done() && now.Sub(r.start)-watch >= time.Duration(config.StartTimeout)
+	return v
+}
+
+// postpone makes start_timeout begin no earlier than start.
+func (r *readiness) postpone(start time.Time) {
+	if start.After(r.start) {
+		r.start = start
+	}
+}
+
+// track records the status of an instance. An attempt is a task, or a run of a process in one.
+func (r *readiness) track(i *v1.Instance) *attempts {
+	restarts := cmp.Or(i.Health, &v1.InstanceHealth{}).Restarts
+	a := r.instances[i.Instance]
+	switch {
+	case a == nil:
+		a = &attempts{task: i.Task.ID, isOld: i.Task.Agent != "", restarts: restarts}
+		r.instances[i.Instance] = a
+	case a.task != i.Task.ID:
+		a.retried = a.retried || !a.isOld || i.Task.Ancestor != a.task
+		a.task = i.Task.ID
+		a.isOld = false
+		a.restarts = restarts
+	case failuresOf(i) > a.restarts+1: // the first failure is that of a run that had begun already
+		a.retried = true
+	}
+	return a
+}
+
+// awaitAttempt keeps the backoff of a crash loop from counting toward start_timeout. The first call for
+// an instance returns when its next attempt is due.
+func (r *readiness) awaitAttempt(i *v1.Instance, a *attempts, now time.Time) string {
+	var backoff task.Duration
+	due := "an attempt is in progress"
+	switch {
+	case i.Task.Status == v1.TaskThrottled:
+		due = text.Printable(i.Task.Message) // which ends with the delay
+	case a.excused:
+		return ""
+	case i.Task.Status == v1.TaskRunning, i.Task.Status == v1.TaskStarting:
+		for _, p := range r.spec.Task.Processes {
+			backoff = max(backoff, p.MinDuration, cmp.Or(p.Backoff, &task.Backoff{}).Max)
+		}
+		due = fmt.Sprintf("the next attempt is due within %s", backoff)
+	}
+	if !a.retried {
+		r.postpone(now.Add(time.Duration(backoff)).Add(crashLoopRecovery))
+	}
+	if a.excused {
+		return ""
+	}
+	a.excused = true
+	return fmt.Sprintf("instance %s/%d has failed before; waiting for a new attempt (%s)", i.Task.Job, i.Instance, due)
+}
+
+// remainingWatch returns how much longer a ready instance must stay so. now is on the scheduler's clock.
+func (a *attempts) remainingWatch(i *v1.Instance, watch time.Duration, now time.Time) time.Duration {
+	t := i.Task
+	if jobs.Ready(i.Older) {
+		t = i.Older
+	}
+	remaining := watch - now.Sub(t.Since)
+	if remaining > 0 && !a.watchBegan {
+		a.watchBegan = true
+		a.failures = failuresOf(i)
+	}
+	return remaining
+}
+
+// failuresOf counts the failed processes and tasks of an instance.
+func failuresOf(i *v1.Instance) int {
+	switch {
+	case i.Health == nil:
+		return 0
+	case i.Health.AwaitsRestart:
+		return i.Health.Restarts + 1
+	}
+	return i.Health.Restarts
+}
+
+func describeLastFailure(i *v1.Instance) string {
+	if i.Health == nil || i.Health.LastFailure == nil {
+		return ""
+	}
+	return ": " + text.Printable(i.Health.LastFailure.String())
+}
+
+// isStarting reports whether a service has no crash loop, and an instance that may still become ready
+// within start_timeout.
+func isStarting(status *v1.JobStatus, startTimeout time.Duration, now time.Time) bool {
+	starting := false
+	for _, i := range status.Each {
+		switch {
+		case i.Wanted != v1.InstanceRunning || i.Task == nil:
+		case jobs.CrashLooping(&i):
+			return false
+		case !jobs.Ready(i.Task) && !jobs.Ready(i.Older):
+			starting = starting || cmp.Or(status.Time, now).Sub(cmp.Or(i.Task.StatusSince, i.Task.Since)) < startTimeout
+		}
+	}
+	return starting
+}
