@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -32,7 +33,8 @@ func (c *Controller) WaitReady(ctx context.Context, dir task.Dir) (*taskdir.View
 		var result *taskdir.View
 		finished, err := c.waitPassively(watchCtx, dir, func(v *taskdir.View) {
 			now := taskdir.Now()
-			if v.Health.At(now.Boot).Ready || keepsFailing(v, start, now) {
+			ready := v.Health.At(now.Boot).Ready
+			if (ready && !hasUnrecordedExit(v)) || (!ready && keepsFailing(v, start, now)) {
 				result = v
 				stopWatching()
 			} else if next := v.Health.NextChange(now.Boot); next > now.Boot {
@@ -48,6 +50,18 @@ func (c *Controller) WaitReady(ctx context.Context, dir task.Dir) (*taskdir.View
 			return finished, err
 		}
 	}
+}
+
+// hasUnrecordedExit reports whether the main process of a live run has exited. After "server &",
+// the run lasts until the shim has stopped its session, which is long enough to count as ready.
+func hasUnrecordedExit(v *taskdir.View) bool {
+	if s := v.State.Supervisor; s == nil || s.Pid != v.Supervisor {
+		return false // the journal's PIDs may be from another namespace
+	}
+	return slices.ContainsFunc(v.State.Processes, func(p machine.ProcessState) bool {
+		run := p.Last()
+		return run != nil && run.State == machine.Running && !proc.Alive(run.Pid, uint64(run.Start))
+	})
 }
 
 // keepsFailing reports whether a required process is in a crash loop, or is a server that keeps

@@ -77,7 +77,8 @@ func (p *process) exitedPrematurely(run *Run) bool {
 	case len(p.checks) > 0:
 		return !p.passedChecks(run)
 	}
-	wasReady := run.Started != (Instant{}) && run.Ended.Boot >= addDuration(run.Started.Boot, startupUptime)
+	const sessionGrace = int64(time.Second) // the shim waits this long for what "server &" leaves behind
+	wasReady := run.Started != (Instant{}) && run.Ended.Boot >= addDuration(run.Started.Boot, startupUptime)+sessionGrace
 	return p.role.ownsPort && !wasReady
 }
 
