@@ -44,9 +44,9 @@ func NewGCCommand(streams *cmdutil.IOStreams, finder *tasks.Finder, controller *
 	cmd := &cobra.Command{
 		Use:   "gc",
 		Short: "Remove old finished tasks and unused images",
-		Long: `Remove finished tasks that exceed the age, count or total size limit, oldest first.
-Also remove incomplete task directories left by an interrupted command, unused images
-that were pulled more than --max-age ago, and cached artifacts that were not used for as long.
+		Long: `Remove finished tasks that exceed the age, count or total size limit, oldest first. Also
+remove incomplete task directories, unused images pulled more than --max-age ago, and cached
+artifacts unused for as long.
 
 Tasks that are active or unreadable, or that still have a shim or supervisor, are kept.
 Mesos tasks are removed by the agent; this command only stops orphaned ones and removes leftover cgroups.`,

@@ -43,8 +43,8 @@ func NewUpgradeCommand(streams *cmdutil.IOStreams, finder *tasks.Finder, control
 		Use:   "upgrade TASK... | --all",
 		Short: "Upgrade running tasks to the installed version of Dewar",
 		Long: `Replace the supervisor of each task with the installed version. No process stops, health
-checks keep their state, and nothing counts as a failure. The new version first checks
-that it can take over the task; if it cannot, it reports why and nothing changes.
+checks keep their state, and nothing counts as a failure. If the new version cannot take
+over, it reports why and nothing changes.
 
 With --all, upgrade all active tasks. Tasks of other users are listed and skipped, as
 are tasks without a shim or supervisor, which get the installed version when resumed.

@@ -42,8 +42,8 @@ func NewOpenCommand(streams *cmdutil.IOStreams, finder *tasks.Finder, getenv fun
 With --cluster or a job KEY (ROLE/ENVIRONMENT/NAME[/INSTANCE]), open the scheduler's web
 UI instead, using DEWAR_SCHEDULER and DEWAR_TOKEN_FILE like "dewar job".
 
-If no browser is available, the command prints the URL. The URL contains a token that carries
-your permissions, so do not share it.
+Without a browser, the command prints the URL. Do not share it: its token carries your
+permissions.
 
 DEWAR_OBSERVER selects the observer: PORT or HOST:PORT on this host, or the full URL from
 "dewar open --print" on another host. If it is set, a KEY without --cluster

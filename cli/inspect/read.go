@@ -28,9 +28,8 @@ func NewReadCommand(streams *cmdutil.IOStreams, finder *tasks.Finder) *cobra.Com
 	cmd := &cobra.Command{
 		Use:   "read TASK",
 		Short: "Print a task's journal as JSON lines",
-		Long: `Print every event and decision of a task in order, one JSON record per line. If the
-journal is corrupt, print the records that are readable. For a human-readable summary,
-use "dewar why" or "dewar status".`,
+		Long: `Print every event and decision of a task in order, one JSON record per line. If the journal
+is corrupt, print its readable records. For text, use "dewar logs --events".`,
 		Example: "  dewar read -f web",
 		Args:    cmdutil.RangeArgs(1, 1, "TASK"),
 		RunE:    func(cmd *cobra.Command, args []string) error { return opts.run(cmd.Context(), args[0]) },

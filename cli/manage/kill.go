@@ -38,18 +38,16 @@ func NewKillCommand(deps Deps) *cobra.Command {
 		Use:   "kill TASK... | --shutdown | --orphans",
 		Short: "Stop tasks, gracefully or immediately",
 		Long: `Stop tasks and wait for them to finish. Each process receives its stop signal, then the
-final processes run, and anything still running after the grace period is killed. Without
---grace, that period is one minute or the task's finalization_wait, whichever is longer.
+final processes run, and anything still running after the grace period is killed. The
+default is finalization_wait, but at least one minute.
 
-Killing a finished task is not an error. A task that was stopped by a host shutdown
-is no longer resumed after you kill it.
+Killing a finished task is not an error, and prevents its resumption after a host shutdown.
 
-If the supervisor does not respond, the request is stored in the task directory until
-it is carried out, and the shim is notified.
+If the supervisor does not respond, the request is stored for it, and the shim is notified.
 
-With --shutdown, stop all of your tasks that run in systemd scopes, giving each at least
-its finalization_wait, so that "dewar resume" can start them again.
-dewar-tasks.service runs this when the host shuts down.
+With --shutdown, stop all your tasks in systemd scopes, giving each at least its
+finalization_wait, so that "dewar resume" can start them again. dewar-tasks.service runs
+this at host shutdown.
 
 An orphaned Mesos task gets only its stop signals and stop_timeout, and is always waited for.
 dewar-orphans.timer runs --orphans every minute.`,

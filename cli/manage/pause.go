@@ -18,8 +18,7 @@ func NewPauseCommand(deps Deps) *cobra.Command {
 processes keep their memory, sockets and locks. The pause survives a crash of the shim
 or supervisor. A paused task can still be killed.
 
-The command returns when all processes are frozen. If that takes more than two seconds,
-the pause is canceled and the reason is printed.
+The command waits until all processes are frozen, or cancels the pause after two seconds.
 
 Pausing requires the cgroup freezer; see "dewar doctor".`,
 		Example: "  dewar pause web",
@@ -36,10 +35,9 @@ Pausing requires the cgroup freezer; see "dewar doctor".`,
 func NewUnpauseCommand(deps Deps) *cobra.Command {
 	opts := &actionOptions{Deps: deps}
 	cmd := &cobra.Command{
-		Use:   "unpause TASK",
-		Short: "Unfreeze a paused task",
-		Long: `Unfreeze the processes of a paused task. Their ready_timeout is extended by the length
-of the pause.`,
+		Use:     "unpause TASK",
+		Short:   "Unfreeze a paused task",
+		Long:    `Unfreeze a paused task. The pause does not count toward ready_timeout.`,
 		Example: "  dewar unpause web",
 		Args:    cmdutil.RangeArgs(1, 1, "TASK"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -14,8 +14,8 @@ func NewRemoveCommand(deps Deps) *cobra.Command {
 	return &cobra.Command{
 		Use:   "rm TASK...",
 		Short: "Remove finished tasks and their logs",
-		Long: `Remove the directories of finished tasks and print their IDs. Active tasks cannot be
-removed, nor can Mesos tasks, which the agent cleans up itself.`,
+		Long: `Remove the directories of finished tasks and print their IDs. Only their agent removes Mesos
+tasks.`,
 		Example: "  dewar rm web",
 		Args:    cmdutil.MinArgs(1, "TASK..."),
 		RunE: func(cmd *cobra.Command, args []string) error {

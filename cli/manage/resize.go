@@ -25,12 +25,11 @@ func NewResizeCommand(deps Deps) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "resize TASK [PROCESS]",
 		Short: "Change the resource limits of a running task or process",
-		Long: `Change the specified limits and leave the others unchanged. A process is bound by
-both its own limits and those of the task.
+		Long: `Change only the specified limits. A process is also bound by the task's limits.
 
 The command returns when the new limits are in effect. If a limit is rejected by the kernel,
-would have no effect or is below current usage, no limit is changed and the reason is
-printed. Changes survive a crash of the shim or supervisor.
+would have no effect or is below current usage, the command fails and changes nothing.
+Changes survive a crash of the shim or supervisor.
 
 Sizes use the syntax of task files: 1048576, 128MB, 1.5GB.`,
 		Example: `  dewar resize web --ram 512MB

@@ -25,11 +25,11 @@ func NewResumeCommand(deps Deps) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "resume TASK... | --all | --boot",
 		Short: "Resume tasks after a reboot or crash",
-		Long: `Start a new shim for each unfinished task that has lost both its shim and its
-supervisor, for example in a reboot, and wait for the supervisors to respond.
+		Long: `Continue unfinished tasks that have lost their shim and supervisor, for example in a reboot,
+and wait for the supervisors to respond.
 
-Interrupted runs are marked LOST, which does not count as a failure, and the tasks
-continue. Tasks that were stopped by a host shutdown start again from the beginning.
+Interrupted runs become LOST, which is not a failure. Tasks stopped by a host shutdown start
+from the beginning.
 
 With --all, tasks of other users are listed and skipped. With --boot, resume all tasks
 that were running when the host went down, except those started by a systemd service.

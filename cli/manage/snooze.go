@@ -26,13 +26,12 @@ func NewSnoozeCommand(deps Deps) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "snooze TASK --for DURATION --reason TEXT",
 		Short: "Suspend health checks temporarily",
-		Long: `Suspend one or all health checks of a task. Each process keeps its current health
-state, and none is killed for being unhealthy.
+		Long: `Suspend one or all health checks of a task. Processes keep their health state, and are not
+killed for it.
 
-A snooze lasts at most 24 hours, unless the max-snooze setting allows more.
-"dewar unsnooze" ends it early, and a new snooze replaces the previous one. The user,
-end time and reason are recorded in the journal and shown by "dewar status"
-and "dewar why".
+A snooze lasts at most 24 hours, unless the max-snooze setting allows more. "dewar unsnooze"
+ends it early, and a new snooze replaces the previous one. The user, end time and reason are
+shown by "dewar status" and "dewar why".
 
 Name a check as "dewar status" shows it: web/liveness, or just liveness if that is
 unambiguous.`,
@@ -66,11 +65,9 @@ func NewUnsnoozeCommand(deps Deps) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "unsnooze TASK",
 		Short: "Resume snoozed health checks",
-		Long: `End the snooze of one or all health checks of a task. Their counters continue from
-where they stopped.
+		Long: `End the snooze of one or all health checks of a task. Their counters are kept.
 
-A .healthchecksnooze file in the sandbox snoozes all checks for as long as it exists;
-the command does not remove it.`,
+A .healthchecksnooze file in the sandbox snoozes all checks until you delete it.`,
 		Example: "  dewar unsnooze web",
 		Args:    cmdutil.RangeArgs(1, 1, "TASK"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -20,9 +20,8 @@ func NewStartCommand(deps Deps) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "start TASK [PROCESS]",
 		Short: "Start a stopped task or process",
-		Long: `Start a stopped or finished task from the beginning, with the same ID, sandbox, ports
-and configuration. The command fails if another task of that name is active, if one of
-the task's ports is in use, or if Mesos manages the task.
+		Long: `Start a stopped or finished task from the beginning, with the same ID, sandbox, ports and
+configuration. Its name and ports must be free, and Mesos must not manage it.
 
 With PROCESS, start a stopped or finished process of an active task as soon as its
 dependencies allow.` + asyncNote,

@@ -65,8 +65,8 @@ SIGUSR1, SIGUSR2, SIGWINCH, SIGALRM, SIGCONT and SIGPWR to the main process, and
 with that process's status. Ignoring ephemeral and final processes, the main process is
 the first one that no other process depends on; --init=PROCESS selects another.
 
-With --detach, the command prints the task ID and returns as soon as the task is active. If the
-task does not become active, it is kept, and the exit status is 111.
+With --detach, the command returns once the task is active. If that fails, the task is kept,
+and the exit status is 111.
 
 Every invocation creates a new task with an empty sandbox. --replace stops the old task
 gracefully, and only if FILE is valid.
