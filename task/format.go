@@ -37,21 +37,32 @@ const hostVariableVersion = 4
 
 // formatVersion returns the oldest format version for a task that runs as user.
 func formatVersion(t *Task, user string) int {
-	effective := *t
-	if t.Isolation != nil && t.Isolation.Users == Host { // a reader that ignores the field does the same
-		isolation := *t.Isolation
-		isolation.Users = ""
-		effective.Isolation = &isolation
-	}
-	version := since.RequiredFormat(&effective)
-	hasGroup := func(user string) bool { return strings.Contains(user, ":") }
-	if hasGroup(user) || hasGroup(t.User) || slices.ContainsFunc(t.Processes, func(p Process) bool { return hasGroup(p.User) }) {
+	version := since.RequiredFormat(t.withoutDefaultUsers())
+	if t.namesGroup(user) {
 		version = max(version, userGroupVersion)
 	}
 	if t.dependsOnEphemeral() {
 		version = max(version, ephemeralDependencyVersion)
 	}
 	return version
+}
+
+// withoutDefaultUsers returns the task without "users: host", which is also what a reader does that
+// ignores the field.
+func (t *Task) withoutDefaultUsers() Task {
+	effective := *t
+	if t.Isolation != nil && t.Isolation.Users == Host {
+		isolation := *t.Isolation
+		isolation.Users = ""
+		effective.Isolation = &isolation
+	}
+	return effective
+}
+
+// namesGroup reports whether user, or a user in the task, has the form "user:group".
+func (t *Task) namesGroup(user string) bool {
+	hasGroup := func(user string) bool { return strings.Contains(user, ":") }
+	return hasGroup(user) || hasGroup(t.User) || slices.ContainsFunc(t.Processes, func(p Process) bool { return hasGroup(p.User) })
 }
 
 // budgetFormatVersion returns the oldest format version for a restart budget's timeout. Older

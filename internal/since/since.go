@@ -74,3 +74,37 @@ func isOmitted(f reflect.StructField, v reflect.Value) bool {
 	z, ok := v.Interface().(interface{ IsZero() bool })
 	return ok && z.IsZero() && strings.Contains(options, ",omitzero")
 }
+
+// FieldsAfter returns the JSON paths, without indexes, of the fields for which v requires a newer
+// format than the given one. A path may occur several times.
+func FieldsAfter(v any, format int) []string { return fieldsAfter(reflect.ValueOf(v), format, "") }
+
+func fieldsAfter(v reflect.Value, format int, path string) (paths []string) {
+	if requiredFormat(v) <= format {
+		return nil
+	}
+	switch v.Kind() {
+	case reflect.Pointer:
+		return fieldsAfter(v.Elem(), format, path)
+	case reflect.Slice, reflect.Map:
+		for _, element := range v.Seq2() {
+			paths = append(paths, fieldsAfter(element, format, path)...)
+		}
+	case reflect.Struct:
+		for f, value := range v.Fields() {
+			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+			fieldPath := strings.Trim(path+"."+name, ".")
+			added, _ := strconv.Atoi(f.Tag.Get("since")) // 0 without the tag
+			switch {
+			case value.IsZero() || fieldFormat(f, value) <= format:
+			case added > format:
+				paths = append(paths, fieldPath)
+			default:
+				paths = append(paths, fieldsAfter(value, format, fieldPath)...)
+			}
+		}
+	default:
+		return []string{path + ": " + v.String()}
+	}
+	return paths
+}
