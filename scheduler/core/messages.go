@@ -101,6 +101,9 @@ func Reword(stored string) string {
 	if text, ok := decodeMessage(stored); ok {
 		return text
 	}
+	if reason, ok := strings.CutPrefix(stored, strings.TrimSuffix(msgStillRunning.current, "%v")); ok { // it embeds a stored message
+		return fmt.Sprintf(msgStillRunning.current, Reword(reason))
+	}
 	for i, m := range storedMessages {
 		// This function runs for every step of every listed task, and few are legacy messages.
 		prefix, rest, _ := strings.Cut(m.legacy, "%v")

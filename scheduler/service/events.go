@@ -113,6 +113,7 @@ func (sub *Subscription) convertEvent(applied *store.AppliedEvent) v1.Event {
 		HideSecrets(sub.principal, &updated.Job)
 		event.Updated = &updated
 	}
+	rewordPayload(&event)
 	out.Kind, out.Detail = eventPayload(&event)
 	for _, t := range applied.Tasks {
 		out.Tasks = append(out.Tasks, sub.service.convertTask(t, nil, "", min(1, len(t.Events))))
@@ -125,6 +126,21 @@ func (sub *Subscription) convertEvent(applied *store.AppliedEvent) v1.Event {
 	out.Tasks = RedactAcrossJobs(sub.principal, out.Tasks, jobOfTask)
 	out.Changes = RedactAcrossJobs(sub.principal, out.Changes, func(c v1.Change) core.Key { return core.Key(c.Job) })
 	return out
+}
+
+// rewordPayload replaces a payload that has a stored message by a copy with its text.
+func rewordPayload(e *core.Event) {
+	switch {
+	case e.Evicted != nil:
+		e.Evicted = new(*e.Evicted)
+		e.Evicted.Reason = core.Reword(e.Evicted.Reason)
+	case e.UpdateAdvanced != nil:
+		e.UpdateAdvanced = new(*e.UpdateAdvanced)
+		e.UpdateAdvanced.Failure = core.Reword(e.UpdateAdvanced.Failure)
+	case e.RestartAdvanced != nil:
+		e.RestartAdvanced = new(*e.RestartAdvanced)
+		e.RestartAdvanced.Failure = core.Reword(e.RestartAdvanced.Failure)
+	}
 }
 
 // eventPayload returns the JSON name and value of the event's one populated field.

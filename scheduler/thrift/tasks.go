@@ -96,7 +96,7 @@ func exportTask(t *core.Task, config wire.TaskConfig) wire.ScheduledTask {
 		TaskID: t.ID, SlaveID: t.Agent, SlaveHost: t.Host, Task: config, AssignedPorts: t.Ports, InstanceID: t.Instance,
 	}}
 	for _, e := range t.Events {
-		out.TaskEvents = append(out.TaskEvents, wire.TaskEvent{Timestamp: e.At.UnixMilli(), Status: statusOf(e.Status), Message: e.Message})
+		out.TaskEvents = append(out.TaskEvents, wire.TaskEvent{Timestamp: e.At.UnixMilli(), Status: statusOf(e.Status), Message: core.Reword(e.Message)})
 		if e.Status == core.TaskPartitioned {
 			out.TimesPartitioned++
 		}
