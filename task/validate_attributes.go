@@ -23,6 +23,8 @@ func (v *validator) attributes(path Path, a *Attributes) {
 	i, image := v.Isolation, cmp.Or(a.Image, v.Image)
 	if a.Cwd != "" && (image != "" || i != nil && i.RootFS != "") {
 		v.addErr(path.With("cwd"), checkPath(a.Cwd), "with an image or a rootfs, cwd %s", Quote(a.Cwd))
+	} else if size := len(maskPathVariables(a.Cwd)); size > maxPathSize {
+		v.add(path.With("cwd"), "cwd is too long: %d bytes (limit %d)", size, maxPathSize)
 	}
 	switch {
 	case a.Image == "":

@@ -272,9 +272,26 @@ func (f *File) checkEntry(d *decoder, e locatedEntry, usage *portUsage) []Error 
 	problems := e.problems()
 	if d.checkPlacement && e.Job != nil {
 		problems = append(problems, e.Job.ValidateForScheduler()...)
+		if len(problems) == 0 { // an invalid character is reported only once
+			problems = newKeyProblems(e.Job)
+		}
 	}
 	d.report(f.top, e.path, problems)
 	return append(entryWarnings(f, e), d.checkPorts(f, e, usage)...)
+}
+
+// newKeyProblems returns the problems for which a scheduler rejects the key of a job that it does
+// not have yet.
+func newKeyProblems(j *task.Job) (problems task.Problems) {
+	check := func(field, value string) {
+		if err := task.CheckKeyPart(value); err != nil {
+			problems = append(problems, task.Problem{Path: task.Path{field}, Sentence: fmt.Sprintf("invalid job %s %s: %v", field, task.Quote(value), err)})
+		}
+	}
+	check("role", j.Role)
+	check("environment", j.Environment)
+	check("name", j.Name)
+	return problems
 }
 
 // selectedIndexes returns the indexes of the entries that the caller selected.
