@@ -76,6 +76,7 @@ var ErrShimLost = errors.New("the shim died, which terminated its container")
 func (s *supervisor) reportState() {
 	if s.Callbacks.StateChanged != nil {
 		s.healthDue = s.machine.Health().NextChange(now().Boot)
+		s.reportedFull = s.machine.Full()
 		if s.machine.Full() || !s.machine.PermissionDue(now()) {
 			s.Callbacks.StateChanged(s.machine, nil)
 		}
@@ -84,7 +85,8 @@ func (s *supervisor) reportState() {
 
 // reportStateIfDue reports a health change that happens without a record.
 func (s *supervisor) reportStateIfDue() {
-	if s.healthDue != 0 && now().Boot >= s.healthDue {
+	diskChanged := s.attached && s.reportedFull != s.machine.Full()
+	if diskChanged || (s.healthDue != 0 && now().Boot >= s.healthDue) {
 		s.reportState()
 	}
 }

@@ -21,7 +21,8 @@ type supervisor struct {
 	bootID   string // current boot ID
 	attached bool   // this supervisor's first record is in the journal
 
-	healthDue int64 // boot time at which the task's health changes without a record; 0 if never
+	healthDue    int64 // boot time at which the task's health changes without a record; 0 if never
+	reportedFull bool  // whether the disk was full when the state was last reported
 
 	lifetime context.Context // canceled on close, which stops the supervisor's goroutines
 	cancel   context.CancelFunc

@@ -71,7 +71,8 @@ func explainProblems(ctx context.Context, c *client.Client, key string) (*v1.Why
 			continue
 		}
 		i := &status.Each[explained.Instance]
-		if i.Wanted == v1.InstanceRunning || i.Wanted == v1.InstanceDone && explained.Status != v1.TaskFinished {
+		failed := i.Wanted == v1.InstanceDone && explained.Status != v1.TaskFinished
+		if i.Wanted == v1.InstanceRunning || failed || jobs.IsUnkillable(&explained) {
 			problems = append(problems, explained)
 		}
 	}

@@ -45,14 +45,21 @@ func urgentFields(status *mesos.TaskStatus) health.Summary {
 	return urgent
 }
 
-// onlyDetailsDiffer reports whether two statuses with health summaries are equal except for
-// the fields of the summaries that are not urgent.
-func onlyDetailsDiffer(a, b mesos.TaskStatus) bool {
+// withoutDetail returns a status's health summary with only its brief reason.
+func withoutDetail(status *mesos.TaskStatus) health.Summary {
+	s, _ := summaryOf(status)
+	s.Reason = s.BriefReason()
+	return s
+}
+
+// equalBy reports whether two statuses with health summaries are equal if only some fields of the
+// summaries count.
+func equalBy(fields func(*mesos.TaskStatus) health.Summary, a, b mesos.TaskStatus) bool {
 	for _, status := range []*mesos.TaskStatus{&a, &b} {
 		if _, ok := summaryOf(status); !ok {
 			return false
 		}
-		status.Labels = withSummary(status.Labels, urgentFields(status))
+		status.Labels = withSummary(status.Labels, fields(status))
 	}
 	return a.Equal(&b)
 }

@@ -25,6 +25,7 @@ type volatileState struct {
 
 	pendingStatus []byte        // the next status to report, or nil
 	delay         time.Duration // minimum interval between the last update and pendingStatus
+	detailUpdates int           // see maxDetailDoublings
 
 	unsupervised   bool   // the task has no supervisor and will not get one
 	hostStopping   bool   // the task is rejected because the host is shutting down

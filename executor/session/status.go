@@ -16,6 +16,10 @@ const (
 	// detailUpdateInterval is the minimum interval before an update that changes only details
 	// of the health summary, such as the counts in a crash loop.
 	detailUpdateInterval = 5 * time.Second
+
+	// maxDetailDoublings is how often that interval doubles over consecutive updates that change
+	// only the details of the reason, because a check's output may differ in every probe.
+	maxDetailDoublings = 6
 )
 
 func isTerminal(s mesos.TaskState) bool {
@@ -84,7 +88,7 @@ func (s *Session) setStatus(status mesos.TaskStatus) {
 	case last.GetState() == mesos.TASK_RUNNING && status.GetState() == mesos.TASK_STARTING:
 		status.State = last.State // frameworks do not expect a task to go back
 	}
-	if hasSummary && s.state.Kill != nil && !isTerminal(status.GetState()) {
+	if hasSummary && !summary.Stopping && s.state.Kill != nil && !isTerminal(status.GetState()) {
 		status.Labels = withSummary(status.Labels, summary.BeingStopped()) // the supervisor may not know yet
 	}
 	data, err := status.Marshal()
@@ -106,7 +110,9 @@ func (s *Session) delayFor(last, next mesos.TaskStatus) time.Duration {
 	switch {
 	case isTerminal(next.GetState()), last.GetState() != next.GetState(), checksChanged && s.state.Reported < burstUpdates:
 		return 0
-	case onlyDetailsDiffer(last, next):
+	case equalBy(withoutDetail, last, next):
+		return detailUpdateInterval << min(s.detailUpdates, maxDetailDoublings)
+	case equalBy(urgentFields, last, next):
 		return detailUpdateInterval
 	}
 	return updateInterval
@@ -138,9 +144,16 @@ func (s *Session) flushPendingStatus() {
 	}
 	pending := s.pendingStatus
 	s.pendingStatus = nil
-	if status, err := unmarshalStatus(pending); err == nil {
-		s.addUpdate(s.state.Task.ID, status)
+	status, err := unmarshalStatus(pending)
+	if err != nil {
+		return
 	}
+	if last, err := unmarshalStatus(s.state.Last); err == nil && equalBy(withoutDetail, last, status) {
+		s.detailUpdates++
+	} else {
+		s.detailUpdates = 0
+	}
+	s.addUpdate(s.state.Task.ID, status)
 }
 
 func (s *Session) nextUpdateAt() int64 { return s.state.LastAt.Boot + int64(s.delay) }

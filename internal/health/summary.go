@@ -43,8 +43,9 @@ type Summary struct {
 	// shim or an image pull that was killed.
 	HostFault bool `json:"host_fault,omitempty"`
 
-	// Reason explains in one line why the task is not Ready. It contains no process output
-	// and nothing that changes merely because time passes.
+	// Reason explains in one line why the task is not Ready. The executor may add details
+	// after a colon, such as the output of a check. Only those may change merely because time
+	// passes.
 	Reason string `json:"reason,omitempty"`
 
 	// Restarts counts how often non-ephemeral processes were started again after a failure.
@@ -80,7 +81,14 @@ type Failure struct {
 	Output string `json:"output,omitempty"`
 }
 
-// Fails reports whether Reason names a failing check. process is empty for the task-level check.
+// BriefReason returns Reason without its details.
+func (s Summary) BriefReason() string {
+	brief, _, _ := strings.Cut(s.Reason, ": ")
+	return brief
+}
+
+// Fails reports whether Reason names an unhealthy check that has an action. The executor adds no
+// details to such a reason. process is empty for the task-level check.
 func (s Summary) Fails(process, check string) bool {
 	return s.Reason == "check "+path.Join(process, check)+" is failing"
 }

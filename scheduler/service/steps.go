@@ -5,23 +5,44 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/scheduler/core"
 )
 
 // ExplainingStep returns the event that best explains a task's status: the last one, or, for a
-// task that was killed, the request to kill it. It is zero if there are no events yet.
-func ExplainingStep(t *core.Task) (e core.Step) {
+// task that the scheduler killed, the request to kill it. It is zero if there are no events yet.
+func ExplainingStep(t *core.Task) core.Step {
+	e := statusStep(t)
+	if isUnkillable(t) {
+		e.Message = strings.TrimPrefix(e.Message+"; "+t.Health.Reason, "; ")
+	}
+	return e
+}
+
+// isUnkillable reports whether a task that is being killed has a process that survives SIGKILL.
+func isUnkillable(t *core.Task) bool {
+	return t != nil && t.Status == core.TaskKilling && t.Health != nil && t.Health.BriefReason() == health.ReasonUnkillable
+}
+
+// statusStep is like ExplainingStep, but omits what delays a kill.
+func statusStep(t *core.Task) (e core.Step) {
 	n := len(t.Events)
 	if n > 0 {
 		e = t.Events[n-1]
 	}
-	if n > 1 && e.Status == core.TaskKilled && t.Events[n-2].Status == core.TaskKilling && t.Events[n-2].Message != "" {
+	onlyHostKnows := t.KillReason == "" && e.Message != ""
+	if n > 1 && e.Status == core.TaskKilled && !onlyHostKnows && t.Events[n-2].Status == core.TaskKilling && t.Events[n-2].Message != "" {
 		e = t.Events[n-2]
 	}
 	e.Message, e.Reason = core.Reword(e.Message), StepReason(e)
 	e.Message = strings.Replace(e.Message, "not ready: Check ", "not ready: check ", 1) // the executor capitalizes its messages
-	if reason := unreadyReason(t); reason != "" && !(t.ChecksFail && isAboutCheck(reason) && isAboutCheck(e.Message)) {
-		e.Message = "not ready: " + reason // the step has the first reason; of a check, with the probe's result
+	reason := unreadyReason(t)
+	if reason == "" {
+		return e
+	}
+	onlyStepHasResult := reason == t.Health.BriefReason() && t.ChecksFail && isAboutCheck(reason) && isAboutCheck(e.Message)
+	if !onlyStepHasResult {
+		e.Message = "not ready: " + reason // the step has only the first reason
 	}
 	return e
 }
@@ -47,7 +68,7 @@ func StepReason(step core.Step) string {
 
 // statusDetail returns the explanation of a task's status, including the executor's message.
 func statusDetail(t *core.Task) string {
-	e := ExplainingStep(t)
+	e := statusStep(t)
 	if n := len(t.Events); n > 1 && t.Events[n-2].Status == core.TaskAssigned && e.Reason == "REASON_EXECUTOR_TERMINATED" {
 		e.Message += " before sending its first message; check that dewar-shim and dewar-executor are installed on this agent at the scheduler's --shim and --executor paths"
 	}

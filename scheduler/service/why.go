@@ -16,7 +16,8 @@ import (
 	"github.com/dewarhq/dewar/scheduler/store"
 )
 
-// maxAncestors is the maximum number of earlier tasks reported for an instance.
+// maxAncestors is the maximum number of earlier tasks reported for an instance. Of several
+// instances, each gets only one.
 const maxAncestors = 5
 
 // Why explains the state of one instance of a job. With AllInstances, it explains those that are
@@ -53,15 +54,20 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 		out.Details = explainJob(state, key)
 	})
 	out.Details = append(out.Details, explainNotApplied(v.serving, selected)...)
+	ancestors := maxAncestors
+	if selected == AllInstances && v.Size > 1 {
+		ancestors = 1
+	}
 	vetoes := map[int]*v1.Vetoes{} // by revision, because tasks of the same revision have the same vetoes
 	for i, t := range v.tasks {
 		// An overlap reports its healthier task, and outside an update no timeout exposes a stuck replacement.
 		awaitsReplacement := v.instances[i].Overlap && v.instances[i].Updating.IsZero() && !t.Ready()
 		healthy := v.health[i].Ready && !v.health[i].CrashLoop && !awaitsReplacement && held[t.ID].Code == "" && held[v.serving[i].ID].Code == ""
+		healthy = healthy && !isUnkillable(v.older[i])
 		if selected != AllInstances && selected != i || selected == AllInstances && healthy {
 			continue
 		}
-		explanation := explainInstance(s.store, v, i, held, restarts[i])
+		explanation := explainInstance(s.store, v, i, ancestors, held, restarts[i])
 		if t != nil && t.Status == core.TaskPending && s.config.Loop.Vetoes != nil {
 			waitsForVolume := held[t.ID].Code != "" && len(v.Configs[t.Revision].Job.Task.Storage) > 0 // other agents are irrelevant
 			if vetoes[t.Revision] == nil && !waitsForVolume {
@@ -91,7 +97,7 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 // explainInstance returns the causes of an instance's state. A failure that keeps the instance
 // from being ready comes first. held is the result of Loop.Held, and restartCause the instance's
 // entry of restartCauses.
-func explainInstance(st *store.Store, v *jobView, i int, held map[string]v1.Cause, restartCause v1.Cause) v1.WhyInstance {
+func explainInstance(st *store.Store, v *jobView, i, ancestors int, held map[string]v1.Cause, restartCause v1.Cause) v1.WhyInstance {
 	inst, t, h := v.instances[i], v.tasks[i], &v.health[i]
 	if t == nil {
 		return v1.WhyInstance{Instance: i, Status: strings.ToUpper(string(inst.Wanted)), Since: v.Created, Details: []v1.Cause{explainNoTask(v.Job, i, inst)}}
@@ -108,7 +114,7 @@ func explainInstance(st *store.Store, v *jobView, i int, held map[string]v1.Caus
 		cause.Message = fmt.Sprintf("old task%s: %s", hostSuffix(old), cause.Message)
 		causes = append(causes, cause)
 	}
-	causes = append(causes, listHistory(st, inst, t)...)
+	causes = append(causes, listHistory(st, inst, t, ancestors)...)
 	if c := v.Configs[t.Revision]; c != nil && isBeingFetched(t) && len(c.Job.Task.Artifacts) > 0 {
 		causes = slices.Insert(causes, 1, core.Causef(v1.CauseDownloading, "no process has started yet: downloading %s", text.Count(len(c.Job.Task.Artifacts), "artifact")))
 	}
@@ -121,6 +127,11 @@ func explainInstance(st *store.Store, v *jobView, i int, held map[string]v1.Caus
 			causes = slices.Insert(causes, 0, v1.Cause{Code: v1.CauseOldExecutor, Message: message})
 		}
 	})
+	for _, stopping := range []*core.Task{v.older[i], t} {
+		if isUnkillable(stopping) {
+			causes = slices.Insert(causes, 0, core.Causef(v1.CauseUnkillable, "cannot stop%s: %s", hostSuffix(stopping), stopping.Health.Reason))
+		}
+	}
 	if v.Update != nil {
 		restartCause.Commands = nil // a job cannot be restarted during an update
 	}
@@ -160,7 +171,7 @@ func failureIsCause(t *core.Task, f *v1.ProcessFailure) bool {
 	case f.Task != t.ID:
 		return f.Task == t.Ancestor && t.Ran.IsZero()
 	case t.Status == core.TaskRunning || t.Status == core.TaskStarting:
-		return !t.Health.Stopping && slices.Contains(strings.Fields(t.Health.Reason), f.Process)
+		return !t.Health.Stopping && slices.Contains(strings.Fields(t.Health.BriefReason()), f.Process)
 	}
 	return t.Status == core.TaskFailed
 }
@@ -241,13 +252,13 @@ func convertVetoes(p place.Vetoes) *v1.Vetoes {
 }
 
 // listHistory explains how the ancestors of an instance's task terminated.
-func listHistory(st *store.Store, inst *core.Instance, t *core.Task) (causes []v1.Cause) {
+func listHistory(st *store.Store, inst *core.Instance, t *core.Task, limit int) (causes []v1.Cause) {
 	st.View(func(state *core.State) {
 		if inst.Avoid != "" && inst.Wanted == core.Runs {
 			causes = append(causes, core.Causef(v1.CauseAvoidingAgent, "avoiding agent %s, where the previous task terminated", agentName(state, inst.Avoid)))
 		}
 		previous := ""
-		for range maxAncestors {
+		for range limit {
 			t = state.Tasks[t.Ancestor]
 			if t == nil {
 				return

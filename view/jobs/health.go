@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
@@ -80,4 +81,9 @@ func Cause(i *v1.WhyInstance) string {
 		return "no agent fits: " + v.Reasons[0].Reason
 	}
 	return "no agent fits"
+}
+
+// IsUnkillable reports whether an instance has a process that survives SIGKILL.
+func IsUnkillable(i *v1.WhyInstance) bool {
+	return slices.ContainsFunc(i.Details, func(c v1.Cause) bool { return c.Code == v1.CauseUnkillable })
 }

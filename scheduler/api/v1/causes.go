@@ -33,6 +33,7 @@ const (
 	CauseAvoidingAgent = "avoiding_agent" // the next task avoids the agent of the previous one
 	CauseDownloading   = "downloading"    // the executor is fetching artifacts
 	CauseOldExecutor   = "old_executor"   // the agent's executor is too old for the job
+	CauseUnkillable    = "unkillable"     // a process survives SIGKILL
 	CauseCronSchedule  = "cron_schedule"  // when the job runs next
 	CauseDisconnected  = "disconnected"   // the scheduler has no session with the Mesos master
 	CauseUnconfirmed   = "unconfirmed"    // the Mesos master has not confirmed the task in this session

@@ -1,0 +1,33 @@
+package session
+
+import (
+	"fmt"
+	"testing"
+
+	mesos "github.com/mesos/mesos-go/api/v1/lib"
+
+	"github.com/dewarhq/dewar/internal/health"
+)
+
+// A check whose output differs in every probe causes few updates, and delays no other change.
+func TestChangingCheckOutput(t *testing.T) {
+	f := newFixture()
+	f.play("up,subscribed,launch t1,ordered 30s")
+	var summary health.Summary
+	for i := range 360 {
+		summary.Reason = fmt.Sprintf("check web/readiness is failing: HTTP status 503 (output: request %d)", i)
+		f.report(summary)
+		f.play("wait 10s")
+	}
+	if updates := f.s.State().Reported; updates > 20 {
+		t.Errorf("360 probes caused %d updates, want at most 20", updates)
+	}
+	f.play("wait 320s")
+	f.checkLastUpdate(t, mesos.TASK_RUNNING, summary)
+	for _, reason := range []string{"check db/readiness is failing: timeout", "check db/readiness is failing: HTTP status 404"} {
+		summary.Reason = reason
+		f.report(summary)
+		f.play("wait 5s")
+		f.checkLastUpdate(t, mesos.TASK_RUNNING, summary)
+	}
+}

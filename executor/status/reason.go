@@ -1,0 +1,78 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
+)
+
+// detailedReason returns a more precise Reason for a task that has not ended, or "" if there is none.
+func detailedReason(m *machine.Machine, summary health.Summary) string {
+	switch {
+	case summary.Ready:
+		return ""
+	case len(m.Unkillable) > 0:
+		return describeUnkillable(m.Unkillable)
+	case summary.Stopping || summary.Restart.Request().Waiting():
+		return ""
+	case m.Full():
+		return "the disk is full, so no process can start; free up space on the host"
+	}
+	// The check that the summary names has no result while it waits for a startup check.
+	sibling := ""
+	for c := range m.CheckStates() {
+		name := "check " + machine.CheckID{Process: c.Process, Check: c.Name}.String() + " "
+		switch problem := describeLastProbe(c.State); {
+		case problem == "":
+		case c.Action != task.NoAction && summary.Fails(c.Process, c.Name):
+			return "" // schedulers compare this reason; the status message has the result
+		case strings.HasPrefix(summary.Reason, name):
+			return name + problem
+		case strings.HasPrefix(summary.Reason, "check "+c.Process+"/"):
+			sibling = cmp.Or(sibling, name+problem)
+		}
+	}
+	return sibling
+}
+
+// describeLastProbe completes a sentence about a check that is not healthy, if its latest probe
+// explains that. s may be nil.
+func describeLastProbe(s *machine.CheckState) string {
+	if s == nil || s.Judged.Verdict == judge.Healthy {
+		return ""
+	}
+	for _, result := range slices.Backward(s.Results) {
+		switch {
+		case result.Outcome == judge.Snoozed:
+		case result.Reason == "":
+			return ""
+		case result.Outcome == judge.Inconclusive:
+			return "is inconclusive: " + result.Describe()
+		default:
+			return "is failing: " + result.Describe()
+		}
+	}
+	return ""
+}
+
+// describeUnkillable names the first of the processes, without its arguments, which may hold secrets.
+func describeUnkillable(processes []machine.UnkillableProcess) string {
+	const maxProgramSize = 100 // leaves room for the advice
+	first := processes[0]
+	program, _, _ := strings.Cut(first.Command, " ")
+	description := fmt.Sprintf("%s: process %d (%s) is blocked in the kernel", health.ReasonUnkillable, first.Pid, text.Truncate(program, maxProgramSize))
+	if first.Channel != "" {
+		description += " in " + first.Channel
+	}
+	if others := len(processes) - 1; others > 0 {
+		description += fmt.Sprintf(" (and %d more)", others)
+	}
+	return description + "; restore the disk or file server that it is waiting for, or reboot the host"
+}
