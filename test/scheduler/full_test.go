@@ -46,6 +46,11 @@ func TestFullDisk(t *testing.T) {
 		f.mustDo(http.MethodGet, "/v1/cluster", nil, &c)
 		return c.Mesos != v1.Connected
 	})
+	f.waitFor("the job to be stale because of the disk", func() bool {
+		var status v1.JobStatus
+		f.mustDo(http.MethodGet, job, nil, &status)
+		return status.Stale != nil && strings.Contains(status.Stale.Message, "disk is almost full")
+	})
 	if now := f.running(job); len(now) != 4 || now[0].ID != before[0].ID {
 		t.Errorf("running tasks changed from %v to %v", before, now)
 	}
