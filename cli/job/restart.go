@@ -17,6 +17,7 @@ type restartOptions struct {
 	keys      []string
 	batchSize int
 	reason    string
+	cancel    bool
 }
 
 func newRestartCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
@@ -33,11 +34,15 @@ and the other instances keep running; with --wait, the exit status is then 1. Th
 		Args: cmdutil.MinArgs(1, "at least one KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.keys = args
+			if opts.cancel {
+				return runCancelRestart(cmd.Context(), opts)
+			}
 			return runRestart(cmd.Context(), opts)
 		},
 	}
 	cmd.Flags().IntVar(&opts.batchSize, "batch-size", 1, "restart at most `N` instances at a time")
 	cmdutil.AddFlagAlias(cmd.Flags(), "batch-size", "at-once")
+	cmd.Flags().BoolVar(&opts.cancel, "cancel", false, "end the restart in progress")
 	schedutil.AddReasonFlag(cmd, &opts.reason)
 	opts.Confirm.AddFlag(cmd, "restart")
 	opts.AddFlags(cmd, schedutil.DefaultWaitTimeout)
@@ -51,4 +56,23 @@ func runRestart(ctx context.Context, opts *restartOptions) error {
 	return opts.ChangeJobs(ctx, opts.keys, jobs.Restarted, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
 		return c.RestartJob(ctx, t.Key, v1.Restart{Instances: t.Instances, AtOnce: opts.batchSize, Reason: opts.reason})
 	})
+}
+
+func runCancelRestart(ctx context.Context, opts *restartOptions) error {
+	if opts.Wait || opts.batchSize != 1 {
+		return schedutil.UsageErrorf("--cancel cannot be combined with --wait or --batch-size")
+	}
+	c, err := opts.Client()
+	if err != nil {
+		return err
+	}
+	targets, err := resolveWholeJobs(ctx, c, opts.keys, "used with --cancel")
+	if err != nil {
+		return err
+	}
+	opts.Confirm.Action = "cancel the restart of"
+	_, err = opts.ChangeTargets(c, targets, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
+		return c.CancelRestart(ctx, t.Key, opts.reason)
+	})
+	return err
 }

@@ -50,6 +50,7 @@ var routes = []route{
 	{http.MethodPost, jobPattern + "/diff", service.Read, false, "Compares a job file with the current configuration. For the read role, hidden values are not compared.", nil, jobFile{}, v1.Diff{}, (*call).diffJob},
 	{http.MethodPost, jobPattern + "/scale", service.Deploy, true, "Changes the number of instances.", nil, v1.Scale{}, v1.Done{}, jobOperation((*service.Service).Scale)},
 	{http.MethodPost, jobPattern + "/restart", service.Deploy, true, "Replaces the tasks of instances, in batches.", nil, v1.Restart{}, v1.Done{}, jobOperation((*service.Service).Restart)},
+	{http.MethodPost, jobPattern + "/restart/cancel", service.Deploy, true, "Ends the restart in progress.", nil, v1.Reason{}, v1.Done{}, jobOperation((*service.Service).CancelRestart)},
 	{http.MethodPost, jobPattern + "/kill", service.Deploy, true, "Stops instances.", nil, v1.Kill{}, v1.Done{}, jobOperation((*service.Service).Kill)},
 	{http.MethodPost, jobPattern + "/update", service.Deploy, true, "Starts a rolling update to the configuration in a job file, as specified by its update_config.",
 		[]parameter{{"instances", "update only these instances, and keep the instance count (example: 0,3)"}, {"reason", "reason to record with the update"},

@@ -79,6 +79,11 @@ func (c *Client) RestartJob(ctx context.Context, key string, request v1.Restart)
 	return call[v1.Done](ctx, c, http.MethodPost, JobPath(key)+"/restart", request)
 }
 
+// CancelRestart ends the rolling restart of a job. reason may be empty.
+func (c *Client) CancelRestart(ctx context.Context, key, reason string) (*v1.Done, error) {
+	return call[v1.Done](ctx, c, http.MethodPost, JobPath(key)+"/restart/cancel", v1.Reason{Reason: reason})
+}
+
 // KillJob stops a job or some of its instances.
 func (c *Client) KillJob(ctx context.Context, key string, request v1.Kill) (*v1.Done, error) {
 	return call[v1.Done](ctx, c, http.MethodPost, JobPath(key)+"/kill", request)

@@ -60,9 +60,10 @@ type applier struct {
 	vetoes  map[string]string // see Woken
 	changes []Change
 
-	permitted string // see Permitted
-	unchanged bool   // see Outcome
-	unproven  bool   // see Outcome
+	permitted      string // see Permitted
+	leavesUnplaced bool   // see UpdateAdvanced.End
+	unchanged      bool   // see Outcome
+	unproven       bool   // see Outcome
 }
 
 func (ap *applier) dispatch(e *Event) *RejectedError {
@@ -124,6 +125,8 @@ func (ap *applier) dispatch(e *Event) *RejectedError {
 		return ap.applyUpdateStep(e.UpdateAdvanced)
 	case e.RestartAdvanced != nil:
 		return ap.applyRestartStep(e.RestartAdvanced)
+	case e.RestartCanceled != nil:
+		return ap.cancelRestart(e.RestartCanceled)
 	case e.Evicted != nil:
 		return ap.evict(e.Evicted)
 	case e.RestartsReviewed != nil:

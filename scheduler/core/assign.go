@@ -25,7 +25,8 @@ type queue struct {
 	config   *Config // the configuration that need was computed from
 	need     place.Need
 
-	onlyAvoided bool // in this decision, only agents that all jobs avoid still fit
+	onlyAvoided bool        // in this decision, only agents that all jobs avoid still fit
+	claims      *hostClaims // of the job, when the queue was last examined
 }
 
 // enqueue adds a pending task to its queue.
@@ -83,10 +84,10 @@ func (l *Leader) isPending(task string) bool {
 	return t != nil && t.Status == TaskPending
 }
 
-// nextPending returns the first task that is still pending, or nil.
+// nextPending returns the first task that is still pending and may be placed, or nil.
 func (l *Leader) nextPending(q *queue) *Task {
 	for ; q.cursor < len(q.tasks); q.cursor++ {
-		if t := l.state.Tasks[q.tasks[q.cursor]]; t != nil && t.Status == TaskPending {
+		if t := l.state.Tasks[q.tasks[q.cursor]]; t != nil && t.Status == TaskPending && !q.claims.holds(l.state, t) {
 			return t
 		}
 	}
@@ -97,7 +98,11 @@ func (l *Leader) nextPending(q *queue) *Task {
 // job whose task did not fit is retried when new offers arrive or one of its tasks changes.
 func (l *Leader) assignPending(now time.Time, d *Decision) {
 	assigned := 0
-	for _, left := range l.state.groupByRank(l.popDirtyQueues()) {
+	queues := l.popDirtyQueues()
+	for _, q := range queues {
+		l.refreshClaims(q)
+	}
+	for _, left := range l.state.groupByRank(queues) {
 		for len(left) > 0 && assigned < maxAssignments {
 			left = slices.DeleteFunc(left, func(q *queue) bool {
 				t := l.nextPending(q)
@@ -131,6 +136,17 @@ func (l *Leader) assignPending(now time.Time, d *Decision) {
 	}
 }
 
+// refreshClaims updates the claims to which a queue yields.
+func (l *Leader) refreshClaims(q *queue) {
+	claims := l.state.hostClaimsOf(l.state.Jobs[q.job])
+	if claims != nil {
+		l.markDirty(q) // a claim can end although no task changes
+	} else if q.claims != nil {
+		l.needsOffers = true // offers that fit may have been declined
+	}
+	q.claims = claims
+}
+
 // findPlacement finds a placement for a queued task. It uses an agent on which tasks have
 // failed only if no other agent fits.
 func (l *Leader) findPlacement(now time.Time, q *queue, t *Task, d *Decision) (place.Fit, bool) {
@@ -139,7 +155,8 @@ func (l *Leader) findPlacement(now time.Time, q *queue, t *Task, d *Decision) (p
 		allJobs = 0
 	}
 	need := q.needOf(l.state, t)
-	need.Avoid, need.Penalty = l.excludedFor(now, t), l.penalty(now, t, allJobs)
+	need.Avoid = q.claims.exclude(l.state, t, l.excludedFor(now, t))
+	need.Penalty = l.penalty(now, t, allJobs)
 	if agent, until := previousAgent(l, t); agent != "" {
 		there := need
 		there.Agent, there.Penalty = agent, nil
@@ -210,7 +227,11 @@ func (l *Leader) newWakeEvent(now time.Time) *Woken {
 	w := &Woken{}
 	l.state.timers.forEachDue(now, 0, func(name string) {
 		t := l.state.Tasks[name]
-		if l.pool != nil && t != nil && t.Status == TaskPending && !t.Until.IsZero() && len(w.Vetoes) < maxVetoes {
+		switch {
+		case l.pool == nil || t == nil || t.Status != TaskPending || t.Until.IsZero():
+		case l.state.awaitsSkip(t):
+			w.AwaitingHost = append(w.AwaitingHost, name)
+		case len(w.Vetoes) < maxVetoes:
 			initMap(&w.Vetoes)
 			w.Vetoes[name] = l.explainPlacement(now, t)
 		}
@@ -231,7 +252,8 @@ func (l *Leader) ExplainPending(now time.Time, t *Task) place.Vetoes {
 	need := storageNeed(t.Job, l.state.Config(t))
 	need.Owner = taskOwner(t.Slot())
 	need.Lost = l.agents.isLost
-	need.Avoid, need.PortInUse = l.excludedFor(now, t), l.portInUse
+	need.Avoid = l.state.hostClaimsOf(l.state.Jobs[t.Job]).exclude(l.state, t, l.excludedFor(now, t))
+	need.PortInUse = l.portInUse
 	return l.pool.Explain(now, need)
 }
 

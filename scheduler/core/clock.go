@@ -56,7 +56,7 @@ func (s *State) rewind(now time.Time) {
 		l.planAll(s)
 		l.volumes.reset(l)
 		l.resetRestartDesks()
-		l.resetRollouts()
+		l.reexamineRollouts() // their limits are on the monotonic clock
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/scheduler/place"
 )
 
 // absentTimeout is how long an instance of a job with instances: all stays pending before it is
@@ -204,7 +205,7 @@ func (l *Leader) checkCoverage(now time.Time, d *Decision) {
 		}
 		need := needOf(key, job.latestConfig())
 		need.Avoid = l.avoided.drained
-		hosts := l.pool.Hosts(now, need)
+		hosts := l.pool.Hosts(now, need) + l.state.hostsKeptByPolicy(job, d)
 		if now.Sub(l.subscribedAt) < absentTimeout { // some hosts may not have been offered yet
 			hosts = max(hosts, job.Machines)
 		}
@@ -221,4 +222,41 @@ func (l *Leader) checkCoverage(now time.Time, d *Decision) {
 		}
 	}
 	d.wakeAt(now.Add(interval))
+}
+
+// hostsKeptByPolicy returns the number of draining hosts on which a job keeps an instance after a
+// decision. Unless they count, a host that returns gets no instance, and the drains stay blocked.
+func (s *State) hostsKeptByPolicy(job *Job, d *Decision) (hosts int) {
+	if job.drainsFreely() {
+		return 0
+	}
+	for _, ref := range s.drainingTasks[job.Key] {
+		moves := func(e Event) bool { return e.Moved != nil && e.Moved.Task == ref.id }
+		if s.Tasks[ref.id].isLive() && !slices.ContainsFunc(d.Events, moves) {
+			hosts++
+		}
+	}
+	return hosts
+}
+
+// eligibleHosts returns the number of hosts of a job with instances: all, including drained ones, which
+// may be powered off.
+func (l *Leader) eligibleHosts(now time.Time, job *Job) int {
+	config := job.policyConfig()
+	drained := map[string]bool{}
+	for id := range l.avoided.drained {
+		agent := l.agents[id].Offer.Agent
+		if a := l.state.Agents[id]; a != nil && agent.ID == "" {
+			agent = place.Agent{ID: id, Host: a.Host, Attributes: a.Attributes}
+		}
+		if _, violation := place.FindViolation(&config.Job, []place.Agent{agent}); agent.ID != "" && violation == "" {
+			drained[agent.Host] = true
+		}
+	}
+	if l.pool == nil {
+		return job.Machines
+	}
+	need := needOf(job.Key, config)
+	need.Avoid = l.avoided.drained
+	return len(drained) + l.pool.Hosts(now, need)
 }

@@ -47,10 +47,9 @@ func (l *Leader) drainJob(now time.Time, job *Job, busyHosts map[string]bool, d 
 		case !s.needsMove(t, now):
 			continue
 		case !now.Before(s.Drains[t.Host].Deadline):
-		case job.runsEverywhere():
-			if busyHosts[t.Host] {
-				continue
-			}
+		case job.runsEverywhere() && busyHosts[t.Host]:
+			continue
+		case job.drainsFreely():
 		case l.isOutdated(now, job.Key, d):
 			continue
 		case !d.stops.allows(t, forDrain), s.checkMoveFormat3(t, now, true) != nil:

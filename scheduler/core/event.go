@@ -25,6 +25,8 @@ type Event struct {
 	Updated          *Updated          `json:"updated,omitempty" since:"2"`
 	UpdateControlled *UpdateControlled `json:"update_controlled,omitempty" since:"2"`
 
+	RestartCanceled *RestartCanceled `json:"restart_canceled,omitempty" since:"5"`
+
 	CronControlled *CronControlled `json:"cron_controlled,omitempty" since:"2"`
 
 	Drained   *Drained   `json:"drained,omitempty" since:"2"`

@@ -17,7 +17,8 @@ import "github.com/dewarhq/dewar/internal/since"
 //	   the current wording of stored messages (messages.go)
 //	4  the leader decides which tasks may stop (stop_rule.go, rollouts.go); messages with codes
 //	   (message_codes.go); unverified revisions; abandoned and deleted volumes are remembered
-//	5  hosts that shut down; the identity of volumes; settings that are not applied
+//	5  hosts that shut down; the identity of volumes; settings that are not applied;
+//	   updates with instances that are down (update_unplaced.go); canceled restarts
 const Format = 5
 
 // Upgraded records that every node supports a format, so later events may require it.

@@ -42,8 +42,8 @@ func newHarness() *harness {
 // command runs one line: a verb, its subject, and options such as keep=original.
 //
 //	create KEY N [service] [max=3] [delay=30s] [wait] [original]    scale KEY N
-//	create|update KEY N [tier=preferred] [priority=3] [dedicated=www/own] [everywhere]    quota ROLE [cpu=4] [ram=4GB]
-//	restart KEY [0,2] [at_once=2] [unpaced]                         kill KEY [0,2] [now]
+//	create|update KEY N [tier=preferred] [priority=3] [dedicated=www/own] [everywhere] [aurora]    quota ROLE [cpu=4] [ram=4GB]
+//	restart KEY [0,2] [at_once=2] [unpaced]    cancel KEY           kill KEY [0,2] [now]
 //	update KEY N [cpu=2] [only=0,2] [batch=2] [whole] [sizes=1,2] [stop] [canary=1] [promote] [watch=45s] [start=10m]
 //	       [tries=1] [failures=1] [stay] [overlap] [aware] [pulse=5m]    pause|resume|abort|rollback|pulse KEY
 //	create|update KEY N when=*/5_*_*_*_* [zone=Europe/Berlin] [collision=skip] [misfire=skip]    cron start|pause|resume KEY
@@ -165,6 +165,8 @@ func (h *harness) execute(line string) {
 	case "restart":
 		e.Restarted = &Restarted{Job: Key(subject), Instances: parseInts(rest), AtOnce: parseInt(option(rest, "at_once", "0"))}
 		e.Restarted.Paced = h.s.Format >= pacedFormat && !slices.Contains(rest, "unpaced")
+	case "cancel":
+		e.RestartCanceled = &RestartCanceled{Job: Key(subject)}
 	case "kill":
 		e.Killed = &Killed{Job: Key(subject), Instances: parseInts(rest), Now: slices.Contains(rest, "now")}
 	case "update":

@@ -179,6 +179,7 @@ func BenchmarkRestartQueue(b *testing.B) {
 // addPacing replaces some events of a history in format 4 with steps that no leader might choose.
 func (h *history) addPacing(e *Event) {
 	g := h.generator
+	e.RestartCanceled = nil
 	if h.state.Format < pacedFormat || !g.oneIn(6) {
 		return
 	}
@@ -188,7 +189,14 @@ func (h *history) addPacing(e *Event) {
 	switch t := g.task(func(t *Task) bool { return t.Status.Active() }); {
 	case job != nil && job.Update != nil:
 		step := &UpdateAdvanced{Job: job.Key, Revision: job.Update.Revision, Status: job.Update.Status, Start: instances(), Skip: instances(), Failure: failure}
+		if h.state.Format >= unplacedFormat {
+			step.Unplaced = oneOf(g, nil, step.Skip, step.Skip, instances())
+			step.End = g.oneIn(2)
+			step.Watch = oneOf(g, nil, job.Update.Unplaced, job.Update.Unplaced, instances())
+		}
 		*e = Event{At: e.At, UpdateAdvanced: step}
+	case job != nil && h.state.Format >= unplacedFormat && g.oneIn(4):
+		*e = Event{At: e.At, RestartCanceled: &RestartCanceled{Job: job.Key, Reason: "test"}}
 	case job != nil && job.Rolling != nil:
 		stop := []Replaced{{Instance: g.intN(3), Was: oneOf(g, WasReady, WasDegraded, WasUnlisted, WasFailing)}}
 		*e = Event{At: e.At, RestartAdvanced: &RestartAdvanced{Job: job.Key, Began: job.Rolling.Began, Stop: stop, End: g.oneIn(4), Failure: failure}}

@@ -45,6 +45,7 @@ func (l *Leader) Held(now time.Time, key Key) map[string]v1.Cause {
 	l.explainRolloutWaits(now, job, held)
 	l.explainMoves(now, job, held)
 	l.explainPreemptors(now, key, held)
+	l.state.explainClaims(job, held)
 	l.volumes.explainJob(now, job, held)
 	l.explainUnconfirmed(now, job, held)
 	return held
@@ -79,7 +80,7 @@ func (l *Leader) explainDrainWaits(now time.Time, job *Job, held map[string]v1.C
 		var cause v1.Cause
 		shownWith, subject := t.ID, "the task"
 		switch {
-		case job.runsEverywhere() || !now.Before(d.Deadline):
+		case job.drainsFreely() || !now.Before(d.Deadline):
 		case t == s.predecessor(t.Slot()):
 			cause = explainObjection(codeOnWatch.with(t.Instance))
 			shownWith = s.Instances[t.Slot()].Task

@@ -180,7 +180,8 @@ func (l *Leader) expireShutdowns(now time.Time, d *Decision) {
 	if len(d.Events) == 0 { // otherwise advanceTime has added the event, which fires the due timers
 		d.Events = append(d.Events, Event{At: now, Woken: &Woken{}})
 	}
-	d.Events[0].Woken.AwaitingHost = slices.Compact(waiting)
+	woken := d.Events[0].Woken
+	woken.AwaitingHost = append(woken.AwaitingHost, slices.Compact(waiting)...)
 }
 
 // awaitsHost reports whether a task, which may be nil, is pending and can only run on a host that has

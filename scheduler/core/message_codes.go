@@ -22,6 +22,7 @@ const (
 	codeLastServing     messageCode = "last_serving"
 	codeCrashLoop       messageCode = "replacement_crash_loop"
 	codeStartTimeout    messageCode = "replacement_start_timeout"
+	codeRelapsed        messageCode = "replacement_relapsed"
 	codeNoAssignment    messageCode = "no_assignment"
 )
 
@@ -38,6 +39,7 @@ var messageTexts = map[messageCode]string{
 	codeLastServing:     "instance %v is the last one that serves, and instance %v still fails after its restart",
 	codeCrashLoop:       "the replacement of instance %v is in a crash loop: %v",
 	codeStartTimeout:    "the replacement of instance %v is not ready after %v (start_timeout): %v",
+	codeRelapsed:        "the replacement of instance %v did not stay ready",
 	codeNoAssignment:    "replaced, because the scheduler has no record of its launch (for example after a restore)",
 }
 

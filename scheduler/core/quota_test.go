@@ -24,6 +24,9 @@ func quotaOf(words []string) (q Quota) {
 func tierOf(j *task.Job, words []string) {
 	j.Tier = task.Tier(option(words, "tier", ""))
 	j.Everywhere = slices.Contains(words, "everywhere")
+	if slices.Contains(words, "aurora") {
+		j.Compatibility = "aurora"
+	}
 	j.Priority = parseInt(option(words, "priority", "0"))
 	if dedicated := option(words, "dedicated", ""); dedicated != "" {
 		j.Constraints = map[string]string{task.Dedicated: dedicated}

@@ -50,6 +50,12 @@ type RestartAdvanced struct {
 	Failure string     `json:"failure,omitempty"` // why it ends early, as a stored message
 }
 
+// RestartCanceled ends the restart of a job. Instances that it has stopped are still replaced.
+type RestartCanceled struct {
+	Job    Key    `json:"job"`
+	Reason string `json:"reason,omitempty"`
+}
+
 // RestartFailure describes a restart that has ended early. A job keeps it until it is next restarted,
 // updated, killed or created.
 type RestartFailure struct {
@@ -216,15 +222,34 @@ func (ap *applier) applyRestartStep(e *RestartAdvanced) *RejectedError {
 	}
 	rolling.Remaining = slices.DeleteFunc(slices.Clone(rolling.Remaining), func(i int) bool { return !open[i] || !ap.isWanted(old, i) })
 	job.Rolling = &rolling
-	if e.End {
-		job.Rolling = nil
-	}
-	if e.End && e.Failure != "" {
-		job.RestartFailure = &RestartFailure{At: ap.now, Message: e.Failure, Remaining: rolling.Remaining}
-		ap.changes = append(ap.changes, Change{About: AboutRestart, Job: e.Job, Status: RestartFailed, Message: e.Failure})
-	}
 	ap.Jobs[e.Job] = &job
+	if e.End {
+		ap.endRestart(e.Job, e.Failure)
+	}
 	return nil
+}
+
+func (ap *applier) cancelRestart(c *RestartCanceled) *RejectedError {
+	job, _, rejection := ap.findInstances(c.Job, nil)
+	if rejection != nil {
+		return rejection
+	}
+	if job.Rolling == nil {
+		return reject(Conflict, "job %s has no restart in progress", c.Job)
+	}
+	ap.endRestart(c.Job, ap.describeAction("canceled", c.Reason))
+	return nil
+}
+
+// endRestart ends the restart of a job. failure is empty if it is complete.
+func (ap *applier) endRestart(key Key, failure string) {
+	job := *ap.Jobs[key]
+	if failure != "" {
+		job.RestartFailure = &RestartFailure{At: ap.now, Message: failure, Remaining: job.Rolling.Remaining}
+		ap.changes = append(ap.changes, Change{About: AboutRestart, Job: key, Status: RestartFailed, Message: failure})
+	}
+	job.Rolling = nil
+	ap.Jobs[key] = &job
 }
 
 // isWanted reports whether a job has an instance with this number, and the instance should run.

@@ -22,6 +22,7 @@ type restartPlanner struct {
 	step      RestartAdvanced
 	awaited   []Replaced // instances whose replacements have not proven themselves yet
 	failing   []int      // instances that were in a crash loop, and do not serve after their restart either
+	relapsed  []Replaced // those of awaited that have passed before
 	objection string     // why the first instance that may not stop is kept
 }
 
@@ -58,15 +59,30 @@ func (p *restartPlanner) plan() {
 	if p.objection != "" {
 		p.rollout.wakeAt(p.decision.stops.nextChange(p.job))
 	}
-	if p.objection == "" || len(p.step.Stop)+len(p.awaited) > 0 || p.jobAwaitsHost(p.job.Key) {
-		p.rollout.blocked = time.Time{}
-	} else if p.step.Failure == "" {
-		p.step.Failure = p.rollout.blockedTooLong(p.now, p.job, p.objection)
+	if !p.step.End && p.step.Failure == "" {
+		p.step.Failure = p.stalledTooLong()
 	}
 	p.step.End = p.step.End || p.step.Failure != ""
 	if p.step.End || len(p.step.Stop) > 0 {
 		p.decision.Events = append(p.decision.Events, Event{At: p.now, RestartAdvanced: &p.step})
 	}
+}
+
+// stalledTooLong returns why a restart that makes no progress must end, or "". Progress is a stop, or a
+// replacement on its way to its first pass. Each happens once per instance, so every restart ends.
+func (p *restartPlanner) stalledTooLong() string {
+	switch {
+	case len(p.step.Stop) > 0 || len(p.awaited) > len(p.relapsed) || p.jobAwaitsHost(p.job.Key):
+		p.rollout.blocked = time.Time{}
+	case len(p.relapsed) > 0:
+		if !p.relapsed[0].Was.served() { // as in replacementFailure
+			p.rollout.recovery = max(p.rollout.recovery, time.Duration(p.job.updateConfig().Watch))
+		}
+		return p.rollout.blockedTooLong(p.now, p.job, codeRelapsed.with(p.relapsed[0].Instance))
+	case p.objection != "":
+		return p.rollout.blockedTooLong(p.now, p.job, p.objection)
+	}
+	return ""
 }
 
 // classifyRemaining returns the instances still to be restarted that have no live task, those whose
@@ -172,7 +188,12 @@ func (p *restartPlanner) checkReplacements() {
 		}
 		start := earlier(cmp.Or(since[r.Instance], p.now), p.now)
 		if p.hasPassed(r, start) {
+			initMap(&p.rollout.passed)
+			p.rollout.passed[r.Instance] = true
 			continue
+		}
+		if p.rollout.passed[r.Instance] {
+			p.relapsed = append(p.relapsed, r)
 		}
 		p.rollout.awaitedSince[r.Instance] = start
 		p.awaited = append(p.awaited, r)
@@ -191,30 +212,20 @@ func (p *restartPlanner) hasPassed(r Replaced, start time.Time) bool {
 	}
 	switch {
 	case t.Ready() && !t.CrashLooping():
-		return p.hasElapsed(t.Since(), minRun)
+		return p.rollout.hasElapsed(p.now, t.Since(), minRun)
 	case r.Was == WasReady:
 		return false
 	case r.Was == WasDegraded:
-		return t.Listed() && p.hasElapsed(t.Ran, minRun)
+		return t.Listed() && p.rollout.hasElapsed(p.now, t.Ran, minRun)
 	case r.Was == WasFailing && p.state.CrashLooping(t.Slot(), p.now) && !t.Listed():
-		if !p.hasElapsed(start, watch) {
+		if !p.rollout.hasElapsed(p.now, start, watch) {
 			return false
 		}
 		p.rollout.awaitedSince[r.Instance] = start
 		p.failing = append(p.failing, r.Instance)
 		return true
 	}
-	return t.Status == TaskRunning && (t.Listed() || !t.CrashLooping()) && p.hasElapsed(t.Ran, watch)
-}
-
-// hasElapsed reports whether a period has ended, and otherwise examines the job again when it does.
-func (p *restartPlanner) hasElapsed(start time.Time, period time.Duration) bool {
-	end := start.Add(period)
-	if period > 0 && p.now.Before(end) {
-		p.rollout.wakeAt(end)
-		return false
-	}
-	return true
+	return t.Status == TaskRunning && (t.Listed() || !t.CrashLooping()) && p.rollout.hasElapsed(p.now, t.Ran, watch)
 }
 
 // replacementFailure returns why the restart must end because of an awaited task, or "". A process
@@ -232,7 +243,7 @@ func (p *restartPlanner) replacementFailure(r Replaced, t *Task, start time.Time
 	case t.CrashLooping() && !t.Listed() && r.Was != WasDegraded, t.CrashLooping() && r.Was == WasReady:
 		return codeCrashLoop.with(r.Instance, describeLastFailure(t))
 	}
-	if !p.hasElapsed(start, timeout) {
+	if !p.rollout.hasElapsed(p.now, start, timeout) {
 		return ""
 	}
 	cause := string(t.Status)

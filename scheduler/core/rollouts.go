@@ -17,10 +17,13 @@ const pacedFormat = 4
 type rollout struct {
 	job     *Job      // as it was last examined; nil if it must be examined again
 	next    time.Time // when to examine it again; zero means after the next change
-	blocked time.Time // since when no instance may be stopped and none is in flight; zero if that is not so
+	blocked time.Time // since when no instance may be stopped and none is in flight; a restart keeps it until it makes progress
+
+	lastChance time.Time // since when an update is waiting only for Update.Unplaced; zero if that is not so
 
 	recovery     time.Duration     // recoveryTime, if an instance could recover at some point since blocked
 	awaitedSince map[int]time.Time // by instance, since when a restart is waiting for its replacement
+	passed       map[int]bool      // instances whose replacement has passed at some point of a restart
 
 	waits       map[string]string // by task ID, why the task is not replaced yet, as a stored message
 	coordinator *Task             // the task that is waiting for the job's coordinator, or nil
@@ -99,6 +102,16 @@ func (r *rollout) wakeAt(at time.Time) {
 	if !at.IsZero() && (r.next.IsZero() || at.Before(r.next)) {
 		r.next = at
 	}
+}
+
+// hasElapsed reports whether a period has ended, and otherwise examines the job again when it does.
+func (r *rollout) hasElapsed(now, start time.Time, period time.Duration) bool {
+	end := start.Add(period)
+	if period > 0 && now.Before(end) {
+		r.wakeAt(end)
+		return false
+	}
+	return true
 }
 
 // blockedTooLong records that a job is blocked, and returns the message with which its update or

@@ -30,6 +30,9 @@ func (j *Job) sla() task.SLAPolicy {
 // hasExplicitSLA reports whether a job specifies an sla_policy.
 func (j *Job) hasExplicitSLA() bool { return j.policyConfig().Job.SLA != nil }
 
+// drainsFreely reports whether drains ignore the default policy, because the job's instances cannot move.
+func (j *Job) drainsFreely() bool { return j.runsEverywhere() && !j.hasExplicitSLA() }
+
 // TasksOf returns the stored tasks of a job, in unspecified order.
 func (s *State) TasksOf(key Key) []*Task {
 	index := s.jobs[key]

@@ -92,11 +92,14 @@ type stopRule struct {
 	counts     map[Key]*instanceCounts
 	stopped    map[Slot]bool
 	unreported map[string]bool // see Leader; these tasks do not count, because their hosts may be down
+
+	eligibleHosts func(time.Time, *Job) int // nil without a leader
 }
 
 // instanceCounts are the numbers of a job's instances that count toward its sla_policy.
 type instanceCounts struct {
 	wanted   int
+	size     int // also those that are stopped, or whose host is drained; see sizeOf
 	ready    int // for the policy's duration
 	listed   int
 	restored int // not ready, but as good as the rollback in progress can make them
@@ -107,7 +110,7 @@ func (s *State) newStopRule(now time.Time) *stopRule {
 }
 
 func (l *Leader) newStopRule(now time.Time) *stopRule {
-	return &stopRule{state: l.state, now: now, unreported: l.unreported}
+	return &stopRule{state: l.state, now: now, unreported: l.unreported, eligibleHosts: l.eligibleHosts}
 }
 
 // allows reports whether the scheduler may stop a task now. A ready task may stop if enough instances
@@ -147,9 +150,11 @@ func (r *stopRule) recoveryDeadline(t *Task) time.Time {
 	if !job.hasExplicitSLA() || !r.state.Config(t).Job.Service {
 		return time.Time{}
 	}
-	policy := job.sla()
-	if counts := r.countsOf(t.Job); counts.listed >= policy.MinAvailable(counts.wanted) {
+	if r.countsOf(t.Job).listed >= r.required(t, forReplacement) {
 		return time.Time{}
+	}
+	if t.ListedUntil.After(r.state.Now) { // the clock was set back, which has only corrected the task's steps
+		return t.Since().Add(recoveryTime)
 	}
 	return t.ListedUntil.Add(recoveryTime)
 }
@@ -184,17 +189,51 @@ func (r *stopRule) available(t *Task, purpose stopPurpose) int {
 
 // required returns the number of instances that must remain when t is stopped.
 func (r *stopRule) required(t *Task, purpose stopPurpose) int {
-	job, wanted := r.state.Jobs[t.Job], r.countsOf(t.Job).wanted
+	job, instances := r.state.Jobs[t.Job], r.instances(t, purpose)
 	policy := job.sla()
 	switch {
 	case purpose == forReplacement && !job.hasExplicitSLA():
 		return 0
 	case purpose == forRemoval:
-		return policy.MinAvailable(wanted - 1)
-	case purpose == forDrain && policy.Count >= wanted && !r.state.movesWithOverlap(t):
+		return policy.MinAvailable(instances - 1)
+	case purpose == forDrain && policy.Count >= instances && !r.state.movesWithOverlap(t):
+		return instances
+	}
+	return policy.MinAvailable(instances)
+}
+
+// instances returns the number of instances to which the policy refers when t is stopped. A stopped
+// instance does not lower a count, and a drain does not lower its own limit.
+func (r *stopRule) instances(t *Task, purpose stopPurpose) int {
+	job, counts := r.state.Jobs[t.Job], r.countsOf(t.Job)
+	switch {
+	case purpose == forDrain && r.state.movesWithOverlap(t): // the instance keeps serving
+	case purpose != forDrain && r.state.rollingBack(t.Job) && job.Update.targetRevision(t.Instance) <= 0: // it did not run before
+	case job.sla().Count > 0, purpose == forDrain && job.runsEverywhere():
+		return counts.size
+	}
+	return counts.wanted
+}
+
+// sizeOf returns the number of instances of a job, without those that its update has removed or has yet
+// to add. With instances: all, each eligible host counts.
+func (r *stopRule) sizeOf(job *Job, wanted int) int {
+	if !job.hasExplicitSLA() {
 		return wanted
 	}
-	return policy.MinAvailable(wanted)
+	size, kept := wanted, job.Size
+	if u := job.Update; u != nil {
+		kept = min(u.From, u.To)
+	}
+	for i := 0; i < kept && size < job.Size; i++ {
+		if r.state.Instances[Slot{job.Key, i}].Wanted == Stopped {
+			size++
+		}
+	}
+	if r.eligibleHosts != nil && job.runsEverywhere() && job.Configs[job.Revision].Job.Everywhere {
+		return max(size, r.eligibleHosts(r.now, job))
+	}
+	return size
 }
 
 // levelOf returns the serviceLevel with which a task counts.
@@ -219,13 +258,15 @@ func (r *stopRule) isMature(slot Slot) bool {
 }
 
 // countsOf returns the counts of a job. Its cost depends on the size of the job only if the policy has
-// a duration, during a rollback, or while the master has not reported all tasks.
+// a duration, with stopped instances or instances: all, during a rollback, or
+// while the master has not reported all tasks.
 func (r *stopRule) countsOf(key Key) *instanceCounts {
 	if counts := r.counts[key]; counts != nil {
 		return counts
 	}
 	s, job, index := r.state, r.state.Jobs[key], r.state.jobs[key]
 	counts := &instanceCounts{wanted: index.wanted, ready: index.atLevel[levelReady], listed: s.servingCount(key)}
+	counts.size = r.sizeOf(job, counts.wanted)
 	if job.sla().Duration > 0 || s.rollingBack(key) || len(r.unreported) > 0 {
 		counts.ready = 0
 		for i := range job.Size {
@@ -294,12 +335,12 @@ func (r *stopRule) objection(t *Task, purpose stopPurpose) string {
 		return codeOnWatch.with(t.Instance)
 	}
 	job := r.state.Jobs[t.Job]
-	required, wanted, available := r.required(t, purpose), r.countsOf(t.Job).wanted, r.available(t, purpose)
+	required, instances, available := r.required(t, purpose), r.instances(t, purpose), r.available(t, purpose)
 	if !t.Listed() {
-		return codeMayRecover.with(recoveryTime, required, wanted, available)
+		return codeMayRecover.with(recoveryTime, required, instances, available)
 	}
 	if !t.Ready() {
-		return codeTooFewListed.with(required, wanted, available)
+		return codeTooFewListed.with(required, instances, available)
 	}
 	policy := job.sla()
 	kind, setting, duration := "", fmt.Sprintf("count: %d", policy.Count), ""
@@ -312,7 +353,7 @@ func (r *stopRule) objection(t *Task, purpose stopPurpose) string {
 	if policy.Duration > 0 {
 		duration = fmt.Sprintf(" for %s", policy.Duration)
 	}
-	return codeTooFewReady.with(kind, setting, required, wanted, duration, available)
+	return codeTooFewReady.with(kind, setting, required, instances, duration, available)
 }
 
 // nextChange returns when the rule may allow more for a job although no task changes, or zero.

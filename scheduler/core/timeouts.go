@@ -66,7 +66,7 @@ func (l *Leader) advanceTime(now time.Time, d *Decision) {
 		l.RequestReconciliation(now)
 	case ok && due.After(now) && !l.state.isAheadOf(now):
 		d.wakeAt(due)
-	case ok:
+	case ok || l.state.isAheadOf(now):
 		d.Events = append(d.Events, Event{At: now, Woken: l.newWakeEvent(now)})
 	}
 }

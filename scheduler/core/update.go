@@ -41,8 +41,13 @@ type Update struct {
 	Reserving bool `json:"reserving,omitempty" since:"3"`
 
 	// Skipped lists the instances that could not run, because the host of their volumes was drained or
-	// away, or a volume had vanished. They have left Order, and their next task has the target revision.
-	Skipped []int `json:"skipped,omitempty" since:"4"`
+	// away, a volume had vanished, or no host fit. They have left Order, and their next task has the
+	// target revision.
+	Skipped  []int `json:"skipped,omitempty" since:"4"`
+	Unplaced []int `json:"unplaced,omitempty" since:"5"` // those of them for which no host fit
+
+	// Paced is set once an instance that awaits its turn has been found not ready; see isPaced.
+	Paced bool `json:"paced,omitempty" since:"5"`
 
 	Blocked time.Time `json:"blocked,omitzero"` // up to format 3, when the sla_policy blocked the update with no instance in flight; zero if not blocked
 

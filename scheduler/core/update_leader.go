@@ -18,6 +18,8 @@ type updatePlanner struct {
 	decision *Decision
 
 	stranded    map[int]string // by instance, the result of strandedOn
+	unplaced    map[int]bool   // see findUnplaced
+	placing     bool           // an instance without a host is trying the target revision
 	step        UpdateAdvanced
 	objection   string // why the first instance that may not stop is kept
 	coordinator *Task  // the task for which the coordinator must be asked
@@ -36,12 +38,22 @@ func (p *updatePlanner) plan() {
 		return
 	}
 	p.findStranded()
-	if u.IsRollingBack() {
+	p.findUnplaced()
+	p.step.Watch = p.placedSinceSkip()
+	p.step.End = p.givesUpOnUnplaced()
+	switch {
+	case p.step.End || len(p.step.Watch) > 0: // the next step depends on it
+	case u.IsRollingBack():
 		p.planRollback()
-	} else {
+	default:
 		p.planForward()
 	}
-	progress := len(p.step.Start)+len(p.step.Skip) > 0
+	for _, i := range p.step.Skip {
+		if p.unplaced[i] {
+			p.step.Unplaced = append(p.step.Unplaced, i)
+		}
+	}
+	progress := p.step.End || len(p.step.Start)+len(p.step.Skip)+len(p.step.Watch) > 0
 	p.rollout.coordinator = p.coordinator
 	if p.coordinator != nil && !progress { // otherwise the coordinator would still count the tasks being stopped
 		p.rollout.wakeAt(p.queryCoordinator(p.now, []*Task{p.coordinator}, p.decision))
@@ -79,14 +91,14 @@ func (p *updatePlanner) findStranded() {
 func (p *updatePlanner) planForward() {
 	u := p.job.Update
 	remaining := u.Order[u.Next:]
-	maySkip := len(p.stranded) > 0 && p.canTryRevision()
+	maySkip := len(p.stranded)+len(p.unplaced) > 0 && p.canTryRevision()
 	if maySkip {
 		p.skipStrandedInFlight()
 	}
 	movable := slices.DeleteFunc(slices.Clone(remaining), p.isStranded)
 	switch {
 	case len(movable) > 0:
-		p.start(movable, u.room(p.job.updateConfig()))
+		p.start(p.inTurn(movable), u.room(p.job.updateConfig()))
 	case u.InFlight > 0:
 	case maySkip:
 		p.step.Skip = append(p.step.Skip, remaining...)
@@ -106,6 +118,24 @@ func (p *updatePlanner) planForward() {
 	}
 }
 
+// inTurn returns the instances on which the update may start, those that do not serve first. No serving
+// one follows a pending one before that is placed or skipped, because a skip makes the policy apply.
+func (p *updatePlanner) inTurn(instances []int) []int {
+	keepsOrder := p.job.latestConfig().Job.IsAurora()
+	var down, rest []int
+	for _, i := range instances {
+		if i >= p.job.Update.To || p.state.ServingTask(p.slot(i)).Listed() || (keepsOrder && len(rest) > 0) {
+			rest = append(rest, i)
+		} else {
+			down = append(down, i)
+		}
+	}
+	if p.placing || slices.ContainsFunc(down, func(i int) bool { return p.pendingTask(i) != nil }) {
+		return down
+	}
+	return append(down, rest...)
+}
+
 // canTryRevision reports whether an instance that is not stranded has the tasks of the new revision,
 // or is going to get them.
 func (p *updatePlanner) canTryRevision() bool {
@@ -122,7 +152,7 @@ func (p *updatePlanner) canTryRevision() bool {
 	return false
 }
 
-// skipStrandedInFlight skips the instances whose host has gone since the update started on them.
+// skipStrandedInFlight skips the instances in flight that have no host.
 func (p *updatePlanner) skipStrandedInFlight() {
 	u := p.job.Update
 	for _, i := range u.Order[:u.Next] {
@@ -229,4 +259,7 @@ func (p *updatePlanner) hold(t *Task, objection string) {
 
 func (p *updatePlanner) slot(instance int) Slot { return Slot{p.job.Key, instance} }
 
-func (p *updatePlanner) isStranded(instance int) bool { return p.stranded[instance] != "" }
+// isStranded reports whether a new task of an instance could not run.
+func (p *updatePlanner) isStranded(instance int) bool {
+	return p.stranded[instance] != "" || p.unplaced[instance]
+}

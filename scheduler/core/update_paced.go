@@ -16,11 +16,23 @@ type UpdateAdvanced struct {
 	Start   []int  `json:"start,omitempty"`   // instances to replace now
 	Skip    []int  `json:"skip,omitempty"`    // instances that cannot run; see Update.Skipped
 	Failure string `json:"failure,omitempty"` // if set, the update then fails with this stored message
+
+	Unplaced []int `json:"unplaced,omitempty" since:"5"` // those of Skip that fit on no host
+	Watch    []int `json:"watch,omitempty" since:"5"`    // instances of Update.Unplaced that have got a host
+	End      bool  `json:"end,omitempty" since:"5"`      // the update need not wait for Update.Unplaced any longer
 }
 
 // isPaced reports whether the leader chooses the instances of the job's update in progress.
 func (s *State) isPaced(job *Job) bool {
-	return s.Format >= pacedFormat && (job.Update.IsRollingBack() || job.updateConfig().SLAAware || job.latestConfig().hasStorage())
+	return s.Format >= pacedFormat && (job.Update.Paced || job.Update.IsRollingBack() || job.updateConfig().SLAAware || job.latestConfig().hasStorage())
+}
+
+// anyUnready reports whether one of the instances of a job is wanted and not ready.
+func (s *State) anyUnready(key Key, instances []int) bool {
+	index := s.jobs[key]
+	return index != nil && slices.ContainsFunc(instances, func(i int) bool {
+		return i < len(index.isWanted) && index.isWanted[i] && !index.isReady[i]
+	})
 }
 
 // room returns on how many more instances the current batch lets an update start.
@@ -44,14 +56,20 @@ func (ap *applier) applyUpdateStep(e *UpdateAdvanced) *RejectedError {
 		return nil
 	}
 	u.markSkipped(e.Skip)
-	u.start(e.Start)
+	u.Skipped = without(u.Skipped, e.Watch)
+	u.Unplaced = slices.Concat(without(u.Unplaced, e.Watch), e.Unplaced)
+	u.start(slices.Concat(e.Watch, e.Start))
 	ap.setUpdate(e.Job, &u)
+	for _, i := range e.Watch {
+		ap.watchInstance(Slot{e.Job, i})
+	}
 	for _, i := range e.Skip {
 		ap.skipInstance(Slot{e.Job, i}, &u)
 	}
 	for _, i := range e.Start {
 		ap.updateInstance(Slot{e.Job, i}, u.targetRevision(i), c.Overlap)
 	}
+	ap.leavesUnplaced = e.End
 	if e.Failure != "" {
 		ap.failUpdate(e.Job, e.Failure)
 	} else {
@@ -68,22 +86,13 @@ func (s *State) fitsUpdate(job *Job, e *UpdateAdvanced) bool {
 		return false
 	}
 	open := setOf(u.Order[u.Next:])
-	for _, i := range e.Start {
-		if !open[i] {
-			return false
-		}
-		delete(open, i)
+	if !removeEach(open, e.Start) || !removeEach(setOf(u.Unplaced), e.Watch) || !removeEach(setOf(e.Skip), e.Unplaced) {
+		return false
 	}
 	for _, i := range u.Order[:u.Next] {
 		open[i] = !s.Instances[Slot{job.Key, i}].Updating.IsZero()
 	}
-	for _, i := range e.Skip {
-		if !open[i] || u.targetRevision(i) <= 0 {
-			return false
-		}
-		delete(open, i)
-	}
-	return true
+	return removeEach(open, e.Skip) && !slices.ContainsFunc(e.Skip, func(i int) bool { return u.targetRevision(i) <= 0 })
 }
 
 // markSkipped moves instances from Order to Skipped in a copy of an update, so that they count neither
@@ -101,11 +110,9 @@ func (u *Update) markSkipped(instances []int) {
 	}
 }
 
-// start moves instances that are waiting for their turn into the current batch of a copy of an update.
+// start moves instances into the current batch of a copy of an update.
 func (u *Update) start(instances []int) {
-	started := setOf(instances)
-	rest := slices.DeleteFunc(slices.Clone(u.Order[u.Next:]), func(i int) bool { return started[i] })
-	u.Order = slices.Concat(u.Order[:u.Next], instances, rest)
+	u.Order = slices.Concat(u.Order[:u.Next], instances, without(u.Order[u.Next:], instances))
 	u.Next += len(instances)
 	u.InFlight += len(instances)
 	u.Begun += len(instances)
@@ -124,6 +131,19 @@ func (ap *applier) skipInstance(slot Slot, u *Update) {
 		ap.updateInstance(slot, revision, t.Listed() && ap.Jobs[slot.Job].updateConfig().Overlap)
 	}
 	ap.clearUpdating(slot)
+}
+
+// watchInstance puts a skipped instance in flight with the task that it has.
+func (ap *applier) watchInstance(slot Slot) {
+	inst := *ap.Instances[slot]
+	inst.Updating = ap.now
+	ap.Instances[slot] = &inst
+	if old := ap.Tasks[inst.Task]; old != nil && (old.isLive() || old.Status == TaskPending) {
+		t := *old
+		t.Until = ap.statusDeadline(&t)
+		ap.putTask(t.ID, &t)
+	}
+	ap.touched = append(ap.touched, slot)
 }
 
 // RunningRevision returns the revision that an instance runs now. It differs from the revision of its next
@@ -158,4 +178,21 @@ func setOf(instances []int) map[int]bool {
 		set[i] = true
 	}
 	return set
+}
+
+// removeEach removes instances from a set, and reports whether each was still in it.
+func removeEach(set map[int]bool, instances []int) bool {
+	for _, i := range instances {
+		if !set[i] {
+			return false
+		}
+		delete(set, i)
+	}
+	return true
+}
+
+// without returns a copy of instances that lacks the omitted ones.
+func without(instances, omitted []int) []int {
+	set := setOf(omitted)
+	return slices.DeleteFunc(slices.Clone(instances), func(i int) bool { return set[i] })
 }

@@ -59,7 +59,8 @@ func (ap *applier) advanceUpdate(key Key) {
 	if !forward && u.Status != RollingBack || u.Reserving {
 		return
 	}
-	paced := ap.isPaced(job)
+	u.Paced = u.Paced || (ap.Format >= unplacedFormat && ap.anyUnready(key, u.Order[u.Next:]))
+	paced := u.Paced || ap.isPaced(job)
 	if paced && ap.leader != nil {
 		ap.leader.watchRollout(key)
 	}
@@ -102,6 +103,7 @@ func (ap *applier) advanceUpdate(key Key) {
 	}
 	switch {
 	case !done:
+	case len(u.Unplaced) > 0 && !ap.leavesUnplaced:
 	case forward:
 		ap.endUpdate(key, RolledForward, "")
 	default:
@@ -182,6 +184,7 @@ func (u *Update) targetRevision(instance int) int {
 func (ap *applier) updateInstance(slot Slot, revision int, overlap bool) {
 	old, tasks := ap.Instances[slot], ap.ActiveTasksOf(slot)
 	next := Instance{Wanted: Runs, First: ap.TasksCreated + 1, Task: old.Task, Revision: max(0, revision), Updating: ap.now}
+	next.Hostless = ap.Format >= unplacedFormat && old.Wanted == Runs && !ap.hasLiveTask(slot)
 	reason := fmt.Sprintf("updated to revision %d", revision)
 	if revision <= 0 {
 		next.Wanted, reason = Stopped, ap.message(msgRemovedByUpdate)
@@ -232,6 +235,7 @@ func (ap *applier) rollBack(key Key, reason string) {
 	}
 	u.Order = slices.Concat(added, down, up)
 	u.Skipped = nil
+	u.Unplaced = nil
 	u.Awaiting = false
 	u.Reserving = false
 	u.Next = 0

@@ -29,6 +29,9 @@ func (p *OfferPool) IsEligible(n Need, agent string) bool {
 // none, by what was left of its last offer within 10 minutes.
 func (p *OfferPool) MayFit(now time.Time, n Need) bool {
 	for _, a := range p.agents {
+		if n.Lost != nil && n.Lost(a.ID) {
+			continue
+		}
 		found, known := p.obstacles(now, &n, a)
 		if known && (len(found) == 0 || len(found) == 1 && found[0].reason == reasonNoOffer) {
 			return true

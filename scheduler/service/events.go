@@ -168,6 +168,8 @@ func JobOf(e *core.Event) core.Key {
 		return e.Scaled.Job
 	case e.Restarted != nil:
 		return e.Restarted.Job
+	case e.RestartCanceled != nil:
+		return e.RestartCanceled.Job
 	case e.Killed != nil:
 		return e.Killed.Job
 	case e.Removed != nil:

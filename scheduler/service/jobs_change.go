@@ -120,6 +120,14 @@ func (s *Service) Restart(ctx context.Context, c Caller, key core.Key, in v1.Res
 	return done, err
 }
 
+// CancelRestart ends the rolling restart of a job.
+func (s *Service) CancelRestart(ctx context.Context, c Caller, key core.Key, in v1.Reason) (v1.Done, error) {
+	if err := checkReason(in.Reason); err != nil {
+		return v1.Done{}, err
+	}
+	return s.propose(ctx, c, core.Event{RestartCanceled: &core.RestartCanceled{Job: key, Reason: in.Reason}}, "restart canceled")
+}
+
 // Kill stops instances of a job.
 func (s *Service) Kill(ctx context.Context, c Caller, key core.Key, in v1.Kill) (v1.Done, error) {
 	if err := cmp.Or(checkReason(in.Reason), checkInstanceList(in.Instances)); err != nil {

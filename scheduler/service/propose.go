@@ -46,7 +46,7 @@ func (s *Service) Propose(ctx context.Context, c Caller, e core.Event) (warnings
 // the events that only the scheduler itself may propose.
 func requiredRole(e *core.Event) (_ Role, ok bool) {
 	switch {
-	case e.Created != nil, e.Updated != nil, e.Scaled != nil, e.Restarted != nil, e.Killed != nil, e.Removed != nil, e.UpdateControlled != nil, e.CronControlled != nil:
+	case e.Created != nil, e.Updated != nil, e.Scaled != nil, e.Restarted != nil, e.RestartCanceled != nil, e.Killed != nil, e.Removed != nil, e.UpdateControlled != nil, e.CronControlled != nil:
 		return Deploy, true
 	case e.VolumeRemoved != nil, e.VolumeSelected != nil, e.VolumesConfirmed != nil && e.VolumesConfirmed.Job != NoJob:
 		return Deploy, true

@@ -20,6 +20,9 @@ func describeRollout(s *core.State, j *core.Job) string {
 		if u.IsRollingBack() {
 			outcome = "rolled back"
 		}
+		if len(u.Skipped) > 0 {
+			outcome += fmt.Sprintf(", %d skipped", len(u.Skipped))
+		}
 		return fmt.Sprintf("update to revision %d: %s, %d of %s %s", u.Revision, u.Status, u.Next-u.InFlight-u.Failed, text.Count(len(u.Order), "instance"), outcome)
 	case r != nil:
 		return fmt.Sprintf("%s; %s to go", r.Reason, text.Count(len(r.Remaining), "more instance"))

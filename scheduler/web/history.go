@@ -221,6 +221,8 @@ func describeRequest(e *core.Event) (out event, ok bool) {
 		operation = "scale to " + text.Count(e.Scaled.Instances, "instance")
 	case e.Restarted != nil:
 		operation, reason = "restart "+service.DescribeInstances(e.Restarted.Instances), e.Restarted.Reason
+	case e.RestartCanceled != nil:
+		operation, reason = "cancel restart", e.RestartCanceled.Reason
 	case e.Killed != nil && e.Killed.OnlySchedule:
 		operation = "remove the schedule"
 	case e.Killed != nil:

@@ -101,6 +101,8 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 	case v1.CauseSLAPolicy:
 		policy := h.policyConfig(j).SLA
 		return j.Health.Ready < len(j.wanted()) || !h.allSteady(0) || (policy != nil && (policy.Count >= len(j.wanted()) || policy.Duration > 0))
+	case v1.CauseUpdateFirst:
+		return j.isUpdating()
 	case v1.CauseOverlap:
 		tasks := h.alive(j.Key, newest.Instance)
 		return len(tasks) > 1 || (len(tasks) == 1 && tasks[0] != t) || j.isUpdating() || h.mayBeOnWatch(j, t)
@@ -182,7 +184,10 @@ func (h *history) countVetoed(code string, j *job, t *v1.Task, c *task.Job) (hos
 				hosts++
 			}
 		case v1.VetoExcluded:
-			if drained || !h.isSteady(host, 0) || len(h.preemptions) > 0 {
+			vacated := j.isUpdating() && slices.ContainsFunc(j.Each, func(i v1.Instance) bool {
+				return slices.ContainsFunc(h.alive(j.Key, i.Instance), func(old *Task) bool { return old.Host == host && old.health().Stopping })
+			})
+			if drained || vacated || !h.isSteady(host, 0) || len(h.preemptions) > 0 {
 				hosts++
 			}
 		case v1.VetoReservation:

@@ -26,7 +26,7 @@ var (
 	}
 	actionFeatures = []string{
 		"UPDATE|UPDATE|UPDATE|RESHAPE|REPEAT|REPLACE",
-		"dewar job restart KEY|dewar job restart KEY|dewar job restart KEY --batch-size 2|dewar job restart KEY/INDEX",
+		"dewar job restart KEY|dewar job restart KEY|dewar job restart KEY --batch-size 2|dewar job restart KEY/INDEX|dewar job restart --cancel KEY",
 		"dewar job kill KEY|dewar job kill KEY/INDEX|dewar job kill --now KEY|dewar job rm KEY|REPEAT",
 		"dewar job scale KEY SIZE|dewar quota set www --cpu 6|request PUT /v1/quotas?role=www|add-host",
 		"dewar update rollback KEY|dewar update abort KEY|dewar update pause KEY|dewar update resume KEY|dewar update promote --force KEY|dewar update pulse KEY|dewar job revert KEY",

@@ -45,6 +45,7 @@ const (
 	CauseSLAPolicy           = "sla_policy"           // the sla_policy delays a drain, an update or a restart
 	CauseCoordinator         = "coordinator"          // the SLA coordinator has not allowed the task to stop
 	CauseOverlap             = "overlap"              // a drain or a restart is waiting for the instance's new task to pass its watch
+	CauseUpdateFirst         = "update_first"         // an instance that is being updated gets a host first
 	CauseBudgetWaiting       = "budget_waiting"       // a check fails, and the instance is waiting for the restart budget
 	CauseBudgetHeld          = "budget_held"          // the instance holds the restart budget
 	CauseRescheduling        = "rescheduling"         // the instance will move because of reschedule_after
@@ -92,7 +93,7 @@ const (
 	VetoConstraint        = "constraint"         // a constraint does not match
 	VetoLimit             = "limit"              // a limit constraint is reached
 	VetoDedicated         = "dedicated"          // the agent is for other jobs, or for jobs with GPUs
-	VetoExcluded          = "excluded"           // the agent is drained, shutting down, lost, kept for a preemptor, or being left by the instance
+	VetoExcluded          = "excluded"           // the agent is drained, shutting down, lost, kept for a preemptor or an update, or being left by the instance
 	VetoMaintenance       = "maintenance"        // the Mesos master has scheduled maintenance
 	VetoDefaultRole       = "default_role"       // storage cannot use an offer to the Mesos role *
 	VetoReservation       = "reservation"        // what is missing is reserved for an instance with storage

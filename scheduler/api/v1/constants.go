@@ -96,6 +96,7 @@ const (
 	EventCreated          = "created"
 	EventScaled           = "scaled"
 	EventRestarted        = "restarted"
+	EventRestartCanceled  = "restart_canceled"
 	EventKilled           = "killed"
 	EventRemoved          = "removed"
 	EventUpdated          = "updated"

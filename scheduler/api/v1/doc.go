@@ -12,6 +12,7 @@
 //	POST   …/diff                                  Diff         read     a job file of one job
 //	POST   …/scale                                 Done         deploy   Scale
 //	POST   …/restart                               Done         deploy   Restart
+//	POST   …/restart/cancel                        Done         deploy   Reason
 //	POST   …/kill                                  Done         deploy   Kill
 //	POST   …/update?instances=0,3&reason=…         Done         deploy   a job file of one job
 //	POST   …/update/{action}                       Done         deploy   Reason

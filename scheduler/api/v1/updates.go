@@ -46,7 +46,7 @@ type Updates struct {
 	Updates []Update `json:"updates"`
 }
 
-// Reason is the body of a request that controls an update or a cron job.
+// Reason is the body of a request that controls an update, a restart or a cron job.
 type Reason struct {
 	Reason string `json:"reason,omitempty"`
 }
