@@ -169,7 +169,8 @@ func TestLimitedTokenCannotReusePrivilegedConfig(t *testing.T) {
 	allow(s.Create(ctx, caller(Deploy), jobWith("db", "instances: 2,", "user: root,", "")))
 	reject(s.Scale(ctx, ci, db, v1.Scale{Instances: 3}))
 	reject(s.Restart(ctx, ci, db, v1.Restart{}))
-	allow(s.Restart(ctx, caller(Deploy), db, v1.Restart{}))
+	_, err := s.Propose(ctx, caller(Deploy), core.Event{Restarted: &core.Restarted{Job: db, Paced: true}})
+	allow(v1.Done{}, err)
 	allow(s.CancelRestart(ctx, ci, db, v1.Reason{}))
 	reject(s.Update(ctx, ci, db, UpdateRequest{JobFile: plain})) // a failure would roll it back
 
