@@ -15,7 +15,12 @@ BIN      ?= bin
 FUZZTIME ?= 60s
 SOAK     ?= 10
 GUEST_SOAK ?= 1
-VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+
+# The tag of the commit, or else the number in the tree and the commit.
+NUMBER   = $(shell sed -n 's/^const Number = "\(.*\)"$$/\1/p' internal/release/release.go)
+TAG      = $(shell git describe --tags --exact-match --match 'v[0-9]*' --dirty 2>/dev/null)
+HASH     = $(shell git describe --always --exclude '*' --abbrev=7 --dirty 2>/dev/null)
+VERSION ?= $(or $(TAG),$(NUMBER)$(addprefix +,$(HASH)))
 
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.9.0

@@ -22,7 +22,7 @@ func newRootCommand(inv invocation) *cobra.Command {
 		Use:               "dewar",
 		Short:             "Run and supervise tasks on a host or a Mesos cluster",
 		Long:              rootHelp,
-		Version:           inv.build.EffectiveVersion(),
+		Version:           inv.build.Version,
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		DisableAutoGenTag: true,

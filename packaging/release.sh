@@ -8,10 +8,11 @@ version_of() { echo "$1" | sed 's/^v//; s/-/~/'; }
 
 : "${COMMIT:=$(git rev-parse HEAD)}" "${SOURCE_DATE_EPOCH:=$(git log -1 --format=%ct)}"
 
-# A commit without a tag sorts before every release, and after earlier commits.
+# A commit without a tag sorts before the release that the tree names, and after earlier commits.
 if [ -z "${VERSION:-}" ]; then
 	tag=$(tags --points-at=HEAD | head -n 1)
-	VERSION=$(version_of "${tag:-v0.0.0-git$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).${COMMIT:0:7}}")
+	number=$(sed -n 's/^const Number = "\(.*\)"$/\1/p' "$(dirname "${BASH_SOURCE[0]}")/../internal/release/release.go")
+	VERSION=$(version_of "${tag:-v$number-git$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).${COMMIT:0:7}}")
 	[ -z "$(git status --porcelain --untracked-files=no)" ] || VERSION+=+changed
 fi
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/dewarhq/dewar/internal/release"
 	"github.com/dewarhq/dewar/test/needs"
 )
 
@@ -59,21 +60,21 @@ func (r repository) checkVersion(want string) {
 func TestVersions(t *testing.T) {
 	r := newRepository(t)
 	r.commit("Begin", "01")
-	r.checkVersion("0.0.0~git20260102010100.COMMIT")
+	r.checkVersion(release.Number + "~git20260102010100.COMMIT")
 	r.sh("git tag v1.2.0-rc.1; git tag other")
 	r.checkVersion("1.2.0~rc.1")
 	r.sh("git tag v1.2.0")
 	r.checkVersion("1.2.0")
 	r.commit("Go on", "02")
-	r.checkVersion("0.0.0~git20260102010200.COMMIT")
+	r.checkVersion(release.Number + "~git20260102010200.COMMIT")
 
 	r.sh("git clone --quiet --depth=1 file://$PWD shallow")
 	r.dir = filepath.Join(r.dir, "shallow")
-	r.checkVersion("0.0.0~git20260102010200.COMMIT")
+	r.checkVersion(release.Number + "~git20260102010200.COMMIT")
 	r.sh("touch file")
-	r.checkVersion("0.0.0~git20260102010200.COMMIT")
+	r.checkVersion(release.Number + "~git20260102010200.COMMIT")
 	r.sh("git add file")
-	r.checkVersion("0.0.0~git20260102010200.COMMIT+changed")
+	r.checkVersion(release.Number + "~git20260102010200.COMMIT+changed")
 }
 
 func TestChangelog(t *testing.T) {

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"cmp"
 	"runtime"
 	"runtime/debug"
 
@@ -15,17 +14,9 @@ import (
 
 // BuildInfo holds the values that the linker sets.
 type BuildInfo struct {
-	Version string // "dev" if unset
+	Version string // see release.Version
 	Commit  string
 	Date    string // of the commit
-}
-
-// EffectiveVersion returns the linker's version or, after "go install", the module's.
-func (b BuildInfo) EffectiveVersion() string {
-	if info, ok := debug.ReadBuildInfo(); ok && b.Version == "dev" && info.Main.Version != "(devel)" {
-		return cmp.Or(info.Main.Version, b.Version)
-	}
-	return b.Version
 }
 
 // versionOutput is the output of "dewar version --json".
@@ -66,7 +57,7 @@ func NewVersionCommand(streams *cmdutil.IOStreams, build BuildInfo) *cobra.Comma
 			if asJSON {
 				return streams.PrintJSON(newVersionOutput(build))
 			}
-			return streams.Printf("dewar %s\n", build.EffectiveVersion())
+			return streams.Printf("dewar %s\n", build.Version)
 		},
 	}
 	cmdutil.AddJSONFlag(cmd, &asJSON)
@@ -75,7 +66,7 @@ func NewVersionCommand(streams *cmdutil.IOStreams, build BuildInfo) *cobra.Comma
 
 func newVersionOutput(build BuildInfo) versionOutput {
 	out := versionOutput{
-		Version:  build.EffectiveVersion(),
+		Version:  build.Version,
 		Commit:   build.Commit,
 		Date:     build.Date,
 		Go:       runtime.Version(),

@@ -4,9 +4,12 @@
 // sandbox/container/runtime for its command line.
 package main
 
-import "github.com/dewarhq/dewar/sandbox/container/runtime"
+import (
+	"github.com/dewarhq/dewar/internal/release"
+	"github.com/dewarhq/dewar/sandbox/container/runtime"
+)
 
 // version is set by the linker.
-var version = "dev"
+var version string
 
-func main() { runtime.Main(version) }
+func main() { runtime.Main(release.Version(version)) }

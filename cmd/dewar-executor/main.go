@@ -17,9 +17,10 @@ import (
 	"os"
 
 	"github.com/dewarhq/dewar/executor/daemon"
+	"github.com/dewarhq/dewar/internal/release"
 )
 
 // version is set by the linker; see the Makefile.
-var version = "dev"
+var version string
 
-func main() { os.Exit(daemon.Main(version, os.Args[1:])) }
+func main() { os.Exit(daemon.Main(release.Version(version), os.Args[1:])) }

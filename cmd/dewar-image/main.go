@@ -6,10 +6,11 @@ package main
 import (
 	"os"
 
+	"github.com/dewarhq/dewar/internal/release"
 	"github.com/dewarhq/dewar/sandbox/image/pull"
 )
 
 // version is set by the linker.
-var version = "dev"
+var version string
 
-func main() { os.Exit(pull.Main(version)) }
+func main() { os.Exit(pull.Main(release.Version(version))) }

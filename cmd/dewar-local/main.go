@@ -11,10 +11,11 @@ package main
 import (
 	"os"
 
+	"github.com/dewarhq/dewar/internal/release"
 	"github.com/dewarhq/dewar/local/console"
 )
 
 // version is set by the linker; see the Makefile.
-var version = "dev"
+var version string
 
-func main() { os.Exit(console.Main(version, os.Args)) }
+func main() { os.Exit(console.Main(release.Version(version), os.Args)) }

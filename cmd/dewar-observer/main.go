@@ -15,10 +15,11 @@ package main
 import (
 	"os"
 
+	"github.com/dewarhq/dewar/internal/release"
 	"github.com/dewarhq/dewar/observer/daemon"
 )
 
 // version is set by the linker; see the Makefile.
-var version = "dev"
+var version string
 
-func main() { os.Exit(daemon.Main(version, os.Args[1:])) }
+func main() { os.Exit(daemon.Main(release.Version(version), os.Args[1:])) }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"runtime"
 
+	"github.com/dewarhq/dewar/internal/release"
 	"github.com/dewarhq/dewar/shim"
 	"github.com/dewarhq/dewar/shim/protocol"
 )
@@ -19,8 +20,9 @@ import (
 // forks happen on the main thread, which exits last.
 func init() { runtime.LockOSThread() }
 
-// version is set by the linker; see the Makefile.
-var version = "dev"
+// version is set by the linker; see the Makefile. Without that it has no commit, because
+// release.Version would link fmt.
+var version = release.Number
 
 func main() {
 	if len(os.Args) == 2 && os.Args[1] == "--version" {

@@ -6,14 +6,12 @@ import (
 	"os"
 
 	"github.com/dewarhq/dewar/cli"
+	"github.com/dewarhq/dewar/internal/release"
 )
 
 // Set by the linker; see the Makefile.
-var (
-	version      = "dev"
-	commit, date string
-)
+var version, commit, date string
 
 func main() {
-	os.Exit(cli.Main(os.Args, cli.BuildInfo{Version: version, Commit: commit, Date: date}))
+	os.Exit(cli.Main(os.Args, cli.BuildInfo{Version: release.Version(version), Commit: commit, Date: date}))
 }

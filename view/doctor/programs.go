@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/dewarhq/dewar/internal/release"
 )
 
 // Programs holds the paths of Dewar's binaries, or the errors from looking them up.
@@ -26,7 +28,7 @@ func (p Programs) checkVersions(version string) []Fact {
 		return []Fact{badFact("programs", p.Err.Error(), "install dewar, dewar-shim and dewar-executor in the same directory, or set DEWAR_LIBEXEC")}
 	}
 	facts := []Fact{
-		versionFact("dewar-shim", p.Shim, version, queryVersion(p.Shim, "--version")),
+		versionFact("dewar-shim", p.Shim, version, shimVersion(p.Shim)),
 		versionFact("dewar-executor", p.Supervisor, version, queryVersion(p.Supervisor, "--version")),
 	}
 	if p.IsolationErr != nil {
@@ -38,6 +40,15 @@ func (p Programs) checkVersions(version string) []Fact {
 			`install a release, or build it with "make" (requires a C compiler and libseccomp-dev)`)
 	}
 	return append(facts, fact)
+}
+
+// shimVersion returns the version of a shim, with the commit that it omits after "go install".
+func shimVersion(path string) versionOutput {
+	out := queryVersion(path, "--version")
+	if info, err := buildinfo.ReadFile(path); err == nil && out.text == "dewar-shim "+release.Number+"\n" {
+		out.text = "dewar-shim " + release.OfModule(info.Main.Version)
+	}
+	return out
 }
 
 // containerBuildDefects describes what a dewar-container cannot do because of how it was built,

@@ -1,0 +1,2 @@
+// Package release names the version of Dewar's programs.
+package release
