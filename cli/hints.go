@@ -16,8 +16,8 @@ import (
 func addHint(cmd *cobra.Command, err error) error {
 	if notFound, ok := errors.AsType[*taskdir.NotFoundError](err); ok && mayNameJob(notFound) {
 		query := text.ShellQuote(notFound.Query)
-		if _, rest, _ := cmd.Root().Find([]string{"job", cmd.Name()}); len(rest) == 0 && cmd.Parent() == cmd.Root() {
-			return fmt.Errorf(`%w; for a job on a cluster, run "dewar job %s %s"`, err, cmd.Name(), query)
+		if jobCmd, rest, _ := cmd.Root().Find([]string{"job", cmd.Name()}); len(rest) == 0 && cmd.Parent() == cmd.Root() {
+			return fmt.Errorf(`%w; for a job on a cluster, run "dewar job %s %s"`, err, jobCmd.Name(), query)
 		}
 		if strings.Count(query, "/") >= 2 {
 			return fmt.Errorf(`%w; if this is a job key, "dewar job history %s" lists its tasks and their hosts`, err, query)

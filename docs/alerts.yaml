@@ -218,7 +218,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} updates have been {{ $labels.status }} for four hours"
-          description: These jobs are running two versions. Run `dewar update resume KEY` or `dewar update rollback KEY`.
+          description: These jobs are running two versions. Run `dewar update resume KEY` or `dewar job rollback KEY`.
           page: "{{ with $externalLabels.dewar_url }}{{ . }}/{{ end }}"
 
       - alert: DewarScheduledRunFailed

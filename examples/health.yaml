@@ -44,7 +44,7 @@ processes:
                         self.wfile.write(b"%d\n" % hits)
         socketserver.ThreadingTCPServer.allow_reuse_address = True
         socketserver.ThreadingTCPServer.daemon_threads = True
-        socketserver.ThreadingTCPServer(("127.0.0.1", {{thermos.ports[store]}}), Store).serve_forever()
+        socketserver.ThreadingTCPServer(("127.0.0.1", {{ports.store}}), Store).serve_forever()
 
   # Starts when the store is healthy. It needs two seconds to start, is live as long
   # as it responds, and is ready unless it is in maintenance.
@@ -59,16 +59,16 @@ processes:
       - role: startup # the other checks wait for this one
         interval: 1s
         initial_interval: 30s
-        http: {port: shop, endpoint: /started}
+        http: {port: shop, path: /started}
       - role: liveness
         action: restart # counts toward max_failures; fail_task would fail the task
         interval: 2s
         max_consecutive_failures: 2
-        http: {port: shop, endpoint: /alive, expected_response: "", expected_response_code: 204}
+        http: {port: shop, path: /alive, expected_response_code: 204}
       - role: readiness # never kills
         interval: 1s
         max_consecutive_failures: 2
-        http: {port: shop, endpoint: /ready}
+        http: {port: shop, path: /ready}
     argv:
       - python3
       - -c
@@ -84,7 +84,7 @@ processes:
                 elif self.path == "/ready":
                     self.say(503 if os.path.exists("maintenance") else 200, b"OK\n")
                 else:
-                    with socket.create_connection(("127.0.0.1", {{thermos.ports[store]}}), timeout=5) as store:
+                    with socket.create_connection(("127.0.0.1", {{ports.store}}), timeout=5) as store:
                         store.sendall(b"HIT\n")
                         self.say(200, store.makefile("rb").readline())
             def say(self, code, body):
@@ -94,7 +94,7 @@ processes:
                 self.wfile.write(body)
             def log_request(self, *args):
                 pass
-        http.server.ThreadingHTTPServer(("127.0.0.1", {{thermos.ports[shop]}}), Shop).serve_forever()
+        http.server.ThreadingHTTPServer(("127.0.0.1", {{ports.shop}}), Shop).serve_forever()
 
   # Starts when all checks of the shop pass. It is stopped as soon as one fails, and
   # restarted when they pass again, without counting a failure.
@@ -114,7 +114,7 @@ processes:
         with open("load.runs", "a") as runs:
             runs.write("run " + os.environ["DEWAR_RUN"] + "\n")
         while True:
-            urllib.request.urlopen("http://127.0.0.1:{{thermos.ports[shop]}}/", timeout=5).read()
+            urllib.request.urlopen("http://127.0.0.1:{{ports.shop}}/", timeout=5).read()
             time.sleep(0.05)
 
   # An operator who starts maintenance and watches the load stop and resume.

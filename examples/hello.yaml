@@ -7,5 +7,4 @@ processes:
     cmdline: echo "Hello from run $DEWAR_RUN of $DEWAR_PROCESS in task $DEWAR_TASK_ID"
   - name: count
     argv: [seq, "1", "3"] # argv runs without a shell
-constraints:
-  - order: [greet, count] # count starts after greet has succeeded
+    after: [greet] # count starts after greet has succeeded

@@ -17,9 +17,9 @@ jobs:
       processes:
         - name: serve
           cmdline: |
-            echo "instance {{mesos.instance}} sells flasks" >index.html
+            echo "instance {{task.instance}} sells flasks" >index.html
             command -v python3 >/dev/null || exec sleep infinity
-            exec python3 -m http.server --bind 127.0.0.1 {{thermos.ports[http]}}
+            exec python3 -m http.server --bind 127.0.0.1 {{ports.http}}
 
   - name: clock
     role: demo

@@ -22,14 +22,14 @@ cat <<YAML
     cmdline: mkdir -p shards counts && seq 1 $((mappers * each)) | split --lines=$each --numeric-suffixes --suffix-length=3 - shards/
 YAML
 for ((i = 0; i < mappers; i++)); do
-	printf '  - {name: map-%03d, cmdline: "grep -o . shards/%03d | sort | uniq -c > counts/%03d"}\n' "$i" "$i" "$i"
+	printf '  - {name: map-%03d, after: [split], cmdline: "grep -o . shards/%03d | sort | uniq -c > counts/%03d"}\n' "$i" "$i" "$i"
 done
 cat <<'YAML'
   - name: reduce
     cmdline: |
       awk '{ n[$2] += $1 } END { for (d = 0; d < 10; d++) print d, n[d] }' counts/* | tee result
-constraints:
+    after:
 YAML
 for ((i = 0; i < mappers; i++)); do
-	printf '  - order: [split, map-%03d, reduce]\n' "$i"
+	printf '      - map-%03d\n' "$i"
 done

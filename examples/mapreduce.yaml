@@ -8,367 +8,367 @@ max_concurrency: 8
 processes:
   - name: split
     cmdline: mkdir -p shards counts && seq 1 90000 | split --lines=500 --numeric-suffixes --suffix-length=3 - shards/
-  - {name: map-000, cmdline: "grep -o . shards/000 | sort | uniq -c > counts/000"}
-  - {name: map-001, cmdline: "grep -o . shards/001 | sort | uniq -c > counts/001"}
-  - {name: map-002, cmdline: "grep -o . shards/002 | sort | uniq -c > counts/002"}
-  - {name: map-003, cmdline: "grep -o . shards/003 | sort | uniq -c > counts/003"}
-  - {name: map-004, cmdline: "grep -o . shards/004 | sort | uniq -c > counts/004"}
-  - {name: map-005, cmdline: "grep -o . shards/005 | sort | uniq -c > counts/005"}
-  - {name: map-006, cmdline: "grep -o . shards/006 | sort | uniq -c > counts/006"}
-  - {name: map-007, cmdline: "grep -o . shards/007 | sort | uniq -c > counts/007"}
-  - {name: map-008, cmdline: "grep -o . shards/008 | sort | uniq -c > counts/008"}
-  - {name: map-009, cmdline: "grep -o . shards/009 | sort | uniq -c > counts/009"}
-  - {name: map-010, cmdline: "grep -o . shards/010 | sort | uniq -c > counts/010"}
-  - {name: map-011, cmdline: "grep -o . shards/011 | sort | uniq -c > counts/011"}
-  - {name: map-012, cmdline: "grep -o . shards/012 | sort | uniq -c > counts/012"}
-  - {name: map-013, cmdline: "grep -o . shards/013 | sort | uniq -c > counts/013"}
-  - {name: map-014, cmdline: "grep -o . shards/014 | sort | uniq -c > counts/014"}
-  - {name: map-015, cmdline: "grep -o . shards/015 | sort | uniq -c > counts/015"}
-  - {name: map-016, cmdline: "grep -o . shards/016 | sort | uniq -c > counts/016"}
-  - {name: map-017, cmdline: "grep -o . shards/017 | sort | uniq -c > counts/017"}
-  - {name: map-018, cmdline: "grep -o . shards/018 | sort | uniq -c > counts/018"}
-  - {name: map-019, cmdline: "grep -o . shards/019 | sort | uniq -c > counts/019"}
-  - {name: map-020, cmdline: "grep -o . shards/020 | sort | uniq -c > counts/020"}
-  - {name: map-021, cmdline: "grep -o . shards/021 | sort | uniq -c > counts/021"}
-  - {name: map-022, cmdline: "grep -o . shards/022 | sort | uniq -c > counts/022"}
-  - {name: map-023, cmdline: "grep -o . shards/023 | sort | uniq -c > counts/023"}
-  - {name: map-024, cmdline: "grep -o . shards/024 | sort | uniq -c > counts/024"}
-  - {name: map-025, cmdline: "grep -o . shards/025 | sort | uniq -c > counts/025"}
-  - {name: map-026, cmdline: "grep -o . shards/026 | sort | uniq -c > counts/026"}
-  - {name: map-027, cmdline: "grep -o . shards/027 | sort | uniq -c > counts/027"}
-  - {name: map-028, cmdline: "grep -o . shards/028 | sort | uniq -c > counts/028"}
-  - {name: map-029, cmdline: "grep -o . shards/029 | sort | uniq -c > counts/029"}
-  - {name: map-030, cmdline: "grep -o . shards/030 | sort | uniq -c > counts/030"}
-  - {name: map-031, cmdline: "grep -o . shards/031 | sort | uniq -c > counts/031"}
-  - {name: map-032, cmdline: "grep -o . shards/032 | sort | uniq -c > counts/032"}
-  - {name: map-033, cmdline: "grep -o . shards/033 | sort | uniq -c > counts/033"}
-  - {name: map-034, cmdline: "grep -o . shards/034 | sort | uniq -c > counts/034"}
-  - {name: map-035, cmdline: "grep -o . shards/035 | sort | uniq -c > counts/035"}
-  - {name: map-036, cmdline: "grep -o . shards/036 | sort | uniq -c > counts/036"}
-  - {name: map-037, cmdline: "grep -o . shards/037 | sort | uniq -c > counts/037"}
-  - {name: map-038, cmdline: "grep -o . shards/038 | sort | uniq -c > counts/038"}
-  - {name: map-039, cmdline: "grep -o . shards/039 | sort | uniq -c > counts/039"}
-  - {name: map-040, cmdline: "grep -o . shards/040 | sort | uniq -c > counts/040"}
-  - {name: map-041, cmdline: "grep -o . shards/041 | sort | uniq -c > counts/041"}
-  - {name: map-042, cmdline: "grep -o . shards/042 | sort | uniq -c > counts/042"}
-  - {name: map-043, cmdline: "grep -o . shards/043 | sort | uniq -c > counts/043"}
-  - {name: map-044, cmdline: "grep -o . shards/044 | sort | uniq -c > counts/044"}
-  - {name: map-045, cmdline: "grep -o . shards/045 | sort | uniq -c > counts/045"}
-  - {name: map-046, cmdline: "grep -o . shards/046 | sort | uniq -c > counts/046"}
-  - {name: map-047, cmdline: "grep -o . shards/047 | sort | uniq -c > counts/047"}
-  - {name: map-048, cmdline: "grep -o . shards/048 | sort | uniq -c > counts/048"}
-  - {name: map-049, cmdline: "grep -o . shards/049 | sort | uniq -c > counts/049"}
-  - {name: map-050, cmdline: "grep -o . shards/050 | sort | uniq -c > counts/050"}
-  - {name: map-051, cmdline: "grep -o . shards/051 | sort | uniq -c > counts/051"}
-  - {name: map-052, cmdline: "grep -o . shards/052 | sort | uniq -c > counts/052"}
-  - {name: map-053, cmdline: "grep -o . shards/053 | sort | uniq -c > counts/053"}
-  - {name: map-054, cmdline: "grep -o . shards/054 | sort | uniq -c > counts/054"}
-  - {name: map-055, cmdline: "grep -o . shards/055 | sort | uniq -c > counts/055"}
-  - {name: map-056, cmdline: "grep -o . shards/056 | sort | uniq -c > counts/056"}
-  - {name: map-057, cmdline: "grep -o . shards/057 | sort | uniq -c > counts/057"}
-  - {name: map-058, cmdline: "grep -o . shards/058 | sort | uniq -c > counts/058"}
-  - {name: map-059, cmdline: "grep -o . shards/059 | sort | uniq -c > counts/059"}
-  - {name: map-060, cmdline: "grep -o . shards/060 | sort | uniq -c > counts/060"}
-  - {name: map-061, cmdline: "grep -o . shards/061 | sort | uniq -c > counts/061"}
-  - {name: map-062, cmdline: "grep -o . shards/062 | sort | uniq -c > counts/062"}
-  - {name: map-063, cmdline: "grep -o . shards/063 | sort | uniq -c > counts/063"}
-  - {name: map-064, cmdline: "grep -o . shards/064 | sort | uniq -c > counts/064"}
-  - {name: map-065, cmdline: "grep -o . shards/065 | sort | uniq -c > counts/065"}
-  - {name: map-066, cmdline: "grep -o . shards/066 | sort | uniq -c > counts/066"}
-  - {name: map-067, cmdline: "grep -o . shards/067 | sort | uniq -c > counts/067"}
-  - {name: map-068, cmdline: "grep -o . shards/068 | sort | uniq -c > counts/068"}
-  - {name: map-069, cmdline: "grep -o . shards/069 | sort | uniq -c > counts/069"}
-  - {name: map-070, cmdline: "grep -o . shards/070 | sort | uniq -c > counts/070"}
-  - {name: map-071, cmdline: "grep -o . shards/071 | sort | uniq -c > counts/071"}
-  - {name: map-072, cmdline: "grep -o . shards/072 | sort | uniq -c > counts/072"}
-  - {name: map-073, cmdline: "grep -o . shards/073 | sort | uniq -c > counts/073"}
-  - {name: map-074, cmdline: "grep -o . shards/074 | sort | uniq -c > counts/074"}
-  - {name: map-075, cmdline: "grep -o . shards/075 | sort | uniq -c > counts/075"}
-  - {name: map-076, cmdline: "grep -o . shards/076 | sort | uniq -c > counts/076"}
-  - {name: map-077, cmdline: "grep -o . shards/077 | sort | uniq -c > counts/077"}
-  - {name: map-078, cmdline: "grep -o . shards/078 | sort | uniq -c > counts/078"}
-  - {name: map-079, cmdline: "grep -o . shards/079 | sort | uniq -c > counts/079"}
-  - {name: map-080, cmdline: "grep -o . shards/080 | sort | uniq -c > counts/080"}
-  - {name: map-081, cmdline: "grep -o . shards/081 | sort | uniq -c > counts/081"}
-  - {name: map-082, cmdline: "grep -o . shards/082 | sort | uniq -c > counts/082"}
-  - {name: map-083, cmdline: "grep -o . shards/083 | sort | uniq -c > counts/083"}
-  - {name: map-084, cmdline: "grep -o . shards/084 | sort | uniq -c > counts/084"}
-  - {name: map-085, cmdline: "grep -o . shards/085 | sort | uniq -c > counts/085"}
-  - {name: map-086, cmdline: "grep -o . shards/086 | sort | uniq -c > counts/086"}
-  - {name: map-087, cmdline: "grep -o . shards/087 | sort | uniq -c > counts/087"}
-  - {name: map-088, cmdline: "grep -o . shards/088 | sort | uniq -c > counts/088"}
-  - {name: map-089, cmdline: "grep -o . shards/089 | sort | uniq -c > counts/089"}
-  - {name: map-090, cmdline: "grep -o . shards/090 | sort | uniq -c > counts/090"}
-  - {name: map-091, cmdline: "grep -o . shards/091 | sort | uniq -c > counts/091"}
-  - {name: map-092, cmdline: "grep -o . shards/092 | sort | uniq -c > counts/092"}
-  - {name: map-093, cmdline: "grep -o . shards/093 | sort | uniq -c > counts/093"}
-  - {name: map-094, cmdline: "grep -o . shards/094 | sort | uniq -c > counts/094"}
-  - {name: map-095, cmdline: "grep -o . shards/095 | sort | uniq -c > counts/095"}
-  - {name: map-096, cmdline: "grep -o . shards/096 | sort | uniq -c > counts/096"}
-  - {name: map-097, cmdline: "grep -o . shards/097 | sort | uniq -c > counts/097"}
-  - {name: map-098, cmdline: "grep -o . shards/098 | sort | uniq -c > counts/098"}
-  - {name: map-099, cmdline: "grep -o . shards/099 | sort | uniq -c > counts/099"}
-  - {name: map-100, cmdline: "grep -o . shards/100 | sort | uniq -c > counts/100"}
-  - {name: map-101, cmdline: "grep -o . shards/101 | sort | uniq -c > counts/101"}
-  - {name: map-102, cmdline: "grep -o . shards/102 | sort | uniq -c > counts/102"}
-  - {name: map-103, cmdline: "grep -o . shards/103 | sort | uniq -c > counts/103"}
-  - {name: map-104, cmdline: "grep -o . shards/104 | sort | uniq -c > counts/104"}
-  - {name: map-105, cmdline: "grep -o . shards/105 | sort | uniq -c > counts/105"}
-  - {name: map-106, cmdline: "grep -o . shards/106 | sort | uniq -c > counts/106"}
-  - {name: map-107, cmdline: "grep -o . shards/107 | sort | uniq -c > counts/107"}
-  - {name: map-108, cmdline: "grep -o . shards/108 | sort | uniq -c > counts/108"}
-  - {name: map-109, cmdline: "grep -o . shards/109 | sort | uniq -c > counts/109"}
-  - {name: map-110, cmdline: "grep -o . shards/110 | sort | uniq -c > counts/110"}
-  - {name: map-111, cmdline: "grep -o . shards/111 | sort | uniq -c > counts/111"}
-  - {name: map-112, cmdline: "grep -o . shards/112 | sort | uniq -c > counts/112"}
-  - {name: map-113, cmdline: "grep -o . shards/113 | sort | uniq -c > counts/113"}
-  - {name: map-114, cmdline: "grep -o . shards/114 | sort | uniq -c > counts/114"}
-  - {name: map-115, cmdline: "grep -o . shards/115 | sort | uniq -c > counts/115"}
-  - {name: map-116, cmdline: "grep -o . shards/116 | sort | uniq -c > counts/116"}
-  - {name: map-117, cmdline: "grep -o . shards/117 | sort | uniq -c > counts/117"}
-  - {name: map-118, cmdline: "grep -o . shards/118 | sort | uniq -c > counts/118"}
-  - {name: map-119, cmdline: "grep -o . shards/119 | sort | uniq -c > counts/119"}
-  - {name: map-120, cmdline: "grep -o . shards/120 | sort | uniq -c > counts/120"}
-  - {name: map-121, cmdline: "grep -o . shards/121 | sort | uniq -c > counts/121"}
-  - {name: map-122, cmdline: "grep -o . shards/122 | sort | uniq -c > counts/122"}
-  - {name: map-123, cmdline: "grep -o . shards/123 | sort | uniq -c > counts/123"}
-  - {name: map-124, cmdline: "grep -o . shards/124 | sort | uniq -c > counts/124"}
-  - {name: map-125, cmdline: "grep -o . shards/125 | sort | uniq -c > counts/125"}
-  - {name: map-126, cmdline: "grep -o . shards/126 | sort | uniq -c > counts/126"}
-  - {name: map-127, cmdline: "grep -o . shards/127 | sort | uniq -c > counts/127"}
-  - {name: map-128, cmdline: "grep -o . shards/128 | sort | uniq -c > counts/128"}
-  - {name: map-129, cmdline: "grep -o . shards/129 | sort | uniq -c > counts/129"}
-  - {name: map-130, cmdline: "grep -o . shards/130 | sort | uniq -c > counts/130"}
-  - {name: map-131, cmdline: "grep -o . shards/131 | sort | uniq -c > counts/131"}
-  - {name: map-132, cmdline: "grep -o . shards/132 | sort | uniq -c > counts/132"}
-  - {name: map-133, cmdline: "grep -o . shards/133 | sort | uniq -c > counts/133"}
-  - {name: map-134, cmdline: "grep -o . shards/134 | sort | uniq -c > counts/134"}
-  - {name: map-135, cmdline: "grep -o . shards/135 | sort | uniq -c > counts/135"}
-  - {name: map-136, cmdline: "grep -o . shards/136 | sort | uniq -c > counts/136"}
-  - {name: map-137, cmdline: "grep -o . shards/137 | sort | uniq -c > counts/137"}
-  - {name: map-138, cmdline: "grep -o . shards/138 | sort | uniq -c > counts/138"}
-  - {name: map-139, cmdline: "grep -o . shards/139 | sort | uniq -c > counts/139"}
-  - {name: map-140, cmdline: "grep -o . shards/140 | sort | uniq -c > counts/140"}
-  - {name: map-141, cmdline: "grep -o . shards/141 | sort | uniq -c > counts/141"}
-  - {name: map-142, cmdline: "grep -o . shards/142 | sort | uniq -c > counts/142"}
-  - {name: map-143, cmdline: "grep -o . shards/143 | sort | uniq -c > counts/143"}
-  - {name: map-144, cmdline: "grep -o . shards/144 | sort | uniq -c > counts/144"}
-  - {name: map-145, cmdline: "grep -o . shards/145 | sort | uniq -c > counts/145"}
-  - {name: map-146, cmdline: "grep -o . shards/146 | sort | uniq -c > counts/146"}
-  - {name: map-147, cmdline: "grep -o . shards/147 | sort | uniq -c > counts/147"}
-  - {name: map-148, cmdline: "grep -o . shards/148 | sort | uniq -c > counts/148"}
-  - {name: map-149, cmdline: "grep -o . shards/149 | sort | uniq -c > counts/149"}
-  - {name: map-150, cmdline: "grep -o . shards/150 | sort | uniq -c > counts/150"}
-  - {name: map-151, cmdline: "grep -o . shards/151 | sort | uniq -c > counts/151"}
-  - {name: map-152, cmdline: "grep -o . shards/152 | sort | uniq -c > counts/152"}
-  - {name: map-153, cmdline: "grep -o . shards/153 | sort | uniq -c > counts/153"}
-  - {name: map-154, cmdline: "grep -o . shards/154 | sort | uniq -c > counts/154"}
-  - {name: map-155, cmdline: "grep -o . shards/155 | sort | uniq -c > counts/155"}
-  - {name: map-156, cmdline: "grep -o . shards/156 | sort | uniq -c > counts/156"}
-  - {name: map-157, cmdline: "grep -o . shards/157 | sort | uniq -c > counts/157"}
-  - {name: map-158, cmdline: "grep -o . shards/158 | sort | uniq -c > counts/158"}
-  - {name: map-159, cmdline: "grep -o . shards/159 | sort | uniq -c > counts/159"}
-  - {name: map-160, cmdline: "grep -o . shards/160 | sort | uniq -c > counts/160"}
-  - {name: map-161, cmdline: "grep -o . shards/161 | sort | uniq -c > counts/161"}
-  - {name: map-162, cmdline: "grep -o . shards/162 | sort | uniq -c > counts/162"}
-  - {name: map-163, cmdline: "grep -o . shards/163 | sort | uniq -c > counts/163"}
-  - {name: map-164, cmdline: "grep -o . shards/164 | sort | uniq -c > counts/164"}
-  - {name: map-165, cmdline: "grep -o . shards/165 | sort | uniq -c > counts/165"}
-  - {name: map-166, cmdline: "grep -o . shards/166 | sort | uniq -c > counts/166"}
-  - {name: map-167, cmdline: "grep -o . shards/167 | sort | uniq -c > counts/167"}
-  - {name: map-168, cmdline: "grep -o . shards/168 | sort | uniq -c > counts/168"}
-  - {name: map-169, cmdline: "grep -o . shards/169 | sort | uniq -c > counts/169"}
-  - {name: map-170, cmdline: "grep -o . shards/170 | sort | uniq -c > counts/170"}
-  - {name: map-171, cmdline: "grep -o . shards/171 | sort | uniq -c > counts/171"}
-  - {name: map-172, cmdline: "grep -o . shards/172 | sort | uniq -c > counts/172"}
-  - {name: map-173, cmdline: "grep -o . shards/173 | sort | uniq -c > counts/173"}
-  - {name: map-174, cmdline: "grep -o . shards/174 | sort | uniq -c > counts/174"}
-  - {name: map-175, cmdline: "grep -o . shards/175 | sort | uniq -c > counts/175"}
-  - {name: map-176, cmdline: "grep -o . shards/176 | sort | uniq -c > counts/176"}
-  - {name: map-177, cmdline: "grep -o . shards/177 | sort | uniq -c > counts/177"}
-  - {name: map-178, cmdline: "grep -o . shards/178 | sort | uniq -c > counts/178"}
-  - {name: map-179, cmdline: "grep -o . shards/179 | sort | uniq -c > counts/179"}
+  - {name: map-000, after: [split], cmdline: "grep -o . shards/000 | sort | uniq -c > counts/000"}
+  - {name: map-001, after: [split], cmdline: "grep -o . shards/001 | sort | uniq -c > counts/001"}
+  - {name: map-002, after: [split], cmdline: "grep -o . shards/002 | sort | uniq -c > counts/002"}
+  - {name: map-003, after: [split], cmdline: "grep -o . shards/003 | sort | uniq -c > counts/003"}
+  - {name: map-004, after: [split], cmdline: "grep -o . shards/004 | sort | uniq -c > counts/004"}
+  - {name: map-005, after: [split], cmdline: "grep -o . shards/005 | sort | uniq -c > counts/005"}
+  - {name: map-006, after: [split], cmdline: "grep -o . shards/006 | sort | uniq -c > counts/006"}
+  - {name: map-007, after: [split], cmdline: "grep -o . shards/007 | sort | uniq -c > counts/007"}
+  - {name: map-008, after: [split], cmdline: "grep -o . shards/008 | sort | uniq -c > counts/008"}
+  - {name: map-009, after: [split], cmdline: "grep -o . shards/009 | sort | uniq -c > counts/009"}
+  - {name: map-010, after: [split], cmdline: "grep -o . shards/010 | sort | uniq -c > counts/010"}
+  - {name: map-011, after: [split], cmdline: "grep -o . shards/011 | sort | uniq -c > counts/011"}
+  - {name: map-012, after: [split], cmdline: "grep -o . shards/012 | sort | uniq -c > counts/012"}
+  - {name: map-013, after: [split], cmdline: "grep -o . shards/013 | sort | uniq -c > counts/013"}
+  - {name: map-014, after: [split], cmdline: "grep -o . shards/014 | sort | uniq -c > counts/014"}
+  - {name: map-015, after: [split], cmdline: "grep -o . shards/015 | sort | uniq -c > counts/015"}
+  - {name: map-016, after: [split], cmdline: "grep -o . shards/016 | sort | uniq -c > counts/016"}
+  - {name: map-017, after: [split], cmdline: "grep -o . shards/017 | sort | uniq -c > counts/017"}
+  - {name: map-018, after: [split], cmdline: "grep -o . shards/018 | sort | uniq -c > counts/018"}
+  - {name: map-019, after: [split], cmdline: "grep -o . shards/019 | sort | uniq -c > counts/019"}
+  - {name: map-020, after: [split], cmdline: "grep -o . shards/020 | sort | uniq -c > counts/020"}
+  - {name: map-021, after: [split], cmdline: "grep -o . shards/021 | sort | uniq -c > counts/021"}
+  - {name: map-022, after: [split], cmdline: "grep -o . shards/022 | sort | uniq -c > counts/022"}
+  - {name: map-023, after: [split], cmdline: "grep -o . shards/023 | sort | uniq -c > counts/023"}
+  - {name: map-024, after: [split], cmdline: "grep -o . shards/024 | sort | uniq -c > counts/024"}
+  - {name: map-025, after: [split], cmdline: "grep -o . shards/025 | sort | uniq -c > counts/025"}
+  - {name: map-026, after: [split], cmdline: "grep -o . shards/026 | sort | uniq -c > counts/026"}
+  - {name: map-027, after: [split], cmdline: "grep -o . shards/027 | sort | uniq -c > counts/027"}
+  - {name: map-028, after: [split], cmdline: "grep -o . shards/028 | sort | uniq -c > counts/028"}
+  - {name: map-029, after: [split], cmdline: "grep -o . shards/029 | sort | uniq -c > counts/029"}
+  - {name: map-030, after: [split], cmdline: "grep -o . shards/030 | sort | uniq -c > counts/030"}
+  - {name: map-031, after: [split], cmdline: "grep -o . shards/031 | sort | uniq -c > counts/031"}
+  - {name: map-032, after: [split], cmdline: "grep -o . shards/032 | sort | uniq -c > counts/032"}
+  - {name: map-033, after: [split], cmdline: "grep -o . shards/033 | sort | uniq -c > counts/033"}
+  - {name: map-034, after: [split], cmdline: "grep -o . shards/034 | sort | uniq -c > counts/034"}
+  - {name: map-035, after: [split], cmdline: "grep -o . shards/035 | sort | uniq -c > counts/035"}
+  - {name: map-036, after: [split], cmdline: "grep -o . shards/036 | sort | uniq -c > counts/036"}
+  - {name: map-037, after: [split], cmdline: "grep -o . shards/037 | sort | uniq -c > counts/037"}
+  - {name: map-038, after: [split], cmdline: "grep -o . shards/038 | sort | uniq -c > counts/038"}
+  - {name: map-039, after: [split], cmdline: "grep -o . shards/039 | sort | uniq -c > counts/039"}
+  - {name: map-040, after: [split], cmdline: "grep -o . shards/040 | sort | uniq -c > counts/040"}
+  - {name: map-041, after: [split], cmdline: "grep -o . shards/041 | sort | uniq -c > counts/041"}
+  - {name: map-042, after: [split], cmdline: "grep -o . shards/042 | sort | uniq -c > counts/042"}
+  - {name: map-043, after: [split], cmdline: "grep -o . shards/043 | sort | uniq -c > counts/043"}
+  - {name: map-044, after: [split], cmdline: "grep -o . shards/044 | sort | uniq -c > counts/044"}
+  - {name: map-045, after: [split], cmdline: "grep -o . shards/045 | sort | uniq -c > counts/045"}
+  - {name: map-046, after: [split], cmdline: "grep -o . shards/046 | sort | uniq -c > counts/046"}
+  - {name: map-047, after: [split], cmdline: "grep -o . shards/047 | sort | uniq -c > counts/047"}
+  - {name: map-048, after: [split], cmdline: "grep -o . shards/048 | sort | uniq -c > counts/048"}
+  - {name: map-049, after: [split], cmdline: "grep -o . shards/049 | sort | uniq -c > counts/049"}
+  - {name: map-050, after: [split], cmdline: "grep -o . shards/050 | sort | uniq -c > counts/050"}
+  - {name: map-051, after: [split], cmdline: "grep -o . shards/051 | sort | uniq -c > counts/051"}
+  - {name: map-052, after: [split], cmdline: "grep -o . shards/052 | sort | uniq -c > counts/052"}
+  - {name: map-053, after: [split], cmdline: "grep -o . shards/053 | sort | uniq -c > counts/053"}
+  - {name: map-054, after: [split], cmdline: "grep -o . shards/054 | sort | uniq -c > counts/054"}
+  - {name: map-055, after: [split], cmdline: "grep -o . shards/055 | sort | uniq -c > counts/055"}
+  - {name: map-056, after: [split], cmdline: "grep -o . shards/056 | sort | uniq -c > counts/056"}
+  - {name: map-057, after: [split], cmdline: "grep -o . shards/057 | sort | uniq -c > counts/057"}
+  - {name: map-058, after: [split], cmdline: "grep -o . shards/058 | sort | uniq -c > counts/058"}
+  - {name: map-059, after: [split], cmdline: "grep -o . shards/059 | sort | uniq -c > counts/059"}
+  - {name: map-060, after: [split], cmdline: "grep -o . shards/060 | sort | uniq -c > counts/060"}
+  - {name: map-061, after: [split], cmdline: "grep -o . shards/061 | sort | uniq -c > counts/061"}
+  - {name: map-062, after: [split], cmdline: "grep -o . shards/062 | sort | uniq -c > counts/062"}
+  - {name: map-063, after: [split], cmdline: "grep -o . shards/063 | sort | uniq -c > counts/063"}
+  - {name: map-064, after: [split], cmdline: "grep -o . shards/064 | sort | uniq -c > counts/064"}
+  - {name: map-065, after: [split], cmdline: "grep -o . shards/065 | sort | uniq -c > counts/065"}
+  - {name: map-066, after: [split], cmdline: "grep -o . shards/066 | sort | uniq -c > counts/066"}
+  - {name: map-067, after: [split], cmdline: "grep -o . shards/067 | sort | uniq -c > counts/067"}
+  - {name: map-068, after: [split], cmdline: "grep -o . shards/068 | sort | uniq -c > counts/068"}
+  - {name: map-069, after: [split], cmdline: "grep -o . shards/069 | sort | uniq -c > counts/069"}
+  - {name: map-070, after: [split], cmdline: "grep -o . shards/070 | sort | uniq -c > counts/070"}
+  - {name: map-071, after: [split], cmdline: "grep -o . shards/071 | sort | uniq -c > counts/071"}
+  - {name: map-072, after: [split], cmdline: "grep -o . shards/072 | sort | uniq -c > counts/072"}
+  - {name: map-073, after: [split], cmdline: "grep -o . shards/073 | sort | uniq -c > counts/073"}
+  - {name: map-074, after: [split], cmdline: "grep -o . shards/074 | sort | uniq -c > counts/074"}
+  - {name: map-075, after: [split], cmdline: "grep -o . shards/075 | sort | uniq -c > counts/075"}
+  - {name: map-076, after: [split], cmdline: "grep -o . shards/076 | sort | uniq -c > counts/076"}
+  - {name: map-077, after: [split], cmdline: "grep -o . shards/077 | sort | uniq -c > counts/077"}
+  - {name: map-078, after: [split], cmdline: "grep -o . shards/078 | sort | uniq -c > counts/078"}
+  - {name: map-079, after: [split], cmdline: "grep -o . shards/079 | sort | uniq -c > counts/079"}
+  - {name: map-080, after: [split], cmdline: "grep -o . shards/080 | sort | uniq -c > counts/080"}
+  - {name: map-081, after: [split], cmdline: "grep -o . shards/081 | sort | uniq -c > counts/081"}
+  - {name: map-082, after: [split], cmdline: "grep -o . shards/082 | sort | uniq -c > counts/082"}
+  - {name: map-083, after: [split], cmdline: "grep -o . shards/083 | sort | uniq -c > counts/083"}
+  - {name: map-084, after: [split], cmdline: "grep -o . shards/084 | sort | uniq -c > counts/084"}
+  - {name: map-085, after: [split], cmdline: "grep -o . shards/085 | sort | uniq -c > counts/085"}
+  - {name: map-086, after: [split], cmdline: "grep -o . shards/086 | sort | uniq -c > counts/086"}
+  - {name: map-087, after: [split], cmdline: "grep -o . shards/087 | sort | uniq -c > counts/087"}
+  - {name: map-088, after: [split], cmdline: "grep -o . shards/088 | sort | uniq -c > counts/088"}
+  - {name: map-089, after: [split], cmdline: "grep -o . shards/089 | sort | uniq -c > counts/089"}
+  - {name: map-090, after: [split], cmdline: "grep -o . shards/090 | sort | uniq -c > counts/090"}
+  - {name: map-091, after: [split], cmdline: "grep -o . shards/091 | sort | uniq -c > counts/091"}
+  - {name: map-092, after: [split], cmdline: "grep -o . shards/092 | sort | uniq -c > counts/092"}
+  - {name: map-093, after: [split], cmdline: "grep -o . shards/093 | sort | uniq -c > counts/093"}
+  - {name: map-094, after: [split], cmdline: "grep -o . shards/094 | sort | uniq -c > counts/094"}
+  - {name: map-095, after: [split], cmdline: "grep -o . shards/095 | sort | uniq -c > counts/095"}
+  - {name: map-096, after: [split], cmdline: "grep -o . shards/096 | sort | uniq -c > counts/096"}
+  - {name: map-097, after: [split], cmdline: "grep -o . shards/097 | sort | uniq -c > counts/097"}
+  - {name: map-098, after: [split], cmdline: "grep -o . shards/098 | sort | uniq -c > counts/098"}
+  - {name: map-099, after: [split], cmdline: "grep -o . shards/099 | sort | uniq -c > counts/099"}
+  - {name: map-100, after: [split], cmdline: "grep -o . shards/100 | sort | uniq -c > counts/100"}
+  - {name: map-101, after: [split], cmdline: "grep -o . shards/101 | sort | uniq -c > counts/101"}
+  - {name: map-102, after: [split], cmdline: "grep -o . shards/102 | sort | uniq -c > counts/102"}
+  - {name: map-103, after: [split], cmdline: "grep -o . shards/103 | sort | uniq -c > counts/103"}
+  - {name: map-104, after: [split], cmdline: "grep -o . shards/104 | sort | uniq -c > counts/104"}
+  - {name: map-105, after: [split], cmdline: "grep -o . shards/105 | sort | uniq -c > counts/105"}
+  - {name: map-106, after: [split], cmdline: "grep -o . shards/106 | sort | uniq -c > counts/106"}
+  - {name: map-107, after: [split], cmdline: "grep -o . shards/107 | sort | uniq -c > counts/107"}
+  - {name: map-108, after: [split], cmdline: "grep -o . shards/108 | sort | uniq -c > counts/108"}
+  - {name: map-109, after: [split], cmdline: "grep -o . shards/109 | sort | uniq -c > counts/109"}
+  - {name: map-110, after: [split], cmdline: "grep -o . shards/110 | sort | uniq -c > counts/110"}
+  - {name: map-111, after: [split], cmdline: "grep -o . shards/111 | sort | uniq -c > counts/111"}
+  - {name: map-112, after: [split], cmdline: "grep -o . shards/112 | sort | uniq -c > counts/112"}
+  - {name: map-113, after: [split], cmdline: "grep -o . shards/113 | sort | uniq -c > counts/113"}
+  - {name: map-114, after: [split], cmdline: "grep -o . shards/114 | sort | uniq -c > counts/114"}
+  - {name: map-115, after: [split], cmdline: "grep -o . shards/115 | sort | uniq -c > counts/115"}
+  - {name: map-116, after: [split], cmdline: "grep -o . shards/116 | sort | uniq -c > counts/116"}
+  - {name: map-117, after: [split], cmdline: "grep -o . shards/117 | sort | uniq -c > counts/117"}
+  - {name: map-118, after: [split], cmdline: "grep -o . shards/118 | sort | uniq -c > counts/118"}
+  - {name: map-119, after: [split], cmdline: "grep -o . shards/119 | sort | uniq -c > counts/119"}
+  - {name: map-120, after: [split], cmdline: "grep -o . shards/120 | sort | uniq -c > counts/120"}
+  - {name: map-121, after: [split], cmdline: "grep -o . shards/121 | sort | uniq -c > counts/121"}
+  - {name: map-122, after: [split], cmdline: "grep -o . shards/122 | sort | uniq -c > counts/122"}
+  - {name: map-123, after: [split], cmdline: "grep -o . shards/123 | sort | uniq -c > counts/123"}
+  - {name: map-124, after: [split], cmdline: "grep -o . shards/124 | sort | uniq -c > counts/124"}
+  - {name: map-125, after: [split], cmdline: "grep -o . shards/125 | sort | uniq -c > counts/125"}
+  - {name: map-126, after: [split], cmdline: "grep -o . shards/126 | sort | uniq -c > counts/126"}
+  - {name: map-127, after: [split], cmdline: "grep -o . shards/127 | sort | uniq -c > counts/127"}
+  - {name: map-128, after: [split], cmdline: "grep -o . shards/128 | sort | uniq -c > counts/128"}
+  - {name: map-129, after: [split], cmdline: "grep -o . shards/129 | sort | uniq -c > counts/129"}
+  - {name: map-130, after: [split], cmdline: "grep -o . shards/130 | sort | uniq -c > counts/130"}
+  - {name: map-131, after: [split], cmdline: "grep -o . shards/131 | sort | uniq -c > counts/131"}
+  - {name: map-132, after: [split], cmdline: "grep -o . shards/132 | sort | uniq -c > counts/132"}
+  - {name: map-133, after: [split], cmdline: "grep -o . shards/133 | sort | uniq -c > counts/133"}
+  - {name: map-134, after: [split], cmdline: "grep -o . shards/134 | sort | uniq -c > counts/134"}
+  - {name: map-135, after: [split], cmdline: "grep -o . shards/135 | sort | uniq -c > counts/135"}
+  - {name: map-136, after: [split], cmdline: "grep -o . shards/136 | sort | uniq -c > counts/136"}
+  - {name: map-137, after: [split], cmdline: "grep -o . shards/137 | sort | uniq -c > counts/137"}
+  - {name: map-138, after: [split], cmdline: "grep -o . shards/138 | sort | uniq -c > counts/138"}
+  - {name: map-139, after: [split], cmdline: "grep -o . shards/139 | sort | uniq -c > counts/139"}
+  - {name: map-140, after: [split], cmdline: "grep -o . shards/140 | sort | uniq -c > counts/140"}
+  - {name: map-141, after: [split], cmdline: "grep -o . shards/141 | sort | uniq -c > counts/141"}
+  - {name: map-142, after: [split], cmdline: "grep -o . shards/142 | sort | uniq -c > counts/142"}
+  - {name: map-143, after: [split], cmdline: "grep -o . shards/143 | sort | uniq -c > counts/143"}
+  - {name: map-144, after: [split], cmdline: "grep -o . shards/144 | sort | uniq -c > counts/144"}
+  - {name: map-145, after: [split], cmdline: "grep -o . shards/145 | sort | uniq -c > counts/145"}
+  - {name: map-146, after: [split], cmdline: "grep -o . shards/146 | sort | uniq -c > counts/146"}
+  - {name: map-147, after: [split], cmdline: "grep -o . shards/147 | sort | uniq -c > counts/147"}
+  - {name: map-148, after: [split], cmdline: "grep -o . shards/148 | sort | uniq -c > counts/148"}
+  - {name: map-149, after: [split], cmdline: "grep -o . shards/149 | sort | uniq -c > counts/149"}
+  - {name: map-150, after: [split], cmdline: "grep -o . shards/150 | sort | uniq -c > counts/150"}
+  - {name: map-151, after: [split], cmdline: "grep -o . shards/151 | sort | uniq -c > counts/151"}
+  - {name: map-152, after: [split], cmdline: "grep -o . shards/152 | sort | uniq -c > counts/152"}
+  - {name: map-153, after: [split], cmdline: "grep -o . shards/153 | sort | uniq -c > counts/153"}
+  - {name: map-154, after: [split], cmdline: "grep -o . shards/154 | sort | uniq -c > counts/154"}
+  - {name: map-155, after: [split], cmdline: "grep -o . shards/155 | sort | uniq -c > counts/155"}
+  - {name: map-156, after: [split], cmdline: "grep -o . shards/156 | sort | uniq -c > counts/156"}
+  - {name: map-157, after: [split], cmdline: "grep -o . shards/157 | sort | uniq -c > counts/157"}
+  - {name: map-158, after: [split], cmdline: "grep -o . shards/158 | sort | uniq -c > counts/158"}
+  - {name: map-159, after: [split], cmdline: "grep -o . shards/159 | sort | uniq -c > counts/159"}
+  - {name: map-160, after: [split], cmdline: "grep -o . shards/160 | sort | uniq -c > counts/160"}
+  - {name: map-161, after: [split], cmdline: "grep -o . shards/161 | sort | uniq -c > counts/161"}
+  - {name: map-162, after: [split], cmdline: "grep -o . shards/162 | sort | uniq -c > counts/162"}
+  - {name: map-163, after: [split], cmdline: "grep -o . shards/163 | sort | uniq -c > counts/163"}
+  - {name: map-164, after: [split], cmdline: "grep -o . shards/164 | sort | uniq -c > counts/164"}
+  - {name: map-165, after: [split], cmdline: "grep -o . shards/165 | sort | uniq -c > counts/165"}
+  - {name: map-166, after: [split], cmdline: "grep -o . shards/166 | sort | uniq -c > counts/166"}
+  - {name: map-167, after: [split], cmdline: "grep -o . shards/167 | sort | uniq -c > counts/167"}
+  - {name: map-168, after: [split], cmdline: "grep -o . shards/168 | sort | uniq -c > counts/168"}
+  - {name: map-169, after: [split], cmdline: "grep -o . shards/169 | sort | uniq -c > counts/169"}
+  - {name: map-170, after: [split], cmdline: "grep -o . shards/170 | sort | uniq -c > counts/170"}
+  - {name: map-171, after: [split], cmdline: "grep -o . shards/171 | sort | uniq -c > counts/171"}
+  - {name: map-172, after: [split], cmdline: "grep -o . shards/172 | sort | uniq -c > counts/172"}
+  - {name: map-173, after: [split], cmdline: "grep -o . shards/173 | sort | uniq -c > counts/173"}
+  - {name: map-174, after: [split], cmdline: "grep -o . shards/174 | sort | uniq -c > counts/174"}
+  - {name: map-175, after: [split], cmdline: "grep -o . shards/175 | sort | uniq -c > counts/175"}
+  - {name: map-176, after: [split], cmdline: "grep -o . shards/176 | sort | uniq -c > counts/176"}
+  - {name: map-177, after: [split], cmdline: "grep -o . shards/177 | sort | uniq -c > counts/177"}
+  - {name: map-178, after: [split], cmdline: "grep -o . shards/178 | sort | uniq -c > counts/178"}
+  - {name: map-179, after: [split], cmdline: "grep -o . shards/179 | sort | uniq -c > counts/179"}
   - name: reduce
     cmdline: |
       awk '{ n[$2] += $1 } END { for (d = 0; d < 10; d++) print d, n[d] }' counts/* | tee result
-constraints:
-  - order: [split, map-000, reduce]
-  - order: [split, map-001, reduce]
-  - order: [split, map-002, reduce]
-  - order: [split, map-003, reduce]
-  - order: [split, map-004, reduce]
-  - order: [split, map-005, reduce]
-  - order: [split, map-006, reduce]
-  - order: [split, map-007, reduce]
-  - order: [split, map-008, reduce]
-  - order: [split, map-009, reduce]
-  - order: [split, map-010, reduce]
-  - order: [split, map-011, reduce]
-  - order: [split, map-012, reduce]
-  - order: [split, map-013, reduce]
-  - order: [split, map-014, reduce]
-  - order: [split, map-015, reduce]
-  - order: [split, map-016, reduce]
-  - order: [split, map-017, reduce]
-  - order: [split, map-018, reduce]
-  - order: [split, map-019, reduce]
-  - order: [split, map-020, reduce]
-  - order: [split, map-021, reduce]
-  - order: [split, map-022, reduce]
-  - order: [split, map-023, reduce]
-  - order: [split, map-024, reduce]
-  - order: [split, map-025, reduce]
-  - order: [split, map-026, reduce]
-  - order: [split, map-027, reduce]
-  - order: [split, map-028, reduce]
-  - order: [split, map-029, reduce]
-  - order: [split, map-030, reduce]
-  - order: [split, map-031, reduce]
-  - order: [split, map-032, reduce]
-  - order: [split, map-033, reduce]
-  - order: [split, map-034, reduce]
-  - order: [split, map-035, reduce]
-  - order: [split, map-036, reduce]
-  - order: [split, map-037, reduce]
-  - order: [split, map-038, reduce]
-  - order: [split, map-039, reduce]
-  - order: [split, map-040, reduce]
-  - order: [split, map-041, reduce]
-  - order: [split, map-042, reduce]
-  - order: [split, map-043, reduce]
-  - order: [split, map-044, reduce]
-  - order: [split, map-045, reduce]
-  - order: [split, map-046, reduce]
-  - order: [split, map-047, reduce]
-  - order: [split, map-048, reduce]
-  - order: [split, map-049, reduce]
-  - order: [split, map-050, reduce]
-  - order: [split, map-051, reduce]
-  - order: [split, map-052, reduce]
-  - order: [split, map-053, reduce]
-  - order: [split, map-054, reduce]
-  - order: [split, map-055, reduce]
-  - order: [split, map-056, reduce]
-  - order: [split, map-057, reduce]
-  - order: [split, map-058, reduce]
-  - order: [split, map-059, reduce]
-  - order: [split, map-060, reduce]
-  - order: [split, map-061, reduce]
-  - order: [split, map-062, reduce]
-  - order: [split, map-063, reduce]
-  - order: [split, map-064, reduce]
-  - order: [split, map-065, reduce]
-  - order: [split, map-066, reduce]
-  - order: [split, map-067, reduce]
-  - order: [split, map-068, reduce]
-  - order: [split, map-069, reduce]
-  - order: [split, map-070, reduce]
-  - order: [split, map-071, reduce]
-  - order: [split, map-072, reduce]
-  - order: [split, map-073, reduce]
-  - order: [split, map-074, reduce]
-  - order: [split, map-075, reduce]
-  - order: [split, map-076, reduce]
-  - order: [split, map-077, reduce]
-  - order: [split, map-078, reduce]
-  - order: [split, map-079, reduce]
-  - order: [split, map-080, reduce]
-  - order: [split, map-081, reduce]
-  - order: [split, map-082, reduce]
-  - order: [split, map-083, reduce]
-  - order: [split, map-084, reduce]
-  - order: [split, map-085, reduce]
-  - order: [split, map-086, reduce]
-  - order: [split, map-087, reduce]
-  - order: [split, map-088, reduce]
-  - order: [split, map-089, reduce]
-  - order: [split, map-090, reduce]
-  - order: [split, map-091, reduce]
-  - order: [split, map-092, reduce]
-  - order: [split, map-093, reduce]
-  - order: [split, map-094, reduce]
-  - order: [split, map-095, reduce]
-  - order: [split, map-096, reduce]
-  - order: [split, map-097, reduce]
-  - order: [split, map-098, reduce]
-  - order: [split, map-099, reduce]
-  - order: [split, map-100, reduce]
-  - order: [split, map-101, reduce]
-  - order: [split, map-102, reduce]
-  - order: [split, map-103, reduce]
-  - order: [split, map-104, reduce]
-  - order: [split, map-105, reduce]
-  - order: [split, map-106, reduce]
-  - order: [split, map-107, reduce]
-  - order: [split, map-108, reduce]
-  - order: [split, map-109, reduce]
-  - order: [split, map-110, reduce]
-  - order: [split, map-111, reduce]
-  - order: [split, map-112, reduce]
-  - order: [split, map-113, reduce]
-  - order: [split, map-114, reduce]
-  - order: [split, map-115, reduce]
-  - order: [split, map-116, reduce]
-  - order: [split, map-117, reduce]
-  - order: [split, map-118, reduce]
-  - order: [split, map-119, reduce]
-  - order: [split, map-120, reduce]
-  - order: [split, map-121, reduce]
-  - order: [split, map-122, reduce]
-  - order: [split, map-123, reduce]
-  - order: [split, map-124, reduce]
-  - order: [split, map-125, reduce]
-  - order: [split, map-126, reduce]
-  - order: [split, map-127, reduce]
-  - order: [split, map-128, reduce]
-  - order: [split, map-129, reduce]
-  - order: [split, map-130, reduce]
-  - order: [split, map-131, reduce]
-  - order: [split, map-132, reduce]
-  - order: [split, map-133, reduce]
-  - order: [split, map-134, reduce]
-  - order: [split, map-135, reduce]
-  - order: [split, map-136, reduce]
-  - order: [split, map-137, reduce]
-  - order: [split, map-138, reduce]
-  - order: [split, map-139, reduce]
-  - order: [split, map-140, reduce]
-  - order: [split, map-141, reduce]
-  - order: [split, map-142, reduce]
-  - order: [split, map-143, reduce]
-  - order: [split, map-144, reduce]
-  - order: [split, map-145, reduce]
-  - order: [split, map-146, reduce]
-  - order: [split, map-147, reduce]
-  - order: [split, map-148, reduce]
-  - order: [split, map-149, reduce]
-  - order: [split, map-150, reduce]
-  - order: [split, map-151, reduce]
-  - order: [split, map-152, reduce]
-  - order: [split, map-153, reduce]
-  - order: [split, map-154, reduce]
-  - order: [split, map-155, reduce]
-  - order: [split, map-156, reduce]
-  - order: [split, map-157, reduce]
-  - order: [split, map-158, reduce]
-  - order: [split, map-159, reduce]
-  - order: [split, map-160, reduce]
-  - order: [split, map-161, reduce]
-  - order: [split, map-162, reduce]
-  - order: [split, map-163, reduce]
-  - order: [split, map-164, reduce]
-  - order: [split, map-165, reduce]
-  - order: [split, map-166, reduce]
-  - order: [split, map-167, reduce]
-  - order: [split, map-168, reduce]
-  - order: [split, map-169, reduce]
-  - order: [split, map-170, reduce]
-  - order: [split, map-171, reduce]
-  - order: [split, map-172, reduce]
-  - order: [split, map-173, reduce]
-  - order: [split, map-174, reduce]
-  - order: [split, map-175, reduce]
-  - order: [split, map-176, reduce]
-  - order: [split, map-177, reduce]
-  - order: [split, map-178, reduce]
-  - order: [split, map-179, reduce]
+    after:
+      - map-000
+      - map-001
+      - map-002
+      - map-003
+      - map-004
+      - map-005
+      - map-006
+      - map-007
+      - map-008
+      - map-009
+      - map-010
+      - map-011
+      - map-012
+      - map-013
+      - map-014
+      - map-015
+      - map-016
+      - map-017
+      - map-018
+      - map-019
+      - map-020
+      - map-021
+      - map-022
+      - map-023
+      - map-024
+      - map-025
+      - map-026
+      - map-027
+      - map-028
+      - map-029
+      - map-030
+      - map-031
+      - map-032
+      - map-033
+      - map-034
+      - map-035
+      - map-036
+      - map-037
+      - map-038
+      - map-039
+      - map-040
+      - map-041
+      - map-042
+      - map-043
+      - map-044
+      - map-045
+      - map-046
+      - map-047
+      - map-048
+      - map-049
+      - map-050
+      - map-051
+      - map-052
+      - map-053
+      - map-054
+      - map-055
+      - map-056
+      - map-057
+      - map-058
+      - map-059
+      - map-060
+      - map-061
+      - map-062
+      - map-063
+      - map-064
+      - map-065
+      - map-066
+      - map-067
+      - map-068
+      - map-069
+      - map-070
+      - map-071
+      - map-072
+      - map-073
+      - map-074
+      - map-075
+      - map-076
+      - map-077
+      - map-078
+      - map-079
+      - map-080
+      - map-081
+      - map-082
+      - map-083
+      - map-084
+      - map-085
+      - map-086
+      - map-087
+      - map-088
+      - map-089
+      - map-090
+      - map-091
+      - map-092
+      - map-093
+      - map-094
+      - map-095
+      - map-096
+      - map-097
+      - map-098
+      - map-099
+      - map-100
+      - map-101
+      - map-102
+      - map-103
+      - map-104
+      - map-105
+      - map-106
+      - map-107
+      - map-108
+      - map-109
+      - map-110
+      - map-111
+      - map-112
+      - map-113
+      - map-114
+      - map-115
+      - map-116
+      - map-117
+      - map-118
+      - map-119
+      - map-120
+      - map-121
+      - map-122
+      - map-123
+      - map-124
+      - map-125
+      - map-126
+      - map-127
+      - map-128
+      - map-129
+      - map-130
+      - map-131
+      - map-132
+      - map-133
+      - map-134
+      - map-135
+      - map-136
+      - map-137
+      - map-138
+      - map-139
+      - map-140
+      - map-141
+      - map-142
+      - map-143
+      - map-144
+      - map-145
+      - map-146
+      - map-147
+      - map-148
+      - map-149
+      - map-150
+      - map-151
+      - map-152
+      - map-153
+      - map-154
+      - map-155
+      - map-156
+      - map-157
+      - map-158
+      - map-159
+      - map-160
+      - map-161
+      - map-162
+      - map-163
+      - map-164
+      - map-165
+      - map-166
+      - map-167
+      - map-168
+      - map-169
+      - map-170
+      - map-171
+      - map-172
+      - map-173
+      - map-174
+      - map-175
+      - map-176
+      - map-177
+      - map-178
+      - map-179

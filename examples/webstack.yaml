@@ -28,11 +28,11 @@ processes:
     check: {interval: 1s, tcp: {port: redis}}
     cmdline: |
       if command -v redis-server >/dev/null; then
-        exec redis-server --bind 127.0.0.1 --port {{thermos.ports[redis]}} --save ''
+        exec redis-server --bind 127.0.0.1 --port {{ports.redis}} --save ''
       fi
       echo "redis-server is not installed (apt-get install redis-server): a stand-in counts instead" >&2
       exec perl -MIO::Socket::INET -e '
-        my $server = IO::Socket::INET->new(LocalAddr => "127.0.0.1", LocalPort => {{thermos.ports[redis]}}, Listen => 20, ReuseAddr => 1) or die "$@\n";
+        my $server = IO::Socket::INET->new(LocalAddr => "127.0.0.1", LocalPort => {{ports.redis}}, Listen => 20, ReuseAddr => 1) or die "$@\n";
         while (my $client = $server->accept) {
           while (<$client>) { print $client ":", ++$hits, "\r\n" if /^INCR/ }
         }
@@ -49,13 +49,13 @@ processes:
       - -MIO::Socket::INET
       - -e
       - |
-        my $server = IO::Socket::INET->new(LocalAddr => "127.0.0.1", LocalPort => {{thermos.ports[http]}}, Listen => 20, ReuseAddr => 1) or die "$@\n";
+        my $server = IO::Socket::INET->new(LocalAddr => "127.0.0.1", LocalPort => {{ports.http}}, Listen => 20, ReuseAddr => 1) or die "$@\n";
         $SIG{PIPE} = "IGNORE"; # a client that has gone
         $| = 1;
-        print "listening on http://127.0.0.1:{{thermos.ports[http]}}/\n";
+        print "listening on http://127.0.0.1:{{ports.http}}/\n";
         while (my $client = $server->accept) {
           while (<$client>) { last if /^\r?$/ } # the request
-          my $redis = IO::Socket::INET->new("127.0.0.1:{{thermos.ports[redis]}}") or die "redis: $@\n";
+          my $redis = IO::Socket::INET->new("127.0.0.1:{{ports.redis}}") or die "redis: $@\n";
           print $redis "INCR hits\r\n";
           my ($hits) = <$redis> =~ /(\d+)/;
           open(my $stock, "<", "stock") or die "stock: $!\n";
@@ -70,7 +70,7 @@ processes:
     logger: {mode: rotate, rotate: {log_size: 1MB, backups: 1}}
     cmdline: |
       while sleep 0.02; do
-        (exec 3<>/dev/tcp/127.0.0.1/{{thermos.ports[http]}} && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && tail -n 1 <&3)
+        (exec 3<>/dev/tcp/127.0.0.1/{{ports.http}} && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && tail -n 1 <&3)
       done
 
   # An external client: it waits until the shop responds, polls until twenty hits
@@ -80,9 +80,9 @@ processes:
     cmdline: |
       until [[ $shop =~ counted\ ([0-9]+) && ${BASH_REMATCH[1]} -ge 20 ]]; do
         sleep 0.1
-        shop=$(exec 3<>/dev/tcp/127.0.0.1/{{thermos.ports[http]}} && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && tail -n 1 <&3)
+        shop=$(exec 3<>/dev/tcp/127.0.0.1/{{ports.http}} && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && tail -n 1 <&3)
       done 2>/dev/null
-      echo "http://127.0.0.1:{{thermos.ports[http]}}/ $shop"
+      echo "http://127.0.0.1:{{ports.http}}/ $shop"
 
   # Runs after all other processes have stopped, whatever the result.
   - name: save-logs

@@ -20,7 +20,7 @@ func NewCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.C
 		Short:   "Manage cron jobs",
 		Example: "  dewar cron next www/prod/backup",
 		Long: `A cron job is a job with a cron_schedule. "dewar job run" sets its schedule,
-and "dewar job kill" removes it.
+and "dewar job stop" suspends it.
 
 ` + schedutil.KeyHelp,
 	}

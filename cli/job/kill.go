@@ -22,14 +22,14 @@ type killOptions struct {
 func newKillCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
 	opts := &killOptions{ChangeOptions: schedutil.NewChangeOptions(streams, newClient)}
 	cmd := &cobra.Command{
-		Use:     "kill KEY[/INSTANCES]...",
-		Aliases: []string{"stop"},
+		Use:     "stop KEY[/INSTANCES]...",
+		Aliases: []string{"kill"},
 		Short:   "Stop jobs or instances",
 		Long: `Stop jobs, or some of their instances. They stay stopped until "dewar job start" or
-the next deployment. "dewar job stop" is the same command, except that it asks on a
-terminal before a pattern stops several jobs.
+the next deployment. On a terminal, it asks before a pattern stops several jobs;
+its alias kill does not.
 
-Killing a whole cron job also removes its schedule. Killing individual instances
+Stopping a whole cron job also suspends its schedule. Stopping individual instances
 leaves the schedule in place.`,
 		Args: cmdutil.MinArgs(1, "at least one KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -25,7 +25,7 @@ func newRemoveCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc
 		Long: `Remove stopped or finished jobs from the scheduler, with their revisions and task history.
 Nothing is deleted on the agents. Without this command, a stopped job is removed after
 48 hours.`,
-		Example: "  dewar job kill --wait www/prod/web && dewar job rm www/prod/web",
+		Example: "  dewar job stop --wait www/prod/web && dewar job rm www/prod/web",
 		Args:    cmdutil.MinArgs(1, "at least one KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.keys = args

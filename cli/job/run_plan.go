@@ -110,7 +110,7 @@ func (s *step) chooseAction(rerun, shared bool) (string, error) {
 		if deployed != kindService {
 			deployed += " job"
 		}
-		return "", schedutil.ConflictErrorf(`job %s is active as a %s; to replace it, run "dewar job kill --wait %[1]s" first`, s.Job, deployed)
+		return "", schedutil.ConflictErrorf(`job %s is active as a %s; to replace it, run "dewar job stop --wait %[1]s" first`, s.Job, deployed)
 	case s.Kind == kindBatch:
 		return "", schedutil.ConflictErrorf(`batch job %s is active with a different configuration (%s); run "dewar job wait %[1]s" or "dewar job stop %[1]s" first`,
 			s.Job, jobs.FormatCounts(s.status.Tasks))
@@ -129,7 +129,7 @@ func (s *step) chooseJoin() (string, error) {
 		return "", schedutil.ConflictErrorf(`a rollback of %s is in progress (%s); see "dewar update status %[1]s"`, s.Job, s.update.Status)
 	}
 	if matches := s.diff.MatchesUpdate; matches != nil && !*matches {
-		return "", schedutil.ConflictErrorf(`a different update of %s is in progress (%s); wait for it, or run "dewar update rollback %[1]s"`, s.Job, s.update.Status)
+		return "", schedutil.ConflictErrorf(`a different update of %s is in progress (%s); wait for it, or run "dewar job rollback %[1]s"`, s.Job, s.update.Status)
 	}
 	return actionJoin, nil
 }

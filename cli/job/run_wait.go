@@ -91,7 +91,7 @@ func (d *deployment) waitForUpdate(ctx context.Context, s *step) error {
 		return nil
 	case schedutil.AwaitsPromotion(u):
 		s.State = statePaused
-		const format = `the canaries of %s are healthy; run "dewar update promote %[1]s" and then this command again, or "dewar update rollback %[1]s"`
+		const format = `the canaries of %s are healthy; run "dewar job promote %[1]s" and then this command again, or "dewar job rollback %[1]s"`
 		return &cmdutil.ExitError{Code: cmdutil.ExitCanaries, Err: fmt.Errorf(format, s.Job)}
 	case u.Paused():
 		s.State = statePaused

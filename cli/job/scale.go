@@ -30,7 +30,7 @@ func newScaleCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc)
 		RunE: func(cmd *cobra.Command, args []string) error {
 			count, err := strconv.Atoi(args[1])
 			if err != nil || count < 1 {
-				return schedutil.UsageErrorf(`invalid instance count %s: must be at least 1; to stop a job, run "dewar job kill"`, task.Quote(args[1]))
+				return schedutil.UsageErrorf(`invalid instance count %s: must be at least 1; to stop a job, run "dewar job stop"`, task.Quote(args[1]))
 			}
 			opts.key = args[0]
 			opts.instances = count

@@ -111,16 +111,16 @@ func (w *UpdateWait) find(updates []v1.Update) *v1.Update {
 // AwaitsPromotion reports whether an update is paused only so that a user can promote its healthy
 // canaries.
 func AwaitsPromotion(u *v1.Update) bool {
-	return u.Status == v1.UpdateForwardPaused && continueCommand(u) == "promote" && u.Failed+len(u.UnhealthyCanaries) == 0
+	return u.Status == v1.UpdateForwardPaused && continueCommand(u) == "job promote" && u.Failed+len(u.UnhealthyCanaries) == 0
 }
 
-// continueCommand returns the subcommand of "dewar update" that continues a paused update. It is
-// "promote" if the scheduler recommends that, which it does after the canaries.
+// continueCommand returns the command that continues a paused update. It is
+// "job promote" if the scheduler recommends that, which it does after the canaries.
 func continueCommand(u *v1.Update) string {
 	if n := len(u.Steps); n > 0 && strings.Contains(u.Steps[n-1].Message, "dewar update promote") {
-		return "promote"
+		return "job promote"
 	}
-	return "resume"
+	return "update resume"
 }
 
 // UpdateError explains why an update is paused or did not reach its goal.
@@ -129,7 +129,7 @@ func UpdateError(u *v1.Update) error {
 	case len(u.UnhealthyCanaries) > 0:
 		return ConflictErrorf("update of %s is %s: %s", u.Job, u.Status, jobs.UnhealthyCanaries(u))
 	case !u.Over:
-		return ConflictErrorf(`update of %s is %s; run "dewar update %[3]s %[1]s" or "dewar update rollback %[1]s"`, u.Job, u.Status, continueCommand(u))
+		return ConflictErrorf(`update of %s is %s; run "dewar %[3]s %[1]s" or "dewar job rollback %[1]s"`, u.Job, u.Status, continueCommand(u))
 	}
 	result := u.Status
 	if cause := failureCause(u); cause != "" {

@@ -35,13 +35,11 @@ var actions = []action{
 
 func (a action) hasJobAlias() bool { return a.name == actionPromote || a.name == v1.ActionRollback }
 
-// NewJobAliases returns the commands that "dewar job" also accepts, but does not list.
+// NewJobAliases returns the commands that "dewar job" shares with "dewar update".
 func NewJobAliases(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) (aliases []*cobra.Command) {
 	for _, a := range actions {
 		if a.hasJobAlias() {
-			cmd := newControlCommand(streams, newClient, a)
-			cmd.Hidden = true
-			aliases = append(aliases, cmd)
+			aliases = append(aliases, newControlCommand(streams, newClient, a))
 		}
 	}
 	return aliases

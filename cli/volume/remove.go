@@ -158,7 +158,7 @@ func (o *removeOptions) removeFromCluster(ctx context.Context) error {
 	for _, v := range volumes {
 		// The scheduler would reject this one only after the prompt, and delete the others.
 		if v.State == v1.VolumeAttached && v.Task != "" && !o.abandon {
-			return schedutil.ConflictErrorf(`volume %s of %s is in use; run "dewar job kill --wait %[2]s" first, or use --abandon if %s is lost`,
+			return schedutil.ConflictErrorf(`volume %s of %s is in use; run "dewar job stop --wait %[2]s" first, or use --abandon if %s is lost`,
 				v.Name, instanceKey(v), v.Host)
 		}
 		lines = append(lines, describeVolume(v))

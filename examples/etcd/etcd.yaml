@@ -25,12 +25,12 @@ jobs:
             CLUSTER_SIZE: "3"
             JOB: etcd.prod.etcd.dewar.internal
             DIG_OPTIONS: "@127.0.0.1 -p 8053" # empty if the hosts resolve dewar.internal
-            ETCD_NAME: "member{{mesos.instance}}"
+            ETCD_NAME: "member{{task.instance}}"
             ETCD_DATA_DIR: "{{storage.data}}/etcd"
-            ETCD_LISTEN_CLIENT_URLS: "http://{{task.address}}:{{thermos.ports[client]}}"
-            ETCD_ADVERTISE_CLIENT_URLS: "http://{{task.address}}:{{thermos.ports[client]}}"
-            ETCD_LISTEN_PEER_URLS: "http://{{task.address}}:{{thermos.ports[peer]}}"
-            ETCD_INITIAL_ADVERTISE_PEER_URLS: "http://{{task.address}}:{{thermos.ports[peer]}}"
+            ETCD_LISTEN_CLIENT_URLS: "http://{{task.address}}:{{ports.client}}"
+            ETCD_ADVERTISE_CLIENT_URLS: "http://{{task.address}}:{{ports.client}}"
+            ETCD_LISTEN_PEER_URLS: "http://{{task.address}}:{{ports.peer}}"
+            ETCD_INITIAL_ADVERTISE_PEER_URLS: "http://{{task.address}}:{{ports.peer}}"
             ETCD_PRE_VOTE: "true"
           checks:
             # /health requires a quorum. As a liveness check, it would restart all members at once.

@@ -56,7 +56,7 @@ processes:
             daemon_threads = True
         local = Local("web.sock", Web)
         threading.Thread(target=local.serve_forever, daemon=True).start()
-        web = http.server.ThreadingHTTPServer(("127.0.0.1", {{thermos.ports[http]}}), Web)
+        web = http.server.ThreadingHTTPServer(("127.0.0.1", {{ports.http}}), Web)
         socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(b"WATCHDOG=1", os.environ["NOTIFY_SOCKET"])
         open("serving", "w").close()
         web.serve_forever()

@@ -10,7 +10,7 @@ artifacts:
     mode: 0755
   - {url: "{{profile.repo}}/download?id=17", dest: static, unpack: true}
 files:
-  - {path: conf/shop.conf, content: "shard {{mesos.instance}}\n"}
+  - {path: conf/shop.conf, content: "shard {{task.instance}}\n"}
   - {path: conf/mail.tmpl, content: "Hello, {{ .Name }}\n", template: false}
   - {path: conf/shop.env, source: local-files.env, mode: 0600}
 processes:

@@ -4,7 +4,7 @@
 name: notify
 notify:
   command: cat >>heard
-  url: http://127.0.0.1:{{thermos.ports[alerts]}}/
+  url: http://127.0.0.1:{{ports.alerts}}/
 processes:
   - name: api
     ephemeral: true
@@ -23,6 +23,6 @@ processes:
                 open("posted", "ab").write(self.rfile.read(int(self.headers["Content-Length"])))
                 self.send_response(200)
                 self.end_headers()
-        http.server.HTTPServer(("127.0.0.1", {{thermos.ports[alerts]}}), Alerts).serve_forever()
+        http.server.HTTPServer(("127.0.0.1", {{ports.alerts}}), Alerts).serve_forever()
   - name: work
     cmdline: until grep -q '"event":"failing"' heard && grep -q '"event":"failing"' posted; do sleep 0.1; done

@@ -13,6 +13,6 @@ jobs:
       processes:
         - name: web
           ephemeral: true
-          cmdline: "exec python3 -m http.server --bind 127.0.0.1 {{thermos.ports[http]}}"
+          cmdline: "exec python3 -m http.server --bind 127.0.0.1 {{ports.http}}"
         - name: visit
           cmdline: until (exec 3<>/dev/tcp/127.0.0.1/8437); do sleep 0.1; done

@@ -6,7 +6,7 @@ name: servers
 processes:
   - name: client
     ephemeral: true
-    cmdline: "sleep 1000 # asks {{thermos.ports[https]}} and {{thermos.ports[grpc]}}"
+    cmdline: "sleep 1000 # asks {{ports.https}} and {{ports.grpc}}"
     checks:
       - name: web
         interval: 5s

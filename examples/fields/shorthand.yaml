@@ -2,7 +2,7 @@
 #
 #   dewar run examples/fields/shorthand.yaml
 name: shorthand
-env: {PORT: "{{thermos.ports[health]}}"}
+env: {PORT: "{{ports.health}}"}
 env_file:
   - local-files.env
   - {path: overrides.env, format: dotenv, required: false}

@@ -30,7 +30,7 @@ processes:
                 open("asked", "a").write(self.path + "\n")
                 self.send_response(200)
                 self.end_headers()
-        http.server.HTTPServer(("127.0.0.1", {{thermos.ports[admin]}}), Admin).serve_forever()
+        http.server.HTTPServer(("127.0.0.1", {{ports.admin}}), Admin).serve_forever()
   - name: worker
     ephemeral: true
     cmdline: trap 'echo worker >>asked; exit' TERM; touch works; while :; do sleep 0.1; done

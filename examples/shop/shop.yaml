@@ -77,7 +77,7 @@ jobs:
             [web]
             address = {{task.address}}
             port = {{ports.http}}
-            greeting = Welcome to instance {{mesos.instance}}
+            greeting = Welcome to instance {{task.instance}}
 
             [redis]
             name = db.dev.shop.dewar.internal

@@ -47,7 +47,7 @@ func (s *State) checkCanaries(job *Job) *RejectedError {
 	if more := len(unhealthy) - 1; more > 0 {
 		subject = fmt.Sprintf("canary %s and %d more are", Slot{job.Key, unhealthy[0]}, more)
 	}
-	return reject(Conflict, `%s not healthy; run "dewar update rollback %s", or "dewar update promote --force %[2]s" to continue anyway`, subject, job.Key)
+	return reject(Conflict, `%s not healthy; run "dewar job rollback %s", or "dewar job promote --force %[2]s" to continue anyway`, subject, job.Key)
 }
 
 // acceptFailures lets the caller's copy of a paused update continue although instances have

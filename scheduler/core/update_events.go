@@ -148,7 +148,7 @@ func (ap *applier) planUpdate(job *Job, u *Update, only []int) (order []int, bef
 // checkNotUpdating returns an error if the job has an update in progress.
 func (ap *applier) checkNotUpdating(key Key) *RejectedError {
 	if job := ap.Jobs[key]; job != nil && job.Update != nil {
-		return reject(Conflict, `an update of %s is in progress; wait for it to finish, or run "dewar update abort" or "dewar update rollback"`, key)
+		return reject(Conflict, `an update of %s is in progress; wait for it to finish, or run "dewar update abort" or "dewar job rollback"`, key)
 	}
 	return nil
 }

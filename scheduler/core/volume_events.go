@@ -155,16 +155,16 @@ func (vr volumeRules) remove(r *VolumeRemoved) *RejectedError {
 	case t != nil && t.Status == TaskKilling:
 		return reject(Conflict, "volume %s is in use by task %s, which is being stopped; try again when it has exited", v.ID, t.ID)
 	case t != nil && t.Status != TaskPartitioned:
-		return reject(Conflict, `volume %s is in use by task %s; run "dewar job kill %s" first`, v.ID, t.ID, v.Slot())
+		return reject(Conflict, `volume %s is in use by task %s; run "dewar job stop %s" first`, v.ID, t.ID, v.Slot())
 	case r.Abandon:
 		vr.abandon(v)
 		if inst := vr.Instances[v.Slot()]; attached && inst.Wanted == Runs {
 			vr.supersede(v.Slot(), *inst, vr.describeAction("its volume "+v.Name+" was abandoned", ""))
 		}
 	case attached && vr.Jobs[v.Job].Scheduled():
-		return reject(Conflict, `volume %s belongs to a cron job; run "dewar job kill %s" first`, v.ID, v.Job)
+		return reject(Conflict, `volume %s belongs to a cron job; run "dewar job stop %s" first`, v.ID, v.Job)
 	case attached || t != nil:
-		return reject(Conflict, `volume %s belongs to instance %s, which should run; run "dewar job kill %[2]s" first, or use --abandon if %s is lost`, v.ID, v.Slot(), v.Host)
+		return reject(Conflict, `volume %s belongs to instance %s, which should run; run "dewar job stop %[2]s" first, or use --abandon if %s is lost`, v.ID, v.Slot(), v.Host)
 	default:
 		vr.destroy(v, VolumeDeleting)
 	}

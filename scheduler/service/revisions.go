@@ -104,7 +104,7 @@ func CheckRevert(j *core.Job, revision int) error {
 	current, target := &j.Configs[j.Revision].Job, j.Configs[revision]
 	switch {
 	case j.Update != nil:
-		return errorf(Conflict, "", `an update of %s is in progress; to undo it, run "dewar update rollback %[1]s"`, j.Key)
+		return errorf(Conflict, "", `an update of %s is in progress; to undo it, run "dewar job rollback %[1]s"`, j.Key)
 	case !current.Service && current.CronSchedule == "":
 		return errorf(Conflict, "", "job %s is a batch job, which cannot be reverted; kill it and create it again", j.Key)
 	case revision == 0:

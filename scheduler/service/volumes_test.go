@@ -91,7 +91,7 @@ func TestVolumesAreListedAndRemoved(t *testing.T) {
 		t.Errorf("Drain() = %+v, %v; want instance 0 to stay down", drains, err)
 	}
 	_, err = s.RemoveVolume(t.Context(), caller(Deploy), "v1", false)
-	wantError(t, err, "dewar job kill")
+	wantError(t, err, "dewar job stop")
 	if _, err := s.RemoveVolume(t.Context(), caller(Deploy), "v2", false); err != nil {
 		t.Fatal(err)
 	}

@@ -65,12 +65,12 @@ func (t target) instanceAction(name, reason string, size int) (a action, applies
 	case "kill":
 		effect := "This stops " + subject + " now. Nothing is started again until you restart it."
 		if j.Cron != nil {
-			effect = "This stops " + subject + " now. Killing the whole job also suspends its schedule until you resume it."
+			effect = "This stops " + subject + " now. Stopping the whole job also suspends its schedule until you resume it."
 		}
 		if j.Update != nil {
 			effect += " The update is aborted."
 		}
-		return action{"Kill", effect, true, func(ctx context.Context, s *service.Service, c service.Caller) (any, error) {
+		return action{"Stop", effect, true, func(ctx context.Context, s *service.Service, c service.Caller) (any, error) {
 			return s.Kill(ctx, c, j.Key, v1.Kill{Instances: t.instances, Reason: reason})
 		}}, j.Update == nil || t.instances == nil
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/view/jobs"
 )
 
 // definition summarizes what a job runs.
@@ -36,6 +37,7 @@ func (req *pageRequest) describeJob(j task.Job) (d definition) {
 			d.More++
 			return
 		}
+		code = jobs.ShortenTemplates(code)
 		lines := strings.Split(text.Truncate(text.RedactURLs(code), maxCodeBytes), "\n")
 		for i := range lines {
 			lines[i] = sanitize(lines[i])

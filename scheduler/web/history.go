@@ -16,6 +16,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
+	"github.com/dewarhq/dewar/view/jobs"
 )
 
 // event is a row in the history of a job, a task or a host.
@@ -183,7 +184,7 @@ func eventsOf(entries []store.AppliedEvent) iter.Seq[event] {
 			return
 		}
 		for _, c := range applied.Changes {
-			e := event{Link: jobLink(c.Job), State: changeState(c), Note: core.Reword(c.Message), job: c.Job, kind: string(c.About)}
+			e := event{Link: jobLink(c.Job), State: changeState(c), Note: jobs.RespellCommands(core.Reword(c.Message)), job: c.Job, kind: string(c.About)}
 			if c.About == core.AboutRun && c.Status == core.RunEnded && runFailed(entries, c.Job) {
 				e.State = v1.TaskFailed
 			}

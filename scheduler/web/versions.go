@@ -117,7 +117,7 @@ func (req *pageRequest) diffRevisions(j *core.Job, from, to int) (diffs []fieldD
 			lines = slices.DeleteFunc([]jobs.DiffLine{{Mark: "-", Text: before}, {Mark: "+", Text: after}}, func(l jobs.DiffLine) bool { return l.Text == "nothing" })
 		}
 		for i := range lines {
-			lines[i].Text = sanitize(lines[i].Text)
+			lines[i].Text = sanitize(jobs.ShortenTemplates(lines[i].Text))
 		}
 		diffs = append(diffs, fieldDiff{field, lines})
 	}
@@ -128,7 +128,7 @@ func (req *pageRequest) newUpdateView(j *core.Job, u *core.Update) *updateView {
 	out := &updateView{Update: u, Diff: req.diffRevisions(j, j.Revision, u.Revision)}
 	rows := [][]string{{"TIME", "STATE", "BY", ""}}
 	for _, s := range slices.Backward(u.Steps) {
-		rows = append(rows, []string{formatTime(s.At), service.UpdateStates[s.Status], sanitize(s.By), sanitize(core.Reword(s.Message))})
+		rows = append(rows, []string{formatTime(s.At), service.UpdateStates[s.Status], sanitize(s.By), sanitize(jobs.RespellCommands(core.Reword(s.Message)))})
 	}
 	out.History = web.NewTable(rows[:min(len(rows), maxRows)], nil).WithoutEmpty()
 	for _, f := range u.Failures {

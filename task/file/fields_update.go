@@ -27,7 +27,7 @@ var updates = structure[update]{
 		field("batch_sizes", listOf(positive(integer(1))), func(u *update) *[]int { return &u.BatchSizes }, "Sizes of successive batches, instead of batch_size. The last size repeats."),
 		field("wait_for_batch_completion", boolean, func(u *update) *bool { return &u.WaitForBatch }, "Start the next batch only when the whole batch has succeeded. false: start the next instance as soon as one succeeds. Default: false; always true with batch_sizes or autopause_after_batch."),
 		field("autopause_after_batch", boolean, func(u *update) *bool { return &u.PauseAfterBatch }, "Pause after each batch until dewar update resume."),
-		field("canary", integer(0), func(u *update) *int { return &u.Canary }, "Size of a first batch, after which the update waits for dewar update promote. That requires --force if a canary is not healthy."),
+		field("canary", integer(0), func(u *update) *int { return &u.Canary }, "Size of a first batch, after which the update waits for dewar job promote. That requires --force if a canary is not healthy."),
 		field("auto_promote", boolean, func(u *update) *bool { return &u.AutoPromote }, "Continue automatically if all canaries are healthy."),
 		watch, watch.alias("watch_secs"),
 		field("start_timeout", positive(duration), func(u *update) *task.Duration { return &u.StartTimeout }, "An instance fails if it is not ready within this time, also when no host has capacity for it. A crash loop fails it at once."),

@@ -32,7 +32,7 @@ var foreignFieldHints = map[string]map[string]string{
 		"exec":              commandHint,
 		"healthcheck":       "check: {shell: COMMAND}",
 		"mem_limit":         "resources: {ram: 512MB}",
-		"ports":             "ports: {http: 8080} in the task, or {{thermos.ports[http]}} where the command needs a free port",
+		"ports":             "ports: {http: 8080} in the task, or {{ports.http}} where the command needs a free port",
 		"script":            commandHint,
 		"startretries":      "max_failures: 3",
 		"stop_grace_period": "stop_timeout: 10s",

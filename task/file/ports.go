@@ -110,13 +110,13 @@ func (d *decoder) checkPorts(f *File, e locatedEntry, usage *portUsage) []Error 
 	if a := e.Task.Announce; a != nil && a.PrimaryPort.Number(nil) == 0 && !serves(a.PrimaryPort) {
 		pos := f.top.positionOf(f.top.sourcePath(path.With("announce")))
 		found = append(found, Error{File: f.Name, Line: pos.line, Col: pos.col, Sentence: fmt.Sprintf(
-			"port %s is announced but not passed to any process: use {{%s}} in the command of the process that listens on it", a.PrimaryPort, task.PortVariable(string(a.PrimaryPort)))})
+			"port %s is announced but not passed to any process: use {{ports.%[1]s}} in the command of the process that listens on it", a.PrimaryPort)})
 	}
 	return found
 }
 
 func unservedMessage(port string) string {
-	return fmt.Sprintf("port %s is used here but not passed to any process: use {{%s}} in the command of the process that listens on it, or use a port number here", port, task.PortVariable(port))
+	return fmt.Sprintf("port %s is used here but not passed to any process: use {{ports.%[1]s}} in the command of the process that listens on it, or use a port number here", port)
 }
 
 // auroraNote describes what Aurora does with such a job, which explains why it may have worked

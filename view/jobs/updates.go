@@ -38,7 +38,7 @@ func Update(u *v1.Update) string {
 	}
 	var steps format.Table
 	for _, s := range u.Steps {
-		message := s.Message
+		message := RespellCommands(s.Message)
 		if s.By != "" {
 			message = strings.TrimSuffix("by "+s.By+": "+message, ": ")
 		}
@@ -79,7 +79,7 @@ func UnhealthyCanaries(u *v1.Update) string {
 	for i, instance := range u.UnhealthyCanaries {
 		numbers[i] = strconv.Itoa(instance)
 	}
-	return fmt.Sprintf(`unhealthy canaries: %s; run "dewar update rollback %s" or "dewar update promote --force %[2]s"`, strings.Join(numbers, ", "), u.Job)
+	return fmt.Sprintf(`unhealthy canaries: %s; run "dewar job rollback %s" or "dewar job promote --force %[2]s"`, strings.Join(numbers, ", "), u.Job)
 }
 
 // describeUpdateCounts reports how many instances an update has changed or rolled back.
@@ -105,7 +105,7 @@ func Updates(updates []v1.Update, now time.Time) string {
 		first, last := u.Steps[0], u.Steps[len(u.Steps)-1]
 		rows = append(rows, []string{
 			u.Job, strconv.Itoa(u.Revision), u.Status, fmt.Sprintf("%d of %d", u.Done, u.Touched),
-			format.Duration(now.Sub(first.At)) + " ago", orDash(first.By), last.Message,
+			format.Duration(now.Sub(first.At)) + " ago", orDash(first.By), RespellCommands(last.Message),
 		})
 	}
 	return rows.String()
