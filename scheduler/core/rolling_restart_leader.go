@@ -22,7 +22,7 @@ type restartPlanner struct {
 	step      RestartAdvanced
 	awaited   []Replaced // instances whose replacements have not proven themselves yet
 	failing   []int      // instances that were in a crash loop, and do not serve after their restart either
-	relapsed  []Replaced // those of awaited that have passed before
+	relapsed  []Replaced // awaited instances that have passed before
 	objection string     // why the first instance that may not stop is kept
 }
 

@@ -44,7 +44,7 @@ type Update struct {
 	// away, a volume had vanished, or no host fit. They have left Order, and their next task has the
 	// target revision.
 	Skipped  []int `json:"skipped,omitempty" since:"4"`
-	Unplaced []int `json:"unplaced,omitempty" since:"5"` // those of them for which no host fit
+	Unplaced []int `json:"unplaced,omitempty" since:"5"` // the skipped instances that fit on no host
 
 	// Paced is set once an instance that awaits its turn has been found not ready; see isPaced.
 	Paced bool `json:"paced,omitempty" since:"5"`

@@ -17,7 +17,7 @@ type UpdateAdvanced struct {
 	Skip    []int  `json:"skip,omitempty"`    // instances that cannot run; see Update.Skipped
 	Failure string `json:"failure,omitempty"` // if set, the update then fails with this stored message
 
-	Unplaced []int `json:"unplaced,omitempty" since:"5"` // those of Skip that fit on no host
+	Unplaced []int `json:"unplaced,omitempty" since:"5"` // the instances in Skip that fit on no host
 	Watch    []int `json:"watch,omitempty" since:"5"`    // instances of Update.Unplaced that have got a host
 	End      bool  `json:"end,omitempty" since:"5"`      // the update need not wait for Update.Unplaced any longer
 }

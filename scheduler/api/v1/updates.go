@@ -20,7 +20,7 @@ type Update struct {
 	UnhealthyCanaries []int `json:"unhealthy_canaries,omitempty"` // instances that keep a paused update from being resumed without force
 
 	Skipped  []int `json:"skipped,omitempty"`  // instances that could not run; their next task has the target revision
-	Unplaced []int `json:"unplaced,omitempty"` // those of them that fit on no host; for the others, a volume was unavailable
+	Unplaced []int `json:"unplaced,omitempty"` // the skipped instances that fit on no host; for the others, a volume was unavailable
 }
 
 // UpdateStep is a status change of an update.
