@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -87,12 +86,7 @@ func (s *survivor) view() *taskdir.View {
 func (s *survivor) orphan() {
 	s.f.t.Helper()
 	v := s.view()
-	if v.Shim == 0 || v.Supervisor == 0 {
-		s.f.t.Fatalf("%s has shim %d and supervisor %d", s.id, v.Shim, v.Supervisor)
-	}
-	_ = syscall.Kill(v.Supervisor, syscall.SIGSTOP)
-	_ = syscall.Kill(v.Shim, syscall.SIGKILL)
-	_ = syscall.Kill(v.Supervisor, syscall.SIGKILL)
+	wait.KillTogether(s.f.t, v.Shim, v.Supervisor)
 	s.f.waitForState(s.id, mesos.TASK_FAILED, wait.DefaultTimeout)
 	wait.Until(s.f.t, "the locks to be released", func() bool { return s.view().Finished() })
 	if !s.alive() {
@@ -156,7 +150,10 @@ func TestExecutorStopsOrphans(t *testing.T) {
 
 	f.launch(f.taskWithPort("other", 31003, process("p", "exec sleep 1000")))
 	f.waitForState("other", mesos.TASK_RUNNING, wait.DefaultTimeout)
-	wait.Until(t, "the stop signal", func() bool { return old.read("log") != "" })
+	if !wait.Poll(45*time.Second, func() bool { return old.read("log") != "" }) {
+		f.logExecutors()
+		t.Fatalf("the orphan got no stop signal; it is alive: %v", old.alive())
+	}
 
 	for _, id := range []string{"killed", "next"} {
 		f.launch(f.taskWithPort(id, 31001, process("p", "echo "+id+" >>"+old.files+"/log")))

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/wait"
 )
 
 // ownGuestEnv is set in the guest that TestSystemdHost powers off.
@@ -115,9 +115,7 @@ func (h *systemdHost) orphanAll(where taskdir.Locations, file string) {
 	if err != nil || len(views) != 1 || views[0].Shim == 0 || views[0].Supervisor == 0 {
 		h.Fatalf("got the tasks %+v, %v", views, err)
 	}
-	_ = syscall.Kill(views[0].Supervisor, syscall.SIGSTOP)
-	_ = syscall.Kill(views[0].Shim, syscall.SIGKILL)
-	_ = syscall.Kill(views[0].Supervisor, syscall.SIGKILL)
+	wait.KillTogether(h, views[0].Shim, views[0].Supervisor)
 }
 
 // checkOrphanTimer checks that an orphan is stopped although no other task starts, and that a task of
