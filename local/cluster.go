@@ -193,7 +193,7 @@ func (c *Cluster) mesosConfig() minimesos.Config {
 	config.Agent.Token = c.secret
 	config.Agent.RetryMin = time.Second
 	config.Agent.RecoveryTimeout = 10 * time.Second // if this process is killed, the executors exit after this timeout
-	config.Agent.Environment = imageEnv()
+	config.Agent.Environment = executorEnv()
 	config.UsedPorts = []int{portOf(c.address), portOf(c.config.DNSListen)}
 	if c.config.AgentIPs {
 		for i := range c.agents {
@@ -250,14 +250,20 @@ func (c *Cluster) Close() error {
 	return errors.Join(errs...)
 }
 
-// imageEnv returns the environment variables that give executors the same images and registry
-// credentials as the user's own commands.
-func imageEnv() map[string]string {
+// executorEnv returns the environment variables that give executors the same images, secrets and
+// registry credentials as the user's own commands.
+func executorEnv() map[string]string {
 	env := map[string]string{}
 	for _, name := range []string{"DEWAR_IMAGES", "DEWAR_REGISTRIES", "DOCKER_CONFIG", "HOME", "XDG_DATA_HOME", "XDG_STATE_HOME"} {
 		if value := os.Getenv(name); value != "" {
 			env[name] = value
 		}
+	}
+	if dir := os.Getenv("DEWAR_SECRETS"); dir != "" {
+		if absolute, err := filepath.Abs(dir); err == nil { // executors run in their sandboxes
+			dir = absolute
+		}
+		env["DEWAR_SECRETS"] = dir
 	}
 	return env
 }
