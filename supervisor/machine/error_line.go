@@ -80,5 +80,20 @@ func (r *Run) ErrorMessage() string {
 	if i < 0 {
 		i = len(lines) - 1
 	}
-	return strings.TrimSpace(lines[i])
+	return shortenSandboxPaths(strings.TrimSpace(lines[i]))
+}
+
+// shortenSandboxPaths replaces each path of a Mesos sandbox with "…". Such a path has about 250 bytes,
+// and would push the file name and the error out of a summary.
+func shortenSandboxPaths(line string) string {
+	words := strings.Split(line, " ")
+	for i, word := range words {
+		executor, run, _ := strings.Cut(word, "/runs/")
+		_, file, found := strings.Cut(run, "/")
+		if found && strings.Contains(executor, "/frameworks/") && strings.Contains(executor, "/executors/") {
+			prefix, _, _ := strings.Cut(executor, "/")
+			words[i] = prefix + "…/" + file
+		}
+	}
+	return strings.Join(words, " ")
 }

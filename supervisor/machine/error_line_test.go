@@ -53,3 +53,11 @@ func TestLastLines(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorMessageShortensSandboxPaths(t *testing.T) {
+	run := Run{Tail: "/ci/runs/1/python: can't open '/mesos/slaves/a/frameworks/f/executors/e/runs/r/sandbox/runs/app.py': missing"}
+	const want = "/ci/runs/1/python: can't open '…/sandbox/runs/app.py': missing"
+	if got := run.ErrorMessage(); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
