@@ -2,10 +2,12 @@ package web
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/format"
 )
@@ -26,6 +28,9 @@ func (req *pageRequest) volumesOf(key core.Key) []v1.Volume {
 func (req *pageRequest) listVolumes(key core.Key, selected func(v1.Volume) bool) volumeList {
 	volumes := slices.DeleteFunc(req.volumesOf(key), func(v v1.Volume) bool { return !selected(v) })
 	list := volumeList{More: max(0, len(volumes)-maxRows)}
+	if key == service.NoJob { // the other pages have measured their tasks
+		req.measureVolumes(volumes[:len(volumes)-list.More])
+	}
 	list.Table.Head = []string{"INSTANCE", "NAME", "STATE", "SIZE", "USED", "FREE", "HOST", "ID"}
 	for _, v := range volumes[:len(volumes)-list.More] {
 		slot, used, free := core.Slot{Job: core.Key(v.Job), Instance: v.Instance}, "", ""
@@ -42,6 +47,23 @@ func (req *pageRequest) listVolumes(key core.Key, selected func(v1.Volume) bool)
 	}
 	list.Table = list.Table.WithoutEmpty()
 	return list
+}
+
+// measureVolumes measures the tasks that use volumes, which may belong to different jobs.
+func (req *pageRequest) measureVolumes(volumes []v1.Volume) {
+	byJob := map[core.Key][]*core.Task{}
+	req.reader.View(func(s *core.State) {
+		for _, v := range volumes {
+			if t := s.Tasks[v.Task]; t != nil {
+				byJob[t.Job] = append(byJob[t.Job], t)
+			}
+		}
+	})
+	var wg sync.WaitGroup
+	for _, tasks := range byJob {
+		wg.Go(func() { req.usage.get(req.visitor.Principal, tasks) })
+	}
+	wg.Wait()
 }
 
 // volume returns v with the space that was last measured together with its task, if any.
