@@ -1,12 +1,6 @@
 package cli
 
-import (
-	"fmt"
-
-	"github.com/spf13/cobra"
-
-	"github.com/dewarhq/dewar/cli/cmdutil"
-)
+import "github.com/spf13/cobra"
 
 const exitCodesHelp = `Exit statuses of dewar:
 
@@ -46,30 +40,4 @@ func helpTopics() []*cobra.Command {
 		{Use: "exit-codes", Short: "Exit statuses", Long: exitCodesHelp},
 		{Use: "environment", Short: "Environment variables", Long: environmentHelp},
 	}
-}
-
-// hintCommands returns hidden commands that are named as in similar tools and point to
-// Dewar's equivalent.
-func hintCommands() []*cobra.Command {
-	const removeHint = `use "dewar stop TASK" to stop a task and "dewar rm TASK" to remove it`
-	const deployHint = `use "dewar job run FILE" for a cluster, or "dewar run FILE" for this host`
-	hints := map[string]string{
-		"up":     `use "dewar run --detach FILE" to start a task, adding --replace if it is already running`,
-		"apply":  deployHint,
-		"deploy": deployHint,
-		"down":   removeHint,
-		"delete": removeHint,
-	}
-	var cmds []*cobra.Command
-	for name, hint := range hints {
-		cmds = append(cmds, &cobra.Command{
-			Use:                name,
-			Hidden:             true,
-			DisableFlagParsing: true,
-			RunE: func(*cobra.Command, []string) error {
-				return cmdutil.UsageError(fmt.Errorf("unknown command %q; %s", name, hint))
-			},
-		})
-	}
-	return cmds
 }

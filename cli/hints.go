@@ -1,14 +1,17 @@
 package cli
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
@@ -25,6 +28,12 @@ func addHint(cmd *cobra.Command, err error) error {
 	}
 	if errors.Is(err, syscall.ECONNREFUSED) && strings.Contains(err.Error(), "connect to scheduler") {
 		return fmt.Errorf("%w\n%s", err, `no scheduler is running there; start a cluster on this host with "dewar local", or set DEWAR_SCHEDULER to the URL of yours`)
+	}
+	if header, ok := errors.AsType[tls.RecordHeaderError](err); errors.Is(err, http.ErrSchemeMismatch) || (ok && string(header.RecordHeader[:]) == "HTTP/") {
+		return fmt.Errorf("%w\nthe server does not use TLS; if it is the scheduler, use http:// in its URL", err)
+	}
+	if client.IsNotFound(err) && strings.Contains(err.Error(), `"/v1/v1/`) {
+		return fmt.Errorf("%w\nomit /v1 from the scheduler's URL", err)
 	}
 	return err
 }

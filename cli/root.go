@@ -51,7 +51,6 @@ func newRootCommand(inv invocation) *cobra.Command {
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	root.AddCommand(helpTopics()...)
-	root.AddCommand(hintCommands()...)
 	root.AddCommand(describe.Command())
 	return root
 }

@@ -61,6 +61,9 @@ func Prepare(req Request, now time.Time) (l task.Launch, warnings []string, err 
 	for _, w := range info.warnings {
 		warnings = append(warnings, fmt.Sprintf("%s:%d:%d: warning: %s", w.File, w.Line, w.Col, w.Sentence))
 	}
+	if info.isJob {
+		warnings = append(warnings, req.File.Name+`: running one instance of the job on this host; to deploy it to a cluster, use "dewar job run"`)
+	}
 	l.User, err = resolveUser(l.Task, req.User)
 	if err != nil {
 		return task.Launch{}, nil, err
@@ -166,6 +169,7 @@ func randomNumber() uint32 {
 
 // requestInfo holds what is known about a request before its templates are bound.
 type requestInfo struct {
+	isJob     bool
 	draft     task.Task // without the values that require a launch
 	freePorts []string  // ports used by templates but not specified in the request
 	warnings  []file.Error
@@ -180,7 +184,7 @@ func (r *Request) inspect() (requestInfo, error) {
 		return requestInfo{}, err
 	}
 	chosen := &c.Entries[0]
-	return requestInfo{draft: chosen.Task, freePorts: chosen.Ports, warnings: c.Warnings}, nil
+	return requestInfo{draft: chosen.Task, freePorts: chosen.Ports, warnings: c.Warnings, isJob: chosen.Job != nil}, nil
 }
 
 // bind returns the task with all variables expanded, and the names of the variables that the

@@ -59,22 +59,10 @@ func RequireSubcommand(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// foreignFlagHint returns what to use instead of a flag of docker or kubectl, or "".
-func foreignFlagHint(cmd *cobra.Command, name string) string {
-	switch {
-	case name == "tail" && cmd.Flag("lines") != nil:
-		return "use -n N for the last N lines"
-	case (name == "o" || name == "output" || name == "format") && cmd.Flag("json") != nil:
-		return "use --json for JSON"
-	case slices.Contains([]string{"i", "t", "interactive", "tty", "stdin"}, name) && cmd.Name() == "exec":
-		return "it is not needed: the command always gets stdin, and a terminal if you have one"
-	case (name == "f" || name == "file" || name == "filename") && strings.HasPrefix(cmd.Use, cmd.Name()+" FILE"):
-		return "specify the file without a flag"
-	}
-	return ""
-}
-
 func unknownCommand(parent *cobra.Command, name string) error {
+	if hint := foreignCommands[hintKey(parent, name)]; hint != "" {
+		return UsageError(fmt.Errorf("unknown command %q; %s", name, hint))
+	}
 	var names, candidates []string
 	for _, sub := range parent.Commands() {
 		if sub.Hidden || sub.IsAdditionalHelpTopicCommand() {

@@ -2,13 +2,17 @@ package job
 
 import (
 	"context"
+	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/internal/safefile"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
+	"github.com/dewarhq/dewar/task/file"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
@@ -38,7 +42,11 @@ leaves the schedule in place.`,
 				opts.Confirm.Action = "stop"
 				opts.Confirm.Patterns = true
 			}
-			return runKill(cmd.Context(), opts)
+			err := runKill(cmd.Context(), opts)
+			if cmdutil.ExitCode(err) == cmdutil.ExitUsage {
+				return withKeysOfFile(err, args[0])
+			}
+			return err
 		},
 	}
 	cmd.Flags().BoolVar(&opts.now, "now", false, "kill at once, also tasks that are already stopping")
@@ -52,4 +60,21 @@ func runKill(ctx context.Context, opts *killOptions) error {
 	return opts.ChangeJobs(ctx, opts.keys, jobs.Terminated, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
 		return c.KillJob(ctx, t.Key, v1.Kill{Instances: t.Instances, Reason: opts.reason, Now: opts.now})
 	})
+}
+
+// withKeysOfFile adds the keys of a job file to the error about an argument, if that is such a file.
+func withKeysOfFile(err error, arg string) error {
+	data, readErr := safefile.ReadLimited(arg, file.MaxSize)
+	if readErr != nil {
+		return err
+	}
+	f, parseErr := file.Parse(arg, data)
+	if parseErr != nil {
+		return err
+	}
+	keys := f.Keys(nil)
+	if len(keys) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w\n%s is a file; specify the keys of its jobs: %s", err, arg, strings.Join(keys, " "))
 }

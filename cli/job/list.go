@@ -3,6 +3,7 @@ package job
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -48,7 +49,7 @@ func runList(ctx context.Context, opts *schedutil.QueryOptions) error {
 		}
 		return nil
 	case len(list) == 0:
-		opts.IO.Logf("no jobs found")
+		opts.IO.Logf("no jobs found%s", prefixHint(ctx, c, cmdutil.OptionalArg(opts.Args, 0)))
 		return nil
 	}
 	if opts.IO.IsStdoutTTY() {
@@ -56,6 +57,20 @@ func runList(ctx context.Context, opts *schedutil.QueryOptions) error {
 	}
 	explainPending(ctx, c, list)
 	return opts.IO.Printf("%s", jobs.List(list, time.Now()))
+}
+
+// prefixHint returns the end of a message about a name that matches no job, if it is a role or
+// ROLE/ENVIRONMENT.
+func prefixHint(ctx context.Context, c *client.Client, name string) string {
+	missing := 2 - strings.Count(name, "/")
+	if name == "" || missing <= 0 {
+		return ""
+	}
+	pattern := name + strings.Repeat("/*", missing)
+	if list, err := c.ListJobs(ctx, pattern); err != nil || len(list) == 0 {
+		return ""
+	}
+	return "; to select all jobs whose keys start with " + name + ", use '" + pattern + "'"
 }
 
 // explainPending sets the cause of the first few pending jobs. Only the leader knows it, and has to

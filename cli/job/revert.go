@@ -3,6 +3,7 @@ package job
 import (
 	"context"
 	"errors"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -32,7 +33,12 @@ instances return. "dewar job revisions" shows the default.
 The revert creates a new revision, and follows the update_config of the earlier one.
 The exit status with --wait is the same as for "dewar job update".`,
 		Example: "  dewar job revert --wait www/prod/web\n  dewar job revert --to 4 www/prod/web",
-		Args:    cmdutil.RangeArgs(1, 1, "a KEY"),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if revision, err := strconv.Atoi(cmdutil.OptionalArg(args, 1)); err == nil {
+				return schedutil.UsageErrorf(`unexpected argument "%d"; use --to %[1]d`, revision)
+			}
+			return cmdutil.RangeArgs(1, 1, "a KEY")(cmd, args)
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("to") && opts.request.Revision < 1 {
 				return schedutil.UsageErrorf("--to must be at least 1")

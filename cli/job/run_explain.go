@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 )
@@ -33,8 +34,26 @@ func withFailureLog(ctx context.Context, c *client.Client, err error, i *v1.Inst
 	id := i.Task.ID
 	if i.Health != nil && i.Health.LastFailure != nil {
 		id = i.Health.LastFailure.Task
+	} else if cause := taskFailure(ctx, c, i.Task); cause != "" {
+		err = fmt.Errorf("%w\nlast failure: %s", err, text.Printable(cause))
 	}
 	return withLog(err, lastLogLines(ctx, c, i.Task.Job, i.Instance, id))
+}
+
+// taskFailure returns why a task or its ancestor has failed, or "". It covers the causes that are
+// not a process's, such as the disk limit.
+func taskFailure(ctx context.Context, c *client.Client, t *v1.Task) string {
+	ctx, cancel := context.WithTimeout(ctx, schedutil.ExplainTimeout)
+	defer cancel()
+	if t.Status != v1.TaskFailed && t.Ancestor != "" {
+		if ancestor, err := c.Task(ctx, t.Ancestor); err == nil {
+			t = ancestor
+		}
+	}
+	if t.Status != v1.TaskFailed {
+		return ""
+	}
+	return t.Message
 }
 
 // lastLogLines returns the end of the log of an instance's current or previous task. It returns ""

@@ -15,6 +15,7 @@ type decoder struct {
 	allowLateVars  bool // variables that a launch binds may be missing
 	partial        bool // strings will be expanded again at launch
 	namesOnly      bool // the caller ignores errors, so decoding continues however many there are
+	handwritten    bool // see File.isHandwritten
 	source         *source
 	budget         budget
 	dir            string // of the file

@@ -229,6 +229,9 @@ func (d *decoder) report(top *node, prefix task.Path, problems task.Problems) {
 		if rest, ok := strings.CutPrefix(p.Sentence, "endpoint "); ok && path[len(path)-1] == "path" {
 			p.Sentence = "path " + rest
 		}
+		if len(path) > 0 {
+			p.Sentence += megabytesHint(fmt.Sprint(path[len(path)-1]), top.follow(path).text)
+		}
 		d.errs.add(top.positionOf(path), "%s", p.Sentence)
 	}
 }

@@ -1,9 +1,11 @@
 package file
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"unicode/utf8"
 
 	"github.com/dewarhq/dewar/task"
@@ -115,6 +117,8 @@ func (f *fileSpec) readSource(d *decoder, n *node) bool {
 		path = filepath.Join(d.dir, path)
 	}
 	switch data, err := d.readFile(path); {
+	case errors.Is(err, syscall.EISDIR):
+		d.fail(n.pos, "source: %s is a directory: list its files, or ship an archive of it in artifacts", path)
 	case err != nil:
 		d.fail(n.pos, "source: %s", err)
 	case len(data) > task.MaxFilesSize:

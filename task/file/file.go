@@ -37,6 +37,9 @@ type File struct {
 	isAurora bool              // in an Aurora file, only the selected entries must be valid
 }
 
+// isHandwritten reports whether the text is a user's, not a translation or a request to a scheduler.
+func (f *File) isHandwritten() bool { return !f.isAurora && f.limits != jobLimits }
+
 // IsAurora reports whether the file was translated from Aurora's or Thermos's format.
 func (f *File) IsAurora() bool { return f.isAurora }
 
@@ -152,7 +155,11 @@ func (f *File) Bind(b task.Bindings) (*Contents, error) { return f.read(&decoder
 // ({{&x}}). Other values must not depend on a launch, and every entry must be a job.
 func (f *File) Jobs(b task.Bindings) (*Contents, error) {
 	if f.top.kind == object && f.top.field("jobs") == nil && !isBareJob(f.top) {
-		return nil, f.fileError(Errors{{Line: f.top.pos.line, Col: f.top.pos.col, Sentence: noJobsMessage}})
+		message := noJobsMessage
+		if f.top.field("processes") == nil && f.top.field("task") == nil && f.top.field("tasks") == nil {
+			message = "the file has no jobs, and is not in Dewar's format; " + migrationHint
+		}
+		return nil, f.fileError(Errors{errorAt(f.top.pos, "%s", message)})
 	}
 	return f.read(&decoder{bindings: b, allowLateVars: true, partial: true})
 }
@@ -180,6 +187,7 @@ func (f *File) Keys(b task.Bindings) (keys []string) {
 func (d *decoder) reset(f *File) {
 	d.dir, d.readFile = filepath.Dir(f.Name), f.ReadFile
 	d.lookupEnv = f.LookupEnv
+	d.handwritten = f.isHandwritten()
 	d.envFiles = make(map[string]*envFileContents)
 	d.fileContents = make(map[*node]fileContent)
 	d.taskEnv = make(map[int]map[string]string)

@@ -4,22 +4,26 @@ import (
 	"strings"
 )
 
-// foreignFieldHints maps fields of Compose, Kubernetes, supervisord and pm2 files to their Dewar
+// foreignFieldHints maps fields of Compose, Kubernetes, Nomad, supervisord and pm2 files to their Dewar
 // equivalents, keyed by the name of the structure in which users write them.
 var foreignFieldHints = map[string]map[string]string{
 	"a task": {
-		"apps":        processHint,
-		"command":     processHint,
-		"cmdline":     processHint,
-		"depends_on":  "after: [{process: NAME, when: started}] in the dependent process",
-		"environment": "env: {NAME: VALUE}",
-		"healthcheck": "check: {shell: COMMAND}",
-		"instances":   jobHint,
-		"replicas":    jobHint,
-		"role":        jobHint,
-		"service":     jobHint,
-		"programs":    processHint,
-		"services":    processHint,
+		"apiVersion":     "Dewar's own format; " + migrationHint,
+		"livenessProbe":  livenessHint,
+		"readinessProbe": readinessHint,
+		"volumes":        storageHint,
+		"apps":           processHint,
+		"command":        processHint,
+		"cmdline":        processHint,
+		"depends_on":     "after: [{process: NAME, when: started}] in the dependent process",
+		"environment":    "env: {NAME: VALUE}",
+		"healthcheck":    "check: {shell: COMMAND}",
+		"instances":      jobHint,
+		"replicas":       jobHint,
+		"role":           jobHint,
+		"service":        jobHint,
+		"programs":       processHint,
+		"services":       processHint,
 	},
 	"a process": {
 		"autorestart":       "restart: always, or on-failure",
@@ -31,21 +35,30 @@ var foreignFieldHints = map[string]map[string]string{
 		"environment":       "env: {NAME: VALUE}",
 		"exec":              commandHint,
 		"healthcheck":       "check: {shell: COMMAND}",
+		"livenessProbe":     livenessHint,
+		"readinessProbe":    readinessHint,
 		"mem_limit":         "resources: {ram: 512MB}",
 		"ports":             "ports: {http: 8080} in the task, or {{ports.http}} where the command needs a free port",
 		"script":            commandHint,
 		"startretries":      "max_failures: 3",
 		"stop_grace_period": "stop_timeout: 10s",
 		"stopwaitsecs":      "stop_timeout: 10s",
-		"volumes":           "isolation: {volumes: [{source: DIRECTORY, target: DIRECTORY}]} in the task; without isolation, all host files are visible",
+		"volumes":           "isolation: {volumes: [{source: DIRECTORY, target: DIRECTORY}]} in the task; without isolation, all host files are visible; for persistent data, use storage",
 		"working_dir":       directoryHint,
 	},
 	"a job": {
-		"count":     "instances: 3",
-		"processes": "task: {processes: [...]}",
-		"replicas":  "instances: 3",
-		"resources": "task: {resources: {cpu: 0.5, ram: 128MB}}",
-		"schedule":  `cron_schedule: "0 3 * * *"`,
+		"count":          "instances: 3",
+		"env":            "task: {env: {NAME: VALUE}}",
+		"livenessProbe":  livenessHint,
+		"namespace":      "environment: NAME",
+		"readinessProbe": readinessHint,
+		"processes":      "task: {processes: [...]}",
+		"replicas":       "instances: 3",
+		"resources":      "task: {resources: {cpu: 0.5, ram: 128MB}}",
+		"schedule":       `cron_schedule: "0 3 * * *"`,
+		"type":           "service: true for a service; without it, this is a batch job",
+		"update":         "update_config: {batch_size: 1, canary: 1}",
+		"volumes":        storageHint,
 	},
 	"resources": {
 		"limits":   "cpu: 0.5 and ram: 128MB directly in resources",
@@ -66,7 +79,17 @@ const (
 	processHint   = "processes: [{name: NAME, cmdline: COMMAND}]"
 	commandHint   = "cmdline: COMMAND for a bash command, or argv: [PROGRAM, ARGUMENT]"
 	directoryHint = "cwd: DIRECTORY, which may be relative to this file"
+	livenessHint  = "check: {http: {port: http, path: /health}} in the process"
+	readinessHint = "check: {role: readiness, http: {port: http, path: /ready}} in the process"
+	storageHint   = "storage: [{name: data, size: 1GB}] in the task"
+	migrationHint = `see the manual's migration guides, or run "dewar init --job" for an example`
 )
+
+// mapExamples complete the error about a map that other tools write as a list, by field.
+var mapExamples = map[string]string{
+	"env":   " (example: env: {NAME: VALUE})",
+	"ports": " (example: ports: {http: 8080})",
+}
 
 // isProcfile reports whether an unknown field is a line of a Procfile: a name and a
 // command.

@@ -44,6 +44,7 @@ func scalarKind[T any](expected string, s schema, parse func(string) (T, error))
 				d.fail(n.pos, "%s: %s", d.subject(), err)
 				return
 			}
+			d.warnMissingUnit(n, text, value)
 			*to = value
 		},
 		schema: fixedSchema(s),
@@ -182,7 +183,7 @@ func mapOf[T any](k kind[T]) kind[map[string]T] {
 	return kind[map[string]T]{
 		decode: func(d *decoder, n *node, to *map[string]T) {
 			if n.kind != object {
-				d.fail(n.pos, "%s must be a map, not %s", d.subject(), n.kind)
+				d.fail(n.pos, "%s must be a map, not %s%s", d.subject(), n.kind, mapExamples[d.subject()])
 				return
 			}
 			*to = make(map[string]T, len(n.fields))

@@ -3,6 +3,7 @@ package file
 import (
 	"errors"
 	"io"
+	"regexp"
 	"strings"
 
 	"github.com/goccy/go-yaml"
@@ -161,12 +162,18 @@ func rejectUnsupported(tokens token.Tokens) (errs Errors) {
 	return errs
 }
 
+// unquotedSchedule matches a cron schedule that YAML reads as an alias or a reserved character.
+var unquotedSchedule = regexp.MustCompile(`schedule: +(@|\*[ /])`)
+
 func syntaxError(text string, pos position, message string) Error {
 	e := errorAt(pos, "invalid YAML: %s", message)
 	number := 0
 	for line := range strings.SplitSeq(text, "\n") {
 		number++
 		if number == pos.line {
+			if unquotedSchedule.MatchString(line) {
+				return errorAt(pos, `invalid YAML: quote a value that starts with * or @ (example: cron_schedule: "*/5 * * * *")`)
+			}
 			e.Sentence += likelyCause(line)
 			break
 		}
