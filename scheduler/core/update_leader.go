@@ -40,7 +40,12 @@ func (p *updatePlanner) plan() {
 	p.findStranded()
 	p.findUnplaced()
 	p.step.Watch = p.placedSinceSkip()
-	p.step.End = p.givesUpOnUnplaced()
+	if p.givesUpOnUnplaced() {
+		p.step.End = u.IsRollingBack() || p.canTryRevision()
+		if !p.step.End { // the instances that were to try the revision are gone
+			p.step.Watch = u.Unplaced[:1]
+		}
+	}
 	switch {
 	case p.step.End || len(p.step.Watch) > 0: // the next step depends on it
 	case u.IsRollingBack():
@@ -140,8 +145,11 @@ func (p *updatePlanner) inTurn(instances []int) []int {
 // or is going to get them.
 func (p *updatePlanner) canTryRevision() bool {
 	u := p.job.Update
-	if slices.ContainsFunc(u.Order, func(i int) bool { return i < u.To && !p.isStranded(i) }) {
-		return true
+	for at, i := range u.Order {
+		gone := at < u.Next && p.state.isAbsent(p.slot(i))
+		if i < u.To && !p.isStranded(i) && !gone {
+			return true
+		}
 	}
 	for i := range u.To {
 		inst := p.state.Instances[p.slot(i)]

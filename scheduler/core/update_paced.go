@@ -18,7 +18,7 @@ type UpdateAdvanced struct {
 	Failure string `json:"failure,omitempty"` // if set, the update then fails with this stored message
 
 	Unplaced []int `json:"unplaced,omitempty" since:"5"` // the instances in Skip that fit on no host
-	Watch    []int `json:"watch,omitempty" since:"5"`    // instances of Update.Unplaced that have got a host
+	Watch    []int `json:"watch,omitempty" since:"5"`    // instances of Update.Unplaced to put back in flight
 	End      bool  `json:"end,omitempty" since:"5"`      // the update need not wait for Update.Unplaced any longer
 }
 

@@ -196,3 +196,22 @@ func TestCancelRestart(t *testing.T) {
 		f.expect(0, "job status "+web, "canceled", "mistake")
 	})
 }
+
+// The only instance that could try the revision is drained before it is ready.
+func TestSkipsAloneDoNotCompleteUpdate(t *testing.T) {
+	run(t, cluster.Config{Hosts: 2}, func(f fixture) {
+		full := f.Hosts[0].Name
+		f.create("big", "service: true, constraints: {host: "+full+"}, "+taskOf("cpu: 3.5", "cmdline: serve"))
+		const job = "instances: all, update_config: {start_timeout: 2m}, "
+		f.Dewar("job", "create", f.JobFile("web", job+cluster.Service("v1")))
+		time.Sleep(time.Minute)
+		f.expectVersion(1, "v1")
+		f.Dewar("job", "update", f.JobFile("web", job+cluster.Service("v2 ready=never")))
+		time.Sleep(30 * time.Second)
+		f.Dewar("cluster", "drain", "--wait", f.Hosts[1].Name)
+		time.Sleep(3 * time.Minute)
+		f.Dewar("cluster", "activate", f.Hosts[1].Name)
+		time.Sleep(5 * time.Minute)
+		f.expectVersion(1, "v1")
+	})
+}
