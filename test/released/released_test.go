@@ -64,7 +64,7 @@ func withoutKeys(v any, keys ...string) any {
 }
 
 // byName converts lists of named things to objects, so that their order does not
-// matter.
+// matter. A command also appears under each of its aliases.
 func byName(v any) any {
 	switch v := v.(type) {
 	case object:
@@ -76,6 +76,12 @@ func byName(v any) any {
 		for _, elem := range v {
 			if elem, ok := elem.(object); ok {
 				named[elem["name"].(string)] = byName(elem)
+				aliases, _ := elem["aliases"].([]any)
+				for _, alias := range aliases {
+					command := maps.Clone(elem)
+					command["name"] = alias
+					named[alias.(string)] = command
+				}
 			}
 		}
 		if len(named) > 0 {

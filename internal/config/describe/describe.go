@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -29,6 +30,9 @@ func Command() *cobra.Command {
 
 func describeCommand(c *cobra.Command) manual.Command {
 	m := manual.Command{Name: c.CommandPath(), Use: c.UseLine(), Short: c.Short, Long: c.Long, Example: c.Example}
+	for _, alias := range c.Aliases {
+		m.Aliases = append(m.Aliases, strings.TrimSuffix(m.Name, c.Name())+alias)
+	}
 	settings := !c.HasParent() && c.Flag("config") != nil
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		alias := flags.AliasOf(f)

@@ -5,8 +5,9 @@ package manual
 
 // Command is a program or one of its subcommands.
 type Command struct {
-	Name     string    `json:"name"` // including the names of parent commands
-	Use      string    `json:"use"`  // the synopsis
+	Name     string    `json:"name"`              // including the names of parent commands
+	Aliases  []string  `json:"aliases,omitempty"` // in the form of Name
+	Use      string    `json:"use"`               // the synopsis
 	Short    string    `json:"short"`
 	Long     string    `json:"long,omitempty"`
 	Example  string    `json:"example,omitempty"`
