@@ -27,11 +27,11 @@ func (s *State) isPaced(job *Job) bool {
 	return s.Format >= pacedFormat && (job.Update.Paced || job.Update.IsRollingBack() || job.updateConfig().SLAAware || job.latestConfig().hasStorage())
 }
 
-// anyUnready reports whether one of the instances of a job is wanted and not ready.
-func (s *State) anyUnready(key Key, instances []int) bool {
+// anyUnready reports whether an update has yet to replace an instance that is not ready.
+func (s *State) anyUnready(key Key, u *Update) bool {
 	index := s.jobs[key]
-	return index != nil && slices.ContainsFunc(instances, func(i int) bool {
-		return i < len(index.isWanted) && index.isWanted[i] && !index.isReady[i]
+	return index != nil && slices.ContainsFunc(u.Order[u.Next:], func(i int) bool {
+		return i < min(u.To, len(index.isWanted)) && index.isWanted[i] && !index.isReady[i]
 	})
 }
 

@@ -59,7 +59,7 @@ func (ap *applier) advanceUpdate(key Key) {
 	if !forward && u.Status != RollingBack || u.Reserving {
 		return
 	}
-	u.Paced = u.Paced || (ap.Format >= unplacedFormat && ap.anyUnready(key, u.Order[u.Next:]))
+	u.Paced = u.Paced || (ap.Format >= unplacedFormat && ap.anyUnready(key, &u))
 	paced := u.Paced || ap.isPaced(job)
 	if paced && ap.leader != nil {
 		ap.leader.watchRollout(key)
