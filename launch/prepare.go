@@ -32,6 +32,8 @@ type Request struct {
 	BaseEnv  map[string]string
 	Sync     bool
 
+	BindingFiles map[string]string // the file that each of Bindings was read from, if any
+
 	Isolation Isolation // defaults to IsolationAuto
 	Settings  string    // file with the host's task defaults; defaults to config.TaskDefaultsFile
 
@@ -189,18 +191,19 @@ func (r *Request) inspect() (requestInfo, error) {
 
 // bind returns the task with all variables expanded, and the names of the variables that the
 // request's file or command uses. draft is that of requestInfo.
-func (r *Request) bind(l *task.Launch, draft *task.Task) (t task.Task, used []string, err error) {
+func (r *Request) bind(l *task.Launch, draft *task.Task) (t task.Task, used *file.Contents, err error) {
 	volumePath := func(_ task.Dir, s task.Storage) string {
 		return Volume{Root: r.Root, Task: draft.Name, Name: s.Name}.Path()
 	}
 	bindings := l.AllBindings()
 	bindings.AddHost("127.0.0.1", sandbox.StoragePaths(task.Dir(filepath.Join(r.Root, l.ID)), draft, volumePath))
 	if r.File == nil {
-		t, used, err = r.bindSingle(bindings)
+		used = &file.Contents{}
+		t, used.Variables, err = r.bindSingle(bindings)
 	} else if c, bindErr := r.File.Only(r.Task).Bind(bindings); bindErr != nil {
 		err = bindErr
 	} else {
-		t, used = c.Entries[0].Task, c.Variables
+		t, used = c.Entries[0].Task, c
 	}
 	if err == nil {
 		err = r.resolveCwd(&t)

@@ -5,18 +5,20 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/file"
 )
 
 // checkUnused returns a warning for each port and binding in the request that is not among the
 // used variables. An unused port is an error if its name resembles one in free, the dynamically
 // allocated ports: the intended port would get a random number, and the service would be
 // unreachable at the expected one.
-func (r *Request) checkUnused(used, free []string) (warnings []string, err error) {
+func (r *Request) checkUnused(used *file.Contents, free []string) (warnings []string, err error) {
 	var errs []error
 	for _, port := range slices.Sorted(maps.Keys(r.Ports)) {
-		if slices.Contains(used, task.PortVariable(port)) {
+		if slices.Contains(used.Variables, task.PortVariable(port)) {
 			continue
 		}
 		if near := task.Nearest(port, free); near != "" {
@@ -25,16 +27,44 @@ func (r *Request) checkUnused(used, free []string) (warnings []string, err error
 		}
 		warnings = append(warnings, fmt.Sprintf("--port %s=%d: warning: port %s is not used", port, r.Ports[port], task.Quote(port)))
 	}
-	return append(warnings, UnusedBindings(r.Bindings, used)...), errors.Join(errs...)
+	unused, err := CheckBindings(r.Bindings, r.BindingFiles, used)
+	return append(warnings, unused...), errors.Join(append(errs, err)...)
 }
 
-// UnusedBindings returns a warning for each binding that is not in used. (A misspelled binding
-// leaves another variable unbound, which is already an error.)
-func UnusedBindings(bindings map[string]string, used []string) (warnings []string) {
+// CheckBindings looks for misspelled names among the bindings that a file does not use. files is
+// as Request.BindingFiles. A typo normally leaves a variable unbound, so an unused --bind is only a
+// warning. It is an error if a default or a value from a file may have taken its place.
+func CheckBindings(bindings, files map[string]string, used *file.Contents) (warnings []string, err error) {
+	var errs []error
+	usedFromFiles := slices.DeleteFunc(slices.Clone(used.Variables), func(name string) bool { return files[name] == "" })
 	for _, name := range slices.Sorted(maps.Keys(bindings)) {
-		if !slices.Contains(used, name) {
-			warnings = append(warnings, fmt.Sprintf("--bind %s: warning: {{%s}} is not used", name, name))
+		if slices.Contains(used.Variables, name) {
+			continue
+		}
+		if path := files[name]; path != "" {
+			if similar := similarVariable(name, used.Defaults); similar != "" {
+				errs = append(errs, fmt.Errorf("%s: {{%s}} is not used, and {{%s}} has its default; correct the name, or also set %[3]s", path, name, similar))
+			}
+			continue
+		}
+		switch similar := similarVariable(name, slices.Concat(used.Defaults, usedFromFiles)); {
+		case similar != "":
+			errs = append(errs, fmt.Errorf("--bind %s: {{%[1]s}} is not used; did you mean %s?", name, task.Quote(similar)))
+		case len(used.Defaults) > 0:
+			errs = append(errs, fmt.Errorf("--bind %s: {{%[1]s}} is not used, and defaults apply to %s; correct the name, or remove the flag", name, strings.Join(used.Defaults, ", ")))
+		default:
+			warnings = append(warnings, fmt.Sprintf("--bind %s: warning: {{%[1]s}} is not used", name))
 		}
 	}
-	return warnings
+	return warnings, errors.Join(errs...)
+}
+
+// similarVariable returns the candidate from which name differs by a typo or by its nesting, or "".
+func similarVariable(name string, candidates []string) string {
+	for _, c := range candidates {
+		if strings.HasSuffix(name, "."+c) || strings.HasSuffix(c, "."+name) {
+			return c
+		}
+	}
+	return task.Nearest(name, candidates)
 }

@@ -117,12 +117,11 @@ func (b Bindings) unboundMessage(name string) string {
 		}
 		return fmt.Sprintf("unknown variable {{%s}}%s (built-in variables: %s)", name, didYouMean(name, known), strings.Join(known[:4], ", "))
 	}
-	hint := didYouMean(name, slices.Sorted(maps.Keys(b)))
-	if hint == "" {
-		hint = fmt.Sprintf("; use --bind %s=VALUE, or write {{&%s}} for literal text", name, name)
-		if builtIn := nearestBuiltIn(name); builtIn != "" && builtIn != name {
-			hint = fmt.Sprintf("; did you mean {{%s}}? Otherwise,%s", builtIn, hint[1:])
-		}
+	hint := fmt.Sprintf("; use --bind %s=VALUE or --bind-file FILE, or write {{&%s}} for literal text", name, name)
+	if suggestion := didYouMean(name, slices.Sorted(maps.Keys(b))); suggestion != "" {
+		hint = suggestion + " Otherwise," + hint[1:]
+	} else if builtIn := nearestBuiltIn(name); builtIn != "" && builtIn != name {
+		hint = fmt.Sprintf("; did you mean {{%s}}? Otherwise,%s", builtIn, hint[1:])
 	}
 	if storage != "" {
 		hint = ", and the task has no storage named " + Quote(storage) + hint

@@ -45,7 +45,7 @@ func TestExpandErrors(t *testing.T) {
 	b := Bindings{"profile.x": "7", "a": "{{b}}", "b": "{{a}}"}
 	for text, want := range map[string]string{
 		"{{profil.x}}":                `{{profil.x}} is not bound; did you mean "profile.x"?`,
-		"{{zzz}}":                     `{{zzz}} is not bound; use --bind zzz=VALUE, or write {{&zzz}} for literal text`,
+		"{{zzz}}":                     `{{zzz}} is not bound; use --bind zzz=VALUE or --bind-file FILE, or write {{&zzz}} for literal text`,
 		"{{.Names}}":                  `invalid template {{.Names}}: use {{name}} for a variable, or {{&.Names}} for literal text`,
 		"{{print $1}}":                `invalid template {{print $1}}`,
 		"{{}}":                        `invalid template {{}}`,

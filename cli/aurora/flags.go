@@ -53,7 +53,8 @@ func (p *program) addAuroraVerb(noun *cobra.Command, use string, run runFunc) *p
 	ignoreSwitches(flags, "verbose-logging", "reveal-errors", "open-browser")
 	ignoreValues(flags, "logging-level", "error-log-dir", "skip-hooks", "config", "healthcheck-interval-seconds")
 	flags.BoolVar(&p.strict, "strict", false, "")
-	flags.StringArrayVar(&p.loader.Bindings, "bind", nil, "")
+	flags.StringArrayVar(&p.loader.Bindings.Args, "bind", nil, "")
+	flags.StringArrayVar(&p.loader.Bindings.Paths, "bind-file", nil, "")
 	flags.BoolVar(&p.loader.Files.AuroraJSON, "read-json", false, "")
 	return flags
 }

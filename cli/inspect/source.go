@@ -12,7 +12,6 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/taskfile"
 	"github.com/dewarhq/dewar/cli/tasks"
-	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/task/file"
 	"github.com/dewarhq/dewar/taskdir"
@@ -25,13 +24,13 @@ type sourceOptions struct {
 	loader *taskfile.Loader
 
 	taskName string
-	bindings []string
+	bindings taskfile.Bindings
 	json     bool
 }
 
 func (o *sourceOptions) addFlags(cmd *cobra.Command) {
 	taskfile.AddTaskFlag(cmd, &o.taskName)
-	taskfile.AddBindFlag(cmd, &o.bindings)
+	o.bindings.AddFlags(cmd)
 	cmdutil.AddJSONFlag(cmd, &o.json)
 }
 
@@ -42,7 +41,7 @@ func isFile(arg string) bool {
 
 // loadFile returns the task defined in a file. Variables that are bound at launch may be unset.
 func (o *sourceOptions) loadFile(path string) (file.Entry, error) {
-	bindings, err := taskfile.ParseBindings(o.bindings)
+	bindings, err := o.bindings.Load()
 	if err != nil {
 		return file.Entry{}, cmdutil.UsageError(err)
 	}
@@ -54,13 +53,12 @@ func (o *sourceOptions) loadFile(path string) (file.Entry, error) {
 	if err != nil {
 		return file.Entry{}, cmdutil.UsageError(err)
 	}
-	o.io.PrintWarnings(launch.UnusedBindings(bindings, contents.Variables))
-	return contents.Entries[0], nil
+	return contents.Entries[0], o.bindings.CheckUnused(o.io, contents)
 }
 
 // loadTask reads the task named by arg, which is known not to be a file.
 func (o *sourceOptions) loadTask(arg string) (*taskdir.View, error) {
-	if o.taskName != "" || len(o.bindings) > 0 {
+	if o.taskName != "" || len(o.bindings.Args)+len(o.bindings.Paths) > 0 {
 		o.io.Logf("warning: ignoring --task and --bind, which apply only to files")
 	}
 	v, err := o.finder.View(arg)

@@ -30,7 +30,7 @@ type options struct {
 	id          string
 	taskName    string
 	ports       []string
-	bindings    []string
+	bindings    taskfile.Bindings
 	user        string
 	mainProcess string // value of --init
 	isolation   isolationValue

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/taskfile"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/task"
 )
@@ -30,14 +29,14 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.Var(&o.isolation, "isolation", "how to enforce limits: auto (use cgroups if available), cgroup (require cgroups) or none")
 	flags.StringVar(&o.mainProcess, "init", "", "forward signals to the main `PROCESS` and exit with its status")
 	flags.Lookup("init").NoOptDefVal = defaultMainProcess
-	taskfile.AddBindFlag(cmd, &o.bindings)
+	o.bindings.AddFlags(cmd)
 	cmdutil.AddJSONFlag(cmd, &o.json)
 }
 
 // launchRequest converts the flags to a request. The error lists every invalid flag.
 func (o *options) launchRequest() (launch.Request, error) {
 	ports, portErr := parsePorts(o.ports)
-	bindings, bindErr := taskfile.ParseBindings(o.bindings)
+	bindings, bindErr := o.bindings.Load()
 	var modeErr error
 	switch {
 	case o.mainProcess != "" && o.detach:
@@ -51,6 +50,7 @@ func (o *options) launchRequest() (launch.Request, error) {
 		return launch.Request{}, cmdutil.UsageError(err)
 	}
 	request := launch.Request{ID: o.id, Ports: ports, Bindings: bindings, User: o.user, Sync: o.sync, Isolation: launch.Isolation(o.isolation)}
+	request.BindingFiles = o.bindings.Files
 	if o.preserveEnv {
 		request.BaseEnv = parseEnviron(os.Environ())
 	}

@@ -30,7 +30,7 @@ func (e *FileError) Unwrap() error { return e.Err }
 type JobLoader struct {
 	Files    *taskfile.Loader
 	Getenv   func(string) string
-	Bindings []string // NAME=VALUE
+	Bindings taskfile.Bindings
 
 	stdin []byte // kept, because a command may parse its file twice
 }
@@ -40,13 +40,11 @@ func NewJobLoader(streams *cmdutil.IOStreams, getenv func(string) string) *JobLo
 	return &JobLoader{Files: &taskfile.Loader{IO: streams, Python: getenv("DEWAR_PYTHON")}, Getenv: getenv}
 }
 
-// AddFlags adds --bind to cmd.
-func (l *JobLoader) AddFlags(cmd *cobra.Command) {
-	cmd.Flags().StringArrayVar(&l.Bindings, "bind", nil, "set a template variable (`NAME=VALUE`), such as profile.size=3")
-}
+// AddFlags adds --bind and --bind-file to cmd.
+func (l *JobLoader) AddFlags(cmd *cobra.Command) { l.Bindings.AddFlags(cmd) }
 
 func (l *JobLoader) parse(path string) (*file.File, map[string]string, error) {
-	bindings, err := taskfile.ParseBindings(l.Bindings)
+	bindings, err := l.Bindings.Load()
 	if err != nil {
 		return nil, nil, cmdutil.UsageError(err)
 	}
@@ -135,7 +133,9 @@ func (l *JobLoader) Select(path string, keys []string) (Selection, error) {
 	if err != nil {
 		return Selection{}, &FileError{cmdutil.UsageError(err)}
 	}
-	l.Files.IO.PrintWarnings(launch.UnusedBindings(bindings, checked.Variables))
+	if err := l.Bindings.CheckUnused(l.Files.IO, checked); err != nil {
+		return Selection{}, err
+	}
 	for _, warning := range checked.Warnings {
 		l.Files.IO.Logf("%s", taskfile.NewDiagnostic(path, warning).Format(path, "warning: "))
 	}

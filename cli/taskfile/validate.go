@@ -1,6 +1,8 @@
 package taskfile
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
@@ -18,13 +20,14 @@ type validationResult struct {
 	Warnings []Diagnostic `json:"warnings"`
 
 	variables []string // template variables that the file uses
+	defaults  []string // those that have their default
 }
 
 type validateOptions struct {
 	io     *cmdutil.IOStreams
 	loader *Loader
 
-	bindings []string
+	bindings Bindings
 	json     bool
 }
 
@@ -38,30 +41,43 @@ func NewValidateCommand(streams *cmdutil.IOStreams, loader *Loader) *cobra.Comma
 		Args:    cmdutil.MinArgs(1, "FILE..."),
 		RunE:    func(_ *cobra.Command, paths []string) error { return opts.run(paths) },
 	}
-	AddBindFlag(cmd, &opts.bindings)
+	opts.bindings.AddFlags(cmd)
 	cmdutil.AddJSONFlag(cmd, &opts.json)
 	return cmd
 }
 
 func (o *validateOptions) run(paths []string) error {
-	bindings, err := ParseBindings(o.bindings)
+	bindings, err := o.bindings.Load()
 	if err != nil {
 		return cmdutil.UsageError(err)
 	}
-	allValid := true
+	var results []validationResult
 	var variables []string
 	for _, path := range paths {
 		result := o.validate(path, bindings)
+		results = append(results, result)
+		variables = append(variables, result.variables...)
+	}
+	isInvalid := func(r validationResult) bool { return !r.OK }
+	var warnings []string                         // the same for each valid file
+	if !slices.ContainsFunc(results, isInvalid) { // an invalid file may use any binding
+		for i, result := range results {
+			warnings, err = launch.CheckBindings(bindings, o.bindings.Files, &file.Contents{Variables: variables, Defaults: result.defaults})
+			if err != nil {
+				results[i].OK = false
+				results[i].Errors = Diagnostics(result.File, err)
+			}
+		}
+	}
+	for _, result := range results {
 		if err := o.print(result); err != nil {
 			return err
 		}
-		allValid = allValid && result.OK
-		variables = append(variables, result.variables...)
 	}
-	if !allValid { // an invalid file may use any binding, so none is reported as unused
+	if slices.ContainsFunc(results, isInvalid) {
 		return cmdutil.SilentExit(cmdutil.ExitUsage)
 	}
-	o.io.PrintWarnings(launch.UnusedBindings(bindings, variables))
+	o.io.PrintWarnings(warnings)
 	return nil
 }
 
@@ -75,6 +91,7 @@ func (o *validateOptions) validate(path string, bindings map[string]string) vali
 	result.OK = true
 	result.Tasks = len(contents.Entries)
 	result.variables = contents.Variables
+	result.defaults = contents.Defaults
 	for _, w := range contents.Warnings {
 		result.Warnings = append(result.Warnings, NewDiagnostic(path, w))
 	}

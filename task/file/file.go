@@ -29,6 +29,8 @@ type File struct {
 	Replaced []string
 
 	top      *node
+	values   *member       // the field valuesField, which is not in top; may be nil
+	defaults task.Bindings // its contents
 	source   string
 	limits   limits
 	only     []string          // names of the selected tasks; nil: all
@@ -56,43 +58,60 @@ func (f *File) Only(names ...string) *File {
 // Parse parses YAML or JSON, in UTF-8, UTF-16 or UTF-32. The name is used in errors, which are
 // of type Errors. Parse finds only syntax errors; Check and Bind find the others. All of them
 // reject a file that exceeds a limit on size, depth or count.
-func Parse(name string, data []byte) (*File, error) { return parse(name, data, fileLimits) }
+func Parse(name string, data []byte) (*File, error) {
+	f, err := parse(name, data, fileLimits)
+	if err != nil {
+		return nil, err
+	}
+	if err := f.extractDefaults(); err != nil {
+		return nil, err
+	}
+	return f, nil
+}
 
-// ParseJob is Parse with the lower limits for a job that is sent to a scheduler.
+// ParseJob is Parse with the lower limits for a job that is sent to a scheduler. Such a job
+// cannot have defaults for its templates.
 func ParseJob(name string, data []byte) (*File, error) { return parse(name, data, jobLimits) }
 
 func parse(name string, data []byte, l limits) (*File, error) {
 	f := &File{Name: name, limits: l}
-	if len(data) > MaxSize {
-		return nil, f.fileError(Errors{tooLargeError("a task file", MaxSize)})
-	}
-	source, err := decodeText(data)
-	if err != nil {
-		return nil, f.fileError(Errors{*err})
-	}
-	top, errs, isJSON := fromJSON(source, l)
-	switch {
-	case isJSON:
-	case strings.HasSuffix(name, ".json"):
-		errs = Errors{jsonSyntaxError(source)}
-	default:
-		top, errs = fromYAML(source, l)
-	}
+	top, isJSON, errs := f.parseTree(data)
 	if len(errs) == 0 && (top == nil || top.kind == null) {
 		errs = Errors{{Line: 1, Col: 1, Sentence: "the file is empty: expected a task with a list of processes"}}
 	}
-	if IsPython(name, data) {
+	if len(data) <= MaxSize && IsPython(name, data) {
 		errs = Errors{{Line: 1, Col: 1, Sentence: "Python configurations can be read only by the dewar command: convert the file to YAML with \"dewar convert FILE\""}}
 	}
 	if len(errs) > 0 {
 		return nil, f.fileError(errs)
 	}
 	if isJSON && isAuroraJSON(top) {
-		return parseAurora(name, []byte(source), nil, l)
+		return parseAurora(name, []byte(f.source), nil, l)
 	}
 	top.fields = slices.DeleteFunc(top.fields, isExtension)
-	f.top, f.source = top, source
+	f.top = top
 	return f, nil
+}
+
+// parseTree sets f.source, and parses it as JSON or YAML. top may be nil if the file is empty.
+func (f *File) parseTree(data []byte) (top *node, isJSON bool, errs Errors) {
+	if len(data) > MaxSize {
+		return nil, false, Errors{tooLargeError("a task file", MaxSize)}
+	}
+	source, err := decodeText(data)
+	if err != nil {
+		return nil, false, Errors{*err}
+	}
+	f.source = source
+	top, errs, isJSON = fromJSON(source, f.limits)
+	switch {
+	case isJSON:
+	case strings.HasSuffix(f.Name, ".json"):
+		errs = Errors{jsonSyntaxError(source)}
+	default:
+		top, errs = fromYAML(source, f.limits)
+	}
+	return top, isJSON, errs
 }
 
 // isExtension reports whether a field at the top of a file is ignored. People use such
@@ -186,6 +205,7 @@ func (f *File) Keys(b task.Bindings) (keys []string) {
 
 func (d *decoder) reset(f *File) {
 	d.dir, d.readFile = filepath.Dir(f.Name), f.ReadFile
+	d.bindings = f.withDefaults(d.bindings)
 	d.lookupEnv = f.LookupEnv
 	d.handwritten = f.isHandwritten()
 	d.envFiles = make(map[string]*envFileContents)
@@ -202,6 +222,7 @@ func (f *File) read(d *decoder) (*Contents, error) {
 	if err != nil {
 		return nil, err
 	}
+	given := d.bindings
 	d.reset(f)
 	d.checkBindings(f.top)
 	entries := d.entries(f.top)
@@ -220,7 +241,7 @@ func (f *File) read(d *decoder) (*Contents, error) {
 		warnings = append(warnings, errorAt(n.pos, "%s", n.message))
 	}
 	f.setOrigins(warnings)
-	c := &Contents{Variables: variables, Warnings: warnings.sorted()}
+	c := &Contents{Variables: variables, Defaults: f.usedDefaults(given, variables), Warnings: warnings.sorted()}
 	for _, i := range selected {
 		c.Entries = append(c.Entries, entries[i].Entry)
 		if f.specifiesWatch(entries[i]) {

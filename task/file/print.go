@@ -18,6 +18,9 @@ func (f *File) YAML() string {
 	for _, n := range f.notes {
 		p.notes[n.parent] = append(p.notes[n.parent], n.message)
 	}
+	if f.values != nil {
+		p.block(singleFieldMap(f.values.pos, valuesField, f.values.value), 0)
+	}
 	p.block(f.top, 0)
 	return p.String()
 }

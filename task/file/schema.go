@@ -19,7 +19,10 @@ func Schema() []byte {
 	}
 	defs["file"].(schema)["oneOf"] = forms
 	for _, top := range []string{"file", "task"} { // a task inside a file may lack them; only Check knows
-		defs[top].(schema)["patternProperties"] = schema{"^x-": schema{}}
+		defs[top].(schema)["patternProperties"] = schema{
+			"^x-":                   schema{},
+			"^" + valuesField + "$": schema{"type": "object", "description": "Default values of template variables."},
+		}
 	}
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
