@@ -54,6 +54,7 @@ func RunDiff(ctx context.Context, opts *DiffOptions) (differs bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	var keys []string
 	for _, spec := range specs {
 		diff, err := c.DiffJob(ctx, spec)
 		if err != nil {
@@ -62,11 +63,15 @@ func RunDiff(ctx context.Context, opts *DiffOptions) (differs bool, err error) {
 		if diff.Warning != "" {
 			opts.IO.Logf("warning: %s", diff.Warning)
 		}
+		keys = append(keys, diff.Job)
 		differs = differs || diff.New || len(diff.Lines) > 0
 		printer := schedutil.Printer{IO: opts.IO, JSON: opts.JSON}
 		if err := printer.Print(diff, jobs.Diff(diff)); err != nil {
 			return false, err
 		}
+	}
+	if len(opts.Keys) == 0 {
+		printUnlistedJobs(ctx, opts.IO, c, keys)
 	}
 	return differs, nil
 }
