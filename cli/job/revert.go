@@ -3,6 +3,8 @@ package job
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -48,6 +50,7 @@ The exit status with --wait is the same as for "dewar job update".`,
 		},
 	}
 	cmd.Flags().IntVar(&opts.request.Revision, "to", 0, "revert to `REVISION`")
+	cmd.Flags().BoolVar(&opts.request.DryRun, "dry-run", false, "print the target and the differences, and change nothing")
 	schedutil.AddReasonFlag(cmd, &opts.request.Reason)
 	opts.Confirm.AddFlag(cmd, "revert")
 	opts.AddFlags(cmd, 0)
@@ -66,6 +69,14 @@ func runRevert(ctx context.Context, opts *revertOptions) error {
 	if len(targets) > 1 && opts.request.Revision != 0 {
 		return schedutil.UsageErrorf("--to requires a single job, but %s matches %d", opts.key, len(targets))
 	}
+	for _, t := range targets {
+		if err := opts.warnAfterRollback(ctx, c, t.Key); err != nil {
+			return schedutil.WithExitCode(err)
+		}
+	}
+	if opts.request.DryRun {
+		return opts.preview(ctx, c, targets)
+	}
 	var responses []*v1.Done
 	changed, err := opts.ChangeTargets(c, targets, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
 		done, err := c.RevertJob(ctx, t.Key, opts.request)
@@ -80,22 +91,65 @@ func runRevert(ctx context.Context, opts *revertOptions) error {
 	return errors.Join(err, opts.WaitForRollouts(ctx, c, responses))
 }
 
+// warnAfterRollback warns, and requires confirmation on a terminal, if the default revert would undo
+// the release before one that was rolled back.
+func (o *revertOptions) warnAfterRollback(ctx context.Context, c *client.Client, key string) error {
+	if o.request.Revision != 0 {
+		return nil
+	}
+	list, err := c.ListRevisions(ctx, key)
+	if client.IsNotFound(err) { // the revert reports it
+		return nil
+	}
+	if err != nil || list.RevertTarget == 0 {
+		return err
+	}
+	current := slices.IndexFunc(list.Revisions, func(r v1.Revision) bool { return r.Current })
+	newest, running := list.Revisions[0], list.Revisions[max(0, current)].Revision
+	if newest.Result == v1.UpdateRolledBack && newest.RevertsTo == 0 && list.RevertTarget != running {
+		o.IO.Logf("warning: revision %d of %s was rolled back, so it is already undone; a revert goes further back, from revision %d to %d", newest.Revision, key, running, list.RevertTarget)
+		o.Confirm.Risky = true
+	}
+	return nil
+}
+
+// preview prints what reverting each of the targets would change.
+func (o *revertOptions) preview(ctx context.Context, c *client.Client, targets []schedutil.Target) error {
+	var errs []error
+	for _, t := range targets {
+		done, err := c.RevertJob(ctx, t.Key, o.request)
+		if err == nil {
+			err = o.Print(done, fmt.Sprintf("job %s: %s\n%s", done.Job, done.Said, jobs.Changes(done.Diff)))
+		}
+		errs = append(errs, schedutil.WithExitCode(schedutil.ExplainOldScheduler(err, "--dry-run")))
+	}
+	return schedutil.JoinDistinct(errs...)
+}
+
 func newRevisionsCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	return schedutil.NewQueryCommand(&cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "revisions KEY...",
 		Short: "List the revisions of jobs, newest first",
 		Long: `List the retained revisions of jobs, with who submitted each one, when, and with what
 result. A job retains its last ten revisions, the previous complete one, and any that
 its tasks use.`,
 		Args: cmdutil.MinArgs(1, "at least one KEY"),
-	}, streams, newClient, runRevisions)
+	}
+	withDiffs := cmd.Flags().Bool("diff", false, "compare each revision with the one that was running before it")
+	return schedutil.NewQueryCommand(cmd, streams, newClient, func(ctx context.Context, opts *schedutil.QueryOptions) error {
+		return runRevisions(ctx, opts, *withDiffs)
+	})
 }
 
-func runRevisions(ctx context.Context, opts *schedutil.QueryOptions) error {
+func runRevisions(ctx context.Context, opts *schedutil.QueryOptions, withDiffs bool) error {
 	return opts.ForEachJob(ctx, func(c *client.Client, t schedutil.Target) error {
-		list, err := c.ListRevisions(ctx, t.Key)
+		read := c.ListRevisions
+		if withDiffs {
+			read = c.DiffRevisions
+		}
+		list, err := read(ctx, t.Key)
 		if err != nil {
-			return err
+			return schedutil.ExplainOldScheduler(err, "--diff")
 		}
 		return opts.Print(list, jobs.Revisions(list))
 	})

@@ -18,6 +18,7 @@ type Confirmation struct {
 	Action   string // what the command does to a job, such as "kill"; empty means it is not destructive
 	Yes      bool
 	Patterns bool // on a terminal, also ask if patterns select several jobs
+	Risky    bool // on a terminal, ask however the jobs were selected
 }
 
 // AddFlag marks cmd as destructive and adds --yes to it.
@@ -30,8 +31,9 @@ func (c *Confirmation) AddFlag(cmd *cobra.Command, action string) {
 // short name, it prints their full keys and asks the user. Without a terminal, it requires --yes.
 func (c *Confirmation) Check(streams *cmdutil.IOStreams, targets []Target) error {
 	short := slices.ContainsFunc(targets, func(t Target) bool { return t.Short })
-	broad := c.Patterns && slices.ContainsFunc(targets, func(t Target) bool { return t.Broad }) && CanPrompt(streams)
-	if c.Action == "" || c.Yes || (!short && !broad) {
+	broad := c.Patterns && slices.ContainsFunc(targets, func(t Target) bool { return t.Broad })
+	risky := (broad || c.Risky) && CanPrompt(streams)
+	if c.Action == "" || c.Yes || (!short && !risky) {
 		return nil
 	}
 	keys := make([]string, len(targets))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -48,4 +49,13 @@ func JoinDistinct(errs ...error) error {
 		}
 	}
 	return errors.Join(distinct...)
+}
+
+// ExplainOldScheduler replaces the error with which a scheduler rejects the request of a feature that
+// it lacks, such as a flag. It returns other errors unchanged.
+func ExplainOldScheduler(err error, feature string) error {
+	if err != nil && (strings.Contains(err.Error(), `unknown field "`) || strings.Contains(err.Error(), "unknown query parameter")) {
+		return UsageErrorf("the scheduler is too old for %s; upgrade it", feature)
+	}
+	return err
 }

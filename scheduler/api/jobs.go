@@ -120,7 +120,13 @@ func (c *call) controlUpdate() (any, error) {
 
 func (c *call) listUpdates() (any, error) { return c.svc.Updates(c.principal, c.jobKey()) }
 
-func (c *call) listRevisions() (any, error) { return c.svc.Revisions(c.principal, c.jobKey()) }
+func (c *call) listRevisions() (any, error) {
+	withDiffs, err := c.boolParam("diff")
+	if err != nil {
+		return nil, err
+	}
+	return c.svc.Revisions(c.principal, c.jobKey(), withDiffs)
+}
 
 func (c *call) removeJob() (any, error) {
 	return c.svc.Remove(c.r.Context(), c.caller(), c.jobKey(), c.query("reason"))

@@ -58,7 +58,7 @@ var routes = []route{
 	{http.MethodPost, jobPattern + "/update/{action}", service.Deploy, true, "Controls the update in progress. The action is pause, resume, abort, rollback or pulse.",
 		[]parameter{{"force", "if true, resume although canaries or other updated instances have failed"}}, v1.Reason{}, v1.Done{}, (*call).controlUpdate},
 	{http.MethodGet, jobPattern + "/updates", service.Read, false, "Lists the retained updates of a job, newest first.", nil, nil, v1.Updates{}, (*call).listUpdates},
-	{http.MethodGet, jobPattern + "/revisions", service.Read, false, "Lists the retained revisions of a job, newest first.", nil, nil, v1.Revisions{}, (*call).listRevisions},
+	{http.MethodGet, jobPattern + "/revisions", service.Read, false, "Lists the retained revisions of a job, newest first.", []parameter{{"diff", "if true, include the changes of each revision"}}, nil, v1.Revisions{}, (*call).listRevisions},
 	{http.MethodPost, jobPattern + "/revert", service.Deploy, true, "Starts a rolling update to an earlier revision, keeping the instance count.", nil, v1.Revert{}, v1.Done{}, jobOperation((*service.Service).Revert)},
 	{http.MethodGet, jobPattern + "/cron", service.Read, false, "Returns the schedule of a cron job, its next run times and its last runs.",
 		[]parameter{{"next", "number of upcoming run times to return; default: 5"}}, nil, v1.Cron{}, (*call).cronStatus},

@@ -12,6 +12,11 @@ func (c *Client) ListRevisions(ctx context.Context, key string) (*v1.Revisions, 
 	return call[v1.Revisions](ctx, c, http.MethodGet, JobPath(key)+"/revisions", nil)
 }
 
+// DiffRevisions is like ListRevisions, but includes the changes of each revision.
+func (c *Client) DiffRevisions(ctx context.Context, key string) (*v1.Revisions, error) {
+	return call[v1.Revisions](ctx, c, http.MethodGet, withQuery(JobPath(key)+"/revisions", "diff", "true"), nil)
+}
+
 // RevertJob starts a rolling update to an earlier revision of a job, keeping its instance count.
 func (c *Client) RevertJob(ctx context.Context, key string, request v1.Revert) (*v1.Done, error) {
 	return call[v1.Done](ctx, c, http.MethodPost, JobPath(key)+"/revert", request)

@@ -94,7 +94,7 @@ type jobView struct {
 	budget    *v1.RestartBudget
 	canaries  map[int]*core.Task
 	rollout   string           // see describeRollout
-	others    []v1.RevisionUse // see otherRevisions
+	others    []v1.RevisionUse // see OtherRevisions
 	warning   string           // see SharedHostWarning
 	framework string
 	cursor    uint64
@@ -115,7 +115,7 @@ func (s *Service) viewJob(p Principal, key core.Key) (*jobView, error) {
 		v = &jobView{Job: j, summary: jobSummary(state, j, staleness), framework: state.Framework, allTasks: state.TasksOf(key), budget: RestartBudget(state, j)}
 		v.canaries = state.Canaries(j)
 		v.rollout = describeRollout(state, j)
-		v.others = otherRevisions(state, j)
+		v.others = OtherRevisions(state, j)
 		v.warning = SharedHostWarning(state, j)
 		now := time.Now()
 		for i := range j.Size {

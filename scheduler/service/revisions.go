@@ -13,21 +13,33 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Revisions lists the retained revisions of a job.
-func (s *Service) Revisions(p Principal, key core.Key) (v1.Revisions, error) {
+// Revisions lists the retained revisions of a job, optionally with their changes.
+func (s *Service) Revisions(p Principal, key core.Key, withDiffs bool) (v1.Revisions, error) {
 	if err := p.Authorize(Read, key); err != nil {
 		return v1.Revisions{}, err
 	}
 	var out v1.Revisions
+	var j *core.Job
 	s.store.View(func(state *core.State) {
-		if j := state.Jobs[key]; j != nil {
+		if j = state.Jobs[key]; j != nil {
 			out = RevisionsOf(state, j)
 		}
 	})
 	if out.Job == "" {
 		return out, s.jobNotFound(key)
 	}
+	for i, r := range out.Revisions {
+		if withDiffs && r.Base != 0 {
+			out.Revisions[i].Diff = DiffConfigs(p, j.Configs[r.Base].Job, j.Configs[r.Revision].Job)
+		}
+	}
 	return redacted(p, key, out), nil
+}
+
+// DiffConfigs compares two configurations of a job, without the secrets that p may not see.
+func DiffConfigs(p Principal, from, to task.Job) *v1.Diff {
+	HideSecrets(p, &from, &to)
+	return &v1.Diff{Job: string(core.KeyOf(&to)), Lines: append([]string{}, task.DiffJobs(from, to)...), Scripts: DiffScripts(&from, &to)}
 }
 
 // RevisionsOf describes the retained revisions of a job. The result is not redacted.
@@ -38,18 +50,27 @@ func RevisionsOf(state *core.State, j *core.Job) v1.Revisions {
 			tasks[t.Revision]++
 		}
 	}
-	out := v1.Revisions{Job: string(j.Key), RevertTarget: state.RevertTarget(j)}
-	for _, n := range slices.Backward(slices.Sorted(maps.Keys(j.Configs))) {
+	out := v1.Revisions{Job: string(j.Key)}
+	if current := &j.Configs[j.Revision].Job; current.Service || current.CronSchedule != "" {
+		out.RevertTarget = state.RevertTarget(j)
+	}
+	base := 0
+	for _, n := range slices.Sorted(maps.Keys(j.Configs)) {
 		c, result := j.Configs[n], state.RevisionResult(j, n)
 		revision := v1.Revision{
 			Revision: n, At: c.At, By: c.By, Result: string(result), Complete: result.Complete(),
-			Current: n == j.Revision, Tasks: tasks[n], RevertsTo: c.RevertsTo,
+			Current: n == j.Revision, Tasks: tasks[n], RevertsTo: c.RevertsTo, Base: base,
+		}
+		// A failed or partial update leaves the job's configuration unchanged, unless it created the job.
+		if n == 1 || revision.Current || result.Complete() || result == core.ResultUnverified || result == core.ResultUnknown {
+			base = n
 		}
 		if u := j.UpdateTo(n); u != nil {
 			revision.Reason = u.Steps[0].Message
 		}
 		out.Revisions = append(out.Revisions, revision)
 	}
+	slices.Reverse(out.Revisions)
 	return out
 }
 
@@ -67,12 +88,14 @@ func (s *Service) Revert(ctx context.Context, c Caller, key core.Key, in v1.Reve
 	}
 	var j *core.Job
 	var applied bool
+	var others []v1.RevisionUse
 	revision := in.Revision
 	cursor := s.store.View(func(state *core.State) {
 		j = state.Jobs[key]
 		_, applied = state.Requests[id]
-		if j != nil && revision == 0 {
-			revision = state.RevertTarget(j)
+		if j != nil {
+			revision = cmp.Or(revision, state.RevertTarget(j))
+			others = OtherRevisions(state, j)
 		}
 	})
 	switch {
@@ -83,12 +106,17 @@ func (s *Service) Revert(ctx context.Context, c Caller, key core.Key, in v1.Reve
 	case j == nil:
 		return v1.Done{}, s.jobNotFound(key)
 	}
-	update, err := revertEvent(j, revision)
-	if err != nil {
+	if err := CheckRevert(j, revision); err != nil {
 		return v1.Done{}, err
 	}
+	update := revertEvent(j, revision)
 	if err := s.validateJob(&update.Job); err != nil {
 		return v1.Done{}, errorf(Invalid, "revision", "cannot revert %s to revision %d: %v", key, revision, err)
+	}
+	if in.DryRun {
+		done := v1.Done{Job: string(key), Said: fmt.Sprint("would revert to revision ", revision), RevertsTo: revision, Cursor: formatCursor(cursor)}
+		done.Diff = DiffRevert(c.Principal, j, revision, others)
+		return done, nil
 	}
 	update.Reason = in.Reason
 	done, err := s.proposeUpdate(ctx, c, update)
@@ -127,17 +155,27 @@ func jobKind(j *task.Job) string {
 	return "batch job"
 }
 
-// revertEvent returns the update that reverts a job to a revision.
-func revertEvent(j *core.Job, revision int) (*core.Updated, error) {
-	if err := CheckRevert(j, revision); err != nil {
-		return nil, err
-	}
+// revertEvent returns the update that reverts a job to a retained revision.
+func revertEvent(j *core.Job, revision int) *core.Updated {
 	target, current := j.Configs[revision], j.CurrentJob()
 	update := &core.Updated{Job: target.Job, Ports: target.Ports, Origin: target.Origin, RevertsTo: revision}
 	update.Job.Instances = current.Instances
 	update.Job.Everywhere = current.Everywhere
 	update.Job.Task.Storage = keepLargerSizes(target.Job.Task.Storage, current.Task.Storage)
-	return update, nil
+	return update
+}
+
+// DiffRevert returns what a revert to a retained revision changes in a job's configuration, and in
+// the instances that run other revisions.
+func DiffRevert(p Principal, j *core.Job, revision int, others []v1.RevisionUse) *v1.Diff {
+	target := revertEvent(j, revision).Job
+	diff := DiffConfigs(p, j.CurrentJob(), target)
+	for _, use := range others {
+		for _, line := range DiffConfigs(p, revertEvent(j, use.Revision).Job, target).Lines {
+			diff.Lines = append(diff.Lines, fmt.Sprintf("%s with revision %d, %s", text.Count(len(use.Instances), "instance"), use.Revision, line))
+		}
+	}
+	return diff
 }
 
 // keepLargerSizes returns a copy of target in which no entry is smaller than the entry of the same

@@ -39,9 +39,9 @@ func convertRestartFailure(f *core.RestartFailure) *v1.RestartFailure {
 	return &v1.RestartFailure{At: f.At, Message: core.Reword(f.Message), Remaining: slices.Sorted(slices.Values(f.Remaining))}
 }
 
-// otherRevisions returns the revisions that wanted instances of a service run, and whose tasks differ
+// OtherRevisions returns the revisions that wanted instances of a service run, and whose tasks differ
 // from those of the job's own revision.
-func otherRevisions(s *core.State, j *core.Job) (others []v1.RevisionUse) {
+func OtherRevisions(s *core.State, j *core.Job) (others []v1.RevisionUse) {
 	current := j.Configs[j.Revision]
 	if !current.Job.Service || len(j.Configs) == 1 {
 		return nil
@@ -61,14 +61,14 @@ func otherRevisions(s *core.State, j *core.Job) (others []v1.RevisionUse) {
 	return others
 }
 
-// diffRunning returns a line of a diff for each of a job's otherRevisions. The secrets of desired must
+// diffRunning returns a line of a diff for each of a job's OtherRevisions. The secrets of desired must
 // have been hidden from the principal.
 func (s *Service) diffRunning(p Principal, key core.Key, desired *task.Job) (lines []string) {
 	var j *core.Job
 	var others []v1.RevisionUse
 	s.store.View(func(state *core.State) {
 		if j = state.Jobs[key]; j != nil {
-			others = otherRevisions(state, j)
+			others = OtherRevisions(state, j)
 		}
 	})
 	for _, use := range others {

@@ -66,7 +66,7 @@ func findUnseenChange(state *core.State, seen jobVersion, wanted *task.Job) erro
 	if j.Update != nil {
 		inUse = append(inUse, j.Update.Revision)
 	}
-	for _, use := range otherRevisions(state, j) {
+	for _, use := range OtherRevisions(state, j) {
 		inUse = append(inUse, use.Revision)
 	}
 	checked := j.Configs[seen.current]

@@ -20,6 +20,7 @@ type changePage struct {
 	action
 	Name, Reason, Problem string
 	Warning               string
+	Diff                  []fieldDiff // of a revert
 	Size                  int
 	Target                web.Link
 	Key                   string // idempotency key, in case the form is submitted twice
@@ -47,6 +48,9 @@ func (req *pageRequest) serveChange() {
 	}
 	if p.Name == "drain" {
 		p.Warning = text.Printable(jobs.DrainWarning(t.host, req.volumesOf(service.NoJob)))
+	}
+	if p.Name == "revert" {
+		p.Diff = req.diffRevert(t)
 	}
 	code := http.StatusOK
 	if req.r.Method == http.MethodPost {

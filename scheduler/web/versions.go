@@ -43,7 +43,7 @@ type version struct {
 	Revision, Before, Tasks int
 	Created, File           string
 	Current                 bool
-	Result                  string
+	Result, Reason          string
 	RevertsTo               int
 	Buttons                 []web.Link
 	Diff                    []fieldDiff // from the revision Before
@@ -60,9 +60,10 @@ func (req *pageRequest) serveVersions() {
 	if j == nil {
 		return
 	}
+	list, _ = service.Redact(req.visitor.Principal, j.Key, list)
 	const maxVersions = 20
 	var p versionsPage
-	for i, r := range list.Revisions {
+	for _, r := range list.Revisions {
 		n, isDefault := r.Revision, r.Revision == list.RevertTarget
 		if len(p.Versions) >= maxVersions && !r.Current && !isDefault {
 			continue
@@ -70,13 +71,10 @@ func (req *pageRequest) serveVersions() {
 		view := version{
 			Revision: n, Tasks: r.Tasks, Created: formatTime(r.At) + byUser(r.By), Current: r.Current, File: req.jobYAML(j.Configs[n].Job),
 			Result: cmp.Or(service.UpdateStates[core.UpdateStatus(r.Result)], r.Result), RevertsTo: r.RevertsTo,
+			Reason: sanitize(r.Reason), Before: r.Base, Diff: req.diffRevisions(j, r.Base, n),
 		}
 		if !r.Current || isDefault {
 			view.Buttons = req.buttons(target{job: j, revision: n}, "revert")
-		}
-		if i+1 < len(list.Revisions) {
-			view.Before = list.Revisions[i+1].Revision
-			view.Diff = req.diffRevisions(j, view.Before, n)
 		}
 		p.Versions = append(p.Versions, view)
 	}
@@ -101,15 +99,27 @@ func (req *pageRequest) jobYAML(j task.Job) string {
 }
 
 // diffRevisions compares two revisions. It returns nil unless both are retained.
-func (req *pageRequest) diffRevisions(j *core.Job, from, to int) (diffs []fieldDiff) {
+func (req *pageRequest) diffRevisions(j *core.Job, from, to int) []fieldDiff {
 	if j.Configs[from] == nil || j.Configs[to] == nil {
 		return nil
 	}
-	a, b := j.Configs[from].Job, j.Configs[to].Job
-	service.HideSecrets(req.visitor.Principal, &a, &b)
-	scripts := service.DiffScripts(&a, &b)
-	for _, line := range task.DiffJobs(a, b) {
-		field, lines := jobs.ScriptLines(scripts, line)
+	return fieldDiffs(service.DiffConfigs(req.visitor.Principal, j.Configs[from].Job, j.Configs[to].Job))
+}
+
+// diffRevert returns what reverting a job would change.
+func (req *pageRequest) diffRevert(t target) []fieldDiff {
+	var others []v1.RevisionUse
+	req.reader.View(func(s *core.State) {
+		if s.Jobs[t.job.Key] == t.job {
+			others = service.OtherRevisions(s, t.job)
+		}
+	})
+	return fieldDiffs(service.DiffRevert(req.visitor.Principal, t.job, t.revision, others))
+}
+
+func fieldDiffs(diff *v1.Diff) (diffs []fieldDiff) {
+	for _, line := range diff.Lines {
+		field, lines := jobs.ScriptLines(diff.Scripts, line)
 		if lines == nil {
 			var values string
 			field, values, _ = strings.Cut(sanitize(line), ": ")

@@ -17,8 +17,15 @@ func Diff(d *v1.Diff) string {
 	case len(d.Lines) == 0:
 		return fmt.Sprintf("job %s is unchanged\n", d.Job)
 	}
+	return fmt.Sprintf("job %s differs\n%s", d.Job, Changes(d))
+}
+
+// Changes returns the indented lines of a difference.
+func Changes(d *v1.Diff) string {
+	if len(d.Lines) == 0 {
+		return "  no visible changes\n"
+	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "job %s differs\n", d.Job)
 	for _, line := range d.Lines {
 		field, script := ScriptLines(d.Scripts, line)
 		if script == nil {

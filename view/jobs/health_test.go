@@ -27,7 +27,7 @@ func TestStatusShowsHealth(t *testing.T) {
 		v1.InstanceHealth{Ready: true, Listed: true}, v1.InstanceHealth{Listed: true, Restarts: 1}, loopingInstance)
 	want := `service www/prod/web  3 instances, 3 running
 failing    app exited with status 1: "no \x1b[2Jroute" (instance 2)
-revision   1, first created 1m00s ago
+revision   1 (job created 1m00s ago)
 health     1 of 3 ready, 2 serving, 1 in a crash loop; 5 restarts
 
 INSTANCE  STATE    FOR    HOST  PORTS  READY     RESTARTS

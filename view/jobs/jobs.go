@@ -77,7 +77,7 @@ func Status(j *v1.JobStatus, now time.Time) string {
 		fmt.Fprintf(&b, "warning    this status is %s\n", text.Printable(j.Stale.String()))
 	}
 	explained := writeCrashLoops(&b, j.Each)
-	fmt.Fprintf(&b, "revision   %d, first created %s ago\n", j.Revision, format.Duration(now.Sub(j.Created)))
+	fmt.Fprintf(&b, "revision   %d (job created %s ago)\n", j.Revision, format.Duration(now.Sub(j.Created)))
 	for _, use := range j.OtherRevisions {
 		fmt.Fprintf(&b, "running    revision %d on %s %s\n", use.Revision, instanceNoun(use.Instances), FormatRanges(use.Instances))
 	}

@@ -10,10 +10,14 @@ import (
 	"github.com/dewarhq/dewar/view/format"
 )
 
-// Revisions returns a line for each revision of a job.
+// Revisions returns a line for each revision of a job, followed by the changes that list includes.
 func Revisions(list *v1.Revisions) string {
 	rows := format.Table{{"REVISION", "RESULT", "TASKS", "CREATED", "BY", ""}}
+	var changes strings.Builder
 	for _, r := range list.Revisions {
+		if r.Diff != nil {
+			fmt.Fprintf(&changes, "\nrevision %d, compared with revision %d\n%s", r.Revision, r.Base, Changes(r.Diff))
+		}
 		var notes []string
 		if r.Current {
 			notes = append(notes, "current")
@@ -29,5 +33,5 @@ func Revisions(list *v1.Revisions) string {
 		}
 		rows = append(rows, []string{strconv.Itoa(r.Revision), r.Result, strconv.Itoa(r.Tasks), r.At.Local().Format(time.DateTime), orDash(r.By), strings.Join(notes, "; ")})
 	}
-	return fmt.Sprintf("revisions of %s\n%s", list.Job, rows.String())
+	return fmt.Sprintf("revisions of %s\n%s%s", list.Job, rows.String(), changes.String())
 }

@@ -154,6 +154,9 @@ type Done struct {
 	Unproven  bool `json:"unproven,omitempty"`  // whether an update or revert replaced no task, although the tasks are not known to work
 
 	Revision int `json:"revision,omitempty"` // the job's newest revision when the request was applied, including one that it created; absent from older schedulers
+
+	RevertsTo int   `json:"reverts_to,omitempty"` // for the dry run of a revert, the selected revision
+	Diff      *Diff `json:"diff,omitempty"`       // for the dry run of a revert, what it would change
 }
 
 // Diff lists the differences between a job file and the scheduler's configuration of the job.

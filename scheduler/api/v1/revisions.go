@@ -13,6 +13,9 @@ type Revision struct {
 	Current   bool      `json:"current"`              // whether it is the job's configuration
 	Tasks     int       `json:"tasks"`                // number of active tasks that run it
 	RevertsTo int       `json:"reverts_to,omitempty"` // the earlier revision of which it is a copy, if a revert created it
+
+	Base int   `json:"base,omitempty"` // the newest earlier revision that was the job's configuration; absent if none is retained
+	Diff *Diff `json:"diff,omitempty"` // the changes from base, if requested
 }
 
 // Values of Revision.Result, in addition to the update statuses.
@@ -35,4 +38,6 @@ type Revisions struct {
 type Revert struct {
 	Revision int    `json:"revision,omitempty"` // the default is Revisions.RevertTarget
 	Reason   string `json:"reason,omitempty"`
+
+	DryRun bool `json:"dry_run,omitempty"` // only return the target and the difference
 }
