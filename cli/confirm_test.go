@@ -82,6 +82,12 @@ func TestJobsOnTerminal(t *testing.T) {
 	if p.wait(); !regexp.MustCompile(`www/prod/b .* FAILING +no such table\s+www/prod/a `).MatchString(p.output()) {
 		t.Errorf("the failed job is not listed first:\n%s", p.output())
 	}
+	p = start("restart", "www/*/*")
+	p.waitForOutput("Really restart www/prod/a, www/prod/b? [y/N] ")
+	p.send("n\n")
+	if status := p.wait(); status != cmdutil.ExitFailed {
+		t.Errorf("after declining to rerun batch jobs, the exit status is %d", status)
+	}
 	p = start("stop", "www/*/*")
 	p.waitForOutput("Really stop www/prod/a, www/prod/b? [y/N] ")
 	p.send("n\n")

@@ -53,6 +53,11 @@ func runRestart(ctx context.Context, opts *restartOptions) error {
 	if opts.batchSize < 1 {
 		return schedutil.UsageErrorf("--batch-size must be at least 1")
 	}
+	if !opts.Confirm.Yes && schedutil.CanPrompt(opts.IO) {
+		if err := opts.warnOfBatchJobs(ctx); err != nil {
+			return schedutil.WithExitCode(err)
+		}
+	}
 	return opts.ChangeJobs(ctx, opts.keys, jobs.Restarted, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
 		return c.RestartJob(ctx, t.Key, v1.Restart{Instances: t.Instances, AtOnce: opts.batchSize, Reason: opts.reason})
 	})
@@ -75,4 +80,31 @@ func runCancelRestart(ctx context.Context, opts *restartOptions) error {
 		return c.CancelRestart(ctx, t.Key, opts.reason)
 	})
 	return err
+}
+
+// warnOfBatchJobs requires confirmation if a pattern selects a batch job, such as a migration,
+// among others.
+func (o *restartOptions) warnOfBatchJobs(ctx context.Context) error {
+	c, err := o.Client()
+	if err != nil {
+		return err
+	}
+	targets, err := schedutil.ResolveForChange(ctx, c, o.keys)
+	if err != nil {
+		return err
+	}
+	for _, t := range targets {
+		if !t.Broad {
+			continue
+		}
+		status, err := c.JobStatus(ctx, t.Key)
+		if err != nil {
+			return err
+		}
+		if kindOf(status.Service, status.Cron) == kindBatch {
+			o.IO.Logf("warning: %s is a batch job, which will run again", t.Key)
+			o.Confirm.Risky = true
+		}
+	}
+	return nil
 }

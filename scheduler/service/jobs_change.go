@@ -97,7 +97,15 @@ func (s *Service) Scale(ctx context.Context, c Caller, key core.Key, in v1.Scale
 		return v1.Done{}, err
 	}
 	event := core.Event{Scaled: &core.Scaled{Job: key, Instances: in.Instances}}
-	return s.propose(ctx, c, event, "scaled to "+text.Count(in.Instances, "instance"))
+	done, err := s.propose(ctx, c, event, "scaled to "+text.Count(in.Instances, "instance"))
+	if j := findJob(s.store, key); err == nil && j != nil {
+		if policy := j.CurrentJob().SLA; policy != nil && in.Instances <= policy.Count {
+			warning := fmt.Sprintf("the sla_policy of %s has count: %d, but with %s, a drain keeps only %d available",
+				key, policy.Count, text.Count(in.Instances, "instance"), policy.MinAvailable(in.Instances))
+			done.Warning = joinWarnings(done.Warning, warning)
+		}
+	}
+	return done, err
 }
 
 // Restart replaces the tasks of a job's instances, in batches.
