@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -19,12 +20,13 @@ func newEventsCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc
 		Args:  cmdutil.RangeArgs(0, 1, "at most one KEY"),
 	}
 	after := cmd.Flags().String("after", "", "start after the event with this `CURSOR` (default: only new events)")
+	noFollow := cmd.Flags().Bool("no-follow", false, "print the retained events and exit")
 	return schedutil.NewQueryCommand(cmd, streams, newClient, func(ctx context.Context, opts *schedutil.QueryOptions) error {
-		return runEvents(ctx, opts, *after)
+		return runEvents(ctx, opts, *after, *noFollow)
 	})
 }
 
-func runEvents(ctx context.Context, opts *schedutil.QueryOptions, after string) error {
+func runEvents(ctx context.Context, opts *schedutil.QueryOptions, after string, noFollow bool) error {
 	c, err := opts.Client()
 	if err != nil {
 		return err
@@ -37,7 +39,12 @@ func runEvents(ctx context.Context, opts *schedutil.QueryOptions, after string) 
 	}
 	ctx, stop := schedutil.NotifyInterrupt(ctx)
 	defer stop()
-	err = c.Follow(ctx, after, selector.Pattern, func(e v1.Event) error {
+	read := c.Follow
+	if noFollow {
+		read = c.PastEvents
+		after = cmp.Or(after, "0")
+	}
+	err = read(ctx, after, selector.Pattern, func(e v1.Event) error {
 		if opts.JSON {
 			return opts.IO.PrintJSON(e)
 		}
@@ -46,5 +53,5 @@ func runEvents(ctx context.Context, opts *schedutil.QueryOptions, after string) 
 	if errors.Is(err, context.Canceled) {
 		return nil
 	}
-	return err
+	return schedutil.ExplainOldScheduler(err, "--no-follow")
 }

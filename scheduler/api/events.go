@@ -21,6 +21,10 @@ func (c *call) streamEvents() error {
 	if err != nil {
 		return err
 	}
+	noFollow, err := c.boolParam("no_follow")
+	if err != nil {
+		return err
+	}
 	ctx := c.r.Context()
 	sub, err := c.svc.Subscribe(ctx, c.principal, c.query("job"), after)
 	if err != nil {
@@ -30,13 +34,21 @@ func (c *call) streamEvents() error {
 	c.w.Header().Set("Cache-Control", "no-store")
 	c.w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx would buffer the events
 	// The first batch is sent without waiting, so that the client gets the header.
-	for maxWait := time.Duration(0); ; maxWait = heartbeatInterval {
+	var maxWait time.Duration
+	for {
+		before := sub.Cursor()
 		events, err := sub.Next(ctx, maxWait)
 		if err != nil {
 			return nil // the client gets the error when it reconnects
 		}
 		if err := writeEvents(c.w, events, sub.Cursor()); err != nil {
 			return nil // the client has disconnected
+		}
+		if !noFollow {
+			maxWait = heartbeatInterval
+		} else if sub.Cursor() == before {
+			fmt.Fprint(c.w, "event: end\n\n") // if this is lost, the client reconnects
+			return nil
 		}
 	}
 }

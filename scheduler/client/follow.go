@@ -22,8 +22,17 @@ const maxEventSize = 16 << 20
 // connection it resumes with the next event. A *StatusError with code 410 means that events
 // were missed.
 func (c *Client) Follow(ctx context.Context, after, jobs string, handle func(v1.Event) error) error {
+	return c.readEvents(ctx, after, handle, "job", jobs)
+}
+
+// PastEvents is like Follow, but returns nil when it reaches the present.
+func (c *Client) PastEvents(ctx context.Context, after, jobs string, handle func(v1.Event) error) error {
+	return c.readEvents(ctx, after, handle, "job", jobs, "no_follow", "true")
+}
+
+func (c *Client) readEvents(ctx context.Context, after string, handle func(v1.Event) error, query ...string) error {
 	for {
-		path := withQuery("/v1/events", "after", after, "job", jobs)
+		path := withQuery("/v1/events", append([]string{"after", after}, query...)...)
 		resp, err := c.send(ctx, request{method: http.MethodGet, path: path, header: c.header()}, nil)
 		if err != nil {
 			return err
@@ -36,7 +45,7 @@ func (c *Client) Follow(ctx context.Context, after, jobs string, handle func(v1.
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if err != nil {
+		if err != nil || s.ended {
 			return err
 		}
 		select {
@@ -51,6 +60,7 @@ func (c *Client) Follow(ctx context.Context, after, jobs string, handle func(v1.
 type eventStream struct {
 	lines  *bufio.Scanner
 	cursor string // of the last complete event
+	ended  bool   // the scheduler has sent all that was requested
 }
 
 // read returns nil when the stream ends.
@@ -63,6 +73,8 @@ func (s *eventStream) read(handle func(v1.Event) error) error {
 		switch string(name) {
 		case "id":
 			id = strings.Clone(string(value))
+		case "event":
+			s.ended = string(value) == "end"
 		case "data":
 			data = append(data, value...)
 		case "":

@@ -1,8 +1,12 @@
 package jobs
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -91,9 +95,34 @@ func Event(e *v1.Event) string {
 	}
 	summary := strings.Join(parts, "; ")
 	if summary == "" {
-		summary = string(e.Detail)
+		summary = strings.Join(detailFields("", e.Detail), " ")
 	}
-	return text.Printable(fmt.Sprintf("%s %s%s  %s", e.At.Local().Format("15:04:05.000"), e.Kind, by, summary))
+	return text.Printable(fmt.Sprintf("%s %s%s  %s", e.At.Local().Format("2006-01-02 15:04:05.000"), e.Kind, by, summary))
+}
+
+// detailFields returns NAME=VALUE for each scalar in an event's payload. Of a job's configuration,
+// it returns only the key.
+func detailFields(name string, value json.RawMessage) (fields []string) {
+	var object map[string]json.RawMessage
+	var list []json.RawMessage
+	var job struct{ Role, Environment, Name string }
+	switch {
+	case name == "job" && json.Unmarshal(value, &job) == nil:
+		return []string{fmt.Sprintf("job=%s/%s/%s", job.Role, job.Environment, job.Name)}
+	case json.Unmarshal(value, &object) == nil:
+		for _, key := range slices.Sorted(maps.Keys(object)) {
+			fields = append(fields, detailFields(key, object[key])...)
+		}
+	case json.Unmarshal(value, &list) == nil:
+		for _, item := range list {
+			fields = append(fields, detailFields(name, item)...)
+		}
+	case bytes.ContainsAny(value, ` \`):
+		return []string{name + "=" + string(value)}
+	default:
+		return []string{name + "=" + strings.Trim(string(value), `"`)}
+	}
+	return fields
 }
 
 // Task describes a task's state as part of a line.
