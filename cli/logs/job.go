@@ -32,9 +32,11 @@ type jobOptions struct {
 func NewJobCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
 	opts := &jobOptions{io: streams, newClient: newClient}
 	cmd := &cobra.Command{
-		Use:   "logs KEY[/INSTANCES]",
+		Use:   "logs KEY[/INSTANCES]|TASK-ID",
 		Short: "Print or follow the logs of a job",
 		Long: `Print the output of the current tasks of a job's instances, merged in time order.
+--since and --until include earlier tasks, whose missing logs only cause a warning.
+TASK-ID selects one task from "dewar job history".
 
 Each line starts with the instance number; the rest, and TIME, are as in "dewar logs".
 --lines counts the lines of all instances together.
@@ -63,13 +65,13 @@ func (o *jobOptions) run(ctx context.Context, arg string) error {
 	if err != nil {
 		return err
 	}
-	target, err := schedutil.ResolveOne(ctx, c, arg)
+	target, taskID, err := resolveJobOrTask(ctx, c, arg)
 	if err != nil {
 		return err
 	}
 	query := v1.LogQuery{
 		Instances: target.Instances, Processes: o.processes, Grep: o.grep, Since: selection.Since, Until: selection.Until,
-		Lines: selection.Last, Previous: o.previous, Follow: o.follow,
+		Lines: selection.Last, Previous: o.previous, Follow: o.follow, Task: taskID,
 	}
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
@@ -77,7 +79,7 @@ func (o *jobOptions) run(ctx context.Context, arg string) error {
 	incomplete := false
 	err = c.Logs(ctx, target.Key, query, func(batch *v1.LogBatch) error {
 		for _, w := range batch.Warnings {
-			incomplete = true
+			incomplete = incomplete || !w.Earlier
 			o.io.Logf("%s", w.Message)
 		}
 		return printer.printJobLines(batch.Lines)
@@ -89,10 +91,23 @@ func (o *jobOptions) run(ctx context.Context, arg string) error {
 		return schedutil.UsageErrorf(`the scheduler is too old for "dewar job logs"; upgrade it, or run "dewar logs" on the agent`)
 	case err != nil && strings.Contains(err.Error(), `unknown field "until"`):
 		return schedutil.UsageErrorf("the scheduler is too old for --until; upgrade it")
+	case err != nil && taskID != "":
+		err = schedutil.ExplainOldScheduler(err, "a task ID")
 	case err == nil && incomplete && !o.follow:
 		return errors.New("some logs could not be read")
 	}
 	return schedutil.WithExitCode(err)
+}
+
+// resolveJobOrTask returns the job that arg names or, failing that, the job of the task with that ID.
+func resolveJobOrTask(ctx context.Context, c *client.Client, arg string) (target schedutil.Target, taskID string, err error) {
+	target, err = schedutil.ResolveOne(ctx, c, arg)
+	if err != nil && cmdutil.ExitCode(err) != cmdutil.ExitSystem && !strings.Contains(arg, "/") {
+		if t, taskErr := c.Task(ctx, arg); taskErr == nil {
+			return schedutil.Target{Key: t.Job}, t.ID, nil
+		}
+	}
+	return target, "", err
 }
 
 // printJobLines prints lines of a job, with the instance before the process name. Each instance

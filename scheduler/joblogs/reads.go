@@ -136,7 +136,11 @@ func (s *Stream) finishRequest(src *source) {
 // failHost abandons all reads from a host. A follower retries them in a later round.
 func (s *Stream) failHost(h *host, err error) {
 	if h.failedAt.IsZero() {
-		s.warn(v1.LogWarning{Host: h.name, Message: fmt.Sprintf("cannot read the logs on %s: %v", h.name, err)})
+		earlier := true
+		for _, src := range s.sources {
+			earlier = earlier && (src.earlier || src.task.Host != h.name)
+		}
+		s.warn(v1.LogWarning{Host: h.name, Earlier: earlier, Message: fmt.Sprintf("cannot read the logs on %s: %v", h.name, err)})
 	}
 	h.failedAt = time.Now()
 	for _, src := range h.queue {
@@ -164,20 +168,25 @@ func (s *Stream) failSource(src *source, r readResult) {
 	} else if !src.failing {
 		src.failing = true
 		s.abandonSeek(src)
-		s.warnTask(src.task, "cannot read the logs: "+r.chunk.Error)
+		s.warnTask(src, "cannot read the logs: "+r.chunk.Error)
 	}
 	if r.request.Ended && !src.isDormant() {
 		s.removeSource(src)
 	}
 }
 
-func (s *Stream) warnTask(t *core.Task, message string) {
-	s.warn(v1.LogWarning{Host: t.Host, Task: t.ID, Message: fmt.Sprintf("instance %d on %s: %s", t.Instance, t.Host, message)})
+func (s *Stream) warnTask(src *source, message string) {
+	t := src.task
+	subject := fmt.Sprint("instance ", t.Instance)
+	if src.earlier {
+		subject = "earlier task " + t.ID
+	}
+	s.warn(v1.LogWarning{Host: t.Host, Task: t.ID, Earlier: src.earlier, Message: fmt.Sprintf("%s on %s: %s", subject, t.Host, message)})
 }
 
 func (s *Stream) acceptChunk(src *source, chunk *taskdir.Chunk) {
 	for _, name := range chunk.Gaps {
-		s.warnTask(src.task, "part of "+name+" was removed before it was read; lines may be missing")
+		s.warnTask(src, "part of "+name+" was removed before it was read; lines may be missing")
 	}
 	if !s.query.Until.IsZero() {
 		s.dropLateLines(src, chunk)
@@ -203,7 +212,7 @@ func (s *Stream) dropLateLines(src *source, chunk *taskdir.Chunk) {
 	chunk.Lines = chunk.Lines[:i]
 	chunk.More = false
 	if s.query.Lines != nil {
-		s.warnTask(src.task, "dewar-observer is too old to find the last lines before a time; lines may be missing")
+		s.warnTask(src, "dewar-observer is too old to find the last lines before a time; lines may be missing")
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
@@ -39,7 +40,23 @@ func (r *Relay) Open(view func(func(*core.State)), key core.Key, q v1.LogQuery) 
 func (s *Stream) isSelected(instance int) bool { return len(s.instances) == 0 || s.instances[instance] }
 
 // followsNewTasks reports whether tasks that are created later are selected.
-func (s *Stream) followsNewTasks() bool { return s.query.Follow && !s.query.Previous }
+func (s *Stream) followsNewTasks() bool {
+	return s.query.Follow && !s.query.Previous && s.query.Task == ""
+}
+
+// isEarlier reports whether a task has been replaced or removed, and is selected because it may have
+// run in the query's period.
+func (s *Stream) isEarlier(state *core.State, t *core.Task) bool {
+	const clockSkew = time.Minute // lines have the agent's time
+	q := &s.query
+	if q.Previous || q.Task != "" || (q.Since.IsZero() && q.Until.IsZero()) || t.Status.Active() {
+		return false
+	}
+	if inst := state.Instances[t.Slot()]; inst != nil && inst.Task == t.ID && t.Instance < state.Jobs[s.key].Size {
+		return false
+	}
+	return t.Status == core.TaskLost || t.Since().Add(clockSkew).After(q.Since) // a lost task may have kept running
+}
 
 // mayHaveLogs reports whether an agent has been asked to start a task.
 func mayHaveLogs(t *core.Task) bool { return t.Agent != "" }
@@ -60,9 +77,11 @@ func (s *Stream) selectTasks(state *core.State) error {
 		for _, t := range tasks {
 			var selected bool
 			switch {
+			case s.query.Task != "":
+				selected = t.ID == s.query.Task
 			case s.query.Previous:
 				selected = t == previous && !removed
-			case t.Status.Active():
+			case t.Status.Active(), s.isEarlier(state, t):
 				selected = true
 			case !removed: // until the current task starts, the previous one explains the restart
 				selected = t == current || t == previous && !mayHaveLogs(current)
@@ -140,6 +159,7 @@ func (s *Stream) refreshTasks(state *core.State) {
 	for id, src := range s.sources {
 		if t := state.Tasks[id]; t != nil {
 			src.task = t
+			src.earlier = s.isEarlier(state, t)
 		} else if src.isIdle() {
 			if !src.absent {
 				s.warnExpired(id)
@@ -163,7 +183,9 @@ func (s *Stream) refreshTasks(state *core.State) {
 
 func (s *Stream) hasLiveSources() bool {
 	for _, src := range s.sources {
-		if !src.isDormant() {
+		h := s.hosts[src.task.Host]
+		isGone := src.earlier && h != nil && !h.failedAt.IsZero()
+		if !src.isDormant() && !isGone {
 			return true
 		}
 	}

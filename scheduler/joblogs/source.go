@@ -24,6 +24,7 @@ type source struct {
 	requested bool // a read is queued or in progress
 	awaited   bool // the merge waits for that read
 	failing   bool // the last read failed, and that was reported
+	earlier   bool // see Stream.isEarlier
 	absent    bool // the last read found that the agent has not started the task
 }
 

@@ -35,6 +35,8 @@ func (s *Service) Logs(p Principal, key core.Key, q v1.LogQuery) (*joblogs.Strea
 	}
 	stream, err := s.logRelay.Open(func(fn func(*core.State)) { s.store.View(fn) }, key, q)
 	switch {
+	case errors.Is(err, joblogs.ErrNoTasks) && q.Task != "":
+		return nil, errorf(NotFound, "task", `job %s has no task %s that was started; see "dewar job history %[1]s"`, key, task.Quote(q.Task))
 	case errors.Is(err, joblogs.ErrNoTasks) && q.Previous:
 		return nil, errorf(NotFound, "previous", "no selected instance of job %s has a previous task", key)
 	case errors.Is(err, joblogs.ErrNoTasks):
@@ -53,6 +55,9 @@ func validateLogQuery(q v1.LogQuery) error {
 	}
 	if s := taskdir.Stream(q.Stream); s != "" && s != taskdir.Stdout && s != taskdir.Stderr {
 		return errorf(Invalid, "stream", "invalid stream %s: expected stdout or stderr", task.Quote(q.Stream))
+	}
+	if q.Task != "" && q.Previous {
+		return errorf(Invalid, "previous", "previous cannot be combined with a task ID")
 	}
 	if q.Follow && !q.Until.IsZero() {
 		return errorf(Invalid, "until", "until cannot be combined with follow")

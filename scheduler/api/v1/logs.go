@@ -6,7 +6,7 @@ import (
 )
 
 // LogQuery selects lines from the logs of a job. The zero value selects all lines of the current
-// task of each instance.
+// task of each instance. Since and Until also select the earlier tasks of that period.
 type LogQuery struct {
 	Instances []int     `json:"instances,omitempty"` // default: all
 	Processes []string  `json:"processes,omitempty"` // default: all
@@ -17,6 +17,8 @@ type LogQuery struct {
 	Lines     *int      `json:"lines,omitempty"`     // start with this many of the last lines, counted over all instances; default: all
 	Previous  bool      `json:"previous,omitempty"`  // select the task before the current one of each instance
 	Follow    bool      `json:"follow,omitempty"`    // stream new lines, also of later tasks, until the job has terminated
+
+	Task string `json:"task,omitempty"` // select only the task with this ID
 
 	Cursor map[string]string `json:"cursor,omitempty"` // resumes an interrupted response to the same query; see LogBatch
 }
@@ -56,4 +58,6 @@ type LogWarning struct {
 	Message string `json:"message"`
 	Host    string `json:"host,omitempty"`
 	Task    string `json:"task,omitempty"` // empty if all tasks on the host are affected
+
+	Earlier bool `json:"earlier,omitempty"` // only earlier tasks are affected, which since or until has selected
 }
