@@ -8,16 +8,6 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// hasActiveTasks reports whether any of a job's tasks, counted by status, is not terminal.
-func hasActiveTasks(counts map[string]int) bool {
-	for status, n := range counts {
-		if n > 0 && !v1.IsTerminal(status) {
-			return true
-		}
-	}
-	return false
-}
-
 // expandUpdateStatuses expands the values of --status, which may name groups, to update statuses.
 func expandUpdateStatuses(names []string) ([]string, error) {
 	var (

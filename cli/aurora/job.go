@@ -160,7 +160,7 @@ func (p *program) runJobList(ctx context.Context, args arguments) error {
 		return err
 	}
 	for _, j := range matches {
-		if (j.Cron == "" || j.CronHeld == v1.CronKilled) && !hasActiveTasks(j.Tasks) {
+		if (j.Cron == "" || j.CronHeld == v1.CronKilled) && !job.HasActiveTasks(j.Tasks) {
 			continue
 		}
 		if err := p.IO.Printf("%s/%s\n", p.cluster, j.Key); err != nil {

@@ -27,7 +27,7 @@ func printUnlistedJobs(ctx context.Context, streams *cmdutil.IOStreams, c *clien
 		}
 		for _, j := range list {
 			isScheduled := j.Cron != "" && j.CronHeld == ""
-			if (isScheduled || hasActiveTasks(&j)) && !slices.Contains(fileKeys, j.Key) {
+			if (isScheduled || HasActiveTasks(j.Tasks)) && !slices.Contains(fileKeys, j.Key) {
 				unlisted = append(unlisted, j.Key)
 			}
 		}
@@ -37,8 +37,9 @@ func printUnlistedJobs(ctx context.Context, streams *cmdutil.IOStreams, c *clien
 	}
 }
 
-func hasActiveTasks(j *v1.Job) bool {
-	for status, n := range j.Tasks {
+// HasActiveTasks reports whether any of a job's tasks, counted by status, is not terminal.
+func HasActiveTasks(counts map[string]int) bool {
+	for status, n := range counts {
 		if n > 0 && !v1.IsTerminal(status) {
 			return true
 		}

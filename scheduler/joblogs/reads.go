@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
