@@ -24,7 +24,7 @@ func TestRevertButton(t *testing.T) {
 	const revert = "/change?do=revert&job=" + key + "&revision="
 	f.do("deploy", revert+"7", nil).expect(409)
 	f.do("read", revert+"1", nil).expect(403)
-	f.do("deploy", revert+"1", f.do("deploy", revert+"1", nil).expect(200, "keeps its 3 instances", "cmdline").form()).expect(303)
+	f.do("deploy", revert+"1", f.do("deploy", revert+"1", nil).expect(200, "keeps its 3 instances", "env.KEY", "secret1").form()).expect(303)
 	f.do("deploy", webJob, nil).expect(200, "Update to revision 3", "revert to revision 1")
 	f.do("deploy", webJob+"/versions", nil).expect(200, "reverts to revision 1")
 }

@@ -43,7 +43,7 @@ type Contents struct {
 
 	ExplicitWatch []*task.Job // the jobs that specify update_config.watch, instead of leaving it to its default
 
-	Defaults []string // those of Variables whose value is the file's default
+	Defaults []string // the variables whose value is the file's default
 }
 
 // Pick returns the task with this name, or the job with this key. Leading parts of the key may

@@ -79,7 +79,7 @@ func (f *File) withDefaults(b task.Bindings) task.Bindings {
 	return merged
 }
 
-// usedDefaults returns those of the variables that have a default and are not in b.
+// usedDefaults returns the variables that have a default and are not in b.
 func (f *File) usedDefaults(b task.Bindings, variables []string) (names []string) {
 	for _, name := range variables {
 		_, bound := b[name]
