@@ -77,8 +77,8 @@ var (
 // TestEveryExampleRuns checks that each task and job file in Start and Guides is either marked,
 // or used by a command that a test runs. It also keeps these pages in one dialect.
 func TestEveryExampleRuns(t *testing.T) {
-	// The tests in test/scheduler run the sh blocks of these pages.
-	followed := []string{"first-cluster.md", "stateful-services.md"}
+	// The tests in test/scheduler and test/cluster run the sh blocks of these pages.
+	followed := []string{"first-cluster.md", "stateful-services.md", "environments.md"}
 	for _, path := range pages(t) {
 		if dir := filepath.Base(filepath.Dir(path)); dir != "start" && dir != "guides" && path != "../README.md" {
 			continue

@@ -24,7 +24,7 @@ func TestEnvironmentsGuide(t *testing.T) {
 		}
 		write("server.py", "pass")
 		replacements := []string{"$COMMIT", "0123456"}
-		for _, m := range regexp.MustCompile("(?s)```yaml\n# (.*?)\n(.*?)```").FindAllStringSubmatch(page, -1) {
+		for _, m := range regexp.MustCompile("(?s)`([a-z.]+)`:\n\n```yaml\n(.*?)```").FindAllStringSubmatch(page, -1) {
 			replacements = append(replacements, m[1], write(m[1], m[2]))
 		}
 		expand := strings.NewReplacer(replacements...).Replace
