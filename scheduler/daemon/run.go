@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/dewarhq/dewar/scheduler/dns"
+	"github.com/dewarhq/dewar/scheduler/store"
 )
 
 // Network replaces the operating system's network.
@@ -20,9 +21,9 @@ type Network interface {
 
 // Run runs a node with the given flags inside the calling process, until ctx is done. It reads
 // neither the environment nor a configuration file. Only ZooKeeper and observers are not reached
-// through network. The caller closes the listeners that remain after an error. See store.Config for
-// beforeWrite.
-func Run(ctx context.Context, args []string, network Network, beforeWrite func(), logf func(string, ...any)) error {
+// through network. The caller closes the listeners that remain after an error. configure adjusts
+// the settings of the store that have no flag.
+func Run(ctx context.Context, args []string, network Network, configure func(*store.Config), logf func(string, ...any)) error {
 	s := &settings{coordinatorTransport: &http.Transport{DialContext: network.Dial}}
 	flagSet := pflag.NewFlagSet("dewar-scheduler", pflag.ContinueOnError)
 	s.addFlags(flagSet)
@@ -36,7 +37,7 @@ func Run(ctx context.Context, args []string, network Network, beforeWrite func()
 		return err
 	}
 	s.store.Dial = network.Dial
-	s.store.BeforeWrite = beforeWrite
+	configure(&s.store)
 	s.master.Dial = network.Dial
 	s.dns.Resolver = network
 	return serve(ctx, s, logf)

@@ -35,6 +35,10 @@ type Config struct {
 	// hangs in it.
 	BeforeWrite func()
 
+	// A simulation sets these to get snapshots early, and fewer messages while it is idle.
+	SnapshotEntries uint64        // number of entries after which a snapshot is taken; default 50,000
+	CommitInterval  time.Duration // how often an idle leader sends its commit index; default 50ms
+
 	URL string // base URL of this node's API; other nodes redirect changes to it while this node leads
 
 	Version string // of the program, for Peers

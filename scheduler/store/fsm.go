@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -69,7 +70,8 @@ func (m *stateMachine) ApplyBatch(logs []*raft.Log) []any {
 		m.grown.bytes += int64(len(log.Data))
 	}
 	hasNewEvents := m.current.recent.last != last
-	snapshotDue := m.restoring == nil && (m.grown.bytes > m.threshold || m.grown.entries > snapshotEntries) // no snapshot during a restore
+	maxEntries := cmp.Or(m.config.SnapshotEntries, snapshotEntries)
+	snapshotDue := m.restoring == nil && (m.grown.bytes > m.threshold || m.grown.entries > maxEntries) // no snapshot during a restore
 	m.mu.Unlock()
 	if hasNewEvents {
 		m.wakeFollowers()

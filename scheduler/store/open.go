@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -105,6 +106,7 @@ func (s *Store) raftConfig(leaderCh chan<- bool) *raft.Config {
 	c.ElectionTimeout = s.config.electionTimeout() + time.Millisecond
 	c.HeartbeatTimeout = c.ElectionTimeout
 	c.LeaderLeaseTimeout = s.config.electionTimeout() / 2
+	c.CommitTimeout = cmp.Or(s.config.CommitInterval, c.CommitTimeout)
 	c.MaxAppendEntries = 256
 	c.BatchApplyCh = true
 	c.ShutdownOnRemove = false

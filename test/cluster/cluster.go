@@ -27,6 +27,9 @@ type Config struct {
 	Hosts int      // named host1 and so on
 	CPUs  float64  // of each host; default 4
 	Flags []string // of dewar-scheduler, for every node
+
+	SnapshotEntries int  // number of log entries after which a node takes a snapshot; default as in production
+	SlowRaft        bool // the nodes exchange fewer messages while idle, which saves most of their CPU time
 }
 
 // Cluster is a running cluster. Call its methods from the test's goroutine.

@@ -8,9 +8,11 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/scheduler/daemon"
+	"github.com/dewarhq/dewar/scheduler/store"
 )
 
 // Node is a scheduler node.
@@ -77,10 +79,19 @@ func (n *Node) Start() {
 	go func() {
 		defer close(n.exited)
 		logf := func(format string, args ...any) { c.Logf(n.Name+": "+format, args...) }
-		if err := daemon.Run(ctx, flags, c.Net.Host(n.Name), n.awaitDisk, logf); err != nil {
+		if err := daemon.Run(ctx, flags, c.Net.Host(n.Name), n.configureStore, logf); err != nil {
 			c.t.Errorf("%s exited: %v", n.Name, err)
 		}
 	}()
+}
+
+func (n *Node) configureStore(c *store.Config) {
+	c.BeforeWrite = n.awaitDisk
+	c.SnapshotEntries = uint64(n.cluster.config.SnapshotEntries)
+	if n.cluster.config.SlowRaft {
+		c.RaftMultiplier = 5
+		c.CommitInterval = time.Second
+	}
 }
 
 // Stop stops the node as SIGTERM does, so a leader hands over first. A disk that hangs resumes.
