@@ -42,15 +42,18 @@ func (h *history) checkCron(j *job) {
 		if run.Due.Equal(due) || (!run.First.IsZero() && !run.First.After(due) && run.Due.After(due)) {
 			runs++
 		}
+		if in := h.intents[j.Key]; in != nil && hasHappened(in.cronPaused, run.Due) && run.Due.Equal(due) && !run.Began.IsZero() {
+			h.failf("%s has run although its schedule is paused", j.Key)
+		}
 		for _, t := range h.tasks {
-			undisturbed := h.isSteady(t.Host, time.Since(t.Launched)) && t.Launched.After(h.unsettledUntil)
 			overlaps := t.Launched.Before(run.Began) && (t.isAlive() || t.ended.After(run.Began))
-			if t.Job == j.Key && undisturbed && overlaps {
+			if t.Job == j.Key && h.isUndisturbed(t) && overlaps {
 				h.failf("the run of %s that was due at %s began while %s was alive", j.Key, run.Due.UTC().Format(time.TimeOnly), t)
 			}
 		}
 	}
-	if runs > 1 || (runs == 0 && j.CronHeld == "" && h.scheduleChanged.Before(due)) {
+	in := h.intents[j.Key]
+	if runs > 1 || (runs == 0 && (j.CronHeld == "" || (in != nil && in.scheduled)) && h.scheduleChanged.Before(due)) {
 		h.suspect(deliveryTime, "%s was due at %s, and has %d runs for that time", j.Key, due.UTC().Format(time.TimeOnly), runs)
 	}
 }

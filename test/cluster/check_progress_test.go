@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,9 @@ func (h *history) checkPlacement() {
 			h.checkPending(j, t, c)
 		case v1.TaskThrottled:
 			h.suspect(6*time.Minute, "%s stays THROTTLED", t.ID)
+			if len(h.launched(t.Job, t.Instance)) < 2 {
+				h.failf("%s is THROTTLED, although its instance has not exited twice", t.ID)
+			}
 		case v1.TaskRunning:
 			if t.Host == "" || t.Ports["http"] == 0 {
 				h.suspect(30*time.Second, "%s runs without a host or ports", t.ID)
@@ -57,6 +61,8 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 			h.suspect(100*time.Second, "%s is PENDING although %s has room for it", t.ID, host.Name) // reschedule_after excludes a host for a minute
 		case c.Tier == task.Preferred && len(c.Task.Storage) == 0 && h.hasRoom(host, j, t.Instance, c, stays) && !slices.Contains(h.lacks(host, j.Key, t.Instance, c, (*Task).isAlive), v1.VetoFixedPort):
 			h.suspect(5*time.Minute, "the preferred task %s waits for preemptible tasks on %s to stop", t.ID, host.Name)
+		case len(h.preemptions)+len(h.volumes)+len(c.Task.Storage)+len(c.Task.Ports) == 0 && !h.restored && !j.isUpdating() && h.hasRoom(host, j, t.Instance, c, h.resists(c)):
+			h.suspect(3*time.Minute, "%s does not preempt the less important tasks on %s", t.ID, host.Name)
 		}
 	}
 	if host := h.Host(h.preemptions[t.ID]); h.isSteady(host, time.Since(t.Since)) && h.drainChanged[host.Name].IsZero() && t.Since.After(h.unsettledUntil) {
@@ -66,6 +72,25 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 			h.suspect(25*time.Second, "%s has not got the room that its preemption freed on %s", t.ID, host.Name)
 		}
 	}
+}
+
+// resists returns a function that reports whether a task may be safe from preemption by a job.
+func (h *history) resists(c *task.Job) func(*Task) bool {
+	return func(t *Task) bool {
+		owner := h.jobs[t.Job]
+		if owner == nil || len(owner.revisions) > 1 || h.status[t.ID] != v1.TaskRunning {
+			return t.isAlive()
+		}
+		victim := h.policyConfig(owner)
+		return t.isAlive() && (victim.SLA != nil || h.mayOverlap(owner) || !outranks(c, victim))
+	}
+}
+
+func outranks(c, other *task.Job) bool {
+	if c.Tier != other.Tier {
+		return c.Tier == task.Preferred
+	}
+	return c.Priority > other.Priority
 }
 
 // victimHasStorage reports whether an update has given storage back to an instance that was preempted on
@@ -135,6 +160,19 @@ func (h *history) checkProgress(j *job) {
 	attempt := time.Duration(settings.StartTimeout+settings.Watch) + duration
 	limit := stopAndBackoff + time.Duration(settings.MaxPerInstanceFailures+2)*attempt
 	since := h.lastLine.UTC().Format(time.TimeOnly) // a user or a fault may cause another stop
+	reports := 0
+	for _, i := range j.wanted() {
+		for _, t := range h.launched(j.Key, i) {
+			reports += len(t.reports)
+		}
+	}
+	if h.allReady(j) && len(h.volumes)+len(c.Task.Storage) == 0 && !c.Everywhere {
+		h.suspect(time.Duration(settings.Watch)+duration+deliveryTime, "%s waits since %s and report %d, although all instances are ready: %s", j.Key, since, reports, j.Rolling)
+	}
+	stopping := slices.ContainsFunc(h.active, func(t v1.Task) bool { return t.Job == j.Key && t.Status == v1.TaskKilling })
+	if !j.isUpdating() && !stopping && j.explainsJob(v1.CauseRestarting) { // for a replacement, and then for the policy
+		h.suspect(2*attempt+deliveryTime, "the restart of %s neither continues nor ends since %s and launch %d", j.Key, since, len(h.tasks))
+	}
 	if j.isUpdating() {
 		h.suspect(limit, "the update of %s makes no progress since %s: %s, step %d, %d failed", j.Key, since, j.Rolling, len(j.update.Steps), j.update.Failed)
 	} else if !c.Everywhere || !strings.HasPrefix(j.Rolling, "adding") {
@@ -164,7 +202,7 @@ func (h *history) checkUpdateResult(j *job, status string, at time.Time) {
 		}
 	}
 	switch {
-	case status == v1.UpdateRolledForward && u.Failed == 0:
+	case status == v1.UpdateRolledForward && u.Failed == 0: // checkUpdateSuccess judges the failures
 		h.checkRolledForward(j, target, at)
 	case status == v1.UpdateRolledBack, status == v1.UpdateFailed && j.rolledBack():
 		for _, t := range h.active {
@@ -226,10 +264,9 @@ func (h *history) checkWaitedForUpdate(key string, start time.Time) {
 }
 
 // checkHealing checks that a hung process is restarted unless other instances use up the restart budget,
-// that the budget holds, and that a shared dependency is blamed only if most instances fail.
+// and that a shared dependency is blamed only if most instances fail.
 func (h *history) checkHealing(j *job) {
 	var hung []*Task
-	granted := map[int]bool{} // by instance, which has two tasks during an overlap
 	recovering := 0
 	for _, i := range j.wanted() {
 		recovered := false
@@ -238,9 +275,6 @@ func (h *history) checkHealing(j *job) {
 				hung = append(hung, t)
 			}
 			request := t.health().Restart.Request()
-			if request.State == health.RestartGranted && h.stops[t.ID] == nil {
-				granted[i] = true
-			}
 			recovered = recovered || (t.Host.isReachable() && t.ID == j.Each[i].Task.ID && (t.level() > down || request.Waiting()))
 		}
 		_, stranded := h.strandedFor(j.Key, i, h.policyConfig(j))
@@ -253,11 +287,112 @@ func (h *history) checkHealing(j *job) {
 			h.suspect(3*time.Minute, "run %d of %s hangs and is not restarted", t.executor.processes["web"].id.Run, t)
 		}
 	}
-	if b := j.RestartBudget; b != nil && len(granted) > b.MaxUnavailable && len(j.revisions) == 1 && len(j.wanted()) == h.config(j, j.Revision).Instances && len(h.hostChanged) == 0 && !h.restored && !strings.Contains(h.config(j, j.Revision).RestartBudget.MaxUnavailable.String(), "%") {
-		h.failf("%d instances of %s use a restart budget of %d", len(granted), j.Key, b.MaxUnavailable)
-	}
 	if b := j.RestartBudget; b != nil && b.SharedCause != "" && 2*len(hung) <= len(j.wanted()) && h.allSteady(0) {
 		h.suspect(time.Minute, "%s: %q, but %d fail", j.Key, b.SharedCause, len(hung))
+	}
+}
+
+// checkBudget checks that no more instances restart than the restart budget allows.
+func (h *history) checkBudget(j *job) {
+	for _, r := range j.revisions {
+		limit := maxInstances
+		if b := h.config(j, r.Revision).RestartBudget; b != nil {
+			limit = b.MaxUnavailable.Value
+			if b.MaxUnavailable.Percent {
+				limit = max(1, limit*max(j.wantedBefore, len(j.wanted()))/100)
+			}
+		}
+		j.maxBudget = max(j.maxBudget, limit)
+	}
+	holders := 0
+	for _, i := range j.wanted() {
+		holds := slices.ContainsFunc(h.running(j.Key, i), func(t *Task) bool {
+			if t.health().Restart.Request().State != health.RestartGranted || h.stops[t.ID] != nil {
+				return false
+			}
+			// "An instance holds the budget ... until the host of its volume is drained or away", and "an update
+			// that replaces the task release[s] it" (scheduler.md). A backup lacks later grants.
+			released := t.ID != j.Each[i].Task.ID || (len(t.Volumes) > 0 && !h.drainChanged[t.Host.Name].IsZero())
+			return !released && h.isSteady(t.Host, time.Since(t.Launched)) && t.Launched.After(h.forgotAt)
+		})
+		if holds {
+			holders++
+		}
+	}
+	if holders > j.maxBudget {
+		h.failf("%d instances of %s use a restart budget of %d", holders, j.Key, j.maxBudget)
+	}
+}
+
+// checkListing checks that instances that wait for the restart budget are listed only if fewer than half
+// of the instances would remain without them.
+func (h *history) checkListing(j *job) {
+	var waiting []*Task
+	others := 0
+	for _, inst := range j.Each {
+		tasks := h.running(j.Key, inst.Instance)
+		if len(tasks) != 1 || inst.Older != nil {
+			return
+		}
+		t := tasks[0]
+		switch web := t.runAt("web", time.Now()); {
+		case !t.health().Restart.Request().Waiting() && t.level() > down:
+			others++
+		case t.health().Restart.Request().Waiting() && t.actualLevel(time.Now()) > down && t.reached(degraded, web.started.Add(reportDelay)):
+			waiting = append(waiting, t)
+		}
+	}
+	for _, t := range waiting {
+		if listed := t.level() > down; listed != (2*others < len(j.Each)) {
+			h.suspect(deliveryTime, "%s waits to restart while %d others serve, and is listed: %v", t, others, listed)
+		}
+	}
+}
+
+// allReady reports whether each instance of a job has one task, which is ready.
+func (h *history) allReady(j *job) bool {
+	return !slices.ContainsFunc(j.Each, func(inst v1.Instance) bool {
+		tasks := h.running(j.Key, inst.Instance)
+		return len(tasks) != 1 || tasks[0].level() != ready || tasks[0].ID != inst.Task.ID || inst.Older != nil || h.stops[inst.Task.ID] != nil
+	})
+}
+
+// checkDrainProgress checks that a task leaves a drained host at the deadline, or before if nothing objects.
+func (h *history) checkDrainProgress(j *job) {
+	c := h.policyConfig(j)
+	policy := cmp.Or(c.SLA, &task.SLAPolicy{})
+	permitted := h.allReady(j) && policy.Count < len(j.Each) && (policy.Coordinator == "" || !h.coordinator.denies)
+	for _, i := range j.wanted() {
+		for _, t := range h.running(j.Key, i) {
+			switch drain, found := h.drains[t.Host.Name]; {
+			case !found:
+			case time.Now().After(drain.Deadline) || !j.Service:
+				h.suspect(time.Minute, "%s keeps running on a host that must be empty", t)
+			case permitted && !c.Everywhere && !j.isUpdating() && h.stops[t.ID] == nil:
+				h.suspect(time.Minute+time.Duration(policy.Duration), "the drain does not move %s, although all instances are ready", t)
+			}
+		}
+	}
+}
+
+// checkRescheduling checks that the first instance of a job that is in a crash loop moves if it can.
+func (h *history) checkRescheduling(j *job) {
+	c := h.policyConfig(j)
+	if c.RescheduleAfter == 0 || c.Everywhere || len(c.Task.Storage) > 0 || j.Rolling != "" || len(j.revisions) > 1 {
+		return
+	}
+	for _, s := range h.stops {
+		if s.task.Job == j.Key { // later moves are delayed
+			return
+		}
+	}
+	for _, i := range j.wanted() {
+		for _, t := range h.running(j.Key, i) {
+			fits := slices.ContainsFunc(h.Hosts, func(host *Host) bool { return host != t.Host && h.hasRoom(host, j, i, c, (*Task).isAlive) })
+			if t.health().CrashLoop != "" && t.level() == down && fits && (j.Instances == 1 || j.Health.Ready > 0) && !h.restored {
+				h.suspect(time.Duration(c.RescheduleAfter)+6*time.Minute, "%s stays in a crash loop, although another host has room", t) // idle offers take five minutes
+			}
+		}
 	}
 }
 

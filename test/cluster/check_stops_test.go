@@ -15,9 +15,10 @@ import (
 type stop struct {
 	task                              v1.Task
 	at, preempted, overdue, killedNow time.Time
+	delay                             time.Duration // the job's shutdown_delay; zero if the stop was not judged
 }
 
-// rollout is a job's current restart, or its update while it rolls forward.
+// rollout is a job's current restart.
 type rollout struct {
 	began     time.Time
 	named     []int // the instances of a restart, if the user named them
@@ -39,34 +40,137 @@ type replacement struct {
 	was belief
 }
 
-// checkStop checks that the scheduler's decision to stop a task leaves enough instances serving.
-func (h *history) checkStop(j *job, stopped v1.Task, at time.Time) {
-	t := h.find(stopped.ID)
-	if t == nil || !j.Service {
+// checkStop checks that the scheduler has a reason to stop a task, and leaves enough instances serving.
+// A reason in its message counts only if the commands or the hosts confirm it.
+func (h *history) checkStop(j *job, stopped v1.Task, e v1.Event) {
+	t, at := h.find(stopped.ID), e.At
+	if t == nil {
 		return
 	}
 	if slices.Contains(h.spared, t) {
 		h.failf("%s was to be spared, but was stopped: %s", t, stopped.Message)
 	}
-	was, policy := h.belief(t, at), h.policyConfig(j).SLA
+	c, in := h.policyConfig(j), h.intents[j.Key]
+	h.stops[t.ID].delay = time.Duration(h.config(j, stopped.Revision).ShutdownDelay)
 	switch reason := stopped.Message; {
-	case strings.HasPrefix(reason, "drained"):
+	case in == nil:
+	case e.Kind == v1.EventPreempted:
+		h.checkPreemption(j, stopped, e)
+		h.checkPolicy("preemption", j, t, at, c.SLA, 1)
+	case e.Kind == v1.EventRescheduled:
+		h.checkMove(j, t, at)
+		h.checkPolicy("rescheduling", j, t, at, c.SLA, 1)
+	case strings.HasPrefix(reason, "drained") && h.drained[t.Host.Name]:
 		h.checkDrainStop(j, t, at)
-	case strings.HasPrefix(reason, "updated"), strings.HasPrefix(reason, "removed by the update"):
+	case isUpdateStop(stopped) && in.update != nil && in.update.selects(t.Instance):
 		h.checkUpdateStop(j, t, at)
-	case strings.HasPrefix(reason, "restarted"):
+	case strings.HasPrefix(reason, "restarted") && in.instances[t.Instance].mayRestart(at):
+		in.instances[t.Instance].restarted = at
 		h.checkRestartStop(j, t, at)
-	case strings.HasPrefix(reason, "rescheduled") && was.worst == ready:
+	case !h.isDispensable(j, in, t, e):
+		h.failf("no command or fault explains the stop of %s: %s", t, reason)
+	case strings.HasPrefix(reason, "duplicate") && !h.mayOverlap(j) && len(j.revisions) == 1:
+		h.checkKeep(j, t, c.PartitionPolicy.Keep == task.KeepReplacement)
+	}
+}
+
+// checkKeep checks which of two tasks is stopped when a lost one returns.
+func (h *history) checkKeep(j *job, t *Task, keepsReplacement bool) {
+	tasks := h.launched(j.Key, t.Instance)
+	if len(tasks) == 2 && h.status[tasks[1].ID] == v1.TaskRunning && keepsReplacement == (t == tasks[1]) {
+		h.failf("%s was stopped against the partition_policy", t)
+	}
+}
+
+func isUpdateStop(t v1.Task) bool {
+	return t.Status == v1.TaskKilling && (strings.HasPrefix(t.Message, "updated") || strings.HasPrefix(t.Message, "removed by the update"))
+}
+
+// isDispensable reports whether a task may be stopped regardless of any policy.
+func (h *history) isDispensable(j *job, in *intent, t *Task, e v1.Event) bool {
+	switch {
+	case !in.instances[t.Instance].mayRun, e.Kind == v1.EventKilled && e.By != "" && !j.Service:
+		return true
+	case !t.isAlive() || t.isStoppingAt(e.At):
+		return true
+	case j.Cron != "" && cmp.Or(in.config.CronCollision, task.CollisionKill) == task.CollisionKill && (e.Kind == v1.EventTriggered || e.Kind == v1.EventCronControlled):
+		return true
+	case e.Kind == v1.EventVolumeRemoved || e.Kind == v1.EventVolumeSelected: // see checkChoices
+		return true
+	case h.status[t.ID] != v1.TaskRunning && h.status[t.ID] != v1.TaskStarting && !h.isUndisturbed(t): // it was given up, or is not in a backup
+		return true
+	case in.update != nil && j.rolledBack() && in.update.isTarget(t) && h.belief(t, e.At).worst == down:
+		return true
+	case e.Kind == v1.EventEvicted:
+		return t.Launched.Before(h.forgotAt)
+	}
+	return slices.ContainsFunc(h.tasks, func(other *Task) bool {
+		if other == t || other.Job != t.Job {
+			return false
+		}
+		if other.Instance != t.Instance {
+			return in.config.Everywhere && other.Host == t.Host && !v1.IsTerminal(h.status[other.ID])
+		}
+		returns := !h.lost[other.ID].IsZero() && decode[detail](e.Detail).Task == other.ID // partition_policy decides
+		best := h.belief(other, e.At).best
+		return returns || (best > down && (best >= h.belief(t, e.At).worst || j.rolledBack()))
+	})
+}
+
+// checkPreemption checks that a victim yields to a more important task that has waited for a minute.
+func (h *history) checkPreemption(j *job, victim v1.Task, e v1.Event) {
+	c := h.config(j, victim.Revision)
+	if policy := h.policyConfig(j).SLA; len(c.Task.Storage) > 0 || (policy != nil && policy.Coordinator != "") {
+		h.failf("%s was preempted, although it has storage or a coordinator", victim.ID)
+	}
+	for _, t := range h.active {
+		if t.ID != decode[detail](e.Detail).Task {
+			continue
+		}
+		other := h.config(h.jobs[t.Job], t.Revision)
+		if !outranks(other, c) || e.At.Sub(h.pendingSince[instanceKey(t.Job, t.Instance)]) < time.Minute {
+			h.failf("%s was preempted by %s, which is not more important or has not waited", victim.ID, t.ID)
+		}
+	}
+}
+
+// checkMove checks the conditions of reschedule_after.
+func (h *history) checkMove(j *job, t *Task, at time.Time) {
+	after := time.Duration(h.policyConfig(j).RescheduleAfter)
+	loops := slices.ContainsFunc(h.launched(j.Key, t.Instance), func(other *Task) bool {
+		return slices.ContainsFunc(other.reports, func(r *report) bool {
+			return (r.health.CrashLoop != "" || isTerminal(r.status.GetState())) && at.Sub(r.at) >= after
+		})
+	})
+	worksElsewhere := slices.ContainsFunc(h.tasks, func(other *Task) bool {
+		return other.Job == j.Key && other != t && version(&other.Spec) == version(&t.Spec) && h.belief(other, at).best == ready
+	})
+	switch {
+	case h.belief(t, at).worst == ready:
 		h.failf("%s was rescheduled while it was ready", t)
-	case strings.HasPrefix(reason, "rescheduled"), strings.HasPrefix(reason, "preempted"):
-		h.checkPolicy("preemption or rescheduling", j, t, at, policy, 1)
+	case after == 0 || !loops || len(t.Volumes) > 0:
+		h.failf("%s was rescheduled, although reschedule_after does not apply", t)
+	case !worksElsewhere && len(j.wanted()) > 1:
+		h.failf("%s was rescheduled, although its version is ready nowhere", t)
 	}
 }
 
 func (h *history) checkDrainStop(j *job, t *Task, at time.Time) {
 	c := h.policyConfig(j)
-	if drain, found := h.drains[t.Host.Name]; !found || !at.Before(drain.Deadline) || c.Everywhere || h.config(j, j.Revision).Everywhere {
+	if drain, found := h.drains[t.Host.Name]; !found || !at.Before(drain.Deadline) || !j.Service {
 		return
+	}
+	if c.Everywhere || h.config(j, j.Revision).Everywhere || (j.isUpdating() && h.config(j, j.update.Revision).Everywhere) {
+		for _, other := range h.tasks {
+			if in := h.intents[other.Job]; in != nil && in.maxSize < maxInstances && other.Host == t.Host && h.status[other.ID] == v1.TaskRunning && !j.isUpdating() {
+				h.failf("a drain stopped %s, which runs on every host, before %s", t, other)
+			}
+		}
+		if c.SLA == nil { // only an explicit policy applies
+			return
+		}
+	} else if updateConfig(c).Overlap && len(t.Volumes) == 0 && h.belief(t, at).worst == ready && h.bestOf(j, t.Instance, at, t) == down && !j.isUpdating() {
+		h.failf("a drain with overlap stopped %s before its replacement served", t)
 	}
 	if h.bestOf(j, t.Instance, at, t) >= h.belief(t, at).worst && len(h.alive(j.Key, t.Instance)) > 1 { // it was replaced first
 		return
@@ -76,9 +180,6 @@ func (h *history) checkDrainStop(j *job, t *Task, at time.Time) {
 }
 
 func (h *history) checkUpdateStop(j *job, t *Task, at time.Time) {
-	if j.update == nil || !j.isUpdating() && j.update.Steps[len(j.update.Steps)-1].At.Before(at) { // the end of an overlap
-		return
-	}
 	target, was := h.config(j, j.update.Revision), h.belief(t, at)
 	settings, policy := updateConfig(target), h.policyConfig(j).SLA
 	if other := h.bestOf(j, t.Instance, at, t); other > down && other >= was.worst {
@@ -101,21 +202,17 @@ func (h *history) checkUpdateStop(j *job, t *Task, at time.Time) {
 		h.checkCoordinator("an update", t, at, policy)
 		h.checkPolicy("an update", j, t, at, cmp.Or(policy, &task.SLAPolicy{Percentage: 95}), 1)
 	}
-	if began := j.update.Steps[0].At; !j.rollout.began.Equal(began) {
-		j.rollout = rollout{began: began, batchSize: slices.Max(append(settings.BatchSizes, settings.BatchSize, settings.Canary)), replaced: map[int]replacement{}}
-	}
-	if awaited := h.awaited(j); was.worst > down && !j.rolledBack() && len(awaited) >= j.rollout.batchSize+j.update.Failed+len(j.update.Skipped) {
-		h.failf("an update stopped %s before the instances %v were back", t, awaited)
-	}
-	j.rollout.replaced[t.Instance] = replacement{at, was}
 }
 
 func (h *history) checkRestartStop(j *job, t *Task, at time.Time) {
 	r, was := &j.rollout, h.belief(t, at)
-	if r.replaced == nil { // it began before a restore
+	if r.replaced == nil || !j.Service { // it began before a restore, or does not wait for health
 		return
 	}
 	defer func() { r.replaced[t.Instance] = replacement{at, was} }()
+	if r.named == nil {
+		h.checkRecoveryTime("a restart", j, t, at)
+	}
 	if was.worst == down || h.bestOf(j, t.Instance, at, t) > down {
 		return
 	}
@@ -206,7 +303,8 @@ func (h *history) bestOf(j *job, instance int, at time.Time, without *Task) (bes
 // instances, spare of them may stop.
 func (h *history) checkPolicy(operation string, j *job, t *Task, at time.Time, policy *task.SLAPolicy, spare int) {
 	was := h.belief(t, at)
-	if policy == nil || was.worst == down {
+	h.checkRecoveryTime(operation, j, t, at)
+	if policy == nil || was.worst == down || !j.Service {
 		return
 	}
 	wanted := min(len(j.wanted()), j.wantedBefore)
@@ -215,6 +313,16 @@ func (h *history) checkPolicy(operation string, j *job, t *Task, at time.Time, p
 		wanted = min(wanted, len(usable))
 	}
 	required := min(policy.Count, wanted-spare)
+	in := h.intents[j.Key]
+	instances := in.minSize
+	if h.policyConfig(j).Everywhere && spare == 0 { // in a drain, the drained hosts count
+		instances = len(slices.DeleteFunc(slices.Clone(h.Hosts), func(host *Host) bool {
+			return !h.hostChanged[host].IsZero() || !slices.ContainsFunc(h.tasks, func(other *Task) bool { return other.Job == j.Key && other.Host == host })
+		}))
+	}
+	if mayRemove := operation == "an update" && !in.instances[t.Instance].mustRun; !mayRemove { // stopped instances do not lower count
+		required = max(required, min(policy.Count, instances-1))
+	}
 	if policy.Percentage > 0 {
 		required = min(int(math.Ceil(float64(wanted)*policy.Percentage/100)), wanted-1)
 	}
@@ -233,6 +341,21 @@ func (h *history) checkPolicy(operation string, j *job, t *Task, at time.Time, p
 	}
 	if len(remaining) < required {
 		h.failf("%s stopped %s and left only the instances %v, but the sla_policy requires %d", operation, t, remaining, required)
+	}
+}
+
+// checkRecoveryTime checks that a task that was serving gets 30 seconds while too few serve for a count.
+func (h *history) checkRecoveryTime(operation string, j *job, t *Task, at time.Time) {
+	policy := h.policyConfig(j).SLA
+	if policy == nil || h.belief(t, at).best > down || t.failedRuns() > 0 || !t.isAlive() || !h.isUndisturbed(t) || h.mayOverlap(j) {
+		return
+	}
+	serving := slices.DeleteFunc(j.wanted(), func(i int) bool { return h.bestOf(j, i, at, nil) == down })
+	together := slices.ContainsFunc(h.tasks, func(other *Task) bool {
+		return other != t && h.stops[other.ID] != nil && h.stops[other.ID].at.Equal(at)
+	})
+	if len(serving) < min(policy.Count, len(j.wanted())-1, j.wantedBefore-1) && !together && t.reached(degraded, at.Add(-29*time.Second)) {
+		h.failf("%s stopped %s before its time to recover was over", operation, t)
 	}
 }
 
@@ -266,7 +389,11 @@ func (h *history) checkStopTimes() {
 		}
 		mayBeOverdue := h.drainChanged[t.Host.Name].After(s.at) || !s.overdue.IsZero()
 		mayCut := !s.killedNow.IsZero() || (len(t.Volumes) == 0 && (!s.preempted.IsZero() || mayBeOverdue))
-		if t.cutShort && !mayCut && !h.restored {
+		hidden := t.isStoppingAt(h.forgotAt) // its events are not known
+		if !hidden && s.preempted.IsZero() && s.killedNow.IsZero() && !mayBeOverdue {
+			h.checkShutdownDelay(t, s)
+		}
+		if t.cutShort && !mayCut && !hidden {
 			h.failf("%s was killed before its declared stop time was over", t)
 		}
 		for since, limit := range map[time.Time]time.Duration{s.preempted: prompt, s.overdue: prompt, s.killedNow: 0} {
@@ -275,5 +402,21 @@ func (h *history) checkStopTimes() {
 				h.failf("the urgent stop of %s took longer than %v", t, limit)
 			}
 		}
+	}
+}
+
+// checkShutdownDelay checks that a task gets its stop signal when shutdown_delay is over, and not before.
+func (h *history) checkShutdownDelay(t *Task, s *stop) {
+	p := t.runAt("web", s.at)
+	if p == nil || p.isHung() || t.orphan || t.isStoppingAt(s.at) {
+		return
+	}
+	served := slices.ContainsFunc(t.reports, func(r *report) bool { return r.level() > down && r.at.Before(s.at) })
+	if served && hasHappened(p.signaled, s.at.Add(s.delay-latency)) {
+		h.failf("%s got its stop signal before its shutdown_delay was over", t)
+	}
+	i := slices.IndexFunc(t.reports, func(r *report) bool { return r.health.Stopping })
+	if s.delay > 0 && i >= 0 && t.runAt("web", time.Now()) == p && p.signaled.IsZero() && time.Since(t.reports[i].at) > s.delay+deliveryTime {
+		h.failf("%s has not got its stop signal after its shutdown_delay", t)
 	}
 }

@@ -49,7 +49,10 @@ func (h *history) checkAgreement(j *job) {
 		for _, t := range tasks {
 			best = max(best, t.level())
 		}
-		if !h.allSteady(0) || !j.Service {
+		unknown := slices.ContainsFunc(h.launched(j.Key, inst.Instance), func(t *Task) bool {
+			return !h.isSteady(t.Host, 0) && (t.isAlive() || !v1.IsTerminal(h.status[t.ID]))
+		})
+		if unknown || !j.Service {
 			continue
 		}
 		if inst.Health.Ready != (best == ready) || inst.Health.Listed != (best > down) {

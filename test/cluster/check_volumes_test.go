@@ -115,7 +115,8 @@ func (h *history) checkReservations() {
 			// The master confirms a new volume before its agent does. checkPending expects it to be created again.
 			hadFault := !h.hostChanged[host].IsZero()
 			neverUsed := (v.State == v1.VolumeUnused || hadFault) && !slices.ContainsFunc(h.tasks, func(t *Task) bool { return slices.Contains(t.Volumes, v.ID) })
-			if v.Host == host.Name && !slices.Contains(ids, v.ID) && !h.restored && !neverUsed {
+			relisted := h.restored && slices.Contains(host.destroyed, v.ID) // "A volume that was deleted after the backup is listed again" (volumes.md)
+			if v.Host == host.Name && !slices.Contains(ids, v.ID) && !relisted && !neverUsed {
 				h.suspect(limit, "volume %s is listed as %s, but is not on %s", v.ID, v.State, host.Name)
 			}
 			if j := h.jobs[v.Job]; j != nil && v.Host == host.Name {

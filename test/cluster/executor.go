@@ -2,11 +2,9 @@ package cluster
 
 import (
 	"math"
-	"net/http"
 	"time"
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
-	"github.com/mesos/mesos-go/api/v1/lib/executor"
 
 	"github.com/dewarhq/dewar/executor/session"
 	"github.com/dewarhq/dewar/executor/status"
@@ -29,6 +27,7 @@ type executorLoop struct {
 	reported  session.StatusChanged
 	done      bool // the task's processes are gone
 	timer     *time.Timer
+	linkDown  bool // it cannot reach its agent
 }
 
 func startExecutor(t *Task, framework mesos.FrameworkInfo) {
@@ -48,15 +47,6 @@ func startExecutor(t *Task, framework mesos.FrameworkInfo) {
 func now() machine.Instant {
 	nanoseconds := time.Now().UnixNano()
 	return machine.Instant{Boot: nanoseconds, Wall: nanoseconds}
-}
-
-func (e *executorLoop) receive(event *executor.Event) {
-	e.enqueue(event)
-	e.run()
-}
-
-func (e *executorLoop) enqueue(event *executor.Event) {
-	e.events = append(e.events, session.Received{Event: event})
 }
 
 // run does everything that is due, and sets the timer.
@@ -106,14 +96,9 @@ func (e *executorLoop) performForSession(action session.Action) {
 	t := e.task
 	switch a := action.(type) {
 	case session.Subscribe:
-		subscribed := &executor.Event_Subscribed{ExecutorInfo: *t.info.Executor, FrameworkInfo: e.framework, AgentInfo: t.Host.info}
-		e.enqueue(&executor.Event{Type: executor.Event_SUBSCRIBED, Subscribed: subscribed})
-		e.enqueue(&executor.Event{Type: executor.Event_LAUNCH, Launch: &executor.Event_Launch{Task: t.info}})
+		e.subscribe(a)
 	case session.Send:
-		a.Status.AgentID = t.Host.info.ID
-		t.update(a.Status)
-		e.events = append(e.events, session.SendResult{UUID: a.Status.UUID, Status: http.StatusAccepted})
-		e.enqueue(&executor.Event{Type: executor.Event_ACKNOWLEDGED, Acknowledged: &executor.Event_Acknowledged{TaskID: t.info.TaskID, UUID: a.Status.UUID}})
+		e.send(a.Status)
 	case session.RunTask:
 		e.events = append(e.events, e.readTask())
 	case session.KillTask:

@@ -35,11 +35,11 @@ var (
 		"dewar volume rm --yes KEY/INDEX|dewar volume rm --yes --abandon KEY/INDEX|use NAME",
 		"dewar cluster backup BACKUP|dewar cluster restore BACKUP|dewar volume create KEY|dewar volume create --all",
 		"advise NAME", "coordinator denies|coordinator allows",
-		"hang NAME/INDEX|hang NAME|exit NAME/INDEX|exit NAME|lose-shim NAME/INDEX|unready NAME/INDEX|unready NAME",
+		"hang NAME/INDEX|hang NAME|sick NAME/INDEX|sick NAME|exit NAME/INDEX|exit NAME|lose-shim NAME/INDEX|unready NAME/INDEX|unready NAME|flap NAME/INDEX",
 		"crash HOST LATER|partition HOST LATER|recover HOST|renew HOST|orphan HOST|unmount HOST LATER|unmount HOST missing LATER",
-		"lose HOST SOON|delay HOST SOON|duplicate HOST Update SOON",
+		"lose HOST SOON|delay HOST SOON|duplicate HOST Update SOON|disconnect HOST SOON",
 		"lose master SOON|lose master ACCEPT SOON|interrupt master SOON|duplicate master SOON|delay master SOON|partition master SOON|kill master SOON",
-		"kill leader SOON|stop leader SOON|partition leader SOON|kill follower LATER|empty leader SOON|empty follower SOON|hang-disk leader SOON|hang-disk follower SOON|dewar cluster peers add node2:8082|dewar cluster peers remove node9",
+		"kill leader SOON|stop leader SOON|partition leader SOON|kill follower LATER|empty leader SOON|empty follower SOON|hang-disk leader SOON|hang-disk follower SOON|replace follower SOON",
 	}
 )
 
@@ -48,7 +48,7 @@ const (
 	constraints = `constraints: {host: "limit:1"}|constraints: {rack: "limit:2"}|constraints: {rack: r1}`
 	policies    = `sla_policy: {count: 2}|sla_policy: {count: 1, duration: 40s}|sla_policy: {percentage: 60}|sla_policy: {coordinator_url: "` + CoordinatorURL + `", status_key: drain}`
 	storage     = "storage=100MB|storage=200MB"
-	batch       = `max_task_failures: 1|max_task_failures: 3|cron_schedule: "*/5 * * * *"|cron_schedule: "*/5 * * * *", cron_timezone: Asia/Tokyo, cron_collision_policy: skip, misfire: skip`
+	batch       = `max_task_failures: 1|max_task_failures: 3|cron_schedule: "*/5 * * * *"|cron_schedule: "*/5 * * * *", cron_timezone: Asia/Tokyo, cron_collision_policy: skip, misfire: skip|cron_schedule: "*/5 * * * *", cron_collision_policy: queue`
 	defects     = "ready=never|exit=2s|exit=25s|exit=90s|exit=3s on=host1|hang=30s|hang=3m|lose-shim=4s|lose-shim=20s|sidecar=1s|sidecar=30s"
 )
 
@@ -61,9 +61,9 @@ var themes = []string{
 	"storage=|{count: 2}|instances: 3|UPDATE|cluster drain|crash|exit=25s|rollback KEY",
 	"storage=|instances: 1|instances: 2|UPDATE|cluster drain|partition HOST|advise|activate",
 	"storage=|cpu=2.5|cpu=3.5|instances: 2|RESHAPE|volume rm|renew|advise",
-	"tier: preferred|cpu=1.9|{count: 2}|instances: 3|shutdown_delay: 8m|stop=90s|job kill KEY|job scale",
-	"tier: preferred|cpu=1.5|cpu=1.9|storage=|stop=20s|RESHAPE|job scale|wait 50s",
-	"max_unavailable: 1|instances: 3|sidecar=1s|hang NAME|wait 2m",
+	"tier: preferred|priority: 5|cpu=1.9|{count: 2}|instances: 3|shutdown_delay: 8m|stop=90s|job kill KEY|job scale",
+	"tier: preferred|quota|cpu=1.5|cpu=1.9|storage=|stop=20s|RESHAPE|job scale|wait 50s",
+	"max_unavailable: 1|instances: 3|sidecar=1s|hang NAME|sick NAME|wait 2m",
 	"max_unavailable: 1|instances: 3|ready=40s|storage=|hang NAME|--timeout 0|--timeout 1m|crash|wait 20s",
 	"overlap|UPDATE|cluster drain|rollback KEY|unready NAME/|exit=|ready=40s",
 	"shutdown_delay|stop=90s|storage=|--timeout|job kill|job restart",
@@ -74,6 +74,17 @@ var themes = []string{
 	"storage=|instances: 1|--timeout 0|--abandon|use NAME|activate|wait 20s|wait 50s",
 	"storage=|instances: 1|instances: 2|stop=90s|orphan|crash|--abandon|use NAME|advise|wait 2m",
 	"storage=|instances: 2|instances: 3|unmount|UPDATE|advise|rollback KEY|job restart",
+	"limit:1|instances: 2|instances: 3|UPDATE|crash HOST|cluster drain|wait 2m",
+	"canary|autopause|batch_size|instances: 3|instances: 4|UPDATE|update promote|update resume|wait 50s",
+	"pulse|instances: 2|instances: 3|UPDATE|update pause|job revert|wait 50s",
+	"max_failures|max_per_instance|instances: 3|instances: 4|watch: 45s|UPDATE|exit=25s|exit=3s|unready NAME/|job revert|wait 2m",
+	"instances: all|{count: 2}|{count: 1|cluster drain|activate|add-host|UPDATE",
+	"{count: 2}|sla_aware|instances: 3|kill KEY/|job scale|UPDATE|job restart",
+	"duration: 40s|instances: 2|flap|job restart|cluster drain",
+	"partition_policy|limit:2|rack: r1|partition HOST|crash HOST|job scale|wait 2m|wait 4m",
+	"cron|wait 2m|wait 4m",
+	"max_task_failures|crash HOST|lose-shim NAME|job restart|wait 50s",
+	"disconnect|shutdown_delay: 10s|restart=no|exit NAME/|job restart|kill KEY/",
 }
 
 // endings are sequences of lines that chance rarely produces. Half of the histories whose theme has the
@@ -86,7 +97,47 @@ var endings = []struct{ part, lines string }{
 		"dewar job create e {instances: 6, service: true, tier: preferred} cpu=1.5"},
 	{"RESHAPE", "dewar job create d {service: true} cpu=0.1 storage=100MB;dewar job create e {instances: 7, service: true} cpu=1.5;wait 7s;" +
 		"dewar job update d {service: true} cpu=1.9 storage=100MB;dewar job create f {instances: 3, service: true, tier: preferred} cpu=1.9"},
+	{"update promote", "UPDATE;wait 2m;dewar update promote KEY"},
+	{"pulse", "UPDATE;wait 20s;dewar update pulse KEY;wait 1s;dewar update pause KEY;wait 2m;dewar update resume KEY"},
+	{"max_failures", "wait 4m;UPDATE;wait 4m;dewar job revert KEY"},
+	{"cron", "dewar cron start www/prod/c;dewar cron pause www/prod/c;wait 6m;dewar cron resume www/prod/c;wait 5m"},
+	{"volume rm", "dewar job kill KEY;wait 2m;dewar volume rm --yes KEY/INDEX;dewar job rm KEY"},
+	{"restore", "dewar volume create KEY;dewar volume create --all;dewar quota set www --cpu 6"},
 }
+
+// openings are like endings, but come first, while the job is still healthy.
+var openings = []struct{ part, lines string }{
+	{"limit:1", "dewar cluster drain HOST --timeout 0;wait 2m;UPDATE;wait 4m"},
+	{"max_failures", "unready NAME/2;wait 50s;UPDATE"},
+	{"max_failures", "UPDATE;wait 50s;exit NAME/0;wait 4m"},
+	{"update abort", "dewar job update NAME JOB v=0;wait 50s;dewar update abort KEY;UPDATE;wait 20s;dewar update rollback KEY"},
+	{"sick NAME", "sick NAME;wait 4m"},
+	{"reschedule_after", "dewar job create d {instances: 2, service: true, reschedule_after: 1m} cpu=0.1 exit=3s on=host1;wait 4m"},
+	{"quota", "dewar quota set www --cpu 3;dewar job create d {instances: 2, service: true, tier: preferred};dewar job scale www/prod/d 4;wait 50s;" +
+		"dewar job update d {instances: 2, service: true, tier: preferred} cpu=1.9;wait 2m;dewar job create e {instances: 2, service: true, tier: preferred}"},
+	{"instances: all", "dewar cluster drain host1 host2"},
+	{"kill KEY/", "dewar job kill KEY/2;wait 7s;dewar job update NAME/0 JOB v=0;wait 50s;dewar cluster drain HOST"},
+	{"flap", "dewar job restart KEY;wait 7s;flap NAME/0;wait 12m"},
+	{"partition_policy", "partition HOST for 3m;wait 4m"},
+	{"disconnect", "disconnect HOST SOON;exit NAME;wait 7s;dewar job restart KEY"},
+	{"priority: 5", "dewar job create d {instances: 6, service: true, priority: 2} cpu=1.9;wait 7s;dewar job create e {service: true, priority: 2} cpu=1.9;" +
+		"dewar job create f {service: true, priority: 3} cpu=1.9;wait 2m"},
+}
+
+// outages are the faults of the control plane that interrupt every nth history, whatever its theme.
+var outages = []struct {
+	nth     uint64
+	choices string
+}{
+	{3, "kill leader for 3s|kill leader SOON|stop leader SOON|partition leader SOON"},
+	{threeNodes, "kill leader SOON|stop leader SOON|partition leader SOON|empty leader SOON|hang-disk leader SOON"},
+	{threeNodes, "kill follower LATER|empty follower SOON|replace follower SOON|dewar cluster peers add node2:8082"},
+	{7, "kill master SOON"},
+	{5, "disconnect HOST SOON"},
+}
+
+// threeNodes is how many histories there are for each one with three nodes.
+const threeNodes = 8
 
 // generator writes a history without running it.
 type generator struct {
@@ -94,6 +145,7 @@ type generator struct {
 	theme   []string
 	share   float64 // of the features that are enabled
 	enabled map[string]bool
+	strict  bool // every choice follows the theme, and revisions have no defect
 	hosts   int
 	jobs    map[string]jobText // the last one that was submitted, by name
 	lines   []string
@@ -125,18 +177,41 @@ func generate(seed uint64) []string {
 	if len(g.theme) == 0 || g.has(tiers) || g.has(batch) {
 		jobs = 3
 	}
-	if seed%50 == 25 {
+	options := g.choose("|snapshot=10")
+	if seed%threeNodes == 0 {
 		nodes = 3
-		g.theme = append(g.theme, "leader", "follower")
+		if seed%(10*threeNodes) != 5*threeNodes {
+			options += " raft=slow"
+		}
 	}
-	g.addf("cluster nodes=%d hosts=%d", nodes, g.hosts)
+	g.addf("cluster nodes=%d hosts=%d %s", nodes, g.hosts, options)
+	var candidates []string
+	for _, opening := range openings {
+		if slices.Contains(g.theme, opening.part) {
+			candidates = append(candidates, opening.lines)
+		}
+	}
+	g.strict = len(candidates) > 0 && g.IntN(2) == 0
 	for _, name := range []string{"a", "b", "c"}[:jobs] {
 		g.jobs[name] = g.newJob(name)
 		g.addf("dewar job create %s %s", name, g.jobs[name])
 	}
-	for range 3 + g.IntN(10) {
+	if g.strict {
+		g.addLines("a", "wait 2m;"+candidates[g.IntN(len(candidates))])
+		g.strict = false
+	}
+	actions := 3 + g.IntN(10)
+	interruptions := map[int][]string{} // by the action that they follow
+	for _, outage := range outages {
+		if seed%outage.nth == 0 {
+			i := g.IntN(actions)
+			interruptions[i] = append(interruptions[i], g.choose("|wait 1s|wait 7s|wait 20s"), g.choose(outage.choices))
+		}
+	}
+	for i := range actions {
 		g.addf("%s", g.choose("|wait 1s|wait 7s|wait 20s|wait 20s|wait 50s|wait 50s|wait 2m|wait 4m"))
 		g.act()
+		g.addLines("a", strings.Join(interruptions[i], ";"))
 	}
 	if g.IntN(2) == 0 {
 		g.addLines("a", "wait 2m;advise NAME")
@@ -174,7 +249,7 @@ func (g *generator) has(feature string) bool {
 // choose returns one of the choices of a feature.
 func (g *generator) choose(feature string) string {
 	choices := strings.Split(feature, "|")
-	if g.isInTheme(feature) && g.IntN(5) > 0 {
+	if g.isInTheme(feature) && (g.strict || g.IntN(5) > 0) {
 		choices = slices.DeleteFunc(choices, func(choice string) bool { return !g.isInTheme(choice) })
 	}
 	return choices[g.IntN(len(choices))]
@@ -183,7 +258,7 @@ func (g *generator) choose(feature string) string {
 // some returns a choice for most of the features that the history has.
 func (g *generator) some(features ...string) (chosen []string) {
 	for _, feature := range features {
-		if g.has(feature) && g.IntN(5) > 0 {
+		if (g.strict && g.isInTheme(feature)) || (g.has(feature) && g.IntN(5) > 0) {
 			chosen = append(chosen, g.choose(feature))
 		}
 	}
@@ -196,7 +271,7 @@ func (g *generator) newJob(name string) jobText {
 		j.fields = append(j.fields, g.some(tiers)...)
 	}
 	settings := g.some(updateFeatures...)
-	if g.has("instances: all") && g.IntN(3) == 0 {
+	if g.has("instances: all") && (g.isInTheme("instances: all") || g.IntN(3) == 0) {
 		j.fields = append(j.fields, "instances: all")
 	} else {
 		instances := g.choose("instances: 1|instances: 2|instances: 3|instances: 4")
@@ -221,7 +296,7 @@ func (g *generator) newJob(name string) jobText {
 // newBehavior returns the hidden behavior of a revision, which has a defect once in odds times.
 func (g *generator) newBehavior(odds int) string {
 	behavior := fmt.Sprintf("v=%d %s", len(g.lines), g.choose("|ready=3s|ready=12s|ready=40s"))
-	if g.IntN(odds) == 0 || (g.isInTheme(defects) && g.IntN(3) == 0) {
+	if !g.strict && (g.IntN(odds) == 0 || (g.isInTheme(defects) && g.IntN(3) == 0)) {
 		behavior += " " + g.choose(defects)
 	}
 	return behavior
@@ -236,22 +311,21 @@ func (g *generator) act() {
 	} else if preferred := slices.DeleteFunc(slices.Clone(features), func(feature string) bool { return !g.isInTheme(feature) }); len(preferred) > 0 && g.IntN(3) > 0 {
 		features = preferred
 	}
-	line := g.choose(features[g.IntN(len(features))])
-	if strings.ToUpper(line) == line {
-		g.submit(name, line)
-		return
-	}
-	g.addLines(name, line)
+	g.addLines(name, g.choose(features[g.IntN(len(features))]))
 }
 
 // addLines adds lines that are separated by ";", after filling in their placeholders for a job.
 func (g *generator) addLines(name, lines string) {
 	lines = strings.NewReplacer(
 		"NAME", name, "KEY", jobKey(name), "HOST", fmt.Sprint("host", 1+g.IntN(g.hosts)), "INDEX", fmt.Sprint(g.IntN(g.jobs[name].size)), "SIZE", fmt.Sprint(1+g.IntN(4)),
-		"SOON", g.choose("for 3s|for 20s|for 2m"), "LATER", g.choose("||for 20s|for 3m|for 8m"),
+		"JOB", g.jobs[name].String(), "SOON", g.choose("for 3s|for 20s|for 2m"), "LATER", g.choose("||for 20s|for 3m|for 8m"),
 	).Replace(lines)
 	for line := range strings.SplitSeq(lines, ";") {
-		g.addf("%s", line)
+		if line != "" && strings.ToUpper(line) == line {
+			g.submit(name, line)
+		} else {
+			g.addf("%s", line)
+		}
 	}
 }
 

@@ -27,12 +27,16 @@ type history struct {
 	unsettledUntil  time.Time           // the scheduler and the master may not have recovered before this
 	hostChanged     map[*Host]time.Time // by the end of its last fault
 	lossyUntil      time.Time           // until then, messages between scheduler and master may be lost or late
+	nodeFaultUntil  time.Time           // the end of the last temporary fault of a node
+	backup          backup              // the latest
+	restoring       bool
 	masterRestarted bool
 	nodeEmptied     bool
 	lastLine        time.Time            // when a user or a fault last interfered
+	command         string               // the last one
 	output          string               // of the last command
 	spared          []*Task              // the scheduler must not stop them
-	sent            func(request string) // receives the first line of each request of the CLI
+	sent            func(request string) // receives the first line of each successful request of the CLI
 }
 
 // suspicion is a state that is a violation if it lasts.
@@ -55,12 +59,16 @@ const (
 
 	// recoveryTime covers three missed heartbeats of the master, and the scheduler's backoff.
 	recoveryTime = time.Minute
+
+	// failoverTime covers an election with SlowRaft, and the new leader's reconciliation.
+	failoverTime = 30 * time.Second
 )
 
 // runHistory returns the first violation, or "", and the log.
 func runHistory(t *testing.T, lines []string, sent func(string)) (failure string, log []string) {
 	size := parseOptions(lines[0])
-	Run(t, Config{Nodes: size.number("nodes"), Hosts: size.number("hosts")}, func(t *testing.T, c *Cluster) {
+	config := Config{Nodes: size.number("nodes"), Hosts: size.number("hosts"), SnapshotEntries: size.number("snapshot"), SlowRaft: size["raft"] == "slow"}
+	Run(t, config, func(t *testing.T, c *Cluster) {
 		h := &history{Cluster: c, suspicions: map[string]*suspicion{}, hostChanged: map[*Host]time.Time{}, sent: sent}
 		h.startObserver()
 		for _, line := range lines[1:] {
@@ -197,7 +205,7 @@ func (h *history) run(line string) {
 		h.concurrently(func() { _ = h.Client.Do(h.t.Context(), words[1], words[2], []byte("{}"), nil) }) // it may be rejected
 	case "coordinator":
 		h.SetCoordinator(words[1] == "allows")
-	case "hang", "exit", "lose-shim", "unready":
+	case "hang", "exit", "lose-shim", "unready", "flap", "sick":
 		h.injectIntoTasks(words[0], words[1])
 	case "add-host":
 		h.hostChanged[h.AddHost()] = time.Now()
@@ -221,6 +229,7 @@ func jobKey(name string) string { return "www/prod/" + name }
 
 // runCommand runs the CLI. A job in the command line is replaced by the name of its file.
 func (h *history) runCommand(line string) (output string, status int) {
+	h.command = line
 	line, job, hasJob := strings.Cut(line, " {")
 	args := strings.Fields(strings.ReplaceAll(line, "BACKUP", filepath.Join(h.Dir, "backup")))
 	if hasJob {
@@ -231,11 +240,13 @@ func (h *history) runCommand(line string) (output string, status int) {
 			args = append(args, jobKey(name)+"/"+instances)
 		}
 	}
-	switch args[1] {
-	case "backup":
+	switch {
+	case args[1] == "backup":
 		os.Remove(args[2])
-	case "restore":
+		defer func() { h.recordBackup(status == 0) }()
+	case args[1] == "restore" && !h.backup.at.IsZero():
 		h.restored = true
+		h.restoring = true
 		defer h.wait(2 * time.Second) // until the events are followed again
 		defer h.unsettle(recoveryTime)
 	}
@@ -321,7 +332,7 @@ func (h *history) injectIntoTasks(fault, target string) {
 	for _, t := range h.Tasks(jobKey(name)) {
 		if instance == "" || instance == strconv.Itoa(t.Instance) {
 			map[string]func(){
-				"hang": t.Hang, "lose-shim": t.LoseShim, "exit": func() { t.Exit(1) }, "unready": func() { t.SetUnready(true) },
+				"hang": t.Hang, "flap": t.Flap, "sick": t.FailLiveness, "lose-shim": t.LoseShim, "exit": func() { t.Exit(1) }, "unready": func() { t.SetUnready(true) },
 			}[fault]()
 		}
 	}
@@ -349,14 +360,16 @@ func (h *history) injectFault(fault, target string, args []string, lasts time.Du
 		}
 		undo = func() {
 			repair()
+			if fault == "disconnect" { // the executors retry every second
+				h.hostChanged[host] = later(h.hostChanged[host], time.Now().Add(3*time.Second))
+			}
 			h.hostChanged[host] = later(h.hostChanged[host], time.Now())
 		}
 	case target == "master":
 		undo = h.injectIntoMaster(fault, args)
 		h.unsettle(lasts + recoveryTime)
 	default:
-		undo = h.injectIntoNode(fault, target == "leader")
-		h.unsettle(lasts + recoveryTime)
+		undo = h.injectIntoNode(fault, target == "leader", lasts)
 	}
 	if fault != "kill" && fault != "stop" && !strings.HasPrefix(target, "host") {
 		h.lossyUntil = h.unsettledUntil
@@ -390,6 +403,8 @@ func (h *history) injectIntoHost(fault string, host *Host, args []string) (undo 
 		host.RenewID()
 	case "orphan":
 		host.OrphanTasks()
+	case "disconnect":
+		return host.DisconnectExecutors()
 	case "unmount":
 		host.Unmount(slices.Contains(args, "missing"))
 		return host.Mount
@@ -418,15 +433,26 @@ func (h *history) injectIntoMaster(fault string, args []string) (undo func()) {
 	return h.Mesos.Calls.Add(messageRule(fault, args))
 }
 
-func (h *history) injectIntoNode(fault string, leader bool) (undo func()) {
+func (h *history) injectIntoNode(fault string, leader bool, lasts time.Duration) (undo func()) {
 	h.findLeader()
 	i := slices.IndexFunc(h.Nodes, func(n *Node) bool { return (n == h.leader) == leader })
 	noneToSpare := len(h.Nodes) == 1 || slices.ContainsFunc(h.Nodes, func(n *Node) bool { return n.cancel == nil })
-	if !noneToSpare && (fault == "empty" || h.nodeEmptied) {
+	empties := fault == "empty" || fault == "replace"
+	if !noneToSpare && (empties || h.nodeEmptied) {
 		noneToSpare = !h.allNodesVote()
 	}
-	if i < 0 || (noneToSpare && (!leader || fault == "empty")) {
+	if i < 0 || (noneToSpare && (!leader || empties)) {
 		return func() {}
+	}
+	overlaps := time.Since(h.nodeFaultUntil) < recoveryTime
+	h.nodeFaultUntil = later(h.nodeFaultUntil, time.Now().Add(lasts))
+	switch { // "Three nodes tolerate the loss of one" (high-availability.md)
+	case noneToSpare || overlaps:
+		h.unsettle(time.Until(h.nodeFaultUntil) + failoverTime)
+	case leader && fault == "hang-disk": // it steps down only after a write has timed out
+		h.unsettle(lasts + failoverTime)
+	case leader:
+		h.unsettle(failoverTime)
 	}
 	n := h.Nodes[i]
 	switch fault {
@@ -435,15 +461,32 @@ func (h *history) injectIntoNode(fault string, leader bool) (undo func()) {
 	case "hang-disk":
 		n.HangDisk()
 		return n.ResumeDisk
-	case "empty":
+	case "empty", "replace":
 		h.nodeEmptied = true
 		n.Empty()
+		if fault == "replace" {
+			h.removePeer(n)
+		}
 	case "stop":
 		n.Stop()
 	default:
 		n.Kill()
 	}
 	return n.Start
+}
+
+func (h *history) removePeer(n *Node) {
+	h.concurrently(func() {
+		status, err := h.Client.ClusterStatus(h.t.Context())
+		if err != nil { // the node then joins as an emptied one
+			return
+		}
+		for _, p := range status.Peers {
+			if p.Address == n.PeerAddress() {
+				h.TryDewar("cluster", "peers", "remove", p.ID)
+			}
+		}
+	})
 }
 
 // allNodesVote reports whether the leader reaches every node, and counts it as a voter.

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -10,6 +11,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing/synctest"
 	"time"
 
@@ -25,6 +27,7 @@ type observer struct {
 	events        chan v1.Event
 	arrived       chan struct{} // signaled after an event
 	cursor        string
+	backlog       []v1.Event      // decisions that wait until a leader shows the state that they resulted in
 	stale         map[string]bool // the jobs with events since the last refresh; "" stands for all
 	lastStep      time.Time
 
@@ -35,17 +38,24 @@ type observer struct {
 	drains    map[string]v1.Drain
 	quota     v1.Quota // of the role www; its Role is empty until a quota has been set
 
-	configs        map[int64]*task.Job  // by the time of submission
-	status         map[string]string    // of each task, as of the last handled event
-	stops          map[string]*stop     // by task ID
-	preemptions    map[string]string    // by the ID of a pending task, the host on which it has preempted others
-	keptFor        map[string]string    // by host, the job that has last preempted tasks there
-	drainChanged   map[string]time.Time // by host
-	removedVolumes map[string]bool      // IDs of the volumes that a user has deleted
-	volumesChanged map[string]time.Time // by job or "", when a user last removed, confirmed or chose a volume
-	choices        map[string]*choice   // by instance, the latest
-	chosen         map[string]*choice   // by task ID, that of its instance when it was assigned
-	restored       bool
+	configs         map[int64]*task.Job  // by the time of submission
+	status          map[string]string    // of each task, as of the last handled event
+	stops           map[string]*stop     // by task ID
+	preemptions     map[string]string    // by the ID of a pending task, the host on which it has preempted others
+	keptFor         map[string]string    // by host, the job that has last preempted tasks there
+	drainChanged    map[string]time.Time // by host
+	removedVolumes  map[string]bool      // IDs of the volumes that a user has deleted
+	volumesChanged  map[string]time.Time // by job or "", when a user last removed, confirmed or chose a volume
+	choices         map[string]*choice   // by instance, the latest
+	chosen          map[string]*choice   // by task ID, that of its instance when it was assigned
+	intents         map[string]*intent   // by job
+	drained         map[string]bool      // by host, according to the commands
+	assigned        map[string]v1.Task   // by ID, as of its assignment
+	lost            map[string]time.Time // by task ID, when the scheduler last lost contact
+	pendingSince    map[string]time.Time // by instance, until it is assigned
+	checkedLaunches int                  // index into Cluster.tasks
+	restored        bool
+	forgotAt        time.Time // when events were last hidden, as by a restore
 
 	scheduleChanged time.Time // when a user last did something that may cancel a due time of a cron job
 }
@@ -59,6 +69,7 @@ type job struct {
 	runs         []v1.CronRun
 	wantedBefore int // instances that should run, before the last refresh
 	rollout      rollout
+	maxBudget    int // the largest restart budget that it has had
 }
 
 // detail has the fields of v1.Event.Detail that the checks use.
@@ -74,8 +85,20 @@ type detail struct {
 		Instance int
 		Was      string
 	}
-	Volume  json.RawMessage
-	Abandon bool
+	Volume       json.RawMessage
+	Abandon      bool
+	Action       string
+	Force        bool
+	Hosts        []string
+	OnlySchedule bool `json:"only_schedule"`
+	RevertsTo    int  `json:"reverts_to"`
+}
+
+func (d detail) jobKey() string {
+	if key := decode[string](d.Job); key != "" || d.Job == nil {
+		return key
+	}
+	return jobKey(decode[struct{ Name string }](d.Job).Name)
 }
 
 // decode returns the zero value if data has another type.
@@ -90,27 +113,37 @@ func (h *history) startObserver() {
 		stale: map[string]bool{}, jobs: map[string]*job{}, configs: map[int64]*task.Job{}, status: map[string]string{}, stops: map[string]*stop{}, preemptions: map[string]string{},
 		drainChanged: map[string]time.Time{}, removedVolumes: map[string]bool{}, volumesChanged: map[string]time.Time{},
 		keptFor: map[string]string{}, choices: map[string]*choice{}, chosen: map[string]*choice{},
+		intents: map[string]*intent{}, drained: map[string]bool{}, assigned: map[string]v1.Task{}, lost: map[string]time.Time{}, pendingSince: map[string]time.Time{},
 	}
 	dial := h.Client.Dial
 	h.Client.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
-		return tappedConn{conn, h.sent}, err
+		return &tappedConn{Conn: conn, report: h.sent}, err
 	}
 	h.HTTP.Timeout = time.Second
 	h.findLeader()
 }
 
-// tappedConn reports the request lines that are written to it.
+// tappedConn reports the first line of each request that succeeds.
 type tappedConn struct {
 	net.Conn
-	report func(string)
+	report  func(string)
+	request atomic.Pointer[string] // the latest
 }
 
-func (c tappedConn) Write(p []byte) (int, error) {
+func (c *tappedConn) Write(p []byte) (int, error) {
 	if request, _, found := strings.Cut(string(p), " HTTP/1.1\r\n"); found {
-		c.report(request)
+		c.request.Store(&request)
 	}
 	return c.Conn.Write(p)
+}
+
+func (c *tappedConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if bytes.HasPrefix(p[:n], []byte("HTTP/1.1 2")) {
+		c.report(*c.request.Load())
+	}
+	return n, err
 }
 
 // findLeader follows the events of the leader, unless it does already.
@@ -167,8 +200,8 @@ func (h *history) get(path string, v any) bool {
 // handleEvents takes the events that have arrived, and checks the decisions among them.
 func (h *history) handleEvents() {
 	synctest.Wait()
-	var events []v1.Event
-	decisions := false
+	events := h.backlog
+	decisions := len(events) > 0
 	for len(h.events) > 0 {
 		e := <-h.events
 		events = append(events, e)
@@ -179,18 +212,36 @@ func (h *history) handleEvents() {
 		if e.Kind == v1.EventCreated || e.Kind == v1.EventUpdated {
 			h.configs[e.At.UnixNano()] = decode[*task.Job](decode[detail](e.Detail).Job)
 		}
-		stops := slices.ContainsFunc(e.Tasks, func(t v1.Task) bool { return t.Status == v1.TaskKilling && h.stops[t.ID] == nil })
-		decisions = decisions || stops || len(e.Changes) > 0 || e.By != "" || e.Kind == "restored"
+		stops := slices.ContainsFunc(e.Tasks, func(t v1.Task) bool {
+			updating := h.jobs[t.Job] != nil && h.jobs[t.Job].isUpdating() // with overlap, a new task is the decision
+			return (t.Status == v1.TaskKilling && h.stops[t.ID] == nil) || (updating && h.status[t.ID] == "")
+		})
+		decisions = decisions || stops || len(e.Changes) > 0 || e.By != "" || e.Kind == "restored" || e.Kind == v1.EventUpdateAdvanced
 		if e.Kind != v1.EventReported && e.Kind != v1.EventWoken && e.Kind != v1.EventAssigned {
 			h.Logf("event %s %.200s", e.Kind, e.Detail)
 		}
 	}
-	fresh := decisions && h.refresh()
+	if decisions && !h.refresh() {
+		h.backlog = events
+		return
+	}
+	h.backlog = nil
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, e := range events {
-		h.handleEvent(e, fresh && time.Since(e.At) < 20*latency)
+	for i, e := range events {
+		h.handleEvent(e, func(key string) bool {
+			return h.jobs[key] != nil && !slices.ContainsFunc(events[i+1:], func(next v1.Event) bool { return next.At.After(e.At) && changesRules(next, key) })
+		})
 	}
+}
+
+// changesRules reports whether an event changes the settings, the update or the drains by which the
+// decisions about a job are judged.
+func changesRules(e v1.Event, key string) bool {
+	concerns := func(c v1.Change) bool {
+		return (c.About == v1.AboutUpdate && c.Job == key) || (c.About == v1.AboutHost && c.Status != v1.HostDrained)
+	}
+	return e.Kind == "restored" || slices.ContainsFunc(e.Changes, concerns) || (e.By != "" && decode[detail](e.Detail).jobKey() == key)
 }
 
 func (h *history) markStale(e v1.Event) {
@@ -208,15 +259,18 @@ func (h *history) markStale(e v1.Event) {
 	}
 }
 
-// handleEvent records an event. It is judged only if the observer has the state that it resulted in.
-func (h *history) handleEvent(e v1.Event, judge bool) {
+// handleEvent records an event. It is judged for the jobs whose rules have not changed since.
+func (h *history) handleEvent(e v1.Event, canJudge func(job string) bool) {
 	d := decode[detail](e.Detail)
 	key, instances := decode[string](d.Job), decode[[]int](d.Instances)
 	if slices.Contains([]string{v1.EventCreated, v1.EventUpdated, v1.EventCronControlled, "restored"}, e.Kind) {
 		h.scheduleChanged = time.Now()
 	}
+	h.recordCommand(e, d)
 	switch {
 	case e.Kind == "restored":
+		h.forgotAt = time.Now()
+		clear(h.pendingSince)
 		clear(h.status)
 		clear(h.stops)
 		clear(h.choices)
@@ -225,6 +279,7 @@ func (h *history) handleEvent(e v1.Event, judge bool) {
 			j.rollout = rollout{}
 		}
 	case e.Kind == v1.EventReported && d.Status == v1.TaskPartitioned && h.stops[d.Task] == nil: // the same event may stop the task
+		h.recordLoss(d.Task, e.At)
 		h.status[d.Task] = d.Status
 	case e.Kind == v1.EventRestarted && h.jobs[key] != nil:
 		previous := h.jobs[key].rollout
@@ -237,16 +292,21 @@ func (h *history) handleEvent(e v1.Event, judge bool) {
 		h.volumesChanged[key] = e.At
 		h.recordChoice(e, decode[string](d.Volume), d.Abandon)
 	}
+	for key, in := range h.intents {
+		if in.update != nil {
+			h.followUpdate(h.jobs[key], in, e, canJudge(key))
+		}
+	}
 	for _, change := range e.Changes {
 		h.logLocked("change: %s %s%s %s %s", change.About, change.Job, change.Host, change.Status, change.Message)
 		if change.About == v1.AboutHost && change.Status != v1.HostDrained {
 			h.drainChanged[change.Host] = e.At
 		}
 		switch j := h.jobs[change.Job]; {
-		case j == nil || !judge:
+		case !canJudge(change.Job):
 		case change.About == v1.AboutUpdate:
 			h.checkUpdateResult(j, change.Status, e.At)
-		case change.About == v1.AboutRestart && change.Status == "failed":
+		case change.About == v1.AboutRestart && change.Status == "failed" && e.By == "":
 			h.checkRestartFailure(j, e.At)
 		}
 	}
@@ -254,14 +314,23 @@ func (h *history) handleEvent(e v1.Event, judge bool) {
 		h.logLocked("scheduler: %s (revision %d) is %s %s %s", t.ID, t.Revision, t.Status, t.Host, t.Message)
 		if t.Status == v1.TaskKilling && h.stops[t.ID] == nil {
 			h.stops[t.ID] = &stop{task: t, at: e.At}
-			if j := h.jobs[t.Job]; j != nil && judge {
-				h.checkStop(j, t, e.At)
+			if canJudge(t.Job) {
+				h.checkStop(h.jobs[t.Job], t, e)
 			}
 		}
-		if t.Status == v1.TaskAssigned && h.status[t.ID] != t.Status {
-			h.chosen[t.ID] = h.choices[instanceKey(t.Job, t.Instance)]
+		if h.status[t.ID] != t.Status {
+			h.recordTransition(t, e.At)
 		}
 		h.status[t.ID] = t.Status
+	}
+	for _, change := range e.Changes {
+		switch in := h.intents[change.Job]; {
+		case in == nil:
+		case change.About == v1.AboutUpdate && in.update != nil:
+			in.setUpdateStatus(change.Status, e.At)
+		case change.About == v1.AboutRestart && change.Status == "failed":
+			in.endRestart()
+		}
 	}
 	for _, s := range d.Stop {
 		if j := h.jobs[key]; j != nil && j.rollout.replaced != nil && s.Was == "ready" && j.rollout.replaced[s.Instance].at.Before(e.At) { // a drain has stopped it first
@@ -279,6 +348,29 @@ func (h *history) handleEvent(e v1.Event, judge bool) {
 		case d.Now && t.Job == key && (len(instances) == 0 || slices.Contains(instances, t.Instance)):
 			s.killedNow = cmp.Or(s.killedNow, e.At)
 		}
+	}
+}
+
+// recordTransition records and checks the new status of a task.
+func (h *history) recordTransition(t v1.Task, at time.Time) {
+	instance := instanceKey(t.Job, t.Instance)
+	if t.Status != v1.TaskPending && h.status[t.ID] == v1.TaskPending {
+		delete(h.pendingSince, instance)
+	}
+	switch t.Status {
+	case v1.TaskPending:
+		h.pendingSince[instance] = at
+	case v1.TaskAssigned:
+		h.chosen[t.ID] = h.choices[instance]
+		if h.status[t.ID] == v1.TaskPending {
+			h.assigned[t.ID] = t
+			if h.drained[t.Host] {
+				h.failf("%s was placed on the drained host %s", t.ID, t.Host)
+			}
+		}
+	case v1.TaskLost:
+		h.checkPartitionPolicy(t, at)
+		h.recordLoss(t.ID, at)
 	}
 }
 
@@ -355,7 +447,7 @@ func (h *history) step() {
 	h.lastStep = time.Now()
 	h.findLeader()
 	h.handleEvents()
-	observed := h.leader != nil && h.isSettled() && h.refresh()
+	observed := h.leader != nil && h.isSettled() && len(h.backlog) == 0 && h.refresh()
 	for _, j := range h.jobs {
 		j.why = nil
 		if observed && (j.Rolling != "" || len(h.drains) > 0 || j.Health.Ready < j.Instances) {
@@ -364,21 +456,29 @@ func (h *history) step() {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if observed && h.restored {
+	if observed && !h.forgotAt.IsZero() {
 		h.adoptRestoredTasks()
 	}
 	h.checkData()
 	h.checkStopTimes()
+	h.checkProcesses()
 	if observed {
 		for _, key := range slices.Sorted(maps.Keys(h.jobs)) {
 			j := h.jobs[key]
 			h.checkAgreement(j)
+			h.checkInstances(j)
+			h.checkDrainProgress(j)
+			h.checkRescheduling(j)
+			h.checkBudget(j)
+			h.checkListing(j)
 			h.checkProgress(j)
 			h.checkRestartOrder(j)
 			h.checkHealing(j)
 			h.checkCron(j)
 			h.checkWhy(j)
 		}
+		h.checkCommandsKept()
+		h.checkLaunches()
 		h.checkQuota()
 		h.checkPlacement()
 		h.checkChoices()
@@ -394,12 +494,10 @@ func (h *history) step() {
 	}
 }
 
-// adoptRestoredTasks records the stopping and unreachable tasks whose events a restore has hidden.
+// adoptRestoredTasks records the tasks whose events a restore has hidden.
 func (h *history) adoptRestoredTasks() {
 	for _, t := range h.active {
-		if t.Status == v1.TaskKilling || t.Status == v1.TaskPartitioned {
-			h.status[t.ID] = cmp.Or(h.status[t.ID], t.Status)
-		}
+		h.status[t.ID] = cmp.Or(h.status[t.ID], t.Status)
 		if t.Status == v1.TaskKilling && h.stops[t.ID] == nil {
 			h.stops[t.ID] = &stop{task: t, at: t.Since}
 		}
@@ -437,7 +535,7 @@ func (j *job) rolledBack() bool {
 	return j.update != nil && slices.ContainsFunc(j.update.Steps, func(s v1.UpdateStep) bool { return s.Status == v1.UpdateRollingBack })
 }
 
-// wanted returns the instances that should run.
+// wanted returns the instances that should run. checkInstances compares them with the commands.
 func (j *job) wanted() (instances []int) {
 	for _, inst := range j.Each {
 		if inst.Wanted == v1.InstanceRunning {

@@ -27,8 +27,12 @@ const (
 // process is a simulated run of a process. The package documentation lists its behaviors.
 type process struct {
 	id         task.RunID
+	started    time.Time
+	signaled   time.Time // when it got its first signal
+	ended      time.Time // zero if it runs, or has died with its container
 	readyAt    time.Time
 	hangAt     time.Time
+	sick       bool // its readiness checks pass although it hangs
 	exitAt     time.Time
 	loseShimAt time.Time
 	status     int           // at exitAt
@@ -58,6 +62,7 @@ func newProcess(id task.RunID, cmdline, host string) *process {
 	start := time.Now()
 	p := &process{
 		id:         id,
+		started:    start,
 		readyAt:    start.Add(duration("ready", 0)),
 		hangAt:     start.Add(duration("hang", never)),
 		exitAt:     start.Add(duration("exit", never)),
@@ -73,16 +78,22 @@ func newProcess(id task.RunID, cmdline, host string) *process {
 
 func (p *process) isHung() bool { return !time.Now().Before(p.hangAt) }
 
+func (p *process) signal(number int) {
+	p.signals = append(p.signals, number)
+	p.signaled = cmp.Or(p.signaled, time.Now())
+}
+
 func (e *executorLoop) performForMachine(action machine.Action) {
 	switch a := action.(type) {
 	case machine.Spawn:
 		i := slices.IndexFunc(e.request.Launch.Task.Processes, func(p task.Process) bool { return p.Name == a.Process })
 		e.processes[a.Process] = newProcess(a.RunID, e.request.Launch.Task.Processes[i].Cmdline, e.task.Host.Name)
+		e.task.runs = append(e.task.runs, e.processes[a.Process])
 		e.task.started = cmp.Or(e.task.started, time.Now())
 		e.apply(machine.Started{RunID: a.RunID, Pid: 2, Start: 1})
 	case machine.Stop:
 		if p := e.processes[a.Process]; p != nil {
-			p.signals = append(p.signals, a.Signal.Number())
+			p.signal(a.Signal.Number())
 			if at := time.Now().Add(p.stopTime); !p.isHung() && at.Before(p.exitAt) {
 				p.exitAt, p.status = at, 0
 			}
@@ -104,13 +115,14 @@ func (e *executorLoop) performForMachine(action machine.Action) {
 func (e *executorLoop) kill(p *process) {
 	if p != nil {
 		e.task.cutShort = e.task.cutShort || !p.isHung()
-		p.signals = append(p.signals, sigkill)
+		p.signal(sigkill)
 		e.reap(p, machine.Exit{Signal: sigkill})
 	}
 }
 
 func (e *executorLoop) reap(p *process, exit machine.Exit) {
 	delete(e.processes, p.id.Process)
+	p.ended = time.Now()
 	exit.RunID = p.id
 	exit.Signals = p.signals
 	e.apply(e.machine.ExitRecord(now(), exit))
@@ -153,8 +165,8 @@ func (e *executorLoop) probe(check machine.ActiveCheck) (interval time.Duration)
 		}
 	}
 	result := machine.ProbeResult{At: now(), Outcome: judge.OK}
-	starting := p != nil && (e.task.unready || time.Now().Before(p.readyAt))
-	if p == nil || p.isHung() || (starting && def.Role != task.Liveness) {
+	starting := p != nil && (e.task.isUnreadyAt(time.Now()) || time.Now().Before(p.readyAt))
+	if p == nil || (p.isHung() && (!p.sick || def.Role == task.Liveness)) || (starting && def.Role != task.Liveness) {
 		result.Outcome = judge.Fail
 		result.Reason = "no response"
 	}

@@ -29,12 +29,13 @@ import (
 var (
 	firstSeed    = flag.Uint64("seed", 0, "start with the history of this `seed`")
 	historyCount = flag.Int("histories", 0, "run `N` generated histories")
+	shrinks      = flag.Bool("shrink", true, "shorten the first history that fails, instead of printing its log")
 )
 
-// The numbers of histories take about 10 and 60 seconds of one core.
+// The numbers of histories take about 10 and 110 seconds of one core.
 const (
-	shortHistories = 30
-	fullHistories  = 190
+	shortHistories = 31
+	fullHistories  = 279
 )
 
 // TestCases runs the histories that have shown a bug. With -v, it prints their logs.
@@ -59,7 +60,8 @@ func TestCases(t *testing.T) {
 }
 
 // TestSimulation runs generated histories with fixed seeds. A seed does not fix the order of goroutines,
-// so only a violation that repeats fails the test. TestFreshSeeds looks for the rare ones.
+// so a violation fails the test only if one of four reruns has one too.
+// TestFreshSeeds looks for the rare ones.
 func TestSimulation(t *testing.T) {
 	saveCPU(t)
 	count := cmp.Or(*historyCount, fullHistories)
@@ -67,15 +69,15 @@ func TestSimulation(t *testing.T) {
 		count = shortHistories
 	}
 	var requests sync.Map
-	for seed := *firstSeed; seed < *firstSeed+uint64(count) && !t.Failed(); seed++ {
-		runSeed(t, seed, 3, func(request string) { requests.Store(request, true) })
+	for seed := *firstSeed; seed < *firstSeed+uint64(count); seed++ {
+		runSeed(t, seed, 4, func(request string) { requests.Store(request, true) })
 	}
 	if count >= fullHistories && !t.Failed() {
 		checkRoutes(t, &requests)
 	}
 }
 
-// TestFreshSeeds runs new histories for 30 minutes in make soak.
+// TestFreshSeeds runs new histories for 30 minutes in make soak. It continues after a failure.
 func TestFreshSeeds(t *testing.T) {
 	needs.Time(t)
 	saveCPU(t)
@@ -84,10 +86,14 @@ func TestFreshSeeds(t *testing.T) {
 	if duration == 0 { // outside a soak, only one history with a fixed seed
 		first = 1
 	}
-	for start := time.Now(); count == 0 || (time.Since(start) < duration && !t.Failed()); count++ {
-		runSeed(t, first+uint64(count), 1, func(string) {})
+	failed := 0
+	for start := time.Now(); count == 0 || time.Since(start) < duration; count++ {
+		if !runSeed(t, first+uint64(count), 0, func(string) {}) {
+			failed++
+		}
 	}
-	soak.Record(t, "random histories of a simulated cluster", count, "every check held at every step")
+	t.Logf("%d histories ran from seed %d on, and %d failed", count, first, failed)
+	soak.Record(t, "random histories of a simulated cluster", count, fmt.Sprintf("%d failed a check", failed))
 }
 
 // saveCPU adapts the runtime to a bubble, whose goroutines mostly wait for each other, until t ends.
@@ -99,17 +105,31 @@ func saveCPU(t *testing.T) {
 	})
 }
 
-// runSeed fails if the history of a seed has a violation in each of several runs.
-func runSeed(t *testing.T, seed uint64, runs int, sent func(string)) {
-	t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-		lines, failure := generate(seed), ""
-		for run := range runs {
-			if failure, _ = runHistory(t, lines, sent); failure == "" {
-				return
-			}
-			t.Logf("run %d: %s", run+1, failure)
+// runSeed runs the history of a seed, and reports whether it passes. If reruns is positive, a violation
+// counts only if one of that many further runs has one too.
+func runSeed(t *testing.T, seed uint64, reruns int, sent func(string)) bool {
+	shorten := *shrinks && !t.Failed()
+	return t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+		lines := generate(seed)
+		failure, log := runHistory(t, lines, sent)
+		if failure == "" {
+			return
 		}
-		lines, failure = shrink(t, lines, failure)
+		confirmed := reruns == 0
+		for run := 0; run < reruns && !confirmed; run++ {
+			again, _ := runHistory(t, lines, sent)
+			confirmed = again != ""
+		}
+		if !*shrinks {
+			t.Log(strings.Join(log, "\n"))
+		}
+		if !confirmed {
+			t.Logf("not repeated in %d reruns: %s", reruns, failure)
+			return
+		}
+		if shorten {
+			lines, failure = shrink(t, lines, failure)
+		}
 		t.Errorf("%s\nRepeat this with -seed %d -histories 1, or save this history in testdata to see its log:\n%s", failure, seed, strings.Join(lines, "\n"))
 	})
 }
@@ -130,7 +150,7 @@ func failureKind(failure string) string {
 	return regexp.MustCompile(`\S*(www|\d)\S*`).ReplaceAllString(failure, "_")
 }
 
-// checkRoutes checks that every route that changes something was requested.
+// checkRoutes checks that every route that changes something has accepted a request.
 func checkRoutes(t *testing.T, requests *sync.Map) {
 	var api struct {
 		Paths map[string]map[string]json.RawMessage
@@ -153,7 +173,7 @@ func checkRoutes(t *testing.T, requests *sync.Map) {
 		delete(missing, route)
 	}
 	for route := range missing {
-		t.Errorf("no history requests %s; add it to actionFeatures", route)
+		t.Errorf("no history has a successful %s; add it to actionFeatures", route)
 	}
 }
 

@@ -32,14 +32,16 @@ type Task struct {
 	latest         mesos.TaskStatus
 	reports        []*report
 	unacknowledged []*report
-	ended          time.Time // when its last process exited
-	started        time.Time // when its first process started
-	released       time.Time // when it gave up its volumes; later than ended for an orphan
-	orphan         bool      // it has outlived its agent's ID
-	unready        bool
-	cutShort       bool // a process was killed, although it would have obeyed its stop signal
-	rejected       bool // it was not started, because a volume had vanished
-	startedEmpty   bool // it has accepted an empty directory in the place of a volume
+	ended          time.Time  // when its last process exited
+	started        time.Time  // when its first process started
+	released       time.Time  // when it gave up its volumes; later than ended for an orphan
+	orphan         bool       // it has outlived its agent's ID
+	runs           []*process // of all its processes, oldest first
+	unready        time.Time  // since when its readiness checks fail
+	flapping       time.Time  // since when they fail in every other flapInterval
+	cutShort       bool       // a process was killed, although it would have obeyed its stop signal
+	rejected       bool       // it was not started, because a volume had vanished
+	startedEmpty   bool       // it has accepted an empty directory in the place of a volume
 }
 
 // report is a status update that the agent has accepted.
@@ -106,14 +108,44 @@ func (t *Task) Exit(status int) {
 }
 
 // Hang makes the current run of the task's first process fail all checks and ignore its stop signal.
-func (t *Task) Hang() {
-	t.inject("hangs", func(p *process) { p.hangAt = time.Now() })
+func (t *Task) Hang() { t.hang(false) }
+
+// FailLiveness is like Hang, but readiness checks still pass, as when a shared dependency is down.
+func (t *Task) FailLiveness() { t.hang(true) }
+
+func (t *Task) hang(sick bool) {
+	t.inject("hangs", func(p *process) {
+		if !p.isHung() {
+			p.hangAt = time.Now()
+			p.sick = sick
+		}
+	})
 }
 
 // SetUnready sets whether the task's readiness checks fail, as on a standby.
 func (t *Task) SetUnready(unready bool) {
-	t.Host.change(fmt.Sprintf("%s is unready: %v", t.ID, unready), func() { t.unready = unready })
+	t.Host.change(fmt.Sprintf("%s is unready: %v", t.ID, unready), func() {
+		if unready {
+			t.unready = cmp.Or(t.unready, time.Now())
+		} else {
+			t.unready = time.Time{}
+		}
+	})
 }
+
+const flapInterval = 25 * time.Second
+
+// Flap makes the task's readiness checks pass and fail in turn, for 25 seconds each.
+func (t *Task) Flap() {
+	t.Host.change(t.ID+" flaps", func() { t.flapping = cmp.Or(t.flapping, time.Now()) })
+}
+
+func (t *Task) isUnreadyAt(at time.Time) bool {
+	return hasHappened(t.unready, at) || (hasHappened(t.flapping, at) && at.Sub(t.flapping)/flapInterval%2 == 1)
+}
+
+// hasHappened reports whether the time of an event is neither zero nor later than at.
+func hasHappened(event, at time.Time) bool { return !event.IsZero() && !event.After(at) }
 
 // LoseShim kills the task's container.
 func (t *Task) LoseShim() {

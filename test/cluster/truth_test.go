@@ -23,6 +23,7 @@ const (
 	ready
 )
 
+// level returns what the executor has reported. checkProcesses compares that with the processes.
 func (r *report) level() level {
 	switch {
 	case r.status.GetState() != mesos.TASK_RUNNING || !r.health.Listed:
@@ -87,10 +88,20 @@ func (h *history) belief(t *Task, at time.Time) belief {
 			b.readySince = streak
 		}
 	}
-	if h.status[t.ID] != v1.TaskRunning { // the master may report it later than the agent
+	if h.status[t.ID] != v1.TaskRunning && !h.isUndisturbed(t) { // "an instance counts only once the master has confirmed its task" (scheduler.md)
 		b.worst = down
 	}
 	return b
+}
+
+// isUndisturbed reports whether no fault can have kept the scheduler from following a task.
+func (h *history) isUndisturbed(t *Task) bool {
+	return h.isSteady(t.Host, time.Since(t.Launched)) && t.Launched.After(h.unsettledUntil)
+}
+
+// running returns the tasks of an instance that are on steady hosts, and are not stopping.
+func (h *history) running(key string, instance int) []*Task {
+	return slices.DeleteFunc(h.alive(key, instance), func(t *Task) bool { return t.health().Stopping || !h.isSteady(t.Host, 0) })
 }
 
 // launched returns the tasks that an instance has ever had on a host, oldest first.
@@ -194,14 +205,15 @@ func (h *history) lacks(host *Host, key string, instance int, c *task.Job, occup
 	return codes
 }
 
+func (h *Host) attribute(name string) string {
+	if name == "rack" {
+		return h.info.Attributes[0].Text.Value
+	}
+	return h.Name
+}
+
 // violates returns the veto codes for the constraints that keep a new task of a job off a host.
 func (h *history) violates(host *Host, j *job, c *task.Job) (codes []string) {
-	attribute := func(host *Host, name string) string {
-		if name == "rack" {
-			return host.info.Attributes[0].Text.Value
-		}
-		return host.Name
-	}
 	var siblings []*Host
 	for _, t := range h.active {
 		if t.Job == j.Key && t.Host != "" {
@@ -218,10 +230,10 @@ func (h *history) violates(host *Host, j *job, c *task.Job) (codes []string) {
 		codes = append(codes, v1.VetoLimit)
 	}
 	for name, constraint := range c.Constraints {
-		alike := slices.DeleteFunc(slices.Clone(siblings), func(other *Host) bool { return attribute(other, name) != attribute(host, name) })
+		alike := slices.DeleteFunc(slices.Clone(siblings), func(other *Host) bool { return other.attribute(name) != host.attribute(name) })
 		if limit, err := strconv.Atoi(strings.TrimPrefix(constraint, "limit:")); err == nil && len(alike) >= limit {
 			codes = append(codes, v1.VetoLimit)
-		} else if err != nil && constraint != attribute(host, name) {
+		} else if err != nil && constraint != host.attribute(name) {
 			codes = append(codes, v1.VetoConstraint)
 		}
 	}
