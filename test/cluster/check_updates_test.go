@@ -90,6 +90,12 @@ func (h *history) followUpdate(j *job, in *intent, e v1.Event, judge bool) {
 	if u.hidden {
 		return
 	}
+	if d := decode[detail](e.Detail); d.jobKey() == j.Key {
+		for _, i := range d.Watch { // they must pass their watch, but are in no batch
+			delete(u.skipped, i)
+			delete(u.replaced, i)
+		}
+	}
 	for _, i := range j.update.Skipped {
 		if !u.skipped[i] && judge {
 			h.checkSkip(j, i, e.At)

@@ -111,6 +111,7 @@ var openings = []struct{ part, lines string }{
 	{"max_failures", "unready NAME/2;wait 50s;UPDATE"},
 	{"max_failures", "UPDATE;wait 50s;exit NAME/0;wait 4m"},
 	{"update abort", "dewar job update NAME JOB v=0;wait 50s;dewar update abort KEY;UPDATE;wait 20s;dewar update rollback KEY"},
+	{"job restart KEY", "dewar job restart KEY;dewar job restart --cancel KEY;wait 2m"},
 	{"sick NAME", "sick NAME;wait 4m"},
 	{"reschedule_after", "dewar job create d {instances: 2, service: true, reschedule_after: 1m} cpu=0.1 exit=3s on=host1;wait 4m"},
 	{"quota", "dewar quota set www --cpu 3;dewar job create d {instances: 2, service: true, tier: preferred};dewar job scale www/prod/d 4;wait 50s;" +

@@ -89,6 +89,7 @@ type detail struct {
 	Abandon      bool
 	Action       string
 	Force        bool
+	Watch        []int // skipped instances that have been placed
 	Hosts        []string
 	OnlySchedule bool `json:"only_schedule"`
 	RevertsTo    int  `json:"reverts_to"`
