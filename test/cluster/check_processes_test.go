@@ -143,8 +143,8 @@ func (h *history) checkSupervision(t *Task) {
 		h.suspect(maxBackoff+deliveryTime, "%s has no process after %d runs, and does not terminate", t, runs)
 	}
 	summary := t.health()
-	_, best := t.actualRange(time.Now(), reportDelay)
-	if t.restarts() && !summary.Stopping && (summary.Failures < early || (early >= 3 && best == down && summary.CrashLoop == "")) {
+	backsOff := t.runAt("web", time.Now()) == nil && t.runAt("web", time.Now().Add(-reportDelay)) == nil
+	if t.restarts() && !summary.Stopping && (summary.Failures < early || (early >= 3 && backsOff && summary.CrashLoop == "")) {
 		h.failf("%s hides %d consecutive early failures", t, early)
 	}
 }

@@ -43,6 +43,13 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 		h.checkReturn(j, t)
 		return
 	}
+	yields := j.isUpdating() && slices.ContainsFunc(h.active, func(other v1.Task) bool { // "Instances in flight are placed first" (scheduler.md)
+		waits := other.Status == v1.TaskPending || other.Status == v1.TaskThrottled
+		return other.Job == j.Key && other.ID != t.ID && waits && !other.Since.Before(j.update.Steps[0].At)
+	})
+	if yields && j.explains(t.Instance, v1.CauseUpdateFirst) {
+		return
+	}
 	for _, host := range h.Hosts {
 		kept := slices.ContainsFunc(h.active, func(other v1.Task) bool {
 			mayPreempt := other.Job != t.Job && other.Status == v1.TaskPending && len(h.config(h.jobs[other.Job], other.Revision).Task.Storage) == 0
@@ -56,7 +63,7 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 			return other.isAlive() && !yields
 		}
 		switch {
-		case kept:
+		case kept || h.isVacated(host, j):
 		case h.hasRoom(host, j, t.Instance, c, (*Task).isAlive):
 			h.suspect(100*time.Second, "%s is PENDING although %s has room for it", t.ID, host.Name) // reschedule_after excludes a host for a minute
 		case c.Tier == task.Preferred && len(c.Task.Storage) == 0 && h.hasRoom(host, j, t.Instance, c, stays) && !slices.Contains(h.lacks(host, j.Key, t.Instance, c, (*Task).isAlive), v1.VetoFixedPort):
@@ -310,8 +317,8 @@ func (h *history) checkBudget(j *job) {
 			if t.health().Restart.Request().State != health.RestartGranted || h.stops[t.ID] != nil {
 				return false
 			}
-			// "An instance holds the budget ... until the host of its volume is drained or away", and "an update
-			// that replaces the task release[s] it" (scheduler.md). A backup lacks later grants.
+			// It holds the budget "until the host of its volume is drained or away", or until "an update that
+			// replaces the task" (scheduler.md). A backup lacks later grants.
 			released := t.ID != j.Each[i].Task.ID || (len(t.Volumes) > 0 && !h.drainChanged[t.Host.Name].IsZero())
 			return !released && h.isSteady(t.Host, time.Since(t.Launched)) && t.Launched.After(h.forgotAt)
 		})

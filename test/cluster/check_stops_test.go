@@ -166,7 +166,7 @@ func (h *history) checkDrainStop(j *job, t *Task, at time.Time) {
 				h.failf("a drain stopped %s, which runs on every host, before %s", t, other)
 			}
 		}
-		if c.SLA == nil { // only an explicit policy applies
+		if c.SLA == nil { // "drains obey only an explicit policy" (scheduler.md)
 			return
 		}
 	} else if updateConfig(c).Overlap && len(t.Volumes) == 0 && h.belief(t, at).worst == ready && h.bestOf(j, t.Instance, at, t) == down && !j.isUpdating() {
@@ -389,7 +389,7 @@ func (h *history) checkStopTimes() {
 		}
 		mayBeOverdue := h.drainChanged[t.Host.Name].After(s.at) || !s.overdue.IsZero()
 		mayCut := !s.killedNow.IsZero() || (len(t.Volumes) == 0 && (!s.preempted.IsZero() || mayBeOverdue))
-		hidden := t.isStoppingAt(h.forgotAt) // its events are not known
+		hidden := t.isStoppingAt(h.forgotAt) // "A restore replaces the state" (high-availability.md), including the urgency of this stop
 		if !hidden && s.preempted.IsZero() && s.killedNow.IsZero() && !mayBeOverdue {
 			h.checkShutdownDelay(t, s)
 		}

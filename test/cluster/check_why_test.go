@@ -184,10 +184,7 @@ func (h *history) countVetoed(code string, j *job, t *v1.Task, c *task.Job) (hos
 				hosts++
 			}
 		case v1.VetoExcluded:
-			vacated := j.isUpdating() && slices.ContainsFunc(j.Each, func(i v1.Instance) bool {
-				return slices.ContainsFunc(h.alive(j.Key, i.Instance), func(old *Task) bool { return old.Host == host && old.health().Stopping })
-			})
-			if drained || vacated || !h.isSteady(host, 0) || len(h.preemptions) > 0 {
+			if drained || h.isVacated(host, j) || !h.isSteady(host, 0) || len(h.preemptions) > 0 {
 				hosts++
 			}
 		case v1.VetoReservation:

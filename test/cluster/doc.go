@@ -22,11 +22,11 @@
 //
 //	as a user      Cluster.Dewar, TryDewar, Client, Get and HTTP; Node.LookupSRV
 //	the truth      Cluster.Tasks and Launches; Task.Health; Host.Volumes and Reserved
-//	processes      Task.Exit, Hang, SetUnready and LoseShim
+//	processes      Task.Exit, Hang, FailLiveness, SetUnready, Flap and LoseShim
 //	hosts          Host.Crash, BeginShutdown, PowerOff, Partition, Recover, Reconnect, RenewID, OrphanTasks, Unmount and Mount; Cluster.AddHost
 //	schedulers     Node.Kill, Stop, Start, Empty and HangDisk; Cluster.AddNode and Leader
 //	Mesos          Cluster.StopMaster and StartMaster; the operator API at MasterURL
-//	connections    Cluster.Net.Partition, Delay and Reset
+//	connections    Cluster.Net.Partition, Delay and Reset; Host.DisconnectExecutors
 //	messages       Cluster.Mesos.Calls and Events, Host.ToMaster and ToAgent; see package faults
 //	sla_policy     CoordinatorURL and Cluster.SetCoordinator
 //
@@ -47,9 +47,13 @@
 // # The simulation
 //
 // TestSimulation generates histories of commands and faults (generate_test.go), and checks the cluster
-// after every decision and every ten seconds (check_*_test.go). A check uses only the public API
-// (observe_test.go) and the simulated hosts (truth_test.go), and allows for what the scheduler cannot
-// know yet. A failure prints a shortened history; testdata/README.md describes its lines.
+// after every decision and every ten seconds (check_*_test.go). What should run follows from the accepted
+// commands (intent_test.go), and what does run from the simulated hosts and processes (truth_test.go).
+// A check may use a claim of the public API (observe_test.go) or of an executor if another check confirms
+// it. It allows for what the scheduler cannot know yet about the task or host concerned.
+//
+// The first failure prints a shortened history; testdata/README.md describes its lines. With
+// -shrink=false, every failure prints its log instead, and -failfast stops at the first.
 //
 //	go test ./test/cluster -run Simulation -seed 5000 -histories 1000
 package cluster

@@ -360,12 +360,12 @@ func (h *history) injectFault(fault, target string, args []string, lasts time.Du
 		}
 		undo = func() {
 			repair()
-			if fault == "disconnect" { // the executors retry every second
-				h.hostChanged[host] = later(h.hostChanged[host], time.Now().Add(3*time.Second))
+			if fault == "disconnect" {
+				h.hostChanged[host] = later(h.hostChanged[host], time.Now().Add(h.reconnectTime(host)))
 			}
 			h.hostChanged[host] = later(h.hostChanged[host], time.Now())
 		}
-	case target == "master":
+	case target == "master": // without it, "lost instances are not replaced" as without a scheduler (high-availability.md)
 		undo = h.injectIntoMaster(fault, args)
 		h.unsettle(lasts + recoveryTime)
 	default:
@@ -377,6 +377,20 @@ func (h *history) injectFault(fault, target string, args []string, lasts time.Du
 	if lasts > 0 {
 		h.heals = append(h.heals, heal{time.Now().Add(lasts), undo})
 	}
+}
+
+// reconnectTime returns how long the executors of a host need to subscribe again, and to receive the kills
+// that they have missed. The scheduler repeats those at doubling intervals.
+func (h *history) reconnectTime(host *Host) time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	d := 3 * time.Second
+	for _, t := range host.tasks {
+		if s := h.stops[t.ID]; s != nil && t.isAlive() && !t.health().Stopping {
+			d = max(d, time.Since(s.at))
+		}
+	}
+	return d
 }
 
 func (h *history) unsettle(d time.Duration) {

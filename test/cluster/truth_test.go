@@ -254,3 +254,8 @@ func (h *history) hasRoom(host *Host, j *job, instance int, c *task.Job, occupie
 	}
 	return len(h.lacks(host, j.Key, instance, c, occupies)) == 0
 }
+
+// isVacated reports whether an update is stopping a task on a host, which it may keep for the replacement.
+func (h *history) isVacated(host *Host, j *job) bool {
+	return j.isUpdating() && slices.ContainsFunc(host.tasks, func(t *Task) bool { return t.Job == j.Key && t.isAlive() && t.health().Stopping })
+}
