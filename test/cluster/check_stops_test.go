@@ -335,7 +335,8 @@ func (h *history) checkPolicy(operation string, j *job, t *Task, at time.Time, p
 		if was.worst == degraded || restored {
 			counts = b.best > down
 		}
-		if counts && other != t && other.Job == j.Key && !slices.Contains(remaining, other.Instance) {
+		unconfirmed := hasHappened(h.masterStarted, at) && other.Host.lastPing.Before(h.masterStarted) // the new master has never seen its host
+		if counts && !unconfirmed && other != t && other.Job == j.Key && !slices.Contains(remaining, other.Instance) {
 			remaining = append(remaining, other.Instance)
 		}
 	}

@@ -26,6 +26,7 @@ type deployment struct {
 	paused, forced bool // by a user
 	resumes        int
 	pulsed         time.Time
+	promotable     bool // it has paused after its canaries
 	rollingBack    bool
 
 	begun    []int             // the instances that it has started on, in order
@@ -279,7 +280,15 @@ func (h *history) checkUpdateStatus(j *job, u *deployment, status string, e v1.E
 		}
 	case status == v1.UpdateRolledForward:
 		h.checkUpdateSuccess(j, u, e.At)
+	case status == v1.UpdateRollingForward && u.promotable && !u.forced && u.resumes == 1:
+		u.promotable = false
+		for i := range u.replaced {
+			if t := h.liveTask(j.Key, i); t != nil && !u.skipped[i] && u.after.instances[i].mustRun && h.bestOf(j, i, e.At, nil) < ready {
+				h.failf("the canary %s was promoted without force, although it is not ready", t)
+			}
+		}
 	case status == v1.UpdateForwardPaused && !u.paused && !u.PauseAfterBatch:
+		u.promotable = u.resumes == 0
 		if u.Canary == 0 || (u.AutoPromote && len(j.update.Failures) == 0) {
 			h.failf("the update of %s pauses without a reason", j.Key)
 		}
@@ -339,8 +348,12 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 	for _, f := range j.update.Failures {
 		t := h.find(f.Task)
 		timedOut := f.At.Sub(u.began) >= time.Duration(u.StartTimeout)
+		isTimeout := strings.Contains(f.Message, "start_timeout")
+		if isTimeout && hasHappened(h.outageEnded, f.At) && f.At.Sub(h.outageEnded) < time.Duration(u.StartTimeout) {
+			h.failf("the start_timeout of %s has not started over after an outage", f.Task)
+		}
 		counts[f.Instance]++
-		tolerated := t != nil && t.failedRuns() == 1 && counts[f.Instance] <= u.MaxPerInstanceFailures && !strings.Contains(f.Message, "start_timeout")
+		tolerated := t != nil && t.failedRuns() == 1 && counts[f.Instance] <= u.MaxPerInstanceFailures && !isTimeout
 		if !tolerated {
 			failed[f.Instance] = true
 		}

@@ -109,7 +109,14 @@ var endings = []struct{ part, lines string }{
 var openings = []struct{ part, lines string }{
 	{"limit:1", "dewar cluster drain HOST --timeout 0;wait 2m;UPDATE;wait 4m"},
 	{"max_failures", "unready NAME/2;wait 50s;UPDATE"},
-	{"max_failures", "UPDATE;wait 50s;exit NAME/0;wait 4m"},
+	{"watch: 45s", "dewar job update NAME JOB v=0 ready=3s;wait 20s;exit NAME/0;wait 4m"},
+	{"watch: 45s", "dewar job update NAME JOB restart=no ready=3s;wait 70s;exit NAME/0;wait 4m"},
+	{"ready=40s", "UPDATE;wait 7s;kill master for 5m;wait 6m"},
+	{"ready=40s", "UPDATE;wait 7s;kill leader for 5m;wait 6m"},
+	{"sla_aware", "crash host1;kill master for 3s;wait 20s;dewar cluster drain host2;UPDATE;wait 2m;recover host1"},
+	{"canary", "UPDATE;wait 2m;unready NAME/0;wait 7s;dewar update promote KEY"},
+	{"pulse", "UPDATE;dewar update pulse KEY;dewar update pause KEY;wait 3m;dewar update resume KEY;wait 50s"},
+	{"disconnect", "disconnect HOST for 20s;unready NAME;wait 2m"},
 	{"update abort", "dewar job update NAME JOB v=0;wait 50s;dewar update abort KEY;UPDATE;wait 20s;dewar update rollback KEY"},
 	{"job restart KEY", "dewar job restart KEY;dewar job restart --cancel KEY;wait 2m"},
 	{"sick NAME", "sick NAME;wait 4m"},
@@ -119,7 +126,7 @@ var openings = []struct{ part, lines string }{
 	{"instances: all", "dewar cluster drain host1 host2"},
 	{"kill KEY/", "dewar job kill KEY/2;wait 7s;dewar job update NAME/0 JOB v=0;wait 50s;dewar cluster drain HOST"},
 	{"flap", "dewar job restart KEY;wait 7s;flap NAME/0;wait 12m"},
-	{"partition_policy", "partition HOST for 3m;wait 4m"},
+	{"crash HOST", "partition HOST for 3m;wait 4m"},
 	{"disconnect", "disconnect HOST SOON;exit NAME;wait 7s;dewar job restart KEY"},
 	{"priority: 5", "dewar job create d {instances: 6, service: true, priority: 2} cpu=1.9;wait 7s;dewar job create e {service: true, priority: 2} cpu=1.9;" +
 		"dewar job create f {service: true, priority: 3} cpu=1.9;wait 2m"},
@@ -192,13 +199,14 @@ func generate(seed uint64) []string {
 			candidates = append(candidates, opening.lines)
 		}
 	}
-	g.strict = len(candidates) > 0 && g.IntN(2) == 0
+	round := int(seed / uint64(len(themes)) % 1000)
+	g.strict = len(candidates) > 0 && round%2 == 0
 	for _, name := range []string{"a", "b", "c"}[:jobs] {
 		g.jobs[name] = g.newJob(name)
 		g.addf("dewar job create %s %s", name, g.jobs[name])
 	}
 	if g.strict {
-		g.addLines("a", "wait 2m;"+candidates[g.IntN(len(candidates))])
+		g.addLines("a", "wait 2m;"+candidates[round/2%len(candidates)])
 		g.strict = false
 	}
 	actions := 3 + g.IntN(10)

@@ -28,6 +28,8 @@ type history struct {
 	hostChanged     map[*Host]time.Time // by the end of its last fault
 	lossyUntil      time.Time           // until then, messages between scheduler and master may be lost or late
 	nodeFaultUntil  time.Time           // the end of the last temporary fault of a node
+	masterStarted   time.Time           // after its last outage
+	outageEnded     time.Time           // when the master or the only node last started
 	backup          backup              // the latest
 	restoring       bool
 	masterRestarted bool
@@ -438,7 +440,11 @@ func (h *history) injectIntoMaster(fault string, args []string) (undo func()) {
 	case "kill":
 		h.StopMaster()
 		h.masterRestarted = true
-		return h.StartMaster
+		return func() {
+			h.StartMaster()
+			h.masterStarted = time.Now()
+			h.outageEnded = time.Now()
+		}
 	case "partition":
 		return h.Net.Partition("master", "")
 	case "delay":
@@ -486,7 +492,12 @@ func (h *history) injectIntoNode(fault string, leader bool, lasts time.Duration)
 	default:
 		n.Kill()
 	}
-	return n.Start
+	return func() {
+		if len(h.Nodes) == 1 && n.cancel == nil {
+			h.outageEnded = time.Now()
+		}
+		n.Start()
+	}
 }
 
 func (h *history) removePeer(n *Node) {
