@@ -50,3 +50,15 @@ func TestCharts(t *testing.T) {
 		t.Errorf("the first minute does not fill the chart: %+v", memory)
 	}
 }
+
+func TestChartsOfCacheAndOpenFiles(t *testing.T) {
+	s := &series{cpu: -1}
+	for i, d := range []detail{{}, {unreclaimable: 30, files: 200, filesLimit: 256}, {unreclaimable: 20, files: 9, filesLimit: 256}} {
+		s.detail = d
+		s.add(time.Unix(int64(30*i), 0), cgroup.Usage{Memory: 90, MemoryLimit: 100})
+	}
+	all := charts(s.readings, time.Unix(60, 0), 0, nil)
+	if len(all) != 7 || all[2].Now != "20 B of 100 B, peak 30 B" || all[3].Now != "9 of 256, peak 200" {
+		t.Errorf("got %+v", all)
+	}
+}

@@ -124,6 +124,7 @@ func TestPrematureExits(t *testing.T) {
 		want    bool
 	}{
 		{"own port", nil, []int{0, 0, 0}, true},
+		{"server &, for which the shim waits a second", nil, []int{1, 1, 1}, true},
 		{"only twice", nil, []int{0, 0}, false},
 		{"was ready", nil, []int{2, 2, 2}, false},
 		{"check never passed", checked, []int{2, 2, 2}, true},
