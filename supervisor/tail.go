@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -24,7 +25,11 @@ const (
 func (l *launchedTask) outputTails(id task.RunID, s protocol.Status) (stderr, stdout string) {
 	switch {
 	case s.Tail != "":
-		stderr = lastLines(s.Tail)
+		stderr = s.Tail
+		if s.Dropped == 0 {
+			stderr = l.dropOldError(id, "stderr", stderr)
+		}
+		stderr = lastLines(stderr)
 	case l.processes[id.Process].Stderr == task.StderrToStdout:
 		return l.logTail(id, "stdout"), ""
 	default:
@@ -38,22 +43,20 @@ func (l *launchedTask) outputTails(id task.RunID, s protocol.Status) (stderr, st
 
 // stderrIsOld reports whether a run kept writing to stdout after its last write to stderr.
 func (l *launchedTask) stderrIsOld(id task.RunID) bool {
-	stderr := l.lastWrite(id, "stderr")
-	return !stderr.IsZero() && l.lastWrite(id, "stdout").Sub(stderr) > machine.FinalOutputWindow
+	stderr := l.statLog(id, "stderr")
+	stdout := l.statLog(id, "stdout")
+	return stderr != nil && stdout != nil && stdout.ModTime().Sub(stderr.ModTime()) > machine.FinalOutputWindow
 }
 
-// lastWrite returns the modification time of a log file, or the zero time if it cannot be read.
-func (l *launchedTask) lastWrite(id task.RunID, stream string) time.Time {
+// statLog describes a log file. It returns nil if the file cannot be read.
+func (l *launchedTask) statLog(id task.RunID, stream string) os.FileInfo {
 	f, err := safefile.Open(string(l.dir), l.dir.Logs(id)+"/"+stream)
 	if err != nil {
-		return time.Time{}
+		return nil
 	}
 	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return time.Time{}
-	}
-	return info.ModTime()
+	info, _ := f.Stat() // nil on error
+	return info
 }
 
 // logTail returns the last lines of one of a run's log files, or "" if it cannot be read.
@@ -66,7 +69,51 @@ func (l *launchedTask) logTail(id task.RunID, stream string) string {
 	if err != nil {
 		return ""
 	}
-	return lastLines(string(end))
+	return lastLines(l.dropOldError(id, stream, string(end)))
+}
+
+// dropOldError reduces the end of a log to its final lines if those look like a stack trace without
+// its error, so that an error from long before is not taken for theirs.
+func (l *launchedTask) dropOldError(id task.RunID, stream, end string) string {
+	size, ok := l.finalSize(id, stream)
+	if !ok || size >= int64(len(end)) {
+		return end
+	}
+	old := end[:len(end)-int(size)]
+	final := end[strings.LastIndexByte(old, '\n')+1:]
+	if strings.TrimSpace(final) == "" || machine.ErrorLine(strings.Split(final, "\n")) >= 0 {
+		return end
+	}
+	return final
+}
+
+// finalSize returns the number of bytes that were written to a log within FinalOutputWindow of its
+// last write. ok is false unless its timestamps show an earlier write.
+func (l *launchedTask) finalSize(id task.RunID, stream string) (size int64, ok bool) {
+	const recordSize, maxRecords = protocol.TimesRecordSize, 1024
+	log := l.statLog(id, stream)
+	if log == nil {
+		return 0, false
+	}
+	index, err := safefile.Open(string(l.dir), l.dir.Logs(id)+"/"+protocol.TimesName(stream))
+	if err != nil {
+		return 0, false
+	}
+	defer index.Close()
+	info, err := index.Stat()
+	if err != nil {
+		return 0, false
+	}
+	records := make([]byte, maxRecords*recordSize)
+	n, _ := index.ReadAt(records, max(0, info.Size()/recordSize-maxRecords)*recordSize) // usually short
+	for record := range slices.Chunk(records[:n-n%recordSize], recordSize) {
+		ms, offset := protocol.ReadTime([recordSize]byte(record))
+		if log.ModTime().Sub(time.UnixMilli(ms)) <= machine.FinalOutputWindow {
+			return log.Size() - offset, ok && offset <= log.Size()
+		}
+		ok = true
+	}
+	return 0, false
 }
 
 // lastLines returns the last lines of text, or of the error at its end, as at most tailBytes of

@@ -65,19 +65,38 @@ func (x *explainer) readOutput(process string, run *machine.Run) output {
 // readLog returns the last lines of a log. An unreadable log counts as empty; dewar logs reports
 // the error.
 func (x *explainer) readLog(id task.RunID, stream taskdir.Stream) []taskdir.Line {
-	f, err := taskdir.OpenLogFile(x.view.Dir, id, stream, 0)
-	if err != nil {
-		return nil
+	lines, _, older := x.readLogFile(id, stream, 0)
+	if older != 0 {
+		earlier, size, _ := x.readLogFile(id, stream, older)
+		if n := len(earlier) - 1; n >= 0 && len(lines) > 0 && earlier[n].Offset+int64(len(earlier[n].Text)) == size {
+			earlier[n].Text += lines[0].Text // rotation has split the line
+			lines = lines[1:]
+		}
+		lines = append(earlier, lines...)
 	}
-	defer f.Close()
-	if info, err := f.Stat(); err != nil || !x.mayRead(info) {
-		return nil
-	}
-	lines, _ := f.Around(math.MaxInt64, maxReadLines-1, 0)
 	for len(lines) > 0 && strings.TrimSpace(lines[len(lines)-1].Text) == "" {
 		lines = lines[:len(lines)-1]
 	}
 	return lines
+}
+
+// readLogFile returns the last lines and the size of one file of a log; inode 0 is the newest. If
+// the lines are the whole file, older is the inode of the file before it, if any.
+func (x *explainer) readLogFile(id task.RunID, stream taskdir.Stream, inode uint64) (lines []taskdir.Line, size int64, older uint64) {
+	f, err := taskdir.OpenLogFile(x.view.Dir, id, stream, inode)
+	if err != nil {
+		return nil, 0, 0
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil || !x.mayRead(info) {
+		return nil, 0, 0
+	}
+	lines, _ = f.Around(math.MaxInt64, maxReadLines-1, 0)
+	if len(lines) == 0 || lines[0].Offset == 0 {
+		older = f.Older
+	}
+	return lines, info.Size(), older
 }
 
 func storedLines(stream taskdir.Stream, stored string, at time.Time) (lines []taskdir.Line) {
@@ -124,6 +143,9 @@ func lastLines(lines []taskdir.Line, n int) []taskdir.Line {
 		texts = append(texts, strings.TrimRight(l.Text, "\r"))
 	}
 	from, to := machine.LastLinesRange(texts, n)
+	if end := len(lines); to < end && lines[end-1].At.Sub(lines[from].At) > machine.FinalOutputWindow {
+		from, to = end-n, end // an old error does not begin the final stack trace
+	}
 	lines = slices.Clone(lines[from:to])
 	for i, line := range texts[from:to] {
 		if len(line) > maxLineBytes {
