@@ -22,14 +22,14 @@ type ownerResult struct {
 
 // showPortOwners implements --port.
 func (o *statusOptions) showPortOwners() error {
-	listeners, err := usage.Listeners("inet")
+	sockets, err := usage.ReadSockets("inet")
 	if err != nil {
 		return err
 	}
-	if len(listeners[o.port]) == 0 {
+	if len(sockets.Listeners[o.port]) == 0 {
 		return cmdutil.UsageError(fmt.Errorf("no process listens on port %d", o.port))
 	}
-	return o.showOwners(fmt.Sprintf("port %d is in use by ", o.port), listeners[o.port]...)
+	return o.showOwners(fmt.Sprintf("port %d is in use by ", o.port), sockets.Listeners[o.port]...)
 }
 
 // showOwners prints each task to which one of the processes belongs, and fails if there is none.

@@ -1,5 +1,7 @@
 package cgroup
 
+import "cmp"
+
 // pidsSettings writes pids.max (v1 since 4.3, v2 since 4.5). It counts threads and only fails
 // forks, so with a limit below the current count no process could start.
 func pidsSettings(l Limits) []setting {
@@ -17,4 +19,14 @@ func pidsSettings(l Limits) []setting {
 		}
 	}
 	return []setting{s}
+}
+
+// RejectedFork reports whether a pids limit is known to have failed a fork in the cgroup or below.
+// Depending on the kernel, that is counted in the cgroup of the caller or in that of the limit.
+func (g Group) RejectedFork() (rejected bool) {
+	_ = walk(cmp.Or(g.v1("pids"), g.unified()), func(dir string) error { // unreadable means unknown
+		_ = withFile(dir+"/pids.events", func(text []byte) { rejected = rejected || flatValue(text, "max") > 0 })
+		return nil
+	})
+	return rejected
 }

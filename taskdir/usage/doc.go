@@ -18,7 +18,7 @@
 // Without cgroups, the values for a process are sums over its live process tree. Memory is then
 // RSS, so shared memory is counted more than once, and limits and pressure are unavailable.
 //
-// FindOwner and Listeners look in the other direction, from a PID or port to its task.
+// FindOwner and ReadSockets look in the other direction, from a PID or port to its task.
 //
 // The package never sleeps: the caller decides when to sample.
 package usage

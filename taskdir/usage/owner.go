@@ -14,25 +14,34 @@ import (
 	"github.com/dewarhq/dewar/taskdir"
 )
 
-// Listeners returns one PID for each socket that listens on a port of this host. network is "tcp",
-// or "inet" to include UDP. A PID is 0 if the caller may not inspect that process, and those are last.
-func Listeners(network string) (map[int][]int, error) {
+// Sockets lists the PIDs that use each port of this host. A PID is 0 if the caller may not inspect
+// that process, and is then last.
+type Sockets struct {
+	Listeners map[int][]int
+	Clients   map[int][]int // connected to the port from this host
+}
+
+// ReadSockets reads the caller's network namespace. network is "tcp", or "inet" to include UDP.
+func ReadSockets(network string) (Sockets, error) {
 	sockets, err := psnet.ConnectionsWithoutUids(network)
 	for retries := 5; retries > 0 && errors.Is(err, unix.ESRCH); retries-- { // a process exited during the scan
 		sockets, err = psnet.ConnectionsWithoutUids(network)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("list sockets: %w", err)
+		return Sockets{}, fmt.Errorf("list sockets: %w", err)
 	}
 	slices.SortFunc(sockets, func(a, b psnet.ConnectionStat) int { return int(b.Pid - a.Pid) })
-	pids := make(map[int][]int)
+	all := Sockets{Listeners: map[int][]int{}, Clients: map[int][]int{}}
+	add := func(pids map[int][]int, port, pid int) { pids[port] = slices.Compact(append(pids[port], pid)) }
 	for _, s := range sockets {
-		if s.Status == "LISTEN" || (s.Type == unix.SOCK_DGRAM && s.Raddr.Port == 0) {
-			port := int(s.Laddr.Port)
-			pids[port] = append(pids[port], int(s.Pid))
+		switch {
+		case s.Status == "LISTEN" || (s.Type == unix.SOCK_DGRAM && s.Raddr.Port == 0):
+			add(all.Listeners, int(s.Laddr.Port), int(s.Pid))
+		case s.Raddr.IP == s.Laddr.IP:
+			add(all.Clients, int(s.Raddr.Port), int(s.Pid))
 		}
 	}
-	return pids, nil
+	return all, nil
 }
 
 // Owner identifies the task and run to which an operating system process belongs.
@@ -59,7 +68,7 @@ func (o Owner) String() string {
 
 // FindOwner returns the owner of a process or thread among the tasks in locations. It relies on
 // cgroups and ancestry, because servers that set their title overwrite their environment. The error
-// matches fs.ErrNotExist if there is no such process. PID 0, from Listeners, has the zero Owner.
+// matches fs.ErrNotExist if there is no such process. PID 0, from Sockets, has the zero Owner.
 func FindOwner(locations taskdir.Locations, pid int) (Owner, error) {
 	if pid == 0 {
 		return Owner{}, nil

@@ -7,6 +7,9 @@ import (
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 )
 
+// MinGrowthInterval is the shortest time over which the growth of memory is reported.
+const MinGrowthInterval = 30 * time.Second
+
 // Stats holds display values in percent, bytes, or bytes per second. A value of -1 means
 // unknown or, for a limit, unlimited.
 type Stats struct {
@@ -22,6 +25,7 @@ type Stats struct {
 	Write       float64
 
 	Unreclaimable int64          // Memory without reclaimable cache
+	Growth        float64        // of Unreclaimable; 0 if it did not grow, or over less than MinGrowthInterval
 	Files         proc.OpenFiles // see Reading
 
 	PressureCPU    float64 // percent of the last 10s in which some process was stalled
@@ -40,6 +44,9 @@ func ComputeStats(before, now Reading, elapsed time.Duration) Stats {
 	}
 	if elapsed <= 0 {
 		return s
+	}
+	if elapsed >= MinGrowthInterval && before.Unreclaimable > 0 {
+		s.Growth = max(0, rate(now.Unreclaimable-before.Unreclaimable, elapsed))
 	}
 	delta := now.since(before)
 	if delta.CPU >= 0 {

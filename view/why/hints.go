@@ -22,6 +22,7 @@ var (
 	missingFileRE  = regexp.MustCompile(`(?i)no such file|ENOENT|can't open file|cannot find module '/`)
 	diskFullRE     = regexp.MustCompile(`(?i)no space left on device|ENOSPC|disk is full`)
 	tooManyFilesRE = regexp.MustCompile(`(?i)too many open files|\bEMFILE\b`)
+	forkFailedRE   = regexp.MustCompile(`(?i)(fork|spawn|thread).*(EAGAIN|temporarily unavailable)|(can.?t|cannot|unable to|failed to) (fork|(create|start) .*thread)`)
 	warningRE      = regexp.MustCompile(`(?i)\bwarn(ing)?\b`)
 
 	numberRE          = regexp.MustCompile(`\d+`)
@@ -57,7 +58,7 @@ func diagnose(v *taskdir.View, o output) string {
 	return ""
 }
 
-// diagnoseResource explains an error about a port, disk space or file descriptors.
+// diagnoseResource explains an error about a port, disk space, threads or file descriptors.
 func diagnoseResource(v *taskdir.View, process, line string) string {
 	switch {
 	case portInUseRE.MatchString(line):
@@ -66,6 +67,8 @@ func diagnoseResource(v *taskdir.View, process, line string) string {
 		return diagnosePrivilegedPort(v, line)
 	case diskFullRE.MatchString(line) && !v.State.DiskFull: // which is reported as a problem
 		return diagnoseFullDisk(v, process, line)
+	case forkFailedRE.MatchString(line):
+		return diagnoseFailedFork(v, process)
 	case tooManyFilesRE.MatchString(line) && !strings.Contains(line, "in system"):
 		return process + ` ran out of file descriptors; look for a leak with "dewar top", or raise nofile in rlimits`
 	}

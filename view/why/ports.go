@@ -18,17 +18,20 @@ import (
 // diagnosePortInUse names the process that listens on the port that a task process failed to
 // bind. If the error does not name the port, those in the task's definition are tried.
 func diagnosePortInUse(v *taskdir.View, name, line string) string {
+	if hasPrivateNetwork(v) {
+		return "the task has a private network, so only its own processes can have used the port"
+	}
 	ports := addressPorts(notAnAddressRE.ReplaceAllString(line, ""))
 	if len(ports) == 0 && v.Launch != nil {
 		ports = candidatePorts(v.Launch, name)
 	}
-	listeners, err := usage.Listeners("tcp")
+	sockets, err := usage.ReadSockets("tcp")
 	if err != nil {
 		return fmt.Sprintf("cannot determine which process uses the port: %v", err)
 	}
 	for _, port := range ports {
-		if number, err := strconv.Atoi(port); err == nil && len(listeners[number]) > 0 {
-			return fmt.Sprintf("port %s is in use by %s", port, describeListener(v, listeners[number][0]))
+		if number, err := strconv.Atoi(port); err == nil && len(sockets.Listeners[number]) > 0 {
+			return fmt.Sprintf("port %s is in use by %s", port, describeListener(v, sockets.Listeners[number][0]))
 		}
 	}
 	return "none of the ports that the process may have used is in use now"
@@ -106,15 +109,24 @@ func addressPorts(text string) (ports []string) {
 	return ports
 }
 
-// describeListener names a process and its task, which it looks for next to v and in the default
-// locations.
-func describeListener(v *taskdir.View, pid int) string {
+// hasPrivateNetwork reports whether a task's ports are separate from the host's.
+func hasPrivateNetwork(v *taskdir.View) bool {
+	return v.Launch != nil && v.Launch.Task.Isolation.Enabled() && v.Launch.Task.Isolation.Network != task.NetworkHost
+}
+
+// locationsAround returns where to look for other tasks: next to v and in the default locations.
+func locationsAround(v *taskdir.View) taskdir.Locations {
 	locations := taskdir.Locations{Root: filepath.Dir(string(v.Dir)), Mesos: taskdir.MesosRoot("", os.Getenv)}
 	if v.Container != nil {
 		locations.Mesos, _, _ = strings.Cut(string(v.Dir), "/slaves/"+v.Container.Agent)
 		locations.Root, _ = taskdir.Root("", os.Getenv) // without a root, only the agent is searched
 	}
-	owner, err := usage.FindOwner(locations, pid)
+	return locations
+}
+
+// describeListener names a process and its task.
+func describeListener(v *taskdir.View, pid int) string {
+	owner, err := usage.FindOwner(locationsAround(v), pid)
 	if err != nil {
 		return fmt.Sprintf("process %d", pid)
 	}

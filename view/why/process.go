@@ -91,6 +91,8 @@ func (x *explainer) explainOutput(process string, run *machine.Run) bool {
 	if x.inspectHost {
 		if hint := diagnose(x.view, o); hint != "" {
 			x.add("hint", hint)
+		} else if x.undiagnosed == nil && run.OOM == nil {
+			x.undiagnosed = &o
 		}
 	}
 	x.addOutput(o)

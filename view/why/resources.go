@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/taskdir/usage"
 	"github.com/dewarhq/dewar/view/format"
@@ -27,6 +29,7 @@ const (
 type resource struct {
 	Detail
 	exhausted bool
+	mayLeak   bool // memory is notable even without the cache
 }
 
 // ExhaustsResource reports whether a task or one of its processes is at its limit of open files,
@@ -88,7 +91,28 @@ func describeCgroup(name string, r usage.Reading, members []usage.Process) (all 
 		p := slices.MaxFunc(members, func(a, b usage.Process) int { return cmp.Compare(a.Unreclaimable, b.Unreclaimable) })
 		text += fmt.Sprintf("; %s uses the most (%s)", p.Name, format.Size(p.Unreclaimable))
 	}
-	return append(all, resource{Detail: Detail{labelMemory, text}, exhausted: low})
+	return append(all, resource{Detail: Detail{labelMemory, text}, exhausted: low, mayLeak: reaches(r.Unreclaimable, r.MemoryLimit, notablePercent)})
+}
+
+// diagnoseFailedFork names the pids limits of a process if the kernel has enforced one. Current usage
+// does not show this, because a program often stops its other threads after the error.
+func diagnoseFailedFork(v *taskdir.View, process string) string {
+	if v.Cgroups == nil || !v.Cgroups.Used() || v.Rebooted {
+		return ""
+	}
+	tree := cgroup.Open(v.Cgroups.Location)
+	if !tree.Task().RejectedFork() {
+		return ""
+	}
+	var limits []string
+	addLimit := func(name string, g cgroup.Group) {
+		if u, err := g.UsageAndLimits(); err == nil && u.PidsLimit > 0 {
+			limits = append(limits, fmt.Sprintf("resources.pids is %d for %s", u.PidsLimit, name))
+		}
+	}
+	addLimit(process, tree.Process(process))
+	addLimit("the task", tree.Task())
+	return fmt.Sprintf("%s reached a limit on processes and threads (%s)", process, cmp.Or(strings.Join(limits, "; "), "pids.max of a cgroup"))
 }
 
 func reaches(used, limit, percent int64) bool {
@@ -110,5 +134,8 @@ func (x *explainer) explainUsage() {
 		if !r.exhausted {
 			x.addDetail(r.Label, r.Text)
 		}
+	}
+	if slices.ContainsFunc(x.resources, func(r resource) bool { return r.mayLeak }) {
+		x.addDetail("next", fmt.Sprintf(`run "dewar top %s --once --interval %v" to see whether memory is growing`, x.ID, usage.MinGrowthInterval))
 	}
 }

@@ -88,6 +88,16 @@ func Explain(v *taskdir.View, process string, inspectHost bool) Explanation {
 
 // ExplainWithAccess is like Explain, but reads only the logs that mayRead allows.
 func ExplainWithAccess(v *taskdir.View, process string, inspectHost bool, mayRead func(fs.FileInfo) bool) Explanation {
+	x := explainAlone(v, process, inspectHost, mayRead)
+	if o := x.undiagnosed; o != nil {
+		x.explainCertificates(*o, v)
+		x.explainPeers(*o)
+	}
+	return x.Explanation
+}
+
+// explainAlone explains a task without its peers.
+func explainAlone(v *taskdir.View, process string, inspectHost bool, mayRead func(fs.FileInfo) bool) *explainer {
 	x := &explainer{view: v, now: taskdir.Now(), inspectHost: inspectHost, mayRead: mayRead, explained: map[string]bool{}}
 	x.Explanation = Explanation{
 		ID: v.ID, Process: process, State: v.State.State,
@@ -115,7 +125,7 @@ func ExplainWithAccess(v *taskdir.View, process string, inspectHost bool, mayRea
 	if x.Cause == "" {
 		x.addCause("the task has not started yet")
 	}
-	return x.Explanation
+	return x
 }
 
 // maxDetails limits the length of an explanation.
@@ -129,6 +139,7 @@ type explainer struct {
 	inspectHost bool
 	mayRead     func(fs.FileInfo) bool
 	resources   []resource
+	undiagnosed *output         // of the first failure without a hint; only with inspectHost
 	explained   map[string]bool // by process name
 }
 

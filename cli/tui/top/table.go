@@ -75,7 +75,7 @@ func buildTable(tasks []Task, now time.Time) [][]string {
 			rows = append(rows, append(append([]string{displayName(t.ID)}, make([]string, len(header)-2)...), t.Note))
 		}
 		for i, r := range t.Rows {
-			title, note := "  "+displayName(r.Process), ""
+			title, note := "  "+displayName(r.Process), formatGrowth(r.Stats)
 			if i == 0 {
 				title, note = displayName(t.ID), t.formatNote(now)
 			}
@@ -99,6 +99,9 @@ func (t Task) formatNote(now time.Time) string {
 	if t.Note != "" {
 		parts = append(parts, text.Printable(t.Note))
 	}
+	if growth := formatGrowth(t.Rows[0].Stats); growth != "" {
+		parts = append(parts, growth)
+	}
 	if d := t.Disk; d != nil {
 		text := "disk " + formatSize(d.Used)
 		if d.Limit > 0 {
@@ -107,6 +110,18 @@ func (t Task) formatNote(now time.Time) string {
 		parts = append(parts, text+", "+format.Duration(now.Sub(d.At))+" old")
 	}
 	return strings.Join(parts, "; ")
+}
+
+// formatGrowth describes growing memory, and when it would reach its limit if that is within a day.
+func formatGrowth(s usage.Stats) string {
+	if s.Growth <= 0 {
+		return ""
+	}
+	note := "memory +" + formatSize(int64(60*s.Growth)) + "/min"
+	if seconds := float64(s.MemoryLimit-s.Unreclaimable) / s.Growth; seconds > 0 && seconds < (24*time.Hour).Seconds() {
+		note += ", full in " + format.Duration(time.Duration(seconds)*time.Second) + " at this rate"
+	}
+	return note
 }
 
 const maxNameWidth = 32 // columns
