@@ -45,6 +45,6 @@ func fetchMetrics(ctx context.Context, v *taskdir.View) ([]byte, error) {
 		return body, err
 	}
 	var buf metrics.Text
-	err = v.Metrics(buf.Add)
+	err = v.Metrics(buf.Add, nil)
 	return buf.Bytes(), err
 }

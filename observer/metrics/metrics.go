@@ -36,6 +36,7 @@ type scrapedTask struct {
 	stamp   taskdir.Stamp // if not zero, the task is settled and samples belongs to this stamp
 	samples []sample
 	volumes []volume
+	usage   metrics.UsageCache
 }
 
 // NewHost returns a gatherer for all tasks in locations.
@@ -62,7 +63,7 @@ func (h *host) Gather() ([]*dto.MetricFamily, error) {
 	for _, dir := range dirs {
 		t := h.tasks[dir]
 		if t == nil {
-			t = &scrapedTask{settled: true} // it may be, so the stamp is needed
+			t = &scrapedTask{usage: metrics.UsageCache{}, settled: true} // it may be settled, so the stamp is needed
 		}
 		samples, err := t.read(dir, h.now())
 		if err != nil {
@@ -107,7 +108,7 @@ func (t *scrapedTask) read(dir task.Dir, now time.Time) ([]sample, error) {
 	report := func(m *metrics.Metric, value float64, labels ...string) {
 		samples = append(samples, sample{m, value, labels})
 	}
-	if v.Metrics(report) != nil { // other tasks are not affected
+	if v.Metrics(report, t.usage) != nil { // other tasks are not affected
 		report(metrics.Trouble, 1, v.Label(), "uncounted")
 	}
 	t.state, t.settled, t.count = v.State.State, v.Settled(), len(samples)

@@ -107,9 +107,8 @@ func readUsage(t *cachedTask) (group cgroup.Group, u cgroup.Usage, ok bool, err 
 }
 
 func readDetail(g cgroup.Group) detail {
-	u, _ := g.UsageAndLimits() // readUsage reports an unreadable cgroup
 	files := g.OpenFiles()
-	return detail{unreclaimable: float32(max(0, u.Unreclaimable)), files: float32(files.Open), filesLimit: float32(files.Limit)}
+	return detail{unreclaimable: float32(max(0, g.Unreclaimable())), files: float32(files.Open), filesLimit: float32(files.Limit)}
 }
 
 func (s *series) add(now time.Time, usage cgroup.Usage) {

@@ -50,10 +50,19 @@ func (g Group) BasicUsage() (Usage, error) {
 	return g.readOnce([]string{"cpu.stat", "memory.current", "memory.max", "cpu.pressure", "memory.pressure", "io.pressure"})
 }
 
-// UsageAndLimits is Usage with only CPU and its throttling, Unreclaimable, and Memory and Pids with
+// UsageAndLimits is Usage with only CPU and its throttling, and Memory and Pids with
 // their limits. It opens half as many files.
 func (g Group) UsageAndLimits() (Usage, error) {
-	return g.readOnce([]string{"cpu.stat", "cpu", "memory.current", "memory.stat", "memory.max", "pids.current", "pids.max"})
+	return g.readOnce([]string{"cpu.stat", "cpu", "memory.current", "memory.max", "pids.current", "pids.max"})
+}
+
+// Unreclaimable returns that field of Usage, or -1 if it cannot be read.
+func (g Group) Unreclaimable() int64 {
+	u, err := g.readOnce([]string{"memory.current", "memory.stat"})
+	if err != nil {
+		return -1
+	}
+	return u.Unreclaimable
 }
 
 func (g Group) readOnce(only []string) (Usage, error) {

@@ -19,6 +19,7 @@ type Task struct {
 	Now        int64 // boot time at which Health is evaluated
 	Finished   bool  // the task has reached a terminal state
 	Supervised bool  // the task is unfinished and has a live supervisor, so its run states are current
+	Cache      UsageCache
 	Report
 }
 

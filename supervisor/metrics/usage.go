@@ -10,6 +10,31 @@ import (
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 )
 
+// UsageCache keeps the values that are costly to read from one scrape of a task to the next, by
+// process name. A nil cache keeps nothing.
+type UsageCache map[string]cachedUsage
+
+type cachedUsage struct {
+	usage         cgroup.Usage // when the other fields were read
+	unreclaimable int64
+	files         proc.OpenFiles
+}
+
+// read returns the costly values of a cgroup whose usage is u. It reads nothing while that is idle.
+func (c UsageCache) read(process string, g cgroup.Group, u cgroup.Usage) cachedUsage {
+	if cached := c[process]; u.CPU > 0 && cached.usage == u {
+		return cached
+	}
+	current := cachedUsage{usage: u, unreclaimable: min(u.Memory, g.Unreclaimable())}
+	if process != "" {
+		current.files = g.OpenFiles()
+	}
+	if c != nil {
+		c[process] = current
+	}
+	return current
+}
+
 // ReportUsage reports the resource usage and limits of the task and each process. It skips
 // missing cgroups, for example for a process that never ran.
 func (t *Task) ReportUsage(place cgroup.Location) error {
@@ -30,10 +55,8 @@ func (t *Task) reportCgroup(process string, g cgroup.Group) error {
 	if err != nil {
 		return err
 	}
-	var files proc.OpenFiles
-	if process != "" {
-		files = g.OpenFiles()
-	}
+	costly := t.Cache.read(process, g, u)
+	files := costly.files
 	for _, sample := range []struct {
 		*Metric
 		value float64
@@ -44,7 +67,7 @@ func (t *Task) reportCgroup(process string, g cgroup.Group) error {
 		{periods, float64(u.Periods), u.Periods >= 0},
 		{throttledPeriods, float64(u.ThrottledPeriods), u.ThrottledPeriods >= 0},
 		{memory, float64(u.Memory), u.Memory >= 0},
-		{unreclaimable, float64(u.Unreclaimable), u.Unreclaimable >= 0},
+		{unreclaimable, float64(costly.unreclaimable), costly.unreclaimable >= 0},
 		{memoryLimit, float64(u.MemoryLimit), u.MemoryLimit >= 0},
 		{pids, float64(u.Pids), u.Pids >= 0},
 		{pidsLimit, float64(u.PidsLimit), u.PidsLimit >= 0},
