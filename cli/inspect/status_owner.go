@@ -27,7 +27,7 @@ func (o *statusOptions) showPortOwners() error {
 		return err
 	}
 	if len(sockets.Listeners[o.port]) == 0 {
-		return cmdutil.UsageError(fmt.Errorf("no process listens on port %d", o.port))
+		return cmdutil.UsageError(fmt.Errorf("no process listens on port %d in the host's network", o.port))
 	}
 	return o.showOwners(fmt.Sprintf("port %d is in use by ", o.port), sockets.Listeners[o.port]...)
 }
