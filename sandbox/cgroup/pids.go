@@ -22,7 +22,7 @@ func pidsSettings(l Limits) []setting {
 }
 
 // RejectedFork reports whether a pids limit is known to have failed a fork in the cgroup or below.
-// Depending on the kernel, that is counted in the cgroup of the caller or in that of the limit.
+// Depending on the kernel, the caller's cgroup or the limited one counts the failure.
 func (g Group) RejectedFork() (rejected bool) {
 	_ = walk(cmp.Or(g.v1("pids"), g.unified()), func(dir string) error { // unreadable means unknown
 		_ = withFile(dir+"/pids.events", func(text []byte) { rejected = rejected || flatValue(text, "max") > 0 })
