@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // appFile writes a new job file. Each job is its name, a comma and its other fields.
@@ -71,6 +72,7 @@ func hasWord(t *cluster.Task, word string) bool {
 }
 
 func TestRunOverwritesNothingUnseen(t *testing.T) {
+	needs.Time(t)
 	for _, test := range []struct {
 		name, command, behavior string
 		status                  int
@@ -189,6 +191,7 @@ func TestRunMigratesNewDatabase(t *testing.T) {
 }
 
 func TestRunWaitsForEarlierServices(t *testing.T) {
+	needs.Time(t)
 	for _, test := range []struct {
 		cache  string
 		delay  time.Duration // of the update

@@ -89,6 +89,10 @@ func (f fixture) launchesOf(name string, r appRelease) []*cluster.Task {
 	return slices.DeleteFunc(f.Launches("www/prod/"+name), func(t *cluster.Task) bool { return !hasWord(t, r.version) })
 }
 
+func wasAlive(t *cluster.Task, at time.Time) bool {
+	return !t.Launched.After(at) && (t.Ended().IsZero() || !t.Ended().Before(at))
+}
+
 // checkPipeline judges the exit status of a pipeline by the tasks that ran.
 func (f fixture) checkPipeline(r appRelease, in *invocation, hasRival bool) {
 	f.Helper()
@@ -110,15 +114,19 @@ func (f fixture) checkPipeline(r appRelease, in *invocation, hasRival bool) {
 	case announcements[0].Ended().IsZero() || announcements[0].Ended().After(in.ended):
 		fail("its post-deployment job had not finished")
 	}
-	serving := 0
+	// These may be different tasks, if the rival's update was rolled back in between.
+	watched, serving := map[int]bool{}, map[int]bool{}
 	for _, t := range f.launchesOf("web", r) {
-		wasAlive := t.Ended().IsZero() || t.Ended().After(in.ended)
-		if wasAlive && !t.Launched.Before(migrations[0].Ended()) && announcements[0].Launched.Sub(t.Launched) >= releaseWatch {
-			serving++
+		watchEnd := t.Launched.Add(releaseWatch)
+		if !t.Launched.Before(migrations[0].Ended()) && wasAlive(t, watchEnd) && !announcements[0].Launched.Before(watchEnd) {
+			watched[t.Instance] = true
+		}
+		if wasAlive(t, in.ended) {
+			serving[t.Instance] = true
 		}
 	}
-	if serving != releaseInstances {
-		fail(fmt.Sprint(serving, " instances have run it from the migration on"))
+	if len(watched) != releaseInstances || len(serving) != releaseInstances {
+		fail(fmt.Sprintf("%d instances passed watch between its batch jobs, and %d ran it at the end", len(watched), len(serving)))
 	}
 }
 
@@ -162,6 +170,7 @@ func TestPairsOfPipelines(t *testing.T) {
 
 // A command loses contact after its request, and another one succeeds in the meantime.
 func TestWaitFollowsOwnChange(t *testing.T) {
+	needs.Time(t)
 	for command, status := range map[string]int{"job run FILE": 1, "job update --wait FILE": 1, "job create --wait FILE": 5} {
 		for _, losesResponse := range []bool{false, true} {
 			t.Run(fmt.Sprint(command, " ", losesResponse), func(t *testing.T) {
@@ -202,6 +211,7 @@ func TestWaitFollowsOwnChange(t *testing.T) {
 }
 
 func TestWaitForManyJobs(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{}, func(f fixture) {
 		var streams atomic.Int32
 		var rejected atomic.Value // a prefix of paths
