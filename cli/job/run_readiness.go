@@ -12,8 +12,11 @@ import (
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
-// crashLoopRecovery is how long a successful attempt may still be reported as a crash loop.
-const crashLoopRecovery = time.Minute
+const (
+	crashLoopRecovery = time.Minute      // how long a successful attempt may still be reported as a crash loop
+	stopMargin        = time.Minute      // how much longer than its settings allow a task may take to stop
+	surplusLifetime   = 12 * time.Minute // with instances: all, how long the instance of a departed host may stay pending
+)
 
 // readiness decides from successive statuses whether a service works. It performs no I/O.
 type readiness struct {
@@ -31,6 +34,8 @@ type attempts struct {
 	restarts int    // InstanceHealth.Restarts when the task was first seen
 	retried  bool   // an attempt has begun and failed during the wait
 	excused  bool   // its crash loop has postponed start_timeout
+
+	oldFailures int // failures of the runs that had begun when the task was first seen
 
 	watchBegan bool
 	failures   int // when the watch began
@@ -56,7 +61,7 @@ func revisionsToWatch(revisions []v1.Revision, updates []v1.Update, explicit boo
 	for _, r := range revisions {
 		watched[r.Revision] = explicit || !r.Complete
 		for _, u := range updates {
-			if r.Complete && u.Revision == r.Revision && u.Touched > len(u.Skipped) {
+			if r.Complete && u.Revision == r.Revision && u.Touched > len(u.Skipped)+u.Removed {
 				watched[r.Revision] = u.Failed > 0
 			}
 		}
@@ -77,6 +82,8 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 	}
 	var watch time.Duration
 	unproven := 0
+	surplus := 0 // instances that the scheduler may be about to remove
+	maxStopTime := time.Duration(r.spec.ShutdownDelay+r.spec.Task.FinalizationWait) + stopMargin
 	for n := range status.Each {
 		i := &status.Each[n]
 		if i.Wanted != v1.InstanceRunning || i.Task == nil || status.Stale.Affects(n) {
@@ -94,8 +101,10 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 			v.failure = fmt.Sprintf("instance %s/%d is in a crash loop%s; the scheduler keeps retrying", status.Key, n, describeLastFailure(i))
 		case jobs.CrashLooping(i):
 			v.notice = cmp.Or(v.notice, r.awaitAttempt(i, a, now))
-		case i.Task.Status == v1.TaskKilling: // its successor cannot start yet
+		case i.Task.Status == v1.TaskKilling && statusAge(status, i.Task, now) < maxStopTime: // its successor cannot start yet
 			r.postpone(now)
+		case i.Task.Status == v1.TaskPending && i.Older == nil && r.spec.Everywhere && statusAge(status, i.Task, now) < surplusLifetime:
+			surplus++
 		case !jobs.Ready(i.Task) && !jobs.Ready(i.Older):
 		case slices.ContainsFunc(status.OtherRevisions, isOutdated):
 			unproven++
@@ -114,8 +123,14 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 	if v.recheck > 0 {
 		v.Summary += fmt.Sprintf("; must stay ready for %s (watch)", config.Watch)
 	}
-	v.overdue = !v.Done() && now.Sub(r.start)-watch >= time.Duration(config.StartTimeout)
+	awaitsRemoval := v.Reached > 0 && v.Reached+surplus == v.Wanted
+	v.overdue = !v.Done() && !awaitsRemoval && now.Sub(r.start)-watch >= time.Duration(config.StartTimeout)
 	return v
+}
+
+// statusAge returns how long a task has had its status, by the scheduler's clock if that is known.
+func statusAge(status *v1.JobStatus, t *v1.Task, now time.Time) time.Duration {
+	return cmp.Or(status.Time, now).Sub(cmp.Or(t.StatusSince, t.Since))
 }
 
 // postpone makes start_timeout begin no earlier than start.
@@ -138,9 +153,11 @@ func (r *readiness) track(i *v1.Instance) *attempts {
 		a.task = i.Task.ID
 		a.isOld = false
 		a.restarts = restarts
-	case failuresOf(i) > a.restarts+1: // the first failure is that of a run that had begun already
-		a.retried = true
 	}
+	if restarts == a.restarts {
+		a.oldFailures = max(failuresOf(i), restarts+1) // a run in progress may yet fail
+	}
+	a.retried = a.retried || failuresOf(i) > a.oldFailures
 	return a
 }
 
@@ -186,13 +203,10 @@ func (a *attempts) remainingWatch(i *v1.Instance, watch time.Duration, now time.
 
 // failuresOf counts the failed processes and tasks of an instance.
 func failuresOf(i *v1.Instance) int {
-	switch {
-	case i.Health == nil:
+	if i.Health == nil {
 		return 0
-	case i.Health.AwaitsRestart:
-		return i.Health.Restarts + 1
 	}
-	return i.Health.Restarts
+	return i.Health.Restarts + i.Health.PendingRestarts
 }
 
 func describeLastFailure(i *v1.Instance) string {
@@ -212,7 +226,7 @@ func isStarting(status *v1.JobStatus, startTimeout time.Duration, now time.Time)
 		case jobs.CrashLooping(&i):
 			return false
 		case !jobs.Ready(i.Task) && !jobs.Ready(i.Older):
-			starting = starting || cmp.Or(status.Time, now).Sub(cmp.Or(i.Task.StatusSince, i.Task.Since)) < startTimeout
+			starting = starting || statusAge(status, i.Task, now) < startTimeout
 		}
 	}
 	return starting

@@ -53,7 +53,8 @@ func (d *deployment) watch(ctx context.Context, w *schedutil.Watcher, s *step, c
 // confirm returns a status that is about the file's configuration: the given one, or a later one. It
 // returns a conflict if another command has replaced that configuration.
 func (d *deployment) confirm(ctx context.Context, s *step, status *v1.JobStatus) (*v1.JobStatus, error) {
-	isOwn := s.confirmed == "" && status.Revision == s.revision && status.NewestRevision == s.revision
+	isSameJob := s.status != nil && s.status.Created.Equal(status.Created) // a removed job starts at revision 1 again
+	isOwn := s.confirmed == "" && isSameJob && status.Revision == s.revision && status.NewestRevision == s.revision
 	if !isOwn && version(status) != s.confirmed {
 		o, err := observe(ctx, d.client, s.spec)
 		if err != nil {
@@ -81,7 +82,7 @@ func (d *deployment) waitForUpdate(ctx context.Context, s *step) error {
 	switch {
 	case err != nil || u == nil:
 		return err
-	case u.Status == v1.UpdateRolledForward && len(u.Unplaced) > 0:
+	case u.Status == v1.UpdateRolledForward && len(u.Unplaced) > 0 && !s.spec.Everywhere: // which loses the instances without a host
 		s.State = stateFailed
 		return schedutil.FailureErrorf(`the update of %s %s; the other instances have the new version; see "dewar job why %[1]s"`, s.Job, jobs.Skipped(u))
 	case u.Status == v1.UpdateRolledForward:
@@ -193,12 +194,13 @@ func (d *deployment) waitForService(ctx context.Context, w *schedutil.Watcher, s
 	var watchedAsOf, notice string
 	err := d.watch(ctx, w, s, func(status *v1.JobStatus) (bool, time.Duration, error) {
 		status, err := d.confirm(ctx, s, status)
-		if err == nil && version(status) != watchedAsOf {
-			watchedAsOf = version(status)
-			r.watched, err = d.readRevisionsToWatch(ctx, s, status)
-		}
 		if err != nil {
 			return false, 0, err
+		}
+		if version(status) != watchedAsOf {
+			watchedAsOf = version(status)
+			r.watched, err = d.readRevisionsToWatch(ctx, s, status)
+			return false, schedutil.RecheckNow, err // an outage may have outdated the status
 		}
 		v = r.judge(status, time.Now())
 		notice = cmp.Or(notice, v.notice)

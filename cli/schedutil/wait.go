@@ -208,6 +208,8 @@ func (t Target) isSuperseded(status *v1.JobStatus, created time.Time, goal jobs.
 	switch {
 	case t.Revision == 0 || status.NewestRevision == 0:
 		return false
+	case status.Cron != "": // a run keeps its configuration
+		return false
 	case goal == jobs.Restarted && status.NewestRevision == status.Revision: // a mere change of settings lets it continue
 		return false
 	}

@@ -45,6 +45,9 @@ func NewWatcher(c *client.Client, jobs int) *Watcher {
 // CheckFunc judges the status of a job. If recheck is positive, the result may change after that time.
 type CheckFunc func(*v1.JobStatus) (done bool, recheck time.Duration, err error)
 
+// RecheckNow is the recheck of a CheckFunc that requires a new status immediately.
+const RecheckNow time.Duration = -1
+
 // Watch calls check with each new status of a job, until it returns true or an error. If ctx is done
 // first, it returns the cause.
 func (w *Watcher) Watch(ctx context.Context, key string, check CheckFunc) error {
@@ -63,10 +66,9 @@ func (w *Watcher) Watch(ctx context.Context, key string, check CheckFunc) error 
 		if done {
 			return nil
 		}
-		if recheck <= 0 {
-			recheck = interval
+		if recheck != RecheckNow {
+			w.waitForEvent(ctx, status, min(cmp.Or(recheck, interval), interval))
 		}
-		w.waitForEvent(ctx, status, min(recheck, interval))
 	}
 	return context.Cause(ctx)
 }

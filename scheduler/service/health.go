@@ -17,7 +17,9 @@ func InstanceHealth(s *core.State, slot core.Slot, now time.Time) v1.InstanceHea
 	serving := s.ServingTask(slot)
 	h := v1.InstanceHealth{Ready: serving.Ready(), Listed: serving.Listed()}
 	h.CrashLoop = s.CrashLooping(slot, now) && !hasOutlivedCrashLoop(newest, s.Tasks[newest.Ancestor], now)
-	h.AwaitsRestart = newest.Status.Active() && newest.Health != nil && newest.Health.Failures > newest.Health.Restarts
+	if newest.Status.Active() && newest.Health != nil {
+		h.PendingRestarts = max(0, newest.Health.Failures-newest.Health.Restarts)
+	}
 	for t := newest; t != nil && (t == newest || t.Number >= inst.First); t = s.Tasks[t.Ancestor] {
 		if t != newest && (t.Status == core.TaskFailed || t.Status == core.TaskFinished) {
 			h.Restarts++

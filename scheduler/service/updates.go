@@ -112,6 +112,7 @@ func (s *Service) Updates(p Principal, key core.Key) (v1.Updates, error) {
 			Job: string(key), Revision: u.Revision, AuroraID: auroraUpdateID(u), Status: string(u.Status), Over: u != j.Update,
 			Touched: u.Touched, Done: u.Next - u.InFlight - u.Failed, Flight: u.InFlight, Failed: u.Failed, Steps: []v1.UpdateStep{},
 		}
+		update.Removed = max(0, u.From-u.To)
 		update.Unplaced = slices.Sorted(slices.Values(u.Unplaced))
 		update.Skipped = slices.Sorted(slices.Values(u.Skipped))
 		if !update.Over {

@@ -103,8 +103,11 @@ func (t *Task) health() health.Summary {
 }
 
 // Exit makes the current run of the task's first process exit.
-func (t *Task) Exit(status int) {
-	t.inject("exits", func(p *process) { p.exitAt, p.status = time.Now(), status })
+func (t *Task) Exit(status int) { t.ExitProcess(t.Spec.Processes[0].Name, status) }
+
+// ExitProcess is like Exit for the named process.
+func (t *Task) ExitProcess(name string, status int) {
+	t.injectInto(name, "exits", func(p *process) { p.exitAt, p.status = time.Now(), status })
 }
 
 // Hang makes the current run of the task's first process fail all checks and ignore its stop signal.
@@ -153,9 +156,13 @@ func (t *Task) LoseShim() {
 }
 
 func (t *Task) inject(what string, fn func(*process)) {
+	t.injectInto(t.Spec.Processes[0].Name, what, fn)
+}
+
+func (t *Task) injectInto(name, what string, fn func(*process)) {
 	t.Host.change(t.ID+" "+what, func() {
-		if e := t.executor; e != nil && e.processes[t.Spec.Processes[0].Name] != nil {
-			fn(e.processes[t.Spec.Processes[0].Name])
+		if e := t.executor; e != nil && e.processes[name] != nil {
+			fn(e.processes[name])
 			e.run()
 		}
 	})

@@ -21,7 +21,7 @@ type InstanceHealth struct {
 	Restarts    int             `json:"restarts"`               // restarts of failed processes and of exited tasks since the instance was last started or updated, counted over its retained tasks
 	LastFailure *ProcessFailure `json:"last_failure,omitempty"` // the most recent failure in the same period
 
-	AwaitsRestart bool `json:"awaits_restart,omitempty"` // a process has failed, and restarts does not count that yet
+	PendingRestarts int `json:"pending_restarts,omitempty"` // failures of processes that restarts does not count yet
 }
 
 // ProcessFailure is a failed run of a process.

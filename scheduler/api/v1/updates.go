@@ -21,6 +21,8 @@ type Update struct {
 
 	Skipped  []int `json:"skipped,omitempty"`  // instances that could not run; their next task has the target revision
 	Unplaced []int `json:"unplaced,omitempty"` // the skipped instances that fit on no host; for the others, a volume was unavailable
+
+	Removed int `json:"removed,omitempty"` // how many of the touched instances are only stopped, because the job shrinks
 }
 
 // UpdateStep is a status change of an update.
