@@ -54,7 +54,7 @@ func TestLatePipelineDoesNotRepeatMigration(t *testing.T) {
 		}
 	})
 	slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPost && r.URL.RequestURI() == "/v1/jobs" {
+		if r.Method == http.MethodPost && r.URL.Path == "/v1/jobs" && !r.URL.Query().Has("check") {
 			overtake()
 		}
 		proxy.ServeHTTP(w, r)

@@ -162,13 +162,13 @@ func (d *deployment) check(ctx context.Context, s *step) error {
 	if ok && conflict.Field != "" && s.changesJob() { // without a field, the job is merely active
 		return rejection
 	}
+	if s.joinsUnknownUpdate() && slices.ContainsFunc(d.steps, (*step).changesJob) {
+		return schedutil.ConflictErrorf(`an update of %s is in progress, and the scheduler is too old to compare it with the file; run "dewar job wait --ready %[1]s" first`, s.Job)
+	}
 	// Healthy canaries are not reported yet: they must not be promoted before the batch job has run.
 	if s.isUpdating() && s.update.Paused() && !schedutil.AwaitsPromotion(s.update) && slices.ContainsFunc(d.steps, (*step).startsBatch) {
 		s.State = statePaused
 		return schedutil.UpdateError(s.update)
-	}
-	if s.joinsUnknownUpdate() && slices.ContainsFunc(d.steps, (*step).changesJob) {
-		return schedutil.ConflictErrorf(`an update of %s is in progress, and the scheduler is too old to compare it with the file; run "dewar job wait --ready %[1]s" first`, s.Job)
 	}
 	return nil
 }
