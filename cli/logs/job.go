@@ -73,17 +73,26 @@ func (o *jobOptions) run(ctx context.Context, arg string) error {
 		Instances: target.Instances, Processes: o.processes, Grep: o.grep, Since: selection.Since, Until: selection.Until,
 		Lines: selection.Last, Previous: o.previous, Follow: o.follow, Task: taskID,
 	}
+	hasPeriod := !query.Since.IsZero() || !query.Until.IsZero()
+	query.Earlier = hasPeriod && !o.previous && taskID == ""
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	printer := o.newPrinter(o.io)
-	incomplete := false
-	err = c.Logs(ctx, target.Key, query, func(batch *v1.LogBatch) error {
+	var started, incomplete bool
+	printBatch := func(batch *v1.LogBatch) error {
+		started = true
 		for _, w := range batch.Warnings {
 			incomplete = incomplete || !w.Earlier
 			o.io.Logf("%s", w.Message)
 		}
 		return printer.printJobLines(batch.Lines)
-	})
+	}
+	err = c.Logs(ctx, target.Key, query, printBatch)
+	if err != nil && !started && strings.Contains(err.Error(), `unknown field "earlier"`) {
+		o.io.Logf("warning: the scheduler is too old to include earlier tasks; upgrade it, or use --previous")
+		query.Earlier = false
+		err = c.Logs(ctx, target.Key, query, printBatch)
+	}
 	switch {
 	case ctx.Err() != nil:
 		return nil

@@ -30,14 +30,15 @@ func TestLogsOfEarlierTasks(t *testing.T) {
 			t.Errorf("%+v: got %s, %q, %v; want %s", q, got, warnings, err, want)
 		}
 	}
-	period := v1.LogQuery{Since: time.Unix(2, 0)}
+	period := v1.LogQuery{Earlier: true, Since: time.Unix(2, 0)}
 	expect(period, "[2 3 4] []")
-	expect(v1.LogQuery{Until: time.Unix(3, 0), Lines: new(2)}, "[2 3] []")
+	expect(v1.LogQuery{Earlier: true, Until: time.Unix(3, 0), Lines: new(2)}, "[2 3] []")
 	expect(v1.LogQuery{Task: first, Follow: true}, "[1 2] []")
 	f.check(os.RemoveAll(string(dir)))
 	expect(period, "[3 4] [true]")
+	expect(v1.LogQuery{Since: period.Since}, "[4] []") // older clients fail on any warning
 	expect(v1.LogQuery{Task: first}, "[] [false]")
-	expect(v1.LogQuery{Since: time.Now().Add(time.Hour)}, "[] []")
+	expect(v1.LogQuery{Earlier: true, Since: time.Now().Add(time.Hour)}, "[] []")
 	f.down.Store("h0", true)
 	expect(period, "[] [false]")
 }

@@ -49,7 +49,7 @@ func (s *Stream) followsNewTasks() bool {
 func (s *Stream) isEarlier(state *core.State, t *core.Task) bool {
 	const clockSkew = time.Minute // lines have the agent's time
 	q := &s.query
-	if q.Previous || q.Task != "" || (q.Since.IsZero() && q.Until.IsZero()) || t.Status.Active() {
+	if !q.Earlier || q.Previous || q.Task != "" || t.Status.Active() {
 		return false
 	}
 	if inst := state.Instances[t.Slot()]; inst != nil && inst.Task == t.ID && t.Instance < state.Jobs[s.key].Size {

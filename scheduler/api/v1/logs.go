@@ -6,7 +6,7 @@ import (
 )
 
 // LogQuery selects lines from the logs of a job. The zero value selects all lines of the current
-// task of each instance. Since and Until also select the earlier tasks of that period.
+// task of each instance.
 type LogQuery struct {
 	Instances []int     `json:"instances,omitempty"` // default: all
 	Processes []string  `json:"processes,omitempty"` // default: all
@@ -18,7 +18,8 @@ type LogQuery struct {
 	Previous  bool      `json:"previous,omitempty"`  // select the task before the current one of each instance
 	Follow    bool      `json:"follow,omitempty"`    // stream new lines, also of later tasks, until the job has terminated
 
-	Task string `json:"task,omitempty"` // select only the task with this ID
+	Task    string `json:"task,omitempty"`    // select only the task with this ID
+	Earlier bool   `json:"earlier,omitempty"` // also select the replaced tasks that may have run after since; ignored with task or previous
 
 	Cursor map[string]string `json:"cursor,omitempty"` // resumes an interrupted response to the same query; see LogBatch
 }
@@ -59,5 +60,5 @@ type LogWarning struct {
 	Host    string `json:"host,omitempty"`
 	Task    string `json:"task,omitempty"` // empty if all tasks on the host are affected
 
-	Earlier bool `json:"earlier,omitempty"` // only earlier tasks are affected, which since or until has selected
+	Earlier bool `json:"earlier,omitempty"` // only tasks that the query's field earlier has added are affected
 }
