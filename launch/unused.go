@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/task/file"
@@ -59,12 +60,21 @@ func CheckBindings(bindings, files map[string]string, used *file.Contents) (warn
 	return warnings, errors.Join(errs...)
 }
 
-// similarVariable returns the candidate from which name differs by a typo or by its nesting, or "".
+// similarVariable returns the candidate from which name differs by a typo, an abbreviation or its
+// nesting, or "".
 func similarVariable(name string, candidates []string) string {
 	for _, c := range candidates {
-		if strings.HasSuffix(name, "."+c) || strings.HasSuffix(c, "."+name) {
+		if strings.HasSuffix(name, "."+c) || strings.HasSuffix(c, "."+name) || abbreviates(name, c) || abbreviates(c, name) {
 			return c
 		}
 	}
 	return task.Nearest(name, candidates)
+}
+
+// abbreviates reports whether short is long without the end of its last word, as env is for
+// environment. In contrast, image and image_tag name different things.
+func abbreviates(short, long string) bool {
+	const minLength = 3
+	rest, found := strings.CutPrefix(long, short)
+	return found && len(short) >= minLength && strings.TrimFunc(rest, unicode.IsLower) == ""
 }

@@ -27,7 +27,7 @@ type job struct {
 
 var documents = structure[document]{
 	name:     "a file",
-	doc:      "A file with one task, several tasks, or jobs.",
+	doc:      "A file with one task, several tasks, or jobs. Any file may also have the field values, a map with the defaults of template variables.",
 	defaults: zero[document],
 	rows: []row[document]{
 		field("task", optional(taskKind), func(f *document) **task.Task { return &f.Task }, "A single task."),

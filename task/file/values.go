@@ -2,6 +2,7 @@ package file
 
 import (
 	"maps"
+	"strings"
 
 	"github.com/dewarhq/dewar/task"
 )
@@ -20,6 +21,9 @@ func ParseValues(name string, data []byte) (task.Bindings, error) {
 	f := &File{Name: name, limits: fileLimits}
 	top, _, errs := f.parseTree(data)
 	values := task.Bindings{}
+	if len(errs) == 0 && strings.TrimSpace(f.source) == "" { // the command that writes it has probably failed
+		errs = Errors{{Line: 1, Col: 1, Sentence: "the file is empty: write {} if it should set no values"}}
+	}
 	if len(errs) == 0 && top != nil && top.kind != null {
 		addValues(values, "", top, &errs)
 	}
@@ -28,10 +32,11 @@ func ParseValues(name string, data []byte) (task.Bindings, error) {
 
 // extractDefaults moves the field valuesField out of the tree.
 func (f *File) extractDefaults() error {
-	f.values = f.top.remove(valuesField)
-	if f.values == nil {
+	values := f.top.remove(valuesField)
+	if values == nil || values.value.kind == null {
 		return nil
 	}
+	f.values = values
 	var errs Errors
 	f.defaults = task.Bindings{}
 	addValues(f.defaults, "", f.values.value, &errs)
@@ -41,7 +46,7 @@ func (f *File) extractDefaults() error {
 // addValues adds the scalars of the map n to values, with a prefix before their names.
 func addValues(values task.Bindings, prefix string, n *node, errs *Errors) {
 	if n.kind != object {
-		errs.add(n.pos, "template values must be a map of NAME: VALUE, not %s", n.kind)
+		errs.add(n.pos, "template values must be a YAML map, not %s: write NAME: VALUE on each line", n.kind)
 	}
 	for _, m := range n.fields {
 		name := prefix + m.key
