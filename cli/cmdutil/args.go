@@ -1,6 +1,7 @@
 package cmdutil
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -50,7 +51,7 @@ func RequireSubcommand(cmd *cobra.Command) *cobra.Command {
 			return unknownCommand(cmd, cmd.Flags().Arg(0))
 		}
 		if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
-			if hint := foreignFlagHint(failed, unknown.GetSpecifiedName()); hint != "" {
+			if hint := cmp.Or(singleDashHint(failed, unknown.GetSpecifiedShortnames()), foreignFlagHint(failed, unknown.GetSpecifiedName())); hint != "" {
 				return fmt.Errorf("%w; %s", err, hint)
 			}
 		}

@@ -17,11 +17,13 @@ const (
 
 // foreignCommands maps commands of similar tools, without the program name, to Dewar's equivalents.
 var foreignCommands = map[string]string{
+	"alloc":            `use "dewar job status KEY", "dewar job logs KEY" or "dewar job exec KEY/0 -- COMMAND"`,
 	"apply":            deployHint,
 	"cluster uncordon": activateHint,
 	"cluster undrain":  activateHint,
 	"delete":           removeHint,
 	"deploy":           deployHint,
+	"deployment":       `use "dewar update status KEY", "dewar job promote KEY" or "dewar job rollback KEY"`,
 	"down":             removeHint,
 	"drain":            `use "dewar cluster drain HOST"`,
 	"get":              `use "dewar job list" for jobs, or "dewar job status KEY" for their instances`,
@@ -36,6 +38,8 @@ var foreignCommands = map[string]string{
 
 // foreignFlags is like foreignCommands, for the flags of one command.
 var foreignFlags = map[string]string{
+	"job history --p":      `use "dewar job revisions --diff KEY"`,
+	"job logs --stderr":    `it is not needed: lines from stderr are included, and marked with "!"`,
 	"job run --detach":     `use "dewar job update FILE", which does not wait`,
 	"job run --prune":      `use "dewar job stop KEY" for each job that has left the file`,
 	"job run --wait":       "it is not needed: the command always waits",
@@ -47,6 +51,24 @@ var foreignFlags = map[string]string{
 // hintKey returns the key of a command followed by a word in foreignCommands or foreignFlags.
 func hintKey(cmd *cobra.Command, word string) string {
 	return strings.TrimPrefix(cmd.CommandPath()+" "+word, "dewar ")
+}
+
+// singleDashHint returns what to use instead of a long flag with one dash, as nomad has them, or "".
+// rest is the argument without its leading letters that are valid shorthands, such as the v of -var.
+func singleDashHint(cmd *cobra.Command, rest string) string {
+	rest, _, _ = strings.Cut(rest, "=")
+	if len(rest) < 2 || cmd.Name() == "exec" { // there it may belong to the user's command
+		return ""
+	}
+	for _, name := range []string{rest, "v" + rest} {
+		if cmd.Flag(name) != nil {
+			return "use --" + name
+		}
+		if hint := foreignFlagHint(cmd, name); hint != "" {
+			return hint
+		}
+	}
+	return ""
 }
 
 // foreignFlagHint returns what to use instead of a flag of docker, kubectl or nomad, or "".

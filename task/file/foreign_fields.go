@@ -7,6 +7,11 @@ import (
 // foreignFieldHints maps fields of Compose, Kubernetes, Nomad, supervisord and pm2 files to their Dewar
 // equivalents, keyed by the name of the structure in which users write them.
 var foreignFieldHints = map[string]map[string]string{
+	"a file": {
+		"variable":  valuesHint,
+		"variables": valuesHint,
+		"vars":      valuesHint,
+	},
 	"a task": {
 		"apiVersion":     "Dewar's own format; " + migrationHint,
 		"livenessProbe":  livenessHint,
@@ -82,6 +87,7 @@ const (
 	livenessHint  = "check: {http: {port: http, path: /health}} in the process"
 	readinessHint = "check: {role: readiness, http: {port: http, path: /ready}} in the process"
 	storageHint   = "storage: [{name: data, size: 1GB}] in the task"
+	valuesHint    = "values: {NAME: DEFAULT}"
 	migrationHint = `see the manual's migration guides, or run "dewar init --job" for an example`
 )
 

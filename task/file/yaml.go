@@ -45,7 +45,11 @@ func (r *yamlReader) document(masked string) (*node, Errors) {
 		r.failSyntax(tk, "unexpected value; check the indentation")
 	}
 	if len(documents) > 1 {
-		r.errs.add(tokenPosition(documents[1][0]), secondDocumentMessage)
+		message := secondDocumentMessage
+		if top != nil && top.field("apiVersion") != nil {
+			message = "Kubernetes manifests are not supported; " + migrationHint
+		}
+		r.errs.add(tokenPosition(documents[1][0]), "%s", message)
 	}
 	if r.fatal != nil {
 		return nil, Errors{*r.fatal}

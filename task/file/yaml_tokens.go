@@ -14,7 +14,7 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-const secondDocumentMessage = "multiple YAML documents are not supported: use tasks: [...] for several tasks"
+const secondDocumentMessage = "multiple YAML documents are not supported: merge them, and use tasks: [...] or jobs: [...] for several of those"
 
 // tokenize returns the tokens of each document that is not empty. The library has grouped
 // them: a key with its colon, an anchor or alias with its name, and so on.

@@ -35,6 +35,14 @@ func TestForeignCommands(t *testing.T) {
 		url := f.Client.URLs[0]
 		for command, hint := range map[string]string{
 			"cluster undrain host":       "dewar cluster activate",
+			"alloc logs web":             "dewar job logs",
+			"deployment fail web":        "dewar job rollback",
+			"job history -p web":         "revisions --diff",
+			"job logs -stderr web":       "are included",
+			"job run -var a=b f":         "--bind NAME",
+			"job run -var-file=a f":      "--bind-file",
+			"job status -json":           "use --json",
+			"job stop -purge web":        "dewar job rm",
 			"drain host":                 "dewar cluster drain",
 			"get pods -o wide":           "dewar job list",
 			"node status":                "dewar cluster agents",
@@ -101,6 +109,8 @@ func TestForeignFields(t *testing.T) {
 			{"serve,", "python3 app.py, cwd: /srv,", 0, ""},
 			{"serve,", "python3 -m http.server,", 0, ""},
 			{valid, "{apiVersion: apps/v1, kind: Deployment}", 100, "migration guides"},
+			{valid, "apiVersion: v1\n---\napiVersion: v1", 100, "migration guides"},
+			{"jobs:", "variables: {a: b}\njobs:", 100, "use values"},
 			{valid, "{service: web, image: web, servers: [a]}", 100, "migration guides"},
 		} {
 			if err := os.WriteFile(path, []byte(strings.Replace(valid, c.from, c.to, 1)), 0o644); err != nil {
