@@ -41,7 +41,7 @@ func TestReadRoleSeesNoSecrets(t *testing.T) {
 	f := newFixture(t, service.Config{Tokens: tokens})
 	f.token = deployToken
 	f.mustDo(http.MethodPost, "/v1/jobs", jobWithSecrets, nil)
-	f.mustDo(http.MethodPost, webPath+"/update", strings.Replace(jobWithSecrets, "serve", "sing", 1), nil)
+	f.mustDo(http.MethodPost, webPath+"/update", strings.NewReplacer("serve", "sing", "hunter2", "hunter22").Replace(jobWithSecrets), nil)
 	var status v1.JobStatus
 	f.mustDo(http.MethodGet, webPath, "", &status)
 	pathParams := strings.NewReplacer("{role}", "www", "{environment}", "prod", "{name}", "web", "{id}", status.Each[0].Task.ID)
@@ -54,6 +54,9 @@ func TestReadRoleSeesNoSecrets(t *testing.T) {
 		if strings.HasSuffix(path, "/events") {
 			path += "?after=0"
 		}
+		if strings.HasSuffix(path, "/revisions") {
+			path += "?diff=true"
+		}
 		guess := strings.ReplaceAll(jobWithSecrets, "hunter2", "a-guess")
 		if text := f.fetchBody(r.method, path, guess, readToken); strings.Contains(text, "hunter2") {
 			t.Errorf("%s %s reveals a secret to the read role: %s", r.method, path, text)
@@ -62,8 +65,8 @@ func TestReadRoleSeesNoSecrets(t *testing.T) {
 			shown++
 		}
 	}
-	if shown != 3 {
-		t.Errorf("the deploy role sees secrets in %d responses, want 3: config, diff, events", shown)
+	if shown != 4 {
+		t.Errorf("the deploy role sees secrets in %d responses, want 4: config, diff, revisions, events", shown)
 	}
 	f.token = readToken
 	var guess, right v1.Diff

@@ -53,7 +53,7 @@ func (ap *applier) startUpdate(u *Updated) *RejectedError {
 	}
 	old := ap.Jobs[key]
 	if !u.Job.Service || old != nil && !old.Configs[old.Revision].Job.Service {
-		return reject(Invalid, "job %s is not a service, and only services can be updated; kill it and create it again", key)
+		return reject(Invalid, "job %s is not a service, and only services can be updated; stop it and create it again", key)
 	}
 	job, next := Job{Key: key, Created: ap.now}, Update{Status: RollingForward, To: u.Job.Instances, Note: u.Note}
 	if old != nil {

@@ -86,7 +86,7 @@ func explainConflict(existing *core.Job, desired *task.Job, err error) error {
 	}
 	hint := `run "dewar job update" to apply the file`
 	if !desired.Service && !existing.Scheduled() {
-		hint = "a batch job cannot be updated; kill it and create it again"
+		hint = "a batch job cannot be updated; stop it and create it again"
 	}
 	return errorf(Conflict, "", "job %s already exists and differs from the file:\n  %s\n%s", existing.Key, strings.Join(lines, "\n  "), hint)
 }

@@ -134,13 +134,13 @@ func CheckRevert(j *core.Job, revision int) error {
 	case j.Update != nil:
 		return errorf(Conflict, "", `an update of %s is in progress; to undo it, run "dewar job rollback %[1]s"`, j.Key)
 	case !current.Service && current.CronSchedule == "":
-		return errorf(Conflict, "", "job %s is a batch job, which cannot be reverted; kill it and create it again", j.Key)
+		return errorf(Conflict, "", "job %s is a batch job, which cannot be reverted; stop it and create it again", j.Key)
 	case revision == 0:
 		return errorf(Conflict, "", `job %s has no earlier configuration that was completely rolled out; see "dewar job revisions %[1]s"`, j.Key)
 	case target == nil:
 		return errorf(NotFound, "revision", `job %s has no revision %d; see "dewar job revisions %[1]s"`, j.Key, revision)
 	case jobKind(&target.Job) != jobKind(current):
-		return errorf(Conflict, "", "job %s is a %s, but its revision %d is a %s; kill it and create it again", j.Key, jobKind(current), revision, jobKind(&target.Job))
+		return errorf(Conflict, "", "job %s is a %s, but its revision %d is a %s; stop it and create it again", j.Key, jobKind(current), revision, jobKind(&target.Job))
 	}
 	return nil
 }

@@ -29,12 +29,12 @@ func Changes(d *v1.Diff) string {
 	for _, line := range d.Lines {
 		field, script := ScriptLines(d.Scripts, line)
 		if script == nil {
-			fmt.Fprintf(&b, "  %s\n", text.Printable(text.EscapeJSON(line)))
+			fmt.Fprintf(&b, "  %s\n", text.Printable(text.EscapeJSON(ShortenTemplates(line))))
 			continue
 		}
 		fmt.Fprintf(&b, "  %s:\n", text.Printable(field))
 		for _, l := range script {
-			fmt.Fprintf(&b, "    %s %s\n", l.Mark, text.Printable(l.Text))
+			fmt.Fprintf(&b, "    %s %s\n", l.Mark, text.Printable(ShortenTemplates(l.Text)))
 		}
 	}
 	return b.String()
