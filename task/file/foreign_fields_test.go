@@ -8,7 +8,7 @@ import (
 
 // Hints for the fields of other tools suggest existing Dewar fields, and never shadow one.
 func TestForeignFieldHints(t *testing.T) {
-	fields := map[string]bool{}
+	fields := map[string]bool{valuesField: true} // the schema has it in patternProperties
 	for _, d := range schemaOf(t)["$defs"].(map[string]any) {
 		for field := range d.(map[string]any)["properties"].(map[string]any) {
 			fields[field] = true

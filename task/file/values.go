@@ -22,7 +22,7 @@ func ParseValues(name string, data []byte) (task.Bindings, error) {
 	top, _, errs := f.parseTree(data)
 	values := task.Bindings{}
 	if len(errs) == 0 && strings.TrimSpace(f.source) == "" { // the command that writes it has probably failed
-		errs = Errors{{Line: 1, Col: 1, Sentence: "the file is empty: write {} if it should set no values"}}
+		errs = Errors{{Line: 1, Col: 1, Sentence: "the file is empty; use {} if it should set no values"}}
 	}
 	if len(errs) == 0 && top != nil && top.kind != null {
 		addValues(values, "", top, &errs)
@@ -46,7 +46,7 @@ func (f *File) extractDefaults() error {
 // addValues adds the scalars of the map n to values, with a prefix before their names.
 func addValues(values task.Bindings, prefix string, n *node, errs *Errors) {
 	if n.kind != object {
-		errs.add(n.pos, "template values must be a YAML map, not %s: write NAME: VALUE on each line", n.kind)
+		errs.add(n.pos, "template values must be a YAML map, not %s; use NAME: VALUE on each line", n.kind)
 	}
 	for _, m := range n.fields {
 		name := prefix + m.key
