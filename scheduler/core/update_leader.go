@@ -99,6 +99,8 @@ func (p *updatePlanner) planForward() {
 	maySkip := len(p.stranded)+len(p.unplaced) > 0 && p.canTryRevision()
 	if maySkip {
 		p.skipStrandedInFlight()
+	} else if len(p.unplaced) > 0 { // only the removal of an instance can free a host
+		p.placing = false
 	}
 	movable := slices.DeleteFunc(slices.Clone(remaining), p.isStranded)
 	switch {

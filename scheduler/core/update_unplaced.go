@@ -27,6 +27,11 @@ func (s *State) hasLiveTask(slot Slot) bool {
 	return slices.ContainsFunc(s.ActiveTasksOf(slot), (*Task).isLive)
 }
 
+// isTiedToHost reports whether a task has a volume, which determines its host.
+func (s *State) isTiedToHost(t *Task) bool {
+	return StorageOf(s, t.Slot()).volumeSet(s.Config(t)).home != nil
+}
+
 // pendingTask returns the newest task of an instance if that is pending and no other is live, or nil.
 func (p *updatePlanner) pendingTask(instance int) *Task {
 	slot := p.slot(instance)
@@ -69,7 +74,7 @@ func (p *updatePlanner) findUnplaced() {
 // is still pending.
 func (p *updatePlanner) fitsNowhere(instance int) bool {
 	t := p.pendingTask(instance)
-	if t == nil || p.awaitsHost(t) || StorageOf(p.state, t.Slot()).volumeSet(p.state.Config(t)).home != nil {
+	if t == nil || p.awaitsHost(t) || p.state.isTiedToHost(t) {
 		return false
 	}
 	wait := p.placementWait()
@@ -168,7 +173,7 @@ func (s *State) hostClaimsOf(job *Job) *hostClaims {
 
 // holds reports whether a pending task must not be placed now. c may be nil.
 func (c *hostClaims) holds(s *State, t *Task) bool {
-	return c != nil && c.waiting != nil && t.Number < c.waiting.Number && !s.Instances[t.Slot()].claimsHost() && !s.Config(t).hasStorage()
+	return c != nil && c.waiting != nil && t.Number < c.waiting.Number && !s.Instances[t.Slot()].claimsHost() && !s.isTiedToHost(t)
 }
 
 // exclude returns avoid with the agents that are being vacated since a task has existed. c may be nil.

@@ -29,7 +29,7 @@ func (r *volumeReconciler) placeQueue(now time.Time, q *queue, d *Decision) {
 		}
 	}
 	if len(homeless) > 0 {
-		r.chooseHosts(now, homeless, d)
+		r.chooseHosts(now, homeless, q.claims, d)
 	}
 }
 
@@ -192,15 +192,16 @@ func (r *volumeReconciler) newVolume(now time.Time, o offeredStorage, name strin
 }
 
 // chooseHosts creates the volumes of tasks of one queue that have none.
-func (r *volumeReconciler) chooseHosts(now time.Time, tasks []*Task, d *Decision) {
+func (r *volumeReconciler) chooseHosts(now time.Time, tasks []*Task, claims *hostClaims, d *Decision) {
 	l, job, c := r.l, tasks[0].Job, r.l.state.Config(tasks[0])
 	counted := r.countIdleSiblings(job, c)
 	need := storageNeed(job, c)
-	need.Avoid = l.excludedAgents(job)
+	excluded := l.excludedAgents(job)
 	for _, t := range tasks {
 		if r.isFull(d) {
 			break
 		}
+		need.Avoid = claims.exclude(l.state, t, excluded)
 		need.Penalty = l.penalty(now, t, clusterPenalty)
 		fit, ok := l.findPreferred(now, t, need, d)
 		if !ok {
