@@ -115,6 +115,8 @@ var openings = []struct{ part, lines string }{
 	{"ready=40s", "UPDATE;wait 7s;kill leader for 5m;wait 6m"},
 	{"sla_aware", "crash host1;kill master for 3s;wait 20s;dewar cluster drain host2;UPDATE;wait 2m;recover host1"},
 	{"canary", "UPDATE;wait 2m;unready NAME/0;wait 7s;dewar update promote KEY"},
+	{"canary", "dewar job create d {instances: 2, service: true} cpu=0.1;wait 7s;dewar job update d {instances: 2, service: true, update_config: {canary: 1}} cpu=0.2;" +
+		"wait 50s;unready d/0;wait 7s;dewar update promote www/prod/d"},
 	{"pulse", "UPDATE;dewar update pulse KEY;dewar update pause KEY;wait 3m;dewar update resume KEY;wait 50s"},
 	{"disconnect", "disconnect HOST for 20s;unready NAME;wait 2m"},
 	{"update abort", "dewar job update NAME JOB v=0;wait 50s;dewar update abort KEY;UPDATE;wait 20s;dewar update rollback KEY"},
