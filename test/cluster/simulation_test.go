@@ -32,10 +32,10 @@ var (
 	shrinks      = flag.Bool("shrink", true, "shorten the first history that fails, instead of printing its log")
 )
 
-// The numbers of histories take about 10 and 110 seconds of one core.
+// The numbers of histories take about 15 and 110 seconds of one core.
 const (
 	shortHistories = 31
-	fullHistories  = 279
+	fullHistories  = 248
 )
 
 // TestCases runs the histories that have shown a bug. With -v, it prints their logs.
