@@ -199,7 +199,8 @@ func (h *history) checkUpdateResult(j *job, status string, at time.Time) {
 		period, stranded := h.strandedFor(j.Key, f.Instance, h.policyConfig(j))
 		othersTry := j.rolledBack() && f.At.After(u.Steps[len(u.Steps)-2].At) && status == v1.UpdateFailed || status == v1.UpdateRollingBack && slices.ContainsFunc(j.wanted(), func(i int) bool {
 			_, stranded := h.strandedFor(j.Key, i, target)
-			return !stranded && i < target.Instances && len(target.Task.Storage) > 0
+			hasHost := len(h.alive(j.Key, i)) > 0 || slices.ContainsFunc(h.Hosts, func(host *Host) bool { return h.hasRoom(host, j, i, target, (*Task).isAlive) })
+			return !stranded && hasHost && i < target.Instances && len(target.Task.Storage) > 0
 		})
 		drained := slices.ContainsFunc(h.volumes, func(v v1.Volume) bool {
 			return v.Job == j.Key && v.Instance == f.Instance && !h.drains[v.Host].At.IsZero()
