@@ -28,7 +28,7 @@ func (p *program) addUpdateVerbs() {
 	p.addUpdateInfo(noun, "info KEY ID?", true)
 	p.addUpdateInfo(noun, "status KEY", false)
 	p.addAuroraVerb(noun, "wait KEY ID?", func(ctx context.Context, args arguments) error {
-		return p.waitForUpdates(ctx, args.key, updateID(args), v1.UpdateRolledForward)
+		return p.waitForUpdates(ctx, args.key, func(string) string { return updateID(args) }, v1.UpdateRolledForward)
 	})
 }
 
@@ -56,7 +56,7 @@ func (p *program) addUpdateStart(noun *cobra.Command) {
 		if done.Revision != 0 && !done.Unchanged {
 			id = strconv.Itoa(done.Revision)
 		}
-		return p.waitForUpdates(ctx, args.key, id, v1.UpdateRolledForward)
+		return p.waitForUpdates(ctx, args.key, func(string) string { return id }, v1.UpdateRolledForward)
 	})
 	addMessageFlag(flags, &message)
 	flags.BoolVar(&wait, "wait", false, "")
@@ -68,8 +68,12 @@ func (p *program) addUpdateControl(noun *cobra.Command, action string, resulting
 	var message string
 	var wait bool
 	flags := p.addAuroraVerb(noun, action+" KEY", func(ctx context.Context, args arguments) error {
+		ids := map[string]string{}
 		err := p.forEachJob(ctx, args.key, func(t target) error {
 			updates, err := t.client.ListUpdates(ctx, t.Key)
+			if len(updates) > 0 {
+				ids[t.Key] = strconv.Itoa(updates[0].Revision)
+			}
 			switch {
 			case err != nil && !client.IsNotFound(err):
 				return err
@@ -83,7 +87,7 @@ func (p *program) addUpdateControl(noun *cobra.Command, action string, resulting
 		if err != nil || !wait {
 			return err
 		}
-		return p.waitForUpdates(ctx, args.key, "", v1.UpdateRolledBack)
+		return p.waitForUpdates(ctx, args.key, func(job string) string { return ids[job] }, v1.UpdateRolledBack)
 	})
 	addMessageFlag(flags, &message)
 	if action == v1.ActionRollback {
@@ -176,10 +180,10 @@ func (t target) findUpdate(ctx context.Context, id string) (*v1.Update, error) {
 }
 
 // waitForUpdates waits for an update of each selected job to end, even while it is paused. It
-// returns an error unless the final status is wanted. id is as in findUpdate.
-func (p *program) waitForUpdates(ctx context.Context, key, id, wanted string) error {
+// returns an error unless the final status is wanted. idOf returns the argument for findUpdate.
+func (p *program) waitForUpdates(ctx context.Context, key string, idOf func(job string) string, wanted string) error {
 	return p.forEachJob(ctx, key, func(t target) error {
-		u, err := t.waitForUpdate(ctx, id)
+		u, err := t.waitForUpdate(ctx, idOf(t.Key))
 		switch {
 		case err != nil || u.Status == wanted:
 			return err
