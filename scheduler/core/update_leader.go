@@ -44,6 +44,8 @@ func (p *updatePlanner) plan() {
 		p.step.End = u.IsRollingBack() || p.canTryRevision()
 		if !p.step.End { // the instances that were to try the revision are gone
 			p.step.Watch = u.Unplaced[:1]
+		} else if p.skipsHideFailure() {
+			p.step.Failure = codeInstancesFailed.with(text.Count(u.Failed, "instance"))
 		}
 	}
 	switch {

@@ -98,6 +98,15 @@ func (p *updatePlanner) givesUpOnUnplaced() bool {
 	return r.hasElapsed(p.now, r.lastChance, p.placementWait())
 }
 
+// skipsHideFailure reports whether every instance that has tried the new revision has failed, and the
+// update is within max_failures only because it has skipped the others.
+func (p *updatePlanner) skipsHideFailure() bool {
+	u := p.job.Update
+	tried := slices.DeleteFunc(slices.Clone(u.Order), func(i int) bool { return i >= u.To })
+	allFailed := u.Failed > u.Accepted && u.Failed >= len(tried)
+	return !u.IsRollingBack() && allFailed && u.tooManyFailed(p.job.updateConfig().MaxFailures-len(u.Skipped))
+}
+
 // onlyPreviousFits reports whether the new revision is what keeps an instance from being placed.
 func (p *updatePlanner) onlyPreviousFits(instance int) bool {
 	fits := func(revision int) bool {

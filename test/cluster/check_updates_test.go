@@ -372,7 +372,21 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 	})
 	obeysPolicy := u.SLAAware || u.target.SLA != nil || u.before.config.SLA != nil
 	blocked := (len(u.target.Task.Storage) > 0 || (obeysPolicy && unwell)) && at.Sub(u.began) >= time.Duration(u.StartTimeout)
-	if len(failed) <= u.MaxFailures && !blocked {
+	// "If all others fail, it counts toward max_failures" (scheduler.md)
+	untried, anyPassed := 0, false
+	for i := range j.Each {
+		switch {
+		case failed[i]:
+		case slices.ContainsFunc(h.launched(j.Key, i), func(t *Task) bool { return t.Launched.After(u.began) && t.Launched.Before(at) }):
+			anyPassed = true
+		case h.liveTask(j.Key, i) == nil:
+			untried++
+		}
+	}
+	if anyPassed || len(failed) == 0 {
+		untried = 0
+	}
+	if len(failed)+untried <= u.MaxFailures && !blocked {
 		h.failf("the update of %s has failed, although only %d instances have, and nothing blocks it", j.Key, len(failed))
 	}
 }

@@ -16,6 +16,16 @@ func TestRunReportsUnplacedInstance(t *testing.T) {
 	})
 }
 
+func TestUnplacedInstanceDoesNotHideFailure(t *testing.T) {
+	run(t, cluster.Config{Hosts: 3}, func(f fixture) {
+		const job = "instances: 3, update_config: {max_failures: 2}, " + onePerHost
+		f.createWithPending(2, "")
+		f.updateEndsAs("ROLLED_BACK", 1, job+cluster.Service("v2 exit=1s"))
+		f.expectVersion(2, "v1")
+		f.updateEndsAs("ROLLED_FORWARD", 1, job+cluster.Service("v3 exit=1s on="+f.Tasks(web)[0].Host.Name))
+	})
+}
+
 func TestUnplacedInstanceCreatesNoVolumeOnFreedHost(t *testing.T) {
 	run(t, cluster.Config{Hosts: 3}, func(f fixture) {
 		f.createWithPending(2, "")
