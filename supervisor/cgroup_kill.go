@@ -202,20 +202,34 @@ func (cg *taskCgroups) killAll(ctx context.Context) error {
 		return nil
 	}
 	for _, group := range []cgroup.Group{cg.tree.Task(), cg.tree.Checks()} {
+		if err := cg.killAndRemove(ctx, group); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// killAndRemove empties and removes a cgroup. It starts over if a process has joined the cgroup in
+// between, as a probe may.
+func (cg *taskCgroups) killAndRemove(ctx context.Context, group cgroup.Group) (err error) {
+	const maxAttempts = 20
+	for range maxAttempts {
 		if err := cg.killAndWait(ctx, group); err != nil {
 			return err
 		}
 		removeCtx, cancel := context.WithTimeout(ctx, removeTimeout)
-		err := group.Remove(removeCtx) // see removeLeaves
+		err = group.Remove(removeCtx) // see removeLeaves
 		cancel()
-		if err != nil && (!errors.Is(err, syscall.EBUSY) || errors.As(err, new(*cgroup.StillRunningError))) {
+		switch {
+		case errors.As(err, new(*cgroup.StillRunningError)):
+		case errors.Is(err, syscall.EBUSY): // the cgroup is empty, so do not fail the task
+			cg.config.logf("cannot remove a cgroup: %v", err)
+			return nil
+		default:
 			return err
 		}
-		if err != nil { // the cgroup is empty, so do not fail the task
-			cg.config.logf("cannot remove a cgroup: %v", err)
-		}
 	}
-	return nil
+	return err
 }
 
 // killOrphansOf kills the processes that a dead shim's run left in its leaf and waits until the
