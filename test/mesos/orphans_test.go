@@ -89,6 +89,10 @@ func (s *survivor) orphan() {
 	wait.KillTogether(s.f.t, v.Shim, v.Supervisor)
 	s.f.waitForState(s.id, mesos.TASK_FAILED, wait.DefaultTimeout)
 	wait.Until(s.f.t, "the locks to be released", func() bool { return s.view().Finished() })
+	wait.Until(s.f.t, "the main process to die with its shim", func() bool {
+		child, err := proc.ReadStat(s.child.Pid)
+		return err != nil || child.Ppid != s.child.Ppid
+	})
 	if !s.alive() {
 		s.f.t.Fatal("the agent has killed the child")
 	}

@@ -109,6 +109,10 @@ func (f *fixture) shareWeight() {
 	}
 	f.t.Cleanup(func() {
 		f.waitForExecutors()
+		wait.Until(f.t, "the shim to finish exiting", func() bool {
+			populated, err := cgroup.Open(groups.Location).All().Populated()
+			return err == nil && !populated
+		})
 		ctx, cancel := context.WithTimeout(context.Background(), wait.DefaultTimeout)
 		defer cancel()
 		if err := cgroup.Open(groups.Location).Remove(ctx); err != nil {
