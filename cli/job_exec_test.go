@@ -88,7 +88,7 @@ func TestJobExecThroughSSH(t *testing.T) {
 	}{
 		{"web/0 -n -p server -- ls -l", 0, "ssh -T -- host0 'sudo dewar exec " + id + " server -- ls -l'\n"},
 		{"web/0 -n --user ada -- ls", 0, "ssh -T -- ada@host0 'sudo dewar exec "},
-		{"web/0 --user root -F " + config + " -- true", 111, `specify one of: "server", "proxy"`},
+		{"web/0 --user root -F " + config + " -- true", 100, `specify one of: "server", "proxy"`},
 		{"web/1 -- true", 5, "is not placed on any host"},
 		{"web/2 -- true", 100, "has no instance 2"},
 		{"web/0 true", 100, "requires KEY/INSTANCE -- CMD"},
