@@ -70,3 +70,10 @@ func TestCacheIsNotALeak(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestEarlyLeakIsShown(t *testing.T) {
+	r := usage.Reading{Usage: cgroup.Usage{Memory: 20 << 20, MemoryLimit: 100 << 20, Unreclaimable: 17 << 20}}
+	if got := describeResources(usage.Sample{Task: r}, ""); len(got) != 1 || !got[0].mayLeak || !got[0].minor {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -14,6 +14,7 @@ import (
 
 // Shares of a limit, in percent.
 const (
+	leakPercent      = 10 // from which memory without cache may be a leak
 	notablePercent   = 50 // from which usage is shown
 	lowMemoryPercent = 90 // from which memory without cache counts as exhausted
 )
@@ -29,7 +30,8 @@ const (
 type resource struct {
 	Detail
 	exhausted bool
-	mayLeak   bool // memory is notable even without the cache
+	mayLeak   bool // see leakPercent
+	minor     bool // shown only for a ready task about which there is nothing else to report
 }
 
 // ExhaustsResource reports whether a task or one of its processes is at its limit of open files,
@@ -78,7 +80,9 @@ func describeCgroup(name string, r usage.Reading, members []usage.Process) (all 
 		}
 		all = append(all, resource{Detail: Detail{labelPids, text}, exhausted: true})
 	}
-	if r.Unreclaimable < 0 || !reaches(r.Memory, r.MemoryLimit, notablePercent) {
+	mayLeak := reaches(r.Unreclaimable, r.MemoryLimit, leakPercent)
+	minor := !reaches(r.Memory, r.MemoryLimit, notablePercent)
+	if r.Unreclaimable < 0 || (minor && !mayLeak) {
 		return all
 	}
 	low := reaches(r.Unreclaimable, r.MemoryLimit, lowMemoryPercent)
@@ -91,7 +95,7 @@ func describeCgroup(name string, r usage.Reading, members []usage.Process) (all 
 		p := slices.MaxFunc(members, func(a, b usage.Process) int { return cmp.Compare(a.Unreclaimable, b.Unreclaimable) })
 		text += fmt.Sprintf("; %s uses the most (%s)", p.Name, format.Size(p.Unreclaimable))
 	}
-	return append(all, resource{Detail: Detail{labelMemory, text}, exhausted: low, mayLeak: reaches(r.Unreclaimable, r.MemoryLimit, notablePercent)})
+	return append(all, resource{Detail: Detail{labelMemory, text}, exhausted: low, mayLeak: mayLeak, minor: minor})
 }
 
 // diagnoseFailedFork names the pids limits of a process if the kernel has enforced one. Current usage
@@ -130,6 +134,9 @@ func (x *explainer) explainExhausted(labels ...string) {
 
 // explainUsage adds the notable resources that are not exhausted.
 func (x *explainer) explainUsage() {
+	if len(x.Details) > 0 || !x.view.Summary().Ready {
+		x.resources = slices.DeleteFunc(x.resources, func(r resource) bool { return r.minor })
+	}
 	for _, r := range x.resources {
 		if !r.exhausted {
 			x.addDetail(r.Label, r.Text)
