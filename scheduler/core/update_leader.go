@@ -145,7 +145,7 @@ func (p *updatePlanner) inTurn(instances []int) []int {
 	return append(down, rest...)
 }
 
-// canTryRevision reports whether an instance that is not stranded has the tasks of the new revision,
+// canTryRevision reports whether an instance that is not stranded runs the tasks of the new revision,
 // or is going to get them.
 func (p *updatePlanner) canTryRevision() bool {
 	u := p.job.Update
@@ -157,7 +157,8 @@ func (p *updatePlanner) canTryRevision() bool {
 	}
 	for i := range u.To {
 		inst := p.state.Instances[p.slot(i)]
-		if inst.Wanted == Runs && !p.isStranded(i) && SameTasks(p.job.Configs[p.job.revisionOf(inst)], p.job.Configs[u.Revision]) {
+		runs := inst.Wanted == Runs && p.state.hasLiveTask(p.slot(i))
+		if runs && !p.isStranded(i) && SameTasks(p.job.Configs[p.job.revisionOf(inst)], p.job.Configs[u.Revision]) {
 			return true
 		}
 	}

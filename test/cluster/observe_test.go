@@ -300,7 +300,7 @@ func (h *history) handleEvent(e v1.Event, canJudge func(job string) bool) {
 	}
 	for _, change := range e.Changes {
 		h.logLocked("change: %s %s%s %s %s", change.About, change.Job, change.Host, change.Status, change.Message)
-		if change.About == v1.AboutHost && change.Status != v1.HostDrained {
+		if change.About == v1.AboutHost && (change.Status != v1.HostDrained || e.Kind == v1.EventDrained) { // a repeated drain replaces the deadline
 			h.drainChanged[change.Host] = e.At
 		}
 		switch j := h.jobs[change.Job]; {
