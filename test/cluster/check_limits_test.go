@@ -42,8 +42,10 @@ func (h *history) checkCron(j *job) {
 		if run.Due.Equal(due) || (!run.First.IsZero() && !run.First.After(due) && run.Due.After(due)) {
 			runs++
 		}
-		if in := h.intents[j.Key]; in != nil && hasHappened(in.cronPaused, run.Due) && run.Due.Equal(due) && !run.Began.IsZero() {
-			h.failf("%s has run although its schedule is paused", j.Key)
+		in := h.intents[j.Key]
+		wasPaused := in != nil && hasHappened(in.cronPaused, run.Due) && !hasHappened(in.cronResumed, run.Due)
+		if wasPaused && run.Due.Equal(due) && !run.Began.IsZero() {
+			h.failf("%s has run for a time at which its schedule was paused", j.Key)
 		}
 		for _, t := range h.tasks {
 			overlaps := t.Launched.Before(run.Began) && (t.isAlive() || t.ended.After(run.Began))

@@ -38,7 +38,22 @@ func (h *history) recordChoice(e v1.Event, id string, abandon bool) {
 		tasks := h.launched(h.tasks[i].Job, h.tasks[i].Instance)
 		h.choices[key] = &choice{at: e.At, volume: id, abandon: true, wasCurrent: slices.Contains(tasks[len(tasks)-1].Volumes, id)}
 	default: // deleting a volume makes the abandoned ones eligible again
+		if e.Kind == v1.EventVolumeRemoved && !abandon && earlier == nil {
+			h.checkRemoval(h.tasks[i], id)
+		}
 		delete(h.choices, key)
+	}
+}
+
+// checkRemoval checks that a deleted volume, which a task has used, was not the current one of an instance
+// that must run.
+func (h *history) checkRemoval(t *Task, id string) {
+	in, tasks := h.intents[t.Job], h.launched(t.Job, t.Instance)
+	if in == nil || in.update != nil || h.restored || !in.config.Service || len(in.config.Task.Storage) == 0 {
+		return
+	}
+	if inst := in.instances[t.Instance]; inst.mustRun && len(inst.versions) == 1 && slices.Contains(tasks[len(tasks)-1].Volumes, id) {
+		h.failf("volume %s was deleted, although its instance should run", id)
 	}
 }
 

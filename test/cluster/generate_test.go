@@ -103,6 +103,10 @@ var endings = []struct{ part, lines string }{
 	{"cron", "dewar cron start www/prod/c;dewar cron pause www/prod/c;wait 6m;dewar cron resume www/prod/c;wait 5m"},
 	{"volume rm", "dewar job kill KEY;wait 2m;dewar volume rm --yes KEY/INDEX;dewar job rm KEY"},
 	{"restore", "dewar volume create KEY;dewar volume create --all;dewar quota set www --cpu 6"},
+	{"rack: r1", "dewar job create g {service: true, constraints: {rack: r1}} cpu=0.1;wait 7s;dewar job update g {service: true, constraints: {rack: r0}} cpu=0.1"},
+	{"volume rm", "dewar job create g {service: true} cpu=0.1 storage=100MB restart=no exit=2s;wait 20s;dewar volume rm --yes www/prod/g/0;dewar job kill www/prod/g"},
+	{"partition_policy", "dewar quota set www --cpu 0.3;dewar job create h {service: true, tier: preferred} cpu=0.2;dewar job kill www/prod/h;wait 7s;" +
+		"dewar job create i {service: true, tier: preferred} cpu=0.2;dewar job restart www/prod/h"},
 }
 
 // openings are like endings, but come first, while the job is still healthy.

@@ -22,6 +22,7 @@ type intent struct {
 	scheduled        bool        // its cron schedule is certainly in effect
 	restarted        time.Time   // by the last command, unless it has failed or an update has superseded it
 	cronPaused       time.Time
+	cronResumed      time.Time // zero during the pause
 }
 
 type instanceIntent struct {
@@ -96,9 +97,10 @@ func (h *history) recordCommand(e v1.Event, d detail) {
 	case e.Kind == v1.EventCronControlled && d.Action == "pause":
 		in.scheduled = false
 		in.cronPaused = e.At
+		in.cronResumed = time.Time{}
 	case e.Kind == v1.EventCronControlled && d.Action == "resume":
 		in.scheduled = true
-		in.cronPaused = time.Time{}
+		in.cronResumed = e.At
 	case e.Kind == v1.EventKilled && in.config.CronSchedule != "":
 		in.scheduled = false
 	case e.Kind == v1.EventKilled && !d.OnlySchedule:
