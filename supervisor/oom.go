@@ -102,8 +102,8 @@ func (o *oomWatcher) baseline(process string) []int {
 // mayBeOOMKilled reports whether a run's exit may be memory-related: one of its processes was
 // killed, or a memory limit may have been hit.
 func (o *oomWatcher) mayBeOOMKilled(id task.RunID, s *protocol.Status) bool {
-	const kill, killed = 9, 128 + 9 // 128 + signal: how a shell reports a killed child
-	return o.tree != nil && (s.Signal == kill || s.Exit == killed || o.machine.Limits("").RAM > 0 || o.machine.Limits(id.Process).RAM > 0)
+	killed := s.Signal == sigkill || s.Exit == shellKilledStatus
+	return o.tree != nil && (killed || o.machine.Limits("").RAM > 0 || o.machine.Limits(id.Process).RAM > 0)
 }
 
 // oomForRun returns how many of a run's processes were OOM-killed and at which limit, or nil if
@@ -164,7 +164,6 @@ func (o *oomWatcher) attribute(e *machine.Exit) (oomKilled []machine.OOMKilled) 
 // killed, exited like a shell with a killed child, or never started, unless it is known to have
 // outlived the OOM kill for a while. It is always true if an OOM kill kills the whole task.
 func (o *oomWatcher) causedExit(oom *machine.OOM, e *machine.Exit) bool {
-	const survivalTime, shellKilledStatus = int64(time.Second), 128 + sigkill
 	if o.launch.oomKillsTask() || oom.Kills == 0 {
 		return true
 	}
@@ -175,10 +174,25 @@ func (o *oomWatcher) causedExit(oom *machine.OOM, e *machine.Exit) bool {
 	if run.OOMKilled == nil || oom.Kills > run.OOMKilled.Kills {
 		return true
 	}
-	return e.At.Boot-run.OOMKilled.At.Boot < survivalTime && !slices.Contains(e.Signals, sigkill)
+	maxDelay := maxShellExitDelay
+	if e.Signal == sigkill {
+		maxDelay = maxOOMSignalDelay
+	}
+	return time.Duration(e.At.Boot-run.OOMKilled.At.Boot) < maxDelay && !slices.Contains(e.Signals, sigkill)
 }
 
-const sigkill = int(syscall.SIGKILL)
+const (
+	sigkill           = int(syscall.SIGKILL)
+	shellKilledStatus = 128 + sigkill // how a shell reports a killed child
+)
+
+// How long after the record of an OOM kill a run's exit is still attributed to it.
+const (
+	// The main process was not dying when the kill was recorded, so it is unlikely to be the victim.
+	maxOOMSignalDelay = time.Second
+	// A shell exits only after its child has freed its memory, at the task's share of the CPU.
+	maxShellExitDelay = time.Minute
+)
 
 // newKillRecords returns the record of an OOM kill in a live run, unless it is already
 // recorded.
@@ -309,8 +323,11 @@ func isDying(pid int) bool {
 	if err != nil {
 		return true
 	}
-	set, err := status.Mask("SigPnd")
-	return err == nil && set&(1<<(sigkill-1)) != 0
+	// A thread clears its own bit before it starts to exit. The bit of the process stays set.
+	return slices.ContainsFunc([]string{"SigPnd", "ShdPnd"}, func(field string) bool {
+		set, err := status.Mask(field)
+		return err == nil && set&(1<<(sigkill-1)) != 0
+	})
 }
 
 // killWithVictim kills the whole task after an OOM kill in one run, if the task's policy

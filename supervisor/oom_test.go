@@ -145,6 +145,23 @@ func TestSurvivedOOMKillIsNotExitCause(t *testing.T) {
 	f.waitFinished()
 }
 
+// On a busy host, seconds pass between the OOM kill of a shell's child and the shell's exit.
+func TestShellReportsOOMKillLate(t *testing.T) {
+	requireCgroups(t, "memory")
+	p := shellProcess("a", `(`+memoryHogScript+`); status=$?; while [ ! -e over ]; do sleep 0.01; done; exit $status`)
+	p.Resources = &task.Resources{RAM: 32 << 20}
+	f := newFixture(t, taskOf(p))
+	f.start()
+	r := f.waitForOOMKills("a", 1)
+	at := f.lastRun("a").OOMKilled.At
+	f.waitFor("some time has passed", func() bool { return now().Boot-at.Boot > int64(1500*time.Millisecond) })
+	f.write(f.sandbox("over"), "")
+	if e := f.waitForExit(r.RunID); e.OOM == nil || e.OOM.Limit != machine.LevelProcess {
+		t.Errorf("the run exited as %+v, %+v; want an OOM kill at its own limit", e, e.OOM)
+	}
+	f.waitFinished()
+}
+
 // checkReasons checks that the recorded reasons for a process's state contain words.
 func (f *fixture) checkReasons(process string, words ...string) {
 	f.Helper()
