@@ -155,6 +155,8 @@ func (p *planner) shortLanes() []*lane {
 
 func (p *planner) installLane() *lane {
 	l := p.hostLane(installLane, "uid 0, guests with packages", func(pkg *testPackage) bool { return len(pkg.selectTests(needsInstallLane)) > 0 })
+	_, tests := selectAll(p.packages, needsInstallLane)
+	l.run = runPattern(tests)
 	l.env = append(l.env, "DEWAR_LANE="+installLane)
 	l.secondary = true
 	return l
