@@ -60,10 +60,10 @@ type applier struct {
 	vetoes  map[string]string // see Woken
 	changes []Change
 
-	permitted      string // see Permitted
-	leavesUnplaced bool   // see UpdateAdvanced.End
-	unchanged      bool   // see Outcome
-	unproven       bool   // see Outcome
+	permitted     string // see Permitted
+	leavesSkipped bool   // see UpdateAdvanced.End
+	unchanged     bool   // see Outcome
+	unproven      bool   // see Outcome
 }
 
 func (ap *applier) dispatch(e *Event) *RejectedError {

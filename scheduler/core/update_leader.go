@@ -40,8 +40,8 @@ func (p *updatePlanner) plan() {
 	p.findStranded()
 	p.findUnplaced()
 	p.step.Watch = p.placedSinceSkip()
-	if p.givesUpOnUnplaced() {
-		p.step.End = u.IsRollingBack() || p.canTryRevision()
+	if p.givesUpOnSkipped() {
+		p.step.End = u.IsRollingBack() || len(u.Unplaced) == 0 || p.canTryRevision()
 		if !p.step.End { // the instances that were to try the revision are gone
 			p.step.Watch = u.Unplaced[:1]
 		} else if p.skipsHideFailure() {

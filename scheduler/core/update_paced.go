@@ -19,7 +19,7 @@ type UpdateAdvanced struct {
 
 	Unplaced []int `json:"unplaced,omitempty" since:"5"` // the instances in Skip that fit on no host
 	Watch    []int `json:"watch,omitempty" since:"5"`    // instances of Update.Unplaced to put back in flight
-	End      bool  `json:"end,omitempty" since:"5"`      // the update need not wait for Update.Unplaced any longer
+	End      bool  `json:"end,omitempty" since:"5"`      // the update need not wait for skipped instances; see leaderEndsUpdate
 }
 
 // isPaced reports whether the leader chooses the instances of the job's update in progress.
@@ -69,7 +69,7 @@ func (ap *applier) applyUpdateStep(e *UpdateAdvanced) *RejectedError {
 	for _, i := range e.Start {
 		ap.updateInstance(Slot{e.Job, i}, u.targetRevision(i), c.Overlap)
 	}
-	ap.leavesUnplaced = e.End
+	ap.leavesSkipped = e.End
 	if e.Failure != "" {
 		ap.failUpdate(e.Job, e.Failure)
 	} else {

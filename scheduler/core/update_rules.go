@@ -103,7 +103,7 @@ func (ap *applier) advanceUpdate(key Key) {
 	}
 	switch {
 	case !done:
-	case len(u.Unplaced) > 0 && !ap.leavesUnplaced:
+	case ap.leaderEndsUpdate(&u) && !ap.leavesSkipped:
 	case forward:
 		ap.endUpdate(key, RolledForward, "")
 	default:

@@ -86,16 +86,23 @@ func (p *updatePlanner) placementWait() time.Duration {
 	return min(placementTime, time.Duration(p.job.updateConfig().StartTimeout)/2)
 }
 
-// givesUpOnUnplaced reports whether only skipped instances are left, and have had the time to use the
-// capacity that the last step has freed.
-func (p *updatePlanner) givesUpOnUnplaced() bool {
+// leaderEndsUpdate reports whether an update ends only with UpdateAdvanced.End, because a skipped
+// instance may yet be placed, or may hide a failure.
+func (s *State) leaderEndsUpdate(u *Update) bool {
+	mayHideFailure := s.Format >= unplacedFormat && !u.IsRollingBack() && len(u.Skipped) > 0 && u.Failed > u.Accepted
+	return len(u.Unplaced) > 0 || mayHideFailure
+}
+
+// givesUpOnSkipped reports whether only skipped instances are left, and those without a host have had
+// the time to use the capacity that the last step has freed.
+func (p *updatePlanner) givesUpOnSkipped() bool {
 	u, r := p.job.Update, p.rollout
-	if len(u.Unplaced) == 0 || u.Next < len(u.Order) || u.InFlight+len(p.step.Watch) > 0 {
+	if !p.state.leaderEndsUpdate(u) || u.Next < len(u.Order) || u.InFlight+len(p.step.Watch) > 0 {
 		r.lastChance = time.Time{}
 		return false
 	}
 	r.lastChance = cmp.Or(r.lastChance, p.now)
-	return r.hasElapsed(p.now, r.lastChance, p.placementWait())
+	return len(u.Unplaced) == 0 || r.hasElapsed(p.now, r.lastChance, p.placementWait())
 }
 
 // skipsHideFailure reports whether every instance that has tried the new revision has failed, and the

@@ -374,12 +374,16 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 	blocked := (len(u.target.Task.Storage) > 0 || (obeysPolicy && unwell)) && at.Sub(u.began) >= time.Duration(u.StartTimeout)
 	// "If all others fail, it counts toward max_failures" (scheduler.md)
 	untried, anyPassed := 0, false
+	hasStorage := len(u.target.Task.Storage) > 0 // a skipped instance may keep its task, or get one that finds no volume
+	tried := func(t *Task) bool {
+		return t.Launched.After(u.began) && t.Launched.Before(at) && (!hasStorage || hasHappened(t.started, at))
+	}
 	for i := range j.Each {
 		switch {
 		case failed[i]:
-		case slices.ContainsFunc(h.launched(j.Key, i), func(t *Task) bool { return t.Launched.After(u.began) && t.Launched.Before(at) }):
+		case slices.ContainsFunc(h.launched(j.Key, i), tried):
 			anyPassed = true
-		case h.liveTask(j.Key, i) == nil:
+		case h.liveTask(j.Key, i) == nil || hasStorage:
 			untried++
 		}
 	}

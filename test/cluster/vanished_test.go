@@ -119,3 +119,25 @@ func TestUpdateSkipsVanishedVolume(t *testing.T) {
 		})
 	})
 }
+
+func TestVanishedVolumeDoesNotHideFailure(t *testing.T) {
+	Run(t, Config{}, func(t *testing.T, c *Cluster) {
+		file := func(words string) string {
+			return c.JobFile("db", `instances: 2, update_config: {max_failures: 1}, constraints: {host: "limit:1"}, `+Service(words, oneVolume))
+		}
+		c.Dewar("job", "create", "--wait", file("v=1"))
+		first := c.Tasks(dbJob)
+		first[0].Host.Unmount(true)
+		time.Sleep(time.Minute)
+		if output, status := c.TryDewar("job", "update", "--wait", file("v=2 exit=1s")); status != 1 {
+			t.Fatalf("the update exited with status %d, although its only task crashes:\n%s", status, output)
+		}
+		first[0].Host.Mount()
+		c.Dewar("job", "wait", "--ready", dbJob)
+		for _, task := range c.Tasks(dbJob) {
+			if !strings.Contains(version(&task.Spec), "v=1") {
+				t.Errorf("%v runs %q", task, version(&task.Spec))
+			}
+		}
+	})
+}
