@@ -45,9 +45,7 @@ func candidatePorts(l *task.Launch, name string) []string {
 		return nil
 	}
 	p := &l.Task.Processes[i]
-	ports := checkedPorts(p.Checks, l.Ports)
-	ports = append(ports, numberRE.FindAllString(p.Cmdline+" "+strings.Join(p.Argv, " "), -1)...)
-	ports = append(ports, envPorts(p.Env)...)
+	ports := processPorts(p, l.Ports)
 	for _, port := range slices.Sorted(maps.Values(l.Ports)) {
 		ports = append(ports, strconv.Itoa(port))
 	}
@@ -55,6 +53,12 @@ func candidatePorts(l *task.Launch, name string) []string {
 		ports = append(ports, checkedPorts([]task.Check{*l.Task.Check}, l.Ports)...)
 	}
 	return append(ports, envPorts(l.BaseEnv)...)
+}
+
+// processPorts returns the numbers in the definition of a process that may be ports.
+func processPorts(p *task.Process, named map[string]int) []string {
+	command := p.Cmdline + " " + strings.Join(p.Argv, " ")
+	return slices.Concat(checkedPorts(p.Checks, named), numberRE.FindAllString(command, -1), envPorts(p.Env))
 }
 
 // checkedPorts returns the ports that checks connect to. named holds the task's ports.

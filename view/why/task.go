@@ -4,10 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
-	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/view/format"
@@ -61,6 +58,8 @@ func (x *explainer) explainResult() {
 				x.explainOutput(s.Unhealthy.Process, run)
 			}
 			x.addLogsCommand(s.Unhealthy.Process, nil)
+		} else {
+			x.explainCheckedProcess(x.taskCheckTarget())
 		}
 	case machine.FailedByDiskLimit:
 		x.add("rule", "exceeding resources.disk fails the task")
@@ -185,51 +184,6 @@ func (x *explainer) explainFailingProcesses() {
 	}
 	if more := len(failing) - maxFailingProcesses; more > 0 {
 		x.addf("also", `%s failed; run "dewar status %s"`, text.Count(more, "more process"), x.ID)
-	}
-}
-
-// explainChecks explains the checks of a process, or of the task, that are not passing.
-func (x *explainer) explainChecks(process string, checks []machine.CheckState) {
-	unhealthy := false
-	for i := range checks {
-		c := &checks[i]
-		description := taskview.DescribeCheck(machine.CheckID{Process: process, Check: c.Name}, c)
-		if description == "" {
-			continue
-		}
-		x.addCause(description)
-		if c.Judged.Verdict == judge.Unhealthy {
-			unhealthy = true
-			x.add("rule", strings.TrimPrefix(c.Why+"; unhealthy for "+x.since(c.Since), "; "))
-		}
-	}
-	if unhealthy && process != "" && !x.explained[process] {
-		x.explainOutput(process, x.process(process).Last())
-		x.addLogsCommand(process, nil)
-	}
-}
-
-// explainSnoozes lists the snoozes that apply to a process, or all of them if process is "".
-func (x *explainer) explainSnoozes(process string) {
-	s := &x.view.State
-	for _, z := range s.Snoozes {
-		if process == "" || z.Process == process || z.Process == "" && z.Check == "" {
-			remaining := format.Duration(time.Duration(z.Until.Wall - x.now.Wall))
-			x.addf("snoozed", "%s, for another %s, by %s: %s", taskview.SnoozeTarget(z.Process, z.Check), remaining, z.By, z.Reason)
-		}
-	}
-	checks := slices.Clone(s.Checks)
-	for i := range s.Processes {
-		if p := &s.Processes[i]; isLive(p) {
-			checks = append(checks, p.Checks...)
-		}
-	}
-	for _, c := range checks {
-		// Only a snooze file gives its results a reason.
-		if n := len(c.Results); n > 0 && c.Results[n-1].Outcome == judge.Snoozed && c.Results[n-1].Reason != "" {
-			x.add("snoozed", "all checks: "+c.Results[n-1].Reason)
-			return
-		}
 	}
 }
 
