@@ -16,6 +16,7 @@ const (
 	codeMayRecover      messageCode = "may_recover"
 	codeBlocked         messageCode = "blocked"
 	codeInstancesFailed messageCode = "instances_failed"
+	codeNonePassed      messageCode = "none_passed"
 	codePinnedToDrain   messageCode = "pinned_to_drain"
 	codePinnedToLost    messageCode = "pinned_to_lost"
 	codeOnWatch         messageCode = "on_watch"
@@ -33,6 +34,7 @@ var messageTexts = map[messageCode]string{
 	codeMayRecover:      "the task was serving less than %v ago and may recover, and the sla_policy requires %v of %v instances (listed: %v)",
 	codeBlocked:         "no instance could be stopped within %v (start_timeout): %v",
 	codeInstancesFailed: "%v failed",
+	codeNonePassed:      "%v failed, %v could not run, and none passed",
 	codePinnedToDrain:   "instance %v has its volume on %v, which is drained, so it could not start again",
 	codePinnedToLost:    "instance %v has its volume on %v, which is unreachable, so it could not start again",
 	codeOnWatch:         "the new task of instance %v has not passed its watch (overlap)",

@@ -45,7 +45,7 @@ func (p *updatePlanner) plan() {
 		if !p.step.End { // the instances that were to try the revision are gone
 			p.step.Watch = u.Unplaced[:1]
 		} else if p.skipsHideFailure() {
-			p.step.Failure = codeInstancesFailed.with(text.Count(u.Failed, "instance"))
+			p.step.Failure = codeNonePassed.with(text.Count(u.Failed, "instance"), len(u.Skipped))
 		}
 	}
 	switch {

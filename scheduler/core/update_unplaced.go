@@ -111,7 +111,27 @@ func (p *updatePlanner) skipsHideFailure() bool {
 	u := p.job.Update
 	tried := slices.DeleteFunc(slices.Clone(u.Order), func(i int) bool { return i >= u.To })
 	allFailed := u.Failed > u.Accepted && u.Failed >= len(tried)
-	return !u.IsRollingBack() && allFailed && u.tooManyFailed(p.job.updateConfig().MaxFailures-len(u.Skipped))
+	if u.IsRollingBack() || !allFailed || p.revisionWorks() {
+		return false
+	}
+	return u.tooManyFailed(p.job.updateConfig().MaxFailures - len(u.Skipped))
+}
+
+// revisionWorks reports whether a task of the new revision has been ready for watch. It may have
+// started before the update, or have recovered since its instance failed.
+func (p *updatePlanner) revisionWorks() bool {
+	target := p.job.Configs[p.job.Update.Revision]
+	watch := time.Duration(p.job.updateConfig().Watch)
+	for i := range p.job.Update.To {
+		t := p.state.ServingTask(p.slot(i))
+		if !p.state.meetsWatchCondition(t) || !SameTasks(p.state.Config(t), target) {
+			continue
+		}
+		if p.now.Sub(t.Since()) >= watch {
+			return true
+		}
+	}
+	return false
 }
 
 // onlyPreviousFits reports whether the new revision is what keeps an instance from being placed.

@@ -130,7 +130,10 @@ func TestVanishedVolumeDoesNotHideFailure(t *testing.T) {
 		first[0].Host.Unmount(true)
 		time.Sleep(time.Minute)
 		if output, status := c.TryDewar("job", "update", "--wait", file("v=2 exit=1s")); status != 1 {
-			t.Fatalf("the update exited with status %d, although its only task crashes:\n%s", status, output)
+			t.Fatalf("the update whose only task crashes exited with status %d:\n%s", status, output)
+		}
+		if status := c.Dewar("update", "status", dbJob); !strings.Contains(status, "1 could not run, and none passed") {
+			t.Errorf("update status printed:\n%s", status)
 		}
 		first[0].Host.Mount()
 		c.Dewar("job", "wait", "--ready", dbJob)
@@ -138,6 +141,24 @@ func TestVanishedVolumeDoesNotHideFailure(t *testing.T) {
 			if !strings.Contains(version(&task.Spec), "v=1") {
 				t.Errorf("%v runs %q", task, version(&task.Spec))
 			}
+		}
+	})
+}
+
+// An instance that already runs the new version shows that it works.
+func TestSkippedInstanceDoesNotFailWorkingVersion(t *testing.T) {
+	Run(t, Config{}, func(t *testing.T, c *Cluster) {
+		file := func(words string) string {
+			return c.JobFile("db", `instances: 3, update_config: {max_failures: 1}, constraints: {host: "limit:1"}, `+Service(words, oneVolume))
+		}
+		c.Dewar("job", "create", "--wait", file("v=1"))
+		first := c.Tasks(dbJob)
+		next := file("v=2 exit=1s on=" + first[1].Host.Name)
+		c.Dewar("job", "update", "--wait", next, dbJob+"/0")
+		first[2].Host.Unmount(true)
+		time.Sleep(time.Minute)
+		if output := c.Dewar("job", "update", "--wait", next); !strings.Contains(output, "ROLLED_FORWARD, 1 failed, skipped instance 2") {
+			t.Errorf("the update printed:\n%s", output)
 		}
 	})
 }
