@@ -78,6 +78,11 @@ func (r *Reader) Next() ([]byte, error) {
 		return nil, fmt.Errorf("read journal: %w", err)
 	}
 	if err := r.checkCurrent(); err != nil {
+		// The writer may have appended between the read and the replacement.
+		if payload, readErr := r.scan.next(); readErr == nil {
+			return payload, nil
+		}
+		r.scan.discardBuffer()
 		return nil, err
 	}
 	if invalid == nil {

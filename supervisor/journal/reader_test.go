@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 
 	"github.com/dewarhq/dewar/test/needs"
@@ -267,4 +268,34 @@ func TestRecordAppendedAfterEOF(t *testing.T) {
 	if payload, err := r.Next(); string(payload) != "first" {
 		t.Errorf("Next() = %q, %v; want the first record", payload, err)
 	}
+}
+
+// interruptedReader calls afterRead after each read.
+type interruptedReader struct {
+	io.ReaderAt
+	afterRead func()
+}
+
+func (r interruptedReader) ReadAt(p []byte, off int64) (int, error) {
+	defer r.afterRead()
+	return r.ReaderAt.ReadAt(p, off)
+}
+
+// The writer appends and replaces the journal just after the reader has reached its end.
+func TestReaderGetsRecordsBeforeReplacement(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "journal")
+	j, _ := mustOpen(t, path, Options{})
+	r := mustReader(t, path)
+	want := payloads(3)
+	r.scan.src = interruptedReader{r.src, sync.OnceFunc(func() {
+		mustAppend(t, j, want...)
+		if err := os.Rename(path, path+".old"); err != nil {
+			t.Fatal(err)
+		}
+	})}
+	got, err := drain(r)
+	if !errors.Is(err, ErrReplaced) {
+		t.Errorf("got %v, want ErrReplaced", err)
+	}
+	checkPayloads(t, got, want)
 }
