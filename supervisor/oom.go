@@ -174,9 +174,9 @@ func (o *oomWatcher) causedExit(oom *machine.OOM, e *machine.Exit) bool {
 	if run.OOMKilled == nil || oom.Kills > run.OOMKilled.Kills {
 		return true
 	}
-	maxDelay := maxShellExitDelay
-	if e.Signal == sigkill {
-		maxDelay = maxOOMSignalDelay
+	maxDelay := maxOOMExitDelay
+	if e.Signal != sigkill && run.StoppedFor() == "" { // a shell that is being stopped may kill its child itself
+		maxDelay = maxShellExitDelay
 	}
 	return time.Duration(e.At.Boot-run.OOMKilled.At.Boot) < maxDelay && !slices.Contains(e.Signals, sigkill)
 }
@@ -188,8 +188,7 @@ const (
 
 // How long after the record of an OOM kill a run's exit is still attributed to it.
 const (
-	// The main process was not dying when the kill was recorded, so it is unlikely to be the victim.
-	maxOOMSignalDelay = time.Second
+	maxOOMExitDelay = time.Second
 	// A shell exits only after its child has freed its memory, at the task's share of the CPU.
 	maxShellExitDelay = time.Minute
 )
