@@ -43,9 +43,9 @@ func (x *explainer) explainCheckedProcess(name string) {
 	}
 }
 
-// taskCheckTarget names the process that the task's check probes: the only one that names the
-// check's port, or else the only one that has not completed. It returns "" if that is unclear, or
-// if a failure or a check of that process shows its output anyway.
+// taskCheckTarget names the process that the task's check probes: of those that have not
+// completed, the only one, or the only one that names the check's port. It returns "" if that is
+// unclear, or if a failure or a check of that process shows its output anyway.
 func (x *explainer) taskCheckTarget() string {
 	l := x.view.Launch
 	if l == nil || l.Task.Check == nil {
@@ -56,12 +56,12 @@ func (x *explainer) taskCheckTarget() string {
 	var targets, unfinished []*machine.ProcessState
 	for _, definition := range l.Task.Processes {
 		p := x.process(definition.Name)
-		switch {
-		case p == nil || p.Final:
-		case slices.ContainsFunc(processPorts(&definition, l.Ports), isChecked):
+		if p == nil || p.Final || (p.Last() != nil && p.Last().State == machine.RunSuccess) {
+			continue
+		}
+		unfinished = append(unfinished, p)
+		if slices.ContainsFunc(processPorts(&definition, l.Ports), isChecked) {
 			targets = append(targets, p)
-		case p.Last() == nil || p.Last().State != machine.RunSuccess:
-			unfinished = append(unfinished, p)
 		}
 	}
 	if len(targets) == 0 {
