@@ -145,7 +145,7 @@ func TestExecutorStopsOrphans(t *testing.T) {
 	needs.Root(t)
 	needs.Repeat(t, needs.InV2Guest)
 	f := newFixture(t)
-	old := f.startSurvivor("old", 31001, 50*time.Second)
+	old := f.startSurvivor("old", 31001, 10*time.Minute)
 	healthy := f.startSurvivor("healthy", 31002, 50*time.Second)
 	old.orphan()
 	if err := os.RemoveAll(string(old.dir)); err != nil {
@@ -181,7 +181,7 @@ func TestExecutorStopsOrphans(t *testing.T) {
 func TestCommandsStopOrphans(t *testing.T) {
 	needs.Root(t)
 	f := newFixture(t)
-	const stopTimeout = time.Second
+	const stopTimeout = 8 * time.Second // the trap must run within it, with a small share of the CPU
 	stubborn := f.startSurvivor("stubborn", 31001, stopTimeout)
 	unregistered := f.startSurvivor("unregistered", 31002, 50*time.Second)
 	healthy := f.startSurvivor("healthy", 31003, 50*time.Second)

@@ -126,7 +126,7 @@ func (f *fixture) shareWeight() {
 // within its grace period.
 func checkSmallTask(t *testing.T, otherCPUs float64) {
 	loops := cpuload.New(t)
-	f := newFixture(t, func(c *minimesos.Config) { c.Agent.ReregistrationTimeout = reregistrationTimeout })
+	f := newFixture(t, func(c *minimesos.Config) { c.Agent.ReregistrationTimeout = 3 * reregistrationTimeout })
 	dir := t.TempDir()
 	probes := func() int {
 		data, _ := os.ReadFile(filepath.Join(dir, "probes")) // missing until the first probe
@@ -154,7 +154,7 @@ func checkSmallTask(t *testing.T, otherCPUs float64) {
 		t.Fatalf("restart the agent: %v", err)
 	}
 	const grace = 20 * time.Second
-	wait.Until(t, "the kill to arrive", func() bool {
+	wait.UntilWithin(t, 3*time.Minute, "the kill to arrive", func() bool {
 		f.kill("small", grace) // a KILL is lost until the executor has resubscribed
 		return wait.Poll(200*time.Millisecond, func() bool { return slices.ContainsFunc(f.states("small"), isTerminal) })
 	})

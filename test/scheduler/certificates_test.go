@@ -70,9 +70,9 @@ func TestBadRenewalOfSchedulerCertificates(t *testing.T) {
 	user.env = append(user.env, "DEWAR_CA_FILE="+files.CAFile, "DEWAR_SCHEDULER="+strings.Join(c.URLs, ","))
 	checkWarning := func(warning string) {
 		t.Helper()
-		if status := user.dewar(0, "cluster", "status"); strings.Count(status, warning) != 3 {
-			t.Errorf("want %q for each node:\n%s", warning, status)
-		}
+		c.waitFor(warning+" for each node", func() bool { // the status omits a node that responds late
+			return strings.Count(user.dewar(0, "cluster", "status"), warning) == 3
+		})
 	}
 	checkWarning("the certificate expires at")
 	checkWarning("the CA certificate expires at")

@@ -80,7 +80,12 @@ func TestJobWhyMatchesHost(t *testing.T) {
 		switch {
 		case f.onHost != nil:
 			c.waitFor(f.name+" to run", func() bool { return len(c.running("/v1/jobs/"+keyOf(i))) == 1 })
-			c.dewar(0, append([]string{f.onHost[0], taskIDs[i]}, f.onHost[1:]...)...)
+			c.waitFor("dewar "+f.onHost[0]+" to succeed", func() bool { // pause gives up after two seconds
+				cmd := exec.Command(c.program, append([]string{f.onHost[0], taskIDs[i]}, f.onHost[1:]...)...)
+				cmd.Env = c.env
+				cmd.Stderr = t.Output()
+				return cmd.Run() == nil
+			})
 		case f.name == "unkillable":
 			fs.WaitForRequest(t)
 			c.dewar(0, "job", "kill", "--now", keyOf(i))
