@@ -13,7 +13,16 @@ func (v *View) Label() string { return filepath.Base(string(v.Dir)) }
 // Metrics passes the task's metrics to report. An error means that some cgroup metrics could
 // not be read; all others are still reported. cache may be nil.
 func (v *View) Metrics(report metrics.Report, cache metrics.UsageCache) error {
-	t := metrics.Task{ID: v.Label(), State: &v.State, Health: v.Health, Now: Now().Boot, Finished: v.Finished(), Supervised: !v.Finished() && !v.Unsupervised(), Cache: cache, Report: report}
+	t := metrics.Task{
+		ID:         v.Label(),
+		State:      &v.State,
+		Health:     v.Health,
+		Now:        Now().Boot,
+		Finished:   v.Finished(),
+		Supervised: !v.Finished() && !v.Unsupervised(),
+		Cache:      cache,
+		Report:     report,
+	}
 	t.ReportInfo(v.Launch)
 	t.ReportState()
 	notTask := errors.Is(v.Quarantine, ErrNotTask)

@@ -65,7 +65,11 @@ func formatFootprints(all []taskFootprint, locations taskdir.Locations) string {
 	var total int64
 	for _, f := range all {
 		total += f.Total
-		rows = append(rows, []string{f.ID, string(f.State), format.Size(f.Total), format.Size(f.Logs), format.Size(f.Deleted), format.Size(f.Volumes), fmt.Sprint(f.Inodes), f.Directory})
+		rows = append(rows, []string{
+			f.ID, string(f.State),
+			format.Size(f.Total), format.Size(f.Logs), format.Size(f.Deleted), format.Size(f.Volumes),
+			fmt.Sprint(f.Inodes), f.Directory,
+		})
 		if f.Error != "" {
 			notes += fmt.Sprintf("! %s: not all files were counted: %s\n", f.ID, text.Printable(f.Error))
 		}

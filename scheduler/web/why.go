@@ -38,7 +38,10 @@ func (req *pageRequest) explainJob(key core.Key, instance int, tasks []*core.Tas
 	why := req.why(key, instance)
 	why.Instances = slices.DeleteFunc(why.Instances, func(i v1.WhyInstance) bool {
 		status := core.Status(i.Status)
-		return instance == service.AllInstances && !i.CrashLoop && !jobs.IsUnkillable(&i) && service.SeverityOf(status) < service.SeverityWaiting && status != core.TaskRunning // a running instance is listed if its replacement is blocked
+		failing := i.CrashLoop || jobs.IsUnkillable(&i)
+		// A running instance is listed if its replacement is blocked.
+		waiting := service.SeverityOf(status) >= service.SeverityWaiting || status == core.TaskRunning
+		return instance == service.AllInstances && !failing && !waiting
 	})
 	why.Details = nil // the page shows the update with its controls
 	why.Stale = nil   // and this in its header
