@@ -109,6 +109,7 @@ func (x *explainer) explainActive() {
 	}
 	x.explainExhausted(labelMemory) // last, because a process can work well close to this limit
 	if len(x.Causes) == causes {
+		x.Healthy = x.Cause == ""
 		x.addCause(x.describeHealthy())
 	}
 	x.explainRestartBudget("")

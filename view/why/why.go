@@ -25,6 +25,8 @@ type Explanation struct {
 	Problems []string        `json:"trouble"` // supervision problems
 	Causes   []string        `json:"causes"`  // the most direct cause first
 	Tails    []taskview.Tail `json:"tails"`   // the last output of failed runs
+
+	Healthy bool `json:"-"` // the task is active, and Cause only counts its processes
 }
 
 // Detail is a labeled fact that supports or follows from the cause.
