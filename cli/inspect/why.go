@@ -72,9 +72,13 @@ func (o *whyOptions) explainFailing() error {
 	if err != nil {
 		return err
 	}
+	anyActive := slices.ContainsFunc(all, func(s taskview.Status) bool { return s.State == machine.Active })
 	failing := slices.DeleteFunc(taskview.WithoutSuperseded(all), func(s taskview.Status) bool { return !needsAttention(s) })
 	if len(failing) == 0 {
 		o.io.Logf("no failing tasks")
+		if anyActive {
+			o.io.Logf("if you suspect a leak, %s", why.LeakAdvice())
+		}
 		return nil
 	}
 	slices.SortStableFunc(failing, taskview.WorstFirst)

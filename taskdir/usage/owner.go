@@ -17,8 +17,14 @@ import (
 // Sockets lists the PIDs that use each port of this host. A PID is 0 if the caller may not inspect
 // that process, and is then last.
 type Sockets struct {
-	Listeners map[int][]int
-	Clients   map[int][]int // connected to the port from this host
+	Listeners   map[int][]int
+	Connections []Connection
+}
+
+// Connection is a connection to a port from this host. Server is 0 until it has been accepted.
+type Connection struct {
+	Port           int
+	Client, Server int // PIDs
 }
 
 // ReadSockets reads the caller's network namespace. network is "tcp", or "inet" to include UDP.
@@ -31,14 +37,20 @@ func ReadSockets(network string) (Sockets, error) {
 		return Sockets{}, fmt.Errorf("list sockets: %w", err)
 	}
 	slices.SortFunc(sockets, func(a, b psnet.ConnectionStat) int { return int(b.Pid - a.Pid) })
-	all := Sockets{Listeners: map[int][]int{}, Clients: map[int][]int{}}
-	add := func(pids map[int][]int, port, pid int) { pids[port] = slices.Compact(append(pids[port], pid)) }
+	all := Sockets{Listeners: map[int][]int{}}
+	pair := func(local, remote psnet.Addr) int { return int(local.Port<<16 | remote.Port) }
+	pids := make(map[int]int) // by pair of ports
 	for _, s := range sockets {
-		switch {
+		switch port := int(s.Laddr.Port); {
 		case s.Status == "LISTEN" || (s.Type == unix.SOCK_DGRAM && s.Raddr.Port == 0):
-			add(all.Listeners, int(s.Laddr.Port), int(s.Pid))
+			all.Listeners[port] = slices.Compact(append(all.Listeners[port], int(s.Pid)))
 		case s.Raddr.IP == s.Laddr.IP:
-			add(all.Clients, int(s.Raddr.Port), int(s.Pid))
+			pids[pair(s.Laddr, s.Raddr)] = int(s.Pid)
+		}
+	}
+	for _, s := range sockets {
+		if port := int(s.Raddr.Port); s.Raddr.IP == s.Laddr.IP && len(all.Listeners[port]) > 0 {
+			all.Connections = append(all.Connections, Connection{Port: port, Client: int(s.Pid), Server: pids[pair(s.Raddr, s.Laddr)]})
 		}
 	}
 	return all, nil

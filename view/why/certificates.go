@@ -4,7 +4,6 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"regexp"
-	"slices"
 	"time"
 
 	"github.com/dewarhq/dewar/taskdir"
@@ -13,18 +12,27 @@ import (
 
 var tlsErrorRE = regexp.MustCompile(`(?i)(ssl|tls|x509|cert).*(handshake|verif|expired)`)
 
-// explainCertificates reports the expired certificates among the files that v was launched with,
-// if the output has a TLS error. v is the failing task or a peer.
-func (x *explainer) explainCertificates(o output, v *taskdir.View) {
-	isTLSError := func(l taskdir.Line) bool { return tlsErrorRE.MatchString(l.Text) }
+// explainCertificates reports the expired certificates among the files that v was launched with
+// or names, if there is a TLS error. v is the failing task or a peer.
+func (x *explainer) explainCertificates(f *failure, v *taskdir.View) {
 	// A proxy logs the error once and then keeps logging requests, so old lines count.
-	if v.Launch == nil || !slices.ContainsFunc(slices.Concat(o.streams...), isTLSError) {
+	if !tlsErrorRE.MatchString(f.errors + f.log) {
 		return
 	}
-	for _, f := range v.Launch.Task.Files {
-		if expiry := certificateExpiry(f.Content); !expiry.IsZero() && expiry.Before(o.end) {
-			age := format.Duration(time.Unix(0, x.now.Wall).Sub(expiry))
-			x.addf("warning", "the certificate %s that task %s was launched with expired %s ago", f.Path, v.ID, age)
+	seen := make(map[string]bool)
+	check := func(name, content string) {
+		if expiry := certificateExpiry(content); !seen[content] && !expiry.IsZero() && expiry.Before(f.end) {
+			x.addf("warning", "the certificate %s of task %s expired %s ago", name, v.ID, format.Duration(time.Unix(0, x.now.Wall).Sub(expiry)))
+		}
+		seen[content] = true
+	}
+	for _, file := range v.Launch.Task.Files {
+		check(file.Path, file.Content)
+	}
+	definition := definitionText(v)
+	for i := range v.State.Processes {
+		for _, path := range namedPaths(v, v.State.Processes[i].Name, definition) {
+			check(path, readNamedFile(v, path))
 		}
 	}
 }

@@ -10,5 +10,5 @@
 // The text is built from the facts in a taskdir.View. Sentences stored in the journal are shown
 // as they are, and are never parsed. To diagnose common errors in a process's output, the
 // package also reads the logs and inspects the host's sockets and file systems, the task's
-// resource usage, and the tasks that it connects to. It opens no connections.
+// resource usage and locks, and the tasks that it connects to. It opens no connections.
 package why

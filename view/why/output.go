@@ -83,20 +83,30 @@ func (x *explainer) readLog(id task.RunID, stream taskdir.Stream) []taskdir.Line
 // readLogFile returns the last lines and the size of one file of a log; inode 0 is the newest. If
 // the lines are the whole file, older is the inode of the file before it, if any.
 func (x *explainer) readLogFile(id task.RunID, stream taskdir.Stream, inode uint64) (lines []taskdir.Line, size int64, older uint64) {
-	f, err := taskdir.OpenLogFile(x.view.Dir, id, stream, inode)
-	if err != nil {
+	f, size := x.openLog(x.view.Dir, id, stream, inode)
+	if f == nil {
 		return nil, 0, 0
 	}
 	defer f.Close()
-	info, err := f.Stat()
-	if err != nil || !x.mayRead(info) {
-		return nil, 0, 0
-	}
 	lines, _ = f.Around(math.MaxInt64, maxReadLines-1, 0)
 	if len(lines) == 0 || lines[0].Offset == 0 {
 		older = f.Older
 	}
-	return lines, info.Size(), older
+	return lines, size, older
+}
+
+// openLog returns one file of a log and its size, or nil if it cannot or may not be read.
+func (x *explainer) openLog(dir task.Dir, id task.RunID, stream taskdir.Stream, inode uint64) (*taskdir.TextFile, int64) {
+	f, err := taskdir.OpenLogFile(dir, id, stream, inode)
+	if err != nil {
+		return nil, 0
+	}
+	info, err := f.Stat()
+	if err != nil || !x.mayRead(info) {
+		f.Close()
+		return nil, 0
+	}
+	return f, info.Size()
 }
 
 func storedLines(stream taskdir.Stream, stored string, at time.Time) (lines []taskdir.Line) {
@@ -148,12 +158,16 @@ func lastLines(lines []taskdir.Line, n int) []taskdir.Line {
 	}
 	lines = slices.Clone(lines[from:to])
 	for i, line := range texts[from:to] {
-		if len(line) > maxLineBytes {
-			line = strings.ToValidUTF8(line[:maxLineBytes], "") + "…"
-		}
-		lines[i].Text = text.Printable(line)
+		lines[i].Text = printableLine(line)
 	}
 	return lines
+}
+
+func printableLine(line string) string {
+	if len(line) > maxLineBytes {
+		line = strings.ToValidUTF8(line[:maxLineBytes], "") + "…"
+	}
+	return text.Printable(line)
 }
 
 // addOutput adds the last lines of each stream, with the age of those that are old.
@@ -165,6 +179,7 @@ func (x *explainer) addOutput(o output) {
 	for _, lines := range o.streams {
 		var texts []string
 		for _, l := range lastLines(lines, maxShownLines) {
+			x.shown[lineKind(l.Text)] = true
 			if age := o.end.Sub(l.At); !o.isFinal(l) || age > maxExitDelay {
 				l.Text += "  [" + format.Duration(age) + reference
 			}
@@ -177,8 +192,13 @@ func (x *explainer) addOutput(o output) {
 	}
 }
 
-// addTails adds the output of a run to Explanation.Tails.
+// addTails adds the output of a run to Explanation.Tails, unless it is there.
 func (x *explainer) addTails(o output) {
+	for _, t := range x.Tails {
+		if t.Process == o.id.Process && t.Run == o.id.Run {
+			return
+		}
+	}
 	for _, lines := range o.streams {
 		tail := taskview.Tail{Process: o.id.Process, Run: o.id.Run, Stream: lines[0].Stream}
 		for _, l := range lastLines(lines, maxTailLines) {

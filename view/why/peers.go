@@ -3,100 +3,186 @@ package why
 import (
 	"fmt"
 	"maps"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/taskdir/usage"
 	"github.com/dewarhq/dewar/view/taskview"
 )
 
-// Limits on lookups of a process's task, each of which reads all active tasks.
 const (
-	maxPeerPorts = 4
-	maxClients   = 8
+	maxPeerPorts    = 4  // of other tasks
+	maxClients      = 6  // shown per port
+	maxOwnerLookups = 32 // each reads all active tasks
+)
+
+var (
+	refusedRE = regexp.MustCompile(`(?i)conn(ection )?refused`)
+	titleRE   = regexp.MustCompile(`^[\w-]+: [^\x00]*`) // as set by setproctitle; arguments may hold secrets
 )
 
 // loopbackPortRE matches "localhost:5432", "('127.0.0.1', 5432)" and "-h localhost -p 5432".
 var loopbackPortRE = regexp.MustCompile(`(?:localhost|127\.0\.0\.1|\[::1\])(?:[\s:,'"=-]|p|port){1,12}(\d{2,5})\b`)
 
-// explainPeers adds the state of the other tasks on this host that a failing task is connected to,
-// or whose address is in the definition or the last output of its failing process.
-func (x *explainer) explainPeers(o output) {
+// explainPeers follows the local ports that a failing task listens on, is connected to or names,
+// and adds who serves them and who else uses them.
+func (x *explainer) explainPeers(f *failure) {
 	v := x.view
-	if v.Shim == 0 || v.Finished() || v.Launch == nil || hasPrivateNetwork(v) {
+	if v.Shim == 0 || hasPrivateNetwork(v) {
 		return
 	}
 	sockets, err := usage.ReadSockets("tcp")
 	if err != nil {
 		return // the explanation is valid without peers
 	}
+	own := make(map[int]bool)
 	members, _ := proc.Descendants([]int{v.Shim}, 0) // on error, only mentioned ports are found
-	isOwn := func(pid int) bool {
-		return slices.ContainsFunc(members, func(s proc.Stat) bool { return s.Pid == pid })
+	for _, s := range members {
+		own[s.Pid] = true
 	}
-	mentioned := mentionedPorts(definitionText(v, o.id.Process) + "\n" + strings.Join(o.finalLines(maxTailLines), "\n"))
-	var ports []int
-	for _, port := range slices.Sorted(maps.Keys(sockets.Listeners)) {
-		used := mentioned[port] || slices.ContainsFunc(sockets.Clients[port], isOwn)
-		if used && !slices.ContainsFunc(sockets.Listeners[port], isOwn) {
-			ports = append(ports, port)
+	defined := mentionedPorts(f.definition)
+	used := mentionedPorts(f.definition + "\n" + f.errors)
+	for _, c := range sockets.Connections {
+		if own[c.Client] {
+			used[c.Port] = true
 		}
 	}
-	for _, port := range ports[:min(len(ports), maxPeerPorts)] {
-		if peer := otherTaskOf(v, sockets.Listeners[port][0]); peer != nil {
-			x.explainPeer(o, peer, port)
-			x.explainClients(peer, port, slices.DeleteFunc(sockets.Clients[port], isOwn))
+	for port, pids := range sockets.Listeners {
+		if own[pids[0]] {
+			used[port] = true
 		}
+	}
+	served := servedPorts(v.Launch)
+	refused := refusedRE.MatchString(f.final)
+	var listening []string
+	peers := 0
+	for _, port := range slices.Sorted(maps.Keys(used)) {
+		switch pids := sockets.Listeners[port]; {
+		case len(pids) > 0 && own[pids[0]]:
+			if slices.Contains(f.pids, pids[0]) {
+				listening = append(listening, strconv.Itoa(port))
+			}
+			x.explainClients(&sockets, port, true)
+		case peers == maxPeerPorts:
+		case len(pids) > 0:
+			peers++
+			owner := x.findOwner(pids[0])
+			if owner.PID != 0 && slices.Contains(served, strconv.Itoa(port)) {
+				x.addf("port", "%d is in use by %s", port, owner)
+			}
+			if owner.Task != nil && owner.Task.Dir != v.Dir {
+				x.explainPeer(f, owner.Task, port)
+				x.explainClients(&sockets, port, owner.Task.Launch.Job.Role == v.Launch.Job.Role)
+			}
+		case slices.Contains(served, strconv.Itoa(port)):
+		case refused || (defined[port] && len(f.pids) > 0): // logs also have the ports of clients
+			peers++
+			x.explainClosedPort(f, port, refused && defined[port] && len(f.pids) > 0)
+		}
+	}
+	if len(listening) > 0 && refusedRE.MatchString(x.Cause) {
+		x.addf("port", "%s listens on %s", f.process, taskview.AbbreviateList(listening))
 	}
 }
 
-// explainPeer adds the state of the task that listens on a port. Notifications include the
+// explainClosedPort adds the newest task that was meant to listen on a port. Without one, the port
+// is named only if it is suspect: an exited process may have been its server.
+func (x *explainer) explainClosedPort(f *failure, port int, suspect bool) {
+	var peer *taskdir.View
+	views, _ := locationsAround(x.view).List() // on error, only the port is named
+	for _, v := range views {
+		if v.Launch == nil || v.Launch.Task.Name == x.view.Launch.Task.Name || !slices.Contains(servedPorts(v.Launch), strconv.Itoa(port)) {
+			continue
+		}
+		if peer == nil || v.Launch.Launched > peer.Launch.Launched {
+			peer = v
+		}
+	}
+	if peer != nil || suspect {
+		x.addf("port", "nothing listens on %d, which this task names", port)
+	}
+	if peer != nil {
+		x.explainPeer(f, peer, port)
+	}
+}
+
+// explainPeer adds the state of the task that serves a port. Notifications include the
 // explanation, so a task of another user or role is only named.
-func (x *explainer) explainPeer(o output, peer *taskdir.View, port int) {
+func (x *explainer) explainPeer(f *failure, peer *taskdir.View, port int) {
 	heading := fmt.Sprintf("port %d of task %s", port, peer.ID)
 	if own := x.view.Launch; peer.Launch.User != own.User || peer.Launch.Job.Role != own.Job.Role {
 		x.addDetail("uses", fmt.Sprintf(`%s; run "dewar why %s"`, heading, peer.ID))
 		return
 	}
 	x.addDetail("uses", heading+": "+explainAlone(peer, "", true, x.mayRead).Cause)
-	x.explainCertificates(o, peer)
+	x.explainCertificates(f, peer)
+	if peer.Summary().Ready {
+		x.explainOnset(peer)
+	} else {
+		x.addDetail("next", fmt.Sprintf(`run "dewar why %s"`, peer.ID))
+	}
 }
 
-// explainClients names the other tasks that are connected to a peer, because they may hold its
-// locks or its connections.
-func (x *explainer) explainClients(peer *taskdir.View, port int, pids []int) {
-	var ids []string
-	for _, pid := range pids[:min(len(pids), maxClients)] {
-		if client := otherTaskOf(peer, pid); client != nil && !slices.Contains(ids, client.ID) {
-			ids = append(ids, client.ID)
+// explainClients names the processes that are connected to a port, because they may hold the
+// server's locks or use up its connections. A server with a process for each connection often
+// shows the connection's state in the title of that process.
+func (x *explainer) explainClients(sockets *usage.Sockets, port int, withTitles bool) {
+	type client struct {
+		name, title string
+		count       int
+	}
+	var clients []client
+	index := make(map[string]int)
+	for _, c := range sockets.Connections {
+		if c.Port != port || c.Client == 0 {
+			continue
+		}
+		owner := x.findOwner(c.Client)
+		if isDewar(owner) {
+			continue
+		}
+		name := owner.String()
+		if owner.Task != nil {
+			name = owner.Process + " in task " + owner.Task.ID
+		}
+		title := ""
+		if withTitles && !slices.Contains(sockets.Listeners[port], c.Server) {
+			cmdline, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", c.Server)) // it may have exited
+			title = strings.TrimSpace(titleRE.FindString(string(cmdline)))
+		}
+		key := name + lineKind(title)
+		if _, ok := index[key]; !ok {
+			index[key] = len(clients)
+			clients = append(clients, client{name: name, title: title})
+		}
+		clients[index[key]].count++
+	}
+	for _, c := range clients[:min(len(clients), maxClients)] {
+		if c.title != "" {
+			c.title = fmt.Sprintf(", served by %q", c.title)
+		}
+		x.addDetail("client", fmt.Sprintf("%s has %s to port %d%s", c.name, text.Count(c.count, "connection"), port, c.title))
+	}
+}
+
+// findOwner returns the owner of a process, with only its PID if that is unknown.
+func (x *explainer) findOwner(pid int) *usage.Owner {
+	if owner := x.owners[pid]; owner != nil {
+		return owner
+	}
+	if len(x.owners) < maxOwnerLookups {
+		if owner, err := usage.FindOwner(locationsAround(x.view), pid); err == nil {
+			x.owners[pid] = &owner
+			return &owner
 		}
 	}
-	if len(ids) > 0 {
-		x.addDetail("shared", fmt.Sprintf("port %d also has connections from %s", port, taskview.AbbreviateList(ids)))
-	}
-}
-
-// otherTaskOf returns the task of a process, or nil if that is unknown or v.
-func otherTaskOf(v *taskdir.View, pid int) *taskdir.View {
-	owner, err := usage.FindOwner(locationsAround(v), pid)
-	if err != nil || owner.Task == nil || owner.Task.Dir == v.Dir {
-		return nil
-	}
-	return owner.Task
-}
-
-// definitionText returns the command and environment of a process, and the files of its task.
-func definitionText(v *taskdir.View, process string) string {
-	p := taskview.Definition(v, process)
-	parts := slices.AppendSeq([]string{p.Cmdline, strings.Join(p.Argv, " ")}, maps.Values(p.Env))
-	for _, f := range v.Launch.Task.Files {
-		parts = append(parts, f.Content)
-	}
-	return strings.Join(parts, ";")
+	return &usage.Owner{PID: pid, Command: "unknown"}
 }
 
 // mentionedPorts returns the ports of the loopback addresses in text.

@@ -5,8 +5,10 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -27,7 +29,7 @@ func TestMentionedPorts(t *testing.T) {
 
 func TestPeerOfAnotherUserIsOnlyNamed(t *testing.T) {
 	x := &explainer{view: writeTask(t, webTask, task.Launch{User: "www"}, nil)}
-	x.explainPeer(output{}, writeTask(t, webTask, task.Launch{User: "db"}, nil), 80)
+	x.explainPeer(&failure{}, writeTask(t, webTask, task.Launch{User: "db"}, nil), 80)
 	if len(x.Details) != 1 || x.Details[0].Text != `port 80 of task shop; run "dewar why shop"` {
 		t.Errorf("got %v", x.Details)
 	}
@@ -71,6 +73,17 @@ func TestExpiredCertificates(t *testing.T) {
 		v.Launch.Task.Files = []task.File{{Path: "site.pem", Content: c.content}}
 		if got := Explain(v, "", true).String(); strings.Contains(got, "certificate site.pem") != c.want {
 			t.Errorf("%s: got\n%s", c.name, got)
+		}
+
+		// The same certificate on disk, named by a configuration file that the command names.
+		dir := v.Dir.Sandbox()
+		v.Launch.Task.Files = nil
+		v.Launch.Task.Processes[0].Cmdline = "serve web.conf"
+		err := errors.Join(os.Mkdir(dir, 0o700),
+			os.WriteFile(dir+"/web.conf", []byte("cert site.pem;"), 0o600),
+			os.WriteFile(dir+"/site.pem", []byte(c.content), 0o600))
+		if got := Explain(v, "", true).String(); err != nil || strings.Contains(got, "/site.pem") != c.want {
+			t.Errorf("%s on disk: %v, got\n%s", c.name, err, got)
 		}
 	}
 }

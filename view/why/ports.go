@@ -55,6 +55,20 @@ func candidatePorts(l *task.Launch, name string) []string {
 	return append(ports, envPorts(l.BaseEnv)...)
 }
 
+// servedPorts returns the named and the checked ports of a task.
+func servedPorts(l *task.Launch) (ports []string) {
+	for _, port := range l.Ports {
+		ports = append(ports, strconv.Itoa(port))
+	}
+	for i := range l.Task.Processes {
+		ports = append(ports, checkedPorts(l.Task.Processes[i].Checks, l.Ports)...)
+	}
+	if l.Task.Check != nil {
+		ports = append(ports, checkedPorts([]task.Check{*l.Task.Check}, l.Ports)...)
+	}
+	return ports
+}
+
 // processPorts returns the numbers in the definition of a process that may be ports.
 func processPorts(p *task.Process, named map[string]int) []string {
 	command := p.Cmdline + " " + strings.Join(p.Argv, " ")

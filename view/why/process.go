@@ -82,6 +82,11 @@ func (x *explainer) explainFailure(p *machine.ProcessState, run *machine.Run, fa
 		x.addLogsCommand(p.Name, run)
 	}
 	x.explainOrigin(p, run)
+	if first := originOf(p); first != nil && x.onset == nil {
+		if o := newOnset(first, first.Ended, first.Checks); o.working.Before(o.at) { // otherwise its output has it all
+			x.onset = o
+		}
+	}
 }
 
 // explainOutput adds the last output of a run, preceded by a diagnosis if it contains a common
@@ -93,9 +98,11 @@ func (x *explainer) explainOutput(process string, run *machine.Run) bool {
 			x.add("hint", hint)
 		} else if x.undiagnosed == nil && run.OOM == nil {
 			x.undiagnosed = &o
+			x.hintIndex = len(x.Details)
 		}
 	}
 	x.addOutput(o)
+	x.addTails(o)
 	return len(o.streams) > 0
 }
 

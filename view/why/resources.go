@@ -19,6 +19,9 @@ const (
 	lowMemoryPercent = 90 // from which memory without cache counts as exhausted
 )
 
+// leakBytes is like leakPercent, for a high limit or none.
+const leakBytes = 16 << 20
+
 // Labels of resources.
 const (
 	labelFiles  = "files"
@@ -31,12 +34,18 @@ type resource struct {
 	Detail
 	exhausted bool
 	mayLeak   bool // see leakPercent
-	minor     bool // shown only for a ready task about which there is nothing else to report
+	minor     bool // shown only for a ready task without the output of a failure
 }
 
 // ExhaustsResource reports whether a task or one of its processes is at its limit of open files,
-// processes or memory, even if nothing has failed yet.
+// processes or memory, or is too starved to be probed, even if nothing has failed yet.
 func ExhaustsResource(v *taskdir.View) bool {
+	checks := liveChecks(&v.State)
+	for i := range checks {
+		if isStarved(&checks[i]) {
+			return true
+		}
+	}
 	return slices.ContainsFunc(readResources(v, ""), func(r resource) bool { return r.exhausted })
 }
 
@@ -80,7 +89,7 @@ func describeCgroup(name string, r usage.Reading, members []usage.Process) (all 
 		}
 		all = append(all, resource{Detail: Detail{labelPids, text}, exhausted: true})
 	}
-	mayLeak := reaches(r.Unreclaimable, r.MemoryLimit, leakPercent)
+	mayLeak := reaches(r.Unreclaimable, r.MemoryLimit, leakPercent) || (r.Unreclaimable >= leakBytes && len(members) > 0)
 	minor := !reaches(r.Memory, r.MemoryLimit, notablePercent)
 	if r.Unreclaimable < 0 || (minor && !mayLeak) {
 		return all
@@ -89,8 +98,11 @@ func describeCgroup(name string, r usage.Reading, members []usage.Process) (all 
 	if low {
 		name += " is almost out of memory: it"
 	}
-	text := fmt.Sprintf("%s uses %s of %s (%d%%), plus %s of reclaimable cache", name,
-		format.Size(r.Unreclaimable), format.Size(r.MemoryLimit), 100*r.Unreclaimable/r.MemoryLimit, format.Size(r.Memory-r.Unreclaimable))
+	text := name + " uses " + format.Size(r.Unreclaimable)
+	if r.MemoryLimit > 0 {
+		text += fmt.Sprintf(" of %s (%d%%)", format.Size(r.MemoryLimit), 100*r.Unreclaimable/r.MemoryLimit)
+	}
+	text += ", plus " + format.Size(r.Memory-r.Unreclaimable) + " of reclaimable cache"
 	if len(members) > 1 {
 		p := slices.MaxFunc(members, func(a, b usage.Process) int { return cmp.Compare(a.Unreclaimable, b.Unreclaimable) })
 		text += fmt.Sprintf("; %s uses the most (%s)", p.Name, format.Size(p.Unreclaimable))
@@ -134,7 +146,7 @@ func (x *explainer) explainExhausted(labels ...string) {
 
 // explainUsage adds the notable resources that are not exhausted.
 func (x *explainer) explainUsage() {
-	if len(x.Details) > 0 || !x.view.Summary().Ready {
+	if len(x.Tails) > 0 || !x.view.Summary().Ready {
 		x.resources = slices.DeleteFunc(x.resources, func(r resource) bool { return r.minor })
 	}
 	for _, r := range x.resources {
@@ -143,6 +155,12 @@ func (x *explainer) explainUsage() {
 		}
 	}
 	if slices.ContainsFunc(x.resources, func(r resource) bool { return r.mayLeak }) {
-		x.addDetail("next", fmt.Sprintf(`run "dewar top %s --once --interval %v" to see whether memory is growing`, x.ID, usage.MinGrowthInterval))
+		x.addDetail("next", LeakAdvice())
 	}
+}
+
+// LeakAdvice names the command that finds a leak. It covers all tasks, because the one that looks
+// full is often not the one that grows.
+func LeakAdvice() string {
+	return fmt.Sprintf(`run "dewar top --once --interval %v" to see whose memory is growing`, usage.MinGrowthInterval)
 }

@@ -10,16 +10,7 @@ import (
 // explainStopped reports the first process of a live run that a signal or a debugger has
 // suspended. The journal cannot show this, because such a run has not exited.
 func (x *explainer) explainStopped(p *machine.ProcessState) {
-	run := p.Last()
-	if !x.inspectHost || x.view.Rebooted || !isLive(p) || !proc.Alive(run.Pid, uint64(run.Start)) {
-		return
-	}
-	main, err := proc.ReadStat(run.Pid)
-	if err != nil {
-		return // it has just exited
-	}
-	descendants, _ := proc.Descendants([]int{run.Pid}, main.Start) // on error, only the main process is inspected
-	for _, s := range append([]proc.Stat{main}, descendants...) {
+	for _, s := range x.liveMembers(p) {
 		switch s.State {
 		case 'T':
 			x.addCause(fmt.Sprintf("%s is suspended: process %d was stopped by a signal (state T)", p.Name, s.Pid))
@@ -30,4 +21,18 @@ func (x *explainer) explainStopped(p *machine.ProcessState) {
 			return
 		}
 	}
+}
+
+// liveMembers returns the main process of a live run and its descendants, if the host may be inspected.
+func (x *explainer) liveMembers(p *machine.ProcessState) []proc.Stat {
+	run := p.Last()
+	if !x.inspectHost || x.view.Rebooted || !isLive(p) || !proc.Alive(run.Pid, uint64(run.Start)) {
+		return nil
+	}
+	main, err := proc.ReadStat(run.Pid)
+	if err != nil {
+		return nil // it has just exited
+	}
+	descendants, _ := proc.Descendants([]int{run.Pid}, main.Start) // on error, only the main process is inspected
+	return append([]proc.Stat{main}, descendants...)
 }

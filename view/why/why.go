@@ -3,12 +3,14 @@ package why
 import (
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/taskdir/usage"
 	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/taskview"
 )
@@ -24,7 +26,7 @@ type Explanation struct {
 	// The same information, grouped by kind.
 	Problems []string        `json:"trouble"` // supervision problems
 	Causes   []string        `json:"causes"`  // the most direct cause first
-	Tails    []taskview.Tail `json:"tails"`   // the last output of failed runs
+	Tails    []taskview.Tail `json:"tails"`   // the last output of failed and unhealthy runs
 
 	Healthy bool `json:"-"` // the task is active, and Cause only counts its processes
 }
@@ -91,9 +93,12 @@ func Explain(v *taskdir.View, process string, inspectHost bool) Explanation {
 // ExplainWithAccess is like Explain, but reads only the logs that mayRead allows.
 func ExplainWithAccess(v *taskdir.View, process string, inspectHost bool, mayRead func(fs.FileInfo) bool) Explanation {
 	x := explainAlone(v, process, inspectHost, mayRead)
-	if o := x.undiagnosed; o != nil {
-		x.explainCertificates(*o, v)
-		x.explainPeers(*o)
+	x.explainOnset(v)
+	if x.undiagnosed != nil && v.Launch != nil {
+		end := len(x.Details)
+		x.explainSurroundings(x.undiagnosed)
+		findings := x.Details[end:]
+		x.Details = slices.Concat(x.Details[:x.hintIndex], findings, x.Details[x.hintIndex:end])
 	}
 	return x.Explanation
 }
@@ -101,6 +106,8 @@ func ExplainWithAccess(v *taskdir.View, process string, inspectHost bool, mayRea
 // explainAlone explains a task without its peers.
 func explainAlone(v *taskdir.View, process string, inspectHost bool, mayRead func(fs.FileInfo) bool) *explainer {
 	x := &explainer{view: v, now: taskdir.Now(), inspectHost: inspectHost, mayRead: mayRead, explained: map[string]bool{}}
+	x.shown = make(map[string]bool)
+	x.owners = make(map[int]*usage.Owner)
 	x.Explanation = Explanation{
 		ID: v.ID, Process: process, State: v.State.State,
 		Details: []Detail{}, Problems: []string{}, Causes: []string{}, Tails: []taskview.Tail{},
@@ -141,8 +148,13 @@ type explainer struct {
 	inspectHost bool
 	mayRead     func(fs.FileInfo) bool
 	resources   []resource
-	undiagnosed *output         // of the first failure without a hint; only with inspectHost
-	explained   map[string]bool // by process name
+	undiagnosed *output              // of the first failure without a hint; only with inspectHost
+	hintIndex   int                  // where in Details that hint would be
+	explained   map[string]bool      // by process name
+	shown       map[string]bool      // the lineKind of each line of output in Details
+	onset       *onset               // of the first failure, if known
+	slowProbe   bool                 // an unhealthy check got no prompt response
+	owners      map[int]*usage.Owner // by PID
 }
 
 // addCause sets the cause or, if there already is one, adds a further cause as a detail.

@@ -1,0 +1,77 @@
+package why
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/taskdir/usage"
+)
+
+// failure is what is known about a failing process when the host is searched for the cause.
+type failure struct {
+	process    string
+	end        time.Time // see output
+	pids       []int     // of its live run
+	errors     string    // the explanation so far, which quotes its output and its probes
+	final      string    // its final lines
+	log        string    // more of its output
+	definition string    // see definitionText
+}
+
+// explainSurroundings looks outside a process for the cause of a failure that has no hint.
+func (x *explainer) explainSurroundings(o *output) {
+	f := &failure{process: o.id.Process, end: o.end, errors: x.String()}
+	var log []string
+	for _, lines := range o.streams {
+		for _, l := range lines {
+			log = append(log, l.Text)
+		}
+	}
+	f.log = strings.Join(log, "\n")
+	f.final = strings.Join(o.finalLines(maxTailLines), "\n")
+	blocked := false
+	for _, s := range x.liveMembers(x.process(f.process)) {
+		f.pids = append(f.pids, s.Pid)
+		blocked = blocked || s.State == 'D'
+	}
+	if !blocked { // or reading the task's files could block too
+		f.definition = definitionText(x.view)
+		x.explainCertificates(f, x.view)
+	}
+	if x.view.Finished() {
+		return
+	}
+	x.explainLocks(f)
+	x.explainPeers(f)
+	if x.slowProbe && len(f.pids) > 0 {
+		x.explainCPU()
+		x.addDetail("next", fmt.Sprintf(`run "dewar evidence %s %s" to see what it is doing`, x.ID, text.ShellQuote(f.process)))
+	}
+}
+
+// explainCPU names the processes that are busy or throttled now.
+func (x *explainer) explainCPU() {
+	const (
+		interval    = 500 * time.Millisecond
+		busyPercent = 20 // a busy loop gets no more on a loaded host
+	)
+	before, _ := usage.Read(x.view) // usage that cannot be read is omitted
+	time.Sleep(interval)
+	after, _ := usage.Read(x.view)
+	add := func(name string, from, to *usage.Reading) {
+		switch s := usage.ComputeStats(*from, *to, after.At.Sub(before.At)); {
+		case s.Throttled >= notablePercent:
+			x.addf("cpu", "%s is throttled at %.0f%% of a CPU (resources: cpu_hard)", name, s.CPU)
+		case s.CPU >= busyPercent && to != &after.Task:
+			x.addf("cpu", "%s is busy: it uses %.0f%% of a CPU", name, s.CPU)
+		}
+	}
+	for i := range min(len(before.Processes), len(after.Processes)) {
+		if p := &after.Processes[i]; p.Name == before.Processes[i].Name {
+			add(p.Name, &before.Processes[i].Reading, &p.Reading)
+		}
+	}
+	add("the task", &before.Task, &after.Task)
+}

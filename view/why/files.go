@@ -1,0 +1,130 @@
+package why
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/taskdir/usage"
+)
+
+// Limits on the files that a task names.
+const (
+	maxNamedPaths = 500
+	maxFileBytes  = 64 << 10
+)
+
+var (
+	pathRE      = regexp.MustCompile(`[\w./-]*\.[a-z]\w*`) // with an extension
+	lockErrorRE = regexp.MustCompile(`(?i)\bf?lock|busy|already|another`)
+)
+
+// namedPaths returns the words of text that may be files of a process, as absolute paths.
+func namedPaths(v *taskdir.View, process, text string) (paths []string) {
+	if hasOwnRootFS(v, process) {
+		return nil
+	}
+	for _, path := range pathRE.FindAllString(text, maxNamedPaths) {
+		if !filepath.IsAbs(path) {
+			path = filepath.Join(workingDir(v, process), path)
+		}
+		if !slices.Contains(paths, path) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
+// readNamedFile returns "" unless path is a small regular file that is public or belongs to the
+// owner of the sandbox: a task must not learn about other files from its notifications.
+func readNamedFile(v *taskdir.View, path string) string {
+	path, _ = filepath.EvalSymlinks(path) // Stat reports the error
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
+		return ""
+	}
+	sandbox, err := os.Stat(v.Dir.Sandbox())
+	if err != nil || (info.Mode()&0o004 == 0 && safefile.Owner(info) != safefile.Owner(sandbox)) {
+		return ""
+	}
+	data, _, _ := safefile.Read(filepath.Dir(path), path, maxFileBytes)
+	return string(data)
+}
+
+// definitionText returns the commands, environments and files of a task, and the scripts and
+// configuration files that its commands name.
+func definitionText(v *taskdir.View) string {
+	var parts []string
+	for i := range v.Launch.Task.Processes {
+		p := &v.Launch.Task.Processes[i]
+		command := p.Cmdline + " " + strings.Join(p.Argv, " ")
+		parts = append(parts, command)
+		for _, value := range p.Env {
+			parts = append(parts, value)
+		}
+		for _, path := range namedPaths(v, p.Name, command) {
+			parts = append(parts, readNamedFile(v, path))
+		}
+	}
+	for _, f := range v.Launch.Task.Files {
+		parts = append(parts, f.Content)
+	}
+	return strings.Join(parts, ";")
+}
+
+// explainLocks names another process that holds an exclusive lock on a file that the failing
+// process has open or, after an error about a lock, names.
+func (x *explainer) explainLocks(f *failure) {
+	used := make(map[string]bool)
+	for _, pid := range f.pids {
+		forEachOpenFile(pid, func(path, _ string) { used[path] = true })
+	}
+	if lockErrorRE.MatchString(f.errors) {
+		for _, path := range namedPaths(x.view, f.process, f.errors+"\n"+f.definition) {
+			used[path] = true
+		}
+	}
+	if len(used) == 0 {
+		return
+	}
+	entries, _ := os.ReadDir("/proc") // on error, no holder is found
+	for _, e := range entries {
+		pid, err := strconv.Atoi(e.Name())
+		if err != nil || slices.Contains(f.pids, pid) {
+			continue
+		}
+		// /proc/locks would not do: it names the process that took a lock, which may have exited.
+		forEachOpenFile(pid, func(path, fdinfo string) {
+			if !used[path] {
+				return
+			}
+			info, _ := os.ReadFile(fdinfo)
+			if !strings.Contains(string(info), " WRITE ") {
+				return
+			}
+			if owner := x.findOwner(pid); !isDewar(owner) {
+				x.addf("lock", "%s is locked by %s", path, owner)
+				used[path] = false
+			}
+		})
+	}
+}
+
+// isDewar reports whether a process is a shim, a supervisor or a probe.
+func isDewar(o *usage.Owner) bool { return o.Task != nil && o.RunID == nil }
+
+// forEachOpenFile visits the files of a process, if it may be inspected, without accessing them.
+func forEachOpenFile(pid int, visit func(path, fdinfo string)) {
+	dir := "/proc/" + strconv.Itoa(pid)
+	entries, _ := os.ReadDir(dir + "/fd")
+	for _, e := range entries {
+		if path, _ := os.Readlink(dir + "/fd/" + e.Name()); filepath.IsAbs(path) && path != os.DevNull {
+			visit(path, dir+"/fdinfo/"+e.Name())
+		}
+	}
+}
