@@ -15,6 +15,7 @@ import (
 const (
 	crashLoopRecovery = time.Minute      // how long a successful attempt may still be reported as a crash loop
 	stopMargin        = time.Minute      // how much longer than its settings allow a task may take to stop
+	minHostAbsence    = 15 * time.Second // a task that is pending for less may only be waiting for an offer
 	surplusLifetime   = 12 * time.Minute // with instances: all, how long the instance of a departed host may stay pending
 )
 
@@ -36,6 +37,9 @@ type attempts struct {
 	excused  bool   // its crash loop has postponed start_timeout
 
 	oldFailures int // failures of the runs that had begun when the task was first seen
+
+	hostless bool // with instances: all, it has waited for a host for minHostAbsence
+	returned bool // it has got one since, which postpones start_timeout once
 
 	watchBegan bool
 	failures   int // when the watch began
@@ -90,6 +94,10 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 			continue
 		}
 		a := r.track(i)
+		if a.hostless && !a.returned && i.Task.Agent != "" {
+			a.returned = true
+			r.postpone(now)
+		}
 		if r.watched[i.Task.Revision] {
 			watch = time.Duration(config.Watch)
 		}
@@ -105,6 +113,7 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 			r.postpone(now)
 		case i.Task.Status == v1.TaskPending && i.Older == nil && r.spec.Everywhere && statusAge(status, i.Task, now) < surplusLifetime:
 			surplus++
+			a.hostless = statusAge(status, i.Task, now) >= minHostAbsence
 		case !jobs.Ready(i.Task) && !jobs.Ready(i.Older):
 		case slices.ContainsFunc(status.OtherRevisions, isOutdated):
 			unproven++

@@ -30,7 +30,7 @@ func (d *deployment) findNewDatabase(ctx context.Context, batch *v1.JobStatus) (
 	for _, v := range list.Volumes {
 		endedBefore := func(i v1.Instance) bool { return i.Task.Since.Before(v.Created) }
 		switch {
-		case v.State == v1.VolumeDeleting:
+		case v.State == v1.VolumeDeleting, isReplaced(v, list.Volumes):
 		case !v.Adopted && slices.ContainsFunc(batch.Each, endedBefore):
 			hasNew[v.Job] = true
 		default:
@@ -44,4 +44,12 @@ func (d *deployment) findNewDatabase(ctx context.Context, batch *v1.JobStatus) (
 		}
 	}
 	return "", nil
+}
+
+// isReplaced reports whether the instance of a volume uses another in its place, as after
+// "volume rm --abandon".
+func isReplaced(v v1.Volume, all []v1.Volume) bool {
+	return v.State == v1.VolumeUnused && slices.ContainsFunc(all, func(other v1.Volume) bool {
+		return other.State == v1.VolumeAttached && other.Job == v.Job && other.Instance == v.Instance && other.Name == v.Name
+	})
 }

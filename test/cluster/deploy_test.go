@@ -184,6 +184,13 @@ func TestRunMigratesNewDatabase(t *testing.T) {
 			h.Recover()
 		}
 		time.Sleep(time.Minute)
+		f.expect(0, deploy+" db") // with empty volumes
+		f.expect(0, "job stop --wait www/prod/db")
+		for _, v := range must(f.Client.ListVolumes(f.Context(), "")).Volumes {
+			if v.Adopted {
+				f.expect(0, "volume use --yes "+v.ID)
+			}
+		}
 		f.expect(0, deploy)
 		f.expectLaunches("migrate", 2) // the volumes were adopted
 		f.expectLaunches("prepare", 1)
