@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"slices"
 
 	"github.com/dewarhq/dewar/cli/tasks"
@@ -34,7 +35,7 @@ func (o *topOptions) printDisk(ctx context.Context, locations taskdir.Locations,
 			return err
 		}
 	}
-	var all []taskFootprint
+	var views []*taskdir.View
 	for _, dir := range dirs {
 		v, err := tasks.ReadAny(dir)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -43,7 +44,14 @@ func (o *topOptions) printDisk(ctx context.Context, locations taskdir.Locations,
 		if err != nil {
 			return err
 		}
-		all = append(all, taskFootprint{ID: v.ID, State: v.State.State, Directory: string(dir), Footprint: usage.MeasureDisk(ctx, v)})
+		views = append(views, v)
+	}
+	// A volume counts for the latest of its tasks.
+	slices.SortStableFunc(views, func(a, b *taskdir.View) int { return cmp.Compare(lastActive(b), lastActive(a)) })
+	counted := map[string]bool{}
+	var all []taskFootprint
+	for _, v := range views {
+		all = append(all, taskFootprint{ID: v.ID, State: v.State.State, Directory: string(v.Dir), Footprint: usage.MeasureDisk(ctx, v, counted)})
 	}
 	slices.SortStableFunc(all, func(a, b taskFootprint) int { return cmp.Compare(b.Total, a.Total) })
 	if !o.json {
@@ -55,6 +63,14 @@ func (o *topOptions) printDisk(ctx context.Context, locations taskdir.Locations,
 		}
 	}
 	return nil
+}
+
+// lastActive returns when a task finished, or the maximum if it has not.
+func lastActive(v *taskdir.View) int64 {
+	if v.Finished() {
+		return v.State.Since.Wall
+	}
+	return math.MaxInt64
 }
 
 // formatFootprints returns a table of the tasks, followed by the usage of their file systems, which

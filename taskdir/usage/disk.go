@@ -21,8 +21,9 @@ type Footprint struct {
 	Error   string `json:"error,omitempty"` // the first reason why the sizes are too low
 }
 
-// MeasureDisk walks the files of a task at full speed.
-func MeasureDisk(ctx context.Context, v *taskdir.View) Footprint {
+// MeasureDisk walks the files of a task at full speed. It skips the volumes whose directories are in
+// counted, and adds the others.
+func MeasureDisk(ctx context.Context, v *taskdir.View, counted map[string]bool) Footprint {
 	var f Footprint
 	count := func(dir string) disk.Usage {
 		u, err := disk.Count(ctx, dir)
@@ -33,8 +34,9 @@ func MeasureDisk(ctx context.Context, v *taskdir.View) Footprint {
 		return u
 	}
 	dirs := VolumeDirs(v)
-	if !v.Finished() { // otherwise the volumes may belong to a later task
-		for _, dir := range dirs {
+	for _, dir := range dirs {
+		if !counted[dir] {
+			counted[dir] = true
 			volume := count(dir)
 			f.Volumes += volume.Bytes
 			f.Inodes += volume.Files
