@@ -9,6 +9,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/taskview"
@@ -41,6 +42,10 @@ func (o *options) detachWhenActive(ctx context.Context, l task.Launch, dir task.
 	}
 	if v, err := tasks.Read(dir); err == nil { // a finished task may have been removed
 		tasks.WarnNotApplied(o.IO, v, nil)
+		if !o.wait { // otherwise WaitReady reports it
+			reporter := tasks.ProblemReporter{IO: o.IO, Storage: true}
+			reporter.Report(v)
+		}
 	}
 	if o.json {
 		err = o.IO.PrintJSON(detachResult{l.ID, string(dir), l.Ports})
@@ -79,7 +84,7 @@ func waitActive(ctx context.Context, dir task.Dir, timeout time.Duration) error 
 			return nil
 		case last.State.State == "":
 			return fmt.Errorf("task %s did not become active: %s", last.ID, strings.Join(taskview.SupervisionProblems(last, time.Now()), "; "))
-		case hasStartedProcess(last):
+		case hasStartedProcess(last), !last.Finished() && strings.Contains(last.State.StorageWait, health.VanishedMarker):
 			return errActive
 		case last.Finished():
 			return fmt.Errorf("task %s finished as %s before any process ran: %s", last.ID, last.State.State, last.State.Reason)

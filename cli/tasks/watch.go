@@ -116,7 +116,7 @@ func (c *Controller) waitPassively(ctx context.Context, dir task.Dir, observe fu
 		c.IO.Logf(`task %s has no shim or supervisor; run "dewar resume %s" to continue it`, v.ID, v.ID)
 		return ErrStopMonitoring
 	}
-	reporter := &ProblemReporter{IO: c.IO}
+	reporter := &ProblemReporter{IO: c.IO, Storage: true}
 	v, err := c.wait(ctx, dir, onUnsupervised, func(v *taskdir.View) {
 		reporter.Report(v)
 		observe(v)
@@ -168,7 +168,8 @@ func (c *Controller) WaitForCleanup(ctx context.Context, dir task.Dir) error {
 
 // ProblemReporter prints each problem with a task's shim or supervisor once, when it appears.
 type ProblemReporter struct {
-	IO *cmdutil.IOStreams
+	IO      *cmdutil.IOStreams
+	Storage bool // also report why the task is waiting for its storage
 
 	killing bool // a kill is in progress, so do not suggest one
 	last    string
@@ -184,6 +185,9 @@ func (r *ProblemReporter) Report(v *taskdir.View) {
 		problem = fmt.Sprintf(`quarantined: %v; the task can only be killed: run "dewar kill %s"`, v.Quarantine, v.ID)
 	default:
 		problem = v.SupervisorFailure()
+	}
+	if r.Storage && !v.Finished() {
+		problem = cmp.Or(problem, v.State.StorageWait)
 	}
 	if problem != "" && problem != r.last {
 		r.IO.Logf("! task %s: %s", v.ID, text.Printable(problem))
