@@ -41,6 +41,16 @@ func TestProcessNice(t *testing.T) {
 	f.CheckRatio("large", "normal", 1)
 }
 
+// A negative nice raises the share of a process within its task.
+func TestNegativeProcessNice(t *testing.T) {
+	needs.Repeat(t, needs.InV2Guest)
+	needs.Root(t)
+	requireCPUController(t)
+	f := newFixture(t)
+	f.run("t", `{processes: [{LOOP(normal)}, {LOOP(high), nice: -5}]}`)
+	f.CheckRatio("high", "normal", 3)
+}
+
 // cpu_hard limits a task and a process although the CPU has time left, also after a resize.
 func TestHardLimit(t *testing.T) {
 	needs.Repeat(t, needs.InV2Guest|needs.InOtherGuests)

@@ -115,6 +115,9 @@ func (c config) prepare() (m machine, modules []string, j job, err error) {
 		wanted = append(wanted, "virtio_blk", "ext4", "crc32c_generic")
 		m.Disk = c.Disk
 	}
+	if c.Disk == "" && !c.Systemd {
+		wanted = append(wanted, "tun", "veth", "bridge")
+	}
 	if c.Quota {
 		wanted = append(wanted, "virtio_blk")
 		for _, i := range quotaImages {
