@@ -208,6 +208,8 @@ func TestCommandsStopOrphans(t *testing.T) {
 
 	child := fmt.Sprintf("bash (pid %d)", stubborn.child.Pid)
 	checkContains(t, f.dewar("status"), "! stubborn: orphaned: the shim and the supervisor are dead, but not "+child)
+	checkContains(t, f.dewar("status", "--pid", fmt.Sprint(stubborn.child.Pid)), "run 0 of server in task stubborn")
+	checkContains(t, f.dewar("why", "stubborn"), "orphaned")
 	checkContains(t, f.dewar("gc", "--max-age=0", "--dry-run"), "would remove processes of stubborn: orphaned: "+child)
 	start := time.Now()
 	checkContains(t, f.dewar("kill", "stubborn"), "task stubborn was orphaned; stopped "+child)
