@@ -64,9 +64,9 @@ func newWhyCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *
 with the process, its exit status and its last line of output. For a pending instance,
 it shows why no agent can run the instance, based on the last ten minutes of offers.
 
-Instances that are named explicitly are explained even if they are ready. Without KEY,
-the command explains the problems of all jobs, and skips instances that were stopped or
-have succeeded.`,
+With KEY, observers add what "dewar why" finds on the host. Named instances are explained
+even if ready. Without KEY, the command explains the problems of all jobs, except stopped
+or successful instances.`,
 	}, streams, newClient, runWhy)
 }
 
@@ -75,7 +75,7 @@ func runWhy(ctx context.Context, opts *schedutil.QueryOptions) error {
 		return explainAllJobs(ctx, opts)
 	}
 	return forEachInstance(ctx, opts, func(c *client.Client, key string, instance int) error {
-		why, err := c.ExplainJob(ctx, key, instance)
+		why, err := c.InspectJob(ctx, key, instance)
 		if err != nil {
 			return err
 		}

@@ -1,4 +1,4 @@
-// Package remote serves the logs and the resource usage of an agent's tasks to the scheduler.
+// Package remote serves the logs, resource usage and explanations of an agent's tasks to the scheduler.
 //
 //	scheduler                                         dewar-observer --logs-listen
 //	Client.Read ─────── POST /v1/logs, mutual TLS ──▶ Serve ─▶ Read ─▶ the task's directory
@@ -6,10 +6,11 @@
 //	Client.ReadChunk ── POST /v1/logs/chunk ────────▶ Serve ─▶ taskdir.ReadChunk
 //	Client.ReadUsage ── POST /v1/usage ─────────────▶ Serve ─▶ usage.Sampler
 //	Client.ReadVolumes ─ POST /v1/volumes ──────────▶ Serve ─▶ disk.VolumeMeter
+//	Client.ExplainTask ─ POST /v1/why ──────────────▶ Serve ─▶ why.Explain
 //
 // Responses contain data rather than HTML, so a compromised agent can inject only text. The
 // observer authenticates the scheduler by its certificate; the scheduler decides which user may
 // see a log.
 //
-// By design, the package serves only logs and usage, and only for the tasks and volumes of a Mesos agent.
+// By design, the package changes nothing, and serves only the tasks and volumes of a Mesos agent.
 package remote

@@ -79,6 +79,13 @@ func (c *call) explainJob() (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	inspect, err := c.boolParam("inspect")
+	if err != nil {
+		return nil, err
+	}
+	if inspect {
+		return c.svc.Inspect(c.r.Context(), c.principal, c.jobKey(), instance)
+	}
 	return c.svc.Why(c.r.Context(), c.principal, c.jobKey(), instance)
 }
 

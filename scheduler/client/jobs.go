@@ -48,6 +48,20 @@ func (c *Client) ExplainJob(ctx context.Context, key string, instance int) (*v1.
 	return call[v1.Why](ctx, c, http.MethodGet, withInstance(JobPath(key)+"/why", instance), nil)
 }
 
+// InspectJob is like [Client.ExplainJob], but also has tasks explained on their hosts, unless the
+// scheduler is too old for that.
+func (c *Client) InspectJob(ctx context.Context, key string, instance int) (*v1.Why, error) {
+	selected := ""
+	if instance != AllInstances {
+		selected = strconv.Itoa(instance)
+	}
+	why, err := call[v1.Why](ctx, c, http.MethodGet, withQuery(JobPath(key)+"/why", "instance", selected, "inspect", "true"), nil)
+	if StatusCode(err) == http.StatusBadRequest {
+		return c.ExplainJob(ctx, key, instance)
+	}
+	return why, err
+}
+
 // CreateJob creates a job, or starts a stopped job with the same key again.
 func (c *Client) CreateJob(ctx context.Context, job *task.Job) (*v1.Done, error) {
 	return c.CreateJobIfVersion(ctx, job, "")

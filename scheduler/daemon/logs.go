@@ -16,6 +16,7 @@ type observerClient interface {
 	joblogs.Observers
 	service.UsageReader
 	service.VolumeReader
+	service.TaskExplainer
 }
 
 // newObserverClient returns nil if access to the observers is not configured.

@@ -43,6 +43,7 @@ func serve(ctx context.Context, s *settings, logf func(string, ...any)) (err err
 	s.service.Observers = observers
 	s.service.Usage = observers
 	s.service.Volumes = observers
+	s.service.Explainer = observers
 	svc, err := service.New(s.service)
 	if err != nil {
 		return err

@@ -52,6 +52,9 @@ type Config struct {
 	// Volumes measures volumes on agents; nil if that is not configured.
 	Volumes VolumeReader
 
+	// Explainer explains tasks on agents; nil if that is not configured.
+	Explainer TaskExplainer
+
 	Log func(format string, args ...any)
 }
 
@@ -95,7 +98,7 @@ type Service struct {
 	backupMu  sync.Mutex     // locked while a backup is saved
 	restoreMu sync.Mutex     // locked while a backup is restored
 
-	usageSlots chan struct{} // semaphore that limits the requests of Usage
+	usageSlots chan struct{} // semaphore that limits the requests of Usage and Inspect
 	streams    keyed.Semaphore[tokenID]
 
 	growingRoles keyed.Semaphore[string] // see admit

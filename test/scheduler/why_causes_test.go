@@ -2,14 +2,22 @@ package scheduler
 
 import (
 	"fmt"
+	"net"
 	"net/http"
+	"os"
 	"os/exec"
 	"os/user"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/mesos/mesos-go/api/v1/lib/resources"
+
 	"github.com/dewarhq/dewar/sandbox/cgroup"
+	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/ports"
 	"github.com/dewarhq/dewar/test/unkillable"
 )
 
@@ -20,32 +28,75 @@ type stagedFailure struct {
 	task    string   // further fields of the task
 	onHost  []string // a command for the running task, without its ID
 	cause   string   // a pattern that both explanations must match
+
+	// damage is called for the running task before each attempt to match, so it must be idempotent.
+	damage func(*taskdir.View) error
 }
 
-func stagedFailures(blockedFile string) []stagedFailure {
-	const (
-		serve   = "cmdline: 'exec sleep 900 # {{ports.http}}'"
-		noStore = "shell: echo no store; exit 2, interval: 5s, timeout: 5s"
-	)
+// Fields of the staged processes and tasks.
+const (
+	idleServer  = "cmdline: 'exec sleep 900 # {{ports.http}}'"
+	noStore     = "shell: echo no store; exit 2, interval: 5s, timeout: 5s"
+	unready     = ", check: {role: readiness, initial_interval: 0, max_consecutive_failures: 0, shell: 'false', interval: 5s, timeout: 5s}"
+	withStorage = "storage: [{name: data, size: 1MB}],"
+)
+
+// reportedFailures returns the failures that status updates explain.
+func reportedFailures(blockedFile string) []stagedFailure {
 	return []stagedFailure{
 		{name: "exit", process: "cmdline: echo db is locked >&2; exit 5", cause: `app exited with status 5.*db is locked`},
 		{name: "signal", process: "cmdline: kill -USR1 $$", cause: `app was killed by .*USR1`},
 		{name: "start", process: "argv: [/no/such/program]", cause: `app .*/no/such/program`},
 		{name: "crash-loop", process: "cmdline: echo expired; exit 3, restart: always, min_duration: 1s", cause: `status 3.*expired.*crash loop`},
-		{name: "max-runtime", process: serve + ", max_runtime: 1s", cause: `app .*max_runtime`},
-		{name: "ready-timeout", process: serve + ", ready_timeout: 1s, check: {role: readiness, " + noStore + "}}, {name: next, cmdline: 'true', after: [{process: app, when: healthy}]", cause: `app .*healthy within 1s`},
+		{name: "max-runtime", process: idleServer + ", max_runtime: 1s", cause: `app .*max_runtime`},
+		{name: "ready-timeout", process: idleServer + ", ready_timeout: 1s, check: {role: readiness, " + noStore + "}}, {name: next, cmdline: 'true', after: [{process: app, when: healthy}]", cause: `app .*healthy within 1s`},
 		{name: "memory", process: "cmdline: tail /dev/zero, resources: {ram: 16MB}", cause: `app .*out of memory`},
 		{name: "disk", process: "cmdline: head -c 20000000 /dev/zero >big; exec sleep 900", cause: `[Dd]isk limit`},
-		{name: "blocked", process: "cmdline: exit 4}, {name: next, " + serve + ", after: [app]", task: "max_failures: 0,", cause: `app exited with status 4.*next`},
-		{name: "readiness", process: serve + ", check: {role: readiness, " + noStore + "}", cause: `app/readiness .*exit status 2 \(output: no store\)`},
-		{name: "refused", process: serve + ", check: {role: readiness, http: {port: http, path: /}}", cause: `app/readiness .*connection refused`},
-		{name: "startup", process: serve + ", checks: [{role: liveness, shell: 'true'}, {role: startup, initial_interval: 10m, " + noStore + "}]", cause: `app/startup .*no store`},
-		{name: "liveness", process: serve + ", check: {initial_interval: 0, max_consecutive_failures: 0, " + noStore + "}", cause: `app/liveness is unhealthy`},
-		{name: "misconfigured", process: serve + ", check: {argv: [/no/such/check]}", cause: `app/liveness .*/no/such/check`},
-		{name: "paused", process: serve, onHost: []string{"pause"}, cause: `paused`},
-		{name: "held", process: serve, onHost: []string{"stop", "app"}, cause: `app was stopped by`},
-		{name: "killed", process: serve, onHost: []string{"kill", "--reason", "maintenance"}, cause: `[Kk]illed by .*maintenance`},
+		{name: "blocked", process: "cmdline: exit 4}, {name: next, " + idleServer + ", after: [app]", task: "max_failures: 0,", cause: `app exited with status 4.*next`},
+		{name: "readiness", process: idleServer + ", check: {role: readiness, " + noStore + "}", cause: `app/readiness .*exit status 2 \(output: no store\)`},
+		{name: "refused", process: idleServer + ", check: {role: readiness, http: {port: http, path: /}}", cause: `app/readiness .*connection refused`},
+		{name: "startup", process: idleServer + ", checks: [{role: liveness, shell: 'true'}, {role: startup, initial_interval: 10m, " + noStore + "}]", cause: `app/startup .*no store`},
+		{name: "liveness", process: idleServer + ", check: {initial_interval: 0, max_consecutive_failures: 0, " + noStore + "}", cause: `app/liveness is unhealthy`},
+		{name: "misconfigured", process: idleServer + ", check: {argv: [/no/such/check]}", cause: `app/liveness .*/no/such/check`},
+		{name: "paused", process: idleServer, onHost: []string{"pause"}, cause: `paused`},
+		{name: "held", process: idleServer, onHost: []string{"stop", "app"}, cause: `app was stopped by`},
+		{name: "killed", process: idleServer, onHost: []string{"kill", "--reason", "maintenance"}, cause: `[Kk]illed by .*maintenance`},
 		{name: "unkillable", process: "cmdline: exec cat " + blockedFile, cause: `process \d+ \(cat.* blocked in the kernel`},
+		{name: "storage-wait", process: idleServer + ", restart: always", task: withStorage, damage: removeVolume, cause: `storage data .*not mounted`},
+		{name: "storage-detached", process: "cmdline: 'until mkdir data; do rm data; done; touch data/new; exec sleep 900'", task: withStorage, cause: `[Ss]torage data is detached`},
+	}
+}
+
+// inspectedFailures returns the failures whose cause the scheduler has to fetch from the host.
+func inspectedFailures(t *testing.T) []stagedFailure {
+	const retried = ", restart: always, min_duration: 1s"
+	address := ports.Address(t)
+	listen := fmt.Sprintf(`argv: [perl, -MIO::Socket::INET, -e, '$s = IO::Socket::INET->new(LocalAddr => "%s", Listen => 1) or die $!; kill STOP, $$']`, address)
+	occupied, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { occupied.Close() })
+	return []stagedFailure{
+		{name: "port", process: strings.Replace(listen, address, occupied.Addr().String(), 1), cause: fmt.Sprintf(`is in use by process %d `, os.Getpid())},
+		{name: "suspended", process: listen, cause: `app is suspended.*kill -CONT`},
+		{name: "peer", process: "cmdline: 'exec sleep 900 # " + address + "'" + unready, cause: `uses: +port \d+ of task \S+ app is suspended`},
+		{name: "certificate", process: "cmdline: echo TLS handshake failed; exit 1", task: fmt.Sprintf("files: [{path: cert.pem, content: %q}],", expiredCertificate(t)), cause: `certificate cert.pem .* expired`},
+		{name: "missing-file", process: "cmdline: cat etc/app.conf", cause: `"etc" does not exist`},
+		{name: "not-executable", process: "cmdline: ./start", task: "files: [{path: start, content: exit}],", cause: `start has mode 0644`},
+		{name: "first-failure", process: "cmdline: mkdir lock || exit 1; echo bad page; exit 7" + retried, cause: `the failures began .*status 7.*bad page`},
+		{name: "background", process: "cmdline: 'true {{ports.http}}'" + retried, cause: `app may be going into the background`},
+		{name: "descriptors", process: "argv: [perl, -e, '1 while open $f[$n++], q(/dev/null); sleep 900'], rlimits: {nofile: 20}", cause: `app has run out of file descriptors`},
+		{name: "descriptors-exit", process: "argv: [perl, -e, '1 while open $f[$n++], q(/dev/null); die $!'], rlimits: {nofile: 20}", cause: `app ran out of file descriptors`},
+		{name: "pids", process: "argv: [perl, -e, '1 while fork; sleep 900'], resources: {pids: 8}", cause: `app cannot fork: it has 8 of 8`},
+		{name: "failed-fork", process: "argv: [perl, -e, '1 while $pid = fork; exit if defined $pid; warn qq(fork: $!); 1 while wait > 0; sleep 900'], resources: {pids: 8}" + unready, cause: `app reached a limit on processes`},
+		{name: "child-memory", process: "cmdline: tail /dev/zero; exec sleep 900, resources: {ram: 16MB}", task: "oom: process,", cause: `a child process of app was killed`},
+		{name: "low-memory", process: "cmdline: dd if=/dev/zero bs=87M | sleep 900, resources: {ram: 96MB}", cause: `app is almost out of memory`},
+		{name: "full-disk", process: "cmdline: cp /dev/zero " + mountSmallDisk(t) + "/big", cause: `the disk that contains \S+ is full.*dewar top --disk`},
+		{name: "snoozed", process: idleServer + ", check: {shell: 'true', interval: 5s, timeout: 5s}", onHost: []string{"snooze", "--for", "1h", "--reason", "maintenance"}, cause: `snoozed: .*maintenance`},
+		{name: "pre-stop", process: idleServer + ", max_runtime: 1s, pre_stop: {cmdline: exit 9}", cause: `pre_stop failed`},
+		{name: "quarantine", process: idleServer, damage: corruptJournal, cause: `quarantined: .*can only be killed`},
+		{name: "supervisor", process: idleServer, damage: crashSupervisor, cause: `supervisor crash loop .*killed by signal 9`},
 	}
 }
 
@@ -53,8 +104,9 @@ func stagedFailures(blockedFile string) []stagedFailure {
 func TestJobWhyMatchesHost(t *testing.T) {
 	needs.Root(t)
 	needs.Time(t)
-	if host, err := cgroup.Detect(); err != nil || !host.Controllers["memory"].Usable {
-		t.Skip(needs.ReasonKernel + "a memory cgroup")
+	needs.Program(t, "perl")
+	if host, err := cgroup.Detect(); err != nil || !host.Controllers["memory"].Usable || !host.Controllers["pids"].Usable {
+		t.Skip(needs.ReasonKernel + "memory and pids cgroups")
 	}
 	me, err := user.Current()
 	if err != nil {
@@ -62,13 +114,21 @@ func TestJobWhyMatchesHost(t *testing.T) {
 	}
 	fs := unkillable.Mount(t)
 	defer fs.Close(t) // before the cluster stops
-	c := newClusterOf(t, healthClusterConfig(t), false).withScheduler().newCLIUser()
+	reported := reportedFailures(fs.Dir + "/file")
+	failures := slices.Concat(reported, inspectedFailures(t))
+	config := healthClusterConfig(t)
+	config.Agent.Resources[0] = resources.NewCPUs(float64(len(failures))).Resource
+	config.Agent.Resources[1] = resources.NewMemory(512 * float64(len(failures))).Resource
+	cluster := newClusterOf(t, config, false)
+	cluster.node = cluster.newNode()
+	cluster.options = append(cluster.options, "--role", "dewar", "--observers", "local", "--mesos-root", cluster.WorkDir(0))
+	cluster.startNode(cluster.node)
+	c := cluster.newCLIUser()
 	c.env = append(c.env, "DEWAR_ROOT="+t.TempDir(), "DEWAR_MESOS_ROOT="+c.WorkDir(0))
 	keyOf := func(i int) string { return fmt.Sprintf("%s/test/case%d", me.Username, i) } // a name could match its cause
-	failures := stagedFailures(fs.Dir + "/file")
 	taskIDs := make([]string, len(failures))
 	for i, f := range failures {
-		const job = "jobs: [{role: %s, environment: test, name: case%d, task: {%s resources: {cpu: 0.2, ram: 64MB, disk: 16MB}, processes: [{name: app, %s}]}}]"
+		const job = "jobs: [{role: %s, environment: test, name: case%d, task: {%s resources: {cpu: 0.2, ram: 128MB, disk: 16MB}, processes: [{name: app, %s}]}}]"
 		c.mustDo(http.MethodPost, "/v1/jobs", fmt.Appendf(nil, job, me.Username, i, f.task, f.process), nil)
 		status, err := c.JobStatus(t.Context(), keyOf(i))
 		if err != nil {
@@ -86,33 +146,59 @@ func TestJobWhyMatchesHost(t *testing.T) {
 				cmd.Stderr = t.Output()
 				return cmd.Run() == nil
 			})
+		case f.damage != nil:
+			c.waitFor(f.name+" to run", func() bool { return len(c.running("/v1/jobs/"+keyOf(i))) == 1 })
 		case f.name == "unkillable":
 			fs.WaitForRequest(t)
 			c.dewar(0, "job", "kill", "--now", keyOf(i))
 		}
 	}
 	for i, f := range failures {
-		c.waitForOutput(f.cause, "job", "why", keyOf(i)+"/0")
-		c.waitForOutput(f.cause, "why", taskIDs[i])
+		explain := func(args ...string) string {
+			if f.damage != nil {
+				c.damageTask(taskIDs[i], f.damage)
+			}
+			return c.output(args...)
+		}
+		c.waitForMatch(f.cause, func() string {
+			output := explain("job", "why", keyOf(i)+"/0")
+			if i < len(reported) { // these must not depend on an observer
+				output, _, _ = strings.Cut(output, `"dewar why"`)
+			}
+			return output
+		})
+		c.waitForMatch(f.cause, func() string { return explain("why", taskIDs[i]) })
 	}
 	c.waitForOutput("survives SIGKILL.*reboot the host", "job", "why")
 }
 
-// waitForOutput repeats a command until its output matches a pattern, in which "." matches newlines.
+// output returns what a command prints, whatever its exit status.
+func (c cliUser) output(args ...string) string {
+	cmd := exec.Command(c.program, args...)
+	cmd.Env = c.env
+	output, _ := cmd.CombinedOutput() // the caller checks the text
+	return string(output)
+}
+
+// waitForOutput repeats a command until its output matches a pattern.
 func (c cliUser) waitForOutput(pattern string, args ...string) {
 	c.Helper()
-	var output []byte
+	c.waitForMatch(pattern, func() string { return c.output(args...) })
+}
+
+// waitForMatch calls read until its result matches a pattern, in which "." matches newlines.
+func (c cliUser) waitForMatch(pattern string, read func() string) {
+	c.Helper()
+	output := ""
 	matched := false
 	defer func() {
 		if !matched {
-			c.Logf("dewar %q printed:\n%s", args, output)
+			c.Logf("the last output was:\n%s", output)
 		}
 	}()
 	c.waitFor(pattern, func() bool {
-		cmd := exec.Command(c.program, args...)
-		cmd.Env = c.env
-		output, _ = cmd.CombinedOutput() // the pattern decides
-		matched = regexp.MustCompile("(?s)" + pattern).Match(output)
+		output = read()
+		matched = regexp.MustCompile("(?s)" + pattern).MatchString(output)
 		return matched
 	})
 }

@@ -21,7 +21,7 @@ var sandboxPath = regexp.MustCompile(`/[^\s"']*/slaves/[^\s"'…]*(…([^\s"']*/
 
 // Why explains why instances are not ready. Instances with the same causes are explained together,
 // and each explanation starts with the most immediate cause.
-// Settings that are not applied come last.
+// Settings that are not applied and the findings of hosts come last.
 func Why(w *v1.Why) string {
 	explanation := explainReadiness(w)
 	for _, cause := range w.Details {
@@ -29,7 +29,37 @@ func Why(w *v1.Why) string {
 			explanation += fmt.Sprintf("job %s: %s\n", w.Job, text.Printable(cause.Message))
 		}
 	}
-	return explanation
+	return explanation + formatInspections(w)
+}
+
+// formatInspections shows the first explanation by a host, because the others often repeat it. If
+// a host could not be inspected, it names the command to run there.
+func formatInspections(w *v1.Why) string {
+	var b strings.Builder
+	var others []int
+	for _, i := range w.Inspections {
+		switch {
+		case i.Error != "":
+		case b.Len() > 0:
+			others = append(others, i.Instance)
+		default:
+			fmt.Fprintf(&b, "on %s, \"dewar why\" reports for instance %d:\n", text.Printable(i.Host), i.Instance)
+			for line := range strings.Lines(i.Explanation) {
+				fmt.Fprintf(&b, "  %s\n", text.Printable(strings.TrimSuffix(line, "\n")))
+			}
+		}
+	}
+	if len(others) > 0 {
+		slices.Sort(others)
+		fmt.Fprintf(&b, "for more reports from hosts, run \"dewar job why %s/%s\"\n", w.Job, FormatRanges(others))
+	}
+	for _, i := range w.Inspections {
+		if i.Error != "" {
+			advice := fmt.Sprintf(`the host may know more: run "dewar why %s" on %s (%s)`, i.Task, i.Host, i.Error)
+			return b.String() + text.Printable(advice) + "\n"
+		}
+	}
+	return b.String()
 }
 
 func explainReadiness(w *v1.Why) string {
@@ -48,7 +78,7 @@ func explainReadiness(w *v1.Why) string {
 		fmt.Fprintf(&b, "job %s: %s\n", w.Job, text.Printable(w.Missing))
 	case len(w.Instances) == 0 && !BudgetInUse(w.RestartBudget):
 		summary := "all instances are ready"
-		if w.Stale != nil {
+		if w.Stale != nil || len(w.Inspections) > 0 {
 			summary = "all instances were ready when they last reported"
 		}
 		if w.Health != nil && w.Health.Ready < w.Size { // the caller has omitted the others

@@ -98,6 +98,7 @@ func (x *explainer) explainActive() {
 		x.explainStopped(&s.Processes[i])
 	}
 	x.explainExhausted(labelFiles, labelPids)
+	x.Operational = x.Cause == ""
 	x.explainFailingProcesses()
 	x.explainChecks("", s.Checks)
 	for i := range s.Processes {
@@ -110,7 +111,6 @@ func (x *explainer) explainActive() {
 	}
 	x.explainExhausted(labelMemory) // last, because a process can work well close to this limit
 	if len(x.Causes) == causes {
-		x.Healthy = x.Cause == ""
 		x.addCause(x.describeHealthy())
 	}
 	x.explainRestartBudget("")

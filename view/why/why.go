@@ -28,7 +28,9 @@ type Explanation struct {
 	Causes   []string        `json:"causes"`  // the most direct cause first
 	Tails    []taskview.Tail `json:"tails"`   // the last output of failed and unhealthy runs
 
-	Healthy bool `json:"-"` // the task is active, and Cause only counts its processes
+	// Operational is set for an active, supervised task whose processes can run: none is suspended
+	// or out of descriptors or PIDs. Its health summary covers exits and checks.
+	Operational bool `json:"-"`
 }
 
 // Detail is a labeled fact that supports or follows from the cause.

@@ -199,6 +199,17 @@ type Why struct {
 	RestartFailure *RestartFailure `json:"restart_failure,omitempty"` // as in JobStatus
 
 	Details []Cause `json:"details,omitempty"` // causes that concern the job as a whole
+
+	Inspections []Inspection `json:"inspections,omitempty"` // only on request; for the listed instances, then for ready ones whose host finds a problem
+}
+
+// Inspection is the explanation of a task by its host. It has either an explanation or an error.
+type Inspection struct {
+	Instance    int    `json:"instance"`
+	Task        string `json:"task"` // ID of the instance's task or, until that starts, of its failed predecessor
+	Host        string `json:"host"`
+	Explanation string `json:"explanation,omitempty"` // output of "dewar why"; requires a deploy token that is not limited to roles
+	Error       string `json:"error,omitempty"`
 }
 
 // WhyInstance explains the status of one instance as a chain of causes, the most immediate

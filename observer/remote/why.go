@@ -1,0 +1,68 @@
+package remote
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"net/http"
+	"os"
+
+	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/why"
+)
+
+const whyPath = "/v1/why"
+
+// whyResponse is the response from whyPath.
+type whyResponse struct {
+	Explanation string `json:"explanation"`
+	Operational bool   `json:"operational"`
+}
+
+// ExplainTask returns what "dewar why" prints on host for the latest container of an executor, and
+// why.Explanation.Operational. The explanation is empty if the executor has not created its task.
+// It can describe any process or file of the host. Only ctx limits the duration.
+func (c *Client) ExplainTask(ctx context.Context, host string, container taskdir.Container) (explanation string, operational bool, err error) {
+	var response whyResponse
+	err = c.post(ctx, host, whyPath, container, decodeInto(&response))
+	return response.Explanation, response.Operational, err
+}
+
+// ExplainTask explains a task.
+func (l Local) ExplainTask(_ context.Context, host string, container taskdir.Container) (explanation string, operational bool, err error) {
+	response, err := explainTask(l.workDir(host), container)
+	return response.Explanation, response.Operational, err
+}
+
+func whyHandler(workDir string) http.Handler {
+	return jsonHandler(func(_ context.Context, w http.ResponseWriter, c taskdir.Container) error {
+		response, err := explainTask(workDir, c)
+		if err == nil {
+			w.Header().Set("Content-Type", "application/json")
+			_ = json.NewEncoder(w).Encode(response) // fails only if the client has disconnected
+		}
+		return err
+	})
+}
+
+func explainTask(workDir string, c taskdir.Container) (whyResponse, error) {
+	dir, err := Query{Agent: c.Agent, Framework: c.Framework, Executor: c.Executor}.containerDir(workDir)
+	if err != nil {
+		return whyResponse{}, err
+	}
+	if isMissing(dir.TaskJSON()) && isMissing(dir.Journal()) { // the executor reports why
+		return whyResponse{}, nil
+	}
+	v, err := taskdir.Read(dir)
+	if err != nil {
+		return whyResponse{}, err
+	}
+	e := why.Explain(v, "", true)
+	return whyResponse{Explanation: e.String(), Operational: e.Operational}, nil
+}
+
+func isMissing(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}

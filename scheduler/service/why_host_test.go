@@ -1,0 +1,60 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/jobs"
+)
+
+// fakeHosts stands in for the observers. host1 is unreachable, and host2 and host3 find a problem.
+type fakeHosts struct{ requests atomic.Int32 }
+
+func (f *fakeHosts) ExplainTask(_ context.Context, host string, _ taskdir.Container) (string, bool, error) {
+	f.requests.Add(1)
+	switch host {
+	case "host1":
+		return "", false, errors.New("connection refused")
+	case "host2", "host3":
+		return "web is suspended\x1b[2J\n  fix: continue it\n", false, nil
+	}
+	return "1 running\n", true, nil
+}
+
+func TestInspect(t *testing.T) {
+	s := newTestService(t)
+	const running = maxInspections + 2
+	runInstances(t, s, running)
+	deployer := Principal{Role: Deploy}
+	const denied = `" on host2 (inspecting hosts requires a deploy token that is not limited to roles)`
+	for name, c := range map[string]struct {
+		principal Principal
+		instance  int
+		requests  int32
+		suffix    string
+	}{
+		"job":         {deployer, AllInstances, maxInspections, "    fix: continue it\n" + `for more reports from hosts, run "dewar job why www/prod/web/3"`},
+		"healthy":     {deployer, 0, 1, "reports for instance 0:\n  1 running"},
+		"unreachable": {deployer, 1, 1, `" on host1 (connection refused)`},
+		"pending":     {deployer, running, 0, "enough capacity"},
+		"read role":   {Principal{Role: Read}, 2, 0, denied},
+		"limited":     {Principal{Role: Deploy, JobRoles: []string{"www"}}, 2, 0, denied},
+	} {
+		hosts := &fakeHosts{}
+		s.config.Explainer = hosts
+		why, err := s.Inspect(t.Context(), c.principal, webKey, c.instance)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if got := jobs.Why(&why); !strings.HasSuffix(got, c.suffix+"\n") || strings.Contains(got, "\x1b") {
+			t.Errorf("%s: got %q, want printable text that ends with %q", name, got, c.suffix)
+		}
+		if got := hosts.requests.Load(); got != c.requests {
+			t.Errorf("%s: got %d requests to observers, want %d", name, got, c.requests)
+		}
+	}
+}
