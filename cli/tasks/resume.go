@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
@@ -46,10 +47,7 @@ func (c *Controller) StartOver(ctx context.Context, v *taskdir.View, asJSON bool
 	if _, err := c.Programs(); err != nil { // before the task is changed
 		return err
 	}
-	if err := c.WaitForCleanup(ctx, v.Dir); err != nil {
-		return err
-	}
-	if err := launch.StartOver(v.Dir, v.Launch); err != nil {
+	if err := c.startOverWhenUnlocked(ctx, v); err != nil {
 		return err
 	}
 	result, err := c.resumeTask(ctx, v.Dir, BootTimeout)
@@ -60,6 +58,27 @@ func (c *Controller) StartOver(ctx context.Context, v *taskdir.View, asJSON bool
 		return c.IO.PrintJSON(result)
 	}
 	return c.IO.Printf("task %s started\n", result.ID)
+}
+
+// startOverWhenUnlocked calls launch.StartOver once the task's shim and supervisor have exited.
+func (c *Controller) startOverWhenUnlocked(ctx context.Context, v *taskdir.View) error {
+	const maxAttempts = int(90 * time.Second / exitTimeout) // a supervisor sends notifications for up to a minute
+	for attempt := 1; ; attempt++ {
+		if err := c.WaitForCleanup(ctx, v.Dir); err != nil {
+			return err
+		}
+		err := launch.StartOver(v.Dir, v.Launch)
+		var held *filelock.HeldError
+		if !errors.As(err, &held) || attempt == maxAttempts {
+			return err
+		}
+		if current, readErr := Read(v.Dir); readErr != nil || !current.Finished() {
+			return err // another command has started or removed it
+		}
+		if attempt == 1 {
+			c.IO.Logf("waiting for the previous supervisor of task %s to exit", v.ID)
+		}
+	}
 }
 
 func (c *Controller) resumeTask(ctx context.Context, dir task.Dir, timeout time.Duration) (resumeResult, error) {
