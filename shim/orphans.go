@@ -128,6 +128,7 @@ func (s *shim) stopSession(r *run) {
 	case remaining == 0:
 		s.finishRun(r)
 	case sig == syscall.SIGTERM:
+		r.status.Lingered = r.sessionPhase == leftoversMayLeave
 		r.sessionPhase = leftoversTerminated
 		r.pollAt = never
 		r.killAt = max(now+sessionGrace, r.status.StopUntil)

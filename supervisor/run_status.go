@@ -67,6 +67,7 @@ func (s *supervisor) applyLiveStatus(id task.RunID, run machine.Run, status prot
 			e.Orphans = s.cgroups.countEscaped(id.Process)
 		}
 		ended := s.machine.ExitRecord(now(), e)
+		ended.Lingered = status.Lingered
 		if ended.State == machine.RunFailed && e.Error == "" && !s.machine.Full() {
 			ended.Tail, ended.StdoutTail = s.launch.outputTails(id, status)
 		}

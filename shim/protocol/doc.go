@@ -108,6 +108,7 @@
 //	utime_ns, stime_ns, maxrss (bytes)
 //	left         number of live descendants in other sessions; 0 when emptied
 //	dropped      log bytes that could not be written
+//	lingered     1 if the rest of the session had to be terminated, a second after exit status 0
 //	tail         up to 4096 bytes of the end of stderr, unless exit is 0
 //	end          1
 //

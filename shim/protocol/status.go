@@ -53,7 +53,8 @@ type Status struct {
 	Orphans   int    // number of live descendants in other sessions
 	Dropped   int64  // log bytes that could not be written
 
-	Times bool // logs written at more than one time have a timestamp index (see TimesRecordSize)
+	Lingered bool // after exit status 0, the rest of its session stayed for the whole grace period
+	Times    bool // logs written at more than one time have a timestamp index (see TimesRecordSize)
 }
 
 // Append appends the encoded status to b.
@@ -107,6 +108,9 @@ func (s *Status) visitFinalFields(f *fieldCodec) {
 	numberField(f, "maxrss", &s.MaxRSS)
 	numberField(f, "left", &s.Orphans)
 	numberField(f, "dropped", &s.Dropped)
+	if f.decoding || s.Lingered {
+		f.flag("lingered", &s.Lingered)
+	}
 	if f.decoding || s.Tail != "" {
 		f.text("tail", &s.Tail)
 	}

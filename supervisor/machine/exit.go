@@ -102,6 +102,7 @@ func (m *Machine) foldEnded(p *process, run *Run, r Ended) {
 		m.OOMRun = &task.RunID{Process: p.def.Name, Run: run.Run}
 	}
 	run.StdoutTail = r.StdoutTail
+	run.Lingered = r.Lingered
 	p.updateStreak()
 	p.pruneOutput(run)
 	m.recordFailure(p, run)

@@ -86,6 +86,7 @@ type (
 		OOM     *OOM     `json:"oom,omitempty"`  // set if the kernel OOM-killed a process of the run
 
 		StdoutTail string `json:"stdout_tail,omitempty"` // the last lines of stdout, if the run failed and Tail is empty or old
+		Lingered   bool   `json:"lingered,omitempty"`    // the run outlasted its main process by a second, as after "server &"
 	}
 
 	// OrphansExited records that the descendants that an ended run had left are gone.

@@ -130,6 +130,7 @@ type Run struct {
 	Signals        []SignalRequest `json:"signals,omitempty"`  // signals that users requested
 
 	StdoutTail string `json:"stdout_tail,omitempty"` // last lines of stdout if Tail is empty or old; kept like Tail
+	Lingered   bool   `json:"lingered,omitempty"`    // see Ended
 
 	Healthy              Instant           `json:"healthy,omitzero"`   // when all its checks had passed for the first time
 	Checks               []CheckState      `json:"checks,omitempty"`   // those that have results; kept for the last two runs

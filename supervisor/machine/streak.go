@@ -77,8 +77,11 @@ func (p *process) exitedPrematurely(run *Run) bool {
 	case len(p.checks) > 0:
 		return !p.passedChecks(run)
 	}
-	const sessionGrace = int64(time.Second) // the shim waits this long for what "server &" leaves behind
-	wasReady := run.Started != (Instant{}) && run.Ended.Boot >= addDuration(run.Started.Boot, startupUptime)+sessionGrace
+	exited := run.Ended.Boot
+	if run.Lingered {
+		exited -= int64(time.Second)
+	}
+	wasReady := run.Started != (Instant{}) && exited >= addDuration(run.Started.Boot, startupUptime)
 	return p.role.ownsPort && !wasReady
 }
 

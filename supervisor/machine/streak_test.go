@@ -53,7 +53,9 @@ func (s *service) exitAfter(status int, lengths ...int) {
 		s.record(Started{RunID: id, Pid: 100})
 		s.now += length
 		s.observe()
-		s.record(s.ExitRecord(second(s.now), Exit{RunID: id, Exit: &status, Tail: "error"}))
+		ended := s.ExitRecord(second(s.now), Exit{RunID: id, Exit: &status, Tail: "error"})
+		ended.Lingered = strings.HasSuffix(s.procs[0].def.Cmdline, "&")
+		s.record(ended)
 	}
 }
 
@@ -112,6 +114,7 @@ func TestOriginOfCrashLoopIsRetained(t *testing.T) {
 
 func TestPrematureExits(t *testing.T) {
 	periodic := func(t *task.Task) { t.Processes[0].Cmdline = "sync" }
+	background := func(t *task.Task) { t.Processes[0].Cmdline += " &" }
 	checked := func(t *task.Task) {
 		periodic(t)
 		t.Processes[0].Checks = []task.Check{task.DefaultCheck()}
@@ -124,7 +127,9 @@ func TestPrematureExits(t *testing.T) {
 		want    bool
 	}{
 		{"own port", nil, []int{0, 0, 0}, true},
-		{"server &, for which the shim waits a second", nil, []int{1, 1, 1}, true},
+		{"server &, for which the shim waits a second", background, []int{1, 1, 1}, true},
+		{"was ready, and left a child", background, []int{2, 2, 2}, false},
+		{"was ready briefly", nil, []int{1, 1, 1}, false},
 		{"only twice", nil, []int{0, 0}, false},
 		{"was ready", nil, []int{2, 2, 2}, false},
 		{"check never passed", checked, []int{2, 2, 2}, true},
