@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 
 	"github.com/dewarhq/dewar/internal/keyed"
 	"github.com/dewarhq/dewar/internal/mtls"
@@ -50,14 +51,21 @@ type Site struct {
 	searchSlots keyed.Semaphore[hostAndRole]
 }
 
+// parseTemplates returns the templates, which all sites of a process share.
+var parseTemplates = sync.OnceValues(func() (web.Templates, error) {
+	html, err := fs.Sub(files, "html")
+	if err != nil {
+		return nil, err
+	}
+	return web.ParseTemplates(html)
+})
+
 // New returns a Site. Its background work stops when ctx is done.
 func New(ctx context.Context, svc *service.Service, c Config) (*Site, error) {
 	s := &Site{Config: c, svc: svc, renderSlots: make(chan struct{}, maxConcurrentRenders)}
 	s.usage = usageCache{ctx: ctx, svc: svc, tasks: map[string]*cachedUsage{}}
-	html, err := fs.Sub(files, "html")
-	if err == nil {
-		s.templates, err = web.ParseTemplates(html)
-	}
+	var err error
+	s.templates, err = parseTemplates()
 	if err != nil {
 		return nil, fmt.Errorf("parse the web UI's templates: %w", err)
 	}
