@@ -2,6 +2,7 @@ package core
 
 import (
 	"reflect"
+	"slices"
 
 	"github.com/dewarhq/dewar/task"
 )
@@ -12,7 +13,20 @@ func SameTasks(a, b *Config) bool {
 	if a.Origin != nil && b.Origin != nil && a.Origin.Version != b.Origin.Version {
 		return false
 	}
-	return a == b || len(task.DiffJobs(taskSettings(a.Job), taskSettings(b.Job))) == 0
+	if a == b {
+		return true
+	}
+	// The diff is over half of the cost of a job's status during an update, so the common cases avoid it.
+	if !slices.EqualFunc(a.Job.Task.Processes, b.Job.Task.Processes, sameCommand) {
+		return false
+	}
+	first, second := taskSettings(a.Job), taskSettings(b.Job)
+	return reflect.DeepEqual(first, second) || len(task.DiffJobs(first, second)) == 0
+}
+
+// sameCommand compares runes, because the diff does not distinguish invalid bytes either.
+func sameCommand(a, b task.Process) bool {
+	return slices.Equal([]rune(a.Cmdline), []rune(b.Cmdline))
 }
 
 func taskSettings(j task.Job) task.Job {
