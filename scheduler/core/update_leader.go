@@ -20,6 +20,7 @@ type updatePlanner struct {
 	stranded    map[int]string // by instance, the result of strandedOn
 	unplaced    map[int]bool   // see findUnplaced
 	placing     bool           // an instance without a host is trying the target revision
+	mayPreempt  *bool          // hasVictims for the new revision; nil until it is needed
 	step        UpdateAdvanced
 	objection   string // why the first instance that may not stop is kept
 	coordinator *Task  // the task for which the coordinator must be asked

@@ -20,6 +20,9 @@ const (
 
 	// placementTime is how long a task may be pending although it fits on a host.
 	placementTime = minReviveInterval + 2*offerTimeout
+
+	// preemptionTime is how long a task may be pending although it can preempt others.
+	preemptionTime = preemptionDelay + idleSearchInterval + placementTime
 )
 
 // hasLiveTask reports whether any task of an instance is live.
@@ -74,16 +77,33 @@ func (p *updatePlanner) findUnplaced() {
 // is still pending.
 func (p *updatePlanner) fitsNowhere(instance int) bool {
 	t := p.pendingTask(instance)
-	if t == nil || p.awaitsHost(t) || p.state.isTiedToHost(t) {
+	if t == nil || p.state.isTiedToHost(t) {
 		return false
 	}
-	wait := p.placementWait()
-	return p.rollout.hasElapsed(p.now, t.Since(), wait) && p.rollout.hasElapsed(p.now, p.subscribedAt, wait)
+	return p.hasWaited(t, p.capWait(placementTime)) && !p.awaitsPreemption(t, p.capWait(preemptionTime))
 }
 
-// placementWait returns placementTime, or less if start_timeout would fail an instance first.
-func (p *updatePlanner) placementWait() time.Duration {
-	return min(placementTime, time.Duration(p.job.updateConfig().StartTimeout)/2)
+// capWait returns wait, or less if start_timeout would fail an instance in flight first.
+func (p *updatePlanner) capWait(wait time.Duration) time.Duration {
+	return min(wait, time.Duration(p.job.updateConfig().StartTimeout)/2)
+}
+
+// hasWaited reports whether a task has had its status for a period of the current Mesos session.
+func (p *updatePlanner) hasWaited(t *Task, period time.Duration) bool {
+	return p.rollout.hasElapsed(p.now, later(t.Since(), p.subscribedAt), period)
+}
+
+// awaitsPreemption reports whether a pending task, which may be nil, has the new revision, may get a host
+// by preemption, and has waited less than limit. A rollback does not wait for that.
+func (p *updatePlanner) awaitsPreemption(t *Task, limit time.Duration) bool {
+	u := p.job.Update
+	if t == nil || t.Revision != u.Revision || u.IsRollingBack() || !p.hasRankedJobs || p.hasWaited(t, limit) {
+		return false
+	}
+	if p.mayPreempt == nil {
+		p.mayPreempt = new(p.hasVictims(p.now, t))
+	}
+	return *p.mayPreempt || t.hasPreempted()
 }
 
 // leaderEndsUpdate reports whether an update ends only with UpdateAdvanced.End, because a skipped
@@ -94,7 +114,7 @@ func (s *State) leaderEndsUpdate(u *Update) bool {
 }
 
 // givesUpOnSkipped reports whether only skipped instances are left, and those without a host have had
-// the time to use the capacity that the last step has freed.
+// the time to preempt, and to use the capacity that the last step has freed.
 func (p *updatePlanner) givesUpOnSkipped() bool {
 	u, r := p.job.Update, p.rollout
 	if !p.state.leaderEndsUpdate(u) || u.Next < len(u.Order) || u.InFlight+len(p.step.Watch) > 0 {
@@ -102,7 +122,12 @@ func (p *updatePlanner) givesUpOnSkipped() bool {
 		return false
 	}
 	r.lastChance = cmp.Or(r.lastChance, p.now)
-	return len(u.Unplaced) == 0 || r.hasElapsed(p.now, r.lastChance, p.placementWait())
+	for _, i := range u.Unplaced {
+		if p.awaitsPreemption(p.pendingTask(i), preemptionTime) {
+			return false
+		}
+	}
+	return len(u.Unplaced) == 0 || r.hasElapsed(p.now, r.lastChance, p.capWait(placementTime))
 }
 
 // skipsHideFailure reports whether every instance that has tried the new revision has failed, and the

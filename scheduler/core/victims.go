@@ -71,6 +71,27 @@ func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victi
 	return byAgent, classes
 }
 
+// hasVictims reports whether a pending task may preempt any task on an agent that it can use. Only a
+// search, which requires all offers, shows whether that frees enough.
+func (l *Leader) hasVictims(now time.Time, t *Task) bool {
+	config := l.state.Config(t)
+	if config.hasStorage() {
+		return false
+	}
+	need := needOf(t.Job, config)
+	need.Avoid = l.excludedAgents(t.Job)
+	isVictim := func(id string) bool {
+		v := l.state.Tasks[id]
+		return v.Status.Active() && canPreempt(&config.Job, &l.state.Config(v).Job) && l.state.isPreemptible(v) && !l.state.isImmune(v, now)
+	}
+	for agent, ids := range l.tasksOn {
+		if slices.ContainsFunc(ids, isVictim) && l.pool.IsEligible(need, agent) {
+			return true
+		}
+	}
+	return false
+}
+
 func newVictimClass(c *Config) *victimClass {
 	v := place.Victim{Rank: int64(c.Job.Priority), Resources: resourcesOf(c), Ports: len(c.Ports) + len(c.Job.Task.Ports)}
 	if c.Job.Tier == task.Preferred {
