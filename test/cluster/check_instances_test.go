@@ -23,14 +23,14 @@ func (h *history) checkCommandsKept() {
 	}
 	for host, drained := range h.drained {
 		drain, listed := h.drains[host]
-		if listed != drained || hasHappened(drain.Until, time.Now()) {
+		if listed != drained || (hasHappened(drain.Until, time.Now()) && h.isSettled()) {
 			h.suspect(deliveryTime, "%s is drained: %v, which is not what the commands ask for", host, listed)
 		}
 	}
 }
 
-// checkInstances checks that each wanted instance runs once and with the right version, and that no other does.
-func (h *history) checkInstances(j *job) {
+// checkWanted checks that the scheduler wants the revision and the instances that the commands ask for.
+func (h *history) checkWanted(j *job) {
 	in := h.intents[j.Key]
 	if in == nil {
 		return
@@ -42,14 +42,29 @@ func (h *history) checkInstances(j *job) {
 		h.suspect(deliveryTime, "the update or the revision of %s is not what the commands ask for", j.Key)
 	}
 	wanted := j.wanted()
+	for i, inst := range in.instances {
+		switch isWanted := slices.Contains(wanted, i); {
+		case isWanted && !inst.mayRun:
+			h.suspect(time.Minute, "%s/%d should not run, but is wanted", j.Key, i)
+		case !isWanted && inst.mustRun && (in.config.Service || !h.mayBeDone(j.Key, i, in.config)):
+			h.suspect(deliveryTime, "the scheduler has given up %s/%d", j.Key, i)
+		}
+	}
+}
+
+// checkInstances checks that each wanted instance runs once and with the right version, and that no other does.
+func (h *history) checkInstances(j *job) {
+	in := h.intents[j.Key]
+	if in == nil {
+		return
+	}
+	wanted := j.wanted()
 	for i := range in.instances {
 		inst, tasks := &in.instances[i], h.running(j.Key, i)
 		isWanted := slices.Contains(wanted, i)
 		switch {
-		case isWanted && !inst.mayRun, !isWanted && len(tasks) > 0:
-			h.suspect(time.Minute, "%s/%d should not run, but is wanted or has the tasks %v", j.Key, i, tasks)
-		case !isWanted && inst.mustRun && (in.config.Service || !h.mayBeDone(j.Key, i, in.config)):
-			h.suspect(deliveryTime, "the scheduler has given up %s/%d", j.Key, i)
+		case !isWanted && len(tasks) > 0:
+			h.suspect(time.Minute, "%s/%d should not run, but has the tasks %v", j.Key, i, tasks)
 		case isWanted && len(tasks) == 0:
 			h.checkAbsence(j, i)
 		case len(tasks) > 1:
@@ -60,7 +75,7 @@ func (h *history) checkInstances(j *job) {
 				h.suspect(time.Minute, "the restart has ended without replacing %s", t)
 			}
 			// "With overlap, the old task stays until the new one has passed its watch", and for a skipped
-			// instance, "a task that still runs on a draining host is kept" (scheduler.md).
+			// instance, "Its task on a draining host keeps running" (scheduler.md).
 			kept := t.Launched.Before(inst.skipped) || (isWanted && j.Each[i].Task.ID != t.ID && h.mayOverlap(j))
 			if in.config.Service && !kept && !slices.Contains(inst.versions, version(&t.Spec)) {
 				h.suspect(time.Minute, "%s runs %q, but the commands ask for one of %q", t, version(&t.Spec), inst.versions)

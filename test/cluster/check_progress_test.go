@@ -43,7 +43,7 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 		h.checkReturn(j, t)
 		return
 	}
-	yields := j.isUpdating() && slices.ContainsFunc(h.active, func(other v1.Task) bool { // "Instances in flight are placed first" (scheduler.md)
+	yields := j.isUpdating() && slices.ContainsFunc(h.active, func(other v1.Task) bool { // "It is placed after the instances in flight" (scheduler.md)
 		waits := other.Status == v1.TaskPending || other.Status == v1.TaskThrottled
 		return other.Job == j.Key && other.ID != t.ID && waits && !other.Since.Before(j.update.Steps[0].At)
 	})

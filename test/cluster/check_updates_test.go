@@ -361,7 +361,7 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 			h.checkUnplaced(j, u, f)
 			continue
 		}
-		exited := hasHappened(t.ended, f.At) && t.latest.GetState() != mesos.TASK_GONE // "The loss of a host does not count" (deployments.md)
+		exited := hasHappened(t.ended, f.At) && t.latest.GetState() != mesos.TASK_GONE // "A lost host, a shutdown and a kill by an operator do not count" (scheduler.md)
 		if t.failedRuns() == 0 && !exited && !(timedOut && t.mayLookUnready(f.At)) && (!timedOut || h.isUndisturbed(t)) {
 			h.failf("the update counts %s as failed, although it works: %s", t, f.Message)
 		}

@@ -21,10 +21,17 @@ func (h *history) lossTime() time.Duration {
 	return 2 * time.Minute
 }
 
+// isHiddenByOutage reports whether an outage of the master may be withholding a message from or to a task.
+// See isSettled.
+func (h *history) isHiddenByOutage(t *Task) bool {
+	unchanged := t.isAlive() && len(t.unacknowledged) == 0 && h.status[t.ID] == v1.TaskRunning && h.isSteady(t.Host, 0)
+	return !h.isSettled() && !unchanged
+}
+
 // checkAgreement checks that the endpoints and the status of a job agree with the truth.
 func (h *history) checkAgreement(j *job) {
 	for _, t := range h.tasks {
-		if t.Job != j.Key || (!t.isAlive() && h.find(t.ID) != t) {
+		if t.Job != j.Key || (!t.isAlive() && h.find(t.ID) != t) || h.isHiddenByOutage(t) {
 			continue
 		}
 		listed := slices.ContainsFunc(h.endpoints, func(e v1.Endpoint) bool {
@@ -50,7 +57,8 @@ func (h *history) checkAgreement(j *job) {
 			best = max(best, t.level())
 		}
 		unknown := slices.ContainsFunc(h.launched(j.Key, inst.Instance), func(t *Task) bool {
-			return !h.isSteady(t.Host, 0) && (t.isAlive() || !v1.IsTerminal(h.status[t.ID]))
+			mayRun := t.isAlive() || !v1.IsTerminal(h.status[t.ID])
+			return mayRun && (!h.isSteady(t.Host, 0) || h.isHiddenByOutage(t))
 		})
 		if unknown || !j.Service {
 			continue
@@ -68,7 +76,7 @@ func (h *history) checkAgreement(j *job) {
 // checkOtherViews checks that DNS, the metrics and job diff agree with the endpoints and the status.
 func (h *history) checkOtherViews() {
 	h.handleEvents()
-	if h.leader == nil || !h.isSettled() || !h.refresh() {
+	if h.leader == nil || !h.expectsLeader() || !h.refresh() {
 		return
 	}
 	var problems []string

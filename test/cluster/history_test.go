@@ -25,6 +25,7 @@ type history struct {
 	suspicions      map[string]*suspicion
 	heals           []heal
 	unsettledUntil  time.Time           // the scheduler and the master may not have recovered before this
+	leaderlessUntil time.Time           // no node may have the current state before this; at most unsettledUntil
 	hostChanged     map[*Host]time.Time // by the end of its last fault
 	lossyUntil      time.Time           // until then, messages between scheduler and master may be lost or late
 	nodeFaultUntil  time.Time           // the end of the last temporary fault of a node
@@ -124,6 +125,15 @@ func (h *history) suspectsSince(at time.Time) bool {
 	return false
 }
 
+// expectsLeader reports whether a leader must respond with the current state. That excludes only an
+// election ("A follower starts an election after one silent second"), the loss of the majority ("Three
+// nodes tolerate the loss of one") and a restore ("A restore replaces the state on all nodes"); see
+// high-availability.md.
+func (h *history) expectsLeader() bool { return !time.Now().Before(h.leaderlessUntil) }
+
+// isSettled reports whether the leader must also be in contact with the master. Only then can it start or
+// stop a task, or learn of a change: "Without a leader or a Mesos master, statuses are not updated and lost
+// instances are not replaced" (high-availability.md).
 func (h *history) isSettled() bool { return !time.Now().Before(h.unsettledUntil) }
 
 // isSteady reports whether a host has been reachable and free of faults for a period.
@@ -250,7 +260,7 @@ func (h *history) runCommand(line string) (output string, status int) {
 		h.restored = true
 		h.restoring = true
 		defer h.wait(2 * time.Second) // until the events are followed again
-		defer h.unsettle(recoveryTime)
+		defer h.excuseLeader(recoveryTime)
 	}
 	start := time.Now()
 	h.concurrently(func() { output, status = h.TryDewar(args...) })
@@ -367,9 +377,11 @@ func (h *history) injectFault(fault, target string, args []string, lasts time.Du
 			}
 			h.hostChanged[host] = later(h.hostChanged[host], time.Now())
 		}
-	case target == "master": // without it, "lost instances are not replaced" as without a scheduler (high-availability.md)
+	case target == "master":
 		undo = h.injectIntoMaster(fault, args)
-		h.unsettle(lasts + recoveryTime)
+		if fault != "duplicate" { // which withholds nothing
+			h.unsettle(lasts + recoveryTime)
+		}
 	default:
 		undo = h.injectIntoNode(fault, target == "leader", lasts)
 	}
@@ -397,6 +409,11 @@ func (h *history) reconnectTime(host *Host) time.Duration {
 
 func (h *history) unsettle(d time.Duration) {
 	h.unsettledUntil = later(h.unsettledUntil, time.Now().Add(d))
+}
+
+func (h *history) excuseLeader(d time.Duration) {
+	h.leaderlessUntil = later(h.leaderlessUntil, time.Now().Add(d))
+	h.unsettle(d)
 }
 
 func later(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
@@ -468,11 +485,11 @@ func (h *history) injectIntoNode(fault string, leader bool, lasts time.Duration)
 	h.nodeFaultUntil = later(h.nodeFaultUntil, time.Now().Add(lasts))
 	switch { // "Three nodes tolerate the loss of one" (high-availability.md)
 	case noneToSpare || overlaps:
-		h.unsettle(time.Until(h.nodeFaultUntil) + failoverTime)
-	case leader && fault == "hang-disk": // it steps down only after a write has timed out
-		h.unsettle(lasts + failoverTime)
+		h.excuseLeader(time.Until(h.nodeFaultUntil) + failoverTime)
+	case leader && fault == "hang-disk": // "a leader whose write hangs for ten seconds steps down", and an idle one writes nothing
+		h.excuseLeader(lasts + failoverTime)
 	case leader:
-		h.unsettle(failoverTime)
+		h.excuseLeader(failoverTime)
 	}
 	n := h.Nodes[i]
 	switch fault {

@@ -222,7 +222,7 @@ func (h *history) recordBackup(succeeded bool) {
 	}
 	h.backup = backup{at: time.Now(), intents: map[string]intent{}}
 	for key, in := range h.intents {
-		if h.isSettled() { // otherwise the observer or the node may be behind
+		if h.expectsLeader() { // otherwise the observer or the node may be behind
 			h.backup.intents[key] = *in
 		}
 	}

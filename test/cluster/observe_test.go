@@ -448,10 +448,10 @@ func (h *history) step() {
 	h.lastStep = time.Now()
 	h.findLeader()
 	h.handleEvents()
-	observed := h.leader != nil && h.isSettled() && len(h.backlog) == 0 && h.refresh()
+	observed := h.leader != nil && h.expectsLeader() && len(h.backlog) == 0 && h.refresh()
 	for _, j := range h.jobs {
 		j.why = nil
-		if observed && (j.Rolling != "" || len(h.drains) > 0 || j.Health.Ready < j.Instances) {
+		if observed && h.isSettled() && (j.Rolling != "" || len(h.drains) > 0 || j.Health.Ready < j.Instances) {
 			observed = h.get("/v1/jobs/"+j.Key+"/why", &j.why)
 		}
 	}
@@ -464,27 +464,11 @@ func (h *history) step() {
 	h.checkStopTimes()
 	h.checkProcesses()
 	if observed {
-		for _, key := range slices.Sorted(maps.Keys(h.jobs)) {
-			j := h.jobs[key]
-			h.checkAgreement(j)
-			h.checkInstances(j)
-			h.checkDrainProgress(j)
-			h.checkRescheduling(j)
-			h.checkBudget(j)
-			h.checkListing(j)
-			h.checkProgress(j)
-			h.checkRestartOrder(j)
-			h.checkHealing(j)
-			h.checkCron(j)
-			h.checkWhy(j)
+		h.checkState()
+		if h.isSettled() {
+			h.checkConvergence()
 		}
-		h.checkCommandsKept()
-		h.checkLaunches()
-		h.checkQuota()
-		h.checkPlacement()
-		h.checkChoices()
-		h.checkReservations()
-	} else if h.isSettled() {
+	} else if h.expectsLeader() {
 		h.suspect(30*time.Second, "no leader responds")
 	}
 	for message, s := range h.suspicions {
@@ -493,6 +477,38 @@ func (h *history) step() {
 		}
 		s.renewed = false
 	}
+}
+
+// checkState runs the checks that also hold while the leader has no contact with the master.
+func (h *history) checkState() {
+	for _, key := range slices.Sorted(maps.Keys(h.jobs)) {
+		j := h.jobs[key]
+		h.checkAgreement(j)
+		h.checkWanted(j)
+		h.checkBudget(j)
+		h.checkCron(j)
+	}
+	h.checkCommandsKept()
+	h.checkLaunches()
+	h.checkQuota()
+}
+
+// checkConvergence runs the checks that wait for an offer, a status update or a call to Mesos.
+func (h *history) checkConvergence() {
+	for _, key := range slices.Sorted(maps.Keys(h.jobs)) {
+		j := h.jobs[key]
+		h.checkInstances(j)
+		h.checkDrainProgress(j)
+		h.checkRescheduling(j)
+		h.checkListing(j)
+		h.checkProgress(j)
+		h.checkRestartOrder(j)
+		h.checkHealing(j)
+		h.checkWhy(j)
+	}
+	h.checkPlacement()
+	h.checkChoices()
+	h.checkReservations()
 }
 
 // adoptRestoredTasks records the tasks whose events a restore has hidden.
