@@ -8,7 +8,6 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
 	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/task"
 )
 
 // This file compares what executors report and do with their processes. The other checks can then use
@@ -166,7 +165,7 @@ func (h *history) checkSignals(t *Task) {
 			h.failf("run %d of %s was stopped, although it did not hang", p.id.Run, t)
 		case t.restarts() && p.signaled.Sub(p.hangAt) < toleratedFailures:
 			h.failf("run %d of %s was stopped before it exceeded max_consecutive_failures", p.id.Run, t)
-		case decode[task.Assignment](t.info.Data).RestartBudgetTimeout > 0 && !permitted && h.isSteady(t.Host, time.Since(p.started)):
+		case t.hasBudget && !permitted && h.isSteady(t.Host, time.Since(p.started)):
 			h.failf("run %d of %s was restarted without a grant from the restart budget", p.id.Run, t)
 		}
 	}

@@ -90,7 +90,7 @@ func tempDir(t testing.TB) string {
 func (c *Cluster) start() {
 	dial := c.Net.Host("client").Dial
 	c.Client = &client.Client{User: "tester", Dial: dial}
-	c.HTTP = &http.Client{Transport: &http.Transport{DialContext: dial}, Timeout: 10 * time.Second}
+	c.HTTP = &http.Client{Transport: &http.Transport{DialContext: dial, DisableCompression: true}, Timeout: 10 * time.Second}
 	c.Net.Delay("master", "", latency)
 	c.Mesos = wire.NewServer(5050, func() (net.Listener, error) { return c.Net.Host("master").Listen(masterAddress) })
 	c.StartMaster()

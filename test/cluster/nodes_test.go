@@ -62,13 +62,13 @@ func TestClientOutlastsSlowFailover(t *testing.T) {
 // Whichever node survives, and whether or not it has restarted, commands explain the outage.
 func TestCommandsWithoutMajority(t *testing.T) {
 	for i := range 3 {
-		run(t, cluster.Config{Nodes: 3}, func(f fixture) {
+		run(t, cluster.Config{Nodes: 3, SlowRaft: true}, func(f fixture) {
 			f.create("web", serviceOf(1, "cmdline: serve"))
 			daily, latest := filepath.Join(f.Dir, "daily"), filepath.Join(f.Dir, "latest")
 			f.Dewar("cluster", "backup", daily)
 			time.Sleep(time.Hour)
 			f.create("late", serviceOf(2, "cmdline: serve"))
-			time.Sleep(time.Second)
+			time.Sleep(3 * time.Second) // until the followers have the commit index
 			survivor := f.Nodes[i]
 			lost := slices.Delete(slices.Clone(f.Nodes), i, i+1)
 			for _, n := range lost {

@@ -12,8 +12,6 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -32,7 +30,7 @@ var (
 	shrinks      = flag.Bool("shrink", true, "shorten the first history that fails, instead of printing its log")
 )
 
-// The numbers of histories take about 15 and 110 seconds of one core.
+// The numbers of histories take about 10 and 70 seconds of one core.
 const (
 	shortHistories = 31
 	fullHistories  = 248
@@ -40,7 +38,6 @@ const (
 
 // TestCases runs the histories that have shown a bug. With -v, it prints their logs.
 func TestCases(t *testing.T) {
-	saveCPU(t)
 	paths, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("no cases found: %v", err)
@@ -63,7 +60,6 @@ func TestCases(t *testing.T) {
 // so a violation fails the test only if one of four reruns has one too.
 // TestFreshSeeds looks for the rare ones.
 func TestSimulation(t *testing.T) {
-	saveCPU(t)
 	count := cmp.Or(*historyCount, fullHistories)
 	if testing.Short() {
 		count = shortHistories
@@ -80,7 +76,6 @@ func TestSimulation(t *testing.T) {
 // TestFreshSeeds runs new histories for 30 minutes in make soak. It continues after a failure.
 func TestFreshSeeds(t *testing.T) {
 	needs.Time(t)
-	saveCPU(t)
 	duration := time.Duration(soak.Promised(t, 0, 1800)) * time.Second
 	first, count := rand.Uint64N(1<<40), 0
 	if duration == 0 { // outside a soak, only one history with a fixed seed
@@ -94,15 +89,6 @@ func TestFreshSeeds(t *testing.T) {
 	}
 	t.Logf("%d histories ran from seed %d on, and %d failed", count, first, failed)
 	soak.Record(t, "random histories of a simulated cluster", count, fmt.Sprintf("%d failed a check", failed))
-}
-
-// saveCPU adapts the runtime to a bubble, whose goroutines mostly wait for each other, until t ends.
-func saveCPU(t *testing.T) {
-	procs, percent := runtime.GOMAXPROCS(1), debug.SetGCPercent(800)
-	t.Cleanup(func() {
-		runtime.GOMAXPROCS(procs)
-		debug.SetGCPercent(percent)
-	})
 }
 
 // runSeed runs the history of a seed, and reports whether it passes. If reruns is positive, a violation

@@ -42,6 +42,7 @@ type Task struct {
 	cutShort       bool       // a process was killed, although it would have obeyed its stop signal
 	rejected       bool       // it was not started, because a volume had vanished
 	startedEmpty   bool       // it has accepted an empty directory in the place of a volume
+	hasBudget      bool       // it must request its restarts from the restart budget
 }
 
 // report is a status update that the agent has accepted.
@@ -61,6 +62,7 @@ func newTask(h *Host, framework mesos.FrameworkID, info mesos.TaskInfo) *Task {
 		t.Instance = a.Instance
 		t.Spec = a.Task
 		t.Ports = a.Ports
+		t.hasBudget = a.RestartBudgetTimeout > 0
 	}
 	return t
 }

@@ -179,14 +179,22 @@ const executorCPUs = 0.01
 // lacks returns the veto code for what a host lacks for a task of an instance, or "". Tasks for which
 // occupies is false do not count. Only CPUs and fixed ports are ever scarce.
 func (h *history) lacks(host *Host, key string, instance int, c *task.Job, occupies func(*Task) bool) (codes []string) {
-	used := slices.DeleteFunc(slices.Clone(host.reserved), func(r mesos.Resource) bool { return owner(&r) == instanceKey(key, instance) })
+	own := instanceKey(key, instance)
+	var used []*mesos.Resource
+	for i := range host.reserved {
+		if r := &host.reserved[i]; owner(r) != own {
+			used = append(used, r)
+		}
+	}
 	for _, t := range h.tasks {
 		if t.Host != host || !occupies(t) {
 			continue
 		}
-		for _, r := range slices.Concat(t.info.Resources, t.info.Executor.Resources) {
-			if owner(&r) == "" || owner(&r) == instanceKey(key, instance) {
-				used = append(used, r)
+		for _, resources := range [][]mesos.Resource{t.info.Resources, t.info.Executor.Resources} {
+			for i := range resources {
+				if o := owner(&resources[i]); o == "" || o == own {
+					used = append(used, &resources[i])
+				}
 			}
 		}
 	}
