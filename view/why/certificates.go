@@ -30,9 +30,10 @@ func (x *explainer) explainCertificates(f *failure, v *taskdir.View) {
 		check(file.Path, file.Content)
 	}
 	definition := definitionText(v)
+	files := newPathReader(v)
 	for i := range v.State.Processes {
 		for _, path := range namedPaths(v, v.State.Processes[i].Name, definition) {
-			check(path, readNamedFile(v, path))
+			check(path, files.readOnce(path))
 		}
 	}
 }

@@ -8,16 +8,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/taskdir/usage"
 )
 
-// Limits on the files that a task names.
-const (
-	maxNamedPaths = 500
-	maxFileBytes  = 64 << 10
-)
+const maxNamedPaths = 500 // per text
 
 var (
 	pathRE      = regexp.MustCompile(`[\w./-]*\.[a-z]\w*`) // with an extension
@@ -40,26 +35,11 @@ func namedPaths(v *taskdir.View, process, text string) (paths []string) {
 	return paths
 }
 
-// readNamedFile returns "" unless path is a small regular file that is public or belongs to the
-// owner of the sandbox: a task must not learn about other files from its notifications.
-func readNamedFile(v *taskdir.View, path string) string {
-	path, _ = filepath.EvalSymlinks(path) // Stat reports the error
-	info, err := os.Stat(path)
-	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
-		return ""
-	}
-	sandbox, err := os.Stat(v.Dir.Sandbox())
-	if err != nil || (info.Mode()&0o004 == 0 && safefile.Owner(info) != safefile.Owner(sandbox)) {
-		return ""
-	}
-	data, _, _ := safefile.Read(filepath.Dir(path), path, maxFileBytes)
-	return string(data)
-}
-
 // definitionText returns the commands, environments and files of a task, and the scripts and
 // configuration files that its commands name.
 func definitionText(v *taskdir.View) string {
 	var parts []string
+	files := newPathReader(v)
 	for i := range v.Launch.Task.Processes {
 		p := &v.Launch.Task.Processes[i]
 		command := p.Cmdline + " " + strings.Join(p.Argv, " ")
@@ -68,7 +48,7 @@ func definitionText(v *taskdir.View) string {
 			parts = append(parts, value)
 		}
 		for _, path := range namedPaths(v, p.Name, command) {
-			parts = append(parts, readNamedFile(v, path))
+			parts = append(parts, files.readOnce(path))
 		}
 	}
 	for _, f := range v.Launch.Task.Files {

@@ -126,6 +126,9 @@ func diagnoseMissingFile(v *taskdir.View, name, line string) string {
 	if hasOwnRootFS(v, name) && !strings.HasPrefix(path, v.Dir.Sandbox()+"/") {
 		return path + " is missing: the process has its own root file system, and sees only the sandbox and volumes from the host"
 	}
+	if newPathReader(v).resolve(path) == "" {
+		return ""
+	}
 	if _, err := os.Lstat(path); err == nil {
 		return path + " was missing, but exists now"
 	}
@@ -147,7 +150,7 @@ func diagnoseFullDisk(v *taskdir.View, process, line string) string {
 	cwd := workingDir(v, process)
 	dirs := append(usage.VolumeDirs(v), cwd, v.Dir.Sandbox())
 	if match := absolutePathRE.FindStringSubmatch(line); match != nil && !hasOwnRootFS(v, process) {
-		dirs = append(dirs, filepath.Dir(match[1]))
+		dirs = append(dirs, newPathReader(v).resolve(filepath.Dir(match[1])))
 	}
 	for _, dir := range dirs {
 		if hint := describeIfFull(dir); hint != "" {
