@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
@@ -114,6 +115,9 @@ func describeSupervisorFailure(v *taskdir.View, now time.Time) string {
 	description := fmt.Sprintf("%s; last failure %s ago", v.SupervisorFailure(), format.Duration(now.Sub(loop.At)))
 	if v.Shim != 0 && loop.Next.After(now) {
 		description += ", retrying in " + format.Duration(loop.Next.Sub(now))
+	}
+	if loop.Signal == int(syscall.SIGKILL) || loop.Error != "" {
+		return description // the supervisor could not log the cause
 	}
 	lines := strings.Split(loop.Stderr, "\n")
 	if i := machine.ErrorLine(lines); i >= 0 {

@@ -136,6 +136,11 @@ func TestSupervisionProblems(t *testing.T) {
 	if got := SupervisionProblems(&taskdir.View{ID: "x", State: active, Shim: 1, CrashLoop: failing}, now); strings.Contains(got[0], "stderr:") {
 		t.Errorf("problem quotes part of a stack trace: %q", got)
 	}
+	for _, loop := range []taskdir.CrashLoop{{Signal: 9, Stderr: "subscribed\n"}, {Error: "no such file", Stderr: "subscribed\n"}} {
+		if got := SupervisionProblems(&taskdir.View{ID: "x", State: active, Shim: 1, CrashLoop: &loop}, now); strings.Contains(got[0], "stderr:") {
+			t.Errorf("problem quotes an unrelated line: %q", got)
+		}
+	}
 }
 
 func TestRunTable(t *testing.T) {
