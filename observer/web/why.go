@@ -61,7 +61,7 @@ func explain(r *http.Request, v *taskdir.View, process string, broken bool) expl
 			e.Causes = append(e.Causes, base.Linked(sanitize(d.Label+": "+d.Text)))
 		}
 	}
-	for _, t := range result.Tails {
+	for _, t := range result.Excerpts {
 		end := logTail(r, v.Dir, task.RunID{Process: t.Process, Run: t.Run}, t.Stream, defaultLines)
 		end.Lines = locateLines(t.Lines, end.Lines)
 		e.Logs = append(e.Logs, end)

@@ -192,9 +192,9 @@ func (x *explainer) addOutput(o output) {
 	}
 }
 
-// addTails adds the output of a run to Explanation.Tails, unless it is there.
+// addTails adds the output of a run to Explanation.Excerpts and, if it failed, to Tails, once.
 func (x *explainer) addTails(o output) {
-	for _, t := range x.Tails {
+	for _, t := range x.Excerpts {
 		if t.Process == o.id.Process && t.Run == o.id.Run {
 			return
 		}
@@ -204,7 +204,10 @@ func (x *explainer) addTails(o output) {
 		for _, l := range lastLines(lines, maxTailLines) {
 			tail.Lines = append(tail.Lines, l.Text)
 		}
-		x.Tails = append(x.Tails, tail)
+		x.Excerpts = append(x.Excerpts, tail)
+		if o.run.State == machine.RunFailed {
+			x.Tails = append(x.Tails, tail)
+		}
 	}
 }
 

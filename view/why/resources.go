@@ -146,7 +146,7 @@ func (x *explainer) explainExhausted(labels ...string) {
 
 // explainUsage adds the notable resources that are not exhausted.
 func (x *explainer) explainUsage() {
-	if len(x.Tails) > 0 || !x.view.Summary().Ready {
+	if len(x.Excerpts) > 0 || !x.view.Summary().Ready {
 		x.resources = slices.DeleteFunc(x.resources, func(r resource) bool { return r.minor })
 	}
 	for _, r := range x.resources {

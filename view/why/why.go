@@ -26,7 +26,10 @@ type Explanation struct {
 	// The same information, grouped by kind.
 	Problems []string        `json:"trouble"` // supervision problems
 	Causes   []string        `json:"causes"`  // the most direct cause first
-	Tails    []taskview.Tail `json:"tails"`   // the last output of failed and unhealthy runs
+	Tails    []taskview.Tail `json:"tails"`   // the last output of failed runs
+
+	// Excerpts is like Tails, but includes the other runs that are explained, such as unhealthy ones.
+	Excerpts []taskview.Tail `json:"-"`
 
 	// Operational is set for an active, supervised task whose processes can run: none is suspended
 	// or out of descriptors or PIDs. Its health summary covers exits and checks.
@@ -42,7 +45,8 @@ type Detail struct {
 // labelLogs labels the command that prints the logs of a process.
 const labelLogs = "logs"
 
-// FromLogs reports whether the detail is an excerpt from a log or the command that prints one.
+// FromLogs reports whether the detail repeats one of the Excerpts or is a command that prints a log.
+// Other details can quote logs too; to restrict that, use ExplainWithAccess.
 func (d Detail) FromLogs() bool { return d.isOutput() || d.Label == labelLogs }
 
 func (d Detail) isOutput() bool {
