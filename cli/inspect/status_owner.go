@@ -39,10 +39,14 @@ func (o *statusOptions) showOwners(prefix string, pids ...int) error {
 	if err != nil {
 		return err
 	}
+	unfinished, err := usage.ReadUnfinished(locations)
+	if err != nil {
+		return err
+	}
 	var notFound error
 	shown := make(map[task.Dir]bool)
 	for _, pid := range pids {
-		owner, err := usage.FindOwner(locations, pid)
+		owner, err := usage.FindOwner(unfinished, pid)
 		heading := prefix + text.Printable(owner.String())
 		switch {
 		case errors.Is(err, fs.ErrNotExist):

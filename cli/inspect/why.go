@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -64,7 +65,7 @@ func (o *whyOptions) run(args []string) error {
 			return err
 		}
 	}
-	return o.explain(v, process)
+	return o.print(why.Explain(v, process, true))
 }
 
 func (o *whyOptions) explainFailing() error {
@@ -82,27 +83,41 @@ func (o *whyOptions) explainFailing() error {
 		return nil
 	}
 	slices.SortStableFunc(failing, taskview.WorstFirst)
-	for i, s := range failing[:min(len(failing), maxExplanations)] {
+	explanations, readErr := explainTasks(failing[:min(len(failing), maxExplanations)])
+	for i, e := range explanations {
 		if i > 0 && !o.json {
 			if err := o.io.Printf("\n"); err != nil {
 				return err
 			}
 		}
-		v, err := tasks.ReadAny(task.Dir(s.Directory))
-		if errors.Is(err, fs.ErrNotExist) {
-			continue // removed concurrently
-		}
-		if err != nil {
-			return err
-		}
-		if err := o.explain(v, ""); err != nil {
+		if err := o.print(*e); err != nil {
 			return err
 		}
 	}
 	if omitted := len(failing) - maxExplanations; omitted > 0 {
 		o.io.Logf(`and %d more; see "dewar status --only failing"`, omitted)
 	}
-	return nil
+	return readErr
+}
+
+// explainTasks explains tasks up to the first that cannot be read. It works concurrently, because
+// each explanation may wait to measure CPU usage.
+func explainTasks(statuses []taskview.Status) (explanations []*why.Explanation, err error) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for _, s := range statuses {
+		v, err := tasks.ReadAny(task.Dir(s.Directory))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // removed concurrently
+		}
+		if err != nil {
+			return explanations, err
+		}
+		e := new(why.Explanation)
+		explanations = append(explanations, e)
+		wg.Go(func() { *e = why.Explain(v, "", true) })
+	}
+	return explanations, nil
 }
 
 // needsAttention reports whether a task is failing or has exhausted a resource.
@@ -114,8 +129,7 @@ func needsAttention(s taskview.Status) bool {
 	return err == nil && why.ExhaustsResource(v)
 }
 
-func (o *whyOptions) explain(v *taskdir.View, process string) error {
-	out := why.Explain(v, process, true)
+func (o *whyOptions) print(out why.Explanation) error {
 	out.AppendLogsFlags(o.finder.Flags())
 	if o.json {
 		return o.io.PrintJSON(out)

@@ -78,10 +78,25 @@ func (o Owner) String() string {
 	return fmt.Sprintf("%s, run %d of %s in task %s", process, o.Run, o.Process, o.Task.ID)
 }
 
-// FindOwner returns the owner of a process or thread among the tasks in locations. It relies on
+// ReadUnfinished returns the readable tasks in locations that may have processes.
+func ReadUnfinished(locations taskdir.Locations) ([]*taskdir.View, error) {
+	dirs, err := locations.Dirs()
+	if err != nil {
+		return nil, err
+	}
+	var tasks []*taskdir.View
+	for _, dir := range slices.DeleteFunc(dirs, taskdir.EndsFinished) {
+		if v, err := taskdir.Read(dir); err == nil && v.Launch != nil && !v.Rebooted {
+			tasks = append(tasks, v)
+		}
+	}
+	return tasks, nil
+}
+
+// FindOwner returns the owner of a process or thread among tasks from ReadUnfinished. It relies on
 // cgroups and ancestry, because servers that set their title overwrite their environment. The error
 // matches fs.ErrNotExist if there is no such process. PID 0, from Sockets, has the zero Owner.
-func FindOwner(locations taskdir.Locations, pid int) (Owner, error) {
+func FindOwner(tasks []*taskdir.View, pid int) (Owner, error) {
 	if pid == 0 {
 		return Owner{}, nil
 	}
@@ -93,16 +108,8 @@ func FindOwner(locations taskdir.Locations, pid int) (Owner, error) {
 	if leader := status.Ints("Tgid"); len(leader) == 1 {
 		owner.PID = leader[0]
 	}
-	dirs, err := locations.Dirs()
-	if err != nil {
-		return Owner{}, err
-	}
 	ancestry := readAncestry(owner.PID)
-	for _, dir := range slices.DeleteFunc(dirs, taskdir.EndsFinished) {
-		v, err := taskdir.Read(dir)
-		if err != nil || v.Launch == nil || v.Rebooted {
-			continue
-		}
+	for _, v := range tasks {
 		run := findRun(v, owner.PID, ancestry)
 		if run == nil && !slices.ContainsFunc(ancestry, func(s proc.Stat) bool { return s.Pid == v.Shim || s.Pid == v.Supervisor }) {
 			continue

@@ -11,7 +11,6 @@ import (
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/taskdir/usage"
 	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/taskview"
 )
@@ -107,11 +106,11 @@ func (x *explainer) findListener(ports []string) *machine.ProcessState {
 	if !x.inspectHost || x.view.Finished() || len(ports) == 0 {
 		return nil
 	}
-	sockets, _ := usage.ReadSockets("tcp") // on error, there are no listeners
+	sockets, _ := x.host.tcpSockets() // on error, there are no listeners
 	for _, port := range ports {
 		number, _ := strconv.Atoi(port)
 		for _, pid := range sockets.Listeners[number] {
-			if o := x.findOwner(pid); o.RunID != nil && o.Task.Dir == x.view.Dir {
+			if o := x.host.findOwner(pid); o.RunID != nil && o.Task.Dir == x.view.Dir {
 				return x.process(o.Process)
 			}
 		}

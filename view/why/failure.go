@@ -9,6 +9,9 @@ import (
 	"github.com/dewarhq/dewar/taskdir/usage"
 )
 
+// cpuInterval is the minimum time over which CPU usage is measured. The host is searched meanwhile.
+const cpuInterval = 500 * time.Millisecond
+
 // failure is what is known about a failing process when the host is searched for the cause.
 type failure struct {
 	process    string
@@ -43,23 +46,27 @@ func (x *explainer) explainSurroundings(o *output) {
 	if x.view.Finished() {
 		return
 	}
+	var before usage.Sample
+	isSlow := x.slowProbe && len(f.pids) > 0
+	if isSlow {
+		before, _ = usage.Read(x.view) // usage that cannot be read is omitted
+	}
 	x.explainLocks(f)
 	x.explainPeers(f)
-	if x.slowProbe && len(f.pids) > 0 {
-		x.explainCPU()
+	if isSlow {
+		time.Sleep(time.Until(before.At.Add(cpuInterval)))
+		after, _ := usage.Read(x.view)
+		x.explainCPU(before, after)
 		x.addDetail("next", fmt.Sprintf(`run "dewar evidence %s %s" to see what it is doing`, x.ID, text.ShellQuote(f.process)))
 	}
 }
 
-// explainCPU names the processes that are busy or throttled now.
-func (x *explainer) explainCPU() {
-	const (
-		interval    = 500 * time.Millisecond
-		busyPercent = 20 // a busy loop gets no more on a loaded host
-	)
-	before, _ := usage.Read(x.view) // usage that cannot be read is omitted
-	time.Sleep(interval)
-	after, _ := usage.Read(x.view)
+// explainCPU names the processes that were busy or throttled between two samples.
+func (x *explainer) explainCPU(before, after usage.Sample) {
+	const busyPercent = 20 // a busy loop gets no more on a loaded host
+	if before.At.IsZero() {
+		return
+	}
 	add := func(name string, from, to *usage.Reading) {
 		switch s := usage.ComputeStats(*from, *to, after.At.Sub(before.At)); {
 		case s.Throttled >= notablePercent:

@@ -87,7 +87,7 @@ func (x *explainer) explainLocks(f *failure) {
 			if !strings.Contains(string(info), " WRITE ") {
 				return
 			}
-			if owner := x.findOwner(pid); !isDewar(owner) {
+			if owner := x.host.findOwner(pid); !isDewar(owner) {
 				x.addf("lock", "%s is locked by %s", path, owner)
 				used[path] = false
 			}

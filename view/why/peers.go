@@ -17,9 +17,8 @@ import (
 )
 
 const (
-	maxPeerPorts    = 4  // of other tasks
-	maxClients      = 6  // shown per port
-	maxOwnerLookups = 32 // each reads all active tasks
+	maxPeerPorts = 4 // of other tasks
+	maxClients   = 6 // shown per port
 )
 
 var (
@@ -37,7 +36,7 @@ func (x *explainer) explainPeers(f *failure) {
 	if v.Shim == 0 || hasPrivateNetwork(v) {
 		return
 	}
-	sockets, err := usage.ReadSockets("tcp")
+	sockets, err := x.host.tcpSockets()
 	if err != nil {
 		return // the explanation is valid without peers
 	}
@@ -72,7 +71,7 @@ func (x *explainer) explainPeers(f *failure) {
 		case peers == maxPeerPorts:
 		case len(pids) > 0:
 			peers++
-			owner := x.findOwner(pids[0])
+			owner := x.host.findOwner(pids[0])
 			if owner.PID != 0 && slices.Contains(served, strconv.Itoa(port)) {
 				x.addf("port", "%d is in use by %s", port, owner)
 			}
@@ -95,7 +94,7 @@ func (x *explainer) explainPeers(f *failure) {
 // is named only if it is suspect: an exited process may have been its server.
 func (x *explainer) explainClosedPort(f *failure, port int, suspect bool) {
 	var peer *taskdir.View
-	views, _ := locationsAround(x.view).List() // on error, only the port is named
+	views, _ := x.host.allTasks() // on error, only the port is named
 	for _, v := range views {
 		if v.Launch == nil || v.Launch.Task.Name == x.view.Launch.Task.Name || !slices.Contains(servedPorts(v.Launch), strconv.Itoa(port)) {
 			continue
@@ -143,7 +142,7 @@ func (x *explainer) explainClients(sockets *usage.Sockets, port int, withTitles 
 		if c.Port != port || c.Client == 0 {
 			continue
 		}
-		owner := x.findOwner(c.Client)
+		owner := x.host.findOwner(c.Client)
 		if isDewar(owner) {
 			continue
 		}
@@ -169,20 +168,6 @@ func (x *explainer) explainClients(sockets *usage.Sockets, port int, withTitles 
 		}
 		x.addDetail("client", fmt.Sprintf("%s has %s to port %d%s", c.name, text.Count(c.count, "connection"), port, c.title))
 	}
-}
-
-// findOwner returns the owner of a process, with only its PID if that is unknown.
-func (x *explainer) findOwner(pid int) *usage.Owner {
-	if owner := x.owners[pid]; owner != nil {
-		return owner
-	}
-	if len(x.owners) < maxOwnerLookups {
-		if owner, err := usage.FindOwner(locationsAround(x.view), pid); err == nil {
-			x.owners[pid] = &owner
-			return &owner
-		}
-	}
-	return &usage.Owner{PID: pid, Command: "unknown"}
 }
 
 // mentionedPorts returns the ports of the loopback addresses in text.

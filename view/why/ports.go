@@ -144,7 +144,8 @@ func locationsAround(v *taskdir.View) taskdir.Locations {
 
 // describeListener names a process and its task.
 func describeListener(v *taskdir.View, pid int) string {
-	owner, err := usage.FindOwner(locationsAround(v), pid)
+	tasks, _ := usage.ReadUnfinished(locationsAround(v)) // on error, only the process is named
+	owner, err := usage.FindOwner(tasks, pid)
 	if err != nil {
 		return fmt.Sprintf("process %d", pid)
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/taskdir/usage"
 	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/taskview"
 )
@@ -113,7 +112,7 @@ func ExplainWithAccess(v *taskdir.View, process string, inspectHost bool, mayRea
 func explainAlone(v *taskdir.View, process string, inspectHost bool, mayRead func(fs.FileInfo) bool) *explainer {
 	x := &explainer{view: v, now: taskdir.Now(), inspectHost: inspectHost, mayRead: mayRead, explained: map[string]bool{}}
 	x.shown = make(map[string]bool)
-	x.owners = make(map[int]*usage.Owner)
+	x.host = newHostState(v)
 	x.Explanation = Explanation{
 		ID: v.ID, Process: process, State: v.State.State,
 		Details: []Detail{}, Problems: []string{}, Causes: []string{}, Tails: []taskview.Tail{},
@@ -154,13 +153,13 @@ type explainer struct {
 	inspectHost bool
 	mayRead     func(fs.FileInfo) bool
 	resources   []resource
-	undiagnosed *output              // of the first failure without a hint; only with inspectHost
-	hintIndex   int                  // where in Details that hint would be
-	explained   map[string]bool      // by process name
-	shown       map[string]bool      // the lineKind of each line of output in Details
-	onset       *onset               // of the first failure, if known
-	slowProbe   bool                 // an unhealthy check got no prompt response
-	owners      map[int]*usage.Owner // by PID
+	undiagnosed *output         // of the first failure without a hint; only with inspectHost
+	hintIndex   int             // where in Details that hint would be
+	explained   map[string]bool // by process name
+	shown       map[string]bool // the lineKind of each line of output in Details
+	onset       *onset          // of the first failure, if known
+	slowProbe   bool            // an unhealthy check got no prompt response
+	host        *hostState
 }
 
 // addCause sets the cause or, if there already is one, adds a further cause as a detail.
