@@ -69,6 +69,7 @@ func TestStatusRoundTrip(t *testing.T) {
 			}
 			want.EndedWall, want.EndedBoot, want.UTime, want.STime, want.MaxRSS = 1, 2, 3, 4, n.Draw(t, "rss")
 			want.Tail, want.Orphans, want.Dropped = anyText.Draw(t, "tail"), rapid.IntRange(0, 9).Draw(t, "left"), n.Draw(t, "dropped")
+			want.Lingered = rapid.Bool().Draw(t, "lingered")
 		}
 		b := want.Append(nil)
 		got, err := DecodeStatus(append(b, 0, 0))

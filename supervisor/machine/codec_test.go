@@ -99,6 +99,7 @@ func examples() []Record {
 		StorageWaiting{"in use"},
 		StorageDetached{"replaced", true},
 		Ended{RunID: id, State: RunFailed, Signal: 9, OOM: &OOM{Limit: LevelTask, Victim: "hog"}},
+		Ended{RunID: id, State: RunSuccess, Exit: intPtr(0), Lingered: true},
 	}
 }
 
