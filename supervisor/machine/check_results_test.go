@@ -236,3 +236,31 @@ func TestExtraSuccessKeepsGracePeriod(t *testing.T) {
 		mustApply(t, m, step.result.At.Boot, r)
 	}
 }
+
+// A server that begins to listen, and then hangs, must not be reported as refusing connections.
+func TestNewPhaseOfReadinessFailureIsRecorded(t *testing.T) {
+	s := newService(t, func(def *task.Task) {
+		c := task.DefaultCheck()
+		c.Name = webLive.Check
+		c.Role = task.Readiness
+		c.Action = task.NoAction
+		def.Processes[0].Checks = []task.Check{c}
+	})
+	id := task.RunID{Process: "web"}
+	s.record(Forking{id})
+	s.record(Started{RunID: id, Pid: 100})
+	result := resultAt(600, judge.Fail)
+	result.Phase = "connect"
+	for range 20 {
+		if r, ok := s.EvaluateResults(webLive, 0, result); ok {
+			s.record(r)
+		}
+	}
+	if _, ok := s.EvaluateResults(webLive, 0, result); ok {
+		t.Error("a repeated failure is not buffered")
+	}
+	result.Phase = "headers"
+	if _, ok := s.EvaluateResults(webLive, 0, result); !ok {
+		t.Error("a failure in another phase is buffered")
+	}
+}

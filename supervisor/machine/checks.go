@@ -222,8 +222,8 @@ func (s *Snoozed) Covers(id CheckID) bool {
 // EvaluateResults returns the record to write for the results of a check that have been buffered since
 // its last record, oldest first. ok is false while nothing has to be written yet: the results
 // change no verdict, begin or end no snooze and are fewer than resultBatchSize. It is also
-// false for a run that is no longer probed. For a readiness check a new Code counts as a
-// change, because it carries more information than the verdict.
+// false for a run that is no longer probed. For a readiness check a new Code, or a failure in a
+// new Phase, counts as a change, because it carries more information than the verdict.
 //
 // A result that arrived after a user had snoozed the check becomes Snoozed, whatever its
 // outcome. A Misconfigured becomes a Fail once there has been an OK: the check is configured
@@ -263,8 +263,12 @@ func (m *Machine) EvaluateResults(id CheckID, run int, results ...ProbeResult) (
 	}
 	last := r.Results[len(r.Results)-1]
 	snoozeChanged := prev.lastSnoozed() != (last.Outcome == judge.Snoozed)
-	codeChanged := c.def.Role == task.Readiness && len(prev.Results) > 0 && prev.Results[len(prev.Results)-1].Code != last.Code
-	return r, ok || snoozeChanged || codeChanged || r.State != prev.Judged || len(results) >= resultBatchSize
+	kindChanged := false
+	if c.def.Role == task.Readiness && len(prev.Results) > 0 {
+		recorded := prev.Results[len(prev.Results)-1]
+		kindChanged = recorded.Code != last.Code || (last.Outcome == judge.Fail && recorded.Phase != last.Phase)
+	}
+	return r, ok || snoozeChanged || kindChanged || r.State != prev.Judged || len(results) >= resultBatchSize
 }
 
 // HasPassed reports whether an active check is known to have had a success in its run.
