@@ -27,7 +27,7 @@ type Connection struct {
 	Client, Server int // PIDs
 }
 
-// ReadSockets reads the caller's network namespace. network is "tcp", or "inet" to include UDP.
+// ReadSockets reads the caller's network namespace. network is "tcp", "udp", or "inet" for both.
 func ReadSockets(network string) (Sockets, error) {
 	sockets, err := psnet.ConnectionsWithoutUids(network)
 	for retries := 5; retries > 0 && errors.Is(err, unix.ESRCH); retries-- { // a process exited during the scan

@@ -5,8 +5,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/taskdir/usage"
 )
+
+// A starved check has no verdict, but its task is listed and its process is explained.
+func TestStarvedCheck(t *testing.T) {
+	for probes, want := range map[int]bool{2: false, 3: true} {
+		v := unhealthyTask(t)
+		v.State.Processes[0].Checks[0].Judged = judge.State{Verdict: judge.Healthy, Inconclusive: probes}
+		got := Explain(v, "", false).String()
+		if listed := ExhaustsResource(v); listed != want || strings.Contains(got, "error of web") != want {
+			t.Errorf("after %d inconclusive probes: listed is %v, got\n%s", probes, listed, got)
+		}
+	}
+}
 
 func TestExplainCPU(t *testing.T) {
 	reading := func(cpu time.Duration, periods, throttled int64) (r usage.Reading) {

@@ -9,9 +9,12 @@ import (
 
 const maxOwnerLookups = 32 // each reads the cgroups of all tasks
 
+const unknownCommand = "unknown" // of a process that has exited or was not looked up
+
 // hostState scans the host on demand, and at most once per explanation.
 type hostState struct {
 	tcpSockets      func() (usage.Sockets, error)
+	udpSockets      func() (usage.Sockets, error)
 	allTasks        func() ([]*taskdir.View, error)
 	unfinishedTasks func() ([]*taskdir.View, error)
 	owners          map[int]*usage.Owner // by PID
@@ -20,6 +23,7 @@ type hostState struct {
 func newHostState(v *taskdir.View) *hostState {
 	return &hostState{
 		tcpSockets:      sync.OnceValues(func() (usage.Sockets, error) { return usage.ReadSockets("tcp") }),
+		udpSockets:      sync.OnceValues(func() (usage.Sockets, error) { return usage.ReadSockets("udp") }),
 		allTasks:        sync.OnceValues(func() ([]*taskdir.View, error) { return locationsAround(v).List() }),
 		unfinishedTasks: sync.OnceValues(func() ([]*taskdir.View, error) { return usage.ReadUnfinished(locationsAround(v)) }),
 		owners:          make(map[int]*usage.Owner),
@@ -38,5 +42,5 @@ func (h *hostState) findOwner(pid int) *usage.Owner {
 			return &owner
 		}
 	}
-	return &usage.Owner{PID: pid, Command: "unknown"}
+	return &usage.Owner{PID: pid, Command: unknownCommand}
 }

@@ -40,11 +40,7 @@ func (x *explainer) explainPeers(f *failure) {
 	if err != nil {
 		return // the explanation is valid without peers
 	}
-	own := make(map[int]bool)
-	members, _ := proc.Descendants([]int{v.Shim}, 0) // on error, only mentioned ports are found
-	for _, s := range members {
-		own[s.Pid] = true
-	}
+	own := taskPIDs(v)
 	defined := mentionedPorts(f.definition)
 	used := mentionedPorts(f.definition + "\n" + f.errors)
 	for _, c := range sockets.Connections {
@@ -67,7 +63,7 @@ func (x *explainer) explainPeers(f *failure) {
 			if slices.Contains(f.pids, pids[0]) {
 				listening = append(listening, strconv.Itoa(port))
 			}
-			x.explainClients(&sockets, port, true)
+			x.explainClients(&sockets, port, own)
 		case peers == maxPeerPorts:
 		case len(pids) > 0:
 			peers++
@@ -77,7 +73,11 @@ func (x *explainer) explainPeers(f *failure) {
 			}
 			if owner.Task != nil && owner.Task.Dir != v.Dir {
 				x.explainPeer(f, owner.Task, port)
-				x.explainClients(&sockets, port, owner.Task.Launch.Job.Role == v.Launch.Job.Role)
+				var quotable map[int]bool
+				if x.mayQuote(owner.Task) {
+					quotable = taskPIDs(owner.Task)
+				}
+				x.explainClients(&sockets, port, quotable)
 			}
 		case slices.Contains(served, strconv.Itoa(port)):
 		case refused || (defined[port] && len(f.pids) > 0): // logs also have the ports of clients
@@ -90,14 +90,33 @@ func (x *explainer) explainPeers(f *failure) {
 	}
 }
 
+// taskPIDs returns the processes of a task, or none if they cannot be listed.
+func taskPIDs(v *taskdir.View) map[int]bool {
+	if v.Shim == 0 {
+		return nil
+	}
+	pids := make(map[int]bool)
+	members, _ := proc.Descendants([]int{v.Shim}, 0)
+	for _, s := range members {
+		pids[s.Pid] = true
+	}
+	return pids
+}
+
 // explainClosedPort adds the newest task that was meant to listen on a port. Without one, the port
 // is named only if it is suspect: an exited process may have been its server.
 func (x *explainer) explainClosedPort(f *failure, port int, suspect bool) {
+	if udp, _ := x.host.udpSockets(); len(udp.Listeners[port]) > 0 {
+		return
+	}
 	var peer *taskdir.View
 	views, _ := x.host.allTasks() // on error, only the port is named
 	for _, v := range views {
-		if v.Launch == nil || v.Launch.Task.Name == x.view.Launch.Task.Name || !slices.Contains(servedPorts(v.Launch), strconv.Itoa(port)) {
+		if v.Launch == nil || !slices.Contains(servedPorts(v.Launch), strconv.Itoa(port)) {
 			continue
+		}
+		if own := x.view.Launch; v.Launch.Task.Name == own.Task.Name && v.Launch.Job == own.Job {
+			continue // the same service
 		}
 		if peer == nil || v.Launch.Launched > peer.Launch.Launched {
 			peer = v
@@ -111,11 +130,20 @@ func (x *explainer) explainClosedPort(f *failure, port int, suspect bool) {
 	}
 }
 
-// explainPeer adds the state of the task that serves a port. Notifications include the
-// explanation, so a task of another user or role is only named.
+// mayQuote reports whether the explanation may do more than name another task. Notifications
+// include it, so it must not reach a user, role or receiver that the peer does not have.
+func (x *explainer) mayQuote(peer *taskdir.View) bool {
+	own, other := x.view.Launch, peer.Launch
+	if own.User != other.User || own.Job.Role != other.Job.Role {
+		return false
+	}
+	return own.Task.Notify == nil || (other.Task.Notify != nil && *own.Task.Notify == *other.Task.Notify)
+}
+
+// explainPeer adds the state of the task that serves a port.
 func (x *explainer) explainPeer(f *failure, peer *taskdir.View, port int) {
 	heading := fmt.Sprintf("port %d of task %s", port, peer.ID)
-	if own := x.view.Launch; peer.Launch.User != own.User || peer.Launch.Job.Role != own.Job.Role {
+	if !x.mayQuote(peer) {
 		x.addDetail("uses", fmt.Sprintf(`%s; run "dewar why %s"`, heading, peer.ID))
 		return
 	}
@@ -130,19 +158,24 @@ func (x *explainer) explainPeer(f *failure, peer *taskdir.View, port int) {
 
 // explainClients names the processes that are connected to a port, because they may hold the
 // server's locks or use up its connections. A server with a process for each connection often
-// shows the connection's state in the title of that process.
-func (x *explainer) explainClients(sockets *usage.Sockets, port int, withTitles bool) {
+// shows the connection's state in the title of that process, which is added if its PID is quotable.
+func (x *explainer) explainClients(sockets *usage.Sockets, port int, quotable map[int]bool) {
 	type client struct {
 		name, title string
 		count       int
 	}
 	var clients []client
 	index := make(map[string]int)
+	untraced := 0
 	for _, c := range sockets.Connections {
 		if c.Port != port || c.Client == 0 {
 			continue
 		}
 		owner := x.host.findOwner(c.Client)
+		if owner.Command == unknownCommand {
+			untraced++
+			continue
+		}
 		if isDewar(owner) {
 			continue
 		}
@@ -151,7 +184,7 @@ func (x *explainer) explainClients(sockets *usage.Sockets, port int, withTitles 
 			name = owner.Process + " in task " + owner.Task.ID
 		}
 		title := ""
-		if withTitles && !slices.Contains(sockets.Listeners[port], c.Server) {
+		if quotable[c.Server] && !slices.Contains(sockets.Listeners[port], c.Server) {
 			cmdline, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", c.Server)) // it may have exited
 			title = strings.TrimSpace(titleRE.FindString(string(cmdline)))
 		}
@@ -167,6 +200,9 @@ func (x *explainer) explainClients(sockets *usage.Sockets, port int, withTitles 
 			c.title = fmt.Sprintf(", served by %q", c.title)
 		}
 		x.addDetail("client", fmt.Sprintf("%s has %s to port %d%s", c.name, text.Count(c.count, "connection"), port, c.title))
+	}
+	if untraced > 0 {
+		x.addDetail("client", fmt.Sprintf("not identified for %s to port %d", text.Count(untraced, "connection"), port))
 	}
 }
 

@@ -127,8 +127,13 @@ func addressPorts(text string) (ports []string) {
 	return ports
 }
 
-// hasPrivateNetwork reports whether a task's ports are separate from the host's.
+// hasPrivateNetwork reports whether a task's ports are separate from the caller's, because of its
+// isolation or that of its Mesos container.
 func hasPrivateNetwork(v *taskdir.View) bool {
+	own, _ := os.Readlink("/proc/self/ns/net")
+	if shim, err := os.Readlink(fmt.Sprintf("/proc/%d/ns/net", v.Shim)); err == nil && shim != own {
+		return true
+	}
 	return v.Launch != nil && v.Launch.Task.Isolation.Enabled() && v.Launch.Task.Isolation.Network != task.NetworkHost
 }
 
