@@ -113,7 +113,9 @@ func newCluster(t *testing.T, agents int, idleExecutors bool) *fixture {
 func newClusterOf(t *testing.T, c minimesos.Config, idleExecutors bool) *fixture {
 	t.Helper()
 	needs.Programs(t)
-	c.Dir = t.TempDir()
+	if c.Dir == "" {
+		c.Dir = t.TempDir()
+	}
 	c.Master.AllocationInterval = 20 * time.Millisecond
 	c.Master.PingTimeout = cmp.Or(c.Master.PingTimeout, pingInterval)
 	c.Master.MaxPingTimeouts = cmp.Or(c.Master.MaxPingTimeouts, int(waitTimeout/pingInterval))

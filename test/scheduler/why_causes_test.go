@@ -7,9 +7,11 @@ import (
 	"os"
 	"os/exec"
 	"os/user"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/mesos/mesos-go/api/v1/lib/resources"
@@ -26,6 +28,7 @@ type stagedFailure struct {
 	name    string
 	process string   // the fields of the process "app", optionally followed by further processes
 	task    string   // further fields of the task
+	job     string   // further fields of the job
 	onHost  []string // a command for the running task, without its ID
 	cause   string   // a pattern that both explanations must match
 
@@ -38,11 +41,14 @@ const (
 	idleServer  = "cmdline: 'exec sleep 900 # {{ports.http}}'"
 	noStore     = "shell: echo no store; exit 2, interval: 5s, timeout: 5s"
 	unready     = ", check: {role: readiness, initial_interval: 0, max_consecutive_failures: 0, shell: 'false', interval: 5s, timeout: 5s}"
+	strictCheck = "initial_interval: 0, max_consecutive_failures: 0, interval: 2s, timeout: 1m"
 	withStorage = "storage: [{name: data, size: 1MB}],"
 )
 
 // reportedFailures returns the failures that status updates explain.
-func reportedFailures(blockedFile string) []stagedFailure {
+func reportedFailures(t *testing.T, blockedFile string) []stagedFailure {
+	// Instance 1 uses up the budget. Only after its restart does instance 0 become unhealthy.
+	budgeted := fmt.Sprintf(`cmdline: 'mkdir started || touch %[1]s; exec sleep 900', restart: always, min_duration: 1s, check: {shell: 'test {{mesos.instance}} = 0 -a ! -e %[1]s', %[2]s}`, t.TempDir()+"/restarted", strictCheck)
 	return []stagedFailure{
 		{name: "exit", process: "cmdline: echo db is locked >&2; exit 5", cause: `app exited with status 5.*db is locked`},
 		{name: "signal", process: "cmdline: kill -USR1 $$", cause: `app was killed by .*USR1`},
@@ -62,6 +68,7 @@ func reportedFailures(blockedFile string) []stagedFailure {
 		{name: "held", process: idleServer, onHost: []string{"stop", "app"}, cause: `app was stopped by`},
 		{name: "killed", process: idleServer, onHost: []string{"kill", "--reason", "maintenance"}, cause: `[Kk]illed by .*maintenance`},
 		{name: "unkillable", process: "cmdline: exec cat " + blockedFile, cause: `process \d+ \(cat.* blocked in the kernel`},
+		{name: "budget", process: budgeted, job: "service: true, instances: 2, restart_budget: {max_unavailable: 1},", cause: `waiting.* for permission to restart`},
 		{name: "storage-wait", process: idleServer + ", restart: always", task: withStorage, damage: removeVolume, cause: `storage data .*not mounted`},
 		{name: "storage-detached", process: "cmdline: 'until mkdir data; do rm data; done; touch data/new; exec sleep 900'", task: withStorage, cause: `[Ss]torage data is detached`},
 	}
@@ -77,10 +84,17 @@ func inspectedFailures(t *testing.T) []stagedFailure {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { occupied.Close() })
-	return []stagedFailure{
+	stoppedPort := ports.Port(t)
+	hungCheck := fmt.Sprintf(", check: {role: readiness, http: {port: %d, path: /}, interval: 2s, timeout: 1s, initial_interval: 0}", occupied.Addr().(*net.TCPAddr).Port)
+	failures := []stagedFailure{
 		{name: "port", process: strings.Replace(listen, address, occupied.Addr().String(), 1), cause: fmt.Sprintf(`is in use by process %d `, os.Getpid())},
 		{name: "suspended", process: listen, cause: `app is suspended.*kill -CONT`},
 		{name: "peer", process: "cmdline: 'exec sleep 900 # " + address + "'" + unready, cause: `uses: +port \d+ of task \S+ app is suspended`},
+		{name: "dependency", process: fmt.Sprintf("cmdline: exit 6, check: {tcp: {port: %d}}", stoppedPort), cause: `app exited with status 6`},
+		{name: "stopped-dependency", process: fmt.Sprintf("cmdline: 'exec sleep 900 # localhost:%d'", stoppedPort) + unready, cause: `nothing listens on .*uses: .*app exited with status 6`},
+		{name: "lock", process: "cmdline: exec sleep 900 3>>data" + unready + "}, {name: holder, argv: [perl, -e, 'open L, q(>>data); flock L, 2; sleep 900']", cause: `data is locked by process .* of holder`},
+		{name: "onset", process: idleServer + ", check: {role: readiness, shell: 'mkdir first || touch second; ! test -e broken', " + strictCheck + "}}, {name: sync, cmdline: 'until test -e second; do sleep 1; done; echo invalid key; >broken; exec sleep 900'", cause: `onset: +sync: invalid key`},
+		{name: "throttled", process: "cmdline: 'while :; do :; done', resources: {cpu: 0.01, cpu_hard: 0.01}" + hungCheck, cause: `app is throttled at`},
 		{name: "certificate", process: "cmdline: echo TLS handshake failed; exit 1", task: fmt.Sprintf("files: [{path: cert.pem, content: %q}],", expiredCertificate(t)), cause: `certificate cert.pem .* expired`},
 		{name: "missing-file", process: "cmdline: cat etc/app.conf", cause: `"etc" does not exist`},
 		{name: "not-executable", process: "cmdline: ./start", task: "files: [{path: start, content: exit}],", cause: `start has mode 0644`},
@@ -92,11 +106,31 @@ func inspectedFailures(t *testing.T) []stagedFailure {
 		{name: "failed-fork", process: "argv: [perl, -e, '1 while $pid = fork; exit if defined $pid; warn qq(fork: $!); 1 while wait > 0; sleep 900'], resources: {pids: 8}" + unready, cause: `app reached a limit on processes`},
 		{name: "child-memory", process: "cmdline: tail /dev/zero; exec sleep 900, resources: {ram: 16MB}", task: "oom: process,", cause: `a child process of app was killed`},
 		{name: "low-memory", process: "cmdline: dd if=/dev/zero bs=87M | sleep 900, resources: {ram: 96MB}", cause: `app is almost out of memory`},
-		{name: "full-disk", process: "cmdline: cp /dev/zero " + mountSmallDisk(t) + "/big", cause: `the disk that contains \S+ is full.*dewar top --disk`},
+		{name: "full-disk", process: "cmdline: cp /dev/zero " + mountDisk(t, "1m") + "/big", cause: `the disk that contains \S+ is full.*dewar top --disk`},
 		{name: "snoozed", process: idleServer + ", check: {shell: 'true', interval: 5s, timeout: 5s}", onHost: []string{"snooze", "--for", "1h", "--reason", "maintenance"}, cause: `snoozed: .*maintenance`},
 		{name: "pre-stop", process: idleServer + ", max_runtime: 1s, pre_stop: {cmdline: exit 9}", cause: `pre_stop failed`},
 		{name: "quarantine", process: idleServer, damage: corruptJournal, cause: `quarantined: .*can only be killed`},
 		{name: "supervisor", process: idleServer, damage: crashSupervisor, cause: `supervisor crash loop .*killed by signal 9`},
+	}
+	if first, _ := os.ReadFile("/proc/sys/net/ipv4/ip_unprivileged_port_start"); string(first) == "1024\n" { // Docker sets 0
+		failures = append(failures, stagedFailure{
+			name:    "privileged-port",
+			process: `argv: [perl, -MIO::Socket::INET, -e, 'IO::Socket::INET->new(LocalAddr => "127.0.0.1:81") or die qq(bind: $!)']`,
+			task:    "isolation: {users: private},",
+			cause:   `even root cannot listen on host ports below 1024`,
+		})
+	}
+	return failures
+}
+
+// agentFailures returns the failures that affect other tasks, or that a new task would repair.
+// Each lasts while the next is staged.
+func agentFailures(c cliUser) []stagedFailure {
+	stopAgent := sync.OnceValue(func() error { return c.StopAgent(0) })
+	return []stagedFailure{
+		{name: "orphan", process: `cmdline: '(trap "" TERM; >forked; exec sleep 900) & wait', stop_timeout: 10m`, damage: c.orphanTask, cause: `orphaned: the shim and the supervisor are dead`},
+		{name: "disconnected", process: idleServer, damage: func(*taskdir.View) error { return stopAgent() }, cause: `the Mesos agent has been disconnected`},
+		{name: "agent-disk", process: idleServer, damage: fillDisk, cause: `the disk is full, so no process can start`},
 	}
 }
 
@@ -105,31 +139,57 @@ func TestJobWhyMatchesHost(t *testing.T) {
 	needs.Root(t)
 	needs.Time(t)
 	needs.Program(t, "perl")
-	if host, err := cgroup.Detect(); err != nil || !host.Controllers["memory"].Usable || !host.Controllers["pids"].Usable {
-		t.Skip(needs.ReasonKernel + "memory and pids cgroups")
+	if host, err := cgroup.Detect(); err != nil || !host.Controllers["memory"].Usable || !host.Controllers["pids"].Usable || !host.Controllers["cpu"].Usable {
+		t.Skip(needs.ReasonKernel + "cpu, memory and pids cgroups")
 	}
-	me, err := user.Current()
-	if err != nil {
+	t.Run("task", func(t *testing.T) {
+		fs := unkillable.Mount(t)
+		defer fs.Close(t) // before the cluster stops
+		reported := reportedFailures(t, fs.Dir+"/file")
+		inspected := inspectedFailures(t)
+		c := startInspectedCluster(t, t.TempDir())
+		c.compareExplanations(reported, inspected, fs)
+		c.waitForOutput("survives SIGKILL.*reboot the host", "job", "why")
+	})
+	t.Run("agent", func(t *testing.T) {
+		c := startInspectedCluster(t, mountDisk(t, "64m"))
+		c.compareExplanations(nil, agentFailures(c), unkillable.FS{})
+	})
+}
+
+// startInspectedCluster starts a large agent in dir, and a scheduler that can inspect its tasks.
+func startInspectedCluster(t *testing.T, dir string) cliUser {
+	const maxTasks = 64
+	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil { // for private users
 		t.Fatal(err)
 	}
-	fs := unkillable.Mount(t)
-	defer fs.Close(t) // before the cluster stops
-	reported := reportedFailures(fs.Dir + "/file")
-	failures := slices.Concat(reported, inspectedFailures(t))
 	config := healthClusterConfig(t)
-	config.Agent.Resources[0] = resources.NewCPUs(float64(len(failures))).Resource
-	config.Agent.Resources[1] = resources.NewMemory(512 * float64(len(failures))).Resource
+	config.Dir = dir
+	config.Agent.Resources[0] = resources.NewCPUs(maxTasks).Resource
+	config.Agent.Resources[1] = resources.NewMemory(512 * maxTasks).Resource
 	cluster := newClusterOf(t, config, false)
 	cluster.node = cluster.newNode()
 	cluster.options = append(cluster.options, "--role", "dewar", "--observers", "local", "--mesos-root", cluster.WorkDir(0))
 	cluster.startNode(cluster.node)
 	c := cluster.newCLIUser()
 	c.env = append(c.env, "DEWAR_ROOT="+t.TempDir(), "DEWAR_MESOS_ROOT="+c.WorkDir(0))
+	return c
+}
+
+// compareExplanations stages failures, and waits until both commands give the cause of each. fs
+// blocks the failure named "unkillable".
+func (c cliUser) compareExplanations(reported, inspected []stagedFailure, fs unkillable.FS) {
+	t := c.T
+	me, err := user.Current()
+	if err != nil {
+		t.Fatal(err)
+	}
+	failures := slices.Concat(reported, inspected)
 	keyOf := func(i int) string { return fmt.Sprintf("%s/test/case%d", me.Username, i) } // a name could match its cause
 	taskIDs := make([]string, len(failures))
 	for i, f := range failures {
-		const job = "jobs: [{role: %s, environment: test, name: case%d, task: {%s resources: {cpu: 0.2, ram: 128MB, disk: 16MB}, processes: [{name: app, %s}]}}]"
-		c.mustDo(http.MethodPost, "/v1/jobs", fmt.Appendf(nil, job, me.Username, i, f.task, f.process), nil)
+		const job = "jobs: [{role: %s, environment: test, name: case%d, %s task: {%s resources: {cpu: 0.2, ram: 128MB, disk: 16MB}, processes: [{name: app, %s}]}}]"
+		c.mustDo(http.MethodPost, "/v1/jobs", fmt.Appendf(nil, job, me.Username, i, f.job, f.task, f.process), nil)
 		status, err := c.JobStatus(t.Context(), keyOf(i))
 		if err != nil {
 			t.Fatal(err)
@@ -169,7 +229,6 @@ func TestJobWhyMatchesHost(t *testing.T) {
 		})
 		c.waitForMatch(f.cause, func() string { return explain("why", taskIDs[i]) })
 	}
-	c.waitForOutput("survives SIGKILL.*reboot the host", "job", "why")
 }
 
 // output returns what a command prints, whatever its exit status.

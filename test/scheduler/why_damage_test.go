@@ -13,8 +13,10 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/sandbox"
+	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/test/wait"
 )
 
 // damageTask calls damage with the current state of a task on the first agent.
@@ -75,11 +77,33 @@ func removeVolume(v *taskdir.View) error {
 	return errors.Join(crashSupervisor(v), syscall.Kill(run.Pid, syscall.SIGKILL))
 }
 
-// mountSmallDisk returns the root of a new file system of one megabyte.
-func mountSmallDisk(t *testing.T) string {
+// orphanTask kills the shim and the supervisor once the process has created the file "forked".
+func (c cliUser) orphanTask(v *taskdir.View) error {
+	if os.Remove(v.Dir.Sandbox()+"/forked") == nil {
+		c.Cleanup(func() { c.Log(c.output("kill", "--now", string(v.Dir))) })
+		wait.KillTogether(c.T, v.Shim, v.Supervisor)
+	}
+	return nil
+}
+
+// fillDisk fills the file system of a task, which must come from mountDisk.
+func fillDisk(v *taskdir.View) error {
+	space, err := disk.ReadSpace(string(v.Dir))
+	if err != nil {
+		return err
+	}
+	err = os.WriteFile(filepath.Dir(string(v.Dir))+"/filler", make([]byte, space.Total), 0o600)
+	if errors.Is(err, syscall.ENOSPC) {
+		return nil
+	}
+	return err
+}
+
+// mountDisk returns the root of a new tmpfs.
+func mountDisk(t *testing.T, size string) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := syscall.Mount("small", dir, "tmpfs", 0, "size=1m"); err != nil {
+	if err := syscall.Mount("small", dir, "tmpfs", 0, "mode=755,size="+size); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
