@@ -25,7 +25,7 @@ const (
 var remoteTypeRE = regexp.MustCompile(`^(fuse|nfs|cifs|smb|ceph|lustre|gpfs|beegfs|afs|9p|virtiofs|autofs)`)
 
 // pathReader accesses paths that a task has chosen. It avoids remote file systems, other than
-// that of the task's directory. A timeout would not do: a blocked thread can keep its process from exiting.
+// the one that holds the task. A timeout is not enough: a blocked thread can prevent exiting.
 type pathReader struct {
 	dir       string          // of the task, without links, with a trailing slash
 	uid       int             // of the sandbox's owner, or -1

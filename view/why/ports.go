@@ -128,7 +128,7 @@ func addressPorts(text string) (ports []string) {
 }
 
 // hasPrivateNetwork reports whether a task's ports are separate from the caller's, because of its
-// isolation or that of its Mesos container.
+// isolation or its Mesos container.
 func hasPrivateNetwork(v *taskdir.View) bool {
 	own, _ := os.Readlink("/proc/self/ns/net")
 	if shim, err := os.Readlink(fmt.Sprintf("/proc/%d/ns/net", v.Shim)); err == nil && shim != own {
