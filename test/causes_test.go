@@ -5,8 +5,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
 	"github.com/dewarhq/dewar/test/wait"
 )
@@ -32,7 +34,7 @@ func TestWhyNamesCause(t *testing.T) {
 		{"a port in use", "argv: [" + programs.Path(t, "dewar-observer") + ", --listen, '127.0.0.1:" + port + "']", "port " + port + ` is in use by process \d+ \(test.test\)`},
 		{"a missing file", "cmdline: cat conf/app.yaml", `/conf/app.yaml is missing: "conf" does not exist in `},
 		{"out of memory", "cmdline: tail /dev/zero, resources: {ram: 32MB}", `api ran out of memory .*\(process limit 32.0 MB`},
-		{"a full disk", "cmdline: echo data >/dev/full", "a disk was full; the one that contains .* free now.*dewar top --disk"},
+		{"a full disk", "cmdline: echo data >/dev/full", "none of its known disks is full.*the disk that contains .* free now.*dewar top --disk"},
 		{"a failing check", "argv: [sleep, '1000'], check: {initial_interval: 0, timeout: 10s, shell: echo no connection to the store; exit 2}", "check api/.* no connection to the store"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -50,6 +52,60 @@ func TestWhyNamesCause(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The error names only a relative path, and the disk is not one of the task's.
+func TestWhyNamesFullDiskElsewhere(t *testing.T) {
+	needs.Root(t)
+	s := newShell(t)
+	data := t.TempDir()
+	if err := syscall.Mount("data", data, "tmpfs", 0, "size=8m"); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := syscall.Unmount(data, syscall.MNT_DETACH); err != nil {
+			t.Error(err)
+		}
+	})
+	s.startAPI("cmdline: cd " + data + "; head -c 6M /dev/zero >table; head -c 4M /dev/zero >wal; rm wal; exit 1")
+	wait.Until(t, "the full file system", func() bool {
+		return strings.Contains(s.do("dewar why"), "uses the disk at "+data+" (2.0 MB of 8.0 MB free)")
+	})
+
+	unrelated := newShell(t)
+	unrelated.startAPI("cmdline: echo data >/dev/full")
+	wait.Until(t, "a hint that does not blame that file system", func() bool {
+		return strings.Contains(unrelated.do("dewar why"), "the task does not name "+data)
+	})
+}
+
+func TestWhyWarnsAboutTaskThatIsNotFailing(t *testing.T) {
+	for _, c := range []struct{ name, process, warning string }{
+		{"throttled", "cmdline: timeout 120 sh -c 'while true; do true; done', resources: {cpu_hard: 0.02}", "api has been throttled in"},
+		{"child killed", "cmdline: tail /dev/zero; exec sleep 1000, resources: {ram: 32MB}", "a child process of api was killed"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			s := newShell(t)
+			if !s.cgroups {
+				t.Skip("needs: root, with a memory controller")
+			}
+			s.startAPI(c.process)
+			wait.Until(t, "the warning", func() bool {
+				return strings.Contains(s.do("dewar why 2>&1"), c.warning) && strings.Contains(s.do("dewar why broken"), c.warning)
+			})
+		})
+	}
+}
+
+func TestWhyLeadsToCapture(t *testing.T) {
+	s := newShell(t)
+	s.startAPI("argv: [sleep, '1000'], restart: always, check: {initial_interval: 0, timeout: 10s, shell: exit 1, capture: echo deadlock found}")
+	command := regexp.MustCompile(`run "less .*?(/runs/\S+)"`)
+	wait.Until(t, "a command that prints the capture", func() bool {
+		match := command.FindStringSubmatch(s.do("dewar why broken"))
+		return match != nil && strings.Contains(s.do("cat tasks/*"+match[1]+" || true"), "deadlock found")
+	})
 }
 
 // For a process that hangs without a check it takes two commands: one saves the evidence, and

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -73,13 +74,11 @@ func (o *whyOptions) explainFailing() error {
 	if err != nil {
 		return err
 	}
-	anyActive := slices.ContainsFunc(all, func(s taskview.Status) bool { return s.State == machine.Active })
+	active := slices.DeleteFunc(slices.Clone(all), func(s taskview.Status) bool { return s.State != machine.Active })
 	failing := slices.DeleteFunc(taskview.WithoutSuperseded(all), func(s taskview.Status) bool { return !needsAttention(s) })
 	if len(failing) == 0 {
 		o.io.Logf("no failing tasks")
-		if anyActive {
-			o.io.Logf("if you suspect a leak, %s", why.LeakAdvice())
-		}
+		o.printWarnings(active)
 		return nil
 	}
 	slices.SortStableFunc(failing, taskview.WorstFirst)
@@ -118,6 +117,22 @@ func explainTasks(statuses []taskview.Status) (explanations []*why.Explanation, 
 		wg.Go(func() { *e = why.Explain(v, "", true) })
 	}
 	return explanations, nil
+}
+
+// printWarnings prints what may be wrong with active tasks that are not failing.
+func (o *whyOptions) printWarnings(active []taskview.Status) {
+	for _, s := range active {
+		v, err := taskdir.Read(task.Dir(s.Directory))
+		if err != nil {
+			continue // removed concurrently
+		}
+		for _, warning := range why.Warnings(v) {
+			o.io.Logf("warning: %s: %s", v.ID, text.Printable(warning))
+		}
+	}
+	if len(active) > 0 {
+		o.io.Logf("if a task is slow or may leak, %s", why.LeakAdvice())
+	}
 }
 
 // needsAttention reports whether a task is failing or has exhausted a resource.

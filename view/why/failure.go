@@ -70,9 +70,9 @@ func (x *explainer) explainCPU(before, after usage.Sample) {
 	add := func(name string, from, to *usage.Reading) {
 		switch s := usage.ComputeStats(*from, *to, after.At.Sub(before.At)); {
 		case s.Throttled >= notablePercent:
-			x.addf("cpu", "%s is throttled at %.0f%% of a CPU (resources: cpu_hard)", name, s.CPU)
+			x.addf(labelCPU, "%s is throttled at %.0f%% of a CPU (resources: cpu_hard)", name, s.CPU)
 		case s.CPU >= busyPercent && to != &after.Task:
-			x.addf("cpu", "%s is busy: it uses %.0f%% of a CPU", name, s.CPU)
+			x.addf(labelCPU, "%s is busy: it uses %.0f%% of a CPU", name, s.CPU)
 		}
 	}
 	for i := range min(len(before.Processes), len(after.Processes)) {

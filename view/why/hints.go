@@ -8,19 +8,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/taskdir/usage"
-	"github.com/dewarhq/dewar/view/format"
-	"github.com/dewarhq/dewar/view/taskview"
 )
 
 var (
 	portInUseRE    = regexp.MustCompile(`(?i)(address|port \d+) (is |was )?(already )?in use|EADDRINUSE|port is already allocated|already running on port|\] can't connect to \('`)
 	bindDeniedRE   = regexp.MustCompile(`(?i)\b(bind|listen(ing)?)\b.*(permission denied|EACCES)|permission denied.*\bbind\b`)
 	missingFileRE  = regexp.MustCompile(`(?i)no such file|ENOENT|can't open file|cannot find module '/`)
-	diskFullRE     = regexp.MustCompile(`(?i)no space left on device|ENOSPC|disk is full`)
+	diskFullRE     = regexp.MustCompile(`(?i)no space left on device|ENOSPC|\bNOSPACE\b|disk is full`)
 	tooManyFilesRE = regexp.MustCompile(`(?i)too many open files|\bEMFILE\b`)
 	forkFailedRE   = regexp.MustCompile(`(?i)(fork|spawn|thread).*(EAGAIN|temporarily unavailable)|(can.?t|cannot|unable to|failed to) (fork|(create|start) .*thread)`)
 	warningRE      = regexp.MustCompile(`(?i)\bwarn(ing)?\b`)
@@ -143,38 +139,4 @@ func diagnoseMissingFile(v *taskdir.View, name, line string) string {
 	}
 	missing, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(path, ancestor), "/"), "/")
 	return fmt.Sprintf("%s is missing: %s does not exist in %s", path, task.Quote(missing), ancestor)
-}
-
-// diagnoseFullDisk reports which of the disks that a process may have written to is full.
-func diagnoseFullDisk(v *taskdir.View, process, line string) string {
-	cwd := workingDir(v, process)
-	dirs := append(usage.VolumeDirs(v), cwd, v.Dir.Sandbox())
-	if match := absolutePathRE.FindStringSubmatch(line); match != nil && !hasOwnRootFS(v, process) {
-		dirs = append(dirs, newPathReader(v).resolve(filepath.Dir(match[1])))
-	}
-	for _, dir := range dirs {
-		if hint := describeIfFull(dir); hint != "" {
-			return hint
-		}
-	}
-	space, err := disk.ReadSpace(cwd)
-	if err != nil {
-		return ""
-	}
-	return fmt.Sprintf("a disk was full; the one that contains %s has %s free now; %s", cwd, format.Size(space.Free), taskview.DiskFullFix)
-}
-
-// describeIfFull returns "" unless the file system that contains dir is known to be full.
-func describeIfFull(dir string) string {
-	const minFree = 1 << 20
-	space, err := disk.ReadSpace(dir)
-	switch {
-	case err != nil || space.Total == 0: // such as /proc
-		return ""
-	case !space.HasInodes():
-		return fmt.Sprintf("the disk that contains %s is full (no free inodes); %s", dir, taskview.DiskFullFix)
-	case space.Free <= minFree:
-		return fmt.Sprintf("the disk that contains %s is full (%s free); %s", dir, format.Size(space.Free), taskview.DiskFullFix)
-	}
-	return ""
 }

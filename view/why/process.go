@@ -2,6 +2,8 @@ package why
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -314,7 +316,19 @@ func (x *explainer) explainEvidence(process string, run *machine.Run) {
 			x.addf("evidence", "not collected for %s (%s): %s", id, e.For, e.Failure)
 		} else {
 			x.add("evidence", "saved in the task directory under "+id.EvidenceDir(e.For))
+			x.suggestCapture(filepath.Join(string(x.view.Dir), id.EvidenceDir(e.For)))
 		}
+	}
+}
+
+// suggestCapture adds the command that prints what a check has captured in a directory of evidence.
+func (x *explainer) suggestCapture(dir string) {
+	if !x.inspectHost {
+		return
+	}
+	path := filepath.Join(dir, "capture.txt")
+	if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() && info.Size() > 0 {
+		x.addDetail("next", fmt.Sprintf(`run "less %s" to see what the check captured from the process`, text.ShellQuote(path)))
 	}
 }
 

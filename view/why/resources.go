@@ -14,6 +14,7 @@ import (
 
 // Shares of a limit, in percent.
 const (
+	throttledPercent = 10 // of quota periods, from which throttling is shown
 	leakPercent      = 10 // from which memory without cache may be a leak
 	notablePercent   = 50 // from which usage is shown
 	lowMemoryPercent = 90 // from which memory without cache counts as exhausted
@@ -22,8 +23,12 @@ const (
 // leakBytes is like leakPercent, for a high limit or none.
 const leakBytes = 16 << 20
 
+// minQuotaPeriods keeps a program's start from counting as throttling. A period is 100 ms.
+const minQuotaPeriods = 50
+
 // Labels of resources.
 const (
+	labelCPU    = "cpu"
 	labelFiles  = "files"
 	labelMemory = "memory"
 	labelPids   = "pids"
@@ -47,6 +52,23 @@ func ExhaustsResource(v *taskdir.View) bool {
 		}
 	}
 	return slices.ContainsFunc(readResources(v, ""), func(r resource) bool { return r.exhausted })
+}
+
+// Warnings returns what may harm the users of a task that is not failing: throttling, and OOM kills
+// that its running processes have survived.
+func Warnings(v *taskdir.View) []string {
+	x := &explainer{view: v, now: taskdir.Now()}
+	for i := range v.State.Processes {
+		if p := &v.State.Processes[i]; isLive(p) {
+			x.explainOOMKills(p.Name, p.Last())
+		}
+	}
+	for _, r := range readResources(v, "") {
+		if r.Label == labelCPU {
+			x.add(r.Label, r.Text)
+		}
+	}
+	return x.Causes
 }
 
 // readResources returns the notable resources of a task and of a process, or of all its processes
@@ -88,6 +110,10 @@ func describeCgroup(name string, r usage.Reading, members []usage.Process) (all 
 			text += fmt.Sprintf("; %s has the most (%d)", p.Name, p.Pids)
 		}
 		all = append(all, resource{Detail: Detail{labelPids, text}, exhausted: true})
+	}
+	if r.Periods >= minQuotaPeriods && reaches(r.ThrottledPeriods, r.Periods, throttledPercent) {
+		text := fmt.Sprintf("%s has been throttled in %d%% of its busy time since it started (resources: cpu_hard)", name, 100*r.ThrottledPeriods/r.Periods)
+		all = append(all, resource{Detail: Detail{labelCPU, text}, minor: true})
 	}
 	mayLeak := reaches(r.Unreclaimable, r.MemoryLimit, leakPercent) || (r.Unreclaimable >= leakBytes && len(members) > 0)
 	minor := !reaches(r.Memory, r.MemoryLimit, notablePercent)
@@ -162,5 +188,5 @@ func (x *explainer) explainUsage() {
 // LeakAdvice names the command that finds a leak. It covers all tasks, because the one that looks
 // full is often not the one that grows.
 func LeakAdvice() string {
-	return fmt.Sprintf(`run "dewar top --once --interval %v" to see whose memory is growing`, usage.MinGrowthInterval)
+	return fmt.Sprintf(`run "dewar top --once --interval %v" to see whose memory is growing or whose CPU is throttled`, usage.MinGrowthInterval)
 }

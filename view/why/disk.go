@@ -1,0 +1,97 @@
+package why
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/moby/sys/mountinfo"
+
+	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/sandbox/disk"
+	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/taskdir/usage"
+	"github.com/dewarhq/dewar/view/format"
+	"github.com/dewarhq/dewar/view/taskview"
+)
+
+// diagnoseFullDisk reports which of the disks that a process may have written to is full.
+func diagnoseFullDisk(v *taskdir.View, process, line string) string {
+	paths := newPathReader(v)
+	cwd := workingDir(v, process)
+	dirs := append(usage.VolumeDirs(v), cwd, v.Dir.Sandbox())
+	if match := absolutePathRE.FindStringSubmatch(line); match != nil && !hasOwnRootFS(v, process) {
+		dirs = append(dirs, paths.resolve(filepath.Dir(match[1])))
+	}
+	for _, dir := range dirs {
+		if hint := describeIfFull(dir); hint != "" {
+			return hint
+		}
+	}
+	space, err := disk.ReadSpace(cwd)
+	if err != nil {
+		return ""
+	}
+	definition := ""
+	if v.Launch != nil {
+		definition = definitionText(v)
+	}
+	others := ""
+	for _, m := range listFullMounts(paths) {
+		if regexp.MustCompile(regexp.QuoteMeta(strings.ToValidUTF8(m.path, "")) + `\b`).MatchString(definition) {
+			return fmt.Sprintf(`%s ran out of space, and the task uses the disk at %s (%s); run "du -xh %s | sort -h" to see what fills it`, process, m.path, m.free, text.ShellQuote(m.path))
+		}
+		others += fmt.Sprintf("; the task does not name %s (%s)", m.path, m.free)
+	}
+	const hint = "%s ran out of space, but none of its known disks is full, so it may have reached a quota of its own; the disk that contains %s has %s free now; %s%s"
+	return fmt.Sprintf(hint, process, cwd, format.Size(space.Free), taskview.DiskFullFix, others)
+}
+
+type fullMount struct {
+	path string
+	free string // what is left, in words
+}
+
+// listFullMounts returns the writable local file systems that have little space left. A program may
+// keep its data anywhere, and often deletes the file that did not fit.
+func listFullMounts(paths *pathReader) (full []fullMount) {
+	const lowSpace = 32 << 20
+	mounts, _ := mountinfo.GetMounts(mountinfo.FSTypeFilter("btrfs", "ext2", "ext3", "ext4", "f2fs", "overlay", "tmpfs", "xfs", "zfs")) // on error, none is known
+	seen := make(map[[2]int]bool)
+	for _, m := range mounts {
+		device := [2]int{m.Major, m.Minor}
+		if seen[device] || slices.Contains(strings.Split(m.VFSOptions, ","), "ro") {
+			continue
+		}
+		space, err := disk.ReadSpace(paths.resolve(m.Mountpoint))
+		if err != nil {
+			continue // inaccessible, or behind a remote mount
+		}
+		seen[device] = true
+		switch {
+		case !space.HasInodes():
+			full = append(full, fullMount{path: m.Mountpoint, free: "no free inodes"})
+		case space.Free < min(lowSpace, space.Total/2):
+			free := fmt.Sprintf("%s of %s free", format.Size(space.Free), format.Size(space.Total))
+			full = append(full, fullMount{path: m.Mountpoint, free: free})
+		}
+	}
+	return full
+}
+
+// describeIfFull returns "" unless the file system that contains dir is known to be full.
+func describeIfFull(dir string) string {
+	const minFree = 1 << 20
+	space, err := disk.ReadSpace(dir)
+	switch {
+	case err != nil || space.Total == 0: // such as /proc
+		return ""
+	case !space.HasInodes():
+		return fmt.Sprintf("the disk that contains %s is full (no free inodes); %s", dir, taskview.DiskFullFix)
+	case space.Free <= minFree:
+		return fmt.Sprintf("the disk that contains %s is full (%s free); %s", dir, format.Size(space.Free), taskview.DiskFullFix)
+	}
+	return ""
+}
