@@ -67,7 +67,7 @@ func TestWhyNamesFullDiskElsewhere(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	s.startAPI("cmdline: cd " + data + "; head -c 6M /dev/zero >table; head -c 4M /dev/zero >wal; rm wal; exit 1")
+	s.startAPI("cmdline: ln -s " + filepath.Dir(data) + " disks; cd disks/" + filepath.Base(data) + "; head -c 6M /dev/zero >table; head -c 4M /dev/zero >wal; rm wal; exit 1")
 	wait.Until(t, "the full file system", func() bool {
 		return strings.Contains(s.do("dewar why"), "uses the disk at "+data+" (2.0 MB of 8.0 MB free)")
 	})
@@ -75,13 +75,14 @@ func TestWhyNamesFullDiskElsewhere(t *testing.T) {
 	unrelated := newShell(t)
 	unrelated.startAPI("cmdline: echo data >/dev/full")
 	wait.Until(t, "a hint that does not blame that file system", func() bool {
-		return strings.Contains(unrelated.do("dewar why"), "the task does not name "+data)
+		return strings.Contains(unrelated.do("dewar why"), "also check whether it writes to "+data)
 	})
 }
 
 func TestWhyWarnsAboutTaskThatIsNotFailing(t *testing.T) {
 	for _, c := range []struct{ name, process, warning string }{
 		{"throttled", "cmdline: timeout 120 sh -c 'while true; do true; done', resources: {cpu_hard: 0.02}", "api has been throttled in"},
+		{"recurring error", "cmdline: for i in $(seq 200); do head -c1 /dev/zero >/dev/full; sleep 0.6; done", "api has logged repeatedly: head: write error"},
 		{"child killed", "cmdline: tail /dev/zero; exec sleep 1000, resources: {ram: 32MB}", "a child process of api was killed"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

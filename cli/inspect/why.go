@@ -42,7 +42,8 @@ If the output mentions a port in use, a missing file or a full disk, the command
 which process holds the port, which path is missing, or how much space is free.
 
 Without arguments, explain up to ten failing tasks, worst first. A finished task is
-skipped if a newer task has the same name or is the same instance of a job.`,
+skipped if a newer task has the same name or is the same instance of a job. If none
+is failing, warn about recurring errors in logs, OOM kills and CPU throttling.`,
 		Example: `  dewar why
   dewar why web server`,
 		Args: cmdutil.RangeArgs(0, 2, "[TASK [PROCESS]]"),

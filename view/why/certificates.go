@@ -32,7 +32,7 @@ func (x *explainer) explainCertificates(f *failure, v *taskdir.View) {
 	definition := definitionText(v)
 	files := newPathReader(v)
 	for i := range v.State.Processes {
-		for _, path := range namedPaths(v, v.State.Processes[i].Name, definition) {
+		for _, path := range namedPaths(v, pathRE, v.State.Processes[i].Name, definition) {
 			check(path, files.readOnce(path))
 		}
 	}

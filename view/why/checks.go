@@ -31,7 +31,7 @@ func (x *explainer) explainChecks(process string, checks []machine.CheckState) {
 		}
 		if c.Judged.Verdict == judge.Unhealthy {
 			unhealthy = true
-			x.add("rule", strings.TrimPrefix(c.Why+"; unhealthy for "+x.since(c.Since), "; "))
+			x.add("rule", strings.TrimSuffix("became unhealthy "+x.since(c.Since)+" ago: "+c.Why, ": "))
 		}
 	}
 	if unhealthy && process == "" {

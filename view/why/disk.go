@@ -3,7 +3,6 @@ package why
 import (
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -34,16 +33,18 @@ func diagnoseFullDisk(v *taskdir.View, process, line string) string {
 	if err != nil {
 		return ""
 	}
-	definition := ""
+	var named []string
 	if v.Launch != nil {
-		definition = definitionText(v)
+		for _, path := range namedPaths(v, anyPathRE, process, line+"\n"+definitionText(v)) {
+			named = append(named, paths.resolve(path)+"/")
+		}
 	}
 	others := ""
 	for _, m := range listFullMounts(paths) {
-		if regexp.MustCompile(regexp.QuoteMeta(strings.ToValidUTF8(m.path, "")) + `\b`).MatchString(definition) {
+		if slices.ContainsFunc(named, func(path string) bool { return strings.HasPrefix(path, m.path+"/") }) {
 			return fmt.Sprintf(`%s ran out of space, and the task uses the disk at %s (%s); run "du -xh %s | sort -h" to see what fills it`, process, m.path, m.free, text.ShellQuote(m.path))
 		}
-		others += fmt.Sprintf("; the task does not name %s (%s)", m.path, m.free)
+		others += fmt.Sprintf("; also check whether it writes to %s (%s)", m.path, m.free)
 	}
 	const hint = "%s ran out of space, but none of its known disks is full, so it may have reached a quota of its own; the disk that contains %s has %s free now; %s%s"
 	return fmt.Sprintf(hint, process, cwd, format.Size(space.Free), taskview.DiskFullFix, others)

@@ -16,15 +16,16 @@ const maxNamedPaths = 500 // per text
 
 var (
 	pathRE      = regexp.MustCompile(`[\w./-]*\.[a-z]\w*`) // with an extension
+	anyPathRE   = regexp.MustCompile(`[\w./-]+`)
 	lockErrorRE = regexp.MustCompile(`(?i)\bf?lock|busy|already|another`)
 )
 
-// namedPaths returns the words of text that may be files of a process, as absolute paths.
-func namedPaths(v *taskdir.View, process, text string) (paths []string) {
+// namedPaths returns the words of text that match a pattern, as absolute paths of a process.
+func namedPaths(v *taskdir.View, pattern *regexp.Regexp, process, text string) (paths []string) {
 	if hasOwnRootFS(v, process) {
 		return nil
 	}
-	for _, path := range pathRE.FindAllString(text, maxNamedPaths) {
+	for _, path := range pattern.FindAllString(text, maxNamedPaths) {
 		if !filepath.IsAbs(path) {
 			path = filepath.Join(workingDir(v, process), path)
 		}
@@ -47,7 +48,7 @@ func definitionText(v *taskdir.View) string {
 		for _, value := range p.Env {
 			parts = append(parts, value)
 		}
-		for _, path := range namedPaths(v, p.Name, command) {
+		for _, path := range namedPaths(v, pathRE, p.Name, command) {
 			parts = append(parts, files.readOnce(path))
 		}
 	}
@@ -65,7 +66,7 @@ func (x *explainer) explainLocks(f *failure) {
 		forEachOpenFile(pid, func(path, _ string) { used[path] = true })
 	}
 	if lockErrorRE.MatchString(f.errors) {
-		for _, path := range namedPaths(x.view, f.process, f.errors+"\n"+f.definition) {
+		for _, path := range namedPaths(x.view, pathRE, f.process, f.errors+"\n"+f.definition) {
 			used[path] = true
 		}
 	}

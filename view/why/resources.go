@@ -54,23 +54,6 @@ func ExhaustsResource(v *taskdir.View) bool {
 	return slices.ContainsFunc(readResources(v, ""), func(r resource) bool { return r.exhausted })
 }
 
-// Warnings returns what may harm the users of a task that is not failing: throttling, and OOM kills
-// that its running processes have survived.
-func Warnings(v *taskdir.View) []string {
-	x := &explainer{view: v, now: taskdir.Now()}
-	for i := range v.State.Processes {
-		if p := &v.State.Processes[i]; isLive(p) {
-			x.explainOOMKills(p.Name, p.Last())
-		}
-	}
-	for _, r := range readResources(v, "") {
-		if r.Label == labelCPU {
-			x.add(r.Label, r.Text)
-		}
-	}
-	return x.Causes
-}
-
 // readResources returns the notable resources of a task and of a process, or of all its processes
 // if process is "". Usage that cannot be read is omitted; dewar top reports the error.
 func readResources(v *taskdir.View, process string) []resource {

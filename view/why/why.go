@@ -132,6 +132,7 @@ func explainAlone(v *taskdir.View, process string, inspectHost bool, mayRead fun
 		x.explainExhausted(labelMemory)
 		x.explainShutdown()
 	}
+	x.explainRecurringErrors()
 	x.explainUsage()
 	if v.Finished() {
 		x.explainProblems()
