@@ -101,7 +101,7 @@ func TestLimitEffects(t *testing.T) {
 }
 
 func TestSwapEffects(t *testing.T) {
-	needs.Repeat(t, needs.InV2Guest|needs.InOtherGuests)
+	needs.Repeat(t, needs.InV1Guest|needs.InV2Guest|needs.InOtherGuests)
 	version := requireController(t, "memory")
 	needs.Swap(t)
 	cases := []limitCase{

@@ -118,7 +118,7 @@ func TestRlimitEffects(t *testing.T) {
 
 // These rlimits grant priorities that a process does not have by default.
 func TestPriorityRlimitEffects(t *testing.T) {
-	needs.Repeat(t, needs.InV2Guest|needs.InOtherGuests)
+	needs.Repeat(t, needs.InV1Guest|needs.InV2Guest|needs.InOtherGuests)
 	needs.Root(t)
 	if exec.Command("bash", "-c", "ulimit -e 0 && ulimit -e 25").Run() != nil {
 		t.Skip(needs.ReasonKernel + "CAP_SYS_RESOURCE for root")

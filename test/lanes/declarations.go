@@ -29,6 +29,7 @@ type testDecl struct {
 
 var laneSets = map[string]needs.Lanes{
 	"InViews":       needs.InViews,
+	"InV1Guest":     needs.InV1Guest,
 	"InV2Guest":     needs.InV2Guest,
 	"InOtherGuests": needs.InOtherGuests,
 }

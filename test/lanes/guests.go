@@ -20,18 +20,18 @@ type guest struct {
 	vmFlags []string
 	belongs selector
 
-	// redundantOnHybrid marks a lane that a hybrid host runs only on request, because the root
-	// lane and view-v1 run the same tests there at native speed.
-	redundantOnHybrid bool
+	// onHybrid, if set, replaces belongs on a hybrid host unless the lane was requested, because the
+	// root lane and view-v1 run the other tests there at native speed.
+	onHybrid selector
 }
 
 var guests = []guest{
-	{"v2", []string{"-c", "v2", "-quota"}, repeatedIn(needs.InV2Guest), false},
-	{"v1", []string{"-c", "v1", "-quota"}, repeatedIn(needs.InOtherGuests), true},
-	{"hybrid", []string{"-c", "hybrid"}, repeatedIn(needs.InOtherGuests), true},
-	{"user-v2", []string{"-c", "v2", "-delegate", "-user", "nobody"}, repeatedIn(needs.InOtherGuests), false},
-	{"systemd", []string{"-systemd"}, needsSystemd, false},
-	{"user-systemd", []string{"-systemd", "-delegate", "-user", "nobody"}, needsSystemd, false},
+	{lane: "v2", vmFlags: []string{"-c", "v2", "-quota"}, belongs: repeatedIn(needs.InV2Guest)},
+	{lane: "v1", vmFlags: []string{"-c", "v1", "-quota"}, belongs: repeatedIn(needs.InOtherGuests | needs.InV1Guest), onHybrid: repeatedIn(needs.InV1Guest)},
+	{lane: "hybrid", vmFlags: []string{"-c", "hybrid"}, belongs: repeatedIn(needs.InOtherGuests), onHybrid: func(testDecl) bool { return false }},
+	{lane: "user-v2", vmFlags: []string{"-c", "v2", "-delegate", "-user", "nobody"}, belongs: repeatedIn(needs.InOtherGuests)},
+	{lane: "systemd", vmFlags: []string{"-systemd"}, belongs: needsSystemd},
+	{lane: "user-systemd", vmFlags: []string{"-systemd", "-delegate", "-user", "nobody"}, belongs: needsSystemd},
 }
 
 // testBinary is a compiled test package. Each guest gets a list of them.
@@ -78,9 +78,11 @@ func (p *planner) guestLanes(tree string) (lanes []*lane, unavailable, err error
 	}
 	dir := filepath.Join(p.workDir, "guests")
 	for _, g := range guests {
-		redundant := g.redundantOnHybrid && host.Mode == cgroup.Hybrid && len(p.opts.lanes) == 0
+		if g.onHybrid != nil && host.Mode == cgroup.Hybrid && len(p.opts.lanes) == 0 {
+			g.belongs = g.onHybrid
+		}
 		binaries := p.guestBinaries(g, dir, tree)
-		if !p.opts.wants(g.lane) || redundant || len(binaries) == 0 {
+		if !p.opts.wants(g.lane) || len(binaries) == 0 {
 			continue
 		}
 		if len(lanes) == 0 {

@@ -22,6 +22,10 @@ const (
 	// InOtherGuests selects the guests with cgroup v1, with hybrid cgroups, and with a v2
 	// cgroup that is delegated to an ordinary user.
 	InOtherGuests
+
+	// InV1Guest selects the guest with cgroup v1 even on a hybrid host. It is for tests that such a
+	// host cannot run itself, such as those that add swap or a disk.
+	InV1Guest
 )
 
 // Repeat declares that t depends on the cgroup version or the kernel, and must also run in

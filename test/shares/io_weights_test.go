@@ -11,7 +11,7 @@ import (
 // io.weight divides a busy disk between the processes of a task and between tasks, with either
 // mechanism of the kernel, and follows a resize.
 func TestIOWeights(t *testing.T) {
-	needs.Repeat(t, needs.InV2Guest|needs.InOtherGuests)
+	needs.Repeat(t, needs.InV1Guest|needs.InV2Guest|needs.InOtherGuests)
 	requireController(t, "io")
 	for name, enable := range map[string]func(*testing.T, string){"bfq": useBFQ, "iocost": useIOCost} {
 		t.Run(name, func(t *testing.T) {
