@@ -72,6 +72,12 @@ func TestWhyNamesFullDiskElsewhere(t *testing.T) {
 		return strings.Contains(s.do("dewar why"), "uses the disk at "+data+" (2.0 MB of 8.0 MB free)")
 	})
 
+	silent := newShell(t)
+	silent.startAPI("cmdline: cd " + data + "; head -c 4M /dev/zero >wal 2>/dev/null")
+	wait.Until(t, "the full file system without an error that mentions space", func() bool {
+		return strings.Contains(silent.do("dewar why"), "uses the disk at "+data+" (0 B of 8.0 MB free)")
+	})
+
 	unrelated := newShell(t)
 	unrelated.startAPI("cmdline: echo data >/dev/full")
 	wait.Until(t, "a hint that does not blame that file system", func() bool {

@@ -33,21 +33,30 @@ func diagnoseFullDisk(v *taskdir.View, process, line string) string {
 	if err != nil {
 		return ""
 	}
-	var named []string
 	if v.Launch != nil {
-		for _, path := range namedPaths(v, anyPathRE, process, line+"\n"+definitionText(v)) {
-			named = append(named, paths.resolve(path)+"/")
+		if full := describeNamedFullDisk(v, process, line+"\n"+definitionText(v)); full != "" {
+			return process + " ran out of space: " + full
 		}
 	}
 	others := ""
 	for _, m := range listFullMounts(paths) {
-		if slices.ContainsFunc(named, func(path string) bool { return strings.HasPrefix(path, m.path+"/") }) {
-			return fmt.Sprintf(`%s ran out of space, and the task uses the disk at %s (%s); run "du -xh %s | sort -h" to see what fills it`, process, m.path, m.free, text.ShellQuote(m.path))
-		}
 		others += fmt.Sprintf("; also check whether it writes to %s (%s)", m.path, m.free)
 	}
-	const hint = "%s ran out of space, but none of its known disks is full, so it may have reached a quota of its own; the disk that contains %s has %s free now; %s%s"
+	const hint = "%s ran out of space, but none of its known disks is full, so it may have reached an internal quota; the disk that contains %s has %s free now; %s%s"
 	return fmt.Sprintf(hint, process, cwd, format.Size(space.Free), taskview.DiskFullFix, others)
+}
+
+// describeNamedFullDisk returns "" unless a path in the definition of a process is on a full disk.
+func describeNamedFullDisk(v *taskdir.View, process, definition string) string {
+	paths := newPathReader(v)
+	for _, m := range listFullMounts(paths) {
+		for _, path := range namedPaths(v, anyPathRE, process, definition) {
+			if strings.HasPrefix(paths.resolve(path)+"/", m.path+"/") {
+				return fmt.Sprintf(`the task uses the disk at %s (%s); run "du -xh %s | sort -h" to see what fills it`, m.path, m.free, text.ShellQuote(m.path))
+			}
+		}
+	}
+	return ""
 }
 
 type fullMount struct {

@@ -42,6 +42,9 @@ func (x *explainer) explainSurroundings(o *output) {
 	if !blocked { // or reading the task's files could block too
 		f.definition = definitionText(x.view)
 		x.explainCertificates(f, x.view)
+		if full := describeNamedFullDisk(x.view, f.process, f.definition); full != "" && !x.view.State.DiskFull { // which is reported as a problem
+			x.add("disk", full)
+		}
 	}
 	if x.view.Finished() {
 		return
