@@ -78,8 +78,14 @@ func TestWhyNamesFullDiskElsewhere(t *testing.T) {
 		return strings.Contains(silent.do("dewar why"), "uses the disk at "+data+" (0 B of 8.0 MB free)")
 	})
 
+	// This task uses only another disk, which is mounted inside the full one and detached with it.
+	inner := filepath.Join(data, "inner")
+	s.do("mkdir " + inner)
+	if err := syscall.Mount("inner", inner, "tmpfs", 0, "size=8m"); err != nil {
+		t.Fatal(err)
+	}
 	unrelated := newShell(t)
-	unrelated.startAPI("cmdline: echo data >/dev/full")
+	unrelated.startAPI("cmdline: cd " + inner + "; echo data >/dev/full")
 	wait.Until(t, "a hint that does not blame that file system", func() bool {
 		return strings.Contains(unrelated.do("dewar why"), "also check whether it writes to "+data)
 	})

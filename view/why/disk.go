@@ -51,7 +51,7 @@ func describeNamedFullDisk(v *taskdir.View, process, definition string) string {
 	paths := newPathReader(v)
 	for _, m := range listFullMounts(paths) {
 		for _, path := range namedPaths(v, anyPathRE, process, definition) {
-			if strings.HasPrefix(paths.resolve(path)+"/", m.path+"/") {
+			if paths.findMount(path) == m.path {
 				return fmt.Sprintf(`the task uses the disk at %s (%s); run "du -xh %s | sort -h" to see what fills it`, m.path, m.free, text.ShellQuote(m.path))
 			}
 		}

@@ -74,6 +74,18 @@ func (r *pathReader) resolve(path string) string {
 	return ""
 }
 
+// findMount returns the innermost mount point that contains a path, or "" if resolve fails.
+func (r *pathReader) findMount(path string) string {
+	path = r.resolve(path)
+	for path != "" && path != "/" {
+		if _, isMount := r.remote[path]; isMount {
+			break
+		}
+		path = filepath.Dir(path)
+	}
+	return path
+}
+
 // readOnce returns "" unless path is new to r, and is a small regular file that the owner of the
 // sandbox can read: a task must not learn about other files from its notifications.
 func (r *pathReader) readOnce(path string) string {
