@@ -12,7 +12,7 @@ import (
 )
 
 // releasedVersion is the newest format in testdata/released-fields.txt.
-const releasedVersion = 4
+const releasedVersion = 5
 
 func TestFormatVersion(t *testing.T) {
 	withProcess := func(p Process) Task { return Task{Processes: []Process{p}} }
