@@ -19,6 +19,7 @@
 //
 // These variables are for tests: DEWAR_BRAIN_RETRY (supervisor restart delays: 0,1s,5s),
 // DEWAR_BRAIN_WORKED (time from a supervisor's hello until brain-failing is removed: 10s),
+// DEWAR_MAX_SUSPENSION (time until a supervisor that got SIGSTOP is resumed: 30s),
 // DEWAR_SHUTDOWN_PATIENCE (30s), DEWAR_SHIM_SCAN=1 (behave as if the kernel did not list
 // children). An unprivileged user's notify sockets are created in XDG_RUNTIME_DIR if
 // possible. A run starts without a socket if none can be created anywhere. The supervisor

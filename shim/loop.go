@@ -230,6 +230,7 @@ func (s *shim) handleSignals() {
 		s.startSupervisorNow(proc.BootTime())
 	}
 	if received(syscall.SIGCHLD) {
+		s.checkSupervisorSuspended()
 		s.reapDue = true
 	}
 }

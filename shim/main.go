@@ -24,6 +24,7 @@ type settings struct {
 	restartDelays   []int64        // delays before supervisor restarts, in nanoseconds; the last one repeats
 	stableAfter     int64          // time after hello until a supervisor counts as stable, in nanoseconds
 	shutdownTimeout int64          // how long to wait for a responsive supervisor during shutdown, in nanoseconds
+	maxSuspension   int64          // how long a signal may suspend the supervisor, in nanoseconds
 	runtimeDir      string         // $XDG_RUNTIME_DIR
 	fileLimit       syscall.Rlimit // the inherited RLIMIT_NOFILE
 	useFallbacks    bool           // avoid features that some kernels lack: /proc children files, close_range, splice
@@ -73,7 +74,7 @@ func newShim(dir string, supervisorArgs, env []string, contained bool) (*shim, i
 	}
 	s.conn.fd = -1
 	s.needsTrim = true
-	s.supervisor = supervisorProcess{argv: supervisorArgs, env: env, startAt: proc.BootTime(), clearAt: never}
+	s.supervisor = supervisorProcess{argv: supervisorArgs, env: env, startAt: proc.BootTime(), clearAt: never, continueAt: never}
 	if err := syscall.Chdir(dir); err != nil {
 		return nil, protocol.ExitMisuse, sys.NewPathError("enter task directory", dir, err)
 	}
@@ -170,6 +171,7 @@ func readSettings(env []string) (settings, error) {
 		restartDelays:   []int64{0, 1_000_000_000, 5_000_000_000},
 		stableAfter:     10_000_000_000,
 		shutdownTimeout: 30_000_000_000,
+		maxSuspension:   30_000_000_000,
 	}
 	var err error
 	for _, e := range env {
@@ -181,6 +183,9 @@ func readSettings(env []string) (settings, error) {
 		}
 		if v, ok := strings.CutPrefix(e, "DEWAR_SHUTDOWN_PATIENCE="); ok && err == nil {
 			cfg.shutdownTimeout, err = parseDuration(v)
+		}
+		if v, ok := strings.CutPrefix(e, "DEWAR_MAX_SUSPENSION="); ok && err == nil {
+			cfg.maxSuspension, err = parseDuration(v)
 		}
 		if v, ok := strings.CutPrefix(e, "XDG_RUNTIME_DIR="); ok {
 			cfg.runtimeDir = v

@@ -24,6 +24,7 @@ type supervisorProcess struct {
 	failures     int   // consecutive early exits
 	failing      bool  // the brain-failing file exists
 	clearAt      int64 // boot time at which that file is removed because the supervisor is stable
+	continueAt   int64 // boot time at which it gets SIGCONT; never unless a signal has stopped it
 	endRequested bool  // it has requested that the shim exit after it
 	handingOver  bool  // it is about to exit for a successor, which is not a failure
 	everReady    bool  // a supervisor has sent hello at least once
@@ -36,7 +37,7 @@ const (
 	failingTailSize        = 2048
 )
 
-func (p *supervisorProcess) deadline() int64 { return min(p.startAt, p.clearAt) }
+func (p *supervisorProcess) deadline() int64 { return min(p.startAt, p.clearAt, p.continueAt) }
 
 // recordHello records that the supervisor has sent hello.
 func (p *supervisorProcess) recordHello(now, stableAfter int64) {
@@ -52,6 +53,26 @@ func (s *shim) expireSupervisor(now int64) {
 	}
 	if now >= s.supervisor.clearAt {
 		s.clearFailing()
+	}
+	if now >= s.supervisor.continueAt {
+		s.supervisor.continueAt = never
+		logs.PrintError("the supervisor was suspended by a signal; resuming it")
+		sendSignal(s.supervisor.pid, syscall.SIGCONT)
+	}
+}
+
+// checkSupervisorSuspended limits how long a signal can suspend the supervisor. It is called for
+// SIGCHLD, which the kernel also sends when a child stops or continues. A supervisor that is merely
+// slow, or frozen with its host, is not stopped in that sense.
+func (s *shim) checkSupervisorSuspended() {
+	p := &s.supervisor
+	if p.pid == 0 {
+		return
+	}
+	if w, ok := waitid(unix.P_PID, p.pid, unix.WSTOPPED|unix.WNOWAIT); ok && w.code == sys.CLDStopped {
+		p.continueAt = min(p.continueAt, proc.BootTime()+s.settings.maxSuspension)
+	} else {
+		p.continueAt = never
 	}
 }
 
@@ -115,6 +136,7 @@ func openSupervisorLog() (int, error) {
 // supervisorExited is called when the supervisor has been reaped.
 func (s *shim) supervisorExited(w waitInfo) {
 	s.supervisor.pid = 0
+	s.supervisor.continueAt = never
 	if s.supervisor.endRequested {
 		s.clearFailing()
 		s.exitStatus, s.done = s.exitCode(w), true

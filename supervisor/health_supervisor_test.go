@@ -105,7 +105,7 @@ func TestChecksSurviveSupervisorStop(t *testing.T) {
 		c.Timeout, c.MaxConsecutiveFailures = task.Duration(4*time.Second), 0
 		all = append(all, c)
 	}
-	f := newFixture(t, taskOf(sleeperWithChecks(all...)))
+	f := newFixture(t, taskOf(sleeperWithChecks(all...)), "DEWAR_MAX_SUSPENSION=1h")
 	f.start()
 	for _, c := range all {
 		f.waitForVerdict(c.Name, judge.Healthy)

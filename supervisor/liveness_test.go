@@ -38,3 +38,29 @@ func TestShimKeepsResponsiveSupervisor(t *testing.T) {
 		t.Errorf("the shim reported: %s %v", output, err)
 	}
 }
+
+// A process dies while the supervisor is suspended. The same supervisor restarts it, each time.
+func TestSuspendedSupervisorIsResumed(t *testing.T) {
+	t.Parallel()
+	web := shellProcess("web", "exec sleep 1000")
+	web.MaxFailures = 3
+	web.MinDuration = 0
+	f := newFixture(t, taskOf(web), "DEWAR_MAX_SUSPENSION=200ms")
+	f.start()
+	f.waitStarted("web")
+	supervisorPid := f.lockHolder(f.dir.Lock())
+	for run := range 2 {
+		pid := f.lastRun("web").Pid
+		if err := unix.Kill(supervisorPid, unix.SIGSTOP); err != nil {
+			t.Fatal(err)
+		}
+		f.kill(pid)
+		f.waitForRecord("the next run", func(r machine.Record) bool {
+			started, ok := r.(machine.Started)
+			return ok && started.Run > run
+		})
+	}
+	if got := f.lockHolder(f.dir.Lock()); got != supervisorPid {
+		t.Errorf("the supervisor is process %d, want %d", got, supervisorPid)
+	}
+}
