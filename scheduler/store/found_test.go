@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -302,5 +303,37 @@ func TestStoredSupersededIdentity(t *testing.T) {
 		waitForCluster(t, nodes...)
 		mustClose(t, nodes[1])
 		waitForCluster(t, nodes[0], v.open(c[1]))
+	})
+}
+
+// Nodes that first started without a join list remain separate clusters, until the warning is followed.
+func TestLateJoinListIsReported(t *testing.T) {
+	runVirtual(t, func(t *testing.T, v *virtualNet) {
+		var warnings atomic.Int32
+		configs := v.listConfigs(3)
+		for i, c := range configs {
+			c.Join = nil
+			s := v.open(c)
+			waitForTerm(t, s)
+			if err := s.Close(); err != nil {
+				t.Fatal(err)
+			}
+			configs[i].Log = func(format string, _ ...any) {
+				if strings.Contains(format, "join is ignored") {
+					warnings.Add(1)
+				}
+			}
+		}
+		nodes := v.openAll(configs)
+		empty(t, nodes[1])
+		empty(t, nodes[2])
+		waitForCluster(t, nodes[0], v.open(configs[1]), v.open(configs[2]))
+		if err := nodes[0].Close(); err != nil {
+			t.Fatal(err)
+		}
+		v.open(configs[0])
+		if got := warnings.Load(); got != 3 {
+			t.Errorf("got %d warnings, want one from each separate node", got)
+		}
 	})
 }

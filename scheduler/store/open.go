@@ -192,6 +192,10 @@ func (s *Store) start(leaderCh <-chan bool) error {
 	case founder:
 		s.wg.Go(func() { s.foundAfterListening(ctx) })
 	case alone:
+		if slices.ContainsFunc(s.config.Join, func(address string) bool { return address != s.node.Address }) {
+			s.config.Log("warning: join is ignored, because this node already has a cluster of its own; " +
+				"to form one cluster, keep the state directory of one node, and start the others with empty ones")
+		}
 		// No other node can lead, so do not wait for one.
 		if err := s.checkLeaderTimeout(); err != nil {
 			return fmt.Errorf("take over leadership: %w", err)
