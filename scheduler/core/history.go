@@ -9,28 +9,70 @@ const (
 	maxHistoryAge   = 48 * time.Hour // a terminated task is deleted after this time
 	maxHistoryTasks = 100            // older terminated tasks of a job are deleted beyond this number
 	minHistoryAge   = time.Hour      // no terminated task is deleted before this time
+
+	// resultsFormat is the first format in which the result of an instance outlasts these limits,
+	// and in which a cron run requires a result for every instance.
+	resultsFormat = 6
+
+	// retentionInterval is how often a Retained task is reviewed.
+	retentionInterval = time.Hour
 )
 
 // expireTask handles the timer of an ended task, which has reached minHistoryAge or
-// maxHistoryAge.
+// maxHistoryAge, or is Retained.
 func (ap *applier) expireTask(t *Task) {
 	ap.trimHistory(t.Job)
-	if ap.Tasks[t.ID] == t {
+	switch {
+	case ap.Tasks[t.ID] != t:
+	case t.Retained:
+		ap.retainOrDelete(t)
+	default:
 		later := *t
 		later.Until = t.Since().Add(maxHistoryAge)
 		ap.putTask(t.ID, &later)
 	}
 }
 
-// trimHistory deletes the terminated tasks of a job that exceed the retention limits.
+// trimHistory deletes the terminated tasks of a job that exceed the retention limits, except for
+// results. Those expire together with the job, so that no client sees only some of them.
 func (ap *applier) trimHistory(key Key) {
 	for j := ap.jobs[key]; j != nil && len(j.ended) > 0; j = ap.jobs[key] {
 		age := ap.now.Sub(j.ended[0].at)
 		if age < minHistoryAge || age < maxHistoryAge && len(j.ended) <= maxHistoryTasks {
 			return
 		}
-		ap.deleteTask(ap.Tasks[j.ended[0].id])
+		ap.retainOrDelete(ap.Tasks[j.ended[0].id])
 	}
+	if j := ap.jobs[key]; j != nil && len(j.active) == 0 && !ap.Jobs[key].Scheduled() {
+		for _, t := range ap.TasksOf(key) {
+			ap.deleteTask(t)
+		}
+	}
+}
+
+// retainOrDelete handles a task that exceeds the retention limits.
+func (ap *applier) retainOrDelete(t *Task) {
+	if ap.Format < resultsFormat || !ap.isResult(t) {
+		ap.deleteTask(t)
+		return
+	}
+	retained := *t
+	retained.Retained = true
+	retained.Until = ap.now.Truncate(retentionInterval).Add(retentionInterval) // one event reviews all such tasks
+	ap.putTask(t.ID, &retained)
+}
+
+// isResult reports whether a terminated task is the last of its instance. Except in a service, it
+// remains so until its successor has terminated. An instance has at most one result.
+func (s *State) isResult(t *Task) bool {
+	inst := s.Instances[t.Slot()]
+	if inst == nil || inst.Wanted == Absent {
+		return false
+	}
+	if newest := s.Tasks[inst.Task]; newest != nil && newest.Status.Active() {
+		return newest.Ancestor == t.ID && !s.Config(t).Job.Service
+	}
+	return inst.Task == t.ID
 }
 
 // deleteTask deletes a task, and then its agent, revision and job if no other task refers to

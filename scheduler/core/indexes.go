@@ -21,7 +21,8 @@ type indexes struct {
 
 type jobIndex struct {
 	active   map[int][]taskRef   // active tasks by instance; usually one each
-	ended    []taskRef           // terminated tasks, in order of exit
+	ended    []taskRef           // terminated tasks, in order of exit, except those that are Retained
+	retained map[string]int      // IDs of the Retained tasks, with a count like the other indexes
 	configs  map[int]int         // number of stored tasks by revision
 	running  map[string]int      // number of RUNNING tasks by agent
 	statuses []Status            // by instance, the status of its newest task; "" if it has none
@@ -160,7 +161,7 @@ func (s *State) putTask(id string, t *Task) {
 func (s *State) indexTask(t *Task, n int) {
 	j := s.jobs[t.Job]
 	if j == nil {
-		j = &jobIndex{active: map[int][]taskRef{}, configs: map[int]int{}, running: map[string]int{}, counts: map[Status]int{}}
+		j = &jobIndex{active: map[int][]taskRef{}, retained: map[string]int{}, configs: map[int]int{}, running: map[string]int{}, counts: map[Status]int{}}
 		s.jobs[t.Job] = j
 	}
 	addCount(j.configs, t.Revision, n)
@@ -179,6 +180,8 @@ func (s *State) indexTask(t *Task, n int) {
 		if len(j.active[t.Instance]) == 0 {
 			delete(j.active, t.Instance)
 		}
+	} else if t.Retained {
+		addCount(j.retained, t.ID, n)
 	} else {
 		j.ended = updateSorted(j.ended, taskRef{t.Since(), t.Number, t.ID}, n)
 	}

@@ -117,6 +117,7 @@ func (ap *applier) adoptAgent(t *Task, id string) {
 func (ap *applier) transition(t *Task, next Status, r Reported) {
 	t.appendStep(ap.newStep(t, next, r))
 	t.Status = next
+	t.Retained = false // a lost task may return
 	t.Until = ap.statusDeadline(t)
 	if next == TaskRunning && t.Ran.IsZero() {
 		t.Ran = ap.now

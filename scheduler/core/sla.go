@@ -40,6 +40,9 @@ func (s *State) TasksOf(key Key) []*Task {
 		return nil
 	}
 	var tasks []*Task
+	for id := range index.retained {
+		tasks = append(tasks, s.Tasks[id])
+	}
 	for _, m := range index.ended {
 		tasks = append(tasks, s.Tasks[m.id])
 	}

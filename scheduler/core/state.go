@@ -152,6 +152,10 @@ type Task struct {
 	// LaunchTimedOut is true if the task is being killed because its launch was never confirmed.
 	LaunchTimedOut bool `json:"launch_timed_out,omitempty" since:"3"`
 
+	// Retained is true if the task has exceeded the limits of the history, and is kept as the result
+	// of its instance.
+	Retained bool `json:"retained,omitempty" since:"6"`
+
 	// KillNow is true if a user has requested that the task is killed without any waiting.
 	KillNow bool `json:"kill_now,omitempty" since:"4"`
 	// FromBackup is true from the restore of a backup until the task's executor reports its health.

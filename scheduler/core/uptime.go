@@ -117,7 +117,7 @@ func HistoryWindow(tasks []*Task, window time.Duration, now time.Time) time.Dura
 	for _, t := range tasks {
 		known[t.ID] = true
 		age = max(age, now.Sub(t.Events[0].At))
-		if !t.Status.Active() { // tasks are forgotten in the order of their ends
+		if !t.Status.Active() && !t.Retained { // tasks are forgotten in the order of their ends
 			ended++
 			oldestEnd = max(oldestEnd, now.Sub(t.Since()))
 		}

@@ -1,0 +1,55 @@
+package core
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// commands runs transcript commands that are separated by semicolons.
+func (h *harness) commands(script string) {
+	for line := range strings.SplitSeq(script, "; ") {
+		h.command(line)
+		must(h.s.checkInvariants())
+	}
+}
+
+func TestResultsExpireWithTheirJob(t *testing.T) {
+	const shards = maxHistoryTasks + 10
+	h := newHarness()
+	h.commands(fmt.Sprintf("create a/b/c %d max=1; start; failed #1", shards))
+	for n := 3; n <= shards; n++ {
+		h.command(fmt.Sprint("finished #", n))
+	}
+	for _, step := range []string{"after 61m", "after 100h", "finished #2", "after 47h59m"} {
+		h.commands(step)
+		if counts := h.s.Counts("a/b/c"); counts[TaskFailed] != 1 || len(h.s.TasksOf("a/b/c")) != shards {
+			t.Fatalf("%s: got %v, want %d tasks with one failure", step, counts, shards)
+		}
+	}
+	h.commands("after 1m")
+	if len(h.s.Jobs)+len(h.s.Tasks)+len(h.s.Agents) > 0 {
+		t.Errorf("the job has not expired:\n%s", stateText(&h.s))
+	}
+}
+
+func TestRetainedTasks(t *testing.T) {
+	const cron = "create a/b/c 1 max=1 when=0_0_1_1_*; cron start a/b/c; start; failed #1; after 100h"
+	const service = "create a/b/c 2 service; start; kill a/b/c 0; "
+	for script, want := range map[string]bool{
+		cron:                                    true,
+		cron + "; cron pause a/b/c; after 100h": true,
+		cron + "; cron start a/b/c; start; after 100h":                                    true,
+		cron + "; cron start a/b/c; start; finished #2; after 1h":                         false,
+		cron + "; kill a/b/c; after 1h":                                                   false,
+		service + "killed #1; after 100h":                                                 true,
+		service + "killed #1; after 100h; restart a/b/c 0; after 1h":                      false,
+		service + "lost #1; after 100h; running #1; killed #1; restart a/b/c 0; after 2h": true,
+	} {
+		h := newHarness()
+		h.commands(script)
+		if got := h.s.Tasks[h.taskID("#1")] != nil; got != want {
+			t.Errorf("%s: the first task is stored: %v, want %v", script, got, want)
+		}
+	}
+}
