@@ -10,6 +10,7 @@ type Change struct {
 	Host    string  `json:"host,omitempty"` // set for hosts
 	Status  string  `json:"status"`         // an UpdateStatus, or one of the Run, Machine and Restart constants
 	Message string  `json:"message,omitempty"`
+	Result  Status  `json:"result,omitempty"` // of a cron run that has ended
 }
 
 // Subject is the kind of object that a Change refers to.
@@ -52,7 +53,7 @@ func (ap *applier) recordRunChanges(key Key, old, current *Cron) {
 	}
 	for _, run := range current.RecentRuns {
 		if !slices.Contains(old.RecentRuns, run) {
-			ap.changes = append(ap.changes, Change{About: AboutRun, Job: key, Status: run.Status(), Message: run.Why})
+			ap.changes = append(ap.changes, Change{About: AboutRun, Job: key, Status: run.Status(), Message: run.Why, Result: RunResult(run.Tasks)})
 		}
 	}
 	if run := current.Running; run != nil && (old.Running == nil || !old.Running.Began.Equal(run.Began)) {

@@ -21,6 +21,8 @@ type CronCounts struct {
 	Killed    uint64 `json:"killed,omitempty"`
 	Skipped   uint64 `json:"skipped,omitempty"`
 	Late      uint64 `json:"late,omitempty"` // runs that were due while there was no leader
+
+	Unknown uint64 `json:"unknown,omitempty" since:"6"`
 }
 
 // Held is the reason why a cron job is no longer triggered.
@@ -38,7 +40,7 @@ type CronRun struct {
 	Why   string         `json:"why,omitempty"`   // who started the run, or why it was skipped or stopped
 	Began time.Time      `json:"began,omitzero"`  // zero if the run is queued or was skipped
 	Ended time.Time      `json:"ended,omitzero"`  // zero while the run is in progress
-	Tasks map[Status]int `json:"tasks,omitempty"` // number of instances by final status
+	Tasks map[Status]int `json:"tasks,omitempty"` // number of instances by final status, or StatusDiscarded
 }
 
 const (

@@ -110,7 +110,7 @@ func (ap *applier) triggerRun(t *Triggered) *RejectedError {
 		c.Counts.Late++
 	}
 	ap.setCron(*job, c)
-	ap.requestRun(job.Key, run)
+	ap.requestRun(job.Key, run, false)
 	return nil
 }
 
@@ -134,13 +134,13 @@ func (ap *applier) controlCron(e *CronControlled) *RejectedError {
 	switch e.Action {
 	case CronStart:
 		switch policy := job.Configs[job.Revision].Job.CronCollision; {
-		case ap.isIdle(job):
+		case ap.isIdle(job), ap.isRunObsolete(job):
 		case policy == task.CollisionSkip:
 			return reject(Conflict, "a run of %s is still in progress, and its cron_collision_policy is skip", e.Job)
 		case policy == task.CollisionQueue && c.Waiting != nil:
 			return reject(Conflict, "a run of %s is still in progress, and another run is already queued", e.Job)
 		}
-		ap.requestRun(e.Job, CronRun{Due: ap.now, Why: ap.describeAction("started", e.Reason)})
+		ap.requestRun(e.Job, CronRun{Due: ap.now, Why: ap.describeAction("started", e.Reason)}, true)
 		return nil
 	case CronPause:
 		if c.Held != "" {

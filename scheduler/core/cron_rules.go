@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -8,8 +9,8 @@ import (
 )
 
 // requestRun starts a run immediately if the job is idle. Otherwise the job's
-// cron_collision_policy applies.
-func (ap *applier) requestRun(key Key, run CronRun) {
+// cron_collision_policy applies, unless the current run is obsolete.
+func (ap *applier) requestRun(key Key, run CronRun, manual bool) {
 	job := ap.Jobs[key]
 	c := *job.Cron
 	if ap.isIdle(job) {
@@ -18,26 +19,63 @@ func (ap *applier) requestRun(key Key, run CronRun) {
 		ap.beginRun(key)
 		return
 	}
-	switch job.Configs[job.Revision].Job.CronCollision {
-	case task.CollisionSkip:
+	switch policy := job.Configs[job.Revision].Job.CronCollision; {
+	case ap.isRunObsolete(job), policy != task.CollisionSkip && policy != task.CollisionQueue:
+		ap.replaceRun(job, run, manual)
+		return
+	case policy == task.CollisionSkip:
 		run.Why = ap.message(msgRunCollided)
 		c.recordRun(&run)
-	case task.CollisionQueue:
-		if c.Waiting != nil {
-			run.Why = ap.message(msgRunQueueFull)
-			c.recordRun(&run)
-		} else {
-			c.Waiting = &run
-		}
+	case c.Waiting != nil:
+		run.Why = ap.message(msgRunQueueFull)
+		c.recordRun(&run)
 	default:
-		if c.Waiting != nil {
-			c.skipWaiting(ap.message(msgRunOvertaken))
-		}
 		c.Waiting = &run
-		c.markInterrupted(ap.message(msgRunInterrupted))
-		defer ap.stopRun(job, ap.message(msgNextRunDue))
 	}
 	ap.setCron(*job, c)
+}
+
+// replaceRun stops the current run of a job, and makes next the queued run.
+func (ap *applier) replaceRun(job *Job, next CronRun, manual bool) {
+	var reason string
+	switch {
+	case manual && ap.Format >= resultsFormat:
+		reason = codeRunReplaced.with(next.Why)
+	case ap.isRunObsolete(job):
+		reason = codeRunNeverPlaced.with()
+	}
+	c := *job.Cron
+	if c.Waiting != nil {
+		c.skipWaiting(cmp.Or(reason, ap.message(msgRunOvertaken)))
+	}
+	c.Waiting = &next
+	if ap.hasWantedInstance(job) || ap.Format < resultsFormat { // a run that is stopping keeps its reason
+		c.markInterrupted(cmp.Or(reason, ap.message(msgRunInterrupted)))
+	}
+	ap.setCron(*job, c)
+	ap.stopRun(job, cmp.Or(reason, ap.message(msgNextRunDue)))
+}
+
+// isRunObsolete reports whether a job has changed since its current run began, and the history proves
+// that no task of the run was ever placed. Such a run has no work to protect.
+func (s *State) isRunObsolete(job *Job) bool {
+	run := job.Cron.Running
+	if s.Format < resultsFormat || run == nil {
+		return false
+	}
+	for i := range job.Size {
+		var first *Task
+		for t := s.Tasks[s.Instances[Slot{job.Key, i}].Task]; t != nil && !t.Events[0].At.Before(run.Began); t = s.Tasks[t.Ancestor] {
+			if t.Agent != "" {
+				return false
+			}
+			first = t
+		}
+		if first == nil || !first.Events[0].At.Equal(run.Began) || first.Revision == job.Revision {
+			return false
+		}
+	}
+	return true
 }
 
 // stopRun stops all tasks of a job.
@@ -63,8 +101,10 @@ func (ap *applier) continueCron(job *Job) {
 		run := *c.Running
 		run.Ended, run.Tasks = ap.now, map[Status]int{}
 		for i := range job.Size {
-			if t := ap.Tasks[ap.Instances[Slot{job.Key, i}].Task]; t != nil { // nil if it exited two days ago and was deleted
+			if t := ap.Tasks[ap.Instances[Slot{job.Key, i}].Task]; t != nil {
 				run.Tasks[t.Status]++
+			} else if ap.Format >= resultsFormat {
+				run.Tasks[StatusDiscarded]++
 			}
 		}
 		c.Running = nil
@@ -133,13 +173,15 @@ func (r *CronRun) firstDue() time.Time {
 
 // add counts a finished or skipped run, and reports whether it succeeded.
 func (c *CronCounts) add(run *CronRun) bool {
-	switch {
+	switch result := RunResult(run.Tasks); {
 	case run.Began.IsZero():
 		c.Skipped++
-	case run.Tasks[TaskFailed]+run.Tasks[TaskLost] > 0:
+	case result == TaskFailed:
 		c.Failed++
-	case run.Tasks[TaskKilled] > 0:
+	case result == TaskKilled:
 		c.Killed++
+	case result == StatusDiscarded:
+		c.Unknown++
 	default:
 		c.Succeeded++
 		return true

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"testing"
 
 	"github.com/dewarhq/dewar/task"
 )
@@ -48,6 +49,65 @@ func (h *harness) printCronRuns() {
 				h.printedRuns[line] = true
 				h.out.WriteString(line + "\n")
 			}
+		}
+	}
+}
+
+func TestDiscardedResultIsNoSuccess(t *testing.T) {
+	h := newHarness()
+	h.commands("format 5; create a/b/c 2 max=1 when=0_0_1_1_*")
+	h.commands("cron start a/b/c; start; failed #1; after 49h; finished #2") // recorded as a success
+	success := h.now
+	h.commands("cron start a/b/c; start; failed #3; after 49h; upgrade 6; finished #4")
+	job := h.s.Jobs["a/b/c"]
+	if c := job.Cron; c.Counts != (CronCounts{Succeeded: 1, Unknown: 1}) || !c.Success.Equal(success) || job.FailingRun() == nil {
+		t.Errorf("got %+v, want the recorded success and an unknown result", c)
+	}
+	if h.s.TasksCreated != 4 {
+		t.Errorf("%d tasks were created, want 4", h.s.TasksCreated)
+	}
+}
+
+func TestCorrectionReplacesOnlyUnplacedRun(t *testing.T) {
+	for script, want := range map[string]bool{
+		"FIX; DUE":                              true,
+		"DUE; DUE; FIX; DUE":                    true,
+		"FIX; cron start a/b/c":                 true,
+		"restart a/b/c 0; after 100h; FIX; DUE": true,
+		"DUE":                                   false,
+		"assign #2 a1; finished #2; FIX; DUE":   false,
+		"assign #2 a1; lost #2; FIX; DUE":       false,
+		"assign #2 a1; lost #2; restart a/b/c 1; after 100h; FIX; DUE": false,
+	} {
+		for _, policy := range []string{"skip", "queue"} {
+			job := "a/b/c 2 when=0_*_*_*_* collision=" + policy
+			h := newHarness()
+			h.commands("lead; create " + job + "; after 1h; decide; after 1s")
+			first := h.s.Jobs["a/b/c"].Cron.Running
+			h.commands(strings.NewReplacer("FIX", "update "+job+" cpu=2", "DUE", "after 1h; decide").Replace(script))
+			if got := h.s.Jobs["a/b/c"].Cron.Running.Began.After(first.Began); got != want {
+				t.Errorf("%s with %s: the run was replaced: %v, want %v", script, policy, got, want)
+			}
+		}
+	}
+}
+
+func TestFailingRun(t *testing.T) {
+	for script, want := range map[string]bool{
+		"kill; DUE; start; DUE; killed #1":                                       true,
+		"kill; DUE; start; DUE; finished #1":                                     false,
+		"kill; DUE; start; after 59m; kill a/b/c 0; after 1m; decide; killed #1": false,
+		"kill; DUE; start; failed #1; DUE; kill a/b/c 0":                         true,
+		"kill; DUE; start; failed #1; DUE; start; finished #2":                   false,
+		"skip; DUE; start; DUE; DUE; finished #1; DUE; DUE":                      false,
+		"queue; DUE; start; after 1s; cron start a/b/c; DUE":                     false,
+		"queue; DUE; start; after 1s; cron start a/b/c; DUE; DUE":                true,
+		"skip; DUE; update a/b/c 1 when=0_*_*_*_* collision=skip cpu=2; DUE":     true,
+	} {
+		h := newHarness()
+		h.commands("lead; create a/b/c 1 max=1 when=0_*_*_*_* collision=" + strings.ReplaceAll(script, "DUE", "after 1h; decide"))
+		if got := h.s.Jobs["a/b/c"].FailingRun(); (got != nil) != want {
+			t.Errorf("%s: got the failing run %+v, want one: %v", script, got, want)
 		}
 	}
 }

@@ -19,6 +19,8 @@ const (
 	codeNonePassed      messageCode = "none_passed"
 	codePinnedToDrain   messageCode = "pinned_to_drain"
 	codePinnedToLost    messageCode = "pinned_to_lost"
+	codeRunReplaced     messageCode = "run_replaced"
+	codeRunNeverPlaced  messageCode = "run_never_placed"
 	codeOnWatch         messageCode = "on_watch"
 	codeLastServing     messageCode = "last_serving"
 	codeCrashLoop       messageCode = "replacement_crash_loop"
@@ -37,6 +39,8 @@ var messageTexts = map[messageCode]string{
 	codeNonePassed:      "%v failed, %v could not run, and none passed",
 	codePinnedToDrain:   "instance %v has its volume on %v, which is drained, so it could not start again",
 	codePinnedToLost:    "instance %v has its volume on %v, which is unreachable, so it could not start again",
+	codeRunReplaced:     "replaced by a run that was %v",
+	codeRunNeverPlaced:  "replaced by the next run, because no task was placed and the job has changed",
 	codeOnWatch:         "the new task of instance %v has not passed its watch (overlap)",
 	codeLastServing:     "instance %v is the last one that serves, and instance %v still fails after its restart",
 	codeCrashLoop:       "the replacement of instance %v is in a crash loop: %v",
