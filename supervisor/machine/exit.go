@@ -103,6 +103,7 @@ func (m *Machine) foldEnded(p *process, run *Run, r Ended) {
 	}
 	run.StdoutTail = r.StdoutTail
 	run.Lingered = r.Lingered
+	p.setOrphans(run, r.Orphans)
 	p.updateStreak()
 	p.pruneOutput(run)
 	m.recordFailure(p, run)
@@ -118,7 +119,6 @@ func (m *Machine) foldEnded(p *process, run *Run, r Ended) {
 			p.revive()
 		}
 	}
-	p.setOrphans(run, r.Orphans)
 }
 
 // countResult updates the failure counters of the process, and whether it has finished or

@@ -82,7 +82,8 @@ func (p *process) exitedPrematurely(run *Run) bool {
 		exited -= int64(time.Second)
 	}
 	wasReady := run.Started != (Instant{}) && exited >= addDuration(run.Started.Boot, startupUptime)
-	return p.role.ownsPort && !wasReady
+	leftProcesses := run.Lingered || (run.Orphans > 0 && !p.def.Leave) // which a periodic client does not
+	return p.role.serves && leftProcesses && !wasReady
 }
 
 // beganOutage reports whether a run is the origin of the current streak.

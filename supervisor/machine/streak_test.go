@@ -55,7 +55,11 @@ func (s *service) exitAfter(status int, lengths ...int) {
 		s.observe()
 		ended := s.ExitRecord(second(s.now), Exit{RunID: id, Exit: &status, Tail: "error"})
 		ended.Lingered = strings.HasSuffix(s.procs[0].def.Cmdline, "&")
+		ended.Orphans = strings.Count(s.procs[0].def.Cmdline, "--daemon")
 		s.record(ended)
+		if ended.Orphans > 0 {
+			s.record(OrphansExited{id})
+		}
 	}
 }
 
@@ -115,6 +119,7 @@ func TestOriginOfCrashLoopIsRetained(t *testing.T) {
 func TestPrematureExits(t *testing.T) {
 	periodic := func(t *task.Task) { t.Processes[0].Cmdline = "sync" }
 	background := func(t *task.Task) { t.Processes[0].Cmdline += " &" }
+	daemon := func(t *task.Task) { t.Processes[0].Cmdline += " --daemon" }
 	checked := func(t *task.Task) {
 		periodic(t)
 		t.Processes[0].Checks = []task.Check{task.DefaultCheck()}
@@ -126,7 +131,8 @@ func TestPrematureExits(t *testing.T) {
 		lengths []int
 		want    bool
 	}{
-		{"own port", nil, []int{0, 0, 0}, true},
+		{"periodic client of a port", nil, []int{0, 0, 0}, false},
+		{"daemon", daemon, []int{0, 0, 0}, true},
 		{"server &, for which the shim waits a second", background, []int{1, 1, 1}, true},
 		{"was ready, and left a child", background, []int{2, 2, 2}, false},
 		{"was ready briefly", nil, []int{1, 1, 1}, false},
