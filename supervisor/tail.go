@@ -21,7 +21,7 @@ const (
 )
 
 // outputTails returns the last lines of a failed run's stderr, which the shim may have put in
-// its status, and of its stdout if stderr is empty or old. Unreadable output counts as empty.
+// its status, and of its stdout. Unreadable output counts as empty.
 func (l *launchedTask) outputTails(id task.RunID, s protocol.Status) (stderr, stdout string) {
 	switch {
 	case s.Tail != "":
@@ -31,21 +31,14 @@ func (l *launchedTask) outputTails(id task.RunID, s protocol.Status) (stderr, st
 		}
 		stderr = lastLines(stderr)
 	case l.processes[id.Process].Stderr == task.StderrToStdout:
-		return l.logTail(id, "stdout"), ""
+		stderr = l.logTail(id, "stdout")
 	default:
 		stderr = l.logTail(id, "stderr")
 	}
-	if stderr != "" && (s.Dropped > 0 || !l.stderrIsOld(id)) { // an incomplete log does not show its age
+	if l.processes[id.Process].Stderr == task.StderrToStdout {
 		return stderr, ""
 	}
 	return stderr, l.logTail(id, "stdout")
-}
-
-// stderrIsOld reports whether a run kept writing to stdout after its last write to stderr.
-func (l *launchedTask) stderrIsOld(id task.RunID) bool {
-	stderr := l.statLog(id, "stderr")
-	stdout := l.statLog(id, "stdout")
-	return stderr != nil && stdout != nil && stdout.ModTime().Sub(stderr.ModTime()) > machine.FinalOutputWindow
 }
 
 // statLog describes a log file. It returns nil if the file cannot be read.

@@ -32,9 +32,9 @@ func TestWhyNamesCause(t *testing.T) {
 	for _, c := range []struct{ name, process, cause string }{
 		{"a crash loop that logs to stdout", "cmdline: echo the license has expired; exit 3, restart: always", `api exited with status 3 .*\n  stdout: +the license has expired`},
 		{"a port in use", "argv: [" + programs.Path(t, "dewar-observer") + ", --listen, '127.0.0.1:" + port + "']", "port " + port + ` is in use by process \d+ \(test.test\)`},
-		{"a missing file", "cmdline: cat conf/app.yaml", `/conf/app.yaml is missing: "conf" does not exist in `},
+		{"a missing file", "cmdline: cat conf/app.yaml", `stderr: +cat: conf/app.yaml: No such file`},
 		{"out of memory", "cmdline: tail /dev/zero, resources: {ram: 32MB}", `api ran out of memory .*\(process limit 32.0 MB`},
-		{"a full disk", "cmdline: echo data >/dev/full", "none of its known disks is full.*the disk that contains .* free now.*dewar top --disk"},
+		{"a full disk", "cmdline: echo data >/dev/full", "stderr: .*No space left on device"},
 		{"a failing check", "argv: [sleep, '1000'], check: {initial_interval: 0, timeout: 10s, shell: echo no connection to the store; exit 2}", "check api/.* no connection to the store"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -86,15 +86,21 @@ func TestWhyNamesFullDiskElsewhere(t *testing.T) {
 	}
 	unrelated := newShell(t)
 	unrelated.startAPI("cmdline: cd " + inner + "; echo data >/dev/full")
-	wait.Until(t, "a hint that does not blame that file system", func() bool {
-		return strings.Contains(unrelated.do("dewar why"), "also check whether it writes to "+data)
+	wait.Until(t, "the error", func() bool { return strings.Contains(unrelated.do("dewar why"), "No space left") })
+	if out := unrelated.do("dewar why"); strings.Contains(out, data) {
+		t.Errorf("the full file system is blamed:\n%s", out)
+	}
+
+	survivor := newShell(t)
+	survivor.startAPI("cmdline: for i in 1 2 3; do echo row >" + data + "/rows; done; exec sleep 1000")
+	wait.Until(t, "a warning about a task that keeps running", func() bool {
+		return strings.Contains(survivor.do("dewar why 2>&1"), "uses the disk at "+data)
 	})
 }
 
 func TestWhyWarnsAboutTaskThatIsNotFailing(t *testing.T) {
 	for _, c := range []struct{ name, process, warning string }{
 		{"throttled", "cmdline: timeout 120 sh -c 'while true; do true; done', resources: {cpu_hard: 0.02}", "api has been throttled in"},
-		{"recurring error", "cmdline: for i in $(seq 200); do head -c1 /dev/zero >/dev/full; sleep 0.6; done", "api has logged repeatedly: head: write error"},
 		{"child killed", "cmdline: tail /dev/zero; exec sleep 1000, resources: {ram: 32MB}", "a child process of api was killed"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/taskdir/usage"
 	"github.com/dewarhq/dewar/view/taskview"
 	"github.com/dewarhq/dewar/view/why"
 )
@@ -38,12 +39,13 @@ func NewWhyCommand(streams *cmdutil.IOStreams, finder *tasks.Finder) *cobra.Comm
 exited, the last lines of its stderr and stdout, and the rule that applied. It also shows
 the failure that began a crash loop, and memory or open files near their limits.
 
-If the output mentions a port in use, a missing file or a full disk, the command also shows
-which process holds the port, which path is missing, or how much space is free.
+If the output mentions a port in use or a full disk, the command checks which process
+holds the port, or which disk is full. The lines that running processes log most often
+are quoted with their counts; they need not be errors.
 
 Without arguments, explain up to ten failing tasks, worst first. A finished task is
 skipped if a newer task has the same name or is the same instance of a job. If none
-is failing, warn about recurring errors in logs, OOM kills and CPU throttling.`,
+is failing, warn about full disks, OOM kills and CPU throttling.`,
 		Example: `  dewar why
   dewar why web server`,
 		Args: cmdutil.RangeArgs(0, 2, "[TASK [PROCESS]]"),
@@ -132,7 +134,7 @@ func (o *whyOptions) printWarnings(active []taskview.Status) {
 		}
 	}
 	if len(active) > 0 {
-		o.io.Logf("if a task is slow or may leak, %s", why.LeakAdvice())
+		o.io.Logf(`if a task is slow or may leak, run "dewar top --once --interval %v" to see whose memory is growing or whose CPU is throttled`, usage.MinGrowthInterval)
 	}
 }
 

@@ -127,8 +127,7 @@ func newTreeTask(v *taskdir.View) tree.Task {
 		if last := p.Last(); last != nil {
 			row.Run = last.Run
 			if last.State == machine.RunFailed {
-				_, output := last.Output()
-				row.Line = taskview.LastLine(output)
+				row.Line = taskview.LastLine(last.ErrorMessage())
 			}
 			if last.Live() {
 				row.Since = time.Unix(0, last.Forked.Wall)

@@ -104,9 +104,10 @@ func terminalMessage(m *machine.Machine, req *taskinfo.Request) string {
 			}
 		}
 	}
-	if run != nil && run.ErrorMessage() != "" {
-		stream, _ := run.Output()
-		msg += "; last line of " + stream + ": " + task.Quote(text.RedactURLs(run.ErrorMessage())) // Quote may cut a URL short
+	if run != nil {
+		for _, phrase := range run.QuoteOutput() {
+			msg += "; " + phrase
+		}
 	}
 	return msg
 }

@@ -1,9 +1,13 @@
 package machine
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/task"
 )
 
 // isErrorLine reports whether a line names the error of a Go, Java, Python, Node.js or Ruby
@@ -24,6 +28,9 @@ func isTraceLine(line string) bool {
 	return strings.ContainsRune(" \t}", rune(line[0])) || strings.HasPrefix(line, "Node.js v") || strings.HasPrefix(line, "exit status ")
 }
 
+// isCaret reports whether a line points to a column of the line above it.
+func isCaret(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), "^") }
+
 // ErrorLine returns the index of the line of a program's output that explains why it exited:
 // the last one that is not blank, or the error of a trailing stack trace. It returns -1 if
 // there is no line, and for a trace without its error.
@@ -32,7 +39,10 @@ func ErrorLine(lines []string) int {
 	for i, line := range slices.Backward(lines) {
 		switch {
 		case strings.TrimSpace(line) == "":
-		case isErrorLine(line), !trace && !isTraceLine(line):
+		case isErrorLine(line):
+			return i
+		case isCaret(line), i > 0 && i+1 < len(lines) && isCaret(lines[i+1]): // an excerpt of the input
+		case !trace && !isTraceLine(line):
 			return i
 		default:
 			trace = true
@@ -62,20 +72,34 @@ func LastLinesRange(lines []string, n int) (from, to int) {
 // as an explanation of its failure.
 const FinalOutputWindow = time.Second
 
-// Output returns the last lines that a failed run wrote to stderr, or to stdout if stderr is empty
-// or old, and the name of that stream.
-func (r *Run) Output() (stream, text string) {
-	if r.StdoutTail != "" {
-		return "stdout", r.StdoutTail
+// ErrorMessage returns the last line of a failed run, or "" if it wrote nothing. If both streams have
+// one, it returns both, because either may explain the failure.
+func (r *Run) ErrorMessage() string {
+	const maxLineBytes = 240 // both fit into a health summary
+	stderr := lastLine(r.Tail)
+	stdout := lastLine(r.StdoutTail)
+	if stderr == "" || stdout == "" || stderr == stdout {
+		return cmp.Or(stderr, stdout)
 	}
-	return "stderr", r.Tail
+	shorten := func(line string) string { return text.TruncateMiddle(text.RedactURLs(line), maxLineBytes) }
+	return "stderr: " + shorten(stderr) + " | stdout: " + shorten(stdout)
 }
 
-// ErrorMessage returns the line of Output that explains why the run failed, or "" if it has not
-// failed or wrote nothing.
-func (r *Run) ErrorMessage() string {
-	_, text := r.Output()
-	lines := strings.Split(strings.TrimSpace(text), "\n")
+// QuoteOutput returns a phrase for each stream of a failed run that has a last line.
+func (r *Run) QuoteOutput() (phrases []string) {
+	quote := func(stream, tail string) {
+		if line := lastLine(tail); line != "" {
+			phrases = append(phrases, "last line of "+stream+": "+task.Quote(text.RedactURLs(line))) // Quote may cut a URL short
+		}
+	}
+	quote("stderr", r.Tail)
+	quote("stdout", r.StdoutTail)
+	return phrases
+}
+
+// lastLine returns the ErrorLine of a stream or, if it has none, its last line.
+func lastLine(tail string) string {
+	lines := strings.Split(strings.TrimSpace(tail), "\n")
 	i := ErrorLine(lines)
 	if i < 0 {
 		i = len(lines) - 1

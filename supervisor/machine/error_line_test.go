@@ -32,6 +32,8 @@ Emitted 'error' event on Server instance at:
 
 Node.js v18.19.0
 `, "Error: listen EADDRINUSE: address already in use :::8080"},
+		"PostgreSQL":   {"ERROR:  no relation x\nLINE 1: table x\n              ^\n", "ERROR:  no relation x"},
+		"SQLite":       {"Parse error near line 1\n  selec 1\n  ^--- error here\n", "Parse error near line 1"},
 		"an old error": {"ValueError: 3\ngoing on\nno license\n", "no license"},
 	} {
 		if got := (&Run{Tail: c.output}).ErrorMessage(); got != c.want {

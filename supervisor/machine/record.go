@@ -85,7 +85,7 @@ type (
 		Orphans int      `json:"left,omitempty"` // number of live descendants in other sessions
 		OOM     *OOM     `json:"oom,omitempty"`  // set if the kernel OOM-killed a process of the run
 
-		StdoutTail string `json:"stdout_tail,omitempty"` // the last lines of stdout, if the run failed and Tail is empty or old
+		StdoutTail string `json:"stdout_tail,omitempty"` // the last lines of stdout, if the run failed
 		Lingered   bool   `json:"lingered,omitempty"`    // the run outlasted its main process by a second, as after "server &"
 	}
 

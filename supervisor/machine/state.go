@@ -129,7 +129,7 @@ type Run struct {
 	Kill           Cause           `json:"kill,omitempty"`     // set if it was killed
 	Signals        []SignalRequest `json:"signals,omitempty"`  // signals that users requested
 
-	StdoutTail string `json:"stdout_tail,omitempty"` // last lines of stdout if Tail is empty or old; kept like Tail
+	StdoutTail string `json:"stdout_tail,omitempty"` // last lines of stdout; kept like Tail
 	Lingered   bool   `json:"lingered,omitempty"`    // see Ended
 
 	Healthy              Instant           `json:"healthy,omitzero"`   // when all its checks had passed for the first time

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/task"
 )
 
 // maxCauses limits the number of sentences that Why returns.
@@ -316,9 +315,8 @@ func (x *explainer) explainExit(p *process, run *Run) {
 		x.addf("%s", run.OOMKilled.describe(formatDuration(max(0, before))+" before it exited"))
 	}
 	x.explainEvidence(p, run)
-	if line := run.ErrorMessage(); line != "" {
-		stream, _ := run.Output()
-		x.addf("last line of %s: %s", stream, task.Quote(line))
+	for _, phrase := range run.QuoteOutput() {
+		x.addf("%s", phrase)
 	}
 }
 

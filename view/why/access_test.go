@@ -62,15 +62,15 @@ func unhealthyTask(t *testing.T) *taskdir.View {
 	for _, id := range []task.RunID{web, db} {
 		log := v.Dir.Logs(id) + "/stderr"
 		must(t, os.MkdirAll(v.Dir.Logs(id), 0o700),
-			os.WriteFile(log, []byte("private error of "+id.Process+"\n"), 0o600),
+			os.WriteFile(log, []byte(strings.Repeat("private error of "+id.Process+"\n", 3)), 0o600),
 			os.Chtimes(log, time.Time{}, time.Unix(0, now.Wall)))
 	}
 	return v
 }
 
-func TestOnsetRequiresAccessToLog(t *testing.T) {
+func TestQuotingRequiresAccessToLog(t *testing.T) {
 	v := unhealthyTask(t)
-	if got := Explain(v, "", false).String(); !strings.Contains(got, "db: private error of db") {
+	if got := Explain(v, "", false).String(); !strings.Contains(got, "db, 3 lines like: private error of db") {
 		t.Errorf("with access, got\n%s", got)
 	}
 	denied := ExplainWithAccess(v, "", false, func(fs.FileInfo) bool { return false })

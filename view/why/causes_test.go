@@ -2,6 +2,7 @@ package why
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -39,11 +40,15 @@ func TestMissingFileExplainsOnlyAnExit(t *testing.T) {
 		want bool
 	}{
 		{machine.Ended{Exit: new(1), Tail: missing}, true},
-		{machine.Ended{Exit: new(1), Tail: "WARN " + missing + "\nlogin rejected"}, false},
+		{machine.Ended{Exit: new(1), Tail: "optional.conf: No such file or directory\nlogin rejected"}, false},
 		{machine.Ended{Signal: 9, Tail: missing}, false},
 	} {
 		c.exit.State = machine.RunFailed
-		got := Explain(finishedTask(t, "processes: [{name: web, cmdline: x}]", machine.Failed, run("web", c.exit)), "", true)
+		v := finishedTask(t, webTask, machine.Failed, run("web", c.exit))
+		v.Launch.SourceFile = "web.yaml"
+		v.Launch.SourceDir = t.TempDir()
+		must(t, os.WriteFile(v.Launch.SourceDir+"/a.conf", nil, 0o600))
+		got := Explain(v, "", true)
 		if strings.Contains(got.String(), "hint:") != c.want || len(got.Tails) != 1 {
 			t.Errorf("want a hint: %v, and one tail; got %+v", c.want, got)
 		}
@@ -67,13 +72,6 @@ func TestCacheIsNotALeak(t *testing.T) {
 	}
 	got := describeResources(usage.Sample{Processes: []usage.Process{{Name: "db", Reading: using(4)}, {Name: "api", Reading: using(96)}}}, "")
 	if len(got) != 2 || got[0].exhausted || !got[1].exhausted || !strings.Contains(got[0].Text, "(4%), plus 95.0 MB of reclaimable cache") {
-		t.Errorf("got %+v", got)
-	}
-}
-
-func TestEarlyLeakIsShown(t *testing.T) {
-	r := usage.Reading{Usage: cgroup.Usage{Memory: 20 << 20, MemoryLimit: 100 << 20, Unreclaimable: 17 << 20}}
-	if got := describeResources(usage.Sample{Task: r}, ""); len(got) != 1 || !got[0].mayLeak || !got[0].minor {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -1,8 +1,6 @@
 package why
 
 import (
-	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,6 +29,7 @@ func (x *explainer) explainChecks(process string, checks []machine.CheckState) {
 		}
 		if c.Judged.Verdict == judge.Unhealthy {
 			unhealthy = true
+			x.slowProbe = x.slowProbe || hasSlowProbe(c)
 			x.add("rule", strings.TrimSuffix("became unhealthy "+x.since(c.Since)+" ago: "+c.Why, ": "))
 		}
 	}
@@ -38,7 +37,7 @@ func (x *explainer) explainChecks(process string, checks []machine.CheckState) {
 		process = x.taskCheckTarget()
 	}
 	if unhealthy {
-		x.explainCheckedProcess(process, checks)
+		x.explainCheckedProcess(process)
 	}
 }
 
@@ -48,35 +47,23 @@ func isStarved(c *machine.CheckState) bool {
 	return c.Judged.Inconclusive >= minProbes
 }
 
-// explainCheckedProcess adds the output of a process whose check is unhealthy, unless name is "".
-func (x *explainer) explainCheckedProcess(name string, checks []machine.CheckState) {
-	if name == "" {
-		x.recordOnset(&machine.Run{Forked: x.view.State.Since}, checks)
+// explainCheckedProcess adds the output of a process whose check is unhealthy. If name is "", it
+// only refers to the logs of the task.
+func (x *explainer) explainCheckedProcess(name string) {
+	if x.explained[name] {
 		return
 	}
-	run := x.process(name).Last()
-	x.recordOnset(run, checks)
-	if !x.explained[name] {
-		x.explainOutput(name, run)
-		x.addLogsCommand(name, nil)
+	if name != "" {
+		x.explainOutput(name, x.process(name).Last())
 	}
+	x.addLogsCommand(name, nil)
 }
 
-// recordOnset records when and how the checks of a run became unhealthy.
-func (x *explainer) recordOnset(run *machine.Run, checks []machine.CheckState) {
+// hasSlowProbe reports whether the last probe of a check got no prompt response.
+func hasSlowProbe(c *machine.CheckState) bool {
 	const slowLatency = int64(500 * time.Millisecond)
-	for i := range checks {
-		c := &checks[i]
-		if c.Judged.Verdict != judge.Unhealthy || len(c.Results) == 0 {
-			continue
-		}
-		if x.onset == nil || c.Since.Wall < x.onset.at.UnixNano() {
-			x.onset = newOnset(run, c.Since, checks[i:i+1])
-		}
-		if last := &c.Results[len(c.Results)-1]; last.Latency >= slowLatency && last.Code == 0 {
-			x.slowProbe = true
-		}
-	}
+	n := len(c.Results)
+	return n > 0 && c.Results[n-1].Latency >= slowLatency && c.Results[n-1].Code == 0
 }
 
 // taskCheckTarget names the process that the task's check probes. It returns "" if that is
@@ -89,7 +76,7 @@ func (x *explainer) taskCheckTarget() string {
 	ports := checkedPorts([]task.Check{*l.Task.Check}, l.Ports)
 	p := x.findListener(ports)
 	if p == nil {
-		p = x.guessServer(ports)
+		p = x.findOnlyProcess()
 	}
 	if p == nil || p.Last() == nil {
 		return ""
@@ -118,40 +105,16 @@ func (x *explainer) findListener(ports []string) *machine.ProcessState {
 	return nil
 }
 
-// guessServer returns the only process that has not completed or, of those, the only one that names
-// one of the ports. That may be a client if the port is in a URL, or in a file that another process
-// may read. The result is then nil.
-func (x *explainer) guessServer(ports []string) *machine.ProcessState {
-	l := x.view.Launch
-	isChecked := func(port string) bool { return slices.Contains(ports, port) }
-	var naming, unfinished []*machine.ProcessState
-	for _, definition := range l.Task.Processes {
-		p := x.process(definition.Name)
-		if p == nil || p.Final || (p.Last() != nil && p.Last().State == machine.RunSuccess) {
-			continue
-		}
-		unfinished = append(unfinished, p)
-		urls := urlRE.FindAllString(fmt.Sprint(definition.Cmdline, definition.Argv, definition.Env), -1)
-		isClient := slices.ContainsFunc(addressPorts(strings.Join(urls, " ")), isChecked)
-		if !isClient && slices.ContainsFunc(processPorts(&definition, l.Ports), isChecked) {
-			naming = append(naming, p)
-		}
-	}
-	if len(unfinished) == 1 {
-		return unfinished[0]
-	}
-	for _, f := range l.Task.Files {
-		if slices.ContainsFunc(numberRE.FindAllString(f.Content, -1), isChecked) {
-			return nil
-		}
-	}
-	if len(naming) != 1 {
+// findOnlyProcess returns the process that has not completed, or nil if there are several.
+func (x *explainer) findOnlyProcess() *machine.ProcessState {
+	remaining := slices.DeleteFunc(slices.Clone(x.view.State.Processes), func(p machine.ProcessState) bool {
+		return p.Final || (p.Last() != nil && p.Last().State == machine.RunSuccess)
+	})
+	if len(remaining) != 1 {
 		return nil
 	}
-	return naming[0]
+	return &remaining[0]
 }
-
-var urlRE = regexp.MustCompile(`://\S+`)
 
 // explainSnoozes lists the snoozes that apply to a process, or all of them if process is "".
 func (x *explainer) explainSnoozes(process string) {

@@ -16,7 +16,7 @@ import (
 	"github.com/dewarhq/dewar/view/taskview"
 )
 
-// diagnoseFullDisk reports which of the disks that a process may have written to is full.
+// diagnoseFullDisk reports which of the disks that a process may have written to is full, if any.
 func diagnoseFullDisk(v *taskdir.View, process, line string) string {
 	paths := newPathReader(v)
 	cwd := workingDir(v, process)
@@ -29,21 +29,10 @@ func diagnoseFullDisk(v *taskdir.View, process, line string) string {
 			return hint
 		}
 	}
-	space, err := disk.ReadSpace(cwd)
-	if err != nil {
+	if v.Launch == nil {
 		return ""
 	}
-	if v.Launch != nil {
-		if full := describeNamedFullDisk(v, process, line+"\n"+definitionText(v)); full != "" {
-			return process + " ran out of space: " + full
-		}
-	}
-	others := ""
-	for _, m := range listFullMounts(paths) {
-		others += fmt.Sprintf("; also check whether it writes to %s (%s)", m.path, m.free)
-	}
-	const hint = "%s ran out of space, but none of its known disks is full, so it may have reached an internal quota; the disk that contains %s has %s free now; %s%s"
-	return fmt.Sprintf(hint, process, cwd, format.Size(space.Free), taskview.DiskFullFix, others)
+	return describeNamedFullDisk(v, process, line+"\n"+definitionText(v))
 }
 
 // describeNamedFullDisk returns "" unless a path in the definition of a process is on a full disk.

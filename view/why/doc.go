@@ -8,7 +8,7 @@
 //	  logs:    dewar logs shop migrate
 //
 // The text is built from the facts in a taskdir.View. Sentences stored in the journal are shown
-// as they are, and are never parsed. To diagnose common errors in a process's output, the
-// package also reads the logs and inspects the host's sockets and file systems, the task's
+// as they are, and are never parsed. Logs are quoted. A common error in them only selects what to
+// measure: the package inspects the host's sockets and file systems, the task's
 // resource usage and locks, and the tasks that it connects to. It opens no connections.
 package why

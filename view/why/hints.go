@@ -1,7 +1,6 @@
 package why
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -13,13 +12,11 @@ import (
 )
 
 var (
-	portInUseRE    = regexp.MustCompile(`(?i)(address|port \d+) (is |was )?(already )?in use|EADDRINUSE|port is already allocated|already running on port|\] can't connect to \('`)
-	bindDeniedRE   = regexp.MustCompile(`(?i)\b(bind|listen(ing)?)\b.*(permission denied|EACCES)|permission denied.*\bbind\b`)
-	missingFileRE  = regexp.MustCompile(`(?i)no such file|ENOENT|can't open file|cannot find module '/`)
-	diskFullRE     = regexp.MustCompile(`(?i)no space left on device|ENOSPC|\bNOSPACE\b|disk is full`)
-	tooManyFilesRE = regexp.MustCompile(`(?i)too many open files|\bEMFILE\b`)
-	forkFailedRE   = regexp.MustCompile(`(?i)(fork|spawn|thread).*(EAGAIN|temporarily unavailable)|(can.?t|cannot|unable to|failed to) (fork|(create|start) .*thread)`)
-	warningRE      = regexp.MustCompile(`(?i)\bwarn(ing)?\b`)
+	portInUseRE   = regexp.MustCompile(`(?i)(address|port \d+) (is |was )?(already )?in use|EADDRINUSE|port is already allocated|already running on port|\] can't connect to \('`)
+	bindDeniedRE  = regexp.MustCompile(`(?i)\b(bind|listen(ing)?)\b.*(permission denied|EACCES)|permission denied.*\bbind\b`)
+	missingFileRE = regexp.MustCompile(`(?i)no such file|ENOENT|can't open file|cannot find module '/`)
+	diskFullRE    = regexp.MustCompile(`(?i)no space left on device|ENOSPC|\bNOSPACE\b|disk is full`)
+	forkFailedRE  = regexp.MustCompile(`(?i)(fork|spawn|thread).*(EAGAIN|temporarily unavailable)|(can.?t|cannot|unable to|failed to) (fork|(create|start) .*thread)`)
 
 	numberRE          = regexp.MustCompile(`\d+`)
 	quotedPathRE      = regexp.MustCompile("(?:^|[\\s(:])['\"‘]([^'\"’]+)['\"’]") // 'config.yaml'
@@ -32,7 +29,12 @@ func diagnose(v *taskdir.View, o output) string {
 	if o.run.OOM != nil {
 		return ""
 	}
+	checked := make(map[string]bool) // a line may cause a scan of the host
 	for _, line := range o.finalLines(maxReadLines) {
+		if checked[lineKind(line)] {
+			continue
+		}
+		checked[lineKind(line)] = true
 		if hint := diagnoseResource(v, o.id.Process, line); hint != "" {
 			return hint
 		}
@@ -54,19 +56,24 @@ func diagnose(v *taskdir.View, o output) string {
 	return ""
 }
 
-// diagnoseResource explains an error about a port, disk space, threads or file descriptors.
+// diagnoseResource explains an error about a port or a limit.
 func diagnoseResource(v *taskdir.View, process, line string) string {
 	switch {
 	case portInUseRE.MatchString(line):
-		return diagnosePortInUse(v, process, line)
+		return diagnosePortInUse(v, line)
 	case bindDeniedRE.MatchString(line):
 		return diagnosePrivilegedPort(v, line)
+	}
+	return diagnoseLimit(v, process, line)
+}
+
+// diagnoseLimit explains an error about disk space or threads, if the host confirms it.
+func diagnoseLimit(v *taskdir.View, process, line string) string {
+	switch {
 	case diskFullRE.MatchString(line) && !v.State.DiskFull: // which is reported as a problem
 		return diagnoseFullDisk(v, process, line)
 	case forkFailedRE.MatchString(line):
 		return diagnoseFailedFork(v, process)
-	case tooManyFilesRE.MatchString(line) && !strings.Contains(line, "in system"):
-		return process + ` ran out of file descriptors; look for a leak with "dewar top", or raise nofile in rlimits`
 	}
 	return ""
 }
@@ -74,7 +81,6 @@ func diagnoseResource(v *taskdir.View, process, line string) string {
 // diagnoseFile explains an error about a missing or non-executable file.
 func diagnoseFile(v *taskdir.View, process, line string) string {
 	switch {
-	case warningRE.MatchString(line):
 	case missingFileRE.MatchString(line):
 		return diagnoseMissingFile(v, process, line)
 	case deniedPathRE.MatchString(line):
@@ -105,38 +111,26 @@ func hasOwnRootFS(v *taskdir.View, name string) bool {
 		slices.ContainsFunc(t.Processes, func(p task.Process) bool { return p.Name == name && t.ImageOf(p) != "" })
 }
 
-// diagnoseMissingFile reports which component of a path does not exist, or that the file is
-// next to the task file.
+// diagnoseMissingFile reports that a file is not in the sandbox, but next to the task file.
 func diagnoseMissingFile(v *taskdir.View, name, line string) string {
 	match := quotedPathRE.FindStringSubmatch(line)
 	if match == nil {
 		match = pathBeforeErrorRE.FindStringSubmatch(line)
 	}
-	if match == nil {
+	if match == nil || v.Launch == nil || v.Launch.SourceFile == "" {
 		return ""
 	}
-	path, dir := match[1], workingDir(v, name)
-	if !filepath.IsAbs(path) {
-		path = filepath.Join(dir, path)
-	}
-	if hasOwnRootFS(v, name) && !strings.HasPrefix(path, v.Dir.Sandbox()+"/") {
-		return path + " is missing: the process has its own root file system, and sees only the sandbox and volumes from the host"
-	}
-	if newPathReader(v).resolve(path) == "" {
+	dir := workingDir(v, name)
+	path := resolvePath(dir, match[1])
+	rel, inside := strings.CutPrefix(path, dir+"/")
+	if !inside || dir != v.Dir.Sandbox() || newPathReader(v).resolve(path) == "" {
 		return ""
 	}
 	if _, err := os.Lstat(path); err == nil {
-		return path + " was missing, but exists now"
+		return ""
 	}
-	if rel, err := filepath.Rel(dir, path); err == nil && filepath.IsLocal(rel) && dir == v.Dir.Sandbox() && v.Launch != nil {
-		if _, err := os.Stat(filepath.Join(v.Launch.SourceDir, rel)); err == nil && v.Launch.SourceFile != "" {
-			return path + " is missing, but exists next to the task file; add `cwd: .`"
-		}
+	if _, err := os.Stat(filepath.Join(v.Launch.SourceDir, rel)); err != nil {
+		return ""
 	}
-	ancestor := filepath.Dir(path)
-	for _, err := os.Stat(ancestor); err != nil && ancestor != "/"; _, err = os.Stat(ancestor) {
-		ancestor = filepath.Dir(ancestor)
-	}
-	missing, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(path, ancestor), "/"), "/")
-	return fmt.Sprintf("%s is missing: %s does not exist in %s", path, task.Quote(missing), ancestor)
+	return path + " is missing, but exists next to the task file; add `cwd: .`"
 }

@@ -23,22 +23,29 @@ func TestDiagnoseMissingFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := &taskdir.View{Dir: dir, Launch: &task.Launch{SourceFile: "t.yaml", SourceDir: sourceDir}}
+	hint := sandbox + "/app.js is missing, but exists next to the task file; add `cwd: .`"
 	for line, want := range map[string]string{
-		"cat: a.yaml: No such file or directory":                                    sandbox + `/a.yaml is missing: "a.yaml" does not exist in ` + sandbox,
-		"bash: line 1: ./web: No such file or directory":                            sandbox + `/web is missing: "web" does not exist in ` + sandbox,
-		"panic: open conf/b/a.yaml: no such file or directory":                      sandbox + `/conf/b/a.yaml is missing: "b" does not exist in ` + sandbox + "/conf",
-		"FileNotFoundError: [Errno 2] No such file or directory: '/nowhere/a.yaml'": `/nowhere/a.yaml is missing: "nowhere" does not exist in /`,
-		"python3: can't open file '/nowhere/app.py': [Errno 2] No such file":        `/nowhere/app.py is missing: "nowhere" does not exist in /`,
-		"Error: ENOENT: no such file or directory, open 'conf'":                     sandbox + "/conf was missing, but exists now",
-		"Error: Cannot find module '" + sandbox + "/app.js'":                        sandbox + "/app.js is missing, but exists next to the task file; add `cwd: .`",
+		"cat: app.js: No such file or directory":                             hint,
+		"bash: line 1: ./app.js: No such file or directory":                  hint,
+		"panic: open app.js: no such file or directory":                      hint,
+		"FileNotFoundError: [Errno 2] No such file or directory: 'app.js'":   hint,
+		"Error: Cannot find module '" + sandbox + "/app.js'":                 hint,
+		"python3: can't open file '/nowhere/app.js': [Errno 2] No such file": "",
+		"Error: ENOENT: no such file or directory, open 'conf'":              "",
+		`open() "favicon.ico" failed (2: No such file or directory)`:         "",
 		"no such file": "",
 	} {
 		if got := diagnoseMissingFile(v, "", line); got != want || !missingFileRE.MatchString(line) {
 			t.Errorf("%s\ngot %q, want %q", line, got, want)
 		}
 	}
-	if got := diagnoseFullDisk(v, "", ""); !strings.Contains(got, ` free now; run "dewar top --disk"`) {
-		t.Errorf("diagnoseFullDisk = %q", got)
+}
+
+func TestUnconfirmedErrorGetsNoHint(t *testing.T) {
+	for _, line := range []string{"No space left on device", "Too many open files", "cannot fork", "Address already in use"} {
+		if got := Explain(failedTask(t, "serve", line), "", true).String(); strings.Contains(got, "hint:") || !strings.Contains(got, line) {
+			t.Errorf("want only a quotation, got\n%s", got)
+		}
 	}
 }
 
@@ -51,7 +58,7 @@ func TestDiagnosePortInUse(t *testing.T) {
 	defer l.Close()
 	port := l.Addr().(*net.TCPAddr).Port
 	line := fmt.Sprintf("2026/12/20 17:22:05 [emerg] bind() to 0.0.0.0:%d failed (98: Address already in use)", port)
-	if got, want := diagnosePortInUse(&taskdir.View{}, "web", line), fmt.Sprintf("port %d is in use by process %d ", port, os.Getpid()); !strings.HasPrefix(got, want) {
+	if got, want := diagnosePortInUse(&taskdir.View{}, line), fmt.Sprintf("port %d is in use by process %d ", port, os.Getpid()); !strings.HasPrefix(got, want) {
 		t.Errorf("got %q, want prefix %q", got, want)
 	}
 	const structured = `{"time":"2026-12-20T17:22:05.7+05:30","pid":53,"addr":"[::1]:8022"}`

@@ -30,7 +30,7 @@ const maxExitDelay = 10 * time.Second
 type output struct {
 	id      task.RunID
 	run     *machine.Run
-	streams [][]taskdir.Line // none is empty; the one that is more likely to have the error comes first
+	streams [][]taskdir.Line // none is empty; stderr comes first
 	last    time.Time        // when the last line was written
 	end     time.Time        // when the run exited, or now
 	dropped int64            // bytes that are missing from the logs
@@ -45,8 +45,8 @@ func (x *explainer) readOutput(process string, run *machine.Run) output {
 	stderr := x.readLog(o.id, taskdir.Stderr)
 	stdout := x.readLog(o.id, taskdir.Stdout)
 	if len(stderr)+len(stdout) == 0 {
-		stream, stored := run.Output()
-		o.add(storedLines(taskdir.Stream(stream), stored, o.end))
+		o.add(storedLines(taskdir.Stderr, run.Tail, o.end))
+		o.add(storedLines(taskdir.Stdout, run.StdoutTail, o.end))
 	}
 	if status, err := client.ReadStatus(x.view.Dir, o.id); err == nil && x.inspectHost && status.Dropped > 0 {
 		o.dropped = status.Dropped
@@ -56,9 +56,6 @@ func (x *explainer) readOutput(process string, run *machine.Run) output {
 	}
 	o.add(stderr)
 	o.add(stdout)
-	if len(o.streams) > 1 && !slices.ContainsFunc(stderr, o.isFinal) {
-		slices.Reverse(o.streams)
-	}
 	return o
 }
 
@@ -83,30 +80,20 @@ func (x *explainer) readLog(id task.RunID, stream taskdir.Stream) []taskdir.Line
 // readLogFile returns the last lines and the size of one file of a log; inode 0 is the newest. If
 // the lines are the whole file, older is the inode of the file before it, if any.
 func (x *explainer) readLogFile(id task.RunID, stream taskdir.Stream, inode uint64) (lines []taskdir.Line, size int64, older uint64) {
-	f, size := x.openLog(x.view.Dir, id, stream, inode)
-	if f == nil {
+	f, err := taskdir.OpenLogFile(x.view.Dir, id, stream, inode)
+	if err != nil {
 		return nil, 0, 0
 	}
 	defer f.Close()
+	info, err := f.Stat()
+	if err != nil || !x.mayRead(info) {
+		return nil, 0, 0
+	}
 	lines, _ = f.Around(math.MaxInt64, maxReadLines-1, 0)
 	if len(lines) == 0 || lines[0].Offset == 0 {
 		older = f.Older
 	}
-	return lines, size, older
-}
-
-// openLog returns one file of a log and its size, or nil if it cannot or may not be read.
-func (x *explainer) openLog(dir task.Dir, id task.RunID, stream taskdir.Stream, inode uint64) (*taskdir.TextFile, int64) {
-	f, err := taskdir.OpenLogFile(dir, id, stream, inode)
-	if err != nil {
-		return nil, 0
-	}
-	info, err := f.Stat()
-	if err != nil || !x.mayRead(info) {
-		f.Close()
-		return nil, 0
-	}
-	return f, info.Size()
+	return lines, info.Size(), older
 }
 
 func storedLines(stream taskdir.Stream, stored string, at time.Time) (lines []taskdir.Line) {
@@ -134,7 +121,7 @@ func (o *output) add(lines []taskdir.Line) {
 // isFinal reports whether a line was written together with the run's last output.
 func (o *output) isFinal(l taskdir.Line) bool { return o.last.Sub(l.At) <= machine.FinalOutputWindow }
 
-// finalLines returns the final ones among n lines of each stream, the most likely error first.
+// finalLines returns the final ones among n lines of each stream, the newest of each first.
 func (o *output) finalLines(n int) (texts []string) {
 	for _, lines := range o.streams {
 		for _, l := range slices.Backward(lastLines(lines, n)) {

@@ -149,11 +149,7 @@ func (x *explainer) explainPeer(f *failure, peer *taskdir.View, port int) {
 	}
 	x.addDetail("uses", heading+": "+explainAlone(peer, "", true, x.mayRead).Cause)
 	x.explainCertificates(f, peer)
-	if peer.Summary().Ready {
-		x.explainOnset(peer)
-	} else {
-		x.addDetail("next", fmt.Sprintf(`run "dewar why %s"`, peer.ID))
-	}
+	x.addDetail("next", fmt.Sprintf(`run "dewar why %s"`, peer.ID))
 }
 
 // explainClients names the processes that are connected to a port, because they may hold the

@@ -2,7 +2,6 @@ package why
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -12,47 +11,31 @@ import (
 
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/taskdir/usage"
 )
 
 // diagnosePortInUse names the process that listens on the port that a task process failed to
-// bind. If the error does not name the port, those in the task's definition are tried.
-func diagnosePortInUse(v *taskdir.View, name, line string) string {
+// bind. If the error does not name the port, the task's named and checked ports are tried.
+func diagnosePortInUse(v *taskdir.View, line string) string {
 	if hasPrivateNetwork(v) {
 		return "the task has a private network, so only its own processes can have used the port"
 	}
 	ports := addressPorts(notAnAddressRE.ReplaceAllString(line, ""))
 	if len(ports) == 0 && v.Launch != nil {
-		ports = candidatePorts(v.Launch, name)
+		ports = servedPorts(v.Launch)
 	}
-	sockets, err := usage.ReadSockets("tcp")
+	host := newHostState(v)
+	sockets, err := host.tcpSockets()
 	if err != nil {
 		return fmt.Sprintf("cannot determine which process uses the port: %v", err)
 	}
-	for _, port := range ports {
+	var inUse []string
+	slices.Sort(ports)
+	for _, port := range slices.Compact(ports) {
 		if number, err := strconv.Atoi(port); err == nil && len(sockets.Listeners[number]) > 0 {
-			return fmt.Sprintf("port %s is in use by %s", port, describeListener(v, sockets.Listeners[number][0]))
+			inUse = append(inUse, fmt.Sprintf("port %s is in use by %s", port, host.findOwner(sockets.Listeners[number][0])))
 		}
 	}
-	return "none of the ports that the process may have used is in use now"
-}
-
-// candidatePorts returns the ports on which a process may have tried to listen, the most likely
-// first. The task's ports are late in the list because other processes of the task listen on them.
-func candidatePorts(l *task.Launch, name string) []string {
-	i := slices.IndexFunc(l.Task.Processes, func(p task.Process) bool { return p.Name == name })
-	if i < 0 {
-		return nil
-	}
-	p := &l.Task.Processes[i]
-	ports := processPorts(p, l.Ports)
-	for _, port := range slices.Sorted(maps.Values(l.Ports)) {
-		ports = append(ports, strconv.Itoa(port))
-	}
-	if l.Task.Check != nil {
-		ports = append(ports, checkedPorts([]task.Check{*l.Task.Check}, l.Ports)...)
-	}
-	return append(ports, envPorts(l.BaseEnv)...)
+	return strings.Join(inUse, "; ")
 }
 
 // servedPorts returns the named and the checked ports of a task.
@@ -67,12 +50,6 @@ func servedPorts(l *task.Launch) (ports []string) {
 		ports = append(ports, checkedPorts([]task.Check{*l.Task.Check}, l.Ports)...)
 	}
 	return ports
-}
-
-// processPorts returns the numbers in the definition of a process that may be ports.
-func processPorts(p *task.Process, named map[string]int) []string {
-	command := p.Cmdline + " " + strings.Join(p.Argv, " ")
-	return slices.Concat(checkedPorts(p.Checks, named), numberRE.FindAllString(command, -1), envPorts(p.Env))
 }
 
 // checkedPorts returns the ports that checks connect to. named holds the task's ports.
@@ -92,27 +69,8 @@ func checkedPorts(checks []task.Check, named map[string]int) (ports []string) {
 	return ports
 }
 
-// envPorts returns the ports in environment variables. Variables such as PORT and LISTEN_ADDR come
-// first, because others, such as DB_PORT, often name a server that the process connects to.
-func envPorts(env map[string]string) []string {
-	var listen, others []string
-	for _, name := range slices.Sorted(maps.Keys(env)) {
-		ports := addressPorts(env[name])
-		if strings.Contains(strings.ToUpper(name), "PORT") && len(ports) == 0 {
-			ports = numberRE.FindAllString(env[name], -1)
-		}
-		if listenVariableRE.MatchString(name) {
-			listen = append(listen, ports...)
-		} else {
-			others = append(others, ports...)
-		}
-	}
-	return append(listen, others...)
-}
-
 var (
-	listenVariableRE = regexp.MustCompile(`(?i)^((HTTPS?|APP|SERVER|WEB)_)?(PORT|ADDR(ESS)?)$|LISTEN|BIND`)
-	addressPortRE    = regexp.MustCompile(`(?i)(?::|port[= :"]+|', )(\d{2,5})\b`)
+	addressPortRE = regexp.MustCompile(`(?i)(?::|port[= :"]+|', )(\d{2,5})\b`)
 
 	// notAnAddressRE matches times, source positions, JSON numbers other than ports, and errno.
 	notAnAddressRE = regexp.MustCompile(`\d\d(:\d\d){2}([.,]\d+)?( ?[-+]\d\d:\d\d)?|\.(c|cc|cpp|go|java|js|py|rb|rs|ts)(:\d+)+|[^t]":\d+|:98\b`)
@@ -145,16 +103,6 @@ func locationsAround(v *taskdir.View) taskdir.Locations {
 		locations.Root, _ = taskdir.Root("", os.Getenv) // without a root, only the agent is searched
 	}
 	return locations
-}
-
-// describeListener names a process and its task.
-func describeListener(v *taskdir.View, pid int) string {
-	tasks, _ := usage.ReadUnfinished(locationsAround(v)) // on error, only the process is named
-	owner, err := usage.FindOwner(tasks, pid)
-	if err != nil {
-		return fmt.Sprintf("process %d", pid)
-	}
-	return owner.String()
 }
 
 // diagnosePrivilegedPort explains why root in a task cannot bind a low port. It ignores errors

@@ -23,17 +23,14 @@ func TestDiagnosePortFromDefinition(t *testing.T) {
 	wanted, database := listenOnAnyPort(t), listenOnAnyPort(t)
 	numbers := strings.NewReplacer("$WANTED", fmt.Sprint(wanted), "$DATABASE", fmt.Sprint(database))
 	for _, fields := range []string{
-		"env: {DB_PORT: $DATABASE, PORT: $WANTED}",
-		"env: {DATABASE_URL: 'postgres://localhost:$DATABASE/shop', LISTEN: '[::]:$WANTED'}",
-		"env: {JAVA_OPTS: -Dserver.port=$WANTED, BATCH: $DATABASE}",
 		"check: {http: {port: $WANTED}}, env: {DB_PORT: $DATABASE}",
 		"check: {tcp: {port: $WANTED}}",
 		"check: {grpc: {port: $WANTED}}",
 		"check: {shell: 'curl localhost:$WANTED'}",
 	} {
 		v := finishedTask(t, "{name: shop, processes: [{name: web, cmdline: serve, "+numbers.Replace(fields)+"}]}", machine.Killed, nil)
-		got := diagnosePortInUse(v, "web", "Address already in use")
-		if want := fmt.Sprintf("port %d is in use", wanted); !strings.HasPrefix(got, want) {
+		got := diagnosePortInUse(v, "Address already in use")
+		if want := fmt.Sprintf("port %d is in use", wanted); !strings.HasPrefix(got, want) || strings.Count(got, "in use") != 1 {
 			t.Errorf("%s: got %q, want prefix %q", fields, got, want)
 		}
 	}

@@ -84,11 +84,6 @@ func (x *explainer) explainFailure(p *machine.ProcessState, run *machine.Run, fa
 		x.addLogsCommand(p.Name, run)
 	}
 	x.explainOrigin(p, run)
-	if first := originOf(p); first != nil && x.onset == nil {
-		if o := newOnset(first, first.Ended, first.Checks); o.working.Before(o.at) { // otherwise its output has it all
-			x.onset = o
-		}
-	}
 }
 
 // explainOutput adds the last output of a run, preceded by a diagnosis if it contains a common
@@ -217,9 +212,12 @@ func (x *explainer) explainBlocked(failed string) {
 }
 
 // addLogsCommand adds the command that prints the logs of a run, or of the latest one if run is
-// nil.
+// nil. If process is "", it prints those of all processes.
 func (x *explainer) addLogsCommand(process string, run *machine.Run) {
-	command := "dewar logs " + text.ShellQuote(x.ID) + " " + text.ShellQuote(process)
+	command := "dewar logs " + text.ShellQuote(x.ID)
+	if process != "" {
+		command += " " + text.ShellQuote(process)
+	}
 	if run != nil && run != x.process(process).Last() {
 		command += fmt.Sprintf(" --run %d", run.Run)
 	}

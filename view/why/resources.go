@@ -15,13 +15,9 @@ import (
 // Shares of a limit, in percent.
 const (
 	throttledPercent = 10 // of quota periods, from which throttling is shown
-	leakPercent      = 10 // from which memory without cache may be a leak
 	notablePercent   = 50 // from which usage is shown
 	lowMemoryPercent = 90 // from which memory without cache counts as exhausted
 )
-
-// leakBytes is like leakPercent, for a high limit or none.
-const leakBytes = 16 << 20
 
 // minQuotaPeriods keeps a program's start from counting as throttling. A period is 100 ms.
 const minQuotaPeriods = 50
@@ -38,7 +34,6 @@ const (
 type resource struct {
 	Detail
 	exhausted bool
-	mayLeak   bool // see leakPercent
 	minor     bool // shown only for a ready task without the output of a failure
 }
 
@@ -98,25 +93,20 @@ func describeCgroup(name string, r usage.Reading, members []usage.Process) (all 
 		text := fmt.Sprintf("%s has been throttled in %d%% of its busy time since it started (resources: cpu_hard)", name, 100*r.ThrottledPeriods/r.Periods)
 		all = append(all, resource{Detail: Detail{labelCPU, text}, minor: true})
 	}
-	mayLeak := reaches(r.Unreclaimable, r.MemoryLimit, leakPercent) || (r.Unreclaimable >= leakBytes && len(members) > 0)
-	minor := !reaches(r.Memory, r.MemoryLimit, notablePercent)
-	if r.Unreclaimable < 0 || (minor && !mayLeak) {
+	if r.Unreclaimable < 0 || !reaches(r.Memory, r.MemoryLimit, notablePercent) {
 		return all
 	}
 	low := reaches(r.Unreclaimable, r.MemoryLimit, lowMemoryPercent)
 	if low {
 		name += " is almost out of memory: it"
 	}
-	text := name + " uses " + format.Size(r.Unreclaimable)
-	if r.MemoryLimit > 0 {
-		text += fmt.Sprintf(" of %s (%d%%)", format.Size(r.MemoryLimit), 100*r.Unreclaimable/r.MemoryLimit)
-	}
+	text := fmt.Sprintf("%s uses %s of %s (%d%%)", name, format.Size(r.Unreclaimable), format.Size(r.MemoryLimit), 100*r.Unreclaimable/r.MemoryLimit)
 	text += ", plus " + format.Size(r.Memory-r.Unreclaimable) + " of reclaimable cache"
 	if len(members) > 1 {
 		p := slices.MaxFunc(members, func(a, b usage.Process) int { return cmp.Compare(a.Unreclaimable, b.Unreclaimable) })
 		text += fmt.Sprintf("; %s uses the most (%s)", p.Name, format.Size(p.Unreclaimable))
 	}
-	return append(all, resource{Detail: Detail{labelMemory, text}, exhausted: low, mayLeak: mayLeak, minor: minor})
+	return append(all, resource{Detail: Detail{labelMemory, text}, exhausted: low})
 }
 
 // diagnoseFailedFork names the pids limits of a process if the kernel has enforced one. Current usage
@@ -163,13 +153,4 @@ func (x *explainer) explainUsage() {
 			x.addDetail(r.Label, r.Text)
 		}
 	}
-	if slices.ContainsFunc(x.resources, func(r resource) bool { return r.mayLeak }) {
-		x.addDetail("next", LeakAdvice())
-	}
-}
-
-// LeakAdvice names the command that finds a leak. It covers all tasks, because the one that looks
-// full is often not the one that grows.
-func LeakAdvice() string {
-	return fmt.Sprintf(`run "dewar top --once --interval %v" to see whose memory is growing or whose CPU is throttled`, usage.MinGrowthInterval)
 }

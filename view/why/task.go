@@ -56,11 +56,10 @@ func (x *explainer) explainResult() {
 		if s.Unhealthy.Process != "" {
 			if run := x.process(s.Unhealthy.Process).FindRun(s.Unhealthy.Run); run != nil {
 				x.explainOutput(s.Unhealthy.Process, run)
-				x.recordOnset(run, run.Checks)
 			}
 			x.addLogsCommand(s.Unhealthy.Process, nil)
 		} else {
-			x.explainCheckedProcess(x.taskCheckTarget(), s.Checks)
+			x.explainCheckedProcess(x.taskCheckTarget())
 		}
 	case machine.FailedByDiskLimit:
 		x.add("rule", "exceeding resources.disk fails the task")

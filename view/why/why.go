@@ -98,13 +98,13 @@ func Explain(v *taskdir.View, process string, inspectHost bool) Explanation {
 // ExplainWithAccess is like Explain, but reads only the logs that mayRead allows.
 func ExplainWithAccess(v *taskdir.View, process string, inspectHost bool, mayRead func(fs.FileInfo) bool) Explanation {
 	x := explainAlone(v, process, inspectHost, mayRead)
-	x.explainOnset(v)
 	if x.undiagnosed != nil && v.Launch != nil {
 		end := len(x.Details)
 		x.explainSurroundings(x.undiagnosed)
 		findings := x.Details[end:]
 		x.Details = slices.Concat(x.Details[:x.hintIndex], findings, x.Details[x.hintIndex:end])
 	}
+	x.quoteRecurringLines()
 	return x.Explanation
 }
 
@@ -132,7 +132,7 @@ func explainAlone(v *taskdir.View, process string, inspectHost bool, mayRead fun
 		x.explainExhausted(labelMemory)
 		x.explainShutdown()
 	}
-	x.explainRecurringErrors()
+	x.explainSurvivedLimits()
 	x.explainUsage()
 	if v.Finished() {
 		x.explainProblems()
@@ -158,7 +158,6 @@ type explainer struct {
 	hintIndex   int             // where in Details that hint would be
 	explained   map[string]bool // by process name
 	shown       map[string]bool // the lineKind of each line of output in Details
-	onset       *onset          // of the first failure, if known
 	slowProbe   bool            // an unhealthy check got no prompt response
 	host        *hostState
 }
