@@ -88,7 +88,7 @@ func (o *jobOptions) run(ctx context.Context, arg string) error {
 		return printer.printJobLines(batch.Lines)
 	}
 	err = c.Logs(ctx, target.Key, query, printBatch)
-	if err != nil && !started && strings.Contains(err.Error(), `unknown field "earlier"`) {
+	if !started && schedutil.LacksField(err, "earlier") {
 		o.io.Logf("warning: the scheduler is too old to include earlier tasks; upgrade it, or use --previous")
 		query.Earlier = false
 		err = c.Logs(ctx, target.Key, query, printBatch)
@@ -96,9 +96,9 @@ func (o *jobOptions) run(ctx context.Context, arg string) error {
 	switch {
 	case ctx.Err() != nil:
 		return nil
-	case client.IsNotFound(err) && strings.Contains(err.Error(), "/v1/openapi.json"): // the route is unknown
+	case schedutil.LacksRoute(err):
 		return schedutil.UsageErrorf(`the scheduler is too old for "dewar job logs"; upgrade it, or run "dewar logs" on the agent`)
-	case err != nil && strings.Contains(err.Error(), `unknown field "until"`):
+	case schedutil.LacksField(err, "until"):
 		return schedutil.UsageErrorf("the scheduler is too old for --until; upgrade it")
 	case err != nil && taskID != "":
 		err = schedutil.ExplainOldScheduler(err, "a task ID")

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -17,7 +16,7 @@ func WithExitCode(err error) error {
 	case code == http.StatusConflict:
 		return cmdutil.ConflictError(err)
 	case code >= 400 && code < 500:
-		return cmdutil.UsageError(explainOldScheduler(err))
+		return cmdutil.UsageError(rewordRejection(err))
 	}
 	return err
 }
@@ -49,13 +48,4 @@ func JoinDistinct(errs ...error) error {
 		}
 	}
 	return errors.Join(distinct...)
-}
-
-// ExplainOldScheduler replaces the error with which a scheduler rejects the request of a feature that
-// it lacks, such as a flag. It returns other errors unchanged.
-func ExplainOldScheduler(err error, feature string) error {
-	if err != nil && (strings.Contains(err.Error(), `unknown field "`) || strings.Contains(err.Error(), "unknown query parameter")) {
-		return UsageErrorf("the scheduler is too old for %s; upgrade it", feature)
-	}
-	return err
 }

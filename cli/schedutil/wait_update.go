@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
@@ -111,13 +110,12 @@ func (w *UpdateWait) find(updates []v1.Update) *v1.Update {
 // AwaitsPromotion reports whether an update is paused only so that a user can promote its healthy
 // canaries.
 func AwaitsPromotion(u *v1.Update) bool {
-	return u.Status == v1.UpdateForwardPaused && continueCommand(u) == "job promote" && u.Failed+len(u.UnhealthyCanaries) == 0
+	return u.Status == v1.UpdateForwardPaused && isPausedAfterCanaries(u) && u.Failed+len(u.UnhealthyCanaries) == 0
 }
 
-// continueCommand returns the command that continues a paused update. It is
-// "job promote" if the scheduler recommends that, which it does after the canaries.
+// continueCommand returns the command that continues a paused update.
 func continueCommand(u *v1.Update) string {
-	if n := len(u.Steps); n > 0 && strings.Contains(u.Steps[n-1].Message, "dewar update promote") {
+	if isPausedAfterCanaries(u) {
 		return "job promote"
 	}
 	return "update resume"

@@ -68,6 +68,16 @@ func (ap *applier) acceptFailures(job *Job, u *Update) {
 	u.Accepted = u.Failed
 }
 
+// IsPausedAfterCanaries reports whether the scheduler, and not a user, has paused the job's update
+// between its canaries and the next batch.
+func (j *Job) IsPausedAfterCanaries() bool {
+	u := j.Update
+	if u == nil || u.Status != ForwardPaused || j.updateConfig().Canary == 0 {
+		return false
+	}
+	return u.Batch == 1 && u.Begun == 0 && u.Steps[len(u.Steps)-1].By == ""
+}
+
 // canaryMessage returns why an update pauses after its canaries.
 func (s *State) canaryMessage(key Key, failed bool) string {
 	switch {

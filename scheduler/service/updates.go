@@ -116,6 +116,7 @@ func (s *Service) Updates(p Principal, key core.Key) (v1.Updates, error) {
 		update.Unplaced = slices.Sorted(slices.Values(u.Unplaced))
 		update.Skipped = slices.Sorted(slices.Values(u.Skipped))
 		if !update.Over {
+			update.AfterCanaries = new(j.IsPausedAfterCanaries())
 			update.UnhealthyCanaries = unhealthy
 		}
 		for _, step := range u.Steps {

@@ -19,7 +19,7 @@ func ShortenTemplates(stored string) string {
 }
 
 // RespellCommands spells the commands in the message of an update's step as the guides do, for display.
-// The API must keep the stored spelling, by which clients recognize an update that awaits promotion.
+// The API must keep the stored spelling, by which older clients recognize an update that awaits promotion.
 func RespellCommands(message string) string {
 	return updateCommands.ReplaceAllString(message, `"dewar job $1`)
 }

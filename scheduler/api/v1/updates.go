@@ -17,6 +17,7 @@ type Update struct {
 
 	AuroraID string `json:"aurora_id,omitempty"` // ID in the Thrift API, if the update was started there
 
+	AfterCanaries     *bool `json:"after_canaries,omitempty"`     // whether the scheduler has paused the update after its canaries; absent if it is over, and from older schedulers
 	UnhealthyCanaries []int `json:"unhealthy_canaries,omitempty"` // instances that keep a paused update from being resumed without force
 
 	Skipped  []int `json:"skipped,omitempty"`  // instances that could not run; their next task has the target revision
