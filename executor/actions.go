@@ -75,8 +75,8 @@ func (e *executor) launchTask(ctx context.Context, t session.Task) {
 		return
 	}
 	if err == nil {
-		if unusable := e.identifyStorage(&req, resumed); unusable != nil {
-			e.step(ctx, session.TaskInvalid{Message: formatSentence(unusable), HostFault: true})
+		if rejection := e.identifyStorage(&req, resumed); rejection != nil {
+			e.step(ctx, rejection)
 			return
 		}
 	}

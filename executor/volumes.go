@@ -11,14 +11,15 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dewarhq/dewar/executor/session"
 	"github.com/dewarhq/dewar/executor/taskinfo"
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/sandbox"
 )
 
 // identifyStorage sets the identities in req.Storage to those that the directories have now. It returns
-// an error if a task that is not resumed must not start with them.
-func (e *executor) identifyStorage(req *taskinfo.Request, resumed bool) error {
+// a rejection if a task that is not resumed must not start with them, and otherwise nil.
+func (e *executor) identifyStorage(req *taskinfo.Request, resumed bool) session.Event {
 	dir := e.Supervisor.Dir
 	for i := range req.Storage {
 		v := &req.Storage[i]
@@ -30,9 +31,10 @@ func (e *executor) identifyStorage(req *taskinfo.Request, resumed bool) error {
 		case resumed: // its supervisor starts no further process
 			v.Identity = known
 		case ok:
-			return errors.New("volume " + v.ID + health.VanishedMarker + vanished.Problem)
+			message := formatSentence(errors.New("volume " + v.ID + health.VanishedMarker + vanished.Problem))
+			return session.TaskInvalid{Message: message, HostFault: true, Vanished: map[string]string{v.ID: vanished.Problem}}
 		default:
-			return fmt.Errorf("check storage %s: %w", v.Entry.Name, err)
+			return session.TaskInvalid{Message: formatSentence(fmt.Errorf("check storage %s: %w", v.Entry.Name, err)), HostFault: true}
 		}
 		if err := sandbox.RecordIdentity(dir, v.Entry, v.Identity); err != nil {
 			e.log("%v", err)

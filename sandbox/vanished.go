@@ -12,7 +12,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/task"
 )
@@ -29,7 +28,7 @@ type VanishedError struct {
 }
 
 func (e *VanishedError) Error() string {
-	return "storage " + e.Name + health.VanishedMarker + e.Problem
+	return "storage " + e.Name + " has vanished: " + e.Problem
 }
 
 // IdentifyVolume returns the identity of the directory that a storage entry has now. known is the

@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/dewarhq/dewar/internal/filelock"
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
@@ -22,9 +20,10 @@ import (
 // sandbox are intact.
 type storageGuard struct {
 	taskContext
-	claims  []*claim.Claim // one for each storage entry
-	waiting time.Time      // when the wait for the claims began; zero if there is none
-	due     int64          // boot time of the next poll; 0 if there is none
+	claims   []*claim.Claim // one for each storage entry
+	waiting  time.Time      // when the wait for the claims began; zero if there is none
+	due      int64          // boot time of the next poll; 0 if there is none
+	unusable bool           // a volume may have been away at the last check
 }
 
 const (
@@ -42,6 +41,7 @@ func (g *storageGuard) open(ctx context.Context, bootID string, shimPid int, cgr
 		if err != nil {
 			return nil, fmt.Errorf("claim the task's storage: %w", err)
 		}
+		g.unusable = g.machine.StorageWait != "" // under the previous supervisor
 		self.Users = g.listUsers()
 		for _, s := range g.launch.Task.Storage {
 			g.claims = append(g.claims, claim.New(self, s))
@@ -126,13 +126,15 @@ func (g *storageGuard) checkVolumes() string {
 	for _, s := range g.launch.Task.Storage {
 		identity, err := sandbox.IdentifyVolume(dir, s, sandbox.RecordedIdentity(dir, s))
 		if err != nil {
+			g.unusable = true
 			return machine.SanitizeLine(g.describeUnusable(s, err))
 		}
 		if err := sandbox.RecordIdentity(dir, s, identity); err != nil { // a database must be able to start on a full disk
 			g.config.logf("%v", err)
 		}
 	}
-	hasReturned := strings.Contains(g.machine.StorageWait, health.VanishedMarker)
+	hasReturned := g.unusable
+	g.unusable = false
 	if hasReturned && len(g.machine.Live())+len(g.machine.Orphans()) == 0 {
 		if err := sandbox.ChownStorage(dir, new(g.launch.Launch)); err != nil {
 			g.config.logf("%v", err)

@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
-	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/taskview"
@@ -84,7 +85,7 @@ func waitActive(ctx context.Context, dir task.Dir, timeout time.Duration) error 
 			return nil
 		case last.State.State == "":
 			return fmt.Errorf("task %s did not become active: %s", last.ID, strings.Join(taskview.SupervisionProblems(last, time.Now()), "; "))
-		case hasStartedProcess(last), !last.Finished() && strings.Contains(last.State.StorageWait, health.VanishedMarker):
+		case hasStartedProcess(last), !last.Finished() && awaitsVanishedVolume(last):
 			return errActive
 		case last.Finished():
 			return fmt.Errorf("task %s finished as %s before any process ran: %s", last.ID, last.State.State, last.State.Reason)
@@ -107,4 +108,10 @@ func hasStartedProcess(v *taskdir.View) bool {
 		}
 	}
 	return false
+}
+
+// awaitsVanishedVolume reports whether a task cannot start until a volume returns.
+func awaitsVanishedVolume(v *taskdir.View) bool {
+	hasVanished := func(s task.Storage) bool { return sandbox.HasVanished(v.Dir, s) }
+	return v.State.StorageWait != "" && slices.ContainsFunc(v.Launch.Task.Storage, hasVanished)
 }

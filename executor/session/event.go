@@ -43,8 +43,9 @@ type (
 
 	// TaskInvalid means that the task cannot be run.
 	TaskInvalid struct {
-		Message   string // a sentence for the framework
-		HostFault bool   // the task is not the cause, and may run on another host
+		Message   string            // a sentence for the framework
+		HostFault bool              // the task is not the cause, and may run on another host
+		Vanished  map[string]string // see health.VanishedLabel; only with HostFault
 	}
 
 	// PullStarted means that the task's images and artifacts are being fetched. TaskRead,

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"encoding/json"
 	"fmt"
 	"time"
 
@@ -58,7 +59,12 @@ func (e TaskInvalid) apply(s *Session) {
 	s.pulling, s.unsupervised = false, true
 	s.logf("rejecting the task: %s", e.Message)
 	if e.HostFault {
-		s.finish(mesos.TASK_LOST, mesos.REASON_CONTAINER_LAUNCH_FAILED, e.Message)
+		var labels []mesos.Label
+		if len(e.Vanished) > 0 {
+			value, _ := json.Marshal(e.Vanished) // strings always encode
+			labels = append(labels, mesos.Label{Key: health.VanishedLabel, Value: new(string(value))})
+		}
+		s.reportEnd(mesos.TASK_LOST, mesos.REASON_CONTAINER_LAUNCH_FAILED, e.Message, e.HostFault, labels...)
 		return
 	}
 	s.finish(mesos.TASK_FAILED, mesos.REASON_TASK_INVALID, e.Message)
@@ -126,7 +132,7 @@ func (s *Session) finish(state mesos.TaskState, reason mesos.TaskStatus_Reason, 
 }
 
 // reportEnd is like finish, for callers that know whether the host is at fault.
-func (s *Session) reportEnd(state mesos.TaskState, reason mesos.TaskStatus_Reason, message string, hostFault bool) {
+func (s *Session) reportEnd(state mesos.TaskState, reason mesos.TaskStatus_Reason, message string, hostFault bool, labels ...mesos.Label) {
 	if s.state.Task == nil || s.state.TerminalAt.Wall != 0 {
 		return
 	}
@@ -141,7 +147,10 @@ func (s *Session) reportEnd(state mesos.TaskState, reason mesos.TaskStatus_Reaso
 		status.Labels = withSummary(nil, summary.Ended(hostFault))
 	}
 	if s.hostStopping {
-		status.Labels = &mesos.Labels{Labels: append(status.Labels.GetLabels(), mesos.Label{Key: health.ShutdownLabel, Value: new("true")})}
+		labels = append(labels, mesos.Label{Key: health.ShutdownLabel, Value: new("true")})
+	}
+	if len(labels) > 0 {
+		status.Labels = &mesos.Labels{Labels: append(status.Labels.GetLabels(), labels...)}
 	}
 	s.addUpdate(s.state.Task.ID, status)
 }

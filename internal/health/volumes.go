@@ -9,12 +9,16 @@ import (
 // storage: a JSON object by persistence ID. The scheduler returns them in the next task's assignment.
 const VolumesLabel = "dewar.volumes"
 
-// VanishedMarker follows the persistence ID, and precedes the problem, in the message of a task that
-// was not started because a volume has vanished. It must not change.
+// VanishedLabel is the key of the status update label of a task that was not started because a volume has
+// vanished. Its value is a JSON object with the problem by persistence ID.
+const VanishedLabel = "dewar.vanished"
+
+// VanishedMarker follows the persistence ID, and precedes the problem, in the message of such an update.
+// Version 0.5 neither sends nor reads the label, so it must not change.
 const VanishedMarker = " has vanished: "
 
-// DecodeVolumes parses the value of VolumesLabel. It omits what is invalid, which must not hold up the
-// rest of a status update.
+// DecodeVolumes parses the value of VolumesLabel or VanishedLabel. It omits what is invalid, which must
+// not hold up the rest of a status update.
 func DecodeVolumes(value string) (identities map[string]string) {
 	if len(value) > maxEncodedBytes || json.Unmarshal([]byte(value), &identities) != nil {
 		return nil

@@ -39,6 +39,8 @@ type Vanished struct {
 
 // describeVolumes prepares the fields about volumes of a status update for the log. t may be nil.
 func (s *State) describeVolumes(t *Task, r *Reported) {
+	reported := r.Vanished
+	r.Vanished = nil
 	if s.Format < volumeIdentityFormat || t == nil || !t.Status.Active() {
 		r.Identities = nil
 		return
@@ -52,17 +54,21 @@ func (s *State) describeVolumes(t *Task, r *Reported) {
 		return
 	}
 	for _, id := range s.slotVolumes[t.Slot()] {
-		if problem := findVanished(s.Volumes[id], r.Message); problem != "" {
+		if problem := findVanished(s.Volumes[id], reported, r.Message); problem != "" {
 			r.Vanished = &VolumeVanished{Volume: id, Problem: problem}
 			r.Status = TaskLost
 		}
 	}
 }
 
-// findVanished returns the problem of a volume if the message of a failed launch shows that it has
+// findVanished returns the problem of a volume if the report of a failed launch shows that it has
 // vanished, and otherwise "". An agent that cannot chown or mount a volume reports only its path and errno.
-func findVanished(v *Volume, message string) string {
-	_, problem, byExecutor := strings.Cut(message, v.ID+health.VanishedMarker)
+func findVanished(v *Volume, reported *VolumeVanished, message string) string {
+	_, problem, byExecutor := strings.Cut(message, v.ID+health.VanishedMarker) // as version 0.5 reports it
+	if reported != nil && reported.Volume == v.ID {
+		problem = reported.Problem
+		byExecutor = true
+	}
 	byAgent := strings.Contains(message, "/"+v.ID) && strings.Contains(strings.ToLower(message), "no such file or directory")
 	switch {
 	case strings.Contains(problem, v.ID): // otherwise the executor sees only a mount point

@@ -205,6 +205,11 @@ func convertStatus(s *mesos.TaskStatus) *Report {
 		if l.Key == health.VolumesLabel && s.GetSource() == mesos.SOURCE_EXECUTOR {
 			r.Identities = health.DecodeVolumes(l.GetValue())
 		}
+		if l.Key == health.VanishedLabel && s.GetSource() == mesos.SOURCE_EXECUTOR {
+			for id, problem := range health.DecodeVolumes(l.GetValue()) {
+				r.Vanished = &core.VolumeVanished{Volume: id, Problem: problem}
+			}
+		}
 		if l.Key == health.ShutdownLabel && s.GetSource() == mesos.SOURCE_EXECUTOR {
 			r.HostShutdown = true
 		}

@@ -7,7 +7,6 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
 	"github.com/dewarhq/dewar/executor/session"
-	"github.com/dewarhq/dewar/internal/health"
 )
 
 // Unmount reboots the host without the disk of its present volumes, until Mount. Their directories are
@@ -65,7 +64,8 @@ func (e *executorLoop) identifyStorage() session.Event {
 			t.startedEmpty = true
 		default:
 			t.rejected = true
-			return session.TaskInvalid{Message: "Volume " + v.ID + health.VanishedMarker + "/volumes/" + v.ID + " is empty and no longer the same directory.", HostFault: true}
+			problem := "/volumes/" + v.ID + " is empty and no longer the same directory"
+			return session.TaskInvalid{Message: "A volume is unusable.", HostFault: true, Vanished: map[string]string{v.ID: problem}}
 		}
 	}
 	return nil
