@@ -222,9 +222,10 @@ groups:
           page: "{{ with $externalLabels.dewar_url }}{{ . }}/{{ end }}"
 
       - alert: DewarScheduledRunFailed
-        expr: max by (key) (increase(dewar_scheduler_cron_runs_total{result="failed"}[1h])) > 0
+        # The first part lasts until the job succeeds. The second reports a failure that a success has followed.
+        expr: max by (key) (min_over_time(dewar_scheduler_cron_failing[5m])) > 0 or max by (key) (increase(dewar_scheduler_cron_runs_total{result="failed"}[1h])) > 0
         labels: {severity: warning}
         annotations:
-          summary: A run of the cron job {{ $labels.key }} failed
-          description: "`dewar cron history {{ $labels.key }}` lists its runs, and `dewar job history {{ $labels.key }}` shows how the tasks exited."
+          summary: A run of the cron job {{ $labels.key }} failed or did not finish in time
+          description: "`dewar job why {{ $labels.key }}` shows the cause, and `dewar cron history {{ $labels.key }}` lists its runs."
           page: "{{ with $externalLabels.dewar_url }}{{ . }}/jobs/{{ $labels.key }}{{ end }}"

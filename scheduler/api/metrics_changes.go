@@ -19,6 +19,7 @@ var (
 	cronStartDesc   = prometheus.NewDesc("dewar_scheduler_cron_last_begin_timestamp_seconds", "When the last run of a cron job started.", []string{"key"}, nil)
 	cronSuccessDesc = prometheus.NewDesc("dewar_scheduler_cron_last_success_timestamp_seconds", "When the last successful run of a cron job finished.", []string{"key"}, nil)
 	cronRunsDesc    = prometheus.NewDesc("dewar_scheduler_cron_runs_total", "Cron runs that finished or were skipped, by result.", []string{"key", "result"}, nil)
+	cronFailingDesc = prometheus.NewDesc("dewar_scheduler_cron_failing", "1 if the last run of a cron job failed or was killed by the next, or two further runs were due during the current one. 0 while the job is paused.", []string{"key"}, nil)
 	cronLateDesc    = prometheus.NewDesc("dewar_scheduler_cron_late_runs_total", "Cron runs that started late because the scheduler had no leader.", []string{"key"}, nil)
 )
 
@@ -27,7 +28,7 @@ var activeUpdateStatuses = []core.UpdateStatus{core.RollingForward, core.Forward
 
 // Describe implements prometheus.Collector.
 func (c changeCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{updatesDesc, updateEndDesc, cronStartDesc, cronSuccessDesc, cronRunsDesc, cronLateDesc} {
+	for _, d := range []*prometheus.Desc{updatesDesc, updateEndDesc, cronStartDesc, cronSuccessDesc, cronRunsDesc, cronFailingDesc, cronLateDesc} {
 		ch <- d
 	}
 }
@@ -52,7 +53,7 @@ func (c changeCollector) Collect(ch chan<- prometheus.Metric) {
 			collectTimestamp(ch, updateEndDesc, last[len(last)-1].At, string(j.Key), string(j.RecentUpdates[n-1].Status))
 		}
 		if j.Cron != nil {
-			collectCron(ch, string(j.Key), j.Cron)
+			collectCron(ch, j)
 		}
 	}
 	for _, status := range activeUpdateStatuses {
@@ -60,7 +61,14 @@ func (c changeCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-func collectCron(ch chan<- prometheus.Metric, key string, c *core.Cron) {
+func collectCron(ch chan<- prometheus.Metric, j *core.Job) {
+	key := string(j.Key)
+	c := j.Cron
+	failing := 0.0
+	if j.FailingRun() != nil {
+		failing = 1
+	}
+	ch <- prometheus.MustNewConstMetric(cronFailingDesc, prometheus.GaugeValue, failing, key)
 	runs := c.RecentRuns
 	if c.Running != nil {
 		runs = append(slices.Clone(runs), c.Running)
@@ -79,6 +87,7 @@ func collectCron(ch chan<- prometheus.Metric, key string, c *core.Cron) {
 	count(cronRunsDesc, c.Counts.Failed, "failed")
 	count(cronRunsDesc, c.Counts.Killed, "killed")
 	count(cronRunsDesc, c.Counts.Skipped, "skipped")
+	count(cronRunsDesc, c.Counts.Unknown, "unknown")
 	count(cronLateDesc, c.Counts.Late)
 }
 

@@ -14,6 +14,9 @@ import (
 // maxNextRuns limits the number of upcoming run times that a request may ask for.
 const maxNextRuns = 1000
 
+// dueLayout formats the time of a run in messages.
+const dueLayout = "2006-01-02 15:04 -07:00"
+
 // Cron returns the schedule of a cron job, with its next count run times and its last runs.
 func (s *Service) Cron(p Principal, key core.Key, count int) (v1.Cron, error) {
 	if count > maxNextRuns {
@@ -32,6 +35,7 @@ func (s *Service) Cron(p Principal, key core.Key, count int) (v1.Cron, error) {
 		return v1.Cron{}, err
 	}
 	out := v1.Cron{Job: string(v.Key), Schedule: config.CronSchedule, Timezone: zone.String(), Held: string(v.Cron.Held), Runs: []v1.CronRun{}}
+	out.Failing = describeFailingRun(v.Job)
 	out.Next, err = nextRuns(v.Job, time.Now(), count)
 	if err != nil {
 		return v1.Cron{}, err
@@ -102,7 +106,39 @@ func describeSchedule(j *core.Job) string {
 	case len(times) == 0:
 		return fmt.Sprintf(`%s (%s; run "dewar cron resume %s")`, config.CronSchedule, j.Cron.Held, j.Key)
 	}
-	return fmt.Sprintf("%s, next run at %s", config.CronSchedule, times[0].Format("2006-01-02 15:04 -07:00"))
+	return fmt.Sprintf("%s, next run at %s", config.CronSchedule, times[0].Format(dueLayout))
+}
+
+// describeFailingRun explains why a cron job is not succeeding, or returns "".
+func describeFailingRun(j *core.Job) string {
+	run := j.FailingRun()
+	if run == nil {
+		return ""
+	}
+	zone, err := cron.Zone(j.Configs[j.Revision].Job.CronTimezone)
+	if err != nil { // describeSchedule reports it
+		zone = time.UTC
+	}
+	subject := "the run of " + run.Due.In(zone).Format(dueLayout)
+	switch core.RunResult(run.Tasks) {
+	case core.TaskFailed:
+		return subject + " failed"
+	case core.TaskKilled:
+		return subject + " was " + core.Reword(run.Why)
+	case core.StatusDiscarded:
+		return subject + " has an unknown result"
+	}
+	return subject + " has not finished, and two or more runs have been due since"
+}
+
+// stoppedRunWarning returns a warning if "dewar cron start" has stopped any of the tasks that it changed.
+func stoppedRunWarning(changed []*core.Task) string {
+	for _, t := range changed {
+		if t.KillReason != "" {
+			return fmt.Sprintf("stopping the current run of %s; the new run replaces it", t.Job)
+		}
+	}
+	return ""
 }
 
 // ControlCron starts a run of a cron job, or pauses, resumes or removes its schedule.

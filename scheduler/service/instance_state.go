@@ -15,6 +15,9 @@ const (
 	StateUnhealthy core.Status = "UNHEALTHY" // like StateNotReady, because a check is failing
 )
 
+// StateStopped replaces the failure of a task whose service instance should no longer run.
+const StateStopped core.Status = "STOPPED"
+
 // TaskState returns the state that users see for a task.
 func TaskState(t *core.Task) core.Status {
 	switch {
@@ -56,10 +59,15 @@ func InstanceStates(s *core.State, j *core.Job) []core.Status {
 }
 
 func InstanceState(s *core.State, slot core.Slot, now time.Time) core.Status {
-	t := s.Tasks[s.Instances[slot].Task]
+	inst := s.Instances[slot]
+	t := s.Tasks[inst.Task]
 	switch {
+	case t == nil && inst.Wanted == core.Done && s.Jobs[slot.Job].Cron == nil: // a cron run has its own record
+		return core.StatusDiscarded
 	case t == nil:
 		return ""
+	case inst.Wanted != core.Runs && SeverityOf(t.Status) == SeverityFailing && s.Config(t).Job.Service:
+		return StateStopped
 	case s.CrashLooping(slot, now):
 		return StateCrashLoop
 	}

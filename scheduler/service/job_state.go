@@ -38,11 +38,11 @@ func summarizeInstances(j *core.Job, statuses []core.Status) (string, Severity) 
 	for _, status := range statuses {
 		worst = max(worst, SeverityOf(status))
 		runs = runs || status == core.TaskRunning
-		killed = killed || status == core.TaskKilled
+		killed = killed || status == core.TaskKilled || status == StateStopped
 		killing = killing || status == core.TaskKilling
 	}
 	switch {
-	case worst == SeverityFailing:
+	case worst == SeverityFailing, j.FailingRun() != nil:
 		return "FAILING", SeverityFailing
 	case !runs && slices.Contains(statuses, StateNotReady) && !slices.Contains(statuses, StateDegraded) && j.Configs[j.Revision].Job.Service:
 		return "UNAVAILABLE", SeverityFailing
@@ -63,15 +63,17 @@ func summarizeInstances(j *core.Job, statuses []core.Status) (string, Severity) 
 	case j.Cron != nil && j.Cron.Held == core.CronPaused:
 		return "SCHEDULE_PAUSED", SeverityOK
 	case killed || j.Cron != nil:
-		return "STOPPED", SeverityOK
+		return string(StateStopped), SeverityOK
+	case slices.Contains(statuses, core.StatusDiscarded):
+		return string(core.StatusDiscarded), SeverityOK
 	}
 	return v1.TaskFinished, SeverityOK
 }
 
 // JobCause explains the state of a job in one line, by the check that most instances fail, by its
-// worst instance, or else by its last update. It returns "" if there is nothing to explain. If no
-// instance is worse than pending, it also returns the first pending task, whose cause only the
-// leader knows.
+// worst instance, by a failing cron run, or else by its last update. It returns "" if there is
+// nothing to explain. If nothing is worse than a pending instance, it also returns the first pending
+// task, whose cause only the leader knows.
 func JobCause(s *core.State, j *core.Job, states []core.Status) (cause string, pending *core.Task) {
 	worst := slices.IndexFunc(states, func(state core.Status) bool { return SeverityOf(state) == SeverityFailing })
 	if worst < 0 {
@@ -82,6 +84,9 @@ func JobCause(s *core.State, j *core.Job, states []core.Status) (cause string, p
 			return budget.SharedCause, nil
 		}
 		return instanceCause(s, core.Slot{Job: j.Key, Instance: worst}), nil
+	}
+	if failing := describeFailingRun(j); failing != "" {
+		return failing, nil
 	}
 	if i := slices.Index(states, core.TaskPending); i >= 0 {
 		pending = s.Tasks[s.Instances[core.Slot{Job: j.Key, Instance: i}].Task]

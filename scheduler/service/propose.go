@@ -115,6 +115,9 @@ func (s *Service) propose(ctx context.Context, c Caller, e core.Event, message s
 		done.Revision = versionOf(findJob(s.store, key)).newest // admit holds back other submissions
 		done.Warning = joinWarnings(volumeWarning, s.jobWarning(job))
 	}
+	if e.CronControlled != nil {
+		done.Warning = stoppedRunWarning(outcomes[0].Tasks)
+	}
 	if done.Again {
 		s.store.View(func(state *core.State) { describeRetry(state, id, e.Updated != nil, &done) })
 	}

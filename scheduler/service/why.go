@@ -179,6 +179,7 @@ func failureIsCause(t *core.Task, f *v1.ProcessFailure) bool {
 // explainNoTask explains an instance that has never had a task, or whose tasks have expired.
 func explainNoTask(j *core.Job, instance int, inst *core.Instance) v1.Cause {
 	u := j.Update
+	restart := core.Advise("job restart", core.Slot{Job: j.Key, Instance: instance})
 	switch {
 	case inst.Wanted == core.Scheduled:
 		return explainSchedule(j, v1.CauseNotStarted, "has not run yet; ")
@@ -188,10 +189,12 @@ func explainNoTask(j *core.Job, instance int, inst *core.Instance) v1.Cause {
 		return core.Causef(v1.CauseNoHost, "not running: the job has more instances than hosts")
 	case j.Cron != nil:
 		return explainSchedule(j, v1.CauseNotStarted, "not running; ")
+	case inst.Wanted == core.Done:
+		return core.Causef(v1.CauseNoResult, "the result is unknown, because an older scheduler has discarded it; run %q to repeat the instance", restart)
 	case u != nil:
 		return core.Causef(v1.CauseStopped, "not running, unless the update starts it")
 	}
-	return core.Causef(v1.CauseStopped, "not running (%s); run %q to start it", inst.Wanted, core.Advise("job restart", core.Slot{Job: j.Key, Instance: instance}))
+	return core.Causef(v1.CauseStopped, "not running (%s); run %q to start it", inst.Wanted, restart)
 }
 
 // explainSchedule returns a cause that describes the schedule of a cron job.

@@ -25,6 +25,9 @@ func explainJob(s *core.State, key core.Key) (causes []v1.Cause) {
 	if f := j.RestartFailure; f != nil {
 		causes = append(causes, core.Causef(v1.CauseRestartFailed, "the last restart failed: %s", core.Reword(f.Message)))
 	}
+	if failing := describeFailingRun(j); failing != "" {
+		causes = append(causes, core.Causef(v1.CauseCronFailing, "%s; see \"dewar cron history %s\"", failing, key))
+	}
 	if missing := s.Uncovered(key); missing != "" {
 		causes = append(causes, v1.Cause{Code: v1.CauseHostsMissing, Message: missing})
 	}

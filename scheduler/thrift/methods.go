@@ -109,7 +109,7 @@ const recoveryHint = `; use "dewar cluster restore" to restore a backup in one s
 var unsupportedHints = map[string]string{
 	"stageRecovery": recoveryHint, "queryRecovery": recoveryHint, "deleteRecoveryTasks": recoveryHint, "commitRecovery": recoveryHint, "unloadRecovery": recoveryHint,
 
-	"pruneTasks":     ": terminated tasks are pruned automatically, after at most two days",
+	"pruneTasks":     ": terminated tasks are pruned automatically",
 	"forceTaskState": ": only Mesos determines the status of a task; use restartShards to replace a task, or killTasks to stop it",
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
-	"github.com/dewarhq/dewar/scheduler/store"
 )
 
 const (
@@ -60,7 +59,7 @@ func (c *pageCache) advance(reader *service.Reader, now time.Time) {
 			break
 		}
 		c.cursor = max(c.cursor, applied.Cursor)
-		for e := range eventsOf([]store.AppliedEvent{applied}) {
+		for e := range eventsOf(&applied) {
 			c.jobs[e.job] = c.cursor
 		}
 	}

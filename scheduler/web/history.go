@@ -82,7 +82,7 @@ func (req *pageRequest) findEvents(f eventFilter, maxEvents int) (found []event,
 		if f.before > 0 && applied.Cursor >= f.before {
 			limit = 0 // on an earlier page, but its events still supersede others
 		}
-		for e := range eventsOf(recent[:i+1]) {
+		for e := range eventsOf(applied) {
 			if !f.matches(&e) || len(words) > 0 && !words.matches(string(e.job), e.Text, e.State, e.By, e.Host, text.RedactURLs(e.Note)) {
 				continue
 			}
@@ -135,7 +135,7 @@ func changeState(c core.Change) string {
 	case core.AboutUpdate:
 		return service.UpdateStates[core.UpdateStatus(c.Status)]
 	case core.AboutRun:
-		return cronRunState(c.Status)
+		return cronRunState(c.Status, c.Result)
 	}
 	return strings.ToUpper(c.Status)
 }
@@ -151,43 +151,14 @@ func (f *eventFilter) matches(e *event) bool {
 	return f.Kind == "" || f.Kind == e.kind
 }
 
-// runFailed reports whether an instance failed in the cron run that the last of the entries ends.
-// The last task of each instance decides, because it may be a retry.
-func runFailed(entries []store.AppliedEvent, key core.Key) bool {
-	decided := map[int]bool{}
-	begins := func(c core.Change) bool {
-		return c.Job == key && c.About == core.AboutRun && c.Status == core.RunBegins
-	}
-	for i := len(entries) - 1; i >= 0; i-- {
-		if i < len(entries)-1 && slices.ContainsFunc(entries[i].Changes, begins) {
-			break
-		}
-		for _, t := range entries[i].Tasks {
-			if t.Job != key || t.Status.Active() || decided[t.Instance] {
-				continue
-			}
-			if t.Status == core.TaskFailed || t.Status == core.TaskLost {
-				return true
-			}
-			decided[t.Instance] = true
-		}
-	}
-	return false
-}
-
-// eventsOf yields the user request in the last of the log entries, if any, followed by the
-// changes it caused.
-func eventsOf(entries []store.AppliedEvent) iter.Seq[event] {
-	applied := &entries[len(entries)-1]
+// eventsOf yields the user request in a log entry, if any, followed by the changes it caused.
+func eventsOf(applied *store.AppliedEvent) iter.Seq[event] {
 	return func(yield func(event) bool) {
 		if e, ok := describeRequest(&applied.Event); ok && !yield(e) {
 			return
 		}
 		for _, c := range applied.Changes {
 			e := event{Link: jobLink(c.Job), State: changeState(c), Note: jobs.RespellCommands(core.Reword(c.Message)), job: c.Job, kind: string(c.About)}
-			if c.About == core.AboutRun && c.Status == core.RunEnded && runFailed(entries, c.Job) {
-				e.State = v1.TaskFailed
-			}
 			if c.Host != "" {
 				e.Link = web.Link{Text: c.Host, To: hostURL(c.Host)}
 			}

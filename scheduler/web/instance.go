@@ -18,7 +18,7 @@ import (
 	"github.com/dewarhq/dewar/view/format"
 )
 
-const taskExpiredMessage = "This task has expired. Terminated tasks are retained for between one hour and two days."
+const taskExpiredMessage = "This task has expired. Except for the last of each instance, terminated tasks are retained for between one hour and two days."
 
 // instancePage is the page of an instance.
 type instancePage struct {

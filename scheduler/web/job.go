@@ -198,10 +198,7 @@ func (req *pageRequest) loadSchedule(key core.Key) *schedule {
 	}
 	rows := [][]string{{"DUE", "STATE", "STARTED", "FINISHED", "INSTANCES", ""}}
 	for _, r := range c.Runs[:min(len(c.Runs), 20)] {
-		if r.Tasks[v1.TaskFailed]+r.Tasks[v1.TaskLost] > 0 {
-			r.Status = "failed"
-		}
-		rows = append(rows, []string{formatTime(r.Due), cronRunState(r.Status), formatTime(r.Began), formatTime(r.Ended), jobs.FormatCounts(r.Tasks), sanitize(r.Why)})
+		rows = append(rows, []string{formatTime(r.Due), cronRunState(r.Status, core.RunResult(r.Tasks)), formatTime(r.Began), formatTime(r.Ended), jobs.FormatCounts(r.Tasks), sanitize(r.Why)})
 	}
 	s.Runs = web.NewTable(rows, nil).WithoutEmpty()
 	return s

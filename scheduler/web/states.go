@@ -14,10 +14,10 @@ func severityClass(s service.Severity) string {
 	return [...]string{service.SeverityWaiting: "warning", service.SeverityFailing: "broken"}[s]
 }
 
-// cronRunState returns the state that pages show for the status of a cron run.
-func cronRunState(status string) string {
+// cronRunState returns the state that pages show for a cron run, which has a result once it has ended.
+func cronRunState(status string, result core.Status) string {
 	states := map[string]string{core.RunWaits: "QUEUED", core.RunBegins: "STARTED", core.RunEnded: "FINISHED"}
-	return cmp.Or(states[status], strings.ToUpper(status))
+	return cmp.Or(string(result), states[status], strings.ToUpper(status))
 }
 
 // enumWords converts an enum value to words: REASON_AGENT_REMOVED becomes "agent removed".

@@ -43,9 +43,10 @@ func (req *pageRequest) explainJob(key core.Key, instance int, tasks []*core.Tas
 		waiting := service.SeverityOf(status) >= service.SeverityWaiting || status == core.TaskRunning
 		return instance == service.AllInstances && !failing && !waiting
 	})
-	why.Details = nil // the page shows the update with its controls
-	why.Stale = nil   // and this in its header
-	if len(why.Instances) == 0 && why.Missing == "" && !jobs.BudgetInUse(why.RestartBudget) {
+	// The page shows an update with its controls, and staleness in its header.
+	why.Details = slices.DeleteFunc(why.Details, func(c v1.Cause) bool { return c.Code != v1.CauseCronFailing })
+	why.Stale = nil
+	if len(why.Instances) == 0 && len(why.Details) == 0 && why.Missing == "" && !jobs.BudgetInUse(why.RestartBudget) {
 		return nil
 	}
 	omitListedFacts(why.Instances, tasks)

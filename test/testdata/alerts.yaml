@@ -166,6 +166,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="DewarRestartBudgetHeld",key="www/prod/stuck"}', value: 1}
 
+  # A cron job that fails until its next run, and one that is overdue only while a new leader catches up.
+  # TestFailingCronJobs feeds the rule a scheduler's series for each kind of failure.
+  - interval: 1m
+    input_series:
+      - {series: 'dewar_scheduler_cron_failing{key="www/prod/backup",instance="s1"}', values: "0x9 1x120 0x10"}
+      - {series: 'dewar_scheduler_cron_failing{key="www/prod/brief",instance="s1"}', values: "0x118 1 1 0x20"}
+    promql_expr_test:
+      - expr: count by (alertname, key) (ALERTS{alertstate="firing"})
+        eval_time: 120m
+        exp_samples:
+          - {labels: '{alertname="DewarScheduledRunFailed",key="www/prod/backup"}', value: 1}
+      - expr: ALERTS
+        eval_time: 132m
+        exp_samples: []
+
   # The health of jobs. TestHealthConsumersAgree feeds these rules the series of real programs.
   - interval: 1m
     input_series:

@@ -15,7 +15,7 @@ const minuteLayout = "Mon 2006-01-02 15:04"
 
 // CronList returns a line for each cron job.
 func CronList(schedules []*v1.Cron, now time.Time) string {
-	rows := format.Table{{"JOB", "SCHEDULE", "TIMEZONE", "NEXT", "LAST RUN"}}
+	rows := format.Table{{"JOB", "SCHEDULE", "TIMEZONE", "NEXT", "LAST RUN", ""}}
 	for _, c := range schedules {
 		next, last := orDash(c.Held), "-"
 		if c.Held == "" && len(c.Next) > 0 {
@@ -25,7 +25,11 @@ func CronList(schedules []*v1.Cron, now time.Time) string {
 			r := &c.Runs[0]
 			last = fmt.Sprintf("%s ago: %s", format.Duration(max(0, now.Sub(r.Due))), cmp.Or(FormatCounts(r.Tasks), r.Status))
 		}
-		rows = append(rows, []string{c.Job, c.Schedule, c.Timezone, next, last})
+		note := ""
+		if c.Failing != "" {
+			note = "FAILING: " + c.Failing
+		}
+		rows = append(rows, []string{c.Job, c.Schedule, c.Timezone, next, last, note})
 	}
 	return rows.String()
 }

@@ -73,7 +73,10 @@ func explainReadiness(w *v1.Why) string {
 	if w.Rolling != "" && update < 0 {
 		progress = "  " + text.Printable(w.Rolling) + "\n"
 	}
+	failing := slices.IndexFunc(w.Details, func(c v1.Cause) bool { return c.Code == v1.CauseCronFailing })
 	switch {
+	case failing >= 0:
+		fmt.Fprintf(&b, "job %s: %s\n", w.Job, text.Printable(w.Details[failing].Message))
 	case w.Missing != "":
 		fmt.Fprintf(&b, "job %s: %s\n", w.Job, text.Printable(w.Missing))
 	case len(w.Instances) == 0 && !BudgetInUse(w.RestartBudget):

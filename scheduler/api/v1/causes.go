@@ -20,6 +20,7 @@ const (
 	CauseStopped     = "stopped"     // a user has stopped the instance
 	CauseComplete    = "complete"    // the instance has succeeded
 	CauseNoRetries   = "no_retries"  // the instance has failed max_task_failures times
+	CauseNoResult    = "no_result"   // the instance is done, but an older scheduler has discarded its result
 	CauseNoHost      = "no_host"     // the job has instances: all, and more instances than hosts
 	CauseNotStarted  = "not_started" // the instance has no task, and is waiting for an update or a cron run
 )
@@ -75,6 +76,7 @@ const (
 	CauseUpdateFailed  = "update_failed"  // the last update was rolled back or failed, less than an hour ago
 	CauseRestarting    = "restarting"     // a rolling restart is in progress
 	CauseRestartFailed = "restart_failed" // the last rolling restart ended early
+	CauseCronFailing   = "cron_failing"   // the last cron run did not succeed, or the current one is overdue
 	CauseHostsMissing  = "hosts_missing"  // the job has instances: all, and some hosts have no instance
 	CauseNotApplied    = "not_applied"    // a setting does not take effect on the host of an instance
 )

@@ -10,6 +10,8 @@ type Cron struct {
 	Held     string      `json:"held,omitempty"` // "paused" or "killed" if no further runs are scheduled
 	Next     []time.Time `json:"next"`           // next scheduled times, in the schedule's time zone
 	Runs     []CronRun   `json:"runs"`           // retained runs, newest first
+
+	Failing string `json:"failing,omitempty"` // why the job is not succeeding, for display; absent from older schedulers
 }
 
 // CronRun is one scheduled or manually started run of a cron job.
@@ -20,5 +22,5 @@ type CronRun struct {
 	Why    string         `json:"why,omitempty"`  // who started the run, or why it was late, skipped or stopped
 	Began  time.Time      `json:"began,omitzero"`
 	Ended  time.Time      `json:"ended,omitzero"`
-	Tasks  map[string]int `json:"tasks,omitempty"` // number of instances by terminal status
+	Tasks  map[string]int `json:"tasks,omitempty"` // number of instances by terminal status; UNKNOWN if an older scheduler has discarded it
 }
