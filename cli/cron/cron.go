@@ -149,7 +149,7 @@ func newControlCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFun
 
 // RunControl applies an action to the selected cron jobs.
 func RunControl(ctx context.Context, opts *ControlOptions) error {
-	return opts.ChangeJobs(ctx, opts.Keys, jobs.Settled, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
+	return opts.ChangeJobs(ctx, opts.Keys, jobs.Finished, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
 		return c.ControlCron(ctx, t.Key, opts.Action, opts.Reason)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/view/jobs"
 )
 
 // observation is the state of a job on the cluster.
@@ -81,6 +82,13 @@ func (o *observation) hasSucceeded() bool {
 	return !slices.ContainsFunc(o.status.Each, func(i v1.Instance) bool {
 		return i.Task == nil || i.Task.Status != v1.TaskFinished || i.Task.Revision != o.status.Revision
 	})
+}
+
+// hasUnknownResult reports whether a batch job is over, and only discarded records could show whether
+// it has succeeded.
+func (o *observation) hasUnknownResult() bool {
+	p := jobs.ComputeProgress(o.status, jobs.Finished, nil)
+	return p.Done() && p.Failed == "" && len(p.Unknown) > 0
 }
 
 // mayBeMixed reports whether the last update may have left instances with another configuration

@@ -104,6 +104,8 @@ func (s *step) chooseAction(rerun, shared bool) (string, error) {
 		return actionJoin, nil
 	case s.Kind == kindBatch && same && !rerun && s.hasSucceeded():
 		return actionNone, nil
+	case s.Kind == kindBatch && same && !rerun && s.hasUnknownResult(): // the wait reports it
+		return actionJoin, nil
 	case !active:
 		return actionCreate, nil
 	case deployed != s.Kind, s.Kind == kindCron && !s.isScheduled():
@@ -227,6 +229,9 @@ func (s *step) warning() string {
 
 // describe returns the action in words.
 func (s *step) describe() string {
+	if s.Kind == kindBatch && s.Action == actionJoin && s.hasUnknownResult() {
+		return "already ran, with an unknown result"
+	}
 	return map[[2]string]string{
 		{kindService, actionCreate}: "start all instances",
 		{kindService, actionUpdate}: "rolling update",

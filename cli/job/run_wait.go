@@ -267,6 +267,8 @@ func (d *deployment) conclude(ctx context.Context, s *step, state string, p jobs
 	case p.Failed != "":
 		s.State = stateFailed
 		err = &cmdutil.ExitError{Code: schedutil.TaskExitCodes[p.Failed], Err: fmt.Errorf("job %s is %s", s.Job, p.Failed)}
+	case len(p.Unknown) > 0:
+		return fmt.Errorf("%w; pass --rerun to run the job again, or name the other jobs to continue without it", schedutil.UnknownResultError(s.Job, p.Unknown))
 	default:
 		s.State = state
 		return nil

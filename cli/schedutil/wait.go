@@ -231,6 +231,11 @@ func RemovedError(key string) error {
 	return ConflictErrorf("job %s was removed while waiting for it, so its result is unknown", key)
 }
 
+// UnknownResultError returns the error for a job that has no record of how some instances ended.
+func UnknownResultError(key string, instances []int) error {
+	return fmt.Errorf("the result of job %s is unknown, because the scheduler has discarded the record of %s", key, jobs.FormatInstances(instances))
+}
+
 func (o *ChangeOptions) jobWaitError(key string, p jobs.Progress, err error) error {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded) && p.Rollout != "":
@@ -246,6 +251,8 @@ func (o *ChangeOptions) jobWaitError(key string, p jobs.Progress, err error) err
 		return FailureErrorf(`the restart of %s has failed: %s; see "dewar job why %[1]s"`, key, p.RestartFailure)
 	case p.CrashLoop != "":
 		return FailureErrorf(`%s; the scheduler keeps retrying, see "dewar job why %s"`, p.CrashLoop, key)
+	case p.Failed == "" && len(p.Unknown) > 0:
+		return UnknownResultError(key, p.Unknown)
 	}
 	return nil
 }

@@ -26,6 +26,7 @@ const (
 type Progress struct {
 	Reached, Wanted int
 	Failed          string // status of an instance that terminated unsuccessfully
+	Unknown         []int  // instances that are done, but whose results an older scheduler has discarded
 	Summary         string // number of instances by status; with goal Serving, also the awaited rollout
 	Rollout         string // describes an update or restart, if only that keeps the job from the goal
 	CrashLoop       string // with goal Settled or Serving, describes a crash-looping service instance
@@ -49,6 +50,7 @@ func ComputeProgress(j *v1.JobStatus, goal Goal, only []int) Progress {
 	for _, i := range only {
 		selected[i] = true
 	}
+	betweenRuns := j.Cron != "" && len(j.Tasks) == 0 && j.Severity == 0 // there is no run to judge
 	stopped := 0
 	for _, i := range j.Each {
 		if len(only) > 0 && !selected[i.Instance] {
@@ -85,6 +87,9 @@ func ComputeProgress(j *v1.JobStatus, goal Goal, only []int) Progress {
 		if goal != Terminated && i.Wanted == v1.InstanceDone && status != v1.TaskFinished && p.Failed == "" {
 			p.Failed = status
 			p.Blocking = &i
+		}
+		if goal != Terminated && i.Wanted == v1.InstanceDone && i.Task == nil && !betweenRuns {
+			p.Unknown = append(p.Unknown, i.Instance)
 		}
 		killed := i.Wanted == v1.InstanceStopped && goal == Finished
 		if p.Blocking == nil && (!reached || killed) {
