@@ -5,6 +5,8 @@ import "time"
 const (
 	initialKillInterval = 15 * time.Second // delay before a KILL is first repeated; it then doubles
 	maxKillInterval     = 5 * time.Minute
+
+	maxPreemptedDelay = 10 * time.Second // how much of its shutdown_delay a preempted task gets
 )
 
 // Kill is a KILL call for a task. It is repeated until the task has ended.
@@ -26,17 +28,30 @@ const (
 	StopNow                       // none
 )
 
-// urgency returns the Urgency of a task that is being killed. No job may hold up another one, or a
-// drain beyond its deadline.
+// urgency returns the Urgency of a task that is being killed.
 func (s *State) urgency(t *Task, now time.Time) Urgency {
-	drain := s.Drains[t.Host]
-	switch {
+	switch deadline := s.gracefulUntil(t); {
 	case t.KillNow:
 		return StopNow
-	case t.PreemptedFor != "", drain != nil && !now.Before(drain.Deadline):
+	case !deadline.IsZero() && !now.Before(deadline):
 		return StopPromptly
 	}
 	return StopGracefully
+}
+
+// gracefulUntil returns when the stop of a task becomes urgent; zero means never. No job may hold up
+// another one, or a drain beyond its deadline.
+func (s *State) gracefulUntil(t *Task) (deadline time.Time) {
+	if t.PreemptedFor != "" {
+		deadline = t.Since()
+		if s.Config(t).Job.ShutdownDelay > 0 {
+			deadline = deadline.Add(maxPreemptedDelay)
+		}
+	}
+	if drain := s.Drains[t.Host]; drain != nil && (deadline.IsZero() || drain.Deadline.Before(deadline)) {
+		return drain.Deadline
+	}
+	return deadline
 }
 
 // killSchedule holds when the KILL of each KILLING task is sent next.
@@ -74,8 +89,8 @@ func (l *Leader) repeatKills(now time.Time, d *Decision) {
 		}
 		d.Kills = append(d.Kills, Kill{Task: t.ID, Agent: t.Agent, Urgency: l.state.urgency(t, now), Reason: Reword(t.KillReason)})
 		next := now.Add(min(max(now.Sub(t.Since()), initialKillInterval), maxKillInterval))
-		if drain := l.state.Drains[t.Host]; drain != nil && drain.Deadline.After(now) {
-			next = earlier(next, drain.Deadline)
+		if deadline := l.state.gracefulUntil(t); deadline.After(now) {
+			next = earlier(next, deadline)
 		}
 		kills.sendBy(t, next)
 	}

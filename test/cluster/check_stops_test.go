@@ -372,6 +372,9 @@ func (h *history) checkCoordinator(operation string, t *Task, at time.Time, poli
 	}
 }
 
+// preemptedDelay is how much of its shutdown_delay a preempted task gets.
+const preemptedDelay = 10 * time.Second
+
 // checkStopTimes checks that a stop gets the time that its task declares, unless it is urgent, and
 // that an urgent one is not delayed.
 func (h *history) checkStopTimes() {
@@ -391,13 +394,13 @@ func (h *history) checkStopTimes() {
 		mayBeOverdue := h.drainChanged[t.Host.Name].After(s.at) || !s.overdue.IsZero()
 		mayCut := !s.killedNow.IsZero() || (len(t.Volumes) == 0 && (!s.preempted.IsZero() || mayBeOverdue))
 		hidden := t.isStoppingAt(h.forgotAt) // "A restore replaces the state" (high-availability.md), including the urgency of this stop
-		if !hidden && s.preempted.IsZero() && s.killedNow.IsZero() && !mayBeOverdue {
+		if !hidden && s.killedNow.IsZero() && !mayBeOverdue {
 			h.checkShutdownDelay(t, s)
 		}
 		if t.cutShort && !mayCut && !hidden {
 			h.failf("%s was killed before its declared stop time was over", t)
 		}
-		for since, limit := range map[time.Time]time.Duration{s.preempted: prompt, s.overdue: prompt, s.killedNow: 0} {
+		for since, limit := range map[time.Time]time.Duration{s.preempted: prompt + preemptedDelay, s.overdue: prompt, s.killedNow: 0} {
 			delivered := since.After(h.unsettledUntil) && h.isSteady(t.Host, time.Since(since))
 			if !since.IsZero() && delivered && cmp.Or(t.ended, time.Now()).Sub(since) > limit+slack {
 				h.failf("the urgent stop of %s took longer than %v", t, limit)
@@ -413,7 +416,11 @@ func (h *history) checkShutdownDelay(t *Task, s *stop) {
 		return
 	}
 	served := slices.ContainsFunc(t.reports, func(r *report) bool { return r.level() > down && r.at.Before(s.at) })
-	if served && hasHappened(p.signaled, s.at.Add(s.delay-latency)) {
+	delay := s.delay
+	if !s.preempted.IsZero() {
+		delay = min(delay, preemptedDelay)
+	}
+	if served && hasHappened(p.signaled, s.at.Add(delay-latency)) {
 		h.failf("%s got its stop signal before its shutdown_delay was over", t)
 	}
 	i := slices.IndexFunc(t.reports, func(r *report) bool { return r.health.Stopping })
