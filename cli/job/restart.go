@@ -30,7 +30,7 @@ func newRestartCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFun
 A service continues when a replacement is as healthy as its predecessor, and obeys an
 explicit sla_policy unless INSTANCES is given. If a replacement fails, the restart ends
 and the other instances keep running; with --wait, the exit status is then 1. The default
---timeout starts over with each instance.`,
+--timeout starts over with each instance, and is extended by the job's watch.`,
 		Args: cmdutil.MinArgs(1, "at least one KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.keys = args

@@ -3,6 +3,7 @@ package schedutil
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -17,6 +18,7 @@ import (
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
+	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
@@ -107,14 +109,14 @@ func NotifyInterrupt(ctx context.Context) (context.Context, context.CancelFunc) 
 }
 
 // withTimeout returns a context that the timeout cancels with the cause context.DeadlineExceeded.
-// restart makes the timeout start over.
-func (o *ChangeOptions) withTimeout(parent context.Context) (ctx context.Context, restart, stop func()) {
+// restart makes the timeout start over, with some extra time.
+func (o *ChangeOptions) withTimeout(parent context.Context) (ctx context.Context, restart func(extra time.Duration), stop func()) {
 	ctx, cancel := context.WithCancelCause(parent)
 	if o.Timeout <= 0 {
-		return ctx, func() {}, func() { cancel(nil) }
+		return ctx, func(time.Duration) {}, func() { cancel(nil) }
 	}
 	timer := time.AfterFunc(time.Duration(o.Timeout), func() { cancel(context.DeadlineExceeded) })
-	restart = func() { timer.Reset(time.Duration(o.Timeout)) }
+	restart = func(extra time.Duration) { timer.Reset(time.Duration(o.Timeout) + extra) }
 	stop = func() {
 		timer.Stop()
 		cancel(nil)
@@ -189,7 +191,7 @@ func (o *ChangeOptions) waitForJob(ctx context.Context, w *Watcher, t Target, go
 		show(delay.AddTo(ctx, w.client, status, p))
 		if goal == jobs.Restarted && status.Rolling != rollout && !o.timeoutGiven() {
 			rollout = status.Rolling
-			restartTimeout()
+			restartTimeout(watchPeriod(ctx, w.client, t.Key))
 		}
 		return p.Done() || p.CrashLoop != "" || p.RestartFailure != "", 0, nil
 	})
@@ -200,6 +202,16 @@ func (o *ChangeOptions) waitForJob(ctx context.Context, w *Watcher, t Target, go
 		return p, RemovedError(t.Key)
 	}
 	return p, o.jobWaitError(t.Key, p, err)
+}
+
+// watchPeriod returns the watch of a job, or the default if its configuration cannot be read.
+func watchPeriod(ctx context.Context, c *client.Client, key string) time.Duration {
+	var file struct{ Jobs [1]task.Job }
+	config, err := c.JobConfig(ctx, key)
+	if err != nil || json.Unmarshal(config, &file) != nil || file.Jobs[0].Update == nil {
+		return time.Duration(task.DefaultUpdateConfig().Watch)
+	}
+	return time.Duration(file.Jobs[0].Update.Watch)
 }
 
 // isSuperseded reports whether a status is no longer about the target's revision. created is from the

@@ -156,10 +156,7 @@ func (ap *applier) moveTask(m *Moved) *RejectedError {
 		return rejection
 	}
 	if !forced && ap.movesWithOverlap(t) {
-		next := *inst
-		next.Overlap, next.First = true, ap.TasksCreated+1
-		ap.Instances[t.Slot()] = &next
-		ap.touched = append(ap.touched, t.Slot())
+		ap.beginOverlap(t.Slot())
 		return nil
 	}
 	if _, free := ap.countPresent(job); job.runsEverywhere() && inst.Task == t.ID && inst.Wanted == Runs && free > 0 { // applyCoverage restarts it when the host returns
@@ -202,7 +199,7 @@ func (s *State) isProtected(t *Task) bool {
 	return t.Listed() && s.Config(t).Job.Service && s.Instances[t.Slot()].Task == t.ID && !s.Jobs[t.Job].runsEverywhere()
 }
 
-// movesWithOverlap reports whether a drain starts the replacement of a task before it stops the task.
+// movesWithOverlap reports whether a drain or a restart starts the replacement of a task first.
 func (s *State) movesWithOverlap(t *Task) bool { return s.wantsOverlap(t) && !s.isOnWatch(t.Slot()) }
 
 // awaitsOverlap reports whether a task must pass its own watch before it can move with overlap.

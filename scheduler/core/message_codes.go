@@ -26,6 +26,7 @@ const (
 	codeCrashLoop       messageCode = "replacement_crash_loop"
 	codeStartTimeout    messageCode = "replacement_start_timeout"
 	codeRelapsed        messageCode = "replacement_relapsed"
+	codeFailedOnWatch   messageCode = "replacement_failed_on_watch"
 	codeNoAssignment    messageCode = "no_assignment"
 )
 
@@ -46,6 +47,7 @@ var messageTexts = map[messageCode]string{
 	codeCrashLoop:       "the replacement of instance %v is in a crash loop: %v",
 	codeStartTimeout:    "the replacement of instance %v is not ready after %v (start_timeout): %v",
 	codeRelapsed:        "the replacement of instance %v did not stay ready",
+	codeFailedOnWatch:   "the replacement of instance %v failed during its watch: %v",
 	codeNoAssignment:    "replaced, because the scheduler has no record of its launch (for example after a restore)",
 }
 

@@ -10,6 +10,27 @@ import (
 // This file decides which of an instance's tasks stay while it has two: the predecessor, which is
 // older than Instance.First, and its replacement.
 
+// beginOverlap makes settle start a replacement for the task of an instance, which stays meanwhile.
+func (ap *applier) beginOverlap(slot Slot) {
+	inst := *ap.Instances[slot]
+	inst.Overlap = true
+	inst.First = ap.TasksCreated + 1
+	ap.Instances[slot] = &inst
+	ap.touched = append(ap.touched, slot)
+}
+
+// stopPredecessor ends an overlap without waiting for the replacement.
+func (ap *applier) stopPredecessor(slot Slot, reason string) {
+	old := ap.predecessor(slot)
+	if old == nil {
+		return
+	}
+	inst := *ap.Instances[slot]
+	inst.Overlap = false
+	ap.Instances[slot] = &inst
+	ap.killTasks([]*Task{old}, reason)
+}
+
 // predecessor returns the task that an overlap keeps until its replacement has passed its watch, or nil.
 // If a lost task returns, the one that has been there all along stays, unless only the other is listed.
 func (s *State) predecessor(slot Slot) *Task {
@@ -55,12 +76,14 @@ func (s *State) restorableTask(slot Slot, revision int, overlap bool) *Task {
 }
 
 // cancelOverlap makes the predecessor the task of its instance again if its replacement would be the
-// same and is not ready. That happens when a predecessor recovers or its drain ends. An update keeps
-// a replacement that it has launched, because start_timeout limits the wait.
+// same and is not ready. That happens when a predecessor recovers, or its drain or restart ends. An
+// update keeps a replacement that it has launched, because start_timeout limits the wait.
 func (ap *applier) cancelOverlap(slot Slot, inst Instance) (canceled bool) {
 	old, next := ap.predecessor(slot), ap.Tasks[inst.Task]
 	switch {
 	case ap.Format < pacedFormat || !old.isKnownToServe() || ap.Drains[old.Host] != nil:
+		return false
+	case ap.Jobs[slot.Job].Rolling.overlaps(slot.Instance):
 		return false
 	case next == nil || next.Ready() || !SameTasks(ap.Config(old), ap.Config(next)):
 		return false
@@ -84,6 +107,16 @@ func (ap *applier) touchDrainingOverlaps() {
 				ap.touched = append(ap.touched, t.Slot())
 			}
 		}
+	}
+}
+
+// touchRestartOverlaps lets cancelOverlap examine the overlaps of a job's restart, which is about to end.
+func (ap *applier) touchRestartOverlaps(job *Job) {
+	if job.Rolling == nil {
+		return
+	}
+	for _, i := range job.Rolling.Overlapping {
+		ap.touched = append(ap.touched, Slot{job.Key, i})
 	}
 }
 

@@ -7,6 +7,9 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// restartOverlapFormat is the first format in which a restart can start a replacement first.
+const restartOverlapFormat = 6
+
 // Rolling is a restart in progress.
 type Rolling struct {
 	Remaining []int  `json:"left"` // instances still to be restarted, in this order
@@ -19,6 +22,14 @@ type Rolling struct {
 	Named    bool       `json:"named,omitempty" since:"4"` // a user selected the instances
 	Began    time.Time  `json:"began,omitzero" since:"4"`  // identifies the restart
 	Replaced []Replaced `json:"replaced,omitempty" since:"4"`
+
+	// Overlapping lists the instances of Replaced whose old task was kept, until the step after its exit.
+	Overlapping []int `json:"overlapping,omitempty" since:"6"`
+}
+
+// overlaps reports whether a restart, which may be nil, replaces an instance with overlap.
+func (r *Rolling) overlaps(instance int) bool {
+	return r != nil && slices.Contains(r.Overlapping, instance)
 }
 
 // Replaced is an instance that a paced restart has stopped.
@@ -48,6 +59,10 @@ type RestartAdvanced struct {
 	Stop    []Replaced `json:"stop,omitempty"`    // instances to replace now
 	End     bool       `json:"end,omitempty"`     // the restart then ends
 	Failure string     `json:"failure,omitempty"` // why it ends early, as a stored message
+
+	// Overlap lists the instances of Stop whose task stays until its replacement has passed its watch.
+	// A later step can name them in Stop again, to stop that task at once.
+	Overlap []int `json:"overlap,omitempty" since:"6"`
 }
 
 // RestartCanceled ends the restart of a job. Instances that it has stopped are still replaced.
@@ -96,6 +111,7 @@ func (ap *applier) restart(r *Restarted) *RejectedError {
 		ap.beginUnpacedRestart(job, slots, rolling)
 	}
 	ap.waitingFirst(job.Key, rolling.Remaining)
+	ap.touchRestartOverlaps(job)
 	rolled := *job
 	rolled.Rolling = rolling
 	rolled.RestartFailure = nil
@@ -213,10 +229,19 @@ func (ap *applier) applyRestartStep(e *RestartAdvanced) *RejectedError {
 	}
 	job, rolling := *old, *old.Rolling
 	open := setOf(rolling.Remaining)
+	rolling.Overlapping = slices.DeleteFunc(slices.Clone(rolling.Overlapping), func(i int) bool { return ap.Older(Slot{e.Job, i}) == nil })
 	for _, stop := range e.Stop {
-		if open[stop.Instance] && ap.isWanted(old, stop.Instance) {
-			ap.restartInstance(Slot{e.Job, stop.Instance}, rolling.Reason)
+		switch slot := (Slot{e.Job, stop.Instance}); {
+		case !ap.isWanted(old, stop.Instance):
+		case open[stop.Instance] && slices.Contains(e.Overlap, stop.Instance):
+			ap.beginOverlap(slot)
+			rolling.Overlapping = append(rolling.Overlapping, stop.Instance)
 			rolling.addReplaced(stop)
+		case open[stop.Instance]:
+			ap.restartInstance(slot, rolling.Reason)
+			rolling.addReplaced(stop)
+		case rolling.overlaps(stop.Instance):
+			ap.stopPredecessor(slot, rolling.Reason)
 		}
 		delete(open, stop.Instance)
 	}
@@ -245,9 +270,11 @@ func (ap *applier) cancelRestart(c *RestartCanceled) *RejectedError {
 func (ap *applier) endRestart(key Key, failure string) {
 	job := *ap.Jobs[key]
 	if failure != "" {
-		job.RestartFailure = &RestartFailure{At: ap.now, Message: failure, Remaining: job.Rolling.Remaining}
+		kept := slices.DeleteFunc(slices.Clone(job.Rolling.Overlapping), func(i int) bool { return ap.predecessor(Slot{key, i}) == nil })
+		job.RestartFailure = &RestartFailure{At: ap.now, Message: failure, Remaining: append(kept, job.Rolling.Remaining...)}
 		ap.changes = append(ap.changes, Change{About: AboutRestart, Job: key, Status: RestartFailed, Message: failure})
 	}
+	ap.touchRestartOverlaps(&job)
 	job.Rolling = nil
 	ap.Jobs[key] = &job
 }

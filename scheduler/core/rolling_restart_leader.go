@@ -2,14 +2,9 @@ package core
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"time"
 )
-
-// minUncheckedRun is how long a replacement without checks must run before the restart continues.
-// It is ready as soon as it has started, even if it is about to exit.
-const minUncheckedRun = time.Second
 
 // restartPlanner chooses the next step of a paced restart.
 type restartPlanner struct {
@@ -23,7 +18,10 @@ type restartPlanner struct {
 	awaited   []Replaced // instances whose replacements have not proven themselves yet
 	failing   []int      // instances that were in a crash loop, and do not serve after their restart either
 	relapsed  []Replaced // awaited instances that have passed before
+	stopFirst []int      // see mustEndOverlap
 	objection string     // why the first instance that may not stop is kept
+
+	stopsServing bool // serving instances await their turn
 }
 
 func newRestartPlanner(l *Leader, r *rollout, job *Job, now time.Time, d *Decision) *restartPlanner {
@@ -35,6 +33,7 @@ func newRestartPlanner(l *Leader, r *rollout, job *Job, now time.Time, d *Decisi
 // first, and no serving instance stops before their replacements have proven themselves.
 func (p *restartPlanner) plan() {
 	idle, unlisted, serving := p.classifyRemaining()
+	p.stopsServing = len(serving) > 0
 	p.checkReplacements()
 	awaitsServing, awaitsOthers := false, false
 	for _, r := range p.awaited {
@@ -50,6 +49,8 @@ func (p *restartPlanner) plan() {
 		p.step.End = true
 		p.step.Failure = ""
 	case p.step.Failure != "":
+	case len(p.stopFirst) > 0:
+		p.stop(p.stopFirst, math.MaxInt)
 	case len(idle)+len(unlisted) > 0:
 		p.stop(unlisted, room)
 		p.stop(idle, math.MaxInt)
@@ -133,8 +134,12 @@ func (p *restartPlanner) stop(instances []int, limit int) {
 			p.failIfIdle(codePinnedToDrain.with(i, t.Host))
 		case !named && t.Listed() && len(p.failing) > 0 && stops.countsOf(p.job.Key).listed <= 1:
 			p.failIfIdle(codeLastServing.with(i, p.failing[0]))
-		case !named && (old.Ready() || old.level() > newest.level()): // the next task would be like the newest
+		case !named && !p.job.Rolling.overlaps(i) && (old.Ready() || old.level() > newest.level()): // the next task would be like the newest
 			p.hold(newest, codeOnWatch.with(i))
+		case !named && p.state.Format >= restartOverlapFormat && t.Ready() && p.state.movesWithOverlap(t):
+			p.step.Stop = append(p.step.Stop, Replaced{Instance: i, Was: WasReady})
+			p.step.Overlap = append(p.step.Overlap, i)
+			limit--
 		case !named && !stops.allows(t, forReplacement):
 			p.hold(t, stops.objection(t, forReplacement))
 		default:
@@ -168,100 +173,6 @@ func (p *restartPlanner) priorHealth(instance int, t *Task) PriorHealth {
 		return WasFailing
 	}
 	return WasUnlisted
-}
-
-// checkReplacements finds the replacements that are awaited. One that has passed is awaited again if
-// it fails later.
-func (p *restartPlanner) checkReplacements() {
-	again := setOf(p.job.Rolling.Remaining)
-	since := p.rollout.awaitedSince
-	p.rollout.awaitedSince = map[int]time.Time{}
-	for _, r := range p.job.Rolling.Replaced {
-		if again[r.Instance] || !p.state.isWanted(p.job, r.Instance) {
-			continue
-		}
-		inst := p.state.Instances[p.slot(r.Instance)]
-		t := p.state.Tasks[inst.Task]
-		if t == nil || t.Number < inst.First || p.awaitsHost(t) { // the old task is still stopping, or the host is rebooting
-			p.awaited = append(p.awaited, r)
-			continue
-		}
-		start := earlier(cmp.Or(since[r.Instance], p.now), p.now)
-		if p.hasPassed(r, start) {
-			initMap(&p.rollout.passed)
-			p.rollout.passed[r.Instance] = true
-			continue
-		}
-		if p.rollout.passed[r.Instance] {
-			p.relapsed = append(p.relapsed, r)
-		}
-		p.rollout.awaitedSince[r.Instance] = start
-		p.awaited = append(p.awaited, r)
-		p.step.Failure = cmp.Or(p.step.Failure, p.replacementFailure(r, t, start))
-	}
-}
-
-// hasPassed reports whether a replacement, awaited since start, is at least as healthy as its
-// predecessor.
-func (p *restartPlanner) hasPassed(r Replaced, start time.Time) bool {
-	t := p.state.ServingTask(p.slot(r.Instance))
-	watch := time.Duration(p.job.updateConfig().Watch)
-	minRun := time.Duration(0)
-	if !p.state.Config(t).hasChecks() {
-		minRun = min(minUncheckedRun, watch)
-	}
-	switch {
-	case t.Ready() && !t.CrashLooping():
-		return p.rollout.hasElapsed(p.now, t.Since(), minRun)
-	case r.Was == WasReady:
-		return false
-	case r.Was == WasDegraded:
-		return t.Listed() && p.rollout.hasElapsed(p.now, t.Ran, minRun)
-	case r.Was == WasFailing && p.state.CrashLooping(t.Slot(), p.now) && !t.Listed():
-		if !p.rollout.hasElapsed(p.now, start, watch) {
-			return false
-		}
-		p.rollout.awaitedSince[r.Instance] = start
-		p.failing = append(p.failing, r.Instance)
-		return true
-	}
-	return t.Status == TaskRunning && (t.Listed() || !t.CrashLooping()) && p.rollout.hasElapsed(p.now, t.Ran, watch)
-}
-
-// replacementFailure returns why the restart must end because of an awaited task, or "". A process
-// that made its predecessor degraded may loop while the others are still starting.
-func (p *restartPlanner) replacementFailure(r Replaced, t *Task, start time.Time) string {
-	c := p.job.updateConfig()
-	timeout := time.Duration(c.StartTimeout)
-	if !r.Was.served() {
-		timeout += time.Duration(c.Watch)
-	}
-	switch {
-	case r.Was == WasFailing:
-	case t.Status == TaskThrottled:
-		return codeCrashLoop.with(r.Instance, describeExit(p.state.Tasks[t.Ancestor]))
-	case t.CrashLooping() && !t.Listed() && r.Was != WasDegraded, t.CrashLooping() && r.Was == WasReady:
-		return codeCrashLoop.with(r.Instance, describeLastFailure(t))
-	}
-	if !p.rollout.hasElapsed(p.now, start, timeout) {
-		return ""
-	}
-	cause := string(t.Status)
-	if t.Status == TaskPending {
-		cause = fmt.Sprintf("%s: %s", t.Status, p.explainPlacement(p.now, t))
-	} else if t.Health != nil && t.Health.Reason != "" {
-		cause = t.Health.Reason
-	}
-	return codeStartTimeout.with(r.Instance, c.StartTimeout, cause)
-}
-
-// describeExit returns how a terminated task has exited. t may be nil.
-func describeExit(t *Task) string {
-	if t == nil {
-		return "its tasks keep exiting"
-	}
-	last := t.Events[len(t.Events)-1]
-	return cmp.Or(last.Message, string(last.Status))
 }
 
 func (p *restartPlanner) slot(instance int) Slot { return Slot{p.job.Key, instance} }

@@ -24,6 +24,7 @@ type rollout struct {
 	recovery     time.Duration     // recoveryTime, if an instance could recover at some point since blocked
 	awaitedSince map[int]time.Time // by instance, since when a restart is waiting for its replacement
 	passed       map[int]bool      // instances whose replacement has passed at some point of a restart
+	proven       serviceLevel      // the best level that such a replacement has kept until it passed
 
 	waits       map[string]string // by task ID, why the task is not replaced yet, as a stored message
 	coordinator *Task             // the task that is waiting for the job's coordinator, or nil

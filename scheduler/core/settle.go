@@ -72,6 +72,8 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 		inst.Overlap, reason = false, ap.message(msgReplacedByUpdate, inst.Task)
 		if d := ap.Drains[old.Host]; d != nil {
 			reason = d.killReason()
+		} else if r := ap.Jobs[slot.Job].Rolling; r.overlaps(slot.Instance) {
+			reason = r.Reason
 		} else if ap.Format >= pacedFormat && ap.Jobs[slot.Job].Update == nil && SameTasks(ap.Config(old), ap.Config(ap.Tasks[inst.Task])) { // its drain was canceled
 			reason = ap.message(msgDuplicate, inst.Task)
 		}

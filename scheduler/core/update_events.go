@@ -84,6 +84,7 @@ func (ap *applier) startUpdate(u *Updated) *RejectedError {
 		job.Revision = next.Revision
 	}
 	if next.Touched > 0 {
+		ap.touchRestartOverlaps(&job)
 		job.Rolling = nil
 		job.RestartFailure = nil
 	}

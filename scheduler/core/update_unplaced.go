@@ -80,12 +80,12 @@ func (p *updatePlanner) fitsNowhere(instance int) bool {
 	if t == nil || p.state.isTiedToHost(t) {
 		return false
 	}
-	return p.hasWaited(t, p.capWait(placementTime)) && !p.awaitsPreemption(t, p.capWait(preemptionTime))
+	return p.hasWaited(t, p.job.capWait(placementTime)) && !p.awaitsPreemption(t, p.job.capWait(preemptionTime))
 }
 
 // capWait returns wait, or less if start_timeout would fail an instance in flight first.
-func (p *updatePlanner) capWait(wait time.Duration) time.Duration {
-	return min(wait, time.Duration(p.job.updateConfig().StartTimeout)/2)
+func (j *Job) capWait(wait time.Duration) time.Duration {
+	return min(wait, time.Duration(j.updateConfig().StartTimeout)/2)
 }
 
 // hasWaited reports whether a task has had its status for a period of the current Mesos session.
@@ -127,7 +127,7 @@ func (p *updatePlanner) givesUpOnSkipped() bool {
 			return false
 		}
 	}
-	return len(u.Unplaced) == 0 || r.hasElapsed(p.now, r.lastChance, p.capWait(placementTime))
+	return len(u.Unplaced) == 0 || r.hasElapsed(p.now, r.lastChance, p.job.capWait(placementTime))
 }
 
 // skipsHideFailure reports whether every instance that has tried the new revision has failed, and the

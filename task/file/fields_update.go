@@ -34,7 +34,7 @@ var updates = structure[update]{
 		instanceFailures, instanceFailures.alias("max_per_shard_failures"),
 		totalFailures, totalFailures.alias("max_total_failures"),
 		field("rollback_on_failure", boolean, func(u *update) *bool { return &u.Rollback }, "Roll all instances back if too many fail. false: stop the update."),
-		field("overlap", boolean, func(u *update) *bool { return &u.Overlap }, "Stop the old task of an instance only when the new one has passed its watch period, in updates and in drains."),
+		field("overlap", boolean, func(u *update) *bool { return &u.Overlap }, "Stop the old task of an instance only when the new one has passed its watch period, in updates, drains and restarts."),
 		pulse, pulse.alias("pulse_interval_secs"),
 		alternativeTo("batch_sizes", field("update_strategy", optional(strategies.kind()), func(u *update) **strategy { return &u.strategy }, "Batch sizes in Aurora's syntax.")),
 		field("sla_aware", boolean, func(u *update) *bool { return &u.SLAAware }, "Stop no more instances than the job's sla_policy allows."),

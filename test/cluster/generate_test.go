@@ -65,7 +65,7 @@ var themes = []string{
 	"tier: preferred|quota|cpu=1.5|cpu=1.9|storage=|stop=20s|RESHAPE|job scale|wait 50s",
 	"max_unavailable: 1|instances: 3|sidecar=1s|hang NAME|sick NAME|wait 2m",
 	"max_unavailable: 1|instances: 3|ready=40s|storage=|hang NAME|--timeout 0|--timeout 1m|crash|wait 20s",
-	"overlap|UPDATE|cluster drain|rollback KEY|unready NAME/|exit=|ready=40s",
+	"overlap|UPDATE|job restart|cluster drain|rollback KEY|unready NAME/|exit=|ready=40s",
 	"shutdown_delay|stop=90s|storage=|--timeout|job kill|job restart",
 	"backup|restore|cpu=3.5|add-host|job scale|job restart|unready",
 	"reschedule_after|restart=no|instances: 1|instances: 2|exit=90s|exit NAME/|UPDATE",

@@ -1,0 +1,159 @@
+package core
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+)
+
+// This file judges the replacements of a paced restart.
+
+// minUncheckedRun is how long a replacement without checks must run before the restart continues,
+// unless it is watched. It is ready as soon as it has started, even if it is about to exit.
+const minUncheckedRun = time.Second
+
+// checkReplacements finds the replacements that are awaited. One that has passed is awaited again if
+// it fails later.
+func (p *restartPlanner) checkReplacements() {
+	again := setOf(p.job.Rolling.Remaining)
+	since := p.rollout.awaitedSince
+	p.rollout.awaitedSince = map[int]time.Time{}
+	for _, r := range p.job.Rolling.Replaced {
+		if again[r.Instance] || !p.state.isWanted(p.job, r.Instance) {
+			continue
+		}
+		inst := p.state.Instances[p.slot(r.Instance)]
+		t := p.state.Tasks[inst.Task]
+		overlaps := p.job.Rolling.overlaps(r.Instance) && !p.rollout.passed[r.Instance] && p.state.Older(p.slot(r.Instance)) != nil
+		if t == nil || t.Number < inst.First || (overlaps && !inst.Overlap) || p.awaitsHost(t) { // the old task is still stopping, or the host is rebooting
+			p.awaited = append(p.awaited, r)
+			continue
+		}
+		start := earlier(cmp.Or(since[r.Instance], p.now), p.now)
+		if !overlaps && p.hasPassed(r, start) {
+			p.recordPass(t)
+			continue
+		}
+		if overlaps && p.mustEndOverlap(t) {
+			p.stopFirst = append(p.stopFirst, r.Instance)
+		}
+		if p.rollout.passed[r.Instance] {
+			p.relapsed = append(p.relapsed, r)
+		}
+		p.rollout.awaitedSince[r.Instance] = start
+		p.awaited = append(p.awaited, r)
+		p.step.Failure = cmp.Or(p.step.Failure, p.replacementFailure(r, t, start))
+	}
+}
+
+// mustEndOverlap reports whether the predecessor of a replacement must stop first after all: the two do
+// not fit together, or no instance serves, so that a quorum may have to form again.
+func (p *restartPlanner) mustEndOverlap(t *Task) bool {
+	if p.state.predecessor(t.Slot()) == nil {
+		return false
+	}
+	if p.state.servingCount(t.Job) == 0 {
+		return true
+	}
+	return t.Status == TaskPending && p.rollout.hasElapsed(p.now, later(t.Since(), p.subscribedAt), p.job.capWait(placementTime))
+}
+
+// recordPass records that a replacement has passed, and what that proves.
+func (p *restartPlanner) recordPass(t *Task) {
+	if p.rollout.passed[t.Instance] {
+		return
+	}
+	initMap(&p.rollout.passed)
+	p.rollout.passed[t.Instance] = true
+	level := t.level()
+	if p.failedTooOften(t) {
+		level = min(level, levelDegraded)
+	}
+	p.rollout.proven = max(p.rollout.proven, level)
+}
+
+// isWatched reports whether a replacement must last for watch. Without checks, nothing else shows that a
+// new task works, so one must do that before more serving instances stop.
+func (p *restartPlanner) isWatched(r Replaced, t *Task) bool {
+	if !p.stopsServing || p.job.Rolling.Named || p.job.updateConfig().Watch == 0 || p.state.Config(t).hasChecks() {
+		return false
+	}
+	required := levelReady
+	if r.Was == WasDegraded && !t.Ready() {
+		required = levelDegraded
+	}
+	return p.rollout.proven < required && !p.rollout.passed[r.Instance]
+}
+
+// failedTooOften reports whether the process failures of a task would fail an update.
+func (p *restartPlanner) failedTooOften(t *Task) bool {
+	return t.Health != nil && t.Health.Failures > p.job.updateConfig().MaxPerInstanceFailures
+}
+
+// hasPassed reports whether a replacement, awaited since start, is at least as healthy as its
+// predecessor.
+func (p *restartPlanner) hasPassed(r Replaced, start time.Time) bool {
+	t := p.state.ServingTask(p.slot(r.Instance))
+	watch := time.Duration(p.job.updateConfig().Watch)
+	minRun := time.Duration(0)
+	if p.isWatched(r, t) {
+		minRun = watch
+	} else if !p.state.Config(t).hasChecks() {
+		minRun = min(minUncheckedRun, watch)
+	}
+	switch {
+	case t.Ready() && !t.CrashLooping():
+		return p.rollout.hasElapsed(p.now, t.Since(), minRun)
+	case r.Was == WasReady:
+		return false
+	case r.Was == WasDegraded:
+		return t.Listed() && p.rollout.hasElapsed(p.now, t.Ran, minRun)
+	case r.Was == WasFailing && p.state.CrashLooping(t.Slot(), p.now) && !t.Listed():
+		if !p.rollout.hasElapsed(p.now, start, watch) {
+			return false
+		}
+		p.rollout.awaitedSince[r.Instance] = start
+		p.failing = append(p.failing, r.Instance)
+		return true
+	}
+	return t.Status == TaskRunning && (t.Listed() || !t.CrashLooping()) && p.rollout.hasElapsed(p.now, t.Ran, watch)
+}
+
+// replacementFailure returns why the restart must end because of an awaited task, or "". A process
+// that made its predecessor degraded may loop while the others are still starting.
+func (p *restartPlanner) replacementFailure(r Replaced, t *Task, start time.Time) string {
+	c := p.job.updateConfig()
+	timeout := time.Duration(c.StartTimeout)
+	watched := p.isWatched(r, t) || p.job.Rolling.overlaps(r.Instance)
+	if !r.Was.served() || (watched && t.Listed()) {
+		timeout += time.Duration(c.Watch)
+	}
+	switch {
+	case r.Was == WasFailing:
+	case t.Status == TaskThrottled:
+		return codeCrashLoop.with(r.Instance, describeExit(p.state.Tasks[t.Ancestor]))
+	case t.CrashLooping() && !t.Listed() && r.Was != WasDegraded, t.CrashLooping() && r.Was == WasReady:
+		return codeCrashLoop.with(r.Instance, describeLastFailure(t))
+	case r.Was == WasReady && p.isWatched(r, t) && p.failedTooOften(t):
+		return codeFailedOnWatch.with(r.Instance, describeLastFailure(t))
+	}
+	if !p.rollout.hasElapsed(p.now, start, timeout) {
+		return ""
+	}
+	cause := string(t.Status)
+	if t.Status == TaskPending {
+		cause = fmt.Sprintf("%s: %s", t.Status, p.explainPlacement(p.now, t))
+	} else if t.Health != nil && t.Health.Reason != "" {
+		cause = t.Health.Reason
+	}
+	return codeStartTimeout.with(r.Instance, c.StartTimeout, cause)
+}
+
+// describeExit returns how a terminated task has exited. t may be nil.
+func describeExit(t *Task) string {
+	if t == nil {
+		return "its tasks keep exiting"
+	}
+	last := t.Events[len(t.Events)-1]
+	return cmp.Or(last.Message, string(last.Status))
+}

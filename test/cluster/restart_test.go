@@ -1,0 +1,121 @@
+package cluster_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/dewarhq/dewar/test/cluster"
+)
+
+// restartWhile runs job restart --wait, calls observe until that exits, and returns its exit status.
+func (f fixture) restartWhile(observe func()) int {
+	done := make(chan int)
+	go func() {
+		_, status := f.TryDewar("job", "restart", "--wait", web)
+		done <- status
+	}()
+	for {
+		select {
+		case status := <-done:
+			return status
+		case <-time.After(200 * time.Millisecond):
+			observe()
+		}
+	}
+}
+
+// failNewTasks returns a function that makes the processes of all but the old tasks exit at an interval,
+// as after the rotation of a secret to a wrong value.
+func (f fixture) failNewTasks(old []*cluster.Task, interval time.Duration) func() {
+	exits := map[*cluster.Task]time.Duration{}
+	return func() {
+		for _, task := range f.Tasks(web) {
+			if !slices.Contains(old, task) && time.Since(task.Launched) >= (exits[task]+1)*interval {
+				exits[task]++
+				task.Exit(1)
+			}
+		}
+	}
+}
+
+func countAlive(tasks []*cluster.Task) int {
+	return len(slices.DeleteFunc(slices.Clone(tasks), func(task *cluster.Task) bool { return !task.Ended().IsZero() }))
+}
+
+func TestRestartStopsAtFailingReplacement(t *testing.T) {
+	for _, process := range []string{"cmdline: work", "cmdline: work, restart: always"} {
+		for _, interval := range []time.Duration{10 * time.Second, 40 * time.Second} {
+			t.Run(fmt.Sprint(process, " ", interval), func(t *testing.T) {
+				run(t, cluster.Config{}, func(f fixture) {
+					old := f.Tasks(f.create("web", serviceOf(3, process)))
+					fail := f.failNewTasks(old, interval)
+					if status := f.restartWhile(fail); status != 1 || countAlive(old) != 2 {
+						f.Errorf("exit status %d with %d old workers, want 1 with 2", status, countAlive(old))
+					}
+					if status := f.restartWhile(fail); status != 1 || countAlive(old) == 0 {
+						f.Errorf("a second restart has exit status %d with %d old workers", status, countAlive(old))
+					}
+				})
+			})
+		}
+	}
+}
+
+// The watch is longer than start_timeout and the default --timeout.
+func TestRestartWatchesOnlyOnce(t *testing.T) {
+	run(t, cluster.Config{}, func(f fixture) {
+		f.create("web", "update_config: {watch: 15m}, "+serviceOf(4, "cmdline: work"))
+		for target, want := range map[string]time.Duration{web: 15 * time.Minute, web + "/0-3": 0} {
+			old, start := f.Tasks(web), time.Now()
+			f.Dewar("job", "restart", "--wait", target)
+			if took := time.Since(start); took < want || took > want+20*time.Second || countAlive(old) > 0 {
+				f.Errorf("the restart of %s took %v and left %d tasks, want about %v", target, took, countAlive(old), want)
+			}
+		}
+	})
+}
+
+func TestRestartOverlaps(t *testing.T) {
+	for hosts, wantReady := range map[int]int{3: 2, 2: 1} { // with two hosts, no replacement fits
+		run(t, cluster.Config{Hosts: hosts}, func(f fixture) {
+			f.create("web", "instances: 2, shutdown_delay: 20s, update_config: {overlap: true}, "+onePerHost+cluster.Service("ready=5s"))
+			old, ready := f.Tasks(web), 2
+			status := f.restartWhile(func() { ready = min(ready, f.countReady(web)) })
+			if status != 0 || ready != wantReady || countAlive(old) > 0 {
+				f.Errorf("%d hosts: exit status %d, %d stayed ready, and %d old tasks remain", hosts, status, ready, countAlive(old))
+			}
+		})
+	}
+}
+
+func TestFailedRestartKeepsOverlappedTask(t *testing.T) {
+	run(t, cluster.Config{}, func(f fixture) {
+		old := f.Tasks(f.create("web", "update_config: {overlap: true}, "+cluster.Service("ready=5s")))
+		status := f.restartWhile(f.failNewTasks(old, 10*time.Second))
+		time.Sleep(2 * time.Minute)
+		if status != 1 || !slices.Equal(f.Tasks(web), old) {
+			f.Errorf("exit status %d with the tasks %v, want 1 with %v", status, f.Tasks(web), old)
+		}
+	})
+}
+
+// The process takes 58 of the 60 seconds that a preempted task has to stop.
+func TestPreemptionHonorsShutdownDelay(t *testing.T) {
+	for delay, want := range map[string]time.Duration{"0s": 58 * time.Second, "6s": 64 * time.Second, "8m": 68 * time.Second} {
+		run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+			const task = "task: {finalization_wait: 5m, resources: {cpu: 3, ram: 64MB}, processes: [{name: app, stop_timeout: 4m, cmdline: serve stop=58s}]}"
+			victim := f.Tasks(f.create("web", "service: true, shutdown_delay: "+delay+", "+task))[0]
+			f.Dewar("job", "create", f.JobFile("api", "service: true, tier: preferred, "+task))
+			for start := time.Now(); victim.Health().Listed && time.Since(start) < time.Hour; {
+				time.Sleep(100 * time.Millisecond)
+			}
+			unlisted := time.Now()
+			f.awaitRunning("www/prod/api", 1)
+			if got := victim.Ended().Sub(unlisted).Round(time.Second); got != want {
+				f.Errorf("with shutdown_delay %s, the task exited %v after it was unlisted, want %v", delay, got, want)
+			}
+		})
+	}
+}
