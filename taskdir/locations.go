@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/task"
@@ -87,49 +87,11 @@ func (l Locations) agentDirs() (dirs []string) {
 }
 
 // Dirs returns the directories of all tasks. Unlike Tasks, it reads no files in them.
-func (l Locations) Dirs() (dirs []task.Dir, err error) {
-	ids, err := IDs(l.Root)
-	if err != nil {
-		return nil, err
-	}
-	for _, id := range ids {
-		dirs = append(dirs, task.Dir(filepath.Join(l.Root, id)))
-	}
-	containers, err := l.containerDirs()
-	for _, dir := range containers {
-		if _, err := os.Lstat(task.Dir(dir).TaskJSON()); !errors.Is(err, fs.ErrNotExist) {
-			dirs = append(dirs, task.Dir(dir))
-		}
-	}
-	return dirs, err
-}
-
-// containerDirs returns the directories of an agent's containers:
-// slaves/<agent>/frameworks/<framework>/executors/<executor>/runs/<container>. They remain
-// until the agent removes them, so there may be thousands.
-func (l Locations) containerDirs() ([]string, error) {
-	dirs := l.agentDirs()
-	for _, level := range []string{"slaves", "frameworks", "executors", "runs"} {
-		var next []string
-		for _, dir := range dirs {
-			entries, err := os.ReadDir(filepath.Join(dir, level))
-			if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
-				return nil, fmt.Errorf("list the Mesos agent's tasks: %w", err)
-			}
-			for _, e := range entries {
-				if e.IsDir() { // runs/latest is a symlink
-					next = append(next, filepath.Join(dir, level, e.Name()))
-				}
-			}
-		}
-		dirs = next
-	}
-	return dirs, nil
-}
+func (l Locations) Dirs() ([]task.Dir, error) { return new(Lister).Dirs(l, time.Now()) }
 
 // agentTasks returns an agent's tasks. It reads the beginning of each task.json.
 func (l Locations) agentTasks() ([]TaskRef, error) {
-	dirs, err := l.containerDirs()
+	dirs, err := listLevels(l.agentDirs(), "slaves", "frameworks", "executors", "runs")
 	if err != nil {
 		return nil, err
 	}

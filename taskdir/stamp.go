@@ -62,3 +62,7 @@ func ReadStamp(dir task.Dir, now time.Time) Stamp {
 func (v *View) Settled() bool {
 	return v.Finished() && v.State.Counts.Live == 0 && !v.endSynthesized && v.locksFree() && len(v.Problems) == 0 && (v.Disk == nil || v.Disk.Quota == nil)
 }
+
+// Final reports whether the View remains valid until the task is removed. Unlike other settled
+// tasks, that of a Mesos container cannot be started again.
+func (v *View) Final() bool { return v.Container != nil && v.Settled() }

@@ -44,13 +44,18 @@ func thousandTasks(b *testing.B, yaml string) (*host, *url.Userinfo) {
 		source.waitForPage(fmt.Sprintf("/tasks/t%d", i), "is-healthy")
 	}
 	for i := range 1000 {
-		runs := filepath.Join(agent, fmt.Sprintf("slaves/a/frameworks/f/executors/e%d/runs", i))
-		source.must(os.MkdirAll(runs, 0o755))
-		source.must(exec.Command("cp", "-al", fmt.Sprint(source.root, "/t", i%10), fmt.Sprint(runs, "/c", i)).Run())
+		source.linkContainer(fmt.Sprint("t", i%10), agent, i)
 	}
 	h := newHost(b, "--mesos-root", agent)
 	h.waitForPage("/", "900 more", "MEMORY")
 	return h, h.signIn().User
+}
+
+// linkContainer creates an agent's container with the given number from hard links to a task's files.
+func (h *host) linkContainer(id, agent string, number int) {
+	runs := filepath.Join(agent, fmt.Sprintf("slaves/a/frameworks/f/executors/e%d/runs", number))
+	h.must(os.MkdirAll(runs, 0o755))
+	h.must(exec.Command("cp", "-al", filepath.Join(h.root, id), fmt.Sprint(runs, "/c", number)).Run())
 }
 
 // BenchmarkIdle measures four samples, and looks at the charts.
@@ -61,6 +66,28 @@ func BenchmarkIdle(b *testing.B) {
 	tab := browser.New(b).Open(h.signIn().String() + "tasks/c1")
 	tab.Until(`!document.URL.includes("@") && document.querySelector("figure polyline")`)
 	tab.CheckLayout("charts")
+}
+
+// BenchmarkFinished measures three samples and ten scrapes on an agent with 5,000 finished tasks.
+func BenchmarkFinished(b *testing.B) {
+	source, agent := newHost(b), b.TempDir()
+	source.run("t", "processes: [{name: p, cmdline: echo done}]")
+	source.dewar("wait", "t")
+	for i := range 5000 {
+		source.linkContainer("t", agent, i)
+	}
+	time.Sleep(3 * time.Second) // recent changes are not cached
+	h := newHost(b, "--mesos-root", agent)
+	h.waitForPage("/", "SUCCESS")
+	b.ReportMetric(float64(len(h.scrape())), "series")
+	h.reportUsage(b, "idle", func() { time.Sleep(90 * time.Second) })
+	const scrapes = 10
+	cpu := h.reportUsage(b, "scraping", func() {
+		for range scrapes {
+			h.scrape()
+		}
+	})
+	b.ReportMetric(cpu.Seconds()*1000/scrapes, "scrape-cpu-ms")
 }
 
 // BenchmarkFirstPage requests the list when all journals have grown since the last sample.
@@ -96,8 +123,9 @@ func BenchmarkOpenPages(b *testing.B) {
 	browsers.Wait()
 }
 
-// reportUsage reports the observer's CPU usage while fn runs, and its peak memory so far.
-func (h *host) reportUsage(b *testing.B, name string, fn func()) {
+// reportUsage reports the observer's CPU usage while fn runs, and its peak memory so far. It returns
+// the CPU time.
+func (h *host) reportUsage(b *testing.B, name string, fn func()) time.Duration {
 	read := func(file, after string) string {
 		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", h.pid, file))
 		h.must(err)
@@ -112,11 +140,13 @@ func (h *host) reportUsage(b *testing.B, name string, fn func()) {
 	}
 	before, start := ticks(), time.Now()
 	fn()
-	b.ReportMetric((ticks()-before)/time.Since(start).Seconds(), name+"-%")
+	used := ticks() - before
+	b.ReportMetric(used/time.Since(start).Seconds(), name+"-%")
 	var kilobytes float64
 	_, err := fmt.Sscan(read("status", "VmHWM:"), &kilobytes)
 	h.must(err)
 	b.ReportMetric(kilobytes/1024, name+"-MB")
+	return time.Duration(used) * 10 * time.Millisecond
 }
 
 // watch acts like a browser: it fetches a page on each server-sent event.

@@ -23,8 +23,9 @@ type host struct {
 
 	meter disk.VolumeMeter
 
-	mu    sync.Mutex
-	tasks map[task.Dir]*scrapedTask // the tasks of the last scrape
+	mu     sync.Mutex
+	lister taskdir.Lister
+	tasks  map[task.Dir]*scrapedTask // the tasks of the last scrape
 }
 
 // scrapedTask is what a scrape keeps of a task for the next one.
@@ -33,6 +34,7 @@ type scrapedTask struct {
 	state   machine.TaskState
 	count   int // number of samples
 	settled bool
+	final   bool          // samples cannot change
 	stamp   taskdir.Stamp // if not zero, the task is settled and samples belongs to this stamp
 	samples []sample
 	volumes []volume
@@ -48,7 +50,7 @@ func NewHost(locations taskdir.Locations) prometheus.Gatherer {
 func (h *host) Gather() ([]*dto.MetricFamily, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	dirs, err := h.locations.Dirs()
+	dirs, err := h.lister.Dirs(h.locations, h.now())
 	if err != nil {
 		return nil, err
 	}
@@ -93,6 +95,9 @@ func (h *host) Gather() ([]*dto.MetricFamily, error) {
 
 // read returns the task's current samples. It fails only if the task has been removed.
 func (t *scrapedTask) read(dir task.Dir, now time.Time) ([]sample, error) {
+	if t.final {
+		return t.samples, nil
+	}
 	var stamp taskdir.Stamp
 	if t.settled {
 		stamp = taskdir.ReadStamp(dir, now)
@@ -113,6 +118,7 @@ func (t *scrapedTask) read(dir task.Dir, now time.Time) ([]sample, error) {
 	}
 	t.state, t.settled, t.count = v.State.State, v.Settled(), len(samples)
 	t.stamp, t.samples = 0, nil
+	t.final = v.Final()
 	t.volumes = volumesOf(v)
 	if t.settled {
 		t.stamp, t.samples = stamp, samples

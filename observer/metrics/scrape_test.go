@@ -83,19 +83,28 @@ func (c sampleCollector) Collect(ch chan<- prometheus.Metric) {
 
 // What a scrape keeps must never show in a later one.
 func TestRepeatedScrapesMatchFirst(t *testing.T) {
+	t.Run("standalone", func(t *testing.T) {
+		root := t.TempDir()
+		checkRepeatedScrapes(t, taskdir.Locations{Root: root}, task.Dir(filepath.Join(root, "web")))
+	})
+	t.Run("container", func(t *testing.T) {
+		agent := t.TempDir()
+		checkRepeatedScrapes(t, taskdir.Locations{Mesos: agent}, task.Dir(filepath.Join(agent, "slaves/a/frameworks/f/executors/e/runs/c")))
+	})
+}
+
+func checkRepeatedScrapes(t *testing.T, locations taskdir.Locations, dir task.Dir) {
 	must := func(errs ...error) {
 		t.Helper()
 		if err := errors.Join(errs...); err != nil {
 			t.Fatal(err)
 		}
 	}
-	locations := taskdir.Locations{Root: t.TempDir()}
-	dir := task.Dir(filepath.Join(locations.Root, "web"))
 	web := task.DefaultTask()
 	web.Name, web.Processes = "web", []task.Process{task.DefaultProcess()}
 	web.Processes[0].Name, web.Processes[0].Cmdline = "p", "true"
 	launch, err := task.Launch{ID: "web", Task: web}.Encode()
-	must(err, os.Mkdir(string(dir), 0o755), os.WriteFile(dir.TaskJSON(), launch, 0o644))
+	must(err, os.MkdirAll(string(dir), 0o755))
 	j, err := journal.Open(dir.Journal(), journal.Options{Reserve: -1}, nil)
 	must(err)
 	defer j.Close()
@@ -110,6 +119,8 @@ func TestRepeatedScrapesMatchFirst(t *testing.T) {
 			}
 		}
 	}
+	check("creation of the directory")
+	must(os.WriteFile(dir.TaskJSON(), launch, 0o644))
 	run, at := task.RunID{Process: "p"}, machine.Instant{Boot: 1, Wall: 1}
 	for i, r := range []machine.Record{
 		machine.Created{ID: "web", Name: "web", Format: machine.JournalFormat}, machine.Attached{BootID: "before"},
@@ -119,11 +130,14 @@ func TestRepeatedScrapesMatchFirst(t *testing.T) {
 		must(j.Append(journal.Ordinary, machine.Encode(uint64(i+1), at, r)))
 		check(machine.TypeOf(r))
 	}
-	if h.tasks[dir].stamp == 0 {
+	if kept := h.tasks[dir]; kept.stamp == 0 && !kept.final {
 		t.Error("the samples of the finished task were not kept")
 	}
-	must(os.Truncate(dir.Journal(), 200))
-	check("truncation")
+	if locations.Mesos == "" {
+		must(os.Truncate(dir.Journal(), 200))
+		check("truncation")
+	}
+	time.Sleep(20 * time.Millisecond) // change times advance in clock ticks, and h.now bypasses the guard for that
 	must(os.RemoveAll(string(dir)))
 	check("removal")
 	if len(h.tasks) != 0 {

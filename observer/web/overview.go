@@ -19,6 +19,7 @@ type overview struct {
 	taskdir.Locations
 
 	mu         sync.Mutex
+	lister     taskdir.Lister
 	updatedAt  time.Time // time of the last complete update
 	byDir      map[task.Dir]*cachedTask
 	sorted     []*cachedTask // broken tasks first
@@ -45,7 +46,7 @@ func (o *overview) list(limit time.Duration) (tasks []*cachedTask, current bool,
 
 func (o *overview) update(now time.Time, limit time.Duration) error {
 	expired := func() bool { return time.Since(now) >= limit }
-	dirs, err := o.Dirs()
+	dirs, err := o.lister.Dirs(o.Locations, now)
 	if err != nil {
 		return err
 	}
@@ -60,7 +61,7 @@ func (o *overview) update(now time.Time, limit time.Duration) error {
 	var due []*cachedTask
 	for _, dir := range dirs {
 		t := o.byDir[dir]
-		if t != nil && expired() {
+		if t != nil && (t.final || expired()) {
 			next[dir] = t
 		} else if t == nil || t.isStale() {
 			read(dir)

@@ -20,6 +20,7 @@ type cachedTask struct {
 	taskview.Status // Processes holds only the checks of running processes, each with its last result
 	dir             task.Dir
 	healthDue       int64 // boot time at which health changes without a new record; 0 if never
+	final           bool  // see taskdir.View.Final
 
 	// Guarded by overview.mu.
 	journal, entries fileVersion // versions of the journal and the task directory
@@ -48,6 +49,7 @@ func loadTask(dir task.Dir, now time.Time) *cachedTask {
 		return nil
 	}
 	t.healthDue = v.Health.NextChange(taskdir.Now().Boot)
+	t.final = v.Final()
 	t.Status = taskview.NewStatus(v, now)
 	t.Cgroups = nil
 	t.Checks = withLastResults(t.Checks)
