@@ -302,6 +302,17 @@ func TestLogsWithUnreadableTasks(t *testing.T) {
 	}
 }
 
+func TestLogsOfCollectedSandbox(t *testing.T) {
+	f := newLogFixture(t, 1)
+	id, dir := f.startTask(0, 1)
+	f.replace(id, 0)
+	f.check(os.RemoveAll(filepath.Dir(string(dir))))
+	_, warnings, err := f.logs(v1.LogQuery{Task: id}, nil)
+	if err != nil || !strings.Contains(warnings, "garbage collected") || strings.Contains(warnings, "not started") {
+		t.Errorf("got %q, %v; want a warning that the logs were collected", warnings, err)
+	}
+}
+
 // A follower gets the lines of an agent that returns, and of a task that it never saw running.
 func TestLogsFollow(t *testing.T) {
 	needs.Time(t)

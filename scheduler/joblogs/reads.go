@@ -167,7 +167,11 @@ func (s *Stream) failSource(src *source, r readResult) {
 	} else if !src.failing {
 		src.failing = true
 		s.abandonSeek(src)
-		s.warnTask(src, "cannot read the logs: "+r.chunk.Error)
+		message := "cannot read the logs: " + r.chunk.Error
+		if r.chunk.NotFound && r.request.Ended {
+			message = "the logs have been garbage collected: the task's sandbox is no longer in the agent's work directory (the observer's mesos-root)"
+		}
+		s.warnTask(src, message)
 	}
 	if r.request.Ended && !src.isDormant() {
 		s.removeSource(src)

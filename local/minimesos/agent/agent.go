@@ -31,7 +31,7 @@ type Agent struct {
 	ctx    context.Context // for the loop, and for goroutines that wait for containers
 
 	server *wire.Server
-	wg     sync.WaitGroup // the loop, and the goroutines that wait for containers
+	wg     sync.WaitGroup // the loop, collectSandboxes, and the goroutines that wait for containers
 }
 
 // Start starts an agent. If an earlier agent used the same directory, the new one replaces it:
@@ -59,6 +59,7 @@ func Start(c Config) (*Agent, error) {
 		return nil, err
 	}
 	a.wg.Go(a.run)
+	a.wg.Go(a.collectSandboxes)
 	return a, nil
 }
 

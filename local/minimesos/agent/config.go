@@ -52,6 +52,7 @@ type Config struct {
 	RetryMin              time.Duration // initial delay before an update is resent; default 10 s
 	RetryMax              time.Duration // the delay doubles with each retry, up to this maximum; default 10 min
 	Heartbeat             time.Duration // interval of heartbeats to executors; default 30 min
+	GCDelay               time.Duration // time from the exit of a container until its directory is removed; default 1 week
 
 	Log func(format string, args ...any) // may be nil
 }
@@ -69,6 +70,7 @@ func (c Config) withDefaults() (Config, error) {
 	c.RetryMin = cmp.Or(c.RetryMin, 10*time.Second)
 	c.RetryMax = max(c.RetryMin, cmp.Or(c.RetryMax, 10*time.Minute))
 	c.Heartbeat = cmp.Or(c.Heartbeat, 30*time.Minute)
+	c.GCDelay = cmp.Or(c.GCDelay, 7*24*time.Hour)
 	if c.Log == nil {
 		c.Log = func(string, ...any) {}
 	}
