@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/dewarhq/dewar/internal/filelock"
+	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -26,4 +28,20 @@ func ReadLockHolders(dir task.Dir) (h LockHolders, err error) {
 		err = fmt.Errorf("find the task's shim and supervisor: %w", err)
 	}
 	return h, err
+}
+
+// findContainerShim returns the PID of a Mesos container's shim, or 0 if it is dead. A free lock does
+// not prove that, because the lock file may have been deleted. All runs of a container have the same shim.
+func findContainerShim(dir task.Dir) int {
+	for _, id := range client.ListRuns(dir) {
+		status, err := client.ReadStatus(dir, id)
+		if err != nil {
+			continue
+		}
+		if shim, err := proc.ReadStat(status.Shim); err == nil && shim.Start == status.ShimStart && !shim.Exiting {
+			return shim.Pid
+		}
+		break
+	}
+	return 0
 }

@@ -200,6 +200,9 @@ func (r *taskReader) view(holders LockHolders, holdersErr error) *View {
 		v.TornBytes = r.tornBytes
 	}
 	r.classifyErrors(v)
+	if v.Container != nil && v.Unsupervised() && !v.Rebooted {
+		v.Shim = findContainerShim(r.dir)
+	}
 	if v.Container != nil && v.Unsupervised() && v.Launch != nil && v.Cgroups != nil {
 		v.Orphan, err = claim.OrphanIn(r.dir, v.Launch, v.Cgroups.Location)
 		v.addProblem(err)

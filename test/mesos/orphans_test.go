@@ -196,6 +196,11 @@ func TestCommandsStopOrphans(t *testing.T) {
 	if out, err := exec.Command("cp", "-a", string(healthy.dir), string(copied)).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
+	for _, lock := range []string{healthy.dir.Lock(), healthy.dir.ShimLock()} { // that does not make it an orphan
+		if err := os.Remove(lock); err != nil {
+			t.Fatal(err)
+		}
+	}
 	lostAfter := time.Now().Add(-20 * time.Millisecond) // file times are coarse
 	if err := os.Chtimes(stubborn.dir.Journal(), time.Time{}, lostAfter.Add(-time.Hour)); err != nil {
 		t.Fatal(err)
