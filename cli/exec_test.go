@@ -84,6 +84,28 @@ func TestExecCommandIsKilledWithTask(t *testing.T) {
 	p.waitForOutput("command killed because run 0 of simple exited")
 }
 
+// Without cgroups, the command survives a restart of the process, but neither it nor its jobs survive the task.
+func TestExecCommandIsKilledWithoutCgroups(t *testing.T) {
+	s := newShell(t)
+	s.startSleeper("--isolation=none")
+	p := s.start("exec", "t", "--", "bash", "--norc", "-mc", "trap '' TERM HUP; env -i sleep 1000 & echo pid:$!.; exec sleep 1000")
+	p.waitForOutput(".\r\n")
+	job := textBetween(p.output(), "pid:", ".")
+	if code := s.start("restart", "t", "simple").wait(); code != 0 {
+		t.Errorf("dewar restart: exit status %d", code)
+	}
+	if _, err := os.Readlink("/proc/" + job + "/cwd"); err != nil {
+		t.Errorf("the command did not survive the restart: %v", err)
+	}
+	if code := s.start("kill", "--now", "t").wait(); code != 0 {
+		t.Errorf("dewar kill: exit status %d", code)
+	}
+	if code := p.wait(); code != 128+9 {
+		t.Errorf("exit status %d, want %d: %q", code, 128+9, p.output())
+	}
+	waitForExit(t, job)
+}
+
 func waitForExit(t *testing.T, pid string) {
 	t.Helper()
 	n, err := strconv.Atoi(pid)

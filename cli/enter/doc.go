@@ -21,7 +21,8 @@
 // cgroup, and is killed with it when the run is cleaned up or the task terminates. A task is
 // therefore never reported as terminated while the command is alive. Its environment contains
 // the run's markers, so a supervisor that cleans up after a dead shim also finds it. It is
-// killed when this program dies. Without cgroups only the last two apply.
+// killed when this program dies. Without cgroups only the last two apply, and this program
+// kills the command's session when the shim exits.
 //
 // For an isolated task, "dewar-container enter" does all of this.
 //

@@ -45,6 +45,7 @@ type Place struct {
 	OOMScore   int
 	Rlimits    []Rlimit
 
+	shim    int           // pid of the shim of a task without cgroups; otherwise 0
 	secrets protocol.Spec // locates the run's secrets; empty if another user could have written it
 }
 
@@ -84,6 +85,9 @@ func Find(v *taskdir.View, process string) (Place, error) {
 		return Place{}, NotRunningError{fmt.Errorf("run %d of %s has exited", id.Run, task.Quote(id.Process))}
 	}
 	p.Main, p.Start = status.Pid, status.Start
+	if v.Cgroups == nil || !v.Cgroups.Used() {
+		p.shim = status.Shim
+	}
 	if p.Isolated {
 		return p, p.loadContainerSetup(v.Dir)
 	}

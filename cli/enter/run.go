@@ -1,6 +1,7 @@
 package enter
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/sandbox/container"
+	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/spawn"
 )
 
@@ -179,12 +181,15 @@ func withoutTerm(env []string) []string {
 
 // wait waits for the command to exit and forwards signals to it.
 func (c *command) wait(signals <-chan os.Signal) (int, error) {
-	done := make(chan struct{})
+	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
+	if leader, err := proc.ReadStat(c.cmd.Process.Pid); err == nil && c.place.shim != 0 {
+		wg.Go(func() { c.killWithTask(ctx, leader) })
+	}
 	wg.Go(func() {
 		for {
 			select {
-			case <-done:
+			case <-ctx.Done():
 				return
 			case s := <-signals:
 				_ = unix.Kill(-c.cmd.Process.Pid, s.(syscall.Signal)) // it may have just exited
@@ -196,7 +201,7 @@ func (c *command) wait(signals <-chan os.Signal) (int, error) {
 		restore = c.pty.relay(c.stdio)
 	}
 	err := c.cmd.Wait()
-	close(done)
+	cancel()
 	wg.Wait()
 	if restore != nil {
 		restore()
@@ -208,6 +213,17 @@ func (c *command) wait(signals <-chan os.Signal) (int, error) {
 		return 128 + int(status.Signal()), nil
 	}
 	return c.cmd.ProcessState.ExitCode(), nil
+}
+
+// killWithTask kills the command's session when the task's shim exits, unless ctx is done first.
+func (c *command) killWithTask(ctx context.Context, leader proc.Stat) {
+	if client.WaitForExit(ctx, c.place.shim) != nil {
+		return
+	}
+	const killTimeout = 10 * time.Second
+	killCtx, cancel := context.WithTimeout(context.Background(), killTimeout) // ctx ends with the leader
+	defer cancel()
+	_ = client.KillSession(killCtx, leader) // a task that waits for a survivor names it
 }
 
 // cgroupKillSkew bounds the time between the exits of two processes killed by the same cgroup

@@ -90,6 +90,12 @@ func KillCommandOrphans(ctx context.Context, dir task.Dir, mark string, uid, pid
 	return nil
 }
 
+// KillSession kills the session that a process leads, and returns when it is empty.
+func KillSession(ctx context.Context, leader proc.Stat) error {
+	k := orphanKiller{mains: []protocol.Status{{Pid: leader.Pid, Start: leader.Start}}}
+	return k.killAll(ctx)
+}
+
 // AnyUID is the uid to pass to KillCommandOrphans if the user is unknown.
 const AnyUID = -1
 
@@ -224,7 +230,7 @@ func (k *orphanKiller) find(ctx context.Context) ([]proc.Stat, error) {
 		if slices.ContainsFunc(k.skipped, func(x proc.Stat) bool { return x.Pid == s.Pid && x.Start == s.Start }) {
 			continue
 		}
-		if k.inSession(s) || k.isMarkedWithTimeout(ctx, s) {
+		if k.inSession(s) || (k.mark != "" && k.isMarkedWithTimeout(ctx, s)) {
 			victims = append(victims, s)
 		}
 	}
