@@ -74,6 +74,11 @@ func TestLeftoversAreAwaited(t *testing.T) {
 			cmd.Dir = "/"
 			cmd.Stdout = v.open(filepath.Join(v.path, "log"), os.O_WRONLY)
 		},
+		"reader of the task": func(v testVolume, old *fixture, cmd *exec.Cmd) {
+			cmd.Dir = old.dir.Sandbox()
+			cmd.Env = []string{"DEWAR_TASK_ID=" + old.id}
+			cmd.Stdin = v.open(filepath.Join(v.path, "log"), os.O_RDONLY)
+		},
 		"exec with a terminal": func(v testVolume, old *fixture, cmd *exec.Cmd) {
 			cmd.Dir = old.dir.Sandbox()
 			cmd.Env = []string{"DEWAR_TASK_ID=" + old.id}
@@ -89,7 +94,7 @@ func TestLeftoversAreAwaited(t *testing.T) {
 			old.request("/v1/kill", `{}`, http.StatusOK)
 			old.waitFinished()
 			next.start()
-			next.waitForReason(fmt.Sprintf("sleep (pid %d) of task %s, which has left", left.Process.Pid, old.id))
+			next.waitForReason(fmt.Sprintf("sleep (pid %d) after the end of task %s", left.Process.Pid, old.id))
 			v.checkLog("up")
 			old.kill(left.Process.Pid)
 			next.waitFinished()
@@ -145,6 +150,12 @@ func TestOutsidersDoNotDelayRestart(t *testing.T) {
 		cmd.Dir = "/"
 		cmd.Stdin = v.open(v.path, os.O_RDONLY)
 	})
+	for _, cwd := range []string{"/", v.path} { // like a log shipper and a backup
+		v.startOutsider(func(cmd *exec.Cmd) {
+			cmd.Dir = cwd
+			cmd.Stdin = v.open(filepath.Join(v.path, "log"), os.O_RDONLY)
+		})
+	}
 	if os.Geteuid() == 0 {
 		v.startOutsider(func(cmd *exec.Cmd) {
 			cmd.Dir = "/"
@@ -156,7 +167,7 @@ func TestOutsidersDoNotDelayRestart(t *testing.T) {
 	old.request("/v1/kill", `{}`, http.StatusOK)
 	old.waitFinished()
 	next.start()
-	next.waitForReason(fmt.Sprintf("by sleep (pid %d) of task", left.Process.Pid))
+	next.waitForReason(fmt.Sprintf("by sleep (pid %d) after", left.Process.Pid))
 	old.kill(left.Process.Pid)
 	next.waitFinished()
 	v.checkLog("up next")

@@ -81,7 +81,7 @@ func (c *Conflict) String() string {
 	case c.supervised || c.Holder.Cgroups != nil:
 		return "in use by " + user + ", which is being stopped"
 	case c.Holder.Ended:
-		return "in use by " + user + ", which has left processes behind and has no cgroup; stop them on the host"
+		return "in use by " + describeProcesses(c.pids) + " after the end of task " + c.Holder.ID + ", which had no cgroup; stop the processes on the host"
 	}
 	return "in use by " + user + ", which has no supervisor and no cgroup; stop the processes on the host"
 }

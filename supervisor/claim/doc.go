@@ -15,7 +15,7 @@
 //
 //	the holder                               what the next task does
 //	has finished, or is of an earlier boot   takes the claim
-//	has finished, but has left processes     waits for them, and signals nothing
+//	has finished, but a writer may remain    waits for it, and signals nothing
 //	has a shim or a supervisor               asks it to stop, and waits
 //	has neither, but has cgroups             signals them, and kills them after stop_timeout
 //	has neither, and has no cgroups          waits for its processes, and signals nothing

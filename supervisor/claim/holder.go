@@ -64,7 +64,7 @@ func (h *Holder) replaced() bool {
 }
 
 // processes returns the holder's processes. Without cgroups, these are the processes with its
-// sessions or its environment, and those that have files open in volume, if that is
+// sessions or its environment, and those that may write to volume, if that is
 // not empty: a daemon may have left the former and overwritten the latter.
 func (h *Holder) processes(ctx context.Context, volume string) ([]int, error) {
 	if h.Cgroups != nil {
@@ -86,5 +86,5 @@ func (h *Holder) processes(ctx context.Context, volume string) ([]int, error) {
 	if err != nil || len(pids) > 0 || volume == "" {
 		return pids, err
 	}
-	return findUsers(volume, func(int) bool { return true })
+	return findWriters(volume, func(int) bool { return true })
 }

@@ -15,25 +15,19 @@ import (
 	"github.com/dewarhq/dewar/shim/client"
 )
 
-// leftovers returns what a holder without cgroups has left running, although its runs have been killed:
-//
-//   - processes with its environment, which includes the commands of "dewar exec";
-//   - processes in the volume that it may have started: they belong to one of its users, are not older
-//     than the task, and have no terminal, or one that "dewar exec" has provided.
-//
-// Other processes in the volume, such as an administrator's shell or another user's backup, must not
-// keep the next task from starting.
+// leftovers returns the processes that hold a volume after a holder without cgroups has ended: those
+// with its environment, whatever they have open, and possible writers that it may have started.
 func (h *Holder) leftovers(ctx context.Context, volume string) ([]int, error) {
 	pids, err := client.FindOrphans(ctx, h.Dir, h.ID, nil)
 	if err != nil {
 		return nil, err
 	}
 	for range 2 { // a scan misses a daemon that forks and exits meanwhile
-		users, err := findUsers(volume, h.mayHaveStarted)
+		writers, err := findWriters(volume, h.mayHaveStarted)
 		if err != nil {
 			return nil, err
 		}
-		pids = append(pids, users...)
+		pids = append(pids, writers...)
 	}
 	helpers, err := proc.Descendants([]int{os.Getpid()}, 0) // such as the command of a notification
 	pids = slices.DeleteFunc(pids, func(pid int) bool {
@@ -44,6 +38,7 @@ func (h *Holder) leftovers(ctx context.Context, volume string) ([]int, error) {
 }
 
 // mayHaveStarted reports whether a process may be a descendant of the holder or of a command in it.
+// An administrator's shell is not.
 func (h *Holder) mayHaveStarted(pid int) bool {
 	s, err := proc.ReadStat(pid)
 	if err != nil || s.Start < cmp.Or(h.FirstShimStart, h.ShimStart) || (s.HasTerminal && !isExecSession(s.Sid)) {
@@ -69,9 +64,8 @@ func readName(pid int) string {
 	return strings.TrimSpace(string(name[:n]))
 }
 
-// findUsers returns the selected processes that have their working directory or an open file in a volume.
-// Open directories do not count, because the observer has them while it measures the volume.
-func findUsers(volume string, selects func(pid int) bool) (pids []int, err error) {
+// findWriters returns the selected processes that may write to a volume.
+func findWriters(volume string, selects func(pid int) bool) (pids []int, err error) {
 	dir, err := filepath.EvalSymlinks(volume)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -79,27 +73,47 @@ func findUsers(volume string, selects func(pid int) bool) (pids []int, err error
 	if err != nil {
 		return nil, err
 	}
-	isInDir := func(link string) bool {
-		target, _ := os.Readlink(link) // fails if the process has exited or belongs to another user
-		return target == dir || strings.HasPrefix(target, dir+"/")
-	}
-	isFileInDir := func(link string) bool {
-		if !isInDir(link) {
-			return false
-		}
-		info, err := os.Stat(link)
-		return err == nil && !info.IsDir()
-	}
 	entries, err := os.ReadDir("/proc")
 	for _, e := range entries {
-		pid, err := strconv.Atoi(e.Name())
-		if err != nil || !selects(pid) {
-			continue
-		}
-		files, _ := filepath.Glob("/proc/" + e.Name() + "/fd/*") // the pattern is valid
-		if isInDir("/proc/"+e.Name()+"/cwd") || slices.ContainsFunc(files, isFileInDir) {
+		if pid, err := strconv.Atoi(e.Name()); err == nil && selects(pid) && mayWrite(pid, dir) {
 			pids = append(pids, pid)
 		}
 	}
 	return pids, err
+}
+
+// mayWrite reports whether a process has a writable descriptor or shared mapping in dir. It
+// also counts if it works in dir without reading a file there, as Redis does between two snapshots.
+func mayWrite(pid int, dir string) bool {
+	isInDir := func(link string) bool {
+		target, _ := os.Readlink(link) // fails if the process has exited or belongs to another user
+		return target == dir || strings.HasPrefix(target, dir+"/")
+	}
+	procDir := "/proc/" + strconv.Itoa(pid)
+	reads := false
+	links, _ := filepath.Glob(procDir + "/fd/*") // the pattern is valid
+	for _, link := range links {
+		if !isInDir(link) {
+			continue
+		}
+		if info, err := os.Lstat(link); err == nil && info.Mode()&0o200 != 0 { // the link has the descriptor's access mode
+			return true
+		}
+		if info, err := os.Stat(link); err == nil && !info.IsDir() {
+			reads = true
+		}
+	}
+	return (!reads && isInDir(procDir+"/cwd")) || hasWritableMapping(procDir, dir)
+}
+
+// hasWritableMapping reports whether a process has a shared, writable mapping of a file in dir.
+func hasWritableMapping(procDir, dir string) bool {
+	maps, _ := os.ReadFile(procDir + "/maps") // empty if the process has exited or belongs to another user
+	for line := range strings.Lines(string(maps)) {
+		_, mode, _ := strings.Cut(line, " ") // starts with, for example, rw-s
+		if strings.Contains(line, " "+dir+"/") && mode[1] == 'w' && mode[3] == 's' {
+			return true
+		}
+	}
+	return false
 }
