@@ -82,6 +82,7 @@ func (o *runOptions) run(ctx context.Context) error {
 	}
 	d := &deployment{runOptions: o, steps: []*step{}}
 	err := d.explainStop(ctx, schedutil.WithExitCode(d.run(ctx)))
+	d.printHostless()
 	if !o.JSON {
 		if err != nil {
 			d.printStates()

@@ -18,7 +18,8 @@ type deployment struct {
 	client *client.Client
 	steps  []*step // in the order of the file
 
-	fileKeys []string // see schedutil.Selection
+	fileKeys   []string // see schedutil.Selection
+	isLastWait bool     // no job is left to deploy
 }
 
 // stage holds the jobs between two batch jobs, and the batch job that follows them.
@@ -95,6 +96,7 @@ func (d *deployment) run(ctx context.Context) error {
 		// Readiness is awaited only here, so that a broken service cannot block the update that
 		// repairs its dependency. Services of earlier stages must still be ready.
 		services = append(services, stage.awaited()...)
+		d.isLastWait = stage.batch == nil
 		if err := d.waitUntilReady(ctx, services); err != nil {
 			return err
 		}

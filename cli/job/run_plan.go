@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/dewarhq/dewar/cli/schedutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
@@ -51,14 +52,17 @@ type step struct {
 	State  string   `json:"state"`
 	Diff   *v1.Diff `json:"diff,omitempty"` // only with --dry-run
 
+	Hostless []int `json:"hostless,omitempty"` // see findHostless
+
 	spec          *task.Job
 	explicitWatch bool // the file specifies update_config.watch
 
-	observation               // the latest plan is based on it
-	checked      *observation // the first plan was based on it
-	revision     int          // known to have the file's configuration; 0 if none is
-	confirmed    string       // the last version of the job that a wait has accepted
-	startAwaited bool         // an update of a later service has waited for this one
+	observation                // the latest plan is based on it
+	checked      *observation  // the first plan was based on it
+	revision     int           // known to have the file's configuration; 0 if none is
+	confirmed    string        // the last version of the job that a wait has accepted
+	startAwaited bool          // the command has waited for this service
+	deferredWait time.Duration // how much longer an update would have waited for its hostless instances
 	warned       []string
 }
 

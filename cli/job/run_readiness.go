@@ -21,8 +21,10 @@ const (
 
 // readiness decides from successive statuses whether a service works. It performs no I/O.
 type readiness struct {
-	spec    *task.Job
-	watched map[int]bool // the revisions whose tasks must stay ready for watch
+	spec      *task.Job
+	watched   map[int]bool  // the revisions whose tasks must stay ready for watch
+	ignored   []int         // instances that are not ready, and are not awaited
+	extension time.Duration // of start_timeout
 
 	start     time.Time // when start_timeout began; it starts over while the service cannot make an attempt
 	instances map[int]*attempts
@@ -79,7 +81,7 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 	config := updateConfig(r.spec)
 	if r.instances == nil {
 		r.instances = map[int]*attempts{}
-		r.start = now
+		r.start = now.Add(r.extension)
 	}
 	if status.Stale != nil {
 		r.postpone(now)
@@ -109,6 +111,8 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 			v.failure = fmt.Sprintf("instance %s/%d is in a crash loop%s; the scheduler keeps retrying", status.Key, n, describeLastFailure(i))
 		case jobs.CrashLooping(i):
 			v.notice = cmp.Or(v.notice, r.awaitAttempt(i, a, now))
+		case slices.Contains(r.ignored, n):
+			v.Wanted--
 		case i.Task.Status == v1.TaskKilling && statusAge(status, i.Task, now) < maxStopTime: // its successor cannot start yet
 			r.postpone(now)
 		case i.Task.Status == v1.TaskPending && i.Older == nil && r.spec.Everywhere && statusAge(status, i.Task, now) < surplusLifetime:
@@ -225,18 +229,17 @@ func describeLastFailure(i *v1.Instance) string {
 	return ": " + text.Printable(i.Health.LastFailure.String())
 }
 
-// isStarting reports whether a service has no crash loop, and an instance that may still become ready
-// within start_timeout.
-func isStarting(status *v1.JobStatus, startTimeout time.Duration, now time.Time) bool {
-	starting := false
+// remainingStartTime returns how much of start_timeout is left for the instances that are neither ready
+// nor ignored. It returns 0 if the service has a crash loop.
+func remainingStartTime(status *v1.JobStatus, ignored []int, startTimeout time.Duration, now time.Time) (remaining time.Duration) {
 	for _, i := range status.Each {
 		switch {
-		case i.Wanted != v1.InstanceRunning || i.Task == nil:
+		case i.Wanted != v1.InstanceRunning || i.Task == nil || slices.Contains(ignored, i.Instance):
 		case jobs.CrashLooping(&i):
-			return false
+			return 0
 		case !jobs.Ready(i.Task) && !jobs.Ready(i.Older):
-			starting = starting || statusAge(status, i.Task, now) < startTimeout
+			remaining = max(remaining, startTimeout-statusAge(status, i.Task, now))
 		}
 	}
-	return starting
+	return remaining
 }

@@ -111,7 +111,7 @@ func (d *deployment) waitForUpdate(ctx context.Context, s *step) error {
 func (d *deployment) waitWhileStarting(ctx context.Context, steps []*step) error {
 	start := time.Now()
 	for _, s := range steps {
-		if s.Kind != kindService || s.State == stateReady || s.startAwaited {
+		if s.Kind != kindService || s.startAwaited {
 			continue
 		}
 		s.startAwaited = true
@@ -119,7 +119,13 @@ func (d *deployment) waitWhileStarting(ctx context.Context, steps []*step) error
 		display := schedutil.NewProgressDisplay(d.IO, 1, d.JSON)
 		var delay schedutil.DelayNote
 		err := d.watch(ctx, schedutil.NewWatcher(d.client, 1), s, func(status *v1.JobStatus) (bool, time.Duration, error) {
-			if time.Since(start) >= timeout || !isStarting(status, timeout, time.Now()) {
+			now := time.Now()
+			if now.Sub(start) >= timeout {
+				return true, 0, nil
+			}
+			s.Hostless = s.findHostless(status, now)
+			if remainingStartTime(status, s.Hostless, timeout, now) == 0 {
+				s.deferredWait = remainingStartTime(status, nil, timeout, now)
 				return true, 0, nil
 			}
 			display.Update(0, s.Job, delay.AddTo(ctx, d.client, status, jobs.ComputeProgress(status, jobs.Serving, nil)))
@@ -186,9 +192,11 @@ func (s *step) isStillReady(j v1.Job) bool {
 	return j.Health.Ready == j.Instances && j.Health.CrashLooping == 0
 }
 
-// waitForService waits until a service has proved that it works.
+// waitForService waits until a service has proved that it works. Hostless instances are left to the
+// last wait.
 func (d *deployment) waitForService(ctx context.Context, w *schedutil.Watcher, s *step, show func(jobs.Progress)) error {
-	r := readiness{spec: s.spec}
+	s.startAwaited = true
+	r := readiness{spec: s.spec, extension: s.deferredWait}
 	var v verdict
 	var delay schedutil.DelayNote
 	var watchedAsOf, notice string
@@ -201,6 +209,11 @@ func (d *deployment) waitForService(ctx context.Context, w *schedutil.Watcher, s
 			watchedAsOf = version(status)
 			r.watched, err = d.readRevisionsToWatch(ctx, s, status)
 			return false, schedutil.RecheckNow, err // an outage may have outdated the status
+		}
+		s.Hostless = s.findHostless(status, time.Now())
+		r.ignored = nil
+		if !d.isLastWait || d.coversAllHosts(ctx, s) {
+			r.ignored = s.Hostless
 		}
 		v = r.judge(status, time.Now())
 		notice = cmp.Or(notice, v.notice)
@@ -223,6 +236,8 @@ func (d *deployment) waitForService(ctx context.Context, w *schedutil.Watcher, s
 		s.State = stateFailed
 		const format = `job %s is not ready within %s (start_timeout): %d of %s ready with this version; see "dewar job why %[1]s"`
 		return withCause(ctx, d.client, schedutil.FailureErrorf(format, s.Job, timeout, v.Reached, text.Count(v.Wanted, "instance")), v.Blocking)
+	case len(s.Hostless) > 0 && !d.isLastWait:
+		return d.conclude(ctx, s, stateStarted, v.Progress, err)
 	}
 	return d.conclude(ctx, s, stateReady, v.Progress, err)
 }
