@@ -64,9 +64,9 @@ func newWhyCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *
 with the process, its exit status and its last line of output. For a pending instance,
 it shows why no agent can run the instance, based on the last ten minutes of offers.
 
-With KEY, observers add what "dewar why" finds on the host. Named instances are explained
-even if ready. Without KEY, the command explains the problems of all jobs, except stopped
-or successful instances.`,
+With KEY, observers add what "dewar why" finds on the hosts of up to ten instances, also
+of ready ones. Name an instance to see its full report. Without KEY, the command asks no
+hosts, and explains the problems of all jobs, except stopped or successful instances.`,
 	}, streams, newClient, runWhy)
 }
 

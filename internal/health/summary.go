@@ -76,8 +76,7 @@ type Failure struct {
 	// "exited with status 1".
 	Exit string `json:"exit"`
 
-	// Output is the last line of stderr, or of stdout if stderr is empty. It is untrusted
-	// text.
+	// Output is the last line of stderr or stdout, or both with labels. It is untrusted text.
 	Output string `json:"output,omitempty"`
 }
 

@@ -103,6 +103,13 @@ func convertSnapshot(s usage.Snapshot) (u v1.TaskUsage) {
 	case len(s.Rows) == 0:
 		return v1.TaskUsage{Error: "the task is not running"}
 	}
+	for i := range s.State.Processes {
+		for _, run := range s.State.Processes[i].History {
+			if kill := run.OOMKilled; kill != nil && time.Unix(0, kill.At.Wall).After(u.OOMKilledAt) {
+				u.OOMKilledAt = time.Unix(0, kill.At.Wall).UTC()
+			}
+		}
+	}
 	stats := s.Rows[0].Stats
 	if stats.CPU >= 0 {
 		u.Used.CPU = new(stats.CPU / 100)

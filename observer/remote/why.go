@@ -29,10 +29,21 @@ func (c *Client) ExplainTask(ctx context.Context, host string, container taskdir
 	return response.Explanation, response.Operational, err
 }
 
-// ExplainTask explains a task.
-func (l Local) ExplainTask(_ context.Context, host string, container taskdir.Container) (explanation string, operational bool, err error) {
-	response, err := explainTask(l.workDir(host), container)
-	return response.Explanation, response.Operational, err
+// ExplainTask explains a task. It returns as soon as ctx is done, although reading files cannot be canceled.
+func (l Local) ExplainTask(ctx context.Context, host string, container taskdir.Container) (explanation string, operational bool, err error) {
+	var response whyResponse
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		response, err = explainTask(l.workDir(host), container)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return response.Explanation, response.Operational, err
+	case <-ctx.Done():
+		return "", false, context.Cause(ctx)
+	}
 }
 
 func whyHandler(workDir string) http.Handler {
@@ -58,7 +69,7 @@ func explainTask(workDir string, c taskdir.Container) (whyResponse, error) {
 	if err != nil {
 		return whyResponse{}, err
 	}
-	e := why.Explain(v, "", true)
+	e := why.ExplainForCluster(v)
 	return whyResponse{Explanation: e.String(), Operational: e.Operational}, nil
 }
 

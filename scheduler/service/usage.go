@@ -165,6 +165,7 @@ func (s *Service) measureTasks(ctx context.Context, host string, h *hostTasks) e
 	for i, m := range measured {
 		u := &h.usage[i]
 		u.Used, u.Error = m.Used, task.TruncateMessage(m.Error)
+		u.OOMKilledAt = m.OOMKilledAt
 		// The host's limits differ from the job's after "dewar resize".
 		u.Limits.RAM, u.Limits.Disk = cmp.Or(m.Limits.RAM, u.Limits.RAM), cmp.Or(m.Limits.Disk, u.Limits.Disk)
 	}

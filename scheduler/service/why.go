@@ -280,7 +280,7 @@ func listHistory(st *store.Store, inst *core.Instance, t *core.Task, limit int) 
 
 // explainStatus explains the status of an instance's newest task.
 func explainStatus(j *core.Job, inst *core.Instance, t *core.Task, now time.Time) v1.Cause {
-	status := fmt.Sprintf("%s%s%s", t.Status, hostSuffix(t), statusDetail(t))
+	status := StatusHeading(t.Status, t.Host) + statusDetail(t)
 	restart := core.Advise("job restart", t.Slot())
 	code := v1.CauseStopping
 	switch {
@@ -314,6 +314,14 @@ func explainStatus(j *core.Job, inst *core.Instance, t *core.Task, now time.Time
 		code = v1.CauseNotReady
 	}
 	return v1.Cause{Code: code, Message: status}
+}
+
+// StatusHeading returns how the cause that explains a status begins. host may be empty.
+func StatusHeading(status core.Status, host string) string {
+	if host == "" {
+		return string(status)
+	}
+	return string(status) + " on " + host
 }
 
 // agentName returns the host name of an agent, or its ID if the name is unknown.

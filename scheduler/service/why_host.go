@@ -20,7 +20,7 @@ const (
 // TaskExplainer explains tasks on their hosts.
 type TaskExplainer interface {
 	// ExplainTask returns the output of "dewar why", or "" if the host knows nothing about the
-	// task yet. operational is false if something keeps its processes from running.
+	// task yet. operational is false if the host finds a problem.
 	ExplainTask(ctx context.Context, host string, container taskdir.Container) (explanation string, operational bool, err error)
 }
 
@@ -29,15 +29,19 @@ type inspection struct {
 	v1.Inspection
 	container   taskdir.Container
 	listed      bool // the scheduler explains its instance too
+	asked       bool
 	operational bool
 }
 
 // Inspect is like Why, but adds what the hosts know, which status updates cannot carry without
-// polling. An instance that Why omits is reported only if its host finds a problem. Nothing is stored.
+// polling. For a whole job, it also adds notes on recent failures and placement. Nothing is stored.
 func (s *Service) Inspect(ctx context.Context, p Principal, key core.Key, selected int) (v1.Why, error) {
 	why, err := s.Why(ctx, p, key, selected)
 	if err != nil {
 		return v1.Why{}, err
+	}
+	if selected == AllInstances {
+		why.Details = append(why.Details, s.listNotes(ctx, p, key)...)
 	}
 	var inspections []*inspection
 	s.store.View(func(state *core.State) { inspections = selectInspections(state, &why) })
@@ -48,15 +52,23 @@ func (s *Service) Inspect(ctx context.Context, p Principal, key core.Key, select
 	failed := queryHosts(ctx, s.usageSlots, byTask, func(ctx context.Context, _ string, i *inspection) error {
 		return s.inspectTask(ctx, p, i)
 	})
+	asked := map[string]bool{}
 	for _, i := range inspections {
-		switch err := failed[i.Task]; {
-		case err != nil && i.listed:
-			i.Error = task.TruncateMessage(err.Error())
-		case i.Explanation == "", i.operational && !i.listed:
-			continue
+		if i.asked {
+			asked[i.Host] = true
 		}
-		why.Inspections = append(why.Inspections, i.Inspection)
+		if err := failed[i.Task]; err != nil {
+			i.Error = task.TruncateMessage(err.Error())
+		}
+		switch {
+		case i.Explanation == "" && i.Error == "":
+		case i.listed, i.Error == "" && !i.operational:
+			why.Inspections = append(why.Inspections, i.Inspection)
+		default:
+			why.OtherInspections = append(why.OtherInspections, i.Inspection)
+		}
 	}
+	why.HostsAsked = len(asked)
 	return why, nil
 }
 
@@ -101,6 +113,7 @@ func (s *Service) inspectTask(ctx context.Context, p Principal, i *inspection) e
 	if s.config.Explainer == nil {
 		return errors.New("access to observers is not configured")
 	}
+	i.asked = true
 	explanation, operational, err := s.config.Explainer.ExplainTask(ctx, i.Host, i.container)
 	if err != nil {
 		return err

@@ -37,12 +37,13 @@ func TestInspect(t *testing.T) {
 		requests  int32
 		suffix    string
 	}{
-		"job":         {deployer, AllInstances, maxInspections, "    fix: continue it\n" + `for more reports from hosts, run "dewar job why www/prod/web/3"`},
-		"healthy":     {deployer, 0, 1, "reports for instance 0:\n  1 running"},
-		"unreachable": {deployer, 1, 1, `" on host1 (connection refused)`},
-		"pending":     {deployer, running, 0, "enough capacity"},
-		"read role":   {Principal{Role: Read}, 2, 0, denied},
-		"limited":     {Principal{Role: Deploy, JobRoles: []string{"www"}}, 2, 0, denied},
+		"job":            {deployer, AllInstances, maxInspections, `" on host1 (connection refused)`},
+		"read role, job": {Principal{Role: Read}, AllInstances, 0, strings.Replace(denied, "host2", "host0", 1)},
+		"healthy":        {deployer, 0, 1, "reports for instance 0:\n  1 running"},
+		"unreachable":    {deployer, 1, 1, `" on host1 (connection refused)`},
+		"pending":        {deployer, running, 0, "enough capacity"},
+		"read role":      {Principal{Role: Read}, 2, 0, denied},
+		"limited":        {Principal{Role: Deploy, JobRoles: []string{"www"}}, 2, 0, denied},
 	} {
 		hosts := &fakeHosts{}
 		s.config.Explainer = hosts
@@ -52,6 +53,10 @@ func TestInspect(t *testing.T) {
 		}
 		if got := jobs.Why(&why); !strings.HasSuffix(got, c.suffix+"\n") || strings.Contains(got, "\x1b") {
 			t.Errorf("%s: got %q, want printable text that ends with %q", name, got, c.suffix)
+		}
+		const reports = "    fix: continue it\n" + `for more reports from hosts, run "dewar job why www/prod/web/3"` + "\nasked 10 hosts about 10 of 13 instances\n"
+		if got := jobs.Why(&why); strings.Contains(got, reports) != (name == "job") {
+			t.Errorf("%s: got %q", name, got)
 		}
 		if got := hosts.requests.Load(); got != c.requests {
 			t.Errorf("%s: got %d requests to observers, want %d", name, got, c.requests)

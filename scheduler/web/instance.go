@@ -16,6 +16,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/format"
+	"github.com/dewarhq/dewar/view/jobs"
 )
 
 const taskExpiredMessage = "This task has expired. Except for the last of each instance, terminated tasks are retained for between one hour and two days."
@@ -26,7 +27,7 @@ type instancePage struct {
 	Severity service.Severity
 	Canary   bool
 	Buttons  []web.Link
-	Why      []explanation
+	Why      []jobs.Explanation
 	Timeline web.Timeline
 	Tasks    web.Table
 

@@ -24,7 +24,7 @@ type jobPage struct {
 	Facts      [][]string
 	Definition definition
 	Buttons    []web.Link
-	Why        []explanation
+	Why        []jobs.Explanation
 	Update     *updateView
 	Schedule   *schedule
 	Instances  web.Table

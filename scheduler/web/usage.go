@@ -196,6 +196,9 @@ func (req *pageRequest) usageFacts(t *core.Task) (facts [][]string, notes []stri
 	for i, cell := range jobs.UsageCells(&m.TaskUsage) {
 		facts = append(facts, []string{[]string{"CPU", "Memory", "Disk"}[i], cell})
 	}
+	if !m.OOMKilledAt.IsZero() {
+		facts = append(facts, []string{"Last OOM kill", formatTime(m.OOMKilledAt) + ": a child process ran out of memory"})
+	}
 	if m.Restarts != nil {
 		facts = append(facts, []string{"Restarts", fmt.Sprint(*m.Restarts)})
 	}

@@ -11,13 +11,6 @@ import (
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
-// explanation describes why some instances are not ready.
-type explanation struct {
-	Cause   string
-	Subject string // the instances that it is about; empty on the page of an instance
-	Lines   []string
-}
-
 // why explains the state of an instance, or of all instances. The result is empty if the
 // instance is gone, or if another node is the leader, which the page header reports.
 func (req *pageRequest) why(key core.Key, instance int) v1.Why {
@@ -34,7 +27,7 @@ func (req *pageRequest) why(key core.Key, instance int) v1.Why {
 
 // explainJob returns the output of "dewar job why" for one instance, or for all instances that
 // need attention. It omits what that says about the given tasks, which the page lists in tables.
-func (req *pageRequest) explainJob(key core.Key, instance int, tasks []*core.Task) (explanations []explanation) {
+func (req *pageRequest) explainJob(key core.Key, instance int, tasks []*core.Task) []jobs.Explanation {
 	why := req.why(key, instance)
 	why.Instances = slices.DeleteFunc(why.Instances, func(i v1.WhyInstance) bool {
 		status := core.Status(i.Status)
@@ -52,22 +45,18 @@ func (req *pageRequest) explainJob(key core.Key, instance int, tasks []*core.Tas
 	omitListedFacts(why.Instances, tasks)
 	budgetLines := extractBudgetCauses(&why, instance)
 	why.Health = nil // the page has its own tally
-	for line := range strings.Lines(jobs.Why(&why)) {
-		text := sanitize(withoutEnums(strings.TrimRight(strings.TrimPrefix(line, "  "), "\n")))
-		if strings.HasPrefix(line, " ") {
-			last := &explanations[len(explanations)-1]
-			last.Lines = append(last.Lines, text)
-			continue
+	explanations := jobs.Explain(&why)
+	for i := range explanations {
+		e := &explanations[i]
+		if instance != service.AllInstances {
+			e.Subject = ""
 		}
-		subject, cause, found := strings.Cut(text, ": ")
-		if !found {
-			subject, cause = "", text
-		} else if instance != service.AllInstances {
-			subject = ""
+		e.Cause = sanitize(withoutEnums(e.Cause))
+		for n, line := range e.Lines {
+			e.Lines[n] = sanitize(withoutEnums(line))
 		}
-		explanations = append(explanations, explanation{Cause: cause, Subject: subject})
 	}
-	if len(budgetLines) > 0 { // jobs.Why starts with the budget
+	if len(budgetLines) > 0 { // jobs.Explain starts with the budget
 		explanations[0].Lines = append(budgetLines, explanations[0].Lines...)
 	}
 	return explanations
@@ -108,23 +97,20 @@ func extractBudgetCauses(why *v1.Why, selected int) (lines []string) {
 // omitListedFacts removes from the causes what the page's tables of tasks show: earlier tasks,
 // and the status and host of the current one. Instances with the same cause then form one group.
 func omitListedFacts(instances []v1.WhyInstance, tasks []*core.Task) {
-	terminated := map[string]bool{}
 	hosts := map[int]string{} // by instance
 	for _, t := range tasks {
-		if !t.Status.Active() {
-			terminated[t.ID] = true
-		} else if t.Host != "" {
-			hosts[t.Instance] = " on " + t.Host
+		if t.Status.Active() && t.Host != "" {
+			hosts[t.Instance] = t.Host
 		}
 	}
 	for i := range instances {
 		instance := &instances[i]
-		var causes []string
-		for n, cause := range instance.Causes {
-			if n == 0 || !slices.ContainsFunc(strings.Fields(cause), func(word string) bool { return terminated[word] }) {
-				causes = append(causes, strings.TrimPrefix(cause, instance.Status+hosts[instance.Instance]+": "))
+		heading := service.StatusHeading(core.Status(instance.Status), hosts[instance.Instance])
+		instance.Causes = nil
+		for _, cause := range instance.Details {
+			if cause.Code != v1.CausePreviousTask {
+				instance.Causes = append(instance.Causes, strings.TrimPrefix(cause.Message, heading+": "))
 			}
 		}
-		instance.Causes = causes
 	}
 }

@@ -220,14 +220,26 @@ func (c cliUser) compareExplanations(reported, inspected []stagedFailure, fs unk
 			}
 			return c.output(args...)
 		}
+		target := keyOf(i) + "/0"
+		if i >= len(reported) {
+			target = keyOf(i) // the instance may be ready, and then only its host knows
+		}
 		c.waitForMatch(f.cause, func() string {
-			output := explain("job", "why", keyOf(i)+"/0")
+			output := explain("job", "why", target)
 			if i < len(reported) { // these must not depend on an observer
 				output, _, _ = strings.Cut(output, `"dewar why"`)
 			}
 			return output
 		})
 		c.waitForMatch(f.cause, func() string { return explain("why", taskIDs[i]) })
+		switch f.name {
+		case "child-memory":
+			c.waitForMatch("Last OOM kill", func() string { return fetch(nil, c.url+"/jobs/"+keyOf(i)+"/0") })
+		case "exit":
+			_, command, _ := strings.Cut(explain("job", "why", target), " dewar job logs ")
+			command, _, _ = strings.Cut(command, "\n")
+			c.waitForOutput("db is locked", strings.Fields("job logs "+command)...)
+		}
 	}
 }
 

@@ -70,18 +70,15 @@ func restartNotes(b *v1.RestartBudget, now time.Time) map[string]string {
 	return notes
 }
 
-// writeBudgetCause writes the lines of Why about a restart budget that is in use.
-func writeBudgetCause(out *strings.Builder, w *v1.Why, now time.Time) {
+// describeBudget returns the lines of Why about a restart budget that is in use.
+func describeBudget(w *v1.Why, now time.Time) (lines []string) {
 	b := w.RestartBudget
-	if !BudgetInUse(b) {
-		return
-	}
-	fmt.Fprintf(out, "job %s: ", w.Job)
 	if b.SharedCause != "" {
-		fmt.Fprintf(out, "%s\n  ", text.Printable(b.SharedCause))
+		lines = append(lines, b.SharedCause)
 	}
-	fmt.Fprintf(out, "restart budget: %s\n", BudgetUse(b, now))
+	lines = append(lines, "restart budget: "+BudgetUse(b, now))
 	if len(b.Waiting) > 0 {
-		fmt.Fprintf(out, "  to restart without waiting, run \"dewar job restart %s/%d\"\n", w.Job, b.Waiting[0].Instance)
+		lines = append(lines, fmt.Sprintf(`to restart without waiting, run "dewar job restart %s/%d"`, w.Job, b.Waiting[0].Instance))
 	}
+	return lines
 }

@@ -19,85 +19,83 @@ const maxWhyCauses = 5
 // failure. The middle of a long message may have been cut, at any point of the path.
 var sandboxPath = regexp.MustCompile(`/[^\s"']*/slaves/[^\s"'…]*(…([^\s"']*/sandbox\b)?|/runs/[^\s"'/]+(/sandbox\b)?)`)
 
+// Explanation is one paragraph of Why. Its texts may contain control characters.
+type Explanation struct {
+	Subject string // such as "job KEY" or "instances KEY/0-2"; may be empty
+	Cause   string
+	Lines   []string
+}
+
 // Why explains why instances are not ready. Instances with the same causes are explained together,
-// and each explanation starts with the most immediate cause.
-// Settings that are not applied and the findings of hosts come last.
+// and each explanation starts with the most immediate cause. Notes about the job and the findings
+// of hosts come last.
 func Why(w *v1.Why) string {
-	explanation := explainReadiness(w)
-	for _, cause := range w.Details {
-		if cause.Code == v1.CauseNotApplied {
-			explanation += fmt.Sprintf("job %s: %s\n", w.Job, text.Printable(cause.Message))
+	var b strings.Builder
+	for _, e := range Explain(w) {
+		if e.Subject != "" {
+			b.WriteString(e.Subject + ": ")
+		}
+		b.WriteString(text.Printable(e.Cause) + "\n")
+		for _, line := range e.Lines {
+			b.WriteString("  " + text.Printable(line) + "\n")
 		}
 	}
-	return explanation + formatInspections(w)
+	return b.String() + formatInspections(w)
 }
 
-// formatInspections shows the first explanation by a host, because the others often repeat it. If
-// a host could not be inspected, it names the command to run there.
-func formatInspections(w *v1.Why) string {
-	var b strings.Builder
-	var others []int
-	for _, i := range w.Inspections {
-		switch {
-		case i.Error != "":
-		case b.Len() > 0:
-			others = append(others, i.Instance)
-		default:
-			fmt.Fprintf(&b, "on %s, \"dewar why\" reports for instance %d:\n", text.Printable(i.Host), i.Instance)
-			for line := range strings.Lines(i.Explanation) {
-				fmt.Fprintf(&b, "  %s\n", text.Printable(strings.TrimSuffix(line, "\n")))
-			}
-		}
+// Explain returns the paragraphs of Why, without the findings of hosts. A restart budget in use comes
+// first, unless the status is stale.
+func Explain(w *v1.Why) (all []Explanation) {
+	add := func(cause string, lines ...string) {
+		all = append(all, Explanation{Subject: "job " + w.Job, Cause: cause, Lines: lines})
 	}
-	if len(others) > 0 {
-		slices.Sort(others)
-		fmt.Fprintf(&b, "for more reports from hosts, run \"dewar job why %s/%s\"\n", w.Job, FormatRanges(others))
-	}
-	for _, i := range w.Inspections {
-		if i.Error != "" {
-			advice := fmt.Sprintf(`the host may know more: run "dewar why %s" on %s (%s)`, i.Task, i.Host, i.Error)
-			return b.String() + text.Printable(advice) + "\n"
-		}
-	}
-	return b.String()
-}
-
-func explainReadiness(w *v1.Why) string {
-	var b strings.Builder
 	if w.Stale != nil {
-		fmt.Fprintf(&b, "job %s: this status is %s\n", w.Job, text.Printable(w.Stale.String()))
+		add("this status is " + w.Stale.String())
 	}
-	writeBudgetCause(&b, w, time.Now())
+	if BudgetInUse(w.RestartBudget) {
+		lines := describeBudget(w, time.Now())
+		add(lines[0], lines[1:]...)
+	}
 	update := slices.IndexFunc(w.Details, func(c v1.Cause) bool { return c.Code == v1.CauseUpdatePaused || c.Code == v1.CauseUpdateFailed })
-	progress := ""
+	var progress []string
 	if w.Rolling != "" && update < 0 {
-		progress = "  " + text.Printable(w.Rolling) + "\n"
+		progress = []string{w.Rolling}
 	}
 	failing := slices.IndexFunc(w.Details, func(c v1.Cause) bool { return c.Code == v1.CauseCronFailing })
 	switch {
 	case failing >= 0:
-		fmt.Fprintf(&b, "job %s: %s\n", w.Job, text.Printable(w.Details[failing].Message))
+		add(w.Details[failing].Message)
 	case w.Missing != "":
-		fmt.Fprintf(&b, "job %s: %s\n", w.Job, text.Printable(w.Missing))
-	case len(w.Instances) == 0 && !BudgetInUse(w.RestartBudget):
-		summary := "all instances are ready"
-		if w.Stale != nil || len(w.Inspections) > 0 {
-			summary = "all instances were ready when they last reported"
-		}
-		if w.Health != nil && w.Health.Ready < w.Size { // the caller has omitted the others
-			summary = HealthSummary(w.Health, w.Size)
-		}
-		fmt.Fprintf(&b, "job %s: %s\n%s", w.Job, summary, progress)
+		add(w.Missing)
+	case len(w.Instances) > 0 || BudgetInUse(w.RestartBudget):
+	case w.Health != nil && w.Health.Ready < w.Size: // the caller has omitted the others
+		add(HealthSummary(w.Health, w.Size), progress...)
+	case w.Stale != nil || len(w.Inspections) > 0:
+		add("all instances were ready when they last reported", progress...)
+	default:
+		add("all instances are ready", progress...)
 	}
 	if update >= 0 {
-		fmt.Fprintf(&b, "job %s: %s\n", w.Job, text.Printable(w.Details[update].Message))
+		add(w.Details[update].Message)
 	}
 	if f := w.RestartFailure; f != nil {
-		fmt.Fprintf(&b, "job %s: the last restart failed: %s\n", w.Job, RestartFailure(f))
+		add("the last restart failed: " + RestartFailure(f))
 	}
-	if len(w.Instances) == 0 {
-		return b.String()
+	all = append(all, explainInstances(w)...)
+	if len(w.Instances) > 0 && w.Health != nil {
+		add(HealthSummary(w.Health, w.Size), progress...)
 	}
+	for _, cause := range w.Details {
+		switch cause.Code {
+		case v1.CauseRecentFailure, v1.CauseNotApplied, v1.CauseOneHost, v1.CauseLoopOnOneHost:
+			add(cause.Message)
+		}
+	}
+	return all
+}
+
+// explainInstances explains the listed instances in groups with the same causes.
+func explainInstances(w *v1.Why) (all []Explanation) {
 	var groups instanceGroups
 	exact := map[int]string{}
 	for _, i := range w.Instances {
@@ -110,23 +108,23 @@ func explainReadiness(w *v1.Why) string {
 		if len(members) == 1 {
 			cause = exact[members[0]]
 		}
-		fmt.Fprintf(&b, "%s %s/%s: %s\n", instanceNoun(members), w.Job, FormatRanges(members), cause)
+		lines := strings.Split(cause, "\n")
+		subject := fmt.Sprintf("%s %s/%s", instanceNoun(members), w.Job, FormatRanges(members))
+		all = append(all, Explanation{Subject: subject, Cause: lines[0], Lines: lines[1:]})
 	}
 	var others []int
 	for _, cause := range groups.causes[shown:] {
 		others = append(others, groups.instances[cause]...)
 	}
 	if len(others) > 0 {
-		fmt.Fprintf(&b, "%s with other causes; for example, run \"dewar job why %s/%d\"\n", text.Count(len(others), "more instance"), w.Job, slices.Min(others))
+		cause := fmt.Sprintf(`%s with other causes; for example, run "dewar job why %s/%d"`, text.Count(len(others), "more instance"), w.Job, slices.Min(others))
+		all = append(all, Explanation{Cause: cause})
 	}
-	if w.Health != nil {
-		fmt.Fprintf(&b, "job %s: %s\n%s", w.Job, HealthSummary(w.Health, w.Size), progress)
-	}
-	return b.String()
+	return all
 }
 
-// formatCauses returns the causes for one instance, one per line. All lines but the first are
-// indented. What keeps a pending task from being placed comes before its history.
+// formatCauses returns the causes for one instance, one per line. What keeps a pending task
+// from being placed comes before its history.
 func formatCauses(i *v1.WhyInstance) string {
 	lines := i.Causes
 	switch v := i.Vetoes; {
@@ -139,7 +137,7 @@ func formatCauses(i *v1.WhyInstance) string {
 	var b strings.Builder
 	for n, line := range lines {
 		if n > 0 {
-			b.WriteString("\n  ")
+			b.WriteString("\n")
 		}
 		b.WriteString(text.Printable(line))
 	}

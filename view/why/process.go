@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -221,7 +222,9 @@ func (x *explainer) addLogsCommand(process string, run *machine.Run) {
 	if run != nil && run != x.process(process).Last() {
 		command += fmt.Sprintf(" --run %d", run.Run)
 	}
-	x.addDetail(labelLogs, command)
+	if len(x.Details) < maxDetails {
+		x.Details = append(x.Details, Detail{Label: labelLogs, Text: command, process: process})
+	}
 }
 
 func (x *explainer) explainLiveRun(p *machine.ProcessState) {
@@ -300,10 +303,16 @@ func (x *explainer) explainRunDetails(process string, run *machine.Run) {
 	x.explainEvidence(process, run)
 }
 
+// recentKillAge is how long an OOM kill keeps a task from being Operational.
+const recentKillAge = time.Hour
+
 // explainOOMKills reports the OOM kills that a run has survived.
 func (x *explainer) explainOOMKills(process string, run *machine.Run) {
 	if kill := run.OOMKilled; kill != nil && run.OOM == nil {
 		x.addf("warning", "a child process of %s was killed %s ago: %s", process, x.since(kill.At), taskview.DescribeOOM(&kill.OOM))
+		if time.Duration(x.now.Wall-kill.At.Wall) < recentKillAge {
+			x.Operational = false
+		}
 	}
 }
 

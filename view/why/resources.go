@@ -70,9 +70,9 @@ func describeResources(s usage.Sample, process string) (all []resource) {
 		switch f := p.Files; {
 		case f.Exhausted():
 			text := fmt.Sprintf("%s has run out of file descriptors: process %d has %d of %d open files (rlimits: nofile)", p.Name, f.Pid, f.Open, f.Limit)
-			all = append(all, resource{Detail: Detail{labelFiles, text}, exhausted: true})
+			all = append(all, resource{Detail: Detail{Label: labelFiles, Text: text}, exhausted: true})
 		case reaches(f.Open, f.Limit, notablePercent):
-			all = append(all, resource{Detail: Detail{labelFiles, fmt.Sprintf("%s has %d of %d open files (process %d)", p.Name, f.Open, f.Limit, f.Pid)}})
+			all = append(all, resource{Detail: Detail{Label: labelFiles, Text: fmt.Sprintf("%s has %d of %d open files (process %d)", p.Name, f.Open, f.Limit, f.Pid)}})
 		}
 		all = append(all, describeCgroup(p.Name, p.Reading, nil)...)
 	}
@@ -87,11 +87,11 @@ func describeCgroup(name string, r usage.Reading, members []usage.Process) (all 
 			p := slices.MaxFunc(members, func(a, b usage.Process) int { return cmp.Compare(a.Pids, b.Pids) })
 			text += fmt.Sprintf("; %s has the most (%d)", p.Name, p.Pids)
 		}
-		all = append(all, resource{Detail: Detail{labelPids, text}, exhausted: true})
+		all = append(all, resource{Detail: Detail{Label: labelPids, Text: text}, exhausted: true})
 	}
 	if r.Periods >= minQuotaPeriods && reaches(r.ThrottledPeriods, r.Periods, throttledPercent) {
 		text := fmt.Sprintf("%s has been throttled in %d%% of its busy time since it started (resources: cpu_hard)", name, 100*r.ThrottledPeriods/r.Periods)
-		all = append(all, resource{Detail: Detail{labelCPU, text}, minor: true})
+		all = append(all, resource{Detail: Detail{Label: labelCPU, Text: text}, minor: true})
 	}
 	if r.Unreclaimable < 0 || !reaches(r.Memory, r.MemoryLimit, notablePercent) {
 		return all
@@ -106,7 +106,7 @@ func describeCgroup(name string, r usage.Reading, members []usage.Process) (all 
 		p := slices.MaxFunc(members, func(a, b usage.Process) int { return cmp.Compare(a.Unreclaimable, b.Unreclaimable) })
 		text += fmt.Sprintf("; %s uses the most (%s)", p.Name, format.Size(p.Unreclaimable))
 	}
-	return append(all, resource{Detail: Detail{labelMemory, text}, exhausted: low})
+	return append(all, resource{Detail: Detail{Label: labelMemory, Text: text}, exhausted: low})
 }
 
 // diagnoseFailedFork names the pids limits of a process if the kernel has enforced one. Current usage

@@ -97,7 +97,6 @@ func (x *explainer) explainActive() {
 		x.explainStopped(&s.Processes[i])
 	}
 	x.explainExhausted(labelFiles, labelPids)
-	x.Operational = x.Cause == ""
 	x.explainFailingProcesses()
 	x.explainChecks("", s.Checks)
 	for i := range s.Processes {
@@ -109,6 +108,7 @@ func (x *explainer) explainActive() {
 		}
 	}
 	x.explainExhausted(labelMemory) // last, because a process can work well close to this limit
+	x.Operational = x.Cause == ""
 	if len(x.Causes) == causes {
 		x.addCause(x.describeHealthy())
 	}

@@ -30,8 +30,8 @@ type Explanation struct {
 	// Excerpts is like Tails, but includes the other runs that are explained, such as unhealthy ones.
 	Excerpts []taskview.Tail `json:"-"`
 
-	// Operational is set for an active, supervised task whose processes can run: none is suspended
-	// or out of descriptors or PIDs. Its health summary covers exits and checks.
+	// Operational is set for an active, supervised task in which nothing is failing, suspended or at a
+	// limit, and nothing was recently killed for lack of memory.
 	Operational bool `json:"-"`
 }
 
@@ -39,6 +39,8 @@ type Explanation struct {
 type Detail struct {
 	Label string `json:"label"`
 	Text  string `json:"text"` // has several lines only if it is the output of a process
+
+	process string // whose logs the command prints; "" for all
 }
 
 // labelLogs labels the command that prints the logs of a process.
@@ -93,6 +95,21 @@ func (e Explanation) String() string {
 // port, and a privileged program must not disclose this to a less privileged caller.
 func Explain(v *taskdir.View, process string, inspectHost bool) Explanation {
 	return ExplainWithAccess(v, process, inspectHost, func(fs.FileInfo) bool { return true })
+}
+
+// ExplainForCluster explains a Mesos task to a user on another host, who reads logs through the scheduler.
+func ExplainForCluster(v *taskdir.View) Explanation {
+	e := Explain(v, "", true)
+	for i, d := range e.Details {
+		if d.Label != labelLogs {
+			continue
+		}
+		e.Details[i].Text = "dewar job logs " + text.ShellQuote(v.ID)
+		if d.process != "" {
+			e.Details[i].Text += " --process " + text.ShellQuote(d.process)
+		}
+	}
+	return e
 }
 
 // ExplainWithAccess is like Explain, but reads only the logs that mayRead allows.
@@ -190,7 +207,7 @@ func (x *explainer) addf(label, format string, args ...any) {
 // addDetail adds a detail that is not a cause.
 func (x *explainer) addDetail(label, text string) {
 	if len(x.Details) < maxDetails {
-		x.Details = append(x.Details, Detail{label, text})
+		x.Details = append(x.Details, Detail{Label: label, Text: text})
 	}
 }
 

@@ -71,14 +71,17 @@ const (
 
 // Codes for the whole job.
 const (
-	CauseUpdating      = "updating"       // an update or rollback is in progress
-	CauseUpdatePaused  = "update_paused"  // the update is waiting for a user or a pulse
-	CauseUpdateFailed  = "update_failed"  // the last update was rolled back or failed, less than an hour ago
-	CauseRestarting    = "restarting"     // a rolling restart is in progress
-	CauseRestartFailed = "restart_failed" // the last rolling restart ended early
-	CauseCronFailing   = "cron_failing"   // the last cron run did not succeed, or the current one is overdue
-	CauseHostsMissing  = "hosts_missing"  // the job has instances: all, and some hosts have no instance
-	CauseNotApplied    = "not_applied"    // a setting does not take effect on the host of an instance
+	CauseUpdating      = "updating"         // an update or rollback is in progress
+	CauseUpdatePaused  = "update_paused"    // the update is waiting for a user or a pulse
+	CauseUpdateFailed  = "update_failed"    // the last update was rolled back or failed, less than an hour ago
+	CauseRestarting    = "restarting"       // a rolling restart is in progress
+	CauseRestartFailed = "restart_failed"   // the last rolling restart ended early
+	CauseCronFailing   = "cron_failing"     // the last cron run did not succeed, or the current one is overdue
+	CauseHostsMissing  = "hosts_missing"    // the job has instances: all, and some hosts have no instance
+	CauseNotApplied    = "not_applied"      // a setting does not take effect on the host of an instance
+	CauseRecentFailure = "recent_failure"   // an instance has failed, and became ready less than an hour ago
+	CauseOneHost       = "one_host"         // all instances run on one host, although another has capacity
+	CauseLoopOnOneHost = "loop_on_one_host" // instances are in a crash loop on only one host, and the job has no reschedule_after
 )
 
 // Codes of a warning about a scheduler node.

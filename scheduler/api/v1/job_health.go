@@ -29,7 +29,7 @@ type ProcessFailure struct {
 	Task    string `json:"task"` // task ID
 	Process string `json:"process"`
 	Exit    string `json:"exit"`             // how the run ended, for example "exited with status 1"
-	Output  string `json:"output,omitempty"` // the last line of stderr, or of stdout if stderr is empty
+	Output  string `json:"output,omitempty"` // the last line of stderr or stdout, or both with labels
 }
 
 // String describes the failure in one line, with the output quoted.

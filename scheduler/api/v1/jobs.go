@@ -200,7 +200,9 @@ type Why struct {
 
 	Details []Cause `json:"details,omitempty"` // causes that concern the job as a whole
 
-	Inspections []Inspection `json:"inspections,omitempty"` // only on request; for the listed instances, then for ready ones whose host finds a problem
+	Inspections      []Inspection `json:"inspections,omitempty"`       // only on request; for the listed instances, then for ready ones whose host finds a problem
+	OtherInspections []Inspection `json:"other_inspections,omitempty"` // for ready instances whose host finds no problem, or could not be inspected
+	HostsAsked       int          `json:"hosts_asked,omitempty"`       // number of hosts that were asked for these inspections
 }
 
 // Inspection is the explanation of a task by its host. It has either an explanation or an error.

@@ -1,5 +1,7 @@
 package v1
 
+import "time"
+
 // Usage is the current resource usage of running tasks, as measured on their hosts.
 type Usage struct {
 	Tasks    []TaskUsage    `json:"tasks"`              // sorted by job and instance
@@ -16,6 +18,8 @@ type TaskUsage struct {
 	Limits   Resources `json:"limits"`             // a resource is absent if it is unlimited; a task may exceed cpu while its host has idle CPUs
 	Restarts *int      `json:"restarts,omitempty"` // restarts after a failure, including those of the instance's earlier tasks; absent if the executor does not report them
 	Error    string    `json:"error,omitempty"`    // why the host's observer could not measure this task
+
+	OOMKilledAt time.Time `json:"oom_killed_at,omitzero"` // when a child of one of its processes was last killed for lack of memory
 
 	Volumes *[]Volume `json:"volumes,omitempty"` // with their used and free space; absent if the task has none
 }
