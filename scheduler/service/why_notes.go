@@ -22,6 +22,7 @@ func (s *Service) listNotes(ctx context.Context, p Principal, key core.Key) []v1
 	}
 	var notes []v1.Cause
 	s.store.View(func(state *core.State) { notes = explainRecentFailure(state, v) })
+	notes = append(notes, s.explainPlacement(ctx, v)...)
 	return redacted(p, key, notes)
 }
 
