@@ -3,9 +3,12 @@
 //
 //	NAME.ENV.ROLE.DOMAIN             A and AAAA of the listed instances
 //	N.NAME.ENV.ROLE.DOMAIN           A or AAAA of instance N, listed or not
-//	task-T.N.NAME.ENV.ROLE.DOMAIN    A or AAAA of the task with number T, while it is active
+//	task-T.N.NAME.ENV.ROLE.DOMAIN    A or AAAA of the task with number T, while it is active or unreachable
 //	_PORT._tcp.NAME.ENV.ROLE.DOMAIN  SRV of the listed instances; the targets are task names
 //	all.NAME.ENV.ROLE.DOMAIN         like the job's name, also below _PORT._tcp, for all instances; the targets are instance names
+//
+// A job without listed instances keeps the tasks that served until their agents became unreachable.
+// A node that is out of contact with the leader responds late.
 //
 // Label defines how a name that is not a DNS label is written.
 //

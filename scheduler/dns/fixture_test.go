@@ -23,6 +23,7 @@ type fixture struct {
 	testing.TB
 	addr    string
 	loading atomic.Bool
+	age     atomic.Int64 // a time.Duration
 
 	mu    sync.RWMutex
 	state core.State
@@ -48,6 +49,8 @@ func newFixture(tb testing.TB) *fixture {
 }
 
 func (f *fixture) Ready() bool { return !f.loading.Load() }
+
+func (f *fixture) Age() time.Duration { return time.Duration(f.age.Load()) }
 
 func (f *fixture) View(fn func(*core.State)) uint64 {
 	f.mu.RLock()

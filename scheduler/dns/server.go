@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/miekg/dns"
 	"golang.org/x/sync/errgroup"
@@ -20,10 +21,18 @@ import (
 // DefaultDomain is the default of Config.Domain.
 const DefaultDomain = "dewar.internal"
 
+// A node whose state is older than maxAge responds after staleDelay, so that a client that queries
+// all nodes hears from a current one first. It still responds, because there may be none.
+const (
+	maxAge     = time.Second // no other leader can be elected sooner
+	staleDelay = 300 * time.Millisecond
+)
+
 // Source is the state of a node; see store.Store.
 type Source interface {
 	View(func(*core.State)) (cursor uint64)
 	Ready() bool
+	Age() time.Duration
 }
 
 // Config configures a Server.
@@ -127,6 +136,9 @@ func (s *Server) handler(overTCP bool) dns.HandlerFunc {
 		if len(req.Question) != 1 { // the header claimed a question that the message lacks
 			_ = w.WriteMsg(new(dns.Msg).SetRcodeFormatError(req)) // the client retries
 			return
+		}
+		if source := s.responder.source; !source.Ready() || source.Age() > maxAge {
+			time.Sleep(staleDelay)
 		}
 		if err := w.WriteMsg(s.responder.respond(req, overTCP)); err != nil && overTCP {
 			_ = w.Close() // part of the response may have been sent

@@ -112,11 +112,12 @@ func (z *zone) index(s *core.State) {
 }
 
 // jobTargets returns the listed tasks of a job or, if all is set, each instance that has a location.
+// If no task is listed, it returns the unreachable ones, which clients may still reach.
 func jobTargets(s *core.State, job *core.Job, all bool) []target {
 	targets := make([]target, 0, job.Size)
 	if all {
 		for i := range job.Size {
-			if location, found := s.Locate(core.Slot{Job: job.Key, Instance: i}); found {
+			if location, found := locate(s, core.Slot{Job: job.Key, Instance: i}); found {
 				targets = append(targets, target{Location: location})
 			}
 		}
@@ -127,7 +128,27 @@ func jobTargets(s *core.State, job *core.Job, all bool) []target {
 			targets = append(targets, target{Location: s.LocateTask(t), isTask: true})
 		}
 	}
+	if len(targets) > 0 {
+		return targets
+	}
+	for i := range job.Size {
+		if t := s.UnreachableTask(core.Slot{Job: job.Key, Instance: i}); t != nil {
+			targets = append(targets, target{Location: s.LocateTask(t), isTask: true})
+		}
+	}
 	return targets
+}
+
+// locate returns the location of an instance or, until a replacement is placed, of its unreachable task.
+func locate(s *core.State, slot core.Slot) (_ core.Location, found bool) {
+	location, found := s.Locate(slot)
+	if location.Task != nil {
+		return location, true
+	}
+	if t := s.UnreachableTask(slot); t != nil {
+		return s.LocateTask(t), true
+	}
+	return location, found
 }
 
 // serviceNode returns the node with the prefix _tcp or _PORT._tcp.
@@ -155,13 +176,13 @@ func instanceNode(s *core.State, job *core.Job, prefix []string) node {
 	}
 	slot := core.Slot{Job: job.Key, Instance: instance}
 	if len(prefix) == 1 {
-		if location, found := s.Locate(slot); found {
+		if location, found := locate(s, slot); found {
 			return node{exists: true, targets: []target{{Location: location}}}
 		}
 		return node{exists: instance < job.Size}
 	}
-	for _, t := range s.ActiveTasksOf(slot) {
-		if t.Agent != "" && prefix[0] == taskLabel(t) {
+	for _, t := range append(s.ActiveTasksOf(slot), s.UnreachableTask(slot)) {
+		if t != nil && t.Agent != "" && prefix[0] == taskLabel(t) {
 			return node{exists: true, targets: []target{{Location: s.LocateTask(t), isTask: true}}}
 		}
 	}
