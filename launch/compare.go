@@ -37,6 +37,9 @@ func Compare(req Request, l task.Launch) (diff, warnings []string, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	if !l.Service { // it keeps all logs
+		t.KeepLogs = l.Task.KeepLogs
+	}
 	diff = task.Diff(l.Task, t)
 	if req.User != "" {
 		user, err := resolveUser(t, req.User)

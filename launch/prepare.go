@@ -55,6 +55,7 @@ func Prepare(req Request, now time.Time) (l task.Launch, warnings []string, err 
 		return task.Launch{}, nil, err
 	}
 	l.Task = bound
+	l.Service = info.isService || (!info.isJob && bound.RunsUntilStopped())
 	l.StrictStorage = len(bound.Storage) > 0
 	warnings, err = req.checkUnused(used, info.freePorts)
 	if err != nil {
@@ -172,6 +173,7 @@ func randomNumber() uint32 {
 // requestInfo holds what is known about a request before its templates are bound.
 type requestInfo struct {
 	isJob     bool
+	isService bool      // the job is a service
 	draft     task.Task // without the values that require a launch
 	freePorts []string  // ports used by templates but not specified in the request
 	warnings  []file.Error
@@ -186,7 +188,9 @@ func (r *Request) inspect() (requestInfo, error) {
 		return requestInfo{}, err
 	}
 	chosen := &c.Entries[0]
-	return requestInfo{draft: chosen.Task, freePorts: chosen.Ports, warnings: c.Warnings, isJob: chosen.Job != nil}, nil
+	info := requestInfo{draft: chosen.Task, freePorts: chosen.Ports, warnings: c.Warnings, isJob: chosen.Job != nil}
+	info.isService = info.isJob && chosen.Job.Service
+	return info, nil
 }
 
 // bind returns the task with all variables expanded, and the names of the variables that the

@@ -23,7 +23,7 @@ type diskLimit struct {
 	quota       *disk.Quota // nil if the kernel does not enforce the limit
 	bypass      bool        // one of the task's users can exceed the quota
 	console     bool        // the container's stdout and stderr count toward the limit
-	watcher     *disk.Watch // nil if there is no limit or the kernel enforces it
+	watcher     *disk.Watch // nil if there is no limit or the quota suffices
 	exceeded    bool        // the limit is exceeded and this has been reported
 	published   disk.Usage  // last usage written by publish
 	publishedAt time.Time   // time of that write
@@ -79,8 +79,7 @@ func (l *diskLimit) extraPaths() []string {
 	return paths
 }
 
-// sync updates the watcher after the limit has changed. A limit that the kernel enforces needs
-// no watcher, but a quota covers only the sandbox.
+// sync updates the watcher after the limit has changed.
 func (l *diskLimit) sync() {
 	limit := l.machine.Limits("").Disk
 	if limit == l.limit {
@@ -94,9 +93,14 @@ func (l *diskLimit) sync() {
 	if l.quota != nil {
 		l.publishQuota()
 	}
-	if limit > 0 && (l.quota == nil || l.bypass || len(l.extraPaths()) > 0) {
+	if limit > 0 && (!l.kernelEnforces() || l.logTrimmer() != nil) {
 		l.watcher = disk.NewWatch(l.lifetime, l.watchConfig())
 	}
+}
+
+// kernelEnforces reports whether the task cannot exceed its limit. A quota covers only the sandbox.
+func (l *diskLimit) kernelEnforces() bool {
+	return l.quota != nil && !l.bypass && len(l.extraPaths()) == 0
 }
 
 func (l *diskLimit) watchConfig() disk.WatchConfig {
@@ -105,6 +109,7 @@ func (l *diskLimit) watchConfig() disk.WatchConfig {
 		Dir:        l.config.Dir.Sandbox(),
 		ExtraPaths: l.extraPaths(),
 		Limit:      int64(l.limit),
+		Reclaim:    l.logTrimmer(),
 		Parent: func() int {
 			pid, _ := filelock.Holder(shimLock) // 0 after an error, as without a shim
 			return pid
@@ -146,7 +151,10 @@ func (l *diskLimit) handleMeasurement(m disk.Measurement) (r machine.DiskExceede
 		l.config.logf("cannot measure the sandbox's disk usage: %v", m.Err)
 		return r, false
 	}
-	exceeded = m.Exceeded && !l.exceeded
+	if m.ReclaimErr != nil {
+		l.config.logf("%v", m.ReclaimErr)
+	}
+	exceeded = m.Exceeded && !l.exceeded && !l.kernelEnforces()
 	l.exceeded = m.Exceeded
 	delta := m.Bytes - l.published.Bytes
 	changed := 100*max(delta, -delta) > l.published.Bytes // by more than 1%

@@ -231,3 +231,17 @@ func TestQuotaWithConsole(t *testing.T) {
 		t.Errorf("got %s: %s; want FAILED over the disk limit", s.State, s.Reason)
 	}
 }
+
+// A service whose logs have filled its quota can write again.
+func TestQuotaWithTrimmedLogs(t *testing.T) {
+	needs.Repeat(t, needs.InV2Guest)
+	eachQuota(t, func(t *testing.T, kind string) {
+		f := newQuotaFixture(t, kind, "nobody", 8<<20, `head -c 10000000 /dev/zero
+until grep -qs discarded .logs/a/0/stdout.* && head -c 500000 /dev/zero > data; do sleep 1; done`)
+		f.editLaunch(func(l *task.Launch) { l.Service = true })
+		f.start()
+		if s := f.waitFinished(); s.State != machine.Success {
+			t.Errorf("got %s: %s; want SUCCESS", s.State, s.Reason)
+		}
+	})
+}

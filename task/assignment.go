@@ -37,6 +37,9 @@ type Assignment struct {
 	// Volumes holds, by persistence ID, the identities that executors have reported for the volumes
 	// of the task's storage. It has no since tag, because older executors must still run the task.
 	Volumes map[string]string `json:"volumes,omitempty"`
+
+	// Service is copied from the job. Like Volumes, it has no since tag.
+	Service bool `json:"service,omitempty"`
 }
 
 // JobKey identifies a job.

@@ -9,7 +9,7 @@ import (
 // FeaturesAfter names, for display, the features of the job that an executor lacks if it reads
 // assignments only up to a format version.
 func (j *Job) FeaturesAfter(version int) []string {
-	assigned := Job{Task: j.Task.withoutDefaultUsers(), ShutdownDelay: j.ShutdownDelay, RestartBudget: j.RestartBudget}
+	assigned := Job{Task: j.Task.withoutImplied(), ShutdownDelay: j.ShutdownDelay, RestartBudget: j.RestartBudget}
 	features := since.FieldsAfter(&assigned, version)
 	if version < userGroupVersion && j.Task.namesGroup("") {
 		features = append(features, "a user with a group")

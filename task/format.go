@@ -37,7 +37,7 @@ const hostVariableVersion = 4
 
 // formatVersion returns the oldest format version for a task that runs as user.
 func formatVersion(t *Task, user string) int {
-	version := since.RequiredFormat(t.withoutDefaultUsers())
+	version := since.RequiredFormat(t.withoutImplied())
 	if t.namesGroup(user) {
 		version = max(version, userGroupVersion)
 	}
@@ -47,10 +47,11 @@ func formatVersion(t *Task, user string) int {
 	return version
 }
 
-// withoutDefaultUsers returns the task without "users: host", which is also what a reader does that
-// ignores the field.
-func (t *Task) withoutDefaultUsers() Task {
+// withoutImplied returns the task without "users: host" and keep_logs. They specify what a reader
+// does anyway if it ignores them.
+func (t *Task) withoutImplied() Task {
 	effective := *t
+	effective.KeepLogs = nil
 	if t.Isolation != nil && t.Isolation.Users == Host {
 		isolation := *t.Isolation
 		isolation.Users = ""

@@ -126,6 +126,12 @@ func TestEveryFieldDeclaresItsFormat(t *testing.T) {
 // Whatever version a task requires, this package must be able to read it back.
 func TestLatestVersionCoversEveryTaskField(t *testing.T) {
 	walkFields(reflect.TypeFor[Task](), func(name string, f reflect.StructField) {
+		if name == "Task.keep_logs" { // only the scheduler's log requires its format
+			if version := formatVersion(&Task{KeepLogs: []string{"a"}}, ""); version != 1 {
+				t.Errorf("%s requires format %d, want 1", name, version)
+			}
+			return
+		}
 		if format, _ := strconv.Atoi(f.Tag.Get("since")); format > latestVersion {
 			t.Errorf("%s requires format %d: raise latestVersion", name, format)
 		}

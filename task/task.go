@@ -15,7 +15,8 @@ type Task struct {
 	User             string         `json:"user,omitempty" secret:"no"` // empty: the user who starts the task
 	OOM              OOM            `json:"oom,omitempty"`
 	DiskAction       DiskAction     `json:"disk_action,omitempty"`
-	Check            *Check         `json:"check,omitempty"` // the task-level check: Aurora's health_check_config
+	KeepLogs         []string       `json:"keep_logs,omitempty" since:"6" replace:"no" secret:"no"` // see Launch.TrimsLogs
+	Check            *Check         `json:"check,omitempty"`                                        // the task-level check: Aurora's health_check_config
 	Lifecycle        *Lifecycle     `json:"lifecycle,omitempty"`
 	Announce         *Announce      `json:"announce,omitempty"`
 	Notify           *Notify        `json:"notify,omitempty" since:"2"`
@@ -128,7 +129,7 @@ const (
 type LogMode string
 
 const (
-	LogStandard LogMode = "standard" // the file may grow without limit
+	LogStandard LogMode = "standard" // no limit, unless Launch.TrimsLogs
 	LogRotate   LogMode = "rotate"   // the shim writes and rotates the file
 )
 
@@ -176,6 +177,10 @@ type Launch struct {
 	// StrictStorage makes the task fail if the link to a volume in its sandbox is replaced. A task
 	// that an earlier release has launched lacks it, and only gets a warning.
 	StrictStorage bool `json:"strict_storage,omitempty"`
+
+	// Service is true if the task runs until it is stopped. A task that an earlier release has
+	// launched lacks it, and keeps all of its logs.
+	Service bool `json:"service,omitempty"`
 }
 
 // CgroupMode specifies whether a task's processes run in their own cgroups.

@@ -58,6 +58,7 @@ func (v *validator) task() {
 	v.resources(Path{"resources"}, v.Resources)
 	validateChoice(v, Path{"oom"}, v.OOM, OOMs)
 	validateChoice(v, Path{"disk_action"}, v.DiskAction, DiskActions)
+	v.keepLogs()
 	v.attributes(Path{}, &v.Attributes)
 	v.isolation(v.Isolation)
 	v.storage()

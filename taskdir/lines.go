@@ -310,7 +310,7 @@ func (m *lineMerger) openLog(s *lineSource) error {
 	if !m.caughtUp && m.Last != nil && m.Match == nil && m.Since.IsZero() && m.Until.IsZero() {
 		// One more, because the last line does not count if it is still being written.
 		if err := s.log.openTail(min(*m.Last, math.MaxInt-1) + 1); err != nil || s.log.off > 0 {
-			return err // the newest file has enough lines, so older files are not needed
+			return err // there are enough lines, so older ones are not needed
 		}
 		if f := s.log.file; f != nil {
 			_ = f.Close() // read-only

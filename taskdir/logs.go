@@ -57,32 +57,32 @@ func LastLine(dir task.Dir, id task.RunID, s Stream) (string, error) {
 	return string(end[bytes.LastIndexByte(end, '\n')+1:]), err
 }
 
-// lastLinesOffset returns the offset of the last n lines of a file.
-func lastLinesOffset(f *os.File, n int) (int64, error) {
+// lastLinesOffset returns the offset of the last n lines of a file, and how many of them it lacks.
+func lastLinesOffset(f *os.File, n int) (offset int64, missing int, err error) {
 	info, err := f.Stat()
 	if err != nil {
-		return 0, fmt.Errorf("read the log: %w", err)
+		return 0, 0, fmt.Errorf("read the log: %w", err)
 	}
 	end := info.Size()
-	if n == 0 {
-		return end, nil
+	if n == 0 || end == 0 {
+		return end, n, nil
 	}
 	buf := make([]byte, 64<<10)
 	for offset := end; offset > 0; {
 		part := buf[:min(int64(len(buf)), offset)]
 		offset -= int64(len(part))
 		if _, err := f.ReadAt(part, offset); err != nil && err != io.EOF {
-			return 0, fmt.Errorf("read the log: %w", err)
+			return 0, 0, fmt.Errorf("read the log: %w", err)
 		}
 		for i := len(part) - 1; i >= 0; i-- {
 			// A newline at the end of the file does not start another line.
 			if part[i] == '\n' && offset+int64(i) != end-1 {
 				n--
 				if n == 0 {
-					return offset + int64(i) + 1, nil
+					return offset + int64(i) + 1, 0, nil
 				}
 			}
 		}
 	}
-	return 0, nil
+	return 0, n - 1, nil
 }

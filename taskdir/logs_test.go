@@ -155,7 +155,7 @@ func TestLastLinesOffset(t *testing.T) {
 		if _, err := f.WriteString(c.text); err != nil {
 			t.Fatal(err)
 		}
-		at, err := lastLinesOffset(f, c.n)
+		at, _, err := lastLinesOffset(f, c.n)
 		if err != nil || c.text[at:] != c.want {
 			t.Errorf("last %d lines of %.20q: got %.20q, %v", c.n, c.text, c.text[at:], err)
 		}

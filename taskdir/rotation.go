@@ -28,7 +28,7 @@ type logFile struct {
 	id         uint64   // see Position.File
 }
 
-// openTail opens the newest file of the log and seeks to the given number of lines from its
+// openTail opens the log, which may have several files, at the given number of lines from its
 // end. If lines is negative, it opens the oldest file at its start. A missing log is not an
 // error.
 func (l *logFile) openTail(lines int) error {
@@ -43,8 +43,22 @@ func (l *logFile) openTail(lines int) error {
 		return err
 	}
 	l.file = f
-	l.off, err = lastLinesOffset(f, lines)
-	return err
+	for n := 1; ; n++ {
+		l.off, lines, err = lastLinesOffset(l.file, lines)
+		if err != nil || lines == 0 {
+			return err
+		}
+		older, err := safefile.OpenIn(l.dir, rotatedName(l.stream, n))
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if err := l.switchTo(older); err != nil {
+			return err
+		}
+	}
 }
 
 // openOldest opens the oldest file of the log, if there is any.

@@ -292,3 +292,17 @@ func TestTailContextCanceled(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestTailCountsLinesOfRotatedFiles(t *testing.T) {
+	w := newTestTask(t, t.TempDir(), "t", task.Process{Name: "a", Cmdline: "true"}).begin()
+	id := runID("a", 0)
+	w.start(id)
+	for name, text := range map[string]string{"stdout.2": "1\n2\n", "stdout.1": "3\n4\n", "stdout": ""} {
+		w.appendLog(id, name, text)
+	}
+	for last, want := range []string{"", "4\n", "3\n4\n", "2\n3\n4\n", "1\n2\n3\n4\n", "1\n2\n3\n4\n"} {
+		if got, err := tailToString(t, w, TailOptions{Process: "a", Stream: Stdout, Last: &last}); err != nil || got != want {
+			t.Errorf("the last %d lines are %q (%v), want %q", last, got, err, want)
+		}
+	}
+}

@@ -3,6 +3,7 @@
 #   dewar run examples/fields/process.yaml
 name: process
 max_failures: 2 # one failed process does not fail the task
+keep_logs: [greet] # in a service, its output is not discarded near the disk limit
 processes:
   - name: greet
     cmdline: test "$GREETING" = "good morning"

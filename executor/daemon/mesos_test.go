@@ -39,6 +39,12 @@ type fixture struct {
 // launch starts an agent and lets it launch a task with one process.
 func launch(t testing.TB, executorPath, cmdline string, options ...string) *fixture {
 	t.Helper()
+	return launchAssignment(t, executorPath, cmdline, func(*task.Assignment) {}, options...)
+}
+
+// launchAssignment is like launch, and lets edit change the assignment.
+func launchAssignment(t testing.TB, executorPath, cmdline string, edit func(*task.Assignment), options ...string) *fixture {
+	t.Helper()
 	c := &fixture{TB: t, root: t.TempDir()}
 	var err error
 	if c.agent, err = agent.Start(agent.Config{WorkDir: c.root, Token: "the agent's secret", ShutdownGrace: time.Second, Log: t.Logf}); err != nil {
@@ -59,7 +65,9 @@ func launch(t testing.TB, executorPath, cmdline string, options ...string) *fixt
 	spec := task.DefaultTask()
 	spec.Processes = []task.Process{p}
 	spec.FillIn()
-	data, err := task.Assignment{Job: task.JobKey{Name: "job"}, Task: spec}.Encode()
+	assignment := task.Assignment{Job: task.JobKey{Name: "job"}, Task: spec}
+	edit(&assignment)
+	data, err := assignment.Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -184,6 +192,25 @@ func TestUnderMesos(t *testing.T) {
 	c.master.Send(link.Kill{Framework: mesos.FrameworkID{Value: "F0"}, Task: mesos.TaskID{Value: "t"}})
 	if last, status := c.waitForEnd(); last.GetState() != mesos.TASK_KILLED || status != 0 {
 		t.Errorf("the task ended with %s and the container with %d", last.State, status)
+	}
+}
+
+// An agent with an explicit standard mode never trims the logs of a service.
+func TestLoggerModeAndDiskLimit(t *testing.T) {
+	t.Parallel()
+	const cmdline = "seq 400000; until grep -qs discarded .logs/web/0/*; do sleep 0.5; done"
+	limit := func(a *task.Assignment) {
+		a.Service = true
+		a.Task.Resources = &task.Resources{Disk: 1 << 20}
+	}
+	for mode, want := range map[string]mesos.TaskState{"auto": mesos.TASK_FINISHED, "standard": mesos.TASK_FAILED} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			c := launchAssignment(t, programs.Path(t, "dewar-executor"), cmdline, limit, "--logger-mode", mode)
+			if last, _ := c.waitForEnd(); last.GetState() != want {
+				t.Errorf("got %s: %s; want %s", last.State, last.GetMessage(), want)
+			}
+		})
 	}
 }
 

@@ -30,6 +30,7 @@ func (r *reader) readAssignment() (err error) {
 	l.Instance = a.Instance
 	l.Bindings = a.Bindings
 	l.Sync = a.Sync
+	l.Service = a.Service
 	l.RestartBudgetTimeout = a.RestartBudgetTimeout
 	r.req.ShutdownDelay = max(0, a.ShutdownDelay)
 	r.identities = a.Volumes

@@ -10,6 +10,7 @@ import (
 // specifies. docs/reference/executor-protocol.md describes the effect of the zero value.
 type Defaults struct {
 	Logger      task.Logger   // for Dewar tasks; zero: task.DefaultLogger
+	KeepLogs    bool          // the standard mode of Logger is explicit
 	Grace       task.Duration // for a KILL without a kill policy
 	User        string        // user of the tasks, instead of their job's role
 	PreserveEnv bool          // processes also get the executor's environment
@@ -21,8 +22,12 @@ func (d *Defaults) applyLogger(t *task.Task) {
 		return
 	}
 	for i := range t.Processes {
-		if p := &t.Processes[i]; p.Logger == task.DefaultLogger() {
+		p := &t.Processes[i]
+		if p.Logger == task.DefaultLogger() {
 			p.Logger = d.Logger
+		}
+		if d.KeepLogs && p.Logger.Mode == task.LogStandard {
+			t.KeepLogs = append(t.KeepLogs, p.Name)
 		}
 	}
 }

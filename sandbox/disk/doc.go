@@ -47,6 +47,9 @@
 // and an idle task has only its first, whatever its neighbors write. Growth that neither figure
 // shows, such as fallocate while others delete as much, is found by the slow walks.
 //
+// A Watch can also make space (WatchConfig.Reclaim). It then walks more often than every 4 s, within
+// the same share of a CPU, while the tree grows fast enough to reach its limit sooner.
+//
 // A walk is not a snapshot. Files moved during it may be counted twice or not at all, so a
 // limit is considered exceeded only after two consecutive walks agree. A walk keeps at most 24
 // directories open, with one buffer each and 40 bytes per level. It tracks the inodes of up to

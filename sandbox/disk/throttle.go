@@ -43,6 +43,14 @@ func nextWalkDelay(cpu, elapsed time.Duration, unchanged bool) time.Duration {
 	return max(interval-elapsed, throttleDelay(cpu, elapsed))
 }
 
+// shortenDelay shortens the delay after a walk that used cpu, as far as its CPU share allows, so that
+// the next one starts before half of the free bytes are used.
+func shortenDelay(delay, cpu time.Duration, free int64, bytesPerSecond float64) time.Duration {
+	const minDelay = 100 * time.Millisecond
+	seconds := min(float64(max(free, 0))/2/bytesPerSecond, delay.Seconds())
+	return min(delay, max(time.Duration(seconds*float64(time.Second)), cpu*cpuShareDivisor, minDelay))
+}
+
 // urgentWalkInterval returns the minimum time from the start of a walk that used cpu to the
 // start of an urgent one, unless that confirms it.
 func urgentWalkInterval(cpu time.Duration) time.Duration {

@@ -10,8 +10,9 @@ import (
 // Measurement is the result of one walk of a Watch.
 type Measurement struct {
 	Usage
-	Exceeded bool  // two consecutive walks have found more than the limit
-	Err      error // the directory could not be walked; Usage is empty then
+	Exceeded   bool  // two consecutive walks have found more than the limit
+	Err        error // the directory could not be walked; Usage is empty then
+	ReclaimErr error // from WatchConfig.Reclaim
 }
 
 // WatchConfig describes what a Watch measures.
@@ -25,6 +26,10 @@ type WatchConfig struct {
 	Parent func() int
 	// Aliases are other paths under which those processes see parts of what is measured.
 	Aliases []string
+
+	// Reclaim, if not nil, may delete files after each walk. The bytes that it frees are not
+	// reported. It is called on the goroutine of the Watch.
+	Reclaim func(used, limit int64) (freed int64, err error)
 }
 
 // Watch measures a directory repeatedly.
@@ -100,14 +105,20 @@ func (w *Watch) run(ctx context.Context) {
 		if urgent || ctx.Err() != nil {
 			continue
 		}
+		growth := u.Bytes - w.last.LinkedBytes()
+		var reclaimErr error
 		if err == nil {
+			reclaimErr = w.reclaim(&u)
 			u.Unlinked = w.countUnlinked()
 			u.Bytes += u.Unlinked
 		}
 		exceeded := err == nil && u.Exceeds(w.config.Limit)
 		wasExceeded := w.last.Exceeds(w.config.Limit)
-		w.publish(Measurement{Usage: u, Exceeded: exceeded && wasExceeded, Err: err})
+		w.publish(Measurement{Usage: u, Exceeded: exceeded && wasExceeded, Err: err, ReclaimErr: reclaimErr})
 		delay := nextWalkDelay(u.CPU, time.Since(start), u.Bytes == w.last.Bytes)
+		if w.config.Reclaim != nil && growth > 0 {
+			delay = shortenDelay(delay, u.CPU, w.config.Limit-u.LinkedBytes(), float64(growth)/start.Sub(w.last.Started).Seconds())
+		}
 		w.last = u
 		w.baseline = baseline
 		w.nextPoll = start.Add(urgentWalkInterval(u.CPU))
@@ -119,6 +130,16 @@ func (w *Watch) run(ctx context.Context) {
 			urgent = errors.Is(w.wait(ctx, delay), errMayExceed)
 		}
 	}
+}
+
+// reclaim calls Reclaim, and subtracts the freed bytes from u.
+func (w *Watch) reclaim(u *Usage) error {
+	if w.config.Reclaim == nil {
+		return nil
+	}
+	freed, err := w.config.Reclaim(u.Bytes, w.config.Limit)
+	u.Bytes = max(0, u.Bytes-freed)
+	return err
 }
 
 // walk measures the tree. Unless it is urgent, it may fail with errMayExceed.

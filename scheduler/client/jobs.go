@@ -112,9 +112,14 @@ func (c *Client) RemoveJob(ctx context.Context, key, reason string) (*v1.Done, e
 func JobKey(job *task.Job) string { return job.Role + "/" + job.Environment + "/" + job.Name }
 
 // postJob sends a job. A scheduler of an older release rejects the compatibility and metadata
-// fields, and gets an Aurora job again without them.
+// fields, and gets an Aurora job again without them. One that rejects keep_logs keeps all logs.
 func postJob[T any](ctx context.Context, c *Client, path string, job *task.Job) (*T, error) {
 	response, err := call[T](ctx, c, http.MethodPost, path, jobFile(job))
+	if len(job.Task.KeepLogs) > 0 && StatusCode(err) == http.StatusBadRequest && strings.Contains(err.Error(), `field "keep_logs"`) {
+		plain := *job
+		plain.Task.KeepLogs = nil
+		return postJob[T](ctx, c, path, &plain)
+	}
 	if !job.IsAurora() || StatusCode(err) != http.StatusBadRequest {
 		return response, err
 	}

@@ -10,7 +10,7 @@ import (
 
 // Apply calls SameTasks, so a released field must stay on its side of this list.
 func TestSameTasksForEveryField(t *testing.T) {
-	want := []string{"Instances", "Contact", "Update", "SLA", "RestartBudget.MaxUnavailable", "RescheduleAfter", "Compatibility"}
+	want := []string{"Instances", "Contact", "Update", "SLA", "RestartBudget.MaxUnavailable", "RescheduleAfter", "Compatibility", "Task.KeepLogs"}
 
 	newConfig := func() *Config { return &Config{Job: task.Job{RestartBudget: &task.RestartBudget{}}} }
 	var got []string

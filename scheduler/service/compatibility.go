@@ -22,12 +22,26 @@ func submittedJob(e *core.Event) *task.Job {
 	return nil
 }
 
+// omitKeepLogs removes keep_logs while the log's format lacks it. Files that older releases accept
+// imply that field, so they must not be rejected.
+func (s *Service) omitKeepLogs(job *task.Job) {
+	const keepLogsFormat = 6
+	s.store.View(func(state *core.State) {
+		if state.Format < keepLogsFormat {
+			job.Task.KeepLogs = nil
+		}
+	})
+}
+
 // appendEvent appends an event to the log. Nodes of an older release cannot read a job's
 // compatibility or metadata, so during an upgrade an Aurora job is stored without them, as those
 // nodes would store it.
 func (s *Service) appendEvent(ctx context.Context, e core.Event) ([]core.Outcome, error) {
-	outcomes, err := s.store.Propose(ctx, e)
 	job := submittedJob(&e)
+	if job != nil {
+		s.omitKeepLogs(job)
+	}
+	outcomes, err := s.store.Propose(ctx, e)
 	if !errors.Is(err, store.ErrOldNodes) || job == nil || !job.IsAurora() {
 		return outcomes, err
 	}

@@ -31,7 +31,7 @@ var allowedFields = map[string]string{
 	"RestartBudget": `max_unavailable timeout`,
 	"InstanceLimit": `value percent`,
 
-	"Task": `name processes constraints resources max_failures max_concurrency finalization_wait isolation oom disk_action check
+	"Task": `name processes constraints resources max_failures max_concurrency finalization_wait isolation oom disk_action keep_logs check
 		lifecycle announce notify ports storage artifacts files`,
 	"Process": `name cmdline argv max_failures daemon ephemeral final min_duration backoff logger stderr max_runtime env resources
 		after ready_timeout stop_signal stop_to stop_timeout leave pid1 checks pre_stop`,

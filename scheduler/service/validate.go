@@ -30,6 +30,7 @@ func (s *Service) parseJob(key core.Key, jobFile []byte) (*file.Entry, error) {
 	if e.Job.Cluster == "" {
 		e.Job.Cluster = s.defaultCluster(core.KeyOf(e.Job))
 	}
+	s.omitKeepLogs(e.Job)
 	return e, s.validateJob(e.Job)
 }
 

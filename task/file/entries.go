@@ -147,6 +147,9 @@ func isBareJob(top *node) bool {
 
 // normalize moves the fields that Aurora has in a job into the job's task.
 func (j *job) normalize(d *decoder, n *node) {
+	if !j.Service { // it keeps all logs, and would run again if it differed from what an earlier release stored
+		j.Task.KeepLogs = nil
+	}
 	if j.check != nil && j.Task.Check != nil {
 		d.descend("health_check_config", func() {
 			d.fail(n.positionOf(d.path[2:]), "health_check_config and the task's check are mutually exclusive")

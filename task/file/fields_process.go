@@ -53,7 +53,7 @@ var loggers = structure[task.Logger]{
 	defaults: task.DefaultLogger,
 	rows: []row[task.Logger]{
 		field("destination", choice(task.Destinations), func(l *task.Logger) *task.Destination { return &l.Destination }, "Where to write logs. The files are in the sandbox."),
-		field("mode", choice(task.LogModes), func(l *task.Logger) *task.LogMode { return &l.Mode }, "standard: no size limit. rotate: rotate the log files."),
+		field("mode", choice(task.LogModes), func(l *task.Logger) *task.LogMode { return &l.Mode }, "standard: no size limit, but see keep_logs. rotate: rotate the log files."),
 		field("rotate", rotations.kind(), func(l *task.Logger) *task.Rotate { return &l.Rotate }, "Limits for mode: rotate."),
 	},
 }

@@ -24,6 +24,7 @@ var taskKind = kind[task.Task]{
 		}
 		t.resolveEnv(d, n)
 		t.resolveDependencies(d, n)
+		t.resolveKeepLogs(n)
 		*to = t.Task
 	},
 	schema: tasks.schema,
@@ -70,6 +71,21 @@ func shareEnvWithCheck(c *task.Check, shared map[string]string) {
 	env := maps.Clone(shared)
 	maps.Copy(env, c.Env)
 	c.Env = env
+}
+
+// resolveKeepLogs sets the default of keep_logs. A logger with all of its fields is no choice of a
+// mode, because that is how every release prints and submits the default.
+func (t *taskSpec) resolveKeepLogs(n *node) {
+	if n.field("keep_logs") != nil {
+		return
+	}
+	for i, p := range t.Processes {
+		logger := n.follow(task.Path{"processes", i, "logger"})
+		complete := logger.field("destination") != nil && logger.field("rotate") != nil
+		if p.Logger.Mode == task.LogStandard && logger.field("mode") != nil && !complete {
+			t.KeepLogs = append(t.KeepLogs, p.Name)
+		}
+	}
 }
 
 // edgeKind leaves When empty for a name alone; resolveDependencies sets it.

@@ -73,6 +73,14 @@ func (h *history) checkAgreement(j *job) {
 	}
 }
 
+// isUnreachable reports whether the scheduler has lost contact with a task that has the port http.
+func (h *history) isUnreachable(job string, port int) bool {
+	return slices.ContainsFunc(h.Launches(job), func(t *Task) bool {
+		status := h.status[t.ID]
+		return t.Ports["http"] == port && (status == v1.TaskPartitioned || status == v1.TaskLost)
+	})
+}
+
 // checkOtherViews checks that DNS, the metrics and job diff agree with the endpoints and the status.
 func (h *history) checkOtherViews() {
 	h.handleEvents()
@@ -90,6 +98,9 @@ func (h *history) checkOtherViews() {
 		}
 		slices.Sort(want)
 		got, err := h.leader.LookupSRV("_http._tcp." + strings.TrimPrefix(key, jobKey("")) + ".prod.www.dewar.internal")
+		if len(want) == 0 { // DNS then keeps the tasks that are unreachable
+			got = slices.DeleteFunc(got, func(port int) bool { return h.isUnreachable(key, port) })
+		}
 		if err != nil || !slices.Equal(got, want) {
 			problems = append(problems, fmt.Sprintf("DNS has the ports %v for %s (error: %v), but the endpoints have %v", got, key, err, want))
 		}

@@ -58,10 +58,17 @@ func (a *AssignedTask) Assignment() (task.Assignment, error) {
 	if err != nil {
 		return task.Assignment{}, fmt.Errorf("read executorConfig.data: %w", err)
 	}
+	processes, _ := payload["task"].(object)["processes"].([]any)
+	for _, p := range processes {
+		fields, _ := p.(object)
+		if logger, _ := fields["logger"].(object); logger["mode"] == string(task.LogStandard) {
+			j.Task.KeepLogs = append(j.Task.KeepLogs, fmt.Sprint(fields["name"]))
+		}
+	}
 	k := a.Task.Job
 	return task.Assignment{
 		Job:      task.JobKey{Cluster: j.Cluster, Role: k.Role, Environment: k.Environment, Name: k.Name},
-		Instance: a.InstanceID, Task: j.Task, Ports: a.AssignedPorts,
+		Instance: a.InstanceID, Task: j.Task, Ports: a.AssignedPorts, Service: a.Task.IsService,
 	}, nil
 }
 

@@ -34,6 +34,7 @@ jobs:
       finalization_wait: 2m
       oom: group
       disk_action: warn
+      keep_logs: [migrate]
       resources: {cpu: 0.5, ram: 1GB}
       ports: {admin: 9000}
       announce: {primary_port: http}

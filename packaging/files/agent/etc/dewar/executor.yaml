@@ -33,8 +33,8 @@
 # DEST: where process output goes: file, console, both or none
 #logger-destination: file
 
-# MODE: log mode: standard, or rotate to limit the size of logs
-#logger-mode: standard
+# MODE: auto (trim a service's logs to fit disk), standard (keep all) or rotate
+#logger-mode: auto
 
 # SIZE: maximum size of a log file in rotate mode
 #logger-size: 100MB
