@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A web application that counts visits in Redis.
+"""A web application that counts visits and stores orders in Redis.
 
 Usage: app.py CONFIG
 
@@ -7,7 +7,6 @@ The environment has REDIS_PASSWORD, and DNS_HOST and DNS_PORT, where Redis is lo
 """
 
 import configparser
-import functools
 import http.server
 import os
 import signal
@@ -15,45 +14,71 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 
 config = configparser.ConfigParser()
 
 
-@functools.cache
-def resolve(name: str) -> str:
-    """Returns an address of a job. Hosts that resolve dewar.internal can use the name instead."""
-    command = ["dig", "+short", "@" + os.environ["DNS_HOST"], "-p", os.environ["DNS_PORT"], name]
-    result = subprocess.run(command, capture_output=True, text=True)
-    if result.returncode != 0 or not result.stdout:
-        raise OSError(f"no address found for {name}")
-    return result.stdout.split()[0]
+class Database:
+    """A client of Redis that keeps working while DNS does not."""
 
+    address = ""
 
-def count_visit() -> int:
-    """Increments the counter in Redis and returns its new value."""
-    address = (resolve(config["redis"]["name"]), config["redis"].getint("port", 6379))
-    password = os.environb[b"REDIS_PASSWORD"]
-    with socket.create_connection(address, timeout=30) as conn, conn.makefile() as replies:
-        auth = b"*2\r\n$4\r\nAUTH\r\n$%d\r\n%s\r\n" % (len(password), password)
-        conn.sendall(auth + b"INCR visits\r\n")
-        reply = replies.readline().strip()
-        if reply == "+OK":
+    def resolve(self) -> None:
+        """Updates the address. Hosts that resolve dewar.internal can use getaddrinfo instead."""
+        server = ["@" + os.environ["DNS_HOST"], "-p", os.environ["DNS_PORT"]]
+        command = ["dig", "+short", "+time=1", *server, config["redis"]["name"]]
+        result = subprocess.run(command, capture_output=True, text=True)
+        addresses = [line for line in result.stdout.splitlines() if line[:1].isalnum()]
+        if addresses:
+            self.address = addresses[0]
+
+    def call(self, *command: bytes) -> int:
+        """Runs a command that returns a number."""
+        address = (self.address, config["redis"].getint("port", 6379))
+        with socket.create_connection(address, timeout=30) as conn, conn.makefile() as replies:
+            conn.sendall(encode(b"AUTH", os.environb[b"REDIS_PASSWORD"]) + encode(*command))
             reply = replies.readline().strip()
-    if not reply.startswith(":"):
-        raise OSError(f"Redis replied {reply!r}")
-    return int(reply[1:])
+            if reply == "+OK":
+                reply = replies.readline().strip()
+        if not reply.startswith(":"):
+            raise OSError(f"Redis replied {reply!r}")
+        return int(reply[1:])
+
+
+database = Database()
+
+
+def encode(*words: bytes) -> bytes:
+    """Returns a command in the protocol of Redis."""
+    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         if self.path == "/ready":
             self.respond(200, "ok")
-            return
+        else:
+            self.store(f"{config['web']['greeting']}, visitor", b"INCR", b"visits")
+
+    def do_POST(self) -> None:
+        length = self.headers.get("Content-Length", "")
+        size = int(length) if length.isdecimal() else 0
+        item = self.rfile.read(min(size, 1024))
+        if item and len(item) == size:
+            self.store("Thank you for order", b"RPUSH", b"orders", item)
+        else:
+            self.respond(400, "an order must have 1 to 1024 bytes")
+
+    def store(self, text: str, *command: bytes) -> None:
+        """Responds with text and the result of a command."""
         try:
-            self.respond(200, f"{config['web']['greeting']}, visitor {count_visit()}")
+            number = database.call(*command)
         except OSError as err:
-            resolve.cache_clear()  # Redis may have moved
-            self.respond(503, f"cannot count the visit: {err}")
+            database.resolve()  # Redis may have moved
+            self.respond(503, f"the database is unavailable: {err}")
+        else:
+            self.respond(200, f"{text} {number}")
 
     def respond(self, status: int, text: str) -> None:
         body = (text + "\n").encode()
@@ -63,12 +88,21 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.wfile.write(body)
 
 
+class Server(http.server.ThreadingHTTPServer):
+    daemon_threads = False  # finish the requests in progress before exiting
+    request_queue_size = 128
+
+
 def main() -> None:
     with open(sys.argv[1], encoding="utf-8") as file:
         config.read_file(file)
     address = (config["web"]["address"], config["web"].getint("port", 8000))
-    with http.server.ThreadingHTTPServer(address, Handler) as server:
-        server.daemon_threads = False  # finish the requests in progress before exiting
+    database.resolve()
+    while not database.address:
+        print("waiting for the address of Redis", file=sys.stderr)
+        time.sleep(1)
+        database.resolve()
+    with Server(address, Handler) as server:
         signal.signal(signal.SIGTERM, lambda *_: threading.Thread(target=server.shutdown).start())
         server.serve_forever()
 

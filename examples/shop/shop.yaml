@@ -1,4 +1,4 @@
-# A web application with a database, a migration and a load balancer.
+# A web application with a database, a migration and two load balancers.
 # Requires python3, redis-server, haproxy and dig. Start a cluster:
 #
 #   dewar local --agent-ips --dns-listen 127.0.0.1:8053
@@ -6,12 +6,16 @@
 # In another shell, deploy the application:
 #
 #   dewar job run examples/shop/shop.yaml
-#   curl "http://$(dig +short @127.0.0.1 -p 8053 proxy.dev.shop.dewar.internal):8080/"
+#   proxy=$(dig +short @127.0.0.1 -p 8053 proxy.dev.shop.dewar.internal | head -1)
+#   curl "http://$proxy:8080/"
+#   curl -d teapot "http://$proxy:8080/orders"
 #
-# To see a rolling update, change the greeting and deploy it again.
+# To see a rolling update, change the greeting and deploy it again. Web servers and load
+# balancers are replaced without failing a request. Stopping the only database is an outage.
 #
 # On a real cluster, the agents need the user shop and must offer the ports 6380 and 8080.
-# Set DNS_HOST to the address of a scheduler, and change the password or make it a secret.
+# Set DNS_HOST to the address of a scheduler node, and add the other nodes to haproxy.cfg.
+# Change the password or make it a secret.
 jobs:
   - name: db
     role: shop
@@ -34,6 +38,7 @@ jobs:
             dir data
             appendonly yes
             END
+          logger: &logger {mode: rotate, rotate: {log_size: 2MB, backups: 3}}
           checks:
             - {role: readiness, tcp: {port: redis}}
 
@@ -85,6 +90,7 @@ jobs:
       processes:
         - name: web
           cmdline: exec python3 app.py shop.ini
+          logger: *logger
           checks:
             - {role: readiness, http: {port: http, path: /ready}, interval: 5s, timeout: 5s}
 
@@ -92,6 +98,9 @@ jobs:
     role: shop
     environment: dev
     service: true
+    instances: 2 # on different hosts, because the port is fixed
+    shutdown_delay: 6s
+    update_config: {watch: 2s}
     task:
       resources: {cpu: 0.2, ram: 128MB, disk: 32MB}
       ports: {http: 8080}
@@ -102,5 +111,7 @@ jobs:
       processes:
         - name: haproxy
           cmdline: exec haproxy -db -f haproxy.cfg
+          stop_signal: USR1 # TERM would abort the requests in progress
+          logger: *logger
           checks:
             - {role: readiness, http: {port: http, path: /ready}, interval: 5s, timeout: 5s}

@@ -89,8 +89,17 @@ func TestGuideWithDnsmasqAndHAProxy(t *testing.T) {
 	_, resolverPort, _ := net.SplitHostPort(resolver)
 	config := regexp.MustCompile(`10\.0\.0\.\d+#8053`).ReplaceAllString(guideBlock(t, "server=/"), strings.Replace(f.addr, ":", "#", 1))
 	startDaemon(t, config, dnsmasq, "--no-daemon", "--no-resolv", "--no-hosts", "--bind-interfaces", "--listen-address=127.0.0.1", "--port="+resolverPort, "-C")
-	config = strings.NewReplacer("127.0.0.1:53", resolver, "bind :80", "bind "+ports.Address(t)).Replace(guideBlock(t, "server-template"))
-	startDaemon(t, "global\n  maxconn 10\n  stats socket ipv4@"+admin+"\n"+config, haproxy, "-db", "-f")
+	config = guideBlock(t, "server-template")
+	if example, err := os.ReadFile("../../examples/shop/haproxy.cfg"); err != nil || string(example) != config {
+		t.Errorf("the guide differs from examples/shop/haproxy.cfg (error: %v)", err)
+	}
+	config = strings.NewReplacer(
+		"${DNS_HOST}:${DNS_PORT}", resolver,
+		"{{task.address}}:{{ports.http}}", ports.Address(t),
+		"web.dev.shop", "web.prod.www",
+		"default-server check", "default-server", // the instances do not exist
+	).Replace(config)
+	startDaemon(t, "global\n  stats socket ipv4@"+admin+"\n"+config, haproxy, "-db", "-f")
 
 	wait.Until(t, "HAProxy to have 50 servers", func() bool { return slices.Equal(haproxyServers(admin), want) })
 	f.apply(core.Event{Killed: &core.Killed{Job: "www/prod/web", Instances: []int{0}}})

@@ -2,7 +2,6 @@ package scheduler
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,10 +9,8 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -21,44 +18,14 @@ import (
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/ports"
+	"github.com/dewarhq/dewar/test/traffic"
 )
-
-// copyShop copies examples/shop, with free ports in place of the fixed ones. It returns the job
-// file, the address of DNS and the port of the load balancer. Only the web servers may run on
-// other agents than agent1, so that one of those can be drained without an outage.
-func copyShop(t *testing.T) (file, dnsAddress, shopPort string) {
-	t.Helper()
-	first := ports.Range(t, 3)
-	var pairs []string
-	for i, port := range []string{"8053", "8080", "6380"} {
-		pairs = append(pairs, port, strconv.Itoa(first+i))
-	}
-	for _, job := range []string{"\n  - name: db\n", "\n  - name: proxy\n"} {
-		pairs = append(pairs, job, job+"    constraints: {host: agent1}\n")
-	}
-	dir := t.TempDir()
-	for _, name := range []string{"shop.yaml", "haproxy.cfg", "app.py"} {
-		content, err := os.ReadFile(filepath.Join("../../examples/shop", name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if name != "app.py" {
-			content = []byte(strings.NewReplacer(pairs...).Replace(string(content)))
-		}
-		if err := os.WriteFile(filepath.Join(dir, name), content, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return filepath.Join(dir, "shop.yaml"), fmt.Sprint("127.0.0.1:", first), strconv.Itoa(first + 1)
-}
 
 var errDataLost = errors.New("the counter went back")
 
 // visitor sends requests to the shop.
 type visitor struct {
-	url string
-
-	mu       sync.Mutex
+	url      string
 	greeting string // of the last response
 	visits   int    // the counter in the last response
 }
@@ -80,49 +47,11 @@ func (v *visitor) visit() error {
 	if resp.StatusCode != http.StatusOK || err != nil {
 		return fmt.Errorf("%s: %q", resp.Status, body)
 	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
 	if visits <= v.visits {
 		return fmt.Errorf("%w from %d to %d", errDataLost, v.visits, visits)
 	}
 	v.greeting, v.visits = greeting, visits
 	return nil
-}
-
-func (v *visitor) greeted(greeting string) func() bool {
-	return func() bool {
-		v.mu.Lock()
-		defer v.mu.Unlock()
-		return v.greeting == greeting
-	}
-}
-
-// browse sends requests until stop is called, and fails the test if one fails.
-func (v *visitor) browse(t *testing.T) (stop func()) {
-	ctx, cancel := context.WithCancel(t.Context())
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		ticker := time.NewTicker(50 * time.Millisecond)
-		defer ticker.Stop()
-		for sent := 0; ; sent++ {
-			select {
-			case <-ctx.Done():
-				t.Logf("sent %d requests", sent)
-				return
-			case <-ticker.C:
-			}
-			if err := v.visit(); err != nil {
-				t.Errorf("request %d failed at %s: %v", sent, time.Now().Format(time.TimeOnly), err)
-				return
-			}
-		}
-	})
-	stop = func() {
-		cancel()
-		wg.Wait()
-	}
-	t.Cleanup(stop)
-	return stop
 }
 
 func replaceInFile(t *testing.T, path, old, replacement string) {
@@ -191,20 +120,30 @@ func (c cliUser) deployedState(pattern string) string {
 }
 
 // TestShop deploys examples/shop on agents with their own addresses, with one command that is
-// interrupted at random points. The migration runs once, and deploying again changes nothing. No
-// request fails while the web application is updated, reverted and moved. Redis requires its
-// password, and keeps its data.
+// interrupted at random points. The migration runs once, and deploying again changes nothing.
+// Redis requires its password, and keeps its data. Package traffic tests changes under load.
 func TestShop(t *testing.T) {
 	needs.AnyUser(t)
-	needs.Program(t, "python3")
-	needs.Program(t, "redis-server")
-	needs.Program(t, "redis-cli")
-	needs.Program(t, "haproxy")
-	needs.Program(t, "dig")
-	const web, db = "shop/dev/web", "shop/dev/db"
+	for _, program := range traffic.Programs {
+		needs.Program(t, program)
+	}
+	needs.Program(t, "curl")
+	const db = "shop/dev/db"
 	groups := localCgroups(t)
-	file, dnsAddress, shopPort := copyShop(t)
-	f := startLocal(t, "--agent-ips", "--dns-listen", dnsAddress)
+	shop, err := traffic.Copy("../../examples/shop", t.TempDir(), ports.Range(t, 3))
+	if err != nil {
+		t.Fatal(err)
+	}
+	edit := func(job, old, replacement string) {
+		t.Helper()
+		if err := shop.Edit(job, old, replacement); err != nil {
+			t.Fatal(err)
+		}
+	}
+	edit("db", "task:", "constraints: {host: agent1}\n    task:") // the agent that is killed
+	edit("proxy", "task:", "constraints: {host: '!agent1'}\n    task:")
+	file := shop.File
+	f := startLocal(t, "--agent-ips", "--dns-listen", "127.0.0.1:"+shop.DNSPort)
 	t.Cleanup(func() {
 		if f.cluster.ProcessState == nil && f.cluster.Process.Signal(syscall.SIGINT) == nil {
 			_ = f.cluster.Wait() // the test has already failed
@@ -237,7 +176,11 @@ func TestShop(t *testing.T) {
 		t.Errorf("the migration did not run exactly once: %v\n%s", err, stats)
 	}
 
-	v := &visitor{url: "http://" + agent1 + ":" + shopPort + "/"}
+	proxies, err := c.ListEndpoints(t.Context(), "shop/dev/proxy", "http")
+	if err != nil || len(proxies) != 2 {
+		t.Fatalf("got the proxies %+v (%v), want two", proxies, err)
+	}
+	v := &visitor{url: "http://" + proxies[0].Address + ":" + shop.ProxyPort + "/"}
 	defer func() {
 		if t.Failed() {
 			t.Logf("next visit: %v\n%s", v.visit(), c.dewar(0, "job", "logs", "shop/dev/proxy"))
@@ -247,24 +190,10 @@ func TestShop(t *testing.T) {
 		t.Errorf("the first visit after the deployment counted %d, want 1001: %v", v.visits, err)
 	}
 	for _, greeting := range []string{"Welcome to instance 0", "Welcome to instance 1"} {
-		f.waitFor(greeting, func() bool { return v.visit() == nil && v.greeted(greeting)() })
+		f.waitFor(greeting, func() bool { return v.visit() == nil && v.greeting == greeting })
 	}
 
-	stop := v.browse(t)
-	replaceInFile(t, file, "greeting = Welcome", "greeting = Welcome back")
-	c.dewar(0, "job", "run", file)
-	f.waitFor("the new greeting", v.greeted("Welcome back to instance 1"))
-	c.dewar(0, "job", "revert", "--wait", web)
-	f.waitFor("the old greeting", v.greeted("Welcome to instance 1"))
-
-	instances := f.running("/v1/jobs/" + web)
-	moved := instances[0]
-	if moved.Host == "agent1" {
-		moved = instances[1]
-	}
-	c.dewar(0, "cluster", "drain", "--wait", moved.Host)
-	f.waitFor("the moved instance", v.greeted(fmt.Sprint("Welcome to instance ", moved.Instance)))
-	stop()
+	checkShopCommands(t, file)
 
 	checkData := func(after string, change func()) {
 		t.Helper()
@@ -284,7 +213,7 @@ func TestShop(t *testing.T) {
 	}
 	checkData("a restart", func() { c.dewar(0, "job", "restart", db) })
 	checkData("an update", func() {
-		replaceInFile(t, file, "{cpu: 0.2, ram: 128MB, disk: 32MB}\n      ports: {redis", "{cpu: 0.3, ram: 192MB, disk: 32MB}\n      ports: {redis")
+		edit("db", "cpu: 0.2, ram: 128MB", "cpu: 0.3, ram: 192MB")
 		c.dewar(0, "job", "update", file, db)
 	})
 	checkData("a restart of the agent and the scheduler", func() {
@@ -297,4 +226,20 @@ func TestShop(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.checkExited(0, groups)
+}
+
+// checkShopCommands runs the requests that the comment of the example shows.
+func checkShopCommands(t *testing.T, file string) {
+	content, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, script, _ := strings.Cut(string(content), "dewar job run examples/shop/shop.yaml\n")
+	script, _, _ = strings.Cut(script, "#\n")
+	cmd := exec.Command("sh", "-ec", strings.ReplaceAll(script, "#", ""))
+	cmd.Env = append(os.Environ(), "no_proxy=*")
+	output, err := cmd.Output()
+	if err != nil || !strings.Contains(string(output), "visitor") || !strings.Contains(string(output), "order 1") {
+		t.Errorf("%s printed %q (%v)", script, output, err)
+	}
 }

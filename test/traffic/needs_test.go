@@ -1,0 +1,5 @@
+package traffic
+
+import "github.com/dewarhq/dewar/test/needs"
+
+var _ = needs.Package{NoRace: true}
