@@ -26,6 +26,7 @@ processes:
     restart: always
     # Replace this with your server. {{ports.http}} is a free port for it.
     cmdline: while true; do echo "$(cat greeting.txt) on port {{ports.http}}"; sleep 5; done
+    logger: {mode: rotate, rotate: {log_size: 10MB, backups: 3}}
     # checks: [{role: readiness, http: {port: http, path: /}}]
 `
 	starterJob = `# A job runs instances of a task on a cluster. Its key is ROLE/ENVIRONMENT/NAME.
@@ -35,6 +36,7 @@ jobs:
     environment: dev
     service: true # without this, it is a batch job that runs once
     instances: 2
+    shutdown_delay: 6s # keep serving until clients have noticed that an instance is leaving
     update_config: {watch: 5s} # how long each new instance must stay ready in an update
     task:
       resources: {cpu: 0.1, ram: 64MB}
@@ -42,6 +44,8 @@ jobs:
         - name: greet
           # Replace this with your server. {{ports.http}} is a free port for it.
           cmdline: while true; do echo "Hello from instance {{task.instance}} on port {{ports.http}}"; sleep 5; done
+          logger: {mode: rotate, rotate: {log_size: 10MB, backups: 3}}
+          # With this check and shutdown_delay, a server is replaced without failing requests.
           # checks: [{role: readiness, http: {port: http, path: /}}]
 `
 )
