@@ -2,6 +2,7 @@ package why
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -28,7 +29,8 @@ const (
 // recurrence is the latest line of a kind, and the number of such lines.
 type recurrence struct {
 	taskdir.Line
-	count int
+	count   int
+	pattern string // Text, with * for the words that vary
 }
 
 // quoteRecurringLines adds the most frequent lines of the running processes, whatever they mean.
@@ -40,7 +42,7 @@ func (x *explainer) quoteRecurringLines() {
 			continue
 		}
 		quoted++
-		line := printableLine(text.TruncateMiddle(r.Text, maxQuoteBytes))
+		line := printableLine(text.TruncateMiddle(r.pattern, maxQuoteBytes))
 		age := format.Duration(max(0, now.Sub(r.At)))
 		x.addDetail("logged", fmt.Sprintf("%s, %d lines like: %s  [%s ago]", r.Process, r.count, line, age))
 	}
@@ -73,12 +75,31 @@ func countRecurrences(lines []taskdir.Line, now time.Time) (kinds []recurrence) 
 		}
 		if _, ok := index[kind]; !ok {
 			index[kind] = len(kinds)
-			kinds = append(kinds, recurrence{Line: l})
+			kinds = append(kinds, recurrence{Line: l, pattern: l.Text})
 		}
-		kinds[index[kind]].count++
+		r := &kinds[index[kind]]
+		r.count++
+		r.pattern = maskDifferences(r.pattern, l.Text)
 	}
 	slices.SortStableFunc(kinds, func(a, b recurrence) int { return b.count - a.count })
 	return slices.DeleteFunc(kinds, func(r recurrence) bool { return r.count < minRecurrences })
+}
+
+var wordRE = regexp.MustCompile(`[\w*]+`)
+
+// maskDifferences replaces the words of pattern that line lacks with *. Otherwise one request with
+// status 500 could stand for a hundred with status 200.
+func maskDifferences(pattern, line string) string {
+	words := make(map[string]bool)
+	for _, word := range wordRE.FindAllString(line, -1) {
+		words[word] = true
+	}
+	return wordRE.ReplaceAllStringFunc(pattern, func(word string) string {
+		if words[word] {
+			return word
+		}
+		return "*"
+	})
 }
 
 // lineKind returns a text that is equal for lines that differ only in times, counters and IDs.

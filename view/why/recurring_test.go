@@ -24,9 +24,9 @@ func TestCountRecurrences(t *testing.T) {
 	write(2, 0, "rare %d")
 	var got []string
 	for _, r := range countRecurrences(lines, now) {
-		got = append(got, fmt.Sprint(r.count, " ", r.Text))
+		got = append(got, fmt.Sprint(r.count, " ", r.pattern))
 	}
-	if want := []string{"9 request 8: refused", "3 request 2: no favicon"}; !slices.Equal(got, want) {
+	if want := []string{"9 request *: refused", "3 request *: no favicon"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
