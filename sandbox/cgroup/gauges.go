@@ -25,7 +25,7 @@ var gauges = []struct {
 	{"cpuacct", "cpuacct.usage_sys", "", nil, usageParser(parseCPUSystem), isIdle}, // since 4.6
 	{"cpu", "cpu.stat", "", nil, usageParser(parseThrottling), hasNoQuota},         // since 3.2
 	{"memory", "memory.usage_in_bytes", "memory.current", fieldParser(func(u *Usage) *int64 { return &u.Memory }), nil, nil},
-	{"memory", "memory.stat", "memory.stat", usageParser(parseMemoryStat), nil, isIdle},
+	{"memory", "memory.stat", "memory.stat", usageParser(parseMemoryStat), usageParser(parseMemoryStatV1), isIdle},
 	{"memory", "memory.max_usage_in_bytes", "memory.peak", fieldParser(func(u *Usage) *int64 { return &u.MemoryPeak }), nil, always}, // v2 since 5.19
 	{"memory", "memory.limit_in_bytes", "memory.max", fieldParser(func(u *Usage) *int64 { return &u.MemoryLimit }), nil, always},
 	{"memory", "memory.memsw.usage_in_bytes", "memory.swap.current", fieldParser(func(u *Usage) *int64 { return &u.Swap }), usageParser(parseSwapV1), hasNoSwap},
@@ -139,12 +139,22 @@ func parseThrottling(u *Usage, text []byte) {
 	}
 }
 
+// parseMemoryStatV1 adds up the kernel's lists of anonymous, shared and locked pages. It omits kernel
+// memory, because v1 does not report how much of that is cached directories and inodes.
+func parseMemoryStatV1(u *Usage, text []byte) {
+	u.Unreclaimable = 0
+	for _, list := range []string{"total_active_anon", "total_inactive_anon", "total_unevictable"} {
+		u.Unreclaimable += max(0, flatValue(text, list))
+	}
+}
+
 // parseMemoryStat subtracts the reclaimable cache from memory usage. The kernel's file lists exclude
-// tmpfs, shared memory and locked pages. On v1, only the "total_" counters include descendants.
+// tmpfs, shared memory and locked pages.
 func parseMemoryStat(u *Usage, text []byte) {
-	cache := max(0, flatValue(text, "active_file"), flatValue(text, "total_active_file"))
-	cache += max(0, flatValue(text, "inactive_file"), flatValue(text, "total_inactive_file"))
-	cache += max(0, flatValue(text, "slab_reclaimable")) // v2 only
+	var cache int64
+	for _, counter := range []string{"active_file", "inactive_file", "slab_reclaimable"} {
+		cache += max(0, flatValue(text, counter))
+	}
 	u.Unreclaimable = max(0, u.Memory-cache)
 }
 

@@ -81,7 +81,7 @@ func (m *Meter) open(only []string) error {
 			return err
 		}
 		parse, unchanged := g.parse, g.unchanged
-		if name == g.v1 && g.parseV1 != nil {
+		if dir != m.group.unified() && g.parseV1 != nil {
 			parse = g.parseV1
 		}
 		m.files = append(m.files, gauge{fd: fd, name: path.Join(dir, name), parse: parse, unchanged: unchanged})
