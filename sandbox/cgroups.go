@@ -18,6 +18,10 @@ type Cgroups struct {
 	Location  cgroup.Location    `json:"place"`
 	Reason    string             `json:"why,omitempty"`       // reason there are no cgroups, as a clause
 	Unapplied []cgroup.Unapplied `json:"unapplied,omitempty"` // settings that do not take effect on this host
+
+	// VisibleLimits is set if each process's cgroup repeats the task's ram and cpu_hard. It is decided
+	// before the first run, so that neither an upgrade nor a setting changes the heaps of a task.
+	VisibleLimits bool `json:"visible_limits,omitempty"`
 }
 
 // NotApplied describes the requested settings that do not take effect. c may be nil.
@@ -71,6 +75,29 @@ func (c *Cgroups) Write(dir task.Dir) error {
 		return fmt.Errorf("write the task's cgroup locations: %w", err)
 	}
 	return nil
+}
+
+// HideInheritedLimits removes the limits from a process's usage that only repeat the task's, so that
+// each limit is reported once. resized is what "dewar resize" has set for the process. l may be nil.
+func HideInheritedLimits(u *cgroup.Usage, l *task.Launch, process string, resized task.Resources) {
+	if l == nil {
+		return
+	}
+	for i := range l.Task.Processes {
+		p := &l.Task.Processes[i]
+		if p.Name != process {
+			continue
+		}
+		own := p.Limits().With(resized)
+		if own.RAM == 0 {
+			u.MemoryLimit = -1
+		}
+		if own.CPUHard == 0 && u.Periods > 0 {
+			u.Periods = 0
+			u.ThrottledPeriods = 0
+			u.Throttled = 0
+		}
+	}
 }
 
 // Limits converts the resources of a task or process to cgroup limits. Limits that are not set

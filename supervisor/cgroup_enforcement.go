@@ -3,10 +3,8 @@ package supervisor
 import (
 	"cmp"
 	"errors"
-	"fmt"
 
 	"github.com/dewarhq/dewar/sandbox/cgroup"
-	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -69,30 +67,32 @@ func (cg *taskCgroups) findUncontested(process string, limits task.Resources) (f
 	return found
 }
 
-// checkEffective rejects a resize that would have no effect.
-func (cg *taskCgroups) checkEffective(r machine.ResizeRequested) error {
-	for _, u := range append(cg.findUncontested(r.Process, r.Limits), cg.findUnenforced(r.Process, r.Limits)...) {
-		if !u.Partial {
-			return fmt.Errorf("%s would have no effect: %s", u.Resource, u.Reason)
-		}
-	}
-	return nil
+// inheritedLimits are the limits of task/ that its leaves repeat.
+type inheritedLimits struct {
+	io task.IO // v1 does not apply it to a leaf that has its own
+
+	// Runtimes such as the JVM and Node.js size their heaps and thread pools from their own cgroup,
+	// and ignore its ancestors.
+	ram     task.Size
+	cpuHard float64
 }
 
-// inheritTaskIO passes the task's I/O limits on to the leaves that have their own. Only v1
-// requires that.
-func (cg *taskCgroups) inheritTaskIO(limits task.Resources) error {
-	io := *cmp.Or(limits.IO, &task.IO{})
-	if io == cg.taskIO {
+// inheritLimits passes the task's limits on to its existing and future leaves.
+func (cg *taskCgroups) inheritLimits(limits task.Resources) error {
+	before := cg.inherited
+	cg.inherited = inheritedLimits{io: *cmp.Or(limits.IO, &task.IO{})}
+	if cg.visibleLimits {
+		cg.inherited.ram = limits.RAM
+		cg.inherited.cpuHard = limits.CPUHard
+	}
+	if cg.inherited == before && before.cpuHard == 0 { // on v1, even a failed resize may have lowered the quotas
 		return nil
 	}
-	cg.taskIO = io
 	for _, p := range cg.launch.Task.Processes {
-		own := cg.machine.Limits(p.Name)
-		if (own.IO == nil && !cg.defaultIOWeight) || !cg.tree.Process(p.Name).Exists() || cg.isBeingKilled(p.Name) {
+		if !cg.tree.Process(p.Name).Exists() || cg.isBeingKilled(p.Name) {
 			continue
 		}
-		if err := cg.applyLimits(p.Name, own, cg.machine.RequestedLimits(p.Name)); err != nil {
+		if err := cg.applyLimits(p.Name, cg.machine.Limits(p.Name), cg.machine.RequestedLimits(p.Name)); err != nil {
 			return err
 		}
 	}

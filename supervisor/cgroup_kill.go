@@ -74,7 +74,7 @@ func (cg *taskCgroups) killRun(process string) {
 func (cg *taskCgroups) unthrottleUntilExit(process string) {
 	state, _ := cg.machine.Process(process)
 	run := state.Last()
-	if run == nil || (cg.taskIO == task.IO{} && cg.machine.Limits(process).IO == nil) {
+	if run == nil || (cg.inherited.io == task.IO{} && cg.machine.Limits(process).IO == nil) {
 		return
 	}
 	status, found, err := cg.config.readStatus(task.RunID{Process: process, Run: run.Run})

@@ -28,8 +28,13 @@ func (cg *taskCgroups) taskLimits(limits, requested task.Resources) cgroup.Limit
 
 func (cg *taskCgroups) processLimits(limits, requested task.Resources) cgroup.Limits {
 	l := sandbox.Limits(limits, requested, cg.config.Dir)
-	l.TaskIORead = int64(cg.taskIO.Read)
-	l.TaskIOWrite = int64(cg.taskIO.Write)
+	l.TaskIORead = int64(cg.inherited.io.Read)
+	l.TaskIOWrite = int64(cg.inherited.io.Write)
+	l.RAM = cmp.Or(l.RAM, int64(cg.inherited.ram))
+	if l.CPUHard == 0 {
+		l.CPUHard = cg.inherited.cpuHard
+		l.CPUBurst = true
+	}
 	return l
 }
 
@@ -48,7 +53,7 @@ func (cg *taskCgroups) limitProcess(name string, makeLeaf func(cgroup.Group) err
 	}
 	delete(cg.leafCPU, name)
 	limits := cg.machine.Limits(name)
-	if !fresh || limits != (task.Resources{}) || cg.defaultIOWeight || cg.launch.oomKillsTask() {
+	if !fresh || limits != (task.Resources{}) || cg.inherited != (inheritedLimits{}) || cg.defaultIOWeight || cg.launch.oomKillsTask() {
 		if err := cg.applyLimits(name, limits, cg.machine.RequestedLimits(name)); err != nil {
 			return err
 		}
@@ -66,7 +71,7 @@ func (cg *taskCgroups) resize(r machine.ResizeRequested) (undo func(), err error
 	if cg.tree == nil {
 		return func() {}, errNoCgroups
 	}
-	if err := cmp.Or(cg.checkCeilings(r.Limits), cg.checkEffective(r)); err != nil {
+	if err := cg.checkCeilings(r.Limits); err != nil {
 		return func() {}, err
 	}
 	before, requested := cg.machine.Limits(r.Process), cg.machine.RequestedLimits(r.Process)
@@ -95,7 +100,7 @@ func (cg *taskCgroups) applyLimits(process string, limits, requested task.Resour
 			return err
 		}
 		cg.setUnapplied("limits", unsupported)
-		return cg.inheritTaskIO(limits)
+		return cg.inheritLimits(limits)
 	}
 	leaf := cg.tree.Process(process)
 	if err := leaf.CreateIfMissing(); err != nil {

@@ -37,9 +37,6 @@ func (cg *taskCgroups) resizeWeights(r machine.ResizeRequested) (undo func(), er
 	if r.Process != "" || after == before {
 		return func() {}, nil
 	}
-	if err := cg.checkWeightOwner("cpu"); err != nil && after.CPU != before.CPU {
-		return nil, fmt.Errorf("cpu would have no effect: %w", err)
-	}
 	undo = func() {
 		if _, err := cg.setWeights(before); err != nil {
 			cg.config.logf("cannot restore the weights after a failed change: %v", err)

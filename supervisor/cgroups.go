@@ -31,7 +31,9 @@ type taskCgroups struct {
 	created bool            // the task's cgroup exists with its limits, or the task uses none
 	limited map[string]bool // processes whose leaf this supervisor has created and limited
 	fresh   map[string]bool // the subset of limited whose OOM counters are still zero
-	taskIO  task.IO         // the I/O limits of task/
+
+	inherited     inheritedLimits
+	visibleLimits bool // see sandbox.Cgroups
 
 	unapplied      map[string][]cgroup.Unapplied // by source; see setUnapplied
 	savedUnapplied []cgroup.Unapplied            // the list in the groups file
@@ -73,6 +75,7 @@ func (cg *taskCgroups) open(bootID string) {
 		return
 	}
 	cg.savedUnapplied = groups.Unapplied
+	cg.visibleLimits = groups.VisibleLimits
 	if !found || !groups.Used() {
 		return
 	}
@@ -234,7 +237,10 @@ func (cg *taskCgroups) choosePlace() error {
 	if cg.tree != nil {
 		return nil
 	}
-	groups := sandbox.Cgroups{Reason: cg.launch.GroupsWhy, Unapplied: cg.savedUnapplied}
+	if !cg.lost {
+		cg.visibleLimits = !cg.config.HideTaskLimits
+	}
+	groups := sandbox.Cgroups{Reason: cg.launch.GroupsWhy, Unapplied: cg.savedUnapplied, VisibleLimits: cg.visibleLimits}
 	if cg.launch.Groups != task.CgroupsNone {
 		host, err := cgroup.Detect()
 		if err != nil {

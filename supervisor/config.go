@@ -50,6 +50,10 @@ type Config struct {
 	// MaxSnooze is the maximum duration of a snooze. It defaults to control.MaxSnooze.
 	MaxSnooze task.Duration
 
+	// HideTaskLimits keeps the ram and cpu_hard of a new task out of the cgroups of its processes,
+	// where language runtimes look for them. The limits are enforced either way.
+	HideTaskLimits bool
+
 	// CompactAfter is the number of new records after which the journal is compacted. It
 	// defaults to DefaultCompactAfter.
 	CompactAfter int

@@ -61,8 +61,10 @@ func (cg *taskCgroups) divideCPU() {
 // reportUnappliedCPU reports the task's cpu and nice if they do not change its share.
 func (cg *taskCgroups) reportUnappliedCPU() {
 	var found []cgroup.Unapplied
-	// An agent sets the weight of its container from the task's cpu.
-	if cg.tree != nil && cg.machine.Limits("").CPU > 0 && !cg.config.Callbacks.Contained {
+	// An agent sets the weight of its container from the cpu with which the task was launched.
+	cpu := cg.machine.Limits("").CPU
+	setByAgent := cg.config.Callbacks.Contained && cpu == cg.launch.Task.Limits().CPU
+	if cg.tree != nil && cpu > 0 && !setByAgent {
 		if err := cg.checkWeightOwner("cpu"); err != nil {
 			found = append(found, cgroup.Unapplied{Resource: cgroup.CPU, Reason: err.Error()})
 		}

@@ -27,7 +27,7 @@ func (s *supervisor) metricsRenderer() renderFunc {
 			t.ReportDisk(used)
 		}
 		if place != nil && !ended {
-			err = errors.Join(err, t.ReportUsage(*place))
+			err = errors.Join(err, t.ReportUsage(&launch, *place))
 		}
 		if err != nil {
 			text.Add(metrics.Trouble, 1, t.ID, "uncounted")

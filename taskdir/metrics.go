@@ -47,5 +47,5 @@ func (v *View) Metrics(report metrics.Report, cache metrics.UsageCache) error {
 	if g := v.Cgroups; g == nil || !g.Used() || v.Rebooted || v.Finished() {
 		return nil
 	}
-	return t.ReportUsage(v.Cgroups.Location)
+	return t.ReportUsage(v.Launch, v.Cgroups.Location)
 }

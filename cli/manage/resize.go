@@ -27,8 +27,9 @@ func NewResizeCommand(deps Deps) *cobra.Command {
 		Short: "Change the resource limits of a running task or process",
 		Long: `Change only the specified limits. A process is also bound by the task's limits.
 
-The command returns when the new limits are in effect. If a limit is rejected by the kernel,
-would have no effect or is below current usage, the command fails and changes nothing.
+The command returns when the new limits are in effect. If a limit is rejected by the kernel
+or is below current usage, the command fails and changes nothing. A setting that has no effect
+causes a warning, and the others are applied.
 Changes survive a crash of the shim or supervisor.
 
 Sizes use the syntax of task files: 1048576, 128MB, 1.5GB.`,
@@ -57,12 +58,11 @@ func (o *resizeOptions) run(ctx context.Context, query, process string) error {
 	if err != nil {
 		return err
 	}
-	known := v.Cgroups.NotApplied()
 	if err := o.sendTo(ctx, v, control.PathResize, request, tasks.Action{Command: "resize", Process: process, Done: true, Limits: &o.limits}); err != nil {
 		return err
 	}
 	v.Refresh()
-	tasks.WarnNotApplied(o.IO, v, known)
+	tasks.WarnNotApplied(o.IO, v, nil)
 	return nil
 }
 

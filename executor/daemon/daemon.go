@@ -133,6 +133,7 @@ func supervisorConfig(s settings, dir task.Dir, args []string) (supervisor.Confi
 		Lang:             os.Getenv("LANG"),
 		TZ:               os.Getenv("TZ"),
 		MaxSnooze:        s.maxSnooze,
+		HideTaskLimits:   s.hideTaskLimits,
 		SecretsDir:       s.secrets,
 		Notify:           s.notify,
 		Explain:          explainFunc(findProgram("dewar", filepath.Dir(self), s.libexec), dir),

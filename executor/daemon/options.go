@@ -29,6 +29,8 @@ type settings struct {
 	notify    task.Notify
 	libexec   string
 
+	hideTaskLimits bool
+
 	hostname string
 	json     bool
 	defaults taskinfo.Defaults
@@ -96,6 +98,7 @@ func commonOptions() []option {
 			return task.CheckURL(v)
 		}},
 		{"max-snooze", "DURATION", control.MaxSnooze.String(), "maximum time for which health checks can be snoozed", durationOption(func(s *settings) *task.Duration { return &s.maxSnooze })},
+		{"hide-task-limits", "", "", "enforce a task's ram and cpu_hard without showing them to runtimes such as the JVM", boolOption(func(s *settings) *bool { return &s.hideTaskLimits })},
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"strings"
 )
 
@@ -57,8 +58,47 @@ func cpuV1(l Limits) []setting {
 	return append(settings, setting{
 		resource: CPUHard, requested: true, file: "cpu.cfs_quota_us", value: itoa(q),
 		force: true, // the period may differ
-		write: func(dir string) error { return writeQuota(dir, q, p) },
+		write: func(dir string) error { return limitQuotaV1(dir, q, p, l.CPUBurst) },
 	})
+}
+
+// limitQuotaV1 sets a quota. It first lowers the leaves that have more, because v1 rejects a quota
+// below that of a child.
+func limitQuotaV1(dir string, q, p int64, burst bool) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), "p-") {
+			continue
+		}
+		leaf := dir + "/" + e.Name()
+		cores, err := readQuotaV1(leaf)
+		if err == nil && cores > float64(q)/float64(p) {
+			err = limitQuotaV1(leaf, q, p, burst)
+		}
+		if err != nil && !isRemoved(err) {
+			return err
+		}
+	}
+	return withBurst(dir, "cpu.cfs_burst_us", q, burst, func() error { return writeQuota(dir, q, p) })
+}
+
+// withBurst calls setQuota and, if burst is set, writes the quota to file (since 5.14). The kernel
+// requires that the burst never exceeds the quota.
+func withBurst(dir, file string, quota int64, burst bool, setQuota func() error) error {
+	err := setting{file: file, value: "0"}.apply(dir)
+	if isUnavailable(err) {
+		return setQuota()
+	}
+	if err == nil {
+		err = setQuota()
+	}
+	if err != nil || !burst {
+		return err
+	}
+	return writeFile(dir+"/"+file, itoa(quota))
 }
 
 // writeQuota clears the quota before changing the period. The two files form one limit, which
@@ -98,5 +138,9 @@ func cpuV2(l Limits) []setting {
 		})
 	}
 	q, p := cpuQuota(l.CPUHard)
-	return append(settings, setting{resource: CPUHard, requested: true, file: "cpu.max", value: fmt.Sprintf("%d %d", q, p)})
+	quota := setting{resource: CPUHard, requested: true, file: "cpu.max", value: fmt.Sprintf("%d %d", q, p)}
+	quota.write = func(dir string) error {
+		return withBurst(dir, "cpu.max.burst", q, l.CPUBurst, func() error { return writeFile(dir+"/cpu.max", quota.value) })
+	}
+	return append(settings, quota)
 }

@@ -17,6 +17,11 @@ type Limits struct {
 	Swap    *int64  // bytes in addition to RAM; nil: the kernel's default
 	Pids    int64   // processes and threads
 
+	// CPUBurst lets the cgroup save up one period of CPUHard, if the kernel supports that. Otherwise a
+	// quota that repeats the parent's often runs out first, because their periods are not aligned,
+	// and the parent counts as little as a third of the throttling.
+	CPUBurst bool
+
 	IOWeight int    // 1 to 10000, 100 is the kernel's default
 	IORead   int64  // bytes/s, for the device that holds IOPath
 	IOWrite  int64  // bytes/s, for the same device

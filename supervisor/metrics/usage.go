@@ -8,6 +8,7 @@ import (
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
+	"github.com/dewarhq/dewar/task"
 )
 
 // UsageCache keeps the values that are costly to read from one scrape of a task to the next, by
@@ -37,17 +38,17 @@ func (c UsageCache) read(process string, g cgroup.Group, u cgroup.Usage) cachedU
 
 // ReportUsage reports the resource usage and limits of the task and each process. It skips
 // missing cgroups, for example for a process that never ran.
-func (t *Task) ReportUsage(place cgroup.Location) error {
+func (t *Task) ReportUsage(l *task.Launch, place cgroup.Location) error {
 	tree := cgroup.Open(place)
-	errs := []error{t.reportCgroup("", tree.Task())}
+	errs := []error{t.reportCgroup(l, "", tree.Task())}
 	for i := range t.State.Processes {
 		name := t.State.Processes[i].Name
-		errs = append(errs, t.reportCgroup(name, tree.Process(name)))
+		errs = append(errs, t.reportCgroup(l, name, tree.Process(name)))
 	}
 	return errors.Join(errs...)
 }
 
-func (t *Task) reportCgroup(process string, g cgroup.Group) error {
+func (t *Task) reportCgroup(l *task.Launch, process string, g cgroup.Group) error {
 	u, err := g.UsageAndLimits()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -55,6 +56,7 @@ func (t *Task) reportCgroup(process string, g cgroup.Group) error {
 	if err != nil {
 		return err
 	}
+	sandbox.HideInheritedLimits(&u, l, process, t.State.Resized[process])
 	costly := t.Cache.read(process, g, u)
 	files := costly.files
 	for _, sample := range []struct {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/taskdir"
@@ -125,6 +126,7 @@ func (s *Sample) fromCgroups(v *taskdir.View, readTask func() (cgroup.Usage, err
 		if err != nil {
 			return err
 		}
+		sandbox.HideInheritedLimits(&u, v.Launch, name, v.State.Resized[name])
 		s.Processes = append(s.Processes, Process{name, Reading{Usage: u}})
 	}
 	return nil

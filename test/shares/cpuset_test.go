@@ -85,7 +85,7 @@ func TestCPUSet(t *testing.T) {
 }
 
 // v2 replaces a cpuset that the enclosing cgroup does not allow. The task starts with a warning,
-// and a resize to such a set fails.
+// and a resize to such a set warns.
 func TestCPUSetOutsideParent(t *testing.T) {
 	needs.Repeat(t, needs.InV2Guest)
 	if requireController(t, "cpuset") != cgroup.V2 {
@@ -127,9 +127,6 @@ func TestCPUSetOutsideParent(t *testing.T) {
 	checkContains(t, f.dewar("status", "t"), "not applied", "cpuset: "+reason)
 
 	f.dewar("resize", "t", "--cpuset", a)
-	output, err := f.try("resize", "t", "--cpuset", b)
-	if err == nil {
-		t.Error("the resize succeeded")
-	}
-	checkContains(t, output, "cpuset would have no effect: "+reason)
+	checkContains(t, f.dewar("resize", "t", "--cpuset", b), "warning: not applied: cpuset: "+reason)
+	l.checkCPUs(a, "p")
 }

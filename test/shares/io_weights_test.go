@@ -56,7 +56,7 @@ func (f *fixture) checkTaskIOWeights(l ioLoads, disturb func()) {
 	l.checkFaster("plain", "weighted")
 }
 
-// On a disk that ignores weights, a task starts with a warning, and a resize fails. With BFQ, a
+// On a disk that ignores weights, a task starts and is resized with a warning. With BFQ, a
 // resize warns about a weight above its range.
 func TestIOWeightNotApplied(t *testing.T) {
 	needs.Repeat(t, needs.InV2Guest|needs.InOtherGuests)
@@ -71,11 +71,7 @@ func TestIOWeightNotApplied(t *testing.T) {
 	checkContains(t, f.dewar("status", "t"), "not applied", "io.weight: "+reason)
 	doctor, _ := f.try("doctor")
 	checkContains(t, doctor, "task t: io.weight: "+reason, "not applied: "+reason)
-	out, err := f.try("resize", "t", "--io-weight", "200")
-	if err == nil {
-		t.Error("the resize succeeded")
-	}
-	checkContains(t, out, "io.weight would have no effect: "+reason)
+	checkContains(t, f.dewar("resize", "t", "--io-weight", "200"), "warning: not applied: io.weight: "+reason)
 
 	useBFQ(t, disk)
 	checkContains(t, f.dewar("resize", "t", "--io-weight", "5000"), "warning: not applied: io.weight: the disk's scheduler counts at most 1000")

@@ -66,7 +66,7 @@ func (f *fixture) supervisorPid(id string) (pid int) {
 }
 
 // A task in the caller's service has the service's share. Dewar leaves it alone, reports cpu and
-// nice as not applied, and rejects a resize.
+// nice as not applied, also after a resize.
 func TestSystemdServiceKeepsItsShare(t *testing.T) {
 	needs.Systemd(t)
 	needs.Root(t)
@@ -84,9 +84,5 @@ func TestSystemdServiceKeepsItsShare(t *testing.T) {
 
 	const reason = "the task's share is set by the enclosing systemd unit " + unit
 	checkContains(t, f.dewar("status", "service"), "cpu: "+reason, "nice: "+reason)
-	output, err := f.try("resize", "service", "--cpu", "1")
-	if err == nil {
-		t.Error("the resize succeeded")
-	}
-	checkContains(t, output, reason)
+	checkContains(t, f.dewar("resize", "service", "--cpu", "1"), "warning: not applied: cpu: "+reason)
 }
