@@ -58,7 +58,7 @@ Mesos tasks are removed by the agent; this command only stops orphaned ones and 
 	flags := cmd.Flags()
 	flags.Var((*cmdutil.Duration)(&opts.policy.Age), "max-age", "remove tasks that finished more than `DURATION` ago, such as 36h or 14d; 0 means no limit")
 	flags.IntVar(&opts.policy.Count, "max-count", 0, "keep at most `N` finished tasks; 0 means no limit")
-	flags.Var((*cmdutil.Size)(&opts.policy.Size), "max-size", "limit the total size of finished tasks to `SIZE`, such as 10GB; 0 means no limit")
+	flags.Var((*cmdutil.Size)(&opts.policy.Size), "max-size", "limit the total size of finished tasks, not counting images, to `SIZE`, such as 10GB; 0 means no limit")
 	flags.BoolVarP(&opts.dryRun, "dry-run", "n", false, "list what would be removed without removing it")
 	cmdutil.AddFlagAlias(flags, "max-age", "age")
 	cmdutil.AddFlagAlias(flags, "max-count", "count")

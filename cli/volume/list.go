@@ -16,6 +16,7 @@ import (
 	"github.com/dewarhq/dewar/cli/schedutil"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/format"
@@ -39,8 +40,9 @@ type listing struct {
 type localVolume struct {
 	TaskName string `json:"task_name"`
 	Name     string `json:"name"`
-	Used     int64  `json:"used"`           // bytes on disk
-	Task     string `json:"task,omitempty"` // ID of the active task that has the volume
+	Used     int64  `json:"used"`              // bytes on disk
+	Partial  bool   `json:"partial,omitempty"` // Used omits files that cannot be read, such as those of an image's users
+	Task     string `json:"task,omitempty"`    // ID of the active task that has the volume
 	Path     string `json:"path"`
 }
 
@@ -75,7 +77,7 @@ func (o *listOptions) run(ctx context.Context) (err error) {
 		}
 	}
 	if o.local || o.key == "" {
-		err = o.addLocal(&all)
+		err = o.addLocal(ctx, &all)
 	}
 	if o.JSON {
 		return errors.Join(o.IO.PrintJSON(all), err)
@@ -127,7 +129,7 @@ func (o *listOptions) addCluster(ctx context.Context, all *listing) error {
 	return nil
 }
 
-func (o *listOptions) addLocal(all *listing) error {
+func (o *listOptions) addLocal(ctx context.Context, all *listing) error {
 	volumes, err := o.localVolumes(o.key)
 	if err != nil {
 		return err
@@ -137,8 +139,9 @@ func (o *listOptions) addLocal(all *listing) error {
 		if err != nil {
 			return err
 		}
-		used, _ := launch.DiskSize(task.Dir(v.Path())) // 0 if it belongs to a user of a task's namespace
-		all.Local = append(all.Local, localVolume{v.Task, v.Name, used, id, v.Path()})
+		used, err := disk.Count(ctx, v.Path()+"/")
+		partial := err != nil || used.Partial()
+		all.Local = append(all.Local, localVolume{TaskName: v.Task, Name: v.Name, Used: used.Bytes, Partial: partial, Task: id, Path: v.Path()})
 	}
 	return nil
 }
@@ -183,7 +186,11 @@ func measurementProblems(volumes []v1.Volume) (problems []v1.UsageProblem) {
 func localTable(volumes []localVolume) string {
 	rows := format.Table{{"LOCAL TASK", "NAME", "USED", "IN USE BY", "PATH"}}
 	for _, v := range volumes {
-		rows = append(rows, printable(v.TaskName, v.Name, format.Size(v.Used), cmp.Or(v.Task, "-"), v.Path))
+		used := format.Size(v.Used)
+		if v.Partial {
+			used = "-"
+		}
+		rows = append(rows, printable(v.TaskName, v.Name, used, cmp.Or(v.Task, "-"), v.Path))
 	}
 	return rows.String()
 }

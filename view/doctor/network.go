@@ -24,7 +24,7 @@ func checkPrivateNetwork() []Fact {
 			`add "/run/systemd/resolve/*.conf r," to /etc/apparmor.d/abstractions/passt, and run "systemctl reload apparmor"`))
 	}
 	if defects.HalfClose {
-		facts = append(facts, warnFact("pasta half-close", "in a private network, a client that closes its sending side never sees the end of the response",
+		facts = append(facts, warnFact("pasta half-close", "in a private network, a client that closes its sending side never sees the end of the response; in such versions, remote clients also hang if the server speaks first, as MySQL and SMTP do",
 			"install a newer passt, such as Debian 13's"))
 	}
 	if warning := network.LoopbackWarning(ctx, program); warning != "" {
