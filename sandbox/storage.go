@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/sandbox/userns"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -21,12 +22,16 @@ import (
 // a mount point. Nothing that measures or removes a sandbox therefore reaches the data.
 
 // AttachStorage makes the storage of a task appear in its sandbox, and gives it to the task's
-// user. Like WriteFiles, it must be called before task.json is published, and can be repeated.
+// user. It sets l.MappedUser. Like WriteFiles, it must be called before task.json is published, and
+// can be repeated.
 func AttachStorage(dir task.Dir, l *task.Launch) error {
 	if len(l.Task.Storage) == 0 {
 		return nil
 	}
 	if err := ChownStorage(dir, l); err != nil {
+		return err
+	}
+	if err := chooseMappedUser(dir, l); err != nil {
 		return err
 	}
 	root, err := os.OpenRoot(string(dir))
@@ -141,7 +146,10 @@ func ChownStorage(dir task.Dir, l *task.Launch) error {
 		if RecordedIdentity(dir, s) != "" && HasVanished(dir, s) {
 			continue
 		}
-		owner, err := storageOwner(l, s)
+		if os.Geteuid() != 0 && !isRoot(MappedUser(l)) { // root in a task can enter it anyway
+			reclaimDir(VolumePath(dir, s))
+		}
+		owner, err := storageOwner(dir, l, s)
 		if err == nil {
 			err = chownStorageDir(filepath.Join(string(dir), s.ContainerPath()), owner, mode)
 		}
@@ -150,6 +158,13 @@ func ChownStorage(dir task.Dir, l *task.Launch) error {
 		}
 	}
 	return nil
+}
+
+// reclaimDir gives a directory back to an unprivileged caller if one of its subordinate IDs has it.
+func reclaimDir(path string) {
+	if unix.Access(path, unix.R_OK) == unix.EACCES {
+		_ = userns.RunOuter(nil, nil, "/bin/chown", "0:0", "--", path) // fails for any other owner
+	}
 }
 
 func chownStorageDir(path string, owner User, emptyMode fs.FileMode) error {
@@ -177,7 +192,8 @@ func chownStorageDir(path string, owner User, emptyMode fs.FileMode) error {
 
 // storageOwner returns the owner that files in storage have on disk. By default that is the task's
 // user, unless a process runs as the user of its image and that user is not mapped to the task's.
-func storageOwner(l *task.Launch, s task.Storage) (User, error) {
+// Among several such users, one that has files in the volume comes first.
+func storageOwner(dir task.Dir, l *task.Launch, s task.Storage) (User, error) {
 	if s.User != "" {
 		return LookupUser(s.User)
 	}
@@ -185,6 +201,7 @@ func storageOwner(l *task.Launch, s task.Storage) (User, error) {
 	if err != nil || l.Task.User != "" || l.Task.PrivateUsers() && owner.UID != 0 {
 		return owner, err
 	}
+	var users []User
 	for _, p := range l.Task.Processes {
 		image := l.Images[l.Task.ImageOf(p)]
 		if image.User == "" || p.User != "" && p.User != image.User {
@@ -193,9 +210,14 @@ func storageOwner(l *task.Launch, s task.Storage) (User, error) {
 		if _, err := fmt.Sscanf(image.User, "%d:%d", &owner.UID, &owner.GID); err != nil {
 			return owner, fmt.Errorf("read user %q of image %s: %w", image.User, l.Task.ImageOf(p), err)
 		}
-		break
+		users = append(users, owner)
 	}
-	return owner, nil
+	if len(users) < 2 {
+		return owner, nil
+	}
+	wrote := userns.SampleOwners(VolumePath(dir, s))
+	i := slices.IndexFunc(users, func(u User) bool { return !wrote[u.UID].IsZero() })
+	return users[max(0, i)], nil
 }
 
 // StorageMounts returns the volumes that give an isolated process the task's storage: in the

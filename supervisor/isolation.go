@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -52,6 +53,11 @@ func (l *launchedTask) isolate(spec *protocol.Spec, id task.RunID, program strin
 	setup.Isolation.Volumes = slices.Concat(sandbox.StorageMounts(l.dir, &l.Task, ownRoot), iso.Volumes)
 	if ownRoot {
 		setup.Isolation.Volumes = slices.Concat(setup.Isolation.Volumes, sandbox.FileMounts(l.dir, &l.Task))
+	}
+	for _, s := range l.Task.Storage {
+		if s.User == "" && sandbox.UsesImageUser(&l.Task, *l.processes[id.Process]) {
+			setup.Storage = append(setup.Storage, filepath.Join(string(l.dir), s.ContainerPath()))
+		}
 	}
 	if setup.Image != "" { // HOME may come from the image
 		setup.Env = append(slices.Clone(setup.Env), "DEWAR_SANDBOX="+l.dir.Sandbox())

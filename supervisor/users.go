@@ -40,23 +40,13 @@ func (l *launchedTask) privateUsers() (*privateUsers, error) {
 			return nil, err
 		}
 	}
-	// The first image user represents the task's user.
-	taskLevel := task.Process{}
-	if i := slices.IndexFunc(l.Task.Processes, l.usesImageUser); i >= 0 && l.Task.Image == "" {
-		taskLevel.Image = l.Task.Processes[i].Image
-	}
-	for _, p := range slices.Concat([]task.Process{taskLevel}, l.Task.Processes) {
+	for _, p := range slices.Concat([]task.Process{{}}, l.Task.Processes) {
 		if err := l.addUser(u, p); err != nil {
 			return nil, err
 		}
 	}
 	l.private = u
 	return u, nil
-}
-
-// usesImageUser reports whether a process runs as the user specified by its image.
-func (l *launchedTask) usesImageUser(p task.Process) bool {
-	return l.Task.ImageOf(p) != "" && p.User == "" && l.Task.User == ""
 }
 
 func (l *launchedTask) claimRange(u *privateUsers, owner sandbox.User) error {
@@ -104,13 +94,18 @@ func (l *launchedTask) addUser(u *privateUsers, p task.Process) error {
 		return fmt.Errorf("map user %s: %w", outer, err)
 	}
 	inner := sandbox.User{UID: outer.UID, GID: outer.GID}
-	if l.usesImageUser(p) {
-		ids := cmp.Or(l.Images[l.Task.ImageOf(p)].User, "0:0")
+	var ids string
+	if p.Name == "" {
+		ids = sandbox.MappedUser(&l.Launch)
+	} else if sandbox.UsesImageUser(&l.Task, p) {
+		ids = cmp.Or(l.Images[l.Task.ImageOf(p)].User, "0:0")
+	}
+	if ids != "" {
 		if _, err := fmt.Sscanf(ids, "%d:%d", &inner.UID, &inner.GID); err != nil {
 			return fmt.Errorf("read user %q of image %s: %w", ids, l.Task.ImageOf(p), err)
 		}
 	}
-	if p.Name == "" || !l.usesImageUser(p) {
+	if p.Name == "" || !sandbox.UsesImageUser(&l.Task, p) {
 		var okUser, okGroup bool
 		inner.UID, okUser = mapID(&u.UIDs, inner.UID, outer.UID)
 		inner.GID, okGroup = mapID(&u.GIDs, inner.GID, outer.GID)
@@ -135,7 +130,7 @@ func (l *launchedTask) addUser(u *privateUsers, p task.Process) error {
 			}
 		}
 	}
-	if l.usesImageUser(p) {
+	if sandbox.UsesImageUser(&l.Task, p) {
 		for _, g := range l.Images[l.Task.ImageOf(p)].Groups {
 			if g >= 0 && g < userns.Size && g != inner.GID && !slices.Contains(inner.Groups, g) {
 				inner.Groups = append(inner.Groups, g)
@@ -177,7 +172,7 @@ func (l *launchedTask) configureUsers(setup *container.Setup, p *task.Process) e
 	setup.UID = inner.UID
 	setup.GID = inner.GID
 	setup.Groups = inner.Groups
-	if !l.usesImageUser(*p) {
+	if !sandbox.UsesImageUser(&l.Task, *p) {
 		return nil
 	}
 	// The image does not know the name of the task's user. Also, an entry point that starts as

@@ -181,6 +181,10 @@ type Launch struct {
 	// Service is true if the task runs until it is stopped. A task that an earlier release has
 	// launched lacks it, and keeps all of its logs.
 	Service bool `json:"service,omitempty"`
+
+	// MappedUser is the "uid:gid" in the task's images that represents User, if its storage has decided
+	// that. The default is the user of the task's image, or else of the first process's.
+	MappedUser string `json:"mapped_user,omitempty"`
 }
 
 // CgroupMode specifies whether a task's processes run in their own cgroups.

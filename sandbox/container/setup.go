@@ -63,8 +63,9 @@ type Setup struct {
 	Defaults    []string               `json:"defaults,omitempty"` // names of Rlimits that are defaults and may be lowered to the hard limit
 
 	Isolation task.Isolation `json:"isolation"`
-	Image     string         `json:"image,omitempty"` // path of the description of the image that becomes /; empty: none
-	Users     *Users         `json:"users,omitempty"` // user namespace in which UID, GID and Groups apply; nil for the host's
+	Image     string         `json:"image,omitempty"`   // path of the description of the image that becomes /; empty: none
+	Users     *Users         `json:"users,omitempty"`   // user namespace in which UID, GID and Groups apply; nil for the host's
+	Storage   []string       `json:"storage,omitempty"` // sources of the volumes whose directory may be given to a user of the image
 }
 
 // Users describes the user namespace of a task. For a non-root user, outside IDs are those of

@@ -60,11 +60,17 @@ func RemoveAll(path string) error {
 	return err
 }
 
-func mapOuter(pid int) error {
-	names := []string{strconv.Itoa(os.Geteuid())}
-	if u, err := user.LookupId(names[0]); err == nil {
-		names = []string{u.Username, u.Uid}
+// ownNames returns the names that the caller may have in /etc/subuid and /etc/subgid.
+func ownNames() []string {
+	uid := strconv.Itoa(os.Geteuid())
+	if u, err := user.LookupId(uid); err == nil {
+		return []string{u.Username, uid}
 	}
+	return []string{uid}
+}
+
+func mapOuter(pid int) error {
+	names := ownNames()
 	if err := mapSubordinate(pid, "uid", os.Geteuid(), names); err != nil {
 		return err
 	}

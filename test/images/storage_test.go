@@ -2,7 +2,14 @@ package images
 
 import (
 	"fmt"
+	"io/fs"
+	"os"
+	"strings"
 	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/dewarhq/dewar/test/registry"
 )
 
 // Tasks with different ID ranges write to the same storage, at its path and in the sandbox.
@@ -25,4 +32,97 @@ func TestStorageInImage(t *testing.T) {
 		f.dewar("volume", "rm", "--local", "--yes", "t")
 		f.checkEqual("remaining volumes", fmt.Sprint(f.glob("tasks/.storage/*")), "[]")
 	})
+}
+
+// storageImages returns the prefix of the images "root", "web" and "77", which differ only in their user.
+func storageImages(t *testing.T) string {
+	requireImages(t)
+	r, layer := registry.Start(t), busyboxLayer(t)
+	for name, user := range map[string]string{"root": "", "web": "web", "77": "77:77"} {
+		r.PushLayers(name, registry.Config{User: user}, layer)
+	}
+	return r.Host + "/"
+}
+
+// storageTask returns a task with a volume at a path that web owns in the images. Each word of processes
+// is an image. "+" after it appends a row to a private file, and "-" does so after dropping root.
+func storageTask(name, images, processes string) string {
+	const appendRow = "umask 077; mkdir -p db; echo row >>db/table && touch new && rm new && wc -l <db/table"
+	file := "name: " + name + "\ncwd: /\nstorage: [{name: data, size: 1MB, path: /home/web}]\nprocesses:\n"
+	for i, word := range strings.Fields(processes) {
+		process, script := "main", "cd /home/web; "+appendRow
+		switch word[len(word)-1] {
+		case '+':
+		case '-':
+			script = "mkdir -p /home/web/of-root; su web -c 'set -e; " + script + "'"
+		default:
+			process = fmt.Sprint("p", i)
+			script = "true"
+		}
+		file += fmt.Sprintf("- {name: %s, image: %s, argv: [sh, -ec, %q]}\n", process, images+strings.Trim(word, "+-"), script)
+	}
+	return file
+}
+
+// Each version of a task finds the rows of the earlier ones, and the volume stays private.
+func TestStorageSurvivesEdits(t *testing.T) {
+	images := storageImages(t)
+	const unrecorded = "" // the volume is as release 0.5 leaves it
+	forEachMode(t, []mode{asRoot, forRole, asOrdinary}, func(_ *testing.T, f *fixture) {
+		histories := map[string][]string{
+			"added":      {"web+", "root web+", "77 web+", "77", "root", "77 web+"},
+			"dropped":    {"root-", "77 root-", "web+", "root web+", "root-"},
+			"oldAdded":   {"web+", unrecorded, "root web+"},
+			"oldDropped": {"root-", unrecorded, "web+", "web+"},
+		}
+		if f.mode != asRoot { // the files of the task's user follow the image's USER
+			histories["changed"] = []string{"root+", "web+ root", "root 77+", "root+"}
+		}
+		for name, history := range histories {
+			volume, rows := f.dir+"/tasks/.storage/"+name+"/data", 0
+			for i, processes := range history {
+				if processes == unrecorded {
+					_ = unix.Removexattr(volume, "user.dewar.users") // root's volumes have none
+					continue
+				}
+				id := fmt.Sprint(name, i)
+				f.start(id, storageTask(name, images, processes))
+				f.dewar("wait", id)
+				if strings.ContainsAny(processes, "+-") {
+					rows++
+					f.checkEqual("the rows of "+id, f.waitForOutput(id, "main"), fmt.Sprint(rows))
+				}
+			}
+			info, err := os.Stat(volume)
+			f.must(err)
+			f.checkEqual("the mode of "+name, info.Mode().Perm(), fs.FileMode(0o700))
+		}
+		if f.ordinary {
+			f.wantOutput("dropped data - -", "volume", "list", "--local", "dropped")
+		}
+	})
+}
+
+// A new instance of a job that has gained a migration gets a volume that its application can use.
+func TestNewStorageWithSecondImage(t *testing.T) {
+	images := storageImages(t)
+	f := newFixture(t, forRole)
+	for _, id := range []string{"1", "2"} {
+		f.start(id, storageTask("t", images, "root web+"))
+		f.dewar("wait", id)
+		f.checkEqual("the rows", f.waitForOutput(id, "main"), id)
+	}
+}
+
+// One volume has web's files under the ID of the task's user, and the other under web's own.
+func TestIncompatibleVolumes(t *testing.T) {
+	images := storageImages(t)
+	f := newFixture(t, forRole)
+	for name, processes := range map[string]string{"data": "web+", "other": "root-"} {
+		f.start(name, strings.Replace(storageTask("t", images, processes), "name: data", "name: "+name, 1))
+		f.dewar("wait", name)
+	}
+	both := strings.Replace(storageTask("t", images, "web+"), "storage: [", "storage: [{name: other, size: 1MB}, ", 1)
+	f.wantOutput("restore it into a new storage entry", "run", "--user", "nobody", "--task-id", "both", f.write("both.yaml", both))
+	f.checkEqual("runs", len(f.glob("tasks/both/runs/*")), 0)
 }
