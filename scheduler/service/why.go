@@ -115,8 +115,13 @@ func explainInstance(st *store.Store, v *jobView, i, ancestors int, held map[str
 		causes = append(causes, cause)
 	}
 	causes = append(causes, listHistory(st, inst, t, ancestors)...)
-	if c := v.Configs[t.Revision]; c != nil && isBeingFetched(t) && len(c.Job.Task.Artifacts) > 0 {
-		causes = slices.Insert(causes, 1, core.Causef(v1.CauseDownloading, "no process has started yet: downloading %s", text.Count(len(c.Job.Task.Artifacts), "artifact")))
+	if c := v.Configs[t.Revision]; c != nil && isBeingFetched(t) {
+		if n := len(c.Job.Task.Artifacts); n > 0 {
+			causes = slices.Insert(causes, 1, core.Causef(v1.CauseDownloading, "no process has started yet: downloading %s", text.Count(n, "artifact")))
+		}
+		for _, image := range c.Job.Task.ImageNames() {
+			causes = slices.Insert(causes, 1, core.Causef(v1.CauseDownloading, "no process has started yet: pulling image %s", image))
+		}
 	}
 	if v.Cron != nil && inst.Wanted != core.Runs {
 		causes = append(causes, explainSchedule(v.Job, v1.CauseCronSchedule, ""))

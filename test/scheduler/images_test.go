@@ -117,6 +117,8 @@ func TestJobImagePulls(t *testing.T) {
 	f.registry.Stall.Store(true)
 	f.checkDewar("created", "job", "create", f.file("killed", "web:1", "", ""))
 	stalled(1)
+	f.waitForExit("killed", "STARTING", "")
+	f.checkDewar("pulling image "+f.registry.Host+"/web:1", "job", "why", "www/test/killed")
 	f.checkDewar("killed", "job", "kill", "www/test/killed")
 	f.waitForExit("killed", "KILLED", "killed by")
 	stalled(0)

@@ -32,7 +32,7 @@ const (
 	CauseLastFailure   = "last_failure"   // an earlier failure, which is not the current problem
 	CausePreviousTask  = "previous_task"  // how an earlier task ended
 	CauseAvoidingAgent = "avoiding_agent" // the next task avoids the agent of the previous one
-	CauseDownloading   = "downloading"    // the executor is fetching artifacts
+	CauseDownloading   = "downloading"    // the executor is fetching images or artifacts
 	CauseOldExecutor   = "old_executor"   // the agent's executor is too old for the job
 	CauseUnkillable    = "unkillable"     // a process survives SIGKILL
 	CauseCronSchedule  = "cron_schedule"  // when the job runs next
