@@ -54,11 +54,15 @@ func newLocal(t *testing.T, args ...string) *localFixture {
 
 func startLocal(t *testing.T, args ...string) *localFixture {
 	t.Helper()
-	f := newLocal(t, args...)
+	return newLocal(t, args...).startCluster()
+}
+
+func (f *localFixture) startCluster() *localFixture {
+	f.Helper()
 	if err := f.cluster.Start(); err != nil {
-		t.Fatal(err)
+		f.Fatal(err)
 	}
-	t.Cleanup(func() { t.Logf("dewar local has said\n%s", f.said) })
+	f.Cleanup(func() { f.Logf("dewar local has said\n%s", f.said) })
 	return f
 }
 

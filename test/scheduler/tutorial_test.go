@@ -48,14 +48,19 @@ func TestTutorial(t *testing.T) {
 type tutorial struct {
 	*localFixture
 	dir     string
-	output  string // of the last command
-	host    string // replaces host1 in commands
-	dnsPort string // replaces 8053 in commands
+	output  string   // of the last command
+	host    string   // replaces host1 in commands
+	dnsPort string   // replaces 8053 in commands
+	edits   []string // pairs of old and new text, for all of a page
 }
 
 // startTutorial starts `dewar local` with the given arguments, and copies the sample server to dir.
 func startTutorial(t *testing.T, dir string, args ...string) *tutorial {
-	r := &tutorial{localFixture: startLocal(t, args...), dir: dir, host: "host1", dnsPort: "8053"}
+	return newTutorial(t, startLocal(t, args...), dir)
+}
+
+func newTutorial(t *testing.T, cluster *localFixture, dir string) *tutorial {
+	r := &tutorial{localFixture: cluster, dir: dir, host: "host1", dnsPort: "8053"}
 	t.Cleanup(func() {
 		if err := r.cluster.Process.Signal(syscall.SIGINT); err != nil {
 			t.Error(err)
@@ -92,22 +97,19 @@ func (tu *tutorial) checkGreetings(want string) {
 var (
 	codeBlock  = regexp.MustCompile("(?ms)(?:`([\\w.]+)`:\n\n)?^```(\\w+)\n(.*?)^```$")
 	exitStatus = regexp.MustCompile(`# exit status (\d+)`)
+	// shellCommand matches a line, and those that continue it after && or with indentation.
+	shellCommand = regexp.MustCompile(`(?:.*&&\n|.*\n  )*.*\n`)
 	// varyingText matches task IDs, user names, the path of Python, numbers and durations.
 	varyingText = regexp.MustCompile(`www-prod-\S+|by \S+$|\d\d:\d\d:\d\d [a-z]\S*|[^"\s]*python3[\d.]*:|\d[\d.:-]*(?:[hmµn]?s|[hm])?(?:\d+s)?`)
 	// shortenWaits also makes the example's check tolerate a busy host.
 	shortenWaits = strings.NewReplacer("watch: 10s", "watch: 200ms", "interval: 2s", "interval: 200ms, timeout: 30s, initial_interval: 2m")
 )
 
-// follow executes the code blocks of a page's sections. It saves a named YAML block, runs each line
+// follow executes the code blocks of a page's sections. It saves a named YAML block, runs each command
 // of a sh block, and looks for the lines of a text block in the output of the last command.
 func (tu *tutorial) follow(page string, headings ...string) {
-	text, err := os.ReadFile(filepath.Join("../../docs", page))
-	if err != nil {
-		tu.Fatal(err)
-	}
 	for _, heading := range headings {
-		_, section, _ := strings.Cut(string(text), "\n## "+heading+"\n")
-		section, _, _ = strings.Cut(section, "\n#")
+		section := tu.readSection(page, heading)
 		if !strings.Contains(section, "```sh\n") {
 			tu.Fatalf("%s has no commands under %q", page, heading)
 		}
@@ -119,7 +121,7 @@ func (tu *tutorial) follow(page string, headings ...string) {
 					tu.Fatal(err)
 				}
 			case language == "sh":
-				for line := range strings.Lines(body) {
+				for _, line := range shellCommand.FindAllString(body, -1) {
 					tu.runLine(strings.NewReplacer("host1", tu.host, "8053", tu.dnsPort, "127.0.0.1:8081", tu.address).Replace(line))
 				}
 			case language == "text":
@@ -127,6 +129,17 @@ func (tu *tutorial) follow(page string, headings ...string) {
 			}
 		}
 	}
+}
+
+// readSection returns the edited text between a heading and the next.
+func (tu *tutorial) readSection(page, heading string) string {
+	text, err := os.ReadFile(filepath.Join("../../docs", page))
+	if err != nil {
+		tu.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(text), "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n##")
+	return strings.NewReplacer(tu.edits...).Replace(section)
 }
 
 func (tu *tutorial) command(line string) *exec.Cmd {

@@ -19,6 +19,9 @@
 # DURATION: maximum time for which health checks can be snoozed
 #max-snooze: 24h
 
+# enforce a task's ram and cpu_hard without showing them to runtimes such as the JVM
+#hide-task-limits: false
+
 ### Defaults for Mesos tasks
 
 # pass the executor's environment to task processes
