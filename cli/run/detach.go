@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +11,9 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/sandbox"
+	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/taskview"
@@ -24,8 +27,8 @@ type detachResult struct {
 }
 
 // detachWhenActive waits until the task is active and prints its ID. With --wait, it then waits
-// until the task is ready.
-func (o *options) detachWhenActive(ctx context.Context, l task.Launch, dir task.Dir, specifiedPorts map[string]int) error {
+// until the task is ready. occupiedPorts is the result of why.OccupiedPorts.
+func (o *options) detachWhenActive(ctx context.Context, l task.Launch, dir task.Dir, specifiedPorts map[string]int, occupiedPorts string) error {
 	ctx, cancel := tasks.WithTimeout(ctx, o.timeout)
 	defer cancel()
 	err := waitActive(ctx, dir, tasks.RequestTimeout)
@@ -61,7 +64,32 @@ func (o *options) detachWhenActive(ctx context.Context, l task.Launch, dir task.
 	if err != nil {
 		return err
 	}
+	if occupiedPorts != "" && v.Summary().Ready {
+		o.IO.Logf("warning: %s, which is older than the task and may be answering its checks; watching the task for %v", text.Printable(occupiedPorts), bindTimeout)
+		v = cmp.Or(awaitFailure(ctx, dir), v)
+	}
 	return cmdutil.SilentExit(tasks.ReportReadiness(o.IO, o.Finder, v))
+}
+
+// bindTimeout is the time in which a server is expected to find that its port is in use. The port
+// alone proves nothing: it may be shared, or belong to a dependency.
+const bindTimeout = 10 * time.Second
+
+// awaitFailure returns the view of a task that finishes, or has a failure that ends its readiness,
+// within bindTimeout. Otherwise it returns nil.
+func awaitFailure(ctx context.Context, dir task.Dir) (result *taskdir.View) {
+	ctx, cancel := context.WithTimeout(ctx, bindTimeout)
+	defer cancel()
+	isFailing := func(p machine.ProcessState) bool { return p.Failing(taskdir.Now().Wall) != nil }
+	onUnsupervised := func() error { return tasks.ErrStopMonitoring }
+	_ = tasks.Watch(ctx, dir, onUnsupervised, func(c taskdir.Change) error { // after an error, the task counts as ready
+		if v := c.View; v.Finished() || (!v.Summary().Ready && slices.ContainsFunc(v.State.Processes, isFailing)) {
+			result = v
+			return context.Canceled
+		}
+		return nil
+	})
+	return result
 }
 
 // waitActive waits until a new task is ACTIVE and has started a process, so that every

@@ -23,6 +23,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/network"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/why"
 )
 
 // run creates and starts the task, or attaches to an existing task with the requested ID.
@@ -66,6 +67,10 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 	if err != nil {
 		return err
 	}
+	occupiedPorts := ""
+	if o.wait {
+		occupiedPorts = why.OccupiedPorts(dir, &l)
+	}
 	if err := launch.Start(dir, programs); err != nil {
 		return errors.Join(err, os.RemoveAll(string(dir)))
 	}
@@ -74,7 +79,7 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 		o.IO.Logf("warning: another task named %s is active, so commands that change one require its ID; to replace a task instead of starting a copy, use --replace", l.Task.Name)
 	}
 	if o.detach {
-		return o.detachWhenActive(ctx, l, dir, request.Ports)
+		return o.detachWhenActive(ctx, l, dir, request.Ports, occupiedPorts)
 	}
 	if !o.json {
 		o.IO.Logf("task %s, directory %s", l.ID, dir)
@@ -248,7 +253,7 @@ func (o *options) attach(ctx context.Context, request launch.Request, dir task.D
 		}
 	}
 	if o.detach {
-		return o.detachWhenActive(ctx, *v.Launch, dir, v.Launch.Ports)
+		return o.detachWhenActive(ctx, *v.Launch, dir, v.Launch.Ports, "")
 	}
 	return o.follow(ctx, dir, true)
 }

@@ -23,10 +23,29 @@ func diagnosePortInUse(v *taskdir.View, line string) string {
 	if len(ports) == 0 && v.Launch != nil {
 		ports = servedPorts(v.Launch)
 	}
+	listeners, err := describeListeners(v, ports)
+	if err != nil {
+		return fmt.Sprintf("cannot determine which process uses the port: %v", err)
+	}
+	return listeners
+}
+
+// OccupiedPorts names the processes that listen on the named and checked ports of a task that has not
+// started yet. It returns "" if it finds none.
+func OccupiedPorts(dir task.Dir, l *task.Launch) string {
+	v := &taskdir.View{ID: l.ID, Dir: dir, Launch: l}
+	if hasPrivateNetwork(v) {
+		return ""
+	}
+	listeners, _ := describeListeners(v, servedPorts(l)) // empty after an error
+	return listeners
+}
+
+func describeListeners(v *taskdir.View, ports []string) (string, error) {
 	host := newHostState(v)
 	sockets, err := host.tcpSockets()
 	if err != nil {
-		return fmt.Sprintf("cannot determine which process uses the port: %v", err)
+		return "", err
 	}
 	var inUse []string
 	slices.Sort(ports)
@@ -35,7 +54,7 @@ func diagnosePortInUse(v *taskdir.View, line string) string {
 			inUse = append(inUse, fmt.Sprintf("port %s is in use by %s", port, host.findOwner(sockets.Listeners[number][0])))
 		}
 	}
-	return strings.Join(inUse, "; ")
+	return strings.Join(inUse, "; "), nil
 }
 
 // servedPorts returns the named and the checked ports of a task.
