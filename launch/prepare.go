@@ -32,7 +32,7 @@ type Request struct {
 	BaseEnv  map[string]string
 	Sync     bool
 
-	BindingFiles map[string]string // the file that each of Bindings was read from, if any
+	BindingFiles map[string]string // the file that each of Bindings was read from, if any; also has the names whose values are not text
 
 	Isolation Isolation // defaults to IsolationAuto
 	Settings  string    // file with the host's task defaults; defaults to config.TaskDefaultsFile

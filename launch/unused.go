@@ -34,10 +34,17 @@ func (r *Request) checkUnused(used *file.Contents, free []string) (warnings []st
 
 // CheckBindings looks for misspelled names among the bindings that a file does not use. files is
 // as Request.BindingFiles. A typo normally leaves a variable unbound, so an unused --bind is only a
-// warning. It is an error if a default or a value from a file may have taken its place.
+// warning. It is an error if a default or a value from a file may have taken its place. An unused value
+// in a file is a warning if a default applies, or if it is in a map that is used as text.
 func CheckBindings(bindings, files map[string]string, used *file.Contents) (warnings []string, err error) {
 	var errs []error
 	usedFromFiles := slices.DeleteFunc(slices.Clone(used.Variables), func(name string) bool { return files[name] == "" })
+	for _, name := range usedFromFiles {
+		if _, bound := bindings[name]; !bound {
+			errs = append(errs, fmt.Errorf(`%s: the value of %s must be text: quote it, or write "" for an empty value`, files[name], name))
+		}
+	}
+	unused := map[string][]string{} // by file
 	for _, name := range slices.Sorted(maps.Keys(bindings)) {
 		if slices.Contains(used.Variables, name) {
 			continue
@@ -45,6 +52,9 @@ func CheckBindings(bindings, files map[string]string, used *file.Contents) (warn
 		if path := files[name]; path != "" {
 			if similar := similarVariable(name, used.Defaults); similar != "" {
 				errs = append(errs, fmt.Errorf("%s: {{%s}} is not used, and {{%s}} has its default; correct the name, or also set %[3]s", path, name, similar))
+			}
+			if len(used.Defaults) > 0 || slices.ContainsFunc(used.Variables, func(v string) bool { return strings.HasPrefix(name, v+".") }) {
+				unused[path] = append(unused[path], name)
 			}
 			continue
 		}
@@ -56,6 +66,13 @@ func CheckBindings(bindings, files map[string]string, used *file.Contents) (warn
 		default:
 			warnings = append(warnings, fmt.Sprintf("--bind %s: warning: {{%[1]s}} is not used", name))
 		}
+	}
+	for _, path := range slices.Sorted(maps.Keys(unused)) {
+		warning := fmt.Sprintf("%s: warning: unused values: %s", path, strings.Join(unused[path], ", "))
+		if len(used.Defaults) > 0 {
+			warning += "; defaults apply to " + strings.Join(used.Defaults, ", ")
+		}
+		warnings = append(warnings, warning)
 	}
 	return warnings, errors.Join(errs...)
 }

@@ -42,12 +42,20 @@ func (b *Bindings) Load() (map[string]string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read --bind-file: %w", err)
 		}
-		fromFile, err := file.ParseValues(path, data)
+		isSet := func(name string) bool {
+			_, found := values[name]
+			return found || b.Files[name] != ""
+		}
+		fromFile, err := file.ParseSharedValues(path, data, func(skipped string) {
+			if !isSet(skipped) {
+				b.Files[skipped] = path
+			}
+		})
 		if err != nil {
 			return nil, err
 		}
 		for name, value := range fromFile {
-			if _, overridden := values[name]; !overridden {
+			if !isSet(name) {
 				values[name] = value
 				b.Files[name] = path
 			}

@@ -59,10 +59,11 @@ func (o *validateOptions) run(paths []string) error {
 		variables = append(variables, result.variables...)
 	}
 	isInvalid := func(r validationResult) bool { return !r.OK }
-	var warnings []string                         // the same for each valid file
+	var warnings []string
 	if !slices.ContainsFunc(results, isInvalid) { // an invalid file may use any binding
 		for i, result := range results {
-			warnings, err = launch.CheckBindings(bindings, o.bindings.Files, &file.Contents{Variables: variables, Defaults: result.defaults})
+			found, err := launch.CheckBindings(bindings, o.bindings.Files, &file.Contents{Variables: variables, Defaults: result.defaults})
+			warnings = append(warnings, found...)
 			if err != nil {
 				results[i].OK = false
 				results[i].Errors = Diagnostics(result.File, err)
@@ -77,7 +78,8 @@ func (o *validateOptions) run(paths []string) error {
 	if slices.ContainsFunc(results, isInvalid) {
 		return cmdutil.SilentExit(cmdutil.ExitUsage)
 	}
-	o.io.PrintWarnings(warnings)
+	slices.Sort(warnings)
+	o.io.PrintWarnings(slices.Compact(warnings))
 	return nil
 }
 

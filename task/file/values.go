@@ -18,6 +18,12 @@ const (
 // ParseValues parses a YAML or JSON map with the values of template variables. The keys of nested
 // maps are joined with dots, and each value is the text as written. The error is of type Errors.
 func ParseValues(name string, data []byte) (task.Bindings, error) {
+	return ParseSharedValues(name, data, nil)
+}
+
+// ParseSharedValues is like ParseValues, for a file that other programs may read too. Unless skip is
+// nil, it receives the names of lists, nulls and invalid keys, which are then not errors.
+func ParseSharedValues(name string, data []byte, skip func(name string)) (task.Bindings, error) {
 	f := &File{Name: name, limits: fileLimits}
 	top, _, errs := f.parseTree(data)
 	values := task.Bindings{}
@@ -25,7 +31,7 @@ func ParseValues(name string, data []byte) (task.Bindings, error) {
 		errs = Errors{{Line: 1, Col: 1, Sentence: "the file is empty; use {} if it should set no values"}}
 	}
 	if len(errs) == 0 && top != nil && top.kind != null {
-		addValues(values, "", top, &errs)
+		addValues(values, "", top, skip, &errs)
 	}
 	return values, f.fileError(errs)
 }
@@ -39,12 +45,12 @@ func (f *File) extractDefaults() error {
 	f.values = values
 	var errs Errors
 	f.defaults = task.Bindings{}
-	addValues(f.defaults, "", f.values.value, &errs)
+	addValues(f.defaults, "", f.values.value, nil, &errs)
 	return f.fileError(errs)
 }
 
 // addValues adds the scalars of the map n to values, with a prefix before their names.
-func addValues(values task.Bindings, prefix string, n *node, errs *Errors) {
+func addValues(values task.Bindings, prefix string, n *node, skip func(name string), errs *Errors) {
 	if n.kind != object {
 		errs.add(n.pos, "template values must be a YAML map, not %s; use NAME: VALUE on each line", n.kind)
 	}
@@ -53,12 +59,14 @@ func addValues(values task.Bindings, prefix string, n *node, errs *Errors) {
 		_, duplicate := values[name]
 		_, nestingErr := task.CheckNesting(m.value.text)
 		switch err := task.CheckBinding(name); {
+		case skip != nil && (err != nil || (m.value.kind != object && m.value.kind != scalar)):
+			skip(name)
 		case err != nil:
 			errs.add(m.pos, "%v", err)
 		case len(name) > maxVariableSize:
 			errs.add(m.pos, "variable name is too long (limit %d bytes)", maxVariableSize)
 		case m.value.kind == object:
-			addValues(values, name+".", m.value, errs)
+			addValues(values, name+".", m.value, skip, errs)
 		case m.value.kind != scalar:
 			errs.add(m.pos, `the value of %s must be text, not %s: quote it, or write "" for an empty value`, name, m.value.kind)
 		case duplicate:
