@@ -77,9 +77,6 @@ func (d *deployment) run(ctx context.Context) error {
 	if err := schedutil.JoinDistinct(errs...); err != nil {
 		return err
 	}
-	if len(d.keys) == 0 {
-		printUnlistedJobs(ctx, d.IO, d.client, d.fileKeys)
-	}
 	if err := checkQuotaPlan(d.quotaSteps()); err != nil {
 		return err
 	}

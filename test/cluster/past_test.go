@@ -48,12 +48,12 @@ func TestJobsThatLeftTheFile(t *testing.T) {
 		f.Dewar("job", "stop", "--wait", f.create("stopped", service))
 		f.Dewar("job", "run", f.JobFile("report", `cron_schedule: "0 0 1 6 *", `+taskOf("cpu: 0.1", "cmdline: serve")))
 		path := f.JobFile("web", service)
-		for _, verb := range []string{"run", "diff"} {
-			f.expect(0, "job "+verb+" "+path, "not in the file: www/prod/old, www/prod/report;")
-			if output := f.Dewar("job", verb, path, "web"); strings.Contains(output, old) {
-				f.Errorf("job %s of one job names others:\n%s", verb, output)
+		for _, args := range [][]string{{"job", "run", path}, {"job", "diff", path, "web"}} {
+			if output := f.Dewar(args...); strings.Contains(output, old) {
+				f.Errorf("%s names other jobs:\n%s", args, output)
 			}
 		}
+		f.expect(0, "job diff "+path, "not in the file: www/prod/old, www/prod/report;")
 		f.awaitRunning(old, 1)
 	})
 }
