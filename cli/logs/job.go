@@ -57,7 +57,7 @@ others continue; without --follow, the exit status is then 111.`,
 }
 
 func (o *jobOptions) run(ctx context.Context, arg string) error {
-	selection, err := o.selection()
+	selection, err := o.selection(o.io)
 	if err != nil {
 		return cmdutil.UsageError(err)
 	}

@@ -40,7 +40,8 @@ Each line starts with the process name, followed by the run number after a resta
 "|" marks stdout, "!" stderr and "--" an event. Logs without timestamps, from older
 versions of Dewar, are sorted by the time of their last line.
 
-TIME is an age (20m), a local time (03:15, yesterday, "2026-12-24 03:15") or RFC 3339.
+TIME is an age (20m, "1 hour ago"), a time (now, 03:15, yesterday, "2026-12-24 03:15") or
+RFC 3339. A time is local unless UTC or an offset follows. A number is an age in seconds.
 A clock time is the latest one or, in --until, the first after a --since time.
 
 For a job on a cluster, use "dewar job logs".`,
@@ -67,7 +68,7 @@ func (o *logsOptions) run(ctx context.Context, query string, processes []string)
 	for _, process := range processes {
 		errs = append(errs, tasks.CheckProcess(v, process))
 	}
-	selection, err := o.selection()
+	selection, err := o.selection(o.io)
 	if o.cmd.Flags().Changed("run") {
 		errs = append(errs, o.selectRun(v, processes, &selection))
 	}

@@ -3,6 +3,7 @@ package logs
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -43,7 +44,7 @@ func (o *lineOptions) addFlags(cmd *cobra.Command, followUsage string) {
 }
 
 // selection validates the flags and returns what they select.
-func (o *lineOptions) selection() (taskdir.LinesOptions, error) {
+func (o *lineOptions) selection(streams *cmdutil.IOStreams) (taskdir.LinesOptions, error) {
 	selection := taskdir.LinesOptions{Follow: o.follow}
 	var errs []error
 	if o.cmd.Flags().Changed("lines") {
@@ -57,6 +58,11 @@ func (o *lineOptions) selection() (taskdir.LinesOptions, error) {
 	}
 	if o.follow && o.until != "" {
 		errs = append(errs, errors.New("--until cannot be combined with --follow"))
+	}
+	for _, value := range []string{o.since, o.until} {
+		if seconds, err := strconv.Atoi(value); err == nil && seconds > 0 {
+			streams.Logf(`note: %s is read as %d seconds ago; write a time as 03:15 or "2026-12-24 03:15"`, value, seconds)
+		}
 	}
 	var err error
 	selection.Since, selection.Until, err = parseTimeRange(o.since, o.until, time.Now())
