@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -27,7 +28,7 @@ func newBackupCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc
 	return &cobra.Command{
 		Use:   "backup [FILE]",
 		Short: "Back up the scheduler's state",
-		Long:  "Write the scheduler's entire state as JSON lines to FILE, or to stdout, and print the time of its last entry. A node without a leader may lack the last changes.",
+		Long:  "Write the scheduler's entire state as JSON lines to FILE, or to stdout. The time of its last entry is printed on a terminal, and also if the node has no leader, because it may then lack the last changes.",
 		Args:  cmdutil.RangeArgs(0, 1, "at most one FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
@@ -46,31 +47,65 @@ func runBackup(ctx context.Context, opts *backupOptions) error {
 	if err != nil {
 		return err
 	}
-	if opts.path == "" {
+	if opts.path == "" || isFile(opts.streams.Out, opts.path) {
 		summary, err := downloadBackup(ctx, c, opts.streams.Out)
-		if err == nil {
+		if err == nil && needsSummary(ctx, c, opts.streams.Redirect(opts.streams.ErrOut, opts.streams.ErrOut)) {
 			opts.streams.Logf("wrote %s", summary)
 		}
 		return err
 	}
-	if info, err := os.Stat(opts.path); err == nil && info.IsDir() {
-		return schedutil.UsageErrorf("write backup: %s is a directory", task.Quote(opts.path))
+	summary, err := saveBackup(ctx, c, opts.path)
+	if err != nil || !needsSummary(ctx, c, opts.streams) {
+		return err
+	}
+	return opts.streams.Printf("wrote %s: %s\n", task.Quote(opts.path), summary)
+}
+
+// isFile reports whether w writes to the file at path.
+func isFile(w io.Writer, path string) bool {
+	f, _ := w.(*os.File)
+	open, openErr := f.Stat() // fails if f is nil
+	named, err := os.Stat(path)
+	return openErr == nil && err == nil && os.SameFile(open, named)
+}
+
+// needsSummary is false for a routine backup without a terminal, because cron mails any output.
+func needsSummary(ctx context.Context, c *client.Client, streams *cmdutil.IOStreams) bool {
+	if streams.IsStdoutTTY() {
+		return true
+	}
+	cluster, err := c.ClusterStatus(ctx)
+	return err != nil || cluster.Leader == ""
+}
+
+// saveBackup writes a backup to path, following symlinks. It replaces a regular file atomically.
+func saveBackup(ctx context.Context, c *client.Client, path string) (*backupSummary, error) {
+	if _, err := os.Stat(path); err == nil { // the kernel allows this user to follow the links
+		target, _ := filepath.EvalSymlinks(path) // empty for a pipe in /dev/fd
+		path = cmp.Or(target, path)
 	}
 	// A backup is streamed and may be interrupted, so safefile.Replace does not fit. The temporary
 	// name is fixed, so that the next backup overwrites a leftover.
-	f, err := os.OpenFile(opts.path+".part", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	name := path + ".part"
+	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
+		name = path
+	}
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
-		return schedutil.UsageErrorf("write backup: %w", err)
+		return nil, schedutil.UsageErrorf("write backup: %w", err)
 	}
 	summary, err := downloadBackup(ctx, c, f)
+	if name == path {
+		return summary, errors.Join(err, f.Close())
+	}
 	err = errors.Join(err, f.Sync(), f.Close())
 	if err == nil {
-		err = os.Rename(f.Name(), opts.path)
+		err = os.Rename(name, path)
 	}
 	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
+		return nil, errors.Join(err, os.Remove(name))
 	}
-	return opts.streams.Printf("wrote %s: %s\n", task.Quote(opts.path), summary)
+	return summary, nil
 }
 
 // downloadBackup writes a backup to w, and summarizes it.
