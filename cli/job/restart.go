@@ -77,7 +77,8 @@ func runCancelRestart(ctx context.Context, opts *restartOptions) error {
 	}
 	opts.Confirm.Action = "cancel the restart of"
 	_, err = opts.ChangeTargets(c, targets, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
-		return c.CancelRestart(ctx, t.Key, opts.reason)
+		done, err := c.CancelRestart(ctx, t.Key, opts.reason)
+		return done, schedutil.ExplainOldScheduler(err, "--cancel")
 	})
 	return err
 }

@@ -53,7 +53,7 @@ func LacksRoute(err error) bool {
 // ExplainOldScheduler replaces the error with which a scheduler rejects the request of a feature that
 // it lacks, such as a flag. It returns other errors unchanged.
 func ExplainOldScheduler(err error, feature string) error {
-	if err != nil && (strings.Contains(err.Error(), `unknown field "`) || strings.Contains(err.Error(), "unknown query parameter")) {
+	if err != nil && (LacksRoute(err) || strings.Contains(err.Error(), `unknown field "`) || strings.Contains(err.Error(), "unknown query parameter")) {
 		return UsageErrorf("the scheduler is too old for %s; upgrade it", feature)
 	}
 	return err

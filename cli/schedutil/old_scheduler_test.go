@@ -25,3 +25,15 @@ func TestOldSchedulerErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestMissingRouteIsExplained(t *testing.T) {
+	for message, want := range map[string]string{
+		`path "/v1/jobs/www/prod/web/restart/cancel" not found; see /v1/openapi.json for the routes`: "the scheduler is too old for --cancel; upgrade it",
+		`job www/prod/web not found`: "",
+	} {
+		err := ExplainOldScheduler(&client.StatusError{Code: http.StatusNotFound, Refusal: v1.Refusal{Error: message}}, "--cancel")
+		if want := cmp.Or(want, message); err.Error() != want {
+			t.Errorf("got %q, want %q", err, want)
+		}
+	}
+}
