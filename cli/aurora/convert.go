@@ -17,11 +17,11 @@ func NewConvertCommand(streams *cmdutil.IOStreams, getenv func(string) string) *
 listed in a comment. Computed values are written out; templates that are bound at launch
 are kept.
 
-FILE is Python, like .aurora and .thermos files, or the JSON that aurora prints with
+FILE is Python, with any suffix but .yaml, .yml or .json, or the JSON that aurora prints with
 --write-json. Python files are evaluated with python3, or with DEWAR_PYTHON if it is set.`,
 		Args: cmdutil.RangeArgs(1, 1, "FILE"),
 		RunE: func(_ *cobra.Command, args []string) error {
-			loader := taskfile.Loader{IO: streams, Python: getenv("DEWAR_PYTHON")}
+			loader := taskfile.Loader{IO: streams, Python: getenv("DEWAR_PYTHON"), AnySuffix: true}
 			f, err := loader.Load(args[0], nil)
 			if err == nil && !f.IsAurora() {
 				streams.Logf("warning: %s is not an Aurora or Thermos file, so nothing was converted; for Compose and systemd, see the migration guide (migration/compose-systemd.md in the manual)", args[0])

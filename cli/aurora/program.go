@@ -71,6 +71,7 @@ func newProgram(name string, config Config) *program {
 		conn:           &schedutil.Connection{IO: config.IO, Getenv: config.Getenv},
 		loader:         schedutil.NewJobLoader(config.IO, config.Getenv),
 	}
+	p.loader.Files.AnySuffix = true
 	p.root = p.newGroup(name)
 	p.root.SilenceErrors = true
 	p.root.SilenceUsage = true

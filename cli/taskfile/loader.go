@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/sirupsen/logrus"
@@ -21,6 +23,7 @@ type Loader struct {
 	IO         *cmdutil.IOStreams // stderr receives what Python files print
 	Python     string             // interpreter for Aurora files; "" means python3
 	AuroraJSON bool               // treat every file as Aurora's JSON format
+	AnySuffix  bool               // a file may be Python unless its name says YAML or JSON
 }
 
 // Load reads and parses a file. Its errors are usage errors.
@@ -42,7 +45,7 @@ func (l *Loader) Parse(path string, data []byte, bindings map[string]string) (f 
 	switch {
 	case l.AuroraJSON:
 		f, err = file.ParseAurora(path, data, nil)
-	case file.IsPython(path, data):
+	case file.IsPython(path, data), l.AnySuffix && mayBePython(path) && file.IsPython(path+".aurora", data):
 		python := aurorafile.Python{Program: l.Python, Out: l.IO.ErrOut}
 		f, err = python.Read(path, bindings)
 	default:
@@ -55,6 +58,12 @@ func (l *Loader) Parse(path string, data []byte, bindings map[string]string) (f 
 	f.LookupEnv = os.LookupEnv
 	logrus.SetOutput(io.Discard) // the dotenv library logs unset variables, whose names may be part of a password
 	return f, nil
+}
+
+// mayBePython reports whether Python can read a file again, and its name specifies no other format.
+func mayBePython(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular() && !slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(path))
 }
 
 // ParseBindings parses the NAME=VALUE arguments of --bind.

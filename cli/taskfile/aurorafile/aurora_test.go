@@ -192,3 +192,26 @@ func BenchmarkRead(b *testing.B) {
 	}
 	b.ReportMetric((b.Elapsed()-2*start).Seconds()*1000/float64(b.N), "ms-beyond-start")
 }
+
+// Python 3.12 has removed imp and readfp, and warns of unknown escapes. Set DEWAR_PYTHON to test
+// another version than python3.
+func TestIdiomsRemovedFromPython(t *testing.T) {
+	needs.Program(t, "python3")
+	t.Chdir(t.TempDir())
+	for name, source := range map[string]string{
+		"shared.py": "word = 'loaded'",
+		"x.thermos": `import ConfigParser, StringIO, imp
+parser = ConfigParser.SafeConfigParser()
+parser.readfp(StringIO.StringIO('[s]\nword = parsed'))
+export(SimpleTask('x', ' '.join([parser.get('s', 'word'), imp.load_source('shared', 'shared.py').word, '\$HOME'])))`,
+	} {
+		if err := os.WriteFile(name, []byte(source), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var out bytes.Buffer
+	f, err := Python{Program: os.Getenv("DEWAR_PYTHON"), Out: &out}.Read("x.thermos", nil)
+	if err != nil || out.Len() > 0 || !strings.Contains(f.YAML(), `parsed loaded \`) {
+		t.Errorf("%v; printed %q", err, out.String())
+	}
+}

@@ -9,6 +9,7 @@ import string
 import sys
 import types
 import typing
+import warnings
 
 
 class Float2(float):
@@ -90,6 +91,7 @@ RENAMED_MODULES: typing.Dict[str, typing.List[str]] = {
     'exceptions': ['builtins'],
     'HTMLParser': ['html.parser'],
     'httplib': ['http.client'],
+    'imp': [],
     'md5': ['hashlib'],
     'pipes': ['shlex'],
     'Queue': ['queue'],
@@ -106,6 +108,14 @@ RENAMED_MODULES: typing.Dict[str, typing.List[str]] = {
 }
 
 
+def load_source(name: str, pathname: str, file: object = None) -> types.ModuleType:
+    """Replaces imp.load_source, which Python 3.12 has removed."""
+    module = sys.modules.setdefault(name, types.ModuleType(name))
+    module.__file__ = pathname
+    importlib.machinery.SourceFileLoader(name, pathname).exec_module(module)
+    return module
+
+
 def renamed_members(name: str) -> typing.Dict[str, typing.Any]:
     """Returns the contents of a Python 2 module."""
     members: typing.Dict[str, typing.Any] = {}
@@ -113,7 +123,12 @@ def renamed_members(name: str) -> typing.Dict[str, typing.Any]:
         module = importlib.import_module(source)
         members.update((k, v) for k, v in vars(module).items() if not k.startswith('_'))
     if name == 'ConfigParser':
+        members['RawConfigParser'].readfp = (
+            lambda self, fp, filename=None: self.read_file(fp, filename))
         members['SafeConfigParser'] = members['ConfigParser']
+    elif name == 'imp':
+        members.update(
+            load_source=load_source, new_module=types.ModuleType, reload=importlib.reload)
     elif name == 'md5':
         members['new'] = members['md5']
     elif name == 'sha':
@@ -151,6 +166,7 @@ def urllib_member(name: str) -> typing.Any:
 
 def install_library2() -> None:
     """Makes the Python 2 names of modules and of their members available."""
+    warnings.filterwarnings('ignore', message='.*invalid (octal )?escape sequence')
     sys.meta_path.append(RenamedModules())
     vars(importlib.import_module('urllib')).update(__getattr__=urllib_member)
     vars(sys).update(maxint=sys.maxsize)
