@@ -9,10 +9,16 @@ version_of() { echo "$1" | sed 's/^v//; s/-/~/'; }
 : "${COMMIT:=$(git rev-parse HEAD)}" "${SOURCE_DATE_EPOCH:=$(git log -1 --format=%ct)}"
 
 # A commit without a tag sorts before the release that the tree names, and after earlier commits.
+# If that release or a later one has a tag already, the commit sorts after the tag.
 if [ -z "${VERSION:-}" ]; then
 	tag=$(tags --points-at=HEAD | head -n 1)
 	number=$(sed -n 's/^const Number = "\(.*\)"$/\1/p' "$(dirname "${BASH_SOURCE[0]}")/../internal/release/release.go")
-	VERSION=$(version_of "${tag:-v$number-git$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).${COMMIT:0:7}}")
+	base=v$number-
+	last=$(tags --merged=HEAD | head -n 1)
+	if printf '%s\n' "v$number" "${last%%-*}" | sort --version-sort --check=quiet; then
+		base=$last+
+	fi
+	VERSION=$(version_of "${tag:-${base}git$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).${COMMIT:0:7}}")
 	[ -z "$(git status --porcelain --untracked-files=no)" ] || VERSION+=+changed
 fi
 

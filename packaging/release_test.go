@@ -66,7 +66,13 @@ func TestVersions(t *testing.T) {
 	r.sh("git tag v1.2.0")
 	r.checkVersion("1.2.0")
 	r.commit("Go on", "02")
+	r.checkVersion("1.2.0+git20260102010200.COMMIT")
+	r.sh("git tag --delete v1.2.0 v1.2.0-rc.1; git tag v0.0.1 HEAD~")
 	r.checkVersion(release.Number + "~git20260102010200.COMMIT")
+	r.sh("git tag v" + release.Number + "-rc.1 HEAD~")
+	r.checkVersion(release.Number + "~rc.1+git20260102010200.COMMIT")
+	r.sh("git tag v" + release.Number + " HEAD~")
+	r.checkVersion(release.Number + "+git20260102010200.COMMIT")
 
 	r.sh("git clone --quiet --depth=1 file://$PWD shallow")
 	r.dir = filepath.Join(r.dir, "shallow")
