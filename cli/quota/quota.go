@@ -20,7 +20,8 @@ func NewCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.C
 		Example: "  dewar quota get",
 		Long: `A quota limits the total resources of a role's jobs with tier: preferred, and the
 reservations of its jobs with storage. A job that would exceed the quota is rejected.
-The quota of the role '*' applies to every role that has none of its own.`,
+The quota of the role '*' applies to every role that has none of its own.
+UNCOUNTED is what the role's other tasks use, which no quota limits.`,
 	}
 	newClient := schedutil.NewGroup(cmd, streams, getenv)
 	cmd.AddCommand(newGetCommand(streams, newClient), newSetCommand(streams, newClient))

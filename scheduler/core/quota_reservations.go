@@ -48,6 +48,21 @@ func (s *State) RoleUsages(onlyRole string) map[string]RoleUsage {
 	return byRole
 }
 
+// UncountedUsages returns, by role, the resources of placed tasks that count toward no quota.
+func (s *State) UncountedUsages() map[string]Amount {
+	byRole := map[string]Amount{}
+	for _, t := range s.Tasks {
+		job := s.Jobs[t.Job]
+		if job == nil || t.activeAgent() == "" {
+			continue
+		}
+		if c := job.Configs[t.Revision]; c != nil && (c.Job.IsDedicated() || (c.Job.Tier != task.Preferred && !c.hasStorage())) {
+			byRole[c.Job.Role] = byRole[c.Job.Role].plus(amountOf(resourcesOf(c)))
+		}
+	}
+	return byRole
+}
+
 func (s *State) jobUsage(job *Job, hasVolumes bool) (sum RoleUsage) {
 	hasStorage := hasVolumes
 	for _, c := range job.Configs {

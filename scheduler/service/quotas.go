@@ -1,8 +1,8 @@
 package service
 
 import (
-	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
@@ -10,8 +10,8 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Quotas lists the job roles that have a quota or use resources that count toward one, or only
-// onlyRole if it is not empty.
+// Quotas lists the job roles that have a quota or use resources, or only onlyRole
+// if it is not empty.
 func (s *Service) Quotas(p Principal, onlyRole string) (v1.Quotas, error) {
 	if err := p.Authorize(Read, NoJob); err != nil {
 		return v1.Quotas{}, err
@@ -19,20 +19,18 @@ func (s *Service) Quotas(p Principal, onlyRole string) (v1.Quotas, error) {
 	out := v1.Quotas{Quotas: []v1.Quota{}}
 	s.store.View(func(state *core.State) {
 		usages := state.RoleUsages(onlyRole)
-		if onlyRole != "" {
-			out.Quotas = append(out.Quotas, convertQuota(state, onlyRole, usages[onlyRole]))
-			return
+		uncounted := state.UncountedUsages()
+		roles := []string{onlyRole}
+		if onlyRole == "" {
+			roles = slices.Collect(maps.Keys(state.Quotas))
+			roles = slices.AppendSeq(roles, maps.Keys(usages))
+			roles = slices.AppendSeq(roles, maps.Keys(uncounted))
 		}
-		for role := range state.Quotas {
-			if _, ok := usages[role]; !ok {
-				usages[role] = core.RoleUsage{}
-			}
-		}
-		for role, used := range usages {
-			out.Quotas = append(out.Quotas, convertQuota(state, role, used))
+		slices.Sort(roles)
+		for _, role := range slices.Compact(roles) {
+			out.Quotas = append(out.Quotas, convertQuota(state, role, usages[role], uncounted[role]))
 		}
 	})
-	slices.SortFunc(out.Quotas, func(a, b v1.Quota) int { return cmp.Compare(a.Role, b.Role) })
 	return redacted(p, NoJob, out), nil
 }
 
@@ -40,8 +38,8 @@ func convertAmount(a core.Amount) v1.Capacity {
 	return v1.Capacity{CPU: float64(a[0]) / 1000, RAM: a[1], Disk: a[2], GPU: int(a[3])}
 }
 
-func convertQuota(s *core.State, role string, used core.RoleUsage) v1.Quota {
-	out := v1.Quota{Role: role, Reserved: convertAmount(used.Reserved)}
+func convertQuota(s *core.State, role string, used core.RoleUsage, uncounted core.Amount) v1.Quota {
+	out := v1.Quota{Role: role, Reserved: convertAmount(used.Reserved), Uncounted: convertAmount(uncounted)}
 	if total := convertAmount(used.Total); role != core.EveryRole {
 		out.Taken = v1.Resources{CPU: &total.CPU, RAM: &total.RAM, Disk: &total.Disk, GPU: &total.GPU}
 	}
@@ -65,7 +63,7 @@ func (s *Service) quotaChange(job *task.Job) (change *v1.QuotaChange) {
 		used := state.RoleUsages(job.Role)[job.Role]
 		change = &v1.QuotaChange{
 			Role:   job.Role,
-			Limits: convertQuota(state, job.Role, used).Limits,
+			Limits: convertQuota(state, job.Role, used, core.Amount{}).Limits,
 			Taken:  convertAmount(used.Total),
 			Before: convertAmount(before),
 			After:  convertAmount(after),
@@ -81,6 +79,8 @@ func (s *Service) SetQuota(ctx context.Context, c Caller, role string, limits v1
 		return v1.Quota{}, err
 	}
 	var out v1.Quota
-	s.store.View(func(state *core.State) { out = convertQuota(state, role, state.RoleUsages(role)[role]) })
+	s.store.View(func(state *core.State) {
+		out = convertQuota(state, role, state.RoleUsages(role)[role], state.UncountedUsages()[role])
+	})
 	return out, nil
 }

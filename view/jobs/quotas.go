@@ -26,12 +26,17 @@ func QuotasWith(list []v1.Quota, formatSize func(bytes int64) string) string {
 			formatUsage(q.Taken.GPU, q.Limits.GPU, func(n int) string { return fmt.Sprint(n) }),
 		})
 	}
-	if slices.ContainsFunc(list, func(q v1.Quota) bool { return q.Reserved != v1.Capacity{} }) {
-		rows[0] = append(rows[0], "RESERVED")
+	addColumn := func(title string, value func(v1.Quota) v1.Capacity) {
+		if !slices.ContainsFunc(list, func(q v1.Quota) bool { return value(q) != v1.Capacity{} }) {
+			return
+		}
+		rows[0] = append(rows[0], title)
 		for i, q := range list {
-			rows[i+1] = append(rows[i+1], formatResources(q.Reserved, formatSize))
+			rows[i+1] = append(rows[i+1], formatResources(value(q), formatSize))
 		}
 	}
+	addColumn("RESERVED", func(q v1.Quota) v1.Capacity { return q.Reserved })
+	addColumn("UNCOUNTED", func(q v1.Quota) v1.Capacity { return q.Uncounted })
 	return rows.String()
 }
 

@@ -6,7 +6,8 @@ type Quota struct {
 	Limits Resources `json:"limits"` // a resource that is absent is unlimited
 	Taken  Resources `json:"taken"`  // used by the role's jobs, including instances that are stopped or pending
 
-	Reserved Capacity `json:"reserved,omitzero"` // the part of taken that is reserved for jobs with storage
+	Reserved  Capacity `json:"reserved,omitzero"`  // the part of taken that is reserved for jobs with storage
+	Uncounted Capacity `json:"uncounted,omitzero"` // used by placed tasks that do not count toward the quota
 }
 
 // QuotaChange is what a job counts toward the quota of its role, before and after a job file is deployed.
