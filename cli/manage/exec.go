@@ -34,7 +34,7 @@ isolation of a running process. PROCESS may be omitted if only one is running. O
 terminal, the command gets its own pseudo-terminal.
 
 The command is not restarted, and its exit does not affect the task. It is killed if
-"dewar exec" exits and, with cgroups, when the run is cleaned up or the task finishes.
+"dewar exec" exits, when the task finishes and, with cgroups, when the run is cleaned up.
 
 Only root can enter the tasks of other users,
 and only the user who started an isolated task can enter it.
