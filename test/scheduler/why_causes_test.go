@@ -84,14 +84,11 @@ func inspectedFailures(t *testing.T) []stagedFailure {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { occupied.Close() })
-	stoppedPort := ports.Port(t)
 	hungCheck := fmt.Sprintf(", check: {role: readiness, http: {port: %d, path: /}, interval: 2s, timeout: 1s, initial_interval: 0}", occupied.Addr().(*net.TCPAddr).Port)
 	failures := []stagedFailure{
 		{name: "port", process: strings.Replace(listen, address, occupied.Addr().String(), 1) + hungCheck, cause: fmt.Sprintf(`is in use by process %d `, os.Getpid())},
 		{name: "suspended", process: listen, cause: `app is suspended.*kill -CONT`},
-		{name: "peer", process: "cmdline: 'exec sleep 900 # " + address + "'" + unready, cause: `uses: +port \d+ of task \S+ app is suspended`},
-		{name: "dependency", process: fmt.Sprintf("cmdline: exit 6, check: {tcp: {port: %d}}", stoppedPort), cause: `app exited with status 6`},
-		{name: "stopped-dependency", process: fmt.Sprintf("cmdline: 'exec sleep 900 # localhost:%d'", stoppedPort) + unready, cause: `nothing listens on .*uses: .*app exited with status 6`},
+		{name: "peer", process: "cmdline: 'until exec 3<>/dev/tcp/" + strings.Replace(address, ":", "/", 1) + "; do sleep 1; done; exec sleep 900'" + unready, cause: `uses: +port \d+ of task \S+ app is suspended`},
 		{name: "lock", process: "cmdline: exec sleep 900 3>>data" + unready + "}, {name: holder, argv: [perl, -e, 'open L, q(>>data); flock L, 2; sleep 900']", cause: `data is locked by process .* of holder`},
 		{name: "recurring", process: "cmdline: yes invalid key | head -n 3; exec sleep 900", cause: `app, 3 lines like: invalid key`},
 		{name: "throttled", process: "cmdline: 'while :; do :; done', resources: {cpu: 0.01, cpu_hard: 0.01}" + hungCheck, cause: `app is throttled at`},

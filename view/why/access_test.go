@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -146,21 +145,13 @@ func TestHungMountIsNotAccessed(t *testing.T) {
 	}
 }
 
-// explainRefusal returns the findings about a task with this shim that cannot connect to address.
-func explainRefusal(t *testing.T, shim int, address string) string {
+// explainTakenPort returns the findings about a task with this shim, whose port the test listens on.
+func explainTakenPort(t *testing.T, shim int) string {
 	x := explainAlone(writeTask(t, webTask, task.Launch{}, nil), "", true, nil)
 	x.view.Shim = shim
-	x.explainPeers(&failure{process: "web", pids: []int{shim}, final: "connection refused", definition: address})
+	x.view.Launch.Ports = map[string]int{"http": listenOnAnyPort(t)}
+	x.explainPeers(&failure{process: "web"})
 	return x.String()
-}
-
-func TestUDPPortIsNotClosed(t *testing.T) {
-	statsd, err := net.ListenPacket("udp", "127.0.0.1:0")
-	must(t, err)
-	defer statsd.Close()
-	if got := explainRefusal(t, os.Getpid(), statsd.LocalAddr().String()); strings.Contains(got, "nothing listens") {
-		t.Errorf("got\n%s", got)
-	}
 }
 
 // A Mesos container on a CNI network has its own ports, although its task has no isolation.
@@ -174,7 +165,7 @@ func TestPortsOfAnotherNetworkAreUnknown(t *testing.T) {
 	defer shim.Wait()
 	defer shim.Process.Kill()
 	for pid, want := range map[int]bool{os.Getpid(): true, shim.Process.Pid: false} {
-		if got := explainRefusal(t, pid, "localhost:10"); strings.Contains(got, "nothing listens on 10") != want {
+		if got := explainTakenPort(t, pid); strings.Contains(got, "is in use by") != want {
 			t.Errorf("in the same network: %v, got\n%s", want, got)
 		}
 	}

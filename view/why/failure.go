@@ -18,7 +18,6 @@ type failure struct {
 	end        time.Time // see output
 	pids       []int     // of its live run
 	errors     string    // the explanation so far, which quotes its output and its probes
-	final      string    // its final lines
 	log        string    // more of its output
 	definition string    // see definitionText
 }
@@ -33,7 +32,6 @@ func (x *explainer) explainSurroundings(o *output) {
 		}
 	}
 	f.log = strings.Join(log, "\n")
-	f.final = strings.Join(o.finalLines(maxTailLines), "\n")
 	blocked := false
 	for _, s := range x.liveMembers(x.process(f.process)) {
 		f.pids = append(f.pids, s.Pid)

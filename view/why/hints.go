@@ -111,22 +111,25 @@ func hasOwnRootFS(v *taskdir.View, name string) bool {
 		slices.ContainsFunc(t.Processes, func(p task.Process) bool { return p.Name == name && t.ImageOf(p) != "" })
 }
 
-// diagnoseMissingFile reports that a file is not in the sandbox, but next to the task file.
+// diagnoseMissingFile reports that a file exists, but not where the process can find it.
 func diagnoseMissingFile(v *taskdir.View, name, line string) string {
 	match := quotedPathRE.FindStringSubmatch(line)
 	if match == nil {
 		match = pathBeforeErrorRE.FindStringSubmatch(line)
 	}
-	if match == nil || v.Launch == nil || v.Launch.SourceFile == "" {
+	if match == nil || v.Launch == nil {
 		return ""
 	}
-	dir := workingDir(v, name)
-	path := resolvePath(dir, match[1])
-	rel, inside := strings.CutPrefix(path, dir+"/")
-	if !inside || dir != v.Dir.Sandbox() || newPathReader(v).resolve(path) == "" {
+	path := resolvePath(workingDir(v, name), match[1])
+	rel, inside := strings.CutPrefix(path, v.Dir.Sandbox()+"/")
+	if newPathReader(v).resolve(path) == "" {
 		return ""
 	}
-	if _, err := os.Lstat(path); err == nil {
+	_, err := os.Lstat(path)
+	if err == nil && !inside && hasOwnRootFS(v, name) {
+		return path + " is missing: the process has its own root file system, and sees only the sandbox and volumes from the host"
+	}
+	if err == nil || !inside || v.Launch.SourceFile == "" {
 		return ""
 	}
 	if _, err := os.Stat(filepath.Join(v.Launch.SourceDir, rel)); err != nil {

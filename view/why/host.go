@@ -14,8 +14,6 @@ const unknownCommand = "unknown" // of a process that has exited or was not look
 // hostState scans the host on demand, and at most once per explanation.
 type hostState struct {
 	tcpSockets      func() (usage.Sockets, error)
-	udpSockets      func() (usage.Sockets, error)
-	allTasks        func() ([]*taskdir.View, error)
 	unfinishedTasks func() ([]*taskdir.View, error)
 	owners          map[int]*usage.Owner // by PID
 }
@@ -23,8 +21,6 @@ type hostState struct {
 func newHostState(v *taskdir.View) *hostState {
 	return &hostState{
 		tcpSockets:      sync.OnceValues(func() (usage.Sockets, error) { return usage.ReadSockets("tcp") }),
-		udpSockets:      sync.OnceValues(func() (usage.Sockets, error) { return usage.ReadSockets("udp") }),
-		allTasks:        sync.OnceValues(func() ([]*taskdir.View, error) { return locationsAround(v).List() }),
 		unfinishedTasks: sync.OnceValues(func() ([]*taskdir.View, error) { return usage.ReadUnfinished(locationsAround(v)) }),
 		owners:          make(map[int]*usage.Owner),
 	}

@@ -26,10 +26,7 @@ var (
 	titleRE   = regexp.MustCompile(`^[\w-]+: [^\x00]*`) // as set by setproctitle; arguments may hold secrets
 )
 
-// loopbackPortRE matches "localhost:5432", "('127.0.0.1', 5432)" and "-h localhost -p 5432".
-var loopbackPortRE = regexp.MustCompile(`(?:localhost|127\.0\.0\.1|\[::1\])(?:[\s:,'"=-]|p|port){1,12}(\d{2,5})\b`)
-
-// explainPeers follows the local ports that a failing task listens on, is connected to or names,
+// explainPeers follows the local ports that a failing task listens on, is connected to or should serve,
 // and adds who serves them and who else uses them.
 func (x *explainer) explainPeers(f *failure) {
 	v := x.view
@@ -41,20 +38,18 @@ func (x *explainer) explainPeers(f *failure) {
 		return // the explanation is valid without peers
 	}
 	own := taskPIDs(v)
-	defined := mentionedPorts(f.definition)
-	used := mentionedPorts(f.definition + "\n" + f.errors)
+	served := servedPorts(v.Launch)
+	used := make(map[int]bool)
 	for _, c := range sockets.Connections {
 		if own[c.Client] {
 			used[c.Port] = true
 		}
 	}
 	for port, pids := range sockets.Listeners {
-		if own[pids[0]] {
+		if own[pids[0]] || slices.Contains(served, strconv.Itoa(port)) {
 			used[port] = true
 		}
 	}
-	served := servedPorts(v.Launch)
-	refused := refusedRE.MatchString(f.final)
 	var listening []string
 	peers := 0
 	for _, port := range slices.Sorted(maps.Keys(used)) {
@@ -79,10 +74,6 @@ func (x *explainer) explainPeers(f *failure) {
 				}
 				x.explainClients(&sockets, port, quotable)
 			}
-		case slices.Contains(served, strconv.Itoa(port)):
-		case refused || (defined[port] && len(f.pids) > 0): // logs also have the ports of clients
-			peers++
-			x.explainClosedPort(f, port, refused && defined[port] && len(f.pids) > 0)
 		}
 	}
 	if len(listening) > 0 && refusedRE.MatchString(x.Cause) {
@@ -101,33 +92,6 @@ func taskPIDs(v *taskdir.View) map[int]bool {
 		pids[s.Pid] = true
 	}
 	return pids
-}
-
-// explainClosedPort adds the newest task that was meant to listen on a port. Without one, the port
-// is named only if it is suspect: an exited process may have been its server.
-func (x *explainer) explainClosedPort(f *failure, port int, suspect bool) {
-	if udp, _ := x.host.udpSockets(); len(udp.Listeners[port]) > 0 {
-		return
-	}
-	var peer *taskdir.View
-	views, _ := x.host.allTasks() // on error, only the port is named
-	for _, v := range views {
-		if v.Launch == nil || !slices.Contains(servedPorts(v.Launch), strconv.Itoa(port)) {
-			continue
-		}
-		if own := x.view.Launch; v.Launch.Task.Name == own.Task.Name && v.Launch.Job == own.Job {
-			continue // the same service
-		}
-		if peer == nil || v.Launch.Launched > peer.Launch.Launched {
-			peer = v
-		}
-	}
-	if peer != nil || suspect {
-		x.addf("port", "nothing listens on %d, which this task names", port)
-	}
-	if peer != nil {
-		x.explainPeer(f, peer, port)
-	}
 }
 
 // mayQuote reports whether the explanation may do more than name another task. Notifications
@@ -200,14 +164,4 @@ func (x *explainer) explainClients(sockets *usage.Sockets, port int, quotable ma
 	if untraced > 0 {
 		x.addDetail("client", fmt.Sprintf("not identified for %s to port %d", text.Count(untraced, "connection"), port))
 	}
-}
-
-// mentionedPorts returns the ports of the loopback addresses in text.
-func mentionedPorts(text string) map[int]bool {
-	ports := make(map[int]bool)
-	for _, match := range loopbackPortRE.FindAllStringSubmatch(text, -1) {
-		port, _ := strconv.Atoi(match[1]) // at most five digits
-		ports[port] = true
-	}
-	return ports
 }

@@ -7,7 +7,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"strings"
 	"testing"
@@ -19,13 +18,6 @@ import (
 )
 
 const webTask = "processes: [{name: web, cmdline: x}]"
-
-func TestMentionedPorts(t *testing.T) {
-	got := mentionedPorts(`redis://localhost:6379 ('127.0.0.1', 81) -h localhost --port=5432; db.example:3306; localhost took 25 ms`)
-	if want := map[int]bool{6379: true, 81: true, 5432: true}; !maps.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}
 
 func TestPeerOfAnotherUserIsOnlyNamed(t *testing.T) {
 	x := &explainer{view: writeTask(t, webTask, task.Launch{User: "www"}, nil)}
