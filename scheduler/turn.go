@@ -160,7 +160,7 @@ func (t *turn) handleEvent(now time.Time, event *master.Event, l *core.Leader, s
 			t.stale = append(t.stale, task)
 		}
 		unconfirmed := l.IsUnconfirmed(event.Reported.Task)
-		l.Confirm(event.Reported.Reported)
+		l.Confirm(now, event.Reported.Reported)
 		if event.Reported.HostShutdown {
 			l.HostShuttingDown(now, event.Reported.Task, event.Reported.Sent)
 		}

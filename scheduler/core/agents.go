@@ -36,9 +36,10 @@ func (k knownAgents) hasSuccessor(id, host string) bool {
 	return false
 }
 
-// Confirm records what a report shows about its agent: that it is reachable, or that it runs a task
-// that the state does not have, as after a restore.
-func (l *Leader) Confirm(r Reported) {
+// Confirm records what a report shows about its agent: that it is reachable, that resources may be
+// free there, or that it runs a task that the state does not have, as after a restore.
+func (l *Leader) Confirm(now time.Time, r Reported) {
+	l.watchExit(now, r)
 	delete(l.strays, r.Task)
 	l.markReported(r.Task)
 	switch t := l.state.Tasks[r.Task]; {

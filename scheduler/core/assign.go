@@ -25,8 +25,8 @@ type queue struct {
 	config   *Config // the configuration that need was computed from
 	need     place.Need
 
-	onlyAvoided bool        // in this decision, only agents that all jobs avoid still fit
-	claims      *hostClaims // of the job, when the queue was last examined
+	onlyAvoided bool   // in this decision, only agents that all jobs avoid still fit
+	turn        uint64 // the value of Leader.turns when the queue was created or last had a task assigned
 }
 
 // enqueue adds a pending task to its queue.
@@ -38,7 +38,8 @@ func (l *Leader) enqueue(t *Task) {
 			return
 		}
 	}
-	l.queues[t.Job] = append(l.queues[t.Job], &queue{job: t.Job, revision: t.Revision, tasks: []string{t.ID}})
+	l.turns++
+	l.queues[t.Job] = append(l.queues[t.Job], &queue{job: t.Job, revision: t.Revision, tasks: []string{t.ID}, turn: l.turns})
 }
 
 // markDirty marks a queue to be examined in the next decision.
@@ -49,7 +50,7 @@ func (l *Leader) markDirty(q *queue) {
 	}
 }
 
-// popDirtyQueues returns the queues to examine, sorted by job, and deletes empty ones.
+// popDirtyQueues returns the queues to examine, and deletes empty ones.
 func (l *Leader) popDirtyQueues() []*queue {
 	if l.hasNewOffers {
 		for _, queues := range l.queues {
@@ -73,9 +74,6 @@ func (l *Leader) popDirtyQueues() []*queue {
 		return true
 	})
 	l.dirtyQueues, l.hasNewOffers = nil, false
-	slices.SortFunc(open, func(a, b *queue) int {
-		return cmp.Or(cmp.Compare(a.job, b.job), cmp.Compare(a.revision, b.revision))
-	})
 	return open
 }
 
@@ -87,7 +85,7 @@ func (l *Leader) isPending(task string) bool {
 // nextPending returns the first task that is still pending and may be placed, or nil.
 func (l *Leader) nextPending(q *queue) *Task {
 	for ; q.cursor < len(q.tasks); q.cursor++ {
-		if t := l.state.Tasks[q.tasks[q.cursor]]; t != nil && t.Status == TaskPending && !q.claims.holds(l.state, t) {
+		if t := l.state.Tasks[q.tasks[q.cursor]]; t != nil && t.Status == TaskPending && l.awaitedSibling(t) == nil {
 			return t
 		}
 	}
@@ -98,11 +96,7 @@ func (l *Leader) nextPending(q *queue) *Task {
 // job whose task did not fit is retried when new offers arrive or one of its tasks changes.
 func (l *Leader) assignPending(now time.Time, d *Decision) {
 	assigned := 0
-	queues := l.popDirtyQueues()
-	for _, q := range queues {
-		l.refreshClaims(q)
-	}
-	for _, left := range l.state.groupByRank(queues) {
+	for _, left := range l.state.groupByRank(l.popDirtyQueues()) {
 		for len(left) > 0 && assigned < maxAssignments {
 			left = slices.DeleteFunc(left, func(q *queue) bool {
 				t := l.nextPending(q)
@@ -113,15 +107,12 @@ func (l *Leader) assignPending(now time.Time, d *Decision) {
 					l.volumes.placeQueue(now, q, d)
 					return true
 				}
-				fit, ok := l.findPlacement(now, q, t, d)
-				if ok {
-					q.cursor, assigned = q.cursor+1, assigned+1
-					d.assign(now, l.state, t, fit)
-					l.markDirty(q) // in case the log does not accept the event
-				} else {
-					l.volumes.placeOnReservations(now, q, d)
+				if !l.assignNext(now, q, t, d) {
+					l.assignEntitled(now, q, d)
+					return true
 				}
-				return !ok
+				assigned++
+				return false
 			})
 		}
 		for _, q := range left {
@@ -136,15 +127,37 @@ func (l *Leader) assignPending(now time.Time, d *Decision) {
 	}
 }
 
-// refreshClaims updates the claims to which a queue yields.
-func (l *Leader) refreshClaims(q *queue) {
-	claims := l.state.hostClaimsOf(l.state.Jobs[q.job])
-	if claims != nil {
-		l.markDirty(q) // a claim can end although no task changes
-	} else if q.claims != nil {
-		l.needsOffers = true // offers that fit may have been declined
+// assignNext assigns t, the next pending task of a queue, and reports whether it fits.
+func (l *Leader) assignNext(now time.Time, q *queue, t *Task, d *Decision) bool {
+	fit, ok := l.findPlacement(now, q, t, d)
+	if !ok {
+		return false
 	}
-	q.claims = claims
+	d.assign(now, l.state, t, fit)
+	l.turns++
+	q.turn = l.turns
+	q.cursor++
+	l.markDirty(q) // in case the log does not accept the event
+	return true
+}
+
+// assignEntitled assigns those remaining tasks of a queue that can use what their siblings cannot: a
+// claim, or a reservation.
+func (l *Leader) assignEntitled(now time.Time, q *queue, d *Decision) {
+	claimants := l.claims.claimants[q.job]
+	mayHaveReservation := len(l.state.Volumes) > 0 && l.state.Jobs[q.job].Update != nil
+	if len(claimants) == 0 && !mayHaveReservation {
+		return
+	}
+	for t := l.nextPending(q); t != nil && !l.volumes.isFull(d); t = l.nextPending(q) {
+		if claimants[t.Instance] != nil && l.assignNext(now, q, t, d) {
+			continue
+		}
+		if mayHaveReservation {
+			l.volumes.placeOnReservation(now, q, t, d)
+		}
+		q.cursor++
+	}
 }
 
 // findPlacement finds a placement for a queued task. It uses an agent on which tasks have
@@ -155,7 +168,8 @@ func (l *Leader) findPlacement(now time.Time, q *queue, t *Task, d *Decision) (p
 		allJobs = 0
 	}
 	need := q.needOf(l.state, t)
-	need.Avoid = q.claims.exclude(l.state, t, l.excludedFor(now, t))
+	need.Avoid = l.excludedFor(now, t)
+	need.Kept = l.claims.keptFrom(t.Slot(), q.config)
 	need.Penalty = l.penalty(now, t, allJobs)
 	if agent, until := previousAgent(l, t); agent != "" {
 		there := need
@@ -252,7 +266,8 @@ func (l *Leader) ExplainPending(now time.Time, t *Task) place.Vetoes {
 	need := storageNeed(t.Job, l.state.Config(t))
 	need.Owner = taskOwner(t.Slot())
 	need.Lost = l.agents.isLost
-	need.Avoid = l.state.hostClaimsOf(l.state.Jobs[t.Job]).exclude(l.state, t, l.excludedFor(now, t))
+	need.Avoid = l.excludedFor(now, t)
+	need.Kept = l.claims.keptFrom(t.Slot(), l.state.Config(t))
 	need.PortInUse = l.portInUse
 	return l.pool.Explain(now, need)
 }

@@ -2,6 +2,7 @@ package core
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -26,6 +27,19 @@ func (av *avoidedAgents) extend(until time.Time) {
 	if until.After(av.until) {
 		av.until = until
 	}
+}
+
+// excludedAgents returns the place.Need.Avoid of every task: agents that are drained or shutting down.
+func (l *Leader) excludedAgents() map[string]string {
+	if len(l.shutdowns.agents) == 0 {
+		return l.avoided.drained
+	}
+	avoid := maps.Clone(l.avoided.drained)
+	initMap(&avoid)
+	for id := range l.shutdowns.agents {
+		avoid[id] = cmp.Or(avoid[id], reasonShuttingDown)
+	}
+	return avoid
 }
 
 // The penalties of an agent add up. Each outweighs all lower ones together.

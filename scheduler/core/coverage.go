@@ -179,18 +179,21 @@ const (
 func (c *coverage) watch(job Key) {
 	if !c.jobs[job] {
 		c.jobs[job] = true
-		c.next = time.Time{}
+		c.recount()
 	}
 }
 
+// recount makes the next decision count the hosts, before other jobs can fill a new one.
+func (c *coverage) recount() { c.next = time.Time{} }
+
 // checkCoverage counts the eligible hosts of each job with instances: all.
-func (l *Leader) checkCoverage(now time.Time, d *Decision) {
+func (l *Leader) checkCoverage(now time.Time, d *Decision) (addsInstances bool) {
 	if len(l.coverage.jobs) == 0 {
-		return
+		return false
 	}
 	if now.Before(l.coverage.next) {
 		d.wakeAt(l.coverage.next)
-		return
+		return false
 	}
 	l.coverage.next = now.Add(minCoverageInterval)
 	interval := idleCoverageInterval
@@ -215,6 +218,7 @@ func (l *Leader) checkCoverage(now time.Time, d *Decision) {
 		} else {
 			missing, surplus := l.state.coverageDelta(job, hosts, now)
 			missing = l.state.instancesWithinQuota(job, missing)
+			addsInstances = addsInstances || missing > 0
 			changes = missing + len(surplus) + len(l.state.colocatedTasks(job))
 		}
 		if hosts != job.Machines || changes > 0 {
@@ -222,6 +226,7 @@ func (l *Leader) checkCoverage(now time.Time, d *Decision) {
 		}
 	}
 	d.wakeAt(now.Add(interval))
+	return addsInstances
 }
 
 // hostsKeptByPolicy returns the number of draining hosts on which a job keeps an instance after a

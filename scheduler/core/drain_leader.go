@@ -75,6 +75,7 @@ func (l *Leader) drainJob(now time.Time, job *Job, busyHosts map[string]bool, d 
 func (l *Leader) drainsChanged() {
 	l.excludeDrainedHosts()
 	l.reexamineRollouts()
+	l.coverage.recount()
 	for _, refs := range l.state.drainingTasks {
 		for _, ref := range refs {
 			t := l.state.Tasks[ref.id]

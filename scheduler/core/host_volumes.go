@@ -22,10 +22,7 @@ func previousAgent(l *Leader, t *Task) (agent string, until time.Time) {
 	if !HasHostData(&s.Config(t).Job) {
 		return "", time.Time{}
 	}
-	ancestor := s.Tasks[t.Ancestor]
-	for ancestor != nil && ancestor.Host == "" {
-		ancestor = s.Tasks[ancestor.Ancestor]
-	}
+	ancestor := s.placedAncestor(t)
 	if ancestor == nil || s.Drains[ancestor.Host] != nil {
 		return "", time.Time{}
 	}

@@ -33,6 +33,7 @@ type Leader struct {
 
 	queues                  map[Key][]*queue // pending tasks by job
 	dirtyQueues             []*queue         // the queues to examine in the next decision
+	turns                   uint64           // see queue.turn
 	hasNewOffers            bool             // there are new offers, so every queue has to be examined
 	subscribedAt            time.Time        // when the session started
 	needsResume             bool             // timeouts have not been restarted for this session; see timeouts.go
@@ -48,6 +49,7 @@ type Leader struct {
 
 	preemptions
 	coverage
+	claims  claims
 	volumes volumeReconciler
 
 	restartDesks map[Key]*restartDesk // jobs with open requests to restart
@@ -128,12 +130,12 @@ type Reconcile struct {
 
 // Lead returns a new Leader of a State, which replaces an earlier one.
 func Lead(s *State, c place.Config) *Leader {
-	l := &Leader{state: s, config: c, agents: knownAgents{}, queues: map[Key][]*queue{}, preemptions: preemptions{reserved: map[string]bool{}}, coverage: coverage{jobs: map[Key]bool{}}}
+	l := &Leader{state: s, config: c, agents: knownAgents{}, queues: map[Key][]*queue{}, claims: claims{reserved: map[string]bool{}}, coverage: coverage{jobs: map[Key]bool{}}}
 	l.volumes.reset(l)
 	for id, a := range s.Agents {
 		l.avoided.add(a)
 		if a.ReservedFor != "" {
-			l.reserved[id] = true
+			l.claims.reserved[id] = true
 		}
 	}
 	for _, t := range s.tasksByAge() {
@@ -206,6 +208,9 @@ func (l *Leader) Disconnected() { l.pool = nil }
 // Offer adds an offer from the master.
 func (l *Leader) Offer(now time.Time, o place.Offer) {
 	if l.pool != nil && !l.withholdOffer(now, o) {
+		if known := l.agents[o.Agent.ID]; known.Offered.IsZero() || !known.Lost.IsZero() {
+			l.coverage.recount()
+		}
 		l.pool.Add(now, o)
 		l.agents[o.Agent.ID] = KnownAgent{Offer: o, Offered: now}
 		l.excludeIfDrained(o.Agent.ID, o.Agent.Host)
@@ -239,11 +244,16 @@ const catchUpTime = time.Second
 // isOutdated reports whether the State may be wrong about which instances of a job serve. No task is
 // stopped then. A later Decision examines the job again.
 func (l *Leader) isOutdated(now time.Time, job Key, d *Decision) bool {
+	return l.isCatchingUp(now, d) || l.outdated[job]
+}
+
+// isCatchingUp reports whether missed status updates may still arrive.
+func (l *Leader) isCatchingUp(now time.Time, d *Decision) bool {
 	if wait := l.caughtUp.Sub(now); wait > 0 && wait <= catchUpTime { // otherwise the clock was set back
 		d.wakeAt(l.caughtUp)
 		return true
 	}
-	return l.outdated[job]
+	return false
 }
 
 // Offers returns the offers that are held.
@@ -275,24 +285,35 @@ func (l *Leader) Decide(now time.Time) Decision {
 		l.answerRestarts(now, &d)
 		l.rescheduleCrashLoops(now, &d)
 		l.volumes.requestOffers(now)
+		l.refreshClaims(now, &d)
 		l.revive(now, &d)
-		if now.Before(l.offerDeadline) {
-			d.wakeAt(l.offerDeadline)
-		} else {
-			l.checkCoverage(now, &d)
-			l.releaseReservations(now, &d)
-			l.volumes.reconcile(now, &d)
-			l.assignPending(now, &d)
-			l.preempt(now, &d)
-			if l.search == nil { // a search needs the offers to compute free capacity
-				l.declineOffers(now, &d)
-			}
-		}
+		l.useOffers(now, &d)
 		d.wakeAt(l.volumes.wake())
 		l.repeatKills(now, &d)
 		l.reconcileDue(now, &d)
 	}
 	return d
+}
+
+// useOffers places tasks, and declines what is left. It keeps all offers while a task that is entitled to
+// them may be about to become pending.
+func (l *Leader) useOffers(now time.Time, d *Decision) {
+	if now.Before(l.offerDeadline) {
+		d.wakeAt(l.offerDeadline)
+		return
+	}
+	if l.isCatchingUp(now, d) {
+		return
+	}
+	if addsInstances := l.checkCoverage(now, d); addsInstances { // another decision follows
+		return
+	}
+	l.volumes.reconcile(now, d)
+	l.assignPending(now, d)
+	l.preempt(now, d)
+	if l.search == nil { // a search needs the offers to compute free capacity
+		l.declineOffers(now, d)
+	}
 }
 
 func (d *Decision) wakeAt(at time.Time) {
@@ -313,6 +334,7 @@ func (l *Leader) taskChanged(old, current *Task) {
 			initMap(&l.unassigned)
 			l.unassigned[current.ID] = true
 		}
+		l.watchReplacement(current)
 		switch current.Status {
 		case TaskPending:
 			l.enqueue(current)

@@ -1,9 +1,6 @@
 package core
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // offerRequests tracks offer suppression and revival. While no task is pending, offers are
 // suppressed so that other frameworks get them. Suppressed and declined offers are not in the
@@ -90,9 +87,6 @@ func (l *Leader) declineOffers(now time.Time, d *Decision) {
 		if l.needsOffers && l.declined {
 			d.wakeAt(l.lastRevive.Add(minReviveInterval))
 		}
-		return
-	}
-	if slices.ContainsFunc(d.Events, func(e Event) bool { return e.Covered != nil }) { // it may add instances, and another decision follows
 		return
 	}
 	if !now.Before(l.nextSurvey) || l.suppressed && l.awaitsAgents() {

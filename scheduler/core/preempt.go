@@ -1,7 +1,6 @@
 package core
 
 import (
-	"slices"
 	"time"
 
 	"github.com/dewarhq/dewar/task"
@@ -60,7 +59,7 @@ func (ap *applier) preempt(p *Preempted) *RejectedError {
 	}
 	ap.Agents[agent.ID] = &agent
 	if ap.leader != nil {
-		ap.leader.reserved[agent.ID] = true
+		ap.leader.claims.reserved[agent.ID] = true
 	}
 	message := ap.message(msgPreemptingOne, agent.Host)
 	if n := len(p.Victims); n > 1 {
@@ -130,47 +129,3 @@ func (s *State) CountPreemptible(t *Task, now time.Time, unsuitable map[string]b
 	}
 	return eligible, protected
 }
-
-// groupByRank groups queues in placement order: preferred jobs first, and within a role and
-// tier, by descending priority.
-func (s *State) groupByRank(open []*queue) [][]*queue {
-	if !slices.ContainsFunc(open, func(q *queue) bool { return hasRank(s.jobOf(q)) }) {
-		return [][]*queue{open}
-	}
-	priorities := map[priorityGroup][]int{}
-	for _, q := range open {
-		j := s.jobOf(q)
-		group := priorityGroup{j.Role, j.Tier}
-		if !slices.Contains(priorities[group], j.Priority) {
-			priorities[group] = append(priorities[group], j.Priority)
-		}
-	}
-	var ranks [2][][]*queue // of preferred jobs, and of others
-	for _, q := range open {
-		j, higher, tier := s.jobOf(q), 0, 0
-		for _, p := range priorities[priorityGroup{j.Role, j.Tier}] {
-			if p > j.Priority {
-				higher++
-			}
-		}
-		if j.Tier != task.Preferred {
-			tier = 1
-		}
-		for len(ranks[tier]) <= higher {
-			ranks[tier] = append(ranks[tier], nil)
-		}
-		ranks[tier][higher] = append(ranks[tier][higher], q)
-	}
-	return slices.Concat(ranks[0], ranks[1])
-}
-
-// hasRank reports whether a job has a non-default tier or priority.
-func hasRank(j *task.Job) bool { return j.Tier != task.Preemptible || j.Priority != 0 }
-
-// priorityGroup identifies the jobs whose priorities are comparable.
-type priorityGroup struct {
-	role string
-	tier task.Tier
-}
-
-func (s *State) jobOf(q *queue) *task.Job { return &s.Jobs[q.job].Configs[q.revision].Job }

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -22,10 +21,9 @@ const (
 
 // preemptions is the leader's preemption state.
 type preemptions struct {
-	reserved      map[string]bool // IDs of agents that are, or were, reserved for a job
-	next          time.Time       // when to search again
-	firstJob      int             // where the next search starts if there are more than maxJobsPerSearch jobs
-	hasRankedJobs bool            // whether there is, or was, a job with a tier or a priority
+	next          time.Time // when to search again
+	firstJob      int       // where the next search starts if there are more than maxJobsPerSearch jobs
+	hasRankedJobs bool      // whether there is, or was, a job with a tier or a priority
 
 	tasksOn map[string][]string // IDs of the stored tasks by agent
 	search  *search             // the one in progress; nil if there is none
@@ -37,53 +35,6 @@ type preemptions struct {
 type search struct {
 	waiting [][]*Task // see Leader.waiting
 	agents  []string  // IDs of the agents still to examine
-}
-
-// releaseReservations releases the agent reservations that are no longer needed, so that other
-// tasks may be placed there.
-func (l *Leader) releaseReservations(now time.Time, d *Decision) {
-	for id := range l.reserved {
-		a := l.state.Agents[id]
-		if a == nil || !now.Before(a.ReservedUntil) || !slices.ContainsFunc(l.queues[a.ReservedFor], l.awaitsFreedCapacity) {
-			delete(l.reserved, id)
-			l.hasNewOffers = true
-		} else {
-			d.wakeAt(a.ReservedUntil)
-		}
-	}
-}
-
-// awaitsFreedCapacity reports whether a queue has a pending task that can have preempted others. An
-// update may have replaced the preemptor by a task with storage, which cannot.
-func (l *Leader) awaitsFreedCapacity(q *queue) bool {
-	return slices.ContainsFunc(q.tasks, func(id string) bool { return l.isPending(id) && !l.state.Config(l.state.Tasks[id]).hasStorage() })
-}
-
-// excludedAgents returns the place.Need.Avoid of a job: agents that are drained, shutting down, or
-// reserved for other jobs.
-func (l *Leader) excludedAgents(job Key) map[string]string {
-	if len(l.reserved)+len(l.shutdowns.agents) == 0 {
-		return l.avoided.drained
-	}
-	avoid := maps.Clone(l.avoided.drained)
-	initMap(&avoid)
-	for id := range l.shutdowns.agents {
-		avoid[id] = cmp.Or(avoid[id], reasonShuttingDown)
-	}
-	for id := range l.reserved {
-		if l.isReservedForOther(id, job) {
-			avoid[id] = reservedForPreemptor
-		}
-	}
-	return avoid
-}
-
-const reservedForPreemptor = "reserved for a task that preempted others"
-
-// isReservedForOther reports whether what an agent has free is kept for a job other than the given one.
-func (l *Leader) isReservedForOther(agent string, job Key) bool {
-	a := l.state.Agents[agent]
-	return l.reserved[agent] && a != nil && a.ReservedFor != job
 }
 
 // preempt searches for victims on behalf of tasks that have been pending too long.
@@ -148,7 +99,9 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) {
 		}
 		config := l.state.Config(tasks[0])
 		need := needOf(tasks[0].Job, config)
-		need.Avoid, need.Penalty = l.excludedAgents(tasks[0].Job), l.penalty(now, tasks[0], clusterPenalty)
+		need.Avoid = l.excludedAgents()
+		need.Kept = l.claims.keptFrom(tasks[0].Slot(), config)
+		need.Penalty = l.penalty(now, tasks[0], clusterPenalty)
 		for _, k := range classes {
 			k.preemptible = canPreempt(&config.Job, &k.config.Job)
 		}
@@ -229,7 +182,7 @@ func (l *Leader) findPreemptors(now time.Time, d *Decision) (preemptors [][]*Tas
 // those for which an agent is already reserved.
 func (l *Leader) overdueTasks(now time.Time, q *queue, d *Decision) (tasks []*Task) {
 	kept := 0
-	for id := range l.reserved {
+	for id := range l.claims.reserved {
 		if l.state.Agents[id].ReservedFor == q.job {
 			kept++
 		}

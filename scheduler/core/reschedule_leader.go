@@ -108,7 +108,7 @@ func (l *Leader) fitsOnOtherHost(now time.Time, t *Task) bool {
 	if a := l.state.Agents[t.Healing.CrashLoop.Agent]; a != nil {
 		host = a.Host
 	}
-	need.Avoid = l.excludeHost(l.excludedAgents(t.Job), host)
+	need.Avoid = l.excludeHost(l.excludedAgents(), host)
 	l.syncPool(t, nil) // the task must not count against the limits of its replacement
 	defer l.syncPool(nil, t)
 	return l.pool.MayFit(now, need)
@@ -116,7 +116,7 @@ func (l *Leader) fitsOnOtherHost(now time.Time, t *Task) bool {
 
 // excludedFor returns the place.Need.Avoid of a pending task.
 func (l *Leader) excludedFor(now time.Time, t *Task) map[string]string {
-	avoid := l.excludedAgents(t.Job)
+	avoid := l.excludedAgents()
 	if job := l.state.Jobs[t.Job]; job.isMoving(t.Instance) && now.Sub(t.Since()) < hostExclusion {
 		return l.excludeHost(avoid, job.Move.Host)
 	}

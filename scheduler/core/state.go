@@ -193,7 +193,7 @@ type Agent struct {
 	Why      string    `json:"why,omitempty"`     // the last such failure
 
 	ReservedFor   Key       `json:"kept,omitempty" since:"2"`      // the job that preempted tasks on the agent
-	ReservedUntil time.Time `json:"kept_until,omitzero" since:"2"` // other jobs are not placed on the agent before this time
+	ReservedUntil time.Time `json:"kept_until,omitzero" since:"2"` // when its claim ends; see claims.go
 
 	Jobs map[Key]JobFailures `json:"jobs,omitempty" since:"3"` // jobs that recently failed there
 }

@@ -2,17 +2,12 @@ package core
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
-
-	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 // A job may have more instances than its hosts can hold. An update gives an instance without a host
-// the target revision, and skips it if that does not fit either. The host that the update frees
-// belongs to the instance that it has stopped; otherwise the shortage would move to that instance,
-// and fail it.
+// the target revision, and skips it if that does not fit either.
 
 const (
 	// unplacedFormat is the first format in which the leader paces every update that finds an instance down.
@@ -163,7 +158,7 @@ func (p *updatePlanner) revisionWorks() bool {
 func (p *updatePlanner) onlyPreviousFits(instance int) bool {
 	fits := func(revision int) bool {
 		need := storageNeed(p.job.Key, p.job.Configs[revision])
-		need.Avoid = p.excludedAgents(p.job.Key)
+		need.Avoid = p.excludedAgents()
 		need.Lost = p.agents.isLost
 		return p.pool.MayFit(p.now, need)
 	}
@@ -194,73 +189,4 @@ func (p *updatePlanner) placedSinceSkip() (placed []int) {
 func (s *State) awaitsSkip(t *Task) bool {
 	u, inst := s.Jobs[t.Job].Update, s.Instances[t.Slot()]
 	return u != nil && u.Status != RollingForward && u.Status != RollingBack && inst != nil && inst.Hostless
-}
-
-// hostClaims describes the instances in flight whose new task has no host yet. They come before the
-// older pending tasks of their job.
-type hostClaims struct {
-	waiting  *Task   // the newest of their tasks that are not placed; nil if there is none
-	stopping []*Task // their old tasks; Mesos may offer their resources before their exit is recorded
-}
-
-// claimsHost reports whether an instance is in flight, and had a host or was added. inst may be nil.
-func (inst *Instance) claimsHost() bool {
-	return inst != nil && inst.Wanted == Runs && !inst.Updating.IsZero() && !inst.Hostless
-}
-
-// hostClaimsOf returns the claims of a job's update, or nil if there are none.
-func (s *State) hostClaimsOf(job *Job) *hostClaims {
-	if job == nil || job.Update == nil || s.Format < unplacedFormat {
-		return nil
-	}
-	u := job.Update
-	var c hostClaims
-	for _, i := range u.Order[:u.Next] {
-		inst := s.Instances[Slot{job.Key, i}]
-		switch t := s.Tasks[inst.Task]; {
-		case t == nil || !inst.claimsHost():
-		case t.Status == TaskKilling:
-			c.stopping = append(c.stopping, t)
-		case t.Status != TaskPending && t.Status != TaskThrottled:
-		case c.waiting == nil || t.Number > c.waiting.Number:
-			c.waiting = t
-		}
-	}
-	if c.waiting == nil && len(c.stopping) == 0 {
-		return nil
-	}
-	return &c
-}
-
-// holds reports whether a pending task must not be placed now. c may be nil.
-func (c *hostClaims) holds(s *State, t *Task) bool {
-	return c != nil && c.waiting != nil && t.Number < c.waiting.Number && !s.Instances[t.Slot()].claimsHost() && !s.isTiedToHost(t)
-}
-
-// exclude returns avoid with the agents that are being vacated since a task has existed. c may be nil.
-func (c *hostClaims) exclude(s *State, t *Task, avoid map[string]string) map[string]string {
-	if c == nil || len(c.stopping) == 0 || s.Instances[t.Slot()].claimsHost() {
-		return avoid
-	}
-	avoid = maps.Clone(avoid)
-	initMap(&avoid)
-	for _, old := range c.stopping {
-		if t.Number < s.Instances[old.Slot()].First {
-			avoid[old.Agent] = cmp.Or(avoid[old.Agent], "kept for an instance that is being updated")
-		}
-	}
-	return avoid
-}
-
-// explainClaims adds to held the pending tasks that must let an instance in flight go first.
-func (s *State) explainClaims(job *Job, held map[string]v1.Cause) {
-	claims := s.hostClaimsOf(job)
-	if claims == nil {
-		return
-	}
-	for t := range s.ActiveTasks(job.Key) {
-		if t.Status == TaskPending && claims.holds(s, t) {
-			held[t.ID] = Causef(v1.CauseUpdateFirst, "instance %d is being updated, and gets a host first", claims.waiting.Instance)
-		}
-	}
 }

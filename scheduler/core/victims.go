@@ -36,8 +36,8 @@ type victimClass struct {
 	preemptible bool // by the job that is being placed
 }
 
-// findVictims returns the victims on the given agents, skipping agents with an offer still to
-// come.
+// findVictims returns the victims on the given agents, skipping agents that are reserved after an
+// earlier preemption, or have an offer still to come.
 func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victims, map[*Config]*victimClass) {
 	byAgent, changing, classes := victims{}, map[string]bool{}, map[*Config]*victimClass{}
 	for _, launch := range d.Launches {
@@ -45,7 +45,9 @@ func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victi
 	}
 	var ids []string
 	for _, agent := range agents {
-		ids = append(ids, l.tasksOn[agent]...)
+		if !l.claims.reserved[agent] {
+			ids = append(ids, l.tasksOn[agent]...)
+		}
 	}
 	for _, id := range ids {
 		switch t := l.state.Tasks[id]; {
@@ -79,7 +81,7 @@ func (l *Leader) hasVictims(now time.Time, t *Task) bool {
 		return false
 	}
 	need := needOf(t.Job, config)
-	need.Avoid = l.excludedAgents(t.Job)
+	need.Avoid = l.excludedAgents()
 	isVictim := func(id string) bool {
 		v := l.state.Tasks[id]
 		return v.Status.Active() && canPreempt(&config.Job, &l.state.Config(v).Job) && l.state.isPreemptible(v) && !l.state.isImmune(v, now)

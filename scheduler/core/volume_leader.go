@@ -335,9 +335,8 @@ func (r *volumeReconciler) request(now time.Time, o offeredStorage, ops operatio
 func (r *volumeReconciler) claim(now time.Time, o offeredStorage, ops operations, need place.Need) (place.Fit, bool) {
 	more := ops.toReserve()
 	initMap(&r.lacks)
-	if !more.isZero() && r.l.isReservedForOther(o.holding.Agent.ID, o.slot.Job) {
-		r.lacks[o.slot] = []string{reservedForPreemptor}
-		return place.Fit{}, false
+	if job := r.l.state.Jobs[o.slot.Job]; job != nil && !more.isZero() {
+		need.Kept = r.l.claims.keptFrom(o.slot, job.latestConfig())
 	}
 	need.Owner = taskOwner(o.slot)
 	need.Resources, need.FixedPorts, need.PortInUse = more.resources(), map[string]int{}, r.l.portInUse

@@ -29,7 +29,7 @@ func (r *volumeReconciler) placeQueue(now time.Time, q *queue, d *Decision) {
 		}
 	}
 	if len(homeless) > 0 {
-		r.chooseHosts(now, homeless, q.claims, d)
+		r.chooseHosts(now, homeless, d)
 	}
 }
 
@@ -83,33 +83,27 @@ func (r *volumeReconciler) placeAtHome(now time.Time, t *Task, set volumeSet, d 
 	r.launch(now, t, o, ops, set.volumes, d)
 }
 
-// placeOnReservations launches the pending tasks of a queue without storage on what is reserved for
-// their instances. An update that adds or removes storage keeps that for the other revision.
-func (r *volumeReconciler) placeOnReservations(now time.Time, q *queue, d *Decision) {
+// placeOnReservation launches a pending task without storage on what is reserved for its instance, if
+// anything. An update that adds or removes storage keeps that for the other revision.
+func (r *volumeReconciler) placeOnReservation(now time.Time, q *queue, t *Task, d *Decision) {
 	s := r.l.state
-	if len(s.Volumes) == 0 || s.Jobs[q.job].Update == nil {
-		return
-	}
-	for ; r.l.nextPending(q) != nil && !r.isFull(d); q.cursor++ {
-		t := r.l.nextPending(q)
-		storage, owner := StorageOf(s, t.Slot()), taskOwner(t.Slot())
-		for _, c := range storage.configs() {
-			home := storage.volumeSet(c).home
-			if home == nil || r.unsettled[t.Slot()] {
-				continue
-			}
-			o, offered := r.offeredAt(t.Slot(), home.Agent, home.Role)
-			need := q.needOf(s, t)
-			need.Avoid = r.l.avoided.drained
-			if !offered || o.reserved[owner].isZero() || !r.l.pool.IsEligible(need, home.Agent) {
-				continue
-			}
-			surplus := o.reserved[owner].minus(r.wantedSpare(o, owner)) // this decision may release it
-			var ops operations
-			ops.add(OpReserve, owner, r.launchShare(s.Config(t)).minus(o.reserved[owner].minus(surplus)))
-			r.launch(now, t, o, ops, nil, d)
-			break
+	storage, owner := StorageOf(s, t.Slot()), taskOwner(t.Slot())
+	for _, c := range storage.configs() {
+		home := storage.volumeSet(c).home
+		if home == nil || r.unsettled[t.Slot()] {
+			continue
 		}
+		o, offered := r.offeredAt(t.Slot(), home.Agent, home.Role)
+		need := q.needOf(s, t)
+		need.Avoid = r.l.avoided.drained
+		if !offered || o.reserved[owner].isZero() || !r.l.pool.IsEligible(need, home.Agent) {
+			continue
+		}
+		surplus := o.reserved[owner].minus(r.wantedSpare(o, owner)) // this decision may release it
+		var ops operations
+		ops.add(OpReserve, owner, r.launchShare(s.Config(t)).minus(o.reserved[owner].minus(surplus)))
+		r.launch(now, t, o, ops, nil, d)
+		break
 	}
 }
 
@@ -192,16 +186,16 @@ func (r *volumeReconciler) newVolume(now time.Time, o offeredStorage, name strin
 }
 
 // chooseHosts creates the volumes of tasks of one queue that have none.
-func (r *volumeReconciler) chooseHosts(now time.Time, tasks []*Task, claims *hostClaims, d *Decision) {
+func (r *volumeReconciler) chooseHosts(now time.Time, tasks []*Task, d *Decision) {
 	l, job, c := r.l, tasks[0].Job, r.l.state.Config(tasks[0])
 	counted := r.countIdleSiblings(job, c)
 	need := storageNeed(job, c)
-	excluded := l.excludedAgents(job)
+	need.Avoid = l.excludedAgents()
 	for _, t := range tasks {
 		if r.isFull(d) {
 			break
 		}
-		need.Avoid = claims.exclude(l.state, t, excluded)
+		need.Kept = l.claims.keptFrom(t.Slot(), c)
 		need.Penalty = l.penalty(now, t, clusterPenalty)
 		fit, ok := l.findPreferred(now, t, need, d)
 		if !ok {

@@ -132,7 +132,7 @@ func (p *OfferPool) obstacles(now time.Time, n *Need, a *agent) (fewest []obstac
 		if len(r.offers) == 0 && now.Sub(a.lastOffer) >= recentOfferAge {
 			continue
 		}
-		found := append(p.constraintObstacles(n, a), r.resourceObstacles(now, n, amountOf(n.Resources, n.numPorts()).plus(p.overhead))...)
+		found := append(p.constraintObstacles(n, a), p.resourceObstacles(now, r, n, amountOf(n.Resources, n.numPorts()).plus(p.overhead))...)
 		if !ok || len(found) < len(fewest) {
 			fewest, ok = found, true
 		}
@@ -201,7 +201,7 @@ func (c *Constraint) mismatchDetail(a *Agent) string {
 
 // resourceObstacles returns the insufficient resources of a capacity. Without offers, it uses
 // what was free when the last offer was removed.
-func (c *capacity) resourceObstacles(now time.Time, n *Need, want amount) []obstacle {
+func (p *OfferPool) resourceObstacles(now time.Time, c *capacity, n *Need, want amount) []obstacle {
 	available := c.free
 	if len(c.offers) == 0 {
 		available = c.lastFree
@@ -241,6 +241,9 @@ func (c *capacity) resourceObstacles(now time.Time, n *Need, want amount) []obst
 			}
 		}
 		result = append(result, lack)
+	}
+	if p.takesKept(available, want, n, c.agent.ID) {
+		result = append(result, obstacle{code: v1.VetoExcluded, weight: weightNoOffer, reason: reasonKept})
 	}
 	if len(result) == 0 && len(c.offers) == 0 {
 		result = append(result, obstacle{code: v1.VetoNoOffer, weight: weightNoOffer, reason: reasonNoOffer})

@@ -10,6 +10,9 @@ import (
 // running. The slices and maps of n must not be modified afterward.
 func (p *OfferPool) Find(now time.Time, n Need) (Fit, bool) {
 	s := &search{pool: p, now: now, request: p.requestFor(now, &n), agent: n.Agent, avoid: n.Avoid, penalty: n.Penalty}
+	if n.Kept != nil {
+		s.yielding = &Need{Kept: n.Kept, FixedPorts: n.FixedPorts}
+	}
 	s.request.checkClasses(p)
 	s.run()
 	if s.capacity == nil && s.nextPenalty > 0 && !n.SkipPenalized {

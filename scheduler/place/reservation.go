@@ -63,7 +63,7 @@ func (p *OfferPool) Claim(now time.Time, h *Holding, n Need) (fit Fit, lacks []s
 	n.Reserve = true
 	want := amountOf(n.Resources, n.numPorts())
 	if want != (amount{}) || n.Group != "" {
-		if found := c.resourceObstacles(now, &n, want); len(found) > 0 {
+		if found := p.resourceObstacles(now, c, &n, want); len(found) > 0 {
 			return Fit{}, details(found)
 		}
 	}

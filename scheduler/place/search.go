@@ -8,11 +8,12 @@ import (
 
 // search is the state of a placement search for one task.
 type search struct {
-	pool    *OfferPool
-	now     time.Time
-	request *request
-	agent   string // see Need.Agent
-	avoid   map[string]string
+	pool     *OfferPool
+	now      time.Time
+	request  *request
+	agent    string // see Need.Agent
+	avoid    map[string]string
+	yielding *Need // its Kept and FixedPorts; nil if nothing is kept
 	choice
 
 	penalty     func(agent string) int
@@ -178,6 +179,9 @@ func (s *search) visit(r *capacity, racks int) (done bool) {
 		return false
 	}
 	if !hasPorts(r.ports, s.request.need.FixedPorts) || s.request.need.Reserve && !r.canReserve(&s.request.want) {
+		return false
+	}
+	if s.yielding != nil && s.pool.takesKept(r.free, s.request.want, s.yielding, r.agent.ID) {
 		return false
 	}
 	if _, avoid := s.avoid[r.agent.ID]; avoid || s.skips(r.agent.ID) {

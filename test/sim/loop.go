@@ -85,7 +85,7 @@ func (s *scheduler) step() (wake time.Time, err error) {
 	var d core.Decision
 	s.store.View(func(state *core.State) {
 		for _, r := range reports {
-			s.leader.Confirm(r)
+			s.leader.Confirm(s.now, r)
 			if state.Changes(r) {
 				received = append(received, core.Event{At: s.now, Reported: &r})
 			}

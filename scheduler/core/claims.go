@@ -1,0 +1,216 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/place"
+)
+
+// What the task of a service frees goes to its replacement, and what a preemption frees to the job that
+// preempted. Both have a claim on those resources, which other tasks must leave free. Claims follow from
+// the State, so a new leader finds the same ones.
+
+// maxClaimTime is the longest stop, and the longest backoff, throughout which a claim lasts.
+const maxClaimTime = time.Minute
+
+// claim keeps the resources of one task free on an agent.
+type claim struct {
+	slot      Slot    // Instance is not set for a preemption
+	config    *Config // of the task that has freed the resources, or that has preempted
+	need      place.Need
+	preempted bool
+}
+
+// claims is the leader's state for claims.
+type claims struct {
+	// Where to look for claims.
+	reserved map[string]bool      // IDs of agents with a ReservedFor
+	replaced map[Slot]bool        // instances of services that may be between two tasks
+	exiting  map[string]time.Time // by task ID, until when its resources may be offered ahead of its exit
+
+	// The claims of the current decision.
+	byAgent   map[string][]*claim
+	claimants map[Key]map[int]*Task // by job and instance, the replacements that have a claim
+}
+
+// watchReplacement makes the next decision look for a claim of a task's instance.
+func (l *Leader) watchReplacement(t *Task) {
+	waits := t.Status == TaskPending || t.Status == TaskThrottled
+	switch {
+	case t.Status == TaskKilling:
+		l.claims.expectExit(t.ID, t.Since().Add(maxClaimTime))
+	case ((waits && t.Ancestor != "") || t.Status.isTerminal()) && l.state.Config(t).Job.Service:
+		initMap(&l.claims.replaced)
+		l.claims.replaced[t.Slot()] = true
+	}
+}
+
+// watchExit claims the resources of a task that reports its stop. The master may offer them with any
+// such report, while the terminal one is still on its way to the log.
+func (l *Leader) watchExit(now time.Time, r Reported) {
+	if r.Status.isTerminal() || r.Killing || (r.Health != nil && r.Health.Stopping) {
+		l.claims.expectExit(r.Task, now.Add(offerSettleTime))
+	}
+}
+
+func (cs *claims) expectExit(task string, until time.Time) {
+	initMap(&cs.exiting)
+	cs.exiting[task] = later(cs.exiting[task], until)
+}
+
+// refreshClaims finds the claims of a decision.
+func (l *Leader) refreshClaims(now time.Time, d *Decision) {
+	before := l.claims.byAgent
+	l.claims.byAgent = nil
+	l.claims.claimants = nil
+	for id := range l.claims.reserved {
+		if !l.claimForPreemptor(now, l.state.Agents[id], d) {
+			delete(l.claims.reserved, id)
+		}
+	}
+	for id, until := range l.claims.exiting {
+		if t := l.state.Tasks[id]; t.activeAgent() == "" || !l.claimFreed(now, t, until, d) {
+			delete(l.claims.exiting, id)
+		}
+	}
+	for slot := range l.claims.replaced {
+		if !l.claimForReplacement(now, slot, d) {
+			delete(l.claims.replaced, slot)
+		}
+	}
+	for agent, old := range before {
+		if len(l.claims.byAgent[agent]) < len(old) { // other tasks may fit now
+			l.hasNewOffers = true
+			l.needsOffers = l.needsOffers || !l.pool.HasOffer(agent)
+		}
+	}
+}
+
+// claimForPreemptor adds the claim on a reserved agent, which may be nil, and reports whether there is one.
+// An update may have replaced the preemptor by a task with storage, which cannot preempt.
+func (l *Leader) claimForPreemptor(now time.Time, a *Agent, d *Decision) bool {
+	if a == nil || !now.Before(a.ReservedUntil) {
+		return false
+	}
+	for _, q := range l.queues[a.ReservedFor] {
+		if slices.ContainsFunc(q.tasks, l.isPending) && len(l.state.jobOf(q).Task.Storage) == 0 {
+			l.claims.add(a.ID, claim{slot: Slot{Job: q.job}, config: l.state.Jobs[q.job].Configs[q.revision], preempted: true})
+			d.wakeAt(a.ReservedUntil)
+			return true
+		}
+	}
+	return false
+}
+
+// claimForReplacement adds the claim of an instance whose newest task is not placed yet, and reports whether
+// it has one. A task that is in a long backoff, or that does not fit once the resources are offered, has none.
+func (l *Leader) claimForReplacement(now time.Time, slot Slot, d *Decision) bool {
+	s, inst := l.state, l.state.Instances[slot]
+	if inst == nil {
+		return false
+	}
+	t := s.Tasks[inst.Task]
+	if t == nil || (t.Status != TaskPending && t.Status != TaskThrottled) {
+		return false
+	}
+	old, pendingFrom := s.placedAncestor(t), t.Since()
+	if t.Status == TaskThrottled {
+		pendingFrom = t.Until
+	}
+	if old == nil || old.Status.Active() || pendingFrom.Sub(old.Since()) > maxClaimTime {
+		return false
+	}
+	start := later(later(pendingFrom, old.Since()), l.subscribedAt)
+	timeout := freedOfferTimeout
+	if !resourcesOf(s.Config(old)).Covers(resourcesOf(s.Config(t))) { // it may fit nowhere
+		timeout = placementTime
+	}
+	if !l.claimFreed(now, old, start.Add(timeout), d) {
+		return false
+	}
+	if l.claims.claimants[slot.Job] == nil {
+		initMap(&l.claims.claimants)
+		l.claims.claimants[slot.Job] = map[int]*Task{}
+	}
+	l.claims.claimants[slot.Job][slot.Instance] = t
+	return true
+}
+
+// claimFreed claims the resources of a task for its instance until some time, unless the instance cannot
+// use them, or has them reserved in Mesos. It reports whether it has.
+func (l *Leader) claimFreed(now time.Time, old *Task, until time.Time, d *Decision) bool {
+	s, c := l.state, l.state.Config(old)
+	switch {
+	case !now.Before(until) || !c.Job.Service || c.hasStorage() || !s.isWanted(s.Jobs[old.Job], old.Instance):
+		return false
+	case old.PreemptedFor != "" || s.Drains[old.Host] != nil || l.agents.isLost(old.Agent):
+		return false
+	}
+	l.claims.add(old.Agent, claim{slot: old.Slot(), config: c})
+	d.wakeAt(until)
+	return true
+}
+
+func (cs *claims) add(agent string, c claim) {
+	c.need = place.Need{Resources: resourcesOf(c.config), Ports: c.config.Ports, FixedPorts: c.config.Job.Task.Ports}
+	initMap(&cs.byAgent)
+	cs.byAgent[agent] = append(cs.byAgent[agent], &c)
+}
+
+// keptFrom returns the place.Need.Kept for a task of an instance. The claim of a replacement does not bind
+// a task that may preempt it, or one that takes no more than its own claim.
+func (cs *claims) keptFrom(slot Slot, config *Config) func(agent string) []*place.Need {
+	if len(cs.byAgent) == 0 {
+		return nil
+	}
+	isOwn := func(c *claim) bool { return c.slot == slot || (c.preempted && c.slot.Job == slot.Job) }
+	suffices := func(c *claim) bool { return isOwn(c) && c.need.Covers(resourcesOf(config)) }
+	return func(agent string) (kept []*place.Need) {
+		entitled := slices.ContainsFunc(cs.byAgent[agent], suffices)
+		for _, c := range cs.byAgent[agent] {
+			yields := !c.preempted && (entitled || canPreempt(&config.Job, &c.config.Job))
+			if !yields && !isOwn(c) {
+				kept = append(kept, &c.need)
+			}
+		}
+		return kept
+	}
+}
+
+// awaitedSibling returns a replacement that an update must place before an older pending task, or nil.
+// Otherwise that task could use up a limit constraint, and the shortage would fail the updated instance.
+func (l *Leader) awaitedSibling(t *Task) (first *Task) {
+	claimants := l.claims.claimants[t.Job]
+	if len(claimants) == 0 || claimants[t.Instance] != nil || l.state.Jobs[t.Job].Update == nil || l.state.isTiedToHost(t) {
+		return nil
+	}
+	for _, other := range claimants {
+		if other.Number > t.Number && (first == nil || other.Number < first.Number) {
+			first = other
+		}
+	}
+	return first
+}
+
+// explainClaims adds to held the pending tasks of a job that have an awaitedSibling.
+func (l *Leader) explainClaims(job Key, held map[string]v1.Cause) {
+	for t := range l.state.ActiveTasks(job) {
+		if t.Status != TaskPending {
+			continue
+		}
+		if first := l.awaitedSibling(t); first != nil {
+			held[t.ID] = Causef(v1.CauseUpdateFirst, "instance %d is being updated, and gets a host first", first.Instance)
+		}
+	}
+}
+
+// placedAncestor returns the latest ancestor of a task that was placed, or nil.
+func (s *State) placedAncestor(t *Task) *Task {
+	ancestor := s.Tasks[t.Ancestor]
+	for ancestor != nil && ancestor.Agent == "" {
+		ancestor = s.Tasks[ancestor.Ancestor]
+	}
+	return ancestor
+}
