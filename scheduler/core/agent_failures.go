@@ -2,6 +2,7 @@ package core
 
 import (
 	"maps"
+	"slices"
 	"time"
 )
 
@@ -9,11 +10,15 @@ import (
 // are tried (avoided.go):
 //
 //	instance   the agents on which its last tasks failed (Instance.FailedOn)
-//	job        an agent on which it failed repeatedly (Agent.Jobs)
+//	job        an agent on which it failed although it runs elsewhere, or by the agent's fault (Agent.Jobs)
 //	all jobs   an agent that lost, or could not start, tasks of several jobs (Agent.Avoided)
 
+// hostFaultFormat is the first format in which an instance remembers its failures beyond a run or an
+// update, and in which a host that is lost or cannot start a task does not fail an update.
+const hostFaultFormat = 6
+
 const (
-	avoidThreshold     = 3                // failures of one job, or jobs with an agent fault, before an agent is avoided
+	avoidThreshold     = 3                // jobs with an agent fault before all avoid the agent; see also shunnedAgent
 	avoidDuration      = 5 * time.Minute  // from the last such failure
 	failureDedupWindow = 10 * time.Second // failures within this time count as one
 	failureRetention   = 10 * time.Minute
@@ -29,7 +34,7 @@ type JobFailures struct {
 
 // avoidedUntil returns until when the job avoids the agent; zero if it does not.
 func (j JobFailures) avoidedUntil() time.Time {
-	if j.Count < avoidThreshold {
+	if j.Count == 0 {
 		return time.Time{}
 	}
 	return j.Last.Add(avoidDuration)
@@ -75,6 +80,20 @@ func (ap *applier) recordFailure(inst *Instance, t *Task, agentFault bool) {
 		ap.countAgentFault(&a, t)
 	}
 	ap.saveFailures(&a)
+}
+
+// keepsFailedOn reports whether an instance remembers a failure until it succeeds on that agent, because
+// forgetting could cost a run. A service forgets after a long run or a restart, so that it spreads again.
+func (s *State) keepsFailedOn(c *Config) bool { return s.Format >= hostFaultFormat && !c.Job.Service }
+
+// addFailedOn makes an agent the latest entry of FailedOn in a copy of an instance.
+func (inst *Instance) addFailedOn(agent string) {
+	inst.removeFailedOn(agent)
+	inst.FailedOn = append(inst.FailedOn[max(0, len(inst.FailedOn)-maxFailedOn+1):], agent)
+}
+
+func (inst *Instance) removeFailedOn(agent string) {
+	inst.FailedOn = slices.DeleteFunc(slices.Clone(inst.FailedOn), func(id string) bool { return id == agent })
 }
 
 func (ap *applier) isRecent(failure time.Time) bool { return ap.now.Sub(failure) < failureRetention }

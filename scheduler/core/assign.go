@@ -24,6 +24,7 @@ type queue struct {
 	dirty    bool    // whether the queue is in Leader.dirtyQueues
 	config   *Config // the configuration that need was computed from
 	need     place.Need
+	failedOn map[string]bool // the cached result of earlierFailures, or nil
 
 	onlyAvoided bool   // in this decision, only agents that all jobs avoid still fit
 	turn        uint64 // the value of Leader.turns when the queue was created or last had a task assigned
@@ -185,6 +186,9 @@ func (l *Leader) findPlacement(now time.Time, q *queue, t *Task, d *Decision) (p
 	fit, ok := l.findPreferred(now, t, need, d)
 	if fit.Penalty >= clusterPenalty {
 		q.onlyAvoided = true
+	}
+	if agent, until := l.shunnedAgent(now, t); agent != "" && !ok {
+		l.volumes.recheckAt(until)
 	}
 	return fit, ok
 }

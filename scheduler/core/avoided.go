@@ -44,7 +44,7 @@ func (l *Leader) excludedAgents() map[string]string {
 
 // The penalties of an agent add up. Each outweighs all lower ones together.
 const (
-	jobPenalty      = 1                                   // the job failed there repeatedly
+	jobPenalty      = 1                                   // the job failed there
 	instancePenalty = 2                                   // the instance failed there; multiplied, so that the latest failure weighs most
 	clusterPenalty  = (maxFailedOn + 1) * instancePenalty // all jobs avoid the agent
 )
@@ -60,25 +60,87 @@ func (l *Leader) penalty(now time.Time, t *Task, allJobs int) func(agent string)
 			failedOn = []string{inst.Avoid}
 		}
 	}
+	failedBefore := l.earlierFailures(now, t)
 	anyAvoided := now.Before(l.avoided.until)
-	if len(failedOn) == 0 && !anyAvoided {
+	if len(failedOn)+len(failedBefore) == 0 && !anyAvoided {
 		return nil
 	}
 	return func(id string) int {
 		penalty := (slices.Index(failedOn, id) + 1) * instancePenalty
-		if !anyAvoided {
-			return penalty
-		}
+		byJob := failedBefore[id]
 		if a := l.state.Agents[id]; a != nil {
 			if now.Before(a.Avoided) {
 				penalty += allJobs
 			}
-			if now.Before(a.Jobs[t.Job].avoidedUntil()) {
-				penalty += jobPenalty
-			}
+			byJob = byJob || now.Before(a.Jobs[t.Job].avoidedUntil())
+		}
+		if byJob {
+			penalty += jobPenalty
 		}
 		return penalty
 	}
+}
+
+// earlierFailures returns the agents that have failed an update or an earlier run of a pending task's job.
+func (l *Leader) earlierFailures(now time.Time, t *Task) map[string]bool {
+	s, job := l.state, l.state.Jobs[t.Job]
+	if job.Update != nil && s.Config(t).Job.PinnedBy() == "" {
+		return s.updateFailures(now, t)
+	}
+	if t.Ancestor == "" || s.Config(t).Job.Service {
+		return nil
+	}
+	q := l.queues[t.Job][0]
+	if q.failedOn == nil {
+		q.failedOn = map[string]bool{}
+		for i := range job.Size {
+			for _, agent := range s.Instances[Slot{job.Key, i}].FailedOn {
+				q.failedOn[agent] = true
+			}
+		}
+	}
+	return q.failedOn
+}
+
+// updateFailureAge is how long the updates of a job avoid an agent on which one has failed.
+const updateFailureAge = 24 * time.Hour
+
+// updateFailures returns the agents on which a recent update saw the instance of t fail, or its version, or
+// two instances. One failure of another version concerns no sibling: that version was probably bad, and
+// the job must stay spread.
+func (s *State) updateFailures(now time.Time, t *Task) map[string]bool {
+	job := s.Jobs[t.Job]
+	agents := map[string]bool{}
+	instanceOn := map[string]int{} // by agent, the instance of the previous failure
+	for _, u := range append(slices.Clip(job.RecentUpdates), job.Update) {
+		for _, f := range u.Failures {
+			failed := s.Tasks[f.Task]
+			if failed == nil || failed.Agent == "" || agents[failed.Agent] || now.Sub(f.At) > updateFailureAge {
+				continue
+			}
+			other, repeated := instanceOn[failed.Agent]
+			instanceOn[failed.Agent] = f.Instance
+			if f.Instance == t.Instance || (repeated && other != f.Instance) || SameTasks(s.Config(failed), s.Config(t)) {
+				agents[failed.Agent] = true
+			}
+		}
+	}
+	return agents
+}
+
+// shunnedAgent returns an agent that a pending task must not use until some time, even if no other fits, or "".
+// On a full cluster, only a broken host has room at once, so a service would never get the next capacity
+// that becomes free on another one.
+func (l *Leader) shunnedAgent(now time.Time, t *Task) (agent string, until time.Time) {
+	s := l.state
+	if t.Ancestor == "" || len(l.queues) < 2 || !s.Config(t).Job.Service || s.servingCount(t.Job) == 0 {
+		return "", time.Time{}
+	}
+	a := s.Agents[s.Instances[t.Slot()].Avoid]
+	if a == nil || a.Jobs[t.Job].Count < avoidThreshold || !now.Before(a.Jobs[t.Job].avoidedUntil()) {
+		return "", time.Time{}
+	}
+	return a.ID, a.Jobs[t.Job].avoidedUntil()
 }
 
 // findPreferred is place.OfferPool.Find, except that it gives better agents time to make an offer.

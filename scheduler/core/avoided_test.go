@@ -222,12 +222,12 @@ func TestLongRunForgetsFailedAgents(t *testing.T) {
 	}
 }
 
-// After three instances have failed on a1 while the job runs elsewhere, new instances go elsewhere
+// After an instance has failed on a1 while the job runs elsewhere, new instances go elsewhere
 // too. Other jobs still use a1.
 func TestJobAvoidsAgentWhereItFails(t *testing.T) {
 	c := newTestCluster(t, Format, 2)
 	c.run(t, "create www/prod/web 1 service")
-	for size := 2; size <= 5; size++ {
+	for size := 2; size <= 3; size++ {
 		failing := c.placeOne(failureDedupWindow)
 		if failing.Agent != "a1" {
 			t.Fatalf("instance %d was placed on %s, want a1", failing.Instance, failing.Agent)

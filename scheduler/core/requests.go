@@ -147,6 +147,9 @@ func (ap *applier) startInstance(slot Slot, revision int) {
 	inst := &Instance{Wanted: Runs, First: ap.TasksCreated + 1, Revision: revision}
 	if old := ap.Instances[slot]; old != nil {
 		inst.Task = old.Task
+		if ap.keepsFailedOn(ap.Jobs[slot.Job].latestConfig()) {
+			inst.FailedOn = old.FailedOn
+		}
 	}
 	ap.Instances[slot] = inst
 	ap.touched = append(ap.touched, slot)

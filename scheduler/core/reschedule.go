@@ -2,7 +2,6 @@ package core
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/dewarhq/dewar/task"
@@ -193,10 +192,4 @@ func (ap *applier) rescheduleTask(e *Rescheduled) *RejectedError {
 		ap.killTasks([]*Task{&next}, "rescheduled: "+cause)
 	}
 	return nil
-}
-
-// addFailedOn makes an agent the latest entry of FailedOn in a copy of an instance.
-func (inst *Instance) addFailedOn(agent string) {
-	others := slices.DeleteFunc(slices.Clone(inst.FailedOn), func(id string) bool { return id == agent })
-	inst.FailedOn = append(others[max(0, len(others)-maxFailedOn+1):], agent)
 }

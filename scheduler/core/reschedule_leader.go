@@ -120,6 +120,11 @@ func (l *Leader) excludedFor(now time.Time, t *Task) map[string]string {
 	if job := l.state.Jobs[t.Job]; job.isMoving(t.Instance) && now.Sub(t.Since()) < hostExclusion {
 		return l.excludeHost(avoid, job.Move.Host)
 	}
+	if agent, _ := l.shunnedAgent(now, t); agent != "" {
+		avoid = maps.Clone(avoid)
+		initMap(&avoid)
+		avoid[agent] = "the job keeps failing there, so the task waits for capacity elsewhere"
+	}
 	return avoid
 }
 

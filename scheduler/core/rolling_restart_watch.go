@@ -133,9 +133,9 @@ func (p *restartPlanner) replacementFailure(r Replaced, t *Task, start time.Time
 	case t.Status == TaskThrottled:
 		return codeCrashLoop.with(r.Instance, describeExit(p.state.Tasks[t.Ancestor]))
 	case t.CrashLooping() && !t.Listed() && r.Was != WasDegraded, t.CrashLooping() && r.Was == WasReady:
-		return codeCrashLoop.with(r.Instance, describeLastFailure(t))
+		return codeCrashLoop.with(r.Instance, withHost(t, describeLastFailure(t)))
 	case r.Was == WasReady && p.isWatched(r, t) && p.failedTooOften(t):
-		return codeFailedOnWatch.with(r.Instance, describeLastFailure(t))
+		return codeFailedOnWatch.with(r.Instance, withHost(t, describeLastFailure(t)))
 	}
 	if !p.rollout.hasElapsed(p.now, start, timeout) {
 		return ""
@@ -146,7 +146,7 @@ func (p *restartPlanner) replacementFailure(r Replaced, t *Task, start time.Time
 	} else if t.Health != nil && t.Health.Reason != "" {
 		cause = t.Health.Reason
 	}
-	return codeStartTimeout.with(r.Instance, c.StartTimeout, cause)
+	return codeStartTimeout.with(r.Instance, c.StartTimeout, withHost(t, cause))
 }
 
 // describeExit returns how a terminated task has exited. t may be nil.
@@ -155,5 +155,5 @@ func describeExit(t *Task) string {
 		return "its tasks keep exiting"
 	}
 	last := t.Events[len(t.Events)-1]
-	return cmp.Or(last.Message, string(last.Status))
+	return withHost(t, cmp.Or(last.Message, string(last.Status)))
 }

@@ -97,7 +97,7 @@ type Instance struct {
 	// Hostless is set if the instance was wanted but had no live task when an update last started on it.
 	Hostless bool `json:"hostless,omitempty" since:"5"`
 
-	FailedOn []string `json:"failed_on,omitempty" since:"3"` // IDs of the agents on which it failed since its last long run, the latest last
+	FailedOn []string `json:"failed_on,omitempty" since:"3"` // IDs of the agents on which it failed, the latest last; see keepsFailedOn
 }
 
 // revisionOf returns the revision of an instance's new tasks.

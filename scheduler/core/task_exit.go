@@ -29,11 +29,14 @@ func (ap *applier) handleTaskExit(t *Task, previous Status, r Reported) {
 	switch {
 	case t.Status == TaskFinished && !service && t.Number >= inst.First && inst.Wanted == Runs:
 		inst.Wanted, inst.Task = Done, t.ID
+		if ap.keepsFailedOn(ap.Config(t)) {
+			inst.removeFailedOn(t.Agent)
+		}
 	case t.ID != inst.Task || !previous.Active():
 		return
 	default:
 		inst.After, inst.Avoid = time.Time{}, ""
-		if ap.ranLong(t) && !ap.Jobs[t.Job].isMoving(t.Instance) {
+		if ap.ranLong(t) && !ap.Jobs[t.Job].isMoving(t.Instance) && !ap.keepsFailedOn(ap.Config(t)) {
 			inst.FailedOn = nil
 		}
 		if (t.KillReason == "" || t.launchTimedOut()) && r.Vanished == nil {
@@ -79,11 +82,22 @@ func (ap *applier) attributeExit(inst *Instance, t *Task, previous Status, r Rep
 		if t.Status == TaskFailed {
 			ap.recordFailure(inst, t, false)
 		}
+		if ap.Format >= hostFaultFormat && wasRejected(t, r) && inst.ShortRuns == 1 { // another host may accept it
+			return false
+		}
+	case t.Status == TaskFailed && ap.keepsFailedOn(ap.Config(t)):
+		ap.recordFailure(inst, t, false)
 	}
 	if t.Status == TaskFailed && !r.Machine {
 		inst.Failures++
 	}
 	return !r.Machine || mayRepeat
+}
+
+// wasRejected reports whether the executor has rejected a task before starting any process, as it does
+// if the host lacks the task's user.
+func wasRejected(t *Task, r Reported) bool {
+	return t.Status == TaskFailed && t.Ran.IsZero() && r.Reason == "REASON_TASK_INVALID"
 }
 
 // ranLong reports whether a task that just exited ran for at least minSuccessfulRun.

@@ -105,8 +105,9 @@ func describeLastFailure(t *Task) string {
 // countExit counts an exit that the task caused against the update of its job, if there is one.
 // inst is the caller's copy of the instance, and failures is its Failures before the exit.
 func (ap *applier) countExit(inst *Instance, failures int, t *Task, r Reported) {
+	executorStarted := t.Health != nil || r.ShimLost
 	switch {
-	case r.Machine && (t.Health != nil || r.ShimLost) && inst.ShortRuns < maxHostFaults: // the executor did start
+	case r.Machine && (executorStarted || ap.Format >= hostFaultFormat) && inst.ShortRuns < maxHostFaults:
 		return
 	case inst.Updating.IsZero():
 		before := *inst
@@ -142,8 +143,19 @@ func (ap *applier) reopen(t *Task, inst *Instance) bool {
 
 // recordUpdateFailure adds a failure to the history of an update.
 func (ap *applier) recordUpdateFailure(t *Task, message, stderr string) {
+	if ap.Format >= hostFaultFormat {
+		message = withHost(t, message)
+	}
 	if u := *ap.Jobs[t.Job].Update; len(u.Failures) < maxRecordedFailures {
 		u.Failures = append(slices.Clip(u.Failures), Failure{ap.now, t.Instance, t.ID, message, stderr})
 		ap.setUpdate(t.Job, &u)
 	}
+}
+
+// withHost adds the host of a task, if it has one, to a message about the task.
+func withHost(t *Task, message string) string {
+	if t.Host == "" {
+		return message
+	}
+	return message + " (on " + t.Host + ")"
 }

@@ -185,6 +185,9 @@ func (ap *applier) updateInstance(slot Slot, revision int, overlap bool) {
 	old, tasks := ap.Instances[slot], ap.ActiveTasksOf(slot)
 	next := Instance{Wanted: Runs, First: ap.TasksCreated + 1, Task: old.Task, Revision: max(0, revision), Updating: ap.now}
 	next.Hostless = ap.Format >= unplacedFormat && old.Wanted == Runs && !ap.hasLiveTask(slot)
+	if ap.Format >= hostFaultFormat {
+		next.FailedOn = old.FailedOn
+	}
 	reason := fmt.Sprintf("updated to revision %d", revision)
 	if revision <= 0 {
 		next.Wanted, reason = Stopped, ap.message(msgRemovedByUpdate)
