@@ -172,7 +172,8 @@ type Reported struct {
 	// Vanished is set if the task could not start because a volume has vanished.
 	Vanished *VolumeVanished `json:"vanished,omitempty" since:"5"`
 
-	// HostShutdown marks a task that was stopped or rejected because its host is shutting down.
+	// HostShutdown marks a task that was stopped or rejected because its host is shutting down, or
+	// that has ended with a reboot.
 	HostShutdown bool `json:"host_shutdown,omitempty" since:"5"`
 }
 

@@ -210,6 +210,7 @@ func (l *Leader) Offer(now time.Time, o place.Offer) {
 	if l.pool != nil && !l.withholdOffer(now, o) {
 		if known := l.agents[o.Agent.ID]; known.Offered.IsZero() || !known.Lost.IsZero() {
 			l.coverage.recount()
+			l.awaitConfirmation(now, o.Agent.ID)
 		}
 		l.pool.Add(now, o)
 		l.agents[o.Agent.ID] = KnownAgent{Offer: o, Offered: now}

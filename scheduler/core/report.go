@@ -212,7 +212,7 @@ const notAppliedFormat = 5
 // ForLog returns a status update without the fields that need not or must not be logged. Stderr
 // is kept only during an update, whose history is its only use; otherwise some node may be too
 // old to read it. Readiness and the health summary are dropped if the State's format lacks
-// them. It sets ShimLost and Vanished.
+// them. It sets ShimLost, Vanished and, after a reboot, HostShutdown.
 func (s *State) ForLog(r Reported) Reported {
 	if s.Format < 2 {
 		r.Ready = nil
@@ -220,13 +220,11 @@ func (s *State) ForLog(r Reported) Reported {
 	if s.Format < healthFormat {
 		r.dropHealth()
 	}
-	if s.Format < hostShutdownFormat {
-		r.HostShutdown = false
-	}
 	if s.Format < notAppliedFormat {
 		r.NotApplied = ""
 	}
 	t := s.Tasks[r.Task]
+	r.HostShutdown = s.Format >= hostShutdownFormat && (r.HostShutdown || r.followsReboot(t))
 	if t == nil || s.Jobs[t.Job].Update == nil {
 		r.Stderr = ""
 	}
@@ -236,6 +234,12 @@ func (s *State) ForLog(r Reported) Reported {
 	r.ShimLost = s.Format >= pacedFormat && t != nil && !t.Ran.IsZero() && r.losesShim()
 	s.describeVolumes(t, &r)
 	return r
+}
+
+// followsReboot reports whether an agent has found the container of a task gone when it started. Only
+// the message tells that from a lost shim. t may be nil.
+func (r *Reported) followsReboot(t *Task) bool {
+	return t != nil && t.Status != TaskAssigned && r.Machine && r.Message == "Abnormal executor termination: unknown container"
 }
 
 // losesShim reports whether a task has ended because its shim died. Either its supervisor reports

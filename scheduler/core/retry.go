@@ -41,8 +41,10 @@ func (l *Leader) reconcileDue(now time.Time, d *Decision) {
 		}
 	}
 	if !l.nextUnreportedReconcile.After(now) {
-		r.Tasks = append(r.Tasks, l.unreportedTasks()...)
+		unreported := l.unreportedTasks()
+		r.Tasks = append(r.Tasks, unreported...)
 		l.nextUnreportedReconcile = now.Add(unreportedReconcileInterval)
+		l.giveUpUnconfirmed(now, unreported, d)
 	}
 	if len(l.unreported) > 0 {
 		d.wakeAt(l.nextUnreportedReconcile)

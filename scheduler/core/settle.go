@@ -87,6 +87,7 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 		case t.Number < inst.First:
 			ap.killTasks([]*Task{t}, cmp.Or(reason, ap.supersededReason(t, &inst)))
 		case t.Status == TaskKilling:
+		case ap.Format >= hostFaultFormat && ap.Config(t).Job.Service && kept.Listed() && !t.Listed(): // the instance must keep serving
 		case kept == nil, ap.Config(t).Job.PartitionPolicy.Keep == task.KeepReplacement && t.Status == TaskRunning:
 			kept = t
 		}

@@ -94,7 +94,8 @@ type Instance struct {
 	Updating time.Time `json:"updating,omitzero" since:"2"`  // when the current update, or its last attempt, started on this instance; zero unless it is in flight
 	Overlap  bool      `json:"overlap,omitempty" since:"2"`  // a task older than First is kept until the newest one has passed its watch
 
-	// Hostless is set if the instance was wanted but had no live task when an update last started on it.
+	// Hostless is set if the instance was wanted but had no live task when an update last started on it, or
+	// has lost that task since.
 	Hostless bool `json:"hostless,omitempty" since:"5"`
 
 	FailedOn []string `json:"failed_on,omitempty" since:"3"` // IDs of the agents on which it failed, the latest last; see keepsFailedOn

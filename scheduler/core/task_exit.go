@@ -20,11 +20,13 @@ var notLaunchedReasons = []string{"REASON_INVALID_OFFERS", "REASON_RECONCILIATIO
 // is not a failure, and the exit of a replaced task changes nothing, with one exception: when
 // any task of a non-service job succeeds, its instance is done.
 func (ap *applier) handleTaskExit(t *Task, previous Status, r Reported) {
-	old := ap.Instances[t.Slot()]
-	if old == nil {
+	if ap.Instances[t.Slot()] == nil {
 		return
 	}
-	inst := *old
+	if t.Status == TaskLost {
+		ap.markHostless(t, previous)
+	}
+	inst := *ap.Instances[t.Slot()]
 	service := ap.Config(t).Job.Service
 	switch {
 	case t.Status == TaskFinished && !service && t.Number >= inst.First && inst.Wanted == Runs:

@@ -9,9 +9,62 @@ import (
 // task until the master has reported it in the current session. The leader's rules read
 // Leader.unreported. Apply cannot, so the few tasks that it judges are marked in the State too.
 
-// mayRun reports whether a task is active on an agent, or was given up without its kill being confirmed.
+const (
+	// unconfirmedTimeout is how long the master may be silent about the task of a service.
+	unconfirmedTimeout = 3 * time.Minute
+
+	// cautiousUnconfirmedTimeout applies where a second task could repeat work or lack its data. It outlasts
+	// the master's own wait, which never ends for an agent that was marked gone during it.
+	cautiousUnconfirmedTimeout = 15 * time.Minute
+)
+
+// mayRun reports whether a task is active on an agent, or was given up without its end being confirmed.
 func (t *Task) mayRun() bool {
-	return t != nil && (t.activeAgent() != "" || (t.Status == TaskLost && t.KillReason != ""))
+	if t == nil || t.Status != TaskLost {
+		return t.activeAgent() != ""
+	}
+	return t.KillReason != "" || slices.ContainsFunc(t.Events, func(s Step) bool { return s.Status == TaskPartitioned })
+}
+
+// giveUpUnconfirmed reports tasks as unreachable, in place of a master that stays silent about them. They
+// remain unreported, because the master does not announce the return of their agents either.
+func (l *Leader) giveUpUnconfirmed(now time.Time, unreported []*Task, d *Decision) {
+	if l.state.Format < hostFaultFormat {
+		return
+	}
+	for _, t := range unreported {
+		if t.Status == TaskPartitioned || t.Status == TaskLost || now.Sub(l.subscribedAt) < l.state.silenceLimit(t, now) {
+			continue
+		}
+		if len(d.Events) >= maxAssignments { // a later decision continues
+			l.nextUnreportedReconcile = now.Add(time.Second)
+			return
+		}
+		message := "the Mesos master has not confirmed the task, so " + t.Host + " counts as unreachable"
+		d.Events = append(d.Events, Event{At: now, Reported: &Reported{Task: t.ID, Status: TaskPartitioned, Message: message}})
+	}
+}
+
+// silenceLimit returns for how much of a session the master may leave a task unconfirmed.
+func (s *State) silenceLimit(t *Task, now time.Time) time.Duration {
+	job, drain := &s.Config(t).Job, s.Drains[t.Host]
+	switch {
+	case !job.Service || HasHostData(job):
+		return cautiousUnconfirmedTimeout
+	case drain != nil && !now.Before(drain.Deadline):
+		return unreportedReconcileInterval
+	}
+	return unconfirmedTimeout
+}
+
+// awaitConfirmation is called for the first offer of an agent. If the agent is merely late, its tasks
+// must be confirmed before their replacements are placed next to them.
+func (l *Leader) awaitConfirmation(now time.Time, agent string) {
+	givenUp := func(id string) bool { return l.unreported[id] && l.state.Tasks[id].Status == TaskLost }
+	if slices.ContainsFunc(l.tasksOn[agent], givenUp) {
+		l.nextUnreportedReconcile = earlier(l.nextUnreportedReconcile, now.Add(catchUpTime/2))
+		l.caughtUp = now.Add(catchUpTime)
+	}
 }
 
 // unreportedTasks returns the tasks that the master has not reported in this session, the oldest first.

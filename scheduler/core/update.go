@@ -46,7 +46,7 @@ type Update struct {
 	Skipped  []int `json:"skipped,omitempty" since:"4"`
 	Unplaced []int `json:"unplaced,omitempty" since:"5"` // the skipped instances that fit on no host
 
-	// Paced is set once an instance that awaits its turn has been found not ready; see isPaced.
+	// Paced is set once an instance that awaits its turn has been found not ready, or one is Hostless; see isPaced.
 	Paced bool `json:"paced,omitempty" since:"5"`
 
 	Blocked time.Time `json:"blocked,omitzero"` // up to format 3, when the sla_policy blocked the update with no instance in flight; zero if not blocked

@@ -25,6 +25,26 @@ func (s *State) hasLiveTask(slot Slot) bool {
 	return slices.ContainsFunc(s.ActiveTasksOf(slot), (*Task).isLive)
 }
 
+// markHostless lets an update skip an instance in flight that has lost its last task, just like one that
+// had no host before its turn. previous is the status of the task before it was lost.
+func (ap *applier) markHostless(lost *Task, previous Status) {
+	inst := *ap.Instances[lost.Slot()]
+	if ap.Format < hostFaultFormat || inst.Updating.IsZero() || inst.Wanted != Runs || ap.hasLiveTask(lost.Slot()) {
+		return
+	}
+	inst.Hostless = true
+	if previous == TaskPartitioned { // the time in which nobody knew does not count toward start_timeout
+		inst.Updating = ap.now
+	}
+	ap.Instances[lost.Slot()] = &inst
+	u := *ap.Jobs[lost.Job].Update
+	u.Paced = true
+	ap.setUpdate(lost.Job, &u)
+	if ap.leader != nil {
+		ap.leader.watchRollout(lost.Job)
+	}
+}
+
 // isTiedToHost reports whether a task has a volume, which determines its host.
 func (s *State) isTiedToHost(t *Task) bool {
 	return StorageOf(s, t.Slot()).volumeSet(s.Config(t)).home != nil

@@ -61,10 +61,11 @@ type executor struct {
 
 // removedAgent is the record of an agent that was removed.
 type removedAgent struct {
-	info  mesos.AgentInfo
-	since time.Time
-	gone  bool // whether it was marked gone, and must not register again
-	tasks []*task
+	info    mesos.AgentInfo
+	since   time.Time
+	gone    bool // whether it was marked gone, and must not register again
+	awaited bool // it was marked gone before it had registered with this master, which never stops waiting for it
+	tasks   []*task
 	operatorSettings
 }
 

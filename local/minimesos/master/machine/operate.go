@@ -77,7 +77,7 @@ func (m *Machine) markGone(id string) (int, string) {
 		m.removeAgent(a, markedGone)
 	case a != nil:
 		delete(m.agents, id)
-		m.absent[id] = &removedAgent{info: a.info, since: m.now, gone: true}
+		m.absent[id] = &removedAgent{info: a.info, since: m.now, gone: true, awaited: true}
 	case removed == nil:
 		return statusNotFound, "Agent '" + id + "' not found"
 	default:

@@ -28,8 +28,8 @@ func (m *Machine) reconcile(f *framework, tasks []scheduler.Call_Reconcile_Task)
 // master restarted. Such tasks get no response yet.
 func (m *Machine) awaitingAgent(id *mesos.AgentID) bool {
 	if id != nil {
-		a := m.agents[id.Value]
-		return a != nil && !a.registered
+		a, removed := m.agents[id.Value], m.absent[id.Value]
+		return (a != nil && !a.registered) || (removed != nil && removed.awaited)
 	}
 	for _, a := range m.agents {
 		if !a.registered {
