@@ -10,7 +10,7 @@ import (
 // are tried (avoided.go):
 //
 //	instance   the agents on which its last tasks failed (Instance.FailedOn)
-//	job        an agent on which it failed although it runs elsewhere, or by the agent's fault (Agent.Jobs)
+//	job        an agent that could not run it, or on which it failed while it ran elsewhere (Agent.Jobs)
 //	all jobs   an agent that lost, or could not start, tasks of several jobs (Agent.Avoided)
 
 // hostFaultFormat is the first format in which an instance remembers its failures beyond a run or an
@@ -57,7 +57,7 @@ func (ap *applier) recordFailure(inst *Instance, t *Task, agentFault bool) {
 	a := ap.copyAgent(t.Agent)
 	failures := a.Jobs[t.Job]
 	// A job that runs nowhere else probably fails everywhere.
-	forJob := movable && (agentFault || ap.runsElsewhere(t)) && ap.now.Sub(failures.Last) >= failureDedupWindow
+	forJob := movable && (agentFault || ap.wasRejected(t) || ap.runsElsewhere(t)) && ap.now.Sub(failures.Last) >= failureDedupWindow
 	forAll := agentFault && ap.now.Sub(a.Last) >= failureDedupWindow
 	if !forJob && !forAll {
 		return

@@ -245,7 +245,7 @@ func TestJobAvoidsAgentWhereItFails(t *testing.T) {
 	}
 	c.now = c.now.Add(-48 * time.Hour) // the avoidance keeps its remaining time when the clock is set back
 	c.place(0)
-	c.run(t, "running #9\nscale www/prod/web 6")
+	c.run(t, "running #5\nscale www/prod/web 4")
 	if got := c.placeOne(avoidDuration).Agent; got != "a1" {
 		t.Errorf("after %s a new instance was placed on %s, want a1", avoidDuration, got)
 	}

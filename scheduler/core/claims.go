@@ -145,7 +145,7 @@ func (l *Leader) claimFreed(now time.Time, old *Task, until time.Time, d *Decisi
 	switch {
 	case !now.Before(until) || !c.Job.Service || c.hasStorage() || !s.isWanted(s.Jobs[old.Job], old.Instance):
 		return false
-	case old.PreemptedFor != "" || s.Drains[old.Host] != nil || l.agents.isLost(old.Agent):
+	case old.PreemptedFor != "" || s.Drains[old.Host] != nil || l.agents.isLost(old.Agent) || l.shutdowns.agents[old.Agent] != nil:
 		return false
 	}
 	l.claims.add(old.Agent, claim{slot: old.Slot(), config: c})

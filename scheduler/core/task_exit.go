@@ -84,7 +84,7 @@ func (ap *applier) attributeExit(inst *Instance, t *Task, previous Status, r Rep
 		if t.Status == TaskFailed {
 			ap.recordFailure(inst, t, false)
 		}
-		if ap.Format >= hostFaultFormat && wasRejected(t, r) && inst.ShortRuns == 1 { // another host may accept it
+		if ap.wasRejected(t) && inst.ShortRuns == 1 { // another host may accept it
 			return false
 		}
 	case t.Status == TaskFailed && ap.keepsFailedOn(ap.Config(t)):
@@ -98,8 +98,8 @@ func (ap *applier) attributeExit(inst *Instance, t *Task, previous Status, r Rep
 
 // wasRejected reports whether the executor has rejected a task before starting any process, as it does
 // if the host lacks the task's user.
-func wasRejected(t *Task, r Reported) bool {
-	return t.Status == TaskFailed && t.Ran.IsZero() && r.Reason == "REASON_TASK_INVALID"
+func (s *State) wasRejected(t *Task) bool {
+	return s.Format >= hostFaultFormat && t.Status == TaskFailed && t.Ran.IsZero() && t.Events[len(t.Events)-1].Reason == "REASON_TASK_INVALID"
 }
 
 // ranLong reports whether a task that just exited ran for at least minSuccessfulRun.
