@@ -9,6 +9,7 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 	"github.com/mesos/mesos-go/api/v1/lib/executor"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/local/minimesos/link"
 )
 
@@ -117,6 +118,8 @@ func (h *Host) find(id string) *Task {
 
 func (h *Host) deliver(id string, event *executor.Event) {
 	if t := h.find(id); t != nil && t.executor != nil {
+		_, stops := health.DecodeStopRequest(event.GetMessage().GetData())
+		t.killRequested = t.killRequested || stops || event.Type != executor.Event_MESSAGE
 		t.executor.receive(event)
 	}
 }
@@ -133,7 +136,9 @@ func (h *Host) launch(framework mesos.FrameworkInfo, info mesos.TaskInfo) {
 		return
 	}
 	h.cluster.tasks = append(h.cluster.tasks, t)
-	if !h.rejectMissingVolume(t) {
+	if t.defect == MissingExecutor {
+		t.destroy(mesos.TASK_FAILED, mesos.REASON_EXECUTOR_TERMINATED)
+	} else if !h.rejectMissingVolume(t) {
 		startExecutor(t, framework)
 	}
 }

@@ -170,7 +170,7 @@ func (h *history) checkCoverage(j *job) {
 // recordLoss records that the scheduler has lost contact with a task, and checks that a fault explains it.
 func (h *history) recordLoss(id string, at time.Time) {
 	h.lost[id] = at
-	if t := h.find(id); t != nil && t.isAlive() && h.hostChanged[t.Host].IsZero() && t.Launched.After(h.lossyUntil) && !h.masterRestarted && !h.restored {
+	if t := h.find(id); t != nil && t.isAlive() && h.hostChanged[t.Host].IsZero() && t.Launched.After(later(h.lossyUntil, h.duplicatesUntil)) && !h.masterRestarted && !h.restored {
 		h.failf("the scheduler considers %s lost, although its host has had no fault", t)
 	}
 }
@@ -212,6 +212,7 @@ func (h *history) checkLaunches() {
 		if len(t.Volumes) == 0 || (assigned.Revision == 1 && h.launched(t.Job, t.Instance)[0] == t) {
 			h.checkConstraints(t, c, siblings)
 		}
+		h.checkAvoidance(j, t, c)
 		if in := h.intents[t.Job]; in != nil && !c.Service && c.CronSchedule == "" {
 			h.checkRetry(t, c, later(in.instances[t.Instance].started, h.forgotAt))
 		}
@@ -244,7 +245,7 @@ func (h *history) checkRetry(t *Task, c *task.Job, since time.Time) {
 		if !h.assigned[other.ID].Since.After(since) || !hasHappened(other.ended, t.Launched) || !h.lost[other.ID].IsZero() {
 			continue
 		}
-		if other.hasFailed() {
+		if other.hasFailed() && !other.started.IsZero() {
 			failures++
 		}
 		restarting := h.intents[t.Job].instances[t.Instance].restartWanted // it resets the failures when its turn comes

@@ -84,6 +84,10 @@ func (t *Task) failedRuns() (n int) {
 // checkProcesses checks the executors that can reach their agents.
 func (h *history) checkProcesses() {
 	for _, t := range h.tasks {
+		signaled := slices.ContainsFunc(t.runs, func(p *process) bool { return p.id.Process == "web" && !p.signaled.IsZero() })
+		if signaled && !t.killRequested && t.failedRuns() == 0 && !t.orphan {
+			h.failf("the executor has stopped %s, although nobody asked for that", t)
+		}
 		recent := t.isAlive() || time.Since(t.ended) <= stepInterval
 		if !recent || t.orphan || !h.isSteady(t.Host, stepInterval) {
 			continue
@@ -116,7 +120,7 @@ func (h *history) checkReport(t *Task, r *report, at time.Time) {
 		h.failf("%s is %s, but its process runs", t, state)
 	case state == mesos.TASK_FINISHED && !succeeded:
 		h.failf("%s is %s, but no process has succeeded", t, state)
-	case state == mesos.TASK_FAILED && r.status.GetSource() == mesos.SOURCE_EXECUTOR && t.failedRuns() == 0 && !t.rejected:
+	case state == mesos.TASK_FAILED && r.status.GetSource() == mesos.SOURCE_EXECUTOR && t.failedRuns() == 0 && !t.rejected && t.defect != MissingUser:
 		h.failf("%s is %s, but no process has failed", t, state)
 	case r.health.Failures > t.failedRuns(), r.health.CrashLoop != "" && t.failedRuns() < 3:
 		h.failf("%s reports %d failures and the crash loop %q, but %d runs have failed", t, r.health.Failures, r.health.CrashLoop, t.failedRuns())

@@ -19,9 +19,10 @@ func (h *history) checkPlacement() {
 		switch t.Status {
 		case v1.TaskPending:
 			h.checkPending(j, t, c)
+			h.checkCompetitors(j, t, c)
 		case v1.TaskThrottled:
 			h.suspect(6*time.Minute, "%s stays THROTTLED", t.ID)
-			if len(h.launched(t.Job, t.Instance)) < 2 {
+			if len(slices.DeleteFunc(h.launched(t.Job, t.Instance), (*Task).diedWithHost)) < 2 {
 				h.failf("%s is THROTTLED, although its instance has not exited twice", t.ID)
 			}
 		case v1.TaskRunning:
@@ -63,7 +64,7 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 			return other.isAlive() && !yields
 		}
 		switch {
-		case kept || h.isVacated(host, j):
+		case kept || h.isVacated(host) || h.mayShun(j, host):
 		case h.hasRoom(host, j, t.Instance, c, (*Task).isAlive):
 			h.suspect(100*time.Second, "%s is PENDING although %s has room for it", t.ID, host.Name) // reschedule_after excludes a host for a minute
 		case c.Tier == task.Preferred && len(c.Task.Storage) == 0 && h.hasRoom(host, j, t.Instance, c, stays) && !slices.Contains(h.lacks(host, j.Key, t.Instance, c, (*Task).isAlive), v1.VetoFixedPort):
@@ -370,6 +371,12 @@ func (h *history) checkDrainProgress(j *job) {
 	c := h.policyConfig(j)
 	policy := cmp.Or(c.SLA, &task.SLAPolicy{})
 	permitted := h.allReady(j) && policy.Count < len(j.Each) && (policy.Coordinator == "" || !h.coordinator.denies)
+	for _, t := range h.active {
+		drain, found := h.drains[t.Host]
+		if found && t.Job == j.Key && h.config(j, t.Revision).Service && time.Now().After(drain.Deadline) && h.Host(t.Host).lastPing.Before(h.masterStarted) {
+			h.suspect(40*time.Second, "%s is not given up at the deadline of its drain, although its host has not returned to the master", t.ID)
+		}
+	}
 	for _, i := range j.wanted() {
 		for _, t := range h.running(j.Key, i) {
 			switch drain, found := h.drains[t.Host.Name]; {

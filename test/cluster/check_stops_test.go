@@ -70,15 +70,22 @@ func (h *history) checkStop(j *job, stopped v1.Task, e v1.Event) {
 	case !h.isDispensable(j, in, t, e):
 		h.failf("no command or fault explains the stop of %s: %s", t, reason)
 	case strings.HasPrefix(reason, "duplicate") && !h.mayOverlap(j) && len(j.revisions) == 1:
-		h.checkKeep(j, t, c.PartitionPolicy.Keep == task.KeepReplacement)
+		h.checkKeep(j, t, at, c.PartitionPolicy.Keep == task.KeepReplacement)
 	}
 }
 
 // checkKeep checks which of two tasks is stopped when a lost one returns.
-func (h *history) checkKeep(j *job, t *Task, keepsReplacement bool) {
+func (h *history) checkKeep(j *job, t *Task, at time.Time, keepsReplacement bool) {
 	tasks := h.launched(j.Key, t.Instance)
-	if len(tasks) == 2 && h.status[tasks[1].ID] == v1.TaskRunning && keepsReplacement == (t == tasks[1]) {
+	if len(tasks) != 2 || h.status[tasks[1].ID] != v1.TaskRunning {
+		return
+	}
+	original, replacement := tasks[0], h.belief(tasks[1], at)
+	switch {
+	case t == original && !keepsReplacement, t != original && keepsReplacement && replacement.worst > down:
 		h.failf("%s was stopped against the partition_policy", t)
+	case t == original && replacement.best == down && t.wasLastKnownToServe(at):
+		h.failf("%s was stopped for a replacement that does not serve", t)
 	}
 }
 

@@ -331,7 +331,7 @@ func (u *deployment) countFailures(t *Task, at time.Time) (n int) {
 		case !hasHappened(r.acknowledged, at):
 		case r.health.CrashLoop != "":
 			return u.MaxPerInstanceFailures + 1
-		case isTerminal(r.status.GetState()) && t.hasFailed():
+		case isTerminal(r.status.GetState()) && t.hasFailed() && !t.started.IsZero():
 			n = 1
 		case first == nil && r.level() == ready:
 			first = r
@@ -359,9 +359,11 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 		}
 		if t == nil {
 			h.checkUnplaced(j, u, f)
+			h.checkLostHost(j, u, f)
 			continue
 		}
-		exited := hasHappened(t.ended, f.At) && t.latest.GetState() != mesos.TASK_GONE // "A lost host, a shutdown and a kill by an operator do not count" (scheduler.md)
+		h.checkBlame(j, u, t)
+		exited := hasHappened(t.ended, f.At) && !t.diedWithHost() // "A lost host, a shutdown and a kill by an operator do not count" (scheduler.md)
 		if t.failedRuns() == 0 && !exited && !(timedOut && t.mayLookUnready(f.At)) && (!timedOut || h.isUndisturbed(t)) {
 			h.failf("the update counts %s as failed, although it works: %s", t, f.Message)
 		}
@@ -405,19 +407,23 @@ func (t *Task) mayLookUnready(at time.Time) bool {
 func (h *history) checkUnplaced(j *job, u *deployment, f v1.UpdateFailure) {
 	for i, unplaced := range u.unplaced {
 		placed := slices.DeleteFunc(h.launched(j.Key, i), func(t *Task) bool { return t.Launched.Before(u.began) })
-		othersTry := slices.ContainsFunc(j.wanted(), func(other int) bool {
-			t := h.liveTask(j.Key, other)
-			return t != nil && u.selects(other) && u.after.instances[other].mustRun && h.isUndisturbed(t)
-		})
 		waitingSince := h.pendingSince[instanceKey(j.Key, f.Instance)]
 		switch {
 		case !unplaced:
-		case i == f.Instance && len(placed) == 0 && othersTry:
+		case i == f.Instance && len(placed) == 0 && h.othersTry(j, u):
 			h.failf("the update of %s fails because of instance %d, which had no host before", j.Key, i)
 		case len(placed) > 0 && !u.unplaced[f.Instance] && hasHappened(waitingSince, h.assigned[placed[0].ID].Since) && placed[0].Launched.Before(f.At):
 			h.failf("%s has taken the host that the update needed for instance %d", placed[0], f.Instance)
 		}
 	}
+}
+
+// othersTry reports whether an instance that has a host can try the new version.
+func (h *history) othersTry(j *job, u *deployment) bool {
+	return slices.ContainsFunc(j.wanted(), func(i int) bool {
+		t := h.liveTask(j.Key, i)
+		return t != nil && u.selects(i) && u.after.instances[i].mustRun && h.isUndisturbed(t)
+	})
 }
 
 // checkRevert checks that a revert, if revision is not 0, returns to a revision that was rolled out. j may be nil.

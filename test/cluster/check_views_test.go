@@ -39,6 +39,8 @@ func (h *history) checkAgreement(j *job) {
 		})
 		active := slices.ContainsFunc(h.active, func(other v1.Task) bool { return other.ID == t.ID })
 		switch {
+		case !t.Host.isReachable() && listed && j.Service:
+			h.suspect(min(h.lossTime(), 3*time.Minute+deliveryTime), "%s of a service is an endpoint, although its host is unreachable", t)
 		case !t.Host.isReachable() && listed:
 			h.suspect(h.lossTime(), "%s is an endpoint, although its host is unreachable", t)
 		case !h.isSteady(t.Host, 0):

@@ -184,7 +184,7 @@ func (h *history) countVetoed(code string, j *job, t *v1.Task, c *task.Job) (hos
 				hosts++
 			}
 		case v1.VetoExcluded:
-			if drained || h.isVacated(host, j) || !h.isSteady(host, 0) || len(h.preemptions) > 0 {
+			if drained || h.isVacated(host) || h.mayShun(j, host) || !h.isSteady(host, 0) || len(h.preemptions) > 0 {
 				hosts++
 			}
 		case v1.VetoReservation:

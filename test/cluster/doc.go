@@ -23,7 +23,7 @@
 //	as a user      Cluster.Dewar, TryDewar, Client, Get and HTTP; Node.LookupSRV
 //	the truth      Cluster.Tasks and Launches; Task.Health; Host.Volumes and Reserved
 //	processes      Task.Exit, Hang, FailLiveness, SetUnready, Flap and LoseShim
-//	hosts          Host.Crash, BeginShutdown, PowerOff, Partition, Recover, Reconnect, RenewID, OrphanTasks, Unmount and Mount; Cluster.AddHost
+//	hosts          Host.Crash, BeginShutdown, PowerOff, Partition, Recover, Reconnect, RenewID, OrphanTasks, Unmount, Mount, Break and Repair; Cluster.AddHost
 //	schedulers     Node.Kill, Stop, Start, Empty and HangDisk; Cluster.AddNode and Leader
 //	Mesos          Cluster.StopMaster and StartMaster; the operator API at MasterURL
 //	connections    Cluster.Net.Partition, Delay and Reset; Host.DisconnectExecutors

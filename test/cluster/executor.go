@@ -127,6 +127,9 @@ func (e *executorLoop) readTask() session.Event {
 	if t.Host.stopping {
 		return session.HostStopping{}
 	}
+	if t.defect == MissingUser {
+		return session.TaskInvalid{Message: "Unknown user www."}
+	}
 	r, err := taskinfo.Read(&t.info, taskinfo.Host{Hostname: t.Host.Name, IP: "127.0.0.1", Dir: "/task", User: "www"})
 	if err != nil {
 		return session.TaskInvalid{Message: err.Error()}

@@ -37,6 +37,7 @@ var (
 		"advise NAME", "coordinator denies|coordinator allows",
 		"hang NAME/INDEX|hang NAME|sick NAME/INDEX|sick NAME|exit NAME/INDEX|exit NAME|lose-shim NAME/INDEX|unready NAME/INDEX|unready NAME|flap NAME/INDEX",
 		"crash HOST LATER|partition HOST LATER|recover HOST|renew HOST|orphan HOST|unmount HOST LATER|unmount HOST missing LATER",
+		"break HOST executor LATER|break HOST user LATER|break HOST programs LATER",
 		"lose HOST SOON|delay HOST SOON|duplicate HOST Update SOON|disconnect HOST SOON",
 		"lose master SOON|lose master ACCEPT SOON|interrupt master SOON|duplicate master SOON|delay master SOON|partition master SOON|kill master SOON",
 		"kill leader SOON|stop leader SOON|partition leader SOON|kill follower LATER|empty leader SOON|empty follower SOON|hang-disk leader SOON|hang-disk follower SOON|replace follower SOON",
@@ -85,7 +86,19 @@ var themes = []string{
 	"cron|wait 2m|wait 4m",
 	"max_task_failures|crash HOST|lose-shim NAME|job restart|wait 50s",
 	"disconnect|shutdown_delay: 10s|restart=no|exit NAME/|job restart|kill KEY/",
+	"BACKLOG|cpu=1.5|cpu=1.9|restart=no|UPDATE|job restart KEY|exit NAME/",
+	"BACKLOG|add-host|cpu=0.5|crash HOST|recover|wait 2m",
+	"break|cpu=0.5|restart=no|UPDATE|REPEAT|wait 2m",
+	"programs|cron|cpu=0.5|wait 4m",
+	"crash|cpu=0.5|instances: 2|instances: 3|UPDATE|wait 7s",
+	"kill master|crash|partition HOST|instances: 3|--timeout 1m|wait 2m",
 }
+
+// onEveryHost is a service whose instances have no other host to move to.
+const onEveryHost = "{instances: all, service: true, update_config: {watch: 10s, start_timeout: 2m}} cpu=0.1"
+
+// backlog is a batch job that fills the cluster for about half an hour. Its name comes first in the alphabet.
+const backlog = "dewar job create 0 {instances: 20} cpu=1.9 checks=no restart=no exit=5m status=0"
 
 // endings are sequences of lines that chance rarely produces. Half of the histories whose theme has the
 // part end with them.
@@ -136,6 +149,18 @@ var openings = []struct{ part, lines string }{
 	{"disconnect", "disconnect HOST SOON;exit NAME;wait 7s;dewar job restart KEY"},
 	{"priority: 5", "dewar job create d {instances: 6, service: true, priority: 2} cpu=1.9;wait 7s;dewar job create e {service: true, priority: 2} cpu=1.9;" +
 		"dewar job create f {service: true, priority: 3} cpu=1.9;wait 2m"},
+	{"exit NAME/", "dewar job create d {service: true} cpu=1.9 restart=no;wait 6m;exit d;wait 20s;exit d;wait 7s;exit d;wait 2m"},
+	{"BACKLOG", "dewar job create e {instances: 3} cpu=1.9 restart=no exit=1m status=0;wait 12m"},
+	{"recover", "dewar job create d {instances: all, service: true} cpu=0.3;wait 6m;add-host;wait 2s;add-host;wait 20s;crash HOST for 3m;wait 4m"},
+	{"break", "break host1 executor;dewar job update NAME JOB v=0;wait 4m"},
+	{"break", "break host1 user;dewar job update NAME JOB v=0;wait 4m"},
+	{"break", "break host1 programs;dewar job update NAME JOB v=0;wait 2m;dewar job update NAME JOB v=0;wait 2m"},
+	{"programs", `break HOST programs;dewar job create d {instances: 3, cron_schedule: "*/8 * * * *"} cpu=0.1 restart=no exit=6m status=0;wait 25m`},
+	{"wait 7s", "dewar job create d " + onEveryHost + ";wait 20s;crash HOST;wait 1s;dewar job update d " + onEveryHost + " v=2;wait 8m"},
+	{"wait 7s", "crash host1 for 20s;wait 50s;crash host1 for 20s;wait 50s;crash host1 for 20s;wait 50s"},
+	{"kill master", "crash host1;kill master for 3s;wait 6m"},
+	{"kill master", "crash host1;kill master for 3s;dewar cluster drain host1 --timeout 0;wait 4m"},
+	{"kill master", "dewar job create d {instances: 3, service: true} cpu=0.1 ready=2m;wait 3m;partition host1 for 4m;kill master for 3s;wait 6m"},
 }
 
 // outages are the faults of the control plane that interrupt every nth history, whatever its theme.
@@ -210,6 +235,9 @@ func generate(seed uint64) []string {
 	for _, name := range []string{"a", "b", "c"}[:jobs] {
 		g.jobs[name] = g.newJob(name)
 		g.addf("dewar job create %s %s", name, g.jobs[name])
+	}
+	if slices.Contains(g.theme, "BACKLOG") {
+		g.addLines("a", "wait 7s;"+backlog)
 	}
 	if g.strict {
 		g.addLines("a", "wait 2m;"+candidates[round/2%len(candidates)])

@@ -28,6 +28,7 @@ type history struct {
 	leaderlessUntil time.Time           // no node may have the current state before this; at most unsettledUntil
 	hostChanged     map[*Host]time.Time // by the end of its last fault
 	lossyUntil      time.Time           // until then, messages between scheduler and master may be lost or late
+	duplicatesUntil time.Time           // until then, the master may get a launch twice, and report the second as dropped
 	nodeFaultUntil  time.Time           // the end of the last temporary fault of a node
 	masterStarted   time.Time           // after its last outage
 	outageEnded     time.Time           // when the master or the only node last started
@@ -360,6 +361,11 @@ func (h *history) injectFault(fault, target string, args []string, lasts time.Du
 		if host == nil {
 			return
 		}
+		if fault == "break" { // the host stays in contact
+			host.Break(Defect(args[0]))
+			undo = host.Repair
+			break
+		}
 		repair := h.injectIntoHost(fault, host, args)
 		if fault == "unmount" { // the host itself is back at once
 			h.hostChanged[host] = later(h.hostChanged[host], time.Now())
@@ -387,6 +393,9 @@ func (h *history) injectFault(fault, target string, args []string, lasts time.Du
 	}
 	if fault != "kill" && fault != "stop" && !strings.HasPrefix(target, "host") {
 		h.lossyUntil = h.unsettledUntil
+	}
+	if fault == "duplicate" && target == "master" {
+		h.duplicatesUntil = later(h.duplicatesUntil, time.Now().Add(lasts+time.Second))
 	}
 	if lasts > 0 {
 		h.heals = append(h.heals, heal{time.Now().Add(lasts), undo})

@@ -26,6 +26,7 @@ type Host struct {
 	crashed     bool
 	stopping    bool // systemd is shutting the host down
 	partitioned bool
+	defect      Defect
 	conn        *link.Conn // nil while there is none
 	registered  bool
 	lastPing    time.Time
@@ -77,7 +78,10 @@ func (h *Host) Crash() {
 	h.change("crashed", func() {
 		h.crashed = true
 		for _, t := range h.tasks {
-			t.destroy(mesos.TASK_GONE, mesos.REASON_AGENT_RESTARTED)
+			status := h.agentStatus(t.info.TaskID, mesos.TASK_FAILED, mesos.REASON_EXECUTOR_TERMINATED)
+			status.Message = new(rebootMessage)
+			t.update(status)
+			t.destroy(mesos.TASK_FAILED, mesos.REASON_EXECUTOR_TERMINATED)
 		}
 		for _, t := range h.cluster.tasks {
 			if t.Host == h && t.orphan {

@@ -87,7 +87,11 @@ func (e *executorLoop) performForMachine(action machine.Action) {
 	switch a := action.(type) {
 	case machine.Spawn:
 		i := slices.IndexFunc(e.request.Launch.Task.Processes, func(p task.Process) bool { return p.Name == a.Process })
-		e.processes[a.Process] = newProcess(a.RunID, e.request.Launch.Task.Processes[i].Cmdline, e.task.Host.Name)
+		cmdline := e.request.Launch.Task.Processes[i].Cmdline
+		if e.task.defect == FailingPrograms {
+			cmdline = "exit=1s ready=never"
+		}
+		e.processes[a.Process] = newProcess(a.RunID, cmdline, e.task.Host.Name)
 		e.task.runs = append(e.task.runs, e.processes[a.Process])
 		e.task.started = cmp.Or(e.task.started, time.Now())
 		e.apply(machine.Started{RunID: a.RunID, Pid: 2, Start: 1})

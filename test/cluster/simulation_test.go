@@ -32,8 +32,8 @@ var (
 
 // The numbers of histories take about 10 and 70 seconds of one core.
 const (
-	shortHistories = 31
-	fullHistories  = 248
+	shortHistories = 37
+	fullHistories  = 259
 )
 
 // TestCases runs the histories that have shown a bug. With -v, it prints their logs.
@@ -57,8 +57,7 @@ func TestCases(t *testing.T) {
 }
 
 // TestSimulation runs generated histories with fixed seeds. A seed does not fix the order of goroutines,
-// so a violation fails the test only if one of four reruns has one too.
-// TestFreshSeeds looks for the rare ones.
+// so a violation may not appear in every run.
 func TestSimulation(t *testing.T) {
 	count := cmp.Or(*historyCount, fullHistories)
 	if testing.Short() {
@@ -66,7 +65,7 @@ func TestSimulation(t *testing.T) {
 	}
 	var requests sync.Map
 	for seed := *firstSeed; seed < *firstSeed+uint64(count); seed++ {
-		runSeed(t, seed, 4, func(request string) { requests.Store(request, true) })
+		runSeed(t, seed, func(request string) { requests.Store(request, true) })
 	}
 	if count >= fullHistories && !t.Failed() {
 		checkRoutes(t, &requests)
@@ -83,7 +82,7 @@ func TestFreshSeeds(t *testing.T) {
 	}
 	failed := 0
 	for start := time.Now(); count == 0 || time.Since(start) < duration; count++ {
-		if !runSeed(t, first+uint64(count), 0, func(string) {}) {
+		if !runSeed(t, first+uint64(count), func(string) {}) {
 			failed++
 		}
 	}
@@ -91,9 +90,8 @@ func TestFreshSeeds(t *testing.T) {
 	soak.Record(t, "random histories of a simulated cluster", count, fmt.Sprintf("%d failed a check", failed))
 }
 
-// runSeed runs the history of a seed, and reports whether it passes. If reruns is positive, a violation
-// counts only if one of that many further runs has one too.
-func runSeed(t *testing.T, seed uint64, reruns int, sent func(string)) bool {
+// runSeed runs the history of a seed, and reports whether it passes.
+func runSeed(t *testing.T, seed uint64, sent func(string)) bool {
 	shorten := *shrinks && !t.Failed()
 	return t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 		lines := generate(seed)
@@ -101,17 +99,8 @@ func runSeed(t *testing.T, seed uint64, reruns int, sent func(string)) bool {
 		if failure == "" {
 			return
 		}
-		confirmed := reruns == 0
-		for run := 0; run < reruns && !confirmed; run++ {
-			again, _ := runHistory(t, lines, sent)
-			confirmed = again != ""
-		}
 		if !*shrinks {
 			t.Log(strings.Join(log, "\n"))
-		}
-		if !confirmed {
-			t.Logf("not repeated in %d reruns: %s", reruns, failure)
-			return
 		}
 		if shorten {
 			lines, failure = shrink(t, lines, failure)

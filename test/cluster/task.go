@@ -39,8 +39,10 @@ type Task struct {
 	runs           []*process // of all its processes, oldest first
 	unready        time.Time  // since when its readiness checks fail
 	flapping       time.Time  // since when they fail in every other flapInterval
+	killRequested  bool       // its agent has told it to stop
 	cutShort       bool       // a process was killed, although it would have obeyed its stop signal
 	rejected       bool       // it was not started, because a volume had vanished
+	defect         Defect     // of its host, when it was launched
 	startedEmpty   bool       // it has accepted an empty directory in the place of a volume
 	hasBudget      bool       // it must request its restarts from the restart budget
 }
@@ -55,6 +57,7 @@ type report struct {
 
 func newTask(h *Host, framework mesos.FrameworkID, info mesos.TaskInfo) *Task {
 	t := &Task{ID: info.TaskID.Value, Host: h, Volumes: volumeIDs(info.Resources), Launched: time.Now(), framework: framework, info: info}
+	t.defect = h.defect
 	t.latest = mesos.TaskStatus{TaskID: info.TaskID, State: mesos.TASK_STAGING.Enum()}
 	var a task.Assignment
 	if json.Unmarshal(info.Data, &a) == nil { // otherwise the executor reports an error

@@ -53,6 +53,17 @@ func (t *Task) reached(l level, since time.Time) bool {
 	return false
 }
 
+// wasLastKnownToServe reports whether a task was listed in its last report before some time, and the
+// scheduler had acknowledged that.
+func (t *Task) wasLastKnownToServe(at time.Time) bool {
+	for _, r := range slices.Backward(t.reports) {
+		if r.at.Before(at) {
+			return r.level() > down && hasHappened(r.acknowledged, at)
+		}
+	}
+	return false
+}
+
 // version identifies the behavior of a task.
 func version(t *task.Task) string { return t.Processes[0].Cmdline }
 
@@ -263,7 +274,28 @@ func (h *history) hasRoom(host *Host, j *job, instance int, c *task.Job, occupie
 	return len(h.lacks(host, j.Key, instance, c, occupies)) == 0
 }
 
-// isVacated reports whether an update is stopping a task on a host, which it may keep for the replacement.
-func (h *history) isVacated(host *Host, j *job) bool {
-	return j.isUpdating() && slices.ContainsFunc(host.tasks, func(t *Task) bool { return t.Job == j.Key && t.isAlive() && t.health().Stopping })
+// isVacated reports whether a host may keep capacity for the replacement of a service's task.
+func (h *history) isVacated(host *Host) bool {
+	return slices.ContainsFunc(h.tasks, func(t *Task) bool {
+		if t.Host != host || h.jobs[t.Job] == nil || !h.jobs[t.Job].Service {
+			return false
+		}
+		if s := h.stops[t.ID]; t.isAlive() {
+			return s != nil && time.Since(s.at) < time.Minute
+		}
+		return time.Since(t.ended) < time.Minute && len(h.alive(t.Job, t.Instance)) == 0
+	})
+}
+
+// mayShun reports whether a service has failed on a host so often that it waits for another one.
+func (h *history) mayShun(j *job, host *Host) bool {
+	failures, last := 0, time.Time{}
+	for _, t := range h.tasks {
+		if t.Job == j.Key && t.Host == host && t.latest.GetState() == mesos.TASK_FAILED {
+			failures++
+			last = later(last, t.ended)
+		}
+	}
+	competes := slices.ContainsFunc(h.active, func(t v1.Task) bool { return t.Job != j.Key && t.Status == v1.TaskPending })
+	return j.Service && competes && failures >= 3 && time.Since(last) < 5*time.Minute
 }

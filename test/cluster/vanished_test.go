@@ -44,7 +44,7 @@ func TestVanishedVolumeReturns(t *testing.T) {
 			d.wantNoStart(d.first.Host, lost)
 			d.wantCause(dbJob, v1.CauseVolumeLost, "/"+d.first.Volumes[0])
 			d.wantCause(dbJob, v1.CauseVolumeLost, "not mounted")
-			if status, err := d.Client.JobStatus(t.Context(), dbJob); err != nil || status.Health.Restarts+status.Health.CrashLooping > 0 {
+			if status, err := d.Client.JobStatus(t.Context(), dbJob); err != nil || status.Health.Restarts != 1 || status.Health.CrashLooping > 0 { // the reboot has ended one task
 				t.Errorf("waiting counts as failing: %+v, %v", status.Health, err)
 			}
 

@@ -1,0 +1,217 @@
+package cluster_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/dewarhq/dewar/test/cluster"
+)
+
+// fill creates a batch job whose tasks take half of a host each, and keep the cluster full.
+func (f fixture) fill(behavior string) string {
+	f.Dewar("job", "create", f.JobFile("analytics", "instances: 60, "+taskOf("cpu: 1.9", "cmdline: work "+behavior)))
+	time.Sleep(time.Minute)
+	return "www/prod/analytics"
+}
+
+func halfHostService(behavior string) string {
+	return "service: true, instances: 2, " + taskOf("cpu: 1.9", "cmdline: serve "+behavior)
+}
+
+func (f fixture) launchesOn(job string, host *cluster.Host) int {
+	return len(slices.DeleteFunc(f.Launches(job), func(task *cluster.Task) bool { return task.Host != host }))
+}
+
+func TestServiceKeepsCapacity(t *testing.T) {
+	run(t, cluster.Config{Hosts: 2}, func(f fixture) {
+		f.create("web", halfHostService("v1"))
+		batch := f.fill("")
+		f.expect(0, "job run "+f.JobFile("web", halfHostService("v2 stop=3s")))
+		f.expect(0, "job restart --wait "+web)
+		if _, status := f.TryDewar("job", "run", f.JobFile("web", halfHostService("exit=1s"))); status == 0 {
+			f.Error("a bad version was deployed")
+		}
+		for range 3 { // with backoffs of up to a minute
+			f.awaitRunning(web, 2)[0].Exit(1)
+		}
+		victim := f.awaitRunning(web, 2)[1]
+		f.Nodes[0].Kill()
+		victim.Exit(1)
+		time.Sleep(5 * time.Minute)
+		f.Nodes[0].Start()
+		time.Sleep(time.Minute)
+		host := f.awaitRunning(web, 2)[1].Host
+		if n := len(f.Launches(batch)); n != 2 {
+			f.Errorf("%d batch tasks have started, want 2", n)
+		}
+		host.Crash()
+		time.Sleep(30 * time.Second)
+		host.Recover()
+		time.Sleep(time.Minute)
+		f.awaitRunning(web, 2)
+	})
+}
+
+func TestHopelessReplacementHoldsUpNobody(t *testing.T) {
+	for _, cause := range []string{"size", "backoff"} {
+		run(t, cluster.Config{Hosts: 2}, func(f fixture) {
+			f.create("web", halfHostService("v1"))
+			batch := f.fill("")
+			if cause == "size" {
+				f.Dewar("job", "update", f.JobFile("web", "service: true, instances: 2, "+taskOf("cpu: 9", "cmdline: serve")))
+			}
+			for i := 0; cause == "backoff" && i < 4; i++ {
+				f.awaitRunning(web, 2)[0].Exit(1)
+			}
+			time.Sleep(15 * time.Second)
+			if n := len(f.Tasks(batch)); n != 3 {
+				f.Errorf("%s: %d batch tasks run, want 3", cause, n)
+			}
+		})
+	}
+}
+
+func TestUpdateBesideSickHost(t *testing.T) {
+	for _, defect := range []cluster.Defect{cluster.MissingExecutor, cluster.MissingUser, cluster.FailingPrograms} {
+		t.Run(string(defect), func(t *testing.T) {
+			run(t, cluster.Config{}, func(f fixture) {
+				sick := f.Tasks(f.create("web", "instances: 3, "+cluster.Service("v1")))[0].Host
+				sick.Break(defect)
+				job := "instances: 3, " + cluster.Service("v2")
+				if defect == cluster.FailingPrograms { // nothing tells this from a bad version
+					f.Dewar("job", "update", f.JobFile("web", job))
+					f.awaitUpdate(web)
+					f.expect(0, "update status "+web, "ROLLED_BACK", "(on "+sick.Name+")")
+					time.Sleep(time.Hour)
+				}
+				f.expect(0, "job run "+f.JobFile("web", job))
+				f.expectVersion(3, "v2")
+				if attempts := f.launchesOn(web, sick) - 1; attempts != 1 {
+					f.Errorf("%d attempts on the sick host, want 1", attempts)
+				}
+				sick.Repair()
+				time.Sleep(10 * time.Minute)
+				f.expect(0, "job run "+f.JobFile("web", "instances: 3, "+cluster.Service("v3")))
+				if n := f.countOn(web, sick.Name); n != 1 {
+					f.Errorf("%d instances run on the repaired host, want 1", n)
+				}
+			})
+		})
+	}
+}
+
+func TestUserIsMissingEverywhere(t *testing.T) {
+	for _, hosts := range []int{1, 3} {
+		run(t, cluster.Config{Hosts: hosts}, func(f fixture) {
+			const job = "instances: 3, update_config: {rollback_on_failure: false}, "
+			old := f.Tasks(f.create("web", job+cluster.Service("v1")))
+			for _, host := range f.Hosts {
+				host.Break(cluster.MissingUser)
+			}
+			f.Dewar("job", "update", f.JobFile("web", job+cluster.Service("v2")))
+			if status := f.awaitUpdate(web).Status; status != "FAILED" || countAlive(old) != 2 || len(f.Launches(web)) != 5 {
+				f.Errorf("the update is %s after %v, with %d old tasks", status, f.Launches(web), countAlive(old))
+			}
+		})
+	}
+}
+
+func TestCronRunsLeaveSickHost(t *testing.T) {
+	for defect, wantStarted := range map[cluster.Defect]int{cluster.FailingPrograms: 15, cluster.MissingUser: 16, cluster.MissingExecutor: 16} {
+		run(t, cluster.Config{}, func(f fixture) {
+			f.Hosts[0].Break(defect)
+			f.Dewar("job", "create", f.JobFile("web", `instances: 3, cron_schedule: "30 * * * *", `+taskOf("cpu: 1", "cmdline: work exit=10m status=0")))
+			time.Sleep(5 * time.Hour)
+			if sick, all := f.launchesOn(web, f.Hosts[0]), len(f.Launches(web)); sick != 1 || all != wantStarted {
+				f.Errorf("%s: %d of %d tasks were on the sick host, want 1 of %d", defect, sick, all, wantStarted)
+			}
+		})
+	}
+}
+
+func TestServiceLeavesSickHostOfFullCluster(t *testing.T) {
+	run(t, cluster.Config{Hosts: 2}, func(f fixture) {
+		victim := f.Tasks(f.create("web", halfHostService("")))[0]
+		f.fill("exit=4m status=0")
+		victim.Host.Break(cluster.MissingExecutor)
+		victim.Exit(1)
+		time.Sleep(10 * time.Minute)
+		if n := f.countReady(web); n != 2 {
+			f.Errorf("%d instances are ready, want 2", n)
+		}
+	})
+}
+
+func TestHostDiesDuringUpdate(t *testing.T) {
+	for _, size := range []string{"instances: all, ", "instances: 3, " + onePerHost} {
+		for _, delay := range []time.Duration{0, 500 * time.Millisecond, 5 * time.Second, 20 * time.Second} {
+			run(t, cluster.Config{}, func(f fixture) {
+				job := size + "update_config: {start_timeout: 2m}, "
+				host := f.awaitRunning(f.create("web", job+cluster.Service("v1")), 3)[0].Host
+				f.Dewar("job", "update", f.JobFile("web", job+cluster.Service("v2 ready=10s")))
+				time.Sleep(delay)
+				host.Crash()
+				if status := f.awaitUpdate(web).Status; status != "ROLLED_FORWARD" {
+					f.Errorf("%s after %v: the update is %s", size, delay, status)
+				}
+				f.expectVersion(2, "v2")
+			})
+		}
+	}
+}
+
+func TestHostDiesWithMaster(t *testing.T) {
+	const mount = "isolation: {volumes: [{source: /srv, target: /srv}]}"
+	for _, test := range []struct {
+		name, job, action string
+		movesAfter        time.Duration
+	}{
+		{"service", cluster.Service(""), "", 3 * time.Minute},
+		{"delay", "partition_policy: {delay_secs: 2m}, " + cluster.Service(""), "", 5 * time.Minute},
+		{"drained", cluster.Service(""), "drain", 0},
+		{"batch", taskOf("cpu: 1", "cmdline: work"), "", 10 * time.Minute},
+		{"gone batch", taskOf("cpu: 1", "cmdline: work"), "gone", 15 * time.Minute},
+		{"host mount", cluster.Service("", mount), "", 10 * time.Minute},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 2}, func(f fixture) {
+				f.Dewar("job", "create", f.JobFile("web", test.job))
+				host := f.awaitRunning(web, 1)[0].Host
+				host.Crash()
+				f.StartMaster()
+				start := time.Now()
+				switch test.action {
+				case "drain":
+					f.Dewar("cluster", "drain", "--timeout", "1s", host.Name)
+				case "gone":
+					f.callMaster(`{"type": "MARK_AGENT_GONE", "mark_agent_gone": {"agent_id": {"value": %q}}}`, f.withStatus(web, "RUNNING")[0].Agent)
+				}
+				if took := f.awaitRunning(web, 1)[0].Launched.Sub(start); took < test.movesAfter || took > test.movesAfter+30*time.Second {
+					f.Errorf("the task moved after %v, want %v", took, test.movesAfter)
+				}
+			})
+		})
+	}
+}
+
+func TestLateAgentsKeepTheirTasks(t *testing.T) {
+	run(t, cluster.Config{}, func(f fixture) {
+		tasks := f.Tasks(f.create("web", "instances: 3, "+cluster.Service("ready=2m")))
+		tasks = append(tasks, f.awaitRunning(f.create("logs", "instances: all, "+cluster.Service("")), 3)...)
+		for _, host := range f.Hosts {
+			host.Partition()
+		}
+		f.StartMaster()
+		time.Sleep(4 * time.Minute)
+		for _, host := range slices.Backward(f.Hosts) {
+			host.Recover()
+			time.Sleep(20 * time.Second)
+		}
+		time.Sleep(10 * time.Minute)
+		f.awaitRunning(web, 3)
+		if n := countAlive(tasks); n != len(tasks) {
+			f.Errorf("%d of %d tasks have survived", n, len(tasks))
+		}
+	})
+}
