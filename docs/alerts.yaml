@@ -160,6 +160,14 @@ groups:
           summary: The leading scheduler on {{ $labels.instance }} is disconnected from the Mesos master
           description: Tasks keep running, but lost instances are not replaced.
 
+      - alert: DewarTasksUnconfirmed
+        expr: max by (key) (dewar_scheduler_job_unconfirmed_tasks) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The Mesos master has not confirmed tasks of {{ $labels.key }}, so their hosts may be down
+          description: Run "dewar job why {{ $labels.key }}".
+
       - alert: DewarInstancesWait
         expr: max by (status) (dewar_scheduler_instances{status="PENDING"}) > 0
         for: 15m

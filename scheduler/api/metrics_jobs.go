@@ -22,13 +22,14 @@ var (
 	jobReady        = jobDesc("ready_instances", "Instances of a service that are ready.")
 	jobDegraded     = jobDesc("degraded_instances", "Instances of a service that are listed as endpoints, but not ready.")
 	jobCrashLooping = jobDesc("crash_looping_instances", "Instances in which a process, or the whole task, keeps failing.")
+	jobUnconfirmed  = jobDesc("unconfirmed_tasks", "Tasks that the Mesos master has not confirmed since the scheduler connected. The other metrics have their last known status.")
 	jobRestarts     = jobDesc("restarts", "Restarts of failed processes and of tasks that exited, since each instance was last started or updated.")
 	jobFailure      = jobDesc("failure_timestamp_seconds", "When an instance of a batch job last failed with no retries left.")
 )
 
 // Describe implements prometheus.Collector.
 func (jobCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{jobWanted, jobReady, jobDegraded, jobCrashLooping, jobRestarts, jobFailure} {
+	for _, d := range []*prometheus.Desc{jobWanted, jobReady, jobDegraded, jobCrashLooping, jobUnconfirmed, jobRestarts, jobFailure} {
 		ch <- d
 	}
 }
@@ -36,6 +37,7 @@ func (jobCollector) Describe(ch chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c jobCollector) Collect(ch chan<- prometheus.Metric) {
 	var samples []jobSample
+	unconfirmed := c.reader.Staleness().Unconfirmed
 	c.reader.View(func(s *core.State) {
 		for _, j := range s.Jobs {
 			samples = append(samples, sampleJob(s, j))
@@ -46,6 +48,7 @@ func (c jobCollector) Collect(ch chan<- prometheus.Metric) {
 			ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(value), j.key)
 		}
 		gauge(jobCrashLooping, j.health.CrashLooping)
+		gauge(jobUnconfirmed, len(unconfirmed[core.Key(j.key)]))
 		gauge(jobRestarts, j.health.Restarts)
 		collectTimestamp(ch, jobFailure, j.failed, j.key)
 		if j.service {

@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -181,6 +182,10 @@ func TestHostDiesWithMaster(t *testing.T) {
 				host.Crash()
 				f.StartMaster()
 				start := time.Now()
+				time.Sleep(5 * time.Second)
+				if _, metrics := f.Get(f.Nodes[0].URL + "/metrics"); !strings.Contains(metrics, `unconfirmed_tasks{key="www/prod/web"} 1`) {
+					f.Errorf("the metrics lack the unconfirmed task:\n%s", metrics)
+				}
 				switch test.action {
 				case "drain":
 					f.Dewar("cluster", "drain", "--timeout", "1s", host.Name)

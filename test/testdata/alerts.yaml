@@ -44,6 +44,7 @@ tests:
       - {series: 'dewar_scheduler_leader{instance="s1"}', values: "1x9 0x30"}
       - {series: 'dewar_scheduler_leader{instance="s2"}', values: "0x40"}
       - {series: 'dewar_scheduler_mesos_connected{instance="s1"}', values: "0x30"}
+      - {series: 'dewar_scheduler_job_unconfirmed_tasks{key="www/prod/web",instance="s1"}', values: "0 1x39"}
       - {series: 'dewar_scheduler_instances{status="PENDING",instance="s1"}', values: "2x40"}
       - {series: 'dewar_scheduler_instances{status="RUNNING",instance="s1"}', values: "7x40"}
       - {series: 'dewar_scheduler_update_end_timestamp_seconds{key="www/prod/web",status="ROLLED_BACK",instance="s1"}', values: "_x4 300x300"}
@@ -70,6 +71,7 @@ tests:
           - {labels: '{alertname="DewarSchedulerDown"}', value: 1}
           - {labels: '{alertname="DewarNobodyLeads"}', value: 1}
           - {labels: '{alertname="DewarMesosDoesNotHear"}', value: 1}
+          - {labels: '{alertname="DewarTasksUnconfirmed"}', value: 1}
           - {labels: '{alertname="DewarInstancesWait"}', value: 1}
           - {labels: '{alertname="DewarUpdateFailed"}', value: 1}
           - {labels: '{alertname="DewarScheduledRunFailed"}', value: 1}
