@@ -243,7 +243,7 @@ func (p *OfferPool) resourceObstacles(now time.Time, c *capacity, n *Need, want 
 		result = append(result, lack)
 	}
 	if p.takesKept(available, want, n, c.agent.ID) {
-		result = append(result, obstacle{code: v1.VetoExcluded, weight: weightNoOffer, reason: reasonKept})
+		result = append(result, obstacle{code: v1.VetoResources, weight: weightNoOffer, reason: reasonKept})
 	}
 	if len(result) == 0 && len(c.offers) == 0 {
 		result = append(result, obstacle{code: v1.VetoNoOffer, weight: weightNoOffer, reason: reasonNoOffer})

@@ -180,11 +180,12 @@ func (h *history) countVetoed(code string, j *job, t *v1.Task, c *task.Job) (hos
 		_, drained := h.drains[host.Name]
 		switch code {
 		case v1.VetoResources, v1.VetoFixedPort, v1.VetoLimit, v1.VetoConstraint:
-			if !h.isSteady(host, 0) || slices.Contains(slices.Concat(h.lacks(host, "", 0, c, (*Task).isAlive), h.violates(host, j, c)), code) {
+			kept := code == v1.VetoResources && (h.isVacated(host) || h.keptFor[host.Name] != "")
+			if kept || !h.isSteady(host, 0) || slices.Contains(slices.Concat(h.lacks(host, "", 0, c, (*Task).isAlive), h.violates(host, j, c)), code) {
 				hosts++
 			}
 		case v1.VetoExcluded:
-			if drained || h.isVacated(host) || h.mayShun(j, host) || !h.isSteady(host, 0) || len(h.preemptions) > 0 {
+			if drained || h.mayShun(j, host) || !h.isSteady(host, 0) {
 				hosts++
 			}
 		case v1.VetoReservation:
