@@ -11,6 +11,8 @@
 // Each run has new mount, network and PID namespaces with only a loopback interface. Nomad is never
 // executed outside of them, or on a host that has another Nomad.
 //
+// The measurement "traffic" reads examples/shop in the working directory; see test/traffic.
+//
 // Measurements of cgroups are made once with each available kind: the host's own; on a hybrid host
 // also v1 and v2 alone (test/newgroups), where v2 has no controllers; and v2 with controllers in an
 // emulated guest (test/vm), unless -guests=false.

@@ -29,6 +29,7 @@ var measurements = []struct {
 	measure func(*bench) ([]Row, error)
 }{
 	{clusters, measureClusters},
+	{failedRequests, measureTraffic},
 	{firstExec, measureStart},
 	{runOne, measureRunOne},
 	{runContainer, measureRunContainer},

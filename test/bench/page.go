@@ -23,7 +23,7 @@ func (r *Report) updateDocument(file string) error {
 // fillTables replaces what page has between the markers of each table.
 func (r *Report) fillTables(page string) (string, error) {
 	const end = "<!-- end -->\n"
-	for name, lines := range map[string][][]string{"cluster": r.clusterTable(), "floor": r.floorTable(), "growth": r.growthTable()} {
+	for name, lines := range map[string][][]string{"cluster": r.clusterTable(), "floor": r.floorTable(), "growth": r.growthTable(), "traffic": r.trafficTable()} {
 		start := "<!-- make bench: " + name + " -->\n"
 		before, rest, _ := strings.Cut(page, start)
 		_, after, found := strings.Cut(rest, end)
