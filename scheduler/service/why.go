@@ -120,7 +120,7 @@ func explainInstance(st *store.Store, v *jobView, i, ancestors int, held map[str
 			causes = slices.Insert(causes, 1, core.Causef(v1.CauseDownloading, "no process has started yet: downloading %s", text.Count(n, "artifact")))
 		}
 		for _, image := range c.Job.Task.ImageNames() {
-			causes = slices.Insert(causes, 1, core.Causef(v1.CauseDownloading, "no process has started yet: pulling image %s", image))
+			causes = slices.Insert(causes, 1, core.Causef(v1.CauseDownloading, "no process has started yet: pulling image %s", text.RedactImage(image)))
 		}
 	}
 	if v.Cron != nil && inst.Wanted != core.Runs {
