@@ -25,7 +25,7 @@ func TestNoRequestFails(t *testing.T) {
 		events := slices.DeleteFunc(slices.Clone(Events), func(e Event) bool { return e.Fault || !slices.Contains(e.Targets, target) })
 		for part := range slices.Chunk(events, eventsPerCluster) {
 			wg.Go(func() { // the clusters mostly wait, so -parallel need not limit them
-				t.Run(target, func(t *testing.T) { checkEvents(t, bin, target, part) })
+				t.Run(target+" from "+part[0].Name, func(t *testing.T) { checkEvents(t, bin, target, part) })
 			})
 		}
 	}
