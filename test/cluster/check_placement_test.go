@@ -99,14 +99,9 @@ func (h *history) checkNewHosts(j *job, t v1.Task, c *task.Job) {
 
 // checkTurns checks that no batch job overtakes a pending service, and none overtakes another one twice.
 func (h *history) checkTurns(j *job, t v1.Task, c *task.Job, since time.Time) {
-	for _, other := range h.active {
-		if other.Job == j.Key {
-			since = later(since, other.Since)
-		}
-	}
-	for _, own := range h.tasks {
-		if own.Job == j.Key {
-			since = later(since, own.Launched)
+	for _, own := range h.assigned {
+		if own.Job == j.Key && !c.Service { // its job has had a turn
+			since = later(since, own.Since)
 		}
 	}
 	turns := map[string]int{}
@@ -139,17 +134,31 @@ func (h *history) hasFailedOn(key string, host *Host) bool {
 // while a host that is beyond suspicion has room.
 func (h *history) checkAvoidance(j *job, t *Task, c *task.Job) {
 	in := h.intents[j.Key]
-	if t.defect == "" || in == nil || c.PinnedBy() != "" || len(c.Constraints)+len(c.Task.Ports) > 0 || !h.unsettledUntil.IsZero() {
+	if t.defect == "" || in == nil || c.PinnedBy() != "" || !h.unsettledUntil.IsZero() {
+		return
+	}
+	if c.Service {
+		h.checkWaitsForOtherHost(j, t)
+	}
+	if len(c.Constraints)+len(c.Task.Ports) > 0 {
 		return
 	}
 	known := slices.ContainsFunc(h.tasks, func(old *Task) bool {
-		if old.Job != j.Key || old.Host != t.Host || old.defect == "" || !hasHappened(old.ended, h.assigned[t.ID].Since.Add(-latency)) {
+		if old.Job != j.Key || old.Host != t.Host || old.defect == "" || old.Launched.Before(j.Created) || !h.isUndisturbed(old) {
 			return false
 		}
-		if !h.isUndisturbed(old) || h.stops[old.ID] != nil || old.Launched.Before(j.Created) || old.Instance != t.Instance {
+		age := h.assigned[t.ID].Since.Sub(old.ended)
+		switch {
+		case old.isAlive() || age <= latency:
 			return false
+		case h.failedUpdates[old.ID] && j.isUpdating() && !j.wasUpdatedSince(h.assigned[t.ID].Since):
+			return old.Instance == t.Instance || version(&old.Spec) == version(&t.Spec)
+		case h.stops[old.ID] != nil:
+			return false
+		case !c.Service:
+			return old.Instance == t.Instance || (c.CronSchedule != "" && age > time.Minute)
 		}
-		return !c.Service || (t.Launched.Sub(old.ended) < 5*time.Minute && old.Launched.After(in.instances[t.Instance].started) && in.restarted.IsZero())
+		return old.Instance == t.Instance && age < 5*time.Minute && old.Launched.After(in.instances[t.Instance].started) && in.restarted.IsZero()
 	})
 	recent := func(other *Task) bool { return !hasHappened(other.ended, t.Launched.Add(-2*time.Minute)) } // what it has freed may be kept
 	for _, host := range h.Hosts {
@@ -157,6 +166,30 @@ func (h *history) checkAvoidance(j *job, t *Task, c *task.Job) {
 		if known && unsuspected && h.hasRoom(host, j, t.Instance, c, recent) {
 			h.failf("%s returns to the host on which its instance has failed, although %s has room", t, host.Name)
 		}
+	}
+}
+
+// checkWaitsForOtherHost checks that an instance of a serving job does not keep taking the room of a host
+// without an executor, while other jobs get the capacity that healthy hosts free.
+func (h *history) checkWaitsForOtherHost(j *job, t *Task) {
+	const attempts = 5 // the first two count as one
+	tasks := h.launched(j.Key, t.Instance)
+	if len(tasks) < attempts || j.update != nil || len(h.stops) > 0 {
+		return
+	}
+	tasks = tasks[len(tasks)-attempts:]
+	if slices.ContainsFunc(tasks, func(old *Task) bool { return old.Host != t.Host || old.defect != MissingExecutor }) {
+		return
+	}
+	since := tasks[attempts-2].Launched
+	competes := slices.ContainsFunc(h.active, func(other v1.Task) bool {
+		return other.Job != j.Key && other.Status == v1.TaskPending && other.Since.Before(since)
+	})
+	serves := slices.ContainsFunc(h.tasks, func(other *Task) bool {
+		return other.Job == j.Key && h.isUndisturbed(other) && hasHappened(h.belief(other, time.Now()).readySince, since)
+	})
+	if competes && serves && t.Launched.Sub(since) < 4*time.Minute {
+		h.failf("%s does not wait for capacity on a healthy host", t)
 	}
 }
 

@@ -363,6 +363,7 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 			continue
 		}
 		h.checkBlame(j, u, t)
+		h.failedUpdates[t.ID] = true
 		exited := hasHappened(t.ended, f.At) && !t.diedWithHost() // "A lost host, a shutdown and a kill by an operator do not count" (scheduler.md)
 		if t.failedRuns() == 0 && !exited && !(timedOut && t.mayLookUnready(f.At)) && (!timedOut || h.isUndisturbed(t)) {
 			h.failf("the update counts %s as failed, although it works: %s", t, f.Message)

@@ -87,7 +87,7 @@ var themes = []string{
 	"max_task_failures|crash HOST|lose-shim NAME|job restart|wait 50s",
 	"disconnect|shutdown_delay: 10s|restart=no|exit NAME/|job restart|kill KEY/",
 	"BACKLOG|cpu=1.5|cpu=1.9|restart=no|UPDATE|job restart KEY|exit NAME/",
-	"BACKLOG|add-host|cpu=0.5|crash HOST|recover|wait 2m",
+	"BACKLOG|add-host|cpu=0.5|crash|recover|wait 2m",
 	"break|cpu=0.5|restart=no|UPDATE|REPEAT|wait 2m",
 	"programs|cron|cpu=0.5|wait 4m",
 	"crash|cpu=0.5|instances: 2|instances: 3|UPDATE|wait 7s",
@@ -150,11 +150,17 @@ var openings = []struct{ part, lines string }{
 	{"priority: 5", "dewar job create d {instances: 6, service: true, priority: 2} cpu=1.9;wait 7s;dewar job create e {service: true, priority: 2} cpu=1.9;" +
 		"dewar job create f {service: true, priority: 3} cpu=1.9;wait 2m"},
 	{"exit NAME/", "dewar job create d {service: true} cpu=1.9 restart=no;wait 6m;exit d;wait 20s;exit d;wait 7s;exit d;wait 2m"},
-	{"BACKLOG", "dewar job create e {instances: 3} cpu=1.9 restart=no exit=1m status=0;wait 12m"},
+	{"BACKLOG", "dewar job create e {instances: 3} cpu=1.9 restart=no exit=1m status=0;wait 12m;dewar job create f {instances: 2, service: true} cpu=1.9;wait 6m"},
+	{"recover", "dewar job create d {instances: all, service: true} cpu=0.3;dewar job create e {service: true} cpu=3.9;wait 6m;add-host;wait 20s"},
 	{"recover", "dewar job create d {instances: all, service: true} cpu=0.3;wait 6m;add-host;wait 2s;add-host;wait 20s;crash HOST for 3m;wait 4m"},
 	{"break", "break host1 executor;dewar job update NAME JOB v=0;wait 4m"},
 	{"break", "break host1 user;dewar job update NAME JOB v=0;wait 4m"},
-	{"break", "break host1 programs;dewar job update NAME JOB v=0;wait 2m;dewar job update NAME JOB v=0;wait 2m"},
+	{"programs", "dewar job create d {instances: 3, service: true} cpu=0.1;wait 20s;break host1 programs;dewar job update d {instances: 3, service: true} cpu=0.1 v=2;wait 12m;" +
+		"dewar job update d {instances: 3, service: true} cpu=0.1 v=2;wait 4m"},
+	{"break", "break host1 programs;dewar job create d {service: true} restart=no;wait 7s;dewar job create e {service: true} restart=no;wait 7s;" +
+		"dewar job create f {service: true} restart=no;wait 20s;dewar job update f {service: true} restart=no v=2;wait 2m"},
+	{"break", "dewar job create d {instances: 2, service: true, constraints: {rack: r0}} cpu=0.1 restart=no;dewar job create e {service: true} cpu=9;wait 6m;" +
+		"break host2 executor;exit d/0;wait 8m"},
 	{"programs", `break HOST programs;dewar job create d {instances: 3, cron_schedule: "*/8 * * * *"} cpu=0.1 restart=no exit=6m status=0;wait 25m`},
 	{"wait 7s", "dewar job create d " + onEveryHost + ";wait 20s;crash HOST;wait 1s;dewar job update d " + onEveryHost + " v=2;wait 8m"},
 	{"wait 7s", "crash host1 for 20s;wait 50s;crash host1 for 20s;wait 50s;crash host1 for 20s;wait 50s"},

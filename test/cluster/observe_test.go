@@ -53,6 +53,7 @@ type observer struct {
 	assigned        map[string]v1.Task   // by ID, as of its assignment
 	lost            map[string]time.Time // by task ID, when the scheduler last lost contact
 	pendingSince    map[string]time.Time // by instance, until it is assigned
+	failedUpdates   map[string]bool      // IDs of the tasks that have failed an update
 	checkedLaunches int                  // index into Cluster.tasks
 	restored        bool
 	forgotAt        time.Time // when events were last hidden, as by a restore
@@ -113,7 +114,7 @@ func (h *history) startObserver() {
 		stopFollowing: func() {}, events: make(chan v1.Event, 1000), arrived: make(chan struct{}, 1), cursor: "0", lastStep: time.Now(),
 		stale: map[string]bool{}, jobs: map[string]*job{}, configs: map[int64]*task.Job{}, status: map[string]string{}, stops: map[string]*stop{}, preemptions: map[string]string{},
 		drainChanged: map[string]time.Time{}, removedVolumes: map[string]bool{}, volumesChanged: map[string]time.Time{},
-		keptFor: map[string]string{}, choices: map[string]*choice{}, chosen: map[string]*choice{},
+		keptFor: map[string]string{}, failedUpdates: map[string]bool{}, choices: map[string]*choice{}, chosen: map[string]*choice{},
 		intents: map[string]*intent{}, drained: map[string]bool{}, assigned: map[string]v1.Task{}, lost: map[string]time.Time{}, pendingSince: map[string]time.Time{},
 	}
 	dial := h.Client.Dial
