@@ -20,7 +20,7 @@ func TestOneDialect(t *testing.T) {
 		"../docs/operations/upgrading.md",        // describes older releases
 		"../scheduler/core/messages.go",          // stored messages
 		"../scheduler/core/update_canaries.go",   // likewise
-		"../cli/schedutil/wait_update.go",        // recognizes a stored message
+		"../cli/schedutil/old_scheduler.go",      // recognizes a stored message
 	}
 	check := func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() || slices.Contains(exempt, path) {
