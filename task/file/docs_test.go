@@ -26,7 +26,11 @@ func checkExample(t *testing.T, path, text string) (warnings int) {
 		t.Errorf("%v in\n%s", err, text)
 		return 0
 	}
-	checked, err := f.Check(nil)
+	var bindings map[string]string
+	if filepath.Base(path) == "environments.md" { // its values have no defaults
+		bindings = map[string]string{"environment": "prod", "instances": "3", "version": "1"}
+	}
+	checked, err := f.Check(bindings)
 	if err != nil {
 		t.Errorf("%v in\n%s", err, text)
 		return 0

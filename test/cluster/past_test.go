@@ -28,10 +28,14 @@ func TestEnvironmentsGuide(t *testing.T) {
 			replacements = append(replacements, m[1], write(m[1], m[2]))
 		}
 		expand := strings.NewReplacer(replacements...).Replace
-		f.expect(100, expand("job run notes.yaml --bind env=prod"), "{{env}} is not used")
-		f.expect(100, expand("job run notes.yaml --bind-file ")+write("typo.yaml", "enviroment: prod"), "{{environment}} has its default")
+		deploy := expand("job run notes.yaml --bind version=1")
+		f.expect(100, deploy, "environment")
+		f.expect(100, deploy+" --bind-file "+write("missing.yaml", "{environment: prod, replicas: 3}"), "instances")
+		deploy += expand(" --bind-file prod.yaml")
+		f.expect(100, deploy+" --bind memory=1GB", "{{memory}} is not used")
+		f.expect(100, deploy+" --bind-file "+write("typo.yaml", "rams: 1GB"), "{{ram}} has its default")
 		f.expect(0, "job list", "no jobs found")
-		f.expect(0, expand("job run --bind-file prod.yaml notes.yaml"))
+		f.expect(0, deploy)
 		for _, m := range regexp.MustCompile(`(?m)^dewar (.*)`).FindAllStringSubmatch(page, -1) {
 			f.expect(0, expand(m[1]))
 		}
