@@ -97,7 +97,12 @@ func (l *Leader) nextPending(q *queue) *Task {
 // job whose task did not fit is retried when new offers arrive or one of its tasks changes.
 func (l *Leader) assignPending(now time.Time, d *Decision) {
 	assigned := 0
-	for _, left := range l.state.groupByRank(l.popDirtyQueues()) {
+	competes := func(q *queue) bool {
+		need := q.needOf(l.state, l.state.Tasks[q.tasks[0]])
+		need.Avoid = l.avoided.drained
+		return !l.hasRankedJobs || l.pool.Fits(now, need)
+	}
+	for _, left := range l.state.groupByRank(l.popDirtyQueues(), competes) {
 		for len(left) > 0 && assigned < maxAssignments {
 			left = slices.DeleteFunc(left, func(q *queue) bool {
 				t := l.nextPending(q)

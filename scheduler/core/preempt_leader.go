@@ -168,7 +168,7 @@ func (l *Leader) findPreemptors(now time.Time, d *Decision) (preemptors [][]*Tas
 			}
 		}
 	}
-	for _, rank := range l.state.groupByRank(queues) {
+	for _, rank := range l.state.groupByRank(queues, func(*queue) bool { return true }) {
 		for _, q := range rank {
 			if tasks := l.overdueTasks(now, q, d); len(tasks) > 0 {
 				preemptors = append(preemptors, tasks)

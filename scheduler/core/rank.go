@@ -32,8 +32,8 @@ func kindOrder(j *task.Job) int {
 }
 
 // groupByRank groups queues in the order of placement. Within a group, the one that has waited longest for
-// its turn is first.
-func (s *State) groupByRank(open []*queue) (groups [][]*queue) {
+// its turn is first. Only a queue that competes moves the lower priorities of its role back.
+func (s *State) groupByRank(open []*queue, competes func(*queue) bool) (groups [][]*queue) {
 	if len(open) <= 1 {
 		return [][]*queue{open}
 	}
@@ -41,7 +41,7 @@ func (s *State) groupByRank(open []*queue) (groups [][]*queue) {
 	for _, q := range open {
 		j := s.jobOf(q)
 		group := priorityGroup{j.Role, j.Tier}
-		if !slices.Contains(priorities[group], j.Priority) {
+		if !slices.Contains(priorities[group], j.Priority) && competes(q) {
 			priorities[group] = append(priorities[group], j.Priority)
 		}
 	}

@@ -31,6 +31,14 @@ func (p *OfferPool) Find(now time.Time, n Need) (Fit, bool) {
 	return fit, true
 }
 
+// Fits reports whether a task fits on the current offers, regardless of n.Kept and n.Penalty.
+func (p *OfferPool) Fits(now time.Time, n Need) bool {
+	s := &search{pool: p, now: now, request: p.requestFor(now, &n), agent: n.Agent, avoid: n.Avoid}
+	s.request.checkClasses(p)
+	s.run()
+	return s.capacity != nil
+}
+
 // fewestAwaitedSiblings returns the lowest number of siblings on an eligible host whose offer is
 // awaited, or math.MaxInt. It scans the agents once per round.
 func (p *OfferPool) fewestAwaitedSiblings(req *request, n *Need) int {

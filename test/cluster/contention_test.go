@@ -1,0 +1,24 @@
+package cluster_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/dewarhq/dewar/test/cluster"
+)
+
+func TestUnplaceablePriorityHoldsUpNobody(t *testing.T) {
+	run(t, cluster.Config{Hosts: 2}, func(f fixture) {
+		file := f.JobFile("etl", "instances: 60, "+taskOf("cpu: 1.9", "cmdline: work exit=2m status=0"))
+		otherRole := strings.Replace(string(must(os.ReadFile(file))), "role: www", "role: data", 1)
+		if err := os.WriteFile(file, []byte(otherRole), 0o644); err != nil {
+			f.Fatal(err)
+		}
+		f.Dewar("job", "create", file)
+		time.Sleep(time.Minute)
+		f.Dewar("job", "create", f.JobFile("huge", "priority: 5, "+taskOf("cpu: 9", "cmdline: work")))
+		f.expect(0, "job run --timeout 2m "+f.JobFile("web", cluster.Service("")))
+	})
+}
