@@ -85,7 +85,7 @@ func (l *Leader) penalty(now time.Time, t *Task, allJobs int) func(agent string)
 func (l *Leader) earlierFailures(now time.Time, t *Task) map[string]bool {
 	s, job := l.state, l.state.Jobs[t.Job]
 	if job.Update != nil && s.Config(t).Job.PinnedBy() == "" {
-		return s.updateFailures(now, t)
+		return l.updateFailures(now, t)
 	}
 	if t.Ancestor == "" || s.Config(t).Job.Service {
 		return nil
@@ -107,25 +107,31 @@ const updateFailureAge = 24 * time.Hour
 
 // updateFailures returns the agents on which a recent update saw the instance of t fail, or its version, or
 // two instances. One failure of another version concerns no sibling: that version was probably bad, and
-// the job must stay spread.
-func (s *State) updateFailures(now time.Time, t *Task) map[string]bool {
-	job := s.Jobs[t.Job]
-	agents := map[string]bool{}
+// the job must stay spread. Nor do failures on most of the agents.
+func (l *Leader) updateFailures(now time.Time, t *Task) map[string]bool {
+	s, job := l.state, l.state.Jobs[t.Job]
+	own, shared := map[string]bool{}, map[string]bool{}
 	instanceOn := map[string]int{} // by agent, the instance of the previous failure
 	for _, u := range append(slices.Clip(job.RecentUpdates), job.Update) {
 		for _, f := range u.Failures {
 			failed := s.Tasks[f.Task]
-			if failed == nil || failed.Agent == "" || agents[failed.Agent] || now.Sub(f.At) > updateFailureAge {
+			if failed == nil || failed.Agent == "" || now.Sub(f.At) > updateFailureAge {
 				continue
 			}
 			other, repeated := instanceOn[failed.Agent]
 			instanceOn[failed.Agent] = f.Instance
-			if f.Instance == t.Instance || (repeated && other != f.Instance) || SameTasks(s.Config(failed), s.Config(t)) {
-				agents[failed.Agent] = true
+			if f.Instance == t.Instance {
+				own[failed.Agent] = true
+			}
+			if shared[failed.Agent] || (repeated && other != f.Instance) || SameTasks(s.Config(failed), s.Config(t)) {
+				shared[failed.Agent] = true
 			}
 		}
 	}
-	return agents
+	if 2*len(shared) <= len(l.agents) {
+		maps.Copy(own, shared)
+	}
+	return own
 }
 
 // shunnedAgent returns an agent that a pending task must not use until some time, even if no other fits, or "".

@@ -22,3 +22,21 @@ func TestUnplaceablePriorityHoldsUpNobody(t *testing.T) {
 		f.expect(0, "job run --timeout 2m "+f.JobFile("web", cluster.Service("")))
 	})
 }
+
+// The version fails twice for a reason that is not on any host, such as a database that is down.
+func TestRetriedUpdateStaysSpread(t *testing.T) {
+	run(t, cluster.Config{}, func(f fixture) {
+		f.create("web", serviceOf(3, "cmdline: serve v1"))
+		file := f.JobFile("web", serviceOf(3, "cmdline: serve v2"))
+		for range 2 {
+			f.Dewar("job", "update", file)
+			time.Sleep(15 * time.Second)
+			f.Tasks(web)[0].Exit(1)
+			f.awaitUpdate(web)
+		}
+		f.expect(0, "job run "+file)
+		if tasks := f.Tasks(web); f.countOn(web, tasks[0].Host.Name) > 1 {
+			f.Errorf("instances share a host: %v", tasks)
+		}
+	})
+}
