@@ -21,6 +21,7 @@ type claim struct {
 	config    *Config // of the task that has freed the resources, or that has preempted
 	need      place.Need
 	preempted bool
+	spare     bool // no task needs it yet, so it binds only other jobs
 }
 
 // claims is the leader's state for claims.
@@ -71,12 +72,14 @@ func (l *Leader) refreshClaims(now time.Time, d *Decision) {
 		}
 	}
 	for id, until := range l.claims.exiting {
-		if t := l.state.Tasks[id]; t.activeAgent() == "" || !l.claimFreed(now, t, until, d) {
+		if t := l.state.Tasks[id]; t.activeAgent() == "" || l.claimFreed(now, t, until, d) == nil {
 			delete(l.claims.exiting, id)
 		}
 	}
 	for slot := range l.claims.replaced {
-		if !l.claimForReplacement(now, slot, d) {
+		waits := l.claimForReplacement(now, slot, d)
+		mayFallBack := l.claimFallback(now, slot, d)
+		if !waits && !mayFallBack {
 			delete(l.claims.replaced, slot)
 		}
 	}
@@ -127,7 +130,7 @@ func (l *Leader) claimForReplacement(now time.Time, slot Slot, d *Decision) bool
 	if !resourcesOf(s.Config(old)).Covers(resourcesOf(s.Config(t))) { // it may fit nowhere
 		timeout = placementTime
 	}
-	if !l.claimFreed(now, old, start.Add(timeout), d) {
+	if l.claimFreed(now, old, start.Add(timeout), d) == nil {
 		return false
 	}
 	if l.claims.claimants[slot.Job] == nil {
@@ -138,25 +141,72 @@ func (l *Leader) claimForReplacement(now time.Time, slot Slot, d *Decision) bool
 	return true
 }
 
+// claimFallback keeps the resources of an instance's last working task until its replacement runs or, in
+// an update, has passed its watch. That replacement may have another size, or be on a broken host, so it
+// leaves nothing that a retry or a rollback could use. It reports whether there is such a claim.
+func (l *Leader) claimFallback(now time.Time, slot Slot, d *Decision) bool {
+	s, job, inst := l.state, l.state.Jobs[slot.Job], l.state.Instances[slot]
+	if inst == nil || inst.After.Sub(now) > maxClaimTime {
+		return false
+	}
+	updating := job.Update != nil && !inst.Updating.IsZero()
+	t := s.Tasks[inst.Task]
+	old := t
+	for old != nil && (old.Ran.IsZero() || (updating && old.Revision == job.Update.Revision)) {
+		old = s.Tasks[old.Ancestor]
+	}
+	if old == nil || old.Status.Active() {
+		return false
+	}
+	hasReturned := t.Agent == old.Agent && resourcesOf(s.Config(t)).Covers(resourcesOf(s.Config(old)))
+	if hasReturned || (t.Agent == "" && !l.capacityOf(old.Agent).Covers(resourcesOf(s.Config(t)))) {
+		return false
+	}
+	until := old.Since().Add(freedOfferTimeout)
+	if c := job.updateConfig(); updating && !inst.Hostless {
+		until = until.Add(time.Duration(c.StartTimeout + c.Watch))
+	}
+	if slices.ContainsFunc(l.claims.byAgent[old.Agent], func(c *claim) bool { return c.slot == slot && c.config == s.Config(old) }) {
+		return true
+	}
+	c := l.claimFreed(now, old, until, d)
+	if c != nil {
+		c.spare = true
+	}
+	return c != nil
+}
+
+// capacityOf estimates what an agent would offer if all of its tasks exited.
+func (l *Leader) capacityOf(agent string) place.Resources {
+	total := l.agents[agent].Offer.Resources
+	for _, id := range l.tasksOn[agent] {
+		if t := l.state.Tasks[id]; t.Status.Active() || t.Since().After(l.agents[agent].Offered) {
+			r := resourcesOf(l.state.Config(t))
+			total = place.Resources{CPU: total.CPU + r.CPU, RAM: total.RAM + r.RAM, Disk: total.Disk + r.Disk, GPU: total.GPU + r.GPU}
+		}
+	}
+	return total
+}
+
 // claimFreed claims the resources of a task for its instance until some time, unless the instance cannot
-// use them, or has them reserved in Mesos. It reports whether it has.
-func (l *Leader) claimFreed(now time.Time, old *Task, until time.Time, d *Decision) bool {
+// use them, or has them reserved in Mesos. It returns the claim, or nil.
+func (l *Leader) claimFreed(now time.Time, old *Task, until time.Time, d *Decision) *claim {
 	s, c := l.state, l.state.Config(old)
 	switch {
 	case !now.Before(until) || !c.Job.Service || c.hasStorage() || !s.isWanted(s.Jobs[old.Job], old.Instance):
-		return false
+		return nil
 	case old.PreemptedFor != "" || s.Drains[old.Host] != nil || l.agents.isLost(old.Agent) || l.shutdowns.agents[old.Agent] != nil:
-		return false
+		return nil
 	}
-	l.claims.add(old.Agent, claim{slot: old.Slot(), config: c})
 	d.wakeAt(until)
-	return true
+	return l.claims.add(old.Agent, claim{slot: old.Slot(), config: c})
 }
 
-func (cs *claims) add(agent string, c claim) {
+func (cs *claims) add(agent string, c claim) *claim {
 	c.need = place.Need{Resources: resourcesOf(c.config), Ports: c.config.Ports, FixedPorts: c.config.Job.Task.Ports}
 	initMap(&cs.byAgent)
 	cs.byAgent[agent] = append(cs.byAgent[agent], &c)
+	return &c
 }
 
 // keptFrom returns the place.Need.Kept for a task of an instance. The claim of a replacement does not bind
@@ -171,7 +221,8 @@ func (cs *claims) keptFrom(slot Slot, config *Config) func(agent string) []*plac
 		entitled := slices.ContainsFunc(cs.byAgent[agent], suffices)
 		for _, c := range cs.byAgent[agent] {
 			yields := !c.preempted && (entitled || canPreempt(&config.Job, &c.config.Job))
-			if !yields && !isOwn(c) {
+			isShared := c.spare && c.slot.Job == slot.Job
+			if !yields && !isOwn(c) && !isShared {
 				kept = append(kept, &c.need)
 			}
 		}
