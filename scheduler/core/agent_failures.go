@@ -18,7 +18,7 @@ import (
 const hostFaultFormat = 6
 
 const (
-	avoidThreshold     = 3                // jobs with an agent fault before all avoid the agent; see also shunnedAgent
+	avoidThreshold     = 3                // jobs with an agent fault before all avoid the agent; see also shunnedAgents
 	avoidDuration      = 5 * time.Minute  // from the last such failure
 	failureDedupWindow = 10 * time.Second // failures within this time count as one
 	failureRetention   = 10 * time.Minute

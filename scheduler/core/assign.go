@@ -26,6 +26,9 @@ type queue struct {
 	need     place.Need
 	failedOn map[string]bool // the cached result of earlierFailures, or nil
 
+	failures    map[string]JobFailures // by agent, the tasks that have failed at once since one succeeded there
+	succeededOn string                 // the agent of the last task that succeeded
+
 	onlyAvoided bool   // in this decision, only agents that all jobs avoid still fit
 	turn        uint64 // the value of Leader.turns when the queue was created or last had a task assigned
 }
@@ -192,8 +195,10 @@ func (l *Leader) findPlacement(now time.Time, q *queue, t *Task, d *Decision) (p
 	if fit.Penalty >= clusterPenalty {
 		q.onlyAvoided = true
 	}
-	if agent, until := l.shunnedAgent(now, t); agent != "" && !ok {
-		l.volumes.recheckAt(until)
+	if !ok {
+		for _, until := range l.shunnedAgents(now, t) {
+			l.volumes.recheckAt(until)
+		}
 	}
 	return fit, ok
 }

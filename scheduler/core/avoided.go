@@ -134,19 +134,64 @@ func (l *Leader) updateFailures(now time.Time, t *Task) map[string]bool {
 	return own
 }
 
-// shunnedAgent returns an agent that a pending task must not use until some time, even if no other fits, or "".
-// On a full cluster, only a broken host has room at once, so a service would never get the next capacity
-// that becomes free on another one.
-func (l *Leader) shunnedAgent(now time.Time, t *Task) (agent string, until time.Time) {
+// shunnedAgents returns the agents that a pending task must not use even if no other fits, and until when.
+// On a full cluster, only a broken host has room at once. A service would never get the next capacity
+// that becomes free on another one, and a batch job would lose its whole backlog there.
+func (l *Leader) shunnedAgents(now time.Time, t *Task) map[string]time.Time {
 	s := l.state
-	if t.Ancestor == "" || len(l.queues) < 2 || !s.Config(t).Job.Service || s.servingCount(t.Job) == 0 {
-		return "", time.Time{}
+	if !s.Config(t).Job.Service {
+		return l.shunnedByBatch(now, t)
+	}
+	if t.Ancestor == "" || len(l.queues) < 2 || s.servingCount(t.Job) == 0 {
+		return nil
 	}
 	a := s.Agents[s.Instances[t.Slot()].Avoid]
 	if a == nil || a.Jobs[t.Job].Count < avoidThreshold || !now.Before(a.Jobs[t.Job].avoidedUntil()) {
-		return "", time.Time{}
+		return nil
 	}
-	return a.ID, a.Jobs[t.Job].avoidedUntil()
+	return map[string]time.Time{a.ID: a.Jobs[t.Job].avoidedUntil()}
+}
+
+// retryShunTime replaces avoidDuration for an instance that has itself failed on the agent, so that
+// testing for a repair does not use up its attempts.
+const retryShunTime = time.Hour
+
+// shunnedByBatch returns the agents on which the tasks of a batch job keep failing, provided that the
+// job runs, or has last succeeded, on one where they do not.
+func (l *Leader) shunnedByBatch(now time.Time, t *Task) (shunned map[string]time.Time) {
+	for _, q := range l.queues[t.Job] {
+		worksOn := func(agent string) bool { return agent != "" && q.failures[agent].Count == 0 }
+		works := worksOn(q.succeededOn)
+		for agent := range l.state.jobs[t.Job].running {
+			if worksOn(agent) {
+				works = true
+				break
+			}
+		}
+		for agent, f := range q.failures {
+			until := f.avoidedUntil()
+			if agent == l.state.Instances[t.Slot()].Avoid {
+				until = f.Last.Add(retryShunTime)
+			}
+			if works && f.Count >= avoidThreshold && now.Before(until) {
+				initMap(&shunned)
+				shunned[agent] = until
+			}
+		}
+	}
+	return shunned
+}
+
+// recordExit updates the failures of a queue after a task of its job has left its agent.
+func (q *queue) recordExit(t *Task) {
+	switch {
+	case t.Status == TaskFinished:
+		q.succeededOn = t.Agent
+		delete(q.failures, t.Agent)
+	case t.Status == TaskFailed && (t.Ran.IsZero() || t.Since().Sub(t.Ran) < failureDedupWindow):
+		initMap(&q.failures)
+		q.failures[t.Agent] = JobFailures{Count: q.failures[t.Agent].Count + 1, Last: t.Since()}
+	}
 }
 
 // findPreferred is place.OfferPool.Find, except that it gives better agents time to make an offer.

@@ -120,10 +120,12 @@ func (l *Leader) excludedFor(now time.Time, t *Task) map[string]string {
 	if job := l.state.Jobs[t.Job]; job.isMoving(t.Instance) && now.Sub(t.Since()) < hostExclusion {
 		return l.excludeHost(avoid, job.Move.Host)
 	}
-	if agent, _ := l.shunnedAgent(now, t); agent != "" {
+	if shunned := l.shunnedAgents(now, t); len(shunned) > 0 {
 		avoid = maps.Clone(avoid)
 		initMap(&avoid)
-		avoid[agent] = "the job keeps failing there, so the task waits for capacity elsewhere"
+		for agent := range shunned {
+			avoid[agent] = "the job keeps failing there, so the task waits for capacity elsewhere"
+		}
 	}
 	return avoid
 }

@@ -72,3 +72,33 @@ func TestReplacementReturnsFromSickHost(t *testing.T) {
 		})
 	}
 }
+
+func TestBacklogSurvivesSickHost(t *testing.T) {
+	for defect, attempts := range map[cluster.Defect]string{cluster.MissingUser: "1", cluster.FailingPrograms: "2"} {
+		run(t, cluster.Config{}, func(f fixture) {
+			f.Hosts[0].Break(defect)
+			job := "instances: 30, max_task_failures: " + attempts + ", " + taskOf("cpu: 1.9", "cmdline: work exit=2m status=0")
+			f.expect(0, "job run "+f.JobFile("web", job))
+		})
+	}
+}
+
+func TestBacklogReturnsToRepairedHost(t *testing.T) {
+	run(t, cluster.Config{Hosts: 2}, func(f fixture) {
+		f.Hosts[0].Break(cluster.FailingPrograms)
+		batch := f.fill("")
+		f.Hosts[0].Repair()
+		time.Sleep(6 * time.Minute)
+		if n := len(f.Tasks(batch)); n != 4 {
+			f.Errorf("%d tasks run, want 4", n)
+		}
+	})
+}
+
+func TestBacklogThatFailsEverywhereEnds(t *testing.T) {
+	run(t, cluster.Config{}, func(f fixture) {
+		if n := len(f.withStatus(f.fill("exit=1s"), "FAILED")); n != 60 {
+			f.Errorf("%d instances have failed after a minute, want 60", n)
+		}
+	})
+}
