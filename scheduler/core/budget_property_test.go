@@ -217,6 +217,9 @@ func (w *budgetWorld) schedule() {
 			}
 		}
 		for _, x := range w.executors {
+			if d.Reconcile != nil { // the master knows every task
+				w.l.Confirm(w.now.Add(w.skew), Reported{Task: x.id, Agent: x.id, Status: w.s.Tasks[x.id].Status})
+			}
 			if slices.ContainsFunc(d.Kills, func(k Kill) bool { return k.Task == x.id }) {
 				x.kill()
 			}
