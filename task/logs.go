@@ -15,9 +15,6 @@ func (l *Launch) TrimsLogs(process string) bool {
 }
 
 func (v *validator) keepLogs() {
-	if len(v.KeepLogs) == 0 {
-		return
-	}
 	indexes := v.indexes()
 	for i, name := range v.KeepLogs {
 		if _, found := indexes[name]; !found {

@@ -73,16 +73,17 @@ func shareEnvWithCheck(c *task.Check, shared map[string]string) {
 	c.Env = env
 }
 
-// resolveKeepLogs sets the default of keep_logs. A logger with all of its fields is no choice of a
-// mode, because that is how every release prints and submits the default.
+// resolveKeepLogs sets the default of keep_logs. Every release prints and submits a process with all
+// of its defaults, so a mode beside rotate and stop_to is not a choice.
 func (t *taskSpec) resolveKeepLogs(n *node) {
 	if n.field("keep_logs") != nil {
 		return
 	}
 	for i, p := range t.Processes {
-		logger := n.follow(task.Path{"processes", i, "logger"})
-		complete := logger.field("destination") != nil && logger.field("rotate") != nil
-		if p.Logger.Mode == task.LogStandard && logger.field("mode") != nil && !complete {
+		process := n.follow(task.Path{"processes", i})
+		logger := process.follow(task.Path{"logger"})
+		printed := logger.field("rotate") != nil && process.field("stop_to") != nil
+		if p.Logger.Mode == task.LogStandard && logger.field("mode") != nil && !printed {
 			t.KeepLogs = append(t.KeepLogs, p.Name)
 		}
 	}

@@ -1,6 +1,7 @@
 package file
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 
@@ -56,6 +57,27 @@ func TestHTTPPath(t *testing.T) {
 		}
 		if got := c.Entries[0].Task.Processes[0].Checks[0].HTTP; got.Endpoint != "/a" || got.Expect != want {
 			t.Errorf("%s: got %+v, want the body %q", fields, got, want)
+		}
+	}
+}
+
+// A written "mode: standard" is a choice. The one that Dewar prints or submits is not.
+func TestKeepLogsDefault(t *testing.T) {
+	for logger, want := range map[string]string{
+		"{}":                  "",
+		"{destination: both}": "",
+		"{mode: rotate}":      "",
+		"{mode: standard}":    "web",
+		"{destination: file, mode: standard, rotate: {log_size: 100MB, backups: 5}}": "web",
+	} {
+		written := mustContents(t, "processes: [{name: web, cmdline: x, logger: "+logger+"}]").Entries[0].Task
+		printed, err := json.Marshal(written)
+		if err != nil {
+			t.Fatal(err)
+		}
+		reread := mustContents(t, string(printed)).Entries[0].Task
+		if strings.Join(written.KeepLogs, " ") != want || strings.Join(reread.KeepLogs, " ") != want {
+			t.Errorf("%s: keep_logs is %q, and %q after printing; want %q", logger, written.KeepLogs, reread.KeepLogs, want)
 		}
 	}
 }
