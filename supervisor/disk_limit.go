@@ -151,9 +151,6 @@ func (l *diskLimit) handleMeasurement(m disk.Measurement) (r machine.DiskExceede
 		l.config.logf("cannot measure the sandbox's disk usage: %v", m.Err)
 		return r, false
 	}
-	if m.ReclaimErr != nil {
-		l.config.logf("%v", m.ReclaimErr)
-	}
 	exceeded = m.Exceeded && !l.exceeded && !l.kernelEnforces()
 	l.exceeded = m.Exceeded
 	delta := m.Bytes - l.published.Bytes

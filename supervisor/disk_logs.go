@@ -32,7 +32,7 @@ func (l *launchedTask) logger(p *task.Process, limit task.Size) task.Logger {
 }
 
 // logTrimmer returns the watcher's Reclaim function, or nil if all logs must be kept.
-func (l *diskLimit) logTrimmer() func(used, limit int64) (int64, error) {
+func (l *diskLimit) logTrimmer() func(used, limit int64) int64 {
 	var processes []string
 	for _, p := range l.launch.Task.Processes {
 		if l.launch.TrimsLogs(p.Name) {
@@ -42,6 +42,12 @@ func (l *diskLimit) logTrimmer() func(used, limit int64) (int64, error) {
 	if len(processes) == 0 {
 		return nil
 	}
-	dir := l.config.Dir
-	return func(used, limit int64) (int64, error) { return sandbox.TrimLogs(dir, processes, used, limit) }
+	config := *l.config // for the watcher's goroutine
+	return func(used, limit int64) int64 {
+		freed, err := sandbox.TrimLogs(config.Dir, processes, used, limit)
+		if err != nil {
+			config.logf("%v", err)
+		}
+		return freed
+	}
 }

@@ -10,9 +10,8 @@ import (
 // Measurement is the result of one walk of a Watch.
 type Measurement struct {
 	Usage
-	Exceeded   bool  // two consecutive walks have found more than the limit
-	Err        error // the directory could not be walked; Usage is empty then
-	ReclaimErr error // from WatchConfig.Reclaim
+	Exceeded bool  // two consecutive walks have found more than the limit
+	Err      error // the directory could not be walked; Usage is empty then
 }
 
 // WatchConfig describes what a Watch measures.
@@ -29,7 +28,7 @@ type WatchConfig struct {
 
 	// Reclaim, if not nil, may delete files after each walk. The bytes that it frees are not
 	// reported. It is called on the goroutine of the Watch.
-	Reclaim func(used, limit int64) (freed int64, err error)
+	Reclaim func(used, limit int64) (freed int64)
 }
 
 // Watch measures a directory repeatedly.
@@ -106,15 +105,16 @@ func (w *Watch) run(ctx context.Context) {
 			continue
 		}
 		growth := u.Bytes - w.last.LinkedBytes()
-		var reclaimErr error
 		if err == nil {
-			reclaimErr = w.reclaim(&u)
+			if w.config.Reclaim != nil {
+				u.Bytes = max(0, u.Bytes-w.config.Reclaim(u.Bytes, w.config.Limit))
+			}
 			u.Unlinked = w.countUnlinked()
 			u.Bytes += u.Unlinked
 		}
 		exceeded := err == nil && u.Exceeds(w.config.Limit)
 		wasExceeded := w.last.Exceeds(w.config.Limit)
-		w.publish(Measurement{Usage: u, Exceeded: exceeded && wasExceeded, Err: err, ReclaimErr: reclaimErr})
+		w.publish(Measurement{Usage: u, Exceeded: exceeded && wasExceeded, Err: err})
 		delay := nextWalkDelay(u.CPU, time.Since(start), u.Bytes == w.last.Bytes)
 		if w.config.Reclaim != nil && growth > 0 {
 			delay = shortenDelay(delay, u.CPU, w.config.Limit-u.LinkedBytes(), float64(growth)/start.Sub(w.last.Started).Seconds())
@@ -130,16 +130,6 @@ func (w *Watch) run(ctx context.Context) {
 			urgent = errors.Is(w.wait(ctx, delay), errMayExceed)
 		}
 	}
-}
-
-// reclaim calls Reclaim, and subtracts the freed bytes from u.
-func (w *Watch) reclaim(u *Usage) error {
-	if w.config.Reclaim == nil {
-		return nil
-	}
-	freed, err := w.config.Reclaim(u.Bytes, w.config.Limit)
-	u.Bytes = max(0, u.Bytes-freed)
-	return err
 }
 
 // walk measures the tree. Unless it is urgent, it may fail with errMayExceed.
