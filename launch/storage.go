@@ -24,6 +24,8 @@ import (
 // a task appear, or removes a volume, first locks volumesDir.
 const volumesDir = ".storage"
 
+const traversableMode = 0o711
+
 // Volume is the directory behind one storage entry of all standalone tasks with the same name.
 type Volume struct {
 	Root string // the task root
@@ -154,7 +156,7 @@ func (v Volume) Remove() error {
 
 func lockVolumes(root string) (*os.File, error) {
 	dir := filepath.Join(root, volumesDir)
-	if err := makeTraversableDir(dir); err != nil {
+	if err := makeDir(dir, traversableMode); err != nil {
 		return nil, fmt.Errorf("create the directory for storage: %w", err)
 	}
 	lock, err := filelock.Open(dir, filelock.Exclusive)
@@ -164,16 +166,16 @@ func lockVolumes(root string) (*os.File, error) {
 	return lock, nil
 }
 
-// makeTraversableDir durably creates a directory with mode 0711, unless it exists.
-func makeTraversableDir(dir string) error {
-	err := os.Mkdir(dir, 0o711)
+// makeDir durably creates a directory, unless it exists.
+func makeDir(dir string, mode fs.FileMode) error {
+	err := os.Mkdir(dir, mode)
 	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	return errors.Join(os.Chmod(dir, 0o711), safefile.SyncDir(filepath.Dir(dir))) // independent of the umask
+	return errors.Join(os.Chmod(dir, mode), safefile.SyncDir(filepath.Dir(dir))) // independent of the umask
 }
 
 // claimVolumes creates the new volumes of l and links them into dir, which is in root. No
@@ -186,12 +188,31 @@ func claimVolumes(root string, dir task.Dir, l *task.Launch) (release func(), er
 	if err != nil {
 		return nil, err
 	}
+	if err := protectVolumes(filepath.Join(root, volumesDir, l.Task.Name), l); err != nil {
+		return nil, errors.Join(err, lock.Close())
+	}
 	for _, s := range l.Task.Storage {
 		if err := (Volume{root, l.Task.Name, s.Name}).claim(dir, l.ID); err != nil {
 			return nil, errors.Join(err, lock.Close())
 		}
 	}
 	return func() { lock.Close() }, nil
+}
+
+// protectVolumes closes a new parent of volumes to the host's other users, until a task specifies one.
+// The images of root's tasks write under their own IDs, which may be those of unrelated accounts.
+func protectVolumes(parent string, l *task.Launch) error {
+	const closedMode = 0o710 // an administrator's 0700 is never widened
+	hasUser := l.User != "root" ||
+		slices.ContainsFunc(l.Task.Processes, func(p task.Process) bool { return p.User != "" }) ||
+		slices.ContainsFunc(l.Task.Storage, func(s task.Storage) bool { return s.User != "" })
+	if !hasUser && len(l.Images) > 0 {
+		return makeDir(parent, closedMode)
+	}
+	if info, err := os.Stat(parent); hasUser && err == nil && info.Mode().Perm() == closedMode {
+		return os.Chmod(parent, traversableMode)
+	}
+	return nil
 }
 
 func (v Volume) claim(dir task.Dir, id string) error {
@@ -213,7 +234,7 @@ func (v Volume) claim(dir task.Dir, id string) error {
 
 // create creates the volume's directory, unless it exists.
 func (v Volume) create() error {
-	return errors.Join(makeTraversableDir(filepath.Dir(v.Path())), makeTraversableDir(v.Path()))
+	return errors.Join(makeDir(filepath.Dir(v.Path()), traversableMode), makeDir(v.Path(), traversableMode))
 }
 
 // reclaimVolumes is claimVolumes for a finished task that is about to start again. Other tasks

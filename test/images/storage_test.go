@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -125,4 +127,23 @@ func TestIncompatibleVolumes(t *testing.T) {
 	both := strings.Replace(storageTask("t", images, "web+"), "storage: [", "storage: [{name: other, size: 1MB}, ", 1)
 	f.wantOutput("restore it into a new storage entry", "run", "--user", "nobody", "--task-id", "both", f.write("both.yaml", both))
 	f.checkEqual("runs", len(f.glob("tasks/both/runs/*")), 0)
+}
+
+// The files of root's tasks have the image's IDs, which may belong to an unrelated account of the host.
+func TestStorageIsClosedToHostUser(t *testing.T) {
+	images := storageImages(t)
+	f := newFixture(t, asRoot)
+	f.must(os.Chmod(f.dir, 0o755))
+	f.start("1", storageTask("t", images, "root-"))
+	f.dewar("wait", "1")
+	const volume = "tasks/.storage/t/data"
+	id := uint32(f.owner(volume))
+	list := exec.Command("ls", f.dir+"/"+volume)
+	list.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: id, Gid: id}}
+	if out, err := list.Output(); err == nil {
+		t.Errorf("user %d of the host can list the volume: %q", id, out)
+	}
+	// Without isolation, a process reaches the volume through the host's directories.
+	f.start("2", "name: t\nstorage: [{name: data, size: 1MB}]\nprocesses: [{name: main, cmdline: touch data/new}]", "--user", "nobody")
+	f.dewar("wait", "2")
 }
