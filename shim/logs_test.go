@@ -41,6 +41,8 @@ func TestRotation(t *testing.T) {
 		{"at line ends", printLinesScript(25), 95, 5, []int{70, 90, 90}, "000000018\n", ""},
 		{"dropped", printLinesScript(100), 100, 2, []int{100, 100, 100}, "000000090\n", ""},
 		{"no backups", printLinesScript(25), 100, 0, []int{50}, "000000020\n", ""},
+		// Like buffered output, the first write fills the file and ends within a line.
+		{"blocks", `printf '%0989d\n0123456789' 0 >block; cat block; until grep -qs 789 .logs/p6/0/stdout; do sleep 0.01; done; echo x`, 1000, 5, []int{12, 990}, "0123456789x\n", ""},
 		{"no line ends", "head -c 250 /dev/zero | tr '\\0' x", 100, 5, []int{50, 100, 100}, "xxxxxxxxxx", ""},
 	}
 	f := start(t)

@@ -32,19 +32,23 @@ func newStream(name string) Stream {
 }
 
 // spliceLimit returns how many bytes may go to the log file without being inspected. It is 0 if
-// they have another destination too, or if the file may reach its size limit.
+// they have another destination too, or if the file may get close to its size limit.
 func (st *Stream) spliceLimit(o *Output, maxBytes int) int {
 	if !o.Config.file || o.Config.console || st.file < 0 || st.noSplice || st.unreportedDrops > 0 {
 		return 0
 	}
 	if o.Config.limit > 0 {
 		maxBytes = min(maxBytes, st.buffered())
-		if int64(maxBytes) > o.Config.limit-st.size {
+		if int64(maxBytes) > o.Config.limit-lineReserve(o.Config.limit)-st.size {
 			return 0
 		}
 	}
 	return maxBytes
 }
+
+// lineReserve returns the space at the end of a log file in which no unfinished line may start.
+// Buffered output arrives in blocks, so the rest of such a line might not fit.
+func lineReserve(limit int64) int64 { return min(limit/16, 64<<10) }
 
 // write appends b to the log file and rotates the file at its size limit: after the last
 // complete line, or exactly at the limit if b has no newline before it. If consumed is false, b
@@ -58,12 +62,16 @@ func (st *Stream) write(o *Output, b []byte, consumed bool) {
 			}
 		}
 		chunk, full := b, false
-		if limit := o.Config.limit; limit > 0 && int64(len(b)) > limit-st.size {
-			chunk, full = b[:max(0, limit-st.size)], true
+		limit := o.Config.limit
+		left := limit - st.size - int64(len(b))
+		if limit > 0 && (left < 0 || (left < lineReserve(limit) && b[len(b)-1] != '\n')) {
+			chunk, full = b[:min(int64(len(b)), max(0, limit-st.size))], true
 			if i := bytes.LastIndexByte(chunk, '\n'); i >= 0 {
 				chunk = chunk[:i+1]
 			} else if st.atLineStart() {
 				chunk = nil
+			} else {
+				full = left < 0
 			}
 		}
 		n, err := st.appendToLog(chunk, consumed)

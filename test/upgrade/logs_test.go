@@ -35,11 +35,11 @@ func firstNumber(t *testing.T, output string) int {
 	return first
 }
 
-// Only services discard output, and only near their disk limit. That requires no new shim.
+// Only services discard output, and only near their disk limit.
 func TestLogsAndDiskLimit(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
-	shim := programs.Releases[len(programs.Releases)-1].Program(t, "dewar-shim")
+	shim := programs.Path(t, "dewar-shim")
 	const small, service = "resources: {disk: 1MB}", "restart: always"
 	cases := []struct {
 		name, task, process, before string
