@@ -11,12 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/unkillable"
-	"golang.org/x/sys/unix"
 )
 
 // bundleFile returns the content of a file in an evidence bundle.
@@ -82,10 +83,7 @@ func TestEvidenceOnStopTimeout(t *testing.T) {
 	if got := f.bundleFile(id, "stop-timeout", "reason.txt"); !strings.HasPrefix(got, "run 0 of a: did not exit within "+timeout.String()+" of SIGTERM (kill) and is being killed\n") {
 		t.Errorf("reason.txt: %q", got)
 	}
-	reason := strings.Join(f.machine().Why(machine.Instant{}, "a"), "\n")
-	if !strings.Contains(reason, "evidence for run 0 of a (stop-timeout) is in the task directory under runs/a/0/evidence/stop-timeout") {
-		t.Errorf("why: %s", reason)
-	}
+	f.checkReasons("a", "saved in the task directory under runs/a/0/evidence/stop-timeout")
 }
 
 // ignoreTermScript ignores TERM. It creates the file "up" once it has started.
@@ -208,9 +206,7 @@ func TestEvidenceSkippedAtDeadline(t *testing.T) {
 	f.waitUp()
 	f.request("/v1/kill", `{"grace":"3s"}`, http.StatusOK) // long enough for it to get its signal
 	f.waitFinished()
-	if reason := strings.Join(f.machine().Why(machine.Instant{}, "a"), "\n"); !strings.Contains(reason, "evidence for run 0 of a (stop-timeout) is missing: no time was left to collect it") {
-		t.Errorf("why: %s", reason)
-	}
+	f.checkReasons("a", "not collected for a/0 (stop-timeout): no time was left to collect it")
 }
 
 // If many runs are killed at once, evidence is collected from some and recorded as missing for
@@ -273,9 +269,7 @@ func TestEvidenceFullDisk(t *testing.T) {
 	f.waitUp()
 	f.request("/v1/kill", `{"grace":"20s"}`, http.StatusOK)
 	f.waitFinished()
-	if reason := strings.Join(f.machine().Why(machine.Instant{}, "a"), "\n"); !strings.Contains(reason, "evidence for run 0 of a (stop-timeout) is missing: collect evidence for a/0: the disk is full") {
-		t.Errorf("why: %s", reason)
-	}
+	f.checkReasons("a", "not collected for a/0 (stop-timeout): collect evidence for a/0: the disk is full")
 }
 
 // Reading this process's command line blocks on an unresponsive file system. The process is

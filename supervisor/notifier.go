@@ -93,7 +93,7 @@ func (n *notifier) startDelivery(r *receiver, at machine.Instant) {
 	if r.command != "" {
 		commands = n.commands()
 	}
-	m, causes := n.newNotification(r.Condition, at), n.machine.Why(at, "")
+	m, causes := n.newNotification(r.Condition, at), n.machine.Why(at)
 	n.wg.Go(func() {
 		m.setExplanation(n.explanation(causes))
 		result := r.notify(n.lifetime, m, commands)

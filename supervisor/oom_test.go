@@ -16,11 +16,14 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/test/needs"
-	"golang.org/x/sys/unix"
+	"github.com/dewarhq/dewar/view/why"
 )
 
 // survivingParentScript survives when its child runs out of memory, which the child does once a
@@ -96,7 +99,7 @@ func TestOOMKillOfChild(t *testing.T) {
 			if r.OOM.Limit != level || r.OOM.Bytes != limit || r.OOM.Kills != 1 {
 				t.Errorf("got %+v, want one OOM kill at %v bytes", r, limit)
 			}
-			f.checkReasons("a", "1 of its processes was OOM-killed", fmt.Sprintf("%s limit of 32MB reached", level))
+			f.checkReasons("a", "a child process of a was killed", fmt.Sprintf("%s limit 32.0 MB", level))
 
 			f.suspendSupervision(gate)
 			f.waitFor("the first child has died", func() bool { return fileExists(f.sandbox("died")) })
@@ -113,7 +116,7 @@ func TestOOMKillOfChild(t *testing.T) {
 				t.Errorf("the run exited as %+v, %+v", e, e.OOM)
 			}
 			f.waitForStart(task.RunID{Process: "a", Run: 1})
-			f.checkReasons("a", "run 0 of a exited with status 7", "2 of its processes were OOM-killed", "before it exited")
+			f.checkReasons("a", "a exited with status 7", "2 OOM kills in this run")
 			f.request("/v1/kill", `{"grace":0}`, http.StatusOK)
 			f.waitFinished()
 			f.checkNoCgroups()
@@ -162,10 +165,14 @@ func TestShellReportsOOMKillLate(t *testing.T) {
 	f.waitFinished()
 }
 
-// checkReasons checks that the recorded reasons for a process's state contain words.
+// checkReasons checks that the explanation of a process's state contains words.
 func (f *fixture) checkReasons(process string, words ...string) {
 	f.Helper()
-	output := strings.Join(f.machine().Why(now(), process), "\n")
+	v, err := taskdir.Read(f.dir)
+	if err != nil {
+		f.Fatal(err)
+	}
+	output := why.Explain(v, process, false).String()
 	for _, word := range words {
 		if !strings.Contains(output, word) {
 			f.Errorf("the explanation lacks %q:\n%s", word, output)

@@ -114,8 +114,9 @@ func exerciseQueries(t fataler, m *Machine, at Instant) {
 	m.Deadline()
 	m.Outstanding()
 	m.Decide(at)
+	m.Why(at)
+	m.ShutdownProgress(at)
 	for _, name := range []string{"", "p0", "p1", "p2", "nosuch"} {
-		m.Why(at, name)
 		m.Process(name)
 		m.HandleRequest(RestartRequested{name, "x"})
 		m.HandleRequest(SignalRequested{RunID: task.RunID{Process: name}})
@@ -180,8 +181,8 @@ func FuzzReplay(f *testing.F) {
 			m.Deadline()
 			m.Outstanding()
 			m.State()
-			m.Why(e.At, "")
-			m.Why(e.At, "p00001")
+			m.Why(e.At)
+			m.ShutdownProgress(e.At)
 		}
 	})
 }

@@ -4,7 +4,7 @@
 // machine returns the records to write next and the acts that follow them (Decide), the
 // time at which that result changes without a new record (Deadline), the acts that may be
 // outstanding after a recovery (Outstanding), a view of the whole state (State) and the
-// chain of causes behind it (Why). Deliberately absent: clocks, goroutines, logs, files,
+// failures that explain it (Why). Deliberately absent: clocks, goroutines, logs, files,
 // processes.
 //
 // The supervisor, which decides, and the observer and the CLI, which only read, fold

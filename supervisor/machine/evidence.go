@@ -60,31 +60,3 @@ func (m *Machine) foldEvidence(r EvidenceCollected) {
 		}
 	}
 }
-
-// explainEvidence reports where a run's bundles are, and why others are missing.
-func (x *explainer) explainEvidence(p *process, run *Run) {
-	for _, e := range run.Evidence {
-		if e.Failure != "" {
-			x.addf("evidence for run %d of %s (%s) is missing: %s", run.Run, displayName(p.def.Name), e.For, e.Failure)
-		} else {
-			x.addf("evidence for run %d of %s (%s) is in the task directory under %s", run.Run, displayName(p.def.Name), e.For, p.id(run).EvidenceDir(e.For))
-		}
-	}
-}
-
-// explainOtherEvidence reports where the newest evidence is, for each process that was not
-// mentioned yet.
-func (x *explainer) explainOtherEvidence() {
-	for i := range x.m.procs {
-		p := &x.m.procs[i]
-		if x.seen[i] {
-			continue
-		}
-		for _, run := range slices.Backward(p.history) {
-			if len(run.Evidence) > 0 {
-				x.explainEvidence(p, run)
-				break
-			}
-		}
-	}
-}

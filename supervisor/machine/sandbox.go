@@ -256,15 +256,6 @@ func (o *OOM) describeLimit() string {
 	return s
 }
 
-// describe describes OOM kills that the run survived: "2 of its processes were OOM-killed, most
-// recently 3.1s ago: process limit of 64MB reached".
-func (o *SurvivedOOM) describe(when string) string {
-	if o.Kills == 1 {
-		return fmt.Sprintf("1 of its processes was OOM-killed %s: %s", when, o.describeLimit())
-	}
-	return fmt.Sprintf("%d of its processes were OOM-killed, most recently %s: %s", o.Kills, when, o.describeLimit())
-}
-
 // describeUnkillable describes the processes that were killed but have not exited.
 func (m *Machine) describeUnkillable() []string {
 	var lines []string

@@ -87,9 +87,7 @@ func (s *simulator) event(w commandLine) {
 	case "anew":
 		s.restartAfterShutdown()
 	case "why":
-		for _, cause := range s.m.Why(s.instant(), strings.Join(w.args, " ")) {
-			s.printf("  %s", cause)
-		}
+		s.printWhy(strings.Join(w.args, " "))
 		return
 	case "status":
 		s.printStatus()
