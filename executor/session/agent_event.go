@@ -82,7 +82,7 @@ func (s *Session) accept(info mesos.TaskInfo) {
 		return
 	}
 	s.record(Launched{Task: info.TaskID.Value, Info: data})
-	labels := firstLabels(&info, health.Summary{Reason: health.ReasonStarting})
+	labels := firstLabels(&info, health.Starting())
 	s.addUpdate(info.TaskID.Value, mesos.TaskStatus{State: mesos.TASK_STARTING.Enum(), CheckStatus: emptyCheckStatus(info.Check), Labels: labels})
 	s.startPending = true
 }

@@ -46,7 +46,7 @@ func (f *fixture) checkLastUpdate(t *testing.T, state mesos.TaskState, want heal
 func TestSessionUpdatesHaveSummary(t *testing.T) {
 	g := newFixture()
 	g.play("up,subscribed killing,launch t1,ordered 30s")
-	g.checkLastUpdate(t, mesos.TASK_STARTING, health.Summary{Reason: health.ReasonStarting})
+	g.checkLastUpdate(t, mesos.TASK_STARTING, health.Starting())
 
 	ready := health.Summary{Ready: true, Listed: true, Restarts: 1, Failures: 1}
 	g.report(ready)

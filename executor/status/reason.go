@@ -13,30 +13,36 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// detailedReason returns a more precise Reason for a task that has not ended, or "" if there is none.
-func detailedReason(m *machine.Machine, summary health.Summary) string {
+// refineReason makes the reason of a task that has not ended more precise, if possible.
+func refineReason(m *machine.Machine, summary *health.Summary) {
 	switch {
 	case summary.Ready:
-		return ""
 	case len(m.Unkillable) > 0:
-		return describeUnkillable(m.Unkillable)
+		summary.Reason = describeUnkillable(m.Unkillable)
+		summary.Cause = health.CauseUnkillable
 	case summary.Stopping || summary.Restart.Request().Waiting():
-		return ""
 	case m.Full():
-		return "the disk is full, so no process can start; free up space on the host"
+		summary.Reason = "the disk is full, so no process can start; free up space on the host"
+		summary.Cause = health.CauseOther
+	case summary.Cause == health.CauseCheck:
+		summary.Reason = cmp.Or(describeCheck(m, m.Health().Check()), summary.Reason)
 	}
-	// The check that the summary names has no result while it waits for a startup check.
+}
+
+// describeCheck returns a Reason with the result of the check that is the cause, or "" if there is none.
+func describeCheck(m *machine.Machine, cause machine.CheckID) string {
+	// The check has no result while it waits for a startup check.
 	sibling := ""
 	for c := range m.CheckStates() {
 		name := "check " + machine.CheckID{Process: c.Process, Check: c.Name}.String() + " "
 		switch problem := describeLastProbe(c.State); {
-		case problem == "":
-		case c.Action != task.NoAction && summary.Fails(c.Process, c.Name):
-			return "" // schedulers compare this reason; the status message has the result
-		case strings.HasPrefix(summary.Reason, name):
-			return name + problem
-		case strings.HasPrefix(summary.Reason, "check "+c.Process+"/"):
+		case problem == "" || c.Process != cause.Process:
+		case c.Name != cause.Check:
 			sibling = cmp.Or(sibling, name+problem)
+		case c.Action != task.NoAction && c.State.Judged.Verdict == judge.Unhealthy:
+			return "" // see Summary.Fails; the status message has the result
+		default:
+			return name + problem
 		}
 	}
 	return sibling

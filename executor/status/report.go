@@ -42,7 +42,7 @@ func Status(m *machine.Machine, summary health.Summary, req *taskinfo.Request) m
 		summary.HostFault = summary.HostFault || killedWithAgent(m)
 	default:
 		setActiveStatus(&s, m, req)
-		summary.Reason = cmp.Or(detailedReason(m, summary), summary.Reason)
+		refineReason(m, &summary)
 	}
 	if m.Kill != nil && m.Kill.Shutdown {
 		addLabel(&s, health.ShutdownLabel, "true")

@@ -1,14 +1,13 @@
 package health
 
-// ReasonStarting is the Reason of a task whose supervisor has not started yet.
-const ReasonStarting = "the task is starting"
-
-// ReasonUnkillable is the BriefReason of a task with a process that does not exit. It must not change.
-const ReasonUnkillable = "a process survives SIGKILL"
-
 // ShutdownLabel is the key of a label on the status updates of a task that is stopped or rejected
 // because its host is shutting down. Its value is "true".
 const ShutdownLabel = "dewar.host_shutdown"
+
+// Starting returns the summary of a task whose supervisor has not started yet.
+func Starting() Summary {
+	return Summary{Reason: reasonStarting, Cause: CauseStarting}
+}
 
 // BeingStopped returns the summary of the same task after a stop request.
 func (s Summary) BeingStopped() Summary {

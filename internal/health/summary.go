@@ -3,7 +3,6 @@ package health
 import (
 	"encoding/json"
 	"fmt"
-	"path"
 	"strings"
 )
 
@@ -42,6 +41,10 @@ type Summary struct {
 	// HostFault is true if the task ended for a reason that is not its own, such as a lost
 	// shim or an image pull that was killed.
 	HostFault bool `json:"host_fault,omitempty"`
+
+	// Cause is Reason for programs. It is zero for a task that is ready, stopping normally or has
+	// ended, and if the executor or the scheduler's log is older than version 0.6.
+	Cause Cause `json:"cause,omitempty" since:"6"`
 
 	// Reason explains in one line why the task is not Ready. The executor may add details
 	// after a colon, such as the output of a check. Only those may change merely because time
@@ -84,12 +87,6 @@ type Failure struct {
 func (s Summary) BriefReason() string {
 	brief, _, _ := strings.Cut(s.Reason, ": ")
 	return brief
-}
-
-// Fails reports whether Reason names an unhealthy check that has an action. The executor adds no
-// details to such a reason. process is empty for the task-level check.
-func (s Summary) Fails(process, check string) bool {
-	return s.Reason == "check "+path.Join(process, check)+" is failing"
 }
 
 // Encode returns s as the value of Label. Long text fields are truncated.

@@ -13,10 +13,6 @@ const VolumesLabel = "dewar.volumes"
 // vanished. Its value is a JSON object with the problem by persistence ID.
 const VanishedLabel = "dewar.vanished"
 
-// VanishedMarker follows the persistence ID, and precedes the problem, in the message of such an update.
-// Version 0.5 neither sends nor reads the label, so it must not change.
-const VanishedMarker = " has vanished: "
-
 // DecodeVolumes parses the value of VolumesLabel or VanishedLabel. It omits what is invalid, which must
 // not hold up the rest of a status update.
 func DecodeVolumes(value string) (identities map[string]string) {

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -181,5 +181,24 @@ func TestStatusSinceIgnoresReadiness(t *testing.T) {
 	task.Since = started.Add(time.Minute)
 	if text := jobs.Status(&status, started.Add(90*time.Second)); !regexp.MustCompile(`RUNNING +1m30s `).MatchString(text) {
 		t.Errorf("the task is not shown as RUNNING for 1m30s:\n%s", text)
+	}
+}
+
+func TestWhyFollowsCauseNotWording(t *testing.T) {
+	f := newFixture(t, service.Config{})
+	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 1), nil)
+	for _, c := range []struct {
+		reason       string
+		cause        health.Cause
+		failureFirst bool
+	}{
+		{"any wording", health.CauseLastFailure, true},
+		{"storage app is in use", health.CauseOther, false},
+		{"app failed and is waiting to restart", health.NoCause, true}, // from version 0.5
+	} {
+		f.reportHealth(0, core.TaskRunning, health.Summary{Reason: c.reason, Cause: c.cause, Failures: 1, LastFailure: appFailure})
+		if causes := f.causes("")[0]; (causes[0] == appFailureText) != c.failureFirst {
+			t.Errorf("%s: unexpected causes: %q", c.reason, causes)
+		}
 	}
 }

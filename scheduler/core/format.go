@@ -20,7 +20,7 @@ import "github.com/dewarhq/dewar/internal/since"
 //	5  hosts that shut down; the identity of volumes; settings that are not applied;
 //	   updates with instances that are down (update_unplaced.go); canceled restarts
 //	6  results of batch jobs and cron runs are kept; restarts with overlap; hosts that are sick
-//	   or lost (agent_failures.go, unconfirmed.go)
+//	   or lost (agent_failures.go, unconfirmed.go); the cause in a health summary
 const Format = 6
 
 // Upgraded records that every node supports a format, so later events may require it.

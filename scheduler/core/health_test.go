@@ -131,3 +131,14 @@ func TestCrashLoopKeepsHistory(t *testing.T) {
 		t.Errorf("after flapping the history is %+v, want at most %d steps that start with %+v", got, maxSteps, want)
 	}
 }
+
+// Until all nodes are upgraded, the log has only the sentence, which must mean the same.
+func TestHealthCauseRequiresFormat(t *testing.T) {
+	cause := health.CauseUnkillable
+	for format, reason := range map[int]string{causeFormat - 1: "a process survives SIGKILL: process 7", causeFormat: "any wording"} {
+		r := (&State{Format: format}).ForLog(Reported{Task: "t", Status: TaskRunning, Health: &health.Summary{Reason: reason, Cause: cause}})
+		if needs := (&Event{Reported: &r}).Needs(); needs > format || !r.Health.HasCause(cause) || r.Health.HasCause(health.CauseStarting) {
+			t.Errorf("format %d: got %+v, which requires format %d", format, r.Health, needs)
+		}
+	}
+}

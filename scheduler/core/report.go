@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -209,6 +210,9 @@ func reject(kind Kind, format string, args ...any) *RejectedError {
 // notAppliedFormat is the first format with Reported.NotApplied.
 const notAppliedFormat = 5
 
+// causeFormat is the first format with health.Summary.Cause.
+const causeFormat = 6
+
 // ForLog returns a status update without the fields that need not or must not be logged. Stderr
 // is kept only during an update, whose history is its only use; otherwise some node may be too
 // old to read it. Readiness and the health summary are dropped if the State's format lacks
@@ -222,6 +226,10 @@ func (s *State) ForLog(r Reported) Reported {
 	}
 	if s.Format < notAppliedFormat {
 		r.NotApplied = ""
+	}
+	if s.Format < causeFormat && r.Health != nil {
+		r.Health = new(*r.Health)
+		r.Health.Cause = health.NoCause
 	}
 	t := s.Tasks[r.Task]
 	r.HostShutdown = s.Format >= hostShutdownFormat && (r.HostShutdown || r.followsReboot(t))

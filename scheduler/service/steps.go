@@ -2,7 +2,6 @@ package service
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/health"
@@ -21,7 +20,7 @@ func ExplainingStep(t *core.Task) core.Step {
 
 // isUnkillable reports whether a task that is being killed has a process that survives SIGKILL.
 func isUnkillable(t *core.Task) bool {
-	return t != nil && t.Status == core.TaskKilling && t.Health != nil && t.Health.BriefReason() == health.ReasonUnkillable
+	return t != nil && t.Status == core.TaskKilling && t.Health != nil && t.Health.HasCause(health.CauseUnkillable)
 }
 
 // statusStep is like ExplainingStep, but omits what delays a kill.
@@ -34,14 +33,9 @@ func statusStep(t *core.Task) (e core.Step) {
 	if n > 1 && e.Status == core.TaskKilled && !onlyHostKnows && t.Events[n-2].Status == core.TaskKilling && t.Events[n-2].Message != "" {
 		e = t.Events[n-2]
 	}
-	e.Message, e.Reason = core.Reword(e.Message), StepReason(e)
-	e.Message = strings.Replace(e.Message, "not ready: Check ", "not ready: check ", 1) // the executor capitalizes its messages
-	reason := unreadyReason(t)
-	if reason == "" {
-		return e
-	}
-	onlyStepHasResult := reason == t.Health.BriefReason() && t.ChecksFail && isAboutCheck(reason) && isAboutCheck(e.Message)
-	if !onlyStepHasResult {
+	e.Message = stepMessage(e)
+	e.Reason = StepReason(e)
+	if reason := unreadyReason(t); reason != "" && !onlyStepHasResult(t, e) {
 		e.Message = "not ready: " + reason // the step has only the first reason
 	}
 	return e
@@ -54,8 +48,6 @@ func unreadyReason(t *core.Task) string {
 	}
 	return t.Health.Reason
 }
-
-func isAboutCheck(message string) bool { return slices.Contains(strings.Fields(message), "check") }
 
 // StepReason returns Mesos' reason for a step if it explains something. For a live task the
 // reason only says what triggered the status update, such as a health check.

@@ -176,7 +176,7 @@ func failureIsCause(t *core.Task, f *v1.ProcessFailure) bool {
 	case f.Task != t.ID:
 		return f.Task == t.Ancestor && t.Ran.IsZero()
 	case t.Status == core.TaskRunning || t.Status == core.TaskStarting:
-		return !t.Health.Stopping && slices.Contains(strings.Fields(t.Health.BriefReason()), f.Process)
+		return t.Health.HasCause(health.CauseLastFailure)
 	}
 	return t.Status == core.TaskFailed
 }
@@ -347,5 +347,5 @@ func hostSuffix(t *core.Task) string {
 // isBeingFetched reports whether a task's executor is running but has not started its supervisor,
 // which it does after fetching images and artifacts.
 func isBeingFetched(t *core.Task) bool {
-	return t.Status == core.TaskStarting && t.Health != nil && t.Health.Reason == health.ReasonStarting
+	return t.Status == core.TaskStarting && t.Health != nil && t.Health.HasCause(health.CauseStarting)
 }

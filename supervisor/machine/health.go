@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
@@ -25,6 +24,7 @@ type Health struct {
 	readyAt    int64          // boot time; never before listedAt
 	listedAt   int64          // boot time
 	crashLoops []crashLoop
+	check      CheckID // see Check
 }
 
 // crashLoop is a process that is in a crash loop until a boot time.
@@ -35,17 +35,18 @@ type crashLoop struct {
 
 // At returns the summary at a boot time that is not before the last record.
 func (h Health) At(boot int64) health.Summary {
-	s := h.summary
+	s := &h.summary // of a copy
 	s.Ready = h.active && boot >= h.readyAt
 	s.Listed = h.active && boot >= h.listedAt
 	if s.Ready {
 		s.Reason = ""
+		s.Cause = health.NoCause
 	}
 	if i := slices.IndexFunc(h.crashLoops, func(c crashLoop) bool { return boot < c.until }); i >= 0 {
 		s.CrashLoop = h.crashLoops[i].process
-		s.Reason = displayName(s.CrashLoop) + " is in a crash loop"
+		h.setReason(upCondition{process: s.CrashLoop, problem: "is in a crash loop"})
 	}
-	return s
+	return *s
 }
 
 // InCrashLoop reports whether a process is in a crash loop at a boot time.
@@ -78,7 +79,7 @@ func (h Health) NextChange(boot int64) int64 {
 // Unavailable returns the health of a task whose journal no longer describes its processes.
 // Only the counts and the last failure remain.
 func (h Health) Unavailable(reason string) Health {
-	h.summary.Reason = reason
+	h.setReason(upCondition{problem: reason})
 	return Health{summary: h.summary}
 }
 
@@ -89,22 +90,25 @@ func (m *Machine) Health() Health {
 	h.summary.Restart = request.Handle()
 	switch {
 	case m.Stage == "":
-		h.summary.Reason = health.ReasonStarting
+		h.summary = health.Starting()
 	case m.terminal():
 		h.summary = h.summary.Ended(m.Stage == Lost || m.Stage == Killed && m.Kill.forShutdown())
 	case m.Stage != Active || m.Kill != nil || m.Unhealthy != nil:
 		h.summary = h.summary.BeingStopped()
 	case m.Pause != nil:
 		h.crashLoops = m.crashLoops()
-		h.summary.Reason = "the task is paused"
+		h.setReason(upCondition{problem: "the task is paused"})
 	default:
 		h.crashLoops = m.crashLoops()
 		ready, listedAt := m.readiness()
 		h.active, h.readyAt, h.listedAt = true, ready.at, listedAt
-		h.summary.Reason = cmp.Or(m.StorageWait, ready.reason())
+		h.setReason(ready)
+		if m.StorageWait != "" {
+			h.setReason(upCondition{problem: m.StorageWait})
+		}
 		if request.Waiting() {
 			h.readyAt = never // even if the request is about to be withdrawn
-			h.summary.Reason = upCondition{process: request.Process, check: request.Check, problem: "is failing"}.reason()
+			h.setReason(upCondition{process: request.Process, check: request.Check, problem: health.CheckFailing})
 		}
 		if request.Unlisted {
 			h.listedAt = never
@@ -112,6 +116,23 @@ func (m *Machine) Health() Health {
 	}
 	return h
 }
+
+// setReason reports an unmet condition in words and in fields.
+func (h *Health) setReason(c upCondition) {
+	h.summary.Reason = c.reason()
+	h.check = CheckID{c.process, c.check}
+	switch failed := h.summary.LastFailure.Process; {
+	case c.check != "":
+		h.summary.Cause = health.CauseCheck
+	case failed != "" && (failed == c.process || failed == c.other):
+		h.summary.Cause = health.CauseLastFailure
+	default:
+		h.summary.Cause = health.CauseOther
+	}
+}
+
+// Check returns the check that a summary with health.CauseCheck is about.
+func (h Health) Check() CheckID { return h.check }
 
 // readiness returns the condition that keeps the task from being ready for the longest, and
 // the boot time from which the task is listed.
@@ -192,9 +213,9 @@ func checksPass(process string, checks []check, states []CheckState) upCondition
 			passed++
 		case s.Tolerated:
 			passed++
-			failing = failing.and(upCondition{at: never, process: process, check: s.Name, problem: "is failing", listedEarlier: never})
+			failing = failing.and(upCondition{at: never, process: process, check: s.Name, problem: health.CheckFailing, listedEarlier: never})
 		case s.Judged.Verdict == judge.Unhealthy:
-			return upCondition{at: never, process: process, check: s.Name, problem: "is failing"}
+			return upCondition{at: never, process: process, check: s.Name, problem: health.CheckFailing}
 		}
 	}
 	if passed == len(checks) {
