@@ -1,11 +1,8 @@
 package file
 
 import (
-	"cmp"
 	"maps"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/dewarhq/dewar/task"
 )
@@ -27,18 +24,11 @@ func entryWarnings(f *File, e locatedEntry) []Error {
 		c.checkPlacement(e.Job)
 		c.checkSelfHealing(e.Job)
 	}
-	if e.Job != nil && f.isHandwritten() {
-		c.checkBatchServers(e.Job)
-		c.checkScriptIsShipped(&e.Task)
-	}
 	for _, w := range e.Task.Warnings() {
 		c.warn(c.taskPath.With(w.Path...), "%s", w.Sentence)
 	}
 	for i := range e.Task.Processes {
 		c.checkRestart(&e.Task.Processes[i], c.taskPath.With("processes", i))
-	}
-	for _, s := range e.Task.Storage {
-		c.checkStorageOwner(s)
 	}
 	return c.warnings
 }
@@ -115,38 +105,5 @@ func (c *entryChecker) checkRestart(p *task.Process, at task.Path) {
 	if isBatch && !p.Ephemeral && c.isWritten(at, "restart") {
 		c.warn(at.With("restart"),
 			"process %s has restart: always, so this batch job never finishes: set service: true on the job, or use restart: on-failure", task.Quote(p.Name))
-	}
-}
-
-// checkBatchServers warns about a server in a job that is a batch job only by default. checkRestart
-// covers daemons.
-func (c *entryChecker) checkBatchServers(j *task.Job) {
-	if j.Service || c.isWritten(nil, "service") || c.isWritten(nil, "cron_schedule") {
-		return
-	}
-	for process, check := range j.Task.AllChecks() {
-		isAwaited := func(p task.Process) bool {
-			return (process == "" || process == p.Name) && !p.Daemon && !p.Ephemeral && !p.Final
-		}
-		probesServer := check.HTTP != nil || check.TCP != nil || check.GRPC != nil
-		if probesServer && slices.ContainsFunc(j.Task.Processes, isAwaited) {
-			c.warn(nil, "this batch job checks a server, so it may never finish: set service: true on the job, or service: false if that is intended")
-			return
-		}
-	}
-}
-
-// scriptCommand matches a command that starts by interpreting a file in the working directory.
-var scriptCommand = regexp.MustCompile(`^(?:exec )?(?:python[\d.]*|node|ruby|perl|php|bash|sh|java -jar) (?:-u )?((?:\./)?\w[\w/-]*\.\w+)(?:\s|$)`)
-
-// checkScriptIsShipped warns if the only process of a job runs a script that nothing puts in its sandbox.
-func (c *entryChecker) checkScriptIsShipped(t *task.Task) {
-	if len(t.Processes) != 1 || len(t.Files)+len(t.Artifacts)+len(t.Storage) > 0 || t.Isolation != nil {
-		return
-	}
-	p := t.Processes[0]
-	match := scriptCommand.FindStringSubmatch(cmp.Or(p.Cmdline, strings.Join(p.Argv, " ")))
-	if match != nil && t.ImageOf(p) == "" && t.CwdOf(p) == "" {
-		c.warn(c.taskPath.With("processes", 0), "%s is not in the sandbox, which starts empty: add files: [{path: %[1]s, source: %[1]s}] or artifacts to the task", strings.TrimPrefix(match[1], "./"))
 	}
 }
