@@ -26,7 +26,7 @@ func addHint(cmd *cobra.Command, err error) error {
 			return fmt.Errorf(`%w; if this is a job key, "dewar job history %s" lists its tasks and their hosts`, err, query)
 		}
 	}
-	if errors.Is(err, syscall.ECONNREFUSED) && strings.Contains(err.Error(), "connect to scheduler") {
+	if errors.Is(err, syscall.ECONNREFUSED) && errors.Is(err, client.ErrConnect) {
 		return fmt.Errorf("%w\n%s", err, `no scheduler is running there; start a cluster on this host with "dewar local", or set DEWAR_SCHEDULER to the URL of yours`)
 	}
 	if header, ok := errors.AsType[tls.RecordHeaderError](err); errors.Is(err, http.ErrSchemeMismatch) || (ok && string(header.RecordHeader[:]) == "HTTP/") {

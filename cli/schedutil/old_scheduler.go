@@ -8,11 +8,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 )
 
-// Released schedulers report some facts only in sentences. This file is where the CLI reads those.
+// Released schedulers report some facts only in sentences. This file is where the CLI reads those, except
+// for what packages below it need: client.postJob and jobs.Ready.
 
 // How all releases reject a field of a request or of a job, and a variable, that they do not know.
 var (

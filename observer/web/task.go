@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/dewarhq/dewar/internal/web"
@@ -91,7 +90,6 @@ func (s *Site) serveTask(w http.ResponseWriter, r *http.Request) {
 	p.Timeline = timeline(v, p.Events, wall)
 	p.Events = p.Events[max(0, len(p.Events)-maxEvents):]
 	slices.Reverse(p.Events)
-	p.abbreviateCause()
 	var limits task.Resources
 	if v.Launch != nil && v.Launch.Task.Resources != nil {
 		limits = *v.Launch.Task.Resources
@@ -99,26 +97,6 @@ func (s *Site) serveTask(w http.ResponseWriter, r *http.Request) {
 	p.Charts = charts(s.history.readings(v.Dir), wall, cmp.Or(p.Resized[""].CPUHard, limits.CPUHard), oomMarks(v))
 	p.Origin = p.Status.Origin(now)
 	s.render(w, "task.html", web.Page{Title: v.ID, Up: []web.Link{homeLink}, Body: p})
-}
-
-// abbreviateCause replaces the details of the page's first cause wherever the page repeats them.
-// The table of checks keeps them, because it shows the latest result.
-func (p *taskPage) abbreviateCause() {
-	const minLength = 20
-	_, details, _ := strings.Cut(p.Why.Causes[0].Text, ": ")
-	if len(details) < minLength {
-		return
-	}
-	abbreviate := func(text *string) { *text = strings.ReplaceAll(*text, details, "see above") }
-	for i := 1; i < len(p.Why.Causes); i++ {
-		abbreviate(&p.Why.Causes[i].Text)
-	}
-	for _, row := range slices.Concat(p.Processes.Rows, p.Runs.Rows) {
-		abbreviate(&row[len(row)-1].Text)
-	}
-	for i := range p.Events {
-		abbreviate(&p.Events[i].Text)
-	}
 }
 
 // processTable returns a table of the task's processes, failed and unhealthy ones first.

@@ -1,9 +1,7 @@
 package web
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/web"
@@ -24,20 +22,6 @@ func TestRunTableOrder(t *testing.T) {
 	}
 	if !slices.Equal(got, []string{"a/1 /processes/a/1", "b/0 /processes/b/0", "a/0 /processes/a/0"}) {
 		t.Errorf("got rows %q, want the newest first", got)
-	}
-}
-
-func TestCauseIsShownOnce(t *testing.T) {
-	const result = "dial tcp 127.0.0.1:6379: connection refused"
-	p := taskPage{
-		Why:    explanation{Causes: []sentence{{Text: "check ping is unhealthy: " + result}, {Text: "also: " + result}}},
-		Runs:   web.NewTable([][]string{{"RUN", ""}, {"redis/0", "last probe: " + result + "; sent TERM"}}, nil),
-		Events: []event{{Text: "check ping unhealthy: " + result}, {Text: "check ping unhealthy: timeout"}},
-	}
-	p.abbreviateCause()
-	got := fmt.Sprint(p.Why, p.Runs, p.Events[0].Text, p.Events[1].Text)
-	if strings.Count(got, result) != 1 || strings.Count(got, "see above") != 3 || !strings.Contains(got, "timeout") {
-		t.Errorf("got %s, want the result once", got)
 	}
 }
 

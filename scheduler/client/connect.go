@@ -76,7 +76,7 @@ func (c *Client) roundTripWithToken(ctx context.Context, base, token string, r r
 	var opErr *net.OpError
 	switch {
 	case errors.As(err, &opErr) && opErr.Op == "dial":
-		return nil, fmt.Errorf("connect to scheduler: %w", err)
+		return nil, fmt.Errorf("%w: %w", ErrConnect, err)
 	case errors.Is(err, context.DeadlineExceeded): // from ResponseHeaderTimeout; other timeouts have other limits
 		err = timeoutErr
 	case errors.Is(err, io.EOF):

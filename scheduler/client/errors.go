@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 // ErrUnavailable means that a client with an OutageTimeout has given up. The request may have been applied.
 var ErrUnavailable = errors.New("the scheduler is unavailable")
+
+// ErrConnect is wrapped, together with the cause, by the error for a failed attempt to connect.
+var ErrConnect = errors.New("connect to scheduler")
 
 // StatusError is an error response. Nothing was changed, unless Code is 5xx and the message says
 // otherwise.

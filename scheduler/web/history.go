@@ -12,7 +12,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/internal/web"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
@@ -99,7 +99,7 @@ func (req *pageRequest) findEvents(f eventFilter, maxEvents int) (found []event,
 			if e.task != nil {
 				e.Link = web.Link{Text: e.task.Slot().String(), To: taskURL(e.task)}
 			}
-			e.At, e.Text, e.Host, e.Note = applied.Event.At.Local(), sanitize(e.Text), sanitize(e.Host), sanitize(withoutEnums(e.Note))
+			e.At, e.Text, e.Host, e.Note = applied.Event.At.Local(), sanitize(e.Text), sanitize(e.Host), sanitize(e.Note)
 			found = append(found, e)
 		}
 		if len(found) >= maxEvents {

@@ -122,7 +122,7 @@ func stepsTable(steps []core.Step) web.Table {
 		if starting && i+1 < len(steps) && (steps[i+1].Status == core.TaskRunning || service.IsStarting(steps[:i+2])) {
 			continue
 		}
-		note := withoutEnums(core.Reword(s.Message))
+		note := core.Reword(s.Message)
 		if note == "" && i > 0 && s.Status == core.TaskRunning && service.IsStarting(steps[:i]) {
 			note = format.Duration(s.At.Sub(steps[0].At)) + " after the task was created"
 		}

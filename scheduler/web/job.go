@@ -147,7 +147,7 @@ func statusMessage(t *core.Task) string {
 		return sanitize("check " + t.Health.Restart.Request().Check + " fails; waiting to restart since " + formatTime(t.Healing.Wait.Since))
 	}
 	step := service.ExplainingStep(t)
-	return sanitize(cmp.Or(withoutEnums(step.Message), enumWords(step.Reason)))
+	return sanitize(cmp.Or(step.Message, enumWords(step.Reason)))
 }
 
 // failuresTable lists the most recently failed tasks. Their instances may be running again.

@@ -22,7 +22,7 @@ func newJobRow(s *core.State, j *core.Job, maxSquares int) jobRow {
 		row.Kind, row.Note = "cron", "schedule: "+config.CronSchedule
 	}
 	cause, pending := service.JobCause(s, j, states)
-	row.Note = cmp.Or(sanitize(withoutEnums(cause)), row.Note)
+	row.Note = cmp.Or(sanitize(cause), row.Note)
 	row.pending = pending
 	return row
 }

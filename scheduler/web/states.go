@@ -2,7 +2,6 @@ package web
 
 import (
 	"cmp"
-	"regexp"
 	"strings"
 
 	"github.com/dewarhq/dewar/scheduler/core"
@@ -24,16 +23,4 @@ func cronRunState(status string, result core.Status) string {
 func enumWords(value string) string {
 	value = cmp.Or(service.UpdateStates[core.UpdateStatus(value)], strings.TrimPrefix(value, "REASON_"))
 	return strings.ToLower(strings.ReplaceAll(value, "_", " "))
-}
-
-// enumPattern matches a Mesos reason or an update status that a message gives in parentheses
-// or at its end.
-var enumPattern = regexp.MustCompile(`\((REASON|ROLL|ROLLING)_[A-Z_]+\)|\bREASON_[A-Z_]+$`)
-
-// withoutEnums converts the enum values in a message of the scheduler to words.
-func withoutEnums(message string) string {
-	return enumPattern.ReplaceAllStringFunc(message, func(match string) string {
-		value := strings.Trim(match, "()")
-		return strings.Replace(match, value, enumWords(value), 1)
-	})
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/web"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
@@ -164,5 +164,5 @@ func (v *updateView) State() string { return service.UpdateStates[v.Status] }
 func countDone(u *core.Update) int { return u.Next - u.InFlight - u.Failed }
 
 func describeFailure(f core.Failure) string {
-	return fmt.Sprintf("instance %d: %s", f.Instance, sanitize(withoutEnums(core.Reword(f.Message))))
+	return fmt.Sprintf("instance %d: %s", f.Instance, sanitize(core.Reword(f.Message)))
 }

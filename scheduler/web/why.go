@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -51,9 +51,9 @@ func (req *pageRequest) explainJob(key core.Key, instance int, tasks []*core.Tas
 		if instance != service.AllInstances {
 			e.Subject = ""
 		}
-		e.Cause = sanitize(withoutEnums(e.Cause))
+		e.Cause = sanitize(e.Cause)
 		for n, line := range e.Lines {
-			e.Lines[n] = sanitize(withoutEnums(line))
+			e.Lines[n] = sanitize(line)
 		}
 	}
 	if len(budgetLines) > 0 { // jobs.Explain starts with the budget
@@ -84,7 +84,7 @@ func extractBudgetCauses(why *v1.Why, selected int) (lines []string) {
 			causes = causes[1:min(2, len(causes))] // the first is its place in the queue, which the table shows
 		}
 		for _, cause := range causes {
-			line := sanitize(withoutEnums(cause))
+			line := sanitize(cause)
 			if len(lines) < maxLines && !slices.Contains(lines, line) {
 				lines = append(lines, line)
 			}
