@@ -18,7 +18,6 @@ func (e *executor) describeHost(t session.Task) (taskinfo.Host, error) {
 	h := e.Host
 	h.Dir = e.Supervisor.Dir
 	h.Hostname = cmp.Or(h.Hostname, s.Hostname)
-	h.ContainerID = s.Container
 	h.LaunchedAt = t.LaunchedAt.Wall
 	if host, _, err := net.SplitHostPort(e.Agent.Endpoint); err == nil {
 		h.IP = host

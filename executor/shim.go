@@ -85,7 +85,7 @@ func (e *executor) exit(action session.Exit) {
 
 // killRemaining kills all processes that the shim tracks.
 func (e *executor) killRemaining() error {
-	if err := e.shim.Clear(); err != nil {
+	if err := e.shim.Do(client.Clear()); err != nil {
 		return err
 	}
 	timeout := time.After(killTimeout)

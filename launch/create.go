@@ -22,14 +22,9 @@ var ErrExists = errors.New("a task with that ID already exists")
 // CreateDir creates the directory for l under root, creating root if needed. On success the
 // directory has its final name and a complete task.json, both synced to disk. The error wraps
 // ErrExists if the name is taken, or a *VolumeInUseError. Nothing but empty volumes is left
-// behind on failure.
-func CreateDir(root string, l task.Launch) (task.Dir, error) {
-	return CreateDirWith(root, l, func(task.Dir) error { return nil })
-}
-
-// CreateDirWith is CreateDir with a function that adds to the directory while it has a temporary
-// name. An error from populate is returned unchanged.
-func CreateDirWith(root string, l task.Launch, populate func(task.Dir) error) (task.Dir, error) {
+// behind on failure. populate adds to the directory while it has a temporary
+// name. Its error is returned unchanged.
+func CreateDir(root string, l task.Launch, populate func(task.Dir) error) (task.Dir, error) {
 	if err := os.MkdirAll(root, 0o755); err != nil {
 		return "", fmt.Errorf("create the task root: %w", err)
 	}

@@ -31,7 +31,7 @@ func TestCreateDir(t *testing.T) {
 	needs.Repeat(t, needs.InOtherGuests)
 	defer unix.Umask(unix.Umask(0o077))
 	root := filepath.Join(t.TempDir(), "state", "tasks")
-	dir, err := CreateDir(root, newLaunch("one"))
+	dir, err := CreateDir(root, newLaunch("one"), addNothing)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestCreateDirConcurrently(t *testing.T) {
 	errs := make([]error, callers)
 	var wg sync.WaitGroup
 	for i := range callers {
-		wg.Go(func() { _, errs[i] = CreateDir(root, newLaunch("same")) })
+		wg.Go(func() { _, errs[i] = CreateDir(root, newLaunch("same"), addNothing) })
 	}
 	wg.Wait()
 	created := 0
@@ -108,7 +108,7 @@ func TestCreateDirUnderFile(t *testing.T) {
 	if err := os.WriteFile(root, nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := CreateDir(root, newLaunch("x")); !errors.Is(err, unix.ENOTDIR) {
+	if _, err := CreateDir(root, newLaunch("x"), addNothing); !errors.Is(err, unix.ENOTDIR) {
 		t.Errorf("CreateDir under a file: got %v, want ENOTDIR", err)
 	}
 }
@@ -116,7 +116,7 @@ func TestCreateDirUnderFile(t *testing.T) {
 func TestCreateDirWithLongPath(t *testing.T) {
 	needs.Repeat(t, needs.InOtherGuests)
 	root := filepath.Join(t.TempDir(), strings.Repeat("d", 150), strings.Repeat("e", 150))
-	if _, err := CreateDir(root, newLaunch("deep")); err != nil {
+	if _, err := CreateDir(root, newLaunch("deep"), addNothing); err != nil {
 		t.Error(err)
 	}
 }
@@ -168,3 +168,5 @@ func TestFindPrograms(t *testing.T) {
 }
 
 var testTime = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+func addNothing(task.Dir) error { return nil }

@@ -32,7 +32,7 @@ func readShutdownFile(t *testing.T, dir task.Dir) string {
 }
 
 func TestShutdown(t *testing.T) {
-	dir, err := CreateDir(t.TempDir(), newLaunch("t"))
+	dir, err := CreateDir(t.TempDir(), newLaunch("t"), addNothing)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func TestShutdown(t *testing.T) {
 }
 
 func TestShutdownSignalsShim(t *testing.T) {
-	dir, err := CreateDir(t.TempDir(), newLaunch("t"))
+	dir, err := CreateDir(t.TempDir(), newLaunch("t"), addNothing)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +73,7 @@ func TestShutdownSignalsShim(t *testing.T) {
 }
 
 func TestShutdownSignalsShimWhenWriteFails(t *testing.T) {
-	dir, err := CreateDir(t.TempDir(), newLaunch("t"))
+	dir, err := CreateDir(t.TempDir(), newLaunch("t"), addNothing)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -153,7 +153,7 @@ func TestKill(t *testing.T) {
 		{"it has finished", "", func() error { return errFinished }, false, "it has finished", false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			dir, err := CreateDir(t.TempDir(), newLaunch("t"))
+			dir, err := CreateDir(t.TempDir(), newLaunch("t"), addNothing)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -180,7 +180,7 @@ func TestKill(t *testing.T) {
 }
 
 func TestCallWaitsForSupervisor(t *testing.T) {
-	dir, err := CreateDir(t.TempDir(), newLaunch("t"))
+	dir, err := CreateDir(t.TempDir(), newLaunch("t"), addNothing)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -196,7 +196,7 @@ func TestCallWaitsForSupervisor(t *testing.T) {
 }
 
 func TestCallTimesOut(t *testing.T) {
-	dir, err := CreateDir(t.TempDir(), newLaunch("t"))
+	dir, err := CreateDir(t.TempDir(), newLaunch("t"), addNothing)
 	if err != nil {
 		t.Fatal(err)
 	}

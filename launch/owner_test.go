@@ -17,7 +17,7 @@ func foreignTaskDir(t *testing.T) task.Dir {
 	if os.Geteuid() != 0 {
 		return "/etc" // owned by root; not a task, but ownership is checked first
 	}
-	dir, err := CreateDir(t.TempDir(), newLaunch("theirs"))
+	dir, err := CreateDir(t.TempDir(), newLaunch("theirs"), addNothing)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +82,7 @@ func TestNonTaskDirectoryIsRejected(t *testing.T) {
 }
 
 func TestCheckOwnerRejectsSymlink(t *testing.T) {
-	dir, err := CreateDir(t.TempDir(), newLaunch("ours"))
+	dir, err := CreateDir(t.TempDir(), newLaunch("ours"), addNothing)
 	if err != nil {
 		t.Fatal(err)
 	}

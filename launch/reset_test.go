@@ -16,7 +16,7 @@ import (
 // newKilledTask returns a finished task whose journal contains the given kill records.
 func newKilledTask(t *testing.T, kills ...machine.Record) task.Dir {
 	t.Helper()
-	dir, err := CreateDir(t.TempDir(), newLaunch("t"))
+	dir, err := CreateDir(t.TempDir(), newLaunch("t"), addNothing)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func TestShutdownMergesRequests(t *testing.T) {
 		"user second, earlier deadline": {taskdir.StopRequest{Grace: time.Minute, Shutdown: true}, taskdir.StopRequest{}, false},
 		"user first, long grace period": {taskdir.StopRequest{Grace: time.Hour}, taskdir.StopRequest{Grace: time.Second, Shutdown: true}, false},
 	} {
-		dir, err := CreateDir(t.TempDir(), newLaunch("t"))
+		dir, err := CreateDir(t.TempDir(), newLaunch("t"), addNothing)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -57,7 +57,7 @@ func TestRemoveDoesNotFollowSymlinks(t *testing.T) {
 	if err := os.WriteFile(precious, []byte("x"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	dir, err := CreateDir(root, newLaunch("old"))
+	dir, err := CreateDir(root, newLaunch("old"), addNothing)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func TestDiskSize(t *testing.T) {
 
 func TestRemoveRechecksWithLocksHeld(t *testing.T) {
 	root := t.TempDir()
-	dir, err := CreateDir(root, newLaunch("busy"))
+	dir, err := CreateDir(root, newLaunch("busy"), addNothing)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,7 +24,7 @@ func TestConcurrentTasksDoNotShareVolume(t *testing.T) {
 	errs := make([]error, 8)
 	var wg sync.WaitGroup
 	for i := range errs {
-		wg.Go(func() { _, errs[i] = CreateDir(root, newStorageLaunch(fmt.Sprint("t", i))) })
+		wg.Go(func() { _, errs[i] = CreateDir(root, newStorageLaunch(fmt.Sprint("t", i)), addNothing) })
 	}
 	wg.Wait()
 	created := 0
@@ -47,7 +47,7 @@ func TestResetRequiresVolume(t *testing.T) {
 		t.Fatal(err)
 	}
 	root := filepath.Dir(string(dir))
-	other, err := CreateDir(root, newStorageLaunch("other"))
+	other, err := CreateDir(root, newStorageLaunch("other"), addNothing)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 )
 
@@ -18,7 +19,7 @@ func BenchmarkSequence(b *testing.B) {
 			b.Fatal(err)
 		}
 		f.waitEvent(protocol.EventEnded, id)
-		if err := f.conn.Seen(id); err != nil {
+		if err := f.conn.Do(client.Seen(id)); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -38,7 +39,7 @@ func BenchmarkConcurrent(b *testing.B) {
 		}
 		event := <-f.conn.Events()
 		if event.Kind == protocol.EventEnded {
-			if err := f.conn.Seen(event.RunID); err != nil {
+			if err := f.conn.Do(client.Seen(event.RunID)); err != nil {
 				b.Fatal(err)
 			}
 			live, done = live-1, done+1

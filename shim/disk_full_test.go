@@ -115,20 +115,20 @@ func TestFullDisk(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if err := f.conn.Spawn(late); err == nil || !strings.Contains(err.Error(), "no space left on device") {
+			if err := f.conn.Do(client.Spawn(late)); err == nil || !strings.Contains(err.Error(), "no space left on device") {
 				t.Errorf("a spawn: %v", err)
 			}
 			linkInSandbox(t, f, "go")
 			if s := f.waitEnded(ends); s.Exit != 42 || len(s.Tail) != protocol.MaxTail {
 				t.Errorf("ends: %+v", s)
 			}
-			if err := f.conn.Signal(killed, 15, task.StopGroup); err != nil {
+			if err := f.conn.Do(client.Signal(killed, 15, task.StopGroup)); err != nil {
 				t.Error(err)
 			}
 			if s := f.waitEnded(killed); s.Signal != 15 || len(s.Signals) != 1 {
 				t.Errorf("killed: %+v", s)
 			}
-			if err := f.conn.Kill(stubborn); err != nil {
+			if err := f.conn.Do(client.Kill(stubborn)); err != nil {
 				t.Error(err)
 			}
 			if s := f.waitEnded(stubborn); s.Signal != 9 || len(s.Signals) != 1 {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/needs"
@@ -102,7 +103,7 @@ func TestInvalidSpec(t *testing.T) {
 			if err := os.WriteFile(f.dir.Spec(id), []byte(text), 0o640); err != nil {
 				t.Fatal(err)
 			}
-			err := f.conn.Spawn(id)
+			err := f.conn.Do(client.Spawn(id))
 			if err == nil || !strings.Contains(err.Error(), "spec: ") {
 				t.Errorf("got %v, want a spec error", err)
 			}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/test/soak"
 )
@@ -112,7 +113,7 @@ func (f *fixture) churnRuns(from, to int) {
 		if event.Kind != protocol.EventEnded {
 			continue
 		}
-		if err := f.conn.Seen(event.RunID); err != nil {
+		if err := f.conn.Do(client.Seen(event.RunID)); err != nil {
 			f.t.Fatal(err)
 		}
 		for _, dir := range []string{f.dir.Run(event.RunID), f.dir.Logs(event.RunID)} {
@@ -139,7 +140,7 @@ func TestMemoryAfterGC(t *testing.T) {
 	const failures = 3000
 	f := start(t, withBinary(t))
 	for n := range failures {
-		if f.conn.Spawn(run("none", n)) == nil {
+		if f.conn.Do(client.Spawn(run("none", n))) == nil {
 			t.Fatal("a run without a spec was started")
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
 )
@@ -40,7 +41,7 @@ func TestClearKillsForkChain(t *testing.T) {
 		f.linkHelper(forkChainName)
 		f.waitEvent(protocol.EventStarted, f.spawn("p", "setsid ./fork-chain & exec sleep 1000"))
 		time.Sleep(100 * time.Millisecond) // until the chain has begun
-		if err := f.conn.Clear(); err != nil {
+		if err := f.conn.Do(client.Clear()); err != nil {
 			t.Fatal(err)
 		}
 		f.waitEvent(protocol.EventCleared, task.RunID{})

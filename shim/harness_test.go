@@ -268,7 +268,7 @@ func (f *fixture) trySpawn(id task.RunID, script string, change ...func(*protoco
 	} else {
 		write()
 	}
-	return f.conn.Spawn(id)
+	return f.conn.Do(client.Spawn(id))
 }
 
 // waitEvent waits for a notification.

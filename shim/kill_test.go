@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/soak"
@@ -33,12 +34,12 @@ func TestStopSignalsAllProcesses(t *testing.T) {
 			id := f.spawn("p", c.script)
 			waitFor(t, "the process to start", func() bool { return f.sandboxFile("up") == "up\n" })
 			end := proc.BootTime() + int64(waitTimeout)
-			if err := f.conn.Stop(id, 15, c.to, end); err != nil {
+			if err := f.conn.Do(client.Stop(id, 15, c.to, end)); err != nil {
 				t.Fatal(err)
 			}
 			s := f.waitEnded(id)
 			if c.orphan && s.Orphans > 0 { // the server may have exited before the shim saw the main process exit
-				if err := f.conn.Stop(id, 15, c.to, end); err != nil {
+				if err := f.conn.Do(client.Stop(id, 15, c.to, end)); err != nil {
 					t.Fatal(err)
 				}
 				f.waitEvent(protocol.EventEmptied, id)
@@ -55,7 +56,7 @@ func TestStopSignalsAllProcesses(t *testing.T) {
 		f.waitEvent(protocol.EventStarted, id)
 		waitFor(t, "the process to start", func() bool { return exists(f.dir.Sandbox() + "/member") })
 		end := proc.BootTime() + int64(1500*time.Millisecond)
-		if err := f.conn.Stop(id, 15, task.StopGroup, end); err != nil {
+		if err := f.conn.Do(client.Stop(id, 15, task.StopGroup, end)); err != nil {
 			t.Fatal(err)
 		}
 		if s := f.waitEnded(id); s.EndedBoot < end || alive(f.readPidFile("member")) {
@@ -93,12 +94,12 @@ func TestStopSparesCleanup(t *testing.T) {
 			id := f.spawn("p", script)
 			waitFor(t, "the process to start", func() bool { return exists(f.dir.Sandbox() + "/up") })
 			end := proc.BootTime() + int64(waitTimeout)
-			if err := f.conn.Stop(id, 15, c.to, end); err != nil {
+			if err := f.conn.Do(client.Stop(id, 15, c.to, end)); err != nil {
 				t.Fatal(err)
 			}
 			if c.again {
 				waitFor(t, "the cleanup to start", func() bool { return exists(f.dir.Sandbox() + "/cleaning") })
-				if err := f.conn.Stop(id, 15, task.StopGroup, end); err != nil {
+				if err := f.conn.Do(client.Stop(id, 15, task.StopGroup, end)); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -113,7 +114,7 @@ func TestSignalReachesChildOfExitingProcess(t *testing.T) {
 	f := start(t)
 	id := f.spawn("p", f.delayAdoption()+"env -i "+daemonScript("sleep 1000")+"touch up; wait")
 	waitFor(t, "the processes to start", func() bool { return exists(f.dir.Sandbox() + "/up") })
-	if err := f.conn.Signal(id, 15, task.StopGroup); err != nil {
+	if err := f.conn.Do(client.Signal(id, 15, task.StopGroup)); err != nil {
 		t.Fatal(err)
 	}
 	child := f.readPidFile("orphan")
@@ -132,11 +133,11 @@ func TestSignals(t *testing.T) {
 		waitFor(t, fmt.Sprintf("%d occurrences of %q in the log", n, what), func() bool { return strings.Count(f.log(id, "stdout"), what) == n })
 	}
 	has("up", 2)
-	if err := f.conn.Signal(id, 10, task.StopMain); err != nil {
+	if err := f.conn.Do(client.Signal(id, 10, task.StopMain)); err != nil {
 		t.Fatal(err)
 	}
 	has("main 1", 1)
-	if err := f.conn.Signal(id, 15, task.StopGroup); err != nil {
+	if err := f.conn.Do(client.Signal(id, 15, task.StopGroup)); err != nil {
 		t.Fatal(err)
 	}
 	if got := f.status(id).Signals; fmt.Sprint(got) != "[10 15]" {
@@ -147,11 +148,11 @@ func TestSignals(t *testing.T) {
 	if err := syscall.Kill(-f.status(id).Pid, syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.conn.Signal(id, 15, task.StopGroup); err != nil {
+	if err := f.conn.Do(client.Signal(id, 15, task.StopGroup)); err != nil {
 		t.Fatal(err)
 	}
 	has("main 3", 1)
-	if err := f.conn.Kill(id); err != nil {
+	if err := f.conn.Do(client.Kill(id)); err != nil {
 		t.Fatal(err)
 	}
 	s := f.waitEnded(id)
@@ -159,10 +160,10 @@ func TestSignals(t *testing.T) {
 		t.Errorf("status %+v", s)
 	}
 	// A run that has ended gets no signal, and there is no error.
-	if err := f.conn.Signal(id, 15, task.StopGroup); err != nil {
+	if err := f.conn.Do(client.Signal(id, 15, task.StopGroup)); err != nil {
 		t.Error(err)
 	}
-	if err := f.conn.Signal(run("unknown", 1), 15, task.StopGroup); err == nil {
+	if err := f.conn.Do(client.Signal(run("unknown", 1), 15, task.StopGroup)); err == nil {
 		t.Error("a signal to an unknown run was accepted")
 	}
 }
@@ -177,7 +178,7 @@ func TestSignalBeforeExec(t *testing.T) {
 		if err := f.trySpawn(id, "sleep 1000"); err != nil {
 			t.Fatal(err)
 		}
-		if err := f.conn.Signal(id, 15, task.StopGroup); err != nil {
+		if err := f.conn.Do(client.Signal(id, 15, task.StopGroup)); err != nil {
 			t.Fatal(err)
 		}
 		if s := f.waitEnded(id); s.Signal != 15 || s.Error != "" || s.StartedBoot == 0 {
@@ -187,7 +188,7 @@ func TestSignalBeforeExec(t *testing.T) {
 		if err := f.trySpawn(id, "sleep 1000"); err != nil {
 			t.Fatal(err)
 		}
-		if err := f.conn.Kill(id); err != nil {
+		if err := f.conn.Do(client.Kill(id)); err != nil {
 			t.Fatal(err)
 		}
 		if s := f.waitEnded(id); s.Signal != 9 || s.Error != "" {
@@ -216,7 +217,7 @@ func TestClear(t *testing.T) {
 		}
 		time.Sleep(100 * time.Millisecond) // let the respawner start some generations
 		below := descendants(t, f.cmd.Process.Pid)
-		if err := f.conn.Clear(); err != nil {
+		if err := f.conn.Do(client.Clear()); err != nil {
 			t.Fatal(err)
 		}
 		f.waitEvent(protocol.EventCleared, task.RunID{})
@@ -267,7 +268,7 @@ func TestClearManyRuns(t *testing.T) {
 		}
 	}
 	began := time.Now()
-	if err := f.conn.Clear(); err != nil {
+	if err := f.conn.Do(client.Clear()); err != nil {
 		t.Fatal(err)
 	}
 	f.waitEvent(protocol.EventCleared, task.RunID{})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/soak"
@@ -36,7 +37,7 @@ const ignoreTermScript = "sh -c 'trap \"\" TERM; echo $$ > member.new; mv member
 // are killed when the test ends.
 func (f *fixture) delayAdoption() string {
 	f.t.Cleanup(func() {
-		if err := f.conn.Clear(); err != nil {
+		if err := f.conn.Do(client.Clear()); err != nil {
 			f.t.Fatal(err)
 		}
 		f.waitEvent(protocol.EventCleared, task.RunID{})
@@ -188,13 +189,13 @@ func TestOrphans(t *testing.T) {
 		if !alive(pid) {
 			t.Fatal("the orphan is gone")
 		}
-		if err := f.conn.Seen(id); err != nil {
+		if err := f.conn.Do(client.Seen(id)); err != nil {
 			t.Fatal(err)
 		}
 		if g, err := f.conn.List(); err != nil || len(g.Runs) != 1 {
 			t.Errorf("the run was forgotten while its orphan is alive: %+v, %v", g, err)
 		}
-		if err := f.conn.Kill(id); err != nil {
+		if err := f.conn.Do(client.Kill(id)); err != nil {
 			t.Fatal(err)
 		}
 		f.waitEvent(protocol.EventEmptied, id)
@@ -242,7 +243,7 @@ func TestHeadlessOrphan(t *testing.T) {
 	if s, err := proc.ReadStat(pid); err != nil || s.State != 'Z' || !s.Exiting || s.Dead() {
 		t.Fatalf("%+v, %v: want a process whose main thread has exited", s, err)
 	}
-	if err := f.conn.Kill(id); err != nil {
+	if err := f.conn.Do(client.Kill(id)); err != nil {
 		t.Fatal(err)
 	}
 	f.waitEvent(protocol.EventEmptied, id)
@@ -280,7 +281,7 @@ func TestUnmarkedOrphan(t *testing.T) {
 	if err := f.conn.End(); err == nil || !strings.Contains(err.Error(), "still has live processes") {
 		t.Errorf("end: %v", err)
 	}
-	if err := f.conn.Clear(); err != nil {
+	if err := f.conn.Do(client.Clear()); err != nil {
 		t.Fatal(err)
 	}
 	f.waitEvent(protocol.EventCleared, task.RunID{})

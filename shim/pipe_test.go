@@ -132,7 +132,7 @@ func TestLogTruncated(t *testing.T) {
 		waitFor(t, "more output", func() bool { return size() > 300_000 })
 		waitFor(t, "text at the start of the log", func() bool { return firstByte(t, path) != 0 })
 	}
-	if err := f.conn.Kill(id); err != nil {
+	if err := f.conn.Do(client.Kill(id)); err != nil {
 		t.Fatal(err)
 	}
 	f.waitEnded(id)
@@ -169,7 +169,7 @@ func TestForgottenWriter(t *testing.T) {
 		if s := f.waitEnded(id); s.Exit != 0 {
 			t.Fatalf("status %+v", s)
 		}
-		if err := f.conn.Seen(id); err != nil {
+		if err := f.conn.Do(client.Seen(id)); err != nil {
 			t.Fatal(err)
 		}
 		pipes.Forget(id)
@@ -212,7 +212,7 @@ func TestPipesAreClosed(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.waitEvent(protocol.EventEnded, id)
-		if err := f.conn.Seen(id); err != nil {
+		if err := f.conn.Do(client.Seen(id)); err != nil {
 			t.Fatal(err)
 		}
 		pipes.Forget(id)

@@ -94,10 +94,10 @@ func TestGreeting(t *testing.T) {
 	}
 	for range r.conn.Events() {
 	}
-	if err := r.conn.Spawn(live); !errors.Is(err, client.ErrGone) {
+	if err := r.conn.Do(client.Spawn(live)); !errors.Is(err, client.ErrGone) {
 		t.Errorf("old connection: got %v, want ErrGone", err)
 	}
-	if err := conn.Spawn(live); err != nil {
+	if err := conn.Do(client.Spawn(live)); err != nil {
 		t.Errorf("a second spawn: %v", err)
 	}
 }
@@ -125,16 +125,16 @@ func TestRejectsOtherUser(t *testing.T) {
 func TestSpawnTwice(t *testing.T) {
 	r := start(t)
 	id := r.spawn("p", "echo once")
-	if err := r.conn.Spawn(id); err != nil {
+	if err := r.conn.Do(client.Spawn(id)); err != nil {
 		t.Error(err)
 	}
 	r.waitEnded(id)
 	for range 2 {
-		if err := r.conn.Seen(id); err != nil {
+		if err := r.conn.Do(client.Seen(id)); err != nil {
 			t.Error(err)
 		}
 		// The shim does not know the run any more, but its status exists.
-		if err := r.conn.Spawn(id); err != nil {
+		if err := r.conn.Do(client.Spawn(id)); err != nil {
 			t.Error(err)
 		}
 	}

@@ -3,6 +3,7 @@ package shim_test
 import (
 	"testing"
 
+	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 )
 
@@ -23,7 +24,7 @@ func TestRunCommand(t *testing.T) {
 	if err != nil || len(g.Runs) != 1 || g.Runs[0].RunID != id || g.Runs[0].State != protocol.Ended {
 		t.Errorf("list %+v, %v", g, err)
 	}
-	if err := f.conn.Seen(id); err != nil {
+	if err := f.conn.Do(client.Seen(id)); err != nil {
 		t.Fatal(err)
 	}
 	if g, err = f.conn.List(); err != nil || len(g.Runs) != 0 {

@@ -179,7 +179,7 @@ func TestEnd(t *testing.T) {
 	if err := f.conn.End(); !errors.As(err, &rejected) {
 		t.Fatalf("end with a live run: %v", err)
 	}
-	if err := f.conn.Kill(id); err != nil {
+	if err := f.conn.Do(client.Kill(id)); err != nil {
 		t.Fatal(err)
 	}
 	f.waitEnded(id)

@@ -37,7 +37,6 @@ func FuzzRead(f *testing.F) {
 		}
 		v.UnmetDependencies("a")
 		v.ShutdownProgress(Now())
-		v.Statuses()
 		for _, err := range Records(w.dir) {
 			if err != nil && err.Error() == "" {
 				t.Error("Records returned an error without a message")

@@ -11,8 +11,6 @@ import (
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/sandbox"
-	"github.com/dewarhq/dewar/shim/client"
-	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/claim"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -161,28 +159,6 @@ func (v *View) ShutdownProgress(now machine.Instant) []string {
 // Now returns the current time.
 func Now() machine.Instant {
 	return machine.Instant{Boot: proc.BootTime(), Wall: proc.WallTime()}
-}
-
-// RunStatus is the shim's status of a run.
-type RunStatus struct {
-	task.RunID
-	Status protocol.Status
-	Err    error // why Status is unknown; fs.ErrNotExist if the shim was never asked to start the run
-}
-
-// Statuses reads the shim's status of each run that is live according to the journal. A status
-// may show an exit that no supervisor has recorded yet.
-func (v *View) Statuses() []RunStatus {
-	var statuses []RunStatus
-	for i := range v.State.Processes {
-		p := &v.State.Processes[i]
-		if last := p.Last(); last != nil && last.Live() {
-			r := RunStatus{RunID: task.RunID{Process: p.Name, Run: last.Run}}
-			r.Status, r.Err = client.ReadStatus(v.Dir, r.RunID)
-			statuses = append(statuses, r)
-		}
-	}
-	return statuses
 }
 
 // SupervisorFailure describes a supervisor crash loop and its effect on the task. It returns ""

@@ -139,11 +139,6 @@ func TestReadPopulatesView(t *testing.T) {
 	w.end(runID("a", 0), 0)
 	w.writeFile(w.dir.SupervisorFailing(), encodeFields("version", "1", "exit", "2", "count", "3", "wall", "5", "next", "6", "stderr", "panic: no\n", "end", "1"))
 	w.writeFile(w.dir.Shutdown(), encodeFields("grace", "1.5", "by", "me", "reason", "enough", "wall", "7"))
-	status := protocol.Status{State: protocol.Running, Pid: 99, Boot: "this", Exit: -1, Signal: -1}
-	if err := os.MkdirAll(w.dir.Run(runID("b c", 0)), 0o711); err != nil {
-		t.Fatal(err)
-	}
-	w.writeFile(w.dir.Status(runID("b c", 0)), status.Append(nil))
 
 	v := mustRead(t, w.dir)
 	if v.Launch == nil || v.Launch.Task.Processes[1].Name != "b c" {
@@ -158,12 +153,6 @@ func TestReadPopulatesView(t *testing.T) {
 	if got := v.StopRequest; got == nil || *got != (StopRequest{Grace: 1500 * time.Millisecond, By: "me", Reason: "enough", At: time.Unix(0, 7)}) {
 		t.Errorf("StopRequest = %+v", got)
 	}
-	statuses := v.Statuses()
-	if len(statuses) != 1 || statuses[0].RunID != runID("b c", 0) || statuses[0].Status.Pid != 99 || statuses[0].Err != nil {
-		t.Errorf("Statuses = %+v", statuses)
-	}
-	w.writeFile(w.dir.Status(runID("b c", 0)), []byte("garbage"))
-	checkContains(t, "a garbled status", v.Statuses()[0].Err.Error(), w.dir.Status(runID("b c", 0)))
 }
 
 // TestUnusableFiles replaces each file with various invalid ones. The error must name the file,

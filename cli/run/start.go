@@ -49,7 +49,7 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 		return err
 	}
 	isSecondCopy := o.detach && !o.replace && request.ID == "" && request.File != nil && isNameActive(root, l.Task.Name)
-	dir, err = launch.CreateDirWith(root, l, func(partial task.Dir) error {
+	dir, err = launch.CreateDir(root, l, func(partial task.Dir) error {
 		if err := o.populateSandbox(ctx, partial, l); err != nil || !o.replace {
 			return err
 		}

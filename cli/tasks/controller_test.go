@@ -83,7 +83,7 @@ func createUnstartedTasks(t *testing.T, ids ...string) []task.Dir {
 	root := t.TempDir()
 	var dirs []task.Dir
 	for _, id := range ids {
-		dir, err := launch.CreateDir(root, task.Launch{Version: 1, ID: id, Task: launch.SingleProcessTask("p", []string{"true"})})
+		dir, err := launch.CreateDir(root, task.Launch{Version: 1, ID: id, Task: launch.SingleProcessTask("p", []string{"true"})}, func(task.Dir) error { return nil })
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -42,7 +42,7 @@ func newCacheFixture(t *testing.T, root string) *cacheFixture {
 	p.Name, p.Cmdline, p.MaxFailures = "p", "false", 2
 	f.launch.Task.Name, f.launch.Task.Processes = "web", []task.Process{p}
 	var err error
-	f.dir, err = launch.CreateDir(root, f.launch)
+	f.dir, err = launch.CreateDir(root, f.launch, func(task.Dir) error { return nil })
 	f.must(err)
 	j, err := journal.Open(f.dir.Journal(), journal.Options{Reserve: -1}, nil)
 	f.must(err)

@@ -24,7 +24,7 @@ var rewrite = flag.Bool("rewrite", false, "rewrite testdata/*.want")
 // testHost returns an agent on which the users root, www and ftp exist.
 func testHost() Host {
 	return Host{
-		Hostname: "agent1", IP: "10.0.0.1", ContainerID: "c", User: "root", Root: true, LaunchedAt: 1753000000000000000,
+		Hostname: "agent1", IP: "10.0.0.1", User: "root", Root: true, LaunchedAt: 1753000000000000000,
 		Dir: "/m/runs/c",
 		Env: map[string]string{"MESOS_DIRECTORY": "/m/runs/c", "MESOS_SANDBOX": "/m/runs/c", TokenEnv: "secret", "FRAMEWORK": "f", "LANG": "C.UTF-8"},
 		LookupUser: func(user string) (string, error) {

@@ -14,15 +14,14 @@ import (
 
 // Host describes the host and container in which the task will run.
 type Host struct {
-	Hostname    string            // of the agent
-	IP          string            // of the agent
-	ContainerID string            // of this executor
-	Dir         task.Dir          // task directory
-	Env         map[string]string // the executor's environment
-	User        string            // the user that the executor runs as
-	Root        bool              // the executor may run tasks as other users
-	LaunchedAt  int64             // wall clock of the LAUNCH, nanoseconds since 1970
-	Defaults    Defaults
+	Hostname   string            // of the agent
+	IP         string            // of the agent
+	Dir        task.Dir          // task directory
+	Env        map[string]string // the executor's environment
+	User       string            // the user that the executor runs as
+	Root       bool              // the executor may run tasks as other users
+	LaunchedAt int64             // wall clock of the LAUNCH, nanoseconds since 1970
+	Defaults   Defaults
 
 	// LookupUser returns the name of a user that the task may run as, or an error if it may not. If
 	// nil, users are not looked up.

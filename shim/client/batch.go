@@ -9,8 +9,7 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Request is a request for Begin. The constructors correspond to the Conn methods of the same
-// name.
+// Request is a request for Begin or Do.
 type Request struct {
 	Kind string     // one of the protocol.Request constants
 	Run  task.RunID // zero for Clear
@@ -26,11 +25,26 @@ func (r Request) fields() []string {
 
 func (r Request) String() string { return strings.Join(r.fields(), " ") }
 
+// Spawn starts a run whose spec has been written, and is answered once its process exists.
+// EventStarted follows, or EventEnded with an Error in the status. If the run has already been
+// spawned, Spawn does nothing.
 func Spawn(r task.RunID) Request { return Request{Kind: protocol.RequestSpawn, Run: r} }
-func Kill(r task.RunID) Request  { return Request{Kind: protocol.RequestKill, Run: r} }
-func Seen(r task.RunID) Request  { return Request{Kind: protocol.RequestSeen, Run: r} }
-func Clear() Request             { return Request{Kind: protocol.RequestClear} }
 
+// Kill sends SIGKILL to all processes of a run, including descendants in other sessions, until
+// none is left. EventEnded or EventEmptied follows.
+func Kill(r task.RunID) Request { return Request{Kind: protocol.RequestKill, Run: r} }
+
+// Seen tells the shim that a run's exit has been recorded. The shim forgets the run once all
+// its processes have exited. It rejects the request if the run has not ended.
+func Seen(r task.RunID) Request { return Request{Kind: protocol.RequestSeen, Run: r} }
+
+// Clear kills all processes of the task. EventCleared follows once the supervisor is the shim's
+// only child.
+func Clear() Request { return Request{Kind: protocol.RequestClear} }
+
+// Signal sends a signal to all live processes of a run, or only to its main process. The shim
+// records the signal in the status file before delivering it. Signaling a run without live
+// processes is not an error.
 func Signal(r task.RunID, signo int, to task.StopTo) Request {
 	return Request{protocol.RequestSignal, r, []string{strconv.Itoa(signo), string(to)}}
 }
@@ -42,8 +56,11 @@ func Stop(r task.RunID, signo int, to task.StopTo, until int64) Request {
 	return Request{protocol.RequestSignal, r, []string{strconv.Itoa(signo), string(to), strconv.FormatInt(max(1, until), 10)}}
 }
 
+// Do sends a request and waits for its response.
+func (c *Conn) Do(r Request) error { return c.request(r.fields()...) }
+
 // Begin sends several requests in one write without waiting for the responses. The returned
-// function waits for them and returns one error per request, in order, as the methods of Conn
+// function waits for them and returns one error per request, in order, as Do
 // would. It must be called exactly once.
 func (c *Conn) Begin(requests ...Request) (wait func() []error) {
 	replies := make(chan response, len(requests))

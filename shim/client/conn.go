@@ -143,35 +143,6 @@ func (c *Conn) Close() error {
 // the shim assumes that the supervisor may be failing.
 func (c *Conn) Hello(version string) error { return c.request(protocol.RequestHello, version) }
 
-// Spawn starts a run whose spec has been written, and returns once its process exists.
-// EventStarted follows, or EventEnded with an Error in the status. If the run has already been
-// spawned, Spawn does nothing and returns nil.
-func (c *Conn) Spawn(r task.RunID) error { return c.request(protocol.RequestSpawn, r.Dir()) }
-
-// Signal sends a signal to all live processes of a run, or only to its main process. The shim
-// records the signal in the status file before delivering it. Signaling a run without live
-// processes is not an error.
-func (c *Conn) Signal(r task.RunID, signo int, to task.StopTo) error {
-	return c.request(protocol.RequestSignal, r.Dir(), strconv.Itoa(signo), string(to))
-}
-
-// Stop is a Signal that asks a run to stop; see the function Stop.
-func (c *Conn) Stop(r task.RunID, signo int, to task.StopTo, until int64) error {
-	return c.request(Stop(r, signo, to, until).fields()...)
-}
-
-// Kill sends SIGKILL to all processes of a run, including descendants in other sessions, until
-// none is left. EventEnded or EventEmptied follows.
-func (c *Conn) Kill(r task.RunID) error { return c.request(protocol.RequestKill, r.Dir()) }
-
-// Clear kills all processes of the task. EventCleared follows once the supervisor is the shim's
-// only child.
-func (c *Conn) Clear() error { return c.request(protocol.RequestClear) }
-
-// Seen tells the shim that a run's exit has been recorded. The shim forgets the run once all
-// its processes have exited. It rejects the request if the run has not ended.
-func (c *Conn) Seen(r task.RunID) error { return c.request(protocol.RequestSeen, r.Dir()) }
-
 // End asks the shim to exit after the supervisor exits.
 func (c *Conn) End() error { return c.request(protocol.RequestEnd) }
 

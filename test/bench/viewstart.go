@@ -123,14 +123,14 @@ func (d *shimDriver) start(v *viewer, tree *cgroup.Tree, grouped bool) (ms float
 	if err := client.WriteSpec(d.dir, id, spec); err != nil {
 		return 0, err
 	}
-	if err := d.conn.Spawn(id); err != nil {
+	if err := d.conn.Do(client.Spawn(id)); err != nil {
 		return 0, err
 	}
 	if err := d.waitForEvent(protocol.EventStarted, id); err != nil {
 		return 0, err
 	}
 	ms = float64(time.Since(start)) / 1e6
-	return ms, errors.Join(d.conn.Kill(id), d.waitForEvent(protocol.EventEnded, id), d.conn.Seen(id))
+	return ms, errors.Join(d.conn.Do(client.Kill(id)), d.waitForEvent(protocol.EventEnded, id), d.conn.Do(client.Seen(id)))
 }
 
 func (d *shimDriver) waitForEvent(kind string, id task.RunID) error {
