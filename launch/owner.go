@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/user"
 	"path/filepath"
-	"strconv"
 
+	"github.com/dewarhq/dewar/internal/peercred"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/task"
 )
@@ -22,7 +21,7 @@ type OwnerError struct {
 }
 
 func (e *OwnerError) Error() string {
-	return fmt.Sprintf("task %s belongs to user %s; run the command as that user", e.ID, userName(e.Owner))
+	return fmt.Sprintf("task %s belongs to user %s; run the command as that user", e.ID, peercred.UserName(e.Owner))
 }
 
 // NotTaskError reports that a directory was not created by CreateDir. Without task.json, a shim
@@ -50,13 +49,4 @@ func CheckOwner(dir task.Dir) error {
 		return &NotTaskError{dir}
 	}
 	return nil
-}
-
-// userName returns the name for uid, or the number if the user is unknown.
-func userName(uid int) string {
-	number := strconv.Itoa(uid)
-	if u, err := user.LookupId(number); err == nil {
-		return u.Username
-	}
-	return number
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/filelock"
+	"github.com/dewarhq/dewar/internal/peercred"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/task"
 )
@@ -98,7 +99,7 @@ func checkPartial(root, name string) error {
 		return fmt.Errorf("%s is not a directory", path)
 	}
 	if uid := safefile.Owner(info); uid != os.Geteuid() {
-		return fmt.Errorf("%s belongs to user %s", path, userName(uid))
+		return fmt.Errorf("%s belongs to user %s", path, peercred.UserName(uid))
 	}
 	entries, err := os.ReadDir(path)
 	if err != nil {

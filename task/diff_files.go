@@ -3,6 +3,8 @@ package task
 import (
 	"fmt"
 	"strings"
+
+	"github.com/dewarhq/dewar/internal/text"
 )
 
 // addFileFields replaces the lists of files and artifacts in the JSON object of t by one field for
@@ -29,9 +31,10 @@ type fileContent string
 // contents adds one line for each line of a file that was changed, added or removed.
 func (d *diff) contents(path string, before, after fileContent) {
 	const maxChanges = 20
+	const maxSkipped = 100
 	a, b := strings.SplitAfter(string(before), "\n"), strings.SplitAfter(string(after), "\n")
 	for line, changes := 1, 0; len(a) > 0 || len(b) > 0; {
-		removed, added := nextCommonLine(a, b)
+		removed, added := text.NextCommonLine(a, b, maxSkipped)
 		for i := range max(removed, added) {
 			if changes == maxChanges {
 				d.lines = append(d.lines, path+": more lines differ")
@@ -43,20 +46,6 @@ func (d *diff) contents(path string, before, after fileContent) {
 		a, b = a[min(removed+1, len(a)):], b[min(added+1, len(b)):]
 		line += added + 1
 	}
-}
-
-// nextCommonLine returns the smallest nearby indexes at which a and b have the same line, or their
-// lengths if there are none.
-func nextCommonLine(a, b []string) (i, j int) {
-	const maxDistance = 100
-	for distance := range maxDistance {
-		for i := range min(distance+1, len(a)) {
-			if j := distance - i; j < len(b) && a[i] == b[j] {
-				return i, j
-			}
-		}
-	}
-	return len(a), len(b)
 }
 
 // lineAt returns lines[i], or nil if there is no such line.

@@ -93,7 +93,7 @@ func (c *Controller) startShim(ctx context.Context, dir task.Dir) (started bool,
 	if scopeErr != nil {
 		c.IO.Debugf("%v", scopeErr)
 	}
-	return started, wrapLaunchError(err)
+	return started, WrapLaunchError(err)
 }
 
 // containerExitedError returns the error for an unfinished Mesos task whose shim and

@@ -110,7 +110,7 @@ func (c *Controller) requestKill(ctx context.Context, dir task.Dir, request task
 		return result, nil, err
 	}
 	if err := launch.CheckOwner(dir); err != nil {
-		return killResult{}, nil, wrapLaunchError(err)
+		return killResult{}, nil, WrapLaunchError(err)
 	}
 	return killResult{ID: v.ID, State: v.State.State, AlreadyFinished: true}, v.Orphan, nil
 }
@@ -131,7 +131,7 @@ func (c *Controller) sendKill(ctx context.Context, v *taskdir.View, request task
 		return result, nil
 	}
 	if err != nil {
-		return result, fmt.Errorf("kill task %s: %w", v.ID, wrapLaunchError(err))
+		return result, fmt.Errorf("kill task %s: %w", v.ID, WrapLaunchError(err))
 	}
 	if !result.Acknowledged {
 		c.IO.Logf("task %s: supervisor is not responding; the stop request is stored, and the shim will kill the task if no supervisor starts within 30s", v.ID)

@@ -43,8 +43,8 @@ func WrapPermissionError(dir task.Dir, err error) error {
 	return err
 }
 
-// wrapLaunchError sets the exit status for an error from package launch.
-func wrapLaunchError(err error) error {
+// WrapLaunchError sets the exit status for an error from package launch.
+func WrapLaunchError(err error) error {
 	if _, ok := errors.AsType[*launch.NotTaskError](err); ok {
 		return cmdutil.UsageError(err)
 	}

@@ -42,7 +42,7 @@ func (c *Controller) Resume(ctx context.Context, dirs []task.Dir, timeout time.D
 // prints the result.
 func (c *Controller) StartOver(ctx context.Context, v *taskdir.View, asJSON bool) error {
 	if err := launch.CheckOwner(v.Dir); err != nil {
-		return wrapLaunchError(err)
+		return WrapLaunchError(err)
 	}
 	if _, err := c.Programs(); err != nil { // before the task is changed
 		return err
@@ -150,7 +150,7 @@ func (c *Controller) resetAfterShutdown(ctx context.Context, v *taskdir.View) (*
 		return v, nil
 	}
 	if err := launch.Reset(v.Dir); err != nil {
-		return nil, errors.Join(wrapLaunchError(err), ctx.Err())
+		return nil, errors.Join(WrapLaunchError(err), ctx.Err())
 	}
 	return Read(v.Dir)
 }

@@ -2,7 +2,6 @@ package volume
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,9 +10,10 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -97,7 +97,7 @@ func (o *removeOptions) removeLocal() error {
 	var paths []string
 	for _, v := range volumes {
 		if err := v.CheckUnused(); err != nil {
-			return withLocalExitCode(err)
+			return tasks.WrapLaunchError(err)
 		}
 		paths = append(paths, v.Path())
 	}
@@ -106,20 +106,13 @@ func (o *removeOptions) removeLocal() error {
 	}
 	for _, v := range volumes {
 		if err := v.Remove(); err != nil {
-			return withLocalExitCode(err)
+			return tasks.WrapLaunchError(err)
 		}
 		if err := o.IO.Printf("volume %s of %s: deleted\n", v.Name, text.Printable(v.Task)); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func withLocalExitCode(err error) error {
-	if _, ok := errors.AsType[*launch.VolumeInUseError](err); ok {
-		return cmdutil.ConflictError(err)
-	}
-	return err
 }
 
 // withLocalHint extends an error if the user may have meant a local volume.

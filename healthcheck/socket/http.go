@@ -21,6 +21,7 @@ import (
 
 	"github.com/dewarhq/dewar/healthcheck"
 	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/internal/retryafter"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
 )
@@ -149,7 +150,7 @@ func (p *httpProber) readResponse(conn net.Conn) (result healthcheck.Result) {
 	}
 	result = p.evaluate(mismatch, string(body))
 	if mismatch != "" {
-		result.RetryAfter = retryAfter(response.Header, time.Now())
+		result.RetryAfter = retryafter.Parse(response.Header, time.Now(), time.Second)
 	}
 	return result
 }

@@ -5,8 +5,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strconv"
 	"time"
+
+	"github.com/dewarhq/dewar/internal/retryafter"
 )
 
 // ResponseError is a response other than success.
@@ -35,14 +36,8 @@ func (conn *connection) responseError(kind string, resp *http.Response) *Respons
 // retryAfter parses the Retry-After header: seconds or a date (RFC 9110, section 10.2.3). It
 // returns 0 for a value of more than a day, which is assumed to be a mistake.
 func retryAfter(h http.Header) time.Duration {
-	value := h.Get("Retry-After")
-	wait := time.Duration(0)
-	if seconds, err := strconv.ParseUint(value, 10, 32); err == nil {
-		wait = time.Duration(seconds) * time.Second
-	} else if date, err := http.ParseTime(value); err == nil {
-		wait = time.Until(date)
-	}
-	if wait < 0 || wait > 24*time.Hour {
+	wait := retryafter.Parse(h, time.Now(), 0)
+	if wait > 24*time.Hour {
 		return 0
 	}
 	return wait

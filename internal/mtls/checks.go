@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 )
@@ -88,4 +89,11 @@ func caExpiry(pair *tls.Certificate, cas []*x509.Certificate, now time.Time) tim
 		limiting = cas
 	}
 	return slices.MaxFunc(limiting, byExpiry).NotAfter
+}
+
+// IsLoopback reports whether only this host can reach a HOST:PORT, which then needs no TLS.
+func IsLoopback(address string) bool {
+	host, _, err := net.SplitHostPort(address)
+	ip := net.ParseIP(host)
+	return err == nil && (host == "localhost" || ip != nil && ip.IsLoopback())
 }

@@ -3,6 +3,8 @@ package peercred
 import (
 	"errors"
 	"net"
+	"os/user"
+	"strconv"
 
 	"golang.org/x/sys/unix"
 )
@@ -25,4 +27,13 @@ func UID(conn net.Conn) (int, error) {
 		return 0, err
 	}
 	return int(cred.Uid), nil
+}
+
+// UserName returns the name for uid, or the number if the user is unknown.
+func UserName(uid int) string {
+	number := strconv.Itoa(uid)
+	if u, err := user.LookupId(number); err == nil {
+		return u.Username
+	}
+	return number
 }

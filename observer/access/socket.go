@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/url"
 	"os"
-	"os/user"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -76,17 +75,10 @@ func (k Key) Serve(ctx context.Context, l *net.UnixListener, host string, report
 func (k Key) sendToken(conn *net.UnixConn, host string) {
 	defer conn.Close()
 	if uid, err := peercred.UID(conn); err == nil {
-		address := url.URL{Scheme: "http", User: url.UserPassword(userName(uid), k.Token(uid)), Host: host}
+		address := url.URL{Scheme: "http", User: url.UserPassword(peercred.UserName(uid), k.Token(uid)), Host: host}
 		_ = conn.SetDeadline(time.Now().Add(time.Second))
 		_, _ = io.WriteString(conn, address.String()+"\n") // fails only if the client has disconnected
 	}
-}
-
-func userName(uid int) string {
-	if u, err := user.LookupId(strconv.Itoa(uid)); err == nil {
-		return u.Username
-	}
-	return strconv.Itoa(uid)
 }
 
 // RequestURL returns the URL of the local observer on port, including the caller's token. It

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
@@ -51,7 +52,7 @@ func (c *call) rejectCrossOrigin() error {
 
 // rejectRebinding rejects an unauthenticated request that may be a DNS rebinding attack.
 func (c *call) rejectRebinding() error {
-	if !c.principal.Authenticated && isLoopback(c.config.Listen) && !web.OwnHost(c.r.Host) {
+	if !c.principal.Authenticated && mtls.IsLoopback(c.config.Listen) && !web.OwnHost(c.r.Host) {
 		return statusErrorf(http.StatusMisdirectedRequest, "Host", "invalid Host header %.100q: expected localhost or an IP address", c.r.Host)
 	}
 	return nil

@@ -8,7 +8,7 @@ import (
 	"net/http"
 
 	"github.com/dewarhq/dewar/internal/mtls"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -55,7 +55,7 @@ func (c Config) Validate(hasTokens bool) error {
 	if c.TLS != nil && (c.TLS.Cert == "" || c.TLS.Key == "") {
 		errs = append(errs, errors.New("TLS requires both a certificate and its key"))
 	}
-	if !c.Insecure && !isLoopback(c.Listen) {
+	if !c.Insecure && !mtls.IsLoopback(c.Listen) {
 		if !hasTokens {
 			errs = append(errs, fmt.Errorf("without tokens, any client that can reach %s could change all jobs; set --tokens, or allow this with --insecure", c.Listen))
 		}
@@ -64,10 +64,4 @@ func (c Config) Validate(hasTokens bool) error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-func isLoopback(address string) bool {
-	host, _, err := net.SplitHostPort(address)
-	ip := net.ParseIP(host)
-	return err == nil && (host == "localhost" || ip != nil && ip.IsLoopback())
 }

@@ -137,7 +137,7 @@ func (c *Config) validate() error {
 	if c.usesTLS() && (c.TLS.Cert == "" || c.TLS.Key == "") {
 		fail("TLS between nodes requires a certificate, its key and a CA certificate")
 	}
-	if !c.usesTLS() && !c.Insecure && !isLoopback(c.Bind) {
+	if !c.usesTLS() && !c.Insecure && !mtls.IsLoopback(c.Bind) {
 		fail("without TLS, any client that can reach %s can change all jobs; specify a certificate, its key and a CA certificate, or explicitly allow insecure peers", c.Bind)
 	}
 	return errors.Join(errs...)
@@ -156,10 +156,4 @@ func hostname() string {
 		return "node"
 	}
 	return name[:min(len(name), 63)]
-}
-
-func isLoopback(address string) bool {
-	host, _, err := net.SplitHostPort(address)
-	ip := net.ParseIP(host)
-	return err == nil && (host == "localhost" || ip != nil && ip.IsLoopback())
 }

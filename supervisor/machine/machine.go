@@ -217,10 +217,4 @@ func (m *Machine) find(id task.RunID) (*process, *Run) {
 	return p, nil
 }
 
-func (m *Machine) terminal() bool {
-	switch m.Phase() {
-	case Success, Failed, Killed, Lost:
-		return true
-	}
-	return false
-}
+func (m *Machine) terminal() bool { return m.Stage.IsTerminal() }

@@ -19,9 +19,9 @@ func (m *Machine) planResult(now int64) (Cleaning, bool) {
 	budget := max(past, addDuration(now, m.task.FinalizationWait))
 	switch {
 	case m.Kill != nil && m.Kill.Lose:
-		return Cleaning{Lost, "marked as lost " + m.Kill.describe(), m.Budget}, true
+		return Cleaning{Lost, "marked as lost " + m.Kill.Describe(), m.Budget}, true
 	case m.Kill != nil:
-		return Cleaning{Killed, "killed " + m.Kill.describe(), m.Budget}, true
+		return Cleaning{Killed, "killed " + m.Kill.Describe(), m.Budget}, true
 	case m.Denied != "":
 		return Cleaning{Failed, m.Denied, budget}, true
 	case m.Detached.Fatal:
@@ -42,7 +42,8 @@ func (m *Machine) planResult(now int64) (Cleaning, bool) {
 	return Cleaning{}, false
 }
 
-func (k *KillRequest) describe() string {
+// Describe returns who requested the kill, and why: "by ada: too old".
+func (k *KillRequest) Describe() string {
 	s := "by " + k.By
 	if k.By == "" {
 		s = "by an unknown user"

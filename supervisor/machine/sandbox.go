@@ -256,15 +256,18 @@ func (o *OOM) describeLimit() string {
 	return s
 }
 
-// describeUnkillable describes the processes that were killed but have not exited.
-func (m *Machine) describeUnkillable() []string {
-	var lines []string
-	for _, u := range m.Unkillable {
+// DescribeUnkillable describes processes that were killed but have not exited.
+func DescribeUnkillable(processes []UnkillableProcess) []string {
+	var notes []string
+	for _, u := range processes {
 		s := fmt.Sprintf("process %d (%s) was killed but has not exited", u.Pid, u.Command)
-		if u.Channel != "" {
-			s += ": it is blocked in the kernel in " + u.Channel
+		if u.State != "" {
+			s += ", state " + u.State
 		}
-		lines = append(lines, s)
+		if u.Channel != "" {
+			s += ", blocked in kernel function " + u.Channel
+		}
+		notes = append(notes, s)
 	}
-	return lines
+	return notes
 }

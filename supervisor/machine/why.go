@@ -57,7 +57,7 @@ func (x *explainer) explainBudget() {
 	switch {
 	case x.m.Clearing:
 		x.addf("all remaining processes are being killed")
-		for _, s := range x.m.describeUnkillable() {
+		for _, s := range DescribeUnkillable(x.m.Unkillable) {
 			x.addf("%s", s)
 		}
 	case left <= 0:

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 // Diff describes how a job file differs from the deployed job.
@@ -57,7 +57,7 @@ func ScriptLines(scripts []v1.ScriptDiff, summary string) (field string, lines [
 	}
 	before, after := splitScripts(scripts[n].Old, scripts[n].New)
 	for len(before)+len(after) > 0 {
-		i, j := nextCommonLine(before, after)
+		i, j := text.NextCommonLine(before, after, len(before)+len(after))
 		add("-", before[:i])
 		add("+", after[:j])
 		if i == len(before) {
@@ -75,17 +75,4 @@ func splitScripts(a, b string) (linesA, linesB []string) {
 		a, b = a[:len(a)-1], b[:len(b)-1]
 	}
 	return strings.Split(a, "\n"), strings.Split(b, "\n")
-}
-
-// nextCommonLine returns the positions of the common line that is reached by skipping the fewest
-// lines, or the lengths of a and b if there is none.
-func nextCommonLine(a, b []string) (i, j int) {
-	for skipped := range len(a) + len(b) {
-		for i := max(0, skipped-len(b)+1); i <= min(skipped, len(a)-1); i++ {
-			if a[i] == b[skipped-i] {
-				return i, skipped - i
-			}
-		}
-	}
-	return len(a), len(b)
 }

@@ -94,7 +94,7 @@ func (f *RecordFormatter) formatTaskRecord(r machine.Record) (line string, ok bo
 	case machine.StorageDetached:
 		return cmp.Or(r.Reason, "storage is attached again"), true
 	case machine.Unkillable:
-		return strings.Join(describeUnkillable(r.Processes), "; "), len(r.Processes) > 0
+		return strings.Join(machine.DescribeUnkillable(r.Processes), "; "), len(r.Processes) > 0
 	case machine.Cleaning:
 		return fmt.Sprintf("task cleaning up, result will be %s: %s", r.Result, r.Reason), true
 	case machine.Calling:

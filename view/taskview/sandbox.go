@@ -88,22 +88,6 @@ func EnvironmentNotes(v *taskdir.View) []string {
 	return notes
 }
 
-// describeUnkillable describes processes that were killed but have not exited.
-func describeUnkillable(processes []machine.UnkillableProcess) []string {
-	var notes []string
-	for _, u := range processes {
-		s := fmt.Sprintf("process %d (%s) was killed but has not exited", u.Pid, u.Command)
-		if u.State != "" {
-			s += ", state " + u.State
-		}
-		if u.Channel != "" {
-			s += ", blocked in kernel function " + u.Channel
-		}
-		notes = append(notes, s)
-	}
-	return notes
-}
-
 // sandboxRows returns the rows about the task's environment.
 func (s Status) sandboxRows(now machine.Instant) format.Table {
 	var rows format.Table

@@ -109,7 +109,7 @@ func NewStatus(v *taskdir.View, now time.Time) Status {
 
 // Problems describes problems caused by Dewar or the kernel rather than by the task.
 func (s Status) Problems() []string {
-	return slices.Concat(s.Trouble, describeUnkillable(s.Unkillable))
+	return slices.Concat(s.Trouble, machine.DescribeUnkillable(s.Unkillable))
 }
 
 func (s Status) state() string {

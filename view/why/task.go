@@ -1,7 +1,6 @@
 package why
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -91,7 +90,7 @@ func (x *explainer) explainActive() {
 		x.addDetail("fix", fmt.Sprintf(`run "dewar unpause %s" to unfreeze its processes`, x.ID))
 	}
 	if s.Kill != nil {
-		x.addCause("kill requested by " + describeKill(s.Kill))
+		x.addCause("kill requested " + s.Kill.Describe())
 	}
 	for i := range s.Processes {
 		x.explainStopped(&s.Processes[i])
@@ -148,7 +147,7 @@ func (x *explainer) explainActiveNotes() {
 		x.addf("warning", "disk limit exceeded: sandbox and logs use %s of %s", format.Size(s.Disk.Used), format.Size(s.Disk.Allowed))
 	}
 	if s.ShutdownKill != nil {
-		x.add("note", "the task was restarted after being stopped by "+describeKill(s.ShutdownKill))
+		x.add("note", "the task was restarted after being stopped "+s.ShutdownKill.Describe())
 	}
 }
 
@@ -186,13 +185,4 @@ func (x *explainer) explainFailingProcesses() {
 	if more := len(failing) - maxFailingProcesses; more > 0 {
 		x.addf("also", `%s failed; run "dewar status %s"`, text.Count(more, "more process"), x.ID)
 	}
-}
-
-// describeKill returns who requested a kill, and why.
-func describeKill(k *machine.KillRequest) string {
-	by := cmp.Or(k.By, "an unknown user")
-	if k.Reason == "" {
-		return by
-	}
-	return by + ": " + k.Reason
 }

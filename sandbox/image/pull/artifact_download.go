@@ -18,6 +18,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/retryafter"
 	"github.com/dewarhq/dewar/internal/unpack"
 )
 
@@ -100,7 +101,7 @@ func (d *artifactDownload) fetchFrom(ctx context.Context, e *endpoint, offset in
 		return d.fetchFrom(ctx, e, 0)
 	default:
 		err := fmt.Errorf("the server responded with %d %s", status, http.StatusText(status))
-		return false, &statusError{err, status, parseRetryAfter(response.Header, time.Now())}
+		return false, &statusError{err, status, retryafter.Parse(response.Header, time.Now(), 0)}
 	}
 	return offset > 0, d.copyBody(response, offset)
 }

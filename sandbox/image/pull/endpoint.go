@@ -19,6 +19,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
+
+	"github.com/dewarhq/dewar/internal/retryafter"
 )
 
 // endpoint is a repository on one server: the registry or one of its mirrors.
@@ -165,7 +167,7 @@ func send(client *http.Client, request *http.Request, expected ...int) (*http.Re
 	}
 	if err := transport.CheckError(response, expected...); err != nil {
 		response.Body.Close()
-		return nil, &statusError{err, response.StatusCode, parseRetryAfter(response.Header, time.Now())}
+		return nil, &statusError{err, response.StatusCode, retryafter.Parse(response.Header, time.Now(), 0)}
 	}
 	return response, nil
 }

@@ -6,11 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"net/http"
 	"slices"
-	"strconv"
 	"syscall"
 	"time"
 )
@@ -116,20 +114,4 @@ func (a *attempts) isUnreachable(err error) bool {
 		return a.failures >= maxFileServerAttempts
 	}
 	return a.failures >= maxConnectAttempts || errors.Is(err, syscall.ECONNREFUSED)
-}
-
-// parseRetryAfter returns the delay in a Retry-After header, or 0 (RFC 9110, section 10.2.3).
-func parseRetryAfter(h http.Header, now time.Time) time.Duration {
-	value := h.Get("Retry-After")
-	if seconds, err := strconv.ParseUint(value, 10, 64); err == nil {
-		return time.Duration(min(seconds, math.MaxInt32)) * time.Second
-	}
-	at, err := http.ParseTime(value)
-	if err != nil {
-		return 0
-	}
-	if serverNow, err := http.ParseTime(h.Get("Date")); err == nil { // the clocks may differ
-		now = serverNow
-	}
-	return max(0, at.Sub(now))
 }

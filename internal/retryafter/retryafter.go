@@ -1,4 +1,4 @@
-package socket
+package retryafter
 
 import (
 	"errors"
@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// retryAfter returns the delay that a response requests (RFC 9110, 10.2.3), at least one
-// second, or 0 if it requests none. A date is compared with the response's own Date, if it
+// Parse returns the delay that a response requests (RFC 9110, 10.2.3), at least
+// minDelay, or 0 if it requests none. A date is compared with the response's own Date, if it
 // has one, because the server's clock may differ from ours.
-func retryAfter(h http.Header, now time.Time) time.Duration {
+func Parse(h http.Header, now time.Time, minDelay time.Duration) time.Duration {
 	value := h.Get("Retry-After")
 	if seconds, err := strconv.ParseUint(value, 10, 64); err == nil || errors.Is(err, strconv.ErrRange) {
-		return time.Duration(max(1, min(seconds, math.MaxInt32))) * time.Second
+		return max(minDelay, time.Duration(min(seconds, math.MaxInt32))*time.Second)
 	}
 	at, err := http.ParseTime(value)
 	if err != nil {
@@ -23,5 +23,5 @@ func retryAfter(h http.Header, now time.Time) time.Duration {
 	if date, err := http.ParseTime(h.Get("Date")); err == nil {
 		now = date
 	}
-	return max(time.Second, at.Sub(now))
+	return max(minDelay, at.Sub(now))
 }
