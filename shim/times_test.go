@@ -62,13 +62,9 @@ func TestTimeIndex(t *testing.T) {
 					t.Fatal(err)
 				}
 				for off := int64(0); off < info.Size(); off += 15 {
-					found, err := log.Around(off+3, 0, 0)
-					if err != nil || len(found) != 1 {
-						t.Fatalf("line %d of file %d: got %v, %v", next, n, found, err)
-					}
-					at := found[0].At
-					if at.Before(before[next]) || at.After(before[next+1]) {
-						t.Errorf("line %d of file %d was written at %v, not between %v and %v", next, n, at, before[next], before[next+1])
+					at, err := log.At(off + 3)
+					if err != nil || at.Before(before[next]) || at.After(before[next+1]) {
+						t.Errorf("line %d of file %d was written at %v (%v), not between %v and %v", next, n, at, err, before[next], before[next+1])
 					}
 					if since, err := log.Since(at); err != nil || since != off {
 						t.Errorf("Since(%v) = %d, want %d (%v)", at, since, off, err)

@@ -82,6 +82,21 @@ func (l *TimedLog) closeIndex() error {
 	return l.index.Close()
 }
 
+// At returns the time at which the byte at offset was written.
+func (l *TimedLog) At(offset int64) (time.Time, error) {
+	after, err := l.recordAfter(offset)
+	if err != nil || after == 0 {
+		info, statErr := l.Stat()
+		err = errors.Join(err, statErr)
+		if err != nil {
+			return time.Time{}, fmt.Errorf("read log timestamps: %w", err)
+		}
+		return info.ModTime(), nil
+	}
+	at, _, err := l.record(after - 1)
+	return at, err
+}
+
 // recordAfter returns the number of the first index record that starts after offset.
 func (l *TimedLog) recordAfter(offset int64) (int, error) {
 	return l.search(func(_ time.Time, off int64) bool { return off > offset })

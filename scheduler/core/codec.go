@@ -3,19 +3,8 @@ package core
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"reflect"
 )
-
-// Encode returns the event as it is stored in the log: one JSON object,
-// {"at":…,"by":…,"created":{…}}.
-func (e Event) Encode() ([]byte, error) {
-	data, err := json.Marshal(e)
-	if err != nil {
-		return nil, fmt.Errorf("encode event: %w", err)
-	}
-	return data, nil
-}
 
 // UnmarshalStrict decodes stored events or records. An unknown field is an error, because a node
 // that ignored it would diverge from the other nodes.

@@ -168,7 +168,7 @@ func (h *history) apply(e Event) error {
 	if e.Upgraded == nil && e.Needs() > h.state.Format {
 		return nil // the store rejects it
 	}
-	data, err := e.Encode()
+	data, err := json.Marshal(e)
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ func (l replayLog) digests() (digests []string) {
 	state := &State{Format: l.Format}
 	hasher := stateHasher{encoded: map[any][]byte{}}
 	for i, e := range l.Events {
-		data, err := e.Encode()
+		data, err := json.Marshal(e)
 		must(err)
 		var stored Event
 		must(UnmarshalStrict(data, &stored))

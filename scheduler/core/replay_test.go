@@ -110,7 +110,7 @@ func forEachTranscript(t *testing.T, maxFormat int, visit func(name string, h *h
 func describeEvents(events []Event) string {
 	var out strings.Builder
 	for _, e := range events {
-		data, err := e.Encode()
+		data, err := json.Marshal(e)
 		must(err)
 		out.Write(data)
 		out.WriteByte('\n')

@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -198,7 +199,7 @@ func TestRecoverThreeNodes(t *testing.T) {
 
 // decodeEvent returns an event as a node reads it from the log.
 func decodeEvent(e core.Event) (core.Event, error) {
-	data, err := e.Encode()
+	data, err := json.Marshal(e)
 	if err != nil {
 		return e, err
 	}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"os"
 	"testing"
@@ -70,7 +71,7 @@ func TestStoredEvents(t *testing.T) {
 			if err := unmarshalStrict(line, &e); err != nil {
 				t.Fatal(err)
 			}
-			if encoded, err := e.Encode(); err != nil || !bytes.Equal(encoded, bytes.TrimSpace(line)) {
+			if encoded, err := json.Marshal(e); err != nil || !bytes.Equal(encoded, bytes.TrimSpace(line)) {
 				t.Errorf("Encode() = %s, %v, want %s", encoded, err, line)
 			}
 			if e.Upgraded != nil {

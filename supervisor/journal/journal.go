@@ -56,7 +56,7 @@ type Journal struct {
 
 	reserve    int64
 	allocated  int64 // end of the allocated blocks; 0 if unknown
-	reserveErr error
+	reserveErr error // set if the file system cannot reserve space
 
 	crash func(step string) // for tests: called between the steps of a compaction
 }

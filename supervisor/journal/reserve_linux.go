@@ -50,10 +50,6 @@ func (j *Journal) allocate(n int64) error {
 	return j.wrapError("allocate space for", err)
 }
 
-// ReserveErr returns an error if a reserve was requested but the file system does not support
-// fallocate.
-func (j *Journal) ReserveErr() error { return j.reserveErr }
-
 // HasSpace tries to reallocate the reserve. It reports whether the reserve is complete and has
 // space before it, so that Ordinary appends can succeed.
 func (j *Journal) HasSpace() (bool, error) {

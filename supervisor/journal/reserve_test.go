@@ -116,8 +116,8 @@ func TestFullDisk(t *testing.T) {
 	onSmallDisks(t, func(t *testing.T, dir string) {
 		path := filepath.Join(dir, "journal")
 		j, _ := mustOpen(t, path, Options{Reserve: reserve, Sync: true})
-		if j.ReserveErr() != nil {
-			t.Fatal(j.ReserveErr())
+		if j.reserveErr != nil {
+			t.Fatal(j.reserveErr)
 		}
 		mustAppend(t, j, p)
 		free := fillDisk(t, filepath.Join(dir, "filler"))
@@ -258,8 +258,8 @@ func size(t *testing.T, path string) int64 {
 func TestRelease(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "journal")
 	j, _ := mustOpen(t, path, Options{Reserve: 1 << 20})
-	if j.ReserveErr() != nil {
-		t.Skipf("needs: fallocate: %v", j.ReserveErr())
+	if j.reserveErr != nil {
+		t.Skipf("needs: fallocate: %v", j.reserveErr)
 	}
 	mustAppend(t, j, []byte("last"))
 	if blocks(t, path) < 1<<20 {
