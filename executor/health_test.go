@@ -57,21 +57,21 @@ func (f *fixture) waitForSummary(what string, ok func(health.Summary) bool) {
 	f.waitFor(what, func() bool { return len(f.updates) > 0 && ok(summaryOf(f.updates[len(f.updates)-1])) })
 }
 
-func TestTerminalUpdateQuotesStdoutIfStderrIsEmpty(t *testing.T) {
+func TestTerminalUpdateQuotesBothStreams(t *testing.T) {
 	needs.AnyUser(t)
-	for cmdline, want := range map[string]string{
-		"echo first; echo no config; exit 1":       "stdout",
-		"echo no config >&2; echo goodbye; exit 1": "stderr",
+	for cmdline, want := range map[string]struct{ message, output string }{
+		"echo first; echo no config; exit 1":       {`); last line of stdout: "no config"`, "no config"},
+		"echo no config >&2; echo goodbye; exit 1": {`last line of stderr: "no config"; last line of stdout: "goodbye"`, "stderr: no config | stdout: goodbye"},
 	} {
 		f := newFixture(t)
 		f.start()
 		f.waitForSubscriptions(1)
 		f.launchAssignment(assignment("app", cmdline))
 		end := f.waitForState("t1", mesos.TASK_FAILED)
-		if !strings.HasSuffix(end.GetMessage(), "last line of "+want+`: "no config"`) {
+		if !strings.HasSuffix(end.GetMessage(), want.message) {
 			t.Errorf("%s: the message is %q", cmdline, end.GetMessage())
 		}
-		if s := summaryOf(end); s.LastFailure.Output != "no config" || s.Failures != 1 || s.HostFault {
+		if s := summaryOf(end); s.LastFailure.Output != want.output || s.Failures != 1 || s.HostFault {
 			t.Errorf("%s: the summary is %+v", cmdline, s)
 		}
 		f.waitForExit()
