@@ -265,7 +265,7 @@ func DescribeUnkillable(processes []UnkillableProcess) []string {
 			s += ", state " + u.State
 		}
 		if u.Channel != "" {
-			s += ", blocked in kernel function " + u.Channel
+			s += ", blocked in the kernel in " + u.Channel
 		}
 		notes = append(notes, s)
 	}

@@ -72,7 +72,7 @@ func constrainedView() *taskdir.View {
 
 func TestStatusOfConstrainedTask(t *testing.T) {
 	const want = `task t  ACTIVE, for 1m30s
-! process 7 (cat /mnt/x) was killed but has not exited, state D, blocked in kernel function request_wait_answer
+! process 7 (cat /mnt/x) was killed but has not exited, state D, blocked in the kernel in request_wait_answer
 directory    /tasks/t
 paused       by uid 0 (root), 10s ago
 cgroups      hybrid, /sys/fs/cgroup/unified/dewar-1
