@@ -15,9 +15,12 @@ import (
 // maxClaimTime is the longest stop, and the longest backoff, throughout which a claim lasts.
 const maxClaimTime = time.Minute
 
+// arrivalClaimTime outlasts the time that the master takes to give up the previous agent of a host.
+const arrivalClaimTime = 2 * time.Minute
+
 // claim keeps the resources of one task free on an agent.
 type claim struct {
-	slot      Slot    // Instance is not set for a preemption
+	slot      Slot    // Instance is not set for a preemption, or on a new agent
 	config    *Config // of the task that has freed the resources, or that has preempted
 	need      place.Need
 	preempted bool
@@ -30,6 +33,7 @@ type claims struct {
 	reserved map[string]bool      // IDs of agents with a ReservedFor
 	replaced map[Slot]bool        // instances of services that may be between two tasks
 	exiting  map[string]time.Time // by task ID, until when its resources may be offered ahead of its exit
+	arrived  map[string]time.Time // by agent ID, until when it may await a job with instances: all
 
 	// The claims of the current decision.
 	byAgent   map[string][]*claim
@@ -83,6 +87,11 @@ func (l *Leader) refreshClaims(now time.Time, d *Decision) {
 			delete(l.claims.replaced, slot)
 		}
 	}
+	for agent := range l.claims.arrived {
+		if !l.claimForCoverage(now, agent, d) {
+			delete(l.claims.arrived, agent)
+		}
+	}
 	for agent, old := range before {
 		if len(l.claims.byAgent[agent]) < len(old) { // other tasks may fit now
 			l.hasNewOffers = true
@@ -105,6 +114,29 @@ func (l *Leader) claimForPreemptor(now time.Time, a *Agent, d *Decision) bool {
 		}
 	}
 	return false
+}
+
+// claimForCoverage adds the claims of jobs with instances: all on a new agent, and reports whether there are any.
+// Such a job cannot start there during its update, or while the host's previous agent still has its task.
+func (l *Leader) claimForCoverage(now time.Time, agent string, d *Decision) (claimed bool) {
+	for key := range l.coverage.jobs {
+		job := l.state.Jobs[key]
+		covers := func(id string) bool { return l.state.Tasks[id].Job == key && l.state.Tasks[id].Status.Active() }
+		if job == nil || !now.Before(l.claims.arrived[agent]) || slices.ContainsFunc(l.tasksOn[agent], covers) {
+			continue
+		}
+		need := needOf("", job.latestConfig()) // without siblings
+		if !l.pool.IsEligible(need, agent) || !l.agents[agent].Offer.Covers(need.Resources) {
+			continue
+		}
+		if job.Update != nil {
+			l.claims.arrived[agent] = now.Add(arrivalClaimTime)
+		}
+		l.claims.add(agent, claim{slot: Slot{Job: key}, config: job.latestConfig(), spare: true})
+		d.wakeAt(l.claims.arrived[agent])
+		claimed = true
+	}
+	return claimed
 }
 
 // claimForReplacement adds the claim of an instance whose newest task is not placed yet, and reports whether
@@ -221,7 +253,7 @@ func (cs *claims) keptFrom(slot Slot, config *Config) func(agent string) []*plac
 		entitled := slices.ContainsFunc(cs.byAgent[agent], suffices)
 		for _, c := range cs.byAgent[agent] {
 			yields := !c.preempted && (entitled || canPreempt(&config.Job, &c.config.Job))
-			isShared := c.spare && c.slot.Job == slot.Job
+			isShared := c.spare && (c.slot.Job == slot.Job || (c.config.Job.Everywhere && config.Job.Everywhere))
 			if !yields && !isOwn(c) && !isShared {
 				kept = append(kept, &c.need)
 			}

@@ -210,6 +210,8 @@ func (l *Leader) Offer(now time.Time, o place.Offer) {
 	if l.pool != nil && !l.withholdOffer(now, o) {
 		if known := l.agents[o.Agent.ID]; known.Offered.IsZero() || !known.Lost.IsZero() {
 			l.coverage.recount()
+			initMap(&l.claims.arrived)
+			l.claims.arrived[o.Agent.ID] = now.Add(arrivalClaimTime)
 			l.awaitConfirmation(now, o.Agent.ID)
 		}
 		l.pool.Add(now, o)

@@ -102,3 +102,22 @@ func TestBacklogThatFailsEverywhereEnds(t *testing.T) {
 		}
 	})
 }
+
+func TestNewAgentAwaitsInstancesAll(t *testing.T) {
+	run(t, cluster.Config{Hosts: 2}, func(f fixture) {
+		const job = "instances: all, update_config: {canary: 1}, "
+		f.awaitRunning(f.create("web", job+cluster.Service("v1")), 2)
+		batch := f.fill("")
+		f.Hosts[0].RenewID()
+		f.awaitRunning(web, 2)
+
+		f.expect(6, "job run "+f.JobFile("web", job+cluster.Service("v2")))
+		host := f.AddHost()
+		time.Sleep(5 * time.Minute)
+		if n := f.countOn(batch, host.Name); n != 1 {
+			f.Errorf("%d batch tasks run on the new host, want 1", n)
+		}
+		f.Dewar("job", "promote", web)
+		f.awaitRunning(web, 3)
+	})
+}
