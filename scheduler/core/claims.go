@@ -37,7 +37,7 @@ type claims struct {
 
 	// The claims of the current decision.
 	byAgent   map[string][]*claim
-	claimants map[Key]map[int]*Task // by job and instance, the replacements that have a claim
+	claimants map[Key]map[int]*Task // by job and instance, the replacements that come before their siblings
 }
 
 // watchReplacement makes the next decision look for a claim of a task's instance.
@@ -67,7 +67,7 @@ func (cs *claims) expectExit(task string, until time.Time) {
 
 // refreshClaims finds the claims of a decision.
 func (l *Leader) refreshClaims(now time.Time, d *Decision) {
-	before := l.claims.byAgent
+	before, claimantsBefore := l.claims.byAgent, l.claims.claimants
 	l.claims.byAgent = nil
 	l.claims.claimants = nil
 	for id := range l.claims.reserved {
@@ -90,6 +90,12 @@ func (l *Leader) refreshClaims(now time.Time, d *Decision) {
 	for agent := range l.claims.arrived {
 		if !l.claimForCoverage(now, agent, d) {
 			delete(l.claims.arrived, agent)
+		}
+	}
+	for job, old := range claimantsBefore {
+		if len(l.claims.claimants[job]) < len(old) && l.state.Counts(job)[TaskPending] > 0 { // siblings may have let offers pass
+			l.hasNewOffers = true
+			l.needsOffers = true
 		}
 	}
 	for agent, old := range before {
@@ -150,6 +156,10 @@ func (l *Leader) claimForReplacement(now time.Time, slot Slot, d *Decision) bool
 	if t == nil || (t.Status != TaskPending && t.Status != TaskThrottled) {
 		return false
 	}
+	if inst.Overlap && !inst.Updating.IsZero() { // it has freed nothing, but its update depends on it
+		l.claims.addClaimant(t)
+		return true
+	}
 	old, pendingFrom := s.placedAncestor(t), t.Since()
 	if t.Status == TaskThrottled {
 		pendingFrom = t.Until
@@ -165,12 +175,16 @@ func (l *Leader) claimForReplacement(now time.Time, slot Slot, d *Decision) bool
 	if l.claimFreed(now, old, start.Add(timeout), d) == nil {
 		return false
 	}
-	if l.claims.claimants[slot.Job] == nil {
-		initMap(&l.claims.claimants)
-		l.claims.claimants[slot.Job] = map[int]*Task{}
-	}
-	l.claims.claimants[slot.Job][slot.Instance] = t
+	l.claims.addClaimant(t)
 	return true
+}
+
+func (cs *claims) addClaimant(t *Task) {
+	if cs.claimants[t.Job] == nil {
+		initMap(&cs.claimants)
+		cs.claimants[t.Job] = map[int]*Task{}
+	}
+	cs.claimants[t.Job][t.Instance] = t
 }
 
 // claimFallback keeps the resources of an instance's last working task until its replacement runs or, in
