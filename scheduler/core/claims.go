@@ -9,8 +9,9 @@ import (
 )
 
 // What the task of a service frees goes to its replacement, and what a preemption frees to the job that
-// preempted. Both have a claim on those resources, which other tasks must leave free. Claims follow from
-// the State, so a new leader finds the same ones.
+// preempted. A new agent has room for the jobs with instances: all. Each has a claim on those resources,
+// which other tasks must leave free. Claims follow from the State and the offers, so a new leader finds
+// the same ones.
 
 // maxClaimTime is the longest stop, and the longest backoff, throughout which a claim lasts.
 const maxClaimTime = time.Minute
@@ -146,7 +147,7 @@ func (l *Leader) claimForCoverage(now time.Time, agent string, d *Decision) (cla
 }
 
 // claimForReplacement adds the claim of an instance whose newest task is not placed yet, and reports whether
-// it has one. A task that is in a long backoff, or that does not fit once the resources are offered, has none.
+// that task is a claimant.
 func (l *Leader) claimForReplacement(now time.Time, slot Slot, d *Decision) bool {
 	s, inst := l.state, l.state.Instances[slot]
 	if inst == nil {
@@ -156,10 +157,22 @@ func (l *Leader) claimForReplacement(now time.Time, slot Slot, d *Decision) bool
 	if t == nil || (t.Status != TaskPending && t.Status != TaskThrottled) {
 		return false
 	}
-	if inst.Overlap && !inst.Updating.IsZero() { // it has freed nothing, but its update depends on it
-		l.claims.addClaimant(t)
-		return true
+	inFlight := !inst.Updating.IsZero() && !inst.Hostless // its update depends on it, even if it has freed nothing
+	if !l.claimFromAncestor(now, t, d) && !inFlight {
+		return false
 	}
+	if l.claims.claimants[t.Job] == nil {
+		initMap(&l.claims.claimants)
+		l.claims.claimants[t.Job] = map[int]*Task{}
+	}
+	l.claims.claimants[t.Job][t.Instance] = t
+	return true
+}
+
+// claimFromAncestor adds the claim of a task that is not placed yet, and reports whether it has one. A task
+// that is in a long backoff, or that does not fit once the resources are offered, has none.
+func (l *Leader) claimFromAncestor(now time.Time, t *Task, d *Decision) bool {
+	s := l.state
 	old, pendingFrom := s.placedAncestor(t), t.Since()
 	if t.Status == TaskThrottled {
 		pendingFrom = t.Until
@@ -172,19 +185,7 @@ func (l *Leader) claimForReplacement(now time.Time, slot Slot, d *Decision) bool
 	if !resourcesOf(s.Config(old)).Covers(resourcesOf(s.Config(t))) { // it may fit nowhere
 		timeout = placementTime
 	}
-	if l.claimFreed(now, old, start.Add(timeout), d) == nil {
-		return false
-	}
-	l.claims.addClaimant(t)
-	return true
-}
-
-func (cs *claims) addClaimant(t *Task) {
-	if cs.claimants[t.Job] == nil {
-		initMap(&cs.claimants)
-		cs.claimants[t.Job] = map[int]*Task{}
-	}
-	cs.claimants[t.Job][t.Instance] = t
+	return l.claimFreed(now, old, start.Add(timeout), d) != nil
 }
 
 // claimFallback keeps the resources of an instance's last working task until its replacement runs or, in

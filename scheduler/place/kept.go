@@ -1,7 +1,7 @@
 package place
 
 // reasonKept is the reason of the veto for resources that are free, but kept; see Need.Kept.
-const reasonKept = "its free resources are kept for a replacement, or for a task that preempted others"
+const reasonKept = "its free resources are kept for a service, or for a task that preempted others"
 
 // withoutKept returns what n may use of an agent's free resources. It is nothing if a fixed port of n is kept.
 func (p *OfferPool) withoutKept(free amount, n *Need, agent string) amount {

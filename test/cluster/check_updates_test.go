@@ -379,7 +379,7 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 	untried, anyPassed := 0, false
 	hasStorage := len(u.target.Task.Storage) > 0 // a skipped instance may keep its task, or get one that finds no volume
 	tried := func(t *Task) bool {
-		return t.Launched.After(u.began) && t.Launched.Before(at) && (!hasStorage || hasHappened(t.started, at))
+		return u.isTarget(t) && t.Launched.After(u.began) && t.Launched.Before(at) && (!hasStorage || hasHappened(t.started, at))
 	}
 	for i := range j.Each {
 		switch {
@@ -411,7 +411,7 @@ func (h *history) checkUnplaced(j *job, u *deployment, f v1.UpdateFailure) {
 		waitingSince := h.pendingSince[instanceKey(j.Key, f.Instance)]
 		switch {
 		case !unplaced:
-		case i == f.Instance && len(placed) == 0 && h.othersTry(j, u):
+		case i == f.Instance && len(placed) == 0 && h.liveTask(j.Key, i) == nil && h.othersTry(j, u): // a lost task may have returned
 			h.failf("the update of %s fails because of instance %d, which had no host before", j.Key, i)
 		case len(placed) > 0 && !u.unplaced[f.Instance] && hasHappened(waitingSince, h.assigned[placed[0].ID].Since) && placed[0].Launched.Before(f.At):
 			h.failf("%s has taken the host that the update needed for instance %d", placed[0], f.Instance)

@@ -274,8 +274,15 @@ func (h *history) hasRoom(host *Host, j *job, instance int, c *task.Job, occupie
 	return len(h.lacks(host, j.Key, instance, c, occupies)) == 0
 }
 
-// isVacated reports whether a host may keep capacity for the replacement of a service's task.
+// isVacated reports whether a host may keep capacity for a service; see "Order of placement" in scheduler.md.
 func (h *history) isVacated(host *Host) bool {
+	for _, j := range h.jobs {
+		covers := func(t *Task) bool { return t.Job == j.Key && t.isAlive() }
+		awaited := j.isUpdating() || time.Since(later(h.hostChanged[host], h.unsettledUntil)) < 2*time.Minute
+		if h.policyConfig(j).Everywhere && awaited && !slices.ContainsFunc(host.tasks, covers) {
+			return true
+		}
+	}
 	return slices.ContainsFunc(h.tasks, func(t *Task) bool {
 		if t.Host != host || h.jobs[t.Job] == nil || !h.jobs[t.Job].Service {
 			return false
@@ -283,11 +290,15 @@ func (h *history) isVacated(host *Host) bool {
 		if s := h.stops[t.ID]; t.isAlive() {
 			return s != nil && time.Since(s.at) < time.Minute
 		}
+		if j := h.jobs[t.Job]; j.isUpdating() && !j.wasUpdatedSince(t.ended) { // for a rollback
+			c := updateConfig(h.config(j, j.update.Revision))
+			return time.Since(t.ended) < time.Duration(c.StartTimeout+c.Watch)
+		}
 		return time.Since(t.ended) < time.Minute && len(h.alive(t.Job, t.Instance)) == 0
 	})
 }
 
-// mayShun reports whether a service has failed on a host so often that it waits for another one.
+// mayShun reports whether a job has failed on a host so often that it waits for another one.
 func (h *history) mayShun(j *job, host *Host) bool {
 	failures, last := 0, time.Time{}
 	for _, t := range h.tasks {
@@ -296,6 +307,10 @@ func (h *history) mayShun(j *job, host *Host) bool {
 			last = later(last, t.ended)
 		}
 	}
+	if !j.Service {
+		worksElsewhere := slices.ContainsFunc(h.tasks, func(t *Task) bool { return t.Job == j.Key && t.Host != host && !t.hasFailed() })
+		return worksElsewhere && failures >= 3
+	}
 	competes := slices.ContainsFunc(h.active, func(t v1.Task) bool { return t.Job != j.Key && t.Status == v1.TaskPending })
-	return j.Service && competes && failures >= 3 && time.Since(last) < 5*time.Minute
+	return competes && failures >= 3 && time.Since(last) < 5*time.Minute
 }
