@@ -16,6 +16,7 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/zookeeper"
 )
 
@@ -78,6 +79,7 @@ func (f *fixture) launchAnnounced(addr, set string, changes ...func(*task.Assign
 // first process receives its signal. Deleting the node or killing the executor does not change
 // that, and there are never two nodes.
 func TestAnnouncement(t *testing.T) {
+	needs.Time(t)
 	server := zookeeper.Shared(t)
 	c, events, err := zk.Connect([]string{server.Addr}, 10*time.Second, zk.WithLogInfo(false))
 	if err != nil {

@@ -11,12 +11,14 @@ import (
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/soak"
 )
 
 // If an executor process dies before or after any of its writes, the next one continues: nothing is
 // run twice, and every update is reported exactly once.
 func TestCrashAtEveryPoint(t *testing.T) {
+	needs.Time(t)
 	forEachCrashPoint(t, launchRunning, "session.Launched", func(t *testing.T, f *fixture) {
 		f.waitForState("t1", mesos.TASK_FINISHED)
 		f.waitForExit()
@@ -29,6 +31,7 @@ func TestCrashAtEveryPoint(t *testing.T) {
 
 // A KILL that was received once is carried out, also by a later executor process.
 func TestCrashDuringKill(t *testing.T) {
+	needs.Time(t)
 	forEachCrashPoint(t, launchAndKill, "session.KillRequested", func(t *testing.T, f *fixture) {
 		f.waitForState("t1", mesos.TASK_KILLED)
 		f.waitForExit()
@@ -42,6 +45,7 @@ func TestCrashDuringKill(t *testing.T) {
 // Whenever the shim dies, the agent receives one terminal status, and no process is left or started
 // again.
 func TestShimCrashAtEveryPoint(t *testing.T) {
+	needs.Time(t)
 	forEachCrashPoint(t, launchRunning, "session.Launched", func(t *testing.T, f *fixture) {
 		f.eventually("all processes have exited", func() bool { return len(f.processes()) == 0 })
 		states := f.states("t1")

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/supervisor/evidence"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/zookeeper"
 )
 
@@ -29,6 +30,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) == 4 && os.Args[1] == discoveryProbeArg {
 		os.Exit(discoveryProbeMain(os.Args[2], os.Args[3]))
 	}
+	needs.QuickTests()
 	flag.Parse()
 	if err := flag.Set("test.parallel", "4"); err != nil { // the parallel tests mostly wait
 		panic(err)

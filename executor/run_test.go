@@ -13,6 +13,7 @@ import (
 	api "github.com/mesos/mesos-go/api/v1/lib/executor"
 
 	"github.com/dewarhq/dewar/supervisor/control"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/wait"
 )
 
@@ -87,6 +88,7 @@ func TestSecondKillShortensGrace(t *testing.T) {
 
 // SHUTDOWN ends a task within the agent's time, whatever the task's own grace period is.
 func TestShutdown(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	// The executor has a fifth of this time to report the task's end.
 	f := newFixture(t, "MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD=10secs")
@@ -152,6 +154,7 @@ func TestShimKilled(t *testing.T) {
 
 // The agent is away for longer than the recovery timeout.
 func TestRecoveryTimeout(t *testing.T) {
+	needs.Time(t)
 	f := startRunning(t, "sleep 1000", "MESOS_RECOVERY_TIMEOUT=1secs")
 	f.mu.Lock()
 	f.subscribeStatus = 503
@@ -206,6 +209,7 @@ func TestTermWhileIdle(t *testing.T) {
 // An executor that has not yet reported how its task ended is not considered hung when the shim
 // receives SIGTERM.
 func TestTermWithUnacknowledgedUpdate(t *testing.T) {
+	needs.Time(t)
 	f := newFixture(t, "DEWAR_SHUTDOWN_PATIENCE=2s") // the update is resent and acknowledged after 3s
 	f.withholdAcks = true
 	f.start()

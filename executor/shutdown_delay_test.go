@@ -10,12 +10,14 @@ import (
 	api "github.com/mesos/mesos-go/api/v1/lib/executor"
 
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/zookeeper"
 )
 
 // During its shutdown delay a task has left the ServerSet but still runs, also after the executor
 // has crashed.
 func TestShutdownDelay(t *testing.T) {
+	needs.Time(t)
 	server := zookeeper.Shared(t)
 	conn, events, err := zk.Connect([]string{server.Addr}, 10*time.Second, zk.WithLogInfo(false))
 	if err != nil {

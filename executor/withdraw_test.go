@@ -14,11 +14,13 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/zookeeper"
 )
 
 // Whatever ends a task, it is no longer announced when its processes receive their signal.
 func TestWithdrawsBeforeSignaling(t *testing.T) {
+	needs.Time(t)
 	server := zookeeper.Shared(t)
 	self, err := user.Current() // the task runs as this user
 	if err != nil {

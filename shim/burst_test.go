@@ -10,6 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/soak"
 )
 
@@ -30,6 +31,7 @@ func saturateCPUs(t *testing.T) {
 
 // TestBurst starts many runs at once under CPU load, and checks the result of each.
 func TestBurst(t *testing.T) {
+	needs.Time(t)
 	saturateCPUs(t)
 	f := start(t, withBinary(t))
 	const n = 200
@@ -77,6 +79,7 @@ func TestBurst(t *testing.T) {
 // TestShimKilledDuringBurst checks that no child survives the shim, wherever it is between fork and
 // exec.
 func TestShimKilledDuringBurst(t *testing.T) {
+	needs.Time(t)
 	rng := soak.NewRand(t)
 	for range 10 {
 		f := start(t, withBinary(t))

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/shim/protocol"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // TestConsoleIsBounded checks that a full console file is rotated without losing bytes.
 func TestConsoleIsBounded(t *testing.T) {
+	needs.Time(t)
 	r := start(t)
 	const limit, maxSize = 16 << 20, 18 << 20
 	for i := range 2 {

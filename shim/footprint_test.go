@@ -13,12 +13,14 @@ import (
 
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/soak"
 )
 
 // TestMemory measures the memory of a shim with sleeping runs. It logs the result, and fails
 // only at twice the documented value, because kernels differ.
 func TestMemory(t *testing.T) {
+	needs.Time(t)
 	f := start(t, withBinary(t))
 	started := 0
 	for _, c := range []struct{ runs, private, pss int }{{1, 800, 2200}, {10, 800, 2200}, {50, 1200, 2200}} {
@@ -74,6 +76,7 @@ func readMemory(pid int) (private, pss int) {
 // TestMemoryAfterManyRuns checks that memory does not grow with the number of ended runs, of
 // which half have failed.
 func TestMemoryAfterManyRuns(t *testing.T) {
+	needs.Time(t)
 	const (
 		warmup = 100
 		growth = 200 // allowed growth after the warm-up, in kB
@@ -163,6 +166,7 @@ func TestMemoryAfterGC(t *testing.T) {
 
 // TestIdle checks that no thread of the shim wakes up while 50 runs sleep.
 func TestIdle(t *testing.T) {
+	needs.Time(t)
 	t.Parallel() // it mostly waits
 	f := start(t, withBinary(t))
 	for i := range 50 {

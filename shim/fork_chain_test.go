@@ -11,6 +11,7 @@ import (
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // forkChainName is the name under which the test binary runs a chain of processes: each forks
@@ -36,6 +37,7 @@ func runForkChain() {
 // TestClearKillsForkChain covers a listed child that has died by the time the shim examines it. Its
 // own child has been reparented to the shim but is not in any list yet.
 func TestClearKillsForkChain(t *testing.T) {
+	needs.Time(t)
 	withAndWithoutScan(t, func(t *testing.T, opts ...option) {
 		f := start(t, opts...)
 		f.linkHelper(forkChainName)

@@ -45,6 +45,7 @@ func TestMain(m *testing.M) {
 	case forkChainName:
 		runForkChain()
 	}
+	needs.QuickTests()
 	os.Exit(m.Run())
 }
 
@@ -116,7 +117,6 @@ func startIn(t testing.TB, dir task.Dir, opts ...option) *fixture {
 // launch starts a shim whose supervisor does nothing.
 func launch(t testing.TB, dir task.Dir, opts ...option) *fixture {
 	t.Helper()
-	needs.Programs(t)
 	f := &fixture{t: t, dir: dir, id: "task-" + strconv.Itoa(os.Getpid()) + "-" + filepath.Base(string(dir)) + "-" + strconv.FormatInt(time.Now().UnixNano(), 36)}
 	f.mark = "DEWAR_TEST_RIG=" + f.id
 	exe, err := os.Executable()

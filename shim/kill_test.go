@@ -11,6 +11,7 @@ import (
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/soak"
 )
 
@@ -18,6 +19,7 @@ import (
 // whether the main process exits immediately, is the only one signaled, or leaves the other in
 // a new session.
 func TestStopSignalsAllProcesses(t *testing.T) {
+	needs.Time(t)
 	const server = `sh -c 'trap "echo asked >> output; sleep 1.5; echo saved >> output; exit" TERM; sleep 0.01; echo up > up; while :; do sleep 0.01; done'`
 	for name, c := range map[string]struct {
 		script string
@@ -68,6 +70,7 @@ func TestStopSignalsAllProcesses(t *testing.T) {
 // TestStopSparesCleanup checks that a command which a signal handler starts gets no signal,
 // whatever makes the shim signal the run's processes again.
 func TestStopSparesCleanup(t *testing.T) {
+	needs.Time(t)
 	const (
 		cleanup = `sh -c "touch cleaning; sleep 1; echo cleaned > output"`
 		started = ` & until [ -e cleaning ]; do sleep 0.01; done`

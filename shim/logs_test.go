@@ -226,6 +226,7 @@ func TestRunEndsWithOpenPipe(t *testing.T) {
 // TestPlantedLogFiles checks that no file outside the sandbox is touched, whatever the sandbox's user
 // puts at the paths that the shim opens, rotates or reads.
 func TestPlantedLogFiles(t *testing.T) {
+	needs.Time(t)
 	plant := map[string]func(path, outside string) error{
 		"symlink":   func(path, outside string) error { return os.Symlink(outside, path) },
 		"dangling":  func(path, outside string) error { return os.Symlink(outside+".new", path) },

@@ -14,6 +14,7 @@ import (
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/soak"
 )
 
@@ -72,6 +73,7 @@ func withAndWithoutScan(t *testing.T, f func(t *testing.T, opts ...option)) {
 // TestSession checks that the remainder of a session gets SIGTERM, and SIGKILL a second later,
 // and that an empty session causes no delay.
 func TestSession(t *testing.T) {
+	needs.Time(t)
 	cases := []struct {
 		name, script string
 		kill         bool // it may take a second, because KILL is necessary
@@ -137,6 +139,7 @@ func TestSessionMemberExitsDuringSearch(t *testing.T) {
 // TestDaemonizes checks that after exit status 0 the remaining processes have a second to leave
 // the session, and that the run ends soon after they do.
 func TestDaemonizes(t *testing.T) {
+	needs.Time(t)
 	withAndWithoutScan(t, func(t *testing.T, opts ...option) {
 		f := start(t, opts...)
 		id := f.spawn("p", "sh -c 'sleep 0.1; exec setsid sleep 1000' & exit 0")
@@ -292,6 +295,7 @@ func TestUnmarkedOrphan(t *testing.T) {
 
 // TestManyExits checks that no exit is lost among many.
 func TestManyExits(t *testing.T) {
+	needs.Time(t)
 	n := soak.Times(t, 200)
 	f := start(t, withBinary(t))
 	for i := range n {

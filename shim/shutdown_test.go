@@ -9,6 +9,7 @@ import (
 
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // A test that acts as a responsive supervisor must respond within the shutdown timeout, even on a
@@ -59,6 +60,7 @@ func (f *fixture) waitDisconnect() {
 // TestUnresponsiveSupervisorIsReplaced requests a shutdown while the supervisor is suspended. The
 // next supervisor is notified and gets as much time as it needs.
 func TestUnresponsiveSupervisorIsReplaced(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	f := start(t, withEnv(shortShutdownTimeout))
 	id := f.spawn("p", "sleep 1000")
@@ -104,6 +106,7 @@ func TestShutdownWithUnresponsiveSupervisors(t *testing.T) {
 // TestRepeatedShutdownRequest checks that a supervisor that responded to one shutdown request must also
 // respond to the next.
 func TestRepeatedShutdownRequest(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	f := start(t, withEnv(shortShutdownTimeout))
 	if err := f.conn.Hello("test"); err != nil {
@@ -145,6 +148,7 @@ func TestSignalRequestsShutdown(t *testing.T) {
 
 // TestShutdownWithoutSupervisor checks that the shim stops the task itself if no supervisor is responsive.
 func TestShutdownWithoutSupervisor(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	f := start(t, withEnv("DEWAR_BRAIN_RETRY=60s", "DEWAR_SHUTDOWN_PATIENCE=200ms"), withSupervisor("/bin/false"))
 	polite := f.spawn("polite", "trap 'exit 4' TERM; touch polite; while :; do sleep 0.01; done")
@@ -178,6 +182,7 @@ func TestShutdownWithoutSupervisor(t *testing.T) {
 // TestShutdownWaitsForResponsiveSupervisor checks that the shim does not interfere with a responsive
 // supervisor.
 func TestShutdownWaitsForResponsiveSupervisor(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	f := start(t, withEnv(shortShutdownTimeout))
 	if err := f.conn.Hello("test"); err != nil {

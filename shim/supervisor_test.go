@@ -16,6 +16,7 @@ import (
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // readFields reads a file of key=value fields.
@@ -116,6 +117,7 @@ func withDirArgument(c *exec.Cmd) {
 // TestRestartDelayIsBounded checks that the restart delay never exceeds five seconds, however the
 // supervisor fails.
 func TestRestartDelayIsBounded(t *testing.T) {
+	needs.Time(t)
 	for name, supervisor := range map[string][]string{
 		"exit":     {"/bin/false"},
 		"signal":   {"/bin/sh", "-c", "kill -9 $$"},

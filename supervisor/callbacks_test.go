@@ -155,6 +155,7 @@ func (p *inProcessTask) exitsWithin(pid int, within time.Duration) bool {
 // does not consider the supervisor hung. If the supervisor exits first, the next one calls
 // AwaitAcknowledged again.
 func TestCallbacks(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	s := newInProcessTask(t, taskOf(shellProcess("web", "exec sleep 1000")), "DEWAR_SHUTDOWN_PATIENCE=2500ms")
 	s.start()
@@ -304,6 +305,7 @@ func TestShimDiesAfterTaskFinished(t *testing.T) {
 
 // A task is not reported as lost while it has an unkillable process.
 func TestContainedTaskWithUnkillableProcess(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews|needs.InV2Guest)
 	needs.Root(t)
 	requireCgroups(t)

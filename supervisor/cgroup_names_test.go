@@ -127,6 +127,7 @@ func rootCgroups(t *testing.T) (roots []string) {
 // An unprivileged user with a delegated cgroup gets the same features as root: limits,
 // attributes, pause, resize and a disk limit.
 func TestDelegatedCgroups(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews|needs.InV2Guest|needs.InOtherGuests)
 	requireCgroups(t, "memory", "pids", "cpu")
 	nice, adj, umask := 7, 300, task.Umask(0o077)

@@ -297,6 +297,7 @@ func TestPidsLimit(t *testing.T) {
 const memoryHogScript = `x=0123456789abcdef; while :; do x=$x$x; done`
 
 func TestOOMKill(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews|needs.InV2Guest|needs.InOtherGuests)
 	requireCgroups(t, "memory")
 	const limit = 32 << 20
@@ -522,6 +523,7 @@ func (f *fixture) editLaunch(change func(*task.Launch)) {
 
 // A task that exceeds its disk limit fails, and the reason includes its usage.
 func TestDisk(t *testing.T) {
+	needs.Time(t)
 	for action, end := range map[task.DiskAction]machine.TaskState{task.DiskFail: machine.Failed, task.DiskWarn: machine.Success} {
 		t.Run(string(action), func(t *testing.T) {
 			t.Parallel()
@@ -607,6 +609,7 @@ func TestCgroupsOnRestart(t *testing.T) {
 // A daemon in a separate session gets one signal and its run's stop timeout, and the next run
 // starts after it is gone. A daemon that ignores the signal is killed, even after a stop.
 func TestStopReachesDaemons(t *testing.T) {
+	needs.Time(t)
 	for _, to := range []task.StopTo{task.StopGroup, task.StopMain} {
 		t.Run(string(to), func(t *testing.T) {
 			a := shellProcess("a", `echo begun >> told

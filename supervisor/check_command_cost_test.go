@@ -6,6 +6,7 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/readcount"
 )
 
@@ -13,6 +14,7 @@ import (
 // processes. The number of processes on the host grows with the number of tasks that have
 // checks.
 func TestCommandCheckCostIgnoresHostProcesses(t *testing.T) {
+	needs.Time(t)
 	const others, times = 300, 20
 	readcount.StartIdleProcesses(t, others)
 	f := newFixture(t, taskOf(withCheck(shellProcess("web", "exec sleep 1000"), task.Check{Shell: "echo >> probes; setsid sleep 1000 &"})))

@@ -68,6 +68,7 @@ func TestCheckInheritsProcessAttributes(t *testing.T) {
 // A check does not consume the task's resources. It runs out of memory while its process, which
 // has a low limit, survives.
 func TestCheckMemoryIsLimitedSeparately(t *testing.T) {
+	needs.Time(t)
 	requireCgroups(t, "memory")
 	needs.Program(t, "python3")
 	spec := taskOf(withCheck(shellProcess("web", "exec sleep 1000"), task.Check{Shell: `exec python3 -c "b'x' * (2 << 30)"`}))

@@ -25,6 +25,7 @@ import (
 
 // A check sees what the isolated process sees, and runs in a separate cgroup.
 func TestCommandInIsolation(t *testing.T) {
+	needs.Time(t)
 	spec := taskOf(shellProcess("web", "echo here > /tmp/mark; echo up > up; exec sleep 1000"))
 	spec.User = "nobody"
 	f := newIsolatedFixture(t, func(i *task.Isolation) {
@@ -121,6 +122,7 @@ func (f *fixture) checkResults(process string) (all []machine.ProbeResult) {
 // Each result arrives on time, no process or zombie remains, and the checked process is
 // unaffected.
 func TestCheckCgroups(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews|needs.InV2Guest|needs.InOtherGuests)
 	requireCgroups(t)
 	times := soak.Times(t, 30)
@@ -181,6 +183,7 @@ func (f *fixture) waitNoZombies() {
 // A process is healthy while it sends WATCHDOG=1 and unhealthy when it stops. Messages sent
 // while no supervisor is running also count.
 func TestWatchdogChecks(t *testing.T) {
+	needs.Time(t)
 	const report = `say() { python3 -c 'import os,socket; s=socket.socket(socket.AF_UNIX,socket.SOCK_DGRAM); s.connect(os.environ["NOTIFY_SOCKET"]); s.send(b"WATCHDOG=1")'; }`
 	needs.Program(t, "python3")
 	spec := taskOf(withCheck(shellProcess("web", report+"; say; echo $WATCHDOG_USEC > up; until [ -e enough ]; do say; done; echo x > done; exec sleep 1000"),
@@ -223,6 +226,7 @@ func (f *fixture) verdict(process string) (v judge.Verdict) {
 
 // A task-level check probes from inside the isolation of any live run.
 func TestTaskCheckInIsolation(t *testing.T) {
+	needs.Time(t)
 	web := shellProcess("web", "echo up > up; exec sleep 1000")
 	spec := taskOf(web)
 	spec.User = "nobody"

@@ -119,6 +119,7 @@ func runOnFullDisk(t *testing.T, kind string, cancelRun int64, later string, the
 
 // On a full disk, no exit status is lost and kills work. The task resumes when space is freed.
 func TestFullDisk(t *testing.T) {
+	needs.Time(t)
 	for _, kind := range []string{"tmpfs", "ext4"} {
 		for _, cancelRun := range freeSpaceCases(t) {
 			name := kind + strconv.FormatInt(cancelRun>>10, 10)

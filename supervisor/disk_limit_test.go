@@ -8,11 +8,13 @@ import (
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // A watched disk limit can be changed, but not to less than the measured usage, and the new limit
 // is enforced. Processes have no disk limit.
 func TestDiskResize(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	spec := taskOf(shellProcess("a", `head -c 3000000 /dev/zero > big; until [ -e go ]; do sleep 0.05; done; head -c 3000000 /dev/zero > copy; exec sleep 1000`))
 	spec.Resources = &task.Resources{Disk: 8 << 20}

@@ -15,6 +15,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // limitFileSize limits the size of the files that the supervisor writes.
@@ -28,6 +29,7 @@ func limitFileSize(t *testing.T, supervisorPid int, size uint64) {
 // Run exits that do not fit in the journal's reserve stay with the shim until there is space.
 // In the meantime, a kill is rejected with a reason and can be retried.
 func TestExhaustedReserve(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	var processes []task.Process
 	var ids []task.RunID
@@ -79,6 +81,7 @@ func TestExhaustedReserve(t *testing.T) {
 // A kill request that does not fit in the journal's reserve stays in its file and is executed
 // when there is space.
 func TestShutdownWithExhaustedReserve(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	f := newFixture(t, taskOf(shellProcess("web", "exec sleep 1000")))
 	f.start()

@@ -162,6 +162,7 @@ func TestEvidenceOnCoreDump(t *testing.T) {
 
 // Only the last three bundles of each process stay on disk. They are deleted with their runs.
 func TestEvidenceRetention(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	p := unstoppableProcess("a", ignoreTermScript)
 	f := newFixture(t, taskOf(p))
@@ -200,6 +201,7 @@ func TestNoEvidenceOnImmediateKill(t *testing.T) {
 
 // If there is no time to collect evidence, that is recorded.
 func TestEvidenceSkippedAtDeadline(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	f := newFixture(t, taskOf(shellProcess("a", ignoreTermScript)))
 	f.start()
@@ -428,6 +430,7 @@ func TestEvidenceForUnhealthyTask(t *testing.T) {
 
 // A hanging capture command delays a stop by at most half of the stop timeout.
 func TestEvidenceCaptureHangs(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	p := shellProcess("a", "trap 'rm sick; exit 0' TERM; touch up; while :; do sleep 0.01; done")
 	p.MaxFailures, p.StopTimeout = 2, task.Duration(6*time.Second)

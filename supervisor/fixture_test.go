@@ -22,7 +22,6 @@ import (
 	"github.com/dewarhq/dewar/supervisor/journal"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
 )
 
 // testTimeout is how long a test waits for an expected event.
@@ -46,7 +45,6 @@ type fixture struct {
 // supervisors.
 func newFixture(t testing.TB, spec task.Task, env ...string) *fixture {
 	t.Helper()
-	needs.Programs(t)
 	return newFixtureIn(t, t.TempDir(), spec, env...)
 }
 

@@ -9,12 +9,14 @@ import (
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 	"golang.org/x/sys/unix"
 )
 
 // Silence does not count against a process while its task is paused or the shim cannot receive
 // messages.
 func TestCheckPaused(t *testing.T) {
+	needs.Time(t)
 	requireCgroups(t)
 	const upper = 2 * time.Second
 	self, err := os.Executable()

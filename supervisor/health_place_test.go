@@ -71,6 +71,7 @@ func TestCheckUnixSocketAsProcessUser(t *testing.T) {
 
 // An unresponsive resolver does not get a process killed.
 func TestCheckBlackHole(t *testing.T) {
+	needs.Time(t)
 	needs.Root(t)
 	unshare := needs.Program(t, "unshare")
 	const resolver = "127.77.0.1"

@@ -11,6 +11,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/soak"
 )
 
@@ -18,6 +19,7 @@ import (
 // and kills every other run itself while it has so many children that some are still dying when
 // the next run starts.
 func TestResultsOfOldRunAreIgnored(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	const lower = 12
 	times := soak.Promised(t, lower, 10_000) // or as many as there is time for in a minute

@@ -60,6 +60,7 @@ func newStarvedFixture(t *testing.T, span time.Duration, change func(live *task.
 
 // A CPU-starved server is not killed.
 func TestCheckStarved(t *testing.T) {
+	needs.Time(t)
 	needs.AnyUser(t)
 	span := 3 * time.Second
 	if soak.Promised(t, 0, 1) > 0 {
@@ -78,6 +79,7 @@ func TestCheckStarved(t *testing.T) {
 
 // A CPU-starved server that really hangs is killed within the time reported by "dewar inspect".
 func TestCheckStarvedHung(t *testing.T) {
+	needs.Time(t)
 	needs.AnyUser(t)
 	check := task.DefaultCheck()
 	if soak.Promised(t, 0, 1) == 0 {

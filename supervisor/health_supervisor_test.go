@@ -15,6 +15,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/ports"
 	"github.com/dewarhq/dewar/test/soak"
 )
@@ -48,6 +49,7 @@ func (v verdicts) update(f *fixture) (starting int) {
 // Regardless of when a supervisor dies, healthy checks stay healthy, failing ones stay
 // unhealthy, hangs are detected, and nothing is restarted needlessly.
 func TestChecksSurviveSupervisorKill(t *testing.T) {
+	needs.Time(t)
 	checks, kills := soak.Promised(t, 30, 300), soak.Promised(t, 6, 100)
 	soak.Record(t, fmt.Sprintf("SIGKILL to the supervisor at a random moment of %d checks", checks), kills, "no verdict changed")
 	p := newFakeTargets(t)
@@ -93,6 +95,7 @@ func TestChecksSurviveSupervisorKill(t *testing.T) {
 
 // Stopping the supervisor itself does not cause check failures.
 func TestChecksSurviveSupervisorStop(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	span := 5 * time.Second // more than the timeout
 	if soak.Promised(t, 0, 1) > 0 {
@@ -130,6 +133,7 @@ func TestChecksSurviveSupervisorStop(t *testing.T) {
 
 // Check results of a task that is being killed are not recorded.
 func TestChecksStopWhenTaskIsKilled(t *testing.T) {
+	needs.Time(t)
 	p := newFakeTargets(t)
 	spec := taskOf(sleeperWithChecks(p.check("live")))
 	spec.Processes[0].Argv = []string{"/bin/bash", "-c", "trap '' TERM; while :; do sleep 0.1; done"}
@@ -182,6 +186,7 @@ func serverProcess(t *testing.T, interval, timeout time.Duration, failures int) 
 
 // A process that really hangs is killed in time.
 func TestCheckHung(t *testing.T) {
+	needs.Time(t)
 	const interval, timeout, failures = 600 * time.Millisecond, 500 * time.Millisecond, 2
 	p := serverProcess(t, interval, timeout, failures)
 	f := newFixture(t, taskOf(p))

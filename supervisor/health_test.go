@@ -16,6 +16,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // fakeTargets is a server with a state per endpoint: "ok" (the default), "ill" (responds with
@@ -165,6 +166,7 @@ func TestCheckRestarts(t *testing.T) {
 }
 
 func TestCheckSnoozed(t *testing.T) {
+	needs.Time(t)
 	for name, c := range map[string]struct {
 		snooze   func(w *fixture)
 		unsnooze func(w *fixture) (at int64) // returns the boot time after which the check may be probed again

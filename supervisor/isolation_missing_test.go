@@ -12,11 +12,13 @@ import (
 	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // Removing Dewar's package does not fail an isolated task. Runs wait until it is reinstalled,
 // and checks are inconclusive.
 func TestIsolationWithMissingContainerBinary(t *testing.T) {
+	needs.Time(t)
 	program := filepath.Join(t.TempDir(), container.Program)
 	install := func() {
 		if err := os.Symlink(filepath.Join(binDir, container.Program), program); err != nil {

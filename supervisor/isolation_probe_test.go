@@ -14,6 +14,7 @@ import (
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/ports"
 )
 
@@ -53,6 +54,7 @@ func runInsideServer(output, addr, socket, beat string) error {
 // Checks and lifecycle calls of an isolated task use the task's network and /tmp rather than
 // the host's, where another program may use the same port.
 func TestProbesRunInsideIsolation(t *testing.T) {
+	needs.Time(t)
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

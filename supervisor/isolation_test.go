@@ -176,6 +176,7 @@ func TestIsolationExit(t *testing.T) {
 
 // A stop signal reaches the command, and only once.
 func TestIsolationKill(t *testing.T) {
+	needs.Time(t)
 	for name, isolation := range map[string]func(*task.Isolation){"init": privatePID, "no init": hostPID} {
 		for _, to := range []task.StopTo{task.StopGroup, task.StopMain} {
 			t.Run(name+", "+string(to), func(t *testing.T) {
@@ -197,6 +198,7 @@ func TestIsolationKill(t *testing.T) {
 // A stop is one signal and one deadline for all of a run's processes, even if a wrapping shell
 // exits immediately or is the only one signaled.
 func TestIsolationStopReachesAllProcesses(t *testing.T) {
+	needs.Time(t)
 	const server = `sh -c 'trap "echo asked >> told; sleep 2; echo saved >> told; exit" TERM; sleep 0.01; touch up; while :; do sleep 0.01; done'`
 	for name, isolation := range map[string]func(*task.Isolation){"init": privatePID, "no init": hostPID} {
 		for to, script := range map[task.StopTo]string{task.StopGroup: server + "; echo over", task.StopMain: server + " & wait"} {
@@ -218,6 +220,7 @@ func TestIsolationStopReachesAllProcesses(t *testing.T) {
 
 // A command that a signal handler starts outlives the handler, and gets no signal.
 func TestIsolationStopSparesCleanup(t *testing.T) {
+	needs.Time(t)
 	const script = `trap 'sleep 0.02; sh -c "touch cleaning; sleep 0.5; echo cleaned > told" & until [ -e cleaning ]; do sleep 0.01; done; exit' TERM
 		touch up; while :; do sleep 0.01; done`
 	for name, isolation := range map[string]func(*task.Isolation){"init": privatePID, "no init": hostPID} {
@@ -253,6 +256,7 @@ func TestIsolationWithoutSupervisor(t *testing.T) {
 
 // The result of an isolated run is the same wherever the supervisor dies.
 func TestIsolationSupervisorDiesAtEveryPoint(t *testing.T) {
+	needs.Time(t)
 	none := shellProcess("none", "")
 	none.Argv = []string{"nonesuch"}
 	spec := taskOf(shellProcess("web", "echo x >> ran; exit 7"), none)
@@ -318,6 +322,7 @@ func TestIsolationOutOfMemory(t *testing.T) {
 // A task with corrupt files leaves no more behind than any other, even if the supervisor dies
 // while killing it.
 func TestIsolationInQuarantine(t *testing.T) {
+	needs.Time(t)
 	isolationInQuarantine(t, 0, task.Dir.TaskJSON)
 	for point := range 9 {
 		isolationInQuarantine(t, point, task.Dir.Journal)

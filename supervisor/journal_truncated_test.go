@@ -10,12 +10,14 @@ import (
 	"github.com/dewarhq/dewar/supervisor/journal"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/soak"
 )
 
 // A power failure can drop the journal's tail. No run is then started twice, and no exit status
 // in a status file is lost.
 func TestTruncatedJournal(t *testing.T) {
+	needs.Time(t)
 	every := soak.Promised(t, 2, 1) // records between two places where the journal is cut
 	for _, shimDies := range []bool{false, true} {
 		t.Run(fmt.Sprintf("shim dies %v", shimDies), func(t *testing.T) {

@@ -13,11 +13,13 @@ import (
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 const gracefulWebScript = `trap 'echo "TERM: $(cat .dewar-stop-reason)" >> told; exit 0' TERM; touch "up$DEWAR_RUN"; while :; do sleep 0.01; done`
 
 func TestPreStop(t *testing.T) {
+	needs.Time(t)
 	restarted := "TERM: web was restarted by " + currentUser() + "\n"
 	for name, c := range map[string]struct {
 		preStop task.PreStop
@@ -68,6 +70,7 @@ func TestPreStop(t *testing.T) {
 
 // An HTTP pre_stop is sent once, to the server being stopped.
 func TestPreStopHTTP(t *testing.T) {
+	needs.Time(t)
 	for name, c := range map[string]struct {
 		mode, host, output, failure string
 		timeout                     task.Duration

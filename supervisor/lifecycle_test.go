@@ -87,6 +87,7 @@ func currentUser() string {
 }
 
 func TestLifecycleCalls(t *testing.T) {
+	needs.Time(t)
 	const short = task.Duration(2500 * time.Millisecond) // also the timeout of a call
 	type bounds struct{ lower, upper time.Duration }     // from the kill to the stop signal
 	for name, c := range map[string]struct {
@@ -241,6 +242,7 @@ func (f *fixture) lateCalls() (late []machine.Step) {
 // pre_stop still happen in order, possibly twice. Waits do not restart, and the signal is sent
 // once.
 func TestSupervisorDiesAtHooks(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews)
 	needs.AnyUser(t)
 	lifecycleCalls := func(t *testing.T, wait time.Duration, env ...string) *fixture {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // signaled reports whether the process has received its signal.
@@ -20,6 +21,7 @@ func (f *fixture) signaled() bool {
 // Callbacks.Withdraw is called before the task is signaled, even if the supervisor dies in
 // between. If Withdraw times out, the task is stopped anyway.
 func TestAnnouncementIsWithdrawnBeforeSignal(t *testing.T) {
+	needs.Time(t)
 	for name, manages := range map[string]bool{"in time": true, "never": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -9,11 +9,13 @@ import (
 
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // A kill's grace period exceeds the shim's timeout, and the request is repeated. The supervisor
 // keeps responding, so the shim does not kill it.
 func TestShimKeepsResponsiveSupervisor(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	f := newFixture(t, taskOf(shellProcess("web", `trap 'sleep 4; exit 0' TERM; touch up; while :; do sleep 0.05; done`)))
 	f.env = append(f.env, "DEWAR_SHUTDOWN_PATIENCE=2500ms")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/evidence"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
 	"go.uber.org/goleak"
 	"golang.org/x/sys/unix"
@@ -36,6 +37,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "payload" {
 		os.Exit(runPayload(os.Args[2:]))
 	}
+	needs.QuickTests()
 	os.Exit(withPrograms(m))
 }
 

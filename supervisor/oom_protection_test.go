@@ -45,6 +45,7 @@ func (f *fixture) oomScoreAdj(pid int) int {
 // The OOM killer never kills the shim or the supervisor. Their oom_score_adj stays as
 // it was, and that of the payload is higher.
 func TestOOMKillSparesShimAndSupervisor(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews)
 	requireCgroups(t, "memory")
 	for _, oom := range task.OOMs {

@@ -7,10 +7,12 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // A shell that kills its child when it is stopped exits with the same status as after an OOM kill.
 func TestRequestedStopIsNotBlamedOnOOMKill(t *testing.T) {
+	needs.Time(t)
 	requireCgroups(t, "memory")
 	p := shellProcess("a", `trap 'exit 137' TERM; (`+memoryHogScript+`); while :; do sleep 0.01; done`)
 	p.Resources = &task.Resources{RAM: 32 << 20}

@@ -77,6 +77,7 @@ func (f *fixture) waitForOOMKills(process string, kills int) (r machine.OOMKille
 // A run survives the OOM kill of its child. The kill is recorded immediately, by this
 // supervisor or the next, and the run's later exit is not attributed to it.
 func TestOOMKillOfChild(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews|needs.InV2Guest)
 	requireCgroups(t, "memory")
 	const limit = 32 << 20
@@ -127,6 +128,7 @@ func TestOOMKillOfChild(t *testing.T) {
 // A SIGKILL well after a child's OOM kill is not attributed to memory, but an OOM kill of the
 // main process is.
 func TestSurvivedOOMKillIsNotExitCause(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews|needs.InV2Guest)
 	requireCgroups(t, "memory")
 	p := shellProcess("a", survivingParentScript)
@@ -150,6 +152,7 @@ func TestSurvivedOOMKillIsNotExitCause(t *testing.T) {
 
 // On a busy host, seconds pass between the OOM kill of a shell's child and the shell's exit.
 func TestShellReportsOOMKillLate(t *testing.T) {
+	needs.Time(t)
 	requireCgroups(t, "memory")
 	p := shellProcess("a", `(`+memoryHogScript+`); status=$?; while [ ! -e over ]; do sleep 0.01; done; exit $status`)
 	p.Resources = &task.Resources{RAM: 32 << 20}
@@ -225,6 +228,7 @@ func TestOOMKillOfWholeTask(t *testing.T) {
 // A cgroup that the kernel does not release delays only its next run. The supervisor keeps
 // serving requests.
 func TestUnremovableCgroups(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews)
 	needs.Root(t)
 	requireCgroups(t)
@@ -264,6 +268,7 @@ func TestUnremovableCgroups(t *testing.T) {
 // Such a cgroup also does not delay killing a dead shim's leftovers, or the subsequent
 // recovery.
 func TestUnremovableCgroupsWithoutShim(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews)
 	needs.Root(t)
 	requireCgroups(t)

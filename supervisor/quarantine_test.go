@@ -165,6 +165,7 @@ func duplicateLastRecord(t *testing.T, dir task.Dir) {
 // A supervisor may die while killing a quarantined task. The task never appears unstarted, and
 // the original journal is the one kept.
 func TestQuarantineDiesAtEveryPoint(t *testing.T) {
+	needs.Time(t)
 	needs.AnyUser(t)
 	for point := 1; point <= 8; point++ {
 		for description, corrupt := range map[string]func(dir task.Dir){
@@ -208,6 +209,7 @@ func quarantineDies(t *testing.T, point int, corrupt func(dir task.Dir)) {
 
 // The same applies if the journal cannot be hard-linked.
 func TestQuarantineWithDirectoryDiesAtEveryPoint(t *testing.T) {
+	needs.Time(t)
 	needs.AnyUser(t)
 	for point := 1; point <= 11; point++ {
 		t.Run(fmt.Sprint(point), func(t *testing.T) {
@@ -227,6 +229,7 @@ func TestQuarantineWithDirectoryDiesAtEveryPoint(t *testing.T) {
 // A kill in quarantine honors the grace period, even across a supervisor crash. A second kill
 // may shorten it.
 func TestQuarantineKillHonorsGrace(t *testing.T) {
+	needs.Time(t)
 	needs.AnyUser(t)
 	t.Parallel()
 	const graceful = `trap 'echo polite >> "$HOME/told"; exit 0' TERM; touch "$HOME/up"; while :; do sleep 0.01; done`

@@ -102,7 +102,6 @@ func (f *fixture) checkMixedTask(want []string) {
 
 func TestMixedProcesses(t *testing.T) {
 	needs.Repeat(t, needs.InViews)
-	needs.Smoke(t)
 	spec, want := mixedTask()
 	f := newFixture(t, spec)
 	f.start()
@@ -110,6 +109,7 @@ func TestMixedProcesses(t *testing.T) {
 }
 
 func TestSupervisorDiesAtEveryPoint(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews)
 	needs.AnyUser(t)
 	spec, want := mixedTask()
@@ -136,6 +136,7 @@ func TestSupervisorDiesAtEveryPoint(t *testing.T) {
 // The supervisor is killed repeatedly at arbitrary times until the task finishes. The intervals
 // grow so that the task also finishes on a busy host.
 func TestSupervisorDiesOften(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews)
 	needs.AnyUser(t)
 	times := soak.Times(t, 2)
@@ -210,6 +211,7 @@ func after(process string) task.Edge { return task.Edge{Process: process, When: 
 // Repeated compaction preserves the facts about retained runs, and the directories of older
 // runs are deleted.
 func TestCompactedJournal(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	p := shellProcess("often", `[ $DEWAR_RUN -ne 3 ] || exit 9; [ $DEWAR_RUN -lt 60 ] || exit 1`)
 	p.Daemon, p.MaxFailures = true, 2

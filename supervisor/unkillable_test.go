@@ -13,6 +13,7 @@ import (
 // An unkillable process is recorded with its wait channel. The task does not finish until it
 // dies, and the next supervisor agrees.
 func TestUnkillableProcess(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews|needs.InV2Guest|needs.InOtherGuests)
 	needs.Root(t)
 	requireCgroups(t)
@@ -38,6 +39,7 @@ func TestUnkillableProcess(t *testing.T) {
 
 // The same applies if the shim is dead: the run is not recorded as lost until the process dies.
 func TestUnkillableProcessWithoutShim(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews)
 	needs.Root(t)
 	requireCgroups(t)

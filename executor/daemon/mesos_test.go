@@ -20,6 +20,7 @@ import (
 	"github.com/dewarhq/dewar/local/minimesos/link"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
 	"github.com/dewarhq/dewar/test/wait"
 )
@@ -197,6 +198,7 @@ func TestUnderMesos(t *testing.T) {
 
 // An agent with an explicit standard mode never trims the logs of a service.
 func TestLoggerModeAndDiskLimit(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	const cmdline = "seq 400000; until grep -qs discarded .logs/web/0/*; do sleep 0.5; done"
 	limit := func(a *task.Assignment) {

@@ -44,6 +44,7 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(Main(os.Args[2]))
 	}
+	needs.QuickTests()
 	os.Exit(m.Run())
 }
 
@@ -267,6 +268,7 @@ func TestCollectHugeLogs(t *testing.T) {
 // A blocked child does not delay the bundle, which contains everything that does not depend on
 // the child.
 func TestCollectTimesOut(t *testing.T) {
+	needs.Time(t)
 	c := newTestCase(t, "echo up; exec sleep 1000")
 	t.Setenv(hangEnv, "1")
 	if err := collectWithin(t, time.Second, c); err != nil {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/soak"
 )
 
@@ -16,6 +17,7 @@ import (
 // stays within its size limit. The deadline is generous because Gather truncates its output when
 // time runs out, which depends on the load of the host; the soak report records the duration.
 func TestCollectManyProcesses(t *testing.T) {
+	needs.Time(t)
 	count := soak.Promised(t, 500, 5000)
 	c := newTestCase(t, "mkfifo fifo; for i in $(seq "+strconv.Itoa(count)+"); do (read x <fifo) & done; echo up; wait")
 	start := time.Now()

@@ -60,6 +60,30 @@ func TestCommandRunsBothUsers(t *testing.T) {
 		"FAIL: m TestNowhere ran in no lane: needs: a unicorn")
 }
 
+func TestShortRun(t *testing.T) {
+	module := newModule(t, "")
+	const source = `package p
+
+		import "testing"
+
+		var needs = struct{ QuickTests func() }{func() {}}
+		var programs = struct{ Dir func() }{func() {}}
+
+		func TestQuick(t *testing.T) { programs.Dir() }
+		func TestSlow(t *testing.T)  { if testing.Short() { t.Skip() } }
+	`
+	writeFile(t, filepath.Join(module, "other/sub/p_test.go"), source)
+	writeFile(t, filepath.Join(module, "quick/p_test.go"), source+"func TestMain(m *testing.M) { needs.QuickTests(); m.Run() }")
+	for range 2 {
+		out := checkCommand(t, module, []string{"-short", "./quick", "./other/sub"}, 0,
+			"lane quick: 1 passed, 0 failed, 1 skipped", "left to make check",
+			"other/...          2 of   2 tests", "quick/...          1 of   2 tests")
+		if strings.Contains(out, "(cached)") {
+			t.Errorf("a result was reused, although the programs may have changed:\n%s", out)
+		}
+	}
+}
+
 // Except for TestFails, the module's tests fail only in their first run.
 func TestCommandRetries(t *testing.T) {
 	tests := []struct {

@@ -14,6 +14,7 @@ import (
 // declarations is what a package's tests declare through test/needs.
 type declarations struct {
 	needs.Package
+	quick bool // TestMain calls needs.QuickTests
 	tests []testDecl
 }
 
@@ -42,7 +43,7 @@ func (d *declarations) scanFile(path string) error {
 	if err != nil {
 		return err
 	}
-	s := &scanner{fset: fset, inNeeds: file.Name.Name == "needs", pkg: &d.Package}
+	s := &scanner{fset: fset, inNeeds: file.Name.Name == "needs", pkg: d}
 	for _, decl := range file.Decls {
 		s.test = nil
 		if fn, ok := decl.(*ast.FuncDecl); ok && isTest(fn) {
@@ -62,7 +63,7 @@ func isTest(fn *ast.FuncDecl) bool {
 type scanner struct {
 	fset    *token.FileSet
 	inNeeds bool // the file belongs to package needs, so names are unqualified
-	pkg     *needs.Package
+	pkg     *declarations
 	test    *testDecl // nil outside a test function
 	err     error
 }
@@ -86,12 +87,18 @@ func (s *scanner) visit(node ast.Node) bool {
 func (s *scanner) scanCall(call *ast.CallExpr) {
 	name := s.needsName(call.Fun)
 	if s.test == nil {
-		if name == "Repeat" || name == "Smoke" {
+		switch name {
+		case "QuickTests":
+			s.pkg.quick = true
+			s.pkg.Integration = true
+		case "Repeat", "Smoke":
 			s.fail(call, "needs."+name+" must be called in the test function itself")
 		}
 		return
 	}
 	switch name {
+	case "QuickTests":
+		s.fail(call, "needs.QuickTests must be called in TestMain")
 	case "Repeat":
 		s.test.repeat |= s.lanes(call.Args[len(call.Args)-1])
 	case "CgroupV2", "ProjectQuota":

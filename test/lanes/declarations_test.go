@@ -65,6 +65,7 @@ func TestIneffectiveDeclarationsAreRejected(t *testing.T) {
 		"func helper(t *testing.T) { needs.Repeat(t, needs.InViews) }": "x_test.go:2:29: needs.Repeat must be called in the test function",
 		"func TestA(t *testing.T) { needs.Repeat(t, lanes) }":          "lanes must be constants",
 		"func TestA(t *testing.T) { needs.Smoke(t, name) }":            "must be a string literal",
+		"func TestA(t *testing.T) { needs.QuickTests() }":              "must be called in TestMain",
 		"var _ = needs.Package{NoRace: slow}":                          "must be the literal true",
 	} {
 		if _, err := scanSource(t, source); err == nil || !strings.Contains(err.Error(), want) {

@@ -19,7 +19,8 @@
 //
 // This command knows no test or package by name. Tests declare what they need by calling
 // package needs, and declarations.go reads those calls from the source. With -short it runs
-// the short unit tests and the smoke tests of the integration packages.
+// the short unit tests and the quick tests or smoke tests of the integration packages, and
+// prints how many tests it has omitted in each top-level directory.
 //
 // # Users
 //

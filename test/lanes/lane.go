@@ -26,6 +26,7 @@ type lane struct {
 	run         string        // the default for -run
 	idleTimeout time.Duration // stop the lane if it prints nothing for this long; 0 means never
 	secondary   bool          // may run alongside any other lane; see runLanes
+	cacheable   bool          // the tests do not use the programs, so go test may reuse their results
 	race        bool          // use the race detector
 	raceDir     string        // receives the reports of the race detector; set if it is used
 }
@@ -39,6 +40,9 @@ func (l *lane) command(o options) *exec.Cmd {
 	argv := append(slices.Clip(l.guestArgv), o.run)
 	if !l.isGuest() {
 		argv = append([]string{"go", "test", "-json"}, o.goTestFlags()...)
+		if !l.cacheable {
+			argv = append(argv, "-count=1")
+		}
 		if l.exec != "" {
 			argv = append(argv, "-exec", l.exec)
 		}

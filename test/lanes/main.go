@@ -30,8 +30,6 @@ func (o options) goTestFlags() []string {
 	args := []string{"-p", "3", "-vet=off", "-timeout", o.timeout}
 	if o.short {
 		args = append(args, "-short")
-	} else {
-		args = append(args, "-count=1")
 	}
 	if o.race {
 		args = append(args, "-race")
@@ -77,7 +75,7 @@ func parseFlags() options {
 	var o options
 	flag.BoolVar(&o.race, "race", true, "use the race detector")
 	flag.BoolVar(&o.noRetry, "once", false, "do not rerun failed tests")
-	flag.BoolVar(&o.short, "short", false, "run only short unit tests and smoke tests, and use cached results")
+	flag.BoolVar(&o.short, "short", false, "run only the quick tests and the smoke tests, and use cached results of unit tests")
 	flag.StringVar(&o.guestTimeout, "guest", defaultGuestTimeout, "timeout of a whole guest; if set, -timeout also applies in guests")
 	flag.StringVar(&o.timeout, "timeout", "35m", "timeout of each package, as for go test")
 	flag.StringVar(&o.run, "run", "", "run only the tests that match `regexp`, as for go test")
@@ -112,6 +110,9 @@ func run(o options) (ok bool, err error) {
 	results, err := runLanes(os.Stdout, lanes, o)
 	if err != nil {
 		return false, err
+	}
+	if o.short {
+		reportOmitted(os.Stdout, p.tree, p.packages, results)
 	}
 	missing.partial = o.short || len(o.lanes) > 0
 	return report(os.Stdout, results, missing, p.flaky), nil

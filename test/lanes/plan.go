@@ -19,6 +19,7 @@ const (
 	userLane     = "user"     // as an ordinary user
 	installLane  = "install"  // tests that boot their own guests
 	unitsLane    = "units"    // only in a short run
+	quickLane    = "quick"    // only in a short run
 )
 
 // planner creates the lanes of one run.
@@ -83,7 +84,8 @@ func (p *planner) plan() ([]*lane, missingLanes, error) {
 
 func (p *planner) selectLanes() ([]*lane, missingLanes, error) {
 	if p.opts.short {
-		return p.filter(p.shortLanes()...), missingLanes{}, nil
+		lanes := p.filter(p.shortLanes()...)
+		return lanes, missingLanes{}, p.copyPrograms(lanes)
 	}
 	if os.Geteuid() != 0 {
 		return p.filter(p.splitByRace(userLane)...), missingLanes{root: true, guests: errors.New("they require root")}, nil
@@ -139,18 +141,21 @@ func (p *planner) splitByRace(name string) []*lane {
 	return []*lane{raced, others}
 }
 
-// shortLanes returns the lanes of a short run: the unit tests, and the smoke tests of the
-// integration packages.
+// shortLanes returns the lanes of a short run: the unit tests, and the quick tests or the smoke
+// tests of the integration packages.
 func (p *planner) shortLanes() []*lane {
 	units := p.hostLane(unitsLane, "short unit tests", func(pkg *testPackage) bool { return !pkg.declared.Integration })
 	units.env = nil // DEWAR_BIN differs in every run, which would defeat the test cache
 	units.bin = ""
 	units.race = true
+	units.cacheable = true
+	quick := p.hostLane(quickLane, "quick tests with real processes", func(pkg *testPackage) bool { return pkg.declared.quick })
+	quick.secondary = true
 	smoke := p.hostLane(programsLane, "smoke tests", func(pkg *testPackage) bool { return len(pkg.selectTests(isSmoke)) > 0 })
 	_, tests := selectAll(p.packages, isSmoke)
 	smoke.run = smokePattern(tests)
 	smoke.secondary = true
-	return []*lane{units, smoke}
+	return []*lane{units, quick, smoke}
 }
 
 func (p *planner) installLane() *lane {
@@ -198,7 +203,7 @@ func (p *planner) ordinaryUserLane() (*lane, error) {
 // processes that one lane has leaked does not affect the others.
 func (p *planner) copyPrograms(lanes []*lane) error {
 	for _, l := range lanes {
-		if !p.ownsBin || l.isGuest() {
+		if !p.ownsBin || l.isGuest() || l.cacheable {
 			continue
 		}
 		l.bin = filepath.Join(p.workDir, "bin-"+l.name)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -70,6 +71,35 @@ func report(w io.Writer, lanes []results, missing missingLanes, flaky flakyList)
 	return ok
 }
 
+// reportOmitted prints, for each top-level directory of tree, how many test functions a short run
+// has left to make check. These include the smoke tests that run only some of their subtests.
+func reportOmitted(w io.Writer, tree string, packages []*testPackage, lanes []results) {
+	total := map[string]int{}
+	omitted := map[string]int{}
+	for _, pkg := range packages {
+		dir, _, _ := strings.Cut(strings.TrimPrefix(pkg.Dir, tree+"/"), "/")
+		dir = cmp.Or(dir, ".")
+		for _, t := range pkg.declared.tests {
+			total[dir]++
+			if len(t.subtests) > 0 || !ranInAny(lanes, testID{pkg.ImportPath, t.name}) {
+				omitted[dir]++
+			}
+		}
+	}
+	if len(omitted) == 0 {
+		return
+	}
+	printf(w, "left to make check (slow and end-to-end tests, and those that require another user, kernel or program):\n")
+	for _, dir := range slices.Sorted(maps.Keys(omitted)) {
+		printf(w, "  %-16s %3d of %3d tests\n", dir+"/...", omitted[dir], total[dir])
+	}
+}
+
+// ranInAny reports whether t passed or failed in at least one lane.
+func ranInAny(lanes []results, t testID) bool {
+	return slices.ContainsFunc(lanes, func(r results) bool { return r.Outcome[t] == passed || r.Outcome[t] == failed })
+}
+
 // problems describes everything that makes the lane fail.
 func (r results) problems(flaky flakyList) []string {
 	var problems []string
@@ -109,15 +139,8 @@ func skippedEverywhere(lanes []results) map[testID][]string {
 	reasons := map[testID][]string{}
 	for _, r := range lanes {
 		for t, o := range r.Outcome {
-			if o == skipped && !slices.Contains(reasons[t], r.SkipReason[t]) {
+			if o == skipped && !ranInAny(lanes, t) && !slices.Contains(reasons[t], r.SkipReason[t]) {
 				reasons[t] = append(reasons[t], r.SkipReason[t])
-			}
-		}
-	}
-	for _, r := range lanes {
-		for t, o := range r.Outcome {
-			if o != skipped {
-				delete(reasons, t)
 			}
 		}
 	}

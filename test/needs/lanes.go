@@ -43,12 +43,19 @@ func Smoke(t testing.TB, subtests ...string) {
 // smokeTests holds the names of the tests that have called Smoke.
 var smokeTests sync.Map
 
+// QuickTests declares that make test runs every test of an integration package, except those
+// that call Time. TestMain must call it.
+func QuickTests() { quickTests = true }
+
+// quickTests records a call of QuickTests.
+var quickTests bool
+
 // Programs declares that t runs Dewar's programs. With -short it skips t, unless t or its
-// top-level test has called Smoke.
+// top-level test has called Smoke, or TestMain has called QuickTests.
 func Programs(t testing.TB) {
 	t.Helper()
 	topLevel, _, _ := strings.Cut(t.Name(), "/")
-	if _, ok := smokeTests.Load(topLevel); !ok {
+	if _, ok := smokeTests.Load(topLevel); !ok && !quickTests {
 		Time(t)
 	}
 }
@@ -72,8 +79,8 @@ type Package struct {
 	// AnyUser is like calling AnyUser in every test.
 	AnyUser bool
 
-	// Integration limits make test to the tests that call Smoke. Using the programs of
-	// test/programs implies it.
+	// Integration limits make test to the tests that call Smoke, unless TestMain calls
+	// QuickTests. Using the programs of test/programs implies it.
 	Integration bool
 
 	// NoRace runs the package without the race detector. It is for slow packages whose code

@@ -39,7 +39,7 @@ func User(t testing.TB) {
 	}
 }
 
-// Time skips t with -short. It is for tests that take more than half a second.
+// Time skips t with -short. It is for tests that take more than about a second.
 func Time(t testing.TB) {
 	t.Helper()
 	if testing.Short() {

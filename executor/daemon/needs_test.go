@@ -1,0 +1,12 @@
+package daemon
+
+import (
+	"testing"
+
+	"github.com/dewarhq/dewar/test/needs"
+)
+
+func TestMain(m *testing.M) {
+	needs.QuickTests()
+	m.Run()
+}

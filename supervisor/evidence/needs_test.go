@@ -1,5 +1,0 @@
-package evidence
-
-import "github.com/dewarhq/dewar/test/needs"
-
-var _ = needs.Package{Integration: true}
