@@ -107,7 +107,9 @@ func chooseMappedUser(dir task.Dir, l *task.Launch) error {
 	if chosen.Mapped == "" {
 		chosen = usersRecord{Mapped: users[0], Owner: users[0], Users: users}
 	}
-	l.MappedUser = chosen.Mapped
+	if chosen.Mapped != MappedUser(l) { // otherwise an older supervisor can continue the task
+		l.MappedUser = chosen.Mapped
+	}
 	chosen.write(dir, l, 0)
 	return nil
 }

@@ -20,7 +20,7 @@ const AssignmentVersion = 1
 // Its JSON is the data field of a Mesos TaskInfo; docs/reference/executor-protocol.md has
 // an example.
 type Assignment struct {
-	Version  int               `json:"version"` // of this format: 1 to 5
+	Version  int               `json:"version"` // of this format: 1 to 6
 	Job      JobKey            `json:"job"`
 	Instance int               `json:"instance"`
 	Task     Task              `json:"task"`               // may contain templates, which Bind replaces

@@ -49,7 +49,7 @@ func TestReadAssignmentErrors(t *testing.T) {
 		"":                         "EOF",
 		"{":                        "unexpected EOF",
 		"[]":                       "cannot unmarshal array",
-		"{}":                       "unsupported format version 0 (supported: 1 to 5)",
+		"{}":                       "unsupported format version 0 (supported: 1 to 6)",
 		`{"version":9,"task":{}}`:  "unsupported format version 9",
 		`{"version":1}`:            "the task field is missing",
 		`{"version":1,"task":{}}x`: "unexpected data after byte",

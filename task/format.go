@@ -21,7 +21,7 @@ import (
 // differently.
 
 // latestVersion is the newest version of task.json and of an Assignment that this package reads.
-const latestVersion = 5
+const latestVersion = 6
 
 // userGroupVersion is the version that added the "user:group" syntax. Only supervisors interpret
 // users, so the scheduler's log does not depend on it.
@@ -34,6 +34,10 @@ const ephemeralDependencyVersion = 3
 // hostVariableVersion is the version of an Assignment from which an executor binds the variables
 // of Bindings.AddHost. It does not affect task.json, which has no templates.
 const hostVariableVersion = 4
+
+// mappedUserVersion is the version that added Launch.MappedUser. An older supervisor would lock the
+// task out of its volumes.
+const mappedUserVersion = 6
 
 // formatVersion returns the oldest format version for a task that runs as user.
 func formatVersion(t *Task, user string) int {

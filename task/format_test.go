@@ -55,8 +55,15 @@ func TestFormatSamples(t *testing.T) {
 			t.Fatal(err)
 		}
 		l, err := ReadLaunch(data)
-		if got := formatVersion(&l.Task, l.User); err != nil || got != l.Version {
-			t.Errorf("task-%d.json requires version %d: %v", version, got, err)
+		if err != nil {
+			t.Fatal(err)
+		}
+		data, err = l.Encode()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if again, err := ReadLaunch(data); err != nil || again.Version != l.Version {
+			t.Errorf("task-%d.json is written as version %d: %v", version, again.Version, err)
 		}
 		data, err = os.ReadFile(fmt.Sprintf("testdata/assignment-%d.json", version))
 		if err != nil {

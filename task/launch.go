@@ -86,6 +86,9 @@ func (l Launch) Encode() ([]byte, error) {
 		}
 	}
 	l.Version = max(formatVersion(&l.Task, l.User), budgetFormatVersion(l.RestartBudgetTimeout))
+	if l.MappedUser != "" {
+		l.Version = max(l.Version, mappedUserVersion)
+	}
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
