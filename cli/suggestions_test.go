@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 var (
@@ -25,6 +27,7 @@ var (
 // TestSuggestedCommandsExist checks the commands and flags in all strings of the programs against
 // the command tree.
 func TestSuggestedCommandsExist(t *testing.T) {
+	needs.AnyUser(t)
 	root, _ := newTestRoot()
 	files, checked := token.NewFileSet(), 0
 	err := filepath.WalkDir("..", func(path string, entry fs.DirEntry, err error) error {

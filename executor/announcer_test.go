@@ -79,6 +79,7 @@ func (f *fixture) launchAnnounced(addr, set string, changes ...func(*task.Assign
 // first process receives its signal. Deleting the node or killing the executor does not change
 // that, and there are never two nodes.
 func TestAnnouncement(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	server := zookeeper.Shared(t)
 	c, events, err := zk.Connect([]string{server.Addr}, 10*time.Second, zk.WithLogInfo(false))

@@ -91,6 +91,7 @@ func (f *fixture) hasStep(step string) func() bool {
 }
 
 func TestRestartWaitsForGrant(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel()
 	f := newFixture(t)
@@ -136,6 +137,7 @@ func TestRestartWaitsForGrant(t *testing.T) {
 // A supervisor that dies between using a grant and restarting the process leaves exactly that
 // restart to the next one.
 func TestCrashAroundGrant(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel()
 	for _, point := range []string{"before recording a restart reply", "after recording a restart reply"} {
@@ -159,6 +161,7 @@ func TestCrashAroundGrant(t *testing.T) {
 
 // A grant that arrives after the cause has ended, but before the next probe, restarts nothing.
 func TestGrantProbesAgain(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel()
 	a := budgetAssignment(time.Hour)
@@ -177,6 +180,7 @@ func TestGrantProbesAgain(t *testing.T) {
 }
 
 func TestRestartWithoutReply(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel()
 	f := newFixture(t)

@@ -112,6 +112,7 @@ func TestPullErrorsAreClassified(t *testing.T) {
 
 // A task stays in its ServerSet while its log shipper crashes, and leaves it when its server is down.
 func TestAnnouncerFollowsListed(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	server := zookeeper.Shared(t)
 	c, events, err := zk.Connect([]string{server.Addr}, 10*time.Second, zk.WithLogInfo(false))

@@ -209,6 +209,7 @@ func TestTermWhileIdle(t *testing.T) {
 // An executor that has not yet reported how its task ended is not considered hung when the shim
 // receives SIGTERM.
 func TestTermWithUnacknowledgedUpdate(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	f := newFixture(t, "DEWAR_SHUTDOWN_PATIENCE=2s") // the update is resent and acknowledged after 3s
 	f.withholdAcks = true

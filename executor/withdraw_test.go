@@ -20,6 +20,7 @@ import (
 
 // Whatever ends a task, it is no longer announced when its processes receive their signal.
 func TestWithdrawsBeforeSignaling(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	server := zookeeper.Shared(t)
 	self, err := user.Current() // the task runs as this user

@@ -15,7 +15,6 @@ import (
 
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
 )
 
 func newLaunch(id string) task.Launch {
@@ -28,7 +27,6 @@ func newLaunch(id string) task.Launch {
 }
 
 func TestCreateDir(t *testing.T) {
-	needs.Repeat(t, needs.InOtherGuests)
 	defer unix.Umask(unix.Umask(0o077))
 	root := filepath.Join(t.TempDir(), "state", "tasks")
 	dir, err := CreateDir(root, newLaunch("one"), addNothing)
@@ -62,7 +60,6 @@ func TestCreateDir(t *testing.T) {
 }
 
 func TestCreateDirConcurrently(t *testing.T) {
-	needs.Repeat(t, needs.InOtherGuests)
 	root := t.TempDir()
 	const callers = 8
 	errs := make([]error, callers)
@@ -103,7 +100,6 @@ func checkDirEntries(t *testing.T, root string, name ...string) {
 }
 
 func TestCreateDirUnderFile(t *testing.T) {
-	needs.Repeat(t, needs.InOtherGuests)
 	root := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(root, nil, 0o644); err != nil {
 		t.Fatal(err)
@@ -114,7 +110,6 @@ func TestCreateDirUnderFile(t *testing.T) {
 }
 
 func TestCreateDirWithLongPath(t *testing.T) {
-	needs.Repeat(t, needs.InOtherGuests)
 	root := filepath.Join(t.TempDir(), strings.Repeat("d", 150), strings.Repeat("e", 150))
 	if _, err := CreateDir(root, newLaunch("deep"), addNothing); err != nil {
 		t.Error(err)

@@ -31,6 +31,7 @@ func saturateCPUs(t *testing.T) {
 
 // TestBurst starts many runs at once under CPU load, and checks the result of each.
 func TestBurst(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	saturateCPUs(t)
 	f := start(t, withBinary(t))

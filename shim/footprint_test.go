@@ -20,6 +20,7 @@ import (
 // TestMemory measures the memory of a shim with sleeping runs. It logs the result, and fails
 // only at twice the documented value, because kernels differ.
 func TestMemory(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	f := start(t, withBinary(t))
 	started := 0
@@ -76,6 +77,7 @@ func readMemory(pid int) (private, pss int) {
 // TestMemoryAfterManyRuns checks that memory does not grow with the number of ended runs, of
 // which half have failed.
 func TestMemoryAfterManyRuns(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	const (
 		warmup = 100
@@ -166,6 +168,7 @@ func TestMemoryAfterGC(t *testing.T) {
 
 // TestIdle checks that no thread of the shim wakes up while 50 runs sleep.
 func TestIdle(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel() // it mostly waits
 	f := start(t, withBinary(t))

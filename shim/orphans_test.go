@@ -295,6 +295,7 @@ func TestUnmarkedOrphan(t *testing.T) {
 
 // TestManyExits checks that no exit is lost among many.
 func TestManyExits(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	n := soak.Times(t, 200)
 	f := start(t, withBinary(t))

@@ -115,6 +115,7 @@ func (f *fixture) fullLog(id task.RunID, name string) (all []byte) {
 // TestLogTruncated truncates the log of a process that prints continuously. Later output must
 // begin at the start of the file.
 func TestLogTruncated(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	f := start(t)
 	id := f.spawn("p", "exec yes a line")

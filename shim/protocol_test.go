@@ -271,6 +271,7 @@ func TestResponsesAreNotDropped(t *testing.T) {
 // TestDroppedEvents ends more runs than fit in the notification queue of a supervisor that does
 // not read.
 func TestDroppedEvents(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	r := start(t, withBinary(t))
 	c := r.dialRaw()

@@ -106,6 +106,7 @@ func TestShutdownWithUnresponsiveSupervisors(t *testing.T) {
 // TestRepeatedShutdownRequest checks that a supervisor that responded to one shutdown request must also
 // respond to the next.
 func TestRepeatedShutdownRequest(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel()
 	f := start(t, withEnv(shortShutdownTimeout))
@@ -182,6 +183,7 @@ func TestShutdownWithoutSupervisor(t *testing.T) {
 // TestShutdownWaitsForResponsiveSupervisor checks that the shim does not interfere with a responsive
 // supervisor.
 func TestShutdownWaitsForResponsiveSupervisor(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel()
 	f := start(t, withEnv(shortShutdownTimeout))

@@ -117,6 +117,7 @@ func withDirArgument(c *exec.Cmd) {
 // TestRestartDelayIsBounded checks that the restart delay never exceeds five seconds, however the
 // supervisor fails.
 func TestRestartDelayIsBounded(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	for name, supervisor := range map[string][]string{
 		"exit":     {"/bin/false"},

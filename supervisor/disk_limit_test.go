@@ -14,6 +14,7 @@ import (
 // A watched disk limit can be changed, but not to less than the measured usage, and the new limit
 // is enforced. Processes have no disk limit.
 func TestDiskResize(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel()
 	spec := taskOf(shellProcess("a", `head -c 3000000 /dev/zero > big; until [ -e go ]; do sleep 0.05; done; head -c 3000000 /dev/zero > copy; exec sleep 1000`))

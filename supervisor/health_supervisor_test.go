@@ -95,6 +95,7 @@ func TestChecksSurviveSupervisorKill(t *testing.T) {
 
 // Stopping the supervisor itself does not cause check failures.
 func TestChecksSurviveSupervisorStop(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel()
 	span := 5 * time.Second // more than the timeout

@@ -166,6 +166,7 @@ func TestCheckRestarts(t *testing.T) {
 }
 
 func TestCheckSnoozed(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	for name, c := range map[string]struct {
 		snooze   func(w *fixture)

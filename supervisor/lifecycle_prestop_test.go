@@ -70,6 +70,7 @@ func TestPreStop(t *testing.T) {
 
 // An HTTP pre_stop is sent once, to the server being stopped.
 func TestPreStopHTTP(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	for name, c := range map[string]struct {
 		mode, host, output, failure string

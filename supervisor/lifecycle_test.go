@@ -87,6 +87,7 @@ func currentUser() string {
 }
 
 func TestLifecycleCalls(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	const short = task.Duration(2500 * time.Millisecond) // also the timeout of a call
 	type bounds struct{ lower, upper time.Duration }     // from the kill to the stop signal
@@ -243,7 +244,6 @@ func (f *fixture) lateCalls() (late []machine.Step) {
 // once.
 func TestSupervisorDiesAtHooks(t *testing.T) {
 	needs.Time(t)
-	needs.Repeat(t, needs.InViews)
 	needs.AnyUser(t)
 	lifecycleCalls := func(t *testing.T, wait time.Duration, env ...string) *fixture {
 		spec, addr := serverTask(t, "ok", task.Duration(wait))

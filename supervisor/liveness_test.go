@@ -15,6 +15,7 @@ import (
 // A kill's grace period exceeds the shim's timeout, and the request is repeated. The supervisor
 // keeps responding, so the shim does not kill it.
 func TestShimKeepsResponsiveSupervisor(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel()
 	f := newFixture(t, taskOf(shellProcess("web", `trap 'sleep 4; exit 0' TERM; touch up; while :; do sleep 0.05; done`)))

@@ -39,6 +39,7 @@ func TestNotificationTextIsNotMarkup(t *testing.T) {
 }
 
 func TestNotifyHonorsRetryAfter(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	pauses := retryDelays
 	retryDelays = []time.Duration{time.Millisecond}

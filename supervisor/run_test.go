@@ -211,6 +211,7 @@ func after(process string) task.Edge { return task.Edge{Process: process, When: 
 // Repeated compaction preserves the facts about retained runs, and the directories of older
 // runs are deleted.
 func TestCompactedJournal(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel()
 	p := shellProcess("often", `[ $DEWAR_RUN -ne 3 ] || exit 9; [ $DEWAR_RUN -lt 60 ] || exit 1`)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/soak"
 )
 
@@ -244,6 +245,7 @@ func TestTailTruncatedLog(t *testing.T) {
 // TestTailAcrossRotation rotates as the shim does, faster than files can be listed: nothing that
 // still exists is missed or shown twice.
 func TestTailAcrossRotation(t *testing.T) {
+	needs.AnyUser(t)
 	w := newTestTask(t, t.TempDir(), "some-1", task.Process{Name: "a"}).begin()
 	w.start(runID("a", 0))
 	id := runID("a", 0)

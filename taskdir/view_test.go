@@ -213,6 +213,7 @@ func TestUnusableFiles(t *testing.T) {
 // After truncation or corruption, the state is that of a prefix of the records, or the error
 // includes the offset.
 func TestReadDamagedJournal(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	w := newTestTask(t, t.TempDir(), "some-1", task.Process{Name: "a", MaxFailures: 3}).begin()
 	w.start(runID("a", 0))
@@ -313,6 +314,7 @@ func TestReadMissingDirectory(t *testing.T) {
 // TestListDuringRemoval lists tasks while others are created and removed by renaming. Every
 // listed task must be complete.
 func TestListDuringRemoval(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	root := t.TempDir()
 	var dirs []string

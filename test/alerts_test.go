@@ -17,6 +17,7 @@ import (
 // TestAlerts validates docs/alerts.yaml and triggers each alert with promtool,
 // and checks that the documentation has advice for each.
 func TestAlerts(t *testing.T) {
+	needs.AnyUser(t)
 	promtool := needs.Program(t, "promtool")
 	for _, args := range [][]string{{"check", "rules", "../docs/alerts.yaml"}, {"test", "rules", "testdata/alerts.yaml"}} {
 		if out, err := exec.Command(promtool, args...).CombinedOutput(); err != nil {

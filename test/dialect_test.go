@@ -7,10 +7,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // TestOneDialect checks that examples, pages, hints and help texts use the spellings of the guides.
 func TestOneDialect(t *testing.T) {
+	needs.AnyUser(t)
 	older := regexp.MustCompile(`\{\{(thermos\.ports|mesos\.instance)|dewar (job kill|update promote|update rollback)\b`)
 	comment := regexp.MustCompile(`(?m)(^|\s)//.*$`)
 	exempt := []string{

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
 )
 
@@ -41,6 +42,7 @@ var (
 
 // TestLinks checks the links between the documents, including those to headings.
 func TestLinks(t *testing.T) {
+	needs.AnyUser(t)
 	for _, page := range pages(t) {
 		for _, found := range link.FindAllStringSubmatch(fence.ReplaceAllString(text(t, page), ""), -1) {
 			target := page
@@ -112,6 +114,7 @@ var (
 
 // TestCommandsExist checks that every Dewar command and flag in the documents exists.
 func TestCommandsExist(t *testing.T) {
+	needs.AnyUser(t)
 	help, checked := map[string]string{}, 0
 	for _, page := range pages(t) {
 		for _, span := range codeSpan.FindAllStringSubmatch(text(t, page), -1) {

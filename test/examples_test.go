@@ -195,6 +195,7 @@ func TestHealth(t *testing.T) {
 }
 
 func TestMapReduce(t *testing.T) {
+	needs.AnyUser(t)
 	written, err := exec.Command("bash", "../examples/mapreduce.sh").Output()
 	if err != nil {
 		t.Fatalf("mapreduce.sh: %v", err)

@@ -17,12 +17,14 @@ import (
 	"github.com/apache/thrift/lib/go/thrift"
 
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/transcript"
 )
 
 // The table of input limits takes its numbers from the source, and lists every maximum that the
 // packages of task files declare at their top level.
 func TestInputLimits(t *testing.T) {
+	needs.AnyUser(t)
 	notInputLimits := []string{"task.MaxProbeDelay", "task.maxCycles", "task/file.maxFlowWidth"}
 
 	c := &constants{T: t, values: map[string][]ast.Expr{}, parsed: map[string]bool{}, used: map[string]bool{}}

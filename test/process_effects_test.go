@@ -95,7 +95,6 @@ const rlimitUser = "user: daemon"
 
 // The shim sets the rlimits of a plain process, and dewar-container those of an isolated one.
 func TestRlimitEffects(t *testing.T) {
-	needs.Repeat(t, needs.InV2Guest|needs.InOtherGuests)
 	needs.Root(t)
 	needs.File(t, programs.Path(t, "dewar-container"))
 	effects := []effect{
@@ -134,7 +133,6 @@ func TestPriorityRlimitEffects(t *testing.T) {
 }
 
 func TestCredentialEffects(t *testing.T) {
-	needs.Repeat(t, needs.InV2Guest|needs.InOtherGuests)
 	needs.Root(t)
 	const daemonUID, sysGID = 1, 3 // as on Debian
 	ownerOnly := hostFile(t, "/var/tmp", 0o600)

@@ -17,7 +17,6 @@ import (
 
 // The user, rlimits and umask of a process override the task's, for that process only.
 func TestProcessAttributeEffects(t *testing.T) {
-	needs.Repeat(t, needs.InV2Guest)
 	needs.Root(t)
 	const workload = `mkdir -p $dir/$DEWAR_PROCESS; cd $dir/$DEWAR_PROCESS; head -c 9K /dev/zero >file; stat -c '%U %a %s' file`
 	dir := sharedDir(t, "")
@@ -32,7 +31,6 @@ func TestProcessAttributeEffects(t *testing.T) {
 
 // The second process starts only after max_runtime has stopped the first.
 func TestRuntimeAndConcurrencyEffects(t *testing.T) {
-	needs.Repeat(t, needs.InV2Guest)
 	t.Parallel()
 	f := newFixture(t)
 	start := time.Now()

@@ -115,6 +115,7 @@ func pageHandler(w http.ResponseWriter, r *http.Request) {
 // 2,000 attempts per second exhaust neither ports nor descriptors, and the server sees no
 // reset.
 func TestNoLeaksOrResets(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	const perSecond, few = 2000, 200
 	seconds := soak.Promised(t, 2, 60)
@@ -200,6 +201,7 @@ func (c noEOFConn) Read(b []byte) (int, error) {
 // A server that has not responded in time, or whose check was closed, sees EOF and no reset,
 // because resets crash some servers. A gRPC call is canceled first.
 func TestAbandonedProbeClosesCleanly(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	certificates := httptest.NewUnstartedServer(nil)
 	certificates.EnableHTTP2 = true

@@ -10,6 +10,7 @@ import (
 
 // The web UI shows a health change that has no journal record.
 func TestUIShowsCrashLoopRecovery(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	h := newHost(t)
 	h.run("one", `

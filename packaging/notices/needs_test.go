@@ -2,4 +2,4 @@ package main
 
 import "github.com/dewarhq/dewar/test/needs"
 
-var _ = needs.Package{Integration: true, NoRace: true}
+var _ = needs.Package{AnyUser: true, Integration: true, NoRace: true}

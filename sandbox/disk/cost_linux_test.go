@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/soak"
 	"golang.org/x/sys/unix"
 )
@@ -41,6 +42,7 @@ func processCPU(t testing.TB) time.Duration {
 // only its sleeps are virtual under synctest. The test allows 3%, because it measures the whole
 // test process.
 func TestCostOfManyFiles(t *testing.T) {
+	needs.AnyUser(t)
 	files := 20_000
 	if soak.Times(t, 1) > 1 {
 		files = 1_000_000
@@ -78,6 +80,7 @@ func TestCostOfManyFiles(t *testing.T) {
 
 // A time slice ends soon after its 2 ms, anywhere in the tree.
 func TestSlicesAreShort(t *testing.T) {
+	needs.AnyUser(t)
 	dir := t.TempDir()
 	createFiles(t, dir, 20_000)
 	w := walk{start: time.Now()}

@@ -53,6 +53,7 @@ func slowPaths(t *testing.T) (paths []string, size int64) {
 
 // The walks are real, and their pauses are virtual.
 func TestLargeTree(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Time(t)
 	const headroom = 16 << 20
 	paths, size := slowPaths(t)

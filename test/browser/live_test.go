@@ -76,7 +76,6 @@ func setHidden(tab *Tab, hidden bool) {
 }
 
 func TestBrowserKeepsPagesCurrent(t *testing.T) {
-	needs.AnyUser(t)
 	needs.Time(t)
 	b := New(t)
 	for name, test := range map[string]func(*testing.T, *Browser, *liveSite){

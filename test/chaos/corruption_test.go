@@ -138,7 +138,6 @@ func (f *fixture) checkOtherTaskRuns() {
 // TestTruncatedJournal truncates the journal of a task whose supervisor and shim were killed,
 // and resumes it. The task must finish without starting any run twice.
 func TestTruncatedJournal(t *testing.T) {
-	needs.Repeat(t, needs.InViews)
 	needs.AnyUser(t)
 	rounds := soak.Times(t, 10)
 	soak.Record(t, "journal truncated after killing supervisor and shim", rounds, "task finished, no run started twice")

@@ -99,7 +99,6 @@ func TestExitsWithoutSupervisor(t *testing.T) {
 // TestCrashPoints kills the supervisor just before and after each journal write and each
 // request to the shim, at one point for each task.
 func TestCrashPoints(t *testing.T) {
-	needs.Repeat(t, needs.InViews)
 	needs.AnyUser(t)
 	g := sixtyProcesses(time.Millisecond)
 	total := countPoints(t, g)

@@ -71,7 +71,7 @@ type scanner struct {
 func (s *scanner) visit(node ast.Node) bool {
 	switch node := node.(type) {
 	case *ast.CompositeLit:
-		if s.needsName(node.Type) == "Package" {
+		if s.test == nil && s.needsName(node.Type) == "Package" {
 			s.scanPackage(node)
 		}
 	case *ast.CallExpr:

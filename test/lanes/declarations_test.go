@@ -24,7 +24,7 @@ func TestDeclarationsSelectTests(t *testing.T) {
 		func start(t *testing.T) { programs.Path(t, "dewar") }
 		func TestBoth(t *testing.T) { needs.Repeat(t, needs.InViews|needs.InV2Guest) }
 		func TestQuota(t *testing.T) { t.Run("", func(t *testing.T) { needs.ProjectQuota(t, "xfs") }) }
-		func TestScope(t *testing.T) { needs.Systemd(t); needs.Smoke(t) }
+		func TestScope(t *testing.T) { needs.Systemd(t); needs.Smoke(t); _ = needs.Package{AnyUser: true} }
 		func TestScripts(t *testing.T) { needs.Smoke(t, "run", "a.b") }`)
 	if err != nil {
 		t.Fatal(err)

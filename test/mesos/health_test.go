@@ -9,6 +9,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // summaryOf returns the health summary that every update from the executor must have.
@@ -44,6 +45,7 @@ func (f *fixture) waitForSummary(id, what string, ok func(health.Summary) bool) 
 // A process crashes four times and then stays up. The end of its crash loop is reported although
 // no record marks it, and although the supervisor is replaced in the meantime.
 func TestSummaryFollowsCrashLoop(t *testing.T) {
+	needs.AnyUser(t)
 	f := newFixture(t)
 	app := process("app", `test $DEWAR_RUN -ge 4 && exec sleep 1000; echo "cannot read app.toml"; exit 3`)
 	app.Daemon, app.MaxFailures, app.MinDuration = true, 0, task.Duration(10*time.Millisecond)

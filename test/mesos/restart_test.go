@@ -18,6 +18,7 @@ import (
 // A task finishes while the agent is down, and every supervisor that could report it is killed.
 // The restarted agent still gets the result, exactly once.
 func TestFinishesWhileAgentIsDown(t *testing.T) {
+	needs.AnyUser(t)
 	t.Parallel()
 	f := newFixture(t, func(c *minimesos.Config) { c.Agent.ReregistrationTimeout = reregistrationTimeout })
 	f.launch(f.task("job", process("job", f.recordRun("job", "job")+"sleep 1; echo no such table >&2; exit 4")))
@@ -47,7 +48,7 @@ func TestFinishesWhileAgentIsDown(t *testing.T) {
 // A repeated KILL reaches a task within seconds, even if its supervisor has just died for the
 // third time.
 func TestKillAfterSupervisorCrashes(t *testing.T) {
-	needs.Repeat(t, needs.InViews|needs.InOtherGuests)
+	needs.AnyUser(t)
 	f := newFixture(t)
 	f.launch(f.task("web", process("server", f.recordRun("web", "server")+"sleep 1000")))
 	f.waitForState("web", mesos.TASK_RUNNING, 30*time.Second)

@@ -60,11 +60,11 @@ func Programs(t testing.TB) {
 	}
 }
 
-// AnyUser declares that t behaves the same for every user. It skips t in the lane that
-// repeats root's tests as an ordinary user, which is worthwhile for slow tests.
+// AnyUser declares that t behaves the same for every user. It skips t in the lanes that
+// repeat root's tests as an ordinary user, also in guests. That is worthwhile for slow tests.
 func AnyUser(t testing.TB) {
 	t.Helper()
-	if os.Getenv("DEWAR_LANE") == "user" {
+	if strings.HasPrefix(os.Getenv("DEWAR_LANE"), "user") {
 		t.Skip(Prefix + "no second run as an ordinary user")
 	}
 }
@@ -76,7 +76,7 @@ type Package struct {
 	// Repeat is like calling Repeat in every test.
 	Repeat Lanes
 
-	// AnyUser is like calling AnyUser in every test.
+	// AnyUser omits the package from the user lane.
 	AnyUser bool
 
 	// Integration limits make test to the tests that call Smoke, unless TestMain calls

@@ -53,6 +53,7 @@ func TestNegativeProcessNice(t *testing.T) {
 
 // cpu_hard limits a task and a process although the CPU has time left, also after a resize.
 func TestHardLimit(t *testing.T) {
+	needs.AnyUser(t)
 	needs.Repeat(t, needs.InV2Guest|needs.InOtherGuests)
 	requireCPUController(t)
 	f := newFixture(t)
