@@ -31,12 +31,24 @@ func (f *fixture) withNotifier() func(*protocol.Spec) {
 	return func(s *protocol.Spec) { s.Notify, s.Watchdog = true, true }
 }
 
+// spawnAfterStart is like spawn, but the script begins only after the shim has reported the start.
+// An earlier message to the notify socket is part of that report, and has no event of its own.
+func (f *fixture) spawnAfterStart(process, script string, change func(*protocol.Spec)) task.RunID {
+	f.t.Helper()
+	id := f.spawn(process, "until [ -e started ]; do sleep 0.01; done; "+script, change)
+	f.waitEvent(protocol.EventStarted, id)
+	if err := os.WriteFile(filepath.Join(f.dir.Sandbox(), "started"), nil, 0o644); err != nil {
+		f.t.Fatal(err)
+	}
+	return id
+}
+
 // TestNotifyDirRemoved checks that the next run gets a socket after the directory was
 // removed.
 func TestNotifyDirRemoved(t *testing.T) {
 	f := start(t)
 	notify := f.withNotifier()
-	id := f.spawn("early", "echo $NOTIFY_SOCKET; ./notify READY=1; sleep 1000", notify)
+	id := f.spawnAfterStart("early", "echo $NOTIFY_SOCKET; ./notify READY=1; sleep 1000", notify)
 	f.waitEvent(protocol.EventReady, id)
 	lost := filepath.Dir(strings.TrimSpace(f.log(id, "stdout")))
 	if filepath.Base(filepath.Dir(lost)) != "dewar" && !strings.HasPrefix(lost, "/tmp/dewar-") {
@@ -72,7 +84,7 @@ func TestNotifyDirFallback(t *testing.T) {
 	dir := newDir(t)
 	blockNotifyDirs(t, string(dir))
 	f := startIn(t, dir)
-	id := f.spawn("p", "echo $NOTIFY_SOCKET; ./notify READY=1; sleep 1000", f.withNotifier())
+	id := f.spawnAfterStart("p", "echo $NOTIFY_SOCKET; ./notify READY=1; sleep 1000", f.withNotifier())
 	f.waitEvent(protocol.EventReady, id)
 	place := filepath.Dir(strings.TrimSpace(f.log(id, "stdout")))
 	if !strings.HasPrefix(place, protocol.NotifyFallbackPrefix(string(dir))) {
@@ -125,7 +137,7 @@ func TestNoNotifySocket(t *testing.T) {
 // message.
 func TestReadyAfterLongStatus(t *testing.T) {
 	f := start(t)
-	id := f.spawn("p", "./notify STATUS=$(printf %07000d 0) READY=1; sleep 1000", f.withNotifier())
+	id := f.spawnAfterStart("p", "./notify STATUS=$(printf %07000d 0) READY=1; sleep 1000", f.withNotifier())
 	f.waitEvent(protocol.EventReady, id)
 }
 
@@ -134,7 +146,7 @@ func TestReadyAfterLongStatus(t *testing.T) {
 func TestWatchdog(t *testing.T) {
 	f := start(t)
 	before := proc.BootTime()
-	id := f.spawn("p", "./notify WATCHDOG=1 READY=1; read x < go; ./notify STATUS=fine WATCHDOG=1; ./notify READY=1; sleep 1000", func(s *protocol.Spec) {
+	id := f.spawnAfterStart("p", "./notify WATCHDOG=1 READY=1; read x < go; ./notify STATUS=fine WATCHDOG=1; ./notify READY=1; sleep 1000", func(s *protocol.Spec) {
 		f.withNotifier()(s)
 		if err := syscall.Mkfifo(filepath.Join(f.dir.Sandbox(), "go"), 0o666); err != nil {
 			t.Fatal(err)
@@ -176,7 +188,7 @@ func (f *fixture) waitWatchdog(id task.RunID, after int64) int64 {
 func TestExtendTimeout(t *testing.T) {
 	f := start(t)
 	before := proc.BootTime()
-	id := f.spawn("p", "./notify EXTEND_TIMEOUT_USEC=x; ./notify EXTEND_TIMEOUT_USEC=60000000; until [ -e go ]; do sleep 0.01; done; ./notify EXTEND_TIMEOUT_USEC=1; ./notify EXTEND_TIMEOUT_USEC=99999999999999999; sleep 1000", f.withNotifier())
+	id := f.spawnAfterStart("p", "./notify EXTEND_TIMEOUT_USEC=x; ./notify EXTEND_TIMEOUT_USEC=60000000; until [ -e go ]; do sleep 0.01; done; ./notify EXTEND_TIMEOUT_USEC=1; ./notify EXTEND_TIMEOUT_USEC=99999999999999999; sleep 1000", f.withNotifier())
 	f.waitEvent(protocol.EventReady, id)
 	if s := f.status(id); s.Ready || s.Extended < before+int64(time.Minute) {
 		t.Errorf("got %+v, want not ready and extended by a minute", s)
@@ -208,7 +220,7 @@ func TestNotify(t *testing.T) {
 	f := start(t)
 	f.linkHelper("notify")
 	notify := func(s *protocol.Spec) { s.Notify = true; s.Env = append(s.Env, "NOTIFY_SOCKET=/the/wrong/one") }
-	id := f.spawn("late", "./notify STATUS=x READY=1 Y=z; sleep 1000", notify)
+	id := f.spawnAfterStart("late", "./notify STATUS=x READY=1 Y=z; sleep 1000", notify)
 	f.waitEvent(protocol.EventReady, id)
 	if s := f.status(id); !s.Ready || s.State != protocol.Running {
 		t.Errorf("got %+v, want ready and running", s)
