@@ -264,6 +264,9 @@ func (d *deployment) waitForSuccess(ctx context.Context, s *step) error {
 		if err != nil {
 			return false, 0, err
 		}
+		if len(status.Each) < s.spec.Instances {
+			return false, 0, schedutil.ConflictErrorf("job %s was scaled down while this command was running, so some instances have no result", s.Job)
+		}
 		p = jobs.ComputeProgress(status, jobs.Finished, nil)
 		display.Update(0, s.Job, delay.AddTo(ctx, d.client, status, p))
 		return p.Done(), 0, nil

@@ -181,6 +181,7 @@ func (o *ChangeOptions) waitForJob(ctx context.Context, w *Watcher, t Target, go
 	var p jobs.Progress
 	var delay DelayNote
 	var created time.Time
+	var run cronWait
 	rollout := ""
 	err := w.Watch(ctx, t.Key, func(status *v1.JobStatus) (bool, time.Duration, error) {
 		created = cmp.Or(created, status.Created)
@@ -188,6 +189,13 @@ func (o *ChangeOptions) waitForJob(ctx context.Context, w *Watcher, t Target, go
 			return false, 0, SupersededError(ctx, w.client, t.Key)
 		}
 		p = jobs.ComputeProgress(status, goal, t.Instances)
+		if goal == jobs.Finished && status.Cron != "" {
+			schedule, err := w.client.CronStatus(ctx, t.Key, 1)
+			if err != nil {
+				return false, 0, err
+			}
+			p = run.progress(p, schedule.Runs)
+		}
 		show(delay.AddTo(ctx, w.client, status, p))
 		if goal == jobs.Restarted && status.Rolling != rollout && !o.timeoutGiven() {
 			rollout = status.Rolling

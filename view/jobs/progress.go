@@ -96,7 +96,9 @@ func ComputeProgress(j *v1.JobStatus, goal Goal, only []int) Progress {
 			p.Blocking = &i
 		}
 	}
-	if p.Failed == "" && stopped > 0 && (goal == Finished || goal == Serving && stopped == p.Wanted) {
+	isBatch := !j.Service && j.Cron == ""
+	mustSucceed := goal == Finished || (isBatch && (goal == Settled || goal == Restarted))
+	if p.Failed == "" && stopped > 0 && (mustSucceed || (goal == Serving && stopped == p.Wanted)) {
 		p.Failed = v1.TaskKilled
 	}
 	if goal != Terminated && j.Rolling != "" && p.Done() { // running tasks may still be the old ones

@@ -1,0 +1,79 @@
+package cluster_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/dewarhq/dewar/test/cluster"
+)
+
+// The next run begins in the instant in which the awaited one ends, and has the opposite result.
+func TestWaitReportsItsOwnCronRun(t *testing.T) {
+	const queue = "cron_collision_policy: queue, "
+	for _, test := range []struct {
+		name, policy string
+		exits        []int // of the successive tasks after the due time
+		status       int
+	}{
+		{"failed", queue, []int{1, 0}, 1},
+		{"finished", queue, []int{0, 1}, 0},
+		{"killed", "", []int{0}, 3},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+				f.Dewar("job", "run", f.JobFile("copy", "cron_schedule: '2 * * * *', "+test.policy+batchOf("")))
+				start := f.invoke("cron start --wait " + copyJob)
+				time.Sleep(time.Minute)
+				wait := f.invoke("job wait " + copyJob)
+				for _, status := range test.exits {
+					time.Sleep(2 * time.Minute)
+					f.Tasks(copyJob)[0].Exit(status)
+				}
+				f.expectResult(start, test.status, "1 "+test.name)
+				f.expectResult(wait, test.status, "1 "+test.name)
+			})
+		})
+	}
+}
+
+func TestCronStartWaitsForQueuedRun(t *testing.T) {
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+		f.Dewar("job", "run", f.JobFile("copy", "cron_schedule: '2 * * * *', "+batchOf("exit=20s stop=10s")))
+		for _, test := range []struct {
+			overtaken bool
+			status    int
+			text      string
+		}{{false, 0, "1 finished"}, {true, 3, "skipped"}} {
+			f.expect(0, "cron start "+copyJob)
+			f.awaitRunning(copyJob, 1)
+			start := f.invoke("cron start --wait " + copyJob)
+			if test.overtaken {
+				time.Sleep(time.Second)
+				f.expect(0, "cron start "+copyJob)
+			}
+			f.expectResult(start, test.status, test.text)
+		}
+	})
+}
+
+func TestStoppedBatchJobIsNoSuccess(t *testing.T) {
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+		for _, command := range []string{"job create --wait " + f.JobFile("copy", batchOf("")), "job restart --wait " + copyJob} {
+			wait := f.invoke(command)
+			time.Sleep(time.Minute)
+			f.expect(0, "job stop "+copyJob)
+			f.expectResult(wait, 3, "1 killed")
+		}
+	})
+}
+
+func TestRunStopsAtRemovedShard(t *testing.T) {
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+		deploy := f.invoke("job run " + f.appFile("copy, instances: 2, "+batchOf("exit=1m"), "delete, "+batchOf("exit=1s")))
+		f.awaitRunning(copyJob, 2)[1].Exit(1)
+		f.expect(0, fmt.Sprintf("job scale %s 1", copyJob))
+		f.expectResult(deploy, 5, "was scaled down")
+		f.expectLaunches("delete", 0)
+	})
+}
