@@ -113,6 +113,9 @@ func (d *deployment) deployService(ctx context.Context, s *step) error {
 			return err
 		}
 	}
+	if s.Action != actionNone {
+		s.deferredWait = d.skippedWait()
+	}
 	done, err := d.start(ctx, s)
 	switch {
 	case err != nil:

@@ -31,6 +31,17 @@ func (s *step) findHostless(status *v1.JobStatus, now time.Time) (hostless []int
 	return hostless
 }
 
+// skippedWait returns the longest start_timeout of the services whose hostless instances were not awaited.
+// A service that is deployed next may need the same hosts, and must not fail for its earlier start.
+func (d *deployment) skippedWait() (longest time.Duration) {
+	for _, s := range d.steps {
+		if len(s.Hostless) > 0 {
+			longest = max(longest, time.Duration(updateConfig(s.spec).StartTimeout))
+		}
+	}
+	return longest
+}
+
 // coversAllHosts reports whether a service has instances: all, and no eligible host is left for its
 // hostless instances, so that the scheduler is going to remove them. A host that lacks capacity is
 // still eligible.

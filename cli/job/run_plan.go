@@ -62,7 +62,7 @@ type step struct {
 	revision     int           // known to have the file's configuration; 0 if none is
 	confirmed    string        // the last version of the job that a wait has accepted
 	startAwaited bool          // the command has waited for this service
-	deferredWait time.Duration // how much longer an update would have waited for its hostless instances
+	deferredWait time.Duration // extends start_timeout by the time that was not spent on hostless instances
 	warned       []string
 }
 

@@ -79,10 +79,11 @@ func (d *deployment) waitForUpdate(ctx context.Context, s *step) error {
 	wait := schedutil.UpdateWait{Client: d.client, Revision: s.revision, Show: display.Row(0, s.Job)}
 	err := d.watch(ctx, schedutil.NewWatcher(d.client, 1), s, wait.CheckFunc(ctx))
 	u := wait.Update
+	mayAwaitHosts := s.spec.Everywhere || s.deferredWait > 0 // instances: all loses the instances without a host
 	switch {
 	case err != nil || u == nil:
 		return err
-	case u.Status == v1.UpdateRolledForward && len(u.Unplaced) > 0 && !s.spec.Everywhere: // which loses the instances without a host
+	case u.Status == v1.UpdateRolledForward && len(u.Unplaced) > 0 && !mayAwaitHosts:
 		s.State = stateFailed
 		return schedutil.FailureErrorf(`the update of %s %s; the other instances have the new version; see "dewar job why %[1]s"`, s.Job, jobs.Skipped(u))
 	case u.Status == v1.UpdateRolledForward:
