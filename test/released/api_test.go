@@ -41,7 +41,7 @@ func loadPublicPackages(t *testing.T, dir string) map[string]*types.Package {
 	for i, name := range importable {
 		patterns[i] = module + name
 	}
-	mode := packages.NeedName | packages.NeedTypes | packages.NeedImports | packages.NeedDeps | packages.NeedSyntax | packages.NeedTypesInfo
+	mode := packages.NeedName | packages.NeedTypes // from export data, which the build cache has
 	loaded, err := packages.Load(&packages.Config{Mode: mode, Dir: dir, Env: append(os.Environ(), "GOWORK=off")}, patterns...)
 	if err != nil {
 		t.Fatal(err)
