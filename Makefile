@@ -1,6 +1,6 @@
 # make            build static programs in bin/
 # make run        build, then show a cluster recovering from a lost agent and a bad update
-# make test       run the short unit tests and the smoke tests
+# make test       run the quick tests, and print how many are left to make check
 # make check      run everything that CI runs
 # make lint       check Python and shell files
 # make test-vm    run the tests that need other kernels, in guests
@@ -31,9 +31,10 @@ LINK     = -s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.dat
 
 # Programs, tests and checks share these flags, so that each package is compiled once, and once
 # more with the race detector. With PURE, CGO_ENABLED=1 and 0 compile the same code.
+# Programs and test binaries are stripped, so debug information would only cost time (9%).
 # test/programs/build.go builds the programs for tests with the same flags.
 PURE = netgo,osusergo
-export GOFLAGS := $(strip $(GOFLAGS) -trimpath -buildvcs=false -tags=$(PURE))
+export GOFLAGS := $(strip $(GOFLAGS) -trimpath -buildvcs=false -tags=$(PURE) -gcflags=all=-dwarf=false)
 
 BUILD = CGO_ENABLED=0 go build -ldflags '$(LINK)'
 
@@ -84,9 +85,13 @@ check: fmt vet staticcheck lint vuln readme
 fmt:
 	@bad=$$(gofmt -l .); if [ -n "$$bad" ]; then echo "not formatted (run gofmt -w .): $$bad"; exit 1; fi
 
+# Collecting garbage less often saves a quarter of the analyzers' CPU time.
+vet staticcheck: export GOGC = 400
+
+# With the tags on its command line, go vet would analyze every dependency again.
 vet:
 	go vet ./...
-	go vet -tags $(PURE),crashpoints,seccomp ./...
+	GOFLAGS='$(GOFLAGS) -tags=$(PURE),crashpoints,seccomp' go vet ./...
 
 staticcheck:
 	@go run $(STATICCHECK) -version || { echo "staticcheck could not be fetched or built; the Go module proxy must be reachable"; exit 1; }

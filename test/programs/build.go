@@ -15,6 +15,10 @@ import (
 // pureTags are the build tags of the Makefile, which make packages independent of cgo.
 const pureTags = "netgo,osusergo"
 
+// commonFlags are the other flags of the Makefile. Builds share compiled packages only if their
+// flags are the same.
+var commonFlags = []string{"-trimpath", "-buildvcs=false", "-gcflags=all=-dwarf=false"}
+
 // target is one invocation of go build. The flags match the Makefile.
 type target struct {
 	subdir   string
@@ -47,7 +51,7 @@ func currentTargets() []target {
 
 // goCommand runs a subcommand of go, such as build, on the target and returns its output.
 func (t target) goCommand(root, subcommand string, flags ...string) ([]byte, error) {
-	args := slices.Concat([]string{subcommand, "-trimpath", "-buildvcs=false", "-tags=" + t.tags}, flags, t.packages)
+	args := slices.Concat([]string{subcommand, "-tags=" + t.tags}, commonFlags, flags, t.packages)
 	cmd := exec.Command("go", args...)
 	cmd.Dir = root
 	// GOFLAGS may have flags for the tests, such as -race.
@@ -95,7 +99,7 @@ func sourceKey(root string, targets []target) (string, error) {
 		return "", err
 	}
 	hash := sha256.New()
-	fmt.Fprintln(hash, toolchain, targets)
+	fmt.Fprintln(hash, toolchain, commonFlags, targets)
 	for _, path := range files {
 		data, err := os.ReadFile(path)
 		if err != nil {
