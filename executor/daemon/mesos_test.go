@@ -205,10 +205,10 @@ func TestLoggerModeAndDiskLimit(t *testing.T) {
 		a.Service = true
 		a.Task.Resources = &task.Resources{Disk: 1 << 20}
 	}
-	for mode, want := range map[string]mesos.TaskState{"auto": mesos.TASK_FINISHED, "standard": mesos.TASK_FAILED} {
-		t.Run(mode, func(t *testing.T) {
+	for flag, want := range map[string]mesos.TaskState{"--logger-destination=file": mesos.TASK_FINISHED, "--logger-mode=standard": mesos.TASK_FAILED} {
+		t.Run(flag, func(t *testing.T) {
 			t.Parallel()
-			c := launchAssignment(t, programs.Path(t, "dewar-executor"), cmdline, limit, "--logger-mode", mode)
+			c := launchAssignment(t, programs.Path(t, "dewar-executor"), cmdline, limit, flag)
 			if last, _ := c.waitForEnd(); last.GetState() != want {
 				t.Errorf("got %s: %s; want %s", last.State, last.GetMessage(), want)
 			}

@@ -117,14 +117,9 @@ func taskOptions() []option {
 		{"logger-destination", "DEST", string(defaults.Destination), "where process output goes: file, console, both or none", func(s *settings, v string) error {
 			return oneOf(&logger(s).Destination, v, task.ToFile, task.ToConsole, task.ToBoth, task.ToNone)
 		}},
-		{"logger-mode", "MODE", "auto", "auto (trim a service's logs to fit disk), standard (keep all) or rotate", func(s *settings, v string) error {
-			mode := &logger(s).Mode
-			err := oneOf(mode, v, "auto", task.LogStandard, task.LogRotate)
+		{"logger-mode", "MODE", string(defaults.Mode), "standard or rotate; an explicit standard never trims logs to fit disk", func(s *settings, v string) error {
 			s.defaults.KeepLogs = task.LogMode(v) == task.LogStandard
-			if *mode == "auto" {
-				*mode = task.LogStandard
-			}
-			return err
+			return oneOf(&logger(s).Mode, v, task.LogStandard, task.LogRotate)
 		}},
 		{"logger-size", "SIZE", defaults.Rotate.LogSize.String(), "maximum size of a log file in rotate mode", func(s *settings, v string) (err error) {
 			size, err := task.ParseSize(v)

@@ -36,8 +36,8 @@
 # DEST: where process output goes: file, console, both or none
 #logger-destination: file
 
-# MODE: auto (trim a service's logs to fit disk), standard (keep all) or rotate
-#logger-mode: auto
+# MODE: standard or rotate; an explicit standard never trims logs to fit disk
+#logger-mode: standard
 
 # SIZE: maximum size of a log file in rotate mode
 #logger-size: 100MB
