@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/internal/text"
 )
 
 // Phase is the last step that an attempt reached.
@@ -31,10 +32,11 @@ type Result struct {
 }
 
 // Inconclusive converts a failure that cannot be attributed to the target to an inconclusive
-// result with the given reason.
+// result. The reason follows the failure because it need not be the cause: a process that spins
+// also waits for a CPU.
 func Inconclusive(failure Result, reason string) Result {
 	failure.Outcome = judge.Inconclusive
-	failure.Reason = Clean(reason + "; probe result: " + failure.Reason)
+	failure.Reason = Clean(text.TruncateMiddle(failure.Reason, maxTextSize/2) + "; meanwhile, " + reason)
 	return failure
 }
 

@@ -162,7 +162,7 @@ func TestCPUStarvation(t *testing.T) {
 		t.Fatal(err)
 	}
 	result := prober.Probe(time.Now().Add(time.Second))
-	if result.Outcome != judge.Inconclusive || !strings.HasPrefix(result.Reason, "the CPU quota was exhausted") {
+	if result.Outcome != judge.Inconclusive || !strings.Contains(result.Reason, "; meanwhile, the CPU quota was exhausted") {
 		t.Errorf("got %+v, want Inconclusive because of the CPU quota", result)
 	}
 }

@@ -40,7 +40,9 @@ func (p *prober) Probe(deadline time.Time) healthcheck.Result {
 	result := p.checkAge()
 	if result.Outcome == judge.Fail {
 		if err := awaitBarrier(p.runDir, deadline); err != nil {
-			result = healthcheck.Inconclusive(result, err.Error())
+			// The process may have sent a notification that is still unread.
+			result.Outcome = judge.Inconclusive
+			result.Reason = healthcheck.Clean(err.Error())
 		} else {
 			result = p.checkAge()
 		}

@@ -97,6 +97,8 @@ func DescribeCheck(id machine.CheckID, c *machine.CheckState) string {
 	switch j, n := c.Judged, len(c.Results); {
 	case j.Verdict == judge.Unhealthy:
 		state = "is unhealthy"
+	case j.Failures > 0 && j.Inconclusive > 0:
+		state = fmt.Sprintf("is failing (%s and at least %s)", text.Count(j.Failures, "failure"), text.Count(j.Inconclusive, "inconclusive probe"))
 	case j.Failures > 0:
 		state = "is failing (" + text.Count(j.Failures, "consecutive failure") + ")"
 	case j.Verdict == judge.Starting && n > 0 && c.Results[n-1].Outcome == judge.Fail:
