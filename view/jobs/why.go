@@ -82,7 +82,9 @@ func Explain(w *v1.Why) (all []Explanation) {
 		add("the last restart failed: " + RestartFailure(f))
 	}
 	all = append(all, explainInstances(w)...)
-	if len(w.Instances) > 0 && w.Health != nil {
+	// An instance that has succeeded is not expected to be ready.
+	unfinished := slices.ContainsFunc(w.Instances, func(i v1.WhyInstance) bool { return i.Status != v1.TaskFinished })
+	if unfinished && w.Health != nil {
 		add(HealthSummary(w.Health, w.Size), progress...)
 	}
 	for _, cause := range w.Details {

@@ -24,3 +24,15 @@ func TestWhyGroupsFailuresInDifferentSandboxes(t *testing.T) {
 		}
 	}
 }
+
+func TestWhyOmitsReadinessAfterSuccess(t *testing.T) {
+	for status, want := range map[string]bool{v1.TaskFinished: false, v1.TaskFailed: true} {
+		got := Why(&v1.Why{Job: "www/prod/load", Size: 2, Health: &v1.JobHealth{}, Instances: []v1.WhyInstance{
+			{Instance: 0, Status: v1.TaskFinished},
+			{Instance: 1, Status: status},
+		}})
+		if strings.Contains(got, "0 of 2 ready") != want {
+			t.Errorf("with a %s instance, want readiness shown = %t:\n%s", status, want, got)
+		}
+	}
+}
