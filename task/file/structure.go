@@ -22,15 +22,20 @@ type structure[S any] struct {
 	unsupported []string // fields of Aurora that Dewar does not support yet
 }
 
-// row is one field.
-type row[S any] struct {
+// fieldInfo is the part of a row that does not depend on the type of the structure.
+type fieldInfo struct {
 	name       string
 	doc        string
 	isRequired bool
 	aliasOf    string // another spelling of this field; only one of them may be present
-	decode     func(d *decoder, n *node, to *S)
-	schema     func(defs schema) schema
-	value      func(s *S) any
+}
+
+// row is one field.
+type row[S any] struct {
+	fieldInfo
+	decode func(d *decoder, n *node, to *S)
+	schema func(defs schema) schema
+	value  func(s *S) any
 }
 
 // field returns the row of a field. If it is inlined, each row gets copies of the three
@@ -39,11 +44,10 @@ type row[S any] struct {
 //go:noinline
 func field[S, T any](name string, k kind[T], fieldPtr func(*S) *T, doc string) row[S] {
 	return row[S]{
-		name:   name,
-		doc:    doc,
-		decode: func(d *decoder, n *node, to *S) { decodeNonNull(d, k, n, fieldPtr(to)) },
-		schema: k.schema,
-		value:  func(s *S) any { return *fieldPtr(s) },
+		fieldInfo: fieldInfo{name: name, doc: doc},
+		decode:    func(d *decoder, n *node, to *S) { decodeNonNull(d, k, n, fieldPtr(to)) },
+		schema:    k.schema,
+		value:     func(s *S) any { return *fieldPtr(s) },
 	}
 }
 
@@ -69,42 +73,60 @@ func zero[S any]() (s S) { return }
 
 // kind returns a kind that decodes the fields of the table.
 func (s *structure[S]) kind() kind[S] {
-	index := make(map[string]int, len(s.rows))
-	names := make([]string, len(s.rows))
-	for i, r := range s.rows {
-		index[r.name], names[i] = i, r.name
+	set := &fieldSet{
+		label:       cmp.Or(s.label, s.name),
+		fields:      make([]*fieldInfo, len(s.rows)),
+		names:       make([]string, len(s.rows)),
+		unsupported: s.unsupported,
 	}
-	label := cmp.Or(s.label, s.name)
+	for i := range s.rows {
+		set.fields[i] = &s.rows[i].fieldInfo
+		set.names[i] = s.rows[i].name
+	}
 	return kind[S]{
 		decode: func(d *decoder, n *node, to *S) {
 			*to = s.defaults()
-			n = n.asPair()
-			if n.kind != object {
-				d.fail(n.pos, "%s must be a map with fields such as %s, not %s", d.subject(), names[0], n.kind)
-				return
-			}
-			for _, m := range n.fields {
-				d.descend(m.key, func() {
-					if i, known := index[m.key]; known {
-						s.rows[i].decode(d, m.value, to)
-					} else {
-						d.reportUnknownField(m, label, names, s.unsupported)
-					}
-				})
-			}
-			for _, r := range s.rows {
-				m := n.field(r.name)
-				switch {
-				case r.isRequired && m == nil:
-					d.descend(r.name, func() { d.fail(n.pos, "%s requires the field %s", label, r.name) })
-				case r.aliasOf != "" && m != nil && n.field(r.aliasOf) != nil:
-					d.descend(r.name, func() {
-						d.fail(m.pos, "%s and %s are mutually exclusive", r.name, r.aliasOf)
-					})
-				}
-			}
+			set.decode(d, n.asPair(), func(i int, value *node) { s.rows[i].decode(d, value, to) })
 		},
 		schema: s.schema,
+	}
+}
+
+// fieldSet checks which fields a map has. It is not generic, so that its code is not compiled
+// again for each structure.
+type fieldSet struct {
+	label       string
+	fields      []*fieldInfo
+	names       []string // of fields
+	unsupported []string
+}
+
+// decode calls decodeField with the index and value of each known field of n, and reports unknown,
+// missing and conflicting fields.
+func (s *fieldSet) decode(d *decoder, n *node, decodeField func(i int, value *node)) {
+	if n.kind != object {
+		d.fail(n.pos, "%s must be a map with fields such as %s, not %s", d.subject(), s.names[0], n.kind)
+		return
+	}
+	for _, m := range n.fields {
+		d.descend(m.key, func() {
+			if i := slices.Index(s.names, m.key); i >= 0 {
+				decodeField(i, m.value)
+			} else {
+				d.reportUnknownField(m, s.label, s.names, s.unsupported)
+			}
+		})
+	}
+	for _, f := range s.fields {
+		m := n.field(f.name)
+		switch {
+		case f.isRequired && m == nil:
+			d.descend(f.name, func() { d.fail(n.pos, "%s requires the field %s", s.label, f.name) })
+		case f.aliasOf != "" && m != nil && n.field(f.aliasOf) != nil:
+			d.descend(f.name, func() {
+				d.fail(m.pos, "%s and %s are mutually exclusive", f.name, f.aliasOf)
+			})
+		}
 	}
 }
 
