@@ -12,6 +12,10 @@ import (
 	"github.com/dewarhq/dewar/scheduler/store"
 )
 
+const launchTimeout = 30 * time.Second
+
+var errNoLaunch = errors.New("the new leader launched nothing")
+
 // runNode runs one of several nodes until it is killed. It prints that it is ready when
 // it has the tasks of the backup, which the first node restores; that it has joined when it
 // knows that all nodes vote; and that it has acted when it has become the leader and recorded a
@@ -49,7 +53,11 @@ func runNode(args []string) error {
 		fmt.Println("joined")
 	}
 	for {
-		if err := placeFirstTask(s); err != nil {
+		err := placeFirstTask(s)
+		if errors.Is(err, errNoLaunch) {
+			return err
+		}
+		if err != nil { // it may be elected again
 			fmt.Fprintln(os.Stderr, "sim node:", err)
 		}
 	}
@@ -106,16 +114,18 @@ func placeFirstTask(node *store.Store) error {
 		return err
 	}
 	offers, _ := s.dueEvents(s.now)
+	node.View(func(*core.State) { s.leader.Offer(s.now, offers[0]) })
 	var d core.Decision
-	node.View(func(*core.State) {
-		s.leader.Offer(s.now, offers[0])
-		d = s.leader.Decide(s.now)
-	})
-	if _, err := s.record(d.Events); err != nil {
-		return err
-	}
-	if len(d.Launches) == 0 {
-		return errors.New("nothing was launched")
+	for deadline := time.Now().Add(launchTimeout); len(d.Launches) == 0; {
+		if time.Now().After(deadline) || d.Wake.After(deadline) {
+			return errNoLaunch
+		}
+		time.Sleep(time.Until(d.Wake)) // a new leader first waits for missed status updates
+		s.now = time.Now()
+		node.View(func(*core.State) { d = s.leader.Decide(s.now) })
+		if _, err := s.record(d.Events); err != nil {
+			return err
+		}
 	}
 	if err := s.term.Confirm(background); err != nil {
 		return err
