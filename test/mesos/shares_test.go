@@ -71,9 +71,10 @@ func TestContainerKeepsItsShare(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, err := exec.Command(programs.Path(t, "dewar"), "resize", dir, "--cpu", "0.4").CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "the task's share is set by the task's Mesos container") {
+	if err != nil || !strings.Contains(string(out), "warning: not applied: cpu: the task's share is set by the task's Mesos container") {
 		t.Errorf("dewar resize: %v: %s", err, out)
 	}
+	loops.CheckRatio("large", "small", 4)
 	f.killAll("small", "large")
 }
 
