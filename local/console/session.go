@@ -43,9 +43,6 @@ type session struct {
 }
 
 func (s *settings) run(ctx context.Context) error {
-	interrupts := make(chan os.Signal, 2)
-	signal.Notify(interrupts, unix.SIGINT, unix.SIGTERM)
-	defer signal.Stop(interrupts)
 	ctx, stop := signal.NotifyContext(ctx, unix.SIGHUP) // the terminal is closed
 	defer stop()
 	// Otherwise SIGPIPE would kill the process when the reader of its output exits, and leave
@@ -60,25 +57,16 @@ func (s *settings) run(ctx context.Context) error {
 	if ui.cluster == nil {
 		return err
 	}
-	if ctx.Err() != nil && len(interrupts) > 0 {
-		<-interrupts // the one that ended the session
-	}
-	return errors.Join(err, stopTasks(ui.cluster, interrupts), ui.cluster.Close())
+	return errors.Join(err, stopTasks(ui.cluster), ui.cluster.Close())
 }
 
-// stopTasks stops the tasks of a cluster gracefully. It returns early after an interrupt.
-func stopTasks(c *local.Cluster, interrupts <-chan os.Signal) error {
-	stop := func(ctx context.Context) error {
-		return c.StopTasks(ctx, func(tasks int) {
-			newLineScreen().printLine(fmt.Sprintf("stopping %s; press Ctrl-C to kill instead", text.Count(tasks, "task")), true)
-		})
-	}
-	return program.RunAll(context.Background(), stop, func(ctx context.Context) error {
-		select {
-		case <-interrupts:
-		case <-ctx.Done():
-		}
-		return nil
+// stopTasks stops the tasks of a cluster gracefully. It returns early after an interrupt, other than
+// the one that ended the session.
+func stopTasks(c *local.Cluster) error {
+	ctx, stop := signal.NotifyContext(context.Background(), unix.SIGINT, unix.SIGTERM)
+	defer stop()
+	return c.StopTasks(ctx, func(tasks int) {
+		newLineScreen().printLine(fmt.Sprintf("stopping %s; press Ctrl-C to kill instead", text.Count(tasks, "task")), true)
 	})
 }
 
