@@ -52,7 +52,7 @@ func TestSystemdTasksShareCPU(t *testing.T) {
 }
 
 // Where the agent creates a cgroup for each container, that cgroup decides the share, so a resize
-// of cpu fails.
+// of cpu only warns.
 func TestContainerKeepsItsShare(t *testing.T) {
 	needs.Root(t)
 	own := cgroupmgr.Group{V1: map[string]string{"cpu": needs.CgroupV1(t, "cpu")[0]}}
