@@ -47,6 +47,9 @@ func TestSystemdTasksShareCPU(t *testing.T) {
 	loops := cpuload.New(t)
 	f := newFixture(t)
 	f.launch(f.busyTask(loops, "small", 0.25), f.busyTask(loops, "large", 2))
+	// An executor that is still starting uses its task's share.
+	f.waitForState("small", mesos.TASK_RUNNING, 3*time.Minute)
+	f.waitForState("large", mesos.TASK_RUNNING, 3*time.Minute)
 	loops.CheckRatio("large", "small", 8)
 	f.killAll("small", "large")
 }
