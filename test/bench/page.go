@@ -54,8 +54,19 @@ func (r *Report) cell(work, by string) string {
 	return formatNumber(r.Rows[i].Median) + " " + r.Rows[i].Unit
 }
 
+// version returns the version of Dewar in the first row of a measurement whose name starts with by.
+func (r *Report) version(work, by string) string {
+	for _, row := range r.rowsOf(work) {
+		if strings.HasPrefix(row.By, by) {
+			return row.Version
+		}
+	}
+	return ""
+}
+
 func (r *Report) clusterTable() [][]string {
-	lines := [][]string{{"", nomadColumn, mesosColumn, "`" + localColumn + "`"}}
+	version := func(column string) string { return r.version(clusters, clusterMetrics[0].of(column)) }
+	lines := [][]string{{"", nomadColumn, "Dewar " + version(mesosColumn) + " on Mesos", "`" + localColumn + "` " + version(localColumn)}}
 	for _, m := range clusterMetrics {
 		line := []string{m.name}
 		for _, column := range []string{nomadColumn, mesosColumn, localColumn} {
@@ -67,7 +78,7 @@ func (r *Report) clusterTable() [][]string {
 }
 
 func (r *Report) floorTable() [][]string {
-	lines := [][]string{{"", "Dewar", "Floor", "Program"}}
+	lines := [][]string{{"", "Dewar " + r.version(firstExec, cgroupRow), "Floor", "Program"}}
 	for _, l := range []struct{ title, work, dewar, floor string }{
 		{"Start a task's first process", firstExec, cgroupRow, "bash"},
 		{"Run one `true`", runOne, cgroupRow, runcRow},
@@ -90,7 +101,11 @@ func (r *Report) growthTable() [][]string {
 		programs = append(programs, p.name)
 	}
 	for _, by := range programs {
-		lines = append(lines, []string{by, r.cell(memoryOf1, by), r.cell(memoryOf10, by), r.cell(memoryOf50, by)})
+		name := by
+		if by == dewarRow {
+			name = "Dewar " + r.version(memoryOf1, by)
+		}
+		lines = append(lines, []string{name, r.cell(memoryOf1, by), r.cell(memoryOf10, by), r.cell(memoryOf50, by)})
 	}
 	return lines
 }

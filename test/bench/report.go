@@ -13,6 +13,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/release"
 	"github.com/dewarhq/dewar/test/host"
 )
 
@@ -25,6 +26,7 @@ type Row struct {
 	Median   float64   `json:"median"`
 	P95      float64   `json:"p95"`
 	Load     float64   `json:"load"`               // the host's load average at the time
+	Version  string    `json:"version"`            // of Dewar
 	Measured string    `json:"measured,omitempty"` // date and commit, if they differ from the report's
 }
 
@@ -39,6 +41,7 @@ type Report struct {
 func (r *Report) add(work string, rows []Row) {
 	for _, row := range rows {
 		row.Work = work
+		row.Version = release.Number
 		row.Load = host.LoadAverage()
 		row.Median, row.P95 = quantile(row.Values, 0.5), quantile(row.Values, 0.95)
 		r.Rows = append(r.Rows, row)
@@ -60,16 +63,14 @@ func (r *Report) mergePrevious(file string) error {
 	}
 	var all []Row
 	for _, work := range measurements {
-		of := func(row Row) bool { return row.Work == work.name }
-		from := r
-		if !slices.ContainsFunc(r.Rows, of) {
-			from = &old
-		}
-		for _, row := range from.Rows {
-			if !of(row) {
+		current := r.rowsOf(work.name)
+		all = append(all, current...)
+		for _, row := range old.rowsOf(work.name) {
+			repeated := slices.ContainsFunc(current, func(other Row) bool { return other.By == row.By })
+			if repeated || (len(current) > 0 && !strings.HasSuffix(row.By, mesosColumn)) { // few hosts have a Mesos
 				continue
 			}
-			if from == &old && row.Measured == "" && len(r.Rows) > 0 {
+			if row.Measured == "" && len(r.Rows) > 0 {
 				row.Measured = old.Begun.Format(time.DateOnly) + ", " + old.Host.Commit
 			}
 			all = append(all, row)
@@ -80,6 +81,10 @@ func (r *Report) mergePrevious(file string) error {
 	}
 	r.Rows = all
 	return nil
+}
+
+func (r *Report) rowsOf(work string) []Row {
+	return slices.DeleteFunc(slices.Clone(r.Rows), func(row Row) bool { return row.Work != work })
 }
 
 // quantile returns the value below or at which a share q of values lies: the nearest

@@ -56,7 +56,7 @@ func trafficRow(event traffic.Event, target string) string {
 }
 
 func (r *Report) trafficTable() [][]string {
-	lines := [][]string{append([]string{"Failed requests"}, traffic.Targets...)}
+	lines := [][]string{append([]string{"Failed requests, Dewar " + r.version(failedRequests, "")}, traffic.Targets...)}
 	for _, event := range traffic.Events {
 		line := []string{event.Name}
 		for _, target := range traffic.Targets {
