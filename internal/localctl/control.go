@@ -65,7 +65,8 @@ func roundTrip(conn net.Conn, command string) (result string, err error) {
 // queryTimeout limits how long a cluster may take to respond to a query.
 const queryTimeout = 5 * time.Second
 
-// TokenPrefix marks the tokens that local clusters generate for their owner.
+// TokenPrefix marks the tokens that local clusters generate for their owner. Clients of version 0.7
+// replace an outdated token only if it has this prefix.
 const TokenPrefix = "dewar-LOCAL"
 
 // Token returns the token for the scheduler at address (host:port). The token is empty unless a

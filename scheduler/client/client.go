@@ -51,6 +51,7 @@ type Client struct {
 	preferredNode atomic.Pointer[string] // the node to try first: the last one that responded, which also has our last change
 	reached       atomic.Bool            // whether a node or a proxy has ever responded
 	retrying      atomic.Bool            // whether the current outage has been reported
+	warnedToken   atomic.Bool            // whether the user was told that Token is not used
 	warnedHidden  atomic.Pointer[string] // the hidden fields of the last notice about them
 }
 

@@ -46,6 +46,10 @@ func (c *Client) roundTrip(ctx context.Context, base string, r request) (*http.R
 	if err != nil {
 		return nil, err
 	}
+	return c.roundTripWithToken(ctx, base, token, r)
+}
+
+func (c *Client) roundTripWithToken(ctx context.Context, base, token string, r request) (*http.Response, error) {
 	u, err := url.Parse(base)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return nil, fmt.Errorf("invalid scheduler address %q: expected http://HOST:PORT or https://HOST:PORT", text.RedactURL(base))

@@ -3,6 +3,7 @@ package scheduler
 import (
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -127,7 +128,7 @@ func TestLocalUsesGivenToken(t *testing.T) {
 		{"DEWAR_TOKEN= " + token + "\n", "www/prod/web", 100, "token ci is limited to the jobs of api"},
 		{"DEWAR_TOKEN_FILE=" + tokenFile, "www/prod/*", 100, "matches none of them"},
 		{"DEWAR_TOKEN=" + token, "*/prod/web", 0, "skipping 1 job of other roles"},
-		{"DEWAR_TOKEN=for-another-cluster", "www/prod/web", 100, "requires a valid token"},
+		{"DEWAR_TOKEN=for-another-cluster", "www/prod/web", 0, "does not know the specified token"},
 		{"DEWAR_TOKEN=" + string(exported), "www/prod/web", 0, "killing all instances"},
 		{"DEWAR_TOKEN_FILE=/dev/null", "www/prod/web", 0, "the token file /dev/null is empty"},
 	} {
@@ -136,6 +137,11 @@ func TestLocalUsesGivenToken(t *testing.T) {
 		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != c.status || strings.Count(string(out), c.want) != 1 {
 			t.Errorf("kill %s with %q: %v, want status %d and %q in:\n%s", c.key, c.env, cmd.ProcessState, c.status, c.want, out)
 		}
+	}
+	_, port, _ := net.SplitHostPort(f.address)
+	other := client.Client{Token: "for-another-cluster"}
+	if got, err := other.TokenFor(t.Context(), "http://127.0.0.2:"+port); got != other.Token || err != nil {
+		t.Errorf("the token for the same port of another address is %q, %v; want %q", got, err, other.Token)
 	}
 	if err := errors.Join(f.cluster.Process.Signal(syscall.SIGINT), f.cluster.Wait()); err != nil {
 		t.Error(err)
