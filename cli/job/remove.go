@@ -43,7 +43,7 @@ func runRemove(ctx context.Context, opts *removeOptions) error {
 	if err != nil {
 		return err
 	}
-	targets, err := resolveWholeJobs(ctx, c, opts.keys, "removed")
+	targets, err := resolveWholeJobs(ctx, c, opts.keys, nil, "removed")
 	if err != nil {
 		return err
 	}

@@ -53,12 +53,20 @@ func runRestart(ctx context.Context, opts *restartOptions) error {
 	if opts.batchSize < 1 {
 		return schedutil.UsageErrorf("--batch-size must be at least 1")
 	}
+	c, err := opts.Client()
+	if err != nil {
+		return err
+	}
+	targets, err := schedutil.ResolveForChangeSkipping(ctx, c, opts.keys, schedutil.HasNoTasks)
+	if err != nil {
+		return err
+	}
 	if !opts.Confirm.Yes && schedutil.CanPrompt(opts.IO) {
-		if err := opts.warnOfBatchJobs(ctx); err != nil {
+		if err := opts.warnOfBatchJobs(ctx, c, targets); err != nil {
 			return schedutil.WithExitCode(err)
 		}
 	}
-	return opts.ChangeJobs(ctx, opts.keys, jobs.Restarted, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
+	return opts.ChangeAndWait(ctx, c, targets, jobs.Restarted, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
 		return c.RestartJob(ctx, t.Key, v1.Restart{Instances: t.Instances, AtOnce: opts.batchSize, Reason: opts.reason})
 	})
 }
@@ -71,7 +79,7 @@ func runCancelRestart(ctx context.Context, opts *restartOptions) error {
 	if err != nil {
 		return err
 	}
-	targets, err := resolveWholeJobs(ctx, c, opts.keys, "used with --cancel")
+	targets, err := resolveWholeJobs(ctx, c, opts.keys, schedutil.HasNoTasks, "used with --cancel")
 	if err != nil {
 		return err
 	}
@@ -85,15 +93,7 @@ func runCancelRestart(ctx context.Context, opts *restartOptions) error {
 
 // warnOfBatchJobs requires confirmation if a pattern selects a batch job, such as a migration,
 // among others.
-func (o *restartOptions) warnOfBatchJobs(ctx context.Context) error {
-	c, err := o.Client()
-	if err != nil {
-		return err
-	}
-	targets, err := schedutil.ResolveForChange(ctx, c, o.keys)
-	if err != nil {
-		return err
-	}
+func (o *restartOptions) warnOfBatchJobs(ctx context.Context, c *client.Client, targets []schedutil.Target) error {
 	for _, t := range targets {
 		if !t.Broad {
 			continue

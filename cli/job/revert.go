@@ -62,7 +62,7 @@ func runRevert(ctx context.Context, opts *revertOptions) error {
 	if err != nil {
 		return err
 	}
-	targets, err := resolveWholeJobs(ctx, c, []string{opts.key}, "reverted")
+	targets, err := resolveWholeJobs(ctx, c, []string{opts.key}, nil, "reverted")
 	if err != nil {
 		return err
 	}

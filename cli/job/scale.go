@@ -33,8 +33,9 @@ func newScaleCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc)
 highest numbers are added or removed. Stopped instances stay stopped.
 
 Unless you pass --force, the command changes nothing and exits with status 5 if instances
-of a service would remain, but all of them are stopped, or only the removed ones serve.
-A stopped service is not scaled to 0 either, because scaling it back would start it.`,
+of a service would remain, but only the removed ones serve. If all remaining instances are
+stopped, it warns, or with --wait fails likewise. A stopped service is not scaled to 0,
+because scaling it back would start it.`,
 		Example: "  dewar job scale --wait www/prod/web 5\n  dewar job scale www/staging/web 0",
 		Args:    cmdutil.RangeArgs(2, 2, "a KEY and an instance COUNT"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -58,7 +59,7 @@ func runScale(ctx context.Context, opts *scaleOptions) error {
 	if err != nil {
 		return err
 	}
-	targets, err := resolveWholeJobs(ctx, c, []string{opts.key}, "scaled")
+	targets, err := resolveWholeJobs(ctx, c, []string{opts.key}, schedutil.HasExpiredTasks, "scaled")
 	if err != nil {
 		return err
 	}
@@ -90,20 +91,29 @@ func runScale(ctx context.Context, opts *scaleOptions) error {
 	return errors.Join(err, opts.WaitForJobs(ctx, c, changed, jobs.Settled))
 }
 
-// scale sends the request for one job, unless only stopped instances would be left of a service.
+// scale sends the request for one job. If only stopped instances would be left of a service, a
+// script may be about to start them, so that is an error only if the command would wait for them,
+// or would forget the stop.
 func (o *scaleOptions) scale(ctx context.Context, c *client.Client, status *v1.JobStatus) (*v1.Done, error) {
 	if o.force {
 		return c.ForceScaleJob(ctx, status.Key, o.instances)
 	}
-	size := cmp.Or(o.instances, status.Instances) // scaling to 0 must not forget a stop
-	if status.Service && size > 0 && len(instancesNotStopped(status, size)) == 0 {
-		cause := "nothing of job " + status.Key + " would run, because scaling does not start stopped instances"
-		if o.instances == 0 {
-			cause = "job " + status.Key + " is stopped, and scaling it back from 0 would start it"
-		}
-		return nil, schedutil.ConflictErrorf(`%s; run "dewar job start %s" first, or pass --force to change only the count`, cause, status.Key)
+	size := cmp.Or(o.instances, status.Instances)
+	if !status.Service || size == 0 || len(instancesNotStopped(status, size)) > 0 {
+		return c.ScaleJob(ctx, status.Key, o.instances)
 	}
-	return c.ScaleJob(ctx, status.Key, o.instances)
+	const remedy = `run "dewar job start %[1]s" first, or pass --force to change only the count`
+	switch {
+	case o.instances == 0:
+		return nil, schedutil.ConflictErrorf("job %s is stopped, and scaling it back from 0 would start it; "+remedy, status.Key)
+	case o.Wait:
+		return nil, schedutil.ConflictErrorf("nothing of job %s would run, because scaling does not start stopped instances; "+remedy, status.Key)
+	}
+	done, err := c.ScaleJob(ctx, status.Key, o.instances)
+	if err == nil {
+		o.IO.Logf(`warning: nothing of job %s runs, because scaling does not start stopped instances; run "dewar job start %[1]s"`, status.Key)
+	}
+	return done, err
 }
 
 // instancesNotStopped returns the instances that a job has at the given size, except the stopped ones.
@@ -116,10 +126,10 @@ func instancesNotStopped(status *v1.JobStatus, size int) (found []int) {
 	return found
 }
 
-// resolveWholeJobs is schedutil.Resolve for a command that cannot apply to individual instances.
-// participle names the command's effect in the error.
-func resolveWholeJobs(ctx context.Context, c *client.Client, args []string, participle string) ([]schedutil.Target, error) {
-	targets, err := schedutil.ResolveForChange(ctx, c, args)
+// resolveWholeJobs is schedutil.ResolveForChangeSkipping for a command that cannot apply to
+// individual instances. participle names the command's effect in the error.
+func resolveWholeJobs(ctx context.Context, c *client.Client, args []string, skip schedutil.SkipFunc, participle string) ([]schedutil.Target, error) {
+	targets, err := schedutil.ResolveForChangeSkipping(ctx, c, args, skip)
 	for _, t := range targets {
 		if len(t.Instances) > 0 {
 			return nil, schedutil.UsageErrorf("%s selects instances, but only a whole job can be %s; use %s", task.Quote(t.String()), participle, t.Key)

@@ -46,7 +46,11 @@ func runWait(ctx context.Context, opts *waitOptions) error {
 	if err != nil {
 		return err
 	}
-	targets, err := schedutil.Resolve(ctx, c, opts.keys)
+	skip := schedutil.HasExpiredTasks // the tasks of a job at 0 may still be stopping
+	if opts.ready {
+		skip = schedutil.HasNoTasks
+	}
+	targets, err := schedutil.ResolveSkipping(ctx, c, opts.keys, skip)
 	if err != nil {
 		return err
 	}

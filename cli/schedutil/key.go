@@ -80,6 +80,8 @@ type Target struct {
 	Short     bool  // the argument was a short name
 	Broad     bool  // the argument was a pattern that selects several jobs to change
 
+	listed *v1.Job // the job's entry in the list from which a pattern selected it, or nil
+
 	Revision int // the v1.Done.Revision of the change to wait for; 0 if any will do
 }
 

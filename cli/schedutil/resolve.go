@@ -86,7 +86,7 @@ func resolveFullKey(ctx context.Context, c *client.Client, arg string) ([]Target
 	var targets []Target
 	for _, job := range matches {
 		if s.Cluster == "" || s.Cluster == job.Cluster {
-			targets = append(targets, Target{Key: job.Key, Instances: s.Instances})
+			targets = append(targets, Target{Key: job.Key, Instances: s.Instances, listed: &job})
 		}
 	}
 	if len(targets) == 0 {

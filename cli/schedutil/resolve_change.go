@@ -13,8 +13,14 @@ import (
 // ResolveForChange is Resolve for a command that changes jobs. If the token is limited to job roles,
 // a wildcard selects only their jobs.
 func ResolveForChange(ctx context.Context, c *client.Client, args []string) ([]Target, error) {
+	return ResolveForChangeSkipping(ctx, c, args, nil)
+}
+
+// ResolveForChangeSkipping is like ResolveForChange, but applies skip to each pattern.
+func ResolveForChangeSkipping(ctx context.Context, c *client.Client, args []string, skip SkipFunc) ([]Target, error) {
 	return resolveAll(ctx, c, args, func(ctx context.Context, c *client.Client, arg string) ([]Target, error) {
 		targets, err := resolveOwnJobs(ctx, c, arg)
+		targets = skip.apply(c, targets)
 		for i := range targets {
 			targets[i].Broad = len(targets) > 1
 		}

@@ -77,6 +77,11 @@ func (o *ChangeOptions) ChangeJobs(ctx context.Context, args []string, goal jobs
 	if err != nil {
 		return err
 	}
+	return o.ChangeAndWait(ctx, c, targets, goal, change)
+}
+
+// ChangeAndWait is like ChangeJobs for jobs that are resolved already.
+func (o *ChangeOptions) ChangeAndWait(ctx context.Context, c *client.Client, targets []Target, goal jobs.Goal, change func(*client.Client, Target) (*v1.Done, error)) error {
 	changed, err := o.ChangeTargets(c, targets, change)
 	if len(changed) == 0 {
 		return err

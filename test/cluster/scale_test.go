@@ -114,6 +114,55 @@ func TestScaleStartsNothingStopped(t *testing.T) {
 	})
 }
 
+func TestStopScaleStart(t *testing.T) {
+	run(t, cluster.Config{}, func(f fixture) {
+		f.create("web", serviceOf(3, "cmdline: serve v1"))
+		f.expect(0, "job stop --wait "+web+"/0")
+		f.expect(5, "job scale "+web+" 1", "would remove all instances that serve")
+		f.expect(0, "job stop --wait "+web)
+		for _, count := range []string{"3", "2"} {
+			f.expect(0, "job scale "+web+" "+count, "warning", "dewar job start "+web)
+		}
+		time.Sleep(time.Minute)
+		f.expectLaunches("web", 3)
+		f.expect(0, "job start --wait "+web)
+		f.expectTasks("web", 2, "v1")
+	})
+}
+
+func TestPatternsSkipRetiredJobs(t *testing.T) {
+	run(t, cluster.Config{}, func(f fixture) {
+		const all = "www/prod/*"
+		for _, name := range []string{"web", "retired", "recent", "zero"} {
+			f.create(name, serviceOf(1, "cmdline: serve v1"))
+		}
+		f.Dewar("job", "create", f.JobFile("report", "cron_schedule: 0 0 1 6 *, "+batchOf("v1")))
+		f.expect(0, "job stop --wait www/prod/retired www/prod/report")
+		f.skipWeekend()
+		f.expect(0, "job stop --wait www/prod/recent")
+		f.expect(0, "job scale --wait www/prod/zero 0")
+
+		f.expect(3, "job wait --ready "+all) // because of the recent stop
+		f.expect(0, "job restart --wait "+all, "skipping www/prod/retired", "skipping www/prod/report", "skipping www/prod/zero")
+		f.expectLaunches("web", 2)
+		f.expectTasks("recent", 1, "v1")
+		f.expect(0, "job wait --ready "+all, "skipping www/prod/retired")
+		f.expect(0, "job scale --wait "+all+" 2", "skipping www/prod/retired")
+		f.expectTasks("zero", 2, "v1")
+		f.Dewar("job", "create", f.JobFile("rerun", batchOf("exit=1m status=0")))
+		f.expect(0, "job wait www/prod/re[tr]*", "skipping www/prod/retired")
+		f.expectLaunches("retired", 1)
+		f.expect(3, "job wait --ready "+all+" www/prod/retired")
+
+		for _, command := range []string{"restart www/prod/ret*", "restart www/prod/retired", "start www/prod/[rw]e[tb]*"} {
+			f.expect(0, "job "+command+" --wait")
+			f.expectTasks("retired", 1, "v1")
+			f.expect(0, "job stop --wait www/prod/retired")
+			f.skipWeekend()
+		}
+	})
+}
+
 func TestScaleKeepsServing(t *testing.T) {
 	run(t, cluster.Config{}, func(f fixture) {
 		f.create("web", "instances: 4, "+cluster.Service("v1"))
