@@ -51,8 +51,11 @@ func (p *Pending) Canceled() bool {
 }
 
 // SetAside frees the ID of a finished task by giving its directory a temporary name. The error is a
-// *filelock.HeldError if a shim or supervisor is running.
+// *filelock.HeldError if a shim or supervisor is running. A second call does nothing.
 func (p *Pending) SetAside() error {
+	if p.current != p.Dir {
+		return nil
+	}
 	release, err := lockBoth(p.Dir)
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package shim
 
 import (
+	"errors"
 	"strconv"
 	"syscall"
 
@@ -52,8 +53,13 @@ func (s *shim) requestShutdown(sig syscall.Signal) {
 	b = protocol.AppendInt(b, "wall", proc.WallTime())
 	b = protocol.AppendInt(b, "end", 1)
 	if !sys.ExistsZ([]byte(protocol.ShutdownName + "\x00")) {
-		if err := writeFileAtomic(protocol.ShutdownName, b, false); err != nil {
+		err := writeFileAtomic(protocol.ShutdownName, b, false)
+		if err != nil {
 			logs.PrintError(err.Error())
+		}
+		if errors.Is(err, syscall.EROFS) && s.shutdown.phase == phaseNone { // no supervisor could record the stop
+			s.stopAll(proc.BootTime(), defaultGrace)
+			return
 		}
 	}
 	now := proc.BootTime()

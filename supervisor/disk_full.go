@@ -71,12 +71,7 @@ func (s *runStarter) hasSpace() (bool, error) {
 	return disk.HasSpace(string(s.config.Dir), os.Geteuid() == 0)
 }
 
-// isNoSpace reports whether err means that the disk is full or the user's quota is exceeded.
-func isNoSpace(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-}
-
-// isNoSpaceMessage is like isNoSpace for an error message from the shim.
+// isNoSpaceMessage is like disk.IsFull for an error message from the shim.
 func isNoSpaceMessage(message string) bool {
 	if protocol.IsCgroupError(message) {
 		return false // for example an empty cpuset; waiting does not help

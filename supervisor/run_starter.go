@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/sandbox"
+	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/task"
 )
@@ -57,7 +58,7 @@ func (s *runStarter) start(id task.RunID) error {
 	case err == nil:
 		s.containerMissing = false
 		s.shim.queue(client.Spawn(id))
-	case isNoSpace(err):
+	case disk.IsFull(err):
 		return s.handleNoSpace(id, err.Error())
 	case errors.Is(err, errContainerRemoved):
 		if !s.containerMissing {

@@ -19,7 +19,7 @@ func (v *View) Metrics(report metrics.Report, cache metrics.UsageCache) error {
 		Health:     v.Health,
 		Now:        Now().Boot,
 		Finished:   v.Finished(),
-		Supervised: !v.Finished() && !v.Unsupervised(),
+		Supervised: !v.Finished() && !v.Stale(),
 		Cache:      cache,
 		Report:     report,
 	}

@@ -212,6 +212,10 @@ func (r *taskReader) view(holders LockHolders, holdersErr error) *View {
 		v.State = r.machine.State()
 		v.endSynthesized = true
 	}
+	v.ReadOnly = !v.Finished() && v.Supervisor == 0 && !v.holdersUnknown && r.launch != nil && disk.IsReadOnly(string(r.dir))
+	if v.ReadOnly {
+		v.forgetGoodHealth()
+	}
 	v.Health = v.health()
 	v.FailureRule = r.machine.FailureRule()
 	return v

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/sandbox"
@@ -35,6 +36,7 @@ type View struct {
 	CrashLoop   *CrashLoop   // why the supervisor keeps failing, or nil
 	StopRequest *StopRequest // a stored request to stop the task, or nil
 	Rebooted    bool         // the host has rebooted since the launch or since a supervisor last took over
+	ReadOnly    bool         // the task is unfinished and has no supervisor, and none can start because its disk is read-only
 
 	Cgroups *sandbox.Cgroups   // the task's cgroups, or why it has none; nil if not yet known
 	Disk    *sandbox.DiskUsage // the last measurement of the sandbox, or nil
@@ -118,6 +120,10 @@ func (v *View) Unsupervised() bool {
 	return !v.Finished() && v.locksFree() && !errors.Is(v.Quarantine, ErrNotTask)
 }
 
+// Stale reports whether the journal shows only what was last seen, because the task has no supervisor
+// and will not get one without help. That is false while a supervisor is merely being replaced.
+func (v *View) Stale() bool { return v.Unsupervised() || v.ReadOnly }
+
 func (v *View) locksFree() bool { return v.Shim == 0 && v.Supervisor == 0 && !v.holdersUnknown }
 
 // Summary returns the task's current health.
@@ -132,10 +138,31 @@ func (v *View) health() machine.Health {
 		return h
 	case v.Quarantine != nil:
 		return h.Unavailable("the state of the task cannot be read")
-	case v.Rebooted || v.Unsupervised():
+	case v.Rebooted || v.Stale():
 		return h.Unavailable("the task has no supervisor")
 	}
 	return h
+}
+
+// forgetGoodHealth removes from State that a live run is ready or a check is healthy. On a read-only
+// disk, the process may have died long ago without a record.
+func (v *View) forgetGoodHealth() {
+	forget := func(checks []machine.CheckState) {
+		for i := range checks {
+			if checks[i].Judged.Verdict == judge.Healthy {
+				checks[i].Judged.Verdict = judge.Unknown
+				checks[i].Since = machine.Instant{}
+			}
+		}
+	}
+	forget(v.State.Checks)
+	for _, p := range v.State.Processes {
+		if run := p.Last(); run != nil && run.Live() {
+			run.Ready = machine.Instant{}
+			forget(run.Checks)
+			forget(p.Checks)
+		}
+	}
 }
 
 // UnmetDependencies returns the conditions that a process is still waiting for. Like
@@ -161,10 +188,12 @@ func Now() machine.Instant {
 	return machine.Instant{Boot: proc.BootTime(), Wall: proc.WallTime()}
 }
 
-// SupervisorFailure describes a supervisor crash loop and its effect on the task. It returns ""
-// if there is none.
+// SupervisorFailure describes a supervisor crash loop or a read-only disk, and the effect on the
+// task. It returns "" if there is neither.
 func (v *View) SupervisorFailure() string {
 	switch {
+	case v.ReadOnly:
+		return "the disk is read-only, so the task has no supervisor, and its processes are not checked or restarted"
 	case v.CrashLoop == nil || v.Finished():
 		return ""
 	case v.Shim == 0:
@@ -185,6 +214,8 @@ func (v *View) Condition() string {
 		return v.Quarantine.Error()
 	case v.Quarantine != nil:
 		return fmt.Sprintf("quarantined: %v; the task can only be killed: run \"dewar kill %s\"", v.Quarantine, v.ID)
+	case v.ReadOnly:
+		return v.stage() + ", but " + v.SupervisorFailure()
 	case v.Unsupervised() && v.Container != nil:
 		return v.stage() + ", but " + ContainerExited
 	case v.Unsupervised() && v.Rebooted:

@@ -64,7 +64,7 @@ func checkRestartable(v *taskdir.View) error {
 	if err := tasks.CheckActive(v); err != nil && !v.State.EndedByShutdown() {
 		return fmt.Errorf(`%w; use "dewar start %s" to start it again`, err, v.ID)
 	}
-	return nil
+	return tasks.CheckSpace(v)
 }
 
 // Restart is the part of "dewar restart" that runs in a worker.
@@ -97,7 +97,9 @@ func (r *Restart) Run(ctx context.Context, streams *cmdutil.IOStreams) (_ any, e
 		}
 		return tasks.WrapLaunchError(launch.Reset(r.Dir))
 	}
-	err = controller.RetryWhileLocked(ctx, r.Dir, func() error { return tasks.Switch(filepath.Dir(string(r.Dir)), reset, pending) })
+	err = controller.RetryWhileFull(ctx, func() error {
+		return controller.RetryWhileLocked(ctx, r.Dir, func() error { return tasks.Switch(filepath.Dir(string(r.Dir)), reset, pending) })
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -87,6 +87,9 @@ func (o *options) choosePrevious(r *Replacement, request launch.Request, name st
 	if err != nil || v.Finished() {
 		return err
 	}
+	if err := tasks.CheckSpace(v); err != nil {
+		return err
+	}
 	ownerErr := launch.CheckOwner(v.Dir)
 	if ownerErr != nil && o.atomic {
 		return fmt.Errorf("nothing was stopped, because --atomic could not start the old task again: %w", ownerErr)
@@ -120,6 +123,13 @@ func (o *options) findPrevious(root, id, name string) (task.Dir, error) {
 func (o *options) stopPrevious(ctx context.Context, root, id, name string) error {
 	dir, err := o.findPrevious(root, id, name)
 	if err != nil || dir == "" {
+		return err
+	}
+	v, err := tasks.Read(dir)
+	if err != nil {
+		return err
+	}
+	if err := tasks.CheckSpace(v); err != nil {
 		return err
 	}
 	if err := o.Controller.Stop(ctx, dir, replaceReason); err != nil {

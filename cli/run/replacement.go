@@ -195,7 +195,7 @@ func (r *Replacement) restorePrevious(ctx context.Context) error {
 	if err := controller.StopSupervisor(ctx, r.Previous); err != nil { // with ReusesID, that is the new task's
 		return err
 	}
-	err := tasks.Switch(r.Root, func() error {
+	restore := func() error {
 		if r.ReusesID && r.next != nil {
 			if err := controller.RetryWhileLocked(ctx, r.next.Dir, r.next.SetAside); err != nil {
 				return err
@@ -205,7 +205,8 @@ func (r *Replacement) restorePrevious(ctx context.Context) error {
 			return err
 		}
 		return controller.RetryWhileLocked(ctx, r.Previous, func() error { return launch.Restore(r.Previous) })
-	}, r.previous, r.next)
+	}
+	err := controller.RetryWhileFull(ctx, func() error { return tasks.Switch(r.Root, restore, r.previous, r.next) })
 	if err == nil {
 		err = controller.Resume(ctx, []task.Dir{r.Previous}, tasks.BootTimeout, false)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/supervisor/claim"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -87,7 +88,7 @@ func (c *Controller) Kill(ctx context.Context, dirs []task.Dir, opts KillOptions
 			continue
 		}
 		if !results[i].AlreadyFinished && !opts.NoWait {
-			v, err := c.wait(ctx, dir, c.shimStarterForKill(ctx, dir), c.resendIfQuarantined(dir, requests[i]))
+			v, err := c.wait(ctx, dir, c.shimStarterForKill(ctx, dir), c.resendIfLost(dir, requests[i]))
 			if err != nil {
 				errs[i] = err
 				continue
@@ -136,6 +137,9 @@ func (c *Controller) sendKill(ctx context.Context, v *taskdir.View, request task
 		}
 		return result, err
 	}
+	if v.Shim != 0 && disk.IsReadOnly(string(dir)) {
+		return result, stopUnrecorded(ctx, v, request)
+	}
 	result.Acknowledged, err = launch.Kill(ctx, dir, request, RequestTimeout, c.ShimStarter(ctx, dir))
 	if finished, ok := errors.AsType[*FinishedError](err); ok {
 		result.AlreadyFinished = true
@@ -159,20 +163,21 @@ func (c *Controller) preventResume(ctx context.Context, dir task.Dir) error {
 	return launch.KeepStopped(dir)
 }
 
-// resendIfQuarantined returns an observer that repeats the request once if the task's journal
-// becomes unreadable. The supervisor recorded the first request there, so the next supervisor
-// would not see it.
-func (c *Controller) resendIfQuarantined(dir task.Dir, request taskdir.StopRequest) func(*taskdir.View) {
+// resendIfLost returns an observer that repeats the request once if the task's journal
+// becomes unreadable, or its disk read-only. The supervisor recorded the first request in the
+// journal, where neither the next supervisor nor the shim would see it.
+func (c *Controller) resendIfLost(dir task.Dir, request taskdir.StopRequest) func(*taskdir.View) {
 	reporter := &ProblemReporter{IO: c.IO, killing: true}
 	resent := false
 	return func(v *taskdir.View) {
 		reporter.Report(v)
-		if resent || v.Quarantine == nil || v.Finished() || errors.Is(v.Quarantine, taskdir.ErrNotTask) {
+		quarantined := v.Quarantine != nil && !errors.Is(v.Quarantine, taskdir.ErrNotTask)
+		if resent || v.Finished() || (!quarantined && !v.ReadOnly) {
 			return
 		}
 		resent = true
 		if err := launch.Shutdown(dir, request); err != nil {
-			c.IO.Logf("task %s is quarantined and may need to be killed again: %v", v.ID, err)
+			c.IO.Logf("task %s may need to be killed again: %v", v.ID, err)
 		}
 	}
 }

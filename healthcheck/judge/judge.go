@@ -25,6 +25,10 @@ const (
 	Starting  Verdict = ""
 	Healthy   Verdict = "healthy"
 	Unhealthy Verdict = "unhealthy"
+
+	// Unknown is never the result of judging. A reader shows it in place of Healthy if the check can
+	// no longer run.
+	Unknown Verdict = "unknown"
 )
 
 // Rule holds the thresholds of a check. The zero value is not useful.

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"errors"
 	"fmt"
 
 	"golang.org/x/sys/unix"
@@ -53,4 +54,17 @@ func HasSpace(dir string, root bool) (bool, error) {
 		free = s.FreeForRoot
 	}
 	return free >= minFreeBytes && s.HasInodes(), err
+}
+
+// IsFull reports whether err means that the disk is full or the user's quota is exceeded.
+func IsFull(err error) bool {
+	return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT)
+}
+
+// IsReadOnly reports whether the file system of dir is read-only for all processes, as after an I/O
+// error. It ignores a read-only mount of a writable file system, which is how a hardened service sees
+// most of the host; statfs(2) cannot tell the two apart. It returns false if the mount is not found.
+func IsReadOnly(dir string) bool {
+	mount, err := findMount(dir)
+	return err == nil && mount.readOnly
 }

@@ -2,6 +2,7 @@ package disk
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/moby/sys/mountinfo"
@@ -18,6 +19,8 @@ type Support struct {
 	Type   string `json:"type"`   // file system type, as in mountinfo
 	Mount  string `json:"mount"`  // mount point
 	Device string `json:"device"` // mounted device
+
+	readOnly bool // see IsReadOnly
 }
 
 // Bits of the quota state: linux/dqblk_xfs.h.
@@ -82,6 +85,8 @@ func mountOf(mounts []*mountinfo.Info, path string) Support {
 	for _, m := range mounts {
 		if isUnder(path, m.Mountpoint) && len(m.Mountpoint) >= len(support.Mount) {
 			support = Support{Type: m.FSType, Mount: m.Mountpoint, Device: m.Source}
+			options := strings.Split(m.VFSOptions, ",")
+			support.readOnly = slices.Contains(options, "ro") || slices.Contains(options, "emergency_ro") // ext4, since kernel 6.15
 		}
 	}
 	return support

@@ -30,8 +30,8 @@ func checksNote(checks []machine.CheckState) string {
 		switch c.Judged.Verdict {
 		case judge.Unhealthy:
 			unhealthy = append(unhealthy, c.Name)
-		case judge.Starting:
-			summary = "health: " + Verdict(judge.Starting)
+		case judge.Starting, judge.Unknown:
+			summary = "health: " + Verdict(c.Judged.Verdict)
 		}
 	}
 	if len(unhealthy) > 0 {

@@ -55,12 +55,15 @@ func Problems(v *taskdir.View, now time.Time) []Problem {
 	case v.Quarantine != nil:
 		add(fmt.Sprintf("quarantined: %v", v.Quarantine), fmt.Sprintf(`the task can only be killed: run "dewar kill %s"`, v.ID))
 	}
+	if v.ReadOnly {
+		add(v.SupervisorFailure(), "see the kernel log, and repair the file system")
+	}
 	if v.Orphan != nil {
 		add("orphaned: the shim and the supervisor are dead, but not "+v.Orphan.Processes(), fmt.Sprintf(`run "dewar kill %s"`, v.ID))
 	} else if v.Unsupervised() {
 		problems = append(problems, orphanProblem(v))
 	}
-	if v.CrashLoop != nil && !v.Finished() {
+	if v.CrashLoop != nil && !v.Finished() && !v.ReadOnly {
 		add(describeSupervisorFailure(v, now), "see "+v.Dir.SupervisorLog())
 	}
 	if v.StopRequest != nil && !v.Finished() {

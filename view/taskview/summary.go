@@ -29,7 +29,7 @@ func (s Status) healthWord(v *taskdir.View) string {
 		return ""
 	case s.Summary.Ready:
 		return "healthy"
-	case v.Unsupervised() || v.Quarantine != nil:
+	case v.Stale() || v.Quarantine != nil:
 		return "unknown"
 	case s.Summary.Stopping:
 		return "stopping"

@@ -175,7 +175,7 @@ func (x *explainer) describeRetryRule(p *machine.ProcessState) string {
 		rule = "crash loop: " + rule
 	}
 	switch remaining, delayed := x.until(p.NextStart); {
-	case x.view.State.State != machine.Active || x.view.Unsupervised():
+	case x.view.State.State != machine.Active || x.view.Stale():
 		return rule
 	case isLive(p):
 		return fmt.Sprintf("%s; restarted %s ago", rule, x.since(p.Last().Forked))

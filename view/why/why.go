@@ -185,7 +185,7 @@ func (x *explainer) addCause(cause string) {
 	case x.Cause == "":
 		x.Cause = cause
 		x.Causes = append(x.Causes, cause)
-	case x.view.Quarantine != nil || x.view.Unsupervised():
+	case x.view.Quarantine != nil || x.view.Stale():
 		x.add("last seen", cause)
 	default:
 		x.add("also", cause)

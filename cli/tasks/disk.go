@@ -1,0 +1,56 @@
+package tasks
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/sandbox/disk"
+	"github.com/dewarhq/dewar/shim/client"
+	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/taskview"
+)
+
+// spaceRetryInterval is the time between two attempts to start a task on a full disk.
+const spaceRetryInterval = time.Second
+
+// CheckSpace returns an error if a task is active on a disk that is too full to start it again, or
+// to start its replacement.
+func CheckSpace(v *taskdir.View) error {
+	if !v.State.DiskFull {
+		return nil
+	}
+	return fmt.Errorf("the disk of %s is full, so nothing could start; task %s was not stopped; %s", v.Dir, v.ID, taskview.DiskFullFix)
+}
+
+// RetryWhileFull calls start until it no longer fails for lack of space. It is for a task that this
+// command has stopped: the disk can fill up after CheckSpace, and nothing else would start the task.
+// start should call Switch, so that a later stop ends the wait.
+func (c *Controller) RetryWhileFull(ctx context.Context, start func() error) error {
+	err := start()
+	if disk.IsFull(err) {
+		c.IO.Logf("the disk is full; the task starts when there is space: %v", err)
+	}
+	for disk.IsFull(err) && ctx.Err() == nil {
+		cmdutil.Sleep(ctx, spaceRetryInterval)
+		err = start()
+	}
+	return err
+}
+
+// stopUnrecorded has the shim stop a task on a read-only disk. It always returns an error: the task
+// stays active in its journal, so it would be resumed after the repair.
+func stopUnrecorded(ctx context.Context, v *taskdir.View, request taskdir.StopRequest) error {
+	if err := launch.Shutdown(v.Dir, request); err != nil {
+		return fmt.Errorf("kill task %s: %w", v.ID, WrapLaunchError(err))
+	}
+	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
+	defer cancel()
+	progress := "has stopped"
+	if err := client.WaitForExit(ctx, v.Shim); err != nil {
+		progress = "is still stopping"
+	}
+	return fmt.Errorf("the disk of task %s is read-only, so the stop cannot be recorded; the shim %s its processes; repair the file system, then stop the task again", v.ID, progress)
+}
