@@ -37,7 +37,7 @@ func (s *IOStreams) Relay(stream, output string) error {
 func OnInterrupt(ctx context.Context, stop func(context.Context)) (cancel func()) {
 	ctx, cancelStop := context.WithCancel(ctx)
 	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
+	signal.Notify(signals, WithHangup(syscall.SIGINT, syscall.SIGTERM, syscall.SIGPIPE)...)
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		select {

@@ -140,7 +140,7 @@ func (o *topOptions) printOnce(ctx context.Context, sampler *usage.Sampler) erro
 }
 
 func (o *topOptions) runLive(ctx context.Context, sampler *usage.Sampler) error {
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, unix.SIGTERM, unix.SIGHUP)
+	ctx, stop := signal.NotifyContext(ctx, cmdutil.WithHangup(os.Interrupt, unix.SIGTERM)...)
 	defer stop()
 	var program *tea.Program
 	send := func(msg tea.Msg) { program.Send(msg) }

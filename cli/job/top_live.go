@@ -20,7 +20,7 @@ import (
 
 // runLive shows model until the user quits, and updates it with the results of measure.
 func (o *topOptions) runLive(ctx context.Context, streams *cmdutil.IOStreams, model topModel, measure func(context.Context) (*v1.Usage, error)) error {
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, unix.SIGTERM, unix.SIGHUP)
+	ctx, stop := signal.NotifyContext(ctx, cmdutil.WithHangup(os.Interrupt, unix.SIGTERM)...)
 	defer stop()
 	program := live.NewProgram(streams, model, tea.WithAltScreen())
 	_, err := live.Run(ctx, program, func(ctx context.Context) {

@@ -75,7 +75,7 @@ func (o *jobOptions) run(ctx context.Context, arg string) error {
 	}
 	hasPeriod := !query.Since.IsZero() || !query.Until.IsZero()
 	query.Earlier = hasPeriod && !o.previous && taskID == ""
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	ctx, stop := signal.NotifyContext(ctx, cmdutil.WithHangup(syscall.SIGINT, syscall.SIGTERM)...)
 	defer stop()
 	printer := o.newPrinter(o.io)
 	var started, incomplete bool

@@ -97,7 +97,7 @@ func (o *logsOptions) printAll(ctx context.Context, v *taskdir.View, selection t
 		return err
 	}
 	refs = append(refs, taskdir.TaskRef{ID: v.ID, Dir: v.Dir})
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	ctx, stop := signal.NotifyContext(ctx, cmdutil.WithHangup(syscall.SIGINT, syscall.SIGTERM)...)
 	defer stop()
 	selection.Follow = false
 	selections := make([]taskdir.LinesOptions, len(refs))
@@ -156,7 +156,7 @@ func (o *logsOptions) selectRun(v *taskdir.View, processes []string, selection *
 
 // printLines prints the selected lines until there are no more or the user interrupts.
 func printLines(ctx context.Context, dir task.Dir, selection taskdir.LinesOptions, printer *Printer) error {
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	ctx, stop := signal.NotifyContext(ctx, cmdutil.WithHangup(syscall.SIGINT, syscall.SIGTERM)...)
 	defer stop()
 	emit := printer.add
 	if printer.isTerminal { // show each match of a long search as soon as it is found

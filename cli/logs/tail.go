@@ -95,7 +95,7 @@ func (o *tailOptions) tailProcess(ctx context.Context, dir task.Dir, process str
 	if o.stderr {
 		selection.Stream = taskdir.Stderr
 	}
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	ctx, stop := signal.NotifyContext(ctx, cmdutil.WithHangup(syscall.SIGINT, syscall.SIGTERM)...)
 	defer stop()
 	out, flush := o.io.ProcessOutput()
 	jsonOut := &jsonWriter{io: o.io, line: jsonLine{Stream: selection.Stream}}

@@ -59,7 +59,7 @@ console write to stdout. With --json, it prints only journal records, one per li
 
 SIGINT (Ctrl-C), SIGTERM and SIGHUP stop the task with a grace period of finalization_wait,
 but at least one minute. A second signal kills it immediately. As PID 1 of a container, the
-command also reaps orphans and stops the task on SIGQUIT.
+command also reaps orphans and stops the task on SIGQUIT. Under nohup, it ignores SIGHUP.
 
 With --init, SIGINT, SIGTERM and SIGQUIT stop the task. The command forwards SIGHUP,
 SIGUSR1, SIGUSR2, SIGWINCH, SIGALRM, SIGCONT and SIGPWR to the main process, and exits

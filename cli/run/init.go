@@ -19,19 +19,19 @@ import (
 // defaultMainProcess is the value of --init without a process name. It is not a valid name.
 const defaultMainProcess = "*"
 
-// forwardedSignals are the signals that --init sends on to the main process.
-var forwardedSignals = []os.Signal{
-	syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGWINCH, syscall.SIGALRM, syscall.SIGCONT, syscall.SIGPWR,
+// forwardedSignals returns the signals that --init sends on to the main process.
+func forwardedSignals() []os.Signal {
+	return cmdutil.WithHangup(syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGWINCH, syscall.SIGALRM, syscall.SIGCONT, syscall.SIGPWR)
 }
 
 // stopSignals returns the signals that stop the task. SIGQUIT is the stop signal of images that
 // are built on nginx or php-fpm.
 func (o *options) stopSignals() []os.Signal {
-	signals := []os.Signal{syscall.SIGINT, syscall.SIGTERM}
-	if o.mainProcess == "" {
-		signals = append(signals, syscall.SIGHUP)
+	if o.mainProcess != "" {
+		return []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGQUIT}
 	}
-	if o.mainProcess != "" || os.Getpid() == 1 {
+	signals := cmdutil.WithHangup(syscall.SIGINT, syscall.SIGTERM)
+	if os.Getpid() == 1 {
 		signals = append(signals, syscall.SIGQUIT)
 	}
 	return signals
@@ -72,7 +72,7 @@ func (o *options) startInit(ctx context.Context, dir task.Dir) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	signals, children := make(chan os.Signal, 16), make(chan os.Signal, 1)
 	if o.mainProcess != "" {
-		signal.Notify(signals, forwardedSignals...)
+		signal.Notify(signals, forwardedSignals()...)
 	}
 	if os.Getpid() == 1 {
 		signal.Notify(children, syscall.SIGCHLD)

@@ -43,8 +43,11 @@ type session struct {
 }
 
 func (s *settings) run(ctx context.Context) error {
-	ctx, stop := signal.NotifyContext(ctx, unix.SIGHUP) // the terminal is closed
-	defer stop()
+	if !signal.Ignored(unix.SIGHUP) { // nohup ignores it
+		var stop context.CancelFunc
+		ctx, stop = signal.NotifyContext(ctx, unix.SIGHUP) // the terminal is closed
+		defer stop()
+	}
 	// Otherwise SIGPIPE would kill the process when the reader of its output exits, and leave
 	// the cluster behind. The signal itself is ignored, because broken connections cause it
 	// too.

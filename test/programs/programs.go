@@ -8,8 +8,10 @@ package programs
 
 import (
 	"os"
+	"os/signal"
 	"path/filepath"
 	"sync"
+	"syscall"
 	"testing"
 
 	"github.com/dewarhq/dewar/test/needs"
@@ -41,6 +43,9 @@ var buildOnce = sync.OnceValues(func() (string, error) {
 func Dir(tb testing.TB) string {
 	tb.Helper()
 	needs.Programs(tb)
+	if signal.Ignored(syscall.SIGHUP) { // the tests run under nohup, which the programs must not inherit
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
 	dir, err := Locate()
 	if err != nil {
 		tb.Fatal(err)
