@@ -7,13 +7,17 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
 	"github.com/dewarhq/dewar/test/wait"
 )
@@ -28,7 +32,12 @@ type pipedProcess struct {
 
 func (s *shell) startPiped(args ...string) *pipedProcess {
 	s.t.Helper()
-	p := &pipedProcess{t: s.t, cmd: exec.Command(programs.Path(s.t, "dewar"), args...)}
+	return s.startCommand(exec.Command(programs.Path(s.t, "dewar"), args...))
+}
+
+func (s *shell) startCommand(cmd *exec.Cmd) *pipedProcess {
+	s.t.Helper()
+	p := &pipedProcess{t: s.t, cmd: cmd}
 	p.cmd.Env = append(p.cmd.Environ(), s.env...)
 	p.cmd.Stdout = &p.out
 	stderr, err := p.cmd.StderrPipe()
@@ -104,6 +113,66 @@ processes:
 			f.waitForStderr("task KILLED")
 			f.assertExitCode(cmdutil.ExitKilled)
 		})
+	}
+}
+
+// Under nohup, SIGHUP stays ignored, so that the kernel discards it.
+func TestNohup(t *testing.T) {
+	needs.Time(t)
+	nohup := needs.Program(t, "nohup")
+	s := newShell(t)
+	s.startSleeper()
+	for name, args := range map[string][]string{
+		"run":        {"run"},
+		"run --init": {"run", "--init"},
+		"exec":       {"exec", "t", "--", "sh", "-c"},
+		"exec --new": {"exec", "--new", "t", "--", "sh", "-c"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := &shell{t, t.TempDir(), s.env}
+			done := filepath.Join(s.dir, "done")
+			work := "echo working >&2; until test -e " + done + "; do sleep 0.05; done"
+			started := "working"
+			if args[0] == "run" {
+				work = s.writeTaskFile("processes: [{name: main, cmdline: '" + work + "'}]")
+				started = "main/0 started"
+			}
+			p := s.startCommand(exec.Command(nohup, slices.Concat([]string{programs.Path(t, "dewar")}, args, []string{work})...))
+			p.waitForStderr(started)
+			p.hangUp()
+			if err := os.WriteFile(done, nil, 0o644); err != nil {
+				t.Fatal(err)
+			}
+			p.assertExitCode(cmdutil.ExitSuccess)
+		})
+	}
+	for _, args := range [][]string{{"logs", "-f", "loud"}, {"tail", "-f", "loud", "main"}} {
+		t.Run(args[0], func(t *testing.T) {
+			s := &shell{t, t.TempDir(), s.env}
+			file := s.writeTaskFile(`processes: [{name: main, cmdline: "echo first; exec sleep 1000"}]`)
+			if out, code := s.runPiped("run", "--detach", "--replace", "--task-id", "loud", file); code != 0 {
+				t.Fatal(out)
+			}
+			defer s.runPiped("kill", "--now", "loud")
+			p := s.startCommand(exec.Command("sh", slices.Concat([]string{"-c", `exec "$@" >&2`, "sh", nohup, programs.Path(t, "dewar")}, args)...))
+			p.waitForStderr("first")
+			p.hangUp()
+			s.runPiped("kill", "--now", "loud")
+			p.assertExitCode(cmdutil.ExitSuccess)
+		})
+	}
+}
+
+// hangUp sends SIGHUP and checks that it is discarded. A handler could act after the test has ended.
+func (p *pipedProcess) hangUp() {
+	p.t.Helper()
+	p.signal(syscall.SIGHUP)
+	status, err := proc.ReadStatus(p.cmd.Process.Pid)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	if ignored, _ := strconv.ParseUint(status.Field("SigIgn"), 16, 64); ignored&(1<<(syscall.SIGHUP-1)) == 0 {
+		p.t.Error("SIGHUP is no longer ignored")
 	}
 }
 

@@ -24,7 +24,8 @@
 // killed when this program dies. Without cgroups only the last two apply, and this program
 // kills the command's session when the shim exits.
 //
-// For an isolated task, "dewar-container enter" does all of this.
+// For an isolated task, "dewar-container enter" does all of this, and the command's output passes
+// through this program; see outputPipe.
 //
 // The package does not parse flags or look up tasks.
 package enter

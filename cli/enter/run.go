@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
+	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/shim/client"
@@ -34,8 +35,10 @@ func (s Stdio) interactive() bool {
 	return term.IsTerminal(int(s.In.Fd())) && term.IsTerminal(int(s.Out.Fd()))
 }
 
-// forwardedSignals are relayed to the command.
-var forwardedSignals = []os.Signal{unix.SIGINT, unix.SIGTERM, unix.SIGHUP, unix.SIGQUIT, unix.SIGUSR1, unix.SIGUSR2}
+// forwardedSignals returns the signals that are relayed to the command.
+func forwardedSignals() []os.Signal {
+	return cmdutil.WithHangup(unix.SIGINT, unix.SIGTERM, unix.SIGQUIT, unix.SIGUSR1, unix.SIGUSR2)
+}
 
 // Execute runs args in this environment and waits for the command to exit. status is its exit
 // status, or 128 plus the number of the signal that killed it. An error means that the command
@@ -46,7 +49,7 @@ func (p Place) Execute(args []string, stdio Stdio, containerProgram string) (sta
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	signals := make(chan os.Signal, 8)
-	signal.Notify(signals, forwardedSignals...)
+	signal.Notify(signals, forwardedSignals()...)
 	defer signal.Stop(signals)
 
 	c := &command{place: p, stdio: stdio}
@@ -62,17 +65,30 @@ func (p Place) Execute(args []string, stdio Stdio, containerProgram string) (sta
 	} else {
 		err = c.start(args)
 	}
-	if err != nil {
-		return 0, err
+	if err == nil {
+		status, err = c.wait(signals)
 	}
-	return c.wait(signals)
+	signal.Stop(signals)
+	var timeout <-chan time.Time
+	if slices.Contains(forwardedSignals(), os.Signal(unix.Signal(status-signalBase))) {
+		timeout = time.After(interruptedFlushTimeout)
+	}
+	return status, errors.Join(err, c.flushOutput(timeout))
 }
+
+// signalBase is added to the number of a signal to form an exit status.
+const signalBase = 128
+
+// interruptedFlushTimeout limits the wait for the reader of the output after a signal has ended the
+// command. Whoever has sent the signal may no longer be reading.
+const interruptedFlushTimeout = time.Second
 
 // command is a started command.
 type command struct {
 	place Place
 	stdio Stdio
 	pty   *pty // nil if the command uses the caller's streams
+	pipes []*outputPipe
 	cmd   *exec.Cmd
 }
 
@@ -104,6 +120,11 @@ func (c *command) startIsolated(args []string, program string) error {
 	defer closeAll(c.cmd.ExtraFiles)
 	c.cmd.Env = append(os.Environ(), secrets...)
 	c.prepare(false)
+	if c.pty == nil {
+		if err := c.pipeOutput(); err != nil {
+			return err
+		}
+	}
 	return c.cmd.Start()
 }
 
@@ -210,7 +231,7 @@ func (c *command) wait(signals <-chan os.Signal) (int, error) {
 		return 0, fmt.Errorf("wait for command: %w", err)
 	}
 	if status := c.cmd.ProcessState.Sys().(syscall.WaitStatus); status.Signaled() {
-		return 128 + int(status.Signal()), nil
+		return signalBase + int(status.Signal()), nil
 	}
 	return c.cmd.ProcessState.ExitCode(), nil
 }

@@ -112,7 +112,12 @@ func (f *fixture) owner(name string) int {
 
 // try runs dewar and returns its output with whitespace collapsed.
 func (f *fixture) try(args ...string) (string, error) {
-	argv := slices.Concat(f.prefix, []string{programs.Path(f.t, "dewar")}, args)
+	return f.tryProgram(programs.Path(f.t, "dewar"), args...)
+}
+
+// tryProgram is like try for any program.
+func (f *fixture) tryProgram(program string, args ...string) (string, error) {
+	argv := slices.Concat(f.prefix, []string{program}, args)
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Dir = f.dir
 	cmd.Env = []string{"PATH=/usr/bin:/bin", "HOME=" + f.dir, "DEWAR_ROOT=" + f.dir + "/tasks", "XDG_STATE_HOME=" + f.dir, "DEWAR_MESOS_ROOT=" + f.dir + "/mesos"}

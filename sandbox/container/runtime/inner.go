@@ -82,7 +82,8 @@ const (
 )
 
 // chownToUser makes the user the owner of a log or a pipe. Many programs open /dev/stdout,
-// which needs that. Devices are left unchanged, since others use them too.
+// which needs that. The caller must therefore pass files that it has created for the command.
+// Devices are left unchanged, since others use them too.
 func chownToUser(f *os.File, setup container.Setup) error {
 	info, err := f.Stat()
 	if err != nil {
