@@ -125,6 +125,7 @@ readme:
 # results. SOAK_ARGS selects tests: -in 'view v1,guest v2' -run RE.
 soak:
 	@$(OWN) go run ./test/soak/report -times $(SOAK) -guest-times $(GUEST_SOAK) $(SOAK_ARGS)
+	DEWAR_SOAK=1 $(OWN) go run ./test/lanes -lanes released
 	@$(MAKE) --no-print-directory remedies
 
 # REMEDIES selects entries: -run RE.

@@ -228,7 +228,7 @@ func TestUndoRestoresReleasedTask(t *testing.T) {
 	needs.Time(t)
 	needs.AnyUser(t)
 	t.Parallel()
-	released := programs.Releases[len(programs.Releases)-1].Program(t, "dewar")
+	released := programs.LastRelease().Program(t, "dewar")
 	for name, flags := range map[string][]string{"name": nil, "ID": {"--task-id", "shop"}} {
 		t.Run(name, func(t *testing.T) {
 			s := newShop(t, "auto")

@@ -25,7 +25,7 @@ const (
 // generator has changed, a rule in Apply, or text that it stores, lacks a check of State.Format.
 // -rewrite takes the digests from the release, so it cannot hide a difference.
 func TestReplayMatchesRelease(t *testing.T) {
-	release := programs.Releases[len(programs.Releases)-1]
+	release := programs.LastRelease()
 	histories := 500
 	if needs.Short() && !*transcript.Rewrite {
 		histories /= 20

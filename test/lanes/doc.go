@@ -10,6 +10,7 @@
 //	lanes ──▶ go test -json …                             root, with and without -race
 //	   ├────▶ go test -json -exec "lanes as-user …" …     the user lane
 //	   │           └─▶ lanes as-user ─ setuid, execve ─▶ the test binary
+//	   ├────▶ go test -json …                             the last release's tests, in its source
 //	   ├────▶ go test -json -exec "newgroups -view …" …   a lane for each view
 //	   ├────▶ vm -c v2 … lanes in-guest …                 a lane for each guest
 //	   │           └─▶ test2json ─▶ lanes in-cgroup ─ execve ─▶ each test binary
@@ -17,8 +18,8 @@
 //
 // # Selection
 //
-// This command knows no test or package by name. Tests declare what they need by calling
-// package needs, and declarations.go reads those calls from the source. With -short it runs
+// Tests declare what they need by calling package needs, and declarations.go reads those calls
+// from the source. Only test/released names packages, for its own lane. With -short, lanes runs
 // the short unit tests and the quick tests or smoke tests of the integration packages, and
 // prints how many tests it has omitted in each top-level directory.
 //
@@ -47,4 +48,7 @@
 // Other failed tests are rerun once, after all lanes have finished. A test that passes then
 // still fails the run, unless it is listed with a reason in test/flaky.txt. With -once nothing
 // is rerun.
+//
+// A test of the last release may fail if test/released/differences.yaml accepts that, or if it
+// passes on the rerun.
 package main

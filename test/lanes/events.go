@@ -34,6 +34,8 @@ type eventReader struct {
 	w       io.Writer
 	results results
 	output  map[testID][]string // of the tests and packages that are still running
+
+	accept func(t testID, output string) bool // see lane.accept; may be nil
 }
 
 func newEventReader(lane string, w io.Writer) *eventReader {
@@ -85,8 +87,13 @@ func (r *eventReader) handle(e event) {
 }
 
 func (r *eventReader) finishTest(t testID, o outcome) {
+	if o == failed && r.isAccepted(t) {
+		o = accepted
+	}
 	r.results.Outcome[t] = o
 	switch o {
+	case accepted:
+		printf(r.w, "--- ACCEPTED: %s\n", t)
 	case skipped:
 		r.results.SkipReason[t] = skipReason(r.output[t])
 	case failed:
@@ -95,10 +102,24 @@ func (r *eventReader) finishTest(t testID, o outcome) {
 	delete(r.output, t)
 }
 
+// isAccepted reports whether a test or package has failed only because of accepted differences.
+func (r *eventReader) isAccepted(t testID) bool {
+	output := strings.Join(r.output[t], "")
+	if r.accept == nil || r.results.anyBelow(t, failed) || crashPattern.MatchString(output) {
+		return false
+	}
+	return r.results.anyBelow(t, accepted) || r.accept(t, output)
+}
+
 // finishPackage prints the package's summary line. If the package failed, it also prints the
 // output that belongs to no test, and that of the tests that never finished.
 func (r *eventReader) finishPackage(pkg testID, o outcome) {
 	lines := r.output[pkg]
+	ranAllTests := slices.Contains(lines, "FAIL\n") // package testing prints this after the last test
+	if o == failed && ranAllTests && r.isAccepted(pkg) {
+		o = accepted
+		printf(r.w, "ok  \t%s\t(with accepted differences)\n", pkg.Package)
+	}
 	delete(r.output, pkg)
 	if o != failed {
 		for _, line := range lines {
@@ -109,7 +130,7 @@ func (r *eventReader) finishPackage(pkg testID, o outcome) {
 		return
 	}
 	r.results.FailedPackages = append(r.results.FailedPackages, pkg.Package)
-	if !slices.Contains(lines, "FAIL\n") { // package testing prints this after the last test
+	if !ranAllTests {
 		r.results.Crashed[pkg.Package] = true
 	}
 	for t, output := range r.output {

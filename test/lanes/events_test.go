@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"strings"
@@ -96,5 +97,29 @@ func TestHungGuestFailsItsLane(t *testing.T) {
 		if failed := len(r.problems(nil)) > 0; failed != tt.timedOut {
 			t.Errorf("%s: lane failed = %v, want %v", tt.script, failed, tt.timedOut)
 		}
+	}
+}
+
+func TestAcceptedDifferences(t *testing.T) {
+	finish := func(pkg, test, output string) string {
+		return fmt.Sprintf(`{"Action": "output", "Package": %[1]q, "Test": %[2]q, "Output": %[3]q}
+			{"Action": "fail", "Package": %[1]q, "Test": %[2]q}`, pkg, test, output+"\n")
+	}
+	r := newEventReader(releasedLane, io.Discard)
+	r.accept = func(_ testID, output string) bool { return strings.Contains(output, "reworded") }
+	events := []string{
+		finish("same", "TestA/hint", "reworded"), finish("same", "TestA", ""), finish("same", "", "FAIL"),
+		finish("broken", "TestA/hint", "reworded"), finish("broken", "TestA/status", "status 5"), finish("broken", "TestA", ""), finish("broken", "", "FAIL"),
+		finish("panics", "TestA", "panic: reworded"), finish("panics", "", "FAIL"),
+		finish("exits", "TestA", "reworded"), finish("exits", "", "exit status 2"),
+	}
+	if err := r.readAll(strings.NewReader(strings.Join(events, "\n"))); err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff([]string{"broken", "panics", "exits"}, r.results.FailedPackages); diff != "" {
+		t.Errorf("failed packages (-want +got):\n%s", diff)
+	}
+	if diff := cmp.Diff([]testID{{"broken", "TestA"}, {"panics", "TestA"}}, r.results.failedTests()); diff != "" {
+		t.Errorf("failed tests (-want +got):\n%s", diff)
 	}
 }

@@ -31,6 +31,10 @@ type lane struct {
 	cacheable   bool          // the tests do not use the programs, so go test may reuse their results
 	race        bool          // use the race detector
 	raceDir     string        // receives the reports of the race detector; set if it is used
+
+	// accept reports whether a failure with this output is an accepted difference from the
+	// release. It is nil in the lanes that run the tree's own tests.
+	accept func(t testID, output string) bool
 }
 
 func (l *lane) isGuest() bool { return l.guestArgv != nil }
@@ -84,6 +88,7 @@ func (l *lane) runOnce(w io.Writer, o options) (results, error) {
 		return results{}, err
 	}
 	events := newEventReader(l.name, w)
+	events.accept = l.accept
 	output := &idleReader{Reader: stdout, timeout: l.idleTimeout, onIdle: func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM) // it may have exited
 	}}
@@ -101,7 +106,8 @@ func (l *lane) runOnce(w io.Writer, o options) (results, error) {
 		r.Leaked = killLeaked(l.bin)
 	}
 	r.TimedOut = wasIdle || l.isGuest() && cmd.ProcessState.ExitCode() == exitGuestTimeout
-	r.Broken = r.TimedOut || waitErr != nil && len(r.FailedPackages) == 0 && len(r.Leaked) == 0
+	isExplained := len(r.FailedPackages) > 0 || len(r.Leaked) > 0 || r.count(accepted) > 0
+	r.Broken = r.TimedOut || (waitErr != nil && !isExplained)
 	races, err := printRaceReports(w, l.raceDir)
 	r.Races += races
 	return r, err

@@ -87,8 +87,13 @@ func (p *planner) selectLanes() ([]*lane, missingLanes, error) {
 		lanes := p.filter(p.shortLanes()...)
 		return lanes, missingLanes{}, p.copyPrograms(lanes)
 	}
+	released, err := p.releasedLanes()
+	if err != nil {
+		return nil, missingLanes{}, fmt.Errorf("prepare the tests of the last release: %w", err)
+	}
 	if os.Geteuid() != 0 {
-		return p.filter(p.splitByRace(userLane)...), missingLanes{root: true, guests: errors.New("they require root")}, nil
+		lanes := append(p.filter(p.splitByRace(userLane)...), released...)
+		return lanes, missingLanes{root: true, guests: errors.New("they require root")}, nil
 	}
 	ordinary, err := p.ordinaryUserLane()
 	if err != nil {
@@ -98,7 +103,7 @@ func (p *planner) selectLanes() ([]*lane, missingLanes, error) {
 	if err != nil {
 		return nil, missingLanes{}, fmt.Errorf("prepare the views: %w", err)
 	}
-	lanes := append(p.filter(ordinary), views...)
+	lanes := slices.Concat(p.filter(ordinary), released, views)
 	var missing missingLanes
 	if p.opts.wantsGuests() {
 		var guests []*lane

@@ -41,7 +41,9 @@ func report(w io.Writer, lanes []results, missing missingLanes, flaky flakyList)
 	for _, r := range lanes {
 		printf(w, "lane %s: %d passed, %d failed, %d skipped\n", r.Lane, r.count(passed), r.count(failed), r.count(skipped))
 		for _, t := range r.PassedOnRerun {
-			if flaky[t] != "" {
+			if r.Lane == releasedLane {
+				printf(w, "lane %s: FLAKY: %s passed on rerun\n", r.Lane, t)
+			} else if flaky[t] != "" {
 				printf(w, "lane %s: FLAKY: %s passed on rerun and is listed in %s: %s\n", r.Lane, t, flakyFile, flaky[t])
 			}
 		}
@@ -59,7 +61,8 @@ func report(w io.Writer, lanes []results, missing missingLanes, flaky flakyList)
 	if missing.partial {
 		return ok
 	}
-	reasons := skippedEverywhere(lanes)
+	ownLanes := slices.DeleteFunc(slices.Clone(lanes), func(r results) bool { return r.Lane == releasedLane })
+	reasons := skippedEverywhere(ownLanes)
 	for _, t := range slices.SortedFunc(maps.Keys(reasons), testID.compare) {
 		if excuse := missing.excuse(reasons[t]); excuse != "" {
 			printf(w, "not run: %s (%s)\n", t, excuse)
@@ -108,7 +111,7 @@ func (r results) problems(flaky flakyList) []string {
 		switch {
 		case !slices.Contains(r.PassedOnRerun, t):
 			problems = append(problems, t.String())
-		case flaky[t] == "":
+		case flaky[t] == "" && r.Lane != releasedLane: // a released test cannot be fixed
 			problems = append(problems, fmt.Sprintf("%s (passed on rerun: flaky; fix it, or list it in %s)", t, flakyFile))
 		}
 	}

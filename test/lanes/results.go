@@ -15,6 +15,9 @@ const (
 	passed  outcome = "pass"
 	failed  outcome = "fail"
 	skipped outcome = "skip"
+
+	// accepted means that a test of the last release failed only because of accepted differences.
+	accepted outcome = "accept"
 )
 
 // testID identifies a test or subtest. With an empty Name it identifies a package.
@@ -61,6 +64,17 @@ func (r results) count(o outcome) int {
 		}
 	}
 	return n
+}
+
+// anyBelow reports whether a subtest of t has the outcome o, or any test if t is a package.
+func (r results) anyBelow(t testID, o outcome) bool {
+	for other, got := range r.Outcome {
+		isBelow := other.Package == t.Package && (t.Name == "" || strings.HasPrefix(other.Name, t.Name+"/"))
+		if isBelow && got == o {
+			return true
+		}
+	}
+	return false
 }
 
 // failedTests returns the top-level tests that failed, sorted.

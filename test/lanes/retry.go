@@ -52,7 +52,8 @@ func (r results) rerunnable() []testID {
 // addRerun records the results of rerunning tests.
 func (r *results) addRerun(tests []testID, second results) {
 	for _, t := range tests {
-		if second.Outcome[t] == passed && !second.Crashed[t.Package] {
+		succeeded := second.Outcome[t] == passed || second.Outcome[t] == accepted
+		if succeeded && !second.Crashed[t.Package] {
 			r.PassedOnRerun = append(r.PassedOnRerun, t)
 		}
 	}

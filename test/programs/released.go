@@ -1,6 +1,7 @@
 package programs
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,6 +28,9 @@ var Releases = []Release{
 	{Commit: "74cb172d30dcfc07c8b80100dde4fdde006c8aa0", LogFormat: 6},
 }
 
+// LastRelease returns the newest release.
+func LastRelease() Release { return Releases[len(Releases)-1] }
+
 // String returns the abbreviated commit.
 func (r Release) String() string { return r.Commit[:7] }
 
@@ -34,6 +38,12 @@ func (r Release) String() string { return r.Commit[:7] }
 func (r Release) Dir(tb testing.TB) string {
 	tb.Helper()
 	return r.provide(tb, "dewar", "dewar-scheduler", "dewar-observer", "dewar-executor", "dewar-shim")
+}
+
+// AllPrograms is like Dir, but the directory has every program that builds without cgo.
+func (r Release) AllPrograms(tb testing.TB) string {
+	tb.Helper()
+	return r.provide(tb, "...")
 }
 
 // Program returns the path of one program. r may also be a commit that was never released.
@@ -74,9 +84,17 @@ func (r Release) requireHistory(tb testing.TB) {
 	tb.Helper()
 	needs.Program(tb, "git")
 	needs.Go(tb)
-	if exec.Command("git", "cat-file", "-e", r.Commit).Run() != nil {
-		tb.Skipf("this clone does not have release %s; run git fetch --unshallow", r)
+	if err := r.CheckHistory(); err != nil {
+		tb.Skip(err)
 	}
+}
+
+// CheckHistory returns an error unless the working directory is in a clone that has the release.
+func (r Release) CheckHistory() error {
+	if exec.Command("git", "cat-file", "-e", r.Commit).Run() != nil {
+		return fmt.Errorf("this clone does not have release %s; run git fetch --unshallow", r)
+	}
+	return nil
 }
 
 // Source returns a directory with the release's source, from the repository's history. It
@@ -86,9 +104,17 @@ func (r Release) Source(tb testing.TB) string {
 	needs.Time(tb)
 	r.requireHistory(tb)
 	source := tb.TempDir()
-	const extract = `git -C "$(git rev-parse --show-toplevel)" archive "$0" | tar x -C "$1"`
-	if out, err := exec.Command("sh", "-c", extract, r.Commit, source).CombinedOutput(); err != nil {
-		tb.Fatalf("extract the source of release %s: %v\n%s", r, err, out)
+	if err := r.Extract(source); err != nil {
+		tb.Fatal(err)
 	}
 	return source
+}
+
+// Extract writes the release's source into an existing directory.
+func (r Release) Extract(dir string) error {
+	const extract = `git -C "$(git rev-parse --show-toplevel)" archive "$0" | tar x -C "$1"`
+	if out, err := exec.Command("sh", "-c", extract, r.Commit, dir).CombinedOutput(); err != nil {
+		return fmt.Errorf("extract the source of release %s: %w\n%s", r, err, out)
+	}
+	return nil
 }

@@ -8,4 +8,12 @@
 //   - the exported names of the public packages
 //
 // Additions are allowed, and so are changes to text that is written for people.
+//
+// Behavior is compared with the last release only, in two ways:
+//
+//   - test/lanes runs that release's own black-box tests against the tree's programs.
+//   - TestSameCommandsOnHost and TestSameCommandsOnCluster give random commands to both versions,
+//     and compare the exit statuses and the workloads that run afterward.
+//
+// Both fail on any difference that differences.yaml does not list.
 package released

@@ -1,0 +1,129 @@
+package released
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/soak"
+)
+
+// step is one element of a sequence: a command, or the passing of days if args is nil.
+type step struct {
+	args     []string // of dewar
+	readOnly bool
+}
+
+func (s step) String() string {
+	if s.args == nil {
+		return fmt.Sprintf("# %d days pass", daysPerStep)
+	}
+	return "dewar " + strings.Join(s.args, " ")
+}
+
+// daysPerStep exceeds the 48 hours for which a scheduler keeps terminated tasks.
+const daysPerStep = 3
+
+// passDays is the template of the step in which days pass.
+const passDays = ""
+
+// scenario describes the sequences for one kind of system.
+type scenario struct {
+	// start returns a new system without workloads that uses the programs in bin.
+	start func(t *testing.T, bin string) system
+
+	// first is the command with which every sequence begins.
+	first string
+
+	// changes and queries are templates of commands, which are chosen with equal probability.
+	// A word such as a|b|c stands for one of its alternatives, which may be empty.
+	changes, queries []string
+}
+
+// generate returns n random steps.
+func (sc scenario) generate(rng soak.Rand, n int) []step {
+	templates := slices.Concat(sc.changes, sc.queries)
+	steps := make([]step, n)
+	for i := range steps {
+		chosen := rng.IntN(len(templates))
+		steps[i].readOnly = chosen >= len(sc.changes)
+		for word := range strings.FieldsSeq(templates[chosen]) {
+			alternatives := strings.Split(word, "|")
+			if arg := alternatives[rng.IntN(len(alternatives))]; arg != "" {
+				steps[i].args = append(steps[i].args, arg)
+			}
+		}
+	}
+	return steps
+}
+
+// compareSequences gives random sequences of steps to the last release and to the tree.
+func compareSequences(t *testing.T, sc scenario, sequences, length int) {
+	release := programs.LastRelease()
+	differences, err := LoadDifferences(release)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := comparison{
+		scenario:    sc,
+		test:        "test/released " + t.Name(),
+		releaseBin:  release.AllPrograms(t),
+		treeBin:     programs.Dir(t),
+		differences: differences,
+	}
+	sequences = soak.Times(t, sequences)
+	soak.Record(t, "random commands for the last release and the tree", sequences*length, "the same exit statuses and workloads")
+	for i := range sequences {
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			t.Parallel()
+			for steps := sc.generate(soak.NewRand(t), length); len(steps) > 0; {
+				steps = c.run(t, steps)
+			}
+		})
+	}
+}
+
+// comparison runs the steps of a scenario with two sets of programs.
+type comparison struct {
+	scenario
+	test                string // as named in DifferencesFile
+	releaseBin, treeBin string
+	differences         Differences
+}
+
+// run applies steps to two new systems, and fails at the first difference that is not accepted.
+// After an accepted one, the systems may no longer be alike, so run returns the remaining steps.
+func (c comparison) run(t *testing.T, steps []step) (remaining []step) {
+	release := c.start(t, c.releaseBin)
+	defer release.stop()
+	tree := c.start(t, c.treeBin)
+	defer tree.stop()
+
+	steps = slices.Insert(slices.Clone(steps), 0, step{args: strings.Fields(c.first)})
+	for i, s := range steps {
+		want := apply(release, s)
+		t.Logf("%s: status %d; %s", s, want.status, want.workloads)
+		if i == 0 && (want.status != 0 || len(want.workloads.running) == 0) {
+			t.Fatalf("the release did not deploy the workloads:\n%s", want)
+		}
+		if want.status == cmdutil.ExitUsage {
+			continue // no script for the release depends on it, and the tree may accept more
+		}
+		got := apply(tree, s)
+		if got.status == want.status && got.workloads.equal(want.workloads) {
+			continue
+		}
+		report := fmt.Sprintf("%s\nrelease: %s\ntree: %s", s, want, got)
+		if !c.differences.Accept(c.test, report) {
+			t.Fatalf("this difference is not listed in %s:\n%s", DifferencesFile, report)
+		}
+		t.Logf("accepted: %s", report)
+		if !s.readOnly {
+			return steps[i+1:]
+		}
+	}
+	return nil
+}
