@@ -79,3 +79,14 @@ func TestStoppedJobsStay(t *testing.T) {
 		}
 	}
 }
+
+// A new service can take the key of a stopped cron job, but has no instances to select yet.
+func TestUpdateOfDormantCronJob(t *testing.T) {
+	for update, wantService := range map[string]bool{"update a/b/c 1": true, "update a/b/c 1 only=0": false} {
+		h := newHarness()
+		h.commands("create a/b/c 1 when=0_0_1_1_*; kill a/b/c; " + update)
+		if got := h.s.Jobs["a/b/c"].Cron == nil; got != wantService {
+			t.Errorf("%s: the job is a service: %v, want %v\n%s", update, got, wantService, &h.out)
+		}
+	}
+}

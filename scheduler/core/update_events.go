@@ -63,7 +63,8 @@ func (ap *applier) startUpdate(u *Updated) *RejectedError {
 	}
 	old := ap.Jobs[key]
 	var replaced *Job
-	if old != nil && old.Cron != nil && ap.IsDormant(old) { // it must not be in the way of a service
+	isDormantCron := old != nil && old.Cron != nil && ap.IsDormant(old)
+	if isDormantCron && len(u.Instances) == 0 { // a new service takes its key
 		replaced = old
 		old = nil
 	}
