@@ -15,9 +15,21 @@ import (
 	"github.com/dewarhq/dewar/test/cache"
 )
 
-// maxIdleEntries is how many recently used builds of each kind are kept. Builds that a process
-// is using are never removed.
-const maxIdleEntries = 3
+// buildCache is a directory of builds.
+type buildCache struct {
+	name string
+
+	// maxIdle is how many recently used builds are kept. Builds that a process is using are never
+	// removed.
+	maxIdle int
+}
+
+var (
+	treeBuilds = buildCache{name: "programs", maxIdle: 3}
+
+	// Several test packages use every release, and two other builds of old commits.
+	releaseBuilds = buildCache{name: "releases", maxIdle: len(Releases) + 2}
+)
 
 // toolchain is part of every cache key.
 var toolchain = runtime.Version() + "-" + runtime.GOARCH
@@ -31,10 +43,10 @@ var inUse struct {
 	locks []*os.File
 }
 
-// cached returns the directory of a cache entry. If the entry does not exist, build creates it
+// get returns the directory of a cache entry. If the entry does not exist, build creates it
 // while other processes wait.
-func cached(kind, key string, build func(dir string) error) (string, error) {
-	dir, err := cacheDir(kind)
+func (c buildCache) get(key string, build func(dir string) error) (string, error) {
+	dir, err := cacheDir(c.name)
 	if err != nil {
 		return "", err
 	}
@@ -59,7 +71,7 @@ func cached(kind, key string, build func(dir string) error) (string, error) {
 	if filelock.Flock(dirLock, filelock.Exclusive|filelock.NoWait) != nil {
 		return entry, nil // the last process to get here evicts
 	}
-	return entry, evict(dir)
+	return entry, evict(dir, c.maxIdle)
 }
 
 // cacheDir creates the current user's cache directory for one kind of entry. It is not in the
@@ -102,7 +114,7 @@ func markInUse(entry string) error {
 
 // evict removes the least recently used entries that no process is using. The caller must hold
 // an exclusive lock on dir.
-func evict(dir string) error {
+func evict(dir string, maxIdle int) error {
 	children, err := os.ReadDir(dir)
 	if err != nil {
 		return err
@@ -114,7 +126,7 @@ func evict(dir string) error {
 		}
 	}
 	slices.SortFunc(entries, func(a, b fs.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
-	for _, info := range entries[min(maxIdleEntries, len(entries)):] {
+	for _, info := range entries[min(maxIdle, len(entries)):] {
 		path := filepath.Join(dir, info.Name())
 		lock, err := filelock.Open(path, filelock.Exclusive|filelock.NoWait)
 		if err != nil {

@@ -34,14 +34,14 @@ func buildEmpty(dir string) error { return os.Mkdir(dir, 0o700) }
 
 func TestCachedBuildsOnce(t *testing.T) {
 	useTempCache(t)
-	if _, err := cached("kind", "key", func(string) error { return errors.New("broken") }); err == nil {
+	if _, err := treeBuilds.get("key", func(string) error { return errors.New("broken") }); err == nil {
 		t.Fatal("cached() succeeded although the build failed")
 	}
 	var builds atomic.Int32
 	var group sync.WaitGroup
 	for range 8 {
 		group.Go(func() {
-			dir, err := cached("kind", "key", func(dir string) error {
+			dir, err := treeBuilds.get("key", func(dir string) error {
 				builds.Add(1)
 				return buildEmpty(dir)
 			})
@@ -61,8 +61,8 @@ func TestCachedBuildsOnce(t *testing.T) {
 func TestCachedEvictsOnlyIdleEntries(t *testing.T) {
 	useTempCache(t)
 	var entries []string
-	for i := range maxIdleEntries + 2 {
-		entry, err := cached("kind", strconv.Itoa(i), buildEmpty)
+	for i := range treeBuilds.maxIdle + 2 {
+		entry, err := treeBuilds.get(strconv.Itoa(i), buildEmpty)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -36,7 +36,7 @@ var buildOnce = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return cached("programs", key, func(dir string) error { return buildAll(root, dir, targets) })
+	return treeBuilds.get(key, func(dir string) error { return buildAll(root, dir, targets) })
 })
 
 // Dir returns the directory of the programs. In a short run it may skip tb; see needs.Programs.

@@ -72,7 +72,7 @@ func (r Release) provide(tb testing.TB, names ...string) string {
 		t.packages = append(t.packages, "./cmd/"+name)
 	}
 	key := strings.Join(append([]string{r.String(), toolchain}, names...), "_")
-	dir, err := cached("releases", key, func(dir string) error { return buildAll(r.Source(tb), dir, []target{t}) })
+	dir, err := releaseBuilds.get(key, func(dir string) error { return buildAll(r.Source(tb), dir, []target{t}) })
 	if err != nil {
 		tb.Fatalf("build release %s: %v", r, err)
 	}
