@@ -26,6 +26,7 @@ var Releases = []Release{
 	{Commit: "ae190f74b677c51733927e7b0d3c685db644c31b", LogFormat: 4},
 	{Commit: "9c8c32c697a23b828d0b783416d4c471c1f0e7c5", LogFormat: 5},
 	{Commit: "74cb172d30dcfc07c8b80100dde4fdde006c8aa0", LogFormat: 6},
+	{Commit: "6c57ece46f9e01e7f36cba6867dfd578904d9914", LogFormat: 7},
 }
 
 // LastRelease returns the newest release.

@@ -12,4 +12,13 @@
 #   reworded   which sentence for people has changed
 #   corrected  why the release's result was wrong
 
-"6c57ece": []
+"6c57ece":
+  - test: test/released TestSameCommandsOnCluster
+    match: '(?s)^dewar job (restart|scale|wait) [^\n]*\*.*\ntree: .*skipping \S+, which is stopped and has no tasks'
+    corrected: A pattern started or awaited a job that was retired days before, and that 0.6 had forgotten by then.
+  - test: test/released TestSameCommandsOnCluster
+    match: '(?s)^dewar job scale www\S+ [1-9]\nrelease: status 5.*\ntree: .*warning: nothing of job \S+ runs'
+    corrected: Scaling a stopped service failed, so a script for 0.6 that stops, scales and starts one left it down.
+  - test: test/scheduler TestLocalUsesGivenToken
+    match: 'DEWAR_TOKEN=for-another-cluster": exit status 0, want status 100'
+    corrected: A token that a profile exports for another cluster made every change to "dewar local" fail.
