@@ -38,7 +38,7 @@
 //     A deadline is a time in the State with an entry in timers. If it must not expire while
 //     there is no Mesos session, reset it in restartTimeouts (timeouts.go).
 //  3. Tag each new field of an Event or a Record, including fields nested in a task.Job, with
-//     since:"7" and omitempty (format.go), where 7 is the unreleased Format. The store then
+//     since:"8" and omitempty (format.go), where 8 is the unreleased Format. The store then
 //     rejects the event while the cluster has older nodes, and names them.
 //  4. Events that older nodes understand must have the same result there. So a rule applies
 //     only if one of the new fields is set, and the Leader adds new fields to its own events
