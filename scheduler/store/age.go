@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -14,10 +15,14 @@ import (
 // heartbeats arrive at once, but entries only after raft's backoff of up to ten seconds, and a
 // slow link may carry nothing but heartbeats. A follower therefore compares its log with the
 // leader's, and contact extends the result only while it is uninterrupted.
+//
+// The leader's requests usually allow that comparison; see replicationMonitor. After an
+// interruption they may be old ones that were still in transit, so the follower queries the leader
+// instead, and relies on them only if that fails.
 const (
 	minSyncTick     = 250 * time.Millisecond
 	maxGapTicks     = 4  // a longer time without contact is an interruption
-	comparisonTicks = 20 // time between two comparisons, each of which takes a new connection
+	comparisonTicks = 20 // how long contact extends the result of a comparison
 )
 
 func (c *Config) syncTick() time.Duration { return max(minSyncTick, c.CommitInterval) }
@@ -61,7 +66,7 @@ func (s *Store) isInterrupted(from, to time.Time) bool {
 func (s *Store) watchSync(ctx context.Context) {
 	ticker := time.NewTicker(s.config.syncTick())
 	defer ticker.Stop()
-	var nextComparison time.Time
+	var queriedAt time.Time
 	for {
 		var due time.Time
 		select {
@@ -71,21 +76,30 @@ func (s *Store) watchSync(ctx context.Context) {
 		}
 		now := time.Now()
 		current := s.currentAt()
+		lifetime := comparisonTicks * s.config.syncTick()
+		isCompared := now.Sub(queriedAt) < lifetime || now.Sub(s.replication.keptUpAt()) < lifetime
 		leader, known := s.Leader()
 		switch {
 		case !known:
 		case leader.ID == s.node.ID: // not now: a node that was frozen believes at first that it still leads
 			s.syncedAt.Store(&due)
-		case now.Before(nextComparison) && !s.isInterrupted(current, now):
+		case isCompared && !s.isInterrupted(current, now):
 			s.syncedAt.Store(&current)
 		default:
-			if _, err := s.syncWithLeader(ctx, leader, peerRequest{}); err == nil { // Age reports a failure
+			_, err := s.syncWithLeader(ctx, leader, peerRequest{}) // Age reports a failure
+			keptUp := s.replication.keptUpAt()
+			if err == nil {
 				s.syncedAt.Store(&now)
-				nextComparison = now.Add(comparisonTicks * s.config.syncTick())
+				queriedAt = now
+			} else if !errors.Is(err, errBehind) && keptUp.After(current) {
+				s.syncedAt.Store(&keptUp)
 			}
 		}
 	}
 }
+
+// errBehind means that the leader has responded, and has entries that this node lacks.
+var errBehind = errors.New("its log ends")
 
 // syncWithLeader returns the leader's response to a request, once this node has applied everything
 // that the leader had applied by then.
@@ -98,7 +112,7 @@ func (s *Store) syncWithLeader(ctx context.Context, leader Node, req peerRequest
 	}
 	s.awaitApplied(ctx, resp.Applied)
 	if applied := s.raft.AppliedIndex(); applied < resp.Applied {
-		return peerResponse{}, fmt.Errorf("its log ends at entry %d of %d", applied, resp.Applied)
+		return peerResponse{}, fmt.Errorf("%w at entry %d of %d", errBehind, applied, resp.Applied)
 	}
 	return resp, nil
 }

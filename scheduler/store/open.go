@@ -93,6 +93,7 @@ func (s *Store) open() error {
 	}
 	if s.peers != nil {
 		s.peers.cluster.Store(s.self.Cluster)
+		s.peers.wg.Go(func() { s.replication.run(s.peers.ctx, s.raft.AppliedIndex) })
 		s.peers.wg.Go(s.peers.serve)
 	}
 	return s.start(leaderCh)
@@ -171,7 +172,8 @@ func (s *Store) newTransport(fresh bool) (raft.Transport, error) {
 		// next entries (netPipeline.AppendEntries), and so may Shutdown.
 		MaxRPCsInFlight: 1,
 	})
-	return raftTransport{NetworkTransport: network, mayCampaign: s.mayCampaign, stallError: s.StallError}, nil
+	s.replication = newReplicationMonitor(raftTransport{NetworkTransport: network, mayCampaign: s.mayCampaign, stallError: s.StallError})
+	return s.replication, nil
 }
 
 // start starts the background goroutines, and then campaigns, or founds or joins a cluster as needed.

@@ -59,6 +59,8 @@ type Store struct {
 	leaderSeen atomic.Pointer[time.Time] // when a leader was last known, or the store was opened
 	syncedAt   atomic.Pointer[time.Time] // when the state was last known to be current; zero if never
 
+	replication *replicationMonitor // nil if peers is
+
 	stalled      atomic.Bool   // the start of the current Term is overdue
 	settledIndex atomic.Uint64 // what this node had applied about diskPollInterval ago
 
