@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -16,6 +18,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 func newLaunch(id string) task.Launch {
@@ -155,6 +158,27 @@ func TestAllocatedPortsAreNotEphemeral(t *testing.T) {
 		t.Fatalf("with only ephemeral ports: port %d, %v", port, err)
 	}
 	syscall.Close(fd)
+}
+
+func TestAllocatedPortsAreNotReserved(t *testing.T) {
+	needs.Root(t)
+	runtime.LockOSThread() // the thread exits with the test, and its namespace with it
+	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
+		t.Skipf("create a network namespace: %v", err)
+	}
+	reserved := "20000-29999,61000-62999"
+	for port := 63001; port < 63400; port += 2 {
+		reserved += "," + strconv.Itoa(port)
+	}
+	if err := os.WriteFile("/proc/sys/net/ipv4/ip_local_reserved_ports", []byte(reserved), 0); err != nil {
+		t.Skipf("reserve ports: %v", err)
+	}
+	for range 200 {
+		ports, err := FreePorts([]string{"p"})
+		if port := ports["p"]; err != nil || port < 63000 || (port < 63400 && port%2 == 1) {
+			t.Fatalf("got port %d, %v; want one from 63000 on that is not reserved", port, err)
+		}
+	}
 }
 
 func TestFindPrograms(t *testing.T) {

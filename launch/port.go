@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -21,8 +22,9 @@ type portRange struct{ first, last int }
 // before the task binds it.
 func FreePorts(names []string) (map[string]int, error) {
 	ports := make(map[string]int, len(names))
+	excluded := append(reservedPorts(), ephemeralPorts())
 	for _, name := range names {
-		fd, port, err := bindOutside(ephemeralPorts())
+		fd, port, err := bindOutside(excluded...)
 		if err != nil {
 			return nil, fmt.Errorf("allocate port %q: %w", name, err)
 		}
@@ -33,6 +35,7 @@ func FreePorts(names []string) (map[string]int, error) {
 }
 
 // ephemeralPorts returns the range from which the kernel picks the ports of outgoing connections.
+// Such a connection could take a task's port whenever the task is not listening.
 func ephemeralPorts() portRange {
 	r := portRange{32768, 60999}
 	if text, err := os.ReadFile("/proc/sys/net/ipv4/ip_local_port_range"); err == nil {
@@ -41,14 +44,34 @@ func ephemeralPorts() portRange {
 	return r
 }
 
-// bindOutside binds a random port outside the ephemeral range, where an outgoing connection could
-// take it whenever the task is not listening. If it finds none, the kernel chooses.
-func bindOutside(ephemeral portRange) (fd, port int, err error) {
+// reservedPorts returns the ports that the administrator has excluded from automatic allocation.
+func reservedPorts() []portRange {
+	f, err := os.Open("/proc/sys/net/ipv4/ip_local_reserved_ports")
+	if err != nil {
+		return nil // the kernel has no such setting
+	}
+	defer f.Close()
+	text := make([]byte, 256<<10) // enough for any list, because a second read returns nothing
+	size, _ := f.Read(text)       // 0 after an error
+	var ranges []portRange
+	for item := range strings.SplitSeq(string(text[:size]), ",") {
+		var r portRange
+		if n, _ := fmt.Sscanf(item, "%d-%d", &r.first, &r.last); n > 0 { // a single port has no second number
+			r.last = max(r.first, r.last)
+			ranges = append(ranges, r)
+		}
+	}
+	return ranges
+}
+
+// bindOutside binds a random port of portRanges outside the excluded ranges. If it finds none, the
+// kernel chooses an ephemeral port that is not reserved.
+func bindOutside(excluded ...portRange) (fd, port int, err error) {
 	const maxAttempts = 1000
 	for range maxAttempts {
 		port := rand.IntN(1 << 16)
 		contains := func(r portRange) bool { return r.first <= port && port <= r.last }
-		if contains(ephemeral) || !slices.ContainsFunc(portRanges, contains) {
+		if slices.ContainsFunc(excluded, contains) || !slices.ContainsFunc(portRanges, contains) {
 			continue
 		}
 		if fd, port, err := bindPort(port); err == nil {
