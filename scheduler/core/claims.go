@@ -6,6 +6,7 @@ import (
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/place"
+	"github.com/dewarhq/dewar/task"
 )
 
 // What the task of a service frees goes to its replacement, and what a preemption frees to the job that
@@ -26,7 +27,7 @@ type claim struct {
 	need      place.Need
 	preempted bool
 	spare     bool // no task needs it yet, so it binds only other jobs
-	gathered  bool // it binds only batch jobs
+	gathered  bool // it binds only batch jobs, not services or cron runs
 	used      bool // a task of this decision has taken what the preemption freed
 }
 
@@ -54,7 +55,7 @@ func (l *Leader) watchReplacement(t *Task) {
 		initMap(&l.claims.replaced)
 		l.claims.replaced[t.Slot()] = true
 	case t.Status.isTerminal() && t.Agent != "":
-		l.claims.gatherer.RecordExit(t.Agent)
+		l.claims.gatherer.RecordExit(t.Agent, !ignoresHolds(&l.state.Config(t).Job))
 	}
 }
 
@@ -250,6 +251,10 @@ func (l *Leader) mayGather(t *Task) bool {
 		l.claims.claimants[t.Job][t.Instance] == nil && !t.hasPreempted() && !l.state.Config(t).hasStorage()
 }
 
+// ignoresHolds reports whether the tasks of a job may use what a replacement has gathered. A hold has no
+// time limit, and a cron run that waits is lost when the next one is due.
+func ignoresHolds(job *task.Job) bool { return job.Service || job.CronSchedule != "" }
+
 // findWaiters returns the first tasks of each queue that may gather.
 func (l *Leader) findWaiters(now time.Time) (waiters []place.Waiter) {
 	for _, queues := range l.queues {
@@ -329,7 +334,7 @@ func (cs *claims) keptFrom(slot Slot, config *Config) func(agent string) []*plac
 		for _, c := range cs.byAgent[agent] {
 			yields := !c.preempted && (entitled || canPreempt(&config.Job, &c.config.Job))
 			isShared := c.spare && (c.slot.Job == slot.Job || (c.config.Job.Everywhere && config.Job.Everywhere))
-			if !yields && !isOwn(c) && !isShared && !(c.gathered && config.Job.Service) {
+			if !yields && !isOwn(c) && !isShared && !(c.gathered && ignoresHolds(&config.Job)) {
 				kept = append(kept, &c.need)
 			}
 		}

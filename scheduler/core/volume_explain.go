@@ -99,6 +99,9 @@ func (r *volumeReconciler) explainLoss(now time.Time, t *Task, set volumeSet) v1
 	case away && l.agents.hasSuccessor(home.Agent, home.Host):
 		return Causef(v1.CauseVolumeLost, "%s has returned under a new agent ID without volume %s; if only the agent's meta directory was removed, the data is still in %s in its work directory; "+hint,
 			home.Host, home.Name, VolumePath(home.Role, home.ID), abandon)
+	case away && l.sparesLastKnown(t.Job):
+		return Causef(v1.CauseVolumeHostLost, "waiting for %s, which has volume %s and is unreachable; if the host is dead, %q lets the rollout continue without it, and keeps the volume",
+			home.Host, home.Name, Advise("cluster drain --timeout 0", home.Host))
 	case away:
 		return Causef(v1.CauseVolumeHostLost, "waiting for %s, which has volume %s and is unreachable; if the host will not return, "+hint, home.Host, home.Name, abandon)
 	}
@@ -114,6 +117,12 @@ func (r *volumeReconciler) explainLoss(now time.Time, t *Task, set volumeSet) v1
 		}
 	}
 	return v1.Cause{}
+}
+
+// sparesLastKnown reports whether the rollout of a job is waiting because only one instance is known to serve.
+func (l *Leader) sparesLastKnown(job Key) bool {
+	r := l.rollouts[job]
+	return r != nil && slices.ContainsFunc(slices.Collect(maps.Values(r.waits)), codeLastKnown.matches)
 }
 
 // explainOwner returns a cause if this scheduler's settings keep it from using one of the volumes.

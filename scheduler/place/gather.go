@@ -18,13 +18,13 @@ const maxGatherAgents = 500
 // The zero value is ready to use.
 type Gatherer struct {
 	holds   map[string]hold // by agent ID
-	exited  map[string]bool // IDs of the agents on which a finite task has exited since their last offer
+	exited  map[string]bool // the agents on which a finite task has exited since their last offer: whether that was progress
 	offered map[string]bool // IDs of those, and of held agents, that have offered since the last update
 }
 
 type hold struct {
 	task     string
-	progress time.Time // when it began, or a finite task last exited there
+	progress time.Time // when it began, or the last exit there that was progress
 }
 
 // Waiter is a pending task that may hold an agent.
@@ -41,21 +41,23 @@ type FiniteTask struct {
 	Started time.Time
 }
 
-// RecordExit records that a finite task has left an agent.
-func (g *Gatherer) RecordExit(agent string) {
+// RecordExit records that a finite task has left an agent. The exit of a task that holds do not bind is
+// not progress: such tasks may come and go forever, and would keep a waiter from changing agents.
+func (g *Gatherer) RecordExit(agent string, isProgress bool) {
 	if g.exited == nil {
 		*g = Gatherer{holds: map[string]hold{}, exited: map[string]bool{}, offered: map[string]bool{}}
 	}
-	g.exited[agent] = true
+	g.exited[agent] = g.exited[agent] || isProgress
 }
 
 // RecordOffer records an offer of an agent. Only then does the pool have all of its free resources.
 func (g *Gatherer) RecordOffer(now time.Time, agent string) {
 	h, held := g.holds[agent]
-	if held && g.exited[agent] {
+	isProgress, exited := g.exited[agent]
+	if held && isProgress {
 		g.holds[agent] = hold{task: h.task, progress: now}
 	}
-	if held || g.exited[agent] {
+	if held || exited {
 		g.offered[agent] = true
 		delete(g.exited, agent)
 	}

@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -82,16 +83,41 @@ func TestGatheringLeavesEndlessBatchTasks(t *testing.T) {
 			tasks[slices.IndexFunc(tasks, func(task *cluster.Task) bool { return task.Host == host })].Exit(0)
 			time.Sleep(20 * time.Second)
 		}
+		f.Dewar("job", "create", f.JobFile("tick", "cron_schedule: 0 0 1 6 *, constraints: {host: "+slow.Name+"}, "+taskOf("cpu: 0.1", "cmdline: work exit=1s status=0")))
 		f.loseHost(web)
 		finishOldest(slow)
 		if n := f.countOn(backlog, slow.Name); n != 3 {
 			f.Fatalf("%d batch tasks run on the host that should be held, want 3", n)
 		}
 		for i := 0; i < 10 && len(f.Tasks(web)) == 0; i++ {
+			f.expect(0, "cron start --wait --timeout 15s www/prod/tick") // neither waits, nor prolongs the hold
 			finishOldest(fast)
+			if f.countOn(backlog, slow.Name) < 4 && f.countOn(backlog, fast.Name) < 4 {
+				f.Fatalf("%v run, so both hosts are held", f.Tasks(backlog))
+			}
 		}
 		if f.countOn(web, fast.Name) != 1 || f.countOn(backlog, slow.Name) != 4 {
 			f.Errorf("%v and %v run, want the service on %s, and %s full again", f.Tasks(web), f.Tasks(backlog), fast.Name, slow.Name)
 		}
+	})
+}
+
+func TestPairWithDeadHostIsAdvisedToDrain(t *testing.T) {
+	run(t, cluster.Config{Hosts: 3}, func(f fixture) {
+		file := func(version string) string {
+			return f.appFile(`web, instances: 2, constraints: {host: "limit:1"}, ` + cluster.Service(version, "storage: [{name: data, size: 100MB}]"))
+		}
+		f.expect(0, "job run "+file("v1"))
+		dead := f.Tasks(web)[0].Host
+		dead.Crash()
+		time.Sleep(5 * time.Minute)
+		drain := "cluster drain --timeout 0 " + dead.Name
+		out, _ := f.TryDewar("job", "update", "--wait", "--timeout", "10s", file("v2"))
+		if !strings.Contains(out, drain) || strings.Contains(out, "--abandon") {
+			f.Fatalf("got %q, want only the advice %q", out, drain)
+		}
+		f.expect(0, drain)
+		f.awaitUpdate(web)
+		f.expectTasks("web", 1, "v2")
 	})
 }
