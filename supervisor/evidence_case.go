@@ -159,7 +159,7 @@ func (e *evidenceCollector) captureFunc(id task.RunID, verdict *machine.Unhealth
 		if verdict == nil { // both kinds may run at once
 			name += "-requested"
 		}
-		r := runner.Run(command.Command{ExecContext: place, Name: name, Shell: checks[index].Capture, TailSize: 256 << 10}, deadline)
+		r := runner.RunWithSecrets(command.Command{ExecContext: place, Name: name, Shell: checks[index].Capture, TailSize: 256 << 10}, deadline)
 		if _, err := w.Write(r.Output); err != nil {
 			return err
 		}

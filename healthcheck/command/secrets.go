@@ -10,6 +10,23 @@ import (
 	"github.com/dewarhq/dewar/shim/spawn"
 )
 
+// RunWithSecrets is like Run for a target whose secrets may have been replaced. If the command fails
+// with the values in c.Secrets, it is repeated with the current ones, and the output is that of both.
+func (r *Runner) RunWithSecrets(c Command, deadline time.Time) Result {
+	first := r.Run(c, deadline)
+	if first.Exit <= 0 || c.Secrets == nil { // it has succeeded, or did not exit by itself
+		return first
+	}
+	current := spawn.CurrentSecrets(&c.Spec, c.Secrets)
+	if slices.EqualFunc(c.Secrets, current, bytes.Equal) {
+		return first
+	}
+	c.Secrets = current
+	second := r.Run(c, deadline)
+	second.Output = append(first.Output, second.Output...)
+	return second
+}
+
 // probeWithSecrets probes a target whose secrets may have been replaced. The target may have kept
 // the old values or have been given the new ones, so the probe passes if the command succeeds with
 // either. p.cmd.Secrets holds the values that were last accepted.
