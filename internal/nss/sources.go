@@ -26,14 +26,24 @@ func directories(databases ...string) (sources []string) {
 		if !slices.Contains(databases, strings.TrimSpace(database)) {
 			continue
 		}
-		for source := range strings.FieldsSeq(list) {
-			isAction := strings.ContainsAny(source, "[=]") // such as [NOTFOUND=return]
-			if !isAction && !slices.Contains(sources, source) && isInUse(source) {
+		for _, source := range parseSources(list) {
+			if !slices.Contains(sources, source) && isInUse(source) {
 				sources = append(sources, source)
 			}
 		}
 	}
 	return sources
+}
+
+// parseSources returns the names in a list of sources, without actions such as [NOTFOUND=return].
+// An action may contain spaces, and needs none around it.
+func parseSources(list string) (names []string) {
+	for list != "" {
+		before, action, _ := strings.Cut(list, "[")
+		names = append(names, strings.Fields(before)...)
+		_, list, _ = strings.Cut(action, "]")
+	}
+	return names
 }
 
 // isInUse reports whether a source may have entries that the local files lack. Distributions list

@@ -87,6 +87,15 @@ func TestDirectoryAccounts(t *testing.T) {
 	h.runJob("ldapwww", `test "$USER $(id -G)" = "ldapwww 70001 70010 70011"`)
 }
 
+func TestActionsAreNotSources(t *testing.T) {
+	needs.Root(t)
+	for name, sources := range map[string]string{"attached": "files extrausers[NOTFOUND=return]", "spaces": "files [ SUCCESS = return ] extrausers"} {
+		t.Run(name, func(t *testing.T) {
+			newDirectoryHost(t, sources).wantIDs("ldapwww", "ldapwww 70001 70001 70010 70011")
+		})
+	}
+}
+
 // Before 0.7, a directory's user could be specified only by number.
 func TestNumericUserKeepsSecrets(t *testing.T) {
 	needs.Root(t)
