@@ -82,6 +82,17 @@ func TestOneOffLastsAsLongAsItsClient(t *testing.T) {
 	})
 }
 
+func TestOneOffObeysConstraints(t *testing.T) {
+	run(t, cluster.Config{Hosts: 3}, func(f fixture) {
+		f.create("web", "constraints: {host: host2}, "+serviceOf(1, "cmdline: serve"))
+		for range 4 {
+			if _, task := f.startOneOff(web); task.Host.Name != "host2" {
+				f.Fatalf("the command runs on %s, want host2", task.Host.Name)
+			}
+		}
+	})
+}
+
 // Even the command of a job that may preempt others waits for capacity.
 func TestOneOffInFullCluster(t *testing.T) {
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
