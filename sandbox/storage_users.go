@@ -230,5 +230,5 @@ func StorageWarning(dir task.Dir, l *task.Launch) string {
 	if !slices.ContainsFunc(l.Task.Storage, hasFiles) {
 		return ""
 	}
-	return fmt.Sprintf(`the task's storage belongs to user %s, although its first image runs as root; if that is intended, list that user's process first; otherwise stop the task, and as root run "chown -R %s DIR" and "setfattr -x %s DIR" on the directory of each volume`, l.MappedUser, l.User, usersAttribute)
+	return fmt.Sprintf(`the task's storage belongs to user %s, although its first image runs as root; if that user runs the application, nothing is wrong, and listing its process first ends this warning; only if it runs a sidecar, stop the task, and as root run "chown -R %s DIR" and "setfattr -x %s DIR" on the directory of each volume`, l.MappedUser, l.User, usersAttribute)
 }
