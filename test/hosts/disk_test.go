@@ -164,11 +164,13 @@ func TestReadOnlyDisk(t *testing.T) {
 			})
 			h.start(h.service("old", check+fmt.Sprintf(sidecar, h.dir)), "--wait")
 			pid := h.waitForServer("old")
-			h.waitForServer("sidecar")
-			shim := h.status().Shim
+			leftovers := []int{pid, h.waitForServer("sidecar"), h.status().Shim}
+			for _, pid := range leftovers {
+				p, _ := os.FindProcess(pid) // it cannot fail on Unix
+				defer p.Kill()
+			}
 			h.must(unix.Mount("", h.root, "", unix.MS_REMOUNT, "abort"))
 			if _, err := os.ReadFile(filepath.Join(h.root, "svc/task.json")); err != nil {
-				h.must(unix.Kill(shim, unix.SIGTERM))
 				t.Skipf("%san ext4 that stays readable after an error: %v", needs.ReasonKernel, err)
 			}
 			h.must(unix.Kill(pid, unix.SIGKILL))
