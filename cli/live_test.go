@@ -2,7 +2,9 @@ package cli
 
 import (
 	"fmt"
+	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/programs"
 )
 
 func TestCommandsDoNotQueryTerminal(t *testing.T) {
@@ -91,6 +94,26 @@ processes:
 	p.send("\x03")
 	if code := p.wait(); code != cmdutil.ExitKilled {
 		t.Errorf("exit status %d, want %d", code, cmdutil.ExitKilled)
+	}
+}
+
+// Until the kernel has hung up a terminal that was closed, reading it fails with EIO. The master
+// of a closed slave does that permanently.
+func TestViewOutlastsClosedTerminal(t *testing.T) {
+	needs.AnyUser(t)
+	s := newShell(t)
+	closed, slave := openPTY(t)
+	defer closed.Close()
+	slave.Close()
+	master, screen := openPTY(t)
+	defer master.Close()
+	defer screen.Close()
+	go io.Copy(io.Discard, master)
+	cmd := exec.Command(programs.Path(t, "dewar"), "run", s.writeTaskFile(`processes: [{name: main, cmdline: "true"}]`))
+	cmd.Env = append(os.Environ(), s.env...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = closed, screen, screen
+	if err := cmd.Run(); err != nil {
+		t.Errorf("dewar run: %v", err)
 	}
 }
 

@@ -2,6 +2,8 @@ package live
 
 import (
 	"context"
+	"errors"
+	"io"
 	"os"
 	"os/signal"
 	"sync"
@@ -14,8 +16,23 @@ import (
 
 // NewProgram returns a program that shows model on the terminal. Signals are left to the caller.
 func NewProgram(streams *cmdutil.IOStreams, model tea.Model, options ...tea.ProgramOption) *tea.Program {
-	options = append(options, tea.WithInput(streams.In), tea.WithOutput(streams.Out), tea.WithoutSignalHandler(), tea.WithFPS(20))
+	options = append(options, tea.WithInput(terminalInput{streams.In}), tea.WithOutput(streams.Out), tea.WithoutSignalHandler(), tea.WithFPS(20))
 	return tea.NewProgram(model, options...)
+}
+
+// terminalInput reports the end of the input when the terminal is closed. Linux returns EIO
+// shortly before it sends SIGHUP, and that error would quit the view before it could handle
+// the signal.
+type terminalInput struct {
+	*os.File
+}
+
+func (t terminalInput) Read(p []byte) (int, error) {
+	n, err := t.File.Read(p)
+	if errors.Is(err, unix.EIO) {
+		return n, io.EOF
+	}
+	return n, err
 }
 
 // Run runs program until it quits. The background functions run concurrently until their
