@@ -38,26 +38,35 @@ type scenario struct {
 	// first is the command with which every sequence begins.
 	first string
 
-	// changes and queries are templates of commands, which are chosen with equal probability.
-	// A word such as a|b|c stands for one of its alternatives, which may be empty.
+	// changes and queries are templates, which are chosen with equal probability. A template has
+	// one or more commands, separated by semicolons. A word such as a|b|c stands for one of its
+	// alternatives, which may be empty.
 	changes, queries []string
 }
 
 // generate returns n random steps.
 func (sc scenario) generate(rng soak.Rand, n int) []step {
 	templates := slices.Concat(sc.changes, sc.queries)
-	steps := make([]step, n)
-	for i := range steps {
+	var steps []step
+	for len(steps) < n {
 		chosen := rng.IntN(len(templates))
-		steps[i].readOnly = chosen >= len(sc.changes)
-		for word := range strings.FieldsSeq(templates[chosen]) {
-			alternatives := strings.Split(word, "|")
-			if arg := alternatives[rng.IntN(len(alternatives))]; arg != "" {
-				steps[i].args = append(steps[i].args, arg)
-			}
+		for command := range strings.SplitSeq(templates[chosen], ";") {
+			steps = append(steps, step{args: chooseArgs(rng, command), readOnly: chosen >= len(sc.changes)})
 		}
 	}
-	return steps
+	return steps[:n]
+}
+
+// chooseArgs picks one alternative for each word of a command.
+func chooseArgs(rng soak.Rand, command string) []string {
+	var args []string
+	for word := range strings.FieldsSeq(command) {
+		alternatives := strings.Split(word, "|")
+		if arg := alternatives[rng.IntN(len(alternatives))]; arg != "" {
+			args = append(args, arg)
+		}
+	}
+	return args
 }
 
 // compareSequences gives random sequences of steps to the last release and to the tree.
