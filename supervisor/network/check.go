@@ -39,8 +39,9 @@ func Check() (program string, err error) {
 func LoopbackWarning(ctx context.Context, program string) string {
 	ctx, cancel := context.WithTimeout(ctx, pastaTimeout)
 	defer cancel()
-	usage, _ := exec.CommandContext(ctx, program, "--help").CombinedOutput() // old versions exit with status 1
-	if len(usage) == 0 || strings.Contains(string(usage), "--host-lo-to-ns-lo") {
+	// Try the option, because some versions cut their --help short on a pipe.
+	err := exec.CommandContext(ctx, program, "--host-lo-to-ns-lo", "--version").Run()
+	if exit, rejected := errors.AsType[*exec.ExitError](err); !rejected || !exit.Exited() {
 		return ""
 	}
 	return "with this version of pasta, every local user's connection to a published port arrives from 127.0.0.1, " +

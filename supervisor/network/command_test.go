@@ -31,7 +31,8 @@ func TestPastaGetsRegularResolvConf(t *testing.T) {
 }
 
 func TestLoopbackWarning(t *testing.T) {
-	for usage, want := range map[string]bool{"echo --tcp-ports >&2; exit 1": true, "echo --tcp-ports --host-lo-to-ns-lo": false} {
+	const cutOffHelp = `echo --tcp-ports; [ "$1" = --help ] || [ "$*" = "--host-lo-to-ns-lo --version" ]` // as in Debian 13
+	for usage, want := range map[string]bool{"echo --tcp-ports >&2; exit 1": true, "echo --tcp-ports --host-lo-to-ns-lo": false, cutOffHelp: false} {
 		if got := LoopbackWarning(t.Context(), writeScript(t, usage)); (got != "") != want {
 			t.Errorf("LoopbackWarning with %q = %q, want a warning: %t", usage, got, want)
 		}
