@@ -31,10 +31,10 @@ func EnterScope(ctx context.Context, isolation Isolation, w cgroup.Weights) erro
 	return err
 }
 
-// MoveToCtl moves this process and the command that waits for it into the ctl cgroup of a task that
-// is about to start, if both are in the cgroup that the task needs to itself. The supervisor would
-// move only this process, which is the shim's parent.
-func MoveToCtl(dir task.Dir, groups task.CgroupMode, commandPID int) error {
+// MoveToCtl moves this process and another one of the same command into the ctl cgroup of a task
+// that is about to start, if both are in the cgroup that the task needs to itself. The supervisor
+// would move only this process, which is the shim's parent.
+func MoveToCtl(dir task.Dir, groups task.CgroupMode, otherPID int) error {
 	if groups != task.CgroupsExclusive {
 		return nil
 	}
@@ -43,7 +43,7 @@ func MoveToCtl(dir task.Dir, groups task.CgroupMode, commandPID int) error {
 		return err
 	}
 	others, err := h.ForeignProcs(os.Getpid())
-	if err != nil || !slices.Contains(others, commandPID) {
+	if err != nil || !slices.Contains(others, otherPID) {
 		return err
 	}
 	location, err := h.Locate(string(dir))
@@ -54,7 +54,7 @@ func MoveToCtl(dir task.Dir, groups task.CgroupMode, commandPID int) error {
 	if err := tree.All().CreateIfMissing(); err != nil {
 		return err
 	}
-	return tree.MoveToCtl(os.Getpid(), commandPID)
+	return tree.MoveToCtl(os.Getpid(), otherPID)
 }
 
 // enterScope moves this process into a new scope. Without systemd it does nothing.

@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -12,6 +13,8 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/enter"
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
@@ -79,7 +82,7 @@ not running; otherwise 100 or 111.`,
 			if opts.isNew {
 				return opts.runNew(cmd.Context())
 			}
-			return opts.run()
+			return opts.run(cmd.Context())
 		},
 	}
 	cmd.Flags().StringVarP(&opts.process, "process", "p", "", "use the process `NAME`, like the argument PROCESS")
@@ -88,7 +91,7 @@ not running; otherwise 100 or 111.`,
 	return cmd
 }
 
-func (o *execOptions) run() error {
+func (o *execOptions) run(ctx context.Context) error {
 	v, err := o.Finder.ViewActive(o.task)
 	if err != nil {
 		return err
@@ -106,7 +109,19 @@ func (o *execOptions) run() error {
 	if err != nil {
 		return err
 	}
+	// To move a process on cgroup v2, a user must own a cgroup that contains both its origin and its
+	// destination. A login session is outside the user's instance of systemd, which has the task.
+	if os.Geteuid() != 0 && v.Cgroups != nil && v.Cgroups.Used() {
+		o.enterScope(ctx, cgroup.Weights{})
+	}
 	return o.execute(target)
+}
+
+// enterScope moves this process into a new systemd scope, if it needs one to use cgroups.
+func (o *execOptions) enterScope(ctx context.Context, w cgroup.Weights) {
+	if err := launch.EnterScope(ctx, launch.IsolationAuto, w); err != nil {
+		o.IO.Debugf("%v", err)
+	}
 }
 
 // execute runs the command in the environment of a process.

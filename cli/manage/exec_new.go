@@ -30,11 +30,11 @@ func (o *execOptions) runNew(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	dir, err := o.createTask(ctx)
+	dir, groups, err := o.createTask(ctx)
 	if err != nil {
 		return err
 	}
-	cleanUp, err := startCleaner(dir)
+	cleanerPID, cleanUp, err := startCleaner(dir)
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(string(dir)))
 	}
@@ -43,6 +43,9 @@ func (o *execOptions) runNew(ctx context.Context) error {
 			o.IO.Logf("warning: remove task %s: %v", filepath.Base(string(dir)), err)
 		}
 	}()
+	if err := launch.MoveToCtl(dir, groups, cleanerPID); err != nil {
+		return err
+	}
 	if err := launch.StartInForeground(dir, programs); err != nil {
 		return err
 	}
@@ -58,48 +61,46 @@ func (o *execOptions) runNew(ctx context.Context) error {
 	return o.follow(ctx, dir)
 }
 
-// createTask creates the one-off task's directory next to the original task's.
-func (o *execOptions) createTask(ctx context.Context) (task.Dir, error) {
+// createTask creates the one-off task's directory next to the original task's, and returns it with
+// the kind of cgroups that the task gets.
+func (o *execOptions) createTask(ctx context.Context) (task.Dir, task.CgroupMode, error) {
 	original, err := o.Finder.ViewActive(o.task)
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
 	if original.Container != nil {
-		return "", cmdutil.UsageError(fmt.Errorf(`task %s runs on Mesos; use "dewar job exec --new"`, original.ID))
+		return "", "", cmdutil.UsageError(fmt.Errorf(`task %s runs on Mesos; use "dewar job exec --new"`, original.ID))
 	}
 	if err := launch.CheckOwner(original.Dir); err != nil {
-		return "", tasks.WrapLaunchError(err)
+		return "", "", tasks.WrapLaunchError(err)
 	}
 	if original.Launch == nil {
-		return "", fmt.Errorf("task %s: %w", original.ID, original.Quarantine)
+		return "", "", fmt.Errorf("task %s: %w", original.ID, original.Quarantine)
 	}
 	argv := o.command
 	if o.interactive {
 		argv = oneoff.Placeholder()
 	}
-	request := launch.Request{EnterScope: func(w cgroup.Weights) {
-		if err := launch.EnterScope(ctx, launch.IsolationAuto, w); err != nil {
-			o.IO.Debugf("%v", err)
-		}
-	}}
+	request := launch.Request{EnterScope: func(w cgroup.Weights) { o.enterScope(ctx, w) }}
 	l, err := launch.PrepareOneOff(request, original.Launch, o.process, argv, time.Now())
 	if err != nil {
-		return "", cmdutil.UsageError(fmt.Errorf("task %s: %w", original.ID, err))
+		return "", "", cmdutil.UsageError(fmt.Errorf("task %s: %w", original.ID, err))
 	}
 	if len(original.Launch.Task.Storage) > 0 {
 		o.IO.Logf("note: the command does not have the storage of %s", original.ID)
 	}
-	return launch.CreateDir(filepath.Dir(string(original.Dir)), l, func(partial task.Dir) error {
+	dir, err := launch.CreateDir(filepath.Dir(string(original.Dir)), l, func(partial task.Dir) error {
 		return o.Images.PopulateSandbox(ctx, partial, l)
 	})
+	return dir, l.Groups, err
 }
 
 // startCleaner starts a process that stops and removes a task when cleanUp is called, or when this
 // program exits in any other way.
-func startCleaner(dir task.Dir) (cleanUp func() error, err error) {
+func startCleaner(dir task.Dir) (pid int, cleanUp func() error, err error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("find the dewar program: %w", err)
+		return 0, nil, fmt.Errorf("find the dewar program: %w", err)
 	}
 	const script = `read -r _; "$0" --root "$1" stop "$2"; exec "$0" --root "$1" rm "$2"`
 	cmd := exec.Command(sandbox.Shell, "-c", script, self, filepath.Dir(string(dir)), filepath.Base(string(dir)))
@@ -109,9 +110,9 @@ func startCleaner(dir task.Dir) (cleanUp func() error, err error) {
 		err = cmd.Start()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("start the process that removes the task: %w", err)
+		return 0, nil, fmt.Errorf("start the process that removes the task: %w", err)
 	}
-	return func() error { return errors.Join(input.Close(), cmd.Wait()) }, nil
+	return cmd.Process.Pid, func() error { return errors.Join(input.Close(), cmd.Wait()) }, nil
 }
 
 // enterPlaceholder runs the command in the task's process, once that has started.
