@@ -135,6 +135,9 @@ func (o *options) prepare(ctx context.Context, request launch.Request, programs 
 	}
 	catchSIGPIPE()
 	o.Controller.WarnAboutNetwork(ctx, &l)
+	if warning := launch.UnmappedStorageWarning(request.Root, &l); warning != "" {
+		o.IO.Logf("warning: %s", warning)
+	}
 	if l.Groups == task.CgroupsNone && request.Isolation != launch.IsolationNone && hasCgroupLimits(&l.Task) {
 		o.IO.Logf("cgroups are unavailable, so limits are not enforced: %s", l.GroupsWhy)
 	}

@@ -122,15 +122,20 @@ func MapsLayers(path string) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("read the kernel version: %w", err)
 	}
+	mapped, err := MapsMounts(path)
+	hasOverlaySupport := major > 5 || (major == 5 && minor >= 19)
+	return mapped && hasOverlaySupport, err
+}
+
+// MapsMounts reports whether the kernel and the file system of path support ID-mapped mounts. The
+// caller must be root.
+func MapsMounts(path string) (bool, error) {
 	root := []Extent{{Count: 1}}
 	ns, err := New(root, root)
 	if err != nil {
 		return false, err
 	}
 	defer ns.Close()
-	if major < 5 || major == 5 && minor < 19 {
-		return false, nil
-	}
 	mount, err := openIDMappedMount(path, ns, 0)
 	if errors.Is(err, errors.ErrUnsupported) {
 		return false, nil

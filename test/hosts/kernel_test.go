@@ -1,7 +1,9 @@
 package hosts
 
 import (
+	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -11,6 +13,8 @@ import (
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/registry"
 	"github.com/dewarhq/dewar/test/wait"
 )
 
@@ -55,6 +59,30 @@ func TestWithoutPidfds(t *testing.T) {
 	if err := waiter.Wait(); waiter.ProcessState.ExitCode() != killed {
 		t.Errorf("dewar wait: got %v, want exit status %d", err, killed)
 	}
+}
+
+// Linux 5.10 has no ID-mapped mounts. The warning must appear exactly if the write fails.
+func TestStorageWithoutIDMappedMounts(t *testing.T) {
+	needs.Root(t)
+	programs.Container(t)
+	h := newHost(t)
+	r := registry.Start(t)
+	r.Push("app", registry.Config{User: "1000"})
+	run := func(name string, wantStatus int, flags ...string) {
+		t.Helper()
+		file := h.write("app.yaml", fmt.Sprintf(`name: %s
+image: %s/app
+storage: [{name: data, size: 1MB, path: /srv}]
+processes: [{name: main, cmdline: touch /srv/file}]`, name, r.Host))
+		output := h.dewar(wantStatus, append([]string{"run", "--logs", file}, flags...)...)
+		if warned := strings.Contains(output, "cannot write to storage data"); warned != (wantStatus != 0) {
+			t.Errorf("%s: exit status %d, but warned is %t:\n%s", name, wantStatus, warned, output)
+		}
+	}
+	run("mapped", 0)
+	h.failCalls(unix.ENOSYS, loadCallNumber, unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ, K: unix.SYS_MOUNT_SETATTR, Jf: 1})
+	run("unmapped", 1)
+	run("remedied", 0, "--user", "nobody")
 }
 
 func TestClusterWithoutPidfds(t *testing.T) {
