@@ -89,6 +89,7 @@ func setUpScript(env *testscript.Env, bin string) error {
 	env.Setenv("RUNS", filepath.Join(env.WorkDir, mesosRunsDir))
 	env.Setenv("USER", currentUser.Username)
 	env.Setenv("BIN", bin)
+	env.Setenv("DBUS_SYSTEM_BUS_ADDRESS", "unix:path="+os.DevNull) // no warning about the login in which the tests run
 	env.Values["printed"] = outputLines{}
 	env.Values["scheduler"] = &testScheduler{}
 	env.Defer(func() { killAllTasks(bin, root); assertKnownFiles(env, root) })

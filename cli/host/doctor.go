@@ -1,6 +1,7 @@
 package host
 
 import (
+	"context"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -8,6 +9,8 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/view/doctor"
 	"github.com/dewarhq/dewar/view/format"
@@ -30,18 +33,19 @@ func NewDoctorCommand(streams *cmdutil.IOStreams, finder *tasks.Finder, controll
 		Short: "Check that this host can run tasks",
 		Long: `Check cgroups, kernel features, limits, the clock, the Dewar binaries and the task
 directory. The command prints one line per check and a fix for each problem. It tests
-private networks in a temporary namespace, and changes nothing.
+cgroups in a temporary systemd scope and private networks in a temporary namespace, and
+changes nothing.
 
 Exit status: 1 if tasks cannot be started or contained on this host.`,
 		Example: "  dewar doctor",
 		Args:    cmdutil.NoArgs,
-		RunE:    func(*cobra.Command, []string) error { return opts.run() },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return opts.run(cmd.Context()) },
 	}
 	cmdutil.AddJSONFlag(cmd, &opts.json)
 	return cmd
 }
 
-func (o *doctorOptions) run() error {
+func (o *doctorOptions) run(ctx context.Context) error {
 	locations, err := o.finder.Locations()
 	if err != nil {
 		return err
@@ -50,7 +54,11 @@ func (o *doctorOptions) run() error {
 	if err != nil { // the check of the task directory reports the problem
 		o.io.Debugf("%v", err)
 	}
-	facts := doctor.CheckAll(doctor.Options{Root: locations.Root, Mesos: locations.Mesos, Programs: o.installedPrograms(), Version: o.version, Tasks: views})
+	// A task gets other controllers than a login session has, so inspect a scope like a task's.
+	if err := launch.EnterScope(ctx, launch.IsolationAuto, cgroup.Weights{}); err != nil {
+		o.io.Debugf("%v", err)
+	}
+	facts := doctor.CheckAll(ctx, doctor.Options{Root: locations.Root, Mesos: locations.Mesos, Programs: o.installedPrograms(), Version: o.version, Tasks: views})
 	if err := o.print(facts); err != nil {
 		return err
 	}

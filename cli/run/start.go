@@ -56,6 +56,7 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 	start := launch.StartInForeground
 	if o.detach {
 		o.Controller.WarnIfNested(l.ID)
+		o.Controller.WarnAboutLogout(ctx, l.ID)
 		start = launch.Start
 	}
 	if o.detach && o.replace {

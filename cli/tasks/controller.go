@@ -8,6 +8,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/sandbox/cgroup/scope"
 	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/supervisor/network"
 	"github.com/dewarhq/dewar/task"
@@ -106,6 +107,18 @@ func containerExitedError(c *taskdir.Container) error {
 // which may be nil.
 func (c *Controller) Call(ctx context.Context, dir task.Dir, path string, request, response any) error {
 	return launch.Call(ctx, dir, path, request, response, c.ShimStarter(ctx, dir))
+}
+
+// WarnAboutLogout warns if a logout will stop a task that this process starts in the background.
+// The process must already be in the task's scope, if the task has one.
+func (c *Controller) WarnAboutLogout(ctx context.Context, id string) {
+	logout, err := scope.CheckLogout(ctx)
+	if err != nil {
+		c.IO.Debugf("%v", err)
+	}
+	if logout != nil {
+		c.IO.Logf("warning: task %s will be %s; to keep it running, %s", id, logout.Effect, logout.Remedy)
+	}
 }
 
 // WarnAboutNetwork warns if this host cannot keep a task's published ports apart from its loopback.

@@ -106,6 +106,7 @@ func (c *Controller) resumeTask(ctx context.Context, dir task.Dir, timeout time.
 	if err != nil {
 		return result, err
 	}
+	c.WarnAboutLogout(ctx, v.ID)
 	// Until the shim holds its lock, a request would start a second one.
 	if _, err := launch.WaitForLockHolder(ctx, dir); err != nil {
 		return result, err

@@ -69,8 +69,8 @@ func pressureFact(text []byte, err error) Fact {
 	switch {
 	case err == nil && strings.HasPrefix(string(text), "some "):
 		return okFact(name, "pressure is reported (per cgroup only on v2)")
-	case errors.Is(err, fs.ErrNotExist):
-		return warnFact(name, "this kernel does not report pressure", "use Linux 4.20 or later built with CONFIG_PSI")
+	case errors.Is(err, fs.ErrNotExist): // also if the kernel has PSI, but disables it by default
+		return warnFact(name, "this kernel does not report pressure", "boot with psi=1, which requires Linux 4.20 or later built with CONFIG_PSI")
 	}
 	return warnFact(name, fmt.Sprintf("this kernel does not report pressure: %v", err), "boot with psi=1")
 }

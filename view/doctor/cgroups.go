@@ -17,15 +17,14 @@ import (
 // host holds the inputs of the cgroup checks.
 type host struct {
 	cgroup.Host
-	root           bool
-	systemd        bool
-	canCreateScope bool // systemd can create a scope, which dewar run requests
-	foreignProcs   []int
-	unified        string                 // cgroup2 mount point, if any
-	procCgroups    string                 // /proc/cgroups
-	procSwaps      string                 // /proc/swaps
-	release        string                 // kernel release
-	hasFile        func(name string) bool // whether a control file exists in our v2 cgroup or in a child
+	root         bool
+	systemd      bool
+	foreignProcs []int
+	unified      string                 // cgroup2 mount point, if any
+	procCgroups  string                 // /proc/cgroups
+	procSwaps    string                 // /proc/swaps
+	release      string                 // kernel release
+	hasFile      func(name string) bool // whether a control file exists in our v2 cgroup or in a child
 }
 
 func checkCgroups() []Fact {
@@ -36,7 +35,6 @@ func checkCgroups() []Fact {
 	h := host{Host: detected, root: os.Geteuid() == 0, release: kernelRelease()}
 	_, err = os.Stat("/run/systemd/system")
 	h.systemd = err == nil
-	h.canCreateScope = h.systemd && (h.root || exists(filepath.Join(os.Getenv("XDG_RUNTIME_DIR"), "systemd/private")))
 	h.foreignProcs, err = detected.ForeignProcs(os.Getpid())
 	if err != nil {
 		return []Fact{badFact("cgroup strangers", err.Error(), "")}
@@ -108,9 +106,6 @@ func (h host) delegationRemedy() string {
 }
 
 func (h host) checkMode() Fact {
-	if h.Mode == cgroup.None && h.canCreateScope {
-		return okFact("cgroup mode", "none in the current cgroup ("+h.Reason+"); dewar run will request a systemd scope")
-	}
 	if h.Mode == cgroup.None {
 		return badFact("cgroup mode", "none: "+h.Reason, h.delegationRemedy())
 	}
@@ -180,6 +175,8 @@ func (h host) controllerRemedy(name string, c cgroup.ControllerStatus) string {
 		return h.delegationRemedy()
 	case hierarchy != "" && hierarchy != "0":
 		return "the controller's v1 hierarchy is not mounted: run mount -t cgroup -o " + strings.Join(comounted, ",") + " none DIR, or boot with systemd.unified_cgroup_hierarchy=1"
+	case c.Hierarchy == cgroup.V2 && strings.Contains(h.Own[""], "/user@"):
+		return `to delegate it to users, run "sudo systemctl edit user@.service", set Delegate=yes under [Service], and reboot`
 	case c.Hierarchy == cgroup.V2:
 		return "enable the controller by writing +" + name + " to cgroup.subtree_control in each parent cgroup (with systemd, set Delegate=yes and remove it from DisableControllers=)"
 	}
@@ -197,9 +194,6 @@ func (h host) checkForeignProcs() Fact {
 	if slices.Contains(h.foreignProcs, 0) {
 		detail += " (0 is a process in another PID namespace)"
 	}
-	if h.canCreateScope {
-		return okFact(name, detail+"; dewar run will request a systemd scope")
-	}
 	return badFact(name, detail, h.exclusiveCgroupRemedy())
 }
 
@@ -207,7 +201,7 @@ func (h host) checkForeignProcs() Fact {
 func (h host) exclusiveCgroupRemedy() string {
 	own := h.Own[""]
 	switch {
-	case h.systemd:
+	case h.systemd && !h.root:
 		return h.delegationRemedy()
 	case h.root && own != h.unified:
 		return fmt.Sprintf("run dewar in a dedicated cgroup: mkdir -p %[1]s/dewar && sh -c 'echo $$ > %[1]s/dewar/cgroup.procs && exec dewar run …'", filepath.Dir(own))

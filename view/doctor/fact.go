@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"context"
 	"os"
 	"slices"
 	"strings"
@@ -72,10 +73,12 @@ type Options struct {
 	Tasks []*taskdir.View // the tasks on this host
 }
 
-// CheckAll runs all checks. The program must handle network.ProbeStepName.
-func CheckAll(o Options) []Fact {
+// CheckAll runs all checks. The process must be in the cgroup from which it would start a task, and
+// the program must handle network.ProbeStepName.
+func CheckAll(ctx context.Context, o Options) []Fact {
 	var facts []Fact
 	facts = append(facts, checkCgroups()...)
+	facts = append(facts, checkLogout(ctx)...)
 	facts = append(facts, checkKernel()...)
 	facts = append(facts, checkLimits()...)
 	facts = append(facts, checkClock(), checkPrivateUsers())

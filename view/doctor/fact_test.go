@@ -80,7 +80,7 @@ func TestFacts(t *testing.T) {
 // description.
 func TestCheckAll(t *testing.T) {
 	dir := t.TempDir()
-	facts := CheckAll(Options{Root: dir + "/tasks", Programs: Programs{Err: errors.New("dewar-shim not found in /nowhere")}, Version: "v1"})
+	facts := CheckAll(t.Context(), Options{Root: dir + "/tasks", Programs: Programs{Err: errors.New("dewar-shim not found in /nowhere")}, Version: "v1"})
 	seen := map[string]bool{}
 	for _, f := range facts {
 		t.Logf("%+v", f)

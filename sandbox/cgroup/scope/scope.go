@@ -7,6 +7,9 @@
 // scopes are named dewar-<random>.scope (see Own). The dewar-agent package has a drop-in for
 // such units, so that at shutdown they stop after dewar-tasks.service has stopped their tasks.
 //
+// An ordinary user's scopes belong to that user's instance of systemd, which may stop at the last
+// logout. CheckLogout finds that out.
+//
 // This is a separate package because D-Bus is large, and only programs that start tasks need
 // it.
 package scope

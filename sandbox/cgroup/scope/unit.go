@@ -11,19 +11,25 @@ import (
 // UnitOf returns the systemd unit that a process belongs to, see Unit. The error wraps
 // fs.ErrNotExist or ESRCH if the process has ended.
 func UnitOf(pid int) (string, error) {
+	group, err := cgroupOf(pid)
+	return Unit(group), err
+}
+
+// cgroupOf returns the cgroup in which systemd tracks a process.
+func cgroupOf(pid int) (string, error) {
 	v1, unified, err := cgroups.ParseCgroupFileUnified(fmt.Sprintf("/proc/%d/cgroup", pid))
 	if err != nil {
 		return "", fmt.Errorf("find the cgroup of process %d: %w", pid, err)
 	}
-	return unitOf(v1, unified), nil
+	return systemdCgroup(v1, unified), nil
 }
 
-// unitOf prefers systemd's named v1 hierarchy to the unified one.
-func unitOf(v1 map[string]string, unified string) string {
+// systemdCgroup prefers systemd's named v1 hierarchy to the unified one.
+func systemdCgroup(v1 map[string]string, unified string) string {
 	if group, ok := v1["name=systemd"]; ok {
-		return Unit(group)
+		return group
 	}
-	return Unit(unified)
+	return unified
 }
 
 // Unit returns the systemd service or scope that a cgroup belongs to: the last one in its

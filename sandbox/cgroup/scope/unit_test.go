@@ -20,7 +20,7 @@ func TestUnitOf(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if unit := unitOf(v1, unified); unit != c.unit {
+		if unit := Unit(systemdCgroup(v1, unified)); unit != c.unit {
 			t.Errorf("%s: %q, want %q", name, unit, c.unit)
 		}
 	}
