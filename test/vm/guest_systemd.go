@@ -68,14 +68,16 @@ var maskedUnits = []string{
 	"systemd-udevd.service", "systemd-udev-trigger.service", "systemd-udevd-control.socket", "systemd-udevd-kernel.socket",
 	"systemd-tmpfiles-clean.timer", "systemd-hwdb-update.service", "systemd-random-seed.service",
 	"systemd-update-utmp.service", "systemd-modules-load.service", "systemd-timesyncd.service", "systemd-networkd.service",
-	"systemd-binfmt.service", "getty.target",
+	"systemd-binfmt.service", "getty.target", "modprobe@.service", "sys-fs-fuse-connections.mount", "sys-kernel-config.mount",
 	"apt-daily.timer", "apt-daily-upgrade.timer", "dpkg-db-backup.timer", "fstrim.timer", "e2scrub_all.timer", "man-db.timer", "logrotate.timer",
 	"tmp.mount", "proc-sys-fs-binfmt_misc.automount", "dev-hugepages.mount", "dev-mqueue.mount", "sys-kernel-debug.mount", "sys-kernel-tracing.mount",
 }
 
-// maskedOnOverlay are units that clean directories in which the host's files are visible.
+// maskedOnOverlay are units that clean directories in which the host's files are visible, or that
+// repeat what the guest's init has done.
 var maskedOnOverlay = []string{
 	"systemd-tmpfiles-setup.service", "systemd-sysusers.service", "systemd-sysctl.service", "systemd-journal-flush.service",
+	"systemd-remount-fs.service", "systemd-tmpfiles-setup-dev.service",
 }
 
 // execSystemd replaces this process with systemd. It returns only on failure.

@@ -25,9 +25,10 @@ var systemdCgroupArgs = map[string]string{
 }
 
 // kernelArgs make the kernel fast under emulation, and stop the guest on a panic, since qemu
-// runs with -no-reboot.
+// runs with -no-reboot. With norandmaps, qemu can reuse its translation of a shared library in the
+// next process.
 const kernelArgs = "console=ttyS0 quiet panic=-1 mitigations=off nokaslr tsc=reliable no_timer_check nowatchdog " +
-	"cryptomgr.notests random.trust_cpu=on"
+	"cryptomgr.notests random.trust_cpu=on norandmaps"
 
 // args returns the arguments of qemu. The CPU has no AVX, because emulating wide
 // registers costs more time than they save.
