@@ -2,6 +2,7 @@ package test
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -136,17 +137,20 @@ func TestCommandsAreRepeatable(t *testing.T) {
 	}
 }
 
-// shell is a bash process with a private task root.
+// shell is a bash process in which pages run.
 type shell struct {
-	t       *testing.T
-	in      io.Writer
-	out     *bufio.Reader
-	dir     string
-	cgroups bool              // cgroups can enforce limits
-	paths   *strings.Replacer // maps the test's paths to the documented ones
-	ports   *strings.Replacer // maps the documented ports to the test's
+	t            *testing.T
+	in           io.Writer
+	out          *bufio.Reader
+	exit         func() // ends the shell and waits for it; later calls do nothing
+	dir          string
+	cgroups      bool              // cgroups can enforce limits
+	pollInterval time.Duration     // between two attempts of a command
+	paths        *strings.Replacer // maps the test's paths to the documented ones
+	ports        *strings.Replacer // maps the documented ports to the test's
 }
 
+// newShell returns a shell on this host, with a private task root.
 func newShell(t *testing.T) *shell {
 	host, err := cgroup.Detect()
 	if err != nil {
@@ -156,19 +160,39 @@ func newShell(t *testing.T) *shell {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &shell{t: t, dir: t.TempDir(), cgroups: os.Geteuid() == 0 && host.Controllers["memory"].Usable}
+	s := &shell{t: t, dir: t.TempDir(), cgroups: os.Geteuid() == 0 && host.Controllers["memory"].Usable, pollInterval: 250 * time.Millisecond}
 	root := filepath.Join(s.dir, "tasks")
 	s.paths = strings.NewReplacer(root, installedRoot, examples, installedExamples)
+	needs.Program(t, "python3")
+	needs.Program(t, "curl")
+	cmd := exec.Command(needs.Program(t, "bash"), "--noprofile", "--norc")
+	cmd.Dir = s.dir
+	cmd.Env = append(os.Environ(), "PATH="+programs.Dir(t)+":"+os.Getenv("PATH"), "DEWAR_ROOT="+root, "EXAMPLES="+examples, withoutLogind)
+	s.start(cmd)
+	t.Cleanup(func() {
+		const killActive = "dewar status --only active | grep -v '^!' | cut -d' ' -f1 | tail -n +2 | xargs -r dewar kill --now"
+		// The supervisor of a task that has just finished may still be using its directory.
+		const waitForAll = "ls $DEWAR_ROOT | xargs -r timeout 60 dewar wait"
+		s.do(killActive + " && { " + waitForAll + " || true; }")
+	})
+	s.do(getSampleServer)
+	return s
+}
+
+// getSampleServer prepares a shell's directory as the manual expects.
+const getSampleServer = "ln -s $EXAMPLES examples && cp examples/server.py ."
+
+// withoutLogind keeps Dewar from warning about the login in which the tests run.
+const withoutLogind = "DBUS_SYSTEM_BUS_ADDRESS=unix:path=" + os.DevNull
+
+// start chooses the shell's ports and starts cmd, which runs bash until the test ends.
+func (s *shell) start(cmd *exec.Cmd) {
+	t := s.t
 	var portPairs []string
 	for _, port := range examplePorts {
 		portPairs = append(portPairs, port, strconv.Itoa(ports.Port(t)))
 	}
 	s.ports = strings.NewReplacer(portPairs...)
-	needs.Program(t, "python3")
-	needs.Program(t, "curl")
-	cmd := exec.Command(needs.Program(t, "bash"), "--noprofile", "--norc")
-	cmd.Dir = s.dir
-	cmd.Env = append(os.Environ(), "PATH="+programs.Dir(t)+":"+os.Getenv("PATH"), "DEWAR_ROOT="+root, "EXAMPLES="+examples)
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -180,21 +204,14 @@ func newShell(t *testing.T) *shell {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	s.in, s.out = in, bufio.NewReader(out)
-	t.Cleanup(func() {
-		const killActive = "dewar status --only active | grep -v '^!' | cut -d' ' -f1 | tail -n +2 | xargs -r dewar kill --now"
-		// The supervisor of a task that has just finished may still be using its directory.
-		const waitForAll = "ls $DEWAR_ROOT | xargs -r timeout 60 dewar wait"
-		s.do(killActive + " && { " + waitForAll + " || true; }")
-		if err := in.Close(); err != nil {
-			t.Error(err)
-		}
-		if err := cmd.Wait(); err != nil {
-			t.Errorf("bash: %v", err)
+	s.in = in
+	s.out = bufio.NewReader(out)
+	s.exit = sync.OnceFunc(func() {
+		if err := errors.Join(in.Close(), cmd.Wait()); err != nil {
+			t.Errorf("%s: %v", cmd.Path, err)
 		}
 	})
-	s.do("ln -s $EXAMPLES examples && cp examples/server.py .")
-	return s
+	t.Cleanup(s.exit)
 }
 
 // do runs a command in the shell and returns its output.
@@ -252,22 +269,25 @@ func (s *shell) status() string {
 	return strings.TrimSpace(s.do("echo $?"))
 }
 
-// runLine runs a command, which must succeed unless its comment names an exit status.
-func (s *shell) runLine(line string) {
+// runLine runs a command, which must succeed unless its comment names an exit status, and
+// returns its output.
+func (s *shell) runLine(line string) string {
+	s.t.Helper()
 	want := "0"
 	if m := exitStatus.FindStringSubmatch(line); m != nil {
 		want = m[1]
 	}
 	output := s.do(line)
 	if got := s.status(); got != want {
-		s.t.Fatalf("%sexit status %s, want %s; output:\n%s", line, got, want, output)
+		s.t.Fatalf("%s\nexit status %s, want %s; output:\n%s", strings.TrimSpace(line), got, want, output)
 	}
+	return output
 }
 
 // check repeats a command until it succeeds.
 func (s *shell) check(command string) {
 	var output string
-	if !poll(retryTimeout, func() bool {
+	if !s.poll(retryTimeout, func() bool {
 		output = s.do(command)
 		return s.status() == "0"
 	}) {
@@ -276,8 +296,8 @@ func (s *shell) check(command string) {
 }
 
 // poll is like wait.Poll, for conditions that are expensive because they start programs.
-func poll(timeout time.Duration, done func() bool) bool {
-	for deadline := time.Now().Add(timeout); !done(); time.Sleep(250 * time.Millisecond) {
+func (s *shell) poll(timeout time.Duration, done func() bool) bool {
+	for deadline := time.Now().Add(timeout); !done(); time.Sleep(s.pollInterval) {
 		if time.Now().After(deadline) {
 			return false
 		}
@@ -302,7 +322,7 @@ func (s *shell) runEntry(entry string) string {
 		timeout = rewriteTimeout
 	}
 	var output string
-	poll(timeout, func() bool {
+	s.poll(timeout, func() bool {
 		output = s.do(command)
 		if strings.HasPrefix(command, "curl ") {
 			return output != "" // a request that was served may have had an effect
