@@ -119,6 +119,9 @@ func (l *Leader) shunnedAgents(now time.Time, t *Task) map[string]time.Time {
 	s, shunned := l.state, map[string]time.Time{}
 	previous, isService := s.Instances[t.Slot()].Avoid, s.Config(t).Job.Service
 	for id := range l.avoided.byJob[t.Job] {
+		if s.copyAgent(id).ReservedFor == t.Job { // otherwise its victims would have been stopped in vain
+			continue
+		}
 		f, _ := s.failuresOn(id, t.Job)
 		until := f.Last.Add(avoidDuration)
 		if id == previous && !isService {

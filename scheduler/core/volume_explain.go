@@ -18,7 +18,8 @@ import (
 func (r *volumeReconciler) explainJob(now time.Time, job *Job, held map[string]v1.Cause) {
 	s := r.l.state
 	for t := range s.ActiveTasks(job.Key) {
-		if !s.Config(t).hasStorage() {
+		isHeldBack := t.Status == TaskPending && s.endangersHost(t) // see explainClaims
+		if !s.Config(t).hasStorage() || isHeldBack {
 			continue
 		}
 		set := StorageOf(s, t.Slot()).volumeSet(s.Config(t))
