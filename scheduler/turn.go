@@ -3,6 +3,7 @@ package scheduler
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -263,7 +264,7 @@ func (ll *leaderLoop) sendCalls(current *turn, outcomes []core.Outcome) error {
 	for _, r := range current.reports {
 		ll.conn.Acknowledge(r)
 	}
-	for _, t := range current.stale {
+	for _, t := range slices.Concat(current.stale, current.ReportRequests) {
 		ll.conn.Message(t, []byte(health.ReportRequest))
 	}
 	for _, m := range current.inverseOffers {
@@ -282,7 +283,8 @@ func (t *turn) declinesByFilter() map[time.Duration][]string {
 }
 
 func (t *turn) hasNoCalls() bool {
-	return !t.Revive && !t.Suppress && len(t.Launches)+len(t.Declines)+len(t.Kills)+len(t.Replies)+len(t.reports)+len(t.inverseOffers) == 0 && t.Reconcile == nil
+	calls := len(t.Launches) + len(t.Declines) + len(t.Kills) + len(t.Replies) + len(t.ReportRequests) + len(t.reports) + len(t.inverseOffers)
+	return calls == 0 && !t.Revive && !t.Suppress && t.Reconcile == nil
 }
 
 // watchStore signals changed after each event in the store, whatever its origin.

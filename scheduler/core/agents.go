@@ -42,6 +42,7 @@ func (l *Leader) Confirm(now time.Time, r Reported) {
 	l.watchExit(now, r)
 	delete(l.strays, r.Task)
 	l.markReported(r.Task)
+	l.recordResponse(now, r)
 	switch t := l.state.Tasks[r.Task]; {
 	case r.Status == TaskPartitioned || r.Status == TaskLost:
 	case t != nil:

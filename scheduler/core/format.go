@@ -22,7 +22,7 @@ import "github.com/dewarhq/dewar/internal/since"
 //	6  results of batch jobs and cron runs are kept; restarts with overlap; hosts that are sick
 //	   or lost (agent_failures.go, unconfirmed.go); the cause in a health summary
 //	7  rollouts with unknown tasks; failures of hosts expire; stopped jobs are kept
-//	8  the changes of atomic deployments are recorded
+//	8  the changes of atomic deployments are recorded; a watch ends with a report (watch_report.go)
 const Format = 8
 
 // Upgraded records that every node supports a format, so later events may require it.

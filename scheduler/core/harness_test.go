@@ -216,6 +216,7 @@ func (h *harness) apply(e Event) Outcome {
 	}
 	h.log = append(h.log, e)
 	o := h.s.Apply(e)
+	awaitsReport := e.Woken != nil && slices.ContainsFunc(slices.Collect(maps.Values(h.s.Tasks)), func(t *Task) bool { return t.AwaitsReport })
 	switch {
 	case o.Rejection != nil:
 		fmt.Fprintf(&h.out, "refused, %s: %s\n", o.Rejection.Kind, o.Rejection)
@@ -223,7 +224,7 @@ func (h *harness) apply(e Event) Outcome {
 		h.out.WriteString("had come before\n")
 	case o.Kill != "":
 		fmt.Fprintf(&h.out, "kill %s\n", o.Kill)
-	case e.UpdateAdvanced != nil:
+	case e.UpdateAdvanced != nil, awaitsReport:
 	case e.RestartAdvanced != nil:
 		if e.RestartAdvanced.End && e.RestartAdvanced.Failure == "" {
 			defer h.out.WriteString("restart complete\n")

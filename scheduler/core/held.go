@@ -48,6 +48,7 @@ func (l *Leader) Held(now time.Time, key Key) map[string]v1.Cause {
 	l.explainClaims(key, held)
 	l.volumes.explainJob(now, job, held)
 	l.explainUnconfirmed(now, job, held)
+	l.explainSilence(now, key, held)
 	return held
 }
 

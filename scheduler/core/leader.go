@@ -46,6 +46,9 @@ type Leader struct {
 	unreported              map[string]bool // IDs of the tasks that may be running, and that the master has not reported in this session
 	nextUnreportedReconcile time.Time       // when to reconcile those again
 	lateOverlaps            []string        // IDs of unreported tasks that have got a replacement
+	partitioned             map[string]bool // IDs of the PARTITIONED tasks, which are reconciled with the unreported ones
+
+	reportRequests map[string]*reportRequest // by task ID; see watch_report.go
 
 	preemptions
 	coverage
@@ -72,6 +75,7 @@ type Decision struct {
 	Declines            []place.Return
 	Kills               []Kill
 	Replies             []Reply
+	ReportRequests      []*Task              // send health.ReportRequest to their executors
 	Reconcile           *Reconcile           // nil means none
 	CoordinatorRequests []CoordinatorRequest // pass each response to Leader.HandleCoordinatorResponse
 	Maintain            []Event              // to be proposed separately; the rest of the Decision holds even if older nodes reject them
@@ -181,6 +185,7 @@ func (l *Leader) Subscribed(now time.Time) {
 	l.subscribedAt, l.needsResume = now, true
 	l.kills = killSchedule{}
 	l.orphans = nil
+	l.reportRequests = nil
 	l.volumes.reset(l)
 	l.resetRestartDesks()
 	l.resetRollouts()
@@ -296,6 +301,7 @@ func (l *Leader) Decide(now time.Time) Decision {
 		l.useOffers(now, &d)
 		d.wakeAt(l.volumes.wake())
 		l.repeatKills(now, &d)
+		l.repeatReportRequests(now, &d)
 		l.reconcileDue(now, &d)
 	}
 	return d
@@ -346,6 +352,9 @@ func (l *Leader) taskChanged(old, current *Task) {
 			l.enqueue(current)
 		case TaskAssigned:
 			l.unconfirmed.add(timer{current.Since().Add(launchReconcileDelay), current.Number, current.ID})
+		case TaskPartitioned:
+			initMap(&l.partitioned)
+			l.partitioned[current.ID] = true
 		case TaskKilling:
 			l.kills.sendBy(current, time.Time{})
 		case TaskLost:
@@ -356,6 +365,9 @@ func (l *Leader) taskChanged(old, current *Task) {
 	}
 	if old != nil && current != nil && (old.KillNow != current.KillNow || old.PreemptedFor != current.PreemptedFor) {
 		l.kills.sendBy(current, time.Time{}) // it has become more urgent
+	}
+	if current != nil && current.AwaitsReport {
+		l.requestReport(current, current.Until.Add(-reportTimeout))
 	}
 	if old == nil {
 		l.watchOneOff(current)

@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -77,16 +78,31 @@ func (h *harness) pace() {
 		h.pacer.caughtUp = time.Time{}
 	}
 	for {
+		h.respond()
 		d := Decision{stops: h.s.newStopRule(h.now)}
 		cmp.Or(h.l, h.pacer).advanceRollouts(h.now, &d)
 		h.printCoordinatorRequests(d.CoordinatorRequests)
-		if len(d.Events) == 0 {
+		if len(d.Events)+len(cmp.Or(h.l, h.pacer).reportRequests) == 0 {
 			return
 		}
 		for _, e := range d.Events {
 			if o := h.apply(e); o.Rejection != nil {
 				panic(o.Rejection)
 			}
+		}
+	}
+}
+
+// respond lets the executors respond to the leader's requests for a report. The simulation in
+// test/cluster has the executors that stay silent.
+func (h *harness) respond() {
+	l := cmp.Or(h.l, h.pacer)
+	for _, id := range slices.Sorted(maps.Keys(l.reportRequests)) {
+		t := h.s.Tasks[id]
+		r := Reported{Task: id, Status: TaskRunning, Health: t.Health, NoHealth: t.Health == nil, NotApplied: t.NotApplied}
+		l.recordResponse(h.now, r)
+		if t.AwaitsReport {
+			h.apply(Event{Reported: &r})
 		}
 	}
 }

@@ -77,7 +77,7 @@ func (r *Reported) changesHealth(t *Task) bool {
 		return false
 	case t.Unconfirmed, r.Health != nil && (t.Health == nil || *t.Health != *r.Health || t.FromBackup), r.NoHealth && t.Health != nil:
 		return true
-	case r.Health != nil && r.NotApplied != t.NotApplied:
+	case r.Health != nil && r.NotApplied != t.NotApplied, t.AwaitsReport && r.isFromExecutor():
 		return true
 	}
 	return r.Ready != nil && r.Status == TaskRunning && t.Status == TaskRunning && *r.Ready == t.checksFail()
@@ -169,10 +169,12 @@ func (ap *applier) refreshHealth(old, t *Task, r Reported) {
 			t.ListedUntil = ap.now
 		}
 		if old.Unconfirmed || ap.meetsWatchCondition(t) != ap.meetsWatchCondition(old) || newFailures(old, t) > 0 && !ap.rollingBack(t.Job) {
-			t.Until = ap.updateDeadline(t) // the watch starts over
+			t.setDeadline(ap.updateDeadline(t)) // the watch starts over
+		} else if t.AwaitsReport && r.isFromExecutor() {
+			t.setDeadline(time.Time{}) // the watch has passed
 		}
 	}
-	if t.Ready() != old.Ready() || t.Listed() != old.Listed() || t.CrashLooping() != old.CrashLooping() {
+	if t.Ready() != old.Ready() || t.Listed() != old.Listed() || t.CrashLooping() != old.CrashLooping() || t.AwaitsReport != old.AwaitsReport {
 		ap.saveTask(t)
 		return
 	}

@@ -50,7 +50,7 @@ func (s *State) CancelTimer(id string, at time.Time) bool {
 		return false
 	}
 	t := *old
-	t.Until = time.Time{}
+	t.setDeadline(time.Time{})
 	s.Tasks[id] = &t // nextTimer ignores the outdated timer
 	return true
 }

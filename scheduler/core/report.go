@@ -120,7 +120,7 @@ func (ap *applier) transition(t *Task, next Status, r Reported) {
 	t.appendStep(ap.newStep(t, next, r))
 	t.Status = next
 	t.Retained = false // a lost task may return
-	t.Until = ap.statusDeadline(t)
+	t.setDeadline(ap.statusDeadline(t))
 	if next == TaskRunning && t.Ran.IsZero() {
 		t.Ran = ap.now
 	}

@@ -1,6 +1,9 @@
 package core
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const (
 	// All tasks are reconciled after each subscription, again after five minutes, and then at
@@ -24,7 +27,7 @@ func (l *Leader) RequestReconciliation(now time.Time) {
 
 // reconcileDue adds a reconciliation if one is due: either a periodic one of all tasks, or one
 // of the tasks that have had no status update in this session, or since they were launched or
-// killed. A killed task that turns out to be running is killed again.
+// killed, and of the PARTITIONED ones. A killed task that turns out to be running is killed again.
 func (l *Leader) reconcileDue(now time.Time, d *Decision) {
 	var r Reconcile
 	for len(l.unconfirmed) > 0 {
@@ -42,11 +45,11 @@ func (l *Leader) reconcileDue(now time.Time, d *Decision) {
 	}
 	if !l.nextUnreportedReconcile.After(now) {
 		unreported := l.unreportedTasks()
-		r.Tasks = append(r.Tasks, unreported...)
+		r.Tasks = slices.Concat(r.Tasks, unreported, l.partitionedTasks())
 		l.nextUnreportedReconcile = now.Add(unreportedReconcileInterval)
 		l.giveUpUnconfirmed(now, unreported, d)
 	}
-	if len(l.unreported) > 0 {
+	if len(l.unreported)+len(l.partitioned) > 0 {
 		d.wakeAt(l.nextUnreportedReconcile)
 	}
 	if !l.nextReconcile.After(now) {
@@ -63,4 +66,21 @@ func (l *Leader) reconcileDue(now time.Time, d *Decision) {
 	if r.All || len(r.Tasks) > 0 {
 		d.Reconcile = &r
 	}
+}
+
+// partitionedTasks returns the PARTITIONED tasks that are not among the unreported ones, the oldest first.
+//
+// An agent that returns reports only the tasks that it has. If a launch never reached it, the master says
+// nothing until it is asked, and the agent's return itself is not announced while offers are suppressed.
+func (l *Leader) partitionedTasks() (tasks []*Task) {
+	for id := range l.partitioned {
+		switch t := l.state.Tasks[id]; {
+		case t == nil || t.Status != TaskPartitioned:
+			delete(l.partitioned, id)
+		case !l.unreported[id]:
+			tasks = append(tasks, t)
+		}
+	}
+	slices.SortFunc(tasks, compareAge)
+	return tasks
 }

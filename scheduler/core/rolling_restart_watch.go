@@ -98,19 +98,19 @@ func (p *restartPlanner) failedTooOften(t *Task) bool {
 func (p *restartPlanner) hasPassed(r Replaced, start time.Time) bool {
 	t := p.state.ServingTask(p.slot(r.Instance))
 	watch := time.Duration(p.job.updateConfig().Watch)
-	minRun := time.Duration(0)
-	if p.isWatched(r, t) {
-		minRun = watch
-	} else if !p.state.Config(t).hasChecks() {
-		minRun = min(minUncheckedRun, watch)
+	hasLasted := func(since time.Time) bool {
+		if p.isWatched(r, t) {
+			return p.passedWatch(t, since)
+		}
+		return p.state.Config(t).hasChecks() || p.rollout.hasElapsed(p.now, since, min(minUncheckedRun, watch))
 	}
 	switch {
 	case t.Ready() && !t.CrashLooping():
-		return p.rollout.hasElapsed(p.now, t.Since(), minRun)
+		return hasLasted(t.Since())
 	case r.Was == WasReady:
 		return false
 	case r.Was == WasDegraded:
-		return t.Listed() && p.rollout.hasElapsed(p.now, t.Ran, minRun)
+		return t.Listed() && hasLasted(t.Ran)
 	case r.Was == WasFailing && p.state.CrashLooping(t.Slot(), p.now) && !t.Listed():
 		if !p.rollout.hasElapsed(p.now, start, watch) {
 			return false
@@ -119,7 +119,22 @@ func (p *restartPlanner) hasPassed(r Replaced, start time.Time) bool {
 		p.failing = append(p.failing, r.Instance)
 		return true
 	}
-	return t.Status == TaskRunning && (t.Listed() || !t.CrashLooping()) && p.rollout.hasElapsed(p.now, t.Ran, watch)
+	return t.Status == TaskRunning && (t.Listed() || !t.CrashLooping()) && p.passedWatch(t, t.Ran)
+}
+
+// passedWatch reports whether a watch that began at start has ended, and the executor has reported since.
+// It requests that report; see watch_report.go.
+func (p *restartPlanner) passedWatch(t *Task, start time.Time) bool {
+	watch := time.Duration(p.job.updateConfig().Watch)
+	if !p.rollout.hasElapsed(p.now, start, watch) {
+		return false
+	}
+	ended := later(start.Add(watch), p.subscribedAt)
+	if watch == 0 || !p.rollout.responded[t.ID].Before(ended) || p.rollout.hasElapsed(p.now, ended, reportTimeout) {
+		return true
+	}
+	p.requestReport(t, ended)
+	return false
 }
 
 // replacementFailure returns why the restart must end because of an awaited task, or "". A process
@@ -130,6 +145,9 @@ func (p *restartPlanner) replacementFailure(r Replaced, t *Task, start time.Time
 	watched := p.isWatched(r, t) || p.job.Rolling.overlaps(r.Instance)
 	if !r.Was.served() || (watched && t.Listed()) {
 		timeout += time.Duration(c.Watch)
+	}
+	if t.AwaitsReport || p.reportRequests[t.ID] != nil {
+		timeout += reportTimeout
 	}
 	switch {
 	case r.Was == WasFailing:

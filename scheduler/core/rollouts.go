@@ -29,6 +29,8 @@ type rollout struct {
 	passed       map[int]bool      // instances whose replacement has passed at some point of a restart
 	proven       serviceLevel      // the best level that such a replacement has kept until it passed
 
+	responded map[string]time.Time // by task ID, when its executor last responded to a reportRequest
+
 	waits       map[string]string // by task ID, why the task is not replaced yet, as a stored message
 	coordinator *Task             // the task that is waiting for the job's coordinator, or nil
 }

@@ -168,6 +168,9 @@ type Task struct {
 	// Unconfirmed is true if the task is on watch or in an overlap, and the master has not reported it
 	// in the current session. Its host may have failed.
 	Unconfirmed bool `json:"unconfirmed,omitempty" since:"4"`
+	// AwaitsReport is true if the task's watch has ended, and its executor has not reported since. Until is
+	// then the time at which the watch passes anyway; see watch_report.go.
+	AwaitsReport bool `json:"awaits_report,omitempty" since:"8"`
 	// ListedUntil is when a change of its health last removed the running task from service discovery.
 	ListedUntil time.Time `json:"listed_until,omitzero" since:"4"`
 }

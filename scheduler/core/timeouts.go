@@ -46,7 +46,7 @@ func (ap *applier) restartTimeouts() {
 		}
 		t := *old
 		if t.Status != TaskPartitioned {
-			t.Until = ap.statusDeadline(&t)
+			t.setDeadline(ap.statusDeadline(&t))
 		}
 		if reconciled := ap.now.Add(reconcileTimeout); t.Until.Before(reconciled) {
 			t.Until = reconciled

@@ -7,7 +7,8 @@ import (
 )
 
 // A revision can cut off or reboot the hosts that run it. One lost host may be chance, but a second one stops
-// the update. A sign of a wider outage excuses the losses before it, and those within lossSpread after it.
+// the update. A sign of a wider outage excuses the losses before it, and those within lossSpread after it
+// of tasks that had been placed by then.
 
 // HostLoss is a host that was lost or rebooted soon after it started the revision of an update.
 type HostLoss struct {
@@ -37,9 +38,13 @@ func (ap *applier) recordHostLoss(t *Task, r *Reported) {
 		}
 	}
 	u := *ap.Jobs[t.Job].Update
-	isRecent := func(loss HostLoss) bool { return ap.now.Sub(loss.At) < lossSpread }
+	// A task that was placed after a loss, and has started, shows that its host was still reachable then.
+	isTogether := func(loss HostLoss) bool {
+		placedLater := ap.Format >= watchReportFormat && !t.assignedAt().Before(loss.At)
+		return ap.now.Sub(loss.At) < lossSpread && !placedLater
+	}
 	isSame := func(loss HostLoss) bool { return loss.Host == t.Host && !loss.At.Before(t.assignedAt()) }
-	if isRecent(HostLoss{At: u.Outage}) || slices.ContainsFunc(u.LostHosts, isSame) {
+	if isTogether(HostLoss{At: u.Outage}) || slices.ContainsFunc(u.LostHosts, isSame) {
 		return
 	}
 	suspect, hasOld := false, false
@@ -49,9 +54,9 @@ func (ap *applier) recordHostLoss(t *Task, r *Reported) {
 		hasOld = hasOld || (!isNew && other.Host != t.Host && other.hasStarted())
 	}
 	// Without old hosts to compare with, hosts that are lost together get the benefit of the doubt once.
-	if !suspect || (!hasOld && u.Outage.IsZero() && slices.ContainsFunc(u.LostHosts, isRecent)) {
+	if !suspect || (!hasOld && u.Outage.IsZero() && slices.ContainsFunc(u.LostHosts, isTogether)) {
 		u.Outage = ap.now
-		if !u.losesHosts() || isRecent(u.LostHosts[1]) { // otherwise the update has been stopped already
+		if !u.losesHosts() || isTogether(u.LostHosts[1]) { // otherwise the update has been stopped already
 			u.LostHosts = nil
 		}
 	} else {

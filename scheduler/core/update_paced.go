@@ -144,7 +144,7 @@ func (ap *applier) watchInstance(slot Slot) {
 	ap.Instances[slot] = &inst
 	if old := ap.Tasks[inst.Task]; old != nil && (old.isLive() || old.Status == TaskPending) {
 		t := *old
-		t.Until = ap.statusDeadline(&t)
+		t.setDeadline(ap.statusDeadline(&t))
 		ap.putTask(t.ID, &t)
 	}
 	ap.touched = append(ap.touched, slot)

@@ -45,7 +45,8 @@ func (ap *applier) evaluateInstance(job *Job, slot Slot) {
 	ap.advanceUpdate(slot.Job)
 }
 
-// passedWatch reports whether the newest task of an instance has passed its watch (updateDeadline).
+// passedWatch reports whether the newest task of an instance has passed its watch; see updateDeadline
+// and awaitReport.
 func (ap *applier) passedWatch(inst *Instance) bool {
 	t := ap.Tasks[inst.Task]
 	return ap.meetsWatchCondition(t) && t.Number >= inst.First && t.Until.IsZero() && !t.Unconfirmed
@@ -217,7 +218,7 @@ func (ap *applier) updateInstance(slot Slot, revision int, overlap bool) {
 	}
 	if kept != nil && !next.Overlap && kept.Status == TaskRunning && !ap.meetsWatchCondition(kept) { // it must become ready again within start_timeout
 		t := *kept
-		t.Until = ap.updateDeadline(&t)
+		t.setDeadline(ap.updateDeadline(&t))
 		ap.putTask(t.ID, &t)
 	}
 	ap.indexInstance(slot)
@@ -305,11 +306,14 @@ func (ap *applier) updateDeadline(t *Task) time.Time {
 	return ap.now.Add(time.Duration(watch))
 }
 
-// handleUpdateTimer handles the deadlines set by updateDeadline and scheduleSLARetry. A task
+// handleUpdateTimer handles the deadlines set by updateDeadline, awaitReport and scheduleSLARetry. A task
 // that is not ready by then fails its instance, regardless of max_per_instance_failures.
 func (ap *applier) handleUpdateTimer(old *Task) {
+	if ap.awaitReport(old) {
+		return
+	}
 	t := *old
-	t.Until = time.Time{}
+	t.setDeadline(time.Time{})
 	ap.saveTask(&t)
 	if t.Ready() || ap.meetsWatchCondition(&t) {
 		ap.failBlocked(ap.Jobs[t.Job])

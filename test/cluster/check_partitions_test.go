@@ -139,6 +139,30 @@ func (h *history) lacksKnownInstances(j *job) bool {
 	return h.incidents+len(h.takedowns) > 0 && 2*len(affected) >= len(j.wanted())
 }
 
+// mostAreUnknown reports whether more instances have lost their tasks to unreachable hosts than are running.
+// "Otherwise the rollout waits, and fails after start_timeout" (scheduler/lost-hosts.md).
+func (h *history) mostAreUnknown(j *job) bool {
+	unknown := map[int]bool{}
+	for id, t := range h.assigned {
+		if t.Job == j.Key && !h.lost[id].IsZero() && !h.Host(t.Host).isReachable() && !h.drained[t.Host] && h.liveTask(j.Key, t.Instance) == nil {
+			unknown[t.Instance] = true
+		}
+	}
+	running := slices.DeleteFunc(j.wanted(), func(i int) bool { return h.liveTask(j.Key, i) == nil })
+	return len(unknown) > len(running)
+}
+
+// checkPartitioned checks that no task stays PARTITIONED after its agent has returned, even if the agent
+// never got the launch.
+func (h *history) checkPartitioned() {
+	for _, t := range h.active {
+		host := h.Host(t.Host)
+		if t.Status == v1.TaskPartitioned && h.isSteady(host, 0) && host.info.GetID().GetValue() == t.Agent {
+			h.suspect(time.Minute, "%s stays PARTITIONED, although %s has returned", t.ID, t.Host)
+		}
+	}
+}
+
 // blamesRevision reports whether the message of an update says that its revision takes down hosts.
 func blamesRevision(u *v1.Update) bool {
 	return slices.ContainsFunc(u.Steps, func(s v1.UpdateStep) bool { return strings.Contains(s.Message, "lost or rebooted") })

@@ -202,7 +202,9 @@ func (h *history) checkUpdateResult(j *job, status string, at time.Time) {
 		othersTry := j.rolledBack() && f.At.After(u.Steps[len(u.Steps)-2].At) && status == v1.UpdateFailed || status == v1.UpdateRollingBack && slices.ContainsFunc(j.wanted(), func(i int) bool {
 			_, stranded := h.strandedFor(j.Key, i, target)
 			hasHost := len(h.alive(j.Key, i)) > 0 || slices.ContainsFunc(h.Hosts, func(host *Host) bool { return h.hasRoom(host, j, i, target, (*Task).isAlive) })
-			return !stranded && hasHost && i < target.Instances && len(target.Task.Storage) > 0
+			home, _ := h.home(j.Key, i, target)
+			isOffered := home == nil || h.isSteady(home, deliveryTime) // the scheduler cannot use a host in the instant of its return
+			return !stranded && hasHost && isOffered && i < target.Instances && len(target.Task.Storage) > 0
 		})
 		drained := slices.ContainsFunc(h.volumes, func(v v1.Volume) bool {
 			return v.Job == j.Key && v.Instance == f.Instance && !h.drains[v.Host].At.IsZero()

@@ -160,8 +160,22 @@ func (h *history) unproven(j *job, u *deployment, instances []int, at time.Time)
 	return slices.DeleteFunc(slices.Clone(instances), func(i int) bool {
 		removed := !u.after.instances[i].mayRun || (u.target.Everywhere && !slices.Contains(j.wanted(), i))
 		return removed || u.skipped[i] || slices.ContainsFunc(h.launched(j.Key, i), func(t *Task) bool {
-			return u.isTarget(t) && (t.Launched.After(u.began) || !h.wasStoppedBy(t, u.replaced[i])) && t.wasReadyFor(time.Duration(u.Watch), u.began, at)
+			return u.isTarget(t) && (t.Launched.After(u.began) || !h.wasStoppedBy(t, u.replaced[i])) && t.wasReadyFor(time.Duration(u.Watch), u.began, at) &&
+				(t.Launched.Before(u.began) || t.mayHaveReportedAfter(time.Duration(u.Watch), at))
 		})
+	})
+}
+
+// mayHaveReportedAfter reports whether, by some time, the scheduler can have received a report of a task after
+// the end of its watch, or has waited three minutes for one.
+func (t *Task) mayHaveReportedAfter(watch time.Duration, at time.Time) bool {
+	first := slices.IndexFunc(t.reports, func(r *report) bool { return r.level() == ready })
+	if first < 0 {
+		return false
+	}
+	end := t.reports[first].at.Add(watch)
+	return at.Sub(end) >= 3*time.Minute || slices.ContainsFunc(t.reports[first:], func(r *report) bool {
+		return !r.at.After(at) && (r.acknowledged.IsZero() || !r.acknowledged.Before(end))
 	})
 }
 
@@ -415,7 +429,7 @@ func (h *history) checkUnplaced(j *job, u *deployment, f v1.UpdateFailure) {
 		waitingSince := h.pendingSince[instanceKey(j.Key, f.Instance)]
 		switch {
 		case !unplaced:
-		case i == f.Instance && len(placed) == 0 && h.liveTask(j.Key, i) == nil && h.othersTry(j, u): // a lost task may have returned
+		case i == f.Instance && len(placed) == 0 && h.liveTask(j.Key, i) == nil && h.othersTry(j, u) && !h.mostAreUnknown(j): // a lost task may have returned
 			h.failf("the update of %s fails because of instance %d, which had no host before", j.Key, i)
 		case len(placed) > 0 && !u.unplaced[f.Instance] && hasHappened(waitingSince, h.assigned[placed[0].ID].Since) && placed[0].Launched.Before(f.At):
 			h.failf("%s has taken the host that the update needed for instance %d", placed[0], f.Instance)

@@ -509,6 +509,7 @@ func (h *history) checkConvergence() {
 		h.checkHealing(j)
 		h.checkWhy(j)
 	}
+	h.checkPartitioned()
 	h.checkPlacement()
 	h.checkChoices()
 	h.checkReservations()

@@ -37,7 +37,7 @@ const (
 	CauseUnkillable    = "unkillable"     // a process survives SIGKILL
 	CauseCronSchedule  = "cron_schedule"  // when the job runs next
 	CauseDisconnected  = "disconnected"   // the scheduler has no session with the Mesos master
-	CauseUnconfirmed   = "unconfirmed"    // the Mesos master has not confirmed the task in this session
+	CauseUnconfirmed   = "unconfirmed"    // the Mesos master has not confirmed the task in this session, or its executor after a watch
 	CauseQuotaHint     = "quota_hint"     // offers are too small, which a Mesos quota can also cause
 )
 
