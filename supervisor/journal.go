@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/dewarhq/dewar/supervisor/journal"
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -85,6 +86,11 @@ func (j *taskJournal) record(space journal.Space, records ...machine.Record) err
 	if err := j.Append(space, payloads...); err != nil {
 		return fmt.Errorf("record %T: %w", records[0], err)
 	}
+	if !j.config.Callbacks.Contained && slices.ContainsFunc(records, mustSurviveCrash) { // a container is never resumed
+		if err := j.Sync(); err != nil {
+			j.config.logf("a host crash may lose the last records: %v", err) // the task must be able to stop regardless
+		}
+	}
 	j.config.crashPoint(fmt.Sprintf("after writing %T", records[0]))
 	for _, r := range records {
 		if err := j.machine.Apply(at, r); err != nil {
@@ -92,6 +98,17 @@ func (j *taskJournal) record(space journal.Space, records ...machine.Record) err
 		}
 	}
 	return nil
+}
+
+// mustSurviveCrash reports whether a record is synced even without Launch.Sync. These are the
+// records whose loss in a power cut would revive what a user was told had stopped, or the reverse.
+// None of them precedes the start of a new task's processes.
+func mustSurviveCrash(r machine.Record) bool {
+	switch r.(type) {
+	case machine.KillRequested, machine.Finished, machine.StopRequested, machine.StartRequested, machine.RestartRequested:
+		return true
+	}
+	return false
 }
 
 // compactAfterBytes is the growth after which the journal is compacted regardless of its record

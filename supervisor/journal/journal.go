@@ -140,6 +140,17 @@ func (j *Journal) Append(space Space, payloads ...[]byte) error {
 	return nil
 }
 
+// Sync makes the journal and all records that were appended so far durable.
+func (j *Journal) Sync() error {
+	if j.sync {
+		return nil
+	}
+	if err := j.file.Sync(); err != nil {
+		return j.wrapError("sync", err)
+	}
+	return safefile.SyncDir(filepath.Dir(j.path))
+}
+
 // appendFrames appends the framed payloads to dst. It returns an error if a payload has an
 // invalid size.
 func appendFrames(dst []byte, payloads [][]byte) ([]byte, error) {
