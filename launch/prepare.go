@@ -59,6 +59,10 @@ func Prepare(req Request, now time.Time) (l task.Launch, warnings []string, err 
 	l.Task = bound
 	l.Service = info.isService || (!info.isJob && bound.RunsUntilStopped())
 	l.StrictStorage = len(bound.Storage) > 0
+	l.SecretsDir, err = secretsDir(&bound)
+	if err != nil {
+		return task.Launch{}, nil, &SystemError{err}
+	}
 	warnings, err = req.checkUnused(used, info.freePorts)
 	if err != nil {
 		return task.Launch{}, nil, err

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/dewarhq/dewar/internal/config"
@@ -14,15 +16,22 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// CheckSecrets reads the secrets of every process as the shim will, and returns the errors.
-func CheckSecrets(l *task.Launch) error {
+// secretsDir returns the value of Launch.SecretsDir for a new task.
+func secretsDir(t *task.Task) (string, error) {
+	if !slices.ContainsFunc(t.Processes, func(p task.Process) bool { return len(p.Secrets)+len(p.SecretFiles) > 0 }) {
+		return "", nil
+	}
 	settings, _ := config.Load(config.TaskDefaultsFile) // the supervisor also ignores an invalid file
-	dir := cmp.Or(os.Getenv("DEWAR_SECRETS"), settings.Value("secrets"), sandbox.DefaultSecretsDir)
+	return filepath.Abs(cmp.Or(os.Getenv("DEWAR_SECRETS"), settings.Value("secrets"), sandbox.DefaultSecretsDir))
+}
+
+// CheckSecrets reads the secrets of every process of a new task as the shim will, and returns the errors.
+func CheckSecrets(l *task.Launch) error {
 	var errs []error
 	for i := range l.Task.Processes {
 		p := &l.Task.Processes[i]
 		spec := protocol.Spec{UID: os.Geteuid(), GID: os.Getegid()}
-		err := sandbox.AddSecrets(&spec, dir, l, p)
+		err := sandbox.AddSecrets(&spec, l.SecretsDir, l, p)
 		if err == nil {
 			var files []int
 			_, files, err = spawn.SecretEnv(&spec, 0)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -29,10 +30,23 @@ func AddSecrets(spec *protocol.Spec, dir string, l *task.Launch, p *task.Process
 	variables := func(secrets map[string]string) (vars []string) {
 		for _, name := range slices.Sorted(maps.Keys(secrets)) {
 			spec.Env = slices.DeleteFunc(spec.Env, func(e string) bool { return strings.HasPrefix(e, name+"=") })
-			vars = append(vars, name+"="+filepath.Join(dir, role, secrets[name]))
+			vars = append(vars, name+"="+findSecret(dir, l, filepath.Join(role, secrets[name])))
 		}
 		return vars
 	}
 	spec.Secrets, spec.SecretFiles = variables(p.Secrets), variables(p.SecretFiles)
 	return nil
+}
+
+// findSecret returns the path of a secret in dir or, if it is not there, in the directory with which
+// the task was launched. After a reboot, the supervisor lacks the environment of that launch.
+func findSecret(dir string, l *task.Launch, name string) string {
+	path := filepath.Join(dir, name)
+	if l.SecretsDir == "" || l.SecretsDir == dir {
+		return path
+	}
+	if _, err := os.Stat(path); err != nil {
+		return filepath.Join(l.SecretsDir, name)
+	}
+	return path
 }

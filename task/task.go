@@ -188,6 +188,10 @@ type Launch struct {
 	// MappedUser is the "uid:gid" in the task's images that represents User, if its storage has decided
 	// that. The default is the user of the task's image, or else of the first process's.
 	MappedUser string `json:"mapped_user,omitempty"`
+
+	// SecretsDir is the absolute path of the secrets directory at the launch, if the task has secrets and
+	// runs outside Mesos. It is searched for those that are missing in the supervisor's own directory.
+	SecretsDir string `json:"secrets_dir,omitempty"`
 }
 
 // CgroupMode specifies whether a task's processes run in their own cgroups.
