@@ -248,6 +248,7 @@ func reclaimVolumes(dir task.Dir, l *task.Launch) (release func(), err error) {
 	if err != nil {
 		return nil, &CannotStartError{err}
 	}
+	sandbox.RestoreUsers(dir, l)
 	if err := sandbox.ChownStorage(dir, l); err != nil {
 		release()
 		return nil, &CannotStartError{err}

@@ -115,6 +115,20 @@ func RecordUsers(dir task.Dir, l *task.Launch) {
 	}
 }
 
+// RestoreUsers updates the records of the volumes of a task that starts again. They may describe a
+// task that has run in between, but this one keeps its mapped user.
+func RestoreUsers(dir task.Dir, l *task.Launch) {
+	if len(l.Task.Storage) == 0 || mappedHostUID(dir, l) == 0 {
+		return
+	}
+	mapped := MappedUser(l)
+	record, _ := readVolume(dir, l.Task.Storage[0], l).nextRecord(l)
+	if uidOf(record.Mapped) != uidOf(mapped) {
+		record = usersRecord{Mapped: mapped, Owner: mapped, Users: imageUsers(l)}
+	}
+	record.write(dir, l, 0)
+}
+
 // write ignores errors, because a task must also start on a disk that is full or has no attributes.
 func (r usersRecord) write(dir task.Dir, l *task.Launch, flags int) {
 	data, _ := json.Marshal(r)
