@@ -38,6 +38,8 @@ func Main(argv []string, build BuildInfo) int {
 	if len(args) > 0 && args[0] == worker.StepName {
 		return worker.Main(args[1:], map[string]worker.Operation{
 			manage.RestartOperation: &manage.Restart{},
+			manage.BootOperation:    &manage.Boot{},
+			run.UndoOperation:       &run.Undo{},
 			run.ReplaceOperation:    &run.Replacement{},
 		})
 	}

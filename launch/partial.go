@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/dewarhq/dewar/internal/peercred"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
 )
 
 // A partial directory is named with its final name, a separator that is invalid in task IDs,
@@ -30,7 +32,7 @@ func partialName(name string) string { return name + partialSep + randomString(p
 
 // ListPartial returns the directories under root whose creation or removal was interrupted: those
 // that have a temporary name from CreateDir or Remove, belong to the caller, contain only task
-// files, and are not locked.
+// files, are not locked, and are not needed for an undo.
 func ListPartial(root string, now time.Time) ([]string, error) {
 	entries, err := os.ReadDir(root)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -39,8 +41,15 @@ func ListPartial(root string, now time.Time) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list incomplete task directories: %w", err)
 	}
+	undos, err := ListUndos(root)
+	if err != nil {
+		return nil, err
+	}
 	var out []string
 	for _, e := range entries {
+		if slices.ContainsFunc(undos, func(u *Undo) bool { return u.Aside == e.Name() }) {
+			continue
+		}
 		if checkPartial(root, e.Name()) != nil {
 			continue // not created by Dewar
 		}
@@ -55,6 +64,21 @@ func ListPartial(root string, now time.Time) ([]string, error) {
 		}
 	}
 	return out, nil
+}
+
+// ListSetAside reads the tasks under root that have a temporary name, among them those that an undo
+// may bring back. The caller should hold LockSwitch if it also lists the other tasks.
+func ListSetAside(root string) (views []*taskdir.View) {
+	entries, _ := os.ReadDir(root) // listing the other tasks reports the error
+	for _, e := range entries {
+		if checkPartialName(e.Name()) != nil {
+			continue
+		}
+		if v, err := taskdir.ReadLocked(task.Dir(filepath.Join(root, e.Name()))); err == nil && v.Launch != nil {
+			views = append(views, v)
+		}
+	}
+	return views
 }
 
 // RemovePartial locks and removes a directory returned by ListPartial. It rejects any other

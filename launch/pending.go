@@ -21,6 +21,8 @@ type Pending struct {
 	Dir task.Dir
 
 	current task.Dir // differs from Dir while the task is set aside
+	aside   task.Dir // where SetAside moves it
+	undo    *Undo    // nil unless the task is being replaced
 	lock    *filelock.RecordLock
 }
 
@@ -30,7 +32,7 @@ func MarkPending(dir task.Dir) (*Pending, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Pending{Dir: dir, current: dir, lock: lock}, nil
+	return &Pending{Dir: dir, current: dir, aside: task.Dir(partialName(string(dir))), lock: lock}, nil
 }
 
 // CancelPending cancels the start that was to follow the stop of a task, if any.
@@ -44,8 +46,12 @@ func CancelPending(dir task.Dir) error {
 	return nil
 }
 
-// Canceled reports whether CancelPending was called. The result holds until LockSwitch is released.
+// Canceled reports whether CancelPending was called. The result holds until LockSwitch is released. p
+// may be nil.
 func (p *Pending) Canceled() bool {
+	if p == nil {
+		return false
+	}
 	_, err := os.Lstat(p.current.PendingStart())
 	return errors.Is(err, fs.ErrNotExist)
 }
@@ -62,7 +68,7 @@ func (p *Pending) SetAside() error {
 	}
 	err = releaseResources(p.Dir, string(p.Dir)) // now, because they are found by the directory's path
 	if err == nil {
-		err = p.move(task.Dir(partialName(string(p.Dir))))
+		err = p.move(p.aside)
 	}
 	return errors.Join(err, release())
 }
@@ -83,13 +89,13 @@ func (p *Pending) move(to task.Dir) error {
 	return nil
 }
 
-// Close removes the mark, and the whole task if it is set aside. p may be nil.
+// Close removes the mark, and the whole task if it is set aside and no undo file needs it. p may be nil.
 func (p *Pending) Close() error {
 	if p == nil {
 		return nil
 	}
-	if p.current == p.Dir {
-		return errors.Join(CancelPending(p.Dir), p.lock.Close())
+	if p.current == p.Dir || p.undo.Exists() {
+		return errors.Join(CancelPending(p.current), p.lock.Close())
 	}
 	root, err := os.OpenRoot(filepath.Dir(string(p.Dir)))
 	if err == nil {

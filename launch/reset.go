@@ -25,10 +25,19 @@ func Reset(dir task.Dir) error {
 	return nil
 }
 
+// ResetAtBoot is Reset for a task that is resumed after the host was down; see machine.AfterBoot.
+func ResetAtBoot(dir task.Dir) error {
+	if err := replaceJournal(dir, true, (*machine.Machine).AfterBoot); err != nil {
+		return fmt.Errorf("restart task %s: %w", dir, err)
+	}
+	return nil
+}
+
 // KeepStopped marks a task that was stopped only by a host shutdown as permanently stopped, as
-// if a user had killed it. It returns the same errors as Reset.
-func KeepStopped(dir task.Dir) error {
-	if err := replaceJournal(dir, false, (*machine.Machine).KeepEnded); err != nil {
+// if a user had killed it. reason may be empty. It returns the same errors as Reset.
+func KeepStopped(dir task.Dir, reason string) error {
+	keepEnded := func(m *machine.Machine, _ machine.Instant) ([]machine.Record, error) { return m.KeepEnded(reason) }
+	if err := replaceJournal(dir, false, keepEnded); err != nil {
 		return fmt.Errorf("mark task %s as permanently stopped: %w", dir, err)
 	}
 	return nil

@@ -65,7 +65,7 @@ func TestReset(t *testing.T) {
 // A task that is killed after a host shutdown stopped it cannot be reset.
 func TestKeepStopped(t *testing.T) {
 	dir := newKilledTask(t, machine.KillRequested{By: "a test", Shutdown: true})
-	if err := KeepStopped(dir); err != nil {
+	if err := KeepStopped(dir, ""); err != nil {
 		t.Fatal(err)
 	}
 	v, err := taskdir.Read(dir)

@@ -14,6 +14,7 @@ import (
 	"github.com/dewarhq/dewar/sandbox/userns"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
 )
 
 // CannotStartError reports why a finished task cannot be started again. The task is unchanged.
@@ -25,28 +26,67 @@ func (e *CannotStartError) Unwrap() error { return e.Err }
 // StartOver is like Reset for any finished task; l is its launch. The task keeps its ports and
 // its ID range, so StartOver returns a *CannotStartError if one of them has been taken.
 func StartOver(dir task.Dir, l *task.Launch) error {
-	return startOver(dir, func() error { return checkPortsFree(l) })
-}
-
-// Restore is StartOver for a task that was running until a moment ago. It does not check the ports,
-// which the task may have shared with another program.
-func Restore(dir task.Dir) error { return startOver(dir, func() error { return nil }) }
-
-func startOver(dir task.Dir, check func() error) error {
 	return replaceJournal(dir, true, func(m *machine.Machine, now machine.Instant) ([]machine.Record, error) {
 		records, err := m.StartOver(now)
 		if err == nil {
-			err = errors.Join(checkRunsRecorded(dir, m.State()), check())
-		}
-		if err == nil {
-			err = reclaimIDRange(dir)
+			err = checkPortsFree(l)
 		}
 		if err != nil {
 			return nil, &CannotStartError{err}
 		}
-		// From now on the task is the newest of its name.
-		return records, os.Chtimes(dir.TaskJSON(), time.Time{}, time.Unix(0, now.Wall))
+		return records, prepareReturn(dir, m)
 	})
+}
+
+// Restore is StartOver for a task whose replacement has failed; see machine.AfterUndo. It does not
+// check the ports, which the task may have shared with another program.
+func Restore(dir task.Dir, note string) error {
+	return replaceJournal(dir, true, func(m *machine.Machine, now machine.Instant) ([]machine.Record, error) {
+		records, err := m.AfterUndo(now, note)
+		if err != nil {
+			return nil, &CannotStartError{err}
+		}
+		return records, prepareReturn(dir, m)
+	})
+}
+
+// Reinstate is like Restore, but leaves the task waiting to be resumed.
+func Reinstate(dir task.Dir, note string) error {
+	return replaceJournal(dir, false, func(m *machine.Machine, _ machine.Instant) ([]machine.Record, error) {
+		records, err := m.Reinstate(note)
+		if err != nil {
+			return nil, &CannotStartError{err}
+		}
+		return records, prepareReturn(dir, m)
+	})
+}
+
+// prepareReturn gives a finished task back what other tasks may have taken since: its ID range and
+// its name.
+func prepareReturn(dir task.Dir, m *machine.Machine) error {
+	err := checkRunsRecorded(dir, m.State())
+	if err == nil {
+		err = reclaimIDRange(dir)
+	}
+	if err != nil {
+		return &CannotStartError{err}
+	}
+	return MakeNewest(dir, m.Name)
+}
+
+// MakeNewest makes a name refer to the task in dir, also if the clock has stepped back since another
+// task with that name was launched.
+func MakeNewest(dir task.Dir, name string) error {
+	const margin = time.Second // some file systems store only seconds
+	newest, err := taskdir.Locations{Root: filepath.Dir(string(dir))}.Newest(name)
+	if err != nil || newest == "" || newest == dir {
+		return err
+	}
+	launched := time.Now()
+	if info, err := os.Lstat(newest.TaskJSON()); err == nil && !info.ModTime().Before(launched) {
+		launched = info.ModTime().Add(margin)
+	}
+	return os.Chtimes(dir.TaskJSON(), time.Time{}, launched)
 }
 
 // checkRunsRecorded returns an error if a run exists that the journal does not know, as after a

@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"cmp"
+	"os"
 
 	"github.com/dewarhq/dewar/healthcheck"
 	"github.com/dewarhq/dewar/sandbox"
@@ -29,6 +30,8 @@ func (s *supervisor) open() error {
 		return err
 	}
 	s.machine = s.journal.machine
+	_, err = os.Lstat(s.Dir.UndoFile(&launch))
+	s.undoPending = err == nil
 	return s.prepareSandbox()
 }
 

@@ -22,6 +22,8 @@ type supervisor struct {
 	attached bool   // this supervisor's first record is in the journal
 
 	healthDue    int64 // boot time at which the task's health changes without a record; 0 if never
+	readyDue     int64 // like healthDue, while undoPending
+	undoPending  bool  // the task has an undo file; see confirmDeployment
 	reportedFull bool  // whether the disk was full when the state was last reported
 
 	lifetime context.Context // canceled on close, which stops the supervisor's goroutines
@@ -124,7 +126,7 @@ func (s *supervisor) openDisk(ctx context.Context) error {
 // retrying.
 func (s *supervisor) nextWakeup() int64 {
 	at, ok := s.machine.Deadline()
-	for _, due := range []int64{s.notifier.due, s.healthDue, s.storage.due} {
+	for _, due := range []int64{s.notifier.due, s.healthDue, s.readyDue, s.storage.due} {
 		if due != 0 && (!ok || due < at) {
 			at, ok = due, true
 		}
@@ -246,6 +248,7 @@ func (s *supervisor) settle(ctx context.Context) error {
 			}
 			s.notifier.sync()
 			s.reportStateIfDue()
+			s.confirmDeployment()
 			s.journal.compactIfDue()
 			return nil
 		}

@@ -70,6 +70,15 @@ func (d Dir) Users() string             { return d.join(".users") }
 func (d Dir) Sandbox() string           { return d.join("sandbox") }
 func (d Dir) Runs() string              { return d.join("runs") }
 
+// UndoFilePrefix begins the name of every UndoFile. It is not valid in a task ID.
+const UndoFilePrefix = ".undo-"
+
+// UndoFile returns the file next to the directory that exists while l replaces another task and has
+// not been ready yet. The two tasks may have the same ID.
+func (d Dir) UndoFile(l *Launch) string {
+	return filepath.Join(filepath.Dir(string(d)), UndoFilePrefix+l.ID+"-"+strconv.FormatInt(l.Launched, 10))
+}
+
 // Run returns the directory of one run.
 func (d Dir) Run(r RunID) string { return d.join(r.Dir()) }
 

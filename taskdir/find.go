@@ -154,6 +154,20 @@ func (l Locations) Active(name string) (task.Dir, error) {
 	return l.uniqueActive(matches, name)
 }
 
+// AwaitingResume returns the tasks with the given name that only a host shutdown has stopped, oldest
+// first.
+func (l Locations) AwaitingResume(name string) ([]task.Dir, error) {
+	tasks, err := l.Tasks()
+	matches, _ := matchName(tasks, name)
+	var dirs []task.Dir
+	for _, f := range matches {
+		if v, err := Read(f.Dir); err == nil && v.State.EndedByShutdown() {
+			dirs = append(dirs, f.Dir)
+		}
+	}
+	return dirs, err
+}
+
 // Newest returns the directory of the newest task with the given name, or "" if there is none.
 func (l Locations) Newest(name string) (task.Dir, error) {
 	tasks, err := l.Tasks()
@@ -253,7 +267,7 @@ func dropSuperseded(tasks []TaskRef) (result []TaskRef) {
 }
 
 // launchTime returns the modification time of task.json, which is written only once and touched
-// when a finished task is started again.
+// when the task must become the newest of its name.
 func launchTime(ref TaskRef) time.Time {
 	info, err := os.Lstat(ref.Dir.TaskJSON())
 	if err != nil {

@@ -68,27 +68,30 @@ type shop struct {
 	*fixture
 	shared    string
 	isolation string
-	inScope   bool // each job runs in a systemd scope
+	fields    string // further lines of the task file
+	inScope   bool   // each job runs in a systemd scope
 }
 
 func newShop(t *testing.T, isolation string) *shop {
 	s := &shop{fixture: newFixture(t), shared: t.TempDir(), isolation: isolation}
-	t.Cleanup(func() {
-		holds, _ := filepath.Glob(filepath.Join(s.shared, "hold *"))
-		for _, hold := range holds {
-			os.Remove(hold)
-		}
-		ids, _ := taskdir.IDs(s.root)
-		if len(ids) > 0 {
-			s.dewar(0, "kill", append([]string{"--now"}, ids...)...)
-		}
-	})
+	t.Cleanup(s.killAll)
 	return s
+}
+
+func (s *shop) killAll() {
+	holds, _ := filepath.Glob(filepath.Join(s.shared, "hold *"))
+	for _, hold := range holds {
+		os.Remove(hold)
+	}
+	ids, _ := taskdir.IDs(s.root)
+	if len(ids) > 0 {
+		s.dewar(0, "kill", append([]string{"--now"}, ids...)...)
+	}
 }
 
 // deployArgs returns the command line that replaces the service with a version.
 func (s *shop) deployArgs(version string, flags ...string) []string {
-	content := fmt.Sprintf(shopFile, s.shared, version)
+	content := s.fields + fmt.Sprintf(shopFile, s.shared, version)
 	if version == "bad" {
 		content += crashingProcess
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 	"time"
 
@@ -76,7 +77,7 @@ func (o *gcOptions) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	candidates, err := o.finishedTasks(ctx)
+	candidates, err := o.finishedTasks(ctx, root)
 	if err != nil {
 		return err
 	}
@@ -92,21 +93,23 @@ func (o *gcOptions) run(ctx context.Context) error {
 		removedIDs[expired.ID] = true
 		errs = append(errs, o.removeTask(root, expired, now))
 	}
-	errs = append(errs, o.removePartialDirs(root, now), o.removeImages(now), o.removeArtifacts(now, keptBytes, removedIDs))
+	errs = append(errs, o.removePartialDirs(root, now), o.removeImages(root, now), o.removeArtifacts(now, keptBytes, removedIDs))
 	return errors.Join(errs...)
 }
 
 // finishedTasks returns the tasks that may be removed. Unless this is a dry run, it also
 // removes their remaining cgroups.
-func (o *gcOptions) finishedTasks(ctx context.Context) ([]launch.FinishedTask, error) {
+func (o *gcOptions) finishedTasks(ctx context.Context, root string) ([]launch.FinishedTask, error) {
 	views, err := o.finder.ListStandalone()
 	if err != nil {
 		return nil, err
 	}
+	undos, _ := launch.ListUndos(root) // removePartialDirs reports the error
 	bootTime := time.Now().Add(-time.Duration(taskdir.Now().Boot))
 	var finished []launch.FinishedTask
 	for _, v := range views {
-		if !v.Finished() || v.Shim != 0 || v.Supervisor != 0 {
+		neededForUndo := slices.ContainsFunc(undos, func(u *launch.Undo) bool { return u.Concerns(v.Dir) })
+		if !v.Finished() || v.Shim != 0 || v.Supervisor != 0 || neededForUndo {
 			continue
 		}
 		if !o.dryRun {
@@ -199,11 +202,14 @@ func (o *gcOptions) removePartialDirs(root string, now time.Time) error {
 
 // removeImages removes the images that are older than the age limit and that no task on this
 // host refers to.
-func (o *gcOptions) removeImages(now time.Time) error {
+func (o *gcOptions) removeImages(root string, now time.Time) error {
 	if o.policy.Age == 0 {
 		return nil
 	}
+	unlock := launch.LockSwitch(root) // a replacement renames tasks
 	views, err := o.finder.List()
+	views = append(views, launch.ListSetAside(root)...)
+	unlock()
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/cli/worker"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -23,6 +24,13 @@ const shutdownMargin = 15 * time.Second
 const (
 	executorExitTimeout = 5 * time.Second
 	forwardTime         = 2 * time.Second // the agent forwards each update only after the scheduler has acknowledged the previous one
+)
+
+// These bound how long a shutdown waits for tasks that are started meanwhile.
+const (
+	maxShutdownRounds  = 10
+	workerExitTimeout  = 30 * time.Second
+	workerPollInterval = 100 * time.Millisecond
 )
 
 type killOptions struct {
@@ -88,19 +96,64 @@ dewar-orphans.timer runs --orphans every minute.`,
 
 // killForShutdown stops the user's tasks in parallel, giving each the time to stop its
 // processes in order. Otherwise systemd would kill all processes at once.
+//
+// A deployment can start a task at any time, so the tasks are listed again until no new one has
+// appeared and no worker is left. The end of its scope would stop such a task for good.
 func (o *killOptions) killForShutdown(ctx context.Context) error {
+	o.Reason = cmp.Or(o.Reason, "host is shutting down")
 	dirs, err := launch.ScopedTasks()
 	if err != nil {
 		return err
 	}
-	o.Reason = cmp.Or(o.Reason, "host is shutting down")
+	stopped := make(map[task.Dir]int) // the PID of each task's shim
+	var errs []error
+	for range maxShutdownRounds {
+		for _, dir := range dirs {
+			stopped[dir] = shimOf(dir)
+		}
+		errs = append(errs, o.stopForShutdown(ctx, dirs))
+		if o.NoWait {
+			break
+		}
+		dirs, err = awaitLateTasks(ctx, stopped)
+		if len(dirs) == 0 {
+			break
+		}
+	}
+	return errors.Join(append(errs, err)...)
+}
+
+func shimOf(dir task.Dir) int {
+	holders, _ := taskdir.ReadLockHolders(dir) // the stop reports the error
+	return holders.Shim
+}
+
+// awaitLateTasks returns the standalone tasks that were started after the others were stopped. If
+// there is none, it waits for the workers that may yet start one.
+func awaitLateTasks(ctx context.Context, stopped map[task.Dir]int) ([]task.Dir, error) {
+	ctx, cancel := context.WithTimeout(ctx, workerExitTimeout)
+	defer cancel()
+	for {
+		working := worker.AnyInScope() // first, because a worker exits after its task has a shim
+		dirs, err := launch.ScopedTasks()
+		dirs = slices.DeleteFunc(dirs, func(dir task.Dir) bool {
+			shim := shimOf(dir)
+			return taskdir.ContainerOf(dir) != nil || shim == 0 || shim == stopped[dir]
+		})
+		if err != nil || len(dirs) > 0 || !working || !cmdutil.Sleep(ctx, workerPollInterval) {
+			return dirs, err
+		}
+	}
+}
+
+func (o *killOptions) stopForShutdown(ctx context.Context, dirs []task.Dir) error {
 	var longestGrace time.Duration
 	for _, dir := range dirs {
 		longestGrace = max(longestGrace, o.GracePeriod(dir))
 	}
 	ctx, cancel := context.WithTimeout(ctx, longestGrace+tasks.RequestTimeout+shutdownMargin)
 	defer cancel()
-	err = o.Controller.Kill(ctx, dirs, o.KillOptions)
+	err := o.Controller.Kill(ctx, dirs, o.KillOptions)
 	if !o.NoWait {
 		o.awaitReports(ctx, dirs)
 	}

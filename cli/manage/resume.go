@@ -3,14 +3,17 @@ package manage
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/cli/worker"
 	"github.com/dewarhq/dewar/launch"
-	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
 )
 
 type resumeOptions struct {
@@ -30,7 +33,7 @@ func NewResumeCommand(deps Deps) *cobra.Command {
 and wait for the supervisors to respond.
 
 Interrupted runs become LOST, which is not a failure. Tasks stopped by a host shutdown start
-from the beginning.
+from the beginning. A replacement that was interrupted before its new task was ready is undone.
 
 With --all, tasks of other users are listed and skipped. With --boot, resume all tasks
 that were running when the host went down, except those started by a systemd service.
@@ -45,69 +48,111 @@ dewar-resume.service runs this at boot.`,
 }
 
 func (o *resumeOptions) run(ctx context.Context, queries []string) error {
-	var dirs []task.Dir
-	var err error
-	timeout := tasks.RequestTimeout
 	switch named := len(queries) > 0; {
 	case named && !o.all && !o.boot:
-		dirs, err = o.Finder.FindAllActive(queries)
+		return o.resumeNamed(ctx, queries)
 	case o.all && !named && !o.boot:
-		dirs, err = o.resumableTasks()
+		return o.resumeSelected(ctx, o.isResumable, tasks.RequestTimeout)
 	case o.boot && !named && !o.all:
-		dirs, err = o.tasksInterruptedByReboot()
-		timeout = tasks.BootTimeout
-	default:
-		err = cmdutil.UsageError(errors.New("resume requires exactly one of TASK..., --all or --boot"))
+		return worker.Call(o.IO, BootOperation, &Boot{RootFlag: o.Finder.Root, JSON: o.json}, nil)
 	}
-	if err != nil {
-		return err
-	}
-	for _, dir := range dirs {
-		o.Controller.WarnIfNested(filepath.Base(string(dir)))
-	}
-	return o.Controller.Resume(ctx, dirs, timeout, o.json)
+	return cmdutil.UsageError(errors.New("resume requires exactly one of TASK..., --all or --boot"))
 }
 
-func (o *resumeOptions) resumableTasks() ([]task.Dir, error) {
-	views, err := o.Finder.ListStandalone()
-	if err != nil {
-		return nil, err
-	}
-	var dirs []task.Dir
-	for _, v := range views {
-		if !v.Unsupervised() && !v.State.EndedByShutdown() {
-			continue
-		}
-		if ownerErr, ok := errors.AsType[*launch.OwnerError](launch.CheckOwner(v.Dir)); ok {
-			o.IO.Logf("skipped: %v", ownerErr)
-			continue
-		}
-		dirs = append(dirs, v.Dir)
-	}
-	return dirs, nil
+// BootOperation is the name by which a worker knows Boot.
+const BootOperation = "resume"
+
+// Boot is "dewar resume --boot". It runs in a worker because it enters the scope of each task. The
+// command stays in its service, so that systemd's journal attributes the output to that.
+type Boot struct {
+	RootFlag string
+	JSON     bool
 }
 
-// tasksInterruptedByReboot returns the tasks that were running when the host went down,
-// cleanly or not. It omits tasks that a systemd service will restart.
-func (o *resumeOptions) tasksInterruptedByReboot() ([]task.Dir, error) {
+// Run resumes the tasks that were running when the host went down.
+func (b *Boot) Run(ctx context.Context, streams *cmdutil.IOStreams) (any, error) {
 	if err := launch.RequireScopes(); err != nil {
 		return nil, err
 	}
+	o := &resumeOptions{json: b.JSON, Deps: Deps{
+		IO:         streams,
+		Finder:     &tasks.Finder{Root: b.RootFlag, Getenv: os.Getenv},
+		Controller: &tasks.Controller{IO: streams, Getenv: os.Getenv},
+	}}
+	return nil, o.resumeSelected(ctx, o.isInterruptedByReboot, tasks.BootTimeout)
+}
+
+// resumeNamed resumes tasks. For the new task of an interrupted replacement, it resumes the old one.
+func (o *resumeOptions) resumeNamed(ctx context.Context, queries []string) error {
+	dirs, err := o.Finder.FindAllActive(queries)
+	if err != nil {
+		return err
+	}
+	for i, dir := range dirs {
+		for _, u := range o.Controller.InterruptedReplacements(filepath.Dir(string(dir))) {
+			if !u.Concerns(dir) {
+				continue
+			}
+			if err := o.undo(ctx, u); err != nil {
+				return err
+			}
+			if _, err := os.Lstat(string(u.PreviousDir())); err == nil { // a user may have removed it
+				dirs[i] = u.PreviousDir()
+			}
+		}
+		o.Controller.WarnIfNested(filepath.Base(string(dirs[i])))
+	}
+	return o.Controller.Resume(ctx, dirs, tasks.RequestTimeout, o.json)
+}
+
+// resumeSelected undoes all interrupted replacements, and then resumes the selected tasks.
+func (o *resumeOptions) resumeSelected(ctx context.Context, selects func(*taskdir.View) bool, timeout time.Duration) error {
+	root, err := o.Finder.RootDir()
+	if err != nil {
+		return err
+	}
+	undos := o.Controller.InterruptedReplacements(root)
+	errs := cmdutil.Parallel(len(undos), func(i int) error { return o.undo(ctx, undos[i]) })
 	views, err := o.Finder.ListStandalone()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var dirs []task.Dir
+	var selected []*taskdir.View
 	for _, v := range views {
-		interrupted := v.State.EndedByShutdown() || v.Unsupervised() && v.Rebooted
-		if !interrupted || launch.CheckOwner(v.Dir) != nil {
-			continue
+		if selects(v) {
+			o.Controller.WarnIfNested(v.ID)
+			selected = append(selected, v)
 		}
-		if service := launch.ServiceOf(v.Cgroups); service != "" {
-			o.IO.Logf("skipped: task %s is managed by %s", v.ID, service)
-			continue
-		}
-		dirs = append(dirs, v.Dir)
 	}
-	return dirs, nil
+	return errors.Join(append(errs, o.Controller.ResumeUnlessReplaced(ctx, selected, timeout, o.json))...)
+}
+
+func (o *resumeOptions) undo(ctx context.Context, u *launch.Undo) error {
+	defer o.Controller.LockNameIfPossible(filepath.Dir(u.Path), u.Name, u.Previous)()
+	return o.Controller.UndoInterrupted(ctx, u)
+}
+
+func (o *resumeOptions) isResumable(v *taskdir.View) bool {
+	if !v.Unsupervised() && !v.State.EndedByShutdown() {
+		return false
+	}
+	if ownerErr, ok := errors.AsType[*launch.OwnerError](launch.CheckOwner(v.Dir)); ok {
+		o.IO.Logf("skipped: %v", ownerErr)
+		return false
+	}
+	return true
+}
+
+// isInterruptedByReboot reports whether a task was running when the host went down, cleanly or not,
+// unless a systemd service will restart it.
+func (o *resumeOptions) isInterruptedByReboot(v *taskdir.View) bool {
+	interrupted := v.State.EndedByShutdown() || (v.Unsupervised() && v.Rebooted)
+	if !interrupted || launch.CheckOwner(v.Dir) != nil {
+		return false
+	}
+	if service := launch.ServiceOf(v.Cgroups); service != "" {
+		o.IO.Logf("skipped: task %s is managed by %s", v.ID, service)
+		return false
+	}
+	return true
 }

@@ -75,7 +75,8 @@ the old task finishes even if this command is killed, unless "dewar stop" follow
 
 --atomic waits like --wait, by default for 10 minutes. If the new task fails, enters a crash
 loop or is not ready in time, it is stopped, and the old task starts again with its sandbox
-and ports, also if this command was killed. The command prints the cause and exits with
+and ports, also if this command was killed or the host went down. A step of the old task that
+now fails does not keep its server down. The command prints the cause and exits with
 status 1. Changes to data in volumes, and failures after the task was ready, are not undone.
 A missing secret is rejected before anything is stopped.
 

@@ -25,7 +25,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.BoolVarP(&o.detach, "detach", "d", false, "run in the background and print the task ID")
 	flags.BoolVar(&o.wait, "wait", false, `with --detach, continue like "dewar wait --ready"`)
 	flags.Var(&o.timeout, "timeout", "limit --wait or --atomic to `DURATION`")
-	flags.BoolVar(&o.replace, "replace", false, "first stop the active task of the same name; with --task-id, stop and remove that task")
+	flags.BoolVar(&o.replace, "replace", false, "first stop the task of the same name that is active or waits to be resumed; with --task-id, stop and remove that task")
 	flags.BoolVar(&o.atomic, "atomic", false, "with --detach and --replace, wait until the new task is ready, or else start the old one again")
 	flags.BoolVar(&o.sync, "sync", false, "sync each journal record to disk so that it survives a host crash")
 	flags.Var(&o.isolation, "isolation", "how to enforce limits: auto (use cgroups if available), cgroup (require cgroups) or none")

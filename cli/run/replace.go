@@ -5,20 +5,28 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/cli/worker"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/sandbox/cgroup/scope"
+	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/taskview"
 )
 
 const (
-	replaceReason        = "replaced by a new task"
 	defaultAtomicTimeout = 10 * time.Minute
+
+	// minRestoreTimeout is the least time that the previous task gets to be ready after an undo. A short
+	// --timeout says nothing about that task.
+	minRestoreTimeout = 30 * time.Second
 )
 
 // replaceDetached implements --detach --replace. It does everything that can fail while the previous
@@ -42,7 +50,7 @@ func (o *options) replaceDetached(ctx context.Context, request launch.Request, l
 		if err != nil {
 			return err
 		}
-		return o.choosePrevious(r, request, l.Task.Name)
+		return o.choosePrevious(ctx, r, request, l.Task.Name)
 	})
 	if err != nil {
 		return err
@@ -50,7 +58,7 @@ func (o *options) replaceDetached(ctx context.Context, request launch.Request, l
 	var result replacementResult
 	err = worker.Call(o.IO, ReplaceOperation, r, &result, locks...)
 	if result.Restored && o.atomic {
-		o.awaitRestored(ctx, r.Previous)
+		return o.reportUndo(ctx, r, err)
 	}
 	if err != nil || o.atomic {
 		return err
@@ -78,13 +86,13 @@ func (o *options) lockNames(request launch.Request, name string) (locks []*os.Fi
 }
 
 // choosePrevious records in r which task is to be replaced.
-func (o *options) choosePrevious(r *Replacement, request launch.Request, name string) (err error) {
-	r.Previous, err = o.findPrevious(request.Root, request.ID, name)
+func (o *options) choosePrevious(ctx context.Context, r *Replacement, request launch.Request, name string) (err error) {
+	r.Previous, err = o.findPrevious(ctx, request.Root, request.ID, name)
 	if err != nil || r.Previous == "" {
 		return err
 	}
 	v, err := tasks.Read(r.Previous)
-	if err != nil || v.Finished() {
+	if err != nil || (v.Finished() && !v.State.EndedByShutdown()) {
 		return err
 	}
 	if err := tasks.CheckSpace(v); err != nil {
@@ -94,20 +102,51 @@ func (o *options) choosePrevious(r *Replacement, request launch.Request, name st
 	if ownerErr != nil && o.atomic {
 		return fmt.Errorf("nothing was stopped, because --atomic could not start the old task again: %w", ownerErr)
 	}
-	isStopping := v.State.Kill != nil || v.StopRequest != nil
-	r.Restorable = !isStopping && v.Quarantine == nil && ownerErr == nil
+	r.PreviousName = name
+	if v.Launch != nil {
+		r.PreviousName = v.Launch.Task.Name
+	}
+	r.Restorable = !isStoppedForGood(v) && v.Quarantine == nil && ownerErr == nil
 	return tasks.CheckOutside(v)
 }
 
-// findPrevious returns the task with the given ID or, if id is empty, the active task with the
-// given name. If there is none, it returns "" and points to the last sandbox of that name.
-func (o *options) findPrevious(root, id, name string) (task.Dir, error) {
+// isStoppedForGood reports whether something other than a host shutdown has asked a task to stop.
+func isStoppedForGood(v *taskdir.View) bool {
+	if kill := v.State.Kill; kill != nil {
+		return !kill.Shutdown
+	}
+	return v.StopRequest != nil && !v.StopRequest.Shutdown
+}
+
+// findPrevious returns the task with the given ID or, if id is empty, the task with the given name that
+// is active or else waits to be resumed. If there is none, it returns "" and points to the last
+// sandbox of that name.
+func (o *options) findPrevious(ctx context.Context, root, id, name string) (task.Dir, error) {
+	if stopping, _ := scope.SystemStopping(ctx); stopping { // without an answer from systemd, assume that it is not
+		return "", cmdutil.ConflictError(errors.New("the host is shutting down, so nothing was replaced; deploy again after the boot"))
+	}
+	if err := o.undoInterrupted(root, id, name); err != nil {
+		return "", err
+	}
 	if id != "" {
 		return findByID(root, id)
 	}
 	dir, err := taskdir.Locations{Root: root}.Active(name)
 	if _, ambiguous := errors.AsType[*taskdir.NotFoundError](err); ambiguous {
 		return "", cmdutil.UsageError(fmt.Errorf(`%w; stop all but one with "dewar kill"`, err))
+	}
+	if err != nil {
+		return "", err
+	}
+	waiting, err := taskdir.Locations{Root: root}.AwaitingResume(name)
+	for _, other := range slices.Backward(waiting) {
+		switch {
+		case launch.CheckOwner(other) != nil: // only its owner resumes it
+		case dir == "":
+			dir = other
+		default:
+			o.IO.Logf(`warning: task %s is also named %s, and waits to be resumed; to keep it stopped, run "dewar stop %[1]s"`, filepath.Base(string(other)), name)
+		}
 	}
 	if err != nil || dir != "" {
 		return dir, err
@@ -121,7 +160,7 @@ func (o *options) findPrevious(root, id, name string) (task.Dir, error) {
 
 // stopPrevious implements --replace in the foreground.
 func (o *options) stopPrevious(ctx context.Context, root, id, name string) error {
-	dir, err := o.findPrevious(root, id, name)
+	dir, err := o.findPrevious(ctx, root, id, name)
 	if err != nil || dir == "" {
 		return err
 	}
@@ -132,7 +171,7 @@ func (o *options) stopPrevious(ctx context.Context, root, id, name string) error
 	if err := tasks.CheckSpace(v); err != nil {
 		return err
 	}
-	if err := o.Controller.Stop(ctx, dir, replaceReason); err != nil {
+	if err := o.Controller.Stop(ctx, dir, tasks.ReplaceReason); err != nil {
 		return err
 	}
 	if id == "" {
@@ -146,6 +185,13 @@ func (o *options) stopPrevious(ctx context.Context, root, id, name string) error
 	return nil
 }
 
+// makeNewest makes the name of a new task refer to it, instead of to the task that it has replaced.
+func (o *options) makeNewest(dir task.Dir, l *task.Launch) {
+	if err := launch.MakeNewest(dir, l.Task.Name); err != nil {
+		o.IO.Debugf("%v", err) // it matters only if the clock has stepped back
+	}
+}
+
 func (o *options) printOldSandbox(previous task.Dir) {
 	o.IO.Logf("the new task has a new, empty sandbox; the old one is %s", previous.Sandbox())
 }
@@ -154,19 +200,43 @@ func (o *options) printSandboxRemoved() {
 	o.IO.Logf("the new task has a new, empty sandbox; the old one was removed because the task ID is reused")
 }
 
-// awaitRestored waits until the task that an undo has started is ready, and reports the result.
-func (o *options) awaitRestored(ctx context.Context, dir task.Dir) {
-	ctx, cancel := tasks.WithTimeout(ctx, o.timeout)
-	defer cancel()
-	v, err := o.Controller.WaitReady(ctx, dir)
-	switch {
-	case err != nil:
-		o.IO.Logf("warning: %v", err)
-	case tasks.ReportReadiness(o.IO, o.Finder, v) == cmdutil.ExitSuccess:
-		o.IO.Logf("task %s is ready again", v.ID)
-	default:
-		o.IO.Logf("warning: the previous task, %s, is failing too", v.ID)
+// reportUndo waits until the task that an undo has started is ready, and adds the result to the error
+// of the replacement.
+func (o *options) reportUndo(ctx context.Context, r *Replacement, failure error) error {
+	id := filepath.Base(string(r.Previous))
+	if !o.awaitRestored(ctx, r.Previous) {
+		return fmt.Errorf("%w, and the service is down: task %s was started again, but is not ready", failure, id)
 	}
+	o.IO.Logf("task %s is ready again", id)
+	switch {
+	case cmdutil.ExitCode(failure) != cmdutil.ExitFailed: // the new task was not created
+		return failure
+	case r.ReusesID:
+		return fmt.Errorf("%w and was undone; the new task and its logs were removed because the task ID is reused", failure)
+	}
+	return fmt.Errorf("%w and was undone", failure)
+}
+
+// awaitRestored reports whether a task becomes ready, and otherwise prints why not.
+func (o *options) awaitRestored(ctx context.Context, dir task.Dir) bool {
+	ctx, cancel := context.WithTimeout(ctx, max(time.Duration(o.timeout), minRestoreTimeout))
+	defer cancel()
+	v, err := tasks.Read(dir)
+	isHeld := func(p machine.ProcessState) bool { return p.HeldBy != "" && !p.Ephemeral }
+	if err == nil && !slices.ContainsFunc(v.State.Processes, isHeld) { // a stopped process keeps the task from being ready
+		v, err = o.Controller.WaitReady(ctx, dir)
+	}
+	if err != nil {
+		o.IO.Logf("warning: %v", err)
+		return false
+	}
+	if tasks.ReportReadiness(o.IO, o.Finder, v) != cmdutil.ExitSuccess {
+		return false
+	}
+	for _, step := range taskview.ToleratedSteps(v) {
+		o.IO.Logf("warning: %s", text.Printable(step))
+	}
+	return true
 }
 
 // checkSecrets reports secrets that the new task could not read. That is an error only with --atomic,

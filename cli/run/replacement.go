@@ -20,14 +20,15 @@ const ReplaceOperation = "replacement"
 
 // Replacement is the part of "dewar run --detach --replace" that runs in a worker.
 type Replacement struct {
-	Root       string
-	Staged     task.Dir // see launch.StageDir
-	Launch     []byte   // task.json of the new task
-	Previous   task.Dir // "" if there is nothing to replace
-	Restorable bool     // Previous is active, and only this replacement stops it
-	ReusesID   bool
-	Programs   launch.Programs
-	CommandPID int
+	Root         string
+	Staged       task.Dir // see launch.StageDir
+	Launch       []byte   // task.json of the new task
+	Previous     task.Dir // "" if there is nothing to replace
+	PreviousName string
+	Restorable   bool // Previous is active or waits to be resumed, and only this replacement stops it
+	ReusesID     bool
+	Programs     launch.Programs
+	CommandPID   int
 
 	// The command's flags.
 	RootFlag           string
@@ -38,6 +39,7 @@ type Replacement struct {
 	opts           *options
 	launch         task.Launch
 	previous, next *launch.Pending
+	undoFile       *launch.Undo // nil unless Restorable
 	result         replacementResult
 }
 
@@ -57,6 +59,12 @@ func (r *Replacement) Run(ctx context.Context, streams *cmdutil.IOStreams) (any,
 		Controller: &tasks.Controller{IO: streams, Getenv: os.Getenv},
 	}}
 	err := r.replace(ctx)
+	interrupted := r.previous.Canceled() || r.next.Canceled() // a user's stop has removed the file, and a shutdown has not
+	if err != nil && interrupted && !r.result.Restored && r.undoFile.Exists() {
+		streams.Logf("the host is shutting down; the deployment will be undone after the boot")
+	} else if removeErr := r.undoFile.Remove(); removeErr != nil { // before the result is reported
+		err = errors.Join(err, removeErr)
+	}
 	for _, p := range []*launch.Pending{r.next, r.previous} {
 		if err := p.Close(); err != nil {
 			streams.Logf("warning: %v", err)
@@ -103,7 +111,13 @@ func (r *Replacement) stopPrevious(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	err = r.opts.Controller.StopPending(ctx, r.previous, replaceReason, false)
+	if r.Restorable {
+		r.undoFile = r.previous.PrepareUndo(r.PreviousName, &r.launch)
+		if err := tasks.Switch(r.Root, r.undoFile.Write, r.previous); err != nil {
+			return err
+		}
+	}
+	err = r.opts.Controller.StopPending(ctx, r.previous, tasks.ReplaceReason, false)
 	if err != nil || !r.ReusesID { // a task that keeps its directory can finish its notifications
 		return err
 	}
@@ -122,6 +136,7 @@ func (r *Replacement) startNext(ctx context.Context) error {
 		return tasks.WrapLaunchError(err)
 	}
 	r.result.Dir = dir
+	r.opts.makeNewest(dir, &r.launch)
 	if r.Wait {
 		r.result.OccupiedPorts = why.OccupiedPorts(dir, &r.launch)
 	}
@@ -165,19 +180,20 @@ func (r *Replacement) undo(ctx context.Context, cause error) error {
 	if cause.Error() != "" {
 		r.opts.IO.Logf("%v", cause)
 	}
+	if err := tasks.Switch(r.Root, r.undoFile.Write, r.previous, r.next); err != nil { // the task may have been ready for a moment
+		r.opts.IO.Debugf("%v", err)
+	}
 	err := r.opts.Controller.StopPending(ctx, r.next, "did not become ready, so the deployment was undone", false)
 	if err == nil {
 		err = r.restorePrevious(ctx)
 	}
 	switch {
 	case err != nil:
-		err = fmt.Errorf("the deployment failed and was not undone: %w", err)
-	case r.result.Restored && r.ReusesID:
-		err = errors.New("the deployment failed and was undone; the new task and its logs were removed because the task ID is reused")
+		err = fmt.Errorf("the deployment failed, and the service is down: %w", err)
 	case r.result.Restored:
-		err = errors.New("the deployment failed and was undone")
+		err = errors.New("the deployment failed") // see reportUndo
 	default:
-		err = errors.New("the deployment failed, and there is no previous task to start again")
+		err = errors.New("the deployment failed, and the service is down: there is no previous task to start again")
 	}
 	return &cmdutil.ExitError{Code: cmdutil.ExitFailed, Err: err}
 }
@@ -195,16 +211,12 @@ func (r *Replacement) restorePrevious(ctx context.Context) error {
 	if err := controller.StopSupervisor(ctx, r.Previous); err != nil { // with ReusesID, that is the new task's
 		return err
 	}
+	note := fmt.Sprintf("the deployment of task %s failed, and was undone", r.launch.ID)
 	restore := func() error {
-		if r.ReusesID && r.next != nil {
-			if err := controller.RetryWhileLocked(ctx, r.next.Dir, r.next.SetAside); err != nil {
-				return err
-			}
-		}
-		if err := r.previous.PutBack(); err != nil {
+		if err := controller.PutBack(ctx, r.previous, r.next); err != nil {
 			return err
 		}
-		return controller.RetryWhileLocked(ctx, r.Previous, func() error { return launch.Restore(r.Previous) })
+		return controller.RetryWhileLocked(ctx, r.Previous, func() error { return launch.Restore(r.Previous, note) })
 	}
 	err := controller.RetryWhileFull(ctx, func() error { return tasks.Switch(r.Root, restore, r.previous, r.next) })
 	if err == nil {

@@ -81,6 +81,9 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 	if err != nil {
 		return err
 	}
+	if o.replace {
+		o.makeNewest(dir, &l)
+	}
 	occupiedPorts := ""
 	if o.wait {
 		occupiedPorts = why.OccupiedPorts(dir, &l)

@@ -65,6 +65,11 @@ func (c *Controller) Kill(ctx context.Context, dirs []task.Dir, opts KillOptions
 	results := make([]killResult, len(dirs))
 	requests := make([]taskdir.StopRequest, len(dirs))
 	orphans := make([]*claim.Orphan, len(dirs))
+	if !opts.keepPending && !opts.Shutdown {
+		if err := launch.CancelUndos(dirs); err != nil {
+			c.IO.Logf("warning: %v", err)
+		}
+	}
 	errs := cmdutil.Parallel(len(dirs), func(i int) (err error) {
 		requests[i] = taskdir.StopRequest{
 			Grace: opts.GracePeriod(dirs[i]), By: c.Requester("dewar kill"), Reason: opts.Reason, At: time.Now(), Shutdown: opts.Shutdown,
@@ -73,6 +78,9 @@ func (c *Controller) Kill(ctx context.Context, dirs []task.Dir, opts KillOptions
 			if err := launch.CancelPending(dirs[i]); err != nil {
 				c.IO.Logf("warning: a restart or replacement in progress may start a task: %v", err)
 			}
+		}
+		if opts.keepPending && !opts.Shutdown {
+			storeIfUnsupervised(dirs[i], requests[i])
 		}
 		results[i], orphans[i], err = c.requestKill(ctx, dirs[i], requests[i])
 		if orphans[i] != nil {
@@ -95,9 +103,22 @@ func (c *Controller) Kill(ctx context.Context, dirs []task.Dir, opts KillOptions
 			}
 			results[i].State = v.State.State
 		}
-		errs[i] = c.printKillResult(results[i], opts)
+		if !opts.Shutdown {
+			errs[i] = c.preventResume(ctx, dir, opts.Reason)
+		}
+		if errs[i] == nil {
+			errs[i] = c.printKillResult(results[i], opts)
+		}
 	}
 	return errors.Join(errs...)
+}
+
+// storeIfUnsupervised stores a stop request for a task that must be woken to be stopped. Otherwise its
+// supervisor would start the processes again before the request arrives.
+func storeIfUnsupervised(dir task.Dir, request taskdir.StopRequest) {
+	if v, err := Read(dir); err == nil && v.Unsupervised() {
+		_ = launch.Shutdown(dir, request) // the request is also sent
+	}
 }
 
 // Stop stops a task gracefully as one step of another command, and waits for it. The result
@@ -132,10 +153,7 @@ func (c *Controller) sendKill(ctx context.Context, v *taskdir.View, request task
 	dir := v.Dir
 	result := killResult{ID: v.ID, State: v.State.State, AlreadyFinished: v.Finished()}
 	if result.AlreadyFinished {
-		if v.State.EndedByShutdown() && v.Container == nil && !request.Shutdown {
-			err = c.preventResume(ctx, dir)
-		}
-		return result, err
+		return result, nil
 	}
 	if v.Shim != 0 && disk.IsReadOnly(string(dir)) {
 		return result, stopUnrecorded(ctx, v, request)
@@ -155,12 +173,21 @@ func (c *Controller) sendKill(ctx context.Context, v *taskdir.View, request task
 	return result, nil
 }
 
-// preventResume keeps a task that was stopped by a host shutdown from starting again.
-func (c *Controller) preventResume(ctx context.Context, dir task.Dir) error {
+// preventResume keeps a task that was killed from starting again after a reboot. A host shutdown may
+// have stopped it first, and the supervisor of an earlier release does not sync its end.
+func (c *Controller) preventResume(ctx context.Context, dir task.Dir, reason string) error {
+	v, err := Read(dir)
+	if err != nil || v.Container != nil {
+		return nil // it was removed meanwhile, or is never resumed
+	}
+	if !v.State.EndedByShutdown() {
+		c.syncJournal(dir)
+		return nil
+	}
 	if err := c.WaitForCleanup(ctx, dir); err != nil {
 		return err
 	}
-	return launch.KeepStopped(dir)
+	return launch.KeepStopped(dir, reason)
 }
 
 // resendIfLost returns an observer that repeats the request once if the task's journal

@@ -19,6 +19,16 @@ func (c *Controller) LockName(root, name, id string) (*os.File, error) {
 	return launch.LockName(root, name, id, func() { c.IO.Logf("waiting for another restart or replacement of %s", name) })
 }
 
+// LockNameIfPossible is LockName for a resume, which must not fail because a lock file cannot be created.
+func (c *Controller) LockNameIfPossible(root, name, id string) (unlock func()) {
+	lock, err := c.LockName(root, name, id)
+	if err != nil {
+		c.IO.Debugf("%v", err)
+		return func() {}
+	}
+	return func() { lock.Close() }
+}
+
 // CheckOutside returns an error if stopping a task would kill this process.
 func CheckOutside(v *taskdir.View) error {
 	if launch.InsideTask(v) {
@@ -46,6 +56,7 @@ func (f *Finder) FindToStop(queries []string) ([]task.Dir, error) {
 	for _, dir := range dirs {
 		_ = launch.CancelPending(dir) // Kill tries again and reports the error
 	}
+	_ = launch.CancelUndos(dirs) // the same
 	return dirs, err
 }
 
@@ -59,7 +70,7 @@ func (c *Controller) StopPending(ctx context.Context, p *launch.Pending, reason 
 func Switch(root string, activate func() error, marks ...*launch.Pending) error {
 	defer launch.LockSwitch(root)()
 	for _, p := range marks {
-		if p != nil && p.Canceled() {
+		if p.Canceled() {
 			return cmdutil.ConflictError(fmt.Errorf("%w: another command has stopped task %s", ErrStartCanceled, filepath.Base(string(p.Dir))))
 		}
 	}

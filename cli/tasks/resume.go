@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"time"
 
@@ -26,13 +27,34 @@ type resumeResult struct {
 // Resume resumes tasks in parallel and prints the results in order. It waits for each supervisor
 // to respond, but only up to timeout for one that is failing.
 func (c *Controller) Resume(ctx context.Context, dirs []task.Dir, timeout time.Duration, asJSON bool) error {
-	results := make([]resumeResult, len(dirs))
-	errs := cmdutil.Parallel(len(dirs), func(i int) (err error) {
-		results[i], err = c.resumeTask(ctx, dirs[i], timeout)
+	return c.resumeEach(len(dirs), asJSON, func(i int) (resumeResult, error) { return c.resumeTask(ctx, dirs[i], timeout) })
+}
+
+// ResumeUnlessReplaced is like Resume for tasks that were waiting when views were read. It skips those
+// that a deployment has replaced since, or is replacing.
+func (c *Controller) ResumeUnlessReplaced(ctx context.Context, views []*taskdir.View, timeout time.Duration, asJSON bool) error {
+	return c.resumeEach(len(views), asJSON, func(i int) (resumeResult, error) {
+		v := views[i]
+		if v.Launch != nil {
+			defer c.LockNameIfPossible(filepath.Dir(string(v.Dir)), v.Launch.Task.Name, v.ID)()
+		}
+		v, err := Read(v.Dir)
+		if errors.Is(err, fs.ErrNotExist) || (err == nil && v.Finished() && !v.State.EndedByShutdown()) {
+			return resumeResult{}, nil
+		}
+		return c.resumeTask(ctx, views[i].Dir, timeout)
+	})
+}
+
+// resumeEach calls resume n times in parallel, and prints the results that have an ID.
+func (c *Controller) resumeEach(n int, asJSON bool, resume func(i int) (resumeResult, error)) error {
+	results := make([]resumeResult, n)
+	errs := cmdutil.Parallel(n, func(i int) (err error) {
+		results[i], err = resume(i)
 		return err
 	})
 	for i, result := range results {
-		if errs[i] == nil {
+		if errs[i] == nil && result.ID != "" {
 			errs[i] = c.printResumeResult(result, asJSON)
 		}
 	}
@@ -152,7 +174,7 @@ func (c *Controller) resetAfterShutdown(ctx context.Context, v *taskdir.View) (*
 	if !v.State.EndedByShutdown() {
 		return v, nil
 	}
-	if err := launch.Reset(v.Dir); err != nil {
+	if err := launch.ResetAtBoot(v.Dir); err != nil {
 		return nil, errors.Join(WrapLaunchError(err), ctx.Err())
 	}
 	return Read(v.Dir)

@@ -158,11 +158,23 @@ func (c *Controller) WaitForCleanup(ctx context.Context, dir task.Dir) error {
 		}
 		err = client.WaitForExit(ctx, pid)
 		if errors.Is(err, context.DeadlineExceeded) {
-			return nil // the task has finished regardless
+			c.syncJournal(dir) // the supervisor may be waiting for the disk
+			return nil         // the task has finished regardless
 		}
 		if err != nil {
 			return err
 		}
+	}
+}
+
+// syncJournal makes what a command has read from a journal durable before the command reports it.
+func (c *Controller) syncJournal(dir task.Dir) {
+	f, err := safefile.Open(string(dir), dir.Journal())
+	if err == nil {
+		err = errors.Join(f.Sync(), f.Close())
+	}
+	if err != nil {
+		c.IO.Debugf("%v", err) // the supervisor logs the errors of the disk
 	}
 }
 

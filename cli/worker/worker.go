@@ -20,6 +20,9 @@ import (
 // and the stage.
 const StepName = "__worker"
 
+// programName is the first word of a worker's command line.
+const programName = "dewar"
+
 // A worker is started through an intermediate process, whose exit orphans it.
 const stageFork, stageWork = "fork", "work"
 
@@ -73,7 +76,7 @@ func Call(streams *cmdutil.IOStreams, name string, op Operation, response any, l
 
 func command(name, stage string, stdin *os.File, files []*os.File) *exec.Cmd {
 	cmd := exec.Command("/proc/self/exe", StepName, name, strconv.Itoa(len(files)-1), stage)
-	cmd.Args[0] = "dewar"
+	cmd.Args[0] = programName
 	cmd.Env = launch.DetachedEnv(os.Environ())
 	cmd.Stdin = stdin
 	cmd.ExtraFiles = files

@@ -78,7 +78,8 @@
 //	exit       no          no                     no             yes              yes
 //
 // (1) An ephemeral process that gave up after max_failures counts as finished for the plan
-// and for exit, but it has not succeeded, so it does not satisfy success.
+// and for exit, but it has not succeeded, so it does not satisfy success. A step whose failure
+// is tolerated after an undo satisfies ready and success; see steps.go.
 //
 // A finished or failed process that a user restarts is no longer finished or failed. The
 // table then applies to its new state. Running successors are not affected.

@@ -70,7 +70,9 @@ func (p *process) edgeConditions() edgeConditions {
 		return e
 	}
 	wasReady := last.Ready != (Instant{})
-	if p.retired == RetiredFinished {
+	if p.tolerated() {
+		e.ready, e.success = true, true
+	} else if p.retired == RetiredFinished {
 		e.ready, e.success = wasReady, last.State == RunSuccess
 	} else if last.Live() {
 		e.ready = wasReady && !last.beingStopped()

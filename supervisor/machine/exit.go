@@ -112,10 +112,14 @@ func (m *Machine) foldEnded(p *process, run *Run, r Ended) {
 	m.recordFailure(p, run)
 	p.updateBackoff(run)
 	p.floor = max(0, addDuration(run.Ended.Boot, p.delay))
+	if p.applyStepRule(run) {
+		p.failed++
+	} else {
+		p.countResult(run.State)
+	}
 	if p.oldBoot {
 		p.floor, p.oldBoot = 0, false
 	}
-	p.countResult(run.State)
 	if p.restartAfterEnd {
 		p.restartAfterEnd, p.floor = false, 0
 		if p.retired != "" {

@@ -84,6 +84,7 @@ func (m *Machine) foldAttached(r Attached) {
 	for i := range m.procs {
 		p := &m.procs[i]
 		p.floor = 0
+		p.retryUntil = 0
 		for len(p.orphaned) > 0 {
 			p.setOrphans(p.orphaned[0], 0)
 		}

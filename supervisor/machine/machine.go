@@ -71,6 +71,7 @@ type head struct {
 	SkippedFailure bool `json:"skipped_failure,omitempty"`
 
 	ShutdownKill *KillRequest `json:"back,omitempty"` // how the task ended before it restarted after a host shutdown
+	Undo         string       `json:"undo,omitempty"` // explains the undo that has brought the task back; see AfterUndo
 
 	Calls     []LifecycleCall `json:"calls,omitempty"`  // lifecycle calls, while the task ends
 	HooksDone bool            `json:"parted,omitempty"` // the calls are complete

@@ -30,6 +30,8 @@ type process struct {
 	delay           task.Duration
 	started         bool // a run of it has been started at least once
 	oldBoot         bool // its live run is from an earlier boot, and therefore dead
+	stepRule        StepRule
+	retryUntil      int64 // boot time at which RetryStep ends; 0: the step has not failed in this boot
 
 	// Computed.
 	unmet        int            // number of incoming edges that are not satisfied

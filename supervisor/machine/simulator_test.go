@@ -86,6 +86,10 @@ func (s *simulator) event(w commandLine) {
 		s.compact()
 	case "anew":
 		s.restartAfterShutdown()
+	case "boot":
+		s.replace(s.m.AfterBoot(s.instant()))
+	case "undo":
+		s.replace(s.m.AfterUndo(s.instant(), "undone"))
 	case "why":
 		s.printWhy(strings.Join(w.args, " "))
 		return

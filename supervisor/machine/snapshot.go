@@ -41,6 +41,8 @@ type (
 		Delay          int64      `json:"delay"` // nanoseconds
 		Started        bool       `json:"started,omitempty"`
 		OldBoot        bool       `json:"old_boot,omitempty"`
+		StepRule       StepRule   `json:"step_rule,omitempty"`
+		RetryUntil     int64      `json:"retry_until,omitempty"`
 		History        []Run      `json:"history,omitempty"`
 	}
 )
@@ -97,6 +99,7 @@ func (p *process) snapshot() (SnapshotProcess, int) {
 	s := SnapshotProcess{
 		Name: p.def.Name, Runs: p.runs, Failures: p.failures, Failed: p.failed, Retired: p.retired, HeldBy: p.heldBy, RestartPending: p.restartAfterEnd,
 		Floor: p.floor, Delay: int64(p.delay), Started: p.started, OldBoot: p.oldBoot, Exhausted: p.exhausted, Streak: p.streak,
+		StepRule: p.stepRule, RetryUntil: p.retryUntil,
 	}
 	size := 200 + len(s.Name)
 	for _, run := range p.history {
@@ -209,6 +212,8 @@ func (m *Machine) restoreProcesses(procs []SnapshotProcess) {
 		p.heldBy = s.HeldBy
 		p.restartAfterEnd = s.RestartPending
 		p.floor, p.delay, p.started, p.oldBoot = s.Floor, task.Duration(s.Delay), s.Started, s.OldBoot
+		p.stepRule = s.StepRule
+		p.retryUntil = s.RetryUntil
 		p.exhausted = max(0, s.Exhausted)
 		if s.Retired == RetiredFailed {
 			p.exhausted = max(1, s.Exhausted) // older snapshots lack the count

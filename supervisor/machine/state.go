@@ -26,6 +26,9 @@ type State struct {
 	StorageWait string `json:"storage_wait,omitempty"` // why the task has no claim to a volume
 	Detached    string `json:"detached,omitempty"`     // how the link to a volume was replaced
 
+	// Undo explains the undo of a deployment that has brought the task back.
+	Undo string `json:"undo,omitempty"`
+
 	Checks    []CheckState      `json:"checks,omitempty"`  // of the task's own checks
 	Snoozes   []Snooze          `json:"snoozes,omitempty"` // those that have not ended
 	Unhealthy *UnhealthyVerdict `json:"sick,omitempty"`    // the verdict that has ended the task
@@ -81,6 +84,9 @@ type ProcessState struct {
 	Failed         int        `json:"failed,omitempty"`     // all runs that have failed
 	NextStart      int64      `json:"next_start,omitempty"` // boot time before which the next run does not start
 	WaitReasons    []string   `json:"waits,omitempty"`      // reasons why it does not run, as sentences
+
+	Tolerated  bool  `json:"tolerated,omitempty"`   // it has failed and counts as finished; see TolerateStep
+	RetryUntil int64 `json:"retry_until,omitempty"` // boot time until which its failures do not count; see RetryStep
 
 	Streak  Streak       `json:"streak,omitzero"`
 	Checks  []CheckState `json:"checks,omitempty"`  // all checks of the process, with their state in the live or the last run

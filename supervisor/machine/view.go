@@ -19,7 +19,7 @@ func (m *Machine) State() State {
 		Pause: clone(m.Pause), Disk: clone(m.Disk), Unkillable: slices.Clone(m.Unkillable), Resized: maps.Clone(m.Resized),
 		Calls:  slices.Clone(m.Calls),
 		Checks: checkViews(m.checks, m.Checks), Snoozes: slices.Clone(m.Snoozes), Unhealthy: clone(m.Unhealthy),
-		StorageWait: m.StorageWait, Detached: m.Detached.Reason,
+		StorageWait: m.StorageWait, Detached: m.Detached.Reason, Undo: m.Undo,
 		Permission: m.budget().view(),
 		Processes:  make([]ProcessState, 0, len(m.procs)),
 	}
@@ -62,6 +62,7 @@ func (m *Machine) view(p *process, blockers [2]string) ProcessState {
 		State: p.state(), Retired: p.retired, HeldBy: p.heldBy, RestartPending: p.restartAfterEnd,
 		Runs: p.runs, Failures: p.failures, Failed: p.failed, Streak: p.streak, NextStart: m.nextStart(p),
 		WaitReasons: m.waitReasons(p, m.at.Boot, blockers),
+		Tolerated:   p.tolerated(), RetryUntil: p.retryUntil,
 	}
 	for _, run := range p.history {
 		v.History = append(v.History, run.clone())

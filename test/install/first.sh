@@ -49,4 +49,10 @@ dewar run --detach --task-id pair "$here/pair.yaml"
 await test -s /var/lib/dewar/tasks/pair/sandbox/starts
 dewar run --detach --task-id unwanted "$here/lasting.yaml"
 dewar kill unwanted
+
+# a deployment that is not ready when the host goes down
+dewar simplerun --detach --task last --task-id deployed -- 'exec sleep infinity'
+await once deployed
+dewar run --detach --replace --atomic --task-id deployed "$here/unready.yaml" >/dev/null 2>&1 &
+await test -e /var/lib/dewar/tasks/deployed/sandbox/up
 calm

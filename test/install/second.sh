@@ -10,6 +10,9 @@ await sh -c 'test $(wc -l </var/lib/dewar/tasks/pair/sandbox/starts) = 2'
 printf 'app\ndb\n' | cmp - /var/lib/dewar/tasks/pair/sandbox/stops
 says 'restarted after' dewar why pair
 says 'KILLED' dewar status unwanted
+await once deployed # the release that the shutdown interrupted has no such process
+says 'was undone' dewar why deployed
+await sh -c 'journalctl --boot --no-pager --unit dewar-resume | grep "task pair resumed"'
 beating lasting 1 # the run that the shutdown has stopped
 lasting=$(cat /var/lib/dewar/tasks/lasting/sandbox/pid)
 grep '/dewar-[^/]*[.]scope/' "/proc/$lasting/cgroup"

@@ -10,7 +10,8 @@ await once fresh
 await daemon 3
 systemctl disable --now daemon
 runuser -l ada -c 'dewar kill adas'
-dewar kill pair lasting fresh
+await once deployed
+dewar kill pair lasting fresh deployed
 apt-get -q -y purge dewar-agent dewar-scheduler
 refuse systemctl is-active dewar-observer.service
 refuse test -e /var/lib/dewar

@@ -7,6 +7,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/format"
 )
 
@@ -30,6 +31,17 @@ func ForDisplay(p machine.ProcessState, over bool) machine.ProcessState {
 	return p
 }
 
+// ToleratedSteps describes each step whose failure is tolerated because of an undo.
+func ToleratedSteps(v *taskdir.View) (notes []string) {
+	for i := range v.State.Processes {
+		if p := &v.State.Processes[i]; p.Tolerated {
+			notes = append(notes, fmt.Sprintf(`step %s %s; the task continues because the step had succeeded before the undo; see "dewar why %s %s"`,
+				p.Name, p.Last().DescribeExit(), v.ID, text.ShellQuote(p.Name)))
+		}
+	}
+	return notes
+}
+
 // ProcessNote briefly explains a process's state: what it is waiting for, how its last run exited, or
 // which request applies to it.
 func ProcessNote(p machine.ProcessState, now machine.Instant) string {
@@ -37,6 +49,8 @@ func ProcessNote(p machine.ProcessState, now machine.Instant) string {
 	switch {
 	case last != nil && last.Live():
 		return liveNote(p, last)
+	case p.Tolerated:
+		return exitNote(last) + "; tolerated after an undo"
 	case p.Retired != "":
 		return exitNote(last)
 	case p.HeldBy != "":

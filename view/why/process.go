@@ -160,10 +160,14 @@ func (x *explainer) describeRetryRule(p *machine.ProcessState) string {
 	switch {
 	case p.Retired == machine.RetiredFailed:
 		return rule
+	case p.Tolerated:
+		return "the step had succeeded before a deployment was undone, so its failure is tolerated"
 	case p.Retired == machine.RetiredFinished:
 		return rule + "; the process is ephemeral, so the task is not affected"
 	case failing != nil && failing.Last.State == machine.RunSuccess:
 		rule = fmt.Sprintf("%d consecutive exits without becoming ready", failing.Count)
+	case p.RetryUntil != 0:
+		rule = fmt.Sprintf("the step had succeeded before the host went down, so it is retried for %s", machine.StepRetryTime)
 	case limit > 0:
 		rule = fmt.Sprintf("%s (max_failures: %d)", text.Count(p.Failures, "failure"), limit)
 	case failing != nil && failing.Count > 1:

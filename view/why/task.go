@@ -29,6 +29,12 @@ func (x *explainer) explainTask() {
 			x.explainLatestEvidence(p)
 		}
 	}
+	if undo := x.view.State.Undo; undo != "" {
+		x.add("note", undo)
+	}
+	for _, note := range taskview.ToleratedSteps(x.view) {
+		x.add("warning", note)
+	}
 	for _, note := range taskview.EnvironmentNotes(x.view) {
 		x.add("note", note)
 	}

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// SystemStopping reports whether systemd is shutting the host down. It then rejects new scopes. The
-// caller must be root. The error wraps ErrNoSystemd if systemd is not running.
+// SystemStopping reports whether systemd is shutting the host down. It then rejects new scopes. For
+// an ordinary user, it reports that of the user's own instance. The error wraps ErrNoSystemd if systemd is not running.
 func SystemStopping(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second) // as in Own; systemd is busy during a shutdown
 	defer cancel()

@@ -1,0 +1,36 @@
+package worker
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/sandbox/cgroup/scope"
+)
+
+// AnyInScope reports whether a worker of this user runs in a systemd scope. It may be about to start a
+// task there.
+func AnyInScope() bool {
+	prefix := []byte(programName + "\x00" + StepName + "\x00")
+	dirs, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid
+	for _, dir := range dirs {
+		if comm, _ := os.ReadFile(dir + "/comm"); string(comm) != "exe\n" { // reading the cmdline of a stuck process can block
+			continue
+		}
+		info, err := os.Stat(dir)
+		if err != nil || safefile.Owner(info) != os.Geteuid() {
+			continue
+		}
+		if cmdline, _ := os.ReadFile(dir + "/cmdline"); !bytes.HasPrefix(cmdline, prefix) {
+			continue
+		}
+		pid, _ := strconv.Atoi(filepath.Base(dir))
+		if unit, err := scope.UnitOf(pid); err == nil && strings.HasSuffix(unit, ".scope") {
+			return true
+		}
+	}
+	return false
+}
