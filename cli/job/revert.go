@@ -92,7 +92,7 @@ func runRevert(ctx context.Context, opts *revertOptions) error {
 }
 
 // warnAfterRollback warns, and requires confirmation on a terminal, if the default revert would undo
-// the release before one that was rolled back.
+// the release before one that was rolled back, or would deploy a release that --atomic has undone.
 func (o *revertOptions) warnAfterRollback(ctx context.Context, c *client.Client, key string) error {
 	if o.request.Revision != 0 {
 		return nil
@@ -108,6 +108,10 @@ func (o *revertOptions) warnAfterRollback(ctx context.Context, c *client.Client,
 	newest, running := list.Revisions[0], list.Revisions[max(0, current)].Revision
 	if newest.Result == v1.UpdateRolledBack && newest.RevertsTo == 0 && list.RevertTarget != running {
 		o.IO.Logf("warning: revision %d of %s was rolled back, so it is already undone; a revert goes further back, from revision %d to %d", newest.Revision, key, running, list.RevertTarget)
+		o.Confirm.Risky = true
+	}
+	if current >= 0 && list.Revisions[current].Reason == fmt.Sprint(undoReason, list.RevertTarget) {
+		o.IO.Logf("warning: revision %d of %s belongs to a failed release, which --atomic has already undone; a revert deploys it again", list.RevertTarget, key)
 		o.Confirm.Risky = true
 	}
 	return nil

@@ -63,7 +63,8 @@ the commands that undo the deployment.
 With --atomic, a failure returns the services and cron jobs that this command has changed
 to their previous revision and size, last first, without canaries and without regard to
 --timeout. Batch jobs, new jobs and the deployments of others stay. Nothing is undone if
-the exit status is 5, 6 or 111, or if the command is interrupted or killed.`,
+the exit status is 5, 6 or 111, or if the command is interrupted or killed. If you repeat it
+within a day, on any host, a failure also undoes the changes of the earlier attempts.`,
 		Example: "  dewar job run shop.yaml\n  dewar job run --dry-run shop.yaml\n  dewar job run --atomic --keep-scale shop.yaml\n  dewar job run --rerun shop.yaml migrate",
 		Args:    cmdutil.MinArgs(1, "a FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -91,16 +92,19 @@ func (o *runOptions) run(ctx context.Context) error {
 		runCtx, cancel = context.WithTimeout(ctx, time.Duration(o.timeout))
 		defer cancel()
 	}
-	d := &deployment{runOptions: o, steps: []*step{}}
+	d := &deployment{runOptions: o, steps: []*step{}, began: time.Now()}
 	err := d.explainStop(runCtx, schedutil.WithExitCode(d.run(runCtx)))
 	d.printHostless()
+	if (err == nil && !o.dryRun) || isAbsence(err) {
+		err = errors.Join(err, d.keepChanges(ctx))
+	}
 	if err != nil {
-		d.reviewChanges(ctx, err)
+		err = d.reviewChanges(ctx, err)
 		d.summarize()
 	}
 	if !o.JSON {
 		if err != nil {
-			d.printSummary()
+			d.printSummary(err)
 		}
 		return err
 	}
@@ -156,6 +160,11 @@ func (d *deployment) load(ctx context.Context) error {
 		s := &step{Job: key, Kind: kindOf(spec.Service, spec.CronSchedule), State: stateWaiting, spec: spec}
 		s.explicitWatch = slices.Contains(selection.ExplicitWatch, spec)
 		d.steps = append(d.steps, s)
+	}
+	if d.atomic && len(d.steps) > 0 {
+		if d.digest, err = digestOf(d.steps); err != nil {
+			return err
+		}
 	}
 	if d.client, err = d.newClient(); err != nil {
 		return err

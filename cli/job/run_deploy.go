@@ -1,9 +1,11 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
@@ -11,17 +13,21 @@ import (
 	"github.com/dewarhq/dewar/scheduler/client"
 )
 
-// deployment is one invocation of "dewar job run". It stores nothing: each step is planned from the
-// state of the cluster, so that another invocation can continue at any point.
+// deployment is one invocation of "dewar job run". Each step is planned from the state of the
+// cluster, so that another invocation can continue at any point.
 type deployment struct {
 	*runOptions
 	client *client.Client
 	steps  []*step // in the order of the file
 
-	changed []*step // those that have a change, in the order of the requests
+	// See run_resume.go.
+	began     time.Time
+	digest    string // empty without --atomic, or if the scheduler records no changes
+	isResumed bool   // the steps have the changes of other attempts too
+	wasReady  bool   // see v1.Deployment
 
 	fileKeys   []string // see schedutil.Selection
-	isLastWait bool     // no job is left to deploy
+	isLastWait bool     // only hostless instances are left to wait for
 }
 
 // stage holds the jobs between two batch jobs, and the batch job that follows them.
@@ -81,7 +87,11 @@ func (d *deployment) run(ctx context.Context) error {
 			break
 		}
 	}
-	if err := schedutil.JoinDistinct(errs...); err != nil {
+	err := schedutil.JoinDistinct(errs...)
+	if err == nil || cmdutil.ExitCode(err) == cmdutil.ExitConflict { // it may be with the undo of another attempt
+		err = cmp.Or(d.resume(ctx), err)
+	}
+	if err != nil {
 		return err
 	}
 	if err := checkQuotaPlan(d.quotaSteps()); err != nil {
@@ -100,7 +110,6 @@ func (d *deployment) run(ctx context.Context) error {
 		// Readiness is awaited only here, so that a broken service cannot block the update that
 		// repairs its dependency. Services of earlier stages must still be ready.
 		services = append(services, stage.awaited()...)
-		d.isLastWait = stage.batch == nil
 		if err := d.waitUntilReady(ctx, services); err != nil {
 			return err
 		}
@@ -110,7 +119,12 @@ func (d *deployment) run(ctx context.Context) error {
 			}
 		}
 	}
-	return nil
+	// Everything else has succeeded, so that a missing host cannot hide a failure of the release.
+	if !slices.ContainsFunc(services, func(s *step) bool { return len(s.Hostless) > 0 }) {
+		return nil
+	}
+	d.isLastWait = true
+	return d.waitUntilReady(ctx, services)
 }
 
 // deployService starts a service or schedules a cron job. It waits only for an update.
@@ -130,6 +144,8 @@ func (d *deployment) deployService(ctx context.Context, s *step) error {
 	case s.Kind == kindCron:
 		s.State = stateScheduled
 		return nil
+	case s.Action == actionNone && s.change != nil && s.update != nil && s.update.Revision == s.change.revision:
+		// The update is over, but the attempt that started it may not have judged it.
 	case s.Action == actionCreate, s.Action == actionNone, done != nil && done.Unchanged:
 		return nil
 	}
@@ -180,7 +196,7 @@ func (d *deployment) start(ctx context.Context, s *step) (*v1.Done, error) {
 		if done != nil {
 			s.revision = done.Revision
 			if s.Kind != kindBatch && !done.Unchanged {
-				d.recordChange(s)
+				s.recordChange()
 			}
 			return done, d.PrintWarnedChange(done, s.diff.Warning)
 		}
@@ -196,6 +212,9 @@ func (d *deployment) send(ctx context.Context, s *step, reusedKeys int) (*v1.Don
 	var version string
 	if s.hasVersions() {
 		version = s.checked.diff.Version
+	}
+	if s.Kind != kindBatch {
+		ctx = client.WithDeployment(ctx, d.digest)
 	}
 	switch {
 	case s.Action == actionUpdate:

@@ -2,17 +2,59 @@ package job
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
-// findHostless returns the instances that other jobs need not wait for: those of an unchanged service
-// that are pending or unreachable while a majority is ready.
+// absenceError is the failure of a deployment in which every job has succeeded, except that hostless
+// instances are not ready. That says nothing about the release, so it is not undone.
+type absenceError struct{ error }
+
+func (e absenceError) Unwrap() error { return e.error }
+
+func isAbsence(err error) bool {
+	_, ok := errors.AsType[absenceError](err)
+	return ok
+}
+
+// findLostHosts returns the instances that an update has skipped although they once had a host for its
+// revision. Unlike a host that was drained or dead beforehand, that loss may be the release's fault.
+func (d *deployment) findLostHosts(ctx context.Context, u *v1.Update) (lost []int, err error) {
+	if len(u.Skipped) == 0 || u.Status != v1.UpdateRolledForward {
+		return nil, nil
+	}
+	tasks, err := d.client.JobHistory(ctx, u.Job, client.AllInstances)
+	for _, t := range tasks {
+		if t.Revision == u.Revision && t.Agent != "" && slices.Contains(u.Skipped, t.Instance) {
+			lost = append(lost, t.Instance)
+		}
+	}
+	return lost, err
+}
+
+// hasSkipped reports whether the update of a service has skipped an instance that had no host for it.
+func (s *step) hasSkipped(instance int) bool {
+	return s.rollout != nil && slices.Contains(s.rollout.Skipped, instance) && !slices.Contains(s.lostHosts, instance)
+}
+
+// isUntouched reports whether the deployment cannot be the reason that an instance has no host.
+func (s *step) isUntouched(i *v1.Instance) bool {
+	if s.Action == actionNone {
+		return !slices.Contains(s.lostHosts, i.Instance)
+	}
+	return s.hasSkipped(i.Instance) || (s.rollout != nil && i.Task.Revision < s.rollout.Revision)
+}
+
+// findHostless returns the instances that other jobs need not wait for, while a majority is ready: those
+// that are pending or unreachable through no fault of the deployment, and those that an update has left
+// running on a draining host.
 func (s *step) findHostless(status *v1.JobStatus, now time.Time) (hostless []int) {
-	if s.Action != actionNone || status.Rolling != "" {
+	if status.Rolling != "" {
 		return nil
 	}
 	ready := 0
@@ -21,6 +63,10 @@ func (s *step) findHostless(status *v1.JobStatus, now time.Time) (hostless []int
 		case i.Wanted != v1.InstanceRunning, i.Task == nil, status.Stale.Affects(i.Instance), jobs.CrashLooping(&i):
 		case jobs.Ready(i.Task), jobs.Ready(i.Older):
 			ready++
+			if s.hasSkipped(i.Instance) && isOutdated(status, i.Instance) {
+				hostless = append(hostless, i.Instance)
+			}
+		case !s.isUntouched(&i):
 		case i.Task.Status == v1.TaskPartitioned, i.Task.Status == v1.TaskPending && statusAge(status, i.Task, now) >= minHostAbsence:
 			hostless = append(hostless, i.Instance)
 		}

@@ -70,8 +70,9 @@ type step struct {
 	startAwaited bool          // the command has waited for this service
 	deferredWait time.Duration // extends start_timeout by the time that was not spent on hostless instances
 	warned       []string
+	lostHosts    []int // skipped instances that had a host for the new revision, which may have taken it down
 
-	change        *change    // nil unless the command has changed a service or cron job
+	change        *change    // nil unless the deployment has changed a service or cron job
 	rollout       *v1.Update // the awaited update, as last seen
 	isUnconfirmed bool       // a request may or may not have been applied
 }

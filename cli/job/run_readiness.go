@@ -23,7 +23,7 @@ const (
 type readiness struct {
 	spec      *task.Job
 	watched   map[int]bool  // the revisions whose tasks must stay ready for watch
-	ignored   []int         // instances that are not ready, and are not awaited
+	ignored   []int         // instances that are not awaited
 	extension time.Duration // of start_timeout
 
 	start     time.Time // when start_timeout began; it starts over while the service cannot make an attempt
@@ -103,7 +103,6 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 		if r.watched[i.Task.Revision] {
 			watch = time.Duration(config.Watch)
 		}
-		isOutdated := func(use v1.RevisionUse) bool { return slices.Contains(use.Instances, n) }
 		switch {
 		case a.watchBegan && failuresOf(i)-a.failures > config.MaxPerInstanceFailures:
 			v.failure = fmt.Sprintf("instance %s/%d failed within %s (watch)%s", status.Key, n, config.Watch, describeLastFailure(i))
@@ -113,13 +112,16 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 			v.notice = cmp.Or(v.notice, r.awaitAttempt(i, a, now))
 		case slices.Contains(r.ignored, n):
 			v.Wanted--
+			if jobs.Ready(i.Task) || jobs.Ready(i.Older) {
+				unproven++
+			}
 		case i.Task.Status == v1.TaskKilling && statusAge(status, i.Task, now) < maxStopTime: // its successor cannot start yet
 			r.postpone(now)
 		case i.Task.Status == v1.TaskPending && i.Older == nil && r.spec.Everywhere && statusAge(status, i.Task, now) < surplusLifetime:
 			surplus++
 			a.hostless = statusAge(status, i.Task, now) >= minHostAbsence
 		case !jobs.Ready(i.Task) && !jobs.Ready(i.Older):
-		case slices.ContainsFunc(status.OtherRevisions, isOutdated):
+		case isOutdated(status, n):
 			unproven++
 		case r.watched[i.Task.Revision]:
 			if remaining := a.remainingWatch(i, watch, cmp.Or(status.Time, now)); remaining > 0 {
@@ -139,6 +141,11 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 	awaitsRemoval := v.Reached > 0 && v.Reached+surplus == v.Wanted
 	v.overdue = !v.Done() && !awaitsRemoval && now.Sub(r.start)-watch >= time.Duration(config.StartTimeout)
 	return v
+}
+
+// isOutdated reports whether an instance runs another configuration than the job's.
+func isOutdated(status *v1.JobStatus, instance int) bool {
+	return slices.ContainsFunc(status.OtherRevisions, func(use v1.RevisionUse) bool { return slices.Contains(use.Instances, instance) })
 }
 
 // statusAge returns how long a task has had its status, by the scheduler's clock if that is known.

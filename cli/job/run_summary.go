@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dewarhq/dewar/cli/cmdutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/view/format"
 )
@@ -22,7 +23,7 @@ const (
 // summarize sets what each job is left with by a deployment that has ended early.
 func (d *deployment) summarize() {
 	for _, s := range d.steps {
-		if s.Action != "" {
+		if s.Action != "" || s.change != nil {
 			s.Version, s.Note = s.describeVersion()
 			s.Undo = s.undoCommands()
 		}
@@ -30,9 +31,9 @@ func (d *deployment) summarize() {
 }
 
 // printSummary prints the result of summarize, unless the error is the whole story.
-func (d *deployment) printSummary() {
-	isSingle := len(d.steps) == 1 && len(d.changed) == 0
-	hasBegun := func(s *step) bool { return s.State != stateWaiting || s.isUnconfirmed }
+func (d *deployment) printSummary(err error) {
+	isSingle := len(d.steps) == 1 && !d.hasChanges()
+	hasBegun := func(s *step) bool { return s.State != stateWaiting || s.isUnconfirmed || s.change != nil }
 	if isSingle || !slices.ContainsFunc(d.steps, hasBegun) {
 		return
 	}
@@ -40,7 +41,11 @@ func (d *deployment) printSummary() {
 	for _, s := range d.steps {
 		table = append(table, []string{fmt.Sprintf("%-9s", s.State), s.Job, s.Version, s.Note})
 	}
-	d.IO.Logf("the deployment is incomplete:")
+	if cmdutil.ExitCode(err) == cmdutil.ExitCanaries {
+		d.IO.Logf("the deployment is waiting for you to promote its canaries:")
+	} else {
+		d.IO.Logf("the deployment is incomplete:")
+	}
 	for line := range strings.Lines(table.String()) {
 		d.IO.Logf("  %s", strings.TrimSuffix(line, "\n"))
 	}
@@ -59,13 +64,13 @@ func (s *step) describeVersion() (_, note string) {
 	switch {
 	case s.isUnconfirmed:
 		return versionUnknown, "the scheduler has not confirmed the request"
-	case s.Action == actionNone:
+	case c == nil && s.Action == actionNone:
 		return versionUnchanged, ""
 	case s.Kind == kindBatch && s.State == stateWaiting:
 		return versionOld, "not run"
 	case s.Kind == kindBatch:
 		return versionNew, "the effects of a batch job stay"
-	case s.Action == actionJoin:
+	case c == nil && s.Action == actionJoin:
 		return s.versionOfRollout(), "another command has started this update"
 	case c == nil && s.State != stateWaiting:
 		return versionUnchanged, ""
@@ -81,6 +86,8 @@ func (s *step) describeVersion() (_, note string) {
 		return versionOld, fmt.Sprintf("reverted to revision %d, but no longer stopped", c.before.Revision)
 	case c.undone:
 		return versionOld, fmt.Sprint("reverted to revision ", c.before.Revision)
+	case c.final && !s.rolloutIs(v1.UpdateRolledBack):
+		return s.versionOfRollout(), "a command has finished this deployment"
 	case c.undoErr != nil:
 		return versionUnknown, fmt.Sprint("the revert did not complete: ", c.undoErr)
 	}
@@ -89,7 +96,7 @@ func (s *step) describeVersion() (_, note string) {
 
 func (s *step) versionOfRollout() string {
 	switch {
-	case s.Kind == kindCron, s.Action == actionCreate, s.rolloutIs(v1.UpdateRolledForward):
+	case s.Kind == kindCron, s.Action == actionCreate, s.Action == actionNone, s.rolloutIs(v1.UpdateRolledForward):
 		return versionNew
 	case s.rolloutIs(v1.UpdateRolledBack):
 		return versionOld
@@ -116,8 +123,9 @@ func (s *step) undoCommands() (commands []string) {
 		return []string{rollback}
 	}
 	if !c.undone {
+		isUpdate := s.Kind == kindService && (s.Action == actionUpdate || s.Action == actionJoin)
 		revert := fmt.Sprintf("dewar job revert --wait --to %d %s", c.before.Revision, s.Job)
-		if s.Kind == kindService && s.Action == actionUpdate && (s.rollout == nil || !s.rollout.Over) {
+		if isUpdate && (s.rollout == nil || !s.rollout.Over) {
 			revert = rollback + " || " + revert // the update may have ended by then
 		}
 		commands = append(commands, revert)

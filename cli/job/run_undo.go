@@ -14,12 +14,20 @@ import (
 	"github.com/dewarhq/dewar/scheduler/client"
 )
 
-// change is what this command, and no other, has done to a service or cron job.
+// undoReason precedes the number of the undone revision in the reason of its revert.
+const undoReason = "--atomic undoes revision "
+
+// change is what this command, or another attempt at the same deployment, has done to a service or cron job.
 type change struct {
-	before     *v1.JobStatus // nil if the job is new, or was of another kind
+	before     *v1.Job // nil if the job is new, or was of another kind
 	wasStopped bool
 	revision   int // that the command has created; 0 if the scheduler is too old to report it
 	instances  int // that the command has deployed
+
+	// These come from the scheduler's records.
+	isRollingBack bool // the update to revision is being rolled back
+	undoRevision  int  // that an attempt has created to undo the change; 0 if none has
+	final         bool // it is no longer recorded: another command has finished the deployment, or it was rolled back
 
 	superseded bool  // someone else has since deployed, stopped or removed the job
 	undone     bool  // the job has its previous revision and size
@@ -27,32 +35,44 @@ type change struct {
 }
 
 // recordChange records that the request of a step has created a revision.
-func (d *deployment) recordChange(s *step) {
+func (s *step) recordChange() {
 	s.change = &change{revision: s.revision, instances: s.spec.Instances}
 	if s.staysEmpty {
 		s.change.instances = 0
 	}
 	if s.status != nil && kindOf(s.status.Service, s.status.Cron) == s.Kind {
-		s.change.before = s.status
+		s.change.before = &s.status.Job
 		s.change.wasStopped = s.Action == actionCreate && s.status.Instances > 0
 	}
-	d.changed = append(d.changed, s)
+}
+
+func (d *deployment) hasChanges() bool {
+	return slices.ContainsFunc(d.steps, func(s *step) bool { return s.change != nil })
+}
+
+// review updates what is known about the change of a step from an observation of its job.
+func (s *step) review(o *observation) {
+	s.change.superseded = s.change.isSupersededIn(o)
+	if o.update != nil && o.update.Revision == s.change.revision {
+		s.rollout = o.update
+	}
 }
 
 // isSupersededIn reports whether someone else has deployed, stopped or removed a job since the change.
 // A deployment that was rolled back does not count.
 func (c *change) isSupersededIn(o *observation) bool {
 	status := o.status
-	isLater := func(use v1.RevisionUse) bool { return use.Revision > c.revision }
+	newest := max(c.revision, c.undoRevision)
+	isLater := func(use v1.RevisionUse) bool { return use.Revision > newest }
 	switch {
 	case status == nil, c.before != nil && !c.before.Created.Equal(status.Created):
 		return true
 	case c.revision == 0:
 		return false
-	case status.Revision > c.revision, slices.ContainsFunc(status.OtherRevisions, isLater):
+	case status.Revision > newest, slices.ContainsFunc(status.OtherRevisions, isLater):
 		return true
 	case o.isUpdating():
-		return o.update.Revision > c.revision
+		return o.update.Revision > newest
 	case status.Cron != "":
 		return !o.isScheduled()
 	}
@@ -72,59 +92,124 @@ func (d *deployment) checkUndoSupported(ctx context.Context) error {
 }
 
 // reviewChanges finds out what has become of the changes of a deployment that has ended with err. With
-// --atomic, it undoes them if err is a failure.
-func (d *deployment) reviewChanges(ctx context.Context, err error) {
+// --atomic, it undoes them if the deployment has failed. It returns the result of the command.
+func (d *deployment) reviewChanges(ctx context.Context, err error) error {
 	status := cmdutil.ExitCode(err)
-	if status == cmdutil.ExitSystem { // the scheduler may be unavailable
-		return
+	if d.atomic && d.hasChanges() && (status == cmdutil.ExitSystem || isAbsence(err)) {
+		err = fmt.Errorf("%w\n--atomic has undone nothing, because the release is not known to have failed", err)
 	}
-	undoes := d.atomic && status != cmdutil.ExitConflict && status != cmdutil.ExitCanaries
-	if !undoes {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, schedutil.ExplainTimeout)
-		defer cancel()
-	} else if len(d.changed) > 0 {
+	if status == cmdutil.ExitSystem || d.dryRun { // the scheduler may be unavailable
+		return err
+	}
+	undoes := d.atomic && status != cmdutil.ExitConflict && status != cmdutil.ExitCanaries && !isAbsence(err)
+	if d.isResumed && !isAbsence(err) {
+		if readErr := d.adoptChanges(ctx); readErr != nil {
+			return fmt.Errorf("%w\n--atomic has undone nothing, because it could not read the changes: %v\nrun the same command again", err, readErr)
+		}
+		if failure := d.failureOfOtherAttempt(); failure != nil && !undoes { // which has caused the conflict
+			err = failure
+			undoes = true
+		}
+	}
+	if undoes && d.hasChanges() {
 		cause, _, _ := strings.Cut(err.Error(), "\n")
 		d.IO.Logf("undoing the deployment: %s", cause)
+		return errors.Join(err, d.undoAll(ctx))
 	}
-	for _, s := range slices.Backward(d.changed) {
-		c := s.change
-		o, err := observe(ctx, d.client, s.spec, false)
-		c.superseded = err == nil && c.isSupersededIn(&o)
-		if !undoes || c.superseded || c.before == nil || s.rolloutIs(v1.UpdateRolledBack) {
+	ctx, cancel := context.WithTimeout(ctx, schedutil.ExplainTimeout)
+	defer cancel()
+	for _, s := range d.steps {
+		if s.change == nil {
 			continue
 		}
-		if err == nil {
-			err = d.undo(ctx, s, &o)
+		if o, err := observe(ctx, d.client, s.spec, false); err == nil { // it only adds detail to the summary
+			s.review(&o)
 		}
-		c.undoErr = err
-		c.undone = err == nil
 	}
+	return err
 }
 
-// undo returns a job to its previous revision and size, unless it has changed since o, and waits for
-// that. A size that someone has chosen after the deployment stays.
-func (d *deployment) undo(ctx context.Context, s *step, o *observation) error {
+// undoAll undoes the changes, last first. It finishes the deployment, unless an interruption or an
+// outage has left a part of the undo to another attempt.
+func (d *deployment) undoAll(ctx context.Context) error {
+	isComplete := true
+	for _, s := range slices.Backward(d.steps) {
+		if s.change == nil || s.rolloutIs(v1.UpdateRolledBack) {
+			continue
+		}
+		err := d.undo(ctx, s)
+		if client.StatusCode(err) == http.StatusConflict && d.isResumed { // another attempt may have been faster
+			err = d.undo(ctx, s)
+		}
+		s.change.undoErr = err
+		if cmdutil.ExitCode(schedutil.WithExitCode(err)) == cmdutil.ExitSystem {
+			isComplete = false
+		}
+	}
+	if !isComplete || !d.isResumed {
+		return nil
+	}
+	return d.finish(ctx, func(s *step) int {
+		if s.change == nil || s.change.final {
+			return 0
+		}
+		return max(s.change.revision, s.change.undoRevision)
+	})
+}
+
+// undo returns a job to its previous revision and size, unless someone else has changed it, and waits
+// for that.
+func (d *deployment) undo(ctx context.Context, s *step) error {
+	o, err := observe(ctx, d.client, s.spec, false)
+	if err != nil {
+		return err
+	}
+	// The records are read last. Otherwise the undo by another attempt could look like someone's hotfix.
+	if err := d.adoptChanges(ctx); err != nil {
+		return err
+	}
+	s.review(&o)
+	c := s.change
+	switch {
+	case c.superseded, c.final, c.before == nil, s.rolloutIs(v1.UpdateRolledBack):
+		return nil
+	case c.undoRevision != 0:
+	case o.isUpdating() && o.update.Revision == c.revision && !o.update.Paused(): // another attempt has started it
+		if _, err := d.followUpdate(ctx, s, c.revision); err != nil {
+			return err
+		}
+		return d.undo(ctx, s)
+	default:
+		done, err := d.revert(ctx, s, &o)
+		if err != nil || done.Unchanged {
+			c.undone = err == nil
+			return err
+		}
+		c.undoRevision = done.Revision
+	}
+	u, err := d.followUpdate(ctx, s, c.undoRevision)
+	if err != nil {
+		return err
+	}
+	if u != nil && u.Status != v1.UpdateRolledForward {
+		return schedutil.UpdateError(u)
+	}
+	c.undone = true
+	return nil
+}
+
+// revert sends the request that undoes the change of a step, unless the job has changed since o. A size
+// that someone has chosen after the deployment stays.
+func (d *deployment) revert(ctx context.Context, s *step, o *observation) (*v1.Done, error) {
 	c := s.change
 	size := c.before.Instances
 	if o.status.Revision == c.revision && o.status.Instances != c.instances && !s.spec.Everywhere {
 		size = o.status.Instances
 	}
-	request := v1.Revert{Revision: c.before.Revision, Undo: &v1.Undo{Instances: size}, Reason: fmt.Sprintf("--atomic undoes revision %d", c.revision)}
-	done, err := d.client.RevertJobIfVersion(ctx, s.Job, request, o.diff.Version)
+	request := v1.Revert{Revision: c.before.Revision, Undo: &v1.Undo{Instances: size}, Reason: fmt.Sprint(undoReason, c.revision)}
+	done, err := d.client.RevertJobIfVersion(client.WithDeployment(ctx, d.digest), s.Job, request, o.diff.Version)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := d.PrintChange(done); err != nil || done.Unchanged {
-		return err
-	}
-	display := schedutil.NewProgressDisplay(d.IO, 1, d.JSON)
-	wait := schedutil.UpdateWait{Client: d.client, Revision: done.Revision, Show: display.Row(0, s.Job)}
-	if err := d.watch(ctx, schedutil.NewWatcher(d.client, 1), s, wait.CheckFunc(ctx)); err != nil {
-		return err
-	}
-	if wait.Update != nil && wait.Update.Status != v1.UpdateRolledForward {
-		return schedutil.UpdateError(wait.Update)
-	}
-	return nil
+	return done, d.PrintChange(done)
 }

@@ -73,18 +73,29 @@ func (d *deployment) confirm(ctx context.Context, s *step, status *v1.JobStatus)
 	return status, nil
 }
 
+// followUpdate waits until the update to a revision is over or paused, and returns it as last seen. It
+// returns nil if the change required no update.
+func (d *deployment) followUpdate(ctx context.Context, s *step, revision int) (*v1.Update, error) {
+	display := schedutil.NewProgressDisplay(d.IO, 1, d.JSON)
+	wait := schedutil.UpdateWait{Client: d.client, Revision: revision, Show: display.Row(0, s.Job)}
+	err := d.watch(ctx, schedutil.NewWatcher(d.client, 1), s, wait.CheckFunc(ctx))
+	return wait.Update, err
+}
+
 // waitForUpdate waits for the update of a service, and returns an error unless it succeeds.
 func (d *deployment) waitForUpdate(ctx context.Context, s *step) error {
-	display := schedutil.NewProgressDisplay(d.IO, 1, d.JSON)
-	wait := schedutil.UpdateWait{Client: d.client, Revision: s.revision, Show: display.Row(0, s.Job)}
-	err := d.watch(ctx, schedutil.NewWatcher(d.client, 1), s, wait.CheckFunc(ctx))
-	u := wait.Update
+	u, err := d.followUpdate(ctx, s, s.revision)
 	s.rollout = u
-	mayAwaitHosts := s.spec.Everywhere || s.deferredWait > 0 // instances: all loses the instances without a host
-	switch {
-	case err != nil || u == nil:
+	if err != nil || u == nil {
 		return err
-	case u.Status == v1.UpdateRolledForward && len(u.Unplaced) > 0 && !mayAwaitHosts:
+	}
+	if s.lostHosts, err = d.findLostHosts(ctx, u); err != nil {
+		return err
+	}
+	mayAwaitHosts := s.spec.Everywhere || s.deferredWait > 0 // instances: all loses the instances without a host
+	isExcused := len(s.lostHosts) == 0 && 2*len(u.Skipped) < s.spec.Instances
+	switch {
+	case u.Status == v1.UpdateRolledForward && len(u.Unplaced) > 0 && !mayAwaitHosts && !isExcused:
 		s.State = stateFailed
 		return schedutil.FailureErrorf(`the update of %s %s; the other instances have the new version; see "dewar job why %[1]s"`, s.Job, jobs.Skipped(u))
 	case u.Status == v1.UpdateRolledForward:
@@ -241,7 +252,11 @@ func (d *deployment) waitForService(ctx context.Context, w *schedutil.Watcher, s
 	case v.overdue:
 		s.State = stateFailed
 		const format = `job %s is not ready within %s (start_timeout): %d of %s ready with this version; see "dewar job why %[1]s"`
-		return withCause(ctx, d.client, schedutil.FailureErrorf(format, s.Job, timeout, v.Reached, text.Count(v.Wanted, "instance")), v.Blocking)
+		err = withCause(ctx, d.client, schedutil.FailureErrorf(format, s.Job, timeout, v.Reached, text.Count(v.Wanted, "instance")), v.Blocking)
+		if d.isLastWait && v.Reached+len(s.Hostless) >= v.Wanted {
+			return absenceError{err}
+		}
+		return err
 	case len(s.Hostless) > 0 && !d.isLastWait:
 		return d.conclude(ctx, s, stateStarted, v.Progress, err)
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -158,6 +159,9 @@ func (o *ChangeOptions) WaitForJobs(ctx context.Context, c *client.Client, targe
 		}
 		return explainOutage(err, command, targets)
 	}
+	if goal == jobs.Terminated {
+		addEarlierLosses(ctx, c, targets, progress)
+	}
 	for _, p := range progress {
 		for _, t := range p.Lost {
 			o.IO.Logf("warning: instance %s/%d is lost; if host %s is only unreachable, its processes run until it returns", t.Job, t.Instance, text.Printable(t.Host))
@@ -167,6 +171,33 @@ func (o *ChangeOptions) WaitForJobs(ctx context.Context, c *client.Client, targe
 		}
 	}
 	return nil
+}
+
+// addEarlierLosses adds the lost tasks that a status no longer shows, because they were replaced or their
+// instance was removed, if their agent is still lost. It ignores errors, since it only adds warnings.
+func addEarlierLosses(ctx context.Context, c *client.Client, targets []Target, progress []jobs.Progress) {
+	ctx, cancel := context.WithTimeout(ctx, ExplainTimeout)
+	defer cancel()
+	agents, _ := c.ListAgents(ctx)
+	isLost := map[string]bool{}
+	for _, a := range agents {
+		if a.State == v1.AgentLost {
+			isLost[a.ID] = true
+		}
+	}
+	if len(isLost) == 0 {
+		return
+	}
+	for i, target := range targets {
+		history, _ := c.JobHistory(ctx, target.Key, client.AllInstances)
+		for _, t := range history {
+			isSelected := len(target.Instances) == 0 || slices.Contains(target.Instances, t.Instance)
+			isListed := slices.ContainsFunc(progress[i].Lost, func(other v1.Task) bool { return other.ID == t.ID })
+			if t.Status == v1.TaskLost && isLost[t.Agent] && isSelected && !isListed {
+				progress[i].Lost = append(progress[i].Lost, t)
+			}
+		}
+	}
 }
 
 // explainOutage adds the command with which to continue, if a wait has given up on the scheduler.

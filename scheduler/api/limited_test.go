@@ -55,6 +55,10 @@ func (f *fixture) requestRoute(r *route, taskID, token string) (status int, text
 		path = strings.Replace(r.path, "{id}", "volume1", 1)
 	case r.path == "/v1/volumes/confirm":
 		body = `{"job": "www/prod/web"}`
+	case r.path == "/v1/deployments/changes":
+		body = `{"jobs": ["www/prod/web"]}`
+	case r.path == "/v1/deployments/finish":
+		body = `{"jobs": [{"job": "www/prod/web", "revision": 1}]}`
 	case r.in == (jobFile{}):
 		body = secretJobFile
 	}

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
@@ -19,7 +20,12 @@ import (
 
 // caller returns the sender of a mutating request.
 func (c *call) caller() service.Caller {
-	return service.Caller{Principal: c.principal, IdempotencyKey: c.r.Header.Get("Idempotency-Key"), IfVersion: c.query("if_version")}
+	return service.Caller{
+		Principal:      c.principal,
+		IdempotencyKey: c.r.Header.Get("Idempotency-Key"),
+		IfVersion:      c.query("if_version"),
+		Deployment:     c.r.Header.Get(v1.DeploymentHeader),
+	}
 }
 
 // jobKey returns the job key in the request path.

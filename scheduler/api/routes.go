@@ -67,6 +67,8 @@ var routes = []route{
 	{http.MethodGet, jobPattern + "/cron", service.Read, false, "Returns the schedule of a cron job, its next run times and its last runs.",
 		[]parameter{{"next", "number of upcoming run times to return; default: 5"}}, nil, v1.Cron{}, (*call).cronStatus},
 	{http.MethodPost, jobPattern + "/cron/{action}", service.Deploy, true, "Controls a cron job. The action is start (run it now), pause, resume, or deschedule (remove the schedule, and let a run in progress finish).", nil, v1.Reason{}, v1.Done{}, (*call).controlCron},
+	{http.MethodPost, "/v1/deployments/changes", service.Deploy, true, "Lists the changes of an unfinished deployment, whose requests had the header Dewar-Deployment.", nil, v1.DeploymentQuery{}, v1.Deployment{}, clusterOperation((*service.Service).DeploymentChanges)},
+	{http.MethodPost, "/v1/deployments/finish", service.Deploy, true, "Makes the changes of deployments to some jobs final, so that they are no longer listed.", nil, v1.DeploymentFinish{}, v1.Done{}, clusterOperation((*service.Service).FinishDeployment)},
 	{http.MethodGet, "/v1/quotas", service.Read, false, "Lists the quotas of job roles, and how much of them their preferred jobs and reservations use.", []parameter{{"role", "return only the quota of this role"}}, nil, v1.Quotas{}, (*call).listQuotas},
 	{http.MethodPut, "/v1/quotas/{role}", service.Admin, true, "Sets the quota of a job role. A quota without any limit is removed.", nil, v1.Resources{}, v1.Quota{}, (*call).setQuota},
 	{http.MethodPut, "/v1/quotas", service.Admin, true, "Sets a quota, like PUT /v1/quotas/{role}, for a stored role that cannot be written in a path.", []parameter{{"role", "the role"}}, v1.Resources{}, v1.Quota{}, (*call).setQuota},

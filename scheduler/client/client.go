@@ -14,6 +14,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 // Client sends requests to the nodes of one scheduler. Do not change its fields while it
@@ -91,6 +93,9 @@ func (c *Client) Do(ctx context.Context, method, path string, body, result any) 
 		key, _ := ctx.Value(idempotencyKey{}).(string)
 		r.header.Set("Idempotency-Key", cmp.Or(key, rand.Text()))
 		r.header.Set("Content-Type", "application/json")
+	}
+	if digest, _ := ctx.Value(deploymentKey{}).(string); digest != "" {
+		r.header.Set(v1.DeploymentHeader, digest)
 	}
 	var data []byte
 	retry := c.newRetrier()

@@ -84,6 +84,9 @@ func (ap *applier) dispatch(e *Event) *RejectedError {
 		return ap.startUpdate(e.Updated)
 	case e.UpdateControlled != nil:
 		return ap.controlUpdate(e.UpdateControlled)
+	case e.DeploymentFinished != nil:
+		ap.finishDeployment(e.DeploymentFinished)
+		return nil
 	case e.CronControlled != nil:
 		return ap.controlCron(e.CronControlled)
 	case e.Triggered != nil:

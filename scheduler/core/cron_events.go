@@ -75,7 +75,7 @@ func (ap *applier) reschedule(u *Updated) *RejectedError {
 		return reject(Invalid, "cannot update individual instances of cron job %s", KeyOf(&u.Job))
 	}
 	if old == nil || !old.Scheduled() {
-		return ap.create(&Created{Job: u.Job, Ports: u.Ports, Origin: u.Origin})
+		return ap.create(&Created{Job: u.Job, Ports: u.Ports, Origin: u.Origin, Deployment: u.Deployment})
 	}
 	config := u.config(ap)
 	if ap.isConfigured(old, &config) {

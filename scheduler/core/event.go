@@ -27,6 +27,8 @@ type Event struct {
 
 	RestartCanceled *RestartCanceled `json:"restart_canceled,omitempty" since:"5"`
 
+	DeploymentFinished *DeploymentFinished `json:"deployment_finished,omitempty" since:"8"`
+
 	CronControlled *CronControlled `json:"cron_controlled,omitempty" since:"2"`
 
 	Drained   *Drained   `json:"drained,omitempty" since:"2"`
@@ -75,6 +77,9 @@ type Created struct {
 	// OneOff is the command of a one-off job, for display. Such a job gets one task, whatever becomes
 	// of that, and lasts only as long as its client (one_off.go).
 	OneOff string `json:"one_off,omitempty" since:"7"`
+
+	// Deployment is the digest of the deployment that makes this change, if it may undo it (deployments.go).
+	Deployment string `json:"deployment,omitempty" since:"8"`
 }
 
 // Scaled changes the number of a job's instances. Those with the highest numbers are

@@ -99,7 +99,17 @@ func (h *history) nextEvent(seed uint64) Event {
 	h.addVolumes(&e)
 	h.addPacing(&e)
 	h.addIdentities(&e)
+	h.addDeploymentFinish(&e)
 	return e
+}
+
+// addDeploymentFinish sometimes replaces an event with the end of a deployment, whose jobs need not exist.
+func (h *history) addDeploymentFinish(e *Event) {
+	e.DeploymentFinished = nil
+	if h.state.Format >= DeploymentFormat && h.oneIn(40) {
+		jobs := []JobRevision{{oneOf(h.generator, h.jobs...), h.intN(8)}, {oneOf(h.generator, h.jobs...), h.intN(8)}}
+		*e = Event{At: e.At, DeploymentFinished: &DeploymentFinished{Jobs: jobs}}
+	}
 }
 
 // addIdentities lets a report name the directories of all volumes, also those of other tasks.

@@ -33,6 +33,7 @@ func (ap *applier) create(c *Created) *RejectedError {
 		job.RestartFailure = nil
 	}
 	config := Config{Job: c.Job, Ports: c.Ports, At: ap.now, By: ap.by, Origin: c.Origin, OneOff: c.OneOff}
+	config.Deployment = ap.deploymentChange(key, c.Deployment, c.Job.Instances)
 	if rejection := ap.checkQuota(key, quotaUsage(&config).times(c.Job.Instances)); rejection != nil {
 		return rejection
 	}

@@ -75,6 +75,8 @@ type Config struct {
 	RevertsTo int    `json:"reverts_to,omitempty" since:"3"` // see Updated
 
 	OneOff string `json:"one_off,omitempty" since:"7"` // see Created
+
+	Deployment *DeploymentChange `json:"deployment,omitempty" since:"8"` // nil unless an unfinished deployment has created the revision
 }
 
 // Origin is a job as an Aurora client submitted it, kept so that it can be returned unchanged.

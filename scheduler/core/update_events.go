@@ -31,11 +31,21 @@ type Updated struct {
 
 	// Undo marks a revert that may change the instance count, and has no canary.
 	Undo bool `json:"undo,omitempty" since:"7"`
+
+	Deployment string `json:"deployment,omitempty" since:"8"` // see Created
 }
 
 // config returns the configuration that an update installs.
 func (u *Updated) config(ap *applier) Config {
-	return Config{Job: u.Job, Ports: u.Ports, At: ap.now, By: ap.by, Origin: u.Origin, RevertsTo: u.RevertsTo}
+	size := u.Job.Instances
+	if u.Empty {
+		size = 0
+	}
+	change := ap.deploymentChange(KeyOf(&u.Job), u.Deployment, size)
+	if change != nil {
+		change.Undo = u.Undo
+	}
+	return Config{Job: u.Job, Ports: u.Ports, At: ap.now, By: ap.by, Origin: u.Origin, RevertsTo: u.RevertsTo, Deployment: change}
 }
 
 // UpdateControlled is a user's action on the update of a job.

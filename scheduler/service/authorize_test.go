@@ -70,6 +70,7 @@ var requiredRoles = map[string]Role{
 	"CheckCreate": Deploy, "ControlCron": Deploy, "ControlUpdate": Deploy, "Create": Deploy, "Kill": Deploy,
 	"Exec": Deploy, "KeepAlive": Deploy, "Logs": Deploy, "Propose": Deploy, "Remove": Deploy, "Restart": Deploy, "CancelRestart": Deploy, "Revert": Deploy, "Scale": Deploy, "Update": Deploy,
 	"ConfirmVolumes": Deploy, "RemoveVolume": Deploy, "UseVolume": Deploy, "MeasureVolumes": Read,
+	"DeploymentChanges": Deploy, "FinishDeployment": Deploy,
 
 	"Activate": Admin, "AddPeer": Admin, "Backup": Admin, "Drain": Admin, "RemovePeer": Admin, "Restore": Admin, "SetQuota": Admin,
 	"Reconcile": Admin, "SaveBackup": Admin, "SavedBackups": Admin, "Snapshot": Admin,
@@ -82,6 +83,7 @@ func callOperation(ctx context.Context, method reflect.Value, c Caller) error {
 		ctx, c, c.Principal, webKey, volumeID, []byte(webFile), new(bytes.Buffer), v1.Scale{Instances: 2},
 		UpdateRequest{JobFile: []byte(webFile)}, core.Event{Killed: &core.Killed{Job: webKey}},
 		core.UpdateControlled{Job: webKey}, core.CronControlled{Job: webKey}, v1.VolumeConfirmation{Job: string(webKey)},
+		v1.DeploymentQuery{Jobs: []string{string(webKey)}}, v1.DeploymentFinish{Jobs: []v1.JobRevision{{Job: string(webKey)}}},
 	}
 	var args []reflect.Value
 	for param := range method.Type().Ins() {

@@ -103,13 +103,15 @@ func (sub *Subscription) convertEvent(applied *store.AppliedEvent) v1.Event {
 	event := applied.Event
 	if event.Created != nil {
 		created := *event.Created
-		created.Origin = nil // also contains the secrets
+		created.Origin = nil    // also contains the secrets
+		created.Deployment = "" // would confirm a guess at them
 		HideSecrets(sub.principal, &created.Job)
 		event.Created = &created
 	}
 	if event.Updated != nil {
 		updated := *event.Updated
 		updated.Origin, updated.Note = nil, nil
+		updated.Deployment = ""
 		HideSecrets(sub.principal, &updated.Job)
 		event.Updated = &updated
 	}
@@ -178,6 +180,8 @@ func JobOf(e *core.Event) core.Key {
 		return core.KeyOf(&e.Updated.Job)
 	case e.UpdateControlled != nil:
 		return e.UpdateControlled.Job
+	case e.DeploymentFinished != nil && len(e.DeploymentFinished.Jobs) > 0:
+		return e.DeploymentFinished.Jobs[0].Job
 	case e.CronControlled != nil:
 		return e.CronControlled.Job
 	case e.Triggered != nil:

@@ -153,6 +153,9 @@ func (s *Service) JobStatus(p Principal, key core.Key) (v1.JobStatus, error) {
 		SLA: SLAOf(v.Job, v.allTasks, time.Now()), Each: []v1.Instance{}, Cursor: formatCursor(v.cursor), RestartBudget: v.budget,
 		RestartFailure: convertRestartFailure(v.RestartFailure), OtherRevisions: v.others, Warning: v.warning, Time: time.Now().UTC(),
 	}
+	if v.Rolling != nil {
+		out.RestartRemaining = slices.Sorted(slices.Values(v.Rolling.Remaining))
+	}
 	if s.config.DNSName != nil {
 		out.DNSName = s.config.DNSName(key)
 	}

@@ -69,7 +69,7 @@ func onlyStops(e *core.Event) bool {
 	case e.CronControlled != nil:
 		return e.CronControlled.Action == core.CronPause
 	}
-	return e.Killed != nil || e.Removed != nil || e.RestartCanceled != nil
+	return e.Killed != nil || e.Removed != nil || e.RestartCanceled != nil || e.DeploymentFinished != nil
 }
 
 // configsInUse returns the configurations from which a job could start a task, oldest first: the

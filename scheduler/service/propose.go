@@ -27,6 +27,9 @@ type Caller struct {
 	// IfVersion, if not empty, is the v1.Diff.Version on which the submission of a job is based.
 	IfVersion string
 
+	// Deployment, if not empty, is the digest of the deployment to which the submission of a job belongs.
+	Deployment string
+
 	// request, if not nil, identifies a retry in place of the event, which may depend on the state.
 	request any
 
@@ -54,7 +57,7 @@ func requiredRole(e *core.Event) (_ Role, ok bool) {
 	switch {
 	case e.Created != nil, e.Updated != nil, e.Scaled != nil, e.Restarted != nil, e.RestartCanceled != nil, e.Killed != nil, e.Removed != nil, e.UpdateControlled != nil, e.CronControlled != nil:
 		return Deploy, true
-	case e.VolumeRemoved != nil, e.VolumeSelected != nil, e.VolumesConfirmed != nil && e.VolumesConfirmed.Job != NoJob:
+	case e.DeploymentFinished != nil, e.VolumeRemoved != nil, e.VolumeSelected != nil, e.VolumesConfirmed != nil && e.VolumesConfirmed.Job != NoJob:
 		return Deploy, true
 	case e.VolumesConfirmed != nil, e.Drained != nil, e.Activated != nil, e.QuotaSet != nil:
 		return Admin, true
@@ -92,6 +95,9 @@ func (s *Service) propose(ctx context.Context, c Caller, e core.Event, message s
 		return v1.Done{}, err
 	}
 	e.At, e.By, e.Request = time.Now(), c.Name, id
+	if err := s.markDeployment(&e, c.Deployment); err != nil {
+		return v1.Done{}, err
+	}
 	s.markStale(&e)
 	release, err := s.admit(ctx, &e)
 	if err != nil {

@@ -22,6 +22,10 @@ import (
 
 // startProxy puts a proxy before the first node, and returns the flag that makes a command use it.
 func (f fixture) startProxy(serve func(w http.ResponseWriter, r *http.Request, node http.Handler)) (flag string) {
+	return f.startProxyAt("proxy:80", serve)
+}
+
+func (f fixture) startProxyAt(address string, serve func(w http.ResponseWriter, r *http.Request, node http.Handler)) (flag string) {
 	node := httputil.NewSingleHostReverseProxy(must(url.Parse(f.Client.URLs[0])))
 	node.Transport = &http.Transport{DialContext: f.Client.Dial, DisableKeepAlives: true}
 	node.ErrorLog = log.New(io.Discard, "", 0)
@@ -29,9 +33,9 @@ func (f fixture) startProxy(serve func(w http.ResponseWriter, r *http.Request, n
 		r.Host = ""
 		serve(w, r, node)
 	})}
-	go server.Serve(must(f.Net.Host("proxy").Listen("proxy:80")))
+	go server.Serve(must(f.Net.Host("proxy").Listen(address)))
 	f.Cleanup(func() { server.Close() })
-	return " --scheduler http://proxy:80"
+	return " --scheduler http://" + address
 }
 
 // failAtRandom returns a proxy function that rejects requests, loses or truncates the responses to

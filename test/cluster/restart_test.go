@@ -119,3 +119,10 @@ func TestPreemptionHonorsShutdownDelay(t *testing.T) {
 		})
 	}
 }
+
+func TestRestartProgressCountsRestartedInstances(t *testing.T) {
+	run(t, cluster.Config{}, func(f fixture) {
+		f.create("web", "instances: 3, "+cluster.Service("ready=10s"))
+		f.expect(0, "job restart --wait "+web, " 0 of 3", " 1 of 3", " 2 of 3", " 3 of 3")
+	})
+}

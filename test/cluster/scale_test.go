@@ -234,3 +234,16 @@ func TestWhyExpectsNoReadinessBeforeFirstCronRun(t *testing.T) {
 		}
 	})
 }
+
+func TestStopWarnsOfTaskOnUnreachableHost(t *testing.T) {
+	for _, command := range []string{"job stop --wait " + web, "job scale --wait " + web + " 0"} {
+		for _, delay := range []time.Duration{0, 3 * time.Minute} { // after the latter, the task has been replaced
+			run(t, cluster.Config{}, func(f fixture) {
+				host := f.awaitRunning(f.create("web", serviceOf(1, "cmdline: serve")), 1)[0].Host
+				host.Partition()
+				time.Sleep(delay)
+				f.expect(0, command, "is lost; if host "+host.Name)
+			})
+		}
+	}
+}

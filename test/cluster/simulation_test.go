@@ -134,7 +134,7 @@ func checkRoutes(t *testing.T, requests *sync.Map) {
 	if err := json.Unmarshal([]byte(v1.OpenAPI), &api); err != nil {
 		t.Fatal(err)
 	}
-	exempt := []string{"/logs", "/diff", "/exec", "/keepalive"} // two change nothing, and one_off_test.go has the others
+	exempt := []string{"/logs", "/diff", "/exec", "/keepalive", "/changes", "/finish"} // three change nothing; one_off_test.go and attempts_test.go have the others
 	mux, missing := http.NewServeMux(), map[string]bool{}
 	for path, methods := range api.Paths {
 		for _, method := range []string{"post", "put", "delete"} {

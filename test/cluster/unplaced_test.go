@@ -10,7 +10,7 @@ func TestRunReportsUnplacedInstance(t *testing.T) {
 	run(t, cluster.Config{Hosts: 3}, func(f fixture) {
 		f.createWithPending(1, "")
 		file := f.JobFile("web", "instances: 3, update_config: {start_timeout: 1m}, "+onePerHost+cluster.Service("v2"))
-		f.expect(1, "job run "+file, "skipped instance 1", "the other instances have the new version")
+		f.expect(1, "job run "+file, "skipped instance 1", "2 of 3 instances ready with this version")
 		f.expect(1, "job run "+file, "unchanged", "2 of 3 instances ready with this version")
 		f.expectVersion(2, "v2")
 	})

@@ -55,6 +55,7 @@ func ComputeProgress(j *v1.JobStatus, goal Goal, only []int) Progress {
 	betweenRuns := j.Cron != "" && len(j.Tasks) == 0 && j.Severity == 0 // there is no run to judge
 	awaitsExit := goal == Terminated || goal == Finished
 	stopped, stillStopping := 0, 0
+	restarted := 0
 	for _, t := range j.Removed {
 		if awaitsExit && (len(only) == 0 || selected[t.Instance]) {
 			p.Wanted++
@@ -95,6 +96,9 @@ func ComputeProgress(j *v1.JobStatus, goal Goal, only []int) Progress {
 		} else if reached {
 			p.Reached++
 		}
+		if _, awaitsTurn := slices.BinarySearch(j.RestartRemaining, i.Instance); reached && !awaitsTurn {
+			restarted++
+		}
 		if goal == Terminated && status == v1.TaskLost {
 			p.Lost = append(p.Lost, *i.Task)
 		}
@@ -124,6 +128,9 @@ func ComputeProgress(j *v1.JobStatus, goal Goal, only []int) Progress {
 		if goal == Serving { // the user did not start the rollout, and may not know that it is paused
 			p.Summary += "; " + p.Rollout
 		}
+	}
+	if goal == Restarted {
+		p.Reached = min(p.Reached, restarted)
 	}
 	return p
 }

@@ -59,7 +59,7 @@ type Event struct {
 	Cursor string          `json:"cursor"` // pass it as the after parameter to resume the stream after this event
 	At     time.Time       `json:"at"`
 	By     string          `json:"by,omitempty"`
-	Kind   string          `json:"kind"`            // created, scaled, restarted, restart_canceled, killed, removed, updated, update_controlled, cron_controlled, quota_set, triggered, drained, activated, moved, permitted, update_advanced, restart_advanced, evicted, preempted, covered, restarts_reviewed, rescheduled, volume_removed, volumes_confirmed, volume_selected, volumes_planned, volume_seen, volume_dropped, increase_reserved, assigned, reported, woken, framework or upgraded
+	Kind   string          `json:"kind"`            // created, scaled, restarted, restart_canceled, killed, removed, updated, update_controlled, deployment_finished, cron_controlled, quota_set, triggered, drained, activated, moved, permitted, update_advanced, restart_advanced, evicted, preempted, covered, restarts_reviewed, rescheduled, volume_removed, volumes_confirmed, volume_selected, volumes_planned, volume_seen, volume_dropped, increase_reserved, assigned, reported, woken, framework or upgraded
 	Detail json.RawMessage `json:"detail"`          // the event's payload, which depends on its kind
 	Tasks  []Task          `json:"tasks,omitempty"` // tasks that the event created or changed, as of that event, each with only its latest task event
 

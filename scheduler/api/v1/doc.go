@@ -19,6 +19,8 @@
 //	GET    …/updates                               Updates      read
 //	GET    …/cron?next=N                           Cron         read
 //	POST   …/cron/{action}                         Done         deploy   Reason
+//	POST   /v1/deployments/changes                 Deployment   deploy   DeploymentQuery
+//	POST   /v1/deployments/finish                  Done         deploy   DeploymentFinish
 //	GET    /v1/quotas?role=…                       Quotas       read
 //	PUT    /v1/quotas/{role}                       Quota        admin    Resources
 //	GET    /v1/tasks?job=GLOB&agent=…&status=…     Tasks        read

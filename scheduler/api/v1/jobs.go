@@ -45,6 +45,8 @@ type JobStatus struct {
 	RestartFailure *RestartFailure `json:"restart_failure,omitempty"` // set from the early end of a restart until the job is next changed
 	OtherRevisions []RevisionUse   `json:"other_revisions,omitempty"` // revisions that instances of a service run, and whose tasks differ from the job's
 
+	RestartRemaining []int `json:"restart_remaining,omitempty"` // instances that await their turn in a rolling restart, in ascending order
+
 	Removed []Task `json:"removed,omitempty"` // tasks that are still stopping, of instances that the job no longer has
 
 	DNSName string `json:"dns_name,omitempty"` // set if the node serves DNS

@@ -1,0 +1,26 @@
+package client
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/dewarhq/dewar/scheduler/api/v1"
+)
+
+type deploymentKey struct{}
+
+// WithDeployment returns a context whose changes to jobs belong to a deployment; see
+// [v1.DeploymentHeader]. An empty digest means none. Older schedulers ignore it.
+func WithDeployment(ctx context.Context, digest string) context.Context {
+	return context.WithValue(ctx, deploymentKey{}, digest)
+}
+
+// DeploymentChanges returns the changes of an unfinished deployment.
+func (c *Client) DeploymentChanges(ctx context.Context, query v1.DeploymentQuery) (*v1.Deployment, error) {
+	return call[v1.Deployment](ctx, c, http.MethodPost, "/v1/deployments/changes", query)
+}
+
+// FinishDeployment makes changes final, so that [Client.DeploymentChanges] no longer returns them.
+func (c *Client) FinishDeployment(ctx context.Context, request v1.DeploymentFinish) (*v1.Done, error) {
+	return call[v1.Done](ctx, c, http.MethodPost, "/v1/deployments/finish", request)
+}
