@@ -38,7 +38,7 @@ processes:
 
 	summaries := []string{"502 (output: HTML page &#34;Bad Gateway&#34;)", "body is an HTML page &#34;Bad Gateway&#34;"}
 	page := h.waitForPage("/tasks/sick", append(summaries, ">fine/live<")...)
-	order := regexp.MustCompile(`(?s)<h1>[^\n]*is-unhealthy.*<h2>Processes.*?<tbody>\s*<tr class="broken"><td><a[^>]*>proxy<.*>fine<.*LAST RESULT.*?<tbody>\s*<tr class="broken"><td>proxy/.*>fine/live<`)
+	order := regexp.MustCompile(`(?s)<h1>[^\n]*is-unhealthy.*<h2>Processes.*?<tbody>\s*<tr class="broken"><td><a[^>]*>proxy<.*>fine<.*LAST ANSWER.*?<tbody>\s*<tr class="broken"><td>proxy/.*>fine/live<`)
 	if !order.MatchString(page) {
 		t.Errorf("the unhealthy process and its checks are not marked and listed first:\n%s", page)
 	}

@@ -97,7 +97,7 @@ func (p *processPage) addDefinition(t task.Task) {
 func recentResults(checks []machine.CheckState) (results []checkResults) {
 	for i := range checks {
 		c := &checks[i]
-		a := checkResults{Name: c.Name, Verdict: taskview.Verdict(c.Judged.Verdict), Why: c.Why, Results: web.Table{Head: []string{"RESULT", "TIME", "DURATION", ""}}}
+		a := checkResults{Name: c.Name, Verdict: taskview.Verdict(c.Judged.Verdict), Why: c.Why, Results: web.Table{Head: []string{"RESULT", "TIME", "TOOK", ""}}}
 		for _, result := range slices.Backward(c.Results) {
 			a.Results.Rows = append(a.Results.Rows, web.Cells(string(result.Outcome), time.Unix(0, result.At.Wall).Format(time.DateTime),
 				format.Duration(time.Duration(result.Latency)), result.Describe()))

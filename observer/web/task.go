@@ -107,24 +107,14 @@ func processTable(s taskview.Status, base taskURL, now machine.Instant) web.Tabl
 		broken[p.Name] = p.State == machine.RunFailed || !s.State.IsTerminal() && processHealth(p, time.Unix(0, now.Wall)) != ""
 	}
 	table := web.NewTable(s.ProcessTable(now), base.Process).WithoutEmpty()
-	return withStandardHead(table).BrokenFirst(func(name string) bool { return broken[name] })
+	return table.BrokenFirst(func(name string) bool { return broken[name] })
 }
 
 // checkTable returns a table of the task's checks, unhealthy ones first.
 func checkTable(s taskview.Status, now machine.Instant) web.Table {
 	unhealthy := s.Unhealthy()
 	table := web.NewTable(s.CheckTable(now), nil)
-	return withStandardHead(table).BrokenFirst(func(id string) bool { return slices.Contains(unhealthy, id) })
-}
-
-// withStandardHead renames the columns whose names the CLI keeps for compatibility.
-func withStandardHead(t web.Table) web.Table {
-	names := map[string]string{"TOOK": "DURATION", "LAST ANSWER": "LAST RESULT"}
-	t.Head = slices.Clone(t.Head)
-	for i, name := range t.Head {
-		t.Head[i] = cmp.Or(names[name], name)
-	}
-	return t
+	return table.BrokenFirst(func(id string) bool { return slices.Contains(unhealthy, id) })
 }
 
 // withRecentRuns returns the processes with only their last few runs. The page of a process
@@ -153,7 +143,7 @@ func runTable(processes []machine.ProcessState, base taskURL, now machine.Instan
 		}
 	}
 	slices.SortStableFunc(t.Rows, func(a, b []web.Cell) int { return cmp.Compare(forked[b[0].To], forked[a[0].To]) })
-	return withStandardHead(t).WithoutRepeats().WithoutEmpty()
+	return t.WithoutRepeats().WithoutEmpty()
 }
 
 // dependencyGraph draws a task's processes with their states. It is empty if there are no

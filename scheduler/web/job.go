@@ -13,6 +13,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/jobs"
 	"github.com/dewarhq/dewar/view/taskview"
 )
@@ -196,9 +197,13 @@ func (req *pageRequest) loadSchedule(key core.Key) *schedule {
 	for _, t := range c.Next {
 		s.Next = append(s.Next, formatTime(t))
 	}
-	rows := [][]string{{"DUE", "STATE", "STARTED", "FINISHED", "INSTANCES", ""}}
+	rows := [][]string{{"DUE", "STATE", "BEGAN", "TOOK", "INSTANCES", ""}}
 	for _, r := range c.Runs[:min(len(c.Runs), 20)] {
-		rows = append(rows, []string{formatTime(r.Due), cronRunState(r.Status, core.RunResult(r.Tasks)), formatTime(r.Began), formatTime(r.Ended), jobs.FormatCounts(r.Tasks), sanitize(r.Why)})
+		took := ""
+		if !r.Began.IsZero() && !r.Ended.IsZero() {
+			took = format.Duration(r.Ended.Sub(r.Began))
+		}
+		rows = append(rows, []string{formatTime(r.Due), cronRunState(r.Status, core.RunResult(r.Tasks)), formatTime(r.Began), took, jobs.FormatCounts(r.Tasks), sanitize(r.Why)})
 	}
 	s.Runs = web.NewTable(rows, nil).WithoutEmpty()
 	return s

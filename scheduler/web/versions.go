@@ -85,7 +85,7 @@ func (req *pageRequest) serveVersions() {
 			p.Updates = append(p.Updates, view)
 		}
 	}
-	req.render(http.StatusOK, "versions.html", "Versions of "+string(j.Key), p, homeLink, jobLink(j.Key))
+	req.render(http.StatusOK, "versions.html", "Revisions of "+string(j.Key), p, homeLink, jobLink(j.Key))
 }
 
 // jobYAML returns a job as YAML, or the error message if encoding fails.

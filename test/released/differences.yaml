@@ -13,6 +13,9 @@
 #   corrected  why the release's result was wrong
 
 "6c57ece":
+  - test: observer/daemon TestBrokenComesFirst
+    match: '(?s)are not marked and listed first:.*<h1>[^\n]*is-unhealthy.*<h2>Processes.*?<tbody>\s*<tr class="broken"><td><a[^>]*>proxy<.*>fine<.*LAST ANSWER.*?<tbody>\s*<tr class="broken"><td>proxy/.*>fine/live<'
+    reworded: The web UI heads a column LAST ANSWER, as "dewar status" does, instead of LAST RESULT.
   - test: test/released TestSameCommandsOnCluster
     match: '(?s)^dewar job (restart|scale|wait) [^\n]*\*.*\ntree: .*skipping \S+, which is stopped and has no tasks'
     corrected: A pattern started or awaited a job that was retired days before, and that 0.6 had forgotten by then.
