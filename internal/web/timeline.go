@@ -1,11 +1,15 @@
 package web
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Timeline is a Gantt-style chart with one row of bars per name. It fills the available width.
 type Timeline struct {
 	From, Until time.Time
 	Rows        []TimelineRow
+	Legend      []string // the states of the bars, in order of appearance
 }
 
 // TimelineRow is a row of a Timeline.
@@ -43,6 +47,9 @@ func NewTimeline(from, until time.Time, rows []TimelineRow) Timeline {
 			b.X = min(toX(b.From), TimelineWidth-minWidth)
 			b.Width = max(toX(b.Until)-b.X, minWidth)
 			bars = append(bars, b)
+			if !slices.Contains(t.Legend, b.State) {
+				t.Legend = append(t.Legend, b.State)
+			}
 		}
 		row.Bars = bars
 		t.Rows = append(t.Rows, row)

@@ -107,6 +107,9 @@ func TestTimeline(t *testing.T) {
 	if diff := cmp.Diff([][2]int{{0, 100}, {500, 4}, {996, 4}}, got); diff != "" {
 		t.Errorf("mismatch (-want +got):\n%s", diff)
 	}
+	if diff := cmp.Diff([]string{"FAILED", "KILLED", "RUNNING"}, l.Legend); diff != "" {
+		t.Errorf("legend (-want +got):\n%s", diff)
+	}
 }
 
 func TestChart(t *testing.T) {

@@ -79,8 +79,13 @@ func timeline(v *taskdir.View, events []event, now time.Time) web.Timeline {
 		until = now
 	}
 	rows = append(rows, verdictRows(events, "", string(base)+"#events", func(int) time.Time { return until })...)
-	return web.NewTimeline(from, until, append(rows, requestRows(events, string(base)+"#events")...))
+	t := web.NewTimeline(from, until, append(rows, requestRows(events, string(base)+"#events")...))
+	t.Legend = slices.DeleteFunc(t.Legend, func(state string) bool { return state == requestState })
+	return t
 }
+
+// requestState colors the bars of user requests. Their row has no others, so it needs no legend.
+const requestState = "asked"
 
 // verdictRows returns a row for each check of a process, or of the task if process is empty. A
 // verdict lasts until the next one or the end of its run.
@@ -110,7 +115,7 @@ func requestRows(events []event, to string) []web.TimelineRow {
 		switch e.record.(type) {
 		case machine.KillRequested, machine.RestartRequested, machine.StopRequested, machine.StartRequested, machine.SignalRequested,
 			machine.PauseRequested, machine.UnpauseRequested, machine.ResizeRequested:
-			bars = append(bars, web.Bar{State: "asked", Title: e.Text, To: to, From: e.At, Until: e.At})
+			bars = append(bars, web.Bar{State: requestState, Title: e.Text, To: to, From: e.At, Until: e.At})
 		}
 	}
 	if bars == nil {

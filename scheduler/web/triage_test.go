@@ -182,7 +182,9 @@ func TestStartIsOneRow(t *testing.T) {
 		f.do("", path, nil).expectCount(">www/prod/web/0<", 1).expect(200, ">www/prod/web/0<", ">RUNNING<", "!>ASSIGNED<", "!>STARTING<", "!>NOT READY<")
 	}
 	f.do("", "/history", nil).expect(200, ">www/prod/web/1<", ">PENDING<")
-	f.do("", webJob+"/0", nil).expect(200, "Status changes", ">RUNNING<", "after the task was created", "!>PENDING<", "!>ASSIGNED<", "!>STARTING<", "!>NOT READY<")
+	page := f.do("", webJob+"/0", nil).expect(200, "Task history", `class="legend"`, ">PENDING<", ">RUNNING<", "Status changes")
+	_, page.text, _ = strings.Cut(page.text, "Status changes")
+	page.expect(200, ">RUNNING<", "after the task was created", "!>PENDING<", "!>ASSIGNED<", "!>STARTING<", "!>NOT READY<")
 
 	// What happens after the start keeps its own rows.
 	f.reportHealth(0, health.Summary{Reason: "p is not running"})
