@@ -40,6 +40,7 @@ func (req *pageRequest) serveCluster() {
 		p.Total.Tasks, p.Total.used = p.Total.Tasks+row.Tasks, addResources(p.Total.used, row.used)
 		if row.severity == service.SeverityOK && !row.lastOffer.IsZero() { // the capacity of other hosts is unusable
 			p.Total.free, p.Total.lastOffer = addResources(p.Total.free, row.free), row.lastOffer
+			p.Total.freedSinceOffer = p.Total.freedSinceOffer || row.freedSinceOffer
 		}
 		p.Hosts = insertBounded(p.Hosts, row, worstHostFirst)
 	}
@@ -58,7 +59,7 @@ func (req *pageRequest) serveCluster() {
 
 func (req *pageRequest) readOffers(p *clusterPage) {
 	offers, _ := req.svc.Offers(req.r.Context(), req.visitor.Principal) // only the leader has offers
-	rows, words := [][]string{{"HOST", "CPUS", "MEMORY", "DISK", "PORTS"}}, parseSearch(p.Search)
+	rows, words := [][]string{{"HOST", "CPU", "RAM", "DISK", "PORTS"}}, parseSearch(p.Search)
 	for _, o := range offers.Offers {
 		if len(rows) <= maxRows && (p.Host == "" || o.Host == p.Host) && words.matches(o.Host) {
 			rows = append(rows, []string{o.Host, formatCPUs(o.CPU), format.Size(o.RAM), format.Size(o.Disk), fmt.Sprint(o.Ports)})
@@ -80,7 +81,7 @@ func (req *pageRequest) readNodes(p *clusterPage) {
 	for _, warning := range c.Warnings {
 		p.Facts = append(p.Facts, []string{"Warning", sanitize(warning.Message)})
 	}
-	p.Nodes.Head = []string{"NODE", "STATE", "ADDRESS", "URL", "LAG", "VERSION", ""}
+	p.Nodes.Head = []string{"NODE", "STATE", "ADDRESS", "API", "LAG", "VERSION", ""}
 	for _, peer := range c.Peers {
 		state := "FOLLOWER"
 		switch {

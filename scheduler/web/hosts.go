@@ -26,6 +26,7 @@ type hostRow struct {
 	used, free          place.Resources
 	lastOffer, lastLoss time.Time // times of the last offer and the last lost task
 	lastStart           time.Time // when a task last started to run
+	freedSinceOffer     bool      // a task has exited since the last offer, so free is too low
 	severity            service.Severity
 	drain               *core.Drain
 }
@@ -133,6 +134,7 @@ func (hosts hostRows) addTasks(s *core.State, tasks []*core.Task, host string) (
 			row.lastStart = t.Ran
 		}
 		if !t.Status.Active() {
+			row.freedSinceOffer = row.freedSinceOffer || t.Since().After(row.lastOffer)
 			continue
 		}
 		r := resourcesOf(s.Config(t))
@@ -201,8 +203,13 @@ func (h *hostRow) Attributes() string {
 }
 
 // Gauges compares the resources of this scheduler's tasks with those free in the last offer.
-// Mesos does not report an agent's total capacity to a framework.
+// Mesos does not report an agent's total capacity to a framework, and an idle scheduler gets offers
+// only every few minutes. Until the next one, the total lacks what exited tasks have freed.
 func (h *hostRow) Gauges() []gauge {
+	of := " of "
+	if h.freedSinceOffer {
+		of = " of at least "
+	}
 	newGauge := func(name string, used, free float64, text func(float64) string) gauge {
 		if h.lastOffer.IsZero() || used+free == 0 {
 			return gauge{Name: name, Text: text(used) + " used"}
@@ -211,7 +218,7 @@ func (h *hostRow) Gauges() []gauge {
 		if bar.Width > 90 {
 			bar.Class = "is-pending"
 		}
-		return gauge{name, text(used) + " of " + text(used+free), []segment{bar}}
+		return gauge{name, text(used) + of + text(used+free), []segment{bar}}
 	}
 	size := func(n float64) string { return format.Size(int64(n)) }
 	return []gauge{

@@ -127,7 +127,12 @@ func TestClusterPage(t *testing.T) {
 	f.report("www/prod/web", 2, core.TaskPartitioned)
 	f.Store.SetStalenessSource(func() store.Staleness { return store.Staleness{Reason: "not connected to the Mesos master"} })
 	f.do("", "/cluster", nil).expect(200, "not connected to the Mesos master", "2.02 of 10.99", "host2", "LOST", "host0", "1.01 of 4", `width="26"`, "unused", "IDLE")
-	f.do("", "/cluster?host=host1", nil).expect(200, "www/prod/web/1", "!web/0")
+	f.do("", "/cluster?host=host1", nil).expect(200, "www/prod/web/1", "!web/0", "!at least")
+
+	// The last offer lacks what this task has freed, so its 2.99 CPUs are not the host's total.
+	f.report("www/prod/web", 1, core.TaskFinished)
+	f.do("", "/cluster?host=host1", nil).expect(200, "0 of at least 2.99")
+	f.do("", "/cluster", nil).expect(200, "1.01 of at least 9.98", "1.01 of 4")
 }
 
 // Only pages that have changed are fetched again, and less often when that is expensive.
