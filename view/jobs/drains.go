@@ -71,6 +71,10 @@ func describePinned(host string, instances []string) string {
 	return fmt.Sprintf("%s has the storage of instances that will stay down until it is activated: %s", host, strings.Join(instances, ", "))
 }
 
+// minUptimeWindow is the history that a service must have for its uptime to be shown. An instance
+// that is starting counts as down, so the share of a shorter time says little about the service.
+const minUptimeWindow = time.Hour
+
 // Uptime describes a service's availability and startup time.
 func Uptime(s *v1.SLA) string {
 	window := fmt.Sprintf("%.0f hours", s.Window/3600)
@@ -78,6 +82,9 @@ func Uptime(s *v1.SLA) string {
 		window = format.Duration(time.Duration(s.Window * float64(time.Second)))
 	}
 	summary := fmt.Sprintf("%.4g%% in the last %s", 100*s.Uptime, window)
+	if s.Window < minUptimeWindow.Seconds() {
+		summary = "shown after the first hour"
+	}
 	if s.Start > 0 {
 		summary += "; median start time " + format.Duration(time.Duration(s.Start*float64(time.Second)))
 	}

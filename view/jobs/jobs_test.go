@@ -128,3 +128,15 @@ func TestProgress(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// The start of a new service counts as downtime, which must not look like an outage.
+func TestUptime(t *testing.T) {
+	for want, sla := range map[string]v1.SLA{
+		"shown after the first hour; median start time 2s": {Window: 2.5, Uptime: 0.2, Start: 2},
+		"99.5% in the last 24 hours; median start time 2s": {Window: 24 * 3600, Uptime: 0.995, Start: 2},
+	} {
+		if got := Uptime(&sla); got != want {
+			t.Errorf("Uptime(%+v) = %q, want %q", sla, got, want)
+		}
+	}
+}
