@@ -38,11 +38,25 @@ func checkExample(t *testing.T, path, text string) (warnings int) {
 	return len(checked.Warnings)
 }
 
+// completeFragment turns an example of the reference that has only some fields of a task or a job
+// into a whole file. It returns other examples as they are.
+func completeFragment(example string) string {
+	const processes = "processes: [{name: main, cmdline: exec ./serve}]"
+	switch {
+	case strings.Contains(example, "processes:"), strings.HasPrefix(example, "mirror:"): // registries.yaml
+		return example
+	case strings.HasPrefix(example, "update_config:"):
+		job := example + "role: www\nenvironment: prod\nservice: true\ntask: {resources: {cpu: 1, ram: 1GB}, " + processes + "}"
+		return "jobs:\n- " + strings.ReplaceAll(job, "\n", "\n  ")
+	}
+	return example + processes
+}
+
 // Every task and job file in the manual is valid and causes no warnings. It is read as if it
 // were next to the sample server.
 func TestDocumentedFiles(t *testing.T) {
-	paths := []string{"../../README.md", "../../docs/reference/aurora-compatibility.md"}
-	for _, dir := range []string{"start", "guides", "operations", "migration"} {
+	paths := []string{"../../README.md"}
+	for _, dir := range []string{"start", "guides", "operations", "migration", "reference", "reference/*"} {
 		pages, err := filepath.Glob("../../docs/" + dir + "/*.md")
 		if err != nil {
 			t.Fatal(err)
@@ -53,17 +67,21 @@ func TestDocumentedFiles(t *testing.T) {
 	found := 0
 	for _, path := range paths {
 		for _, m := range yamlBlock.FindAllStringSubmatch(readPage(t, path), -1) {
-			if !strings.Contains(m[1], "processes:") {
+			example := m[1]
+			if strings.Contains(path, "/reference/") {
+				example = completeFragment(example)
+			}
+			if !strings.Contains(example, "processes:") {
 				continue
 			}
 			found++
-			if n := checkExample(t, "../../examples/"+filepath.Base(path), m[1]); n > 0 {
-				t.Errorf("%s: %d warnings for\n%s", path, n, m[1])
+			if n := checkExample(t, "../../examples/"+filepath.Base(path), example); n > 0 {
+				t.Errorf("%s: %d warnings for\n%s", path, n, example)
 			}
 		}
 	}
-	if found < 25 {
-		t.Errorf("found %d examples, want at least 25", found)
+	if found < 45 {
+		t.Errorf("found %d examples, want at least 45", found)
 	}
 }
 

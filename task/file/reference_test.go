@@ -94,7 +94,7 @@ var referencePages = []referencePage{
 		file: "task-file.md",
 		intro: `# Task file reference
 
-This page lists the fields of a task. [Task behavior](task-behavior.md#file-format) describes the syntax of durations, sizes and templates, and the corner cases. A field without a default is unset. A *restart policy* is ` + "`restart: always` or `on-failure`." + `
+This page lists the fields of a task. [File format](tasks/file-format.md) describes the syntax of durations, sizes and templates, and the [other pages about tasks](../README.md#reference) have the exact rules. A field without a default is unset. A *restart policy* is ` + "`restart: always` or `on-failure`." + `
 `,
 		definitions: []string{
 			"task", "process", "edge", "backoff", "env-file", "artifact", "sandbox-file", "logger", "rotation", "resources", "io",
@@ -106,7 +106,7 @@ This page lists the fields of a task. [Task behavior](task-behavior.md#file-form
 		file: "job-file.md",
 		intro: `# Job file reference
 
-A job file is a [task file](task-file.md) with a list of jobs. [Scheduler behavior](scheduler.md) describes the corner cases.
+A job file is a [task file](task-file.md) with a list of jobs. The [pages about the scheduler](../README.md#reference) have the exact rules.
 `,
 		definitions: []string{"job", "update-config", "service-level-policy", "restart-budget", "partition-policy"},
 	},
