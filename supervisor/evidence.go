@@ -17,12 +17,8 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-const (
-	// evidenceTimeout limits how long an action waits for evidence.
-	evidenceTimeout = 3 * time.Second
-	// maxConcurrentBundles limits how many bundles are collected at once.
-	maxConcurrentBundles = 4
-)
+// maxConcurrentBundles limits how many bundles are collected at once.
+const maxConcurrentBundles = 4
 
 // evidenceCollector collects evidence concurrently with the loop. Two actions wait for it: a
 // kill after a stop timeout, and a stop caused by a health check. The decision is recorded,
@@ -108,7 +104,7 @@ func hasEvidence(run *machine.Run, trigger evidence.Trigger) bool {
 func (e *evidenceCollector) collectAfter(fact machine.Record) {
 	collectOnce := func(key bundleKey, reason string) {
 		if run, known := e.machine.Run(key.RunID); known && e.active[key] == nil && !hasEvidence(&run, key.trigger) {
-			e.collect(key, reason, proc.BootTime()+int64(evidenceTimeout))
+			e.collect(key, reason, proc.BootTime()+int64(machine.EvidenceTimeout))
 		}
 	}
 	switch f := fact.(type) {
@@ -147,7 +143,7 @@ func (e *evidenceCollector) collectOnRequest(req controlRequest, process string)
 		return
 	}
 	if b == nil {
-		b = e.collect(key, "requested by "+machine.SanitizeLine(req.by), proc.BootTime()+int64(evidenceTimeout))
+		b = e.collect(key, "requested by "+machine.SanitizeLine(req.by), proc.BootTime()+int64(machine.EvidenceTimeout))
 	}
 	b.requesters = append(b.requesters, req.respond)
 }

@@ -25,7 +25,7 @@ func (e *evidenceCollector) stopTimeoutReason(id task.RunID) (reason string, dea
 	}
 	reason = fmt.Sprintf("did not exit within %s of SIG%s (%s) and is being killed",
 		time.Duration(run.Stop.By-run.Stop.At.Boot).Round(10*time.Millisecond), run.Stop.Signal, run.Stop.Cause)
-	return reason, run.Stop.By + int64(evidenceTimeout)
+	return reason, run.Stop.By + int64(machine.EvidenceTimeout)
 }
 
 // unhealthyVerdict returns the verdict that causes a live run to be stopped, or nil. A
@@ -76,7 +76,7 @@ func (e *evidenceCollector) collectUnhealthyTask() (first *bundle, facts []machi
 // time.
 func (e *evidenceCollector) unhealthyTimeout(id task.RunID) time.Duration {
 	p := e.launch.processes[id.Process]
-	timeout := min(evidenceTimeout, time.Duration(p.StopTimeout)/2)
+	timeout := min(machine.EvidenceTimeout, time.Duration(p.StopTimeout)/2)
 	if p.PreStop != nil {
 		timeout = min(timeout, time.Duration(p.PreStop.Timeout)/2)
 	}

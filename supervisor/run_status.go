@@ -70,6 +70,7 @@ func (s *supervisor) applyLiveStatus(id task.RunID, run machine.Run, status prot
 		ended.Lingered = status.Lingered
 		if ended.State == machine.RunFailed && e.Error == "" && !s.machine.Full() {
 			ended.Tail, ended.StdoutTail = s.launch.outputTails(id, status)
+			s.launch.addErrorsBeforeStop(&ended, run.Stop)
 		}
 		if ended.State == machine.RunFailed {
 			s.launch.addCommandHint(&ended)

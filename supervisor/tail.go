@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -48,24 +49,76 @@ func (l *launchedTask) statLog(id task.RunID, stream string) os.FileInfo {
 // excerpt returns the lines of one stream that explain a failure. It prefers the log file, which has
 // more of a long stack trace than the status.
 func (l *launchedTask) excerpt(id task.RunID, stream string, s protocol.Status) string {
-	uid := os.Geteuid()
-	if u, err := l.user(l.processes[id.Process]); err == nil {
-		uid = u.UID
-	}
 	end := s.Tail
-	if log, err := sandbox.ReadLogTail(l.dir, id, stream, uid, searchedBytes); err == nil && strings.HasSuffix(string(log), end) {
-		end = string(log)
+	if log := l.readLogEnd(id, stream); strings.HasSuffix(log, end) {
+		end = log
 	}
 	oldLines := 0
-	if size, ok := l.finalSize(id, stream); ok && s.Dropped == 0 && size < int64(len(end)) {
+	isFinal := func(at, lastWrite time.Time) bool { return lastWrite.Sub(at) <= machine.FinalOutputWindow }
+	if size, ok := l.sizeFrom(id, stream, isFinal); ok && s.Dropped == 0 && size < int64(len(end)) {
 		oldLines = strings.Count(end[:len(end)-int(size)], "\n")
 	}
 	return lastLines(end, oldLines)
 }
 
-// finalSize returns the number of bytes that were written to a log within FinalOutputWindow of its
-// last write. ok is false unless its timestamps show an earlier write.
-func (l *launchedTask) finalSize(id task.RunID, stream string) (size int64, ok bool) {
+// readLogEnd returns the end of a log, or "" if it cannot be read.
+func (l *launchedTask) readLogEnd(id task.RunID, stream string) string {
+	uid := os.Geteuid()
+	if u, err := l.user(l.processes[id.Process]); err == nil {
+		uid = u.UID
+	}
+	log, err := sandbox.ReadLogTail(l.dir, id, stream, uid, searchedBytes)
+	if err != nil {
+		return ""
+	}
+	return string(log)
+}
+
+// addErrorsBeforeStop extends the excerpts of a run that has had its stop signal, because they
+// usually show only its shutdown. stop may be nil.
+func (l *launchedTask) addErrorsBeforeStop(e *machine.Ended, stop *machine.StopState) {
+	if stop == nil {
+		return
+	}
+	at := time.Unix(0, stop.At.Wall)
+	stdout := l.errorBefore(e.RunID, "stdout", at)
+	if l.processes[e.Process].Stderr == task.StderrToStdout {
+		e.Tail = prependError(stdout, e.Tail)
+		return
+	}
+	e.Tail = prependError(l.errorBefore(e.RunID, "stderr", at), e.Tail)
+	e.StdoutTail = prependError(stdout, e.StdoutTail)
+}
+
+// errorBefore returns the last error that a run has logged before its stop signal, or "".
+func (l *launchedTask) errorBefore(id task.RunID, stream string, stop time.Time) string {
+	log := l.readLogEnd(id, stream)
+	size, _ := l.sizeFrom(id, stream, func(at, _ time.Time) bool { return at.After(stop) })
+	lines := strings.Split(log[:int64(len(log))-min(max(size, 0), int64(len(log)))], "\n")
+	found := machine.FindErrors(lines)
+	if len(found) == 0 {
+		return ""
+	}
+	last := found[len(found)-1]
+	return strings.TrimSpace(lines[last[len(last)-1]])
+}
+
+// prependError puts a message above an excerpt, as that of a stack trace would be. It leaves an excerpt
+// unchanged that has such a message already, or ends with this one.
+func prependError(message, excerpt string) string {
+	const maxMessageBytes = 400
+	message = lastLines(text.TruncateMiddle(text.RedactURLs(message), maxMessageBytes), 0)
+	head := message + "\n" + machine.Omission + "\n"
+	isRedundant := strings.HasSuffix(excerpt, message) || strings.Contains(excerpt, machine.Omission)
+	if excerpt == "" || isRedundant || len(head)+len(excerpt) > tailBytes {
+		return excerpt
+	}
+	return head + excerpt
+}
+
+// sizeFrom returns the number of bytes in a log from the first write whose time matches. ok is false
+// unless the log's timestamps show an earlier write.
+func (l *launchedTask) sizeFrom(id task.RunID, stream string, matches func(at, lastWrite time.Time) bool) (size int64, ok bool) {
 	const recordSize, maxRecords = protocol.TimesRecordSize, 1024
 	log := l.statLog(id, stream)
 	if log == nil {
@@ -84,7 +137,7 @@ func (l *launchedTask) finalSize(id task.RunID, stream string) (size int64, ok b
 	n, _ := index.ReadAt(records, max(0, info.Size()/recordSize-maxRecords)*recordSize) // usually short
 	for record := range slices.Chunk(records[:n-n%recordSize], recordSize) {
 		ms, offset := protocol.ReadTime([recordSize]byte(record))
-		if log.ModTime().Sub(time.UnixMilli(ms)) <= machine.FinalOutputWindow {
+		if matches(time.UnixMilli(ms), log.ModTime()) {
 			return log.Size() - offset, ok && offset <= log.Size()
 		}
 		ok = true

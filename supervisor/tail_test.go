@@ -21,6 +21,7 @@ func TestErrorAboveStackTrace(t *testing.T) {
 		"Rake":    {"rake aborted!\nno SMTP_HOST\n" + ruby + "Tasks: TOP\n(See --trace)\n", 0, "no SMTP_HOST […] (See --trace)"},
 		"PHP":     {"Fatal: no SMTP_HOST in /a.php:3\nStack trace:\n" + frames("#1 /b.php(7): f()"), 0, "Fatal: no SMTP_HOST in /a.php:3 […] #1 /b.php(7): f()"},
 		"Elixir":  {"** (KeyError) no SMTP_HOST\n" + frames("    App.start/2"), 0, "** (KeyError) no SMTP_HOST […] App.start/2"},
+		"Tomcat":  {"WARNING not loaded\n\tdemo.ParseException: line 5\n" + frames("\t\tat A.b(A.java:1)") + "SEVERE giving up\n", 0, "WARNING not loaded demo.ParseException: line 5 […] SEVERE giving up"},
 		"Python":  {"Traceback:\n" + frames("  File x") + "KeyError: SMTP_HOST\n", 0, "KeyError: SMTP_HOST"},
 		"Go":      {"panic: no SMTP_HOST\n\n" + frames("main.f()\n\t/src/main.go:3"), 0, "panic: no SMTP_HOST"},
 

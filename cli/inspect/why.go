@@ -41,7 +41,10 @@ the failure that began a crash loop, and memory or open files near their limits.
 
 If the output mentions a port in use or a full disk, the command checks which process
 holds the port, or which disk is full. The lines that running processes log most often
-are quoted with their counts; they need not be errors.
+are quoted with their counts; they need not be errors. A full volume is always reported.
+
+For a run that was stopped, the command also quotes the last error before the stop
+signal and, if the run was never healthy, its first error.
 
 Without arguments, explain up to ten failing tasks, worst first. A finished task is
 skipped if a newer task has the same name or is the same instance of a job. If none
@@ -81,7 +84,10 @@ func (o *whyOptions) explainFailing() error {
 	failing := slices.DeleteFunc(taskview.WithoutSuperseded(all), func(s taskview.Status) bool { return !needsAttention(s) })
 	if len(failing) == 0 {
 		o.io.Logf("no failing tasks")
-		o.printWarnings(active)
+		o.printWarnings(active, why.Warnings)
+		if len(active) > 0 {
+			o.io.Logf(`if a task is slow or may leak, run "dewar top --once --interval %v" to see whose memory is growing or whose CPU is throttled`, usage.MinGrowthInterval)
+		}
 		return nil
 	}
 	slices.SortStableFunc(failing, taskview.WorstFirst)
@@ -99,6 +105,7 @@ func (o *whyOptions) explainFailing() error {
 	if omitted := len(failing) - maxExplanations; omitted > 0 {
 		o.io.Logf(`and %d more; see "dewar status --only failing"`, omitted)
 	}
+	o.printWarnings(slices.DeleteFunc(active, needsAttention), why.FullVolumes)
 	return readErr
 }
 
@@ -123,18 +130,15 @@ func explainTasks(statuses []taskview.Status) (explanations []*why.Explanation, 
 }
 
 // printWarnings prints what may be wrong with active tasks that are not failing.
-func (o *whyOptions) printWarnings(active []taskview.Status) {
+func (o *whyOptions) printWarnings(active []taskview.Status, find func(*taskdir.View) []string) {
 	for _, s := range active {
 		v, err := taskdir.Read(task.Dir(s.Directory))
 		if err != nil {
 			continue // removed concurrently
 		}
-		for _, warning := range why.Warnings(v) {
+		for _, warning := range find(v) {
 			o.io.Logf("warning: %s: %s", v.ID, text.Printable(warning))
 		}
-	}
-	if len(active) > 0 {
-		o.io.Logf(`if a task is slow or may leak, run "dewar top --once --interval %v" to see whose memory is growing or whose CPU is throttled`, usage.MinGrowthInterval)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/dewarhq/dewar/task"
 )
@@ -28,6 +29,9 @@ type Evidence struct {
 // String describes the OOM kill, without a subject: "out of memory: process limit
 // of 64MB reached".
 func (o *OOM) String() string { return o.describe() }
+
+// EvidenceTimeout limits how long an action waits for evidence.
+const EvidenceTimeout = 3 * time.Second
 
 // maxEvidenceBundles is the number of most recent bundles kept for each process.
 const maxEvidenceBundles = 3

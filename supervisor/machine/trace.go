@@ -19,7 +19,7 @@ const (
 
 // isFrame reports whether a line is indented, or has a place such as app.rb:3 or app.php(3).
 func isFrame(line string) bool {
-	if line == "" || line[0] == ' ' || line[0] == '\t' {
+	if line == "" || isIndented(line) {
 		return true
 	}
 	for _, part := range strings.Split(line, ".")[1:] {
@@ -54,7 +54,8 @@ func FindTraces(lines []string) (traces []Trace) {
 
 // Excerpt returns the indexes of the lines that explain why a program exited: the last n, or n from the
 // error that ErrorLine finds above them. If they end with another stack trace, they are preceded by up
-// to two lines above that, and -1. isFinal reports whether a line was written together with the last.
+// to two lines above that, its indented exceptions, and -1. isFinal reports whether a line was written
+// together with the last.
 func Excerpt(lines []string, n int, isFinal func(i int) bool) (indexes []int) {
 	from := max(0, len(lines)-n)
 	cause := ErrorLine(lines)
@@ -70,7 +71,9 @@ func Excerpt(lines []string, n int, isFinal func(i int) bool) (indexes []int) {
 		if above := last.Head - 1; above >= 0 && lines[above] != "" && isFinal(above) {
 			indexes = append(indexes, above)
 		}
-		indexes = append(indexes, last.Head, -1)
+		indexes = append(indexes, last.Head)
+		indexes = append(indexes, indentedExceptions(lines, last.Head+1, min(last.End, from))...)
+		indexes = append(indexes, -1)
 	}
 	for i := from; i < min(len(lines), from+n); i++ {
 		indexes = append(indexes, i)
@@ -92,11 +95,15 @@ func errorBelowFrame(lines []string) string {
 // cutHead splits a stored excerpt into the message above its stack trace, or "", and its last lines.
 func cutHead(lines []string) (message string, last []string) {
 	i := slices.Index(lines, Omission)
-	switch {
-	case i < 1 || i == len(lines)-1:
+	if i < 1 || i == len(lines)-1 {
 		return "", lines
-	case i > 1 && strings.HasSuffix(lines[i-1], ":"): // it only announces the trace
-		return lines[i-2], lines[i+1:]
 	}
-	return lines[i-1], lines[i+1:]
+	head, exceptions := i-1, ""
+	for ; head > 0 && isIndented(lines[head]); head-- {
+		exceptions = " " + strings.TrimSpace(lines[head]) + exceptions
+	}
+	if head > 0 && strings.HasSuffix(lines[head], ":") { // it only announces the trace
+		head--
+	}
+	return lines[head] + exceptions, lines[i+1:]
 }

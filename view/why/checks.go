@@ -1,6 +1,7 @@
 package why
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,6 +32,7 @@ func (x *explainer) explainChecks(process string, checks []machine.CheckState) {
 			unhealthy = true
 			x.slowProbe = x.slowProbe || hasSlowProbe(c)
 			x.add("rule", strings.TrimSuffix("became unhealthy "+x.since(c.Since)+" ago: "+c.Why, ": "))
+			x.explainProbe(machine.CheckID{Process: process, Check: c.Name})
 		}
 	}
 	if unhealthy && process == "" {
@@ -38,6 +40,22 @@ func (x *explainer) explainChecks(process string, checks []machine.CheckState) {
 	}
 	if unhealthy {
 		x.explainCheckedProcess(process)
+	}
+}
+
+// explainProbe adds the path that an HTTP check requests, once. The query may hold a secret.
+func (x *explainer) explainProbe(id machine.CheckID) {
+	if x.view.Launch == nil {
+		return
+	}
+	for process, c := range x.view.Launch.Task.AllChecks() {
+		if process != id.Process || c.Name != id.Check || c.HTTP == nil {
+			continue
+		}
+		path, _, _ := strings.Cut(c.HTTP.Endpoint, "?")
+		if d := (Detail{Label: "probe", Text: cmp.Or(c.HTTP.Method, "GET") + " " + path}); !slices.Contains(x.Details, d) {
+			x.addDetail(d.Label, d.Text)
+		}
 	}
 }
 

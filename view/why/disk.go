@@ -35,6 +35,16 @@ func diagnoseFullDisk(v *taskdir.View, process, line string) string {
 	return describeNamedFullDisk(v, process, line+"\n"+definitionText(v))
 }
 
+// FullVolumes describes the volumes of a task that are on a full disk.
+func FullVolumes(v *taskdir.View) (warnings []string) {
+	for _, dir := range usage.VolumeDirs(v) {
+		if warning := describeIfFull(dir); warning != "" {
+			warnings = append(warnings, warning)
+		}
+	}
+	return warnings
+}
+
 // describeNamedFullDisk returns "" unless a path in the definition of a process is on a full disk.
 func describeNamedFullDisk(v *taskdir.View, process, definition string) string {
 	paths := newPathReader(v)
@@ -89,7 +99,7 @@ func describeIfFull(dir string) string {
 		return ""
 	case !space.HasInodes():
 		return fmt.Sprintf("the disk that contains %s is full (no free inodes); %s", dir, taskview.DiskFullFix)
-	case space.Free <= minFree:
+	case space.Free <= min(minFree, space.Total/2): // a tiny file system is not always full
 		return fmt.Sprintf("the disk that contains %s is full (%s free); %s", dir, format.Size(space.Free), taskview.DiskFullFix)
 	}
 	return ""

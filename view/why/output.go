@@ -164,20 +164,27 @@ func printableLine(line string) string {
 	return text.Printable(line)
 }
 
-// addOutput adds the last lines of each stream, with the age of those that are old.
-func (x *explainer) addOutput(o output) {
-	reference := " before the exit]"
-	if o.run.Live() {
-		reference = " ago]"
+// formatAge returns a suffix with the age of a line, or "" if it is among the run's final ones.
+func (o *output) formatAge(l taskdir.Line) string {
+	switch age := o.end.Sub(l.At); {
+	case o.isFinal(l) && age <= maxExitDelay:
+		return ""
+	case o.run.Live():
+		return "  [" + format.Duration(age) + " ago]"
+	default:
+		return "  [" + format.Duration(age) + " before the exit]"
 	}
+}
+
+// addOutput adds a run's logged errors and the last lines of each stream, with the age of those that
+// are old.
+func (x *explainer) addOutput(o output) {
+	x.addLoggedErrors(o)
 	for _, lines := range o.streams {
 		var texts []string
 		for _, l := range lastLines(lines, maxShownLines) {
 			x.shown[lineKind(l.Text)] = true
-			if age := o.end.Sub(l.At); !o.isFinal(l) || age > maxExitDelay {
-				l.Text += "  [" + format.Duration(age) + reference
-			}
-			texts = append(texts, l.Text)
+			texts = append(texts, l.Text+o.formatAge(l))
 		}
 		x.addDetail(string(lines[0].Stream), strings.Join(texts, "\n"))
 	}

@@ -90,6 +90,9 @@ func (x *explainer) explainFailure(p *machine.ProcessState, run *machine.Run, fa
 // explainOutput adds the last output of a run, preceded by a diagnosis if it contains a common
 // error. It reports whether there is any output.
 func (x *explainer) explainOutput(process string, run *machine.Run) bool {
+	if run.Unhealthy != nil {
+		x.explainProbe(run.Unhealthy.CheckID)
+	}
 	o := x.readOutput(process, run)
 	if x.inspectHost {
 		if hint := diagnose(x.view, o); hint != "" {
@@ -342,7 +345,11 @@ func (x *explainer) suggestCapture(dir string) {
 		return
 	}
 	path := filepath.Join(dir, "capture.txt")
-	if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() && info.Size() > 0 {
+	switch info, err := os.Lstat(path); {
+	case err != nil || !info.Mode().IsRegular():
+	case info.Size() == 0:
+		x.addDetail("note", fmt.Sprintf("the check's capture command printed nothing; it is killed after at most %s", machine.EvidenceTimeout))
+	default:
 		x.addDetail("next", fmt.Sprintf(`run "less %s" to see what the check captured from the process`, text.ShellQuote(path)))
 	}
 }

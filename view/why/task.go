@@ -58,6 +58,7 @@ func (x *explainer) explainResult() {
 		if c := taskview.FailedCheck(s); c != nil && c.Why != "" {
 			x.add("rule", c.Why+", so the task failed")
 		}
+		x.explainProbe(s.Unhealthy.CheckID)
 		if s.Unhealthy.Process != "" {
 			if run := x.process(s.Unhealthy.Process).FindRun(s.Unhealthy.Run); run != nil {
 				x.explainOutput(s.Unhealthy.Process, run)

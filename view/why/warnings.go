@@ -2,7 +2,9 @@ package why
 
 import (
 	"io/fs"
+	"slices"
 
+	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
@@ -11,6 +13,7 @@ import (
 func Warnings(v *taskdir.View) (warnings []string) {
 	x := &explainer{view: v, now: taskdir.Now(), inspectHost: true, mayRead: func(fs.FileInfo) bool { return true }}
 	x.explainSurvivedLimits()
+	x.explainFullVolumes()
 	for i := range v.State.Processes {
 		if p := &v.State.Processes[i]; isLive(p) {
 			x.explainOOMKills(p.Name, p.Last())
@@ -38,6 +41,20 @@ func (x *explainer) explainSurvivedLimits() {
 			x.addDetail("warning", limit)
 			x.Operational = false
 			return
+		}
+	}
+}
+
+// explainFullVolumes adds the full volumes of a task that has not finished or has failed, unless a
+// log line has already led to them.
+func (x *explainer) explainFullVolumes() {
+	if !x.inspectHost || (x.view.Finished() && x.view.State.State != machine.Failed) {
+		return
+	}
+	for _, warning := range FullVolumes(x.view) {
+		x.Operational = false
+		if !slices.ContainsFunc(x.Details, func(d Detail) bool { return d.Text == warning }) {
+			x.addDetail("warning", warning)
 		}
 	}
 }

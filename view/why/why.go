@@ -150,6 +150,7 @@ func explainAlone(v *taskdir.View, process string, inspectHost bool, mayRead fun
 		x.explainShutdown()
 	}
 	x.explainSurvivedLimits()
+	x.explainFullVolumes()
 	x.explainUsage()
 	if v.Finished() {
 		x.explainProblems()
