@@ -3,6 +3,7 @@ package remote
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -103,6 +104,20 @@ func (o *Options) findTask(ctx context.Context, key string) (*v1.Task, error) {
 		return nil, schedutil.UsageErrorf("%s matches %d instances; specify one, such as %s/%d", key, len(tasks), tasks[0].Job, tasks[0].Instance)
 	}
 	return tasks[0], nil
+}
+
+// warnAboutImage warns that the files of a task's image are out of reach. It prints nothing if the
+// job's configuration cannot be read.
+func (o *Options) warnAboutImage(ctx context.Context, t *v1.Task) {
+	c, err := o.connect()
+	if err != nil {
+		return
+	}
+	var file struct{ Jobs [1]task.Job }
+	config, err := c.JobConfig(ctx, t.Job)
+	if err == nil && json.Unmarshal(config, &file) == nil && len(file.Jobs[0].Task.ImageNames()) > 0 {
+		o.IO.Logf(`warning: this command sees the host's files, not those in the image; for those, use "dewar job exec %s/%d"`, t.Job, t.Instance)
+	}
 }
 
 // destination returns USER@HOST. It must follow "--" in a command line, because a job's user name

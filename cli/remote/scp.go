@@ -42,6 +42,7 @@ func RunSCP(ctx context.Context, opts *Options, paths []string) error {
 		if err != nil {
 			return err
 		}
+		opts.warnAboutImage(ctx, t)
 		if !path.IsAbs(name) {
 			name = path.Join(t.Directory, name)
 			if strings.HasSuffix(arg, "/") { // it must be a directory

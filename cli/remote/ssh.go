@@ -46,6 +46,7 @@ func RunSSH(ctx context.Context, opts *SSHOptions) error {
 	if err != nil {
 		return err
 	}
+	opts.warnAboutImage(ctx, t)
 	args := []string{"-t"}
 	for _, tunnel := range opts.Tunnels {
 		localPort, name, _ := strings.Cut(tunnel, ":")
