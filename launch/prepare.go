@@ -147,6 +147,7 @@ func draftLaunch(req Request, now time.Time) (task.Launch, requestInfo, error) {
 		Version: task.LaunchVersion, ID: req.ID, Bindings: req.Bindings, Hostname: hostname,
 		Owner: owner.Name, BaseEnv: req.BaseEnv, Launched: now.UnixNano(), Sync: req.Sync,
 		Path: path, Lang: os.Getenv("LANG"), TZ: os.Getenv("TZ"),
+		ShortTmpDir: true,
 	}
 	if req.File != nil {
 		l.SourceFile = req.File.Name

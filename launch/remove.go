@@ -71,7 +71,7 @@ func releaseResources(dir task.Dir, path string) error {
 	if err := sandbox.ReleaseDisk(dir); err != nil {
 		return err
 	}
-	return container.Clear(path)
+	return errors.Join(container.Clear(path), sandbox.UnlinkTmpDir(task.Dir(path)))
 }
 
 // fdPathError wraps an error about files accessed through /proc/self/fd. Its message shows the

@@ -17,6 +17,7 @@ import (
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/internal/localctl"
 	"github.com/dewarhq/dewar/local/minimesos/cgroupmgr"
+	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/sandbox/userns"
 	"github.com/dewarhq/dewar/shim/client"
@@ -113,13 +114,13 @@ func taskDirs(dir string) (tasks []task.Dir, err error) {
 	return tasks, err
 }
 
-// removeSockets removes the notify sockets and shared memory of dead tasks, which are outside the
-// cluster's directory. Their shims cannot do so, because they are killed with their agent.
+// removeSockets removes the notify sockets, shared memory and TMPDIR links of dead tasks, which are
+// outside the cluster's directory. Their shims cannot do so, because they are killed with their agent.
 func removeSockets(dir string) error {
 	tasks, err := taskDirs(dir)
 	errs := []error{err}
 	for _, t := range tasks {
-		errs = append(errs, client.RemoveNotify(t), container.Clear(string(t)))
+		errs = append(errs, client.RemoveNotify(t), container.Clear(string(t)), sandbox.UnlinkTmpDir(t))
 	}
 	return errors.Join(errs...)
 }

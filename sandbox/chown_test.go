@@ -40,7 +40,7 @@ func TestCreateChownsFetchedFiles(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	if err := Create(dir, owner, false); err != nil {
+	if err := Create(dir, owner, OwnerOnly); err != nil {
 		t.Fatal(err)
 	}
 	var others []string

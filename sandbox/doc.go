@@ -7,7 +7,7 @@
 //
 //	<task dir>/            owned by the supervisor
 //	  sandbox/             owned by the user, 0700; HOME and the default working directory
-//	    .tmp/              owned by the user; TMPDIR
+//	    .tmp/              owned by the user; TMPDIR, often through a link (LinkTmpDir)
 //	    .logs/<p>/<n>/     created by the shim for each run, removed by Prune
 //	    .thermos_profile   owned by the user; BASH_ENV if it is a regular file
 //

@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -19,6 +20,7 @@ type EnvConfig struct {
 	TaskID     string
 	Run        task.RunID
 	Sandbox    string            // absolute path
+	TmpDir     string            // empty: the real path of the sandbox's .tmp
 	User       string            // user name
 	Path       string            // empty: DefaultPath
 	Lang       string            // from the executor's environment; empty: not set
@@ -35,7 +37,7 @@ type EnvConfig struct {
 //
 // Variables from the process definition override Dewar's, and Dewar's override the caller's
 // environment, except for the caller's PATH, LANG, TZ and SHELL. The DEWAR_ variables, which identify
-// a run's orphans, cannot be overridden. The shim adds NOTIFY_SOCKET. The caller's own
+// a run's orphans, cannot be overridden. Nor can NOTIFY_SOCKET, which the shim adds. The caller's own
 // NOTIFY_SOCKET, PWD and service manager watchdog settings are dropped.
 func Environ(s EnvConfig) []string {
 	env := make(map[string]string, len(s.Base)+len(s.Env)+12)
@@ -47,12 +49,12 @@ func Environ(s EnvConfig) []string {
 		env["PATH"] = DefaultPath
 	}
 	maps.Copy(env, s.Base)
-	for _, name := range []string{"NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "PWD"} {
+	for _, name := range []string{"WATCHDOG_USEC", "WATCHDOG_PID", "PWD"} {
 		delete(env, name)
 	}
 
 	env["HOME"] = s.Sandbox
-	env["TMPDIR"] = s.Sandbox + "/" + tmpName
+	env["TMPDIR"] = cmp.Or(s.TmpDir, s.Sandbox+"/"+tmpName)
 	env["USER"] = s.User
 	env["LOGNAME"] = s.User
 	if s.Profile {
@@ -62,6 +64,7 @@ func Environ(s EnvConfig) []string {
 		env[task.Storage{Name: name}.Variable()] = s.Storage[name]
 	}
 	maps.Copy(env, s.Env)
+	delete(env, "NOTIFY_SOCKET")
 
 	env["DEWAR_TASK_ID"] = s.TaskID
 	env["DEWAR_PROCESS"] = s.Run.Process

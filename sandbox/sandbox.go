@@ -16,14 +16,27 @@ const (
 	logsName = ".logs"
 )
 
-// Create creates a task's sandbox, or completes a partially created one. The sandbox is owned by
-// owner and has mode 0700. If shared is set, because processes of several users run in it, the
-// sandbox is traversable by others (0711) and TMPDIR is world-writable (1777).
+// Access determines who besides its owner can use a sandbox.
+type Access int
+
+const (
+	// OwnerOnly gives the sandbox and its .tmp mode 0700.
+	OwnerOnly Access = iota
+
+	// OpenTmp makes .tmp world-writable (1777), for an isolated process that switches users.
+	// The sandbox stays closed, so other users reach .tmp only where it is mounted.
+	OpenTmp
+
+	// Shared also makes the sandbox traversable (0711), for processes that start as several users.
+	Shared
+)
+
+// Create creates a task's sandbox, which is owned by owner, or completes a partially created one.
 //
 // The sandbox directory is chowned last, after its contents, because in a Mesos container the
 // shim has already placed the task's fetched files there. A sandbox that the user already owns
 // is left unchanged.
-func Create(dir task.Dir, owner User, shared bool) error {
+func Create(dir task.Dir, owner User, access Access) error {
 	root, err := os.OpenRoot(string(dir))
 	if err != nil {
 		return fmt.Errorf("open the task directory: %w", err)
@@ -37,8 +50,11 @@ func Create(dir task.Dir, owner User, shared bool) error {
 		return err
 	}
 	mode, tmpMode := fs.FileMode(0o700), fs.FileMode(0o700)
-	if shared {
-		mode, tmpMode = 0o711, 0o777|fs.ModeSticky
+	if access != OwnerOnly {
+		tmpMode = 0o777 | fs.ModeSticky
+	}
+	if access == Shared {
+		mode = 0o711
 	}
 	if err := chownTree(root, owner); err != nil {
 		return fmt.Errorf("chown the fetched files to user %s: %w", owner.Name, err)

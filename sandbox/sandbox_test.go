@@ -47,16 +47,17 @@ func writeFile(t *testing.T, path string) {
 
 func TestCreate(t *testing.T) {
 	for name, c := range map[string]struct {
-		shared    bool
+		access    Access
 		mode, tmp string
 	}{
-		"one user":      {false, "drwx------", "drwx------"},
-		"several users": {true, "drwx--x--x", "dtrwxrwxrwx"},
+		"one user":       {OwnerOnly, "drwx------", "drwx------"},
+		"switching user": {OpenTmp, "drwx------", "dtrwxrwxrwx"},
+		"several users":  {Shared, "drwx--x--x", "dtrwxrwxrwx"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, u := task.Dir(t.TempDir()), testOwner(t)
 			for range 2 {
-				if err := Create(dir, u, c.shared); err != nil {
+				if err := Create(dir, u, c.access); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -75,7 +76,7 @@ func TestCreateResumes(t *testing.T) {
 	if err := os.MkdirAll(dir.Sandbox()+"/.tmp", 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := Create(dir, u, false); err != nil {
+	if err := Create(dir, u, OwnerOnly); err != nil {
 		t.Fatal(err)
 	}
 	if got, want := modeAndOwner(t, dir.Sandbox()+"/.logs"), fmt.Sprintf("drwx------ %d", u.UID); got != want {
@@ -86,7 +87,7 @@ func TestCreateResumes(t *testing.T) {
 func TestCreateLeavesUserSandboxUnchanged(t *testing.T) {
 	needs.Root(t)
 	dir, u := task.Dir(t.TempDir()), testOwner(t)
-	if err := Create(dir, u, false); err != nil {
+	if err := Create(dir, u, OwnerOnly); err != nil {
 		t.Fatal(err)
 	}
 	outside := filepath.Join(t.TempDir(), "root's")
@@ -98,7 +99,7 @@ func TestCreateLeavesUserSandboxUnchanged(t *testing.T) {
 	if err := os.Link(outside, dir.Sandbox()+"/.tmp"); err != nil {
 		t.Fatal(err)
 	}
-	if err := Create(dir, u, false); err != nil {
+	if err := Create(dir, u, OwnerOnly); err != nil {
 		t.Fatal(err)
 	}
 	if after := modeAndOwner(t, outside); after != before {
@@ -109,7 +110,7 @@ func TestCreateLeavesUserSandboxUnchanged(t *testing.T) {
 func TestCreateRejectsFile(t *testing.T) {
 	dir := task.Dir(t.TempDir())
 	writeFile(t, dir.Sandbox())
-	if err := Create(dir, testOwner(t), false); err == nil || err.Error() != "sandbox "+dir.Sandbox()+" is not a directory" {
+	if err := Create(dir, testOwner(t), OwnerOnly); err == nil || err.Error() != "sandbox "+dir.Sandbox()+" is not a directory" {
 		t.Error(err)
 	}
 }

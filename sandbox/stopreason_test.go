@@ -12,7 +12,7 @@ import (
 
 func TestWriteStopReason(t *testing.T) {
 	dir, u := task.Dir(t.TempDir()), testOwner(t)
-	if err := Create(dir, u, false); err != nil {
+	if err := Create(dir, u, OwnerOnly); err != nil {
 		t.Fatal(err)
 	}
 	path := filepath.Join(dir.Sandbox(), StopReason)
@@ -41,7 +41,7 @@ func TestWriteStopReasonDoesNotFollowLinks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, u := task.Dir(t.TempDir()), testOwner(t)
-			if err := Create(dir, u, false); err != nil {
+			if err := Create(dir, u, OwnerOnly); err != nil {
 				t.Fatal(err)
 			}
 			victim, path := filepath.Join(string(dir), "victim"), filepath.Join(dir.Sandbox(), StopReason)

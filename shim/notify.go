@@ -28,17 +28,25 @@ type notifyDir struct {
 	address        syscall.SockaddrUnix
 }
 
-// path returns the path of socket n and leaves it NUL-terminated in pathBuf. The result is
+// sharedSubdir holds the sockets that any user may write to, so that a process in an image can
+// switch users. Only the shim's user can enter it; dewar-container mounts each socket into its run.
+const sharedSubdir = "/shared"
+
+// path returns the path of a run's socket and leaves it NUL-terminated in pathBuf. The result is
 // valid until the next call.
-func (d *notifyDir) path(n int) string {
-	d.pathBuf = append(append(d.pathBuf[:0], d.name...), '/')
-	d.pathBuf = append(sys.AppendDecimal(d.pathBuf, n), 0)
+func (d *notifyDir) path(r *run) string {
+	d.pathBuf = append(d.pathBuf[:0], d.name...)
+	if r.sharesNotify {
+		d.pathBuf = append(d.pathBuf, sharedSubdir...)
+	}
+	d.pathBuf = append(d.pathBuf, '/')
+	d.pathBuf = append(sys.AppendDecimal(d.pathBuf, r.notifyID), 0)
 	return sys.UnsafeString(d.pathBuf[:len(d.pathBuf)-1])
 }
 
-// remove removes the n-th socket.
-func (d *notifyDir) remove(n int) error {
-	d.path(n)
+// remove removes a run's socket.
+func (d *notifyDir) remove(r *run) error {
+	d.path(r)
 	return sys.UnlinkatZ(unix.AT_FDCWD, d.pathBuf, 0)
 }
 
@@ -82,7 +90,7 @@ func ensurePrivateDir(path string, uid int) error {
 	return nil
 }
 
-// openNotify creates a run's socket, writable only by the run's user. It re-creates the
+// openNotify creates a run's socket, which only the run's user can use on the host. It re-creates the
 // directory if that has been removed, as logind does with $XDG_RUNTIME_DIR at logout. If the
 // socket cannot be created, the run starts without one, because the task is not to blame.
 func (s *shim) openNotify(r *run) {
@@ -113,18 +121,25 @@ func (s *shim) bindNotify(r *run) error {
 	r.notifyID = s.notify.next
 	s.notify.next++
 	fail := func(verb string, err error) error {
-		return sys.NewPathError(verb+" the notify socket", string([]byte(s.notify.path(r.notifyID))), err)
+		return sys.NewPathError(verb+" the notify socket", string([]byte(s.notify.path(r))), err)
 	}
 	fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_DGRAM|syscall.SOCK_CLOEXEC|syscall.SOCK_NONBLOCK, 0)
 	if err != nil {
 		return fail("create", err)
 	}
 	r.notifyFd = fd
-	if err := s.notify.remove(r.notifyID); err != nil && err != syscall.ENOENT {
+	if err := s.notify.remove(r); err != nil && err != syscall.ENOENT {
 		return fail("replace", err)
 	}
-	old := syscall.Umask(0o177)
-	s.notify.address.Name = s.notify.path(r.notifyID)
+	umask := 0o177
+	if r.sharesNotify {
+		if err := syscall.Mkdir(s.notify.name+sharedSubdir, 0o700); err != nil && err != syscall.EEXIST {
+			return fail("create the directory of", err)
+		}
+		umask = 0o111
+	}
+	old := syscall.Umask(umask)
+	s.notify.address.Name = s.notify.path(r)
 	err = syscall.Bind(fd, &s.notify.address)
 	syscall.Umask(old)
 	if err != nil {
@@ -150,8 +165,8 @@ func (s *shim) closeNotify(r *run) {
 	if s.notify.name == "" { // the directory was removed
 		return
 	}
-	if err := s.notify.remove(r.notifyID); err != nil && err != syscall.ENOENT {
-		logs.PrintError(sys.NewPathError("remove", s.notify.path(r.notifyID), err).Error())
+	if err := s.notify.remove(r); err != nil && err != syscall.ENOENT {
+		logs.PrintError(sys.NewPathError("remove", s.notify.path(r), err).Error())
 	}
 }
 
@@ -160,6 +175,7 @@ func (d *notifyDir) close() {
 	if d.name == "" {
 		return
 	}
+	_ = syscall.Rmdir(d.name + sharedSubdir) // if it remains, the next call fails
 	if err := syscall.Rmdir(d.name); err != nil && err != syscall.ENOENT {
 		logs.PrintError(sys.NewPathError("remove", d.name, err).Error())
 	}

@@ -22,6 +22,7 @@ type run struct {
 	output logs.Output
 
 	wantsNotify   bool // its spec requests a $NOTIFY_SOCKET
+	sharesNotify  bool // see protocol.Spec.NotifyShared
 	wantsWatchdog bool // its spec requests a watchdog file
 	notifyFd      int  // descriptor of its $NOTIFY_SOCKET, -1 if there is none
 	notifyID      int  // the number in the socket's name

@@ -74,6 +74,7 @@ func (s *shim) readSpec(r *run) error {
 	}
 	spec := s.plan.Spec()
 	r.wantsNotify = spec.Notify
+	r.sharesNotify = spec.NotifyShared
 	r.wantsWatchdog = spec.Watchdog
 	r.output.Config = logs.NewConfig(spec)
 	r.output.Config.Dir = copyString(&r.stringBufs[1], spec.LogDir)
@@ -171,7 +172,7 @@ func (s *shim) childIOFor(r *run, child int) *spawn.ChildIO {
 	cio := &s.childIO
 	*cio = spawn.ChildIO{Handshake: child, Stdin: s.nullFd, Stdout: r.output.Streams[0].WriteEnd, Stderr: r.output.Stderr().WriteEnd}
 	if r.notifyFd >= 0 {
-		cio.Notify = s.notify.path(r.notifyID)
+		cio.Notify = s.notify.path(r)
 	}
 	return cio
 }

@@ -34,7 +34,7 @@ func (s *shim) writeWatchdog(r *run, pingTime int64) error {
 		return sys.NewPathError("open", r.dir+"/"+protocol.WatchdogName, err)
 	}
 	var scratch [256]byte
-	w := protocol.Watchdog{At: pingTime, Socket: s.notify.path(r.notifyID)}
+	w := protocol.Watchdog{At: pingTime, Socket: s.notify.path(r)}
 	err = sys.WriteFull(fd, w.Append(scratch[:0]))
 	sys.Close(fd)
 	if err != nil {

@@ -138,9 +138,12 @@ func (c *cleanup) serve(ctx context.Context, acknowledged <-chan error, handle r
 }
 
 // release frees a finished task's resources outside its directory: the shared memory of its
-// isolation, its cgroups and its disk quota. It is idempotent.
+// isolation, the link to its TMPDIR, its cgroups and its disk quota. It is idempotent.
 func (c *cleanup) release(ctx context.Context) {
 	if err := container.Clear(string(c.Dir)); err != nil {
+		c.logf("%v", err)
+	}
+	if err := sandbox.UnlinkTmpDir(c.Dir); err != nil {
 		c.logf("%v", err)
 	}
 	c.cgroups.remove(ctx, c.shim.greeting().ShimPid)

@@ -49,7 +49,7 @@ func (l *launchedTask) isolate(spec *protocol.Spec, id task.RunID, program strin
 		Isolation:  *iso,
 	}
 	setup.Image = l.Images[l.Task.ImageOf(*l.processes[id.Process])].Path
-	ownRoot := setup.Image != "" || iso.RootFS != ""
+	ownRoot := l.hasOwnRoot(l.processes[id.Process])
 	setup.Isolation.Volumes = slices.Concat(sandbox.StorageMounts(l.dir, &l.Task, ownRoot), iso.Volumes)
 	if ownRoot {
 		setup.Isolation.Volumes = slices.Concat(setup.Isolation.Volumes, sandbox.FileMounts(l.dir, &l.Task))
@@ -77,6 +77,7 @@ func (l *launchedTask) isolate(spec *protocol.Spec, id task.RunID, program strin
 	spec.Args = container.Command(program, l.dir.Run(id))
 	spec.Cwd, spec.CwdExplicit = l.dir.Sandbox(), false
 	spec.Env = markerEnv(spec.Env)
+	spec.NotifyShared = setup.Image != ""
 	spec.LogUID, spec.LogGID = spec.UID, spec.GID
 	if os.Geteuid() == 0 {
 		spec.UID = 0

@@ -3,6 +3,7 @@ package supervisor
 import (
 	"cmp"
 	"context"
+	"os"
 	"slices"
 
 	"github.com/dewarhq/dewar/sandbox"
@@ -21,6 +22,7 @@ type launchedTask struct {
 	sandboxPending     bool          // the sandbox has not been created yet
 	containerInstalled bool          // dewar-container was installed when this supervisor started
 	secretsDir         string        // contains the secrets of all roles
+	tmpLock            *os.File      // see sandbox.LinkTmpDir; nil without a link
 }
 
 // taskContext is the read-only state shared by all components: the configuration, the launched
@@ -55,6 +57,23 @@ func (l *launchedTask) user(p *task.Process) (sandbox.User, error) {
 		user = u.outside[""]
 	}
 	return user, nil
+}
+
+// innerUser is like user, but returns the IDs that the process itself sees.
+func (l *launchedTask) innerUser(p *task.Process) (sandbox.User, error) {
+	if !l.Task.PrivateUsers() {
+		return l.user(p)
+	}
+	u, err := l.privateUsers()
+	if err != nil {
+		return sandbox.User{}, err
+	}
+	return u.inside[p.Name], nil
+}
+
+// hasOwnRoot reports whether a process runs in an image or a rootfs.
+func (l *launchedTask) hasOwnRoot(p *task.Process) bool {
+	return l.Task.ImageOf(*p) != "" || (l.Task.Isolation.Enabled() && l.Task.Isolation.RootFS != "")
 }
 
 // cwd returns the working directory of a process.

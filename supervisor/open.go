@@ -89,17 +89,35 @@ func (l *launchedTask) makeSandbox() error {
 	if err != nil {
 		return err
 	}
-	shared := false
-	for _, p := range l.processes {
-		shared = shared || p.User != "" && p.User != l.User
-		if u := l.private; u != nil {
-			shared = shared || u.inside[p.Name].UID != u.inside[""].UID
-		}
-	}
-	err = sandbox.Create(l.dir, owner, shared)
+	err = sandbox.Create(l.dir, owner, l.sandboxAccess())
 	if err == nil {
 		err = sandbox.ChownMountedFiles(l.dir, &l.Task, owner)
 	}
 	l.sandboxPending = err != nil
 	return err
+}
+
+func (l *launchedTask) sandboxAccess() sandbox.Access {
+	if l.hasSeveralUsers() {
+		return sandbox.Shared
+	}
+	for _, p := range l.processes {
+		if l.needsOpenTmp(p) {
+			return sandbox.OpenTmp
+		}
+	}
+	return sandbox.OwnerOnly
+}
+
+// hasSeveralUsers reports whether a process starts as another user than the owner of the sandbox.
+func (l *launchedTask) hasSeveralUsers() bool {
+	for _, p := range l.processes {
+		if p.User != "" && p.User != l.User {
+			return true
+		}
+		if u := l.private; u != nil && u.inside[p.Name].UID != u.inside[""].UID {
+			return true
+		}
+	}
+	return false
 }

@@ -94,6 +94,7 @@ func (f *proberFactory) socketPlace(id task.RunID) socket.ProcessContext {
 	if !isolation.Enabled() {
 		return place
 	}
+	place.Credentials = f.launch.credentials(id.Process)
 	place.OwnNetwork = isolation.Network != task.NetworkHost
 	if id.Process != "" {
 		place.ProcDir = procDirOpener(func() (string, error) { return dir.Run(id), nil })
@@ -140,6 +141,20 @@ func (l *launchedTask) idResolver(process string) func() (socket.IDs, error) {
 			u = resolved.User
 		}
 		return socket.IDs{UID: u.UID, GID: u.GID, Groups: u.Groups}, err
+	}
+}
+
+// credentials returns those of an isolated process, or of the task if process is "". It returns nil
+// if the user is unknown, which idResolver reports.
+func (l *launchedTask) credentials(process string) *socket.Credentials {
+	u, err := l.innerUser(cmp.Or(l.processes[process], &task.Process{}))
+	if err != nil {
+		return nil
+	}
+	return &socket.Credentials{
+		IDs:          socket.IDs{UID: u.UID, GID: u.GID, Groups: u.Groups},
+		PrivateUsers: l.Task.PrivateUsers(),
+		Capabilities: l.Task.Isolation.CapabilitiesOf(u.UID == 0),
 	}
 }
 

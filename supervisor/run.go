@@ -114,5 +114,6 @@ func (s *supervisor) close() error {
 	s.notifier.wg.Wait()
 	s.upgrader.wg.Wait()
 	s.evidence.wg.Wait()
+	s.launch.unlockTmpDir()
 	return errors.Join(append(errs, s.cgroups.close(), s.storage.close(), s.alarm.close())...)
 }

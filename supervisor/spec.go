@@ -37,11 +37,13 @@ func (l *launchedTask) specWithoutCommand(m *machine.Machine, p *task.Process, i
 	if p.Final {
 		stopped = m.StopReason(task.RunID{})
 	}
+	notifyVariable, hasNotifyVariable := p.Env["NOTIFY_SOCKET"] // an empty value removes it
 	spec := protocol.Spec{
 		Env: sandbox.Environ(sandbox.EnvConfig{
 			TaskID:     l.ID,
 			Run:        id,
 			Sandbox:    l.dir.Sandbox(),
+			TmpDir:     l.tmpDir(p),
 			User:       u.Name,
 			Path:       l.Path,
 			Lang:       l.Lang,
@@ -67,7 +69,7 @@ func (l *launchedTask) specWithoutCommand(m *machine.Machine, p *task.Process, i
 		LogSize:     int64(p.Logger.Rotate.LogSize),
 		Backups:     p.Logger.Rotate.Backups,
 		Merged:      p.Stderr == task.StderrToStdout,
-		Notify:      true,
+		Notify:      !hasNotifyVariable || notifyVariable != "",
 		Watchdog:    slices.ContainsFunc(p.Checks, func(c task.Check) bool { return c.Notify != nil }),
 	}
 	l.setAttributes(&spec, p)

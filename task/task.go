@@ -182,6 +182,10 @@ type Launch struct {
 	// launched lacks it, and keeps all of its logs.
 	Service bool `json:"service,omitempty"`
 
+	// ShortTmpDir allows a TMPDIR other than the real path of the sandbox's .tmp. A task that an
+	// earlier release has launched lacks it, and keeps its path.
+	ShortTmpDir bool `json:"short_tmpdir,omitempty"`
+
 	// OneOff makes a run whose result is lost count as failed, so that it is not repeated.
 	OneOff bool `json:"one_off,omitempty"`
 

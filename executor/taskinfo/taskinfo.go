@@ -132,6 +132,7 @@ func (r *reader) initLaunch() {
 		Version: task.LaunchVersion, ID: task.IDFor(id, sha256.Sum256([]byte(id))),
 		Hostname: r.host.Hostname, Owner: r.host.User, Launched: r.host.LaunchedAt, BaseEnv: r.baseEnv(),
 		Path: r.host.Env["DEWAR_PATH"], Lang: r.host.Env["LANG"], TZ: r.host.Env["TZ"],
+		ShortTmpDir: true,
 	}
 	if l.ID != id {
 		l.KnownAs = id

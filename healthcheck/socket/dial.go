@@ -204,20 +204,45 @@ func (t *target) resolve(deadline time.Time) ([]netip.Addr, error) {
 func (t *target) dialUnix(deadline time.Time) (conn halfCloser, err error) {
 	const retryInterval = 10 * time.Millisecond
 	for {
-		err = t.process.withPath(t.socket, func(file *os.File) error {
-			var d net.Dialer
-			c, err := d.DialContext(deadlineContext{t.ctx, deadline}, "unix", filepath.Join("/proc/self/fd", strconv.Itoa(int(file.Fd()))))
-			if err == nil {
-				cred := unix.Ucred{Pid: int32(os.Getpid()), Uid: uint32(os.Geteuid()), Gid: uint32(os.Getegid())}
-				conn = credentialsConn{c.(*net.UnixConn), unix.UnixCredentials(&cred)}
-			}
-			return err
-		})
+		conn, err = t.connectUnix(deadline)
+		if opErr, ok := errors.AsType[*net.OpError](err); ok {
+			opErr.Addr = &net.UnixAddr{Net: "unix", Name: t.process.absPath(t.socket)} // instead of the descriptor
+		}
 		if !errors.Is(err, syscall.EAGAIN) || time.Until(deadline) < retryInterval {
 			return conn, err
 		}
 		time.Sleep(retryInterval)
 	}
+}
+
+// connectUnix makes one attempt of dialUnix.
+func (t *target) connectUnix(deadline time.Time) (halfCloser, error) {
+	var conn net.Conn
+	var cred unix.Ucred
+	var err error
+	readCredentials := func() {
+		cred = unix.Ucred{Pid: int32(os.Getpid()), Uid: uint32(os.Geteuid()), Gid: uint32(os.Getegid())}
+	}
+	if t.process.connectsByHelper() {
+		err = t.process.runAs(func(func()) error {
+			readCredentials()
+			return nil
+		})
+		if err == nil {
+			conn, err = t.process.connectByHelper(t.ctx, t.process.absPath(t.socket), deadline)
+		}
+	} else {
+		err = t.process.withPath(t.socket, func(file *os.File) (err error) {
+			readCredentials()
+			var d net.Dialer
+			conn, err = d.DialContext(deadlineContext{t.ctx, deadline}, "unix", filepath.Join("/proc/self/fd", strconv.Itoa(int(file.Fd()))))
+			return err
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return credentialsConn{conn.(*net.UnixConn), unix.UnixCredentials(&cred)}, nil
 }
 
 // credentialsConn is a connection that sends the IDs of the checked process with each message,

@@ -32,7 +32,11 @@ type ProcessContext struct {
 	// the target also has its own network namespace.
 	ProcDir    func() (proc *os.File, err error)
 	OwnNetwork bool
-	Container  string // path of dewar-container, through which an unprivileged user reaches that network
+	Container  string // path of dewar-container, which reaches what a thread of the supervisor cannot
+
+	// Credentials are those of an isolated process, and otherwise nil. They decide which Unix
+	// sockets a check can reach.
+	Credentials *Credentials
 
 	Started       time.Time // start time of the process; a heartbeat from before does not count
 	UnpausedSince time.Time // time since which the target has not been paused
@@ -70,10 +74,7 @@ func (p ProcessContext) withPath(path string, do func(file *os.File) error) erro
 		return err
 	}
 	defer base.Close()
-	absPath := path
-	if !filepath.IsAbs(path) {
-		absPath = filepath.Join(p.Sandbox, path)
-	}
+	absPath := p.absPath(path)
 	if p.ProcDir != nil {
 		path = absPath
 	}
@@ -92,6 +93,14 @@ func (p ProcessContext) withPath(path string, do func(file *os.File) error) erro
 		defer file.Close()
 		return do(file)
 	})
+}
+
+// absPath returns a check's path as the process sees it.
+func (p ProcessContext) absPath(path string) string {
+	if filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(p.Sandbox, path)
 }
 
 // openBase opens the directory from which paths are resolved. For an isolated process it is its

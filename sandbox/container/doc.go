@@ -30,7 +30,7 @@
 //	              root file system, and the user, ipc, uts and network namespaces: a run
 //	              joins those of another live run of the task, or creates them
 //	per process   its runs' writes to the image: rootfs/<process> in the task directory
-//	per run       pid and mount namespaces, init; leftover processes exit with the run
+//	per run       pid and mount namespaces, init, RunFiles; leftover processes exit with the run
 //
 // The run's main process, whose pid the shim knows, stays outside these namespaces. Use Inside
 // to find a process that shares the command's view.

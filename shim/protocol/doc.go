@@ -77,6 +77,7 @@
 //	backups      number of rotated files to keep
 //	trimmed      1: start a new log if another program moves, deletes or replaces it; older shims ignore this
 //	notify       1: create a $NOTIFY_SOCKET
+//	notify_shared 1: give it mode 0666, in a directory with mode 0700; older shims ignore this
 //	watchdog     1: write the watchdog file
 //	cwd          absolute
 //	user         name, for error messages

@@ -34,8 +34,9 @@ type Spec struct {
 	Trimmed bool   // the supervisor trims the logs, so they must stay under their names
 	Merged  bool   // stderr shares the pipe and the log of stdout
 
-	Notify   bool // give the run a $NOTIFY_SOCKET
-	Watchdog bool // update the watchdog file on each WATCHDOG=1
+	Notify       bool // give the run a $NOTIFY_SOCKET
+	NotifyShared bool // any user may write to the socket, but only the shim's can reach it on the host
+	Watchdog     bool // update the watchdog file on each WATCHDOG=1
 
 	Group   string   // directory of the v2 cgroup to start in; empty means the shim's cgroup
 	Joins   []string // cgroup.procs files of v1 cgroups to join before any user code runs
@@ -100,6 +101,7 @@ func (s *Spec) visitFields(f *fieldCodec) {
 	f.flag("trimmed", &s.Trimmed)
 	f.flag("merged", &s.Merged)
 	f.flag("notify", &s.Notify)
+	f.flag("notify_shared", &s.NotifyShared)
 	f.flag("watchdog", &s.Watchdog)
 	f.text("cwd", &s.Cwd)
 	f.flag("cwd_asked", &s.CwdExplicit)

@@ -34,7 +34,7 @@ func currentTargets() []target {
 	targets := []target{
 		{version: "dev", tags: pureTags, packages: []string{"./cmd/..."}},
 		{subdir: "crashpoints", version: "dev", tags: pureTags + ",crashpoints", packages: []string{"./cmd/..."}},
-		{subdir: "test", version: "dev", tags: pureTags, packages: []string{"./test/chaos/payload", "./test/vm"}},
+		{subdir: "test", version: "dev", tags: pureTags, packages: []string{"./test/chaos/payload", "./test/images/probe", "./test/vm"}},
 		{subdir: "test/older", version: "older", tags: pureTags, packages: []string{"./cmd/dewar-executor"}},
 	}
 	if !linksStatically() {

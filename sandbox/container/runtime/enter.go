@@ -106,7 +106,12 @@ func enterContainer(dir string, setup container.Setup, req enterRequest) (*inner
 	if err := s.makeFinalRoot(); err != nil {
 		return nil, fmt.Errorf("create the initial directory: %w", err)
 	}
-	inner, err := newInnerProcess(setup, s.self)
+	secrets, err := s.openEnteredSecretDir(state.InitProcessPid)
+	if err != nil {
+		return nil, fmt.Errorf("prepare the secret files: %w", err)
+	}
+	inner, err := newInnerProcess(setup, s.self, secrets)
+	secrets.close()
 	if err != nil {
 		return nil, err
 	}

@@ -29,12 +29,12 @@ type innerProcess struct {
 	errReader   *os.File // read end of the pipe for errors from libcontainer's init
 	errWriter   *os.File
 	pid         int
-	image       *os.File // lock on the image, inherited by @hold; nil without an image
+	locks       []*os.File // inherited by @hold: on the image, or on the secret files of an entered command
 }
 
 // newInnerProcess prepares the inner process with the run's descriptors in the order of wire.h.
-// self is a read-only copy of this binary.
-func newInnerProcess(setup container.Setup, self *os.File) (*innerProcess, error) {
+// self is a read-only copy of this binary. Secret files are stored in dir, unless it is nil.
+func newInnerProcess(setup container.Setup, self *os.File, dir *secretDir) (*innerProcess, error) {
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, fmt.Errorf("create socket pair for init: %w", err)
@@ -54,9 +54,12 @@ func newInnerProcess(setup container.Setup, self *os.File) (*innerProcess, error
 	}
 	files := []*os.File{inner.childSocket, self, stdout, stderr}
 	const firstFD = 3 // descriptor number of files[0] in the new process
-	env, secrets, err := environ(setup, firstFD+len(files))
+	env, secrets, err := environ(setup, firstFD+len(files), dir)
 	if err != nil {
 		return nil, err
+	}
+	if dir != nil && dir.lock != nil { // the command may close its descriptors
+		inner.locks = secrets
 	}
 	nnp := setup.NoNewPrivs
 	inner.process = &libcontainer.Process{
@@ -114,7 +117,7 @@ func (p *innerProcess) setArgs(mode string, command []string) {
 // NOTIFY_SOCKET and the secrets, which the shim added to this process's environment. It also
 // returns the secrets that are in-memory files, which the command inherits as descriptors
 // starting at firstFD.
-func environ(setup container.Setup, firstFD int) (env []string, files []*os.File, err error) {
+func environ(setup container.Setup, firstFD int, dir *secretDir) (env []string, files []*os.File, err error) {
 	env = append(env, setup.Env...)
 	for _, e := range os.Environ() {
 		name, value, _ := strings.Cut(e, "=")
@@ -125,10 +128,16 @@ func environ(setup container.Setup, firstFD int) (env []string, files []*os.File
 			}
 			unix.CloseOnExec(fd) // for @hold
 			f := os.NewFile(uintptr(fd), name)
+			path := protocol.OpenFiles + strconv.Itoa(firstFD+len(files))
+			if dir != nil {
+				if f, path, err = dir.store(f, firstFD+len(files)); err != nil {
+					return nil, nil, fmt.Errorf("store secret %s: %w", name, err)
+				}
+			}
 			if err := chownToUser(f, setup); err != nil {
 				return nil, nil, err
 			}
-			e = name + "=" + protocol.OpenFiles + strconv.Itoa(firstFD+len(files))
+			e = name + "=" + path
 			files = append(files, f)
 		} else if name != "NOTIFY_SOCKET" && !slices.Contains(setup.Secrets, name) {
 			continue
@@ -163,14 +172,14 @@ func (p *innerProcess) withInitErrors(err error) error {
 }
 
 // execHold replaces this process by @hold. The execve closes all descriptors except the
-// socket and the lock of the image.
+// socket and the locks.
 func (p *innerProcess) execHold(mode, dir, name string, limits []string) error {
 	if _, err := unix.FcntlInt(uintptr(p.socket), unix.F_SETFD, 0); err != nil {
 		return fmt.Errorf("preserve the init socket: %w", err)
 	}
-	if p.image != nil {
-		if _, err := unix.FcntlInt(p.image.Fd(), unix.F_SETFD, 0); err != nil {
-			return fmt.Errorf("preserve the image lock: %w", err)
+	for _, lock := range p.locks {
+		if _, err := unix.FcntlInt(lock.Fd(), unix.F_SETFD, 0); err != nil {
+			return fmt.Errorf("preserve the lock on %s: %w", lock.Name(), err)
 		}
 	}
 	argv := append([]string{"dewar-container", "@hold", strconv.Itoa(p.socket), strconv.Itoa(p.pid), mode, dir, name}, limits...)

@@ -3,7 +3,6 @@
 package runtime
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -56,14 +55,7 @@ func (s *stage) composeResolverFiles() error {
 	if err != nil {
 		return err
 	}
-	return s.mountEditedCopy(dir, "/etc/hosts", func(text string) string {
-		if name := cmp.Or(s.setup.Isolation.Hostname, hostname); private {
-			return container.Address + " " + name + "\n" + text
-		} else if name != hostname {
-			return "127.0.1.1 " + name + "\n" + text
-		}
-		return text
-	})
+	return s.mountEditedCopy(dir, "/etc/hosts", func(text string) string { return editHosts(text, hostname, s.setup.Isolation) })
 }
 
 // mountEditedCopy writes an edited copy of the host's file at path to dir, and mounts it at the

@@ -50,7 +50,7 @@ static int place(void) {
 
 // drain asks all other processes in the namespace to end, unless they were already
 // asked, and waits for them.
-static void drain(int children) {
+static void drain(int signals) {
 	struct word w;
 	do
 		if (!dewar_hear(INSIDE_SOCKET, &w))
@@ -71,9 +71,9 @@ static void drain(int children) {
 		long long left = rest.until - dewar_now_ms();
 		if (pid < 0 || left <= 0)
 			return;
-		struct pollfd p = {children, POLLIN, 0};
+		struct pollfd p = {signals, POLLIN, 0};
 		struct signalfd_siginfo info;
-		if (poll(&p, 1, (int)left) > 0 && read(children, &info, sizeof info) < 0)
+		if (poll(&p, 1, (int)left) > 0 && read(signals, &info, sizeof info) < 0)
 			return;
 	}
 }
@@ -90,14 +90,19 @@ static int reap(pid_t main) {
 	return 0;
 }
 
+// from_inside reports whether a process in this pid namespace has sent a signal. The kernel
+// hides the pid of a sender outside, such as the shim, which signals the command itself.
+static int from_inside(const struct signalfd_siginfo *s) {
+	return s->ssi_pid != 0 && (s->ssi_code == SI_USER || s->ssi_code == SI_QUEUE || s->ssi_code == SI_TKILL);
+}
+
 static void init(char **argv) __attribute__((noreturn));
 static void init(char **argv) {
 	sigset_t set;
-	sigemptyset(&set);
-	sigaddset(&set, SIGCHLD);
-	int children = signalfd(-1, &set, SFD_CLOEXEC);
+	sigfillset(&set);
+	int signals = signalfd(-1, &set, SFD_CLOEXEC);
 	pid_t main = fork();
-	if (children < 0 || main < 0) {
+	if (signals < 0 || main < 0) {
 		dewar_say(INSIDE_SOCKET, WORD_NOFORK, errno);
 		_exit(127);
 	}
@@ -105,14 +110,16 @@ static void init(char **argv) {
 		setsid();
 		command(argv);
 	}
-	struct pollfd p[2] = {{children, POLLIN, 0}, {INSIDE_SOCKET, POLLIN, 0}};
+	struct pollfd p[2] = {{signals, POLLIN, 0}, {INSIDE_SOCKET, POLLIN, 0}};
 	while (!reap(main)) {
 		struct signalfd_siginfo info;
 		struct word w;
 		if (poll(p, 2, -1) < 0)
 			continue;
-		if (p[0].revents && read(children, &info, sizeof info) < 0)
+		if (p[0].revents && read(signals, &info, sizeof info) < 0)
 			_exit(127);
+		if (p[0].revents && from_inside(&info))
+			kill(main, (int)info.ssi_signo);
 		if (p[1].revents) {
 			if (!dewar_hear(INSIDE_SOCKET, &w))
 				_exit(127); // @hold has ended
@@ -120,7 +127,7 @@ static void init(char **argv) {
 				kill(main, w.value);
 		}
 	}
-	drain(children);
+	drain(signals);
 	_exit(0);
 }
 

@@ -75,7 +75,12 @@ func startRun(dir string, setup container.Setup) error {
 	if err != nil {
 		return err
 	}
-	inner, err := newInnerProcess(setup, s.self)
+	secrets, err := s.openSecretDir()
+	if err != nil {
+		return fmt.Errorf("prepare the secret files: %w", err)
+	}
+	inner, err := newInnerProcess(setup, s.self, secrets)
+	secrets.close()
 	if err != nil {
 		return err
 	}
@@ -84,7 +89,9 @@ func startRun(dir string, setup container.Setup) error {
 		mode = "init"
 	}
 	inner.process.Init = true
-	inner.image = s.image
+	if s.image != nil {
+		inner.locks = append(inner.locks, s.image)
+	}
 	inner.setArgs(mode, setup.Args)
 	if err := inner.start(ctr); err != nil {
 		return err

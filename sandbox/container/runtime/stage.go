@@ -24,6 +24,7 @@ import (
 //
 //	root     the command's /
 //	self     this binary, read-only
+//	files    the tmpfs for container.RunFiles
 //	<n>      a mount to bind into the tree; libcontainer binds those below a /dev that it creates
 type stage struct {
 	dir                string
@@ -74,13 +75,12 @@ func (s *stage) compose() error {
 		return err
 	}
 	if s.setup.Isolation.Tmp == task.Private {
-		tmp, err := openBelow(s.setup.TaskDir, "sandbox", ".tmp")
-		if err != nil {
+		if err := s.mountTmp("/tmp"); err != nil {
 			return err
 		}
-		if err := s.mountAt(tmp, "/tmp", false, true); err != nil {
-			return err
-		}
+	}
+	if err := s.composeRunFiles(); err != nil {
+		return err
 	}
 	if err := s.composeShm(); err != nil {
 		return err
@@ -95,6 +95,9 @@ func (s *stage) compose() error {
 		return err
 	}
 	if err := s.composeSandbox(); err != nil {
+		return err
+	}
+	if err := s.composeNotifySocket(); err != nil {
 		return err
 	}
 	if err := s.composeVolumes(true); err != nil {
@@ -187,25 +190,14 @@ func (s *stage) makeImageDirs() error {
 	return nil
 }
 
-// composeSandbox makes the sandbox and the notify socket available at the paths in the
-// environment, even if the task has its own / or /tmp.
+// composeSandbox makes the sandbox available at its path on the host, even if the task has its
+// own / or /tmp.
 func (s *stage) composeSandbox() error {
 	sandbox, err := openBelow(s.setup.TaskDir, "sandbox")
 	if err != nil {
 		return err
 	}
-	if err := s.mountAtOwnPath(sandbox, true); err != nil {
-		return err
-	}
-	path := os.Getenv("NOTIFY_SOCKET")
-	if !strings.HasPrefix(path, "/") { // there is none, or it is an abstract socket
-		return nil
-	}
-	socket, err := os.OpenFile(path, unix.O_PATH|unix.O_NOFOLLOW, 0)
-	if err != nil {
-		return fmt.Errorf("open the notify socket: %w", err)
-	}
-	return s.mountAtOwnPath(socket, false)
+	return s.mountAtOwnPath(sandbox, true)
 }
 
 // composeReadOnly makes the configured paths and their submounts read-only, except for the

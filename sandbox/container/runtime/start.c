@@ -121,6 +121,8 @@ __attribute__((constructor)) static void start(int argc, char **argv, char **env
 		dewar_payload(argc, argv);
 	if (strcmp(argv[1], "@socket") == 0 && argc == 3)
 		dewar_socket(argv[2]);
+	if (strcmp(argv[1], "@connect") == 0)
+		dewar_connect(argc, argv);
 	if (getenv("_DEWAR_OUTER")) {
 		dewar_in_outer = 1;
 		if (setns(KEPT_OUTER, CLONE_NEWUSER) != 0 || close(KEPT_OUTER) != 0)

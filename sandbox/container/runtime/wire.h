@@ -57,6 +57,7 @@ long long dewar_now_ms(void);
 void dewar_ask(const struct rest *r, pid_t above); // sends TERM to the descendants of a process, or to all processes if it is 0
 
 void dewar_socket(const char *network) __attribute__((noreturn));
+void dewar_connect(int argc, char **argv) __attribute__((noreturn));
 void dewar_hold(int argc, char **argv) __attribute__((noreturn));
 void dewar_payload(int argc, char **argv) __attribute__((noreturn));
 

@@ -1,0 +1,76 @@
+//go:build linux && cgo
+
+package runtime
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/dewarhq/dewar/sandbox/container"
+)
+
+// runFilesName is the entry of the stage that is mounted at container.RunFiles.
+const runFilesName = "files"
+
+func (s *stage) runFiles() string { return filepath.Join(s.dir, runFilesName) }
+
+// composeRunFiles mounts container.RunFiles if the run needs it, and provides its TMPDIR there.
+func (s *stage) composeRunFiles() error {
+	linksTmp := slices.Contains(s.setup.Env, "TMPDIR="+container.LinkedTmpDir)
+	mountsTmp := slices.Contains(s.setup.Env, "TMPDIR="+container.MountedTmpDir)
+	if s.setup.Image == "" && !(linksTmp && s.hasOwnRoot()) {
+		return nil
+	}
+	err := os.Mkdir(s.runFiles(), 0o700)
+	if err == nil {
+		err = unix.Mount("tmpfs", s.runFiles(), "tmpfs", restrictedMountFlags, "mode=0755")
+	}
+	if err == nil && linksTmp {
+		err = os.Symlink(s.sandbox(), filepath.Join(s.runFiles(), "sandbox"))
+	}
+	if err != nil {
+		return fmt.Errorf("create %s: %w", container.RunFiles, err)
+	}
+	files, err := openBelow(s.runFiles())
+	if err != nil {
+		return err
+	}
+	if err := s.mountAt(files, container.RunFiles, false, true); err != nil || !mountsTmp {
+		return err
+	}
+	return s.mountTmp(container.MountedTmpDir)
+}
+
+// mountTmp mounts the sandbox's .tmp at target.
+func (s *stage) mountTmp(target string) error {
+	tmp, err := openBelow(s.setup.TaskDir, "sandbox", ".tmp")
+	if err != nil {
+		return err
+	}
+	return s.mountAt(tmp, target, false, true)
+}
+
+// composeNotifySocket makes the notify socket available at the path in NOTIFY_SOCKET.
+//
+// The socket of an image is writable by all users, unless an older shim has created it. Its
+// directory on the host is then closed to them, so it gets another path.
+func (s *stage) composeNotifySocket() error {
+	const variable = "NOTIFY_SOCKET"
+	path := os.Getenv(variable)
+	if !filepath.IsAbs(path) { // there is none, or it is an abstract socket
+		return nil
+	}
+	socket, err := os.OpenFile(path, unix.O_PATH|unix.O_NOFOLLOW, 0)
+	if err != nil {
+		return fmt.Errorf("open the notify socket: %w", err)
+	}
+	if info, err := socket.Stat(); err != nil || s.setup.Image == "" || info.Mode()&0o002 == 0 {
+		return s.mountAtOwnPath(socket, false)
+	}
+	return errors.Join(s.mountAt(socket, container.NotifySocket, false, true), os.Setenv(variable, container.NotifySocket))
+}
