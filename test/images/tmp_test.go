@@ -20,7 +20,7 @@ func TestShortTmpDir(t *testing.T) {
 			f.start(id, fields+"\nprocesses: [{name: main, cmdline: 'touch $TMPDIR/file && ln $TMPDIR/file linked && echo $TMPDIR'}]")
 			path := f.waitForOutput(id, "main")
 			if len(path) > sandbox.MaxTmpDirLen || len(f.glob("tasks/"+id+"/sandbox/.tmp/file")) != 1 {
-				t.Errorf("%s: TMPDIR is %s", id, path)
+				t.Fatalf("%s: TMPDIR is %s", id, path)
 			}
 			f.waitUntil("the link to be removed", func() bool {
 				_, err := os.Lstat(filepath.Dir(filepath.Dir(path)))
