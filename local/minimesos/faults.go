@@ -12,18 +12,16 @@ type direction int
 
 const (
 	fromSchedulers direction = iota
-	toSchedulers
 	fromExecutors
 	toExecutors
 	toMaster
 	toAgent
 )
 
-// FromSchedulers and ToSchedulers are the calls and events on the master's port,
-// FromExecutors and ToExecutors those on an agent's port. Rules name them by their types,
+// FromSchedulers are the calls on the master's port. FromExecutors and ToExecutors are the
+// calls and events on an agent's port. Rules name them by their types,
 // such as "KILL".
 func FromSchedulers() InjectionPoint         { return InjectionPoint{direction: fromSchedulers} }
-func ToSchedulers() InjectionPoint           { return InjectionPoint{direction: toSchedulers} }
 func FromExecutors(agent int) InjectionPoint { return InjectionPoint{fromExecutors, agent} }
 func ToExecutors(agent int) InjectionPoint   { return InjectionPoint{toExecutors, agent} }
 
@@ -42,8 +40,6 @@ func (c *Cluster) rules(point InjectionPoint) *faults.Rules {
 	switch point.direction {
 	case fromSchedulers:
 		return &c.server.Calls
-	case toSchedulers:
-		return &c.server.Events
 	case fromExecutors:
 		return &c.nodes[point.agent].server.Calls
 	case toExecutors:
@@ -54,14 +50,11 @@ func (c *Cluster) rules(point InjectionPoint) *faults.Rules {
 	return &c.nodes[point.agent].downRules
 }
 
-// CutSchedulers and CutExecutors close all current connections on the port of the master
-// or of an agent.
-func (c *Cluster) CutSchedulers()         { c.server.CloseConnections() }
+// CutExecutors closes all current connections on the port of an agent.
 func (c *Cluster) CutExecutors(agent int) { c.nodes[agent].server.CloseConnections() }
 
-// RefuseSchedulers and RefuseExecutors also refuse new connections, until heal is called.
-// The master or the agent keeps running.
-func (c *Cluster) RefuseSchedulers() (heal func())         { return c.server.Refuse() }
+// RefuseExecutors also refuses new connections, until heal is called.
+// The agent keeps running.
 func (c *Cluster) RefuseExecutors(agent int) (heal func()) { return c.nodes[agent].server.Refuse() }
 
 // Freeze suspends an agent, like SIGSTOP, until thaw is called.
