@@ -21,7 +21,7 @@ func TestOneDialect(t *testing.T) {
 		"../docs/reference/cli.md",               // lists every command
 		"../docs/reference/executor-protocol.md", // shows stored tasks
 		"../docs/operations/upgrading.md",        // describes older releases
-		"../scheduler/core/messages.go",          // stored messages
+		"../scheduler/wording/texts.go",          // stored messages
 		"../scheduler/core/update_canaries.go",   // likewise
 		"../cli/schedutil/old_scheduler.go",      // recognizes a stored message
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/scheduler/place"
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // absentTimeout is how long an instance of a job with instances: all stays pending before it is
@@ -107,7 +108,7 @@ func (ap *applier) applyCoverage(c *Covered) *RejectedError {
 		ap.Jobs[c.Job] = &job
 		return nil
 	}
-	ap.killTasks(ap.colocatedTasks(old), ap.message(msgColocated))
+	ap.killTasks(ap.colocatedTasks(old), ap.message(wording.Colocated))
 	missing, surplus := ap.coverageDelta(old, c.Machines, ap.now)
 	missing = ap.instancesWithinQuota(old, missing)
 	for _, i := range surplus {

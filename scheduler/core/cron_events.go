@@ -3,6 +3,7 @@ package core
 import (
 	"time"
 
+	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -101,12 +102,12 @@ func (ap *applier) triggerRun(t *Triggered) *RejectedError {
 	c.After = t.Due
 	if ap.now.Sub(t.Due) > misfireThreshold {
 		if job.Configs[job.Revision].Job.Misfire == task.MisfireSkip {
-			run.Why = ap.message(msgRunMissed)
+			run.Why = ap.message(wording.RunMissed)
 			c.recordRun(&run)
 			ap.setCron(*job, c)
 			return nil
 		}
-		run.Why = ap.message(msgRunLate)
+		run.Why = ap.message(wording.RunLate)
 		c.Counts.Late++
 	}
 	ap.setCron(*job, c)

@@ -3,6 +3,8 @@ package core
 import (
 	"slices"
 	"time"
+
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // StatusDiscarded stands for the status of an instance whose last task was deleted before
@@ -44,7 +46,7 @@ func (j *Job) FailingRun() *CronRun {
 		case TaskFailed, StatusDiscarded:
 			return run
 		case TaskKilled:
-			if Reword(run.Why) == msgRunInterrupted.current || codeRunNeverPlaced.matches(run.Why) {
+			if wording.Reword(run.Why) == wording.RunInterrupted.Current || wording.CodeRunNeverPlaced.Matches(run.Why) {
 				return run
 			}
 		}
@@ -56,7 +58,7 @@ func (j *Job) FailingRun() *CronRun {
 // merged runs, it counts only the first and the last.
 func (c *Cron) countDueAfter(start time.Time) (n int) {
 	runs := c.RecentRuns
-	if w := c.Waiting; w != nil && (w.Why == "" || Reword(w.Why) == msgRunLate.current) { // otherwise a user started it
+	if w := c.Waiting; w != nil && (w.Why == "" || wording.Reword(w.Why) == wording.RunLate.Current) { // otherwise a user started it
 		runs = append(slices.Clip(runs), w)
 	}
 	for _, run := range runs {

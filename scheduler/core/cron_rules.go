@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -24,10 +25,10 @@ func (ap *applier) requestRun(key Key, run CronRun, manual bool) {
 		ap.replaceRun(job, run, manual)
 		return
 	case policy == task.CollisionSkip:
-		run.Why = ap.message(msgRunCollided)
+		run.Why = ap.message(wording.RunCollided)
 		c.recordRun(&run)
 	case c.Waiting != nil:
-		run.Why = ap.message(msgRunQueueFull)
+		run.Why = ap.message(wording.RunQueueFull)
 		c.recordRun(&run)
 	default:
 		c.Waiting = &run
@@ -40,20 +41,20 @@ func (ap *applier) replaceRun(job *Job, next CronRun, manual bool) {
 	var reason string
 	switch {
 	case manual && ap.Format >= resultsFormat:
-		reason = codeRunReplaced.with(next.Why)
+		reason = wording.CodeRunReplaced.With(next.Why)
 	case ap.isRunObsolete(job):
-		reason = codeRunNeverPlaced.with()
+		reason = wording.CodeRunNeverPlaced.With()
 	}
 	c := *job.Cron
 	if c.Waiting != nil {
-		c.skipWaiting(cmp.Or(reason, ap.message(msgRunOvertaken)))
+		c.skipWaiting(cmp.Or(reason, ap.message(wording.RunOvertaken)))
 	}
 	c.Waiting = &next
 	if ap.hasWantedInstance(job) || ap.Format < resultsFormat { // a run that is stopping keeps its reason
-		c.markInterrupted(cmp.Or(reason, ap.message(msgRunInterrupted)))
+		c.markInterrupted(cmp.Or(reason, ap.message(wording.RunInterrupted)))
 	}
 	ap.setCron(*job, c)
-	ap.stopRun(job, cmp.Or(reason, ap.message(msgNextRunDue)))
+	ap.stopRun(job, cmp.Or(reason, ap.message(wording.NextRunDue)))
 }
 
 // isRunObsolete reports whether a job has changed since its current run began, and the history proves

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -46,7 +47,7 @@ func (l *Leader) evictUnassigned(now time.Time, d *Decision) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(l.unassigned)) {
 		if l.state.lacksAssignment(l.state.Tasks[id]) {
-			d.Events = append(d.Events, Event{At: now, Evicted: &Evicted{Task: id, Reason: codeNoAssignment.with()}})
+			d.Events = append(d.Events, Event{At: now, Evicted: &Evicted{Task: id, Reason: wording.CodeNoAssignment.With()}})
 		} else {
 			delete(l.unassigned, id)
 		}

@@ -1,6 +1,11 @@
 package core
 
-import "github.com/dewarhq/dewar/internal/since"
+import (
+	"fmt"
+
+	"github.com/dewarhq/dewar/internal/since"
+	"github.com/dewarhq/dewar/scheduler/wording"
+)
 
 // Format is the newest event and state format that this binary supports. A node stops when it
 // reads an unknown field. So a field that an older release lacks is tagged since:"N", and the
@@ -54,4 +59,14 @@ func (e *Event) Needs() int {
 		format = max(format, coordinatedUpdateFormat)
 	}
 	return format
+}
+
+const wordingFormat = 3
+
+// message returns the wording of m that the State's format stores.
+func (s *State) message(m wording.Text, args ...any) string {
+	if s.Format < wordingFormat {
+		return fmt.Sprintf(m.Legacy, args...)
+	}
+	return fmt.Sprintf(m.Current, args...)
 }

@@ -3,6 +3,8 @@ package core
 import (
 	"slices"
 	"time"
+
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // These are the rules of sla_aware up to format 3; see format3_stops.go. The update waits while too
@@ -123,6 +125,6 @@ func (ap *applier) failBlocked(job *Job) {
 		if ap.Format < wordingFormat {
 			reason = ap.legacyShortage(job, ap.now)
 		}
-		ap.failUpdate(job.Key, ap.message(msgBlockedTimeout, job.updateConfig().StartTimeout, reason))
+		ap.failUpdate(job.Key, ap.message(wording.BlockedTimeout, job.updateConfig().StartTimeout, reason))
 	}
 }

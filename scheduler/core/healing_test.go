@@ -10,6 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/scheduler/place"
+	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -185,7 +186,7 @@ func (h *history) addPacing(e *Event) {
 	}
 	job := h.state.Jobs[oneOf(g, g.jobs...)]
 	instances := func() []int { return oneOf(g, nil, nil, []int{g.intN(3)}, []int{g.intN(3), g.intN(3)}) }
-	failure := oneOf(g, "", "", "", codeNoAssignment.with())
+	failure := oneOf(g, "", "", "", wording.CodeNoAssignment.With())
 	switch t := g.task(func(t *Task) bool { return t.Status.Active() }); {
 	case job != nil && job.Update != nil:
 		step := &UpdateAdvanced{Job: job.Key, Revision: job.Update.Revision, Status: job.Update.Status, Start: instances(), Skip: instances(), Failure: failure}
@@ -201,6 +202,6 @@ func (h *history) addPacing(e *Event) {
 		stop := []Replaced{{Instance: g.intN(3), Was: oneOf(g, WasReady, WasDegraded, WasUnlisted, WasFailing)}}
 		*e = Event{At: e.At, RestartAdvanced: &RestartAdvanced{Job: job.Key, Began: job.Rolling.Began, Stop: stop, End: g.oneIn(4), Failure: failure}}
 	case t != nil && g.oneIn(4):
-		*e = Event{At: e.At, Evicted: &Evicted{Task: t.ID, Reason: codeNoAssignment.with()}}
+		*e = Event{At: e.At, Evicted: &Evicted{Task: t.ID, Reason: wording.CodeNoAssignment.With()}}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // Command is a command line of dewar that a message advises.
@@ -83,7 +84,7 @@ func (l *Leader) explainDrainWaits(now time.Time, job *Job, held map[string]v1.C
 		switch {
 		case job.drainsFreely() || !now.Before(d.Deadline):
 		case t == s.predecessor(t.Slot()):
-			cause = explainObjection(codeOnWatch.with(t.Instance))
+			cause = explainObjection(wording.CodeOnWatch.With(t.Instance))
 			shownWith = s.Instances[t.Slot()].Task
 			subject = "the old task"
 		case !s.needsMove(t, now):
@@ -135,16 +136,16 @@ func (l *Leader) explainRolloutWaits(now time.Time, job *Job, held map[string]v1
 func explainObjection(stored string) v1.Cause {
 	code := v1.CauseSLAPolicy
 	switch {
-	case codePinnedToDrain.matches(stored):
+	case wording.CodePinnedToDrain.Matches(stored):
 		code = v1.CauseVolumeHostDrained
-	case codePinnedToLost.matches(stored):
+	case wording.CodePinnedToLost.Matches(stored):
 		code = v1.CauseVolumeHostLost
-	case codeLastKnown.matches(stored), codeUnknownTaken.matches(stored):
+	case wording.CodeLastKnown.Matches(stored), wording.CodeUnknownTaken.Matches(stored):
 		code = v1.CauseUnknownInstances
-	case codeOnWatch.matches(stored):
+	case wording.CodeOnWatch.Matches(stored):
 		code = v1.CauseOverlap
 	}
-	return v1.Cause{Code: code, Message: Reword(stored)}
+	return v1.Cause{Code: code, Message: wording.Reword(stored)}
 }
 
 // explainCoordinatorWait explains why the job's coordinator has not allowed a task to be

@@ -1,6 +1,10 @@
 package core
 
-import "time"
+import (
+	"time"
+
+	"github.com/dewarhq/dewar/scheduler/wording"
+)
 
 const (
 	initialKillInterval = 15 * time.Second // delay before a KILL is first repeated; it then doubles
@@ -87,7 +91,7 @@ func (l *Leader) repeatKills(now time.Time, d *Decision) {
 		if t == nil || t.Status != TaskKilling {
 			continue
 		}
-		d.Kills = append(d.Kills, Kill{Task: t.ID, Agent: t.Agent, Urgency: l.state.urgency(t, now), Reason: Reword(t.KillReason)})
+		d.Kills = append(d.Kills, Kill{Task: t.ID, Agent: t.Agent, Urgency: l.state.urgency(t, now), Reason: wording.Reword(t.KillReason)})
 		next := now.Add(min(max(now.Sub(t.Since()), initialKillInterval), maxKillInterval))
 		if deadline := l.state.gracefulUntil(t); deadline.After(now) {
 			next = earlier(next, deadline)

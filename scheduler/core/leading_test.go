@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/scheduler/place"
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // decide carries out a Decision as the scheduler's loop does, and writes it to the
@@ -116,7 +117,7 @@ func (h *harness) printCoordinatorRequests(requests []CoordinatorRequest) {
 
 // decoded returns the text of a message that has a code. Other messages stay as they are stored.
 func decoded(stored string) string {
-	text, _ := decodeMessage(stored)
+	text, _ := wording.Decode(stored)
 	return cmp.Or(text, stored)
 }
 

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // This file decides which of an instance's tasks stay while it has two: the predecessor, which is
@@ -90,7 +92,7 @@ func (ap *applier) cancelOverlap(slot Slot, inst Instance) (canceled bool) {
 	case !inst.Updating.IsZero() && (next.Agent != "" || !ap.meetsWatchCondition(old)):
 		return false
 	}
-	ap.killTasks([]*Task{next}, ap.message(msgDuplicate, old.ID))
+	ap.killTasks([]*Task{next}, ap.message(wording.Duplicate, old.ID))
 	inst.Overlap = false
 	inst.First = old.Number
 	inst.Task = old.ID

@@ -3,6 +3,7 @@ package core
 import (
 	"time"
 
+	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -52,7 +53,7 @@ func (ap *applier) preempt(p *Preempted) *RejectedError {
 		v := *ap.Tasks[id]
 		v.PreemptedFor = t.Job
 		ap.putTask(id, &v)
-		ap.killTasks([]*Task{&v}, ap.message(msgPreempted, t.ID))
+		ap.killTasks([]*Task{&v}, ap.message(wording.Preempted, t.ID))
 		if until := ap.Tasks[id].Until.Add(reservationTimeout); until.After(agent.ReservedUntil) {
 			agent.ReservedUntil = until
 		}
@@ -61,9 +62,9 @@ func (ap *applier) preempt(p *Preempted) *RejectedError {
 	if ap.leader != nil {
 		ap.leader.claims.reserved[agent.ID] = true
 	}
-	message := ap.message(msgPreemptingOne, agent.Host)
+	message := ap.message(wording.PreemptingOne, agent.Host)
 	if n := len(p.Victims); n > 1 {
-		message = ap.message(msgPreemptingMany, n, agent.Host)
+		message = ap.message(wording.PreemptingMany, n, agent.Host)
 	}
 	next := *t
 	ap.transition(&next, TaskPending, Reported{Message: message})

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -142,11 +143,11 @@ func (ap *applier) setStepReadiness(step *Step, t *Task, r *Reported) {
 	}
 	step.Unready = ap.checksFailAfter(t, r)
 	if step.Unready {
-		reason := ap.message(msgReadinessFails)
+		reason := ap.message(wording.ReadinessFails)
 		if r.Ready != nil && r.Message != "" {
 			reason = r.Message
 		}
-		step.Message = ap.message(msgNotReady, reason)
+		step.Message = ap.message(wording.NotReady, reason)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -79,7 +80,7 @@ func (ap *applier) applyStatus(r Reported) {
 		t.KillReason = r.Message
 		t.LaunchTimedOut = r.Machine && ap.Format >= wordingFormat // only the launch timer blames the host for a kill
 	} else if changes && next.Active() && t.KillReason != "" {
-		next, r.Message = TaskKilling, ap.message(msgStillRunning, t.KillReason)
+		next, r.Message = TaskKilling, ap.message(wording.StillRunning, t.KillReason)
 	} else if changes && next == TaskKilling {
 		r.Message, r.Reason = "the task is being stopped on its host, not by the scheduler", ""
 	}
@@ -182,18 +183,18 @@ func (ap *applier) statusDeadline(t *Task) time.Time {
 // launchTimedOut reports whether the task is being killed because its launch was never confirmed.
 // Formats 1 and 2 record that only in the KillReason.
 func (t *Task) launchTimedOut() bool {
-	return t.LaunchTimedOut || t.KillReason == msgLaunchTimeout.legacy
+	return t.LaunchTimedOut || t.KillReason == wording.LaunchTimeout.Legacy
 }
 
 // timeoutMessage returns the message for a status that has expired.
 func (s *State) timeoutMessage(t *Task) string {
 	switch t.Status {
 	case TaskAssigned:
-		return s.message(msgLaunchTimeout)
+		return s.message(wording.LaunchTimeout)
 	case TaskKilling:
-		return s.message(msgKillTimeout)
+		return s.message(wording.KillTimeout)
 	case TaskPartitioned:
-		return s.message(msgPartitionTimeout)
+		return s.message(wording.PartitionTimeout)
 	}
 	return ""
 }

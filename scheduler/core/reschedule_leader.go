@@ -7,6 +7,7 @@ import (
 	"time"
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 const (
@@ -95,7 +96,7 @@ func explainServing(t *Task, stops *stopRule) string {
 	case t.Ready():
 		return "it is ready now"
 	case !stops.allows(t, forReplacement):
-		return Reword(stops.objection(t, forReplacement))
+		return wording.Reword(stops.objection(t, forReplacement))
 	}
 	return ""
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"time"
+
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // restartPlanner chooses the next step of a paced restart.
@@ -71,7 +73,7 @@ func (p *restartPlanner) stalledTooLong() string {
 		if !p.relapsed[0].Was.served() { // as in replacementFailure
 			p.rollout.recovery = max(p.rollout.recovery, time.Duration(p.job.updateConfig().Watch))
 		}
-		return p.rollout.blockedTooLong(p.now, p.job, codeRelapsed.with(p.relapsed[0].Instance))
+		return p.rollout.blockedTooLong(p.now, p.job, wording.CodeRelapsed.With(p.relapsed[0].Instance))
 	case p.objection != "":
 		return p.rollout.blockedTooLong(p.now, p.job, p.objection)
 	}
@@ -129,11 +131,11 @@ func (p *restartPlanner) stop(instances []int, limit int) {
 		case limit <= 0:
 			return
 		case t.isLive() && p.pinnedHost(t) != "":
-			p.failIfIdle(codePinnedToDrain.with(i, t.Host))
+			p.failIfIdle(wording.CodePinnedToDrain.With(i, t.Host))
 		case !named && p.serves[i] && len(p.failing) > 0 && stops.countsOf(p.job.Key).listed <= 1:
-			p.failIfIdle(codeLastServing.with(i, p.failing[0]))
+			p.failIfIdle(wording.CodeLastServing.With(i, p.failing[0]))
 		case !named && !p.job.Rolling.overlaps(i) && (old.Ready() || old.level() > newest.level()): // the next task would be like the newest
-			p.hold(newest, codeOnWatch.with(i))
+			p.hold(newest, wording.CodeOnWatch.With(i))
 		case !named && p.state.Format >= restartOverlapFormat && t.Ready() && p.state.movesWithOverlap(t):
 			p.step.Stop = append(p.step.Stop, Replaced{Instance: i, Was: WasReady})
 			p.step.Overlap = append(p.step.Overlap, i)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // This file judges the replacements of a paced restart.
@@ -152,11 +154,11 @@ func (p *restartPlanner) replacementFailure(r Replaced, t *Task, start time.Time
 	switch {
 	case r.Was == WasFailing:
 	case t.Status == TaskThrottled:
-		return codeCrashLoop.with(r.Instance, describeExit(p.state.Tasks[t.Ancestor]))
+		return wording.CodeCrashLoop.With(r.Instance, describeExit(p.state.Tasks[t.Ancestor]))
 	case t.CrashLooping() && !t.Listed() && r.Was != WasDegraded, t.CrashLooping() && r.Was == WasReady:
-		return codeCrashLoop.with(r.Instance, withHost(t, describeLastFailure(t)))
+		return wording.CodeCrashLoop.With(r.Instance, withHost(t, describeLastFailure(t)))
 	case r.Was == WasReady && p.isWatched(r, t) && p.failedTooOften(t):
-		return codeFailedOnWatch.with(r.Instance, withHost(t, describeLastFailure(t)))
+		return wording.CodeFailedOnWatch.With(r.Instance, withHost(t, describeLastFailure(t)))
 	}
 	if !p.rollout.hasElapsed(p.now, start, timeout) {
 		return ""
@@ -167,7 +169,7 @@ func (p *restartPlanner) replacementFailure(r Replaced, t *Task, start time.Time
 	} else if t.Health != nil && t.Health.Reason != "" {
 		cause = t.Health.Reason
 	}
-	return codeStartTimeout.with(r.Instance, c.StartTimeout, withHost(t, cause))
+	return wording.CodeStartTimeout.With(r.Instance, c.StartTimeout, withHost(t, cause))
 }
 
 // describeExit returns how a terminated task has exited. t may be nil.

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // The leader paces the restarts of services (rolling_restart_leader.go) and the updates that must
@@ -167,11 +169,11 @@ func (r *rollout) blockedTooLong(now time.Time, job *Job, objection string) stri
 	}
 	for _, wait := range r.waits {
 		switch {
-		case codeMayRecover.matches(wait):
+		case wording.CodeMayRecover.Matches(wait):
 			r.recovery = max(r.recovery, recoveryTime)
-		case codeLastKnown.matches(wait):
+		case wording.CodeLastKnown.Matches(wait):
 			r.recovery = max(r.recovery, unconfirmedTimeout)
-		case codeOnWatch.matches(wait):
+		case wording.CodeOnWatch.Matches(wait):
 			r.recovery = max(r.recovery, time.Duration(job.updateConfig().Watch))
 		}
 	}
@@ -181,7 +183,7 @@ func (r *rollout) blockedTooLong(now time.Time, job *Job, objection string) stri
 		r.wakeAt(deadline)
 		return ""
 	}
-	return codeBlocked.with(timeout, objection)
+	return wording.CodeBlocked.With(timeout, objection)
 }
 
 // strandedOn returns the host of an instance's volumes if that is drained or away, or if a volume has

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -45,12 +46,12 @@ func (ap *applier) settleInstance(slot Slot) {
 	active := ap.ActiveTasksOf(slot)
 	switch {
 	case job == nil || inst == nil || slot.Instance >= job.Size:
-		ap.killTasks(active, ap.message(msgScaledDown))
+		ap.killTasks(active, ap.message(wording.ScaledDown))
 		if inst != nil && len(active) == 0 {
 			delete(ap.Instances, slot)
 		}
 	case inst.Wanted != Runs:
-		ap.killTasks(active, ap.message(msgInstanceUnwanted, inst.Wanted))
+		ap.killTasks(active, ap.message(wording.InstanceUnwanted, inst.Wanted))
 	case len(active) == 0 && inst.Task != "" && job.IsOneOff(): // its command runs at most once
 		done := *inst
 		done.Wanted = Done
@@ -73,13 +74,13 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 		old = cmp.Or(ap.predecessor(slot), old)
 	}
 	if inst.Overlap && ap.passedWatch(&inst) && (!ap.isBeingRolledBack(ap.Tasks[inst.Task]) || ap.isBeingRolledBack(old)) {
-		inst.Overlap, reason = false, ap.message(msgReplacedByUpdate, inst.Task)
+		inst.Overlap, reason = false, ap.message(wording.ReplacedByUpdate, inst.Task)
 		if d := ap.Drains[old.Host]; d != nil {
 			reason = d.killReason()
 		} else if r := ap.Jobs[slot.Job].Rolling; r.overlaps(slot.Instance) {
 			reason = r.Reason
 		} else if ap.Format >= pacedFormat && ap.Jobs[slot.Job].Update == nil && SameTasks(ap.Config(old), ap.Config(ap.Tasks[inst.Task])) { // its drain was canceled
-			reason = ap.message(msgDuplicate, inst.Task)
+			reason = ap.message(wording.Duplicate, inst.Task)
 		}
 		ap.Instances[slot] = &inst
 	}
@@ -109,7 +110,7 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 	}
 	for _, t := range active {
 		if t != kept && t != before {
-			ap.killTasks([]*Task{t}, ap.message(msgDuplicate, kept.ID))
+			ap.killTasks([]*Task{t}, ap.message(wording.Duplicate, kept.ID))
 		}
 	}
 }
@@ -120,7 +121,7 @@ func (ap *applier) supersededReason(t *Task, inst *Instance) string {
 	if revision := ap.Jobs[t.Job].revisionOf(inst); ap.Format >= wordingFormat && revision != t.Revision {
 		return fmt.Sprintf("replaced by an update: the task has revision %d, and its instance now runs revision %d", t.Revision, revision)
 	}
-	return ap.message(msgSuperseded)
+	return ap.message(wording.Superseded)
 }
 
 // killTasks kills tasks, except those that are being killed already.
@@ -149,7 +150,7 @@ func (ap *applier) createTask(job *Job, slot Slot, inst Instance) {
 	inst.Task = t.ID
 	ap.Instances[slot] = &inst
 	if inst.After.After(ap.now) {
-		ap.transition(t, TaskThrottled, Reported{Message: ap.message(msgCrashLoop, inst.ShortRuns)})
+		ap.transition(t, TaskThrottled, Reported{Message: ap.message(wording.CrashLoop, inst.ShortRuns)})
 	} else {
 		ap.transition(t, TaskPending, Reported{})
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // No operation that the scheduler chooses takes a service below what its sla_policy allows. Drains,
@@ -332,15 +334,15 @@ func (r *stopRule) allowedTogether(tasks []*Task, purpose stopPurpose) (allowed 
 // objection returns why the rule does not allow a task to stop, as a stored message.
 func (r *stopRule) objection(t *Task, purpose stopPurpose) string {
 	if purpose == forDrain && r.state.awaitsOverlap(t) {
-		return codeOnWatch.with(t.Instance)
+		return wording.CodeOnWatch.With(t.Instance)
 	}
 	job := r.state.Jobs[t.Job]
 	required, instances, available := r.required(t, purpose), r.instances(t, purpose), r.available(t, purpose)
 	if !t.Listed() {
-		return codeMayRecover.with(recoveryTime, required, instances, available)
+		return wording.CodeMayRecover.With(recoveryTime, required, instances, available)
 	}
 	if !t.Ready() {
-		return codeTooFewListed.with(required, instances, available)
+		return wording.CodeTooFewListed.With(required, instances, available)
 	}
 	policy := job.sla()
 	kind, setting, duration := "", fmt.Sprintf("count: %d", policy.Count), ""
@@ -353,7 +355,7 @@ func (r *stopRule) objection(t *Task, purpose stopPurpose) string {
 	if policy.Duration > 0 {
 		duration = fmt.Sprintf(" for %s", policy.Duration)
 	}
-	return codeTooFewReady.with(kind, setting, required, instances, duration, available)
+	return wording.CodeTooFewReady.With(kind, setting, required, instances, duration, available)
 }
 
 // nextChange returns when the rule may allow more for a job although no task changes, or zero.

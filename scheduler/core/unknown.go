@@ -1,6 +1,10 @@
 package core
 
-import "time"
+import (
+	"time"
+
+	"github.com/dewarhq/dewar/scheduler/wording"
+)
 
 // An unreachable or unconfirmed task may be serving, and may not be. So a rollout never counts on such a
 // task, and replaces no more of them at a time than serving ones.
@@ -68,9 +72,9 @@ func (p *planner) findUnknownTask(inst *Instance) {
 func (p *planner) admitReplacement(instance, batchSize int) bool {
 	switch t := p.state.ServingTask(p.slot(instance)); {
 	case p.serves[instance] && len(p.unknown) > 0 && p.stops.countsOf(p.job.Key).listed <= 1:
-		p.hold(t, codeLastKnown.with(instance))
+		p.hold(t, wording.CodeLastKnown.With(instance))
 	case p.spared[instance] && len(p.unknown)-len(p.spared) >= batchSize && (p.stopsServing || !p.mayGoPastUnknown()):
-		p.hold(t, codeUnknownTaken.with(instance))
+		p.hold(t, wording.CodeUnknownTaken.With(instance))
 	default:
 		delete(p.spared, instance)
 		return true
@@ -98,7 +102,7 @@ func (s *State) UnreachableTask(slot Slot) *Task {
 
 func (t *Task) wasListedUntilUnreachable() bool {
 	last := len(t.Events) - 1
-	if t.Status == TaskLost && t.Events[last].Message == msgPartitionTimeout.current {
+	if t.Status == TaskLost && t.Events[last].Message == wording.PartitionTimeout.Current {
 		last-- // the scheduler has stopped waiting, but Mesos has not reported an exit
 	}
 	if last < 1 || t.Events[last].Status != TaskPartitioned {

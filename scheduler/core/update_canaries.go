@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // UnhealthyCanaries returns the canaries that keep a paused update from being resumed without
@@ -87,9 +89,9 @@ func (j *Job) IsPausedAfterCanaries() bool {
 func (s *State) canaryMessage(key Key, failed bool) string {
 	switch {
 	case s.Format < wordingFormat && failed:
-		return msgCanaryFailed.legacy
+		return wording.CanaryFailed.Legacy
 	case s.Format < wordingFormat:
-		return msgCanariesHealthy.legacy
+		return wording.CanariesHealthy.Legacy
 	case failed:
 		return fmt.Sprintf(`a canary has failed; run "dewar update rollback %s" or "dewar update promote --force %[1]s"`, key)
 	}

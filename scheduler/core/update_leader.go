@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // updatePlanner chooses the next step of a paced update.
@@ -30,7 +31,7 @@ func (p *updatePlanner) plan() {
 	p.step = UpdateAdvanced{Job: p.job.Key, Revision: u.Revision, Status: u.Status}
 	if u.losesHosts() && !u.IsRollingBack() {
 		if p.rollout.hasElapsed(p.now, u.LostHosts[1].At, lossSpread) { // no host with the old revision has followed
-			p.step.Failure = codeHostsLost.with(u.LostHosts[0].Host, u.LostHosts[1].Host)
+			p.step.Failure = wording.CodeHostsLost.With(u.LostHosts[0].Host, u.LostHosts[1].Host)
 			p.decision.Events = append(p.decision.Events, Event{At: p.now, UpdateAdvanced: &p.step})
 		}
 		return
@@ -44,7 +45,7 @@ func (p *updatePlanner) plan() {
 		if !p.step.End { // the instances that were to try the revision are gone
 			p.step.Watch = u.Unplaced[:1]
 		} else if p.skipsHideFailure() {
-			p.step.Failure = codeNonePassed.with(text.Count(u.Failed, "instance"), len(u.Skipped))
+			p.step.Failure = wording.CodeNonePassed.With(text.Count(u.Failed, "instance"), len(u.Skipped))
 		}
 	}
 	switch {
@@ -117,9 +118,9 @@ func (p *updatePlanner) planForward() {
 			case !t.isLive() || p.state.vanishedVolume(t) != nil:
 				down = append(down, i)
 			case p.state.Drains[host] != nil:
-				p.hold(t, codePinnedToDrain.with(i, host))
+				p.hold(t, wording.CodePinnedToDrain.With(i, host))
 			default:
-				p.hold(t, codePinnedToLost.with(i, host))
+				p.hold(t, wording.CodePinnedToLost.With(i, host))
 			}
 		}
 		p.start(down, u.room(p.job.updateConfig()))
@@ -218,7 +219,7 @@ func (p *updatePlanner) planRollback() {
 	case failed:
 		p.start(harmless, math.MaxInt)
 		if p.coordinator == nil && p.objection == "" { // otherwise one of them is still to be restored
-			p.step.Failure = codeInstancesFailed.with(text.Count(u.Failed, "instance"))
+			p.step.Failure = wording.CodeInstancesFailed.With(text.Count(u.Failed, "instance"))
 		}
 	case p.known == 0:
 		p.start(unknown, u.room(c))

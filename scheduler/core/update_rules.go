@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -69,9 +70,9 @@ func (ap *applier) advanceUpdate(key Key) {
 		if paced && !forward && u.Next < len(u.Order) { // the leader first restores the instances that are not serving
 			return
 		}
-		reason := ap.message(msgInstancesFailed, u.Failed)
+		reason := ap.message(wording.InstancesFailed, u.Failed)
 		if u.Failed == 1 {
-			reason = ap.message(msgInstanceFailed)
+			reason = ap.message(wording.InstanceFailed)
 		}
 		ap.failUpdate(key, reason)
 		return
@@ -146,13 +147,13 @@ func (ap *applier) holdForPulse(key Key, u *Update, c *task.UpdateConfig) bool {
 		return false
 	}
 	ap.by = ""
-	u.setStatus(ap, key, updateTable[u.Status][Hold], ap.message(msgNoPulse, c.Pulse))
+	u.setStatus(ap, key, updateTable[u.Status][Hold], ap.message(wording.NoPulse, c.Pulse))
 	return true
 }
 
 // endBatch ends a batch, and reports whether the update has paused.
 func (ap *applier) endBatch(key Key, u *Update, c *task.UpdateConfig) bool {
-	pause, reason := c.PauseAfterBatch, ap.message(msgBatchDone)
+	pause, reason := c.PauseAfterBatch, ap.message(wording.BatchDone)
 	if c.Canary > 0 && u.Batch == 0 {
 		pause, reason = !c.AutoPromote || u.Failed > 0, ap.canaryMessage(key, u.Failed > 0)
 	}
@@ -197,7 +198,7 @@ func (ap *applier) updateInstance(slot Slot, revision int, overlap bool) {
 	}
 	reason := fmt.Sprintf("updated to revision %d", revision)
 	if revision <= 0 {
-		next.Wanted, reason = Stopped, ap.message(msgRemovedByUpdate)
+		next.Wanted, reason = Stopped, ap.message(wording.RemovedByUpdate)
 	}
 	if revision == absentRevision {
 		next.Wanted = Absent
@@ -330,10 +331,10 @@ func (ap *applier) handleUpdateTimer(old *Task) {
 		return
 	}
 	c := job.updateConfig()
-	reason := ap.message(msgStartTimeout, c.StartTimeout)
+	reason := ap.message(wording.StartTimeout, c.StartTimeout)
 	switch t.Status {
 	case TaskRunning:
-		reason = ap.message(msgReadyTimeout, c.StartTimeout, t.Events[len(t.Events)-1].Message)
+		reason = ap.message(wording.ReadyTimeout, c.StartTimeout, t.Events[len(t.Events)-1].Message)
 		if t.Health != nil {
 			reason = fmt.Sprintf("not ready within %s (start_timeout): %s", c.StartTimeout, t.Health.Reason)
 		}
@@ -342,7 +343,7 @@ func (ap *applier) handleUpdateTimer(old *Task) {
 			reason += ": " + t.Health.Reason
 		}
 	case TaskPending:
-		reason = ap.message(msgPlaceTimeout, c.StartTimeout)
+		reason = ap.message(wording.PlaceTimeout, c.StartTimeout)
 		if vetoes := ap.vetoes[t.ID]; vetoes != "" {
 			reason += ": " + vetoes
 		}

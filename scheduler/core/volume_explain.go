@@ -11,6 +11,7 @@ import (
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/place"
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // explainJob adds to held, by task ID, what the tasks of a job are waiting for, and which of them
@@ -123,7 +124,7 @@ func (r *volumeReconciler) explainLoss(now time.Time, t *Task, set volumeSet) v1
 // sparesLastKnown reports whether the rollout of a job is waiting because only one instance is known to serve.
 func (l *Leader) sparesLastKnown(job Key) bool {
 	r := l.rollouts[job]
-	return r != nil && slices.ContainsFunc(slices.Collect(maps.Values(r.waits)), codeLastKnown.matches)
+	return r != nil && slices.ContainsFunc(slices.Collect(maps.Values(r.waits)), wording.CodeLastKnown.Matches)
 }
 
 // explainOwner returns a cause if this scheduler's settings keep it from using one of the volumes.

@@ -9,6 +9,7 @@ import (
 	"github.com/dewarhq/dewar/internal/cron"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -56,7 +57,7 @@ func reversedRuns(runs []*core.CronRun) []*core.CronRun {
 }
 
 func convertCronRun(run *core.CronRun, waiting bool, zone *time.Location) v1.CronRun {
-	out := v1.CronRun{Due: run.Due.In(zone), First: run.First, Why: core.Reword(run.Why), Began: run.Began, Ended: run.Ended, Status: run.Status(), Tasks: map[string]int{}}
+	out := v1.CronRun{Due: run.Due.In(zone), First: run.First, Why: wording.Reword(run.Why), Began: run.Began, Ended: run.Ended, Status: run.Status(), Tasks: map[string]int{}}
 	if !run.First.IsZero() {
 		out.First = run.First.In(zone)
 	}
@@ -125,7 +126,7 @@ func describeFailingRun(j *core.Job) string {
 	case core.TaskFailed:
 		return subject + " failed"
 	case core.TaskKilled:
-		return subject + " was " + core.Reword(run.Why)
+		return subject + " was " + wording.Reword(run.Why)
 	case core.StatusDiscarded:
 		return subject + " has an unknown result"
 	}

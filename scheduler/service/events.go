@@ -12,6 +12,7 @@ import (
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/store"
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // Subscription is a position in the sequence of events. It is not safe for concurrent use.
@@ -121,7 +122,7 @@ func (sub *Subscription) convertEvent(applied *store.AppliedEvent) v1.Event {
 		out.Tasks = append(out.Tasks, sub.service.convertTask(t, nil, "", min(1, len(t.Events))))
 	}
 	for _, change := range applied.Changes {
-		out.Changes = append(out.Changes, v1.Change{About: string(change.About), Job: string(change.Job), Host: change.Host, Status: change.Status, Message: core.Reword(change.Message)})
+		out.Changes = append(out.Changes, v1.Change{About: string(change.About), Job: string(change.Job), Host: change.Host, Status: change.Status, Message: wording.Reword(change.Message)})
 	}
 	// An event about one job can change others, for example by firing their timers.
 	out.Detail = redacted(sub.principal, JobOf(&event), out.Detail)
@@ -135,13 +136,13 @@ func rewordPayload(e *core.Event) {
 	switch {
 	case e.Evicted != nil:
 		e.Evicted = new(*e.Evicted)
-		e.Evicted.Reason = core.Reword(e.Evicted.Reason)
+		e.Evicted.Reason = wording.Reword(e.Evicted.Reason)
 	case e.UpdateAdvanced != nil:
 		e.UpdateAdvanced = new(*e.UpdateAdvanced)
-		e.UpdateAdvanced.Failure = core.Reword(e.UpdateAdvanced.Failure)
+		e.UpdateAdvanced.Failure = wording.Reword(e.UpdateAdvanced.Failure)
 	case e.RestartAdvanced != nil:
 		e.RestartAdvanced = new(*e.RestartAdvanced)
-		e.RestartAdvanced.Failure = core.Reword(e.RestartAdvanced.Failure)
+		e.RestartAdvanced.Failure = wording.Reword(e.RestartAdvanced.Failure)
 	}
 }
 

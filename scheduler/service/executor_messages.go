@@ -10,6 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // The stored steps of a task have some facts only in the sentences of its executor. This file is where
@@ -48,5 +49,5 @@ func onlyStepHasResult(t *core.Task, step core.Step) bool {
 
 // stepMessage returns the message of a step in the current wording.
 func stepMessage(step core.Step) string {
-	return strings.Replace(core.Reword(step.Message), "not ready: Check ", "not ready: check ", 1) // the executor capitalizes its messages
+	return strings.Replace(wording.Reword(step.Message), "not ready: Check ", "not ready: check ", 1) // the executor capitalizes its messages
 }

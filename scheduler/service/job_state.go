@@ -9,6 +9,7 @@ import (
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // JobState returns a one-word state for a job, and its severity. An update that needs attention
@@ -113,7 +114,7 @@ func updateNote(j *core.Job, u *core.Update) string {
 	prefix := fmt.Sprintf("update to revision %d: ", u.Revision)
 	switch {
 	case len(u.Failures) > 0 && UpdateBadge(j) != "":
-		return prefix + fmt.Sprintf("instance %d: %s", u.Failures[0].Instance, core.Reword(u.Failures[0].Message))
+		return prefix + fmt.Sprintf("instance %d: %s", u.Failures[0].Instance, wording.Reword(u.Failures[0].Message))
 	case u == j.Update:
 		return prefix + FormatUpdateProgress(u)
 	}

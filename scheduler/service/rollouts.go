@@ -8,6 +8,7 @@ import (
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -36,7 +37,7 @@ func convertRestartFailure(f *core.RestartFailure) *v1.RestartFailure {
 	if f == nil {
 		return nil
 	}
-	return &v1.RestartFailure{At: f.At, Message: core.Reword(f.Message), Remaining: slices.Sorted(slices.Values(f.Remaining))}
+	return &v1.RestartFailure{At: f.At, Message: wording.Reword(f.Message), Remaining: slices.Sorted(slices.Values(f.Remaining))}
 }
 
 // OtherRevisions returns the revisions that wanted instances of a service run, and whose tasks differ

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -157,7 +158,7 @@ func (s *Service) convertTask(t *core.Task, config *core.Config, framework strin
 		out.Message += "; retrying in " + delay.String()
 	}
 	for _, e := range t.Events[len(t.Events)-numEvents:] {
-		out.Events = append(out.Events, v1.TaskEvent{At: e.At, Status: string(e.Status), Message: core.Reword(e.Message), Reason: e.Reason})
+		out.Events = append(out.Events, v1.TaskEvent{At: e.At, Status: string(e.Status), Message: wording.Reword(e.Message), Reason: e.Reason})
 	}
 	if config != nil {
 		out.User = cmp.Or(config.Job.Task.User, config.Job.Role)

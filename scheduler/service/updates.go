@@ -10,6 +10,7 @@ import (
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -147,11 +148,11 @@ func (s *Service) Updates(p Principal, key core.Key) (v1.Updates, error) {
 			update.UnhealthyCanaries = unhealthy
 		}
 		for _, step := range u.Steps {
-			update.Steps = append(update.Steps, v1.UpdateStep{At: step.At, By: step.By, Status: string(step.Status), Message: core.Reword(step.Message)})
+			update.Steps = append(update.Steps, v1.UpdateStep{At: step.At, By: step.By, Status: string(step.Status), Message: wording.Reword(step.Message)})
 		}
 		for _, f := range u.Failures {
 			update.Failures = append(update.Failures, v1.UpdateFailure{
-				At: f.At, Instance: f.Instance, Task: f.Task, Host: hosts[f.Task], Message: core.Reword(f.Message), Stderr: f.Stderr,
+				At: f.At, Instance: f.Instance, Task: f.Task, Host: hosts[f.Task], Message: wording.Reword(f.Message), Stderr: f.Stderr,
 			})
 		}
 		out.Updates = append([]v1.Update{update}, out.Updates...)

@@ -5,6 +5,7 @@ import (
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // explainJob returns the causes that concern a job as a whole. The job need not exist.
@@ -23,7 +24,7 @@ func explainJob(s *core.State, key core.Key) (causes []v1.Cause) {
 		causes = append(causes, explainFailedUpdate(j))
 	}
 	if f := j.RestartFailure; f != nil {
-		causes = append(causes, core.Causef(v1.CauseRestartFailed, "the last restart failed: %s", core.Reword(f.Message)))
+		causes = append(causes, core.Causef(v1.CauseRestartFailed, "the last restart failed: %s", wording.Reword(f.Message)))
 	}
 	if failing := describeFailingRun(j); failing != "" {
 		causes = append(causes, core.Causef(v1.CauseCronFailing, "%s; see \"dewar cron history %s\"", failing, key))
@@ -59,7 +60,7 @@ func explainFailedUpdate(j *core.Job) v1.Cause {
 		outcome = "was rolled back"
 	}
 	if len(u.Failures) > 0 {
-		outcome += fmt.Sprintf(": instance %d: %s", u.Failures[0].Instance, core.Reword(u.Failures[0].Message))
+		outcome += fmt.Sprintf(": instance %d: %s", u.Failures[0].Instance, wording.Reword(u.Failures[0].Message))
 	}
 	return core.Causef(v1.CauseUpdateFailed, "the update to revision %d %s; see \"dewar update status %s\"", u.Revision, outcome, j.Key)
 }

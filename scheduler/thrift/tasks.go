@@ -6,6 +6,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/aurora/wire"
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // taskQuery selects the tasks that match all of its nonzero fields.
@@ -96,7 +97,7 @@ func exportTask(t *core.Task, config wire.TaskConfig) wire.ScheduledTask {
 		TaskID: t.ID, SlaveID: t.Agent, SlaveHost: t.Host, Task: config, AssignedPorts: t.Ports, InstanceID: t.Instance,
 	}}
 	for _, e := range t.Events {
-		out.TaskEvents = append(out.TaskEvents, wire.TaskEvent{Timestamp: e.At.UnixMilli(), Status: statusOf(e.Status), Message: core.Reword(e.Message)})
+		out.TaskEvents = append(out.TaskEvents, wire.TaskEvent{Timestamp: e.At.UnixMilli(), Status: statusOf(e.Status), Message: wording.Reword(e.Message)})
 		if e.Status == core.TaskPartitioned {
 			out.TimesPartitioned++
 		}

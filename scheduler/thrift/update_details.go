@@ -7,6 +7,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/aurora/wire"
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // detailsArgs holds a query or, from older clients, a key.
@@ -77,7 +78,7 @@ func (c *call) describeUpdate(u update) (d updateDetails) {
 	}
 	d.Update.Summary, d.Update.Instructions, d.InstanceEvents = u.summary(), instr, c.instanceEvents(u)
 	for _, s := range u.Steps {
-		d.Events = append(d.Events, updateEvent{slices.Index(updateStatuses, s.Status), s.At.UnixMilli(), s.By, core.Reword(s.Message)})
+		d.Events = append(d.Events, updateEvent{slices.Index(updateStatuses, s.Status), s.At.UnixMilli(), s.By, wording.Reword(s.Message)})
 	}
 	return d
 }
@@ -117,7 +118,7 @@ func (c *call) instanceEvents(u update) (events []instanceEvent) {
 	}
 	for _, f := range u.Failures {
 		back := slices.ContainsFunc(u.Steps, func(s core.UpdateStep) bool { return s.Status == core.RollingBack && s.At.Before(f.At) })
-		events = append(events, instanceEvent{f.Instance, f.At.UnixMilli(), instanceActions[back].failed, core.Reword(f.Message)})
+		events = append(events, instanceEvent{f.Instance, f.At.UnixMilli(), instanceActions[back].failed, wording.Reword(f.Message)})
 	}
 	slices.SortStableFunc(events, func(a, b instanceEvent) int { return cmp.Or(cmp.Compare(a.At, b.At), a.Instance-b.Instance) })
 	return events

@@ -16,6 +16,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
+	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
@@ -158,7 +159,7 @@ func eventsOf(applied *store.AppliedEvent) iter.Seq[event] {
 			return
 		}
 		for _, c := range applied.Changes {
-			e := event{Link: jobLink(c.Job), State: changeState(c), Note: jobs.RespellCommands(core.Reword(c.Message)), job: c.Job, kind: string(c.About)}
+			e := event{Link: jobLink(c.Job), State: changeState(c), Note: jobs.RespellCommands(wording.Reword(c.Message)), job: c.Job, kind: string(c.About)}
 			if c.Host != "" {
 				e.Link = web.Link{Text: c.Host, To: hostURL(c.Host)}
 			}

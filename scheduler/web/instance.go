@@ -15,6 +15,7 @@ import (
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/jobs"
 )
@@ -122,7 +123,7 @@ func stepsTable(steps []core.Step) web.Table {
 		if starting && i+1 < len(steps) && (steps[i+1].Status == core.TaskRunning || service.IsStarting(steps[:i+2])) {
 			continue
 		}
-		note := core.Reword(s.Message)
+		note := wording.Reword(s.Message)
 		if note == "" && i > 0 && s.Status == core.TaskRunning && service.IsStarting(steps[:i]) {
 			note = format.Duration(s.At.Sub(steps[0].At)) + " after the task was created"
 		}

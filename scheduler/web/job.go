@@ -12,6 +12,7 @@ import (
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -173,7 +174,7 @@ func jobFacts(j *core.Job, tasks []*core.Task) [][]string {
 		facts = append(facts, []string{"In progress", fmt.Sprintf("%s; %d remaining", sanitize(r.Reason), len(r.Remaining)+len(r.Down))})
 	}
 	if f := j.RestartFailure; f != nil {
-		facts = append(facts, []string{"Restart failed", sanitize(core.Reword(f.Message))})
+		facts = append(facts, []string{"Restart failed", sanitize(wording.Reword(f.Message))})
 	}
 	return slices.DeleteFunc(facts, func(fact []string) bool { return fact[1] == "" })
 }

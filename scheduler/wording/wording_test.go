@@ -1,4 +1,4 @@
-package core
+package wording
 
 import (
 	"fmt"
@@ -7,11 +7,11 @@ import (
 )
 
 func TestRewordConvertsEveryLegacyMessage(t *testing.T) {
-	for _, m := range storedMessages {
-		args := []any{"a", "b"}[:strings.Count(m.legacy, "%v")]
-		want := fmt.Sprintf(m.current, args...)
-		if got := Reword(fmt.Sprintf(m.legacy, args...)); got != want || strings.Contains(got, "%!") {
-			t.Errorf("Reword(%q) = %q, want %q", m.legacy, got, want)
+	for _, m := range texts {
+		args := []any{"a", "b"}[:strings.Count(m.Legacy, "%v")]
+		want := fmt.Sprintf(m.Current, args...)
+		if got := Reword(fmt.Sprintf(m.Legacy, args...)); got != want || strings.Contains(got, "%!") {
+			t.Errorf("Reword(%q) = %q, want %q", m.Legacy, got, want)
 		}
 		if got := Reword(want); got != want {
 			t.Errorf("Reword(%q) = %q, want it unchanged", want, got)
@@ -29,5 +29,12 @@ func TestRewordNestedAndForeignText(t *testing.T) {
 		if got := Reword(stored); got != want {
 			t.Errorf("Reword(%q) = %q, want %q", stored, got, want)
 		}
+	}
+}
+
+func TestRewordEmbeddedCode(t *testing.T) {
+	stored := fmt.Sprintf(StillRunning.Current, CodeNoAssignment.With())
+	if got, want := Reword(stored), "still running after it was killed: "+codeTexts[CodeNoAssignment]; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
