@@ -11,13 +11,6 @@ import (
 // An agent has one record for each job that has failed on it (Agent.Jobs). The leader decides from those
 // who avoids the agent (avoided.go). Agent.Avoided sums them up for all jobs.
 
-// hostFaultFormat is the first format in which an instance remembers its failures beyond a run or an
-// update, and in which a host that is lost or cannot start a task does not fail an update.
-const hostFaultFormat = 6
-
-// failureExpiryFormat is the first format in which JobFailures.Until replaces Instance.FailedOn.
-const failureExpiryFormat = 7
-
 const (
 	avoidThreshold     = 3               // jobs with an agent fault before all avoid the agent; see also shunnedAgents
 	avoidDuration      = 5 * time.Minute // from the last such failure
@@ -47,7 +40,7 @@ func (s *State) failuresOn(agent string, job Key) (JobFailures, *Task) {
 
 // recordFailure records that t failed after a short run, or because of its agent.
 func (ap *applier) recordFailure(inst *Instance, t *Task, agentFault bool) {
-	if ap.Format < 3 {
+	if ap.Format < jobFailuresFormat {
 		ap.recordFailureFormat2(inst, t, agentFault)
 		return
 	}

@@ -230,9 +230,6 @@ func (d *Decision) launchFor(fit place.Fit) *Launch {
 	return &d.Launches[index]
 }
 
-// agentIPFormat is the first format that records the addresses of agents.
-const agentIPFormat = 3
-
 // matches reports whether the stored details of an agent match its offer.
 func (a *Agent) matches(offered place.Agent) bool {
 	return a.Host == offered.Host && a.IP == offered.IP && maps.EqualFunc(a.Attributes, offered.Attributes, slices.Equal)

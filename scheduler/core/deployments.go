@@ -12,9 +12,6 @@ import (
 //
 // These records are only facts. No rule of the scheduler reads them, and they block no request.
 
-// DeploymentFormat is the first format that records the changes of deployments.
-const DeploymentFormat = 8
-
 // DeploymentChange describes a revision that an unfinished deployment has created.
 type DeploymentChange struct {
 	// Digest identifies the jobs of the deployment. It covers their secrets, so no response may

@@ -1,9 +1,5 @@
 package core
 
-// KeptFormat is the first format in which a stopped job outlasts its tasks, and in which a job can
-// have no instances.
-const KeptFormat = 7
-
 // isKept reports whether a job stays when its last task is deleted.
 func (s *State) isKept(j *Job) bool {
 	isBatch := j.Cron == nil && !j.Configs[j.Revision].Job.Service

@@ -30,6 +30,43 @@ import (
 //	8  the changes of atomic deployments are recorded; a watch ends with a report (watch_report.go)
 const Format = 8
 
+// The first format in which each rule applies. Code compares State.Format with one of these names,
+// so a search for a name finds both the old and the new rule.
+const (
+	readinessFormat   = 2 // Status updates say whether a task is ready.
+	resumeFormat      = 2 // Deadlines wait for a Mesos session (timeouts.go).
+	adoptedHostFormat = 2 // A task whose assignment is not in the log gets its Host.
+
+	healthFormat            = 3 // Health summaries, and the rules that use them (ready.go).
+	jobFailuresFormat       = 3 // Failures on an agent count per job (agent_failures.go).
+	absentFormat            = 3 // Only jobs with instances: all have Absent instances (absent.go).
+	agentIPFormat           = 3 // Agents have an IP address.
+	revisionsFormat         = 3 // Unused revisions are retained; an update without changes adds none.
+	coordinatedUpdateFormat = 3 // Updates query the coordinator of an sla_policy.
+	volumeFormat            = 3 // Volumes exist.
+	wordingFormat           = 3 // A wording.Text is stored in its current wording.
+
+	pacedFormat        = 4 // The leader alone decides which tasks may stop (stop_rule.go).
+	volumeDetailFormat = 4 // Volumes have an IP and a framework; removed ones are remembered.
+
+	hostShutdownFormat   = 5 // A host that shuts down fails no task (host_shutdown.go).
+	notAppliedFormat     = 5 // Status updates have NotApplied.
+	unplacedFormat       = 5 // An update is paced if an instance is down (update_unplaced.go).
+	volumeIdentityFormat = 5 // Volumes have an identity (volume_vanished.go).
+
+	resultsFormat        = 6 // The last task of an instance outlasts the history limits (history.go).
+	hostFaultFormat      = 6 // A host that is lost or cannot start a task does not fail an update.
+	restartOverlapFormat = 6 // A restart can start the replacement first.
+	causeFormat          = 6 // Health summaries have a Cause.
+
+	failureExpiryFormat = 7 // JobFailures.Until replaces Instance.FailedOn.
+	unknownFormat       = 7 // An update is paced if an instance may be unknown (unknown.go).
+	KeptFormat          = 7 // A stopped job outlasts its tasks, and a job may have 0 instances.
+
+	DeploymentFormat  = 8 // Atomic deployments record their changes (deployments.go).
+	watchReportFormat = 8 // A watch ends with a report (watch_report.go); see also recordHostLoss.
+)
+
 // Upgraded records that every node supports a format, so later events may require it.
 type Upgraded struct {
 	Format int `json:"format"`
@@ -60,8 +97,6 @@ func (e *Event) Needs() int {
 	}
 	return format
 }
-
-const wordingFormat = 3
 
 // message returns the wording of m that the State's format stores.
 func (s *State) message(m wording.Text, args ...any) string {

@@ -10,10 +10,6 @@ const (
 	maxHistoryTasks = 100            // older terminated tasks of a job are deleted beyond this number
 	minHistoryAge   = time.Hour      // no terminated task is deleted before this time
 
-	// resultsFormat is the first format in which the result of an instance outlasts these limits,
-	// and in which a cron run requires a result for every instance.
-	resultsFormat = 6
-
 	// retentionInterval is how often a Retained task is reviewed.
 	retentionInterval = time.Hour
 )

@@ -14,8 +14,6 @@ import (
 // executor then rejects one more task.
 
 const (
-	hostShutdownFormat = 5
-
 	shutdownExclusion = 5 * time.Minute  // an agent that stays connected is used again after this time
 	maxRebootTime     = time.Hour        // how long updates and restarts wait for a host
 	shutdownReportAge = 15 * time.Second // an older report may have been delivered after the reboot

@@ -14,9 +14,6 @@ import (
 // sends none, only the checks count. Each change of readiness is a Step of the task. Other
 // changes of the summary replace Task.Health without a Step.
 
-// healthFormat is the first format with health summaries and the rules that use them.
-const healthFormat = 3
-
 // crashLoopRecovery is how long a task that was THROTTLED must run to end its instance's crash loop.
 const crashLoopRecovery = time.Minute
 

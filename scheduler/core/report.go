@@ -111,7 +111,7 @@ func (ap *applier) adoptAgent(t *Task, id string) {
 	t.Agent = id
 	agent := ap.copyAgent(id)
 	ap.Agents[id] = &agent
-	if ap.Format > 1 { // older nodes leave it empty
+	if ap.Format >= adoptedHostFormat { // older nodes leave it empty
 		t.Host = agent.Host
 	}
 }
@@ -209,18 +209,12 @@ func reject(kind Kind, format string, args ...any) *RejectedError {
 	return &RejectedError{kind, fmt.Sprintf(format, args...)}
 }
 
-// notAppliedFormat is the first format with Reported.NotApplied.
-const notAppliedFormat = 5
-
-// causeFormat is the first format with health.Summary.Cause.
-const causeFormat = 6
-
 // ForLog returns a status update without the fields that need not or must not be logged. Stderr
 // is kept only during an update, whose history is its only use; otherwise some node may be too
 // old to read it. Readiness and the health summary are dropped if the State's format lacks
 // them. It sets ShimLost, Vanished and, after a reboot, HostShutdown.
 func (s *State) ForLog(r Reported) Reported {
-	if s.Format < 2 {
+	if s.Format < readinessFormat {
 		r.Ready = nil
 	}
 	if s.Format < healthFormat {

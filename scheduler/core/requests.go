@@ -38,7 +38,7 @@ func (ap *applier) create(c *Created) *RejectedError {
 		return rejection
 	}
 	if c.Job.CronSchedule != "" {
-		if ap.Format >= 3 {
+		if ap.Format >= absentFormat {
 			for _, slot := range ap.absentSlots(&job) {
 				ap.stopAbsent(slot)
 			}

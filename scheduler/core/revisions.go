@@ -9,14 +9,8 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-const (
-	// revisionsFormat is the first format that retains unused revisions and their results, and in
-	// which an update that changes nothing creates no revision.
-	revisionsFormat = 3
-
-	// RetainedRevisions is the number of newest revisions that a job keeps even if no task uses them.
-	RetainedRevisions = 10
-)
+// RetainedRevisions is the number of newest revisions that a job keeps even if no task uses them.
+const RetainedRevisions = 10
 
 // Result describes how far a revision was rolled out. It is one of the constants below, or the
 // UpdateStatus of the update to the revision.

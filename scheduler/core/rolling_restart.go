@@ -7,9 +7,6 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// restartOverlapFormat is the first format in which a restart can start a replacement first.
-const restartOverlapFormat = 6
-
 // Rolling is a restart in progress.
 type Rolling struct {
 	Remaining []int  `json:"left"` // instances still to be restarted, in this order

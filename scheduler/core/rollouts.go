@@ -13,9 +13,6 @@ import (
 // look at health or hosts (update_leader.go): it chooses the instances, and Apply only carries out
 // the choice. Their timeouts are on the leader's clock and start over with each Mesos session.
 
-// pacedFormat is the first format in which the leader alone decides which tasks may stop.
-const pacedFormat = 4
-
 // rollout is the leader's state for a job with a paced update or restart.
 type rollout struct {
 	job     *Job      // as it was last examined; nil if it must be examined again

@@ -13,7 +13,7 @@ const reconcileTimeout = 5 * time.Second
 // firesTimers reports whether applying an event fires due timers. Only events from a leader
 // with a Mesos session do, except in format 1, where every event does.
 func (s *State) firesTimers(e *Event) bool {
-	return s.Format < 2 || e.Woken != nil || e.Assigned != nil || e.Reported != nil
+	return s.Format < resumeFormat || e.Woken != nil || e.Assigned != nil || e.Reported != nil
 }
 
 // restartTimeouts restarts deadlines after a period without a Mesos session. The deadline of a
@@ -67,9 +67,9 @@ func (ap *applier) restartTimeouts() {
 func (l *Leader) advanceTime(now time.Time, d *Decision) {
 	due, ok := l.state.Due()
 	switch reconciled := l.subscribedAt.Add(reconcileTimeout); {
-	case l.state.Format < 2 && now.Before(reconciled) && !l.state.isAheadOf(now): // older nodes cannot restart timeouts
+	case l.state.Format < resumeFormat && now.Before(reconciled) && !l.state.isAheadOf(now): // older nodes cannot restart timeouts
 		d.wakeAt(reconciled)
-	case l.state.Format >= 2 && (l.needsResume || ok && now.Sub(due) > reconcileTimeout):
+	case l.state.Format >= resumeFormat && (l.needsResume || ok && now.Sub(due) > reconcileTimeout):
 		d.Events = append(d.Events, Event{At: now, Woken: &Woken{Resumed: true}})
 		l.RequestReconciliation(now)
 	case ok && due.After(now) && !l.state.isAheadOf(now):

@@ -9,10 +9,7 @@ import (
 // An unreachable or unconfirmed task may be serving, and may not be. So a rollout never counts on such a
 // task, and replaces no more of them at a time than serving ones.
 
-const (
-	unknownFormat = 7                // the first in which the leader paces each update that meets such a task
-	lossSpread    = 20 * time.Second // between the reports of hosts that fall silent together; the master pings every 15s
-)
+const lossSpread = 20 * time.Second // between the reports of hosts that fall silent together; the master pings every 15s
 
 // isKnownToServe is for Apply, which sees only the unconfirmed tasks that are marked.
 func (t *Task) isKnownToServe() bool { return t.Listed() && !t.Unconfirmed }

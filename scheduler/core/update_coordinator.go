@@ -13,9 +13,6 @@ import (
 // the coordinator, and a Permitted event lets the update continue. As in Aurora, the wait has no
 // deadline.
 
-// coordinatedUpdateFormat is the first format in which updates query coordinators.
-const coordinatedUpdateFormat = 3
-
 // Permitted records that a job's coordinator allows the update of the job to stop a task.
 type Permitted struct {
 	Task string `json:"task"`

@@ -34,7 +34,7 @@ func (ap *applier) endUpdate(key Key, status UpdateStatus, reason string) {
 	case status == RolledBack:
 		minSize = cmp.Or(u.From, u.To)
 	}
-	if ap.Format >= 3 && !job.Configs[job.Revision].Job.Everywhere {
+	if ap.Format >= absentFormat && !job.Configs[job.Revision].Job.Everywhere {
 		ap.revertAbsent(&job, &u)
 	}
 	for ; job.Size > minSize && ap.Instances[Slot{key, job.Size - 1}].Wanted != Runs; job.Size-- {

@@ -10,9 +10,6 @@ import (
 // the target revision, and skips it if that does not fit either.
 
 const (
-	// unplacedFormat is the first format in which the leader paces every update that finds an instance down.
-	unplacedFormat = 5
-
 	// placementTime is how long a task may be pending although it fits on a host.
 	placementTime = minReviveInterval + 2*offerTimeout
 

@@ -11,13 +11,6 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// volumeFormat is the first format with volumes.
-const volumeFormat = 3
-
-// volumeDetailFormat is the first format that records the addresses and frameworks of volumes, and
-// remembers those that were abandoned or deleted.
-const volumeDetailFormat = 4
-
 // Volume is a Mesos persistent volume that holds one storage entry of one instance. It does not
 // depend on its job, and is deleted only at a user's request.
 //

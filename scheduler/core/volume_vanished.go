@@ -14,9 +14,6 @@ import (
 // The instance then waits, and the leader launches another task from time to time. A task could not do
 // the waiting itself: the agent may be unable to start its executor, or have mounted the wrong directory.
 
-// volumeIdentityFormat is the first format that records the identities of volumes.
-const volumeIdentityFormat = 5
-
 // The interval between the launches for a vanished volume is a tenth of the time since the first,
 // within these limits.
 const (

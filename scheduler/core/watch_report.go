@@ -17,10 +17,6 @@ import (
 // restarts (restartPlanner.passedWatch).
 
 const (
-	// watchReportFormat is the first format with Task.AwaitsReport, and in which the order of a placement
-	// and a loss matters (update_lost_hosts.go).
-	watchReportFormat = 8
-
 	// reportTimeout is how long after its end a watch passes without a report, because executors before
 	// version 0.4 never respond. The master reports a silent host well within this time.
 	reportTimeout = 3 * time.Minute
