@@ -141,7 +141,7 @@ func (l *Leader) assignNext(now time.Time, q *queue, t *Task, d *Decision) bool 
 	}
 	d.assign(now, l.state, t, fit)
 	for _, c := range l.claims.byAgent[fit.Agent.ID] {
-		c.used = c.used || (c.preempted && c.slot.Job == t.Job)
+		c.used = c.used || (c.kind == preemptionClaim && c.slot.Job == t.Job)
 	}
 	l.turns++
 	q.turn = l.turns

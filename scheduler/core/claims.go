@@ -20,15 +20,23 @@ const maxClaimTime = time.Minute
 // arrivalClaimTime outlasts the time that the master takes to give up the previous agent of a host.
 const arrivalClaimTime = 2 * time.Minute
 
+type claimKind int
+
+const (
+	replacementClaim claimKind = iota
+	fallbackClaim
+	preemptionClaim
+	coverageClaim
+	gatheredClaim
+)
+
 // claim keeps the resources of one task free on an agent.
 type claim struct {
-	slot      Slot    // Instance is not set for a preemption, or on a new agent
-	config    *Config // of the task that has freed the resources, or that has preempted
-	need      place.Need
-	preempted bool
-	spare     bool // no task needs it yet, so it binds only other jobs
-	gathered  bool // it binds only batch jobs, not services or cron runs
-	used      bool // a task of this decision has taken what the preemption freed
+	slot   Slot    // Instance is not set for a preemption, or on a new agent
+	config *Config // of the task that has freed the resources, or that has preempted
+	need   place.Need
+	kind   claimKind
+	used   bool // a task of this decision has taken what the preemption freed
 }
 
 // claims is the leader's state for claims.
@@ -122,7 +130,7 @@ func (l *Leader) claimForPreemptor(now time.Time, a *Agent, d *Decision) bool {
 	}
 	for _, q := range l.queues[a.ReservedFor] {
 		if slices.ContainsFunc(q.tasks, l.isPending) && len(l.state.jobOf(q).Task.Storage) == 0 {
-			l.claims.add(a.ID, claim{slot: Slot{Job: q.job}, config: l.state.Jobs[q.job].Configs[q.revision], preempted: true})
+			l.claims.add(a.ID, claim{slot: Slot{Job: q.job}, config: l.state.Jobs[q.job].Configs[q.revision], kind: preemptionClaim})
 			d.wakeAt(a.ReservedUntil)
 			return true
 		}
@@ -146,7 +154,7 @@ func (l *Leader) claimForCoverage(now time.Time, agent string, d *Decision) (cla
 		if job.Update != nil {
 			l.claims.arrived[agent] = now.Add(arrivalClaimTime)
 		}
-		l.claims.add(agent, claim{slot: Slot{Job: key}, config: job.latestConfig(), spare: true})
+		l.claims.add(agent, claim{slot: Slot{Job: key}, config: job.latestConfig(), kind: coverageClaim})
 		d.wakeAt(l.claims.arrived[agent])
 		claimed = true
 	}
@@ -225,7 +233,7 @@ func (l *Leader) claimFallback(now time.Time, slot Slot, d *Decision) bool {
 	}
 	c := l.claimFreed(now, old, until, d)
 	if c != nil {
-		c.spare = true
+		c.kind = fallbackClaim
 	}
 	return c != nil
 }
@@ -237,7 +245,7 @@ func (l *Leader) claimGathered(now time.Time) {
 	}
 	for agent, id := range l.claims.gatherer.Holds() {
 		if t := l.state.Tasks[id]; l.mayGather(t) && !l.agents.isLost(agent) {
-			l.claims.add(agent, claim{slot: t.Slot(), config: l.state.Config(t), gathered: true})
+			l.claims.add(agent, claim{slot: t.Slot(), config: l.state.Config(t), kind: gatheredClaim})
 		} else {
 			l.claims.gatherer.Release(agent)
 		}
@@ -311,7 +319,7 @@ func (l *Leader) claimFreed(now time.Time, old *Task, until time.Time, d *Decisi
 		return nil
 	}
 	d.wakeAt(until)
-	return l.claims.add(old.Agent, claim{slot: old.Slot(), config: c})
+	return l.claims.add(old.Agent, claim{slot: old.Slot(), config: c, kind: replacementClaim})
 }
 
 func (cs *claims) add(agent string, c claim) *claim {
@@ -327,19 +335,39 @@ func (cs *claims) keptFrom(slot Slot, config *Config) func(agent string) []*plac
 	if len(cs.byAgent) == 0 {
 		return nil
 	}
-	isOwn := func(c *claim) bool { return c.slot == slot || (c.preempted && c.slot.Job == slot.Job) }
-	suffices := func(c *claim) bool { return isOwn(c) && !c.gathered && !c.used && c.need.Covers(resourcesOf(config)) }
-	return func(agent string) (kept []*place.Need) {
+	suffices := func(c *claim) bool {
+		return c.isOwnedBy(slot) && c.kind != gatheredClaim && !c.used && c.need.Covers(resourcesOf(config))
+	}
+	return func(agent string) (needs []*place.Need) {
 		entitled := slices.ContainsFunc(cs.byAgent[agent], suffices)
 		for _, c := range cs.byAgent[agent] {
-			yields := !c.preempted && (entitled || canPreempt(&config.Job, &c.config.Job))
-			isShared := c.spare && (c.slot.Job == slot.Job || (c.config.Job.Everywhere && config.Job.Everywhere))
-			if !yields && !isOwn(c) && !isShared && !(c.gathered && ignoresHolds(&config.Job)) {
-				kept = append(kept, &c.need)
+			if c.binds(slot, config, entitled) {
+				needs = append(needs, &c.need)
 			}
 		}
-		return kept
+		return needs
 	}
+}
+
+func (c *claim) isOwnedBy(slot Slot) bool {
+	return c.slot == slot || (c.kind == preemptionClaim && c.slot.Job == slot.Job)
+}
+
+func (c *claim) binds(slot Slot, config *Config, entitled bool) bool {
+	switch {
+	case c.isOwnedBy(slot):
+		return false
+	case c.kind == preemptionClaim:
+		return true
+	case entitled || canPreempt(&config.Job, &c.config.Job):
+		return false
+	case c.kind == fallbackClaim || c.kind == coverageClaim:
+		bothEverywhere := c.config.Job.Everywhere && config.Job.Everywhere
+		return c.slot.Job != slot.Job && !bothEverywhere
+	case c.kind == gatheredClaim:
+		return !ignoresHolds(&config.Job)
+	}
+	return true
 }
 
 // awaitedSibling returns a replacement that a rollout must place before an older pending task, or nil.
