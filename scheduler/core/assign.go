@@ -140,8 +140,8 @@ func (l *Leader) assignNext(now time.Time, q *queue, t *Task, d *Decision) bool 
 		return false
 	}
 	d.assign(now, l.state, t, fit)
-	for _, c := range l.claims.byAgent[fit.Agent.ID] {
-		c.used = c.used || (c.kind == preemptionClaim && c.slot.Job == t.Job)
+	for _, e := range l.earmarks.byAgent[fit.Agent.ID] {
+		e.used = e.used || (e.kind == preemptionEarmark && e.slot.Job == t.Job)
 	}
 	l.turns++
 	q.turn = l.turns
@@ -151,15 +151,15 @@ func (l *Leader) assignNext(now time.Time, q *queue, t *Task, d *Decision) bool 
 }
 
 // assignEntitled assigns those remaining tasks of a queue that can use what their siblings cannot: a
-// claim, or a reservation.
+// earmark, or a reservation.
 func (l *Leader) assignEntitled(now time.Time, q *queue, d *Decision) {
-	claimants := l.claims.claimants[q.job]
+	firstInLine := l.earmarks.firstInLine[q.job]
 	mayHaveReservation := len(l.state.Volumes) > 0 && l.state.Jobs[q.job].Update != nil
-	if len(claimants) == 0 && !mayHaveReservation {
+	if len(firstInLine) == 0 && !mayHaveReservation {
 		return
 	}
 	for t := l.nextPending(q); t != nil && !l.volumes.isFull(d); t = l.nextPending(q) {
-		if claimants[t.Instance] != nil && l.assignNext(now, q, t, d) {
+		if firstInLine[t.Instance] != nil && l.assignNext(now, q, t, d) {
 			continue
 		}
 		if mayHaveReservation {
@@ -178,7 +178,7 @@ func (l *Leader) findPlacement(now time.Time, q *queue, t *Task, d *Decision) (p
 	}
 	need := q.needOf(l.state, t)
 	need.Avoid = l.excludedFor(now, t)
-	need.Kept = l.claims.keptFrom(t.Slot(), q.config)
+	need.Earmarked = l.earmarks.bindingOn(t.Slot(), q.config)
 	need.Penalty = l.penalty(now, t, allJobs)
 	if agent, until := previousAgent(l, t); agent != "" {
 		there := need
@@ -278,7 +278,7 @@ func (l *Leader) ExplainPending(now time.Time, t *Task) place.Vetoes {
 	need.Owner = taskOwner(t.Slot())
 	need.Lost = l.agents.isLost
 	need.Avoid = l.excludedFor(now, t)
-	need.Kept = l.claims.keptFrom(t.Slot(), l.state.Config(t))
+	need.Earmarked = l.earmarks.bindingOn(t.Slot(), l.state.Config(t))
 	need.PortInUse = l.portInUse
 	return l.pool.Explain(now, need)
 }

@@ -119,7 +119,7 @@ func (l *Leader) shunnedAgents(now time.Time, t *Task) map[string]time.Time {
 	s, shunned := l.state, map[string]time.Time{}
 	previous, isService := s.Instances[t.Slot()].Avoid, s.Config(t).Job.Service
 	for id := range l.avoided.byJob[t.Job] {
-		if s.copyAgent(id).ReservedFor == t.Job { // otherwise its victims would have been stopped in vain
+		if s.copyAgent(id).EarmarkedFor == t.Job { // otherwise its victims would have been stopped in vain
 			continue
 		}
 		f, _ := s.failuresOn(id, t.Job)

@@ -28,7 +28,7 @@ func (s *State) rewind(now time.Time) {
 	for id, old := range s.Agents {
 		agent := *old
 		agent.Last, agent.Avoided = shiftTime(old.Last, offset), shiftTime(old.Avoided, offset)
-		agent.ReservedUntil = shiftTime(old.ReservedUntil, offset)
+		agent.EarmarkedUntil = shiftTime(old.EarmarkedUntil, offset)
 		agent.Jobs = shiftFailures(old.Jobs, offset)
 		s.Agents[id] = &agent
 	}

@@ -55,7 +55,7 @@
 //
 //   - A grant of the restart budget is in the log, but its lifetime is on the leader's clock. A
 //     new leader gives each inherited grant a full lifetime, so no clocks are compared.
-//   - After a preemption, the preempting job has a claim (claims.go). Otherwise the victims'
+//   - After a preemption, the preempting job has an earmark (earmarks.go). Otherwise the victims'
 //     replacements could take the capacity, and be preempted again.
 //   - Only the leader computes when a cron job is due, because nodes may have different time zone
 //     rules.

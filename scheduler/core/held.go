@@ -46,7 +46,7 @@ func (l *Leader) Held(now time.Time, key Key) map[string]v1.Cause {
 	l.explainRolloutWaits(now, job, held)
 	l.explainMoves(now, job, held)
 	l.explainPreemptors(now, key, held)
-	l.explainClaims(key, held)
+	l.explainEarmarks(key, held)
 	l.volumes.explainJob(now, job, held)
 	l.explainUnconfirmed(now, job, held)
 	l.explainSilence(now, key, held)

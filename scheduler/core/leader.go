@@ -52,8 +52,8 @@ type Leader struct {
 
 	preemptions
 	coverage
-	claims  claims
-	volumes volumeReconciler
+	earmarks earmarks
+	volumes  volumeReconciler
 
 	restartDesks map[Key]*restartDesk // jobs with open requests to restart
 	moveChecks   map[Key]time.Time    // when to examine the jobs with instances in a crash loop
@@ -135,12 +135,12 @@ type Reconcile struct {
 
 // Lead returns a new Leader of a State, which replaces an earlier one.
 func Lead(s *State, c place.Config) *Leader {
-	l := &Leader{state: s, config: c, agents: knownAgents{}, queues: map[Key][]*queue{}, claims: claims{reserved: map[string]bool{}}, coverage: coverage{jobs: map[Key]bool{}}}
+	l := &Leader{state: s, config: c, agents: knownAgents{}, queues: map[Key][]*queue{}, earmarks: earmarks{preempted: map[string]bool{}}, coverage: coverage{jobs: map[Key]bool{}}}
 	l.volumes.reset(l)
 	for id, a := range s.Agents {
 		l.avoided.add(a)
-		if a.ReservedFor != "" {
-			l.claims.reserved[id] = true
+		if a.EarmarkedFor != "" {
+			l.earmarks.preempted[id] = true
 		}
 	}
 	for _, t := range s.tasksByAge() {
@@ -216,12 +216,12 @@ func (l *Leader) Offer(now time.Time, o place.Offer) {
 	if l.pool != nil && !l.withholdOffer(now, o) {
 		if known := l.agents[o.Agent.ID]; known.Offered.IsZero() || !known.Lost.IsZero() {
 			l.coverage.recount()
-			initMap(&l.claims.arrived)
-			l.claims.arrived[o.Agent.ID] = now.Add(arrivalClaimTime)
+			initMap(&l.earmarks.arrived)
+			l.earmarks.arrived[o.Agent.ID] = now.Add(arrivalEarmarkTime)
 			l.awaitConfirmation(now, o.Agent.ID)
 		}
 		l.pool.Add(now, o)
-		l.claims.gatherer.RecordOffer(now, o.Agent.ID)
+		l.earmarks.gatherer.RecordOffer(now, o.Agent.ID)
 		l.agents[o.Agent.ID] = KnownAgent{Offer: o, Offered: now}
 		l.excludeIfDrained(o.Agent.ID, o.Agent.Host)
 		l.recordAvailable(&o)
@@ -296,7 +296,7 @@ func (l *Leader) Decide(now time.Time) Decision {
 		l.answerRestarts(now, &d)
 		l.rescheduleCrashLoops(now, &d)
 		l.volumes.requestOffers(now)
-		l.refreshClaims(now, &d)
+		l.refreshEarmarks(now, &d)
 		l.revive(now, &d)
 		l.useOffers(now, &d)
 		d.wakeAt(l.volumes.wake())

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	preemptionImmunity = 10 * time.Minute // run time during which a preempted instance is not preempted again
-	reservationTimeout = time.Minute      // how long an agent stays reserved after the victims have exited
+	preemptionImmunity    = 10 * time.Minute // run time during which a preempted instance is not preempted again
+	preemptionEarmarkTime = time.Minute      // how long an agent stays reserved after the victims have exited
 )
 
 // Preempted kills tasks to free capacity for another task. Their agent is reserved for that
@@ -48,19 +48,19 @@ func (ap *applier) preempt(p *Preempted) *RejectedError {
 		return reject(Conflict, "preempting tasks for %s would violate an sla_policy", t.ID)
 	}
 	agent := ap.copyAgent(p.Agent)
-	agent.ReservedFor, agent.ReservedUntil = t.Job, ap.now
+	agent.EarmarkedFor, agent.EarmarkedUntil = t.Job, ap.now
 	for _, id := range p.Victims {
 		v := *ap.Tasks[id]
 		v.PreemptedFor = t.Job
 		ap.putTask(id, &v)
 		ap.killTasks([]*Task{&v}, ap.message(wording.Preempted, t.ID))
-		if until := ap.Tasks[id].Until.Add(reservationTimeout); until.After(agent.ReservedUntil) {
-			agent.ReservedUntil = until
+		if until := ap.Tasks[id].Until.Add(preemptionEarmarkTime); until.After(agent.EarmarkedUntil) {
+			agent.EarmarkedUntil = until
 		}
 	}
 	ap.Agents[agent.ID] = &agent
 	if ap.leader != nil {
-		ap.leader.claims.reserved[agent.ID] = true
+		ap.leader.earmarks.preempted[agent.ID] = true
 	}
 	message := ap.message(wording.PreemptingOne, agent.Host)
 	if n := len(p.Victims); n > 1 {

@@ -100,7 +100,7 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) {
 		config := l.state.Config(tasks[0])
 		need := needOf(tasks[0].Job, config)
 		need.Avoid = l.excludedAgents()
-		need.Kept = l.claims.keptFrom(tasks[0].Slot(), config)
+		need.Earmarked = l.earmarks.bindingOn(tasks[0].Slot(), config)
 		need.Penalty = l.penalty(now, tasks[0], clusterPenalty)
 		for _, k := range classes {
 			k.preemptible = canPreempt(&config.Job, &k.config.Job)
@@ -182,8 +182,8 @@ func (l *Leader) findPreemptors(now time.Time, d *Decision) (preemptors [][]*Tas
 // those for which an agent is already reserved.
 func (l *Leader) overdueTasks(now time.Time, q *queue, d *Decision) (tasks []*Task) {
 	kept := 0
-	for id := range l.claims.reserved {
-		if l.state.Agents[id].ReservedFor == q.job {
+	for id := range l.earmarks.preempted {
+		if l.state.Agents[id].EarmarkedFor == q.job {
 			kept++
 		}
 	}

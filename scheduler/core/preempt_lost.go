@@ -28,11 +28,11 @@ type lostPreemption struct {
 func (l *Leader) lostPreemptions(now time.Time) map[string]lostPreemption {
 	var lost map[string]lostPreemption
 	for id, a := range l.state.Agents {
-		if a.ReservedFor == "" || l.agents.isLost(id) || l.state.Drains[a.Host] != nil {
+		if a.EarmarkedFor == "" || l.agents.isLost(id) || l.state.Drains[a.Host] != nil {
 			continue
 		}
 		freed, ok := l.freedAt(a)
-		if ok && now.Sub(freed) >= freedOfferTimeout && l.hasPreemptorSince(a.ReservedFor, freed) {
+		if ok && now.Sub(freed) >= freedOfferTimeout && l.hasPreemptorSince(a.EarmarkedFor, freed) {
 			initMap(&lost)
 			lost[id] = lostPreemption{a, freed}
 		}
@@ -45,7 +45,7 @@ func (l *Leader) lostPreemptions(now time.Time) map[string]lostPreemption {
 func (l *Leader) freedAt(a *Agent) (freed time.Time, ok bool) {
 	for _, id := range l.tasksOn[a.ID] {
 		switch t := l.state.Tasks[id]; {
-		case t.PreemptedFor != a.ReservedFor:
+		case t.PreemptedFor != a.EarmarkedFor:
 		case t.Status.Active(), t.Status == TaskLost:
 			return time.Time{}, false
 		case t.Since().After(freed):
@@ -53,7 +53,7 @@ func (l *Leader) freedAt(a *Agent) (freed time.Time, ok bool) {
 		}
 	}
 	if freed.IsZero() { // the victims have left the history
-		freed = a.ReservedUntil
+		freed = a.EarmarkedUntil
 	}
 	return freed, true
 }
@@ -84,11 +84,11 @@ func explainNoPreemption(lost map[string]lostPreemption, job Key, now time.Time)
 	reason := ""
 	for _, id := range slices.Sorted(maps.Keys(lost)) {
 		switch p := lost[id]; {
-		case p.agent.ReservedFor == job:
+		case p.agent.EarmarkedFor == job:
 			return fmt.Sprintf("the resources that preemption freed on %s went to another framework or to an instance with storage, so no more tasks are preempted for this job; to try again, kill and restart its pending instances", p.agent.Host)
 		case now.Sub(p.freed) < preemptionPause:
 			reason = fmt.Sprintf("the resources that preemption freed on %s for %s went to another framework or to an instance with storage, so preemption is paused until %s",
-				p.agent.Host, p.agent.ReservedFor, p.freed.Add(preemptionPause).UTC().Format(time.DateTime+" UTC"))
+				p.agent.Host, p.agent.EarmarkedFor, p.freed.Add(preemptionPause).UTC().Format(time.DateTime+" UTC"))
 		}
 	}
 	return reason

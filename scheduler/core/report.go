@@ -39,8 +39,8 @@ func (ap *applier) assign(a *Assigned) *RejectedError {
 	if rejection := (volumeRules{ap}).attach(old, a); rejection != nil {
 		return rejection
 	}
-	if agent.ReservedFor == old.Job {
-		agent.ReservedFor, agent.ReservedUntil = "", time.Time{}
+	if agent.EarmarkedFor == old.Job {
+		agent.EarmarkedFor, agent.EarmarkedUntil = "", time.Time{}
 	}
 	ap.Agents[a.Agent] = &agent
 	t := *old

@@ -202,8 +202,8 @@ type Agent struct {
 	Avoided  time.Time `json:"avoided,omitzero"`  // before this time, tasks are placed there only if no other agent fits
 	Why      string    `json:"why,omitempty"`     // the last such failure
 
-	ReservedFor   Key       `json:"kept,omitempty" since:"2"`      // the job that preempted tasks on the agent
-	ReservedUntil time.Time `json:"kept_until,omitzero" since:"2"` // when its claim ends; see claims.go
+	EarmarkedFor   Key       `json:"kept,omitempty" since:"2"`      // the job that preempted tasks on the agent
+	EarmarkedUntil time.Time `json:"kept_until,omitzero" since:"2"` // when its earmark ends; see earmarks.go
 
 	Jobs map[Key]JobFailures `json:"jobs,omitempty" since:"3"` // jobs that recently failed there
 }

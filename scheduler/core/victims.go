@@ -45,7 +45,7 @@ func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victi
 	}
 	var ids []string
 	for _, agent := range agents {
-		if !l.claims.reserved[agent] {
+		if !l.earmarks.preempted[agent] {
 			ids = append(ids, l.tasksOn[agent]...)
 		}
 	}

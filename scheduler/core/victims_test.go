@@ -51,7 +51,7 @@ func TestCountPreemptible(t *testing.T) {
 }
 
 // A preemption entitles one task of the job to the agent, and not its siblings to what a service has freed there.
-func TestPreemptorsLeaveClaimOfService(t *testing.T) {
+func TestPreemptorsLeaveEarmarkOfService(t *testing.T) {
 	c := newTestCluster(t, Format, 1)
 	c.run(t, "create ads/prod/victim 1 cpu=2\nassign #1 a1\nrunning #1\ncreate db/prod/db 1 service cpu=2 tier=preferred\nassign #2 a1\nfailed #2\nassign #3 a1\nrunning #3")
 	c.run(t, "create www/prod/web 2 service cpu=2 tier=preferred")

@@ -19,7 +19,7 @@ import (
 func (r *volumeReconciler) explainJob(now time.Time, job *Job, held map[string]v1.Cause) {
 	s := r.l.state
 	for t := range s.ActiveTasks(job.Key) {
-		isHeldBack := t.Status == TaskPending && s.endangersHost(t) // see explainClaims
+		isHeldBack := t.Status == TaskPending && s.endangersHost(t) // see explainEarmarks
 		if !s.Config(t).hasStorage() || isHeldBack {
 			continue
 		}

@@ -326,24 +326,24 @@ func (r *volumeReconciler) request(now time.Time, o offeredStorage, ops operatio
 		}
 		next.repeats = last.repeats + 1
 	}
-	if fit, ok := r.claim(now, o, ops, place.Need{}); ok {
+	if fit, ok := r.allocate(now, o, ops, place.Need{}); ok {
 		r.send(o.slot, fit, ops, planned, next, d)
 	}
 }
 
-// claim deducts what the operations reserve from the offers. need may add ports and a group.
-func (r *volumeReconciler) claim(now time.Time, o offeredStorage, ops operations, need place.Need) (place.Fit, bool) {
+// allocate deducts what the operations reserve from the offers. need may add ports and a group.
+func (r *volumeReconciler) allocate(now time.Time, o offeredStorage, ops operations, need place.Need) (place.Fit, bool) {
 	more := ops.toReserve()
 	initMap(&r.lacks)
 	if job := r.l.state.Jobs[o.slot.Job]; job != nil && !more.isZero() {
-		need.Kept = r.l.claims.keptFrom(o.slot, job.latestConfig())
+		need.Earmarked = r.l.earmarks.bindingOn(o.slot, job.latestConfig())
 	}
 	need.Owner = taskOwner(o.slot)
 	need.Resources, need.FixedPorts, need.PortInUse = more.resources(), map[string]int{}, r.l.portInUse
 	for _, port := range more.ports {
 		need.FixedPorts[fmt.Sprint(":", port)] = port // cannot be the name of a dynamic port
 	}
-	fit, lacks := r.l.pool.Claim(now, o.holding, need)
+	fit, lacks := r.l.pool.Allocate(now, o.holding, need)
 	maps.DeleteFunc(fit.Ports, func(name string, _ int) bool { return need.FixedPorts[name] != 0 })
 	r.lacks[o.slot] = lacks
 	return fit, len(lacks) == 0

@@ -110,7 +110,7 @@ func (r *volumeReconciler) placeOnReservation(now time.Time, q *queue, t *Task, 
 // launch launches a task on the reservation of its instance, after ops, if the host has the capacity.
 func (r *volumeReconciler) launch(now time.Time, t *Task, o offeredStorage, ops operations, volumes []*Volume, d *Decision) {
 	s, c := r.l.state, r.l.state.Config(t)
-	fit, ok := r.claim(now, o, ops, place.Need{Group: string(t.Job), Ports: c.Ports})
+	fit, ok := r.allocate(now, o, ops, place.Need{Group: string(t.Job), Ports: c.Ports})
 	if !ok {
 		return
 	}
@@ -195,7 +195,7 @@ func (r *volumeReconciler) chooseHosts(now time.Time, tasks []*Task, d *Decision
 		if r.isFull(d) {
 			break
 		}
-		need.Kept = l.claims.keptFrom(t.Slot(), c)
+		need.Earmarked = l.earmarks.bindingOn(t.Slot(), c)
 		need.Penalty = l.penalty(now, t, clusterPenalty)
 		fit, ok := l.findPreferred(now, t, need, d)
 		if !ok {

@@ -242,8 +242,8 @@ func (p *OfferPool) resourceObstacles(now time.Time, c *capacity, n *Need, want 
 		}
 		result = append(result, lack)
 	}
-	if p.takesKept(available, want, n, c.agent.ID) {
-		result = append(result, obstacle{code: v1.VetoResources, weight: weightNoOffer, reason: reasonKept})
+	if p.takesEarmarked(available, want, n, c.agent.ID) {
+		result = append(result, obstacle{code: v1.VetoResources, weight: weightNoOffer, reason: reasonEarmarked})
 	}
 	if len(result) == 0 && len(c.offers) == 0 {
 		result = append(result, obstacle{code: v1.VetoNoOffer, weight: weightNoOffer, reason: reasonNoOffer})

@@ -10,8 +10,8 @@ import (
 // running. The slices and maps of n must not be modified afterward.
 func (p *OfferPool) Find(now time.Time, n Need) (Fit, bool) {
 	s := &search{pool: p, now: now, request: p.requestFor(now, &n), agent: n.Agent, avoid: n.Avoid, penalty: n.Penalty}
-	if n.Kept != nil {
-		s.yielding = &Need{Kept: n.Kept, FixedPorts: n.FixedPorts}
+	if n.Earmarked != nil {
+		s.earmarks = &Need{Earmarked: n.Earmarked, FixedPorts: n.FixedPorts}
 	}
 	s.request.checkClasses(p)
 	s.run()
@@ -31,7 +31,7 @@ func (p *OfferPool) Find(now time.Time, n Need) (Fit, bool) {
 	return fit, true
 }
 
-// Fits reports whether a task fits on the current offers, regardless of n.Kept and n.Penalty.
+// Fits reports whether a task fits on the current offers, regardless of n.Earmarked and n.Penalty.
 func (p *OfferPool) Fits(now time.Time, n Need) bool {
 	s := &search{pool: p, now: now, request: p.requestFor(now, &n), agent: n.Agent, avoid: n.Avoid}
 	s.request.checkClasses(p)

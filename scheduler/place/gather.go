@@ -13,16 +13,16 @@ const maxGatherAgents = 500
 
 // Gatherer selects the agents on which pending tasks collect, piece by piece, what finite tasks free. A task
 // holds at most one agent, and an agent is held for at most one task. A hold begins with the offer that follows
-// an exit, so nothing is held where no task ends. The caller enforces holds with Need.Kept.
+// an exit, so nothing is held where no task ends. The caller enforces holds with Need.Earmarked.
 //
 // The zero value is ready to use.
 type Gatherer struct {
-	holds   map[string]hold // by agent ID
-	exited  map[string]bool // the agents on which a finite task has exited since their last offer: whether that was progress
-	offered map[string]bool // IDs of those, and of held agents, that have offered since the last update
+	targets map[string]target // by agent ID
+	exited  map[string]bool   // the agents on which a finite task has exited since their last offer: whether that was progress
+	offered map[string]bool   // IDs of those, and of held agents, that have offered since the last update
 }
 
-type hold struct {
+type target struct {
 	task     string
 	progress time.Time // when it began, or the last exit there that was progress
 }
@@ -45,19 +45,19 @@ type FiniteTask struct {
 // not progress: such tasks may come and go forever, and would keep a waiter from changing agents.
 func (g *Gatherer) RecordExit(agent string, isProgress bool) {
 	if g.exited == nil {
-		*g = Gatherer{holds: map[string]hold{}, exited: map[string]bool{}, offered: map[string]bool{}}
+		*g = Gatherer{targets: map[string]target{}, exited: map[string]bool{}, offered: map[string]bool{}}
 	}
 	g.exited[agent] = g.exited[agent] || isProgress
 }
 
 // RecordOffer records an offer of an agent. Only then does the pool have all of its free resources.
 func (g *Gatherer) RecordOffer(now time.Time, agent string) {
-	h, held := g.holds[agent]
+	current, isTarget := g.targets[agent]
 	isProgress, exited := g.exited[agent]
-	if held && isProgress {
-		g.holds[agent] = hold{task: h.task, progress: now}
+	if isTarget && isProgress {
+		g.targets[agent] = target{task: current.task, progress: now}
 	}
-	if held || exited {
+	if isTarget || exited {
 		g.offered[agent] = true
 		delete(g.exited, agent)
 	}
@@ -66,11 +66,11 @@ func (g *Gatherer) RecordOffer(now time.Time, agent string) {
 // NeedsUpdate reports whether an offer may change the holds.
 func (g *Gatherer) NeedsUpdate() bool { return len(g.offered) > 0 }
 
-// Holds returns the IDs of the held agents, each with its task.
-func (g *Gatherer) Holds() iter.Seq2[string, string] {
+// Targets returns the IDs of the held agents, each with its task.
+func (g *Gatherer) Targets() iter.Seq2[string, string] {
 	return func(yield func(agent, task string) bool) {
-		for agent, h := range g.holds {
-			if !yield(agent, h.task) {
+		for agent, current := range g.targets {
+			if !yield(agent, current.task) {
 				return
 			}
 		}
@@ -78,7 +78,7 @@ func (g *Gatherer) Holds() iter.Seq2[string, string] {
 }
 
 // Release ends the hold on an agent.
-func (g *Gatherer) Release(agent string) { delete(g.holds, agent) }
+func (g *Gatherer) Release(agent string) { delete(g.targets, agent) }
 
 // Update gives the agents that have just offered to the waiters, the oldest waiter and the emptiest agent
 // first, and releases those that can no longer free enough. finiteOn returns the finite tasks of an agent.
@@ -92,7 +92,7 @@ func (g *Gatherer) Update(now time.Time, p *OfferPool, waiters []Waiter, finiteO
 		return
 	}
 	agentOf := map[string]string{}
-	for agent, task := range g.Holds() {
+	for agent, task := range g.Targets() {
 		agentOf[task] = agent
 	}
 	agents, hopeless := p.emptiestAgents(now, g.offered), map[string]bool{}
@@ -103,19 +103,19 @@ func (g *Gatherer) Update(now time.Time, p *OfferPool, waiters []Waiter, finiteO
 			g.Release(own)
 			own = ""
 		}
-		progress := g.holds[own].progress
+		progress := g.targets[own].progress
 		if hopeless[w.Need.Group] || (own != "" && now.Sub(progress) <= progress.Sub(w.Since)) {
 			continue
 		}
 		i := slices.IndexFunc(agents, func(agent string) bool {
-			return g.holds[agent].task == "" && p.fitsAfterExits(now, w.Need, agent, finiteOn(agent), progress)
+			return g.targets[agent].task == "" && p.fitsAfterExits(now, w.Need, agent, finiteOn(agent), progress)
 		})
 		if i < 0 {
 			hopeless[w.Need.Group] = own == ""
 			continue
 		}
 		g.Release(own)
-		g.holds[agents[i]] = hold{task: w.Task, progress: now}
+		g.targets[agents[i]] = target{task: w.Task, progress: now}
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // Need describes the requirements of one task. Needs of one Group that differ only in Agent, Avoid,
-// Kept, Penalty, SkipPenalized and Awaited share cached results, which speeds up searches.
+// Earmarked, Penalty, SkipPenalized and Awaited share cached results, which speeds up searches.
 type Need struct {
 	Group string // key of the job; tasks of one group are siblings, which count for limits and spreading
 	Role  string // of the job; agents may be dedicated to a role
@@ -25,9 +25,9 @@ type Need struct {
 	// "its host is drained" that Explain reports.
 	Avoid map[string]string
 
-	// Kept returns the other tasks for which this one must leave resources and fixed ports free on an
+	// Earmarked returns the other tasks for which this one must leave resources and fixed ports free on an
 	// agent. It may be nil.
-	Kept func(agent string) []*Need
+	Earmarked func(agent string) []*Need
 
 	// Penalty ranks agents, by ID, that this task should not use: an agent is used only if the
 	// task fits on none with a lower penalty. It must not be negative. nil means 0 for all.

@@ -53,11 +53,11 @@ func (p *OfferPool) Holdings(agent string) []Holding {
 	return holdings
 }
 
-// Claim is like Find for the offers of a Holding of this round. It deducts n.Resources and
+// Allocate is like Find for the offers of a Holding of this round. It deducts n.Resources and
 // n.FixedPorts, which the caller will reserve, and allocates n.Ports. It ignores constraints, adds
-// no overhead, and counts a task only if n.Group is set. If n does not fit, Claim returns what is
+// no overhead, and counts a task only if n.Group is set. If n does not fit, Allocate returns what is
 // lacking. The zero Need always fits.
-func (p *OfferPool) Claim(now time.Time, h *Holding, n Need) (fit Fit, lacks []string) {
+func (p *OfferPool) Allocate(now time.Time, h *Holding, n Need) (fit Fit, lacks []string) {
 	capacities := p.agents[h.Agent.ID].capacities
 	c := capacities[slices.IndexFunc(capacities, func(c *capacity) bool { return c.role == h.Role })]
 	n.Reserve = true

@@ -13,7 +13,7 @@ type search struct {
 	request  *request
 	agent    string // see Need.Agent
 	avoid    map[string]string
-	yielding *Need // its Kept and FixedPorts; nil if nothing is kept
+	earmarks *Need // its Earmarked and FixedPorts; nil if nothing is kept
 	choice
 
 	penalty     func(agent string) int
@@ -181,7 +181,7 @@ func (s *search) visit(r *capacity, racks int) (done bool) {
 	if !hasPorts(r.ports, s.request.need.FixedPorts) || s.request.need.Reserve && !r.canReserve(&s.request.want) {
 		return false
 	}
-	if s.yielding != nil && s.pool.takesKept(r.free, s.request.want, s.yielding, r.agent.ID) {
+	if s.earmarks != nil && s.pool.takesEarmarked(r.free, s.request.want, s.earmarks, r.agent.ID) {
 		return false
 	}
 	if _, avoid := s.avoid[r.agent.ID]; avoid || s.skips(r.agent.ID) {

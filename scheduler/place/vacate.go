@@ -61,7 +61,7 @@ func (p *OfferPool) VacateAmong(now time.Time, n Need, maxResults int, agents it
 		if !open || len(p.constraintObstacles(&n, a)) > 0 || !a.hasFixedPorts(&n) {
 			continue
 		}
-		free = p.withoutKept(free, &n, id)
+		free = p.withoutEarmarked(free, &n, id)
 		if free.covers(&want) {
 			return nil
 		}
