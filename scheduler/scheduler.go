@@ -186,10 +186,10 @@ func (s *Scheduler) Vetoes(_ context.Context, t *core.Task) (v place.Vetoes, err
 	return v, nil
 }
 
-// Held reports what delays the replacement of a job's tasks (see core.Leader.Held). The only
+// WaitCauses reports what delays the replacement of a job's tasks (see core.Leader.WaitCauses). The only
 // error is store.ErrNotLeading.
-func (s *Scheduler) Held(_ context.Context, job core.Key) (held map[string]v1.Cause, err error) {
-	if !s.withLeader(func(l *core.Leader, _ *core.State) { held = l.Held(time.Now(), job) }) {
+func (s *Scheduler) WaitCauses(_ context.Context, job core.Key) (held map[string]v1.Cause, err error) {
+	if !s.withLeader(func(l *core.Leader, _ *core.State) { held = l.WaitCauses(time.Now(), job) }) {
 		return nil, errNotLeading
 	}
 	return held, nil

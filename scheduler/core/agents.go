@@ -39,7 +39,7 @@ func (k knownAgents) hasSuccessor(id, host string) bool {
 // Confirm records what a report shows about its agent: that it is reachable, that resources may be
 // free there, or that it runs a task that the state does not have, as after a restore.
 func (l *Leader) Confirm(now time.Time, r Reported) {
-	l.watchExit(now, r)
+	l.trackExit(now, r)
 	delete(l.strays, r.Task)
 	l.markReported(r.Task)
 	l.recordResponse(now, r)

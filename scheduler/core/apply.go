@@ -175,7 +175,7 @@ func (ap *applier) fireNextTimer() bool {
 	case statusAfterTimeout[t.Status] == "":
 		ap.handleUpdateTimer(t)
 	default:
-		ap.applyStatus(Reported{Task: t.ID, Status: statusAfterTimeout[t.Status], Message: ap.timeoutMessage(t), Machine: true})
+		ap.applyStatus(Reported{Task: t.ID, Status: statusAfterTimeout[t.Status], Message: ap.timeoutMessage(t), HostFault: true})
 	}
 	return true
 }

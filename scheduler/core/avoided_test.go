@@ -55,7 +55,7 @@ func (c *testCluster) placeOne(after time.Duration) *Task {
 }
 
 func (c *testCluster) report(t *Task, status Status, agentFault bool) {
-	c.apply(Event{Reported: &Reported{Task: t.ID, Status: status, Agent: t.Agent, Machine: agentFault}})
+	c.apply(Event{Reported: &Reported{Task: t.ID, Status: status, Agent: t.Agent, HostFault: agentFault}})
 }
 
 // probe returns the agent on which a new job of another role is placed at once.

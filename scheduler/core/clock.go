@@ -55,7 +55,7 @@ func (s *State) rewind(now time.Time) {
 		l.drains = summarizeDrains(s.Drains)
 		l.planAll(s)
 		l.volumes.reset(l)
-		l.resetRestartDesks()
+		l.resetRestartTrackers()
 		l.reexamineRollouts() // their limits are on the monotonic clock
 	}
 }

@@ -134,7 +134,7 @@ func (ap *applier) applyCoverage(c *Covered) *RejectedError {
 // instancesWithinQuota returns how many of the requested additional instances fit in a job's
 // quota.
 func (s *State) instancesWithinQuota(job *Job, more int) int {
-	reserved, perInstance := s.reservedQuota(job, nil), quotaUsage(job.Configs[job.Revision])
+	reserved, perInstance := s.chargedQuota(job, nil), quotaUsage(job.Configs[job.Revision])
 	return sort.Search(max(more, 0), func(n int) bool { return s.checkQuota(job.Key, reserved.plus(perInstance.times(n+1))) != nil })
 }
 
@@ -149,7 +149,7 @@ func (s *State) Uncovered(key Key) string {
 	if missing == 0 {
 		return ""
 	}
-	if rejection := s.checkQuota(key, s.reservedQuota(job, nil).plus(quotaUsage(job.Configs[job.Revision]))); rejection != nil {
+	if rejection := s.checkQuota(key, s.chargedQuota(job, nil).plus(quotaUsage(job.Configs[job.Revision]))); rejection != nil {
 		return "no instance on " + text.Count(missing, "host") + ": " + rejection.Message
 	}
 	return "starting instances on " + text.Count(missing, "more host")
@@ -176,8 +176,8 @@ const (
 	idleCoverageInterval = time.Minute     // interval while idle, when only departed hosts change the count
 )
 
-// watch adds a job. A new one is counted in the next decision.
-func (c *coverage) watch(job Key) {
+// track adds a job. A new one is counted in the next decision.
+func (c *coverage) track(job Key) {
 	if !c.jobs[job] {
 		c.jobs[job] = true
 		c.recount()

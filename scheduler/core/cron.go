@@ -6,7 +6,7 @@ import "time"
 // computes the due times (cron_leader.go), because nodes may have different time zone data.
 type Cron struct {
 	After      time.Time  `json:"after"` // all runs due up to this time have started or were skipped
-	Held       Held       `json:"held,omitempty"`
+	Suspended  Suspension `json:"held,omitempty"`
 	Running    *CronRun   `json:"running,omitempty"`
 	Waiting    *CronRun   `json:"waiting,omitempty"` // starts when Running has finished
 	RecentRuns []*CronRun `json:"past,omitempty"`    // recent finished or skipped runs, oldest first
@@ -25,12 +25,12 @@ type CronCounts struct {
 	Unknown uint64 `json:"unknown,omitempty" since:"6"`
 }
 
-// Held is the reason why a cron job is no longer triggered.
-type Held string
+// Suspension is the reason why a cron job is no longer triggered.
+type Suspension string
 
 const (
-	CronPaused Held = "paused"
-	CronKilled Held = "killed" // the job is deleted with its last task
+	CronPaused Suspension = "paused"
+	CronKilled Suspension = "killed" // the job is deleted with its last task
 )
 
 // CronRun is one scheduled run of a cron job and its result.
@@ -56,7 +56,7 @@ const (
 
 // Scheduled reports whether the job has a cron schedule that was not killed. Such a job is kept
 // even if it has no tasks.
-func (j *Job) Scheduled() bool { return j.Cron != nil && j.Cron.Held != CronKilled }
+func (j *Job) Scheduled() bool { return j.Cron != nil && j.Cron.Suspended != CronKilled }
 
 // isIdle reports whether a job has no active task and no wanted instance.
 func (s *State) isIdle(j *Job) bool {

@@ -37,11 +37,11 @@ func (ap *applier) setSchedule(job Job, c Config) {
 	next := Cron{After: ap.now}
 	if job.Cron != nil {
 		next = *job.Cron
-		if old := &job.Configs[job.Revision].Job; old.CronSchedule != c.Job.CronSchedule || old.CronTimezone != c.Job.CronTimezone || next.Held == CronKilled {
+		if old := &job.Configs[job.Revision].Job; old.CronSchedule != c.Job.CronSchedule || old.CronTimezone != c.Job.CronTimezone || next.Suspended == CronKilled {
 			next.advanceTo(ap.now) // the new schedule does not apply retroactively
 		}
-		if next.Held == CronKilled {
-			next.Held = ""
+		if next.Suspended == CronKilled {
+			next.Suspended = ""
 		}
 	}
 	job.Revision = ap.addRevision(&job, c)
@@ -69,8 +69,8 @@ func (ap *applier) resizeCronJob(job *Job) {
 	}
 }
 
-// reschedule updates a cron job. The new configuration applies from the next run.
-func (ap *applier) reschedule(u *Updated) *RejectedError {
+// updateCronJob updates a cron job. The new configuration applies from the next run.
+func (ap *applier) updateCronJob(u *Updated) *RejectedError {
 	old := ap.Jobs[KeyOf(&u.Job)]
 	if len(u.Instances) > 0 {
 		return reject(Invalid, "cannot update individual instances of cron job %s", KeyOf(&u.Job))
@@ -85,7 +85,7 @@ func (ap *applier) reschedule(u *Updated) *RejectedError {
 	}
 	next := *old
 	next.Revision = ap.addRevision(&next, config)
-	if rejection := ap.checkQuota(old.Key, ap.reservedQuota(&next, nil)); rejection != nil {
+	if rejection := ap.checkQuota(old.Key, ap.chargedQuota(&next, nil)); rejection != nil {
 		return rejection
 	}
 	ap.setSchedule(*old, config)
@@ -95,7 +95,7 @@ func (ap *applier) reschedule(u *Updated) *RejectedError {
 // triggerRun starts, queues or skips a run that is due, according to the job's policies.
 func (ap *applier) triggerRun(t *Triggered) *RejectedError {
 	job := ap.Jobs[t.Job]
-	if job == nil || job.Cron == nil || job.Cron.Held != "" || job.Revision != t.Revision || !t.Due.After(job.Cron.After) {
+	if job == nil || job.Cron == nil || job.Cron.Suspended != "" || job.Revision != t.Revision || !t.Due.After(job.Cron.After) {
 		return reject(Conflict, "job %s is no longer due at %s", task.Quote(string(t.Job)), t.Due.Format(time.RFC3339))
 	}
 	c, run := *job.Cron, CronRun{Due: t.Due, First: t.First}
@@ -125,10 +125,10 @@ func (ap *applier) controlCron(e *CronControlled) *RejectedError {
 		return reject(Conflict, "job %s has no cron_schedule", e.Job)
 	}
 	c := *job.Cron
-	if c.Held == CronKilled && (e.Action == CronStart || e.Action == CronResume) { // a killed job has released its quota
+	if c.Suspended == CronKilled && (e.Action == CronStart || e.Action == CronResume) { // a killed job has released its quota
 		resumed := *job
 		resumed.Cron = &Cron{}
-		if rejection := ap.checkQuota(e.Job, ap.reservedQuota(&resumed, nil)); rejection != nil {
+		if rejection := ap.checkQuota(e.Job, ap.chargedQuota(&resumed, nil)); rejection != nil {
 			return rejection
 		}
 	}
@@ -144,15 +144,15 @@ func (ap *applier) controlCron(e *CronControlled) *RejectedError {
 		ap.requestRun(e.Job, CronRun{Due: ap.now, Why: ap.describeAction("started", e.Reason)}, true)
 		return nil
 	case CronPause:
-		if c.Held != "" {
-			return reject(Conflict, "the schedule of %s is already %s", e.Job, c.Held)
+		if c.Suspended != "" {
+			return reject(Conflict, "the schedule of %s is already %s", e.Job, c.Suspended)
 		}
-		c.Held = CronPaused
+		c.Suspended = CronPaused
 	case CronResume:
-		if c.Held == "" {
+		if c.Suspended == "" {
 			return reject(Conflict, "the schedule of %s is not paused", e.Job)
 		}
-		c.Held = ""
+		c.Suspended = ""
 		c.advanceTo(ap.now)
 	default:
 		return reject(Invalid, "invalid cron action %s: expected start, pause or resume", task.Quote(string(e.Action)))
@@ -164,7 +164,7 @@ func (ap *applier) controlCron(e *CronControlled) *RejectedError {
 // endCron cancels the schedule of a job that a user kills.
 func (ap *applier) endCron(job *Job, reason string, withRun bool) {
 	c := *job.Cron
-	c.Held = CronKilled
+	c.Suspended = CronKilled
 	if c.Waiting != nil {
 		c.skipWaiting(reason)
 	}
@@ -172,7 +172,7 @@ func (ap *applier) endCron(job *Job, reason string, withRun bool) {
 		c.markInterrupted(reason)
 	}
 	ap.setCron(*job, c)
-	if ap.jobs[job.Key] == nil && !ap.isKept(job) { // the job has no tasks in its history
+	if ap.jobs[job.Key] == nil && !ap.outlastsTasks(job) { // the job has no tasks in its history
 		ap.deleteJob(job)
 	}
 }

@@ -28,7 +28,7 @@ func (sc *schedules) planAll(s *State) {
 
 // planJob computes when a job is due next.
 func (sc *schedules) planJob(job *Job) {
-	if job.Cron == nil || job.Cron.Held != "" {
+	if job.Cron == nil || job.Cron.Suspended != "" {
 		delete(sc.jobs, job.Key)
 		return
 	}

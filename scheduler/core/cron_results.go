@@ -33,7 +33,7 @@ func RunResult[S ~string](instances map[S]int) Status {
 // show nothing. It returns nil if there is no such run, or the job has no schedule in effect.
 func (j *Job) FailingRun() *CronRun {
 	c := j.Cron
-	if c == nil || c.Held != "" {
+	if c == nil || c.Suspended != "" {
 		return nil
 	}
 	if c.Running != nil && c.countDueAfter(c.Running.Began) >= overdueTimes {

@@ -46,7 +46,7 @@ func (h *harness) coordinatorResponse(reason string) {
 
 // held prints what tasks of a job wait for that are to be replaced.
 func (h *harness) held(key Key) {
-	held := cmp.Or(h.l, h.pacer).Held(h.now, key)
+	held := cmp.Or(h.l, h.pacer).WaitCauses(h.now, key)
 	for _, t := range h.s.tasksByAge() {
 		if reason := held[t.ID].Message; reason != "" {
 			fmt.Fprintf(&h.out, "#%d: %s\n", t.Number, reason)

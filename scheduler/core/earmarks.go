@@ -53,8 +53,8 @@ type earmarks struct {
 	firstInLine map[Key]map[int]*Task // by job and instance, the replacements that come before their siblings
 }
 
-// watchReplacement makes the next decision look for an earmark of a task's instance.
-func (l *Leader) watchReplacement(t *Task) {
+// trackReplacement makes the next decision look for an earmark of a task's instance.
+func (l *Leader) trackReplacement(t *Task) {
 	waits := t.Status == TaskPending || t.Status == TaskThrottled
 	switch {
 	case t.Status == TaskKilling:
@@ -67,9 +67,9 @@ func (l *Leader) watchReplacement(t *Task) {
 	}
 }
 
-// watchExit earmarks the resources of a task that reports its stop. The master may offer them with any
+// trackExit earmarks the resources of a task that reports its stop. The master may offer them with any
 // such report, while the terminal one is still on its way to the log.
-func (l *Leader) watchExit(now time.Time, r Reported) {
+func (l *Leader) trackExit(now time.Time, r Reported) {
 	if r.Status.isTerminal() || r.Killing || (r.Health != nil && r.Health.Stopping) {
 		l.earmarks.expectExit(r.Task, now.Add(offerSettleTime))
 	}
@@ -385,16 +385,16 @@ func (l *Leader) awaitedSibling(t *Task) (first *Task) {
 	return first
 }
 
-// explainEarmarks adds to held the pending tasks of a job that have an awaitedSibling.
-func (l *Leader) explainEarmarks(job Key, held map[string]v1.Cause) {
+// explainEarmarks adds to causes the pending tasks of a job that have an awaitedSibling.
+func (l *Leader) explainEarmarks(job Key, causes map[string]v1.Cause) {
 	for t := range l.state.ActiveTasks(job) {
 		if t.Status != TaskPending {
 			continue
 		}
 		if l.state.endangersHost(t) {
-			held[t.ID] = Causef(v1.CauseHostsLost, "not placed, because hosts were lost or rebooted soon after starting revision %d", t.Revision)
+			causes[t.ID] = Causef(v1.CauseHostsLost, "not placed, because hosts were lost or rebooted soon after starting revision %d", t.Revision)
 		} else if first := l.awaitedSibling(t); first != nil {
-			held[t.ID] = Causef(v1.CauseUpdateFirst, "instance %d is being replaced, and gets a host first", first.Instance)
+			causes[t.ID] = Causef(v1.CauseUpdateFirst, "instance %d is being replaced, and gets a host first", first.Instance)
 		}
 	}
 }

@@ -83,7 +83,7 @@ type Created struct {
 }
 
 // Scaled changes the number of a job's instances. Those with the highest numbers are
-// added or removed. From KeptFormat on, the number may be 0.
+// added or removed. From DormantFormat on, the number may be 0.
 type Scaled struct {
 	Job       Key `json:"job"`
 	Instances int `json:"instances"`
@@ -150,15 +150,15 @@ type Assigned struct {
 //	RUNNING                                        RUNNING
 //	FINISHED, FAILED, KILLED                       the same
 //	ERROR                                          LOST
-//	LOST, DROPPED, GONE, GONE_BY_OPERATOR          LOST, Machine
+//	LOST, DROPPED, GONE, GONE_BY_OPERATOR          LOST, HostFault
 //	UNREACHABLE, UNKNOWN                           PARTITIONED
 type Reported struct {
-	Task    string `json:"task"`
-	Status  Status `json:"status"`
-	Agent   string `json:"agent,omitempty"`
-	Message string `json:"message,omitempty"`
-	Reason  string `json:"reason,omitempty"`  // Mesos' reason, such as REASON_EXECUTOR_TERMINATED
-	Machine bool   `json:"machine,omitempty"` // the exit was not caused by the task itself
+	Task      string `json:"task"`
+	Status    Status `json:"status"`
+	Agent     string `json:"agent,omitempty"`
+	Message   string `json:"message,omitempty"`
+	Reason    string `json:"reason,omitempty"`  // Mesos' reason, such as REASON_EXECUTOR_TERMINATED
+	HostFault bool   `json:"machine,omitempty"` // the exit was not caused by the task itself
 
 	Stderr string `json:"stderr,omitempty" since:"2"` // last lines of stderr; see State.ForLog
 	Ready  *bool  `json:"ready,omitempty" since:"2"`  // whether the checks of a RUNNING task pass; nil if not reported
@@ -176,7 +176,7 @@ type Reported struct {
 	// Killing is true for TASK_KILLING, regardless of who requested the kill.
 	Killing bool `json:"killing,omitempty" since:"3"`
 
-	// ShimLost marks an exit with Machine that the task may have caused, because its host is still there.
+	// ShimLost marks an exit with HostFault that the task may have caused, because its host is still there.
 	ShimLost bool `json:"shim_lost,omitempty" since:"4"`
 
 	// Identities holds, by volume ID, the identities of the directories that the task has accepted.

@@ -61,7 +61,7 @@ const (
 
 	failureExpiryFormat = 7 // JobFailures.Until replaces Instance.FailedOn.
 	unknownFormat       = 7 // An update is paced if an instance may be unknown (unknown.go).
-	KeptFormat          = 7 // A stopped job outlasts its tasks, and a job may have 0 instances.
+	DormantFormat       = 7 // A stopped job outlasts its tasks, and a job may have 0 instances.
 
 	DeploymentFormat  = 8 // Atomic deployments record their changes (deployments.go).
 	watchReportFormat = 8 // A watch ends with a report (watch_report.go); see also recordHostLoss.

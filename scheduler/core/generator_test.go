@@ -110,10 +110,10 @@ func (g *generator) userEvent() Event {
 		e.Restarted = &Restarted{Job: key, Instances: instances, AtOnce: g.intN(3), Reason: reason}
 	case 7:
 		e.Killed = &Killed{Job: key, Instances: instances, Reason: reason, OnlySchedule: g.oneIn(6)}
-		e.Killed.Expire = g.state.Format >= KeptFormat && g.oneIn(3)
+		e.Killed.Expire = g.state.Format >= DormantFormat && g.oneIn(3)
 	case 8, 9, 10, 11:
 		e.Updated = &Updated{Job: g.job(key), Ports: ports, Instances: instances, Reason: reason, Origin: origin, Note: oneOf(g, nil, []byte("x"))}
-		if g.state.Format >= KeptFormat && e.Updated.Job.Service && !e.Updated.Job.Everywhere && g.oneIn(6) {
+		if g.state.Format >= DormantFormat && e.Updated.Job.Service && !e.Updated.Job.Everywhere && g.oneIn(6) {
 			e.Updated.Empty = true
 			e.Updated.Undo = g.oneIn(2)
 		}
@@ -261,7 +261,7 @@ func (g *generator) taskEvent() Event {
 		r.Status = oneOf(g, TaskAssigned, TaskStarting, TaskRunning, TaskPartitioned, TaskFinished, TaskFailed, TaskFailed, TaskFailed, TaskKilled, TaskLost)
 		r.Agent, r.Message, r.Stderr = oneOf(g, agent, agent, ""), oneOf(g, "", "exit status 1"), oneOf(g, "", "", "no such file")
 		r.Reason = oneOf(g, "", "", "REASON_RECONCILIATION", "REASON_EXECUTOR_TERMINATED", "REASON_CONTAINER_LAUNCH_FAILED")
-		r.Machine = (r.Status == TaskFailed || r.Status == TaskLost) && g.oneIn(3)
+		r.HostFault = (r.Status == TaskFailed || r.Status == TaskLost) && g.oneIn(3)
 	}
 	if r.Status == TaskRunning {
 		r.Ready = oneOf(g, nil, new(true), new(true), new(false))

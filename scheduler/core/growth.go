@@ -111,7 +111,7 @@ func (s *State) UsageChange(j *task.Job) (before, after Amount) {
 	g.replaces = true
 	before, after = s.usageAround(g)
 	if job := s.Jobs[g.Key]; job != nil {
-		before = before.max(s.reservedQuota(job, nil)) // which includes an overlap
+		before = before.max(s.chargedQuota(job, nil)) // which includes an overlap
 	}
 	return before, after
 }

@@ -190,7 +190,7 @@ func (h *harness) execute(line string) {
 		if verb == "ready" || verb == "unready" {
 			r.Status, r.Ready = TaskRunning, new(verb == "ready")
 		}
-		if r.Machine = len(rest) > 0 && rest[0] == "machine"; r.Machine {
+		if r.HostFault = len(rest) > 0 && rest[0] == "machine"; r.HostFault {
 			rest = rest[1:]
 		}
 		if len(rest) > 0 && strings.HasPrefix(rest[0], "REASON_") {

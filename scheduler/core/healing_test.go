@@ -133,8 +133,8 @@ func TestSelfHealingCostsOtherJobsNothing(t *testing.T) {
 		h.command(line)
 	}
 	d := h.l.Decide(h.now)
-	if len(d.Replies)+len(d.Events) > 0 || h.l.restartDesks != nil || h.l.moveChecks != nil {
-		t.Errorf("the leader decides %+v, and tracks %v and %v", d, h.l.restartDesks, h.l.moveChecks)
+	if len(d.Replies)+len(d.Events) > 0 || h.l.restartTrackers != nil || h.l.moveChecks != nil {
+		t.Errorf("the leader decides %+v, and tracks %v and %v", d, h.l.restartTrackers, h.l.moveChecks)
 	}
 	if text := stateText(&h.s); strings.Contains(text, `"healing"`) || strings.Contains(text, `"move"`) || strings.Contains(text, `"restart"`) {
 		t.Errorf("the state has self-healing fields:\n%s", text)

@@ -163,14 +163,14 @@ func (h *history) decide(seed uint64) error {
 		}
 	}
 	for _, key := range h.jobs { // what the API asks
-		h.leader.Held(h.now, key)
+		h.leader.WaitCauses(h.now, key)
 		h.state.Uncovered(key)
 	}
 	if t := h.task(func(t *Task) bool { return t.Status == TaskPending }); t != nil {
 		h.leader.ExplainPending(h.now, t)
 		h.state.CountPreemptible(t, h.now, nil)
 	}
-	h.state.Reserved()
+	h.state.ChargedQuotas()
 	return nil
 }
 

@@ -81,7 +81,7 @@ func (ap *applier) deleteTask(t *Task) {
 	}
 	job, index := ap.Jobs[t.Job], ap.jobs[t.Job]
 	switch {
-	case index == nil && job.Update == nil && !job.Scheduled() && !ap.isKept(job):
+	case index == nil && job.Update == nil && !job.Scheduled() && !ap.outlastsTasks(job):
 		ap.deleteJob(job)
 	case index == nil || index.configs[t.Revision] == 0:
 		ap.pruneConfigs(job.Key)

@@ -42,7 +42,7 @@ type Leader struct {
 	orphans                 []Kill          // unknown or terminal tasks to kill
 	nextReconcile           time.Time       // when to reconcile all tasks next
 	reconcileInterval       time.Duration   // the interval before that reconciliation; zero until the first one of a session
-	unconfirmed             timers          // when to reconcile ASSIGNED tasks, and LOST ones whose end was never reported
+	reconcileTimers         timers          // when to reconcile ASSIGNED tasks, and LOST ones whose end was never reported
 	unreported              map[string]bool // IDs of the tasks that may be running, and that the master has not reported in this session
 	nextUnreportedReconcile time.Time       // when to reconcile those again
 	lateOverlaps            []string        // IDs of unreported tasks that have got a replacement
@@ -55,13 +55,13 @@ type Leader struct {
 	earmarks earmarks
 	volumes  volumeReconciler
 
-	restartDesks map[Key]*restartDesk // jobs with open requests to restart
-	moveChecks   map[Key]time.Time    // when to examine the jobs with instances in a crash loop
-	rollouts     map[Key]*rollout     // jobs that may have a paced update or restart
-	unassigned   map[string]bool      // IDs of tasks that may lack their assignment
-	outdated     map[Key]bool         // see HandleReport
-	oneOffs      map[Key]time.Time    // when the clients of one-off jobs were last heard from
-	caughtUp     time.Time            // when the status updates that were missed before this session will have arrived
+	restartTrackers map[Key]*restartTracker // jobs with open requests to restart
+	moveChecks      map[Key]time.Time       // when to examine the jobs with instances in a crash loop
+	rollouts        map[Key]*rollout        // jobs that may have a paced update or restart
+	unassigned      map[string]bool         // IDs of tasks that may lack their assignment
+	outdated        map[Key]bool            // see HandleReport
+	oneOffs         map[Key]time.Time       // when the clients of one-off jobs were last heard from
+	caughtUp        time.Time               // when the status updates that were missed before this session will have arrived
 }
 
 // Decision lists the actions that the caller must take, in order. Call Decide again after any
@@ -148,7 +148,7 @@ func Lead(s *State, c place.Config) *Leader {
 	}
 	for key, job := range s.Jobs {
 		if s.awaitedTask(job) != nil {
-			l.watchUpdate(key)
+			l.trackUpdate(key)
 		}
 	}
 	l.resetRollouts()
@@ -187,7 +187,7 @@ func (l *Leader) Subscribed(now time.Time) {
 	l.orphans = nil
 	l.reportRequests = nil
 	l.volumes.reset(l)
-	l.resetRestartDesks()
+	l.resetRestartTrackers()
 	l.resetRollouts()
 	l.nextReconcile = now
 	l.reconcileInterval = 0
@@ -340,18 +340,18 @@ func (l *Leader) taskChanged(old, current *Task) {
 	if current != nil && (old == nil || old.Status != current.Status || old.KillReason != current.KillReason) {
 		l.preemptions.hasRankedJobs = l.preemptions.hasRankedJobs || hasRank(&l.state.Config(current).Job)
 		if job := l.state.Jobs[current.Job]; job.runsEverywhere() || job.Configs[job.Revision].Job.Everywhere {
-			l.coverage.watch(current.Job)
+			l.coverage.track(current.Job)
 		}
 		if l.state.lacksAssignment(current) {
 			initMap(&l.unassigned)
 			l.unassigned[current.ID] = true
 		}
-		l.watchReplacement(current)
+		l.trackReplacement(current)
 		switch current.Status {
 		case TaskPending:
 			l.enqueue(current)
 		case TaskAssigned:
-			l.unconfirmed.add(timer{current.Since().Add(launchReconcileDelay), current.Number, current.ID})
+			l.reconcileTimers.add(timer{current.Since().Add(launchReconcileDelay), current.Number, current.ID})
 		case TaskPartitioned:
 			initMap(&l.partitioned)
 			l.partitioned[current.ID] = true
@@ -359,7 +359,7 @@ func (l *Leader) taskChanged(old, current *Task) {
 			l.kills.sendBy(current, time.Time{})
 		case TaskLost:
 			if old != nil && old.Status == TaskKilling && !current.Since().Before(old.Until) {
-				l.unconfirmed.add(timer{current.Since(), current.Number, current.ID})
+				l.reconcileTimers.add(timer{current.Since(), current.Number, current.ID})
 			}
 		}
 	}
@@ -370,7 +370,7 @@ func (l *Leader) taskChanged(old, current *Task) {
 		l.requestReport(current, current.Until.Add(-reportTimeout))
 	}
 	if old == nil {
-		l.watchOneOff(current)
+		l.trackOneOff(current)
 	}
 	if old == nil && l.unreported[current.Ancestor] {
 		l.lateOverlaps = append(l.lateOverlaps, current.Ancestor)
@@ -392,8 +392,8 @@ func (l *Leader) taskChanged(old, current *Task) {
 	if current != nil && current.Status == TaskRunning && old != nil && old.Status != TaskRunning {
 		l.markReachable(current.Agent)
 	}
-	l.watchRestarts(current)
-	l.watchCrashLoop(current)
+	l.trackRestartRequests(current)
+	l.trackCrashLoop(current)
 	l.indexAgent(old, current)
 	l.volumes.taskChanged(old, current)
 	l.syncPool(old, current)

@@ -25,8 +25,8 @@ func (l *Leader) KeepAlive(now time.Time, key Key) {
 	}
 }
 
-// watchOneOff starts the lease of a task's job in the next decision, if it is a one-off job.
-func (l *Leader) watchOneOff(t *Task) {
+// trackOneOff starts the lease of a task's job in the next decision, if it is a one-off job.
+func (l *Leader) trackOneOff(t *Task) {
 	if l.state.Jobs[t.Job].IsOneOff() {
 		initMap(&l.oneOffs)
 		l.oneOffs[t.Job] = time.Time{}

@@ -71,7 +71,7 @@ func (s *State) restorableTask(slot Slot, revision int, overlap bool) *Task {
 	switch {
 	case !t.isLive() || t.KillReason != "" || revision <= 0 || !SameTasks(s.Config(t), job.Configs[revision]):
 		return nil
-	case overlap && s.onlySiblingServes(t), !rollback && !s.meetsWatchCondition(t):
+	case overlap && s.onlyOtherTaskServes(t), !rollback && !s.meetsWatchCondition(t):
 		return nil
 	}
 	return t
@@ -128,7 +128,7 @@ func (s *State) choosePredecessor(slot Slot) *Task {
 	var kept *Task
 	for _, t := range s.ActiveTasksOf(slot) { // the oldest first
 		switch {
-		case t.KillReason != "" || (t.Status != TaskRunning && t.Status != TaskPartitioned) || s.onlySiblingServes(t) || s.isObsolete(t):
+		case t.KillReason != "" || (t.Status != TaskRunning && t.Status != TaskPartitioned) || s.onlyOtherTaskServes(t) || s.isObsolete(t):
 		case kept == nil:
 			kept = t
 		case s.Format >= pacedFormat && s.isDrainReplacement(t, kept):
@@ -152,7 +152,7 @@ func (s *State) isDrainReplacement(t, old *Task) bool {
 // that an earlier update has left behind, that is the predecessor's, unless only the other task serves.
 func (s *State) fallbackRevision(slot Slot) int {
 	job := s.Jobs[slot.Job]
-	if t := s.leftoverPredecessor(job, slot); t != nil && !s.onlySiblingServes(t) {
+	if t := s.leftoverPredecessor(job, slot); t != nil && !s.onlyOtherTaskServes(t) {
 		return t.Revision
 	}
 	return job.revisionOf(s.Instances[slot])
@@ -180,8 +180,8 @@ func (ap *applier) overlapDeadline(inst *Instance, t *Task) time.Time {
 	return ap.now.Add(time.Duration(c.Watch))
 }
 
-// onlySiblingServes reports whether a task does not serve, but the other task of its instance does.
-func (s *State) onlySiblingServes(t *Task) bool {
+// onlyOtherTaskServes reports whether a task does not serve, but the other task of its instance does.
+func (s *State) onlyOtherTaskServes(t *Task) bool {
 	if s.Format < pacedFormat || t.isKnownToServe() {
 		return false
 	}

@@ -106,7 +106,7 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) {
 			k.preemptible = canPreempt(&config.Job, &k.config.Job)
 		}
 		if last { // Vacate also checks whether capacity has become free elsewhere
-			l.evict(now, tasks, l.pool.Vacate(now, need, len(tasks), candidates), byAgent, d)
+			l.addPreemptions(now, tasks, l.pool.Vacate(now, need, len(tasks), candidates), byAgent, d)
 			continue
 		}
 		for _, v := range l.pool.VacateAmong(now, need, len(tasks), slices.Values(agents), candidates) {
@@ -122,9 +122,9 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) {
 	}
 }
 
-// evict adds an event for each vacancy that the SLA policies allow, and removes its agent from
+// addPreemptions adds an event for each vacancy that the SLA policies allow, and removes its agent from
 // byAgent.
-func (l *Leader) evict(now time.Time, tasks []*Task, vacancies []place.Vacancy, byAgent victims, d *Decision) {
+func (l *Leader) addPreemptions(now time.Time, tasks []*Task, vacancies []place.Vacancy, byAgent victims, d *Decision) {
 	for _, v := range vacancies {
 		p := &Preempted{Task: tasks[0].ID, Agent: v.Agent}
 		var stopped []*Task

@@ -94,8 +94,8 @@ func explainNoPreemption(lost map[string]lostPreemption, job Key, now time.Time)
 	return reason
 }
 
-// explainPreemptors adds to held why the pending tasks of a job may not preempt others.
-func (l *Leader) explainPreemptors(now time.Time, job Key, held map[string]v1.Cause) {
+// explainPreemptors adds to causes why the pending tasks of a job may not preempt others.
+func (l *Leader) explainPreemptors(now time.Time, job Key, causes map[string]v1.Cause) {
 	if l.pool == nil || len(l.queues[job]) == 0 || now.Sub(l.subscribedAt) < freedOfferTimeout {
 		return
 	}
@@ -103,7 +103,7 @@ func (l *Leader) explainPreemptors(now time.Time, job Key, held map[string]v1.Ca
 	for _, q := range l.queues[job] {
 		for _, id := range q.tasks {
 			if reason != "" && l.isPending(id) && (hasRank(l.state.jobOf(q)) || l.state.Tasks[id].hasPreempted()) {
-				held[id] = v1.Cause{Code: v1.CausePreemptionSuspended, Message: reason}
+				causes[id] = v1.Cause{Code: v1.CausePreemptionSuspended, Message: reason}
 			}
 		}
 	}

@@ -106,11 +106,11 @@ func quotaUsage(c *Config) Amount {
 	return Amount{milliCPU(r.CPU), int64(r.RAM), int64(r.Disk), int64(r.GPU)}
 }
 
-// reservedQuota returns how much of its role's quota a job reserves for its wanted instances
+// chargedQuota returns how much of its role's quota a job reserves for its wanted instances
 // and for those in started. A cron job reserves a full run even while idle. During an update,
 // each instance counts with the larger of its old and new configuration, and those that may
 // overlap count with both, as do those that an earlier update has left in an overlap.
-func (s *State) reservedQuota(job *Job, started map[Slot]bool) (sum Amount) {
+func (s *State) chargedQuota(job *Job, started map[Slot]bool) (sum Amount) {
 	if !job.usesQuota() {
 		return Amount{}
 	}
@@ -201,11 +201,11 @@ func (j *Job) maxOverlap() int {
 	return maxBatch + c.MaxFailures
 }
 
-// Reserved returns the reserved quota by role.
-func (s *State) Reserved() map[string]Amount {
+// ChargedQuotas returns the reserved quota by role.
+func (s *State) ChargedQuotas() map[string]Amount {
 	byRole := map[string]Amount{}
 	for key, job := range s.Jobs {
-		if sum := s.reservedQuota(job, nil); sum != (Amount{}) {
+		if sum := s.chargedQuota(job, nil); sum != (Amount{}) {
 			role, _, _ := key.Parts()
 			byRole[role] = byRole[role].plus(sum)
 		}
@@ -231,7 +231,7 @@ func (s *State) checkQuota(key Key, need Amount) *RejectedError {
 	var others Amount
 	for other, job := range s.Jobs {
 		if otherRole, _, _ := other.Parts(); otherRole == role && other != key {
-			others = others.plus(s.reservedQuota(job, nil))
+			others = others.plus(s.chargedQuota(job, nil))
 		}
 	}
 	for i, limit := range quota.limits() {
@@ -259,7 +259,7 @@ func (ap *applier) setQuota(q *QuotaSet) *RejectedError {
 		delete(quotas, q.Role)
 	}
 	after := &State{Quotas: quotas}
-	reserved := ap.Reserved()
+	reserved := ap.ChargedQuotas()
 	for _, role := range slices.Sorted(maps.Keys(reserved)) {
 		sum, quota := reserved[role], after.QuotaOf(role)
 		if quota == nil || quota == ap.QuotaOf(role) {

@@ -74,7 +74,7 @@ func (s *State) jobUsage(job *Job, hasVolumes bool) (sum RoleUsage) {
 			sum = sum.plus(s.instanceUsage(Slot{job.Key, i}, configsOf(i)))
 		}
 	}
-	sum.Total = sum.Total.max(s.reservedQuota(job, nil))
+	sum.Total = sum.Total.max(s.chargedQuota(job, nil))
 	return sum
 }
 

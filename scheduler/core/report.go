@@ -58,7 +58,7 @@ func (ap *applier) handleStatusUpdate(r *Reported) *RejectedError {
 	if ap.Format < healthFormat {
 		update.dropHealth()
 	}
-	update.Machine = update.Machine || update.Health != nil && update.Health.HostFault
+	update.HostFault = update.HostFault || update.Health != nil && update.Health.HostFault
 	ap.applyStatus(update)
 	return nil
 }
@@ -78,7 +78,7 @@ func (ap *applier) applyStatus(r Reported) {
 	ap.storeHealth(&t, &r)
 	if r.Status == TaskKilling {
 		t.KillReason = r.Message
-		t.LaunchTimedOut = r.Machine && ap.Format >= wordingFormat // only the launch timer blames the host for a kill
+		t.LaunchTimedOut = r.HostFault && ap.Format >= wordingFormat // only the launch timer blames the host for a kill
 	} else if changes && next.Active() && t.KillReason != "" {
 		next, r.Message = TaskKilling, ap.message(wording.StillRunning, t.KillReason)
 	} else if changes && next == TaskKilling {
@@ -243,7 +243,7 @@ func (s *State) ForLog(r Reported) Reported {
 // followsReboot reports whether an agent has found the container of a task gone when it started. Only
 // the message tells that from a lost shim. t may be nil.
 func (r *Reported) followsReboot(t *Task) bool {
-	return t != nil && t.Status != TaskAssigned && r.Machine && r.Message == "Abnormal executor termination: unknown container"
+	return t != nil && t.Status != TaskAssigned && r.HostFault && r.Message == "Abnormal executor termination: unknown container"
 }
 
 // losesShim reports whether a task has ended because its shim died. Either its supervisor reports
@@ -252,7 +252,7 @@ func (r *Reported) losesShim() bool {
 	if r.Status != TaskFailed && r.Status != TaskLost {
 		return false
 	}
-	return (r.Health != nil && r.Health.HostFault) || (r.Machine && r.Reason == "REASON_EXECUTOR_TERMINATED")
+	return (r.Health != nil && r.Health.HostFault) || (r.HostFault && r.Reason == "REASON_EXECUTOR_TERMINATED")
 }
 
 // dropHealth clears the fields that require healthFormat.

@@ -76,7 +76,7 @@ func (ap *applier) addRevision(job *Job, c Config) int {
 // scale changes how many instances a job has.
 func (ap *applier) scale(s *Scaled) *RejectedError {
 	job, _, rejection := ap.findInstances(s.Job, nil)
-	if rejection == nil && (s.Instances != 0 || ap.Format < KeptFormat) {
+	if rejection == nil && (s.Instances != 0 || ap.Format < DormantFormat) {
 		rejection = validateSize(s.Instances)
 	}
 	if rejection := cmp.Or(rejection, ap.checkNotUpdating(s.Job)); rejection != nil {
@@ -92,7 +92,7 @@ func (ap *applier) scale(s *Scaled) *RejectedError {
 		return ap.addCopies(job, s.Copies, s.Instances)
 	}
 	if more := s.Instances - job.Size; more > 0 {
-		if rejection := ap.checkQuota(s.Job, ap.reservedQuota(job, nil).plus(quotaUsage(job.Configs[job.Revision]).times(more))); rejection != nil {
+		if rejection := ap.checkQuota(s.Job, ap.chargedQuota(job, nil).plus(quotaUsage(job.Configs[job.Revision]).times(more))); rejection != nil {
 			return rejection
 		}
 	}
@@ -112,7 +112,7 @@ func (ap *applier) addCopies(job *Job, c *Copies, to int) *RejectedError {
 	if !valid {
 		return reject(Conflict, "the instances of %s changed concurrently; check them and try again", job.Key)
 	}
-	if rejection := ap.checkQuota(job.Key, ap.reservedQuota(job, nil).plus(quotaUsage(job.Configs[job.revisionOf(model)]).times(to-c.First))); rejection != nil {
+	if rejection := ap.checkQuota(job.Key, ap.chargedQuota(job, nil).plus(quotaUsage(job.Configs[job.revisionOf(model)]).times(to-c.First))); rejection != nil {
 		return rejection
 	}
 	ap.resize(ap.withManualScale(job, to), to, to)
@@ -173,7 +173,7 @@ func (ap *applier) kill(k *Killed) *RejectedError {
 	if rejection != nil {
 		return rejection
 	}
-	if ap.Format >= KeptFormat {
+	if ap.Format >= DormantFormat {
 		killed := *job
 		killed.Expires = k.Expire || k.OnlySchedule
 		job = &killed

@@ -19,9 +19,9 @@ const (
 	hostExclusion = time.Minute
 )
 
-// watchCrashLoop makes the leader examine a job regularly if its changed task t is in a crash loop
+// trackCrashLoop makes the leader examine a job regularly if its changed task t is in a crash loop
 // or is waiting to be placed after a move. t may be nil.
-func (l *Leader) watchCrashLoop(t *Task) {
+func (l *Leader) trackCrashLoop(t *Task) {
 	if t == nil || !t.Status.Active() {
 		return
 	}
@@ -145,14 +145,14 @@ func (l *Leader) excludeHost(avoid map[string]string, host string) map[string]st
 	return avoid
 }
 
-// explainMoves adds to held when the looping instances of a job will move, or why they do not.
-func (l *Leader) explainMoves(now time.Time, job *Job, held map[string]v1.Cause) {
+// explainMoves adds to causes when the looping instances of a job will move, or why they do not.
+func (l *Leader) explainMoves(now time.Time, job *Job, causes map[string]v1.Cause) {
 	rules, fits := moveRules{State: l.state, job: job, now: now}, map[string]bool{}
 	stops := l.newStopRule(now)
 	for i := 0; job.rescheduleAfter() > 0 && i < job.Size; i++ {
 		t := l.state.Tasks[l.state.Instances[Slot{job.Key, i}].Task]
 		due := l.state.moveDue(t, now)
-		if due.IsZero() || held[t.ID].Code != "" || t.Status == TaskPending {
+		if due.IsZero() || causes[t.ID].Code != "" || t.Status == TaskPending {
 			continue
 		}
 		reason, agent := cmp.Or(rules.obstacle(t), explainServing(t, stops)), t.Healing.CrashLoop.Agent
@@ -161,11 +161,11 @@ func (l *Leader) explainMoves(now time.Time, job *Job, held map[string]v1.Cause)
 		}
 		switch {
 		case reason != "":
-			held[t.ID] = Causef(v1.CauseNotRescheduled, "not rescheduled: %s", reason)
+			causes[t.ID] = Causef(v1.CauseNotRescheduled, "not rescheduled: %s", reason)
 		case !fits[agent]:
-			held[t.ID] = Causef(v1.CauseNotRescheduled, "not rescheduled: no other host has capacity for it")
+			causes[t.ID] = Causef(v1.CauseNotRescheduled, "not rescheduled: no other host has capacity for it")
 		default:
-			held[t.ID] = Causef(v1.CauseRescheduling, "will move to another host at %s (reschedule_after)", due.UTC().Format(time.DateTime+" UTC"))
+			causes[t.ID] = Causef(v1.CauseRescheduling, "will move to another host at %s (reschedule_after)", due.UTC().Format(time.DateTime+" UTC"))
 		}
 	}
 }

@@ -98,14 +98,14 @@ func (ops operations) changesVolumes() bool {
 
 // offeredStorage is what the held offers of one agent and Mesos role contain for one instance.
 type offeredStorage struct {
-	holding  *place.Holding
+	offers   *place.RoleOffers
 	slot     Slot
 	reserved map[place.Owner]share             // without the volumes
 	volumes  map[place.Owner]place.Reservation // the persistent volumes
 }
 
 // offeredTo returns the part of a holding that is reserved for an instance.
-func offeredTo(slot Slot, h *place.Holding) offeredStorage {
+func offeredTo(slot Slot, h *place.RoleOffers) offeredStorage {
 	o := offeredStorage{h, slot, map[place.Owner]share{}, map[place.Owner]place.Reservation{}}
 	for _, r := range h.Reservations {
 		switch {

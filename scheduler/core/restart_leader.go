@@ -32,9 +32,9 @@ type Reply struct {
 	health.RestartReply
 }
 
-// restartDesk is the leader's state for a job in which tasks are waiting or have unused grants.
+// restartTracker is the leader's state for a job in which tasks are waiting or have unused grants.
 // Its times are on the leader's own clock, and start over with each session.
-type restartDesk struct {
+type restartTracker struct {
 	job      *Job      // as it was last examined; nil if it must be examined again
 	next     time.Time // when to examine it again
 	requests map[string]*openRequest
@@ -50,16 +50,16 @@ type openRequest struct {
 	reply   health.RestartReply // the last one that was sent, without its note
 }
 
-// watchRestarts makes the next decision examine the job of a task that has changed, if tasks of
+// trackRestartRequests makes the next decision examine the job of a task that has changed, if tasks of
 // that job are waiting. t may be nil.
-func (l *Leader) watchRestarts(t *Task) {
+func (l *Leader) trackRestartRequests(t *Task) {
 	switch {
 	case t == nil:
-	case l.restartDesks[t.Job] != nil:
-		l.restartDesks[t.Job].job = nil
+	case l.restartTrackers[t.Job] != nil:
+		l.restartTrackers[t.Job].job = nil
 	case t.WaitsForRestart() || t.healing().Wait.Granted || l.mayStrandBudget(t):
-		initMap(&l.restartDesks)
-		l.restartDesks[t.Job] = &restartDesk{}
+		initMap(&l.restartTrackers)
+		l.restartTrackers[t.Job] = &restartTracker{}
 	}
 }
 
@@ -69,44 +69,44 @@ func (l *Leader) mayStrandBudget(t *Task) bool {
 	return holds && t.Status.Active() && !t.isLive() && l.state.Format >= pacedFormat && l.state.Config(t).hasStorage()
 }
 
-// resetRestartDesks restarts the lifetime of all grants, because status updates may have been
+// resetRestartTrackers restarts the lifetime of all grants, because status updates may have been
 // missed or the clock has changed.
-func (l *Leader) resetRestartDesks() {
-	for key := range l.restartDesks {
-		l.restartDesks[key] = &restartDesk{}
+func (l *Leader) resetRestartTrackers() {
+	for key := range l.restartTrackers {
+		l.restartTrackers[key] = &restartTracker{}
 	}
 }
 
 // answerRestarts adds the reviews and the replies that are due.
 func (l *Leader) answerRestarts(now time.Time, d *Decision) {
-	if len(l.restartDesks) == 0 {
+	if len(l.restartTrackers) == 0 {
 		return
 	}
-	for _, key := range slices.Sorted(maps.Keys(l.restartDesks)) {
-		desk, job := l.restartDesks[key], l.state.Jobs[key]
-		if job != nil && desk.job == job && now.Before(desk.next) {
-			d.wakeAt(desk.next)
-		} else if job == nil || !desk.examine(now, l, job, d) {
-			delete(l.restartDesks, key)
+	for _, key := range slices.Sorted(maps.Keys(l.restartTrackers)) {
+		tracker, job := l.restartTrackers[key], l.state.Jobs[key]
+		if job != nil && tracker.job == job && now.Before(tracker.next) {
+			d.wakeAt(tracker.next)
+		} else if job == nil || !tracker.examine(now, l, job, d) {
+			delete(l.restartTrackers, key)
 		}
 	}
 }
 
 // examine adds a review of the job if one is needed, and otherwise the replies that are due. It
 // reports whether the job must be examined again.
-func (desk *restartDesk) examine(now time.Time, l *Leader, job *Job, d *Decision) bool {
+func (tracker *restartTracker) examine(now time.Time, l *Leader, job *Job, d *Decision) bool {
 	s := l.state
 	q := s.RestartQueue(job)
 	tasks := slices.Concat(q.granted, q.Waiting)
-	previous := desk.requests
-	desk.job, desk.next, desk.requests = nil, time.Time{}, make(map[string]*openRequest, len(tasks))
+	previous := tracker.requests
+	tracker.job, tracker.next, tracker.requests = nil, time.Time{}, make(map[string]*openRequest, len(tasks))
 	review := RestartsReviewed{Job: job.Key}
 	for _, t := range tasks {
 		r := previous[t.ID]
 		if id := t.restartRequest().ID; r == nil || r.id != id {
 			r = &openRequest{id: id, seen: now}
 		}
-		desk.requests[t.ID] = r
+		tracker.requests[t.ID] = r
 		if r.trackGrant(now, t.Healing.Wait) {
 			review.Expired = append(review.Expired, t.ID)
 		}
@@ -115,28 +115,28 @@ func (desk *restartDesk) examine(now time.Time, l *Leader, job *Job, d *Decision
 		if !l.mayStrandBudget(t) {
 			continue
 		}
-		desk.next = now.Add(maxReplyInterval)
+		tracker.next = now.Add(maxReplyInterval)
 		if host, _ := l.strandedOn(now, t.Slot(), s.Config(t)); host != "" {
 			review.Stranded = append(review.Stranded, t.ID)
 		}
 	}
 	if len(review.Expired)+len(review.Stranded)+len(q.grantable())+len(q.misListed()) > 0 {
 		for _, id := range review.Expired {
-			desk.requests[id].expires = time.Time{} // the review may grant the request again
+			tracker.requests[id].expires = time.Time{} // the review may grant the request again
 		}
 		d.Events = append(d.Events, Event{At: now, RestartsReviewed: &review})
 		return true
 	}
 	note := q.replyNote()
 	for _, t := range tasks {
-		next := desk.requests[t.ID].addReply(now, t, s.Config(t).Job.RestartBudget, note, d)
-		if desk.next.IsZero() || next.Before(desk.next) {
-			desk.next = next
+		next := tracker.requests[t.ID].addReply(now, t, s.Config(t).Job.RestartBudget, note, d)
+		if tracker.next.IsZero() || next.Before(tracker.next) {
+			tracker.next = next
 		}
 	}
-	desk.job = job
-	d.wakeAt(desk.next)
-	return !desk.next.IsZero()
+	tracker.job = job
+	d.wakeAt(tracker.next)
+	return !tracker.next.IsZero()
 }
 
 // replyNote tells a waiting executor who holds the budget, and about a shared cause.

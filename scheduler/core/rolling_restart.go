@@ -95,7 +95,7 @@ func (ap *applier) restart(r *Restarted) *RejectedError {
 	for _, slot := range slots {
 		started[slot] = true
 	}
-	if rejection := ap.checkQuota(r.Job, ap.reservedQuota(job, started)); rejection != nil {
+	if rejection := ap.checkQuota(r.Job, ap.chargedQuota(job, started)); rejection != nil {
 		return rejection
 	}
 	if len(slots) == 0 {
@@ -204,7 +204,7 @@ func (ap *applier) beginPacedRestart(job *Job, slots []Slot, rolling *Rolling) {
 	}
 	if ap.leader != nil {
 		delete(ap.leader.rollouts, job.Key) // its timeouts start over
-		ap.leader.watchRollout(job.Key)
+		ap.leader.trackRollout(job.Key)
 	}
 }
 

@@ -135,13 +135,13 @@ func (p *restartPlanner) stop(instances []int, limit int) {
 		case !named && p.serves[i] && len(p.failing) > 0 && stops.countsOf(p.job.Key).listed <= 1:
 			p.failIfIdle(wording.CodeLastServing.With(i, p.failing[0]))
 		case !named && !p.job.Rolling.overlaps(i) && (old.Ready() || old.level() > newest.level()): // the next task would be like the newest
-			p.hold(newest, wording.CodeOnWatch.With(i))
+			p.recordWait(newest, wording.CodeOnWatch.With(i))
 		case !named && p.state.Format >= restartOverlapFormat && t.Ready() && p.state.movesWithOverlap(t):
 			p.step.Stop = append(p.step.Stop, Replaced{Instance: i, Was: WasReady})
 			p.step.Overlap = append(p.step.Overlap, i)
 			limit--
 		case !named && !stops.allows(t, forReplacement):
-			p.hold(t, stops.objection(t, forReplacement))
+			p.recordWait(t, stops.objection(t, forReplacement))
 		case (named && p.serves[i]) || p.admitReplacement(i, p.job.Rolling.AtOnce):
 			stops.record(t, forReplacement)
 			p.step.Stop = append(p.step.Stop, Replaced{Instance: i, Was: p.priorHealth(i, t)})

@@ -61,8 +61,8 @@ func (l *Leader) newPlanner(now time.Time, job *Job, d *Decision) *planner {
 
 func (p *planner) slot(instance int) Slot { return Slot{p.job.Key, instance} }
 
-// hold records why a task is not replaced yet.
-func (p *planner) hold(t *Task, objection string) {
+// recordWait records why a task is not replaced yet.
+func (p *planner) recordWait(t *Task, objection string) {
 	p.objection = cmp.Or(p.objection, objection)
 	p.rollout.waits[t.ID] = objection
 }
@@ -72,8 +72,8 @@ func (p *planner) hasWaited(t *Task, period time.Duration) bool {
 	return p.rollout.hasElapsed(p.now, later(t.Since(), p.subscribedAt), period)
 }
 
-// watchRollout makes the next decision examine a job that may have a paced update or restart.
-func (l *Leader) watchRollout(key Key) {
+// trackRollout makes the next decision examine a job that may have a paced update or restart.
+func (l *Leader) trackRollout(key Key) {
 	if l.rollouts[key] == nil {
 		initMap(&l.rollouts)
 		l.rollouts[key] = &rollout{}
@@ -100,7 +100,7 @@ func (l *Leader) resetRollouts() {
 	l.rollouts = nil
 	for key, job := range l.state.Jobs {
 		if job.Update != nil || job.Rolling != nil {
-			l.watchRollout(key)
+			l.trackRollout(key)
 		}
 	}
 }

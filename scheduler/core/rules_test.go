@@ -50,7 +50,7 @@ func (sc *scenario) advance(d time.Duration) {
 }
 
 func (sc *scenario) report(t *Task, status Status, hostFault bool) {
-	sc.command(Event{Reported: &Reported{Task: t.ID, Status: status, Agent: t.Agent, Machine: hostFault}})
+	sc.command(Event{Reported: &Reported{Task: t.ID, Status: status, Agent: t.Agent, HostFault: hostFault}})
 }
 
 // newestTask returns the newest task of an instance.
@@ -246,7 +246,7 @@ func TestNotLaunched(t *testing.T) {
 				t.Fatal("the task was not launched on the same agent")
 			}
 			reason := rapid.SampledFrom([]string{"REASON_RECONCILIATION", "REASON_INVALID_OFFERS"}).Draw(t, "reason")
-			sc.command(Event{Reported: &Reported{Task: launched[0].ID, Status: TaskLost, Reason: reason, Machine: true}})
+			sc.command(Event{Reported: &Reported{Task: launched[0].ID, Status: TaskLost, Reason: reason, HostFault: true}})
 			if inst := sc.s.Instances[launched[0].Slot()]; sc.newestTask(0).Status != TaskPending || inst.Avoid != "" || inst.ShortRuns > 0 {
 				t.Fatalf("got %+v, want a pending task with no penalty", inst)
 			}

@@ -37,7 +37,7 @@ type State struct {
 }
 
 // Job is a task definition that runs as a number of instances, numbered from 0. A batch job
-// is deleted with its last stored task; see isKept for the others.
+// is deleted with its last stored task; see outlastsTasks for the others.
 type Job struct {
 	Key      Key             `json:"key"`
 	Size     int             `json:"size"`     // the wanted number of instances

@@ -71,11 +71,11 @@ func (ap *applier) attributeExit(inst *Instance, t *Task, previous Status, r Rep
 			inst.Updating = ap.now
 		}
 		return false
-	case t.Status == TaskKilled || previous == TaskPartitioned && r.Machine: // caused by an operator or by the network
+	case t.Status == TaskKilled || previous == TaskPartitioned && r.HostFault: // caused by an operator or by the network
 		return false
 	case previous == TaskAssigned && slices.Contains(notLaunchedReasons, r.Reason):
 		return false
-	case r.Machine:
+	case r.HostFault:
 		ap.recordFailure(inst, t, true)
 		if mayRepeat {
 			ap.backOff(inst, t)
@@ -91,10 +91,10 @@ func (ap *applier) attributeExit(inst *Instance, t *Task, previous Status, r Rep
 	case t.Status == TaskFailed && ap.Format >= hostFaultFormat && !ap.Config(t).Job.Service: // another failure could cost a run
 		ap.recordFailure(inst, t, false)
 	}
-	if t.Status == TaskFailed && !r.Machine {
+	if t.Status == TaskFailed && !r.HostFault {
 		inst.Failures++
 	}
-	return !r.Machine || mayRepeat
+	return !r.HostFault || mayRepeat
 }
 
 // wasRejected reports whether the executor has rejected a task before starting any process, as it does

@@ -69,9 +69,9 @@ func (p *planner) findUnknownTask(inst *Instance) {
 func (p *planner) admitReplacement(instance, batchSize int) bool {
 	switch t := p.state.ServingTask(p.slot(instance)); {
 	case p.serves[instance] && len(p.unknown) > 0 && p.stops.countsOf(p.job.Key).listed <= 1:
-		p.hold(t, wording.CodeLastKnown.With(instance))
+		p.recordWait(t, wording.CodeLastKnown.With(instance))
 	case p.spared[instance] && len(p.unknown)-len(p.spared) >= batchSize && (p.stopsServing || !p.mayGoPastUnknown()):
-		p.hold(t, wording.CodeUnknownTaken.With(instance))
+		p.recordWait(t, wording.CodeUnknownTaken.With(instance))
 	default:
 		delete(p.spared, instance)
 		return true

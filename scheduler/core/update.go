@@ -78,16 +78,16 @@ const (
 	UpdateFailed   UpdateStatus = "FAILED"         // too many instances failed; instances are left as they are
 )
 
-// Action is an operation on an update. Users may request all but Hold.
+// Action is an operation on an update. Users may request all but AwaitPulse.
 type Action string
 
 const (
-	Pause    Action = "pause"
-	Resume   Action = "resume"
-	Abort    Action = "abort"
-	Rollback Action = "rollback"
-	Pulse    Action = "pulse"
-	Hold     Action = "hold" // no pulse arrived in time
+	Pause      Action = "pause"
+	Resume     Action = "resume"
+	Abort      Action = "abort"
+	Rollback   Action = "rollback"
+	Pulse      Action = "pulse"
+	AwaitPulse Action = "hold" // no pulse arrived in time
 )
 
 // Actions lists the actions that users may request.
@@ -95,10 +95,10 @@ var Actions = []Action{Pause, Resume, Abort, Rollback, Pulse}
 
 // updateTable defines the status transitions of an update.
 var updateTable = map[UpdateStatus]map[Action]UpdateStatus{
-	RollingForward: {Pause: ForwardPaused, Abort: UpdateAborted, Rollback: RollingBack, Pulse: RollingForward, Hold: ForwardWaits},
+	RollingForward: {Pause: ForwardPaused, Abort: UpdateAborted, Rollback: RollingBack, Pulse: RollingForward, AwaitPulse: ForwardWaits},
 	ForwardPaused:  {Resume: RollingForward, Abort: UpdateAborted, Rollback: RollingBack, Pulse: ForwardPaused},
 	ForwardWaits:   {Pause: ForwardPaused, Abort: UpdateAborted, Rollback: RollingBack, Pulse: RollingForward},
-	RollingBack:    {Pause: BackPaused, Abort: UpdateAborted, Pulse: RollingBack, Hold: BackWaits},
+	RollingBack:    {Pause: BackPaused, Abort: UpdateAborted, Pulse: RollingBack, AwaitPulse: BackWaits},
 	BackPaused:     {Resume: RollingBack, Abort: UpdateAborted, Pulse: BackPaused},
 	BackWaits:      {Pause: BackPaused, Abort: UpdateAborted, Pulse: RollingBack},
 }

@@ -41,7 +41,7 @@ func (ap *applier) chooseCoordinatedInstance(key Key, u *Update) bool {
 	}
 	u.Awaiting = true
 	if ap.leader != nil {
-		ap.leader.watchUpdate(key)
+		ap.leader.trackUpdate(key)
 	}
 	return false
 }
@@ -68,8 +68,8 @@ func (ap *applier) permit(p *Permitted) *RejectedError {
 	return nil
 }
 
-// watchUpdate makes Decide examine a job whose update may be waiting for its coordinator.
-func (l *Leader) watchUpdate(key Key) {
+// trackUpdate makes Decide examine a job whose update may be waiting for its coordinator.
+func (l *Leader) trackUpdate(key Key) {
 	initMap(&l.waitingUpdates)
 	l.waitingUpdates[key] = true
 }

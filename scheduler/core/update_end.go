@@ -46,7 +46,7 @@ func (ap *applier) endUpdate(key Key, status UpdateStatus, reason string) {
 	job.addPastUpdate(&u)
 	ap.recordResult(&job, &u)
 	ap.Jobs[key] = &job
-	if ap.jobs[key] == nil && (isCreation || !ap.isKept(&job)) { // the job has no tasks
+	if ap.jobs[key] == nil && (isCreation || !ap.outlastsTasks(&job)) { // the job has no tasks
 		ap.deleteJob(&job)
 	} else {
 		ap.pruneConfigs(key)

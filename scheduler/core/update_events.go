@@ -69,7 +69,7 @@ func (ap *applier) startUpdate(u *Updated) *RejectedError {
 		return rejection
 	}
 	if u.Job.CronSchedule != "" {
-		return ap.reschedule(u)
+		return ap.updateCronJob(u)
 	}
 	old := ap.Jobs[key]
 	var replaced *Job
@@ -119,7 +119,7 @@ func (ap *applier) startUpdate(u *Updated) *RejectedError {
 	}
 	next.setStatus(ap, key, RollingForward, u.Reason)
 	job.Update, job.Size = &next, max(next.From, next.To)
-	if rejection := ap.checkQuota(key, ap.reservedQuota(&job, nil)); rejection != nil {
+	if rejection := ap.checkQuota(key, ap.chargedQuota(&job, nil)); rejection != nil {
 		return rejection
 	}
 	if replaced != nil {

@@ -26,7 +26,7 @@ func (s *State) rollingBack(key Key) bool {
 func (s *State) meetsWatchCondition(t *Task) bool {
 	if t != nil && s.rollingBack(t.Job) {
 		starting := s.Format >= pacedFormat && t.Health != nil && !t.Health.Listed && t.ListedUntil.IsZero() && t.Health.Failures == 0
-		return t.Status == TaskRunning && !t.checksFail() && !starting && !s.onlySiblingServes(t)
+		return t.Status == TaskRunning && !t.checksFail() && !starting && !s.onlyOtherTaskServes(t)
 	}
 	return t.Ready() && !t.CrashLooping()
 }
@@ -110,12 +110,12 @@ func describeLastFailure(t *Task) string {
 func (ap *applier) countExit(inst *Instance, failures int, t *Task, r Reported) {
 	executorStarted := t.Health != nil || r.ShimLost
 	switch {
-	case r.Machine && (executorStarted || ap.Format >= hostFaultFormat) && inst.ShortRuns < maxHostFaults:
+	case r.HostFault && (executorStarted || ap.Format >= hostFaultFormat) && inst.ShortRuns < maxHostFaults:
 		return
 	case inst.Updating.IsZero():
 		before := *inst
 		before.Failures = failures
-		if ap.Format < healthFormat || (r.Machine && !r.ShimLost) || !ap.runsNewVersion(t) || !ap.reopen(t, &before) {
+		if ap.Format < healthFormat || (r.HostFault && !r.ShimLost) || !ap.runsNewVersion(t) || !ap.reopen(t, &before) {
 			return
 		}
 	}

@@ -38,7 +38,7 @@ func (p *updatePlanner) plan() {
 	}
 	p.findStranded()
 	p.findUnplaced()
-	p.stopsServing = u.InFlight > 0 || slices.ContainsFunc(u.Order[u.Next:], func(i int) bool { return p.serves[i] && !p.isStranded(i) })
+	p.stopsServing = u.InFlight > 0 || slices.ContainsFunc(u.Order[u.Next:], func(i int) bool { return p.serves[i] && !p.cannotRun(i) })
 	p.step.Watch = p.placedSinceSkip()
 	if p.givesUpOnSkipped() {
 		p.step.End = u.IsRollingBack() || len(u.Unplaced) == 0 || p.canTryRevision()
@@ -100,11 +100,11 @@ func (p *updatePlanner) planForward() {
 	remaining := u.Order[u.Next:]
 	maySkip := len(p.stranded)+len(p.unplaced) > 0 && p.canTryRevision()
 	if maySkip {
-		p.skipStrandedInFlight()
+		p.skipHostlessInFlight()
 	} else if len(p.unplaced) > 0 { // only the removal of an instance can free a host
 		p.placing = false
 	}
-	movable := slices.DeleteFunc(slices.Clone(remaining), p.isStranded)
+	movable := slices.DeleteFunc(slices.Clone(remaining), p.cannotRun)
 	switch {
 	case len(movable) > 0:
 		p.start(p.inTurn(movable), u.room(p.job.updateConfig()))
@@ -118,9 +118,9 @@ func (p *updatePlanner) planForward() {
 			case !t.isLive() || p.state.vanishedVolume(t) != nil:
 				down = append(down, i)
 			case p.state.Drains[host] != nil:
-				p.hold(t, wording.CodePinnedToDrain.With(i, host))
+				p.recordWait(t, wording.CodePinnedToDrain.With(i, host))
 			default:
-				p.hold(t, wording.CodePinnedToLost.With(i, host))
+				p.recordWait(t, wording.CodePinnedToLost.With(i, host))
 			}
 		}
 		p.start(down, u.room(p.job.updateConfig()))
@@ -154,26 +154,26 @@ func (p *updatePlanner) canTryRevision() bool {
 	u := p.job.Update
 	for at, i := range u.Order {
 		gone := at < u.Next && p.state.isAbsent(p.slot(i))
-		if i < u.To && !p.isStranded(i) && !gone {
+		if i < u.To && !p.cannotRun(i) && !gone {
 			return true
 		}
 	}
 	for i := range u.To {
 		inst := p.state.Instances[p.slot(i)]
 		runs := inst.Wanted == Runs && p.state.hasLiveTask(p.slot(i))
-		if runs && !p.isStranded(i) && SameTasks(p.job.Configs[p.job.revisionOf(inst)], p.job.Configs[u.Revision]) {
+		if runs && !p.cannotRun(i) && SameTasks(p.job.Configs[p.job.revisionOf(inst)], p.job.Configs[u.Revision]) {
 			return true
 		}
 	}
 	return false
 }
 
-// skipStrandedInFlight skips the instances in flight that have no host.
-func (p *updatePlanner) skipStrandedInFlight() {
+// skipHostlessInFlight skips the instances in flight that have no host.
+func (p *updatePlanner) skipHostlessInFlight() {
 	u := p.job.Update
 	for _, i := range u.Order[:u.Next] {
 		inst := p.state.Instances[p.slot(i)]
-		hostless := p.isStranded(i) && !inst.Updating.IsZero() && !p.state.Tasks[inst.Task].isLive()
+		hostless := p.cannotRun(i) && !inst.Updating.IsZero() && !p.state.Tasks[inst.Task].isLive()
 		if hostless && (p.unknown[i] == nil || u.Next == len(u.Order) || u.losesHosts() || p.mayGoPastUnknown()) {
 			p.step.Skip = append(p.step.Skip, i)
 		}
@@ -183,7 +183,7 @@ func (p *updatePlanner) skipStrandedInFlight() {
 // skip skips instances that await their turn. That takes the tasks of unknown ones.
 func (p *updatePlanner) skip(instances ...int) {
 	for _, i := range instances {
-		if !p.spared[i] || p.mayTake(i) {
+		if !p.spared[i] || p.mayReplace(i) {
 			p.step.Skip = append(p.step.Skip, i)
 		}
 	}
@@ -194,14 +194,14 @@ func (p *updatePlanner) skip(instances ...int) {
 func (p *updatePlanner) planRollback() {
 	u, c := p.job.Update, p.job.updateConfig()
 	failed := u.tooManyFailed(c.MaxFailures)
-	p.skipStrandedInFlight()
+	p.skipHostlessInFlight()
 	var blocking, harmless, unknown, serving []int
 	for _, i := range u.Order[u.Next:] {
 		t := p.state.ServingTask(p.slot(i))
 		switch {
-		case p.isStranded(i) && (!t.isLive() || t.Revision != u.Revision):
+		case p.cannotRun(i) && (!t.isLive() || t.Revision != u.Revision):
 			p.skip(i)
-		case p.isStranded(i):
+		case p.cannotRun(i):
 			if !(failed && t.Listed()) && p.mayStop(i) {
 				p.step.Skip = append(p.step.Skip, i)
 			}
@@ -248,7 +248,7 @@ func (p *updatePlanner) mayStop(instance int) bool {
 		return true
 	}
 	u, c, stops := p.job.Update, p.job.updateConfig(), p.stops
-	if keepsServing := c.Overlap && p.serves[instance]; !keepsServing && !p.mayTake(instance) {
+	if keepsServing := c.Overlap && p.serves[instance]; !keepsServing && !p.mayReplace(instance) {
 		return false
 	}
 	t := p.state.ServingTask(p.slot(instance))
@@ -267,7 +267,7 @@ func (p *updatePlanner) mayStop(instance int) bool {
 		}
 		delete(p.allowed, t.ID)
 	case !c.Overlap && !stops.allows(t, purpose):
-		p.hold(t, stops.objection(t, purpose))
+		p.recordWait(t, stops.objection(t, purpose))
 		return false
 	}
 	if !c.Overlap {
@@ -276,8 +276,8 @@ func (p *updatePlanner) mayStop(instance int) bool {
 	return true
 }
 
-// mayTake is take for an update. It spares no task of a revision that losesHosts.
-func (p *updatePlanner) mayTake(instance int) bool {
+// mayReplace is take for an update. It spares no task of a revision that losesHosts.
+func (p *updatePlanner) mayReplace(instance int) bool {
 	size, _ := new(p.job.updateConfig()).Batch(p.job.Update.Batch)
 	return p.job.Update.losesHosts() || p.admitReplacement(instance, size)
 }
@@ -289,7 +289,7 @@ func (p *updatePlanner) keepsServingTask(instance int) bool {
 	return t != nil && t.level() >= p.state.ServingTask(slot).level()
 }
 
-// isStranded reports whether a new task of an instance could not run.
-func (p *updatePlanner) isStranded(instance int) bool {
+// cannotRun reports whether a new task of an instance could not run.
+func (p *updatePlanner) cannotRun(instance int) bool {
 	return p.stranded[instance] != "" || p.unplaced[instance]
 }

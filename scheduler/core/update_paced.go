@@ -55,7 +55,7 @@ func (ap *applier) applyUpdateStep(e *UpdateAdvanced) *RejectedError {
 		return reject(Conflict, "the update of %s has changed", task.Quote(string(e.Job)))
 	}
 	u, c := *job.Update, job.updateConfig()
-	if !e.End && ap.holdForPulse(e.Job, &u, &c) {
+	if !e.End && ap.waitForPulse(e.Job, &u, &c) {
 		ap.setUpdate(e.Job, &u)
 		return nil
 	}

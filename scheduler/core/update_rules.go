@@ -64,7 +64,7 @@ func (ap *applier) advanceUpdate(key Key) {
 	u.Paced = u.Paced || (ap.Format >= unplacedFormat && ap.anyUnready(key, &u))
 	paced := u.Paced || ap.isPaced(job)
 	if paced && ap.leader != nil {
-		ap.leader.watchRollout(key)
+		ap.leader.trackRollout(key)
 	}
 	if u.tooManyFailed(c.MaxFailures) {
 		if paced && !forward && u.Next < len(u.Order) { // the leader first restores the instances that are not serving
@@ -138,16 +138,16 @@ func (ap *applier) canStartNext(key Key, u *Update, c *task.UpdateConfig) bool {
 		}
 		size, whole = c.Batch(u.Batch)
 	}
-	return !ap.holdForPulse(key, u, c) && (whole || u.InFlight < size)
+	return !ap.waitForPulse(key, u, c) && (whole || u.InFlight < size)
 }
 
-// holdForPulse makes an update wait if its last pulse is too old, and reports whether it does.
-func (ap *applier) holdForPulse(key Key, u *Update, c *task.UpdateConfig) bool {
+// waitForPulse makes an update wait if its last pulse is too old, and reports whether it does.
+func (ap *applier) waitForPulse(key Key, u *Update, c *task.UpdateConfig) bool {
 	if c.Pulse <= 0 || ap.now.Before(u.Pulsed.Add(time.Duration(c.Pulse))) {
 		return false
 	}
 	ap.by = ""
-	u.setStatus(ap, key, updateTable[u.Status][Hold], ap.message(wording.NoPulse, c.Pulse))
+	u.setStatus(ap, key, updateTable[u.Status][AwaitPulse], ap.message(wording.NoPulse, c.Pulse))
 	return true
 }
 

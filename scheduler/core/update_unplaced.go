@@ -38,7 +38,7 @@ func (ap *applier) markHostless(lost *Task, previous Status) {
 	u.Paced = true
 	ap.setUpdate(lost.Job, &u)
 	if ap.leader != nil {
-		ap.leader.watchRollout(lost.Job)
+		ap.leader.trackRollout(lost.Job)
 	}
 }
 

@@ -14,9 +14,9 @@ import (
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
-// explainJob adds to held, by task ID, what the tasks of a job are waiting for, and which of them
+// explainJob adds to causes, by task ID, what the tasks of a job are waiting for, and which of them
 // could not get their volumes again.
-func (r *volumeReconciler) explainJob(now time.Time, job *Job, held map[string]v1.Cause) {
+func (r *volumeReconciler) explainJob(now time.Time, job *Job, causes map[string]v1.Cause) {
 	s := r.l.state
 	for t := range s.ActiveTasks(job.Key) {
 		isHeldBack := t.Status == TaskPending && s.endangersHost(t) // see explainEarmarks
@@ -31,11 +31,11 @@ func (r *volumeReconciler) explainJob(now time.Time, job *Job, held map[string]v
 			cause = explainVanished(set)
 		}
 		if cause.Code != "" {
-			held[t.ID] = cause
+			causes[t.ID] = cause
 		}
 	}
 	for _, t := range r.awaitingIncrease(job) {
-		held[t.ID] = Causef(v1.CauseReserving, "waiting to be updated: reserving additional resources on %s", r.describeLack(now, t))
+		causes[t.ID] = Causef(v1.CauseReserving, "waiting to be updated: reserving additional resources on %s", r.describeLack(now, t))
 	}
 }
 
@@ -108,7 +108,7 @@ func (r *volumeReconciler) explainLoss(now time.Time, t *Task, set volumeSet) v1
 		return Causef(v1.CauseVolumeHostLost, "waiting for %s, which has volume %s and is unreachable; if the host will not return, "+hint, home.Host, home.Name, abandon)
 	}
 	// A task that had the volumes would also have the resources of its instance.
-	o := offeredTo(t.Slot(), &place.Holding{Reservations: l.pool.RecentReservations(home.Agent)})
+	o := offeredTo(t.Slot(), &place.RoleOffers{Reservations: l.pool.RecentReservations(home.Agent)})
 	unused := r.launchShare(l.state.Config(t)).minus(o.reserved[taskOwner(t.Slot())]).isZero()
 	for _, v := range set.volumes {
 		if v != nil && !o.has(v) && !o.mayLack(v) && unused && offersAreDue && !l.agents[home.Agent].Offered.Before(since) {

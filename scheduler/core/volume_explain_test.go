@@ -51,7 +51,7 @@ func TestRejectedOperationsAreReported(t *testing.T) {
 		}
 		run(20, tt.offered)
 		causes := l.Warnings(now)
-		for _, cause := range l.Held(now, key) {
+		for _, cause := range l.WaitCauses(now, key) {
 			causes = append(causes, cause)
 		}
 		if len(causes) != 1+len(s.Tasks) {

@@ -69,7 +69,7 @@ func (r *volumeReconciler) reset(l *Leader) {
 	*r = volumeReconciler{l: l, dirty: len(l.state.Volumes) > 0}
 	for key, job := range l.state.Jobs {
 		if job.Update != nil {
-			r.watchUpdate(key)
+			r.trackUpdate(key)
 		}
 	}
 }
@@ -159,7 +159,7 @@ func (r *volumeReconciler) reconcile(now time.Time, d *Decision) {
 func (r *volumeReconciler) heldStorage() (all []offeredStorage) {
 	for _, agent := range slices.Sorted(maps.Keys(r.agents)) {
 		before := len(all)
-		for _, h := range r.l.pool.Holdings(agent) {
+		for _, h := range r.l.pool.OffersByRole(agent) {
 			seen := map[Slot]bool{}
 			for _, reservation := range h.Reservations {
 				if slot := (Slot{Key(reservation.Job), reservation.Instance}); !seen[slot] {
@@ -187,10 +187,10 @@ func (r *volumeReconciler) record(now time.Time, slot Slot, e Event, d *Decision
 // observe records what the offers prove: that a volume exists, that it is gone, or that the task
 // which had it is.
 func (r *volumeReconciler) observe(now time.Time, o offeredStorage, d *Decision) {
-	s, agent := r.l.state, o.holding.Agent
+	s, agent := r.l.state, o.offers.Agent
 	for _, owner := range slices.SortedFunc(maps.Keys(o.volumes), compareOwners) {
 		seen := Volume{ID: owner.Volume, Job: o.slot.Job, Instance: o.slot.Instance, Name: owner.Storage, Size: o.volumes[owner].Disk, Host: agent.Host, Agent: agent.ID}
-		seen.Role = cmp.Or(o.volumes[owner].Role, o.holding.Role)
+		seen.Role = cmp.Or(o.volumes[owner].Role, o.offers.Role)
 		if s.Format >= volumeDetailFormat {
 			seen.IP = agent.IP
 			seen.Framework = r.l.identity.Name
@@ -224,7 +224,7 @@ func (r *volumeReconciler) reportGoneTasks(now time.Time, v *Volume, d *Decision
 	s := r.l.state
 	for _, t := range s.ActiveTasksOf(v.Slot()) {
 		if t.Status == TaskPartitioned && t.Agent != v.Agent && t.Host == v.Host && storageSize(&s.Config(t).Job, v.Name) > 0 {
-			lost := &Reported{Task: t.ID, Status: TaskLost, Machine: true, Message: "its host has returned under a new agent ID"}
+			lost := &Reported{Task: t.ID, Status: TaskLost, HostFault: true, Message: "its host has returned under a new agent ID"}
 			r.record(now, v.Slot(), Event{Reported: lost}, d)
 		}
 	}
@@ -278,7 +278,7 @@ func (r *volumeReconciler) surplus(o offeredStorage) (ops operations) {
 
 // wantedSpare returns what should stay reserved for an owner, beyond what a task or volume uses.
 func (r *volumeReconciler) wantedSpare(o offeredStorage, owner place.Owner) share {
-	s, agent := r.l.state, o.holding.Agent.ID
+	s, agent := r.l.state, o.offers.Agent.ID
 	storage, v := StorageOf(s, o.slot), s.Volumes[owner.Volume]
 	if v != nil && o.mayLack(v) && storage.TaskOn(v) == nil {
 		return diskShare(v.Size)
@@ -316,7 +316,7 @@ func (r *volumeReconciler) request(now time.Time, o offeredStorage, ops operatio
 	if len(ops) == 0 {
 		return
 	}
-	last, next := r.attempts[o.slot], newAttempt(now, o.holding.Agent, ops)
+	last, next := r.attempts[o.slot], newAttempt(now, o.offers.Agent, ops)
 	if last.agent == next.agent && reflect.DeepEqual(last.operations, ops) {
 		last.stillNeeded = last.stillNeeded || now.After(last.at)
 		r.attempts[o.slot] = last
@@ -343,7 +343,7 @@ func (r *volumeReconciler) allocate(now time.Time, o offeredStorage, ops operati
 	for _, port := range more.ports {
 		need.FixedPorts[fmt.Sprint(":", port)] = port // cannot be the name of a dynamic port
 	}
-	fit, lacks := r.l.pool.Allocate(now, o.holding, need)
+	fit, lacks := r.l.pool.Allocate(now, o.offers, need)
 	maps.DeleteFunc(fit.Ports, func(name string, _ int) bool { return need.FixedPorts[name] != 0 })
 	r.lacks[o.slot] = lacks
 	return fit, len(lacks) == 0

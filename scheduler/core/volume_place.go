@@ -43,7 +43,7 @@ func (r *volumeReconciler) isFull(d *Decision) bool {
 // offeredAt returns what an agent offers for an instance to a Mesos role that can use the
 // reservations of the given one. Of several such roles, it prefers the one that is offered the volumes.
 func (r *volumeReconciler) offeredAt(slot Slot, agent, role string) (best offeredStorage, found bool) {
-	for _, h := range r.l.pool.Holdings(agent) {
+	for _, h := range r.l.pool.OffersByRole(agent) {
 		if !canUse(h.Role, role) {
 			continue
 		}
@@ -158,7 +158,7 @@ func (r *volumeReconciler) shortfall(now time.Time, o offeredStorage, c, running
 		if !o.mayLack(v) || running != nil && storageSize(&running.Job, name) > 0 {
 			kind, disk = OpGrow, diskShare(storageSize(&c.Job, name)).minus(disk)
 		}
-		if kind == OpGrow && v.Role != o.holding.Role { // see reserveFor
+		if kind == OpGrow && v.Role != o.offers.Role { // see reserveFor
 			continue
 		}
 		ops.add(OpReserve, v.owner(), disk.minus(o.reserved[v.owner()]))
@@ -175,7 +175,7 @@ func (r *volumeReconciler) newVolume(now time.Time, o offeredStorage, name strin
 	job := strings.TrimLeft(strings.ReplaceAll(string(o.slot.Job), "/", "-"), "-.")
 	v := &Volume{
 		Job: o.slot.Job, Instance: o.slot.Instance, Name: name, Size: size,
-		Host: o.holding.Agent.Host, Agent: o.holding.Agent.ID, Role: o.holding.Role, Fresh: true,
+		Host: o.offers.Agent.Host, Agent: o.offers.Agent.ID, Role: o.offers.Role, Fresh: true,
 	}
 	for v.ID == "" || r.l.state.Volumes[v.ID] != nil || o.has(v) { // the clock may repeat itself
 		r.sequence++
@@ -203,7 +203,7 @@ func (r *volumeReconciler) chooseHosts(now time.Time, tasks []*Task, d *Decision
 		}
 		counted = append(counted, fit.Agent.ID)
 		// What the agent has reserved for the instance is surplus, which this decision may release.
-		o := offeredTo(t.Slot(), &place.Holding{Agent: fit.Agent, Role: fit.Role})
+		o := offeredTo(t.Slot(), &place.RoleOffers{Agent: fit.Agent, Role: fit.Role})
 		ops, planned := r.shortfall(now, o, c, nil)
 		r.send(t.Slot(), fit, ops, planned, newAttempt(now, fit.Agent, ops), d)
 	}

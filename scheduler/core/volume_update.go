@@ -58,7 +58,7 @@ func (vr volumeRules) startReserving(key Key) {
 		vr.setUpdate(key, &u)
 	}
 	if vr.leader != nil {
-		vr.leader.volumes.watchUpdate(key)
+		vr.leader.volumes.trackUpdate(key)
 	}
 }
 
@@ -84,8 +84,8 @@ type increase struct {
 	reserved map[int]bool // instances whose increase an offer has shown
 }
 
-// watchUpdate makes the reconciler follow the update of a job, if the job has storage.
-func (r *volumeReconciler) watchUpdate(key Key) {
+// trackUpdate makes the reconciler follow the update of a job, if the job has storage.
+func (r *volumeReconciler) trackUpdate(key Key) {
 	job := r.l.state.Jobs[key]
 	for _, c := range job.Configs {
 		if c.hasStorage() {
@@ -152,7 +152,7 @@ func (r *volumeReconciler) reserveFor(now time.Time, t *Task, target *Config, d 
 	if home := storage.volumeSet(s.Config(t)).home; home != nil {
 		role = home.Role
 	} else { // its volumes are adopted when it exits
-		for _, h := range r.l.pool.Holdings(t.Agent) {
+		for _, h := range r.l.pool.OffersByRole(t.Agent) {
 			if h.Role != "*" {
 				role = cmp.Or(role, h.Role)
 			}
@@ -165,7 +165,7 @@ func (r *volumeReconciler) reserveFor(now time.Time, t *Task, target *Config, d 
 	initMap(&r.lacks)
 	for _, v := range storage.volumeSet(target).volumes {
 		// A framework can reserve only for its own role, and a volume has a single reservation.
-		if v != nil && v.Role != o.holding.Role && storageSize(&target.Job, v.Name) > v.Size {
+		if v != nil && v.Role != o.offers.Role && storageSize(&target.Job, v.Name) > v.Size {
 			r.lacks[t.Slot()] = []string{fmt.Sprintf("volume %s can grow only if the scheduler has --role %s", v.Name, v.Role)}
 			return false
 		}

@@ -47,7 +47,7 @@ func (s *State) describeVolumes(t *Task, r *Reported) {
 		v := s.Volumes[id]
 		return v == nil || v.Slot() != t.Slot() || v.State != VolumeReady || (v.Identity == identity && v.Vanished == nil)
 	})
-	if !r.Machine || !t.Ran.IsZero() || (r.Status != TaskFailed && r.Status != TaskLost) {
+	if !r.HostFault || !t.Ran.IsZero() || (r.Status != TaskFailed && r.Status != TaskLost) {
 		return
 	}
 	for _, id := range s.slotVolumes[t.Slot()] {
@@ -83,7 +83,7 @@ func (r *Reported) changesVolumes(t *Task) bool {
 
 // recordDirectories records what a status update shows about the directories of a task's volumes.
 func (vr volumeRules) recordDirectories(t *Task, r *Reported) {
-	hasStarted := r.Status == TaskRunning || r.Status == TaskFinished || (r.Status == TaskFailed && !r.Machine)
+	hasStarted := r.Status == TaskRunning || r.Status == TaskFinished || (r.Status == TaskFailed && !r.HostFault)
 	for _, id := range vr.slotVolumes[t.Slot()] {
 		v := *vr.Volumes[id]
 		switch identity := r.Identities[id]; {

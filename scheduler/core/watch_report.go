@@ -94,14 +94,14 @@ func (l *Leader) repeatReportRequests(now time.Time, d *Decision) {
 	}
 }
 
-// explainSilence adds to held the tasks of a job whose executors have not responded to a request.
-func (l *Leader) explainSilence(now time.Time, job Key, held map[string]v1.Cause) {
+// explainSilence adds to causes the tasks of a job whose executors have not responded to a request.
+func (l *Leader) explainSilence(now time.Time, job Key, causes map[string]v1.Cause) {
 	for t := range l.state.ActiveTasks(job) {
 		r := l.reportRequests[t.ID]
-		if r == nil || now.Sub(r.since) < reportRequestInterval || held[t.ID].Code != "" {
+		if r == nil || now.Sub(r.since) < reportRequestInterval || causes[t.ID].Code != "" {
 			continue
 		}
-		held[t.ID] = Causef(v1.CauseUnconfirmed, "the watch has ended, but the executor has not confirmed this status; %s may be down; unless it is reported lost, the watch passes at %s",
+		causes[t.ID] = Causef(v1.CauseUnconfirmed, "the watch has ended, but the executor has not confirmed this status; %s may be down; unless it is reported lost, the watch passes at %s",
 			t.Host, r.since.Add(reportTimeout).UTC().Format(time.DateTime+" UTC"))
 	}
 }

@@ -162,7 +162,7 @@ var errOfferRescinded = errors.New("the master rescinded the offer")
 func (c *caller) reportLost(sessionCtx context.Context, t core.Launched, err error, rescinded bool) {
 	r := core.Reported{Task: t.Task.ID, Agent: t.Task.Agent, Status: core.TaskLost, Message: fmt.Sprintf("launch failed: %v", err)}
 	if rescinded {
-		r.Machine, r.Reason = true, mesos.REASON_INVALID_OFFERS.String()
+		r.HostFault, r.Reason = true, mesos.REASON_INVALID_OFFERS.String()
 	}
 	c.emit(sessionCtx, Event{Reported: &Report{Reported: r}})
 }

@@ -126,10 +126,10 @@ var statuses = map[mesos.TaskState]core.Reported{
 	mesos.TASK_FAILED:           {Status: core.TaskFailed},
 	mesos.TASK_KILLED:           {Status: core.TaskKilled},
 	mesos.TASK_ERROR:            {Status: core.TaskLost},
-	mesos.TASK_LOST:             {Status: core.TaskLost, Machine: true},
-	mesos.TASK_DROPPED:          {Status: core.TaskLost, Machine: true},
-	mesos.TASK_GONE:             {Status: core.TaskLost, Machine: true},
-	mesos.TASK_GONE_BY_OPERATOR: {Status: core.TaskLost, Machine: true},
+	mesos.TASK_LOST:             {Status: core.TaskLost, HostFault: true},
+	mesos.TASK_DROPPED:          {Status: core.TaskLost, HostFault: true},
+	mesos.TASK_GONE:             {Status: core.TaskLost, HostFault: true},
+	mesos.TASK_GONE_BY_OPERATOR: {Status: core.TaskLost, HostFault: true},
 	mesos.TASK_UNREACHABLE:      {Status: core.TaskPartitioned},
 	mesos.TASK_UNKNOWN:          {Status: core.TaskPartitioned}, // perhaps UNREACHABLE for weeks
 }
@@ -196,7 +196,7 @@ func convertStatus(s *mesos.TaskStatus) *Report {
 	r.Task, r.Agent, r.Message = s.TaskID.Value, s.GetAgentID().GetValue(), s.GetMessage()
 	if s.Reason != nil {
 		r.Reason = s.Reason.String()
-		r.Machine = r.Machine || r.Status == core.TaskFailed && hostFaultReasons[*s.Reason] && s.GetSource() != mesos.SOURCE_EXECUTOR
+		r.HostFault = r.HostFault || r.Status == core.TaskFailed && hostFaultReasons[*s.Reason] && s.GetSource() != mesos.SOURCE_EXECUTOR
 	}
 	for _, limited := range s.GetLimitation().GetResources() { // the disk/du isolator names only the sizes
 		if name, ok := strings.CutPrefix(limited.GetDisk().GetVolume().GetContainerPath(), task.Storage{}.ContainerPath()); ok {

@@ -70,7 +70,7 @@ func TestNotLaunched(t *testing.T) {
 			"a port":       {func(l *core.Launch) { l.Tasks[0].Task.Ports["http"] = 1 }, "port 1 was not offered", ""},
 		} {
 			id, _ := f.launch(c.change)
-			if r := f.waitForStatus(id, core.TaskLost); !strings.Contains(r.Message, c.why) || r.Reason != c.reason || r.Machine != (c.reason != "") {
+			if r := f.waitForStatus(id, core.TaskLost); !strings.Contains(r.Message, c.why) || r.Reason != c.reason || r.HostFault != (c.reason != "") {
 				t.Errorf("%s: got %+v, want a message with %q", name, r, c.why)
 			}
 			if name == "an old offer" {

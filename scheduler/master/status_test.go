@@ -43,8 +43,8 @@ func TestHostFaultReasons(t *testing.T) {
 		{mesos.TASK_FAILED, mesos.REASON_CONTAINER_LIMITATION_MEMORY, mesos.SOURCE_AGENT, core.TaskFailed, false},
 		{mesos.TASK_ERROR, mesos.REASON_TASK_INVALID, mesos.SOURCE_AGENT, core.TaskLost, false},
 	} {
-		if r := convertStatus(&mesos.TaskStatus{State: &c.state, Reason: &c.reason, Source: &c.source}); r.Status != c.status || r.Machine != c.machine {
-			t.Errorf("%s, %s: got %s, %v; want %s, %v", c.state, c.reason, r.Status, r.Machine, c.status, c.machine)
+		if r := convertStatus(&mesos.TaskStatus{State: &c.state, Reason: &c.reason, Source: &c.source}); r.Status != c.status || r.HostFault != c.machine {
+			t.Errorf("%s, %s: got %s, %v; want %s, %v", c.state, c.reason, r.Status, r.HostFault, c.status, c.machine)
 		}
 	}
 }

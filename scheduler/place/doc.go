@@ -6,7 +6,7 @@
 //	AddTask          a task started; siblings count for limits and spreading
 //	RemoveTask       a task terminated
 //	Find          ─▶ Fit: an agent, its offers and named ports; deducts the resources from the pool
-//	Holdings      ─▶ the reservations that an agent offers; Find never uses them
+//	OffersByRole      ─▶ the reservations that an agent offers; Find never uses them
 //	Allocate         ─▶ Fit: like Find, for what must be added to such a reservation
 //	Commit           the offers that Find used were accepted, which consumes them
 //	Return        ─▶ offers to decline: held too long, or from agents with imminent maintenance

@@ -26,38 +26,38 @@ type Reservation struct {
 	Role       string // for which a volume is reserved; it may be an ancestor of the offer's role
 }
 
-// Holding is what the pool holds of one agent for one Mesos role.
-type Holding struct {
+// RoleOffers is what the pool holds of one agent for one Mesos role.
+type RoleOffers struct {
 	Agent        Agent
 	Role         string
 	Reservations []Reservation // an Owner may have several
 }
 
-// Holdings returns the held offers of an agent, combined by role.
-func (p *OfferPool) Holdings(agent string) []Holding {
+// OffersByRole returns the held offers of an agent, combined by role.
+func (p *OfferPool) OffersByRole(agent string) []RoleOffers {
 	a := p.agents[agent]
 	if a == nil {
 		return nil
 	}
-	var holdings []Holding
+	var byRole []RoleOffers
 	for _, c := range a.capacities {
 		if len(c.offers) == 0 {
 			continue
 		}
-		h := Holding{Agent: a.Agent, Role: c.role}
+		h := RoleOffers{Agent: a.Agent, Role: c.role}
 		for _, id := range c.offers {
 			h.Reservations = append(h.Reservations, p.offers[id].Reservations...)
 		}
-		holdings = append(holdings, h)
+		byRole = append(byRole, h)
 	}
-	return holdings
+	return byRole
 }
 
-// Allocate is like Find for the offers of a Holding of this round. It deducts n.Resources and
+// Allocate is like Find for the offers of a RoleOffers of this round. It deducts n.Resources and
 // n.FixedPorts, which the caller will reserve, and allocates n.Ports. It ignores constraints, adds
 // no overhead, and counts a task only if n.Group is set. If n does not fit, Allocate returns what is
 // lacking. The zero Need always fits.
-func (p *OfferPool) Allocate(now time.Time, h *Holding, n Need) (fit Fit, lacks []string) {
+func (p *OfferPool) Allocate(now time.Time, h *RoleOffers, n Need) (fit Fit, lacks []string) {
 	capacities := p.agents[h.Agent.ID].capacities
 	c := capacities[slices.IndexFunc(capacities, func(c *capacity) bool { return c.role == h.Role })]
 	n.Reserve = true

@@ -33,14 +33,14 @@ func TestFindForReservation(t *testing.T) {
 func TestAllocate(t *testing.T) {
 	pool, now := New(Config{}), time.Unix(1, 0)
 	pool.Add(now, Offer{ID: "o", Role: "dewar", Agent: Agent{ID: "a"}, Resources: Resources{CPU: 1}})
-	h := &pool.Holdings("a")[0]
+	h := &pool.OffersByRole("a")[0]
 	if fit, lacks := pool.Allocate(now, h, Need{Resources: Resources{CPU: 1}}); lacks != nil || !slices.Equal(fit.Offers, []string{"o"}) {
 		t.Errorf("Allocate() = %v, %q; want the offer, without overhead", fit, lacks)
 	}
 	if _, lacks := pool.Allocate(now, h, Need{Resources: Resources{CPU: 0.5}}); !slices.Equal(lacks, []string{"CPUs: 0.5 needed, 0 free"}) {
 		t.Errorf("the second Allocate lacks %q, want CPUs", lacks)
 	}
-	if pool.Commit(); len(pool.Holdings("a")) != 0 {
+	if pool.Commit(); len(pool.OffersByRole("a")) != 0 {
 		t.Error("the offer is still held after Commit")
 	}
 }

@@ -36,7 +36,7 @@ func (s *Service) Cron(p Principal, key core.Key, count int) (v1.Cron, error) {
 	if err != nil {
 		return v1.Cron{}, err
 	}
-	out := v1.Cron{Job: string(v.Key), Schedule: config.CronSchedule, Timezone: zone.String(), Held: string(v.Cron.Held), Runs: []v1.CronRun{}}
+	out := v1.Cron{Job: string(v.Key), Schedule: config.CronSchedule, Timezone: zone.String(), Held: string(v.Cron.Suspended), Runs: []v1.CronRun{}}
 	out.Failing = describeFailingRun(v.Job)
 	out.Next, err = nextRuns(v.Job, time.Now(), count)
 	if err != nil {
@@ -74,7 +74,7 @@ func convertCronRun(run *core.CronRun, waiting bool, zone *time.Location) v1.Cro
 // or its schedule is paused.
 func nextRuns(j *core.Job, now time.Time, count int) ([]time.Time, error) {
 	times := []time.Time{}
-	if j.Cron == nil || j.Cron.Held != "" {
+	if j.Cron == nil || j.Cron.Suspended != "" {
 		return times, nil
 	}
 	config := &j.Configs[j.Revision].Job
@@ -106,7 +106,7 @@ func describeSchedule(j *core.Job) string {
 	case err != nil:
 		return err.Error()
 	case len(times) == 0:
-		return fmt.Sprintf(`%s (%s; run "dewar cron resume %s")`, config.CronSchedule, j.Cron.Held, j.Key)
+		return fmt.Sprintf(`%s (%s; run "dewar cron resume %s")`, config.CronSchedule, j.Cron.Suspended, j.Key)
 	}
 	return fmt.Sprintf("%s, next run at %s", config.CronSchedule, times[0].Format(dueLayout))
 }

@@ -59,9 +59,9 @@ func summarizeInstances(j *core.Job, statuses []core.Status) (string, Severity) 
 		return v1.TaskKilling, SeverityOK
 	case worst == SeverityChanging:
 		return v1.TaskStarting, SeverityOK
-	case j.Cron != nil && j.Cron.Held == "":
+	case j.Cron != nil && j.Cron.Suspended == "":
 		return "SCHEDULED", SeverityOK
-	case j.Cron != nil && j.Cron.Held == core.CronPaused:
+	case j.Cron != nil && j.Cron.Suspended == core.CronPaused:
 		return "SCHEDULE_PAUSED", SeverityOK
 	case killed || j.Cron != nil || j.Configs[j.Revision].Job.Service || j.Size == 0:
 		return string(StateStopped), SeverityOK

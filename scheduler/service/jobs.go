@@ -53,7 +53,7 @@ func jobSummary(s *core.State, j *core.Job, staleness store.Staleness) v1.Job {
 		summary.Cause = strings.TrimSuffix(summary.Stale.String()+"; "+summary.Cause, "; ")
 	}
 	if j.Cron != nil {
-		summary.CronHeld = string(j.Cron.Held)
+		summary.CronHeld = string(j.Cron.Suspended)
 	}
 	for status, n := range s.Counts(j.Key) {
 		summary.Tasks[string(status)] = n

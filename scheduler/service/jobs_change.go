@@ -98,8 +98,8 @@ func (s *Service) Scale(ctx context.Context, c Caller, key core.Key, in v1.Scale
 	}
 	c.check = func(state *core.State) error {
 		switch {
-		case in.Instances == 0 && state.Format < core.KeptFormat:
-			return errorf(Conflict, "instances", `scaling to 0 requires log format %d; upgrade all scheduler nodes, or run "dewar job stop %s"`, core.KeptFormat, key)
+		case in.Instances == 0 && state.Format < core.DormantFormat:
+			return errorf(Conflict, "instances", `scaling to 0 requires log format %d; upgrade all scheduler nodes, or run "dewar job stop %s"`, core.DormantFormat, key)
 		case in.Instances == 0, in.Force:
 			return nil
 		}

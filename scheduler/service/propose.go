@@ -42,7 +42,7 @@ type Caller struct {
 // the transport must check sizes and limits, for example with CheckInstanceCount.
 func (s *Service) Propose(ctx context.Context, c Caller, e core.Event) (warnings []string, err error) {
 	if e.Killed != nil { // such a protocol has no request that removes a job
-		e.Killed.Expire = s.hasFormat(core.KeptFormat)
+		e.Killed.Expire = s.hasFormat(core.DormantFormat)
 	}
 	done, err := s.propose(ctx, c, e, "")
 	if done.Warning != "" {

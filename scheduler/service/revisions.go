@@ -81,7 +81,7 @@ func (s *Service) Revert(ctx context.Context, c Caller, key core.Key, in v1.Reve
 		return v1.Done{}, err
 	}
 	if in.Undo != nil {
-		if err := cmp.Or(s.requireFormat(core.KeptFormat, "undo", "undoing a deployment"), s.CheckInstanceCount(key, in.Undo.Instances)); err != nil {
+		if err := cmp.Or(s.requireFormat(core.DormantFormat, "undo", "undoing a deployment"), s.CheckInstanceCount(key, in.Undo.Instances)); err != nil {
 			return v1.Done{}, err
 		}
 	}

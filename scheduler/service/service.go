@@ -86,9 +86,9 @@ type Loop struct {
 	// KeepAlive renews the lease of a one-off job.
 	KeepAlive func(core.Key)
 
-	// Held returns, by task ID, why the replacement of a job's tasks is blocked, or why its pending
+	// WaitCauses returns, by task ID, why the replacement of a job's tasks is blocked, or why its pending
 	// tasks may not preempt others.
-	Held func(context.Context, core.Key) (map[string]v1.Cause, error)
+	WaitCauses func(context.Context, core.Key) (map[string]v1.Cause, error)
 }
 
 // Service implements the scheduler's operations. It is safe for concurrent use.

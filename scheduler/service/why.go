@@ -31,8 +31,8 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 		return v1.Why{}, instanceNotFound(v.Job, selected)
 	}
 	held := map[string]v1.Cause{}
-	if s.config.Loop.Held != nil {
-		held, err = s.config.Loop.Held(ctx, key)
+	if s.config.Loop.WaitCauses != nil {
+		held, err = s.config.Loop.WaitCauses(ctx, key)
 		if err != nil {
 			return v1.Why{}, s.node.classify(err)
 		}
@@ -95,7 +95,7 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 }
 
 // explainInstance returns the causes of an instance's state. A failure that keeps the instance
-// from being ready comes first. held is the result of Loop.Held, and restartCause the instance's
+// from being ready comes first. held is the result of Loop.WaitCauses, and restartCause the instance's
 // entry of restartCauses.
 func explainInstance(st *store.Store, v *jobView, i, ancestors int, held map[string]v1.Cause, restartCause v1.Cause) v1.WhyInstance {
 	inst, t, h := v.instances[i], v.tasks[i], &v.health[i]
@@ -205,7 +205,7 @@ func explainNoTask(j *core.Job, instance int, inst *core.Instance) v1.Cause {
 // explainSchedule returns a cause that describes the schedule of a cron job.
 func explainSchedule(j *core.Job, code, prefix string) v1.Cause {
 	cause := v1.Cause{Code: code, Message: prefix + "cron schedule: " + describeSchedule(j)}
-	if j.Cron != nil && j.Cron.Held != "" {
+	if j.Cron != nil && j.Cron.Suspended != "" {
 		return withCommand(cause, core.Advise("cron resume", j.Key))
 	}
 	return cause

@@ -87,7 +87,7 @@ func (c *call) jobSummaries(role string) (summaries []jobSummary) {
 		summary := jobSummary{Stats: stats[j], Job: wire.JobConfiguration{Key: t.Job, Owner: t.Owner, TaskConfig: t, InstanceCount: stats[j].Active + stats[j].Pending}}
 		if j.Scheduled() {
 			summary.Job.CronSchedule, summary.Job.CronCollisionPolicy, summary.Job.InstanceCount = job.CronSchedule, collisionPolicy(job), job.Instances
-			if schedule, err := cron.Parse(job.CronSchedule, job.CronTimezone); err == nil && j.Cron.Held == "" {
+			if schedule, err := cron.Parse(job.CronSchedule, job.CronTimezone); err == nil && j.Cron.Suspended == "" {
 				summary.NextRun = max(0, schedule.Next(time.Now()).UnixMilli())
 			}
 		}

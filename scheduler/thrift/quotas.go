@@ -47,7 +47,7 @@ func (c *call) getQuota(role field1[string], out *result) error {
 	var limits task.Resources
 	c.reader.View(func(s *core.State) {
 		limits = limitsOf(s.QuotaOf(role.Value))
-		a := s.Reserved()[role.Value] // includes what updates and cron runs will need
+		a := s.ChargedQuotas()[role.Value] // includes what updates and cron runs will need
 		used[pool{preferred: true}] = task.Resources{CPU: float64(a[0]) / 1000, RAM: task.Size(a[1]), Disk: task.Size(a[2])}
 	})
 	usage := func(preferred, dedicated bool) aggregate {

@@ -141,9 +141,9 @@ func (t target) cronAction(name, reason string) (a action, applies bool) {
 	}
 	switch name {
 	case "pause-schedule":
-		return action{"Pause schedule", "No runs start until you resume the schedule. A run in progress continues.", false, control(core.CronPause)}, cron.Held == ""
+		return action{"Pause schedule", "No runs start until you resume the schedule. A run in progress continues.", false, control(core.CronPause)}, cron.Suspended == ""
 	case "resume-schedule":
-		return action{"Resume schedule", "The job runs again at its next scheduled time.", false, control(core.CronResume)}, cron.Held != ""
+		return action{"Resume schedule", "The job runs again at its next scheduled time.", false, control(core.CronResume)}, cron.Suspended != ""
 	}
 	const effect = "The job runs now, in addition to its schedule. If a run is still in progress, the job's cron_collision_policy applies."
 	return action{"Run now", effect, false, control(core.CronStart)}, true

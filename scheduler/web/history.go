@@ -208,7 +208,7 @@ func describeRequest(e *core.Event) (out event, ok bool) {
 		operation, reason = fmt.Sprint("revert to revision ", e.Updated.RevertsTo), e.Updated.Reason
 	case e.Updated != nil:
 		operation, reason = "update "+service.DescribeInstances(e.Updated.Instances), e.Updated.Reason
-	case e.UpdateControlled != nil && e.UpdateControlled.Action != core.Pulse && e.UpdateControlled.Action != core.Hold:
+	case e.UpdateControlled != nil && e.UpdateControlled.Action != core.Pulse && e.UpdateControlled.Action != core.AwaitPulse:
 		operation, reason = string(e.UpdateControlled.Action)+" update", e.UpdateControlled.Reason
 		if e.UpdateControlled.Force {
 			operation = "force-" + operation

@@ -183,7 +183,7 @@ func (c *cluster) reconcile(now time.Time, id string) {
 	if t := c.tasks[id]; t != nil {
 		c.scheduleReport(now, core.Reported{Task: id, Agent: t.on.ID, Status: core.TaskRunning})
 	} else {
-		c.scheduleReport(now, core.Reported{Task: id, Status: core.TaskLost, Machine: true, Reason: "REASON_RECONCILIATION"})
+		c.scheduleReport(now, core.Reported{Task: id, Status: core.TaskLost, HostFault: true, Reason: "REASON_RECONCILIATION"})
 	}
 }
 
@@ -222,7 +222,7 @@ func (c *cluster) lose(now time.Time, agents int) (rescinded []string, tasks int
 		if on := c.tasks[id].on; on.dead {
 			tasks++
 			delete(c.tasks, id)
-			c.scheduleReport(now, core.Reported{Task: id, Agent: on.ID, Status: core.TaskPartitioned, Reason: "REASON_AGENT_REMOVED", Machine: true})
+			c.scheduleReport(now, core.Reported{Task: id, Agent: on.ID, Status: core.TaskPartitioned, Reason: "REASON_AGENT_REMOVED", HostFault: true})
 		}
 	}
 	return rescinded, tasks

@@ -30,15 +30,15 @@ func (l *Leader) RequestReconciliation(now time.Time) {
 // killed, and of the PARTITIONED ones. A killed task that turns out to be running is killed again.
 func (l *Leader) reconcileDue(now time.Time, d *Decision) {
 	var r Reconcile
-	for len(l.unconfirmed) > 0 {
-		next := l.unconfirmed[0]
+	for len(l.reconcileTimers) > 0 {
+		next := l.reconcileTimers[0]
 		t := l.state.Tasks[next.name]
 		unconfirmed := t != nil && (t.Status == TaskAssigned || t.Status == TaskLost && t.KillReason != "")
 		if unconfirmed && next.at.After(now) {
 			d.wakeAt(next.at)
 			break
 		}
-		l.unconfirmed.removeFirst()
+		l.reconcileTimers.removeFirst()
 		if unconfirmed {
 			r.Tasks = append(r.Tasks, t)
 		}

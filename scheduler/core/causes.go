@@ -35,27 +35,27 @@ func Causef(code, format string, args ...any) v1.Cause {
 	return c
 }
 
-// Held explains, by task ID, why the job's sla_policy is delaying the replacement of tasks, when
+// WaitCauses explains, by task ID, why the job's sla_policy is delaying the replacement of tasks, when
 // those in a crash loop are rescheduled, and why its pending tasks may not preempt others.
-func (l *Leader) Held(now time.Time, key Key) map[string]v1.Cause {
-	job, held := l.state.Jobs[key], map[string]v1.Cause{}
+func (l *Leader) WaitCauses(now time.Time, key Key) map[string]v1.Cause {
+	job, causes := l.state.Jobs[key], map[string]v1.Cause{}
 	if job == nil {
 		return nil
 	}
-	l.explainDrainWaits(now, job, held)
-	l.explainRolloutWaits(now, job, held)
-	l.explainMoves(now, job, held)
-	l.explainPreemptors(now, key, held)
-	l.explainEarmarks(key, held)
-	l.volumes.explainJob(now, job, held)
-	l.explainUnconfirmed(now, job, held)
-	l.explainSilence(now, key, held)
-	return held
+	l.explainDrainWaits(now, job, causes)
+	l.explainRolloutWaits(now, job, causes)
+	l.explainMoves(now, job, causes)
+	l.explainPreemptors(now, key, causes)
+	l.explainEarmarks(key, causes)
+	l.volumes.explainJob(now, job, causes)
+	l.explainUnconfirmed(now, job, causes)
+	l.explainSilence(now, key, causes)
+	return causes
 }
 
-// explainUnconfirmed adds to held the live tasks that the master has not reported in this session. A
+// explainUnconfirmed adds to causes the live tasks that the master has not reported in this session. A
 // new master does not respond to their reconciliation until the agent has registered or timed out.
-func (l *Leader) explainUnconfirmed(now time.Time, job *Job, held map[string]v1.Cause) {
+func (l *Leader) explainUnconfirmed(now time.Time, job *Job, causes map[string]v1.Cause) {
 	if l.pool == nil || now.Sub(l.subscribedAt) < surveyDuration {
 		return
 	}
@@ -65,16 +65,16 @@ func (l *Leader) explainUnconfirmed(now time.Time, job *Job, held map[string]v1.
 		}
 		cause := Causef(v1.CauseUnconfirmed, "the Mesos master has not confirmed this status since the scheduler connected at %s; %s may be down",
 			l.subscribedAt.UTC().Format(time.DateTime+" UTC"), t.Host)
-		if other := held[t.ID]; other.Code != "" {
+		if other := causes[t.ID]; other.Code != "" {
 			other.Message += "; " + cause.Message
 			cause = other
 		}
-		held[t.ID] = cause
+		causes[t.ID] = cause
 	}
 }
 
-// explainDrainWaits adds to held why tasks are still on draining hosts.
-func (l *Leader) explainDrainWaits(now time.Time, job *Job, held map[string]v1.Cause) {
+// explainDrainWaits adds to causes why tasks are still on draining hosts.
+func (l *Leader) explainDrainWaits(now time.Time, job *Job, causes map[string]v1.Cause) {
 	s, stops := l.state, l.newStopRule(now)
 	for _, m := range s.drainingTasks[job.Key] {
 		t := s.Tasks[m.id]
@@ -94,13 +94,13 @@ func (l *Leader) explainDrainWaits(now time.Time, job *Job, held map[string]v1.C
 			cause = l.explainCoordinatorWait(now, job, t)
 		}
 		if cause.Code != "" {
-			held[shownWith] = Causef(cause.Code, "waiting to move (%s): %s; %s will be stopped at the drain deadline, %s", d.killReason(), cause.Message, subject, d.Deadline.UTC().Format(time.DateTime+" UTC"))
+			causes[shownWith] = Causef(cause.Code, "waiting to move (%s): %s; %s will be stopped at the drain deadline, %s", d.killReason(), cause.Message, subject, d.Deadline.UTC().Format(time.DateTime+" UTC"))
 		}
 	}
 }
 
-// explainRolloutWaits adds to held why the update or restart of a job does not replace tasks.
-func (l *Leader) explainRolloutWaits(now time.Time, job *Job, held map[string]v1.Cause) {
+// explainRolloutWaits adds to causes why the update or restart of a job does not replace tasks.
+func (l *Leader) explainRolloutWaits(now time.Time, job *Job, causes map[string]v1.Cause) {
 	objections := map[string]string{}
 	awaited := l.state.awaitedTask(job)
 	if r := l.rollouts[job.Key]; r != nil {
@@ -125,9 +125,9 @@ func (l *Leader) explainRolloutWaits(now time.Time, job *Job, held map[string]v1
 		waits[awaited.ID] = l.explainCoordinatorWait(now, job, awaited)
 	}
 	for id, cause := range waits {
-		if cause.Message != "" && held[id].Code == "" {
+		if cause.Message != "" && causes[id].Code == "" {
 			cause.Message = prefix + cause.Message
-			held[id] = cause
+			causes[id] = cause
 		}
 	}
 }
