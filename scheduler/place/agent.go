@@ -7,20 +7,28 @@ import (
 	"time"
 )
 
-// agent is a Mesos agent that runs tasks or has made offers recently.
+// agent is a Mesos agent that runs tasks or has made offers recently. It exists until sweep finds
+// that neither is true.
 type agent struct {
 	Agent
 	attributes []*attributeValue
 	hosts      []*attributeValue // values of the host attribute; usually one
 	classKey   string            // the indexed attributes, encoded; equal for all agents of a class
-	rack       string
-	capacities []*capacity // one for each Mesos role
-	tasks      map[*group]int
-	lastOffer  time.Time // time of its last offer
-	hasGPUs    bool      // whether it has GPUs, because it has offered some or a task uses them
+
+	// rack is the agent's values of the rack attribute, encoded as one string; "" if it has none.
+	rack string
+
+	capacities []*capacity // one for each Mesos role that it has made an offer to
+
+	// tasks is the number of the agent's tasks in each group. It has no entries with 0.
+	tasks map[*group]int
+
+	lastOffer time.Time // time of its last offer
+	hasGPUs   bool      // whether it has GPUs, because it has offered some or a task uses them
 }
 
-// internValue is one value of one attribute. Agents with the same value share it.
+// attributeValue is one value of one attribute, such as rack=a. Agents with the same value share
+// one attributeValue (internValue), so its address can serve as a map key.
 type attributeValue struct {
 	attribute, value string
 	agents           []*agent // only for the attribute host
@@ -164,9 +172,9 @@ func (g *group) maxTasks(attributes []*attributeValue, attribute string) int {
 	return n
 }
 
-// AddTask records that a task of the group, using the given number of GPUs, runs on an agent.
-// The attributes in info are ignored if the pool already knows the agent, because those from
-// offers are newer.
+// AddTask records that a task of the group, using the given number of GPUs, runs on an agent. The
+// attributes in info are ignored if the pool already knows the agent, because those from offers are
+// newer.
 func (p *OfferPool) AddTask(group string, info Agent, gpus int) {
 	a := p.agents[info.ID]
 	if a == nil {

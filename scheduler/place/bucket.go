@@ -7,21 +7,55 @@ import (
 	"time"
 )
 
-// capacity is what one agent offers to one Mesos role: the sum of all such offers.
+// Checking every agent for every pending task is too slow on a large cluster. The pool therefore
+// indexes its capacities in three levels, so that a search can discard many at once:
+//
+//	class      equal in all attributes that constraints use, except rack and host
+//	└ bucket     up to 64 capacities of that class, all in one rack
+//	  └ capacity   the offers of one agent to one Mesos role
+//
+// A constraint on the rack is checked once per bucket, one on the host once per capacity, and any
+// other once per class. A class has a tree of its buckets, and a bucket a tree of its capacities;
+// the trees lead to those with enough free resources (tree.go).
+
+// capacity is the sum of one agent's offers to one Mesos role. It remains when the last offer is
+// gone, so that Explain and Free can report what was free then.
 type capacity struct {
-	agent      *agent
-	role       string
-	offers     []string // never changed, only replaced, because fits share it
-	free       amount
-	reservable amount // how much of free may be reserved, at most
-	ports      []Range
-	closesAt   time.Time // when the agent stops accepting tasks; zero means never
-	spent      []string  // offers that fits have used since the last Commit
-	lastFree   amount    // what was free when the last offer went away
-	lastPorts  []Range   // the ports of lastFree
-	recent     []*offer  // the offers that were held when the last one arrived
-	bucket     *bucket
-	leaf       int
+	agent *agent
+	role  string
+
+	// offers are the IDs of the held offers. Fits share the slice, so replace it instead of
+	// modifying it.
+	offers []string
+
+	// free is the sum of the offers, less the fits of the current round. It is zero without offers.
+	free amount
+
+	// reservable limits how much of free may be reserved. It excludes resources that are reserved
+	// statically. Only fits that reserve are deducted, so it may exceed free; see
+	// limitToReservable.
+	reservable amount
+
+	// ports are the free ports, sorted and merged. free.ports is their number.
+	ports []Range
+
+	closesAt time.Time // when the agent stops accepting tasks; zero means never
+
+	// spent is offers as it was at the first fit of the current round, or nil if there was none.
+	// Commit removes these offers.
+	spent []string
+
+	lastFree  amount  // what was free when the last offer went away
+	lastPorts []Range // the ports of lastFree
+
+	// recent are the offers that were held when the latest one arrived, including that one. They
+	// stay here after they are used or declined.
+	recent []*offer
+
+	bucket *bucket
+
+	// leaf is the position of the capacity in bucket.capacities.
+	leaf int
 }
 
 // isOpen reports whether tasks may still be placed on c.
@@ -37,6 +71,8 @@ type class struct {
 	nonFull    map[string][]*bucket // by rack, the buckets that are not full
 }
 
+// classLabel is the key of a class. Besides attributes, it has the two properties that can make an
+// agent a last resort.
 type classLabel struct {
 	attributes string // the indexed attributes, encoded
 	gpu        bool
@@ -46,8 +82,11 @@ type classLabel struct {
 // bucket holds up to OfferPool.bucketSize capacities of one class and rack. It is kept when it
 // becomes empty, because offers change much more often than agents.
 type bucket struct {
-	class      *class
-	leaf       int
+	class *class
+
+	// leaf is the position of the bucket in class.buckets.
+	leaf int
+
 	rack       string
 	racks      []*attributeValue // usually one
 	capacities tree[capacity]
@@ -108,7 +147,8 @@ func (p *OfferPool) leaveBucket(r *capacity) {
 	r.bucket = nil
 }
 
-// classify computes an agent's class key and rack.
+// classify computes an agent's class key and rack. Only indexed attributes are part of the key, so
+// an attribute that is unique to each agent creates no classes until a constraint uses it.
 func (p *OfferPool) classify(a *agent) {
 	var key, racks strings.Builder
 	for _, v := range a.attributes {

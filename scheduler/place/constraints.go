@@ -7,7 +7,8 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// excluded reports whether agents with these attributes are dedicated to other jobs.
+// excluded reports whether agents with these attributes are dedicated to other jobs: they have the
+// dedicated attribute, and n requests none of its values.
 func (n *Need) excluded(attributes []*attributeValue) bool {
 	dedicated := false
 	for v := range filterAttribute(attributes, task.Dedicated) {
@@ -19,8 +20,8 @@ func (n *Need) excluded(attributes []*attributeValue) bool {
 	return dedicated
 }
 
-// matches reports whether agents with these attributes satisfy the constraint. It does not
-// check the task count of a limit.
+// matches reports whether agents with these attributes satisfy the constraint. A limit requires
+// only that the attribute is set; the caller checks the number of siblings.
 func (c *Constraint) matches(attributes []*attributeValue) bool {
 	for v := range filterAttribute(attributes, c.Attribute) {
 		if c.Limit > 0 || slices.Contains(c.Values, v.value) {
@@ -30,8 +31,8 @@ func (c *Constraint) matches(attributes []*attributeValue) bool {
 	return c.Not
 }
 
-// requestsDedicated reports whether n requests agents with the given value of the dedicated
-// attribute.
+// requestsDedicated reports whether n has a constraint that names this value of the dedicated
+// attribute, and may use it. The value starts with the role whose jobs may do so, or with "*".
 func (n *Need) requestsDedicated(dedicated string) bool {
 	role, _, _ := strings.Cut(dedicated, "/")
 	return (role == "*" || role == n.Role) && slices.ContainsFunc(n.Constraints, func(c Constraint) bool {

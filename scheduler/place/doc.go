@@ -1,40 +1,78 @@
-// Package place holds the current offers, finds placements for tasks, and explains why a task
-// cannot be placed. It is deterministic: the time is an argument and random numbers come from a
-// seed.
+// Package place holds the current Mesos offers, finds placements for tasks, and explains why a task
+// cannot be placed. It is deterministic: the time is an argument, and random numbers come from a
+// seed. The caller, package core, decides which task is placed first, which tasks may be preempted,
+// and what quotas allow.
 //
-//	Add, Rescind     the master made or rescinded an offer
-//	AddTask          a task started; siblings count for limits and spreading
-//	RemoveTask       a task terminated
-//	Find          ─▶ Fit: an agent, its offers and named ports; deducts the resources from the pool
-//	OffersByRole      ─▶ the reservations that an agent offers; Find never uses them
-//	Allocate         ─▶ Fit: like Find, for what must be added to such a reservation
-//	Commit           the offers that Find used were accepted, which consumes them
-//	Return        ─▶ offers to decline: held too long, or from agents with imminent maintenance
-//	Vacate        ─▶ the fewest tasks to preempt so that another fits
-//	Explain       ─▶ Vetoes: why a task fits on none of the agents seen in the last 10 minutes
+//	Add, Rescind    the master made or rescinded an offer
+//	AddTask         a task started; it counts for limits and spreading
+//	RemoveTask      a task terminated
+//	Find         ─▶ Fit: an agent, its offers and named ports; deducts the resources
+//	OffersByRole ─▶ the reservations that an agent offers; Find never uses them
+//	Allocate     ─▶ Fit: like Find, for resources to be added to such a reservation
+//	Commit          the offers that Find used were accepted, which consumes them
+//	Return       ─▶ offers to decline: held too long, or maintenance is imminent
+//	Vacate       ─▶ the fewest tasks to preempt so that another task fits
+//	Explain      ─▶ Vetoes: why a task fits on no agent seen in the last 10 minutes
 //
-// A round consists of any number of Find calls followed by one Commit. Within a round, all fits
-// for the same agent and Mesos role have the same Fit.Offers; accept them in a single ACCEPT
-// call that lists all of those offers. Unused resources come back as a new offer.
+// # Terms
+//
+//   - The pool holds an offer from Add until the offer is used, rescinded or declined. Meanwhile,
+//     no other framework can use its resources.
+//   - A Need is the requirements of one task. The overhead is the resources of the task's executor,
+//     which the pool adds to every Need.
+//   - A group is the tasks of one job. Tasks of the same group are siblings.
+//   - A limit is a constraint on the number of siblings per value of an attribute, such as one per
+//     host.
+//   - An agent is eligible for a Need if the task could run there given enough free resources.
+//   - A capacity is the sum of one agent's offers to one Mesos role. A task must fit into a single
+//     capacity.
+//   - A reservation is a Mesos dynamic reservation for an instance with storage. It outlasts offers
+//     and schedulers.
+//   - An earmark is a part of an agent's free resources that the caller has set aside for another
+//     task. Mesos knows nothing of it.
+//   - A penalty ranks the agents that a task should use only if no better one fits. In contrast,
+//     Need.Avoid forbids agents.
+//   - A round is any number of Find and Allocate calls followed by one Commit.
+//
+// # Rounds
+//
+// Within a round, all fits for the same capacity have the same Fit.Offers. Accept them in a single
+// ACCEPT call that lists all of those offers. Mesos returns the unused resources as a new offer.
 //
 // A task that Find has placed needs no AddTask. Call RemoveTask if it is not launched or when it
 // terminates. That does not return its resources to the pool; they come back as an offer.
 //
-// Agents with the lowest Need.Penalty are preferred, and then agents without scheduled
-// maintenance. Agents with GPUs are reserved for jobs that request GPUs or name the host (but
-// see Config.ShareGPUs). An agent that has never offered GPUs, because other frameworks use
-// them all, is treated as having none. Next, the rack and then the host with the fewest tasks
-// of the job are preferred, and finally the agent with the most free resources. With Need.Pack,
-// agents that already run tasks are preferred instead.
+// # Preferences
 //
-// A search takes roughly logarithmic time in the number of agents. Agents are partitioned into
-// classes, within which every constraint other than rack and host gives the same result. Each
-// class is partitioned into buckets of up to 64 agents in one rack. Trees over buckets and
-// agents lead to those with enough free resources. With many racks, only sixteen random buckets
-// are compared, so a task may be placed next to a sibling although another rack has none. If
-// any placement exists, however, one is found.
+// Among the agents on which a task fits, Find prefers, in this order:
 //
-// A Gatherer selects the agents on which tasks that fit nowhere wait for smaller ones to exit.
+//  1. the lowest Need.Penalty
+//  2. an agent that is not a last resort: it has no scheduled maintenance, and no GPUs unless the
+//     task needs some
+//  3. the rack, and then the host, with the fewest siblings
+//  4. roughly, the most free resources
 //
-// Preemption policy and quotas are the caller's responsibility.
+// With Need.Pack, the first fit in a fixed order replaces the last two, so tasks fill one agent
+// before they use the next. Unless Config.ShareGPUs is set, a task without GPUs uses an agent with
+// GPUs only if it names the host or the agent. An agent that has never offered GPUs, because other
+// frameworks use them all, is treated as having none.
+//
+// A search takes roughly logarithmic time in the number of agents. With many racks it compares only
+// a sample, so a task may be placed next to a sibling although another rack has none. If any
+// placement exists, however, Find finds one.
+//
+// # Files, in reading order
+//
+//	offer.go, need.go          the inputs: offers, and the requirements of a task
+//	offer_pool.go, agent.go    the pool: offers, agents, and counts of siblings
+//	amount.go, constraints.go  resource arithmetic; matching of attributes
+//	ports.go, fixed_ports.go   port ranges and their allocation
+//	tree.go, bucket.go         the index of free resources
+//	request.go, search.go      the search through that index
+//	find.go                    Find and Commit
+//	earmarked.go, gather.go    resources that are set aside, and where to collect them
+//	reservation.go             offers with reservations
+//	vacate.go                  the choice of victims for a preemption
+//	explain.go, unusable.go    why a task does not fit
+//	hosts.go, free.go          queries that scan all agents
 package place

@@ -1,9 +1,16 @@
 package place
 
-// reasonEarmarked is the reason of the veto for resources that are free, but kept; see Need.Earmarked.
+// Resources that are free may be meant for a task that cannot be placed yet, such as the
+// replacement of a task that is still stopping. The caller lists such tasks in Need.Earmarked. An
+// earmark is only an amount and a set of fixed ports, so other tasks can still use the rest of the
+// agent.
+
+// reasonEarmarked is the reason of the veto for resources that are free, but earmarked.
 const reasonEarmarked = "its free resources are kept for a service, or for a task that preempted others"
 
-// withoutEarmarked returns what n may use of an agent's free resources. It is nothing if a fixed port of n is kept.
+// withoutEarmarked returns the part of an agent's free resources that n may use, which is free less
+// the earmarks. If an earmark includes a fixed port that n requires too, n cannot use the agent at
+// all, and the result is zero.
 func (p *OfferPool) withoutEarmarked(free amount, n *Need, agent string) amount {
 	if n.Earmarked == nil {
 		return free
@@ -17,7 +24,7 @@ func (p *OfferPool) withoutEarmarked(free amount, n *Need, agent string) amount 
 	return maxAmount(&free, &amount{})
 }
 
-// takesEarmarked reports whether want fits into the free resources of an agent only with those that are kept.
+// takesEarmarked reports whether earmarks are the only reason why want does not fit into free.
 func (p *OfferPool) takesEarmarked(free, want amount, n *Need, agent string) bool {
 	usable := p.withoutEarmarked(free, n, agent)
 	return !usable.covers(&want) && free.covers(&want)

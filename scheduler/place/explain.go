@@ -12,6 +12,10 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// Find only reports that a task does not fit, and skips most agents without looking at them. To
+// tell a user why, this file checks every agent again and lists its obstacles. The checks must
+// agree with those of search.go. Vetoes then counts each agent under its heaviest obstacle.
+
 // Vetoes explains why a task cannot be placed.
 type Vetoes struct {
 	Agents  int      `json:"agents"`            // number of agents that have made an offer within the last 10 minutes, and are not lost
@@ -74,8 +78,8 @@ const (
 
 const reasonNoOffer = "no current offer"
 
-// Explain explains why a task cannot be placed. It examines every agent, so call it only on a
-// user's request.
+// Explain explains why a task cannot be placed. It examines every agent, so it is too slow to call
+// for each pending task.
 func (p *OfferPool) Explain(now time.Time, n Need) Vetoes {
 	v := Vetoes{Unsuitable: map[string]bool{}}
 	counts, minWeight := map[Veto]int{}, 0.0

@@ -7,7 +7,8 @@ import (
 )
 
 // Find finds a placement for one task, deducts its resources from the pool, and counts it as
-// running. The slices and maps of n must not be modified afterward.
+// running. It returns false if the task fits nowhere, or should wait for another offer
+// (Fit.Postponed). The slices and maps of n must not be modified afterward.
 func (p *OfferPool) Find(now time.Time, n Need) (Fit, bool) {
 	s := &search{pool: p, now: now, request: p.requestFor(now, &n), agent: n.Agent, avoid: n.Avoid, penalty: n.Penalty}
 	if n.Earmarked != nil {
@@ -15,6 +16,8 @@ func (p *OfferPool) Find(now time.Time, n Need) (Fit, bool) {
 	}
 	s.request.checkClasses(p)
 	s.run()
+	// The first run accepted only agents without a penalty. It has seen every agent that fits, so
+	// one more run with the lowest penalty among them succeeds.
 	if s.capacity == nil && s.nextPenalty > 0 && !n.SkipPenalized {
 		s.maxPenalty = s.nextPenalty
 		s.run()
@@ -59,7 +62,8 @@ func (p *OfferPool) fewestAwaitedSiblings(req *request, n *Need) int {
 	return fewest
 }
 
-// deduct removes want and the ports of n from a capacity, and returns the Fit.
+// deduct removes want and the ports of n from a capacity, and returns the Fit. Named ports are
+// consecutive free ports from a random position, at or above firstDynamicPort if there are enough.
 func (p *OfferPool) deduct(r *capacity, n *Need, want amount) Fit {
 	fit := Fit{Agent: r.agent.Agent, Role: r.role, Offers: r.offers}
 	for _, port := range n.FixedPorts {
@@ -87,7 +91,8 @@ func (p *OfferPool) deduct(r *capacity, n *Need, want amount) Fit {
 	return fit
 }
 
-// Commit removes the offers of all fits since the last Commit.
+// Commit ends a round. It removes the offers of all fits since the last Commit, including their
+// unused resources, which Mesos will offer again.
 func (p *OfferPool) Commit() {
 	for _, r := range p.used {
 		left := remainder{r.free, r.ports}

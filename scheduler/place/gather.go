@@ -8,26 +8,44 @@ import (
 	"time"
 )
 
-// maxGatherAgents limits the agents that one update examines for new holds.
+// A large task can starve on a full cluster. Whenever a small batch task exits, the next small one
+// takes its place, so no agent ever has enough free resources at once. To gather is to leave the
+// resources of exiting tasks unused on one agent until they add up to the large task's Need.
+//
+// The pending task is called a waiter, and the agent is its target. A finite task is a running task
+// that is expected to exit by itself. This file only chooses targets; the caller enforces them with
+// Need.Earmarked.
+
+// maxGatherAgents limits the number of agents that one Update considers as new targets.
 const maxGatherAgents = 500
 
-// Gatherer selects the agents on which pending tasks collect, piece by piece, what finite tasks free. A task
-// holds at most one agent, and an agent is held for at most one task. A hold begins with the offer that follows
-// an exit, so nothing is held where no task ends. The caller enforces holds with Need.Earmarked.
+// Gatherer chooses the target of each waiter. A waiter has at most one target, and an agent is the
+// target of at most one waiter. An agent can become a target only with the offer that follows the
+// exit of a finite task, so no resources stay idle on an agent whose tasks never exit.
 //
 // The zero value is ready to use.
 type Gatherer struct {
 	targets map[string]target // by agent ID
-	exited  map[string]bool   // the agents on which a finite task has exited since their last offer: whether that was progress
-	offered map[string]bool   // IDs of those, and of held agents, that have offered since the last update
+
+	// exited has the IDs of the agents on which a finite task has exited since their last offer.
+	// The value is whether any of those exits was progress; see RecordExit.
+	exited map[string]bool
+
+	// offered has the IDs of the agents for the next Update to examine: those that have made an
+	// offer since the last Update, and either are targets or had an exit before that offer.
+	offered map[string]bool
 }
 
+// target is an agent's assignment to a waiter.
 type target struct {
-	task     string
-	progress time.Time // when it began, or the last exit there that was progress
+	task string
+
+	// progress is when the agent became the target, or when it last made an offer after an exit
+	// that was progress.
+	progress time.Time
 }
 
-// Waiter is a pending task that may hold an agent.
+// Waiter is a pending task that may get a target.
 type Waiter struct {
 	Task  string
 	Since time.Time // when it became pending
@@ -41,8 +59,9 @@ type FiniteTask struct {
 	Started time.Time
 }
 
-// RecordExit records that a finite task has left an agent. The exit of a task that holds do not bind is
-// not progress: such tasks may come and go forever, and would keep a waiter from changing agents.
+// RecordExit records that a finite task has left an agent. isProgress must be false if tasks of its
+// kind may use gathered resources, as cron runs may. Such tasks can come and go forever without the
+// waiter getting any closer, and would keep it from changing its target.
 func (g *Gatherer) RecordExit(agent string, isProgress bool) {
 	if g.exited == nil {
 		*g = Gatherer{targets: map[string]target{}, exited: map[string]bool{}, offered: map[string]bool{}}
@@ -63,10 +82,11 @@ func (g *Gatherer) RecordOffer(now time.Time, agent string) {
 	}
 }
 
-// NeedsUpdate reports whether an offer may change the holds.
+// NeedsUpdate reports whether an offer has arrived that may change the targets.
 func (g *Gatherer) NeedsUpdate() bool { return len(g.offered) > 0 }
 
-// Targets returns the IDs of the held agents, each with its task.
+// Targets returns the ID of each target agent with the ID of its waiter. The caller may call
+// Release during the iteration.
 func (g *Gatherer) Targets() iter.Seq2[string, string] {
 	return func(yield func(agent, task string) bool) {
 		for agent, current := range g.targets {
@@ -77,15 +97,27 @@ func (g *Gatherer) Targets() iter.Seq2[string, string] {
 	}
 }
 
-// Release ends the hold on an agent.
+// Release makes an agent no longer a target. The caller must call it when the waiter has been
+// placed or is gone.
 func (g *Gatherer) Release(agent string) { delete(g.targets, agent) }
 
-// Update gives the agents that have just offered to the waiters, the oldest waiter and the emptiest agent
-// first, and releases those that can no longer free enough. finiteOn returns the finite tasks of an agent.
+// Update assigns the agents that have just made an offer to the waiters, the oldest waiter and the
+// emptiest agent first. An agent qualifies if the waiter would fit once all of its finite tasks
+// have exited, and a target that no longer qualifies is released. finiteOn returns the finite tasks
+// of an agent.
 //
-// Nobody knows how long a finite task runs. So a waiter changes agents if the tasks that another one has
-// started since its own last freed anything are enough. Its patience grows with its wait, or it could
-// change forever.
+// The run time of a finite task is unknown, so a target may turn out to be stuck behind a long one.
+// The waiter changes its target if both of these are true:
+//
+//   - The target has made no progress for longer than the waiter had waited up to the last
+//     progress. This period grows with each change, so the waiter does not keep changing and losing
+//     what it has gathered.
+//   - Another agent qualifies even if only its tasks that started after that progress are counted.
+//     Older tasks may be just as long as the one that blocks the target.
+//
+// For example, a task is pending from 12:00, and its target last makes progress at 12:10. After
+// 12:20, it can change to an agent where free resources and tasks started since 12:10 cover its
+// Need.
 func (g *Gatherer) Update(now time.Time, p *OfferPool, waiters []Waiter, finiteOn func(agent string) []FiniteTask) {
 	defer clear(g.offered)
 	if len(waiters) == 0 {
@@ -111,6 +143,7 @@ func (g *Gatherer) Update(now time.Time, p *OfferPool, waiters []Waiter, finiteO
 			return g.targets[agent].task == "" && p.fitsAfterExits(now, w.Need, agent, finiteOn(agent), progress)
 		})
 		if i < 0 {
+			// If a waiter without a target finds none, its siblings need not search.
 			hopeless[w.Need.Group] = own == ""
 			continue
 		}
@@ -134,8 +167,8 @@ func (p *OfferPool) emptiestAgents(now time.Time, ids map[string]bool) []string 
 	return sorted[:min(len(sorted), maxGatherAgents)]
 }
 
-// fitsAfterExits reports whether n fits on the current offers of an agent and the resources of those
-// tasks that started after some time. Its fixed ports must be free already.
+// fitsAfterExits reports whether n would fit on an agent if those of the tasks exited that started
+// after the given time. Its fixed ports must be free already.
 func (p *OfferPool) fitsAfterExits(now time.Time, n Need, agent string, tasks []FiniteTask, after time.Time) bool {
 	if !p.IsEligible(n, agent) || !p.agents[agent].hasFixedPorts(&n) {
 		return false

@@ -17,16 +17,20 @@ type Need struct {
 	Ports       []string       // names of the ports; each gets a different number
 	FixedPorts  map[string]int // further ports, which must have these numbers; the numbers are distinct
 	Constraints []Constraint   // see Constraints
-	Pack        bool           // prefer agents that already run tasks, instead of spreading over racks and hosts
-	Reserve     bool           // the resources will be reserved, which requires unreserved ones and a Mesos role
-	Agent       string         // if set, only the agent with this ID is considered
+
+	// Pack makes Find use the first fit in a fixed order of the agents, instead of spreading
+	// siblings over racks and hosts.
+	Pack bool
+
+	Reserve bool   // the resources will be reserved, which requires unreserved ones and a Mesos role
+	Agent   string // if set, only the agent with this ID is considered
 
 	// Avoid maps the IDs of agents that this task must not use to the reason, a clause such as
 	// "its host is drained" that Explain reports.
 	Avoid map[string]string
 
-	// Earmarked returns the other tasks for which this one must leave resources and fixed ports free on an
-	// agent. It may be nil.
+	// Earmarked returns the needs of the other tasks for which this task must leave resources and
+	// fixed ports free on an agent. It may be nil.
 	Earmarked func(agent string) []*Need
 
 	// Penalty ranks agents, by ID, that this task should not use: an agent is used only if the
@@ -37,8 +41,8 @@ type Need struct {
 	SkipPenalized bool
 
 	// Awaited reports whether an agent without an offer is expected to make one soon. If such an
-	// agent is eligible and has fewer siblings than the best fit, Find fails with Fit.Postponed. nil
-	// means that none is.
+	// agent is eligible and its host has fewer siblings than the best fit, Find fails with
+	// Fit.Postponed. If Awaited is nil, Find never waits.
 	Awaited func(agent string) bool
 
 	// PortInUse reports whether one of the caller's tasks holds a port on an agent. Explain uses

@@ -41,6 +41,8 @@ const (
 type OfferPool struct {
 	config   Config
 	overhead amount
+
+	// rngState is the state of random. The result of a call therefore depends on all earlier calls.
 	rngState uint64
 
 	agents     map[string]*agent
@@ -120,8 +122,9 @@ func (p *OfferPool) capacityFor(a *agent, role string) *capacity {
 	return r
 }
 
-// recomputeFree recomputes a capacity's free resources from its offers. If it has been
-// allocated from, new offers count only after the next Commit.
+// recomputeFree recomputes a capacity's free resources from its offers. If the capacity has a fit
+// in the current round, its offers are about to be accepted as they were then, so a change of its
+// offers leaves it with no free resources until the next Commit.
 func (p *OfferPool) recomputeFree(r *capacity) {
 	r.free, r.closesAt, r.ports = amount{}, time.Time{}, nil
 	r.reservable = amount{}

@@ -6,17 +6,25 @@ import (
 	"time"
 )
 
-// request is the Need shared by similar tasks of a group, with cached constraint results.
+// request caches the work that is the same for all equivalent Needs of a group: the total amount,
+// the constraints sorted by the level at which they are checked, and the classes that satisfy them.
+// need lacks the maps and functions that differ between tasks; a search has those.
 type request struct {
-	group          *group
-	need           Need
-	want           amount // including the executor's resources
-	estimator      fitEstimator
-	lastUsed       time.Time              // time of the last search
-	constraints    [numKinds][]Constraint // constraints by kind
-	hosts          []*attributeValue      // the hosts that constraints name; nil means any host
-	checkedClasses int                    // number of the OfferPool's classes that were checked
-	classes        [2][]*class            // classes that satisfy the constraints; [1] is the fallback if nothing fits in [0]
+	group       *group
+	need        Need
+	want        amount // including the executor's resources
+	estimator   fitEstimator
+	lastUsed    time.Time              // time of the last search
+	constraints [numKinds][]Constraint // constraints by kind
+	hosts       []*attributeValue      // the hosts that constraints name; nil means any host
+
+	// checkedClasses is the length of the prefix of OfferPool.classes that checkClasses has
+	// examined. That slice only grows, except in indexAttributes, which discards all requests.
+	checkedClasses int
+
+	// classes are the classes that satisfy the constraints, apart from limits, which change with
+	// every placement. classes[1] has those that are a last resort, and classes[0] the others.
+	classes [2][]*class
 
 	awaitedRound    uint64 // the round in which awaitedSiblings was computed
 	awaitedSiblings int    // see fewestAwaitedSiblings
@@ -40,8 +48,8 @@ func kindOf(attribute string) int {
 	return onClass
 }
 
-// requestFor returns the request for a need, creating it if necessary. A group has few: one per
-// revision of its configuration.
+// requestFor returns the request for a need, creating it if necessary. A group usually has one for
+// each revision of its job. Only the four newest are cached.
 func (p *OfferPool) requestFor(now time.Time, n *Need) *request {
 	g := p.groupFor(n.Group)
 	for _, req := range g.requests {

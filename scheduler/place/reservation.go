@@ -5,6 +5,11 @@ import (
 	"time"
 )
 
+// An instance with storage runs on resources that Mesos has reserved for it, so that no other task
+// can fill the host of its volumes. Reservations arrive as part of ordinary offers, but are not
+// part of a capacity's free resources. The caller reads them with OffersByRole, and calls Allocate
+// for the unreserved resources that it needs in addition.
+
 // defaultRole is the Mesos role for which nothing can be reserved.
 const defaultRole = "*"
 
@@ -26,7 +31,7 @@ type Reservation struct {
 	Role       string // for which a volume is reserved; it may be an ancestor of the offer's role
 }
 
-// RoleOffers is what the pool holds of one agent for one Mesos role.
+// RoleOffers describes the held offers of one agent to one Mesos role.
 type RoleOffers struct {
 	Agent        Agent
 	Role         string
@@ -53,10 +58,10 @@ func (p *OfferPool) OffersByRole(agent string) []RoleOffers {
 	return byRole
 }
 
-// Allocate is like Find for the offers of a RoleOffers of this round. It deducts n.Resources and
-// n.FixedPorts, which the caller will reserve, and allocates n.Ports. It ignores constraints, adds
-// no overhead, and counts a task only if n.Group is set. If n does not fit, Allocate returns what is
-// lacking. The zero Need always fits.
+// Allocate is like Find, but uses the offers of h, which OffersByRole must have returned in this
+// round. It deducts n.Resources and n.FixedPorts, which the caller will reserve, and allocates
+// n.Ports. It ignores constraints, adds no overhead, and counts a task only if n.Group is set. If n
+// does not fit, Allocate returns a description of each obstacle. The zero Need always fits.
 func (p *OfferPool) Allocate(now time.Time, h *RoleOffers, n Need) (fit Fit, lacks []string) {
 	capacities := p.agents[h.Agent.ID].capacities
 	c := capacities[slices.IndexFunc(capacities, func(c *capacity) bool { return c.role == h.Role })]

@@ -6,14 +6,29 @@ import (
 	"time"
 )
 
+// The best agent for a task is in the rack, and on the host, with the fewest siblings. Those
+// numbers differ for each job, so the index (bucket.go) cannot be sorted by them, and comparing all
+// racks for each task is too slow on a large cluster. A search therefore has two phases:
+//
+//  1. searchSample compares up to 16 buckets with enough free resources, and picks the best
+//     capacity in them. A small cluster has no more buckets than that, so its result is exact.
+//  2. If nothing in the sample fits, searchClasses walks all buckets and takes the first that has a
+//     fit. So the sample can cost a better spread, but never a placement.
+//
+// A Need that names its agent or its hosts bypasses the index.
+
 // search is the state of a placement search for one task.
 type search struct {
-	pool     *OfferPool
-	now      time.Time
-	request  *request
-	agent    string // see Need.Agent
-	avoid    map[string]string
-	earmarks *Need // its Earmarked and FixedPorts; nil if nothing is kept
+	pool    *OfferPool
+	now     time.Time
+	request *request
+	agent   string // see Need.Agent
+	avoid   map[string]string
+
+	// earmarks has only the Earmarked and FixedPorts of the Need. It is nil if Earmarked is.
+	earmarks *Need
+
+	// choice is the best capacity so far.
 	choice
 
 	penalty     func(agent string) int
@@ -34,7 +49,8 @@ func (s *search) run() {
 	}
 }
 
-// skips reports whether the penalty of an agent is too high for this run.
+// skips reports whether the penalty of an agent is too high for this run, and if so updates
+// nextPenalty. Call it only for an agent on which the task fits.
 func (s *search) skips(agent string) bool {
 	if s.penalty == nil {
 		return false
@@ -69,8 +85,9 @@ func (c *choice) betterThan(d *choice) bool {
 	return c.hostSiblings < d.hostSiblings
 }
 
-// searchClasses picks the best capacity from a sample of the classes' buckets. If nothing in
-// the sample fits, it picks the first fit in any bucket.
+// searchClasses picks the best capacity from a sample of the classes' buckets, and reports whether
+// it has found one. If nothing in the sample fits, or with Need.Pack, it picks from the first
+// bucket that has a fit.
 func (s *search) searchClasses(classes []*class) bool {
 	order := s.pool.randomOrder
 	if s.request.need.Pack {
@@ -101,6 +118,8 @@ const (
 type candidate struct {
 	*bucket
 	siblings int // number of siblings in the same rack
+
+	// headroom estimates how many such tasks fit on the emptiest agent of the bucket.
 	headroom float32
 }
 
@@ -133,6 +152,8 @@ func (s *search) searchSample(classes []*class) (exhaustive bool) {
 		return cmp.Or(a.siblings-b.siblings, cmp.Compare(b.headroom, a.headroom))
 	})
 	for _, c := range candidates {
+		// The candidates are sorted, so a later one can be better only if its rack has as few
+		// siblings as the choice, and the chosen host has some.
 		if s.capacity != nil && (s.rackSiblings < c.siblings || s.hostSiblings == 0) {
 			break
 		}
@@ -172,7 +193,8 @@ func (s *search) searchBucket(b *bucket, siblings int) {
 	b.capacities.walk(&s.request.want, order, func(r *capacity) bool { return s.visit(r, siblings) })
 }
 
-// visit selects a capacity if it is better than the current choice. It returns true if nothing
+// visit selects a capacity with enough free resources if the task may use it and it is better than
+// the current choice. racks is the number of siblings in its rack. visit returns true if nothing
 // else in the bucket can be better.
 func (s *search) visit(r *capacity, racks int) (done bool) {
 	if len(r.offers) == 0 || !r.isOpen(s.now) || s.request.rejects(onHost, r.agent.hosts) {

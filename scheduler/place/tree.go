@@ -1,8 +1,9 @@
 package place
 
-// tree finds items with enough free resources without examining all items. It is a binary
-// tree in an array, as in a heap: the items are the leaves, and each inner node has the
-// maximum of each resource below it.
+// tree finds items with enough free resources without examining all items. It is a binary tree in
+// an array, as in a heap: the items are the leaves, and each inner node has the maximum of each
+// resource below it. A subtree whose maxima are too small has no fit. The converse is false,
+// because the maxima may come from different items, so a walk may have to backtrack.
 type tree[T any] struct {
 	maxima []amount // the root is at 1, the children of i are at 2i and 2i+1; the leaves are the upper half
 	items  []*T

@@ -7,6 +7,11 @@ import (
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
+// "Not enough disk" is misleading if the operator can see free disk on the agent. This file finds
+// resources that an agent offers but that a task cannot use, so that Explain can name them: static
+// reservations, special disks, and the reservations of other instances. It reads capacity.recent,
+// because the offers themselves have usually been declined by then.
+
 // RecentReservations returns the reservations in the latest offers of an agent, even if those were
 // declined.
 func (p *OfferPool) RecentReservations(agent string) (reservations []Reservation) {

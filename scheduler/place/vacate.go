@@ -8,6 +8,10 @@ import (
 	"time"
 )
 
+// A preemption should stop as few tasks as possible. Finding the smallest set of victims that frees
+// enough of every resource is a knapsack problem, so the search is exact only within a limit on its
+// steps. Beyond that limit, it settles for a set from which no victim can be omitted.
+
 // Victim is a task that may be preempted to free resources for another.
 type Victim struct {
 	Task      string
@@ -40,10 +44,10 @@ const (
 )
 
 // Vacate finds agents on which a task with need n would fit if other tasks were preempted.
-// victimsOn returns the preemptible tasks of an agent, in rank order. The result holds the best
-// vacancies, at most maxResults, on distinct agents. Each has the smallest victim set for its
-// agent, from which no victim can be omitted. The result is empty if there is no vacancy, or if
-// the task already fits. No task is preempted for the sake of a fixed port.
+// victimsOn returns the preemptible tasks of an agent, the lowest rank first. The result holds the
+// best vacancies, at most maxResults, on distinct agents. It is empty if there is no vacancy, or if
+// the task already fits on some agent. No task is preempted for the sake of a fixed port or a
+// limit.
 func (p *OfferPool) Vacate(now time.Time, n Need, maxResults int, victimsOn func(agent string) []Victim) []Vacancy {
 	return p.VacateAmong(now, n, maxResults, maps.Keys(p.agents), victimsOn)
 }
@@ -114,7 +118,9 @@ func (a *agent) free(now time.Time) (largest amount, open bool) {
 }
 
 // smallestVictimSet returns the smallest set of at most limit victims whose preemption frees
-// enough. Ties go to the first set in rank order.
+// enough, or nil. It tries all sets of one victim, then of two, and so on, so ties go to the first
+// set in rank order. It deducts its steps from stepsLeft, and falls back to minimalVictimSet when
+// they run out.
 func (p *OfferPool) smallestVictimSet(free, want amount, victims []Victim, limit int, stepsLeft *int) []Victim {
 	sizes, largest := make([]amount, len(victims)), make([]amount, len(victims)+1) // largest[i] is the maximum of sizes[i:]
 	sum := free
@@ -130,6 +136,8 @@ func (p *OfferPool) smallestVictimSet(free, want amount, victims []Victim, limit
 	defer func(before int) { *stepsLeft -= before - steps }(steps)
 	var chosen []int
 	var choose func(from, n int, free amount) bool
+	// choose reports whether n more of victims[from:] can make free cover want, and if so appends
+	// them to chosen. It gives up as soon as n times the largest remaining size is too little.
 	choose = func(from, n int, free amount) bool {
 		if n == 0 {
 			return free.covers(&want)
@@ -139,7 +147,8 @@ func (p *OfferPool) smallestVictimSet(free, want amount, victims []Victim, limit
 			if bound := free.plus(largest[i].times(n)); !bound.covers(&want) {
 				return false
 			}
-			if i > from && sizes[i] == sizes[i-1] { // already tried
+			// A victim of the same size has just failed in this position.
+			if i > from && sizes[i] == sizes[i-1] {
 				continue
 			}
 			chosen = append(chosen, i)

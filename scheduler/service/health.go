@@ -35,8 +35,10 @@ func InstanceHealth(s *core.State, slot core.Slot, now time.Time) v1.InstanceHea
 	return h
 }
 
-// hasOutlivedCrashLoop reports whether a task has been ready for much longer than its ancestor ran, which
-// may be nil. The scheduler's own rules wait a full minute.
+// hasOutlivedCrashLoop reports whether t appears to have ended its instance's crash loop: it has
+// been ready for at least 10 seconds, and for twice as long as its ancestor, the task before it,
+// ran. It returns false if ancestor is nil. This lets views show a recovery early;
+// core.State.CrashLooping, which the scheduler's rules use, waits a full minute.
 func hasOutlivedCrashLoop(t, ancestor *core.Task, now time.Time) bool {
 	const minReadyTime = 10 * time.Second
 	if !t.Ready() || t.CrashLooping() || ancestor == nil {

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// Text is a message that Apply writes into the State. Nodes of all versions must store
-// the same bytes, so the legacy text is used until the log is upgraded to format 3. Both
-// texts are format strings whose only verb is %v, and take the same arguments. Both are released
-// and cannot change; a new message gets a Code instead.
+// Text is a message that is stored as prose. Nodes of all versions must store the same bytes, so
+// the scheduler stores Legacy until its log is upgraded to format 3, and Current from then on. Both
+// are format strings whose only verb is %v, and take the same arguments. Both are released and
+// cannot change; a new message gets a Code instead.
 type Text struct{ Legacy, Current string }
 
 // texts lists every Text, for Reword.
