@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// Only a job with instances: all starts its Absent instances again (coverage.go). Any other job
-// must not keep one, or it would run fewer instances than it has. Formats 1 and 2 allow that.
+// Only a job with instances: all starts its Absent instances again (coverage.go). A job that stops
+// being one, as in a rollback, must not keep any, or it would run fewer instances than it has.
+// Formats 1 and 2 allowed that, so an upgrade repairs it.
 
 // absentSlots returns the Absent instances of a job.
 func (s *State) absentSlots(job *Job) (slots []Slot) {
@@ -19,7 +20,7 @@ func (s *State) absentSlots(job *Job) (slots []Slot) {
 }
 
 // revertAbsent restores the instances that became Absent during an update to instances: all
-// that did not complete. The update has kept their quota reserved.
+// that did not complete. The update was charged for their quota all along.
 func (ap *applier) revertAbsent(job *Job, u *Update) {
 	for _, slot := range ap.absentSlots(job) {
 		if revision := u.previousRevision(slot.Instance); revision > 0 {

@@ -8,8 +8,20 @@ import (
 	"github.com/dewarhq/dewar/internal/cron"
 )
 
-// An agent has one record for each job that has failed on it (Agent.Jobs). The leader decides from those
-// who avoids the agent (avoided.go). Agent.Avoided sums them up for all jobs.
+// A broken host fails tasks quickly, so it always has free resources and attracts more of them. The
+// scheduler must learn to avoid it, without blaming a good host for a job that fails everywhere.
+// Apply records failures in this file, and the leader draws conclusions in avoided.go. There are
+// four records:
+//
+//	Instance.Avoid            the agent of the instance's last failure
+//	JobFailures.Task, Until   the job's latest failure on an agent, and its expiry
+//	JobFailures.Count, Last   how often the job has recently failed there
+//	Agent.Failures, Avoided   how many jobs the agent itself has recently failed
+//
+// Only the last one affects other jobs. It counts agent faults, which are exits with
+// Reported.HostFault.
+//
+// A trial is a task that runs on an agent after its job's failure there has expired.
 
 const (
 	avoidThreshold     = 3               // jobs with an agent fault before all avoid the agent; see also shunnedAgents
@@ -23,11 +35,17 @@ const (
 
 // JobFailures are the recent failures of one job on one agent.
 type JobFailures struct {
-	Count      int       `json:"count,omitempty"`      // each within failureRetention of the one before
+	// Count is the number of failures that point to this agent, each within failureRetention of the
+	// one before; see recordFailure. The success of a batch task resets it.
+	Count int `json:"count,omitempty"`
+
 	Last       time.Time `json:"last,omitzero"`        // time of the last of them
 	AgentFault time.Time `json:"agent_fault,omitzero"` // when the agent last lost, or could not start, a task of the job
 
-	Task    string    `json:"task,omitempty" since:"7"`    // the last that failed there; the failure is forgotten with it
+	// Task is the ID of the job's last task that failed on the agent. Once that task has left the
+	// history, Until and Repeats no longer apply.
+	Task string `json:"task,omitempty" since:"7"`
+
 	Until   time.Time `json:"until,omitzero" since:"7"`    // when that failure expires
 	Repeats int       `json:"repeats,omitempty" since:"7"` // failures that have confirmed an earlier one; see rememberFailure
 }
@@ -38,7 +56,12 @@ func (s *State) failuresOn(agent string, job Key) (JobFailures, *Task) {
 	return f, s.Tasks[f.Task]
 }
 
-// recordFailure records that t failed after a short run, or because of its agent.
+// recordFailure records that t has failed on its agent. inst is the caller's copy of its instance.
+//
+// Every failure of a job that can change hosts sets Instance.Avoid and is remembered. For a
+// service, it raises JobFailures.Count only if there is evidence against the agent, and at most
+// once per failureDedupWindow, because one incident can fail many tasks. For a batch job, each task
+// counts that fails within failureDedupWindow of its start.
 func (ap *applier) recordFailure(inst *Instance, t *Task, agentFault bool) {
 	if ap.Format < jobFailuresFormat {
 		ap.recordFailureFormat2(inst, t, agentFault)
@@ -80,9 +103,12 @@ func (ap *applier) recordFailure(inst *Instance, t *Task, agentFault bool) {
 	}
 }
 
-// rememberFailure makes t the last failure of its job on an agent. A service's failure expires
-// after period, and is confirmed if another instance fails there before then. A batch job's failure is
-// confirmed if the next trial fails.
+// rememberFailure makes t the last failure of its job on an agent, and counts it in Repeats if it
+// confirms the previous one.
+//
+// For a service, the failure expires after period. It confirms an unexpired failure of another
+// instance. For a batch job, batchAvoidDuration replaces period, and a failure confirms an expired
+// one: the trial has failed.
 func (ap *applier) rememberFailure(t *Task, agent string, period time.Duration) {
 	job := &ap.Config(t).Job
 	if ap.Format < failureExpiryFormat || ap.Agents[agent] == nil || job.PinnedBy() != "" {
@@ -103,8 +129,10 @@ func (ap *applier) rememberFailure(t *Task, agent string, period time.Duration) 
 	ap.saveJobFailures(agent, t.Job, f)
 }
 
-// batchAvoidDuration returns a day or the time of two scheduled runs, whichever is longer, doubled for each
-// repeat. It reads the schedule in UTC, because nodes may have different time zone rules.
+// batchAvoidDuration returns how long a batch job avoids an agent after a failure: a day, or long
+// enough to cover the next two scheduled runs if that is longer. Both double with each repeat, up
+// to maxAvoidDoublings times. It reads the schedule in UTC, because nodes may have different time
+// zone rules.
 func batchAvoidDuration(cronSchedule string, repeats int, now time.Time) time.Duration {
 	days := 1 << min(repeats, maxAvoidDoublings)
 	trial := now
@@ -116,7 +144,8 @@ func batchAvoidDuration(cronSchedule string, repeats int, now time.Time) time.Du
 	return max(time.Duration(days)*longAvoidDuration, trial.Sub(now))
 }
 
-// recordSuccess records that a batch task has succeeded. That disproves the failures before its start.
+// recordSuccess records that a batch task has succeeded. That resets the job's Count on its agent.
+// It also deletes the remembered failure, unless the task was already running when that occurred.
 func (ap *applier) recordSuccess(t *Task) {
 	f, failed := ap.failuresOn(t.Agent, t.Job)
 	if ap.Format < failureExpiryFormat || (failed == nil && f.Count == 0) {
@@ -129,14 +158,16 @@ func (ap *applier) recordSuccess(t *Task) {
 	ap.saveJobFailures(t.Agent, t.Job, f)
 }
 
-// isRememberedFailure reports whether the history must keep a batch task as the last failure on its agent.
-// It does so for as long again after the expiry, so that a failed trial counts as a repeat.
+// isRememberedFailure reports whether the history must retain a batch task because JobFailures.Task
+// names it. It is retained for twice the time from its exit to JobFailures.Until, so that a failed
+// trial can still count as a repeat.
 func (ap *applier) isRememberedFailure(t *Task) bool {
 	f, _ := ap.failuresOn(t.Agent, t.Job)
 	return f.Task == t.ID && !ap.Config(t).Job.Service && ap.now.Sub(f.Until) < f.Until.Sub(t.Since())
 }
 
-// saveJobFailures stores a record of an agent, and deletes those that are forgotten.
+// saveJobFailures stores the record of a job on an agent, and deletes the agent's records that no
+// longer have any effect.
 func (ap *applier) saveJobFailures(agent string, job Key, f JobFailures) {
 	a := ap.copyAgent(agent)
 	a.Jobs = maps.Clone(a.Jobs)
@@ -148,7 +179,8 @@ func (ap *applier) saveJobFailures(agent string, job Key, f JobFailures) {
 	ap.saveFailures(&a)
 }
 
-// keepsFailedOn reports whether an instance remembers a failure until it succeeds on that agent.
+// keepsFailedOn reports whether Instance.FailedOn lasts until the instance succeeds on that agent.
+// That is so only for batch jobs in format 6.
 func (s *State) keepsFailedOn(c *Config) bool { return s.Format == hostFaultFormat && !c.Job.Service }
 
 // addFailedOn makes an agent the latest entry of FailedOn in a copy of an instance, if the format has that.

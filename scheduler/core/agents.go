@@ -25,8 +25,8 @@ type knownAgents map[string]KnownAgent
 
 func (k knownAgents) isLost(id string) bool { return !k[id].Lost.IsZero() }
 
-// hasSuccessor reports whether a host has made offers under an agent ID other than id, later than
-// under that one.
+// hasSuccessor reports whether the host of agent id has made a later offer under another agent ID
+// that is not lost.
 func (k knownAgents) hasSuccessor(id, host string) bool {
 	for other, a := range k {
 		if other != id && a.Offer.Agent.Host == host && a.Lost.IsZero() && a.Offered.After(k[id].Offered) {
@@ -36,8 +36,10 @@ func (k knownAgents) hasSuccessor(id, host string) bool {
 	return false
 }
 
-// Confirm records what a report shows about its agent: that it is reachable, that resources may be
-// free there, or that it runs a task that the state does not have, as after a restore.
+// Confirm must be called for every report from Mesos, including those that change nothing in the
+// State and are not logged. It records that the task is no longer unreported, that its agent is
+// reachable, and that its resources may be about to be offered. It also tracks strays: running
+// tasks that the State does not have, as after a restore.
 func (l *Leader) Confirm(now time.Time, r Reported) {
 	l.trackExit(now, r)
 	delete(l.strays, r.Task)

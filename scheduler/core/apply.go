@@ -2,10 +2,12 @@ package core
 
 import "time"
 
-// Apply applies one event and its consequences: it fires the timers that are due at the event's
-// time (see firesTimers) and replaces tasks that have exited. Except for events that affect
-// many instances, the cost is at most logarithmic in the size of the State. Apply is
-// deterministic: the same events produce the same State.
+// Apply applies one event and its consequences: it replaces tasks that have exited, and fires the
+// timers that are due at the event's time (see firesTimers). Except for events that affect many
+// instances, the cost is at most logarithmic in the size of the State. Apply is deterministic: the
+// same events produce the same State.
+//
+// There is no undo, so a handler must reject an event before it changes anything.
 func (s *State) Apply(e Event) Outcome {
 	if s.indexes == nil {
 		s.buildIndexes()
@@ -51,19 +53,27 @@ func (s *State) Due() (time.Time, bool) {
 // applier holds the context for applying one event.
 type applier struct {
 	*State
-	now     time.Time
+
+	// now is the time of the event. Rules use no other clock.
+	now time.Time
+
 	by      string
 	changed []string        // IDs of changed tasks, in order of first change
 	seen    map[string]bool // set of the IDs in changed
 	touched []Slot          // instances that settle must reconcile
-	orphan  Kill
+
+	// orphan is set if the event reports a running task that is terminal or not in the State.
+	orphan Kill
+
 	vetoes  map[string]string // see Woken
 	changes []Change
 
-	permitted     string // see Permitted
-	leavesSkipped bool   // see UpdateAdvanced.End
-	unchanged     bool   // see Outcome
-	unproven      bool   // see Outcome
+	// permitted is the ID of the task that a Permitted event lets an update stop.
+	permitted string
+
+	leavesSkipped bool // see UpdateAdvanced.End
+	unchanged     bool // see Outcome
+	unproven      bool // see Outcome
 }
 
 func (ap *applier) dispatch(e *Event) *RejectedError {

@@ -10,6 +10,11 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// Thousands of tasks may be pending, and trying each of them in every Decision would be too slow.
+// Tasks of the same job and revision have the same requirements, so they form a queue, and a
+// Decision gives up on a queue at the first task that does not fit. It tries the queue again only
+// when that becomes dirty: when offers arrive or a task of the job changes.
+
 // maxAssignments limits the number of tasks that one decision assigns, because the State is
 // locked meanwhile.
 const maxAssignments = 1000
@@ -25,7 +30,10 @@ type queue struct {
 	config   *Config // the configuration that need was computed from
 	need     place.Need
 
-	succeededOn string // the agent of the last task that succeeded
+	// succeededOn is the agent on which a task of the job last succeeded while this was its first
+	// queue; see canWaitForOtherAgent.
+	succeededOn string
+
 	onlyAvoided bool   // in this decision, only agents that all jobs avoid still fit
 	turn        uint64 // the value of Leader.turns when the queue was created or last had a task assigned
 }
@@ -93,8 +101,9 @@ func (l *Leader) nextPending(q *queue) *Task {
 	return nil
 }
 
-// assignPending assigns pending tasks to offers, round-robin across jobs, until nothing fits. A
-// job whose task did not fit is retried when new offers arrive or one of its tasks changes.
+// assignPending assigns pending tasks to offers until nothing fits. It serves the ranks in order
+// (rank.go). Within a rank, the queues take turns with one task each, so that a large job cannot
+// use up all offers.
 func (l *Leader) assignPending(now time.Time, d *Decision) {
 	assigned := 0
 	competes := func(q *queue) bool {
@@ -104,6 +113,8 @@ func (l *Leader) assignPending(now time.Time, d *Decision) {
 	}
 	for _, left := range l.state.groupByRank(l.popDirtyQueues(), competes) {
 		for len(left) > 0 && assigned < maxAssignments {
+			// One turn for each queue. The function returns true if the queue is done for this
+			// Decision.
 			left = slices.DeleteFunc(left, func(q *queue) bool {
 				t := l.nextPending(q)
 				if t == nil || assigned == maxAssignments {
@@ -150,8 +161,8 @@ func (l *Leader) assignNext(now time.Time, q *queue, t *Task, d *Decision) bool 
 	return true
 }
 
-// assignEntitled assigns those remaining tasks of a queue that can use what their siblings cannot: a
-// earmark, or a reservation.
+// assignEntitled is called after a task of a queue did not fit. Later tasks of the queue may fit
+// nevertheless if they have an earmark or a reservation of their own, so it tries those.
 func (l *Leader) assignEntitled(now time.Time, q *queue, d *Decision) {
 	firstInLine := l.earmarks.firstInLine[q.job]
 	mayHaveReservation := len(l.state.Volumes) > 0 && l.state.Jobs[q.job].Update != nil
@@ -169,11 +180,14 @@ func (l *Leader) assignEntitled(now time.Time, q *queue, d *Decision) {
 	}
 }
 
-// findPlacement finds a placement for a queued task. It uses an agent on which tasks have
-// failed only if no other agent fits.
+// findPlacement finds a placement for a queued task. A task with data on its previous host tries
+// that host first, and waits briefly for its offer. Otherwise, an agent on which tasks have failed
+// is used only if no other agent fits.
 func (l *Leader) findPlacement(now time.Time, q *queue, t *Task, d *Decision) (place.Fit, bool) {
 	allJobs := clusterPenalty
-	if q.onlyAvoided { // otherwise each task of the queue would examine all of those agents
+	// The previous task found no better agent. With this penalty, each further task would search
+	// all agents twice only to learn the same.
+	if q.onlyAvoided {
 		allJobs = 0
 	}
 	need := q.needOf(l.state, t)
@@ -186,6 +200,7 @@ func (l *Leader) findPlacement(now time.Time, q *queue, t *Task, d *Decision) (p
 		if fit, ok := l.pool.Find(now, there); ok {
 			return fit, true
 		}
+		// recheckAt is not only for volumes: it requests offers and retries all queues.
 		if now.Before(until) {
 			l.volumes.recheckAt(until)
 			return place.Fit{}, false

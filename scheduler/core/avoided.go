@@ -10,6 +10,18 @@ import (
 	"github.com/dewarhq/dewar/scheduler/place"
 )
 
+// This file turns the failures that agent_failures.go records into rules for placement. An agent
+// can be out of favor in three degrees:
+//
+//   - Penalized: a task uses it only if no agent with a lower penalty fits. This is what "avoid"
+//     means in this package, except in place.Need.Avoid.
+//   - Shunned: a task waits for other capacity instead, for a limited time, because its job keeps
+//     failing there.
+//   - Excluded: no task uses it, because it is drained or shutting down.
+//
+// Shunned and excluded agents are passed in place.Need.Avoid (excludedFor), and penalties in
+// place.Need.Penalty.
+
 // avoidedAgents tracks the agents that tasks must not, or should not, use.
 type avoidedAgents struct {
 	drained   map[string]string       // reason by agent ID, for place.Need.Avoid
@@ -46,8 +58,9 @@ func (l *Leader) excludedAgents() map[string]string {
 	return avoid
 }
 
-// An agent on which an instance has failed has the number of that task as its penalty, so that the latest
-// failure weighs most.
+// Penalties. An agent on which the instance itself has failed gets the Number of the failed task in
+// addition to jobPenalty. So an instance that has failed everywhere returns to the agent where that
+// was longest ago.
 const (
 	jobPenalty     = 1               // the job failed there
 	clusterPenalty = math.MaxInt / 2 // all jobs avoid the agent
@@ -60,7 +73,9 @@ func (l *Leader) penalty(now time.Time, t *Task, allJobs int) func(agent string)
 	if inst.Avoid == "" && len(inst.FailedOn)+len(l.avoided.byJob[t.Job]) == 0 && !now.Before(l.avoided.until) {
 		return nil
 	}
-	isRetry := inst.Avoid != "" || s.Jobs[t.Job].isMoving(t.Instance) // it tries all other agents, however long that takes
+	// A retry avoids the instance's earlier failures even if they have expired, so that it tries
+	// every other agent first.
+	isRetry := inst.Avoid != "" || s.Jobs[t.Job].isMoving(t.Instance)
 	isBatch, avoidedByUpdate := !s.Config(t).Job.Service, l.avoidedByUpdate(now, t)
 	return func(id string) (penalty int) {
 		f, failed := s.failuresOn(id, t.Job)
@@ -82,9 +97,11 @@ func (l *Leader) penalty(now time.Time, t *Task, allJobs int) func(agent string)
 	}
 }
 
-// avoidedByUpdate returns, during an update, the agents on which the version of t has failed, or two
-// instances. One failure of another version concerns no sibling: that version was probably bad, and
-// the job must stay spread. Nor do failures on most of the agents.
+// avoidedByUpdate returns the agents that t avoids during an update because a sibling has failed
+// there: either with the same tasks as t, or confirmed by a second instance. A single failure of
+// another revision does not count, because that revision was probably at fault, and a rollback must
+// keep the job spread. The result is nil if it would have most of the known agents, for the same
+// reason.
 func (l *Leader) avoidedByUpdate(now time.Time, t *Task) map[string]bool {
 	s := l.state
 	if s.Jobs[t.Job].Update == nil {
@@ -109,9 +126,13 @@ func (l *Leader) avoidedByUpdate(now time.Time, t *Task) map[string]bool {
 	return avoided
 }
 
-// shunnedAgents returns the agents that a pending task must not use even if no other fits, and until when.
-// On a full cluster, only a broken host has room at once. A service would never get the next capacity
-// that becomes free on another one, and a batch job would lose its whole backlog there.
+// shunnedAgents returns the agents that a pending task must not use even if no other fits, and
+// until when. A penalty is not enough on a full cluster, where only the broken host has free
+// resources: a service's instance would keep returning to it, and a batch job would lose its whole
+// backlog there.
+//
+// An agent is shunned after avoidThreshold failures of the job. A batch job shuns it with all its
+// tasks, and a service only with the instance that has just failed there.
 func (l *Leader) shunnedAgents(now time.Time, t *Task) map[string]time.Time {
 	if !now.Before(l.avoided.shunUntil) {
 		return nil
@@ -141,8 +162,10 @@ func (l *Leader) shunnedAgents(now time.Time, t *Task) map[string]time.Time {
 // testing for a repair does not use up its attempts.
 const retryShunTime = time.Hour
 
-// canWaitForOtherAgent reports whether a service still serves while other jobs are pending, or a batch job
-// runs, or has last succeeded, on an agent where it does not fail.
+// canWaitForOtherAgent reports whether waiting is better for t than a shunned agent. For a service,
+// it is if some instance still serves and other jobs are pending, which would take any capacity
+// that becomes free while t is on the broken host. For a batch job, it is if the job is known to
+// work on some agent.
 func (l *Leader) canWaitForOtherAgent(t *Task) bool {
 	s := l.state
 	if s.Config(t).Job.Service {
@@ -160,10 +183,15 @@ func (l *Leader) canWaitForOtherAgent(t *Task) bool {
 	return slices.ContainsFunc(l.queues[t.Job], func(q *queue) bool { return worksOn(q.succeededOn) })
 }
 
-// findPreferred is place.OfferPool.Find, except that it gives better agents time to make an offer.
-// The resources of a failed task are offered at once, so the task would otherwise often return to the
-// agent where it failed. And what one job has left of an offer returns only with the next allocation,
-// so the next job would otherwise crowd the few hosts that remain.
+// findPreferred is place.OfferPool.Find, except that it gives better agents a few seconds to make
+// an offer. The pool often has only some of the offers, which would cause two bad choices:
+//
+//   - The resources of a failed task are offered at once, so its replacement would return to the
+//     same agent. Penalized agents are therefore skipped until revivedOffersDue, or until all
+//     agents have offered.
+//   - The rest of an accepted offer returns only with the master's next allocation, so the next job
+//     would crowd the remaining hosts. The task therefore waits until spreadOffersDue for a host
+//     with fewer siblings.
 func (l *Leader) findPreferred(now time.Time, t *Task, need place.Need, d *Decision) (place.Fit, bool) {
 	var deadline time.Time
 	if due := l.spreadOffersDue(t); !need.Pack && now.Before(due) {

@@ -35,8 +35,9 @@ func Causef(code, format string, args ...any) v1.Cause {
 	return c
 }
 
-// WaitCauses explains, by task ID, why the job's sla_policy is delaying the replacement of tasks, when
-// those in a crash loop are rescheduled, and why its pending tasks may not preempt others.
+// WaitCauses explains, by task ID, what the tasks of a job are waiting for: a drain or rollout that
+// may not stop them yet, a move, a preemption, their turn, their volumes, or a report. It is for
+// views; no rule depends on it.
 func (l *Leader) WaitCauses(now time.Time, key Key) map[string]v1.Cause {
 	job, causes := l.state.Jobs[key], map[string]v1.Cause{}
 	if job == nil {
@@ -132,7 +133,8 @@ func (l *Leader) explainRolloutWaits(now time.Time, job *Job, causes map[string]
 	}
 }
 
-// explainObjection converts the stored message that tells why a task may not stop.
+// explainObjection converts an objection, the stored message that tells why a task may not stop, to
+// a cause.
 func explainObjection(stored string) v1.Cause {
 	code := v1.CauseSLAPolicy
 	switch {

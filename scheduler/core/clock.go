@@ -2,6 +2,10 @@ package core
 
 import "time"
 
+// Deadlines are absolute times from the leader's clock. If that clock was far ahead and is
+// corrected, or the next leader's is behind, every deadline would be late by the difference. Apply
+// detects such a step from the time of an event, so all nodes correct the State in the same way.
+
 // maxClockLag bounds how late timers fire when the clock steps backward. After a smaller step,
 // the State keeps its time and timers are delayed by the step. After a larger one, the State's
 // time is set back too (see rewind).

@@ -2,6 +2,11 @@ package core
 
 import "time"
 
+// Some services know better than a count whether an instance may stop, for example while data is
+// being replicated. Their sla_policy names a coordinator, an HTTP service that drains and sla_aware
+// updates must ask first. The package does no I/O, so a Decision lists the requests, and the caller
+// passes the responses back.
+
 // CoordinatorRequest asks a job's coordinator whether a task may be stopped; see
 // task.SLAPolicy.
 type CoordinatorRequest struct {
@@ -11,8 +16,10 @@ type CoordinatorRequest struct {
 }
 
 const (
-	coordinatorRetryInterval = time.Minute      // before a denied or failed request is retried
-	permissionLifetime       = 10 * time.Second // a permission is about the job as it is now, so one that is not used expires
+	coordinatorRetryInterval = time.Minute // before a denied or failed request is retried
+
+	// permissionLifetime is short, because a permission refers to the job as it was at that moment.
+	permissionLifetime = 10 * time.Second
 )
 
 // coordinators caches the responses of coordinators. A new leader repeats the requests.

@@ -11,6 +11,14 @@ import (
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
+// A job with instances: all must cover the cluster: it has one instance for each eligible host,
+// although hosts come and go. Only the leader knows the hosts, so it counts them and proposes a
+// Covered event, and Apply adjusts the instances. An instance is not tied to a host; a limit of one
+// task per host (needOf) spreads them.
+//
+// Instance numbers have no gaps, so a surplus instance in the middle becomes Absent instead of
+// being deleted. The next new host reuses it.
+
 // absentTimeout is how long an instance of a job with instances: all stays pending before it is
 // removed, if the job has more instances than hosts.
 const absentTimeout = 10 * time.Minute
@@ -56,8 +64,9 @@ func (s *State) countPresent(job *Job) (n, removable int) {
 	return n, max(0, removable)
 }
 
-// coverageDelta returns how many more instances a job needs to cover its hosts or, if it has
-// too many, the instances that can be removed.
+// coverageDelta returns how many more instances a job needs to cover its hosts or, if it has too
+// many, the instances that can become Absent. Only one that has been pending for absentTimeout can,
+// so a host that is briefly away keeps its instance.
 func (s *State) coverageDelta(job *Job, hosts int, now time.Time) (missing int, surplus []int) {
 	var waiting []int
 	present, free := s.countPresent(job)
@@ -230,8 +239,10 @@ func (l *Leader) checkCoverage(now time.Time, d *Decision) (addsInstances bool) 
 	return addsInstances
 }
 
-// hostsKeptByPolicy returns the number of draining hosts on which a job keeps an instance after a
-// decision. Unless they count, a host that returns gets no instance, and the drains stay blocked.
+// hostsKeptByPolicy returns the number of draining hosts on which the job still has a live task
+// after this Decision, because its sla_policy does not let that stop yet. These hosts must count.
+// Otherwise their instances would make the job look complete, a new host would get no instance, and
+// the policy would block the drains forever.
 func (s *State) hostsKeptByPolicy(job *Job, d *Decision) (hosts int) {
 	if job.drainsFreely() {
 		return 0

@@ -28,9 +28,10 @@ func RunResult[S ~string](instances map[S]int) Status {
 	return ""
 }
 
-// FailingRun returns the run which shows that a cron job is not succeeding: the current one if it is
-// overdue, or else the last one unless it succeeded. Runs that were skipped or that a user stopped
-// show nothing. It returns nil if there is no such run, or the job has no schedule in effect.
+// FailingRun returns the run which shows that a cron job is not succeeding: the current run if it
+// is overdue, or else the last run unless that succeeded. It looks past runs that were skipped or
+// that a user stopped. It returns nil if there is no such run, or if the job has no schedule in
+// effect.
 func (j *Job) FailingRun() *CronRun {
 	c := j.Cron
 	if c == nil || c.Suspended != "" {

@@ -9,6 +9,11 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// A cron job has one set of instances, so its runs cannot overlap. Every run first becomes
+// Cron.Waiting, and begins when the job is idle. A run that is due during another one is skipped,
+// queued, or stops the other one, according to cron_collision_policy. A run ends when the job is
+// idle again.
+
 // requestRun starts a run immediately if the job is idle. Otherwise the job's
 // cron_collision_policy applies, unless the current run is obsolete.
 func (ap *applier) requestRun(key Key, run CronRun, manual bool) {
@@ -57,8 +62,9 @@ func (ap *applier) replaceRun(job *Job, next CronRun, manual bool) {
 	ap.stopRun(job, cmp.Or(reason, ap.message(wording.NextRunDue)))
 }
 
-// isRunObsolete reports whether a job has changed since its current run began, and the history proves
-// that no task of the run was ever placed. Such a run has no work to protect.
+// isRunObsolete reports whether a job has changed since its current run began, and the history
+// proves that no task of the run was ever placed. Such a run has no work to protect, and if it fits
+// nowhere, it would block the corrected configuration forever.
 func (s *State) isRunObsolete(job *Job) bool {
 	run := job.Cron.Running
 	if s.Format < resultsFormat || run == nil {

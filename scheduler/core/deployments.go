@@ -7,7 +7,7 @@ import (
 
 // "dewar job run --atomic" deploys several jobs, and undoes its changes after a failure. The client
 // drives this, and may be killed at any point. So that the repeated command can take over, each
-// revision that the client creates records what it has replaced, until a client reports that the
+// revision that the client creates records the job's previous state, until a client reports that the
 // deployment is finished.
 //
 // These records are only facts. No rule of the scheduler reads them, and they block no request.

@@ -1,64 +1,167 @@
-// Package core makes the scheduler's decisions: which tasks exist, where they run, and which
-// Mesos calls are made and when. It is pure: its inputs are events and the current time, and
-// its outputs are values.
+// Package core makes the scheduler's decisions: which tasks exist, where they run, and which Mesos
+// calls are made and when. It is pure: its inputs are events and the current time, and its outputs
+// are values. Package place chooses among offers, and package wording has the stored messages.
 //
 //	request ──▶ log ──▶ State.Apply(event) ──▶ Outcome
-//	                      │ identical on every replica
-//	                      ▼
+//	                         │  identical on every node
+//	                         ▼
 //	offers ──▶ Leader.Decide(now) ──▶ Events for the log, then launches, kills, …
 //
-// # Applying an event
+// The package has two halves, and the receiver of a method shows which half it is in:
 //
-// An event changes the desired state of an instance or reports the status of a task (table.go).
-// A single function, settle, reconciles the two: a wanted instance gets a new task when it has
-// no active one, and if it has several, all but one are killed. A new kind of event therefore
-// needs no rules for replacing tasks. The statuses in docs/reference/states.md are generated from
-// table.go.
+//   - Methods of applier and volumeRules run inside Apply. Every node runs them, and runs them
+//     again when it replays the log. They may depend only on the State and the event, and a
+//     released rule can change only with a new format (format.go).
+//   - Methods of Leader, the planners and volumeReconciler run only on the leader. They also see
+//     offers and the clock, but change the State only by proposing events. Their own data is lost
+//     in a failover, and their rules can change in any release.
+//
+// The values in the State's maps are immutable. Code copies a value, changes the copy and stores
+// it. Comments such as "in a copy of a task" mean that the caller does the copying and storing.
+//
+// An event changes the desired state of an instance, or reports the status of a task. Afterward,
+// settle reconciles the two: a wanted instance without an active task gets a new one, and surplus
+// tasks are killed. A new kind of event therefore needs no rules for replacing tasks.
 //
 // # The caller
 //
 // The caller passes the Mesos session and its offers to the Leader, proposes the Events of each
-// Decision to the log, and only then acts, using Launch.Granted. It calls Decide again after
-// every event, whatever its origin, and at Decision.Wake. A Leader can be replaced at any time;
-// its successor repeats the calls that are still necessary.
+// Decision to the log, and only then acts, using Launch.Granted. It calls Decide again after every
+// event, whatever its origin, and at Decision.Wake. A Leader can be replaced at any time; its
+// successor repeats the calls that are still necessary.
 //
-// # Volumes
+// # Terms
 //
-// A Volume outlives its job, and has its own events (volume_events.go). The leader compares the
-// reservations in its offers with the State, and requests the difference (volume_leader.go).
+// Names such as start_timeout and sla_policy are fields of a job file; see task.Job.
 //
-// # Adding an event
+// Jobs and tasks:
 //
-// A feature consists of an event and rules for the desired state; see update_events.go and
-// update_rules.go. To add one:
+//   - A job has numbered instances. A Slot names one, and an Instance is its desired state. An
+//     instance is wanted if it should run.
+//   - A service is a job whose tasks are always replaced. Any other job is a batch job, including a
+//     cron job.
+//   - A task is one attempt to run an instance. Its replacement is the next task of that instance,
+//     and its ancestor the previous one. Siblings are tasks of other instances of the same job.
+//   - A revision is a numbered configuration of a job (Config).
+//   - A host is a machine, identified by its name. An agent is its Mesos agent, identified by an
+//     ID. A host can return under a new agent ID.
+//   - A session is one subscription to the Mesos master.
+//   - A report is a status update of a task. It comes from the task's executor, which adds a health
+//     summary, or from the master, which does not.
 //
-//  1. Add a pointer field to Event and a case to applier.dispatch. The handler validates the
-//     event, records the desired state in Job or Instance, and appends the instances to touched.
-//  2. Later reactions to task changes are rules that settle calls for each touched instance.
-//     A deadline is a time in the State with an entry in timers. If it must not expire while
-//     there is no Mesos session, reset it in restartTimeouts (timeouts.go).
-//  3. Tag each new field of an Event or a Record, including fields nested in a task.Job, with
-//     since:"8" and omitempty (format.go), where 8 is the unreleased Format. The store then
-//     rejects the event while the cluster has older nodes, and names them.
-//  4. Events that older nodes understand must have the same result there. So a rule applies
-//     only if one of the new fields is set, and the Leader adds new fields to its own events
-//     only if State.Format allows it.
-//  5. Where possible, decide on the leader and log the result, so that the rule can change without
-//     a new format. Consult stopRule before stopping instances that no user named. Give a stored
-//     message a messageCode.
-//  6. Add the event to the generator of TestLongHistories, and its command and rules to the
-//     simulation in test/cluster.
+// What is known about a task:
 //
-// The package deliberately contains no I/O and no placement logic (see package place).
+//   - Active: its status is not terminal. This includes tasks that are not placed yet.
+//   - Live: it is ASSIGNED, STARTING or RUNNING, so it is placed, reachable and not being stopped.
+//   - Listed: it belongs in service discovery. A listed task serves.
+//   - Ready: it is RUNNING, its checks pass and none of its processes is down, apart from ephemeral
+//     ones. A task that is listed but not ready is degraded.
+//   - Unreachable: the master has lost contact with its agent. It is PARTITIONED, and may later be
+//     given up as LOST while it still runs.
+//   - Unreported: it may be running, but the master has not reported it in this session. A live
+//     unreported task is unconfirmed.
 //
-// # Design notes
+// Replacing tasks:
 //
-//   - A grant of the restart budget is in the log, but its lifetime is on the leader's clock. A
-//     new leader gives each inherited grant a full lifetime, so no clocks are compared.
-//   - After a preemption, the preempting job has an earmark (earmarks.go). Otherwise the victims'
-//     replacements could take the capacity, and be preempted again.
-//   - Only the leader computes when a cron job is due, because nodes may have different time zone
-//     rules.
-//   - A deleted volume's disk stays reserved until the next offer proves the deletion. Whatever
-//     an offer reserves beyond an instance's needs is released, which undoes repeated operations.
+//   - A rollout is an update, its rollback, or a rolling restart. It is paced if the leader, and
+//     not Apply, chooses the instances to replace.
+//   - An instance is in flight from when an update starts on it until it passes, fails or is
+//     skipped.
+//   - The watch is the time for which a new task must stay ready in order to pass.
+//   - In an overlap, an instance has two tasks: the old one, its predecessor, stays until the
+//     replacement has passed.
+//   - An instance is unknown if it is not known to serve, but has an unreachable or unconfirmed
+//     task that may.
+//   - An instance is stranded if the host of its volumes cannot be used, and unplaced if it fits on
+//     no host. An update skips both.
+//   - To move an instance is to replace its task on another host, because of a drain or of
+//     reschedule_after.
+//   - To supersede a task is to raise Instance.First above its number, so that it is never wanted
+//     again.
+//   - A grant is the permission for an executor to restart a process. An instance holds the restart
+//     budget from its grant until it has recovered.
+//
+// Resources:
+//
+//   - An offer is held from its arrival until it is used, rescinded or declined. To revive is to
+//     ask the master to repeat the declined ones.
+//   - An earmark sets free resources aside for an instance or a job. It exists only in the leader.
+//   - To gather is to earmark the resources that batch tasks free on one agent until a larger task
+//     fits.
+//   - A reservation is a Mesos dynamic reservation. Only instances with storage have one, on the
+//     host of their volumes.
+//   - A job is charged quota for the instances that it may run, whether or not they are placed.
+//   - A victim is a task that is stopped to make room for a preemptor.
+//
+// # Files, in reading order
+//
+// The state machine:
+//
+//	key.go, state.go, event.go    the State and its events
+//	table.go                      task statuses; also the source of docs/reference/states.md
+//	apply.go, settle.go           applying an event; creating and killing tasks
+//	requests.go, remove.go        creating, scaling, killing and removing jobs
+//	report.go, ready.go           status updates, and the health that they carry
+//	task_exit.go                  failures and backoff
+//	timers.go, timeouts.go        deadlines; clock.go handles a clock that is set back
+//	history.go, dormant.go        how long tasks and jobs are stored
+//	format.go, codec.go           compatibility between releases
+//	snapshot.go, invariants.go    saving and loading; recover.go is for after a panic
+//	indexes.go, active.go         lookup structures
+//
+// The leader and placement:
+//
+//	leader.go                     sessions, and the order of the steps of a Decision
+//	offers.go, agents.go          requesting and declining offers; known agents
+//	kills.go, reconcile.go        calls that are repeated until they take effect
+//	assign.go, rank.go            placing pending tasks, and their order
+//	earmarks.go                   resources that are set aside
+//	agent_failures.go, avoided.go hosts on which tasks fail: the records, and their use
+//	host_volumes.go, ports.go     returning to the previous host; ports in use
+//	preempt*.go, victims.go       preemption
+//	quota*.go, growth.go          quotas
+//	coverage.go, absent.go        jobs with instances: all
+//
+// Replacing tasks safely:
+//
+//	sla.go, stop_rule.go          which tasks may stop; coordinator.go asks a job's own service
+//	update.go, update_events.go   the record of an update, and its start
+//	update_rules.go               its progress; then update_failures.go, update_canaries.go
+//	                              and update_end.go
+//	overlap.go, watch_report.go   two tasks for one instance; the end of a watch
+//	rollouts.go                   what paced updates and restarts share
+//	update_leader.go              choosing the steps of a paced update
+//	update_paced.go               applying those steps
+//	update_unplaced.go            instances that fit nowhere
+//	rolling_restart*.go           restarts that a user requests
+//	unconfirmed.go, unknown.go    tasks on hosts that may be dead
+//	update_lost_hosts.go          a revision that takes hosts down
+//	revisions.go, same_tasks.go   results of revisions, and reverts; see also manual_scale.go
+//	                              and deployments.go
+//	drain*.go, maintenance.go     emptying a host
+//	host_shutdown.go              hosts that reboot
+//	healing.go                    per-task state of the next two features
+//	restart_*.go                  restart_budget: restarts that an executor requests
+//	reschedule*.go                reschedule_after: leaving a host after a crash loop
+//
+// Volumes:
+//
+//	volume.go, volume_events.go   the record of a volume, and its events
+//	reservation.go                Mesos operations and their arithmetic
+//	volume_leader.go              making Mesos match the State
+//	volume_place.go               launching tasks with storage
+//	volume_update.go              growing a reservation for an update
+//	volume_choice.go              instances with several volumes
+//	volume_vanished.go            volumes whose disk is missing
+//
+// The rest:
+//
+//	cron*.go, one_off.go          cron jobs, and jobs that run one command for a client
+//	evict.go                      tasks that a restored backup has lost track of
+//	causes.go, volume_explain.go  why a task is waiting
+//	change.go, overview.go        data for views, as are location.go and uptime.go
+//	format3_*.go                  old rules, only for replaying old logs; so is most of
+//	                              update_coordinator.go
+//
+// To add an event, follow "Add a scheduler event" in CONTRIBUTING.md.
 package core

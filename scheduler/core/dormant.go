@@ -1,6 +1,7 @@
 package core
 
-// outlastsTasks reports whether a job stays when its last task is deleted.
+// outlastsTasks reports whether a job stays when its last task is deleted. Services and cron jobs
+// do, so that a user can start them again.
 func (s *State) outlastsTasks(j *Job) bool {
 	isBatch := j.Cron == nil && !j.Configs[j.Revision].Job.Service
 	return s.Format >= DormantFormat && !isBatch && !j.Expires

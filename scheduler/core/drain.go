@@ -8,9 +8,13 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Drain is the maintenance of a host. No new tasks are placed on the host, and its tasks are
-// moved elsewhere as fast as each job's sla_policy allows. The leader decides when each task
-// moves (drain_leader.go).
+// Before a host is taken out of service, its tasks must move elsewhere without taking any service
+// down. But no job may block the maintenance forever, so a drain has a deadline, after which the
+// remaining tasks are stopped regardless. This file has the events; the leader chooses when each
+// task moves (drain_leader.go).
+
+// Drain is the maintenance of a host. No new tasks are placed on the host until it is activated
+// again.
 type Drain struct {
 	Host     string    `json:"host"`
 	At       time.Time `json:"at"`
@@ -193,8 +197,9 @@ func (d *Drain) endTime() time.Time {
 	return d.Until
 }
 
-// isProtected reports whether t is listed, and is the newest task of a service's instance. A task of a
-// job with instances: all has nowhere to move, and is stopped last instead.
+// isProtected reports whether a drain must take care not to interrupt t: it is listed, and is the
+// newest task of a service's instance. A task of a job with instances: all is not protected in this
+// way, because it has nowhere to move; it is the last to leave its host instead.
 func (s *State) isProtected(t *Task) bool {
 	return t.Listed() && s.Config(t).Job.Service && s.Instances[t.Slot()].Task == t.ID && !s.Jobs[t.Job].runsEverywhere()
 }

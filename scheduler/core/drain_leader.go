@@ -35,8 +35,10 @@ func (l *Leader) drainHosts(now time.Time, d *Decision) {
 	}
 }
 
-// drainJob adds an event for each task of a job that can be moved now. busyHosts are the hosts
-// that a job with instances: all may not leave yet.
+// drainJob adds an event for each task of a job that can be moved now. After the deadline, all can.
+// Before it, a task needs the consent of the stopRule and of the job's coordinator, unless the job
+// drainsFreely. A job with instances: all also stays on the busyHosts, because the tasks of other
+// jobs there may depend on it.
 func (l *Leader) drainJob(now time.Time, job *Job, busyHosts map[string]bool, d *Decision) {
 	s, events := l.state, len(d.Events)
 	var needPermission []*Task

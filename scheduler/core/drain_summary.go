@@ -8,8 +8,8 @@ import (
 // maxHostsPerEvent is the maximum number of hosts that the leader drains or activates with one event.
 const maxHostsPerEvent = 20_000
 
-// drainSummary holds what each decision needs to know about all drains, so that it does not scan
-// them. It must be replaced when they change.
+// drainSummary caches facts about all drains, so that a Decision need not scan them. It must be
+// replaced when they change.
 type drainSummary struct {
 	announced bool      // the Mesos master has announced at least one drain
 	checked   time.Time // time of the last scan that found no ended drain; zero if there was none

@@ -9,51 +9,115 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// What the task of a service frees goes to its replacement, and what a preemption frees to the job that
-// preempted. A new agent has room for the jobs with instances: all. Each has an earmark on those resources,
-// which other tasks must leave free. A replacement that has none gathers what batch tasks free. Earmarks follow
-// from the State and the offers, so a new leader finds them again.
+// Mesos offers resources as soon as they are free, and placement gives them to the first pending
+// task that fits. On a full cluster, every restart of a service would then lose an instance to some
+// waiting job, and the victims of a preemption would get their own resources back.
+//
+// An earmark prevents that. It sets aside the resources of one task on one agent for an owner,
+// which is an instance or a whole job. The earmark binds other tasks: they must leave that amount
+// free, but may use the rest of the agent. earmarkKind lists the kinds, and earmark.binds the
+// exceptions. Mesos knows nothing of earmarks, and may still offer the resources to another
+// framework.
+//
+// refreshEarmarks computes all earmarks anew for each Decision, from the State and the offers. So a
+// new leader finds them again, although it may gather on other agents, and these rules can change
+// without a new format.
 
-// maxEarmarkTime is the longest stop, and the longest backoff, throughout which an earmark lasts.
+// maxEarmarkTime limits how long resources stay idle for a slow instance. A task that is being
+// killed has an earmark for this long, and after that only when it reports its stop (trackExit). An
+// instance whose backoff is longer than this has none.
 const maxEarmarkTime = time.Minute
 
-// arrivalEarmarkTime outlasts the time that the master takes to give up the previous agent of a host.
+// arrivalEarmarkTime is how long a coverage earmark lasts after the first offer of an agent that is
+// new to this session or was lost. A host that returns under a new agent ID gets its task only
+// after the master has given up the old ID, which takes up to 90 seconds by default.
 const arrivalEarmarkTime = 2 * time.Minute
 
+// earmarkKind is the purpose of an earmark. Only services have the three kinds that belong to an
+// instance, and only if they have no storage, whose resources Mesos reserves anyway.
 type earmarkKind int
 
 const (
+	// replacementEarmark keeps the resources of a task that is stopping or has just exited for the
+	// next task of its instance.
 	replacementEarmark earmarkKind = iota
+
+	// fallbackEarmark keeps the resources of an instance's last task that ran for a retry or a
+	// rollback, while the replacement has yet to prove itself.
 	fallbackEarmark
+
+	// preemptionEarmark keeps room for one task of a preempting job on the agent of its victims.
 	preemptionEarmark
+
+	// coverageEarmark keeps room for one task of a job with instances: all on an agent that has
+	// just appeared.
 	coverageEarmark
+
+	// gatheredEarmark collects resources for a pending replacement that has no replacement earmark,
+	// for example because its host is gone. They are not free yet: batch tasks free them one exit
+	// at a time (place.Gatherer).
 	gatheredEarmark
 )
 
-// earmark keeps the resources of one task free on an agent.
+// earmark is one earmark on one agent. It is valid for a single Decision.
 type earmark struct {
-	slot   Slot    // Instance is not set for a preemption, or on a new agent
-	config *Config // of the task that has freed the resources, or that has preempted
-	need   place.Need
-	kind   earmarkKind
-	used   bool // a task of this decision has taken what the preemption freed
+	// slot is the owner. Preemption and coverage earmarks belong to the whole job, and leave
+	// slot.Instance at 0.
+	slot Slot
+
+	// config determines the size of the earmark, and which jobs outrank it. It is the configuration
+	// of the old task for replacement and fallback earmarks, and otherwise that of the task to be
+	// placed.
+	config *Config
+
+	// need has the resources and ports of config; earmarks.add sets it.
+	need place.Need
+
+	kind earmarkKind
+
+	// used is set on a preemption earmark once this Decision has placed a task of the owner on the
+	// agent. The earmark then entitles no further task; see bindingOn.
+	used bool
 }
 
-// earmarks is the leader's state for earmarks.
+// earmarks is the leader's state for earmarks. Its first four fields list the candidates that
+// refreshEarmarks examines, so that it need not scan all tasks. It deletes those that turn out to
+// have no earmark.
 type earmarks struct {
-	// Where to look for earmarks.
-	preempted map[string]bool      // IDs of agents with a EarmarkedFor
-	replaced  map[Slot]bool        // instances of services that may be between two tasks
-	exiting   map[string]time.Time // by task ID, until when its resources may be offered ahead of its exit
-	arrived   map[string]time.Time // by agent ID, until when it may await a job with instances: all
-	gatherer  place.Gatherer
+	// preempted has the IDs of the agents with an Agent.EarmarkedFor.
+	preempted map[string]bool
 
-	// The earmarks of the current decision.
-	byAgent     map[string][]*earmark
-	firstInLine map[Key]map[int]*Task // by job and instance, the replacements that come before their siblings
+	// replaced has the instances of services whose task has exited, or whose replacement is not
+	// placed or not proven yet.
+	replaced map[Slot]bool
+
+	// exiting maps the ID of a task that is about to exit to the end of its earmark. The earmark
+	// must exist before the exit, because the offer can arrive before the terminal report is in the
+	// log. Batch tasks are entered too, but get no earmark.
+	exiting map[string]time.Time
+
+	// arrived maps the ID of an agent that has just appeared to the end of its coverage earmarks.
+	arrived map[string]time.Time
+
+	// gatherer chooses the agents of gathered earmarks, and remembers them between Decisions.
+	gatherer place.Gatherer
+
+	// byAgent has the earmarks of the current Decision, by agent ID.
+	byAgent map[string][]*earmark
+
+	// firstInLine has, by job and instance, each task that awaits placement and has a replacement
+	// earmark, or is in flight and not Hostless. Such a task is tried even if an older task of its
+	// queue does not fit (assignEntitled). During a rollout, the older task even waits for it
+	// (awaitedSibling).
+	firstInLine map[Key]map[int]*Task
 }
 
-// trackReplacement makes the next decision look for an earmark of a task's instance.
+// trackReplacement enters the candidates that follow from the new status of a task:
+//
+//   - A task that is being killed will soon free its resources.
+//   - A service's task that has exited, or a replacement that is not placed, leaves its instance
+//     between two tasks.
+//   - A batch task that has exited has freed resources that can be gathered.
 func (l *Leader) trackReplacement(t *Task) {
 	waits := t.Status == TaskPending || t.Status == TaskThrottled
 	switch {
@@ -67,8 +131,8 @@ func (l *Leader) trackReplacement(t *Task) {
 	}
 }
 
-// trackExit earmarks the resources of a task that reports its stop. The master may offer them with any
-// such report, while the terminal one is still on its way to the log.
+// trackExit earmarks the resources of a task that reports that it is stopping or has exited. From
+// then on, the master may offer them at any moment, even before the terminal report is in the log.
 func (l *Leader) trackExit(now time.Time, r Reported) {
 	if r.Status.isTerminal() || r.Killing || (r.Health != nil && r.Health.Stopping) {
 		l.earmarks.expectExit(r.Task, now.Add(offerSettleTime))
@@ -80,7 +144,8 @@ func (es *earmarks) expectExit(task string, until time.Time) {
 	es.exiting[task] = later(es.exiting[task], until)
 }
 
-// refreshEarmarks finds the earmarks of a decision.
+// refreshEarmarks computes the earmarks of a Decision. If any have ended, it makes pending tasks
+// try again.
 func (l *Leader) refreshEarmarks(now time.Time, d *Decision) {
 	before, firstInLineBefore := l.earmarks.byAgent, l.earmarks.firstInLine
 	l.earmarks.byAgent = nil
@@ -97,7 +162,8 @@ func (l *Leader) refreshEarmarks(now time.Time, d *Decision) {
 			delete(l.earmarks.replaced, slot)
 		}
 	}
-	l.earmarkGathered(now) // requires the firstInLine, and the exiting batch tasks
+	// This needs firstInLine to be complete, and exiting to still have the batch tasks.
+	l.earmarkGathered(now)
 	for id, until := range l.earmarks.exiting {
 		if t := l.state.Tasks[id]; t.activeAgent() == "" || l.earmarkFreed(now, t, until, d) == nil {
 			delete(l.earmarks.exiting, id)
@@ -109,7 +175,8 @@ func (l *Leader) refreshEarmarks(now time.Time, d *Decision) {
 		}
 	}
 	for job, old := range firstInLineBefore {
-		if len(l.earmarks.firstInLine[job]) < len(old) && l.state.Counts(job)[TaskPending] > 0 { // siblings may have let offers pass
+		// Tasks that waited for an awaitedSibling have let offers be declined.
+		if len(l.earmarks.firstInLine[job]) < len(old) && l.state.Counts(job)[TaskPending] > 0 {
 			l.hasNewOffers = true
 			l.needsOffers = true
 		}
@@ -122,8 +189,9 @@ func (l *Leader) refreshEarmarks(now time.Time, d *Decision) {
 	}
 }
 
-// earmarkForPreemptor adds the earmark on a reserved agent, which may be nil, and reports whether there is one.
-// An update may have replaced the preemptor by a task with storage, which cannot preempt.
+// earmarkForPreemptor adds the preemption earmark on an agent, which may be nil, and reports
+// whether there is one. The job must still have a pending task without storage: an update may have
+// added storage since, and such a task cannot preempt.
 func (l *Leader) earmarkForPreemptor(now time.Time, a *Agent, d *Decision) bool {
 	if a == nil || !now.Before(a.EarmarkedUntil) {
 		return false
@@ -138,8 +206,9 @@ func (l *Leader) earmarkForPreemptor(now time.Time, a *Agent, d *Decision) bool 
 	return false
 }
 
-// earmarkForCoverage adds the earmarks of jobs with instances: all on a new agent, and reports whether there are any.
-// Such a job cannot start there during its update, or while the host's previous agent still has its task.
+// earmarkForCoverage adds an earmark on a new agent for each job with instances: all that could run
+// there but has no task there yet, and reports whether there are any. A job gets no new instance
+// during its update, so an update extends the earmarks.
 func (l *Leader) earmarkForCoverage(now time.Time, agent string, d *Decision) (earmarked bool) {
 	for key := range l.coverage.jobs {
 		job := l.state.Jobs[key]
@@ -147,7 +216,9 @@ func (l *Leader) earmarkForCoverage(now time.Time, agent string, d *Decision) (e
 		if job == nil || !now.Before(l.earmarks.arrived[agent]) || slices.ContainsFunc(l.tasksOn[agent], covers) {
 			continue
 		}
-		need := needOf("", job.latestConfig()) // without siblings
+		// No group, so that the job's task on the host's previous agent does not count against its
+		// limit of one per host.
+		need := needOf("", job.latestConfig())
 		if !l.pool.IsEligible(need, agent) || !l.agents[agent].Offer.Covers(need.Resources) {
 			continue
 		}
@@ -161,8 +232,8 @@ func (l *Leader) earmarkForCoverage(now time.Time, agent string, d *Decision) (e
 	return earmarked
 }
 
-// earmarkForReplacement adds the earmark of an instance whose newest task is not placed yet, and reports whether
-// that task is a claimant.
+// earmarkForReplacement adds the replacement earmark of an instance whose newest task is not placed
+// yet. It adds that task to firstInLine if it belongs there, and reports whether it does.
 func (l *Leader) earmarkForReplacement(now time.Time, slot Slot, d *Decision) bool {
 	s, inst := l.state, l.state.Instances[slot]
 	if inst == nil {
@@ -172,7 +243,9 @@ func (l *Leader) earmarkForReplacement(now time.Time, slot Slot, d *Decision) bo
 	if t == nil || (t.Status != TaskPending && t.Status != TaskThrottled) {
 		return false
 	}
-	inFlight := !inst.Updating.IsZero() && !inst.Hostless // its update depends on it, even if it has freed nothing
+	// An update that has stopped the instance's task fails unless the replacement is placed, so
+	// that goes first even without an earmark.
+	inFlight := !inst.Updating.IsZero() && !inst.Hostless
 	if !l.earmarkFromAncestor(now, t, d) && !inFlight {
 		return false
 	}
@@ -184,8 +257,9 @@ func (l *Leader) earmarkForReplacement(now time.Time, slot Slot, d *Decision) bo
 	return true
 }
 
-// earmarkFromAncestor adds the earmark of a task that is not placed yet, and reports whether it has one. A task
-// that is in a long backoff, or that does not fit once the resources are offered, has none.
+// earmarkFromAncestor earmarks the resources of t's last placed ancestor for t, and reports whether
+// it has. The earmark ends after freedOfferTimeout: if t is still pending by then, the resources
+// have gone elsewhere or do not suit it.
 func (l *Leader) earmarkFromAncestor(now time.Time, t *Task, d *Decision) bool {
 	s := l.state
 	old, pendingFrom := s.placedAncestor(t), t.Since()
@@ -197,15 +271,18 @@ func (l *Leader) earmarkFromAncestor(now time.Time, t *Task, d *Decision) bool {
 	}
 	start := later(later(pendingFrom, old.Since()), l.subscribedAt)
 	timeout := freedOfferTimeout
-	if !resourcesOf(s.Config(old)).Covers(resourcesOf(s.Config(t))) { // it may fit nowhere
+	// t is larger than its ancestor, so the earmark alone may never be enough. Give it up sooner.
+	if !resourcesOf(s.Config(old)).Covers(resourcesOf(s.Config(t))) {
 		timeout = placementTime
 	}
 	return l.earmarkFreed(now, old, start.Add(timeout), d) != nil
 }
 
-// earmarkFallback keeps the resources of an instance's last working task until its replacement runs or, in
-// an update, has passed its watch. That replacement may have another size, or be on a broken host, so it
-// leaves nothing that a retry or a rollback could use. It reports whether there is such an earmark.
+// earmarkFallback adds the fallback earmark of an instance, and reports whether it needs one. A
+// replacement may be smaller than the old task, or be placed on a broken host. If it then fails,
+// its own resources are of no use to a retry or a rollback. So the resources of the last task that
+// ran stay earmarked until a replacement runs or, in an update, until the instance is no longer in
+// flight. They do so for at most freedOfferTimeout, plus start_timeout and watch in an update.
 func (l *Leader) earmarkFallback(now time.Time, slot Slot, d *Decision) bool {
 	s, job, inst := l.state, l.state.Jobs[slot.Job], l.state.Instances[slot]
 	if inst == nil || inst.After.Sub(now) > maxEarmarkTime {
@@ -221,6 +298,9 @@ func (l *Leader) earmarkFallback(now time.Time, slot Slot, d *Decision) bool {
 		return false
 	}
 	hasReturned := t.Agent == old.Agent && resourcesOf(s.Config(t)).Covers(resourcesOf(s.Config(old)))
+	// No earmark is needed if the replacement occupies at least the same resources, which its own
+	// exit would free. Nor is there one for a pending replacement that is too large for the old
+	// agent.
 	if hasReturned || (t.Agent == "" && !l.capacityOf(old.Agent).Covers(resourcesOf(s.Config(t)))) {
 		return false
 	}
@@ -228,6 +308,7 @@ func (l *Leader) earmarkFallback(now time.Time, slot Slot, d *Decision) bool {
 	if c := job.updateConfig(); updating && !inst.Hostless {
 		until = until.Add(time.Duration(c.StartTimeout + c.Watch))
 	}
+	// A replacement earmark may cover the same resources already.
 	if slices.ContainsFunc(l.earmarks.byAgent[old.Agent], func(e *earmark) bool { return e.slot == slot && e.config == s.Config(old) }) {
 		return true
 	}
@@ -238,7 +319,7 @@ func (l *Leader) earmarkFallback(now time.Time, slot Slot, d *Decision) bool {
 	return e != nil
 }
 
-// earmarkGathered adds the earmarks of replacements on what the batch tasks of an agent free.
+// earmarkGathered adds an earmark on each agent that the gatherer has chosen for a waiter.
 func (l *Leader) earmarkGathered(now time.Time) {
 	if l.earmarks.gatherer.NeedsUpdate() {
 		l.earmarks.gatherer.Update(now, l.pool, l.findWaiters(now), l.batchTasksOn)
@@ -252,18 +333,20 @@ func (l *Leader) earmarkGathered(now time.Time) {
 	}
 }
 
-// mayGather reports whether the task of a service, which may be nil, is a pending replacement without
-// another earmark or a reservation.
+// mayGather reports whether t, a task of a service or nil, is a pending replacement with no other
+// way to get resources: it is not in firstInLine, has not preempted, and has no storage. An
+// instance that has never been placed does not gather.
 func (l *Leader) mayGather(t *Task) bool {
 	return t != nil && t.Status == TaskPending && l.state.placedAncestor(t) != nil &&
 		l.earmarks.firstInLine[t.Job][t.Instance] == nil && !t.hasPreempted() && !l.state.Config(t).hasStorage()
 }
 
-// ignoresGathering reports whether the tasks of a job may use what a replacement has gathered. A hold has no
-// time limit, and a cron run that waits is lost when the next one is due.
+// ignoresGathering reports whether the tasks of a job may use gathered resources. Gathering has no
+// time limit, so it must not keep another service down, or delay a cron run until the next one is
+// due.
 func ignoresGathering(job *task.Job) bool { return job.Service || job.CronSchedule != "" }
 
-// findWaiters returns the first tasks of each queue that may gather.
+// findWaiters returns the tasks that may gather, up to maxPlacementsPerJob from each queue.
 func (l *Leader) findWaiters(now time.Time) (waiters []place.Waiter) {
 	for _, queues := range l.queues {
 		for _, q := range queues {
@@ -283,7 +366,9 @@ func (l *Leader) findWaiters(now time.Time) (waiters []place.Waiter) {
 	return waiters
 }
 
-// batchTasksOn returns the batch tasks of an agent whose resources are neither reserved nor offered already.
+// batchTasksOn returns the batch tasks on an agent whose exit would add to its offers. It omits
+// those with storage, whose resources stay reserved, and exiting ones, whose resources may be in
+// the offers already.
 func (l *Leader) batchTasksOn(agent string) (tasks []place.FiniteTask) {
 	for _, id := range l.tasksOn[agent] {
 		t := l.state.Tasks[id]
@@ -306,8 +391,9 @@ func (l *Leader) capacityOf(agent string) place.Resources {
 	return total
 }
 
-// earmarkFreed earmarks the resources of a task for its instance until some time, unless the instance cannot
-// use them, or has them reserved in Mesos. It returns the earmark, or nil.
+// earmarkFreed adds a replacement earmark on the resources of old that lasts until the given time,
+// and returns it. It returns nil if the instance is not a wanted instance of a service without
+// storage, if old was preempted, or if its agent is drained, lost or shutting down.
 func (l *Leader) earmarkFreed(now time.Time, old *Task, until time.Time, d *Decision) *earmark {
 	s, c := l.state, l.state.Config(old)
 	switch {
@@ -315,7 +401,9 @@ func (l *Leader) earmarkFreed(now time.Time, old *Task, until time.Time, d *Deci
 		return nil
 	case old.PreemptedFor != "" || s.Drains[old.Host] != nil || l.agents.isLost(old.Agent) || l.shutdowns.agents[old.Agent] != nil:
 		return nil
-	case old.Status == TaskLost && old.mayRun(): // it has freed nothing, and a new leader does not know that its agent is lost
+	// The task was only given up, and has freed nothing. The case above misses this if the agent
+	// was lost before this session.
+	case old.Status == TaskLost && old.mayRun():
 		return nil
 	}
 	d.wakeAt(until)
@@ -329,8 +417,11 @@ func (es *earmarks) add(agent string, e earmark) *earmark {
 	return &e
 }
 
-// bindingOn returns the place.Need.Earmarked for a task of an instance. The earmark of a replacement does not bind
-// a task that may preempt it, or one that takes no more than its own earmark.
+// bindingOn returns the place.Need.Earmarked for a task of the given instance and configuration.
+//
+// A task that fits into an earmark of its own is entitled on that agent. Without that rule, two
+// owners would block each other when the resources of only one had been offered so far. A gathered
+// earmark entitles no task, because its resources were never the owner's.
 func (es *earmarks) bindingOn(slot Slot, config *Config) func(agent string) []*place.Need {
 	if len(es.byAgent) == 0 {
 		return nil
@@ -353,14 +444,19 @@ func (e *earmark) isOwnedBy(slot Slot) bool {
 	return e.slot == slot || (e.kind == preemptionEarmark && e.slot.Job == slot.Job)
 }
 
+// binds reports whether a task of the given instance and configuration must leave the earmark's
+// resources free. See bindingOn for entitled.
 func (e *earmark) binds(slot Slot, config *Config, entitled bool) bool {
 	switch {
 	case e.isOwnedBy(slot):
 		return false
+	// Victims have been stopped for it, so even a job of higher rank must respect it.
 	case e.kind == preemptionEarmark:
 		return true
 	case entitled || canPreempt(&config.Job, &e.config.Job):
 		return false
+	// No particular task needs these yet, so the whole job may use them. Jobs with instances: all
+	// share theirs, or two of them could keep each other off a small host.
 	case e.kind == fallbackEarmark || e.kind == coverageEarmark:
 		bothEverywhere := e.config.Job.Everywhere && config.Job.Everywhere
 		return e.slot.Job != slot.Job && !bothEverywhere
@@ -370,8 +466,10 @@ func (e *earmark) binds(slot Slot, config *Config, entitled bool) bool {
 	return true
 }
 
-// awaitedSibling returns a replacement that a rollout must place before an older pending task, or nil.
-// Otherwise that task could use up a limit constraint, and the shortage would fail the replaced instance.
+// awaitedSibling returns the task that must be placed before the pending task t, or nil. During a
+// rollout, that is a newer task in firstInLine. Earmarks do not cover limit constraints: with one
+// task per host, an instance that was pending all along could take the host that the rollout has
+// just freed, and the replaced instance would fail for lack of one.
 func (l *Leader) awaitedSibling(t *Task) (first *Task) {
 	firstInLine, job := l.earmarks.firstInLine[t.Job], l.state.Jobs[t.Job]
 	if len(firstInLine) == 0 || firstInLine[t.Instance] != nil || (job.Update == nil && job.Rolling == nil) || l.state.isTiedToHost(t) {
@@ -385,7 +483,7 @@ func (l *Leader) awaitedSibling(t *Task) (first *Task) {
 	return first
 }
 
-// explainEarmarks adds to causes the pending tasks of a job that have an awaitedSibling.
+// explainEarmarks adds to causes the pending tasks of a job that nextPending skips.
 func (l *Leader) explainEarmarks(job Key, causes map[string]v1.Cause) {
 	for t := range l.state.ActiveTasks(job) {
 		if t.Status != TaskPending {

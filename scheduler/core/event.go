@@ -153,12 +153,14 @@ type Assigned struct {
 //	LOST, DROPPED, GONE, GONE_BY_OPERATOR          LOST, HostFault
 //	UNREACHABLE, UNKNOWN                           PARTITIONED
 type Reported struct {
-	Task      string `json:"task"`
-	Status    Status `json:"status"`
-	Agent     string `json:"agent,omitempty"`
-	Message   string `json:"message,omitempty"`
-	Reason    string `json:"reason,omitempty"`  // Mesos' reason, such as REASON_EXECUTOR_TERMINATED
-	HostFault bool   `json:"machine,omitempty"` // the exit was not caused by the task itself
+	Task    string `json:"task"`
+	Status  Status `json:"status"`
+	Agent   string `json:"agent,omitempty"`
+	Message string `json:"message,omitempty"`
+	Reason  string `json:"reason,omitempty"` // Mesos' reason, such as REASON_EXECUTOR_TERMINATED
+
+	// HostFault is true if the task did not cause its own exit: its host, its agent or Mesos did.
+	HostFault bool `json:"machine,omitempty"`
 
 	Stderr string `json:"stderr,omitempty" since:"2"` // last lines of stderr; see State.ForLog
 	Ready  *bool  `json:"ready,omitempty" since:"2"`  // whether the checks of a RUNNING task pass; nil if not reported
@@ -176,7 +178,8 @@ type Reported struct {
 	// Killing is true for TASK_KILLING, regardless of who requested the kill.
 	Killing bool `json:"killing,omitempty" since:"3"`
 
-	// ShimLost marks an exit with HostFault that the task may have caused, because its host is still there.
+	// ShimLost marks an exit with HostFault in which only the task's shim, its first process, has
+	// died. The host is still there, so the task may have caused that after all.
 	ShimLost bool `json:"shim_lost,omitempty" since:"4"`
 
 	// Identities holds, by volume ID, the identities of the directories that the task has accepted.
@@ -190,7 +193,7 @@ type Reported struct {
 	HostShutdown bool `json:"host_shutdown,omitempty" since:"5"`
 }
 
-// Woken advances the State's time so that due timers fire.
+// Woken advances the State's time so that due timers fire. It also carries facts that only the leader knows.
 type Woken struct {
 	Resumed bool `json:"resumed,omitempty" since:"2"` // there was no Mesos session for a while; see timeouts.go
 
@@ -209,7 +212,7 @@ type Framework struct {
 
 // Outcome is the result of applying an event.
 type Outcome struct {
-	Rejection *RejectedError // if set, nothing has changed
+	Rejection *RejectedError // if set, the event has had no effect
 	Duplicate bool           // an event with the same Request was applied before; nothing has changed
 	Unchanged bool           // an Updated event found the job up to date, and created no revision
 	Unproven  bool           // an Updated event replaced no task, and the tasks are not known to work

@@ -9,6 +9,11 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// A restored backup can be older than the launch of a task. The State then has the task as pending,
+// or learns of it without its host and ports. Such a task cannot be launched again, listed or
+// drained, so the leader evicts it: it is killed, and its instance gets a new task. This is
+// unrelated to preemption.
+
 // Evicted stops a task that the leader has found unfit. Its instance gets a new one.
 type Evicted struct {
 	Task   string `json:"task"`

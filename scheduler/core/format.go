@@ -7,27 +7,15 @@ import (
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
-// Format is the newest event and state format that this binary supports. A node stops when it
-// reads an unknown field. So a field that an older release lacks is tagged since:"N", and the
-// store accepts events with such fields only when every node supports format N. From then on
-// the State has that Format, and older nodes can no longer join.
+// Format is the newest event and state format that this binary supports. A node stops when it reads
+// an unknown field. So a field that an older release lacks is tagged since:"N", and the store
+// accepts events with such fields only when every node supports format N. From then on the State
+// has that Format, and older nodes can no longer join.
 //
-// The rules of Apply are tied to formats in the same way, so that a stored log always replays
-// to the same State:
-//
-//	1  jobs, restarts and kills
-//	2  updates, cron jobs, drains, quotas, preemption and readiness
-//	3  health summaries and the rules that use them; avoidance of agents per job;
-//	   retained revisions (revisions.go) and the removal of jobs;
-//	   the current wording of stored messages (messages.go)
-//	4  the leader decides which tasks may stop (stop_rule.go, rollouts.go); messages with codes
-//	   (message_codes.go); unverified revisions; abandoned and deleted volumes are remembered
-//	5  hosts that shut down; the identity of volumes; settings that are not applied;
-//	   updates with instances that are down (update_unplaced.go); canceled restarts
-//	6  results of batch jobs and cron runs are kept; restarts with overlap; hosts that are sick
-//	   or lost (agent_failures.go, unconfirmed.go); the cause in a health summary
-//	7  rollouts with unknown tasks; failures of hosts expire; stopped jobs are kept
-//	8  the changes of atomic deployments are recorded; a watch ends with a report (watch_report.go)
+// The rules of Apply are tied to formats in the same way, so that a stored log always replays to
+// the same State. Format 1 has jobs, restarts and kills. Format 2 adds updates, cron jobs, drains,
+// quotas and preemption. The table below has the later changes of rules, and the since tags those
+// of fields. To understand the current behavior, assume that State.Format is Format.
 const Format = 8
 
 // The first format in which each rule applies. Code compares State.Format with one of these names,

@@ -7,8 +7,12 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Growth is a request that may increase what a job uses. The leader checks it against limits
-// before it proposes the request; Apply does not.
+// Some limits depend on the leader's settings or are newer than the log's format, so Apply cannot
+// enforce them. The leader checks them before it proposes a request. Several kinds of request can
+// make a job larger, and a Growth describes them all in the same way.
+
+// Growth is a request that may increase the resources of a job: it gives some instances a
+// configuration.
 type Growth struct {
 	Key    Key
 	Config *Config // of the instances that the request starts or updates
@@ -104,8 +108,8 @@ func (s *State) CheckJob(j *task.Job) *RejectedError {
 	return cmp.Or(volumeRules{&applier{State: s}}.checkSizes(j), s.checkQuota(KeyOf(j), usage))
 }
 
-// UsageChange returns what a job counts toward its role's quota now, and once all its instances have
-// the given configuration.
+// UsageChange returns the usage of a job toward its role's quota now, and once all its instances
+// have the given configuration.
 func (s *State) UsageChange(j *task.Job) (before, after Amount) {
 	g, _ := s.GrowthOf(&Event{Updated: &Updated{Job: *j}})
 	g.replaces = true

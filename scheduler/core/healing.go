@@ -8,9 +8,15 @@ import (
 	"github.com/dewarhq/dewar/internal/health"
 )
 
-// Healing is the state of a task under its job's restart_budget (restart_budget.go) and
-// reschedule_after (reschedule.go). A task that neither waits, restarts nor is in a crash loop
-// has none.
+// The restart budget (restart_budget.go) and reschedule_after (reschedule.go) both need to remember
+// how long an instance has been in trouble, which a health summary does not say. This file derives
+// the part for the budget from successive summaries. The request of an executor is waiting,
+// granted, or timed out, which means that it has restarted without a response.
+
+// Healing is the state of a task under its job's restart_budget and reschedule_after. Each field is
+// zero unless it applies, and Task.Healing is nil if all are.
+//
+// Invariant: in an active task, Wait is set exactly if the summary has a waiting request.
 type Healing struct {
 	Wait      RestartWait `json:"wait,omitzero"`
 	Hold      RestartHold `json:"hold,omitzero"`
@@ -24,11 +30,14 @@ type RestartWait struct {
 	Granted  bool      `json:"granted,omitempty"`  // the task has a grant that is not known to be used
 	Renewals int       `json:"renewals,omitempty"` // number of grants that reached the executor too late
 	Reviewed bool      `json:"reviewed,omitempty"` // Unlisted has been decided
-	Unlisted bool      `json:"unlisted,omitempty"`
+
+	// Unlisted takes the task out of service discovery while it waits.
+	Unlisted bool `json:"unlisted,omitempty"`
 }
 
-// RestartHold records that an instance has restarted because of a check, and has not recovered
-// since. A task passes it on to its replacement, unless a user or an update replaces the task.
+// RestartHold records that an instance holds the restart budget: it has restarted because of a
+// check, and has not recovered since. A task passes it on to its replacement, unless a user or an
+// update replaces the task.
 type RestartHold struct {
 	Since    time.Time `json:"since"`
 	Process  string    `json:"process,omitempty"`
@@ -105,7 +114,9 @@ func (ap *applier) trackRestart(old, t *Task, next Status) {
 	t.setHealing(h)
 }
 
-// nextWait returns the wait of a task whose request has changed from previous to request.
+// nextWait returns the wait of a task whose request has changed from previous to request. A request
+// with the same Since and a new ID is a renewal after a late grant, and keeps its place in the
+// queue.
 func (ap *applier) nextWait(w RestartWait, previous, request health.RestartRequest) RestartWait {
 	switch {
 	case !request.Waiting():
@@ -153,7 +164,8 @@ func (s *State) hasRecovered(t *Task, hold RestartHold, request health.RestartRe
 	return t.Health.Ready || (s.Format >= pacedFormat && t.Health.Listed && !failsAgain)
 }
 
-// inheritHealing passes what belongs to the instance from its last task to the new task t.
+// inheritHealing copies the Hold and CrashLoop of an instance's last task to its new task t, unless
+// the last task was superseded.
 func (ap *applier) inheritHealing(t *Task, inst *Instance) {
 	if last := ap.Tasks[t.Ancestor]; last != nil && last.Healing != nil && last.Number >= inst.First {
 		t.setHealing(Healing{Hold: last.Healing.Hold, CrashLoop: last.Healing.CrashLoop})

@@ -5,6 +5,12 @@ import (
 	"time"
 )
 
+// Terminated tasks are stored so that users can see what happened, but a crash loop must not grow
+// the State without bound. So they are deleted by age and by number. Two kinds are exempt, and
+// marked as Retained: the result of an instance, without which a long batch job or cron run could
+// not tell whether it has succeeded, and the task that records a failure on an agent
+// (agent_failures.go).
+
 const (
 	maxHistoryAge   = 48 * time.Hour // a terminated task is deleted after this time
 	maxHistoryTasks = 100            // older terminated tasks of a job are deleted beyond this number
@@ -29,8 +35,9 @@ func (ap *applier) expireTask(t *Task) {
 	}
 }
 
-// trimHistory deletes the terminated tasks of a job that exceed the retention limits, except for
-// results. Those expire together with the job, so that no client sees only some of them.
+// trimHistory deletes or retains the terminated tasks of a job that exceed the limits. Once a job
+// without a schedule has only Retained tasks, it deletes them all together, so that no client sees
+// only some of the results.
 func (ap *applier) trimHistory(key Key) {
 	for j := ap.jobs[key]; j != nil && len(j.ended) > 0; j = ap.jobs[key] {
 		age := ap.now.Sub(j.ended[0].at)
@@ -58,8 +65,9 @@ func (ap *applier) retainOrDelete(t *Task) {
 	ap.putTask(t.ID, &retained)
 }
 
-// isResult reports whether a terminated task is the last of its instance. Except in a service, it
-// remains so until its successor has terminated. An instance has at most one result.
+// isResult reports whether a terminated task is the result of its instance, which is its last task.
+// In a batch job, it remains the result while its replacement is active. An instance has at most
+// one result.
 func (s *State) isResult(t *Task) bool {
 	inst := s.Instances[t.Slot()]
 	if inst == nil || inst.Wanted == Absent {
@@ -71,8 +79,8 @@ func (s *State) isResult(t *Task) bool {
 	return inst.Task == t.ID
 }
 
-// deleteTask deletes a task, and then its agent, revision and job if no other task refers to
-// them and the job is not kept. A job without tasks has no wanted instance.
+// deleteTask deletes a task, and then its agent, revision and job if no other task refers to them.
+// The job stays if it has an update or a schedule, or outlastsTasks.
 func (ap *applier) deleteTask(t *Task) {
 	ap.putTask(t.ID, nil)
 	ap.indexInstance(t.Slot())

@@ -8,10 +8,16 @@ import (
 	"github.com/dewarhq/dewar/scheduler/place"
 )
 
-// A host that shuts down stops its tasks while its agent still makes offers. The leader keeps those
-// offers out of the pool without declining them. The master rescinds them when the agent disconnects,
-// so the next offer shows that the agent is back. A new session forgets all of this; at worst, an
-// executor then rejects one more task.
+// A host that shuts down stops its tasks while its agent still makes offers. The replacements would
+// be placed right there and be rejected, and an update would time out on instances that can only
+// run on that host. An executor reports the shutdown, and the agent then goes through three stages:
+//
+//  1. Shutting down: the leader keeps its offers out of the pool, but does not decline them.
+//  2. Disconnected: the master has rescinded those offers, which is the only prompt sign of that.
+//  3. Back: the next offer ends the shutdown.
+//
+// Meanwhile, the start_timeout of tasks that need the host (awaitsHost) keeps starting over. A new
+// session forgets all of this; at worst, an executor then rejects one more task.
 
 const (
 	shutdownExclusion = 5 * time.Minute  // an agent that stays connected is used again after this time
@@ -34,7 +40,10 @@ type hostShutdown struct {
 type hostShutdowns struct {
 	agents   map[string]*hostShutdown // by agent ID
 	returned map[string]time.Time     // when an agent recently reconnected, by ID
-	released []string                 // IDs of the tasks whose wait has just ended
+
+	// released has the IDs of the tasks whose wait for a host has just ended. The next Decision
+	// restarts their start_timeout.
+	released []string
 }
 
 // HostShuttingDown records that an executor has stopped or rejected its task because the host is
@@ -77,13 +86,17 @@ func (t *Task) assignedAt() time.Time {
 	return time.Time{}
 }
 
-// withholdOffer keeps an offer if its host is shutting down, and reports whether it has.
+// withholdOffer keeps an offer out of the pool if its host is shutting down, and reports whether it
+// has. It ends the shutdown instead if the offer shows that the host is back, under either agent
+// ID.
 func (l *Leader) withholdOffer(now time.Time, o place.Offer) bool {
 	for id, down := range l.shutdowns.agents {
 		hasNewID := down.disconnected && down.host == o.Agent.Host && l.agents[o.Agent.ID].Offered.IsZero()
 		switch {
 		case id != o.Agent.ID && !hasNewID:
-		case down.disconnected, len(down.offers) == 0 && now.Sub(down.lastReport) > shutdownReportAge: // there was no offer to rescind
+		// Without an offer to rescind, the disconnection was invisible, so a late offer counts as
+		// the return.
+		case down.disconnected, len(down.offers) == 0 && now.Sub(down.lastReport) > shutdownReportAge:
 			l.endShutdown(now, id)
 			initMap(&l.shutdowns.returned)
 			l.shutdowns.returned[id] = now
@@ -105,7 +118,7 @@ func (h *hostShutdowns) rescind(offer string) {
 	}
 }
 
-// agentLost is for an agent that has disconnected before it made an offer.
+// agentLost marks an agent as disconnected, even if there was no offer for the master to rescind.
 func (h *hostShutdowns) agentLost(id string) {
 	if down := h.agents[id]; down != nil {
 		down.offers = nil
@@ -182,9 +195,10 @@ func (l *Leader) expireShutdowns(now time.Time, d *Decision) {
 	woken.AwaitingHost = append(woken.AwaitingHost, slices.Compact(waiting)...)
 }
 
-// awaitsHost reports whether a task, which may be nil, is pending and can only run on a host that has
-// shut down. The tasks of a job with instances: all can swap hosts, so any host counts for them, as
-// long as the job counts it.
+// awaitsHost reports whether a task, which may be nil, is pending and can only run on a host that
+// has shut down. That is so if its volumes are there. The tasks of a job with instances: all are
+// not tied to hosts, so any shutdown counts for them, unless the job has a surplus instance that
+// could become Absent instead.
 func (l *Leader) awaitsHost(t *Task) bool {
 	if len(l.shutdowns.agents) == 0 || t == nil || t.Status != TaskPending {
 		return false

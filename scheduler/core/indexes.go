@@ -19,6 +19,8 @@ type indexes struct {
 	firing        *Task // the task whose timer Apply is handling; see FiringTimer
 }
 
+// jobIndex is the index of one job. It exists exactly while the job has a stored task. The slices
+// by instance grow on demand and never shrink, so their length may differ from Job.Size.
 type jobIndex struct {
 	active   map[int][]taskRef   // active tasks by instance; usually one each
 	ended    []taskRef           // terminated tasks, in order of exit, except those that are Retained
@@ -200,7 +202,8 @@ func addCount[K comparable](counts map[K]int, key K, n int) {
 	}
 }
 
-// updateSorted inserts a mark into a sorted list (n = 1) or removes it (n = -1).
+// updateSorted inserts m into a sorted list (n = 1) or removes it (n = -1). The list may briefly
+// have m twice; see putTask.
 func updateSorted(list []taskRef, m taskRef, n int) []taskRef {
 	i, _ := slices.BinarySearchFunc(list, m, taskRef.compare)
 	switch {

@@ -6,6 +6,9 @@ import (
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
+// Mesos may drop a KILL call without notice, so the leader repeats it for each task that the
+// scheduler is killing, until the task has terminated.
+
 const (
 	initialKillInterval = 15 * time.Second // delay before a KILL is first repeated; it then doubles
 	maxKillInterval     = 5 * time.Minute

@@ -8,12 +8,15 @@ import (
 	"github.com/dewarhq/dewar/scheduler/place"
 )
 
-// Leader makes decisions from a State on the one replica that may act. Everything it holds
-// beyond the State, such as offers and the times of earlier calls, may be lost: a new Leader of
-// the same State reaches the same decisions.
+// Leader makes decisions from a State on the one node that may act. Everything that it has beyond
+// the State, such as offers and the times of earlier calls, may be lost: a new Leader rebuilds it
+// from the State and from the master.
 //
-// State.Apply notifies the Leader of each changed task, and Decide examines only what has
-// changed. Its methods and Lead must not be called concurrently with each other or with Apply.
+// State.Apply notifies the Leader of each changed task (taskChanged), and Decide examines only what
+// has changed. Most maps below are therefore lists of candidates: a step of Decide checks each
+// entry against the State, and deletes those that no longer apply.
+//
+// The methods of a Leader, and Lead, must not be called concurrently with each other or with Apply.
 // Methods that only read the State may run concurrently.
 type Leader struct {
 	state    *State
@@ -25,25 +28,38 @@ type Leader struct {
 	pool *place.OfferPool // nil while there is no session with the master
 	offerRequests
 	survey
-	agents    knownAgents
-	confirmed map[string]bool   // by agent ID; see Confirm
+	agents knownAgents
+
+	// confirmed has the IDs of the agents on which a report of this session has shown a task; see
+	// hasHeardFrom.
+	confirmed map[string]bool
+
 	strays    map[string]string // the agents of running tasks that the state does not have, by task ID
 	drains    drainSummary
 	shutdowns hostShutdowns
 
-	queues                  map[Key][]*queue // pending tasks by job
-	dirtyQueues             []*queue         // the queues to examine in the next decision
-	turns                   uint64           // see queue.turn
-	hasNewOffers            bool             // there are new offers, so every queue has to be examined
-	subscribedAt            time.Time        // when the session started
-	needsResume             bool             // timeouts have not been restarted for this session; see timeouts.go
-	avoided                 avoidedAgents
-	kills                   killSchedule
-	orphans                 []Kill          // unknown or terminal tasks to kill
-	nextReconcile           time.Time       // when to reconcile all tasks next
-	reconcileInterval       time.Duration   // the interval before that reconciliation; zero until the first one of a session
-	reconcileTimers         timers          // when to reconcile ASSIGNED tasks, and LOST ones whose end was never reported
-	unreported              map[string]bool // IDs of the tasks that may be running, and that the master has not reported in this session
+	queues      map[Key][]*queue // pending tasks by job
+	dirtyQueues []*queue         // the queues to examine in the next decision
+	turns       uint64           // see queue.turn
+
+	// hasNewOffers makes the next Decision try every queue against the held offers. It is also set
+	// when held offers have become usable. In contrast, needsOffers requests offers from the
+	// master.
+	hasNewOffers bool
+
+	subscribedAt      time.Time // when the session started
+	needsResume       bool      // timeouts have not been restarted for this session; see timeouts.go
+	avoided           avoidedAgents
+	kills             killSchedule
+	orphans           []Kill        // unknown or terminal tasks to kill
+	nextReconcile     time.Time     // when to reconcile all tasks next
+	reconcileInterval time.Duration // the interval before that reconciliation; zero until the first one of a session
+	reconcileTimers   timers        // when to reconcile ASSIGNED tasks, and LOST ones whose end was never reported
+
+	// unreported has the IDs of the tasks that may be running, and that the master has not reported
+	// in this session; see unconfirmed.go.
+	unreported map[string]bool
+
 	nextUnreportedReconcile time.Time       // when to reconcile those again
 	lateOverlaps            []string        // IDs of unreported tasks that have got a replacement
 	partitioned             map[string]bool // IDs of the PARTITIONED tasks, which are reconciled with the unreported ones
@@ -59,9 +75,17 @@ type Leader struct {
 	moveChecks      map[Key]time.Time       // when to examine the jobs with instances in a crash loop
 	rollouts        map[Key]*rollout        // jobs that may have a paced update or restart
 	unassigned      map[string]bool         // IDs of tasks that may lack their assignment
-	outdated        map[Key]bool            // see HandleReport
-	oneOffs         map[Key]time.Time       // when the clients of one-off jobs were last heard from
-	caughtUp        time.Time               // when the status updates that were missed before this session will have arrived
+
+	// outdated has the jobs with a report that the State lacks so far; see HandleReport. Each
+	// Decision clears it.
+	outdated map[Key]bool
+
+	oneOffs map[Key]time.Time // when the clients of one-off jobs were last heard from
+
+	// caughtUp is when the reports that were missed before this session, or while an agent was
+	// away, will have arrived. Until then, no task is placed, and rollouts and drains wait
+	// (isOutdated).
+	caughtUp time.Time
 }
 
 // Decision lists the actions that the caller must take, in order. Call Decide again after any
@@ -82,7 +106,10 @@ type Decision struct {
 	Wake                time.Time            // when to call Decide if nothing happens before; zero means never
 
 	launches map[string]int // index in Launches by the id of the first offer
-	stops    *stopRule
+
+	// stops is shared by all steps of the Decision, so that a drain and a preemption cannot both
+	// use the last instance that an sla_policy can spare.
+	stops *stopRule
 }
 
 // Launch is a single ACCEPT call on the offers of one agent: it applies the operations in order,
@@ -238,8 +265,9 @@ func (l *Leader) Rescind(offer string) {
 	}
 }
 
-// HandleReport announces a status update that is recorded after the next Decision. If it is about a
-// listed task, that Decision stops no task of the job, because fewer may serve than the State shows.
+// HandleReport announces a report that will be logged only after the next Decision. If it may
+// unlist a task, fewer instances may serve than the State shows, so that Decision stops no task of
+// the job by choice.
 func (l *Leader) HandleReport(now time.Time, r Reported) {
 	l.detectAgentDrain(now, r)
 	if t := l.state.Tasks[r.Task]; t.Listed() && (r.Status != TaskRunning || r.Health == nil || !r.Health.Ready) {
@@ -274,7 +302,13 @@ func (l *Leader) Offers() []place.Offer {
 	return l.pool.Offers()
 }
 
-// Decide returns the actions to take now.
+// Decide returns the actions to take now. Without a session, it only triggers cron runs and expires
+// one-off jobs.
+//
+// All steps see the same State, because the events that they add are applied only afterward. Apply
+// may reject any of them, so each step must be able to decide the same again. The order matters in
+// three places: advanceTime adds the first event, earlier steps have the first use of
+// Decision.stops, and earmarks are computed before offers are used.
 func (l *Leader) Decide(now time.Time) Decision {
 	d := Decision{launches: map[string]int{}, stops: l.newStopRule(now)}
 	defer clear(l.outdated)
@@ -307,8 +341,9 @@ func (l *Leader) Decide(now time.Time) Decision {
 	return d
 }
 
-// useOffers places tasks, and declines what is left. It keeps all offers while a task that is entitled to
-// them may be about to become pending.
+// useOffers places tasks, preempts, and declines the remaining offers. It does none of that while
+// better information is about to arrive: the first offer after a revive, missed reports, or new
+// instances of a job with instances: all, which must be placed before other tasks fill their hosts.
 func (l *Leader) useOffers(now time.Time, d *Decision) {
 	if now.Before(l.offerDeadline) {
 		d.wakeAt(l.offerDeadline)
@@ -358,6 +393,7 @@ func (l *Leader) taskChanged(old, current *Task) {
 		case TaskKilling:
 			l.kills.sendBy(current, time.Time{})
 		case TaskLost:
+			// The kill has timed out, so the task may still be running.
 			if old != nil && old.Status == TaskKilling && !current.Since().Before(old.Until) {
 				l.reconcileTimers.add(timer{current.Since(), current.Number, current.ID})
 			}

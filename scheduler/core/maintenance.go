@@ -9,6 +9,12 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// Operators can also schedule maintenance at the Mesos master, which then sends inverse offers for
+// the agents concerned. The leader turns those into drains with Drain.Announced, so that tasks move
+// before Mesos kills them. No message of the master says unambiguously that a maintenance is over
+// or was canceled. The leader infers that from an ordinary offer without unavailability, or from an
+// inverse offer that is not repeated.
+
 // Maintenance is an inverse offer: the master announces that an agent will be unavailable.
 type Maintenance struct {
 	Offer  string // offer ID

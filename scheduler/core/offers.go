@@ -2,23 +2,42 @@ package core
 
 import "time"
 
-// offerRequests tracks offer suppression and revival. While no task is pending, offers are
-// suppressed so that other frameworks get them. Suppressed and declined offers are not in the
-// pool, so offers are revived before new tasks are placed.
+// Offers that Dewar holds are unavailable to other frameworks, so it declines those that it cannot
+// use, and suppresses offers while no task is pending. The master then does not repeat them for
+// minutes. To revive is to ask for all offers again. That is required before new tasks can be
+// placed well, but it is expensive for the master, so its rate is limited.
+
+// offerRequests is the state of suppression and revival. A revive resets all of it.
 type offerRequests struct {
-	suppressed    bool      // offers are suppressed
-	declined      bool      // some offers were declined and are still filtered
-	needsOffers   bool      // a task has become pending, or may fit now
-	wasIdle       bool      // at some time since the last revive, no task was pending
-	spreadWaits   bool      // a task that could be placed is waiting for declined offers
-	lastRevive    time.Time // when all offers were last requested
-	offerDeadline time.Time // placement waits for a revived offer until this time
+	suppressed bool // offers are suppressed
+	declined   bool // some offers were declined and are still filtered
+
+	// needsOffers requests a revive, because a task has become pending or may fit now. It has no
+	// effect unless tasks are pending and offers were suppressed or declined.
+	needsOffers bool
+
+	// wasIdle is true if no task was pending at some time since the last revive. The next revive is
+	// then exempt from minReviveInterval.
+	wasIdle bool
+
+	// spreadWaits is true if a task that fits is waiting for a declined offer of a better host. The
+	// next revive then waits only for offerTimeout.
+	spreadWaits bool
+
+	lastRevive time.Time // when all offers were last requested
+
+	// offerDeadline is until when placement waits for the first offer after a revive; zero once one
+	// has arrived.
+	offerDeadline time.Time
 }
 
 const (
-	minReviveInterval = 5 * time.Second // applies while tasks stay pending, because each revive resends all of them
-	offerTimeout      = time.Second
-	spreadTimeout     = offerTimeout + offerTimeout/4 // a little longer than the master's default allocation interval
+	minReviveInterval = 5 * time.Second // applies while tasks stay pending, because each revive resends all offers
+
+	// offerTimeout is how long the master is expected to take to respond to a revive with offers.
+	offerTimeout = time.Second
+
+	spreadTimeout = offerTimeout + offerTimeout/4 // a little longer than the master's default allocation interval
 )
 
 // revive revives offers if pending tasks need them.
@@ -47,8 +66,9 @@ func (l *Leader) requestOffers(now time.Time, d *Decision) {
 	}
 }
 
-// revivedOffersDue returns by when the agents will have repeated their offers for a pending task.
-// Revives on behalf of later tasks do not extend this time beyond a limit.
+// revivedOffersDue returns when a pending task stops waiting for the offers that a revive has
+// requested. Later revives for other tasks move that time, but never beyond a fixed time after the
+// task became pending.
 func (l *Leader) revivedOffersDue(t *Task) time.Time {
 	latest := t.Since().Add(minReviveInterval + offerTimeout)
 	if l.needsOffers && l.declined { // the revive has been postponed

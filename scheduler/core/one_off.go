@@ -6,6 +6,9 @@ import (
 	"time"
 )
 
+// A one-off job runs a single command for a client that waits for it. If the client dies, nobody
+// would stop or remove the job, so the client must keep renewing a lease (KeepAlive).
+
 const (
 	// oneOffLease is how long a one-off job runs without a sign of its client. It outlasts a
 	// client's search for a new leader.

@@ -9,8 +9,15 @@ import (
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
-// This file decides which of an instance's tasks stay while it has two: the predecessor, which is
-// older than Instance.First, and its replacement.
+// Stopping a task before its replacement starts leaves the instance down for a while, which a
+// service with few instances cannot afford. With update_config.overlap, updates, restarts and
+// drains start the replacement first. They set Instance.Overlap and raise Instance.First, so that
+// settle creates a new task but spares one old task, the predecessor. killDuplicates stops the
+// predecessor once the replacement has passed its watch.
+//
+// An overlap can outlast the operation that began it, for example a failed update, and the next
+// operation then finds two tasks. This file decides which of them stays. The aim is never to give
+// up a task that serves for one that does not.
 
 // beginOverlap makes settle start a replacement for the task of an instance, which stays meanwhile.
 func (ap *applier) beginOverlap(slot Slot) {
@@ -33,8 +40,9 @@ func (ap *applier) stopPredecessor(slot Slot, reason string) {
 	ap.killTasks([]*Task{old}, reason)
 }
 
-// predecessor returns the task that an overlap keeps until its replacement has passed its watch, or nil.
-// If a lost task returns, the one that has been there all along stays, unless only the other is listed.
+// predecessor returns the old task that stays during an overlap, or nil. There can be several
+// candidates if a lost task returns. It then prefers a listed one, and otherwise the one whose last
+// step is oldest, which has been there all along.
 func (s *State) predecessor(slot Slot) *Task {
 	inst := s.Instances[slot]
 	if inst == nil || !inst.Overlap {
@@ -54,8 +62,10 @@ func (s *State) predecessor(slot Slot) *Task {
 	return kept
 }
 
-// restorableTask returns the task that an instance can keep instead of starting one of a revision, or
-// nil. That is its predecessor or, in a rollback, a task that the update has kept.
+// restorableTask returns an existing task that is equivalent to a new task of the revision, so that
+// the instance needs no new one, or nil. The candidate is the predecessor or, in a rollback, a
+// listed task that the update has not replaced. It must be live. It is rejected in an overlap in
+// which only the other task serves and, outside a rollback, if it is not healthy.
 func (s *State) restorableTask(slot Slot, revision int, overlap bool) *Task {
 	job, t := s.Jobs[slot.Job], s.predecessor(slot)
 	if s.Format < pacedFormat {
@@ -77,9 +87,11 @@ func (s *State) restorableTask(slot Slot, revision int, overlap bool) *Task {
 	return t
 }
 
-// cancelOverlap makes the predecessor the task of its instance again if its replacement would be the
-// same and is not ready. That happens when a predecessor recovers, or its drain or restart ends. An
-// update keeps a replacement that it has launched, because start_timeout limits the wait.
+// cancelOverlap kills the replacement and makes the predecessor the task of its instance again, if
+// the overlap has lost its purpose: the predecessor serves, no drain or restart wants it gone, and
+// the replacement is equivalent but not ready. That happens when a predecessor recovers, or its
+// drain or restart ends. An update keeps a replacement that is placed already, because
+// start_timeout limits that wait.
 func (ap *applier) cancelOverlap(slot Slot, inst Instance) (canceled bool) {
 	old, next := ap.predecessor(slot), ap.Tasks[inst.Task]
 	switch {
@@ -122,8 +134,10 @@ func (ap *applier) touchRestartOverlaps(job *Job) {
 	}
 }
 
-// choosePredecessor returns the task that is to stay during a new overlap, or nil. It is the oldest that
-// can serve, unless a drain has already started the same task on another host.
+// choosePredecessor returns the task that is to stay during an update's new overlap, or nil. It is
+// the oldest RUNNING or PARTITIONED task that is not being killed and is not useless
+// (onlyOtherTaskServes, isObsolete). If a drain has already started a good copy of that task on
+// another host, it is the copy.
 func (s *State) choosePredecessor(slot Slot) *Task {
 	var kept *Task
 	for _, t := range s.ActiveTasksOf(slot) { // the oldest first
@@ -188,7 +202,8 @@ func (s *State) onlyOtherTaskServes(t *Task) bool {
 	return slices.ContainsFunc(s.ActiveTasksOf(t.Slot()), func(other *Task) bool { return other.ID != t.ID && other.isKnownToServe() })
 }
 
-// isObsolete reports whether a task would only hold resources in an overlap.
+// isObsolete reports whether a task is not worth keeping as a predecessor, because its revision is
+// being rolled back and it does not serve.
 func (s *State) isObsolete(t *Task) bool { return s.isBeingRolledBack(t) && !t.Listed() }
 
 // isBeingRolledBack reports whether a task has the revision that a rollback is removing. In an overlap,

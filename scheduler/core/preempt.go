@@ -7,13 +7,19 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// On a full cluster, an important task could stay pending forever behind less important ones. After
+// preemptionDelay, it may preempt them. The leader searches for victims (preempt_leader.go,
+// victims.go) and proposes a Preempted event, which kills them and earmarks their agent. The
+// preemptor is then placed like any other task. This file has the event, and the rules for who may
+// preempt whom.
+
 const (
 	preemptionImmunity    = 10 * time.Minute // run time during which a preempted instance is not preempted again
-	preemptionEarmarkTime = time.Minute      // how long an agent stays reserved after the victims have exited
+	preemptionEarmarkTime = time.Minute      // how long an agent stays earmarked beyond the deadline for the victims' exit
 )
 
-// Preempted kills tasks to free capacity for another task. Their agent is reserved for that
-// task's job until it is placed.
+// Preempted kills tasks to free capacity for a pending task. Their agent is earmarked for that
+// task's job; see Agent.EarmarkedFor.
 type Preempted struct {
 	Task    string   `json:"task"`
 	Agent   string   `json:"agent"`
@@ -71,8 +77,8 @@ func (ap *applier) preempt(p *Preempted) *RejectedError {
 	return nil
 }
 
-// isImmune reports whether a task is exempt from preemption because its instance was preempted
-// recently.
+// isImmune reports whether a task is exempt from preemption because its instance has run for less
+// than preemptionImmunity, summed over its tasks, since it was last preempted.
 func (s *State) isImmune(t *Task, now time.Time) bool {
 	if t.Status == TaskKilling {
 		return false
@@ -92,10 +98,15 @@ func (s *State) isImmune(t *Task, now time.Time) bool {
 	return false
 }
 
-// isPreemptible reports whether a task may be preempted, subject to the stopRule. Jobs with a
-// coordinator are exempt, because there is no time to query it, and instances with storage in
-// either revision of an update, because their resources stay reserved. Preempting a task that is being
-// stopped shortens its stop. An overlap protects the older task, and during an update both.
+// isPreemptible reports whether a task may be preempted, subject to canPreempt, isImmune and the
+// stopRule. A STARTING or RUNNING task may, unless:
+//
+//   - its instance has storage, in either revision of an update, so that its resources would stay
+//     reserved;
+//   - its job has a coordinator, which there is no time to query; or
+//   - it is the predecessor in an overlap, or either task of an update's overlap.
+//
+// A KILLING task may be preempted once, which shortens its stop.
 func (s *State) isPreemptible(t *Task) bool {
 	switch {
 	case s.Config(t).hasStorage(), len(s.slotVolumes[t.Slot()]) > 0 && len(StorageOf(s, t.Slot()).configs()) > 0:

@@ -9,6 +9,10 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// A search for victims is expensive and its result is destructive. So the leader searches at long
+// intervals, for a limited number of jobs, and only while it holds all offers: otherwise it could
+// preempt for a task that fits into resources that it has declined.
+
 const (
 	preemptionDelay      = time.Minute      // how long a task is pending before it may preempt others
 	searchInterval       = 15 * time.Second // interval between searches
@@ -29,12 +33,15 @@ type preemptions struct {
 	search  *search             // the one in progress; nil if there is none
 }
 
-// search is an incremental search for victims. A decision blocks Apply and the API, so each
-// decision examines a batch of agents and requeues the best of them. The last batch then holds
-// the best agents overall, and victims are chosen there from the current state.
+// search is an incremental search for victims. A Decision blocks Apply and the API, so each one
+// examines only a batch of agents, and appends the best of them to agents again, as in a
+// tournament. The last batch then has the best agents overall. Victims are chosen only there, from
+// the current State.
 type search struct {
-	waiting [][]*Task // see Leader.waiting
-	agents  []string  // IDs of the agents still to examine
+	// waiting has the preemptors, as findPreemptors groups them.
+	waiting [][]*Task
+
+	agents []string // IDs of the agents still to examine
 }
 
 // preempt searches for victims on behalf of tasks that have been pending too long.
@@ -84,7 +91,7 @@ func (l *Leader) preempt(now time.Time, d *Decision) {
 	l.continueSearch(now, d)
 }
 
-// continueSearch examines the next batch of agents. After the last batch it evicts the victims.
+// continueSearch examines the next batch of agents. After the last batch it preempts the victims.
 func (l *Leader) continueSearch(now time.Time, d *Decision) {
 	s := l.search
 	agents := s.agents[:min(len(s.agents), maxAgentsPerDecision)]
@@ -178,8 +185,8 @@ func (l *Leader) findPreemptors(now time.Time, d *Decision) (preemptors [][]*Tas
 	return preemptors
 }
 
-// overdueTasks returns the tasks of a queue that have been pending for preemptionDelay, except
-// those for which an agent is already reserved.
+// overdueTasks returns the tasks of a queue that have been pending for preemptionDelay. It omits
+// one task, the oldest first, for each agent that is already earmarked for the job.
 func (l *Leader) overdueTasks(now time.Time, q *queue, d *Decision) (tasks []*Task) {
 	kept := 0
 	for id := range l.earmarks.preempted {

@@ -9,8 +9,10 @@ import (
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
-// Mesos offers the resources of a preempted task to whichever framework has the lowest share, so
-// they may never reach this one. Further preemption would then kill tasks to no purpose.
+// Mesos offers the resources of a victim to whichever framework has the lowest share, so they may
+// never reach Dewar. Further preemption would then kill tasks to no purpose. A preemption counts as
+// lost if its preemptor is still pending freedOfferTimeout after the last victim has exited. The
+// leader then suspends preemption; see explainNoPreemption.
 
 const (
 	freedOfferTimeout = 30 * time.Second // how long the resources of the victims may take to be offered
@@ -19,7 +21,7 @@ const (
 
 // lostPreemption is a preemption whose resources were not offered to this scheduler.
 type lostPreemption struct {
-	agent *Agent // still reserved for the job that preempted
+	agent *Agent // still has EarmarkedFor set to the job that preempted
 	freed time.Time
 }
 
@@ -40,7 +42,7 @@ func (l *Leader) lostPreemptions(now time.Time) map[string]lostPreemption {
 	return lost
 }
 
-// freedAt returns when the last victim on a reserved agent exited. ok is false if a victim has not
+// freedAt returns when the last victim on an earmarked agent exited. ok is false if a victim has not
 // exited, or was lost.
 func (l *Leader) freedAt(a *Agent) (freed time.Time, ok bool) {
 	for _, id := range l.tasksOn[a.ID] {

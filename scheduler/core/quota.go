@@ -10,6 +10,12 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// Preferred jobs can preempt all others, so a quota limits how much of them a role may have. A job
+// is charged for its wanted instances, not for its placed tasks. A request that exceeds the quota
+// is thus rejected at once, and the replacement of a task, or a rollback, never needs more.
+//
+// Apply enforces the rules in this file. The leader adds those for storage (quota_reservations.go).
+
 // Quota limits the total resources of a role's preferred jobs and, through CheckReservations, of its
 // reservations. A nil field means no limit. Jobs on dedicated hosts (task.Dedicated) do not count.
 type Quota struct {
@@ -106,10 +112,14 @@ func quotaUsage(c *Config) Amount {
 	return Amount{milliCPU(r.CPU), int64(r.RAM), int64(r.Disk), int64(r.GPU)}
 }
 
-// chargedQuota returns how much of its role's quota a job reserves for its wanted instances
-// and for those in started. A cron job reserves a full run even while idle. During an update,
-// each instance counts with the larger of its old and new configuration, and those that may
-// overlap count with both, as do those that an earlier update has left in an overlap.
+// chargedQuota returns how much of its role's quota a job is charged for its wanted instances, and
+// for those in started, which a request is about to start.
+//
+//   - A cron job is charged for a full run even while it is idle.
+//   - During an update, each instance is charged the larger of its old and new configuration.
+//   - As many instances as may overlap (maxOverlap) are charged the smaller one too, so they count
+//     with both.
+//   - An instance that an earlier update has left in an overlap is charged for both of its tasks.
 func (s *State) chargedQuota(job *Job, started map[Slot]bool) (sum Amount) {
 	if !job.usesQuota() {
 		return Amount{}
@@ -142,7 +152,9 @@ func (s *State) chargedQuota(job *Job, started map[Slot]bool) (sum Amount) {
 			}
 			instanceUsage = instanceUsage.max(next)
 		}
-		if inst := s.Instances[slot]; s.Format >= pacedFormat && i < job.Size && inst != nil && inst.Wanted == Runs { // see fallbackRevision
+		// previousRevision may be the revision of a leftover predecessor (fallbackRevision), so
+		// also count the instance's own.
+		if inst := s.Instances[slot]; s.Format >= pacedFormat && i < job.Size && inst != nil && inst.Wanted == Runs {
 			own := usage(job.revisionOf(inst))
 			if old := s.leftoverPredecessor(job, slot); old != nil && (u == nil || !changes(i)) {
 				own = own.plus(usage(old.Revision))
@@ -201,7 +213,7 @@ func (j *Job) maxOverlap() int {
 	return maxBatch + c.MaxFailures
 }
 
-// ChargedQuotas returns the reserved quota by role.
+// ChargedQuotas returns the sum of chargedQuota by role.
 func (s *State) ChargedQuotas() map[string]Amount {
 	byRole := map[string]Amount{}
 	for key, job := range s.Jobs {

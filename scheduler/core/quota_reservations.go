@@ -5,12 +5,16 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Nothing in this file is part of Apply. The leader consults it before it proposes a request, so
-// these rules can change without a new format.
+// The resources of an instance with storage are reserved in Mesos, and cannot be preempted. If only
+// the preferred tier counted toward quotas, a role could occupy the cluster for good with
+// preemptible jobs that have storage. So reservations and volumes count in every tier.
+//
+// Nothing in this file is part of Apply. The leader consults it before it proposes a request
+// (CheckReservations), so these rules can change without a new format.
 
 // RoleUsage is what counts toward the quota of a role.
 type RoleUsage struct {
-	Total    Amount // of preferred jobs and reservations; what is both counts once
+	Total    Amount // of preferred jobs and reservations; a preferred job with storage counts once
 	Reserved Amount // the part of Total that is reserved for storage, and so cannot be preempted
 }
 
@@ -119,8 +123,10 @@ func (s *State) countedConfigs(job *Job) func(instance int) []*Config {
 	}
 }
 
-// instanceUsage returns the usage of an instance that may run any of the given configurations.
-// Jobs on dedicated hosts are exempt, as in quotaUsage.
+// instanceUsage returns the usage of an instance that may run any of the given configurations. It
+// runs one at a time, so the largest counts for each resource. Volumes count in addition, each with
+// the larger of its actual and configured size. Jobs on dedicated hosts are exempt, as in
+// quotaUsage.
 func (s *State) instanceUsage(slot Slot, configs []*Config) RoleUsage {
 	volumes := map[string]task.Size{} // by name of the storage entry
 	if job := s.Jobs[slot.Job]; job == nil || !job.Configs[job.Revision].Job.IsDedicated() {

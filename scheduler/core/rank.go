@@ -8,6 +8,11 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// When capacity is short, the order of placement decides which jobs run. The preferred tier goes
+// first, then higher priorities, then kindOrder. Priorities are comparable only within one role and
+// tier, or a role could get ahead of all others by choosing a large number. So a rank has the
+// position of a priority within its role, and the highest priorities of all roles are equal.
+
 // rank is the position of a job in the order of placement. Lower values come first.
 type rank struct {
 	tier     int // 0 if it is preferred
@@ -31,8 +36,10 @@ func kindOrder(j *task.Job) int {
 	return 2
 }
 
-// groupByRank groups queues in the order of placement. Within a group, the one that has waited longest for
-// its turn is first. Only a queue that competes moves the lower priorities of its role back.
+// groupByRank groups queues by rank, in the order of placement. Within a group, the queue that has
+// waited longest for its turn is first. A queue moves the lower priorities of its role back only if
+// competes returns true for it, so that a job that fits nowhere does not put its role at a
+// disadvantage.
 func (s *State) groupByRank(open []*queue, competes func(*queue) bool) (groups [][]*queue) {
 	if len(open) <= 1 {
 		return [][]*queue{open}

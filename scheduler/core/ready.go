@@ -9,10 +9,13 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// To Mesos a task stays RUNNING while a readiness check fails or a process waits for its restart.
-// Such a task is not ready. Its executor reports that in a health summary; for an executor that
-// sends none, only the checks count. Each change of readiness is a Step of the task. Other
-// changes of the summary replace Task.Health without a Step.
+// To Mesos, a task stays RUNNING while a readiness check fails or a process waits for its restart.
+// Rollouts and service discovery must not treat such a task as healthy, so its executor sends a
+// health summary with each report. The summary says whether the task is ready and whether it is
+// listed. For an executor that sends none, both mean that the checks pass.
+//
+// Each change of readiness is a Step of the task, so for a ready task, Task.Since is how long it
+// has been ready. Other changes of the summary replace Task.Health without a Step.
 
 // crashLoopRecovery is how long a task that was THROTTLED must run to end its instance's crash loop.
 const crashLoopRecovery = time.Minute
@@ -112,9 +115,10 @@ func (s *State) markTasksFromBackup() {
 	}
 }
 
-// checksFailAfter returns checksFail after a status update. The master's response to a
-// reconciliation says nothing about checks, and may arrive before the executor's update. A task
-// that replaces another one waits for the latter.
+// checksFailAfter returns the value that checksFail has after a report. The master's response to a
+// reconciliation says nothing about checks, and may show a task as RUNNING before its executor
+// does. If an update or overlap depends on that task, its readiness checks count as failing until
+// the executor reports them. Otherwise the previous value stays.
 func (ap *applier) checksFailAfter(t *Task, r *Reported) bool {
 	inst := ap.Instances[t.Slot()]
 	switch {
@@ -157,7 +161,8 @@ func unreadyReason(t *Task, r *Reported) string {
 	return cmp.Or(t.Health.Reason, "no reason was reported")
 }
 
-// refreshHealth stores a copy of a task whose health has changed but whose status has not.
+// refreshHealth stores t, a copy of old whose health has changed but whose status has not. It also
+// restarts or ends the task's watch.
 func (ap *applier) refreshHealth(old, t *Task, r Reported) {
 	if t.Status == TaskRunning {
 		if step := ap.newStep(t, TaskRunning, r); step.Unready != old.unready() {

@@ -5,6 +5,10 @@ import (
 	"time"
 )
 
+// Status updates can be lost, as can the launch of a task. To reconcile is to ask the master for
+// the status of tasks, which it sends as ordinary reports. The leader reconciles all tasks at long
+// intervals, and those whose status is in doubt more often.
+
 const (
 	// All tasks are reconciled after each subscription, again after five minutes, and then at
 	// intervals that double up to an hour, with up to 25% of jitter subtracted.

@@ -63,7 +63,9 @@ func (ap *applier) handleStatusUpdate(r *Reported) *RejectedError {
 	return nil
 }
 
-// applyStatus updates the status of a task according to transitionTable, and its health.
+// applyStatus applies a report to a task: its status according to transitionTable, and its health.
+// Timers and kills use it too, with a Reported of their own. The status KILLING always comes from
+// the scheduler, with the reason in Message; a TASK_KILLING from Mesos arrives as Reported.Killing.
 func (ap *applier) applyStatus(r Reported) {
 	old := ap.Tasks[r.Task]
 	next, changes := nextStatus(old, &r)
@@ -79,6 +81,7 @@ func (ap *applier) applyStatus(r Reported) {
 	if r.Status == TaskKilling {
 		t.KillReason = r.Message
 		t.LaunchTimedOut = r.HostFault && ap.Format >= wordingFormat // only the launch timer blames the host for a kill
+		// A task that was killed and given up as LOST has turned up alive.
 	} else if changes && next.Active() && t.KillReason != "" {
 		next, r.Message = TaskKilling, ap.message(wording.StillRunning, t.KillReason)
 	} else if changes && next == TaskKilling {
@@ -209,10 +212,10 @@ func reject(kind Kind, format string, args ...any) *RejectedError {
 	return &RejectedError{kind, fmt.Sprintf(format, args...)}
 }
 
-// ForLog returns a status update without the fields that need not or must not be logged. Stderr
-// is kept only during an update, whose history is its only use; otherwise some node may be too
-// old to read it. Readiness and the health summary are dropped if the State's format lacks
-// them. It sets ShimLost, Vanished and, after a reboot, HostShutdown.
+// ForLog prepares a status update for the log; the leader calls it before it proposes one. It drops
+// the fields that the State's format lacks, which an older node could not read, and Stderr unless
+// an update may record it. It also derives ShimLost, Vanished and, after a reboot, HostShutdown.
+// Those depend on the wording of Mesos' messages, which Apply must not.
 func (s *State) ForLog(r Reported) Reported {
 	if s.Format < readinessFormat {
 		r.Ready = nil
@@ -240,8 +243,8 @@ func (s *State) ForLog(r Reported) Reported {
 	return r
 }
 
-// followsReboot reports whether an agent has found the container of a task gone when it started. Only
-// the message tells that from a lost shim. t may be nil.
+// followsReboot reports whether a report comes from an agent that has started again and found the
+// task's container gone. Only the message distinguishes that from a lost shim. t may be nil.
 func (r *Reported) followsReboot(t *Task) bool {
 	return t != nil && t.Status != TaskAssigned && r.HostFault && r.Message == "Abnormal executor termination: unknown container"
 }

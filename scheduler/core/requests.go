@@ -158,8 +158,9 @@ func (ap *applier) startInstance(slot Slot, revision int) {
 	ap.touched = append(ap.touched, slot)
 }
 
-// kill stops instances until they are restarted. With Now, it also accepts those that a scale-down has
-// removed and that are still stopping.
+// kill stops instances until they are restarted. Killing a whole job also aborts its update and
+// ends its cron schedule. With Now, kill also accepts instances that a scale-down has removed and
+// that are still stopping.
 func (ap *applier) kill(k *Killed) *RejectedError {
 	existing := slices.DeleteFunc(slices.Clone(k.Instances), func(i int) bool { return k.Now && ap.isBeingRemoved(Slot{k.Job, i}) })
 	if len(existing) == 0 && len(k.Instances) > 0 {
@@ -187,14 +188,16 @@ func (ap *applier) kill(k *Killed) *RejectedError {
 	}
 	if job.Update != nil {
 		ap.endUpdate(k.Job, UpdateAborted, ap.describeAction("killed", k.Reason))
-		if ap.Jobs[k.Job] == nil { // it had no task yet
+		// The update was creating the job, which had no task yet and has been deleted.
+		if ap.Jobs[k.Job] == nil {
 			return nil
 		}
 		_, slots, _ = ap.findInstances(k.Job, nil) // endUpdate may have started Absent instances
 	}
 	if job := ap.Jobs[k.Job]; job.Cron != nil && len(k.Instances) == 0 {
 		ap.endCron(job, ap.describeAction("killed", k.Reason), true)
-		if ap.jobs[k.Job] == nil { // it has no run to stop
+		// The job has no tasks, so there is no run to stop.
+		if ap.jobs[k.Job] == nil {
 			return nil
 		}
 	}

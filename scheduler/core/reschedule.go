@@ -7,9 +7,13 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// With reschedule_after, an instance that stays in a crash loop on one host is replaced on
-// another. Apply records since when each instance has been looping. The leader proposes the move,
-// because only it knows whether another host has capacity (reschedule_leader.go).
+// An executor restarts a failing process in place, so a crash loop that the host causes would never
+// end. With reschedule_after, an instance that stays in a crash loop on one host is replaced on
+// another. The cause may well be the job itself, so moves are cautious: one at a time, with a
+// growing delay, and in a job with several instances only if the same tasks work elsewhere.
+//
+// Apply records since when each instance has been looping. The leader proposes the move, because
+// only it knows whether another host has capacity (reschedule_leader.go).
 
 const (
 	initialMoveDelay = 30 * time.Second // between the first two moves of a job; it then doubles
@@ -23,7 +27,8 @@ type CrashLoop struct {
 	Agent string    `json:"agent"`
 }
 
-// Move is the latest move of an instance of a job.
+// Move is the latest move of an instance of a job because of reschedule_after. The event Moved is
+// unrelated; it belongs to drains.
 type Move struct {
 	Instance int       `json:"instance"`
 	Host     string    `json:"host"`           // that the instance leaves

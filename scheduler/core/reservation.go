@@ -29,8 +29,8 @@ const (
 	OpDestroy   OperationKind = "DESTROY"     // deletes the data of a volume; its disk stays reserved
 )
 
-// share is an amount of resources with the precision of Mesos, so that what was reserved compares
-// equal to what is offered.
+// share is an amount of resources with the precision of Mesos, so that a reservation compares equal
+// to its offer.
 type share struct {
 	scalars Amount // thousandths of CPUs, of megabytes of memory and disk, and of GPUs
 	ports   []int  // sorted
@@ -98,13 +98,17 @@ func (ops operations) changesVolumes() bool {
 
 // offeredStorage is what the held offers of one agent and Mesos role contain for one instance.
 type offeredStorage struct {
-	offers   *place.RoleOffers
-	slot     Slot
-	reserved map[place.Owner]share             // without the volumes
-	volumes  map[place.Owner]place.Reservation // the persistent volumes
+	offers *place.RoleOffers
+	slot   Slot
+
+	// reserved is the reserved resources that are not volumes, by owner: those for the instance's
+	// tasks (taskOwner), and disk that is reserved for a volume but not part of it.
+	reserved map[place.Owner]share
+
+	volumes map[place.Owner]place.Reservation // the persistent volumes
 }
 
-// offeredTo returns the part of a holding that is reserved for an instance.
+// offeredTo returns the part of an agent's offers that is reserved for an instance.
 func offeredTo(slot Slot, h *place.RoleOffers) offeredStorage {
 	o := offeredStorage{h, slot, map[place.Owner]share{}, map[place.Owner]place.Reservation{}}
 	for _, r := range h.Reservations {
@@ -125,8 +129,9 @@ func (o offeredStorage) has(v *Volume) bool {
 	return found
 }
 
-// mayLack reports whether v may have to be created, or created again. That cannot harm data, because
-// Mesos rejects the ID of a volume that exists.
+// mayLack reports whether v may have to be created, or created again: it is Fresh and wanted, and
+// the offers do not contain it. Creating it cannot harm data, because Mesos rejects the ID of a
+// volume that exists.
 func (o offeredStorage) mayLack(v *Volume) bool { return v.Fresh && !v.isUnwanted() && !o.has(v) }
 
 // taskOwner returns the owner of the resources that the tasks of an instance use.

@@ -11,15 +11,21 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// In a job with a restart_budget, an executor asks for permission before it restarts a process
-// or fails its task because of a liveness check:
+// When a shared dependency fails, the liveness checks of all instances fail together, and
+// restarting them all turns a partial outage into a full one. In a job with a restart_budget, an
+// executor therefore asks for permission before it restarts a process or fails its task because of
+// a liveness check:
 //
-//	status update: waiting ──▶ Wait ──▶ RestartsReviewed ──▶ Wait.Granted ──▶ replies
-//	status update: granted ──▶ Hold, until the instance has recovered
+//	report: waiting ──▶ Wait ──▶ RestartsReviewed ──▶ Wait.Granted ──▶ replies
+//	report: granted ──▶ Hold, until the instance has recovered
 //
-// An instance holds the budget while one of its tasks has a grant or a Hold. The leader proposes a
-// review whenever that would change something, and repeats the replies (restart_leader.go). Only
-// reviews and views examine a whole job.
+// An instance holds the budget while one of its tasks has a grant or a Hold. No grant is given that
+// would make more than max_unavailable instances hold it. A review also decides whether the waiting
+// tasks stay listed: they are unlisted only if at least half of the instances are listed without
+// them.
+//
+// The leader proposes a review whenever that would change something, and repeats the replies
+// (restart_leader.go). Only reviews and views examine a whole job.
 
 // RestartsReviewed grants the requests of a job that its budget allows, and decides whether the
 // waiting tasks are listed.

@@ -11,6 +11,15 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// A grant reaches the executor in a framework message, which Mesos may drop or delay. If an unused
+// grant lasted forever, one unreachable task would block the budget. If it were just given to the
+// next task, both might restart. So a grant has a lifetime, which the executor enforces, and it
+// holds the budget for grantReportTimeout beyond that.
+//
+// The grant is in the log, but its lifetime is not. A reply expresses it as an age of the request,
+// counted from when this leader first saw that. A new leader gives each inherited grant a full
+// lifetime. So the clocks of different hosts are never compared.
+
 const (
 	// grantLifetime is how long a grant may be used. It doubles, up to maxGrantDoublings times,
 	// whenever a grant reaches the executor too late.
@@ -63,7 +72,8 @@ func (l *Leader) trackRestartRequests(t *Task) {
 	}
 }
 
-// mayStrandBudget reports whether a task holds the restart budget, and depends on a host that may be gone.
+// mayStrandBudget reports whether a task has a Hold, has storage and is active but not live. If its
+// instance is stranded, it cannot recover, and would hold the budget forever.
 func (l *Leader) mayStrandBudget(t *Task) bool {
 	holds := !t.healing().Hold.Since.IsZero()
 	return holds && t.Status.Active() && !t.isLive() && l.state.Format >= pacedFormat && l.state.Config(t).hasStorage()
@@ -151,8 +161,9 @@ func (q *RestartQueue) replyNote() string {
 	return strings.TrimSuffix(note+"; "+q.SharedCause, "; ")
 }
 
-// trackGrant starts or ends the lifetime of the request's grant, and reports whether the grant
-// may be given to another task. A grant that an earlier leader sent expires no later than this one.
+// trackGrant starts or ends the lifetime of the request's grant, and reports whether the grant may
+// be given to another task. A grant that an earlier leader sent expires no later than this
+// leader's.
 func (r *openRequest) trackGrant(now time.Time, w RestartWait) (expired bool) {
 	switch {
 	case !w.Granted:

@@ -9,6 +9,11 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// A revert must return to a revision that is known to have worked, even after several failed
+// updates. So a job retains its recent revisions, and records a Result for each. An update that
+// replaces no task proves nothing about its revision. If the running tasks are not known to work
+// either (tasksAreProven), its result is ResultUnverified, which a revert does not choose.
+
 // RetainedRevisions is the number of newest revisions that a job keeps even if no task uses them.
 const RetainedRevisions = 10
 
@@ -189,9 +194,12 @@ func (s *State) changesNothing(job *Job, u *Update, c *Config) bool {
 	return u.Partial || s.isConfigured(job, c)
 }
 
-// skipUpdate handles an update of a service that changes nothing. Clients take the status of the
-// latest update as the result of their request, so it is recorded unless a successful update precedes
-// it, or a failed one after which the job still does not work. Repeating it therefore does not displace the history of real updates.
+// skipUpdate handles an update of a service that changes nothing, and so creates no revision.
+//
+// Clients take the status of the job's latest update as the result of their request. So a
+// successful update is added to the history if that is empty, or if its last entry did not succeed
+// although the job works now. Otherwise none is added, so that repeated requests do not displace
+// real updates.
 func (ap *applier) skipUpdate(job Job, u *Updated) {
 	ap.unchanged = true
 	ap.unproven = ap.Format >= pacedFormat && (!ap.RevisionResult(&job, job.Revision).Complete() || !ap.tasksAreProven(&job))
@@ -214,8 +222,9 @@ func (ap *applier) skipUpdate(job Job, u *Updated) {
 	ap.Jobs[job.Key] = &job
 }
 
-// tasksAreProven reports whether the tasks that a job runs are known to work: an instance serves, and
-// either they were all rolled out completely, or they have all been ready for watch.
+// tasksAreProven reports whether the tasks that a job runs are known to work. At least one instance
+// must serve. In addition, either every wanted instance has the tasks of a complete revision, or
+// all have been ready for the watch.
 func (ap *applier) tasksAreProven(job *Job) bool {
 	if ap.servingCount(job.Key) == 0 {
 		return false

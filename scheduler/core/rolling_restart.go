@@ -7,20 +7,43 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// A rolling restart replaces the tasks of a job without changing their revision, a few at a time.
+// This file has its events. There are two kinds:
+//
+//   - An unpaced restart runs inside Apply (continueRestart), and stops the next instance as soon
+//     as a replacement is RUNNING. Batch jobs and old logs use it.
+//   - A paced restart, for a service, is driven by the leader (rolling_restart_leader.go), which
+//     also considers health and the sla_policy.
+//
+// There is no older revision to return to, so a restart that fails just ends, and leaves a
+// RestartFailure. The restarts of processes that executors request are a different feature
+// (restart_budget.go).
+
 // Rolling is a restart in progress.
 type Rolling struct {
-	Remaining []int  `json:"left"` // instances still to be restarted, in this order
-	Down      []int  `json:"away"` // unless Paced, the stopped instances that are not yet RUNNING again
-	AtOnce    int    `json:"at_once"`
-	Reason    string `json:"why"`
+	Remaining []int `json:"left"` // instances still to be restarted, in this order
+	Down      []int `json:"away"` // unless Paced, the stopped instances that are not yet RUNNING again
+
+	// AtOnce is the number of instances that may be down at a time; at least 1.
+	AtOnce int `json:"at_once"`
+
+	Reason string `json:"why"`
 
 	// Paced is set if the leader chooses when each instance is restarted; see Restarted.
-	Paced    bool       `json:"paced,omitempty" since:"4"`
-	Named    bool       `json:"named,omitempty" since:"4"` // a user selected the instances
-	Began    time.Time  `json:"began,omitzero" since:"4"`  // identifies the restart
+	Paced bool `json:"paced,omitempty" since:"4"`
+
+	// Named is true if a user selected the instances. They are then stopped regardless of the
+	// sla_policy, and without overlap.
+	Named bool `json:"named,omitempty" since:"4"`
+
+	Began time.Time `json:"began,omitzero" since:"4"` // identifies the restart
+
+	// Replaced lists the instances that a paced restart has started on, including those that have
+	// passed.
 	Replaced []Replaced `json:"replaced,omitempty" since:"4"`
 
-	// Overlapping lists the instances of Replaced whose old task was kept, until the step after its exit.
+	// Overlapping lists the instances of Replaced that are replaced with overlap. An entry stays
+	// until the first step after the old task has exited.
 	Overlapping []int `json:"overlapping,omitempty" since:"6"`
 }
 

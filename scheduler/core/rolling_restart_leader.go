@@ -8,19 +8,36 @@ import (
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
+// Users restart a service when something is wrong with it, so a restart cannot assume that all
+// instances are healthy, or that new tasks will be. It must repair the broken instances without
+// taking down those that work. The planner sorts the remaining instances by what a stop would cost,
+// and restarts them in this order:
+//
+//	idle       no live task; all at once
+//	unlisted   live but not serving; AtOnce at a time, or all if none serves
+//	unknown    possibly serving (unknown.go); AtOnce at a time
+//	serving    AtOnce at a time, within the sla_policy
+//
+// Idle and unlisted instances start in the same step. A replacement is awaited until it has passed
+// (rolling_restart_watch.go), and uses up one of AtOnce meanwhile.
+
 // restartPlanner chooses the next step of a paced restart.
 type restartPlanner struct {
 	*planner
 
-	step      RestartAdvanced
-	awaited   []Replaced // instances whose replacements have not proven themselves yet
-	failing   []int      // instances that were in a crash loop, and do not serve after their restart either
-	relapsed  []Replaced // awaited instances that have passed before
-	stopFirst []int      // see mustEndOverlap
+	step     RestartAdvanced
+	awaited  []Replaced // instances whose replacements have not proven themselves yet
+	failing  []int      // instances that were in a crash loop, and do not serve after their restart either
+	relapsed []Replaced // awaited instances that have passed before
+
+	// stopFirst lists the instances whose overlap is given up, so that the predecessor stops now;
+	// see mustEndOverlap.
+	stopFirst []int
 }
 
-// plan adds an event if the restart can make progress or must end. Instances that are not serving go
-// first, and no serving instance stops before their replacements have proven themselves.
+// plan adds an event if the restart can make progress or must end. No serving instance stops while
+// the replacement of one that did not serve is awaited. The restart is complete when no instance
+// remains, and only such replacements are still awaited.
 func (p *restartPlanner) plan() {
 	p.step = RestartAdvanced{Job: p.job.Key, Began: p.job.Rolling.Began}
 	idle, unlisted, unknown, serving := p.classifyRemaining()
@@ -63,14 +80,17 @@ func (p *restartPlanner) plan() {
 	}
 }
 
-// stalledTooLong returns why a restart that makes no progress must end, or "". Progress is a stop, or a
-// replacement on its way to its first pass. Each happens once per instance, so every restart ends.
+// stalledTooLong returns why a restart that makes no progress must end, or "". It makes progress
+// when it stops an instance, or awaits a replacement that has never passed. Each happens only once
+// per instance, whereas a replacement can relapse any number of times, so a flapping task cannot
+// keep the restart going forever. Time spent waiting for a host to reboot does not count.
 func (p *restartPlanner) stalledTooLong() string {
 	switch {
 	case len(p.step.Stop) > 0 || len(p.awaited) > len(p.relapsed) || p.jobAwaitsHost(p.job.Key):
 		p.rollout.blocked = time.Time{}
 	case len(p.relapsed) > 0:
-		if !p.relapsed[0].Was.served() { // as in replacementFailure
+		// Such a replacement must also last for the watch, so allow for that.
+		if !p.relapsed[0].Was.served() {
 			p.rollout.recovery = max(p.rollout.recovery, time.Duration(p.job.updateConfig().Watch))
 		}
 		return p.rollout.blockedTooLong(p.now, p.job, wording.CodeRelapsed.With(p.relapsed[0].Instance))
@@ -80,8 +100,10 @@ func (p *restartPlanner) stalledTooLong() string {
 	return ""
 }
 
-// classifyRemaining returns the instances still to be restarted that have no live task, those whose
-// task is not listed, the unknown ones, and those that serve. One that could not start again is put last.
+// classifyRemaining sorts the instances that are still to be restarted into the four classes above.
+// Two kinds could not start again, and are returned only when no unlisted or serving instance
+// remains: an instance whose volumes are on a draining host, as serving, and a spared one whose
+// replacement is pending, as unknown.
 func (p *restartPlanner) classifyRemaining() (idle, unlisted, unknown, serving []int) {
 	var pinned, hostless []int
 	for _, i := range p.job.Rolling.Remaining {
@@ -120,7 +142,8 @@ func (p *restartPlanner) pinnedHost(t *Task) string {
 	return t.Host
 }
 
-// stop adds up to limit of the instances to the step, in order, skipping those that may not stop.
+// stop adds up to limit of the instances to the step, in order. For an instance that may not stop,
+// it records an objection, or fails the restart if waiting cannot help.
 func (p *restartPlanner) stop(instances []int, limit int) {
 	stops, named := p.stops, p.job.Rolling.Named
 	for _, i := range instances {
@@ -134,7 +157,9 @@ func (p *restartPlanner) stop(instances []int, limit int) {
 			p.failIfIdle(wording.CodePinnedToDrain.With(i, t.Host))
 		case !named && p.serves[i] && len(p.failing) > 0 && stops.countsOf(p.job.Key).listed <= 1:
 			p.failIfIdle(wording.CodeLastServing.With(i, p.failing[0]))
-		case !named && !p.job.Rolling.overlaps(i) && (old.Ready() || old.level() > newest.level()): // the next task would be like the newest
+		// An earlier overlap is still open, and its predecessor is ready or the healthier task. A
+		// restart would kill that for a task like the one that has not passed.
+		case !named && !p.job.Rolling.overlaps(i) && (old.Ready() || old.level() > newest.level()):
 			p.recordWait(newest, wording.CodeOnWatch.With(i))
 		case !named && p.state.Format >= restartOverlapFormat && t.Ready() && p.state.movesWithOverlap(t):
 			p.step.Stop = append(p.step.Stop, Replaced{Instance: i, Was: WasReady})
@@ -150,13 +175,17 @@ func (p *restartPlanner) stop(instances []int, limit int) {
 	}
 }
 
-// failIfIdle ends the restart, unless a replacement is still starting.
+// failIfIdle fails the restart, unless a replacement is awaited or this step stops an instance,
+// either of which may change the situation.
 func (p *restartPlanner) failIfIdle(message string) {
 	if len(p.awaited)+len(p.step.Stop) == 0 {
 		p.step.Failure = cmp.Or(p.step.Failure, message)
 	}
 }
 
+// priorHealth returns the health of an instance that is about to be restarted, whose serving task
+// is t. An unknown instance that was last seen ready counts as ready, unless it is the only one
+// that remains.
 func (p *restartPlanner) priorHealth(instance int, t *Task) PriorHealth {
 	switch lost := p.unknown[instance]; {
 	case t.Ready(), lost != nil && lost.wasReady() && !lost.unready() && t.Status != TaskRunning && len(p.job.Rolling.Remaining) > 1:

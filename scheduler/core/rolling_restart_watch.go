@@ -8,14 +8,26 @@ import (
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
-// This file judges the replacements of a paced restart.
+// A restart must stop if new tasks do not work, but it cannot demand that every replacement becomes
+// ready: the instance may be a standby, or may have been broken before. So a replacement passes if
+// it is as healthy as its instance was (PriorHealth):
+//
+//	any           it is ready and not in a crash loop
+//	WasDegraded   also if it is listed
+//	WasUnlisted   also if it has been RUNNING for the watch, and is listed or not looping
+//	WasFailing    the same, or if it still loops after the watch
+//
+// Unlike in an update, a ready replacement passes without a watch, unless it is in an overlap or
+// isWatched. A replacement that does not pass within start_timeout ends the restart, and so does a
+// new crash loop.
 
 // minUncheckedRun is how long a replacement without checks must run before the restart continues,
 // unless it is watched. It is ready as soon as it has started, even if it is about to exit.
 const minUncheckedRun = time.Second
 
-// checkReplacements finds the replacements that are awaited. One that has passed is awaited again if
-// it fails later.
+// checkReplacements judges the replacement of each instance in Rolling.Replaced. It fills in
+// awaited, relapsed, failing and stopFirst, and step.Failure if the restart must end. It judges all
+// of them in every Decision, so a replacement that has passed is awaited again if it fails later.
 func (p *restartPlanner) checkReplacements() {
 	again := setOf(p.job.Rolling.Remaining)
 	since := p.rollout.awaitedSince
@@ -27,11 +39,14 @@ func (p *restartPlanner) checkReplacements() {
 		inst := p.state.Instances[p.slot(r.Instance)]
 		t := p.state.Tasks[inst.Task]
 		overlaps := p.job.Rolling.overlaps(r.Instance) && !p.rollout.passed[r.Instance] && p.state.Older(p.slot(r.Instance)) != nil
-		if t == nil || t.Number < inst.First || (overlaps && !inst.Overlap) || p.awaitsHost(t) || p.IsUnconfirmed(t.ID) { // the old task is still stopping, or the host is rebooting or silent
+		// The replacement cannot be judged yet, and its start_timeout does not run: the old task is
+		// still stopping, or the host is rebooting or silent.
+		if t == nil || t.Number < inst.First || (overlaps && !inst.Overlap) || p.awaitsHost(t) || p.IsUnconfirmed(t.ID) {
 			p.awaited = append(p.awaited, r)
 			continue
 		}
-		if p.unknown[r.Instance] != nil && !t.isLive() && p.hasWaited(t, placementTime) && p.mayGoPastUnknown() { // it finds no other host
+		// The instance's host is unreachable and no other has room. Do not wait for it.
+		if p.unknown[r.Instance] != nil && !t.isLive() && p.hasWaited(t, placementTime) && p.mayGoPastUnknown() {
 			continue
 		}
 		start := earlier(cmp.Or(since[r.Instance], p.now), p.now)
@@ -63,7 +78,8 @@ func (p *restartPlanner) mustEndOverlap(t *Task) bool {
 	return t.Status == TaskPending && p.hasWaited(t, p.job.capWait(placementTime))
 }
 
-// recordPass records that a replacement has passed, and what that proves.
+// recordPass records the first pass of an instance's replacement, and raises rollout.proven to its
+// level. A task whose processes have failed too often proves at most levelDegraded.
 func (p *restartPlanner) recordPass(t *Task) {
 	if p.rollout.passed[t.Instance] {
 		return
@@ -77,8 +93,10 @@ func (p *restartPlanner) recordPass(t *Task) {
 	p.rollout.proven = max(p.rollout.proven, level)
 }
 
-// isWatched reports whether a replacement must last for watch. Without checks, nothing else shows that a
-// new task works, so one must do that before more serving instances stop.
+// isWatched reports whether a replacement must last for the watch. A task without checks is ready
+// as soon as it starts, so only time can show that it works. One replacement must show that before
+// further serving instances stop. After that (rollout.proven), the others need only
+// minUncheckedRun.
 func (p *restartPlanner) isWatched(r Replaced, t *Task) bool {
 	if !p.stopsServing || p.job.Rolling.Named || p.job.updateConfig().Watch == 0 || p.state.Config(t).hasChecks() {
 		return false
@@ -95,8 +113,8 @@ func (p *restartPlanner) failedTooOften(t *Task) bool {
 	return t.Health != nil && t.Health.Failures > p.job.updateConfig().MaxPerInstanceFailures
 }
 
-// hasPassed reports whether a replacement, awaited since start, is at least as healthy as its
-// predecessor.
+// hasPassed reports whether a replacement, awaited since start, has passed according to the table
+// above. If it passes although it still loops, hasPassed adds its instance to p.failing.
 func (p *restartPlanner) hasPassed(r Replaced, start time.Time) bool {
 	t := p.state.ServingTask(p.slot(r.Instance))
 	watch := time.Duration(p.job.updateConfig().Watch)
@@ -139,8 +157,10 @@ func (p *restartPlanner) passedWatch(t *Task, start time.Time) bool {
 	return false
 }
 
-// replacementFailure returns why the restart must end because of an awaited task, or "". A process
-// that made its predecessor degraded may loop while the others are still starting.
+// replacementFailure returns why the restart must end because of a task that is awaited since
+// start, or "". A crash loop ends it at once, unless the instance was failing before. If the
+// instance was degraded, a looping process is tolerated too: it may be the one that looped before,
+// while the others are still starting.
 func (p *restartPlanner) replacementFailure(r Replaced, t *Task, start time.Time) string {
 	c := p.job.updateConfig()
 	timeout := time.Duration(c.StartTimeout)

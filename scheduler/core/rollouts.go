@@ -9,24 +9,46 @@ import (
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
-// The leader paces the restarts of services (rolling_restart_leader.go) and the updates that must
-// look at health or hosts (update_leader.go): it chooses the instances, and Apply only carries out
-// the choice. Their timeouts are on the leader's clock and start over with each Mesos session.
+// Whether an instance may be replaced depends on facts that only the leader has, such as offers,
+// lost agents and unreported tasks. In a paced rollout, a planner on the leader therefore chooses
+// each step and proposes it as an event, and Apply only carries it out:
+//
+//	update    updatePlanner  (update_leader.go)            UpdateAdvanced
+//	restart   restartPlanner (rolling_restart_leader.go)   RestartAdvanced
+//
+// This file has what the two share. A planner lasts for one Decision. A rollout lasts for one
+// session, so its timeouts start over with the next, and time without a master fails nothing.
+//
+// An objection is a stored message that tells why a task may not stop now. A rollout that has only
+// objections and makes no progress is blocked, and eventually fails (blockedTooLong).
 
 // rollout is the leader's state for a job with a paced update or restart.
 type rollout struct {
-	job     *Job      // as it was last examined; nil if it must be examined again
-	next    time.Time // when to examine it again; zero means after the next change
-	blocked time.Time // since when no instance may be stopped and none is in flight; a restart keeps it until it makes progress
+	// job is the value that was last examined. While the State has the same pointer and next is not
+	// due, the job is not examined again. nil forces an examination.
+	job *Job
 
-	unknown      int       // number of unknown instances
-	unknownSince time.Time // when that last changed
+	next time.Time // when to examine it again; zero means after the next change
+
+	// blocked is since when the rollout has been blocked, or zero.
+	blocked time.Time
+
+	// unknown is the number of unknown instances, and unknownSince is when that last changed.
+	unknown int
+
+	unknownSince time.Time
 	lastChance   time.Time // since when an update is waiting only for Update.Unplaced; zero if that is not so
 
-	recovery     time.Duration     // recoveryTime, if an instance could recover at some point since blocked
+	// recovery extends the time for which the rollout may be blocked. It is the longest time that
+	// any objection since blocked may need to go away by itself.
+	recovery time.Duration
+
 	awaitedSince map[int]time.Time // by instance, since when a restart is waiting for its replacement
 	passed       map[int]bool      // instances whose replacement has passed at some point of a restart
-	proven       serviceLevel      // the best level that such a replacement has kept until it passed
+
+	// proven is the best serviceLevel with which a replacement has passed in this restart; see
+	// isWatched.
+	proven serviceLevel
 
 	responded map[string]time.Time // by task ID, when its executor last responded to a reportRequest
 
@@ -43,14 +65,26 @@ type planner struct {
 	decision *Decision
 	stops    *stopRule
 
-	serves  []bool        // by instance, whether it is known to serve
-	known   int           // number of true values in serves
-	unknown map[int]*Task // by instance; see findUnknownTask
-	spared  map[int]bool  // the unknown instances whose task stays if it returns
+	serves []bool // by instance, whether it is known to serve
+	known  int    // number of true values in serves
 
-	stopsServing bool   // serving instances await their turn, or an update is still replacing some
-	placing      bool   // an instance without a host is trying to get one
-	objection    string // why the first instance that may not stop is kept
+	// unknown maps each unknown instance to the task with which it may still be serving.
+	unknown map[int]*Task
+
+	// spared is the subset of unknown that the rollout has not started on, so that the task would
+	// keep running if its host returned. The other unknown instances are taken; see unknown.go.
+	spared map[int]bool
+
+	// stopsServing is true if the rollout has yet to stop serving instances, or an update has
+	// instances in flight.
+	stopsServing bool
+
+	// placing is true while an instance without a host is being given time to find one. No serving
+	// instance is stopped meanwhile.
+	placing bool
+
+	// objection is the first objection of this Decision, or "".
+	objection string
 }
 
 func (l *Leader) newPlanner(now time.Time, job *Job, d *Decision) *planner {
@@ -157,9 +191,10 @@ func (r *rollout) hasElapsed(now, start time.Time, period time.Duration) bool {
 	return true
 }
 
-// blockedTooLong records that a job is blocked, and returns the message with which its update or
-// restart fails, or "" if it may still wait. An instance that starts now must be able to count toward
-// the sla_policy before then, one that may recover must get its recoveryTime, and an overlap its watch.
+// blockedTooLong records that a rollout is blocked, and returns the message with which it fails, or
+// "" if it may still wait. It may wait as long as a new task could need to count toward the
+// sla_policy, which is start_timeout plus the policy's duration, and for rollout.recovery in
+// addition.
 func (r *rollout) blockedTooLong(now time.Time, job *Job, objection string) string {
 	if r.blocked.IsZero() || now.Before(r.blocked) {
 		r.blocked, r.recovery = now, 0
@@ -183,9 +218,9 @@ func (r *rollout) blockedTooLong(now time.Time, job *Job, objection string) stri
 	return wording.CodeBlocked.With(timeout, objection)
 }
 
-// strandedOn returns the host of an instance's volumes if that is drained or away, or if a volume has
-// vanished, so that a new task with the configuration could not run. Otherwise it returns "", and when
-// that may change although no event occurs; zero means never.
+// strandedOn returns the host of an instance's volumes if the instance is stranded, so that a new
+// task with configuration c could not run: the host is drained or away, or a volume has vanished.
+// Otherwise it returns "", and the time at which that may change without an event, or zero.
 func (l *Leader) strandedOn(now time.Time, slot Slot, c *Config) (host string, recheck time.Time) {
 	s := l.state
 	if c == nil || !c.hasStorage() {
@@ -201,7 +236,9 @@ func (l *Leader) strandedOn(now time.Time, slot Slot, c *Config) (host string, r
 	switch {
 	case s.Drains[home.Host] != nil:
 		return home.Host, time.Time{}
-	case set.vanished() != nil && t != nil && s.vanishedVolume(t) != nil: // otherwise no task would find out that it is back
+	// Only if the current task uses the volume too. Otherwise the update must go ahead, because
+	// only a task with the volume can find out that it is back.
+	case set.vanished() != nil && t != nil && s.vanishedVolume(t) != nil:
 		return home.Host, time.Time{}
 	case t == nil || (t.isLive() && t.Host == home.Host): // a revision without storage may run elsewhere
 	case t.Status == TaskPartitioned || l.agents.isLost(home.Agent):

@@ -10,9 +10,15 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// settle reconciles the tasks of each touched instance with its desired state. It is the only
-// place that creates tasks, including replacements for exited and lost ones, and kills unwanted
-// tasks. All other code only records desired state or task status.
+// Many things end or replace a task: exits, lost hosts, restarts, updates, drains and preemption.
+// If each created the replacement itself, any two of them together could leave an instance with no
+// task or with two. So they only record the desired state, kill tasks, and add the instance to
+// applier.touched. settle then restores the invariant: a wanted instance has an active task, and
+// all its other tasks are being killed, except for the predecessor in an overlap.
+
+// settle reconciles the tasks of each touched instance with its desired state, and lets the job's
+// update, restart or cron run react. Those may touch further instances, so it continues until none
+// is left. It is the only place that creates tasks.
 func (ap *applier) settle() {
 	for len(ap.touched) > 0 {
 		slot := ap.touched[0]
@@ -41,6 +47,8 @@ func (ap *applier) settle() {
 	}
 }
 
+// settleInstance creates or kills the tasks of one instance. Outside an overlap, a new task is
+// created only after the old one has terminated.
 func (ap *applier) settleInstance(slot Slot) {
 	job, inst := ap.Jobs[slot.Job], ap.Instances[slot]
 	active := ap.ActiveTasksOf(slot)
@@ -63,8 +71,13 @@ func (ap *applier) settleInstance(slot Slot) {
 	}
 }
 
-// killDuplicates kills all but one of the tasks of an instance. An instance has several tasks
-// when one that was considered lost comes back, or during an update with overlap.
+// killDuplicates chooses the task of a wanted instance that has active tasks, and kills the others.
+// There are several if a task that was considered lost comes back, or in an overlap, which this
+// function ends once the replacement has passed.
+//
+// Tasks older than Instance.First are killed, except for the predecessor. Of the rest, the oldest
+// stays, unless the partition_policy prefers the replacement and that is RUNNING. A service never
+// gives up a listed task for an unlisted replacement.
 func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 	if ap.cancelOverlap(slot, inst) {
 		return
@@ -79,7 +92,8 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 			reason = d.killReason()
 		} else if r := ap.Jobs[slot.Job].Rolling; r.overlaps(slot.Instance) {
 			reason = r.Reason
-		} else if ap.Format >= pacedFormat && ap.Jobs[slot.Job].Update == nil && SameTasks(ap.Config(old), ap.Config(ap.Tasks[inst.Task])) { // its drain was canceled
+			// The drain that began the overlap was canceled.
+		} else if ap.Format >= pacedFormat && ap.Jobs[slot.Job].Update == nil && SameTasks(ap.Config(old), ap.Config(ap.Tasks[inst.Task])) {
 			reason = ap.message(wording.Duplicate, inst.Task)
 		}
 		ap.Instances[slot] = &inst
@@ -103,7 +117,9 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 	if inst.Task != kept.ID {
 		inst.Task = kept.ID
 		ap.Instances[slot] = &inst
-		if kept.CrashLooping() { // it reported that while it was not the instance's task
+		// The update ignored this crash loop, because the task was not Instance.Task when it
+		// reported it.
+		if kept.CrashLooping() {
 			ap.countProcessFailures(kept, kept)
 			ap.touched = append(ap.touched, slot)
 		}

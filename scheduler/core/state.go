@@ -8,24 +8,40 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// State is the result of all events. Its zero value is the state before the first event.
-// It is encoded as JSON without its indexes (derived), which are rebuilt when they are
-// needed.
+// State is the result of all events. Its zero value is the state before the first event. It is
+// encoded as JSON without its indexes, which are rebuilt when they are needed. The JSON names of
+// all types in it are released, and must never change.
 //
-// The values behind the pointers of its maps are never changed, only replaced. So a
-// reader may keep them, and a copy of the maps is a snapshot (Copy).
+// The values behind the pointers of its maps are never changed, only replaced. So a reader may keep
+// them, a copy of the maps is a snapshot (Copy), and comparing two pointers shows whether a value
+// has changed.
 type State struct {
-	Format       int                  `json:"format,omitempty"` // highest format that events may require; 0 means 1
-	Now          time.Time            `json:"now"`              // time of the last event
-	TasksCreated uint64               `json:"made"`             // number of tasks ever created
-	Framework    string               `json:"framework,omitempty"`
-	Quotas       map[string]*Quota    `json:"quotas,omitempty" since:"2"` // by role
-	Jobs         map[Key]*Job         `json:"jobs"`
-	Instances    map[Slot]*Instance   `json:"instances"`
-	Tasks        map[string]*Task     `json:"tasks"` // history.go defines the retention of terminated tasks
-	Agents       map[string]*Agent    `json:"agents"`
-	Requests     map[string]time.Time `json:"requests"`         // idempotency keys, with the time of acceptance
-	Drains       map[string]*Drain    `json:"drains,omitempty"` // by host
+	Format int `json:"format,omitempty"` // highest format that events may require; 0 means 1
+
+	// Now is the time of the last accepted event. It goes backward only in rewind.
+	Now time.Time `json:"now"`
+
+	// TasksCreated is the Number of the newest task. So TasksCreated+1 is a value for
+	// Instance.First that excludes all existing tasks.
+	TasksCreated uint64 `json:"made"`
+
+	// Framework is the Mesos framework ID, or "" if the scheduler must register anew.
+	Framework string `json:"framework,omitempty"`
+
+	Quotas map[string]*Quota `json:"quotas,omitempty" since:"2"` // by role
+	Jobs   map[Key]*Job      `json:"jobs"`
+
+	// Instances has an entry for every number below the Size of each job. An instance beyond that
+	// remains until its last active task has exited.
+	Instances map[Slot]*Instance `json:"instances"`
+
+	Tasks map[string]*Task `json:"tasks"` // history.go defines the retention of terminated tasks
+
+	// Agents has, by ID, the agents of the stored tasks. An agent is deleted with its last task.
+	Agents map[string]*Agent `json:"agents"`
+
+	Requests map[string]time.Time `json:"requests"`         // idempotency keys, with the time of acceptance
+	Drains   map[string]*Drain    `json:"drains,omitempty"` // by host
 
 	Volumes  map[string]*Volume `json:"volumes,omitempty" since:"3"`  // by ID
 	Restored *Restored          `json:"restored,omitempty" since:"3"` // nil unless new volumes require a confirmation
@@ -39,14 +55,28 @@ type State struct {
 // Job is a task definition that runs as a number of instances, numbered from 0. A batch job
 // is deleted with its last stored task; see outlastsTasks for the others.
 type Job struct {
-	Key      Key             `json:"key"`
-	Size     int             `json:"size"`     // the wanted number of instances
-	Revision int             `json:"revision"` // the key in Configs of the configuration for new tasks
-	Configs  map[int]*Config `json:"configs"`  // the current revision, those in use, and retainedRevisions
-	Rolling  *Rolling        `json:"rolling,omitempty"`
-	Created  time.Time       `json:"created"` // time of the first revision
+	Key Key `json:"key"`
 
-	Newest        int       `json:"newest,omitempty" since:"2"` // the newest revision that an update has targeted
+	// Size is the number of instances, whether or not they are wanted. During an update, it is the
+	// larger of the sizes before and after.
+	Size int `json:"size"`
+
+	// Revision is the current revision, a key of Configs. It changes only when an update of the
+	// whole job succeeds, or when the job is created again or gets a new cron configuration. During
+	// an update it is still the old revision, unless the update creates the job.
+	Revision int `json:"revision"`
+
+	Configs map[int]*Config `json:"configs"` // the current revision, those in use, and retainedRevisions
+
+	// Rolling is the restart in progress, or nil.
+	Rolling *Rolling `json:"rolling,omitempty"`
+
+	Created time.Time `json:"created"` // time of the first revision
+
+	// Newest is the highest revision that an update or a cron configuration has added, or 0. It
+	// keeps the number of a failed revision from being used again.
+	Newest int `json:"newest,omitempty" since:"2"`
+
 	Update        *Update   `json:"update,omitempty" since:"2"` // the one in progress
 	RecentUpdates []*Update `json:"past,omitempty" since:"2"`   // recent finished updates, oldest first
 	Cron          *Cron     `json:"cron,omitempty" since:"2"`   // if it has a cron_schedule
@@ -55,19 +85,26 @@ type Job struct {
 
 	Move *Move `json:"move,omitempty" since:"3"` // the latest move because of reschedule_after
 
+	// Scale is nil unless Size comes from a Scaled event instead of the job file.
 	Scale *ManualScale `json:"scale,omitempty" since:"3"`
 
 	RestartFailure *RestartFailure `json:"restart_failure,omitempty" since:"4"`
 
-	Expires bool `json:"expires,omitempty" since:"7"` // the last stop was an Aurora client's; see Killed.Expire
+	// Expires makes a stopped job be deleted with its last task. It is set if an Aurora client made
+	// the last stop; see Killed.Expire.
+	Expires bool `json:"expires,omitempty" since:"7"`
 }
 
 // Config is one revision of a job.
 type Config struct {
-	Job   task.Job  `json:"job"`
-	Ports []string  `json:"ports,omitempty"`
-	At    time.Time `json:"at"`
-	By    string    `json:"by,omitempty"`
+	Job task.Job `json:"job"`
+
+	// Ports are the names of the ports that get a number at placement. Fixed ports are in
+	// Job.Task.Ports.
+	Ports []string `json:"ports,omitempty"`
+
+	At time.Time `json:"at"`
+	By string    `json:"by,omitempty"`
 
 	Origin *Origin `json:"origin,omitempty" since:"2"`
 
@@ -88,20 +125,53 @@ type Origin struct {
 // Instance is the desired state of one instance of a job, along with the failure history that
 // affects its next task.
 type Instance struct {
-	Wanted    Wanted    `json:"wanted"`
-	First     uint64    `json:"first"`              // tasks with a lower number are not wanted any more
-	Task      string    `json:"task"`               // id of the newest task, or of the one that was kept
-	Failures  int       `json:"failures,omitempty"` // caused by its tasks, since a user last started it
-	ShortRuns int       `json:"short,omitempty"`    // number of consecutive early exits
-	After     time.Time `json:"after,omitzero"`     // the next task is not placed before this time
-	Avoid     string    `json:"avoid,omitempty"`    // ID of the agent that caused the last exit; the next task avoids it
+	Wanted Wanted `json:"wanted"`
 
-	Revision int       `json:"revision,omitempty" since:"2"` // of new tasks; 0 means the job's revision
-	Updating time.Time `json:"updating,omitzero" since:"2"`  // when the current update, or its last attempt, started on this instance; zero unless it is in flight
-	Overlap  bool      `json:"overlap,omitempty" since:"2"`  // a task older than First is kept until the newest one has passed its watch
+	// First is the lowest Task.Number that the instance accepts. Raising it to State.TasksCreated+1
+	// is how a restart or update replaces tasks: settle kills the older ones, even if they were
+	// lost and return much later. The only exception is the predecessor in an overlap.
+	First uint64 `json:"first"`
 
-	// Hostless is set if the instance was wanted but had no live task when an update last started on it, or
-	// has lost that task since.
+	// Task is the ID of the instance's newest task. If settle has chosen between duplicates, it is
+	// the one that was chosen, and comments still call it the newest. The task may have terminated,
+	// be older than First, or have been deleted from the history. Task is "" before the first one.
+	Task string `json:"task"`
+
+	// Failures counts the failures that the instance's tasks have caused since it was last started,
+	// restarted or updated. A batch job compares it with max_task_failures, and an update with
+	// max_per_instance_failures.
+	Failures int `json:"failures,omitempty"`
+
+	// ShortRuns counts consecutive exits before minSuccessfulRun. It determines the backoff.
+	ShortRuns int `json:"short,omitempty"`
+
+	// After is the end of the backoff, or zero. A task that is created before then is THROTTLED.
+	After time.Time `json:"after,omitzero"`
+
+	// Avoid is the ID of the agent on which the last task failed, or "". The next task prefers any
+	// other agent.
+	Avoid string `json:"avoid,omitempty"`
+
+	// Revision is the revision of the instance's next task; 0 means Job.Revision. Read it with
+	// Job.revisionOf. An update sets it instance by instance.
+	Revision int `json:"revision,omitempty" since:"2"`
+
+	// Updating is nonzero exactly while the instance is in flight, and is the time from which
+	// start_timeout counts. A retry or a new session moves it forward.
+	//
+	// Invariant: Update.InFlight is the number of the job's instances in which it is set.
+	Updating time.Time `json:"updating,omitzero" since:"2"`
+
+	// Overlap is true while a task older than First may stay as the predecessor. It remains set if
+	// that task exits, until the newest task has passed its watch.
+	//
+	// Invariant: a wanted instance has at most one active task that is not KILLING, or two if
+	// Overlap is set.
+	Overlap bool `json:"overlap,omitempty" since:"2"`
+
+	// Hostless is set if the instance was wanted but had no live task when an update last started
+	// on it, or has lost its task since. The update has then freed no resources for it, so it may
+	// be skipped instead of failing if it finds no host (update_unplaced.go).
 	Hostless bool `json:"hostless,omitempty" since:"5"`
 
 	FailedOn []string `json:"failed_on,omitempty" since:"3"` // IDs of the agents on which it failed, the latest last; only before format 7
@@ -124,20 +194,42 @@ const (
 
 // Task is one run of an instance. A replacement is a new Task.
 type Task struct {
-	ID         string         `json:"id"`
-	Number     uint64         `json:"number"` // ascending in the order of creation
-	Job        Key            `json:"job"`
-	Instance   int            `json:"instance"`
-	Revision   int            `json:"revision"`
-	Ancestor   string         `json:"ancestor,omitempty"` // id of the task that it replaces
-	Status     Status         `json:"status"`
-	Until      time.Time      `json:"until,omitzero"` // when the status expires; zero means never
-	Agent      string         `json:"agent,omitempty"`
-	Host       string         `json:"host,omitempty"`
-	Ports      map[string]int `json:"ports,omitempty"`
-	Ran        time.Time      `json:"ran,omitzero"`     // when it was first RUNNING
-	KillReason string         `json:"doomed,omitempty"` // why the task is being killed; once set, the task is never wanted again
-	Events     []Step         `json:"events"`           // the oldest first
+	ID string `json:"id"`
+
+	// Number orders all tasks of the State by creation, from 1.
+	Number uint64 `json:"number"`
+
+	Job      Key    `json:"job"`
+	Instance int    `json:"instance"`
+	Revision int    `json:"revision"`
+	Ancestor string `json:"ancestor,omitempty"` // id of the task that it replaces
+
+	// Status equals the status of the last of Events.
+	Status Status `json:"status"`
+
+	// Until is the task's only deadline, or zero. Its meaning depends on Status:
+	//
+	//	THROTTLED                    the end of the backoff
+	//	ASSIGNED, KILLING            when to stop waiting for a report
+	//	PARTITIONED                  when the partition_policy gives the task up
+	//	PENDING, STARTING, RUNNING   the end of start_timeout or of the watch, in an
+	//	                             update or overlap (updateDeadline)
+	//	terminal                     when to review its place in the history
+	Until time.Time `json:"until,omitzero"`
+
+	// Agent, Host and Ports are set when the task is assigned, and remain after its exit.
+	Agent string `json:"agent,omitempty"`
+
+	Host  string         `json:"host,omitempty"`
+	Ports map[string]int `json:"ports,omitempty"`
+	Ran   time.Time      `json:"ran,omitzero"` // when it was first RUNNING
+
+	// KillReason is the stored message that tells why the scheduler kills the task. Once it is set,
+	// the task is never wanted again. A KILLING task without one is being stopped by someone else.
+	KillReason string `json:"doomed,omitempty"`
+
+	// Events are the task's steps, the oldest first. There is at least one, and at most maxSteps.
+	Events []Step `json:"events"`
 
 	PreemptedFor Key `json:"preempted_for,omitempty" since:"2"` // the job that preempted the task
 
@@ -167,9 +259,12 @@ type Task struct {
 	KillNow bool `json:"kill_now,omitempty" since:"4"`
 	// FromBackup is true from the restore of a backup until the task's executor reports its health.
 	FromBackup bool `json:"from_backup,omitempty" since:"4"`
-	// Unconfirmed is true if the task is on watch or in an overlap, and the master has not reported it
-	// in the current session. Its host may have failed.
+
+	// Unconfirmed is true if the master has not reported the task in this session, and Apply
+	// depends on its health (needsUnconfirmedMark). It is false for other unconfirmed tasks, which
+	// only the leader knows.
 	Unconfirmed bool `json:"unconfirmed,omitempty" since:"4"`
+
 	// AwaitsReport is true if the task's watch has ended, and its executor has not reported since. Until is
 	// then the time at which the watch passes anyway; see watch_report.go.
 	AwaitsReport bool `json:"awaits_report,omitempty" since:"8"`
@@ -197,13 +292,21 @@ type Agent struct {
 	IP         string              `json:"ip,omitempty" since:"3"` // empty if no task was assigned to it in format 3
 	Attributes map[string][]string `json:"attributes,omitempty"`
 
-	Failures int       `json:"strikes,omitempty"` // number of jobs whose tasks the agent recently lost or could not start; before format 3, number of failures
-	Last     time.Time `json:"last,omitzero"`     // time of the last such failure
-	Avoided  time.Time `json:"avoided,omitzero"`  // before this time, tasks are placed there only if no other agent fits
-	Why      string    `json:"why,omitempty"`     // the last such failure
+	// Failures is the number of jobs whose tasks the agent has recently lost or could not start.
+	// Before format 3, it is the number of failed tasks. Last and Why describe the latest.
+	Failures int `json:"strikes,omitempty"`
 
-	EarmarkedFor   Key       `json:"kept,omitempty" since:"2"`      // the job that preempted tasks on the agent
-	EarmarkedUntil time.Time `json:"kept_until,omitzero" since:"2"` // when its earmark ends; see earmarks.go
+	Last    time.Time `json:"last,omitzero"`
+	Avoided time.Time `json:"avoided,omitzero"` // before this time, tasks are placed there only if no other agent fits
+	Why     string    `json:"why,omitempty"`
+
+	// EarmarkedFor is the job that has preempted tasks on the agent, or "". It is cleared when a
+	// task of that job is assigned there. The job has an earmark until then, but not beyond
+	// EarmarkedUntil. If the field stays set, the preemption may have been in vain
+	// (preempt_lost.go).
+	EarmarkedFor Key `json:"kept,omitempty" since:"2"`
+
+	EarmarkedUntil time.Time `json:"kept_until,omitzero" since:"2"`
 
 	Jobs map[Key]JobFailures `json:"jobs,omitempty" since:"3"` // jobs that recently failed there
 }

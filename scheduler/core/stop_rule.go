@@ -8,9 +8,20 @@ import (
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
-// No operation that the scheduler chooses takes a service below what its sla_policy allows. Drains,
-// preemption, rescheduling, restarts and updates all consult stopRule.allows on the leader, and log
-// only the result. So the rule can change without a new format.
+// Drains, preemption, rescheduling, restarts and updates all stop healthy tasks. Each may be
+// harmless alone, but together they must not take a service below its sla_policy, which requires a
+// count or a percentage of instances to have been ready for some duration. So they all ask one
+// rule, on the leader, and log only the result. The rule can therefore change without a new format.
+//
+// A caller asks allows, and calls record if it then stops the task. If it may not, objection has
+// the reason. The rule compares two numbers:
+//
+//	available   instances that count now: the mature ones if the task is ready,
+//	            and the listed ones if it is degraded
+//	required    instances that must remain, which depends on the stopPurpose
+//
+// An instance is mature if it has been ready for the policy's duration. A policy is explicit if the
+// job specifies it; other jobs have a default one.
 
 // serviceLevel is what a task or an instance does for the clients of its job.
 type serviceLevel int
@@ -89,10 +100,15 @@ const (
 // stopRule decides which tasks may be stopped at one moment. It remembers the stops of one Decision,
 // because they are not in the State yet.
 type stopRule struct {
-	state      *State
-	now        time.Time
-	counts     map[Key]*instanceCounts
-	stopped    map[Slot]bool
+	state *State
+	now   time.Time
+
+	// counts caches countsOf by job, less the stops that were recorded.
+	counts map[Key]*instanceCounts
+
+	// stopped has the instances for which record has deducted a stop.
+	stopped map[Slot]bool
+
 	unreported map[string]bool // see Leader; these tasks do not count, because their hosts may be down
 
 	eligibleHosts func(time.Time, *Job) int // nil without a leader
@@ -100,11 +116,20 @@ type stopRule struct {
 
 // instanceCounts are the numbers of a job's instances that count toward its sla_policy.
 type instanceCounts struct {
-	wanted   int
-	size     int // also those that are stopped, or whose host is drained; see sizeOf
-	ready    int // for the policy's duration
-	listed   int
-	restored int // not ready, but as good as the rollback in progress can make them
+	wanted int
+
+	// size is wanted plus the instances that are down on purpose; see sizeOf.
+	size int
+
+	// ready is the number of mature instances, and listed that of listed ones. Neither counts
+	// unreported tasks.
+	ready int
+
+	listed int
+
+	// restored is the number of instances that are not mature, but count as such for a rollback;
+	// see isRestored.
+	restored int
 }
 
 func (s *State) newStopRule(now time.Time) *stopRule {
@@ -115,9 +140,12 @@ func (l *Leader) newStopRule(now time.Time) *stopRule {
 	return &stopRule{state: l.state, now: now, unreported: l.unreported, eligibleHosts: l.eligibleHosts}
 }
 
-// allows reports whether the scheduler may stop a task now. A ready task may stop if enough instances
-// stay ready. One shared cause can degrade every instance, so a degraded one may stop only if enough
-// stay listed. t may be nil.
+// allows reports whether the scheduler may stop a task now. t may be nil.
+//
+// A task that does not serve may stop at any time, unless it may be about to recover. A ready task
+// may stop if enough instances stay mature. A degraded task may stop if enough stay listed: it
+// cannot simply count as down, because one shared cause can degrade every instance while all of
+// them serve.
 func (r *stopRule) allows(t *Task, purpose stopPurpose) bool {
 	if r.now.Before(r.recoveryDeadline(t)) {
 		return false
@@ -129,6 +157,7 @@ func (r *stopRule) allows(t *Task, purpose stopPurpose) bool {
 		return false
 	}
 	available := r.available(t, purpose)
+	// Deduct the task's own instance only if available has counted it.
 	if (!t.Ready() && r.isListed(t.Slot())) || (t.Ready() && r.isMature(t.Slot())) {
 		available--
 	}
@@ -139,8 +168,10 @@ func (r *stopRule) allows(t *Task, purpose stopPurpose) bool {
 // quorum loses its leader, the other members fail their checks until they have elected a new one.
 const recoveryTime = 30 * time.Second
 
-// recoveryDeadline returns until when a task must be kept although it is not listed, or zero. While a
-// job is below its explicit sla_policy, stopping such a task could turn an election into an outage.
+// recoveryDeadline returns until when a task must not be stopped although it is not listed, or
+// zero. That applies for recoveryTime after a running task was unlisted, while its job is below an
+// explicit sla_policy: stopping it then could turn an election into an outage. A task in a crash
+// loop, or with a failed liveness check, is not expected to recover.
 func (r *stopRule) recoveryDeadline(t *Task) time.Time {
 	if t == nil || t.Status != TaskRunning || t.Listed() || t.ListedUntil.IsZero() || t.CrashLooping() {
 		return time.Time{}
@@ -161,8 +192,9 @@ func (r *stopRule) recoveryDeadline(t *Task) time.Time {
 	return t.ListedUntil.Add(recoveryTime)
 }
 
-// reducesService reports whether stopping a task lowers the serviceLevel of a service's instance. Only
-// a drain stops one task of an overlap and leaves the other.
+// reducesService reports whether stopping a task lowers the serviceLevel of a service's instance. A
+// drain stops a single task, so it costs nothing if the other task of an overlap is as healthy. For
+// every other purpose, the whole instance counts as stopped.
 func (r *stopRule) reducesService(t *Task, purpose stopPurpose) bool {
 	if t.level() == levelDown || !r.state.Config(t).Job.Service || r.stopped[t.Slot()] {
 		return false
@@ -177,7 +209,7 @@ func (r *stopRule) reducesService(t *Task, purpose stopPurpose) bool {
 	return true
 }
 
-// available returns the number of instances that count at the level of t.
+// available returns the number of instances that count when t is to be stopped, including its own.
 func (r *stopRule) available(t *Task, purpose stopPurpose) int {
 	counts := r.countsOf(t.Job)
 	switch {
@@ -190,6 +222,8 @@ func (r *stopRule) available(t *Task, purpose stopPurpose) int {
 }
 
 // required returns the number of instances that must remain when t is stopped.
+// SLAPolicy.MinAvailable always spares one instance, so that a rollout can proceed. A drain without
+// overlap does not use that exception for a count.
 func (r *stopRule) required(t *Task, purpose stopPurpose) int {
 	job, instances := r.state.Jobs[t.Job], r.instances(t, purpose)
 	policy := job.sla()
@@ -204,21 +238,27 @@ func (r *stopRule) required(t *Task, purpose stopPurpose) int {
 	return policy.MinAvailable(instances)
 }
 
-// instances returns the number of instances to which the policy refers when t is stopped. A stopped
-// instance does not lower a count, and a drain does not lower its own limit.
+// instances returns the total number of instances to which the policy is applied when t is stopped.
+// That is normally the wanted ones. But required is always below the total, so with a count of 2,
+// stopping one of three instances by hand would let a rollout go down to one. A count therefore
+// refers to size. So does the drain of a job with instances: all, in which each drained host
+// removes a wanted instance.
 func (r *stopRule) instances(t *Task, purpose stopPurpose) int {
 	job, counts := r.state.Jobs[t.Job], r.countsOf(t.Job)
 	switch {
-	case purpose == forDrain && r.state.movesWithOverlap(t): // the instance keeps serving
-	case purpose != forDrain && r.state.rollingBack(t.Job) && job.Update.targetRevision(t.Instance) <= 0: // it did not run before
+	// In the first two cases, the stop takes away nothing that the job had: the instance keeps
+	// serving, or it did not run before the update that is rolling back.
+	case purpose == forDrain && r.state.movesWithOverlap(t):
+	case purpose != forDrain && r.state.rollingBack(t.Job) && job.Update.targetRevision(t.Instance) <= 0:
 	case job.sla().Count > 0, purpose == forDrain && job.runsEverywhere():
 		return counts.size
 	}
 	return counts.wanted
 }
 
-// sizeOf returns the number of instances of a job, without those that its update has removed or has yet
-// to add. With instances: all, each eligible host counts.
+// sizeOf returns instanceCounts.size. With an explicit policy, that includes the Stopped instances,
+// except those that an update removes or has yet to add. For a job with instances: all, it is at
+// least the number of eligible hosts, including drained ones.
 func (r *stopRule) sizeOf(job *Job, wanted int) int {
 	if !job.hasExplicitSLA() {
 		return wanted
@@ -287,8 +327,10 @@ func (r *stopRule) countsOf(key Key) *instanceCounts {
 	return counts
 }
 
-// isRestored reports whether a task serves with the revision that a rollback restores, and has a
-// process that keeps failing. That revision will not recover, so the rollback must not wait for it.
+// isRestored reports whether a rollback counts a task as mature although a process in it has
+// failed: the task is listed, has an old revision, is not in flight, and has run for the policy's
+// duration. The old revision may have been degraded all along, so the rollback must not wait for it
+// to be ready.
 func (r *stopRule) isRestored(job *Job, t *Task) bool {
 	if !r.state.rollingBack(job.Key) || !t.Listed() || t.Health == nil || t.Health.Failures == 0 {
 		return false

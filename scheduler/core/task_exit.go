@@ -5,6 +5,10 @@ import (
 	"time"
 )
 
+// A task that keeps failing must not be restarted in a tight loop, and a batch instance has only
+// max_task_failures attempts. But many exits are not the task's fault, and must cost it neither
+// time nor attempts. This file decides whom an exit counts against.
+
 const (
 	minSuccessfulRun = 5 * time.Minute  // a run of at least this length counts as successful
 	initialBackoff   = 30 * time.Second // backoff after the second consecutive short run
@@ -55,9 +59,19 @@ func (ap *applier) handleTaskExit(t *Task, previous Status, r Reported) {
 	ap.Instances[t.Slot()] = &inst
 }
 
-// attributeExit reports whether an unrequested exit was caused by the task or by an executor
-// that could not start, rather than by the agent. It applies a backoff after a short run,
-// unless the agent was the cause.
+// attributeExit records an exit that the scheduler did not request in inst, the caller's copy of
+// the instance. It reports whether the exit may count against an update; countExit decides that.
+//
+//   - If the host has shut down, someone else has killed the task, the task was unreachable before
+//     it was lost, or it was never launched, the exit counts against nobody.
+//   - Any other host fault counts against the agent. If it may repeat on every host, it also causes
+//     a backoff, and may count against an update.
+//   - The task's own exit may count against an update, and causes a backoff after a short run. If
+//     the status is FAILED, it raises Instance.Failures, and counts against the agent too unless
+//     the task is a service's and ran long.
+//
+// As an exception, a first short run that the executor rejected (wasRejected) neither raises
+// Failures nor counts against an update.
 func (ap *applier) attributeExit(inst *Instance, t *Task, previous Status, r Reported) (own bool) {
 	long := ap.ranLong(t)
 	if long {

@@ -62,8 +62,10 @@ func (ap *applier) restartTimeouts() {
 	}
 }
 
-// advanceTime adds a Woken event when timers are due and at the start of a session. A timer
-// that is long overdue means that this process was suspended and missed status updates too.
+// advanceTime adds a Woken event when timers are due, when the clock was set back, and at the start
+// of a session. A timer that is long overdue means that this process was suspended and has missed
+// status updates too, so that is handled like a new session. It must be the first step of a
+// Decision to add an event; see expireShutdowns.
 func (l *Leader) advanceTime(now time.Time, d *Decision) {
 	due, ok := l.state.Due()
 	switch reconciled := l.subscribedAt.Add(reconcileTimeout); {

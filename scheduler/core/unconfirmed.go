@@ -5,9 +5,14 @@ import (
 	"time"
 )
 
-// A restarted master is silent about a dead host for ten minutes, so the scheduler does not rely on a
-// task until the master has reported it in the current session. The leader's rules read
-// Leader.unreported. Apply cannot, so the few tasks that it judges are marked in the State too.
+// A master that has restarted says nothing about a dead host for ten minutes, while the State still
+// shows its tasks as RUNNING. A rollout that counted on them could stop the last instance that
+// really serves. So every task that may be running starts each session as unreported, and counts as
+// serving only once the master has reported it. If the master stays silent for too long, the leader
+// reports the task as unreachable itself.
+//
+// The leader's rules read Leader.unreported. Apply cannot, so the few tasks whose health it acts on
+// are also marked in the State (Task.Unconfirmed).
 
 const (
 	// unconfirmedTimeout is how long the master may be silent about the task of a service.
@@ -26,7 +31,8 @@ func (t *Task) mayRun() bool {
 	return t.wasUnreachable()
 }
 
-// wasUnreachable reports whether contact with a task was ever lost. One that is being killed becomes LOST at once.
+// wasUnreachable reports whether contact with a task was ever lost. A task that is being killed
+// skips PARTITIONED and becomes LOST at once, so that counts too.
 func (t *Task) wasUnreachable() bool {
 	return slices.ContainsFunc(t.Events, func(s Step) bool { return s.Status == TaskPartitioned || (s.Status == TaskLost && t.KillReason != "") })
 }
@@ -62,8 +68,10 @@ func (s *State) silenceLimit(t *Task, now time.Time) time.Duration {
 	return unconfirmedTimeout
 }
 
-// awaitConfirmation is called for the first offer of a new or returning agent. Tasks that were given up there
-// must be confirmed before others are placed next to them, which could exceed a limit constraint.
+// awaitConfirmation is called for the first offer of a new or returning agent. Tasks that were
+// given up there may still be running, and another task next to them could exceed a limit
+// constraint. So if there are any, it brings the next reconciliation of unreported tasks forward,
+// and delays placement by catchUpTime.
 func (l *Leader) awaitConfirmation(now time.Time, agent string) {
 	givenUp := func(id string) bool { return l.state.Tasks[id].Status == TaskLost && l.state.Tasks[id].mayRun() }
 	if slices.ContainsFunc(l.tasksOn[agent], givenUp) {

@@ -6,12 +6,25 @@ import (
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
-// An unreachable or unconfirmed task may be serving, and may not be. So a rollout never counts on such a
-// task, and replaces no more of them at a time than serving ones.
+// An instance with an unreachable or unconfirmed task is unknown: clients may still be using it, or
+// its host may be dead. A rollout must be safe in both cases. If it treated such instances as
+// serving, it could stop the last one that really does. If it treated them as down, it would
+// replace all of them at once, and a network failure that only affects the master would end in an
+// outage.
+//
+// So a rollout never counts on an unknown instance, but replaces them in batches as if they served.
+// An unknown instance is in one of two conditions:
+//
+//   - Spared: nothing has superseded its task, which may keep running if its host returns.
+//   - Taken: its task has been killed or superseded, and is stopped if its host returns. The
+//     instance counts against the batch until a replacement runs.
 
-const lossSpread = 20 * time.Second // between the reports of hosts that fall silent together; the master pings every 15s
+// lossSpread is the longest time between the reports of hosts that fall silent together. The master
+// pings each agent every 15 seconds.
+const lossSpread = 20 * time.Second
 
-// isKnownToServe is for Apply, which sees only the unconfirmed tasks that are marked.
+// isKnownToServe reports whether a task is listed and not marked as Unconfirmed. t may be nil. It
+// is for Apply; the leader also knows the unconfirmed tasks that are not marked.
 func (t *Task) isKnownToServe() bool { return t.Listed() && !t.Unconfirmed }
 
 // classify finds the instances that are known to serve, and the unknown ones.
@@ -30,25 +43,33 @@ func (p *planner) classify() {
 	}
 }
 
-// mayGoPastUnknown reports whether the rollout may continue without the unknown instances, so that dead hosts
-// do not block it. They must not be a majority, and no further host may be about to be lost or to return.
+// mayGoPastUnknown reports whether the rollout may continue without waiting for the unknown
+// instances, so that dead hosts do not block it. They must not outnumber the instances known to
+// serve, and their number must have been stable for lossSpread, so that no further host is about to
+// be lost or to return.
 func (p *planner) mayGoPastUnknown() bool {
 	return len(p.unknown) <= p.known && p.rollout.hasElapsed(p.now, p.rollout.unknownSince, p.job.capWait(lossSpread))
 }
 
-// isSurplus reports whether a job with instances: all has given up the host of an instance while others serve.
-// The instance remains only because applyCoverage removes none during an update.
+// isSurplus reports whether an instance of a job with instances: all would have become Absent by
+// now, had applyCoverage not been suspended by an update. Its host is considered gone, so it is not
+// unknown. That applies only while another instance serves.
 func (p *planner) isSurplus(inst *Instance) bool {
 	t := p.state.Tasks[inst.Task]
 	return p.job.runsEverywhere() && t != nil && t.Status == TaskPending && p.state.servingCount(t.Job) > 0 && p.hasWaited(t, absentTimeout)
 }
 
-// findUnknownTask looks for a task with which an instance may still be serving. One that has been taken, and
-// so is stopped on its return, counts until its replacement runs. To drain a host is to give it up.
+// findUnknownTask adds an instance that is not known to serve to p.unknown and p.spared, where it
+// belongs. It walks from the newest task back through its ancestors, in search of one that may
+// still be running out of sight. The search ends at a task that was ready, and does not look at
+// superseded tasks once a newer one has run. A task on a drained host does not count, so draining
+// is how an operator declares a host dead.
 func (p *planner) findUnknownTask(inst *Instance) {
 	replaced := false
 	for t := p.state.Tasks[inst.Task]; t != nil && (t.Number >= inst.First || !replaced); t = p.state.Tasks[t.Ancestor] {
 		taken := t.KillReason != "" || t.Number < inst.First
+		// An offer since the task was given up shows that its agent is back, and would have
+		// reported the task.
 		away := t.Status == TaskPartitioned || (t.Status == TaskLost && !p.agents[t.Agent].Offered.After(t.Since()))
 		unknown := (p.unreported[t.ID] && t.mayRun()) || ((away || taken) && t.wasUnreachable())
 		if unknown && p.state.Drains[t.Host] == nil {
@@ -65,7 +86,12 @@ func (p *planner) findUnknownTask(inst *Instance) {
 	}
 }
 
-// admitReplacement reports whether the unknown instances let the rollout replace an instance, and records that.
+// admitReplacement reports whether the unknown instances let the rollout replace an instance. If
+// so, a spared instance becomes taken; if not, the objection is recorded. There are two objections:
+//
+//   - The instance is the last one known to serve, and others are unknown.
+//   - The instance is spared, and a full batch is taken already. This is waived once no serving
+//     instance is left to replace, if mayGoPastUnknown.
 func (p *planner) admitReplacement(instance, batchSize int) bool {
 	switch t := p.state.ServingTask(p.slot(instance)); {
 	case p.serves[instance] && len(p.unknown) > 0 && p.stops.countsOf(p.job.Key).listed <= 1:

@@ -7,8 +7,17 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Update is a rolling update of a service to a new configuration, which also holds the update
-// settings (task.UpdateConfig). Its rules are in update_rules.go.
+// Update is a rolling update of a service to a new revision. That revision also has the settings of
+// the update (task.UpdateConfig). The rules are in update_rules.go.
+//
+// Order lists the instances to change, and Next divides it:
+//
+//	Order[:Next]   started: in flight, passed or failed
+//	Order[Next:]   waiting for their turn
+//
+// A rollback reuses the same Update. It replaces Order by the started and skipped instances, and
+// resets Next and the counts of instances. Revision remains the revision that is being removed;
+// targetRevision returns the one that an instance should get.
 type Update struct {
 	Revision int          `json:"revision"` // the target revision
 	Status   UpdateStatus `json:"status"`
@@ -16,13 +25,17 @@ type Update struct {
 	Failures []Failure    `json:"failures,omitempty"` // the first ones, the oldest first
 	Touched  int          `json:"touched"`            // number of instances that the update changes
 
-	Order    []int     `json:"order,omitempty"` // the instances to change, in order; nil once the update has ended
-	Next     int       `json:"next"`            // index in Order of the next one
-	InFlight int       `json:"flight"`          // number of started instances that have neither succeeded nor failed
-	Failed   int       `json:"failed"`          // number of instances that have failed
-	Batch    int       `json:"batch"`           // number of the current batch, from 0
-	Begun    int       `json:"begun"`           // number of started instances in this batch
-	Pulsed   time.Time `json:"pulsed,omitzero"` // time of the last pulse
+	Order    []int `json:"order,omitempty"` // the instances to change, in order; nil once the update has ended
+	Next     int   `json:"next"`            // index in Order of the next one
+	InFlight int   `json:"flight"`          // number of started instances that have neither succeeded nor failed
+	Failed   int   `json:"failed"`          // number of instances that have failed
+
+	// Batch is the number of the current batch, from 0. Canaries are batch 0. A rollback counts
+	// down again.
+	Batch int `json:"batch"`
+
+	Begun  int       `json:"begun"`           // number of started instances in this batch
+	Pulsed time.Time `json:"pulsed,omitzero"` // time of the last pulse
 
 	// Accepted is the number of failed instances that a forced resume has excused.
 	Accepted int `json:"accepted,omitempty" since:"3"`
@@ -40,17 +53,25 @@ type Update struct {
 	// pending; see volume_update.go.
 	Reserving bool `json:"reserving,omitempty" since:"3"`
 
-	// Skipped lists the instances that could not run, because the host of their volumes was drained or
-	// away, a volume had vanished, or no host fit. They have left Order, and their next task has the
-	// target revision.
-	Skipped  []int `json:"skipped,omitempty" since:"4"`
-	Unplaced []int `json:"unplaced,omitempty" since:"5"` // the skipped instances that fit on no host
+	// Skipped lists the instances that the update does not wait for, because they are stranded or
+	// unplaced. They have left Order, and their next task has the target revision.
+	Skipped []int `json:"skipped,omitempty" since:"4"`
 
-	// Paced is set once an instance that awaits its turn has been found not ready, or one may be unknown; see isPaced.
+	// Unplaced is the subset of Skipped that fits on no host. These return to Order if they are
+	// placed before the update ends.
+	Unplaced []int `json:"unplaced,omitempty" since:"5"`
+
+	// Paced hands the choice of instances to the leader for the rest of the update. It is set when
+	// an instance that awaits its turn is not ready, or when one may be unknown. Some updates are
+	// paced without it; use State.isPaced.
 	Paced bool `json:"paced,omitempty" since:"5"`
 
-	LostHosts []HostLoss `json:"lost_hosts,omitempty" since:"7"` // see update_lost_hosts.go
-	Outage    time.Time  `json:"outage,omitzero" since:"7"`      // the last sign of one: a new Mesos session, or the loss of another host
+	// LostHosts are the hosts whose loss counts against the revision; see update_lost_hosts.go.
+	LostHosts []HostLoss `json:"lost_hosts,omitempty" since:"7"`
+
+	// Outage is the time of the last sign that hosts are failing for another reason: a new session,
+	// or the loss of a host that is not suspect. It is zero if there was none.
+	Outage time.Time `json:"outage,omitzero" since:"7"`
 
 	Blocked time.Time `json:"blocked,omitzero"` // up to format 3, when the sla_policy blocked the update with no instance in flight; zero if not blocked
 

@@ -8,6 +8,11 @@ import (
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
+// Canaries are the first batch of an update. The update pauses after them until a user promotes
+// them by resuming it, unless they all pass and auto_promote is set. That pause can last for hours,
+// so a promotion checks their health again. The position "after the canaries" is Batch == 1 with
+// Begun == 0.
+
 // UnhealthyCanaries returns the canaries that keep a paused update from being resumed without
 // force: those that are not ready, are being watched again after a failure, or have failed the
 // update. It returns nil unless the update of the job waits for its canaries to be promoted.
@@ -98,8 +103,8 @@ func (s *State) canaryMessage(key Key, failed bool) string {
 	return fmt.Sprintf(`canaries are healthy; run "dewar update promote %s" or "dewar update rollback %[1]s"`, key)
 }
 
-// onlyCanaries reports whether the first batch of an update is one of canaries, has all of its
-// instances, and replaces some.
+// onlyCanaries reports whether the update consists of nothing but its batch of canaries, and
+// replaces at least one task. It must then still pause for their promotion before it ends.
 func (u *Update) onlyCanaries(canaries int) bool {
 	return u.Batch == 0 && len(u.Order) <= canaries && slices.ContainsFunc(u.Order, u.replaces)
 }

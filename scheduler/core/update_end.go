@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// endUpdate ends an update. Trailing instances that are not wanted are removed if the update
-// shrank the job or failed to grow it.
+// endUpdate ends an update, and moves it to the job's history. Only a successful update of all
+// instances changes Job.Revision; otherwise, each instance keeps the revision that it has. Trailing
+// instances that are not wanted are removed if the update shrank the job or failed to grow it.
 func (ap *applier) endUpdate(key Key, status UpdateStatus, reason string) {
 	job := *ap.Jobs[key]
 	u := *job.Update
@@ -17,7 +18,8 @@ func (ap *applier) endUpdate(key Key, status UpdateStatus, reason string) {
 		ap.clearUpdating(Slot{key, i})
 	}
 	for i := range job.Size {
-		if slot := (Slot{key, i}); ap.Format >= pacedFormat && ap.Instances[slot].Overlap { // a rollback may have kept it from ending
+		// killDuplicates does not end some overlaps during a rollback, so let it look again.
+		if slot := (Slot{key, i}); ap.Format >= pacedFormat && ap.Instances[slot].Overlap {
 			ap.touched = append(ap.touched, slot)
 		}
 	}

@@ -6,8 +6,10 @@ import (
 	"strings"
 )
 
-// This file decides what an update counts as a failure of an instance. It only raises
-// Instance.Failures; evaluateInstance compares that with max_per_instance_failures.
+// A bad revision does not always make its tasks exit: the executor may restart a failing process
+// inside a task that stays RUNNING. And a task that does exit may be the victim of its host. This
+// file decides what counts as a failure of an instance in an update. It raises Instance.Failures,
+// which evaluateInstance compares with max_per_instance_failures.
 
 // maxHostFaults is the number of consecutive early exits after which a task that never ran, or lost
 // its shim, counts as a failure even if its host is blamed. Otherwise an image whose pull is killed on
@@ -20,9 +22,12 @@ func (s *State) rollingBack(key Key) bool {
 	return u != nil && u.IsRollingBack()
 }
 
-// meetsWatchCondition reports whether a task, which may be nil, is in the state that it must keep during
-// watch. A rollback accepts a task that has started and passes its checks: it must be able to
-// restore a version in which a process keeps failing. It does not give up a serving task for that.
+// meetsWatchCondition reports whether a task, which may be nil, is in the state that it must keep
+// throughout its watch. Normally, it must be ready and not in a crash loop.
+//
+// A rollback demands less, because it must be able to restore a revision in which a process was
+// failing all along. It accepts a RUNNING task whose checks pass, unless the task is still
+// starting, or would replace a task that serves while it does not.
 func (s *State) meetsWatchCondition(t *Task) bool {
 	if t != nil && s.rollingBack(t.Job) {
 		starting := s.Format >= pacedFormat && t.Health != nil && !t.Health.Listed && t.ListedUntil.IsZero() && t.Health.Failures == 0
@@ -43,8 +48,10 @@ func newFailures(old, t *Task) int {
 	return max(0, t.Health.Failures-old.Health.Failures)
 }
 
-// countProcessFailures counts what the summary of an active task reports against an update that
-// rolls forward. old is the task before the status update.
+// countProcessFailures counts the process failures in the summary of an active task against an
+// update that rolls forward. old is the task before the report. A crash loop fails the instance at
+// once, even after it has passed. Other failures count only in flight and once the watch has begun,
+// because a process may fail while it waits for another to start.
 func (ap *applier) countProcessFailures(old, t *Task) {
 	if t.Health == nil || !ap.runsNewVersion(t) {
 		return
@@ -105,8 +112,9 @@ func describeLastFailure(t *Task) string {
 	return fmt.Sprintf("process %s %s; last output: %s", failure.Process, failure.Exit, failure.Output)
 }
 
-// countExit counts an exit that the task caused against the update of its job, if there is one.
-// inst is the caller's copy of the instance, and failures is its Failures before the exit.
+// countExit counts an exit against the update of its job, if there is one. inst is the caller's
+// copy of the instance, and failures is its Failures before the exit. A host fault counts only
+// after maxHostFaults short runs. An instance that has already passed is put back in flight.
 func (ap *applier) countExit(inst *Instance, failures int, t *Task, r Reported) {
 	executorStarted := t.Health != nil || r.ShimLost
 	switch {

@@ -10,13 +10,31 @@ import (
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
+// Replacing instances in a fixed order is safe only while all of them are healthy. Otherwise an
+// update could stop the last instance that serves, or fail because of an instance that no revision
+// could run. For a paced update, the planner in this file chooses among four actions, and proposes
+// them as one UpdateAdvanced event:
+//
+//	Start     replace an instance, those that do not serve first
+//	Skip      stop waiting for an instance that cannot run
+//	Watch     put a skipped instance back in flight, because it has found a host
+//	End       finish although instances were skipped
+//
+// It may also fail the update. Skipping must not let an untested revision succeed, so a forward
+// update skips only if some other instance tries the revision (canTryRevision).
+
 // updatePlanner chooses the next step of a paced update.
 type updatePlanner struct {
 	*planner
 
-	stranded    map[int]string // by instance, the result of strandedOn
-	unplaced    map[int]bool   // see findUnplaced
-	mayPreempt  *bool          // hasVictims for the new revision; nil until it is needed
+	// stranded maps each stranded instance to the host of its volumes.
+	stranded map[int]string
+
+	// unplaced has the instances that fit on no host: Update.Unplaced, and those that findUnplaced
+	// has just found.
+	unplaced map[int]bool
+
+	mayPreempt  *bool // hasVictims for the new revision; nil until it is needed
 	step        UpdateAdvanced
 	coordinator *Task // the task for which the coordinator must be asked
 }
@@ -30,7 +48,9 @@ func (p *updatePlanner) plan() {
 	}
 	p.step = UpdateAdvanced{Job: p.job.Key, Revision: u.Revision, Status: u.Status}
 	if u.losesHosts() && !u.IsRollingBack() {
-		if p.rollout.hasElapsed(p.now, u.LostHosts[1].At, lossSpread) { // no host with the old revision has followed
+		// Wait for lossSpread first: the loss of a host with the old revision would excuse the
+		// others.
+		if p.rollout.hasElapsed(p.now, u.LostHosts[1].At, lossSpread) {
 			p.step.Failure = wording.CodeHostsLost.With(u.LostHosts[0].Host, u.LostHosts[1].Host)
 			p.decision.Events = append(p.decision.Events, Event{At: p.now, UpdateAdvanced: &p.step})
 		}
@@ -42,14 +62,17 @@ func (p *updatePlanner) plan() {
 	p.step.Watch = p.placedSinceSkip()
 	if p.givesUpOnSkipped() {
 		p.step.End = u.IsRollingBack() || len(u.Unplaced) == 0 || p.canTryRevision()
-		if !p.step.End { // the instances that were to try the revision are gone
+		// No instance that could run is left to try the revision. Put an unplaced one back in
+		// flight, so that it either passes or fails the update.
+		if !p.step.End {
 			p.step.Watch = u.Unplaced[:1]
 		} else if p.skipsHideFailure() {
 			p.step.Failure = wording.CodeNonePassed.With(text.Count(u.Failed, "instance"), len(u.Skipped))
 		}
 	}
 	switch {
-	case p.step.End || len(p.step.Watch) > 0: // the next step depends on it
+	// Apply this step before planning another.
+	case p.step.End || len(p.step.Watch) > 0:
 	case u.IsRollingBack():
 		p.planRollback()
 	default:
@@ -60,9 +83,12 @@ func (p *updatePlanner) plan() {
 			p.step.Unplaced = append(p.step.Unplaced, i)
 		}
 	}
+	// The rest asks the coordinator, times a blocked update, and proposes the step.
 	progress := p.step.End || len(p.step.Start)+len(p.step.Skip)+len(p.step.Watch) > 0
 	p.rollout.coordinator = p.coordinator
-	if p.coordinator != nil && !progress { // otherwise the coordinator would still count the tasks being stopped
+	// Ask only after the step is applied, or the coordinator would still count the tasks that it
+	// stops.
+	if p.coordinator != nil && !progress {
 		p.rollout.wakeAt(p.queryCoordinator(p.now, []*Task{p.coordinator}, p.decision))
 	}
 	if p.objection != "" {
@@ -93,15 +119,19 @@ func (p *updatePlanner) findStranded() {
 	}
 }
 
-// planForward updates stranded instances last, because their hosts may return in the meantime. It
-// skips them only if another instance tries the new revision.
+// planForward plans a step of an update that rolls forward. Instances that cannot run come last,
+// because their hosts may return in the meantime. They are skipped if another instance tries the
+// revision. If none does, the update starts on those that are down anyway, and is blocked by those
+// that still run.
 func (p *updatePlanner) planForward() {
 	u := p.job.Update
 	remaining := u.Order[u.Next:]
 	maySkip := len(p.stranded)+len(p.unplaced) > 0 && p.canTryRevision()
 	if maySkip {
 		p.skipHostlessInFlight()
-	} else if len(p.unplaced) > 0 { // only the removal of an instance can free a host
+		// Waiting for a placement is futile. Only the update's removal of surplus instances can free a
+		// host, so let that proceed.
+	} else if len(p.unplaced) > 0 {
 		p.placing = false
 	}
 	movable := slices.DeleteFunc(slices.Clone(remaining), p.cannotRun)
@@ -127,8 +157,10 @@ func (p *updatePlanner) planForward() {
 	}
 }
 
-// inTurn returns the instances on which the update may start, those that do not serve first. No serving
-// one follows a pending one before that is placed or skipped, because a skip makes the policy apply.
+// inTurn returns the instances on which the update may start, in order. Those that do not serve
+// come first, except that a job from Aurora keeps its order. The serving and surplus ones are
+// omitted while an instance without a host has been neither placed nor skipped, because a skip
+// would make the sla_policy apply to them (mayStop).
 func (p *updatePlanner) inTurn(instances []int) []int {
 	keepsOrder := p.job.latestConfig().Job.IsAurora()
 	var down, rest []int
@@ -148,8 +180,8 @@ func (p *updatePlanner) inTurn(instances []int) []int {
 	return append(down, rest...)
 }
 
-// canTryRevision reports whether an instance that is not stranded runs the tasks of the new revision,
-// or is going to get them.
+// canTryRevision reports whether the new revision gets tested even if all instances that cannot run
+// are skipped: another instance is in Order, or already runs equivalent tasks.
 func (p *updatePlanner) canTryRevision() bool {
 	u := p.job.Update
 	for at, i := range u.Order {
@@ -168,7 +200,9 @@ func (p *updatePlanner) canTryRevision() bool {
 	return false
 }
 
-// skipHostlessInFlight skips the instances in flight that have no host.
+// skipHostlessInFlight skips the instances in flight that cannot run and have no live task. A skip
+// makes room in the batch for another instance, so an unknown instance is skipped only if none is
+// waiting, the revision losesHosts, or mayGoPastUnknown.
 func (p *updatePlanner) skipHostlessInFlight() {
 	u := p.job.Update
 	for _, i := range u.Order[:u.Next] {
@@ -180,7 +214,8 @@ func (p *updatePlanner) skipHostlessInFlight() {
 	}
 }
 
-// skip skips instances that await their turn. That takes the tasks of unknown ones.
+// skip skips instances that await their turn. Skipping a spared instance replaces its unreachable
+// task, so that requires mayReplace.
 func (p *updatePlanner) skip(instances ...int) {
 	for _, i := range instances {
 		if !p.spared[i] || p.mayReplace(i) {
@@ -189,8 +224,16 @@ func (p *updatePlanner) skip(instances ...int) {
 	}
 }
 
-// planRollback first restores the instances for which it stops no serving task. If none serves, it
-// restores all that are not unknown at once, so that a lost quorum can form again, and before it gives up.
+// planRollback plans a step of a rollback. It restores instances in this order:
+//
+//	blocking   those that must be removed first; see blocksRollback
+//	harmless   those for which no serving task is stopped
+//	unknown    spared instances, which may be serving
+//	serving    the rest
+//
+// If no instance is known to serve, it restores the blocking and harmless ones all at once, so that
+// a lost quorum can form again. If the rollback itself has too many failures, it still restores the
+// harmless ones, and then fails.
 func (p *updatePlanner) planRollback() {
 	u, c := p.job.Update, p.job.updateConfig()
 	failed := u.tooManyFailed(c.MaxFailures)
@@ -241,8 +284,11 @@ func (p *updatePlanner) start(instances []int, limit int) {
 	}
 }
 
-// mayStop reports whether the update may stop an instance now, and if so records that it does. With
-// overlap, the old task stays until the new one is healthy, so only a coordinator can object.
+// mayStop reports whether the update may start on an instance now, and if so records the stop. The
+// sla_policy applies if the update is sla_aware, or if the policy is explicit and some instance
+// cannot run or was skipped, since the batch size then no longer bounds how many are down. With
+// overlap, the old task stays until the new one has passed, so of the policy only a coordinator can
+// object.
 func (p *updatePlanner) mayStop(instance int) bool {
 	if p.keepsServingTask(instance) {
 		return true
@@ -276,20 +322,22 @@ func (p *updatePlanner) mayStop(instance int) bool {
 	return true
 }
 
-// mayReplace is take for an update. It spares no task of a revision that losesHosts.
+// mayReplace is admitReplacement with the update's batch size. It always admits an instance if the
+// revision losesHosts, because the tasks on those hosts must not stay.
 func (p *updatePlanner) mayReplace(instance int) bool {
 	size, _ := new(p.job.updateConfig()).Batch(p.job.Update.Batch)
 	return p.job.Update.losesHosts() || p.admitReplacement(instance, size)
 }
 
-// keepsServingTask reports whether an instance has a task that the update wants, and none that is healthier.
+// keepsServingTask reports whether updating an instance would keep its healthiest task, because
+// that already matches the target revision.
 func (p *updatePlanner) keepsServingTask(instance int) bool {
 	slot := p.slot(instance)
 	t := p.state.restorableTask(slot, p.job.Update.targetRevision(instance), p.job.updateConfig().Overlap)
 	return t != nil && t.level() >= p.state.ServingTask(slot).level()
 }
 
-// cannotRun reports whether a new task of an instance could not run.
+// cannotRun reports whether an instance is stranded or unplaced.
 func (p *updatePlanner) cannotRun(instance int) bool {
 	return p.stranded[instance] != "" || p.unplaced[instance]
 }

@@ -6,9 +6,15 @@ import (
 	"time"
 )
 
-// A revision can cut off or reboot the hosts that run it. One lost host may be chance, but a second one stops
-// the update. A sign of a wider outage excuses the losses before it, and those within lossSpread after it
-// of tasks that had been placed by then.
+// A revision can cut off or reboot the hosts that run it. Lost hosts do not count as failures of an
+// instance, so the update would go on, and the replacements would take down one host after another.
+// This file counts such losses instead. One may be chance, but the second stops all placement of
+// the revision (endangersHost), and the leader then fails the update.
+//
+// A lost host is suspect if a task of the new revision had started there recently, or was still on
+// watch. The loss of any other host of the job is a sign of a wider outage (Update.Outage), which
+// is not the revision's fault. It excuses the losses before it, and those within lossSpread after
+// it of tasks that had been placed by then.
 
 // HostLoss is a host that was lost or rebooted soon after it started the revision of an update.
 type HostLoss struct {
@@ -16,7 +22,8 @@ type HostLoss struct {
 	Host string    `json:"host"`
 }
 
-// losesHosts reports whether the revision of an update, which may be nil, must start on no further host.
+// losesHosts reports whether two hosts have been lost because of the revision of an update, so that
+// it must start on no further host. u may be nil.
 func (u *Update) losesHosts() bool { return u != nil && len(u.LostHosts) >= 2 }
 
 // endangersHost reports whether a pending task must not be placed, because its revision losesHosts.
@@ -25,7 +32,9 @@ func (s *State) endangersHost(t *Task) bool {
 	return u.losesHosts() && t.Revision == u.Revision
 }
 
-// recordHostLoss counts the host of a started task against the job's update, if a report shows that it is lost.
+// recordHostLoss handles a report that may show the loss of a host during a forward update. t is
+// the task before the report. The loss is ignored if it is counted already or belongs to the last
+// outage. Otherwise it is added to LostHosts, or is itself taken as an outage.
 func (ap *applier) recordHostLoss(t *Task, r *Reported) {
 	lost := r.Status == TaskPartitioned || r.HostShutdown || (r.Status == TaskLost && strings.HasPrefix(r.Reason, "REASON_AGENT_"))
 	job := ap.Jobs[t.Job]
@@ -53,10 +62,13 @@ func (ap *applier) recordHostLoss(t *Task, r *Reported) {
 		suspect = suspect || (isNew && other.Host == t.Host && other.hasStarted() && (!ap.ranLong(other) || !other.Until.IsZero()))
 		hasOld = hasOld || (!isNew && other.Host != t.Host && other.hasStarted())
 	}
-	// Without old hosts to compare with, hosts that are lost together get the benefit of the doubt once.
+	// If no other host runs an old revision, an outage could not show itself there. Suspect hosts
+	// that are lost together then count as an outage, but only if the update has had none yet.
 	if !suspect || (!hasOld && u.Outage.IsZero() && slices.ContainsFunc(u.LostHosts, isTogether)) {
 		u.Outage = ap.now
-		if !u.losesHosts() || isTogether(u.LostHosts[1]) { // otherwise the update has been stopped already
+		// An outage long after the second loss excuses nothing: the leader has acted on the losses
+		// by then.
+		if !u.losesHosts() || isTogether(u.LostHosts[1]) {
 			u.LostHosts = nil
 		}
 	} else {

@@ -7,6 +7,10 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// This file applies the steps that the leader chooses for a paced update (update_leader.go). Other
+// events may come between the choice and its application, so a step is rejected as a whole unless
+// it still fits.
+
 // UpdateAdvanced is the leader's choice of the next step of a paced update.
 type UpdateAdvanced struct {
 	Job      Key          `json:"job"`
@@ -27,8 +31,9 @@ func (s *State) isPaced(job *Job) bool {
 	return s.Format >= pacedFormat && (job.Update.Paced || job.Update.IsRollingBack() || job.updateConfig().SLAAware || job.latestConfig().hasStorage())
 }
 
-// anyUnready reports whether an update has yet to replace an instance that is not ready. At its start, the
-// instances that it leaves alone count too, because they may be unknown.
+// anyUnready reports whether an update must become paced because a wanted instance that awaits its
+// turn is not ready. At the start of the update, the instances that it does not change count too,
+// because they may be unknown.
 func (s *State) anyUnready(key Key, u *Update) bool {
 	index := s.jobs[key]
 	if index != nil && s.Format >= unknownFormat && u.Next == 0 && len(u.Order) > 0 && index.ready < index.wanted {
@@ -122,8 +127,9 @@ func (u *Update) start(instances []int) {
 	u.Begun += len(instances)
 }
 
-// skipInstance gives an instance the target revision without waiting for a task. A task that still
-// runs could not be replaced, so it stays unless it has the revision that is being rolled back.
+// skipInstance gives an instance the target revision for its next task, and takes it out of flight.
+// A live task stays, because its replacement could not run. The exceptions are a task of the
+// revision that is being rolled back, and one that only checks for a vanished volume.
 func (ap *applier) skipInstance(slot Slot, u *Update) {
 	inst, revision := *ap.Instances[slot], u.targetRevision(slot.Instance)
 	t := ap.Tasks[inst.Task]

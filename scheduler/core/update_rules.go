@@ -9,14 +9,24 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// An update proceeds in three steps. evaluateInstance decides whether a changed instance has
-// succeeded or failed. advanceUpdate starts on as many further instances as the settings allow,
-// unless the leader chooses them (update_paced.go).
-// updateInstance sets the desired state of an instance; settle then creates and kills its
-// tasks.
+// An update must find out whether a revision works while it risks only a few instances at a time.
+// Each instance goes through three functions:
+//
+//  1. advanceUpdate starts on as many instances as the batch allows. In a paced update, the leader
+//     chooses them instead (update_leader.go).
+//  2. updateInstance sets the desired state of one instance, and puts it in flight. settle then
+//     creates its new task.
+//  3. evaluateInstance takes the instance out of flight when it has passed or failed, and calls
+//     advanceUpdate again.
+//
+// The new task's deadline, Task.Until, times both of its stages. Until the task is ready, the
+// deadline is the end of start_timeout, at which the instance fails. While it is ready, the
+// deadline is the end of the watch, which starts over after a relapse. The deadline is then
+// extended until the executor confirms that the task is still there (watch_report.go). A ready task
+// without a deadline has passed.
 
-// evaluateInstance ends the update of an instance that has passed its watch or failed too
-// often.
+// evaluateInstance takes an instance out of flight if its removal is complete, it has passed its
+// watch, or it has failed more than max_per_instance_failures times.
 func (ap *applier) evaluateInstance(job *Job, slot Slot) {
 	old := ap.Instances[slot]
 	if old == nil || old.Updating.IsZero() {
@@ -26,7 +36,8 @@ func (ap *applier) evaluateInstance(job *Job, slot Slot) {
 	failed := old.Failures > job.updateConfig().MaxPerInstanceFailures
 	switch {
 	case old.Wanted != Runs && len(ap.ActiveTasksOf(slot)) == 0:
-	case old.Wanted == Runs && ap.passedWatch(old) && !failed: // a task can outlive the failure of a process
+	// The instance has passed. A task can be ready although its processes have failed too often.
+	case old.Wanted == Runs && ap.passedWatch(old) && !failed:
 	case failed:
 		u.Failed++
 	default:
@@ -53,7 +64,8 @@ func (ap *applier) passedWatch(inst *Instance) bool {
 	return ap.meetsWatchCondition(t) && t.Number >= inst.First && t.Until.IsZero() && !t.Unconfirmed
 }
 
-// advanceUpdate starts updating further instances, or ends the update.
+// advanceUpdate does whatever a running update can do next: it fails if too many instances have,
+// starts on further instances, pauses after a batch, or ends. It is safe to call at any time.
 func (ap *applier) advanceUpdate(key Key) {
 	job := ap.Jobs[key]
 	u, c := *job.Update, job.updateConfig()
@@ -81,7 +93,9 @@ func (ap *applier) advanceUpdate(key Key) {
 	first, spare := u.Next, allowance{}
 	for u.Next < len(u.Order) && ap.canStartNext(key, &u, &c) {
 		if paced {
-			// A rollback that waited for the leader would give an instance without a task the bad revision again.
+			// The leader chooses, with one exception. A rollback restores an instance without a
+			// live task at once, because settle would otherwise give it another task of the bad
+			// revision. An unreachable task may still serve, so that is left to the leader too.
 			next := Slot{key, u.Order[u.Next]}
 			if forward || ap.Tasks[ap.Instances[next].Task].isLive() || (ap.Format >= unknownFormat && ap.UnreachableTask(next) != nil) {
 				break
@@ -128,8 +142,10 @@ func (ap *applier) failUpdate(key Key, reason string) {
 	}
 }
 
-// canStartNext reports whether the update may start on another instance now. When a batch is
-// complete, it starts the next batch or pauses the update.
+// canStartNext reports whether the update may start on another instance now. A batch is either
+// whole, so that all of it must finish before the next begins, or a sliding window of instances in
+// flight. When a whole batch is complete, canStartNext begins the next one or pauses the update, in
+// the caller's copy u.
 func (ap *applier) canStartNext(key Key, u *Update, c *task.UpdateConfig) bool {
 	size, whole := c.Batch(u.Batch)
 	if whole && u.Begun >= size {
@@ -187,8 +203,9 @@ func (u *Update) targetRevision(instance int) int {
 	return u.Revision
 }
 
-// updateInstance moves an instance to a revision; see Before.Revision for non-positive values.
-// With overlap, a RUNNING task is stopped only after its replacement has passed its watch.
+// updateInstance gives an instance a revision and puts it in flight. A revision of 0 stops the
+// instance, and absentRevision makes it Absent. All its tasks are killed except at most one: a task
+// that already is what the revision calls for (restorableTask) or, with overlap, the predecessor.
 func (ap *applier) updateInstance(slot Slot, revision int, overlap bool) {
 	old, tasks := ap.Instances[slot], ap.ActiveTasksOf(slot)
 	next := Instance{Wanted: Runs, First: ap.TasksCreated + 1, Task: old.Task, Revision: max(0, revision), Updating: ap.now}
@@ -226,8 +243,9 @@ func (ap *applier) updateInstance(slot Slot, revision int, overlap bool) {
 	ap.touched = append(ap.touched, slot)
 }
 
-// rollBack reverts all instances that the update has started on: first those that block the
-// rollback, then those that are down, then the rest.
+// rollBack turns the update around. It reverts all instances that the update has started on or
+// skipped: first those that block the rollback, then those that are down, then the rest, each in
+// reverse order.
 func (ap *applier) rollBack(key Key, reason string) {
 	u := *ap.Jobs[key].Update
 	u.setStatus(ap, key, RollingBack, reason)
@@ -258,8 +276,10 @@ func (ap *applier) rollBack(key Key, reason string) {
 	ap.advanceUpdate(key)
 }
 
-// blocksRollback reports whether an instance was added by an update that is rolling back to
-// instances: all. Another instance then needs its host.
+// blocksRollback reports whether an instance must be removed before others can be restored. That is
+// so if the update added it while changing the job from instances: all to a number. The old
+// revision allows one task per host, so the extra instance may occupy a host that another one
+// needs.
 func (u *Update) blocksRollback(job *Job, instance int) bool {
 	return u.Status == RollingBack && u.previousRevision(instance) <= 0 && job.Configs[job.Revision].Job.Everywhere && !job.runsEverywhere()
 }
@@ -279,8 +299,9 @@ func (ap *applier) setUpdate(key Key, u *Update) {
 	ap.Jobs[key] = &job
 }
 
-// updateDeadline returns when the new task of an instance that is being updated has passed its
-// watch, or has failed to become ready in time.
+// updateDeadline returns the deadline of a task in an update or overlap: the end of a watch that
+// begins now if the task meetsWatchCondition, and otherwise the end of start_timeout. It returns
+// zero if nothing is waiting for the task.
 func (ap *applier) updateDeadline(t *Task) time.Time {
 	job, inst := ap.Jobs[t.Job], ap.Instances[t.Slot()]
 	switch {
@@ -291,7 +312,9 @@ func (ap *applier) updateDeadline(t *Task) time.Time {
 	}
 	c := job.updateConfig()
 	watch := c.Watch
-	if c.SLAAware { // an instance that exits before it counts toward the sla_policy has failed
+	// The watch lasts until the task counts toward the sla_policy, so that an earlier exit is a
+	// failure.
+	if c.SLAAware {
 		watch = max(watch, job.sla().Duration)
 	}
 	switch {
@@ -316,6 +339,8 @@ func (ap *applier) handleUpdateTimer(old *Task) {
 	t := *old
 	t.setDeadline(time.Time{})
 	ap.saveTask(&t)
+	// Clearing the deadline has made the task pass, which settle will notice. failBlocked is only
+	// for formats up to 3.
 	if t.Ready() || ap.meetsWatchCondition(&t) {
 		ap.failBlocked(ap.Jobs[t.Job])
 		return
@@ -325,7 +350,8 @@ func (ap *applier) handleUpdateTimer(old *Task) {
 		return
 	}
 	job := ap.Jobs[t.Job]
-	if have, free := ap.countPresent(job); t.Status == TaskPending && job.runsEverywhere() && have > job.Machines && free > 0 { // its host is gone
+	// The job has more instances than hosts, so this one is surplus and has not failed.
+	if have, free := ap.countPresent(job); t.Status == TaskPending && job.runsEverywhere() && have > job.Machines && free > 0 {
 		inst.Wanted = Absent
 		ap.Instances[t.Slot()] = &inst
 		return

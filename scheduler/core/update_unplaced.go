@@ -6,8 +6,15 @@ import (
 	"time"
 )
 
-// A job may have more instances than its hosts can hold. An update gives an instance without a host
-// the target revision, and skips it if that does not fit either.
+// A job may have more instances than its hosts can hold, for example while a host is down. If those
+// instances failed at start_timeout, the job could not be updated at all. So an update gives an
+// instance without a host (Instance.Hostless) the target revision, waits briefly, and skips it as
+// unplaced if it is still pending.
+//
+// That must not hide a revision that is too large or broken. An instance is therefore not skipped
+// if the update itself took its host away, or if the previous revision would fit. A skipped
+// instance that is placed later is watched like any other, and the leader decides whether the
+// update may end without the rest.
 
 const (
 	// placementTime is how long a task may be pending although it fits on a host.
@@ -57,11 +64,14 @@ func (p *updatePlanner) pendingTask(instance int) *Task {
 	return t
 }
 
-// findUnplaced finds the instances that fit on no host. Once one has shown that for the target revision,
-// the pending ones that await their turn need not try, so returning hosts do not bypass the canaries.
+// findUnplaced sets p.unplaced, and p.placing if a Hostless instance in flight is pending. Once one
+// instance has shown that the target revision fits nowhere, pending instances that await their turn
+// are unplaced without being started. They keep the old revision until they are skipped at the end,
+// so a host that returns meanwhile cannot run the new one ahead of the canaries.
 func (p *updatePlanner) findUnplaced() {
 	u, counts := p.job.Update, p.state.Counts(p.job.Key)
-	if u.IsRollingBack() && counts[TaskStarting]+counts[TaskRunning] == 0 { // it has not restored the service
+	// A rollback that skipped instances now could succeed with nothing running.
+	if u.IsRollingBack() && counts[TaskStarting]+counts[TaskRunning] == 0 {
 		return
 	}
 	p.unplaced = setOf(u.Unplaced)
@@ -83,7 +93,9 @@ func (p *updatePlanner) findUnplaced() {
 	}
 }
 
-// mayReturn reports whether an unknown instance is left alone until it has a host, because others can go first.
+// mayReturn reports whether a forward update should not start on a spared instance whose
+// replacement is pending, because its old task may come back. That requires at least two instances
+// that serve or are in flight, which can try the revision instead.
 func (p *updatePlanner) mayReturn(instance int) bool {
 	u, t := p.job.Update, p.pendingTask(instance)
 	return t != nil && !u.IsRollingBack() && !p.state.isTiedToHost(t) && p.spared[instance] && p.known+u.InFlight > 1
@@ -99,7 +111,8 @@ func (p *updatePlanner) fitsNowhere(instance int) bool {
 	return p.hasWaited(t, p.job.capWait(placementTime)) && !p.awaitsPreemption(t, p.job.capWait(preemptionTime))
 }
 
-// capWait returns wait, or less if start_timeout would fail an instance in flight first.
+// capWait limits a wait to half of start_timeout, so that the leader acts before an instance in
+// flight fails.
 func (j *Job) capWait(wait time.Duration) time.Duration {
 	return min(wait, time.Duration(j.updateConfig().StartTimeout)/2)
 }
@@ -117,15 +130,17 @@ func (p *updatePlanner) awaitsPreemption(t *Task, limit time.Duration) bool {
 	return *p.mayPreempt || t.hasPreempted()
 }
 
-// leaderEndsUpdate reports whether an update ends only with UpdateAdvanced.End, because a skipped
-// instance may yet be placed, or may hide a failure.
+// leaderEndsUpdate reports whether Apply must not end an update by itself when no instance is
+// waiting or in flight. An unplaced instance may yet be placed, skips may hide a failure
+// (skipsHideFailure), or the leader may be about to fail the update because it losesHosts.
 func (s *State) leaderEndsUpdate(u *Update) bool {
 	mayHideFailure := s.Format >= unplacedFormat && !u.IsRollingBack() && len(u.Skipped) > 0 && u.Failed > u.Accepted
 	return len(u.Unplaced) > 0 || mayHideFailure || (u.losesHosts() && !u.IsRollingBack())
 }
 
-// givesUpOnSkipped reports whether only skipped instances are left, and those without a host have had
-// the time to preempt, and to use the capacity that the last step has freed.
+// givesUpOnSkipped reports whether the update should stop waiting for its skipped instances. All
+// other instances must be done, and the unplaced ones must have had time to preempt, and to use the
+// capacity that the last step has freed.
 func (p *updatePlanner) givesUpOnSkipped() bool {
 	u, r := p.job.Update, p.rollout
 	if !p.state.leaderEndsUpdate(u) || u.Next < len(u.Order) || u.InFlight+len(p.step.Watch) > 0 {
@@ -170,7 +185,8 @@ func (p *updatePlanner) revisionWorks() bool {
 	return false
 }
 
-// onlyPreviousFits reports whether the new revision is what keeps an instance from being placed.
+// onlyPreviousFits reports whether an instance would fit with its previous revision, but not with
+// the new one. Its failure to be placed is then the revision's fault.
 func (p *updatePlanner) onlyPreviousFits(instance int) bool {
 	fits := func(revision int) bool {
 		need := storageNeed(p.job.Key, p.job.Configs[revision])
@@ -186,8 +202,9 @@ func (p *updatePlanner) onlyPreviousFits(instance int) bool {
 	return true
 }
 
-// placedSinceSkip returns the skipped instances that have got a host, and must be watched. They do not
-// join a full batch of canaries.
+// placedSinceSkip returns the unplaced instances that have since got a host, and must be put back
+// in flight. A THROTTLED task counts, because its ancestor has run and failed. The result never
+// overfills the batch of canaries.
 func (p *updatePlanner) placedSinceSkip() (placed []int) {
 	u, c := p.job.Update, p.job.updateConfig()
 	for _, i := range u.Unplaced {
@@ -201,7 +218,9 @@ func (p *updatePlanner) placedSinceSkip() (placed []int) {
 	return placed
 }
 
-// awaitsSkip reports whether a pending task may be skipped, or placed, as soon as its paused update continues.
+// awaitsSkip reports whether a task is pending only because its update is paused or awaits a pulse:
+// the update would skip it, or its revision losesHosts. Its start_timeout must not expire
+// meanwhile.
 func (s *State) awaitsSkip(t *Task) bool {
 	u, inst := s.Jobs[t.Job].Update, s.Instances[t.Slot()]
 	return u != nil && u.Status != RollingForward && u.Status != RollingBack && inst != nil && (inst.Hostless || u.losesHosts())

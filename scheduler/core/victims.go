@@ -36,8 +36,9 @@ type victimClass struct {
 	preemptible bool // by the job that is being placed
 }
 
-// findVictims returns the victims on the given agents, skipping agents that are reserved after an
-// earlier preemption, or have an offer still to come.
+// findVictims returns the possible victims on the given agents. It skips an agent that is earmarked
+// after an earlier preemption, and one whose free resources are uncertain: a task there is being
+// launched or preempted, is unreachable, or has changed within offerSettleTime.
 func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victims, map[*Config]*victimClass) {
 	byAgent, changing, classes := victims{}, map[string]bool{}, map[*Config]*victimClass{}
 	for _, launch := range d.Launches {

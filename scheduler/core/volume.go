@@ -12,10 +12,17 @@ import (
 )
 
 // Volume is a Mesos persistent volume that holds one storage entry of one instance. It does not
-// depend on its job, and is deleted only at a user's request.
+// depend on its job, and its data is deleted only at a user's request.
 //
-//	VolumesPlanned ─▶ creating ── VolumeSeen ─▶ ready ── VolumeRemoved ─▶ deleting ── VolumeDropped ─▶ discarded
-//	                     └─ VolumeDropped ─▶ discarded ── VolumeDropped ─▶
+//	from        event            to
+//	(none)      VolumesPlanned   creating
+//	(none)      VolumeSeen       ready; this adopts a volume that the State lacked
+//	creating    VolumeSeen       ready
+//	creating    VolumeDropped    discarded, because the creation has stalled
+//	creating    VolumeRemoved    discarded
+//	ready       VolumeRemoved    deleting; with Abandon, see volume_choice.go
+//	deleting    VolumeDropped    discarded, because an offer shows that it is gone
+//	discarded   VolumeDropped    (none), after discardedRetention
 //
 // No task is launched before a volume is ready, so a volume that is creating is empty.
 type Volume struct {
@@ -29,10 +36,17 @@ type Volume struct {
 	Role     string      `json:"role"`  // the Mesos role
 	State    VolumeState `json:"state,omitempty"`
 	Created  time.Time   `json:"created,omitzero"` // when it was planned or adopted, or destroyed
-	Used     bool        `json:"used,omitempty"`   // a task was assigned to it
+
+	// Used marks the volume that the instance uses for this storage entry: a task was assigned to
+	// it, or a user has selected it.
+	//
+	// Invariant: an instance has at most one ready, Used volume for each entry.
+	Used bool `json:"used,omitempty"`
 
 	// Fresh is set from planning until a task is known to have started with the volume. The master
-	// offers a new volume before its agent has stored it, and forgets it if that fails.
+	// offers a new volume before its agent has stored it, and forgets it if that fails. So a Fresh
+	// volume that is missing from an offer may be created again, while any other may hold data and
+	// must be waited for.
 	Fresh bool `json:"fresh,omitempty"`
 
 	// OtherUser is set if the task that was last assigned to it has a user other than its job's role.
@@ -160,8 +174,9 @@ type InstanceStorage struct {
 // StorageOf returns the storage of an instance.
 func StorageOf(s *State, slot Slot) InstanceStorage { return InstanceStorage{s, slot} }
 
-// candidates returns the volumes that the instance could use for a storage entry. There are several
-// only if none of those that exist has been used, so that the right one is not known.
+// candidates returns the volumes that the instance could use for a storage entry: the Used one, or
+// else the ready ones, or else those that are being created. Several results mean that the right
+// one is not known, and a user must choose.
 func (is InstanceStorage) candidates(name string) []*Volume {
 	var ready, creating []*Volume
 	for _, id := range is.state.slotVolumes[is.slot] {
@@ -183,8 +198,12 @@ func (is InstanceStorage) candidates(name string) []*Volume {
 
 // volumeSet holds the volumes that a configuration uses for an instance.
 type volumeSet struct {
-	volumes   []*Volume // by storage entry; nil if there is none
-	home      *Volume   // the one that determines the host, ready if possible; nil if there is none
+	volumes []*Volume // by storage entry; nil if there is none
+
+	// home is the volume that determines the instance's host: the first ready one, or else the
+	// first. It is nil if there is none, so that the instance may be placed anywhere.
+	home *Volume
+
 	ambiguous []*Volume // the candidates for an entry that has several
 }
 

@@ -7,9 +7,14 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// An instance can have several volumes for one storage entry, because abandoning deletes nothing.
-// State.Abandoned lists those that it must not use, whether or not their hosts offer them. Only a
-// user takes one off that list: by selecting it, or by deleting the volume that replaced it.
+// If the host of a volume is gone, a user can abandon the volume, and the instance starts with an
+// empty one elsewhere. Abandoning deletes no data. If the host returns, its volume is adopted
+// again, and the instance has two for one storage entry. It must not switch to the outdated one by
+// accident.
+//
+// State.Abandoned therefore lists the volumes that must not be used, whether or not they are also
+// in State.Volumes. Only a user makes one usable again: by selecting it, or by deleting the volume
+// that replaced it.
 
 // VolumeSelected is a user's request that an instance uses a volume, and keeps its current one unused.
 type VolumeSelected struct {
@@ -45,7 +50,8 @@ func (is InstanceStorage) existing() (volumes []*Volume) {
 	return volumes
 }
 
-// abandon forgets a volume. If its instance was using it, the next one is empty.
+// abandon moves a volume from State.Volumes to State.Abandoned. If its instance was using it, all
+// others for that storage entry are abandoned too, so that the instance gets an empty volume.
 func (vr volumeRules) abandon(v *Volume) {
 	if vr.Format >= volumeDetailFormat {
 		if StorageOf(vr.State, v.Slot()).volumeFor(v.Name) == v {

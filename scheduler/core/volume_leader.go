@@ -12,6 +12,16 @@ import (
 	"github.com/dewarhq/dewar/scheduler/place"
 )
 
+// Mesos does not report whether an operation on a reservation or volume has succeeded; only later
+// offers show the result. So the leader does not wait for operations. Whenever offers or the State
+// change, it compares what the held offers contain with what the State wants, and requests the
+// difference. A lost, failed or repeated operation then needs no special handling.
+//
+// Offers may be incomplete, because a task or another framework can hold part of a reservation. So
+// presence in an offer is proof, but absence is not. At worst, the leader reserves resources twice,
+// and releases them when it sees the surplus. For the same reason, a deleted volume's disk stays
+// reserved until an offer shows it without the volume, which proves the deletion.
+
 const (
 	createTimeout      = time.Minute    // a volume is discarded if Mesos could not be asked to create it for this long
 	discardedRetention = 48 * time.Hour // how long a discarded volume is destroyed if it appears
@@ -21,28 +31,33 @@ const (
 	minSurveyInterval     = time.Second
 )
 
-// volumeReconciler makes the reservations and volumes of Mesos match the State. It does not track
-// operations. Each time, it compares what the held offers contain with what the State wants, and
-// requests the difference, so a lost, failed or repeated operation needs no special handling.
-//
-// The offers may be incomplete, because a task or another framework can hold part of a reservation.
-// So absence from an offer proves nothing: at worst, the reconciler reserves resources twice, and
-// releases them when it sees the surplus.
+// volumeReconciler makes the reservations and volumes of Mesos match the State. Its data lasts for
+// one session.
 type volumeReconciler struct {
 	l *Leader
 
-	dirty     bool            // the offers or the State have changed
-	agents    map[string]bool // agents whose held offers may contain reservations
-	unsettled map[Slot]bool   // instances for which this decision has an event, and must do nothing else
-	attempts  map[Slot]operationAttempt
-	lacks     map[Slot][]string // what the host of an instance lacked at the last try
-	updates   map[Key]*increase // jobs with volumes that are being updated
-	foreign   map[string]string // by volume ID, the other framework name with which it was offered
+	dirty  bool            // the offers or the State have changed
+	agents map[string]bool // agents whose held offers may contain reservations
 
-	wantsOffers bool      // reserved resources may need attention, but be suppressed or declined
-	lastSurvey  time.Time // when that was last acted on
-	recheck     time.Time // when to look at all offers again; zero means never
-	sequence    uint64    // makes IDs unique within a decision
+	// unsettled has the instances for which this Decision already has an event about volumes. The
+	// State does not show that event yet, so nothing else is done for them.
+	unsettled map[Slot]bool
+
+	// attempts has the last operations of each instance. It serves only to delay their repetition,
+	// to time a creation, and to explain failures.
+	attempts map[Slot]operationAttempt
+
+	lacks   map[Slot][]string // what the host of an instance lacked at the last try
+	updates map[Key]*increase // jobs with volumes that are being updated
+	foreign map[string]string // by volume ID, the other framework name with which it was offered
+
+	// wantsOffers requests a revive, because reservations that need attention may be in offers that
+	// were declined or suppressed.
+	wantsOffers bool
+
+	lastSurvey time.Time // when that was last acted on
+	recheck    time.Time // when to look at all offers again; zero means never
+	sequence   uint64    // makes IDs unique within a decision
 }
 
 // operationAttempt is the last request to change the reservations of an instance.
@@ -101,7 +116,8 @@ func (r *volumeReconciler) offered(o *place.Offer) {
 	}
 }
 
-// recheckAt schedules a look at all offers.
+// recheckAt makes the leader request all offers and retry all queues no later than at. Only the
+// earliest time is stored, so callers repeat the call each time they find that they must wait.
 func (r *volumeReconciler) recheckAt(at time.Time) {
 	if r.recheck.IsZero() || at.Before(r.recheck) {
 		r.recheck = at
@@ -130,7 +146,9 @@ func (r *volumeReconciler) wake() time.Time {
 	return r.recheck
 }
 
-// reconcile does everything except placing pending tasks, which must follow in the same decision.
+// reconcile records what the offers prove, expires volumes, releases surplus, and reserves for
+// updates. assignPending must follow in the same Decision; it creates volumes and launches tasks
+// (volume_place.go).
 func (r *volumeReconciler) reconcile(now time.Time, d *Decision) {
 	r.unsettled = nil
 	if !r.dirty {
@@ -184,8 +202,8 @@ func (r *volumeReconciler) record(now time.Time, slot Slot, e Event, d *Decision
 	r.dirty = true // in case the event is rejected
 }
 
-// observe records what the offers prove: that a volume exists, that it is gone, or that the task
-// which had it is.
+// observe adds an event for each fact that the offers prove and the State lacks: a volume exists or
+// has changed, an unreachable task that used it is gone, or a volume has been deleted.
 func (r *volumeReconciler) observe(now time.Time, o offeredStorage, d *Decision) {
 	s, agent := r.l.state, o.offers.Agent
 	for _, owner := range slices.SortedFunc(maps.Keys(o.volumes), compareOwners) {
@@ -261,8 +279,8 @@ func (r *volumeReconciler) expire(now time.Time, d *Decision) {
 	maps.DeleteFunc(r.lacks, func(slot Slot, _ []string) bool { return len(r.l.state.ActiveTasksOf(slot)) == 0 })
 }
 
-// surplus returns the operations that destroy the unwanted volumes in the offers, and release what
-// the instance does not require.
+// surplus returns the operations that destroy the unwanted volumes in the offers, and unreserve all
+// resources beyond wantedSpare.
 func (r *volumeReconciler) surplus(o offeredStorage) (ops operations) {
 	s := r.l.state
 	for _, owner := range slices.SortedFunc(maps.Keys(o.reserved), compareOwners) {
@@ -276,7 +294,13 @@ func (r *volumeReconciler) surplus(o offeredStorage) (ops operations) {
 	return ops
 }
 
-// wantedSpare returns what should stay reserved for an owner, beyond what a task or volume uses.
+// wantedSpare returns how much should stay reserved for an owner on the agent of o, beyond what a
+// task or an existing volume occupies. The rest of the offered reservation is surplus.
+//
+//   - For a volume that may have to be created, that is its whole size.
+//   - For an existing volume, it is the growth that any of the instance's configurations requires.
+//   - For the instance's tasks, it is the largest launchShare of its configurations, less that of a
+//     task that runs there. It is zero unless the instance has its home or a task on this agent.
 func (r *volumeReconciler) wantedSpare(o offeredStorage, owner place.Owner) share {
 	s, agent := r.l.state, o.offers.Agent.ID
 	storage, v := StorageOf(s, o.slot), s.Volumes[owner.Volume]
@@ -305,13 +329,15 @@ func (r *volumeReconciler) wantedSpare(o offeredStorage, owner place.Owner) shar
 	return wanted
 }
 
-// launchShare returns what a launch requires besides volumes and dynamic ports.
+// launchShare returns the resources that must be reserved for a task and its executor, without
+// volumes and dynamic ports.
 func (r *volumeReconciler) launchShare(c *Config) share {
 	return taskShare(c).plus(shareOf(cmp.Or(r.l.config.Overhead, place.DefaultOverhead), nil))
 }
 
-// request adds operations to the decision, unless the host lacks the resources or the same
-// operations were requested recently. planned lists the new volumes that they create.
+// request adds operations to the Decision, unless the host lacks the resources or the same
+// operations were requested recently. If they are still needed, they have probably failed, so each
+// repetition waits longer. planned lists the new volumes that they create.
 func (r *volumeReconciler) request(now time.Time, o offeredStorage, ops operations, planned []Volume, d *Decision) {
 	if len(ops) == 0 {
 		return
@@ -331,7 +357,9 @@ func (r *volumeReconciler) request(now time.Time, o offeredStorage, ops operatio
 	}
 }
 
-// allocate deducts what the operations reserve from the offers. need may add ports and a group.
+// allocate deducts the resources that the operations reserve from the offers, and reports whether
+// they fit. If not, it records the reasons in lacks. For a launch, need has the task's group and
+// named ports.
 func (r *volumeReconciler) allocate(now time.Time, o offeredStorage, ops operations, need place.Need) (place.Fit, bool) {
 	more := ops.toReserve()
 	initMap(&r.lacks)
@@ -349,7 +377,9 @@ func (r *volumeReconciler) allocate(now time.Time, o offeredStorage, ops operati
 	return fit, len(lacks) == 0
 }
 
-// send adds operations for which fit has the resources to the decision.
+// send adds operations to the Decision; fit must have their resources. If they create volumes, it
+// also adds the VolumesPlanned event, and Launch.Granted drops the operations unless that is
+// applied. So no volume is created that the log does not have.
 func (r *volumeReconciler) send(slot Slot, fit place.Fit, ops operations, planned []Volume, a operationAttempt, d *Decision) {
 	if len(planned) > 0 {
 		for i := range ops {

@@ -12,6 +12,14 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// A task with storage cannot be placed in one step, because its volumes must be known to exist
+// before it writes to them. It takes at least two offers:
+//
+//  1. chooseHosts finds a host for an instance without volumes, logs them as planned, and asks
+//     Mesos to reserve the resources and create the volumes.
+//  2. Once an offer contains the volumes, placeAtHome launches the task there. Every later task of
+//     the instance starts at this step.
+
 // placeQueue launches the pending tasks of a queue with storage, or prepares their volumes. Each
 // task has its own host, so one that must wait does not hold up the others.
 func (r *volumeReconciler) placeQueue(now time.Time, q *queue, d *Decision) {
@@ -40,8 +48,9 @@ func (r *volumeReconciler) isFull(d *Decision) bool {
 	return full
 }
 
-// offeredAt returns what an agent offers for an instance to a Mesos role that can use the
-// reservations of the given one. Of several such roles, it prefers the one that is offered the volumes.
+// offeredAt returns an agent's offers for an instance whose volumes are reserved for role. Offers
+// to that role and to its descendants qualify (canUse). It prefers those with the most volumes, and
+// then those to role itself.
 func (r *volumeReconciler) offeredAt(slot Slot, agent, role string) (best offeredStorage, found bool) {
 	for _, h := range r.l.pool.OffersByRole(agent) {
 		if !canUse(h.Role, role) {
@@ -56,13 +65,16 @@ func (r *volumeReconciler) offeredAt(slot Slot, agent, role string) (best offere
 	return best, found
 }
 
-// canUse reports whether Mesos offers to a role what is reserved for another: itself or an ancestor.
+// canUse reports whether offers to role can include resources that are reserved for reservedFor,
+// which must be the same role or an ancestor of it.
 func canUse(role, reservedFor string) bool {
 	return role == reservedFor || strings.HasPrefix(role, reservedFor+"/")
 }
 
-// placeAtHome launches a task on the host of its volumes, once they are all offered. Mesos offers a
-// volume only while no task uses it, which is what keeps an instance from running twice.
+// placeAtHome launches a task on the host of its volumes, once they are all offered. If one must
+// first be created or grown, it requests that instead. Mesos offers a volume only while it knows of
+// no task that uses it, which is the first safeguard against two writers. The second is on the host
+// (package supervisor/claim).
 func (r *volumeReconciler) placeAtHome(now time.Time, t *Task, set volumeSet, d *Decision) {
 	s, c := r.l.state, r.l.state.Config(t)
 	o, ok := r.offeredAt(t.Slot(), set.home.Agent, set.home.Role)
@@ -83,8 +95,9 @@ func (r *volumeReconciler) placeAtHome(now time.Time, t *Task, set volumeSet, d 
 	r.launch(now, t, o, ops, set.volumes, d)
 }
 
-// placeOnReservation launches a pending task without storage on what is reserved for its instance, if
-// anything. An update that adds or removes storage keeps that for the other revision.
+// placeOnReservation launches a pending task without storage on its instance's reservation, if
+// there is one. During an update that adds or removes storage, the reservation stays for the other
+// revision, and may be the only room for this task.
 func (r *volumeReconciler) placeOnReservation(now time.Time, q *queue, t *Task, d *Decision) {
 	s := r.l.state
 	storage, owner := StorageOf(s, t.Slot()), taskOwner(t.Slot())
@@ -134,8 +147,10 @@ func (r *volumeReconciler) launch(now time.Time, t *Task, o offeredStorage, ops 
 	r.dirty = true // in case the event is rejected
 }
 
-// shortfall returns the operations that prepare an agent for running a configuration, and the new
-// volumes that they create. running is the configuration of the instance's task there, or nil.
+// shortfall returns the operations that prepare the agent of o for running configuration c, and the
+// new volumes that they create. running is the configuration of the instance's task there, or nil.
+// Its resources count as available, because the next task inherits them. A volume in use cannot
+// grow, so with a running task the additional disk is only reserved.
 func (r *volumeReconciler) shortfall(now time.Time, o offeredStorage, c, running *Config) (ops operations, planned []Volume) {
 	wanted := r.launchShare(c)
 	if running != nil {
@@ -154,6 +169,8 @@ func (r *volumeReconciler) shortfall(now time.Time, o offeredStorage, c, running
 			v = r.newVolume(now, o, name, storageSize(&c.Job, name))
 			planned = append(planned, *v)
 		}
+		// Create a volume that may not exist, and otherwise grow it by the missing size. add omits
+		// an operation of size zero.
 		kind, disk := OpCreate, diskShare(v.Size)
 		if !o.mayLack(v) || running != nil && storageSize(&running.Job, name) > 0 {
 			kind, disk = OpGrow, diskShare(storageSize(&c.Job, name)).minus(disk)
@@ -202,7 +219,8 @@ func (r *volumeReconciler) chooseHosts(now time.Time, tasks []*Task, d *Decision
 			break
 		}
 		counted = append(counted, fit.Agent.ID)
-		// What the agent has reserved for the instance is surplus, which this decision may release.
+		// Ignore any reservation that the instance has on this agent. It counts as surplus, which
+		// this Decision may be releasing.
 		o := offeredTo(t.Slot(), &place.RoleOffers{Agent: fit.Agent, Role: fit.Role})
 		ops, planned := r.shortfall(now, o, c, nil)
 		r.send(t.Slot(), fit, ops, planned, newAttempt(now, fit.Agent, ops), d)

@@ -141,8 +141,8 @@ func (r *volumeReconciler) reserveIncrease(now time.Time, job *Job, d *Decision)
 	r.dirty = true // in case the event is rejected
 }
 
-// reserveFor reserves what the successor of a task requires in addition, and reports whether the
-// offers show that it is reserved.
+// reserveFor reserves the resources that t's replacement with the target configuration needs beyond
+// those of t. It reports whether the offers show that they are reserved.
 func (r *volumeReconciler) reserveFor(now time.Time, t *Task, target *Config, d *Decision) bool {
 	s := r.l.state
 	if r.unsettled[t.Slot()] {

@@ -9,10 +9,14 @@ import (
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
-// Mesos keeps offering a volume whose disk is not mounted. Executors therefore report the identity of a
-// volume's directory, get it back with the next task, and reject that task if the volume has vanished.
-// The instance then waits, and the leader launches another task from time to time. A task could not do
-// the waiting itself: the agent may be unable to start its executor, or have mounted the wrong directory.
+// Mesos keeps offering a volume whose disk is not mounted, and a database would then start on an
+// empty directory. Such a volume has vanished. To detect that, an executor reports the identity of
+// each volume's directory. The next task is launched with that identity, and its executor rejects
+// the task if the directory no longer has it.
+//
+// The exit does not count as a failure. The instance waits, and the leader launches another task
+// from time to time to see whether the volume is back. A single task could not do the waiting: the
+// agent may be unable to start its executor, or may have mounted the wrong directory.
 
 // The interval between the launches for a vanished volume is a tenth of the time since the first,
 // within these limits.
@@ -34,7 +38,9 @@ type Vanished struct {
 	Checked time.Time `json:"checked"` // when the latest did
 }
 
-// describeVolumes prepares the fields about volumes of a status update for the log. t may be nil.
+// describeVolumes prepares the fields about volumes of a report for the log. It keeps only the
+// identities that change the State. If a launch has failed because of a vanished volume, it sets
+// Vanished and changes the status to LOST. t may be nil.
 func (s *State) describeVolumes(t *Task, r *Reported) {
 	reported := r.Vanished
 	r.Vanished = nil

@@ -64,7 +64,9 @@ func (l *Leader) requestReport(t *Task, ended time.Time) {
 	}
 }
 
-// recordResponse ends the request that a status update responds to, if any.
+// recordResponse ends the request for a report, if there is one and r comes from the task's
+// executor. A paced restart learns of the response through rollout.responded, and Apply from the
+// report itself (refreshHealth).
 func (l *Leader) recordResponse(now time.Time, r Reported) {
 	t := l.state.Tasks[r.Task]
 	if t == nil || l.reportRequests[t.ID] == nil || !r.isFromExecutor() {
