@@ -5,8 +5,10 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/signal"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 // exitInternal is the exit status if the tests could not be run.
@@ -61,6 +63,9 @@ func main() {
 			os.Exit(exitInternal)
 		}
 		os.Exit(status)
+	}
+	if signal.Ignored(syscall.SIGHUP) { // under nohup, which the last release's tests must not inherit
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
 	}
 	ok, err := run(parseFlags())
 	if err != nil {
