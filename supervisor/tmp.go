@@ -12,24 +12,15 @@ import (
 // tmpDir returns the TMPDIR of a process or, if p has no name, of a command on the host. It always
 // leads to the sandbox's .tmp.
 //
-// A process that switches to another user cannot enter the sandbox any more, and opening the
-// sandbox would admit the host's users too. Such a process therefore gets a mount of .tmp. All
-// others get a path through the sandbox, because rename(2) cannot cross mounts.
+// The path leads through the sandbox, so a process that switches to another user loses access to it.
+// A mount of .tmp would avoid that, but programs rename files from TMPDIR into the sandbox, and
+// rename(2) cannot cross mounts.
 func (l *launchedTask) tmpDir(p *task.Process) string {
 	path := sandbox.TmpDir(l.dir)
-	if !l.ShortTmpDir {
+	if !l.ShortTmpDir || len(path) <= sandbox.MaxTmpDirLen {
 		return path
 	}
 	isIsolated := p.Name != "" && l.Task.Isolation.Enabled()
-	if isIsolated && l.needsOpenTmp(p) && !l.hasSeveralUsers() {
-		if l.Task.Isolation.Tmp == task.Private {
-			return "/tmp"
-		}
-		return container.MountedTmpDir
-	}
-	if len(path) <= sandbox.MaxTmpDirLen {
-		return path
-	}
 	if isIsolated && l.hasOwnRoot(p) {
 		return container.LinkedTmpDir
 	}
@@ -54,19 +45,15 @@ func (l *launchedTask) unlockTmpDir() {
 	}
 }
 
-// needsOpenTmp reports whether a process may switch to another user, who must then be able to write
-// to the sandbox's .tmp.
+// needsOpenTmp reports whether a process has the sandbox's .tmp as its /tmp, and may switch to another
+// user, who must then be able to write there.
 func (l *launchedTask) needsOpenTmp(p *task.Process) bool {
 	iso := l.Task.Isolation
-	if !iso.Enabled() {
+	if !iso.Enabled() || iso.Tmp != task.Private {
 		return false
 	}
 	u, err := l.innerUser(p)
-	if err != nil || !slices.Contains(iso.CapabilitiesOf(u.UID == 0), "CAP_SETUID") {
-		return false
-	}
-	usesImageTmp := u.UID == 0 && l.Task.PrivateUsers() && sandbox.UsesImageUser(&l.Task, *p) // see configureUsers
-	return iso.Tmp == task.Private || (l.Task.ImageOf(*p) != "" && !usesImageTmp)
+	return err == nil && slices.Contains(iso.CapabilitiesOf(u.UID == 0), "CAP_SETUID")
 }
 
 // isCovered reports whether a path of the host is hidden from an isolated process, or below a volume.

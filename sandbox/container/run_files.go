@@ -4,9 +4,8 @@ package container
 // the top of the tree, where no volume can cover it or make it read-only.
 const RunFiles = "/.dewar"
 
-// Paths in RunFiles. dewar-container provides a temporary directory if TMPDIR in Setup.Env names it.
+// Paths in RunFiles. dewar-container provides LinkedTmpDir if that is the TMPDIR in Setup.Env.
 const (
-	LinkedTmpDir  = RunFiles + "/sandbox/.tmp" // through a symlink to the sandbox
-	MountedTmpDir = RunFiles + "/tmp"          // a mount of the sandbox's .tmp; only in an image
-	NotifySocket  = RunFiles + "/notify"       // only in an image
+	LinkedTmpDir = RunFiles + "/sandbox/.tmp" // through a symlink to the sandbox
+	NotifySocket = RunFiles + "/notify"       // only in an image
 )

@@ -30,16 +30,19 @@ func TestShortTmpDir(t *testing.T) {
 	})
 }
 
-// A process that starts as root can use its temporary directories as another user.
+// With tmp: private, a process can write to /tmp after it has switched users. Before that, it can
+// rename files from TMPDIR into the sandbox, which stays closed to other users.
 func TestTmpAfterDroppingRoot(t *testing.T) {
 	image := pushSmallImage(t, "")
 	needs.Program(t, "setpriv")
 	f := newFixture(t, asRoot)
-	for id, c := range map[string]struct{ fields, drop, files string }{
-		"private": {"isolation: {tmp: private}", "setpriv --reuid 12 --regid 34 --clear-groups sh", "/tmp/a $TMPDIR/b"},
-		"image":   {"user: root\nimage: " + image, "su web", "$TMPDIR/a $TMPDIR/b"},
+	for id, c := range map[string]struct{ fields, drop string }{
+		"host":  {"", "setpriv --reuid 12 --regid 34 --clear-groups sh"},
+		"image": {"user: root\nimage: " + image, "su web"},
 	} {
-		f.start(id, c.fields+"\nprocesses: [{name: main, cmdline: '"+c.drop+` -c "touch `+c.files+`" 2>&1; echo $?'}]`)
+		// Unlike mv, ln does not fall back to copying.
+		cmdline := `{ touch $TMPDIR/a && ln $TMPDIR/a $HOME/linked && ` + c.drop + ` -c "touch /tmp/b"; } 2>&1; echo $?`
+		f.start(id, c.fields+"\nisolation: {tmp: private}\nprocesses: [{name: main, cmdline: '"+cmdline+"'}]")
 		f.checkEqual(id, f.waitForOutput(id, "main"), "0")
 		f.checkEqual(id+": files in .tmp", len(f.glob("tasks/"+id+"/sandbox/.tmp/[ab]")), 2)
 		info, err := os.Stat(f.dir + "/tasks/" + id + "/sandbox")

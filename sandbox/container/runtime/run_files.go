@@ -22,7 +22,6 @@ func (s *stage) runFiles() string { return filepath.Join(s.dir, runFilesName) }
 // composeRunFiles mounts container.RunFiles if the run needs it, and provides its TMPDIR there.
 func (s *stage) composeRunFiles() error {
 	linksTmp := slices.Contains(s.setup.Env, "TMPDIR="+container.LinkedTmpDir)
-	mountsTmp := slices.Contains(s.setup.Env, "TMPDIR="+container.MountedTmpDir)
 	if s.setup.Image == "" && !(linksTmp && s.hasOwnRoot()) {
 		return nil
 	}
@@ -40,19 +39,7 @@ func (s *stage) composeRunFiles() error {
 	if err != nil {
 		return err
 	}
-	if err := s.mountAt(files, container.RunFiles, false, true); err != nil || !mountsTmp {
-		return err
-	}
-	return s.mountTmp(container.MountedTmpDir)
-}
-
-// mountTmp mounts the sandbox's .tmp at target.
-func (s *stage) mountTmp(target string) error {
-	tmp, err := openBelow(s.setup.TaskDir, "sandbox", ".tmp")
-	if err != nil {
-		return err
-	}
-	return s.mountAt(tmp, target, false, true)
+	return s.mountAt(files, container.RunFiles, false, true)
 }
 
 // composeNotifySocket makes the notify socket available at the path in NOTIFY_SOCKET.

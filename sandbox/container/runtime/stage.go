@@ -75,7 +75,11 @@ func (s *stage) compose() error {
 		return err
 	}
 	if s.setup.Isolation.Tmp == task.Private {
-		if err := s.mountTmp("/tmp"); err != nil {
+		tmp, err := openBelow(s.setup.TaskDir, "sandbox", ".tmp")
+		if err != nil {
+			return err
+		}
+		if err := s.mountAt(tmp, "/tmp", false, true); err != nil {
 			return err
 		}
 	}

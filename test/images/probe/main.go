@@ -75,7 +75,7 @@ func listenInTmpDir() error {
 	return err
 }
 
-// renameIntoSandbox does nothing for a process that starts as root, whose TMPDIR is a mount.
+// renameIntoSandbox does nothing for a process that starts as root, which has no TMPDIR in an image.
 func renameIntoSandbox() error {
 	if os.Getuid() == 0 || hasDropped() {
 		return nil
