@@ -78,7 +78,9 @@ loop or is not ready in time, it is stopped, and the old task starts again with 
 and ports, also if this command was killed or the host went down. A step of the old task that
 now fails does not keep its server down. The command prints the cause and exits with
 status 1. Changes to data in volumes, and failures after the task was ready, are not undone.
-A missing secret is rejected before anything is stopped.
+A missing secret is rejected before anything is stopped. The deployment also fails if the task
+finishes before a process with a restart policy has passed its check, or if all its processes
+keep exiting at once and none sets min_duration.
 
 If --task-id names an active task, the command attaches to it, starting a shim if necessary;
 FILE must match what the task was launched from. If it names a finished task, the command

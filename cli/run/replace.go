@@ -36,6 +36,7 @@ func (o *options) replaceDetached(ctx context.Context, request launch.Request, l
 		Root: request.Root, ReusesID: request.ID != "", Programs: programs, CommandPID: os.Getpid(),
 		RootFlag: o.Finder.Root, Ports: request.Ports, JSON: o.json, Wait: o.wait, Atomic: o.atomic, Timeout: time.Duration(o.timeout),
 	}
+	r.Periodic = o.atomic && isPeriodic(request)
 	var locks []*os.File
 	var err error
 	r.Staged, err = launch.StageDir(request.Root, l.ID, func(staged task.Dir) (err error) {

@@ -26,6 +26,7 @@ type Replacement struct {
 	Previous     task.Dir // "" if there is nothing to replace
 	PreviousName string
 	Restorable   bool // Previous is active or waits to be resumed, and only this replacement stops it
+	Periodic     bool // see isPeriodic
 	ReusesID     bool
 	Programs     launch.Programs
 	CommandPID   int
@@ -161,7 +162,10 @@ func (r *Replacement) awaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	err := r.opts.detachWhenActive(ctx, r.launch, r.result.Dir, r.Ports, r.result.OccupiedPorts)
-	if err == nil || ctx.Err() == nil {
+	if err == nil {
+		return r.confirmRunning(ctx)
+	}
+	if ctx.Err() == nil {
 		return err
 	}
 	v, err := tasks.Read(r.result.Dir)

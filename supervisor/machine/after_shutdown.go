@@ -1,6 +1,9 @@
 package machine
 
-import "errors"
+import (
+	"errors"
+	"slices"
+)
 
 // EndedByShutdown reports whether the task was stopped only because the host shut down, so that it
 // waits to be resumed.
@@ -31,7 +34,7 @@ func (m *Machine) AfterBoot(at Instant) ([]Record, error) {
 		return nil, errNotShutDown
 	}
 	next := m.restarted(at)
-	retries := m.hasRestartPolicy()
+	retries := slices.ContainsFunc(m.task.Processes, HasRestartPolicy)
 	for i := range m.procs {
 		old, p := &m.procs[i], &next.procs[i]
 		if retries && p.stepRule == "" && old.hasSucceeded() && !m.continuesAfterFailure(old) {

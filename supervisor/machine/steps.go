@@ -26,7 +26,7 @@ const (
 )
 
 // StepRetryTime is how long RetryStep repeats a step, counted from its first failure in a boot.
-const StepRetryTime = task.Duration(10 * time.Minute)
+const StepRetryTime = task.Duration(10 * 60 * time.Second)
 
 // minStepRetryDelay applies if the step's min_duration is shorter.
 const minStepRetryDelay = task.Duration(time.Second)
@@ -42,10 +42,8 @@ func (p *process) tolerated() bool {
 	return p.stepRule == TolerateStep && p.retired == RetiredFinished && p.lastRunFailed()
 }
 
-// hasRestartPolicy reports whether a process of the task is restarted indefinitely.
-func (m *Machine) hasRestartPolicy() bool {
-	return slices.ContainsFunc(m.task.Processes, func(p task.Process) bool { return !p.Final && (p.Daemon || p.MaxFailures <= 0) })
-}
+// HasRestartPolicy reports whether a process is restarted after every exit, or after every failure.
+func HasRestartPolicy(p task.Process) bool { return !p.Final && (p.Daemon || p.MaxFailures <= 0) }
 
 // continuesAfterFailure reports whether the task is written to go on when a process fails. Retries
 // would only delay the successor that waits for any exit.

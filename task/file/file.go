@@ -244,6 +244,7 @@ func (f *File) read(d *decoder) (*Contents, error) {
 	c := &Contents{Variables: variables, Defaults: f.usedDefaults(given, variables), Warnings: warnings.sorted()}
 	for _, i := range selected {
 		c.Entries = append(c.Entries, entries[i].Entry)
+		c.ExplicitMinDuration = c.ExplicitMinDuration || f.specifiesMinDuration(entries[i])
 		if f.specifiesWatch(entries[i]) {
 			c.ExplicitWatch = append(c.ExplicitWatch, entries[i].Job)
 		}
