@@ -1,8 +1,13 @@
 package launch
 
 import (
+	"encoding/json"
+	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dewarhq/dewar/internal/oneoff"
@@ -10,13 +15,17 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// PrepareOneOff returns a launch that runs argv once, with the settings of one process of another
-// launch. Of the request, only EnterScope is used. Errors are as for Prepare.
-func PrepareOneOff(req Request, original *task.Launch, process string, argv []string, now time.Time) (l task.Launch, err error) {
+// PrepareOneOff returns a launch that runs argv once, with the settings of one process of the
+// launch in dir. Of the request, only EnterScope is used. Errors are as for Prepare.
+func PrepareOneOff(req Request, dir task.Dir, original *task.Launch, process string, argv []string, now time.Time) (l task.Launch, err error) {
 	l = *original
 	if l.Task, err = oneoff.Derive(&original.Task, process, argv); err != nil {
 		return l, err
 	}
+	if l.Task, err = oneoff.WithoutStorage(l.Task, storageReplacer(dir, &original.Task).Replace); err != nil {
+		return l, err
+	}
+	l.Task.Processes[0].Argv = argv // the user may name any path
 	l.ID = task.NewID(l.Task.Name, now, randomNumber())
 	l.Launched = now.UnixNano()
 	l.OneOff = true
@@ -32,4 +41,31 @@ func PrepareOneOff(req Request, original *task.Launch, process string, argv []st
 	req.EnterScope(sandbox.TaskWeights(&l.Task, l.Task.Limits()))
 	l.Groups, l.GroupsWhy, err = req.cgroups()
 	return l, err
+}
+
+// storageReplacer replaces, in JSON, the paths to which {{storage.NAME}} was bound for the task in dir.
+func storageReplacer(dir task.Dir, t *task.Task) *strings.Replacer {
+	var pairs []string
+	for name, path := range sandbox.StoragePaths(dir, t, sandbox.VolumePath) {
+		quoted, _ := json.Marshal(path) // a string cannot fail
+		pairs = append(pairs, string(quoted[1:len(quoted)-1]), oneoff.MissingStorage+name)
+	}
+	return strings.NewReplacer(pairs...)
+}
+
+// CheckSameArtifacts returns an error if an artifact without sha256 was downloaded into dir with other
+// content than into original. For a task of an earlier release, that is unknown.
+func CheckSameArtifacts(dir, original task.Dir, artifacts []task.Artifact) error {
+	readDigests := func(dir task.Dir) []string {
+		data, _ := os.ReadFile(dir.Digests()) // without the file, no difference is known
+		return strings.Fields(string(data))
+	}
+	got, want := readDigests(dir), readDigests(original)
+	for i := range min(len(got), len(want), len(artifacts)) {
+		if got[i] != want[i] {
+			return fmt.Errorf("artifact %s has changed since task %s downloaded it, so the command would run another release; use \"dewar exec\" without --new, or deploy with a URL that does not change",
+				artifacts[i], filepath.Base(string(original)))
+		}
+	}
+	return nil
 }

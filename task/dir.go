@@ -37,6 +37,7 @@ import (
 //	rootfs.part, rootfs.lock
 //	.files/<n>             the files with an absolute path, which are mounted
 //	.artifacts             artifacts that are being unpacked; owned by dewar-image
+//	.digests               the sha256 of each artifact, one per line, if the task does not specify all of them
 //	dewar-storage-<name>   a symlink to the task's storage, or its mount point
 //	dewar-storage-<name>.id   the identity of the storage's directory at its last use
 //	runs/<process>/<n>/    spec, status and isolation of one run
@@ -66,6 +67,7 @@ func (d Dir) DiskUsage() string         { return d.join("disk") }
 func (d Dir) Announced() string         { return d.join("announced") }
 func (d Dir) Notified() string          { return d.join("notified") }
 func (d Dir) AgentDisconnected() string { return d.join("agent-away") }
+func (d Dir) Digests() string           { return d.join(".digests") }
 func (d Dir) Users() string             { return d.join(".users") }
 func (d Dir) Sandbox() string           { return d.join("sandbox") }
 func (d Dir) Runs() string              { return d.join("runs") }
@@ -99,7 +101,7 @@ const MountedFilesDir = ".files"
 var dirEntries = []string{
 	"task.json", "journal", "session", "lock", "control.sock", "shim.lock", "shim.sock", "shutdown", "brain-failing",
 	"brain.log", "executor.yaml", "console", "groups", "disk", "announced", "notified", "agent-away", "members", "network", "network.sock", "rootfs", "runs", "sandbox",
-	".pending-start", ".artifacts", ".users", MountedFilesDir,
+	".pending-start", ".artifacts", ".digests", ".users", MountedFilesDir,
 	"status.spare", // files for the statuses of future runs, numbered
 }
 

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/wait"
 )
 
@@ -72,6 +73,27 @@ processes: [{name: p, cmdline: "echo run >> index.html; echo run >> conf; exec s
 	if got, want := f.read("shop", "index.html"), "shop\nrun\nrun\n"; got != want {
 		t.Errorf("index.html contains %q, want %q", got, want)
 	}
+}
+
+func TestOneOffRejectsChangedArtifact(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	www := t.TempDir()
+	server := httptest.NewServer(http.FileServer(http.Dir(www)))
+	defer server.Close()
+	file := filepath.Join(www, "task.yaml")
+	write(t, file, fmt.Sprintf(`{name: shop, artifacts: [{url: "%s/latest"}], processes: [{name: p, cmdline: "exec sleep 1000"}]}`, server.URL))
+	write(t, filepath.Join(www, "latest"), "first")
+	f := newFixture(t)
+	f.dewar(0, "run", "--detach", "--task-id", "shop", file)
+	t.Cleanup(func() { f.dewar(0, "kill", "shop") })
+	command := []string{"--new", "shop", "--", "cat", "latest"}
+	checkEqual(t, "the release", "first", f.dewar(0, "exec", command...))
+	write(t, filepath.Join(www, "latest"), "second")
+	checkEqual(t, "the output", "", f.dewar(111, "exec", command...))
+
+	must(t, os.Remove(filepath.Join(f.root, "shop/.digests"))) // as for a task of an earlier release
+	checkEqual(t, "the release", "second", f.dewar(0, "exec", command...))
 }
 
 // However long ago a service was started, its replacement finds the artifact in the cache.

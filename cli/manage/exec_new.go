@@ -82,7 +82,7 @@ func (o *execOptions) createTask(ctx context.Context) (task.Dir, task.CgroupMode
 		argv = oneoff.Placeholder()
 	}
 	request := launch.Request{EnterScope: func(w cgroup.Weights) { o.enterScope(ctx, w) }}
-	l, err := launch.PrepareOneOff(request, original.Launch, o.process, argv, time.Now())
+	l, err := launch.PrepareOneOff(request, original.Dir, original.Launch, o.process, argv, time.Now())
 	if err != nil {
 		return "", "", cmdutil.UsageError(fmt.Errorf("task %s: %w", original.ID, err))
 	}
@@ -90,7 +90,10 @@ func (o *execOptions) createTask(ctx context.Context) (task.Dir, task.CgroupMode
 		o.IO.Logf("note: the command does not have the storage of %s", original.ID)
 	}
 	dir, err := launch.CreateDir(filepath.Dir(string(original.Dir)), l, func(partial task.Dir) error {
-		return o.Images.PopulateSandbox(ctx, partial, l)
+		if err := o.Images.PopulateSandbox(ctx, partial, l); err != nil {
+			return err
+		}
+		return launch.CheckSameArtifacts(partial, original.Dir, l.Task.Artifacts)
 	})
 	return dir, l.Groups, err
 }

@@ -5,10 +5,8 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -23,13 +21,9 @@ const (
 	// oneOffPartitionDelay is how long a one-off command may be unreachable. It is killed if it
 	// returns later.
 	oneOffPartitionDelay = 10 * time.Minute
-
-	// missingStorage replaces the path of storage in a one-off job. Nothing can be created below it,
-	// so a write fails instead of being lost.
-	missingStorage = "/dev/null/"
 )
 
-var storageTemplateRE = regexp.MustCompile(`\{\{ *(storage\.[a-z0-9_-]+) *\}\}`)
+var storageTemplateRE = regexp.MustCompile(`\{\{ *storage\.([a-z0-9_-]+) *\}\}`)
 
 // Exec creates a one-off job that runs a command with the current configuration of a job. The
 // result names the new job, which is stopped unless KeepAlive is called for it.
@@ -89,7 +83,10 @@ func deriveOneOff(original *task.Job, in v1.Exec) (*core.Created, error) {
 	job.Compatibility = original.Compatibility
 	job.Priority = min(0, original.Priority)
 	job.PartitionPolicy.Delay = task.Duration(oneOffPartitionDelay)
-	if job.Task, err = withoutStorage(derived); err != nil {
+	job.Task, err = oneoff.WithoutStorage(derived, func(data string) string {
+		return storageTemplateRE.ReplaceAllString(data, oneoff.MissingStorage+"$1")
+	})
+	if err != nil {
 		return nil, err
 	}
 	data, err := task.Assignment{Task: job.Task}.Encode()
@@ -98,26 +95,6 @@ func deriveOneOff(original *task.Job, in v1.Exec) (*core.Created, error) {
 	}
 	assigned, err := task.ReadAssignment(data)
 	return &core.Created{Job: job, Ports: assigned.PortNames(), OneOff: strings.Join(quoted, " ")}, err
-}
-
-// withoutStorage returns a deep copy of a task in which no setting depends on storage.
-func withoutStorage(original task.Task) (t task.Task, err error) {
-	data, err := json.Marshal(original)
-	if err != nil {
-		return t, err
-	}
-	if err := json.Unmarshal(storageTemplateRE.ReplaceAll(data, []byte(missingStorage+"$1")), &t); err != nil {
-		return t, err
-	}
-	for _, cwd := range []*string{&t.Cwd, &t.Processes[0].Cwd} {
-		if strings.HasPrefix(*cwd, missingStorage) {
-			*cwd = ""
-		}
-	}
-	if i := t.Isolation; i != nil {
-		i.Volumes = slices.DeleteFunc(i.Volumes, func(v task.Volume) bool { return strings.HasPrefix(v.Source, missingStorage) })
-	}
-	return t, nil
 }
 
 // KeepAlive renews the lease of a one-off job.

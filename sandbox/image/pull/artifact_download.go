@@ -49,12 +49,19 @@ func (d *artifactDownload) size() int64 {
 	return info.Size()
 }
 
-func (d *artifactDownload) verify() error {
+// fileDigest returns the sha256 of a file in hexadecimal.
+func fileDigest(f *os.File) (string, error) {
 	h := sha256.New()
-	if _, err := io.Copy(h, io.NewSectionReader(d.file, 0, math.MaxInt64)); err != nil {
+	_, err := io.Copy(h, io.NewSectionReader(f, 0, math.MaxInt64))
+	return hex.EncodeToString(h.Sum(nil)), err
+}
+
+func (d *artifactDownload) verify() error {
+	got, err := fileDigest(d.file)
+	if err != nil {
 		return err
 	}
-	if got := hex.EncodeToString(h.Sum(nil)); got != d.digest {
+	if got != d.digest {
 		return checksumError{d.digest, got}
 	}
 	return nil

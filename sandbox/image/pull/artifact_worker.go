@@ -32,11 +32,15 @@ const (
 	workerCache   = "/proc/self/fd/4"
 )
 
+// workerDigestsFD is the inherited descriptor of task.Dir.Digests.
+const workerDigestsFD = 5
+
 // worker downloads and unpacks the artifacts of one task.
 type worker struct {
 	tree      unpack.Tree // the staging directory
 	cacheDir  string      // empty if there is no cache
 	endpoints []*endpoint // one for each artifact
+	digests   *os.File    // nil if the task specifies all digests
 }
 
 // fetchArtifacts is the worker's main function. It reads the operator's settings, becomes the
@@ -49,6 +53,9 @@ func fetchArtifacts(ctx context.Context, cached bool) error {
 	w := &worker{}
 	if cached {
 		w.cacheDir = workerCache
+	}
+	if hasUnknownDigest(&l) {
+		w.digests = os.NewFile(workerDigestsFD, "the artifacts' digests")
 	}
 	if l.Task.DiskAction != task.DiskWarn {
 		w.tree.Limit = int64(l.Task.Limits().Disk)
@@ -157,6 +164,9 @@ func (w *worker) fetch(ctx context.Context, a task.Artifact, e *endpoint) error 
 		return err
 	}
 	p.finishDownload()
+	if err := w.recordDigest(a, f); err != nil {
+		return err
+	}
 	content := io.NewSectionReader(f, 0, info.Size())
 	if !a.IsArchive() {
 		if err := w.tree.AddFile(content, a.Target(), fs.FileMode(a.Mode.OrDefault())); err != nil {
@@ -175,6 +185,21 @@ func (w *worker) fetch(ctx context.Context, a task.Artifact, e *endpoint) error 
 		return fmt.Errorf("unpack: %w", err)
 	}
 	return nil
+}
+
+// recordDigest appends the digest of a download to w.digests, if there is that file.
+func (w *worker) recordDigest(a task.Artifact, f *os.File) (err error) {
+	if w.digests == nil {
+		return nil
+	}
+	digest := a.SHA256
+	if digest == "" {
+		digest, err = fileDigest(f)
+	}
+	if err == nil {
+		_, err = fmt.Fprintln(w.digests, digest)
+	}
+	return err
 }
 
 // download returns a file with the artifact's verified content. A cached file is verified like a

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path"
 	"runtime"
+	"slices"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -28,6 +29,7 @@ const (
 	stagingParent = ".artifacts"
 	stagingDir    = stagingParent + "/files"
 	sandboxDir    = "sandbox"
+	digestsFile   = ".digests" // see task.Dir
 )
 
 // errReported means that the worker has failed and printed the cause.
@@ -56,12 +58,20 @@ func installArtifacts(dir string) error {
 	defer staging.Close()
 	cache := openCache(&l, owner)
 	defer cache.Close()
-	err = runWorker(&l, staging, cache)
+	digests, err := createDigests(root, &l)
+	if err != nil {
+		return err
+	}
+	defer digests.Close()
+	err = runWorker(&l, staging, cache, digests)
 	if err == nil {
 		err = moveToSandbox(root, l.Task.Storage)
 	}
 	if err == nil && (l.Sync || l.Job == task.JobKey{}) { // only tasks outside Mesos are resumed after a reboot
 		err = os.NewSyscallError("syncfs", unix.Syncfs(int(staging.Fd())))
+	}
+	if err != nil {
+		_ = root.Remove(digestsFile) // it may not exist
 	}
 	return cmp.Or(err, root.RemoveAll(stagingParent))
 }
@@ -81,6 +91,18 @@ func createStaging(root *os.Root, owner sandbox.User) (*os.File, error) {
 	return root.Open(stagingDir)
 }
 
+// createDigests creates digestsFile, or returns nil if the task specifies all digests.
+func createDigests(root *os.Root, l *task.Launch) (*os.File, error) {
+	if !hasUnknownDigest(l) {
+		return nil, nil
+	}
+	return root.OpenFile(digestsFile, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
+}
+
+func hasUnknownDigest(l *task.Launch) bool {
+	return slices.ContainsFunc(l.Task.Artifacts, func(a task.Artifact) bool { return a.SHA256 == "" })
+}
+
 // openCache returns the cache of the task's role, or nil if it is not needed or not available.
 func openCache(l *task.Launch, owner sandbox.User) *os.File {
 	for _, a := range l.Task.Artifacts {
@@ -97,7 +119,7 @@ func openCache(l *task.Launch, owner sandbox.User) *os.File {
 }
 
 // runWorker runs "dewar-image fetch", which is killed if this process exits.
-func runWorker(l *task.Launch, staging, cache *os.File) error {
+func runWorker(l *task.Launch, staging, cache, digests *os.File) error {
 	launch, err := l.Encode()
 	if err != nil {
 		return err
@@ -106,10 +128,9 @@ func runWorker(l *task.Launch, staging, cache *os.File) error {
 	defer runtime.UnlockOSThread()
 	cmd := exec.Command("/proc/self/exe", "fetch", "uncached")
 	cmd.Args[0] = os.Args[0]
-	cmd.ExtraFiles = []*os.File{staging}
+	cmd.ExtraFiles = []*os.File{staging, cache, digests} // the last two may be nil
 	if cache != nil {
 		cmd.Args[2] = "cached"
-		cmd.ExtraFiles = append(cmd.ExtraFiles, cache)
 	}
 	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d", workerParentEnv, os.Getpid()))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(launch), os.Stdout, os.Stderr
