@@ -39,7 +39,7 @@
 //   - A job has numbered instances. A Slot names one, and an Instance is its desired state. An
 //     instance is wanted if it should run.
 //   - A service is a job whose tasks are always replaced. Any other job is a batch job, including a
-//     cron job.
+//     cron job. A batch of an update is unrelated: it is the instances that are replaced together.
 //   - A task is one attempt to run an instance. Its replacement is the next task of that instance,
 //     and its ancestor the previous one. Siblings are tasks of other instances of the same job.
 //   - A revision is a numbered configuration of a job (Config).
@@ -68,6 +68,8 @@
 //   - An instance is in flight from when an update starts on it until it passes, fails or is
 //     skipped.
 //   - The watch is the time for which a new task must stay ready in order to pass.
+//   - A pulse is a heartbeat that a client sends to an update with a pulse_interval. Without a
+//     recent one, the update starts on no further instance.
 //   - In an overlap, an instance has two tasks: the old one, its predecessor, stays until the
 //     replacement has passed.
 //   - An instance is unknown if it is not known to serve, but has an unreachable or unconfirmed
@@ -76,8 +78,8 @@
 //     no host. An update skips both.
 //   - To move an instance is to replace its task on another host, because of a drain or of
 //     reschedule_after.
-//   - To supersede a task is to raise Instance.First above its number, so that it is never wanted
-//     again.
+//   - To supersede a task is to raise Instance.First above its number, so that it is no longer
+//     wanted. First is lowered again only to keep an old task, as in cancelOverlap.
 //   - A grant is the permission for an executor to restart a process. An instance holds the restart
 //     budget from its grant until it has recovered.
 //

@@ -19,13 +19,15 @@ import (
 // exceptions. Mesos knows nothing of earmarks, and may still offer the resources to another
 // framework.
 //
-// refreshEarmarks computes all earmarks anew for each Decision, from the State and the offers. So a
-// new leader finds them again, although it may gather on other agents, and these rules can change
-// without a new format.
+// refreshEarmarks computes all earmarks anew for each Decision, from the State, the offers and the
+// candidates in earmarks. None is in the log, so these rules can change without a new format. A new
+// leader finds them again, except that it does not know the times of trackExit, takes every agent
+// as new, and may gather on other agents.
 
 // maxEarmarkTime limits how long resources stay idle for a slow instance. A task that is being
 // killed has an earmark for this long, and after that only when it reports its stop (trackExit). An
-// instance whose backoff is longer than this has none.
+// instance whose backoff is longer than this has no replacement earmark, and no fallback earmark
+// while more than this remains of the backoff.
 const maxEarmarkTime = time.Minute
 
 // arrivalEarmarkTime is how long a coverage earmark lasts after the first offer of an agent that is
@@ -55,22 +57,24 @@ const (
 
 	// gatheredEarmark collects resources for a pending replacement that has no replacement earmark,
 	// for example because its host is gone. They are not free yet: batch tasks free them one exit
-	// at a time (place.Gatherer).
+	// at a time. See earmarkGathered.
 	gatheredEarmark
 )
 
 // earmark is one earmark on one agent. It is valid for a single Decision.
 type earmark struct {
-	// slot is the owner. Preemption and coverage earmarks belong to the whole job, and leave
-	// slot.Instance at 0.
+	// slot is the owner. Preemption and coverage earmarks are for the whole job, and leave
+	// slot.Instance at 0. Every instance owns a preemption earmark. Every instance may use a
+	// coverage earmark, but isOwnedBy matches only instance 0, so only that one is entitled by it.
 	slot Slot
 
-	// config determines the size of the earmark, and which jobs outrank it. It is the configuration
-	// of the old task for replacement and fallback earmarks, and otherwise that of the task to be
-	// placed.
+	// config determines the size of the earmark, and which jobs may ignore it (canPreempt). It is
+	// the configuration of the old task for replacement and fallback earmarks, and otherwise that
+	// of the task to be placed.
 	config *Config
 
-	// need has the resources and ports of config; earmarks.add sets it.
+	// need has the resources and ports of config; earmarks.add sets it. Package place adds the
+	// executor's overhead.
 	need place.Need
 
 	kind earmarkKind
@@ -117,7 +121,8 @@ type earmarks struct {
 //   - A task that is being killed will soon free its resources.
 //   - A service's task that has exited, or a replacement that is not placed, leaves its instance
 //     between two tasks.
-//   - A batch task that has exited has freed resources that can be gathered.
+//   - A batch task that has exited has freed resources that can be gathered. The exit of a cron run
+//     is not progress for the gatherer, because the next run may take them again.
 func (l *Leader) trackReplacement(t *Task) {
 	waits := t.Status == TaskPending || t.Status == TaskThrottled
 	switch {
@@ -144,8 +149,8 @@ func (es *earmarks) expectExit(task string, until time.Time) {
 	es.exiting[task] = later(es.exiting[task], until)
 }
 
-// refreshEarmarks computes the earmarks of a Decision. If any have ended, it makes pending tasks
-// try again.
+// refreshEarmarks computes the earmarks of a Decision. If an agent has fewer than before, or a job
+// fewer tasks in firstInLine, it makes pending tasks try again.
 func (l *Leader) refreshEarmarks(now time.Time, d *Decision) {
 	before, firstInLineBefore := l.earmarks.byAgent, l.earmarks.firstInLine
 	l.earmarks.byAgent = nil
@@ -319,7 +324,14 @@ func (l *Leader) earmarkFallback(now time.Time, slot Slot, d *Decision) bool {
 	return e != nil
 }
 
-// earmarkGathered adds an earmark on each agent that the gatherer has chosen for a waiter.
+// earmarkGathered adds an earmark on each agent that the gatherer has chosen for a waiter, which is
+// a task that mayGather. It must run before the Decision uses or declines offers.
+//
+// Gathering starts when an agent makes an offer after the exit of a batch task. The agent goes to
+// the oldest waiter that would fit there once its batch tasks have exited. A waiter has at most one
+// agent, and an agent one waiter. Gathering has no time limit. It ends when the task is placed or
+// may no longer gather, when the agent is lost, or when an offer shows that the exits would no
+// longer suffice. A waiter also changes agents if the exits stall; see place.Gatherer.Update.
 func (l *Leader) earmarkGathered(now time.Time) {
 	if l.earmarks.gatherer.NeedsUpdate() {
 		l.earmarks.gatherer.Update(now, l.pool, l.findWaiters(now), l.batchTasksOn)
@@ -450,7 +462,7 @@ func (e *earmark) binds(slot Slot, config *Config, entitled bool) bool {
 	switch {
 	case e.isOwnedBy(slot):
 		return false
-	// Victims have been stopped for it, so even a job of higher rank must respect it.
+	// Victims have been stopped for it, so even a job that could preempt the owner must respect it.
 	case e.kind == preemptionEarmark:
 		return true
 	case entitled || canPreempt(&config.Job, &e.config.Job):
@@ -483,7 +495,8 @@ func (l *Leader) awaitedSibling(t *Task) (first *Task) {
 	return first
 }
 
-// explainEarmarks adds to causes the pending tasks of a job that nextPending skips.
+// explainEarmarks adds to causes the pending tasks of a job that nextPending skips, because of lost
+// hosts or an awaitedSibling. ExplainPending reports the earmarks that bind a task.
 func (l *Leader) explainEarmarks(job Key, causes map[string]v1.Cause) {
 	for t := range l.state.ActiveTasks(job) {
 		if t.Status != TaskPending {

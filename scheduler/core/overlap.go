@@ -28,7 +28,8 @@ func (ap *applier) beginOverlap(slot Slot) {
 	ap.touched = append(ap.touched, slot)
 }
 
-// stopPredecessor ends an overlap without waiting for the replacement.
+// stopPredecessor ends an overlap without waiting for the replacement. It does nothing if there is
+// no predecessor.
 func (ap *applier) stopPredecessor(slot Slot, reason string) {
 	old := ap.predecessor(slot)
 	if old == nil {
@@ -42,7 +43,7 @@ func (ap *applier) stopPredecessor(slot Slot, reason string) {
 
 // predecessor returns the old task that stays during an overlap, or nil. There can be several
 // candidates if a lost task returns. It then prefers a listed one, and otherwise the one whose last
-// step is oldest, which has been there all along.
+// step (Task.Since) is oldest, since a return is a step.
 func (s *State) predecessor(slot Slot) *Task {
 	inst := s.Instances[slot]
 	if inst == nil || !inst.Overlap {
@@ -65,7 +66,7 @@ func (s *State) predecessor(slot Slot) *Task {
 // restorableTask returns an existing task that is equivalent to a new task of the revision, so that
 // the instance needs no new one, or nil. The candidate is the predecessor or, in a rollback, a
 // listed task that the update has not replaced. It must be live. It is rejected in an overlap in
-// which only the other task serves and, outside a rollback, if it is not healthy.
+// which only the other task serves and, outside a rollback, unless it meetsWatchCondition.
 func (s *State) restorableTask(slot Slot, revision int, overlap bool) *Task {
 	job, t := s.Jobs[slot.Job], s.predecessor(slot)
 	if s.Format < pacedFormat {
@@ -113,7 +114,8 @@ func (ap *applier) cancelOverlap(slot Slot, inst Instance) (canceled bool) {
 	return true
 }
 
-// touchDrainingOverlaps lets cancelOverlap examine the instances with a predecessor in the drain index.
+// touchDrainingOverlaps lets cancelOverlap examine the instances with a predecessor in the drain
+// index. Call it after deleting a drain and before rebuilding the index, which still has its tasks.
 func (ap *applier) touchDrainingOverlaps() {
 	for _, key := range slices.Sorted(maps.Keys(ap.drainingTasks)) {
 		for _, ref := range ap.drainingTasks[key] {
@@ -152,8 +154,8 @@ func (s *State) choosePredecessor(slot Slot) *Task {
 	return kept
 }
 
-// isDrainReplacement reports whether t is a ready copy of old that has never failed, and only old is on
-// a draining host.
+// isDrainReplacement reports whether t is a ready copy of old, and only old is on a draining host.
+// No process of t may have failed, and its direct ancestor must not be FAILED or FINISHED.
 func (s *State) isDrainReplacement(t, old *Task) bool {
 	moved := s.Drains[old.Host] != nil && s.Drains[t.Host] == nil
 	ancestor := s.Tasks[t.Ancestor]
@@ -182,7 +184,8 @@ func (s *State) leftoverPredecessor(job *Job, slot Slot) *Task {
 }
 
 // overlapDeadline returns when a task that replaces an older one outside an update has passed its
-// watch. It has no start_timeout: the old task stays until the drain's deadline.
+// watch. It has no start_timeout. A drain or a restart has time limits of its own, but in an
+// overlap that an update has left behind, both tasks can stay indefinitely.
 func (ap *applier) overlapDeadline(inst *Instance, t *Task) time.Time {
 	c := ap.Jobs[t.Job].policyConfig().Job.Update
 	if old := ap.predecessor(t.Slot()); ap.Format >= pacedFormat && old != nil && !SameTasks(ap.Config(old), ap.Config(t)) {

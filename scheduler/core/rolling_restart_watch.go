@@ -9,8 +9,8 @@ import (
 )
 
 // A restart must stop if new tasks do not work, but it cannot demand that every replacement becomes
-// ready: the instance may be a standby, or may have been broken before. So a replacement passes if
-// it is as healthy as its instance was (PriorHealth):
+// ready: the instance may be a standby, which runs unlisted by design, or may have been broken
+// before. So a replacement passes if it is as healthy as its instance was (PriorHealth):
 //
 //	any           it is ready and not in a crash loop
 //	WasDegraded   also if it is listed
@@ -18,8 +18,10 @@ import (
 //	WasFailing    the same, or if it still loops after the watch
 //
 // Unlike in an update, a ready replacement passes without a watch, unless it is in an overlap or
-// isWatched. A replacement that does not pass within start_timeout ends the restart, and so does a
-// new crash loop.
+// isWatched. Without checks, it must still run for minUncheckedRun. A replacement that does not
+// pass in time ends the restart, and so does a new crash loop (replacementFailure). Once no
+// instance remains to be restarted, that matters only while the replacement of a serving instance
+// is awaited; see restartPlanner.plan.
 
 // minUncheckedRun is how long a replacement without checks must run before the restart continues,
 // unless it is watched. It is ready as soon as it has started, even if it is about to exit.
@@ -38,14 +40,17 @@ func (p *restartPlanner) checkReplacements() {
 		}
 		inst := p.state.Instances[p.slot(r.Instance)]
 		t := p.state.Tasks[inst.Task]
+		// The restart began an overlap for the instance, and the old task is still active. Once
+		// that task is being stopped, inst.Overlap is false.
 		overlaps := p.job.Rolling.overlaps(r.Instance) && !p.rollout.passed[r.Instance] && p.state.Older(p.slot(r.Instance)) != nil
-		// The replacement cannot be judged yet, and its start_timeout does not run: the old task is
-		// still stopping, or the host is rebooting or silent.
+		// The replacement cannot be judged yet, and its start_timeout starts over afterward: the
+		// old task is still stopping, or the host is rebooting or silent.
 		if t == nil || t.Number < inst.First || (overlaps && !inst.Overlap) || p.awaitsHost(t) || p.IsUnconfirmed(t.ID) {
 			p.awaited = append(p.awaited, r)
 			continue
 		}
-		// The instance's host is unreachable and no other has room. Do not wait for it.
+		// The instance's host is unreachable, and the replacement has had time to be placed on
+		// another. Do not wait for it.
 		if p.unknown[r.Instance] != nil && !t.isLive() && p.hasWaited(t, placementTime) && p.mayGoPastUnknown() {
 			continue
 		}
@@ -158,9 +163,12 @@ func (p *restartPlanner) passedWatch(t *Task, start time.Time) bool {
 }
 
 // replacementFailure returns why the restart must end because of a task that is awaited since
-// start, or "". A crash loop ends it at once, unless the instance was failing before. If the
-// instance was degraded, a looping process is tolerated too: it may be the one that looped before,
-// while the others are still starting.
+// start, or "". The time limit is start_timeout, plus the watch and reportTimeout where the task
+// must wait for them, although the message names only start_timeout.
+//
+// Unless the instance was failing before, a THROTTLED task ends the restart at once. So does a
+// looping process if the instance was ready, or was unlisted and still is. If it was degraded, the
+// process may be the one that looped before, while the others are still starting.
 func (p *restartPlanner) replacementFailure(r Replaced, t *Task, start time.Time) string {
 	c := p.job.updateConfig()
 	timeout := time.Duration(c.StartTimeout)

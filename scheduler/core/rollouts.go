@@ -71,7 +71,7 @@ type planner struct {
 	// unknown maps each unknown instance to the task with which it may still be serving.
 	unknown map[int]*Task
 
-	// spared is the subset of unknown that the rollout has not started on, so that the task would
+	// spared is the subset of unknown whose task is neither killed nor superseded, so that it would
 	// keep running if its host returned. The other unknown instances are taken; see unknown.go.
 	spared map[int]bool
 

@@ -10,8 +10,10 @@ import (
 
 // Drains, preemption, rescheduling, restarts and updates all stop healthy tasks. Each may be
 // harmless alone, but together they must not take a service below its sla_policy, which requires a
-// count or a percentage of instances to have been ready for some duration. So they all ask one
-// rule, on the leader, and log only the result. The rule can therefore change without a new format.
+// count or a percentage of instances to have been ready for some duration. So they share one rule,
+// on the leader, and log only the result. The rule can therefore change without a new format. An
+// update obeys it only in the cases of updatePlanner.mayStop, and a restart of named instances
+// never.
 //
 // A caller asks allows, and calls record if it then stops the task. If it may not, objection has
 // the reason. The rule compares two numbers:
@@ -21,7 +23,7 @@ import (
 //	required    instances that must remain, which depends on the stopPurpose
 //
 // An instance is mature if it has been ready for the policy's duration. A policy is explicit if the
-// job specifies it; other jobs have a default one.
+// job specifies it; other jobs have task.DefaultSLAPolicy, a percentage without a duration.
 
 // serviceLevel is what a task or an instance does for the clients of its job.
 type serviceLevel int
@@ -48,8 +50,9 @@ func (t *Task) isLive() bool {
 	return t != nil && (t.Status == TaskAssigned || t.Status == TaskStarting || t.Status == TaskRunning)
 }
 
-// ServingTask returns the task that represents an instance to its clients: the newest one or, during
-// an overlap, the older one if that is in better health. It returns nil if there is none.
+// ServingTask returns the task that represents an instance to its clients: the newest one or,
+// during an overlap, the older one if that is in better health. The task need not serve, and may be
+// pending or terminated. It returns nil if there is none.
 func (s *State) ServingTask(slot Slot) *Task {
 	inst := s.Instances[slot]
 	return s.servingTaskOf(slot, inst, s.Tasks[inst.Task])
@@ -81,8 +84,8 @@ func (s *State) servingCount(key Key) int {
 type stopPurpose int
 
 const (
-	// forUpdate obeys the job's policy or the default one, but may always stop one instance of a
-	// job in which all are ready.
+	// forUpdate obeys the job's policy or the default one, but never requires all instances of the
+	// total (stopRule.instances).
 	forUpdate stopPurpose = iota
 
 	// forRemoval is forUpdate for an instance that a rollback must remove before it can restore
@@ -109,7 +112,7 @@ type stopRule struct {
 	// stopped has the instances for which record has deducted a stop.
 	stopped map[Slot]bool
 
-	unreported map[string]bool // see Leader; these tasks do not count, because their hosts may be down
+	unreported map[string]bool // see Leader; these count as neither listed nor mature, because their hosts may be down
 
 	eligibleHosts func(time.Time, *Job) int // nil without a leader
 }
@@ -128,7 +131,7 @@ type instanceCounts struct {
 	listed int
 
 	// restored is the number of instances that are not mature, but count as such for a rollback;
-	// see isRestored.
+	// see isRestored. It includes unreported tasks, and record does not reduce it.
 	restored int
 }
 
@@ -157,7 +160,7 @@ func (r *stopRule) allows(t *Task, purpose stopPurpose) bool {
 		return false
 	}
 	available := r.available(t, purpose)
-	// Deduct the task's own instance only if available has counted it.
+	// Deduct the task's own instance only if available has counted it as listed or mature.
 	if (!t.Ready() && r.isListed(t.Slot())) || (t.Ready() && r.isMature(t.Slot())) {
 		available--
 	}
@@ -170,8 +173,9 @@ const recoveryTime = 30 * time.Second
 
 // recoveryDeadline returns until when a task must not be stopped although it is not listed, or
 // zero. That applies for recoveryTime after a running task was unlisted, while its job is below an
-// explicit sla_policy: stopping it then could turn an election into an outage. A task in a crash
-// loop, or with a failed liveness check, is not expected to recover.
+// explicit sla_policy: stopping it then could turn an election into an outage. A task that is in a
+// crash loop, or whose executor has requested a restart (restart_budget), is not expected to
+// recover.
 func (r *stopRule) recoveryDeadline(t *Task) time.Time {
 	if t == nil || t.Status != TaskRunning || t.Listed() || t.ListedUntil.IsZero() || t.CrashLooping() {
 		return time.Time{}
@@ -222,8 +226,9 @@ func (r *stopRule) available(t *Task, purpose stopPurpose) int {
 }
 
 // required returns the number of instances that must remain when t is stopped.
-// SLAPolicy.MinAvailable always spares one instance, so that a rollout can proceed. A drain without
-// overlap does not use that exception for a count.
+// SLAPolicy.MinAvailable is the count, or the percentage rounded up, but at most the total less
+// one, so that a rollout can proceed. A drain without overlap does not use that exception for a
+// count.
 func (r *stopRule) required(t *Task, purpose stopPurpose) int {
 	job, instances := r.state.Jobs[t.Job], r.instances(t, purpose)
 	policy := job.sla()
@@ -239,8 +244,8 @@ func (r *stopRule) required(t *Task, purpose stopPurpose) int {
 }
 
 // instances returns the total number of instances to which the policy is applied when t is stopped.
-// That is normally the wanted ones. But required is always below the total, so with a count of 2,
-// stopping one of three instances by hand would let a rollout go down to one. A count therefore
+// That is normally the wanted ones. But MinAvailable is always below the total, so with a count of
+// 2, stopping one of three instances by hand would let a rollout go down to one. A count therefore
 // refers to size. So does the drain of a job with instances: all, in which each drained host
 // removes a wanted instance.
 func (r *stopRule) instances(t *Task, purpose stopPurpose) int {

@@ -15,9 +15,10 @@ import (
 // So a rollout never counts on an unknown instance, but replaces them in batches as if they served.
 // An unknown instance is in one of two conditions:
 //
-//   - Spared: nothing has superseded its task, which may keep running if its host returns.
-//   - Taken: its task has been killed or superseded, and is stopped if its host returns. The
-//     instance counts against the batch until a replacement runs.
+//   - Spared: nothing has killed or superseded its task, which may keep running if its host
+//     returns.
+//   - Taken: its task has been killed or superseded, by the rollout or by anything else, and is
+//     stopped if its host returns. The instance counts against the batch until a replacement runs.
 
 // lossSpread is the longest time between the reports of hosts that fall silent together. The master
 // pings each agent every 15 seconds.
@@ -45,25 +46,32 @@ func (p *planner) classify() {
 
 // mayGoPastUnknown reports whether the rollout may continue without waiting for the unknown
 // instances, so that dead hosts do not block it. They must not outnumber the instances known to
-// serve, and their number must have been stable for lossSpread, so that no further host is about to
-// be lost or to return.
+// serve, and their number must have been stable for lossSpread (capped by capWait), so that no
+// further host is about to be lost or to return.
 func (p *planner) mayGoPastUnknown() bool {
 	return len(p.unknown) <= p.known && p.rollout.hasElapsed(p.now, p.rollout.unknownSince, p.job.capWait(lossSpread))
 }
 
-// isSurplus reports whether an instance of a job with instances: all would have become Absent by
-// now, had applyCoverage not been suspended by an update. Its host is considered gone, so it is not
-// unknown. That applies only while another instance serves.
+// isSurplus reports whether an instance of a job with instances: all has been pending long enough
+// to become Absent, which an update prevents by suspending applyCoverage. Unlike coverageDelta, it
+// does not compare the numbers of instances and hosts. The instance's host is considered gone, so
+// it is not unknown. That applies only while another instance serves.
 func (p *planner) isSurplus(inst *Instance) bool {
 	t := p.state.Tasks[inst.Task]
 	return p.job.runsEverywhere() && t != nil && t.Status == TaskPending && p.state.servingCount(t.Job) > 0 && p.hasWaited(t, absentTimeout)
 }
 
 // findUnknownTask adds an instance that is not known to serve to p.unknown and p.spared, where it
-// belongs. It walks from the newest task back through its ancestors, in search of one that may
-// still be running out of sight. The search ends at a task that was ready, and does not look at
-// superseded tasks once a newer one has run. A task on a drained host does not count, so draining
-// is how an operator declares a host dead.
+// belongs. It walks from the newest task back through its ancestors, in search of one of these:
+//
+//   - an unreported task that may be running
+//   - a task that is unreachable now
+//   - a killed or superseded task that was ever unreachable, even if it has since returned or
+//     exited
+//
+// The search ends at a task that was ready, and does not look at superseded tasks once a newer one
+// has run. A task on a drained host does not count, so draining is how an operator declares a host
+// dead.
 func (p *planner) findUnknownTask(inst *Instance) {
 	replaced := false
 	for t := p.state.Tasks[inst.Task]; t != nil && (t.Number >= inst.First || !replaced); t = p.state.Tasks[t.Ancestor] {
@@ -90,8 +98,9 @@ func (p *planner) findUnknownTask(inst *Instance) {
 // so, a spared instance becomes taken; if not, the objection is recorded. There are two objections:
 //
 //   - The instance is the last one known to serve, and others are unknown.
-//   - The instance is spared, and a full batch is taken already. This is waived once no serving
-//     instance is left to replace, if mayGoPastUnknown.
+//   - The instance is spared, and a full batch is taken already. This is waived if
+//     mayGoPastUnknown, once no serving instance is left to replace and, in an update, none is in
+//     flight.
 func (p *planner) admitReplacement(instance, batchSize int) bool {
 	switch t := p.state.ServingTask(p.slot(instance)); {
 	case p.serves[instance] && len(p.unknown) > 0 && p.stops.countsOf(p.job.Key).listed <= 1:

@@ -48,8 +48,8 @@ func (p *updatePlanner) plan() {
 	}
 	p.step = UpdateAdvanced{Job: p.job.Key, Revision: u.Revision, Status: u.Status}
 	if u.losesHosts() && !u.IsRollingBack() {
-		// Wait for lossSpread first: the loss of a host with the old revision would excuse the
-		// others.
+		// Wait for lossSpread first: the loss of a host that is not suspect would excuse the others
+		// (update_lost_hosts.go).
 		if p.rollout.hasElapsed(p.now, u.LostHosts[1].At, lossSpread) {
 			p.step.Failure = wording.CodeHostsLost.With(u.LostHosts[0].Host, u.LostHosts[1].Host)
 			p.decision.Events = append(p.decision.Events, Event{At: p.now, UpdateAdvanced: &p.step})
@@ -129,9 +129,9 @@ func (p *updatePlanner) planForward() {
 	maySkip := len(p.stranded)+len(p.unplaced) > 0 && p.canTryRevision()
 	if maySkip {
 		p.skipHostlessInFlight()
-		// Waiting for a placement is futile. Only the update's removal of surplus instances can free a
-		// host, so let that proceed.
 	} else if len(p.unplaced) > 0 {
+		// Waiting for a placement is futile. Only the update's removal of surplus instances can
+		// free a host, so let that proceed.
 		p.placing = false
 	}
 	movable := slices.DeleteFunc(slices.Clone(remaining), p.cannotRun)
@@ -158,9 +158,9 @@ func (p *updatePlanner) planForward() {
 }
 
 // inTurn returns the instances on which the update may start, in order. Those that do not serve
-// come first, except that a job from Aurora keeps its order. The serving and surplus ones are
-// omitted while an instance without a host has been neither placed nor skipped, because a skip
-// would make the sla_policy apply to them (mayStop).
+// come first, except that a job from Aurora keeps its order. The serving ones and the surplus ones,
+// which the update removes, are omitted while an instance without a host has been neither placed
+// nor skipped, because a skip would make the sla_policy apply to them (mayStop).
 func (p *updatePlanner) inTurn(instances []int) []int {
 	keepsOrder := p.job.latestConfig().Job.IsAurora()
 	var down, rest []int
@@ -227,13 +227,13 @@ func (p *updatePlanner) skip(instances ...int) {
 // planRollback plans a step of a rollback. It restores instances in this order:
 //
 //	blocking   those that must be removed first; see blocksRollback
-//	harmless   those for which no serving task is stopped
-//	unknown    spared instances, which may be serving
+//	harmless   those for which no task that is known to serve is stopped
+//	unknown    spared instances, which may be serving; harmless if the revision losesHosts
 //	serving    the rest
 //
-// If no instance is known to serve, it restores the blocking and harmless ones all at once, so that
-// a lost quorum can form again. If the rollback itself has too many failures, it still restores the
-// harmless ones, and then fails.
+// If no instance is known to serve, it starts on a batch of the unknown ones, and on all blocking
+// and harmless ones at once, so that a lost quorum can form again. If the rollback itself has too
+// many failures, it still restores the harmless ones, and then fails.
 func (p *updatePlanner) planRollback() {
 	u, c := p.job.Update, p.job.updateConfig()
 	failed := u.tooManyFailed(c.MaxFailures)
@@ -284,11 +284,14 @@ func (p *updatePlanner) start(instances []int, limit int) {
 	}
 }
 
-// mayStop reports whether the update may start on an instance now, and if so records the stop. The
-// sla_policy applies if the update is sla_aware, or if the policy is explicit and some instance
+// mayStop reports whether the update may start on an instance now. If that stops its serving task
+// at once, it records the stop. A spared instance that mayReplace admits counts as taken for the
+// rest of this Decision, even if the policy then objects.
+//
+// The sla_policy applies if the update is sla_aware, or if the policy is explicit and some instance
 // cannot run or was skipped, since the batch size then no longer bounds how many are down. With
 // overlap, the old task stays until the new one has passed, so of the policy only a coordinator can
-// object.
+// object. That exemption also covers an instance that is removed, although its task stops at once.
 func (p *updatePlanner) mayStop(instance int) bool {
 	if p.keepsServingTask(instance) {
 		return true

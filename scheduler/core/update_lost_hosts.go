@@ -9,12 +9,15 @@ import (
 // A revision can cut off or reboot the hosts that run it. Lost hosts do not count as failures of an
 // instance, so the update would go on, and the replacements would take down one host after another.
 // This file counts such losses instead. One may be chance, but the second stops all placement of
-// the revision (endangersHost), and the leader then fails the update.
+// the revision (endangersHost), and the leader then fails the update, which rolls back or pauses
+// (failUpdate).
 //
-// A lost host is suspect if a task of the new revision had started there recently, or was still on
-// watch. The loss of any other host of the job is a sign of a wider outage (Update.Outage), which
-// is not the revision's fault. It excuses the losses before it, and those within lossSpread after
-// it of tasks that had been placed by then.
+// A lost host is suspect if a task of the new revision there had run for less than
+// minSuccessfulRun, or had a deadline, as it does on watch. The loss of any other host of the job
+// is a sign of a wider outage (Update.Outage), which is not the revision's fault. It excuses the
+// losses before it, unless the second of them is lossSpread old or preceded the placement of the
+// lost task. It also excuses those within lossSpread after it of tasks that had been placed by
+// then. A new session sets Outage too (restartTimeouts), but excuses no earlier loss.
 
 // HostLoss is a host that was lost or rebooted soon after it started the revision of an update.
 type HostLoss struct {
@@ -22,8 +25,8 @@ type HostLoss struct {
 	Host string    `json:"host"`
 }
 
-// losesHosts reports whether two hosts have been lost because of the revision of an update, so that
-// it must start on no further host. u may be nil.
+// losesHosts reports whether the revision of an update is blamed for two losses, so that it must
+// start on no further host. They can be of one host that got a new task in between. u may be nil.
 func (u *Update) losesHosts() bool { return u != nil && len(u.LostHosts) >= 2 }
 
 // endangersHost reports whether a pending task must not be placed, because its revision losesHosts.
@@ -34,7 +37,8 @@ func (s *State) endangersHost(t *Task) bool {
 
 // recordHostLoss handles a report that may show the loss of a host during a forward update. t is
 // the task before the report. The loss is ignored if it is counted already or belongs to the last
-// outage. Otherwise it is added to LostHosts, or is itself taken as an outage.
+// outage. Otherwise it is added to LostHosts, or is itself taken as an outage. In any case, a lost
+// canary that had passed goes back in flight if the update is paused after its canaries.
 func (ap *applier) recordHostLoss(t *Task, r *Reported) {
 	lost := r.Status == TaskPartitioned || r.HostShutdown || (r.Status == TaskLost && strings.HasPrefix(r.Reason, "REASON_AGENT_"))
 	job := ap.Jobs[t.Job]
@@ -63,7 +67,8 @@ func (ap *applier) recordHostLoss(t *Task, r *Reported) {
 		hasOld = hasOld || (!isNew && other.Host != t.Host && other.hasStarted())
 	}
 	// If no other host runs an old revision, an outage could not show itself there. Suspect hosts
-	// that are lost together then count as an outage, but only if the update has had none yet.
+	// that are lost together then count as an outage, but only if the update has had neither an
+	// outage nor a new session yet.
 	if !suspect || (!hasOld && u.Outage.IsZero() && slices.ContainsFunc(u.LostHosts, isTogether)) {
 		u.Outage = ap.now
 		// An outage long after the second loss excuses nothing: the leader has acted on the losses
@@ -79,7 +84,8 @@ func (ap *applier) recordHostLoss(t *Task, r *Reported) {
 	ap.advanceUpdate(t.Job)
 }
 
-// hasStarted reports whether a task was last known to be on its host.
+// hasStarted reports whether a task is on its host now, as far as is known. It is false again once
+// the task is unreachable or has terminated.
 func (t *Task) hasStarted() bool {
 	return t.Status == TaskStarting || t.Status == TaskRunning || t.Status == TaskKilling
 }

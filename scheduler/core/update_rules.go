@@ -19,11 +19,12 @@ import (
 //  3. evaluateInstance takes the instance out of flight when it has passed or failed, and calls
 //     advanceUpdate again.
 //
-// The new task's deadline, Task.Until, times both of its stages. Until the task is ready, the
-// deadline is the end of start_timeout, at which the instance fails. While it is ready, the
-// deadline is the end of the watch, which starts over after a relapse. The deadline is then
+// The new task's deadline, Task.Until, times both of its stages. While the task is PENDING,
+// STARTING or RUNNING but not ready, the deadline is the end of start_timeout, at which the
+// instance fails. Other statuses have deadlines of their own (statusDeadline). While the task is
+// ready, the deadline is the end of the watch, which starts over after a relapse. It is then
 // extended until the executor confirms that the task is still there (watch_report.go). A ready task
-// without a deadline has passed.
+// without a deadline has passed, with the exceptions in passedWatch.
 
 // evaluateInstance takes an instance out of flight if its removal is complete, it has passed its
 // watch, or it has failed more than max_per_instance_failures times.
@@ -57,8 +58,9 @@ func (ap *applier) evaluateInstance(job *Job, slot Slot) {
 	ap.advanceUpdate(slot.Job)
 }
 
-// passedWatch reports whether the newest task of an instance has passed its watch; see updateDeadline
-// and awaitReport.
+// passedWatch reports whether the newest task of an instance has passed its watch: it
+// meetsWatchCondition, has no deadline left (updateDeadline, awaitReport), and is neither
+// superseded nor Unconfirmed.
 func (ap *applier) passedWatch(inst *Instance) bool {
 	t := ap.Tasks[inst.Task]
 	return ap.meetsWatchCondition(t) && t.Number >= inst.First && t.Until.IsZero() && !t.Unconfirmed
@@ -92,6 +94,8 @@ func (ap *applier) advanceUpdate(key Key) {
 	u.Awaiting = false
 	first, spare := u.Next, allowance{}
 	for u.Next < len(u.Order) && ap.canStartNext(key, &u, &c) {
+		// The branches for an update that is not paced but sla_aware serve only formats before
+		// pacedFormat; see isPaced.
 		if paced {
 			// The leader chooses, with one exception. A rollback restores an instance without a
 			// live task at once, because settle would otherwise give it another task of the bad
@@ -330,8 +334,9 @@ func (ap *applier) updateDeadline(t *Task) time.Time {
 	return ap.now.Add(time.Duration(watch))
 }
 
-// handleUpdateTimer handles the deadlines set by updateDeadline, awaitReport and scheduleSLARetry. A task
-// that is not ready by then fails its instance, regardless of max_per_instance_failures.
+// handleUpdateTimer handles the deadlines set by updateDeadline, awaitReport and scheduleSLARetry.
+// A task that is neither ready nor meetsWatchCondition by then fails its instance, regardless of
+// max_per_instance_failures.
 func (ap *applier) handleUpdateTimer(old *Task) {
 	if ap.awaitReport(old) {
 		return
@@ -350,7 +355,8 @@ func (ap *applier) handleUpdateTimer(old *Task) {
 		return
 	}
 	job := ap.Jobs[t.Job]
-	// The job has more instances than hosts, so this one is surplus and has not failed.
+	// The job has more instances than hosts, so this one is surplus and has not failed. free is the
+	// number of instances that may become Absent.
 	if have, free := ap.countPresent(job); t.Status == TaskPending && job.runsEverywhere() && have > job.Machines && free > 0 {
 		inst.Wanted = Absent
 		ap.Instances[t.Slot()] = &inst

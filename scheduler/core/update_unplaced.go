@@ -12,9 +12,10 @@ import (
 // unplaced if it is still pending.
 //
 // That must not hide a revision that is too large or broken. An instance is therefore not skipped
-// if the update itself took its host away, or if the previous revision would fit. A skipped
-// instance that is placed later is watched like any other, and the leader decides whether the
-// update may end without the rest.
+// if the update itself took its host away. Nor does a forward update skip one in flight that would
+// fit with the previous revision but not with the new one (onlyPreviousFits). A skipped instance
+// that is placed later is watched like any other, and the leader decides whether the update may end
+// without the rest.
 
 const (
 	// placementTime is how long a task may be pending although it fits on a host.
@@ -64,10 +65,11 @@ func (p *updatePlanner) pendingTask(instance int) *Task {
 	return t
 }
 
-// findUnplaced sets p.unplaced, and p.placing if a Hostless instance in flight is pending. Once one
-// instance has shown that the target revision fits nowhere, pending instances that await their turn
-// are unplaced without being started. They keep the old revision until they are skipped at the end,
-// so a host that returns meanwhile cannot run the new one ahead of the canaries.
+// findUnplaced sets p.unplaced, and p.placing if a Hostless instance in flight is pending. A
+// pending instance that awaits its turn is unplaced without being started if it fitsNowhere, and
+// either mayReturn or another instance is unplaced already. It keeps the old revision until it is
+// skipped at the end, so a host that returns meanwhile cannot run the new one ahead of the
+// canaries.
 func (p *updatePlanner) findUnplaced() {
 	u, counts := p.job.Update, p.state.Counts(p.job.Key)
 	// A rollback that skipped instances now could succeed with nothing running.
@@ -94,15 +96,16 @@ func (p *updatePlanner) findUnplaced() {
 }
 
 // mayReturn reports whether a forward update should not start on a spared instance whose
-// replacement is pending, because its old task may come back. That requires at least two instances
-// that serve or are in flight, which can try the revision instead.
+// replacement is pending, because its old task may come back. Others must be able to try the
+// revision instead: the instances that serve and those in flight must add up to two. One that is
+// both counts twice.
 func (p *updatePlanner) mayReturn(instance int) bool {
 	u, t := p.job.Update, p.pendingTask(instance)
 	return t != nil && !u.IsRollingBack() && !p.state.isTiedToHost(t) && p.spared[instance] && p.known+u.InFlight > 1
 }
 
-// fitsNowhere reports whether an instance that is not tied to a host has had the time to be placed, and
-// is still pending.
+// fitsNowhere reports whether an instance that is not tied to a host has had the time to be placed,
+// and is still pending. It judges only by that time, and does not look at offers.
 func (p *updatePlanner) fitsNowhere(instance int) bool {
 	t := p.pendingTask(instance)
 	if t == nil || p.state.isTiedToHost(t) {
@@ -186,7 +189,9 @@ func (p *updatePlanner) revisionWorks() bool {
 }
 
 // onlyPreviousFits reports whether an instance would fit with its previous revision, but not with
-// the new one. Its failure to be placed is then the revision's fault.
+// the new one. Its failure to be placed is then the revision's fault. It judges by what the agents
+// have offered in the last 10 minutes, including declined offers, so it is false on a cluster that
+// is too full for either revision.
 func (p *updatePlanner) onlyPreviousFits(instance int) bool {
 	fits := func(revision int) bool {
 		need := storageNeed(p.job.Key, p.job.Configs[revision])
@@ -218,9 +223,9 @@ func (p *updatePlanner) placedSinceSkip() (placed []int) {
 	return placed
 }
 
-// awaitsSkip reports whether a task is pending only because its update is paused or awaits a pulse:
-// the update would skip it, or its revision losesHosts. Its start_timeout must not expire
-// meanwhile.
+// awaitsSkip reports whether a pending task's update is paused or awaits a pulse, and the task must
+// not fail at start_timeout meanwhile: its instance is Hostless, so that a running update might
+// skip it, or the revision losesHosts.
 func (s *State) awaitsSkip(t *Task) bool {
 	u, inst := s.Jobs[t.Job].Update, s.Instances[t.Slot()]
 	return u != nil && u.Status != RollingForward && u.Status != RollingBack && inst != nil && (inst.Hostless || u.losesHosts())

@@ -20,7 +20,7 @@ import (
 // Offers may be incomplete, because a task or another framework can hold part of a reservation. So
 // presence in an offer is proof, but absence is not. At worst, the leader reserves resources twice,
 // and releases them when it sees the surplus. For the same reason, a deleted volume's disk stays
-// reserved until an offer shows it without the volume, which proves the deletion.
+// reserved until an offer has all of it as plain reserved disk, which proves the deletion.
 
 const (
 	createTimeout      = time.Minute    // a volume is discarded if Mesos could not be asked to create it for this long
@@ -28,7 +28,7 @@ const (
 
 	initialOperationDelay = 5 * time.Second  // before the same operations are repeated; it then doubles
 	maxOperationDelay     = 30 * time.Second // less than createTimeout
-	minSurveyInterval     = time.Second
+	minSurveyInterval     = time.Second      // between the revives of requestOffers
 )
 
 // volumeReconciler makes the reservations and volumes of Mesos match the State. Its data lasts for
@@ -40,7 +40,8 @@ type volumeReconciler struct {
 	agents map[string]bool // agents whose held offers may contain reservations
 
 	// unsettled has the instances for which this Decision already has an event about volumes. The
-	// State does not show that event yet, so nothing else is done for them.
+	// State does not show that event yet, so only observe may add more for them. It has nothing to
+	// do with settle.
 	unsettled map[Slot]bool
 
 	// attempts has the last operations of each instance. It serves only to delay their repetition,
@@ -116,8 +117,9 @@ func (r *volumeReconciler) offered(o *place.Offer) {
 	}
 }
 
-// recheckAt makes the leader request all offers and retry all queues no later than at. Only the
-// earliest time is stored, so callers repeat the call each time they find that they must wait.
+// recheckAt makes the leader request all offers and retry all queues no later than at. Tasks
+// without volumes use it too. Only the earliest time is stored, so callers repeat the call each
+// time they find that they must wait.
 func (r *volumeReconciler) recheckAt(at time.Time) {
 	if r.recheck.IsZero() || at.Before(r.recheck) {
 		r.recheck = at
@@ -248,8 +250,10 @@ func (r *volumeReconciler) reportGoneTasks(now time.Time, v *Volume, d *Decision
 	}
 }
 
-// expire discards the volumes whose creation has stalled, so that another host can be chosen, and
-// forgets those that were discarded long ago.
+// expire discards the volumes whose creation has not been requested for createTimeout, so that
+// another host can be chosen. A creation that keeps failing is repeated sooner, and does not
+// expire. It also forgets discarded volumes, counting from Volume.Created, which the confirmed
+// deletion of a volume resets.
 func (r *volumeReconciler) expire(now time.Time, d *Decision) {
 	var due []*Volume
 	for _, v := range r.l.state.Volumes {
@@ -294,8 +298,9 @@ func (r *volumeReconciler) surplus(o offeredStorage) (ops operations) {
 	return ops
 }
 
-// wantedSpare returns how much should stay reserved for an owner on the agent of o, beyond what a
-// task or an existing volume occupies. The rest of the offered reservation is surplus.
+// wantedSpare returns how much should stay reserved but idle on the agent of o, beyond what a task
+// or an existing volume occupies. The rest of the offered reservation is surplus. The owner is
+// either one volume or, if owner.Volume is empty, the instance's tasks:
 //
 //   - For a volume that may have to be created, that is its whole size.
 //   - For an existing volume, it is the growth that any of the instance's configurations requires.

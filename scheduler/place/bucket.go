@@ -10,7 +10,8 @@ import (
 // Checking every agent for every pending task is too slow on a large cluster. The pool therefore
 // indexes its capacities in three levels, so that a search can discard many at once:
 //
-//	class      equal in all attributes that constraints use, except rack and host
+//	class      equal in classLabel: the attributes that constraints use, except rack and host,
+//	           and whether there are GPUs or announced maintenance
 //	└ bucket     up to 64 capacities of that class, all in one rack
 //	  └ capacity   the offers of one agent to one Mesos role
 //
@@ -28,7 +29,8 @@ type capacity struct {
 	// modifying it.
 	offers []string
 
-	// free is the sum of the offers, less the fits of the current round. It is zero without offers.
+	// free is the sum of the offers, less the fits of the current round. It is zero without offers,
+	// and from a change of offers after a fit until Commit (recomputeFree).
 	free amount
 
 	// reservable limits how much of free may be reserved. It excludes resources that are reserved
@@ -39,17 +41,20 @@ type capacity struct {
 	// ports are the free ports, sorted and merged. free.ports is their number.
 	ports []Range
 
-	closesAt time.Time // when the agent stops accepting tasks; zero means never
+	// closesAt is maintenanceLeadTime before the earliest maintenance in the offers, or zero. It
+	// outlasts the last offer. From then on, Find skips this capacity, and Vacate and the Gatherer
+	// the whole agent.
+	closesAt time.Time
 
-	// spent is offers as it was at the first fit of the current round, or nil if there was none.
-	// Commit removes these offers.
+	// spent has the IDs in offers at the first fit of the current round, or is nil if there was
+	// none. Commit removes these offers.
 	spent []string
 
-	lastFree  amount  // what was free when the last offer went away
+	lastFree  amount  // the value of free when the last offer went away
 	lastPorts []Range // the ports of lastFree
 
 	// recent are the offers that were held when the latest one arrived, including that one. They
-	// stay here after they are used or declined.
+	// stay here after they are used or declined, however old they are.
 	recent []*offer
 
 	bucket *bucket
@@ -68,7 +73,7 @@ type class struct {
 	classLabel
 	attributes []*attributeValue // of any one agent; the indexed attributes are the same for all
 	buckets    tree[bucket]
-	nonFull    map[string][]*bucket // by rack, the buckets that are not full
+	nonFull    map[string][]*bucket // by rack, a stack with all buckets that are not full; it may also have full ones and duplicates
 }
 
 // classLabel is the key of a class. Besides attributes, it has the two properties that can make an
@@ -87,7 +92,7 @@ type bucket struct {
 	// leaf is the position of the bucket in class.buckets.
 	leaf int
 
-	rack       string
+	rack       string            // the key: the values of racks, encoded in order
 	racks      []*attributeValue // usually one
 	capacities tree[capacity]
 }

@@ -9,8 +9,8 @@ package place
 const reasonEarmarked = "its free resources are kept for a service, or for a task that preempted others"
 
 // withoutEarmarked returns the part of an agent's free resources that n may use, which is free less
-// the earmarks. If an earmark includes a fixed port that n requires too, n cannot use the agent at
-// all, and the result is zero.
+// the earmarks, but not less than zero. If an earmark includes a fixed port that n requires too,
+// the result is zero, so Find does not use the agent.
 func (p *OfferPool) withoutEarmarked(free amount, n *Need, agent string) amount {
 	if n.Earmarked == nil {
 		return free

@@ -14,7 +14,8 @@ import (
 
 // Find only reports that a task does not fit, and skips most agents without looking at them. To
 // tell a user why, this file checks every agent again and lists its obstacles. The checks must
-// agree with those of search.go. Vetoes then counts each agent under its heaviest obstacle.
+// agree with those of search.go, except that they ignore Need.Agent, penalties and Need.Awaited.
+// Vetoes then counts each agent under its heaviest obstacle.
 
 // Vetoes explains why a task cannot be placed.
 type Vetoes struct {
@@ -23,7 +24,8 @@ type Vetoes struct {
 	Reasons []Veto   `json:"reasons,omitempty"` // the most frequent first; each agent is counted once
 	Nearest *Nearest `json:"nearest,omitempty"` // nil if the task fits somewhere, or if there are no agents
 
-	// Unsuitable has the IDs of the agents on which preemption cannot make the task fit.
+	// Unsuitable has the IDs of the agents with an obstacle of at least weightAvoided, which
+	// preemption cannot remove. An agent that is merely too small is not in it.
 	Unsuitable map[string]bool `json:"-"`
 }
 
@@ -65,15 +67,14 @@ type obstacle struct {
 	detail string // agent-specific details; may be empty
 }
 
-// Weights of reasons. A reason weighs more if it is less likely to go away by itself. The
-// weight of a missing resource is the missing fraction, from 0 to 1. Preemption can remove only
-// reasons that weigh less than weightAvoided.
+// Weights of obstacles. A shortage of a resource weighs the missing fraction, from 0 to 1, whatever
+// its cause. Preemption can remove only obstacles that weigh less than weightAvoided.
 const (
-	weightReserved     = 1e4
-	weightMismatch     = 1e3
-	weightLimitReached = 100
-	weightAvoided      = 10
-	weightNoOffer      = 0.01
+	weightReserved     = 1e4  // dedicated to other jobs, or to tasks with GPUs
+	weightMismatch     = 1e3  // a constraint, a port that is not offered, the Mesos role, or imminent maintenance
+	weightLimitReached = 100  // a limit, or a fixed port that is in use or reserved
+	weightAvoided      = 10   // Need.Avoid
+	weightNoOffer      = 0.01 // no current offer, or an earmark
 )
 
 const reasonNoOffer = "no current offer"
@@ -130,7 +131,7 @@ func details(found []obstacle) []string {
 }
 
 // obstacles returns the obstacles of the agent's capacity that has the fewest, most important
-// first. ok is false if the agent has made no offer recently.
+// first. ok is false if the agent has made no offer recently, to any role.
 func (p *OfferPool) obstacles(now time.Time, n *Need, a *agent) (fewest []obstacle, ok bool) {
 	for _, r := range a.capacities {
 		if len(r.offers) == 0 && now.Sub(a.lastOffer) >= recentOfferAge {

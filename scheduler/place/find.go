@@ -34,7 +34,9 @@ func (p *OfferPool) Find(now time.Time, n Need) (Fit, bool) {
 	return fit, true
 }
 
-// Fits reports whether a task fits on the current offers, regardless of n.Earmarked and n.Penalty.
+// Fits reports whether a task fits on the current offers, regardless of n.Earmarked, n.Penalty and
+// n.Awaited. It deducts nothing, but uses random numbers and may rebuild the index, so it can
+// change later placements.
 func (p *OfferPool) Fits(now time.Time, n Need) bool {
 	s := &search{pool: p, now: now, request: p.requestFor(now, &n), agent: n.Agent, avoid: n.Avoid}
 	s.request.checkClasses(p)
@@ -43,7 +45,8 @@ func (p *OfferPool) Fits(now time.Time, n Need) bool {
 }
 
 // fewestAwaitedSiblings returns the lowest number of siblings on an eligible host whose offer is
-// awaited, or math.MaxInt. It scans the agents once per round.
+// awaited, or math.MaxInt. It scans the agents once per request and round, so the Avoid and Awaited
+// of the first Need also decide for the equivalent Needs that follow.
 func (p *OfferPool) fewestAwaitedSiblings(req *request, n *Need) int {
 	if req.awaitedRound == p.round {
 		return req.awaitedSiblings
@@ -63,7 +66,8 @@ func (p *OfferPool) fewestAwaitedSiblings(req *request, n *Need) int {
 }
 
 // deduct removes want and the ports of n from a capacity, and returns the Fit. Named ports are
-// consecutive free ports from a random position, at or above firstDynamicPort if there are enough.
+// neighbors in the list of free ports, from a random position, at or above firstDynamicPort if
+// there are enough.
 func (p *OfferPool) deduct(r *capacity, n *Need, want amount) Fit {
 	fit := Fit{Agent: r.agent.Agent, Role: r.role, Offers: r.offers}
 	for _, port := range n.FixedPorts {

@@ -13,15 +13,25 @@ import (
 // resources of exiting tasks unused on one agent until they add up to the large task's Need.
 //
 // The pending task is called a waiter, and the agent is its target. A finite task is a running task
-// that is expected to exit by itself. This file only chooses targets; the caller enforces them with
-// Need.Earmarked.
+// that is expected to exit by itself, such as one of a batch job. This file only chooses targets;
+// the caller enforces them with Need.Earmarked, from which it may exempt some jobs.
+//
+// The caller calls RecordExit for each exit, and RecordOffer with each OfferPool.Add. If
+// NeedsUpdate, it calls Update before the next Find or Return, because Update sees only the free
+// resources of held offers.
+//
+// The pool does not hold gathered resources any longer than others. They are declined, and stay
+// free on the agent unless another framework takes them. A filter does not apply to a larger offer,
+// so the master offers them again together with those of the next exit.
 
-// maxGatherAgents limits the number of agents that one Update considers as new targets.
+// maxGatherAgents limits the number of agents among which one Update looks for new targets. Those
+// that are targets already count toward it.
 const maxGatherAgents = 500
 
 // Gatherer chooses the target of each waiter. A waiter has at most one target, and an agent is the
-// target of at most one waiter. An agent can become a target only with the offer that follows the
-// exit of a finite task, so no resources stay idle on an agent whose tasks never exit.
+// target of at most one waiter. An agent first becomes a target only with the offer that follows
+// the exit of a finite task, so no resources stay idle on an agent whose tasks never exit. Once
+// released, it can go straight to another waiter.
 //
 // The zero value is ready to use.
 type Gatherer struct {
@@ -59,9 +69,10 @@ type FiniteTask struct {
 	Started time.Time
 }
 
-// RecordExit records that a finite task has left an agent. isProgress must be false if tasks of its
-// kind may use gathered resources, as cron runs may. Such tasks can come and go forever without the
-// waiter getting any closer, and would keep it from changing its target.
+// RecordExit records that a finite task has left an agent. The exit is progress if it brings a
+// waiter closer to fitting, which keeps the waiter on that target (Update). isProgress must be
+// false if the task's job is exempt from gathered earmarks, as cron jobs are: its next task may
+// take the resources again, forever.
 func (g *Gatherer) RecordExit(agent string, isProgress bool) {
 	if g.exited == nil {
 		*g = Gatherer{targets: map[string]target{}, exited: map[string]bool{}, offered: map[string]bool{}}
@@ -69,7 +80,8 @@ func (g *Gatherer) RecordExit(agent string, isProgress bool) {
 	g.exited[agent] = g.exited[agent] || isProgress
 }
 
-// RecordOffer records an offer of an agent. Only then does the pool have all of its free resources.
+// RecordOffer records that the pool has got an offer of an agent. The resources that an exit frees
+// reach the pool only then, so this, and not the exit, makes the next Update examine the agent.
 func (g *Gatherer) RecordOffer(now time.Time, agent string) {
 	current, isTarget := g.targets[agent]
 	isProgress, exited := g.exited[agent]
@@ -102,9 +114,10 @@ func (g *Gatherer) Targets() iter.Seq2[string, string] {
 func (g *Gatherer) Release(agent string) { delete(g.targets, agent) }
 
 // Update assigns the agents that have just made an offer to the waiters, the oldest waiter and the
-// emptiest agent first. An agent qualifies if the waiter would fit once all of its finite tasks
-// have exited, and a target that no longer qualifies is released. finiteOn returns the finite tasks
-// of an agent.
+// agent with the most free CPUs first. It sorts waiters in place. An agent qualifies if the waiter
+// would fit once all of its finite tasks have exited, and a target whose offer shows that it no
+// longer qualifies is released. finiteOn returns the finite tasks of an agent, whether or not their
+// exits would be progress.
 //
 // The run time of a finite task is unknown, so a target may turn out to be stuck behind a long one.
 // The waiter changes its target if both of these are true:
@@ -143,7 +156,8 @@ func (g *Gatherer) Update(now time.Time, p *OfferPool, waiters []Waiter, finiteO
 			return g.targets[agent].task == "" && p.fitsAfterExits(now, w.Need, agent, finiteOn(agent), progress)
 		})
 		if i < 0 {
-			// If a waiter without a target finds none, its siblings need not search.
+			// If a waiter without a target finds none, its siblings do not search. Their Needs are
+			// usually the same.
 			hopeless[w.Need.Group] = own == ""
 			continue
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Need describes the requirements of one task. Needs of one Group that differ only in Agent, Avoid,
-// Earmarked, Penalty, SkipPenalized and Awaited share cached results, which speeds up searches.
+// Need describes the requirements of one task. Needs of one Group share cached results if they
+// agree in Role, Resources, FixedPorts, Constraints, Pack, Reserve and the number of Ports.
 type Need struct {
 	Group string // key of the job; tasks of one group are siblings, which count for limits and spreading
 	Role  string // of the job; agents may be dedicated to a role
@@ -23,7 +23,7 @@ type Need struct {
 	Pack bool
 
 	Reserve bool   // the resources will be reserved, which requires unreserved ones and a Mesos role
-	Agent   string // if set, only the agent with this ID is considered
+	Agent   string // if set, Find and Fits consider only the agent with this ID
 
 	// Avoid maps the IDs of agents that this task must not use to the reason, a clause such as
 	// "its host is drained" that Explain reports.
@@ -41,8 +41,9 @@ type Need struct {
 	SkipPenalized bool
 
 	// Awaited reports whether an agent without an offer is expected to make one soon. If such an
-	// agent is eligible and its host has fewer siblings than the best fit, Find fails with
-	// Fit.Postponed. If Awaited is nil, Find never waits.
+	// agent is eligible, whatever its size, and its host has fewer siblings than the best fit, Find
+	// fails with Fit.Postponed. If Awaited is nil, Find never waits, which is how the caller ends
+	// the wait.
 	Awaited func(agent string) bool
 
 	// PortInUse reports whether one of the caller's tasks holds a port on an agent. Explain uses

@@ -18,9 +18,10 @@ type Offer struct {
 	Static       Resources     // the part of Resources that is reserved for the role already, so that it cannot be reserved
 	Reservations []Reservation // not included in Resources and Ports
 
-	// These serve only to explain why a task cannot be placed.
-	OtherDisks     task.Size         // MOUNT and PATH disks
-	ForeignVolumes map[string]string // by volume ID, the framework name in its labels if that is another one
+	// These serve only to explain why a task cannot be placed, and are not included in Resources or
+	// Reservations. Only the caller reads ForeignVolumes.
+	OtherDisks     task.Size         // MOUNT and PATH disks, which Dewar does not use
+	ForeignVolumes map[string]string // by volume ID, the name of the other Dewar framework that owns it
 }
 
 // Agent is a Mesos agent. Constraints apply to its Attributes, and to Host as the attribute

@@ -17,8 +17,8 @@ type Config struct {
 	Hold     time.Duration // how long an unused offer is held, plus up to 20% jitter; default DefaultHold
 	Filter   time.Duration // how long the master should not repeat a declined offer; default DefaultFilter
 
-	// ShareGPUs allows tasks without GPUs on GPU agents as a last resort. Otherwise such tasks
-	// run there only if their constraints name the host.
+	// ShareGPUs allows tasks without GPUs on GPU agents as a last resort. Otherwise such tasks run
+	// there only if their constraints name the host, or Need.Agent the agent.
 	ShareGPUs bool
 }
 
@@ -29,7 +29,8 @@ const (
 	DefaultFilter = 5 * time.Minute
 )
 
-// DefaultOverhead is what the shim and the executor of a task need.
+// DefaultOverhead is what a task needs for its executor and its shim, the process that is the
+// parent of its workload.
 var DefaultOverhead = Resources{CPU: 0.01, RAM: 32 << 20}
 
 const (
@@ -165,8 +166,10 @@ func (p *OfferPool) removeOffer(id string) {
 	r.updateTrees()
 }
 
-// Return removes and returns the offers to decline: those held unused for too long, and those
-// of agents with imminent maintenance, which get a longer filter. Like Commit, it ends a round.
+// Return ends the round with a Commit. It then removes and returns the offers to decline: those
+// held unused for too long, and those of agents with imminent maintenance, whose filter is at least
+// maintenanceLeadTime. To get declined offers back before their filter ends, the caller must
+// revive.
 func (p *OfferPool) Return(now time.Time) []Return { return p.popDeclined(now, false) }
 
 // ReturnAll is like Return, but returns all offers.

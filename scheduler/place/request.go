@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// request caches the work that is the same for all equivalent Needs of a group: the total amount,
-// the constraints sorted by the level at which they are checked, and the classes that satisfy them.
-// need lacks the maps and functions that differ between tasks; a search has those.
+// request is a cache entry for the work that is the same for all equivalent Needs of a group: the
+// total amount, the constraints sorted by the level at which they are checked, and the classes that
+// satisfy them. need is the first such Need, so read only the fields that equivalent compares; a
+// search has those that differ between tasks.
 type request struct {
 	group       *group
 	need        Need
@@ -49,7 +50,7 @@ func kindOf(attribute string) int {
 }
 
 // requestFor returns the request for a need, creating it if necessary. A group usually has one for
-// each revision of its job. Only the four newest are cached.
+// each configuration of its job that is in use. Only the four that were created last are cached.
 func (p *OfferPool) requestFor(now time.Time, n *Need) *request {
 	g := p.groupFor(n.Group)
 	for _, req := range g.requests {
@@ -99,7 +100,8 @@ func (r *request) checkClasses(p *OfferPool) {
 	r.checkedClasses = len(p.classes)
 }
 
-// reservesGPUsFrom reports whether GPU agents are off limits to n because it requests no GPUs.
+// reservesGPUsFrom reports whether GPU agents are off limits to n because it requests no GPUs. No
+// Mesos reservation is involved.
 func (p *OfferPool) reservesGPUsFrom(n *Need) bool { return n.GPU == 0 && !p.config.ShareGPUs }
 
 // isLastResort reports whether a class should be used only if the task fits nowhere else.

@@ -18,17 +18,18 @@ const defaultRole = "*"
 type Owner struct {
 	Job      string
 	Instance int
-	Storage  string // name of the storage entry that the volume holds
+	Storage  string // name of the entry in the task's storage list that the volume is for
 	Volume   string // persistence ID
 }
 
-// Reservation is resources that are reserved for one Owner. Find never uses them.
+// Reservation is resources that are reserved for one Owner. Find never uses them. Reservations of
+// other frameworks are not included.
 type Reservation struct {
 	Owner
 	Resources
 	Ports      []int
 	Persistent bool   // the disk is a persistent volume, not just reserved for one
-	Role       string // for which a volume is reserved; it may be an ancestor of the offer's role
+	Role       string // only if Persistent: the Mesos role of the volume, which may be a parent, as "a" of the offer's "a/b"
 }
 
 // RoleOffers describes the held offers of one agent to one Mesos role.
@@ -60,8 +61,12 @@ func (p *OfferPool) OffersByRole(agent string) []RoleOffers {
 
 // Allocate is like Find, but uses the offers of h, which OffersByRole must have returned in this
 // round. It deducts n.Resources and n.FixedPorts, which the caller will reserve, and allocates
-// n.Ports. It ignores constraints, adds no overhead, and counts a task only if n.Group is set. If n
-// does not fit, Allocate returns a description of each obstacle. The zero Need always fits.
+// n.Ports. It respects earmarks and maintenance, but ignores constraints and adds no overhead. It
+// counts a task only if n.Group is set, which is for a launch. If n does not fit, Allocate deducts
+// nothing and returns a description of each obstacle.
+//
+// A Need without resources, ports and Group always fits. It obtains the offers for operations that
+// only release or destroy, and Commit consumes them as usual.
 func (p *OfferPool) Allocate(now time.Time, h *RoleOffers, n Need) (fit Fit, lacks []string) {
 	capacities := p.agents[h.Agent.ID].capacities
 	c := capacities[slices.IndexFunc(capacities, func(c *capacity) bool { return c.role == h.Role })]

@@ -11,7 +11,8 @@ import (
 // racks for each task is too slow on a large cluster. A search therefore has two phases:
 //
 //  1. searchSample compares up to 16 buckets with enough free resources, and picks the best
-//     capacity in them. A small cluster has no more buckets than that, so its result is exact.
+//     capacity in them. If the classes have no more buckets than that, counting empty ones, no
+//     agent has fewer siblings. Each rack needs at least one bucket per class.
 //  2. If nothing in the sample fits, searchClasses walks all buckets and takes the first that has a
 //     fit. So the sample can cost a better spread, but never a placement.
 //
@@ -25,7 +26,8 @@ type search struct {
 	agent   string // see Need.Agent
 	avoid   map[string]string
 
-	// earmarks has only the Earmarked and FixedPorts of the Need. It is nil if Earmarked is.
+	// earmarks is the task's own Need, reduced to the Earmarked and FixedPorts that takesEarmarked
+	// reads. It is nil if Earmarked is.
 	earmarks *Need
 
 	// choice is the best capacity so far.
@@ -69,7 +71,7 @@ func (s *search) skips(agent string) bool {
 type choice struct {
 	capacity     *capacity // nil if none was found yet
 	lastResort   bool      // use only as a last resort
-	rackSiblings int       // number of siblings in the same rack
+	rackSiblings int       // number of siblings in the same rack; 0 if the agent has no rack, or racks are not compared
 	hostSiblings int       // number of siblings on the host
 }
 
@@ -107,8 +109,8 @@ func (s *search) searchClasses(classes []*class) bool {
 	return false
 }
 
-// A sample consists of sampleDraws random positions, with bucketsPerDraw adjacent buckets at
-// each.
+// A sample consists of sampleDraws random positions in the trees of the classes, with up to
+// bucketsPerDraw neighboring buckets at each that may have a fit. Draws may overlap.
 const (
 	sampleDraws    = 4
 	bucketsPerDraw = 4
@@ -119,7 +121,8 @@ type candidate struct {
 	*bucket
 	siblings int // number of siblings in the same rack
 
-	// headroom estimates how many such tasks fit on the emptiest agent of the bucket.
+	// headroom estimates how many such tasks fit into the bucket's maximum of each resource. The
+	// maxima may come from different agents.
 	headroom float32
 }
 

@@ -12,8 +12,8 @@ import (
 // reservations, special disks, and the reservations of other instances. It reads capacity.recent,
 // because the offers themselves have usually been declined by then.
 
-// RecentReservations returns the reservations in the latest offers of an agent, even if those were
-// declined.
+// RecentReservations returns the reservations in the latest offers of an agent, however old and
+// even if they were declined. The caller uses them to explain why a task with storage is waiting.
 func (p *OfferPool) RecentReservations(agent string) (reservations []Reservation) {
 	if a := p.agents[agent]; a != nil {
 		for _, c := range a.capacities {
@@ -46,7 +46,8 @@ func (c *capacity) reservationsOfOthers(n *Need) (others []Reservation) {
 }
 
 // explainShortage returns a code and a clause if the agent offers the missing amount of a resource,
-// but n cannot use it. part selects the resource.
+// but n cannot use it. It names the first cause that accounts for the whole amount, and does not
+// add causes up. part selects the resource.
 func (c *capacity) explainShortage(n *Need, missing int64, part func(amount) int64) (code, clause string) {
 	if n.Reserve && part(c.recentStatic()) >= missing {
 		return v1.VetoStaticReservation, "storage cannot use resources that are reserved statically"

@@ -15,7 +15,7 @@ import (
 // Victim is a task that may be preempted to free resources for another.
 type Victim struct {
 	Task      string
-	Rank      int64 // lower ranks are preempted first
+	Rank      int64 // importance, as the caller defines it; lower ranks are preferred as victims
 	Resources       // resources in use
 	Ports     int
 }
@@ -28,8 +28,8 @@ type Vacancy struct {
 	penalty int // see Need.Penalty
 }
 
-// compare orders vacancies: first those with the fewest victims, and of these those whose
-// victims have the lowest ranks. A penalty only breaks ties, so it never costs another victim.
+// compare orders vacancies: first those with the fewest victims, and of these those whose highest
+// rank is lowest. A penalty only breaks ties, so it never costs another victim.
 func (v *Vacancy) compare(w *Vacancy) int {
 	return cmp.Or(len(v.Victims)-len(w.Victims), cmp.Compare(v.highestRank(), w.highestRank()), v.penalty-w.penalty, cmp.Compare(v.Agent, w.Agent))
 }
@@ -45,9 +45,14 @@ const (
 
 // Vacate finds agents on which a task with need n would fit if other tasks were preempted.
 // victimsOn returns the preemptible tasks of an agent, the lowest rank first. The result holds the
-// best vacancies, at most maxResults, on distinct agents. It is empty if there is no vacancy, or if
-// the task already fits on some agent. No task is preempted for the sake of a fixed port or a
-// limit.
+// best vacancies on distinct agents, one for each of up to maxResults siblings; maxResults must be
+// positive. It is empty if there is no vacancy, or if the free resources of an eligible agent
+// already cover n. No task is preempted for the sake of a fixed port or a limit.
+//
+// Only held offers count as free, so the caller must first get back the declined ones. Earmarks
+// reduce the free resources, but not what the victims free. Need.Agent and Need.Reserve are
+// ignored. Agents are visited in map order, which affects the result only if maxTotalSteps runs
+// out.
 func (p *OfferPool) Vacate(now time.Time, n Need, maxResults int, victimsOn func(agent string) []Victim) []Vacancy {
 	return p.VacateAmong(now, n, maxResults, maps.Keys(p.agents), victimsOn)
 }
@@ -103,8 +108,8 @@ func (p *OfferPool) compatibleVacancies(n *Need, vacancies []Vacancy) (usable []
 	return usable
 }
 
-// free returns an agent's largest current offer to any one Mesos role. open is false if the
-// agent accepts no tasks.
+// free returns the free resources of an agent's largest capacity; if neither of two covers the
+// other, the first wins. open is false if any of its capacities is closed.
 func (a *agent) free(now time.Time) (largest amount, open bool) {
 	for _, r := range a.capacities {
 		if !r.isOpen(now) {
@@ -118,9 +123,9 @@ func (a *agent) free(now time.Time) (largest amount, open bool) {
 }
 
 // smallestVictimSet returns the smallest set of at most limit victims whose preemption frees
-// enough, or nil. It tries all sets of one victim, then of two, and so on, so ties go to the first
-// set in rank order. It deducts its steps from stepsLeft, and falls back to minimalVictimSet when
-// they run out.
+// enough, or nil. It tries all sets of one victim, then of two, and so on. Ties go to the first set
+// in lexicographic order: ranks 1 and 4 win over 2 and 3. It deducts its steps from stepsLeft, and
+// falls back to minimalVictimSet when they run out.
 func (p *OfferPool) smallestVictimSet(free, want amount, victims []Victim, limit int, stepsLeft *int) []Victim {
 	sizes, largest := make([]amount, len(victims)), make([]amount, len(victims)+1) // largest[i] is the maximum of sizes[i:]
 	sum := free
