@@ -4,17 +4,21 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/dewarhq/dewar/test/registry"
 )
 
 // Neither a failed release with another USER, nor gc during its deployment, takes anything from the
 // task that the undo brings back.
 func TestUndoKeepsImageAndVolume(t *testing.T) {
 	images := storageImages(t)
+	r := registry.Start(t)
+	r.PushLayers("app", registry.Config{User: "web"}, busyboxLayer(t), packLayer(t, "echo 1 >version")) // no other image has this layer
 	f := newFixture(t, forRole)
 	file := func(processes ...string) string {
 		return "name: vault\ncwd: /\nstorage: [{name: data, size: 1MB, path: /srv}]\nprocesses:\n- " + strings.Join(processes, "\n- ")
 	}
-	app := fmt.Sprintf(`{name: app, image: %sweb, cmdline: "umask 077; echo key >>/srv/keys && wc -l </srv/keys && exec sleep 1000"}`, images)
+	app := fmt.Sprintf(`{name: app, image: %s/app, cmdline: "umask 077; test -e /version && echo key >>/srv/keys && wc -l </srv/keys && exec sleep 1000"}`, r.Host)
 	f.start("vault", file(app))
 	f.waitForOutput("vault", "app")
 
