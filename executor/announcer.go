@@ -19,7 +19,7 @@ type announcer struct {
 // announced from its first process until it is stopped, whatever its health.
 func (a announcer) update(m *machine.Machine, summary health.Summary) {
 	if a.early {
-		a.Set(m.Phase() == machine.Active && m.Kill == nil && m.HasStarted())
+		a.Set(m.TaskState == machine.Active && m.Kill == nil && m.HasStarted())
 		return
 	}
 	a.Set(summary.Listed)

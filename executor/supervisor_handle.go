@@ -80,7 +80,7 @@ func (h *supervisorHandle) callbacks(ctx context.Context, req *taskinfo.Request)
 				summary := m.Health().At(now().Boot)
 				h.announcer.update(m, summary)
 				next.Status = status.Status(m, summary, req)
-				if !req.Plain && !m.Phase().IsTerminal() {
+				if !req.Plain && !m.TaskState.IsTerminal() {
 					status.AddNotApplied(&next.Status, notApplied)
 				}
 			}

@@ -54,7 +54,7 @@ func newInProcessTask(t *testing.T, spec task.Task, env ...string) *inProcessTas
 				s.states <- "quarantine: " + reason.Error()
 				return
 			}
-			s.states <- string(m.Phase())
+			s.states <- string(m.TaskState)
 		},
 		Kills: s.kills,
 		AwaitAcknowledged: func(ctx context.Context) error {

@@ -21,7 +21,7 @@ func (s *supervisor) handleRequest(ctx context.Context, req controlRequest) erro
 // commitRequest records a request if the machine currently allows it, and dispatches the
 // resulting action. Rejections go to the client; a returned error stops the loop.
 func (s *supervisor) commitRequest(ctx context.Context, req controlRequest, record machine.Record) error {
-	if !s.attached && !s.machine.Phase().IsTerminal() {
+	if !s.attached && !s.machine.TaskState.IsTerminal() {
 		req.reject(http.StatusInsufficientStorage, errors.New("the disk is full, so the supervisor has not attached to the task yet"))
 		return nil
 	}

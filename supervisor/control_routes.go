@@ -67,7 +67,7 @@ func controlRoutes() []controlRoute {
 			s.evidence.collectOnRequest(req, r.Process)
 		}),
 		directRoute(http.MethodPost, control.PathUpgrade, func(s *supervisor, req controlRequest, _ noBody) {
-			s.upgrader.start(req, s.machine.Phase())
+			s.upgrader.start(req, s.machine.TaskState)
 		}).inQuarantine((*quarantinedTask).handleUpgradeRequest),
 		directRoute(http.MethodGet, control.PathStatus, func(s *supervisor, req controlRequest, _ noBody) {
 			state := s.machine.State()

@@ -123,7 +123,7 @@ func (h *lifecycleHooks) cancelAll() {
 // sandbox. It is the first step of a stop. Errors are only logged.
 func (h *lifecycleHooks) writeStopReason(id task.RunID) {
 	reason := h.machine.StopReason(id)
-	if reason == "" || reason == h.lastReason && h.machine.Phase() != machine.Active {
+	if reason == "" || reason == h.lastReason && h.machine.TaskState != machine.Active {
 		return
 	}
 	h.lastReason = reason

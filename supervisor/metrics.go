@@ -11,7 +11,7 @@ import (
 // metricsRenderer returns a function that renders the task's metrics under the same names as
 // the observer. The function reads the kernel's counters and runs outside the loop.
 func (s *supervisor) metricsRenderer() renderFunc {
-	state, ended, agent := s.machine.State(), s.machine.Phase().IsTerminal(), s.Callbacks.Agent
+	state, ended, agent := s.machine.State(), s.machine.TaskState.IsTerminal(), s.Callbacks.Agent
 	health, boot := s.machine.Health(), now().Boot
 	place := s.cgroups.place()
 	dir, launch := s.Dir, s.launch.Launch

@@ -135,7 +135,7 @@ func (r *receiver) newProber(m notification, commands *command.Runner) (healthch
 func (n *notifier) newNotification(condition machine.Condition, at machine.Instant) notification {
 	l := n.launch
 	return notification{
-		"event": string(condition), "task_id": l.ID, "task_name": l.Task.Name, "state": string(n.machine.Phase()), "host": l.Hostname,
+		"event": string(condition), "task_id": l.ID, "task_name": l.Task.Name, "state": string(n.machine.TaskState), "host": l.Hostname,
 		"directory": string(l.dir), "time": time.Unix(0, at.Wall).UTC().Format(time.RFC3339),
 		"page": taskPageURL + filepath.Base(string(l.dir)),
 		"text": fmt.Sprintf("%s on %s %s", l.Task.Name, l.Hostname, conditionText[condition]),

@@ -68,7 +68,7 @@ func (s *supervisor) rebooted() bool {
 // prepareSandbox creates the sandbox. If the host does not know the task's user or has no ID
 // range for it, the supervisor continues without a sandbox and each run reports the error.
 func (s *supervisor) prepareSandbox() error {
-	if s.machine.Phase().IsTerminal() {
+	if s.machine.TaskState.IsTerminal() {
 		return nil
 	}
 	taskContext{config: &s.Config, launch: &s.launch, machine: s.machine}.resolveUsers()

@@ -12,7 +12,7 @@ import (
 
 // restartShim starts a new shim, unless the task has finished.
 func (s *supervisor) restartShim(ctx context.Context) error {
-	if s.machine.Phase().IsTerminal() {
+	if s.machine.TaskState.IsTerminal() {
 		s.notifier.sync()
 		return s.cleanup.serve(ctx, nil, s.handleRequest)
 	}
@@ -28,7 +28,7 @@ func (s *supervisor) remainingRuns() []task.RunID {
 // processes and waits for them to exit.
 func (s *supervisor) finishWithoutShim(ctx context.Context) error {
 	s.logf("the container's shim died; killing its remaining processes without restarting them")
-	if !s.machine.Phase().IsTerminal() {
+	if !s.machine.TaskState.IsTerminal() {
 		if err := s.cleanup.killAll(ctx, s.remainingRuns()); err != nil {
 			return err // not ErrShimLost: processes may remain
 		}
@@ -66,7 +66,7 @@ func (s *supervisor) recordLost(ctx context.Context) error {
 	if err := s.record(journal.Reserve, shimLostKill()); err != nil {
 		return err
 	}
-	for !s.machine.Phase().IsTerminal() {
+	for !s.machine.TaskState.IsTerminal() {
 		if err := s.record(journal.Reserve, s.machine.End(now())...); err != nil {
 			return err
 		}

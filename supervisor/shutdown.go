@@ -68,7 +68,7 @@ func (s *supervisor) recordKill() (bool, error) {
 // killHasEffect reports whether the task is active, or k has an earlier deadline than the stop
 // in progress.
 func (s *supervisor) killHasEffect(k machine.KillRequested) bool {
-	deadline := s.machine.State().Deadline
+	deadline := s.machine.State().StopDeadline
 	return deadline == 0 || now().Boot+int64(k.Grace) < deadline
 }
 

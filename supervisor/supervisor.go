@@ -63,7 +63,7 @@ type supervisor struct {
 // as errShimGone occurs.
 func (s *supervisor) drive(ctx context.Context, g client.Greeting) error {
 	s.clearing, s.cleared = false, false
-	if s.machine.Phase().IsTerminal() {
+	if s.machine.TaskState.IsTerminal() {
 		completeJournalSwap(&s.Config)
 		s.reportState()
 		return s.finish(ctx)
@@ -92,7 +92,7 @@ func (s *supervisor) drive(ctx context.Context, g client.Greeting) error {
 		if err := s.settle(ctx); err != nil {
 			return err
 		}
-		if s.machine.Phase().IsTerminal() {
+		if s.machine.TaskState.IsTerminal() {
 			return s.finish(ctx)
 		}
 		if err := s.control.open(ctx); err != nil { // only after the urgent startup work
@@ -182,7 +182,7 @@ func (s *supervisor) wait(ctx context.Context) error {
 	case <-s.checks.ready():
 		s.checks.collect()
 	case m := <-s.disk.measurements():
-		if r, exceeded := s.disk.handleMeasurement(m); exceeded && s.machine.Phase() == machine.Active {
+		if r, exceeded := s.disk.handleMeasurement(m); exceeded && s.machine.TaskState == machine.Active {
 			s.facts = append(s.facts, r)
 		}
 	case result := <-s.starter.lookups:

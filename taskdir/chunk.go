@@ -134,7 +134,7 @@ func (m *lineMerger) readChunk(ctx context.Context, r ChunkRequest) (*Chunk, err
 			chunk.Gaps = append(chunk.Gaps, LogName(s.run.Process, s.stream))
 		}
 	}
-	chunk.Done = !chunk.More && (destroyed || m.machine.Phase().IsTerminal())
+	chunk.Done = !chunk.More && (destroyed || m.machine.TaskState.IsTerminal())
 	if err == nil && chunk.Done && chunk.Exact {
 		err = m.setExit(chunk)
 	}

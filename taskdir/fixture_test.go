@@ -189,7 +189,7 @@ func (tt *testTask) end(id task.RunID, exit int) {
 // finish records the machine's decisions until the task has finished.
 func (tt *testTask) finish() {
 	tt.t.Helper()
-	for !tt.machine.Phase().IsTerminal() {
+	for !tt.machine.TaskState.IsTerminal() {
 		decisions := tt.machine.Decide(machine.Instant{Boot: tt.now, Wall: tt.now})
 		if len(decisions) == 0 {
 			tt.t.Fatalf("the task is stuck: %s", tt.state())

@@ -96,7 +96,7 @@ func (f *follower) readEntries() {
 // isReportDue reports whether to call the callback now. The end of a task is reported
 // immediately.
 func (f *follower) isReportDue(now time.Time) bool {
-	return f.changed && (f.machine.Phase().IsTerminal() || !now.Before(f.nextReport))
+	return f.changed && (f.machine.TaskState.IsTerminal() || !now.Before(f.nextReport))
 }
 
 func (f *follower) reportChange(fn func(Change) (bool, error)) (more bool, err error) {

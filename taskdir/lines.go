@@ -159,7 +159,7 @@ func (m *lineMerger) refresh() (done bool, err error) {
 			m.events.lines = append(m.events.lines, m.Events(e)...)
 		}
 		slices.SortStableFunc(m.events.lines, func(a, b Line) int { return a.At.Compare(b.At) })
-		done = len(m.Processes) > 0 || m.machine.Phase().IsTerminal() // the task's result is an event
+		done = len(m.Processes) > 0 || m.machine.TaskState.IsTerminal() // the task's result is an event
 	}
 	m.pending = nil
 	for _, s := range m.sources {

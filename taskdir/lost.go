@@ -30,7 +30,7 @@ func (r *taskReader) foldLost(request *StopRequest) error {
 		}
 		next = append(next, r.machine.ExitRecord(at, e))
 	}
-	for next = append(next, kill); !r.machine.Phase().IsTerminal(); {
+	for next = append(next, kill); !r.machine.TaskState.IsTerminal(); {
 		for _, record := range next {
 			if err := r.machine.Apply(at, record); err != nil {
 				return fmt.Errorf("complete the journal of an exited container: %w", err)

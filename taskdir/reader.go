@@ -162,7 +162,7 @@ func (r *taskReader) foldRecord(payload []byte) (machine.Entry, bool) {
 // space to record that in the journal.
 func (r *taskReader) isDiskFull() (bool, error) {
 	info, err := os.Lstat(r.dir.Journal())
-	if err != nil || r.machine.Phase().IsTerminal() {
+	if err != nil || r.machine.TaskState.IsTerminal() {
 		return false, err
 	}
 	stat, _ := info.Sys().(*syscall.Stat_t)

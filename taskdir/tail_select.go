@@ -41,12 +41,12 @@ func (r *taskReader) logProcess(name string) (*logProcess, error) {
 	if !ok {
 		return nil, fmt.Errorf("the task no longer has a process %s", task.Quote(name))
 	}
-	return &logProcess{name: p.Name, runs: p.History, final: p.Retired != "" || r.machine.Phase().IsTerminal()}, nil
+	return &logProcess{name: p.Name, runs: p.History, final: p.Retired != "" || r.machine.TaskState.IsTerminal()}, nil
 }
 
 // isRestarting reports whether the task is stopping, or has stopped, only to be started again.
 func (r *taskReader) isRestarting() bool {
-	if phase := r.machine.Phase(); phase.IsTerminal() && phase != machine.Killed {
+	if state := r.machine.TaskState; state.IsTerminal() && state != machine.Killed {
 		return false
 	}
 	kill := r.machine.Kill

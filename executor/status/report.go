@@ -36,7 +36,7 @@ const StderrLabel = "dewar.stderr"
 // ids. summary is the task's current health. If two are equal, the second need not be sent.
 func Status(m *machine.Machine, summary health.Summary, req *taskinfo.Request) mesos.TaskStatus {
 	s := mesos.TaskStatus{CheckStatus: checkStatus(m, req.Check)}
-	switch m.Phase() {
+	switch m.TaskState {
 	case machine.Success, machine.Failed, machine.Killed, machine.Lost:
 		setTerminalStatus(&s, m, req)
 		summary.HostFault = summary.HostFault || killedWithAgent(m)

@@ -34,7 +34,7 @@ func setTerminalStatus(s *mesos.TaskStatus, m *machine.Machine, req *taskinfo.Re
 
 // killedWithAgent reports whether the task was killed because its agent shut down or stayed away.
 func killedWithAgent(m *machine.Machine) bool {
-	return m.Phase() == machine.Killed && m.Kill != nil && (m.Kill.By == ByRecovery || m.Kill.By == ByAgentShutdown)
+	return m.TaskState == machine.Killed && m.Kill != nil && (m.Kill.By == ByRecovery || m.Kill.By == ByAgentShutdown)
 }
 
 // endStateAndReason maps a task that has ended to its Mesos state and reason.
@@ -43,14 +43,14 @@ func endStateAndReason(m *machine.Machine, plain bool) (mesos.TaskState, mesos.T
 	if m.Kill != nil {
 		by = m.Kill.By
 	}
-	switch phase := m.Phase(); {
-	case phase == machine.Success:
+	switch state := m.TaskState; {
+	case state == machine.Success:
 		return mesos.TASK_FINISHED, 0
-	case plain && phase == machine.Failed && m.Rule() == machine.RuleHealth:
+	case plain && state == machine.Failed && m.Rule() == machine.RuleHealth:
 		return mesos.TASK_KILLED, 0
-	case phase == machine.Failed:
+	case state == machine.Failed:
 		return mesos.TASK_FAILED, failureReasons[m.Rule()]
-	case phase == machine.Lost, by == ByRecovery:
+	case state == machine.Lost, by == ByRecovery:
 		return mesos.TASK_LOST, 0
 	case by == ByCompletion:
 		return mesos.TASK_FAILED, mesos.REASON_MAX_COMPLETION_TIME_REACHED

@@ -63,7 +63,7 @@ func (x *budgetExecutor) now() machine.Instant {
 }
 
 func (x *budgetExecutor) summary() health.Summary { return x.m.Health().At(x.now().Boot) }
-func (x *budgetExecutor) exited() bool            { return x.m.Phase().IsTerminal() }
+func (x *budgetExecutor) exited() bool            { return x.m.TaskState.IsTerminal() }
 func (x *budgetExecutor) isCut() bool             { return x.w.now.Before(x.cutUntil) }
 
 func (x *budgetExecutor) write(r machine.Record) {
@@ -179,7 +179,7 @@ func (x *budgetExecutor) report() {
 	summary := x.summary()
 	r := Reported{Task: x.id, Agent: x.id, Status: TaskStarting, Health: &summary}
 	switch {
-	case x.m.Phase() == machine.Killed:
+	case x.m.TaskState == machine.Killed:
 		r.Status = TaskKilled
 	case x.exited():
 		r.Status = TaskFailed

@@ -68,7 +68,7 @@ func (m *Machine) AfterUndo(at Instant, note string) ([]Record, error) {
 // Reinstate is AfterUndo in two parts: the task stays finished, but waits to be resumed as if a
 // shutdown had stopped it.
 func (m *Machine) Reinstate(note string) ([]Record, error) {
-	if m.Stage != Killed || m.Kill == nil {
+	if m.TaskState != Killed || m.Kill == nil {
 		return nil, errors.New("the task was not stopped")
 	}
 	next, err := m.successor()
@@ -102,7 +102,7 @@ func (m *Machine) restarted(at Instant) *Machine {
 	next := New(m.task)
 	next.at = at
 	next.head = head{
-		ID: m.ID, Name: m.Name, Records: m.Records + 1, Stage: Active, Since: at, Created: m.Created,
+		ID: m.ID, Name: m.Name, Records: m.Records + 1, TaskState: Active, Since: at, Created: m.Created,
 		Supervisor: m.Supervisor, ShutdownKill: m.Kill, Resized: m.Resized, Snoozes: m.Snoozes,
 		LastFailure: m.LastFailure, SkippedFailure: m.SkippedFailure,
 	}

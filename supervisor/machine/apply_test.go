@@ -268,8 +268,8 @@ func TestStateAfterReboot(t *testing.T) {
 		}
 	}
 	s := m.State()
-	if s.Deadline != past || s.Processes[0].Last().Stop.By != past {
-		t.Errorf("the budget ends at %d, the run is killed at %d", s.Deadline, s.Processes[0].Last().Stop.By)
+	if s.StopDeadline != past || s.Processes[0].Last().Stop.By != past {
+		t.Errorf("the budget ends at %d, the run is killed at %d", s.StopDeadline, s.Processes[0].Last().Stop.By)
 	}
 	if actions := m.Outstanding(); len(actions) != 0 {
 		t.Errorf("actions for a run of the previous boot are outstanding: %v", actions)

@@ -41,8 +41,8 @@ func runToCompletion(tb testing.TB, t task.Task) ([][]byte, *Machine) {
 		zero := 0
 		write(m.ExitRecord(now, Exit{RunID: *live, Exit: &zero, At: now, Rusage: Rusage{1e6, 2e6, 3 << 20}}))
 	}
-	if m.Phase() != Success {
-		tb.Fatalf("the task is %s: %s", m.Phase(), m.Reason)
+	if m.TaskState != Success {
+		tb.Fatalf("the task is %s: %s", m.TaskState, m.Reason)
 	}
 	return payloads, m
 }

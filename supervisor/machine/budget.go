@@ -79,7 +79,7 @@ func (b restartBudget) decide(now int64) (r PermissionChanged, ok bool) {
 // PermissionDue reports whether the next decision changes the task's request.
 func (m *Machine) PermissionDue(now Instant) bool {
 	_, due := m.budget().decide(now.Boot)
-	return due && m.Phase() == Active
+	return due && m.TaskState == Active
 }
 
 // preferCheck returns id if it has one of the verdicts or if there are none, and otherwise the
@@ -171,7 +171,7 @@ func (b restartBudget) view() *Permission {
 	if !p.waiting() {
 		return p
 	}
-	if m.Stage != Active || m.Kill != nil || m.Unhealthy != nil {
+	if m.TaskState != Active || m.Kill != nil || m.Unhealthy != nil {
 		return nil
 	}
 	p.CheckID, p.ActAloneAt = preferCheck(m.DeferredVerdicts(), p.CheckID), b.actAloneAt()

@@ -214,7 +214,7 @@ func TestBudgetProperties(t *testing.T) {
 	for range soak.Times(t, 1) {
 		rapid.Check(t, func(t *rapid.T) {
 			w := newBudgetWorld(t)
-			for i := 0; i < 120 && w.m.Phase() == Active; i++ {
+			for i := 0; i < 120 && w.m.TaskState == Active; i++ {
 				w.step()
 			}
 			if !w.last.Waiting() {

@@ -130,7 +130,7 @@ func (m *Machine) HasStarted() bool {
 
 // checksSuspended reports whether probing is suspended and results are ignored.
 func (m *Machine) checksSuspended() bool {
-	return m.Phase() != Active || m.Pause != nil || m.Kill != nil || m.Unhealthy != nil
+	return m.TaskState != Active || m.Pause != nil || m.Kill != nil || m.Unhealthy != nil
 }
 
 // ActiveChecksVersion returns a number that changes whenever the result of ActiveChecks may have

@@ -99,7 +99,7 @@ func (id CheckID) String() string {
 
 // handleSnoozeRequest handles a user's request to snooze or unsnooze checks.
 func (m *Machine) handleSnoozeRequest(r Record) (Decision, error) {
-	if m.Phase() != Active {
+	if m.TaskState != Active {
 		return Decision{}, m.notActiveError()
 	}
 	if err := m.validateCheck(r); err != nil {
@@ -252,7 +252,7 @@ func (c *ProbeCounts) add(o judge.Outcome) {
 // markUnhealthy stores an unhealthy verdict that triggers an action, for the task or for one
 // run. A misconfigured check fails the task, whatever the check's action is.
 func (m *Machine) markUnhealthy(r Probed, run *Run) {
-	if r.State.Verdict != judge.Unhealthy || m.Unhealthy != nil || m.Phase() != Active {
+	if r.State.Verdict != judge.Unhealthy || m.Unhealthy != nil || m.TaskState != Active {
 		return
 	}
 	last := ProbeResult{}

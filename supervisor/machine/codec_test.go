@@ -83,9 +83,9 @@ func examples() []Record {
 		Cleared{},
 		Finished{Success, "all"},
 		Snapshot{Format: 1, At: Instant{1, 2}, Rest: 1, Procs: procs, Head: head{
-			ID: "i", Name: "n", Records: 9, Stage: Active, Since: Instant{1, 1}, Created: Instant{2, 2},
+			ID: "i", Name: "n", Records: 9, TaskState: Active, Since: Instant{1, 1}, Created: Instant{2, 2},
 			Supervisor: &Supervisor{Attached{1, "v", "b"}, Instant{3, 3}}, Kill: &KillRequest{KillRequested{Grace: 1, By: "x"}, Instant{4, 4}},
-			Budget: 5, Result: Lost, Reason: "r", Clearing: true, Cleared: true, Swept: true,
+			StopDeadline: 5, Result: Lost, Reason: "r", Clearing: true, Empty: true, MayFinalize: true,
 			Pause: &PauseRequest{PauseRequested{"me"}, Instant{5, 5}}, Resized: map[string]task.Resources{"": {RAM: 1}},
 			Disk: &DiskExceeded{1, 2}, OOMRun: &id, Denied: "no", Unkillable: []UnkillableProcess{{1, "dd", "D", "x"}},
 			Calls: []LifecycleCall{{Calling{Shutdown, 1, 2}, Instant{6, 6}, "/x", true, true, "y"}}, HooksDone: true,

@@ -28,11 +28,11 @@ const crashLoopThreshold = 3
 // is the boot time at which it may change without a new record, or 0.
 func (m *Machine) Condition(now Instant, last Condition) (current Condition, until int64) {
 	switch {
-	case m.Stage == Failed || m.Stage == Lost:
+	case m.TaskState == Failed || m.TaskState == Lost:
 		return ConditionFailed, 0
 	case m.terminal() && !m.Kill.forShutdown():
 		return ConditionOK, 0
-	case m.Stage != Active || m.Pause != nil:
+	case m.TaskState != Active || m.Pause != nil:
 		return last, 0
 	}
 	current = ConditionOK

@@ -20,7 +20,7 @@ func machineWithFailures(failures int, change func(m *Machine, api *process)) *M
 	}
 	m := New(task.Task{Name: "t", Processes: []task.Process{def}})
 	api := &m.procs[0]
-	m.Stage, api.failed = Active, failures
+	m.TaskState, api.failed = Active, failures
 	for i := range failures {
 		api.history = append(api.history, &Run{Run: i, State: RunFailed, Forked: second(2 * i), Ended: second(2*i + 1)})
 		api.updateStreak()
@@ -68,7 +68,7 @@ func withUnhealthy(role task.Role) func(*Machine, *process) {
 
 func TestCondition(t *testing.T) {
 	ended := func(as TaskState, kill *KillRequest) func(*Machine, *process) {
-		return func(m *Machine, _ *process) { m.Stage, m.Kill = as, kill }
+		return func(m *Machine, _ *process) { m.TaskState, m.Kill = as, kill }
 	}
 	for _, c := range []struct {
 		name     string

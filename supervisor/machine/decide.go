@@ -12,7 +12,7 @@ func (m *Machine) Decide(now Instant) []Decision {
 	if m.pendingSnapshotParts > 0 || m.Clearing {
 		return nil
 	}
-	switch m.Phase() {
+	switch m.TaskState {
 	case Active:
 		return m.decideActive(now.Boot)
 	case StateCleaning:
@@ -50,9 +50,9 @@ func (m *Machine) decideActive(now int64) []Decision {
 
 func (m *Machine) decideCleaning(now int64) []Decision {
 	switch {
-	case m.Cleared:
+	case m.Empty:
 		return m.decideFinish(finalizersSkippedNote)
-	case now >= m.Budget:
+	case now >= m.StopDeadline:
 		return decideClear()
 	case m.plans[ordinary].alive+m.plans[final].alive == 0:
 		return []Decision{{Record: Finalizing{}}}
@@ -62,11 +62,11 @@ func (m *Machine) decideCleaning(now int64) []Decision {
 
 func (m *Machine) decideFinalizing(now int64) []Decision {
 	pl := &m.plans[final]
-	expired := now >= m.Budget
+	expired := now >= m.StopDeadline
 	switch {
-	case !m.Swept:
+	case !m.MayFinalize:
 		return decideClear()
-	case (pl.complete() || m.stuck(pl) || expired || m.StorageWait != "") && !m.Cleared:
+	case (pl.complete() || m.stuck(pl) || expired || m.StorageWait != "") && !m.Empty:
 		return decideClear()
 	case pl.complete():
 		return m.decideFinish("")
@@ -107,9 +107,9 @@ func (m *Machine) appendStops(d []Decision, now int64) []Decision {
 		}
 		for _, orphaned := range p.orphaned {
 			switch {
-			case m.Phase() != StateCleaning && p.mustStopOrphans(orphaned):
+			case m.TaskState != StateCleaning && p.mustStopOrphans(orphaned):
 				d = append(d, m.decideOrphanStop(p, orphaned, now))
-			case m.Phase() == StateCleaning && orphaned.OrphanStop == nil && orphaned.OrphanKill == "":
+			case m.TaskState == StateCleaning && orphaned.OrphanStop == nil && orphaned.OrphanKill == "":
 				d = append(d, m.decideStop(p, orphaned, m.stopCause(p), now))
 			}
 		}
@@ -119,9 +119,9 @@ func (m *Machine) appendStops(d []Decision, now int64) []Decision {
 
 func (m *Machine) stopCause(p *process) Cause {
 	switch {
-	case m.Phase() == StateCleaning && (m.Result == Killed || m.Result == Lost):
+	case m.TaskState == StateCleaning && (m.Result == Killed || m.Result == Lost):
 		return CauseKill
-	case m.Phase() == StateCleaning:
+	case m.TaskState == StateCleaning:
 		return CauseCleanup
 	case p.heldBy != "":
 		return CauseStop
@@ -244,7 +244,7 @@ func (m *Machine) freeSlots(pl *plan) int {
 // Deadline returns the boot time at which Decide, which returns nothing now, will return
 // something without a new record. ok is false if there is no such time.
 func (m *Machine) Deadline() (boot int64, ok bool) {
-	if m.pendingSnapshotParts > 0 || m.Clearing || m.Phase() == "" || m.terminal() {
+	if m.pendingSnapshotParts > 0 || m.Clearing || m.TaskState == "" || m.terminal() {
 		return 0, false
 	}
 	first := m.timeouts.first()
@@ -253,17 +253,17 @@ func (m *Machine) Deadline() (boot int64, ok bool) {
 			first = t
 		}
 	}
-	switch m.Phase() {
+	switch m.TaskState {
 	case Active:
 		add(m.nextStartTime(&m.plans[ordinary]))
 		add(m.nextSnoozeExpiry())
 		add(m.budget().deadline())
 	case StateFinalizing:
 		add(m.nextStartTime(&m.plans[final]))
-		add(m.Budget)
+		add(m.StopDeadline)
 	default:
 		add(m.nextCallDeadline())
-		add(m.Budget)
+		add(m.StopDeadline)
 	}
 	return first, first != 0
 }

@@ -76,14 +76,14 @@ func (m *Machine) ReadyDeadline(process string) int64 {
 // ShutdownProgress describes the remaining time, the lifecycle calls and the live runs of a task
 // that is being stopped. It returns nil for any other task.
 func (m *Machine) ShutdownProgress(now Instant) []string {
-	if m.Stage == "" || m.Stage == Active || m.terminal() {
+	if m.TaskState == "" || m.TaskState == Active || m.terminal() {
 		return nil
 	}
 	if now == (Instant{}) {
 		now = m.at
 	}
 	x := explainer{m: m, now: now.Boot}
-	x.explainBudget()
+	x.explainStopDeadline()
 	x.explainCalls()
 	x.explainLiveRuns()
 	return x.lines

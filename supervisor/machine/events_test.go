@@ -72,10 +72,10 @@ func (w *world) killOnce() {
 	if err != nil {
 		w.t.Fatalf("%v", err)
 	}
-	before := w.m.Budget
+	before := w.m.StopDeadline
 	w.write(d.Record)
-	if before != 0 && w.m.Budget > before {
-		w.t.Fatalf("a kill extended the budget from %d to %d", before, w.m.Budget)
+	if before != 0 && w.m.StopDeadline > before {
+		w.t.Fatalf("a kill extended the budget from %d to %d", before, w.m.StopDeadline)
 	}
 }
 

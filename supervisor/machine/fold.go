@@ -59,7 +59,7 @@ func (m *Machine) fold(at Instant, r Record) {
 
 // enter changes the task's state.
 func (m *Machine) enter(s TaskState) {
-	m.Stage, m.Since = s, m.at
+	m.TaskState, m.Since = s, m.at
 	m.reindexAll()
 }
 
@@ -75,8 +75,8 @@ func (m *Machine) foldAttached(r Attached) {
 	if !reboot {
 		return
 	}
-	if m.Budget != 0 {
-		m.Budget = past
+	if m.StopDeadline != 0 {
+		m.StopDeadline = past
 	}
 	for i := range m.Calls {
 		m.Calls[i].By, m.Calls[i].AnswerBy = past, past
@@ -110,15 +110,15 @@ func (m *Machine) foldKillRequest(r KillRequested) {
 	}
 	m.Kill.Shutdown = m.Kill.Shutdown && r.Shutdown
 	deadline := max(past, addDuration(m.at.Boot, r.Grace))
-	if m.Budget == 0 || deadline < m.Budget {
-		m.Budget = deadline
+	if m.StopDeadline == 0 || deadline < m.StopDeadline {
+		m.StopDeadline = deadline
 		m.shortenDeadlines()
 	}
 }
 
 func (m *Machine) foldCleaning(r Cleaning) {
 	m.unpause()
-	m.Result, m.Reason, m.Budget = r.Result, r.Reason, max(past, r.By)
+	m.Result, m.Reason, m.StopDeadline = r.Result, r.Reason, max(past, r.By)
 	for i := range m.procs {
 		m.procs[i].restartAfterEnd = false
 	}
@@ -128,8 +128,8 @@ func (m *Machine) foldCleaning(r Cleaning) {
 
 // foldCleared records that the task has no live processes.
 func (m *Machine) foldCleared() {
-	m.Clearing, m.Cleared = false, true
-	m.Swept = true
+	m.Clearing, m.Empty = false, true
+	m.MayFinalize = true
 	m.Unkillable = nil
 	for i := range m.procs {
 		p := &m.procs[i]
@@ -150,7 +150,7 @@ func (m *Machine) foldRun(r Record) {
 		p.fork(m.at)
 		p.live().DependencyLost = p.lost[onLostRestart] > 0
 		m.planOf(p).started++
-		m.Cleared = false
+		m.Empty = false
 	case Started:
 		id = r.RunID
 		p, run := m.find(id)

@@ -89,11 +89,11 @@ func (m *Machine) Health() Health {
 	request := m.budget().request()
 	h.summary.Restart = request.Handle()
 	switch {
-	case m.Stage == "":
+	case m.TaskState == "":
 		h.summary = health.Starting()
 	case m.terminal():
-		h.summary = h.summary.Ended(m.Stage == Lost || m.Stage == Killed && m.Kill.forShutdown())
-	case m.Stage != Active || m.Kill != nil || m.Unhealthy != nil:
+		h.summary = h.summary.Ended(m.TaskState == Lost || m.TaskState == Killed && m.Kill.forShutdown())
+	case m.TaskState != Active || m.Kill != nil || m.Unhealthy != nil:
 		h.summary = h.summary.BeingStopped()
 	case m.Pause != nil:
 		h.crashLoops = m.crashLoops()

@@ -36,7 +36,7 @@ func (m *Machine) failureSummary() health.Summary {
 func (m *Machine) recordFailure(p *process, run *Run) {
 	switch {
 	case run.State != RunFailed || !p.required():
-	case m.Stage == Active:
+	case m.TaskState == Active:
 		m.LastFailure = p.describeFailure(run)
 	case m.LastFailure == (health.Failure{}):
 		m.SkippedFailure = true // so that restoreLastFailure does not mistake it for the cause
@@ -53,7 +53,7 @@ func (m *Machine) restoreLastFailure() {
 	for i := range m.procs {
 		p := &m.procs[i]
 		for _, run := range p.history {
-			afterPlan := m.Stage != Active && (p.retired != RetiredFailed || m.Result != Failed)
+			afterPlan := m.TaskState != Active && (p.retired != RetiredFailed || m.Result != Failed)
 			if run.State == RunFailed && p.required() && !afterPlan && (last == nil || run.Ended.Wall >= last.Ended.Wall) {
 				last, m.LastFailure = run, p.describeFailure(run)
 			}

@@ -64,8 +64,8 @@ func (r *Run) describeStopCause() string {
 // span is how long the step may take, and rest how long the later steps may take; see
 // task.StopShare.
 func (m *Machine) stepDeadline(now int64, span, rest task.Duration) int64 {
-	if m.Phase() != Active {
-		span = task.StopShare(task.Duration(m.Budget-now), span, rest)
+	if m.TaskState != Active {
+		span = task.StopShare(task.Duration(m.StopDeadline-now), span, rest)
 	}
 	return addDuration(now, span)
 }
@@ -84,10 +84,10 @@ func (p *process) laterStopTime() task.Duration {
 // budget.
 func (m *Machine) LatestExit(id task.RunID) int64 {
 	p, _ := m.find(id)
-	if m.Budget == 0 || p == nil {
+	if m.StopDeadline == 0 || p == nil {
 		return math.MaxInt64
 	}
-	return m.Budget - int64(p.laterStopTime())
+	return m.StopDeadline - int64(p.laterStopTime())
 }
 
 // lifecycleSteps returns the steps that the task requires before the stop signals. stopTime is
@@ -125,7 +125,7 @@ func (s lifecycleStep) responseTimeout() task.Duration { return max(task.MinCall
 
 // callsPending reports whether the stop signals still have to wait for the lifecycle calls.
 func (m *Machine) callsPending() bool {
-	return m.Phase() == StateCleaning && !m.Clearing && !m.HooksDone && len(m.steps) > 0
+	return m.TaskState == StateCleaning && !m.Clearing && !m.HooksDone && len(m.steps) > 0
 }
 
 // decideCall makes the next lifecycle call, or ends the calls.
@@ -197,8 +197,8 @@ func (m *Machine) validateHooks(r Record) error {
 	switch r := r.(type) {
 	case Calling:
 		switch {
-		case m.Phase() != StateCleaning || m.Clearing || m.HooksDone:
-			return fmt.Errorf("the task is %s, is being cleared, or has completed its lifecycle requests", m.Phase())
+		case m.TaskState != StateCleaning || m.Clearing || m.HooksDone:
+			return fmt.Errorf("the task is %s, is being cleared, or has completed its lifecycle requests", m.TaskState)
 		case !m.hasStep(r.Step) || m.findCall(r.Step) != nil:
 			return fmt.Errorf("lifecycle step %s is unknown or already done", task.Quote(string(r.Step)))
 		}
@@ -207,7 +207,7 @@ func (m *Machine) validateHooks(r Record) error {
 			return fmt.Errorf("lifecycle step %s has no pending request", task.Quote(string(r.Step)))
 		}
 	case HooksDone:
-		if m.Phase() != StateCleaning || m.HooksDone {
+		if m.TaskState != StateCleaning || m.HooksDone {
 			return errors.New("the task has no lifecycle requests")
 		}
 	case PreStopping:
@@ -266,7 +266,7 @@ func (m *Machine) foldHooks(r Record) {
 // shortenDeadlines shortens the deadlines of what is in progress to their share of the budget, after
 // the budget was set or shortened.
 func (m *Machine) shortenDeadlines() {
-	if m.Phase() == Active {
+	if m.TaskState == Active {
 		return
 	}
 	shorten := func(by *int64, rest task.Duration) {

@@ -17,7 +17,7 @@ import (
 func (m *Machine) StopReason(id task.RunID) string {
 	var reason string
 	switch p, run := m.find(id); {
-	case m.Phase() != Active && m.Result != "":
+	case m.TaskState != Active && m.Result != "":
 		reason = m.taskStopReason()
 	case run != nil && run.beingStopped():
 		reason = displayName(id.Process) + " was " + m.runStopReason(p, run)

@@ -36,20 +36,20 @@ type Machine struct {
 
 // head is the folded state of the task as a whole. A Snapshot contains it.
 type head struct {
-	ID         string       `json:"id"`
-	Name       string       `json:"name"`
-	Records    uint64       `json:"records"`
-	Stage      TaskState    `json:"state"`
-	Since      Instant      `json:"since"`
-	Created    Instant      `json:"created"`
-	Supervisor *Supervisor  `json:"brain,omitempty"`
-	Kill       *KillRequest `json:"kill,omitempty"`
-	Budget     int64        `json:"budget,omitempty"` // boot time at which the shutdown budget is exhausted; 0: not set yet
-	Result     TaskState    `json:"result,omitempty"`
-	Reason     string       `json:"reason,omitempty"`
-	Clearing   bool         `json:"clearing,omitempty"` // a Clearing has not been followed by a Cleared yet
-	Cleared    bool         `json:"cleared,omitempty"`  // there was a Cleared, and no start since
-	Swept      bool         `json:"swept,omitempty"`    // there was a Cleared after the ordinary plan, so the final plan may run
+	ID           string       `json:"id"`
+	Name         string       `json:"name"`
+	Records      uint64       `json:"records"`
+	TaskState    TaskState    `json:"state"`
+	Since        Instant      `json:"since"`
+	Created      Instant      `json:"created"`
+	Supervisor   *Supervisor  `json:"brain,omitempty"`
+	Kill         *KillRequest `json:"kill,omitempty"`
+	StopDeadline int64        `json:"budget,omitempty"` // boot time at which the shutdown budget is exhausted; 0: not set yet
+	Result       TaskState    `json:"result,omitempty"`
+	Reason       string       `json:"reason,omitempty"`
+	Clearing     bool         `json:"clearing,omitempty"` // a Clearing has not been followed by a Cleared yet
+	Empty        bool         `json:"cleared,omitempty"`  // there was a Cleared, and no start since
+	MayFinalize  bool         `json:"swept,omitempty"`    // there was a Cleared after the ordinary plan, so the final plan may run
 
 	Pause      *PauseRequest             `json:"pause,omitempty"`
 	UnpausedAt int64                     `json:"awake,omitempty"`      // boot time at which the last pause ended; 0: there was none
@@ -148,10 +148,6 @@ func (m *Machine) Validate(r Record) error {
 // is encoded with Seq()+1.
 func (m *Machine) Seq() uint64 { return m.Records }
 
-// Phase returns the task's state, "" before the first record. It is the cheap form of
-// State().State.
-func (m *Machine) Phase() TaskState { return m.Stage }
-
 // BootID returns the boot id of the last Attached, "" if there was none.
 func (m *Machine) BootID() string {
 	if m.Supervisor == nil {
@@ -219,4 +215,4 @@ func (m *Machine) find(id task.RunID) (*process, *Run) {
 	return p, nil
 }
 
-func (m *Machine) terminal() bool { return m.Stage.IsTerminal() }
+func (m *Machine) terminal() bool { return m.TaskState.IsTerminal() }

@@ -85,9 +85,9 @@ func (m *Machine) planOf(p *process) *plan {
 // inCurrentPlan reports whether the process belongs to the plan that is running.
 func (m *Machine) inCurrentPlan(p *process) bool {
 	if p.def.Final {
-		return m.Phase() == StateFinalizing
+		return m.TaskState == StateFinalizing
 	}
-	return m.Phase() == Active
+	return m.TaskState == Active
 }
 
 func (m *Machine) indexEntry(p *process) indexEntry {
@@ -221,7 +221,7 @@ func (p *process) missedState(run *Run) string {
 
 // mustStop reports whether a run of the process or its orphans must be stopped now.
 func (m *Machine) mustStop(p *process, run *Run) bool {
-	switch m.Phase() {
+	switch m.TaskState {
 	case Active:
 		if run == nil {
 			return slices.ContainsFunc(p.orphaned, p.mustStopOrphans)
@@ -293,7 +293,7 @@ func adjustCount(n *int, before, after bool) {
 // reindexAll updates the sets and counters for all processes, after a change that affects
 // all of them.
 func (m *Machine) reindexAll() {
-	if m.Phase() == StateCleaning {
+	if m.TaskState == StateCleaning {
 		m.computeUp()
 	}
 	for i := range m.procs {
@@ -306,7 +306,7 @@ func (m *Machine) reindexAll() {
 func (m *Machine) propagateChange(i int) {
 	m.reindex(i)
 	m.updateSuccessors(i)
-	if m.Phase() == StateCleaning {
+	if m.TaskState == StateCleaning {
 		m.updateUp(i)
 	}
 }

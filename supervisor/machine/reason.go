@@ -16,28 +16,28 @@ const maxListedNames = 8
 // reason.
 func (m *Machine) planResult(now int64) (Cleaning, bool) {
 	pl, maxFailures := &m.plans[ordinary], m.task.MaxFailures
-	budget := max(past, addDuration(now, m.task.FinalizationWait))
+	deadline := max(past, addDuration(now, m.task.FinalizationWait))
 	switch {
 	case m.Kill != nil && m.Kill.Lose:
-		return Cleaning{Lost, "marked as lost " + m.Kill.Describe(), m.Budget}, true
+		return Cleaning{Lost, "marked as lost " + m.Kill.Describe(), m.StopDeadline}, true
 	case m.Kill != nil:
-		return Cleaning{Killed, "killed " + m.Kill.Describe(), m.Budget}, true
+		return Cleaning{Killed, "killed " + m.Kill.Describe(), m.StopDeadline}, true
 	case m.Denied != "":
-		return Cleaning{Failed, m.Denied, budget}, true
+		return Cleaning{Failed, m.Denied, deadline}, true
 	case m.Detached.Fatal:
-		return Cleaning{Failed, m.Detached.Reason, budget}, true
+		return Cleaning{Failed, m.Detached.Reason, deadline}, true
 	case m.Unhealthy != nil:
-		return Cleaning{Failed, m.Unhealthy.Reason, budget}, true
+		return Cleaning{Failed, m.Unhealthy.Reason, deadline}, true
 	case m.diskFailureReason() != "":
-		return Cleaning{Failed, m.diskFailureReason(), budget}, true
+		return Cleaning{Failed, m.diskFailureReason(), deadline}, true
 	case m.oomFailureReason() != "":
-		return Cleaning{Failed, m.oomFailureReason(), budget}, true
+		return Cleaning{Failed, m.oomFailureReason(), deadline}, true
 	case maxFailures > 0 && pl.failed >= maxFailures:
-		return Cleaning{Failed, m.failedReason(), budget}, true
+		return Cleaning{Failed, m.failedReason(), deadline}, true
 	case pl.complete():
-		return Cleaning{Success, m.completeReason(), budget}, true
+		return Cleaning{Success, m.completeReason(), deadline}, true
 	case m.stuck(pl):
-		return Cleaning{Failed, "no process can start: " + m.describeStuck(pl), budget}, true
+		return Cleaning{Failed, "no process can start: " + m.describeStuck(pl), deadline}, true
 	}
 	return Cleaning{}, false
 }

@@ -229,15 +229,15 @@ func (s TaskState) IsTerminal() bool {
 type Cause string
 
 const (
-	CauseKill     Cause = "kill"      // the task is being killed
-	CauseCleanup  Cause = "cleanup"   // the plan is over
-	CauseRestart  Cause = "restart"   // a user requested a restart
-	CauseStop     Cause = "stop"      // a user requested a stop
-	CauseNotReady Cause = "not ready" // ready_timeout has passed
-	CauseRuntime  Cause = "runtime"   // max_runtime has passed
-	CauseHealth   Cause = "health"    // one of its checks is unhealthy
-	CauseLost     Cause = "lost"      // a process that it depends on is no longer ready or healthy
-	CauseTimeout  Cause = "timeout"   // stop_timeout has passed since the stop signal
-	CauseBudget   Cause = "budget"    // finalization_wait, or the kill's grace, is exhausted
-	CauseNextRun  Cause = "next run"  // descendants of an ended run have to be gone before the next run
+	CauseKill         Cause = "kill"      // the task is being killed
+	CauseCleanup      Cause = "cleanup"   // the plan is over
+	CauseRestart      Cause = "restart"   // a user requested a restart
+	CauseStop         Cause = "stop"      // a user requested a stop
+	CauseNotReady     Cause = "not ready" // ready_timeout has passed
+	CauseRuntime      Cause = "runtime"   // max_runtime has passed
+	CauseHealth       Cause = "health"    // one of its checks is unhealthy
+	CauseLost         Cause = "lost"      // a process that it depends on is no longer ready or healthy
+	CauseTimeout      Cause = "timeout"   // stop_timeout has passed since the stop signal
+	CauseStopDeadline Cause = "budget"    // finalization_wait, or the kill's grace, is exhausted
+	CauseNextRun      Cause = "next run"  // descendants of an ended run have to be gone before the next run
 )

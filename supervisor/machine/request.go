@@ -16,7 +16,7 @@ func (m *Machine) HandleRequest(r Record) (Decision, error) {
 	case SignalRequested:
 		return m.handleSignalRequest(request)
 	case KillRequested:
-		if m.Phase() == "" || m.terminal() {
+		if m.TaskState == "" || m.terminal() {
 			return Decision{}, m.notActiveError()
 		}
 	case ResizeRequested, PauseRequested, UnpauseRequested:
@@ -24,7 +24,7 @@ func (m *Machine) HandleRequest(r Record) (Decision, error) {
 	case Snoozed, Unsnoozed:
 		return m.handleSnoozeRequest(r)
 	case RestartRequested, StopRequested, StartRequested:
-		if m.Phase() != Active {
+		if m.TaskState != Active {
 			return Decision{}, m.notActiveError()
 		}
 		if m.Pause != nil {
@@ -40,7 +40,7 @@ func (m *Machine) HandleRequest(r Record) (Decision, error) {
 }
 
 func (m *Machine) handleSignalRequest(r SignalRequested) (Decision, error) {
-	if m.Phase() == "" || m.terminal() {
+	if m.TaskState == "" || m.terminal() {
 		return Decision{}, m.notActiveError()
 	}
 	p, _ := m.find(task.RunID{Process: r.Process})
@@ -61,12 +61,12 @@ func (m *Machine) handleSignalRequest(r SignalRequested) (Decision, error) {
 
 func (m *Machine) notActiveError() error {
 	switch {
-	case m.Phase() == "":
+	case m.TaskState == "":
 		return errors.New("the task has not started")
 	case m.terminal():
-		return fmt.Errorf("the task has finished (%s)", m.Phase())
+		return fmt.Errorf("the task has finished (%s)", m.TaskState)
 	}
-	return fmt.Errorf("the task is stopping (%s)", m.Phase())
+	return fmt.Errorf("the task is stopping (%s)", m.TaskState)
 }
 
 func (m *Machine) unknownProcessError(name string) error {
@@ -131,7 +131,7 @@ func (m *Machine) requestTarget(name string) (*process, error) {
 	switch {
 	case p == nil:
 		return nil, m.unknownProcessError(name)
-	case m.Phase() != Active:
+	case m.TaskState != Active:
 		return nil, m.notActiveError()
 	case p.def.Final:
 		return nil, fmt.Errorf("process %s is final: it runs only when the task stops", task.Quote(name))

@@ -81,7 +81,7 @@ func (m *Machine) validateSandbox(r Record) error {
 			return m.unknownProcessError(r.Process)
 		}
 	case PauseRequested:
-		if m.Phase() != Active {
+		if m.TaskState != Active {
 			return m.notActiveError()
 		}
 		if m.Pause != nil {
@@ -99,7 +99,7 @@ func (m *Machine) validateSandbox(r Record) error {
 // while a process is being stopped: a frozen process could not react to its stop signal and
 // would be killed.
 func (m *Machine) handleSandboxRequest(r Record) (Decision, error) {
-	if m.Phase() == "" || m.terminal() {
+	if m.TaskState == "" || m.terminal() {
 		return Decision{}, m.notActiveError()
 	}
 	if err := m.validateSandbox(r); err != nil {

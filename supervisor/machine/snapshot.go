@@ -57,7 +57,7 @@ func (m *Machine) Snapshot() ([]Record, error) {
 	switch {
 	case m.unknownType != "":
 		return nil, fmt.Errorf("compact the journal: unknown record type %s", task.Quote(m.unknownType))
-	case m.Stage == "" || m.pendingSnapshotParts > 0:
+	case m.TaskState == "" || m.pendingSnapshotParts > 0:
 		return nil, errors.New("compact the journal: the task has not started")
 	}
 	parts, remaining := [][]SnapshotProcess{nil}, snapshotPartSize
@@ -116,10 +116,10 @@ func (m *Machine) validateSnapshot(r Snapshot) error {
 	if r.Format != JournalFormat {
 		return fmt.Errorf("unsupported journal format %d (supported: %d)", r.Format, JournalFormat)
 	}
-	switch r.Head.Stage {
+	switch r.Head.TaskState {
 	case Active, StateCleaning, StateFinalizing, Success, Failed, Killed, Lost:
 	default:
-		return fmt.Errorf("invalid task state %s", task.Quote(string(r.Head.Stage)))
+		return fmt.Errorf("invalid task state %s", task.Quote(string(r.Head.TaskState)))
 	}
 	if r.Rest < 0 {
 		return fmt.Errorf("invalid number of snapshot parts: %d", r.Rest)

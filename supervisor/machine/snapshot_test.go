@@ -47,11 +47,11 @@ func TestInvalidSnapshots(t *testing.T) {
 	def := wideTask(2, 0)
 	ended := Run{State: RunSuccess}
 	for description, s := range map[string]Snapshot{
-		"format":                   {Format: 2, Head: head{Stage: Active}},
-		"state":                    {Format: 1, Head: head{Stage: "x"}},
-		"rest":                     {Format: 1, Head: head{Stage: Active}, Rest: -1},
-		"process":                  {Format: 1, Head: head{Stage: Active}, Procs: []SnapshotProcess{{Name: "x"}}},
-		"twice":                    {Format: 1, Head: head{Stage: Active}, Procs: []SnapshotProcess{{Name: "p00000"}, {Name: "p00000"}}},
+		"format":                   {Format: 2, Head: head{TaskState: Active}},
+		"state":                    {Format: 1, Head: head{TaskState: "x"}},
+		"rest":                     {Format: 1, Head: head{TaskState: Active}, Rest: -1},
+		"process":                  {Format: 1, Head: head{TaskState: Active}, Procs: []SnapshotProcess{{Name: "x"}}},
+		"twice":                    {Format: 1, Head: head{TaskState: Active}, Procs: []SnapshotProcess{{Name: "p00000"}, {Name: "p00000"}}},
 		"over":                     snapshotWith(SnapshotProcess{Retired: "x"}),
 		"finished without runs":    snapshotWith(SnapshotProcess{Retired: RetiredFailed}),
 		"finished with a live run": snapshotWith(SnapshotProcess{Retired: RetiredFailed, Runs: 1, History: []Run{{State: Running}}}),
@@ -72,5 +72,5 @@ func TestInvalidSnapshots(t *testing.T) {
 
 func snapshotWith(p SnapshotProcess) Snapshot {
 	p.Name = "p00000"
-	return Snapshot{Format: 1, Head: head{Stage: Active}, Procs: []SnapshotProcess{p}}
+	return Snapshot{Format: 1, Head: head{TaskState: Active}, Procs: []SnapshotProcess{p}}
 }

@@ -13,7 +13,7 @@ type State struct {
 	Created      Instant             `json:"created"` //
 	Result       TaskState           `json:"result,omitempty"`
 	Reason       string              `json:"reason,omitempty"` // the rule that ended the ordinary plan; set from CLEANING on
-	Deadline     int64               `json:"deadline,omitempty"`
+	StopDeadline int64               `json:"deadline,omitempty"`
 	Kill         *KillRequest        `json:"kill,omitempty"` // the first one
 	ShutdownKill *KillRequest        `json:"back,omitempty"` // how the task ended before it restarted after a host shutdown
 	Supervisor   *Supervisor         `json:"brain,omitempty"`

@@ -21,7 +21,7 @@ func (m *Machine) validate(r Record) error {
 	if rest, ok := r.(SnapshotRest); ok || m.pendingSnapshotParts > 0 {
 		return m.validateSnapshotRest(rest, ok)
 	}
-	if m.Phase() == "" {
+	if m.TaskState == "" {
 		return m.validateFirst(r)
 	}
 	if _, ok := r.(Attached); ok {
@@ -50,7 +50,7 @@ func (m *Machine) validate(r Record) error {
 	case Forking, Started, Ready, Extended, OOMKilled, Stopping, Killing, Ended, OrphansExited:
 		return m.validateRun(r)
 	default:
-		return m.validatePhase(r)
+		return m.validateTransition(r)
 	}
 }
 
@@ -110,8 +110,8 @@ func (m *Machine) validateFork(id task.RunID) error {
 	case p == nil:
 		return fmt.Errorf("unknown process %s", task.Quote(id.Process))
 	case !m.inCurrentPlan(p):
-		return fmt.Errorf("process %s cannot start while the task is %s", task.Quote(id.Process), m.Phase())
-	case p.def.Final && !m.Swept:
+		return fmt.Errorf("process %s cannot start while the task is %s", task.Quote(id.Process), m.TaskState)
+	case p.def.Final && !m.MayFinalize:
 		return errors.New("leftover processes of the ordinary runs have not been killed yet")
 	case m.Clearing:
 		return errors.New("all processes are being killed")
@@ -178,12 +178,12 @@ func (m *Machine) validateEnd(r Ended) error {
 }
 
 // validatePhase checks the records that change the task's state.
-func (m *Machine) validatePhase(r Record) error {
-	phase := m.Phase()
+func (m *Machine) validateTransition(r Record) error {
+	state := m.TaskState
 	switch r := r.(type) {
 	case Cleaning:
-		if phase != Active {
-			return fmt.Errorf("the task is %s", phase)
+		if state != Active {
+			return fmt.Errorf("the task is %s", state)
 		}
 		switch r.Result {
 		case Success, Failed, Killed, Lost:
@@ -191,13 +191,13 @@ func (m *Machine) validatePhase(r Record) error {
 		}
 		return fmt.Errorf("invalid task result %s", task.Quote(string(r.Result)))
 	case Finalizing:
-		if phase != StateCleaning || m.Clearing {
-			return fmt.Errorf("the task is %s", phase)
+		if state != StateCleaning || m.Clearing {
+			return fmt.Errorf("the task is %s", state)
 		}
 		return m.requireNoLiveRuns()
 	case Clearing:
-		if phase == Active || m.Clearing {
-			return fmt.Errorf("the task is %s, or is already being cleared", phase)
+		if state == Active || m.Clearing {
+			return fmt.Errorf("the task is %s, or is already being cleared", state)
 		}
 		return nil
 	case Cleared:
@@ -206,7 +206,7 @@ func (m *Machine) validatePhase(r Record) error {
 		}
 		return m.requireNoLiveRuns()
 	case Finished:
-		if !m.Cleared || m.Clearing || r.State != m.Result {
+		if !m.Empty || m.Clearing || r.State != m.Result {
 			return fmt.Errorf("the task's result is %s, and the task must be cleared after its last start", task.Quote(string(m.Result)))
 		}
 		return m.requireNoLiveRuns()

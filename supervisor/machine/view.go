@@ -13,8 +13,8 @@ import (
 // State returns a view of the whole state.
 func (m *Machine) State() State {
 	s := State{
-		ID: m.ID, Name: m.Name, State: m.Stage, Since: m.Since, Created: m.Created,
-		Result: m.Result, Reason: m.Reason, Deadline: m.Budget,
+		ID: m.ID, Name: m.Name, State: m.TaskState, Since: m.Since, Created: m.Created,
+		Result: m.Result, Reason: m.Reason, StopDeadline: m.StopDeadline,
 		Kill: clone(m.Kill), ShutdownKill: clone(m.ShutdownKill), Supervisor: clone(m.Supervisor), Clearing: m.Clearing, DiskFull: m.diskFull, Records: m.Records,
 		Pause: clone(m.Pause), Disk: clone(m.Disk), Unkillable: slices.Clone(m.Unkillable), Resized: maps.Clone(m.Resized),
 		Calls:  slices.Clone(m.Calls),
@@ -114,7 +114,7 @@ func (m *Machine) startBlocker(pl *plan) string {
 // again.
 func (m *Machine) waitReasons(p *process, now int64, blockers [2]string) []string {
 	switch {
-	case p.live() != nil || p.retired != "" || m.terminal() || m.Stage == "":
+	case p.live() != nil || p.retired != "" || m.terminal() || m.TaskState == "":
 		return nil
 	case !m.inCurrentPlan(p) && !p.def.Final:
 		return []string{"will not start: the task is stopping"}

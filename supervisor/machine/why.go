@@ -18,7 +18,7 @@ const maxCauses = 40
 // for a notification when "dewar why" cannot be run; package view/why has the full explanation.
 func (m *Machine) Why(now Instant) []string {
 	x := explainer{m: m}
-	x.addf("the task is %s: %s", m.Stage, cmp.Or(m.Reason, m.Health().At(now.Boot).Reason, "ready"))
+	x.addf("the task is %s: %s", m.TaskState, cmp.Or(m.Reason, m.Health().At(now.Boot).Reason, "ready"))
 	for i := range m.procs {
 		p := &m.procs[i]
 		if p.retired != RetiredFailed && p.failing(now.Wall) == nil {
@@ -32,7 +32,7 @@ func (m *Machine) Why(now Instant) []string {
 		}
 	}
 	for c := range m.CheckStates() {
-		if s := c.State; m.Stage == Active && s != nil && s.Judged.Verdict == judge.Unhealthy && len(s.Results) > 0 {
+		if s := c.State; m.TaskState == Active && s != nil && s.Judged.Verdict == judge.Unhealthy && len(s.Results) > 0 {
 			x.addf("%s", unhealthyReason(Probed{CheckID: CheckID{c.Process, c.Name}, Why: s.Why}, s.Results[len(s.Results)-1]))
 		}
 	}
@@ -52,8 +52,8 @@ func (x *explainer) addf(format string, args ...any) {
 	}
 }
 
-func (x *explainer) explainBudget() {
-	left := time.Duration(x.m.Budget - x.now)
+func (x *explainer) explainStopDeadline() {
+	left := time.Duration(x.m.StopDeadline - x.now)
 	switch {
 	case x.m.Clearing:
 		x.addf("all remaining processes are being killed")
@@ -87,7 +87,7 @@ func (x *explainer) describeStop(p *process, run *Run) string {
 		return fmt.Sprintf("; it is being killed (%s)", run.Kill)
 	case run.Stop != nil:
 		s := fmt.Sprintf("; it was sent SIG%s (%s)", run.Stop.Signal, run.describeStopCause())
-		by := min(run.Stop.By, x.m.Budget)
+		by := min(run.Stop.By, x.m.StopDeadline)
 		if left := time.Duration(by - x.now); left > 0 {
 			s += fmt.Sprintf(" and will be killed in %s", formatDuration(left))
 		}
@@ -96,7 +96,7 @@ func (x *explainer) describeStop(p *process, run *Run) string {
 		return x.describePreStop(p, run)
 	case x.m.callsPending():
 		return ""
-	case x.m.Stage == StateCleaning && p.upSuccessors > 0:
+	case x.m.TaskState == StateCleaning && p.upSuccessors > 0:
 		return "; it will be stopped after " + x.describeLiveSuccessors(p)
 	case x.m.readyTimeoutActive(p, run):
 		return fmt.Sprintf("; other processes are waiting for it to be %s (timeout in %s)", p.awaitedState(run), formatDuration(max(0, time.Duration(p.readyDeadline(run)-x.now))))

@@ -138,10 +138,10 @@ func (w *world) settle() {
 			if i == crash {
 				break
 			}
-			before := w.m.Budget
+			before := w.m.StopDeadline
 			w.write(d.Record)
-			if before != 0 && w.m.Budget > before {
-				w.t.Fatalf("%T extended the budget from %d to %d", d.Record, before, w.m.Budget)
+			if before != 0 && w.m.StopDeadline > before {
+				w.t.Fatalf("%T extended the budget from %d to %d", d.Record, before, w.m.StopDeadline)
 			}
 		}
 		if crash <= len(decisions) {
@@ -200,7 +200,7 @@ func (w *world) checkIdle() {
 	}
 	held := slices.ContainsFunc(w.m.procs, func(p process) bool { return p.heldBy != "" })
 	if len(w.live)+len(w.orphans) == 0 && !w.m.Clearing && !held && !w.m.diskFull {
-		w.t.Fatalf("the task is %s but is not waiting for anything\n%s", w.m.Phase(), w.dumpJournal())
+		w.t.Fatalf("the task is %s but is not waiting for anything\n%s", w.m.TaskState, w.dumpJournal())
 	}
 }
 

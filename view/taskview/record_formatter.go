@@ -270,7 +270,7 @@ func DescribeCause(c machine.Cause) string {
 		return "a dependency is no longer ready or healthy"
 	case machine.CauseTimeout:
 		return "did not exit within stop_timeout"
-	case machine.CauseBudget:
+	case machine.CauseStopDeadline:
 		return "the task's shutdown deadline has passed"
 	case machine.CauseNextRun:
 		return "leftover processes are blocking the next run"

@@ -64,7 +64,7 @@ func TestStopBudgetShares(t *testing.T) {
 		}
 		write(Denied{"x"})
 		dying := make(map[task.RunID]int64)
-		for m.Phase() == Active || m.Phase() == StateCleaning && !m.Clearing {
+		for m.TaskState == Active || m.TaskState == StateCleaning && !m.Clearing {
 			decisions := m.Decide(Instant{Boot: now})
 			for _, d := range decisions {
 				write(d.Record)
