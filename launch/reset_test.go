@@ -49,7 +49,7 @@ func TestReset(t *testing.T) {
 		t.Fatal(err)
 	}
 	v, err := taskdir.Read(dir)
-	if err != nil || v.State.State != machine.Active || !v.Unsupervised() || !v.Rebooted || v.State.ShutdownKill == nil || v.Quarantine != nil {
+	if err != nil || v.State.State != machine.Active || !v.Unsupervised() || !v.Rebooted || v.State.PreviousKill == nil || v.Quarantine != nil {
 		t.Errorf("%v; %s: %+v", err, v.Condition(), v.State)
 	}
 	if _, err := os.Lstat(dir.Shutdown()); !errors.Is(err, os.ErrNotExist) {

@@ -79,7 +79,7 @@ func (s *supervisor) killDeadline(id task.RunID) int64 {
 	if stop == nil {
 		return 0
 	}
-	return stop.By + int64(margin)
+	return stop.Deadline + int64(margin)
 }
 
 // cancelDeferredStart records the exit of a run that is still waiting to be spawned, and

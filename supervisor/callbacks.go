@@ -76,8 +76,8 @@ var ErrShimLost = errors.New("the shim died, which terminated its container")
 func (s *supervisor) reportState() {
 	if s.Callbacks.StateChanged != nil {
 		s.healthDue = s.machine.Health().NextChange(now().Boot)
-		s.reportedFull = s.machine.Full()
-		if s.machine.Full() || !s.machine.PermissionDue(now()) {
+		s.reportedFull = s.machine.DiskFull()
+		if s.machine.DiskFull() || !s.machine.PermissionDue(now()) {
 			s.Callbacks.StateChanged(s.machine, nil)
 		}
 	}
@@ -85,7 +85,7 @@ func (s *supervisor) reportState() {
 
 // reportStateIfDue reports a health change that happens without a record.
 func (s *supervisor) reportStateIfDue() {
-	diskChanged := s.attached && s.reportedFull != s.machine.Full()
+	diskChanged := s.attached && s.reportedFull != s.machine.DiskFull()
 	if diskChanged || (s.healthDue != 0 && now().Boot >= s.healthDue) {
 		s.reportState()
 	}

@@ -36,7 +36,7 @@ func (s *runStarter) handleNoSpace(id task.RunID, message string) error {
 
 // markDiskFull suspends starts and schedules a recheck.
 func (s *runStarter) markDiskFull(cause error) {
-	if s.machine.Full() {
+	if s.machine.DiskFull() {
 		return
 	}
 	s.config.logf("the disk is full; no process is started until space is freed: %v", cause)
@@ -47,7 +47,7 @@ func (s *runStarter) markDiskFull(cause error) {
 // canStart reports whether deferred starts should be attempted. If the disk is still full, it
 // rearms the retry timer.
 func (s *runStarter) canStart() (bool, error) {
-	if !s.machine.Full() {
+	if !s.machine.DiskFull() {
 		return true, nil
 	}
 	ok, err := s.hasSpace()

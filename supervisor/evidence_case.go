@@ -24,8 +24,8 @@ func (e *evidenceCollector) stopTimeoutReason(id task.RunID) (reason string, dea
 		return "", 0
 	}
 	reason = fmt.Sprintf("did not exit within %s of SIG%s (%s) and is being killed",
-		time.Duration(run.Stop.By-run.Stop.At.Boot).Round(10*time.Millisecond), run.Stop.Signal, run.Stop.Cause)
-	return reason, run.Stop.By + int64(machine.EvidenceTimeout)
+		time.Duration(run.Stop.Deadline-run.Stop.At.Boot).Round(10*time.Millisecond), run.Stop.Signal, run.Stop.Cause)
+	return reason, run.Stop.Deadline + int64(machine.EvidenceTimeout)
 }
 
 // unhealthyVerdict returns the verdict that causes a live run to be stopped, or nil. A

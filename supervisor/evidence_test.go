@@ -76,8 +76,8 @@ func TestEvidenceOnStopTimeout(t *testing.T) {
 	}
 	// The timeout counts from the decision, which precedes its record.
 	stop := f.lastRun("a").Stop
-	timeout := time.Duration(stop.By - stop.At.Boot).Round(10 * time.Millisecond)
-	if sinceRequest := time.Duration(stop.By - requested); timeout > 200*time.Millisecond || sinceRequest < 200*time.Millisecond {
+	timeout := time.Duration(stop.Deadline - stop.At.Boot).Round(10 * time.Millisecond)
+	if sinceRequest := time.Duration(stop.Deadline - requested); timeout > 200*time.Millisecond || sinceRequest < 200*time.Millisecond {
 		t.Errorf("the stop times out %v after its record and %v after the request, want a timeout of 200ms", timeout, sinceRequest)
 	}
 	if got := f.bundleFile(id, "stop-timeout", "reason.txt"); !strings.HasPrefix(got, "run 0 of a: did not exit within "+timeout.String()+" of SIGTERM (kill) and is being killed\n") {
@@ -334,7 +334,7 @@ func TestEvidenceForBlockedProcess(t *testing.T) {
 func evidenceDelay(f *fixture, process string) (elapsed time.Duration) {
 	for _, e := range f.entries() {
 		if g, ok := e.Record.(machine.EvidenceCollected); ok && g.Process == process {
-			elapsed = time.Duration(e.At.Boot - f.lastRun(process).Stop.By)
+			elapsed = time.Duration(e.At.Boot - f.lastRun(process).Stop.Deadline)
 		}
 	}
 	return elapsed

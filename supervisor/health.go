@@ -211,10 +211,10 @@ func (h *healthChecks) pendingRecord(id machine.CheckID) (r machine.Probed, spac
 	limit := maxResultsPerRecord
 	if h.isFatal(&r) {
 		space = journal.Reserve
-	} else if h.machine.Full() {
+	} else if h.machine.DiskFull() {
 		return r, space, false
 	}
-	if h.machine.Full() {
+	if h.machine.DiskFull() {
 		limit = 1 // leave room in the reserve for the verdicts of all checks
 	}
 	r.Results = r.Results[max(0, len(r.Results)-limit):]

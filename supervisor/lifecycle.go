@@ -32,19 +32,19 @@ type lifecycleHooks struct {
 // call starts a lifecycle call, unless it is already in progress, has expired, or became
 // obsolete while deferred. If the call cannot be made, failed holds its record.
 func (h *lifecycleHooks) call(a machine.Call) (failed []machine.Record) {
-	if h.active[a.Step] != nil || a.By <= now().Boot || !h.machine.StillOutstanding(a) {
+	if h.active[a.Step] != nil || a.Deadline <= now().Boot || !h.machine.StillOutstanding(a) {
 		return nil
 	}
 	h.writeStopReason(task.RunID{})
 	newProber := h.probers.forCall
-	if a.Step == machine.Leave {
+	if a.Step == machine.WithdrawAnnouncement {
 		newProber = h.newWithdrawProber
 	}
 	prober, err := newProber(a)
 	if err != nil {
 		return []machine.Record{machine.Called{Step: a.Step, Result: "could not be sent: " + err.Error()}}
 	}
-	h.start("calling", a.Step, prober, a.By, func(result healthcheck.Result) machine.Record { return callRecord(a.Step, result) })
+	h.start("calling", a.Step, prober, a.Deadline, func(result healthcheck.Result) machine.Record { return callRecord(a.Step, result) })
 	return nil
 }
 
@@ -54,7 +54,7 @@ func (h *lifecycleHooks) preStop(a machine.PreStop) (failed []machine.Record) {
 	if h.active[a.RunID] != nil || !h.machine.StillOutstanding(a) {
 		return nil
 	}
-	if a.By <= now().Boot {
+	if a.Deadline <= now().Boot {
 		return []machine.Record{machine.PreStopped{RunID: a.RunID, Failure: "skipped because the stop deadline had passed"}}
 	}
 	h.writeStopReason(a.RunID)
@@ -62,7 +62,7 @@ func (h *lifecycleHooks) preStop(a machine.PreStop) (failed []machine.Record) {
 	if err != nil {
 		return []machine.Record{machine.PreStopped{RunID: a.RunID, Failure: truncateMessage(err.Error())}}
 	}
-	h.start("a pre_stop", a.RunID, prober, a.By, func(result healthcheck.Result) machine.Record {
+	h.start("a pre_stop", a.RunID, prober, a.Deadline, func(result healthcheck.Result) machine.Record {
 		r := machine.PreStopped{RunID: a.RunID}
 		if result.Outcome != judge.OK {
 			r.Failure = result.Reason
@@ -168,9 +168,9 @@ func (w withdrawProber) Close() error {
 }
 
 // callRecord converts the result of a call to its record.
-func callRecord(step machine.Step, result healthcheck.Result) machine.Called {
+func callRecord(step machine.LifecycleStep, result healthcheck.Result) machine.Called {
 	switch {
-	case step != machine.Leave:
+	case step != machine.WithdrawAnnouncement:
 		delivered, outcome := classifyCall(result)
 		return machine.Called{Step: step, Delivered: delivered, Result: outcome}
 	case result.Outcome != judge.OK:

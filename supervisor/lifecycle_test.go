@@ -222,7 +222,7 @@ func TestStopReasonIsTruncated(t *testing.T) {
 
 // lateCalls returns the lifecycle calls that had little or no time left. On a busy host, the
 // next supervisor can start that late.
-func (f *fixture) lateCalls() (late []machine.Step) {
+func (f *fixture) lateCalls() (late []machine.LifecycleStep) {
 	var open *machine.Calling
 	for _, e := range f.entries() {
 		switch r := e.Record.(type) {
@@ -231,7 +231,7 @@ func (f *fixture) lateCalls() (late []machine.Step) {
 		case machine.Called:
 			open = nil
 		case machine.Attached:
-			if open != nil && e.At.Boot > open.AnswerBy-int64(500*time.Millisecond) {
+			if open != nil && e.At.Boot > open.ResponseDeadline-int64(500*time.Millisecond) {
 				late = append(late, open.Step)
 			}
 		}
@@ -261,7 +261,7 @@ func TestSupervisorDiesAtHooks(t *testing.T) {
 			switch e.Record.(type) {
 			case machine.Calling:
 				calls++
-			case machine.Called, machine.PreStopping, machine.PreStopped, machine.Stopping, machine.HooksDone:
+			case machine.Called, machine.PreStopping, machine.PreStopped, machine.Stopping, machine.CallsDone:
 				others++
 			}
 		}
@@ -294,7 +294,7 @@ func TestSupervisorDiesAtHooks(t *testing.T) {
 			}
 			want := "POST /quit\nPOST /abort\nbye\n" + killedLine
 			for _, step := range f.lateCalls() {
-				line := map[machine.Step]string{machine.GracefulShutdown: "POST /quit\n", machine.Shutdown: "POST /abort\n"}[step]
+				line := map[machine.LifecycleStep]string{machine.GracefulShutdown: "POST /quit\n", machine.Shutdown: "POST /abort\n"}[step]
 				if !strings.Contains(output, line) {
 					want = strings.Replace(want, line, "", 1)
 				}

@@ -53,7 +53,7 @@ func TestAnnouncementIsWithdrawnBeforeSignal(t *testing.T) {
 			if manages { // the next supervisor may need more than the second that Withdraw has
 				rewriteJournal(t, s.dir, func(r machine.Record) machine.Record {
 					if call, ok := r.(machine.Calling); ok {
-						call.AnswerBy += int64(testTimeout / 2)
+						call.ResponseDeadline += int64(testTimeout / 2)
 						return call
 					}
 					return r
@@ -69,7 +69,7 @@ func TestAnnouncementIsWithdrawnBeforeSignal(t *testing.T) {
 			}
 			s.kill(s.placeholderPid())
 			f := s.waitFinished()
-			i := slices.IndexFunc(f.Calls, func(c machine.LifecycleCall) bool { return c.Step == machine.Leave })
+			i := slices.IndexFunc(f.Calls, func(c machine.LifecycleCall) bool { return c.Step == machine.WithdrawAnnouncement })
 			if i != 0 || manages != (f.Calls[0].Result == "was removed") || !s.signaled() {
 				t.Errorf("calls %+v, signaled %v", f.Calls, s.signaled())
 			}

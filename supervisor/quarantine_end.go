@@ -35,7 +35,7 @@ func (q *quarantinedTask) finalRecords() []machine.Record {
 		machine.Created{ID: q.taskID(), Name: q.launch.Task.Name, Format: 1},
 		machine.Attached{Pid: os.Getpid(), Version: q.Version, BootID: q.bootID},
 		q.kill,
-		machine.Cleaning{Result: result, Reason: reason, By: now().Boot},
+		machine.Cleaning{Result: result, Reason: reason, Deadline: now().Boot},
 		machine.Clearing{},
 		machine.Cleared{},
 		machine.Finished{State: result, Reason: reason},

@@ -94,7 +94,7 @@ func (s *supervisor) afterRecord(fact machine.Record) {
 // decisions later.
 func (s *supervisor) decide(decisions []machine.Decision) (bool, error) {
 	space := journal.Ordinary
-	if s.machine.Full() {
+	if s.machine.DiskFull() {
 		space = journal.Reserve
 	}
 	records := make([]machine.Record, len(decisions))
@@ -103,7 +103,7 @@ func (s *supervisor) decide(decisions []machine.Decision) (bool, error) {
 	}
 	err := s.record(space, records...)
 	if errors.Is(err, journal.ErrFull) {
-		wasFull := s.machine.Full()
+		wasFull := s.machine.DiskFull()
 		s.starter.markDiskFull(err)
 		return !wasFull, nil
 	}

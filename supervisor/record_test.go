@@ -54,9 +54,9 @@ func mustRecord(t *testing.T, s *supervisor, records ...machine.Record) {
 func newStoppingSupervisor(t *testing.T, dir string) (*supervisor, machine.Call, machine.PreStop) {
 	t.Helper()
 	s, id, by := newShimlessSupervisor(t, dir), task.RunID{Process: "web"}, now().Boot+int64(longWait)
-	mustRecord(t, s, machine.PreStopping{RunID: id, Cause: machine.CauseStop, By: by}, machine.Cleaning{Result: machine.Killed, By: by},
-		machine.Calling{Step: machine.GracefulShutdown, By: by, AnswerBy: by})
-	return s, machine.Call{Step: machine.GracefulShutdown, Port: "80", Endpoint: "/quit", By: by}, machine.PreStop{RunID: id, By: by}
+	mustRecord(t, s, machine.PreStopping{RunID: id, Cause: machine.CauseStop, Deadline: by}, machine.Cleaning{Result: machine.Killed, Deadline: by},
+		machine.Calling{Step: machine.GracefulShutdown, Deadline: by, ResponseDeadline: by})
+	return s, machine.Call{Step: machine.GracefulShutdown, Port: "80", Endpoint: "/quit", Deadline: by}, machine.PreStop{RunID: id, Deadline: by}
 }
 
 // recordTypes returns the types of the journal's records. It fails the test if they cannot be
@@ -112,7 +112,7 @@ func TestDuplicateResultsAreIgnored(t *testing.T) {
 // A pre_stop that was deferred past its deadline is recorded as failed.
 func TestPreStopTooLate(t *testing.T) {
 	s, _, preStop := newStoppingSupervisor(t, t.TempDir())
-	preStop.By = 1
+	preStop.Deadline = 1
 	s.perform(preStop)
 	if more, err := s.recordFacts(); !more || err != nil {
 		t.Fatalf("got %v, %v; want true, nil", more, err)
@@ -196,8 +196,8 @@ func TestReserveIsEnough(t *testing.T) {
 		machine.Probed{CheckID: machine.CheckID{Process: id.Process, Check: "liveness"}, Why: "3 consecutive failures",
 			Results: []machine.ProbeResult{{At: at, Outcome: judge.Fail, Phase: "headers", Reason: output, Excerpt: output, Latency: int64(longWait)}}},
 		machine.EvidenceCollected{RunID: id, For: "health", Failure: output},
-		machine.PreStopping{RunID: id, Cause: machine.CauseHealth, By: at.Boot}, machine.PreStopped{RunID: id, Failure: output},
-		machine.Stopping{RunID: id, Cause: machine.CauseHealth, Signal: "TERM", By: at.Boot},
+		machine.PreStopping{RunID: id, Cause: machine.CauseHealth, Deadline: at.Boot}, machine.PreStopped{RunID: id, Failure: output},
+		machine.Stopping{RunID: id, Cause: machine.CauseHealth, Signal: "TERM", Deadline: at.Boot},
 		machine.Killing{RunID: id, Cause: machine.CauseTimeout}, machine.EvidenceCollected{RunID: id, For: "stop-timeout", Failure: output},
 		machine.Ended{RunID: id, State: machine.RunKilled, Signal: 9, Reason: output, At: at},
 	} {
@@ -211,7 +211,7 @@ func TestReserveIsEnough(t *testing.T) {
 // A due decision that cannot be recorded does not cause a busy loop.
 func TestFullDiskDoesNotSpin(t *testing.T) {
 	s := newShimlessSupervisor(t, t.TempDir())
-	mustRecord(t, s, machine.Cleaning{Result: machine.Killed, By: 1})
+	mustRecord(t, s, machine.Cleaning{Result: machine.Killed, Deadline: 1})
 	if at := s.nextWakeup(); at != 1 {
 		t.Errorf("the wakeup is at %d, want 1", at)
 	}

@@ -58,7 +58,7 @@ func (s *supervisor) applyLiveStatus(id task.RunID, run machine.Run, status prot
 		s.queueFacts(id, machine.Ready{RunID: id})
 	}
 	if status.Extended > run.Extended && status.State == protocol.Running {
-		s.queueFacts(id, machine.Extended{RunID: id, By: status.Extended})
+		s.queueFacts(id, machine.Extended{RunID: id, Deadline: status.Extended})
 	}
 	if status.State == protocol.Ended && !s.cgroups.oom.awaitsVictim(id) {
 		e := s.exitFromStatus(id, status)
@@ -68,7 +68,7 @@ func (s *supervisor) applyLiveStatus(id task.RunID, run machine.Run, status prot
 		}
 		ended := s.machine.ExitRecord(now(), e)
 		ended.Lingered = status.Lingered
-		if ended.State == machine.RunFailed && e.Error == "" && !s.machine.Full() {
+		if ended.State == machine.RunFailed && e.Error == "" && !s.machine.DiskFull() {
 			ended.Tail, ended.StdoutTail = s.launch.outputTails(id, status)
 			s.launch.addErrorsBeforeStop(&ended, run.Stop)
 		}
@@ -150,7 +150,7 @@ func (s *supervisor) handleKillReport(k killReport) {
 		s.cleared = s.clearing
 		s.relist = true
 	}
-	if !s.machine.Full() {
+	if !s.machine.DiskFull() {
 		s.startDeferred()
 	}
 }

@@ -67,7 +67,7 @@ func (s *supervisor) recordLost(ctx context.Context) error {
 		return err
 	}
 	for !s.machine.TaskState.IsTerminal() {
-		if err := s.record(journal.Reserve, s.machine.End(now())...); err != nil {
+		if err := s.record(journal.Reserve, s.machine.FinishRecords(now())...); err != nil {
 			return err
 		}
 	}

@@ -134,7 +134,7 @@ func (s *supervisor) nextWakeup() int64 {
 	switch {
 	case !ok:
 		return 0
-	case s.machine.Full():
+	case s.machine.DiskFull():
 		return max(at, now().Boot+int64(100*time.Millisecond))
 	}
 	return at

@@ -36,7 +36,7 @@ func FuzzRead(f *testing.F) {
 			t.Error("Condition is empty")
 		}
 		v.UnmetDependencies("a")
-		v.ShutdownProgress(Now())
+		v.StopProgress(Now())
 		for _, err := range Records(w.dir) {
 			if err != nil && err.Error() == "" {
 				t.Error("Records returned an error without a message")

@@ -36,7 +36,7 @@ func (r *taskReader) foldLost(request *StopRequest) error {
 				return fmt.Errorf("complete the journal of an exited container: %w", err)
 			}
 		}
-		next = r.machine.End(machine.Instant{Boot: math.MaxInt64}) // every deadline has passed, so nothing is started
+		next = r.machine.FinishRecords(machine.Instant{Boot: math.MaxInt64}) // every deadline has passed, so nothing is started
 	}
 	return nil
 }

@@ -176,11 +176,11 @@ func (v *View) UnmetDependencies(process string) []machine.UnmetDependency {
 func (v *View) ReadyDeadline(process string) int64 { return v.machine.ReadyDeadline(process) }
 
 // ShutdownProgress describes what a task that is being stopped is still waiting for.
-func (v *View) ShutdownProgress(now machine.Instant) []string {
+func (v *View) StopProgress(now machine.Instant) []string {
 	if v.Rebooted {
 		now = machine.Instant{} // boot times of different boots cannot be compared
 	}
-	return v.machine.ShutdownProgress(now)
+	return v.machine.StopProgress(now)
 }
 
 // Now returns the current time.

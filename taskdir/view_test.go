@@ -233,7 +233,7 @@ func TestReadDamagedJournal(t *testing.T) {
 			t.Fatalf("%s: %d records, but no damage was reported", desc, v.State.Records)
 		}
 		v.UnmetDependencies("a")
-		v.ShutdownProgress(Now())
+		v.StopProgress(Now())
 		v.Condition()
 	}
 	for n := range len(whole) {

@@ -71,7 +71,7 @@ func entriesBefore(s machine.Snapshot) (entries []machine.Entry) {
 		}
 	}
 	addChecks(task.RunID{}, s.Head.Checks)
-	if kill := s.Head.ShutdownKill; kill != nil {
+	if kill := s.Head.PreviousKill; kill != nil {
 		add(kill.At, kill.KillRequested)
 	}
 	for _, p := range s.Procs {

@@ -21,7 +21,7 @@ func refineReason(m *machine.Machine, summary *health.Summary) {
 		summary.Reason = describeUnkillable(m.Unkillable)
 		summary.Cause = health.CauseUnkillable
 	case summary.Stopping || summary.Restart.Request().Waiting():
-	case m.Full():
+	case m.DiskFull():
 		summary.Reason = "the disk is full, so no process can start; free up space on the host"
 		summary.Cause = health.CauseOther
 	case summary.Cause == health.CauseCheck:

@@ -33,7 +33,7 @@ func (m *Machine) AfterBoot(at Instant) ([]Record, error) {
 	if s := m.State(); !s.EndedByShutdown() {
 		return nil, errNotShutDown
 	}
-	next := m.restarted(at)
+	next := m.startedOver(at)
 	retries := slices.ContainsFunc(m.task.Processes, HasRestartPolicy)
 	for i := range m.procs {
 		old, p := &m.procs[i], &next.procs[i]
@@ -49,7 +49,7 @@ func (m *Machine) StartOver(at Instant) ([]Record, error) {
 	if !m.terminal() {
 		return nil, errNotFinished
 	}
-	return m.restarted(at).Snapshot()
+	return m.startedOver(at).Snapshot()
 }
 
 var errNotFinished = errors.New("the task has not finished")
@@ -60,7 +60,7 @@ func (m *Machine) AfterUndo(at Instant, note string) ([]Record, error) {
 	if !m.terminal() {
 		return nil, errNotFinished
 	}
-	next := m.restarted(at)
+	next := m.startedOver(at)
 	next.markUndone(m, note)
 	return next.Snapshot()
 }
@@ -71,7 +71,7 @@ func (m *Machine) Reinstate(note string) ([]Record, error) {
 	if m.TaskState != Killed || m.Kill == nil {
 		return nil, errors.New("the task was not stopped")
 	}
-	next, err := m.successor()
+	next, err := m.copyForRewrite()
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +86,7 @@ func (m *Machine) KeepEnded(reason string) ([]Record, error) {
 	if s := m.State(); !s.EndedByShutdown() {
 		return nil, errors.New("cannot cancel the resume: the task was not stopped by a host shutdown")
 	}
-	next, err := m.successor()
+	next, err := m.copyForRewrite()
 	if err != nil {
 		return nil, err
 	}
@@ -98,12 +98,12 @@ func (m *Machine) KeepEnded(reason string) ([]Record, error) {
 }
 
 // restarted returns the machine of a finished task after it has started over.
-func (m *Machine) restarted(at Instant) *Machine {
+func (m *Machine) startedOver(at Instant) *Machine {
 	next := New(m.task)
 	next.at = at
 	next.head = head{
 		ID: m.ID, Name: m.Name, Records: m.Records + 1, TaskState: Active, Since: at, Created: m.Created,
-		Supervisor: m.Supervisor, ShutdownKill: m.Kill, Resized: m.Resized, Snoozes: m.Snoozes,
+		Supervisor: m.Supervisor, PreviousKill: m.Kill, Resized: m.Resized, Snoozes: m.Snoozes,
 		LastFailure: m.LastFailure, SkippedFailure: m.SkippedFailure,
 	}
 	if m.Kill.forShutdown() {
@@ -114,7 +114,7 @@ func (m *Machine) restarted(at Instant) *Machine {
 		old, p := &m.procs[i], &next.procs[i]
 		p.history = old.history
 		p.runs = old.runs
-		p.failed = old.failed
+		p.failedRuns = old.failedRuns
 		p.streak = old.streak
 		p.heldBy = old.heldBy
 		p.exhausted = old.exhausted
@@ -126,7 +126,7 @@ func (m *Machine) restarted(at Instant) *Machine {
 }
 
 // successor returns a copy of m whose snapshot can follow m's last record.
-func (m *Machine) successor() (*Machine, error) {
+func (m *Machine) copyForRewrite() (*Machine, error) {
 	records, err := m.Snapshot()
 	if err != nil {
 		return nil, err

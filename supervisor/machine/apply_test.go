@@ -115,7 +115,7 @@ func exerciseQueries(t fataler, m *Machine, at Instant) {
 	m.Outstanding()
 	m.Decide(at)
 	m.Why(at)
-	m.ShutdownProgress(at)
+	m.StopProgress(at)
 	for _, name := range []string{"", "p0", "p1", "p2", "nosuch"} {
 		m.Process(name)
 		m.HandleRequest(RestartRequested{name, "x"})
@@ -182,7 +182,7 @@ func FuzzReplay(f *testing.F) {
 			m.Outstanding()
 			m.State()
 			m.Why(e.At)
-			m.ShutdownProgress(e.At)
+			m.StopProgress(e.At)
 		}
 	})
 }
@@ -260,7 +260,7 @@ func TestStateAfterReboot(t *testing.T) {
 	id := task.RunID{Process: "p00000"}
 	for _, r := range []Record{
 		Created{Format: 1}, Attached{BootID: "a"}, Forking{id}, Started{RunID: id},
-		KillRequested{Grace: 60e9}, Cleaning{Result: Killed, By: 70e9}, Stopping{RunID: id, Signal: "TERM", By: 20e9},
+		KillRequested{Grace: 60e9}, Cleaning{Result: Killed, Deadline: 70e9}, Stopping{RunID: id, Signal: "TERM", Deadline: 20e9},
 		Attached{BootID: "b"},
 	} {
 		if err := m.Apply(Instant{Boot: 10e9}, r); err != nil {
@@ -268,8 +268,8 @@ func TestStateAfterReboot(t *testing.T) {
 		}
 	}
 	s := m.State()
-	if s.StopDeadline != past || s.Processes[0].Last().Stop.By != past {
-		t.Errorf("the budget ends at %d, the run is killed at %d", s.StopDeadline, s.Processes[0].Last().Stop.By)
+	if s.StopDeadline != past || s.Processes[0].Last().Stop.Deadline != past {
+		t.Errorf("the budget ends at %d, the run is killed at %d", s.StopDeadline, s.Processes[0].Last().Stop.Deadline)
 	}
 	if actions := m.Outstanding(); len(actions) != 0 {
 		t.Errorf("actions for a run of the previous boot are outstanding: %v", actions)

@@ -130,7 +130,7 @@ func (b restartBudget) releaseAt() int64 {
 	if p, _ := b.m.find(task.RunID{Process: b.m.Permission.Process}); p != nil && p.heldBy != "" {
 		return past
 	}
-	if h := b.m.Health(); h.active {
+	if h := b.m.Health(); h.mayBecomeReady {
 		return max(past, h.listedAt)
 	}
 	return never

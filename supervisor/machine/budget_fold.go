@@ -79,16 +79,16 @@ func (b restartBudget) fold(r PermissionChanged) {
 	case PermissionRenewed:
 		p.ID, p.Issued, p.RepliedAt = m.Records, m.at, m.at
 	case PermissionGranted:
-		b.act(r.CheckID, health.RestartGranted)
+		b.endWait(r.CheckID, health.RestartGranted)
 	case PermissionTimedOut:
-		b.act(r.CheckID, health.RestartTimedOut)
+		b.endWait(r.CheckID, health.RestartTimedOut)
 	case PermissionWithdrawn, PermissionReleased:
 		m.Permission = nil
 	}
 }
 
 // act ends the wait and lets all deferred verdicts take effect.
-func (b restartBudget) act(id CheckID, state health.RestartState) {
+func (b restartBudget) endWait(id CheckID, state health.RestartState) {
 	m, p := b.m, b.m.Permission
 	for _, verdict := range m.DeferredVerdicts() {
 		verdict.At = m.at

@@ -135,7 +135,7 @@ func (w *budgetWorld) countStops() int {
 	}
 	for i := range w.m.procs {
 		p := &w.m.procs[i]
-		stops += p.failed
+		stops += p.failedRuns
 		if run := p.live(); run != nil && run.Unhealthy != nil {
 			stops++
 		}

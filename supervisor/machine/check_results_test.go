@@ -147,7 +147,7 @@ func TestIgnoredResults(t *testing.T) {
 	if _, ok := m.EvaluateResults(webLive, 1, resultAt(9, judge.Fail)); !ok {
 		t.Error("no result was recorded for the live run")
 	}
-	mustApply(t, m, 7, RestartRequested{"web", "p"}, Stopping{RunID: web(1), Cause: CauseRestart, Signal: "TERM", By: 9e9})
+	mustApply(t, m, 7, RestartRequested{"web", "p"}, Stopping{RunID: web(1), Cause: CauseRestart, Signal: "TERM", Deadline: 9e9})
 	assertIgnored("for a run that is being stopped", webLive, 1)
 	mustApply(t, m, 8, KillRequested{Grace: 1e9})
 	assertIgnored("for a task that is being killed", taskCheck, 0)
@@ -183,7 +183,7 @@ func TestReadyTooLate(t *testing.T) {
 	q.Name, q.After = "late", []task.Edge{{Process: "web", When: task.WhenReady}}
 	m := New(task.Task{MaxFailures: 1, Processes: []task.Process{p, q}})
 	mustApply(t, m, 1, Created{Format: 1}, Attached{BootID: "b"}, Forking{web(0)}, Started{RunID: web(0), Pid: 1})
-	mustApply(t, m, 6e9, Stopping{RunID: web(0), Cause: CauseNotReady, Signal: "TERM", By: 9e9}, Ready{web(0)})
+	mustApply(t, m, 6e9, Stopping{RunID: web(0), Cause: CauseNotReady, Signal: "TERM", Deadline: 9e9}, Ready{web(0)})
 	ended := m.ExitRecord(Instant{Boot: 7e9}, Exit{RunID: web(0), Signal: 15, Signals: []int{15}})
 	if ended.State != RunFailed || !strings.HasPrefix(ended.Reason, "not ready within 5") {
 		t.Errorf("the run is %s: %q", ended.State, ended.Reason)
@@ -208,7 +208,7 @@ func TestNothingIsLostWhilePaused(t *testing.T) {
 	if len(d) != 1 {
 		t.Fatalf("unexpected decisions after unpausing: %v", d)
 	}
-	if s, _ := d[0].Record.(Stopping); s.RunID != user || s.Cause != CauseLost {
+	if s, _ := d[0].Record.(Stopping); s.RunID != user || s.Cause != CauseDependency {
 		t.Errorf("unexpected decisions after unpausing: %+v", d[0])
 	}
 }

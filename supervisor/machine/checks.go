@@ -25,7 +25,7 @@ type CheckState struct {
 
 	// Tolerated is set if the check was healthy before it became unhealthy under a restart budget.
 	// Edges and service discovery treat it as healthy until its action takes effect.
-	Tolerated bool `json:"tolerated,omitempty"`
+	CountsAsHealthy bool `json:"tolerated,omitempty"`
 }
 
 // ProbeCounts counts the results of a check by outcome. The counters never decrease.
@@ -125,7 +125,7 @@ func (m *Machine) ActiveChecks() []ActiveCheck {
 
 // HasStarted reports whether an ordinary process has been started at least once.
 func (m *Machine) HasStarted() bool {
-	return slices.ContainsFunc(m.procs, func(p process) bool { return p.started && !p.def.Final })
+	return slices.ContainsFunc(m.procs, func(p process) bool { return p.everStarted && !p.def.Final })
 }
 
 // checksSuspended reports whether probing is suspended and results are ignored.
@@ -159,7 +159,7 @@ func (m *Machine) invalidateChecks(r Record) {
 // first one to start, which activates the task's own checks.
 func (m *Machine) invalidateProcessChecks(name string) {
 	p := &m.procs[m.index[name]]
-	if len(p.checks) > 0 || len(m.checks) > 0 && !p.started {
+	if len(p.checks) > 0 || len(m.checks) > 0 && !p.everStarted {
 		m.checksVersion++
 	}
 }
@@ -183,7 +183,7 @@ func (p *process) passedStartup(run *Run) bool {
 func (p *process) healthy(run *Run) bool {
 	passed := 0
 	for i := range run.Checks {
-		if run.Checks[i].Judged.Verdict == judge.Healthy || run.Checks[i].Tolerated {
+		if run.Checks[i].Judged.Verdict == judge.Healthy || run.Checks[i].CountsAsHealthy {
 			passed++
 		}
 	}
@@ -235,28 +235,28 @@ func (m *Machine) EvaluateResults(id CheckID, run int, results ...ProbeResult) (
 	}
 	r = Probed{CheckID: id, Run: run, State: prev.Judged}
 	passedOnce := prev.Counts.OK > 0
-	for _, a := range results {
-		if a.Outcome != judge.Snoozed && m.snoozedAt(id, a.At) {
-			a.Outcome = judge.Snoozed
+	for _, result := range results {
+		if result.Outcome != judge.Snoozed && m.snoozedAt(id, result.At) {
+			result.Outcome = judge.Snoozed
 			ok = true
 		}
-		passedOnce = passedOnce || a.Outcome == judge.OK
-		if passedOnce && a.Outcome == judge.Misconfigured {
-			a.Outcome = judge.Fail
+		passedOnce = passedOnce || result.Outcome == judge.OK
+		if passedOnce && result.Outcome == judge.Misconfigured {
+			result.Outcome = judge.Fail
 		}
-		state, reason := c.rule.Judge(r.State, a.Outcome, a.At.Boot)
-		if a.Extra && a.Outcome == judge.OK {
+		state, reason := c.rule.Judge(r.State, result.Outcome, result.At.Boot)
+		if result.Extra && result.Outcome == judge.OK {
 			state, reason = c.rule.CountSuccess(r.State), ""
 		}
-		a.Extra = false
+		result.Extra = false
 		r.State = state
-		r.Results = append(r.Results, a)
+		r.Results = append(r.Results, result)
 		if reason != "" {
 			r.Why = reason
 		}
 		if state.Verdict != judge.Unhealthy {
 			r.Why = ""
-		} else if c.hasAction() && !m.budget().defers(&c.def) || a.Outcome == judge.Misconfigured {
+		} else if c.hasAction() && !m.budget().defers(&c.def) || result.Outcome == judge.Misconfigured {
 			ok = true
 			break // later results do not matter
 		}

@@ -198,7 +198,7 @@ func addResults(states []CheckState, r Probed, at Instant, deferred bool) []Chec
 	}
 	if r.State.Verdict != s.Judged.Verdict {
 		s.Since, s.Why = at, ""
-		s.Tolerated = deferred && s.Judged.Verdict == judge.Healthy && r.State.Verdict == judge.Unhealthy
+		s.CountsAsHealthy = deferred && s.Judged.Verdict == judge.Healthy && r.State.Verdict == judge.Unhealthy
 	}
 	if r.Why != "" {
 		s.Why = r.Why
@@ -219,7 +219,7 @@ func resetVerdicts(states []CheckState) []CheckState {
 	states = slices.Clone(states)
 	for i := range states {
 		states[i].Judged, states[i].Since, states[i].Why = judge.State{}, Instant{}, ""
-		states[i].Tolerated = false
+		states[i].CountsAsHealthy = false
 	}
 	return states
 }
@@ -279,7 +279,7 @@ func (m *Machine) applyVerdict(verdict *UnhealthyVerdict, action task.Action, ru
 	case action == task.Restart && run.Unhealthy == nil:
 		run.Unhealthy = verdict
 		for i := range run.Checks {
-			run.Checks[i].Tolerated = false
+			run.Checks[i].CountsAsHealthy = false
 		}
 		m.checksVersion++
 	}

@@ -102,7 +102,7 @@ var recordTypes = []Record{
 	Created{}, Attached{}, Forking{}, Started{}, Ready{}, Extended{}, Stopping{}, Killing{},
 	Ended{}, OrphansExited{}, KillRequested{}, RestartRequested{}, StopRequested{}, StartRequested{}, SignalRequested{},
 	ResizeRequested{}, PauseRequested{}, UnpauseRequested{}, DiskExceeded{}, Denied{}, Unkillable{},
-	OOMKilled{}, Calling{}, Called{}, HooksDone{}, PreStopping{}, PreStopped{}, Probed{},
+	OOMKilled{}, Calling{}, Called{}, CallsDone{}, PreStopping{}, PreStopped{}, Probed{},
 	Snoozed{}, Unsnoozed{}, EvidenceCollected{}, Cleaning{}, Finalizing{}, Clearing{}, Cleared{},
 	Finished{}, PermissionChanged{}, StorageWaiting{}, StorageDetached{}, Snapshot{}, SnapshotRest{},
 }

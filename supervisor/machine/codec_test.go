@@ -31,7 +31,7 @@ func examples() []Record {
 		Evidence:  []Evidence{{"oom", "no", Instant{8, 9}}},
 	}
 	procs := []SnapshotProcess{{
-		Name: "web ✓", Runs: 4, Failures: 1, Retired: RetiredFailed, HeldBy: "me", RestartPending: true, Floor: 5, Delay: 6, Started: true, OldBoot: true,
+		Name: "web ✓", Runs: 4, Failures: 1, Retired: RetiredFailed, HeldBy: "me", RestartPending: true, NotBefore: 5, Delay: 6, Started: true, OldBoot: true,
 		History: []Run{run},
 	}}
 	return []Record{
@@ -40,7 +40,7 @@ func examples() []Record {
 		Forking{id},
 		Started{RunID: id, Pid: 12, Start: 99, At: Instant{Boot: 1, Wall: 2}},
 		Ready{id},
-		Stopping{RunID: id, Cause: CauseNotReady, Signal: "TERM", By: 77},
+		Stopping{RunID: id, Cause: CauseNotReady, Signal: "TERM", Deadline: 77},
 		Killing{RunID: id, Cause: CauseTimeout},
 		Ended{RunID: id, State: RunFailed, Exit: intPtr(0), Signal: 9, Core: true, Reason: `exec "x": no`, At: Instant{1, -2}, Rusage: Rusage{1, 2, 3}, Tail: "a\n\tb\r\x01\\", Orphans: 2, OOM: &OOM{LevelTask, 1, 2, 3, ""}},
 		Ended{RunID: id, State: RunFailed, Signal: 9, OOM: &OOM{Limit: LevelMachine, Kills: 1}},
@@ -54,7 +54,7 @@ func examples() []Record {
 		Calling{GracefulShutdown, 5, 6},
 		Called{Shutdown, true, "was answered 200"},
 		Called{Step: GracefulShutdown, Result: "x"},
-		HooksDone{},
+		CallsDone{},
 		PreStopping{id, CauseRestart, 7},
 		PreStopped{id, "no"},
 		PreStopped{RunID: id},
@@ -88,7 +88,7 @@ func examples() []Record {
 			StopDeadline: 5, Result: Lost, Reason: "r", Clearing: true, Empty: true, MayFinalize: true,
 			Pause: &PauseRequest{PauseRequested{"me"}, Instant{5, 5}}, Resized: map[string]task.Resources{"": {RAM: 1}},
 			Disk: &DiskExceeded{1, 2}, OOMRun: &id, Denied: "no", Unkillable: []UnkillableProcess{{1, "dd", "D", "x"}},
-			Calls: []LifecycleCall{{Calling{Shutdown, 1, 2}, Instant{6, 6}, "/x", true, true, "y"}}, HooksDone: true,
+			Calls: []LifecycleCall{{Calling{Shutdown, 1, 2}, Instant{6, 6}, "/x", true, true, "y"}}, CallsDone: true,
 			Unhealthy: &UnhealthyVerdict{CheckID{"web", "live"}, 3, "bad", Instant{7, 7}}, Snoozes: []Snooze{{Snoozed{By: "me"}, Instant{8, 8}}},
 			Checks: []CheckState{{Name: "health", Judged: judge.State{Attempts: 1}, Since: Instant{9, 9}, Why: "w", Results: []ProbeResult{{Outcome: judge.OK}}, Counts: ProbeCounts{1, 2, 3, 4, 5, 6}}},
 		}},

@@ -74,7 +74,7 @@ func (k *KillRequest) forShutdown() bool { return k != nil && k.Shutdown }
 // standby never passes them.
 func (p *process) provedAlive(run *Run) bool {
 	isOpen := func(c check) bool { return c.def.Role != task.Readiness && run.verdict(c.def.Name) != judge.Healthy }
-	return p.passedChecks(run) || !slices.ContainsFunc(p.checks, isOpen)
+	return p.everPassedChecks(run) || !slices.ContainsFunc(p.checks, isOpen)
 }
 
 // anyUnhealthy reports whether one of the checks is unhealthy. Readiness checks are ignored,

@@ -20,7 +20,7 @@ func machineWithFailures(failures int, change func(m *Machine, api *process)) *M
 	}
 	m := New(task.Task{Name: "t", Processes: []task.Process{def}})
 	api := &m.procs[0]
-	m.TaskState, api.failed = Active, failures
+	m.TaskState, api.failedRuns = Active, failures
 	for i := range failures {
 		api.history = append(api.history, &Run{Run: i, State: RunFailed, Forked: second(2 * i), Ended: second(2*i + 1)})
 		api.updateStreak()

@@ -25,7 +25,7 @@ func (m *Machine) Decide(now Instant) []Decision {
 
 // End returns the next records for a task that has no live processes. The caller applies the
 // records and calls End again until the task has finished.
-func (m *Machine) End(now Instant) []Record {
+func (m *Machine) FinishRecords(now Instant) []Record {
 	var next []Record
 	for _, d := range m.Decide(now) {
 		next = append(next, d.Record)
@@ -74,7 +74,7 @@ func (m *Machine) decideFinalizing(now int64) []Decision {
 		return m.decideFinish("; the final processes were skipped because the task did not have its storage")
 	case m.stuck(pl):
 		return m.decideFinish("; the final processes are blocked: " + m.describeStuck(pl))
-	case expired && m.plans[final].started == 0:
+	case expired && m.plans[final].runs == 0:
 		return m.decideFinish(finalizersSkippedNote)
 	case expired:
 		return m.decideFinish("; the final processes timed out")
@@ -130,7 +130,7 @@ func (m *Machine) stopCause(p *process) Cause {
 	case p.live().Unhealthy != nil:
 		return CauseHealth
 	}
-	return CauseLost
+	return CauseDependency
 }
 
 // decideStop returns the decision that begins the stop of a live run, or of the orphans of an
@@ -143,13 +143,13 @@ func (m *Machine) decideStop(p *process, run *Run, cause Cause, now int64) Decis
 		cause = run.PreStop.Cause
 	}
 	id, s := p.id(run), p.def.StopSignal
-	deadline := m.stepDeadline(now, p.def.StopTimeout, p.laterStopTime())
+	deadline := m.shareDeadline(now, p.def.StopTimeout, p.laterStopTime())
 	to := p.def.StopTo
 	if !run.Live() {
 		to = task.StopGroup
 	}
 	return Decision{
-		Stopping{RunID: id, Cause: cause, Signal: s, By: deadline},
+		Stopping{RunID: id, Cause: cause, Signal: s, Deadline: deadline},
 		Stop{RunID: id, Signal: s, To: to},
 	}
 }
@@ -164,7 +164,7 @@ func (m *Machine) decideOrphanStop(p *process, orphaned *Run, now int64) Decisio
 	const minStopTimeout = task.Duration(1e9)
 	id, s := p.id(orphaned), orphaned.Stop
 	return Decision{
-		Stopping{RunID: id, Cause: s.Cause, Signal: s.Signal, By: max(s.By, addDuration(now, minStopTimeout))},
+		Stopping{RunID: id, Cause: s.Cause, Signal: s.Signal, Deadline: max(s.Deadline, addDuration(now, minStopTimeout))},
 		Stop{RunID: id, Signal: s.Signal, To: task.StopGroup},
 	}
 }
@@ -175,7 +175,7 @@ func (m *Machine) appendTimeouts(d []Decision, now int64) []Decision {
 		p := &m.procs[i]
 		if run := p.live(); run != nil && run.Kill == "" {
 			switch {
-			case run.Stop != nil && run.Stop.By <= now:
+			case run.Stop != nil && run.Stop.Deadline <= now:
 				d = append(d, decideKill(p.id(run), CauseTimeout))
 			case run.inPreStop():
 				if run.preStopDeadline() <= now {
@@ -188,7 +188,7 @@ func (m *Machine) appendTimeouts(d []Decision, now int64) []Decision {
 			}
 		}
 		for _, orphaned := range p.orphaned {
-			if orphaned.OrphanStop != nil && orphaned.OrphanStop.By <= now && orphaned.OrphanKill == "" {
+			if orphaned.OrphanStop != nil && orphaned.OrphanStop.Deadline <= now && orphaned.OrphanKill == "" {
 				d = append(d, decideKill(p.id(orphaned), CauseTimeout))
 			}
 		}
@@ -207,14 +207,14 @@ func (m *Machine) appendStarts(d []Decision, pl *plan, now int64) []Decision {
 	if slots == 0 {
 		return d
 	}
-	expired := pl.floors.due(now)
-	i := pl.due.next(0)
+	expired := pl.delayed.due(now)
+	i := pl.startable.next(0)
 	for slots > 0 && (i >= 0 || len(expired) > 0) {
 		var next int
 		if i < 0 || len(expired) > 0 && expired[0] < i {
 			next, expired = expired[0], expired[1:]
 		} else {
-			next, i = i, pl.due.next(i+1)
+			next, i = i, pl.startable.next(i+1)
 		}
 		p := &m.procs[next]
 		if len(p.orphaned) > 0 && !p.def.Leave {
@@ -274,7 +274,7 @@ func (m *Machine) nextStartTime(pl *plan) int64 {
 	if m.freeSlots(pl) == 0 {
 		return 0
 	}
-	return pl.floors.first()
+	return pl.delayed.first()
 }
 
 // Outstanding returns the acts that the state implies and that may not have been performed.
@@ -315,7 +315,7 @@ func (p *process) appendOutstandingForRun(run *Run, actions []Action) []Action {
 		actions = append(actions, Stop{id, run.Stop.Signal, p.def.StopTo})
 	}
 	if run.inPreStop() && !run.PreStop.Completed {
-		actions = append(actions, PreStop{id, run.PreStop.By})
+		actions = append(actions, PreStop{id, run.PreStop.Deadline})
 	}
 	return actions
 }

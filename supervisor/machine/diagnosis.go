@@ -75,7 +75,7 @@ func (m *Machine) ReadyDeadline(process string) int64 {
 
 // ShutdownProgress describes the remaining time, the lifecycle calls and the live runs of a task
 // that is being stopped. It returns nil for any other task.
-func (m *Machine) ShutdownProgress(now Instant) []string {
+func (m *Machine) StopProgress(now Instant) []string {
 	if m.TaskState == "" || m.TaskState == Active || m.terminal() {
 		return nil
 	}

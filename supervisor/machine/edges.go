@@ -65,7 +65,7 @@ func (e edgeConditions) satisfies(when task.When) bool {
 
 func (p *process) edgeConditions() edgeConditions {
 	last := p.latest()
-	e := edgeConditions{started: p.started, exit: p.retired != ""}
+	e := edgeConditions{started: p.everStarted, exit: p.retired != ""}
 	if last == nil {
 		return e
 	}
@@ -90,7 +90,7 @@ func (m *Machine) buildGraph(edges [][]task.Edge) {
 			m.procs[to].unmet++
 			m.procs[from].out = append(m.procs[from].out, outEdge{to: to, when: e.When, onLost: onLostAction(e.OnLost)})
 			if l := onLostAction(e.OnLost); l != onLostIgnore {
-				m.procs[to].lost[l]++
+				m.procs[to].unmetOnLost[l]++
 			}
 			switch e.When {
 			case task.WhenReady:
@@ -124,15 +124,15 @@ func (m *Machine) updateSuccessors(i int) {
 		to := &m.procs[e.to]
 		to.unmet += change
 		if e.onLost != onLostIgnore {
-			to.lost[e.onLost] += change
+			to.unmetOnLost[e.onLost] += change
 		}
 		if run := to.live(); run != nil && e.onLost != onLostIgnore {
 			if !ok {
-				run.Lost = fmt.Sprintf("%s is no longer %s", displayName(p.def.Name), e.when)
+				run.DependencyNote = fmt.Sprintf("%s is no longer %s", displayName(p.def.Name), e.when)
 			}
 			if e.onLost == onLostRestart {
 				run.DependencyLost = run.DependencyLost || !ok
-				run.DependenciesRestored = run.DependencyLost && to.lost[onLostRestart] == 0
+				run.DependenciesRestored = run.DependencyLost && to.unmetOnLost[onLostRestart] == 0
 			}
 		}
 		m.reindex(e.to)
@@ -141,12 +141,12 @@ func (m *Machine) updateSuccessors(i int) {
 
 // computeUp computes which processes are up: the live ones and all their direct and indirect
 // predecessors. In CLEANING a process is stopped only when none of its successors is up.
-func (m *Machine) computeUp() {
+func (m *Machine) computeInUse() {
 	var todo []int
 	for i := range m.procs {
 		p := &m.procs[i]
-		p.upSuccessors, p.up = 0, p.alive()
-		if p.up {
+		p.successorsInUse, p.inUse = 0, p.alive()
+		if p.inUse {
 			todo = append(todo, i)
 		}
 	}
@@ -155,9 +155,9 @@ func (m *Machine) computeUp() {
 		todo = todo[:len(todo)-1]
 		for _, e := range m.procs[i].in {
 			predecessor := &m.procs[e.from]
-			predecessor.upSuccessors++
-			if !predecessor.up {
-				predecessor.up = true
+			predecessor.successorsInUse++
+			if !predecessor.inUse {
+				predecessor.inUse = true
 				todo = append(todo, e.from)
 			}
 		}
@@ -167,18 +167,18 @@ func (m *Machine) computeUp() {
 // updateUp updates the result of computeUp after a process has exited in CLEANING. A
 // predecessor with no successor that is up may be stopped or, if it is not alive, is no longer
 // up itself.
-func (m *Machine) updateUp(i int) {
+func (m *Machine) updateInUse(i int) {
 	todo := []int{i}
 	for len(todo) > 0 {
 		i := todo[len(todo)-1]
 		todo = todo[:len(todo)-1]
 		p := &m.procs[i]
-		if !p.up || p.upSuccessors > 0 || p.alive() {
+		if !p.inUse || p.successorsInUse > 0 || p.alive() {
 			continue
 		}
-		p.up = false
+		p.inUse = false
 		for _, e := range p.in {
-			m.procs[e.from].upSuccessors--
+			m.procs[e.from].successorsInUse--
 			m.reindex(e.from)
 			todo = append(todo, e.from)
 		}

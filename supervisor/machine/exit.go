@@ -97,7 +97,7 @@ func (m *Machine) foldEnded(p *process, run *Run, r Ended) {
 		run.Ended = m.clampTime(r.At)
 	}
 	if r.Exit != nil || r.Signal != 0 {
-		p.started = true // even if no Started was recorded
+		p.everStarted = true // even if no Started was recorded
 	}
 	run.Exit, run.Signal, run.Core, run.Reason = clone(r.Exit), r.Signal, r.Core, r.Reason
 	run.Rusage, run.Tail, run.OOM = r.Rusage, r.Tail, clone(r.OOM)
@@ -111,17 +111,17 @@ func (m *Machine) foldEnded(p *process, run *Run, r Ended) {
 	p.pruneOutput(run)
 	m.recordFailure(p, run)
 	p.updateBackoff(run)
-	p.floor = max(0, addDuration(run.Ended.Boot, p.delay))
+	p.notBefore = max(0, addDuration(run.Ended.Boot, p.delay))
 	if p.applyStepRule(run) {
-		p.failed++
+		p.failedRuns++
 	} else {
 		p.countResult(run.State)
 	}
 	if p.oldBoot {
-		p.floor, p.oldBoot = 0, false
+		p.notBefore, p.oldBoot = 0, false
 	}
 	if p.restartAfterEnd {
-		p.restartAfterEnd, p.floor = false, 0
+		p.restartAfterEnd, p.notBefore = false, 0
 		if p.retired != "" {
 			p.revive()
 		}
@@ -138,7 +138,7 @@ func (p *process) countResult(end RunState) {
 		}
 	case RunFailed:
 		p.failures++
-		p.failed++
+		p.failedRuns++
 		switch {
 		case p.def.MaxFailures <= 0 || p.failures < p.def.MaxFailures:
 		case p.def.Ephemeral:

@@ -10,7 +10,7 @@ import (
 // for, and on which signals were delivered.
 func TestExitRecord(t *testing.T) {
 	id := task.RunID{Process: "p00000"}
-	stop, kill := Stopping{RunID: id, Cause: CauseRestart, Signal: "TERM", By: 99}, Killing{RunID: id, Cause: CauseTimeout}
+	stop, kill := Stopping{RunID: id, Cause: CauseRestart, Signal: "TERM", Deadline: 99}, Killing{RunID: id, Cause: CauseTimeout}
 	requested := func(s task.Signal) Record { return SignalRequested{RunID: id, Signal: s} }
 	for _, c := range []struct {
 		description string

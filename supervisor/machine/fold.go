@@ -50,8 +50,8 @@ func (m *Machine) fold(at Instant, r Record) {
 		m.foldCheck(r)
 	case ResizeRequested, PauseRequested, UnpauseRequested, DiskExceeded, Denied, Unkillable, StorageWaiting, StorageDetached:
 		m.foldSandbox(r)
-	case Calling, Called, HooksDone, PreStopping, PreStopped:
-		m.foldHooks(r)
+	case Calling, Called, CallsDone, PreStopping, PreStopped:
+		m.foldLifecycle(r)
 	default:
 		m.foldRun(r)
 	}
@@ -79,11 +79,11 @@ func (m *Machine) foldAttached(r Attached) {
 		m.StopDeadline = past
 	}
 	for i := range m.Calls {
-		m.Calls[i].By, m.Calls[i].AnswerBy = past, past
+		m.Calls[i].Deadline, m.Calls[i].ResponseDeadline = past, past
 	}
 	for i := range m.procs {
 		p := &m.procs[i]
-		p.floor = 0
+		p.notBefore = 0
 		p.retryUntil = 0
 		for len(p.orphaned) > 0 {
 			p.setOrphans(p.orphaned[0], 0)
@@ -91,10 +91,10 @@ func (m *Machine) foldAttached(r Attached) {
 		if run := p.live(); run != nil {
 			p.oldBoot = true
 			if run.Stop != nil {
-				run.Stop.By = past
+				run.Stop.Deadline = past
 			}
 			if run.PreStop != nil {
-				run.PreStop.By = past
+				run.PreStop.Deadline = past
 			}
 		}
 	}
@@ -118,7 +118,7 @@ func (m *Machine) foldKillRequest(r KillRequested) {
 
 func (m *Machine) foldCleaning(r Cleaning) {
 	m.unpause()
-	m.Result, m.Reason, m.StopDeadline = r.Result, r.Reason, max(past, r.By)
+	m.Result, m.Reason, m.StopDeadline = r.Result, r.Reason, max(past, r.Deadline)
 	for i := range m.procs {
 		m.procs[i].restartAfterEnd = false
 	}
@@ -148,14 +148,14 @@ func (m *Machine) foldRun(r Record) {
 		id = r.RunID
 		p := &m.procs[m.index[id.Process]]
 		p.fork(m.at)
-		p.live().DependencyLost = p.lost[onLostRestart] > 0
-		m.planOf(p).started++
+		p.live().DependencyLost = p.unmetOnLost[onLostRestart] > 0
+		m.planOf(p).runs++
 		m.Empty = false
 	case Started:
 		id = r.RunID
 		p, run := m.find(id)
 		run.State, run.Pid, run.Start, run.Started = Running, r.Pid, r.Start, m.clampTime(r.At)
-		p.started = true
+		p.everStarted = true
 	case Ready:
 		id = r.RunID
 		_, run := m.find(id)
@@ -163,7 +163,7 @@ func (m *Machine) foldRun(r Record) {
 	case Extended:
 		id = r.RunID
 		_, run := m.find(id)
-		run.extend(r.By, m.LatestExit(id))
+		run.extend(r.Deadline, m.LatestExit(id))
 	case OOMKilled:
 		id = r.RunID
 		_, run := m.find(id)
@@ -171,7 +171,7 @@ func (m *Machine) foldRun(r Record) {
 	case Stopping:
 		id = r.RunID
 		_, run := m.find(id)
-		run.stop(StopState{Cause: r.Cause, Signal: r.Signal, By: r.By, At: m.at})
+		run.stop(StopState{Cause: r.Cause, Signal: r.Signal, Deadline: r.Deadline, At: m.at})
 	case Killing:
 		id = r.RunID
 		_, run := m.find(id)
@@ -204,7 +204,7 @@ func (r *Run) extend(deadline, limit int64) {
 	r.Extended = max(r.Extended, deadline)
 	if r.Stop != nil {
 		stop := *r.Stop // a clone may share the old value
-		stop.By = max(stop.By, min(deadline, limit))
+		stop.Deadline = max(stop.Deadline, min(deadline, limit))
 		r.Stop = &stop
 	}
 }

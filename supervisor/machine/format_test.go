@@ -44,7 +44,7 @@ func formatRecord(s *simulator, r Record) string {
 	case OrphansExited:
 		return fmt.Sprintf("%s %s", name, r.RunID)
 	case Stopping:
-		return fmt.Sprintf("%s %s (%s), killed at %s", name, r.RunID, r.Cause, s.formatTime(r.By))
+		return fmt.Sprintf("%s %s (%s), killed at %s", name, r.RunID, r.Cause, s.formatTime(r.Deadline))
 	case Calling, Called, PreStopping, PreStopped:
 		return name + formatHooks(s, r)
 	case Killing:
@@ -60,7 +60,7 @@ func formatRecord(s *simulator, r Record) string {
 	case StartRequested:
 		return fmt.Sprintf("%s %s", name, r.Process)
 	case Extended:
-		return fmt.Sprintf("%s %s until %s", name, r.RunID, s.formatTime(r.By))
+		return fmt.Sprintf("%s %s until %s", name, r.RunID, s.formatTime(r.Deadline))
 	case SignalRequested:
 		return fmt.Sprintf("%s %s %s", name, r.RunID, r.Signal)
 	case Probed:
@@ -76,7 +76,7 @@ func formatRecord(s *simulator, r Record) string {
 	case DiskExceeded:
 		return fmt.Sprintf("%s, %d of %d", name, r.Used, r.Allowed)
 	case Cleaning:
-		return fmt.Sprintf("%s, %s by %s: %s", name, r.Result, s.formatTime(r.By), r.Reason)
+		return fmt.Sprintf("%s, %s by %s: %s", name, r.Result, s.formatTime(r.Deadline), r.Reason)
 	case OOMKilled:
 		return fmt.Sprintf("%s %s: %d killed, %s", name, r.RunID, r.OOM.Kills, r.OOM.describeLimit())
 	case Finished:
@@ -116,7 +116,7 @@ func formatAction(a Action) string {
 	case Kill:
 		return "kill " + a.String()
 	case Call:
-		if a.Step == Leave {
+		if a.Step == WithdrawAnnouncement {
 			return "withdraw the announcement"
 		}
 		return fmt.Sprintf("call %s of port %s", a.Endpoint, a.Port)

@@ -19,12 +19,12 @@ const (
 // time changes it without a record, so the supervisor and readers of the journal evaluate it
 // with At. It shares no data with the machine. The zero value is never ready.
 type Health struct {
-	summary    health.Summary // the fields that do not depend on the time
-	active     bool           // the task can become ready without another record
-	readyAt    int64          // boot time; never before listedAt
-	listedAt   int64          // boot time
-	crashLoops []crashLoop
-	check      CheckID // see Check
+	summary        health.Summary // the fields that do not depend on the time
+	mayBecomeReady bool           // the task can become ready without another record
+	readyAt        int64          // boot time; never before listedAt
+	listedAt       int64          // boot time
+	crashLoops     []crashLoop
+	check          CheckID // see Check
 }
 
 // crashLoop is a process that is in a crash loop until a boot time.
@@ -36,8 +36,8 @@ type crashLoop struct {
 // At returns the summary at a boot time that is not before the last record.
 func (h Health) At(boot int64) health.Summary {
 	s := &h.summary // of a copy
-	s.Ready = h.active && boot >= h.readyAt
-	s.Listed = h.active && boot >= h.listedAt
+	s.Ready = h.mayBecomeReady && boot >= h.readyAt
+	s.Listed = h.mayBecomeReady && boot >= h.listedAt
 	if s.Ready {
 		s.Reason = ""
 		s.Cause = health.NoCause
@@ -63,7 +63,7 @@ func (h Health) NextChange(boot int64) int64 {
 			next = min(next, at)
 		}
 	}
-	if h.active {
+	if h.mayBecomeReady {
 		consider(h.readyAt)
 		consider(h.listedAt)
 	}
@@ -101,7 +101,7 @@ func (m *Machine) Health() Health {
 	default:
 		h.crashLoops = m.crashLoops()
 		ready, listedAt := m.readiness()
-		h.active, h.readyAt, h.listedAt = true, ready.at, listedAt
+		h.mayBecomeReady, h.readyAt, h.listedAt = true, ready.at, listedAt
 		h.setReason(ready)
 		if m.StorageWait != "" {
 			h.setReason(upCondition{problem: m.StorageWait})
@@ -153,7 +153,7 @@ func (m *Machine) readiness() (ready upCondition, listedAt int64) {
 				anyUp = up
 			}
 			anyListedAt = min(anyListedAt, up.listedAt())
-			if m.optional(p) {
+			if m.mayBeDown(p) {
 				continue
 			}
 		}
@@ -211,7 +211,7 @@ func checksPass(process string, checks []check, states []CheckState) upCondition
 		switch s := &states[i]; {
 		case s.Judged.Verdict == judge.Healthy:
 			passed++
-		case s.Tolerated:
+		case s.CountsAsHealthy:
 			passed++
 			failing = failing.and(upCondition{at: never, process: process, check: s.Name, problem: health.CheckFailing, listedEarlier: never})
 		case s.Judged.Verdict == judge.Unhealthy:
@@ -223,7 +223,7 @@ func checksPass(process string, checks []check, states []CheckState) upCondition
 	}
 	for i := range checks {
 		name := checks[i].def.Name
-		if s := findCheckState(states, name); s == nil || s.Judged.Verdict != judge.Healthy && !s.Tolerated {
+		if s := findCheckState(states, name); s == nil || s.Judged.Verdict != judge.Healthy && !s.CountsAsHealthy {
 			return failing.and(upCondition{at: never, process: process, check: name, problem: "has not passed yet"})
 		}
 	}

@@ -15,17 +15,17 @@ func (m *Machine) failureSummary() health.Summary {
 	s := health.Summary{LastFailure: m.LastFailure}
 	for i := range m.procs {
 		p := &m.procs[i]
-		if p.failed == 0 || !p.required() {
+		if p.failedRuns == 0 || !p.required() {
 			continue
 		}
-		s.Restarts += p.failed
+		s.Restarts += p.failedRuns
 		if run := p.latest(); run != nil && run.State == RunFailed {
 			s.Restarts-- // it has not been started again yet
 		}
-		if p.role.step {
+		if p.role.oneShot {
 			s.Failures += p.exhausted
 		} else {
-			s.Failures += p.failed
+			s.Failures += p.failedRuns
 		}
 	}
 	return s
@@ -75,7 +75,7 @@ func (m *Machine) crashLoops() []crashLoop {
 			continue
 		}
 		loop := crashLoop{process: p.def.Name, until: never}
-		if run := p.live(); run != nil && run.State == Running && !p.oldBoot && p.passedChecks(run) {
+		if run := p.live(); run != nil && run.State == Running && !p.oldBoot && p.everPassedChecks(run) {
 			loop.until = addDuration(run.Started.Boot, recoveryUptime)
 		}
 		loops = append(loops, loop)
@@ -87,7 +87,7 @@ func (m *Machine) crashLoops() []crashLoop {
 // early, and the process is still being restarted. A step with a limited number of retries
 // never does: it succeeds or fails on its own terms.
 func (p *process) inCrashLoop() bool {
-	if p.failed < crashLoopThreshold || !p.required() || p.retired != "" || p.heldBy != "" || p.role.step && p.def.MaxFailures > 0 {
+	if p.failedRuns < crashLoopThreshold || !p.required() || p.retired != "" || p.heldBy != "" || p.role.oneShot && p.def.MaxFailures > 0 {
 		return false
 	}
 	early := 0
@@ -109,10 +109,10 @@ func (p *process) failedEarly(run *Run) bool {
 	if run.State != RunFailed {
 		return false
 	}
-	return run.Started == (Instant{}) || run.Ended.Boot-run.Started.Boot < earlyFailureUptime || !p.passedChecks(run)
+	return run.Started == (Instant{}) || run.Ended.Boot-run.Started.Boot < earlyFailureUptime || !p.everPassedChecks(run)
 }
 
 // passedChecks reports whether all checks of the process, if any, passed at some time in a run.
-func (p *process) passedChecks(run *Run) bool {
+func (p *process) everPassedChecks(run *Run) bool {
 	return len(p.checks) == 0 || run.Healthy != (Instant{})
 }

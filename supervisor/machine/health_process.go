@@ -70,13 +70,13 @@ func (p *process) ephemeralUp() upCondition {
 }
 
 // optional reports whether the task can be ready although a required process is not up.
-func (m *Machine) optional(p *process) bool {
+func (m *Machine) mayBeDown(p *process) bool {
 	switch {
 	case p.retired == RetiredFailed: // the plan expects a failure if a successor waits for any exit
-		return p.role.step && slices.ContainsFunc(p.out, func(e outEdge) bool { return e.when == task.WhenExit })
+		return p.role.oneShot && slices.ContainsFunc(p.out, func(e outEdge) bool { return e.when == task.WhenExit })
 	case p.def.Daemon || p.role.serves || p.heldBy != "" || p.lastRunFailed():
 		return false
-	case p.role.step:
+	case p.role.oneShot:
 		return true
 	}
 	// Nothing marks the process as a server, so it may be a cleanup that follows the server.

@@ -11,8 +11,8 @@ import (
 
 // healthRole is how a process counts in the task's Health. It follows from the task alone.
 type healthRole struct {
-	serves bool // it has a check or uses a named port
-	step   bool // it is a one-shot step: it is meant to finish while the task continues
+	serves  bool // it has a check or uses a named port
+	oneShot bool // it is a one-shot step: it is meant to finish while the task continues
 }
 
 // NewForLaunch is New with the launch's restart budget and its ports, on which Health depends.
@@ -52,8 +52,8 @@ func (m *Machine) assignRoles(ports map[string]bool) {
 		p := &m.procs[i]
 		ownsPort := slices.ContainsFunc(used[i], func(port string) bool { return users[port] == 1 })
 		p.role = healthRole{
-			serves: len(p.checks) > 0 || len(used[i]) > 0,
-			step:   !p.def.Daemon && len(p.checks) == 0 && (p.completionAwaited() || mainProcesses > 1 && !ownsPort),
+			serves:  len(p.checks) > 0 || len(used[i]) > 0,
+			oneShot: !p.def.Daemon && len(p.checks) == 0 && (p.completionAwaited() || mainProcesses > 1 && !ownsPort),
 		}
 	}
 }

@@ -369,7 +369,7 @@ func TestPortInSharedVariable(t *testing.T) {
 		{Name: "web", Cmdline: "serve $PORT", Env: env},
 		{Name: "rotate", Cmdline: "logrotate", Daemon: true, Env: env},
 	}}})
-	if web, rotate := m.procs[0].role, m.procs[1].role; !web.serves || web.step || rotate.serves {
+	if web, rotate := m.procs[0].role, m.procs[1].role; !web.serves || web.oneShot || rotate.serves {
 		t.Errorf("got roles %+v and %+v, want only web to serve", web, rotate)
 	}
 }

@@ -34,7 +34,7 @@ func (r *Run) preStopDeadline() int64 {
 	if r.PreStop.Completed {
 		return past
 	}
-	return r.PreStop.By
+	return r.PreStop.Deadline
 }
 
 // StoppedFor returns the cause of the run's first stop, or "" if it was not stopped.
@@ -53,8 +53,8 @@ func (r *Run) describeStopCause() string {
 	switch cause := r.StoppedFor(); {
 	case cause == CauseRestart && r.RestartedBy != "":
 		return "restart by " + r.RestartedBy
-	case cause == CauseLost && r.Lost != "":
-		return "lost: " + r.Lost
+	case cause == CauseDependency && r.DependencyNote != "":
+		return "lost: " + r.DependencyNote
 	default:
 		return string(cause)
 	}
@@ -63,7 +63,7 @@ func (r *Run) describeStopCause() string {
 // stepDeadline returns the boot time by which a step of the task's shutdown must be complete.
 // span is how long the step may take, and rest how long the later steps may take; see
 // task.StopShare.
-func (m *Machine) stepDeadline(now int64, span, rest task.Duration) int64 {
+func (m *Machine) shareDeadline(now int64, span, rest task.Duration) int64 {
 	if m.TaskState != Active {
 		span = task.StopShare(task.Duration(m.StopDeadline-now), span, rest)
 	}
@@ -92,18 +92,18 @@ func (m *Machine) LatestExit(id task.RunID) int64 {
 
 // lifecycleSteps returns the steps that the task requires before the stop signals. stopTime is
 // how long the stops after them may take.
-func lifecycleSteps(t *task.Task, stopTime task.Duration) []lifecycleStep {
-	var steps []lifecycleStep
+func planCalls(t *task.Task, stopTime task.Duration) []plannedCall {
+	var steps []plannedCall
 	if t.Announce != nil {
-		steps = append(steps, lifecycleStep{step: Leave})
+		steps = append(steps, plannedCall{step: WithdrawAnnouncement})
 	}
 	if t.Lifecycle != nil && t.Lifecycle.HTTP != nil {
 		h := t.Lifecycle.HTTP
-		calls := []lifecycleStep{
+		calls := []plannedCall{
 			{GracefulShutdown, h.Port, h.GracefulEndpoint, h.GracefulShutdownWait, 0},
 			{Shutdown, h.Port, h.ShutdownEndpoint, h.ShutdownWait, 0},
 		}
-		steps = append(steps, slices.DeleteFunc(calls, func(s lifecycleStep) bool { return s.endpoint == "" })...)
+		steps = append(steps, slices.DeleteFunc(calls, func(s plannedCall) bool { return s.endpoint == "" })...)
 	}
 	for i, s := range slices.Backward(steps) {
 		steps[i].rest = stopTime
@@ -112,8 +112,8 @@ func lifecycleSteps(t *task.Task, stopTime task.Duration) []lifecycleStep {
 	return steps
 }
 
-type lifecycleStep struct {
-	step     Step
+type plannedCall struct {
+	step     LifecycleStep
 	port     task.Port
 	endpoint string
 	wait     task.Duration
@@ -121,30 +121,30 @@ type lifecycleStep struct {
 }
 
 // responseTimeout returns how long to wait for the call's response.
-func (s lifecycleStep) responseTimeout() task.Duration { return max(task.MinCallTimeout, s.wait) }
+func (s plannedCall) responseTimeout() task.Duration { return max(task.MinCallTimeout, s.wait) }
 
 // callsPending reports whether the stop signals still have to wait for the lifecycle calls.
 func (m *Machine) callsPending() bool {
-	return m.TaskState == StateCleaning && !m.Clearing && !m.HooksDone && len(m.steps) > 0
+	return m.TaskState == StateCleaning && !m.Clearing && !m.CallsDone && len(m.plannedCalls) > 0
 }
 
 // decideCall makes the next lifecycle call, or ends the calls.
 func (m *Machine) decideCall(now int64) []Decision {
 	n := len(m.Calls)
 	switch {
-	case !m.callsPending(), n > 0 && m.Calls[n-1].deadline() > now:
+	case !m.callsPending(), n > 0 && m.Calls[n-1].nextDue() > now:
 		return nil
-	case n >= len(m.steps):
-		return []Decision{{Record: HooksDone{}}}
+	case n >= len(m.plannedCalls):
+		return []Decision{{Record: CallsDone{}}}
 	}
-	s := m.steps[n]
-	c := Calling{Step: s.step, By: m.stepDeadline(now, s.wait, s.rest), AnswerBy: m.stepDeadline(now, s.responseTimeout(), s.rest)}
+	s := m.plannedCalls[n]
+	c := Calling{Step: s.step, Deadline: m.shareDeadline(now, s.wait, s.rest), ResponseDeadline: m.shareDeadline(now, s.responseTimeout(), s.rest)}
 	return []Decision{{c, m.newCall(c)}}
 }
 
 func (m *Machine) newCall(c Calling) Call {
-	act := Call{Step: c.Step, By: c.AnswerBy}
-	for _, s := range m.steps {
+	act := Call{Step: c.Step, Deadline: c.ResponseDeadline}
+	for _, s := range m.plannedCalls {
 		if s.step == c.Step {
 			act.Port, act.Endpoint = s.port, s.endpoint
 		}
@@ -156,7 +156,7 @@ func (m *Machine) newCall(c Calling) Call {
 // record, or at which the calls end; 0 if there are none.
 func (m *Machine) nextCallDeadline() int64 {
 	if n := len(m.Calls); n > 0 && m.callsPending() {
-		return m.Calls[n-1].deadline()
+		return m.Calls[n-1].nextDue()
 	}
 	return 0
 }
@@ -189,25 +189,25 @@ func (m *Machine) decidePreStop(p *process, run *Run, cause Cause, now int64) (d
 	if p.def.PreStop == nil || run.State != Running || run.PreStop != nil {
 		return Decision{}, false
 	}
-	id, by := p.id(run), m.stepDeadline(now, p.def.PreStop.Timeout, p.def.StopTimeout+p.laterStopTime())
-	return Decision{PreStopping{RunID: id, Cause: cause, By: by}, PreStop{id, by}}, true
+	id, by := p.id(run), m.shareDeadline(now, p.def.PreStop.Timeout, p.def.StopTimeout+p.laterStopTime())
+	return Decision{PreStopping{RunID: id, Cause: cause, Deadline: by}, PreStop{id, by}}, true
 }
 
-func (m *Machine) validateHooks(r Record) error {
+func (m *Machine) validateLifecycle(r Record) error {
 	switch r := r.(type) {
 	case Calling:
 		switch {
-		case m.TaskState != StateCleaning || m.Clearing || m.HooksDone:
+		case m.TaskState != StateCleaning || m.Clearing || m.CallsDone:
 			return fmt.Errorf("the task is %s, is being cleared, or has completed its lifecycle requests", m.TaskState)
-		case !m.hasStep(r.Step) || m.findCall(r.Step) != nil:
+		case !m.hasPlannedCall(r.Step) || m.findCall(r.Step) != nil:
 			return fmt.Errorf("lifecycle step %s is unknown or already done", task.Quote(string(r.Step)))
 		}
 	case Called:
 		if c := m.findCall(r.Step); c == nil || c.Completed {
 			return fmt.Errorf("lifecycle step %s has no pending request", task.Quote(string(r.Step)))
 		}
-	case HooksDone:
-		if m.TaskState != StateCleaning || m.HooksDone {
+	case CallsDone:
+		if m.TaskState != StateCleaning || m.CallsDone {
 			return errors.New("the task has no lifecycle requests")
 		}
 	case PreStopping:
@@ -228,12 +228,12 @@ func (m *Machine) validateHooks(r Record) error {
 	return nil
 }
 
-func (m *Machine) hasStep(step Step) bool {
-	return slices.ContainsFunc(m.steps, func(s lifecycleStep) bool { return s.step == step })
+func (m *Machine) hasPlannedCall(step LifecycleStep) bool {
+	return slices.ContainsFunc(m.plannedCalls, func(s plannedCall) bool { return s.step == step })
 }
 
 // findCall returns the call that was made for a step, nil if there was none.
-func (m *Machine) findCall(step Step) *LifecycleCall {
+func (m *Machine) findCall(step LifecycleStep) *LifecycleCall {
 	for i := range m.Calls {
 		if m.Calls[i].Step == step {
 			return &m.Calls[i]
@@ -242,19 +242,19 @@ func (m *Machine) findCall(step Step) *LifecycleCall {
 	return nil
 }
 
-func (m *Machine) foldHooks(r Record) {
+func (m *Machine) foldLifecycle(r Record) {
 	switch r := r.(type) {
 	case Calling:
 		m.Calls = append(m.Calls, LifecycleCall{Calling: r, At: m.at, Endpoint: m.newCall(r).Endpoint})
 	case Called:
 		c := m.findCall(r.Step)
 		c.Completed, c.Delivered, c.Result = true, r.Delivered, r.Result
-	case HooksDone:
-		m.HooksDone = true
+	case CallsDone:
+		m.CallsDone = true
 		m.reindexAll()
 	case PreStopping:
 		_, run := m.find(r.RunID)
-		run.PreStop = &PreStopState{Cause: r.Cause, By: r.By, At: m.at}
+		run.PreStop = &PreStopState{Cause: r.Cause, Deadline: r.Deadline, At: m.at}
 		m.propagateChange(m.index[r.Process])
 	case PreStopped:
 		_, run := m.find(r.RunID)
@@ -270,11 +270,11 @@ func (m *Machine) shortenDeadlines() {
 		return
 	}
 	shorten := func(by *int64, rest task.Duration) {
-		*by = min(*by, m.stepDeadline(m.at.Boot, task.Duration(*by-m.at.Boot), rest))
+		*by = min(*by, m.shareDeadline(m.at.Boot, task.Duration(*by-m.at.Boot), rest))
 	}
 	if n := len(m.Calls); n > 0 && m.callsPending() {
-		shorten(&m.Calls[n-1].By, m.steps[n-1].rest)
-		shorten(&m.Calls[n-1].AnswerBy, m.steps[n-1].rest)
+		shorten(&m.Calls[n-1].Deadline, m.plannedCalls[n-1].rest)
+		shorten(&m.Calls[n-1].ResponseDeadline, m.plannedCalls[n-1].rest)
 	}
 	for i := m.alive.next(0); i >= 0; i = m.alive.next(i + 1) {
 		p := &m.procs[i]
@@ -282,9 +282,9 @@ func (m *Machine) shortenDeadlines() {
 		case run == nil:
 			continue
 		case run.inPreStop():
-			shorten(&run.PreStop.By, p.def.StopTimeout+p.laterStopTime())
+			shorten(&run.PreStop.Deadline, p.def.StopTimeout+p.laterStopTime())
 		case run.Stop != nil:
-			shorten(&run.Stop.By, p.laterStopTime())
+			shorten(&run.Stop.Deadline, p.laterStopTime())
 		}
 		m.reindex(i)
 	}

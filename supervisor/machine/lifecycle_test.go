@@ -37,10 +37,10 @@ func (c commandLine) lifecycle() *task.Lifecycle {
 func (s *simulator) lifecycleCalls(w commandLine) Record {
 	switch w.verb {
 	case "called":
-		r := Called{Step: Step(strings.ReplaceAll(w.args[0], "_", " ")), Delivered: w.has("heard"), Result: "returned 404"}
+		r := Called{Step: LifecycleStep(strings.ReplaceAll(w.args[0], "_", " ")), Delivered: w.has("heard"), Result: "returned 404"}
 		if r.Delivered {
 			r.Result = "returned 200"
-		} else if r.Step == Leave {
+		} else if r.Step == WithdrawAnnouncement {
 			r.Result = "was removed"
 		}
 		return r
@@ -53,11 +53,11 @@ func (s *simulator) lifecycleCalls(w commandLine) Record {
 func formatHooks(s *simulator, r Record) string {
 	switch r := r.(type) {
 	case Calling:
-		return fmt.Sprintf(" %s, waits until %s, for the response until %s", r.Step, s.formatTime(r.By), s.formatTime(r.AnswerBy))
+		return fmt.Sprintf(" %s, waits until %s, for the response until %s", r.Step, s.formatTime(r.Deadline), s.formatTime(r.ResponseDeadline))
 	case Called:
 		return fmt.Sprintf(" %s: it %s, heard: %v", r.Step, r.Result, r.Delivered)
 	case PreStopping:
-		return fmt.Sprintf(" %s (%s), until %s", r.RunID, r.Cause, s.formatTime(r.By))
+		return fmt.Sprintf(" %s (%s), until %s", r.RunID, r.Cause, s.formatTime(r.Deadline))
 	case PreStopped:
 		if r.Failure != "" {
 			return fmt.Sprintf(" %s: %s", r.RunID, r.Failure)
@@ -76,15 +76,15 @@ type refCall struct {
 func (r *reference) readHooks(at int64, rec Record) {
 	switch rec := rec.(type) {
 	case Calling:
-		r.calls = append(r.calls, refCall{wait: moment{r.epoch, rec.By}, response: moment{r.epoch, rec.AnswerBy}})
+		r.calls = append(r.calls, refCall{wait: moment{r.epoch, rec.Deadline}, response: moment{r.epoch, rec.ResponseDeadline}})
 	case Called:
 		c := &r.calls[slices.Index(r.steps(), rec.Step)]
 		c.completed, c.delivered = true, rec.Delivered
-	case HooksDone:
+	case CallsDone:
 		r.hooksDone = true
 	case PreStopping:
 		run := r.run(rec.RunID)
-		run.preStopDeadline, run.cause = &moment{r.epoch, rec.By}, rec.Cause
+		run.preStopDeadline, run.cause = &moment{r.epoch, rec.Deadline}, rec.Cause
 	case PreStopped:
 		if run := r.run(rec.RunID); run.stop == nil {
 			run.preStopDeadline = &moment{-1, 0}
@@ -93,9 +93,9 @@ func (r *reference) readHooks(at int64, rec Record) {
 }
 
 // steps returns the task's lifecycle calls.
-func (r *reference) steps() (all []Step) {
+func (r *reference) steps() (all []LifecycleStep) {
 	if r.task.Announce != nil {
-		all = append(all, Leave)
+		all = append(all, WithdrawAnnouncement)
 	}
 	if r.task.Lifecycle != nil && r.task.Lifecycle.HTTP.GracefulEndpoint != "" {
 		all = append(all, GracefulShutdown)
@@ -107,7 +107,7 @@ func (r *reference) steps() (all []Step) {
 }
 
 // waits returns how long to wait after a step was heard.
-func (r *reference) waits(s Step) task.Duration {
+func (r *reference) waits(s LifecycleStep) task.Duration {
 	switch s {
 	case GracefulShutdown:
 		return r.task.Lifecycle.HTTP.GracefulShutdownWait
@@ -204,7 +204,7 @@ func (r *reference) decideCalls(now int64) []Record {
 		}
 	}
 	if len(r.calls) == len(steps) {
-		return []Record{HooksDone{}}
+		return []Record{CallsDone{}}
 	}
 	step, rest := steps[len(r.calls)], r.afterCall(len(r.calls))
 	wait := r.waits(step)
@@ -229,7 +229,7 @@ func (w *world) lifecycleCalls() {
 	}
 	for _, c := range w.m.State().Calls {
 		if !c.Completed {
-			delivered := c.Step != Leave && draw(w.t, "heard", 0, 2) > 0
+			delivered := c.Step != WithdrawAnnouncement && draw(w.t, "heard", 0, 2) > 0
 			w.write(Called{c.Step, delivered, "returned"})
 			return
 		}
@@ -242,7 +242,7 @@ func TestStopReasonIsBounded(t *testing.T) {
 	m := New(wideTask(1, 0))
 	for _, r := range []Record{
 		Created{Format: 1}, Attached{BootID: "a"},
-		KillRequested{Grace: 60e9, By: "somebody"}, Cleaning{Result: Killed, Reason: "killed by an unknown user:\n\x1b[2J" + strings.Repeat("ä", 1<<19), By: 70e9},
+		KillRequested{Grace: 60e9, By: "somebody"}, Cleaning{Result: Killed, Reason: "killed by an unknown user:\n\x1b[2J" + strings.Repeat("ä", 1<<19), Deadline: 70e9},
 	} {
 		if err := m.Apply(Instant{Boot: 10e9}, r); err != nil {
 			t.Fatal(err)

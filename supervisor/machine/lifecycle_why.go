@@ -77,9 +77,9 @@ func (m *Machine) runStopReason(p *process, run *Run) string {
 			return "restarted: " + run.Unhealthy.Reason
 		}
 		return "restarted: unhealthy"
-	case CauseLost:
-		if run.Lost != "" {
-			return "stopped: " + run.Lost
+	case CauseDependency:
+		if run.DependencyNote != "" {
+			return "stopped: " + run.DependencyNote
 		}
 		return "stopped: a dependency is no longer ready or healthy"
 	default:
@@ -92,14 +92,14 @@ func (x *explainer) explainCalls() {
 	for i, c := range x.m.Calls {
 		s, left := fmt.Sprintf("POST %s (%s)", text.RedactURL(c.Endpoint), c.Step), ""
 		if i == len(x.m.Calls)-1 && x.m.callsPending() {
-			left = formatDuration(max(0, time.Duration(c.deadline()-x.now)))
+			left = formatDuration(max(0, time.Duration(c.nextDue()-x.now)))
 		}
 		switch {
-		case c.Step == Leave && !c.Completed && left != "":
+		case c.Step == WithdrawAnnouncement && !c.Completed && left != "":
 			x.addf("the announcement is being removed (timeout in %s)", left)
-		case c.Step == Leave && !c.Completed:
+		case c.Step == WithdrawAnnouncement && !c.Completed:
 			x.addf("removing the announcement timed out")
-		case c.Step == Leave:
+		case c.Step == WithdrawAnnouncement:
 			x.addf("the announcement %s", c.Result)
 		case !c.Completed && left != "":
 			x.addf("%s is in progress (timeout in %s)", s, left)

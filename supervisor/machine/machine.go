@@ -10,10 +10,10 @@ import (
 
 // Machine is the folded state of one task. It is not safe for concurrent use.
 type Machine struct {
-	task  task.Task
-	procs []process
-	steps []lifecycleStep // the steps of the task's end before the stop signals
-	index map[string]int
+	task         task.Task
+	procs        []process
+	plannedCalls []plannedCall // the steps of the task's end before the stop signals
+	index        map[string]int
 
 	head
 	pendingSnapshotParts int     // SnapshotRest records that are still missing
@@ -70,11 +70,11 @@ type head struct {
 	// SkippedFailure is set if a run failed without becoming LastFailure while that was empty.
 	SkippedFailure bool `json:"skipped_failure,omitempty"`
 
-	ShutdownKill *KillRequest `json:"back,omitempty"` // how the task ended before it restarted after a host shutdown
+	PreviousKill *KillRequest `json:"back,omitempty"` // how the task ended before it restarted after a host shutdown
 	Undo         string       `json:"undo,omitempty"` // explains the undo that has brought the task back; see AfterUndo
 
 	Calls     []LifecycleCall `json:"calls,omitempty"`  // lifecycle calls, while the task ends
-	HooksDone bool            `json:"parted,omitempty"` // the calls are complete
+	CallsDone bool            `json:"parted,omitempty"` // the calls are complete
 }
 
 // past is a boot time that has always passed.
@@ -115,7 +115,7 @@ func New(t task.Task) *Machine {
 		m.procs[i].stopTime = stopTime
 		longest = max(longest, stopTime)
 	}
-	m.steps = lifecycleSteps(&m.task, longest)
+	m.plannedCalls = planCalls(&m.task, longest)
 	m.initChecks()
 	m.buildGraph(t.Edges())
 	m.assignRoles(nil)
@@ -129,7 +129,7 @@ func (m *Machine) Apply(at Instant, r Record) error {
 		return err
 	}
 	m.fold(at, r)
-	m.releaseDue(at.Boot)
+	m.promoteDelayed(at.Boot)
 	return nil
 }
 
@@ -157,7 +157,7 @@ func (m *Machine) BootID() string {
 }
 
 // Full reports whether the disk is full.
-func (m *Machine) Full() bool { return m.diskFull }
+func (m *Machine) DiskFull() bool { return m.diskFull }
 
 // SetDiskFull records whether the disk is full. While it is, Decide starts nothing.
 func (m *Machine) SetDiskFull(full bool) { m.diskFull = full }

@@ -10,14 +10,14 @@ import (
 // them.
 type plan struct {
 	size        int
-	started     int    // runs that were ever started
+	runs        int    // runs that were ever started
 	live        int    // live runs
 	alive       int    // processes that have a live run or orphans
-	needed      int    // processes that the plan waits for
+	unfinished  int    // processes that the plan waits for
 	canProgress int    // the subset that is running or may still run
 	failed      int    // processes that have failed permanently
-	due         bitSet // processes that may start, as far as max_concurrency allows
-	floors      timers
+	startable   bitSet // processes that may start, as far as max_concurrency allows
+	delayed     timers
 }
 
 const (
@@ -25,14 +25,14 @@ const (
 	final    = 1
 )
 
-func newPlan(n int) plan { return plan{due: newBitSet(n), floors: newTimers(n)} }
+func newPlan(n int) plan { return plan{startable: newBitSet(n), delayed: newTimers(n)} }
 
 // complete reports whether every process that the plan waits for has finished or failed.
-func (pl *plan) complete() bool { return pl.needed == 0 }
+func (pl *plan) complete() bool { return pl.unfinished == 0 }
 
 // stuck reports whether only a user can make the plan continue.
 func (m *Machine) stuck(pl *plan) bool {
-	return pl.needed > 0 && pl.canProgress == 0 && !m.awaitsEphemeral(pl)
+	return pl.unfinished > 0 && pl.canProgress == 0 && !m.awaitsEphemeral(pl)
 }
 
 // awaitsEphemeral reports whether a process that the plan needs waits, directly or through other
@@ -40,7 +40,7 @@ func (m *Machine) stuck(pl *plan) bool {
 func (m *Machine) awaitsEphemeral(pl *plan) bool {
 	var waiting []int
 	for i := range m.procs {
-		if p := &m.procs[i]; p.indexed.needed && m.planOf(p) == pl {
+		if p := &m.procs[i]; p.indexed.unfinished && m.planOf(p) == pl {
 			waiting = append(waiting, i)
 		}
 	}
@@ -67,12 +67,12 @@ func (p *process) canProgress() bool { return p.unmet == 0 || p.live() != nil ||
 // indexEntry is the part of a process's state from which the sets and counters of the plans
 // are computed.
 type indexEntry struct {
-	live, alive, needed, canProgress, failed bool
+	live, alive, unfinished, canProgress, failed bool
 
-	due     bool  // it may start as soon as floor has passed
-	floor   int64 // boot time of the earliest next start; 0: past
-	timeout int64 // boot time at which a run has to be stopped or killed; 0: none
-	stop    bool  // a run or its orphans must be stopped now
+	eligible  bool  // it may start as soon as floor has passed
+	notBefore int64 // boot time of the earliest next start; 0: past
+	timeout   int64 // boot time at which a run has to be stopped or killed; 0: none
+	stop      bool  // a run or its orphans must be stopped now
 }
 
 func (m *Machine) planOf(p *process) *plan {
@@ -94,14 +94,14 @@ func (m *Machine) indexEntry(p *process) indexEntry {
 	run := p.live()
 	unblocked := p.retired == "" && p.unmet == 0
 	s := indexEntry{
-		live:   run != nil,
-		alive:  p.alive(),
-		needed: p.retired == "" && !p.def.Ephemeral,
-		failed: p.retired == RetiredFailed,
-		due:    unblocked && run == nil && p.heldBy == "" && !p.waitsForOrphans(),
-		floor:  p.floor,
+		live:       run != nil,
+		alive:      p.alive(),
+		unfinished: p.retired == "" && !p.def.Ephemeral,
+		failed:     p.retired == RetiredFailed,
+		eligible:   unblocked && run == nil && p.heldBy == "" && !p.waitsForOrphans(),
+		notBefore:  p.notBefore,
 	}
-	s.canProgress = s.needed && p.canProgress()
+	s.canProgress = s.unfinished && p.canProgress()
 	if m.Clearing || m.terminal() || p.oldBoot {
 		return s // any remaining process is already dead or being killed
 	}
@@ -142,7 +142,7 @@ func (m *Machine) nextTimeout(p *process, run *Run) int64 {
 	}
 	if run != nil && run.Kill == "" {
 		if run.Stop != nil {
-			consider(run.Stop.By)
+			consider(run.Stop.Deadline)
 		} else if run.inPreStop() {
 			consider(run.preStopDeadline())
 		} else {
@@ -156,7 +156,7 @@ func (m *Machine) nextTimeout(p *process, run *Run) int64 {
 	}
 	for _, orphaned := range p.orphaned {
 		if orphaned.OrphanStop != nil && orphaned.OrphanKill == "" {
-			consider(orphaned.OrphanStop.By)
+			consider(orphaned.OrphanStop.Deadline)
 		}
 	}
 	return first
@@ -176,7 +176,7 @@ func (m *Machine) maxRuntimeActive(p *process, run *Run) bool {
 // readyTimeoutPaused reports whether ready_timeout is suspended because the run cannot become
 // ready or healthy: the task is paused, or one of the checks is snoozed, by a user or by the
 // file .healthchecksnooze.
-func (m *Machine) readyTimeoutPaused(p *process, run *Run) bool {
+func (m *Machine) timeoutsSuspended(p *process, run *Run) bool {
 	if m.Pause != nil {
 		return true
 	}
@@ -185,12 +185,12 @@ func (m *Machine) readyTimeoutPaused(p *process, run *Run) bool {
 }
 
 // updateReadyPause records when ready_timeout was suspended, and for how long in total.
-func (m *Machine) updateReadyPause(p *process) {
+func (m *Machine) updateSuspension(p *process) {
 	run := p.live()
 	if run == nil || run.State != Running {
 		return
 	}
-	switch paused := m.readyTimeoutPaused(p, run); {
+	switch paused := m.timeoutsSuspended(p, run); {
 	case paused && run.SuspendedSince == 0:
 		run.SuspendedSince = max(past, m.at.Boot)
 	case !paused && run.SuspendedSince != 0:
@@ -226,9 +226,9 @@ func (m *Machine) mustStop(p *process, run *Run) bool {
 		if run == nil {
 			return slices.ContainsFunc(p.orphaned, p.mustStopOrphans)
 		}
-		return run.stoppable() && !p.def.Final && (p.heldBy != "" || p.restartAfterEnd || m.Pause == nil && p.mustRestart(run))
+		return run.stoppable() && !p.def.Final && (p.heldBy != "" || p.restartAfterEnd || m.Pause == nil && p.mustStopForHealth(run))
 	case StateCleaning:
-		if p.upSuccessors > 0 || m.callsPending() {
+		if p.successorsInUse > 0 || m.callsPending() {
 			return false
 		}
 		if run.stoppable() {
@@ -246,8 +246,8 @@ func (m *Machine) mustStop(p *process, run *Run) bool {
 // mustRestart reports whether the run has to be restarted or stopped because it is unhealthy,
 // or because a dependency is lost or was replaced. In a paused task the run could not react, so
 // it is stopped later.
-func (p *process) mustRestart(run *Run) bool {
-	return run.Unhealthy != nil || run.DependenciesRestored || p.lost[onLostStop] > 0
+func (p *process) mustStopForHealth(run *Run) bool {
+	return run.Unhealthy != nil || run.DependenciesRestored || p.unmetOnLost[onLostStop] > 0
 }
 
 // stoppable reports whether the run is live and not being stopped yet.
@@ -258,7 +258,7 @@ func (r *Run) stoppable() bool {
 // reindex updates the sets and counters after a change of process i.
 func (m *Machine) reindex(i int) {
 	p := &m.procs[i]
-	m.updateReadyPause(p)
+	m.updateSuspension(p)
 	prev, next := p.indexed, m.indexEntry(p)
 	if prev == next {
 		return
@@ -267,14 +267,14 @@ func (m *Machine) reindex(i int) {
 	pl := m.planOf(p)
 	adjustCount(&pl.live, prev.live, next.live)
 	adjustCount(&pl.alive, prev.alive, next.alive)
-	adjustCount(&pl.needed, prev.needed, next.needed)
+	adjustCount(&pl.unfinished, prev.unfinished, next.unfinished)
 	adjustCount(&pl.canProgress, prev.canProgress, next.canProgress)
 	adjustCount(&pl.failed, prev.failed, next.failed)
-	pl.due.put(i, next.due && next.floor <= m.at.Boot)
-	if next.due && next.floor > m.at.Boot {
-		pl.floors.set(i, next.floor)
+	pl.startable.put(i, next.eligible && next.notBefore <= m.at.Boot)
+	if next.eligible && next.notBefore > m.at.Boot {
+		pl.delayed.set(i, next.notBefore)
 	} else {
-		pl.floors.set(i, 0)
+		pl.delayed.set(i, 0)
 	}
 	m.timeouts.set(i, next.timeout)
 	m.pendingStops.put(i, next.stop)
@@ -294,7 +294,7 @@ func adjustCount(n *int, before, after bool) {
 // all of them.
 func (m *Machine) reindexAll() {
 	if m.TaskState == StateCleaning {
-		m.computeUp()
+		m.computeInUse()
 	}
 	for i := range m.procs {
 		m.reindex(i)
@@ -307,18 +307,18 @@ func (m *Machine) propagateChange(i int) {
 	m.reindex(i)
 	m.updateSuccessors(i)
 	if m.TaskState == StateCleaning {
-		m.updateUp(i)
+		m.updateInUse(i)
 	}
 }
 
 // releaseDue moves the processes whose floor has passed to the set of those that may start.
-func (m *Machine) releaseDue(now int64) {
+func (m *Machine) promoteDelayed(now int64) {
 	for i := range m.plans {
 		pl := &m.plans[i]
-		for len(pl.floors.heap) > 0 && pl.floors.heap[0].boot <= now {
-			j := pl.floors.heap[0].i
-			pl.floors.set(j, 0)
-			pl.due.put(j, true)
+		for len(pl.delayed.heap) > 0 && pl.delayed.heap[0].boot <= now {
+			j := pl.delayed.heap[0].i
+			pl.delayed.set(j, 0)
+			pl.startable.put(j, true)
 		}
 	}
 }

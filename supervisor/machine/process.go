@@ -20,26 +20,26 @@ type process struct {
 	orphaned        []*Run // the ended runs of history that have left live descendants
 	runs            int    // number of runs so far
 	failures        int    // failures that count towards max_failures
-	failed          int    // all failed runs; never decreases
+	failedRuns      int    // all failed runs; never decreases
 	exhausted       int    // how often it has exhausted max_failures; never decreases
 	streak          Streak
 	retired         Retirement
 	heldBy          string // the user who stopped it; "": it is not held
 	restartAfterEnd bool   // a user requested another run after this one
-	floor           int64  // boot time before which the next run does not start; 0: past
+	notBefore       int64  // boot time before which the next run does not start; 0: past
 	delay           task.Duration
-	started         bool // a run of it has been started at least once
+	everStarted     bool // a run of it has been started at least once
 	oldBoot         bool // its live run is from an earlier boot, and therefore dead
 	stepRule        StepRule
 	retryUntil      int64 // boot time at which RetryStep ends; 0: the step has not failed in this boot
 
 	// Computed.
-	unmet        int            // number of incoming edges that are not satisfied
-	met          edgeConditions // which kinds of outgoing edges it satisfies
-	lost         [2]int         // number of unsatisfied incoming edges with on_lost: stop, and with restart
-	upSuccessors int            // in CLEANING: number of edges to successors that are up
-	up           bool           // in CLEANING: it is alive, or a successor is up
-	indexed      indexEntry     // the state that the sets and counters reflect
+	unmet           int            // number of incoming edges that are not satisfied
+	met             edgeConditions // which kinds of outgoing edges it satisfies
+	unmetOnLost     [2]int         // number of unsatisfied incoming edges with on_lost: stop, and with restart
+	successorsInUse int            // in CLEANING: number of edges to successors that are up
+	inUse           bool           // in CLEANING: it is alive, or a successor is up
+	indexed         indexEntry     // the state that the sets and counters reflect
 }
 
 const maxKeptRuns = 20
@@ -129,11 +129,11 @@ func (p *process) setOrphans(run *Run, left int) {
 
 // revive makes a process runnable again and resets its failures.
 func (p *process) revive() {
-	p.retired, p.failures, p.delay, p.floor = "", 0, baseDelay(p.def), 0
+	p.retired, p.failures, p.delay, p.notBefore = "", 0, baseDelay(p.def), 0
 }
 
 // retire records that the process does not run again by itself.
-func (p *process) retire(reason Retirement) { p.retired, p.heldBy, p.floor = reason, "", 0 }
+func (p *process) retire(reason Retirement) { p.retired, p.heldBy, p.notBefore = reason, "", 0 }
 
 // requestSignal records that a user requested a signal for the run.
 func (r *Run) requestSignal(s task.Signal) {

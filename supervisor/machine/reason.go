@@ -105,7 +105,7 @@ func (m *Machine) waitsForAny() bool {
 // describeStuck describes what each blocked process waits for.
 func (m *Machine) describeStuck(pl *plan) string {
 	return m.joinDescriptions(func(p *process) string {
-		if m.planOf(p) != pl || !p.indexed.needed {
+		if m.planOf(p) != pl || !p.indexed.unfinished {
 			return ""
 		}
 		return fmt.Sprintf("%s is waiting %s", displayName(p.def.Name), strings.Join(m.unmetEdges(p), " and "))

@@ -53,15 +53,15 @@ type (
 	// again, be ready, or have exited.
 	Extended struct {
 		task.RunID
-		By int64 `json:"by"` // boot time
+		Deadline int64 `json:"by"` // boot time
 	}
 
 	// Stopping records that the run is to be stopped; its stop signal is about to be sent.
 	Stopping struct {
 		task.RunID
-		Cause  Cause       `json:"cause"`
-		Signal task.Signal `json:"signal"`
-		By     int64       `json:"by"` // boot time at which it is killed
+		Cause    Cause       `json:"cause"`
+		Signal   task.Signal `json:"signal"`
+		Deadline int64       `json:"by"` // boot time at which it is killed
 	}
 
 	// Killing records that all processes of the run are about to be killed.
@@ -131,9 +131,9 @@ type (
 	// Cleaning records that the ordinary plan is over; processes that still run are being
 	// stopped.
 	Cleaning struct {
-		Result TaskState `json:"result"` // SUCCESS, FAILED, KILLED or LOST; does not change any more
-		Reason string    `json:"reason"`
-		By     int64     `json:"by"` // boot time at which the shutdown budget is exhausted
+		Result   TaskState `json:"result"` // SUCCESS, FAILED, KILLED or LOST; does not change any more
+		Reason   string    `json:"reason"`
+		Deadline int64     `json:"by"` // boot time at which the shutdown budget is exhausted
 	}
 
 	// Finalizing records that no ordinary process is alive; the final plan runs.
@@ -236,7 +236,7 @@ const (
 	CauseNotReady     Cause = "not ready" // ready_timeout has passed
 	CauseRuntime      Cause = "runtime"   // max_runtime has passed
 	CauseHealth       Cause = "health"    // one of its checks is unhealthy
-	CauseLost         Cause = "lost"      // a process that it depends on is no longer ready or healthy
+	CauseDependency   Cause = "lost"      // a process that it depends on is no longer ready or healthy
 	CauseTimeout      Cause = "timeout"   // stop_timeout has passed since the stop signal
 	CauseStopDeadline Cause = "budget"    // finalization_wait, or the kill's grace, is exhausted
 	CauseNextRun      Cause = "next run"  // descendants of an ended run have to be gone before the next run

@@ -8,26 +8,26 @@ import "github.com/dewarhq/dewar/task"
 type (
 	// Calling records that a lifecycle call is about to be made.
 	Calling struct {
-		Step     Step  `json:"step"`
-		By       int64 `json:"by"`        // boot time until which to wait for its effect, if it was Heard
-		AnswerBy int64 `json:"answer_by"` // boot time until which to wait for its response; not before By
+		Step             LifecycleStep `json:"step"`
+		Deadline         int64         `json:"by"`        // boot time until which to wait for its effect, if it was Heard
+		ResponseDeadline int64         `json:"answer_by"` // boot time until which to wait for its response; not before By
 	}
 
 	// Called records that a lifecycle call got a response, or cannot get one.
 	Called struct {
-		Step      Step   `json:"step"`
-		Delivered bool   `json:"heard,omitempty"` // a process may act on it, so the wait continues
-		Result    string `json:"said"`            // the result, as the end of a sentence: "returned 404"
+		Step      LifecycleStep `json:"step"`
+		Delivered bool          `json:"heard,omitempty"` // a process may act on it, so the wait continues
+		Result    string        `json:"said"`            // the result, as the end of a sentence: "returned 404"
 	}
 
 	// HooksDone records that the lifecycle calls are over; the stop signals come next.
-	HooksDone struct{}
+	CallsDone struct{}
 
 	// PreStopping records that the run's pre_stop is about to begin.
 	PreStopping struct {
 		task.RunID
-		Cause Cause `json:"cause"` // of the stop
-		By    int64 `json:"by"`    // boot time at which the stop signal is sent even if the pre_stop is not over
+		Cause    Cause `json:"cause"` // of the stop
+		Deadline int64 `json:"by"`    // boot time at which the stop signal is sent even if the pre_stop is not over
 	}
 
 	// PreStopped records that the run's pre_stop is over.
@@ -39,33 +39,33 @@ type (
 
 func (Calling) record() string     { return "calling" }
 func (Called) record() string      { return "called" }
-func (HooksDone) record() string   { return "parted" }
+func (CallsDone) record() string   { return "parted" }
 func (PreStopping) record() string { return "pre-stopping" }
 func (PreStopped) record() string  { return "pre-stopped" }
 
 // Step is one of the lifecycle calls.
-type Step string
+type LifecycleStep string
 
 const (
-	Leave            Step = "leave"             // comes first and calls no process: withdraws the task's announcement
-	GracefulShutdown Step = "graceful shutdown" // the first call: asks the processes to finish their current work
-	Shutdown         Step = "shutdown"          // the second call: asks them to exit now
+	WithdrawAnnouncement LifecycleStep = "leave"             // comes first and calls no process: withdraws the task's announcement
+	GracefulShutdown     LifecycleStep = "graceful shutdown" // the first call: asks the processes to finish their current work
+	Shutdown             LifecycleStep = "shutdown"          // the second call: asks them to exit now
 )
 
 type (
 	// Call makes a lifecycle call. The loop then writes a Called. The result of Leave is never
 	// Heard, because there is nothing to wait for once it is done.
 	Call struct {
-		Step     Step
+		Step     LifecycleStep
 		Port     task.Port // Leave has no port and no endpoint
 		Endpoint string
-		By       int64 // boot time at which it times out
+		Deadline int64 // boot time at which it times out
 	}
 
 	// PreStop runs a run's pre_stop. The loop then writes a PreStopped.
 	PreStop struct {
 		task.RunID
-		By int64 // boot time at which it times out
+		Deadline int64 // boot time at which it times out
 	}
 )
 
@@ -83,12 +83,12 @@ type LifecycleCall struct {
 }
 
 // deadline returns the boot time at which the next step is due.
-func (c *LifecycleCall) deadline() int64 {
+func (c *LifecycleCall) nextDue() int64 {
 	switch {
 	case !c.Completed:
-		return c.AnswerBy
+		return c.ResponseDeadline
 	case c.Delivered:
-		return c.By
+		return c.Deadline
 	}
 	return past
 }
@@ -96,7 +96,7 @@ func (c *LifecycleCall) deadline() int64 {
 // PreStopState is the state of a run's pre_stop.
 type PreStopState struct {
 	Cause     Cause   `json:"cause"` // of the stop
-	By        int64   `json:"by"`    // boot time at which the stop signal is sent even if the pre_stop is not over
+	Deadline  int64   `json:"by"`    // boot time at which the stop signal is sent even if the pre_stop is not over
 	At        Instant `json:"at"`
 	Completed bool    `json:"over,omitempty"`
 	Failure   string  `json:"failure,omitempty"` // a sentence

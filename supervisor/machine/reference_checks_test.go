@@ -124,7 +124,7 @@ func (r *reference) forcedStopCause(p *refProcess) (Cause, bool) {
 	case run.unhealthy:
 		return CauseHealth, true
 	}
-	return CauseLost, r.lost(p, task.LostStop) || run.dependencyLost && !r.lost(p, task.LostRestart)
+	return CauseDependency, r.lost(p, task.LostStop) || run.dependencyLost && !r.lost(p, task.LostRestart)
 }
 
 func (r *reference) expiredSnoozes(now int64) []Record {

@@ -42,16 +42,16 @@ func (r *reference) decide(now int64) []Record {
 }
 
 func (r *reference) planResult(now int64) (Cleaning, bool) {
-	c := Cleaning{By: now + int64(r.task.FinalizationWait)}
+	c := Cleaning{Deadline: now + int64(r.task.FinalizationWait)}
 	maxFailures := r.task.MaxFailures
 	switch {
 	case r.kill != nil:
-		c = Cleaning{Result: Killed, By: past}
+		c = Cleaning{Result: Killed, Deadline: past}
 		if r.kill.Lose {
 			c.Result = Lost
 		}
 		if r.budget.epoch == r.epoch {
-			c.By = r.budget.boot
+			c.Deadline = r.budget.boot
 		}
 	case r.overLimit, r.failedByCheck:
 		c.Result = Failed
@@ -104,7 +104,7 @@ func (r *reference) stops(p *refProcess, now int64) []Record {
 		if r.phase == Active && p.live() == nil && p.mustStopOrphans(run) {
 			rec := r.stopRecord(p, n, CauseRestart, now).(Stopping)
 			if run.stop != nil {
-				rec.Cause, rec.By = run.stopCause, max(run.stop.boot, now+1e9)
+				rec.Cause, rec.Deadline = run.stopCause, max(run.stop.boot, now+1e9)
 			}
 			records = append(records, rec)
 		}

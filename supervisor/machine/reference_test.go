@@ -136,12 +136,12 @@ func (r *reference) read(at int64, rec Record) {
 	case ResizeRequested, Unkillable:
 	case Cleaning:
 		r.paused = false
-		r.phase, r.result, r.budget = StateCleaning, rec.Result, moment{r.epoch, rec.By}
+		r.phase, r.result, r.budget = StateCleaning, rec.Result, moment{r.epoch, rec.Deadline}
 		for _, p := range r.procs {
 			p.again = false
 		}
 		r.shortenDeadlines(at)
-	case Calling, Called, HooksDone, PreStopping, PreStopped:
+	case Calling, Called, CallsDone, PreStopping, PreStopped:
 		r.readHooks(at, rec)
 	case Probed, Snoozed, Unsnoozed:
 		r.readCheck(rec)
@@ -230,7 +230,7 @@ func (r *reference) readRun(at int64, rec Record) {
 	case Ready:
 		r.run(rec.RunID).ready = true
 	case Stopping:
-		run, until := r.run(rec.RunID), moment{r.epoch, rec.By}
+		run, until := r.run(rec.RunID), moment{r.epoch, rec.Deadline}
 		if run.end == nil {
 			run.stop, run.stopCause, run.notReady = &until, rec.Cause, rec.Cause == CauseNotReady
 		} else {

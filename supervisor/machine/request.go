@@ -166,7 +166,7 @@ func (m *Machine) foldRequest(r Record) {
 
 // requestRestart lets the next run start at once, or as soon as the live run has ended.
 func (p *process) requestRestart(by string) {
-	p.heldBy, p.floor = "", 0
+	p.heldBy, p.notBefore = "", 0
 	if by == "" {
 		by = "an unknown user"
 	}

@@ -31,13 +31,13 @@ type (
 		Name           string     `json:"name"`
 		Runs           int        `json:"runs"`
 		Failures       int        `json:"failures,omitempty"`
-		Failed         int        `json:"failed,omitempty"`
+		FailedRuns     int        `json:"failed,omitempty"`
 		Exhausted      int        `json:"exhausted,omitempty"`
 		Streak         Streak     `json:"streak,omitzero"`
 		Retired        Retirement `json:"over,omitempty"`
 		HeldBy         string     `json:"held_by,omitempty"`
 		RestartPending bool       `json:"again,omitempty"`
-		Floor          int64      `json:"floor,omitempty"`
+		NotBefore      int64      `json:"floor,omitempty"`
 		Delay          int64      `json:"delay"` // nanoseconds
 		Started        bool       `json:"started,omitempty"`
 		OldBoot        bool       `json:"old_boot,omitempty"`
@@ -82,7 +82,7 @@ func (m *Machine) Snapshot() ([]Record, error) {
 }
 
 func (h head) clone() head {
-	h.Supervisor, h.Kill, h.ShutdownKill = clone(h.Supervisor), clone(h.Kill), clone(h.ShutdownKill)
+	h.Supervisor, h.Kill, h.PreviousKill = clone(h.Supervisor), clone(h.Kill), clone(h.PreviousKill)
 	h.Pause, h.Disk, h.OOMRun = clone(h.Pause), clone(h.Disk), clone(h.OOMRun)
 	h.Unhealthy, h.Snoozes, h.Checks = clone(h.Unhealthy), slices.Clone(h.Snoozes), slices.Clone(h.Checks)
 	h.Permission = clone(h.Permission)
@@ -91,14 +91,14 @@ func (h head) clone() head {
 }
 
 func (p *process) untouched() bool {
-	return p.runs == 0 && p.heldBy == "" && p.retired == "" && p.floor == 0
+	return p.runs == 0 && p.heldBy == "" && p.retired == "" && p.notBefore == 0
 }
 
 // snapshot returns the state of the process and the approximate size of its JSON in bytes.
 func (p *process) snapshot() (SnapshotProcess, int) {
 	s := SnapshotProcess{
-		Name: p.def.Name, Runs: p.runs, Failures: p.failures, Failed: p.failed, Retired: p.retired, HeldBy: p.heldBy, RestartPending: p.restartAfterEnd,
-		Floor: p.floor, Delay: int64(p.delay), Started: p.started, OldBoot: p.oldBoot, Exhausted: p.exhausted, Streak: p.streak,
+		Name: p.def.Name, Runs: p.runs, Failures: p.failures, FailedRuns: p.failedRuns, Retired: p.retired, HeldBy: p.heldBy, RestartPending: p.restartAfterEnd,
+		NotBefore: p.notBefore, Delay: int64(p.delay), Started: p.everStarted, OldBoot: p.oldBoot, Exhausted: p.exhausted, Streak: p.streak,
 		StepRule: p.stepRule, RetryUntil: p.retryUntil,
 	}
 	size := 200 + len(s.Name)
@@ -183,7 +183,7 @@ func (s SnapshotProcess) validate() error {
 		}
 		next = run.Run + 1
 	}
-	if s.Runs < 0 || s.Failures < 0 || s.Floor < 0 || len(s.History) > 0 && s.Runs != next || len(s.History) == 0 && s.Runs > 0 {
+	if s.Runs < 0 || s.Failures < 0 || s.NotBefore < 0 || len(s.History) > 0 && s.Runs != next || len(s.History) == 0 && s.Runs > 0 {
 		return errors.New("the counters do not match the runs")
 	}
 	if s.Retired != "" && len(s.History) == 0 {
@@ -207,11 +207,11 @@ func (m *Machine) restoreProcesses(procs []SnapshotProcess) {
 		p := &m.procs[m.index[s.Name]]
 		p.runs = s.Runs
 		p.failures = s.Failures
-		p.failed = s.Failed
+		p.failedRuns = s.FailedRuns
 		p.retired = s.Retired
 		p.heldBy = s.HeldBy
 		p.restartAfterEnd = s.RestartPending
-		p.floor, p.delay, p.started, p.oldBoot = s.Floor, task.Duration(s.Delay), s.Started, s.OldBoot
+		p.notBefore, p.delay, p.everStarted, p.oldBoot = s.NotBefore, task.Duration(s.Delay), s.Started, s.OldBoot
 		p.stepRule = s.StepRule
 		p.retryUntil = s.RetryUntil
 		p.exhausted = max(0, s.Exhausted)
@@ -226,7 +226,7 @@ func (m *Machine) restoreProcesses(procs []SnapshotProcess) {
 			}
 		}
 		p.restoreStreak(s.Streak)
-		m.planOf(p).started += p.runs
+		m.planOf(p).runs += p.runs
 	}
 	for i := range m.procs {
 		m.updateSuccessors(i)

@@ -15,7 +15,7 @@ type State struct {
 	Reason       string              `json:"reason,omitempty"` // the rule that ended the ordinary plan; set from CLEANING on
 	StopDeadline int64               `json:"deadline,omitempty"`
 	Kill         *KillRequest        `json:"kill,omitempty"` // the first one
-	ShutdownKill *KillRequest        `json:"back,omitempty"` // how the task ended before it restarted after a host shutdown
+	PreviousKill *KillRequest        `json:"back,omitempty"` // how the task ended before it restarted after a host shutdown
 	Supervisor   *Supervisor         `json:"brain,omitempty"`
 	Clearing     bool                `json:"clearing,omitempty"` // all its processes are being killed
 	DiskFull     bool                `json:"full,omitempty"`     // the disk is full, so nothing is started
@@ -143,7 +143,7 @@ type Run struct {
 	Unhealthy            *UnhealthyVerdict `json:"sick,omitempty"`     // the verdict for which it is restarted
 	DependencyLost       bool              `json:"bereft,omitempty"`   // a process that it depends on (on_lost: restart) was lost
 	DependenciesRestored bool              `json:"rejoined,omitempty"` // all such processes are back, so it has to be restarted
-	Lost                 string            `json:"lost,omitempty"`     // which process it depended on (on_lost) was lost last, as a sentence
+	DependencyNote       string            `json:"lost,omitempty"`     // which process it depended on (on_lost) was lost last, as a sentence
 	RestartedBy          string            `json:"wanted,omitempty"`   // the user who has requested the next run
 
 	// OOMKilled is set if a process was OOM-killed and the run continued.
@@ -166,10 +166,10 @@ type SurvivedOOM struct {
 
 // StopState describes how a run was stopped.
 type StopState struct {
-	Cause  Cause       `json:"cause"`
-	Signal task.Signal `json:"signal"`
-	By     int64       `json:"by"` // boot time at which it is killed
-	At     Instant     `json:"at"`
+	Cause    Cause       `json:"cause"`
+	Signal   task.Signal `json:"signal"`
+	Deadline int64       `json:"by"` // boot time at which it is killed
+	At       Instant     `json:"at"`
 }
 
 // SignalRequest counts how often users requested one signal for a run.

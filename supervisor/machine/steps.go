@@ -78,6 +78,6 @@ func (p *process) applyStepRule(run *Run) bool {
 		return false
 	}
 	p.delay = max(p.delay, minStepRetryDelay)
-	p.floor = addDuration(run.Ended.Boot, p.delay)
+	p.notBefore = addDuration(run.Ended.Boot, p.delay)
 	return true
 }

@@ -90,7 +90,7 @@ func TestStopBudgetShares(t *testing.T) {
 			}
 		}
 		for i, p := range def.Processes { // without any time it is killed at once
-			if run := m.procs[i].live(); run != nil && p.StopTimeout > 0 && (run.Stop == nil || run.Stop.By > now) {
+			if run := m.procs[i].live(); run != nil && p.StopTimeout > 0 && (run.Stop == nil || run.Stop.Deadline > now) {
 				t.Fatalf("%s was cut short: %+v", p.Name, run.Stop)
 			}
 		}
@@ -104,18 +104,18 @@ func stepTimes(r Record, def task.Task, now int64) (got, want task.Duration) {
 	}
 	switch r := r.(type) {
 	case Calling:
-		if r.Step == Leave {
-			return task.Duration(r.AnswerBy - now), task.MinCallTimeout
+		if r.Step == WithdrawAnnouncement {
+			return task.Duration(r.ResponseDeadline - now), task.MinCallTimeout
 		}
 		want = def.Lifecycle.HTTP.ShutdownWait
 		if r.Step == GracefulShutdown {
 			want = def.Lifecycle.HTTP.GracefulShutdownWait
 		}
-		return task.Duration(r.By - now), want
+		return task.Duration(r.Deadline - now), want
 	case PreStopping:
-		return task.Duration(r.By - now), process(r.RunID).PreStop.Timeout
+		return task.Duration(r.Deadline - now), process(r.RunID).PreStop.Timeout
 	case Stopping:
-		return task.Duration(r.By - now), process(r.RunID).StopTimeout
+		return task.Duration(r.Deadline - now), process(r.RunID).StopTimeout
 	}
 	return 0, 0
 }

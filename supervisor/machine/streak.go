@@ -75,7 +75,7 @@ func (p *process) exitedPrematurely(run *Run) bool {
 	case run.State != RunSuccess || !p.def.Daemon || run.Ready != (Instant{}) || run.lifetime() >= minRecoveryTime:
 		return false
 	case len(p.checks) > 0:
-		return !p.passedChecks(run)
+		return !p.everPassedChecks(run)
 	}
 	exited := run.Ended.Boot
 	if run.Lingered {

@@ -45,8 +45,8 @@ func (m *Machine) validate(r Record) error {
 		return m.validateCheck(r)
 	case ResizeRequested, PauseRequested, UnpauseRequested, DiskExceeded, Denied, Unkillable, StorageWaiting, StorageDetached:
 		return m.validateSandbox(r)
-	case Calling, Called, HooksDone, PreStopping, PreStopped:
-		return m.validateHooks(r)
+	case Calling, Called, CallsDone, PreStopping, PreStopped:
+		return m.validateLifecycle(r)
 	case Forking, Started, Ready, Extended, OOMKilled, Stopping, Killing, Ended, OrphansExited:
 		return m.validateRun(r)
 	default:

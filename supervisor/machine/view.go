@@ -15,7 +15,7 @@ func (m *Machine) State() State {
 	s := State{
 		ID: m.ID, Name: m.Name, State: m.TaskState, Since: m.Since, Created: m.Created,
 		Result: m.Result, Reason: m.Reason, StopDeadline: m.StopDeadline,
-		Kill: clone(m.Kill), ShutdownKill: clone(m.ShutdownKill), Supervisor: clone(m.Supervisor), Clearing: m.Clearing, DiskFull: m.diskFull, Records: m.Records,
+		Kill: clone(m.Kill), PreviousKill: clone(m.PreviousKill), Supervisor: clone(m.Supervisor), Clearing: m.Clearing, DiskFull: m.diskFull, Records: m.Records,
 		Pause: clone(m.Pause), Disk: clone(m.Disk), Unkillable: slices.Clone(m.Unkillable), Resized: maps.Clone(m.Resized),
 		Calls:  slices.Clone(m.Calls),
 		Checks: checkViews(m.checks, m.Checks), Snoozes: slices.Clone(m.Snoozes), Unhealthy: clone(m.Unhealthy),
@@ -60,7 +60,7 @@ func (m *Machine) view(p *process, blockers [2]string) ProcessState {
 	v := ProcessState{
 		Name: p.def.Name, Final: p.def.Final, Daemon: p.def.Daemon, Ephemeral: p.def.Ephemeral,
 		State: p.state(), Retired: p.retired, HeldBy: p.heldBy, RestartPending: p.restartAfterEnd,
-		Runs: p.runs, Failures: p.failures, Failed: p.failed, Streak: p.streak, NextStart: m.nextStart(p),
+		Runs: p.runs, Failures: p.failures, Failed: p.failedRuns, Streak: p.streak, NextStart: m.nextStart(p),
 		WaitReasons: m.waitReasons(p, m.at.Boot, blockers),
 		Tolerated:   p.tolerated(), RetryUntil: p.retryUntil,
 	}
@@ -91,7 +91,7 @@ func (m *Machine) nextStart(p *process) int64 {
 	if p.live() != nil || p.retired != "" || !m.inCurrentPlan(p) {
 		return 0
 	}
-	return p.floor
+	return p.notBefore
 }
 
 // startBlocker returns why no process of the plan may start now, even if it is ready to; "" if
@@ -127,7 +127,7 @@ func (m *Machine) waitReasons(p *process, now int64, blockers [2]string) []strin
 	if p.unmet > 0 {
 		reasons = append(reasons, "is waiting "+strings.Join(m.unmetEdges(p), " and "))
 	}
-	if p.floor > now {
+	if p.notBefore > now {
 		reasons = append(reasons, p.describeDelay())
 	}
 	if !p.def.Leave {

@@ -12,7 +12,7 @@ import (
 )
 
 // maxCauses limits the number of sentences of an explainer.
-const maxCauses = 40
+const maxSentences = 40
 
 // Why returns the task's state, its failed processes and its unhealthy checks, one sentence each. It is
 // for a notification when "dewar why" cannot be run; package view/why has the full explanation.
@@ -47,7 +47,7 @@ type explainer struct {
 }
 
 func (x *explainer) addf(format string, args ...any) {
-	if len(x.lines) < maxCauses {
+	if len(x.lines) < maxSentences {
 		x.lines = append(x.lines, fmt.Sprintf(format, args...))
 	}
 }
@@ -87,7 +87,7 @@ func (x *explainer) describeStop(p *process, run *Run) string {
 		return fmt.Sprintf("; it is being killed (%s)", run.Kill)
 	case run.Stop != nil:
 		s := fmt.Sprintf("; it was sent SIG%s (%s)", run.Stop.Signal, run.describeStopCause())
-		by := min(run.Stop.By, x.m.StopDeadline)
+		by := min(run.Stop.Deadline, x.m.StopDeadline)
 		if left := time.Duration(by - x.now); left > 0 {
 			s += fmt.Sprintf(" and will be killed in %s", formatDuration(left))
 		}
@@ -96,7 +96,7 @@ func (x *explainer) describeStop(p *process, run *Run) string {
 		return x.describePreStop(p, run)
 	case x.m.callsPending():
 		return ""
-	case x.m.TaskState == StateCleaning && p.upSuccessors > 0:
+	case x.m.TaskState == StateCleaning && p.successorsInUse > 0:
 		return "; it will be stopped after " + x.describeLiveSuccessors(p)
 	case x.m.readyTimeoutActive(p, run):
 		return fmt.Sprintf("; other processes are waiting for it to be %s (timeout in %s)", p.awaitedState(run), formatDuration(max(0, time.Duration(p.readyDeadline(run)-x.now))))
@@ -113,7 +113,7 @@ func (x *explainer) describeLiveSuccessors(p *process) string {
 		e := todo[0]
 		to := &x.m.procs[e.to]
 		todo = todo[1:]
-		if seen[e.to] || !to.up {
+		if seen[e.to] || !to.inUse {
 			continue
 		}
 		seen[e.to] = true

@@ -6,7 +6,7 @@ import (
 
 // printWhy prints the facts from which a process, or the task if name is "", is explained.
 func (s *simulator) printWhy(name string) {
-	lines := s.m.ShutdownProgress(s.instant())
+	lines := s.m.StopProgress(s.instant())
 	if name == "" {
 		lines = slices.Concat(s.m.Why(s.instant()), lines)
 	}

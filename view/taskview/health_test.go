@@ -93,7 +93,7 @@ func TestListShowsSnoozes(t *testing.T) {
 // The hooks before a signal are reported, and so is the evidence.
 func TestFormatHookRecords(t *testing.T) {
 	run := task.RunID{Process: "web", Run: 1}
-	lost := machine.Run{Run: 1, Lost: "db is no longer healthy"}
+	lost := machine.Run{Run: 1, DependencyNote: "db is no longer healthy"}
 	formatter := RecordFormatter{State: &machine.State{Processes: []machine.ProcessState{{Name: "db"}, {Name: "web", History: []machine.Run{{}, lost}}}}}
 	for _, c := range []struct {
 		record machine.Record
@@ -101,10 +101,10 @@ func TestFormatHookRecords(t *testing.T) {
 	}{
 		{machine.Calling{Step: machine.GracefulShutdown}, "lifecycle call: graceful shutdown"},
 		{machine.Called{Step: machine.GracefulShutdown, Result: "was answered 404"}, "lifecycle call (graceful shutdown) was answered 404"},
-		{machine.HooksDone{}, ""},
+		{machine.CallsDone{}, ""},
 		{machine.PreStopping{RunID: run, Cause: machine.CauseStop}, run.String() + " pre_stop: stop requested"},
-		{machine.Stopping{RunID: run, Cause: machine.CauseLost, Signal: "TERM"}, run.String() + " stopping with TERM: db is no longer healthy"},
-		{machine.Stopping{Cause: machine.CauseLost, Signal: "TERM"}, task.RunID{}.String() + " stopping with TERM: a dependency is no longer ready or healthy"},
+		{machine.Stopping{RunID: run, Cause: machine.CauseDependency, Signal: "TERM"}, run.String() + " stopping with TERM: db is no longer healthy"},
+		{machine.Stopping{Cause: machine.CauseDependency, Signal: "TERM"}, task.RunID{}.String() + " stopping with TERM: a dependency is no longer ready or healthy"},
 		{machine.PreStopped{RunID: run}, run.String() + " pre_stop done"},
 		{machine.PreStopped{RunID: run, Failure: "exit status 2"}, run.String() + " pre_stop failed: exit status 2"},
 		{machine.EvidenceCollected{RunID: run, For: "health"}, run.String() + " evidence saved in " + run.EvidenceDir("health")},
@@ -161,7 +161,7 @@ func TestStopReason(t *testing.T) {
 		want string
 	}{
 		{machine.Run{Stop: &machine.StopState{Cause: machine.CauseRestart}, RestartedBy: "me"}, "stopping with : restart requested by me"},
-		{machine.Run{Stop: &machine.StopState{Cause: machine.CauseLost}, Lost: "db is no longer healthy", RestartedBy: "me"}, "stopping with : db is no longer healthy"},
+		{machine.Run{Stop: &machine.StopState{Cause: machine.CauseDependency}, DependencyNote: "db is no longer healthy", RestartedBy: "me"}, "stopping with : db is no longer healthy"},
 		{machine.Run{Stop: &machine.StopState{Cause: machine.CauseHealth}, RestartedBy: "me"}, "stopping with : health check failed"},
 	} {
 		if got := liveNote(machine.ProcessState{}, &c.run); got != c.want {

@@ -80,7 +80,7 @@ func (f *RecordFormatter) formatTaskRecord(r machine.Record) (line string, ok bo
 	case machine.Created:
 		return fmt.Sprintf("task %s created", r.ID), f.Verbose
 	case machine.Snapshot:
-		if back := r.Head.ShutdownKill; back != nil && r.Head.Since == r.At {
+		if back := r.Head.PreviousKill; back != nil && r.Head.Since == r.At {
 			return "task restarted from the beginning", true
 		}
 	case machine.Attached:
@@ -101,7 +101,7 @@ func (f *RecordFormatter) formatTaskRecord(r machine.Record) (line string, ok bo
 		return fmt.Sprintf("lifecycle call: %s", r.Step), true
 	case machine.Called:
 		return fmt.Sprintf("lifecycle call (%s) %s", r.Step, r.Result), true
-	case machine.HooksDone:
+	case machine.CallsDone:
 		return "lifecycle calls finished", f.Verbose
 	case machine.Finalizing:
 		return "task finalizing", true
@@ -225,13 +225,13 @@ func signalName(n int) string {
 
 // describeStopCause explains why a run must stop, naming the lost dependency if there is one.
 func (f *RecordFormatter) describeStopCause(id task.RunID, c machine.Cause) string {
-	if c != machine.CauseLost || f.State == nil {
+	if c != machine.CauseDependency || f.State == nil {
 		return DescribeCause(c)
 	}
 	for _, p := range f.State.Processes {
 		for i := range p.History {
-			if r := &p.History[i]; p.Name == id.Process && r.Run == id.Run && r.Lost != "" {
-				return r.Lost
+			if r := &p.History[i]; p.Name == id.Process && r.Run == id.Run && r.DependencyNote != "" {
+				return r.DependencyNote
 			}
 		}
 	}
@@ -243,8 +243,8 @@ func StopReason(r *machine.Run) string {
 	switch {
 	case r.Stop.Cause == machine.CauseRestart && r.RestartedBy != "":
 		return "restart requested by " + r.RestartedBy
-	case r.Stop.Cause == machine.CauseLost && r.Lost != "":
-		return r.Lost
+	case r.Stop.Cause == machine.CauseDependency && r.DependencyNote != "":
+		return r.DependencyNote
 	}
 	return DescribeCause(r.Stop.Cause)
 }
@@ -266,7 +266,7 @@ func DescribeCause(c machine.Cause) string {
 		return "max_runtime exceeded"
 	case machine.CauseHealth:
 		return "health check failed"
-	case machine.CauseLost:
+	case machine.CauseDependency:
 		return "a dependency is no longer ready or healthy"
 	case machine.CauseTimeout:
 		return "did not exit within stop_timeout"

@@ -242,7 +242,7 @@ func (x *explainer) explainLiveRun(p *machine.ProcessState) {
 		x.addCause(p.Name + " is being killed: " + taskview.DescribeCause(run.Kill))
 	case run.Stop != nil:
 		x.addCause(fmt.Sprintf("%s was sent SIG%s: %s", p.Name, run.Stop.Signal, taskview.StopReason(run)))
-		if remaining, ok := x.until(run.Stop.By); ok && x.view.State.State == machine.Active {
+		if remaining, ok := x.until(run.Stop.Deadline); ok && x.view.State.State == machine.Active {
 			x.addf("rule", "%s will be killed in %s (stop_timeout)", p.Name, remaining)
 		}
 	case run.PreStop != nil && !run.PreStop.Completed:

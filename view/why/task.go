@@ -80,7 +80,7 @@ func (x *explainer) explainResult() {
 
 // explainShutdown explains what a task that is being stopped is still waiting for.
 func (x *explainer) explainShutdown() {
-	progress := x.view.ShutdownProgress(x.now)
+	progress := x.view.StopProgress(x.now)
 	if len(progress) > 0 {
 		x.addf("result", "the task will be %s", x.view.State.Result)
 	}
@@ -153,8 +153,8 @@ func (x *explainer) explainActiveNotes() {
 	if s.Disk != nil {
 		x.addf("warning", "disk limit exceeded: sandbox and logs use %s of %s", format.Size(s.Disk.Used), format.Size(s.Disk.Allowed))
 	}
-	if s.ShutdownKill != nil {
-		x.add("note", "the task was restarted after being stopped "+s.ShutdownKill.Describe())
+	if s.PreviousKill != nil {
+		x.add("note", "the task was restarted after being stopped "+s.PreviousKill.Describe())
 	}
 }
 
