@@ -26,10 +26,6 @@ type Evidence struct {
 	At      Instant `json:"at"`
 }
 
-// String describes the OOM kill, without a subject: "out of memory: process limit
-// of 64MB reached".
-func (o *OOM) String() string { return o.describe() }
-
 // EvidenceTimeout limits how long an action waits for evidence.
 const EvidenceTimeout = 3 * time.Second
 

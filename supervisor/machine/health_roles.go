@@ -15,17 +15,6 @@ type healthRole struct {
 	oneShot bool // it is a one-shot step: it is meant to finish while the task continues
 }
 
-// NewForLaunch is New with the launch's restart budget and its ports, on which Health depends.
-func NewForLaunch(l *task.Launch) *Machine {
-	m := New(l.Task)
-	m.budgetTimeout = l.RestartBudgetTimeout
-	m.oneOff = l.OneOff
-	if len(l.Ports) > 0 {
-		m.assignRoles(portNumbers(l))
-	}
-	return m
-}
-
 // assignRoles sets the role of every process. ports holds the numbers of the named ports.
 //
 // A process that is not a daemon and has no check may still be the task's server. It is a

@@ -123,6 +123,17 @@ func New(t task.Task) *Machine {
 	return m
 }
 
+// NewForLaunch is New with the launch's restart budget and its ports, on which Health depends.
+func NewForLaunch(l *task.Launch) *Machine {
+	m := New(l.Task)
+	m.budgetTimeout = l.RestartBudgetTimeout
+	m.oneOff = l.OneOff
+	if len(l.Ports) > 0 {
+		m.assignRoles(portNumbers(l))
+	}
+	return m
+}
+
 // Apply folds a record. If it returns an error, the machine is unchanged.
 func (m *Machine) Apply(at Instant, r Record) error {
 	if err := m.Validate(r); err != nil {

@@ -180,18 +180,6 @@ func (m *Machine) unpause() {
 	}
 }
 
-// readyDeadline returns the boot time by which a run must have become ready or healthy, or have
-// requested more time.
-func (p *process) readyDeadline(run *Run) int64 {
-	return max(run.deadlineAfter(p.def.ReadyTimeout), run.Extended)
-}
-
-// deadlineAfter returns the boot time at which the run has lasted d, excluding the time for
-// which its timeouts were suspended.
-func (r *Run) deadlineAfter(d task.Duration) int64 {
-	return addDuration(addDuration(r.Started.Boot, d), task.Duration(r.SuspendedFor))
-}
-
 // diskFailureReason returns why the task fails because of its disk usage; "" if it does not.
 func (m *Machine) diskFailureReason() string {
 	if m.Disk == nil || m.task.DiskAction == task.DiskWarn {
@@ -216,6 +204,10 @@ func (m *Machine) oomFailureReason() string {
 	}
 	return fmt.Sprintf("%s %s (run %d, oom: task)", displayName(p.def.Name), run.DescribeExit(), run.Run)
 }
+
+// String describes the OOM kill, without a subject: "out of memory: process limit
+// of 64MB reached".
+func (o *OOM) String() string { return o.describe() }
 
 // describe describes an OOM kill that ended the run: "out of memory: process limit of 64MB
 // reached".
