@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/sandbox"
@@ -54,7 +55,7 @@ func (l *launchedTask) excerpt(id task.RunID, stream string, s protocol.Status) 
 		end = log
 	}
 	oldLines := 0
-	isFinal := func(at, lastWrite time.Time) bool { return lastWrite.Sub(at) <= machine.FinalOutputWindow }
+	isFinal := func(at, lastWrite time.Time) bool { return lastWrite.Sub(at) <= logscan.FinalOutputWindow }
 	if size, ok := l.sizeFrom(id, stream, isFinal); ok && s.Dropped == 0 && size < int64(len(end)) {
 		oldLines = strings.Count(end[:len(end)-int(size)], "\n")
 	}
@@ -95,7 +96,7 @@ func (l *launchedTask) errorBefore(id task.RunID, stream string, stop time.Time)
 	log := l.readLogEnd(id, stream)
 	size, _ := l.sizeFrom(id, stream, func(at, _ time.Time) bool { return at.After(stop) })
 	lines := strings.Split(log[:int64(len(log))-min(max(size, 0), int64(len(log)))], "\n")
-	found := machine.FindErrors(lines)
+	found := logscan.FindErrors(lines)
 	if len(found) == 0 {
 		return ""
 	}
@@ -108,8 +109,8 @@ func (l *launchedTask) errorBefore(id task.RunID, stream string, stop time.Time)
 func prependError(message, excerpt string) string {
 	const maxMessageBytes = 400
 	message = lastLines(text.TruncateMiddle(text.RedactURLs(message), maxMessageBytes), 0)
-	head := message + "\n" + machine.Omission + "\n"
-	isRedundant := strings.HasSuffix(excerpt, message) || strings.Contains(excerpt, machine.Omission)
+	head := message + "\n" + logscan.Omission + "\n"
+	isRedundant := strings.HasSuffix(excerpt, message) || strings.Contains(excerpt, logscan.Omission)
 	if excerpt == "" || isRedundant || len(head)+len(excerpt) > tailBytes {
 		return excerpt
 	}
@@ -145,26 +146,26 @@ func (l *launchedTask) sizeFrom(id task.RunID, stream string, matches func(at, l
 	return 0, false
 }
 
-// lastLines returns the machine.Excerpt of text, whose first oldLines were written well before its end,
+// lastLines returns the logscan.Excerpt of text, whose first oldLines were written well before its end,
 // as at most tailBytes of valid UTF-8 without a trailing newline. Control characters other than tabs are
 // replaced with spaces to make the result safe for terminals.
 func lastLines(text string, oldLines int) string {
 	lines := strings.Split(strings.TrimRight(text, " \t\r\n"), "\n")
-	if oldLines < len(lines) && machine.ErrorLine(lines[oldLines:]) < 0 { // an old error does not belong to the final trace
+	if oldLines < len(lines) && logscan.ErrorLine(lines[oldLines:]) < 0 { // an old error does not belong to the final trace
 		lines, oldLines = lines[oldLines:], 0
 	}
 	var selected []string
-	indexes := machine.Excerpt(lines, tailLines, func(i int) bool { return i >= oldLines })
+	indexes := logscan.Excerpt(lines, tailLines, func(i int) bool { return i >= oldLines })
 	for _, i := range indexes {
 		if i < 0 {
-			selected = append(selected, machine.Omission)
+			selected = append(selected, logscan.Omission)
 		} else {
 			selected = append(selected, lines[i])
 		}
 	}
 	startsWithError := indexes[len(indexes)-1] < len(lines)-1
-	if startsWithError && machine.ErrorLine(selected) > 0 { // the line at the cut would be taken for the error
-		selected = append(selected, "\t"+machine.Omission)
+	if startsWithError && logscan.ErrorLine(selected) > 0 { // the line at the cut would be taken for the error
+		selected = append(selected, "\t"+logscan.Omission)
 	}
 	text = strings.Join(selected, "\n")
 	if len(text) > tailBytes {

@@ -58,7 +58,7 @@ var restricted = []struct{ pkgs, users, reason string }{
 
 // pure lists the packages that perform no I/O: time and randomness are arguments, and effects
 // are return values.
-const pure = "task healthcheck/judge supervisor/machine executor/session scheduler/core scheduler/place scheduler/wording internal/cron internal/health local/minimesos/master/machine"
+const pure = "task healthcheck/judge supervisor/machine executor/session scheduler/core scheduler/place scheduler/wording internal/cron internal/health internal/logscan local/minimesos/master/machine"
 
 // impure lists what a pure package must not import directly. Indirectly, fmt imports os.
 const impure = "os os/exec os/user net net/http syscall golang.org/x/sys/unix log log/slog math/rand math/rand/v2 crypto/rand context sync"

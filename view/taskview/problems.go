@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/format"
 )
@@ -123,7 +123,7 @@ func describeSupervisorFailure(v *taskdir.View, now time.Time) string {
 		return description // the supervisor could not log the cause
 	}
 	lines := strings.Split(loop.Stderr, "\n")
-	if i := machine.ErrorLine(lines); i >= 0 {
+	if i := logscan.ErrorLine(lines); i >= 0 {
 		description += "; stderr: " + LastLine(lines[i])
 	}
 	return description

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -23,7 +24,7 @@ func (x *explainer) addLoggedErrors(o output) {
 		if i := slices.IndexFunc(lines, isAfterStop); i >= 0 {
 			lines = lines[:i]
 		}
-		for _, indexes := range machine.FindErrors(textsOf(lines)) {
+		for _, indexes := range logscan.FindErrors(textsOf(lines)) {
 			var block []taskdir.Line
 			for _, i := range indexes {
 				block = append(block, lines[i])

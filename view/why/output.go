@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -119,7 +120,7 @@ func (o *output) add(lines []taskdir.Line) {
 }
 
 // isFinal reports whether a line was written together with the run's last output.
-func (o *output) isFinal(l taskdir.Line) bool { return o.last.Sub(l.At) <= machine.FinalOutputWindow }
+func (o *output) isFinal(l taskdir.Line) bool { return o.last.Sub(l.At) <= logscan.FinalOutputWindow }
 
 // finalLines returns the final ones among n lines of each stream, the newest of each first.
 func (o *output) finalLines(n int) (texts []string) {
@@ -133,14 +134,14 @@ func (o *output) finalLines(n int) (texts []string) {
 	return texts
 }
 
-// lastLines returns the machine.Excerpt of a stream, as printable lines.
+// lastLines returns the logscan.Excerpt of a stream, as printable lines.
 func lastLines(lines []taskdir.Line, n int) (selected []taskdir.Line) {
 	texts := textsOf(lines)
 	last := lines[len(lines)-1]
-	isFinal := func(i int) bool { return last.At.Sub(lines[i].At) <= machine.FinalOutputWindow }
-	for _, i := range machine.Excerpt(texts, n, isFinal) {
+	isFinal := func(i int) bool { return last.At.Sub(lines[i].At) <= logscan.FinalOutputWindow }
+	for _, i := range logscan.Excerpt(texts, n, isFinal) {
 		line := last
-		line.Text = machine.Omission
+		line.Text = logscan.Omission
 		if i >= 0 {
 			line = lines[i]
 			line.Text = printableLine(texts[i])

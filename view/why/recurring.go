@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/format"
@@ -76,7 +76,7 @@ func isIndented(l taskdir.Line) bool { return strings.IndexAny(l.Text, " \t") ==
 func withoutFrames(lines []taskdir.Line) (kept []taskdir.Line) {
 	const maxWriteTime = 100 * time.Millisecond
 	next := 0
-	for _, t := range machine.FindTraces(textsOf(lines)) {
+	for _, t := range logscan.FindTraces(textsOf(lines)) {
 		if lines[t.End-1].At.Sub(lines[t.Head].At) > maxWriteTime {
 			continue
 		}

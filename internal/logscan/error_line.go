@@ -1,15 +1,12 @@
-package machine
+package logscan
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
 	"unicode"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/task"
 )
 
 // isErrorLine reports whether a line names the error of a Go, Java, Python, Node.js or Ruby
@@ -63,37 +60,9 @@ const FinalOutputWindow = time.Second
 // maxLineBytes lets two lines fit into a health summary.
 const maxLineBytes = 240
 
-// ErrorMessage returns the last line of a failed run, or "" if it wrote nothing. If both streams have
-// one, it returns both, because either may explain the failure.
-func (r *Run) ErrorMessage() string {
-	stderr := summarizeTail(r.Tail)
-	stdout := summarizeTail(r.StdoutTail)
-	if stderr == "" || stdout == "" || stderr == stdout {
-		return cmp.Or(stderr, stdout)
-	}
-	shorten := func(line string) string { return text.TruncateMiddle(text.RedactURLs(line), maxLineBytes) }
-	return health.JoinOutput(shorten(stderr), shorten(stdout))
-}
-
-// QuoteOutput returns a phrase for each stream of a failed run that has a last line.
-func (r *Run) QuoteOutput() (phrases []string) {
-	quote := func(stream, tail string) {
-		message, last := describeTail(tail)
-		if message != "" {
-			phrases = append(phrases, "on "+stream+": "+task.Quote(text.RedactURLs(message))) // Quote may cut a URL short
-		}
-		if last != "" {
-			phrases = append(phrases, "last line of "+stream+": "+task.Quote(text.RedactURLs(last)))
-		}
-	}
-	quote("stderr", r.Tail)
-	quote("stdout", r.StdoutTail)
-	return phrases
-}
-
-// describeTail returns the ErrorLine of an excerpt or, failing that, its last line. If a stack trace
+// Describe returns the ErrorLine of an excerpt or, failing that, its last line. If a stack trace
 // precedes that line, it also returns the message above or below the trace.
-func describeTail(tail string) (message, last string) {
+func Describe(tail string) (message, last string) {
 	message, lines := cutHead(strings.Split(strings.TrimRightFunc(tail, unicode.IsSpace), "\n"))
 	i := ErrorLine(lines)
 	if i < 0 {
@@ -105,14 +74,17 @@ func describeTail(tail string) (message, last string) {
 	return shortenSandboxPaths(strings.TrimSpace(message)), shortenSandboxPaths(strings.TrimSpace(lines[i]))
 }
 
-// summarizeTail joins the results of describeTail.
-func summarizeTail(tail string) string {
-	message, last := describeTail(tail)
+// Summarize joins the results of Describe.
+func Summarize(tail string) string {
+	message, last := Describe(tail)
 	if message == "" {
 		return last
 	}
-	return text.TruncateMiddle(text.RedactURLs(message), maxLineBytes) + " " + Omission + " " + last
+	return Shorten(message) + " " + Omission + " " + last
 }
+
+// Shorten redacts the URLs in a line, and cuts it to the length that a health summary allows.
+func Shorten(line string) string { return text.TruncateMiddle(text.RedactURLs(line), maxLineBytes) }
 
 // shortenSandboxPaths replaces each path of a Mesos sandbox with "…". Such a path has about 250 bytes,
 // and would push the file name and the error out of a summary.

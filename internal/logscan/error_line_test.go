@@ -1,4 +1,4 @@
-package machine
+package logscan
 
 import (
 	"slices"
@@ -7,7 +7,7 @@ import (
 )
 
 // The error is found in the output of programs in several languages, not a frame of its trace.
-func TestErrorMessage(t *testing.T) {
+func TestSummarize(t *testing.T) {
 	for name, c := range map[string]struct{ output, want string }{
 		"nothing": {"", ""},
 		"a line":  {"starting\nno route to the store\n\n", "no route to the store"},
@@ -42,7 +42,7 @@ ModuleNotFoundError: No module named 'shop'
 		"SQLite":       {"Parse error near line 1\n  selec 1\n  ^--- error here\n", "Parse error near line 1"},
 		"an old error": {"ValueError: 3\ngoing on\nno license\n", "no license"},
 	} {
-		if got := (&Run{Tail: c.output}).ErrorMessage(); got != c.want {
+		if got := Summarize(c.output); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}
@@ -67,10 +67,10 @@ func TestExcerpt(t *testing.T) {
 	}
 }
 
-func TestErrorMessageShortensSandboxPaths(t *testing.T) {
-	run := Run{Tail: "/ci/runs/1/python: can't open '/mesos/slaves/a/frameworks/f/executors/e/runs/r/sandbox/runs/app.py': missing"}
+func TestSummarizeShortensSandboxPaths(t *testing.T) {
+	const tail = "/ci/runs/1/python: can't open '/mesos/slaves/a/frameworks/f/executors/e/runs/r/sandbox/runs/app.py': missing"
 	const want = "/ci/runs/1/python: can't open '…/sandbox/runs/app.py': missing"
-	if got := run.ErrorMessage(); got != want {
+	if got := Summarize(tail); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

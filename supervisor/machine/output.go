@@ -1,0 +1,37 @@
+package machine
+
+import (
+	"cmp"
+
+	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/logscan"
+	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/task"
+)
+
+// ErrorMessage returns the last line of a failed run, or "" if it wrote nothing. If both streams have
+// one, it returns both, because either may explain the failure.
+func (r *Run) ErrorMessage() string {
+	stderr := logscan.Summarize(r.Tail)
+	stdout := logscan.Summarize(r.StdoutTail)
+	if stderr == "" || stdout == "" || stderr == stdout {
+		return cmp.Or(stderr, stdout)
+	}
+	return health.JoinOutput(logscan.Shorten(stderr), logscan.Shorten(stdout))
+}
+
+// QuoteOutput returns a phrase for each stream of a failed run that has a last line.
+func (r *Run) QuoteOutput() (phrases []string) {
+	quote := func(stream, tail string) {
+		message, last := logscan.Describe(tail)
+		if message != "" {
+			phrases = append(phrases, "on "+stream+": "+task.Quote(text.RedactURLs(message))) // Quote may cut a URL short
+		}
+		if last != "" {
+			phrases = append(phrases, "last line of "+stream+": "+task.Quote(text.RedactURLs(last)))
+		}
+	}
+	quote("stderr", r.Tail)
+	quote("stdout", r.StdoutTail)
+	return phrases
+}
