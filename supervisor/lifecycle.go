@@ -23,7 +23,7 @@ import (
 type lifecycleHooks struct {
 	taskContext
 	probers    *proberFactory
-	active     map[any]healthcheck.Prober // keyed by machine.Step for a call, task.RunID for a pre_stop
+	active     map[any]healthcheck.Prober // keyed by machine.LifecycleStep for a call, task.RunID for a pre_stop
 	results    chan machine.Record        // a Called or a PreStopped
 	wg         sync.WaitGroup
 	lastReason string // stop reason last written to the sandbox
@@ -143,7 +143,7 @@ type withdrawProber struct {
 	cancel   context.CancelFunc
 }
 
-// newWithdrawProber returns the prober for the machine.Leave step.
+// newWithdrawProber returns the prober for machine.WithdrawAnnouncement.
 func (h *lifecycleHooks) newWithdrawProber(machine.Call) (healthcheck.Prober, error) {
 	if h.config.Callbacks.Withdraw == nil {
 		return nil, errors.New("this supervisor does not announce tasks")

@@ -166,7 +166,7 @@ func (v *View) forgetGoodHealth() {
 }
 
 // UnmetDependencies returns the conditions that a process is still waiting for. Like
-// ReadyDeadline and ShutdownProgress, on a View from Follow it must be called before the callback
+// ReadyDeadline and StopProgress, on a View from Follow it must be called before the callback
 // returns.
 func (v *View) UnmetDependencies(process string) []machine.UnmetDependency {
 	return v.machine.UnmetDependencies(process)
@@ -175,7 +175,7 @@ func (v *View) UnmetDependencies(process string) []machine.UnmetDependency {
 // ReadyDeadline returns the boot time at which the ready_timeout of a process expires, or 0.
 func (v *View) ReadyDeadline(process string) int64 { return v.machine.ReadyDeadline(process) }
 
-// ShutdownProgress describes what a task that is being stopped is still waiting for.
+// StopProgress describes what a task that is being stopped is still waiting for.
 func (v *View) StopProgress(now machine.Instant) []string {
 	if v.Rebooted {
 		now = machine.Instant{} // boot times of different boots cannot be compared

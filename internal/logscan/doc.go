@@ -1,2 +1,17 @@
 // Package logscan finds the lines of a program's output that explain why it failed.
+//
+// The last line is often not the error: a stack trace may follow it, or the messages of an orderly
+// shutdown. The package recognizes common formats by their text, and performs no I/O. Its guesses
+// can be wrong, so they only select lines to quote, and no decision about a task depends on them.
+//
+//   - An error line names an error in the syntax of a known language, such as "panic: …" or
+//     "ValueError: …".
+//   - A trace is a block of frames: lines that are blank, are indented or name a place in a source
+//     file.
+//   - An excerpt is the few lines that the supervisor stores for a failed run. It may consist of a
+//     message, a line with Omission, and the last lines of the output.
+//
+// error_line.go finds the error at the end of the output, and reduces a stored excerpt to one or
+// two lines. trace.go finds traces in any language, and selects the lines of an excerpt.
+// logged_errors.go finds errors anywhere in a log.
 package logscan

@@ -60,8 +60,9 @@ const FinalOutputWindow = time.Second
 // maxLineBytes lets two lines fit into a health summary.
 const maxLineBytes = 240
 
-// Describe returns the ErrorLine of an excerpt or, failing that, its last line. If a stack trace
-// precedes that line, it also returns the message above or below the trace.
+// Describe returns the two lines to quote from a stored excerpt. last is the excerpt's ErrorLine
+// or, failing that, its last line. message is an earlier line that may be the real error, or "":
+// the one above the Omission, or else an error line directly below a frame.
 func Describe(tail string) (message, last string) {
 	message, lines := cutHead(strings.Split(strings.TrimRightFunc(tail, unicode.IsSpace), "\n"))
 	i := ErrorLine(lines)
@@ -74,7 +75,7 @@ func Describe(tail string) (message, last string) {
 	return shortenSandboxPaths(strings.TrimSpace(message)), shortenSandboxPaths(strings.TrimSpace(lines[i]))
 }
 
-// Summarize joins the results of Describe.
+// Summarize joins the results of Describe into one line.
 func Summarize(tail string) string {
 	message, last := Describe(tail)
 	if message == "" {

@@ -2,8 +2,8 @@ package machine
 
 import "github.com/dewarhq/dewar/task"
 
-// Decision is a record to write and the act to perform once the record is written and
-// applied. Action is nil if only the record must be written.
+// Decision is a record to write, and the action to perform once the record is written and applied.
+// Action is nil if there is only the record.
 type Decision struct {
 	Record Record
 	Action Action

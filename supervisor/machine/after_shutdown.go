@@ -5,19 +5,33 @@ import (
 	"slices"
 )
 
+// A finished task accepts no further records, but sometimes it must run again in the same
+// directory: after its host has shut down, when a user starts it, or when the deployment that
+// replaced it is undone. The task then starts over. Its journal is replaced with a Snapshot of an
+// ACTIVE task that has the old history.
+//
+// The exported methods of Machine in this file return such replacement journals, and none of them
+// changes m:
+//
+//	               the task was          afterward it is     its steps get
+//	StartOver      finished in any way   ACTIVE
+//	AfterShutdown  ended by a shutdown   ACTIVE
+//	AfterBoot      ended by a shutdown   ACTIVE              RetryStep
+//	AfterUndo      finished in any way   ACTIVE              TolerateStep
+//	Reinstate      KILLED                ended by a shutdown TolerateStep
+//	KeepEnded      ended by a shutdown   KILLED
+//
+// "Ended by a shutdown" means KILLED with Kill.Shutdown set, which marks the task to be resumed.
+// The rules for steps are in steps.go.
+
 // EndedByShutdown reports whether the task was stopped only because the host shut down, so that it
 // waits to be resumed.
 func (s *State) EndedByShutdown() bool {
 	return s.State == Killed && s.Kill != nil && s.Kill.Shutdown
 }
 
-// The methods in this file return records that replace the whole journal of a finished task; see
-// Snapshot. None of them changes m.
-
-// AfterShutdown returns the records with which a task that was ended by a shutdown starts again.
-// The plan starts from its beginning, because the finalizers may have undone results of the earlier
-// processes. Kept are the users' changes (limits, held processes), the history, the numbering of the
-// runs, and TolerateStep.
+// AfterShutdown is StartOver for a task that was ended by a shutdown. It returns an error for any
+// other task.
 func (m *Machine) AfterShutdown(at Instant) ([]Record, error) {
 	if s := m.State(); !s.EndedByShutdown() {
 		return nil, errNotShutDown
@@ -27,8 +41,9 @@ func (m *Machine) AfterShutdown(at Instant) ([]Record, error) {
 
 var errNotShutDown = errors.New("restart the task: it was not stopped by a host shutdown")
 
-// AfterBoot is AfterShutdown for a host that has really been down. In a task with a restart policy,
-// the steps get RetryStep.
+// AfterBoot is AfterShutdown for a host that has really been down, so that other services may
+// still be starting. If a process has a restart policy, the steps get RetryStep, unless they have
+// TolerateStep or the task is written to continue after their failure.
 func (m *Machine) AfterBoot(at Instant) ([]Record, error) {
 	if s := m.State(); !s.EndedByShutdown() {
 		return nil, errNotShutDown
@@ -44,7 +59,9 @@ func (m *Machine) AfterBoot(at Instant) ([]Record, error) {
 	return next.Snapshot()
 }
 
-// StartOver is like AfterShutdown for any finished task, whatever its result.
+// StartOver returns the records with which a finished task starts over. The ordinary plan runs
+// from its beginning, including the processes that had finished, because the final processes may
+// have undone their work.
 func (m *Machine) StartOver(at Instant) ([]Record, error) {
 	if !m.terminal() {
 		return nil, errNotFinished
@@ -54,8 +71,8 @@ func (m *Machine) StartOver(at Instant) ([]Record, error) {
 
 var errNotFinished = errors.New("the task has not finished")
 
-// AfterUndo is StartOver for a task whose replacement has failed. Its steps get TolerateStep. note is a
-// sentence that explains the undo.
+// AfterUndo is StartOver for a task that is brought back because its replacement has failed. Its
+// steps get TolerateStep. note is a sentence that explains the undo.
 func (m *Machine) AfterUndo(at Instant, note string) ([]Record, error) {
 	if !m.terminal() {
 		return nil, errNotFinished
@@ -65,8 +82,8 @@ func (m *Machine) AfterUndo(at Instant, note string) ([]Record, error) {
 	return next.Snapshot()
 }
 
-// Reinstate is AfterUndo in two parts: the task stays finished, but waits to be resumed as if a
-// shutdown had stopped it.
+// Reinstate is AfterUndo for a task that cannot start right now. The task stays KILLED, but is
+// marked to be resumed as if a shutdown had ended it. Resuming it preserves note and TolerateStep.
 func (m *Machine) Reinstate(note string) ([]Record, error) {
 	if m.TaskState != Killed || m.Kill == nil {
 		return nil, errors.New("the task was not stopped")
@@ -80,8 +97,9 @@ func (m *Machine) Reinstate(note string) ([]Record, error) {
 	return next.Snapshot()
 }
 
-// KeepEnded returns the records with which a task that was ended by a shutdown stays ended,
-// because it was stopped afterward. reason may be empty.
+// KeepEnded returns the records with which a task that was ended by a shutdown is no longer marked
+// to be resumed. A non-empty reason is added to the task's, unless it is that of the original
+// kill.
 func (m *Machine) KeepEnded(reason string) ([]Record, error) {
 	if s := m.State(); !s.EndedByShutdown() {
 		return nil, errors.New("cannot cancel the resume: the task was not stopped by a host shutdown")
@@ -97,7 +115,11 @@ func (m *Machine) KeepEnded(reason string) ([]Record, error) {
 	return next.Snapshot()
 }
 
-// restarted returns the machine of a finished task after it has started over.
+// startedOver returns a new ACTIVE machine for a finished task. It preserves the users' changes
+// (limits, snoozes and held processes), the runs with their numbering, the counters that never
+// decrease, the streaks, LastFailure and TolerateStep. Retries, backoff and verdicts begin again.
+// The result shares its runs with m and has no valid index, so it is good only for calling
+// Snapshot.
 func (m *Machine) startedOver(at Instant) *Machine {
 	next := New(m.task)
 	next.at = at
@@ -125,7 +147,8 @@ func (m *Machine) startedOver(at Instant) *Machine {
 	return next
 }
 
-// successor returns a copy of m whose snapshot can follow m's last record.
+// copyForRewrite returns a deep copy of m that can be changed, and whose snapshot has the next
+// sequence number.
 func (m *Machine) copyForRewrite() (*Machine, error) {
 	records, err := m.Snapshot()
 	if err != nil {
@@ -141,7 +164,8 @@ func (m *Machine) copyForRewrite() (*Machine, error) {
 	return next, nil
 }
 
-// markUndone gives TolerateStep to the processes that have succeeded in old.
+// markUndone stores the note of an undo, and gives TolerateStep to the processes that are steps in
+// old.
 func (m *Machine) markUndone(old *Machine, note string) {
 	m.Undo = note
 	for i := range m.procs {

@@ -10,20 +10,48 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// restartBudget holds the rules for a task whose job has a restart budget; see the package
-// documentation.
+// If something that all instances of a job depend on fails, such as a database, their liveness
+// checks fail together. Restarting them all would turn a partial outage into a complete one. Under
+// a restart budget, a task therefore asks the scheduler for permission before it acts on an
+// unhealthy verdict. Until then, the verdict is deferred: the process keeps running and is still
+// probed.
+//
+// A task has at most one request (head.Permission) for all its checks. The scheduler sees it in
+// the task's Health, and its replies arrive at HandleRestartReply. Each arrow is a
+// PermissionChanged record:
+//
+//	none ─ requested ─▶ waiting ─ granted ───▶ granted ─── released ─▶ none
+//	                    │ │ └──── timed_out ─▶ timed out ─ released ─▶ none
+//	                    │ └ deferred, renewed ─▶ waiting    └ requested ─▶ waiting
+//	                    └ withdrawn ─▶ none
+//
+//   - The request is withdrawn when no verdict is deferred anymore, because the checks have
+//     recovered or are snoozed, their runs are ending, or the task is paused.
+//   - One record both uses a grant and makes the deferred verdicts take effect, so a crash can
+//     neither repeat nor lose the restart. Until the task releases the grant, further verdicts
+//     take effect at once.
+//   - If the scheduler is silent for too long, the task acts without a grant, so that a scheduler
+//     outage does not leave hung processes running. The next verdict requires a new request.
+//   - A check that was healthy stays so for edges while it waits, and for service discovery unless
+//     the scheduler unlists the task. Otherwise the shared cause would still take every instance
+//     out of service. See CheckState.CountsAsHealthy.
+
+// restartBudget groups the methods of a Machine that implement the restart budget. It has no state
+// of its own.
 type restartBudget struct{ m *Machine }
 
 func (m *Machine) budget() restartBudget { return restartBudget{m} }
 
-// defers reports whether an unhealthy verdict of the check must wait for permission.
+// defers reports whether an unhealthy verdict of the check must wait for permission. A startup
+// check never waits, because a process that has not passed it is not serving yet.
 func (b restartBudget) defers(c *task.Check) bool {
 	granted := b.m.Permission != nil && b.m.Permission.State == health.RestartGranted
 	return b.m.budgetTimeout > 0 && !granted && c.Role != task.Startup && c.Action != task.NoAction
 }
 
 // DeferredVerdicts returns the unhealthy verdicts whose actions wait for permission, in file
-// order. It omits snoozed checks. It does no work for a task without a restart budget.
+// order, with the task-level check last. It omits snoozed checks, and runs that are stopped for
+// another reason anyway.
 func (m *Machine) DeferredVerdicts() []UnhealthyVerdict {
 	if m.budgetTimeout <= 0 || m.checksSuspended() {
 		return nil
@@ -60,7 +88,8 @@ func (s *CheckState) unhealthyReason(id CheckID) string {
 	return unhealthyReason(Probed{CheckID: id, Why: s.Why}, last)
 }
 
-// decide returns the next change of the task's request that needs no reply.
+// decide returns the next step of the task's request that does not depend on a reply. ok is true
+// if that step is due now.
 func (b restartBudget) decide(now int64) (r PermissionChanged, ok bool) {
 	p, deferred := b.m.Permission, b.m.DeferredVerdicts()
 	switch {
@@ -76,14 +105,15 @@ func (b restartBudget) decide(now int64) (r PermissionChanged, ok bool) {
 	return PermissionChanged{}, false
 }
 
-// PermissionDue reports whether the next decision changes the task's request.
+// PermissionDue reports whether a step of the task's request is due, so that the loop can postpone
+// a status update until that step is recorded.
 func (m *Machine) PermissionDue(now Instant) bool {
 	_, due := m.budget().decide(now.Boot)
 	return due && m.TaskState == Active
 }
 
-// preferCheck returns id if it has one of the verdicts or if there are none, and otherwise the
-// check of the first.
+// preferCheck returns the check that the request should name. That is id, the check that it has
+// named so far, unless only other checks are deferred now; then it is the first of those.
 func preferCheck(verdicts []UnhealthyVerdict, id CheckID) CheckID {
 	if len(verdicts) == 0 || slices.ContainsFunc(verdicts, func(v UnhealthyVerdict) bool { return v.CheckID == id }) {
 		return id
@@ -91,7 +121,8 @@ func preferCheck(verdicts []UnhealthyVerdict, id CheckID) CheckID {
 	return verdicts[0].CheckID
 }
 
-// deadline returns the boot time at which decide changes without a record, or 0.
+// deadline returns the boot time at which the request times out or is released without another
+// record, or 0 if there is no such time.
 func (b restartBudget) deadline() int64 {
 	if b.m.Permission == nil {
 		return 0
@@ -105,11 +136,18 @@ func (b restartBudget) deadline() int64 {
 	return 0
 }
 
-// replyRecordInterval is the minimum time between two records of replies that change nothing.
+// replyRecordInterval is the minimum time between two records of replies that change nothing. The
+// scheduler repeats its reply for as long as the task waits, and recording every one would fill
+// the journal.
 func (b restartBudget) replyRecordInterval() task.Duration { return b.m.budgetTimeout / 10 }
 
-// actAloneAt returns the boot time at which a waiting task acts without a grant. The jitter
-// keeps the instances of a job from restarting at the same moment.
+// actAloneAt returns the boot time at which a waiting task acts without a grant. That is
+// budgetTimeout after the latest time at which a reply can have arrived, which is one
+// replyRecordInterval after the last recorded reply or the start of the wait. A new supervisor
+// allows at least half a budgetTimeout.
+//
+// The jitter keeps the instances of a job from restarting at the same moment. It is a hash and not
+// a random number, so that every replay computes the same time.
 func (b restartBudget) actAloneAt() int64 {
 	m := b.m
 	hash := fnv.New64a()
@@ -123,9 +161,12 @@ func (b restartBudget) actAloneAt() int64 {
 	return addDuration(at, jitter)
 }
 
-// releaseAt returns the boot time at which a restart is complete: the task is listed, which
-// requires its checks to pass, or an operator has stopped the process. Waiting for readiness would
-// let a task that is degraded for another reason keep the budget from the other instances.
+// releaseAt returns the boot time at which the restart is complete and the request is released:
+// when the task is listed again, which requires its checks to pass, or at once if a user has
+// stopped the process. The result is never or blocked if that takes another record.
+//
+// Waiting until the task is ready would let a task that is degraded for another reason keep the
+// budget from the other instances.
 func (b restartBudget) releaseAt() int64 {
 	if p, _ := b.m.find(task.RunID{Process: b.m.Permission.Process}); p != nil && p.heldBy != "" {
 		return past
@@ -139,6 +180,10 @@ func (b restartBudget) releaseAt() int64 {
 // HandleRestartReply returns the record to write for a reply from the scheduler. ok is false if
 // the reply has no effect, for example because it is for an earlier request. The record must be
 // written at once or dropped, because a grant expires.
+//
+// A grant is valid until the request's ID has reached the age that the reply gives. After that,
+// the scheduler may have given the budget to another task. A grant that arrives too late therefore
+// only renews the request, with a new ID.
 func (m *Machine) HandleRestartReply(now Instant, reply health.RestartReply) (r Record, ok bool) {
 	p := m.Permission
 	if !p.waiting() || reply.Request != p.ID {
@@ -164,8 +209,8 @@ func (m *Machine) HandleRestartReply(now Instant, reply health.RestartReply) (r 
 	return change, true
 }
 
-// view returns the task's request for State, or nil if there is none. A task that is ending no
-// longer waits.
+// view returns a copy of the task's request for State, with its current check and timeout. It
+// returns nil if there is no request, or if the task was still waiting when it began to end.
 func (b restartBudget) view() *Permission {
 	m, p := b.m, clone(b.m.Permission)
 	if !p.waiting() {

@@ -9,7 +9,8 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// PermissionStep is a step in the life of a request under a restart budget.
+// PermissionStep is a transition of a request under a restart budget; see the diagram in
+// budget.go.
 type PermissionStep string
 
 const (
@@ -22,7 +23,8 @@ const (
 	PermissionReleased  PermissionStep = "released"  // the restart is complete
 )
 
-// PermissionChanged records a step of the task's request to act on an unhealthy check.
+// PermissionChanged records a step of the task's request to act on an unhealthy check. CheckID is
+// the check that the request names.
 type PermissionChanged struct {
 	Step PermissionStep `json:"step"`
 	CheckID
@@ -32,18 +34,22 @@ type PermissionChanged struct {
 
 func (PermissionChanged) record() string { return "permission" }
 
-// Permission is the state of the task's request; see health.RestartRequest.
+// Permission is the state of the task's request under a restart budget. The scheduler sees it as a
+// health.RestartRequest.
 type Permission struct {
-	ID    uint64              `json:"id"` // sequence number of the record that made or renewed the request
-	State health.RestartState `json:"state"`
-	CheckID
-	Since      Instant `json:"since"`               // when the task began to wait
-	Issued     Instant `json:"issued"`              // when the request got its ID
-	RepliedAt  Instant `json:"replied_at,omitzero"` // when the last recorded reply arrived
-	ActedAt    Instant `json:"acted_at,omitzero"`   // when the wait ended
-	Unlisted   bool    `json:"unlisted,omitempty"`
-	Note       string  `json:"note,omitempty"`         // from the last reply
-	ActAloneAt int64   `json:"act_alone_at,omitempty"` // boot time at which the wait times out; set only in a State
+	// ID is the sequence number of the record that made or last renewed the request, so it is
+	// never reused. Replies to another ID are ignored.
+	ID uint64 `json:"id"`
+
+	State      health.RestartState `json:"state"`
+	CheckID                        // one of the unhealthy checks; the request covers them all
+	Since      Instant             `json:"since"`                  // when the task began to wait; a renewal does not change it
+	Issued     Instant             `json:"issued"`                 // when the request got its ID; a grant's expiry counts from here
+	RepliedAt  Instant             `json:"replied_at,omitzero"`    // when the last recorded reply arrived; zero: none has, or the wait is over
+	ActedAt    Instant             `json:"acted_at,omitzero"`      // when the wait ended; zero: it has not
+	Unlisted   bool                `json:"unlisted,omitempty"`     // the last reply took the waiting task out of service discovery
+	Note       string              `json:"note,omitempty"`         // from the last reply
+	ActAloneAt int64               `json:"act_alone_at,omitempty"` // boot time at which the wait times out; set only in a State
 }
 
 func (p *Permission) waiting() bool { return p != nil && p.State == health.RestartWaiting }
@@ -87,7 +93,8 @@ func (b restartBudget) fold(r PermissionChanged) {
 	}
 }
 
-// act ends the wait and lets all deferred verdicts take effect.
+// endWait lets all deferred verdicts take effect, and moves the request to the given state. The
+// state must change last, because no verdict is deferred once the request is granted.
 func (b restartBudget) endWait(id CheckID, state health.RestartState) {
 	m, p := b.m, b.m.Permission
 	for _, verdict := range m.DeferredVerdicts() {
@@ -101,7 +108,8 @@ func (b restartBudget) endWait(id CheckID, state health.RestartState) {
 	*p = Permission{ID: p.ID, State: state, CheckID: id, Since: p.Since, Issued: p.Issued, ActedAt: m.at}
 }
 
-// Describe returns the state of a request from a State as a sentence, at a boot time.
+// Describe returns a sentence about a request at the boot time now. p must come from a State,
+// where ActAloneAt is set.
 func (p *Permission) Describe(now int64) string {
 	since := func(at Instant) string { return formatDuration(max(0, time.Duration(now-at.Boot))) }
 	switch p.State {

@@ -7,24 +7,43 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// The loop probes checks, but the machine decides which ones, and what their results mean:
+//
+//	ActiveChecks ─▶ the loop probes them, and buffers the results
+//	             ─▶ EvaluateResults ─▶ a Probed record, or nothing yet
+//	             ─▶ Apply stores the verdict (checks_fold.go) ─▶ Decide acts on it
+//
+// A record for every probe would make an idle task write to its disk all the time. So results are
+// recorded at once only if they could affect a later verdict, and otherwise in batches. A
+// supervisor that dies loses only results that had no effect, never a failure that counts or a
+// part of the grace period.
+//
+// The checks of a process belong to a run, and each run begins without a verdict. The task-level
+// check belongs to no run, and uses the run number 0.
+
 // ActiveCheck is a check that must be probed now.
 type ActiveCheck struct {
 	CheckID
-	Run     int  // the live run of the process; 0 for the task's check
+	Run     int  // the live run of the process; 0 for the task-level check
 	Snoozed bool // a user has suspended its verdicts
 }
 
 // CheckState is the state of a check. The state of a process's check belongs to one run.
 type CheckState struct {
-	Name    string        `json:"name"`
-	Judged  judge.State   `json:"judged"`
+	Name string `json:"name"`
+
+	// Judged is the verdict, with the counters from which package judge derives the next one.
+	Judged judge.State `json:"judged"`
+
 	Since   Instant       `json:"since,omitzero"`    // when Judged.Verdict was reached; zero: it is still starting
 	Why     string        `json:"why,omitempty"`     // the rule by which the check is unhealthy
 	Results []ProbeResult `json:"answers,omitempty"` // the most recent results, at most maxKeptResults
 	Counts  ProbeCounts   `json:"counts"`            // over all runs
 
-	// Tolerated is set if the check was healthy before it became unhealthy under a restart budget.
-	// Edges and service discovery treat it as healthy until its action takes effect.
+	// CountsAsHealthy is true if the check has gone from healthy to unhealthy while its action had
+	// to wait for the restart budget. Edges and service discovery then still treat it as healthy,
+	// although the task is not ready. It is reset when the verdict changes or the run is
+	// restarted.
 	CountsAsHealthy bool `json:"tolerated,omitempty"`
 }
 
@@ -38,7 +57,8 @@ type ProbeCounts struct {
 	Missed        int `json:"missed"` // skipped probes
 }
 
-// UnhealthyVerdict is an unhealthy verdict that leads to an action.
+// UnhealthyVerdict is an unhealthy verdict of a check that has an action, which is to restart the
+// process or to fail the task.
 type UnhealthyVerdict struct {
 	CheckID
 	Run    int     `json:"run"`
@@ -89,10 +109,13 @@ func (m *Machine) initChecks() {
 	}
 }
 
-// ActiveChecks returns the checks that must be probed now, in file order: those of live runs that are
-// not being stopped, and the task's own as soon as an ordinary process has started. The other
-// checks of a process begin when its startup checks have passed. There are none while the task
-// is paused or ending.
+// ActiveChecks returns the checks that must be probed now, in file order, with the task-level
+// check last.
+//
+// A run is probed from its start until it is unhealthy or being stopped: first only its startup
+// checks, and once they have all passed, only its other checks. The task-level check is probed
+// once an ordinary process has started. Nothing is probed while the task is paused or ending. A
+// snoozed check stays active, so that its results show the snooze.
 func (m *Machine) ActiveChecks() []ActiveCheck {
 	if !m.hasChecks || m.checksSuspended() {
 		return nil
@@ -110,6 +133,7 @@ func (m *Machine) ActiveChecks() []ActiveCheck {
 		}
 		startupPassed := p.passedStartup(run)
 		for _, c := range p.checks {
+			// Startup checks are active before startupPassed, and all others after it.
 			if (c.def.Role == task.Startup) != startupPassed {
 				add(p.def.Name, run.Run, c.def.Name)
 			}
@@ -128,16 +152,19 @@ func (m *Machine) HasStarted() bool {
 	return slices.ContainsFunc(m.procs, func(p process) bool { return p.everStarted && !p.def.Final })
 }
 
-// checksSuspended reports whether probing is suspended and results are ignored.
+// checksSuspended reports whether no check is probed and no result counts, because the task is
+// paused, is ending or is about to end.
 func (m *Machine) checksSuspended() bool {
 	return m.TaskState != Active || m.Pause != nil || m.Kill != nil || m.Unhealthy != nil
 }
 
 // ActiveChecksVersion returns a number that changes whenever the result of ActiveChecks may have
-// changed. It is always 0 for a task without checks.
+// changed, so that the loop need not compare that result after every record. It is always 0 for a
+// task without checks.
 func (m *Machine) ActiveChecksVersion() uint64 { return m.checksVersion }
 
-// invalidateChecks increments checksVersion if a record may have changed the result of ActiveChecks.
+// invalidateChecks increments checksVersion if a record that is about to be folded may change the
+// result of ActiveChecks. The folds of verdicts and snoozes increment it themselves.
 func (m *Machine) invalidateChecks(r Record) {
 	switch r := r.(type) {
 	case Attached, KillRequested, Cleaning, PauseRequested, UnpauseRequested, Snapshot, SnapshotRest:
@@ -155,8 +182,8 @@ func (m *Machine) invalidateChecks(r Record) {
 	}
 }
 
-// invalidateProcessChecks increments checksVersion if the process has checks, or may be the
-// first one to start, which activates the task's own checks.
+// invalidateProcessChecks increments checksVersion if the process has checks, or may be the first
+// one to start, which activates the task-level check.
 func (m *Machine) invalidateProcessChecks(name string) {
 	p := &m.procs[m.index[name]]
 	if len(p.checks) > 0 || len(m.checks) > 0 && !p.everStarted {
@@ -178,8 +205,9 @@ func (p *process) passedStartup(run *Run) bool {
 	return true
 }
 
-// healthy reports whether the run has passed all checks of its process. It visits each check
-// once, because there may be a thousand.
+// healthy reports whether the process has checks and all of them currently pass in the run, or
+// count as healthy. It counts states instead of looking up each check, because there may be a
+// thousand.
 func (p *process) healthy(run *Run) bool {
 	passed := 0
 	for i := range run.Checks {
@@ -209,7 +237,8 @@ func findCheckState(states []CheckState, name string) *CheckState {
 // snoozed reports whether the check is snoozed now.
 func (m *Machine) snoozed(id CheckID) bool { return m.snoozedAt(id, m.at) }
 
-// snoozedAt reports whether the check was snoozed at a given time.
+// snoozedAt reports whether one of the current snoozes covers the check, and had begun at the
+// given time.
 func (m *Machine) snoozedAt(id CheckID, at Instant) bool {
 	return slices.ContainsFunc(m.Snoozes, func(s Snooze) bool { return s.Covers(id) && s.At.Boot <= at.Boot })
 }
@@ -219,15 +248,18 @@ func (s *Snoozed) Covers(id CheckID) bool {
 	return s.Process == "" && s.Check == "" || s.Process == id.Process && (s.Check == "" || s.Check == id.Check)
 }
 
-// EvaluateResults returns the record to write for the results of a check that have been buffered since
-// its last record, oldest first. ok is false while nothing has to be written yet: the results
-// change no verdict, begin or end no snooze and are fewer than resultBatchSize. It is also
-// false for a run that is no longer probed. For a readiness check a new Code, or a failure in a
-// new Phase, counts as a change, because it carries more information than the verdict.
+// EvaluateResults judges the results that the loop has buffered for a check since its last record,
+// oldest first. It does not change m. If ok is true, r must be written. Otherwise the loop keeps
+// the results, and passes them again with the next one.
 //
-// A result that arrived after a user had snoozed the check becomes Snoozed, whatever its
-// outcome. A Misconfigured becomes a Fail once there has been an OK: the check is configured
-// correctly then, and something that it needs has been removed.
+// ok is true if the results change the check's judge.State, begin or end a snooze, or fill a
+// batch. For a readiness check, it is also true for a new Code, or for a failure in a new Phase,
+// because these tell users why the task is not ready. It is always false if the check's results no
+// longer count.
+//
+// Two outcomes are rewritten. A result that arrived during a user's snooze becomes Snoozed.
+// Misconfigured becomes Fail if the check has ever succeeded, even in an earlier run: the check is
+// then configured correctly, and something that it needs has been removed.
 func (m *Machine) EvaluateResults(id CheckID, run int, results ...ProbeResult) (r Probed, ok bool) {
 	c, prev := m.lookupActiveCheck(id, run)
 	if c == nil || len(results) == 0 {
@@ -258,7 +290,7 @@ func (m *Machine) EvaluateResults(id CheckID, run int, results ...ProbeResult) (
 			r.Why = ""
 		} else if c.hasAction() && !m.budget().defers(&c.def) || result.Outcome == judge.Misconfigured {
 			ok = true
-			break // later results do not matter
+			break // the verdict takes effect, so a later success must not undo it
 		}
 	}
 	last := r.Results[len(r.Results)-1]
@@ -271,7 +303,8 @@ func (m *Machine) EvaluateResults(id CheckID, run int, results ...ProbeResult) (
 	return r, ok || snoozeChanged || kindChanged || r.State != prev.Judged || len(results) >= resultBatchSize
 }
 
-// HasPassed reports whether an active check is known to have had a success in its run.
+// HasPassed reports whether an active check is healthy, or has a success among its retained
+// results.
 func (m *Machine) HasPassed(id CheckID, run int) bool {
 	_, s := m.lookupActiveCheck(id, run)
 	return s != nil && (s.Judged.Verdict == judge.Healthy || slices.ContainsFunc(s.Results, func(r ProbeResult) bool { return r.Outcome == judge.OK }))
@@ -286,8 +319,8 @@ func (s CheckState) LastSnoozed() bool {
 // hasAction reports whether an unhealthy verdict of the check triggers an action.
 func (c *check) hasAction() bool { return c.def.Action != task.NoAction }
 
-// lookupActiveCheck returns a check and its state. Both are nil if its results are currently
-// ignored.
+// lookupActiveCheck returns a check and its state, which is empty before the first result. Both
+// are nil if the check is unknown or its results no longer count.
 func (m *Machine) lookupActiveCheck(id CheckID, run int) (*check, *CheckState) {
 	if m.checksSuspended() {
 		return nil, nil

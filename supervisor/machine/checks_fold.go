@@ -10,8 +10,24 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// validateCheck validates the records about checks. It accepts an Probed for a run that is
-// being stopped, because whether a result counts was decided before the record was written.
+// This file applies the records about checks. An unhealthy verdict takes effect in the fold of the
+// record that reports it, so that no crash can separate the two. The effect depends on the check's
+// action:
+//
+//	fail_task  sets head.Unhealthy, which ends the ordinary plan as FAILED
+//	restart    sets Run.Unhealthy, which stops the run and makes it FAILED;
+//	           for the task-level check, it is the same as fail_task
+//	none       affects only edges and Health
+//
+// A misconfigured check fails the task, whatever its action, because no restart can repair it.
+// Under a restart budget, the other effects may wait for permission; see budget.go.
+//
+// A snooze lets a user debug a process without having it restarted. It covers a check, a process
+// or the whole task, and replaces an earlier snooze of exactly that scope. The covered checks keep
+// their verdicts.
+
+// validateCheck validates the records about checks. It accepts a Probed for a run that is being
+// stopped, because EvaluateResults has already decided that its results count.
 func (m *Machine) validateCheck(r Record) error {
 	switch r := r.(type) {
 	case Probed:
@@ -48,7 +64,7 @@ func (m *Machine) validateSnooze(process, name string) error {
 	return m.unknownCheckError(process, name)
 }
 
-// checksOf returns the checks of a process, or the task's own for "".
+// checksOf returns the checks of a process, or the task-level checks for "".
 func (m *Machine) checksOf(process string) []check {
 	if process == "" {
 		return m.checks
@@ -86,7 +102,7 @@ func (m *Machine) unknownCheckError(process, name string) error {
 }
 
 // String returns the check's name as users write it: "web/readiness", or "health" for the
-// task's own.
+// task-level check.
 func (id CheckID) String() string {
 	switch {
 	case id.Process == "":
@@ -138,8 +154,10 @@ func (p *process) snoozedBy(s Snooze) bool {
 	return slices.ContainsFunc(p.checks, func(c check) bool { return s.Covers(CheckID{p.def.Name, c.def.Name}) })
 }
 
-// cancels reports whether this record ends the snooze: both have the same process and check. A
-// user's request that names no check ends all snoozes of the named process, or all of the task.
+// cancels reports whether this record ends a snooze. A record without By, which stands for an
+// expiry or a replacement, ends only the snooze of exactly its scope, and so does a user's request
+// that names a check. Any other request ends all snoozes of the named process or, without one, of
+// the task.
 func (r *Unsnoozed) cancels(s *Snooze) bool {
 	if r.By == "" || r.Check != "" {
 		return s.Process == r.Process && s.Check == r.Check
@@ -162,6 +180,8 @@ func (m *Machine) notSnoozedError(id CheckID) error {
 	return errors.New("no matching check is snoozed")
 }
 
+// foldResults stores the results and the verdict of a check, and lets the verdict take effect. The
+// edges of the process are evaluated again only if they may have changed.
 func (m *Machine) foldResults(r Probed) {
 	deferred := m.budget().defers(m.checkDef(r.CheckID))
 	if r.Process == "" {
@@ -174,7 +194,7 @@ func (m *Machine) foldResults(r Probed) {
 	run.Checks = addResults(run.Checks, r, m.at, deferred)
 	m.markUnhealthy(r, run)
 	if run.verdict(r.Check) == prevVerdict && run.Unhealthy == nil {
-		m.reindex(m.index[r.Process]) // it may be snoozed now, or no longer
+		m.reindex(m.index[r.Process]) // a snoozed result can suspend the run's timeouts
 		return
 	}
 	if startupPassed != p.passedStartup(run) {
@@ -186,10 +206,11 @@ func (m *Machine) foldResults(r Probed) {
 	m.propagateChange(m.index[r.Process])
 }
 
-// addResults returns the check states with the results of a record added to one of them. It
-// changes the states in place, because a process may have a thousand checks. Views have copies
-// of the states, which share the slices of results. deferred is true if the check's action waits
-// for permission.
+// addResults adds a record to the state of its check, which it appends to states if necessary.
+// deferred is true if the check's action must wait for permission.
+//
+// It changes states in place, because a process may have a thousand checks. It replaces the slice
+// of results, because views and snapshots share that.
 func addResults(states []CheckState, r Probed, at Instant, deferred bool) []CheckState {
 	s := findCheckState(states, r.Check)
 	if s == nil {
@@ -213,8 +234,8 @@ func addResults(states []CheckState, r Probed, at Instant, deferred bool) []Chec
 	return states
 }
 
-// resetVerdicts returns the check states for a target that restarts: the verdicts are reset,
-// and with them the grace period. Earlier results are kept for display.
+// resetVerdicts returns a copy of the task-level check states for use after a reboot. The verdicts
+// and the grace period begin again, and the results are kept for display.
 func resetVerdicts(states []CheckState) []CheckState {
 	states = slices.Clone(states)
 	for i := range states {
@@ -249,8 +270,8 @@ func (c *ProbeCounts) add(o judge.Outcome) {
 	}
 }
 
-// markUnhealthy stores an unhealthy verdict that triggers an action, for the task or for one
-// run. A misconfigured check fails the task, whatever the check's action is.
+// markUnhealthy applies the action of a check if the record's verdict is unhealthy, unless the
+// action must wait for permission. run is nil for the task-level check.
 func (m *Machine) markUnhealthy(r Probed, run *Run) {
 	if r.State.Verdict != judge.Unhealthy || m.Unhealthy != nil || m.TaskState != Active {
 		return
@@ -268,8 +289,8 @@ func (m *Machine) markUnhealthy(r Probed, run *Run) {
 	}
 }
 
-// applyVerdict makes an action take effect, unless an earlier verdict has the same effect. run is
-// nil for the task's own check.
+// applyVerdict makes an action take effect, unless an earlier verdict has already failed the task
+// or restarted the run. run is nil for the task-level check.
 func (m *Machine) applyVerdict(verdict *UnhealthyVerdict, action task.Action, run *Run) {
 	switch {
 	case m.Unhealthy != nil:

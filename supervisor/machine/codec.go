@@ -39,6 +39,7 @@ func Encode(seq uint64, at Instant, r Record) []byte {
 	if err := errors.Join(encoder.Encode(header{&name, &seq, at.Wall, at.Boot}), encoder.Encode(r)); err != nil {
 		panic("machine: encode a record: " + err.Error()) // impossible for these types
 	}
+	// The buffer holds two JSON objects, one per line. Join them into one.
 	head, fields, _ := bytes.Cut(b.Bytes(), []byte("}\n{"))
 	if fields = bytes.TrimSuffix(fields, []byte("\n")); len(fields) > len("}") {
 		head = append(head, ',')
@@ -82,7 +83,9 @@ func (m *Machine) Replay(payload []byte) error {
 	return m.Fold(e)
 }
 
-// Fold checks that the entry has the next sequence number, and applies its record.
+// Fold is Apply for an entry that was read from a journal. It first checks the sequence number, to
+// detect missing or repeated records. A Snapshot continues the numbering of the journal that it
+// replaces, and its parts all have the same number.
 func (m *Machine) Fold(e Entry) error {
 	wantSeq := m.Seq() + 1
 	switch r := e.Record.(type) {

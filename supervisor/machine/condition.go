@@ -7,25 +7,34 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Condition is the coarse state of a task. A change of it triggers a notification.
+// Users want one notification when a task gets into trouble and one when it has recovered, not one
+// for each crash and restart. The Condition of a task therefore has hysteresis: it takes repeated
+// failures to become failing, and a demonstrated recovery to become OK again. In between, the task
+// keeps its previous condition.
+
+// Condition is the state of a task as notifications report it. Each change triggers one.
 type Condition string
 
 const (
-	ConditionOK      Condition = "well"
-	ConditionFailing Condition = "failing"
-	ConditionFailed  Condition = "failed"
+	ConditionOK      Condition = "well"    // working, or ended as SUCCESS or KILLED
+	ConditionFailing Condition = "failing" // still ACTIVE, but in trouble
+	ConditionFailed  Condition = "failed"  // ended as FAILED or LOST
 )
 
-// crashLoopThreshold is the number of consecutive failed runs after which the task counts as
-// failing, and the number of consecutive early failures that make a crash loop.
+// crashLoopThreshold is used by two rules. It is the length of a Streak that makes a task failing,
+// and the number of consecutive early failures that Health reports as a crash loop.
 const crashLoopThreshold = 3
 
-// Condition returns the condition of the task; last is the previous one. A task is failing when
-// a process has failed crashLoopThreshold times in a row or has no retries left, or when a
-// check other than a readiness check is unhealthy or has had a run killed. It recovers when none
-// of its processes is failing, and those that were restarted have passed their checks. The
-// condition does not change while the task is paused or ending, or after a host shutdown. until
-// is the boot time at which it may change without a new record, or 0.
+// Condition returns the condition of the task, given last, the previous one. If the task is
+// failing, until is the boot time at which it may recover without a new record. Otherwise, or if
+// there is no such time, until is 0.
+//
+// An ACTIVE task is failing if a check other than a readiness check is unhealthy. It also is if
+// one of its processes is failing (see Failing), and that process has failed crashLoopThreshold
+// times in a row, has no retries left, or was last stopped by a check. The task is OK if no
+// process is failing at all, and every run that follows a failure has passed its checks. Otherwise
+// it keeps the previous condition, as it also does while it is paused or ending, and after a
+// shutdown of its host.
 func (m *Machine) Condition(now Instant, last Condition) (current Condition, until int64) {
 	switch {
 	case m.TaskState == Failed || m.TaskState == Lost:
@@ -65,13 +74,14 @@ func (m *Machine) Condition(now Instant, last Condition) (current Condition, unt
 	if current != ConditionFailing || recoveredAt == 0 {
 		return current, 0
 	}
+	// recoveredAt is a wall time.
 	return current, now.Boot + recoveredAt - now.Wall
 }
 
 func (k *KillRequest) forShutdown() bool { return k != nil && k.Shutdown }
 
-// provedAlive reports whether a run has passed its checks. Readiness checks are not required, because a
-// standby never passes them.
+// provedAlive reports whether a run has passed all its checks at some time, or currently passes
+// all but its readiness checks. Those are not required, because a standby never passes them.
 func (p *process) provedAlive(run *Run) bool {
 	isOpen := func(c check) bool { return c.def.Role != task.Readiness && run.verdict(c.def.Name) != judge.Healthy }
 	return p.everPassedChecks(run) || !slices.ContainsFunc(p.checks, isOpen)

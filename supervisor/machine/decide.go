@@ -6,8 +6,14 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Decide proposes what to record and do now, in this order. The loop applies the records
-// and calls Decide again until the result is empty.
+// Decide compares the state with the rules, and not one event with the previous state. A new
+// supervisor thus reaches the same decisions as one that has seen everything happen, and a
+// decision that could not be recorded is simply made again. Deadline says when that comparison
+// must be repeated, and Outstanding covers a crash between recording a decision and performing its
+// action.
+
+// Decide returns the records to write and the actions to perform now, in order. It does not change
+// m. The loop applies the records and calls Decide again, until the result is empty.
 func (m *Machine) Decide(now Instant) []Decision {
 	if m.pendingSnapshotParts > 0 || m.Clearing {
 		return nil
@@ -23,19 +29,24 @@ func (m *Machine) Decide(now Instant) []Decision {
 	return nil
 }
 
-// End returns the next records for a task that has no live processes. The caller applies the
-// records and calls End again until the task has finished.
+// FinishRecords returns the next records for finishing a task without performing any action, as
+// after the death of its container. The task must have no live runs, and must be ending or have a
+// kill request. The caller applies the records and repeats the call until the task has finished.
 func (m *Machine) FinishRecords(now Instant) []Record {
 	var next []Record
 	for _, d := range m.Decide(now) {
 		next = append(next, d.Record)
 	}
 	if len(next) == 0 {
+		// Decide is waiting for the task to be cleared, and there is nothing to kill.
 		next = []Record{Cleared{}}
 	}
 	return next
 }
 
+// decideActive ends the ordinary plan if it is over, and otherwise runs it. The end of the plan
+// and a change of the restart request are each returned alone, because they change what else must
+// be done.
 func (m *Machine) decideActive(now int64) []Decision {
 	if cleaning, ok := m.planResult(now); ok {
 		return []Decision{{Record: cleaning}}
@@ -48,6 +59,8 @@ func (m *Machine) decideActive(now int64) []Decision {
 	return m.appendStarts(d, &m.plans[ordinary], now)
 }
 
+// decideCleaning stops the ordinary processes. If the stop deadline passes first, it clears the
+// task, which then finishes without its final processes.
 func (m *Machine) decideCleaning(now int64) []Decision {
 	switch {
 	case m.Empty:
@@ -60,6 +73,10 @@ func (m *Machine) decideCleaning(now int64) []Decision {
 	return m.appendTimeouts(m.appendStops(m.decideCall(now), now), now)
 }
 
+// decideFinalizing runs the final plan between two clearings. The second is skipped if no final
+// process has started. The plan ends when it is complete or stuck, at the stop deadline, or at
+// once if the task lacks its storage. The task's max_failures does not apply, and final processes
+// that still run at the end are killed without a stop signal.
 func (m *Machine) decideFinalizing(now int64) []Decision {
 	pl := &m.plans[final]
 	expired := now >= m.StopDeadline
@@ -86,8 +103,8 @@ func decideClear() []Decision { return []Decision{{Clearing{}, Clear{}}} }
 
 const finalizersSkippedNote = "; the final processes were skipped because the stop deadline had passed"
 
-// decideFinish ends the task. The note is added to the reason if the task has finalizers. So
-// is detached storage that did not decide the result.
+// decideFinish ends the task. It appends note to the reason if the task has final processes. It
+// also appends a problem with a volume's link, unless that is the reason already.
 func (m *Machine) decideFinish(note string) []Decision {
 	if m.plans[final].size == 0 {
 		note = ""
@@ -98,13 +115,17 @@ func (m *Machine) decideFinish(note string) []Decision {
 	return []Decision{{Finished{State: m.Result, Reason: m.Reason + note}, End{}}}
 }
 
-// appendStarts adds decisions to start the eligible processes, in file order, as far as
-// max_concurrency allows. Orphans of an earlier run are killed first.
+// appendStarts adds decisions to start the eligible processes whose delay has passed, in file
+// order, as far as max_concurrency allows. If a process has orphans that must not outlive their
+// run, they are killed instead, and a later call starts the process. No slot is reserved for it
+// meanwhile.
 func (m *Machine) appendStarts(d []Decision, pl *plan, now int64) []Decision {
 	slots := m.freeSlots(pl)
 	if slots == 0 {
 		return d
 	}
+	// Merge two ascending lists: the processes that were startable at the last record, and those
+	// whose delay has expired since.
 	expired := pl.delayed.due(now)
 	i := pl.startable.next(0)
 	for slots > 0 && (i >= 0 || len(expired) > 0) {
@@ -128,7 +149,8 @@ func (m *Machine) appendStarts(d []Decision, pl *plan, now int64) []Decision {
 	return d
 }
 
-// freeSlots returns how many runs the plan may start now.
+// freeSlots returns how many runs the plan may start now. Orphans do not count toward
+// max_concurrency.
 func (m *Machine) freeSlots(pl *plan) int {
 	switch {
 	case m.diskFull || m.Pause != nil || m.StorageWait != "":
@@ -175,8 +197,16 @@ func (m *Machine) nextStartTime(pl *plan) int64 {
 	return pl.delayed.first()
 }
 
-// Outstanding returns the acts that the state implies and that may not have been performed.
-// The loop performs them after a recovery and after the shim has been replaced.
+// Outstanding returns the actions that have been recorded and may not have been performed. The
+// loop performs them after a recovery, and after the shim has been replaced.
+//
+// Some may have been performed already. Repeating a Kill or Clear is harmless. The loop skips a
+// Spawn if the run has a status file, and a Stop or Signal if that file lists the signal. (If the
+// entry is from an earlier request, the stop signal is lost, but the kill still follows in time.)
+// A Call or PreStop is repeated, so it happens at least once.
+//
+// There is no Spawn for a run that was stopped before it was spawned. If the shim does not know
+// such a run, the loop ends it with Exit.Unspawned.
 func (m *Machine) Outstanding() []Action {
 	if m.terminal() {
 		return []Action{End{}}
@@ -194,8 +224,8 @@ func (m *Machine) Outstanding() []Action {
 	return actions
 }
 
-// appendOutstandingForRun adds the acts that may still have to be performed for a live run. A
-// run that is being killed gets no signals.
+// appendOutstandingForRun adds the actions that may still have to be performed for a live run. A
+// run that is being killed gets no other signals.
 func (p *process) appendOutstandingForRun(run *Run, actions []Action) []Action {
 	id := p.id(run)
 	if run.Kill != "" {

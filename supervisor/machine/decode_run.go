@@ -50,7 +50,8 @@ func decodeRun(payload []byte) (e Entry, ok bool) {
 	return e, e.Record != nil && !sc.failed && sc.text == "}"
 }
 
-// scanner holds the unread part of a payload. failed is set on unexpected input.
+// scanner holds the unread part of a payload. Its methods take the literal text that must precede
+// a value. On unexpected input they set failed and continue, so that the caller checks only once.
 type scanner struct {
 	text   string
 	failed bool

@@ -12,8 +12,8 @@ type FailureRule int
 
 const (
 	NotFailed           FailureRule = iota // the task has not failed
-	FailedByEnvironment                    // its environment could not be created; see State.Reason
-	FailedByHealthCheck                    // see State.Sick
+	FailedByEnvironment                    // its sandbox could not be set up; see State.Reason
+	FailedByHealthCheck                    // see State.Unhealthy
 	FailedByDiskLimit                      // see State.Disk
 	FailedByOOM                            // a run was OOM-killed, and the task has "oom: task"
 	FailedByMaxFailures                    // the task's max_failures was reached
@@ -21,7 +21,8 @@ const (
 	FailedByStorage                        // the link to a volume was replaced; see State.Detached
 )
 
-// FailureRule returns the rule by which the task has failed or is about to.
+// FailureRule returns the rule by which the task has failed or is about to. It tests the
+// conditions in the order of planResult, but on the current state.
 func (m *Machine) FailureRule() FailureRule {
 	switch {
 	case m.Result != Failed:
@@ -73,8 +74,9 @@ func (m *Machine) ReadyDeadline(process string) int64 {
 	return p.readyDeadline(p.live())
 }
 
-// ShutdownProgress describes the remaining time, the lifecycle calls and the live runs of a task
-// that is being stopped. It returns nil for any other task.
+// StopProgress describes the remaining time, the lifecycle calls and the live runs of a task that
+// is CLEANING or FINALIZING. It returns nil for any other task. A zero now stands for the time of
+// the last record.
 func (m *Machine) StopProgress(now Instant) []string {
 	if m.TaskState == "" || m.TaskState == Active || m.terminal() {
 		return nil

@@ -6,19 +6,44 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// inEdge is an edge at its successor, whose start it delays.
+// A process often needs another one to be in some state before it can work: a server needs its
+// migration to have succeeded, and its database to be healthy. An edge delays every run of its
+// successor until its predecessor meets the edge's condition:
+//
+//	           state of the predecessor
+//	condition  live                    not live,     retired as        retired
+//	                                   not retired   finished          as failed
+//	started    in any state, once its command has been executed
+//	ready      has sent READY=1 and    no            if its last run   no
+//	           is not being stopped                  had sent READY=1
+//	healthy    passes all checks and   no            no                no
+//	           is not being stopped
+//	success    no                      no            if its last run   no
+//	                                                 succeeded
+//	exit       no                      no            yes               yes
+//
+// An ephemeral process that has no retries left is retired as finished, but has not succeeded. A
+// step that TolerateStep has finished satisfies both ready and success.
+//
+// An edge can become unsatisfied again, as when a database fails its check or a user restarts a
+// finished process. By default, a successor that is already running is not affected. With on_lost:
+// stop, it is stopped at once. With on_lost: restart, it keeps running until all such edges are
+// satisfied again, and is stopped then. Neither counts as a failure, and the next run waits for
+// its edges as usual.
+
+// inEdge is an edge as its successor stores it. from is the index of the predecessor.
 type inEdge struct {
 	from int
 	when task.When
 }
 
-// What a successor can wait for in a live run; the indexes of process.awaited.
+// Indexes of process.awaited.
 const (
 	awaitReady = iota
 	awaitHealthy
 )
 
-// What happens to a process when an edge to it is no longer satisfied.
+// The on_lost settings of an edge. The first two are indexes of process.unmetOnLost.
 const (
 	onLostStop = iota
 	onLostRestart
@@ -35,16 +60,15 @@ func onLostAction(o task.OnLost) int {
 	return onLostIgnore
 }
 
-// outEdge is the same edge at its predecessor.
+// outEdge is an edge as its predecessor stores it. to is the index of the successor.
 type outEdge struct {
 	to        int
 	when      task.When
-	onLost    int  // what happens to the successor when the edge is no longer satisfied
-	satisfied bool // satisfied
+	onLost    int  // onLostStop, onLostRestart or onLostIgnore
+	satisfied bool // as currently counted in the successor's unmet and unmetOnLost
 }
 
-// edgeConditions records which kinds of edges a predecessor satisfies. See the table in the
-// package comment.
+// edgeConditions holds the conditions that a predecessor meets, according to the table above.
 type edgeConditions struct{ started, ready, healthy, success, exit bool }
 
 func (e edgeConditions) satisfies(when task.When) bool {
@@ -81,7 +105,8 @@ func (p *process) edgeConditions() edgeConditions {
 	return e
 }
 
-// buildGraph links the processes by their edges.
+// buildGraph links the processes. edges holds the incoming edges of each process, all of which
+// begin unsatisfied.
 func (m *Machine) buildGraph(edges [][]task.Edge) {
 	for to, list := range edges {
 		for _, e := range list {
@@ -102,7 +127,9 @@ func (m *Machine) buildGraph(edges [][]task.Edge) {
 	}
 }
 
-// updateSuccessors updates the successors of process i with the edges that it now satisfies.
+// updateSuccessors evaluates the outgoing edges of process i again. For each edge that has
+// changed, it adjusts the successor's counters and applies on_lost to its live run. It need not
+// recurse, because a successor's own conditions change only with a later record.
 func (m *Machine) updateSuccessors(i int) {
 	p := &m.procs[i]
 	met := p.edgeConditions()

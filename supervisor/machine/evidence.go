@@ -9,6 +9,10 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// Restarting a hung process destroys the information that could explain the hang. The loop
+// therefore first collects evidence: a bundle of files about the run's state. The machine only
+// tracks which bundles exist.
+
 // EvidenceCollected records that evidence of a run was collected, or that collecting it failed. It has
 // no effect on decisions.
 type EvidenceCollected struct {
@@ -42,7 +46,8 @@ func (m *Machine) validateEvidence(r EvidenceCollected) error {
 	return nil
 }
 
-// foldEvidence adds a bundle, and drops the oldest ones of the process if there are too many.
+// foldEvidence adds a bundle to a run, replacing any with the same reason. It then drops all but
+// the newest maxEvidenceBundles bundles of the process. Failed attempts are not counted.
 func (m *Machine) foldEvidence(r EvidenceCollected) {
 	p, run := m.find(r.RunID)
 	run.Evidence = slices.DeleteFunc(run.Evidence, func(e Evidence) bool { return e.For == r.For })

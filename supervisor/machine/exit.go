@@ -7,8 +7,20 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Exit is what the loop knows about the end of a run. Exactly one of Exit, Signal, Error, Lost
-// and Unspawned is set.
+// An exit status alone does not say whether a run has failed. A server that exits with status 143
+// after its stop signal has done nothing wrong, and one that exits with 0 after it was stopped for
+// being unhealthy has failed. This file derives the result of a run from how it ended and why, and
+// then applies that result to the process:
+//
+//	SUCCESS  retires the process as finished, unless it is a daemon
+//	FAILED   counts toward max_failures, and increases the backoff
+//	KILLED   the supervisor or a user ended it; does not count
+//	LOST     its exit status is unknown; does not count
+//
+// A process that is not retired runs again after its delay.
+
+// Exit is what the loop knows about the end of a run. Exactly one of Exit, Signal, Error, Lost and
+// Unspawned is set. The fields without a comment are copied to the Ended record.
 type Exit struct {
 	task.RunID
 	Exit      *int
@@ -17,7 +29,7 @@ type Exit struct {
 	Error     string // why it could not be started, as a sentence
 	Lost      string // why its exit status is unknown, as a sentence
 	Unspawned bool   // it was stopped before the shim was asked to start it
-	Signals   []int  // signals that the supervisor had delivered to it, from its status file; each is listed once
+	Signals   []int  // signals that the shim has delivered to it for the supervisor, each listed once
 	At        Instant
 	Rusage    Rusage
 	Tail      string
@@ -48,6 +60,11 @@ func (m *Machine) ExitRecord(now Instant, e Exit) Ended {
 	return r
 }
 
+// classifyExit returns the result of a run, and any reason beyond its exit status. p and run are
+// nil if they are unknown.
+//
+// A run counts as stopped only if a signal has actually reached it or its pre_stop has begun. If
+// it exits by itself just after the decision to stop it, its exit status counts as usual.
 func (m *Machine) classifyExit(p *process, run *Run, e Exit) (RunState, string) {
 	if run == nil {
 		run = &Run{}
@@ -78,9 +95,9 @@ func (m *Machine) classifyExit(p *process, run *Run, e Exit) (RunState, string) 
 	return RunFailed, ""
 }
 
-// stopDelivered reports whether the supervisor sent one of the delivered signals in order to
-// stop the run: no user had requested that signal, or the supervisor had decided on it as well.
-// (A status file lists each signal once, however often it was sent.)
+// stopDelivered reports whether any of the delivered signals was meant to stop the run. The status
+// file lists each signal once and does not say who wanted it. So a signal counts if no user has
+// requested it, or if the machine has also decided to send it, as the stop signal or as a kill.
 func (m *Machine) stopDelivered(run *Run, delivered []int) bool {
 	return slices.ContainsFunc(delivered, func(n int) bool {
 		return !run.signalRequested(n) ||
@@ -93,6 +110,7 @@ func (m *Machine) stopDelivered(run *Run, delivered []int) bool {
 // the next run.
 func (m *Machine) foldEnded(p *process, run *Run, r Ended) {
 	run.State, run.Ended = r.State, r.At
+	// A time from an earlier boot may look as if it were in the future, so it is not clamped.
 	if !p.oldBoot || r.At == (Instant{}) {
 		run.Ended = m.clampTime(r.At)
 	}
@@ -120,6 +138,8 @@ func (m *Machine) foldEnded(p *process, run *Run, r Ended) {
 	if p.oldBoot {
 		p.notBefore, p.oldBoot = 0, false
 	}
+	// A user's restart acts as if it were requested just after the run's end, even if that end has
+	// retired the process.
 	if p.restartAfterEnd {
 		p.restartAfterEnd, p.notBefore = false, 0
 		if p.retired != "" {
@@ -128,8 +148,9 @@ func (m *Machine) foldEnded(p *process, run *Run, r Ended) {
 	}
 }
 
-// countResult updates the failure counters of the process, and whether it has finished or
-// failed permanently.
+// countResult counts a failed run, and retires the process if it has succeeded or has no retries
+// left. A max_failures of 0 means unlimited retries. An ephemeral process is always retired as
+// finished, so that it cannot fail the task.
 func (p *process) countResult(end RunState) {
 	switch end {
 	case RunSuccess:
@@ -150,8 +171,9 @@ func (p *process) countResult(end RunState) {
 	}
 }
 
-// updateBackoff computes the delay between runs: min_duration, doubled by each failed run if
-// there is a backoff, until a run lasts long enough.
+// updateBackoff adjusts the delay after a run has ended. Each failed run doubles it, so that after
+// n failures it is min_duration × 2ⁿ, up to backoff.max. A run that has lasted backoff.reset
+// restores min_duration, even if it failed. Other runs leave the delay unchanged.
 func (p *process) updateBackoff(run *Run) {
 	b := p.def.Backoff
 	if b == nil {

@@ -6,6 +6,11 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// The supervisor and every reader must derive the same state from a journal, whenever they read
+// it. The fold therefore uses no clock but the time of the record, and cannot fail: validate has
+// already rejected any record that does not fit the state. Each fold function ends by updating the
+// index for the processes that it has affected; see index.go.
+
 // fold applies a valid record.
 func (m *Machine) fold(at Instant, r Record) {
 	m.at = at
@@ -63,8 +68,10 @@ func (m *Machine) enter(s TaskState) {
 	m.reindexAll()
 }
 
-// foldAttached stores the new supervisor. After a reboot all processes of the earlier boot are
-// dead, and all its deadlines are set to the past.
+// foldAttached stores the new supervisor. A different boot ID means that the host has rebooted:
+// all processes are dead, and the stored boot times belong to a clock that no longer exists.
+// Deadlines then expire, and delays, snoozes and orphans are forgotten. Live runs are only marked,
+// because their status files may still tell how they ended.
 func (m *Machine) foldAttached(r Attached) {
 	m.Unkillable = nil // the new supervisor detects unkillable processes itself
 	reboot := m.Supervisor != nil && m.Supervisor.BootID != r.BootID
@@ -101,8 +108,8 @@ func (m *Machine) foldAttached(r Attached) {
 	m.reindexAll()
 }
 
-// foldKillRequest sets the budget, or shortens it. The first kill decides how the task ends, unless
-// that has been decided before.
+// foldKillRequest stores the first kill request, and sets the stop deadline to the end of the
+// request's grace period unless it is already earlier.
 func (m *Machine) foldKillRequest(r KillRequested) {
 	m.unpause()
 	if m.Kill == nil {
@@ -126,7 +133,7 @@ func (m *Machine) foldCleaning(r Cleaning) {
 	m.shortenDeadlines()
 }
 
-// foldCleared records that the task has no live processes.
+// foldCleared records that the task has no processes, and therefore no orphans.
 func (m *Machine) foldCleared() {
 	m.Clearing, m.Empty = false, true
 	m.MayFinalize = true
@@ -148,6 +155,8 @@ func (m *Machine) foldRun(r Record) {
 		id = r.RunID
 		p := &m.procs[m.index[id.Process]]
 		p.fork(m.at)
+		// An edge can be lost between the decision to start a run and its record, for example by
+		// an earlier record of the same Decide.
 		p.live().DependencyLost = p.unmetOnLost[onLostRestart] > 0
 		m.planOf(p).runs++
 		m.Empty = false
@@ -197,13 +206,13 @@ func (m *Machine) clampTime(at Instant) Instant {
 	return at
 }
 
-// extend gives a run more time to become ready, or to exit after its stop signal. The stop
-// deadline is capped at limit, so that the processes that are stopped after it keep their time.
-// As in sd_notify(3), an extension never shortens a deadline.
+// extend gives a run more time to become ready or, if it has had its stop signal, to exit. The
+// time to exit is extended only up to limit, so that the processes that are stopped after this one
+// keep their time. As in sd_notify(3), an extension never shortens a deadline.
 func (r *Run) extend(deadline, limit int64) {
 	r.Extended = max(r.Extended, deadline)
 	if r.Stop != nil {
-		stop := *r.Stop // a clone may share the old value
+		stop := *r.Stop
 		stop.Deadline = max(stop.Deadline, min(deadline, limit))
 		r.Stop = &stop
 	}

@@ -8,23 +8,49 @@ import (
 	"github.com/dewarhq/dewar/internal/health"
 )
 
-// Two boot times that are never reached. A process that only waits for another one is
-// blocked, which is earlier than never, so that the other process is reported as the reason.
+// Deployments wait for a task to be ready, and service discovery publishes it while it is listed.
+// They differ so that a broken helper stops a deployment, but does not take a working server out
+// of its load balancer. A task that is ACTIVE and not paused is:
+//
+//   - ready if three conditions hold. Its task-level check passes. Every ordinary process is up,
+//     unless it is retired as finished or mayBeDown is true for it. And at least one required
+//     process is up, even if it is one that may be down.
+//   - listed under the same conditions, but ignoring processes that do not serve, and failing
+//     checks that have CountsAsHealthy set.
+//
+// A process can become up merely by staying alive, and no record is written for that. So the
+// machine does not compute whether the task is ready, but from which boot time on it will be,
+// unless another record intervenes. The supervisor and the readers of the journal evaluate that
+// with their own clocks, and agree.
+
+// Two boot times that are never reached, for conditions that only a record can fulfill. A process
+// that merely waits for another is blocked. That is earlier than never, so the other process is
+// reported as the reason.
 const (
 	never   = math.MaxInt64
 	blocked = never - 1
 )
 
-// Health is the health of a task from its last record until its next one. The passing of
-// time changes it without a record, so the supervisor and readers of the journal evaluate it
-// with At. It shares no data with the machine. The zero value is never ready.
+// Health is the health of a task from its last record until its next one, as a function of time;
+// see At. It shares no data with the machine. The zero value is never ready.
 type Health struct {
-	summary        health.Summary // the fields that do not depend on the time
-	mayBecomeReady bool           // the task can become ready without another record
-	readyAt        int64          // boot time; never before listedAt
-	listedAt       int64          // boot time
-	crashLoops     []crashLoop
-	check          CheckID // see Check
+	// summary holds the fields that do not depend on the time. Its Reason and Cause are those that
+	// apply before readyAt.
+	summary health.Summary
+
+	// mayBecomeReady is true if the task is ACTIVE, not paused and not about to end. Otherwise it
+	// is neither ready nor listed, and the next two fields are unused.
+	mayBecomeReady bool
+
+	// readyAt and listedAt are the boot times from which the task is ready and listed. They may be
+	// never or blocked.
+	//
+	// Invariant: listedAt <= readyAt.
+	readyAt  int64
+	listedAt int64
+
+	crashLoops []crashLoop
+	check      CheckID // see Check
 }
 
 // crashLoop is a process that is in a crash loop until a boot time.
@@ -33,9 +59,10 @@ type crashLoop struct {
 	until   int64
 }
 
-// At returns the summary at a boot time that is not before the last record.
+// At returns the summary at a boot time that is not before the last record. A crash loop takes
+// precedence over any other reason.
 func (h Health) At(boot int64) health.Summary {
-	s := &h.summary // of a copy
+	s := &h.summary // h is a copy, so the caller's Health is not changed
 	s.Ready = h.mayBecomeReady && boot >= h.readyAt
 	s.Listed = h.mayBecomeReady && boot >= h.listedAt
 	if s.Ready {
@@ -117,7 +144,8 @@ func (m *Machine) Health() Health {
 	return h
 }
 
-// setReason reports an unmet condition in words and in fields.
+// setReason makes a condition the reason why the task is not ready, as a sentence for users and as
+// a Cause for programs.
 func (h *Health) setReason(c upCondition) {
 	h.summary.Reason = c.reason()
 	h.check = CheckID{c.process, c.check}
@@ -134,9 +162,12 @@ func (h *Health) setReason(c upCondition) {
 // Check returns the check that a summary with health.CauseCheck is about.
 func (h Health) Check() CheckID { return h.check }
 
-// readiness returns the condition that keeps the task from being ready for the longest, and
-// the boot time from which the task is listed.
+// readiness combines the conditions of all processes and of the task-level check. It returns the
+// one that is met last, which determines when the task is ready, and the boot time from which the
+// task is listed.
 func (m *Machine) readiness() (ready upCondition, listedAt int64) {
+	// anyUp and anyListedAt track the first required process to be up. Without them, a task would
+	// be ready or listed with nothing running if all its processes were ignored.
 	anyUp := upCondition{at: never, problem: "no process is running"}
 	anyListedAt := int64(never)
 	for i := range m.procs {
@@ -166,22 +197,28 @@ func (m *Machine) readiness() (ready upCondition, listedAt int64) {
 	return ready.and(anyUp.and(own)), max(listedAt, anyListedAt, own.listedAt())
 }
 
-// upCondition holds the time from which a part of the task counts as up, and why not before.
-// The zero value is always met.
+// upCondition is one requirement for readiness, such as that a process is up. It holds the time
+// from which the requirement is met, and the reason to report until then. The zero value is always
+// met.
 type upCondition struct {
-	at      int64  // boot time
+	at      int64  // boot time, never or blocked
 	process string // empty for the task as a whole
 	check   string // empty if the problem does not concern a check
-	problem string // completes a sentence about the check or the process
-	other   string // a process that completes problem
+	problem string // the predicate of the reason: "is starting"
+	other   string // a process whose name ends the reason, as after "is waiting for"
 
-	listedEarlier int64 // nanoseconds by which the part is listed before at, because of tolerated checks
+	// listedEarlier is how many nanoseconds before at the requirement is met for the purpose of
+	// listing. It is an offset so that it can be left 0, except for a failing check with
+	// CountsAsHealthy. That has both at and listedEarlier set to never, so it prevents readiness
+	// but is listed from time 0.
+	listedEarlier int64
 }
 
-// listedAt returns the boot time from which the condition is met if tolerated checks are ignored.
+// listedAt returns the boot time from which the condition allows the task to be listed.
 func (c upCondition) listedAt() int64 { return c.at - c.listedEarlier }
 
-// and returns the condition that is met last, or c if both are met at the same time.
+// and returns the condition that both c and d are met. It has the time and the reason of the one
+// that is met last, or of c in a tie, and the later of their times for listing.
 func (c upCondition) and(d upCondition) upCondition {
 	listedAt := max(c.listedAt(), d.listedAt())
 	if d.at > c.at {
@@ -203,7 +240,9 @@ func (c upCondition) reason() string {
 	return c.problem
 }
 
-// checksPass returns the condition that all checks of a process, or of the task, pass.
+// checksPass returns the condition that all checks of a process pass, or the task-level checks if
+// process is "". Only a record can change a verdict, so the condition is met either always or
+// never. As the reason, an unhealthy check takes precedence over one that has not passed yet.
 func checksPass(process string, checks []check, states []CheckState) upCondition {
 	var failing upCondition
 	passed := 0

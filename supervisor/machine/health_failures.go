@@ -7,10 +7,19 @@ import (
 	"github.com/dewarhq/dewar/internal/health"
 )
 
+// A process that is restarted after every crash keeps its task ACTIVE, and may even pass a check
+// in between. The scheduler must still learn that the task is broken, for example to roll back an
+// update. Health therefore reports failure counts, the last failure, and crash loops.
+//
+// A process is in a crash loop if its last crashLoopThreshold runs have all failed early. This is
+// stricter than a Streak, which is for users and also counts late failures.
+
 // earlyFailureUptime is the uptime below which a failure counts toward a crash loop.
 const earlyFailureUptime = int64(60 * time.Second)
 
-// failureSummary returns the counts and the last failure of the required processes.
+// failureSummary returns the counts and the last failure of the required processes. Restarts
+// counts each failed run that another run has followed. Failures counts each failed run, but for a
+// one-shot process only those that left it without retries.
 func (m *Machine) failureSummary() health.Summary {
 	s := health.Summary{LastFailure: m.LastFailure}
 	for i := range m.procs {
@@ -31,8 +40,9 @@ func (m *Machine) failureSummary() health.Summary {
 	return s
 }
 
-// recordFailure stores a run that has just ended as the last failure, if it is one. A run
-// that fails while the task is being stopped must not hide the failure that ended the task.
+// recordFailure makes a run that has just ended the task's LastFailure, if it has failed and its
+// process is required. It does so only while the task is ACTIVE, because a run that fails during
+// the stop must not hide the failure that ended the task.
 func (m *Machine) recordFailure(p *process, run *Run) {
 	switch {
 	case run.State != RunFailed || !p.required():
@@ -43,8 +53,8 @@ func (m *Machine) recordFailure(p *process, run *Run) {
 	}
 }
 
-// restoreLastFailure finds the last failure among the runs that are kept, for a snapshot
-// that was written without one.
+// restoreLastFailure derives LastFailure from the retained runs, for a snapshot from a version
+// that did not store it. It waits for the last part of the snapshot.
 func (m *Machine) restoreLastFailure() {
 	if m.pendingSnapshotParts > 0 || m.SkippedFailure || m.LastFailure != (health.Failure{}) {
 		return
@@ -53,6 +63,8 @@ func (m *Machine) restoreLastFailure() {
 	for i := range m.procs {
 		p := &m.procs[i]
 		for _, run := range p.history {
+			// Once the task has left ACTIVE, a failure may have happened during the stop. Trust
+			// only the processes that can have failed the task.
 			afterPlan := m.TaskState != Active && (p.retired != RetiredFailed || m.Result != Failed)
 			if run.State == RunFailed && p.required() && !afterPlan && (last == nil || run.Ended.Wall >= last.Ended.Wall) {
 				last, m.LastFailure = run, p.describeFailure(run)
@@ -65,8 +77,9 @@ func (p *process) describeFailure(run *Run) health.Failure {
 	return health.Failure{Process: p.def.Name, Exit: run.DescribeExit(), Output: run.ErrorMessage()}
 }
 
-// crashLoops returns the required processes that are in a crash loop. A crash loop ends
-// when a run has stayed up for recoveryUptime and has passed its checks.
+// crashLoops returns the required processes that are in a crash loop, each with the time at which
+// the loop ends. That is when the live run has lasted recoveryUptime, provided that it has passed
+// its checks. Otherwise the end is not known yet.
 func (m *Machine) crashLoops() []crashLoop {
 	var loops []crashLoop
 	for i := range m.procs {
@@ -83,9 +96,10 @@ func (m *Machine) crashLoops() []crashLoop {
 	return loops
 }
 
-// inCrashLoop reports whether the last crashLoopThreshold runs of a required process failed
-// early, and the process is still being restarted. A step with a limited number of retries
-// never does: it succeeds or fails on its own terms.
+// inCrashLoop reports whether the last crashLoopThreshold ended runs of a required process have
+// failed early, and the process is still being restarted. It ignores the live run; crashLoops
+// accounts for that. A one-shot process with limited retries is never in a crash loop, because it
+// will soon either succeed or be retired.
 func (p *process) inCrashLoop() bool {
 	if p.failedRuns < crashLoopThreshold || !p.required() || p.retired != "" || p.heldBy != "" || p.role.oneShot && p.def.MaxFailures > 0 {
 		return false
@@ -112,7 +126,8 @@ func (p *process) failedEarly(run *Run) bool {
 	return run.Started == (Instant{}) || run.Ended.Boot-run.Started.Boot < earlyFailureUptime || !p.everPassedChecks(run)
 }
 
-// passedChecks reports whether all checks of the process, if any, passed at some time in a run.
+// everPassedChecks reports whether the run has been healthy at some time, or its process has no
+// checks.
 func (p *process) everPassedChecks(run *Run) bool {
 	return len(p.checks) == 0 || run.Healthy != (Instant{})
 }

@@ -7,15 +7,23 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// How long a process without a check must stay up before it counts as running.
+// A process that has just been started may be about to crash, so being live is not enough for it
+// to be up. A process with checks is up while they pass. One without checks is up once its run has
+// lasted a certain time. This file computes that time for one process; health.go combines the
+// results.
+
+// How long a run must last before its process is up.
 const (
-	// startupUptime keeps a process that crashes at once from making its task ready.
+	// startupUptime applies to a process without checks. It keeps one that crashes at once from
+	// making its task ready.
 	startupUptime = task.Duration(time.Second)
-	// recoveryUptime applies after a failure. It also ends a crash loop.
+	// recoveryUptime replaces startupUptime after a failed run. In a crash loop, it applies even
+	// to a process with checks.
 	recoveryUptime = task.Duration(5 * time.Second)
 )
 
-// processUp returns from when a required process that has not finished counts as running.
+// processUp returns when a required process is up, and why it is not before then. The process must
+// not be retired as finished.
 func (m *Machine) processUp(p *process) upCondition {
 	down := func(problem string) upCondition { return upCondition{at: never, process: p.def.Name, problem: problem} }
 	run, previous := p.live(), p.lastEnded()
@@ -40,7 +48,7 @@ func (m *Machine) processUp(p *process) upCondition {
 	return p.runUp(run)
 }
 
-// runUp returns from when a run that has started counts as running.
+// runUp returns when a process is up whose live run has started and is not being stopped.
 func (p *process) runUp(run *Run) upCondition {
 	recovered := upCondition{at: addDuration(run.Started.Boot, recoveryUptime), process: p.def.Name, problem: "was restarted after a failure"}
 	switch {
@@ -54,8 +62,9 @@ func (p *process) runUp(run *Run) upCondition {
 	return upCondition{at: addDuration(run.Started.Boot, startupUptime), process: p.def.Name, problem: "is starting"}
 }
 
-// ephemeralUp returns the condition that an ephemeral process adds: only its checks count.
-// Between runs, the verdicts of the last run stand.
+// ephemeralUp returns when an ephemeral process is up. It need not be running, and only its checks
+// count. Between runs, the verdicts of the last run stand. A process that a user has stopped is
+// ignored.
 func (p *process) ephemeralUp() upCondition {
 	run := p.latest()
 	switch {
@@ -69,10 +78,17 @@ func (p *process) ephemeralUp() upCondition {
 	return checksPass(p.def.Name, p.checks, run.Checks)
 }
 
-// optional reports whether the task can be ready although a required process is not up.
+// mayBeDown reports whether the task can be ready and listed although a required process is not
+// up. That is so for three kinds of processes:
+//
+//   - A one-shot process that has no retries left, if a successor waits for any exit of it. The
+//     task is written to continue after that failure.
+//   - A one-shot process that does not serve, is not held, and whose last run has not failed.
+//   - A process that is not one-shot but meets those conditions too, if it is not a daemon, has
+//     limited retries, and is still waiting for a predecessor to finish.
 func (m *Machine) mayBeDown(p *process) bool {
 	switch {
-	case p.retired == RetiredFailed: // the plan expects a failure if a successor waits for any exit
+	case p.retired == RetiredFailed:
 		return p.role.oneShot && slices.ContainsFunc(p.out, func(e outEdge) bool { return e.when == task.WhenExit })
 	case p.def.Daemon || p.role.serves || p.heldBy != "" || p.lastRunFailed():
 		return false

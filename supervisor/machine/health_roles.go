@@ -9,17 +9,32 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// healthRole is how a process counts in the task's Health. It follows from the task alone.
+// A task file does not say which of its processes is the server, and which is a migration that is
+// meant to exit. Health needs to know: a migration that is being retried should not fail a
+// deployment, and a broken log shipper should not take a working server out of service discovery.
+// This file infers each process's role from its checks, its edges, and the port numbers in its
+// command and environment.
+
+// healthRole is how a process counts in the task's Health. It follows from the task and its ports,
+// and never changes. Both fields can be true, as for a migration that is given the server's port.
 type healthRole struct {
-	serves  bool // it has a check or uses a named port
-	oneShot bool // it is a one-shot step: it is meant to finish while the task continues
+	// serves is true if the process has a check or uses a named port. The task is listed only
+	// while all such processes are up.
+	serves bool
+
+	// oneShot is true if the process is expected to finish while the task continues. The manual
+	// calls it a one-shot step. Its failures count in Health only once it has no retries left.
+	oneShot bool
 }
 
-// assignRoles sets the role of every process. ports holds the numbers of the named ports.
+// assignRoles sets the role of every process. ports holds the numbers of the named ports, in
+// decimal. The first of these rules that applies decides whether a process is one-shot:
 //
-// A process that is not a daemon and has no check may still be the task's server. It is a
-// step if another process waits for it to finish. Otherwise it is a step unless it is the
-// only process that can keep the task running, or the only user of a named port.
+//   - A daemon, or a process with a check, is not.
+//   - A process is one-shot if another waits for it to finish.
+//   - The only user of a named port is not, and neither is any process of a task that has at most
+//     one main process. A main process is a required one that no other waits for to finish.
+//   - Any other process is one-shot.
 func (m *Machine) assignRoles(ports map[string]bool) {
 	used := make([][]string, len(m.procs))
 	users := make(map[string]int)
@@ -47,7 +62,8 @@ func (m *Machine) assignRoles(ports map[string]bool) {
 	}
 }
 
-// sharedVariables returns the variables that all of several processes have, as from the task's env.
+// sharedVariables returns the environment variables that have the same value in every process, as
+// those from the task's env do. It returns nil if the task has only one process.
 func (m *Machine) sharedVariables() map[string]string {
 	if len(m.procs) < 2 {
 		return nil
@@ -59,8 +75,9 @@ func (m *Machine) sharedVariables() map[string]string {
 	return shared
 }
 
-// withoutUnusedVariables returns a process without the shared variables that its command does not
-// name. A port in one of those does not show which process serves it.
+// withoutUnusedVariables returns a copy of a process without the shared variables that its command
+// does not mention. Every process inherits such a variable, so a port number in it does not show
+// which process uses the port.
 func withoutUnusedVariables(def task.Process, shared map[string]string) *task.Process {
 	if len(shared) > 0 {
 		command := def.Cmdline + " " + strings.Join(def.Argv, " ")
@@ -70,7 +87,7 @@ func withoutUnusedVariables(def task.Process, shared map[string]string) *task.Pr
 	return &def
 }
 
-// required reports whether the task's health depends on the process.
+// required reports whether the process is ordinary and not ephemeral.
 func (p *process) required() bool { return !p.def.Ephemeral && !p.def.Final }
 
 // completionAwaited reports whether another process starts only after this one has finished.

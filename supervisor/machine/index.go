@@ -1,16 +1,38 @@
 package machine
 
-// indexEntry is the part of a process's state from which the sets and counters of the plans
-// are computed.
+// A task can have tens of thousands of processes, and Decide runs after every record, so it cannot
+// examine them all. Instead, the fold maintains an index of the processes that need attention: the
+// plans, and the fields timeouts, pendingStops and alive of the Machine.
+//
+// The invariant is that after each record, process.indexed equals the result of Machine.indexEntry
+// for every process, and that the index is the sum of those entries. Code that changes anything
+// that indexEntry reads must therefore call one of these:
+//
+//	reindex          if only the process itself is affected
+//	propagateChange  if it may also satisfy other edges, or is no longer alive
+//	reindexAll       if the state of the whole task has changed
+//
+// A record about one process thus costs time for that process and its edges, and O(log n) for two
+// heaps. All processes are visited by reindexAll, State and Health, and by Decide only when the
+// plan ends or waits for nothing but ephemeral processes. Replaying 100,000 records of 33,000
+// processes takes 0.2 s on one core of an x86 server, half of it for decoding.
+
+// indexEntry is the contribution of one process to the index.
 type indexEntry struct {
+	// Each of these adds 1 to the plan's counter of the same name.
 	live, alive, unfinished, canProgress, failed bool
 
-	eligible  bool  // it may start as soon as floor has passed
-	notBefore int64 // boot time of the earliest next start; 0: past
-	timeout   int64 // boot time at which a run has to be stopped or killed; 0: none
-	stop      bool  // a run or its orphans must be stopped now
+	// eligible is true if the process should run, and only its delay or a condition of the whole
+	// task can prevent that: it is not retired, held or live, its edges are satisfied, and it does
+	// not wait for orphans.
+	eligible bool
+
+	notBefore int64 // process.notBefore
+	timeout   int64 // the result of nextTimeout
+	stop      bool  // the result of mustStop
 }
 
+// indexEntry computes the entry of a process from its current state.
 func (m *Machine) indexEntry(p *process) indexEntry {
 	run := p.live()
 	unblocked := p.retired == "" && p.unmet == 0
@@ -31,7 +53,8 @@ func (m *Machine) indexEntry(p *process) indexEntry {
 	return s
 }
 
-// reindex updates the sets and counters after a change of process i.
+// reindex recomputes the entry of process i, and applies the difference to the index. It first
+// updates the suspension of the run's timeouts, on which the entry depends.
 func (m *Machine) reindex(i int) {
 	p := &m.procs[i]
 	m.updateSuspension(p)
@@ -66,8 +89,7 @@ func adjustCount(n *int, before, after bool) {
 	}
 }
 
-// reindexAll updates the sets and counters for all processes, after a change that affects
-// all of them.
+// reindexAll recomputes the entries of all processes and, in CLEANING, the stop order.
 func (m *Machine) reindexAll() {
 	if m.TaskState == StateCleaning {
 		m.computeInUse()
@@ -77,8 +99,8 @@ func (m *Machine) reindexAll() {
 	}
 }
 
-// propagateChange updates everything that depends on process i after a change of it: its
-// successors' edges, the processes that may be stopped now, and the sets and counters.
+// propagateChange updates the index for process i, for the successors whose edges it has satisfied
+// or lost, and, in CLEANING, for the predecessors that may now be stopped.
 func (m *Machine) propagateChange(i int) {
 	m.reindex(i)
 	m.updateSuccessors(i)
@@ -87,7 +109,9 @@ func (m *Machine) propagateChange(i int) {
 	}
 }
 
-// releaseDue moves the processes whose floor has passed to the set of those that may start.
+// promoteDelayed moves the processes whose delay has passed from delayed to startable. Apply calls
+// it after each record, so that appendStarts need not collect them from the heap again and again
+// while it waits for a free slot.
 func (m *Machine) promoteDelayed(now int64) {
 	for i := range m.plans {
 		pl := &m.plans[i]

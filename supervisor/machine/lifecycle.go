@@ -9,8 +9,28 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// This file handles what happens before a stop signal: the lifecycle calls of a task and the
-// pre_stop of a run. The rules are in the package comment.
+// Some programs need notice before a signal, so that they can leave a load balancer or finish
+// their work. There are two mechanisms for that.
+//
+// Lifecycle calls belong to the task. They are made in CLEANING, whatever has ended the ordinary
+// plan, as long as a process is alive:
+//
+//	Cleaning ─▶ withdraw the ─▶ POST graceful ─▶ POST shutdown ─▶ CallsDone ─▶ stops
+//	            announcement    shutdown
+//
+// Each call is optional. After a call that a process may act on (Called.Delivered), the machine
+// waits for the configured time, or until no process is alive. After any other, it continues at
+// once. No stop begins before CallsDone, although one that began earlier takes its course. A run
+// that exits during the calls has not been stopped, so its exit status counts.
+//
+// A pre_stop hook belongs to a process. It precedes the stop signal of a RUNNING run, whatever the
+// cause of the stop, but never a kill. From its beginning, the run counts as being stopped, and
+// the signal follows even if the cause goes away. stop_timeout begins with the signal.
+//
+// All of this must fit before the stop deadline. task.Validate compares finalization_wait with the
+// calls and the longest process.stopTime, but a kill can have a shorter grace period. Each part
+// then gets only a share of the remaining time, so that a slow hook cannot use up the time for the
+// signals; see shareDeadline.
 
 // inPreStop reports whether the run's pre_stop has begun and its stop signal has not been
 // decided on yet.
@@ -60,9 +80,10 @@ func (r *Run) describeStopCause() string {
 	}
 }
 
-// stepDeadline returns the boot time by which a step of the task's shutdown must be complete.
-// span is how long the step may take, and rest how long the later steps may take; see
-// task.StopShare.
+// shareDeadline returns the deadline for one part of a stop that begins now: a call, a pre_stop or
+// a stop_timeout. span is its configured length, and rest is that of all the parts that must
+// follow it. While the task is ACTIVE, the part gets all of span. Afterward, it gets less if span
+// and rest do not both fit before the stop deadline; see task.StopShare.
 func (m *Machine) shareDeadline(now int64, span, rest task.Duration) int64 {
 	if m.TaskState != Active {
 		span = task.StopShare(task.Duration(m.StopDeadline-now), span, rest)
@@ -70,7 +91,8 @@ func (m *Machine) shareDeadline(now int64, span, rest task.Duration) int64 {
 	return addDuration(now, span)
 }
 
-// laterStopTime returns the time reserved for the processes that are stopped after this one.
+// laterStopTime returns the time to reserve for stopping the predecessors of a process, which are
+// stopped after it. That is stopTime without the process's own part.
 func (p *process) laterStopTime() task.Duration {
 	after := p.stopTime - p.def.StopTimeout
 	if p.def.PreStop != nil {
@@ -79,9 +101,8 @@ func (p *process) laterStopTime() task.Duration {
 	return max(0, after)
 }
 
-// LatestExit returns the boot time by which a run must have ended so that the processes
-// that are stopped after it have their full time. It is math.MaxInt64 while there is no
-// budget.
+// LatestExit returns the boot time by which a run must have ended so that the processes that are
+// stopped after it have their full time. It is math.MaxInt64 while there is no stop deadline.
 func (m *Machine) LatestExit(id task.RunID) int64 {
 	p, _ := m.find(id)
 	if m.StopDeadline == 0 || p == nil {
@@ -90,8 +111,8 @@ func (m *Machine) LatestExit(id task.RunID) int64 {
 	return m.StopDeadline - int64(p.laterStopTime())
 }
 
-// lifecycleSteps returns the steps that the task requires before the stop signals. stopTime is
-// how long the stops after them may take.
+// planCalls returns the lifecycle calls of a task, in order. stopTime is how long it can take to
+// stop all processes after the last call.
 func planCalls(t *task.Task, stopTime task.Duration) []plannedCall {
 	var steps []plannedCall
 	if t.Announce != nil {
@@ -112,15 +133,17 @@ func planCalls(t *task.Task, stopTime task.Duration) []plannedCall {
 	return steps
 }
 
+// plannedCall is the configuration of one lifecycle call.
 type plannedCall struct {
 	step     LifecycleStep
 	port     task.Port
 	endpoint string
-	wait     task.Duration
-	rest     task.Duration // how long the steps after this one may take
+	wait     task.Duration // how long the processes have to act on it, counted from its beginning
+	rest     task.Duration // how long the later calls and the stops can take
 }
 
-// responseTimeout returns how long to wait for the call's response.
+// responseTimeout returns how long to wait for the call's response. It has a minimum, so that a
+// call with no wait is still sent.
 func (s plannedCall) responseTimeout() task.Duration { return max(task.MinCallTimeout, s.wait) }
 
 // callsPending reports whether the stop signals still have to wait for the lifecycle calls.
@@ -128,7 +151,7 @@ func (m *Machine) callsPending() bool {
 	return m.TaskState == StateCleaning && !m.Clearing && !m.CallsDone && len(m.plannedCalls) > 0
 }
 
-// decideCall makes the next lifecycle call, or ends the calls.
+// decideCall begins the next lifecycle call, or ends the calls, once the previous call is over.
 func (m *Machine) decideCall(now int64) []Decision {
 	n := len(m.Calls)
 	switch {
@@ -161,8 +184,8 @@ func (m *Machine) nextCallDeadline() int64 {
 	return 0
 }
 
-// StillOutstanding reports whether a delayed act still has to be performed. It returns false
-// for a Call or a PreStop that is complete, or whose time now belongs to later steps.
+// StillOutstanding reports whether an action that the loop has postponed must still be performed.
+// It returns false only for a Call or PreStop that has completed, or that the stop has moved past.
 func (m *Machine) StillOutstanding(a Action) bool {
 	switch a := a.(type) {
 	case Call:
@@ -263,8 +286,9 @@ func (m *Machine) foldLifecycle(r Record) {
 	}
 }
 
-// shortenDeadlines shortens the deadlines of what is in progress to their share of the budget, after
-// the budget was set or shortened.
+// shortenDeadlines applies a new stop deadline to the call, pre_stops and stop_timeouts that are
+// in progress, by giving the remainder of each its share. It does nothing while the task is
+// ACTIVE, because the Cleaning record follows and calls it again.
 func (m *Machine) shortenDeadlines() {
 	if m.TaskState == Active {
 		return

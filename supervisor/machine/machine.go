@@ -8,76 +8,224 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Machine is the folded state of one task. It is not safe for concurrent use.
+// Machine is the state of one task, computed from the task's definition and the records of its
+// journal. It is not safe for concurrent use.
+//
+// Other packages may read the exported fields of head, but must not change them.
 type Machine struct {
-	task         task.Task
-	procs        []process
-	plannedCalls []plannedCall // the steps of the task's end before the stop signals
-	index        map[string]int
+	// task is the definition of the task. It never changes; see Resized.
+	task task.Task
+
+	// procs has one entry for each of task.Processes, in file order. Edges, sets and timers
+	// identify a process by its index here.
+	procs []process
+
+	// plannedCalls are the lifecycle calls to make when the task ends, in order. Calls holds those
+	// that have been made.
+	plannedCalls []plannedCall
+
+	// index maps the name of a process to its index in procs.
+	index map[string]int
 
 	head
-	pendingSnapshotParts int     // SnapshotRest records that are still missing
-	at                   Instant // time of the last record
-	checks               []check // the task's own
-	checkedProcs         []int   // indexes of processes that have checks
-	hasChecks            bool    // the task or a process has checks
-	checksVersion        uint64  // see ActiveChecksVersion
-	unknownType          string  // type of a record that this version does not know, "" if there was none
-	diskFull             bool
-	budgetTimeout        task.Duration // of the job's restart budget; 0: there is none
-	oneOff               bool          // see task.Launch
 
-	// The following fields are computed from those above. reindex keeps them up to date.
-	plans        [2]plan // ordinary, final
-	timeouts     timers  // when a run or its orphans must be stopped or killed
-	pendingStops bitSet  // processes with a run that must be stopped now
+	// pendingSnapshotParts is the number of SnapshotRest records that must still follow a
+	// Snapshot. While it is positive, the state is incomplete: Decide returns nothing, and other
+	// known records are invalid.
+	pendingSnapshotParts int
+
+	// at is the time of the last record. The fold uses it as the current time.
+	at Instant
+
+	// checks are the task-level checks, which belong to no process. There is at most one.
+	checks []check
+
+	checkedProcs  []int  // indexes of the processes that have checks
+	hasChecks     bool   // the task or a process has checks
+	checksVersion uint64 // see ActiveChecksVersion
+
+	// unknownType is the type of the last record that this version does not know, or "". It
+	// prevents a Snapshot, which would discard that record.
+	unknownType string
+
+	// diskFull prevents all starts. It is set by SetDiskFull and not by a record, because a full
+	// disk may have no space for one.
+	diskFull bool
+
+	// budgetTimeout is how long the task waits for a silent scheduler before it restarts without
+	// permission. It is 0 if the job has no restart budget.
+	budgetTimeout task.Duration
+
+	// oneOff makes a lost run count as failed, so that its command is not simply repeated.
+	oneOff bool
+
+	// The remaining fields are the index, which is derived from the fields above and never stored;
+	// see index.go.
+	plans        [2]plan // indexed by the constants ordinary and final
+	timeouts     timers  // for each process, the result of nextTimeout
+	pendingStops bitSet  // processes for which mustStop is true
 	alive        bitSet  // processes that have a live run or orphans
 }
 
-// head is the folded state of the task as a whole. A Snapshot contains it.
+// head is the state of the task as a whole, as opposed to that of its processes. It is a separate
+// type so that a Snapshot can store it. Its JSON names must therefore never change.
+//
+// The task moves through these states. The records that move it are on the right:
+//
+//	(none)
+//	  │ Created
+//	ACTIVE        the ordinary plan runs
+//	  │ Cleaning
+//	CLEANING      lifecycle calls are made, and the ordinary processes are stopped
+//	  │ Finalizing, once no process is alive
+//	FINALIZING    the task is cleared, the final plan runs, and the task is
+//	  │           cleared again if a final process has started
+//	  │ Finished
+//	SUCCESS, FAILED, KILLED or LOST
+//
+// A task that is still CLEANING at its stop deadline is cleared and finishes, without ever being
+// FINALIZING.
 type head struct {
-	ID           string       `json:"id"`
-	Name         string       `json:"name"`
-	Records      uint64       `json:"records"`
-	TaskState    TaskState    `json:"state"`
-	Since        Instant      `json:"since"`
-	Created      Instant      `json:"created"`
-	Supervisor   *Supervisor  `json:"brain,omitempty"`
-	Kill         *KillRequest `json:"kill,omitempty"`
-	StopDeadline int64        `json:"budget,omitempty"` // boot time at which the shutdown budget is exhausted; 0: not set yet
-	Result       TaskState    `json:"result,omitempty"`
-	Reason       string       `json:"reason,omitempty"`
-	Clearing     bool         `json:"clearing,omitempty"` // a Clearing has not been followed by a Cleared yet
-	Empty        bool         `json:"cleared,omitempty"`  // there was a Cleared, and no start since
-	MayFinalize  bool         `json:"swept,omitempty"`    // there was a Cleared after the ordinary plan, so the final plan may run
+	// ID and Name come from the Created record.
+	ID   string `json:"id"`
+	Name string `json:"name"`
 
-	Pause      *PauseRequest             `json:"pause,omitempty"`
-	UnpausedAt int64                     `json:"awake,omitempty"`      // boot time at which the last pause ended; 0: there was none
-	Resized    map[string]task.Resources `json:"resized,omitempty"`    // limits that users have changed, by process; "": the task's. The map is replaced, never modified
-	Disk       *DiskExceeded             `json:"disk,omitempty"`       // the last one
-	OOMRun     *task.RunID               `json:"starved,omitempty"`    // the last run that failed because of an OOM kill
-	Denied     string                    `json:"denied,omitempty"`     // why the task's sandbox could not be created
-	Unkillable []UnkillableProcess       `json:"undead,omitempty"`     // processes that were killed but have not exited
-	Checks     []CheckState              `json:"checks,omitempty"`     // of the task's own checks
-	Snoozes    []Snooze                  `json:"snoozes,omitempty"`    // the slice is replaced, never modified
-	Unhealthy  *UnhealthyVerdict         `json:"sick,omitempty"`       // the verdict that ends the task
-	Permission *Permission               `json:"permission,omitempty"` // the request under a restart budget
+	// Records is the sequence number of the last record; see Seq. A SnapshotRest shares the number
+	// of its Snapshot.
+	Records uint64 `json:"records"`
 
-	StorageWait string          `json:"storage_wait,omitempty"` // why no process may start; see StorageWaiting
-	Detached    StorageDetached `json:"detached,omitzero"`      // the last one
+	// TaskState is one of the states above, or "" before the first record. Since is when the task
+	// entered it.
+	TaskState TaskState `json:"state"`
+	Since     Instant   `json:"since"`
 
-	LastFailure health.Failure `json:"last_failure,omitzero"` // of a required process; see recordFailure
-	// SkippedFailure is set if a run failed without becoming LastFailure while that was empty.
+	// Created is the time of the Created record. It is preserved when the task starts over.
+	Created Instant `json:"created"`
+
+	// Supervisor is the supervisor that attached last, or nil. It need not be running. Its BootID
+	// identifies the boot to which the deadlines belong.
+	Supervisor *Supervisor `json:"brain,omitempty"`
+
+	// Kill is the first request to kill the task, or nil. It decides Result if it arrives while
+	// the task is ACTIVE. Later requests can only shorten StopDeadline and clear Kill.Shutdown.
+	Kill *KillRequest `json:"kill,omitempty"`
+
+	// StopDeadline is the boot time at which the task is cleared, whatever is still running. It is
+	// the end of a kill's grace period, or of the finalization_wait that begins with CLEANING. A
+	// reboot sets it to past.
+	//
+	// Invariant: it is 0 exactly while the task has neither left ACTIVE nor been asked to end by a
+	// kill.
+	StopDeadline int64 `json:"budget,omitempty"`
+
+	// Result is the terminal state that the task will have, or "" while it is ACTIVE. Nothing
+	// after the Cleaning record changes it, not even the failure of a final process.
+	Result TaskState `json:"result,omitempty"`
+
+	// Reason is a sentence that explains Result. It is set with Result, and the Finished record
+	// may extend it. Its wording differs between versions; programs use FailureRule instead.
+	Reason string `json:"reason,omitempty"`
+
+	// Clearing is true from a Clearing record until the Cleared record, while the loop kills all
+	// processes. Decide returns nothing meanwhile.
+	//
+	// Invariant: an ACTIVE task is never Clearing.
+	Clearing bool `json:"clearing,omitempty"`
+
+	// Empty is true if the task has been cleared and no run has begun since, so that it certainly
+	// has no processes. Only an empty task can finish.
+	Empty bool `json:"cleared,omitempty"`
+
+	// MayFinalize is true once the task has been cleared at all. No final process starts before
+	// that, because a descendant that the supervisor does not know of could still be using the
+	// files that the final process cleans up.
+	//
+	// Invariant: Empty implies MayFinalize.
+	MayFinalize bool `json:"swept,omitempty"`
+
+	// Pause is the request that has frozen the task, or nil. A paused task starts no run and
+	// probes no check, and its ready_timeout and max_runtime are suspended.
+	//
+	// Invariant: only an ACTIVE task is paused. A kill also ends the pause, so that the processes
+	// can react to their stop signals.
+	Pause *PauseRequest `json:"pause,omitempty"`
+
+	// UnpausedAt is the boot time at which the last pause ended, or 0 if none has in this boot.
+	// Probes that measure the age of a heartbeat count from here at the earliest.
+	UnpausedAt int64 `json:"awake,omitempty"`
+
+	// Resized holds the limits that users have changed, by process name, with "" for the whole
+	// task. Snapshots share the map, so it is replaced and never modified.
+	Resized map[string]task.Resources `json:"resized,omitempty"`
+
+	// Disk is the last report that the task has exceeded its disk limit, or nil. It fails an
+	// ACTIVE task, unless the task has disk_action: warn.
+	Disk *DiskExceeded `json:"disk,omitempty"`
+
+	// OOMRun is the last run that failed after the kernel had OOM-killed one of its own processes,
+	// or nil. It fails an ACTIVE task that has oom: task.
+	OOMRun *task.RunID `json:"starved,omitempty"`
+
+	// Denied explains why the task's sandbox could not be set up, or is "". It fails an ACTIVE
+	// task.
+	Denied string `json:"denied,omitempty"`
+
+	// Unkillable lists the OS processes that have survived SIGKILL. It is only displayed. Cleared
+	// and Attached reset it.
+	Unkillable []UnkillableProcess `json:"undead,omitempty"`
+
+	// Checks holds the states of the task-level checks that have a result. The checks of a process
+	// are in Run.Checks.
+	Checks []CheckState `json:"checks,omitempty"`
+
+	// Snoozes are the snoozes in effect, at most one for each pair of process and check. An
+	// expired one remains until its Unsnoozed record. A reboot removes them all.
+	Snoozes []Snooze `json:"snoozes,omitempty"`
+
+	// Unhealthy is the first verdict that fails the whole task, or nil. It ends all probing. A
+	// verdict that only restarts a process is in Run.Unhealthy.
+	Unhealthy *UnhealthyVerdict `json:"sick,omitempty"`
+
+	// Permission is the task's request to act on an unhealthy check under a restart budget, or
+	// nil.
+	Permission *Permission `json:"permission,omitempty"`
+
+	// StorageWait explains why the task does not have one of its volumes yet, or is "". While it
+	// is set, no run starts, and a task that ends skips its final processes.
+	StorageWait string `json:"storage_wait,omitempty"`
+
+	// Detached is the last report on the links to the task's volumes. If it is Fatal, it fails an
+	// ACTIVE task.
+	Detached StorageDetached `json:"detached,omitzero"`
+
+	// LastFailure is the last failed run of a required process that ended while the task was
+	// ACTIVE, or the zero value. Health reports it.
+	LastFailure health.Failure `json:"last_failure,omitzero"`
+
+	// SkippedFailure is true if such a run failed after the task had left ACTIVE, while
+	// LastFailure was empty. It tells restoreLastFailure that LastFailure is empty on purpose, and
+	// not because an older version wrote the snapshot.
 	SkippedFailure bool `json:"skipped_failure,omitempty"`
 
-	PreviousKill *KillRequest `json:"back,omitempty"` // how the task ended before it restarted after a host shutdown
-	Undo         string       `json:"undo,omitempty"` // explains the undo that has brought the task back; see AfterUndo
+	// PreviousKill is the Kill that the task had before it last started over, or nil. It is only
+	// displayed.
+	PreviousKill *KillRequest `json:"back,omitempty"`
 
-	Calls     []LifecycleCall `json:"calls,omitempty"`  // lifecycle calls, while the task ends
-	CallsDone bool            `json:"parted,omitempty"` // the calls are complete
+	// Undo explains why a deployment was undone and this task brought back, or is "". It is only
+	// displayed; see AfterUndo.
+	Undo string `json:"undo,omitempty"`
+
+	// Calls are the lifecycle calls that have begun, in the order of plannedCalls. Only the last
+	// one can be in progress.
+	Calls []LifecycleCall `json:"calls,omitempty"`
+
+	// CallsDone is true once the last of the calls is over, so that the stop signals can be sent.
+	// It stays false if the task has no calls, or if its processes exit first.
+	CallsDone bool `json:"parted,omitempty"`
 }
 
-// past is a boot time that has always passed.
+// past is a boot time that has always passed. It is not 0, because 0 means that there is no
+// deadline.
 const past = 1
 
 // New returns the machine of a task without any records.
@@ -123,7 +271,8 @@ func New(t task.Task) *Machine {
 	return m
 }
 
-// NewForLaunch is New with the launch's restart budget and its ports, on which Health depends.
+// NewForLaunch is like New, but also applies the settings that are made at launch: the restart
+// budget, whether the task is a one-off, and the port numbers, on which Health depends.
 func NewForLaunch(l *task.Launch) *Machine {
 	m := New(l.Task)
 	m.budgetTimeout = l.RestartBudgetTimeout
@@ -159,7 +308,7 @@ func (m *Machine) Validate(r Record) error {
 // is encoded with Seq()+1.
 func (m *Machine) Seq() uint64 { return m.Records }
 
-// BootID returns the boot id of the last Attached, "" if there was none.
+// BootID returns the boot ID of the last Attached record, or "" if there was none.
 func (m *Machine) BootID() string {
 	if m.Supervisor == nil {
 		return ""
@@ -167,10 +316,11 @@ func (m *Machine) BootID() string {
 	return m.Supervisor.BootID
 }
 
-// Full reports whether the disk is full.
+// DiskFull returns the value of the last call to SetDiskFull.
 func (m *Machine) DiskFull() bool { return m.diskFull }
 
-// SetDiskFull records whether the disk is full. While it is, Decide starts nothing.
+// SetDiskFull tells the machine whether the disk is full. While it is, Decide starts no run, but
+// still stops and kills runs and ends the task.
 func (m *Machine) SetDiskFull(full bool) { m.diskFull = full }
 
 // Live returns the runs that have not ended.
@@ -195,7 +345,7 @@ func (m *Machine) Orphans() []task.RunID {
 	return ids
 }
 
-// Run returns a copy of one run; ok is false if the machine does not keep it.
+// Run returns a copy of a run, and false if the run is unknown or no longer retained.
 func (m *Machine) Run(id task.RunID) (Run, bool) {
 	if _, run := m.find(id); run != nil {
 		return run.clone(), true
@@ -203,9 +353,8 @@ func (m *Machine) Run(id task.RunID) (Run, bool) {
 	return Run{}, false
 }
 
-// RetainsRun reports whether a run's directory and logs are retained: true for the last 20 runs of a
-// process, its first failure, the failure that began its current outage, and all
-// runs with live processes.
+// RetainsRun reports whether a run is still in the history of its process; see pruneHistory. The
+// loop deletes the directories and logs of other runs.
 func (m *Machine) RetainsRun(id task.RunID) bool {
 	_, run := m.find(id)
 	return run != nil

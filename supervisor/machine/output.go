@@ -9,8 +9,9 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// ErrorMessage returns the last line of a failed run, or "" if it wrote nothing. If both streams have
-// one, it returns both, because either may explain the failure.
+// ErrorMessage returns one line that quotes the error in the output of a failed run, or "" if
+// there is no output. If stderr and stdout differ, it quotes both, because either may explain the
+// failure.
 func (r *Run) ErrorMessage() string {
 	stderr := logscan.Summarize(r.Tail)
 	stdout := logscan.Summarize(r.StdoutTail)
@@ -20,7 +21,7 @@ func (r *Run) ErrorMessage() string {
 	return health.JoinOutput(logscan.Shorten(stderr), logscan.Shorten(stdout))
 }
 
-// QuoteOutput returns a phrase for each stream of a failed run that has a last line.
+// QuoteOutput is like ErrorMessage, but returns a separate phrase for each quoted line.
 func (r *Run) QuoteOutput() (phrases []string) {
 	quote := func(stream, tail string) {
 		message, last := logscan.Describe(tail)

@@ -1,19 +1,34 @@
 package machine
 
-// plan summarizes the ordinary or the final processes, so that Decide need not visit all of
-// them.
+// A plan must end when its work is done, but also when it can never be done, for example because a
+// process waits for the success of another that has failed. Otherwise the task would stay ACTIVE
+// forever with nothing to do. This file defines both cases, complete and stuck. planResult has the
+// other ways in which the ordinary plan can end.
+
+// plan summarizes the ordinary or the final processes, so that Decide need not visit them all.
+// reindex maintains every field but size and runs.
 type plan struct {
-	size        int
-	runs        int    // runs that were ever started
-	live        int    // live runs
-	alive       int    // processes that have a live run or orphans
-	unfinished  int    // processes that the plan waits for
-	canProgress int    // the subset that is running or may still run
-	failed      int    // processes that have failed permanently
-	startable   bitSet // processes that may start, as far as max_concurrency allows
-	delayed     timers
+	size  int // processes in the plan
+	runs  int // runs that they have ever had
+	live  int // live runs
+	alive int // processes that have a live run or orphans
+
+	// unfinished counts the processes that the plan waits for: those that are neither ephemeral
+	// nor retired. canProgress counts those of them for which process.canProgress is true.
+	unfinished  int
+	canProgress int
+
+	// failed counts the processes that are retired as failed. The task's max_failures limits it.
+	failed int
+
+	// startable and delayed hold the processes that are eligible to start; see
+	// indexEntry.eligible. Each is in exactly one of them: in delayed, with its notBefore, if that
+	// is later than the last record, and otherwise in startable.
+	startable bitSet
+	delayed   timers
 }
 
+// Indexes of Machine.plans.
 const (
 	ordinary = 0
 	final    = 1
@@ -21,16 +36,20 @@ const (
 
 func newPlan(n int) plan { return plan{startable: newBitSet(n), delayed: newTimers(n)} }
 
-// complete reports whether every process that the plan waits for has finished or failed.
+// complete reports whether all processes of the plan, other than ephemeral ones, are retired. Some
+// may have failed.
 func (pl *plan) complete() bool { return pl.unfinished == 0 }
 
-// stuck reports whether only a user can make the plan continue.
+// stuck reports whether the plan is incomplete and cannot continue: every unfinished process waits
+// for an edge, and no ephemeral process can satisfy one. An ephemeral process that nothing waits
+// for does not keep the plan going.
 func (m *Machine) stuck(pl *plan) bool {
 	return pl.unfinished > 0 && pl.canProgress == 0 && !m.awaitsEphemeral(pl)
 }
 
-// awaitsEphemeral reports whether a process that the plan needs waits, directly or through other
-// ephemeral processes, for an ephemeral process that runs or may still run.
+// awaitsEphemeral reports whether an unfinished process of the plan waits for an ephemeral process
+// that can progress, either directly or through other ephemeral processes that are waiting
+// themselves. It searches breadth first along the unsatisfied edges.
 func (m *Machine) awaitsEphemeral(pl *plan) bool {
 	var waiting []int
 	for i := range m.procs {
@@ -55,7 +74,9 @@ func (m *Machine) awaitsEphemeral(pl *plan) bool {
 	return false
 }
 
-// canProgress reports whether a process that has not finished or failed runs or may still run.
+// canProgress reports whether a process that is not retired is running, or needs no other process
+// in order to run. It may still wait for its delay, a free slot or its orphans. A held process
+// counts too, because a user's stop must not fail the task.
 func (p *process) canProgress() bool { return p.unmet == 0 || p.live() != nil || p.heldBy != "" }
 
 func (m *Machine) planOf(p *process) *plan {

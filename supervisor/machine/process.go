@@ -6,42 +6,115 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// process is one node of the graph with its folded state.
+// process is the definition and the state of one process of the task.
 type process struct {
-	def      task.Process
-	in       []inEdge
-	out      []outEdge
-	checks   []check
-	role     healthRole
-	awaited  [2]bool       // successors wait for it to be ready, to be healthy
-	stopTime task.Duration // how long the process and those that are stopped after it may take to end
+	// The first group of fields follows from the task file, and is set when the Machine is
+	// created.
 
-	history         []*Run // the runs that are kept, oldest first
-	orphaned        []*Run // the ended runs of history that have left live descendants
-	runs            int    // number of runs so far
-	failures        int    // failures that count towards max_failures
-	failedRuns      int    // all failed runs; never decreases
-	exhausted       int    // how often it has exhausted max_failures; never decreases
-	streak          Streak
-	retired         Retirement
-	heldBy          string // the user who stopped it; "": it is not held
-	restartAfterEnd bool   // a user requested another run after this one
-	notBefore       int64  // boot time before which the next run does not start; 0: past
-	delay           task.Duration
-	everStarted     bool // a run of it has been started at least once
-	oldBoot         bool // its live run is from an earlier boot, and therefore dead
-	stepRule        StepRule
-	retryUntil      int64 // boot time at which RetryStep ends; 0: the step has not failed in this boot
+	// def is the definition, with defaults for StopSignal and StopTo.
+	def task.Process
 
-	// Computed.
-	unmet           int            // number of incoming edges that are not satisfied
-	met             edgeConditions // which kinds of outgoing edges it satisfies
-	unmetOnLost     [2]int         // number of unsatisfied incoming edges with on_lost: stop, and with restart
-	successorsInUse int            // in CLEANING: number of edges to successors that are up
-	inUse           bool           // in CLEANING: it is alive, or a successor is up
-	indexed         indexEntry     // the state that the sets and counters reflect
+	in     []inEdge  // edges from its predecessors
+	out    []outEdge // edges to its successors
+	checks []check
+	role   healthRole
+
+	// awaited, indexed by awaitReady and awaitHealthy, is true if some edge waits for the process
+	// to be ready or healthy. Only then does ready_timeout apply.
+	awaited [2]bool
+
+	// stopTime is the longest that it can take to stop this process and then its predecessors, one
+	// after another. It follows only the edges started, ready and healthy. See laterStopTime.
+	stopTime task.Duration
+
+	// The second group is changed by records, and is stored in a SnapshotProcess.
+
+	// history holds the retained runs in ascending order, possibly with gaps; see pruneHistory.
+	//
+	// Invariant: it includes the latest run, and only that run can be live.
+	history []*Run
+
+	// orphaned holds the runs of history that have ended and have Orphans > 0. Unless def.Leave is
+	// set, it must be empty before the next run starts.
+	orphaned []*Run
+
+	// runs is the number of runs so far, and thus the number of the next one.
+	runs int
+
+	// failures is the number of failed runs that count toward max_failures. A success does not
+	// reset it; only revive and starting over do.
+	failures int
+
+	// failedRuns is the number of all failed runs, and exhausted is how often the process has been
+	// retired as failed. Health reports them, so they never decrease.
+	failedRuns int
+	exhausted  int
+
+	// streak describes the latest consecutive failures. It does not affect restarts.
+	streak Streak
+
+	// retired is why the process will not run again, or "" if it may.
+	//
+	// Invariant: a retired process has at least one run, no live run, and is not held.
+	retired Retirement
+
+	// heldBy is the user who has stopped the process, or "" if it is not held. A held process has
+	// its live run stopped and starts no other, but its plan keeps waiting for it.
+	heldBy string
+
+	// restartAfterEnd is true if a user has asked to restart the live run. That run is stopped,
+	// and however it ends, the next one follows without a delay.
+	//
+	// Invariant: it implies a live run, an ACTIVE task, and that the process is not held.
+	restartAfterEnd bool
+
+	// notBefore is the earliest boot time for the next run: the end of the last run plus delay. It
+	// is 0 if the next run need not wait.
+	notBefore int64
+
+	// delay is the current wait between runs: min_duration, or more after failures; see
+	// updateBackoff.
+	delay task.Duration
+
+	// everStarted is true if the command has been executed since the task was created or started
+	// over. A run that could not be started does not count.
+	everStarted bool
+
+	// oldBoot is true if the live run began before a reboot. The run is dead, and only its Ended
+	// record is missing. Its boot times cannot be compared with current ones.
+	oldBoot bool
+
+	// stepRule overrides max_failures for a step that runs again, or is ""; see steps.go.
+	stepRule StepRule
+
+	// retryUntil is the boot time at which RetryStep expires. It is 0 until the step fails under
+	// that rule in this boot.
+	retryUntil int64
+
+	// The last group is derived from the state of this process and its neighbors.
+
+	// unmet is the number of incoming edges that are not satisfied. A run can start only if it is
+	// 0.
+	unmet int
+
+	// met is the result of edgeConditions that updateSuccessors last passed on to the successors.
+	met edgeConditions
+
+	// unmetOnLost, indexed by onLostStop and onLostRestart, counts the unsatisfied incoming edges
+	// that have that on_lost setting.
+	unmetOnLost [2]int
+
+	// successorsInUse and inUse determine the stop order, and are valid only in CLEANING. A
+	// process is in use if it is alive or if any of its successors is in use. successorsInUse
+	// counts the edges to such successors, and the process is stopped when it is 0.
+	successorsInUse int
+	inUse           bool
+
+	// indexed is what the process currently contributes to the index; see reindex.
+	indexed indexEntry
 }
 
+// maxKeptRuns is the number of recent runs that each process retains.
 const maxKeptRuns = 20
 
 // live returns the run that has not ended, nil if there is none.
@@ -67,7 +140,8 @@ func (p *process) id(run *Run) task.RunID {
 // alive reports whether the process has a live run or orphans.
 func (p *process) alive() bool { return p.live() != nil || len(p.orphaned) > 0 }
 
-// fork adds a run and prunes the history.
+// fork adds a live run. The new run inherits the probe counters. To limit the size of snapshots,
+// only it and the run before it keep their check states.
 func (p *process) fork(at Instant) {
 	run := &Run{Run: p.runs, State: Forked, Forked: at}
 	if last := p.latest(); last != nil {
@@ -81,6 +155,9 @@ func (p *process) fork(at Instant) {
 	p.pruneHistory()
 }
 
+// pruneHistory bounds the history of a process that restarts forever. Besides the last maxKeptRuns
+// runs, it retains the two that are most likely to show the cause of a problem, which are the
+// first failure and the origin of the current streak, and any run that still has orphans.
 func (p *process) pruneHistory() {
 	if len(p.history) <= maxKeptRuns {
 		return
@@ -102,8 +179,9 @@ func (p *process) firstFailure() *Run {
 	return nil
 }
 
-// pruneOutput drops the stored output of all runs but the first failed one, the one that began
-// the current outage, and the given one.
+// pruneOutput limits the output that the history holds. If last, which has just ended, has output,
+// pruneOutput discards that of all other runs but the first failure and the origin of the current
+// streak.
 func (p *process) pruneOutput(last *Run) {
 	if last.Tail == "" && last.StdoutTail == "" {
 		return
@@ -127,7 +205,7 @@ func (p *process) setOrphans(run *Run, left int) {
 	p.pruneHistory()
 }
 
-// revive makes a process runnable again and resets its failures.
+// revive undoes retire, and gives the process all its retries and its initial delay back.
 func (p *process) revive() {
 	p.retired, p.failures, p.delay, p.notBefore = "", 0, baseDelay(p.def), 0
 }

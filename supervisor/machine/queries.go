@@ -11,14 +11,14 @@ import (
 // CheckView is a check with its state in the last run of its process. It points into the
 // machine: the caller must neither change nor keep it.
 type CheckView struct {
-	Process string // "": the task's own
+	Process string // "": the task-level check
 	*task.Check
 	State   *CheckState // nil: there is no result yet
 	Retired bool        // the process will not run again by itself
 }
 
-// CheckStates returns all checks with their states, the task's own first and then in the order
-// of the file.
+// CheckStates returns all checks with their states: the task-level check, and then the others in
+// file order.
 func (m *Machine) CheckStates() iter.Seq[CheckView] {
 	return func(yield func(CheckView) bool) {
 		for i := range m.checks {
@@ -43,8 +43,8 @@ func (m *Machine) CheckStates() iter.Seq[CheckView] {
 	}
 }
 
-// Rule is the kind of rule that ended the ordinary plan of a task. It has only the kinds for
-// which other systems, such as Mesos, have their own reason.
+// Rule is a coarser FailureRule, with only the causes for which Mesos has a reason code of its
+// own.
 type Rule string
 
 const (
@@ -55,7 +55,8 @@ const (
 	RuleOOM    Rule = "memory" // one of its processes ran out of memory
 )
 
-// Rule returns the rule for a task that has FAILED or is about to; otherwise RuleOther.
+// Rule returns the rule for a task that has FAILED or is about to, and otherwise RuleOther. Unlike
+// FailureRule, it also blames memory if the first failed process ended with an OOM kill.
 func (m *Machine) Rule() Rule {
 	switch m.FailureRule() {
 	case NotFailed, FailedByStorage:

@@ -12,8 +12,12 @@ import (
 // maxListedNames is how many processes a message names; the rest are only counted.
 const maxListedNames = 8
 
-// planResult reports whether the ordinary plan has ended, and returns the task's result and the
-// reason.
+// planResult reports whether the ordinary plan is over, and returns the record with the task's
+// result, its reason and the stop deadline. If several rules apply, the first one wins.
+// FailureRule must test the failures in the same order.
+//
+// A plan that is complete has succeeded even if some processes have failed, provided that they are
+// fewer than the task's max_failures, or that max_failures is 0.
 func (m *Machine) planResult(now int64) (Cleaning, bool) {
 	pl, maxFailures := &m.plans[ordinary], m.task.MaxFailures
 	deadline := max(past, addDuration(now, m.task.FinalizationWait))

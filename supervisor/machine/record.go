@@ -2,7 +2,9 @@ package machine
 
 import "github.com/dewarhq/dewar/task"
 
-// Instant is a point in time by two clocks. All rules use Boot; Wall is only for display.
+// Instant is a point in time by two clocks. Deadlines use Boot, which never jumps but restarts
+// with the host. Wall is for display, and for comparisons that must survive a reboot, such as
+// those of a Streak.
 type Instant struct {
 	Boot int64 `json:"boot"` // CLOCK_BOOTTIME, nanoseconds since the host booted
 	Wall int64 `json:"wall"` // CLOCK_REALTIME, nanoseconds since 1970
@@ -56,15 +58,16 @@ type (
 		Deadline int64 `json:"by"` // boot time
 	}
 
-	// Stopping records that the run is to be stopped; its stop signal is about to be sent.
+	// Stopping records that a stop signal is about to be sent to the run or, if the run has ended,
+	// to its orphans.
 	Stopping struct {
 		task.RunID
 		Cause    Cause       `json:"cause"`
 		Signal   task.Signal `json:"signal"`
-		Deadline int64       `json:"by"` // boot time at which it is killed
+		Deadline int64       `json:"by"` // boot time at which the kill follows
 	}
 
-	// Killing records that all processes of the run are about to be killed.
+	// Killing records that the run or, if it has ended, its orphans are about to be killed.
 	Killing struct {
 		task.RunID
 		Cause Cause `json:"cause"`
@@ -81,12 +84,12 @@ type (
 		Reason  string   `json:"reason,omitempty"` // details beyond the exit status and signal
 		At      Instant  `json:"at"`               // by the shim's clock
 		Rusage  Rusage   `json:"rusage"`
-		Tail    string   `json:"tail,omitempty"` // the last lines of stderr, if the run failed
+		Tail    string   `json:"tail,omitempty"` // an excerpt of stderr, if the run failed
 		Orphans int      `json:"left,omitempty"` // number of live descendants in other sessions
 		OOM     *OOM     `json:"oom,omitempty"`  // set if the kernel OOM-killed a process of the run
 
-		StdoutTail string `json:"stdout_tail,omitempty"` // the last lines of stdout, if the run failed
-		Lingered   bool   `json:"lingered,omitempty"`    // the run outlasted its main process by a second, as after "server &"
+		StdoutTail string `json:"stdout_tail,omitempty"` // an excerpt of stdout, if the run failed
+		Lingered   bool   `json:"lingered,omitempty"`    // the run's session outlasted its main process by a second, as after "server &"
 	}
 
 	// OrphansExited records that the descendants that an ended run had left are gone.
@@ -94,15 +97,16 @@ type (
 		task.RunID
 	}
 
-	// KillRequested records that a kill of the task was requested.
+	// KillRequested records a request to end the task. Grace replaces finalization_wait as the
+	// time until the stop deadline; with 0, the task is cleared at once.
 	KillRequested struct {
 		Grace  task.Duration `json:"grace"`
 		Lose   bool          `json:"lose,omitempty"` // end as LOST rather than KILLED
 		By     string        `json:"by"`             // the requester: "uid 0 (root), dewar kill"
 		Reason string        `json:"reason,omitempty"`
 
-		// Shutdown is true if the only reason is a host shutdown. Unless there is another kill
-		// request as well, the task restarts after the boot; see AfterShutdown.
+		// Shutdown is true if the task is stopped because its host shuts down. Unless another kill
+		// is requested as well, the task starts over after the boot; see after_shutdown.go.
 		Shutdown bool `json:"shutdown,omitempty"`
 	}
 
@@ -128,15 +132,16 @@ type (
 		By     string      `json:"by"`
 	}
 
-	// Cleaning records that the ordinary plan is over; processes that still run are being
-	// stopped.
+	// Cleaning records that the ordinary plan is over, and fixes the task's result. The processes
+	// that are still alive are stopped next.
 	Cleaning struct {
-		Result   TaskState `json:"result"` // SUCCESS, FAILED, KILLED or LOST; does not change any more
+		Result   TaskState `json:"result"` // SUCCESS, FAILED, KILLED or LOST
 		Reason   string    `json:"reason"`
-		Deadline int64     `json:"by"` // boot time at which the shutdown budget is exhausted
+		Deadline int64     `json:"by"` // the stop deadline
 	}
 
-	// Finalizing records that no ordinary process is alive; the final plan runs.
+	// Finalizing records that no ordinary process is alive anymore, so that the final plan is
+	// next.
 	Finalizing struct{}
 
 	// Clearing records that all processes of the task are about to be killed.
@@ -145,7 +150,8 @@ type (
 	// Cleared records that the task has no live processes. It follows a Clearing.
 	Cleared struct{}
 
-	// Finished is the terminal state. Only a Attached can follow it.
+	// Finished records the task's terminal state. Of the known records, only Attached can follow
+	// it.
 	Finished struct {
 		State  TaskState `json:"state"`
 		Reason string    `json:"reason"`
@@ -159,6 +165,7 @@ type (
 	}
 )
 
+// These names are stored in journals, so they must not follow a renamed type.
 func (Created) record() string          { return "created" }
 func (Attached) record() string         { return "taken up" }
 func (Forking) record() string          { return "forking" }
@@ -229,15 +236,15 @@ func (s TaskState) IsTerminal() bool {
 type Cause string
 
 const (
-	CauseKill         Cause = "kill"      // the task is being killed
-	CauseCleanup      Cause = "cleanup"   // the plan is over
+	CauseKill         Cause = "kill"      // the task ends as KILLED or LOST
+	CauseCleanup      Cause = "cleanup"   // the task ends as SUCCESS or FAILED
 	CauseRestart      Cause = "restart"   // a user requested a restart
 	CauseStop         Cause = "stop"      // a user requested a stop
 	CauseNotReady     Cause = "not ready" // ready_timeout has passed
 	CauseRuntime      Cause = "runtime"   // max_runtime has passed
 	CauseHealth       Cause = "health"    // one of its checks is unhealthy
-	CauseDependency   Cause = "lost"      // a process that it depends on is no longer ready or healthy
+	CauseDependency   Cause = "lost"      // an edge with on_lost is, or was, no longer satisfied
 	CauseTimeout      Cause = "timeout"   // stop_timeout has passed since the stop signal
-	CauseStopDeadline Cause = "budget"    // finalization_wait, or the kill's grace, is exhausted
-	CauseNextRun      Cause = "next run"  // descendants of an ended run have to be gone before the next run
+	CauseStopDeadline Cause = "budget"    // the task's stop deadline has passed; Decide clears the task instead of recording this
+	CauseNextRun      Cause = "next run"  // orphans must be gone before the next run
 )

@@ -5,7 +5,7 @@ import (
 	"github.com/dewarhq/dewar/internal/text"
 )
 
-// CheckID names a check of a process, or the task's own if Process is empty.
+// CheckID names a check of a process, or the task-level check if Process is empty.
 type CheckID struct {
 	Process string `json:"process,omitempty"`
 	Check   string `json:"check"`
@@ -15,13 +15,17 @@ type CheckID struct {
 type ProbeResult struct {
 	At      Instant       `json:"at"` // when the result arrived
 	Outcome judge.Outcome `json:"outcome"`
-	Phase   string        `json:"phase,omitempty"`
-	Reason  string        `json:"reason,omitempty"` // a sentence; empty for ok
-	Excerpt string        `json:"excerpt,omitempty"`
-	Code    int           `json:"code,omitempty"`   // the HTTP status, or the exit status of a command; 0: there is none, or it is 0
-	Latency int64         `json:"latency"`          // nanoseconds
-	Missed  int           `json:"missed,omitempty"` // probes skipped before this one, because an earlier one took too long or the supervisor was late
-	Extra   bool          `json:"-"`                // a success between two attempts; only EvaluateResults reads it
+	Phase   string        `json:"phase,omitempty"`   // how far a network probe got: "connect", "body"
+	Reason  string        `json:"reason,omitempty"`  // a sentence; empty for ok
+	Excerpt string        `json:"excerpt,omitempty"` // of the response, or of the command's output
+	Code    int           `json:"code,omitempty"`    // the HTTP status, or the exit status of a command; 0: there is none, or it is 0
+	Latency int64         `json:"latency"`           // nanoseconds
+	Missed  int           `json:"missed,omitempty"`  // probes skipped before this one, because an earlier one took too long or the supervisor was late
+
+	// Extra marks an additional probe that the loop makes between the regular ones, to notice a
+	// fast start. Its success does not use up the grace period. Only EvaluateResults reads the
+	// field.
+	Extra bool `json:"-"`
 }
 
 // Describe returns the reason, followed by the output of the target or of the command unless
@@ -39,7 +43,7 @@ type (
 	// last one. Results that change nothing are written in batches.
 	Probed struct {
 		CheckID
-		Run     int           `json:"run"` // of the process; 0 for the task's check
+		Run     int           `json:"run"` // the run of the process; 0 for the task-level check
 		State   judge.State   `json:"state"`
 		Why     string        `json:"why,omitempty"` // the rule by which it has just become unhealthy
 		Results []ProbeResult `json:"answers"`

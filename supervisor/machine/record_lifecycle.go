@@ -9,8 +9,8 @@ type (
 	// Calling records that a lifecycle call is about to be made.
 	Calling struct {
 		Step             LifecycleStep `json:"step"`
-		Deadline         int64         `json:"by"`        // boot time until which to wait for its effect, if it was Heard
-		ResponseDeadline int64         `json:"answer_by"` // boot time until which to wait for its response; not before By
+		Deadline         int64         `json:"by"`        // boot time until which the processes may act on the call, if it is Delivered
+		ResponseDeadline int64         `json:"answer_by"` // boot time until which to wait for the response; not before Deadline
 	}
 
 	// Called records that a lifecycle call got a response, or cannot get one.
@@ -20,7 +20,7 @@ type (
 		Result    string        `json:"said"`            // the result, as the end of a sentence: "returned 404"
 	}
 
-	// HooksDone records that the lifecycle calls are over; the stop signals come next.
+	// CallsDone records that the lifecycle calls are over. The stop signals come next.
 	CallsDone struct{}
 
 	// PreStopping records that the run's pre_stop is about to begin.
@@ -43,21 +43,21 @@ func (CallsDone) record() string   { return "parted" }
 func (PreStopping) record() string { return "pre-stopping" }
 func (PreStopped) record() string  { return "pre-stopped" }
 
-// Step is one of the lifecycle calls.
+// LifecycleStep identifies one of the lifecycle calls. They are made in the order below.
 type LifecycleStep string
 
 const (
-	WithdrawAnnouncement LifecycleStep = "leave"             // comes first and calls no process: withdraws the task's announcement
-	GracefulShutdown     LifecycleStep = "graceful shutdown" // the first call: asks the processes to finish their current work
-	Shutdown             LifecycleStep = "shutdown"          // the second call: asks them to exit now
+	WithdrawAnnouncement LifecycleStep = "leave"             // calls no process, but removes the task from ZooKeeper
+	GracefulShutdown     LifecycleStep = "graceful shutdown" // asks the processes to finish their current work
+	Shutdown             LifecycleStep = "shutdown"          // asks them to exit now
 )
 
 type (
-	// Call makes a lifecycle call. The loop then writes a Called. The result of Leave is never
-	// Heard, because there is nothing to wait for once it is done.
+	// Call makes a lifecycle call. The loop then writes a Called. WithdrawAnnouncement is never
+	// Delivered, because there is nothing to wait for once it is done.
 	Call struct {
 		Step     LifecycleStep
-		Port     task.Port // Leave has no port and no endpoint
+		Port     task.Port // WithdrawAnnouncement has no port and no endpoint
 		Endpoint string
 		Deadline int64 // boot time at which it times out
 	}
@@ -77,12 +77,12 @@ type LifecycleCall struct {
 	Calling
 	At        Instant `json:"at"`
 	Endpoint  string  `json:"endpoint,omitempty"`
-	Completed bool    `json:"over,omitempty"`  // it got a response, or cannot get one
-	Delivered bool    `json:"heard,omitempty"` //
+	Completed bool    `json:"over,omitempty"`  // a Called was recorded
+	Delivered bool    `json:"heard,omitempty"` // see Called
 	Result    string  `json:"said,omitempty"`  // the result, as the end of a sentence
 }
 
-// deadline returns the boot time at which the next step is due.
+// nextDue returns the boot time at which the machine stops waiting for this call and moves on.
 func (c *LifecycleCall) nextDue() int64 {
 	switch {
 	case !c.Completed:
@@ -98,6 +98,6 @@ type PreStopState struct {
 	Cause     Cause   `json:"cause"` // of the stop
 	Deadline  int64   `json:"by"`    // boot time at which the stop signal is sent even if the pre_stop is not over
 	At        Instant `json:"at"`
-	Completed bool    `json:"over,omitempty"`
+	Completed bool    `json:"over,omitempty"`    // it has exited, or has timed out
 	Failure   string  `json:"failure,omitempty"` // a sentence
 }

@@ -32,8 +32,8 @@ type (
 		Reason string `json:"reason"`
 	}
 
-	// StorageWaiting records why the task has no claim to one of its volumes. No process starts
-	// until a record with an empty Reason follows.
+	// StorageWaiting records why the task cannot lock one of its volumes, for example because
+	// another task still uses it. No process starts until a record with an empty Reason follows.
 	StorageWaiting struct {
 		Reason string `json:"reason,omitempty"`
 	}

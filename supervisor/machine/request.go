@@ -7,10 +7,24 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// HandleRequest validates a user's request and returns the decision for it. The request is a KillRequested,
-// RestartRequested, StopRequested, StartRequested, ResizeRequested, PauseRequested, UnpauseRequested, Snoozed,
-// Unsnoozed or SignalRequested. HandleRequest fills in the Run of a SignalRequested. The error is meant for the
-// user.
+// A user's request is recorded as a fact, and Decide derives the stops and starts from it. A
+// request that has been acknowledged is thus completed even if the supervisor dies. Only a signal
+// has an action of its own.
+//
+//   - Stop holds a process. Its run is stopped, and the plan waits until a user starts it again. A
+//     retired process cannot be held.
+//   - Restart stops the live run, if any, and lets the next run start without its delay. It also
+//     releases a held process, and gives a retired one all its retries back. Edges,
+//     max_concurrency, orphans and a full disk still delay the run.
+//   - Start is the same as restart, but is rejected if the process is running, unless it is held
+//     or being stopped.
+//
+// These three apply to the ordinary processes of an ACTIVE task that is not paused. A signal can
+// be sent to any live run.
+
+// HandleRequest returns the decision for a user's request, or an error for that user. It does not
+// change m. r is one of the records whose names end in Requested, a Snoozed or an Unsnoozed. For a
+// SignalRequested, HandleRequest fills in the number of the live run.
 func (m *Machine) HandleRequest(r Record) (Decision, error) {
 	switch request := r.(type) {
 	case SignalRequested:

@@ -10,6 +10,11 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// The loop enforces limits and freezes processes with cgroups, whose state does not survive a
+// reboot. The journal therefore holds the limits that users have changed and whether the task is
+// paused, and the loop makes the kernel match Limits and Paused. In the other direction, the loop
+// reports exceeded limits as records, and planResult decides whether they fail the task.
+
 // PauseRequest records who paused the task, and when.
 type PauseRequest struct {
 	PauseRequested
@@ -135,6 +140,8 @@ func (m *Machine) handleResizeRequest(r ResizeRequested) (Decision, error) {
 	return Decision{Record: r}, nil
 }
 
+// beingStopped reports whether the stop of the live run has begun, or the process waits for the
+// stop of its orphans.
 func (p *process) beingStopped() bool {
 	run := p.live()
 	return run != nil && !run.stoppable() || p.waitsForOrphans()
@@ -163,7 +170,7 @@ func (m *Machine) foldSandbox(r Record) {
 	}
 }
 
-// resize replaces the map, because clones may share the old one.
+// resize merges a request into Resized. It replaces the map, because snapshots may share it.
 func (m *Machine) resize(r ResizeRequested) {
 	resized := maps.Clone(m.Resized)
 	if resized == nil {
@@ -205,12 +212,9 @@ func (m *Machine) oomFailureReason() string {
 	return fmt.Sprintf("%s %s (run %d, oom: task)", displayName(p.def.Name), run.DescribeExit(), run.Run)
 }
 
-// String describes the OOM kill, without a subject: "out of memory: process limit
-// of 64MB reached".
+// String describes the OOM kill: "out of memory: process limit of 64MB reached".
 func (o *OOM) String() string { return o.describe() }
 
-// describe describes an OOM kill that ended the run: "out of memory: process limit of 64MB
-// reached".
 func (o *OOM) describe() string {
 	var b strings.Builder
 	if o.Kills == 0 {

@@ -37,8 +37,8 @@ func (s bitSet) next(i int) int {
 	return w*64 + bits.TrailingZeros64(word)
 }
 
-// timers holds at most one boot time for each process, in a heap with the earliest at the
-// top.
+// timers holds at most one boot time for each process, in a binary min-heap. positions lets set
+// change or remove a process's time in O(log n).
 type timers struct {
 	heap      []timer
 	positions []int // the position of each process in the heap, plus 1; 0: it has no time
@@ -46,7 +46,7 @@ type timers struct {
 
 type timer struct {
 	boot int64
-	i    int
+	i    int // index of the process
 }
 
 func newTimers(n int) timers { return timers{positions: make([]int, n)} }

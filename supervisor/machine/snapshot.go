@@ -8,6 +8,11 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// The journal of a long-lived task would grow without limit, and every reader would have to replay
+// it. So the loop occasionally replaces it with a snapshot of the state. A Machine that is
+// restored from a snapshot must behave exactly like the original. Any field of head or process
+// that a record can change must therefore be stored, or be derived again by restoreProcesses.
+
 type (
 	// Snapshot is the folded state; it replaces all records before it. The processes of a
 	// large task are split over several records, so that each is far smaller than the
@@ -15,7 +20,7 @@ type (
 	Snapshot struct {
 		Format int               `json:"format"` // of the journal: 1
 		Head   head              `json:"task"`
-		At     Instant           `json:"at"`
+		At     Instant           `json:"at"`   // the time of the last record that it replaces
 		Rest   int               `json:"rest"` // number of SnapshotRest records that follow
 		Procs  []SnapshotProcess `json:"processes"`
 	}
@@ -25,8 +30,8 @@ type (
 		Procs []SnapshotProcess `json:"processes"`
 	}
 
-	// SnapshotProcess is the folded state of one process that has run, or that a user's
-	// request has changed.
+	// SnapshotProcess stores the fields of a process that records change; see type process for
+	// their meaning. Processes that are still in their initial state are omitted.
 	SnapshotProcess struct {
 		Name           string     `json:"name"`
 		Runs           int        `json:"runs"`
@@ -81,6 +86,8 @@ func (m *Machine) Snapshot() ([]Record, error) {
 	return records, nil
 }
 
+// clone returns a copy that later records do not change. It shares Resized and the results of
+// checks, which are never modified in place.
 func (h head) clone() head {
 	h.Supervisor, h.Kill, h.PreviousKill = clone(h.Supervisor), clone(h.Kill), clone(h.PreviousKill)
 	h.Pause, h.Disk, h.OOMRun = clone(h.Pause), clone(h.Disk), clone(h.OOMRun)
@@ -90,6 +97,7 @@ func (h head) clone() head {
 	return h
 }
 
+// untouched reports whether the process is still in the state that New gave it.
 func (p *process) untouched() bool {
 	return p.runs == 0 && p.heldBy == "" && p.retired == "" && p.notBefore == 0
 }
@@ -158,6 +166,8 @@ func (m *Machine) validateProcesses(procs []SnapshotProcess) error {
 	return nil
 }
 
+// validate checks the invariants of type process, because a damaged or forged snapshot must not
+// make a reader panic.
 func (s SnapshotProcess) validate() error {
 	switch s.Retired {
 	case "", RetiredFinished, RetiredFailed:
@@ -202,6 +212,8 @@ func (m *Machine) restoreRest(r SnapshotRest) {
 	m.restoreProcesses(r.Procs)
 }
 
+// restoreProcesses restores the processes of one part of a snapshot, and then rebuilds the derived
+// state: the edges, LastFailure if it is missing, and the index.
 func (m *Machine) restoreProcesses(procs []SnapshotProcess) {
 	for _, s := range procs {
 		p := &m.procs[m.index[s.Name]]

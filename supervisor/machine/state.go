@@ -2,20 +2,22 @@ package machine
 
 import "github.com/dewarhq/dewar/task"
 
-// State is a view of the whole folded state. It shares no data with the machine. Boot times
-// belong to the boot in which they were recorded; a deadline of an earlier boot is shown as
-// 1, which is long past.
+// State is a view of a task for readers. Later records do not change it. Most fields are copies of
+// those of the same name in head, which describes them in full.
+//
+// Boot times belong to the boot in which they were recorded. A deadline from an earlier boot is
+// shown as 1, which is long past.
 type State struct {
 	ID           string              `json:"id"`
 	Name         string              `json:"name"`
-	State        TaskState           `json:"state"`
-	Since        Instant             `json:"since"`   // when it entered State
-	Created      Instant             `json:"created"` //
-	Result       TaskState           `json:"result,omitempty"`
-	Reason       string              `json:"reason,omitempty"` // the rule that ended the ordinary plan; set from CLEANING on
-	StopDeadline int64               `json:"deadline,omitempty"`
-	Kill         *KillRequest        `json:"kill,omitempty"` // the first one
-	PreviousKill *KillRequest        `json:"back,omitempty"` // how the task ended before it restarted after a host shutdown
+	State        TaskState           `json:"state"` // head.TaskState
+	Since        Instant             `json:"since"` // when it entered State
+	Created      Instant             `json:"created"`
+	Result       TaskState           `json:"result,omitempty"`   // the terminal state that it will have; set from CLEANING on
+	Reason       string              `json:"reason,omitempty"`   // a sentence that explains Result
+	StopDeadline int64               `json:"deadline,omitempty"` // boot time; 0: the task is not ending
+	Kill         *KillRequest        `json:"kill,omitempty"`     // the first request to kill it
+	PreviousKill *KillRequest        `json:"back,omitempty"`     // its Kill before it last started over
 	Supervisor   *Supervisor         `json:"brain,omitempty"`
 	Clearing     bool                `json:"clearing,omitempty"` // all its processes are being killed
 	DiskFull     bool                `json:"full,omitempty"`     // the disk is full, so nothing is started
@@ -23,13 +25,13 @@ type State struct {
 	Disk         *DiskExceeded       `json:"disk,omitempty"`     // set if it has exceeded its disk limit
 	Unkillable   []UnkillableProcess `json:"undead,omitempty"`   // processes that were killed but have not exited
 
-	StorageWait string `json:"storage_wait,omitempty"` // why the task has no claim to a volume
+	StorageWait string `json:"storage_wait,omitempty"` // why the task does not have one of its volumes yet
 	Detached    string `json:"detached,omitempty"`     // how the link to a volume was replaced
 
 	// Undo explains the undo of a deployment that has brought the task back.
 	Undo string `json:"undo,omitempty"`
 
-	Checks    []CheckState      `json:"checks,omitempty"`  // of the task's own checks
+	Checks    []CheckState      `json:"checks,omitempty"`  // the task-level checks, even without a result
 	Snoozes   []Snooze          `json:"snoozes,omitempty"` // those that have not ended
 	Unhealthy *UnhealthyVerdict `json:"sick,omitempty"`    // the verdict that has ended the task
 
@@ -53,30 +55,31 @@ type KillRequest struct {
 	At Instant `json:"at"`
 }
 
-// Supervisor is the supervisor that took the task over last.
+// Supervisor identifies a supervisor, and when it attached to the task.
 type Supervisor struct {
 	Attached
 	At Instant `json:"at"`
 }
 
-// Counts are numbers of processes, of both plans together, and of runs.
+// Counts summarizes the processes of both plans. Each process is counted in exactly one of
+// Waiting, Live, Finished and Failed. Runs is the total number of their runs.
 type Counts struct {
 	Processes int `json:"processes"`
 	Waiting   int `json:"waiting"`
 	Live      int `json:"live"`
 	Finished  int `json:"finished"`
-	Failed    int `json:"failed"` // permanently
+	Failed    int `json:"failed"` // with no retries left
 	Runs      int `json:"runs"`
 }
 
-// ProcessState is the view of one process.
+// ProcessState is the view of one process. Type process describes the underlying fields.
 type ProcessState struct {
 	Name           string     `json:"name"`
 	Final          bool       `json:"final,omitempty"`
 	Daemon         bool       `json:"daemon,omitempty"`
 	Ephemeral      bool       `json:"ephemeral,omitempty"`
 	State          RunState   `json:"state"`                // of the live run, or of the last run if Retired is set; otherwise WAITING
-	Retired        Retirement `json:"over,omitempty"`       // finished, or failed permanently
+	Retired        Retirement `json:"over,omitempty"`       // why it will not run again; "": it may
 	HeldBy         string     `json:"held_by,omitempty"`    // the user who stopped it; it is held until it is started
 	RestartPending bool       `json:"again,omitempty"`      // a user wants another run as soon as this one has ended
 	Runs           int        `json:"runs"`                 // number of runs so far, including the live one
@@ -105,54 +108,101 @@ func (p *ProcessState) Last() *Run {
 type Retirement string
 
 const (
-	RetiredFinished Retirement = "finished"
-	RetiredFailed   Retirement = "failed"
+	RetiredFinished Retirement = "finished" // it has succeeded, or its failure is harmless (ephemeral, or TolerateStep)
+	RetiredFailed   Retirement = "failed"   // it has no retries left, which counts toward the task's max_failures
 )
 
-// Run is the state of one run.
+// Run is the state of one run. Both State and Snapshot contain it.
+//
+//	Forking ─▶ FORKED ─ Started ─▶ RUNNING ─ Ended ─▶ SUCCESS, FAILED, KILLED or LOST
+//
+// Ended can also follow Forking directly. Stopping a run does not change its State: it sets
+// PreStop, Stop and Kill, in that order, and any of them may be skipped. An Instant is zero until
+// its event has happened.
 type Run struct {
-	Run            int             `json:"run"`
-	State          RunState        `json:"state"`
-	Pid            int             `json:"pid,omitempty"`
-	Start          int64           `json:"start,omitempty"`    // the pid's start time, in clock ticks since boot
-	Forked         Instant         `json:"forked"`             // when it was decided on
-	Started        Instant         `json:"started,omitzero"`   // when its command was executed
-	Ready          Instant         `json:"ready,omitzero"`     // when it sent READY=1
-	Ended          Instant         `json:"ended,omitzero"`     // by the shim's clock
-	Extended       int64           `json:"extended,omitempty"` // boot time until which it has requested more time with EXTEND_TIMEOUT_USEC
-	Exit           *int            `json:"exit,omitempty"`     //
-	Signal         int             `json:"signal,omitempty"`   // that ended it
-	Core           bool            `json:"core,omitempty"`     //
-	Reason         string          `json:"reason,omitempty"`   //
-	Rusage         Rusage          `json:"rusage,omitzero"`    //
-	Tail           string          `json:"tail,omitempty"`     // last lines of stderr; see pruneOutput for the runs that keep them
-	Orphans        int             `json:"left,omitempty"`     // number of live descendants
-	OOM            *OOM            `json:"oom,omitempty"`      // set if the run ended because the kernel killed a process for lack of memory
-	SuspendedFor   int64           `json:"stood,omitempty"`    // nanoseconds excluded from ready_timeout, because the task was paused or its checks were snoozed
-	SuspendedSince int64           `json:"stands,omitempty"`   // boot time since which ready_timeout does not count; 0: it counts
-	PreStop        *PreStopState   `json:"pre_stop,omitempty"` // its pre_stop, if that has begun
-	Stop           *StopState      `json:"stop,omitempty"`     // set if it was sent its stop signal
-	Kill           Cause           `json:"kill,omitempty"`     // set if it was killed
-	Signals        []SignalRequest `json:"signals,omitempty"`  // signals that users requested
+	Run     int      `json:"run"` // its number within the process
+	State   RunState `json:"state"`
+	Pid     int      `json:"pid,omitempty"`
+	Start   int64    `json:"start,omitempty"`  // the pid's start time, in clock ticks since boot
+	Forked  Instant  `json:"forked"`           // when the machine decided to start it
+	Started Instant  `json:"started,omitzero"` // when its command was executed
+	Ready   Instant  `json:"ready,omitzero"`   // when it sent READY=1
+	Ended   Instant  `json:"ended,omitzero"`   // by the shim's clock
+
+	// Extended is the latest boot time that the run has requested with EXTEND_TIMEOUT_USEC, or 0;
+	// see extend.
+	Extended int64 `json:"extended,omitempty"`
+
+	// Exit, Signal, Core, Reason and Rusage are copied from the Ended record.
+	Exit   *int   `json:"exit,omitempty"`
+	Signal int    `json:"signal,omitempty"`
+	Core   bool   `json:"core,omitempty"`
+	Reason string `json:"reason,omitempty"`
+	Rusage Rusage `json:"rusage,omitzero"`
+
+	// Tail is an excerpt of the stderr of a failed run. Few runs keep theirs; see pruneOutput.
+	Tail string `json:"tail,omitempty"`
+
+	// Orphans is the number of descendants that the run left when it ended. It is not counted
+	// down, but drops to 0 when all of them are gone.
+	Orphans int `json:"left,omitempty"`
+
+	// OOM is set if the run ended because of an OOM kill. Compare OOMKilled.
+	OOM *OOM `json:"oom,omitempty"`
+
+	// SuspendedFor is the total length, in nanoseconds, of the completed periods that
+	// ready_timeout and max_runtime do not count. SuspendedSince is the boot time at which the
+	// current such period began, or 0. See timeoutsSuspended.
+	SuspendedFor   int64 `json:"stood,omitempty"`
+	SuspendedSince int64 `json:"stands,omitempty"`
+
+	// PreStop, Stop and Kill are set when the machine decides to run the pre_stop hook, to send
+	// the stop signal, and to kill the live run. The run may have ended before the action reached
+	// it; see classifyExit.
+	PreStop *PreStopState `json:"pre_stop,omitempty"`
+	Stop    *StopState    `json:"stop,omitempty"`
+	Kill    Cause         `json:"kill,omitempty"`
+
+	// Signals are the signals that users have requested for the run.
+	Signals []SignalRequest `json:"signals,omitempty"`
 
 	StdoutTail string `json:"stdout_tail,omitempty"` // last lines of stdout; kept like Tail
 	Lingered   bool   `json:"lingered,omitempty"`    // see Ended
 
-	Healthy              Instant           `json:"healthy,omitzero"`   // when all its checks had passed for the first time
-	Checks               []CheckState      `json:"checks,omitempty"`   // those that have results; kept for the last two runs
-	Unhealthy            *UnhealthyVerdict `json:"sick,omitempty"`     // the verdict for which it is restarted
-	DependencyLost       bool              `json:"bereft,omitempty"`   // a process that it depends on (on_lost: restart) was lost
-	DependenciesRestored bool              `json:"rejoined,omitempty"` // all such processes are back, so it has to be restarted
-	DependencyNote       string            `json:"lost,omitempty"`     // which process it depended on (on_lost) was lost last, as a sentence
-	RestartedBy          string            `json:"wanted,omitempty"`   // the user who has requested the next run
+	// Healthy is when all checks of the process first passed together in this run. It stays set if
+	// they fail later, and is never set for a process without checks.
+	Healthy Instant `json:"healthy,omitzero"`
 
-	// OOMKilled is set if a process was OOM-killed and the run continued.
+	// Checks holds the states of the checks that have had a result in this run or an earlier one,
+	// in no particular order. Only the last two runs keep them.
+	Checks []CheckState `json:"checks,omitempty"`
+
+	// Unhealthy is the verdict because of which the run is restarted, or nil. Once it is set, the
+	// run is no longer probed.
+	Unhealthy *UnhealthyVerdict `json:"sick,omitempty"`
+
+	// DependencyLost is true if an edge with on_lost: restart has been unsatisfied at some time
+	// during the run. DependenciesRestored is true while, in addition, all such edges are
+	// satisfied again; the run is then restarted.
+	DependencyLost       bool `json:"bereft,omitempty"`
+	DependenciesRestored bool `json:"rejoined,omitempty"`
+
+	// DependencyNote describes the last edge with on_lost: stop or restart that the run has lost:
+	// "db is no longer healthy".
+	DependencyNote string `json:"lost,omitempty"`
+
+	// RestartedBy is the user who requested a restart while the run was live or had orphans, or
+	// "".
+	RestartedBy string `json:"wanted,omitempty"`
+
+	// OOMKilled is set if the kernel OOM-killed one of the run's processes, and the run continued.
 	OOMKilled *SurvivedOOM `json:"thinned,omitempty"`
 
 	Evidence []Evidence `json:"evidence,omitempty"` // the oldest first
 
-	OrphanStop *StopState `json:"left_stop,omitempty"` // set if its orphans were sent the stop signal
-	OrphanKill Cause      `json:"left_kill,omitempty"` // set if its orphans were killed
+	// OrphanStop and OrphanKill are like Stop and Kill, for the orphans of a run that has ended.
+	OrphanStop *StopState `json:"left_stop,omitempty"`
+	OrphanKill Cause      `json:"left_kill,omitempty"`
 }
 
 // Live reports whether the run has not ended.
@@ -164,11 +214,11 @@ type SurvivedOOM struct {
 	At Instant `json:"at"` // when the last one was recorded
 }
 
-// StopState describes how a run was stopped.
+// StopState describes the decision to send a stop signal.
 type StopState struct {
 	Cause    Cause       `json:"cause"`
 	Signal   task.Signal `json:"signal"`
-	Deadline int64       `json:"by"` // boot time at which it is killed
+	Deadline int64       `json:"by"` // boot time at which the kill follows
 	At       Instant     `json:"at"`
 }
 

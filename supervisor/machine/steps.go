@@ -7,15 +7,21 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// A step is an ordinary process that has succeeded, such as a migration. It runs again whenever its
-// task starts over, because it may guard or prepare something. In two cases its failure then says
-// little about the task, and would keep a service down that nobody has changed:
+// A step is an ordinary process that has finished successfully, such as a migration. Unlike
+// healthRole.oneShot, this is a fact from the task's history and not an inference from its file. A
+// step runs again whenever its task starts over, because it may guard or prepare something. In two
+// cases its failure then says little about the task, and would keep down a service that nobody has
+// changed:
 //
-//   - At boot, what the step needs may not be up yet. The step is retried for StepRetryTime.
+//   - At boot, something that the step needs, such as a database, may not be up yet. RetryStep
+//     repeats the step for StepRetryTime without counting its failures. After that, max_failures
+//     applies again.
 //   - After an undo, the step finds what the newer version has left, such as a database schema
-//     that it does not know. Its first failure counts as its completion.
+//     that it does not know. With TolerateStep, its first failure retires it as finished, and its
+//     successors start.
 //
-// Either rule applies to the step until it succeeds again.
+// Either rule ends when the step succeeds. Until then, TolerateStep also applies each time the
+// task starts over.
 
 // StepRule is the rule for the failures of a step that runs again. If it is empty, max_failures applies.
 type StepRule string
@@ -31,29 +37,33 @@ const StepRetryTime = task.Duration(10 * 60 * time.Second)
 // minStepRetryDelay applies if the step's min_duration is shorter.
 const minStepRetryDelay = task.Duration(time.Second)
 
-// hasSucceeded reports whether the process is a step, in this start of the task or an earlier one.
+// hasSucceeded reports whether the process is a step: it has finished successfully since the task
+// last started, or it still has a StepRule because it did so earlier.
 func (p *process) hasSucceeded() bool {
 	succeeded := p.retired == RetiredFinished && p.latest() != nil && p.latest().State == RunSuccess
 	return !p.def.Final && (succeeded || p.stepRule != "")
 }
 
-// tolerated reports whether TolerateStep has finished the process.
+// tolerated reports whether the process has failed, and TolerateStep has retired it as finished.
 func (p *process) tolerated() bool {
 	return p.stepRule == TolerateStep && p.retired == RetiredFinished && p.lastRunFailed()
 }
 
-// HasRestartPolicy reports whether a process is restarted after every exit, or after every failure.
+// HasRestartPolicy reports whether a process is ordinary, and is a daemon or has unlimited
+// retries. A task with such a process is meant to keep running.
 func HasRestartPolicy(p task.Process) bool { return !p.Final && (p.Daemon || p.MaxFailures <= 0) }
 
-// continuesAfterFailure reports whether the task is written to go on when a process fails. Retries
-// would only delay the successor that waits for any exit.
+// continuesAfterFailure reports whether the task is written to continue if a process fails: that
+// failure alone does not fail the task, and a successor waits for any exit. Retries would only
+// delay that successor.
 func (m *Machine) continuesAfterFailure(p *process) bool {
 	survives := p.def.Ephemeral || m.task.MaxFailures != 1
 	return survives && slices.ContainsFunc(p.out, func(e outEdge) bool { return e.when == task.WhenExit })
 }
 
-// applyStepRule handles a run that has ended, and reports whether it is a failure that does not count
-// toward max_failures.
+// applyStepRule applies the process's StepRule to a run that has ended. It returns true if the run
+// has failed and the rule has dealt with that, so that the failure must not count toward
+// max_failures.
 func (p *process) applyStepRule(run *Run) bool {
 	if run.State == RunSuccess {
 		p.stepRule = ""
@@ -66,7 +76,7 @@ func (p *process) applyStepRule(run *Run) bool {
 		p.retire(RetiredFinished)
 		return true
 	}
-	if p.oldBoot { // the time of its end is void
+	if p.oldBoot { // the run ended in an earlier boot, so its time cannot start the retry period
 		return true
 	}
 	if p.retryUntil == 0 {

@@ -6,7 +6,24 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// mustStop reports whether a run of the process or its orphans must be stopped now.
+// This file decides which runs to stop. A stop consists of the pre_stop hook, if there is one
+// (lifecycle.go), the stop signal, and a kill after stop_timeout (timeouts.go).
+//
+// While the task is ACTIVE, a run is stopped because a user has asked for it, because it is
+// unhealthy, or because of an edge with on_lost.
+//
+// In CLEANING, everything is stopped, but a server must not lose its database while it finishes
+// its requests. So processes are stopped in the reverse order of their edges: each waits until
+// none of its direct or indirect successors is alive. Orphans take the place of their process in
+// that order.
+//
+// Orphans could hold a port or a lock that the next run needs, so they must be gone before it
+// starts. If their run was stopped, or a user has requested the next run, they get a stop signal
+// first. Otherwise appendStarts kills them when the next run is due. A process with leave: true is
+// exempt, and keeps its orphans until the task ends.
+
+// mustStop reports whether the stop of a process's live run, or of its orphans, must begin now.
+// run is the live run, or nil. Timeouts are not considered here; see nextTimeout.
 func (m *Machine) mustStop(p *process, run *Run) bool {
 	switch m.TaskState {
 	case Active:
@@ -30,9 +47,9 @@ func (m *Machine) mustStop(p *process, run *Run) bool {
 	return false
 }
 
-// mustRestart reports whether the run has to be restarted or stopped because it is unhealthy,
-// or because a dependency is lost or was replaced. In a paused task the run could not react, so
-// it is stopped later.
+// mustStopForHealth reports whether a check of the run, or an edge with on_lost, requires its
+// stop. While the task is paused, mustStop postpones such a stop, because a frozen run could not
+// react to the signal.
 func (p *process) mustStopForHealth(run *Run) bool {
 	return run.Unhealthy != nil || run.DependenciesRestored || p.unmetOnLost[onLostStop] > 0
 }
@@ -42,15 +59,17 @@ func (r *Run) stoppable() bool {
 	return r != nil && r.Live() && !r.beingStopped()
 }
 
-// mustStopOrphans reports whether a run's orphans must be stopped before the next run, because
-// the run was stopped or a user requested the next one.
+// mustStopOrphans reports whether the orphans of a run must get a stop signal that they have not
+// had yet, because the run was stopped or a user has requested the next one. The orphans of a run
+// that had to be killed get none.
 func (p *process) mustStopOrphans(orphaned *Run) bool {
 	return !p.def.Leave && !p.def.Final && orphaned.OrphanStop == nil && orphaned.OrphanKill == "" &&
 		orphaned.Kill == "" && (orphaned.Stop != nil || orphaned.RestartedBy != "")
 }
 
-// waitsForOrphans reports whether the next run has to wait for orphans of an earlier run that
-// are being stopped or killed.
+// waitsForOrphans reports whether the next run must wait for orphans whose stop or kill is due or
+// in progress. It is false for orphans that nothing has been decided for, so that their process
+// becomes eligible and appendStarts kills them.
 func (p *process) waitsForOrphans() bool {
 	if p.def.Leave {
 		return false
@@ -63,7 +82,7 @@ func (p *process) waitsForOrphans() bool {
 	return false
 }
 
-// appendStops adds a decision for each run that must be stopped now.
+// appendStops adds the decisions that begin the stops for which mustStop is true.
 func (m *Machine) appendStops(d []Decision, now int64) []Decision {
 	for i := m.pendingStops.next(0); i >= 0; i = m.pendingStops.next(i + 1) {
 		p := &m.procs[i]
@@ -82,6 +101,8 @@ func (m *Machine) appendStops(d []Decision, now int64) []Decision {
 	return d
 }
 
+// stopCause returns why mustStop is true for a process. While the task is ACTIVE, the process must
+// have a live run.
 func (m *Machine) stopCause(p *process) Cause {
 	switch {
 	case m.TaskState == StateCleaning && (m.Result == Killed || m.Result == Lost):
@@ -98,8 +119,10 @@ func (m *Machine) stopCause(p *process) Cause {
 	return CauseDependency
 }
 
-// decideStop returns the decision that begins the stop of a live run, or of the orphans of an
-// ended run. Orphans have no main process, so their whole process group gets the signal.
+// decideStop returns the next decision in the stop of a live run, or of the orphans of an ended
+// run: the pre_stop if one is due, and otherwise the stop signal. After a pre_stop, the signal
+// keeps the original cause. Orphans have no main process, so their signal is always sent as with
+// stop_to: group.
 func (m *Machine) decideStop(p *process, run *Run, cause Cause, now int64) Decision {
 	if first, ok := m.decidePreStop(p, run, cause, now); ok {
 		return first
@@ -119,9 +142,10 @@ func (m *Machine) decideStop(p *process, run *Run, cause Cause, now int64) Decis
 	}
 }
 
-// decideOrphanStop stops the orphans of a stopped run. They have the rest of the run's
-// stop_timeout, but at least a second, because the earlier signal may have reached only the
-// main process. If the run exited by itself, they have a full stop_timeout.
+// decideOrphanStop stops the orphans of a run while the task is ACTIVE. If the run was stopped,
+// they have the rest of its stop_timeout, but at least a second, because the earlier signal may
+// have reached only the main process. If the run exited by itself, a user has requested a restart,
+// and they have a full stop_timeout.
 func (m *Machine) decideOrphanStop(p *process, orphaned *Run, now int64) Decision {
 	if orphaned.Stop == nil {
 		return m.decideStop(p, orphaned, CauseRestart, now)
@@ -134,8 +158,9 @@ func (m *Machine) decideOrphanStop(p *process, orphaned *Run, now int64) Decisio
 	}
 }
 
-// computeUp computes which processes are up: the live ones and all their direct and indirect
-// predecessors. In CLEANING a process is stopped only when none of its successors is up.
+// computeInUse sets inUse and successorsInUse for all processes, by following the edges backward
+// from those that are alive. A process that has exited can be in use, so that in a chain of db,
+// migrate and web, db waits for web.
 func (m *Machine) computeInUse() {
 	var todo []int
 	for i := range m.procs {
@@ -159,9 +184,9 @@ func (m *Machine) computeInUse() {
 	}
 }
 
-// updateUp updates the result of computeUp after a process has exited in CLEANING. A
-// predecessor with no successor that is up may be stopped or, if it is not alive, is no longer
-// up itself.
+// updateInUse updates the result of computeInUse after a change of process i. If that process is
+// no longer in use, each of its predecessors has one successor fewer to wait for, and may cease to
+// be in use in turn. Nothing starts in CLEANING, so inUse never becomes true again.
 func (m *Machine) updateInUse(i int) {
 	todo := []int{i}
 	for len(todo) > 0 {

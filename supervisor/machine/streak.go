@@ -5,6 +5,15 @@ import (
 	"time"
 )
 
+// A process that crashes every few minutes is running whenever someone looks at it. To tell users
+// that it is failing, and to notify them once instead of after every crash, the machine needs a
+// rule for when a process has really recovered.
+//
+// A streak is a series of consecutive failed runs. Any other result ends it, including KILLED and
+// LOST. The process is failing from its first failure until its live run has lasted clearly longer
+// than the failed ones did. If that run fails later on, the streak continues. Streaks affect only
+// what users are told: neither restarts, nor the task's result, nor its Health.
+
 // A failing process has recovered when a run has lasted twice as long as the shortest of its
 // last recoverySamples failed runs, within these bounds. A process that fails at regular
 // intervals therefore does not recover between its failures.
@@ -14,17 +23,26 @@ const (
 	recoverySamples = 3
 )
 
-// Streak describes the consecutive failures of a process up to its last exit, including runs
-// that are no longer retained. A server's premature exit with status 0 counts as a failure here,
-// but not for restarts, the task's result or its Health.
+// Streak describes the consecutive failures of a process up to its last exit, including runs that
+// are no longer retained. A server's premature exit with status 0 counts as a failure here; see
+// exitedPrematurely. The zero value means that the last run did not fail.
 type Streak struct {
-	Count    int     `json:"count"`
-	Since    Instant `json:"since"`    // when the first of these runs was decided on
-	Origin   int     `json:"origin"`   // the run whose failure began the current outage
-	Recovery int64   `json:"recovery"` // nanoseconds that the next run must last for the process to recover
+	Count int     `json:"count"` // number of failed runs
+	Since Instant `json:"since"` // when the first of them was forked
+
+	// Origin is the number of the run whose failure began the current outage: the last one that
+	// had worked for a while before it failed, or else the first of the streak. Its output usually
+	// shows the cause, whereas that of the following runs shows only consequences, such as a stale
+	// lock file. It is therefore retained.
+	Origin int `json:"origin"`
+
+	// Recovery is how many nanoseconds the next run must last for the process to count as
+	// recovered.
+	Recovery int64 `json:"recovery"`
 }
 
-// updateStreak accounts for the last run of the history, which has exited.
+// updateStreak ends, begins or extends the streak with the last run of the history, which has
+// ended.
 func (p *process) updateStreak() {
 	run := p.latest()
 	switch {
@@ -45,8 +63,9 @@ func (p *process) updateStreak() {
 	p.streak.Recovery = max(minRecoveryTime, recovery)
 }
 
-// restoreStreak sets a stored streak. Older versions store none, so an empty one is derived from
-// the retained runs.
+// restoreStreak sets a stored streak. Older versions stored none, so an empty one is recomputed by
+// passing the retained runs to updateStreak one by one. A gap in the history ends a streak,
+// because the results of the missing runs are unknown.
 func (p *process) restoreStreak(stored Streak) {
 	if stored.Count > 0 {
 		p.streak = stored
@@ -68,8 +87,13 @@ func (p *process) restoreStreak(stored Streak) {
 // times, which remain comparable after a reboot.
 func (r *Run) lifetime() int64 { return r.Ended.Wall - r.Forked.Wall }
 
-// exitedPrematurely reports whether a server exited with status 0 right after its start and before
-// it was ready, as one does that goes into the background.
+// exitedPrematurely reports whether a daemon exited with status 0 because it put itself into the
+// background, or otherwise never began to serve. Such a process restarts forever without a single
+// failed run. It must be told apart from a periodic job, whose short successful runs are normal.
+//
+// The run must have been short, and must not have sent READY=1. If the process has checks, it must
+// not have passed them. If it has none, it must use a named port, must have left processes behind,
+// and its main process must have exited within startupUptime.
 func (p *process) exitedPrematurely(run *Run) bool {
 	switch {
 	case run.State != RunSuccess || !p.def.Daemon || run.Ready != (Instant{}) || run.lifetime() >= minRecoveryTime:
@@ -78,11 +102,12 @@ func (p *process) exitedPrematurely(run *Run) bool {
 		return !p.everPassedChecks(run)
 	}
 	exited := run.Ended.Boot
+	// A run that lingered ended a second after its main process.
 	if run.Lingered {
 		exited -= int64(time.Second)
 	}
 	wasReady := run.Started != (Instant{}) && exited >= addDuration(run.Started.Boot, startupUptime)
-	leftProcesses := run.Lingered || (run.Orphans > 0 && !p.def.Leave) // which a periodic client does not
+	leftProcesses := run.Lingered || (run.Orphans > 0 && !p.def.Leave) // a periodic client of the port leaves none
 	return p.role.serves && leftProcesses && !wasReady
 }
 
@@ -101,7 +126,8 @@ type Failing struct {
 // Repeated reports whether the process has failed often enough for its task to count as failing.
 func (f *Failing) Repeated() bool { return f.Count >= crashLoopThreshold }
 
-// Failing returns nil if the process is not failing at a wall time.
+// Failing describes the current failures of the process. It returns nil if the process is not
+// failing at the given wall time.
 func (p *ProcessState) Failing(wall int64) *Failing {
 	folded := process{retired: p.Retired, heldBy: p.HeldBy}
 	for i := range p.History {
@@ -111,6 +137,9 @@ func (p *ProcessState) Failing(wall int64) *Failing {
 	return folded.failing(wall)
 }
 
+// failing returns nil unless the process has a streak and has not recovered at the given wall
+// time. A process that is finished or held is not failing. Premature exits count only once they
+// are Repeated.
 func (p *process) failing(wall int64) *Failing {
 	last := p.lastEnded()
 	if p.streak.Count == 0 || last == nil || p.retired == RetiredFinished || p.heldBy != "" {

@@ -6,8 +6,23 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// nextTimeout returns the first boot time at which a run or its orphans must be stopped or
-// killed without a new record; 0 if there is none.
+// A run that hangs writes no record, so deadlines must end it. It has up to four:
+//
+//	ready_timeout  stops a run that successors wait for, unless it has been
+//	               ready or healthy once, as their edges require
+//	max_runtime    stops a run that lasts too long
+//	pre_stop       sends the stop signal, whether or not the hook has exited
+//	stop_timeout   kills a run, or its orphans, after the stop signal
+//
+// The first two count from the start of the run, are disabled by 0, and apply only until the run's
+// stop begins or its plan is over. A run that they stop has FAILED, whatever its exit status. They
+// do not count the time in which a user keeps the run from making progress; see timeoutsSuspended.
+//
+// nextTimeout tells the index when a process is due, and appendTimeouts acts at that time. The two
+// must agree, or the loop would wake up again and again with nothing to do.
+
+// nextTimeout returns the earliest deadline of a process's live run and orphans, or 0 if there is
+// none. run is the live run, or nil.
 func (m *Machine) nextTimeout(p *process, run *Run) int64 {
 	var first int64
 	consider := func(boot int64) {
@@ -37,7 +52,8 @@ func (m *Machine) nextTimeout(p *process, run *Run) int64 {
 	return first
 }
 
-// appendTimeouts adds decisions to stop or kill the runs whose deadlines have passed.
+// appendTimeouts adds decisions to stop or kill the runs and orphans whose deadlines have passed.
+// It does not stop a run in pendingStops, for which appendStops has just done that.
 func (m *Machine) appendTimeouts(d []Decision, now int64) []Decision {
 	for _, i := range m.timeouts.due(now) {
 		p := &m.procs[i]
@@ -79,8 +95,8 @@ func (m *Machine) maxRuntimeActive(p *process, run *Run) bool {
 	return m.inCurrentPlan(p) && p.def.MaxRuntime > 0 && run.State == Running && run.SuspendedSince == 0
 }
 
-// readyDeadline returns the boot time by which a run must have become ready or healthy, or have
-// requested more time.
+// readyDeadline returns the boot time at which ready_timeout expires, including any extension that
+// the run has requested.
 func (p *process) readyDeadline(run *Run) int64 {
 	return max(run.deadlineAfter(p.def.ReadyTimeout), run.Extended)
 }
@@ -91,9 +107,10 @@ func (r *Run) deadlineAfter(d task.Duration) int64 {
 	return addDuration(addDuration(r.Started.Boot, d), task.Duration(r.SuspendedFor))
 }
 
-// readyTimeoutPaused reports whether ready_timeout is suspended because the run cannot become
-// ready or healthy: the task is paused, or one of the checks is snoozed, by a user or by the
-// file .healthchecksnooze.
+// timeoutsSuspended reports whether ready_timeout and max_runtime are suspended for a run. They
+// are while the task is paused. They also are while a snooze keeps the run from becoming healthy
+// for the first time, if an edge waits for that. A snooze by the file .healthchecksnooze has no
+// record of its own, and shows only in the last result of a check.
 func (m *Machine) timeoutsSuspended(p *process, run *Run) bool {
 	if m.Pause != nil {
 		return true
@@ -102,7 +119,8 @@ func (m *Machine) timeoutsSuspended(p *process, run *Run) bool {
 		(slices.ContainsFunc(m.Snoozes, p.snoozedBy) || slices.ContainsFunc(run.Checks, CheckState.LastSnoozed))
 }
 
-// updateReadyPause records when ready_timeout was suspended, and for how long in total.
+// updateSuspension begins or ends a period of suspension for the live run, as of the last record.
+// A pause and a snooze that overlap are one period.
 func (m *Machine) updateSuspension(p *process) {
 	run := p.live()
 	if run == nil || run.State != Running {
@@ -128,8 +146,8 @@ func (p *process) awaitedState(run *Run) string {
 	return ""
 }
 
-// missedState returns which state a run did not reach in time, after it was stopped for that. It
-// may have become ready meanwhile.
+// missedState returns the state that a run did not reach within ready_timeout. If it has reached
+// every awaited state since, the result is "ready".
 func (p *process) missedState(run *Run) string {
 	if state := p.awaitedState(run); state != "" {
 		return state

@@ -139,8 +139,9 @@ func (m *Machine) requireRunState(id task.RunID, state RunState) error {
 	return nil
 }
 
-// validateStop returns an error unless the run or its orphans are alive and have not already
-// been stopped in the same way.
+// validateStop returns an error unless a Stopping or Killing record has a target, which is the
+// live run or else its orphans, and is the first of its type for that target. runStopped and
+// orphansStopped report whether there was one before. action is the verb for the message.
 func (m *Machine) validateStop(id task.RunID, runStopped, orphansStopped func(*Run) bool, action string) error {
 	_, run := m.find(id)
 	switch {
@@ -177,7 +178,7 @@ func (m *Machine) validateEnd(r Ended) error {
 	return fmt.Errorf("run %s cannot exit with non-terminal state %s", r.RunID, task.Quote(string(r.State)))
 }
 
-// validatePhase checks the records that change the task's state.
+// validateTransition checks the records that lead to the task's end; see the diagram at head.
 func (m *Machine) validateTransition(r Record) error {
 	state := m.TaskState
 	switch r := r.(type) {

@@ -56,6 +56,7 @@ func (m *Machine) Process(name string) (ProcessState, bool) {
 	return m.view(p, [2]string{m.startBlocker(&m.plans[ordinary]), m.startBlocker(&m.plans[final])}), true
 }
 
+// view returns the view of a process. blockers holds the startBlocker of each plan.
 func (m *Machine) view(p *process, blockers [2]string) ProcessState {
 	v := ProcessState{
 		Name: p.def.Name, Final: p.def.Final, Daemon: p.def.Daemon, Ephemeral: p.def.Ephemeral,
@@ -94,8 +95,8 @@ func (m *Machine) nextStart(p *process) int64 {
 	return p.notBefore
 }
 
-// startBlocker returns why no process of the plan may start now, even if it is ready to; "" if
-// there is no such reason.
+// startBlocker returns why no process of the plan may start now, even if it is eligible, or "" if
+// there is no such reason. It puts the conditions of freeSlots into words.
 func (m *Machine) startBlocker(pl *plan) string {
 	switch {
 	case m.diskFull:

@@ -11,7 +11,7 @@ import (
 	"github.com/dewarhq/dewar/internal/text"
 )
 
-// maxCauses limits the number of sentences of an explainer.
+// maxSentences limits the length of an explanation.
 const maxSentences = 40
 
 // Why returns the task's state, its failed processes and its unhealthy checks, one sentence each. It is
@@ -39,7 +39,8 @@ func (m *Machine) Why(now Instant) []string {
 	return x.lines
 }
 
-// explainer builds the result of Why or ShutdownProgress.
+// explainer builds the result of Why or StopProgress. now is a boot time, and is set only for the
+// latter.
 type explainer struct {
 	m     *Machine
 	now   int64
