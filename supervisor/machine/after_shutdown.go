@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// A finished task accepts no further records, but sometimes it must run again in the same
-// directory: after its host has shut down, when a user starts it, or when the deployment that
-// replaced it is undone. The task then starts over. Its journal is replaced with a Snapshot of an
-// ACTIVE task that has the old history.
+// A finished task accepts no further records except Attached, but sometimes it must run again in
+// the same directory: after its host has shut down, when a user starts it, or when the deployment
+// that replaced it is undone. The task then starts over. Its journal is replaced with a Snapshot
+// of an ACTIVE task that has the old history.
 //
 // The exported methods of Machine in this file return such replacement journals, and none of them
-// changes m:
+// changes m. Package launch installs them atomically, while no shim or supervisor runs:
 //
 //	               the task was          afterward it is     its steps get
 //	StartOver      finished in any way   ACTIVE
@@ -22,10 +22,12 @@ import (
 //	KeepEnded      ended by a shutdown   KILLED
 //
 // "Ended by a shutdown" means KILLED with Kill.Shutdown set, which marks the task to be resumed.
-// The rules for steps are in steps.go.
+// Reinstate sets that mark without any shutdown. In every row, a step that has TolerateStep keeps
+// it. AfterBoot gives RetryStep only under the conditions in its comment. The rules for steps are
+// in steps.go.
 
-// EndedByShutdown reports whether the task was stopped only because the host shut down, so that it
-// waits to be resumed.
+// EndedByShutdown reports whether the task waits to be resumed, because it was stopped only for a
+// shutdown of its host, or was reinstated.
 func (s *State) EndedByShutdown() bool {
 	return s.State == Killed && s.Kill != nil && s.Kill.Shutdown
 }
@@ -41,9 +43,10 @@ func (m *Machine) AfterShutdown(at Instant) ([]Record, error) {
 
 var errNotShutDown = errors.New("restart the task: it was not stopped by a host shutdown")
 
-// AfterBoot is AfterShutdown for a host that has really been down, so that other services may
-// still be starting. If a process has a restart policy, the steps get RetryStep, unless they have
-// TolerateStep or the task is written to continue after their failure.
+// AfterBoot is AfterShutdown for "dewar resume", which runs at boot, when other services may still
+// be starting. Boot IDs play no part. If any process of the task is meant to keep running
+// (HasRestartPolicy), the steps get RetryStep, unless they have TolerateStep or the task is
+// written to continue after their failure.
 func (m *Machine) AfterBoot(at Instant) ([]Record, error) {
 	if s := m.State(); !s.EndedByShutdown() {
 		return nil, errNotShutDown
@@ -116,10 +119,11 @@ func (m *Machine) KeepEnded(reason string) ([]Record, error) {
 }
 
 // startedOver returns a new ACTIVE machine for a finished task. It preserves the users' changes
-// (limits, snoozes and held processes), the runs with their numbering, the counters that never
-// decrease, the streaks, LastFailure and TolerateStep. Retries, backoff and verdicts begin again.
-// The result shares its runs with m and has no valid index, so it is good only for calling
-// Snapshot.
+// (limits, snoozes and held processes), the runs with their numbering, the processes' totals of
+// failures and probes, the streaks, LastFailure and TolerateStep. Retries and backoff begin again.
+// The task-level check loses its whole state, including its counters. The last run of a process
+// keeps its verdicts, which ephemeralUp uses until the next run. The result shares its runs with m
+// and has no valid index, so it is good only for calling Snapshot.
 func (m *Machine) startedOver(at Instant) *Machine {
 	next := New(m.task)
 	next.at = at

@@ -18,7 +18,7 @@ import (
 //
 // A task has at most one request (head.Permission) for all its checks. The scheduler sees it in
 // the task's Health, and its replies arrive at HandleRestartReply. Each arrow is a
-// PermissionChanged record:
+// PermissionChanged record; the step "deferred" is a reply that the task must keep waiting:
 //
 //	none ─ requested ─▶ waiting ─ granted ───▶ granted ─── released ─▶ none
 //	                    │ │ └──── timed_out ─▶ timed out ─ released ─▶ none
@@ -29,7 +29,8 @@ import (
 //     recovered or are snoozed, their runs are ending, or the task is paused.
 //   - One record both uses a grant and makes the deferred verdicts take effect, so a crash can
 //     neither repeat nor lose the restart. Until the task releases the grant, further verdicts
-//     take effect at once.
+//     take effect at once. A used grant has no time limit, here or in the scheduler, so an
+//     instance that does not recover keeps its part of the budget.
 //   - If the scheduler is silent for too long, the task acts without a grant, so that a scheduler
 //     outage does not leave hung processes running. The next verdict requires a new request.
 //   - A check that was healthy stays so for edges while it waits, and for service discovery unless
@@ -163,7 +164,8 @@ func (b restartBudget) actAloneAt() int64 {
 
 // releaseAt returns the boot time at which the restart is complete and the request is released:
 // when the task is listed again, which requires its checks to pass, or at once if a user has
-// stopped the process. The result is never or blocked if that takes another record.
+// stopped the process that the request names. The result is never or blocked if that takes another
+// record.
 //
 // Waiting until the task is ready would let a task that is degraded for another reason keep the
 // budget from the other instances.

@@ -20,6 +20,25 @@ import (
 //
 // The checks of a process belong to a run, and each run begins without a verdict. The task-level
 // check belongs to no run, and uses the run number 0.
+//
+// Package judge derives the verdict from the outcomes of the probes:
+//
+//   - OK: min_consecutive_successes in a row make the check healthy.
+//   - Fail: max_consecutive_failures + 1 in a row make it unhealthy. Failures are ignored during
+//     the grace period, which is the first ⌈initial_interval / interval⌉ attempts. An attempt is a
+//     result that counts as OK or Fail, except an Extra success. A starting check is also
+//     unhealthy once it can no longer become healthy within judge.Rule.Attempts, which is the
+//     number of those initial attempts plus max_consecutive_failures and
+//     min_consecutive_successes.
+//   - Inconclusive: the probe could not be made fairly, for example for lack of CPU. It counts as
+//     Fail only after too many of them, for too long, since the last OK.
+//   - Misconfigured: the check itself is invalid. It is unhealthy at once.
+//   - Snoozed: the check is suspended. judge.State does not change.
+//
+// judge.State holds the verdict and counts the attempts, the consecutive successes and failures,
+// and the inconclusive results. Each counter stops at its threshold. So each of the first
+// judge.Rule.Attempts attempts changes the state and is recorded at once. After that, a series of
+// equal outcomes changes it only until the threshold of that outcome is reached.
 
 // ActiveCheck is a check that must be probed now.
 type ActiveCheck struct {
@@ -47,7 +66,8 @@ type CheckState struct {
 	CountsAsHealthy bool `json:"tolerated,omitempty"`
 }
 
-// ProbeCounts counts the results of a check by outcome. The counters never decrease.
+// ProbeCounts counts the results of a check by outcome. The counters never decrease, except that
+// those of the task-level check begin at 0 when the task starts over.
 type ProbeCounts struct {
 	OK            int `json:"ok"`
 	Failed        int `json:"failed"`
@@ -112,10 +132,11 @@ func (m *Machine) initChecks() {
 // ActiveChecks returns the checks that must be probed now, in file order, with the task-level
 // check last.
 //
-// A run is probed from its start until it is unhealthy or being stopped: first only its startup
-// checks, and once they have all passed, only its other checks. The task-level check is probed
-// once an ordinary process has started. Nothing is probed while the task is paused or ending. A
-// snoozed check stays active, so that its results show the snooze.
+// A run is probed from its start until a verdict restarts it (Run.Unhealthy) or it is being
+// stopped: first only its startup checks, and once they have all passed, only its other checks.
+// The task-level check is probed once an ordinary process has started. Nothing is probed while the
+// task is paused or ending. A snoozed check stays active, so that its results show the snooze: the
+// loop reports Snoozed for it instead of probing.
 func (m *Machine) ActiveChecks() []ActiveCheck {
 	if !m.hasChecks || m.checksSuspended() {
 		return nil
@@ -234,7 +255,8 @@ func findCheckState(states []CheckState, name string) *CheckState {
 	return nil
 }
 
-// snoozed reports whether the check is snoozed now.
+// snoozed reports whether the check is snoozed as of the last record. An expired snooze lasts
+// until its Unsnoozed record.
 func (m *Machine) snoozed(id CheckID) bool { return m.snoozedAt(id, m.at) }
 
 // snoozedAt reports whether one of the current snoozes covers the check, and had begun at the
@@ -252,14 +274,16 @@ func (s *Snoozed) Covers(id CheckID) bool {
 // oldest first. It does not change m. If ok is true, r must be written. Otherwise the loop keeps
 // the results, and passes them again with the next one.
 //
-// ok is true if the results change the check's judge.State, begin or end a snooze, or fill a
-// batch. For a readiness check, it is also true for a new Code, or for a failure in a new Phase,
-// because these tell users why the task is not ready. It is always false if the check's results no
-// longer count.
+// ok is true if the results change the check's judge.State, begin or end a snooze, fill a batch,
+// or include one that is rewritten to Snoozed. It is true if an unhealthy verdict takes effect; r
+// then omits the results after that one. For a readiness check, it is also true for a new Code, or
+// for a failure in a new Phase, because these tell users why the task is not ready. It is always
+// false if the check's results no longer count.
 //
-// Two outcomes are rewritten. A result that arrived during a user's snooze becomes Snoozed.
-// Misconfigured becomes Fail if the check has ever succeeded, even in an earlier run: the check is
-// then configured correctly, and something that it needs has been removed.
+// Two outcomes are rewritten. The result of a probe that was still made, but arrived during a
+// user's snooze, becomes Snoozed. Misconfigured becomes Fail if the check has ever succeeded, even
+// in an earlier run: the check is then configured correctly, and something that it needs has been
+// removed.
 func (m *Machine) EvaluateResults(id CheckID, run int, results ...ProbeResult) (r Probed, ok bool) {
 	c, prev := m.lookupActiveCheck(id, run)
 	if c == nil || len(results) == 0 {
@@ -303,8 +327,8 @@ func (m *Machine) EvaluateResults(id CheckID, run int, results ...ProbeResult) (
 	return r, ok || snoozeChanged || kindChanged || r.State != prev.Judged || len(results) >= resultBatchSize
 }
 
-// HasPassed reports whether an active check is healthy, or has a success among its retained
-// results.
+// HasPassed reports whether a check is healthy, or has a success among its retained results. It is
+// false if lookupActiveCheck does not find the check.
 func (m *Machine) HasPassed(id CheckID, run int) bool {
 	_, s := m.lookupActiveCheck(id, run)
 	return s != nil && (s.Judged.Verdict == judge.Healthy || slices.ContainsFunc(s.Results, func(r ProbeResult) bool { return r.Outcome == judge.OK }))
@@ -320,7 +344,9 @@ func (s CheckState) LastSnoozed() bool {
 func (c *check) hasAction() bool { return c.def.Action != task.NoAction }
 
 // lookupActiveCheck returns a check and its state, which is empty before the first result. Both
-// are nil if the check is unknown or its results no longer count.
+// are nil if the check is unknown or its results no longer count. Unlike ActiveChecks, it also
+// finds a check that waits for startup checks or for the first process, and a startup check that
+// has passed.
 func (m *Machine) lookupActiveCheck(id CheckID, run int) (*check, *CheckState) {
 	if m.checksSuspended() {
 		return nil, nil

@@ -17,14 +17,17 @@ import (
 //	fail_task  sets head.Unhealthy, which ends the ordinary plan as FAILED
 //	restart    sets Run.Unhealthy, which stops the run and makes it FAILED;
 //	           for the task-level check, it is the same as fail_task
-//	none       affects only edges and Health
+//	none       stops nothing; the verdict still counts for edges, Health and
+//	           Condition, and that of a startup check for ActiveChecks
 //
 // A misconfigured check fails the task, whatever its action, because no restart can repair it.
-// Under a restart budget, the other effects may wait for permission; see budget.go.
+// That applies only to a check that has never succeeded; see EvaluateResults. Under a restart
+// budget, the other effects may wait for permission; see budget.go.
 //
 // A snooze lets a user debug a process without having it restarted. It covers a check, a process
 // or the whole task, and replaces an earlier snooze of exactly that scope. The covered checks keep
-// their verdicts.
+// their verdicts. One that is already unhealthy is left out of DeferredVerdicts, but markUnhealthy
+// ignores snoozes, so its next result still takes effect while the task holds a grant.
 
 // validateCheck validates the records about checks. It accepts a Probed for a run that is being
 // stopped, because EvaluateResults has already decided that its results count.
@@ -154,10 +157,10 @@ func (p *process) snoozedBy(s Snooze) bool {
 	return slices.ContainsFunc(p.checks, func(c check) bool { return s.Covers(CheckID{p.def.Name, c.def.Name}) })
 }
 
-// cancels reports whether this record ends a snooze. A record without By, which stands for an
-// expiry or a replacement, ends only the snooze of exactly its scope, and so does a user's request
-// that names a check. Any other request ends all snoozes of the named process or, without one, of
-// the task.
+// cancels reports whether this record ends a snooze. A user's request always has By. A record
+// without it, which stands for an expiry or a replacement, ends only the snooze of exactly its
+// scope, and so does a request that names a check. Any other request ends all snoozes of the named
+// process or, without one, of the task.
 func (r *Unsnoozed) cancels(s *Snooze) bool {
 	if r.By == "" || r.Check != "" {
 		return s.Process == r.Process && s.Check == r.Check
@@ -235,7 +238,7 @@ func addResults(states []CheckState, r Probed, at Instant, deferred bool) []Chec
 }
 
 // resetVerdicts returns a copy of the task-level check states for use after a reboot. The verdicts
-// and the grace period begin again, and the results are kept for display.
+// and the grace period (see checks.go) begin again, and the results are kept for display.
 func resetVerdicts(states []CheckState) []CheckState {
 	states = slices.Clone(states)
 	for i := range states {

@@ -35,11 +35,13 @@
 //   - A process is retired if it will not run again unless a user restarts it: it has finished, or
 //     has failed with no retries left. It is held if a user has stopped it and not started it
 //     again.
-//   - A daemon runs again after it succeeds. An ephemeral process is a helper that the task does
-//     not wait for. A final process runs only when the task ends; all others are ordinary. A
-//     process is required if it is ordinary and not ephemeral.
+//   - A daemon runs again after it succeeds. It is periodic if it does not serve, that is, if it
+//     has no check and uses no named port. An ephemeral process is a helper that the task does not
+//     wait for. A final process runs only when the task ends; all others are ordinary. A process
+//     is required if it is ordinary and not ephemeral.
 //   - A one-shot process is one that is expected to finish while the task continues, such as a
-//     migration. A step is an ordinary process that has in fact finished successfully.
+//     migration. A step is an ordinary process that has in fact finished successfully. A one-off
+//     is unrelated: it is a task that runs a user's command at most once.
 //   - An edge is a dependency: its successor may start only when its predecessor has met a
 //     condition.
 //   - A plan is a set of processes that run together. The ordinary plan comes first, and then the
@@ -61,13 +63,18 @@
 //
 //   - A probe is one attempt of a check, and has a result. Package judge turns the results into
 //     the check's verdict: starting, healthy or unhealthy. A snooze suspends a check for a while.
+//   - A check has a role. A startup check must pass once before the other checks of its process
+//     begin. A liveness check, the default, triggers its action when it is unhealthy. A readiness
+//     check may change back and forth, and stops nothing.
 //   - A run is ready once it has sent READY=1, and healthy while all its checks pass. Edges can
 //     wait for either.
-//   - A process is up while it counts as working. A task is ready when it works as a whole, which
-//     deployments wait for, and listed while it belongs in service discovery. A task's readiness
-//     does not depend on READY=1.
-//   - A restart budget is the scheduler's limit on how many tasks of a job may restart at once
-//     because of their checks.
+//   - A process is up while it counts as working. A task is ready when it works as a whole, and
+//     listed while it belongs in service discovery. A task's readiness does not depend on READY=1.
+//   - A deployment replaces a task with a new version, and waits until that is ready. To undo a
+//     deployment is to bring back the previous task.
+//   - In a cluster, the scheduler runs jobs. A job has instances, which are replicas that each run
+//     as one task at a time. A restart budget is the scheduler's limit on how many tasks of a job
+//     may restart at once because of their checks.
 //
 // # The loop
 //
@@ -84,7 +91,8 @@
 //
 // Every supervisor begins with recovery. It calls NewForLaunch, replays the journal or writes
 // Created, writes Attached, records the runs that have ended meanwhile, and performs the
-// Outstanding actions. Readers only replay. The loop also has these duties:
+// Outstanding actions. Readers only replay. They too call NewForLaunch, because the fold depends
+// on its settings. The loop also has these duties:
 //
 //   - After a reboot, it records the end of every run in Live, from the run's status file or as
 //     lost. After the death of the shim it does the same, and also writes OrphansExited for every

@@ -14,13 +14,16 @@ import (
 //
 //	SUCCESS  retires the process as finished, unless it is a daemon
 //	FAILED   counts toward max_failures, and increases the backoff
-//	KILLED   the supervisor or a user ended it; does not count
-//	LOST     its exit status is unknown; does not count
+//	KILLED   the supervisor stopped it, or it died of a signal that a user sent through
+//	         the supervisor; does not count. Death by any other signal is FAILED
+//	LOST     its exit status is unknown; does not count. In a one-off task, it is FAILED instead
 //
-// A process that is not retired runs again after its delay.
+// A process that is not retired runs again after its delay, which counts from the end of the run.
+// Despite its name, min_duration is that delay before any backoff.
 
 // Exit is what the loop knows about the end of a run. Exactly one of Exit, Signal, Error, Lost and
-// Unspawned is set. The fields without a comment are copied to the Ended record.
+// Unspawned is set. The fields without a comment are copied to the Ended record, but Tail only if
+// the run has FAILED. The loop then adds Lingered and the output of a failed run to that record.
 type Exit struct {
 	task.RunID
 	Exit      *int
@@ -171,9 +174,10 @@ func (p *process) countResult(end RunState) {
 	}
 }
 
-// updateBackoff adjusts the delay after a run has ended. Each failed run doubles it, so that after
-// n failures it is min_duration × 2ⁿ, up to backoff.max. A run that has lasted backoff.reset
-// restores min_duration, even if it failed. Other runs leave the delay unchanged.
+// updateBackoff adjusts the delay after a run has ended, if the process has a backoff setting.
+// Each failed run doubles it, so that after n failures it is min_duration × 2ⁿ, up to backoff.max;
+// a delay of 0 stays 0. A run that has lasted backoff.reset restores min_duration, even if it
+// failed. Other runs leave the delay unchanged.
 func (p *process) updateBackoff(run *Run) {
 	b := p.def.Backoff
 	if b == nil {

@@ -10,13 +10,17 @@ import (
 
 // Deployments wait for a task to be ready, and service discovery publishes it while it is listed.
 // They differ so that a broken helper stops a deployment, but does not take a working server out
-// of its load balancer. A task that is ACTIVE and not paused is:
+// of its load balancer. A task that is ACTIVE, not paused, and not about to end because of a kill
+// or a verdict is:
 //
 //   - ready if three conditions hold. Its task-level check passes. Every ordinary process is up,
 //     unless it is retired as finished or mayBeDown is true for it. And at least one required
 //     process is up, even if it is one that may be down.
-//   - listed under the same conditions, but ignoring processes that do not serve, and failing
-//     checks that have CountsAsHealthy set.
+//   - listed under the same conditions, except that the second covers only processes that serve
+//     (healthRole.serves), and that a failing check passes if it has CountsAsHealthy set.
+//
+// A task that waits for the restart budget is not ready, and is not listed either if the scheduler
+// has unlisted it.
 //
 // A process can become up merely by staying alive, and no record is written for that. So the
 // machine does not compute whether the task is ready, but from which boot time on it will be,
@@ -103,8 +107,9 @@ func (h Health) NextChange(boot int64) int64 {
 	return next
 }
 
-// Unavailable returns the health of a task whose journal no longer describes its processes.
-// Only the counts and the last failure remain.
+// Unavailable returns the health of a task whose journal no longer describes its processes,
+// because it is damaged or the task has no supervisor. The task is neither ready nor listed, and
+// the rest of the summary remains.
 func (h Health) Unavailable(reason string) Health {
 	h.setReason(upCondition{problem: reason})
 	return Health{summary: h.summary}
@@ -114,11 +119,12 @@ func (h Health) Unavailable(reason string) Health {
 func (m *Machine) Health() Health {
 	h := Health{summary: m.failureSummary()}
 	request := m.budget().request()
-	h.summary.Restart = request.Handle()
+	h.summary.Restart = request.Handle() // the same request, interned
 	switch {
 	case m.TaskState == "":
 		h.summary = health.Starting()
 	case m.terminal():
+		// The argument is Summary.HostFault: the task ended for a reason that is not its own.
 		h.summary = h.summary.Ended(m.TaskState == Lost || m.TaskState == Killed && m.Kill.forShutdown())
 	case m.TaskState != Active || m.Kill != nil || m.Unhealthy != nil:
 		h.summary = h.summary.BeingStopped()
@@ -193,7 +199,7 @@ func (m *Machine) readiness() (ready upCondition, listedAt int64) {
 			listedAt = max(listedAt, up.listedAt())
 		}
 	}
-	own := checksPass("", m.checks, m.Checks)
+	own := checksPass("", m.checks, m.Checks) // the task-level check
 	return ready.and(anyUp.and(own)), max(listedAt, anyListedAt, own.listedAt())
 }
 
@@ -208,9 +214,9 @@ type upCondition struct {
 	other   string // a process whose name ends the reason, as after "is waiting for"
 
 	// listedEarlier is how many nanoseconds before at the requirement is met for the purpose of
-	// listing. It is an offset so that it can be left 0, except for a failing check with
-	// CountsAsHealthy. That has both at and listedEarlier set to never, so it prevents readiness
-	// but is listed from time 0.
+	// listing. It is an offset so that most conditions can leave it 0. A failing check with
+	// CountsAsHealthy sets both fields to never: it prevents readiness, but allows listing from
+	// never - never = 0. Combining that with another condition (see and) can give any offset.
 	listedEarlier int64
 }
 

@@ -18,7 +18,7 @@ const (
 	// making its task ready.
 	startupUptime = task.Duration(time.Second)
 	// recoveryUptime replaces startupUptime after a failed run. In a crash loop, it applies even
-	// to a process with checks.
+	// to a process with checks. It is unrelated to Streak.Recovery.
 	recoveryUptime = task.Duration(5 * time.Second)
 )
 
@@ -35,7 +35,7 @@ func (m *Machine) processUp(p *process) upCondition {
 	case run != nil && (run.beingStopped() || run.Unhealthy != nil || p.restartAfterEnd):
 		return down("is being stopped")
 	case p.def.Daemon && !p.role.serves && previous != nil && previous.State == RunSuccess:
-		return upCondition{} // a periodic daemon is up between its runs, too
+		return upCondition{} // a periodic daemon whose last run succeeded is up, running or not
 	case run == nil && p.lastRunFailed():
 		return down("failed and is waiting to restart")
 	case run == nil && p.unmet > 0:
@@ -62,9 +62,9 @@ func (p *process) runUp(run *Run) upCondition {
 	return upCondition{at: addDuration(run.Started.Boot, startupUptime), process: p.def.Name, problem: "is starting"}
 }
 
-// ephemeralUp returns when an ephemeral process is up. It need not be running, and only its checks
-// count. Between runs, the verdicts of the last run stand. A process that a user has stopped is
-// ignored.
+// ephemeralUp returns when an ephemeral process is up. One without checks always is, and so is one
+// that is held and has no live run. Any other is down while its run is being stopped. Otherwise
+// the verdicts of its latest run decide, even if that run has ended.
 func (p *process) ephemeralUp() upCondition {
 	run := p.latest()
 	switch {
@@ -84,8 +84,8 @@ func (p *process) ephemeralUp() upCondition {
 //   - A one-shot process that has no retries left, if a successor waits for any exit of it. The
 //     task is written to continue after that failure.
 //   - A one-shot process that does not serve, is not held, and whose last run has not failed.
-//   - A process that is not one-shot but meets those conditions too, if it is not a daemon, has
-//     limited retries, and is still waiting for a predecessor to finish.
+//   - A process that is not one-shot and not a daemon, does not serve, is not held, has limited
+//     retries, and is still waiting for a predecessor to finish, unless its last run has failed.
 func (m *Machine) mayBeDown(p *process) bool {
 	switch {
 	case p.retired == RetiredFailed:
@@ -95,7 +95,9 @@ func (m *Machine) mayBeDown(p *process) bool {
 	case p.role.oneShot:
 		return true
 	}
-	// Nothing marks the process as a server, so it may be a cleanup that follows the server.
+	// Nothing marks the process as a server, so it may be meant to run only after the server has
+	// exited. The accepted cost is that a task with a plain worker after a migration is ready
+	// during the migration.
 	return p.live() == nil && p.def.MaxFailures > 0 && slices.ContainsFunc(p.in, func(e inEdge) bool {
 		return awaitsCompletion(e.when) && !m.procs[e.from].met.satisfies(e.when)
 	})

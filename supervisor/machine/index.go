@@ -14,8 +14,9 @@ package machine
 //
 // A record about one process thus costs time for that process and its edges, and O(log n) for two
 // heaps. All processes are visited by reindexAll, State and Health, and by Decide only when the
-// plan ends or waits for nothing but ephemeral processes. Replaying 100,000 records of 33,000
-// processes takes 0.2 s on one core of an x86 server, half of it for decoding.
+// plan ends or waits for nothing but ephemeral processes, or while a request under the restart
+// budget waits to be released (releaseAt). Replaying 100,000 records of 33,000 processes takes 0.2
+// s on one core of an x86 server, half of it for decoding.
 
 // indexEntry is the contribution of one process to the index.
 type indexEntry struct {

@@ -18,19 +18,25 @@ import (
 //	Cleaning ─▶ withdraw the ─▶ POST graceful ─▶ POST shutdown ─▶ CallsDone ─▶ stops
 //	            announcement    shutdown
 //
-// Each call is optional. After a call that a process may act on (Called.Delivered), the machine
-// waits for the configured time, or until no process is alive. After any other, it continues at
-// once. No stop begins before CallsDone, although one that began earlier takes its course. A run
-// that exits during the calls has not been stopped, so its exit status counts.
+// The announcement is the task's entry in ZooKeeper. If the calls are skipped, the executor
+// removes it when the task has ended. Error messages say "lifecycle request" for a call.
+//
+// Each call is optional. A POST is Delivered, so that a process may act on it, unless it could not
+// be sent or the status was 404, 405 or 501. Any other status counts, and so does a missing
+// response. After such a call, the machine waits until the configured time has passed since the
+// call began, or until no process is alive. After any other, it continues at once. No stop begins
+// before CallsDone, although one that began earlier takes its course. A run that exits during the
+// calls has not been stopped, so its exit status counts.
 //
 // A pre_stop hook belongs to a process. It precedes the stop signal of a RUNNING run, whatever the
-// cause of the stop, but never a kill. From its beginning, the run counts as being stopped, and
-// the signal follows even if the cause goes away. stop_timeout begins with the signal.
+// cause of the stop, but never the SIGKILL of a run. From its beginning, the run counts as being
+// stopped, and the signal follows even if the cause goes away. stop_timeout begins with the
+// signal.
 //
 // All of this must fit before the stop deadline. task.Validate compares finalization_wait with the
-// calls and the longest process.stopTime, but a kill can have a shorter grace period. Each part
-// then gets only a share of the remaining time, so that a slow hook cannot use up the time for the
-// signals; see shareDeadline.
+// calls and the longest process.stopTime, but a kill of the task can have a shorter grace period.
+// Each part then gets only a share of the remaining time, so that a slow hook cannot use up the
+// time for the signals; see shareDeadline.
 
 // inPreStop reports whether the run's pre_stop has begun and its stop signal has not been
 // decided on yet.
@@ -82,8 +88,12 @@ func (r *Run) describeStopCause() string {
 
 // shareDeadline returns the deadline for one part of a stop that begins now: a call, a pre_stop or
 // a stop_timeout. span is its configured length, and rest is that of all the parts that must
-// follow it. While the task is ACTIVE, the part gets all of span. Afterward, it gets less if span
-// and rest do not both fit before the stop deadline; see task.StopShare.
+// follow it. While the task is ACTIVE, the part gets all of span. Afterward, it still does if span
+// and rest both fit into left, the time until the stop deadline, which is at least 0. Otherwise it
+// gets a proportional share, but leaves the later parts all of rest or half of left, whichever is
+// less (task.StopShare):
+//
+//	min(left × span / (span + rest), max(left / 2, left - rest))
 func (m *Machine) shareDeadline(now int64, span, rest task.Duration) int64 {
 	if m.TaskState != Active {
 		span = task.StopShare(task.Duration(m.StopDeadline-now), span, rest)
@@ -142,8 +152,8 @@ type plannedCall struct {
 	rest     task.Duration // how long the later calls and the stops can take
 }
 
-// responseTimeout returns how long to wait for the call's response. It has a minimum, so that a
-// call with no wait is still sent.
+// responseTimeout returns how long to wait for the call's response. It is at least a second, so
+// that a call with no wait is still sent.
 func (s plannedCall) responseTimeout() task.Duration { return max(task.MinCallTimeout, s.wait) }
 
 // callsPending reports whether the stop signals still have to wait for the lifecycle calls.
@@ -287,8 +297,9 @@ func (m *Machine) foldLifecycle(r Record) {
 }
 
 // shortenDeadlines applies a new stop deadline to the call, pre_stops and stop_timeouts that are
-// in progress, by giving the remainder of each its share. It does nothing while the task is
-// ACTIVE, because the Cleaning record follows and calls it again.
+// in progress, by giving the remainder of each its share. The stops of orphans keep their
+// deadlines. It does nothing while the task is ACTIVE, because the Cleaning record follows and
+// calls it again.
 func (m *Machine) shortenDeadlines() {
 	if m.TaskState == Active {
 		return

@@ -15,12 +15,13 @@ import (
 // In CLEANING, everything is stopped, but a server must not lose its database while it finishes
 // its requests. So processes are stopped in the reverse order of their edges: each waits until
 // none of its direct or indirect successors is alive. Orphans take the place of their process in
-// that order.
+// that order. task.Validate ensures that the edges have no cycle.
 //
 // Orphans could hold a port or a lock that the next run needs, so they must be gone before it
-// starts. If their run was stopped, or a user has requested the next run, they get a stop signal
-// first. Otherwise appendStarts kills them when the next run is due. A process with leave: true is
-// exempt, and keeps its orphans until the task ends.
+// starts. They get a stop signal first if their run has had one, or a user has requested the next
+// run. Otherwise, as after a run that exited during its pre_stop, they stay until the next run is
+// due, and appendStarts then kills them. A process with leave: true is exempt, and keeps its
+// orphans until the task ends.
 
 // mustStop reports whether the stop of a process's live run, or of its orphans, must begin now.
 // run is the live run, or nil. Timeouts are not considered here; see nextTimeout.
@@ -48,8 +49,8 @@ func (m *Machine) mustStop(p *process, run *Run) bool {
 }
 
 // mustStopForHealth reports whether a check of the run, or an edge with on_lost, requires its
-// stop. While the task is paused, mustStop postpones such a stop, because a frozen run could not
-// react to the signal.
+// stop; stopCause tells the two apart. While the task is paused, mustStop postpones such a stop,
+// because a frozen run could not react to the signal.
 func (p *process) mustStopForHealth(run *Run) bool {
 	return run.Unhealthy != nil || run.DependenciesRestored || p.unmetOnLost[onLostStop] > 0
 }
@@ -60,8 +61,9 @@ func (r *Run) stoppable() bool {
 }
 
 // mustStopOrphans reports whether the orphans of a run must get a stop signal that they have not
-// had yet, because the run was stopped or a user has requested the next one. The orphans of a run
-// that had to be killed get none.
+// had yet, because the run has had one or a user has requested the next run. The orphans of a run
+// that had to be killed get none. This applies while the task is ACTIVE; in CLEANING, all orphans
+// get a signal unless they are already being stopped or killed.
 func (p *process) mustStopOrphans(orphaned *Run) bool {
 	return !p.def.Leave && !p.def.Final && orphaned.OrphanStop == nil && orphaned.OrphanKill == "" &&
 		orphaned.Kill == "" && (orphaned.Stop != nil || orphaned.RestartedBy != "")
@@ -122,7 +124,8 @@ func (m *Machine) stopCause(p *process) Cause {
 // decideStop returns the next decision in the stop of a live run, or of the orphans of an ended
 // run: the pre_stop if one is due, and otherwise the stop signal. After a pre_stop, the signal
 // keeps the original cause. Orphans have no main process, so their signal is always sent as with
-// stop_to: group.
+// stop_to: group, which means all OS processes of the run, whatever their process group or
+// session.
 func (m *Machine) decideStop(p *process, run *Run, cause Cause, now int64) Decision {
 	if first, ok := m.decidePreStop(p, run, cause, now); ok {
 		return first
@@ -142,10 +145,10 @@ func (m *Machine) decideStop(p *process, run *Run, cause Cause, now int64) Decis
 	}
 }
 
-// decideOrphanStop stops the orphans of a run while the task is ACTIVE. If the run was stopped,
-// they have the rest of its stop_timeout, but at least a second, because the earlier signal may
-// have reached only the main process. If the run exited by itself, a user has requested a restart,
-// and they have a full stop_timeout.
+// decideOrphanStop stops the orphans of a run while the task is ACTIVE. If the run has had a stop
+// signal, they have the rest of its stop_timeout, but at least a second, because the earlier
+// signal may have reached only the main process. Otherwise a user has requested a restart, and
+// they have a full stop_timeout.
 func (m *Machine) decideOrphanStop(p *process, orphaned *Run, now int64) Decision {
 	if orphaned.Stop == nil {
 		return m.decideStop(p, orphaned, CauseRestart, now)

@@ -9,14 +9,16 @@ import (
 // that it is failing, and to notify them once instead of after every crash, the machine needs a
 // rule for when a process has really recovered.
 //
-// A streak is a series of consecutive failed runs. Any other result ends it, including KILLED and
-// LOST. The process is failing from its first failure until its live run has lasted clearly longer
-// than the failed ones did. If that run fails later on, the streak continues. Streaks affect only
-// what users are told: neither restarts, nor the task's result, nor its Health.
+// A streak is a series of consecutive runs that have failed or exited prematurely (see
+// exitedPrematurely). Any other run ends it, including KILLED and LOST. The process is failing
+// from its first failure until its live run has lasted clearly longer than the failed ones did. If
+// that run fails later on, the streak continues, unless the run has lasted maxRecoveryTime.
+// Streaks affect what users are told, and which run is retained with its logs (Streak.Origin).
+// They affect neither restarts, nor the task's result, nor its Health.
 
-// A failing process has recovered when a run has lasted twice as long as the shortest of its
-// last recoverySamples failed runs, within these bounds. A process that fails at regular
-// intervals therefore does not recover between its failures.
+// A failing process has recovered when a run has lasted twice as long as the shortest of its last
+// recoverySamples failed runs, within these bounds. A process that fails at regular intervals
+// below maxRecoveryTime therefore does not recover between its failures.
 const (
 	minRecoveryTime = int64(10 * time.Second)
 	maxRecoveryTime = int64(15 * 60 * time.Second) // a run of this length also starts a new Streak
@@ -24,16 +26,16 @@ const (
 )
 
 // Streak describes the consecutive failures of a process up to its last exit, including runs that
-// are no longer retained. A server's premature exit with status 0 counts as a failure here; see
+// are no longer retained. A daemon's premature exit with status 0 counts as a failure here; see
 // exitedPrematurely. The zero value means that the last run did not fail.
 type Streak struct {
 	Count int     `json:"count"` // number of failed runs
 	Since Instant `json:"since"` // when the first of them was forked
 
-	// Origin is the number of the run whose failure began the current outage: the last one that
-	// had worked for a while before it failed, or else the first of the streak. Its output usually
-	// shows the cause, whereas that of the following runs shows only consequences, such as a stale
-	// lock file. It is therefore retained.
+	// Origin is the number of the run after which the process has not worked again. That is the
+	// last FAILED run that lasted Recovery or did not fail early (failedEarly), or else the first
+	// of the streak. Its output usually shows the cause, whereas that of the following runs shows
+	// only consequences, such as a stale lock file. It is therefore retained.
 	Origin int `json:"origin"`
 
 	// Recovery is how many nanoseconds the next run must last for the process to count as
@@ -89,11 +91,13 @@ func (r *Run) lifetime() int64 { return r.Ended.Wall - r.Forked.Wall }
 
 // exitedPrematurely reports whether a daemon exited with status 0 because it put itself into the
 // background, or otherwise never began to serve. Such a process restarts forever without a single
-// failed run. It must be told apart from a periodic job, whose short successful runs are normal.
+// failed run. It must be told apart from a periodic daemon, whose short successful runs are
+// normal.
 //
 // The run must have been short, and must not have sent READY=1. If the process has checks, it must
-// not have passed them. If it has none, it must use a named port, must have left processes behind,
-// and its main process must have exited within startupUptime.
+// not have passed them. If it has none, it must use a named port, must have left processes behind
+// (Lingered, or orphans without leave: true), and its main process must have exited within
+// startupUptime.
 func (p *process) exitedPrematurely(run *Run) bool {
 	switch {
 	case run.State != RunSuccess || !p.def.Daemon || run.Ready != (Instant{}) || run.lifetime() >= minRecoveryTime:
@@ -106,6 +110,7 @@ func (p *process) exitedPrematurely(run *Run) bool {
 	if run.Lingered {
 		exited -= int64(time.Second)
 	}
+	// wasReady means that the process had become up. It is not about READY=1.
 	wasReady := run.Started != (Instant{}) && exited >= addDuration(run.Started.Boot, startupUptime)
 	leftProcesses := run.Lingered || (run.Orphans > 0 && !p.def.Leave) // a periodic client of the port leaves none
 	return p.role.serves && leftProcesses && !wasReady
@@ -119,7 +124,7 @@ func (p *process) beganOutage(run *Run) bool {
 // Failing describes a process that has not recovered from its most recent failures.
 type Failing struct {
 	Streak
-	Last        *Run  // the latest failure; its state is SUCCESS if a server exited prematurely
+	Last        *Run  // the latest failure; its state is SUCCESS if a daemon exited prematurely
 	RecoveredAt int64 // wall time at which the process has recovered if its live run lasts until then; 0: no live run
 }
 
