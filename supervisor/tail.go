@@ -59,7 +59,7 @@ func (l *launchedTask) excerpt(id task.RunID, stream string, s protocol.Status) 
 	if size, ok := l.sizeFrom(id, stream, isFinal); ok && s.Dropped == 0 && size < int64(len(end)) {
 		oldLines = strings.Count(end[:len(end)-int(size)], "\n")
 	}
-	return lastLines(end, oldLines)
+	return lastLines(text.StripEscapes(end), oldLines)
 }
 
 // readLogEnd returns the end of a log, or "" if it cannot be read.
@@ -101,7 +101,7 @@ func (l *launchedTask) errorBefore(id task.RunID, stream string, stop time.Time)
 		return ""
 	}
 	last := found[len(found)-1]
-	return strings.TrimSpace(lines[last[len(last)-1]])
+	return strings.TrimSpace(text.StripEscapes(lines[last[len(last)-1]]))
 }
 
 // prependError puts a message above an excerpt, as that of a stack trace would be. It leaves an excerpt

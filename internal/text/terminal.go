@@ -24,6 +24,20 @@ func KeepColors(s string) string {
 	return out
 }
 
+// StripEscapes returns a program's output without its escape sequences, including colors.
+func StripEscapes(s string) string {
+	var b strings.Builder
+	for {
+		i := strings.IndexByte(s, escape)
+		if i < 0 {
+			return b.String() + s
+		}
+		n, _ := scanSequence(s[i:])
+		b.WriteString(s[:i])
+		s = s[i+n:]
+	}
+}
+
 // ColorWriter applies KeepColors to a stream, in which a sequence may span several writes.
 // It also keeps carriage returns, with which programs redraw their own progress line.
 type ColorWriter struct {

@@ -122,3 +122,16 @@ func TestLogWriter(t *testing.T) {
 		return b.String()
 	}, map[string]string{"zk://u:p@h \x1b[2J\nd: forged": "d: zk://xxxxx@h ·[2J\n\td: forged\n"})
 }
+
+func TestStripEscapes(t *testing.T) {
+	for in, want := range map[string]string{
+		"plain\ttext\n":               "plain\ttext\n",
+		"\x1b[32mINFO\x1b[0m started": "INFO started",
+		"\x1b]0;title\nnext line":     "\nnext line",
+		"cut off\x1b":                 "cut off",
+	} {
+		if got := StripEscapes(in); got != want {
+			t.Errorf("StripEscapes(%q) = %q, want %q", in, got, want)
+		}
+	}
+}
