@@ -84,7 +84,7 @@ var routes = []route{
 	{http.MethodGet, "/v1/usage", service.Read, false, "Measures the CPU, memory and disk usage of running tasks, through the observers on their hosts. Hosts that do not respond within two seconds are listed as problems.",
 		[]parameter{jobParameter, {"instances", "measure only these instances (example: 0,3)"}}, nil, v1.Usage{}, (*call).measureUsage},
 	{http.MethodGet, "/v1/agents", service.Read, false, "Lists the agents. Only the leader knows those that have run no task recently.", nil, nil, v1.Agents{}, (*call).listAgents},
-	{http.MethodGet, "/v1/endpoints", service.Read, false, "Lists the addresses of healthy tasks, for service discovery.", []parameter{jobParameter, {"port", "return only the port with this name"},
+	{http.MethodGet, "/v1/endpoints", service.Read, false, "Lists the addresses of serving tasks, for service discovery.", []parameter{jobParameter, {"port", "return only the port with this name"},
 		{"all", "true includes the instances that are not listed"}, {"format", "prometheus selects the Prometheus http_sd_config format"}}, nil, v1.Endpoints{}, (*call).endpoints},
 	{http.MethodGet, "/v1/offers", service.Read, true, "Lists the outstanding offers.", nil, nil, v1.Offers{}, (*call).listOffers},
 	{http.MethodGet, "/v1/events", service.Read, false, "Streams server-sent events whose data is an Event. Secrets in jobs are hidden as in config. The ID of each event is its cursor, so a client that reconnects with Last-Event-ID misses nothing. Status 410 means that the events after the cursor have expired: read the jobs again and continue from their cursor.",

@@ -5,7 +5,7 @@ import "github.com/dewarhq/dewar/task"
 var announcements = structure[task.Announce]{
 	name:     "an announcement",
 	label:    "announce",
-	doc:      "Registers the task in a ZooKeeper ServerSet while it is healthy. {} selects the defaults.",
+	doc:      "Registers the task in a ZooKeeper ServerSet while it is listed for service discovery. {} selects the defaults.",
 	defaults: task.DefaultAnnounce,
 	rows: []row[task.Announce]{
 		field("primary_port", port, func(a *task.Announce) *task.Port { return &a.PrimaryPort }, "The service's port, as a number or a name."),
