@@ -161,10 +161,8 @@ func (d *deployment) load(ctx context.Context) error {
 		s.explicitWatch = slices.Contains(selection.ExplicitWatch, spec)
 		d.steps = append(d.steps, s)
 	}
-	if d.atomic && len(d.steps) > 0 {
-		if d.digest, err = digestOf(d.steps); err != nil {
-			return err
-		}
+	if d.digest, err = digestOf(d.steps); err != nil {
+		return err
 	}
 	if d.client, err = d.newClient(); err != nil {
 		return err

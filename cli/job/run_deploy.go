@@ -22,9 +22,8 @@ type deployment struct {
 
 	// See run_resume.go.
 	began     time.Time
-	digest    string // empty without --atomic, or if the scheduler records no changes
-	isResumed bool   // the steps have the changes of other attempts too
-	wasReady  bool   // see v1.Deployment
+	digest    string
+	isResumed bool // with --atomic, the scheduler records changes, and the steps have those of other attempts too
 
 	fileKeys   []string // see schedutil.Selection
 	isLastWait bool     // only hostless instances are left to wait for
@@ -214,7 +213,7 @@ func (d *deployment) send(ctx context.Context, s *step, reusedKeys int) (*v1.Don
 		version = s.checked.diff.Version
 	}
 	if s.Kind != kindBatch {
-		ctx = client.WithDeployment(ctx, d.digest)
+		ctx = d.withRecording(ctx)
 	}
 	switch {
 	case s.Action == actionUpdate:

@@ -5,11 +5,14 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dewarhq/dewar/cli/schedutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/client"
 )
 
 // A command with --atomic may be killed, and then repeated on another host. All commands that deploy
@@ -17,7 +20,8 @@ import (
 // scheduler records the changes of each attempt, and any attempt undoes all of them after a failure.
 //
 // A deployment is finished once an attempt has succeeded or has completed the undo, and has told the
-// scheduler so. Its changes are then final, and the next command begins a new deployment.
+// scheduler so. Its changes are then final, and the next command begins a new deployment. A command that
+// is still running undoes its own changes regardless, because it has seen the failure itself.
 
 // digestOf identifies the jobs of some steps. It must precede their plans, which may change their size.
 func digestOf(steps []*step) (string, error) {
@@ -30,57 +34,136 @@ func digestOf(steps []*step) (string, error) {
 	return fmt.Sprintf("%x", hash.Sum(nil)), nil
 }
 
+// withRecording returns a context whose changes the scheduler records, if the command reads the records.
+func (d *deployment) withRecording(ctx context.Context) context.Context {
+	if !d.isResumed {
+		return ctx
+	}
+	return client.WithDeployment(ctx, d.digest)
+}
+
+// lacksRecords reports whether an older scheduler, or a proxy that passes on only its routes, has rejected
+// a request about deployments. The permission for it is the one that the check of each step has required.
+func lacksRecords(err error) bool {
+	code := client.StatusCode(err)
+	return code == http.StatusForbidden || code == http.StatusNotFound || code == http.StatusMethodNotAllowed
+}
+
+// readRecords returns what the scheduler has recorded about the deployment.
+func (d *deployment) readRecords(ctx context.Context) (*v1.Deployment, error) {
+	query := v1.DeploymentQuery{Digest: d.digest, Elapsed: time.Since(d.began).Seconds()}
+	for _, s := range d.steps {
+		query.Jobs = append(query.Jobs, s.Job)
+	}
+	records, err := d.client.DeploymentChanges(ctx, query)
+	if lacksRecords(err) {
+		return &v1.Deployment{}, nil
+	}
+	return records, err
+}
+
 // resume takes over the changes of earlier attempts. It returns an error if one of them has found the
 // deployment to have failed, so that only the undo remains.
 func (d *deployment) resume(ctx context.Context) error {
-	if err := d.adoptChanges(ctx); err != nil {
+	if !d.atomic || len(d.steps) == 0 {
+		return nil
+	}
+	records, err := d.readRecords(ctx)
+	if err != nil {
 		return err
 	}
-	// The last attempt was killed too late to matter: it would have succeeded. Whatever has failed since
-	// is an outage, and not a reason to undo the release.
-	hasWork := slices.ContainsFunc(d.steps, func(s *step) bool { return s.Action != actionNone })
-	if d.wasReady && !hasWork && !d.dryRun {
-		for _, s := range d.steps {
-			s.change = nil
-		}
-		return d.keepChanges(ctx)
-	}
+	d.isResumed = records.Recorded
+	d.adopt(records)
 	for _, s := range d.steps {
 		if s.change != nil {
 			s.review(&s.observation)
 		}
 	}
-	return d.failureOfOtherAttempt()
+	failure := d.failureOfOtherAttempt()
+	switch {
+	case failure != nil && d.dryRun:
+		d.IO.Logf("note: another attempt at this deployment has failed; if its undo is incomplete, this command only completes it")
+		return nil
+	case failure != nil && slices.ContainsFunc(d.steps, (*step).awaitsUndo):
+		return failure
+	case d.dryRun, failure == nil && !d.hasSucceeded(records):
+		return nil
+	}
+	// The last attempt was killed too late to matter, so this command begins a new deployment. After a
+	// success, whatever has failed since is an outage, and not a reason to undo the release.
+	err = d.finish(ctx, (*step).newestChange)
+	for _, s := range d.steps {
+		s.change = nil
+		s.rollout = nil
+	}
+	return err
 }
 
-// adoptChanges replaces the changes of the steps with the scheduler's records, which include those of
-// other attempts. It does nothing if the scheduler keeps none.
-func (d *deployment) adoptChanges(ctx context.Context) error {
-	if d.digest == "" {
-		return nil
+// awaitsUndo reports whether the change of a step has yet to be undone, as of its last observation.
+func (s *step) awaitsUndo() bool {
+	c := s.change
+	switch {
+	case c == nil, c.superseded:
+		return false
+	case s.isUpdating(), c.isRollingBack:
+		return true
 	}
-	query := v1.DeploymentQuery{Digest: d.digest, Elapsed: time.Since(d.began).Seconds()}
+	return c.before != nil && (c.undoRevision == 0 || s.status.NewestRevision < c.undoRevision)
+}
+
+// hasSucceeded reports whether earlier attempts have done all the work of the release, and its services
+// were then ready. Scaling or stopping a job afterward does not change that.
+func (d *deployment) hasSucceeded(records *v1.Deployment) bool {
+	var lastChange time.Time // of the steps so far
 	for _, s := range d.steps {
-		query.Jobs = append(query.Jobs, s.Job)
+		if s.status == nil || s.isUpdating() {
+			return false
+		}
+		for _, line := range s.diff.Lines {
+			wasScaled := s.Kind == kindService && strings.HasPrefix(line, "instances: ") && records.Sizes[s.Job] == s.spec.Instances
+			if !wasScaled {
+				return false
+			}
+		}
+		for _, c := range records.Changes {
+			if c.Job == s.Job && c.At.After(lastChange) {
+				lastChange = c.At
+			}
+		}
+		if s.Kind != kindBatch {
+			continue
+		}
+		// A success that --rerun or a new database does not accept counts only if it has followed the changes.
+		isOlder := func(i v1.Instance) bool { return i.Task.Since.Before(lastChange) }
+		if !s.hasSucceeded() || (s.Action != actionNone && slices.ContainsFunc(s.status.Each, isOlder)) {
+			return false
+		}
 	}
-	recorded, err := d.client.DeploymentChanges(ctx, query)
-	if schedutil.LacksRoute(err) || (err == nil && !recorded.Recorded) {
-		d.digest = ""
+	return records.WasReady
+}
+
+// adoptChanges reads the scheduler's records again. It does nothing if the scheduler keeps none.
+func (d *deployment) adoptChanges(ctx context.Context) error {
+	if !d.isResumed {
 		return nil
 	}
+	records, err := d.readRecords(ctx)
 	if err != nil {
 		return err
 	}
-	d.isResumed = true
-	d.wasReady = recorded.WasReady
+	d.adopt(records)
+	return nil
+}
+
+// adopt replaces the changes of the steps with the scheduler's records, which include those of other attempts.
+func (d *deployment) adopt(records *v1.Deployment) {
 	for _, s := range d.steps {
-		if i := slices.IndexFunc(recorded.Changes, func(c v1.DeploymentChange) bool { return c.Job == s.Job }); i >= 0 {
-			s.adopt(&recorded.Changes[i])
-		} else if s.change != nil {
+		if i := slices.IndexFunc(records.Changes, func(c v1.DeploymentChange) bool { return c.Job == s.Job }); i >= 0 {
+			s.adopt(&records.Changes[i])
+		} else if s.change != nil && !s.change.isOwn {
 			s.change.final = true
 		}
 	}
-	return nil
 }
 
 // adopt makes a recorded change that of a step. It keeps what is known about the same change.
@@ -128,16 +211,35 @@ func (d *deployment) finish(ctx context.Context, newest func(*step) int) error {
 		return nil
 	}
 	_, err := d.client.FinishDeployment(ctx, request)
-	if err != nil && !schedutil.LacksRoute(err) {
+	if err != nil && !lacksRecords(err) {
 		return fmt.Errorf("record the end of the deployment: %w", err)
 	}
 	return nil
 }
 
+// newestChange returns the last revision that the unfinished deployment has created for a step, or 0.
+func (s *step) newestChange() int {
+	if s.change == nil || s.change.final {
+		return 0
+	}
+	return max(s.change.revision, s.change.undoRevision)
+}
+
 // keepChanges makes the revisions that are now deployed final, whichever command has created them. That
 // also applies without --atomic, so that no repetition of an interrupted command undoes this one.
-func (d *deployment) keepChanges(ctx context.Context) error {
-	err := d.finish(ctx, func(s *step) int { return s.revision })
+//
+// A command that has changed nothing finishes only a deployment of the same jobs. Its success says
+// nothing about one that has other jobs too.
+func (d *deployment) keepChanges(ctx context.Context) (err error) {
+	finishes := slices.ContainsFunc(d.steps, (*step).changesJob)
+	if !finishes && len(d.steps) > 0 {
+		var records *v1.Deployment
+		records, err = d.readRecords(ctx)
+		finishes = err == nil && len(records.Changes) > 0
+	}
+	if finishes {
+		err = d.finish(ctx, func(s *step) int { return s.revision })
+	}
 	if err != nil && !d.isResumed {
 		d.IO.Logf("warning: %v", err)
 		return nil

@@ -21,13 +21,14 @@ const undoReason = "--atomic undoes revision "
 type change struct {
 	before     *v1.Job // nil if the job is new, or was of another kind
 	wasStopped bool
-	revision   int // that the command has created; 0 if the scheduler is too old to report it
-	instances  int // that the command has deployed
+	revision   int  // that the command has created; 0 if the scheduler is too old to report it
+	instances  int  // that the command has deployed
+	isOwn      bool // this command has made the change, and so needs no record to undo it
 
 	// These come from the scheduler's records.
 	isRollingBack bool // the update to revision is being rolled back
 	undoRevision  int  // that an attempt has created to undo the change; 0 if none has
-	final         bool // it is no longer recorded: another command has finished the deployment, or it was rolled back
+	final         bool // it is another attempt's, and no longer recorded: the deployment is finished, or it was rolled back
 
 	superseded bool  // someone else has since deployed, stopped or removed the job
 	undone     bool  // the job has its previous revision and size
@@ -36,7 +37,7 @@ type change struct {
 
 // recordChange records that the request of a step has created a revision.
 func (s *step) recordChange() {
-	s.change = &change{revision: s.revision, instances: s.spec.Instances}
+	s.change = &change{revision: s.revision, instances: s.spec.Instances, isOwn: true}
 	if s.staysEmpty {
 		s.change.instances = 0
 	}
@@ -102,7 +103,7 @@ func (d *deployment) reviewChanges(ctx context.Context, err error) error {
 		return err
 	}
 	undoes := d.atomic && status != cmdutil.ExitConflict && status != cmdutil.ExitCanaries && !isAbsence(err)
-	if d.isResumed && !isAbsence(err) {
+	if !isAbsence(err) {
 		if readErr := d.adoptChanges(ctx); readErr != nil {
 			return fmt.Errorf("%w\n--atomic has undone nothing, because it could not read the changes: %v\nrun the same command again", err, readErr)
 		}
@@ -149,12 +150,7 @@ func (d *deployment) undoAll(ctx context.Context) error {
 	if !isComplete || !d.isResumed {
 		return nil
 	}
-	return d.finish(ctx, func(s *step) int {
-		if s.change == nil || s.change.final {
-			return 0
-		}
-		return max(s.change.revision, s.change.undoRevision)
-	})
+	return d.finish(ctx, (*step).newestChange)
 }
 
 // undo returns a job to its previous revision and size, unless someone else has changed it, and waits
@@ -207,7 +203,7 @@ func (d *deployment) revert(ctx context.Context, s *step, o *observation) (*v1.D
 		size = o.status.Instances
 	}
 	request := v1.Revert{Revision: c.before.Revision, Undo: &v1.Undo{Instances: size}, Reason: fmt.Sprint(undoReason, c.revision)}
-	done, err := d.client.RevertJobIfVersion(client.WithDeployment(ctx, d.digest), s.Job, request, o.diff.Version)
+	done, err := d.client.RevertJobIfVersion(d.withRecording(ctx), s.Job, request, o.diff.Version)
 	if err != nil {
 		return nil, err
 	}

@@ -67,7 +67,9 @@ func (s *Service) DeploymentChanges(_ context.Context, c Caller, in v1.Deploymen
 			}
 		}
 		horizon := deploymentHorizon(jobs, in.Digest, began)
+		out.Sizes = map[string]int{}
 		for _, j := range jobs {
+			out.Sizes[string(j.Key)] = j.Configs[j.Revision].Job.Instances
 			if change := combineChanges(j, in.Digest, horizon); change.Revision != 0 {
 				out.Changes = append(out.Changes, change)
 			}
@@ -170,6 +172,7 @@ func combineChanges(j *core.Job, digest string, horizon time.Time) v1.Deployment
 			}
 		}
 		out.Revision = revision
+		out.At = config.At
 		out.Instances = record.Size
 		out.UndoRevision = 0
 	}

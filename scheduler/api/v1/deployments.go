@@ -21,6 +21,8 @@ type Deployment struct {
 	Changes  []DeploymentChange `json:"changes,omitempty"`
 
 	WasReady bool `json:"was_ready,omitempty"` // whether all services were ready when the last of the changes and batch jobs ended
+
+	Sizes map[string]int `json:"sizes,omitempty"` // by job key, the number of instances that the current revision was submitted with
 }
 
 // DeploymentChange is what all attempts at a deployment have done to one job, apart from updates that
@@ -30,6 +32,7 @@ type DeploymentChange struct {
 	Created   time.Time `json:"created"`   // as in Job
 	Revision  int       `json:"revision"`  // the newest that has the deployment's configuration
 	Instances int       `json:"instances"` // number of instances that were deployed
+	At        time.Time `json:"at"`        // when revision was submitted
 
 	Previous          int  `json:"previous,omitempty"` // the revision from before; absent if the job is new, or was of another kind
 	PreviousInstances int  `json:"previous_instances,omitempty"`
