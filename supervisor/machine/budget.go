@@ -26,7 +26,8 @@ import (
 //	                    └ withdrawn ─▶ none
 //
 //   - The request is withdrawn when no verdict is deferred anymore, because the checks have
-//     recovered or are snoozed, their runs are ending, or the task is paused.
+//     recovered or are snoozed, their runs are ending, or the task is paused. Once the task ends,
+//     a waiting request is merely no longer reported.
 //   - One record both uses a grant and makes the deferred verdicts take effect, so a crash can
 //     neither repeat nor lose the restart. Until the task releases the grant, further verdicts
 //     take effect at once. A used grant has no time limit, here or in the scheduler, so an

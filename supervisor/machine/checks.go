@@ -30,15 +30,18 @@ import (
 //     unhealthy once it can no longer become healthy within judge.Rule.Attempts, which is the
 //     number of those initial attempts plus max_consecutive_failures and
 //     min_consecutive_successes.
-//   - Inconclusive: the probe could not be made fairly, for example for lack of CPU. It counts as
-//     Fail only after too many of them, for too long, since the last OK.
+//   - Inconclusive: the probe could not be made, or timed out while the process was waiting for a
+//     resource such as CPU. It neither breaks nor extends a series of the other outcomes. But it
+//     counts as Fail once there have been max_inconclusive (by default 10) since the last OK, and
+//     inconclusive_for (5 minutes) has passed since the first of them.
 //   - Misconfigured: the check itself is invalid. It is unhealthy at once.
 //   - Snoozed: the check is suspended. judge.State does not change.
 //
 // judge.State holds the verdict and counts the attempts, the consecutive successes and failures,
-// and the inconclusive results. Each counter stops at its threshold. So each of the first
-// judge.Rule.Attempts attempts changes the state and is recorded at once. After that, a series of
-// equal outcomes changes it only until the threshold of that outcome is reached.
+// and the inconclusive results. Its only time is that of the first of those. Each counter stops at
+// its threshold. So each of the first judge.Rule.Attempts attempts changes the state and is
+// recorded at once. After that, a series of equal outcomes changes it only until the threshold of
+// that outcome is reached.
 
 // ActiveCheck is a check that must be probed now.
 type ActiveCheck struct {
@@ -78,7 +81,7 @@ type ProbeCounts struct {
 }
 
 // UnhealthyVerdict is an unhealthy verdict of a check that has an action, which is to restart the
-// process or to fail the task.
+// process or to fail the task, or the verdict of any misconfigured check.
 type UnhealthyVerdict struct {
 	CheckID
 	Run    int     `json:"run"`

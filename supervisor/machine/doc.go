@@ -65,7 +65,7 @@
 //     the check's verdict: starting, healthy or unhealthy. A snooze suspends a check for a while.
 //   - A check has a role. A startup check must pass once before the other checks of its process
 //     begin. A liveness check, the default, triggers its action when it is unhealthy. A readiness
-//     check may change back and forth, and stops nothing.
+//     check may change back and forth, and stops nothing unless it is misconfigured.
 //   - A run is ready once it has sent READY=1, and healthy while all its checks pass. Edges can
 //     wait for either.
 //   - A process is up while it counts as working. A task is ready when it works as a whole, and

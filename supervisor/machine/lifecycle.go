@@ -29,9 +29,9 @@ import (
 // calls has not been stopped, so its exit status counts.
 //
 // A pre_stop hook belongs to a process. It precedes the stop signal of a RUNNING run, whatever the
-// cause of the stop, but never the SIGKILL of a run. From its beginning, the run counts as being
-// stopped, and the signal follows even if the cause goes away. stop_timeout begins with the
-// signal.
+// cause of the stop; a run that is killed without that signal gets no hook. From the hook's
+// beginning, the run counts as being stopped, and the signal follows even if the cause goes away.
+// stop_timeout begins with the signal.
 //
 // All of this must fit before the stop deadline. task.Validate compares finalization_wait with the
 // calls and the longest process.stopTime, but a kill of the task can have a shorter grace period.
