@@ -50,7 +50,7 @@ func (r *Replacement) confirmRunning(ctx context.Context) error {
 			return err
 		}
 		exits := 0
-		if !r.Periodic && v.State.Result != machine.Success {
+		if !r.Periodic && v.State.Result != machine.Success && !hasPassedTaskCheck(v) {
 			exits = immediateExits(v)
 		}
 		switch {
@@ -72,16 +72,36 @@ func checkServed(v *taskdir.View) error {
 	if v.State.Result != machine.Success {
 		return nil
 	}
-	for i, def := range v.Launch.Task.Processes {
-		if isService(def) && len(def.Checks) > 0 && !slices.ContainsFunc(v.State.Processes[i].History, hasPassedChecks) {
+	for _, i := range services(&v.Launch.Task) {
+		def := v.Launch.Task.Processes[i]
+		if len(def.Checks) > 0 && !slices.ContainsFunc(v.State.Processes[i].History, hasPassedChecks) {
 			return fmt.Errorf(`task %s finished before %s passed its check; see "dewar logs %[1]s"; a server must stay in the foreground`, v.ID, def.Name)
 		}
 	}
 	return nil
 }
 
-// isService reports whether a process has a restart policy, and is no sidecar.
-func isService(p task.Process) bool { return machine.HasRestartPolicy(p) && !p.Ephemeral }
+// services returns the indexes of the processes that have a restart policy, and are neither sidecars
+// nor steps whose success another process waits for.
+func services(t *task.Task) []int {
+	isStep := make(map[string]bool)
+	for _, edge := range slices.Concat(t.Edges()...) {
+		if edge.When == task.WhenSuccess {
+			isStep[edge.Process] = true
+		}
+	}
+	var indexes []int
+	for i, p := range t.Processes {
+		if machine.HasRestartPolicy(p) && !p.Ephemeral && !isStep[p.Name] {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
+}
+
+func hasPassedTaskCheck(v *taskdir.View) bool {
+	return slices.ContainsFunc(v.State.Checks, func(c machine.CheckState) bool { return c.Counts.OK > 0 })
+}
 
 func hasPassedChecks(run machine.Run) bool { return run.Healthy != machine.Instant{} }
 
@@ -132,7 +152,7 @@ func uptime(run machine.Run) time.Duration {
 func (r *Replacement) reportDoubts(v *taskdir.View) {
 	t := &v.Launch.Task
 	hasChecks := func(p task.Process) bool { return len(p.Checks) > 0 }
-	if slices.ContainsFunc(t.Processes, isService) && t.Check == nil && !slices.ContainsFunc(t.Processes, hasChecks) {
+	if len(services(t)) > 0 && t.Check == nil && !slices.ContainsFunc(t.Processes, hasChecks) {
 		r.opts.IO.Logf("note: no check has confirmed that task %s works; add a check, so that --atomic can undo a release that runs but does not serve", v.ID)
 	}
 	for _, p := range v.State.Processes {
