@@ -23,7 +23,8 @@ import (
 // Each link has its own directory, which the supervisor locks with flock(2). That protects it
 // from systemd-tmpfiles, and from removeStaleLinks.
 const (
-	rootLinkPrefix = "/run/dewar/tmp-"
+	// Not in /run/dewar, which the administrator may have closed to other users.
+	rootLinkPrefix = "/run/dewar-tmp-"
 
 	// $XDG_RUNTIME_DIR disappears at logout, and tmp: private covers /tmp.
 	userLinkPrefix = "/var/tmp/dewar-tmp-"
@@ -56,10 +57,8 @@ func linkDir(prefix string, dir task.Dir) string {
 // lock open while the task runs. It fails if another user has taken the name.
 func LinkTmpDir(dir task.Dir) (lock *os.File, err error) {
 	path := linkDir(linkPrefix(), dir)
-	for _, name := range []string{filepath.Dir(path), path} {
-		if err := os.Mkdir(name, 0o711); err == nil {
-			_ = os.Chmod(name, 0o711) // undoes the umask; it cannot fail for the owner
-		}
+	if err := os.Mkdir(path, 0o711); err == nil {
+		_ = os.Chmod(path, 0o711) // undoes the umask; it cannot fail for the owner
 	}
 	lock, err = lockLinkDir(path, unix.LOCK_SH)
 	if err != nil {

@@ -48,6 +48,9 @@ func (l *launchedTask) isolate(spec *protocol.Spec, id task.RunID, program strin
 		NoNewPrivs: spec.NoNewPrivs,
 		Isolation:  *iso,
 	}
+	if l.tmpLock != nil {
+		setup.ShortTmpDir = sandbox.ShortTmpDir(l.dir)
+	}
 	setup.Image = l.Images[l.Task.ImageOf(*l.processes[id.Process])].Path
 	ownRoot := l.hasOwnRoot(l.processes[id.Process])
 	setup.Isolation.Volumes = slices.Concat(sandbox.StorageMounts(l.dir, &l.Task, ownRoot), iso.Volumes)

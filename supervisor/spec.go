@@ -43,7 +43,7 @@ func (l *launchedTask) specWithoutCommand(m *machine.Machine, p *task.Process, i
 			TaskID:     l.ID,
 			Run:        id,
 			Sandbox:    l.dir.Sandbox(),
-			TmpDir:     l.tmpDir(p),
+			TmpDir:     l.tmpDir(),
 			User:       u.Name,
 			Path:       l.Path,
 			Lang:       l.Lang,

@@ -2,30 +2,20 @@ package supervisor
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/dewarhq/dewar/sandbox"
-	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/task"
 )
 
-// tmpDir returns the TMPDIR of a process or, if p has no name, of a command on the host. It always
-// leads to the sandbox's .tmp.
+// tmpDir returns the TMPDIR of the task's processes and commands. It always leads to the sandbox's
+// .tmp. Where isolation hides the link, dewar-container substitutes the real path.
 //
 // The path leads through the sandbox, so a process that switches to another user loses access to it.
 // A mount of .tmp would avoid that, but programs rename files from TMPDIR into the sandbox, and
 // rename(2) cannot cross mounts.
-func (l *launchedTask) tmpDir(p *task.Process) string {
+func (l *launchedTask) tmpDir() string {
 	path := sandbox.TmpDir(l.dir)
 	if !l.ShortTmpDir || len(path) <= sandbox.MaxTmpDirLen {
-		return path
-	}
-	isIsolated := p.Name != "" && l.Task.Isolation.Enabled()
-	if isIsolated && l.hasOwnRoot(p) {
-		return container.LinkedTmpDir
-	}
-	short := sandbox.ShortTmpDir(l.dir)
-	if isIsolated && isCovered(short, l.Task.Isolation) {
 		return path
 	}
 	lock, err := sandbox.LinkTmpDir(l.dir)
@@ -34,7 +24,7 @@ func (l *launchedTask) tmpDir(p *task.Process) string {
 	}
 	l.unlockTmpDir()
 	l.tmpLock = lock
-	return short
+	return sandbox.ShortTmpDir(l.dir)
 }
 
 // unlockTmpDir releases the lock on the link to TMPDIR, if there is one.
@@ -54,10 +44,4 @@ func (l *launchedTask) needsOpenTmp(p *task.Process) bool {
 	}
 	u, err := l.innerUser(p)
 	return err == nil && slices.Contains(iso.CapabilitiesOf(u.UID == 0), "CAP_SETUID")
-}
-
-// isCovered reports whether a path of the host is hidden from an isolated process, or below a volume.
-func isCovered(path string, iso *task.Isolation) bool {
-	covers := func(dir string) bool { return strings.HasPrefix(path, dir+"/") }
-	return slices.ContainsFunc(iso.Hidden, covers) || slices.ContainsFunc(iso.Volumes, func(v task.Volume) bool { return covers(v.Target) })
 }

@@ -11,7 +11,7 @@ import (
 func TestEarlierTaskKeepsTmpDir(t *testing.T) {
 	dir := task.Dir(t.TempDir() + "/" + strings.Repeat("x", sandbox.MaxTmpDirLen))
 	l := newLaunchedTask(dir, task.Launch{}, "")
-	if got := l.tmpDir(&task.Process{Name: "web"}); got != sandbox.TmpDir(dir) {
+	if got := l.tmpDir(); got != sandbox.TmpDir(dir) {
 		t.Errorf("TMPDIR is %s, want the real path", got)
 	}
 }

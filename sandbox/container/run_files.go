@@ -1,11 +1,8 @@
 package container
 
-// RunFiles is a tmpfs in an image or rootfs that belongs to one run, and vanishes with it. It is at
+// RunFiles is a tmpfs in an image that belongs to one run, and vanishes with it. It is at
 // the top of the tree, where no volume can cover it or make it read-only.
 const RunFiles = "/.dewar"
 
-// Paths in RunFiles. dewar-container provides LinkedTmpDir if that is the TMPDIR in Setup.Env.
-const (
-	LinkedTmpDir = RunFiles + "/sandbox/.tmp" // through a symlink to the sandbox
-	NotifySocket = RunFiles + "/notify"       // only in an image
-)
+// NotifySocket is the NOTIFY_SOCKET of a process in an image.
+const NotifySocket = RunFiles + "/notify"

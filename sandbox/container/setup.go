@@ -66,6 +66,10 @@ type Setup struct {
 	Image     string         `json:"image,omitempty"`   // path of the description of the image that becomes /; empty: none
 	Users     *Users         `json:"users,omitempty"`   // user namespace in which UID, GID and Groups apply; nil for the host's
 	Storage   []string       `json:"storage,omitempty"` // sources of the volumes whose directory may be given to a user of the image
+
+	// ShortTmpDir is the host's path to the sandbox's .tmp through a link, if the task has one. An
+	// image gets the same link. As the TMPDIR in Env, it is replaced by the real path if it does not work.
+	ShortTmpDir string `json:"short_tmpdir,omitempty"`
 }
 
 // Users describes the user namespace of a task. For a non-root user, outside IDs are those of

@@ -127,3 +127,17 @@ processes: [{name: main, argv: [sleep, "1000"], check: {role: readiness, interva
 		})
 	}
 }
+
+// Signals for other processes do not reach the command through init, and without an image none does.
+func TestPID1ForwardsNoStraySignal(t *testing.T) {
+	image := pushSmallImage(t, "")
+	f := newFixture(t, asRoot)
+	for id, c := range map[string]struct{ fields, signal string }{
+		"image": {"image: " + image, `grep -q "sleep.7[7]" /proc/1/cmdline && kill 1`}, // as pkill -f would
+		"host":  {"isolation: {pid: private}", "kill 1"},
+	} {
+		f.start(id, c.fields+"\nprocesses: [{name: main, cmdline: 'sleep 77 & "+c.signal+"; sleep 0.5; echo survived'}]")
+		f.dewar("wait", id)
+		f.checkEqual(id, f.waitForOutput(id, "main"), "survived")
+	}
+}

@@ -2,6 +2,7 @@ package images
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -49,4 +50,51 @@ func TestTmpAfterDroppingRoot(t *testing.T) {
 		f.must(err)
 		f.checkEqual(id+": the sandbox is closed", strings.HasSuffix(info.Mode().String(), "------"), true)
 	}
+}
+
+// A path in the TMPDIR of a process on the host is valid in an image, which also has a /run.
+func TestTmpDirIsSharedWithImage(t *testing.T) {
+	image := pushSmallImage(t, "")
+	forEachMode(t, []mode{asRoot, asOrdinary}, func(_ *testing.T, f *fixture) {
+		f.must(os.Chmod(f.dir, 0o755))
+		const id = "with-a-rather-long-id"
+		f.start(id, `processes:
+  - {name: make, cmdline: 'echo hello >$TMPDIR/file; ln -s $TMPDIR/file latest'}
+  - {name: use, after: [make], image: `+image+`, cmdline: '{ touch /run/pid && cat $DEWAR_SANDBOX/latest; } 2>&1'}`)
+		f.checkEqual("output", f.waitForOutput(id, "use"), "hello")
+	})
+}
+
+// Runs and the commands in them get the real path where the link is missing. A rootfs gets no link.
+func TestTmpDirWithoutLink(t *testing.T) {
+	requireImages(t)
+	f := newFixture(t, asRoot)
+	f.must(os.Mkdir(f.dir+"/rootfs", 0o755))
+	populate := exec.Command("sh", "-ec", `mkdir bin; cp "$0" bin/busybox; ln -s busybox bin/sh; ln -s busybox bin/sleep`, needs.Program(t, "busybox"))
+	populate.Dir = f.dir + "/rootfs"
+	f.must(populate.Run())
+	f.must(os.Symlink("/run", f.dir+"/run")) // like /var/run
+	for id, isolation := range map[string]string{
+		"with-a-hidden-link":  "hidden: [" + f.dir + "/run]",
+		"with-a-covered-link": "volumes: [{source: " + f.dir + "/volume, target: " + f.dir + "/run}]",
+		"with-its-own-rootfs": "rootfs: " + f.dir + "/rootfs",
+	} {
+		const script = `test -w $TMPDIR && echo $TMPDIR || echo unusable`
+		f.start(id, "isolation: {"+isolation+"}\nprocesses: [{name: main, env: {NOTIFY_SOCKET: ''}, argv: [sh, -c, '"+script+"; exec sleep 600']}]")
+		want := f.dir + "/tasks/" + id + "/sandbox/.tmp"
+		f.checkEqual(id, f.waitForOutput(id, "main"), want)
+		f.checkEqual(id+": exec", f.exec(id, script), want)
+	}
+	f.checkEqual("Dewar's files in the rootfs", len(f.glob("rootfs/.dewar"))+len(f.glob("rootfs/run/*")), 0)
+}
+
+// The mode of /run/dewar does not matter to a task's user.
+func TestTmpDirWithClosedRunDir(t *testing.T) {
+	requireImages(t)
+	f := newFixture(t, forRole)
+	f.must(os.Chmod(f.dir, 0o755))
+	const script = `mount -t tmpfs -o mode=755 tmpfs /run; mkdir -m 700 /run/dewar; exec "$@"`
+	f.prefix = []string{needs.Program(t, "unshare"), "--mount", "sh", "-ec", script, "sh"}
+	file := f.write("task.yaml", "processes: [{name: main, cmdline: 'touch $TMPDIR/file && test ${#TMPDIR} -lt 57'}]")
+	f.dewar("run", "--user", "nobody", "--task-id", "with-a-rather-long-id", file)
 }

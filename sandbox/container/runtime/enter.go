@@ -119,7 +119,7 @@ func enterContainer(dir string, setup container.Setup, req enterRequest) (*inner
 	if req.keepCgroups { // a check or hook
 		req.command = withAvailableShell(req.command, fmt.Sprintf("/proc/%d/root", state.InitProcessPid))
 	}
-	inner.setArgs("exec", req.command)
+	inner.setArgs("exec", setup, req.command)
 	return inner, inner.start(ctr)
 }
 

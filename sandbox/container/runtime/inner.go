@@ -109,8 +109,16 @@ func chownToUser(f *os.File, setup container.Setup) error {
 	return nil
 }
 
-func (p *innerProcess) setArgs(mode string, command []string) {
-	p.process.Args = append([]string{innerExecutable, "@" + mode, p.cwd}, command...)
+// setArgs sets the arguments that payload.c describes. The environment must be complete.
+func (p *innerProcess) setArgs(mode string, setup container.Setup, command []string) {
+	var realTmpDir, forward string
+	if setup.ShortTmpDir != "" && slices.Contains(p.process.Env, "TMPDIR="+setup.ShortTmpDir) {
+		realTmpDir = setup.TaskDir + "/sandbox/.tmp"
+	}
+	if setup.Image != "" {
+		forward = "1"
+	}
+	p.process.Args = append([]string{innerExecutable, "@" + mode, realTmpDir, forward, p.cwd}, command...)
 }
 
 // environ returns the command's environment: the variables set by the supervisor, plus

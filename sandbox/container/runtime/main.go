@@ -25,7 +25,7 @@
 //
 // A signal sent to all processes of the run (the shim's "group") reaches the command directly
 // and is not forwarded. A signal for the main process alone, whether queued by the shim or sent
-// by another process, is forwarded, and so is one that a process inside sends to @init.
+// by another process, is forwarded, and so is one that a process in an image sends to @init.
 // @hold exits as the command did: with the same status, or by
 // raising the same fatal signal. Processes that the command leaves behind get SIGTERM, and
 // SIGKILL one second later. If the run was asked to stop, only processes that existed then and

@@ -2,6 +2,11 @@
 // capabilities and seccomp filter. It becomes the command (@exec), or it is the init
 // of a pid namespace (@init), which starts the command, passes signals on to it, reaps
 // processes, and reports the command's end.
+//
+//	@exec|@init REAL_TMPDIR FORWARD DIRECTORY COMMAND…
+//
+// REAL_TMPDIR is what TMPDIR must lead to. With FORWARD, init passes on the signals of
+// processes inside. Each of the first three arguments may be empty.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -14,6 +19,7 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -96,8 +102,22 @@ static int from_inside(const struct signalfd_siginfo *s) {
 	return s->ssi_pid != 0 && (s->ssi_code == SI_USER || s->ssi_code == SI_QUEUE || s->ssi_code == SI_TKILL);
 }
 
-static void init(char **argv) __attribute__((noreturn));
-static void init(char **argv) {
+// hide_arguments reduces this process's command line to "@init", so that pkill -f does not
+// mistake it for the command. It returns a copy of argv, or NULL if there is no memory.
+static char **hide_arguments(int argc, char **argv) {
+	char *start = argv[0], *end = strchr(argv[argc - 1], 0);
+	char **copy = calloc(argc + 1, sizeof *copy);
+	for (int i = 0; copy && i < argc; i++)
+		if (!(copy[i] = strdup(argv[i])))
+			return NULL;
+	memset(start, 0, end - start);
+	strcpy(start, "@init");
+	*end = ' '; // without the final NUL, the kernel shows only the first string
+	return copy;
+}
+
+static void init(char **argv, int forward) __attribute__((noreturn));
+static void init(char **argv, int forward) {
 	sigset_t set;
 	sigfillset(&set);
 	int signals = signalfd(-1, &set, SFD_CLOEXEC);
@@ -118,7 +138,7 @@ static void init(char **argv) {
 			continue;
 		if (p[0].revents && read(signals, &info, sizeof info) < 0)
 			_exit(127);
-		if (p[0].revents && from_inside(&info))
+		if (p[0].revents && forward && from_inside(&info))
 			kill(main, (int)info.ssi_signo);
 		if (p[1].revents) {
 			if (!dewar_hear(INSIDE_SOCKET, &w))
@@ -144,12 +164,24 @@ static int limit(const struct word *w) {
 	return prlimit64(0, resource, &new, NULL) == 0 ? 0 : errno;
 }
 
+// check_tmpdir sets TMPDIR to the real path unless it leads there. Only here are all mounts
+// and the user's permissions in effect.
+static int check_tmpdir(const char *real) {
+	const char *path = getenv("TMPDIR");
+	struct stat got, want;
+	if (real[0] == 0 || path == NULL)
+		return 1;
+	if (stat(path, &got) == 0 && stat(real, &want) == 0 && got.st_dev == want.st_dev && got.st_ino == want.st_ino)
+		return 1;
+	return setenv("TMPDIR", real, 1) == 0;
+}
+
 void dewar_payload(int argc, char **argv) {
 	struct word w;
 	sigset_t all;
 	sigfillset(&all);
 	sigprocmask(SIG_SETMASK, &all, NULL);
-	if (argc < 4 || !place() || !dewar_say(INSIDE_SOCKET, WORD_HELLO, 0))
+	if (argc < 6 || !place() || !check_tmpdir(argv[2]) || !dewar_say(INSIDE_SOCKET, WORD_HELLO, 0))
 		_exit(127);
 	do {
 		if (!dewar_hear(INSIDE_SOCKET, &w))
@@ -165,6 +197,11 @@ void dewar_payload(int argc, char **argv) {
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || !dewar_say(INSIDE_SOCKET, WORD_ARMED, 0) || !dewar_hear(INSIDE_SOCKET, &w) || w.kind != WORD_GO)
 		_exit(127);
 	if (strcmp(argv[1], "@exec") == 0)
-		command(argv + 2);
-	init(argv + 2);
+		command(argv + 4);
+	argv = hide_arguments(argc, argv);
+	if (argv == NULL) {
+		dewar_say(INSIDE_SOCKET, WORD_NOFORK, ENOMEM);
+		_exit(127);
+	}
+	init(argv + 4, argv[3][0] != 0);
 }

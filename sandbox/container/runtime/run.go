@@ -92,7 +92,7 @@ func startRun(dir string, setup container.Setup) error {
 	if s.image != nil {
 		inner.locks = append(inner.locks, s.image)
 	}
-	inner.setArgs(mode, setup.Args)
+	inner.setArgs(mode, setup, setup.Args)
 	if err := inner.start(ctr); err != nil {
 		return err
 	}

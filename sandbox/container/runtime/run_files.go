@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"golang.org/x/sys/unix"
 
@@ -19,18 +18,14 @@ const runFilesName = "files"
 
 func (s *stage) runFiles() string { return filepath.Join(s.dir, runFilesName) }
 
-// composeRunFiles mounts container.RunFiles if the run needs it, and provides its TMPDIR there.
+// composeRunFiles mounts container.RunFiles in an image.
 func (s *stage) composeRunFiles() error {
-	linksTmp := slices.Contains(s.setup.Env, "TMPDIR="+container.LinkedTmpDir)
-	if s.setup.Image == "" && !(linksTmp && s.hasOwnRoot()) {
+	if s.setup.Image == "" {
 		return nil
 	}
 	err := os.Mkdir(s.runFiles(), 0o700)
 	if err == nil {
 		err = unix.Mount("tmpfs", s.runFiles(), "tmpfs", restrictedMountFlags, "mode=0755")
-	}
-	if err == nil && linksTmp {
-		err = os.Symlink(s.sandbox(), filepath.Join(s.runFiles(), "sandbox"))
 	}
 	if err != nil {
 		return fmt.Errorf("create %s: %w", container.RunFiles, err)
@@ -40,6 +35,25 @@ func (s *stage) composeRunFiles() error {
 		return err
 	}
 	return s.mountAt(files, container.RunFiles, false, true)
+}
+
+// linkTmpDir repeats the host's link to the sandbox in the image's writable layer, so that paths in
+// TMPDIR are valid in all processes of the task. It must precede the mounts of the host's directories,
+// in which nothing may be created. Errors are ignored: payload.c checks the result.
+func (s *stage) linkTmpDir() {
+	if s.setup.ShortTmpDir == "" {
+		return
+	}
+	link := filepath.Dir(s.setup.ShortTmpDir)
+	if s.setup.Users != nil {
+		defer s.createAsRootInside()()
+	}
+	dir, err := openTarget(s.root(), filepath.Dir(link), true, true)
+	if err != nil {
+		return
+	}
+	defer dir.Close()
+	_ = unix.Symlinkat(s.sandbox(), int(dir.Fd()), filepath.Base(link))
 }
 
 // composeNotifySocket makes the notify socket available at the path in NOTIFY_SOCKET.

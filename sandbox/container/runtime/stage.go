@@ -35,7 +35,7 @@ type stage struct {
 	users, onDisk      *os.File // user namespaces: the task's, and the one that maps its volumes
 	numMountPoints     int
 	image              *os.File // lock that prevents removal of the image; nil without an image
-	imageDirs          []string // the image's volumes and working directory
+	imageDirs          []string // directories to create if the image lacks them
 }
 
 // writableMount is a writable path of the task, with its mount points on the stage and in the
@@ -171,12 +171,19 @@ func (s *stage) composeImage() error {
 	if err != nil {
 		return err
 	}
-	s.image, s.imageDirs = lock, append(img.Volumes, img.Cwd)
+	s.image, s.imageDirs = lock, append(img.Volumes, img.Cwd, "/run")
+	if strings.HasPrefix(os.Getenv("NOTIFY_SOCKET"), "/tmp/") { // 0.7 created it, like /run, to mount the socket
+		s.imageDirs = append(s.imageDirs, "/tmp")
+	}
 	process, _, _ := strings.Cut(s.setup.Run, "/")
-	return img.Mount(s.root(), filepath.Join(s.setup.TaskDir, rootfsDir, process), s.owners())
+	if err := img.Mount(s.root(), filepath.Join(s.setup.TaskDir, rootfsDir, process), s.owners()); err != nil {
+		return err
+	}
+	s.linkTmpDir()
+	return nil
 }
 
-// makeImageDirs creates the directories that the image declares but lacks, as Docker does. A
+// makeImageDirs creates the directories that the image declares but lacks, and /run. A
 // volume may prevent that, which is not an error: the command may not need the directory.
 func (s *stage) makeImageDirs() error {
 	for _, path := range s.imageDirs {
