@@ -28,25 +28,24 @@ type fieldInfo struct {
 	doc        string
 	isRequired bool
 	aliasOf    string // another spelling of this field; only one of them may be present
+	schema     func(defs schema) schema
 }
 
 // row is one field.
 type row[S any] struct {
 	fieldInfo
 	decode func(d *decoder, n *node, to *S)
-	schema func(defs schema) schema
 	value  func(s *S) any
 }
 
-// field returns the row of a field. If it is inlined, each row gets copies of the three
+// field returns the row of a field. If it is inlined, each row gets copies of its
 // functions, which makes dewar 0.3 MB larger.
 //
 //go:noinline
 func field[S, T any](name string, k kind[T], fieldPtr func(*S) *T, doc string) row[S] {
 	return row[S]{
-		fieldInfo: fieldInfo{name: name, doc: doc},
+		fieldInfo: fieldInfo{name: name, doc: doc, schema: k.schema},
 		decode:    func(d *decoder, n *node, to *S) { decodeNonNull(d, k, n, fieldPtr(to)) },
-		schema:    k.schema,
 		value:     func(s *S) any { return *fieldPtr(s) },
 	}
 }
@@ -75,16 +74,7 @@ func zero[S any]() (s S) { return }
 //
 //go:noinline
 func (s *structure[S]) kind() kind[S] {
-	set := &fieldSet{
-		label:       cmp.Or(s.label, s.name),
-		fields:      make([]*fieldInfo, len(s.rows)),
-		names:       make([]string, len(s.rows)),
-		unsupported: s.unsupported,
-	}
-	for i := range s.rows {
-		set.fields[i] = &s.rows[i].fieldInfo
-		set.names[i] = s.rows[i].name
-	}
+	set := s.fieldSet()
 	return kind[S]{
 		decode: func(d *decoder, n *node, to *S) {
 			*to = s.defaults()
@@ -94,13 +84,34 @@ func (s *structure[S]) kind() kind[S] {
 	}
 }
 
-// fieldSet checks which fields a map has. It is not generic, so that its code is not compiled
-// again for each structure.
+//go:noinline
+func (s *structure[S]) fieldSet() *fieldSet {
+	set := &fieldSet{name: s.name, label: cmp.Or(s.label, s.name), doc: s.doc, unsupported: s.unsupported}
+	for i := range s.rows {
+		set.add(&s.rows[i].fieldInfo)
+	}
+	return set
+}
+
+// schema adds the table to the definitions and returns a reference to it.
+func (s *structure[S]) schema(defs schema) schema {
+	defaults := s.defaults()
+	return s.fieldSet().schema(defs, &defaults, func(i int) any { return s.rows[i].value(&defaults) })
+}
+
+// fieldSet checks and describes the fields of a structure. It is not generic, so that its code is not
+// compiled again for each structure.
 type fieldSet struct {
-	label       string
-	fields      []*fieldInfo
-	names       []string // of fields
-	unsupported []string
+	name, label, doc string // as in structure
+	fields           []*fieldInfo
+	names            []string // of fields
+	unsupported      []string
+}
+
+//go:noinline
+func (s *fieldSet) add(f *fieldInfo) {
+	s.fields = append(s.fields, f)
+	s.names = append(s.names, f.name)
 }
 
 // decode calls decodeField with the index and value of each known field of n, and reports unknown,
@@ -160,8 +171,9 @@ func (d *decoder) reportUnknownField(m member, structName string, names, unsuppo
 	d.fail(m.pos, "%s has no field %s; valid fields: %s", structName, task.Quote(m.key), strings.Join(names, ", "))
 }
 
-// schema adds the table to the definitions and returns a reference to it.
-func (s *structure[S]) schema(defs schema) schema {
+// schema implements structure.schema. defaults points to a structure with its defaults, and
+// defaultOf returns the value that a field has there.
+func (s *fieldSet) schema(defs schema, defaults any, defaultOf func(i int) any) schema {
 	title := strings.ReplaceAll(strings.TrimPrefix(strings.TrimPrefix(s.name, "a "), "an "), " ", "-")
 	ref := schema{"$ref": "#/$defs/" + title}
 	if defs[title] != nil {
@@ -174,15 +186,14 @@ func (s *structure[S]) schema(defs schema) schema {
 		"properties":           properties,
 		"additionalProperties": false,
 	}
-	empty, none := s.defaults(), zero[S]()
-	hasDefaults := !reflect.DeepEqual(empty, none)
-	for _, r := range s.rows {
+	hasDefaults := !reflect.ValueOf(defaults).Elem().IsZero()
+	for i, r := range s.fields {
 		property := schema{"description": r.doc}
 		for key, value := range r.schema(defs) {
 			property[key] = value
 		}
 		// path has no default, because leaving it out selects the rules of endpoint.
-		if value := schemaDefault(r.value(&empty)); hasDefaults && value != nil && r.name != "path" {
+		if value := schemaDefault(defaultOf(i)); hasDefaults && value != nil && r.name != "path" {
 			property["default"] = value
 		}
 		properties[r.name] = property

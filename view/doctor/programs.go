@@ -2,8 +2,6 @@ package doctor
 
 import (
 	"context"
-	"debug/elf"
-	"errors"
 	"fmt"
 	"os/exec"
 	"runtime/debug"
@@ -45,7 +43,7 @@ func (p Programs) checkVersions(version string) []Fact {
 // shimVersion returns the version of a shim, with the commit that it omits after "go install".
 func shimVersion(path string) versionOutput {
 	out := queryVersion(path, "--version")
-	if info, err := readBuildInfo(path); err == nil && out.text == "dewar-shim "+release.Number+"\n" {
+	if info, err := readExecutable(path); err == nil && out.text == "dewar-shim "+release.Number+"\n" {
 		out.text = "dewar-shim " + release.OfModule(info.Main.Version)
 	}
 	return out
@@ -54,7 +52,7 @@ func shimVersion(path string) versionOutput {
 // containerBuildDefects describes what a dewar-container cannot do because of how it was built,
 // as by a plain "go install". A file that is not a Go binary, such as a wrapper script, has none.
 func containerBuildDefects(path string) (defects []string) {
-	info, err := readBuildInfo(path)
+	info, err := readExecutable(path)
 	if err != nil {
 		return nil
 	}
@@ -64,33 +62,10 @@ func containerBuildDefects(path string) (defects []string) {
 	if !slices.ContainsFunc(info.Settings, hasSeccompTag) {
 		defects = append(defects, `was built without seccomp, so isolated tasks fail unless they set "seccomp: none"`)
 	}
-	binary, err := elf.Open(path)
-	if err != nil {
-		return defects
-	}
-	defer binary.Close()
-	if slices.ContainsFunc(binary.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }) {
+	if info.isDynamic {
 		defects = append(defects, "is linked dynamically, so tasks with an image or rootfs fail")
 	}
 	return defects
-}
-
-// readBuildInfo is buildinfo.ReadFile for ELF only. The other formats would enlarge dewar.
-func readBuildInfo(path string) (*debug.BuildInfo, error) {
-	binary, err := elf.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer binary.Close()
-	section := binary.Section(".go.buildinfo")
-	if section == nil {
-		return nil, errors.New("not a Go binary")
-	}
-	data, err := section.Data()
-	if err != nil {
-		return nil, err
-	}
-	return debug.ParseBuildInfo(string(data)) // skips the binary header, and with it the package path
 }
 
 // versionOutput is the result of running a binary to print its version.
