@@ -56,12 +56,12 @@ func (h *history) checkCapacityKept(j *job, old *Task, c *task.Job, pendingSince
 	if in == nil || in.instances[old.Instance].started.After(old.ended) || j.wasUpdatedSince(old.ended) || old.defect != "" { // it may not have been wanted
 		return
 	}
-	for _, other := range host.tasks {
+	isRival := func(other *Task) bool {
 		peer := h.peerOf(other, c)
-		tookIt := peer != nil && !peer.Service && other.Launched.After(old.ended) && other.Launched.Before(pendingSince.Add(offerTime))
-		if tookIt && c.Task.Limits().CPU <= old.Spec.Limits().CPU && h.displaces(other, j, old.Instance, c) {
-			h.failf("%s has taken the capacity that %s freed for its replacement", other, old)
-		}
+		return peer != nil && !peer.Service && other.Launched.After(old.ended) && other.Launched.Before(pendingSince.Add(offerTime))
+	}
+	if rival := h.findDisplacer(host, j, old.Instance, c, isRival); rival != nil && c.Task.Limits().CPU <= old.Spec.Limits().CPU {
+		h.failf("%s has taken the capacity that %s freed for its replacement", rival, old)
 	}
 }
 
@@ -69,12 +69,40 @@ func (j *job) wasUpdatedSince(at time.Time) bool {
 	return j.update != nil && j.update.Steps[0].At.After(at)
 }
 
-// displaces reports whether an instance fit on the host of a task until that task was launched.
-func (h *history) displaces(t *Task, j *job, instance int, c *task.Job) bool {
-	earlier := func(other *Task) bool {
-		return other.Launched.Before(t.Launched) && !hasHappened(other.ended, t.Launched)
+// findDisplacer returns a rival that keeps an instance off a host, or nil. Rivals are the tasks that must
+// not precede the instance. It must have fit when the rival was launched, and lack only what rivals use now.
+func (h *history) findDisplacer(host *Host, j *job, instance int, c *task.Job, isRival func(*Task) bool) *Task {
+	fits := func(occupies func(*Task) bool) bool { return h.hasRoom(host, j, instance, c, occupies) }
+	if fits((*Task).isAlive) || !fits(func(t *Task) bool { return t.isAlive() && !isRival(t) }) {
+		return nil
 	}
-	return h.hasRoom(t.Host, j, instance, c, earlier) && !h.hasRoom(t.Host, j, instance, c, (*Task).isAlive)
+	for _, rival := range host.tasks {
+		precedes := func(t *Task) bool {
+			if hasHappened(t.ended, rival.Launched) {
+				return t.Job != j.Key && h.mayBeKept(t, rival)
+			}
+			return t.Launched.Before(rival.Launched) || (t.Launched.Equal(rival.Launched) && !isRival(t))
+		}
+		if isRival(rival) && fits(precedes) {
+			return rival
+		}
+	}
+	return nil
+}
+
+// mayBeKept reports whether what old has freed may have been kept for its replacement when t was launched
+// on the same host; see "Capacity kept for a replacement" in scheduler/placement.md.
+func (h *history) mayBeKept(old, t *Task) bool {
+	const keptTime = time.Minute + 30*time.Second // a backoff, and the wait for a placement
+	owner := h.jobs[old.Job]
+	if owner == nil || !owner.Service || len(old.Volumes) > 0 || old.info.AgentID != t.info.AgentID {
+		return false
+	}
+	replaced := slices.ContainsFunc(h.launched(old.Job, old.Instance), func(next *Task) bool {
+		return next.Launched.After(old.ended) && next.Launched.Before(t.Launched) && (next.Host == old.Host || hasHappened(next.started, t.Launched))
+	})
+	reported := later(old.ended, h.hostChanged[old.Host]) // an exit during a fault is reported after it
+	return !replaced && t.Launched.Sub(reported) <= keptTime
 }
 
 // checkNewHosts checks that other jobs have not filled a new or returning host before a job with
@@ -89,10 +117,12 @@ func (h *history) checkNewHosts(j *job, t v1.Task, c *task.Job) {
 		if !arrived.After(later(j.Created.Add(offerTime), h.unsettledUntil)) || slices.ContainsFunc(h.tasks, ranThere) {
 			continue
 		}
-		for _, other := range host.tasks {
-			if peer := h.peerOf(other, c); peer != nil && !peer.Everywhere && other.Launched.After(arrived) && h.displaces(other, j, t.Instance, c) {
-				h.failf("%s was placed before %s, which runs on every host", other, j.Key)
-			}
+		isRival := func(other *Task) bool {
+			peer := h.peerOf(other, c)
+			return peer != nil && !peer.Everywhere && other.Launched.After(arrived)
+		}
+		if rival := h.findDisplacer(host, j, t.Instance, c, isRival); rival != nil {
+			h.failf("%s was placed before %s, which runs on every host", rival, j.Key)
 		}
 	}
 }
