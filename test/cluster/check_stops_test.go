@@ -25,6 +25,7 @@ type rollout struct {
 	batchSize int
 	replaced  map[int]replacement
 	earlier   map[int]replacement // of the rollouts that a restart may have superseded
+	overlaps  map[int]time.Time   // by instance, when the restart began an overlap
 }
 
 // remember records that an instance has served before a restart, and so is not a standby.
@@ -235,11 +236,14 @@ func (h *history) checkRestartStop(j *job, t *Task, at time.Time) {
 		h.failf("a restart stopped %s before the instances %v were back", t, awaited)
 	}
 	watch := time.Duration(updateConfig(h.policyConfig(j)).Watch)
+	// The order applies when the restart starts on an instance. With overlap, that is before the stop.
+	turn := cmp.Or(r.overlaps[t.Instance], at)
 	for _, i := range j.wanted() {
-		if i == t.Instance || h.bestOf(j, i, at, nil) > down {
+		prior, replaced := r.replaced[i]
+		if i == t.Instance || h.bestOf(j, i, at, nil) > down || prior.at.After(turn) {
 			continue
 		}
-		prior, replaced := r.replaced[i]
+		overtaken := !replaced && r.overlaps[i].IsZero() && h.bestOf(j, i, turn, nil) == down
 		proven := slices.ContainsFunc(h.launched(j.Key, i), func(next *Task) bool {
 			return next.Launched.After(prior.at) && next.reached(ready, prior.at)
 		})
@@ -248,7 +252,7 @@ func (h *history) checkRestartStop(j *job, t *Task, at time.Time) {
 		}
 		for _, other := range h.alive(j.Key, i) {
 			_, pinned := h.drains[other.Host.Name]
-			if r.named == nil && !replaced && !pinned && h.status[other.ID] == v1.TaskRunning && other.Launched.Before(r.began) && h.isSettled() && j.Each[i].Task.Status == v1.TaskRunning {
+			if r.named == nil && overtaken && !pinned && h.status[other.ID] == v1.TaskRunning && other.Launched.Before(r.began) && h.isSettled() && j.Each[i].Task.Status == v1.TaskRunning {
 				h.failf("a restart stopped %s before %s, which does not serve", t, other)
 			}
 		}

@@ -91,6 +91,7 @@ type detail struct {
 	Action       string
 	Force        bool
 	Watch        []int // skipped instances that have been placed
+	Overlap      []int // instances whose replacements a restart starts first
 	Hosts        []string
 	OnlySchedule bool `json:"only_schedule"`
 	RevertsTo    int  `json:"reverts_to"`
@@ -289,7 +290,11 @@ func (h *history) handleEvent(e v1.Event, canJudge func(job string) bool) {
 		for i, r := range previous.earlier {
 			earlier[i] = cmp.Or(earlier[i], r)
 		}
-		h.jobs[key].rollout = rollout{earlier: earlier, began: e.At, named: instances, batchSize: max(1, d.AtOnce), replaced: map[int]replacement{}}
+		h.jobs[key].rollout = rollout{earlier: earlier, began: e.At, named: instances, batchSize: max(1, d.AtOnce), replaced: map[int]replacement{}, overlaps: map[int]time.Time{}}
+	case e.Kind == v1.EventRestartAdvanced && h.jobs[key] != nil && h.jobs[key].rollout.overlaps != nil:
+		for _, i := range d.Overlap {
+			h.jobs[key].rollout.overlaps[i] = e.At
+		}
 	case strings.HasPrefix(e.Kind, "volume") && e.By != "":
 		h.volumesChanged[key] = e.At
 		h.recordChoice(e, decode[string](d.Volume), d.Abandon)
