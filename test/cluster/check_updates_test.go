@@ -392,7 +392,7 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 		return t == nil || !h.isUndisturbed(t) || t.failedRuns() > 0 || !t.flapping.IsZero() || !t.wasReadyFor(time.Minute, time.Time{}, at) || t.mayLookUnready(at)
 	})
 	obeysPolicy := u.SLAAware || u.target.SLA != nil || u.before.config.SLA != nil
-	blocked := (len(u.target.Task.Storage) > 0 || (obeysPolicy && unwell) || h.lacksKnownInstances(j)) && at.Sub(u.began) >= time.Duration(u.StartTimeout)
+	blocked := (len(u.target.Task.Storage) > 0 || (obeysPolicy && unwell) || h.countsUncoveredHost(j, u) || h.lacksKnownInstances(j)) && at.Sub(u.began) >= time.Duration(u.StartTimeout)
 	// "If all others fail, it counts toward max_failures" (scheduler/updates.md)
 	untried, anyPassed := 0, false
 	hasStorage := len(u.target.Task.Storage) > 0 // a skipped instance may keep its task, or get one that finds no volume
@@ -414,6 +414,24 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 	if len(failed)+untried <= u.MaxFailures && !blocked {
 		h.failf("the update of %s has failed, although only %d instances have, and nothing blocks it", j.Key, len(failed))
 	}
+}
+
+// countsUncoveredHost reports whether the count of an sla_policy blocks an update even if all instances are
+// ready, because an eligible host has none. "The policy refers to the number of eligible hosts, including
+// drained ones" (scheduler/availability.md).
+func (h *history) countsUncoveredHost(j *job, u *deployment) bool {
+	c := u.target
+	if u.rollingBack {
+		c = h.config(j, j.Revision)
+	}
+	if !u.SLAAware || !c.Everywhere || c.SLA == nil || c.SLA.Count < len(j.wanted()) {
+		return false
+	}
+	eligible := slices.DeleteFunc(slices.Clone(h.Hosts), func(host *Host) bool {
+		departed := !host.isReachable() && !h.drained[host.Name] && time.Since(h.hostChanged[host]) > 10*time.Minute+h.lossTime()
+		return departed || slices.Contains(h.violates(host, j, c), v1.VetoConstraint)
+	})
+	return len(eligible) > len(j.wanted())
 }
 
 func (t *Task) mayLookUnready(at time.Time) bool {
