@@ -191,12 +191,13 @@ func (p *updatePlanner) revisionWorks() bool {
 // onlyPreviousFits reports whether an instance would fit with its previous revision, but not with
 // the new one. Its failure to be placed is then the revision's fault. It judges by what the agents
 // have offered in the last 10 minutes, including declined offers, so it is false on a cluster that
-// is too full for either revision.
+// is too full for either revision. Resources that are earmarked for others do not count as free.
 func (p *updatePlanner) onlyPreviousFits(instance int) bool {
 	fits := func(revision int) bool {
 		need := storageNeed(p.job.Key, p.job.Configs[revision])
 		need.Avoid = p.excludedAgents()
 		need.Lost = p.agents.isLost
+		need.Earmarked = p.earmarks.bindingOn(p.slot(instance), p.job.Configs[revision])
 		return p.pool.MayFit(p.now, need)
 	}
 	previous := p.job.Update.previousRevision(instance)

@@ -447,12 +447,21 @@ func (h *history) checkUnplaced(j *job, u *deployment, f v1.UpdateFailure) {
 		waitingSince := h.pendingSince[instanceKey(j.Key, f.Instance)]
 		switch {
 		case !unplaced:
-		case i == f.Instance && len(placed) == 0 && h.liveTask(j.Key, i) == nil && h.othersTry(j, u) && !h.mostAreUnknown(j): // a lost task may have returned
+		case i == f.Instance && len(placed) == 0 && h.liveTask(j.Key, i) == nil && h.othersTry(j, u) && !h.mostAreUnknown(j) && !h.previousFits(j, u, i): // a lost task may have returned
 			h.failf("the update of %s fails because of instance %d, which had no host before", j.Key, i)
 		case len(placed) > 0 && !u.unplaced[f.Instance] && hasHappened(waitingSince, h.assigned[placed[0].ID].Since) && placed[0].Launched.Before(f.At):
 			h.failf("%s has taken the host that the update needed for instance %d", placed[0], f.Instance)
 		}
 	}
+}
+
+// previousFits reports whether a host has got room for the old revision of an instance. "If only the old
+// revision fits, the instance is not skipped" (scheduler/updates.md).
+func (h *history) previousFits(j *job, u *deployment, instance int) bool {
+	return slices.ContainsFunc(h.Hosts, func(host *Host) bool {
+		fits := func(c *task.Job) bool { return h.hasRoom(host, j, instance, c, (*Task).isAlive) }
+		return !h.isVacated(host) && fits(u.before.config) && !fits(u.target)
+	})
 }
 
 // othersTry reports whether an instance that has a host can try the new version.
