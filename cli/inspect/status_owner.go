@@ -20,8 +20,20 @@ type ownerResult struct {
 	Match usage.Owner `json:"match"`
 }
 
-// showPortOwners implements --port.
+// errNoProcess follows the words "process N".
+var errNoProcess = errors.New("not found")
+
+// showPortOwners implements --port. A scan finds only one of the processes that share a socket, and
+// that may be a worker that is about to exit.
 func (o *statusOptions) showPortOwners() error {
+	err := o.scanPort()
+	for retries := 5; retries > 0 && errors.Is(err, errNoProcess); retries-- {
+		err = o.scanPort()
+	}
+	return err
+}
+
+func (o *statusOptions) scanPort() error {
 	sockets, err := usage.ReadSockets("inet")
 	if err != nil {
 		return err
@@ -50,7 +62,7 @@ func (o *statusOptions) showOwners(prefix string, pids ...int) error {
 		heading := prefix + text.Printable(owner.String())
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			notFound = fmt.Errorf("process %d not found", pid)
+			notFound = fmt.Errorf("process %d %w", pid, errNoProcess)
 		case err != nil:
 			return err
 		case pid == 0:
