@@ -18,7 +18,7 @@ import (
 // undoVersion is the version of the format of an undo file.
 const undoVersion = 8
 
-// Undo is the content of an undo file (see task.Dir.UndoFile). A replacement stops one task and starts
+// Undo is the content of an undo file (see task.Launch.UndoFile). A replacement stops one task and starts
 // another, and the host can go down at any point in between. The file is on disk before the stop, so
 // that whoever comes next can bring the previous task back.
 //
@@ -45,7 +45,7 @@ func (p *Pending) PrepareUndo(name string, next *task.Launch) *Undo {
 		Previous: filepath.Base(string(p.Dir)),
 		Next:     next.ID,
 		Aside:    filepath.Base(string(p.aside)),
-		Path:     p.Dir.UndoFile(next),
+		Path:     next.UndoFile(p.Dir),
 	}
 	return p.undo
 }
@@ -146,7 +146,7 @@ func (u *Undo) currentDir() task.Dir {
 // NextDir returns the directory of the next task, or "" if that does not exist.
 func (u *Undo) NextDir() task.Dir {
 	v, err := taskdir.Read(u.dir(u.Next))
-	if err != nil || v.Launch == nil || v.Dir.UndoFile(v.Launch) != u.Path {
+	if err != nil || v.Launch == nil || v.Launch.UndoFile(v.Dir) != u.Path {
 		return ""
 	}
 	return v.Dir

@@ -26,7 +26,7 @@ func (s *supervisor) confirmDeployment() {
 	if err := s.journal.Sync(); err != nil { // or a host crash could repeat the steps
 		s.logf("%v", err)
 	}
-	if err := os.Remove(s.Dir.UndoFile(&s.launch.Launch)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(s.launch.UndoFile(s.Dir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.logf("a reboot may undo the task's deployment: %v", err)
 	}
 }

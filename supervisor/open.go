@@ -30,7 +30,7 @@ func (s *supervisor) open() error {
 		return err
 	}
 	s.machine = s.journal.machine
-	_, err = os.Lstat(s.Dir.UndoFile(&launch))
+	_, err = os.Lstat(launch.UndoFile(s.Dir))
 	s.undoPending = err == nil
 	return s.prepareSandbox()
 }

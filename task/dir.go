@@ -75,9 +75,9 @@ func (d Dir) Runs() string              { return d.join("runs") }
 // UndoFilePrefix begins the name of every UndoFile. It is not valid in a task ID.
 const UndoFilePrefix = ".undo-"
 
-// UndoFile returns the file next to the directory that exists while l replaces another task and has
-// not been ready yet. The two tasks may have the same ID.
-func (d Dir) UndoFile(l *Launch) string {
+// UndoFile returns the file next to d that exists while l replaces another task and has not been
+// ready yet. The two tasks may have the same ID.
+func (l *Launch) UndoFile(d Dir) string {
 	return filepath.Join(filepath.Dir(string(d)), UndoFilePrefix+l.ID+"-"+strconv.FormatInt(l.Launched, 10))
 }
 
