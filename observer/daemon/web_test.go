@@ -127,7 +127,7 @@ func TestPages(t *testing.T) {
 	const script = "&lt;script&gt;alert(1)&lt;/script&gt;"
 	for path, wants := range map[string][]string{
 		"/":                    {`<a href="/tasks/hostile-1">hostile-1</a>`, "web failed"},
-		taskURL.Path:           {script, `<span class="c1">red</span>`, " red </td>", "exited with status 3", `/tasks/hostile-1/processes/web`},
+		taskURL.Path:           {script, `<span class="c1">red</span>`, " red</td>", "exited with status 3", `/tasks/hostile-1/processes/web`},
 		taskURL.Path + "/logs": {script, `<span class="c1">red</span>`, "/tasks/hostile-1/logs/web/0/stderr", "/logs?download=yes"},
 
 		taskURL.Path + "/processes/web":                    {script, `/tasks/hostile-1/processes/web/0`, "<div>mkfifo pipe</div>"},

@@ -24,6 +24,7 @@ import (
 	"github.com/mesos/mesos-go/api/v1/lib/executor"
 
 	"github.com/dewarhq/dewar/executor/agent"
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -103,6 +104,10 @@ func (e *idleExecutor) handle(report agent.Report) {
 		e.launch(&report.Event.Launch.Task)
 	case report.Event.Type == executor.Event_KILL && e.task != nil && !e.finished:
 		e.finish(mesos.TASK_KILLED)
+	case report.Event.Type == executor.Event_MESSAGE && e.task != nil && !e.finished:
+		if string(report.Event.Message.Data) == health.ReportRequest {
+			e.sendUpdate(mesos.TASK_RUNNING)
+		}
 	case report.Event.Type == executor.Event_SHUTDOWN:
 		os.Exit(0)
 	case report.Event.Type == executor.Event_ACKNOWLEDGED:

@@ -25,3 +25,9 @@
   - test: test/scheduler TestLocalUsesGivenToken
     match: 'DEWAR_TOKEN=for-another-cluster": exit status 0, want status 100'
     corrected: A token that a profile exports for another cluster made every change to "dewar local" fail.
+  - test: observer/daemon TestPages
+    match: '(?s)/tasks/hostile-1: got status 200.*web exited with status 3.*<span class="c1">red</span>.*/tasks/hostile-1/processes/web".*&lt;/script&gt; red</td>'
+    reworded: The last output of a run is shown without its color codes, which used to leave a space behind.
+  - test: test/scheduler TestChangesSurviveLeader
+    match: timed out waiting for the end of an update
+    corrected: A watch passed although the executor was silent, as on a dead host. This test's executor never responds, so each watch now takes three minutes longer.
