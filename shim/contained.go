@@ -128,7 +128,7 @@ func isVolumeLink(name string) bool {
 var ownNames = [...]string{
 	"task.json", "journal", "session", "lock", "control.sock", "shim.lock", "shim.sock", "shutdown", "brain-failing", "brain.log",
 	"executor.yaml", "console", "groups", "disk", "announced", "notified", "agent-away", "ids", "members", "members.lock",
-	"network", "network.sock", "rootfs", sandboxName, "runs", ".users", ".pending-start",
+	"network", "network.sock", "rootfs", sandboxName, "runs", ".users", ".pending-start", ".digests",
 }
 
 // isReservedName reports whether name is hidden or is one of ownNames, with or without the kind
