@@ -54,6 +54,8 @@ processes:
                 return "somebody"
         class Local(socketserver.ThreadingMixIn, socketserver.UnixStreamServer):
             daemon_threads = True
+        if os.path.exists("web.sock"):  # from an earlier run
+            os.remove("web.sock")
         local = Local("web.sock", Web)
         threading.Thread(target=local.serve_forever, daemon=True).start()
         web = http.server.ThreadingHTTPServer(("127.0.0.1", {{ports.http}}), Web)
