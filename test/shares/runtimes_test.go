@@ -162,7 +162,12 @@ func TestDirectoryCacheIsReclaimable(t *testing.T) {
 		_, err := os.Stat(f.root + "/t/sandbox/done")
 		return err == nil
 	})
-	if used := f.metric("t", "dewar_memory_unreclaimable_bytes", ""); used < 4<<20 || used > 20<<20 {
+	var used float64
+	wait.Until(t, "the kernel to update its statistics", func() bool {
+		used = f.metric("t", "dewar_memory_unreclaimable_bytes", "")
+		return used >= 4<<20
+	})
+	if used > 20<<20 {
 		t.Errorf("%v bytes are unreclaimable, want about 8 MB", used)
 	}
 }
