@@ -30,10 +30,10 @@ var (
 	shrinks      = flag.Bool("shrink", true, "shorten the first history that fails, instead of printing its log")
 )
 
-// The numbers of histories take about 10 and 70 seconds of one core.
+// The numbers of histories take about 7 and 30 seconds of one core. A soak multiplies the second.
 const (
 	shortHistories = 37
-	fullHistories  = 259
+	fullHistories  = 148
 )
 
 // TestCases runs the histories that have shown a bug. With -v, it prints their logs.
@@ -60,7 +60,7 @@ func TestCases(t *testing.T) {
 // TestSimulation runs generated histories with fixed seeds. A seed does not fix the order of goroutines,
 // so a violation may not appear in every run.
 func TestSimulation(t *testing.T) {
-	count := fullHistories
+	count := soak.Times(t, fullHistories)
 	if needs.Short() {
 		count = shortHistories
 	}
