@@ -82,11 +82,11 @@ func checkServed(v *taskdir.View) error {
 }
 
 // services returns the indexes of the processes that have a restart policy, and are neither sidecars
-// nor steps whose success another process waits for.
+// nor steps whose success or exit another process waits for.
 func services(t *task.Task) []int {
 	isStep := make(map[string]bool)
 	for _, edge := range slices.Concat(t.Edges()...) {
-		if edge.When == task.WhenSuccess {
+		if edge.When == task.WhenSuccess || edge.When == task.WhenExit {
 			isStep[edge.Process] = true
 		}
 	}
