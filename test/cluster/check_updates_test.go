@@ -33,12 +33,14 @@ type deployment struct {
 	replaced map[int]time.Time // those of them that had a task then; in a rollback, a serving one
 	skipped  map[int]bool
 	unplaced map[int]bool // the instances that were pending before it, because no host fits
+
+	mostUnknown map[int64]bool // by the time of an event, the result of mostAreUnknown
 }
 
 func (h *history) newDeployment(key string, in *intent, target *task.Job, named []int, at time.Time) *deployment {
 	u := &deployment{
 		UpdateConfig: updateConfig(target), target: target, named: named, began: at, before: *in,
-		replaced: map[int]time.Time{}, skipped: map[int]bool{}, unplaced: map[int]bool{},
+		replaced: map[int]time.Time{}, skipped: map[int]bool{}, unplaced: map[int]bool{}, mostUnknown: map[int64]bool{},
 	}
 	if j := h.jobs[key]; j != nil && len(target.Task.Storage)+len(in.config.Task.Storage) == 0 && h.isSettled() {
 		for i := range min(in.minSize, target.Instances) {
@@ -91,6 +93,7 @@ func (h *history) followUpdate(j *job, in *intent, e v1.Event, judge bool) {
 	if u.hidden {
 		return
 	}
+	u.mostUnknown[e.At.UnixNano()] = h.mostAreUnknown(j)
 	if d := decode[detail](e.Detail); d.jobKey() == j.Key {
 		for _, i := range d.Watch { // they must pass their watch, but are in no batch
 			delete(u.skipped, i)
