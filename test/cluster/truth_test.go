@@ -290,12 +290,17 @@ func (h *history) isVacated(host *Host) bool {
 		if t.Host != host || h.jobs[t.Job] == nil || !h.jobs[t.Job].Service {
 			return false
 		}
-		if s := h.stops[t.ID]; t.isAlive() {
+		s := h.stops[t.ID]
+		if t.isAlive() {
 			return s != nil && time.Since(s.at) < time.Minute
 		}
-		if j := h.jobs[t.Job]; j.isUpdating() && !j.wasUpdatedSince(t.ended) { // for a rollback
+		stopped, freed := t.ended, t.ended
+		if s != nil && s.at.After(t.ended) { // the scheduler learns of the exit only when the host returns
+			stopped, freed = s.at, later(s.at, h.hostChanged[host])
+		}
+		if j := h.jobs[t.Job]; j.isUpdating() && !j.wasUpdatedSince(stopped) { // for a rollback
 			c := updateConfig(h.config(j, j.update.Revision))
-			return time.Since(t.ended) < time.Duration(c.StartTimeout+c.Watch)
+			return time.Since(freed) < time.Duration(c.StartTimeout+c.Watch)
 		}
 		return time.Since(t.ended) < time.Minute && len(h.alive(t.Job, t.Instance)) == 0
 	})
