@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -100,7 +101,7 @@ func (h *history) recordCommand(e v1.Event, d detail) {
 		in.cronResumed = time.Time{}
 	case e.Kind == v1.EventCronControlled && d.Action == "resume":
 		in.scheduled = true
-		in.cronResumed = e.At
+		in.cronResumed = cmp.Or(in.cronResumed, e.At) // a later one follows a kill or a deschedule, not the pause
 	case e.Kind == v1.EventKilled && in.config.CronSchedule != "":
 		in.scheduled = false
 	case e.Kind == v1.EventKilled && !d.OnlySchedule:
