@@ -260,17 +260,17 @@ func (h *history) runCommand(line string) (output string, status int) {
 			args = append(args, jobKey(name)+"/"+instances)
 		}
 	}
+	start := time.Now()
 	switch {
 	case args[1] == "backup":
 		os.Remove(args[2])
-		defer func() { h.recordBackup(status == 0) }()
+		defer func() { h.recordBackup(start, status == 0) }()
 	case args[1] == "restore" && !h.backup.at.IsZero():
 		h.restored = true
 		h.restoring = true
 		defer h.wait(2 * time.Second) // until the events are followed again
 		defer h.excuseLeader(recoveryTime)
 	}
-	start := time.Now()
 	h.concurrently(func() { output, status = h.TryDewar(args...) })
 	h.Logf("exit status %d: %s", status, strings.TrimSpace(output))
 	if hasJob && strings.Contains(output, ".yaml:") && !strings.Contains(output, "warning") {

@@ -75,6 +75,9 @@ func (in *intent) scale(size int, at time.Time) {
 // recordCommand applies an event to the intents if it is a command.
 func (h *history) recordCommand(e v1.Event, d detail) {
 	key, named := d.jobKey(), decode[[]int](d.Instances)
+	if e.By != "" {
+		h.commanded[key] = e.At
+	}
 	switch in := h.intents[key]; {
 	case e.Kind == "restored":
 		h.restoreIntents()
@@ -218,7 +221,7 @@ type backup struct {
 	intents map[string]intent
 }
 
-func (h *history) recordBackup(succeeded bool) {
+func (h *history) recordBackup(start time.Time, succeeded bool) {
 	h.handleEvents()
 	h.backup = backup{}
 	if !succeeded {
@@ -226,10 +229,20 @@ func (h *history) recordBackup(succeeded bool) {
 	}
 	h.backup = backup{at: time.Now(), intents: map[string]intent{}}
 	for key, in := range h.intents {
-		if h.expectsLeader() { // otherwise the observer or the node may be behind
+		if h.expectsLeader() && !h.readMayMiss(h.commanded[key], start) { // otherwise the observer or the node may be behind
 			h.backup.intents[key] = *in
 		}
 	}
+}
+
+// readMayMiss reports whether a read by the CLI, which tries the first node first, may lack an earlier change.
+// A follower's "data can be stale" (http-api.md): Raft tells it of a commit within two commit intervals.
+func (h *history) readMayMiss(changed, read time.Time) bool {
+	commitInterval := 50 * time.Millisecond
+	if h.Cluster.config.SlowRaft {
+		commitInterval = slowCommitInterval
+	}
+	return h.leader != h.Nodes[0] && read.Sub(changed) <= 2*commitInterval
 }
 
 // restoreIntents handles a gap in the events. Unless that is a restore, commands may be missing.

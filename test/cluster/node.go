@@ -85,12 +85,15 @@ func (n *Node) Start() {
 	}()
 }
 
+// slowCommitInterval is the store.Config.CommitInterval of a cluster with SlowRaft.
+const slowCommitInterval = time.Second
+
 func (n *Node) configureStore(c *store.Config) {
 	c.BeforeWrite = n.awaitDisk
 	c.SnapshotEntries = uint64(n.cluster.config.SnapshotEntries)
 	if n.cluster.config.SlowRaft {
 		c.RaftMultiplier = 5
-		c.CommitInterval = time.Second
+		c.CommitInterval = slowCommitInterval
 	}
 }
 

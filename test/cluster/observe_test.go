@@ -49,6 +49,7 @@ type observer struct {
 	choices         map[string]*choice   // by instance, the latest
 	chosen          map[string]*choice   // by task ID, that of its instance when it was assigned
 	intents         map[string]*intent   // by job
+	commanded       map[string]time.Time // by job, the time of the last command
 	drained         map[string]bool      // by host, according to the commands
 	assigned        map[string]v1.Task   // by ID, as of its assignment
 	lost            map[string]time.Time // by task ID, when the scheduler last lost contact
@@ -115,7 +116,7 @@ func (h *history) startObserver() {
 		stopFollowing: func() {}, events: make(chan v1.Event, 1000), arrived: make(chan struct{}, 1), cursor: "0", lastStep: time.Now(),
 		stale: map[string]bool{}, jobs: map[string]*job{}, configs: map[int64]*task.Job{}, status: map[string]string{}, stops: map[string]*stop{}, preemptions: map[string]string{},
 		drainChanged: map[string]time.Time{}, removedVolumes: map[string]bool{}, volumesChanged: map[string]time.Time{},
-		keptFor: map[string]string{}, failedUpdates: map[string]bool{}, choices: map[string]*choice{}, chosen: map[string]*choice{},
+		keptFor: map[string]string{}, commanded: map[string]time.Time{}, failedUpdates: map[string]bool{}, choices: map[string]*choice{}, chosen: map[string]*choice{},
 		intents: map[string]*intent{}, drained: map[string]bool{}, assigned: map[string]v1.Task{}, lost: map[string]time.Time{}, pendingSince: map[string]time.Time{},
 	}
 	dial := h.Client.Dial
