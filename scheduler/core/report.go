@@ -235,7 +235,7 @@ func (s *State) ForLog(r Reported) Reported {
 	if t == nil || s.Jobs[t.Job].Update == nil {
 		r.Stderr = ""
 	}
-	if t == nil || t.Health == nil {
+	if t == nil || (t.Health == nil && !t.AwaitsReport) {
 		r.NoHealth = false
 	}
 	r.ShimLost = s.Format >= pacedFormat && t != nil && !t.Ran.IsZero() && r.losesShim()
