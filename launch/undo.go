@@ -20,7 +20,7 @@ const undoVersion = 8
 
 // Undo is the content of an undo file (see task.Launch.UndoFile). A replacement stops one task and starts
 // another, and the host can go down at any point in between. The file is on disk before the stop, so
-// that whoever comes next can bring the previous task back.
+// that a resume or the next deployment can bring the previous task back.
 //
 // Invariant: while the file exists, the previous task is the one that a resume starts. The file is
 // removed when the next task is ready (or, without --atomic, has started), when the previous task is

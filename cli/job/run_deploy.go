@@ -23,7 +23,7 @@ type deployment struct {
 	// See run_resume.go.
 	began     time.Time
 	digest    string
-	isResumed bool // with --atomic, the scheduler records changes, and the steps have those of other attempts too
+	isResumed bool // with --atomic, the scheduler records changes, and the steps include other attempts' changes
 
 	fileKeys   []string // see schedutil.Selection
 	isLastWait bool     // only hostless instances are left to wait for

@@ -166,7 +166,7 @@ func (d *deployment) adopt(records *v1.Deployment) {
 	}
 }
 
-// adopt makes a recorded change that of a step. It keeps what is known about the same change.
+// adopt assigns a recorded change to a step. It keeps what is known about the same change.
 func (s *step) adopt(recorded *v1.DeploymentChange) {
 	if s.change == nil || s.change.revision != recorded.Revision {
 		s.change = &change{revision: recorded.Revision}

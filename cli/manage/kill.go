@@ -98,7 +98,7 @@ dewar-orphans.timer runs --orphans every minute.`,
 // processes in order. Otherwise systemd would kill all processes at once.
 //
 // A deployment can start a task at any time, so the tasks are listed again until no new one has
-// appeared and no worker is left. The end of its scope would stop such a task for good.
+// appeared and no worker is left. The end of its scope would stop such a task permanently.
 func (o *killOptions) killForShutdown(ctx context.Context) error {
 	o.Reason = cmp.Or(o.Reason, "host is shutting down")
 	dirs, err := launch.ScopedTasks()

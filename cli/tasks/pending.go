@@ -56,7 +56,7 @@ func (f *Finder) FindToStop(queries []string) ([]task.Dir, error) {
 	for _, dir := range dirs {
 		_ = launch.CancelPending(dir) // Kill tries again and reports the error
 	}
-	_ = launch.CancelUndos(dirs) // the same
+	_ = launch.CancelUndos(dirs) // Kill repeats this too, and reports the error
 	return dirs, err
 }
 

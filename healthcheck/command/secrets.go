@@ -11,7 +11,7 @@ import (
 )
 
 // RunWithSecrets is like Run for a target whose secrets may have been replaced. If the command fails
-// with the values in c.Secrets, it is repeated with the current ones, and the output is that of both.
+// with the values in c.Secrets, it is repeated with the current ones, and both outputs are returned.
 func (r *Runner) RunWithSecrets(c Command, deadline time.Time) Result {
 	first := r.Run(c, deadline)
 	if first.Exit <= 0 || c.Secrets == nil { // it has succeeded, or did not exit by itself

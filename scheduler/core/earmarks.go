@@ -19,7 +19,7 @@ import (
 // exceptions. Mesos knows nothing of earmarks, and may still offer the resources to another
 // framework.
 //
-// refreshEarmarks computes all earmarks anew for each Decision, from the State, the offers and the
+// refreshEarmarks recomputes all earmarks for each Decision, from the State, the offers and the
 // candidates in earmarks. None is in the log, so these rules can change without a new format. A new
 // leader finds them again, except that it does not know the times of trackExit, takes every agent
 // as new, and may gather on other agents.

@@ -6,7 +6,7 @@ import (
 )
 
 // The resources of an instance with storage are reserved in Mesos, and cannot be preempted. If only
-// the preferred tier counted toward quotas, a role could occupy the cluster for good with
+// the preferred tier counted toward quotas, a role could occupy the cluster permanently with
 // preemptible jobs that have storage. So reservations and volumes count in every tier.
 //
 // Nothing in this file is part of Apply. The leader consults it before it proposes a request

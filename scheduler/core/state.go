@@ -25,7 +25,7 @@ type State struct {
 	// Instance.First that excludes all existing tasks.
 	TasksCreated uint64 `json:"made"`
 
-	// Framework is the Mesos framework ID, or "" if the scheduler must register anew.
+	// Framework is the Mesos framework ID, or "" if the scheduler must register again.
 	Framework string `json:"framework,omitempty"`
 
 	Quotas map[string]*Quota `json:"quotas,omitempty" since:"2"` // by role

@@ -7,7 +7,7 @@ import (
 )
 
 // A revision can cut off or reboot the hosts that run it. Lost hosts do not count as failures of an
-// instance, so the update would go on, and the replacements would take down one host after another.
+// instance, so the update would continue, and the replacements would take down one host after another.
 // This file counts such losses instead. One may be chance, but the second stops all placement of
 // the revision (endangersHost), and the leader then fails the update, which rolls back or pauses
 // (failUpdate).
