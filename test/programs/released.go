@@ -27,6 +27,7 @@ var Releases = []Release{
 	{Commit: "9c8c32c697a23b828d0b783416d4c471c1f0e7c5", LogFormat: 5},
 	{Commit: "74cb172d30dcfc07c8b80100dde4fdde006c8aa0", LogFormat: 6},
 	{Commit: "6c57ece46f9e01e7f36cba6867dfd578904d9914", LogFormat: 7},
+	{Commit: "564924332ace6b4ae061634e8d9f9fe9e7e60694", LogFormat: 8},
 }
 
 // LastRelease returns the newest release.
