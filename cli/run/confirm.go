@@ -72,31 +72,13 @@ func checkServed(v *taskdir.View) error {
 	if v.State.Result != machine.Success {
 		return nil
 	}
-	for _, i := range services(&v.Launch.Task) {
+	for _, i := range machine.Services(&v.Launch.Task) {
 		def := v.Launch.Task.Processes[i]
 		if len(def.Checks) > 0 && !slices.ContainsFunc(v.State.Processes[i].History, hasPassedChecks) {
 			return fmt.Errorf(`task %s finished before %s passed its check; see "dewar logs %[1]s"; a server must stay in the foreground`, v.ID, def.Name)
 		}
 	}
 	return nil
-}
-
-// services returns the indexes of the processes that have a restart policy, and are neither sidecars
-// nor steps whose success or exit another process waits for.
-func services(t *task.Task) []int {
-	isStep := make(map[string]bool)
-	for _, edge := range slices.Concat(t.Edges()...) {
-		if edge.When == task.WhenSuccess || edge.When == task.WhenExit {
-			isStep[edge.Process] = true
-		}
-	}
-	var indexes []int
-	for i, p := range t.Processes {
-		if machine.HasRestartPolicy(p) && !p.Ephemeral && !isStep[p.Name] {
-			indexes = append(indexes, i)
-		}
-	}
-	return indexes
 }
 
 func hasPassedTaskCheck(v *taskdir.View) bool {
@@ -152,7 +134,7 @@ func uptime(run machine.Run) time.Duration {
 func (r *Replacement) reportDoubts(v *taskdir.View) {
 	t := &v.Launch.Task
 	hasChecks := func(p task.Process) bool { return len(p.Checks) > 0 }
-	if len(services(t)) > 0 && t.Check == nil && !slices.ContainsFunc(t.Processes, hasChecks) {
+	if len(machine.Services(t)) > 0 && t.Check == nil && !slices.ContainsFunc(t.Processes, hasChecks) {
 		r.opts.IO.Logf("note: no check has confirmed that task %s works; add a check, so that --atomic can undo a release that runs but does not serve", v.ID)
 	}
 	for _, p := range v.State.Processes {
