@@ -72,30 +72,17 @@ func TestLeaderKeepsToFormat(t *testing.T) {
 
 // generatedLog returns random history number n, which stays in one format or is upgraded.
 func generatedLog(n int) replayLog {
-	formats := [][2]int{{1, 2}, {2, 3}, {7, 7}, {1, 7}, {4, 4}, {3, 3}, {5, 5}, {4, 7}, {6, 6}, {7, 7}}[n%10]
-	h := &history{generator: newGenerator(uint64(n/10), formats[0], formats[1]), hasStorage: n%10 == 5 || n%10 >= 8}
+	formats := [][2]int{{1, 2}, {2, 3}, {8, 8}, {1, 8}, {4, 4}, {3, 3}, {5, 5}, {4, 8}, {6, 6}, {8, 8}, {7, 7}}[n%11]
+	h := &history{generator: newGenerator(uint64(n/11), formats[0], formats[1]), hasStorage: n%11 == 5 || n%11 >= 8}
 	log := replayLog{Name: fmt.Sprint("history-", n), Format: formats[0]}
 	for i := range replayEvents {
 		e := h.nextEvent(uint64(n*replayEvents + i))
-		if panicsInRelease(h.state, e) {
-			continue
-		}
 		if e.Upgraded != nil || e.Needs() <= h.state.Format {
 			h.state.Apply(e)
 			log.Events = append(log.Events, e)
 		}
 	}
 	return log
-}
-
-// panicsInRelease reports whether e updates selected instances of a dormant cron job. Release
-// 0.7 cannot apply that, so it has no state to compare with.
-func panicsInRelease(s *State, e Event) bool {
-	if e.Updated == nil || len(e.Updated.Instances) == 0 {
-		return false
-	}
-	job := s.Jobs[KeyOf(&e.Updated.Job)]
-	return job != nil && job.Cron != nil && s.IsDormant(job)
 }
 
 // forEachTranscript runs each transcript in each format up to maxFormat, as far as its commands make
