@@ -66,14 +66,14 @@ func hasUnrecordedExit(v *taskdir.View) bool {
 
 // keepsFailing reports whether a required process is in a crash loop, or is a server that keeps
 // exiting prematurely. Failures before start do not count while a new attempt is under way, because
-// the user may just have fixed their cause.
+// the user may just have fixed their cause. Nor do those of a step that an undo is going to tolerate.
 func keepsFailing(v *taskdir.View, start, now machine.Instant) bool {
 	if v.State.State != machine.Active || v.State.Kill != nil {
 		return false // the task's result decides
 	}
 	return slices.ContainsFunc(v.State.Processes, func(p machine.ProcessState) bool {
 		streak := p.Failing(now.Wall)
-		if streak == nil || !streak.Repeated() {
+		if streak == nil || !streak.Repeated() || p.Tolerable {
 			return false
 		}
 		failedAt := streak.Last.Ended.Wall

@@ -49,7 +49,7 @@ func drawRecord(t *rapid.T) Record {
 	case 13:
 		return StopRequested{name, ""}
 	case 14:
-		return StartRequested{name, ""}
+		return StartRequested{Process: name, By: ""}
 	case 15:
 		return SignalRequested{id, "TERM", ""}
 	case 16:

@@ -74,7 +74,7 @@ func examples() []Record {
 		KillRequested{},
 		RestartRequested{"web", "me"},
 		StopRequested{"web", "me"},
-		StartRequested{"web", "me"},
+		StartRequested{Process: "web", By: "me"},
 		SignalRequested{id, "HUP", "me"},
 		SignalRequested{id, "RTMIN+2", "me"},
 		Cleaning{Killed, "why", 9},

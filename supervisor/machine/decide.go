@@ -54,7 +54,9 @@ func (m *Machine) decideActive(now int64) []Decision {
 	if change, ok := m.budget().decide(now); ok {
 		return []Decision{{Record: change}}
 	}
-	d := m.appendStops(m.appendExpiredSnoozes(nil, now), now)
+	d := m.appendRetryAnnouncements(nil)
+	d = m.appendExpiredSnoozes(d, now)
+	d = m.appendStops(d, now)
 	d = m.appendTimeouts(d, now)
 	return m.appendStarts(d, &m.plans[ordinary], now)
 }

@@ -82,7 +82,7 @@ func (w *world) killOnce() {
 func (w *world) userRequest() {
 	name := drawOne(w.t, "process", w.task.Processes).Name
 	r := drawOne(w.t, "request", []Record{
-		RestartRequested{name, "p"}, StopRequested{name, "p"}, StartRequested{name, "p"},
+		RestartRequested{name, "p"}, StopRequested{name, "p"}, StartRequested{Process: name, By: "p"},
 		SignalRequested{task.RunID{Process: name}, "TERM", "p"}, SignalRequested{task.RunID{Process: name}, "HUP", "p"},
 	})
 	d, err := w.m.HandleRequest(r)

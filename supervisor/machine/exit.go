@@ -59,6 +59,7 @@ func (m *Machine) ExitRecord(now Instant, e Exit) Ended {
 	}
 	if r.State == RunFailed {
 		r.Tail = e.Tail
+		r.MayRetry = p != nil && p.tolerable() && m.TaskState == Active
 	}
 	return r
 }
@@ -133,7 +134,7 @@ func (m *Machine) foldEnded(p *process, run *Run, r Ended) {
 	m.recordFailure(p, run)
 	p.updateBackoff(run)
 	p.notBefore = max(0, addDuration(run.Ended.Boot, p.delay))
-	if p.applyStepRule(run) {
+	if m.applyStepRule(p, run, r.MayRetry) {
 		p.failedRuns++
 	} else {
 		p.countResult(run.State)
@@ -152,8 +153,7 @@ func (m *Machine) foldEnded(p *process, run *Run, r Ended) {
 }
 
 // countResult counts a failed run, and retires the process if it has succeeded or has no retries
-// left. A max_failures of 0 means unlimited retries. An ephemeral process is always retired as
-// finished, so that it cannot fail the task.
+// left. An ephemeral process is always retired as finished, so that it cannot fail the task.
 func (p *process) countResult(end RunState) {
 	switch end {
 	case RunSuccess:
@@ -164,7 +164,7 @@ func (p *process) countResult(end RunState) {
 		p.failures++
 		p.failedRuns++
 		switch {
-		case p.def.MaxFailures <= 0 || p.failures < p.def.MaxFailures:
+		case p.allowsRetryAfter(p.failures):
 		case p.def.Ephemeral:
 			p.retire(RetiredFinished)
 		default:
@@ -172,6 +172,12 @@ func (p *process) countResult(end RunState) {
 			p.retire(RetiredFailed)
 		}
 	}
+}
+
+// allowsRetryAfter reports whether max_failures allows another run after so many failures. 0 means
+// unlimited retries.
+func (p *process) allowsRetryAfter(failures int) bool {
+	return p.def.MaxFailures <= 0 || failures < p.def.MaxFailures
 }
 
 // updateBackoff adjusts the delay after a run has ended, if the process has a backoff setting.

@@ -155,6 +155,7 @@ func (m *Machine) foldRun(r Record) {
 		id = r.RunID
 		p := &m.procs[m.index[id.Process]]
 		p.fork(m.at)
+		m.unannouncedRetries.put(m.index[id.Process], false) // versions before 0.8 retry without an announcement
 		// An edge can be lost between the decision to start a run and its record, for example by
 		// an earlier record of the same Decide.
 		p.live().DependencyLost = p.unmetOnLost[onLostRestart] > 0

@@ -98,10 +98,16 @@ func (m *Machine) crashLoops() []crashLoop {
 
 // inCrashLoop reports whether the last crashLoopThreshold ended runs of a required process have
 // failed early, and the process is still being restarted. It ignores the live run; crashLoops
-// accounts for that. A one-shot process with limited retries is never in a crash loop, because it
-// will soon either succeed or be retired.
+// accounts for that. A one-shot process with limited retries is never in a crash loop, and neither
+// is a tolerable step, because they will soon either succeed or be retired.
 func (p *process) inCrashLoop() bool {
-	if p.failedRuns < crashLoopThreshold || !p.required() || p.retired != "" || p.heldBy != "" || p.role.oneShot && p.def.MaxFailures > 0 {
+	if p.failedRuns < crashLoopThreshold || !p.required() {
+		return false
+	}
+	if p.retired != "" || p.heldBy != "" {
+		return false
+	}
+	if p.tolerable() || (p.role.oneShot && p.def.MaxFailures > 0) {
 		return false
 	}
 	early := 0

@@ -59,6 +59,10 @@ type Machine struct {
 	// oneOff makes a lost run count as failed, so that its command is not simply repeated.
 	oneOff bool
 
+	// unannouncedRetries holds the steps that are going to be retried, but that version 0.8 would
+	// consider finished; see steps.go. It is not stored, because a Snapshot shows them as waiting.
+	unannouncedRetries bitSet
+
 	// The remaining fields are the index, which is derived from the fields above and never stored;
 	// see index.go.
 	plans        [2]plan // indexed by the constants ordinary and final
@@ -238,6 +242,8 @@ func New(t task.Task) *Machine {
 		timeouts:     newTimers(n),
 		pendingStops: newBitSet(n),
 		alive:        newBitSet(n),
+
+		unannouncedRetries: newBitSet(n),
 	}
 	for i := range m.plans {
 		m.plans[i] = newPlan(n)

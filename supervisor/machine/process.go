@@ -87,8 +87,8 @@ type process struct {
 	// stepRule overrides max_failures for a step that runs again, or is ""; see steps.go.
 	stepRule StepRule
 
-	// retryUntil is the boot time at which RetryStep expires. It is 0 until the step fails under
-	// that rule in this boot.
+	// retryUntil is the boot time at which the retries of stepRule end. It is 0 until the step fails
+	// under that rule in this boot.
 	retryUntil int64
 
 	// The last group is derived from the state of this process and its neighbors.

@@ -90,6 +90,7 @@ type (
 
 		StdoutTail string `json:"stdout_tail,omitempty"` // an excerpt of stdout, if the run failed
 		Lingered   bool   `json:"lingered,omitempty"`    // the run's session outlasted its main process by a second, as after "server &"
+		MayRetry   bool   `json:"may_retry,omitempty"`   // the step gets its retries before its failure is tolerated; see steps.go
 	}
 
 	// OrphansExited records that the descendants that an ended run had left are gone.
@@ -123,6 +124,10 @@ type (
 	StartRequested struct {
 		Process string `json:"process"`
 		By      string `json:"by"`
+
+		// Retry is true if the record is no user's request, and only announces the retry of a step;
+		// see steps.go.
+		Retry bool `json:"retry,omitempty"`
 	}
 
 	// SignalRequested records a user's request to send a signal to a run.

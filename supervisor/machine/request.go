@@ -166,7 +166,9 @@ func (m *Machine) foldRequest(r Record) {
 		m.procs[m.index[name]].requestRestart(r.By)
 	case StartRequested:
 		name = r.Process
-		m.procs[m.index[name]].requestRestart(r.By)
+		if !r.Retry {
+			m.procs[m.index[name]].requestRestart(r.By)
+		}
 	case StopRequested:
 		name = r.Process
 		p := &m.procs[m.index[name]]
@@ -175,6 +177,7 @@ func (m *Machine) foldRequest(r Record) {
 			p.heldBy = "an unknown user"
 		}
 	}
+	m.unannouncedRetries.put(m.index[name], false)
 	m.propagateChange(m.index[name])
 }
 

@@ -226,7 +226,7 @@ func (s *simulator) request(w commandLine) {
 	case "stop":
 		r = StopRequested{w.args[0], by}
 	case "start":
-		r = StartRequested{w.args[0], by}
+		r = StartRequested{Process: w.args[0], By: by}
 	case "send":
 		r = SignalRequested{task.RunID{Process: w.args[0]}, task.Signal(w.args[1]), by}
 	}

@@ -89,7 +89,8 @@ type ProcessState struct {
 	WaitReasons    []string   `json:"waits,omitempty"`      // reasons why it does not run, as sentences
 
 	Tolerated  bool  `json:"tolerated,omitempty"`   // it has failed and counts as finished; see TolerateStep
-	RetryUntil int64 `json:"retry_until,omitempty"` // boot time until which its failures do not count; see RetryStep
+	Tolerable  bool  `json:"tolerable,omitempty"`   // it has not finished, and will be Tolerated if it keeps failing
+	RetryUntil int64 `json:"retry_until,omitempty"` // boot time until which it is retried; see StepRule
 
 	Streak  Streak       `json:"streak,omitzero"`
 	Checks  []CheckState `json:"checks,omitempty"`  // all checks of the process, with their state in the live or the last run

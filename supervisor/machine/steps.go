@@ -14,14 +14,19 @@ import (
 // changed:
 //
 //   - At boot, something that the step needs, such as a database, may not be up yet. RetryStep
-//     repeats the step for StepRetryTime without counting its failures. After that, max_failures
+//     repeats the step for BootRetryTime without counting its failures. After that, max_failures
 //     applies again.
 //   - After an undo, the step finds what the newer version has left, such as a database schema
-//     that it does not know. With TolerateStep, its first failure retires it as finished, and its
-//     successors start.
+//     that it does not know. With TolerateStep, it gets those of its retries that are due within
+//     StepRetryTime, because it may only be waiting for another process. The next failure retires
+//     it as finished, and its successors start. No run is cut short.
 //
 // Either rule ends when the step succeeds. Until then, TolerateStep also applies each time the
 // task starts over.
+//
+// Version 0.8 tolerates the first failure, and the two versions must read each other's journals. So
+// only an Ended record with MayRetry leads to a retry, and each retry is announced by a
+// StartRequested record, which makes 0.8 revive the step that it has just retired.
 
 // StepRule is the rule for the failures of a step that runs again. If it is empty, max_failures applies.
 type StepRule string
@@ -31,10 +36,13 @@ const (
 	TolerateStep StepRule = "tolerate"
 )
 
-// StepRetryTime is how long RetryStep repeats a step, counted from its first failure in a boot.
-const StepRetryTime = task.Duration(10 * 60 * time.Second)
+// BootRetryTime is how long RetryStep repeats a step, counted from its first failure in a boot.
+const BootRetryTime = task.Duration(10 * 60 * time.Second)
 
-// minStepRetryDelay applies if the step's min_duration is shorter.
+// StepRetryTime is how long after its first failure a step with TolerateStep may begin a retry.
+const StepRetryTime = task.Duration(15 * time.Second)
+
+// minStepRetryDelay applies to RetryStep if the step's min_duration is shorter.
 const minStepRetryDelay = task.Duration(time.Second)
 
 // hasSucceeded reports whether the process is a step: it has finished successfully since the task
@@ -49,6 +57,10 @@ func (p *process) tolerated() bool {
 	return p.stepRule == TolerateStep && p.retired == RetiredFinished && p.lastRunFailed()
 }
 
+// tolerable reports whether the process has yet to finish, and TolerateStep ensures that it will
+// even if it keeps failing.
+func (p *process) tolerable() bool { return p.stepRule == TolerateStep && p.retired == "" }
+
 // HasRestartPolicy reports whether a process is ordinary, and is a daemon or has unlimited
 // retries. A task with such a process is meant to keep running.
 func HasRestartPolicy(p task.Process) bool { return !p.Final && (p.Daemon || p.MaxFailures <= 0) }
@@ -62,9 +74,8 @@ func (m *Machine) continuesAfterFailure(p *process) bool {
 }
 
 // applyStepRule applies the process's StepRule to a run that has ended. It returns true if the run
-// has failed and the rule has dealt with that, so that the failure must not count toward
-// max_failures.
-func (p *process) applyStepRule(run *Run) bool {
+// has failed and the rule has dealt with that, so that countResult must not.
+func (m *Machine) applyStepRule(p *process, run *Run, mayRetry bool) bool {
 	if run.State == RunSuccess {
 		p.stepRule = ""
 		p.retryUntil = 0
@@ -72,15 +83,50 @@ func (p *process) applyStepRule(run *Run) bool {
 	if run.State != RunFailed || p.stepRule == "" {
 		return false
 	}
-	if p.stepRule == TolerateStep {
-		p.retire(RetiredFinished)
+	if p.stepRule != TolerateStep {
+		return p.retryAfterBoot(run)
+	}
+	if mayRetry && p.retryAfterUndo(run) {
+		p.failures++
+		m.unannouncedRetries.put(m.index[p.def.Name], true)
 		return true
 	}
-	if p.oldBoot { // the run ended in an earlier boot, so its time cannot start the retry period
+	p.retryUntil = 0
+	p.retire(RetiredFinished)
+	return true
+}
+
+// retryAfterUndo reports whether a step gets a retry after a failure under TolerateStep, and begins
+// the retry period. The step gets none if a user has asked to stop or restart it.
+func (p *process) retryAfterUndo(run *Run) bool {
+	if !p.allowsRetryAfter(p.failures+1) || p.heldBy != "" || p.restartAfterEnd {
+		return false
+	}
+	if p.oldBoot { // as in retryAfterBoot
 		return true
 	}
 	if p.retryUntil == 0 {
 		p.retryUntil = addDuration(run.Ended.Boot, StepRetryTime)
+	}
+	return p.notBefore <= p.retryUntil
+}
+
+// appendRetryAnnouncements adds a record for each step in unannouncedRetries.
+func (m *Machine) appendRetryAnnouncements(d []Decision) []Decision {
+	for i := m.unannouncedRetries.next(0); i >= 0; i = m.unannouncedRetries.next(i + 1) {
+		d = append(d, Decision{Record: StartRequested{Process: m.procs[i].def.Name, By: "the supervisor", Retry: true}})
+	}
+	return d
+}
+
+// retryAfterBoot schedules the next run after a failure under RetryStep. It returns false, and
+// removes the rule, once BootRetryTime has passed.
+func (p *process) retryAfterBoot(run *Run) bool {
+	if p.oldBoot { // the run ended in an earlier boot, so its time cannot start the retry period
+		return true
+	}
+	if p.retryUntil == 0 {
+		p.retryUntil = addDuration(run.Ended.Boot, BootRetryTime)
 	}
 	if run.Ended.Boot >= p.retryUntil {
 		p.stepRule = ""

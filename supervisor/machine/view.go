@@ -63,7 +63,7 @@ func (m *Machine) view(p *process, blockers [2]string) ProcessState {
 		State: p.state(), Retired: p.retired, HeldBy: p.heldBy, RestartPending: p.restartAfterEnd,
 		Runs: p.runs, Failures: p.failures, Failed: p.failedRuns, Streak: p.streak, NextStart: m.nextStart(p),
 		WaitReasons: m.waitReasons(p, m.at.Boot, blockers),
-		Tolerated:   p.tolerated(), RetryUntil: p.retryUntil,
+		Tolerated:   p.tolerated(), Tolerable: p.tolerable(), RetryUntil: p.retryUntil,
 	}
 	for _, run := range p.history {
 		v.History = append(v.History, run.clone())

@@ -169,8 +169,10 @@ func (x *explainer) describeRetryRule(p *machine.ProcessState) string {
 		return rule + "; the process is ephemeral, so the task is not affected"
 	case failing != nil && failing.Last.State == machine.RunSuccess:
 		rule = fmt.Sprintf("%d consecutive exits without becoming ready", failing.Count)
+	case p.Tolerable:
+		rule = fmt.Sprintf("the step had succeeded before a deployment was undone, so it is tolerated after at most %s of retries", machine.StepRetryTime)
 	case p.RetryUntil != 0:
-		rule = fmt.Sprintf("the step had succeeded before the host went down, so it is retried for %s", machine.StepRetryTime)
+		rule = fmt.Sprintf("the step had succeeded before the host went down, so it is retried for %s", machine.BootRetryTime)
 	case limit > 0:
 		rule = fmt.Sprintf("%s (max_failures: %d)", text.Count(p.Failures, "failure"), limit)
 	case failing != nil && failing.Count > 1:
