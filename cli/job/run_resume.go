@@ -112,8 +112,47 @@ func (s *step) awaitsUndo() bool {
 }
 
 // hasSucceeded reports whether earlier attempts have done all the work of the release, and its services
-// were then ready. Scaling or stopping a job afterward does not change that.
+// were then ready. Nothing that was done to the jobs afterward changes that.
 func (d *deployment) hasSucceeded(records *v1.Deployment) bool {
+	for _, milestone := range records.Milestones {
+		if d.wasDeployedAt(milestone, records) {
+			return true
+		}
+	}
+	return d.isStillDeployed(records)
+}
+
+// wasDeployedAt reports whether every job had the file's configuration at a milestone.
+func (d *deployment) wasDeployedAt(milestone v1.Milestone, records *v1.Deployment) bool {
+	completed := map[string]v1.CompletedRevision{}
+	for _, r := range milestone.Jobs {
+		completed[r.Job] = r
+	}
+	var lastChange time.Time // of the steps so far
+	for _, s := range d.steps {
+		r := completed[s.Job]
+		if s.status == nil || !slices.Contains(s.diff.MatchingRevisions, r.Revision) {
+			return false
+		}
+		for _, c := range records.Changes {
+			if c.Job == s.Job && c.At.After(lastChange) {
+				lastChange = c.At
+			}
+		}
+		if s.change != nil && r.Revision < s.change.revision {
+			return false
+		}
+		mustRunAgain := s.Kind == kindBatch && (d.rerun || s.newDatabase != "")
+		if mustRunAgain && r.At.Before(lastChange) {
+			return false
+		}
+	}
+	return true
+}
+
+// isStillDeployed is hasSucceeded for a scheduler of version 0.8, which reports no milestones. It finds a
+// success only if the jobs have at most been scaled or stopped since.
+func (d *deployment) isStillDeployed(records *v1.Deployment) bool {
 	var lastChange time.Time // of the steps so far
 	for _, s := range d.steps {
 		if s.status == nil || s.isUpdating() {

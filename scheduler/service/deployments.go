@@ -74,7 +74,12 @@ func (s *Service) DeploymentChanges(_ context.Context, c Caller, in v1.Deploymen
 				out.Changes = append(out.Changes, change)
 			}
 		}
-		out.WasReady = len(out.Changes) > 0 && wereReady(state, jobs, lastActivity(state, jobs))
+		if len(out.Changes) == 0 {
+			return
+		}
+		out.WasReady = wereReady(state, jobs, lastActivity(state, jobs))
+		last := slices.MaxFunc(out.Changes, func(a, b v1.DeploymentChange) int { return a.At.Compare(b.At) })
+		out.Milestones = findMilestones(state, jobs, last.At)
 	})
 	return out, nil
 }
@@ -105,8 +110,7 @@ func wereReady(state *core.State, jobs []*core.Job, at time.Time) bool {
 		if !j.Configs[j.Revision].Job.Service || j.Size == 0 {
 			continue
 		}
-		sla, _ := core.Measure(state.TasksOf(j.Key), at, at.Add(time.Millisecond))
-		if sla.Uptime < 1 || !state.RevisionResult(j, j.Revision).Complete() {
+		if readyShare(state.TasksOf(j.Key), at) < 1 || !state.RevisionResult(j, j.Revision).Complete() {
 			return false
 		}
 	}

@@ -217,6 +217,7 @@ func (s *Service) Diff(p Principal, key core.Key, jobFile []byte) (_ v1.Diff, hi
 		out.Lines = append(out.Lines, task.DiffJobs(current, *e.Job)...)
 		out.Scripts = DiffScripts(&current, e.Job)
 		out.Lines = append(out.Lines, s.diffRunning(p, key, e.Job)...)
+		out.MatchingRevisions = matchingRevisions(p, existing, e.Job)
 		if u := existing.Update; u != nil {
 			target := existing.Configs[u.Revision].Job
 			HideSecrets(p, &target)

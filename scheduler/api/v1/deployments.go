@@ -23,6 +23,21 @@ type Deployment struct {
 	WasReady bool `json:"was_ready,omitempty"` // whether all services were ready when the last of the changes and batch jobs ended
 
 	Sizes map[string]int `json:"sizes,omitempty"` // by job key, the number of instances that the current revision was submitted with
+
+	Milestones []Milestone `json:"milestones,omitempty"` // since the last of the changes, oldest first; absent from older schedulers
+}
+
+// Milestone is a moment at which one job of a deployment completed a revision, all its services were
+// ready, and all its batch jobs had succeeded.
+type Milestone struct {
+	Jobs []CompletedRevision `json:"jobs"` // the current revisions at that moment
+}
+
+// CompletedRevision is a revision that was rolled out or, for a batch job, has succeeded.
+type CompletedRevision struct {
+	Job      string    `json:"job"` // job key
+	Revision int       `json:"revision"`
+	At       time.Time `json:"at"` // when it was completed
 }
 
 // DeploymentChange is what all attempts at a deployment have done to one job, apart from updates that

@@ -176,6 +176,8 @@ type Diff struct {
 
 	MatchesUpdate *bool `json:"matches_update,omitempty"` // whether the update in progress moves the whole job to the file's configuration; absent without an update, and from older schedulers
 
+	MatchingRevisions []int `json:"matching_revisions,omitempty"` // the retained revisions with the file's configuration, ignoring instances if a service has the file's count now; absent from older schedulers
+
 	Quota *QuotaChange `json:"quota,omitempty"` // absent if the job does not count toward a quota, and from older schedulers
 
 	Version  string `json:"version,omitempty"`   // identifies what the file was compared with, for the parameter if_version; absent from older schedulers

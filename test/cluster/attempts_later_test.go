@@ -1,0 +1,105 @@
+package cluster_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/needs"
+)
+
+// canaryRelease returns the command that deploys a migration, api, and web with a canary. All have the
+// given version, but the final service db never changes.
+func (f fixture) canaryRelease(version string) string {
+	return "job run --atomic " + f.appFile("migrate, "+batchOf(version+" exit=20s"), versioned("api", 1, version, ""),
+		versioned("web", 2, version, "canary: 1"), versioned("db", 1, "v0", "start_timeout: 1m"))
+}
+
+// promote deploys a canaryRelease, and promotes it without repeating the command.
+func (f fixture) promote(version string) {
+	f.Helper()
+	f.expect(6, f.canaryRelease(version))
+	f.expect(0, "job promote --wait "+web)
+	time.Sleep(time.Second)
+}
+
+// failBatch waits until a batch job has run for a few seconds, and makes it fail.
+func (f fixture) failBatch(name string) {
+	f.Helper()
+	f.Until(name+" to start", func() bool { return len(f.Tasks("www/prod/"+name)) > 0 })
+	time.Sleep(5 * time.Second)
+	f.Tasks("www/prod/" + name)[0].Exit(1)
+}
+
+// failMigration repeats a canaryRelease, and makes its migration fail.
+func (f fixture) failMigration(version string) {
+	f.Helper()
+	release := f.invoke(f.canaryRelease(version) + " --rerun")
+	f.failBatch("migrate")
+	f.expectResult(release, 1, "migrate is FAILED")
+}
+
+// No command has seen the success of v2, so the scheduler still has its records.
+func TestPromotedReleaseStaysSuccessful(t *testing.T) {
+	needs.Time(t)
+	for _, test := range []struct {
+		name     string
+		later    func(f fixture)
+		api, web string // what they run in the end
+	}{
+		{name: "canary rolled back", api: "v3", web: "v2", later: func(f fixture) {
+			f.expect(6, f.canaryRelease("v3"))
+			f.expect(0, "job rollback --wait "+web)
+		}},
+		{name: "another migration", api: "v2", web: "v2", later: func(f fixture) {
+			f.expect(0, "job run "+f.appFile("migrate, "+batchOf("v3 exit=1s")))
+		}},
+		{name: "hotfix", api: "hotfix", web: "v2", later: func(f fixture) {
+			f.expect(0, "job update --wait "+f.appFile(versioned("api", 1, "hotfix", "")))
+		}},
+		{name: "unchanged job updated", api: "v2", web: "v2", later: func(f fixture) {
+			f.expect(0, "job run "+f.appFile(versioned("db", 2, "v3", "")))
+		}},
+		{name: "update in progress", api: "v2", web: "v2", later: func(f fixture) {
+			f.expect(5, "job update --wait "+f.appFile(versioned("web", 2, "v3", "canary: 1")))
+			f.expect(5, f.canaryRelease("v2"), "a different update")
+			f.expect(0, "job rollback --wait "+web)
+		}},
+		{name: "one job reverted", api: "v1", web: "v2", later: func(f fixture) {
+			f.expect(0, "job revert --wait www/prod/api")
+		}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+				f.expect(0, f.canaryRelease("v1"))
+				f.promote("v2")
+				test.later(f)
+				f.failMigration("v2")
+				f.expectTasks("api", 1, test.api)
+				f.expectTasks("web", 2, test.web)
+			})
+		})
+	}
+}
+
+// A return to an earlier release is a new deployment. It has not succeeded just because every job has an
+// old revision with the file's configuration.
+func TestReturnToEarlierRelease(t *testing.T) {
+	needs.Time(t)
+	for command, want := range map[string]string{"rollback": "v3", "promote": "v2"} {
+		t.Run(command, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+				f.expect(0, f.canaryRelease("v1"))
+				f.promote("v2")
+				f.promote("v3")
+				f.expect(6, f.canaryRelease("v2"))
+				f.expect(0, "job "+command+" --wait "+web)
+				f.expectTasks("api", 1, "v2")
+				f.expect(0, "job run "+f.appFile("migrate, "+batchOf("v4 exit=1s")))
+				f.failMigration("v2")
+				f.expectTasks("api", 1, want)
+				f.expectTasks("web", 2, want)
+			})
+		})
+	}
+}
