@@ -93,7 +93,20 @@ func (o *runOptions) run(ctx context.Context) error {
 		defer cancel()
 	}
 	d := &deployment{runOptions: o, steps: []*step{}, began: time.Now()}
-	err := d.explainStop(runCtx, schedutil.WithExitCode(d.run(runCtx)))
+	err := d.load(runCtx)
+	if err == nil {
+		err = d.run(runCtx)
+	}
+	if _, ok := errors.AsType[abandonedUndoError](err); ok {
+		d.IO.Logf("completing the undo of an earlier attempt, before deploying again")
+		if undoErr := d.undoAll(ctx); undoErr != nil || d.hasFailedRevert() {
+			d.summarize()
+			return d.printResult(errors.Join(err, undoErr))
+		}
+		d.startOver()
+		err = d.run(runCtx)
+	}
+	err = d.explainStop(runCtx, schedutil.WithExitCode(err))
 	d.printHostless()
 	if (err == nil && !o.dryRun) || isAbsence(err) {
 		err = errors.Join(err, d.keepChanges(ctx))
@@ -102,7 +115,12 @@ func (o *runOptions) run(ctx context.Context) error {
 		err = d.reviewChanges(ctx, err)
 		d.summarize()
 	}
-	if !o.JSON {
+	return d.printResult(err)
+}
+
+// printResult prints the summary, or the result as JSON, and returns the error of the command.
+func (d *deployment) printResult(err error) error {
+	if !d.JSON {
 		if err != nil {
 			d.printSummary(err)
 		}
@@ -111,9 +129,9 @@ func (o *runOptions) run(ctx context.Context) error {
 	result := runResult{ExitStatus: cmdutil.ExitCode(err), Jobs: d.steps}
 	if err != nil {
 		result.Error = err.Error()
-		o.IO.Logf("dewar: %v", err) // before the result, which must be last even if the streams are merged
+		d.IO.Logf("dewar: %v", err) // before the result, which must be last even if the streams are merged
 	}
-	if err := o.IO.PrintJSON(result); err != nil {
+	if err := d.IO.PrintJSON(result); err != nil {
 		return err
 	}
 	return cmdutil.SilentExit(result.ExitStatus)

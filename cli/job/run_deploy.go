@@ -70,9 +70,6 @@ func (st stage) awaited() []*step {
 }
 
 func (d *deployment) run(ctx context.Context) error {
-	if err := d.load(ctx); err != nil {
-		return err
-	}
 	if d.atomic && len(d.steps) > 0 {
 		if err := d.checkUndoSupported(ctx); err != nil {
 			return err

@@ -82,10 +82,13 @@ func (d *deployment) resume(ctx context.Context) error {
 	failure := d.failureOfOtherAttempt()
 	switch {
 	case failure != nil && d.dryRun:
-		d.IO.Logf("note: another attempt at this deployment has failed; if its undo is incomplete, this command only completes it")
+		d.IO.Logf("note: another attempt at this deployment has failed; if its undo is incomplete, this command completes it first, and then deploys unless a job was still updating")
 		return nil
 	case failure != nil && slices.ContainsFunc(d.steps, (*step).awaitsUndo):
-		return failure
+		if slices.ContainsFunc(d.steps, (*step).isUpdating) {
+			return failure
+		}
+		return abandonedUndoError{failure}
 	case d.dryRun, failure == nil && !d.hasSucceeded(records):
 		return nil
 	}
@@ -97,6 +100,26 @@ func (d *deployment) resume(ctx context.Context) error {
 		s.rollout = nil
 	}
 	return err
+}
+
+// abandonedUndoError is the failure of another attempt whose undo is incomplete, although no job is
+// updating. An undo whose command is alive nearly always has an update in progress, so that command was
+// interrupted, and this one is a retry instead of a concurrent attempt that shares the failure.
+type abandonedUndoError struct{ error }
+
+func (e abandonedUndoError) Unwrap() error { return e.error }
+
+// hasFailedRevert reports whether undoAll has left a change in place that it should have undone.
+func (d *deployment) hasFailedRevert() bool {
+	return slices.ContainsFunc(d.steps, func(s *step) bool { return s.change != nil && s.change.undoErr != nil })
+}
+
+// startOver discards the plans and changes of the steps, to begin a new deployment.
+func (d *deployment) startOver() {
+	for _, s := range d.steps {
+		*s = step{Job: s.Job, Kind: s.Kind, State: stateWaiting, spec: s.spec, explicitWatch: s.explicitWatch, warned: s.warned}
+	}
+	d.isResumed = false
 }
 
 // awaitsUndo reports whether the change of a step has yet to be undone, as of its last observation.

@@ -39,7 +39,7 @@ func (d *deployment) printSummary(err error) {
 	}
 	var table format.Table
 	for _, s := range d.steps {
-		table = append(table, []string{fmt.Sprintf("%-9s", s.State), s.Job, s.Version, s.Note})
+		table = append(table, []string{fmt.Sprintf("%-9s", s.describeState()), s.Job, s.Version, s.Note})
 	}
 	if cmdutil.ExitCode(err) == cmdutil.ExitCanaries {
 		d.IO.Logf("the deployment is waiting for you to promote its canaries:")
@@ -56,6 +56,20 @@ func (d *deployment) printSummary(err error) {
 	if len(commands) > 0 {
 		d.IO.Logf("to undo what remains of it:\n  %s", strings.Join(commands, "\n  "))
 	}
+}
+
+// describeState returns the State of a step for people. A command that only completes the undo of another
+// attempt reaches no job, but those that were undone are not waiting for anything.
+func (s *step) describeState() string {
+	switch {
+	case s.State != stateWaiting, s.change == nil:
+		return s.State
+	case s.change.undone:
+		return "reverted"
+	case s.rolloutIs(v1.UpdateRolledBack):
+		return stateFailed
+	}
+	return s.State
 }
 
 // describeVersion returns the Version and the Note of a step.

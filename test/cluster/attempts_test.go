@@ -22,8 +22,9 @@ import (
 // A killPoint says when a client is killed. Whichever comes first counts, and zero means never.
 type killPoint struct {
 	after    time.Duration
-	requests int // the last request is applied, but gets no response
-	changes  int // the same, but only those count that change something
+	requests int    // the last request is applied, but gets no response
+	changes  int    // the same, but only those count that change something
+	path     string // the same, for the first request with this path
 }
 
 // attempts starts commands that can be killed. A killed command can no longer reach the scheduler, which
@@ -46,7 +47,7 @@ func (a *attempts) start(command string, kill killPoint) (_ *invocation, isKille
 		case r.URL.Path == "/v1/events":
 			node.ServeHTTP(w, r)
 			return
-		case requests.Add(1) == int64(kill.requests), !isQuery && changes.Add(1) == int64(kill.changes):
+		case requests.Add(1) == int64(kill.requests), !isQuery && changes.Add(1) == int64(kill.changes), r.URL.Path == kill.path:
 			node.ServeHTTP(httptest.NewRecorder(), r)
 		default:
 			node.ServeHTTP(w, r)
