@@ -20,17 +20,20 @@ type revertOptions struct {
 	schedutil.ChangeOptions
 	key     string
 	request v1.Revert
+
+	skipped map[string]int // by job key, a default target that --atomic has undone
 }
 
 func newRevertCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	opts := &revertOptions{ChangeOptions: schedutil.NewChangeOptions(streams, newClient)}
+	opts := &revertOptions{ChangeOptions: schedutil.NewChangeOptions(streams, newClient), skipped: map[string]int{}}
 	cmd := &cobra.Command{
 		Use:   "revert KEY",
 		Short: "Start a rolling update to an earlier revision",
 		Long: `Update a service or cron job to an earlier revision, keeping its current instance count.
 The default is the last revision before the current one that was completely rolled out.
 After an aborted or partial update, it is the current revision, to which the changed
-instances return. "dewar job revisions" shows the default.
+instances return. "dewar job revisions" shows the default. Without --to, a job is skipped
+if that revision is a release that "dewar job run --atomic" has undone.
 
 The revert creates a new revision, and follows the update_config of the earlier one.
 The exit status with --wait is the same as for "dewar job update".`,
@@ -70,7 +73,7 @@ func runRevert(ctx context.Context, opts *revertOptions) error {
 		return schedutil.UsageErrorf("--to requires a single job, but %s matches %d", opts.key, len(targets))
 	}
 	for _, t := range targets {
-		if err := opts.warnAfterRollback(ctx, c, t.Key); err != nil {
+		if err := opts.checkDefaultTarget(ctx, c, t.Key); err != nil {
 			return schedutil.WithExitCode(err)
 		}
 	}
@@ -79,7 +82,7 @@ func runRevert(ctx context.Context, opts *revertOptions) error {
 	}
 	var responses []*v1.Done
 	changed, err := opts.ChangeTargets(c, targets, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
-		done, err := c.RevertJob(ctx, t.Key, opts.request)
+		done, err := opts.revert(ctx, c, t.Key)
 		if err == nil {
 			responses = append(responses, done)
 		}
@@ -91,9 +94,10 @@ func runRevert(ctx context.Context, opts *revertOptions) error {
 	return errors.Join(err, opts.WaitForRollouts(ctx, c, responses))
 }
 
-// warnAfterRollback warns, and requires confirmation on a terminal, if the default revert would undo
-// the release before one that was rolled back, or would deploy a release that --atomic has undone.
-func (o *revertOptions) warnAfterRollback(ctx context.Context, c *client.Client, key string) error {
+// checkDefaultTarget skips a job if a revert without --to would deploy a release that --atomic has undone.
+// It warns, and requires confirmation on a terminal, if the revert would undo the release before one that
+// was rolled back.
+func (o *revertOptions) checkDefaultTarget(ctx context.Context, c *client.Client, key string) error {
 	if o.request.Revision != 0 {
 		return nil
 	}
@@ -104,26 +108,45 @@ func (o *revertOptions) warnAfterRollback(ctx context.Context, c *client.Client,
 	if err != nil || list.RevertTarget == 0 {
 		return err
 	}
+	if jobs.IsUndone(list, list.RevertTarget) {
+		o.skipped[key] = list.RevertTarget
+		return nil
+	}
 	current := slices.IndexFunc(list.Revisions, func(r v1.Revision) bool { return r.Current })
 	newest, running := list.Revisions[0], list.Revisions[max(0, current)].Revision
 	if newest.Result == v1.UpdateRolledBack && newest.RevertsTo == 0 && list.RevertTarget != running {
 		o.IO.Logf("warning: revision %d of %s was rolled back, so it is already undone; a revert goes further back, from revision %d to %d", newest.Revision, key, running, list.RevertTarget)
 		o.Confirm.Risky = true
 	}
-	if current >= 0 && list.Revisions[current].Reason == fmt.Sprint(undoReason, list.RevertTarget) {
-		o.IO.Logf("warning: revision %d of %s belongs to a failed release, which --atomic has already undone; a revert deploys it again", list.RevertTarget, key)
-		o.Confirm.Risky = true
-	}
 	return nil
+}
+
+// revert sends the request for one job. For a skipped job, it returns a response that says so.
+func (o *revertOptions) revert(ctx context.Context, c *client.Client, key string) (*v1.Done, error) {
+	undone, isSkipped := o.skipped[key]
+	if !isSkipped {
+		return c.RevertJob(ctx, key, o.request)
+	}
+	// A revert that the scheduler rejects, as during an update, must not pass for a success.
+	checked, err := c.RevertJob(ctx, key, v1.Revert{DryRun: true})
+	if err != nil {
+		return nil, err
+	}
+	const format = "skipped: revision %d of %s belongs to a failed release, which --atomic has already undone; to deploy it again, specify --to %[1]d"
+	return &v1.Done{Job: key, Said: fmt.Sprintf(format, undone, key), Cursor: checked.Cursor, Unchanged: true}, nil
 }
 
 // preview prints what reverting each of the targets would change.
 func (o *revertOptions) preview(ctx context.Context, c *client.Client, targets []schedutil.Target) error {
 	var errs []error
 	for _, t := range targets {
-		done, err := c.RevertJob(ctx, t.Key, o.request)
+		done, err := o.revert(ctx, c, t.Key)
 		if err == nil {
-			err = o.Print(done, fmt.Sprintf("job %s: %s\n%s", done.Job, done.Said, jobs.Changes(done.Diff)))
+			formatted := fmt.Sprintf("job %s: %s\n", done.Job, done.Said)
+			if done.Diff != nil {
+				formatted += jobs.Changes(done.Diff)
+			}
+			err = o.Print(done, formatted)
 		}
 		errs = append(errs, schedutil.WithExitCode(schedutil.ExplainOldScheduler(err, "--dry-run")))
 	}
@@ -154,6 +177,9 @@ func runRevisions(ctx context.Context, opts *schedutil.QueryOptions, withDiffs b
 		list, err := read(ctx, t.Key)
 		if err != nil {
 			return schedutil.ExplainOldScheduler(err, "--diff")
+		}
+		if jobs.IsUndone(list, list.RevertTarget) { // "dewar job revert" skips the job
+			list.RevertTarget = 0
 		}
 		return opts.Print(list, jobs.Revisions(list))
 	})

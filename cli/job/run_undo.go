@@ -14,9 +14,6 @@ import (
 	"github.com/dewarhq/dewar/scheduler/client"
 )
 
-// undoReason precedes the number of the undone revision in the reason of its revert.
-const undoReason = "--atomic undoes revision "
-
 // change is what this command, or another attempt at the same deployment, has done to a service or cron job.
 type change struct {
 	before     *v1.Job // nil if the job is new, or was of another kind
@@ -202,7 +199,7 @@ func (d *deployment) revert(ctx context.Context, s *step, o *observation) (*v1.D
 	if o.status.Revision == c.revision && o.status.Instances != c.instances && !s.spec.Everywhere {
 		size = o.status.Instances
 	}
-	request := v1.Revert{Revision: c.before.Revision, Undo: &v1.Undo{Instances: size}, Reason: fmt.Sprint(undoReason, c.revision)}
+	request := v1.Revert{Revision: c.before.Revision, Undo: &v1.Undo{Instances: size}, Reason: fmt.Sprint(v1.UndoReasonPrefix, c.revision)}
 	done, err := d.client.RevertJobIfVersion(d.withRecording(ctx), s.Job, request, o.diff.Version)
 	if err != nil {
 		return nil, err

@@ -186,6 +186,18 @@ func combineChanges(j *core.Job, digest string, horizon time.Time) v1.Deployment
 	return out
 }
 
+// isCronUndo reports whether a revision, which may be nil, undoes a deployment's change to a cron job.
+//
+// A cron job has no updates that would keep the reason for a revision, so only its record distinguishes
+// an undo from a user's revert. FinishDeployment therefore leaves that record. Without the record of the
+// undone change, it is not part of any deployment's changes.
+func isCronUndo(c *core.Config) bool {
+	if c == nil || c.Deployment == nil {
+		return false
+	}
+	return c.Deployment.Undo && c.Job.CronSchedule != ""
+}
+
 // FinishDeployment makes the changes of deployments to some jobs final. It appends nothing to the log if
 // there are none.
 func (s *Service) FinishDeployment(ctx context.Context, c Caller, in v1.DeploymentFinish) (v1.Done, error) {
@@ -198,8 +210,16 @@ func (s *Service) FinishDeployment(ctx context.Context, c Caller, in v1.Deployme
 		return v1.Done{}, err
 	}
 	for _, r := range in.Jobs {
-		if j := findJob(s.store, core.Key(r.Job)); j != nil && len(j.UnfinishedRevisions(r.Revision)) > 0 {
-			finished.Jobs = append(finished.Jobs, core.JobRevision{Job: j.Key, Revision: r.Revision})
+		j := findJob(s.store, core.Key(r.Job))
+		if j == nil {
+			continue
+		}
+		newest := r.Revision
+		if isCronUndo(j.Configs[newest]) {
+			newest--
+		}
+		if len(j.UnfinishedRevisions(newest)) > 0 {
+			finished.Jobs = append(finished.Jobs, core.JobRevision{Job: j.Key, Revision: newest})
 		}
 	}
 	if len(finished.Jobs) == 0 {

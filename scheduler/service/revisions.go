@@ -67,6 +67,8 @@ func RevisionsOf(state *core.State, j *core.Job) v1.Revisions {
 		}
 		if u := j.UpdateTo(n); u != nil {
 			revision.Reason = u.Steps[0].Message
+		} else if isCronUndo(c) {
+			revision.Reason = fmt.Sprint(v1.UndoReasonPrefix, c.Deployment.Previous)
 		}
 		out.Revisions = append(out.Revisions, revision)
 	}

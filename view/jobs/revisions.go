@@ -25,6 +25,9 @@ func Revisions(list *v1.Revisions) string {
 		if r.Revision == list.RevertTarget {
 			notes = append(notes, "default for revert")
 		}
+		if IsUndone(list, r.Revision) {
+			notes = append(notes, "undone by --atomic")
+		}
 		if r.RevertsTo != 0 {
 			notes = append(notes, fmt.Sprint("reverts to revision ", r.RevertsTo))
 		}
@@ -34,4 +37,19 @@ func Revisions(list *v1.Revisions) string {
 		rows = append(rows, []string{strconv.Itoa(r.Revision), r.Result, strconv.Itoa(r.Tasks), r.At.Local().Format(time.DateTime), orDash(r.By), strings.Join(notes, "; ")})
 	}
 	return fmt.Sprintf("revisions of %s\n%s%s", list.Job, rows.String(), changes.String())
+}
+
+// IsUndone reports whether a revision belongs to a release that "dewar job run --atomic" has undone. Several
+// attempts may each have created one, so that applies to all revisions between an undo and its target.
+func IsUndone(list *v1.Revisions, revision int) bool {
+	for _, undo := range list.Revisions {
+		if undo.RevertsTo == 0 || !strings.HasPrefix(undo.Reason, v1.UndoReasonPrefix) {
+			continue
+		}
+		hasSucceeded := undo.Complete || undo.Result == v1.RevisionUnverified
+		if hasSucceeded && undo.RevertsTo < revision && revision < undo.Revision {
+			return true
+		}
+	}
+	return false
 }

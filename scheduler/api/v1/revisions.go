@@ -27,6 +27,10 @@ const (
 	RevisionUnknown    = "UNKNOWN"    // an older scheduler did not record the result
 )
 
+// UndoReasonPrefix begins the Reason of a revision with which "dewar job run --atomic" undoes another. The
+// number of that one follows.
+const UndoReasonPrefix = "--atomic undoes revision "
+
 // Revisions lists the retained revisions of a job, newest first.
 type Revisions struct {
 	Job          string     `json:"job"` // job key

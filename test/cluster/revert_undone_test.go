@@ -1,0 +1,48 @@
+package cluster_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/needs"
+)
+
+func TestRevertSkipsUndoneRelease(t *testing.T) {
+	needs.Time(t)
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+		report := func(version string) string {
+			return "report, cron_schedule: 0 0 1 6 *, " + taskOf("cpu: 0.1", "cmdline: run "+version+" exit=5s status=0")
+		}
+		f.expect(0, "job run "+f.appFile(versioned("web", 1, "v1", ""), versioned("api", 1, "v1", ""), report("v1"), versioned("other", 1, "v1", "")))
+		f.expect(1, "job run --atomic "+f.appFile(versioned("web", 1, "v2", ""), versioned("api", 1, "v2", ""), report("v2"), "smoke, "+batchOf("exit=1s status=1")))
+		f.expect(0, "job rm www/prod/smoke")
+		// After this, the undo of api is no longer its current revision.
+		f.expect(0, "job run "+f.appFile(versioned("api", 2, "v1", ""), report("v1"), versioned("other", 1, "v3", "")))
+
+		f.expect(0, "job revert --wait www/prod/*")
+		f.expectVersions(map[string]string{"web": "v1", "api": "v1 v1", "report": "v1", "other": "v1"}, "the revert")
+		for _, key := range []string{web, "www/prod/api", "www/prod/report"} {
+			for _, flags := range []string{"", "--dry-run "} {
+				f.expect(0, "job revert "+flags+key, "skipped", "--to 2")
+				f.expect(0, "job revert --json "+flags+key, `"unchanged":true`)
+			}
+			f.expect(0, "job revisions "+key, "undone by --atomic")
+			output := f.Dewar("job", "revisions", key) + f.Dewar("job", "revisions", "--json", key)
+			if strings.Contains(output, "default for revert") || strings.Contains(output, "revert_target") {
+				t.Errorf("the revisions name a default that a revert skips:\n%s", output)
+			}
+		}
+
+		// Exit status 0 would hide that this canary still runs.
+		f.expect(6, "job run "+f.appFile(versioned("api", 2, "v4", "canary: 1")))
+		f.expect(5, "job revert www/prod/api", "dewar job rollback")
+
+		f.expect(0, "job revert --wait --to 2 "+web)
+		f.expectTasks("web", 1, "v2")
+		for _, want := range []string{"v1", "v2"} { // a user's own revert can be reverted
+			f.expect(0, "job revert --wait "+web)
+			f.expectTasks("web", 1, want)
+		}
+	})
+}
