@@ -84,8 +84,9 @@ LANES = -short -race=false
 test: go
 	$(OWN) go run ./test/lanes $(LANES) $(PACKAGES)
 
-check: fmt vet staticcheck lint vuln lanes readme
-	@echo "make check: ok"
+# The last line has the result of vuln, which also succeeds if it could check nothing.
+check: fmt vet staticcheck lint
+	@result=$$($(VULN)) && $(MAKE) --no-print-directory lanes readme && echo "make check: ok; $$result"
 
 fmt:
 	@bad=$$(gofmt -l .); if [ -n "$$bad" ]; then echo "not formatted (run gofmt -w .): $$bad"; exit 1; fi
@@ -111,8 +112,9 @@ test-vm:
 	go run ./test/lanes -lanes v2,v1,hybrid,user-v2,systemd,user-systemd
 
 # A known vulnerability is an error; an unreachable database is only reported.
+VULN = bash test/vuln.sh $(GOVULNCHECK)
 vuln:
-	@bash test/vuln.sh $(GOVULNCHECK)
+	@$(VULN)
 
 lanes:
 	$(MAKE) --no-print-directory test LANES= </dev/null
