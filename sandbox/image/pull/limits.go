@@ -54,7 +54,7 @@ func (b *metadataBudget) read(in io.Reader) ([]byte, error) {
 }
 
 // readUserFile reads an image's /etc/passwd or /etc/group.
-func readUserFile(path string, in io.Reader) (io.Reader, error) {
+func readUserFile(path string, in io.Reader) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(in, maxUserFileSize+1))
 	if err != nil {
 		return nil, err
@@ -62,5 +62,5 @@ func readUserFile(path string, in io.Reader) (io.Reader, error) {
 	if len(data) > maxUserFileSize || bytes.Count(data, []byte("\n")) > maxUserFileLines {
 		return nil, fmt.Errorf("%s is too large (limit %d MiB and %d lines)", path, maxUserFileSize>>20, maxUserFileLines)
 	}
-	return bytes.NewReader(data), nil
+	return data, nil
 }

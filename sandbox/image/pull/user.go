@@ -5,13 +5,10 @@ package pull
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path"
 	"strconv"
 	"strings"
-
-	"github.com/moby/sys/user"
 
 	"github.com/dewarhq/dewar/sandbox/image"
 	"github.com/dewarhq/dewar/sandbox/userns"
@@ -20,32 +17,43 @@ import (
 // resolveUser sets an image's user, groups and home directory from its /etc/passwd and
 // /etc/group. An image that specifies no user runs as root.
 func resolveUser(i *image.Image, p *image.Pull, name string) error {
-	var files [2]io.Reader
-	for n, path := range []string{"/etc/passwd", "/etc/group"} {
-		f, err := p.Open(path)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		if files[n], err = readUserFile(path, f); err != nil {
-			return err
-		}
+	users, err := readAccountFile(p, "passwd")
+	if err != nil {
+		return err
 	}
-	found, err := user.GetExecUser(name, nil, files[0], files[1])
+	groups, err := readAccountFile(p, "group")
+	if err != nil {
+		return err
+	}
+	found, err := lookupAccount(name, users, groups)
 	if err != nil {
 		return err
 	}
 	if name != "" {
-		i.User = fmt.Sprintf("%d:%d", found.Uid, found.Gid)
+		i.User = fmt.Sprintf("%d:%d", found.uid, found.gid)
 	}
-	i.Groups = found.Sgids
-	if home := path.Join("/", found.Home); home != "/" && p.HasDir(home) {
+	i.Groups = found.groups
+	if home := path.Join("/", found.home); home != "/" && p.HasDir(home) {
 		i.Home = home
 	}
 	return nil
+}
+
+// readAccountFile reads a file in an image's /etc. A missing file has no entries.
+func readAccountFile(p *image.Pull, name string) (accountFile, error) {
+	f, err := p.Open("/etc/" + name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return accountFile{name: name}, nil
+	}
+	if err != nil {
+		return accountFile{}, err
+	}
+	defer f.Close()
+	data, err := readUserFile("/etc/"+name, f)
+	if err != nil {
+		return accountFile{}, err
+	}
+	return parseAccountFile(name, string(data)), nil
 }
 
 // largeIDs returns the numeric IDs in "user:group" that are outside a task's ID range.
