@@ -3,6 +3,7 @@ package task
 import (
 	"fmt"
 	"math/bits"
+	"slices"
 	"strings"
 )
 
@@ -28,21 +29,30 @@ func StopShare(left, span, rest Duration) Duration {
 
 // StopTimes returns, for each process, the maximum time from the stop request until it has
 // exited, including the dependent processes that are stopped with it in dependency order. The
-// time includes the pre_stop hooks.
+// time includes the pre_stop hooks. It ends at a step: a process whose success or exit is awaited.
 func (t *Task) StopTimes() []Duration {
-	durations, _ := t.stopTimes(t.links(t.indexes()))
+	durations, _ := t.stopTimes(concurrentLinks(t.links(t.indexes())))
 	return durations
 }
 
-// stopTimes also returns the next process in each longest chain; -1 if there is none.
+// concurrent reports whether the link's successor starts while its predecessor is running.
+func (l link) concurrent() bool {
+	return l.when == WhenStarted || l.when == WhenReady || l.when == WhenHealthy
+}
+
+func concurrentLinks(links []link) []link {
+	return slices.DeleteFunc(slices.Clone(links), func(l link) bool { return !l.concurrent() })
+}
+
+// stopTimes returns the stop time of the longest chain that begins at each process, and the next
+// process in that chain, or -1. A chain skips a step, which has exited before its successor starts.
 func (t *Task) stopTimes(links []link) (durations []Duration, next []int) {
 	n := len(t.Processes)
-	inDegree, after := make([]int, n), make([][]int, n) // after[i]: processes that start after i while i is running
+	inDegree := make([]int, n)
+	out := make([][]link, n)
 	for _, l := range links {
-		if l.when == WhenStarted || l.when == WhenReady || l.when == WhenHealthy {
-			inDegree[l.to]++
-			after[l.from] = append(after[l.from], l.to)
-		}
+		inDegree[l.to]++
+		out[l.from] = append(out[l.from], l)
 	}
 	durations, next = make([]Duration, n), make([]int, n)
 	var free []int
@@ -58,13 +68,18 @@ func (t *Task) stopTimes(links []link) (durations []Duration, next []int) {
 		if p := &t.Processes[i]; !p.Final {
 			durations[i] = durations[i].plus(p.stopTime())
 		}
-		for _, to := range after[i] {
-			if durations[i] > durations[to] {
-				durations[to], next[to] = durations[i], i
+		for _, l := range out[i] {
+			running := i
+			if !l.concurrent() {
+				running = next[i]
 			}
-			inDegree[to]--
-			if inDegree[to] == 0 {
-				free = append(free, to)
+			if running >= 0 && durations[running] > durations[l.to] {
+				durations[l.to] = durations[running]
+				next[l.to] = running
+			}
+			inDegree[l.to]--
+			if inDegree[l.to] == 0 {
+				free = append(free, l.to)
 			}
 		}
 	}
@@ -79,7 +94,16 @@ func (p *Process) stopTime() Duration {
 	return p.PreStop.Timeout.plus(p.StopTimeout)
 }
 
-// stopBudgetMessage returns an error message if stopping the task can take longer than
+// stopBudgetError is stopBudgetMessage for what makes a task invalid: a chain without steps, in a
+// task with stop hooks. Any other chain that is too long is only a warning.
+func (t *Task) stopBudgetError(links []link) string {
+	if !t.hasStopHooks() {
+		return ""
+	}
+	return t.stopBudgetMessage(concurrentLinks(links))
+}
+
+// stopBudgetMessage returns a message if stopping the task along the links can take longer than
 // finalization_wait, and "" otherwise.
 func (t *Task) stopBudgetMessage(links []link) string {
 	var parts []string

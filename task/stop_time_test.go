@@ -2,6 +2,8 @@ package task
 
 import (
 	"math"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -37,4 +39,48 @@ func TestStopShareGrows(t *testing.T) {
 			t.Fatalf("%d of %d for %d before %d", got, left, span, rest)
 		}
 	})
+}
+
+// A chain through a step is only a warning, and the steps themselves need no time.
+func TestStopChainThroughSteps(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		edges   []When // between consecutive processes, which have the default timeouts
+		hook    bool   // the last process has a pre_stop of 15 seconds
+		warning string
+	}{
+		{name: "batch", edges: []When{WhenSuccess, WhenExit, WhenSuccess, WhenSuccess}},
+		{name: "steps and a server", edges: []When{WhenSuccess, WhenSuccess}, hook: true},
+		{name: "three servers", edges: []When{WhenStarted, WhenSuccess, WhenSuccess, WhenStarted}},
+		{name: "four servers", edges: []When{WhenStarted, WhenStarted, WhenExit, WhenStarted}, warning: "can take 40s"},
+		{name: "two servers and a hook", edges: []When{WhenStarted, WhenSuccess}, hook: true,
+			warning: `35s (15s for pre_stop of "2", 10s for stop_timeout of "2", 10s for stop_timeout of "0")`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			def := DefaultTask()
+			def.Name = "t"
+			for i := range len(c.edges) + 1 {
+				p := DefaultProcess()
+				p.Name = strconv.Itoa(i)
+				p.Cmdline = "true"
+				if i > 0 {
+					p.After = []Edge{{Process: strconv.Itoa(i - 1), When: c.edges[i-1]}}
+				}
+				if c.hook && i == len(c.edges) {
+					p.PreStop = &PreStop{Cmdline: "true", Timeout: 15e9}
+				}
+				def.Processes = append(def.Processes, p)
+			}
+			if err := def.Validate().Err(); err != nil {
+				t.Fatal(err)
+			}
+			var got string
+			for _, w := range def.Warnings() {
+				got += w.Sentence
+			}
+			if (got == "") != (c.warning == "") || !strings.Contains(got, c.warning) {
+				t.Errorf("got warning %q, want %q", got, c.warning)
+			}
+		})
+	}
 }

@@ -44,13 +44,10 @@ func (v *validator) preStop(p *Process, at Path) {
 	v.positiveDuration(at.With("timeout"), s.Timeout)
 }
 
-// stopBudget rejects a finalization_wait that is too short if the task has stop hooks. Without
-// hooks, Warnings reports it instead.
+// stopBudget rejects a finalization_wait that is too short.
 func (v *validator) stopBudget(links []link) {
-	if v.hasStopHooks() {
-		if message := v.stopBudgetMessage(links); message != "" {
-			v.add(Path{"finalization_wait"}, "%s", message)
-		}
+	if message := v.stopBudgetError(links); message != "" {
+		v.add(Path{"finalization_wait"}, "%s", message)
 	}
 }
 

@@ -41,7 +41,8 @@ func (t *Task) Warnings() Problems {
 	}
 	warnIgnoredRlimits(warn, Path{"rlimits"}, t.Rlimits)
 	t.checkWarnings(warn)
-	if message := t.stopBudgetMessage(t.links(t.indexes())); message != "" && !t.hasStopHooks() {
+	links := t.links(t.indexes())
+	if message := t.stopBudgetMessage(links); message != "" && t.stopBudgetError(links) == "" {
 		warn(Path{"finalization_wait"}, message)
 	}
 	if i := t.Isolation; i.Enabled() && i.PID == Host && !t.PrivateUsers() && (i.RootFS != "" || len(i.Hidden) > 0) {
