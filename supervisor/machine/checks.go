@@ -294,6 +294,12 @@ func (m *Machine) EvaluateResults(id CheckID, run int, results ...ProbeResult) (
 	}
 	r = Probed{CheckID: id, Run: run, State: prev.Judged}
 	passedOnce := prev.Counts.OK > 0
+	acts := c.hasAction() && !m.budget().defers(&c.def)
+	// A verdict that was deferred can outlast the wait for permission only under a snooze. Its
+	// buffered results may be older than that snooze, so they take no effect either.
+	wasDeferred := prev.Judged.Verdict == judge.Unhealthy
+	snoozed := m.snoozed(id) || results[len(results)-1].Outcome == judge.Snoozed
+	r.Suspended = acts && wasDeferred && snoozed
 	for _, result := range results {
 		if result.Outcome != judge.Snoozed && m.snoozedAt(id, result.At) {
 			result.Outcome = judge.Snoozed
@@ -315,7 +321,10 @@ func (m *Machine) EvaluateResults(id CheckID, run int, results ...ProbeResult) (
 		}
 		if state.Verdict != judge.Unhealthy {
 			r.Why = ""
-		} else if c.hasAction() && !m.budget().defers(&c.def) || result.Outcome == judge.Misconfigured {
+			continue
+		}
+		takesEffect := acts && !r.Suspended && result.Outcome != judge.Snoozed
+		if takesEffect || result.Outcome == judge.Misconfigured {
 			ok = true
 			break // the verdict takes effect, so a later success must not undo it
 		}

@@ -26,8 +26,8 @@ import (
 //
 // A snooze lets a user debug a process without having it restarted. It covers a check, a process
 // or the whole task, and replaces an earlier snooze of exactly that scope. The covered checks keep
-// their verdicts. One that is already unhealthy is left out of DeferredVerdicts, but markUnhealthy
-// ignores snoozes, so its next result still takes effect while the task holds a grant.
+// their verdicts. One that is already unhealthy is left out of DeferredVerdicts, and takes no effect
+// even if the task holds a grant; see Probed.Suspended.
 
 // validateCheck validates the records about checks. It accepts a Probed for a run that is being
 // stopped, because EvaluateResults has already decided that its results count.
@@ -274,7 +274,7 @@ func (c *ProbeCounts) add(o judge.Outcome) {
 }
 
 // markUnhealthy applies the action of a check if the record's verdict is unhealthy, unless the
-// action must wait for permission. run is nil for the task-level check.
+// action is suspended or must wait for permission. run is nil for the task-level check.
 func (m *Machine) markUnhealthy(r Probed, run *Run) {
 	if r.State.Verdict != judge.Unhealthy || m.Unhealthy != nil || m.TaskState != Active {
 		return
@@ -287,7 +287,7 @@ func (m *Machine) markUnhealthy(r Probed, run *Run) {
 	switch def := m.checkDef(r.CheckID); {
 	case last.Outcome == judge.Misconfigured:
 		m.applyVerdict(verdict, task.FailTask, run)
-	case !m.budget().defers(def):
+	case !m.budget().defers(def) && !r.Suspended:
 		m.applyVerdict(verdict, def.Action, run)
 	}
 }

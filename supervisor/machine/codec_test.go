@@ -62,7 +62,7 @@ func examples() []Record {
 		Ended{RunID: id, State: RunSuccess},
 		OrphansExited{id},
 		Probed{CheckID{"web", "live"}, 3, judge.State{Verdict: judge.Unhealthy, Attempts: 1, Successes: 2, Failures: 3, Inconclusive: 4, Since: 5}, "it failed",
-			[]ProbeResult{{Instant{1, 2}, judge.Fail, "connect", "refused", "<b>", 503, 7, 8, false}, {At: Instant{3, 4}, Outcome: judge.OK}}},
+			[]ProbeResult{{Instant{1, 2}, judge.Fail, "connect", "refused", "<b>", 503, 7, 8, false}, {At: Instant{3, 4}, Outcome: judge.OK}}, false},
 		Probed{CheckID: CheckID{Check: "health"}, Results: []ProbeResult{{Outcome: judge.OK}}},
 		Snoozed{"web", "live", Instant{1, 2}, "me", "why"},
 		Snoozed{By: "me"},

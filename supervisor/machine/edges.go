@@ -127,6 +127,22 @@ func (m *Machine) buildGraph(edges [][]task.Edge) {
 	}
 }
 
+// predecessors returns the processes on which p depends, directly or indirectly, through edges
+// whose condition follow accepts.
+func (m *Machine) predecessors(p *process, follow func(task.When) bool) bitSet {
+	found := newBitSet(len(m.procs))
+	todo := []*process{p}
+	for next := 0; next < len(todo); next++ {
+		for _, e := range todo[next].in {
+			if follow(e.when) && !found.has(e.from) {
+				found.put(e.from, true)
+				todo = append(todo, &m.procs[e.from])
+			}
+		}
+	}
+	return found
+}
+
 // updateSuccessors evaluates the outgoing edges of process i again. For each edge that has
 // changed, it adjusts the successor's counters and applies on_lost to its live run. It need not
 // recurse, because a successor's own conditions change only with a later record.

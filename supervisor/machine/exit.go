@@ -123,7 +123,8 @@ func (m *Machine) foldEnded(p *process, run *Run, r Ended) {
 	}
 	run.Exit, run.Signal, run.Core, run.Reason = clone(r.Exit), r.Signal, r.Core, r.Reason
 	run.Rusage, run.Tail, run.OOM = r.Rusage, r.Tail, clone(r.OOM)
-	if r.OOM != nil && r.OOM.Kills > 0 && r.State == RunFailed {
+	oomKilled := r.OOM != nil && r.OOM.Kills > 0
+	if oomKilled && r.State == RunFailed && !p.def.Final {
 		m.OOMRun = &task.RunID{Process: p.def.Name, Run: run.Run}
 	}
 	run.StdoutTail = r.StdoutTail

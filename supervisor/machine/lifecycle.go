@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/dewarhq/dewar/task"
 )
@@ -101,14 +102,39 @@ func (m *Machine) shareDeadline(now int64, span, rest task.Duration) int64 {
 	return addDuration(now, span)
 }
 
+// stopReserve is the time that a stop leaves for the processes behind a step, such as db in a chain
+// of db, migrate and web. Their whole stop_timeout could halve the time in which web drains, and
+// task.Validate does not require finalization_wait to cover both.
+const stopReserve = task.Duration(2 * time.Second)
+
 // laterStopTime returns the time to reserve for stopping the predecessors of a process, which are
-// stopped after it. That is stopTime without the process's own part.
-func (p *process) laterStopTime() task.Duration {
-	after := p.stopTime - p.def.StopTimeout
+// stopped after it. That is stopTime without the process's own part, but at least stopReserve if
+// stopTime omits a predecessor that is alive.
+func (m *Machine) laterStopTime(p *process) task.Duration {
+	later := p.stopTime - p.def.StopTimeout
 	if p.def.PreStop != nil {
-		after -= p.def.PreStop.Timeout
+		later -= p.def.PreStop.Timeout
 	}
-	return max(0, after)
+	if later < stopReserve && m.aliveBehindStep(p) {
+		return stopReserve
+	}
+	return max(0, later)
+}
+
+// aliveBehindStep reports whether a direct or indirect predecessor of p is alive, and p depends on
+// it only through edges that await a completion. That can also be a step that has left orphans.
+func (m *Machine) aliveBehindStep(p *process) bool {
+	if len(p.in) == 0 || p.def.Final { // final processes are not stopped in order
+		return false
+	}
+	all := m.predecessors(p, func(task.When) bool { return true })
+	counted := m.predecessors(p, func(when task.When) bool { return !awaitsCompletion(when) })
+	for i := all.next(0); i >= 0; i = all.next(i + 1) {
+		if m.procs[i].alive() && !counted.has(i) {
+			return true
+		}
+	}
+	return false
 }
 
 // LatestExit returns the boot time by which a run must have ended so that the processes that are
@@ -118,7 +144,7 @@ func (m *Machine) LatestExit(id task.RunID) int64 {
 	if m.StopDeadline == 0 || p == nil {
 		return math.MaxInt64
 	}
-	return m.StopDeadline - int64(p.laterStopTime())
+	return m.StopDeadline - int64(m.laterStopTime(p))
 }
 
 // planCalls returns the lifecycle calls of a task, in order. stopTime is how long it can take to
@@ -222,7 +248,7 @@ func (m *Machine) decidePreStop(p *process, run *Run, cause Cause, now int64) (d
 	if p.def.PreStop == nil || run.State != Running || run.PreStop != nil {
 		return Decision{}, false
 	}
-	id, by := p.id(run), m.shareDeadline(now, p.def.PreStop.Timeout, p.def.StopTimeout+p.laterStopTime())
+	id, by := p.id(run), m.shareDeadline(now, p.def.PreStop.Timeout, p.def.StopTimeout+m.laterStopTime(p))
 	return Decision{PreStopping{RunID: id, Cause: cause, Deadline: by}, PreStop{id, by}}, true
 }
 
@@ -297,8 +323,8 @@ func (m *Machine) foldLifecycle(r Record) {
 }
 
 // shortenDeadlines applies a new stop deadline to the call, pre_stops and stop_timeouts that are
-// in progress, by giving the remainder of each its share. The stops of orphans keep their
-// deadlines. It does nothing while the task is ACTIVE, because the Cleaning record follows and
+// in progress, by giving the remainder of each its share. The stops of orphans give up no more than
+// stopReserve. It does nothing while the task is ACTIVE, because the Cleaning record follows and
 // calls it again.
 func (m *Machine) shortenDeadlines() {
 	if m.TaskState == Active {
@@ -313,13 +339,17 @@ func (m *Machine) shortenDeadlines() {
 	}
 	for i := m.alive.next(0); i >= 0; i = m.alive.next(i + 1) {
 		p := &m.procs[i]
+		for _, orphaned := range p.orphaned {
+			if orphaned.OrphanStop != nil {
+				shorten(&orphaned.OrphanStop.Deadline, min(stopReserve, m.laterStopTime(p)))
+			}
+		}
 		switch run := p.live(); {
 		case run == nil:
-			continue
 		case run.inPreStop():
-			shorten(&run.PreStop.Deadline, p.def.StopTimeout+p.laterStopTime())
+			shorten(&run.PreStop.Deadline, p.def.StopTimeout+m.laterStopTime(p))
 		case run.Stop != nil:
-			shorten(&run.Stop.Deadline, p.laterStopTime())
+			shorten(&run.Stop.Deadline, m.laterStopTime(p))
 		}
 		m.reindex(i)
 	}

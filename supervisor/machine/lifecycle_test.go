@@ -136,7 +136,26 @@ func (r *reference) stepDeadline(now int64, span, rest task.Duration) int64 {
 }
 
 // laterStopTime returns the total stop time of the processes that are stopped after p.
-func (r *reference) laterStopTime(p *refProcess) (longest task.Duration) {
+func (r *reference) laterStopTime(p *refProcess) task.Duration {
+	for _, other := range r.procs {
+		behindStep := r.dependsOn(p, other, true) && !r.dependsOn(p, other, false)
+		if behindStep && other.alive() && !p.def.Final {
+			return max(2e9, r.chainStopTime(p))
+		}
+	}
+	return r.chainStopTime(p)
+}
+
+func (r *reference) dependsOn(p, other *refProcess, acrossSteps bool) bool {
+	return slices.ContainsFunc(p.edges, func(e task.Edge) bool {
+		from := r.procs[e.Process]
+		follows := acrossSteps || e.When == task.WhenStarted || e.CanBeLost()
+		return follows && (from == other || r.dependsOn(from, other, acrossSteps))
+	})
+}
+
+// chainStopTime is laterStopTime without the processes behind a step.
+func (r *reference) chainStopTime(p *refProcess) (longest task.Duration) {
 	for _, e := range p.edges {
 		if from := r.procs[e.Process]; (e.When == task.WhenStarted || e.CanBeLost()) && !from.def.Final {
 			longest = max(longest, r.stopTime(from))
@@ -146,7 +165,7 @@ func (r *reference) laterStopTime(p *refProcess) (longest task.Duration) {
 }
 
 func (r *reference) stopTime(p *refProcess) task.Duration {
-	elapsed := p.def.StopTimeout + r.laterStopTime(p)
+	elapsed := p.def.StopTimeout + r.chainStopTime(p)
 	if p.def.PreStop != nil {
 		elapsed += p.def.PreStop.Timeout
 	}
@@ -181,6 +200,11 @@ func (r *reference) shortenDeadlines(at int64) {
 		shorten(&r.calls[n-1].response, r.afterCall(n-1))
 	}
 	for _, p := range r.procs {
+		for _, run := range p.runs {
+			if run.leftStop != nil {
+				shorten(run.leftStop, min(2e9, r.laterStopTime(p)))
+			}
+		}
 		switch run := p.live(); {
 		case run == nil || run.killed:
 		case run.stop != nil:

@@ -166,8 +166,9 @@ type head struct {
 	// ACTIVE task, unless the task has disk_action: warn.
 	Disk *DiskExceeded `json:"disk,omitempty"`
 
-	// OOMRun is the last run that failed after the kernel had OOM-killed one of its own processes,
-	// or nil. It fails an ACTIVE task that has oom: task.
+	// OOMRun is the last ordinary run that failed after the kernel had OOM-killed one of its own
+	// processes, or nil. It fails an ACTIVE task that has oom: task. In a snapshot from a version up
+	// to 0.8, it can be a run of a final process.
 	OOMRun *task.RunID `json:"starved,omitempty"`
 
 	// Denied explains why the task's sandbox could not be set up, or is "". It fails an ACTIVE

@@ -47,6 +47,10 @@ type (
 		State   judge.State   `json:"state"`
 		Why     string        `json:"why,omitempty"` // the rule by which it has just become unhealthy
 		Results []ProbeResult `json:"answers"`
+
+		// Suspended is true if a snooze keeps an unhealthy verdict from taking effect. The fold does
+		// not derive that, because versions up to 0.8 acted on such a verdict.
+		Suspended bool `json:"suspended,omitempty"`
 	}
 
 	// Snoozed records that a user suspended verdicts for a while: of one check; of all checks

@@ -105,6 +105,8 @@ func (r *reference) stops(p *refProcess, now int64) []Record {
 			rec := r.stopRecord(p, n, CauseRestart, now).(Stopping)
 			if run.stop != nil {
 				rec.Cause, rec.Deadline = run.stopCause, max(run.stop.boot, now+1e9)
+			} else if run.preStopDeadline != nil {
+				rec.Cause = run.cause
 			}
 			records = append(records, rec)
 		}
@@ -115,7 +117,7 @@ func (r *reference) stops(p *refProcess, now int64) []Record {
 // mustStopOrphans reports whether a run's orphans have to be stopped and have not been yet.
 func (p *refProcess) mustStopOrphans(run *refRun) bool {
 	return run.end != nil && run.orphans > 0 && !p.def.Leave && !p.def.Final && !run.killed && !run.leftKill && run.leftStop == nil &&
-		(run.stop != nil || run.wanted)
+		(run.stop != nil || run.preStopDeadline != nil || run.wanted)
 }
 
 // dead reports whether the process' live run is from an earlier boot. Nothing is decided about

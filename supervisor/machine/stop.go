@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/dewarhq/dewar/task"
@@ -18,10 +19,17 @@ import (
 // that order. task.Validate ensures that the edges have no cycle.
 //
 // Orphans could hold a port or a lock that the next run needs, so they must be gone before it
-// starts. They get a stop signal first if their run has had one, or a user has requested the next
-// run. Otherwise, as after a run that exited during its pre_stop, they stay until the next run is
-// due, and appendStarts then kills them. A process with leave: true is exempt, and keeps its
-// orphans until the task ends.
+// starts. They get a stop signal first if their run was stopped, or a user has requested the next
+// run. Otherwise, as after a crash, they stay until the next run is due, and appendStarts then kills
+// them. A process with leave: true is exempt, and keeps its orphans until the task ends.
+//
+// TestStopProperties checks these guarantees:
+//
+//   - If a task has time to stop, every run and orphan gets its stop signal and some of that time,
+//     in the order above, however long the others take. A stop_timeout of 0 waives this.
+//   - The stop of a run includes its orphans, also if the run exits during its pre_stop.
+//   - No stop begins because of a check that is snoozed.
+//   - A final process does not change the rule by which the task has failed.
 
 // mustStop reports whether the stop of a process's live run, or of its orphans, must begin now.
 // run is the live run, or nil. Timeouts are not considered here; see nextTimeout.
@@ -61,13 +69,21 @@ func (r *Run) stoppable() bool {
 }
 
 // mustStopOrphans reports whether the orphans of a run must get a stop signal that they have not
-// had yet, because the run has had one or a user has requested the next run. The orphans of a run
+// had yet, because the run was stopped or a user has requested the next run. The orphans of a run
 // that had to be killed get none. This applies while the task is ACTIVE; in CLEANING, all orphans
 // get a signal unless they are already being stopped or killed.
 func (p *process) mustStopOrphans(orphaned *Run) bool {
-	return !p.def.Leave && !p.def.Final && orphaned.OrphanStop == nil && orphaned.OrphanKill == "" &&
-		orphaned.Kill == "" && (orphaned.Stop != nil || orphaned.RestartedBy != "")
+	if p.def.Leave || p.def.Final {
+		return false
+	}
+	if orphaned.orphansBeingStopped() || orphaned.Kill != "" {
+		return false
+	}
+	return orphaned.beingStopped() || orphaned.RestartedBy != ""
 }
+
+// orphansBeingStopped reports whether the stop signal or kill of the run's orphans has been decided on.
+func (r *Run) orphansBeingStopped() bool { return r.OrphanStop != nil || r.OrphanKill != "" }
 
 // waitsForOrphans reports whether the next run must wait for orphans whose stop or kill is due or
 // in progress. It is false for orphans that nothing has been decided for, so that their process
@@ -134,7 +150,7 @@ func (m *Machine) decideStop(p *process, run *Run, cause Cause, now int64) Decis
 		cause = run.PreStop.Cause
 	}
 	id, s := p.id(run), p.def.StopSignal
-	deadline := m.shareDeadline(now, p.def.StopTimeout, p.laterStopTime())
+	deadline := m.shareDeadline(now, p.def.StopTimeout, m.laterStopTime(p))
 	to := p.def.StopTo
 	if !run.Live() {
 		to = task.StopGroup
@@ -147,11 +163,11 @@ func (m *Machine) decideStop(p *process, run *Run, cause Cause, now int64) Decis
 
 // decideOrphanStop stops the orphans of a run while the task is ACTIVE. If the run has had a stop
 // signal, they have the rest of its stop_timeout, but at least a second, because the earlier
-// signal may have reached only the main process. Otherwise a user has requested a restart, and
-// they have a full stop_timeout.
+// signal may have reached only the main process. Otherwise the run has exited during its pre_stop,
+// or a user has requested a restart, and they have a full stop_timeout.
 func (m *Machine) decideOrphanStop(p *process, orphaned *Run, now int64) Decision {
 	if orphaned.Stop == nil {
-		return m.decideStop(p, orphaned, CauseRestart, now)
+		return m.decideStop(p, orphaned, cmp.Or(orphaned.StoppedFor(), CauseRestart), now)
 	}
 	const minStopTimeout = task.Duration(1e9)
 	id, s := p.id(orphaned), orphaned.Stop
