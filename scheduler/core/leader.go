@@ -80,6 +80,9 @@ type Leader struct {
 	// Decision clears it.
 	outdated map[Key]bool
 
+	// outdatedTasks has the IDs of the tasks with any report that the State lacks so far.
+	outdatedTasks map[string]bool
+
 	oneOffs map[Key]time.Time // when the clients of one-off jobs were last heard from
 
 	// caughtUp is when the reports that were missed before this session, or while an agent was
@@ -270,6 +273,8 @@ func (l *Leader) Rescind(offer string) {
 // the job by choice.
 func (l *Leader) HandleReport(now time.Time, r Reported) {
 	l.detectAgentDrain(now, r)
+	initMap(&l.outdatedTasks)
+	l.outdatedTasks[r.Task] = true
 	if t := l.state.Tasks[r.Task]; t.Listed() && (r.Status != TaskRunning || r.Health == nil || !r.Health.Ready) {
 		initMap(&l.outdated)
 		l.outdated[t.Job] = true
@@ -311,7 +316,10 @@ func (l *Leader) Offers() []place.Offer {
 // Decision.stops, and earmarks are computed before offers are used.
 func (l *Leader) Decide(now time.Time) Decision {
 	d := Decision{launches: map[string]int{}, stops: l.newStopRule(now)}
-	defer clear(l.outdated)
+	defer func() {
+		l.outdated = nil
+		l.outdatedTasks = nil
+	}()
 	if l.pool != nil {
 		l.advanceTime(now, &d)
 		l.expireShutdowns(now, &d)
@@ -358,7 +366,7 @@ func (l *Leader) useOffers(now time.Time, d *Decision) {
 	l.volumes.reconcile(now, d)
 	l.assignPending(now, d)
 	l.preempt(now, d)
-	if l.search == nil { // a search needs the offers to compute free capacity
+	if !l.searchHoldsOffers(now) {
 		l.declineOffers(now, d)
 	}
 }

@@ -28,6 +28,7 @@ type preemptions struct {
 	next          time.Time // when to search again
 	firstJob      int       // where the next search starts if there are more than maxJobsPerSearch jobs
 	hasRankedJobs bool      // whether there is, or was, a job with a tier or a priority
+	awaitsOffers  bool      // a search is due, but the leader does not hold all offers yet
 
 	tasksOn map[string][]string // IDs of the stored tasks by agent
 	search  *search             // the one in progress; nil if there is none
@@ -51,6 +52,7 @@ func (l *Leader) preempt(now time.Time, d *Decision) {
 		return
 	}
 	if !l.preemptions.hasRankedJobs || len(l.queues) == 0 {
+		l.preemptions.awaitsOffers = false
 		return
 	}
 	if now.Before(l.preemptions.next) {
@@ -58,6 +60,7 @@ func (l *Leader) preempt(now time.Time, d *Decision) {
 		return
 	}
 	l.preemptions.next = now.Add(searchInterval)
+	l.preemptions.awaitsOffers = false
 	waiting := l.findPreemptors(now, d)
 	if len(waiting) == 0 {
 		return
@@ -70,10 +73,12 @@ func (l *Leader) preempt(now time.Time, d *Decision) {
 	}
 	if l.declined || l.suppressed { // free capacity is known only when all offers are held
 		l.needsOffers = true
+		l.preemptions.awaitsOffers = true
 		l.preemptions.next = now.Add(offerTimeout)
 		return
 	}
 	if offersDue := l.lastRevive.Add(offerTimeout); now.Before(offersDue) {
+		l.preemptions.awaitsOffers = true
 		l.preemptions.next = offersDue
 		return
 	}
@@ -89,6 +94,16 @@ func (l *Leader) preempt(now time.Time, d *Decision) {
 	agents := slices.DeleteFunc(slices.Sorted(maps.Keys(l.tasksOn)), func(id string) bool { return lost[id].agent != nil })
 	l.search = &search{waiting, agents}
 	l.continueSearch(now, d)
+}
+
+// searchHoldsOffers reports whether no offer may be declined, because a search needs all of them to
+// compute the free capacity. That begins with the revive before the search: on a busy cluster, some
+// offer would otherwise expire while the master repeats the others, and the search could never start.
+func (l *Leader) searchHoldsOffers(now time.Time) bool {
+	if l.search != nil {
+		return true
+	}
+	return l.preemptions.awaitsOffers && now.Before(l.lastRevive.Add(offerTimeout))
 }
 
 // continueSearch examines the next batch of agents. After the last batch it preempts the victims.

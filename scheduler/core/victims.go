@@ -37,8 +37,8 @@ type victimClass struct {
 }
 
 // findVictims returns the possible victims on the given agents. It skips an agent that is earmarked
-// after an earlier preemption, and one whose free resources are uncertain: a task there is being
-// launched or preempted, is unreachable, or has changed within offerSettleTime.
+// after an earlier preemption, and one whose free resources are uncertain: this Decision launches a
+// task there, or a task isChanging.
 func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victims, map[*Config]*victimClass) {
 	byAgent, changing, classes := victims{}, map[string]bool{}, map[*Config]*victimClass{}
 	for _, launch := range d.Launches {
@@ -50,11 +50,13 @@ func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victi
 			ids = append(ids, l.tasksOn[agent]...)
 		}
 	}
+	backlog := l.hasBacklog()
 	for _, id := range ids {
 		switch t := l.state.Tasks[id]; {
-		case t.Status == TaskAssigned, t.Status == TaskKilling && t.PreemptedFor != "", t.Status == TaskPartitioned, now.Sub(t.Since()) < offerSettleTime:
+		case l.isChanging(now, t, backlog):
 			changing[t.Agent] = true
-		case l.outdated[t.Job]:
+		case l.outdatedTasks[id]: // it may have exited, so that its resources would count twice
+		case l.outdated[t.Job] && l.state.Config(t).Job.Service: // its sla_policy may allow less than the State shows
 		case l.state.isPreemptible(t) && !l.state.isImmune(t, now):
 			config := l.state.Config(t)
 			if classes[config] == nil {
@@ -72,6 +74,36 @@ func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victi
 		})
 	}
 	return byAgent, classes
+}
+
+// isChanging reports whether the offers of a task's agent may not reflect the task's status yet.
+//
+// During a backlog, each exit of a batch task is followed by a launch, so an agent with many short
+// tasks never settles. Those changes do not count. The search may then overlook what has just become
+// free, and choose more victims than necessary.
+func (l *Leader) isChanging(now time.Time, t *Task, backlog bool) bool {
+	isVictim := t.PreemptedFor != ""
+	switch {
+	case t.Status == TaskPartitioned:
+		return true
+	case t.Status == TaskKilling && isVictim:
+		return true
+	case backlog && !isVictim && !l.state.Config(t).Job.Service:
+		return false
+	}
+	return t.Status == TaskAssigned || now.Sub(t.Since()) < offerSettleTime
+}
+
+// hasBacklog reports whether any task of a batch job is pending.
+func (l *Leader) hasBacklog() bool {
+	for _, queues := range l.queues {
+		for _, q := range queues {
+			if slices.ContainsFunc(q.tasks, l.isPending) && !l.state.jobOf(q).Service {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // hasVictims reports whether a pending task may preempt any task on an agent that it can use. Only a

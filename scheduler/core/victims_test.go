@@ -62,3 +62,45 @@ func TestPreemptorsLeaveEarmarkOfService(t *testing.T) {
 		t.Errorf("launched %d tasks, want only one of the job that preempted", len(launched))
 	}
 }
+
+// A large batch job has a report in almost every Decision. That protects only the task that it is about.
+func TestPreemptionDuringReport(t *testing.T) {
+	c := newTestCluster(t, Format, 0)
+	c.run(t, "create ads/prod/etl 2 cpu=2\nassign #1 a1\nrunning #1\nassign #2 a1\nrunning #2")
+	c.run(t, "create www/prod/web 1 service cpu=2 tier=preferred\ndecide\nwait 1m")
+	c.l.HandleReport(c.now, Reported{Task: c.taskID("#2"), Status: TaskFinished})
+	c.run(t, "decide")
+	if first, second := c.s.Tasks[c.taskID("#1")], c.s.Tasks[c.taskID("#2")]; first.Status != TaskKilling || second.Status != TaskRunning {
+		t.Errorf("the tasks are %s and %s, want only the first preempted", first.Status, second.Status)
+	}
+}
+
+// The offers stay for a second after the revive of a search, and no longer.
+func TestSearchHoldsOffersBriefly(t *testing.T) {
+	c := newTestCluster(t, Format, 0)
+	c.run(t, "create ads/prod/etl 1 cpu=2\nassign #1 a1\nrunning #1\ncreate www/prod/web 1 service cpu=9 tier=preferred")
+	c.run(t, "offer o1 a1 1\ndecide\nwait 20s\noffer o2 a2 1\ndecide\nwait 40s\ndecide\noffer o3 a3 1\nwait 20s")
+	if d := c.l.Decide(c.now); !d.Revive {
+		t.Fatal("the search has not revived the offers")
+	}
+	c.run(t, "offer o4 a1 1")
+	d := c.l.Decide(c.now)
+	if len(d.Declines) > 0 || d.Wake.Sub(c.now) != time.Second {
+		t.Fatalf("the leader declines %v and wakes after %v, want nothing and 1s", d.Declines, d.Wake.Sub(c.now))
+	}
+	if d = c.l.Decide(d.Wake); len(d.Declines) != 1 {
+		t.Errorf("the leader declines %v, want the expired offer", d.Declines)
+	}
+}
+
+// Victims were stopped for one job, so not even a job that outranks it may use their resources.
+func TestPreemptionEarmarkBindsHigherRank(t *testing.T) {
+	c := newTestCluster(t, Format, 1)
+	c.run(t, "create ads/prod/victim 1 cpu=2\nassign #1 a1\nrunning #1\ncreate ads/prod/web 1 service cpu=2 priority=1")
+	c.apply(Event{Preempted: &Preempted{Task: c.taskID("#2"), Agent: "a1", Victims: []string{c.taskID("#1")}}})
+	c.run(t, "create www/prod/web 1 service cpu=2 tier=preferred\nkilled #1")
+	c.cpus[0] = 2.1
+	if launched := c.placeOne(2 * time.Second); launched.Job != "ads/prod/web" {
+		t.Errorf("launched a task of %s, want one of the job that preempted", launched.Job)
+	}
+}

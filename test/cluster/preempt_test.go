@@ -1,0 +1,50 @@
+package cluster_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/needs"
+)
+
+func TestPreemptionOnBusyCluster(t *testing.T) {
+	needs.Time(t)
+	for _, c := range []struct {
+		name    string
+		hosts   int
+		cpu     float64 // of a batch task
+		seconds int     // that the shortest batch tasks run
+	}{
+		{name: "offers expire every second", hosts: 60, cpu: 0.45, seconds: 40},
+		{name: "tasks change on every host", hosts: 5, cpu: 0.1, seconds: 15},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: c.hosts}, func(f fixture) {
+				// The hosts are drained while the jobs are created, so that each gets tasks of all lengths.
+				var hosts []string
+				for _, host := range f.Hosts {
+					hosts = append(hosts, host.Name)
+				}
+				f.Dewar(append([]string{"cluster", "drain"}, hosts...)...)
+				for i := range 20 {
+					task := taskOf(fmt.Sprint("cpu: ", c.cpu), fmt.Sprintf("cmdline: work exit=%dms status=0", 1000*c.seconds+1900*i))
+					f.Dewar("job", "create", f.JobFile(fmt.Sprint("etl", i), "instances: 150, "+task))
+				}
+				f.Dewar(append([]string{"cluster", "activate"}, hosts...)...)
+				time.Sleep(20 * time.Second)
+
+				f.Dewar("job", "create", f.JobFile("web", "service: true, tier: preferred, "+taskOf("cpu: 3", "cmdline: serve")))
+				time.Sleep(59 * time.Second)
+				if len(f.Tasks(web)) > 0 {
+					f.Fatal("the service runs before it may preempt")
+				}
+				time.Sleep(31 * time.Second)
+				if len(f.Tasks(web)) == 0 {
+					f.Error("the service does not run after 90s")
+				}
+			})
+		})
+	}
+}
