@@ -484,7 +484,11 @@ func (e *earmark) binds(slot Slot, config *Config, entitled bool) bool {
 // just freed, and the replaced instance would fail for lack of one.
 func (l *Leader) awaitedSibling(t *Task) (first *Task) {
 	firstInLine, job := l.earmarks.firstInLine[t.Job], l.state.Jobs[t.Job]
-	if len(firstInLine) == 0 || firstInLine[t.Instance] != nil || (job.Update == nil && job.Rolling == nil) || l.state.isTiedToHost(t) {
+	if len(firstInLine) == 0 || (job.Update == nil && job.Rolling == nil) || l.state.isTiedToHost(t) {
+		return nil
+	}
+	// A skipped instance waits even if it has an earmark, because the update succeeds without it.
+	if firstInLine[t.Instance] != nil && !job.skipsUnplaced(t.Instance) {
 		return nil
 	}
 	for _, other := range firstInLine {

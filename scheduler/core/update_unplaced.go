@@ -50,6 +50,11 @@ func (ap *applier) markHostless(lost *Task, previous Status) {
 	}
 }
 
+// skipsUnplaced reports whether the job has an update that has skipped an instance as unplaced.
+func (j *Job) skipsUnplaced(instance int) bool {
+	return j.Update != nil && slices.Contains(j.Update.Unplaced, instance)
+}
+
 // isTiedToHost reports whether a task has a volume, which determines its host.
 func (s *State) isTiedToHost(t *Task) bool {
 	return StorageOf(s, t.Slot()).volumeSet(s.Config(t)).home != nil
