@@ -144,7 +144,13 @@ func (h *history) lacksKnownInstances(j *job) bool {
 func (h *history) mostAreUnknown(j *job) bool {
 	unknown := map[int]bool{}
 	for id, t := range h.assigned {
-		if t.Job == j.Key && !h.lost[id].IsZero() && !h.Host(t.Host).isReachable() && !h.drained[t.Host] && h.liveTask(j.Key, t.Instance) == nil {
+		if t.Job != j.Key || h.lost[id].IsZero() || h.drained[t.Host] || h.liveTask(j.Key, t.Instance) != nil {
+			continue
+		}
+		// An instance is unknown "until the task returns or a replacement serves", even if its host has rebooted.
+		tasks := h.launched(j.Key, t.Instance)
+		neverReturned := h.status[id] == v1.TaskLost && len(tasks) > 0 && tasks[len(tasks)-1].ID == id
+		if neverReturned || !h.Host(t.Host).isReachable() {
 			unknown[t.Instance] = true
 		}
 	}

@@ -452,10 +452,19 @@ func (h *history) checkUnplaced(j *job, u *deployment, f v1.UpdateFailure) {
 		case !unplaced:
 		case i == f.Instance && len(placed) == 0 && h.liveTask(j.Key, i) == nil && h.othersTry(j, u) && !h.mostAreUnknown(j) && !h.previousFits(j, u, i): // a lost task may have returned
 			h.failf("the update of %s fails because of instance %d, which had no host before", j.Key, i)
+		case len(placed) > 0 && h.inheritsCapacity(placed[0], u.began):
 		case len(placed) > 0 && !u.unplaced[f.Instance] && hasHappened(waitingSince, h.assigned[placed[0].ID].Since) && placed[0].Launched.Before(f.At):
 			h.failf("%s has taken the host that the update needed for instance %d", placed[0], f.Instance)
 		}
 	}
+}
+
+// inheritsCapacity reports whether an older task of the same instance has left the host of t since some time.
+// "What the task of a service frees is kept for its replacement" (scheduler/placement.md).
+func (h *history) inheritsCapacity(t *Task, since time.Time) bool {
+	return slices.ContainsFunc(h.launched(t.Job, t.Instance), func(old *Task) bool {
+		return old.Host == t.Host && old.ended.After(since) && hasHappened(old.ended, t.Launched)
+	})
 }
 
 // previousFits reports whether a host has got room for the old revision of an instance. "If only the old
