@@ -218,7 +218,7 @@ func (l *Leader) checkCoverage(now time.Time, d *Decision) (addsInstances bool) 
 		}
 		need := needOf(key, job.latestConfig())
 		need.Avoid = l.avoided.drained
-		hosts := l.pool.Hosts(now, need) + l.state.hostsKeptByPolicy(job, d)
+		hosts := len(l.pool.Hosts(now, need)) + l.state.hostsKeptByPolicy(job, d)
 		if now.Sub(l.subscribedAt) < absentTimeout { // some hosts may not have been offered yet
 			hosts = max(hosts, job.Machines)
 		}
@@ -256,9 +256,14 @@ func (s *State) hostsKeptByPolicy(job *Job, d *Decision) (hosts int) {
 	return hosts
 }
 
-// eligibleHosts returns the number of hosts of a job with instances: all, including drained ones, which
-// may be powered off.
-func (l *Leader) eligibleHosts(now time.Time, job *Job) int {
+// hostCounts are the numbers of hosts of a job with instances: all.
+type hostCounts struct {
+	eligible int // including drained hosts, which may be powered off
+	unused   int // those of them that are not drained, and that no stored task of the job has used
+}
+
+// eligibleHosts counts the hosts of a job with instances: all.
+func (l *Leader) eligibleHosts(now time.Time, job *Job) hostCounts {
 	config := job.policyConfig()
 	drained := map[string]bool{}
 	for id := range l.avoided.drained {
@@ -271,9 +276,14 @@ func (l *Leader) eligibleHosts(now time.Time, job *Job) int {
 		}
 	}
 	if l.pool == nil {
-		return job.Machines
+		return hostCounts{eligible: job.Machines}
 	}
 	need := needOf(job.Key, config)
 	need.Avoid = l.avoided.drained
-	return len(drained) + l.pool.Hosts(now, need)
+	hosts := l.pool.Hosts(now, need)
+	eligible := len(drained) + len(hosts)
+	for _, t := range l.state.TasksOf(job.Key) {
+		delete(hosts, t.Host)
+	}
+	return hostCounts{eligible: eligible, unused: len(hosts)}
 }

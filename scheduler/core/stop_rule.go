@@ -100,6 +100,8 @@ const (
 	forReplacement
 )
 
+func (p stopPurpose) isUpdate() bool { return p == forUpdate || p == forRemoval }
+
 // stopRule decides which tasks may be stopped at one moment. It remembers the stops of one Decision,
 // because they are not in the State yet.
 type stopRule struct {
@@ -114,7 +116,7 @@ type stopRule struct {
 
 	unreported map[string]bool // see Leader; these count as neither listed nor mature, because their hosts may be down
 
-	eligibleHosts func(time.Time, *Job) int // nil without a leader
+	eligibleHosts func(time.Time, *Job) hostCounts // nil without a leader
 }
 
 // instanceCounts are the numbers of a job's instances that count toward its sla_policy.
@@ -123,6 +125,9 @@ type instanceCounts struct {
 
 	// size is wanted plus the instances that are down on purpose; see sizeOf.
 	size int
+
+	// hosts is zero unless the job has instances: all and an explicit policy.
+	hosts hostCounts
 
 	// ready is the number of mature instances, and listed that of listed ones. Neither counts
 	// unreported tasks.
@@ -133,6 +138,9 @@ type instanceCounts struct {
 	// restored is the number of instances that are not mature, but count as such for a rollback;
 	// see isRestored. It includes unreported tasks, and record does not reduce it.
 	restored int
+
+	// young is the number of ready instances that are neither mature nor restored.
+	young int
 }
 
 func (s *State) newStopRule(now time.Time) *stopRule {
@@ -160,11 +168,25 @@ func (r *stopRule) allows(t *Task, purpose stopPurpose) bool {
 		return false
 	}
 	available := r.available(t, purpose)
-	// Deduct the task's own instance only if available has counted it as listed or mature.
-	if (!t.Ready() && r.isListed(t.Slot())) || (t.Ready() && r.isMature(t.Slot())) {
+	if r.countsAsAvailable(t, purpose) {
 		available--
 	}
 	return available >= r.required(t, purpose)
+}
+
+// countsAsAvailable reports whether available has counted the instance of t as listed, mature or young.
+func (r *stopRule) countsAsAvailable(t *Task, purpose stopPurpose) bool {
+	if !t.Ready() {
+		return r.isListed(t.Slot())
+	}
+	return r.isMature(t.Slot()) || (r.waivesDuration(t, purpose) && r.isYoung(t.Slot()))
+}
+
+// waivesDuration reports whether every ready instance counts, whatever the policy's duration. That is
+// so in an update with overlap, which consults the rule only to remove instances. The scale-down of a
+// healthy service must not wait.
+func (r *stopRule) waivesDuration(t *Task, purpose stopPurpose) bool {
+	return purpose.isUpdate() && r.state.Jobs[t.Job].updateConfig().Overlap
 }
 
 // recoveryTime is how long a task that was listed may need to be listed again by itself. When a
@@ -219,7 +241,9 @@ func (r *stopRule) available(t *Task, purpose stopPurpose) int {
 	switch {
 	case !t.Ready():
 		return counts.listed
-	case purpose == forUpdate || purpose == forRemoval:
+	case r.waivesDuration(t, purpose):
+		return counts.ready + counts.restored + counts.young
+	case purpose.isUpdate():
 		return counts.ready + counts.restored
 	}
 	return counts.ready
@@ -247,7 +271,7 @@ func (r *stopRule) required(t *Task, purpose stopPurpose) int {
 // That is normally the wanted ones. But MinAvailable is always below the total, so with a count of
 // 2, stopping one of three instances by hand would let a rollout go down to one. A count therefore
 // refers to size. So does the drain of a job with instances: all, in which each drained host
-// removes a wanted instance.
+// removes a wanted instance. For such a job, the total is at least the number of its hosts.
 func (r *stopRule) instances(t *Task, purpose stopPurpose) int {
 	job, counts := r.state.Jobs[t.Job], r.countsOf(t.Job)
 	switch {
@@ -255,15 +279,17 @@ func (r *stopRule) instances(t *Task, purpose stopPurpose) int {
 	// serving, or it did not run before the update that is rolling back.
 	case purpose == forDrain && r.state.movesWithOverlap(t):
 	case purpose != forDrain && r.state.rollingBack(t.Job) && job.Update.targetRevision(t.Instance) <= 0:
+	// A new host gets its instance only after the update, which therefore cannot wait for that.
+	case job.sla().Count > 0 && purpose.isUpdate():
+		return max(counts.size, counts.hosts.eligible-counts.hosts.unused)
 	case job.sla().Count > 0, purpose == forDrain && job.runsEverywhere():
-		return counts.size
+		return max(counts.size, counts.hosts.eligible)
 	}
 	return counts.wanted
 }
 
 // sizeOf returns instanceCounts.size. With an explicit policy, that includes the Stopped instances,
-// except those that an update removes or has yet to add. For a job with instances: all, it is at
-// least the number of eligible hosts, including drained ones.
+// except those that an update removes or has yet to add.
 func (r *stopRule) sizeOf(job *Job, wanted int) int {
 	if !job.hasExplicitSLA() {
 		return wanted
@@ -277,10 +303,16 @@ func (r *stopRule) sizeOf(job *Job, wanted int) int {
 			size++
 		}
 	}
-	if r.eligibleHosts != nil && job.runsEverywhere() && job.Configs[job.Revision].Job.Everywhere {
-		return max(size, r.eligibleHosts(r.now, job))
-	}
 	return size
+}
+
+// hostsOf returns instanceCounts.hosts.
+func (r *stopRule) hostsOf(job *Job) hostCounts {
+	staysEverywhere := job.runsEverywhere() && job.Configs[job.Revision].Job.Everywhere
+	if r.eligibleHosts == nil || !staysEverywhere || !job.hasExplicitSLA() {
+		return hostCounts{}
+	}
+	return r.eligibleHosts(r.now, job)
 }
 
 // levelOf returns the serviceLevel with which a task counts.
@@ -298,7 +330,18 @@ func (r *stopRule) isListed(slot Slot) bool {
 
 // isMature reports whether an instance has been ready for the duration of its job's sla_policy.
 func (r *stopRule) isMature(slot Slot) bool {
-	duration := time.Duration(r.state.Jobs[slot.Job].sla().Duration)
+	return r.isReadyFor(slot, time.Duration(r.state.Jobs[slot.Job].sla().Duration))
+}
+
+// isYoung reports whether an instance counts in instanceCounts.young.
+func (r *stopRule) isYoung(slot Slot) bool {
+	if !r.isReadyFor(slot, 0) || r.isMature(slot) {
+		return false
+	}
+	return !r.isRestored(r.state.Jobs[slot.Job], r.state.ServingTask(slot))
+}
+
+func (r *stopRule) isReadyFor(slot Slot, duration time.Duration) bool {
 	return slices.ContainsFunc(r.state.ActiveTasksOf(slot), func(t *Task) bool {
 		return r.levelOf(t) == levelReady && (duration == 0 || r.now.Sub(t.Since()) >= duration)
 	})
@@ -314,16 +357,21 @@ func (r *stopRule) countsOf(key Key) *instanceCounts {
 	s, job, index := r.state, r.state.Jobs[key], r.state.jobs[key]
 	counts := &instanceCounts{wanted: index.wanted, ready: index.atLevel[levelReady], listed: s.servingCount(key)}
 	counts.size = r.sizeOf(job, counts.wanted)
+	counts.hosts = r.hostsOf(job)
 	if job.sla().Duration > 0 || s.rollingBack(key) || len(r.unreported) > 0 {
 		counts.ready = 0
 		for i := range job.Size {
-			if s.ServingTask(Slot{key, i}).Listed() && !r.isListed(Slot{key, i}) {
+			slot := Slot{key, i}
+			if s.ServingTask(slot).Listed() && !r.isListed(slot) {
 				counts.listed--
 			}
-			if r.isMature(Slot{key, i}) {
+			switch {
+			case r.isMature(slot):
 				counts.ready++
-			} else if r.isRestored(job, s.ServingTask(Slot{key, i})) {
+			case r.isRestored(job, s.ServingTask(slot)):
 				counts.restored++
+			case r.isReadyFor(slot, 0):
+				counts.young++
 			}
 		}
 	}
@@ -357,6 +405,8 @@ func (r *stopRule) record(t *Task, purpose stopPurpose) (undo func()) {
 	}
 	if r.isMature(t.Slot()) {
 		counts.ready--
+	} else if r.isYoung(t.Slot()) {
+		counts.young--
 	}
 	initMap(&r.stopped)
 	r.stopped[t.Slot()] = true
@@ -399,7 +449,7 @@ func (r *stopRule) objection(t *Task, purpose stopPurpose) string {
 	if policy.Percentage > 0 {
 		setting = fmt.Sprintf("percentage: %v", policy.Percentage)
 	}
-	if policy.Duration > 0 {
+	if policy.Duration > 0 && !r.waivesDuration(t, purpose) {
 		duration = fmt.Sprintf(" for %s", policy.Duration)
 	}
 	return wording.CodeTooFewReady.With(kind, setting, required, instances, duration, available)

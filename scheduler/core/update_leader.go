@@ -291,7 +291,8 @@ func (p *updatePlanner) start(instances []int, limit int) {
 // The sla_policy applies if the update is sla_aware, or if the policy is explicit and some instance
 // cannot run or was skipped, since the batch size then no longer bounds how many are down. With
 // overlap, the old task stays until the new one has passed, so of the policy only a coordinator can
-// object. That exemption also covers an instance that is removed, although its task stops at once.
+// object. But an instance that is removed has no new task, so an sla_aware update with an explicit
+// policy removes it only if enough others are ready.
 func (p *updatePlanner) mayStop(instance int) bool {
 	if p.keepsServingTask(instance) {
 		return true
@@ -307,6 +308,8 @@ func (p *updatePlanner) mayStop(instance int) bool {
 	}
 	skips := len(p.stranded)+len(p.unplaced)+len(u.Skipped) > 0
 	obeysPolicy := c.SLAAware || (skips && p.job.hasExplicitSLA())
+	guardsRemoval := c.SLAAware && p.job.hasExplicitSLA() && u.targetRevision(instance) <= 0
+	countsAsStop := !c.Overlap || guardsRemoval
 	switch {
 	case !obeysPolicy:
 	case p.state.needsCoordinator(t):
@@ -315,11 +318,11 @@ func (p *updatePlanner) mayStop(instance int) bool {
 			return false
 		}
 		delete(p.allowed, t.ID)
-	case !c.Overlap && !stops.allows(t, purpose):
+	case countsAsStop && !stops.allows(t, purpose):
 		p.recordWait(t, stops.objection(t, purpose))
 		return false
 	}
-	if !c.Overlap {
+	if countsAsStop {
 		stops.record(t, purpose)
 	}
 	return true

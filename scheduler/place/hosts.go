@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// Hosts returns the number of hosts whose agents satisfy n, regardless of free resources and
+// Hosts returns the names of the hosts whose agents satisfy n, regardless of free resources and
 // excluding n.Avoid. It considers agents that run tasks or have made an offer within the last
 // 10 minutes.
-func (p *OfferPool) Hosts(now time.Time, n Need) int {
+func (p *OfferPool) Hosts(now time.Time, n Need) map[string]bool {
 	hosts := map[string]bool{}
 	for _, a := range p.agents {
 		known := len(a.tasks) > 0 || now.Sub(a.lastOffer) < recentOfferAge || slices.ContainsFunc(a.capacities, func(r *capacity) bool { return len(r.offers) > 0 })
@@ -16,7 +16,7 @@ func (p *OfferPool) Hosts(now time.Time, n Need) int {
 			hosts[a.Host] = true
 		}
 	}
-	return len(hosts)
+	return hosts
 }
 
 // IsEligible reports whether a task may use an agent if that has enough free resources.

@@ -1,0 +1,79 @@
+package cluster_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/dewarhq/dewar/test/cluster"
+)
+
+func overlappingService(instances int, policy string) string {
+	const config = "update_config: {sla_aware: true, overlap: true, batch_size: 3, start_timeout: 1m}"
+	return fmt.Sprintf("instances: %d, %s, %s %s", instances, config, policy, cluster.Service("v1"))
+}
+
+// Instance 0, which stays, is not ready. Each of the others may be removed, but not all of them.
+func TestOverlapKeepsLastReadyInstance(t *testing.T) {
+	for _, policy := range []string{"sla_policy: {count: 1},", "sla_policy: {count: 1, duration: 5m},"} {
+		run(t, cluster.Config{}, func(f fixture) {
+			f.create("web", overlappingService(3, policy))
+			f.Tasks(web)[0].SetUnready(true)
+			time.Sleep(time.Minute)
+			f.Dewar("job", "update", f.JobFile("web", overlappingService(1, policy)))
+			time.Sleep(30 * time.Second)
+			if n := f.countReady(web); n != 1 {
+				f.Fatalf("%s %d instances are ready, want 1", policy, n)
+			}
+			f.expect(0, "job why "+web, "requires 1 of 2 instances to be ready (")
+			f.Tasks(web)[0].SetUnready(false)
+			f.awaitRunning(web, 1)
+		})
+	}
+}
+
+func TestOverlapScalesDownAtOnce(t *testing.T) {
+	for _, policy := range []string{"", "sla_policy: {count: 2, duration: 1h},", "sla_policy: {percentage: 95, duration: 1h},"} {
+		run(t, cluster.Config{}, func(f fixture) {
+			f.create("web", overlappingService(5, policy))
+			f.Tasks(web)[0].SetUnready(policy == "") // the default policy does not apply
+			time.Sleep(time.Minute)
+			f.Dewar("job", "update", f.JobFile("web", overlappingService(2, policy)))
+			time.Sleep(time.Second)
+			if tasks := f.Tasks(web); len(tasks) != 2 {
+				f.Errorf("%s the tasks after a second are %v, want 2", policy, tasks)
+			}
+		})
+	}
+}
+
+const twoEverywhere = "instances: all, sla_policy: {count: 2}, update_config: {sla_aware: true}, "
+
+func TestUpdateIgnoresNewHost(t *testing.T) {
+	run(t, cluster.Config{Hosts: 2}, func(f fixture) {
+		f.awaitRunning(f.create("web", twoEverywhere+cluster.Service("v1")), 2)
+		f.Dewar("job", "update", f.JobFile("web", twoEverywhere+cluster.Service("v2")))
+		f.AddHost()
+		time.Sleep(10 * time.Second)
+		f.restartNode()
+		time.Sleep(3 * time.Minute)
+		f.expectVersion(3, "v2")
+	})
+}
+
+// The host has no instance until the update ends, so another stop would leave one of three.
+func TestUpdateCountsDrainedHost(t *testing.T) {
+	run(t, cluster.Config{}, func(f fixture) {
+		f.awaitRunning(f.create("web", twoEverywhere+cluster.Service("v1")), 3)
+		time.Sleep(11 * time.Minute) // a new leader does not lower the number of hosts
+		f.Dewar("cluster", "drain", "host3")
+		time.Sleep(time.Minute)
+		f.Dewar("job", "update", f.JobFile("web", twoEverywhere+cluster.Service("v2")))
+		time.Sleep(time.Minute)
+		f.Dewar("cluster", "activate", "host3")
+		time.Sleep(time.Minute)
+		if tasks := f.Launches(web); len(tasks) != 3 || f.countReady(web) != 2 {
+			f.Errorf("the update has replaced an instance: %v", tasks)
+		}
+	})
+}
