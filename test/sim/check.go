@@ -8,13 +8,14 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// check verifies that each instance has exactly one live task, and that all are placed
-// as their constraints require.
+// check verifies that each instance has exactly one live task, unless it is in the backlog of a
+// batch job, and that all are placed as their constraints require.
 func (s *scheduler) check() (err error) {
 	s.store.View(func(state *core.State) {
 		liveTasks, siblings := map[core.Slot]string{}, map[string]int{}
 		for _, t := range state.Tasks {
-			if !t.Status.Active() {
+			isBacklog := t.Status == core.TaskPending && !state.Config(t).Job.Service
+			if !t.Status.Active() || isBacklog {
 				continue
 			}
 			if other := liveTasks[t.Slot()]; other != "" {

@@ -6,17 +6,20 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/place"
+	"github.com/dewarhq/dewar/task"
 )
 
 const (
 	allocationInterval = time.Second // how often the master offers free resources
 	starts             = 200 * time.Millisecond
 	runs               = time.Second
+	meanBatchTime      = 5 * time.Minute
 	firstPort          = 31000
 	lastPort           = 32000
 )
@@ -25,22 +28,42 @@ const (
 type cluster struct {
 	agents         []*agent
 	byID           map[string]*agent
-	offers         map[string]*agent // the current offers
+	offers         map[string]*offer // the current offers
 	tasks          map[string]*liveTask
-	idle           []*agent   // agents without a current offer
+	idle           []*agent   // agents that may have resources that are not offered
 	offerCount     int        // number of offers so far
 	nextAllocation time.Time  // time of the next allocation
 	suppressed     bool       // the framework has suppressed offers
 	reports        reportHeap // future reports about tasks
+
+	// jitter is the maximum random delay of a task's start and stop. Without it, many reports
+	// arrive together and share a decision.
+	jitter time.Duration
+	rng    *rand.Rand
 }
 
 type agent struct {
 	place.Agent
-	free  place.Resources
-	ports map[int]bool // ports in use
-	offer string       // the current offer; empty: none
-	until time.Time    // no offers before this time
-	dead  bool
+	free        place.Resources // neither used nor offered
+	ports       map[int]bool    // ports in use
+	offersPorts bool            // whether a current offer has the other ports
+	until       time.Time       // no offers before this time
+	isIdle      bool            // whether it is in cluster.idle
+	dead        bool
+}
+
+type offer struct {
+	of        *agent
+	resources place.Resources
+	hasPorts  bool
+}
+
+// addFree adds resources to the free ones (sign 1), or subtracts them (sign -1).
+func (a *agent) addFree(r place.Resources, sign int) {
+	a.free.CPU = math.Round(1000*(a.free.CPU+float64(sign)*r.CPU)) / 1000 // like Mesos, calculate in thousandths
+	a.free.RAM += task.Size(sign) * r.RAM
+	a.free.Disk += task.Size(sign) * r.Disk
+	a.free.GPU += sign * r.GPU
 }
 
 // liveTask is a running task.
@@ -58,20 +81,41 @@ type futureReport struct {
 }
 
 func newCluster(size int, now time.Time) *cluster {
-	c := &cluster{byID: map[string]*agent{}, offers: map[string]*agent{}, tasks: map[string]*liveTask{}, nextAllocation: now}
+	c := &cluster{byID: map[string]*agent{}, offers: map[string]*offer{}, tasks: map[string]*liveTask{}, nextAllocation: now}
+	c.rng = rand.New(rand.NewPCG(1, 1))
 	for i := range size {
 		a := &agent{Agent: agentOf(i), free: agentResources, ports: map[int]bool{}}
 		c.agents = append(c.agents, a)
 		c.byID[a.ID] = a
+		c.offerFrom(a, now)
 	}
-	c.idle = append(c.idle, c.agents...)
 	return c
+}
+
+// offerFrom makes the master offer the free resources of an agent from the given time on.
+func (c *cluster) offerFrom(a *agent, at time.Time) {
+	a.until = at
+	if !a.isIdle {
+		a.isIdle = true
+		c.idle = append(c.idle, a)
+	}
+}
+
+func (c *cluster) randomDelay(limit time.Duration) time.Duration {
+	return time.Duration(c.rng.Float64() * float64(limit))
 }
 
 // dueEvents returns the offers and reports up to now.
 func (c *cluster) dueEvents(now time.Time) (offers []place.Offer, reports []core.Reported) {
 	for len(c.reports) > 0 && !c.reports[0].at.After(now) {
-		reports = append(reports, heap.Pop(&c.reports).(futureReport).Reported)
+		r := heap.Pop(&c.reports).(futureReport).Reported
+		if c.tasks[r.Task] == nil && !r.HostFault { // it was killed or lost first
+			continue
+		}
+		if r.Status == core.TaskFinished || r.Status == core.TaskKilled {
+			c.release(now, r.Task)
+		}
+		reports = append(reports, r)
 	}
 	if c.nextAllocation.After(now) || c.suppressed {
 		return nil, reports
@@ -80,7 +124,7 @@ func (c *cluster) dueEvents(now time.Time) (offers []place.Offer, reports []core
 	left := c.idle[:0]
 	for _, a := range c.idle {
 		switch {
-		case a.dead || a.offer != "":
+		case a.dead:
 		case a.until.After(now):
 			left = append(left, a)
 		default:
@@ -93,9 +137,14 @@ func (c *cluster) dueEvents(now time.Time) (offers []place.Offer, reports []core
 
 func (c *cluster) offer(a *agent) place.Offer {
 	c.offerCount++
-	a.offer = fmt.Sprintf("offer-%d", c.offerCount)
-	c.offers[a.offer] = a
-	o := place.Offer{ID: a.offer, Role: "*", Agent: a.Agent, Resources: a.free}
+	o := place.Offer{ID: fmt.Sprintf("offer-%d", c.offerCount), Role: "*", Agent: a.Agent, Resources: a.free}
+	c.offers[o.ID] = &offer{of: a, resources: a.free, hasPorts: !a.offersPorts}
+	a.free = place.Resources{}
+	a.isIdle = false
+	if a.offersPorts {
+		return o
+	}
+	a.offersPorts = true
 	from := firstPort
 	for port := firstPort; port <= lastPort+1; port++ {
 		if port > lastPort || a.ports[port] {
@@ -124,7 +173,7 @@ func (c *cluster) nextEventTime() time.Time {
 func (c *cluster) launch(now time.Time, l core.Launch) error {
 	a := c.byID[l.Agent]
 	for _, id := range l.Offers {
-		if c.offers[id] != a {
+		if o := c.offers[id]; o == nil || o.of != a {
 			return fmt.Errorf("%d tasks were launched on offer %s, which is not from %s", len(l.Tasks), id, l.Agent)
 		}
 		c.returnOffer(id, time.Time{})
@@ -133,8 +182,13 @@ func (c *cluster) launch(now time.Time, l core.Launch) error {
 		if err := c.start(t, a); err != nil {
 			return err
 		}
-		c.scheduleReport(now.Add(starts), core.Reported{Task: t.Task.ID, Agent: a.ID, Status: core.TaskStarting})
-		c.scheduleReport(now.Add(runs), core.Reported{Task: t.Task.ID, Agent: a.ID, Status: core.TaskRunning})
+		launched := now.Add(c.randomDelay(c.jitter))
+		c.scheduleReport(launched.Add(starts), core.Reported{Task: t.Task.ID, Agent: a.ID, Status: core.TaskStarting})
+		c.scheduleReport(launched.Add(runs), core.Reported{Task: t.Task.ID, Agent: a.ID, Status: core.TaskRunning})
+		if !t.Config.Job.Service {
+			exits := launched.Add(runs + c.randomDelay(2*meanBatchTime))
+			c.scheduleReport(exits, core.Reported{Task: t.Task.ID, Agent: a.ID, Status: core.TaskFinished})
+		}
 	}
 	return nil
 }
@@ -149,33 +203,29 @@ func (c *cluster) start(t core.Launched, on *agent) error {
 		}
 		on.ports[port] = true
 	}
-	free := &on.free
-	free.CPU = math.Round(1000*(free.CPU-is.resources.CPU)) / 1000 // like Mesos, calculate in thousandths
-	free.RAM = free.RAM - is.resources.RAM
-	free.Disk = free.Disk - is.resources.Disk
-	free.GPU = free.GPU - is.resources.GPU
-	if free.CPU < 0 || free.RAM < 0 || free.Disk < 0 || free.GPU < 0 {
-		return fmt.Errorf("%s does not fit on %s: remaining resources would be %+v", t.Task.ID, on.ID, *free)
+	on.addFree(is.resources, -1)
+	if !on.free.Covers(place.Resources{}) {
+		return fmt.Errorf("%s does not fit on %s: remaining resources would be %+v", t.Task.ID, on.ID, on.free)
 	}
 	return nil
 }
 
 // kill kills a task.
 func (c *cluster) kill(now time.Time, id string) {
-	t := c.tasks[id]
-	if t == nil {
-		return
+	if t := c.tasks[id]; t != nil {
+		c.scheduleReport(now.Add(c.randomDelay(c.jitter)), core.Reported{Task: id, Agent: t.on.ID, Status: core.TaskKilled})
 	}
+}
+
+// release frees the resources of a task that has exited.
+func (c *cluster) release(now time.Time, id string) {
+	t := c.tasks[id]
 	delete(c.tasks, id)
-	free := &t.on.free
-	free.CPU = math.Round(1000*(free.CPU+t.resources.CPU)) / 1000
-	free.RAM = free.RAM + t.resources.RAM
-	free.Disk = free.Disk + t.resources.Disk
-	free.GPU = free.GPU + t.resources.GPU
+	t.on.addFree(t.resources, 1)
 	for _, port := range t.ports {
 		delete(t.on.ports, port)
 	}
-	c.scheduleReport(now, core.Reported{Task: id, Agent: t.on.ID, Status: core.TaskKilled})
+	c.offerFrom(t.on, now) // a filter does not apply to a larger offer
 }
 
 // reconcile reports the state of a task.
@@ -188,12 +238,21 @@ func (c *cluster) reconcile(now time.Time, id string) {
 }
 
 // returnOffer takes an offer back and does not repeat it until the given time.
-func (c *cluster) returnOffer(offer string, until time.Time) {
-	if a := c.offers[offer]; a != nil {
-		delete(c.offers, offer)
-		a.offer, a.until = "", until
-		c.idle = append(c.idle, a)
+func (c *cluster) returnOffer(id string, until time.Time) {
+	o := c.offers[id]
+	if o == nil {
+		return
 	}
+	delete(c.offers, id)
+	a := o.of
+	if a.free != (place.Resources{}) { // the next offer is larger, so the filter does not apply
+		until = time.Time{}
+	}
+	a.addFree(o.resources, 1)
+	if o.hasPorts {
+		a.offersPorts = false
+	}
+	c.offerFrom(a, until)
 }
 
 // revive makes all offers again, including declined ones.
@@ -213,9 +272,11 @@ func (c *cluster) scheduleReport(at time.Time, r core.Reported) {
 func (c *cluster) lose(now time.Time, agents int) (rescinded []string, tasks int) {
 	for _, a := range c.agents[:agents] {
 		a.dead = true
-		if a.offer != "" {
-			rescinded = append(rescinded, a.offer)
-			delete(c.offers, a.offer)
+	}
+	for _, id := range slices.Sorted(maps.Keys(c.offers)) {
+		if c.offers[id].of.dead {
+			rescinded = append(rescinded, id)
+			delete(c.offers, id)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(c.tasks)) {

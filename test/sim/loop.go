@@ -86,7 +86,8 @@ func (s *scheduler) step() (wake time.Time, err error) {
 	s.store.View(func(state *core.State) {
 		for _, r := range reports {
 			s.leader.Confirm(s.now, r)
-			if state.Changes(r) {
+			if r := state.ForLog(r); state.Changes(r) {
+				s.leader.HandleReport(s.now, r)
 				received = append(received, core.Event{At: s.now, Reported: &r})
 			}
 		}
@@ -139,6 +140,9 @@ func (s *scheduler) sendCalls(d core.Decision, outcomes []core.Outcome) error {
 	}
 	for _, k := range d.Kills {
 		s.kill(s.now, k.Task)
+	}
+	for _, t := range d.ReportRequests {
+		s.scheduleReport(s.now, core.Reported{Task: t.ID, Agent: t.Agent, Status: core.TaskRunning, NoHealth: true})
 	}
 	if d.Reconcile != nil {
 		for _, t := range d.Reconcile.Tasks {

@@ -16,6 +16,7 @@
 //	cluster    both of these, and an update, a drain, agent loss and failover
 //	updates    -updates updates of one job, against a tenth as many
 //	drains     draining and activating -hosts hosts, against a tenth as many
+//	full       preemption, updates and a lost rack on -full busy agents, against a tenth as many
 //
 // After each step the result is verified without the scheduler's own data structures:
 // each instance runs once, on an agent that has capacity for it and that its constraints
@@ -56,6 +57,7 @@ func main() {
 	flag.IntVar(&o.tasks, "tasks", 100000, "total number of tasks")
 	flag.IntVar(&o.updates, "updates", 1000, "number of updates of one job")
 	flag.IntVar(&o.hosts, "hosts", 80000, "number of hosts to drain and activate")
+	flag.IntVar(&o.full, "full", 1000, "number of agents of the full cluster")
 	flag.Func("only", "comma-separated `measurements` to run: "+strings.Join(measurements, ", "), o.selectMeasurements)
 	flag.BoolVar(&o.brief, "brief", false, "only place the tasks")
 	flag.BoolVar(&o.dns, "dns", false, "place the tasks, then measure the DNS server and its effect on placement")
@@ -75,12 +77,13 @@ func exitOn(err error) {
 type options struct {
 	agents, jobs, tasks int
 	updates, hosts      int
+	full                int
 	dir, profile        string
 	brief, dns          bool
 	only                []string // empty means all measurements
 }
 
-var measurements = []string{"decisions", "restart", "cluster", "updates", "drains"}
+var measurements = []string{"decisions", "restart", "cluster", "updates", "drains", "full"}
 
 func (o *options) selectMeasurements(list string) error {
 	for name := range strings.SplitSeq(list, ",") {
@@ -130,12 +133,17 @@ func run(o options) (err error) {
 		}
 	}
 	if o.selected("drains") {
-		return compareDrains(o)
+		if err := compareDrains(o); err != nil {
+			return err
+		}
+	}
+	if o.selected("full") {
+		return compareFullClusters(o)
 	}
 	return nil
 }
 
-// runCluster runs the selected measurements that require a full cluster.
+// runCluster runs the selected measurements that require -agents agents.
 func runCluster(o options) error {
 	var scenes []func(*scenario) error
 	switch {

@@ -139,18 +139,27 @@ func (s *scenario) drain() error {
 // loseAgents removes one percent of the agents with their tasks.
 func (s *scenario) loseAgents() error {
 	lost := max(1, s.options.agents/100)
-	rescinded, tasks := s.lose(s.now, lost)
+	tasks := s.removeAgents(lost)
 	if err := s.measure(fmt.Sprintf("%d agents are lost: %d tasks are replaced", lost, tasks), func() error {
-		s.store.View(func(*core.State) {
-			for _, offer := range rescinded {
-				s.leader.Rescind(offer)
-			}
-		})
 		return s.run(allPlaced)
 	}); err != nil {
 		return err
 	}
 	return s.run(s.allRunning)
+}
+
+// removeAgents makes the first n agents unreachable, and returns the number of their tasks.
+func (s *scenario) removeAgents(n int) int {
+	rescinded, tasks := s.lose(s.now, n)
+	s.store.View(func(*core.State) {
+		for _, offer := range rescinded {
+			s.leader.Rescind(offer)
+		}
+		for _, a := range s.cluster.agents[:n] {
+			s.leader.AgentLost(s.now, a.ID)
+		}
+	})
+	return tasks
 }
 
 // idle advances the time by an hour, in which offers are held and declined, and the
