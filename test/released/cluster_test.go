@@ -33,7 +33,7 @@ func TestSameCommandsOnCluster(t *testing.T) {
 		start: startCluster,
 		first: "job run jobs.yaml --bind version=1",
 		changes: []string{
-			"job run --atomic|--keep-scale|--rerun| jobs.yaml --bind version=1|version=2|version=broken",
+			"job run --atomic|--keep-scale|--rerun| jobs.yaml --bind version=1|version=2|version=broken|version=broken-api",
 			"job create|update --wait| jobs.yaml --bind version=1|version=2 " + service,
 			"job stop --wait| " + service,
 			"job stop --wait| " + job + "|www/prod/web/0|" + pattern,
@@ -55,6 +55,19 @@ func TestSameCommandsOnCluster(t *testing.T) {
 			"job wait www/batch/migrate|www/batch/report|www/batch/*",
 			"job status|why " + job + "|" + pattern,
 			"job diff jobs.yaml --bind version=1",
+		},
+		script: []scriptLine{
+			{"job run --atomic jobs.yaml --bind version=1", "api/0@1 migrate@1 web/0@1 web/1@1"},
+			{"job run --atomic jobs.yaml --bind version=broken-api", "api/0@1 migrate@broken-api web/0@1 web/0@broken-api web/1@1 web/1@broken-api"},
+			{"job run --atomic jobs.yaml --bind version=2", "api/0@2 migrate@2 web/0@2 web/1@2"},
+			{"job revert --wait www/prod/web", "web/0@1 web/1@1"},
+
+			// A pattern includes a job that was stopped a moment ago.
+			{"job stop --wait www/prod/api", ""},
+			{"job wait --ready www/prod/*", ""},
+			{"job restart --wait www/prod/*", "api/0@2 web/0@1 web/1@1"},
+			{"job stop --wait www/prod/api", ""},
+			{"job scale www/prod/* 2", "api/1@2"},
 		},
 	}, 4, 30)
 }

@@ -5,7 +5,8 @@
 #
 #   test       the directory and the name of a test: one of the release's own, or a comparison of
 #              commands in this package
-#   match      a regular expression for what that test prints about this difference, and no other
+#   match      a regular expression for what that test prints about this difference, and no other;
+#              in a comparison of commands, it cannot match the output of the tree
 #
 # It also has one of two reasons. Nothing else justifies a difference:
 #
@@ -13,3 +14,6 @@
 #   corrected  why the release's result was wrong
 
 "5649243":
+  - test: test/released TestSameCommandsOnCluster
+    match: '(?s)^dewar job revert .*(a revert deploys it again|\nrelease: status 0; started \[web\S+@broken-api).*\ntree: status 0; started \[\]'
+    corrected: A revert without --to deployed a failed release that --atomic had undone.

@@ -12,8 +12,9 @@
 // Behavior is compared with the last release only, in two ways:
 //
 //   - test/lanes runs that release's own black-box tests against the tree's programs.
-//   - TestSameCommandsOnHost and TestSameCommandsOnCluster give random commands to both versions,
-//     and compare the exit statuses and the workloads that run afterward.
+//   - TestSameCommandsOnHost and TestSameCommandsOnCluster give a script and random commands to both
+//     versions. They compare the exit statuses, the workloads that run afterward, and the
+//     environment and directories that those get.
 //
 // Both fail on any difference that differences.yaml does not list.
 package released

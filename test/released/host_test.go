@@ -39,6 +39,14 @@ func TestSameCommandsOnHost(t *testing.T) {
 			"wait migrate",
 			"exec web|api -- true|false",
 		},
+		script: []scriptLine{
+			{"run --detach --wait --task web --bind version=1 jobs.yaml", "web/0@1"},
+			{"run --detach --replace --atomic --task web --bind version=broken jobs.yaml", "web/0@1"},
+			{"restart web", "web/0@1"},
+			{"run --detach --replace --atomic --task web --bind version=2 jobs.yaml", "web/0@2"},
+			{"run --detach --wait --task-id=api --task api --bind version=1 jobs.yaml", "api/0@1"},
+			{"run --detach --replace --atomic --task-id=api --task api --bind version=broken jobs.yaml", "api/0@1"},
+		},
 	}, 2, 40)
 }
 

@@ -42,6 +42,16 @@ type scenario struct {
 	// one or more commands, separated by semicolons. A word such as a|b|c stands for one of its
 	// alternatives, which may be empty.
 	changes, queries []string
+
+	// script is a sequence that always runs, for the paths that random ones rarely take. No difference
+	// is accepted in it, so that an entry of DifferencesFile that is too wide cannot hide a break there.
+	script []scriptLine
+}
+
+// scriptLine is one command of a script.
+type scriptLine struct {
+	command string
+	starts  string // the workloads that it starts with the release, which shows that it takes the intended path
 }
 
 // generate returns n random steps.
@@ -69,7 +79,7 @@ func chooseArgs(rng soak.Rand, command string) []string {
 	return args
 }
 
-// compareSequences gives random sequences of steps to the last release and to the tree.
+// compareSequences gives the script and random sequences of steps to the last release and to the tree.
 func compareSequences(t *testing.T, sc scenario, sequences, length int) {
 	release := programs.LastRelease()
 	differences, err := LoadDifferences(release)
@@ -85,6 +95,10 @@ func compareSequences(t *testing.T, sc scenario, sequences, length int) {
 	}
 	sequences = soak.Times(t, sequences)
 	soak.Record(t, "random commands for the last release and the tree", sequences*length, "the same exit statuses and workloads")
+	t.Run("script", func(t *testing.T) {
+		t.Parallel()
+		c.runScript(t)
+	})
 	for i := range sequences {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			t.Parallel()
@@ -101,6 +115,39 @@ type comparison struct {
 	test                string // as named in DifferencesFile
 	releaseBin, treeBin string
 	differences         Differences
+}
+
+// runScript applies the script to two new systems, and fails at the first difference.
+func (c comparison) runScript(t *testing.T) {
+	release := c.start(t, c.releaseBin)
+	defer release.stop()
+	tree := c.start(t, c.treeBin)
+	defer tree.stop()
+
+	for _, line := range c.script {
+		s := step{args: strings.Fields(line.command)}
+		want := apply(release, s)
+		if strings.Join(want.workloads.started, " ") != line.starts {
+			t.Fatalf("%s did not start [%s] with the release:\n%s", s, line.starts, want)
+		}
+		got := apply(tree, s)
+		if report := describeDifference(s, want, got); report != "" {
+			t.Fatalf("%s\nthe tree's output:\n%s", report, got.output)
+		}
+	}
+}
+
+// describeDifference returns the text that entries of DifferencesFile match, or "" if the outcomes are alike.
+// It omits the tree's output: a rule that is too wide prints the same message as the intended one.
+func describeDifference(s step, release, tree outcome) string {
+	if tree.status == release.status && tree.workloads.equal(release.workloads) {
+		return ""
+	}
+	report := fmt.Sprintf("%s\nrelease: %s\ntree: status %d; %s\n", s, release, tree.status, tree.workloads)
+	if slices.Equal(tree.workloads.started, release.workloads.started) {
+		report += diffSurroundings(release.workloads.surroundings, tree.workloads.surroundings)
+	}
+	return report
 }
 
 // run applies steps to two new systems, and fails at the first difference that is not accepted.
@@ -122,12 +169,12 @@ func (c comparison) run(t *testing.T, steps []step) (remaining []step) {
 			continue // no script for the release depends on it, and the tree may accept more
 		}
 		got := apply(tree, s)
-		if got.status == want.status && got.workloads.equal(want.workloads) {
+		report := describeDifference(s, want, got)
+		if report == "" {
 			continue
 		}
-		report := fmt.Sprintf("%s\nrelease: %s\ntree: %s", s, want, got)
 		if !c.differences.Accept(c.test, report) {
-			t.Fatalf("this difference is not listed in %s:\n%s", DifferencesFile, report)
+			t.Fatalf("this difference is not listed in %s:\n%s\nthe tree's output:\n%s", DifferencesFile, report, got.output)
 		}
 		t.Logf("accepted: %s", report)
 		if !s.readOnly {

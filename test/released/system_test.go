@@ -56,14 +56,18 @@ func apply(sys system, s step) outcome {
 }
 
 // workloads is what the processes of tasks have done, by their own account. Each is named by its
-// task or instance, and its version. Both lists are sorted.
+// task or instance, and its version. All lists are sorted.
 type workloads struct {
 	running []string
 	started []string // by the last step
+
+	surroundings []string // of the started processes; see describeCommand
 }
 
 func (w workloads) equal(other workloads) bool {
-	return slices.Equal(w.running, other.running) && slices.Equal(w.started, other.started)
+	return slices.Equal(w.running, other.running) &&
+		slices.Equal(w.started, other.started) &&
+		slices.Equal(w.surroundings, other.surroundings)
 }
 
 func (w workloads) String() string {
@@ -90,6 +94,9 @@ func newWorkspace(t *testing.T, bin string) *workspace {
 	w.env = []string{
 		"PATH=" + os.Getenv("PATH"),
 		"HOME=" + dir,
+		"TZ=Asia/Tokyo",
+		"LANG=C.UTF-8",
+		"CALLER_ONLY=1",
 		"DEWAR_ROOT=" + w.path("tasks"),
 		"DEWAR_MESOS_ROOT=" + w.path("mesos"),
 		"DEWAR_IMAGES=" + w.path("images"),
@@ -99,7 +106,8 @@ func newWorkspace(t *testing.T, bin string) *workspace {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.write("jobs.yaml", strings.ReplaceAll(string(jobs), "STARTS", w.path("starts")))
+	describe := fmt.Sprintf("(%s) >%s.$$", describeCommand, w.path("surroundings"))
+	w.write("jobs.yaml", strings.NewReplacer("STARTS", w.path("starts"), "DESCRIBE", describe).Replace(string(jobs)))
 	return w
 }
 
@@ -174,6 +182,9 @@ func (w *workspace) readWorkloads() workloads {
 		name, pid, _ := strings.Cut(strings.TrimSpace(line), " ")
 		if i >= w.reported {
 			now.started = append(now.started, name)
+			for _, fact := range w.parseSurroundings(w.read("surroundings." + pid)) {
+				now.surroundings = append(now.surroundings, name+": "+fact)
+			}
 		}
 		if w.isAlive(pid) {
 			now.running = append(now.running, name)
@@ -181,6 +192,7 @@ func (w *workspace) readWorkloads() workloads {
 	}
 	slices.Sort(now.started)
 	slices.Sort(now.running)
+	slices.Sort(now.surroundings)
 	return now
 }
 

@@ -1,5 +1,6 @@
-# The workloads of the random sequences. Each process records its name, version and pid in the file
-# STARTS. With the version "broken", the migration and the first step of each service fail.
+# The workloads of the sequences. Each process saves its surroundings with the command DESCRIBE, and then
+# records its name, version and pid in the file STARTS. With the version "broken", the migration and the
+# first step of each service fail. With "broken-api", only that of api does.
 jobs:
   - name: migrate
     role: www
@@ -9,7 +10,7 @@ jobs:
       resources: &small {cpu: 0.1, ram: 64MB, disk: 16MB}
       processes:
         - name: migrate
-          cmdline: echo migrate@{{version}} $$ >>STARTS; test {{version}} != broken
+          cmdline: DESCRIBE; echo migrate@{{version}} $$ >>STARTS; test {{version}} != broken
   - name: web
     role: www
     environment: prod
@@ -23,7 +24,7 @@ jobs:
         - name: prepare
           cmdline: test {{version}} != broken
         - name: server
-          cmdline: trap '' HUP; echo web/{{mesos.instance}}@{{version}} $$ >>STARTS; exec sleep 1000
+          cmdline: trap '' HUP; DESCRIBE; echo web/{{mesos.instance}}@{{version}} $$ >>STARTS; exec sleep 1000
           after: [prepare]
           restart: always
   - name: api
@@ -36,9 +37,9 @@ jobs:
       resources: *small
       processes:
         - name: prepare
-          cmdline: test {{version}} != broken
+          cmdline: test {{version}} != broken && test {{version}} != broken-api
         - name: server
-          cmdline: trap '' HUP; echo api/{{mesos.instance}}@{{version}} $$ >>STARTS; exec sleep 1000
+          cmdline: trap '' HUP; DESCRIBE; echo api/{{mesos.instance}}@{{version}} $$ >>STARTS; exec sleep 1000
           after: [prepare]
           restart: always
   - name: report
@@ -50,4 +51,4 @@ jobs:
       resources: *small
       processes:
         - name: report
-          cmdline: echo report@{{version}} $$ >>STARTS
+          cmdline: DESCRIBE; echo report@{{version}} $$ >>STARTS

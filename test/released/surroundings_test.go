@@ -1,0 +1,78 @@
+package released
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/programs"
+)
+
+// describeCommand prints the surroundings of a process: its environment, umask and limits, and where
+// its directories really are. It uses only builtins of bash, so that it hardly delays a workload.
+const describeCommand = `export -p; umask; ulimit -a; for dir in PWD HOME TMPDIR; do cd -P ${!dir} && echo real $dir $PWD; done`
+
+var (
+	taskIDVariable = regexp.MustCompile(`DEWAR_TASK_ID="(.+)"`)
+
+	// generatedName matches the IDs of Mesos, and the names of links and sockets.
+	generatedName = regexp.MustCompile(`[0-9a-f][0-9a-f-]{11,}`)
+)
+
+// parseSurroundings returns the lines that describeCommand has printed, with placeholders for the names
+// that differ between any two systems.
+func (w *workspace) parseSurroundings(text string) []string {
+	id := taskIDVariable.FindStringSubmatch(text)
+	if id == nil {
+		w.t.Fatalf("a process of %s has no DEWAR_TASK_ID:\n%s", w.bin, text)
+	}
+	text = strings.NewReplacer(w.dir, "WORKSPACE", w.bin, "BIN", id[1], "TASK").Replace(text)
+	text = generatedName.ReplaceAllString(text, "ID")
+	return strings.Split(strings.TrimSpace(text), "\n")
+}
+
+// diffSurroundings returns the lines that only one of the versions has.
+func diffSurroundings(release, tree []string) string {
+	var b strings.Builder
+	for _, line := range release {
+		if !slices.Contains(tree, line) {
+			fmt.Fprintf(&b, "only in the release: %s\n", line)
+		}
+	}
+	for _, line := range tree {
+		if !slices.Contains(release, line) {
+			fmt.Fprintf(&b, "only in the tree: %s\n", line)
+		}
+	}
+	return b.String()
+}
+
+// TestSameSurroundingsInIsolation also compares PID 1, which is one of Dewar's programs only with pid: private.
+func TestSameSurroundingsInIsolation(t *testing.T) {
+	needs.Time(t)
+	needs.Root(t)
+	programs.Container(t)
+	describe := func(bin string) []string {
+		h := host{newWorkspace(t, bin)}
+		defer h.stop()
+		const format = `{name: isolated, isolation: {pid: private}, processes: [{name: describe, cmdline: %q}]}`
+		h.write("isolated.yaml", fmt.Sprintf(format, describeCommand+"; xargs -0 echo PID 1 is </proc/1/cmdline"))
+		h.mustRun("run", "isolated.yaml")
+		return h.parseSurroundings(h.mustRun("logs", "isolated", "describe"))
+	}
+	release := programs.LastRelease()
+	differences, err := LoadDifferences(release)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := describe(release.AllPrograms(t))
+	t.Logf("the release's surroundings:\n%s", strings.Join(want, "\n"))
+	for line := range strings.Lines(diffSurroundings(want, describe(programs.Dir(t)))) {
+		if !differences.Accept("test/released "+t.Name(), line) {
+			t.Errorf("this difference is not listed in %s: %s", DifferencesFile, line)
+		}
+	}
+}
