@@ -108,6 +108,9 @@ func (o *runOptions) run(ctx context.Context) error {
 	}
 	err = d.explainStop(runCtx, schedutil.WithExitCode(err))
 	d.printHostless()
+	if o.atomic && (err == nil || cmdutil.ExitCode(err) == cmdutil.ExitCanaries) {
+		d.printUnconfirmed()
+	}
 	if (err == nil && !o.dryRun) || isAbsence(err) {
 		err = errors.Join(err, d.keepChanges(ctx))
 	}

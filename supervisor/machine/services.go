@@ -6,9 +6,14 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Services returns the indexes of a task's service processes: those that have a restart policy, and
-// are neither ephemeral nor steps whose success or exit another process waits for.
+// Services returns the indexes of a task's service processes: the MainProcesses with a restart policy.
 func Services(t *task.Task) []int {
+	return slices.DeleteFunc(MainProcesses(t), func(i int) bool { return !HasRestartPolicy(t.Processes[i]) })
+}
+
+// MainProcesses returns the indexes of a task's processes, except for ephemeral and final ones, and for
+// steps whose success or exit another process waits for.
+func MainProcesses(t *task.Task) []int {
 	isStep := make(map[string]bool)
 	for _, edge := range slices.Concat(t.Edges()...) {
 		if edge.When == task.WhenSuccess || edge.When == task.WhenExit {
@@ -17,7 +22,7 @@ func Services(t *task.Task) []int {
 	}
 	var indexes []int
 	for i, p := range t.Processes {
-		if HasRestartPolicy(p) && !p.Ephemeral && !isStep[p.Name] {
+		if !p.Final && !p.Ephemeral && !isStep[p.Name] {
 			indexes = append(indexes, i)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/needs"
 )
 
 // versioned returns a service for appFile. settings are further fields of its update_config.
@@ -156,6 +157,30 @@ func TestEarlyEndListsUndoCommands(t *testing.T) {
 			f.runUndoCommands(release.output)
 			f.expectTasks("web", 1, "v1")
 			f.expectTasks("worker", 1, "v1")
+		})
+	}
+}
+
+func TestAtomicNamesUnconfirmedProcesses(t *testing.T) {
+	needs.Time(t)
+	const checked = "{name: web, cmdline: serve, restart: always, checks: [{shell: 'true'}]}"
+	for _, test := range []struct{ name, processes, want string }{
+		{"checked", checked, ""},
+		{"unchecked worker", checked + ", {name: worker, cmdline: serve, restart: always}", "worker;"},
+		{"sidecar", checked + ", {name: logs, cmdline: serve, restart: always, ephemeral: true}", ""},
+		{"no restart policy", "{name: prepare, cmdline: run exit=1s status=0}, {name: web, cmdline: serve, after: [prepare]}", "web;"},
+		{"slow watchdog", "{name: worker, cmdline: serve, checks: [{notify: {max_age: 10m}}]}", "worker (its watchdog"},
+		{"fast watchdog", "{name: worker, cmdline: serve, checks: [{notify: {max_age: 10s}}]}", ""},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+				file := f.appFile("web, service: true, update_config: {watch: 2m}, task: {resources: {cpu: 0.1, ram: 64MB}, processes: [" + test.processes + "]}")
+				output, status := f.TryDewar("job", "run", "--atomic", file)
+				_, names, found := strings.Cut(output, "nothing has confirmed these processes of job "+web+": ")
+				if status != 0 || found != (test.want != "") || !strings.HasPrefix(names, test.want) {
+					t.Errorf("got exit status %d, want 0 and the names %q:\n%s", status, test.want, output)
+				}
+			})
 		})
 	}
 }
