@@ -132,3 +132,16 @@ func TestLinesFollow(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestLinesWhileRunIsPruned(t *testing.T) {
+	w := twoProcesses(t)
+	var got []string
+	err := Lines(t.Context(), w.dir, LinesOptions{}, func(l Line) error {
+		got = append(got, l.Text)
+		return os.RemoveAll(w.dir.Logs(runID("a", 0)))
+	})
+	want := []string{"a 1", "b 2", "a 4 fails", "b 5", "a 6"} // open files are read to their end
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}

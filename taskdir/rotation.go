@@ -223,9 +223,13 @@ func (l *logFile) stat(n int) (st unix.Stat_t, err error) {
 	return st, err
 }
 
-// numbers returns the numbers of the log's files in ascending order; 0 is the newest.
+// numbers returns the numbers of the log's files in ascending order; 0 is the newest. There are
+// none if the run has been pruned since its directory was opened.
 func (l *logFile) numbers() ([]int, error) {
 	names, err := safefile.Names(l.dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
 	if err != nil {
 		return nil, fmt.Errorf("list rotated logs: %w", err)
 	}
