@@ -48,6 +48,9 @@ type NotFoundError struct {
 	Ambiguous  bool
 	Active     bool // Candidates are active tasks named Query
 	Hidden     int  // number of unreadable tasks that might match
+
+	// JobTasks has the ID of the newest task of each instance, if Query names a job.
+	JobTasks []string
 }
 
 func (e *NotFoundError) Error() string {
@@ -58,7 +61,6 @@ func (e *NotFoundError) Error() string {
 }
 
 func (e *NotFoundError) message() string {
-	const maxListed = 5
 	phrase := "task IDs start with"
 	if e.Active {
 		phrase = "active tasks are named"
@@ -66,15 +68,22 @@ func (e *NotFoundError) message() string {
 	switch {
 	case e.Query == "":
 		return "the task ID is empty"
+	case len(e.JobTasks) > 0:
+		return fmt.Sprintf("task %s not found in %s; tasks of a job with that name: %s", task.Quote(e.Query), e.Locations, listIDs(e.JobTasks))
 	case !e.Ambiguous && len(e.Candidates) == 0:
 		return fmt.Sprintf("task %s not found in %s", task.Quote(e.Query), e.Locations)
 	case !e.Ambiguous:
 		return fmt.Sprintf("task %s not found in %s; did you mean %s?", task.Quote(e.Query), e.Locations, e.Candidates[0])
-	case len(e.Candidates) > maxListed:
-		return fmt.Sprintf("%d %s %s: %s and %d more", len(e.Candidates), phrase, task.Quote(e.Query),
-			strings.Join(e.Candidates[:maxListed], ", "), len(e.Candidates)-maxListed)
 	}
-	return fmt.Sprintf("%d %s %s: %s", len(e.Candidates), phrase, task.Quote(e.Query), strings.Join(e.Candidates, ", "))
+	return fmt.Sprintf("%d %s %s: %s", len(e.Candidates), phrase, task.Quote(e.Query), listIDs(e.Candidates))
+}
+
+func listIDs(ids []string) string {
+	const maxListed = 5
+	if len(ids) > maxListed {
+		return fmt.Sprintf("%s and %d more", strings.Join(ids[:maxListed], ", "), len(ids)-maxListed)
+	}
+	return strings.Join(ids, ", ")
 }
 
 // Find returns the directory of the task identified by an ID, a name, or a unique ID prefix, in
@@ -136,7 +145,7 @@ func (l Locations) find(query string, active bool) (task.Dir, error) {
 	case len(prefixed) > 1:
 		return "", &NotFoundError{Locations: l, Query: query, Candidates: distinctNames(prefixed), Ambiguous: true}
 	}
-	notFound := &NotFoundError{Locations: l, Query: query, Hidden: hidden}
+	notFound := &NotFoundError{Locations: l, Query: query, Hidden: hidden, JobTasks: newestOfJob(tasks, query)}
 	if near := task.Nearest(query, append(names, ids...)); near != "" {
 		notFound.Candidates = []string{near}
 	}
@@ -227,6 +236,30 @@ func matchName(tasks []TaskRef, name string) (matches []TaskRef, names []string)
 	}
 	slices.SortStableFunc(matches, func(a, b TaskRef) int { return launchTime(a).Compare(launchTime(b)) })
 	return matches, names
+}
+
+// newestOfJob returns the sorted IDs of the newest task of each instance of the jobs with the given
+// name, which has the form [[[CLUSTER/]ROLE/]ENV/]NAME.
+func newestOfJob(tasks []TaskRef, name string) (ids []string) {
+	newest := make(map[string]TaskRef)
+	for _, ref := range tasks {
+		if ref.Job == (task.JobKey{}) || !strings.HasSuffix("/"+ref.Job.String(), "/"+name) {
+			continue
+		}
+		launch := newTaskReader(ref.Dir).launch
+		if launch == nil {
+			continue
+		}
+		instance := fmt.Sprintf("%s/%d", ref.Job, launch.Instance)
+		if other, ok := newest[instance]; !ok || launchTime(ref).After(launchTime(other)) {
+			newest[instance] = ref
+		}
+	}
+	for _, ref := range newest {
+		ids = append(ids, ref.ID)
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // isInstance reports whether name identifies the task's job and instance, either as

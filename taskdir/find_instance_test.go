@@ -3,6 +3,7 @@ package taskdir
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,7 +16,7 @@ func makeInstance(t *testing.T, l Locations, environment string, instance int, a
 	id := fmt.Sprintf("www-%s-web-%d-%s", environment, instance, age)
 	dir := makeContainer(t, l.Mesos, id, "container", fmt.Sprintf(`{"version": 1, "id": %q,
 		"job": {"cluster": "east", "role": "www", "environment": %q, "name": "web"},
-		"task": {"name": "web", "processes": [{"name": "p", "cmdline": "true"}]}, "instance": %d}`, id, environment, instance))
+		"task": {"name": "p", "processes": [{"name": "p", "cmdline": "true"}]}, "instance": %d}`, id, environment, instance))
 	if err := os.Chtimes(dir.TaskJSON(), time.Time{}, time.Now().Add(-age)); err != nil {
 		t.Fatal(err)
 	}
@@ -59,5 +60,22 @@ func TestPredecessorsOfInstance(t *testing.T) {
 	makeInstance(t, l, "prod", 1, time.Hour)
 	if got, err := l.Predecessors(v); len(got) != 1 || got[0].Dir != want {
 		t.Errorf("Predecessors = %v, %v; want only %s", got, err, want)
+	}
+}
+
+func TestFindSuggestsTasksOfJob(t *testing.T) {
+	l := Locations{Root: t.TempDir(), Mesos: t.TempDir()}
+	makeInstance(t, l, "prod", 0, 20*time.Second)
+	makeInstance(t, l, "prod", 0, 5*time.Second)
+	makeInstance(t, l, "test", 1, 9*time.Second)
+	for query, want := range map[string]string{
+		"web":          "www-prod-web-0-5s, www-test-web-1-9s",
+		"www/prod/web": "www-prod-web-0-5s",
+		"eb":           "",
+	} {
+		_, err := l.Find(query)
+		if _, got, _ := strings.Cut(fmt.Sprint(err), "a job with that name: "); got != want {
+			t.Errorf("Find(%q): %v; want the suggestion %q", query, err, want)
+		}
 	}
 }
