@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os/signal"
 	"strconv"
-	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -14,7 +13,6 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 )
@@ -65,9 +63,13 @@ func (o *jobOptions) run(ctx context.Context, arg string) error {
 	if err != nil {
 		return err
 	}
-	target, taskID, err := resolveJobOrTask(ctx, c, arg)
+	target, selected, err := schedutil.ResolveJobOrTask(ctx, c, arg)
 	if err != nil {
 		return err
+	}
+	taskID := ""
+	if selected != nil {
+		taskID = selected.ID
 	}
 	query := v1.LogQuery{
 		Instances: target.Instances, Processes: o.processes, Grep: o.grep, Since: selection.Since, Until: selection.Until,
@@ -106,17 +108,6 @@ func (o *jobOptions) run(ctx context.Context, arg string) error {
 		return errors.New("some logs could not be read")
 	}
 	return schedutil.WithExitCode(err)
-}
-
-// resolveJobOrTask returns the job that arg names or, failing that, the job of the task with that ID.
-func resolveJobOrTask(ctx context.Context, c *client.Client, arg string) (target schedutil.Target, taskID string, err error) {
-	target, err = schedutil.ResolveOne(ctx, c, arg)
-	if err != nil && cmdutil.ExitCode(err) != cmdutil.ExitSystem && !strings.Contains(arg, "/") {
-		if t, taskErr := c.Task(ctx, arg); taskErr == nil {
-			return schedutil.Target{Key: t.Job}, t.ID, nil
-		}
-	}
-	return target, "", err
 }
 
 // printJobLines prints lines of a job, with the instance before the process name. Each instance

@@ -86,12 +86,19 @@ func (o *Options) findTasks(ctx context.Context, key string) ([]*v1.Task, error)
 		return nil, err
 	case len(tasks) == 0:
 		return nil, schedutil.ConflictErrorf(`%s is not placed on any host; see "dewar job why %[1]s"`, key)
-	case tasks[0].Directory == "":
-		return nil, errors.New("the scheduler does not know the sandbox directories of its tasks")
-	case o.local != nil:
-		return tasks, checkLocalTasks(o.local, tasks)
 	}
-	return tasks, nil
+	return tasks, o.checkSandboxes(tasks...)
+}
+
+// checkSandboxes returns an error unless the sandboxes of one or more placed tasks can be used.
+func (o *Options) checkSandboxes(tasks ...*v1.Task) error {
+	if tasks[0].Directory == "" {
+		return errors.New("the scheduler does not know the sandbox directories of its tasks")
+	}
+	if o.local != nil {
+		return checkLocalTasks(o.local, tasks)
+	}
+	return nil
 }
 
 // findTask is findTasks for commands that require exactly one instance.

@@ -18,8 +18,10 @@ func newSCPCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *
 	cmd := &cobra.Command{
 		Use:   "scp SOURCE... DEST",
 		Short: "Copy files to or from the sandbox of an instance",
-		Long:  "Copy files with scp. Write a path in a sandbox as KEY/INSTANCE:PATH, and a local\npath with a colon as ./PATH.",
-		Args:  cmdutil.MinArgs(2, "a SOURCE and a DEST"),
+		Long: `Copy files with scp. Write a path in a sandbox as KEY/INSTANCE:PATH, and a local
+path with a colon as ./PATH. For a finished task, use TASK-ID:PATH, with an ID from
+"dewar job history".`,
+		Args: cmdutil.MinArgs(2, "a SOURCE and a DEST"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return RunSCP(cmd.Context(), opts, args)
 		},
@@ -28,7 +30,7 @@ func newSCPCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *
 	return cmd
 }
 
-// RunSCP copies files. Each of paths is local or has the form KEY/INSTANCE:PATH.
+// RunSCP copies files. Each of paths is local or has the form KEY/INSTANCE:PATH or TASK-ID:PATH.
 func RunSCP(ctx context.Context, opts *Options, paths []string) error {
 	args := []string{"-r", "--"}
 	var last *v1.Task
@@ -38,7 +40,7 @@ func RunSCP(ctx context.Context, opts *Options, paths []string) error {
 			continue
 		}
 		key, name, _ := strings.Cut(arg, ":")
-		t, err := opts.findTask(ctx, key)
+		t, err := opts.findInstanceOrTask(ctx, key)
 		if err != nil {
 			return err
 		}
@@ -59,6 +61,27 @@ func RunSCP(ctx context.Context, opts *Options, paths []string) error {
 		return opts.runDirect(ctx, last, "cp", append([]string{"-H"}, args...)...) // like scp, follow a link to a volume
 	}
 	return opts.execute(ctx, "scp", args...)
+}
+
+// findInstanceOrTask is like findTask, but also accepts the ID of a task, which may have finished.
+func (o *Options) findInstanceOrTask(ctx context.Context, arg string) (*v1.Task, error) {
+	if strings.ContainsAny(arg, "/*") { // no task ID has these
+		return o.findTask(ctx, arg)
+	}
+	c, err := o.connect()
+	if err != nil {
+		return nil, err
+	}
+	_, t, err := schedutil.ResolveJobOrTask(ctx, c, arg)
+	switch {
+	case err != nil:
+		return nil, err
+	case t == nil:
+		return o.findTask(ctx, arg)
+	case t.Host == "":
+		return nil, schedutil.ConflictErrorf("task %s has no sandbox, because it was not placed on a host", t.ID)
+	}
+	return t, o.checkSandboxes(t)
 }
 
 // localPath reports whether an argument is a local path, and returns it in a form that scp cannot

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -43,6 +44,18 @@ func ResolveOne(ctx context.Context, c *client.Client, arg string) (Target, erro
 		return Target{}, ambiguousError(arg, targets)
 	}
 	return targets[0], nil
+}
+
+// ResolveJobOrTask is like ResolveOne, but also accepts a task ID. It then returns the task with its
+// job; otherwise the task is nil.
+func ResolveJobOrTask(ctx context.Context, c *client.Client, arg string) (Target, *v1.Task, error) {
+	target, err := ResolveOne(ctx, c, arg)
+	if err != nil && cmdutil.ExitCode(err) != cmdutil.ExitSystem && !strings.Contains(arg, "/") {
+		if t, taskErr := c.Task(ctx, arg); taskErr == nil {
+			return Target{Key: t.Job}, t, nil
+		}
+	}
+	return target, nil, err
 }
 
 // ResolveSelector is like ParseSelector, but replaces a short name with the key of its job. It does

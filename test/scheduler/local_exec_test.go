@@ -57,6 +57,20 @@ func TestLocalRunsCommandsDirectly(t *testing.T) {
 		}
 	}
 
+	// The files of a task that has been replaced are reached by its ID.
+	if output, status := f.runCLI("job", "stop", web+"/1"); status != 0 {
+		t.Fatal(output)
+	}
+	f.waitFor("the stop", func() bool { return len(f.running("/v1/jobs/"+web)) == 3 })
+	if output, status := f.runCLI("job", "restart", web+"/1"); status != 0 {
+		t.Fatal(output)
+	}
+	f.waitFor("the replacement", func() bool { return len(f.running("/v1/jobs/"+web)) == 4 })
+	output, _ := f.runCLI("task", "scp", task.ID+":c", file+".copy")
+	if got, err := os.ReadFile(file + ".copy"); string(got) != "words\n" {
+		t.Errorf("copy from a finished task: got %q, %v:\n%s", got, err, output)
+	}
+
 	// Another scheduler is not local, even if its responses are those of a local one.
 	proxy := httptest.NewServer(httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: f.address}))
 	defer proxy.Close()
