@@ -77,6 +77,14 @@ groups:
           description: Usage excludes reclaimable cache, unless the observer is too old to report that. `dewar top` shows both.
           page: http://{{ $labels.instance }}/tasks/{{ $labels.task }}
 
+      - alert: DewarOutOfMemory
+        expr: (increase(dewar_oom_kills_total[15m]) > 0) * on (instance, task) group_left (key, job_instance, subject) task:subject:info
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.subject }}: {{ $labels.process }} or one of its workers was killed for lack of memory"
+          description: Its checks may still pass. Run `dewar why {{ $labels.task }} {{ $labels.process }}` for the limit that was reached.
+          page: http://{{ $labels.instance }}/tasks/{{ $labels.task }}
+
       - alert: DewarDiskNearLimit
         expr: ((dewar_disk_bytes - dewar_disk_trimmable_bytes or dewar_disk_bytes) / dewar_disk_limit_bytes > 0.9) * on (instance, task) group_left (key, job_instance, subject) task:subject:info
         labels: {severity: warning}

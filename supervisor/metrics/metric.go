@@ -56,6 +56,7 @@ var (
 	memory           = gauge("memory_bytes", "Memory in use, including the page cache.", "task", "process")
 	unreclaimable    = gauge("memory_unreclaimable_bytes", "Memory in use, without reclaimable cache.", "task", "process")
 	memoryLimit      = gauge("memory_limit_bytes", "Memory limit.", "task", "process")
+	oomKills         = counter("oom_kills_total", "Number of PIDs killed for lack of memory, including workers of a run that continued. Only for processes.", "task", "process")
 	pids             = gauge("pids", "Number of processes and threads.", "task", "process")
 	pidsLimit        = gauge("pids_limit", "Maximum number of processes and threads.", "task", "process")
 	openFiles        = gauge("open_files", "Open files of the PID that is closest to its limit. Only for processes.", "task", "process")
@@ -92,7 +93,7 @@ func All() []*Metric {
 		Tasks, taskInfo, taskState, taskReady, taskListed, taskRestarts, Trouble,
 		processUp, processCrashLoop, processRuns, processFailures, processEvidence,
 		checkResults, checkMissed, checkHealthy, checkLatency, checkSnoozed,
-		cpu, throttled, periods, throttledPeriods, memory, unreclaimable, memoryLimit, pids, pidsLimit, openFiles, openFilesLimit, disk, diskTrimmable, diskLimit,
+		cpu, throttled, periods, throttledPeriods, memory, unreclaimable, memoryLimit, oomKills, pids, pidsLimit, openFiles, openFilesLimit, disk, diskTrimmable, diskLimit,
 		VolumeUsed, VolumeFree, VolumeSize,
 		CertificateExpiry, CertificateError,
 		agentConnected, updates, unacknowledged, announcerDisconnected,

@@ -19,6 +19,7 @@ type cachedUsage struct {
 	usage         cgroup.Usage // when the other fields were read
 	unreclaimable int64
 	files         proc.OpenFiles
+	oomKills      int64 // -1 if unknown
 }
 
 // read returns the costly values of a cgroup whose usage is u. It reads nothing while that is idle.
@@ -26,9 +27,12 @@ func (c UsageCache) read(process string, g cgroup.Group, u cgroup.Usage) cachedU
 	if cached := c[process]; u.CPU > 0 && cached.usage == u {
 		return cached
 	}
-	current := cachedUsage{usage: u, unreclaimable: min(u.Memory, g.Unreclaimable())}
+	current := cachedUsage{usage: u, unreclaimable: min(u.Memory, g.Unreclaimable()), oomKills: -1}
 	if process != "" {
 		current.files = g.OpenFiles()
+		if counts, err := g.OOM(); err == nil {
+			current.oomKills = counts.Kills
+		}
 	}
 	if c != nil {
 		c[process] = current
@@ -71,6 +75,7 @@ func (t *Task) reportCgroup(l *task.Launch, process string, g cgroup.Group) erro
 		{memory, float64(u.Memory), u.Memory >= 0},
 		{unreclaimable, float64(costly.unreclaimable), costly.unreclaimable >= 0},
 		{memoryLimit, float64(u.MemoryLimit), u.MemoryLimit >= 0},
+		{oomKills, float64(costly.oomKills), costly.oomKills >= 0},
 		{pids, float64(u.Pids), u.Pids >= 0},
 		{pidsLimit, float64(u.PidsLimit), u.PidsLimit >= 0},
 		{openFiles, float64(files.Open), files.Limit > 0},

@@ -26,6 +26,8 @@ tests:
       - {series: 'dewar_memory_unreclaimable_bytes{task="web-1",process="cached",instance="a:1338"}', values: "5x40"}
       - {series: 'dewar_memory_limit_bytes{task="web-1",process="cached",instance="a:1338"}', values: "100x40"}
       - {series: 'dewar_memory_limit_bytes{task="web-1",process="",instance="a:1338"}', values: "100x40"}
+      - {series: 'dewar_oom_kills_total{task="web-1",process="web",instance="a:1338"}', values: "0x20 1x20"}
+      - {series: 'dewar_oom_kills_total{task="web-1",process="once",instance="a:1338"}', values: "0x5 1x35"}
       - {series: 'dewar_disk_bytes{task="web-1",instance="a:1338"}', values: "91x40"}
       - {series: 'dewar_disk_limit_bytes{task="web-1",instance="a:1338"}', values: "100x40"}
       # A healthy service, whose logs fill most of the space that its other files leave.
@@ -69,6 +71,7 @@ tests:
           - {labels: '{alertname="DewarProcessKeepsFailing"}', value: 1}
           - {labels: '{alertname="DewarTaskTrouble"}', value: 1}
           - {labels: '{alertname="DewarMemoryNearLimit"}', value: 1}
+          - {labels: '{alertname="DewarOutOfMemory"}', value: 1}
           - {labels: '{alertname="DewarDiskNearLimit"}', value: 1}
           - {labels: '{alertname="DewarVolumeAlmostFull"}', value: 1}
           - {labels: '{alertname="DewarProcessorHeldBack"}', value: 1}
