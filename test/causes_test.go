@@ -117,6 +117,26 @@ func TestWhyWarnsAboutTaskThatIsNotFailing(t *testing.T) {
 	}
 }
 
+func TestKilledWorkerInStatusAndMetrics(t *testing.T) {
+	s := newShell(t)
+	if !s.cgroups {
+		t.Skip("needs: root, with a memory controller")
+	}
+	s.startAPI("cmdline: until test -e leak; do sleep 0.1; done; tail /dev/zero; exec sleep 1000, resources: {ram: 32MB}")
+	await := func(command, pattern string) {
+		t.Helper()
+		wait.Until(t, pattern+" from "+command, func() bool { return regexp.MustCompile(pattern).MatchString(s.do(command)) })
+	}
+	await("dewar metrics broken", `dewar_oom_kills_total\{.*process="api"\} 0\n`)
+	s.do("(cd tasks/*/sandbox && touch leak)")
+	const note = `a child process of api was killed \S+ ago: out of memory`
+	await("dewar status", note)
+	await("dewar status broken", note)
+	await("dewar metrics broken", `dewar_oom_kills_total\{.*process="api"\} 1\n`)
+	s.do("dewar restart broken api")
+	await("dewar metrics broken", `dewar_oom_kills_total\{.*process="api"\} 2\n`)
+}
+
 func TestWhyLeadsToCapture(t *testing.T) {
 	s := newShell(t)
 	s.startAPI("argv: [sleep, '1000'], restart: always, check: {initial_interval: 0, timeout: 10s, shell: exit 1, capture: echo deadlock found}")

@@ -16,6 +16,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/taskview"
 )
 
 // DefaultGrace is the minimum grace period of a kill unless the user specifies one.
@@ -102,6 +103,7 @@ func (c *Controller) Kill(ctx context.Context, dirs []task.Dir, opts KillOptions
 				continue
 			}
 			results[i].State = v.State.State
+			c.warnAboutForcedStops(v, requests[i].At)
 		}
 		if !opts.Shutdown {
 			errs[i] = c.preventResume(ctx, dir, opts.Reason)
@@ -111,6 +113,15 @@ func (c *Controller) Kill(ctx context.Context, dirs []task.Dir, opts KillOptions
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// warnAboutForcedStops names the processes that have run out of time since a stop was requested.
+func (c *Controller) warnAboutForcedStops(v *taskdir.View, requested time.Time) {
+	for _, stop := range taskview.ForcedStops(v) {
+		if stop.At.After(requested) {
+			c.IO.Logf("warning: task %s: %s", v.ID, text.Printable(stop.String()))
+		}
+	}
 }
 
 // storeIfUnsupervised stores a stop request for a task that must be woken to be stopped. Otherwise its

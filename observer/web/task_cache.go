@@ -17,7 +17,7 @@ import (
 
 // cachedTask is the part of a task's state that the list shows.
 type cachedTask struct {
-	taskview.Status // Processes holds only the checks of running processes, each with its last result
+	taskview.Status // Processes holds only the OOM kills and checks of running processes, each check with its last result
 	dir             task.Dir
 	healthDue       int64 // boot time at which health changes without a new record; 0 if never
 	final           bool  // see taskdir.View.Final
@@ -55,9 +55,9 @@ func loadTask(dir task.Dir, now time.Time) *cachedTask {
 	t.Checks = withLastResults(t.Checks)
 	t.Processes = nil
 	for _, p := range v.State.Processes {
-		if last := p.Last(); last != nil && last.Live() && len(p.Checks) > 0 {
+		if last := p.Last(); last != nil && last.Live() && (len(p.Checks) > 0 || last.OOMKilled != nil) {
 			t.Processes = append(t.Processes, machine.ProcessState{
-				Name: p.Name, Checks: withLastResults(p.Checks), History: []machine.Run{{State: last.State}},
+				Name: p.Name, Checks: withLastResults(p.Checks), History: []machine.Run{{State: last.State, OOMKilled: last.OOMKilled}},
 			})
 		}
 	}

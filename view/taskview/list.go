@@ -52,6 +52,7 @@ func (s Status) Row(now time.Time) []string {
 	for _, f := range s.Failing {
 		notes = append(notes, f.String())
 	}
+	notes = append(notes, s.SurvivedOOMs(now)...)
 	if s.Paused != nil {
 		notes = append(notes, "paused")
 	}

@@ -148,6 +148,9 @@ func (s Status) text(now machine.Instant, thermos bool) string {
 			fmt.Fprintf(&b, "  %s\n", text.Printable(f.String()+s.lastOutput(f.Process)))
 		}
 	}
+	for _, note := range s.SurvivedOOMs(wall) {
+		fmt.Fprintf(&b, "  %s\n", text.Printable(note))
+	}
 	if s.Permission != nil && s.State == machine.Active {
 		fmt.Fprintf(&b, "  %s\n", text.Printable(s.Permission.Describe(now.Boot)))
 	}

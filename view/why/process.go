@@ -318,11 +318,11 @@ const recentKillAge = time.Hour
 // explainOOMKills reports the OOM kills that a run has survived.
 func (x *explainer) explainOOMKills(process string, run *machine.Run) {
 	if kill := run.OOMKilled; kill != nil && run.OOM == nil {
-		cause := taskview.DescribeOOM(&kill.OOM)
+		cause := taskview.DescribeSurvivedOOM(process, kill, time.Unix(0, x.now.Wall))
 		if kill.Kills > 1 {
 			cause += fmt.Sprintf("; %d OOM kills in this run", kill.Kills)
 		}
-		x.addf("warning", "a child process of %s was killed %s ago: %s", process, x.since(kill.At), cause)
+		x.add("warning", cause)
 		if time.Duration(x.now.Wall-kill.At.Wall) < recentKillAge {
 			x.Operational = false
 		}

@@ -1,11 +1,15 @@
 package why
 
 import (
+	"fmt"
 	"io/fs"
 	"slices"
+	"time"
 
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/format"
+	"github.com/dewarhq/dewar/view/taskview"
 )
 
 // Warnings returns what may harm the users of a task that is not failing: a full disk, OOM kills
@@ -55,6 +59,16 @@ func (x *explainer) explainFullVolumes() {
 		x.Operational = false
 		if !slices.ContainsFunc(x.Details, func(d Detail) bool { return d.Text == warning }) {
 			x.addDetail("warning", warning)
+		}
+	}
+}
+
+// explainForcedStops adds the stops that ended with SIGKILL, of one process or, if that is "", of all.
+func (x *explainer) explainForcedStops(process string) {
+	for _, stop := range taskview.ForcedStops(x.view) {
+		if process == "" || stop.Process == process {
+			age := format.Duration(time.Unix(0, x.now.Wall).Sub(stop.At))
+			x.addDetail("warning", fmt.Sprintf("%s %s ago; %s", stop.Text, age, stop.Fix))
 		}
 	}
 }

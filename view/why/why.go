@@ -149,6 +149,7 @@ func explainAlone(v *taskdir.View, process string, inspectHost bool, mayRead fun
 		x.explainExhausted(labelMemory)
 		x.explainShutdown()
 	}
+	x.explainForcedStops(process)
 	x.explainSurvivedLimits()
 	x.explainFullVolumes()
 	x.explainUsage()
