@@ -36,15 +36,15 @@ func ForcedStops(v *taskdir.View) (stops []ForcedStop) {
 
 // stopTimedOut reports whether an exited run was killed because it outlasted its stop signal.
 func stopTimedOut(r *machine.Run) bool {
-	const sigkill = int(syscall.SIGKILL)
-	if r.Stop == nil || r.Stop.Signal.Number() == sigkill {
+	if r.Stop == nil || r.Stop.Signal.Number() == int(syscall.SIGKILL) {
 		return false
 	}
 	if r.Kill == machine.CauseTimeout {
 		return true
 	}
-	// At the task's stop deadline, all runs are killed together, without a record for each.
-	return r.Signal == sigkill && r.Ended.Boot >= r.Stop.Deadline
+	// At the task's stop deadline, all runs are killed together, without a record for each. The
+	// signal is that of the main process, which may be a shell that died of the stop signal.
+	return r.Signal != 0 && r.Ended.Boot >= r.Stop.Deadline
 }
 
 func newForcedStop(v *taskdir.View, process, subject string, stop *machine.StopState) ForcedStop {
