@@ -126,8 +126,8 @@ func explainInstance(st *store.Store, v *jobView, i, ancestors int, held map[str
 	if v.Cron != nil && inst.Wanted != core.Runs {
 		causes = append(causes, explainSchedule(v.Job, v1.CauseCronSchedule, ""))
 	}
-	causes = addFailures(causes, t, h)
 	st.View(func(state *core.State) {
+		causes = addFailures(causes, t, state.Tasks[t.Ancestor], h)
 		if message := explainOldExecutor(state, t); message != "" {
 			causes = slices.Insert(causes, 0, v1.Cause{Code: v1.CauseOldExecutor, Message: message})
 		}
@@ -147,8 +147,8 @@ func explainInstance(st *store.Store, v *jobView, i, ancestors int, held map[str
 }
 
 // addFailures adds the last failure and the crash loop of an instance to causes, which start with
-// the status of its newest task t.
-func addFailures(causes []v1.Cause, t *core.Task, h *v1.InstanceHealth) []v1.Cause {
+// the status of its newest task t. ancestor is the task before t, or nil.
+func addFailures(causes []v1.Cause, t, ancestor *core.Task, h *v1.InstanceHealth) []v1.Cause {
 	restarts := text.Count(h.Restarts, "restart")
 	if h.CrashLoop && t.Status != core.TaskThrottled { // that status reports the crash loop
 		position := 0
@@ -160,7 +160,7 @@ func addFailures(causes []v1.Cause, t *core.Task, h *v1.InstanceHealth) []v1.Cau
 	switch f := h.LastFailure; {
 	case f == nil:
 		return causes
-	case h.CrashLoop || failureIsCause(t, f):
+	case h.CrashLoop || failureIsCause(t, ancestor, f):
 		return slices.Insert(causes, 0, v1.Cause{Code: v1.CauseProcessFailed, Message: f.String()})
 	default:
 		return append(causes, core.Causef(v1.CauseLastFailure, "last failure: %s; %s so far", f.String(), restarts))
@@ -169,16 +169,24 @@ func addFailures(causes []v1.Cause, t *core.Task, h *v1.InstanceHealth) []v1.Cau
 
 // failureIsCause reports whether an instance's last failure explains why its newest task is
 // not ready, as opposed to one from which it has recovered.
-func failureIsCause(t *core.Task, f *v1.ProcessFailure) bool {
+func failureIsCause(t, ancestor *core.Task, f *v1.ProcessFailure) bool {
 	switch {
 	case t.Ready(), t.KillReason != "":
 		return false
 	case f.Task != t.ID:
-		return f.Task == t.Ancestor && t.Ran.IsZero()
+		return f.Task == t.Ancestor && t.Ran.IsZero() && failedByItself(ancestor)
 	case t.Status == core.TaskRunning || t.Status == core.TaskStarting:
 		return t.Health.HasCause(health.CauseLastFailure)
 	}
-	return t.Status == core.TaskFailed
+	return failedByItself(t)
+}
+
+// failedByItself reports whether a task, which may be nil, has failed, and not because of its host.
+func failedByItself(t *core.Task) bool {
+	if t == nil || t.Status != core.TaskFailed {
+		return false
+	}
+	return t.Health == nil || !t.Health.HostFault
 }
 
 // explainNoTask explains an instance that has never had a task, or whose tasks have expired.
