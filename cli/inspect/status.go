@@ -7,13 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/charmbracelet/x/ansi"
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/cli/tui/tree"
-	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/taskview"
 )
@@ -99,27 +97,7 @@ func (o *statusOptions) list() error {
 		return err
 	}
 	slices.SortStableFunc(statuses, taskview.WorstFirst)
-	return o.io.PrintRaw(taskview.List(statuses, time.Now(), o.rowStyler()))
-}
-
-// rowStyler returns a function that formats a row of the list. On a terminal, rows are colored
-// and truncated to its width.
-func (o *statusOptions) rowStyler() func(*taskview.Status, string) string {
-	styles := tree.NewStyles(o.io.Renderer())
-	width := o.io.TerminalWidth()
-	return func(s *taskview.Status, line string) string {
-		line = text.Printable(line)
-		if width > 0 {
-			line = ansi.Truncate(line, width, "…")
-		}
-		switch {
-		case s != nil && s.Broken():
-			return styles.State["FAILED"].Render(line)
-		case s != nil && s.State.IsTerminal():
-			return styles.Dim.Render(line)
-		}
-		return line
-	}
+	return o.io.PrintRaw(formatList(statuses, time.Now(), o.io.TerminalWidth(), tree.NewStyles(o.io.Renderer())))
 }
 
 func (o *statusOptions) show(queries []string) error {

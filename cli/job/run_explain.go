@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -53,7 +54,7 @@ func taskFailure(ctx context.Context, c *client.Client, t *v1.Task) string {
 	if t.Status != v1.TaskFailed {
 		return ""
 	}
-	return t.Message
+	return health.Reword(t.Message)
 }
 
 // lastLogLines returns the end of the log of an instance's current or previous task. It returns ""

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/internal/health"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -140,7 +141,7 @@ func UpdateError(u *v1.Update) error {
 // recorded.
 func failureCause(u *v1.Update) string {
 	if len(u.Failures) > 0 {
-		return fmt.Sprintf("instance %d: %s", u.Failures[0].Instance, u.Failures[0].Message)
+		return fmt.Sprintf("instance %d: %s", u.Failures[0].Instance, health.Reword(u.Failures[0].Message))
 	}
 	if last := u.Steps[len(u.Steps)-1]; last.Message != "" || last.Status != v1.UpdateRolledBack {
 		return last.Message

@@ -1,8 +1,9 @@
 package health
 
 import (
-	"strconv"
 	"strings"
+
+	"github.com/dewarhq/dewar/internal/logscan"
 )
 
 const (
@@ -13,11 +14,40 @@ const (
 // JoinOutput returns the Failure.Output for a line of each stream.
 func JoinOutput(stderr, stdout string) string { return stderrLabel + stderr + stdoutLabel + stdout }
 
-// QuoteOutput quotes a Failure.Output, except for the labels of JoinOutput.
-func QuoteOutput(output string) string {
+// splitOutput returns the lines in a Failure.Output: the two arguments of JoinOutput, or the only one.
+func splitOutput(output string) []string {
 	labeled, stdout, hasBoth := strings.Cut(output, stdoutLabel)
 	if stderr, ok := strings.CutPrefix(labeled, stderrLabel); ok && hasBoth {
-		return JoinOutput(strconv.Quote(stderr), strconv.Quote(stdout))
+		return []string{stderr, stdout}
 	}
-	return strconv.Quote(output)
+	return []string{output}
+}
+
+// QuoteOutput returns the output that belongs in a one-line cause, printable and in quotes, or "" if
+// there is none.
+func (f Failure) QuoteOutput() string {
+	output := f.Output
+	if patterns().checkStop.MatchString(f.Process + " " + f.Exit) {
+		output = loggedError(output)
+	}
+	if output == "" {
+		return ""
+	}
+	quote := func(line string) string { return `"` + plainText(line) + `"` }
+	if lines := splitOutput(output); len(lines) == 2 {
+		return JoinOutput(quote(lines[0]), quote(lines[1]))
+	}
+	return quote(output)
+}
+
+// loggedError returns the error in the output of a run that a check has stopped, or "". The last line
+// of such a run is usually about the probe or the shutdown, so the supervisor stores an error before it.
+func loggedError(output string) string {
+	for _, line := range splitOutput(output) {
+		message, _, precedesLastLine := strings.Cut(line, " "+logscan.Omission+" ")
+		if precedesLastLine || len(logscan.FindErrors([]string{message})) > 0 {
+			return message
+		}
+	}
+	return ""
 }

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -130,28 +129,7 @@ func (s *Site) taskRow(t *cachedTask, now time.Time, host string) []web.Cell {
 	if !t.State.IsTerminal() {
 		ports.Links = portLinks(t.Ports, host)
 	}
-	note := checkFailure(t.Status)
-	if wait := t.RestartWait(now); note != "" && wait != "" {
-		note = wait + ": " + note
-	}
-	return slices.Concat(cells, []web.Cell{cpu, memory, disk, ports}, web.Cells(sanitize(cmp.Or(note, texts[last]))))
-}
-
-// checkFailure describes the unhealthy check of a task and its last result. It returns "" unless
-// exactly one check is all that is wrong.
-func checkFailure(s taskview.Status) string {
-	if len(s.Failing) > 0 || s.Paused != nil || len(s.Unhealthy()) != 1 {
-		return ""
-	}
-	for _, p := range append([]machine.ProcessState{{Checks: s.Checks}}, s.Processes...) {
-		for i := range p.Checks {
-			id := machine.CheckID{Process: p.Name, Check: p.Checks[i].Name}
-			if id.String() == s.Unhealthy()[0] {
-				return taskview.DescribeCheck(id, &p.Checks[i])
-			}
-		}
-	}
-	return ""
+	return slices.Concat(cells, []web.Cell{cpu, memory, disk, ports}, web.Cells(sanitize(texts[last])))
 }
 
 // portLinks returns an entry for each of a task's ports. It has a URL only if the port's name

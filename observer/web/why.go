@@ -91,7 +91,7 @@ func logTail(r *http.Request, dir task.Dir, id task.RunID, stream taskdir.Stream
 // log no longer contains them, the returned lines have no position.
 func locateLines(texts []string, log []taskdir.Line) (lines []taskdir.Line) {
 	same := func(quoted string, l taskdir.Line) bool {
-		return strings.TrimSpace(quoted) == strings.TrimSpace(text.Printable(l.Text))
+		return strings.TrimSpace(quoted) == strings.TrimSpace(text.Printable(text.StripEscapes(l.Text)))
 	}
 	for i := len(log) - len(texts); i >= 0; i-- {
 		if window := log[i : i+len(texts)]; slices.EqualFunc(texts, window, same) {

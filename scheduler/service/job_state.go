@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/wording"
@@ -82,7 +83,7 @@ func JobCause(s *core.State, j *core.Job, states []core.Status) (cause string, p
 	}
 	if worst >= 0 {
 		if budget := RestartBudget(s, j); budget != nil && budget.SharedCause != "" {
-			return budget.SharedCause, nil
+			return health.Reword(budget.SharedCause), nil
 		}
 		return instanceCause(s, core.Slot{Job: j.Key, Instance: worst}), nil
 	}
@@ -114,7 +115,7 @@ func updateNote(j *core.Job, u *core.Update) string {
 	prefix := fmt.Sprintf("update to revision %d: ", u.Revision)
 	switch {
 	case len(u.Failures) > 0 && UpdateBadge(j) != "":
-		return prefix + fmt.Sprintf("instance %d: %s", u.Failures[0].Instance, wording.Reword(u.Failures[0].Message))
+		return prefix + fmt.Sprintf("instance %d: %s", u.Failures[0].Instance, health.Reword(wording.Reword(u.Failures[0].Message)))
 	case u == j.Update:
 		return prefix + FormatUpdateProgress(u)
 	}

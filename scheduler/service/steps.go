@@ -61,6 +61,7 @@ func StepReason(step core.Step) string {
 // statusDetail returns the explanation of a task's status, including the executor's message.
 func statusDetail(t *core.Task) string {
 	e := statusStep(t)
+	e.Message = health.Reword(e.Message)
 	if n := len(t.Events); n > 1 && t.Events[n-2].Status == core.TaskAssigned && e.Reason == "REASON_EXECUTOR_TERMINATED" {
 		e.Message += " before sending its first message; check that dewar-shim and dewar-executor are installed on this agent at the scheduler's --shim and --executor paths"
 	}

@@ -3,6 +3,7 @@ package service
 import (
 	"fmt"
 
+	"github.com/dewarhq/dewar/internal/health"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/wording"
@@ -24,7 +25,7 @@ func explainJob(s *core.State, key core.Key) (causes []v1.Cause) {
 		causes = append(causes, explainFailedUpdate(j))
 	}
 	if f := j.RestartFailure; f != nil {
-		causes = append(causes, core.Causef(v1.CauseRestartFailed, "the last restart failed: %s", wording.Reword(f.Message)))
+		causes = append(causes, core.Causef(v1.CauseRestartFailed, "the last restart failed: %s", health.Reword(wording.Reword(f.Message))))
 	}
 	if failing := describeFailingRun(j); failing != "" {
 		causes = append(causes, core.Causef(v1.CauseCronFailing, "%s; see \"dewar cron history %s\"", failing, key))
@@ -60,7 +61,7 @@ func explainFailedUpdate(j *core.Job) v1.Cause {
 		outcome = "was rolled back"
 	}
 	if len(u.Failures) > 0 {
-		outcome += fmt.Sprintf(": instance %d: %s", u.Failures[0].Instance, wording.Reword(u.Failures[0].Message))
+		outcome += fmt.Sprintf(": instance %d: %s", u.Failures[0].Instance, health.Reword(wording.Reword(u.Failures[0].Message)))
 	}
 	return core.Causef(v1.CauseUpdateFailed, "the update to revision %d %s; see \"dewar update status %s\"", u.Revision, outcome, j.Key)
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/internal/web"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
@@ -100,7 +101,7 @@ func (req *pageRequest) findEvents(f eventFilter, maxEvents int) (found []event,
 			if e.task != nil {
 				e.Link = web.Link{Text: e.task.Slot().String(), To: taskURL(e.task)}
 			}
-			e.At, e.Text, e.Host, e.Note = applied.Event.At.Local(), sanitize(e.Text), sanitize(e.Host), sanitize(e.Note)
+			e.At, e.Text, e.Host, e.Note = applied.Event.At.Local(), sanitize(e.Text), sanitize(e.Host), sanitize(health.Reword(e.Note))
 			found = append(found, e)
 		}
 		if len(found) >= maxEvents {

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer/remote"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
@@ -123,7 +124,7 @@ func stepsTable(steps []core.Step) web.Table {
 		if starting && i+1 < len(steps) && (steps[i+1].Status == core.TaskRunning || service.IsStarting(steps[:i+2])) {
 			continue
 		}
-		note := wording.Reword(s.Message)
+		note := health.Reword(wording.Reword(s.Message))
 		if note == "" && i > 0 && s.Status == core.TaskRunning && service.IsStarting(steps[:i]) {
 			note = format.Duration(s.At.Sub(steps[0].At)) + " after the task was created"
 		}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/web"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
@@ -149,7 +150,7 @@ func statusMessage(t *core.Task) string {
 		return sanitize("check " + t.Health.Restart.Request().Check + " fails; waiting to restart since " + formatTime(t.Healing.Wait.Since))
 	}
 	step := service.ExplainingStep(t)
-	return sanitize(cmp.Or(step.Message, enumWords(step.Reason)))
+	return sanitize(cmp.Or(health.Reword(step.Message), enumWords(step.Reason)))
 }
 
 // failuresTable lists the most recently failed tasks. Their instances may be running again.
@@ -174,7 +175,7 @@ func jobFacts(j *core.Job, tasks []*core.Task) [][]string {
 		facts = append(facts, []string{"In progress", fmt.Sprintf("%s; %d remaining", sanitize(r.Reason), len(r.Remaining)+len(r.Down))})
 	}
 	if f := j.RestartFailure; f != nil {
-		facts = append(facts, []string{"Restart failed", sanitize(wording.Reword(f.Message))})
+		facts = append(facts, []string{"Restart failed", sanitize(health.Reword(wording.Reword(f.Message)))})
 	}
 	return slices.DeleteFunc(facts, func(fact []string) bool { return fact[1] == "" })
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/web"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
@@ -165,5 +166,5 @@ func (v *updateView) State() string { return service.UpdateStates[v.Status] }
 func countDone(u *core.Update) int { return u.Next - u.InFlight - u.Failed }
 
 func describeFailure(f core.Failure) string {
-	return fmt.Sprintf("instance %d: %s", f.Instance, sanitize(wording.Reword(f.Message)))
+	return fmt.Sprintf("instance %d: %s", f.Instance, sanitize(health.Reword(wording.Reword(f.Message))))
 }

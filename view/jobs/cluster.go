@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/view/format"
@@ -91,7 +92,7 @@ func Event(e *v1.Event) string {
 		if subject == v1.AboutHost {
 			subject = "host"
 		}
-		parts = append(parts, strings.TrimSuffix(fmt.Sprintf("%s %s%s: %s: %s", subject, c.Job, c.Host, c.Status, c.Message), ": "))
+		parts = append(parts, strings.TrimSuffix(fmt.Sprintf("%s %s%s: %s: %s", subject, c.Job, c.Host, c.Status, health.Reword(c.Message)), ": "))
 	}
 	summary := strings.Join(parts, "; ")
 	if summary == "" {
@@ -132,7 +133,7 @@ func Task(t *v1.Task) string {
 		line += " on " + t.Host
 	}
 	if t.Message != "" {
-		line += ": " + t.Message
+		line += ": " + health.Reword(t.Message)
 	}
 	return line
 }

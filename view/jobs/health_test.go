@@ -26,7 +26,7 @@ func TestStatusShowsHealth(t *testing.T) {
 	j := serviceWith(now, v1.JobHealth{Ready: 1, Degraded: 1, CrashLooping: 1, Restarts: 5},
 		v1.InstanceHealth{Ready: true, Listed: true}, v1.InstanceHealth{Listed: true, Restarts: 1}, loopingInstance)
 	want := `service www/prod/web  3 instances, 3 running
-failing    app exited with status 1: "no \x1b[2Jroute" (instance 2)
+failing    app exited with status 1: "no route" (instance 2)
 revision   1 (job created 1m00s ago)
 health     1 of 3 ready, 2 serving, 1 in a crash loop; 5 restarts
 
@@ -64,5 +64,16 @@ func TestServiceProgress(t *testing.T) {
 		if p := ComputeProgress(c.job, Settled, nil); p.Done() != c.over || (p.CrashLoop != "") != c.crashLoop {
 			t.Errorf("%s: %+v, want over %v and crash loop %v", name, p, c.over, c.crashLoop)
 		}
+	}
+}
+
+func TestCauseNamesClosestAgent(t *testing.T) {
+	got := Cause(&v1.WhyInstance{Vetoes: &v1.Vetoes{
+		Agents:  3,
+		Reasons: []v1.Veto{{Agents: 2, Reason: "port 5672 is not in the agent's port range"}, {Agents: 1, Reason: "not enough CPUs: 4 needed"}},
+		Nearest: &v1.Nearest{Host: "mq1", Lacks: []string{"CPUs: 4 needed, 1 free"}},
+	}})
+	if want := "no agent fits: CPUs: 4 needed, 1 free (on mq1, the closest)"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/view/format"
@@ -16,20 +17,25 @@ import (
 
 // List returns a line for each job. Older schedulers report neither state nor cause.
 func List(jobs []v1.Job, now time.Time) string {
-	const maxCauseSize = 200
+	const maxCauseSize = 300
 	rows := format.Table{{"JOB", "INSTANCES", "FOR", "TASKS", "STATE", "CAUSE"}}
 	if len(jobs) == 0 || jobs[0].State == "" {
 		rows[0] = rows[0][:3]
 	}
 	for _, j := range jobs {
 		tasks := strings.TrimPrefix(FormatHealthCounts(j.Tasks, j.Health)+cronSuffix(&j), ", ")
-		state := strings.TrimSuffix(j.State+", "+j.UpdateState, ", ")
-		if j.Stale != nil {
-			state += ", STALE"
-		}
-		rows = append(rows, []string{j.Key, strconv.Itoa(j.Instances), format.Duration(now.Sub(j.Created)), tasks, state, text.Truncate(j.Cause, maxCauseSize)})
+		rows = append(rows, []string{j.Key, strconv.Itoa(j.Instances), format.Duration(now.Sub(j.Created)), tasks, State(&j), text.Truncate(j.Cause, maxCauseSize)})
 	}
 	return rows.String()
+}
+
+// State returns the state of a job and of its update: "RUNNING, ROLLED_BACK".
+func State(j *v1.Job) string {
+	state := strings.TrimSuffix(j.State+", "+j.UpdateState, ", ")
+	if j.Stale != nil {
+		state += ", STALE"
+	}
+	return state
 }
 
 // cronSuffix returns the schedule of a cron job as a suffix, or "" if the job has none.
@@ -110,7 +116,7 @@ func Status(j *v1.JobStatus, now time.Time) string {
 	budgetNotes := restartNotes(j.RestartBudget, now)
 	for _, i := range j.Each {
 		if t := i.Older; t != nil {
-			rows = append(rows, taskRow(t, nil, cmp.Or(budgetNotes[t.ID], t.Message, "runs until its replacement is healthy"), now))
+			rows = append(rows, taskRow(t, nil, cmp.Or(budgetNotes[t.ID], health.Reword(t.Message), "runs until its replacement is healthy"), now))
 		}
 		if t := i.Task; t != nil {
 			note := i.Explain()
@@ -124,11 +130,11 @@ func Status(j *v1.JobStatus, now time.Time) string {
 			if j.Stale.Affects(i.Instance) && j.Stale.Code == v1.CauseUnconfirmed {
 				note = strings.TrimSuffix("unconfirmed; "+note, "; ")
 			}
-			health := i.Health
-			if health != nil && i.Older != nil { // it may describe the older task
-				health = &v1.InstanceHealth{Restarts: health.Restarts}
+			h := i.Health
+			if h != nil && i.Older != nil { // it may describe the older task
+				h = &v1.InstanceHealth{Restarts: h.Restarts}
 			}
-			rows = append(rows, taskRow(t, health, note, now))
+			rows = append(rows, taskRow(t, h, note, now))
 		} else {
 			rows = append(rows, []string{strconv.Itoa(i.Instance), strings.ToUpper(i.Wanted), "", "", "", "", "", ""})
 		}
@@ -139,9 +145,9 @@ func Status(j *v1.JobStatus, now time.Time) string {
 // RestartFailure explains why a restart has ended early, and names the instances that it left alone.
 func RestartFailure(f *v1.RestartFailure) string {
 	if len(f.Remaining) == 0 {
-		return text.Printable(f.Message)
+		return health.Reword(f.Message)
 	}
-	return fmt.Sprintf("%s; not restarted: %s %s", text.Printable(f.Message), instanceNoun(f.Remaining), FormatRanges(f.Remaining))
+	return fmt.Sprintf("%s; not restarted: %s %s", health.Reword(f.Message), instanceNoun(f.Remaining), FormatRanges(f.Remaining))
 }
 
 // taskRow returns the row of a task. h is nil if the task is not its instance's newest, or if
@@ -183,7 +189,7 @@ func History(tasks []v1.Task) string {
 		}
 		b.WriteString("\n")
 		for _, e := range t.Events {
-			message := e.Message
+			message := health.Reword(e.Message)
 			if e.Reason != "" {
 				message = strings.TrimSpace(message + " (" + e.Reason + ")")
 			}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/view/format"
@@ -50,7 +51,7 @@ func Update(u *v1.Update) string {
 		if f.Host != "" {
 			task += " on " + f.Host
 		}
-		fmt.Fprintf(&b, "instance %d failed at %s\n  %s\n  task %s\n", f.Instance, f.At.Local().Format(time.DateTime), text.Printable(f.Message), text.Printable(task))
+		fmt.Fprintf(&b, "instance %d failed at %s\n  %s\n  task %s\n", f.Instance, f.At.Local().Format(time.DateTime), health.Reword(f.Message), text.Printable(task))
 		for line := range strings.Lines(f.Stderr) {
 			fmt.Fprintf(&b, "  | %s\n", text.Printable(strings.TrimSuffix(line, "\n")))
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -115,7 +116,7 @@ func DescribeCheck(id machine.CheckID, c *machine.CheckState) string {
 func lastProbeError(c *machine.CheckState) string {
 	for _, result := range slices.Backward(c.Results) {
 		if result.Reason != "" && result.Outcome != judge.Snoozed {
-			return phasePrefix(result) + result.Describe()
+			return phasePrefix(result) + health.Reword(result.Describe())
 		}
 	}
 	return ""
@@ -136,7 +137,7 @@ func DescribeRun(v *taskdir.View, process string, r *machine.Run) string {
 		case machine.CauseRuntime:
 			return fmt.Sprintf("%s did not exit within %s (max_runtime)", process, def.MaxRuntime)
 		case machine.CauseHealth:
-			return process + " was stopped" + after + " because " + describeUnhealthyRun(r)
+			return describeUnhealthyRun(r) + "; " + process + " was stopped" + after
 		}
 	}
 	switch {
@@ -168,7 +169,7 @@ func describeUnhealthyRun(r *machine.Run) string {
 			return DescribeCheck(r.Unhealthy.CheckID, c)
 		}
 	}
-	return r.Reason
+	return health.Reword(r.Reason)
 }
 
 // Definition returns the definition of a process, or the zero value if it is unknown.

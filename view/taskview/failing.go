@@ -16,6 +16,8 @@ type FailingProcess struct {
 	Since   time.Time `json:"since"`  // start time of the first failed run
 	Last    time.Time `json:"last"`   // exit time of the last one
 	Reason  string    `json:"reason"` // how the last one exited
+
+	check string // describes the check that stopped the last one, if any
 }
 
 // String returns a short description, such as "api failed 9 times in 20s: exit status 2".
@@ -23,6 +25,9 @@ func (f FailingProcess) String() string {
 	frequency := ""
 	if f.Times > 1 {
 		frequency = fmt.Sprintf(" %d times in %s", f.Times, format.Duration(f.Last.Sub(f.Since)))
+	}
+	if f.check != "" {
+		return f.check + "; " + f.Process + " failed" + frequency
 	}
 	return withReason(f.Process+" failed"+frequency, f.Reason)
 }
@@ -36,7 +41,14 @@ func failingProcesses(processes []machine.ProcessState, now time.Time) []Failing
 			if f.Last.State == machine.RunSuccess {
 				reason = "exit status 0 before it was ready"
 			}
-			failing = append(failing, FailingProcess{p.Name, f.Count, time.Unix(0, f.Since.Wall), time.Unix(0, f.Last.Ended.Wall), reason})
+			check := ""
+			if f.Last.StoppedFor() == machine.CauseHealth && f.Last.Reason != "" {
+				check = describeUnhealthyRun(f.Last)
+			}
+			failing = append(failing, FailingProcess{
+				Process: p.Name, Times: f.Count, Since: time.Unix(0, f.Since.Wall), Last: time.Unix(0, f.Last.Ended.Wall),
+				Reason: reason, check: check,
+			})
 		}
 	}
 	return failing

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/view/format"
 )
@@ -113,7 +114,7 @@ func describeLastResult(c *machine.CheckState, now machine.Instant, withAge bool
 		description += ", " + format.Duration(max(0, time.Duration(now.Wall-a.At.Wall))) + " ago"
 	}
 	if a.Reason != "" {
-		description += ": " + phasePrefix(a) + a.Describe()
+		description += ": " + phasePrefix(a) + health.Reword(a.Describe())
 	}
 	switch j := c.Judged; {
 	case j.Failures > 1:
@@ -154,7 +155,7 @@ func (f *RecordFormatter) formatVerdictChange(r machine.Probed) (line string, ok
 	line = fmt.Sprintf("check %s %s", r.CheckID, Verdict(r.State.Verdict))
 	if n := len(r.Results); n > 0 && r.State.Verdict == judge.Unhealthy {
 		a := r.Results[n-1]
-		line = withReason(withReason(line, r.Why), phasePrefix(a)+a.Describe())
+		line = withReason(withReason(line, r.Why), phasePrefix(a)+health.Reword(a.Describe()))
 	}
 	return line, true
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/view/format"
 )
 
@@ -45,12 +46,26 @@ func (s Status) Row(now time.Time) []string {
 	if s.Restarts > 0 {
 		restarts = fmt.Sprint(s.Restarts)
 	}
+	return []string{s.ID, s.state(), since, s.Health, restarts, s.Note(now)}
+}
+
+// Note returns the last cell of a task's row, which begins with what is wrong with the task.
+func (s Status) Note(now time.Time) string {
+	if s.State.IsTerminal() {
+		if last := s.Summary.LastFailure; s.State == machine.Failed && strings.HasPrefix(s.Cause, last.Process+" ") {
+			return s.Cause + outputSuffix(last)
+		}
+		return s.Cause
+	}
 	var notes []string
 	if s.Summary.CrashLoop != "" {
 		notes = append(notes, "crash loop")
 	}
 	for _, f := range s.Failing {
-		notes = append(notes, f.String())
+		notes = append(notes, f.String()+s.lastOutput(f.Process))
+	}
+	if check := s.describeUnhealthyCheck(); check != "" && len(s.Failing) == 0 {
+		notes = append(notes, check)
 	}
 	notes = append(notes, s.SurvivedOOMs(now)...)
 	if s.Paused != nil {
@@ -69,8 +84,22 @@ func (s Status) Row(now time.Time) []string {
 	if len(s.OutdatedSecrets) > 0 {
 		notes = append(notes, "outdated secret: "+AbbreviateList(slices.Sorted(maps.Keys(s.OutdatedSecrets))))
 	}
-	if s.State.IsTerminal() {
-		notes = []string{s.Cause}
+	return strings.Join(notes, "; ")
+}
+
+// describeUnhealthyCheck describes the first unhealthy check with its last result, or returns "".
+func (s Status) describeUnhealthyCheck() string {
+	unhealthy := s.Unhealthy()
+	if len(unhealthy) == 0 {
+		return ""
 	}
-	return []string{s.ID, s.state(), since, s.Health, restarts, strings.Join(notes, "; ")}
+	for _, p := range append([]machine.ProcessState{{Checks: s.Checks}}, s.Processes...) {
+		for i := range p.Checks {
+			id := machine.CheckID{Process: p.Name, Check: p.Checks[i].Name}
+			if id.String() == unhealthy[0] {
+				return DescribeCheck(id, &p.Checks[i])
+			}
+		}
+	}
+	return ""
 }

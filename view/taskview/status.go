@@ -249,7 +249,7 @@ func (s Status) ProcessTable(now machine.Instant) format.Table {
 				pid = fmt.Sprint(last.Pid)
 			}
 		}
-		note := ProcessNote(p, now)
+		note := health.Reword(ProcessNote(p, now))
 		if note == "" && s.State.IsTerminal() && p.Last() == nil {
 			note = "never ran"
 		} else if note == "" && p.Final {

@@ -69,20 +69,21 @@ func (s Status) summaryRows() format.Table {
 
 // DescribeFailure returns a failure in one line: `web exited with status 1; last output: "no route"`.
 func DescribeFailure(f health.Failure) string {
-	return f.Process + " " + f.Exit + outputSuffix(f.Output)
+	return f.Describe() + outputSuffix(f)
 }
 
 // lastOutput returns the outputSuffix of a process if it had the task's most recent failure.
 func (s Status) lastOutput(process string) string {
 	if f := s.Summary.LastFailure; f.Process == process {
-		return outputSuffix(f.Output)
+		return outputSuffix(f)
 	}
 	return ""
 }
 
-func outputSuffix(output string) string {
-	if output == "" {
-		return ""
+func outputSuffix(f health.Failure) string {
+	f.Output = LastLine(text.StripEscapes(f.Output))
+	if output := f.QuoteOutput(); output != "" {
+		return health.OutputLabel + output
 	}
-	return "; last output: " + health.QuoteOutput(LastLine(output))
+	return ""
 }

@@ -86,3 +86,10 @@ func TestDiagnosePrivilegedPort(t *testing.T) {
 		}
 	}
 }
+
+func TestOutputHasNoColorCodes(t *testing.T) {
+	got := Explain(failedTask(t, "serve", "\x1b[31mBOOT FAILED\x1b[0m"), "", true).String()
+	if !strings.Contains(got, " BOOT FAILED\n") {
+		t.Errorf("want the line without its colors:\n%s", got)
+	}
+}

@@ -72,7 +72,7 @@ func (x *explainer) readLog(id task.RunID, stream taskdir.Stream) []taskdir.Line
 		}
 		lines = append(earlier, lines...)
 	}
-	for len(lines) > 0 && strings.TrimSpace(lines[len(lines)-1].Text) == "" {
+	for len(lines) > 0 && strings.TrimSpace(text.StripEscapes(lines[len(lines)-1].Text)) == "" {
 		lines = lines[:len(lines)-1]
 	}
 	return lines
@@ -153,12 +153,13 @@ func lastLines(lines []taskdir.Line, n int) (selected []taskdir.Line) {
 
 func textsOf(lines []taskdir.Line) (texts []string) {
 	for _, l := range lines {
-		texts = append(texts, strings.TrimRight(l.Text, "\r"))
+		texts = append(texts, strings.TrimRight(text.StripEscapes(l.Text), "\r"))
 	}
 	return texts
 }
 
 func printableLine(line string) string {
+	line = text.StripEscapes(line)
 	if len(line) > maxLineBytes {
 		line = strings.ToValidUTF8(line[:maxLineBytes], "") + "…"
 	}

@@ -139,7 +139,7 @@ shop FAILED: stored reason
 			run("web", machine.Ended{State: machine.RunFailed, Exit: new(1), Reason: "a\nb", Tail: "one\n\x1b[2Jtwo\n"}), `
 shop FAILED: web exited with status 1 after 8ms: a·b
   stderr: one
-          ·[2Jtwo
+          two
   rule:   no retries left (max_failures: 1), so the task failed
   logs:   dewar logs shop web
 `},

@@ -158,3 +158,14 @@ func TestChecklistOutlastsEvents(t *testing.T) {
 		t.Errorf("want the checklist below the title:\n%s", got)
 	}
 }
+
+func TestViewKeepsCauseAt80Columns(t *testing.T) {
+	broken := newJob("cache", "THROTTLED")
+	broken.State = "FAILING"
+	broken.Severity = 3
+	broken.Cause = `crash loop: redis exited with status 1: "argument must be a memory value"`
+	got := feed(degradedCluster(new([]string)), JobsMsg{newJob("shop", "RUNNING on agent1"), broken}).View()
+	if words := strings.Join(strings.Fields(got), " "); !strings.Contains(words, broken.Cause) || !strings.Contains(words, "demo/dev/shop 1 5s 1 running") {
+		t.Errorf("want the whole cause and the other job:\n%s", got)
+	}
+}

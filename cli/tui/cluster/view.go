@@ -8,6 +8,7 @@ import (
 	"github.com/charmbracelet/lipgloss"
 	"github.com/charmbracelet/x/ansi"
 
+	"github.com/dewarhq/dewar/cli/tui/tree"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/view/format"
@@ -35,11 +36,12 @@ func (m Model) View() string {
 	}
 	lines = append(lines, m.agentLines()...)
 	lines = append(lines, "")
-	if len(m.jobs) > 0 {
-		lines = append(append(lines, m.jobLines()...), "")
-	}
 	footer := m.footer()
 	bodyHeight := max(0, height-len(footer))
+	if len(m.jobs) > 0 {
+		lines = append(lines, m.jobLines(width, bodyHeight-len(lines))...)
+		lines = append(lines, "")
+	}
 	lines = lines[:min(len(lines), bodyHeight)]
 	recent := m.events[max(0, len(m.events)-(bodyHeight-len(lines))):]
 	for _, s := range recent {
@@ -122,11 +124,36 @@ func (m Model) shortName(t *v1.Task) string {
 	return fmt.Sprintf("%s/%d", path.Base(name), t.Instance)
 }
 
-func (m Model) jobLines() []string {
-	var list []v1.Job
+// jobLines returns the table of jobs. A job that needs attention, and whose cause would be cut, is
+// described above the table instead, in as many lines as the height allows.
+func (m Model) jobLines(width, height int) (lines []string) {
+	var all []v1.Job
 	for _, j := range m.jobs {
-		list = append(list, j.Job)
+		all = append(all, j.Job)
 	}
+	rows := m.jobTable(all)[1:]
+	var described, listed []v1.Job
+	for i, j := range all {
+		if j.Severity > 0 && j.Cause != "" && ansi.StringWidth(rows[i]) > width {
+			described = append(described, j)
+		} else {
+			listed = append(listed, j)
+		}
+	}
+	var table []string
+	if len(listed) > 0 {
+		table = m.jobTable(listed)
+	}
+	for i, j := range described {
+		share := (height - len(table) - len(lines)) / (len(described) - i)
+		description := text.Printable(j.Key + " " + jobs.State(&j) + ": " + j.Cause)
+		lines = append(lines, tree.Wrap(description, width, min(share, tree.MaxCauseLines))...)
+	}
+	return append(lines, table...)
+}
+
+// jobTable returns a header, and a line for each job.
+func (m Model) jobTable(list []v1.Job) []string {
 	lines := strings.Split(strings.TrimSuffix(jobs.List(list, m.Now), "\n"), "\n")
 	lines[0] = m.Styles.Bold.Render(lines[0])
 	return lines

@@ -33,25 +33,28 @@ type ProcessFailure struct {
 	Output  string `json:"output,omitempty"` // the last line of stderr or stdout, or both with labels
 }
 
-// String describes the failure in one line, with the output quoted.
+// String describes the failure in one line, with the output quoted. If a check has stopped the run,
+// the line begins with that check.
 func (f *ProcessFailure) String() string {
-	if f.Output == "" {
-		return f.Process + " " + f.Exit
+	failure := health.Failure{Process: f.Process, Exit: f.Exit, Output: f.Output}
+	if output := failure.QuoteOutput(); output != "" {
+		return failure.Describe() + ": " + output
 	}
-	return f.Process + " " + f.Exit + ": " + health.QuoteOutput(f.Output)
+	return failure.Describe()
 }
 
 // Explain returns a one-line explanation of an instance's state, which may be empty. The
 // instance must have a task.
 func (i *Instance) Explain() string {
 	h := i.Health
+	message := health.Reword(i.Task.Message)
 	switch {
 	case h == nil:
-		return i.Task.Message
+		return message
 	case h.CrashLoop && h.LastFailure != nil:
 		return "crash loop: " + h.LastFailure.String()
 	case h.CrashLoop:
-		return strings.TrimSuffix("crash loop: "+strings.TrimPrefix(i.Task.Message, "crash loop: "), ": ")
+		return strings.TrimSuffix("crash loop: "+strings.TrimPrefix(message, "crash loop: "), ": ")
 	}
-	return i.Task.Message
+	return message
 }
