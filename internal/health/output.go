@@ -27,7 +27,7 @@ func splitOutput(output string) []string {
 // there is none.
 func (f Failure) QuoteOutput() string {
 	output := f.Output
-	if patterns().checkStop.MatchString(f.Process + " " + f.Exit) {
+	if checkStopRE.MatchString(f.Process + " " + f.Exit) {
 		output = loggedError(output)
 	}
 	if output == "" {
