@@ -17,3 +17,9 @@
   - test: test/released TestSameCommandsOnCluster
     match: '(?s)^dewar job revert .*(a revert deploys it again|\nrelease: status 0; started \[web\S+@broken-api).*\ntree: status 0; started \[\]'
     corrected: A revert without --to deployed a failed release that --atomic had undone.
+  - test: cli TestScripts/why
+    match: 'why.txt:8: no match for `\^w \+FAILED '
+    reworded: the task list adds the last output to the cause of a failed task
+  - test: test TestPages/health-checks.md
+    match: 'ACTIVE: web was stopped after 0 because check (?s:.*)timed out waiting for a response; web was stopped after 0'
+    reworded: the cause of a run that a check has stopped begins with that check
