@@ -99,7 +99,8 @@ func (e *evidenceCollector) collectDeferred() {
 	}
 	affected := slices.DeleteFunc(e.machine.Live(), func(id task.RunID) bool { return deferredVerdict(verdicts, id) == nil })
 	for _, id := range affected[:min(len(affected), maxConcurrentBundles)] {
-		key, verdict := bundleKey{id, evidence.Health}, deferredVerdict(verdicts, id)
+		key := bundleKey{id, evidence.Health}
+		verdict := deferredVerdict(verdicts, id)
 		run, _ := e.machine.Run(id)
 		collected := slices.ContainsFunc(run.Evidence, func(b machine.Evidence) bool {
 			return b.For == string(evidence.Health) && b.At.Boot >= verdict.At.Boot

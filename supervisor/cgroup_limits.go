@@ -74,7 +74,8 @@ func (cg *taskCgroups) resize(r machine.ResizeRequested) (undo func(), err error
 	if err := cg.checkCeilings(r.Limits); err != nil {
 		return func() {}, err
 	}
-	before, requested := cg.machine.Limits(r.Process), cg.machine.RequestedLimits(r.Process)
+	before := cg.machine.Limits(r.Process)
+	requested := cg.machine.RequestedLimits(r.Process)
 	undoWeights, err := cg.resizeWeights(r)
 	if err != nil {
 		return func() {}, err

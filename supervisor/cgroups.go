@@ -282,7 +282,8 @@ func (cg *taskCgroups) syncFreezer(ctx context.Context) error {
 	} else if err := cg.tree.Task().Thaw(); err != nil {
 		return fmt.Errorf("unpause the task: %w", err)
 	}
-	cg.freezerKnown, cg.frozen = true, cg.machine.Paused()
+	cg.freezerKnown = true
+	cg.frozen = cg.machine.Paused()
 	return nil
 }
 

@@ -67,7 +67,8 @@ func (s *controlServer) open(ctx context.Context) error {
 		return err
 	}
 	ctx, s.cancel = context.WithCancel(ctx)
-	s.queue, s.done = make(chan controlRequest), make(chan error, 1)
+	s.queue = make(chan controlRequest)
+	s.done = make(chan error, 1)
 	s.server = &http.Server{
 		Handler:     s.handler(),
 		BaseContext: func(net.Listener) context.Context { return ctx },
@@ -195,13 +196,15 @@ func writeResponse(w http.ResponseWriter, resp controlResponse) {
 	value := resp.value
 	switch {
 	case resp.status != 0:
-		code, value = resp.status, control.ErrorResponse{Error: resp.err.Error()}
+		code = resp.status
+		value = control.ErrorResponse{Error: resp.err.Error()}
 	case value == nil:
 		value = struct{}{}
 	}
 	body, err := json.Marshal(value)
 	if err != nil {
-		code, body = http.StatusInternalServerError, []byte(`{"error":"the supervisor cannot encode its response as JSON"}`)
+		code = http.StatusInternalServerError
+		body = []byte(`{"error":"the supervisor cannot encode its response as JSON"}`)
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Content-Length", strconv.Itoa(len(body)+1))

@@ -164,7 +164,8 @@ func (l *diskLimit) handleMeasurement(m disk.Measurement) (r machine.DiskExceede
 
 // publish writes the usage to a world-readable file in the task directory.
 func (l *diskLimit) publish(u disk.Usage) {
-	l.published, l.publishedAt = u, time.Now()
+	l.published = u
+	l.publishedAt = time.Now()
 	usage := sandbox.DiskUsage{Usage: u, Limit: int64(l.limit), Quota: l.quota, Console: l.console}
 	if err := usage.Write(l.config.Dir); err != nil {
 		l.config.logf("%v", err)

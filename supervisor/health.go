@@ -178,7 +178,8 @@ func (h *healthChecks) collect() {
 const maxBufferedResults = 1000
 
 func (c *activeCheck) buffer(result machine.ProbeResult) {
-	c.lastResultAt, c.lastPassed = result.At.Boot, result.Outcome == judge.OK
+	c.lastResultAt = result.At.Boot
+	c.lastPassed = result.Outcome == judge.OK
 	c.results = append(c.results, result)
 	if extra := len(c.results) - maxBufferedResults; extra > 0 {
 		c.results = slices.Delete(c.results, 0, extra)

@@ -31,7 +31,8 @@ func (f *fairProber) Probe(deadline time.Time) healthcheck.Result {
 	if _, err := os.Lstat(f.snoozeFile); err == nil {
 		return healthcheck.Result{Outcome: judge.Snoozed, Reason: snoozeFileName + " exists in the sandbox"}
 	}
-	baseline, start := f.pressure.read(maxReadingAge), time.Now()
+	baseline := f.pressure.read(maxReadingAge)
+	start := time.Now()
 	result := f.Prober.Probe(deadline)
 	slow := 2*time.Since(start) >= deadline.Sub(start) // starvation does not explain a faster failure
 	if f.passive {

@@ -139,7 +139,8 @@ func (s *runStarter) refreshUser(id task.RunID) (done bool) {
 		return true
 	}
 	s.refreshed[id] = false
-	results, closed := s.lookups, s.lifetime.Done()
+	results := s.lookups
+	closed := s.lifetime.Done()
 	go func() { // nothing waits for it, because an outage must not delay the end of the task
 		select {
 		case results <- lookup():

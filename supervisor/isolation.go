@@ -78,7 +78,8 @@ func (l *launchedTask) isolate(spec *protocol.Spec, id task.RunID, program strin
 	}
 	const builderUmask = 0o022
 	spec.Args = container.Command(program, l.dir.Run(id))
-	spec.Cwd, spec.CwdExplicit = l.dir.Sandbox(), false
+	spec.Cwd = l.dir.Sandbox()
+	spec.CwdExplicit = false
 	spec.Env = markerEnv(spec.Env)
 	spec.NotifyShared = setup.Image != ""
 	spec.LogUID, spec.LogGID = spec.UID, spec.GID
@@ -88,8 +89,10 @@ func (l *launchedTask) isolate(spec *protocol.Spec, id task.RunID, program strin
 		spec.Groups = nil
 		spec.User = "root"
 	}
-	spec.Umask, spec.NoNewPrivs = builderUmask, false
-	spec.Rlimits, spec.Capped = nil, nil
+	spec.Umask = builderUmask
+	spec.NoNewPrivs = false
+	spec.Rlimits = nil
+	spec.Capped = nil
 	return nil
 }
 

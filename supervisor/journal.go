@@ -40,7 +40,8 @@ func openJournal(c *Config, t *launchedTask) (*taskJournal, error) {
 		}
 		offset += journal.FrameSize + int64(len(payload))
 		if bytes.HasPrefix(payload, snapshotPrefix) {
-			j.compactRecords, j.compactBytes = j.compactRecords+1, offset
+			j.compactRecords = j.compactRecords + 1
+			j.compactBytes = offset
 		}
 		return nil
 	})
@@ -123,7 +124,8 @@ func (j *taskJournal) compactIfDue() {
 	if after == 0 {
 		after = DefaultCompactAfter
 	}
-	records, size := j.Records()-j.compactRecords, j.Size()-j.compactBytes
+	records := j.Records() - j.compactRecords
+	size := j.Size() - j.compactBytes
 	if size <= j.compactBytes || records <= after && size <= compactAfterBytes {
 		return
 	}
@@ -136,7 +138,8 @@ func (j *taskJournal) compactIfDue() {
 	if err != nil && !errors.Is(err, journal.ErrFull) {
 		j.config.logf("cannot compact the journal: %v", err)
 	}
-	j.compactRecords, j.compactBytes = j.Records(), j.Size()
+	j.compactRecords = j.Records()
+	j.compactBytes = j.Size()
 }
 
 // snapshot returns the records of a compacted journal.

@@ -11,10 +11,14 @@ import (
 // metricsRenderer returns a function that renders the task's metrics under the same names as
 // the observer. The function reads the kernel's counters and runs outside the loop.
 func (s *supervisor) metricsRenderer() renderFunc {
-	state, ended, agent := s.machine.State(), s.machine.TaskState.IsTerminal(), s.Callbacks.Agent
-	health, boot := s.machine.Health(), now().Boot
+	state := s.machine.State()
+	ended := s.machine.TaskState.IsTerminal()
+	agent := s.Callbacks.Agent
+	health := s.machine.Health()
+	boot := now().Boot
 	place := s.cgroups.place()
-	dir, launch := s.Dir, s.launch.Launch
+	dir := s.Dir
+	launch := s.launch.Launch
 	return func() []byte {
 		var text metrics.Text
 		t := metrics.Task{ID: filepath.Base(string(dir)), State: &state, Health: health, Now: boot, Finished: ended, Supervised: !ended, Report: text.Add}

@@ -88,12 +88,14 @@ func newReceivers(owner string, targets task.Notify, template receiver) []*recei
 	template.deliveryState = deliveryState{Condition: machine.ConditionOK, Done: true}
 	if targets.Command != "" {
 		r := template
-		r.name, r.command = owner+"'s command", targets.Command
+		r.name = owner + "'s command"
+		r.command = targets.Command
 		all = append(all, &r)
 	}
 	if targets.URL != "" {
 		r := template
-		r.name, r.url = owner+"'s url", targets.URL
+		r.name = owner + "'s url"
+		r.url = targets.URL
 		all = append(all, &r)
 	}
 	return all

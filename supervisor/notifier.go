@@ -93,7 +93,8 @@ func (n *notifier) startDelivery(r *receiver, at machine.Instant) {
 	if r.command != "" {
 		commands = n.commands()
 	}
-	m, causes := n.newNotification(r.Condition, at), n.machine.Why(at)
+	m := n.newNotification(r.Condition, at)
+	causes := n.machine.Why(at)
 	n.wg.Go(func() {
 		m.setExplanation(n.explanation(causes))
 		result := r.notify(n.lifetime, m, commands)
@@ -140,7 +141,10 @@ func (n *notifier) timer() <-chan time.Time {
 }
 
 // abandon leaves the outstanding notifications to the next supervisor, if any.
-func (n *notifier) abandon() { n.receivers, n.due = nil, 0 }
+func (n *notifier) abandon() {
+	n.receivers = nil
+	n.due = 0
+}
 
 // load reads the delivery state saved by earlier supervisors.
 func (n *notifier) load() {

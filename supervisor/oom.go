@@ -128,12 +128,14 @@ func (o *oomWatcher) oomForRun(id task.RunID) *machine.OOM {
 	}
 	switch {
 	case c.leaf.Limit > 0 && after[1] > before[1]:
-		oom.Limit, oom.Bytes = machine.LevelProcess, c.leaf.Limit
+		oom.Limit = machine.LevelProcess
+		oom.Bytes = c.leaf.Limit
 		if o.machine.Limits(id.Process).RAM == 0 { // see inheritedLimits
 			oom.Limit = machine.LevelTask
 		}
 	case c.task.Limit > 0 && after[2] > before[2]:
-		oom.Limit, oom.Bytes = machine.LevelTask, c.task.Limit
+		oom.Limit = machine.LevelTask
+		oom.Bytes = c.task.Limit
 	}
 	return oom
 }

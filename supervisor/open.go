@@ -23,7 +23,9 @@ func (s *supervisor) open() error {
 		return &unusableFileError{name: "task.json", err: err}
 	}
 	if launch.Path == "" { // older versions did not save these
-		launch.Path, launch.Lang, launch.TZ = s.Path, s.Lang, s.TZ
+		launch.Path = s.Path
+		launch.Lang = s.Lang
+		launch.TZ = s.TZ
 	}
 	s.launch = newLaunchedTask(s.Dir, launch, cmp.Or(s.SecretsDir, sandbox.DefaultSecretsDir))
 	if s.journal, err = openJournal(&s.Config, &s.launch); err != nil {

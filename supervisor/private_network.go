@@ -32,7 +32,8 @@ func (c *cleanup) startNetwork(ctx context.Context, config network.Config) (err 
 // runPidFinder returns a function that finds one process inside each live run. The function may
 // be called from any goroutine.
 func (l *launchedTask) runPidFinder() func() []int {
-	dir, names := l.dir, []string{}
+	dir := l.dir
+	names := []string{}
 	for _, p := range l.Task.Processes {
 		names = append(names, p.Name)
 	}

@@ -57,7 +57,8 @@ func (f *proberFactory) taskPlace() (command.ExecContext, error) {
 	if err != nil || !f.launch.Task.Isolation.Enabled() {
 		return place, err
 	}
-	dir, candidates := f.launch.dir, f.launch.defaultUserProcesses()
+	dir := f.launch.dir
+	candidates := f.launch.defaultUserProcesses()
 	place.ResolveRun = func() (string, error) {
 		id, err := firstRunning(dir, candidates)
 		return dir.Run(id), err
@@ -90,7 +91,8 @@ func (f *proberFactory) socketPlace(id task.RunID) socket.ProcessContext {
 		Container: f.config.ContainerBinary,
 	}
 	place.Address, _ = netip.ParseAddr(f.launch.Address) // invalid if there is none
-	isolation, dir := f.launch.Task.Isolation, f.launch.dir
+	isolation := f.launch.Task.Isolation
+	dir := f.launch.dir
 	if !isolation.Enabled() {
 		return place
 	}

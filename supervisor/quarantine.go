@@ -165,7 +165,8 @@ func (q *quarantinedTask) acceptKill(k machine.KillRequested, elapsed time.Durat
 	if !q.killing {
 		q.kill = k
 	}
-	q.killing, q.deadline = true, deadline
+	q.killing = true
+	q.deadline = deadline
 	return true
 }
 

@@ -102,7 +102,8 @@ func (s *supervisor) exitFromStatus(id task.RunID, status protocol.Status) machi
 	case startErr != "":
 		e.Error = truncateMessage(startErr)
 	case status.Signal >= 0:
-		e.Signal, e.Core = status.Signal, status.Core
+		e.Signal = status.Signal
+		e.Core = status.Core
 	default:
 		e.Exit = &status.Exit
 	}

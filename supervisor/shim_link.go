@@ -38,12 +38,14 @@ func (l *shimLink) connect(ctx context.Context) (found bool, err error) {
 		l.config.logf("%v", err)
 	}
 	l.greeted = false
-	l.requests, l.sent = nil, nil
+	l.requests = nil
+	l.sent = nil
 	dir := l.config.Dir
 	err = retryLock(ctx, func() (bool, error) {
 		conn, greeting, err := client.Dial(dir)
 		if err == nil {
-			l.conn, l.latest = conn, greeting
+			l.conn = conn
+			l.latest = greeting
 			l.shared.Store(conn)
 			return true, nil
 		}

@@ -40,7 +40,8 @@ func awaitNewSupervisor(ctx context.Context, dir task.Dir) (started bool, err er
 	err = retryLock(ctx, func() (bool, error) {
 		conn, g, err := client.Dial(dir)
 		if err == nil {
-			seen, started = true, g.SupervisorPid != 0
+			seen = true
+			started = g.SupervisorPid != 0
 			if err := conn.Close(); err != nil {
 				return started, err
 			}

@@ -105,6 +105,8 @@ func (l *launchedTask) setAttributes(spec *protocol.Spec, p *task.Process) {
 	for _, name := range defaults {
 		spec.Capped = append(spec.Capped, task.RlimitNumber(name))
 	}
-	spec.Nice, spec.NiceExplicit = t.NiceOf(*p), p.Nice != nil || t.Nice != nil
-	spec.OOMAdj, spec.OOMAdjExplicit = t.OOMScoreAdjOf(*p), p.OOMScoreAdj != nil || t.OOMScoreAdj != nil
+	spec.Nice = t.NiceOf(*p)
+	spec.NiceExplicit = p.Nice != nil || t.Nice != nil
+	spec.OOMAdj = t.OOMScoreAdjOf(*p)
+	spec.OOMAdjExplicit = p.OOMScoreAdj != nil || t.OOMScoreAdj != nil
 }

@@ -100,7 +100,8 @@ func (g *storageGuard) verifyClaims() {
 
 func (g *storageGuard) tryClaims(ctx context.Context, evict bool) (facts []machine.Record) {
 	started := g.machine.HasStarted()
-	reason, done := g.checkVolumes(), true
+	reason := g.checkVolumes()
+	done := true
 	for i := 0; i < len(g.claims) && reason == ""; i++ {
 		name := g.launch.Task.Storage[i].Name
 		switch conflict, err := g.claims[i].Try(ctx, started); {

@@ -62,7 +62,8 @@ type supervisor struct {
 // drive recovers and then runs the loop until the task finishes, ctx is done, or an error such
 // as errShimGone occurs.
 func (s *supervisor) drive(ctx context.Context, g client.Greeting) error {
-	s.clearing, s.cleared = false, false
+	s.clearing = false
+	s.cleared = false
 	if s.machine.TaskState.IsTerminal() {
 		completeJournalSwap(&s.Config)
 		s.reportState()
@@ -87,7 +88,8 @@ func (s *supervisor) drive(ctx context.Context, g client.Greeting) error {
 	if err := s.startNetwork(); err != nil {
 		return err
 	}
-	s.redoPending, s.shutdownPending = true, true
+	s.redoPending = true
+	s.shutdownPending = true
 	for {
 		if err := s.settle(ctx); err != nil {
 			return err
@@ -217,7 +219,8 @@ func (s *supervisor) drainEvents(event client.Event) {
 				s.dispatch(machine.Clear{})
 			}
 		}
-		next, ok := client.Event{}, false
+		var next client.Event
+		ok := false
 		select {
 		case next, ok = <-s.shim.events():
 		default:

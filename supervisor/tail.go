@@ -152,7 +152,8 @@ func (l *launchedTask) sizeFrom(id task.RunID, stream string, matches func(at, l
 func lastLines(text string, oldLines int) string {
 	lines := strings.Split(strings.TrimRight(text, " \t\r\n"), "\n")
 	if oldLines < len(lines) && logscan.ErrorLine(lines[oldLines:]) < 0 { // an old error does not belong to the final trace
-		lines, oldLines = lines[oldLines:], 0
+		lines = lines[oldLines:]
+		oldLines = 0
 	}
 	var selected []string
 	indexes := logscan.Excerpt(lines, tailLines, func(i int) bool { return i >= oldLines })

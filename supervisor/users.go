@@ -66,7 +66,9 @@ func (l *launchedTask) claimRange(u *privateUsers, owner sandbox.User) error {
 	if err != nil {
 		return err
 	}
-	u.pool, u.Map, u.MapLayers = c.Pool, userns.Range(c.First), !c.Shared()
+	u.pool = c.Pool
+	u.Map = userns.Range(c.First)
+	u.MapLayers = !c.Shared()
 	if owner.UID != 0 {
 		u.OnDisk = c.Pool.OnDisk(owner.UID)
 	}
@@ -130,14 +132,17 @@ func (l *launchedTask) addUser(u *privateUsers, p task.Process) error {
 		if uid != outer.UID {
 			groups = nil
 		}
-		outer.UID, outer.GID, outer.Groups = uid, gid, nil
+		outer.UID = uid
+		outer.GID = gid
+		outer.Groups = nil
 		for _, g := range groups {
 			if err := u.checkGroup(g); err != nil {
 				u.unmapped[outer.Name] = err
 				continue
 			}
 			if inside, ok := mapID(&u.GIDs, u.insideGID(g, &l.Launch), g); ok && g != 0 {
-				inner.Groups, outer.Groups = append(inner.Groups, inside), append(outer.Groups, g)
+				inner.Groups = append(inner.Groups, inside)
+				outer.Groups = append(outer.Groups, g)
 			}
 		}
 	}

@@ -82,7 +82,8 @@ func Fetch(ctx context.Context, dir task.Dir, path string, request any) ([]byte,
 }
 
 func newRequest(path string, request any) (*http.Request, error) {
-	method, body := http.MethodGet, []byte(nil)
+	method := http.MethodGet
+	var body []byte
 	if request != nil {
 		var err error
 		if body, err = json.Marshal(request); err != nil {

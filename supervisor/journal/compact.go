@@ -45,7 +45,8 @@ func (j *Journal) initialize(frames []byte, records int) error {
 		return j.wrapError("write compacted", err)
 	}
 	j.crashPoint("written")
-	j.size, j.records = int64(len(frames)), records
+	j.size = int64(len(frames))
+	j.records = records
 	if err := j.ensureReserve(0); err != nil {
 		return err
 	}

@@ -110,7 +110,8 @@ func (s *scanner) growBuffer() {
 		buf = make([]byte, max(2*len(s.buf), bufferSize))
 	}
 	s.w = copy(buf, s.buf[s.r:s.w])
-	s.r, s.buf = 0, buf
+	s.r = 0
+	s.buf = buf
 }
 
 // discardBuffer drops the buffered bytes, because the file may have changed after off.

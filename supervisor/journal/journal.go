@@ -189,7 +189,8 @@ func (j *Journal) retryTruncate() error {
 	if err := j.file.Truncate(j.size); err != nil {
 		return fmt.Errorf("undo a failed append to journal: %w", err)
 	}
-	j.torn, j.allocated = false, 0 // truncating frees the reserve
+	j.torn = false
+	j.allocated = 0 // truncating frees the reserve
 	return j.tryReserve()
 }
 

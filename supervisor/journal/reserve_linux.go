@@ -84,7 +84,8 @@ func (j *Journal) Release() error {
 	if err := j.file.Truncate(j.size); err != nil {
 		return fmt.Errorf("release the reserved space of journal: %w", err)
 	}
-	j.torn, j.allocated = false, 0
+	j.torn = false
+	j.allocated = 0
 	if end <= j.size {
 		return nil
 	}

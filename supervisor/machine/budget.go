@@ -62,7 +62,8 @@ func (m *Machine) DeferredVerdicts() []UnhealthyVerdict {
 	collect := func(process string, run int, checks []check, states []CheckState) {
 		for i := range checks {
 			def := &checks[i].def
-			id, s := CheckID{process, def.Name}, findCheckState(states, def.Name)
+			id := CheckID{process, def.Name}
+			s := findCheckState(states, def.Name)
 			if s == nil || s.Judged.Verdict != judge.Unhealthy || !m.budget().defers(def) || m.snoozed(id) || s.LastSnoozed() {
 				continue
 			}
@@ -93,7 +94,8 @@ func (s *CheckState) unhealthyReason(id CheckID) string {
 // decide returns the next step of the task's request that does not depend on a reply. ok is true
 // if that step is due now.
 func (b restartBudget) decide(now int64) (r PermissionChanged, ok bool) {
-	p, deferred := b.m.Permission, b.m.DeferredVerdicts()
+	p := b.m.Permission
+	deferred := b.m.DeferredVerdicts()
 	switch {
 	case p.waiting() && len(deferred) == 0:
 		return PermissionChanged{Step: PermissionWithdrawn, CheckID: p.CheckID}, true
@@ -205,7 +207,9 @@ func (m *Machine) HandleRestartReply(now Instant, reply health.RestartReply) (r 
 	case reply.GrantUntilAge > 0:
 		change.Step = PermissionRenewed
 	case changed || now.Boot >= addDuration(p.RepliedAt.Boot, m.budget().replyRecordInterval()):
-		change.Step, change.Unlisted, change.Note = PermissionDeferred, reply.Unlisted, note
+		change.Step = PermissionDeferred
+		change.Unlisted = reply.Unlisted
+		change.Note = note
 	default:
 		return nil, false
 	}
@@ -215,14 +219,16 @@ func (m *Machine) HandleRestartReply(now Instant, reply health.RestartReply) (r 
 // view returns a copy of the task's request for State, with its current check and timeout. It
 // returns nil if there is no request, or if the task was still waiting when it began to end.
 func (b restartBudget) view() *Permission {
-	m, p := b.m, clone(b.m.Permission)
+	m := b.m
+	p := clone(b.m.Permission)
 	if !p.waiting() {
 		return p
 	}
 	if m.TaskState != Active || m.Kill != nil || m.Unhealthy != nil {
 		return nil
 	}
-	p.CheckID, p.ActAloneAt = preferCheck(m.DeferredVerdicts(), p.CheckID), b.actAloneAt()
+	p.CheckID = preferCheck(m.DeferredVerdicts(), p.CheckID)
+	p.ActAloneAt = b.actAloneAt()
 	return p
 }
 

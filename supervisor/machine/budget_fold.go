@@ -76,14 +76,19 @@ func (b restartBudget) validate(r PermissionChanged) error {
 }
 
 func (b restartBudget) fold(r PermissionChanged) {
-	m, p := b.m, b.m.Permission
+	m := b.m
+	p := b.m.Permission
 	switch r.Step {
 	case PermissionRequested:
 		m.Permission = &Permission{ID: m.Records, State: health.RestartWaiting, CheckID: r.CheckID, Since: m.at, Issued: m.at}
 	case PermissionDeferred:
-		p.RepliedAt, p.Unlisted, p.Note = m.at, r.Unlisted, r.Note
+		p.RepliedAt = m.at
+		p.Unlisted = r.Unlisted
+		p.Note = r.Note
 	case PermissionRenewed:
-		p.ID, p.Issued, p.RepliedAt = m.Records, m.at, m.at
+		p.ID = m.Records
+		p.Issued = m.at
+		p.RepliedAt = m.at
 	case PermissionGranted:
 		b.endWait(r.CheckID, health.RestartGranted)
 	case PermissionTimedOut:
@@ -96,7 +101,8 @@ func (b restartBudget) fold(r PermissionChanged) {
 // endWait lets all deferred verdicts take effect, and moves the request to the given state. The
 // state must change last, because no verdict is deferred once the request is granted.
 func (b restartBudget) endWait(id CheckID, state health.RestartState) {
-	m, p := b.m, b.m.Permission
+	m := b.m
+	p := b.m.Permission
 	for _, verdict := range m.DeferredVerdicts() {
 		verdict.At = m.at
 		_, run := m.find(task.RunID{Process: verdict.Process, Run: verdict.Run})

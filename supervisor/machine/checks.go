@@ -311,7 +311,8 @@ func (m *Machine) EvaluateResults(id CheckID, run int, results ...ProbeResult) (
 		}
 		state, reason := c.rule.Judge(r.State, result.Outcome, result.At.Boot)
 		if result.Extra && result.Outcome == judge.OK {
-			state, reason = c.rule.CountSuccess(r.State), ""
+			state = c.rule.CountSuccess(r.State)
+			reason = ""
 		}
 		result.Extra = false
 		r.State = state

@@ -193,7 +193,8 @@ func (m *Machine) foldResults(r Probed) {
 		return
 	}
 	p, run := m.find(task.RunID{Process: r.Process, Run: r.Run})
-	prevVerdict, startupPassed := run.verdict(r.Check), p.passedStartup(run)
+	prevVerdict := run.verdict(r.Check)
+	startupPassed := p.passedStartup(run)
 	run.Checks = addResults(run.Checks, r, m.at, deferred)
 	m.markUnhealthy(r, run)
 	if run.verdict(r.Check) == prevVerdict && run.Unhealthy == nil {
@@ -221,7 +222,8 @@ func addResults(states []CheckState, r Probed, at Instant, deferred bool) []Chec
 		s = &states[len(states)-1]
 	}
 	if r.State.Verdict != s.Judged.Verdict {
-		s.Since, s.Why = at, ""
+		s.Since = at
+		s.Why = ""
 		s.CountsAsHealthy = deferred && s.Judged.Verdict == judge.Healthy && r.State.Verdict == judge.Unhealthy
 	}
 	if r.Why != "" {
@@ -242,7 +244,9 @@ func addResults(states []CheckState, r Probed, at Instant, deferred bool) []Chec
 func resetVerdicts(states []CheckState) []CheckState {
 	states = slices.Clone(states)
 	for i := range states {
-		states[i].Judged, states[i].Since, states[i].Why = judge.State{}, Instant{}, ""
+		states[i].Judged = judge.State{}
+		states[i].Since = Instant{}
+		states[i].Why = ""
 		states[i].CountsAsHealthy = false
 	}
 	return states

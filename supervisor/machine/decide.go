@@ -135,7 +135,8 @@ func (m *Machine) appendStarts(d []Decision, pl *plan, now int64) []Decision {
 		if i < 0 || len(expired) > 0 && expired[0] < i {
 			next, expired = expired[0], expired[1:]
 		} else {
-			next, i = i, pl.startable.next(i+1)
+			next = i
+			i = pl.startable.next(i + 1)
 		}
 		p := &m.procs[next]
 		if len(p.orphaned) > 0 && !p.def.Leave {

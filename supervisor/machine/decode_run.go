@@ -21,7 +21,8 @@ func decodeRun(payload []byte) (e Entry, ok bool) {
 		return Entry{}, false
 	}
 	e.Seq = uint64(sc.number(`,"seq":`))
-	e.At.Wall, e.At.Boot = sc.number(`,"wall":`), sc.number(`,"boot":`)
+	e.At.Wall = sc.number(`,"wall":`)
+	e.At.Boot = sc.number(`,"boot":`)
 	id := task.RunID{Process: sc.string(`,"process":`), Run: int(sc.number(`,"run":`))}
 	switch kind {
 	case "forking":
@@ -61,17 +62,20 @@ func (sc *scanner) has(name string) bool { return strings.HasPrefix(sc.text, nam
 
 func (sc *scanner) skip(name string) {
 	rest, found := strings.CutPrefix(sc.text, name)
-	sc.text, sc.failed = rest, sc.failed || !found
+	sc.text = rest
+	sc.failed = sc.failed || !found
 }
 
 func (sc *scanner) number(name string) int64 {
 	sc.skip(name)
-	n, digits := uint64(0), 0
+	var n uint64
+	digits := 0
 	for digits < len(sc.text) && '0' <= sc.text[digits] && sc.text[digits] <= '9' {
 		n = 10*n + uint64(sc.text[digits]-'0')
 		digits++
 	}
-	sc.text, sc.failed = sc.text[digits:], sc.failed || digits == 0 || digits > 19 || n > math.MaxInt64
+	sc.text = sc.text[digits:]
+	sc.failed = sc.failed || digits == 0 || digits > 19 || n > math.MaxInt64
 	return int64(n)
 }
 

@@ -97,7 +97,8 @@ func (p *process) edgeConditions() edgeConditions {
 	if p.tolerated() {
 		e.ready, e.success = true, true
 	} else if p.retired == RetiredFinished {
-		e.ready, e.success = wasReady, last.State == RunSuccess
+		e.ready = wasReady
+		e.success = last.State == RunSuccess
 	} else if last.Live() {
 		e.ready = wasReady && !last.beingStopped()
 		e.healthy = !last.beingStopped() && last.Unhealthy == nil && p.healthy(last)

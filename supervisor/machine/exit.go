@@ -113,7 +113,8 @@ func (m *Machine) stopDelivered(run *Run, delivered []int) bool {
 // foldEnded applies the end of a run: its result, the failure counters, and the earliest start of
 // the next run.
 func (m *Machine) foldEnded(p *process, run *Run, r Ended) {
-	run.State, run.Ended = r.State, r.At
+	run.State = r.State
+	run.Ended = r.At
 	// A time from an earlier boot may look as if it were in the future, so it is not clamped.
 	if !p.oldBoot || r.At == (Instant{}) {
 		run.Ended = m.clampTime(r.At)
@@ -121,8 +122,13 @@ func (m *Machine) foldEnded(p *process, run *Run, r Ended) {
 	if r.Exit != nil || r.Signal != 0 {
 		p.everStarted = true // even if no Started was recorded
 	}
-	run.Exit, run.Signal, run.Core, run.Reason = clone(r.Exit), r.Signal, r.Core, r.Reason
-	run.Rusage, run.Tail, run.OOM = r.Rusage, r.Tail, clone(r.OOM)
+	run.Exit = clone(r.Exit)
+	run.Signal = r.Signal
+	run.Core = r.Core
+	run.Reason = r.Reason
+	run.Rusage = r.Rusage
+	run.Tail = r.Tail
+	run.OOM = clone(r.OOM)
 	oomKilled := r.OOM != nil && r.OOM.Kills > 0
 	if oomKilled && r.State == RunFailed && !p.def.Final {
 		m.OOMRun = &task.RunID{Process: p.def.Name, Run: run.Run}
@@ -141,12 +147,14 @@ func (m *Machine) foldEnded(p *process, run *Run, r Ended) {
 		p.countResult(run.State)
 	}
 	if p.oldBoot {
-		p.notBefore, p.oldBoot = 0, false
+		p.notBefore = 0
+		p.oldBoot = false
 	}
 	// A user's restart acts as if it were requested just after the run's end, even if that end has
 	// retired the process.
 	if p.restartAfterEnd {
-		p.restartAfterEnd, p.notBefore = false, 0
+		p.restartAfterEnd = false
+		p.notBefore = 0
 		if p.retired != "" {
 			p.revive()
 		}

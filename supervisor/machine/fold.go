@@ -27,7 +27,9 @@ func (m *Machine) fold(at Instant, r Record) {
 		m.Records--
 		m.restoreRest(r)
 	case Created:
-		m.ID, m.Name, m.Created = r.ID, r.Name, at
+		m.ID = r.ID
+		m.Name = r.Name
+		m.Created = at
 		m.enter(Active)
 	case Attached:
 		m.foldAttached(r)
@@ -64,7 +66,8 @@ func (m *Machine) fold(at Instant, r Record) {
 
 // enter changes the task's state.
 func (m *Machine) enter(s TaskState) {
-	m.TaskState, m.Since = s, m.at
+	m.TaskState = s
+	m.Since = m.at
 	m.reindexAll()
 }
 
@@ -76,7 +79,9 @@ func (m *Machine) foldAttached(r Attached) {
 	m.Unkillable = nil // the new supervisor detects unkillable processes itself
 	reboot := m.Supervisor != nil && m.Supervisor.BootID != r.BootID
 	if reboot {
-		m.Snoozes, m.Checks, m.UnpausedAt = nil, resetVerdicts(m.Checks), 0
+		m.Snoozes = nil
+		m.Checks = resetVerdicts(m.Checks)
+		m.UnpausedAt = 0
 	}
 	m.Supervisor = &Supervisor{Attached: r, At: m.at}
 	if !reboot {
@@ -125,7 +130,9 @@ func (m *Machine) foldKillRequest(r KillRequested) {
 
 func (m *Machine) foldCleaning(r Cleaning) {
 	m.unpause()
-	m.Result, m.Reason, m.StopDeadline = r.Result, r.Reason, max(past, r.Deadline)
+	m.Result = r.Result
+	m.Reason = r.Reason
+	m.StopDeadline = max(past, r.Deadline)
 	for i := range m.procs {
 		m.procs[i].restartAfterEnd = false
 	}
@@ -135,7 +142,8 @@ func (m *Machine) foldCleaning(r Cleaning) {
 
 // foldCleared records that the task has no processes, and therefore no orphans.
 func (m *Machine) foldCleared() {
-	m.Clearing, m.Empty = false, true
+	m.Clearing = false
+	m.Empty = true
 	m.MayFinalize = true
 	m.Unkillable = nil
 	for i := range m.procs {
@@ -164,7 +172,10 @@ func (m *Machine) foldRun(r Record) {
 	case Started:
 		id = r.RunID
 		p, run := m.find(id)
-		run.State, run.Pid, run.Start, run.Started = Running, r.Pid, r.Start, m.clampTime(r.At)
+		run.State = Running
+		run.Pid = r.Pid
+		run.Start = r.Start
+		run.Started = m.clampTime(r.At)
 		p.everStarted = true
 	case Ready:
 		id = r.RunID

@@ -134,7 +134,9 @@ func (m *Machine) Health() Health {
 	default:
 		h.crashLoops = m.crashLoops()
 		ready, listedAt := m.readiness()
-		h.mayBecomeReady, h.readyAt, h.listedAt = true, ready.at, listedAt
+		h.mayBecomeReady = true
+		h.readyAt = ready.at
+		h.listedAt = listedAt
 		h.setReason(ready)
 		if m.StorageWait != "" {
 			h.setReason(upCondition{problem: m.StorageWait})

@@ -67,7 +67,8 @@ func (m *Machine) restoreLastFailure() {
 			// only the processes that can have failed the task.
 			afterPlan := m.TaskState != Active && (p.retired != RetiredFailed || m.Result != Failed)
 			if run.State == RunFailed && p.required() && !afterPlan && (last == nil || run.Ended.Wall >= last.Ended.Wall) {
-				last, m.LastFailure = run, p.describeFailure(run)
+				last = run
+				m.LastFailure = p.describeFailure(run)
 			}
 		}
 	}

@@ -26,7 +26,8 @@ const (
 // not be retired as finished.
 func (m *Machine) processUp(p *process) upCondition {
 	down := func(problem string) upCondition { return upCondition{at: never, process: p.def.Name, problem: problem} }
-	run, previous := p.live(), p.lastEnded()
+	run := p.live()
+	previous := p.lastEnded()
 	switch {
 	case p.heldBy != "":
 		return down("was stopped by an operator")

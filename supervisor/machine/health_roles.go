@@ -38,7 +38,8 @@ type healthRole struct {
 func (m *Machine) assignRoles(ports map[string]bool) {
 	used := make([][]string, len(m.procs))
 	users := make(map[string]int)
-	mainProcesses, shared := 0, m.sharedVariables()
+	mainProcesses := 0
+	shared := m.sharedVariables()
 	for i := range m.procs {
 		p := &m.procs[i]
 		if p.def.Final {

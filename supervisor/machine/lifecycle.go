@@ -51,7 +51,8 @@ func (r *Run) beingStopped() bool { return r.PreStop != nil || r.Stop != nil || 
 // abortPreStop fails a pre_stop that is still running when the stop signal is sent.
 func (r *Run) abortPreStop() {
 	if r.PreStop != nil && !r.PreStop.Completed {
-		r.PreStop.Completed, r.PreStop.Failure = true, "timed out"
+		r.PreStop.Completed = true
+		r.PreStop.Failure = "timed out"
 	}
 }
 
@@ -205,7 +206,8 @@ func (m *Machine) newCall(c Calling) Call {
 	act := Call{Step: c.Step, Deadline: c.ResponseDeadline}
 	for _, s := range m.plannedCalls {
 		if s.step == c.Step {
-			act.Port, act.Endpoint = s.port, s.endpoint
+			act.Port = s.port
+			act.Endpoint = s.endpoint
 		}
 	}
 	return act
@@ -248,7 +250,8 @@ func (m *Machine) decidePreStop(p *process, run *Run, cause Cause, now int64) (d
 	if p.def.PreStop == nil || run.State != Running || run.PreStop != nil {
 		return Decision{}, false
 	}
-	id, by := p.id(run), m.shareDeadline(now, p.def.PreStop.Timeout, p.def.StopTimeout+m.laterStopTime(p))
+	id := p.id(run)
+	by := m.shareDeadline(now, p.def.PreStop.Timeout, p.def.StopTimeout+m.laterStopTime(p))
 	return Decision{PreStopping{RunID: id, Cause: cause, Deadline: by}, PreStop{id, by}}, true
 }
 
@@ -307,7 +310,9 @@ func (m *Machine) foldLifecycle(r Record) {
 		m.Calls = append(m.Calls, LifecycleCall{Calling: r, At: m.at, Endpoint: m.newCall(r).Endpoint})
 	case Called:
 		c := m.findCall(r.Step)
-		c.Completed, c.Delivered, c.Result = true, r.Delivered, r.Result
+		c.Completed = true
+		c.Delivered = r.Delivered
+		c.Result = r.Result
 	case CallsDone:
 		m.CallsDone = true
 		m.reindexAll()
@@ -317,7 +322,8 @@ func (m *Machine) foldLifecycle(r Record) {
 		m.propagateChange(m.index[r.Process])
 	case PreStopped:
 		_, run := m.find(r.RunID)
-		run.PreStop.Completed, run.PreStop.Failure = true, r.Failure
+		run.PreStop.Completed = true
+		run.PreStop.Failure = r.Failure
 		m.propagateChange(m.index[r.Process])
 	}
 }

@@ -90,7 +90,8 @@ func (m *Machine) runStopReason(p *process, run *Run) string {
 // explainCalls describes the results of the lifecycle calls.
 func (x *explainer) explainCalls() {
 	for i, c := range x.m.Calls {
-		s, left := fmt.Sprintf("POST %s (%s)", text.RedactURL(c.Endpoint), c.Step), ""
+		s := fmt.Sprintf("POST %s (%s)", text.RedactURL(c.Endpoint), c.Step)
+		left := ""
 		if i == len(x.m.Calls)-1 && x.m.callsPending() {
 			left = formatDuration(max(0, time.Duration(c.nextDue()-x.now)))
 		}

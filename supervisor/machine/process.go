@@ -207,11 +207,18 @@ func (p *process) setOrphans(run *Run, left int) {
 
 // revive undoes retire, and gives the process all its retries and its initial delay back.
 func (p *process) revive() {
-	p.retired, p.failures, p.delay, p.notBefore = "", 0, baseDelay(p.def), 0
+	p.retired = ""
+	p.failures = 0
+	p.delay = baseDelay(p.def)
+	p.notBefore = 0
 }
 
 // retire records that the process does not run again by itself.
-func (p *process) retire(reason Retirement) { p.retired, p.heldBy, p.notBefore = reason, "", 0 }
+func (p *process) retire(reason Retirement) {
+	p.retired = reason
+	p.heldBy = ""
+	p.notBefore = 0
+}
 
 // requestSignal records that a user requested a signal for the run.
 func (r *Run) requestSignal(s task.Signal) {
@@ -231,9 +238,15 @@ func (r *Run) signalRequested(number int) bool {
 
 func (r *Run) clone() Run {
 	c := *r
-	c.Signals, c.Evidence = slices.Clone(r.Signals), slices.Clone(r.Evidence)
-	c.Exit, c.Stop, c.OrphanStop, c.OOM = clone(r.Exit), clone(r.Stop), clone(r.OrphanStop), clone(r.OOM)
-	c.OOMKilled, c.PreStop, c.Unhealthy = clone(r.OOMKilled), clone(r.PreStop), clone(r.Unhealthy)
+	c.Signals = slices.Clone(r.Signals)
+	c.Evidence = slices.Clone(r.Evidence)
+	c.Exit = clone(r.Exit)
+	c.Stop = clone(r.Stop)
+	c.OrphanStop = clone(r.OrphanStop)
+	c.OOM = clone(r.OOM)
+	c.OOMKilled = clone(r.OOMKilled)
+	c.PreStop = clone(r.PreStop)
+	c.Unhealthy = clone(r.Unhealthy)
 	c.Checks = slices.Clone(r.Checks)
 	return c
 }

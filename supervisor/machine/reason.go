@@ -19,7 +19,8 @@ const maxListedNames = 8
 // A plan that is complete has succeeded even if some processes have failed, provided that they are
 // fewer than the task's max_failures, or that max_failures is 0.
 func (m *Machine) planResult(now int64) (Cleaning, bool) {
-	pl, maxFailures := &m.plans[ordinary], m.task.MaxFailures
+	pl := &m.plans[ordinary]
+	maxFailures := m.task.MaxFailures
 	deadline := max(past, addDuration(now, m.task.FinalizationWait))
 	switch {
 	case m.Kill != nil && m.Kill.Lose:
@@ -79,7 +80,8 @@ func (m *Machine) describeFailed() string {
 // describeFinalFailure describes the run with which a process failed permanently: "exited with
 // status 3 (run 2, no retries left after 3 failures)".
 func (p *process) describeFinalFailure() string {
-	run, count := p.latest(), ""
+	run := p.latest()
+	count := ""
 	if p.def.MaxFailures > 1 {
 		count = " after " + text.Count(p.failures, "failure")
 	}
@@ -171,7 +173,8 @@ func describeWhen(when task.When) string {
 
 // describeState describes the state of a process, to follow its name.
 func (p *process) describeState() string {
-	run, last := p.live(), p.latest()
+	run := p.live()
+	last := p.latest()
 	switch {
 	case p.retired == RetiredFailed:
 		return p.describeFinalFailure()

@@ -172,7 +172,8 @@ func (m *Machine) foldRequest(r Record) {
 	case StopRequested:
 		name = r.Process
 		p := &m.procs[m.index[name]]
-		p.heldBy, p.restartAfterEnd = r.By, false
+		p.heldBy = r.By
+		p.restartAfterEnd = false
 		if p.heldBy == "" {
 			p.heldBy = "an unknown user"
 		}
@@ -183,7 +184,8 @@ func (m *Machine) foldRequest(r Record) {
 
 // requestRestart lets the next run start at once, or as soon as the live run has ended.
 func (p *process) requestRestart(by string) {
-	p.heldBy, p.notBefore = "", 0
+	p.heldBy = ""
+	p.notBefore = 0
 	if by == "" {
 		by = "an unknown user"
 	}
@@ -192,7 +194,8 @@ func (p *process) requestRestart(by string) {
 	}
 	switch run := p.live(); {
 	case run != nil:
-		p.restartAfterEnd, run.RestartedBy = true, by
+		p.restartAfterEnd = true
+		run.RestartedBy = by
 	case p.retired != "":
 		p.revive()
 	}

@@ -48,7 +48,8 @@ func (m *Machine) RequestedLimits(process string) task.Resources {
 func (m *Machine) resizedTask() task.Task {
 	t := m.task
 	taskLimits := m.RequestedLimits("")
-	t.Resources, t.Processes = &taskLimits, slices.Clone(t.Processes)
+	t.Resources = &taskLimits
+	t.Processes = slices.Clone(t.Processes)
 	for i := range t.Processes {
 		if p := &t.Processes[i]; p.Resources != nil || m.Resized[p.Name] != (task.Resources{}) {
 			processLimits := m.RequestedLimits(p.Name)
@@ -182,7 +183,8 @@ func (m *Machine) resize(r ResizeRequested) {
 
 func (m *Machine) unpause() {
 	if m.Pause != nil {
-		m.Pause, m.UnpausedAt = nil, m.at.Boot
+		m.Pause = nil
+		m.UnpausedAt = m.at.Boot
 		m.reindexAll()
 	}
 }

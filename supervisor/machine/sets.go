@@ -63,7 +63,8 @@ func (t *timers) set(i int, boot int64) {
 	case boot == 0:
 		last := len(t.heap) - 1
 		t.swap(pos, last)
-		t.heap, t.positions[i] = t.heap[:last], 0
+		t.heap = t.heap[:last]
+		t.positions[i] = 0
 		if pos < last {
 			t.down(t.up(pos))
 		}

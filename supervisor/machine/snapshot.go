@@ -65,7 +65,8 @@ func (m *Machine) Snapshot() ([]Record, error) {
 	case m.TaskState == "" || m.pendingSnapshotParts > 0:
 		return nil, errors.New("compact the journal: the task has not started")
 	}
-	parts, remaining := [][]SnapshotProcess{nil}, snapshotPartSize
+	parts := [][]SnapshotProcess{nil}
+	remaining := snapshotPartSize
 	for i := range m.procs {
 		p := &m.procs[i]
 		if p.untouched() {
@@ -74,7 +75,8 @@ func (m *Machine) Snapshot() ([]Record, error) {
 		s, size := p.snapshot()
 		remaining -= size
 		if remaining < 0 {
-			parts, remaining = append(parts, nil), snapshotPartSize-size
+			parts = append(parts, nil)
+			remaining = snapshotPartSize - size
 		}
 		parts[len(parts)-1] = append(parts[len(parts)-1], s)
 	}
@@ -89,11 +91,18 @@ func (m *Machine) Snapshot() ([]Record, error) {
 // clone returns a copy that later records do not change. It shares Resized and the results of
 // checks, which are never modified in place.
 func (h head) clone() head {
-	h.Supervisor, h.Kill, h.PreviousKill = clone(h.Supervisor), clone(h.Kill), clone(h.PreviousKill)
-	h.Pause, h.Disk, h.OOMRun = clone(h.Pause), clone(h.Disk), clone(h.OOMRun)
-	h.Unhealthy, h.Snoozes, h.Checks = clone(h.Unhealthy), slices.Clone(h.Snoozes), slices.Clone(h.Checks)
+	h.Supervisor = clone(h.Supervisor)
+	h.Kill = clone(h.Kill)
+	h.PreviousKill = clone(h.PreviousKill)
+	h.Pause = clone(h.Pause)
+	h.Disk = clone(h.Disk)
+	h.OOMRun = clone(h.OOMRun)
+	h.Unhealthy = clone(h.Unhealthy)
+	h.Snoozes = slices.Clone(h.Snoozes)
+	h.Checks = slices.Clone(h.Checks)
 	h.Permission = clone(h.Permission)
-	h.Unkillable, h.Calls = slices.Clone(h.Unkillable), slices.Clone(h.Calls)
+	h.Unkillable = slices.Clone(h.Unkillable)
+	h.Calls = slices.Clone(h.Calls)
 	return h
 }
 
@@ -203,7 +212,9 @@ func (s SnapshotProcess) validate() error {
 }
 
 func (m *Machine) restore(r Snapshot) {
-	m.head, m.pendingSnapshotParts, m.at = r.Head.clone(), r.Rest, r.At
+	m.head = r.Head.clone()
+	m.pendingSnapshotParts = r.Rest
+	m.at = r.At
 	m.restoreProcesses(r.Procs)
 }
 
@@ -223,7 +234,10 @@ func (m *Machine) restoreProcesses(procs []SnapshotProcess) {
 		p.retired = s.Retired
 		p.heldBy = s.HeldBy
 		p.restartAfterEnd = s.RestartPending
-		p.notBefore, p.delay, p.everStarted, p.oldBoot = s.NotBefore, task.Duration(s.Delay), s.Started, s.OldBoot
+		p.notBefore = s.NotBefore
+		p.delay = task.Duration(s.Delay)
+		p.everStarted = s.Started
+		p.oldBoot = s.OldBoot
 		p.stepRule = s.StepRule
 		p.retryUntil = s.RetryUntil
 		p.exhausted = max(0, s.Exhausted)

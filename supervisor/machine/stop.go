@@ -149,7 +149,8 @@ func (m *Machine) decideStop(p *process, run *Run, cause Cause, now int64) Decis
 	if run.inPreStop() {
 		cause = run.PreStop.Cause
 	}
-	id, s := p.id(run), p.def.StopSignal
+	id := p.id(run)
+	s := p.def.StopSignal
 	deadline := m.shareDeadline(now, p.def.StopTimeout, m.laterStopTime(p))
 	to := p.def.StopTo
 	if !run.Live() {
@@ -170,7 +171,8 @@ func (m *Machine) decideOrphanStop(p *process, orphaned *Run, now int64) Decisio
 		return m.decideStop(p, orphaned, cmp.Or(orphaned.StoppedFor(), CauseRestart), now)
 	}
 	const minStopTimeout = task.Duration(1e9)
-	id, s := p.id(orphaned), orphaned.Stop
+	id := p.id(orphaned)
+	s := orphaned.Stop
 	return Decision{
 		Stopping{RunID: id, Cause: s.Cause, Signal: s.Signal, Deadline: max(s.Deadline, addDuration(now, minStopTimeout))},
 		Stop{RunID: id, Signal: s.Signal, To: task.StopGroup},
@@ -184,7 +186,8 @@ func (m *Machine) computeInUse() {
 	var todo []int
 	for i := range m.procs {
 		p := &m.procs[i]
-		p.successorsInUse, p.inUse = 0, p.alive()
+		p.successorsInUse = 0
+		p.inUse = p.alive()
 		if p.inUse {
 			todo = append(todo, i)
 		}

@@ -130,7 +130,8 @@ func (m *Machine) updateSuspension(p *process) {
 	case paused && run.SuspendedSince == 0:
 		run.SuspendedSince = max(past, m.at.Boot)
 	case !paused && run.SuspendedSince != 0:
-		run.SuspendedFor, run.SuspendedSince = addDuration(run.SuspendedFor, task.Duration(m.at.Boot-run.SuspendedSince)), 0
+		run.SuspendedFor = addDuration(run.SuspendedFor, task.Duration(m.at.Boot-run.SuspendedSince))
+		run.SuspendedSince = 0
 	}
 }
 

@@ -109,7 +109,8 @@ func (x *explainer) describeStop(p *process, run *Run) string {
 // through successors that have ended themselves.
 func (x *explainer) describeLiveSuccessors(p *process) string {
 	var names []string
-	seen, todo := make(map[int]bool), slices.Clone(p.out)
+	seen := make(map[int]bool)
+	todo := slices.Clone(p.out)
 	for len(todo) > 0 && len(names) < maxListedNames {
 		e := todo[0]
 		to := &x.m.procs[e.to]

@@ -58,10 +58,12 @@ func (k *Keeper) Close() {
 
 func (k *Keeper) accept(ctx context.Context, requests chan<- net.Conn) {
 	for ctx.Err() == nil {
-		out, retry := requests, (<-chan time.Time)(nil)
+		out := requests
+		var retry <-chan time.Time
 		c, err := k.listener.Accept()
 		if err != nil { // closed, or temporarily out of file descriptors
-			out, retry = nil, time.After(time.Second)
+			out = nil
+			retry = time.After(time.Second)
 		}
 		select {
 		case out <- c:
@@ -83,7 +85,9 @@ func (k *Keeper) serve(ctx context.Context, requests <-chan net.Conn) {
 	}
 	retry := time.NewTimer(0)
 	defer retry.Stop()
-	delay, lastFailure, logged := minRestartDelay, time.Time{}, ""
+	delay := minRestartDelay
+	var lastFailure time.Time
+	logged := ""
 	for {
 		var err error
 		select {

@@ -57,7 +57,8 @@ const stateFileSize = 256
 func (p *pasta) save(dir task.Dir) error {
 	stat, statErr := proc.ReadStat(p.Pid)
 	boot, bootErr := proc.BootID()
-	p.Start, p.Boot = stat.Start, boot
+	p.Start = stat.Start
+	p.Boot = boot
 	data, err := json.Marshal(p)
 	if err := errors.Join(statErr, bootErr, err); err != nil {
 		return err
