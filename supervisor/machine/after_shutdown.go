@@ -52,10 +52,11 @@ func (m *Machine) AfterBoot(at Instant) ([]Record, error) {
 		return nil, errNotShutDown
 	}
 	next := m.startedOver(at)
-	retries := slices.ContainsFunc(m.task.Processes, HasRestartPolicy)
+	keepsRunning := slices.ContainsFunc(m.task.Processes, HasRestartPolicy)
 	for i := range m.procs {
 		old, p := &m.procs[i], &next.procs[i]
-		if retries && p.stepRule == "" && old.hasSucceeded() && !m.continuesAfterFailure(old) {
+		isRequiredStep := old.hasSucceeded() && !m.continuesAfterFailure(old)
+		if keepsRunning && isRequiredStep && p.stepRule == "" {
 			p.stepRule = RetryStep
 		}
 	}
@@ -128,9 +129,18 @@ func (m *Machine) startedOver(at Instant) *Machine {
 	next := New(m.task)
 	next.at = at
 	next.head = head{
-		ID: m.ID, Name: m.Name, Records: m.Records + 1, TaskState: Active, Since: at, Created: m.Created,
-		Supervisor: m.Supervisor, PreviousKill: m.Kill, Resized: m.Resized, Snoozes: m.Snoozes,
-		LastFailure: m.LastFailure, SkippedFailure: m.SkippedFailure,
+		ID:             m.ID,
+		Name:           m.Name,
+		Records:        m.Records + 1,
+		TaskState:      Active,
+		Since:          at,
+		Created:        m.Created,
+		Supervisor:     m.Supervisor,
+		PreviousKill:   m.Kill,
+		Resized:        m.Resized,
+		Snoozes:        m.Snoozes,
+		LastFailure:    m.LastFailure,
+		SkippedFailure: m.SkippedFailure,
 	}
 	if m.Kill.forShutdown() {
 		next.Undo = m.Undo

@@ -48,7 +48,10 @@ func (m *Machine) budget() restartBudget { return restartBudget{m} }
 // check never waits, because a process that has not passed it is not serving yet.
 func (b restartBudget) defers(c *task.Check) bool {
 	granted := b.m.Permission != nil && b.m.Permission.State == health.RestartGranted
-	return b.m.budgetTimeout > 0 && !granted && c.Role != task.Startup && c.Action != task.NoAction
+	if b.m.budgetTimeout <= 0 || granted {
+		return false
+	}
+	return c.Role != task.Startup && c.Action != task.NoAction
 }
 
 // DeferredVerdicts returns the unhealthy verdicts whose actions wait for permission, in file
@@ -64,7 +67,11 @@ func (m *Machine) DeferredVerdicts() []UnhealthyVerdict {
 			def := &checks[i].def
 			id := CheckID{process, def.Name}
 			s := findCheckState(states, def.Name)
-			if s == nil || s.Judged.Verdict != judge.Unhealthy || !m.budget().defers(def) || m.snoozed(id) || s.LastSnoozed() {
+			if s == nil || s.Judged.Verdict != judge.Unhealthy {
+				continue
+			}
+			snoozed := m.snoozed(id) || s.LastSnoozed()
+			if snoozed || !m.budget().defers(def) {
 				continue
 			}
 			verdicts = append(verdicts, UnhealthyVerdict{CheckID: id, Run: run, Reason: s.unhealthyReason(id), At: s.Since})
@@ -224,7 +231,7 @@ func (b restartBudget) view() *Permission {
 	if !p.waiting() {
 		return p
 	}
-	if m.TaskState != Active || m.Kill != nil || m.Unhealthy != nil {
+	if m.ending() {
 		return nil
 	}
 	p.CheckID = preferCheck(m.DeferredVerdicts(), p.CheckID)

@@ -179,7 +179,7 @@ func (m *Machine) HasStarted() bool {
 // checksSuspended reports whether no check is probed and no result counts, because the task is
 // paused, is ending or is about to end.
 func (m *Machine) checksSuspended() bool {
-	return m.TaskState != Active || m.Pause != nil || m.Kill != nil || m.Unhealthy != nil
+	return m.ending() || m.Pause != nil
 }
 
 // ActiveChecksVersion returns a number that changes whenever the result of ActiveChecks may have
@@ -210,13 +210,14 @@ func (m *Machine) invalidateChecks(r Record) {
 // one to start, which activates the task-level check.
 func (m *Machine) invalidateProcessChecks(name string) {
 	p := &m.procs[m.index[name]]
-	if len(p.checks) > 0 || len(m.checks) > 0 && !p.everStarted {
+	mayActivateTaskCheck := len(m.checks) > 0 && !p.everStarted
+	if len(p.checks) > 0 || mayActivateTaskCheck {
 		m.checksVersion++
 	}
 }
 
 func (p *process) shouldProbe(run *Run) bool {
-	return run != nil && run.State == Running && !run.beingStopped() && run.Unhealthy == nil && !p.oldBoot
+	return p.isRunning(run) && !run.beingStopped() && run.Unhealthy == nil
 }
 
 // passedStartup reports whether the run has passed the startup checks of its process.
@@ -235,7 +236,7 @@ func (p *process) passedStartup(run *Run) bool {
 func (p *process) healthy(run *Run) bool {
 	passed := 0
 	for i := range run.Checks {
-		if run.Checks[i].Judged.Verdict == judge.Healthy || run.Checks[i].CountsAsHealthy {
+		if run.Checks[i].passes() {
 			passed++
 		}
 	}
@@ -270,7 +271,10 @@ func (m *Machine) snoozedAt(id CheckID, at Instant) bool {
 
 // Covers reports whether the snooze applies to the check.
 func (s *Snoozed) Covers(id CheckID) bool {
-	return s.Process == "" && s.Check == "" || s.Process == id.Process && (s.Check == "" || s.Check == id.Check)
+	if s.Process == "" && s.Check == "" { // the whole task
+		return true
+	}
+	return s.Process == id.Process && (s.Check == "" || s.Check == id.Check)
 }
 
 // EvaluateResults judges the results that the loop has buffered for a check since its last record,
@@ -330,22 +334,37 @@ func (m *Machine) EvaluateResults(id CheckID, run int, results ...ProbeResult) (
 			break // the verdict takes effect, so a later success must not undo it
 		}
 	}
-	last := r.Results[len(r.Results)-1]
-	snoozeChanged := prev.LastSnoozed() != (last.Outcome == judge.Snoozed)
-	kindChanged := false
-	if c.def.Role == task.Readiness && len(prev.Results) > 0 {
-		recorded := prev.Results[len(prev.Results)-1]
-		kindChanged = recorded.Code != last.Code || (last.Outcome == judge.Fail && recorded.Phase != last.Phase)
+	changed := r.State != prev.Judged || c.isNewKind(prev, r.Results[len(r.Results)-1])
+	return r, ok || changed || len(results) >= resultBatchSize
+}
+
+// isNewKind reports whether a result begins or ends a snooze or, for a readiness check, gives
+// another reason than the last recorded one.
+func (c *check) isNewKind(prev *CheckState, result ProbeResult) bool {
+	if prev.LastSnoozed() != (result.Outcome == judge.Snoozed) {
+		return true
 	}
-	return r, ok || snoozeChanged || kindChanged || r.State != prev.Judged || len(results) >= resultBatchSize
+	if c.def.Role != task.Readiness || len(prev.Results) == 0 {
+		return false
+	}
+	recorded := prev.Results[len(prev.Results)-1]
+	failedElsewhere := result.Outcome == judge.Fail && result.Phase != recorded.Phase
+	return result.Code != recorded.Code || failedElsewhere
 }
 
 // HasPassed reports whether a check is healthy, or has a success among its retained results. It is
 // false if lookupActiveCheck does not find the check.
 func (m *Machine) HasPassed(id CheckID, run int) bool {
 	_, s := m.lookupActiveCheck(id, run)
-	return s != nil && (s.Judged.Verdict == judge.Healthy || slices.ContainsFunc(s.Results, func(r ProbeResult) bool { return r.Outcome == judge.OK }))
+	if s == nil {
+		return false
+	}
+	succeeded := func(r ProbeResult) bool { return r.Outcome == judge.OK }
+	return s.Judged.Verdict == judge.Healthy || slices.ContainsFunc(s.Results, succeeded)
 }
+
+// passes reports whether the check is healthy, or counts as healthy.
+func (s *CheckState) passes() bool { return s.Judged.Verdict == judge.Healthy || s.CountsAsHealthy }
 
 // LastSnoozed reports whether the last result was Snoozed.
 func (s CheckState) LastSnoozed() bool {

@@ -41,7 +41,8 @@ func Encode(seq uint64, at Instant, r Record) []byte {
 	}
 	// The buffer holds two JSON objects, one per line. Join them into one.
 	head, fields, _ := bytes.Cut(b.Bytes(), []byte("}\n{"))
-	if fields = bytes.TrimSuffix(fields, []byte("\n")); len(fields) > len("}") {
+	fields = bytes.TrimSuffix(fields, []byte("\n"))
+	if len(fields) > len("}") {
 		head = append(head, ',')
 	}
 	return append(head, fields...)

@@ -72,7 +72,9 @@ func (m *Machine) decideCleaning(now int64) []Decision {
 	case m.plans[ordinary].alive+m.plans[final].alive == 0:
 		return []Decision{{Record: Finalizing{}}}
 	}
-	return m.appendTimeouts(m.appendStops(m.decideCall(now), now), now)
+	d := m.decideCall(now)
+	d = m.appendStops(d, now)
+	return m.appendTimeouts(d, now)
 }
 
 // decideFinalizing runs the final plan between two clearings. The second is skipped if no final
@@ -82,10 +84,12 @@ func (m *Machine) decideCleaning(now int64) []Decision {
 func (m *Machine) decideFinalizing(now int64) []Decision {
 	pl := &m.plans[final]
 	expired := now >= m.StopDeadline
+	cutShort := expired || m.StorageWait != ""
+	over := cutShort || pl.complete() || m.stuck(pl)
 	switch {
 	case !m.MayFinalize:
 		return decideClear()
-	case (pl.complete() || m.stuck(pl) || expired || m.StorageWait != "") && !m.Empty:
+	case over && !m.Empty:
 		return decideClear()
 	case pl.complete():
 		return m.decideFinish("")
@@ -132,7 +136,7 @@ func (m *Machine) appendStarts(d []Decision, pl *plan, now int64) []Decision {
 	i := pl.startable.next(0)
 	for slots > 0 && (i >= 0 || len(expired) > 0) {
 		var next int
-		if i < 0 || len(expired) > 0 && expired[0] < i {
+		if i < 0 || (len(expired) > 0 && expired[0] < i) {
 			next, expired = expired[0], expired[1:]
 		} else {
 			next = i
@@ -167,7 +171,10 @@ func (m *Machine) freeSlots(pl *plan) int {
 // Deadline returns the boot time at which Decide, which returns nothing now, will return
 // something without a new record. ok is false if there is no such time.
 func (m *Machine) Deadline() (boot int64, ok bool) {
-	if m.pendingSnapshotParts > 0 || m.Clearing || m.TaskState == "" || m.terminal() {
+	if m.pendingSnapshotParts > 0 || m.Clearing {
+		return 0, false
+	}
+	if m.TaskState == "" || m.terminal() {
 		return 0, false
 	}
 	first := m.timeouts.first()
@@ -257,7 +264,8 @@ func (p *process) appendOutstanding(actions []Action) []Action {
 	}
 	for _, orphaned := range p.orphaned {
 		// A run can exit between the record of its kill and the kill itself.
-		if orphaned.OrphanKill != "" || orphaned.Kill != "" && !p.def.Leave {
+		killedWithRun := orphaned.Kill != "" && !p.def.Leave
+		if orphaned.OrphanKill != "" || killedWithRun {
 			actions = append(actions, Kill{p.id(orphaned)})
 		} else if orphaned.OrphanStop != nil {
 			actions = append(actions, Stop{p.id(orphaned), orphaned.OrphanStop.Signal, task.StopGroup})

@@ -75,7 +75,10 @@ func (sc *scanner) number(name string) int64 {
 		digits++
 	}
 	sc.text = sc.text[digits:]
-	sc.failed = sc.failed || digits == 0 || digits > 19 || n > math.MaxInt64
+	overflow := digits > 19 || n > math.MaxInt64
+	if digits == 0 || overflow {
+		sc.failed = true
+	}
 	return int64(n)
 }
 

@@ -104,9 +104,9 @@ func (m *Machine) classifyExit(p *process, run *Run, e Exit) (RunState, string) 
 // requested it, or if the machine has also decided to send it, as the stop signal or as a kill.
 func (m *Machine) stopDelivered(run *Run, delivered []int) bool {
 	return slices.ContainsFunc(delivered, func(n int) bool {
-		return !run.signalRequested(n) ||
-			run.Stop != nil && run.Stop.Signal.Number() == n ||
-			(run.Kill != "" || m.Clearing) && n == sigkill
+		isStopSignal := run.Stop != nil && run.Stop.Signal.Number() == n
+		isKill := n == sigkill && (run.Kill != "" || m.Clearing)
+		return !run.signalRequested(n) || isStopSignal || isKill
 	})
 }
 
@@ -207,7 +207,8 @@ func (p *process) updateBackoff(run *Run) {
 	case b.Reset > 0 && uptime >= int64(b.Reset):
 		p.delay = baseDelay(p.def)
 	case run.State == RunFailed:
-		p.delay = max(baseDelay(p.def), min(b.Max, task.Duration(addDuration(int64(p.delay), p.delay))))
+		doubled := task.Duration(addDuration(int64(p.delay), p.delay))
+		p.delay = max(baseDelay(p.def), min(b.Max, doubled))
 	}
 }
 

@@ -78,15 +78,13 @@ func (m *Machine) enter(s TaskState) {
 func (m *Machine) foldAttached(r Attached) {
 	m.Unkillable = nil // the new supervisor detects unkillable processes itself
 	reboot := m.Supervisor != nil && m.Supervisor.BootID != r.BootID
-	if reboot {
-		m.Snoozes = nil
-		m.Checks = resetVerdicts(m.Checks)
-		m.UnpausedAt = 0
-	}
 	m.Supervisor = &Supervisor{Attached: r, At: m.at}
 	if !reboot {
 		return
 	}
+	m.Snoozes = nil
+	m.Checks = resetVerdicts(m.Checks)
+	m.UnpausedAt = 0
 	if m.StopDeadline != 0 {
 		m.StopDeadline = past
 	}

@@ -124,9 +124,10 @@ func (m *Machine) Health() Health {
 	case m.TaskState == "":
 		h.summary = health.Starting()
 	case m.terminal():
-		// The argument is Summary.HostFault: the task ended for a reason that is not its own.
-		h.summary = h.summary.Ended(m.TaskState == Lost || m.TaskState == Killed && m.Kill.forShutdown())
-	case m.TaskState != Active || m.Kill != nil || m.Unhealthy != nil:
+		shutDown := m.TaskState == Killed && m.Kill.forShutdown()
+		hostFault := m.TaskState == Lost || shutDown
+		h.summary = h.summary.Ended(hostFault)
+	case m.ending():
 		h.summary = h.summary.BeingStopped()
 	case m.Pause != nil:
 		h.crashLoops = m.crashLoops()
@@ -270,7 +271,7 @@ func checksPass(process string, checks []check, states []CheckState) upCondition
 	}
 	for i := range checks {
 		name := checks[i].def.Name
-		if s := findCheckState(states, name); s == nil || s.Judged.Verdict != judge.Healthy && !s.CountsAsHealthy {
+		if s := findCheckState(states, name); s == nil || !s.passes() {
 			return failing.and(upCondition{at: never, process: process, check: name, problem: "has not passed yet"})
 		}
 	}

@@ -62,11 +62,16 @@ func (m *Machine) restoreLastFailure() {
 	var last *Run
 	for i := range m.procs {
 		p := &m.procs[i]
+		// Once the task has left ACTIVE, a failure may have happened during the stop. Trust only
+		// the processes that can have failed the task.
+		failedTask := p.retired == RetiredFailed && m.Result == Failed
+		trusted := m.TaskState == Active || failedTask
+		if !p.required() || !trusted {
+			continue
+		}
 		for _, run := range p.history {
-			// Once the task has left ACTIVE, a failure may have happened during the stop. Trust
-			// only the processes that can have failed the task.
-			afterPlan := m.TaskState != Active && (p.retired != RetiredFailed || m.Result != Failed)
-			if run.State == RunFailed && p.required() && !afterPlan && (last == nil || run.Ended.Wall >= last.Ended.Wall) {
+			newest := last == nil || run.Ended.Wall >= last.Ended.Wall
+			if run.State == RunFailed && newest {
 				last = run
 				m.LastFailure = p.describeFailure(run)
 			}
@@ -89,7 +94,7 @@ func (m *Machine) crashLoops() []crashLoop {
 			continue
 		}
 		loop := crashLoop{process: p.def.Name, until: never}
-		if run := p.live(); run != nil && run.State == Running && !p.oldBoot && p.everPassedChecks(run) {
+		if run := p.live(); p.isRunning(run) && p.everPassedChecks(run) {
 			loop.until = addDuration(run.Started.Boot, recoveryUptime)
 		}
 		loops = append(loops, loop)
@@ -130,7 +135,11 @@ func (p *process) failedEarly(run *Run) bool {
 	if run.State != RunFailed {
 		return false
 	}
-	return run.Started == (Instant{}) || run.Ended.Boot-run.Started.Boot < earlyFailureUptime || !p.everPassedChecks(run)
+	if run.Started == (Instant{}) {
+		return true
+	}
+	uptime := run.Ended.Boot - run.Started.Boot
+	return uptime < earlyFailureUptime || !p.everPassedChecks(run)
 }
 
 // everPassedChecks reports whether the run has been healthy at some time, or its process has no

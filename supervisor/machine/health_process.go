@@ -28,14 +28,15 @@ func (m *Machine) processUp(p *process) upCondition {
 	down := func(problem string) upCondition { return upCondition{at: never, process: p.def.Name, problem: problem} }
 	run := p.live()
 	previous := p.lastEnded()
+	periodic := p.def.Daemon && !p.role.serves
 	switch {
 	case p.heldBy != "":
 		return down("was stopped by an operator")
 	case p.retired == RetiredFailed:
 		return down("failed and has no retries left")
-	case run != nil && (run.beingStopped() || run.Unhealthy != nil || p.restartAfterEnd):
+	case run != nil && p.isGoingDown(run):
 		return down("is being stopped")
-	case p.def.Daemon && !p.role.serves && previous != nil && previous.State == RunSuccess:
+	case periodic && previous != nil && previous.State == RunSuccess:
 		return upCondition{} // a periodic daemon whose last run succeeded is up, running or not
 	case run == nil && p.lastRunFailed():
 		return down("failed and is waiting to restart")
@@ -47,6 +48,11 @@ func (m *Machine) processUp(p *process) upCondition {
 		return down("is starting")
 	}
 	return p.runUp(run)
+}
+
+// isGoingDown reports whether the live run is being stopped, or is about to be restarted.
+func (p *process) isGoingDown(run *Run) bool {
+	return run.beingStopped() || run.Unhealthy != nil || p.restartAfterEnd
 }
 
 // runUp returns when a process is up whose live run has started and is not being stopped.
@@ -69,7 +75,9 @@ func (p *process) runUp(run *Run) upCondition {
 func (p *process) ephemeralUp() upCondition {
 	run := p.latest()
 	switch {
-	case len(p.checks) == 0 || p.heldBy != "" && p.live() == nil:
+	case len(p.checks) == 0:
+		return upCondition{}
+	case p.heldBy != "" && p.live() == nil:
 		return upCondition{}
 	case run == nil:
 		return checksPass(p.def.Name, p.checks, nil)
@@ -91,7 +99,9 @@ func (m *Machine) mayBeDown(p *process) bool {
 	switch {
 	case p.retired == RetiredFailed:
 		return p.role.oneShot && slices.ContainsFunc(p.out, func(e outEdge) bool { return e.when == task.WhenExit })
-	case p.def.Daemon || p.role.serves || p.heldBy != "" || p.lastRunFailed():
+	case p.def.Daemon || p.role.serves:
+		return false
+	case p.heldBy != "" || p.lastRunFailed():
 		return false
 	case p.role.oneShot:
 		return true

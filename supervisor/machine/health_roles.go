@@ -56,9 +56,14 @@ func (m *Machine) assignRoles(ports map[string]bool) {
 	for i := range m.procs {
 		p := &m.procs[i]
 		ownsPort := slices.ContainsFunc(used[i], func(port string) bool { return users[port] == 1 })
-		p.role = healthRole{
-			serves:  len(p.checks) > 0 || len(used[i]) > 0,
-			oneShot: !p.def.Daemon && len(p.checks) == 0 && (p.completionAwaited() || mainProcesses > 1 && !ownsPort),
+		p.role.serves = len(p.checks) > 0 || len(used[i]) > 0
+		switch {
+		case p.def.Daemon || len(p.checks) > 0:
+			p.role.oneShot = false
+		case p.completionAwaited():
+			p.role.oneShot = true
+		default:
+			p.role.oneShot = mainProcesses > 1 && !ownsPort
 		}
 	}
 }

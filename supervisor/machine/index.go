@@ -36,13 +36,13 @@ type indexEntry struct {
 // indexEntry computes the entry of a process from its current state.
 func (m *Machine) indexEntry(p *process) indexEntry {
 	run := p.live()
-	unblocked := p.retired == "" && p.unmet == 0
+	needsRun := run == nil && p.retired == "" && p.heldBy == ""
 	s := indexEntry{
 		live:       run != nil,
 		alive:      p.alive(),
 		unfinished: p.retired == "" && !p.def.Ephemeral,
 		failed:     p.retired == RetiredFailed,
-		eligible:   unblocked && run == nil && p.heldBy == "" && !p.waitsForOrphans(),
+		eligible:   needsRun && p.unmet == 0 && !p.waitsForOrphans(),
 		notBefore:  p.notBefore,
 	}
 	s.canProgress = s.unfinished && p.canProgress()

@@ -42,7 +42,8 @@ import (
 // inPreStop reports whether the run's pre_stop has begun and its stop signal has not been
 // decided on yet.
 func (r *Run) inPreStop() bool {
-	return r.PreStop != nil && r.Stop == nil && r.Kill == "" && r.Live()
+	signaled := r.Stop != nil || r.Kill != ""
+	return r.Live() && r.PreStop != nil && !signaled
 }
 
 // beingStopped reports whether the run's pre_stop, stop signal or kill has been decided on.
@@ -158,8 +159,8 @@ func planCalls(t *task.Task, stopTime task.Duration) []plannedCall {
 	if t.Lifecycle != nil && t.Lifecycle.HTTP != nil {
 		h := t.Lifecycle.HTTP
 		calls := []plannedCall{
-			{GracefulShutdown, h.Port, h.GracefulEndpoint, h.GracefulShutdownWait, 0},
-			{Shutdown, h.Port, h.ShutdownEndpoint, h.ShutdownWait, 0},
+			{step: GracefulShutdown, port: h.Port, endpoint: h.GracefulEndpoint, wait: h.GracefulShutdownWait},
+			{step: Shutdown, port: h.Port, endpoint: h.ShutdownEndpoint, wait: h.ShutdownWait},
 		}
 		steps = append(steps, slices.DeleteFunc(calls, func(s plannedCall) bool { return s.endpoint == "" })...)
 	}
@@ -185,14 +186,19 @@ func (s plannedCall) responseTimeout() task.Duration { return max(task.MinCallTi
 
 // callsPending reports whether the stop signals still have to wait for the lifecycle calls.
 func (m *Machine) callsPending() bool {
-	return m.TaskState == StateCleaning && !m.Clearing && !m.CallsDone && len(m.plannedCalls) > 0
+	if m.TaskState != StateCleaning || m.Clearing {
+		return false
+	}
+	return len(m.plannedCalls) > 0 && !m.CallsDone
 }
 
 // decideCall begins the next lifecycle call, or ends the calls, once the previous call is over.
 func (m *Machine) decideCall(now int64) []Decision {
 	n := len(m.Calls)
 	switch {
-	case !m.callsPending(), n > 0 && m.Calls[n-1].nextDue() > now:
+	case !m.callsPending():
+		return nil
+	case n > 0 && m.Calls[n-1].nextDue() > now:
 		return nil
 	case n >= len(m.plannedCalls):
 		return []Decision{{Record: CallsDone{}}}
@@ -231,7 +237,10 @@ func (m *Machine) StillOutstanding(a Action) bool {
 		return c != nil && c.Step == a.Step
 	case PreStop:
 		_, run := m.find(a.RunID)
-		return run != nil && run.inPreStop() && !run.PreStop.Completed && !m.Clearing
+		if run == nil || m.Clearing {
+			return false
+		}
+		return run.inPreStop() && !run.PreStop.Completed
 	}
 	return true
 }

@@ -382,4 +382,9 @@ func (m *Machine) find(id task.RunID) (*process, *Run) {
 	return p, nil
 }
 
+// ending reports whether the task is not ACTIVE, or is about to end because of a kill or a verdict.
+func (m *Machine) ending() bool {
+	return m.TaskState != Active || m.Kill != nil || m.Unhealthy != nil
+}
+
 func (m *Machine) terminal() bool { return m.TaskState.IsTerminal() }

@@ -61,7 +61,8 @@ func (m *Machine) awaitsEphemeral(pl *plan) bool {
 	for next := 0; next < len(waiting); next++ {
 		for _, e := range m.procs[waiting[next]].in {
 			from := &m.procs[e.from]
-			if !from.def.Ephemeral || from.retired != "" || from.met.satisfies(e.when) || seen[e.from] {
+			awaited := from.retired == "" && !from.met.satisfies(e.when)
+			if !from.def.Ephemeral || !awaited || seen[e.from] {
 				continue
 			}
 			if from.canProgress() {

@@ -137,6 +137,11 @@ func (p *process) id(run *Run) task.RunID {
 	return task.RunID{Process: p.def.Name, Run: run.Run}
 }
 
+// isRunning reports whether a run, which may be nil, has started in this boot and has not ended.
+func (p *process) isRunning(run *Run) bool {
+	return run != nil && run.State == Running && !p.oldBoot
+}
+
 // alive reports whether the process has a live run or orphans.
 func (p *process) alive() bool { return p.live() != nil || len(p.orphaned) > 0 }
 
@@ -147,8 +152,10 @@ func (p *process) fork(at Instant) {
 	if last := p.latest(); last != nil {
 		run.Checks = carryOverCounts(last.Checks)
 	}
-	for i := 0; len(p.checks) > 0 && i < len(p.history)-1; i++ {
-		p.history[i].Checks = nil
+	if len(p.checks) > 0 {
+		for i := range len(p.history) - 1 {
+			p.history[i].Checks = nil
+		}
 	}
 	p.history = append(p.history, run)
 	p.runs++
@@ -165,7 +172,8 @@ func (p *process) pruneHistory() {
 	failure := p.firstFailure()
 	oldest := p.runs - maxKeptRuns
 	p.history = slices.DeleteFunc(p.history, func(run *Run) bool {
-		return run.Run < oldest && run != failure && !p.beganOutage(run) && run.Orphans == 0
+		showsCause := run == failure || p.beganOutage(run)
+		return run.Run < oldest && !showsCause && run.Orphans == 0
 	})
 }
 

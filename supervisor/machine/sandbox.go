@@ -144,8 +144,10 @@ func (m *Machine) handleResizeRequest(r ResizeRequested) (Decision, error) {
 // beingStopped reports whether the stop of the live run has begun, or the process waits for the
 // stop of its orphans.
 func (p *process) beingStopped() bool {
-	run := p.live()
-	return run != nil && !run.stoppable() || p.waitsForOrphans()
+	if run := p.live(); run != nil && run.beingStopped() {
+		return true
+	}
+	return p.waitsForOrphans()
 }
 
 // foldSandbox applies a record about the sandbox.

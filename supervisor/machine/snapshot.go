@@ -114,9 +114,21 @@ func (p *process) untouched() bool {
 // snapshot returns the state of the process and the approximate size of its JSON in bytes.
 func (p *process) snapshot() (SnapshotProcess, int) {
 	s := SnapshotProcess{
-		Name: p.def.Name, Runs: p.runs, Failures: p.failures, FailedRuns: p.failedRuns, Retired: p.retired, HeldBy: p.heldBy, RestartPending: p.restartAfterEnd,
-		NotBefore: p.notBefore, Delay: int64(p.delay), Started: p.everStarted, OldBoot: p.oldBoot, Exhausted: p.exhausted, Streak: p.streak,
-		StepRule: p.stepRule, RetryUntil: p.retryUntil,
+		Name:           p.def.Name,
+		Runs:           p.runs,
+		Failures:       p.failures,
+		FailedRuns:     p.failedRuns,
+		Retired:        p.retired,
+		HeldBy:         p.heldBy,
+		RestartPending: p.restartAfterEnd,
+		NotBefore:      p.notBefore,
+		Delay:          int64(p.delay),
+		Started:        p.everStarted,
+		OldBoot:        p.oldBoot,
+		Exhausted:      p.exhausted,
+		Streak:         p.streak,
+		StepRule:       p.stepRule,
+		RetryUntil:     p.retryUntil,
 	}
 	size := 200 + len(s.Name)
 	for _, run := range p.history {
@@ -202,7 +214,8 @@ func (s SnapshotProcess) validate() error {
 		}
 		next = run.Run + 1
 	}
-	if s.Runs < 0 || s.Failures < 0 || s.NotBefore < 0 || len(s.History) > 0 && s.Runs != next || len(s.History) == 0 && s.Runs > 0 {
+	negative := s.Runs < 0 || s.Failures < 0 || s.NotBefore < 0
+	if negative || s.Runs != next {
 		return errors.New("the counters do not match the runs")
 	}
 	if s.Retired != "" && len(s.History) == 0 {

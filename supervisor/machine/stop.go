@@ -39,7 +39,13 @@ func (m *Machine) mustStop(p *process, run *Run) bool {
 		if run == nil {
 			return slices.ContainsFunc(p.orphaned, p.mustStopOrphans)
 		}
-		return run.stoppable() && !p.def.Final && (p.heldBy != "" || p.restartAfterEnd || m.Pause == nil && p.mustStopForHealth(run))
+		if !run.stoppable() || p.def.Final {
+			return false
+		}
+		if p.heldBy != "" || p.restartAfterEnd { // a user has asked for it
+			return true
+		}
+		return m.Pause == nil && p.mustStopForHealth(run)
 	case StateCleaning:
 		if p.successorsInUse > 0 || m.callsPending() {
 			return false
@@ -48,7 +54,7 @@ func (m *Machine) mustStop(p *process, run *Run) bool {
 			return true
 		}
 		for _, orphaned := range p.orphaned {
-			if orphaned.OrphanStop == nil && orphaned.OrphanKill == "" {
+			if !orphaned.orphansBeingStopped() {
 				return true
 			}
 		}
@@ -93,7 +99,7 @@ func (p *process) waitsForOrphans() bool {
 		return false
 	}
 	for _, run := range p.orphaned {
-		if run.OrphanKill != "" || run.OrphanStop != nil || p.mustStopOrphans(run) {
+		if run.orphansBeingStopped() || p.mustStopOrphans(run) {
 			return true
 		}
 	}
@@ -111,7 +117,7 @@ func (m *Machine) appendStops(d []Decision, now int64) []Decision {
 			switch {
 			case m.TaskState != StateCleaning && p.mustStopOrphans(orphaned):
 				d = append(d, m.decideOrphanStop(p, orphaned, now))
-			case m.TaskState == StateCleaning && orphaned.OrphanStop == nil && orphaned.OrphanKill == "":
+			case m.TaskState == StateCleaning && !orphaned.orphansBeingStopped():
 				d = append(d, m.decideStop(p, orphaned, m.stopCause(p), now))
 			}
 		}

@@ -100,7 +100,9 @@ func (r *Run) lifetime() int64 { return r.Ended.Wall - r.Forked.Wall }
 // startupUptime.
 func (p *process) exitedPrematurely(run *Run) bool {
 	switch {
-	case run.State != RunSuccess || !p.def.Daemon || run.Ready != (Instant{}) || run.lifetime() >= minRecoveryTime:
+	case run.State != RunSuccess || !p.def.Daemon:
+		return false
+	case run.Ready != (Instant{}) || run.lifetime() >= minRecoveryTime:
 		return false
 	case len(p.checks) > 0:
 		return !p.everPassedChecks(run)
@@ -110,10 +112,9 @@ func (p *process) exitedPrematurely(run *Run) bool {
 	if run.Lingered {
 		exited -= int64(time.Second)
 	}
-	// wasReady means that the process had become up. It is not about READY=1.
-	wasReady := run.Started != (Instant{}) && exited >= addDuration(run.Started.Boot, startupUptime)
+	wasUp := run.Started != (Instant{}) && exited >= addDuration(run.Started.Boot, startupUptime)
 	leftProcesses := run.Lingered || (run.Orphans > 0 && !p.def.Leave) // a periodic client of the port leaves none
-	return p.role.serves && leftProcesses && !wasReady
+	return p.role.serves && leftProcesses && !wasUp
 }
 
 // beganOutage reports whether a run is the origin of the current streak.
@@ -147,7 +148,10 @@ func (p *ProcessState) Failing(wall int64) *Failing {
 // are Repeated.
 func (p *process) failing(wall int64) *Failing {
 	last := p.lastEnded()
-	if p.streak.Count == 0 || last == nil || p.retired == RetiredFinished || p.heldBy != "" {
+	if p.streak.Count == 0 || last == nil {
+		return nil
+	}
+	if p.retired == RetiredFinished || p.heldBy != "" {
 		return nil
 	}
 	f := &Failing{Streak: p.streak, Last: last}

@@ -26,7 +26,8 @@ import (
 func (m *Machine) nextTimeout(p *process, run *Run) int64 {
 	var first int64
 	consider := func(boot int64) {
-		if boot = max(boot, past); first == 0 || boot < first {
+		boot = max(boot, past)
+		if first == 0 || boot < first {
 			first = boot
 		}
 	}
@@ -65,9 +66,10 @@ func (m *Machine) appendTimeouts(d []Decision, now int64) []Decision {
 				if run.preStopDeadline() <= now {
 					d = append(d, m.decideStop(p, run, run.PreStop.Cause, now))
 				}
-			case run.Stop == nil && !m.pendingStops.has(i) && m.readyTimeoutActive(p, run) && p.readyDeadline(run) <= now:
+			case run.Stop != nil || m.pendingStops.has(i): // its stop has begun
+			case m.readyTimeoutActive(p, run) && p.readyDeadline(run) <= now:
 				d = append(d, m.decideStop(p, run, CauseNotReady, now))
-			case run.Stop == nil && !m.pendingStops.has(i) && m.maxRuntimeActive(p, run) && run.deadlineAfter(p.def.MaxRuntime) <= now:
+			case m.maxRuntimeActive(p, run) && run.deadlineAfter(p.def.MaxRuntime) <= now:
 				d = append(d, m.decideStop(p, run, CauseRuntime, now))
 			}
 		}
@@ -87,12 +89,18 @@ func decideKill(id task.RunID, cause Cause) Decision {
 // readyTimeoutActive reports whether ready_timeout is counting for the run: successors wait for
 // it to become ready or healthy.
 func (m *Machine) readyTimeoutActive(p *process, run *Run) bool {
-	return m.inCurrentPlan(p) && p.def.ReadyTimeout > 0 && run.State == Running && run.SuspendedSince == 0 && p.awaitedState(run) != ""
+	return p.def.ReadyTimeout > 0 && m.timeoutsCounting(p, run) && p.awaitedState(run) != ""
 }
 
 // maxRuntimeActive reports whether max_runtime is counting for the run.
 func (m *Machine) maxRuntimeActive(p *process, run *Run) bool {
-	return m.inCurrentPlan(p) && p.def.MaxRuntime > 0 && run.State == Running && run.SuspendedSince == 0
+	return p.def.MaxRuntime > 0 && m.timeoutsCounting(p, run)
+}
+
+// timeoutsCounting reports whether the time that passes now counts toward ready_timeout and
+// max_runtime.
+func (m *Machine) timeoutsCounting(p *process, run *Run) bool {
+	return m.inCurrentPlan(p) && run.State == Running && run.SuspendedSince == 0
 }
 
 // readyDeadline returns the boot time at which ready_timeout expires, including any extension that
@@ -115,8 +123,10 @@ func (m *Machine) timeoutsSuspended(p *process, run *Run) bool {
 	if m.Pause != nil {
 		return true
 	}
-	return p.awaited[awaitHealthy] && run.Healthy == (Instant{}) &&
-		(slices.ContainsFunc(m.Snoozes, p.snoozedBy) || slices.ContainsFunc(run.Checks, CheckState.LastSnoozed))
+	if !p.awaited[awaitHealthy] || run.Healthy != (Instant{}) {
+		return false
+	}
+	return slices.ContainsFunc(m.Snoozes, p.snoozedBy) || slices.ContainsFunc(run.Checks, CheckState.LastSnoozed)
 }
 
 // updateSuspension begins or ends a period of suspension for the live run, as of the last record.

@@ -13,15 +13,33 @@ import (
 // State returns a view of the whole state.
 func (m *Machine) State() State {
 	s := State{
-		ID: m.ID, Name: m.Name, State: m.TaskState, Since: m.Since, Created: m.Created,
-		Result: m.Result, Reason: m.Reason, StopDeadline: m.StopDeadline,
-		Kill: clone(m.Kill), PreviousKill: clone(m.PreviousKill), Supervisor: clone(m.Supervisor), Clearing: m.Clearing, DiskFull: m.diskFull, Records: m.Records,
-		Pause: clone(m.Pause), Disk: clone(m.Disk), Unkillable: slices.Clone(m.Unkillable), Resized: maps.Clone(m.Resized),
-		Calls:  slices.Clone(m.Calls),
-		Checks: checkViews(m.checks, m.Checks), Snoozes: slices.Clone(m.Snoozes), Unhealthy: clone(m.Unhealthy),
-		StorageWait: m.StorageWait, Detached: m.Detached.Reason, Undo: m.Undo,
-		Permission: m.budget().view(),
-		Processes:  make([]ProcessState, 0, len(m.procs)),
+		ID:           m.ID,
+		Name:         m.Name,
+		State:        m.TaskState,
+		Since:        m.Since,
+		Created:      m.Created,
+		Result:       m.Result,
+		Reason:       m.Reason,
+		StopDeadline: m.StopDeadline,
+		Kill:         clone(m.Kill),
+		PreviousKill: clone(m.PreviousKill),
+		Supervisor:   clone(m.Supervisor),
+		Clearing:     m.Clearing,
+		DiskFull:     m.diskFull,
+		Records:      m.Records,
+		Pause:        clone(m.Pause),
+		Disk:         clone(m.Disk),
+		Unkillable:   slices.Clone(m.Unkillable),
+		Resized:      maps.Clone(m.Resized),
+		Calls:        slices.Clone(m.Calls),
+		Checks:       checkViews(m.checks, m.Checks),
+		Snoozes:      slices.Clone(m.Snoozes),
+		Unhealthy:    clone(m.Unhealthy),
+		StorageWait:  m.StorageWait,
+		Detached:     m.Detached.Reason,
+		Undo:         m.Undo,
+		Permission:   m.budget().view(),
+		Processes:    make([]ProcessState, 0, len(m.procs)),
 	}
 	blockers := [2]string{m.startBlocker(&m.plans[ordinary]), m.startBlocker(&m.plans[final])}
 	for i := range m.procs {
@@ -59,11 +77,23 @@ func (m *Machine) Process(name string) (ProcessState, bool) {
 // view returns the view of a process. blockers holds the startBlocker of each plan.
 func (m *Machine) view(p *process, blockers [2]string) ProcessState {
 	v := ProcessState{
-		Name: p.def.Name, Final: p.def.Final, Daemon: p.def.Daemon, Ephemeral: p.def.Ephemeral,
-		State: p.state(), Retired: p.retired, HeldBy: p.heldBy, RestartPending: p.restartAfterEnd,
-		Runs: p.runs, Failures: p.failures, Failed: p.failedRuns, Streak: p.streak, NextStart: m.nextStart(p),
-		WaitReasons: m.waitReasons(p, m.at.Boot, blockers),
-		Tolerated:   p.tolerated(), Tolerable: p.tolerable(), RetryUntil: p.retryUntil,
+		Name:           p.def.Name,
+		Final:          p.def.Final,
+		Daemon:         p.def.Daemon,
+		Ephemeral:      p.def.Ephemeral,
+		State:          p.state(),
+		Retired:        p.retired,
+		HeldBy:         p.heldBy,
+		RestartPending: p.restartAfterEnd,
+		Runs:           p.runs,
+		Failures:       p.failures,
+		Failed:         p.failedRuns,
+		Streak:         p.streak,
+		NextStart:      m.nextStart(p),
+		WaitReasons:    m.waitReasons(p, m.at.Boot, blockers),
+		Tolerated:      p.tolerated(),
+		Tolerable:      p.tolerable(),
+		RetryUntil:     p.retryUntil,
 	}
 	for _, run := range p.history {
 		v.History = append(v.History, run.clone())
@@ -115,7 +145,9 @@ func (m *Machine) startBlocker(pl *plan) string {
 // again.
 func (m *Machine) waitReasons(p *process, now int64, blockers [2]string) []string {
 	switch {
-	case p.live() != nil || p.retired != "" || m.terminal() || m.TaskState == "":
+	case p.live() != nil || p.retired != "":
+		return nil
+	case m.terminal() || m.TaskState == "":
 		return nil
 	case !m.inCurrentPlan(p) && !p.def.Final:
 		return []string{"will not start: the task is stopping"}

@@ -31,8 +31,11 @@ func (m *Machine) Why(now Instant) []string {
 			}
 		}
 	}
+	if m.TaskState != Active {
+		return x.lines
+	}
 	for c := range m.CheckStates() {
-		if s := c.State; m.TaskState == Active && s != nil && s.Judged.Verdict == judge.Unhealthy && len(s.Results) > 0 {
+		if s := c.State; s != nil && s.Judged.Verdict == judge.Unhealthy && len(s.Results) > 0 {
 			x.addf("%s", unhealthyReason(Probed{CheckID: CheckID{c.Process, c.Name}, Why: s.Why}, s.Results[len(s.Results)-1]))
 		}
 	}

@@ -94,7 +94,7 @@ var pitfalls = []pitfall{
 	}},
 	{"checks of a process that is being stopped", []remedy{
 		{machine + " TestIgnoredResults", machine + "/checks.go", `!run.beingStopped() && `, ``},
-		{supervisor + " TestChecksStopWhenTaskIsKilled", machine + "/checks.go", `return m.TaskState != Active || m.Pause`, `return false; return m.Pause`},
+		{supervisor + " TestChecksStopWhenTaskIsKilled", machine + "/checks.go", `return m.ending() || m.Pause`, `return false; return m.Pause`},
 	}},
 	{"an answer that belongs to an earlier run", []remedy{
 		{watch + " TestReplaceCheck", watch + "/attempt.go", `next != s {`, `next == nil {`},
