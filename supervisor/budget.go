@@ -79,10 +79,9 @@ func (s *supervisor) recordRestartReply(reply health.RestartReply) error {
 }
 
 // deferredVerdict returns the verdict for which a run waits for permission to restart, or nil.
-// A task-level verdict applies to every run.
 func deferredVerdict(verdicts []machine.UnhealthyVerdict, id task.RunID) *machine.UnhealthyVerdict {
-	for i, v := range verdicts {
-		if v.Process == "" || v.Process == id.Process && v.Run == id.Run {
+	for i := range verdicts {
+		if verdictApplies(&verdicts[i], id) {
 			return &verdicts[i]
 		}
 	}
@@ -105,7 +104,11 @@ func (e *evidenceCollector) collectDeferred() {
 		collected := slices.ContainsFunc(run.Evidence, func(b machine.Evidence) bool {
 			return b.For == string(evidence.Health) && b.At.Boot >= verdict.At.Boot
 		})
-		if !collected && run.Pid != 0 && run.Started.Boot <= verdict.At.Boot && e.active[key] == nil && len(e.active) < maxConcurrentBundles {
+		if collected || e.active[key] != nil {
+			continue
+		}
+		ranAtVerdict := run.Pid != 0 && run.Started.Boot <= verdict.At.Boot
+		if ranAtVerdict && len(e.active) < maxConcurrentBundles {
 			e.collect(key, verdict.Reason, proc.BootTime()+int64(e.unhealthyTimeout(id)))
 		}
 	}

@@ -75,7 +75,9 @@ func (cg *taskCgroups) findUncontested(process string, limits task.Resources) (f
 	if limits.CPU > 0 && limits.CPU != shared.CPU && limits.CPU != limits.CPUHard {
 		found = append(found, cgroup.Unapplied{Resource: cgroup.CPU, Reason: reason, Process: process})
 	}
-	if io := limits.IO; io != nil && io.Weight > 0 && (shared.IO == nil || shared.IO.Weight != io.Weight) {
+	weight := cmp.Or(limits.IO, &task.IO{}).Weight
+	sharedWeight := cmp.Or(shared.IO, &task.IO{}).Weight
+	if weight > 0 && weight != sharedWeight {
 		found = append(found, cgroup.Unapplied{Resource: cgroup.IOWeight, Reason: reason, Process: process})
 	}
 	return found
@@ -116,7 +118,8 @@ func (cg *taskCgroups) inheritLimits(limits task.Resources) error {
 // withDefaultIOWeight adds a weight to l if the host requires one. A leaf gets none if the task has
 // rate limits, which it could then no longer share.
 func (cg *taskCgroups) withDefaultIOWeight(l cgroup.Limits) cgroup.Limits {
-	if cg.defaultIOWeight && l.IOWeight == 0 && l.TaskIORead == 0 && l.TaskIOWrite == 0 {
+	sharesRates := l.TaskIORead != 0 || l.TaskIOWrite != 0
+	if cg.defaultIOWeight && l.IOWeight == 0 && !sharesRates {
 		l.IOWeight = cgroup.DefaultIOWeight
 		l.Defaults[cgroup.IOWeight] = true
 	}
@@ -126,7 +129,10 @@ func (cg *taskCgroups) withDefaultIOWeight(l cgroup.Limits) cgroup.Limits {
 // limitStarted applies the limits again after a run of a resized task has started. On v1, a run
 // that was starting during the resize has joined the cgroups of the old limits.
 func (cg *taskCgroups) limitStarted(process string) {
-	if cg.tree == nil || cg.tree.Location().Mode == cgroup.V2 || len(cg.machine.Resized) == 0 || cg.isBeingKilled(process) {
+	if cg.tree == nil || cg.tree.Location().Mode == cgroup.V2 {
+		return
+	}
+	if len(cg.machine.Resized) == 0 || cg.isBeingKilled(process) {
 		return
 	}
 	err := errors.Join(cg.limitTask(), cg.applyLimits(process, cg.machine.Limits(process), cg.machine.RequestedLimits(process)))

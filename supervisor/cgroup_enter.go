@@ -47,8 +47,12 @@ func (cg *taskCgroups) invalidateBrokenLeaf(id task.RunID) error {
 		return nil
 	}
 	usable, err := cg.tree.Process(id.Process).CanStart()
-	if err != nil || usable && !cg.mayHaveKilledLeaf(task.RunID{Process: id.Process, Run: id.Run - 1}) {
+	if err != nil {
 		return err
+	}
+	previous := task.RunID{Process: id.Process, Run: id.Run - 1}
+	if usable && !cg.mayHaveKilledLeaf(previous) {
+		return nil
 	}
 	cg.oom.unwatch(id.Process)
 	delete(cg.limited, id.Process)
@@ -58,5 +62,9 @@ func (cg *taskCgroups) invalidateBrokenLeaf(id task.RunID) error {
 // mayHaveKilledLeaf reports whether a run died of SIGKILL or never started.
 func (cg *taskCgroups) mayHaveKilledLeaf(id task.RunID) bool {
 	run, known := cg.machine.Run(id)
-	return known && !run.Live() && (run.Signal == sigkill || run.State == machine.RunFailed && run.Exit == nil && run.Signal == 0)
+	if !known || run.Live() {
+		return false
+	}
+	neverStarted := run.State == machine.RunFailed && run.Exit == nil && run.Signal == 0
+	return run.Signal == sigkill || neverStarted
 }

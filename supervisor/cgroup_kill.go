@@ -59,7 +59,10 @@ func (cg *taskCgroups) isBeingKilled(process string) bool {
 // killRun kills everything in the leaf of a process whose run was killed, unless the leaf may
 // contain processes that an earlier run was allowed to leave behind.
 func (cg *taskCgroups) killRun(process string) {
-	if cg.tree == nil || !cg.limited[process] && !cg.tree.Process(process).Exists() {
+	if cg.tree == nil {
+		return
+	}
+	if !cg.limited[process] && !cg.tree.Process(process).Exists() {
 		return
 	}
 	if p := cg.launch.processes[process]; p != nil && p.Leave {
@@ -74,7 +77,8 @@ func (cg *taskCgroups) killRun(process string) {
 func (cg *taskCgroups) unthrottleUntilExit(process string) {
 	state, _ := cg.machine.Process(process)
 	run := state.Last()
-	if run == nil || (cg.inherited.io == task.IO{} && cg.machine.Limits(process).IO == nil) {
+	throttled := cg.inherited.io != (task.IO{}) || cg.machine.Limits(process).IO != nil
+	if run == nil || !throttled {
 		return
 	}
 	status, found, err := cg.config.readStatus(task.RunID{Process: process, Run: run.Run})

@@ -53,7 +53,9 @@ func (cg *taskCgroups) limitProcess(name string, makeLeaf func(cgroup.Group) err
 	}
 	delete(cg.leafCPU, name)
 	limits := cg.machine.Limits(name)
-	if !fresh || limits != (task.Resources{}) || cg.inherited != (inheritedLimits{}) || cg.defaultIOWeight || cg.launch.oomKillsTask() {
+	hasLimits := limits != (task.Resources{}) || cg.inherited != (inheritedLimits{})
+	hasSettings := hasLimits || cg.defaultIOWeight || cg.launch.oomKillsTask()
+	if hasSettings || !fresh { // an old leaf may have settings to remove
 		if err := cg.applyLimits(name, limits, cg.machine.RequestedLimits(name)); err != nil {
 			return err
 		}

@@ -225,9 +225,11 @@ func (cg *taskCgroups) ctlPids() []int {
 	if err != nil {
 		cg.config.logf("cannot list the other processes in the supervisor's cgroup: %v", err)
 	}
-	shimStat, err := proc.ReadStat(cg.shimPid)
-	for s := shimStat; err == nil && s.Sid == shimStat.Sid && slices.Contains(siblings, s.Ppid); s, err = proc.ReadStat(s.Ppid) {
+	s, err := proc.ReadStat(cg.shimPid)
+	session := s.Sid
+	for err == nil && s.Sid == session && slices.Contains(siblings, s.Ppid) {
 		pids = append(pids, s.Ppid)
+		s, err = proc.ReadStat(s.Ppid)
 	}
 	return pids
 }
@@ -267,12 +269,18 @@ func (cg *taskCgroups) choosePlace() error {
 // leaf is empty, its main process is about to enter it.
 func (cg *taskCgroups) isInProgress(id task.RunID) bool {
 	s, found, err := cg.config.readStatus(id)
-	return err != nil || found && s.State != protocol.Ended && proc.Alive(s.Shim, s.ShimStart)
+	if err != nil { // it may be
+		return true
+	}
+	return found && s.State != protocol.Ended && proc.Alive(s.Shim, s.ShimStart)
 }
 
 // syncFreezer freezes or thaws the task to match the machine's state.
 func (cg *taskCgroups) syncFreezer(ctx context.Context) error {
-	if cg.tree == nil || cg.freezerKnown && cg.frozen == cg.machine.Paused() {
+	if cg.tree == nil {
+		return nil
+	}
+	if cg.freezerKnown && cg.frozen == cg.machine.Paused() {
 		return nil
 	}
 	if cg.machine.Paused() {

@@ -78,7 +78,8 @@ func (s *supervisor) applyTentatively(ctx context.Context, record machine.Record
 	switch r := record.(type) {
 	case machine.ResizeRequested:
 		undoDisk, err := s.disk.resize(ctx, r.Limits.Disk)
-		if (err != nil || r.Limits == task.Resources{Disk: r.Limits.Disk}) {
+		onlyDisk := r.Limits == task.Resources{Disk: r.Limits.Disk}
+		if err != nil || onlyDisk {
 			return undoDisk, err
 		}
 		undoCgroups, err := s.cgroups.resize(r)

@@ -140,7 +140,9 @@ func (s *controlServer) handler() http.Handler {
 // user may make requests.
 func (s *controlServer) forward(w http.ResponseWriter, r *http.Request, route *controlRoute) {
 	p, ok := r.Context().Value(peerKey{}).(peer)
-	if !ok || p.err != nil || p.uid != 0 && p.uid != os.Geteuid() {
+	identified := ok && p.err == nil
+	permitted := p.uid == 0 || p.uid == os.Geteuid()
+	if !identified || !permitted {
 		writeResponse(w, controlResponse{status: http.StatusForbidden, err: fmt.Errorf("permission denied for %v: the task is owned by uid %d", p, os.Geteuid())})
 		return
 	}

@@ -20,7 +20,10 @@ func (l *diskLimit) openQuota(ctx context.Context, running bool) error {
 		return err
 	}
 	limit := l.machine.Limits("").Disk
-	if limit == 0 || l.launch.Task.DiskAction == task.DiskWarn || saved.Quota == nil && running {
+	if limit == 0 || l.launch.Task.DiskAction == task.DiskWarn {
+		return nil
+	}
+	if saved.Quota == nil && running {
 		return nil
 	}
 	support, err := disk.Detect(l.config.Dir.Sandbox())

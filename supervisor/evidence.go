@@ -78,9 +78,13 @@ func (e *evidenceCollector) deferAction(action machine.Action) (held bool, facts
 // killed, unless that has already been done. deadline is a boot time. If there is no time left
 // or too many collections are in progress, it returns no bundle and a record of the failure.
 func (e *evidenceCollector) collectBefore(key bundleKey, reason string, deadline int64) (*bundle, []machine.Record) {
+	if b := e.active[key]; b != nil {
+		return b, nil
+	}
 	run, known := e.machine.Run(key.RunID)
-	if e.active[key] != nil || !known || !run.Live() || run.Pid == 0 || hasEvidence(&run, key.trigger) {
-		return e.active[key], nil
+	running := known && run.Live() && run.Pid != 0
+	if !running || hasEvidence(&run, key.trigger) {
+		return nil, nil
 	}
 	deadline = min(deadline, e.machine.LatestExit(key.RunID))
 	skipped := machine.EvidenceCollected{RunID: key.RunID, For: string(key.trigger)}

@@ -20,7 +20,10 @@ import (
 // boot time by which collection must finish. An empty reason means that no evidence is needed.
 func (e *evidenceCollector) stopTimeoutReason(id task.RunID) (reason string, deadline int64) {
 	run, known := e.machine.Run(id)
-	if !known || !run.Live() || run.Kill != machine.CauseTimeout || run.Stop == nil { // killing an exited run's leftover processes does not wait
+	if !known || !run.Live() { // killing an exited run's leftover processes does not wait
+		return "", 0
+	}
+	if run.Kill != machine.CauseTimeout || run.Stop == nil {
 		return "", 0
 	}
 	reason = fmt.Sprintf("did not exit within %s of SIG%s (%s) and is being killed",
@@ -28,8 +31,7 @@ func (e *evidenceCollector) stopTimeoutReason(id task.RunID) (reason string, dea
 	return reason, run.Stop.Deadline + int64(machine.EvidenceTimeout)
 }
 
-// unhealthyVerdict returns the verdict that causes a live run to be stopped, or nil. A
-// task-level verdict applies to every run.
+// unhealthyVerdict returns the verdict that causes a live run to be stopped, or nil.
 func (e *evidenceCollector) unhealthyVerdict(id task.RunID) *machine.UnhealthyVerdict {
 	run, known := e.machine.Run(id)
 	switch verdict := e.machine.Unhealthy; {
@@ -37,10 +39,18 @@ func (e *evidenceCollector) unhealthyVerdict(id task.RunID) *machine.UnhealthyVe
 		return nil
 	case run.Unhealthy != nil:
 		return run.Unhealthy
-	case verdict != nil && (verdict.Process == "" || verdict.Process == id.Process && verdict.Run == id.Run):
+	case verdict != nil && verdictApplies(verdict, id):
 		return verdict
 	}
 	return nil
+}
+
+// verdictApplies reports whether a verdict concerns a run. A task-level one concerns every run.
+func verdictApplies(v *machine.UnhealthyVerdict, id task.RunID) bool {
+	if v.Process == "" {
+		return true
+	}
+	return v.Process == id.Process && v.Run == id.Run
 }
 
 // collectUnhealthyRun collects evidence from a run that is being stopped as unhealthy,

@@ -225,8 +225,11 @@ func (h *healthChecks) pendingRecord(id machine.CheckID) (r machine.Probed, spac
 // isFatal reports whether the results cause a run or the task to stop, or to request that.
 func (h *healthChecks) isFatal(r *machine.Probed) bool {
 	waiting := slices.ContainsFunc(h.machine.DeferredVerdicts(), func(v machine.UnhealthyVerdict) bool { return v.CheckID == r.CheckID })
-	return r.State.Verdict == judge.Unhealthy && !waiting &&
-		(h.launch.check(r.CheckID).Action != task.NoAction || r.Results[len(r.Results)-1].Outcome == judge.Misconfigured)
+	if r.State.Verdict != judge.Unhealthy || waiting {
+		return false
+	}
+	hasAction := h.launch.check(r.CheckID).Action != task.NoAction
+	return hasAction || r.Results[len(r.Results)-1].Outcome == judge.Misconfigured
 }
 
 // markRecorded discards a check's buffered results once they are in the journal.

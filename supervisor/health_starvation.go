@@ -114,7 +114,8 @@ type pressureReading struct {
 func (m *pressureMonitor) read(maxAge time.Duration) pressureReading {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if len(m.groups) == 0 || maxAge > 0 && time.Since(m.last.at) < maxAge {
+	recent := maxAge > 0 && time.Since(m.last.at) < maxAge
+	if len(m.groups) == 0 || recent {
 		return m.last
 	}
 	reading := pressureReading{at: time.Now(), contention: make([]cgroup.Contention, len(m.groups))}

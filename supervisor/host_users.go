@@ -75,9 +75,7 @@ func (h *hostUsers) update(name string, u sandbox.ResolvedUser, err error) {
 // shellVariable returns a process's SHELL, or "". Without it, bash looks up its user before it runs a
 // cmdline or a check, and hangs if the directory does.
 func (l *launchedTask) shellVariable(p *task.Process) string {
-	isolation := l.Task.Isolation
-	hasOwnRoot := l.Task.ImageOf(*p) != "" || (isolation.Enabled() && isolation.RootFS != "")
-	if !l.users.hasDirectory || hasOwnRoot {
+	if !l.users.hasDirectory || l.hasOwnRoot(p) {
 		return ""
 	}
 	return sandbox.Shell
@@ -127,8 +125,11 @@ func (s *runStarter) refreshUser(id task.RunID) (done bool) {
 	name := cmp.Or(s.launch.processes[id.Process].User, s.launch.User)
 	previous := cmp.Or(s.launch.users.resolved[name], s.launch.users.saved[name])
 	canChange := os.Geteuid() == 0 || previous == nil // only root can set groups
-	if done, begun := s.refreshed[id]; begun || id.Run == 0 || !canChange {
-		return done || !begun
+	if done, begun := s.refreshed[id]; begun {
+		return done
+	}
+	if id.Run == 0 || !canChange {
+		return true
 	}
 	lookup := func() userLookup {
 		u, err := sandbox.ResolveUser(name, previous)

@@ -126,7 +126,8 @@ func (j *taskJournal) compactIfDue() {
 	}
 	records := j.Records() - j.compactRecords
 	size := j.Size() - j.compactBytes
-	if size <= j.compactBytes || records <= after && size <= compactAfterBytes {
+	grownEnough := records > after || size > compactAfterBytes
+	if !grownEnough || size <= j.compactBytes {
 		return
 	}
 	payloads, err := j.snapshot()

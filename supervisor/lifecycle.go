@@ -123,7 +123,8 @@ func (h *lifecycleHooks) cancelAll() {
 // sandbox. It is the first step of a stop. Errors are only logged.
 func (h *lifecycleHooks) writeStopReason(id task.RunID) {
 	reason := h.machine.StopReason(id)
-	if reason == "" || reason == h.lastReason && h.machine.TaskState != machine.Active {
+	written := reason == h.lastReason && h.machine.TaskState != machine.Active // for another run of the same stop
+	if reason == "" || written {
 		return
 	}
 	h.lastReason = reason

@@ -38,7 +38,8 @@ func retryLock(ctx context.Context, try func() (done bool, err error)) error {
 	deadline := time.Now().Add(WaitTimeout)
 	for {
 		done, err := try()
-		if done || err != nil && time.Now().After(deadline) {
+		timedOut := err != nil && time.Now().After(deadline)
+		if done || timedOut {
 			return err
 		}
 		select {

@@ -103,7 +103,8 @@ func (o *oomWatcher) baseline(process string) []int {
 // killed, or a memory limit may have been hit.
 func (o *oomWatcher) mayBeOOMKilled(id task.RunID, s *protocol.Status) bool {
 	killed := s.Signal == sigkill || s.Exit == shellKilledStatus
-	return o.tree != nil && (killed || o.machine.Limits("").RAM > 0 || o.machine.Limits(id.Process).RAM > 0)
+	limited := o.machine.Limits("").RAM > 0 || o.machine.Limits(id.Process).RAM > 0
+	return o.tree != nil && (killed || limited)
 }
 
 // oomForRun returns how many of a run's processes were OOM-killed and at which limit, or nil if
@@ -119,21 +120,24 @@ func (o *oomWatcher) oomForRun(id task.RunID) *machine.OOM {
 		o.config.logf("cannot determine whether %s ran out of memory: %v", id, err)
 		return o.killedWithVictim[id]
 	}
-	if after[0] <= before[0] {
+	kills := after[0] - before[0]
+	hitLeafLimit := after[1] > before[1]
+	hitTaskLimit := after[2] > before[2]
+	if kills <= 0 {
 		return o.killedWithVictim[id]
 	}
-	oom := &machine.OOM{Limit: machine.LevelMachine, Kills: after[0] - before[0], Peak: max(0, c.leaf.Peak)}
+	oom := &machine.OOM{Limit: machine.LevelMachine, Kills: kills, Peak: max(0, c.leaf.Peak)}
 	if o.launch.oomKillsTask() {
 		oom.Kills = 1 // v2 also counts the processes that it kills with the victim, and may count the victim twice
 	}
 	switch {
-	case c.leaf.Limit > 0 && after[1] > before[1]:
+	case c.leaf.Limit > 0 && hitLeafLimit:
 		oom.Limit = machine.LevelProcess
 		oom.Bytes = c.leaf.Limit
 		if o.machine.Limits(id.Process).RAM == 0 { // see inheritedLimits
 			oom.Limit = machine.LevelTask
 		}
-	case c.task.Limit > 0 && after[2] > before[2]:
+	case c.task.Limit > 0 && hitTaskLimit:
 		oom.Limit = machine.LevelTask
 		oom.Bytes = c.task.Limit
 	}
@@ -172,7 +176,8 @@ func (o *oomWatcher) causedExit(oom *machine.OOM, e *machine.Exit) bool {
 	if o.launch.oomKillsTask() || oom.Kills == 0 {
 		return true
 	}
-	if e.Error == "" && e.Signal != sigkill && (e.Exit == nil || *e.Exit != shellKilledStatus) {
+	childKilled := e.Exit != nil && *e.Exit == shellKilledStatus
+	if e.Error == "" && e.Signal != sigkill && !childKilled {
 		return false
 	}
 	run, _ := o.machine.Run(e.RunID)
@@ -201,7 +206,9 @@ const (
 // newKillRecords returns the record of an OOM kill in a live run, unless it is already
 // recorded.
 func (o *oomWatcher) newKillRecords(id task.RunID, oom *machine.OOM) []machine.OOMKilled {
-	if run, known := o.machine.Run(id); known && run.Live() && (run.OOMKilled == nil || oom.Kills > run.OOMKilled.Kills) {
+	run, known := o.machine.Run(id)
+	recorded := run.OOMKilled != nil && oom.Kills <= run.OOMKilled.Kills
+	if known && run.Live() && !recorded {
 		return []machine.OOMKilled{{RunID: id, OOM: *oom}}
 	}
 	return nil
@@ -220,7 +227,10 @@ func (o *oomWatcher) watch() (err error) {
 // only if an OOM kill must kill the whole task.
 func (o *oomWatcher) watchLeaf(process string) error {
 	delete(o.savedCounters, process)
-	if o.watcher == nil || !o.hasCounters && o.baseline(process) == nil {
+	if o.watcher == nil {
+		return nil
+	}
+	if !o.hasCounters && o.baseline(process) == nil {
 		return nil
 	}
 	o.hasCounters = true
@@ -297,7 +307,8 @@ func (o *oomWatcher) findVictims(match func(process string) bool) (oomKilled []m
 		return nil
 	}
 	for _, id := range o.machine.Live() {
-		if match != nil && !match(id.Process) || o.killedWithVictim[id] != nil {
+		selected := match == nil || match(id.Process)
+		if !selected || o.killedWithVictim[id] != nil {
 			continue
 		}
 		oom := o.oomForRun(id)

@@ -51,7 +51,10 @@ func (u *privateUsers) checkGroup(gid int) error {
 // take one of an image's IDs, or a volume's files would change their group with the directory's state.
 // It gets a number from the pool instead, which no other mapped group can have.
 func (u *privateUsers) insideGID(gid int, l *task.Launch) int {
-	if len(l.Images) == 0 || u.OnDisk == 0 || gid >= userns.Size || sandbox.IsLocalGroup(gid) {
+	if len(l.Images) == 0 || u.OnDisk == 0 {
+		return gid
+	}
+	if gid >= userns.Size || sandbox.IsLocalGroup(gid) {
 		return gid
 	}
 	return u.pool.First + gid

@@ -151,7 +151,11 @@ func (s *supervisor) recordCheckResults() error {
 // recordUnkillable records unkillable processes immediately, because the loop is blocked. If
 // the journal is missing or full, they are only logged.
 func (s *supervisor) recordUnkillable(procs []machine.UnkillableProcess) error {
-	if s.journal == nil || s.machine.TaskState == "" || s.machine.TaskState.IsTerminal() || s.machine.UnkillableEquals(procs) {
+	if s.journal == nil {
+		return nil
+	}
+	acceptsRecords := s.machine.TaskState != "" && !s.machine.TaskState.IsTerminal()
+	if !acceptsRecords || s.machine.UnkillableEquals(procs) {
 		return nil
 	}
 	err := s.record(journal.Reserve, machine.Unkillable{Processes: procs})

@@ -124,17 +124,23 @@ type orphanedRun struct {
 // may have processes that must be killed first.
 func (s *supervisor) reconcileUnknown(id task.RunID) (orphanedRun, bool) {
 	status, found, err := s.readStatus(id)
-	switch {
-	case found && status.State == protocol.Ended && (status.Orphans == 0 || status.Boot != s.bootID || s.stale[id]):
+	ended := found && status.State == protocol.Ended
+	earlierBoot := found && status.Boot != s.bootID
+	orphansGone := status.Orphans == 0 || earlierBoot || s.stale[id]
+	applyExit := func() {
 		status.Orphans = 0
 		s.applyStatus(id, status)
+	}
+	switch {
+	case ended && orphansGone:
+		applyExit()
 		return orphanedRun{}, false
-	case found && status.State == protocol.Ended:
-		return orphanedRun{id, status, func() { status.Orphans = 0; s.applyStatus(id, status) }}, true
+	case ended:
+		return orphanedRun{id, status, applyExit}, true
 	case s.stale[id]: // its remaining processes were killed
 		s.queueLost(id, "exit status unknown: the journal was truncated")
 		return orphanedRun{}, false
-	case s.rebooted() || found && status.Boot != s.bootID:
+	case s.rebooted() || earlierBoot:
 		s.queueLost(id, "the host rebooted")
 		return orphanedRun{}, false
 	case found:
@@ -155,7 +161,9 @@ func (s *supervisor) reconcileOrphans(id task.RunID, known map[task.RunID]client
 		return orphanedRun{}, false
 	}
 	status, found, err := s.readStatus(id)
-	if _, ok := known[id]; ok || found && status.Orphans == 0 {
+	_, shimKnows := known[id]
+	gone := found && status.Orphans == 0
+	if shimKnows || gone {
 		if found {
 			s.applyStatus(id, status)
 		} else {

@@ -163,7 +163,9 @@ func (s *supervisor) queueEmptied(process string) {
 		if id.Process != process {
 			continue
 		}
-		if status, found, err := s.readStatus(id); err == nil && found && status.Orphans == 0 && !s.pending[id] {
+		status, found, err := s.readStatus(id)
+		shimAgrees := err == nil && found && status.Orphans == 0
+		if shimAgrees && !s.pending[id] {
 			s.queueFacts(id, machine.OrphansExited{RunID: id})
 		} else {
 			s.relist = true

@@ -48,21 +48,35 @@ func (l *launchedTask) defaultGrace() task.Duration {
 // recordKill records the next queued kill, unless it has no effect, as when it is redelivered
 // after a restart. The result is false while the journal is full.
 func (s *supervisor) recordKill() (bool, error) {
-	if s.killHasEffect(s.kills[0]) {
-		d, err := s.machine.HandleRequest(s.kills[0])
-		if err != nil {
-			s.logf("ignoring the shutdown request: %v", err)
-		} else if err := s.record(journal.Reserve, d.Record); errors.Is(err, journal.ErrFull) {
-			s.starter.markDiskFull(err)
-			return false, nil
-		} else if err != nil {
-			return false, err
-		} else if d.Action != nil {
-			s.dispatch(d.Action)
-		}
+	err := s.commitKill(s.kills[0])
+	if errors.Is(err, journal.ErrFull) {
+		s.starter.markDiskFull(err)
+		return false, nil
+	}
+	if err != nil {
+		return false, err
 	}
 	s.kills = s.kills[1:]
 	return true, nil
+}
+
+// commitKill records a kill if it has an effect, and dispatches the resulting action.
+func (s *supervisor) commitKill(k machine.KillRequested) error {
+	if !s.killHasEffect(k) {
+		return nil
+	}
+	d, err := s.machine.HandleRequest(k)
+	if err != nil {
+		s.logf("ignoring the shutdown request: %v", err)
+		return nil
+	}
+	if err := s.record(journal.Reserve, d.Record); err != nil {
+		return err
+	}
+	if d.Action != nil {
+		s.dispatch(d.Action)
+	}
+	return nil
 }
 
 // killHasEffect reports whether the task is active, or k has an earlier deadline than the stop

@@ -95,7 +95,8 @@ func (l *launchedTask) addErrorsBeforeStop(e *machine.Ended, stop *machine.StopS
 func (l *launchedTask) errorBefore(id task.RunID, stream string, stop time.Time) string {
 	log := l.readLogEnd(id, stream)
 	size, _ := l.sizeFrom(id, stream, func(at, _ time.Time) bool { return at.After(stop) })
-	lines := strings.Split(log[:int64(len(log))-min(max(size, 0), int64(len(log)))], "\n")
+	afterStop := min(max(size, 0), int64(len(log)))
+	lines := strings.Split(log[:len(log)-int(afterStop)], "\n")
 	found := logscan.FindErrors(lines)
 	if len(found) == 0 {
 		return ""
@@ -177,7 +178,8 @@ func lastLines(text string, oldLines int) string {
 	}
 	text = strings.ToValidUTF8(text, "\ufffd")
 	text = strings.Map(func(r rune) rune {
-		if r < ' ' && r != '\n' && r != '\t' || r == 0x7f {
+		isControl := r < ' ' || r == 0x7f
+		if isControl && r != '\n' && r != '\t' {
 			return ' '
 		}
 		return r

@@ -148,7 +148,9 @@ func (l *launchedTask) addUser(u *privateUsers, p task.Process) error {
 	}
 	if sandbox.UsesImageUser(&l.Task, p) {
 		for _, g := range l.Images[l.Task.ImageOf(p)].Groups {
-			if g >= 0 && g < userns.Size && g != inner.GID && !slices.Contains(inner.Groups, g) {
+			inRange := g >= 0 && g < userns.Size
+			isMember := g == inner.GID || slices.Contains(inner.Groups, g)
+			if inRange && !isMember {
 				inner.Groups = append(inner.Groups, g)
 			}
 		}
@@ -196,8 +198,18 @@ func (l *launchedTask) configureUsers(setup *container.Setup, p *task.Process) e
 	home := l.Images[l.Task.ImageOf(*p)].Home
 	setup.Env = slices.DeleteFunc(slices.Clone(setup.Env), func(e string) bool {
 		name, _, _ := strings.Cut(e, "=")
-		_, overridden := p.Env[name]
-		return !overridden && (name == "USER" || name == "LOGNAME" || name == "TMPDIR" && inner.UID == 0 || name == "HOME" && home != "")
+		if _, overridden := p.Env[name]; overridden {
+			return false
+		}
+		switch name {
+		case "USER", "LOGNAME":
+			return true
+		case "TMPDIR":
+			return inner.UID == 0
+		case "HOME":
+			return home != ""
+		}
+		return false
 	})
 	if _, overridden := p.Env["HOME"]; !overridden && home != "" {
 		setup.Env = append(setup.Env, "HOME="+home)

@@ -41,7 +41,10 @@ func (h *Holder) leftovers(ctx context.Context, volume string) ([]int, error) {
 // An administrator's shell is not.
 func (h *Holder) mayHaveStarted(pid int) bool {
 	s, err := proc.ReadStat(pid)
-	if err != nil || s.Start < cmp.Or(h.FirstShimStart, h.ShimStart) || (s.HasTerminal && !isExecSession(s.Sid)) {
+	if err != nil || s.Start < cmp.Or(h.FirstShimStart, h.ShimStart) {
+		return false
+	}
+	if s.HasTerminal && !isExecSession(s.Sid) {
 		return false
 	}
 	status, _ := proc.ReadStatus(pid) // empty if the process has exited

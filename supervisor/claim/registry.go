@@ -92,7 +92,8 @@ func hasDeadShim(name string) bool {
 	pidText, startText, _ := strings.Cut(shim, "-")
 	pid, pidErr := strconv.Atoi(pidText)
 	start, startErr := strconv.ParseUint(startText, 10, 64)
-	return isRegistration && pidErr == nil && startErr == nil && !proc.Alive(pid, start)
+	wellFormed := isRegistration && pidErr == nil && startErr == nil
+	return wellFormed && !proc.Alive(pid, start)
 }
 
 // readOrphan returns the task of a registration if FindOrphans should, and otherwise nil.
