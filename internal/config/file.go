@@ -175,11 +175,29 @@ func cutValue(text, delims string) (value, after string, err error) {
 		end = i
 	}
 	value = strings.TrimSpace(text[:end])
-	if value == "" || strings.ContainsAny(value[:1], "[]{},&*!|>%@`#") || strings.HasPrefix(value+" ", "- ") || strings.HasPrefix(value+" ", "? ") ||
-		strings.Contains(value+" ", ": ") || strings.ContainsFunc(value, unicode.IsControl) || delims != "" && strings.ContainsAny(value, "[{}") || value == "~" || strings.EqualFold(value, "null") {
+	breaksList := delims != "" && strings.ContainsAny(value, "[{}")
+	if breaksList || !isPlainString(value) {
 		return "", "", fmt.Errorf("%s must be quoted", task.Quote(value))
 	}
 	return value, text[end:], nil
+}
+
+// isPlainString reports whether YAML reads an unquoted value as that text, and not as null or as
+// part of its own syntax.
+func isPlainString(value string) bool {
+	const indicators = "[]{},&*!|>%@`#"
+	padded := value + " " // the end of the value acts like a space
+	switch {
+	case value == "" || value == "~" || strings.EqualFold(value, "null"):
+		return false
+	case strings.ContainsAny(value[:1], indicators):
+		return false
+	case strings.HasPrefix(padded, "- "): // an item of a list
+		return false
+	case strings.HasPrefix(padded, "? ") || strings.Contains(padded, ": "): // a key of a map
+		return false
+	}
+	return !strings.ContainsFunc(value, unicode.IsControl)
 }
 
 // cutDoubleQuoted parses a double-quoted string with JSON escapes, which are also valid YAML.

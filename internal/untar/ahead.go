@@ -23,9 +23,12 @@ type readAheadReader struct {
 func (r *readAheadReader) fill(in io.Reader) {
 	defer close(r.full)
 	for b := range r.free {
+		// io.ReadFull would not distinguish truncated input from a short final block.
 		filled := 0
-		for n := 0; filled < len(b) && r.err == nil; filled += n { // io.ReadFull would not distinguish truncated input from a short final block
-			n, r.err = in.Read(b[filled:])
+		for filled < len(b) && r.err == nil {
+			n, err := in.Read(b[filled:])
+			filled += n
+			r.err = err
 		}
 		r.full <- b[:filled]
 		if r.err != nil {

@@ -95,44 +95,53 @@ func (w *Watch) run(ctx context.Context) {
 	w.nextPoll = time.Now().Add(maxAge)
 	urgent := false
 	for ctx.Err() == nil {
-		start := time.Now()
-		var baseline counters
-		if urgent || needsBaseline(w.last.CPU) {
-			baseline = w.readCounters()
-		}
-		u, err := w.walk(ctx, urgent)
-		urgent = errors.Is(err, errMayExceed)
-		if urgent || ctx.Err() != nil {
-			continue
-		}
-		growth := u.Bytes - w.last.LinkedBytes()
-		if err == nil {
-			if w.config.Reclaim != nil {
-				freed, trimmable := w.config.Reclaim(u.Bytes, w.config.Limit)
-				u.Bytes -= freed
-				u.Trimmable = trimmable
-			}
-			u.Unlinked = w.countUnlinked()
-			u.Bytes += u.Unlinked
-		}
-		exceeded := err == nil && u.Exceeds(w.config.Limit)
-		wasExceeded := w.last.Exceeds(w.config.Limit)
-		w.publish(Measurement{Usage: u, Exceeded: exceeded && wasExceeded, Err: err})
-		delay := nextWalkDelay(u.CPU, time.Since(start), u.Bytes == w.last.Bytes)
-		if w.config.Reclaim != nil && growth > 0 {
-			delay = shortenDelay(delay, u.CPU, w.config.Limit-u.LinkedBytes(), float64(growth)/start.Sub(w.last.Started).Seconds())
-		}
-		w.last = u
-		w.baseline = baseline
-		w.nextPoll = start.Add(urgentWalkInterval(u.CPU))
-		if err != nil {
-			w.last = Usage{}
-		}
-		urgent = exceeded && !wasExceeded // confirm it at once
-		if !urgent {
-			urgent = errors.Is(w.wait(ctx, delay), errMayExceed)
-		}
+		urgent = w.measureAndWait(ctx, urgent)
 	}
+}
+
+// measureAndWait publishes one measurement, and waits until the next is due. It returns true, and
+// may return early, if the next is urgent because the tree may have exceeded its limit.
+func (w *Watch) measureAndWait(ctx context.Context, urgent bool) (nextIsUrgent bool) {
+	start := time.Now()
+	var baseline counters
+	if urgent || needsBaseline(w.last.CPU) {
+		baseline = w.readCounters()
+	}
+	u, err := w.walk(ctx, urgent)
+	if errors.Is(err, errMayExceed) {
+		return true
+	}
+	if ctx.Err() != nil {
+		return false
+	}
+	growth := u.Bytes - w.last.LinkedBytes()
+	if err == nil {
+		if w.config.Reclaim != nil {
+			freed, trimmable := w.config.Reclaim(u.Bytes, w.config.Limit)
+			u.Bytes -= freed
+			u.Trimmable = trimmable
+		}
+		u.Unlinked = w.countUnlinked()
+		u.Bytes += u.Unlinked
+	}
+	exceeded := err == nil && u.Exceeds(w.config.Limit)
+	wasExceeded := w.last.Exceeds(w.config.Limit)
+	w.publish(Measurement{Usage: u, Exceeded: exceeded && wasExceeded, Err: err})
+	delay := nextWalkDelay(u.CPU, time.Since(start), u.Bytes == w.last.Bytes)
+	if w.config.Reclaim != nil && growth > 0 {
+		bytesPerSecond := float64(growth) / start.Sub(w.last.Started).Seconds()
+		delay = shortenDelay(delay, u.CPU, w.config.Limit-u.LinkedBytes(), bytesPerSecond)
+	}
+	w.last = u
+	w.baseline = baseline
+	w.nextPoll = start.Add(urgentWalkInterval(u.CPU))
+	if err != nil {
+		w.last = Usage{}
+	}
+	if exceeded && !wasExceeded { // confirm it at once
+		return true
+	}
+	return errors.Is(w.wait(ctx, delay), errMayExceed)
 }
 
 // walk measures the tree. Unless it is urgent, it may fail with errMayExceed.

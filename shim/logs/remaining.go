@@ -28,16 +28,16 @@ func SaveRemaining(dir string, spec *protocol.Spec, in [2]int) error {
 		}
 	}()
 	defer f.closePeek()
-	task, err := sys.OpenatZ(unix.AT_FDCWD, append([]byte(dir), 0), unix.O_PATH|syscall.O_DIRECTORY, 0)
+	taskDirFd, err := sys.OpenatZ(unix.AT_FDCWD, append([]byte(dir), 0), unix.O_PATH|syscall.O_DIRECTORY, 0)
 	if err != nil {
 		return sys.NewPathError("open task directory", dir, err)
 	}
-	defer sys.Close(task)
+	defer sys.Close(taskDirFd)
 	if o.Config.console {
-		defer f.openConsole(o, task)()
+		defer f.openConsole(o, taskDirFd)()
 	}
 	for i := range o.Streams {
-		if err := o.Streams[i].resume(o, task); err != nil {
+		if err := o.Streams[i].resume(o, taskDirFd); err != nil {
 			return err
 		}
 	}
@@ -54,8 +54,8 @@ func SaveRemaining(dir string, spec *protocol.Spec, in [2]int) error {
 
 // openConsole opens the task's console file for console output. A container has no such file,
 // and its own console was lost with the shim.
-func (f *Forwarder) openConsole(o *Output, task int) (cleanup func()) {
-	fd, err := sys.OpenatZ(task, []byte(protocol.ConsoleName+"\x00"), syscall.O_WRONLY|syscall.O_APPEND|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+func (f *Forwarder) openConsole(o *Output, taskDirFd int) (cleanup func()) {
+	fd, err := sys.OpenatZ(taskDirFd, []byte(protocol.ConsoleName+"\x00"), syscall.O_WRONLY|syscall.O_APPEND|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 	o.Config.console = err == nil
 	for i := range f.console {
 		f.console[i] = console{fd: fd, opened: true}
@@ -64,12 +64,12 @@ func (f *Forwarder) openConsole(o *Output, task int) (cleanup func()) {
 }
 
 // resume opens a log that a previous shim created.
-func (st *Stream) resume(o *Output, task int) error {
+func (st *Stream) resume(o *Output, taskDirFd int) error {
 	st.uid, st.gid = o.Config.UID, o.Config.GID
 	if !o.Config.file {
 		return nil
 	}
-	dirFd, err := unix.FcntlInt(uintptr(task), unix.F_DUPFD_CLOEXEC, 0)
+	dirFd, err := unix.FcntlInt(uintptr(taskDirFd), unix.F_DUPFD_CLOEXEC, 0)
 	if err == nil {
 		st.dir, err = openLogDir(dirFd, o.Config.Dir, o.Config.UID, o.Config.GID)
 	}
