@@ -54,7 +54,9 @@ func (l *launchedTask) addPathHint(ended *machine.Ended) {
 	p := l.processes[ended.Process]
 	name := missingCommand(p, ended)
 	notFound := strings.HasSuffix(ended.Tail, ": command not found") || strings.HasSuffix(ended.Reason, name+`": no such file or directory`)
-	if l.SourceDir == "" || l.Task.ImageOf(*p) != "" || name == "" || strings.Contains(name, "/") || !notFound {
+	runsOnUsersHost := l.SourceDir != "" && l.Task.ImageOf(*p) == ""
+	searchedPath := name != "" && !strings.Contains(name, "/")
+	if !runsOnUsersHost || !searchedPath || !notFound {
 		return
 	}
 	hint := "tasks do not inherit PATH: use the absolute path of " + name + ", or set PATH in env"
