@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/mesos/mesos-go/api/v1/lib/executor"
+
+	"github.com/dewarhq/dewar/test/certs"
 )
 
 // The same conversation over every kind of address that an agent may have.
@@ -23,6 +25,11 @@ func TestConversation(t *testing.T) {
 		"protobuf": func(a *agentServer) Config { a.Start(); return Config{Endpoint: a.address()} },
 		"JSON":     func(a *agentServer) Config { a.Start(); return Config{Endpoint: a.address(), JSON: true} },
 		"https":    func(a *agentServer) Config { a.StartTLS(); return Config{Endpoint: a.address(), Secure: true} },
+		"https, with the defaults of Mesos": func(a *agentServer) Config {
+			a.TLS = certs.MesosDefaults()
+			a.StartTLS()
+			return Config{Endpoint: a.address(), Secure: true}
+		},
 		"https, verified": func(a *agentServer) Config {
 			a.StartTLS()
 			ca := filepath.Join(dir, "ca.pem")

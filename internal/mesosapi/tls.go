@@ -30,6 +30,7 @@ type TLS struct {
 func (t TLS) Config(peerName, host string) *tls.Config {
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS12,
+		CipherSuites:           cipherSuites(),
 		NextProtos:             []string{"http/1.1"},
 		SessionTicketsDisabled: true,
 		InsecureSkipVerify:     true, // VerifyConnection verifies it
@@ -56,6 +57,16 @@ func (t TLS) Config(peerName, host string) *tls.Config {
 			return &pair, nil
 		},
 	}
+}
+
+// cipherSuites returns Go's secure cipher suites, and the only two that Go has in common with the
+// defaults of Mesos (LIBPROCESS_SSL_CIPHERS). Those lack forward secrecy; crypto/tls offers them last.
+func cipherSuites() []uint16 {
+	var ids []uint16
+	for _, suite := range tls.CipherSuites() {
+		ids = append(ids, suite.ID)
+	}
+	return append(ids, tls.TLS_RSA_WITH_AES_128_CBC_SHA, tls.TLS_RSA_WITH_AES_256_CBC_SHA)
 }
 
 // verifyChain checks a certificate as Mesos does: it must be valid for the address, or for a

@@ -1,14 +1,17 @@
 package mesosapi
 
 import (
+	"crypto/tls"
 	"encoding/pem"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/test/certs"
 )
 
 func TestTLSLimitsFileSizes(t *testing.T) {
@@ -33,5 +36,30 @@ func TestTLSLimitsFileSizes(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "file is too large") {
 			t.Errorf("got %v, want an error about the size", err)
 		}
+	}
+}
+
+// The ciphers of Mesos follow all that Go offers by default for TLS 1.2.
+func TestMesosCiphersAreOfferedLast(t *testing.T) {
+	offers := make(chan []uint16, 1)
+	server := httptest.NewUnstartedServer(nil)
+	server.TLS = &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		offers <- hello.CipherSuites
+		return nil, nil
+	}}
+	server.StartTLS()
+	defer server.Close()
+	offerOf := func(config *tls.Config) []uint16 {
+		config.MaxVersion = tls.VersionTLS12
+		conn, err := tls.Dial("tcp", server.Listener.Addr().String(), config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		return <-offers
+	}
+	want := slices.Concat(offerOf(&tls.Config{InsecureSkipVerify: true}), certs.MesosDefaults().CipherSuites)
+	if got := offerOf(TLS{}.Config("master", certs.Host)); !slices.Equal(got, want) {
+		t.Errorf("offered %x, want %x", got, want)
 	}
 }

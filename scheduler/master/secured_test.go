@@ -17,6 +17,7 @@ import (
 	"github.com/dewarhq/dewar/internal/mesosapi"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/master"
+	"github.com/dewarhq/dewar/test/certs"
 	"github.com/dewarhq/dewar/test/idleexecutor"
 )
 
@@ -49,6 +50,7 @@ func TestSecured(t *testing.T) {
 		proxy.ServeHTTP(w, r)
 	}))
 	endpoint.Config.ErrorLog = discard
+	endpoint.TLS = certs.MesosDefaults()
 	endpoint.StartTLS()
 	t.Cleanup(endpoint.Close) // after the session has ended, because Close waits for it
 	caFile := filepath.Join(t.TempDir(), "ca.pem")

@@ -3,6 +3,7 @@ package certs
 import (
 	"crypto/ed25519"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -14,6 +15,15 @@ import (
 
 // Host is the address for which certificates are valid.
 const Host = "127.0.0.1"
+
+// MesosDefaults returns the protocol version and the ciphers that Mesos has by default, as far as Go
+// supports them. The server must have an RSA key, as that of package httptest does.
+func MesosDefaults() *tls.Config {
+	return &tls.Config{
+		MaxVersion:   tls.VersionTLS12,
+		CipherSuites: []uint16{tls.TLS_RSA_WITH_AES_128_CBC_SHA, tls.TLS_RSA_WITH_AES_256_CBC_SHA},
+	}
+}
 
 // CA signs certificates.
 type CA struct {

@@ -60,6 +60,12 @@ func fetch(config *tls.Config, address string) string {
 // certificates runs the commands of the manual, for localhost and with keys that are made faster.
 func certificates(t *testing.T) (scheduler, agent mtls.Files) {
 	t.Helper()
+	return certificatesWithKeys(t, "ed25519")
+}
+
+// certificatesWithKeys is like certificates, with an argument for openssl's -newkey.
+func certificatesWithKeys(t *testing.T, algorithm string) (scheduler, agent mtls.Files) {
+	t.Helper()
 	needs.Program(t, "openssl")
 	manual, err := os.ReadFile("../../docs/operations/set-up-a-cluster.md")
 	if err != nil {
@@ -67,7 +73,7 @@ func certificates(t *testing.T) (scheduler, agent mtls.Files) {
 	}
 	script := strings.Join(regexp.MustCompile(`(?m)^ *openssl .*`).FindAllString(string(manual), -1), "\n")
 	const here = "DNS:localhost,DNS:dewar.test,IP:127.0.0.1,IP:127.0.0.2,IP:127.0.0.3"
-	c := exec.Command("sh", "-ec", strings.NewReplacer("DNS:s1", here, "DNS:a1", here, "rsa:3072", "ed25519").Replace(script))
+	c := exec.Command("sh", "-ec", strings.NewReplacer("DNS:s1", here, "DNS:a1", here, "rsa:3072", algorithm).Replace(script))
 	c.Dir = t.TempDir()
 	if out, err := c.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
