@@ -163,6 +163,7 @@ func (e *executor) step(ctx context.Context, event session.Event) {
 		e.log("%s", line)
 	}
 	e.writeRecords(at, ready.Records)
+	e.releaseIfSettled()
 	e.syncDisconnectedFile()
 	for _, a := range ready.Actions {
 		e.perform(ctx, a)

@@ -109,6 +109,17 @@ func (e *executor) writeRecords(at machine.Instant, records []session.Record) {
 	e.crashPoint("after", records)
 }
 
+// releaseIfSettled frees the journal's reserve once the session has ended, because the agent keeps the
+// file for days. It must precede the actions that let the shim exit, which destroys the container.
+func (e *executor) releaseIfSettled() {
+	if !e.session.State().Settled {
+		return
+	}
+	if err := e.journal.Release(); err != nil {
+		e.log("%v", err)
+	}
+}
+
 func (e *executor) crashPoint(when string, records []session.Record) {
 	if e.Supervisor.Crash != nil {
 		e.Supervisor.Crash(fmt.Sprintf("%s writing %T", when, records[0]))

@@ -36,10 +36,23 @@ func (f *fixture) checkStates(states ...mesos.TaskState) {
 	}
 }
 
+// checkReserveIsReleased checks that the session file of a finished task has no reserved blocks.
+func (f *fixture) checkReserveIsReleased() {
+	f.Helper()
+	var st syscall.Stat_t
+	if err := syscall.Stat(f.dir.Session(), &st); err != nil {
+		f.Fatal(err)
+	}
+	if used := st.Blocks * 512; used >= 128<<10 {
+		f.Errorf("the session file has %d bytes, but occupies %d", st.Size, used)
+	}
+}
+
 func TestFinished(t *testing.T) {
 	f := startRunning(t, "exit 0")
 	f.waitForExit()
 	f.checkStates(mesos.TASK_STARTING, mesos.TASK_RUNNING, mesos.TASK_FINISHED)
+	f.checkReserveIsReleased()
 }
 
 // A command is reported as running even if it exits while the executor's loop is busy.
@@ -125,6 +138,7 @@ func TestInvalidTask(t *testing.T) {
 	}
 	f.waitForExit()
 	f.checkStates(mesos.TASK_STARTING, mesos.TASK_FAILED)
+	f.checkReserveIsReleased()
 }
 
 // A task that is too large is rejected with a reason. Otherwise the agent would report it as
@@ -150,6 +164,7 @@ func TestShimKilled(t *testing.T) {
 	}
 	f.eventually("all processes have exited", func() bool { return len(f.processes()) == 0 })
 	f.checkStates(mesos.TASK_STARTING, mesos.TASK_RUNNING, mesos.TASK_LOST)
+	f.checkReserveIsReleased()
 }
 
 // The agent is away for longer than the recovery timeout.
