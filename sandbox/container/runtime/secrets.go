@@ -86,12 +86,13 @@ func (s *stage) openEnteredSecretDir(initPID int) (*secretDir, error) {
 	return d, nil
 }
 
-// mkdir creates a directory that everybody can traverse, whatever the umask, unless it exists.
+// mkdir creates a directory that everybody can read, whatever the umask, unless it exists. Servers
+// watch the directory of a key with inotify(7), which requires that permission.
 func (d *secretDir) mkdir(name string) error {
-	if err := d.root.Mkdir(name, 0o711); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := d.root.Mkdir(name, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return d.root.Chmod(name, 0o711)
+	return d.root.Chmod(name, 0o755)
 }
 
 // removeUnused removes the files of entered commands that have exited. What cannot be removed

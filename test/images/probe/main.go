@@ -40,6 +40,7 @@ func main() {
 	report("socket in TMPDIR", listenInTmpDir())
 	report("rename", renameIntoSandbox())
 	report("secret", readSecret(key))
+	report("watch", watchDir(filepath.Dir(key)))
 	report("host name", resolveHostname())
 	report("PID 1", signalInit(signals))
 	report("notify", notify())
@@ -107,6 +108,16 @@ func readSecret(path string) error {
 		return fmt.Errorf("a child read %q (%v), and the descriptor has %d bytes", byChild, err, n)
 	}
 	return nil
+}
+
+func watchDir(dir string) error {
+	fd, err := syscall.InotifyInit1(syscall.IN_CLOEXEC)
+	if err != nil {
+		return err
+	}
+	defer syscall.Close(fd)
+	_, err = syscall.InotifyAddWatch(fd, dir, syscall.IN_MODIFY)
+	return err
 }
 
 func resolveHostname() error {
