@@ -33,7 +33,7 @@ const (
 
 // makeTempDir creates a locked temporary directory. The directory gets its final name only
 // after it is locked, so removeDeadClusters never finds it unlocked.
-func makeTempDir() (dir string, lock *os.File, err error) {
+func makeTempDir() (dir string, lock *dirLock, err error) {
 	hidden, err := os.MkdirTemp(localctl.TempRoot(), "."+tempDirPrefix)
 	if err != nil {
 		return "", nil, err
@@ -48,13 +48,32 @@ func makeTempDir() (dir string, lock *os.File, err error) {
 	return dir, lock, nil
 }
 
-// lockDir locks a cluster's directory until the returned file is closed.
-func lockDir(dir string) (*os.File, error) {
-	lock, err := filelock.Create(filepath.Join(dir, lockName), 0o600, filelock.Exclusive|filelock.NoWait)
+// dirLock holds the locks on a cluster's directory.
+type dirLock struct {
+	file *os.File // excludes other clusters
+	dir  *os.File // keeps systemd-tmpfiles from deleting old files in the directory; may be nil
+}
+
+// lockDir locks a cluster's directory until the result is closed.
+func lockDir(dir string) (*dirLock, error) {
+	file, err := filelock.Create(filepath.Join(dir, lockName), 0o600, filelock.Exclusive|filelock.NoWait)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		return nil, fmt.Errorf("another cluster is running in %s", dir)
 	}
-	return lock, err
+	if err != nil {
+		return nil, err
+	}
+	lock := &dirLock{file: file}
+	lock.dir, _ = filelock.Open(dir, filelock.Shared|filelock.NoWait) // the user may hold it, as with flock(1)
+	return lock, nil
+}
+
+// Close releases the locks.
+func (l *dirLock) Close() error {
+	if l.dir != nil {
+		l.dir.Close()
+	}
+	return l.file.Close()
 }
 
 // removeDeadClusters cleans up the temporary directories of killed clusters. It calls report

@@ -2,8 +2,10 @@ package local
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -40,5 +42,35 @@ func TestTempDirAvoidsMemory(t *testing.T) {
 		if _, err := os.Stat(dir); err == nil {
 			t.Errorf("TMPDIR=%s: the dead cluster %s remains", variable, dir)
 		}
+	}
+}
+
+func TestTmpfilesSparesRunningCluster(t *testing.T) {
+	tmpfiles := needs.Program(t, "systemd-tmpfiles")
+	tmp := t.TempDir()
+	t.Setenv("TMPDIR", tmp)
+	dir, lock, err := makeTempDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	state := filepath.Join(dir, "state")
+	if err := os.WriteFile(state, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	survivesCleaning := func() bool {
+		cmd := exec.Command(tmpfiles, "--clean", "-")
+		cmd.Stdin = strings.NewReader("e " + tmp + " - - - 0\n")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		_, err := os.Stat(state)
+		return err == nil
+	}
+	if !survivesCleaning() {
+		t.Error("a file of a running cluster was deleted")
+	}
+	lock.Close()
+	if survivesCleaning() {
+		t.Error("a file of a dead cluster was kept")
 	}
 }

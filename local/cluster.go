@@ -60,7 +60,7 @@ const (
 type Cluster struct {
 	config    Config
 	tempDir   string // the temporary directory that Close removes; "" if there is none
-	lock      *os.File
+	lock      *dirLock
 	user      string // user that runs the tasks
 	address   string // host:port of the API
 	ports     portBlocks
