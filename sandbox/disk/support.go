@@ -68,7 +68,7 @@ func (s Support) mountCommands(hasFeature bool) string {
 	}
 }
 
-const separateFSAdvice = "keep tasks on a separate file system (--root, DEWAR_ROOT)"
+const separateFSAdvice = "keep tasks on a separate file system (--root, DEWAR_ROOT, or a Mesos agent's --work_dir)"
 
 // withoutPermission returns s for a file system that has quotas which the caller may not set.
 func (s Support) withoutPermission(dir string) Support {

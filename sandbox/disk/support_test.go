@@ -52,9 +52,9 @@ func TestWithQuotaState(t *testing.T) {
 		{"f2fs", "/var", quotaAccounted | quotaEnforced, Support{Project: true, Bypass: true}},
 		{"ext4", "/var", quotaAccounted, Support{Reason: "/var/lib/dewar is on ext4 with project quotas that are tracked but not enforced: umount /var && (mount -o prjquota /dev/sdb1 /var || mount /dev/sdb1 /var)"}},
 		{"ext4", "/it's", 15, Support{Reason: `/var/lib/dewar is on ext4 without project quotas: modprobe quota_v2 && umount '/it'\''s' && tune2fs -O project,quota -Q prjquota /dev/sdb1 && (mount -o prjquota /dev/sdb1 '/it'\''s' || mount /dev/sdb1 '/it'\''s')`}},
-		{"ext4", "/", 0, Support{Reason: "/var/lib/dewar is on ext4 without project quotas: keep tasks on a separate file system (--root, DEWAR_ROOT); or, if modprobe quota_v2 succeeds, boot another system, run tune2fs -O project,quota -Q prjquota /dev/sdb1, and boot with rootflags=prjquota"}},
+		{"ext4", "/", 0, Support{Reason: "/var/lib/dewar is on ext4 without project quotas: keep tasks on a separate file system (--root, DEWAR_ROOT, or a Mesos agent's --work_dir); or, if modprobe quota_v2 succeeds, boot another system, run tune2fs -O project,quota -Q prjquota /dev/sdb1, and boot with rootflags=prjquota"}},
 		{"xfs", "/var", 0, Support{Reason: "/var/lib/dewar is on xfs mounted without project quotas: umount /var && (mount -o prjquota /dev/sdb1 /var || mount /dev/sdb1 /var)"}},
-		{"xfs", "/", 0, Support{Reason: "/var/lib/dewar is on xfs mounted without project quotas: boot with rootflags=prjquota; or keep tasks on a separate file system (--root, DEWAR_ROOT)"}},
+		{"xfs", "/", 0, Support{Reason: "/var/lib/dewar is on xfs mounted without project quotas: boot with rootflags=prjquota; or keep tasks on a separate file system (--root, DEWAR_ROOT, or a Mesos agent's --work_dir)"}},
 		{"tmpfs", "/var", 0, Support{Reason: "/var/lib/dewar is on tmpfs, which does not support project quotas (ext4 and xfs do)"}},
 	} {
 		at := Support{Type: c.fs, Mount: c.mount, Device: "/dev/sdb1"}

@@ -104,3 +104,13 @@ func TestCheckAll(t *testing.T) {
 		t.Error("AnyBad = true with only a warning, want false")
 	}
 }
+
+func TestAgentDiskQuota(t *testing.T) {
+	const dir = "/dev/shm" // has no project quotas
+	for _, f := range checkAgentDisk(dir) {
+		if f.Name == "agent disk quota" && strings.Contains(f.Remedy, dir) {
+			return
+		}
+	}
+	t.Errorf("no fact explains that %s has no quotas", dir)
+}

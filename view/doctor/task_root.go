@@ -21,7 +21,7 @@ func checkTaskRoot(root string) []Fact {
 	return append(facts, quotaFact(disk.Detect(path)))
 }
 
-// checkAgentDisk checks the capacity of a Mesos agent's work directory, if it exists.
+// checkAgentDisk checks the capacity and quotas of a Mesos agent's work directory, if it exists.
 func checkAgentDisk(dir string) []Fact {
 	if _, err := os.Stat(dir); err != nil {
 		return nil
@@ -34,7 +34,9 @@ func checkAgentDisk(dir string) []Fact {
 			f.Remedy = `run "dewar top --disk" to find the largest tasks in ` + dir
 		}
 	}
-	return facts
+	quota := quotaFact(disk.Detect(dir))
+	quota.Name = "agent " + quota.Name
+	return append(facts, quota)
 }
 
 // nearestExisting returns path or its nearest existing ancestor.
