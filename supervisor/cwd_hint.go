@@ -17,6 +17,16 @@ func (l *launchedTask) addCommandHint(ended *machine.Ended) {
 	if ended.Reason == reason {
 		l.addPathHint(ended)
 	}
+	l.addShellHint(ended)
+}
+
+// addShellHint adds a hint to the exit record of a cmdline whose image or rootfs has no shell.
+// dewar-container tries /bin/sh only if there is no bash.
+func (l *launchedTask) addShellHint(ended *machine.Ended) {
+	const noShell = `execute "/bin/sh": no such file or directory`
+	if l.processes[ended.Process].Cmdline != "" && strings.HasSuffix(strings.ToLower(ended.Reason), noShell) {
+		ended.Reason += "; cmdline requires a shell: specify the command as argv"
+	}
 }
 
 // addCwdHint adds a hint to the exit record of a failed run if its command was not found in the

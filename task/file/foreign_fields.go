@@ -29,6 +29,8 @@ var foreignFieldHints = map[string]map[string]string{
 		"service":        jobHint,
 		"programs":       processHint,
 		"services":       processHint,
+		"secrets":        "secrets: {VARIABLE: SECRET} in each process that needs them",
+		"secret_files":   "secret_files: {VARIABLE: SECRET} in each process that needs them",
 	},
 	"a process": {
 		"autorestart":       "restart: always, or on-failure",

@@ -51,3 +51,12 @@ func TestMigrationGuideFieldsHaveHints(t *testing.T) {
 func definition(t *testing.T, name string) map[string]any {
 	return schemaOf(t)["$defs"].(map[string]any)[name].(map[string]any)["properties"].(map[string]any)
 }
+
+func TestSecretsBelongToProcess(t *testing.T) {
+	for _, field := range []string{"secrets", "secret_files"} {
+		text := fmt.Sprintf("{processes: [{name: p, cmdline: x}], %s: {KEY: key}}", field)
+		if got := describeFile("task.yaml", []byte(text)); !strings.Contains(got, "in each process") {
+			t.Errorf("%s: no hint in %s", text, got)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -52,4 +53,17 @@ func (f *fixture) modTime(name string) time.Time {
 	info, err := os.Stat(filepath.Join(f.dir, name))
 	f.must(err)
 	return info.ModTime()
+}
+
+func TestCmdlineWithoutShell(t *testing.T) {
+	requireImages(t)
+	f := newFixture(t, asRoot)
+	f.must(os.Mkdir(f.dir+"/image", 0o755))
+	f.write("image/server", "")
+	for command, wantHint := range map[string]bool{"cmdline: /server": true, "argv: [/bin/sh]": false} {
+		out, err := f.try("run", f.write("task.yaml", "image: "+f.dir+"/image\nprocesses: [{name: main, "+command+"}]"))
+		if got := fmt.Sprint(out, err); !strings.Contains(got, "/bin/sh") || strings.Contains(got, "as argv") != wantHint {
+			t.Errorf("%s: got %s; want a hint: %t", command, got, wantHint)
+		}
+	}
 }
