@@ -64,7 +64,7 @@ func checkRestartable(v *taskdir.View) error {
 	if err := tasks.CheckActive(v); err != nil && !v.State.EndedByShutdown() {
 		return fmt.Errorf(`%w; use "dewar start %s" to start it again`, err, v.ID)
 	}
-	return tasks.CheckSpace(v)
+	return tasks.CheckSpaceForRestart(v)
 }
 
 // Restart is the part of "dewar restart" that runs in a worker.

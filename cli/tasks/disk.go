@@ -16,6 +16,10 @@ import (
 // spaceRetryInterval is the time between two attempts to start a task on a full disk.
 const spaceRetryInterval = time.Second
 
+// minFreedBytes is the size of the deleted files that a task must hold to be restarted on a full disk.
+// Servers such as MySQL and nginx always hold small ones, whose space would not last for a start.
+const minFreedBytes = 32 << 20
+
 // CheckSpace returns an error if a task is active on a disk that is too full to start it again, or
 // to start its replacement.
 func CheckSpace(v *taskdir.View) error {
@@ -23,6 +27,25 @@ func CheckSpace(v *taskdir.View) error {
 		return nil
 	}
 	return fmt.Errorf("the disk of %s is full, so nothing could start; task %s was not stopped; %s", v.Dir, v.ID, taskview.DiskFullFix)
+}
+
+// CheckSpaceForRestart is like CheckSpace, but accepts a full disk on which the stop frees enough space.
+func CheckSpaceForRestart(v *taskdir.View) error {
+	err := CheckSpace(v)
+	if err == nil || stopFreesSpace(v) {
+		return nil
+	}
+	return fmt.Errorf(`%w, or "dewar stop %s" to stop it anyway`, err, v.ID)
+}
+
+// stopFreesSpace reports whether a task is known to be able to start once it has closed its deleted files.
+func stopFreesSpace(v *taskdir.View) bool {
+	space, err := disk.ReadSpace(string(v.Dir))
+	if err != nil || !space.HasInodes() {
+		return false
+	}
+	held, err := disk.CountUnlinkedOnDisk(v.Shim, string(v.Dir))
+	return err == nil && held >= minFreedBytes
 }
 
 // RetryWhileFull calls start until it no longer fails for lack of space. It is for a task that this

@@ -75,15 +75,25 @@ func (w *writers) bytesWritten() (total int64) {
 }
 
 // unlinkedBytes returns the size of the files that were deleted from dirs and that a writer
-// still has open. It omits processes that this user may not inspect.
+// still has open.
 func (w *writers) unlinkedBytes(dirs []string) (total int64) {
+	for _, size := range w.unlinkedBytesByDevice(dirs) {
+		total += size
+	}
+	return total
+}
+
+// unlinkedBytesByDevice is like unlinkedBytes, with a total for each file system. It omits processes
+// that this user may not inspect.
+func (w *writers) unlinkedBytesByDevice(dirs []string) map[uint64]int64 {
+	totals := map[uint64]int64{}
 	counted := map[fileID]bool{}
 	for _, pid := range w.pids {
 		fds, _ := os.ReadDir("/proc/" + strconv.Itoa(pid) + "/fd")
 		for _, fd := range fds {
 			link := "/proc/" + strconv.Itoa(pid) + "/fd/" + fd.Name()
 			target, _ := os.Readlink(link) // unlike a stat, this does not wait for any file server
-			isInside := func(dir string) bool { return strings.HasPrefix(target, dir+"/") }
+			isInside := func(dir string) bool { return isUnder(target, dir) }
 			if !strings.HasSuffix(target, " (deleted)") || !slices.ContainsFunc(dirs, isInside) {
 				continue
 			}
@@ -93,11 +103,11 @@ func (w *writers) unlinkedBytes(dirs []string) (total int64) {
 			}
 			if file := fromStatx(&st); file.links == 0 && !counted[file.id] {
 				counted[file.id] = true
-				total += usedBytes(unix.AT_FDCWD, link, 0, file.bytes)
+				totals[file.id.dev] += usedBytes(unix.AT_FDCWD, link, 0, file.bytes)
 			}
 		}
 	}
-	return total
+	return totals
 }
 
 // CountUnlinked returns the size of the files that were deleted from dirs and that a process or its
@@ -106,4 +116,15 @@ func CountUnlinked(pid int, dirs []string) int64 {
 	w := writers{root: func() int { return pid }}
 	w.refresh()
 	return w.unlinkedBytes(dirs)
+}
+
+// CountUnlinkedOnDisk is like CountUnlinked, for all files of the file system that contains path.
+func CountUnlinkedOnDisk(pid int, path string) (int64, error) {
+	var st unix.Stat_t
+	if err := unix.Stat(path, &st); err != nil {
+		return 0, &os.PathError{Op: "stat", Path: path, Err: err}
+	}
+	w := writers{root: func() int { return pid }}
+	w.refresh()
+	return w.unlinkedBytesByDevice([]string{"/"})[st.Dev], nil
 }

@@ -70,10 +70,7 @@ func TestFullDiskRejectsRestart(t *testing.T) {
 	h := newDiskHost(t, smallTmpfs)
 	h.start(h.service("old", ""))
 	pid := h.waitForServer("old")
-	fill := filepath.Join(h.root, ".fill")
-	if err := os.WriteFile(fill, make([]byte, 4<<20), 0o600); !errors.Is(err, unix.ENOSPC) {
-		t.Fatalf("fill the disk: %v", err)
-	}
+	fill := h.fillDisk()
 	replace := []string{"run", h.write("new.yaml", h.service("new", "")), "--isolation", "none", "--replace"}
 	for _, args := range [][]string{
 		{"restart", "svc"},
@@ -91,6 +88,65 @@ func TestFullDiskRejectsRestart(t *testing.T) {
 	h.dewar(0, "restart", "svc")
 	if h.waitForServer("old") == pid {
 		t.Error("the server was not restarted")
+	}
+}
+
+// A server holds a deleted file while the disk is full. It is restarted only if that frees enough space.
+func TestRestartFreesFullDisk(t *testing.T) {
+	needs.Root(t)
+	needs.Time(t)
+	for name, c := range map[string]struct {
+		file     string // relative to the sandbox
+		size     string
+		noInodes bool
+		restarts bool
+	}{
+		"in the sandbox":   {file: "spool", size: "32M", restarts: true},
+		"outside the task": {file: "../../.spool", size: "32M", restarts: true},
+		"too small":        {file: "spool", size: "31M"},
+		"on another disk":  {file: "../../../spool", size: "32M"},
+		"without inodes":   {file: "spool", size: "32M", noInodes: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newDiskHost(t, func(*host) []string { return []string{"-t", "tmpfs", "-o", "size=36m,nr_inodes=200,mode=755", "small"} })
+			leak := fmt.Sprintf("if mkdir once; then exec 3>%[1]s; rm %[1]s; head -c %s /dev/zero >&3; fi; ", c.file, c.size)
+			h.start(strings.Replace(h.service("old", ""), "cmdline: ", "cmdline: "+leak, 1))
+			pid := h.waitForServer("old")
+			h.fillDisk()
+			if c.noInodes {
+				h.useAllInodes()
+			}
+			h.dewar(cmdutil.ExitSystem, "run", h.write("new.yaml", h.service("new", "")), "--isolation", "none", "--replace", "--detach")
+			if c.restarts {
+				h.dewar(0, "restart", "svc")
+			} else {
+				h.wantText(h.dewar(cmdutil.ExitSystem, "restart", "svc"), "is full", "dewar stop svc")
+			}
+			if restarted := h.waitForServer("old") != pid; restarted != c.restarts {
+				t.Errorf("restarted = %t, want %t", restarted, c.restarts)
+			}
+		})
+	}
+}
+
+// fillDisk fills a task root of up to 36 MB with a file, and returns its path.
+func (h *host) fillDisk() string {
+	h.t.Helper()
+	path := filepath.Join(h.root, ".fill")
+	if err := os.WriteFile(path, make([]byte, 36<<20), 0o600); !errors.Is(err, unix.ENOSPC) {
+		h.t.Fatalf("fill the disk: %v", err)
+	}
+	return path
+}
+
+func (h *host) useAllInodes() {
+	h.t.Helper()
+	for {
+		_, err := os.MkdirTemp(h.root, ".inode")
+		if errors.Is(err, unix.ENOSPC) {
+			return
+		}
+		h.must(err)
 	}
 }
 
