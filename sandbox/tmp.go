@@ -1,13 +1,15 @@
 package sandbox
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -21,42 +23,13 @@ import (
 // from TMPDIR into the sandbox.
 //
 // Each link has its own directory, which the supervisor locks with flock(2). That protects it
-// from systemd-tmpfiles, and from removeStaleLinks.
-const (
-	// Not in /run/dewar, which the administrator may have closed to other users.
-	rootLinkPrefix = "/run/dewar-tmp-"
+// from systemd-tmpfiles, and from RemoveStaleTmpLinks.
 
-	// $XDG_RUNTIME_DIR disappears at logout, and tmp: private covers /tmp.
-	userLinkPrefix = "/var/tmp/dewar-tmp-"
-)
-
-// MaxTmpDirLen is the length of a TMPDIR that leaves 50 bytes for the name of a socket.
-const MaxTmpDirLen = 107 - len("/") - 50
-
-// TmpDir returns the real path of a task's temporary directory.
-func TmpDir(dir task.Dir) string { return filepath.Join(dir.Sandbox(), tmpName) }
-
-// ShortTmpDir returns the path at which LinkTmpDir provides TmpDir.
-func ShortTmpDir(dir task.Dir) string {
-	return filepath.Join(linkDir(linkPrefix(), dir), dirName, tmpName)
-}
-
-func linkPrefix() string {
-	if os.Geteuid() == 0 {
-		return rootLinkPrefix
-	}
-	return userLinkPrefix
-}
-
-func linkDir(prefix string, dir task.Dir) string {
-	sum := sha256.Sum256([]byte(filepath.Clean(string(dir))))
-	return prefix + hex.EncodeToString(sum[:8])
-}
-
-// LinkTmpDir creates the link in ShortTmpDir, unless it exists. The caller should keep the returned
-// lock open while the task runs. It fails if another user has taken the name.
-func LinkTmpDir(dir task.Dir) (lock *os.File, err error) {
-	path := linkDir(linkPrefix(), dir)
+// LinkTmpDir creates the link in short, a result of ShortTmpDir, unless it exists. The caller should
+// keep the returned lock open while the task runs. It fails if another user has taken the name.
+func LinkTmpDir(dir task.Dir, short string) (lock *os.File, err error) {
+	link := filepath.Dir(short)
+	path := filepath.Dir(link)
 	if err := os.Mkdir(path, 0o711); err == nil {
 		_ = os.Chmod(path, 0o711) // undoes the umask; it cannot fail for the owner
 	}
@@ -64,14 +37,12 @@ func LinkTmpDir(dir task.Dir) (lock *os.File, err error) {
 	if err != nil {
 		return nil, err
 	}
-	link := filepath.Join(path, dirName)
 	if target, _ := os.Readlink(link); target == dir.Sandbox() {
 		return lock, nil
 	}
 	if err := os.Symlink(dir.Sandbox(), link); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
-	removeStaleLinks()
 	return lock, nil
 }
 
@@ -95,28 +66,73 @@ func lockLinkDir(path string, how int) (*os.File, error) {
 	return f, nil
 }
 
-// removeStaleLinks removes the links that have neither a supervisor nor a sandbox. They remain when
-// a Mesos agent destroys a container, and later deletes its directory.
-func removeStaleLinks() {
-	paths, _ := filepath.Glob(linkPrefix() + "*") // the pattern is valid
-	for _, path := range paths {
-		lock, err := lockLinkDir(path, unix.LOCK_EX)
-		if err != nil {
-			continue
-		}
-		link := filepath.Join(path, dirName)
-		if _, err := os.Stat(link); errors.Is(err, fs.ErrNotExist) && os.Remove(link) == nil {
-			_ = os.Remove(path) // it fails only if somebody has put files there
-		}
-		lock.Close()
+// RemoveStaleTmpLinks removes the current user's links that have neither a supervisor nor a sandbox.
+// They remain when another program, such as a Mesos agent, deletes a task's directory. It returns early
+// if ctx is canceled; a later call removes the rest.
+func RemoveStaleTmpLinks(ctx context.Context) {
+	if os.Geteuid() == 0 {
+		removeStaleLinks(ctx, rootLinkPrefix)
+		return
 	}
+	removeStaleLinks(ctx, userLinkPrefix)
+	removeStaleLinks(ctx, runtimeLinkPrefix(strconv.Itoa(os.Geteuid())))
+}
+
+func removeStaleLinks(ctx context.Context, prefix string) {
+	parent, err := os.Open(filepath.Dir(prefix))
+	if err != nil {
+		return
+	}
+	defer parent.Close()
+	for ctx.Err() == nil {
+		names, err := parent.Readdirnames(1)
+		if err != nil {
+			return
+		}
+		path := filepath.Join(parent.Name(), names[0])
+		if strings.HasPrefix(path, prefix) {
+			removeIfStale(path)
+		}
+	}
+}
+
+// removeIfStale removes a link's directory if the link dangles. It locks no other directory, because
+// that would make a concurrent LinkTmpDir fail.
+func removeIfStale(path string) {
+	link := filepath.Join(path, dirName)
+	if info, err := os.Lstat(link); err != nil || safefile.Owner(info) != os.Geteuid() {
+		return
+	}
+	if _, err := os.Stat(link); !errors.Is(err, fs.ErrNotExist) {
+		return
+	}
+	lock, err := lockLinkDir(path, unix.LOCK_EX)
+	if err != nil {
+		return
+	}
+	defer lock.Close()
+	if os.Remove(link) == nil {
+		_ = os.Remove(path) // it fails only if somebody has put files there
+	}
+}
+
+// HasTmpFiles reports whether a task's temporary directory exists and is not known to be empty.
+func HasTmpFiles(dir task.Dir) bool {
+	tmp, err := os.OpenFile(TmpDir(dir), os.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	defer tmp.Close()
+	_, err = tmp.Readdirnames(1)
+	return !errors.Is(err, io.EOF)
 }
 
 // UnlinkTmpDir removes what LinkTmpDir has created, if anything. Root may call it for any user's
 // task. The task's processes must have exited.
 func UnlinkTmpDir(dir task.Dir) error {
-	for _, prefix := range []string{rootLinkPrefix, userLinkPrefix} {
-		path := linkDir(prefix, dir)
+	paths, _ := filepath.Glob(linkDir(runtimeLinkPrefix("*"), dir)) // the pattern is valid
+	paths = append(paths, linkDir(rootLinkPrefix, dir), linkDir(userLinkPrefix, dir))
+	for _, path := range paths {
 		info, err := os.Lstat(path)
 		if err != nil || (os.Geteuid() != 0 && safefile.Owner(info) != os.Geteuid()) {
 			continue

@@ -143,7 +143,7 @@ func (c *cleanup) release(ctx context.Context) {
 	if err := container.Clear(string(c.Dir)); err != nil {
 		c.logf("%v", err)
 	}
-	if err := sandbox.UnlinkTmpDir(c.Dir); err != nil {
+	if err := c.releaseTmpDir(); err != nil {
 		c.logf("%v", err)
 	}
 	c.cgroups.remove(ctx, c.shim.greeting().ShimPid)

@@ -49,7 +49,7 @@ func (l *launchedTask) isolate(spec *protocol.Spec, id task.RunID, program strin
 		Isolation:  *iso,
 	}
 	if l.tmpLock != nil {
-		setup.ShortTmpDir = sandbox.ShortTmpDir(l.dir)
+		setup.ShortTmpDir = l.shortTmpPath
 	}
 	setup.Image = l.Images[l.Task.ImageOf(*l.processes[id.Process])].Path
 	ownRoot := l.hasOwnRoot(l.processes[id.Process])

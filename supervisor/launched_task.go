@@ -22,6 +22,7 @@ type launchedTask struct {
 	sandboxPending     bool          // the sandbox has not been created yet
 	containerInstalled bool          // dewar-container was installed when this supervisor started
 	secretsDir         string        // contains the secrets of all roles
+	shortTmpPath       string        // see sandbox.ShortTmpDir; empty until it is needed
 	tmpLock            *os.File      // see sandbox.LinkTmpDir; nil without a link
 }
 

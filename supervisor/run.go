@@ -48,6 +48,7 @@ func Run(ctx context.Context, c Config) (err error) {
 	if openErr == nil {
 		defer s.lockImages()()
 	}
+	s.holdTmpDir()
 	return driveWithShim(ctx, &s.shim, d)
 }
 
@@ -114,6 +115,7 @@ func (s *supervisor) close() error {
 	s.notifier.wg.Wait()
 	s.upgrader.wg.Wait()
 	s.evidence.wg.Wait()
+	s.linkScan.Wait()
 	s.launch.unlockTmpDir()
 	return errors.Join(append(errs, s.cgroups.close(), s.storage.close(), s.alarm.close())...)
 }

@@ -3,6 +3,7 @@ package supervisor
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/dewarhq/dewar/shim/client"
@@ -28,6 +29,7 @@ type supervisor struct {
 
 	lifetime context.Context // canceled on close, which stops the supervisor's goroutines
 	cancel   context.CancelFunc
+	linkScan sync.WaitGroup // see holdTmpDir
 
 	shim     shimLink
 	control  controlServer

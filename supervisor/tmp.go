@@ -18,13 +18,37 @@ func (l *launchedTask) tmpDir() string {
 	if !l.ShortTmpDir || len(path) <= sandbox.MaxTmpDirLen {
 		return path
 	}
-	lock, err := sandbox.LinkTmpDir(l.dir)
+	if l.shortTmpPath == "" {
+		l.shortTmpPath = sandbox.ShortTmpDir(l.dir, l.Task.Isolation)
+	}
+	lock, err := sandbox.LinkTmpDir(l.dir, l.shortTmpPath)
 	if err != nil { // most programs work with the long path
 		return path
 	}
 	l.unlockTmpDir()
 	l.tmpLock = lock
-	return sandbox.ShortTmpDir(l.dir)
+	return l.shortTmpPath
+}
+
+// holdTmpDir creates and locks the link to an active task's TMPDIR, on which the processes of an earlier
+// supervisor may depend. It also starts removing the stale links of other tasks.
+func (s *supervisor) holdTmpDir() {
+	if s.machine != nil && s.machine.TaskState.IsTerminal() {
+		return
+	}
+	if s.launch.tmpDir() != sandbox.TmpDir(s.launch.dir) {
+		s.linkScan.Go(func() { sandbox.RemoveStaleTmpLinks(s.lifetime) })
+	}
+}
+
+// releaseTmpDir removes the link to a finished task's TMPDIR. If the task has left files there, it may have
+// passed their paths on, so the link stays until the task is removed. That does not apply under Mesos,
+// whose agent removes tasks without their links.
+func (c *cleanup) releaseTmpDir() error {
+	if !c.Callbacks.Contained && sandbox.HasTmpFiles(c.Dir) {
+		return nil
+	}
+	return sandbox.UnlinkTmpDir(c.Dir)
 }
 
 // unlockTmpDir releases the lock on the link to TMPDIR, if there is one.

@@ -31,6 +31,10 @@ func TestLogin(t *testing.T) {
 		t.Run("lingering", testLingering)
 		t.Run("killed session", testKilledSession)
 	})
+	t.Run("TMPDIR", func(t *testing.T) {
+		t.Run("stopped runner", testTmpDirOutlivesRunner)
+		t.Run("logout", testTmpDirOutlivesLogin)
+	})
 	for _, user := range []string{"root", readerUser} {
 		t.Run(user, func(t *testing.T) {
 			t.Parallel() // the pages often wait

@@ -8,10 +8,13 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/sandbox"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/test/needs"
 )
 
-// Without an image, TMPDIR is short, leads to the sandbox's .tmp, and is gone afterward.
+// Without an image, TMPDIR is short, leads to the sandbox's .tmp, and stays valid after the task if it
+// has files.
 func TestShortTmpDir(t *testing.T) {
 	requireImages(t)
 	forEachMode(t, []mode{forRole, asOrdinary}, func(t *testing.T, f *fixture) {
@@ -23,12 +26,49 @@ func TestShortTmpDir(t *testing.T) {
 			if len(path) > sandbox.MaxTmpDirLen || len(f.glob("tasks/"+id+"/sandbox/.tmp/file")) != 1 {
 				t.Fatalf("%s: TMPDIR is %s", id, path)
 			}
-			f.waitUntil("the link to be removed", func() bool {
-				_, err := os.Lstat(filepath.Dir(filepath.Dir(path)))
-				return os.IsNotExist(err)
-			})
+			f.waitForShimExit(id)
+			_, err := os.Stat(path + "/file")
+			f.must(err)
+			f.dewar("rm", id)
+			f.checkEqual(id+": has a link after its removal", hasLinkDir(path), false)
 		}
 	})
+}
+
+// hasLinkDir reports whether the directory of the link in a TMPDIR exists.
+func hasLinkDir(tmpDir string) bool {
+	_, err := os.Lstat(filepath.Dir(filepath.Dir(tmpDir)))
+	return err == nil
+}
+
+// waitForShimExit waits until a task has finished and released its resources.
+func (f *fixture) waitForShimExit(id string) {
+	f.waitUntil("the shim to exit", func() bool { return f.view(id).Shim == 0 })
+}
+
+func (f *fixture) view(id string) *taskdir.View {
+	v, err := taskdir.Read(task.Dir(f.dir + "/tasks/" + id))
+	f.must(err)
+	return v
+}
+
+// No link remains of an empty TMPDIR, nor of a task that was deleted without "dewar rm".
+func TestUnusedTmpLinksAreRemoved(t *testing.T) {
+	requireImages(t)
+	f := newFixture(t, asOrdinary)
+	run := func(id, cmdline string) (tmpDir string) {
+		f.start(id, "processes: [{name: main, cmdline: 'echo $TMPDIR; "+cmdline+"'}]")
+		return f.waitForOutput(id, "main")
+	}
+	empty := run("with-an-empty-tmpdir", "true")
+	f.waitForShimExit("with-an-empty-tmpdir")
+	f.checkEqual("an empty TMPDIR has a link", hasLinkDir(empty), false)
+
+	deleted := run("with-a-file-in-tmpdir", "touch $TMPDIR/file")
+	f.waitForShimExit("with-a-file-in-tmpdir")
+	f.must(os.RemoveAll(f.dir + "/tasks/with-a-file-in-tmpdir"))
+	run("with-a-rather-long-id", "exec sleep 600")
+	f.waitUntil("the stale link to be removed", func() bool { return !hasLinkDir(deleted) })
 }
 
 // With tmp: private, a process can write to /tmp after it has switched users. Before that, it can
@@ -97,4 +137,29 @@ func TestTmpDirWithClosedRunDir(t *testing.T) {
 	f.prefix = []string{needs.Program(t, "unshare"), "--mount", "sh", "-ec", script, "sh"}
 	file := f.write("task.yaml", "processes: [{name: main, cmdline: 'touch $TMPDIR/file && test ${#TMPDIR} -lt 57'}]")
 	f.dewar("run", "--user", "nobody", "--task-id", "with-a-rather-long-id", file)
+}
+
+// In a unit with PrivateTmp, the link of a user who lingers is in /run/user, unless the task hides that.
+// TestLogin has a real unit.
+func TestTmpDirInPrivateUnit(t *testing.T) {
+	image := pushSmallImage(t, "web")
+	needs.Program(t, "loginctl") // its package has /var/lib/systemd
+	f := newFixture(t, asOrdinary)
+	f.dewar("image", "pull", image)
+	const script = `mkdir -p "$0/linger" "$0/user"; touch "$0/linger/nobody"; install -d -o 65534 "$0/tmp" "$0/user/65534"
+mount -n --bind "$0" /var/lib/systemd; mount -n --bind "$0" /run; mount -n --bind "$0/tmp" /var/tmp; exec "$@"`
+	f.prefix = append([]string{"unshare", "--mount", "sh", "-ec", script, f.dir + "/systemd-private-runner"}, f.prefix...)
+	for id, c := range map[string]struct{ fields, want string }{
+		"with-no-isolation":  {"", "/run/user/"},
+		"with-a-small-image": {"image: " + image, "/run/user/"},
+		"with-a-hidden-link": {"isolation: {users: private, hidden: [/run/user]}", "/var/tmp/"},
+	} {
+		f.start(id, c.fields+"\nprocesses: [{name: main, cmdline: 'mktemp 2>&1'}]")
+		if got := f.waitForOutput(id, "main"); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: mktemp printed %q, want a path in %s", id, got, c.want)
+		}
+		f.waitForShimExit(id)
+		f.dewar("rm", id)
+	}
+	f.checkEqual("remaining links", len(f.glob("systemd-private-runner/user/*/dewar-*")), 0)
 }

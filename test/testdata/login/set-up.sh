@@ -13,7 +13,10 @@ for dir; do
 	mount -t tmpfs -o mode=755 tmpfs "$dir"
 done
 
-ln -sf "$programs"/dewar* /usr/bin
+# The programs are in /tmp, which PrivateTmp hides.
+mkdir /run/programs
+mount --bind "$programs" /run/programs
+ln -sf /run/programs/dewar* /usr/bin
 cp -r ../packaging/files/agent/usr/lib/systemd /usr/lib
 cp ../examples/server.py "$examples"
 chmod a+r "$examples/server.py"
