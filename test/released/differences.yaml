@@ -23,3 +23,9 @@
   - test: test TestPages/health-checks.md
     match: 'ACTIVE: web was stopped after 0 because check (?s:.*)timed out waiting for a response; web was stopped after 0'
     reworded: the cause of a run that a check has stopped begins with that check
+  - test: test/images TestShortTmpDir/role
+    match: waiting for the link to be removed
+    corrected: The path of a file that a task had left in TMPDIR dangled once the task had finished.
+  - test: test/images TestShortTmpDir/ordinary
+    match: waiting for the link to be removed
+    corrected: The path of a file that a task had left in TMPDIR dangled once the task had finished.
