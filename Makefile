@@ -85,8 +85,8 @@ test: go
 	$(OWN) go run ./test/lanes $(LANES) $(PACKAGES)
 
 # The last line has the result of vuln, which also succeeds if it could check nothing.
-check: fmt vet staticcheck lint
-	@result=$$($(VULN)) && $(MAKE) --no-print-directory lanes readme && echo "make check: ok; $$result"
+check: fmt vet staticcheck lint lanes readme
+	@result=$$($(VULN)) && echo "make check: ok; $$result"
 
 fmt:
 	@bad=$$(gofmt -l .); if [ -n "$$bad" ]; then echo "not formatted (run gofmt -w .): $$bad"; exit 1; fi
