@@ -102,7 +102,7 @@ func (o *restartOptions) warnOfBatchJobs(ctx context.Context, c *client.Client, 
 		if err != nil {
 			return err
 		}
-		if kindOf(status.Service, status.Cron) == kindBatch {
+		if !status.Service && status.Cron == "" {
 			o.IO.Logf("warning: %s is a batch job, which will run again", t.Key)
 			o.Confirm.Risky = true
 		}

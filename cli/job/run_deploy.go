@@ -16,7 +16,7 @@ import (
 // deployment is one invocation of "dewar job run". Each step is planned from the state of the
 // cluster, so that another invocation can continue at any point.
 type deployment struct {
-	*runOptions
+	Options
 	client *client.Client
 	steps  []*step // in the order of the file
 
@@ -69,8 +69,8 @@ func (st stage) awaited() []*step {
 	return slices.DeleteFunc(slices.Clone(st.services), func(s *step) bool { return s.Kind == kindCron })
 }
 
-func (d *deployment) run(ctx context.Context) error {
-	if d.atomic && len(d.steps) > 0 {
+func (d *deployment) deploy(ctx context.Context) error {
+	if d.Atomic && len(d.steps) > 0 {
 		if err := d.checkUndoSupported(ctx); err != nil {
 			return err
 		}
@@ -93,8 +93,8 @@ func (d *deployment) run(ctx context.Context) error {
 	if err := checkQuotaPlan(d.quotaSteps()); err != nil {
 		return err
 	}
-	if d.dryRun {
-		return d.printPlan()
+	if d.DryRun {
+		return nil
 	}
 	var services []*step
 	for _, stage := range d.stages() {
@@ -214,7 +214,7 @@ func (d *deployment) send(ctx context.Context, s *step, reusedKeys int) (*v1.Don
 	}
 	switch {
 	case s.Action == actionUpdate:
-		opts := client.UpdateOptions{Reason: d.reason, IfVersion: version, CanaryIfReplacing: s.hasVersions(), KeepEmpty: s.staysEmpty}
+		opts := client.UpdateOptions{Reason: d.Reason, IfVersion: version, CanaryIfReplacing: s.hasVersions(), KeepEmpty: s.staysEmpty}
 		return d.client.UpdateJob(ctx, s.spec, opts)
 	case s.Action == actionCreate && s.Kind == kindBatch:
 		return d.client.CreateJobIfVersion(client.WithIdempotencyKey(ctx, s.idempotencyKey(reusedKeys)), s.spec, version)

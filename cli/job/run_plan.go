@@ -45,8 +45,8 @@ const (
 	stateEmpty     = "empty" // see observation.staysEmpty
 )
 
-// step is the deployment of one job by "dewar job run". The exported fields are part of its result.
-type step struct {
+// JobResult is what a deployment has done to one job.
+type JobResult struct {
 	Job    string   `json:"job"`
 	Kind   string   `json:"kind"`
 	Action string   `json:"action,omitempty"` // empty if the job could not be checked
@@ -59,6 +59,11 @@ type step struct {
 	Version string   `json:"version,omitempty"` // what the job is left with
 	Note    string   `json:"note,omitempty"`
 	Undo    []string `json:"undo,omitempty"` // commands
+}
+
+// step is the deployment of one job.
+type step struct {
+	JobResult
 
 	spec          *task.Job
 	explicitWatch bool // the file specifies update_config.watch
@@ -75,6 +80,14 @@ type step struct {
 	change        *change    // nil unless the deployment has changed a service or cron job
 	rollout       *v1.Update // the awaited update, as last seen
 	isUnconfirmed bool       // a request may or may not have been applied
+}
+
+func newStep(spec *task.Job, explicitWatch bool) *step {
+	return &step{
+		JobResult:     JobResult{Job: client.JobKey(spec), Kind: kindOf(spec.Service, spec.CronSchedule), State: stateWaiting},
+		spec:          spec,
+		explicitWatch: explicitWatch,
+	}
 }
 
 func kindOf(service bool, cronSchedule string) string {
@@ -170,7 +183,7 @@ func (s *step) startsBatch() bool { return s.Kind == kindBatch && s.changesJob()
 
 // check plans a step, and returns an error if the scheduler would reject it.
 func (d *deployment) check(ctx context.Context, s *step) error {
-	if d.keepScale { // the quota is checked for the size that the service keeps
+	if d.KeepScale { // the quota is checked for the size that the service keeps
 		if _, err := observe(ctx, d.client, s.spec, true); err != nil {
 			return err
 		}
@@ -201,7 +214,7 @@ func (d *deployment) check(ctx context.Context, s *step) error {
 
 // plan observes the job of a step, chooses the action, and prints the warnings that are new.
 func (d *deployment) plan(ctx context.Context, s *step) error {
-	o, err := observe(ctx, d.client, s.spec, d.keepScale)
+	o, err := observe(ctx, d.client, s.spec, d.KeepScale)
 	if err != nil {
 		return err
 	}
@@ -210,7 +223,7 @@ func (d *deployment) plan(ctx context.Context, s *step) error {
 			return err
 		}
 	}
-	err = s.plan(o, d.rerun)
+	err = s.plan(o, d.Rerun)
 	isSuperseded := version(o.status) != version(s.checked.status) && !o.matchesFile()
 	if isSuperseded && (err != nil || !s.hasVersions()) { // otherwise the scheduler decides
 		return errors.Join(schedutil.SupersededError(ctx, d.client, s.Job), err)

@@ -56,7 +56,7 @@ func TestJudge(t *testing.T) {
 		"hostless and starting": {statuses: onePending + " RUNNING STARTING", unchanged: true, after: time.Minute, want: "waiting"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := step{Action: actionUpdate}
+			s := step{JobResult: JobResult{Action: actionUpdate}}
 			if test.unchanged {
 				s.Action = actionNone
 			}

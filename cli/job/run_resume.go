@@ -65,7 +65,7 @@ func (d *deployment) readRecords(ctx context.Context) (*v1.Deployment, error) {
 // resume takes over the changes of earlier attempts. It returns an error if one of them has found the
 // deployment to have failed, so that only the undo remains.
 func (d *deployment) resume(ctx context.Context) error {
-	if !d.atomic || len(d.steps) == 0 {
+	if !d.Atomic || len(d.steps) == 0 {
 		return nil
 	}
 	records, err := d.readRecords(ctx)
@@ -81,7 +81,7 @@ func (d *deployment) resume(ctx context.Context) error {
 	}
 	failure := d.failureOfOtherAttempt()
 	switch {
-	case failure != nil && d.dryRun:
+	case failure != nil && d.DryRun:
 		d.IO.Logf("note: another attempt at this deployment has failed; if its undo is incomplete, this command completes it first, and then deploys unless a job was still updating")
 		return nil
 	case failure != nil && slices.ContainsFunc(d.steps, (*step).awaitsUndo):
@@ -89,7 +89,7 @@ func (d *deployment) resume(ctx context.Context) error {
 			return failure
 		}
 		return abandonedUndoError{failure}
-	case d.dryRun, failure == nil && !d.hasSucceeded(records):
+	case d.DryRun, failure == nil && !d.hasSucceeded(records):
 		return nil
 	}
 	// The last attempt was killed too late to matter, so this command begins a new deployment. After a
@@ -116,8 +116,9 @@ func (d *deployment) hasFailedRevert() bool {
 
 // startOver discards the plans and changes of the steps, to begin a new deployment.
 func (d *deployment) startOver() {
-	for _, s := range d.steps {
-		*s = step{Job: s.Job, Kind: s.Kind, State: stateWaiting, spec: s.spec, explicitWatch: s.explicitWatch, warned: s.warned}
+	for i, old := range d.steps {
+		d.steps[i] = newStep(old.spec, old.explicitWatch)
+		d.steps[i].warned = old.warned
 	}
 	d.isResumed = false
 }
@@ -165,7 +166,7 @@ func (d *deployment) wasDeployedAt(milestone v1.Milestone, records *v1.Deploymen
 		if s.change != nil && r.Revision < s.change.revision {
 			return false
 		}
-		mustRunAgain := s.Kind == kindBatch && (d.rerun || s.newDatabase != "")
+		mustRunAgain := s.Kind == kindBatch && (d.Rerun || s.newDatabase != "")
 		if mustRunAgain && r.At.Before(lastChange) {
 			return false
 		}

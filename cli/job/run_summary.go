@@ -8,6 +8,7 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/view/format"
+	"github.com/dewarhq/dewar/view/jobs"
 )
 
 // Values of step.Version.
@@ -20,6 +21,46 @@ const (
 	versionUnknown   = "unknown"
 )
 
+// result returns the Result of a deployment that has ended with err.
+func (d *deployment) result(err error) Result {
+	result := Result{Jobs: []JobResult{}}
+	switch {
+	case err != nil:
+		d.summarize()
+		result.Summary = d.formatSummary(err)
+	case d.DryRun:
+		for _, s := range d.steps {
+			s.Diff = s.diff
+		}
+		result.Plan = d.formatPlan()
+	}
+	for _, s := range d.steps {
+		result.Jobs = append(result.Jobs, s.JobResult)
+	}
+	return result
+}
+
+// formatPlan returns the differences and the steps.
+func (d *deployment) formatPlan() string {
+	var b strings.Builder
+	for _, s := range d.steps {
+		b.WriteString(jobs.Diff(s.diff))
+	}
+	b.WriteString("\nsteps:\n")
+	for _, stage := range d.stages() {
+		for _, s := range stage.services {
+			fmt.Fprintf(&b, "  %s: %s\n", s.Job, s.describe())
+		}
+		if awaited := stage.awaited(); len(awaited) > 0 {
+			b.WriteString("  wait until these services are ready\n")
+		}
+		if s := stage.batch; s != nil {
+			fmt.Fprintf(&b, "  %s: %s\n", s.Job, s.describe())
+		}
+	}
+	return b.String()
+}
+
 // summarize sets what each job is left with by a deployment that has ended early.
 func (d *deployment) summarize() {
 	for _, s := range d.steps {
@@ -30,32 +71,32 @@ func (d *deployment) summarize() {
 	}
 }
 
-// printSummary prints the result of summarize, unless the error is the whole story.
-func (d *deployment) printSummary(err error) {
+// formatSummary returns the result of summarize, or "" if the error is the whole story.
+func (d *deployment) formatSummary(err error) string {
 	isSingle := len(d.steps) == 1 && !d.hasChanges()
 	hasBegun := func(s *step) bool { return s.State != stateWaiting || s.isUnconfirmed || s.change != nil }
 	if isSingle || !slices.ContainsFunc(d.steps, hasBegun) {
-		return
+		return ""
 	}
 	var table format.Table
 	for _, s := range d.steps {
 		table = append(table, []string{fmt.Sprintf("%-9s", s.describeState()), s.Job, s.Version, s.Note})
 	}
+	summary := "the deployment is incomplete:"
 	if cmdutil.ExitCode(err) == cmdutil.ExitCanaries {
-		d.IO.Logf("the deployment is waiting for you to promote its canaries:")
-	} else {
-		d.IO.Logf("the deployment is incomplete:")
+		summary = "the deployment is waiting for you to promote its canaries:"
 	}
 	for line := range strings.Lines(table.String()) {
-		d.IO.Logf("  %s", strings.TrimSuffix(line, "\n"))
+		summary += "\n  " + strings.TrimSuffix(line, "\n")
 	}
 	var commands []string
 	for _, s := range slices.Backward(d.steps) {
 		commands = append(commands, s.Undo...)
 	}
 	if len(commands) > 0 {
-		d.IO.Logf("to undo what remains of it:\n  %s", strings.Join(commands, "\n  "))
+		summary += "\nto undo what remains of it:\n  " + strings.Join(commands, "\n  ")
 	}
+	return summary
 }
 
 // describeState returns the State of a step for people. A command that only completes the undo of another

@@ -93,13 +93,13 @@ func (d *deployment) checkUndoSupported(ctx context.Context) error {
 // --atomic, it undoes them if the deployment has failed. It returns the result of the command.
 func (d *deployment) reviewChanges(ctx context.Context, err error) error {
 	status := cmdutil.ExitCode(err)
-	if d.atomic && d.hasChanges() && (status == cmdutil.ExitSystem || isAbsence(err)) {
+	if d.Atomic && d.hasChanges() && (status == cmdutil.ExitSystem || isAbsence(err)) {
 		err = fmt.Errorf("%w\n--atomic has undone nothing, because the release is not known to have failed", err)
 	}
-	if status == cmdutil.ExitSystem || d.dryRun { // the scheduler may be unavailable
+	if status == cmdutil.ExitSystem || d.DryRun { // the scheduler may be unavailable
 		return err
 	}
-	undoes := d.atomic && status != cmdutil.ExitConflict && status != cmdutil.ExitCanaries && !isAbsence(err)
+	undoes := d.Atomic && status != cmdutil.ExitConflict && status != cmdutil.ExitCanaries && !isAbsence(err)
 	if !isAbsence(err) {
 		if readErr := d.adoptChanges(ctx); readErr != nil {
 			return fmt.Errorf("%w\n--atomic has undone nothing, because it could not read the changes: %v\nrun the same command again", err, readErr)

@@ -56,7 +56,7 @@ func (d *deployment) confirm(ctx context.Context, s *step, status *v1.JobStatus)
 	isSameJob := s.status != nil && s.status.Created.Equal(status.Created) // a removed job starts at revision 1 again
 	isOwn := s.confirmed == "" && isSameJob && status.Revision == s.revision && status.NewestRevision == s.revision
 	if !isOwn && version(status) != s.confirmed {
-		o, err := observe(ctx, d.client, s.spec, d.keepScale)
+		o, err := observe(ctx, d.client, s.spec, d.KeepScale)
 		if err != nil {
 			return nil, err
 		}
@@ -238,7 +238,7 @@ func (d *deployment) waitForService(ctx context.Context, w *schedutil.Watcher, s
 			v.Summary += "; " + notice
 		}
 		show(delay.AddTo(ctx, d.client, status, v.Progress))
-		return v.Done() || v.failure != "" || (v.overdue && d.timeout == 0), v.recheck, nil
+		return v.Done() || v.failure != "" || (v.overdue && d.Timeout == 0), v.recheck, nil
 	})
 	timeout := updateConfig(s.spec).StartTimeout
 	switch {
@@ -300,7 +300,7 @@ func (d *deployment) waitForSuccess(ctx context.Context, s *step) error {
 func (d *deployment) conclude(ctx context.Context, s *step, state string, p jobs.Progress, err error) error {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		err = fmt.Errorf(`timed out after %v waiting for job %s (%s); see "dewar job why %[2]s"`, &d.timeout, s.Job, cmp.Or(p.Summary, "no response"))
+		err = fmt.Errorf(`timed out after %v waiting for job %s (%s); see "dewar job why %[2]s"`, &d.Timeout, s.Job, cmp.Or(p.Summary, "no response"))
 	case err != nil:
 		return err
 	case p.Failed != "":
