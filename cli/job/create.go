@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dewarhq/dewar/cli/clusterdeploy"
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -81,13 +82,13 @@ func checkCreate(ctx context.Context, c *client.Client, specs []*task.Job) error
 	if err := schedutil.JoinDistinct(errs...); err != nil {
 		return err
 	}
-	var steps []quotaStep
+	var steps []clusterdeploy.QuotaStep
 	for _, spec := range specs {
 		diff, err := c.DiffJob(ctx, spec)
 		if err != nil {
 			return err
 		}
-		steps = append(steps, quotaStep{diff: diff})
+		steps = append(steps, clusterdeploy.QuotaStep{Diff: diff})
 	}
-	return checkQuotaPlan(steps)
+	return clusterdeploy.CheckQuotaPlan(steps)
 }

@@ -5,19 +5,20 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dewarhq/dewar/cli/clusterdeploy"
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
 )
 
 type runOptions struct {
-	Options
+	clusterdeploy.Options
 	loader *schedutil.JobLoader
 	keys   []string // empty means all jobs of the file
 }
 
 func newRunCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc, loader *schedutil.JobLoader) *cobra.Command {
 	opts := &runOptions{loader: loader}
-	opts.Options = Options{Printer: schedutil.Printer{IO: streams}, NewClient: newClient, Load: opts.loadJobs}
+	opts.Options = clusterdeploy.Options{Printer: schedutil.Printer{IO: streams}, NewClient: newClient, Load: opts.loadJobs}
 	cmd := &cobra.Command{
 		Use:        "run FILE [KEY...]",
 		SuggestFor: []string{"apply", "deploy", "submit", "up"},
@@ -73,7 +74,7 @@ func (o *runOptions) loadJobs(ctx context.Context) (schedutil.Selection, error) 
 func (o *runOptions) run(ctx context.Context) error {
 	ctx, stop := schedutil.NotifyInterrupt(ctx)
 	defer stop()
-	result, err := Run(ctx, o.Options)
+	result, err := clusterdeploy.Run(ctx, o.Options)
 	switch {
 	case o.JSON:
 		return o.printJSON(result, err)
@@ -87,13 +88,13 @@ func (o *runOptions) run(ctx context.Context) error {
 
 // runResult is the last line of output with --json.
 type runResult struct {
-	ExitStatus int         `json:"exit_status"`
-	Error      string      `json:"error,omitempty"`
-	Jobs       []JobResult `json:"jobs"`
+	ExitStatus int                       `json:"exit_status"`
+	Error      string                    `json:"error,omitempty"`
+	Jobs       []clusterdeploy.JobResult `json:"jobs"`
 }
 
 // printJSON prints the result of a deployment that has ended with err, and returns its exit status.
-func (o *runOptions) printJSON(result Result, err error) error {
+func (o *runOptions) printJSON(result clusterdeploy.Result, err error) error {
 	line := runResult{ExitStatus: cmdutil.ExitCode(err), Jobs: result.Jobs}
 	if err != nil {
 		line.Error = err.Error()

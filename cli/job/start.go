@@ -41,7 +41,7 @@ func startStopped(ctx context.Context, c *client.Client, t schedutil.Target, rea
 	if status.Each, err = t.Filter(status.Each); err != nil {
 		return nil, err
 	}
-	stopped := instancesThatAre(status, v1.InstanceStopped)
+	stopped := schedutil.InstancesThatAre(status, v1.InstanceStopped)
 	switch {
 	case status.Cron != "":
 		return nil, schedutil.ConflictErrorf(`job %s is a cron job, not a service; run "dewar cron start %[1]s" or "dewar cron resume %[1]s"`, t.Key)
@@ -60,14 +60,4 @@ func startStopped(ctx context.Context, c *client.Client, t schedutil.Target, rea
 	}
 	done.Said = "starting " + jobs.FormatInstances(stopped)
 	return done, nil
-}
-
-// instancesThatAre returns the instances of a job that have a desired state.
-func instancesThatAre(status *v1.JobStatus, wanted string) (found []int) {
-	for _, i := range status.Each {
-		if i.Wanted == wanted {
-			found = append(found, i.Instance)
-		}
-	}
-	return found
 }

@@ -1,4 +1,4 @@
-package job
+package clusterdeploy
 
 import (
 	"cmp"
@@ -9,96 +9,12 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/dewarhq/dewar/cli/schedutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/jobs"
 )
-
-// Values of step.Kind.
-const (
-	kindService = "service"
-	kindBatch   = "batch"
-	kindCron    = "cron"
-)
-
-// Values of step.Action.
-const (
-	actionCreate = "create"
-	actionUpdate = "update"
-	actionJoin   = "join" // wait for an identical update or batch run that is in progress
-	actionNone   = "none"
-)
-
-// Values of step.State.
-const (
-	stateWaiting   = "waiting" // the command has not reached the job
-	stateStarted   = "started"
-	stateReady     = "ready"
-	stateSucceeded = "succeeded"
-	stateScheduled = "scheduled"
-	statePaused    = "paused"
-	stateFailed    = "failed"
-	stateEmpty     = "empty" // see observation.staysEmpty
-)
-
-// JobResult is what a deployment has done to one job.
-type JobResult struct {
-	Job    string   `json:"job"`
-	Kind   string   `json:"kind"`
-	Action string   `json:"action,omitempty"` // empty if the job could not be checked
-	State  string   `json:"state"`
-	Diff   *v1.Diff `json:"diff,omitempty"` // only with --dry-run
-
-	Hostless []int `json:"hostless,omitempty"` // see findHostless
-
-	// These are set if the command ends early.
-	Version string   `json:"version,omitempty"` // what the job is left with
-	Note    string   `json:"note,omitempty"`
-	Undo    []string `json:"undo,omitempty"` // commands
-}
-
-// step is the deployment of one job.
-type step struct {
-	JobResult
-
-	spec          *task.Job
-	explicitWatch bool // the file specifies update_config.watch
-
-	observation                // the latest plan is based on it
-	checked      *observation  // the first plan was based on it
-	revision     int           // known to have the file's configuration; 0 if none is
-	confirmed    string        // the last version of the job that a wait has accepted
-	startAwaited bool          // the command has waited for this service
-	deferredWait time.Duration // extends start_timeout by the time that was not spent on hostless instances
-	warned       []string
-	lostHosts    []int // skipped instances that had a host for the new revision, which may have taken it down
-
-	change        *change    // nil unless the deployment has changed a service or cron job
-	rollout       *v1.Update // the awaited update, as last seen
-	isUnconfirmed bool       // a request may or may not have been applied
-}
-
-func newStep(spec *task.Job, explicitWatch bool) *step {
-	return &step{
-		JobResult:     JobResult{Job: client.JobKey(spec), Kind: kindOf(spec.Service, spec.CronSchedule), State: stateWaiting},
-		spec:          spec,
-		explicitWatch: explicitWatch,
-	}
-}
-
-func kindOf(service bool, cronSchedule string) string {
-	switch {
-	case cronSchedule != "":
-		return kindCron
-	case service:
-		return kindService
-	}
-	return kindBatch
-}
 
 // plan chooses the action for a new observation of the job, or returns a conflict.
 func (s *step) plan(o observation, rerun bool) (err error) {
@@ -124,7 +40,7 @@ func (s *step) chooseAction(rerun, shared bool) (string, error) {
 		return actionCreate, nil
 	}
 	same := len(s.diff.Lines) == 0
-	active := len(instancesThatAre(s.status, v1.InstanceRunning)) > 0 || s.isScheduled() || s.isUpdating()
+	active := len(schedutil.InstancesThatAre(s.status, v1.InstanceRunning)) > 0 || s.isScheduled() || s.isUpdating()
 	switch deployed := kindOf(s.status.Service, s.status.Cron); {
 	case s.staysEmpty && same:
 		return actionNone, nil
@@ -150,7 +66,7 @@ func (s *step) chooseAction(rerun, shared bool) (string, error) {
 			s.Job, jobs.FormatCounts(s.status.Tasks))
 	case s.isUpdating():
 		return s.chooseJoin()
-	case !same, s.Kind == kindService && (len(instancesThatAre(s.status, v1.InstanceStopped)) > 0 || s.mayBeMixed()):
+	case !same, s.Kind == kindService && (len(schedutil.InstancesThatAre(s.status, v1.InstanceStopped)) > 0 || s.mayBeMixed()):
 		return actionUpdate, nil
 	}
 	return actionNone, nil
@@ -246,7 +162,7 @@ func (s *step) warning() string {
 	if s.status == nil || s.Kind == kindBatch {
 		return ""
 	}
-	stopped := slices.DeleteFunc(instancesThatAre(s.status, v1.InstanceStopped), func(i int) bool { return i >= s.spec.Instances && !s.spec.Everywhere })
+	stopped := slices.DeleteFunc(schedutil.InstancesThatAre(s.status, v1.InstanceStopped), func(i int) bool { return i >= s.spec.Instances && !s.spec.Everywhere })
 	var warning string
 	switch {
 	case s.status.CronHeld == v1.CronPaused:

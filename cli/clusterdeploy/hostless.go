@@ -1,4 +1,4 @@
-package job
+package clusterdeploy
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dewarhq/dewar/cli/schedutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -71,7 +72,7 @@ func (s *step) findHostless(status *v1.JobStatus, now time.Time) (hostless []int
 			hostless = append(hostless, i.Instance)
 		}
 	}
-	if 2*ready <= len(instancesThatAre(status, v1.InstanceRunning)) {
+	if 2*ready <= len(schedutil.InstancesThatAre(status, v1.InstanceRunning)) {
 		return nil
 	}
 	return hostless

@@ -1,10 +1,9 @@
-package job
+package clusterdeploy
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -39,6 +38,22 @@ type Result struct {
 	Jobs    []JobResult // in the order of the file; never nil
 	Plan    string      // after a successful dry run, the differences and the steps
 	Summary string      // after an error, what each job is left with; empty if the error says it all
+}
+
+// deployment is one invocation of "dewar job run". Each step is planned from the state of the
+// cluster, so that another invocation can continue at any point.
+type deployment struct {
+	Options
+	client *client.Client
+	steps  []*step // in the order of the file
+
+	// See resume.go.
+	began     time.Time
+	digest    string
+	isResumed bool // with --atomic, the scheduler records changes, and the steps include other attempts' changes
+
+	fileKeys   []string // see schedutil.Selection
+	isLastWait bool     // only hostless instances are left to wait for
 }
 
 // Run makes one attempt at a deployment. Canceling ctx interrupts it. The error carries the exit status
@@ -81,25 +96,6 @@ func (d *deployment) run(ctx context.Context) error {
 		err = d.reviewChanges(ctx, err)
 	}
 	return err
-}
-
-// explainStop adds how to continue to an error that an interruption, an outage or --timeout has caused.
-func (d *deployment) explainStop(ctx context.Context, err error) error {
-	isOutage := errors.Is(err, client.ErrUnavailable) || errors.Is(err, errStale)
-	if err == nil || (ctx.Err() == nil && !isOutage) {
-		return err
-	}
-	advice := "the changes made so far continue on the cluster; to deploy the rest, run the same command again"
-	if d.Rerun {
-		advice += ", but note that --rerun repeats batch jobs that have finished"
-	}
-	if errors.Is(ctx.Err(), context.Canceled) {
-		return fmt.Errorf("interrupted: %s", advice)
-	}
-	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("timed out after %v: %s", &d.Timeout, advice)
-	}
-	return fmt.Errorf("%w\n%s", err, advice)
 }
 
 // load reads the selected jobs, and makes a step for each.

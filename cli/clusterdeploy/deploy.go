@@ -1,33 +1,16 @@
-package job
+package clusterdeploy
 
 import (
 	"cmp"
 	"context"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 )
-
-// deployment is one invocation of "dewar job run". Each step is planned from the state of the
-// cluster, so that another invocation can continue at any point.
-type deployment struct {
-	Options
-	client *client.Client
-	steps  []*step // in the order of the file
-
-	// See run_resume.go.
-	began     time.Time
-	digest    string
-	isResumed bool // with --atomic, the scheduler records changes, and the steps include other attempts' changes
-
-	fileKeys   []string // see schedutil.Selection
-	isLastWait bool     // only hostless instances are left to wait for
-}
 
 // stage holds the jobs between two batch jobs, and the batch job that follows them.
 type stage struct {
@@ -53,11 +36,11 @@ func (d *deployment) stages() []stage {
 }
 
 // quotaSteps returns the steps that do something, in the order in which they run.
-func (d *deployment) quotaSteps() (steps []quotaStep) {
+func (d *deployment) quotaSteps() (steps []QuotaStep) {
 	for _, stage := range d.stages() {
 		for _, s := range append(stage.services, stage.batch) {
 			if s != nil && s.Action != actionNone {
-				steps = append(steps, quotaStep{diff: s.diff, temporary: s.Kind == kindBatch})
+				steps = append(steps, QuotaStep{Diff: s.diff, Temporary: s.Kind == kindBatch})
 			}
 		}
 	}
@@ -90,7 +73,7 @@ func (d *deployment) deploy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := checkQuotaPlan(d.quotaSteps()); err != nil {
+	if err := CheckQuotaPlan(d.quotaSteps()); err != nil {
 		return err
 	}
 	if d.DryRun {

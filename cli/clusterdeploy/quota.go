@@ -1,4 +1,4 @@
-package job
+package clusterdeploy
 
 import (
 	"cmp"
@@ -12,10 +12,10 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// quotaStep is a job that a command is about to deploy.
-type quotaStep struct {
-	diff      *v1.Diff
-	temporary bool // the job finishes before the next step
+// QuotaStep is a job that a command is about to deploy.
+type QuotaStep struct {
+	Diff      *v1.Diff
+	Temporary bool // the job finishes before the next step
 }
 
 // quotaResources has the resources that a quota can limit. Amounts are integers, so that sums are exact.
@@ -29,31 +29,31 @@ var quotaResources = []struct {
 	{func(c v1.Capacity) int64 { return int64(c.GPU) }, func(n int64) string { return fmt.Sprint(n, " GPUs") }},
 }
 
-// checkQuotaPlan returns a conflict if one of the steps would exceed a quota after those before it.
+// CheckQuotaPlan returns a conflict if one of the steps would exceed a quota after those before it.
 // The scheduler checks each job alone, so the command would otherwise stop halfway.
-func checkQuotaPlan(steps []quotaStep) error {
+func CheckQuotaPlan(steps []QuotaStep) error {
 	if err := checkJobLimit(steps); err != nil {
 		return err
 	}
-	steps = slices.DeleteFunc(slices.Clone(steps), func(s quotaStep) bool { return s.diff.Quota == nil })
+	steps = slices.DeleteFunc(slices.Clone(steps), func(s QuotaStep) bool { return s.Diff.Quota == nil })
 	for _, r := range quotaResources {
 		used := map[string]int64{} // by role
 		for _, s := range steps {
 			// Another command may deploy the same jobs between two diffs. They must not count twice.
-			q := s.diff.Quota
+			q := s.Diff.Quota
 			if least, known := used[q.Role]; !known || r.amount(q.Taken) < least {
 				used[q.Role] = r.amount(q.Taken)
 			}
 		}
 		for _, s := range steps {
-			q := s.diff.Quota
+			q := s.Diff.Quota
 			growth := r.amount(q.After) - r.amount(q.Before)
 			used[q.Role] += growth
 			if limit := r.amount(quotaLimits(q.Limits)); growth > 0 && limit >= 0 && used[q.Role] > limit {
 				return schedutil.ConflictErrorf("quota exceeded: with %s, role %s would use %s, but its quota is %s; no job was changed",
-					s.diff.Job, q.Role, r.format(used[q.Role]), r.format(limit))
+					s.Diff.Job, q.Role, r.format(used[q.Role]), r.format(limit))
 			}
-			if s.temporary {
+			if s.Temporary {
 				used[q.Role] -= r.amount(q.After)
 			}
 		}
@@ -62,18 +62,18 @@ func checkQuotaPlan(steps []quotaStep) error {
 }
 
 // checkJobLimit returns a conflict if the steps would create more jobs than a role may have.
-func checkJobLimit(steps []quotaStep) error {
+func checkJobLimit(steps []QuotaStep) error {
 	left := map[string]int{} // by role, starting from its first diff
 	for _, s := range steps {
-		if s.diff.JobsLeft == nil {
+		if s.Diff.JobsLeft == nil {
 			continue
 		}
-		role, _, _ := strings.Cut(s.diff.Job, "/")
+		role, _, _ := strings.Cut(s.Diff.Job, "/")
 		if _, known := left[role]; !known {
-			left[role] = *s.diff.JobsLeft
+			left[role] = *s.Diff.JobsLeft
 		}
 		if left[role] == 0 {
-			return schedutil.ConflictErrorf("with %s, role %s would exceed the scheduler's max-role-jobs; no job was changed", s.diff.Job, role)
+			return schedutil.ConflictErrorf("with %s, role %s would exceed the scheduler's max-role-jobs; no job was changed", s.Diff.Job, role)
 		}
 		left[role]--
 	}
