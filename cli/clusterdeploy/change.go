@@ -9,11 +9,11 @@ import (
 
 // change is what this command, or another attempt at the same deployment, has done to a service or cron job.
 type change struct {
-	before     *v1.Job // nil if the job is new, or was of another kind
-	wasStopped bool
-	revision   int  // that the command has created; 0 if the scheduler is too old to report it
-	instances  int  // that the command has deployed
-	isOwn      bool // this command has made the change, and so needs no record to undo it
+	before     *v1.Job // the revision and size to return to; nil if the job is new, or was of another kind
+	wasStopped bool    // the change has started a stopped job
+	revision   int     // that the command has created; 0 if the scheduler is too old to report it
+	instances  int     // that the command has deployed
+	isOwn      bool    // this command has made the change, and so needs no record to undo it
 
 	// These come from the scheduler's records.
 	isRollingBack bool // the update to revision is being rolled back
@@ -56,7 +56,9 @@ func (c *change) isSupersededIn(o *observation) bool {
 	newest := max(c.revision, c.undoRevision)
 	isLater := func(use v1.RevisionUse) bool { return use.Revision > newest }
 	switch {
-	case status == nil, c.before != nil && !c.before.Created.Equal(status.Created):
+	case status == nil:
+		return true
+	case c.before != nil && !c.before.Created.Equal(status.Created): // removed, and created again
 		return true
 	case c.revision == 0:
 		return false
@@ -67,5 +69,6 @@ func (c *change) isSupersededIn(o *observation) bool {
 	case status.Cron != "":
 		return !o.isScheduled()
 	}
-	return status.Instances > 0 && len(schedutil.InstancesThatAre(status, v1.InstanceRunning)) == 0
+	isStopped := len(schedutil.InstancesThatAre(status, v1.InstanceRunning)) == 0
+	return isStopped && status.Instances > 0 // scaling to 0 is not a stop
 }

@@ -1,7 +1,6 @@
 package clusterdeploy
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -11,6 +10,16 @@ import (
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 )
+
+// A migration must follow its database and precede the servers, and a smoke test must follow those. So batch
+// jobs divide a file into stages. In each stage:
+//
+//  1. New and stopped services are started together, because they may depend on each other.
+//  2. The other services and the cron jobs follow in the order of the file. Each update is awaited.
+//  3. All services so far must be ready, including unchanged ones.
+//  4. The batch job runs, and must succeed. Only Options.Timeout limits it.
+//
+// The last stage has no batch job, and may be empty. So all services are checked once more at the end.
 
 // stage holds the jobs between two batch jobs, and the batch job that follows them.
 type stage struct {
@@ -25,7 +34,8 @@ func (d *deployment) stages() []stage {
 		switch {
 		case s.Kind == kindBatch:
 			stages = append(stages, stage{services: slices.Concat(created, others), batch: s})
-			created, others = nil, nil
+			created = nil
+			others = nil
 		case s.Kind == kindService && s.Action == actionCreate:
 			created = append(created, s)
 		default:
@@ -52,23 +62,20 @@ func (st stage) awaited() []*step {
 	return slices.DeleteFunc(slices.Clone(st.services), func(s *step) bool { return s.Kind == kindCron })
 }
 
+// deploy performs phases 1 to 3 for the loaded steps.
 func (d *deployment) deploy(ctx context.Context) error {
 	if d.Atomic && len(d.steps) > 0 {
 		if err := d.checkUndoSupported(ctx); err != nil {
 			return err
 		}
 	}
-	var errs []error
-	for _, s := range d.steps {
-		err := schedutil.WithExitCode(d.check(ctx, s))
-		errs = append(errs, err)
-		if cmdutil.ExitCode(err) == cmdutil.ExitSystem { // the scheduler is unavailable
-			break
+	err := d.checkAll(ctx)
+	// A conflict may be with the rollback or undo of another attempt, which then takes precedence. After any
+	// other error, no earlier change is taken over, so none is undone.
+	if err == nil || cmdutil.ExitCode(err) == cmdutil.ExitConflict {
+		if err := d.resume(ctx); err != nil {
+			return err
 		}
-	}
-	err := schedutil.JoinDistinct(errs...)
-	if err == nil || cmdutil.ExitCode(err) == cmdutil.ExitConflict { // it may be with the undo of another attempt
-		err = cmp.Or(d.resume(ctx), err)
 	}
 	if err != nil {
 		return err
@@ -79,6 +86,10 @@ func (d *deployment) deploy(ctx context.Context) error {
 	if d.DryRun {
 		return nil
 	}
+	return d.deployStages(ctx)
+}
+
+func (d *deployment) deployStages(ctx context.Context) error {
 	var services []*step
 	for _, stage := range d.stages() {
 		for _, s := range stage.services {
@@ -123,9 +134,11 @@ func (d *deployment) deployService(ctx context.Context, s *step) error {
 	case s.Kind == kindCron:
 		s.State = stateScheduled
 		return nil
-	case s.Action == actionNone && s.change != nil && s.update != nil && s.update.Revision == s.change.revision:
+	case s.Action == actionNone && s.ownsLatestUpdate():
 		// The update is over, but the attempt that started it may not have judged it.
-	case s.Action == actionCreate, s.Action == actionNone, done != nil && done.Unchanged:
+	case s.Action == actionCreate, s.Action == actionNone:
+		return nil
+	case done != nil && done.Unchanged:
 		return nil
 	}
 	if err := d.waitForUpdate(ctx, s); err != nil {
@@ -138,6 +151,14 @@ func (d *deployment) deployService(ctx context.Context, s *step) error {
 	}
 	// An update can succeed although it has replaced no task, or skipped or tolerated some.
 	return d.waitUntilReady(ctx, []*step{s})
+}
+
+// ownsLatestUpdate reports whether an attempt at this deployment has started the job's latest update.
+func (s *step) ownsLatestUpdate() bool {
+	if s.change == nil || s.update == nil {
+		return false
+	}
+	return s.update.Revision == s.change.revision
 }
 
 func (d *deployment) runBatch(ctx context.Context, s *step) error {
@@ -154,7 +175,8 @@ func (d *deployment) runBatch(ctx context.Context, s *step) error {
 // start plans a step again, because much time may have passed since its check, and sends its
 // request. It returns nil if none was necessary.
 func (d *deployment) start(ctx context.Context, s *step) (*v1.Done, error) {
-	reusedKeys, conflicted := 0, false
+	reusedKeys := 0
+	conflicted := false
 	for {
 		if err := d.plan(ctx, s); err != nil {
 			return nil, err
@@ -186,7 +208,8 @@ func (d *deployment) start(ctx context.Context, s *step) (*v1.Done, error) {
 	}
 }
 
-// send sends the request for the action of a step, if it has one.
+// send sends the request for the action of a step, if it has one. An update that replaces no task has
+// no canaries.
 func (d *deployment) send(ctx context.Context, s *step, reusedKeys int) (*v1.Done, error) {
 	var version string
 	if s.hasVersions() {

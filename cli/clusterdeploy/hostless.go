@@ -12,6 +12,13 @@ import (
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
+// A dead host of one service must neither hold up the other jobs nor undo a good release. An instance that
+// lacks a host through no fault of the deployment is hostless (findHostless). The stages do not wait for it.
+// It is awaited last, for start_timeout, and if it is still not ready, the outcome is outcomeHostsAbsent.
+//
+// An update does not wait for such instances either. The scheduler lists them as Skipped, and their next task
+// has the new revision.
+
 // absenceError is the failure of a deployment in which every job has succeeded, except that hostless
 // instances are not ready. That says nothing about the release, so it is not undone.
 type absenceError struct{ error }
@@ -48,7 +55,8 @@ func (s *step) isUntouched(i *v1.Instance) bool {
 	if s.Action == actionNone {
 		return !slices.Contains(s.lostHosts, i.Instance)
 	}
-	return s.hasSkipped(i.Instance) || (s.rollout != nil && i.Task.Revision < s.rollout.Revision)
+	predatesUpdate := s.rollout != nil && i.Task.Revision < s.rollout.Revision
+	return predatesUpdate || s.hasSkipped(i.Instance)
 }
 
 // findHostless returns the instances that other jobs need not wait for, while a majority is ready: those
@@ -61,14 +69,18 @@ func (s *step) findHostless(status *v1.JobStatus, now time.Time) (hostless []int
 	ready := 0
 	for _, i := range status.Each {
 		switch {
-		case i.Wanted != v1.InstanceRunning, i.Task == nil, status.Stale.Affects(i.Instance), jobs.CrashLooping(&i):
-		case jobs.Ready(i.Task), jobs.Ready(i.Older):
+		case !hasWantedTask(&i), status.Stale.Affects(i.Instance), jobs.CrashLooping(&i):
+			// It is neither ready nor hostless.
+		case isServing(&i):
 			ready++
 			if s.hasSkipped(i.Instance) && isOutdated(status, i.Instance) {
 				hostless = append(hostless, i.Instance)
 			}
 		case !s.isUntouched(&i):
-		case i.Task.Status == v1.TaskPartitioned, i.Task.Status == v1.TaskPending && statusAge(status, i.Task, now) >= minHostAbsence:
+			// The release may be the cause, so the instance is awaited now.
+		case i.Task.Status == v1.TaskPartitioned:
+			hostless = append(hostless, i.Instance)
+		case i.Task.Status == v1.TaskPending && statusAge(status, i.Task, now) >= minHostAbsence:
 			hostless = append(hostless, i.Instance)
 		}
 	}
@@ -104,7 +116,10 @@ func (d *deployment) coversAllHosts(ctx context.Context, s *step) bool {
 			return false
 		}
 		vetoes := why.Instances[0].Vetoes
-		if vetoes == nil || vetoes.Agents == 0 || vetoes.Fit > 0 || slices.ContainsFunc(vetoes.Reasons, isEligible) {
+		if vetoes == nil || vetoes.Agents == 0 { // nothing is known about the hosts
+			return false
+		}
+		if vetoes.Fit > 0 || slices.ContainsFunc(vetoes.Reasons, isEligible) {
 			return false
 		}
 	}

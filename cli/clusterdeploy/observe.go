@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dewarhq/dewar/cli/schedutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
@@ -16,8 +17,8 @@ import (
 // observation is the state of a job on the cluster.
 type observation struct {
 	status *v1.JobStatus // nil if the job does not exist
-	diff   *v1.Diff
-	update *v1.Update // the latest; nil if there is none
+	diff   *v1.Diff      // from the job to the file, including the size and instances with other revisions
+	update *v1.Update    // the latest; nil if there is none
 
 	newDatabase string // for a batch job that has succeeded, see findNewDatabase
 	staysEmpty  bool   // the service was scaled to 0, and keeps that size
@@ -38,7 +39,9 @@ func observe(ctx context.Context, c *client.Client, spec *task.Job, keepScale bo
 			return o, nil
 		}
 		o = observation{status: status}
-		if keepScale && status != nil && status.Service && spec.Service && !spec.Everywhere {
+		isService := status != nil && status.Service
+		isScalable := spec.Service && !spec.Everywhere
+		if keepScale && isService && isScalable {
 			o.staysEmpty = status.Instances == 0
 			spec.Instances = cmp.Or(status.Instances, spec.Instances)
 		}
@@ -50,7 +53,7 @@ func observe(ctx context.Context, c *client.Client, spec *task.Job, keepScale bo
 			o.diff.Quota = nil
 			o.diff.Warning = ""
 		}
-		if status == nil || !status.Service {
+		if !isService {
 			continue
 		}
 		updates, err := c.ListUpdates(ctx, status.Key)
@@ -84,6 +87,14 @@ func (o *observation) matchesFile() bool {
 	return len(o.diff.Lines) <= len(others) && !slices.ContainsFunc(others, isLater)
 }
 
+// isActive reports whether the job is scheduled, is updating, or has an instance that is meant to run, even
+// if that is pending or keeps crashing.
+func (o *observation) isActive() bool {
+	wanted := schedutil.InstancesThatAre(o.status, v1.InstanceRunning)
+	return len(wanted) > 0 || o.isScheduled() || o.isUpdating()
+}
+
+// isUpdating reports whether an update is in progress, which includes a pause and a rollback.
 func (o *observation) isUpdating() bool { return o.update != nil && !o.update.Over }
 
 func (o *observation) isScheduled() bool {

@@ -11,48 +11,117 @@ import (
 	"github.com/dewarhq/dewar/scheduler/client"
 )
 
-// reviewChanges finds out what has become of the changes of a deployment that has ended with err. With
-// --atomic, it undoes them if the deployment has failed. It returns the result of the command.
-func (d *deployment) reviewChanges(ctx context.Context, err error) error {
-	status := cmdutil.ExitCode(err)
-	if d.Atomic && d.hasChanges() && (status == cmdutil.ExitSystem || isAbsence(err)) {
-		err = fmt.Errorf("%w\n--atomic has undone nothing, because the release is not known to have failed", err)
+// An undo restarts services, so it must follow only from evidence against the release. An attempt that has
+// merely lost sight of the cluster, or that has met someone else's work, leaves everything as it is.
+
+// outcome classifies the end of an attempt. An undo never changes its exit status, even if a revert fails.
+type outcome int
+
+const (
+	// outcomeSucceeded (exit status 0): every service was ready, every batch job has succeeded, and every
+	// cron job is scheduled. The deployment is finished.
+	outcomeSucceeded outcome = iota
+
+	// outcomeHostsAbsent (1): the same, except for hostless instances. The deployment is finished too.
+	outcomeHostsAbsent
+
+	// outcomeFailed: an update was rolled back or aborted, even by a user, or a job has failed (1); a job was
+	// stopped (3) or lost (4) while it was awaited; or the file or a request was rejected (100). Only this
+	// outcome is undone.
+	outcomeFailed
+
+	// outcomeBlocked: healthy canaries await their promotion (6); or an update is otherwise paused, a quota is
+	// exceeded, or someone else has deployed or removed a job (5). The deployment stays unfinished.
+	outcomeBlocked
+
+	// outcomeUnknown (111): an interruption, Options.Timeout, an outage of the scheduler, or any other error
+	// without an exit status of its own. The deployment stays unfinished.
+	outcomeUnknown
+)
+
+// judgeOutcome returns the outcome of an attempt whose phases 1 to 3 have ended with err.
+func judgeOutcome(err error) outcome {
+	if isAbsence(err) {
+		return outcomeHostsAbsent
 	}
-	if status == cmdutil.ExitSystem || d.DryRun { // the scheduler may be unavailable
+	switch cmdutil.ExitCode(err) {
+	case cmdutil.ExitSuccess:
+		return outcomeSucceeded
+	case cmdutil.ExitConflict, cmdutil.ExitCanaries:
+		return outcomeBlocked
+	case cmdutil.ExitSystem:
+		return outcomeUnknown
+	}
+	return outcomeFailed
+}
+
+// end acts on the outcome of an attempt, and returns the error of the command.
+func (d *deployment) end(ctx context.Context, err error) error {
+	outcome := judgeOutcome(err)
+	switch {
+	case outcome == outcomeUnknown:
+		return d.explainNoUndo(err)
+	case d.DryRun:
 		return err
-	}
-	undoes := d.Atomic && status != cmdutil.ExitConflict && status != cmdutil.ExitCanaries && !isAbsence(err)
-	if !isAbsence(err) {
-		if readErr := d.adoptChanges(ctx); readErr != nil {
-			return fmt.Errorf("%w\n--atomic has undone nothing, because it could not read the changes: %v\nrun the same command again", err, readErr)
+	case outcome == outcomeSucceeded:
+		if err := d.keepChanges(ctx); err != nil {
+			return d.explainNoUndo(err) // exit status 111
 		}
-		if failure := d.failureOfOtherAttempt(); failure != nil && !undoes { // which has caused the conflict
-			err = failure
-			undoes = true
-		}
+		return nil
+	case outcome == outcomeHostsAbsent:
+		err = errors.Join(err, d.keepChanges(ctx))
+		d.reviewChanges(ctx)
+		return d.explainNoUndo(err)
 	}
-	if undoes && d.hasChanges() {
+
+	if readErr := d.adoptChanges(ctx); readErr != nil {
+		return fmt.Errorf("%w\n--atomic has undone nothing, because it could not read the changes: %v\nrun the same command again", err, readErr)
+	}
+	// The rollback or undo of a concurrent attempt looks like a conflict, but is this deployment's failure.
+	if failure := d.failureOfOtherAttempt(); failure != nil && outcome == outcomeBlocked {
+		err = failure
+		outcome = outcomeFailed
+	}
+	if outcome == outcomeFailed && d.Atomic && d.hasChanges() {
 		cause, _, _ := strings.Cut(err.Error(), "\n")
 		d.IO.Logf("undoing the deployment: %s", cause)
 		return errors.Join(err, d.undoAll(ctx))
 	}
+	d.reviewChanges(ctx)
+	return err
+}
+
+// reviewChanges finds out what has become of changes that are not undone. That only adds detail to the
+// summary, so it ignores errors.
+func (d *deployment) reviewChanges(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, schedutil.ExplainTimeout)
 	defer cancel()
 	for _, s := range d.steps {
 		if s.change == nil {
 			continue
 		}
-		if o, err := observe(ctx, d.client, s.spec, false); err == nil { // it only adds detail to the summary
+		if o, err := observe(ctx, d.client, s.spec, false); err == nil {
 			s.review(&o)
 		}
 	}
-	return err
+}
+
+// explainNoUndo adds to an error that the changes of an atomic deployment stay.
+func (d *deployment) explainNoUndo(err error) error {
+	if !d.Atomic || !d.hasChanges() {
+		return err
+	}
+	return fmt.Errorf("%w\n--atomic has undone nothing, because the release is not known to have failed", err)
 }
 
 // explainStop adds how to continue to an error that an interruption, an outage or --timeout has caused.
+// After an interruption it replaces the error, so that the outcome is unknown even if a job had just failed.
 func (d *deployment) explainStop(ctx context.Context, err error) error {
+	if err == nil {
+		return nil
+	}
 	isOutage := errors.Is(err, client.ErrUnavailable) || errors.Is(err, errStale)
-	if err == nil || (ctx.Err() == nil && !isOutage) {
+	if ctx.Err() == nil && !isOutage {
 		return err
 	}
 	advice := "the changes made so far continue on the cluster; to deploy the rest, run the same command again"

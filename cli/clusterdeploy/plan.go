@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -20,7 +21,8 @@ import (
 func (s *step) plan(o observation, rerun bool) (err error) {
 	// Another pipeline may have run the batch job since the last observation. Its result counts,
 	// even if that is a failure, so that the job runs once.
-	shared := s.Action == actionJoin || (s.Action != "" && version(o.status) != version(s.status))
+	wasRevised := s.Action != "" && version(o.status) != version(s.status)
+	shared := s.Action == actionJoin || wasRevised
 	s.observation = o
 	s.checked = cmp.Or(s.checked, &o)
 	s.Action, err = s.chooseAction(rerun, shared)
@@ -35,41 +37,73 @@ func (s *step) plan(o observation, rerun bool) (err error) {
 	return err
 }
 
+// chooseAction returns what makes the observed job match the file, or a conflict. It never stops work in
+// progress. shared means that the result of a batch job's latest run counts for this attempt.
 func (s *step) chooseAction(rerun, shared bool) (string, error) {
 	if s.status == nil {
 		return actionCreate, nil
 	}
 	same := len(s.diff.Lines) == 0
-	active := len(schedutil.InstancesThatAre(s.status, v1.InstanceRunning)) > 0 || s.isScheduled() || s.isUpdating()
-	switch deployed := kindOf(s.status.Service, s.status.Cron); {
-	case s.staysEmpty && same:
-		return actionNone, nil
-	case s.staysEmpty:
-		return actionUpdate, nil
-	case s.newDatabase != "" && !active:
-		return actionCreate, nil
-	case s.Kind == kindBatch && same && (active || shared):
-		return actionJoin, nil
-	case s.Kind == kindBatch && same && !rerun && s.hasSucceeded():
-		return actionNone, nil
-	case s.Kind == kindBatch && same && !rerun && s.hasUnknownResult(): // the wait reports it
-		return actionJoin, nil
-	case !active:
-		return actionCreate, nil
-	case deployed != s.Kind, s.Kind == kindCron && !s.isScheduled():
-		if deployed != kindService {
-			deployed += " job"
+	active := s.isActive()
+	if s.staysEmpty {
+		if same {
+			return actionNone, nil
 		}
-		return "", schedutil.ConflictErrorf(`job %s is active as a %s; to replace it, run "dewar job stop --wait %[1]s" first`, s.Job, deployed)
-	case s.Kind == kindBatch:
-		return "", schedutil.ConflictErrorf(`batch job %s is active with a different configuration (%s); run "dewar job wait %[1]s" or "dewar job stop %[1]s" first`,
-			s.Job, jobs.FormatCounts(s.status.Tasks))
+		return actionUpdate, nil
+	}
+	if s.newDatabase != "" && !active {
+		return actionCreate, nil
+	}
+	// A migration must run once, however often the command is repeated. The scheduler normally retains its
+	// success for 48 hours. One that has failed runs again.
+	if s.Kind == kindBatch && same {
+		switch {
+		case active, shared:
+			return actionJoin, nil
+		case rerun:
+			return actionCreate, nil
+		case s.hasSucceeded():
+			return actionNone, nil
+		case s.hasUnknownResult(): // the wait reports it
+			return actionJoin, nil
+		}
+	}
+	if !active {
+		return actionCreate, nil
+	}
+	if err := s.checkUpdatable(); err != nil {
+		return "", err
+	}
+	switch {
 	case s.isUpdating():
 		return s.chooseJoin()
-	case !same, s.Kind == kindService && (len(schedutil.InstancesThatAre(s.status, v1.InstanceStopped)) > 0 || s.mayBeMixed()):
+	case !same:
+		return actionUpdate, nil
+	case s.Kind == kindCron:
+		return actionNone, nil
+	case len(schedutil.InstancesThatAre(s.status, v1.InstanceStopped)) > 0: // an update starts them
+		return actionUpdate, nil
+	case s.mayBeMixed():
 		return actionUpdate, nil
 	}
 	return actionNone, nil
+}
+
+// checkUpdatable returns a conflict if an active job would have to stop to get the file's configuration.
+func (s *step) checkUpdatable() error {
+	deployed := kindOf(s.status.Service, s.status.Cron)
+	isDescheduled := s.Kind == kindCron && !s.isScheduled()
+	if deployed != s.Kind || isDescheduled {
+		if deployed != kindService {
+			deployed += " job"
+		}
+		return schedutil.ConflictErrorf(`job %s is active as a %s; to replace it, run "dewar job stop --wait %[1]s" first`, s.Job, deployed)
+	}
+	if s.Kind == kindBatch {
+		return schedutil.ConflictErrorf(`batch job %s is active with a different configuration (%s); run "dewar job wait %[1]s" or "dewar job stop %[1]s" first`,
+			s.Job, jobs.FormatCounts(s.status.Tasks))
+	}
+	return nil
 }
 
 // chooseJoin is chooseAction for a service with an update in progress.
@@ -97,6 +131,20 @@ func (s *step) hasVersions() bool { return s.diff.Version != "" && s.checked.dif
 
 func (s *step) startsBatch() bool { return s.Kind == kindBatch && s.changesJob() }
 
+// checkAll is phase 1. It returns the errors of all steps, so that an invalid job keeps the others from
+// being changed. The first error determines the exit status.
+func (d *deployment) checkAll(ctx context.Context) error {
+	var errs []error
+	for _, s := range d.steps {
+		err := schedutil.WithExitCode(d.check(ctx, s))
+		errs = append(errs, err)
+		if cmdutil.ExitCode(err) == cmdutil.ExitSystem { // the scheduler is unavailable
+			break
+		}
+	}
+	return schedutil.JoinDistinct(errs...)
+}
+
 // check plans a step, and returns an error if the scheduler would reject it.
 func (d *deployment) check(ctx context.Context, s *step) error {
 	if d.KeepScale { // the quota is checked for the size that the service keeps
@@ -108,20 +156,25 @@ func (d *deployment) check(ctx context.Context, s *step) error {
 	// that, a diff would ignore them.
 	rejection := d.client.CheckCreateJob(ctx, s.spec)
 	conflict, ok := errors.AsType[*client.StatusError](rejection)
-	if rejection != nil && (!ok || conflict.Code != http.StatusConflict) {
+	isConflict := ok && conflict.Code == http.StatusConflict
+	if rejection != nil && !isConflict {
 		return rejection
 	}
 	if err := d.plan(ctx, s); err != nil {
 		return err
 	}
-	if ok && conflict.Field != "" && s.changesJob() && !s.staysEmpty { // without a field, the job is merely active
+	rejectsConfig := isConflict && conflict.Field != "" // without a field, the job is merely active
+	if rejectsConfig && s.changesJob() && !s.staysEmpty {
 		return rejection
 	}
 	if s.joinsUnknownUpdate() && slices.ContainsFunc(d.steps, (*step).changesJob) {
 		return schedutil.ConflictErrorf(`an update of %s is in progress, and the scheduler is too old to compare it with the file; run "dewar job wait --ready %[1]s" first`, s.Job)
 	}
-	// Healthy canaries are not reported yet: they must not be promoted before the batch job has run.
-	if s.isUpdating() && s.update.Paused() && !schedutil.AwaitsPromotion(s.update) && slices.ContainsFunc(d.steps, (*step).startsBatch) {
+	// No migration may run for a release that a paused update is going to block (exit status 5). Healthy
+	// canaries are not reported yet: they must not be promoted before the batch job has run.
+	isPaused := s.isUpdating() && s.update.Paused()
+	isBlocked := isPaused && !schedutil.AwaitsPromotion(s.update)
+	if isBlocked && slices.ContainsFunc(d.steps, (*step).startsBatch) {
 		s.State = statePaused
 		return schedutil.UpdateError(s.update)
 	}
@@ -141,7 +194,8 @@ func (d *deployment) plan(ctx context.Context, s *step) error {
 	}
 	err = s.plan(o, d.Rerun)
 	isSuperseded := version(o.status) != version(s.checked.status) && !o.matchesFile()
-	if isSuperseded && (err != nil || !s.hasVersions()) { // otherwise the scheduler decides
+	schedulerDecides := err == nil && s.hasVersions() // it rejects the request with a conflict, if necessary
+	if isSuperseded && !schedulerDecides {
 		return errors.Join(schedutil.SupersededError(ctx, d.client, s.Job), err)
 	}
 	if err != nil {
@@ -162,7 +216,8 @@ func (s *step) warning() string {
 	if s.status == nil || s.Kind == kindBatch {
 		return ""
 	}
-	stopped := slices.DeleteFunc(schedutil.InstancesThatAre(s.status, v1.InstanceStopped), func(i int) bool { return i >= s.spec.Instances && !s.spec.Everywhere })
+	isRemoved := func(instance int) bool { return instance >= s.spec.Instances && !s.spec.Everywhere }
+	stopped := slices.DeleteFunc(schedutil.InstancesThatAre(s.status, v1.InstanceStopped), isRemoved)
 	var warning string
 	switch {
 	case s.status.CronHeld == v1.CronPaused:

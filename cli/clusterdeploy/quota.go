@@ -49,7 +49,9 @@ func CheckQuotaPlan(steps []QuotaStep) error {
 			q := s.Diff.Quota
 			growth := r.amount(q.After) - r.amount(q.Before)
 			used[q.Role] += growth
-			if limit := r.amount(quotaLimits(q.Limits)); growth > 0 && limit >= 0 && used[q.Role] > limit {
+			limit := r.amount(quotaLimits(q.Limits))
+			exceedsLimit := limit >= 0 && used[q.Role] > limit
+			if growth > 0 && exceedsLimit {
 				return schedutil.ConflictErrorf("quota exceeded: with %s, role %s would use %s, but its quota is %s; no job was changed",
 					s.Diff.Job, q.Role, r.format(used[q.Role]), r.format(limit))
 			}

@@ -20,6 +20,17 @@ const (
 )
 
 // readiness decides from successive statuses whether a service works. It performs no I/O.
+//
+// A service works if every instance that is meant to run is ready with the job's configuration, and no update
+// or restart is in progress. An instance with a watched revision must have been ready for watch; for the
+// others, one moment is enough. The service has failed if an instance:
+//
+//   - fails more than max_per_instance_failures times during its watch,
+//   - is in a crash loop, and an attempt to run it has begun and failed during the wait, or
+//   - is not ready within start_timeout (verdict.overdue).
+//
+// An older crash loop proves nothing, because this deployment may have repaired its cause. In this file, an
+// attempt is a task of an instance, or a run of a process in one.
 type readiness struct {
 	spec      *task.Job
 	watched   map[int]bool  // the revisions whose tasks must stay ready for watch
@@ -49,7 +60,8 @@ type attempts struct {
 
 // verdict is the state of a wait after one status.
 type verdict struct {
-	jobs.Progress
+	jobs.Progress // Done means that the service works, unless Failed is set
+
 	failure string        // why the service has failed, or ""
 	overdue bool          // an instance has missed start_timeout
 	recheck time.Duration // until the last watch ends; 0 if none is running
@@ -67,8 +79,9 @@ func revisionsToWatch(revisions []v1.Revision, updates []v1.Update, explicit boo
 	for _, r := range revisions {
 		watched[r.Revision] = explicit || !r.Complete
 		for _, u := range updates {
-			if r.Complete && u.Revision == r.Revision && u.Touched > len(u.Skipped)+u.Removed {
-				watched[r.Revision] = u.Failed > 0
+			hasWatchedTasks := u.Touched > len(u.Skipped)+u.Removed
+			if r.Complete && u.Revision == r.Revision && hasWatchedTasks {
+				watched[r.Revision] = u.Failed > 0 // the update has tolerated failures
 			}
 		}
 	}
@@ -87,12 +100,12 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 		r.postpone(now)
 	}
 	var watch time.Duration
-	unproven := 0
-	surplus := 0 // instances that the scheduler may be about to remove
+	unproven := 0 // instances that are ready, but do not count yet
+	surplus := 0  // instances that the scheduler may be about to remove
 	maxStopTime := time.Duration(r.spec.ShutdownDelay+r.spec.Task.FinalizationWait) + stopMargin
 	for n := range status.Each {
 		i := &status.Each[n]
-		if i.Wanted != v1.InstanceRunning || i.Task == nil || status.Stale.Affects(n) {
+		if !hasWantedTask(i) || status.Stale.Affects(n) {
 			continue
 		}
 		a := r.track(i)
@@ -103,6 +116,8 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 		if r.watched[i.Task.Revision] {
 			watch = time.Duration(config.Watch)
 		}
+		age := statusAge(status, i.Task, now)
+		awaitsHost := i.Task.Status == v1.TaskPending && i.Older == nil
 		switch {
 		case a.watchBegan && failuresOf(i)-a.failures > config.MaxPerInstanceFailures:
 			v.failure = fmt.Sprintf("instance %s/%d failed within %s (watch)%s", status.Key, n, config.Watch, describeLastFailure(i))
@@ -112,15 +127,16 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 			v.notice = cmp.Or(v.notice, r.awaitAttempt(i, a, now))
 		case slices.Contains(r.ignored, n):
 			v.Wanted--
-			if jobs.Ready(i.Task) || jobs.Ready(i.Older) {
+			if isServing(i) {
 				unproven++
 			}
-		case i.Task.Status == v1.TaskKilling && statusAge(status, i.Task, now) < maxStopTime: // its successor cannot start yet
+		case i.Task.Status == v1.TaskKilling && age < maxStopTime: // its successor cannot start yet
 			r.postpone(now)
-		case i.Task.Status == v1.TaskPending && i.Older == nil && r.spec.Everywhere && statusAge(status, i.Task, now) < surplusLifetime:
+		case awaitsHost && r.spec.Everywhere && age < surplusLifetime:
 			surplus++
-			a.hostless = statusAge(status, i.Task, now) >= minHostAbsence
-		case !jobs.Ready(i.Task) && !jobs.Ready(i.Older):
+			a.hostless = age >= minHostAbsence
+		case !isServing(i):
+			// It is not among v.Reached.
 		case isOutdated(status, n):
 			unproven++
 		case r.watched[i.Task.Revision]:
@@ -139,9 +155,16 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 		v.Summary += fmt.Sprintf("; must stay ready for %s (watch)", config.Watch)
 	}
 	awaitsRemoval := v.Reached > 0 && v.Reached+surplus == v.Wanted
-	v.overdue = !v.Done() && !awaitsRemoval && now.Sub(r.start)-watch >= time.Duration(config.StartTimeout)
+	isLate := now.Sub(r.start)-watch >= time.Duration(config.StartTimeout)
+	v.overdue = isLate && !v.Done() && !awaitsRemoval
 	return v
 }
+
+// hasWantedTask reports whether an instance is meant to run, and has a task.
+func hasWantedTask(i *v1.Instance) bool { return i.Wanted == v1.InstanceRunning && i.Task != nil }
+
+// isServing reports whether the newest task of an instance is ready, or the one that it is replacing.
+func isServing(i *v1.Instance) bool { return jobs.Ready(i.Task) || jobs.Ready(i.Older) }
 
 // isOutdated reports whether an instance runs another configuration than the job's.
 func isOutdated(status *v1.JobStatus, instance int) bool {
@@ -160,7 +183,7 @@ func (r *readiness) postpone(start time.Time) {
 	}
 }
 
-// track records the status of an instance. An attempt is a task, or a run of a process in one.
+// track records the status of an instance.
 func (r *readiness) track(i *v1.Instance) *attempts {
 	restarts := cmp.Or(i.Health, &v1.InstanceHealth{}).Restarts
 	a := r.instances[i.Instance]
@@ -169,7 +192,10 @@ func (r *readiness) track(i *v1.Instance) *attempts {
 		a = &attempts{task: i.Task.ID, isOld: i.Task.Agent != "", restarts: restarts}
 		r.instances[i.Instance] = a
 	case a.task != i.Task.ID:
-		a.retried = a.retried || !a.isOld || i.Task.Ancestor != a.task
+		replacesOldTask := a.isOld && i.Task.Ancestor == a.task
+		if !replacesOldTask {
+			a.retried = true
+		}
 		a.task = i.Task.ID
 		a.isOld = false
 		a.restarts = restarts
@@ -177,7 +203,9 @@ func (r *readiness) track(i *v1.Instance) *attempts {
 	if restarts == a.restarts {
 		a.oldFailures = max(failuresOf(i), restarts+1) // a run in progress may yet fail
 	}
-	a.retried = a.retried || failuresOf(i) > a.oldFailures
+	if failuresOf(i) > a.oldFailures {
+		a.retried = true
+	}
 	return a
 }
 
@@ -241,10 +269,10 @@ func describeLastFailure(i *v1.Instance) string {
 func remainingStartTime(status *v1.JobStatus, ignored []int, startTimeout time.Duration, now time.Time) (remaining time.Duration) {
 	for _, i := range status.Each {
 		switch {
-		case i.Wanted != v1.InstanceRunning || i.Task == nil || slices.Contains(ignored, i.Instance):
+		case !hasWantedTask(&i), slices.Contains(ignored, i.Instance):
 		case jobs.CrashLooping(&i):
 			return 0
-		case !jobs.Ready(i.Task) && !jobs.Ready(i.Older):
+		case !isServing(&i):
 			remaining = max(remaining, startTimeout-statusAge(status, i.Task, now))
 		}
 	}

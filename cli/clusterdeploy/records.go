@@ -13,6 +13,22 @@ import (
 	"github.com/dewarhq/dewar/scheduler/client"
 )
 
+// An atomic attempt may be killed, and then repeated on another host, which must be able to undo its changes.
+// So the scheduler keeps a record with each revision that such an attempt creates for a service or cron job:
+// a digest of the deployment's jobs, and the job's previous revision and size. The digest covers the selected
+// jobs with their variables and image digests, but not the Options. Records block no request.
+//
+// For a digest, the scheduler reports at most one change per job:
+//
+//   - It omits updates that were rolled back.
+//   - If several attempts have changed a job, the state to return to is the one before the first. If someone
+//     else has deployed the job in between, it is that hotfix.
+//   - All changes expire together, a day after the last one.
+//
+// To finish a deployment is to delete its records, after a success or a complete undo. Its changes are then
+// final, and the next command begins a new deployment. An attempt that is still running undoes its own
+// changes regardless, because it has seen the failure itself.
+
 // digestOf identifies the jobs of some steps. It must precede their plans, which may change their size.
 func digestOf(steps []*step) (string, error) {
 	hash := sha256.New()
@@ -26,7 +42,7 @@ func digestOf(steps []*step) (string, error) {
 
 // withRecording returns a context whose changes the scheduler records, if the command reads the records.
 func (d *deployment) withRecording(ctx context.Context) context.Context {
-	if !d.isResumed {
+	if !d.isRecorded {
 		return ctx
 	}
 	return client.WithDeployment(ctx, d.digest)
@@ -54,7 +70,7 @@ func (d *deployment) readRecords(ctx context.Context) (*v1.Deployment, error) {
 
 // adoptChanges reads the scheduler's records again. It does nothing if the scheduler keeps none.
 func (d *deployment) adoptChanges(ctx context.Context) error {
-	if !d.isResumed {
+	if !d.isRecorded {
 		return nil
 	}
 	records, err := d.readRecords(ctx)
@@ -68,12 +84,21 @@ func (d *deployment) adoptChanges(ctx context.Context) error {
 // adopt replaces the changes of the steps with the scheduler's records, which include those of other attempts.
 func (d *deployment) adopt(records *v1.Deployment) {
 	for _, s := range d.steps {
-		if i := slices.IndexFunc(records.Changes, func(c v1.DeploymentChange) bool { return c.Job == s.Job }); i >= 0 {
-			s.adopt(&records.Changes[i])
+		if recorded := findChange(records, s.Job); recorded != nil {
+			s.adopt(recorded)
 		} else if s.change != nil && !s.change.isOwn {
 			s.change.final = true
 		}
 	}
+}
+
+// findChange returns the recorded change of a job, or nil.
+func findChange(records *v1.Deployment, key string) *v1.DeploymentChange {
+	i := slices.IndexFunc(records.Changes, func(c v1.DeploymentChange) bool { return c.Job == key })
+	if i < 0 {
+		return nil
+	}
+	return &records.Changes[i]
 }
 
 // adopt assigns a recorded change to a step. It keeps what is known about the same change.
@@ -95,7 +120,8 @@ func (s *step) adopt(recorded *v1.DeploymentChange) {
 	}
 }
 
-// finish makes the changes to each job final, up to the revision that newest returns for it.
+// finish makes the changes to each job final, up to the revision that newest returns for it. That includes
+// the earlier changes of other deployments to those jobs.
 func (d *deployment) finish(ctx context.Context, newest func(*step) int) error {
 	var request v1.DeploymentFinish
 	for _, s := range d.steps {
@@ -126,19 +152,26 @@ func (s *step) newestChange() int {
 //
 // A command that has changed nothing finishes only a deployment of the same jobs. Its success says
 // nothing about one that has other jobs too.
-func (d *deployment) keepChanges(ctx context.Context) (err error) {
-	finishes := slices.ContainsFunc(d.steps, (*step).changesJob)
-	if !finishes && len(d.steps) > 0 {
-		var records *v1.Deployment
-		records, err = d.readRecords(ctx)
-		finishes = err == nil && len(records.Changes) > 0
-	}
-	if finishes {
-		err = d.finish(ctx, func(s *step) int { return s.revision })
-	}
-	if err != nil && !d.isResumed {
+//
+// An attempt that does not depend on records only warns about an error.
+func (d *deployment) keepChanges(ctx context.Context) error {
+	err := d.finishDeployedRevisions(ctx)
+	if err != nil && !d.isRecorded {
 		d.IO.Logf("warning: %v", err)
 		return nil
 	}
 	return err
+}
+
+func (d *deployment) finishDeployedRevisions(ctx context.Context) error {
+	if len(d.steps) == 0 {
+		return nil
+	}
+	if !slices.ContainsFunc(d.steps, (*step).changesJob) {
+		records, err := d.readRecords(ctx)
+		if err != nil || len(records.Changes) == 0 {
+			return err
+		}
+	}
+	return d.finish(ctx, func(s *step) int { return s.revision })
 }

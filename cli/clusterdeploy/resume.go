@@ -10,16 +10,48 @@ import (
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
-// A command with --atomic may be killed, and then repeated on another host. All commands that deploy
-// the same jobs are therefore attempts at one deployment, which a digest of those jobs identifies. The
-// scheduler records the changes of each attempt, and any attempt undoes all of them after a failure.
-//
-// A deployment is finished once an attempt has succeeded or has completed the undo, and has told the
-// scheduler so. Its changes are then final, and the next command begins a new deployment. A command that
-// is still running undoes its own changes regardless, because it has seen the failure itself.
+// history is what earlier attempts have made of a deployment.
+type history int
 
-// resume takes over the changes of earlier attempts. It returns an error if one of them has found the
-// deployment to have failed, so that only the undo remains.
+const (
+	// historyOpen: there was no attempt, or no result is known. This attempt continues the deployment.
+	historyOpen history = iota
+
+	// historySucceeded: the release has succeeded, but no attempt was alive to finish it. Whatever fails now
+	// is an outage, and not a reason to undo that release. This attempt begins a new deployment.
+	historySucceeded
+
+	// historyUndone: the release has failed, and every revert has ended, successfully or not. This attempt
+	// begins a new deployment.
+	historyUndone
+
+	// historyUndoing: the undo is incomplete, and a job is updating. The other attempt may be alive, and
+	// would revert whatever this one deployed. So this one shares its failure, and only completes the undo.
+	historyUndoing
+
+	// historyUndoAbandoned: the undo is incomplete, but no job is updating. A live undo nearly always has an
+	// update in progress, so this attempt is a retry. It completes the undo, and begins a new deployment.
+	historyUndoAbandoned
+)
+
+// judgeEarlierAttempts returns the history of a deployment whose steps have adopted records.
+func (d *deployment) judgeEarlierAttempts(records *v1.Deployment) history {
+	hasFailed := d.failureOfOtherAttempt() != nil
+	switch {
+	case !hasFailed && d.hasSucceeded(records):
+		return historySucceeded
+	case !hasFailed:
+		return historyOpen
+	case !slices.ContainsFunc(d.steps, (*step).awaitsUndo):
+		return historyUndone
+	case slices.ContainsFunc(d.steps, (*step).isUpdating):
+		return historyUndoing
+	}
+	return historyUndoAbandoned
+}
+
+// resume is phase 2. It takes over the changes of earlier attempts, and returns their failure if an undo
+// remains to be done.
 func (d *deployment) resume(ctx context.Context) error {
 	if !d.Atomic || len(d.steps) == 0 {
 		return nil
@@ -28,7 +60,7 @@ func (d *deployment) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.isResumed = records.Recorded
+	d.isRecorded = records.Recorded
 	d.adopt(records)
 	for _, s := range d.steps {
 		if s.change != nil {
@@ -36,20 +68,21 @@ func (d *deployment) resume(ctx context.Context) error {
 		}
 	}
 	failure := d.failureOfOtherAttempt()
-	switch {
-	case failure != nil && d.DryRun:
-		d.IO.Logf("note: another attempt at this deployment has failed; if its undo is incomplete, this command completes it first, and then deploys unless a job was still updating")
-		return nil
-	case failure != nil && slices.ContainsFunc(d.steps, (*step).awaitsUndo):
-		if slices.ContainsFunc(d.steps, (*step).isUpdating) {
-			return failure
+	if d.DryRun {
+		if failure != nil {
+			d.IO.Logf("note: another attempt at this deployment has failed; if its undo is incomplete, this command completes it first, and then deploys unless a job was still updating")
 		}
-		return abandonedUndoError{failure}
-	case d.DryRun, failure == nil && !d.hasSucceeded(records):
 		return nil
 	}
-	// The last attempt was killed too late to matter, so this command begins a new deployment. After a
-	// success, whatever has failed since is an outage, and not a reason to undo the release.
+	switch d.judgeEarlierAttempts(records) {
+	case historyOpen:
+		return nil
+	case historyUndoing:
+		return failure
+	case historyUndoAbandoned:
+		return abandonedUndoError{failure}
+	}
+	// The earlier deployment is over. Its changes become final, and this attempt begins without any.
 	err = d.finish(ctx, (*step).newestChange)
 	for _, s := range d.steps {
 		s.change = nil
@@ -58,9 +91,7 @@ func (d *deployment) resume(ctx context.Context) error {
 	return err
 }
 
-// abandonedUndoError is the failure of another attempt whose undo is incomplete, although no job is
-// updating. An undo whose command is alive nearly always has an update in progress, so that command was
-// interrupted, and this one is a retry instead of a concurrent attempt that shares the failure.
+// abandonedUndoError is the failure of an earlier attempt with historyUndoAbandoned. deployment.run handles it.
 type abandonedUndoError struct{ error }
 
 func (e abandonedUndoError) Unwrap() error { return e.error }
@@ -71,7 +102,7 @@ func (d *deployment) startOver() {
 		d.steps[i] = newStep(old.spec, old.explicitWatch)
 		d.steps[i].warned = old.warned
 	}
-	d.isResumed = false
+	d.isRecorded = false
 }
 
 // awaitsUndo reports whether the change of a step has yet to be undone, as of its last observation.
@@ -82,12 +113,20 @@ func (s *step) awaitsUndo() bool {
 		return false
 	case s.isUpdating(), c.isRollingBack:
 		return true
+	case c.before == nil: // a new job stays
+		return false
+	case c.undoRevision == 0:
+		return true
 	}
-	return c.before != nil && (c.undoRevision == 0 || s.status.NewestRevision < c.undoRevision)
+	return s.status.NewestRevision < c.undoRevision // the revert has begun since the observation
 }
 
 // hasSucceeded reports whether earlier attempts have done all the work of the release, and its services
 // were then ready. Nothing that was done to the jobs afterward changes that.
+//
+// The scheduler reports the milestones since the deployment's last change. A milestone is a moment at which an
+// update or a batch job succeeded, or a job was created, and at which all services were ready and all batch
+// jobs had succeeded. A service that becomes ready at another moment makes no milestone.
 func (d *deployment) hasSucceeded(records *v1.Deployment) bool {
 	for _, milestone := range records.Milestones {
 		if d.wasDeployedAt(milestone, records) {
@@ -109,14 +148,14 @@ func (d *deployment) wasDeployedAt(milestone v1.Milestone, records *v1.Deploymen
 		if s.status == nil || !slices.Contains(s.diff.MatchingRevisions, r.Revision) {
 			return false
 		}
-		for _, c := range records.Changes {
-			if c.Job == s.Job && c.At.After(lastChange) {
-				lastChange = c.At
-			}
+		if c := findChange(records, s.Job); c != nil && c.At.After(lastChange) {
+			lastChange = c.At
 		}
 		if s.change != nil && r.Revision < s.change.revision {
 			return false
 		}
+		// A success that Rerun or a new database does not accept counts only if it has followed the changes
+		// to the jobs before it in the file.
 		mustRunAgain := s.Kind == kindBatch && (d.Rerun || s.newDatabase != "")
 		if mustRunAgain && r.At.Before(lastChange) {
 			return false
@@ -133,30 +172,33 @@ func (d *deployment) isStillDeployed(records *v1.Deployment) bool {
 		if s.status == nil || s.isUpdating() {
 			return false
 		}
+		hadFileSize := s.Kind == kindService && records.Sizes[s.Job] == s.spec.Instances
 		for _, line := range s.diff.Lines {
-			wasScaled := s.Kind == kindService && strings.HasPrefix(line, "instances: ") && records.Sizes[s.Job] == s.spec.Instances
+			wasScaled := hadFileSize && strings.HasPrefix(line, "instances: ")
 			if !wasScaled {
 				return false
 			}
 		}
-		for _, c := range records.Changes {
-			if c.Job == s.Job && c.At.After(lastChange) {
-				lastChange = c.At
-			}
+		if c := findChange(records, s.Job); c != nil && c.At.After(lastChange) {
+			lastChange = c.At
 		}
 		if s.Kind != kindBatch {
 			continue
 		}
-		// A success that --rerun or a new database does not accept counts only if it has followed the changes.
+		if !s.hasSucceeded() {
+			return false
+		}
+		mustRunAgain := s.Action != actionNone
 		isOlder := func(i v1.Instance) bool { return i.Task.Since.Before(lastChange) }
-		if !s.hasSucceeded() || (s.Action != actionNone && slices.ContainsFunc(s.status.Each, isOlder)) {
+		if mustRunAgain && slices.ContainsFunc(s.status.Each, isOlder) {
 			return false
 		}
 	}
 	return records.WasReady
 }
 
-// failureOfOtherAttempt returns an error if a change is being rolled back, or the undo has begun.
+// failureOfOtherAttempt returns an error if a change is being rolled back, or the undo has begun. Nothing
+// else counts: a failed batch job, or an update whose rollback has ended, is tried again.
 func (d *deployment) failureOfOtherAttempt() error {
 	for _, s := range slices.Backward(d.steps) {
 		switch c := s.change; {

@@ -40,20 +40,22 @@ type Result struct {
 	Summary string      // after an error, what each job is left with; empty if the error says it all
 }
 
-// deployment is one invocation of "dewar job run". Each step is planned from the state of the
-// cluster, so that another invocation can continue at any point.
+// deployment is the state of one attempt.
 type deployment struct {
 	Options
-	client *client.Client
-	steps  []*step // in the order of the file
+	client   *client.Client
+	steps    []*step  // in the order of the file
+	fileKeys []string // of all jobs in the file, in its order, even if only some are deployed
 
-	// See resume.go.
-	began     time.Time
-	digest    string
-	isResumed bool // with --atomic, the scheduler records changes, and the steps include other attempts' changes
+	began  time.Time // records that were valid then do not expire during the attempt
+	digest string    // identifies the deployment; see records.go
 
-	fileKeys   []string // see schedutil.Selection
-	isLastWait bool     // only hostless instances are left to wait for
+	// isRecorded is set in phase 2 if the attempt is atomic and the scheduler keeps records. The steps
+	// then include the changes of other attempts. Otherwise, an attempt knows only its own.
+	isRecorded bool
+
+	// isLastWait is set once only hostless instances are left to wait for; see hostless.go.
+	isLastWait bool
 }
 
 // Run makes one attempt at a deployment. Canceling ctx interrupts it. The error carries the exit status
@@ -64,6 +66,7 @@ func Run(ctx context.Context, opts Options) (Result, error) {
 	return d.result(err), err
 }
 
+// run performs all phases. Those that finish or undo the deployment are exempt from Options.Timeout.
 func (d *deployment) run(ctx context.Context) error {
 	limitedCtx := ctx
 	if d.Timeout > 0 {
@@ -86,16 +89,11 @@ func (d *deployment) run(ctx context.Context) error {
 	}
 	err = d.explainStop(limitedCtx, schedutil.WithExitCode(err))
 	d.printHostless()
-	if d.Atomic && (err == nil || cmdutil.ExitCode(err) == cmdutil.ExitCanaries) {
+	awaitsPromotion := cmdutil.ExitCode(err) == cmdutil.ExitCanaries
+	if d.Atomic && (err == nil || awaitsPromotion) {
 		d.printUnconfirmed()
 	}
-	if (err == nil && !d.DryRun) || isAbsence(err) {
-		err = errors.Join(err, d.keepChanges(ctx))
-	}
-	if err != nil {
-		err = d.reviewChanges(ctx, err)
-	}
-	return err
+	return d.end(ctx, err)
 }
 
 // load reads the selected jobs, and makes a step for each.

@@ -17,9 +17,9 @@ const (
 
 // Values of step.Action.
 const (
-	actionCreate = "create"
-	actionUpdate = "update"
-	actionJoin   = "join" // wait for an identical update or batch run that is in progress
+	actionCreate = "create" // start a job that is new, stopped or finished, with all instances at once
+	actionUpdate = "update" // replace the tasks of a service, or the configuration of a cron job
+	actionJoin   = "join"   // wait for an identical update or batch run that is in progress
 	actionNone   = "none"
 )
 
@@ -58,18 +58,34 @@ type step struct {
 	spec          *task.Job
 	explicitWatch bool // the file specifies update_config.watch
 
-	observation                // the latest plan is based on it
-	checked      *observation  // the first plan was based on it
-	revision     int           // known to have the file's configuration; 0 if none is
-	confirmed    string        // the last version of the job that a wait has accepted
-	startAwaited bool          // the command has waited for this service
-	deferredWait time.Duration // extends start_timeout by the time that was not spent on hostless instances
-	warned       []string
-	lostHosts    []int // skipped instances that had a host for the new revision, which may have taken it down
+	// observation is the state of the job on which the latest plan is based. A step is planned in phase 1,
+	// and again when its turn comes.
+	observation
+
+	// checked is the observation of the first plan. A request is conditional on it, so that the attempt
+	// cannot overwrite what someone else has deployed since it began.
+	checked *observation
+
+	// revision is known to have the file's configuration. It is 0 if none is.
+	revision int
+
+	// confirmed is the last version of the job that a wait has found to have the file's configuration.
+	confirmed string
+
+	// startAwaited is set once the attempt has waited for this service; see waitWhileStarting.
+	startAwaited bool
+
+	// deferredWait extends start_timeout by the time that was not spent on hostless instances.
+	deferredWait time.Duration
+
+	// lostHosts are the instances that the update has skipped although they had a host for the new
+	// revision, which may have taken it down.
+	lostHosts []int
 
 	change        *change    // nil unless the deployment has changed a service or cron job
-	rollout       *v1.Update // the awaited update, as last seen
+	rollout       *v1.Update // the awaited update, as last seen; nil if there is none
 	isUnconfirmed bool       // a request may or may not have been applied
+	warned        []string   // the warnings that were printed
 }
 
 func newStep(spec *task.Job, explicitWatch bool) *step {

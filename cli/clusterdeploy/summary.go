@@ -21,6 +21,8 @@ const (
 	versionUnknown   = "unknown"
 )
 
+const supersededNote = "someone else has changed or stopped the job"
+
 // result returns the Result of a deployment that has ended with err.
 func (d *deployment) result(err error) Result {
 	result := Result{Jobs: []JobResult{}}
@@ -125,16 +127,10 @@ func (s *step) describeVersion() (_, note string) {
 		return versionOld, "not run"
 	case s.Kind == kindBatch:
 		return versionNew, "the effects of a batch job stay"
-	case c == nil && s.Action == actionJoin:
-		return s.versionOfRollout(), "another command has started this update"
-	case c == nil && s.State != stateWaiting:
-		return versionUnchanged, ""
-	case c == nil && s.status == nil:
-		return versionOld, "not created"
-	case c == nil && version(s.status) != version(s.checked.status), c != nil && c.superseded:
-		return versionOther, "someone else has changed or stopped the job"
 	case c == nil:
-		return versionOld, ""
+		return s.describeWithoutChange()
+	case c.superseded:
+		return versionOther, supersededNote
 	case c.before == nil:
 		return versionNew, "a new job"
 	case c.undone && c.wasStopped:
@@ -149,9 +145,27 @@ func (s *step) describeVersion() (_, note string) {
 	return s.versionOfRollout(), ""
 }
 
+// describeWithoutChange is describeVersion for a service or cron job that differed from the file, but that the
+// deployment has not changed.
+func (s *step) describeWithoutChange() (_, note string) {
+	switch {
+	case s.Action == actionJoin:
+		return s.versionOfRollout(), "another command has started this update"
+	case s.State != stateWaiting:
+		return versionUnchanged, ""
+	case s.status == nil:
+		return versionOld, "not created"
+	case version(s.status) != version(s.checked.status):
+		return versionOther, supersededNote
+	}
+	return versionOld, ""
+}
+
 func (s *step) versionOfRollout() string {
 	switch {
-	case s.Kind == kindCron, s.Action == actionCreate, s.Action == actionNone, s.rolloutIs(v1.UpdateRolledForward):
+	case s.Kind == kindCron, s.Action == actionCreate, s.Action == actionNone: // there is no update
+		return versionNew
+	case s.rolloutIs(v1.UpdateRolledForward):
 		return versionNew
 	case s.rolloutIs(v1.UpdateRolledBack):
 		return versionOld
@@ -170,7 +184,9 @@ func (s *step) undoCommands() (commands []string) {
 	switch {
 	case s.startsBatch() && s.State == stateStarted:
 		return []string{stop}
-	case c == nil, c.superseded, s.rolloutIs(v1.UpdateRolledBack), s.rolloutIs(v1.UpdateRollingBack):
+	case c == nil, c.superseded:
+		return nil
+	case s.rolloutIs(v1.UpdateRolledBack), s.rolloutIs(v1.UpdateRollingBack):
 		return nil
 	case c.before == nil:
 		return []string{stop}
@@ -180,7 +196,8 @@ func (s *step) undoCommands() (commands []string) {
 	if !c.undone {
 		isUpdate := s.Kind == kindService && (s.Action == actionUpdate || s.Action == actionJoin)
 		revert := fmt.Sprintf("dewar job revert --wait --to %d %s", c.before.Revision, s.Job)
-		if isUpdate && (s.rollout == nil || !s.rollout.Over) {
+		hasEnded := s.rollout != nil && s.rollout.Over
+		if isUpdate && !hasEnded {
 			revert = rollback + " || " + revert // the update may have ended by then
 		}
 		commands = append(commands, revert)

@@ -13,20 +13,38 @@ import (
 	"github.com/dewarhq/dewar/scheduler/client"
 )
 
+// The undo keeps an application from running a mix of two releases. It reverts one job at a time, in the
+// reverse order of the file, and continues after a revert that fails. A revert is an update to a copy of the
+// earlier revision, without canaries; if it fails, the scheduler rolls it back like any other.
+//
+// The undo must not destroy data or someone else's work, so these stay:
+//
+//   - batch jobs and their effects
+//   - new jobs, which keep running even if they are the cause of the failure
+//   - an update that the attempt has joined, unless an atomic attempt at the same deployment has started it
+//   - a job that someone else has since deployed, stopped or removed
+//   - a size that someone has since chosen
+//
+// A job that the deployment has found stopped is reverted, but not stopped again.
+
 // checkUndoSupported returns an error if the scheduler would reject every undo.
 func (d *deployment) checkUndoSupported(ctx context.Context) error {
 	_, err := d.client.RevertJob(ctx, d.steps[0].Job, v1.Revert{DryRun: true, Undo: &v1.Undo{}})
 	if schedutil.LacksField(err, "undo") || schedutil.LacksField(err, "dry_run") || schedutil.LacksRoute(err) {
 		return schedutil.ExplainOldScheduler(err, "--atomic")
 	}
-	if rejection, ok := errors.AsType[*client.StatusError](err); ok && rejection.Field != "undo" && rejection.Code < http.StatusInternalServerError {
-		return nil // it is about this job
+	rejection, ok := errors.AsType[*client.StatusError](err)
+	if !ok || rejection.Code >= http.StatusInternalServerError {
+		return err
+	}
+	if rejection.Field != "undo" {
+		return nil // the rejection is about this job
 	}
 	return err
 }
 
 // undoAll undoes the changes, last first. It finishes the deployment, unless an interruption or an
-// outage has left a part of the undo to another attempt.
+// outage has left a part of the undo to another attempt. The errors of reverts are in change.undoErr.
 func (d *deployment) undoAll(ctx context.Context) error {
 	isComplete := true
 	for _, s := range slices.Backward(d.steps) {
@@ -34,7 +52,7 @@ func (d *deployment) undoAll(ctx context.Context) error {
 			continue
 		}
 		err := d.undo(ctx, s)
-		if client.StatusCode(err) == http.StatusConflict && d.isResumed { // another attempt may have been faster
+		if client.StatusCode(err) == http.StatusConflict && d.isRecorded { // another attempt may have been faster
 			err = d.undo(ctx, s)
 		}
 		s.change.undoErr = err
@@ -42,7 +60,7 @@ func (d *deployment) undoAll(ctx context.Context) error {
 			isComplete = false
 		}
 	}
-	if !isComplete || !d.isResumed {
+	if !isComplete || !d.isRecorded {
 		return nil
 	}
 	return d.finish(ctx, (*step).newestChange)
@@ -61,20 +79,29 @@ func (d *deployment) undo(ctx context.Context, s *step) error {
 	}
 	s.review(&o)
 	c := s.change
+	isRollingOut := o.isUpdating() && o.update.Revision == c.revision
 	switch {
-	case c.superseded, c.final, c.before == nil, s.rolloutIs(v1.UpdateRolledBack):
+	case c.superseded, c.final, c.before == nil:
 		return nil
+	case s.rolloutIs(v1.UpdateRolledBack):
+		return nil // the scheduler has undone the change
 	case c.undoRevision != 0:
-	case o.isUpdating() && o.update.Revision == c.revision && !o.update.Paused(): // another attempt has started it
+		// Another attempt has sent the revert, so only the wait remains.
+	case isRollingOut && !o.update.Paused():
+		// The scheduler rejects a revert during an update, so another attempt's must end first. A paused one
+		// would never end: its revert fails, and it stays paused.
 		if _, err := d.followUpdate(ctx, s, c.revision); err != nil {
 			return err
 		}
 		return d.undo(ctx, s)
 	default:
 		done, err := d.revert(ctx, s, &o)
-		if err != nil || done.Unchanged {
-			c.undone = err == nil
+		if err != nil {
 			return err
+		}
+		if done.Unchanged {
+			c.undone = true
+			return nil
 		}
 		c.undoRevision = done.Revision
 	}
@@ -94,7 +121,8 @@ func (d *deployment) undo(ctx context.Context, s *step) error {
 func (d *deployment) revert(ctx context.Context, s *step, o *observation) (*v1.Done, error) {
 	c := s.change
 	size := c.before.Instances
-	if o.status.Revision == c.revision && o.status.Instances != c.instances && !s.spec.Everywhere {
+	wasScaled := o.status.Revision == c.revision && o.status.Instances != c.instances
+	if wasScaled && !s.spec.Everywhere {
 		size = o.status.Instances
 	}
 	request := v1.Revert{Revision: c.before.Revision, Undo: &v1.Undo{Instances: size}, Reason: fmt.Sprint(v1.UndoReasonPrefix, c.revision)}

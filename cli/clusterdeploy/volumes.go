@@ -8,6 +8,9 @@ import (
 	"github.com/dewarhq/dewar/scheduler/client"
 )
 
+// A migration that has succeeded is normally skipped. If the volumes of its database have since been replaced,
+// its work is gone, so it must run again.
+
 // findNewDatabase returns a service before a batch job in the file whose volumes were all created after
 // the job had succeeded, or are about to be. It returns "" if there is none. The service need not be
 // among the selected jobs.
@@ -23,7 +26,8 @@ func (d *deployment) findNewDatabase(ctx context.Context, batch *v1.JobStatus) (
 	if err != nil {
 		return "", err
 	}
-	hasNew, hasOld := map[string]bool{}, map[string]bool{}
+	hasNew := map[string]bool{}
+	hasOld := map[string]bool{}
 	for _, s := range d.steps {
 		hasNew[s.Job] = len(s.spec.Task.Storage) > 0
 	}
@@ -50,6 +54,7 @@ func (d *deployment) findNewDatabase(ctx context.Context, batch *v1.JobStatus) (
 // "volume rm --abandon".
 func isReplaced(v v1.Volume, all []v1.Volume) bool {
 	return v.State == v1.VolumeUnused && slices.ContainsFunc(all, func(other v1.Volume) bool {
-		return other.State == v1.VolumeAttached && other.Job == v.Job && other.Instance == v.Instance && other.Name == v.Name
+		isSameInstance := other.Job == v.Job && other.Instance == v.Instance
+		return isSameInstance && other.Name == v.Name && other.State == v1.VolumeAttached
 	})
 }

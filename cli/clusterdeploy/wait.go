@@ -17,7 +17,8 @@ import (
 
 var errStale = errors.New("the result is unknown")
 
-// watch is Watcher.Watch, except that a status which stays stale counts as an outage.
+// watch is Watcher.Watch, except that a status which stays stale counts as an outage. A status is stale
+// while the scheduler cannot confirm it with Mesos. The removal of the job is a conflict.
 func (d *deployment) watch(ctx context.Context, w *schedutil.Watcher, s *step, check schedutil.CheckFunc) error {
 	var stale *v1.Stale
 	var rollout string
@@ -46,7 +47,8 @@ func (d *deployment) watch(ctx context.Context, w *schedutil.Watcher, s *step, c
 // returns a conflict if another command has replaced that configuration.
 func (d *deployment) confirm(ctx context.Context, s *step, status *v1.JobStatus) (*v1.JobStatus, error) {
 	isSameJob := s.status != nil && s.status.Created.Equal(status.Created) // a removed job starts at revision 1 again
-	isOwn := s.confirmed == "" && isSameJob && status.Revision == s.revision && status.NewestRevision == s.revision
+	hasOwnRevision := status.Revision == s.revision && status.NewestRevision == s.revision
+	isOwn := s.confirmed == "" && isSameJob && hasOwnRevision
 	if !isOwn && version(status) != s.confirmed {
 		o, err := observe(ctx, d.client, s.spec, d.KeepScale)
 		if err != nil {
@@ -81,36 +83,55 @@ func (d *deployment) waitForUpdate(ctx context.Context, s *step) error {
 	if err != nil || u == nil {
 		return err
 	}
-	if s.lostHosts, err = d.findLostHosts(ctx, u); err != nil {
+	s.lostHosts, err = d.findLostHosts(ctx, u)
+	if err != nil {
 		return err
 	}
-	mayAwaitHosts := s.spec.Everywhere || s.deferredWait > 0 // instances: all loses the instances without a host
-	isExcused := len(s.lostHosts) == 0 && 2*len(u.Skipped) < s.spec.Instances
-	switch {
-	case u.Status == v1.UpdateRolledForward && len(u.Unplaced) > 0 && !mayAwaitHosts && !isExcused:
-		s.State = stateFailed
-		return schedutil.FailureErrorf(`the update of %s %s; the other instances have the new version; see "dewar job why %[1]s"`, s.Job, jobs.Skipped(u))
-	case u.Status == v1.UpdateRolledForward:
-		if len(u.Skipped) > 0 {
-			d.IO.Logf("warning: the update of %s %s", s.Job, jobs.Skipped(u))
-		}
-		return nil
-	case schedutil.AwaitsPromotion(u):
-		s.State = statePaused
-		const format = `the canaries of %s are healthy; run "dewar job promote %[1]s" and then this command again, or "dewar job rollback %[1]s"`
-		return &cmdutil.ExitError{Code: cmdutil.ExitCanaries, Err: fmt.Errorf(format, s.Job)}
-	case u.Paused():
-		s.State = statePaused
-	default:
-		s.State = stateFailed
+	s.State, err = s.judgeUpdate(u)
+	if err == nil && len(u.Skipped) > 0 {
+		d.IO.Logf("warning: the update of %s %s", s.Job, jobs.Skipped(u))
 	}
-	if len(u.Failures) == 0 {
-		return schedutil.UpdateError(u)
+	toleratesFailures := u.Status == v1.UpdateRolledForward || schedutil.AwaitsPromotion(u)
+	if toleratesFailures || len(u.Failures) == 0 {
+		return err
 	}
 	f := u.Failures[0]
-	return withLog(schedutil.UpdateError(u), cmp.Or(lastLogLines(ctx, d.client, s.Job, f.Instance, f.Task), f.Stderr))
+	return withLog(err, cmp.Or(lastLogLines(ctx, d.client, s.Job, f.Instance, f.Task), f.Stderr))
 }
 
+// judgeUpdate returns the State of a step whose update is over or paused, and an error unless the deployment
+// may continue.
+func (s *step) judgeUpdate(u *v1.Update) (state string, _ error) {
+	switch {
+	case schedutil.AwaitsPromotion(u):
+		const format = `the canaries of %s are healthy; run "dewar job promote %[1]s" and then this command again, or "dewar job rollback %[1]s"`
+		return statePaused, &cmdutil.ExitError{Code: cmdutil.ExitCanaries, Err: fmt.Errorf(format, s.Job)}
+	case u.Paused():
+		return statePaused, schedutil.UpdateError(u) // exit status 5
+	case u.Status != v1.UpdateRolledForward:
+		return stateFailed, schedutil.UpdateError(u) // exit status 1
+	case len(u.Unplaced) > 0 && !s.excusesUnplaced(u):
+		return stateFailed, schedutil.FailureErrorf(`the update of %s %s; the other instances have the new version; see "dewar job why %[1]s"`, s.Job, jobs.Skipped(u))
+	}
+	return stateStarted, nil
+}
+
+// excusesUnplaced reports whether the deployment continues although an update has skipped instances that fit
+// on no host. The wait for readiness then judges them.
+func (s *step) excusesUnplaced(u *v1.Update) bool {
+	switch {
+	case s.spec.Everywhere: // instances: all loses the instances without a host
+		return true
+	case s.deferredWait > 0: // the absent hosts of an earlier service may yet return
+		return true
+	case len(s.lostHosts) > 0: // the release may have taken them down
+		return false
+	}
+	return 2*len(u.Skipped) < s.spec.Instances
+}
+
+// waitForSuccess waits until all instances of a batch job have finished, and returns an error unless they
+// have succeeded.
 func (d *deployment) waitForSuccess(ctx context.Context, s *step) error {
 	display := schedutil.NewProgressDisplay(d.IO, 1, d.JSON)
 	var p jobs.Progress
@@ -133,19 +154,33 @@ func (d *deployment) waitForSuccess(ctx context.Context, s *step) error {
 // conclude returns the result of a wait that has ended with err, and moves the step to the given state
 // if that is a success.
 func (d *deployment) conclude(ctx context.Context, s *step, state string, p jobs.Progress, err error) error {
-	switch {
-	case errors.Is(err, context.DeadlineExceeded):
+	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf(`timed out after %v waiting for job %s (%s); see "dewar job why %[2]s"`, &d.Timeout, s.Job, cmp.Or(p.Summary, "no response"))
-	case err != nil:
+		return withCause(ctx, d.client, err, p.Blocking)
+	}
+	if err != nil {
 		return err
+	}
+	err = s.judgeProgress(p)
+	switch {
+	case err == nil:
+		s.State = state
 	case p.Failed != "":
 		s.State = stateFailed
-		err = &cmdutil.ExitError{Code: schedutil.TaskExitCodes[p.Failed], Err: fmt.Errorf("job %s is %s", s.Job, p.Failed)}
-	case len(p.Unknown) > 0:
-		return fmt.Errorf("%w; pass --rerun to run the job again, or name the other jobs to continue without it", schedutil.UnknownResultError(s.Job, p.Unknown))
-	default:
-		s.State = state
-		return nil
+		return withCause(ctx, d.client, err, p.Blocking)
 	}
-	return withCause(ctx, d.client, err, p.Blocking)
+	return err
+}
+
+// judgeProgress returns the result of a job that has nothing left to wait for. A batch job has failed if any
+// instance has failed for the last time (exit status 1), was stopped (3) or was lost (4). A service has if
+// all its instances were stopped (3).
+func (s *step) judgeProgress(p jobs.Progress) error {
+	switch {
+	case p.Failed != "":
+		return &cmdutil.ExitError{Code: schedutil.TaskExitCodes[p.Failed], Err: fmt.Errorf("job %s is %s", s.Job, p.Failed)}
+	case len(p.Unknown) > 0: // an older scheduler has discarded the results
+		return fmt.Errorf("%w; pass --rerun to run the job again, or name the other jobs to continue without it", schedutil.UnknownResultError(s.Job, p.Unknown))
+	}
+	return nil
 }

@@ -75,8 +75,12 @@ func (d *deployment) waitUntilReady(ctx context.Context, services []*step) error
 				})
 			})
 		}
-		if err := group.Wait(); err != nil || !waited.Load() || len(services) == 1 {
+		if err := group.Wait(); err != nil {
 			return err
+		}
+		// While one service was awaited, another may have ceased to be ready.
+		if !waited.Load() || len(services) == 1 {
+			return nil
 		}
 	}
 	return schedutil.FailureErrorf(`the services were never ready at the same time; see "dewar job why"`)
@@ -106,7 +110,14 @@ func (d *deployment) omitStillReady(ctx context.Context, services []*step) (pend
 }
 
 func (s *step) isStillReady(j v1.Job) bool {
-	if j.Key != s.Job || j.NewestRevision == 0 || j.Stale != nil || version(&v1.JobStatus{Job: j}) != s.confirmed {
+	switch {
+	case j.Key != s.Job:
+		return false
+	case j.NewestRevision == 0: // the scheduler is too old to show a change of the job
+		return false
+	case j.Stale != nil:
+		return false
+	case version(&v1.JobStatus{Job: j}) != s.confirmed:
 		return false
 	}
 	return j.Health.Ready == j.Instances && j.Health.CrashLooping == 0
@@ -114,6 +125,9 @@ func (s *step) isStillReady(j v1.Job) bool {
 
 // waitForService waits until a service has proved that it works. Hostless instances are left to the
 // last wait.
+//
+// With Options.Timeout, the wait continues beyond start_timeout. When it expires, the service has failed if
+// start_timeout has passed too, and otherwise the outcome is unknown.
 func (d *deployment) waitForService(ctx context.Context, w *schedutil.Watcher, s *step, show func(jobs.Progress)) error {
 	s.startAwaited = true
 	r := readiness{spec: s.spec, extension: s.deferredWait}
@@ -141,7 +155,9 @@ func (d *deployment) waitForService(ctx context.Context, w *schedutil.Watcher, s
 			v.Summary += "; " + notice
 		}
 		show(delay.AddTo(ctx, d.client, status, v.Progress))
-		return v.Done() || v.failure != "" || (v.overdue && d.Timeout == 0), v.recheck, nil
+		givesUp := v.overdue && d.Timeout == 0
+		isOver := v.Done() || v.failure != "" || givesUp
+		return isOver, v.recheck, nil
 	})
 	timeout := updateConfig(s.spec).StartTimeout
 	switch {
@@ -150,13 +166,14 @@ func (d *deployment) waitForService(ctx context.Context, w *schedutil.Watcher, s
 	case v.failure != "":
 		s.State = stateFailed
 		return withFailureLog(ctx, d.client, schedutil.FailureErrorf(`%s; see "dewar job why %s"`, v.failure, s.Job), v.Blocking)
-	case v.overdue && v.Rollout != "":
+	case v.overdue && v.Rollout != "": // all instances are ready, but someone's restart or update has not ended
 		return fmt.Errorf(`timed out after %s waiting for the rollout of job %s (%s); see "dewar job status %[2]s"`, timeout, s.Job, v.Rollout)
 	case v.overdue:
 		s.State = stateFailed
 		const format = `job %s is not ready within %s (start_timeout): %d of %s ready with this version; see "dewar job why %[1]s"`
 		err = withCause(ctx, d.client, schedutil.FailureErrorf(format, s.Job, timeout, v.Reached, text.Count(v.Wanted, "instance")), v.Blocking)
-		if d.isLastWait && v.Reached+len(s.Hostless) >= v.Wanted {
+		lacksOnlyHosts := v.Reached+len(s.Hostless) >= v.Wanted
+		if d.isLastWait && lacksOnlyHosts {
 			return absenceError{err}
 		}
 		return err
