@@ -63,6 +63,10 @@ const pure = "task healthcheck/judge supervisor/machine executor/session schedul
 // impure lists what a pure package must not import directly. Indirectly, fmt imports os.
 const impure = "os os/exec os/user net net/http syscall golang.org/x/sys/unix log log/slog math/rand math/rand/v2 crypto/rand context sync"
 
+// flagless lists the packages below cli that contain no commands. They must not import the flag libraries
+// directly. Indirectly, cli/cmdutil does.
+const flagless = "cli/clusterdeploy"
+
 // forbidden lists exact packages that one of ours must not depend on, directly or indirectly.
 var forbidden = []struct{ pkg, deps, reason string }{
 	{"cmd/dewar-shim", "net encoding/json os/exec os/user regexp log flag text/template " + module + "internal/text", "a shim stays resident for each task"},
@@ -92,6 +96,11 @@ func TestImports(t *testing.T) {
 	t.Run("pure", func(t *testing.T) {
 		for name := range strings.FieldsSeq(pure) {
 			reject(t, name, lookup(t, all, name).Imports, impure, "it must perform no I/O")
+		}
+	})
+	t.Run("flagless", func(t *testing.T) {
+		for name := range strings.FieldsSeq(flagless) {
+			reject(t, name, lookup(t, all, name).Imports, "github.com/spf13/cobra github.com/spf13/pflag flag", "its command parses the flags")
 		}
 	})
 	t.Run("forbidden", func(t *testing.T) {
