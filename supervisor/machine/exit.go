@@ -183,7 +183,7 @@ func (p *process) countResult(end RunState) {
 	}
 }
 
-// allowsRetryAfter reports whether max_failures allows another run after so many failures. 0 means
+// allowsRetryAfter reports whether max_failures allows another run after that many failures. 0 means
 // unlimited retries.
 func (p *process) allowsRetryAfter(failures int) bool {
 	return p.def.MaxFailures <= 0 || failures < p.def.MaxFailures

@@ -125,7 +125,7 @@ type (
 		Process string `json:"process"`
 		By      string `json:"by"`
 
-		// Retry is true if the record is no user's request, and only announces the retry of a step;
+		// Retry is true if the record is not from a user, and only announces the retry of a step;
 		// see steps.go.
 		Retry bool `json:"retry,omitempty"`
 	}

@@ -17,7 +17,7 @@ import (
 //     repeats the step for BootRetryTime without counting its failures. After that, max_failures
 //     applies again.
 //   - After an undo, the step finds what the newer version has left, such as a database schema
-//     that it does not know. With TolerateStep, it gets those of its retries that are due within
+//     that it does not know. With TolerateStep, it gets the retries that are due within
 //     StepRetryTime, because it may only be waiting for another process. The next failure retires
 //     it as finished, and its successors start. No run is cut short.
 //
