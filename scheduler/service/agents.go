@@ -113,7 +113,13 @@ func removeSuperseded(byID map[string]*agentFacts) {
 
 // isLive reports whether the agent makes offers or runs tasks, as far as the scheduler knows.
 func (a *agentFacts) isLive() bool {
-	return !a.lost && (a.Tasks > a.partitioned || (a.offered && a.Tasks == 0))
+	if a.lost {
+		return false
+	}
+	if a.Tasks == 0 {
+		return a.offered
+	}
+	return a.Tasks > a.partitioned
 }
 
 func (a *agentFacts) state() string {

@@ -82,15 +82,16 @@ func nextRuns(j *core.Job, now time.Time, count int) ([]time.Time, error) {
 	if err != nil {
 		return nil, err
 	}
+	at := now
 	if j.Cron.After.After(now) {
-		now = j.Cron.After
+		at = j.Cron.After
 	}
 	for range count {
-		now = schedule.Next(now)
-		if now.IsZero() {
+		at = schedule.Next(at)
+		if at.IsZero() {
 			break
 		}
-		times = append(times, now)
+		times = append(times, at)
 	}
 	return times, nil
 }
@@ -160,7 +161,10 @@ func (s *Service) ControlCron(ctx context.Context, c Caller, control core.CronCo
 
 // hasQueuedRun reports whether a run of a job, which may be nil, waits because of cron_collision_policy: queue.
 func hasQueuedRun(j *core.Job) bool {
-	return j != nil && j.Cron != nil && j.Cron.Waiting != nil && j.Configs[j.Revision].Job.CronCollision == task.CollisionQueue
+	if j == nil || j.Cron == nil {
+		return false
+	}
+	return j.Cron.Waiting != nil && j.Configs[j.Revision].Job.CronCollision == task.CollisionQueue
 }
 
 // cronActionMessages holds the confirmation message for each cron action.

@@ -42,7 +42,10 @@ func jobEndpoints(state *core.State, job *core.Job, all bool) (endpoints []v1.En
 			endpoints = append(endpoints, convertLocation(job.Key, state.LocateTask(t)))
 		}
 	}
-	for i := 0; all && i < job.Size; i++ {
+	if !all {
+		return endpoints
+	}
+	for i := range job.Size {
 		if location, found := state.Locate(core.Slot{Job: job.Key, Instance: i}); found && !location.Task.Listed() {
 			endpoints = append(endpoints, convertLocation(job.Key, location))
 		}

@@ -149,7 +149,9 @@ func rewordPayload(e *core.Event) {
 // eventPayload returns the JSON name and value of the event's one populated field.
 func eventPayload(e *core.Event) (kind string, detail json.RawMessage) {
 	payload := *e
-	payload.At, payload.By, payload.Request = time.Time{}, "", ""
+	payload.At = time.Time{}
+	payload.By = ""
+	payload.Request = ""
 	data, err := json.Marshal(payload)
 	var fields map[string]json.RawMessage
 	if err == nil {

@@ -34,7 +34,8 @@ func (s *Service) ResolveHosts(p Principal, names []string) ([]string, error) {
 	if len(names) > maxHosts {
 		return nil, errorf(Invalid, "hosts", "hosts has %d names (limit %d)", len(names), maxHosts)
 	}
-	hosts, hostOf := slices.Clone(names), s.agentHosts()
+	hosts := slices.Clone(names)
+	hostOf := s.agentHosts()
 	known := hostSet(hostOf)
 	s.store.View(func(state *core.State) {
 		for i, name := range names {

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"slices"
 	"time"
 
 	"github.com/dewarhq/dewar/scheduler/core"
@@ -39,14 +38,20 @@ func TaskState(t *core.Task) core.Status {
 
 // IsStarting reports whether a task with these steps is on its way to being ready for the first time.
 func IsStarting(steps []core.Step) bool {
-	return !slices.ContainsFunc(steps, func(s core.Step) bool {
-		return s.Status == core.TaskRunning && !s.Unready || s.Status == core.TaskKilling || s.Status == core.TaskPartitioned || !s.Status.Active()
-	})
+	for _, s := range steps {
+		wasReady := s.Status == core.TaskRunning && !s.Unready
+		wasInterrupted := s.Status == core.TaskKilling || s.Status == core.TaskPartitioned
+		if wasReady || wasInterrupted || !s.Status.Active() {
+			return false
+		}
+	}
+	return true
 }
 
 // InstanceStates returns the state that users see for each instance of a job; "" for one without a task.
 func InstanceStates(s *core.State, j *core.Job) []core.Status {
-	states, now := make([]core.Status, j.Size), time.Now()
+	states := make([]core.Status, j.Size)
+	now := time.Now()
 	steady := s.SteadyOf(j)
 	for i := range states {
 		if i < len(steady) && steady[i] {

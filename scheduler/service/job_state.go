@@ -36,19 +36,23 @@ func UpdateBadge(j *core.Job) string {
 }
 
 func summarizeInstances(j *core.Job, statuses []core.Status) (string, Severity) {
-	worst, runs, killed, killing := SeverityOK, false, false, false
+	worst := SeverityOK
+	var runs, killed, killing, degraded, notReady bool
 	for _, status := range statuses {
 		worst = max(worst, SeverityOf(status))
 		runs = runs || status == core.TaskRunning
 		killed = killed || status == core.TaskKilled || status == StateStopped
 		killing = killing || status == core.TaskKilling
+		degraded = degraded || status == StateDegraded
+		notReady = notReady || status == StateNotReady
 	}
+	serves := runs || degraded
 	switch {
 	case worst == SeverityFailing, j.FailingRun() != nil:
 		return "FAILING", SeverityFailing
-	case !runs && slices.Contains(statuses, StateNotReady) && !slices.Contains(statuses, StateDegraded) && j.Configs[j.Revision].Job.Service:
+	case notReady && !serves && j.Configs[j.Revision].Job.Service:
 		return "UNAVAILABLE", SeverityFailing
-	case slices.Contains(statuses, StateDegraded) || slices.Contains(statuses, StateNotReady):
+	case degraded, notReady:
 		return string(StateDegraded), SeverityWaiting
 	case worst == SeverityWaiting:
 		return v1.TaskPending, SeverityWaiting
@@ -64,7 +68,9 @@ func summarizeInstances(j *core.Job, statuses []core.Status) (string, Severity) 
 		return "SCHEDULED", SeverityOK
 	case j.Cron != nil && j.Cron.Suspended == core.CronPaused:
 		return "SCHEDULE_PAUSED", SeverityOK
-	case killed || j.Cron != nil || j.Configs[j.Revision].Job.Service || j.Size == 0:
+	case killed, j.Size == 0:
+		return string(StateStopped), SeverityOK
+	case j.Cron != nil, j.Configs[j.Revision].Job.Service: // these never finish
 		return string(StateStopped), SeverityOK
 	case slices.Contains(statuses, core.StatusDiscarded):
 		return string(core.StatusDiscarded), SeverityOK

@@ -55,10 +55,7 @@ func (s *Service) CheckCreate(p Principal, jobFile []byte) (v1.Done, error) {
 	cursor := s.store.View(func(state *core.State) {
 		rejection = state.CheckJob(e.Job)
 		existing = state.Jobs[key]
-		active = existing != nil && existing.Scheduled()
-		for i := 0; existing != nil && i < existing.Size; i++ {
-			active = active || state.Instances[core.Slot{Job: key, Instance: i}].Wanted == core.Runs
-		}
+		active = existing != nil && isJobActive(state, existing)
 	})
 	if rejection != nil {
 		return v1.Done{}, errorf(Conflict, "jobs[0]", "%v", rejection)
@@ -67,6 +64,16 @@ func (s *Service) CheckCreate(p Principal, jobFile []byte) (v1.Done, error) {
 		return v1.Done{}, explainConflict(existing, e.Job, errorf(Conflict, "", "job %s already exists", key))
 	}
 	return v1.Done{Job: string(key), Said: "can be created", Cursor: formatCursor(cursor)}, nil
+}
+
+// isJobActive reports whether a job is scheduled, or has an instance that should run.
+func isJobActive(state *core.State, j *core.Job) bool {
+	for i := range j.Size {
+		if state.Instances[core.Slot{Job: j.Key, Instance: i}].Wanted == core.Runs {
+			return true
+		}
+	}
+	return j.Scheduled()
 }
 
 // explainConflict replaces a "job exists" error with one that lists how the file differs from
@@ -120,7 +127,10 @@ func (s *Service) Scale(ctx context.Context, c Caller, key core.Key, in v1.Scale
 // checkKeepsServing rejects a size at which a service would lose all instances that serve. It leaves
 // the jobs that cannot be scaled at all to State.Apply.
 func checkKeepsServing(state *core.State, j *core.Job, size int) error {
-	if j == nil || j.Update != nil || !j.CurrentJob().Service || j.CurrentJob().Everywhere {
+	if j == nil || j.Update != nil {
+		return nil
+	}
+	if current := j.CurrentJob(); !current.Service || current.Everywhere {
 		return nil
 	}
 	for i := range j.Size {
@@ -148,7 +158,7 @@ func (s *Service) Restart(ctx context.Context, c Caller, key core.Key, in v1.Res
 	c.request = core.Event{Restarted: new(restart)} // the format may change before a retry
 	restart.Paced = true
 	event := core.Event{Restarted: &restart}
-	s.store.View(func(state *core.State) { restart.Paced = event.Needs() <= state.Format })
+	restart.Paced = s.hasFormat(event.Needs())
 	done, err := s.propose(ctx, c, event, "restarting "+DescribeInstances(in.Instances))
 	if err == nil && !restart.Paced {
 		done.Warning = "the scheduler's log has an older format, so the restart waits neither for readiness nor for the sla_policy"

@@ -44,16 +44,22 @@ func checkPrivileges(st *store.Store, p Principal, e *core.Event) error {
 // findForeignVolume returns a volume that an event would delete or give to a submitted job, and that
 // was last used by a user other than the job's role. It returns nil if there is none.
 func findForeignVolume(st *store.Store, e *core.Event) (found *core.Volume) {
-	key, job := JobOf(e), submittedJob(e)
+	key := JobOf(e)
+	job := submittedJob(e)
 	isAffected := func(v *core.Volume) bool {
 		if job == nil {
-			return (e.VolumeRemoved != nil && e.VolumeRemoved.Volume == v.ID) || (e.VolumeSelected != nil && v.State == core.VolumeReady)
+			isRemoved := e.VolumeRemoved != nil && e.VolumeRemoved.Volume == v.ID
+			mayBeUsed := e.VolumeSelected != nil && v.State == core.VolumeReady
+			return isRemoved || mayBeUsed
 		}
 		return v.State == core.VolumeReady && slices.ContainsFunc(job.Task.Storage, func(s task.Storage) bool { return s.Name == v.Name })
 	}
 	st.View(func(s *core.State) {
 		for _, v := range s.Volumes {
-			if v.OtherUser && v.Job == key && isAffected(v) && (found == nil || v.ID < found.ID) {
+			if !v.OtherUser || v.Job != key || !isAffected(v) {
+				continue
+			}
+			if found == nil || v.ID < found.ID {
 				found = v
 			}
 		}

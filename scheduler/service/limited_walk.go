@@ -18,7 +18,7 @@ type fieldRule func(j *task.Job, value reflect.Value) (problem string)
 func deny(reason string) fieldRule {
 	return func(_ *task.Job, v reflect.Value) string {
 		isCollection := v.Kind() == reflect.Slice || v.Kind() == reflect.Map
-		if v.IsZero() || isCollection && v.Len() == 0 {
+		if v.IsZero() || (isCollection && v.Len() == 0) {
 			return ""
 		}
 		return "is not allowed: " + reason

@@ -82,7 +82,8 @@ func (s *Service) checkLogSelection(key core.Key, q v1.LogQuery) error {
 		return s.jobNotFound(key)
 	}
 	for _, instance := range q.Instances {
-		if instance < 0 || instance >= j.Size && !hasTasks[instance] {
+		isKnown := instance < j.Size || hasTasks[instance]
+		if instance < 0 || !isKnown {
 			return instanceNotFound(j, instance)
 		}
 	}

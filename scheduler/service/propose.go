@@ -55,9 +55,15 @@ func (s *Service) Propose(ctx context.Context, c Caller, e core.Event) (warnings
 // the events that only the scheduler itself may propose.
 func requiredRole(e *core.Event) (_ Role, ok bool) {
 	switch {
-	case e.Created != nil, e.Updated != nil, e.Scaled != nil, e.Restarted != nil, e.RestartCanceled != nil, e.Killed != nil, e.Removed != nil, e.UpdateControlled != nil, e.CronControlled != nil:
+	case e.Created != nil, e.Scaled != nil, e.Killed != nil, e.Removed != nil:
 		return Deploy, true
-	case e.DeploymentFinished != nil, e.VolumeRemoved != nil, e.VolumeSelected != nil, e.VolumesConfirmed != nil && e.VolumesConfirmed.Job != NoJob:
+	case e.Updated != nil, e.UpdateControlled != nil, e.DeploymentFinished != nil:
+		return Deploy, true
+	case e.Restarted != nil, e.RestartCanceled != nil, e.CronControlled != nil:
+		return Deploy, true
+	case e.VolumeRemoved != nil, e.VolumeSelected != nil:
+		return Deploy, true
+	case e.VolumesConfirmed != nil && e.VolumesConfirmed.Job != NoJob:
 		return Deploy, true
 	case e.VolumesConfirmed != nil, e.Drained != nil, e.Activated != nil, e.QuotaSet != nil:
 		return Admin, true
@@ -94,7 +100,9 @@ func (s *Service) propose(ctx context.Context, c Caller, e core.Event, message s
 	if err != nil {
 		return v1.Done{}, err
 	}
-	e.At, e.By, e.Request = time.Now(), c.Name, id
+	e.At = time.Now()
+	e.By = c.Name
+	e.Request = id
 	if err := s.markDeployment(&e, c.Deployment); err != nil {
 		return v1.Done{}, err
 	}
@@ -112,7 +120,8 @@ func (s *Service) propose(ctx context.Context, c Caller, e core.Event, message s
 	if err := cmp.Or(err, s.checkVersion(c.IfVersion, &e)); err != nil {
 		return v1.Done{}, err
 	}
-	before, previous := s.node.cursor(), findJob(s.store, key)
+	before := s.node.cursor()
+	previous := findJob(s.store, key)
 	volumeWarning := ""
 	if job := submittedJob(&e); job != nil {
 		volumeWarning = s.volumeChangeWarning(job)
@@ -122,7 +131,8 @@ func (s *Service) propose(ctx context.Context, c Caller, e core.Event, message s
 		return v1.Done{}, s.node.classify(err)
 	}
 	if rejection := outcomes[0].Rejection; rejection != nil {
-		if rejection.Kind == core.Missing && e.VolumeRemoved == nil && e.VolumeSelected == nil && findJob(s.store, key) == nil {
+		isAboutVolume := e.VolumeRemoved != nil || e.VolumeSelected != nil // which can outlive its job
+		if rejection.Kind == core.Missing && !isAboutVolume && findJob(s.store, key) == nil {
 			return v1.Done{}, s.jobNotFound(key) // its message may suggest a similar name
 		}
 		return v1.Done{}, rejectionError(rejection)

@@ -21,7 +21,8 @@ func (s *Service) Revisions(p Principal, key core.Key, withDiffs bool) (v1.Revis
 	var out v1.Revisions
 	var j *core.Job
 	s.store.View(func(state *core.State) {
-		if j = state.Jobs[key]; j != nil {
+		j = state.Jobs[key]
+		if j != nil {
 			out = RevisionsOf(state, j)
 		}
 	})
@@ -56,13 +57,15 @@ func RevisionsOf(state *core.State, j *core.Job) v1.Revisions {
 	}
 	base := 0
 	for _, n := range slices.Sorted(maps.Keys(j.Configs)) {
-		c, result := j.Configs[n], state.RevisionResult(j, n)
+		c := j.Configs[n]
+		result := state.RevisionResult(j, n)
 		revision := v1.Revision{
 			Revision: n, At: c.At, By: c.By, Result: string(result), Complete: result.Complete(),
 			Current: n == j.Revision, Tasks: tasks[n], RevertsTo: c.RevertsTo, Base: base,
 		}
 		// A failed or partial update leaves the job's configuration unchanged, unless it created the job.
-		if n == 1 || revision.Current || result.Complete() || result == core.ResultUnverified || result == core.ResultUnknown {
+		tookEffect := result.Complete() || result == core.ResultUnverified || result == core.ResultUnknown
+		if n == 1 || revision.Current || tookEffect {
 			base = n
 		}
 		if u := j.UpdateTo(n); u != nil {
@@ -139,7 +142,8 @@ func (s *Service) Revert(ctx context.Context, c Caller, key core.Key, in v1.Reve
 // CheckRevert returns an error unless a job can be reverted to a revision now. Revision 0 means
 // that the job has no default revision to revert to.
 func CheckRevert(j *core.Job, revision int) error {
-	current, target := &j.Configs[j.Revision].Job, j.Configs[revision]
+	current := &j.Configs[j.Revision].Job
+	target := j.Configs[revision]
 	switch {
 	case j.Update != nil:
 		return errorf(Conflict, "", `an update of %s is in progress; to undo it, run "dewar job rollback %[1]s"`, j.Key)
@@ -167,7 +171,8 @@ func jobKind(j *task.Job) string {
 
 // revertEvent returns the update that reverts a job to a retained revision.
 func revertEvent(j *core.Job, revision int) *core.Updated {
-	target, current := j.Configs[revision], j.CurrentJob()
+	target := j.Configs[revision]
+	current := j.CurrentJob()
 	update := &core.Updated{Job: target.Job, Ports: target.Ports, Origin: target.Origin, RevertsTo: revision, Empty: j.Size == 0}
 	update.Job.Instances = current.Instances
 	update.Job.Everywhere = current.Everywhere
@@ -215,7 +220,10 @@ func keepLargerSizes(target, current []task.Storage) []task.Storage {
 // scaleWarning returns a warning if updating a job to desired would override a manual change of
 // its instance count, or "". j may be nil.
 func scaleWarning(j *core.Job, desired *task.Job) string {
-	if j == nil || j.Scale == nil || !desired.Service || desired.Instances == j.Size && !desired.Everywhere {
+	if j == nil || j.Scale == nil || !desired.Service {
+		return ""
+	}
+	if desired.Instances == j.Size && !desired.Everywhere {
 		return ""
 	}
 	count := fmt.Sprint(desired.Instances)

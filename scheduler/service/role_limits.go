@@ -52,15 +52,19 @@ func (s *Service) checkGrowth(e *core.Event) error {
 		if _, isRetry := state.Requests[e.Request]; isRetry {
 			return
 		}
-		if growth, grows = state.GrowthOf(e); grows {
+		growth, grows = state.GrowthOf(e)
+		if grows {
 			rejection = state.CheckReservations(growth)
 			jobs = jobsOfRole(state, role)
 		}
 	})
+	isRevert := e.Updated != nil && e.Updated.RevertsTo != 0
 	switch {
 	case rejection != nil:
 		return rejectionError(rejection)
-	case !grows, e.Restarted != nil, e.CronControlled != nil, e.Updated != nil && e.Updated.RevertsTo != 0: // these use what is stored already
+	case !grows:
+		return nil
+	case isRevert, e.Restarted != nil, e.CronControlled != nil: // these use what is stored already
 		return nil
 	}
 	return s.checkRoleLimits(role, jobs, growth)

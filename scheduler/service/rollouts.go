@@ -68,7 +68,8 @@ func (s *Service) diffRunning(p Principal, key core.Key, desired *task.Job) (lin
 	var j *core.Job
 	var others []v1.RevisionUse
 	s.store.View(func(state *core.State) {
-		if j = state.Jobs[key]; j != nil {
+		j = state.Jobs[key]
+		if j != nil {
 			others = OtherRevisions(state, j)
 		}
 	})

@@ -30,8 +30,10 @@ func statusStep(t *core.Task) (e core.Step) {
 		e = t.Events[n-1]
 	}
 	onlyHostKnows := t.KillReason == "" && e.Message != ""
-	if n > 1 && e.Status == core.TaskKilled && !onlyHostKnows && t.Events[n-2].Status == core.TaskKilling && t.Events[n-2].Message != "" {
-		e = t.Events[n-2]
+	if n > 1 && e.Status == core.TaskKilled && !onlyHostKnows {
+		if request := t.Events[n-2]; request.Status == core.TaskKilling && request.Message != "" {
+			e = request
+		}
 	}
 	e.Message = stepMessage(e)
 	e.Reason = StepReason(e)
@@ -43,7 +45,8 @@ func statusStep(t *core.Task) (e core.Step) {
 
 // unreadyReason returns the current reason why a live task is not ready, if its executor sends one.
 func unreadyReason(t *core.Task) string {
-	if t.Health == nil || t.Health.Ready || t.Status != core.TaskRunning && t.Status != core.TaskStarting {
+	isLive := t.Status == core.TaskRunning || t.Status == core.TaskStarting
+	if !isLive || t.Health == nil || t.Health.Ready {
 		return ""
 	}
 	return t.Health.Reason

@@ -99,7 +99,8 @@ func (s *Service) Tasks(p Principal, q TaskQuery) (v1.Tasks, error) {
 		}
 	})
 	tasks = slices.DeleteFunc(tasks, func(t *core.Task) bool {
-		return !matchStatus(t.Status) || q.Agent != "" && q.Agent != t.Agent && q.Agent != t.Host || !matchJob(t.Job)
+		onAgent := q.Agent == "" || q.Agent == t.Agent || q.Agent == t.Host
+		return !matchStatus(t.Status) || !onAgent || !matchJob(t.Job)
 	})
 	sortNewestFirst(tasks)
 	out := v1.Tasks{Tasks: []v1.Task{}}
@@ -149,7 +150,8 @@ func (s *Service) convertTask(t *core.Task, config *core.Config, framework strin
 		Agent: t.Agent, Host: t.Host, Ports: t.Ports, Ancestor: t.Ancestor, Revision: t.Revision, Ready: new(t.Ready()),
 	}
 	if last := len(t.Events) - 1; last >= 0 {
-		out.Since, out.Message = t.Events[last].At, ExplainingStep(t).Message
+		out.Since = t.Events[last].At
+		out.Message = ExplainingStep(t).Message
 	}
 	for i := len(t.Events) - 2; i >= 0 && t.Events[i].Status == t.Status; i-- {
 		out.StatusSince = t.Events[i].At

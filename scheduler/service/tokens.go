@@ -88,7 +88,8 @@ func (t *tokenFile) load() (*tokenTable, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the token file: %w", err)
 	}
-	t.table, t.info = parseTokens(data), info
+	t.table = parseTokens(data)
+	t.info = info
 	for _, err := range t.table.invalid[:min(len(t.table.invalid), task.MaxErrors)] {
 		t.log("token file %s: ignoring %v", t.path, err)
 	}
@@ -121,7 +122,8 @@ func (t *tokenTable) add(fields []string, comment string) error {
 		return fmt.Errorf("invalid role %s: expected read, deploy or admin", task.Quote(fields[1]))
 	}
 	var err error
-	if p.JobRoles, err = roletoken.ParseComment(comment); err != nil {
+	p.JobRoles, err = roletoken.ParseComment(comment)
+	if err != nil {
 		return err
 	}
 	if p.IsLimited() && (p.Role != Deploy || fields[2] == "none") {

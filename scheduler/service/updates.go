@@ -38,7 +38,7 @@ func (s *Service) Update(ctx context.Context, c Caller, key core.Key, in UpdateR
 	if in.CanaryIfReplacing {
 		update.CanaryIfReplacing = true
 		event := core.Event{Updated: &update}
-		s.store.View(func(state *core.State) { update.CanaryIfReplacing = event.Needs() <= state.Format })
+		update.CanaryIfReplacing = s.hasFormat(event.Needs())
 	}
 	return s.proposeUpdate(ctx, c, &update)
 }

@@ -87,7 +87,8 @@ func findRunningTasks(st *store.Store, match func(core.Key) bool, instances []in
 				continue
 			}
 			for _, t := range state.TasksOf(key) {
-				if !IsMeasurable(t) || len(selected) > 0 && !selected[t.Instance] {
+				isSelected := len(selected) == 0 || selected[t.Instance]
+				if !isSelected || !IsMeasurable(t) {
 					continue
 				}
 				h := cmp.Or(hosts[t.Host], &hostTasks{})
@@ -164,10 +165,12 @@ func (s *Service) measureTasks(ctx context.Context, host string, h *hostTasks) e
 	}
 	for i, m := range measured {
 		u := &h.usage[i]
-		u.Used, u.Error = m.Used, task.TruncateMessage(m.Error)
+		u.Used = m.Used
+		u.Error = task.TruncateMessage(m.Error)
 		u.OOMKilledAt = m.OOMKilledAt
 		// The host's limits differ from the job's after "dewar resize".
-		u.Limits.RAM, u.Limits.Disk = cmp.Or(m.Limits.RAM, u.Limits.RAM), cmp.Or(m.Limits.Disk, u.Limits.Disk)
+		u.Limits.RAM = cmp.Or(m.Limits.RAM, u.Limits.RAM)
+		u.Limits.Disk = cmp.Or(m.Limits.Disk, u.Limits.Disk)
 	}
 	return nil
 }

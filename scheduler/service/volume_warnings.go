@@ -98,7 +98,8 @@ func SharedHostWarning(state *core.State, j *core.Job) string {
 	if !config.Service || len(config.Task.Storage) == 0 {
 		return ""
 	}
-	byHost, worst := map[string][]int{}, ""
+	byHost := map[string][]int{}
+	worst := ""
 	for i := range j.Size {
 		if volumes := core.StorageOf(state, core.Slot{Job: j.Key, Instance: i}).Current(config); len(volumes) > 0 {
 			host := volumes[0].Host

@@ -94,7 +94,9 @@ func (s *Service) findVolume(c Caller, id string) (v *core.Volume, _ error) {
 
 // ConfirmVolumes allows instances without a known volume to get an empty one after a restore.
 func (s *Service) ConfirmVolumes(ctx context.Context, c Caller, in v1.VolumeConfirmation) (v1.Done, error) {
-	if in.All == (in.Job != "") || in.All && in.Instances != nil {
+	selectsJob := in.Job != "" && !in.All
+	selectsAll := in.All && in.Job == "" && in.Instances == nil
+	if !selectsJob && !selectsAll {
 		return v1.Done{}, errorf(Invalid, "job", "specify either a job, with optional instances, or all")
 	}
 	if err := checkInstanceList(in.Instances); err != nil {
@@ -125,9 +127,10 @@ func storageWarning(st *store.Store, job *task.Job) (warning string) {
 		return ""
 	}
 	st.View(func(state *core.State) {
-		for i := 0; i < job.Instances && warning == ""; i++ {
+		for i := range job.Instances {
 			if core.StorageOf(state, core.Slot{Job: key, Instance: i}).NeedsConfirmation(job) {
 				warning = fmt.Sprintf(`a backup was restored, so instances without a known volume wait for a confirmation; check "dewar volume list", then run "dewar volume create %s"`, key)
+				return
 			}
 		}
 	})

@@ -44,7 +44,8 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 	}
 	var elapsedAt time.Time
 	if selected == AllInstances {
-		out.Size, out.Health = v.Size, v.summary.Health
+		out.Size = v.Size
+		out.Health = v.summary.Health
 	} else {
 		elapsedAt = time.Now()
 	}
@@ -60,23 +61,22 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 	}
 	vetoes := map[int]*v1.Vetoes{} // by revision, because tasks of the same revision have the same vetoes
 	for i, t := range v.tasks {
-		// An overlap reports its healthier task, and outside an update no timeout exposes a stuck replacement.
-		awaitsReplacement := v.instances[i].Overlap && v.instances[i].Updating.IsZero() && !t.Ready()
-		healthy := v.health[i].Ready && !v.health[i].CrashLoop && !awaitsReplacement && held[t.ID].Code == "" && held[v.serving[i].ID].Code == ""
-		healthy = healthy && !isUnkillable(v.older[i])
-		if selected != AllInstances && selected != i || selected == AllInstances && healthy {
+		if selected != AllInstances && selected != i {
+			continue
+		}
+		if selected == AllInstances && !needsExplanation(v, i, held) {
 			continue
 		}
 		explanation := explainInstance(s.store, v, i, ancestors, held, restarts[i])
 		if t != nil && t.Status == core.TaskPending && s.config.Loop.Vetoes != nil {
 			waitsForVolume := held[t.ID].Code != "" && len(v.Configs[t.Revision].Job.Task.Storage) > 0 // other agents are irrelevant
-			if vetoes[t.Revision] == nil && !waitsForVolume {
-				vetoes[t.Revision], err = s.findVetoes(ctx, t, held[t.ID].Code == v1.CausePreemptionSuspended)
-				if err != nil {
-					return v1.Why{}, err
-				}
-			}
 			if !waitsForVolume {
+				if vetoes[t.Revision] == nil {
+					vetoes[t.Revision], err = s.findVetoes(ctx, t, held[t.ID].Code == v1.CausePreemptionSuspended)
+					if err != nil {
+						return v1.Why{}, err
+					}
+				}
 				explanation.Vetoes = vetoes[t.Revision]
 				if s.config.CanReserve && time.Since(t.Since()) >= quotaHintDelay && lacksOffers(explanation.Vetoes) {
 					explanation.Details = slices.Insert(explanation.Details, 1, quotaHint)
@@ -94,19 +94,40 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 	return redacted(p, key, out), nil
 }
 
+// needsExplanation reports whether an instance is not healthy, or its replacement is blocked or not
+// ready. held is the result of Loop.WaitCauses.
+func needsExplanation(v *jobView, i int, held map[string]v1.Cause) bool {
+	inst := v.instances[i]
+	newest := v.tasks[i]
+	switch {
+	case !v.health[i].Ready, v.health[i].CrashLoop: // includes an instance without a task
+		return true
+	case inst.Overlap && inst.Updating.IsZero() && !newest.Ready():
+		// An overlap reports its healthier task, and outside an update no timeout exposes a stuck replacement.
+		return true
+	case held[newest.ID].Code != "", held[v.serving[i].ID].Code != "":
+		return true
+	}
+	return isUnkillable(v.older[i])
+}
+
 // explainInstance returns the causes of an instance's state. A failure that keeps the instance
 // from being ready comes first. held is the result of Loop.WaitCauses, and restartCause the instance's
 // entry of restartCauses.
 func explainInstance(st *store.Store, v *jobView, i, ancestors int, held map[string]v1.Cause, restartCause v1.Cause) v1.WhyInstance {
-	inst, t, h := v.instances[i], v.tasks[i], &v.health[i]
+	inst := v.instances[i]
+	t := v.tasks[i]
+	h := &v.health[i]
 	if t == nil {
 		return v1.WhyInstance{Instance: i, Status: strings.ToUpper(string(inst.Wanted)), Since: v.Created, Details: []v1.Cause{explainNoTask(v.Job, i, inst)}}
 	}
 	causes := []v1.Cause{explainStatus(v.Job, inst, t, time.Now())}
-	if cause := held[t.ID]; cause.Code != "" && cause.Code != v1.CauseOverlap && t.Status == core.TaskPending { // its last message announced the preemption
+	switch cause := held[t.ID]; {
+	case cause.Code == "":
+	case cause.Code != v1.CauseOverlap && t.Status == core.TaskPending: // its last message announced the preemption
 		cause.Message = string(t.Status) + ": " + cause.Message
 		causes[0] = cause
-	} else if cause.Code != "" {
+	default:
 		causes = append(causes, cause)
 	}
 	if old := v.serving[i]; old != t && held[old.ID].Code != "" {
@@ -192,11 +213,12 @@ func failedByItself(t *core.Task) bool {
 // explainNoTask explains an instance that has never had a task, or whose tasks have expired.
 func explainNoTask(j *core.Job, instance int, inst *core.Instance) v1.Cause {
 	u := j.Update
+	rollsForward := u != nil && !u.IsRollingBack()
 	restart := core.Advise("job restart", core.Slot{Job: j.Key, Instance: instance})
 	switch {
 	case inst.Wanted == core.Scheduled:
 		return explainSchedule(j, v1.CauseNotStarted, "has not run yet; ")
-	case u != nil && !u.IsRollingBack() && instance < u.To && slices.Contains(u.Order[u.Next:], instance):
+	case rollsForward && instance < u.To && slices.Contains(u.Order[u.Next:], instance):
 		return core.Causef(v1.CauseNotStarted, "not started yet: waiting for the update to revision %d (%s)", u.Revision, u.Status)
 	case inst.Wanted == core.Absent:
 		return core.Causef(v1.CauseNoHost, "not running: the job has more instances than hosts")

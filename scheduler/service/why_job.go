@@ -38,17 +38,21 @@ func explainJob(s *core.State, key core.Key) (causes []v1.Cause) {
 
 // explainUpdate describes the update of a job and, if it is paused, the command that continues it.
 func explainUpdate(s *core.State, j *core.Job) v1.Cause {
-	progress, u := describeRollout(s, j), j.Update
-	action, note := "update resume", ""
+	progress := describeRollout(s, j)
+	u := j.Update
+	action := "update resume"
+	note := ""
 	switch {
 	case u.Status == core.RollingForward || u.Status == core.RollingBack:
 		return v1.Cause{Code: v1.CauseUpdating, Message: progress}
 	case u.Status == core.ForwardWaits || u.Status == core.BackWaits:
 		action = "update pulse"
 	case len(s.UnhealthyCanaries(j)) > 0:
-		action, note = "job rollback", "a canary is not healthy; "
+		action = "job rollback"
+		note = "a canary is not healthy; "
 	case len(s.Canaries(j)) > 0 && u.Batch == 1:
-		action, note = "job promote", "the canaries are healthy; "
+		action = "job promote"
+		note = "the canaries are healthy; "
 	}
 	return core.Causef(v1.CauseUpdatePaused, "%s; %srun %q", progress, note, core.Advise(action, j.Key))
 }

@@ -30,7 +30,8 @@ func (s *Service) listNotes(ctx context.Context, p Principal, key core.Key) []v1
 func explainRecentFailure(state *core.State, v *jobView) []v1.Cause {
 	var recovered []*core.Task
 	for i, t := range v.tasks {
-		if t.Ready() && !v.health[i].CrashLoop && v.health[i].Restarts > 0 && time.Since(t.Since()) < recentFailureAge {
+		hasRecovered := t.Ready() && !v.health[i].CrashLoop && v.health[i].Restarts > 0
+		if hasRecovered && time.Since(t.Since()) < recentFailureAge {
 			recovered = append(recovered, t)
 		}
 	}

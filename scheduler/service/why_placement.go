@@ -12,7 +12,9 @@ import (
 // explainPlacement returns a cause if a service would benefit from moving instances, and none is moving.
 func (s *Service) explainPlacement(ctx context.Context, v *jobView) []v1.Cause {
 	config := &v.Configs[v.Revision].Job
-	if !config.Service || config.PinnedBy() != "" || v.Update != nil || v.Rolling != nil {
+	canMove := config.Service && config.PinnedBy() == ""
+	isMoving := v.Update != nil || v.Rolling != nil
+	if !canMove || isMoving {
 		return nil
 	}
 	var ready, looping []*core.Task
@@ -33,8 +35,11 @@ func (s *Service) explainPlacement(ctx context.Context, v *jobView) []v1.Cause {
 		if config.RescheduleAfter == 0 && allRunOn(looping, host) && !allRunOn(ready, host) {
 			return []v1.Cause{core.Causef(v1.CauseLoopOnOneHost, "the crash loop is only on %s; with reschedule_after, such an instance moves to another host", host)}
 		}
-	case len(ready) > 1 && config.Placement != task.Pack && allRunOn(ready, ready[0].Host) && s.fitsElsewhere(ctx, ready[0], config):
-		return []v1.Cause{core.Causef(v1.CauseOneHost, "all %d instances run on %s; %q spreads them", len(ready), ready[0].Host, core.Advise("job restart", v.Key))}
+	case len(ready) > 1 && config.Placement != task.Pack:
+		host := ready[0].Host
+		if allRunOn(ready, host) && s.fitsElsewhere(ctx, ready[0], config) {
+			return []v1.Cause{core.Causef(v1.CauseOneHost, "all %d instances run on %s; %q spreads them", len(ready), host, core.Advise("job restart", v.Key))}
+		}
 	}
 	return nil
 }
@@ -49,10 +54,14 @@ func (s *Service) fitsElsewhere(ctx context.Context, t *core.Task, config *task.
 		return false
 	}
 	vetoes, err := s.config.Loop.Vetoes(ctx, t)
+	if err != nil {
+		return false
+	}
 	need := config.Task.Limits()
-	return err == nil && slices.ContainsFunc(s.config.Loop.knownAgents(), func(a core.KnownAgent) bool {
+	return slices.ContainsFunc(s.config.Loop.knownAgents(), func(a core.KnownAgent) bool {
 		free := a.Offer.Resources
 		hasCapacity := free.CPU >= need.CPU && free.RAM >= need.RAM && free.Disk >= need.Disk
-		return hasCapacity && a.Lost.IsZero() && a.Offer.Agent.Host != t.Host && !vetoes.Unsuitable[a.Offer.Agent.ID]
+		isSuitable := a.Lost.IsZero() && !vetoes.Unsuitable[a.Offer.Agent.ID]
+		return hasCapacity && isSuitable && a.Offer.Agent.Host != t.Host
 	})
 }
