@@ -175,7 +175,7 @@ func (f *fixture) checkReasons(process string, words ...string) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	output := why.Explain(v, process, false).String()
+	output := why.Explain(v, process, why.TaskOnly).String()
 	for _, word := range words {
 		if !strings.Contains(output, word) {
 			f.Errorf("the explanation lacks %q:\n%s", word, output)

@@ -72,7 +72,7 @@ func (o *whyOptions) run(args []string) error {
 			return err
 		}
 	}
-	return o.print(why.Explain(v, process, true))
+	return o.print(why.Explain(v, process, why.TaskAndHost))
 }
 
 func (o *whyOptions) explainFailing() error {
@@ -124,7 +124,7 @@ func explainTasks(statuses []taskview.Status) (explanations []*why.Explanation, 
 		}
 		e := new(why.Explanation)
 		explanations = append(explanations, e)
-		wg.Go(func() { *e = why.Explain(v, "", true) })
+		wg.Go(func() { *e = why.Explain(v, why.AllProcesses, why.TaskAndHost) })
 	}
 	return explanations, nil
 }
@@ -144,8 +144,11 @@ func (o *whyOptions) printWarnings(active []taskview.Status, find func(*taskdir.
 
 // needsAttention reports whether a task is failing or has exhausted a resource.
 func needsAttention(s taskview.Status) bool {
-	if s.Broken() || s.State != machine.Active {
-		return s.Broken()
+	if s.Broken() {
+		return true
+	}
+	if s.State != machine.Active {
+		return false
 	}
 	v, err := taskdir.Read(task.Dir(s.Directory))
 	return err == nil && why.ExhaustsResource(v)

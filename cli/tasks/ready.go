@@ -94,7 +94,7 @@ func ReportReadiness(streams *cmdutil.IOStreams, finder *Finder, v *taskdir.View
 	if v.Summary().Ready || v.State.State == machine.Success {
 		return cmdutil.ExitSuccess
 	}
-	explanation := why.Explain(v, "", true)
+	explanation := why.Explain(v, why.AllProcesses, why.TaskAndHost)
 	explanation.AppendLogsFlags(finder.Flags())
 	_ = streams.Redirect(streams.ErrOut, streams.ErrOut).Printf("%s", explanation) // the status matters more
 	if v.Finished() {

@@ -77,7 +77,7 @@ func Cause(i *v1.WhyInstance) string {
 		return "no offers from any agent"
 	case v.Fit > 0:
 		return "about to be placed"
-	case len(v.Reasons) > 1 && v.Nearest != nil: // the most frequent reason may be that of agents that could never fit
+	case len(v.Reasons) > 1 && v.Nearest != nil: // the most frequent reason may concern agents that could never fit
 		return fmt.Sprintf("no agent fits: %s (on %s, the closest)", strings.Join(v.Nearest.Lacks, "; "), v.Nearest.Host)
 	case len(v.Reasons) > 0:
 		return "no agent fits: " + v.Reasons[0].Reason

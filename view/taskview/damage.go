@@ -43,7 +43,7 @@ func stopTimedOut(r *machine.Run) bool {
 		return true
 	}
 	// At the task's stop deadline, all runs are killed together, without a record for each. The
-	// signal is that of the main process, which may be a shell that died of the stop signal.
+	// signal describes only the main process, which may be a shell that died of the stop signal.
 	return r.Signal != 0 && r.Ended.Boot >= r.Stop.Deadline
 }
 

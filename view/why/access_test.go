@@ -69,7 +69,7 @@ func unhealthyTask(t *testing.T) *taskdir.View {
 
 func TestQuotingRequiresAccessToLog(t *testing.T) {
 	v := unhealthyTask(t)
-	if got := Explain(v, "", false).String(); !strings.Contains(got, "db, 3 lines like: private error of db") {
+	if got := Explain(v, AllProcesses, TaskOnly).String(); !strings.Contains(got, "db, 3 lines like: private error of db") {
 		t.Errorf("with access, got\n%s", got)
 	}
 	denied := ExplainWithAccess(v, "", false, func(fs.FileInfo) bool { return false })
@@ -80,7 +80,7 @@ func TestQuotingRequiresAccessToLog(t *testing.T) {
 
 // Scripts may take an entry of "tails" to mean that the run has failed.
 func TestTailsOmitLiveRuns(t *testing.T) {
-	if got := Explain(unhealthyTask(t), "", false); len(got.Tails) != 0 || !strings.Contains(got.String(), "private error of web") {
+	if got := Explain(unhealthyTask(t), AllProcesses, TaskOnly); len(got.Tails) != 0 || !strings.Contains(got.String(), "private error of web") {
 		t.Errorf("got tails %v and\n%s", got.Tails, got)
 	}
 }
@@ -126,7 +126,7 @@ func TestNamedFilesAreReadAsSandboxOwner(t *testing.T) {
 			os.Symlink("../other/cert", sandbox+"/site.pem"),
 			os.Symlink("loop.pem", sandbox+"/loop.pem"),
 			syscall.Mkfifo(sandbox+"/pipe.pem", 0o644))
-		if got := Explain(v, "", true).String(); strings.Contains(got, "site.pem") != c.want {
+		if got := Explain(v, AllProcesses, TaskAndHost).String(); strings.Contains(got, "site.pem") != c.want {
 			t.Errorf("%s: got\n%s", name, got)
 		}
 	}
@@ -140,7 +140,7 @@ func TestHungMountIsNotAccessed(t *testing.T) {
 		v := failedTask(t, "serve link/a.conf "+hung.Dir+"/b.conf", line)
 		must(t, os.Symlink(hung.Dir, v.Dir.Sandbox()+"/link"))
 		done := make(chan Explanation, 1)
-		go func() { done <- Explain(v, "", true) }()
+		go func() { done <- Explain(v, AllProcesses, TaskAndHost) }()
 		wait.Until(t, "the explanation of "+line, func() bool { return len(done) > 0 })
 	}
 }

@@ -33,9 +33,9 @@ func TestViewsShowRestartWait(t *testing.T) {
 		}
 	}
 	for _, test := range []struct{ view, got, want string }{
-		{"why", Explain(v, "", false).String(), waiting},
-		{"why", Explain(v, "", false).String(), `"dewar job restart c/www/prod/shop/2"`},
-		{"why web", Explain(v, "web", false).String(), waiting},
+		{"why", Explain(v, AllProcesses, TaskOnly).String(), waiting},
+		{"why", Explain(v, AllProcesses, TaskOnly).String(), `"dewar job restart c/www/prod/shop/2"`},
+		{"why web", Explain(v, "web", TaskOnly).String(), waiting},
 		{"status", status.Text(taskdir.Now()), waiting},
 		{"list", strings.Join(status.Row(time.Unix(42, 48e6)), " "), "waiting 42s for the restart budget"},
 	} {

@@ -14,7 +14,7 @@ func TestStarvedCheck(t *testing.T) {
 	for probes, want := range map[int]bool{2: false, 3: true} {
 		v := unhealthyTask(t)
 		v.State.Processes[0].Checks[0].Judged = judge.State{Verdict: judge.Healthy, Inconclusive: probes}
-		got := Explain(v, "", false).String()
+		got := Explain(v, AllProcesses, TaskOnly).String()
 		if listed := ExhaustsResource(v); listed != want || strings.Contains(got, "stderr:") != want {
 			t.Errorf("after %d inconclusive probes: listed is %v, got\n%s", probes, listed, got)
 		}

@@ -43,7 +43,7 @@ func TestDiagnoseMissingFile(t *testing.T) {
 
 func TestUnconfirmedErrorGetsNoHint(t *testing.T) {
 	for _, line := range []string{"No space left on device", "Too many open files", "cannot fork", "Address already in use"} {
-		if got := Explain(failedTask(t, "serve", line), "", true).String(); strings.Contains(got, "hint:") || !strings.Contains(got, line) {
+		if got := Explain(failedTask(t, "serve", line), AllProcesses, TaskAndHost).String(); strings.Contains(got, "hint:") || !strings.Contains(got, line) {
 			t.Errorf("want only a quotation, got\n%s", got)
 		}
 	}
@@ -88,7 +88,7 @@ func TestDiagnosePrivilegedPort(t *testing.T) {
 }
 
 func TestOutputHasNoColorCodes(t *testing.T) {
-	got := Explain(failedTask(t, "serve", "\x1b[31mBOOT FAILED\x1b[0m"), "", true).String()
+	got := Explain(failedTask(t, "serve", "\x1b[31mBOOT FAILED\x1b[0m"), AllProcesses, TaskAndHost).String()
 	if !strings.Contains(got, " BOOT FAILED\n") {
 		t.Errorf("want the line without its colors:\n%s", got)
 	}

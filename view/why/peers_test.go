@@ -63,7 +63,7 @@ func TestExpiredCertificates(t *testing.T) {
 		v := finishedTask(t, webTask, machine.Failed, run("web", machine.Ended{State: machine.RunFailed, Exit: new(1), Tail: c.line}))
 		v.State.Processes[0].History[0].Ended = taskdir.Now()
 		v.Launch.Task.Files = []task.File{{Path: "site.pem", Content: c.content}}
-		if got := Explain(v, "", true).String(); strings.Contains(got, "certificate site.pem") != c.want {
+		if got := Explain(v, AllProcesses, TaskAndHost).String(); strings.Contains(got, "certificate site.pem") != c.want {
 			t.Errorf("%s: got\n%s", c.name, got)
 		}
 
@@ -74,7 +74,7 @@ func TestExpiredCertificates(t *testing.T) {
 		err := errors.Join(os.Mkdir(dir, 0o700),
 			os.WriteFile(dir+"/web.conf", []byte("cert site.pem;"), 0o600),
 			os.WriteFile(dir+"/site.pem", []byte(c.content), 0o600))
-		if got := Explain(v, "", true).String(); err != nil || strings.Contains(got, "/site.pem") != c.want {
+		if got := Explain(v, AllProcesses, TaskAndHost).String(); err != nil || strings.Contains(got, "/site.pem") != c.want {
 			t.Errorf("%s on disk: %v, got\n%s", c.name, err, got)
 		}
 	}

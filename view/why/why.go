@@ -90,16 +90,27 @@ func (e Explanation) String() string {
 	return b.String()
 }
 
-// Explain explains the state of a process, or of the task if process is "". The host is inspected
-// only if inspectHost is true, because that reveals which files exist and which processes use a
-// port, and a privileged program must not disclose this to a less privileged caller.
-func Explain(v *taskdir.View, process string, inspectHost bool) Explanation {
-	return ExplainWithAccess(v, process, inspectHost, func(fs.FileInfo) bool { return true })
+// Scope is whether an explanation inspects the host. That reveals which files exist and which processes
+// use a port, which a privileged program must not disclose to a less privileged caller.
+type Scope bool
+
+// The scopes of an explanation.
+const (
+	TaskOnly    Scope = false
+	TaskAndHost Scope = true
+)
+
+// AllProcesses selects the whole task in place of one process.
+const AllProcesses = ""
+
+// Explain explains the state of a process, or of the task if process is AllProcesses.
+func Explain(v *taskdir.View, process string, scope Scope) Explanation {
+	return ExplainWithAccess(v, process, scope == TaskAndHost, func(fs.FileInfo) bool { return true })
 }
 
 // ExplainForCluster explains a Mesos task to a user on another host, who reads logs through the scheduler.
 func ExplainForCluster(v *taskdir.View) Explanation {
-	e := Explain(v, "", true)
+	e := Explain(v, AllProcesses, TaskAndHost)
 	for i, d := range e.Details {
 		if d.Label != labelLogs {
 			continue

@@ -145,7 +145,7 @@ shop FAILED: web exited with status 1 after 8ms: a·b
 `},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			got := Explain(finishedTask(t, test.taskFile, test.result, test.records), test.process, false)
+			got := Explain(finishedTask(t, test.taskFile, test.result, test.records), test.process, TaskOnly)
 			if diff := cmp.Diff(strings.TrimPrefix(test.want, "\n"), got.String()); diff != "" {
 				t.Errorf("explanation (-want +got):\n%s", diff)
 			}
