@@ -159,7 +159,7 @@ func TestMoreProcessesThanLines(t *testing.T) {
 	}
 }
 
-// On a terminal, failing tasks are red and rows are truncated to its width.
+// On a terminal, failing tasks are red and their causes fit its width.
 func TestStatusOnTerminal(t *testing.T) {
 	needs.AnyUser(t)
 	s := newShell(t)
@@ -170,8 +170,8 @@ func TestStatusOnTerminal(t *testing.T) {
 	if code := p.wait(); code != 0 {
 		t.Errorf("exit status %d", code)
 	}
-	if !strings.Contains(p.output(), "\x1b[31mbroken ") || !strings.Contains(p.output(), "…") {
-		t.Errorf("got %q, want a red, truncated row", p.output())
+	if !strings.Contains(p.output(), "\x1b[31mbroken ") || !strings.Contains(p.output(), "exited with status 7 after ") {
+		t.Errorf("got %q, want a red row with the whole cause", p.output())
 	}
 	for line := range strings.Lines(ansi.Strip(p.output())) {
 		if width := ansi.StringWidth(strings.TrimRight(line, "\r\n")); width > 80 {

@@ -29,3 +29,6 @@
   - test: test/images TestShortTmpDir/ordinary
     match: waiting for the link to be removed
     corrected: The path of a file that a task had left in TMPDIR dangled once the task had finished.
+  - test: cli TestStatusOnTerminal
+    match: '31m  fetch-the-settings-of-all-services exited with status 7 .*want a red, truncated row'
+    reworded: on a terminal, a cause that does not fit moves below its row instead of being cut
