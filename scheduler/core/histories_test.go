@@ -1,8 +1,10 @@
 package core
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"maps"
 	"reflect"
@@ -16,22 +18,64 @@ import (
 	"github.com/dewarhq/dewar/test/soak"
 )
 
+var (
+	firstSeed    = flag.Uint64("seed", 0, "start TestLongHistories with the history of this `seed`")
+	historyCount = flag.Int("histories", 0, "run `N` histories in TestLongHistories")
+)
+
 // Apply handles every event in every state, in each format and across upgrades. A panic, or a
 // state that Load rejects, would stop every node at every start.
 func TestLongHistories(t *testing.T) {
 	needs.Time(t)
 	const eventsPerHistory = 400
 	used := map[string]bool{}
-	for n := range uint64(soak.Times(t, 100)) {
+	var accepted []Event
+	for i := range cmp.Or(*historyCount, soak.Times(t, 100)) {
+		n := *firstSeed + uint64(i)
 		seeds := make([]uint64, eventsPerHistory)
 		for i := range seeds {
 			seeds[i] = splitMix64(n<<32 | uint64(i))
 		}
-		if _, err := runHistory(n, seeds, used); err != nil {
+		h, err := runHistory(n, seeds, used)
+		if err != nil {
 			h, err := runHistory(n, shrinkHistory(n, seeds), used)
-			t.Fatalf("history %d (final format %d):\n%s%v", n, h.state.Format, describeEvents(h.accepted), err)
+			t.Fatalf("-seed %d -histories 1 (final format %d):\n%s%v", n, h.state.Format, describeEvents(h.accepted), err)
+		}
+		if h.state.Format == Format && !h.hasStorage {
+			accepted = append(accepted, h.accepted...)
 		}
 	}
+	if *firstSeed == 0 && *historyCount == 0 { // another selection may lack a rare event
+		checkAllGenerated(t, used)
+		checkMostlyOrdinary(t, accepted)
+	}
+}
+
+// checkMostlyOrdinary checks that special requests do not displace those that users make every day.
+func checkMostlyOrdinary(t *testing.T, events []Event) {
+	var updates, specialUpdates, jobs, oneOffs int
+	for _, e := range events {
+		if u := e.Updated; u != nil {
+			updates++
+			if u.RevertsTo != 0 || u.Undo || u.Empty {
+				specialUpdates++
+			}
+		}
+		if e.Created != nil {
+			jobs++
+			if e.Created.OneOff != "" {
+				oneOffs++
+			}
+		}
+	}
+	t.Logf("%d of %d updates are reverts, undos or empty; %d of %d jobs are one-off jobs", specialUpdates, updates, oneOffs, jobs)
+	if 3*specialUpdates > updates || 5*oneOffs > jobs {
+		t.Error("want at most a third of such updates, and a fifth of such jobs")
+	}
+}
+
+// checkAllGenerated checks that used has every field and kind of event.
+func checkAllGenerated(t *testing.T, used map[string]bool) {
 	for _, name := range eventFields(reflect.TypeFor[Event]()) {
 		if !used[name] {
 			t.Errorf("no event had %s: add it to the generator", name)
@@ -93,14 +137,38 @@ func shrinkHistory(n uint64, seeds []uint64) []uint64 {
 // nextEvent is generator.next with the fields and events of formats after 2.
 func (h *history) nextEvent(seed uint64) Event {
 	e := h.next(seed)
-	h.fillNewFields(reflect.ValueOf(&e).Elem(), false)
+	if h.oneIn(8) {
+		h.fillNewFields(reflect.ValueOf(&e).Elem(), false)
+	} else if e.Restarted != nil {
+		e.Restarted.Paced = h.state.Format >= pacedFormat // as the API sets it
+	}
 	h.addHealing(&e)
 	h.addRevertOrRemoval(&e)
 	h.addVolumes(&e)
 	h.addPacing(&e)
 	h.addIdentities(&e)
 	h.addDeploymentFinish(&e)
+	h.addKeyReuse(&e)
 	return e
+}
+
+// addKeyReuse sometimes replaces an event with the next step in reusing the key of a job: the job is
+// stopped, its tasks expire, and a job of any kind is submitted. Chance alone rarely gets that far.
+func (h *history) addKeyReuse(e *Event) {
+	g := h.generator
+	job := h.state.Jobs[oneOf(g, g.jobs...)]
+	if job == nil || h.state.Format < DormantFormat || g.oneIn(2) {
+		return
+	}
+	switch {
+	case h.state.IsDormant(job):
+		*e = Event{At: e.At, Updated: &Updated{Job: g.job(job.Key), Instances: oneOf(g, nil, []int{0})}}
+	case h.state.isIdle(job) && !job.Scheduled() && job.Update == nil:
+		g.now = g.now.Add(maxHistoryAge)
+		*e = Event{At: g.now, Woken: &Woken{}}
+	case g.oneIn(60), job.Scheduled() && g.oneIn(10):
+		*e = Event{At: e.At, Killed: &Killed{Job: job.Key}}
+	}
 }
 
 // addDeploymentFinish sometimes replaces an event with the end of a deployment, whose jobs need not exist.
@@ -241,7 +309,7 @@ func (h *history) reloadFollower() error {
 }
 
 // fillNewFields gives random values to the fields of formats after 2, which generator cannot
-// know. If fill is set, v is part of such a field.
+// know. If fill is set, v is part of such a field. It sets most of them, so few events may get it.
 func (h *history) fillNewFields(v reflect.Value, fill bool) {
 	switch kind := v.Kind(); {
 	case fill && h.oneIn(3):

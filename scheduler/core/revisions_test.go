@@ -20,7 +20,7 @@ func (h *history) addRevertOrRemoval(e *Event) {
 	}
 	if u := e.Updated; u != nil && !h.oneIn(10) {
 		u.RevertsTo = 0
-		if job := h.state.Jobs[KeyOf(&u.Job)]; job != nil && h.oneIn(3) {
+		if job := h.state.Jobs[KeyOf(&u.Job)]; job != nil && h.oneIn(10) {
 			e.Updated = revertTo(job, oneOf(h.generator, slices.Sorted(maps.Keys(job.Configs))...))
 		}
 	}
