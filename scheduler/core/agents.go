@@ -79,6 +79,7 @@ func (k knownAgents) forgetLost(now time.Time) {
 // AgentLost records that the master has removed an agent or cannot reach it.
 func (l *Leader) AgentLost(now time.Time, id string) {
 	l.shutdowns.agentLost(id)
+	l.earmarks.agentChanged(id)
 	known, found := l.agents[id]
 	if a := l.state.Agents[id]; !found && a != nil {
 		known.Offer.Agent, found = place.Agent{ID: a.ID, Host: a.Host, Attributes: a.Attributes}, true

@@ -57,6 +57,7 @@ func (s *State) rewind(now time.Time) {
 		l.nextReconcile, l.preemptions.next = now, now
 		l.hasNewOffers, l.needsOffers = true, true
 		l.drains = summarizeDrains(s.Drains)
+		l.earmarks.invalidateAll()
 		l.planAll(s)
 		l.volumes.reset(l)
 		l.resetRestartTrackers()

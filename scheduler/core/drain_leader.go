@@ -77,6 +77,7 @@ func (l *Leader) drainJob(now time.Time, job *Job, busyHosts map[string]bool, d 
 func (l *Leader) drainsChanged() {
 	l.excludeDrainedHosts()
 	l.reexamineRollouts()
+	l.earmarks.invalidateAll()
 	l.coverage.recount()
 	for _, refs := range l.state.drainingTasks {
 		for _, ref := range refs {

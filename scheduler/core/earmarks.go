@@ -19,7 +19,7 @@ import (
 // exceptions. Mesos knows nothing of earmarks, and may still offer the resources to another
 // framework.
 //
-// refreshEarmarks recomputes all earmarks for each Decision, from the State, the offers and the
+// refreshEarmarks computes the earmarks for each Decision, from the State, the offers and the
 // candidates in earmarks. None is in the log, so these rules can change without a new format. A new
 // leader finds them again, except that it does not know the times of trackExit, takes every agent
 // as new, and may gather on other agents.
@@ -61,8 +61,13 @@ const (
 	gatheredEarmark
 )
 
-// earmark is one earmark on one agent. It is valid for a single Decision.
+// earmark is one earmark on one agent.
 type earmark struct {
+	agent string
+
+	// until is when a replacement or fallback earmark ends. It is zero for the other kinds.
+	until time.Time
+
 	// slot is the owner. Preemption and coverage earmarks are for the whole job, and leave
 	// slot.Instance at 0. Every instance owns a preemption earmark. Every instance may use a
 	// coverage earmark, but isOwnedBy matches only instance 0, so only that one is entitled by it.
@@ -91,9 +96,7 @@ type earmarks struct {
 	// preempted has the IDs of the agents with an Agent.EarmarkedFor.
 	preempted map[string]bool
 
-	// replaced has the instances of services whose task has exited, or whose replacement is not
-	// placed or not proven yet.
-	replaced map[Slot]bool
+	earmarkCache
 
 	// exiting maps the ID of a task that is about to exit to the end of its earmark. The earmark
 	// must exist before the exit, because the offer can arrive before the terminal report is in the
@@ -108,6 +111,10 @@ type earmarks struct {
 
 	// byAgent has the earmarks of the current Decision, by agent ID.
 	byAgent map[string][]*earmark
+
+	// uncached lists those of them that the next Decision discards, because they are not in the
+	// earmarkCache.
+	uncached []*earmark
 
 	// firstInLine has, by job and instance, each task that awaits placement and has a replacement
 	// earmark, or is in flight and not Hostless. Such a task is tried even if an older task of its
@@ -129,8 +136,7 @@ func (l *Leader) trackReplacement(t *Task) {
 	case t.Status == TaskKilling:
 		l.earmarks.expectExit(t.ID, t.Since().Add(maxEarmarkTime))
 	case ((waits && t.Ancestor != "") || t.Status.isTerminal()) && l.state.Config(t).Job.Service:
-		initMap(&l.earmarks.replaced)
-		l.earmarks.replaced[t.Slot()] = true
+		l.earmarks.trackInstance(t.Slot())
 	case t.Status.isTerminal() && t.Agent != "":
 		l.earmarks.gatherer.RecordExit(t.Agent, !ignoresGathering(&l.state.Config(t).Job))
 	}
@@ -152,25 +158,26 @@ func (es *earmarks) expectExit(task string, until time.Time) {
 // refreshEarmarks computes the earmarks of a Decision. If an agent has fewer than before, or a job
 // fewer tasks in firstInLine, it makes pending tasks try again.
 func (l *Leader) refreshEarmarks(now time.Time, d *Decision) {
-	before, firstInLineBefore := l.earmarks.byAgent, l.earmarks.firstInLine
-	l.earmarks.byAgent = nil
-	l.earmarks.firstInLine = nil
+	for id := range l.earmarks.preempted {
+		l.earmarks.agentChanged(id) // earmarkFallback looks at the other earmarks there
+	}
+	stale := l.earmarks.popStale(now)
+	before := l.earmarks.discard(stale)
+
 	for id := range l.earmarks.preempted {
 		if !l.earmarkForPreemptor(now, l.state.Agents[id], d) {
 			delete(l.earmarks.preempted, id)
 		}
 	}
-	for slot := range l.earmarks.replaced {
-		waits := l.earmarkForReplacement(now, slot, d)
-		mayFallBack := l.earmarkFallback(now, slot, d)
-		if !waits && !mayFallBack {
-			delete(l.earmarks.replaced, slot)
-		}
+	for slot := range stale {
+		l.earmarkForInstance(now, slot)
 	}
+	_, expiry := l.earmarks.nextExpiry()
+	d.wakeAt(expiry)
 	// This needs firstInLine to be complete, and exiting to still have the batch tasks.
 	l.earmarkGathered(now)
 	for id, until := range l.earmarks.exiting {
-		if t := l.state.Tasks[id]; t.activeAgent() == "" || l.earmarkFreed(now, t, until, d) == nil {
+		if !l.earmarkExiting(now, l.state.Tasks[id], until, d) {
 			delete(l.earmarks.exiting, id)
 		}
 	}
@@ -179,19 +186,87 @@ func (l *Leader) refreshEarmarks(now time.Time, d *Decision) {
 			delete(l.earmarks.arrived, agent)
 		}
 	}
-	for job, old := range firstInLineBefore {
+	l.retryAfterRelease(before)
+}
+
+// earmarkCounts has the previous sizes of those entries of byAgent and firstInLine that may shrink.
+type earmarkCounts struct {
+	byAgent     map[string]int
+	firstInLine map[Key]int
+}
+
+// discard removes the uncached earmarks, and what the stale instances have in byAgent and firstInLine.
+func (es *earmarks) discard(stale map[Slot]bool) earmarkCounts {
+	before := earmarkCounts{byAgent: map[string]int{}, firstInLine: map[Key]int{}}
+	discarded := es.uncached
+	es.uncached = nil
+	for slot := range stale {
+		discarded = append(discarded, es.replaced[slot].list...)
+		es.replaced[slot].list = nil
+
+		line := es.firstInLine[slot.Job]
+		before.firstInLine[slot.Job] = max(before.firstInLine[slot.Job], len(line))
+		delete(line, slot.Instance)
+		if len(line) == 0 {
+			delete(es.firstInLine, slot.Job)
+		}
+	}
+	for _, e := range discarded {
+		onAgent := es.byAgent[e.agent]
+		before.byAgent[e.agent] = max(before.byAgent[e.agent], len(onAgent))
+		if len(onAgent) == 1 {
+			delete(es.byAgent, e.agent)
+		} else {
+			es.byAgent[e.agent] = slices.DeleteFunc(onAgent, func(other *earmark) bool { return other == e })
+		}
+	}
+	return before
+}
+
+// retryAfterRelease makes pending tasks try again if any of the counts has fallen.
+func (l *Leader) retryAfterRelease(before earmarkCounts) {
+	for job, n := range before.firstInLine {
 		// Tasks that waited for an awaitedSibling have let offers be declined.
-		if len(l.earmarks.firstInLine[job]) < len(old) && l.state.Counts(job)[TaskPending] > 0 {
+		if len(l.earmarks.firstInLine[job]) < n && l.state.Counts(job)[TaskPending] > 0 {
 			l.hasNewOffers = true
 			l.needsOffers = true
 		}
 	}
-	for agent, old := range before {
-		if len(l.earmarks.byAgent[agent]) < len(old) { // other tasks may fit now
+	for agent, n := range before.byAgent {
+		if len(l.earmarks.byAgent[agent]) < n { // other tasks may fit now
 			l.hasNewOffers = true
 			l.needsOffers = l.needsOffers || !l.pool.HasOffer(agent)
 		}
 	}
+}
+
+// earmarkForInstance adds the earmarks of an instance in the earmarkCache, or removes the instance
+// from there if it needs none.
+func (l *Leader) earmarkForInstance(now time.Time, slot Slot) {
+	waits := l.earmarkForReplacement(now, slot)
+	mayFallBack := l.earmarkFallback(now, slot)
+	if waits || mayFallBack {
+		l.earmarks.scheduleExpiry(slot)
+	} else {
+		delete(l.earmarks.replaced, slot)
+	}
+	if waits && l.state.Instances[slot].hasLongBackoff(now) { // time alone can give it a fallback earmark
+		l.earmarks.instanceChanged(slot)
+	}
+}
+
+// hasLongBackoff reports whether more than maxEarmarkTime remains of the instance's backoff.
+func (inst *Instance) hasLongBackoff(now time.Time) bool { return inst.After.Sub(now) > maxEarmarkTime }
+
+// earmarkExiting adds the replacement earmark of a task that is about to exit, and reports whether
+// there is one. t may be nil.
+func (l *Leader) earmarkExiting(now time.Time, t *Task, until time.Time, d *Decision) bool {
+	if t.activeAgent() == "" || !now.Before(until) || !l.keepsFreed(t) {
+		return false
+	}
+	l.earmarks.addUncached(&earmark{agent: t.Agent, until: until, slot: t.Slot(), config: l.state.Config(t), kind: replacementEarmark})
+	d.wakeAt(until)
+	return true
 }
 
 // earmarkForPreemptor adds the preemption earmark on an agent, which may be nil, and reports
@@ -203,7 +278,7 @@ func (l *Leader) earmarkForPreemptor(now time.Time, a *Agent, d *Decision) bool 
 	}
 	for _, q := range l.queues[a.EarmarkedFor] {
 		if slices.ContainsFunc(q.tasks, l.isPending) && len(l.state.jobOf(q).Task.Storage) == 0 {
-			l.earmarks.add(a.ID, earmark{slot: Slot{Job: q.job}, config: l.state.Jobs[q.job].Configs[q.revision], kind: preemptionEarmark})
+			l.earmarks.addUncached(&earmark{agent: a.ID, slot: Slot{Job: q.job}, config: l.state.Jobs[q.job].Configs[q.revision], kind: preemptionEarmark})
 			d.wakeAt(a.EarmarkedUntil)
 			return true
 		}
@@ -230,7 +305,7 @@ func (l *Leader) earmarkForCoverage(now time.Time, agent string, d *Decision) (e
 		if job.Update != nil {
 			l.earmarks.arrived[agent] = now.Add(arrivalEarmarkTime)
 		}
-		l.earmarks.add(agent, earmark{slot: Slot{Job: key}, config: job.latestConfig(), kind: coverageEarmark})
+		l.earmarks.addUncached(&earmark{agent: agent, slot: Slot{Job: key}, config: job.latestConfig(), kind: coverageEarmark})
 		d.wakeAt(l.earmarks.arrived[agent])
 		earmarked = true
 	}
@@ -239,7 +314,7 @@ func (l *Leader) earmarkForCoverage(now time.Time, agent string, d *Decision) (e
 
 // earmarkForReplacement adds the replacement earmark of an instance whose newest task is not placed
 // yet. It adds that task to firstInLine if it belongs there, and reports whether it does.
-func (l *Leader) earmarkForReplacement(now time.Time, slot Slot, d *Decision) bool {
+func (l *Leader) earmarkForReplacement(now time.Time, slot Slot) bool {
 	s, inst := l.state, l.state.Instances[slot]
 	if inst == nil {
 		return false
@@ -251,7 +326,7 @@ func (l *Leader) earmarkForReplacement(now time.Time, slot Slot, d *Decision) bo
 	// An update that has stopped the instance's task fails unless the replacement is placed, so
 	// that goes first even without an earmark.
 	inFlight := !inst.Updating.IsZero() && !inst.Hostless
-	if !l.earmarkFromAncestor(now, t, d) && !inFlight {
+	if !l.earmarkFromAncestor(now, t) && !inFlight {
 		return false
 	}
 	if l.earmarks.firstInLine[t.Job] == nil {
@@ -265,7 +340,7 @@ func (l *Leader) earmarkForReplacement(now time.Time, slot Slot, d *Decision) bo
 // earmarkFromAncestor earmarks the resources of t's last placed ancestor for t, and reports whether
 // it has. The earmark ends after freedOfferTimeout: if t is still pending by then, the resources
 // have gone elsewhere or do not suit it.
-func (l *Leader) earmarkFromAncestor(now time.Time, t *Task, d *Decision) bool {
+func (l *Leader) earmarkFromAncestor(now time.Time, t *Task) bool {
 	s := l.state
 	old, pendingFrom := s.placedAncestor(t), t.Since()
 	if t.Status == TaskThrottled {
@@ -280,7 +355,8 @@ func (l *Leader) earmarkFromAncestor(now time.Time, t *Task, d *Decision) bool {
 	if !resourcesOf(s.Config(old)).Covers(resourcesOf(s.Config(t))) {
 		timeout = placementTime
 	}
-	return l.earmarkFreed(now, old, start.Add(timeout), d) != nil
+	l.earmarks.dependOnAgent(old)
+	return l.earmarkFreed(now, old, replacementEarmark, start.Add(timeout))
 }
 
 // earmarkFallback adds the fallback earmark of an instance, and reports whether it needs one. A
@@ -288,9 +364,9 @@ func (l *Leader) earmarkFromAncestor(now time.Time, t *Task, d *Decision) bool {
 // its own resources are of no use to a retry or a rollback. So the resources of the last task that
 // ran stay earmarked until a replacement runs or, in an update, until the instance is no longer in
 // flight. They do so for at most freedOfferTimeout, plus start_timeout and watch in an update.
-func (l *Leader) earmarkFallback(now time.Time, slot Slot, d *Decision) bool {
+func (l *Leader) earmarkFallback(now time.Time, slot Slot) bool {
 	s, job, inst := l.state, l.state.Jobs[slot.Job], l.state.Instances[slot]
-	if inst == nil || inst.After.Sub(now) > maxEarmarkTime {
+	if inst == nil || inst.hasLongBackoff(now) {
 		return false
 	}
 	updating := job.Update != nil && !inst.Updating.IsZero()
@@ -302,6 +378,7 @@ func (l *Leader) earmarkFallback(now time.Time, slot Slot, d *Decision) bool {
 	if old == nil || old.Status.Active() {
 		return false
 	}
+	l.earmarks.dependOnAgent(old)
 	hasReturned := t.Agent == old.Agent && resourcesOf(s.Config(t)).Covers(resourcesOf(s.Config(old)))
 	// No earmark is needed if the replacement occupies at least the same resources, which its own
 	// exit would free. Nor is there one for a pending replacement that is too large for the old
@@ -317,11 +394,7 @@ func (l *Leader) earmarkFallback(now time.Time, slot Slot, d *Decision) bool {
 	if slices.ContainsFunc(l.earmarks.byAgent[old.Agent], func(e *earmark) bool { return e.slot == slot && e.config == s.Config(old) }) {
 		return true
 	}
-	e := l.earmarkFreed(now, old, until, d)
-	if e != nil {
-		e.kind = fallbackEarmark
-	}
-	return e != nil
+	return l.earmarkFreed(now, old, fallbackEarmark, until)
 }
 
 // earmarkGathered adds an earmark on each agent that the gatherer has chosen for a waiter, which is
@@ -338,7 +411,7 @@ func (l *Leader) earmarkGathered(now time.Time) {
 	}
 	for agent, id := range l.earmarks.gatherer.Targets() {
 		if t := l.state.Tasks[id]; l.mayGather(t) && !l.agents.isLost(agent) {
-			l.earmarks.add(agent, earmark{slot: t.Slot(), config: l.state.Config(t), kind: gatheredEarmark})
+			l.earmarks.addUncached(&earmark{agent: agent, slot: t.Slot(), config: l.state.Config(t), kind: gatheredEarmark})
 		} else {
 			l.earmarks.gatherer.Release(agent)
 		}
@@ -403,30 +476,47 @@ func (l *Leader) capacityOf(agent string) place.Resources {
 	return total
 }
 
-// earmarkFreed adds a replacement earmark on the resources of old that lasts until the given time,
-// and returns it. It returns nil if the instance is not a wanted instance of a service without
-// storage, if old was preempted, or if its agent is drained, lost or shutting down.
-func (l *Leader) earmarkFreed(now time.Time, old *Task, until time.Time, d *Decision) *earmark {
+// earmarkFreed adds a cached earmark on the resources of old that lasts until the given time, and
+// reports whether there is one.
+func (l *Leader) earmarkFreed(now time.Time, old *Task, kind earmarkKind, until time.Time) bool {
+	if !now.Before(until) || !l.keepsFreed(old) {
+		return false
+	}
+	e := &earmark{agent: old.Agent, until: until, slot: old.Slot(), config: l.state.Config(old), kind: kind}
+	l.earmarks.add(e)
+	cached := l.earmarks.replaced[e.slot]
+	cached.list = append(cached.list, e)
+	return true
+}
+
+// keepsFreed reports whether the resources that a task frees may be earmarked for its instance.
+func (l *Leader) keepsFreed(old *Task) bool {
 	s, c := l.state, l.state.Config(old)
 	switch {
-	case !now.Before(until) || !c.Job.Service || c.hasStorage() || !s.isWanted(s.Jobs[old.Job], old.Instance):
-		return nil
-	case old.PreemptedFor != "" || s.Drains[old.Host] != nil || l.agents.isLost(old.Agent) || l.shutdowns.agents[old.Agent] != nil:
-		return nil
+	case !c.Job.Service || c.hasStorage():
+		return false
+	case !s.isWanted(s.Jobs[old.Job], old.Instance) || old.PreemptedFor != "":
+		return false
+	case s.Drains[old.Host] != nil || l.agents.isLost(old.Agent) || l.shutdowns.agents[old.Agent] != nil:
+		return false
 	// The task was only given up, and has freed nothing. The case above misses this if the agent
 	// was lost before this session.
 	case old.Status == TaskLost && old.mayRun():
-		return nil
+		return false
 	}
-	d.wakeAt(until)
-	return l.earmarks.add(old.Agent, earmark{slot: old.Slot(), config: c, kind: replacementEarmark})
+	return true
 }
 
-func (es *earmarks) add(agent string, e earmark) *earmark {
+func (es *earmarks) add(e *earmark) {
 	e.need = place.Need{Resources: resourcesOf(e.config), Ports: e.config.Ports, FixedPorts: e.config.Job.Task.Ports}
 	initMap(&es.byAgent)
-	es.byAgent[agent] = append(es.byAgent[agent], &e)
-	return &e
+	es.byAgent[e.agent] = append(es.byAgent[e.agent], e)
+}
+
+// addUncached adds an earmark for the current Decision only.
+func (es *earmarks) addUncached(e *earmark) {
+	es.add(e)
+	es.uncached = append(es.uncached, e)
 }
 
 // bindingOn returns the place.Need.Earmarked for a task of the given instance and configuration.

@@ -222,7 +222,11 @@ func (h *history) decide(seed uint64) error {
 	offer := offerOf(fmt.Sprint(seed), []string{agent, fmt.Sprint(h.intN(4))})
 	offer.Agent.Host = agent
 	h.leader.Offer(h.now, offer)
+	h.disturbAgent()
 	d := h.leader.Decide(h.now)
+	if err := checkEarmarkCache(h.leader, h.now); err != nil {
+		return err
+	}
 	if h.oneIn(4) {
 		for _, e := range slices.Concat(d.Maintain, d.Events) {
 			if err := h.apply(e); err != nil {

@@ -72,6 +72,7 @@ func (l *Leader) HostShuttingDown(now time.Time, task string, sent time.Time) {
 	}
 	initMap(&l.shutdowns.agents)
 	l.shutdowns.agents[t.Agent] = down
+	l.earmarks.agentChanged(t.Agent)
 	if len(down.offers) == 0 { // request one, whether or not tasks are pending
 		l.needsOffers = true
 		l.nextSurvey = now
@@ -149,6 +150,7 @@ func (l *Leader) endShutdown(now time.Time, agent string) {
 	}
 	offers := l.shutdowns.agents[agent].offers
 	delete(l.shutdowns.agents, agent)
+	l.earmarks.agentChanged(agent)
 	l.reexamineRollouts()
 	l.needsOffers = true
 	for _, o := range offers {

@@ -210,6 +210,7 @@ func (l *Leader) Subscribed(now time.Time) {
 	l.agents = knownAgents{} // the master does not report agents that were lost between sessions
 	l.confirmed, l.strays = nil, nil
 	l.shutdowns = hostShutdowns{}
+	l.earmarks.invalidateAll()
 	l.startSurvey(now)
 	l.maintenance = maintenance{announced: map[string]Maintenance{}, accepted: map[string]Maintenance{}, expected: map[string]time.Time{}} // the master repeats its inverse offers
 	l.subscribedAt, l.needsResume = now, true
@@ -251,6 +252,7 @@ func (l *Leader) Offer(now time.Time, o place.Offer) {
 			l.awaitConfirmation(now, o.Agent.ID)
 		}
 		l.pool.Add(now, o)
+		l.earmarks.agentChanged(o.Agent.ID)
 		l.earmarks.gatherer.RecordOffer(now, o.Agent.ID)
 		l.agents[o.Agent.ID] = KnownAgent{Offer: o, Offered: now}
 		l.excludeIfDrained(o.Agent.ID, o.Agent.Host)
@@ -419,8 +421,11 @@ func (l *Leader) taskChanged(old, current *Task) {
 	if old == nil && l.unreported[current.Ancestor] {
 		l.lateOverlaps = append(l.lateOverlaps, current.Ancestor)
 	}
-	l.reexamineRollout(cmp.Or(current, old).Job)
-	queues := l.queues[cmp.Or(current, old).Job]
+	t := cmp.Or(current, old)
+	l.reexamineRollout(t.Job)
+	l.earmarks.instanceChanged(t.Slot())
+	l.earmarks.agentChanged(t.Agent)
+	queues := l.queues[t.Job]
 	for _, q := range queues {
 		l.markDirty(q)
 	}

@@ -25,6 +25,7 @@ func (ap *applier) settle() {
 		ap.touched = ap.touched[1:]
 		if ap.leader != nil {
 			ap.leader.reexamineRollout(slot.Job)
+			ap.leader.earmarks.instanceChanged(slot)
 		}
 		if j := ap.Jobs[slot.Job]; j != nil && j.Update != nil {
 			ap.indexInstance(slot)

@@ -3,7 +3,6 @@ package core
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
@@ -70,9 +69,9 @@ func (ap *applier) acceptFailures(job *Job, u *Update) {
 		if inst.Updating.IsZero() {
 			continue
 		}
-		inst.Updating = time.Time{}
 		inst.Failures = job.updateConfig().MaxPerInstanceFailures + 1
 		ap.Instances[slot] = &inst
+		ap.clearUpdating(slot)
 		u.InFlight--
 		u.Failed++
 	}

@@ -290,10 +290,15 @@ func (u *Update) blocksRollback(job *Job, instance int) bool {
 
 // clearUpdating marks an instance as no longer in flight, without changing its desired state.
 func (ap *applier) clearUpdating(slot Slot) {
-	if old := ap.Instances[slot]; !old.Updating.IsZero() {
-		inst := *old
-		inst.Updating = time.Time{}
-		ap.Instances[slot] = &inst
+	old := ap.Instances[slot]
+	if old.Updating.IsZero() {
+		return
+	}
+	inst := *old
+	inst.Updating = time.Time{}
+	ap.Instances[slot] = &inst
+	if ap.leader != nil {
+		ap.leader.earmarks.instanceChanged(slot)
 	}
 }
 

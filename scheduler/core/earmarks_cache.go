@@ -1,0 +1,127 @@
+package core
+
+import (
+	"slices"
+	"time"
+)
+
+// Every report causes a Decision, and during large updates hundreds of instances have an earmark for
+// minutes. So the earmarks of an instance that is between two tasks, and its entry in firstInLine,
+// stay from one Decision to the next. They are computed again only when one of them expires, or
+// when something changes that they depend on:
+//
+//	instanceChanged   the Instance, or any of its tasks
+//	agentChanged      the offers, tasks, loss or shutdown of the agent of its old task
+//	invalidateAll     the drains, the session or the clock
+//
+// TestLongHistories compares the result with a computation from scratch. With 50 updates on 1,000
+// agents, the cache saves 85% of the time of all Decisions.
+
+// earmarkCache holds the earmarks that outlast a Decision.
+type earmarkCache struct {
+	// replaced has the instances of services whose task has exited, or whose replacement is not
+	// placed or not proven yet.
+	replaced map[Slot]*instanceEarmarks
+
+	// stale has the keys of replaced that the next Decision must examine.
+	stale map[Slot]bool
+
+	// dependents has, by agent ID, the instances that become stale when the agent changes.
+	dependents map[string]map[Slot]bool
+
+	// expiries has a timer for each instanceEarmarks.expiry, with the job as its name and the
+	// instance as its number. A timer with another time is outdated.
+	expiries timers
+
+	refreshed time.Time // wall-clock time of the last Decision
+}
+
+// instanceEarmarks are the replacement and fallback earmarks of one instance.
+type instanceEarmarks struct {
+	list   []*earmark
+	expiry time.Time // the earliest earmark.until; zero if there is none
+}
+
+// trackInstance makes the next Decision examine an instance.
+func (c *earmarkCache) trackInstance(slot Slot) {
+	if c.replaced[slot] == nil {
+		initMap(&c.replaced)
+		c.replaced[slot] = &instanceEarmarks{}
+	}
+	c.instanceChanged(slot)
+}
+
+func (c *earmarkCache) instanceChanged(slot Slot) {
+	if c.replaced[slot] != nil {
+		initMap(&c.stale)
+		c.stale[slot] = true
+	}
+}
+
+func (c *earmarkCache) agentChanged(agent string) {
+	for slot := range c.dependents[agent] {
+		c.instanceChanged(slot)
+	}
+	delete(c.dependents, agent)
+}
+
+func (c *earmarkCache) invalidateAll() {
+	for slot := range c.replaced {
+		c.instanceChanged(slot)
+	}
+}
+
+// dependOnAgent records that the earmarks of a task's instance depend on the task's agent.
+func (c *earmarkCache) dependOnAgent(t *Task) {
+	if c.dependents[t.Agent] == nil {
+		initMap(&c.dependents)
+		c.dependents[t.Agent] = map[Slot]bool{}
+	}
+	c.dependents[t.Agent][t.Slot()] = true
+}
+
+// popStale returns the instances whose earmarks may have changed or expired.
+func (c *earmarkCache) popStale(now time.Time) map[Slot]bool {
+	if now.Before(c.refreshed) { // the clock was set back
+		c.invalidateAll()
+	}
+	c.refreshed = now.Round(0)
+	for {
+		slot, expiry := c.nextExpiry()
+		if expiry.IsZero() || expiry.After(now) {
+			break
+		}
+		c.replaced[slot].expiry = time.Time{}
+		c.instanceChanged(slot)
+	}
+	stale := c.stale
+	c.stale = nil
+	return stale
+}
+
+// nextExpiry returns the instance whose earmark expires first. The time is zero if there is none.
+func (c *earmarkCache) nextExpiry() (Slot, time.Time) {
+	for len(c.expiries) > 0 {
+		next := c.expiries[0]
+		slot := Slot{Job: Key(next.name), Instance: int(next.task)}
+		if cached := c.replaced[slot]; cached != nil && cached.expiry.Equal(next.at) {
+			return slot, next.at
+		}
+		c.expiries.removeFirst()
+	}
+	return Slot{}, time.Time{}
+}
+
+// scheduleExpiry sets the timer of an instance whose earmarks have just been computed.
+func (c *earmarkCache) scheduleExpiry(slot Slot) {
+	cached := c.replaced[slot]
+	if len(cached.list) == 0 {
+		cached.expiry = time.Time{}
+		return
+	}
+	first := slices.MinFunc(cached.list, func(a, b *earmark) int { return a.until.Compare(b.until) })
+	if !first.until.Equal(cached.expiry) {
+		cached.expiry = first.until
+		c.expiries.add(timer{at: first.until, name: string(slot.Job), task: uint64(slot.Instance)})
+	}
+}
