@@ -1,0 +1,93 @@
+package core
+
+import (
+	"slices"
+
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/place"
+)
+
+// bindingOn returns the place.Need.Earmarked for a task of the given instance and configuration.
+//
+// A task that fits into an earmark of its own is entitled on that agent. Without that rule, two
+// owners would block each other when the resources of only one had been offered so far. A gathered
+// earmark entitles no task, because its resources were never the owner's.
+func (es *earmarks) bindingOn(slot Slot, config *Config) func(agent string) []*place.Need {
+	if len(es.byAgent) == 0 {
+		return nil
+	}
+	suffices := func(e *earmark) bool {
+		return e.isOwnedBy(slot) && e.kind != gatheredEarmark && !e.used && e.need.Covers(resourcesOf(config))
+	}
+	return func(agent string) (needs []*place.Need) {
+		entitled := slices.ContainsFunc(es.byAgent[agent], suffices)
+		for _, e := range es.byAgent[agent] {
+			if e.binds(slot, config, entitled) {
+				needs = append(needs, &e.need)
+			}
+		}
+		return needs
+	}
+}
+
+func (e *earmark) isOwnedBy(slot Slot) bool {
+	return e.slot == slot || (e.kind == preemptionEarmark && e.slot.Job == slot.Job)
+}
+
+// binds reports whether a task of the given instance and configuration must leave the earmark's
+// resources free. See bindingOn for entitled.
+func (e *earmark) binds(slot Slot, config *Config, entitled bool) bool {
+	switch {
+	case e.isOwnedBy(slot):
+		return false
+	// Victims have been stopped for it, so even a job that could preempt the owner must respect it.
+	case e.kind == preemptionEarmark:
+		return true
+	case entitled || canPreempt(&config.Job, &e.config.Job):
+		return false
+	// No particular task needs these yet, so the whole job may use them. Jobs with instances: all
+	// share theirs, or two of them could keep each other off a small host.
+	case e.kind == fallbackEarmark || e.kind == coverageEarmark:
+		bothEverywhere := e.config.Job.Everywhere && config.Job.Everywhere
+		return e.slot.Job != slot.Job && !bothEverywhere
+	case e.kind == gatheredEarmark:
+		return !ignoresGathering(&config.Job)
+	}
+	return true
+}
+
+// awaitedSibling returns the task that must be placed before the pending task t, or nil. During a
+// rollout, that is a newer task in firstInLine. Earmarks do not cover limit constraints: with one
+// task per host, an instance that was pending all along could take the host that the rollout has
+// just freed, and the replaced instance would fail for lack of one.
+func (l *Leader) awaitedSibling(t *Task) (first *Task) {
+	firstInLine, job := l.earmarks.firstInLine[t.Job], l.state.Jobs[t.Job]
+	if len(firstInLine) == 0 || (job.Update == nil && job.Rolling == nil) || l.state.isTiedToHost(t) {
+		return nil
+	}
+	// A skipped instance waits even if it has an earmark, because the update succeeds without it.
+	if firstInLine[t.Instance] != nil && !job.skipsUnplaced(t.Instance) {
+		return nil
+	}
+	for _, other := range firstInLine {
+		if other.Number > t.Number && (first == nil || other.Number < first.Number) {
+			first = other
+		}
+	}
+	return first
+}
+
+// explainEarmarks adds to causes the pending tasks of a job that nextPending skips, because of lost
+// hosts or an awaitedSibling. ExplainPending reports the earmarks that bind a task.
+func (l *Leader) explainEarmarks(job Key, causes map[string]v1.Cause) {
+	for t := range l.state.ActiveTasks(job) {
+		if t.Status != TaskPending {
+			continue
+		}
+		if l.state.endangersHost(t) {
+			causes[t.ID] = Causef(v1.CauseHostsLost, "not placed, because hosts were lost or rebooted soon after starting revision %d", t.Revision)
+		} else if first := l.awaitedSibling(t); first != nil {
+			causes[t.ID] = Causef(v1.CauseUpdateFirst, "instance %d is being replaced, and gets a host first", first.Instance)
+		}
+	}
+}

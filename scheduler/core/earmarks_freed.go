@@ -1,0 +1,174 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/dewarhq/dewar/scheduler/place"
+)
+
+// earmarkExiting adds the replacement earmark of a task that is about to exit, and reports whether
+// there is one. t may be nil.
+func (l *Leader) earmarkExiting(now time.Time, t *Task, until time.Time, d *Decision) bool {
+	if t.activeAgent() == "" || !now.Before(until) || !l.keepsFreed(t) {
+		return false
+	}
+	l.earmarks.addUncached(&earmark{agent: t.Agent, until: until, slot: t.Slot(), config: l.state.Config(t), kind: replacementEarmark})
+	d.wakeAt(until)
+	return true
+}
+
+// earmarkForInstance adds the earmarks of an instance in the earmarkCache, or removes the instance
+// from there if it needs none.
+func (l *Leader) earmarkForInstance(now time.Time, slot Slot) {
+	waits := l.earmarkForReplacement(now, slot)
+	mayFallBack := l.earmarkFallback(now, slot)
+	if waits || mayFallBack {
+		l.earmarks.scheduleExpiry(slot)
+	} else {
+		delete(l.earmarks.replaced, slot)
+	}
+	if waits && l.state.Instances[slot].hasLongBackoff(now) { // time alone can give it a fallback earmark
+		l.earmarks.instanceChanged(slot)
+	}
+}
+
+// hasLongBackoff reports whether more than maxEarmarkTime remains of the instance's backoff.
+func (inst *Instance) hasLongBackoff(now time.Time) bool { return inst.After.Sub(now) > maxEarmarkTime }
+
+// earmarkForReplacement adds the replacement earmark of an instance whose newest task is not placed
+// yet. It adds that task to firstInLine if it belongs there, and reports whether it does.
+func (l *Leader) earmarkForReplacement(now time.Time, slot Slot) bool {
+	s, inst := l.state, l.state.Instances[slot]
+	if inst == nil {
+		return false
+	}
+	t := s.Tasks[inst.Task]
+	if t == nil || (t.Status != TaskPending && t.Status != TaskThrottled) {
+		return false
+	}
+	// An update that has stopped the instance's task fails unless the replacement is placed, so
+	// that goes first even without an earmark.
+	inFlight := !inst.Updating.IsZero() && !inst.Hostless
+	if !l.earmarkFromAncestor(now, t) && !inFlight {
+		return false
+	}
+	if l.earmarks.firstInLine[t.Job] == nil {
+		initMap(&l.earmarks.firstInLine)
+		l.earmarks.firstInLine[t.Job] = map[int]*Task{}
+	}
+	l.earmarks.firstInLine[t.Job][t.Instance] = t
+	return true
+}
+
+// earmarkFromAncestor earmarks the resources of t's last placed ancestor for t, and reports whether
+// it has. The earmark ends after freedOfferTimeout: if t is still pending by then, the resources
+// have gone elsewhere or do not suit it.
+func (l *Leader) earmarkFromAncestor(now time.Time, t *Task) bool {
+	s := l.state
+	old, pendingFrom := s.placedAncestor(t), t.Since()
+	if t.Status == TaskThrottled {
+		pendingFrom = t.Until
+	}
+	if old == nil || old.Status.Active() || pendingFrom.Sub(old.Since()) > maxEarmarkTime {
+		return false
+	}
+	start := later(later(pendingFrom, old.Since()), l.subscribedAt)
+	timeout := freedOfferTimeout
+	// t is larger than its ancestor, so the earmark alone may never be enough. Give it up sooner.
+	if !resourcesOf(s.Config(old)).Covers(resourcesOf(s.Config(t))) {
+		timeout = placementTime
+	}
+	l.earmarks.dependOnAgent(old)
+	return l.earmarkFreed(now, old, replacementEarmark, start.Add(timeout))
+}
+
+// earmarkFallback adds the fallback earmark of an instance, and reports whether it needs one. A
+// replacement may be smaller than the old task, or be placed on a broken host. If it then fails,
+// its own resources are of no use to a retry or a rollback. So the resources of the last task that
+// ran stay earmarked until a replacement runs or, in an update, until the instance is no longer in
+// flight. They do so for at most freedOfferTimeout, plus start_timeout and watch in an update.
+func (l *Leader) earmarkFallback(now time.Time, slot Slot) bool {
+	s, job, inst := l.state, l.state.Jobs[slot.Job], l.state.Instances[slot]
+	if inst == nil || inst.hasLongBackoff(now) {
+		return false
+	}
+	updating := job.Update != nil && !inst.Updating.IsZero()
+	t := s.Tasks[inst.Task]
+	old := t
+	for old != nil && (old.Ran.IsZero() || (updating && old.Revision == job.Update.Revision)) {
+		old = s.Tasks[old.Ancestor]
+	}
+	if old == nil || old.Status.Active() {
+		return false
+	}
+	l.earmarks.dependOnAgent(old)
+	hasReturned := t.Agent == old.Agent && resourcesOf(s.Config(t)).Covers(resourcesOf(s.Config(old)))
+	// No earmark is needed if the replacement occupies at least the same resources, which its own
+	// exit would free. Nor is there one for a pending replacement that is too large for the old
+	// agent.
+	if hasReturned || (t.Agent == "" && !l.capacityOf(old.Agent).Covers(resourcesOf(s.Config(t)))) {
+		return false
+	}
+	until := old.Since().Add(freedOfferTimeout)
+	if c := job.updateConfig(); updating && !inst.Hostless {
+		until = until.Add(time.Duration(c.StartTimeout + c.Watch))
+	}
+	// A replacement earmark may cover the same resources already.
+	if slices.ContainsFunc(l.earmarks.byAgent[old.Agent], func(e *earmark) bool { return e.slot == slot && e.config == s.Config(old) }) {
+		return true
+	}
+	return l.earmarkFreed(now, old, fallbackEarmark, until)
+}
+
+// earmarkFreed adds a cached earmark on the resources of old that lasts until the given time, and
+// reports whether there is one.
+func (l *Leader) earmarkFreed(now time.Time, old *Task, kind earmarkKind, until time.Time) bool {
+	if !now.Before(until) || !l.keepsFreed(old) {
+		return false
+	}
+	e := &earmark{agent: old.Agent, until: until, slot: old.Slot(), config: l.state.Config(old), kind: kind}
+	l.earmarks.add(e)
+	cached := l.earmarks.replaced[e.slot]
+	cached.list = append(cached.list, e)
+	return true
+}
+
+// keepsFreed reports whether the resources that a task frees may be earmarked for its instance.
+func (l *Leader) keepsFreed(old *Task) bool {
+	s, c := l.state, l.state.Config(old)
+	switch {
+	case !c.Job.Service || c.hasStorage():
+		return false
+	case !s.isWanted(s.Jobs[old.Job], old.Instance) || old.PreemptedFor != "":
+		return false
+	case s.Drains[old.Host] != nil || l.agents.isLost(old.Agent) || l.shutdowns.agents[old.Agent] != nil:
+		return false
+	// The task was only given up, and has freed nothing. The case above misses this if the agent
+	// was lost before this session.
+	case old.Status == TaskLost && old.mayRun():
+		return false
+	}
+	return true
+}
+
+// capacityOf estimates what an agent would offer if all of its tasks exited.
+func (l *Leader) capacityOf(agent string) place.Resources {
+	total := l.agents[agent].Offer.Resources
+	for _, id := range l.tasksOn[agent] {
+		if t := l.state.Tasks[id]; t.Status.Active() || t.Since().After(l.agents[agent].Offered) {
+			r := resourcesOf(l.state.Config(t))
+			total = place.Resources{CPU: total.CPU + r.CPU, RAM: total.RAM + r.RAM, Disk: total.Disk + r.Disk, GPU: total.GPU + r.GPU}
+		}
+	}
+	return total
+}
+
+// placedAncestor returns the latest ancestor of a task that was placed, or nil.
+func (s *State) placedAncestor(t *Task) *Task {
+	ancestor := s.Tasks[t.Ancestor]
+	for ancestor != nil && ancestor.Agent == "" {
+		ancestor = s.Tasks[ancestor.Ancestor]
+	}
+	return ancestor
+}

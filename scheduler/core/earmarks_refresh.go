@@ -1,0 +1,166 @@
+package core
+
+import (
+	"slices"
+	"time"
+)
+
+// trackReplacement enters the candidates that follow from the new status of a task:
+//
+//   - A task that is being killed will soon free its resources.
+//   - A service's task that has exited, or a replacement that is not placed, leaves its instance
+//     between two tasks.
+//   - A batch task that has exited has freed resources that can be gathered. The exit of a cron run
+//     is not progress for the gatherer, because the next run may take them again.
+func (l *Leader) trackReplacement(t *Task) {
+	waits := t.Status == TaskPending || t.Status == TaskThrottled
+	switch {
+	case t.Status == TaskKilling:
+		l.earmarks.expectExit(t.ID, t.Since().Add(maxEarmarkTime))
+	case ((waits && t.Ancestor != "") || t.Status.isTerminal()) && l.state.Config(t).Job.Service:
+		l.earmarks.trackInstance(t.Slot())
+	case t.Status.isTerminal() && t.Agent != "":
+		l.earmarks.gatherer.RecordExit(t.Agent, !ignoresGathering(&l.state.Config(t).Job))
+	}
+}
+
+// trackExit earmarks the resources of a task that reports that it is stopping or has exited. From
+// then on, the master may offer them at any moment, even before the terminal report is in the log.
+func (l *Leader) trackExit(now time.Time, r Reported) {
+	if r.Status.isTerminal() || r.Killing || (r.Health != nil && r.Health.Stopping) {
+		l.earmarks.expectExit(r.Task, now.Add(offerSettleTime))
+	}
+}
+
+func (es *earmarks) expectExit(task string, until time.Time) {
+	initMap(&es.exiting)
+	es.exiting[task] = later(es.exiting[task], until)
+}
+
+// refreshEarmarks computes the earmarks of a Decision. If an agent has fewer than before, or a job
+// fewer tasks in firstInLine, it makes pending tasks try again.
+func (l *Leader) refreshEarmarks(now time.Time, d *Decision) {
+	for id := range l.earmarks.preempted {
+		l.earmarks.agentChanged(id) // earmarkFallback looks at the other earmarks there
+	}
+	stale := l.earmarks.popStale(now)
+	before := l.earmarks.discard(stale)
+
+	for id := range l.earmarks.preempted {
+		if !l.earmarkForPreemptor(now, l.state.Agents[id], d) {
+			delete(l.earmarks.preempted, id)
+		}
+	}
+	for slot := range stale {
+		l.earmarkForInstance(now, slot)
+	}
+	_, expiry := l.earmarks.nextExpiry()
+	d.wakeAt(expiry)
+	// This needs firstInLine to be complete, and exiting to still have the batch tasks.
+	l.earmarkGathered(now)
+	for id, until := range l.earmarks.exiting {
+		if !l.earmarkExiting(now, l.state.Tasks[id], until, d) {
+			delete(l.earmarks.exiting, id)
+		}
+	}
+	for agent := range l.earmarks.arrived {
+		if !l.earmarkForCoverage(now, agent, d) {
+			delete(l.earmarks.arrived, agent)
+		}
+	}
+	l.retryAfterRelease(before)
+}
+
+// earmarkCounts has the previous sizes of those entries of byAgent and firstInLine that may shrink.
+type earmarkCounts struct {
+	byAgent     map[string]int
+	firstInLine map[Key]int
+}
+
+// discard removes the uncached earmarks, and what the stale instances have in byAgent and firstInLine.
+func (es *earmarks) discard(stale map[Slot]bool) earmarkCounts {
+	before := earmarkCounts{byAgent: map[string]int{}, firstInLine: map[Key]int{}}
+	discarded := es.uncached
+	es.uncached = nil
+	for slot := range stale {
+		discarded = append(discarded, es.replaced[slot].list...)
+		es.replaced[slot].list = nil
+
+		line := es.firstInLine[slot.Job]
+		before.firstInLine[slot.Job] = max(before.firstInLine[slot.Job], len(line))
+		delete(line, slot.Instance)
+		if len(line) == 0 {
+			delete(es.firstInLine, slot.Job)
+		}
+	}
+	for _, e := range discarded {
+		onAgent := es.byAgent[e.agent]
+		before.byAgent[e.agent] = max(before.byAgent[e.agent], len(onAgent))
+		if len(onAgent) == 1 {
+			delete(es.byAgent, e.agent)
+		} else {
+			es.byAgent[e.agent] = slices.DeleteFunc(onAgent, func(other *earmark) bool { return other == e })
+		}
+	}
+	return before
+}
+
+// retryAfterRelease makes pending tasks try again if any of the counts has fallen.
+func (l *Leader) retryAfterRelease(before earmarkCounts) {
+	for job, n := range before.firstInLine {
+		// Tasks that waited for an awaitedSibling have let offers be declined.
+		if len(l.earmarks.firstInLine[job]) < n && l.state.Counts(job)[TaskPending] > 0 {
+			l.hasNewOffers = true
+			l.needsOffers = true
+		}
+	}
+	for agent, n := range before.byAgent {
+		if len(l.earmarks.byAgent[agent]) < n { // other tasks may fit now
+			l.hasNewOffers = true
+			l.needsOffers = l.needsOffers || !l.pool.HasOffer(agent)
+		}
+	}
+}
+
+// earmarkForPreemptor adds the preemption earmark on an agent, which may be nil, and reports
+// whether there is one. The job must still have a pending task without storage: an update may have
+// added storage since, and such a task cannot preempt.
+func (l *Leader) earmarkForPreemptor(now time.Time, a *Agent, d *Decision) bool {
+	if a == nil || !now.Before(a.EarmarkedUntil) {
+		return false
+	}
+	for _, q := range l.queues[a.EarmarkedFor] {
+		if slices.ContainsFunc(q.tasks, l.isPending) && len(l.state.jobOf(q).Task.Storage) == 0 {
+			l.earmarks.addUncached(&earmark{agent: a.ID, slot: Slot{Job: q.job}, config: l.state.Jobs[q.job].Configs[q.revision], kind: preemptionEarmark})
+			d.wakeAt(a.EarmarkedUntil)
+			return true
+		}
+	}
+	return false
+}
+
+// earmarkForCoverage adds an earmark on a new agent for each job with instances: all that could run
+// there but has no task there yet, and reports whether there are any. A job gets no new instance
+// during its update, so an update extends the earmarks.
+func (l *Leader) earmarkForCoverage(now time.Time, agent string, d *Decision) (earmarked bool) {
+	for key := range l.coverage.jobs {
+		job := l.state.Jobs[key]
+		covers := func(id string) bool { return l.state.Tasks[id].Job == key && l.state.Tasks[id].Status.Active() }
+		if job == nil || !now.Before(l.earmarks.arrived[agent]) || slices.ContainsFunc(l.tasksOn[agent], covers) {
+			continue
+		}
+		// No group, so that the job's task on the host's previous agent does not count against its
+		// limit of one per host.
+		need := needOf("", job.latestConfig())
+		if !l.pool.IsEligible(need, agent) || !l.agents[agent].Offer.Covers(need.Resources) {
+			continue
+		}
+		if job.Update != nil {
+			l.earmarks.arrived[agent] = now.Add(arrivalEarmarkTime)
+		}
+		l.earmarks.addUncached(&earmark{agent: agent, slot: Slot{Job: key}, config: job.latestConfig(), kind: coverageEarmark})
+		d.wakeAt(l.earmarks.arrived[agent])
+		earmarked = true
+	}
+	return earmarked
+}
