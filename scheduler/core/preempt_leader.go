@@ -12,6 +12,13 @@ import (
 // A search for victims is expensive and its result is destructive. So the leader searches at long
 // intervals, for a limited number of jobs, and only while it holds all offers: otherwise it could
 // preempt for a task that fits into resources that it has declined.
+//
+// A search has four steps, and may span several Decisions:
+//
+//  1. findPreemptors lists the tasks that have been pending for preemptionDelay.
+//  2. startSearch waits until the master has repeated the declined offers.
+//  3. continueSearch examines the agents, one batch in each Decision.
+//  4. addPreemptions proposes the victims on the best agents.
 
 const (
 	preemptionDelay      = time.Minute      // how long a task is pending before it may preempt others
@@ -39,61 +46,83 @@ type preemptions struct {
 // tournament. The last batch then has the best agents overall. Victims are chosen only there, from
 // the current State.
 type search struct {
-	// waiting has the preemptors, as findPreemptors groups them.
-	waiting [][]*Task
+	// preemptors are grouped by queue, in placement order.
+	preemptors [][]*Task
 
 	agents []string // IDs of the agents still to examine
 }
 
 // preempt searches for victims on behalf of tasks that have been pending too long.
 func (l *Leader) preempt(now time.Time, d *Decision) {
-	if l.search != nil {
-		l.continueSearch(now, d)
-		return
-	}
-	if !l.preemptions.hasRankedJobs || len(l.queues) == 0 {
+	switch {
+	case l.search != nil:
+	case !l.hasRankedJobs || len(l.queues) == 0:
 		l.preemptions.awaitsOffers = false
 		return
+	case !now.Before(l.preemptions.next):
+		preemptors := l.findPreemptors(now, d)
+		l.preemptions.next = l.startSearch(now, preemptors)
+		if len(preemptors) == 0 {
+			return // findPreemptors wakes the leader when a task becomes overdue
+		}
 	}
-	if now.Before(l.preemptions.next) {
-		d.wakeAt(l.preemptions.next)
-		return
+	if l.search != nil {
+		if preempted := l.continueSearch(now, d); preempted {
+			l.preemptions.next = now.Add(searchInterval) // more tasks may be waiting
+		}
 	}
-	l.preemptions.next = now.Add(searchInterval)
+	d.wakeAt(l.preemptions.next)
+}
+
+// startSearch starts a search if any of the preemptors may preempt, and all offers are held. It
+// returns when to try again unless that search finds victims.
+func (l *Leader) startSearch(now time.Time, preemptors [][]*Task) (next time.Time) {
 	l.preemptions.awaitsOffers = false
-	waiting := l.findPreemptors(now, d)
-	if len(waiting) == 0 {
-		return
+	if len(preemptors) == 0 {
+		return now.Add(searchInterval)
 	}
-	defer func() { d.wakeAt(l.preemptions.next) }()
+
+	// Do not preempt again if an earlier preemption was in vain (preempt_lost.go).
 	lost := l.lostPreemptions(now)
-	waiting = slices.DeleteFunc(waiting, func(tasks []*Task) bool { return explainNoPreemption(lost, tasks[0].Job, now) != "" })
-	if len(waiting) == 0 {
-		return
+	isSuspended := func(tasks []*Task) bool { return explainNoPreemption(lost, tasks[0].Job, now) != "" }
+	allowed := slices.DeleteFunc(slices.Clone(preemptors), isSuspended)
+	if len(allowed) == 0 {
+		return now.Add(searchInterval)
 	}
-	if l.declined || l.suppressed { // free capacity is known only when all offers are held
+
+	if due := l.requestAllOffers(now); now.Before(due) {
+		l.preemptions.awaitsOffers = true
+		return due
+	}
+
+	agents := slices.Sorted(maps.Keys(l.tasksOn))
+	agents = slices.DeleteFunc(agents, func(id string) bool { return lost[id].agent != nil })
+	l.search = &search{preemptors: l.limitPreemptors(allowed), agents: agents}
+	return now.Add(idleSearchInterval)
+}
+
+// requestAllOffers requests a revive if any offer was declined or suppressed. It returns the earliest
+// time at which the leader may hold all offers, which is not after now if it does already.
+func (l *Leader) requestAllOffers(now time.Time) time.Time {
+	if l.declined || l.suppressed {
 		l.needsOffers = true
-		l.preemptions.awaitsOffers = true
-		l.preemptions.next = now.Add(offerTimeout)
-		return
+		return now.Add(offerTimeout)
 	}
-	if offersDue := l.lastRevive.Add(offerTimeout); now.Before(offersDue) {
-		l.preemptions.awaitsOffers = true
-		l.preemptions.next = offersDue
-		return
+	return l.lastRevive.Add(offerTimeout)
+}
+
+// limitPreemptors returns the part of the preemptors that one search serves. If there are too many
+// jobs, they take turns.
+func (p *preemptions) limitPreemptors(preemptors [][]*Task) (limited [][]*Task) {
+	if n := len(preemptors); n > maxJobsPerSearch {
+		first := p.firstJob % n
+		preemptors = slices.Concat(preemptors[first:], preemptors[:first])[:maxJobsPerSearch]
+		p.firstJob = first + maxJobsPerSearch
 	}
-	l.preemptions.next = now.Add(idleSearchInterval)
-	if n := len(waiting); n > maxJobsPerSearch {
-		first := l.preemptions.firstJob % n
-		waiting = slices.Concat(waiting[first:], waiting[:first])[:maxJobsPerSearch]
-		l.preemptions.firstJob = first + maxJobsPerSearch
+	for _, tasks := range preemptors {
+		limited = append(limited, tasks[:min(len(tasks), maxPlacementsPerJob)])
 	}
-	for i, tasks := range waiting {
-		waiting[i] = tasks[:min(len(tasks), maxPlacementsPerJob)]
-	}
-	agents := slices.DeleteFunc(slices.Sorted(maps.Keys(l.tasksOn)), func(id string) bool { return lost[id].agent != nil })
-	l.search = &search{waiting, agents}
-	l.continueSearch(now, d)
+	return limited
 }
 
 // searchHoldsOffers reports whether no offer may be declined, because a search needs all of them to
@@ -106,42 +135,53 @@ func (l *Leader) searchHoldsOffers(now time.Time) bool {
 	return l.preemptions.awaitsOffers && now.Before(l.lastRevive.Add(offerTimeout))
 }
 
-// continueSearch examines the next batch of agents. After the last batch it preempts the victims.
-func (l *Leader) continueSearch(now time.Time, d *Decision) {
+// continueSearch examines the next batch of agents. After the last batch it ends the search, preempts
+// the victims, and reports whether there are any.
+func (l *Leader) continueSearch(now time.Time, d *Decision) (preempted bool) {
+	eventsBefore := len(d.Events)
 	s := l.search
 	agents := s.agents[:min(len(s.agents), maxAgentsPerDecision)]
 	s.agents = s.agents[len(agents):]
-	last := len(s.agents) == 0
+	isLastBatch := len(s.agents) == 0
 	byAgent, classes := l.findVictims(now, agents, d)
 	candidates := func(agent string) []place.Victim { return byAgent.candidates(d.stops, agent) }
-	for _, tasks := range s.waiting {
+	for _, tasks := range s.preemptors {
 		tasks = slices.DeleteFunc(slices.Clone(tasks), func(t *Task) bool { return !l.isPending(t.ID) })
 		if len(tasks) == 0 {
 			continue
 		}
-		config := l.state.Config(tasks[0])
-		need := needOf(tasks[0].Job, config)
-		need.Avoid = l.excludedAgents()
-		need.Earmarked = l.earmarks.bindingOn(tasks[0].Slot(), config)
-		need.Penalty = l.penalty(now, tasks[0], clusterPenalty)
-		for _, k := range classes {
-			k.preemptible = canPreempt(&config.Job, &k.config.Job)
+		for _, class := range classes {
+			class.preemptible = canPreempt(&l.state.Config(tasks[0]).Job, &class.config.Job)
 		}
-		if last { // Vacate also checks whether capacity has become free elsewhere
-			l.addPreemptions(now, tasks, l.pool.Vacate(now, need, len(tasks), candidates), byAgent, d)
+		need := l.preemptorNeed(now, tasks[0])
+		if isLastBatch {
+			// Unlike VacateAmong, Vacate also notices capacity that has become free on other agents.
+			vacancies := l.pool.Vacate(now, need, len(tasks), candidates)
+			l.addPreemptions(now, tasks, vacancies, byAgent, d)
 			continue
 		}
+		// The best agents of this batch advance to a later one. Each is chosen for only one job.
 		for _, v := range l.pool.VacateAmong(now, need, len(tasks), slices.Values(agents), candidates) {
 			s.agents = append(s.agents, v.Agent)
 			delete(byAgent, v.Agent)
 		}
 	}
-	if last {
+	if isLastBatch {
 		l.search = nil
-		d.wakeAt(l.preemptions.next)
 	} else {
 		d.wakeAt(now)
 	}
+	return len(d.Events) > eventsBefore
+}
+
+// preemptorNeed returns what a vacancy must provide for a pending task.
+func (l *Leader) preemptorNeed(now time.Time, t *Task) place.Need {
+	config := l.state.Config(t)
+	need := needOf(t.Job, config)
+	need.Avoid = l.excludedAgents()
+	need.Earmarked = l.earmarks.bindingOn(t.Slot(), config)
+	need.Penalty = l.penalty(now, t, clusterPenalty)
+	return need
 }
 
 // addPreemptions adds an event for each vacancy that the SLA policies allow, and removes its agent from
@@ -163,29 +203,20 @@ func (l *Leader) addPreemptions(now time.Time, tasks []*Task, vacancies []place.
 		d.Events = append(d.Events, Event{At: now, Preempted: p})
 		tasks = tasks[1:]
 		delete(byAgent, v.Agent)
-		l.preemptions.next = now.Add(searchInterval)
 	}
 }
 
 // findPreemptors returns the tasks that have been pending long enough to preempt others,
 // grouped by queue, in placement order.
 func (l *Leader) findPreemptors(now time.Time, d *Decision) (preemptors [][]*Task) {
-	lowest, preemptible := map[priorityGroup]int{}, false
-	for _, job := range l.state.Jobs {
-		j := &job.Configs[job.Revision].Job
-		group := priorityGroup{j.Role, j.Tier}
-		if p, known := lowest[group]; !known || j.Priority < p {
-			lowest[group] = j.Priority
-		}
-		preemptible = preemptible || j.Tier != task.Preferred
-	}
+	lowest := l.state.findLowestRanks()
 	var queues []*queue
 	for _, key := range slices.Sorted(maps.Keys(l.queues)) {
 		for _, q := range l.queues[key] {
-			if !slices.ContainsFunc(q.tasks, l.isPending) || len(l.state.jobOf(q).Task.Storage) > 0 {
+			if !slices.ContainsFunc(q.tasks, l.isPending) {
 				continue
 			}
-			if j := l.state.jobOf(q); preemptible && j.Tier == task.Preferred || j.Priority > lowest[priorityGroup{j.Role, j.Tier}] {
+			if j := l.state.jobOf(q); len(j.Task.Storage) == 0 && lowest.isOutrankedBy(j) {
 				queues = append(queues, q)
 			}
 		}
@@ -200,21 +231,49 @@ func (l *Leader) findPreemptors(now time.Time, d *Decision) (preemptors [][]*Tas
 	return preemptors
 }
 
+// lowestRanks summarizes all jobs, so that no search is made for one that outranks none.
+type lowestRanks struct {
+	priorities     map[priorityGroup]int
+	hasPreemptible bool // some job is not in the preferred tier
+}
+
+func (s *State) findLowestRanks() lowestRanks {
+	lowest := lowestRanks{priorities: map[priorityGroup]int{}}
+	for _, job := range s.Jobs {
+		j := &job.Configs[job.Revision].Job
+		group := priorityGroup{j.Role, j.Tier}
+		if p, known := lowest.priorities[group]; !known || j.Priority < p {
+			lowest.priorities[group] = j.Priority
+		}
+		if j.Tier != task.Preferred {
+			lowest.hasPreemptible = true
+		}
+	}
+	return lowest
+}
+
+func (r lowestRanks) isOutrankedBy(j *task.Job) bool {
+	if j.Tier == task.Preferred && r.hasPreemptible {
+		return true
+	}
+	return j.Priority > r.priorities[priorityGroup{j.Role, j.Tier}]
+}
+
 // overdueTasks returns the tasks of a queue that have been pending for preemptionDelay. It omits
 // one task, the oldest first, for each agent that is already earmarked for the job.
 func (l *Leader) overdueTasks(now time.Time, q *queue, d *Decision) (tasks []*Task) {
-	kept := 0
+	earmarked := 0
 	for id := range l.earmarks.preempted {
 		if l.state.Agents[id].EarmarkedFor == q.job {
-			kept++
+			earmarked++
 		}
 	}
 	for _, id := range q.tasks {
 		if !l.isPending(id) || l.state.endangersHost(l.state.Tasks[id]) {
 			continue
 		}
-		kept--
-		if kept >= 0 {
+		if earmarked > 0 {
+			earmarked--
 			continue
 		}
 		t := l.state.Tasks[id]
