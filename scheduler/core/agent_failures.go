@@ -79,7 +79,8 @@ func (ap *applier) recordFailure(inst *Instance, t *Task, agentFault bool) {
 	a := ap.copyAgent(t.Agent)
 	failures := a.Jobs[t.Job]
 	// A job that runs nowhere else probably fails everywhere.
-	forJob := movable && (agentFault || ap.wasRejected(t) || ap.runsElsewhere(t)) && ap.now.Sub(failures.Last) >= failureDedupWindow
+	pointsToAgent := movable && (agentFault || ap.wasRejected(t) || ap.runsElsewhere(t))
+	forJob := pointsToAgent && ap.now.Sub(failures.Last) >= failureDedupWindow
 	if ap.Format >= failureExpiryFormat && !ap.Config(t).Job.Service { // a sick host fails a backlog within seconds
 		forJob = t.Status == TaskFailed && (t.Ran.IsZero() || ap.now.Sub(t.Ran) < failureDedupWindow)
 	}
@@ -216,7 +217,10 @@ func (ap *applier) countAgentFault(t *Task) {
 // recordFailureFormat2 is recordFailure for formats 1 and 2, in which the failures of any job
 // count against the agent for all jobs.
 func (ap *applier) recordFailureFormat2(inst *Instance, t *Task, agentFault bool) {
-	if t.Agent == "" || !agentFault && !ap.runsElsewhere(t) {
+	if t.Agent == "" {
+		return
+	}
+	if !agentFault && !ap.runsElsewhere(t) {
 		return
 	}
 	inst.Avoid = t.Agent

@@ -68,33 +68,36 @@ func (l *Leader) popDirtyQueues() []*queue {
 			}
 		}
 	}
-	open := slices.DeleteFunc(l.dirtyQueues, func(q *queue) bool {
+	var open []*queue
+	for _, q := range l.dirtyQueues {
 		q.dirty, q.cursor, q.onlyAvoided = false, 0, false
 		for len(q.tasks) > 0 && !l.isPending(q.tasks[0]) {
 			q.tasks = q.tasks[1:]
 		}
 		if len(q.tasks) > 0 {
-			return false
+			open = append(open, q)
+		} else {
+			l.deleteQueue(q)
 		}
-		l.queues[q.job] = slices.DeleteFunc(l.queues[q.job], func(other *queue) bool { return other == q })
-		if len(l.queues[q.job]) == 0 {
-			delete(l.queues, q.job)
-		}
-		return true
-	})
+	}
 	l.dirtyQueues, l.hasNewOffers = nil, false
 	return open
 }
 
-func (l *Leader) isPending(task string) bool {
-	t := l.state.Tasks[task]
-	return t != nil && t.Status == TaskPending
+func (l *Leader) deleteQueue(q *queue) {
+	l.queues[q.job] = slices.DeleteFunc(l.queues[q.job], func(other *queue) bool { return other == q })
+	if len(l.queues[q.job]) == 0 {
+		delete(l.queues, q.job)
+	}
 }
+
+func (l *Leader) isPending(task string) bool { return l.state.Tasks[task].isPending() }
 
 // nextPending returns the first task that is still pending and may be placed, or nil.
 func (l *Leader) nextPending(q *queue) *Task {
 	for ; q.cursor < len(q.tasks); q.cursor++ {
-		if t := l.state.Tasks[q.tasks[q.cursor]]; t != nil && t.Status == TaskPending && l.awaitedSibling(t) == nil && !l.state.endangersHost(t) {
+		t := l.state.Tasks[q.tasks[q.cursor]]
+		if t.isPending() && l.awaitedSibling(t) == nil && !l.state.endangersHost(t) {
 			return t
 		}
 	}
@@ -113,24 +116,21 @@ func (l *Leader) assignPending(now time.Time, d *Decision) {
 	}
 	for _, left := range l.state.groupByRank(l.popDirtyQueues(), competes) {
 		for len(left) > 0 && assigned < maxAssignments {
-			// One turn for each queue. The function returns true if the queue is done for this
-			// Decision.
-			left = slices.DeleteFunc(left, func(q *queue) bool {
+			unfinished := left[:0]
+			for _, q := range left {
 				t := l.nextPending(q)
-				if t == nil || assigned == maxAssignments {
-					return t == nil
+				if t == nil {
+					continue
 				}
-				if l.state.Config(t).hasStorage() {
-					l.volumes.placeQueue(now, q, d)
-					return true
+				if assigned < maxAssignments {
+					if done := l.takeTurn(now, q, t, d); done {
+						continue
+					}
+					assigned++
 				}
-				if !l.assignNext(now, q, t, d) {
-					l.assignEntitled(now, q, d)
-					return true
-				}
-				assigned++
-				return false
-			})
+				unfinished = append(unfinished, q)
+			}
+			left = unfinished
 		}
 		for _, q := range left {
 			l.markDirty(q)
@@ -144,6 +144,20 @@ func (l *Leader) assignPending(now time.Time, d *Decision) {
 	}
 }
 
+// takeTurn assigns t, the next pending task of a queue. If t has storage or does not fit, takeTurn
+// instead places what it can of the whole queue, which is then done for this Decision.
+func (l *Leader) takeTurn(now time.Time, q *queue, t *Task, d *Decision) (done bool) {
+	if l.state.Config(t).hasStorage() {
+		l.volumes.placeQueue(now, q, d)
+		return true
+	}
+	fits := l.assignNext(now, q, t, d)
+	if !fits {
+		l.assignEntitled(now, q, d)
+	}
+	return !fits
+}
+
 // assignNext assigns t, the next pending task of a queue, and reports whether it fits.
 func (l *Leader) assignNext(now time.Time, q *queue, t *Task, d *Decision) bool {
 	fit, ok := l.findPlacement(now, q, t, d)
@@ -152,7 +166,9 @@ func (l *Leader) assignNext(now time.Time, q *queue, t *Task, d *Decision) bool 
 	}
 	d.assign(now, l.state, t, fit)
 	for _, e := range l.earmarks.byAgent[fit.Agent.ID] {
-		e.used = e.used || (e.kind == preemptionEarmark && e.slot.Job == t.Job)
+		if e.kind == preemptionEarmark && e.slot.Job == t.Job {
+			e.used = true
+		}
 	}
 	l.turns++
 	q.turn = l.turns
@@ -268,7 +284,7 @@ func (l *Leader) newWakeEvent(now time.Time) *Woken {
 	l.state.timers.forEachDue(now, 0, func(name string) {
 		t := l.state.Tasks[name]
 		switch {
-		case l.pool == nil || t == nil || t.Status != TaskPending || t.Until.IsZero():
+		case l.pool == nil || !t.isPending() || t.Until.IsZero():
 		case l.state.awaitsSkip(t):
 			w.AwaitingHost = append(w.AwaitingHost, name)
 		case len(w.Vetoes) < maxVetoes:

@@ -87,7 +87,9 @@ func (l *Leader) penalty(now time.Time, t *Task, allJobs int) func(agent string)
 			penalty = jobPenalty + int(failed.Number)
 		case slices.Contains(inst.FailedOn, id):
 			penalty = jobPenalty + 1
-		case inForce && isBatch, avoidedByUpdate[id], f.Count > 0 && now.Sub(f.Last) < avoidDuration:
+		case inForce && isBatch,
+			avoidedByUpdate[id],
+			f.Count > 0 && now.Sub(f.Last) < avoidDuration:
 			penalty = jobPenalty
 		}
 		if now.Before(s.copyAgent(id).Avoided) {
@@ -148,7 +150,8 @@ func (l *Leader) shunnedAgents(now time.Time, t *Task) map[string]time.Time {
 		if id == previous && !isService {
 			until = f.Last.Add(retryShunTime)
 		}
-		if f.Count >= avoidThreshold && now.Before(until) && (id == previous || !isService) {
+		appliesToTask := id == previous || !isService
+		if appliesToTask && f.Count >= avoidThreshold && now.Before(until) {
 			shunned[id] = until
 		}
 	}

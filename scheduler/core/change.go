@@ -78,7 +78,10 @@ func (ap *applier) recordDrainedHosts() {
 	done := map[string]bool{}
 	for _, id := range ap.changed {
 		t := ap.Tasks[id]
-		if t == nil || t.Status.Active() || ap.Drains[t.Host] == nil || ap.drainingCount[t.Host] > 0 || done[t.Host] {
+		if t == nil || t.Status.Active() || done[t.Host] {
+			continue
+		}
+		if ap.Drains[t.Host] == nil || ap.drainingCount[t.Host] > 0 {
 			continue
 		}
 		done[t.Host] = true

@@ -103,6 +103,17 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
+// firstDeadline is earlier for times in which zero means never.
+func firstDeadline(a, b time.Time) time.Time {
+	if a.IsZero() {
+		return b
+	}
+	if b.IsZero() {
+		return a
+	}
+	return earlier(b, a)
+}
+
 func earlier(a, b time.Time) time.Time {
 	if a.Before(b) {
 		return a

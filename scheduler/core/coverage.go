@@ -72,7 +72,9 @@ func (s *State) coverageDelta(job *Job, hosts int, now time.Time) (missing int, 
 	present, free := s.countPresent(job)
 	for i := range job.Size {
 		slot := Slot{job.Key, i}
-		if t := s.Tasks[s.Instances[slot].Task]; s.Instances[slot].Wanted == Runs && t != nil && t.Status == TaskPending && now.Sub(t.Since()) >= absentTimeout {
+		inst := s.Instances[slot]
+		t := s.Tasks[inst.Task]
+		if inst.Wanted == Runs && t.isPending() && now.Sub(t.Since()) >= absentTimeout {
 			waiting = append(waiting, i)
 		}
 	}

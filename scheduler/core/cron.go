@@ -58,6 +58,9 @@ const (
 // even if it has no tasks.
 func (j *Job) Scheduled() bool { return j.Cron != nil && j.Cron.Suspended != CronKilled }
 
+// expectsRun reports whether the job is Scheduled or has a queued run.
+func (j *Job) expectsRun() bool { return j.Scheduled() || (j.Cron != nil && j.Cron.Waiting != nil) }
+
 // isIdle reports whether a job has no active task and no wanted instance.
 func (s *State) isIdle(j *Job) bool {
 	if index := s.jobs[j.Key]; index != nil && len(index.active) > 0 {

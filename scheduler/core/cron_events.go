@@ -37,7 +37,9 @@ func (ap *applier) setSchedule(job Job, c Config) {
 	next := Cron{After: ap.now}
 	if job.Cron != nil {
 		next = *job.Cron
-		if old := &job.Configs[job.Revision].Job; old.CronSchedule != c.Job.CronSchedule || old.CronTimezone != c.Job.CronTimezone || next.Suspended == CronKilled {
+		old := &job.Configs[job.Revision].Job
+		hasNewSchedule := old.CronSchedule != c.Job.CronSchedule || old.CronTimezone != c.Job.CronTimezone
+		if hasNewSchedule || next.Suspended == CronKilled {
 			next.advanceTo(ap.now) // the new schedule does not apply retroactively
 		}
 		if next.Suspended == CronKilled {
@@ -95,7 +97,8 @@ func (ap *applier) updateCronJob(u *Updated) *RejectedError {
 // triggerRun starts, queues or skips a run that is due, according to the job's policies.
 func (ap *applier) triggerRun(t *Triggered) *RejectedError {
 	job := ap.Jobs[t.Job]
-	if job == nil || job.Cron == nil || job.Cron.Suspended != "" || job.Revision != t.Revision || !t.Due.After(job.Cron.After) {
+	isScheduled := job != nil && job.Cron != nil && job.Cron.Suspended == ""
+	if !isScheduled || job.Revision != t.Revision || !t.Due.After(job.Cron.After) {
 		return reject(Conflict, "job %s is no longer due at %s", task.Quote(string(t.Job)), t.Due.Format(time.RFC3339))
 	}
 	c, run := *job.Cron, CronRun{Due: t.Due, First: t.First}

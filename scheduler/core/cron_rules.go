@@ -100,7 +100,8 @@ func (ap *applier) stopRun(job *Job, reason string) {
 // continueCron finishes the current run once its last task has exited, and starts the queued
 // run, if any.
 func (ap *applier) continueCron(job *Job) {
-	if job.Cron.Running == nil && job.Cron.Waiting == nil || !ap.isIdle(job) {
+	hasRun := job.Cron.Running != nil || job.Cron.Waiting != nil
+	if !hasRun || !ap.isIdle(job) {
 		return
 	}
 	c := *job.Cron
@@ -203,9 +204,15 @@ func (c *Cron) recordRun(run *CronRun) {
 		c.Success = run.Ended
 	}
 	runs := slices.Clone(c.RecentRuns)
-	if n := len(runs); n > 0 && run.Began.IsZero() && runs[n-1].Began.IsZero() && runs[n-1].Why == run.Why && runs[n-1].Due.Before(run.firstDue()) {
+	if n := len(runs); n > 0 && run.repeatsSkip(runs[n-1]) {
 		run.First = runs[n-1].firstDue()
 		runs = runs[:n-1]
 	}
 	c.RecentRuns = append(runs[max(0, len(runs)-maxPastRuns+1):], run)
+}
+
+// repeatsSkip reports whether r is due after previous, and both were skipped for the same reason.
+func (r *CronRun) repeatsSkip(previous *CronRun) bool {
+	bothSkipped := r.Began.IsZero() && previous.Began.IsZero()
+	return bothSkipped && previous.Why == r.Why && previous.Due.Before(r.firstDue())
 }

@@ -163,7 +163,9 @@ func (ap *applier) moveTask(m *Moved) *RejectedError {
 		ap.beginOverlap(t.Slot())
 		return nil
 	}
-	if _, free := ap.countPresent(job); job.runsEverywhere() && inst.Task == t.ID && inst.Wanted == Runs && free > 0 { // applyCoverage restarts it when the host returns
+	_, removable := ap.countPresent(job)
+	isWantedTask := inst.Task == t.ID && inst.Wanted == Runs
+	if job.runsEverywhere() && isWantedTask && removable > 0 { // applyCoverage restarts it when the host returns
 		next := *inst
 		next.Wanted = Absent
 		ap.Instances[t.Slot()] = &next
@@ -184,7 +186,11 @@ func (s *State) needsMove(t *Task, now time.Time) bool {
 	if d == nil || inst == nil || !t.Status.Active() || t.KillReason != "" {
 		return false
 	}
-	return !now.Before(d.Deadline) || t.Status != TaskPartitioned && (!inst.Overlap || t.Number >= inst.First)
+	if !now.Before(d.Deadline) {
+		return true
+	}
+	hasReplacement := inst.Overlap && t.Number < inst.First
+	return t.Status != TaskPartitioned && !hasReplacement
 }
 
 // endTime returns when the maintenance ends automatically, or zero if it does not. If the Mesos
@@ -217,7 +223,7 @@ func (s *State) wantsOverlap(t *Task) bool {
 // isOnWatch reports whether an update or an overlap is waiting for the newest task of an instance.
 func (s *State) isOnWatch(slot Slot) bool {
 	inst := s.Instances[slot]
-	return inst.Overlap || !inst.Updating.IsZero()
+	return inst.Overlap || inst.isInFlight()
 }
 
 // killReason returns the reason recorded for the tasks that the drain stops.

@@ -29,7 +29,9 @@ func summarizeDrains(drains map[string]*Drain) drainSummary {
 // none, next is valid afterward.
 func (ds *drainSummary) check(now time.Time, drains map[string]*Drain) (ended []string) {
 	now = now.Round(0) // the times of drains are wall-clock times
-	if !ds.checked.IsZero() && !now.Before(ds.checked) && (ds.next.IsZero() || now.Before(ds.next)) {
+	wasChecked := !ds.checked.IsZero() && !now.Before(ds.checked)
+	isDue := !ds.next.IsZero() && !now.Before(ds.next)
+	if wasChecked && !isDue {
 		return nil
 	}
 	ds.checked, ds.next = time.Time{}, time.Time{}
@@ -39,8 +41,8 @@ func (ds *drainSummary) check(now time.Time, drains map[string]*Drain) (ended []
 			ended = append(ended, host)
 		}
 		for _, at := range [...]time.Time{end, d.Deadline} {
-			if now.Before(at) && (ds.next.IsZero() || at.Before(ds.next)) {
-				ds.next = at
+			if now.Before(at) {
+				ds.next = firstDeadline(ds.next, at)
 			}
 		}
 	}

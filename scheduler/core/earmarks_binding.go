@@ -62,7 +62,8 @@ func (e *earmark) binds(slot Slot, config *Config, entitled bool) bool {
 // just freed, and the replaced instance would fail for lack of one.
 func (l *Leader) awaitedSibling(t *Task) (first *Task) {
 	firstInLine, job := l.earmarks.firstInLine[t.Job], l.state.Jobs[t.Job]
-	if len(firstInLine) == 0 || (job.Update == nil && job.Rolling == nil) || l.state.isTiedToHost(t) {
+	hasRollout := job.Update != nil || job.Rolling != nil
+	if len(firstInLine) == 0 || !hasRollout || l.state.isTiedToHost(t) {
 		return nil
 	}
 	// A skipped instance waits even if it has an earmark, because the update succeeds without it.

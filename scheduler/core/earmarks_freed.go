@@ -44,13 +44,14 @@ func (l *Leader) earmarkForReplacement(now time.Time, slot Slot) bool {
 		return false
 	}
 	t := s.Tasks[inst.Task]
-	if t == nil || (t.Status != TaskPending && t.Status != TaskThrottled) {
+	if t == nil || !t.Status.awaitsPlacement() {
 		return false
 	}
 	// An update that has stopped the instance's task fails unless the replacement is placed, so
 	// that goes first even without an earmark.
-	inFlight := !inst.Updating.IsZero() && !inst.Hostless
-	if !l.earmarkFromAncestor(now, t) && !inFlight {
+	updateNeedsIt := inst.isInFlight() && !inst.Hostless
+	earmarked := l.earmarkFromAncestor(now, t)
+	if !earmarked && !updateNeedsIt {
 		return false
 	}
 	if l.earmarks.firstInLine[t.Job] == nil {
@@ -93,10 +94,11 @@ func (l *Leader) earmarkFallback(now time.Time, slot Slot) bool {
 	if inst == nil || inst.hasLongBackoff(now) {
 		return false
 	}
-	updating := job.Update != nil && !inst.Updating.IsZero()
+	updating := job.Update != nil && inst.isInFlight()
 	t := s.Tasks[inst.Task]
 	old := t
-	for old != nil && (old.Ran.IsZero() || (updating && old.Revision == job.Update.Revision)) {
+	isOfUpdate := func(t *Task) bool { return updating && t.Revision == job.Update.Revision }
+	for old != nil && (old.Ran.IsZero() || isOfUpdate(old)) {
 		old = s.Tasks[old.Ancestor]
 	}
 	if old == nil || old.Status.Active() {
@@ -105,9 +107,12 @@ func (l *Leader) earmarkFallback(now time.Time, slot Slot) bool {
 	l.earmarks.dependOnAgent(old)
 	hasReturned := t.Agent == old.Agent && resourcesOf(s.Config(t)).Covers(resourcesOf(s.Config(old)))
 	// No earmark is needed if the replacement occupies at least the same resources, which its own
-	// exit would free. Nor is there one for a pending replacement that is too large for the old
-	// agent.
-	if hasReturned || (t.Agent == "" && !l.capacityOf(old.Agent).Covers(resourcesOf(s.Config(t)))) {
+	// exit would free.
+	if hasReturned {
+		return false
+	}
+	// Nor is there one for a pending replacement that is too large for the old agent.
+	if t.Agent == "" && !l.capacityOf(old.Agent).Covers(resourcesOf(s.Config(t))) {
 		return false
 	}
 	until := old.Since().Add(freedOfferTimeout)

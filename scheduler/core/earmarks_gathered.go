@@ -33,8 +33,11 @@ func (l *Leader) earmarkGathered(now time.Time) {
 // way to get resources: it is not in firstInLine, has not preempted, and has no storage. An
 // instance that has never been placed does not gather.
 func (l *Leader) mayGather(t *Task) bool {
-	return t != nil && t.Status == TaskPending && l.state.placedAncestor(t) != nil &&
-		l.earmarks.firstInLine[t.Job][t.Instance] == nil && !t.hasPreempted() && !l.state.Config(t).hasStorage()
+	if !t.isPending() || l.state.placedAncestor(t) == nil {
+		return false
+	}
+	isFirstInLine := l.earmarks.firstInLine[t.Job][t.Instance] != nil
+	return !isFirstInLine && !t.hasPreempted() && !l.state.Config(t).hasStorage()
 }
 
 // ignoresGathering reports whether the tasks of a job may use gathered resources. Gathering has no
@@ -68,7 +71,10 @@ func (l *Leader) findWaiters(now time.Time) (waiters []place.Waiter) {
 func (l *Leader) batchTasksOn(agent string) (tasks []place.FiniteTask) {
 	for _, id := range l.tasksOn[agent] {
 		t := l.state.Tasks[id]
-		if c := l.state.Config(t); t.Status.Active() && !c.Job.Service && !c.hasStorage() && l.earmarks.exiting[id].IsZero() {
+		if !t.Status.Active() || !l.earmarks.exiting[id].IsZero() {
+			continue
+		}
+		if c := l.state.Config(t); !c.Job.Service && !c.hasStorage() {
 			tasks = append(tasks, place.FiniteTask{Resources: resourcesOf(c), Ports: len(t.Ports), Started: t.Since()})
 		}
 	}

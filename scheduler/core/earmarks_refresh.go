@@ -13,11 +13,11 @@ import (
 //   - A batch task that has exited has freed resources that can be gathered. The exit of a cron run
 //     is not progress for the gatherer, because the next run may take them again.
 func (l *Leader) trackReplacement(t *Task) {
-	waits := t.Status == TaskPending || t.Status == TaskThrottled
+	isUnplacedReplacement := t.Status.awaitsPlacement() && t.Ancestor != ""
 	switch {
 	case t.Status == TaskKilling:
 		l.earmarks.expectExit(t.ID, t.Since().Add(maxEarmarkTime))
-	case ((waits && t.Ancestor != "") || t.Status.isTerminal()) && l.state.Config(t).Job.Service:
+	case (isUnplacedReplacement || t.Status.isTerminal()) && l.state.Config(t).Job.Service:
 		l.earmarks.trackInstance(t.Slot())
 	case t.Status.isTerminal() && t.Agent != "":
 		l.earmarks.gatherer.RecordExit(t.Agent, !ignoresGathering(&l.state.Config(t).Job))

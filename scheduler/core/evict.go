@@ -32,7 +32,7 @@ func (ap *applier) evict(e *Evicted) *RejectedError {
 // mayBeLaunched reports whether a task is waiting for placement only according to a backup. Mesos would
 // reject a second launch with its ID. t may be nil.
 func (t *Task) mayBeLaunched() bool {
-	return t != nil && t.FromBackup && (t.Status == TaskPending || t.Status == TaskThrottled)
+	return t != nil && t.FromBackup && t.Status.awaitsPlacement()
 }
 
 // lacksAssignment reports whether a task may run, but the State does not have its host or ports. That

@@ -85,8 +85,8 @@ func (s *State) nextMaturity(job *Job, now time.Time, after time.Duration) (next
 		if !t.Ready() {
 			continue
 		}
-		if at := t.Since().Add(after); at.After(now) && (next.IsZero() || at.Before(next)) {
-			next = at
+		if at := t.Since().Add(after); at.After(now) {
+			next = firstDeadline(next, at)
 		}
 	}
 	return next

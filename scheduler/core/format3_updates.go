@@ -11,6 +11,19 @@ import (
 // few instances are ready. Instances in flight have their own deadlines. Others may never become
 // ready, so that wait has a deadline too.
 
+// chooseNextFormat3 reports whether an update that is not paced may start on another instance. From
+// pacedFormat on, it always may, because an update with sla_aware is paced.
+func (ap *applier) chooseNextFormat3(key Key, u *Update, budget *allowance) bool {
+	job := ap.Jobs[key]
+	if ap.isCoordinated(job) {
+		return ap.chooseCoordinatedInstance(key, u)
+	}
+	if c := job.updateConfig(); c.SLAAware && !c.Overlap {
+		return ap.chooseNextInstance(key, u, budget)
+	}
+	return true
+}
+
 // chooseNextInstance reports whether the job's sla_policy lets the update start on another
 // instance. While no ready instance may be stopped, it moves an unready one to the front.
 func (ap *applier) chooseNextInstance(key Key, u *Update, budget *allowance) bool {
@@ -56,7 +69,8 @@ func (ap *applier) restoredButUnready(job *Job, u *Update) int {
 	for i := range job.Size {
 		inst := ap.Instances[Slot{job.Key, i}]
 		t := ap.Tasks[inst.Task]
-		if !ap.meetsWatchCondition(t) || t.Health == nil || t.Health.Failures == 0 || t.Revision == u.Revision || !inst.Updating.IsZero() {
+		isRestored := ap.meetsWatchCondition(t) && t.Revision != u.Revision && !inst.isInFlight()
+		if !isRestored || !t.hasProcessFailures() {
 			continue
 		}
 		counted := t.Ready() && ap.now.Sub(t.Since()) >= minAge
@@ -105,7 +119,7 @@ func (u *Update) blockedUntil(job *Job) time.Time {
 // addWaitsFormat3 adds to waits, by task ID, why an update with sla_aware does not replace tasks.
 func (s *State) addWaitsFormat3(job *Job, now time.Time, waits map[string]string) {
 	u := job.Update
-	if s.isPaced(job) || s.isCoordinated(job) || job.updateConfig().Overlap || (u.Status != RollingForward && u.Status != RollingBack) {
+	if s.isPaced(job) || s.isCoordinated(job) || job.updateConfig().Overlap || !u.isRolling() {
 		return
 	}
 	reason := s.explainShortage(job, now)

@@ -85,7 +85,10 @@ func (t *Task) restartRequest() health.RestartRequest {
 // WaitsForRestart reports whether a task is waiting for permission to restart, and can be
 // reached. t may be nil.
 func (t *Task) WaitsForRestart() bool {
-	return t != nil && t.Healing != nil && !t.Healing.Wait.Since.IsZero() && (t.Status == TaskRunning || t.Status == TaskStarting)
+	if t == nil || t.Healing == nil {
+		return false
+	}
+	return !t.Healing.Wait.Since.IsZero() && t.Status.isStartingOrRunning()
 }
 
 // isRestarting reports whether the executor has acted on a request and is not ready again.
@@ -102,7 +105,9 @@ func (ap *applier) trackRestart(old, t *Task, next Status) {
 		return
 	}
 	h := t.healing()
-	if !h.Wait.Since.IsZero() && request.State == "" && next.Active() && t.Health != nil && t.Health.Ready && t.Health.Restarts == old.Health.Restarts {
+	stopsWaiting := !h.Wait.Since.IsZero() && request.State == ""
+	isReady := next.Active() && t.Health != nil && t.Health.Ready
+	if stopsWaiting && isReady && t.Health.Restarts == old.Health.Restarts {
 		ap.recordHealingChange(t, RestartWithdrawn, "no longer needs a restart: check %s has recovered", previous.Check)
 	}
 	h.Wait = ap.nextWait(h.Wait, previous, request)
@@ -142,7 +147,8 @@ func (ap *applier) nextHold(t *Task, hold RestartHold, previous, request health.
 	case hold.TimedOut && request.Waiting(): // it never had a grant, so it must wait its turn
 		hold = RestartHold{}
 	}
-	if !isRestarting(request) || request.ID == previous.ID && request.State == previous.State {
+	isUnchanged := request.ID == previous.ID && request.State == previous.State
+	if !isRestarting(request) || isUnchanged {
 		return hold
 	}
 	timedOut := request.State == health.RestartTimedOut

@@ -41,7 +41,8 @@ func (ap *applier) expireTask(t *Task) {
 func (ap *applier) trimHistory(key Key) {
 	for j := ap.jobs[key]; j != nil && len(j.ended) > 0; j = ap.jobs[key] {
 		age := ap.now.Sub(j.ended[0].at)
-		if age < minHistoryAge || age < maxHistoryAge && len(j.ended) <= maxHistoryTasks {
+		withinLimits := age < maxHistoryAge && len(j.ended) <= maxHistoryTasks
+		if age < minHistoryAge || withinLimits {
 			return
 		}
 		ap.retainOrDelete(ap.Tasks[j.ended[0].id])

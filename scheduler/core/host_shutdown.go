@@ -202,7 +202,7 @@ func (l *Leader) expireShutdowns(now time.Time, d *Decision) {
 // not tied to hosts, so any shutdown counts for them, unless the job has a surplus instance that
 // could become Absent instead.
 func (l *Leader) awaitsHost(t *Task) bool {
-	if len(l.shutdowns.agents) == 0 || t == nil || t.Status != TaskPending {
+	if len(l.shutdowns.agents) == 0 || !t.isPending() {
 		return false
 	}
 	s := l.state
@@ -225,10 +225,10 @@ func (l *Leader) jobAwaitsHost(job Key) bool {
 
 // restartStartTimeout makes the start_timeout of a pending task, which may be nil, begin now.
 func (ap *applier) restartStartTimeout(old *Task) {
-	if old == nil || old.Status != TaskPending || old.Until.IsZero() {
+	if !old.isPending() || old.Until.IsZero() {
 		return
 	}
-	if current := ap.Instances[old.Slot()]; current != nil && !current.Updating.IsZero() {
+	if current := ap.Instances[old.Slot()]; current != nil && current.isInFlight() {
 		inst := *current
 		inst.Updating = ap.now
 		ap.Instances[old.Slot()] = &inst

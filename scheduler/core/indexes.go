@@ -81,15 +81,17 @@ func (s *State) Counts(job Key) map[Status]int {
 
 // indexInstance updates the indexes after an instance or its newest task has changed.
 func (s *State) indexInstance(slot Slot) {
-	index, status, runs, serves := s.jobs[slot.Job], Status(""), false, false
+	index := s.jobs[slot.Job]
 	if index == nil {
 		return
 	}
-	steady, idle, level := false, false, levelDown
+	var status Status
+	var runs, ready, steady, idle bool
+	level := levelDown
 	if job, inst := s.Jobs[slot.Job], s.Instances[slot]; job != nil && inst != nil && slot.Instance < job.Size {
 		runs = inst.Wanted == Runs
 		if t := s.Tasks[inst.Task]; t != nil {
-			status, serves = t.Status, t.Ready()
+			status, ready = t.Status, t.Ready()
 			level = s.servingTaskOf(slot, inst, t).level()
 			if s.hasNoFailures(inst, t) {
 				steady = level == levelReady
@@ -110,7 +112,7 @@ func (s *State) indexInstance(slot Slot) {
 	index.steady[slot.Instance] = steady
 	index.idle[slot.Instance] = idle
 	index.wanted += setFlag(&index.isWanted[slot.Instance], runs)
-	index.ready += setFlag(&index.isReady[slot.Instance], serves)
+	index.ready += setFlag(&index.isReady[slot.Instance], ready)
 	previous := index.statuses[slot.Instance]
 	if previous == status {
 		return
@@ -127,7 +129,8 @@ func (s *State) indexInstance(slot Slot) {
 // setFlag sets a flag and returns the change in the number of set flags: -1, 0 or 1.
 func setFlag(flag *bool, to bool) int {
 	previous := *flag
-	switch *flag = to; {
+	*flag = to
+	switch {
 	case to == previous:
 		return 0
 	case to:

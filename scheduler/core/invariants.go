@@ -28,7 +28,10 @@ func (s *State) checkReferences() error {
 		}
 	}
 	for id, t := range s.Tasks {
-		if j := s.Jobs[t.Job]; j == nil || j.Configs[t.Revision] == nil || t.ID != id || len(t.Events) == 0 || t.Number > s.TasksCreated {
+		j := s.Jobs[t.Job]
+		hasConfig := j != nil && j.Configs[t.Revision] != nil
+		isWellFormed := t.ID == id && len(t.Events) > 0 && t.Number <= s.TasksCreated
+		if !hasConfig || !isWellFormed {
 			return fmt.Errorf("task %s of job %s has no configuration or no history", id, t.Job)
 		}
 		if t.Agent != "" && s.Agents[t.Agent] == nil {
@@ -58,11 +61,15 @@ func (s *State) checkInvariants() error {
 			if err := s.checkInstance(Slot{key, i}); err != nil {
 				return err
 			}
-			if !s.Instances[Slot{key, i}].Updating.IsZero() {
+			if s.Instances[Slot{key, i}].isInFlight() {
 				inFlight++
 			}
 		}
-		if u := j.Update; u == nil && inFlight > 0 || u != nil && u.InFlight != inFlight {
+		recorded := 0
+		if j.Update != nil {
+			recorded = j.Update.InFlight
+		}
+		if recorded != inFlight {
 			return fmt.Errorf("the update of job %s does not match its %d instances in flight", key, inFlight)
 		}
 	}
@@ -83,10 +90,21 @@ func (s *State) checkInstance(slot Slot) error {
 	switch {
 	case inst.Wanted == Runs && len(active) == 0:
 		return fmt.Errorf("instance %s is wanted but has no task", slot)
-	case wanted > 1 && !(inst.Overlap && wanted == 2), inst.Wanted != Runs && wanted > 0:
+	case wanted > inst.maxWantedTasks():
 		return fmt.Errorf("instance %s (desired state %q) has %d tasks that are not being killed", slot, inst.Wanted, wanted)
 	}
 	return nil
+}
+
+// maxWantedTasks returns how many active tasks the instance may have that are not being killed.
+func (inst *Instance) maxWantedTasks() int {
+	switch {
+	case inst.Wanted != Runs:
+		return 0
+	case inst.Overlap:
+		return 2
+	}
+	return 1
 }
 
 // checkHealing checks that the scheduler's view of a task's request matches the task's summary.

@@ -244,22 +244,26 @@ func (l *Leader) Disconnected() { l.pool = nil }
 
 // Offer adds an offer from the master.
 func (l *Leader) Offer(now time.Time, o place.Offer) {
-	if l.pool != nil && !l.withholdOffer(now, o) {
-		if known := l.agents[o.Agent.ID]; known.Offered.IsZero() || !known.Lost.IsZero() {
-			l.coverage.recount()
-			initMap(&l.earmarks.arrived)
-			l.earmarks.arrived[o.Agent.ID] = now.Add(arrivalEarmarkTime)
-			l.awaitConfirmation(now, o.Agent.ID)
-		}
-		l.pool.Add(now, o)
-		l.earmarks.agentChanged(o.Agent.ID)
-		l.earmarks.gatherer.RecordOffer(now, o.Agent.ID)
-		l.agents[o.Agent.ID] = KnownAgent{Offer: o, Offered: now}
-		l.excludeIfDrained(o.Agent.ID, o.Agent.Host)
-		l.recordAvailable(&o)
-		l.volumes.offered(&o)
-		l.hasNewOffers, l.offerDeadline = true, time.Time{}
+	if l.pool == nil {
+		return
 	}
+	if withheld := l.withholdOffer(now, o); withheld {
+		return
+	}
+	if known := l.agents[o.Agent.ID]; known.Offered.IsZero() || !known.Lost.IsZero() {
+		l.coverage.recount()
+		initMap(&l.earmarks.arrived)
+		l.earmarks.arrived[o.Agent.ID] = now.Add(arrivalEarmarkTime)
+		l.awaitConfirmation(now, o.Agent.ID)
+	}
+	l.pool.Add(now, o)
+	l.earmarks.agentChanged(o.Agent.ID)
+	l.earmarks.gatherer.RecordOffer(now, o.Agent.ID)
+	l.agents[o.Agent.ID] = KnownAgent{Offer: o, Offered: now}
+	l.excludeIfDrained(o.Agent.ID, o.Agent.Host)
+	l.recordAvailable(&o)
+	l.volumes.offered(&o)
+	l.hasNewOffers, l.offerDeadline = true, time.Time{}
 }
 
 // Rescind removes an offer that the master has rescinded.
@@ -277,7 +281,8 @@ func (l *Leader) HandleReport(now time.Time, r Reported) {
 	l.detectAgentDrain(now, r)
 	initMap(&l.outdatedTasks)
 	l.outdatedTasks[r.Task] = true
-	if t := l.state.Tasks[r.Task]; t.Listed() && (r.Status != TaskRunning || r.Health == nil || !r.Health.Ready) {
+	staysReady := r.Status == TaskRunning && r.Health != nil && r.Health.Ready
+	if t := l.state.Tasks[r.Task]; t.Listed() && !staysReady {
 		initMap(&l.outdated)
 		l.outdated[t.Job] = true
 	}
@@ -373,53 +378,21 @@ func (l *Leader) useOffers(now time.Time, d *Decision) {
 	}
 }
 
-func (d *Decision) wakeAt(at time.Time) {
-	if !at.IsZero() && (d.Wake.IsZero() || at.Before(d.Wake)) {
-		d.Wake = at
-	}
-}
+func (d *Decision) wakeAt(at time.Time) { d.Wake = firstDeadline(d.Wake, at) }
 
 // taskChanged updates the queues and timers after a task has changed. old is nil for a new
 // task, and current is nil for a deleted one.
 func (l *Leader) taskChanged(old, current *Task) {
-	if current != nil && (old == nil || old.Status != current.Status || old.KillReason != current.KillReason) {
-		l.preemptions.hasRankedJobs = l.preemptions.hasRankedJobs || hasRank(&l.state.Config(current).Job)
-		if job := l.state.Jobs[current.Job]; job.runsEverywhere() || job.Configs[job.Revision].Job.Everywhere {
-			l.coverage.track(current.Job)
-		}
-		if l.state.lacksAssignment(current) {
-			initMap(&l.unassigned)
-			l.unassigned[current.ID] = true
-		}
-		l.trackReplacement(current)
-		switch current.Status {
-		case TaskPending:
-			l.enqueue(current)
-		case TaskAssigned:
-			l.reconcileTimers.add(timer{current.Since().Add(launchReconcileDelay), current.Number, current.ID})
-		case TaskPartitioned:
-			initMap(&l.partitioned)
-			l.partitioned[current.ID] = true
-		case TaskKilling:
-			l.kills.sendBy(current, time.Time{})
-		case TaskLost:
-			// The kill has timed out, so the task may still be running.
-			if old != nil && old.Status == TaskKilling && !current.Since().Before(old.Until) {
-				l.reconcileTimers.add(timer{current.Since(), current.Number, current.ID})
-			}
-		}
-	}
-	if old != nil && current != nil && (old.KillNow != current.KillNow || old.PreemptedFor != current.PreemptedFor) {
-		l.kills.sendBy(current, time.Time{}) // it has become more urgent
+	switch {
+	case old == nil:
+		l.taskCreated(current)
+	case current != nil:
+		l.taskModified(old, current)
+	case l.state.jobs[old.Job] == nil: // the job's last task was deleted
+		delete(l.avoided.byJob, old.Job)
 	}
 	if current != nil && current.AwaitsReport {
 		l.requestReport(current, current.Until.Add(-reportTimeout))
-	}
-	if old == nil {
-		l.trackOneOff(current)
-	}
-	if old == nil && l.unreported[current.Ancestor] {
-		l.lateOverlaps = append(l.lateOverlaps, current.Ancestor)
 	}
 	t := cmp.Or(current, old)
 	l.reexamineRollout(t.Job)
@@ -429,23 +402,69 @@ func (l *Leader) taskChanged(old, current *Task) {
 	for _, q := range queues {
 		l.markDirty(q)
 	}
-	if len(queues) > 0 && old.activeAgent() != "" && current.activeAgent() == "" { // a task has left its agent, so a limit may now allow another one
+	hasLeftAgent := old.activeAgent() != "" && current.activeAgent() == ""
+	if len(queues) > 0 && hasLeftAgent { // a limit may now allow another task there
 		l.needsOffers = true
 		if current != nil && current.Status == TaskFinished {
 			queues[0].succeededOn = current.Agent
 		}
-	}
-	if current == nil && l.state.jobs[old.Job] == nil {
-		delete(l.avoided.byJob, old.Job)
-	}
-	if current != nil && current.Status == TaskRunning && old != nil && old.Status != TaskRunning {
-		l.markReachable(current.Agent)
 	}
 	l.trackRestartRequests(current)
 	l.trackCrashLoop(current)
 	l.indexAgent(old, current)
 	l.volumes.taskChanged(old, current)
 	l.syncPool(old, current)
+}
+
+// taskCreated is the part of taskChanged for a task that is new to this Leader.
+func (l *Leader) taskCreated(t *Task) {
+	l.statusChanged(nil, t)
+	l.trackOneOff(t)
+	if l.unreported[t.Ancestor] {
+		l.lateOverlaps = append(l.lateOverlaps, t.Ancestor)
+	}
+}
+
+// taskModified is the part of taskChanged for a task that is neither new nor deleted.
+func (l *Leader) taskModified(old, current *Task) {
+	if old.Status != current.Status || old.KillReason != current.KillReason {
+		l.statusChanged(old, current)
+	}
+	if old.KillNow != current.KillNow || old.PreemptedFor != current.PreemptedFor {
+		l.kills.sendBy(current, time.Time{}) // it has become more urgent
+	}
+	if current.Status == TaskRunning && old.Status != TaskRunning {
+		l.markReachable(current.Agent)
+	}
+}
+
+// statusChanged enters a task in the lists of candidates that its status calls for. old may be nil.
+func (l *Leader) statusChanged(old, current *Task) {
+	l.hasRankedJobs = l.hasRankedJobs || hasRank(&l.state.Config(current).Job)
+	if job := l.state.Jobs[current.Job]; job.runsEverywhere() || job.Configs[job.Revision].Job.Everywhere {
+		l.coverage.track(current.Job)
+	}
+	if l.state.lacksAssignment(current) {
+		initMap(&l.unassigned)
+		l.unassigned[current.ID] = true
+	}
+	l.trackReplacement(current)
+	switch current.Status {
+	case TaskPending:
+		l.enqueue(current)
+	case TaskAssigned:
+		l.reconcileTimers.add(timer{current.Since().Add(launchReconcileDelay), current.Number, current.ID})
+	case TaskPartitioned:
+		initMap(&l.partitioned)
+		l.partitioned[current.ID] = true
+	case TaskKilling:
+		l.kills.sendBy(current, time.Time{})
+	case TaskLost:
+		// The kill has timed out, so the task may still be running.
+		if old != nil && old.Status == TaskKilling && !current.Since().Before(old.Until) {
+			l.reconcileTimers.add(timer{current.Since(), current.Number, current.ID})
+		}
+	}
 }
 
 // activeAgent returns the agent whose resources the task uses; "" if there is none, or if t is

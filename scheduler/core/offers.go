@@ -109,7 +109,8 @@ func (l *Leader) declineOffers(now time.Time, d *Decision) {
 		}
 		return
 	}
-	if !now.Before(l.nextSurvey) || l.suppressed && l.awaitsAgents() {
+	missesAgents := l.suppressed && l.awaitsAgents()
+	if !now.Before(l.nextSurvey) || missesAgents {
 		l.requestOffers(now, d)
 		l.offerDeadline = time.Time{} // no task is waiting for these offers
 		l.startSurvey(now)

@@ -56,7 +56,9 @@ func (s *State) predecessor(slot Slot) *Task {
 		case kept == nil:
 			kept = t
 		case s.Format < pacedFormat:
-		case t.Listed() && !kept.Listed(), t.Listed() == kept.Listed() && t.Since().Before(kept.Since()):
+		case t.Listed() && !kept.Listed():
+			kept = t
+		case t.Listed() == kept.Listed() && t.Since().Before(kept.Since()):
 			kept = t
 		}
 	}
@@ -80,9 +82,13 @@ func (s *State) restorableTask(slot Slot, revision int, overlap bool) *Task {
 		t = own
 	}
 	switch {
-	case !t.isLive() || t.KillReason != "" || revision <= 0 || !SameTasks(s.Config(t), job.Configs[revision]):
+	case !t.isLive() || t.KillReason != "":
 		return nil
-	case overlap && s.onlyOtherTaskServes(t), !rollback && !s.meetsWatchCondition(t):
+	case revision <= 0 || !SameTasks(s.Config(t), job.Configs[revision]):
+		return nil
+	case overlap && s.onlyOtherTaskServes(t):
+		return nil
+	case !rollback && !s.meetsWatchCondition(t):
 		return nil
 	}
 	return t
@@ -102,7 +108,7 @@ func (ap *applier) cancelOverlap(slot Slot, inst Instance) (canceled bool) {
 		return false
 	case next == nil || next.Ready() || !SameTasks(ap.Config(old), ap.Config(next)):
 		return false
-	case !inst.Updating.IsZero() && (next.Agent != "" || !ap.meetsWatchCondition(old)):
+	case inst.isInFlight() && (next.Agent != "" || !ap.meetsWatchCondition(old)):
 		return false
 	}
 	ap.killTasks([]*Task{next}, ap.message(wording.Duplicate, old.ID))
@@ -144,7 +150,9 @@ func (s *State) choosePredecessor(slot Slot) *Task {
 	var kept *Task
 	for _, t := range s.ActiveTasksOf(slot) { // the oldest first
 		switch {
-		case t.KillReason != "" || (t.Status != TaskRunning && t.Status != TaskPartitioned) || s.onlyOtherTaskServes(t) || s.isObsolete(t):
+		case t.KillReason != "":
+		case t.Status != TaskRunning && t.Status != TaskPartitioned:
+		case s.onlyOtherTaskServes(t) || s.isObsolete(t):
 		case kept == nil:
 			kept = t
 		case s.Format >= pacedFormat && s.isDrainReplacement(t, kept):
@@ -191,7 +199,8 @@ func (ap *applier) overlapDeadline(inst *Instance, t *Task) time.Time {
 	if old := ap.predecessor(t.Slot()); ap.Format >= pacedFormat && old != nil && !SameTasks(ap.Config(old), ap.Config(t)) {
 		c = cmp.Or(ap.Config(t).Job.Update, c) // of the update that began the overlap and has ended
 	}
-	if ap.Format < healthFormat || !inst.Overlap || c == nil || c.Watch == 0 || !ap.meetsWatchCondition(t) {
+	hasWatch := ap.Format >= healthFormat && c != nil && c.Watch != 0
+	if !hasWatch || !inst.Overlap || !ap.meetsWatchCondition(t) {
 		return time.Time{}
 	}
 	return ap.now.Add(time.Duration(c.Watch))

@@ -42,7 +42,7 @@ func canPreempt(a, b *task.Job) bool {
 // tasks has changed since.
 func (ap *applier) preempt(p *Preempted) *RejectedError {
 	t := ap.Tasks[p.Task]
-	if t == nil || t.Status != TaskPending {
+	if !t.isPending() {
 		return reject(Conflict, "task %s is no longer pending", task.Quote(p.Task))
 	}
 	for _, id := range p.Victims {
@@ -109,16 +109,18 @@ func (s *State) isImmune(t *Task, now time.Time) bool {
 // A KILLING task may be preempted once, which shortens its stop.
 func (s *State) isPreemptible(t *Task) bool {
 	switch {
-	case s.Config(t).hasStorage(), len(s.slotVolumes[t.Slot()]) > 0 && len(StorageOf(s, t.Slot()).configs()) > 0:
+	case s.Config(t).hasStorage():
+		return false
+	case len(s.slotVolumes[t.Slot()]) > 0 && len(StorageOf(s, t.Slot()).configs()) > 0:
 		return false
 	case t.Status == TaskKilling:
 		return s.Format >= pacedFormat && t.PreemptedFor == ""
 	}
-	if t.Status != TaskRunning && t.Status != TaskStarting {
+	if !t.Status.isStartingOrRunning() {
 		return false
 	}
 	inst := s.Instances[t.Slot()]
-	protected := inst.Overlap && (t.Number < inst.First || !inst.Updating.IsZero())
+	protected := inst.Overlap && (t.Number < inst.First || inst.isInFlight())
 	return !protected && s.Jobs[t.Job].sla().Coordinator == ""
 }
 

@@ -104,7 +104,10 @@ func (l *Leader) explainPreemptors(now time.Time, job Key, causes map[string]v1.
 	reason := explainNoPreemption(l.lostPreemptions(now), job, now)
 	for _, q := range l.queues[job] {
 		for _, id := range q.tasks {
-			if reason != "" && l.isPending(id) && (hasRank(l.state.jobOf(q)) || l.state.Tasks[id].hasPreempted()) {
+			if reason == "" || !l.isPending(id) {
+				continue
+			}
+			if hasRank(l.state.jobOf(q)) || l.state.Tasks[id].hasPreempted() {
 				causes[id] = v1.Cause{Code: v1.CausePreemptionSuspended, Message: reason}
 			}
 		}

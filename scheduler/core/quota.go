@@ -134,7 +134,7 @@ func (s *State) chargedQuota(job *Job, started map[Slot]bool) (sum Amount) {
 	u, next, size := job.Update, Amount{}, 0
 	if u != nil {
 		next, size = usage(u.Revision), u.To
-	} else if job.Scheduled() || job.Cron != nil && job.Cron.Waiting != nil {
+	} else if job.expectsRun() {
 		next, size = usage(job.Revision), job.Configs[job.Revision].Job.Instances
 	}
 	changes := job.updateFilter()

@@ -60,7 +60,12 @@ func (s *State) UncountedUsages() map[string]Amount {
 		if job == nil || t.activeAgent() == "" {
 			continue
 		}
-		if c := job.Configs[t.Revision]; c != nil && (c.Job.IsDedicated() || (c.Job.Tier != task.Preferred && !c.hasStorage())) {
+		c := job.Configs[t.Revision]
+		if c == nil {
+			continue
+		}
+		needsQuota := c.Job.Tier == task.Preferred || c.hasStorage()
+		if !needsQuota || c.Job.IsDedicated() {
 			byRole[c.Job.Role] = byRole[c.Job.Role].plus(amountOf(resourcesOf(c)))
 		}
 	}

@@ -29,13 +29,20 @@ func (t *Task) Listed() bool {
 	if t == nil || t.Health == nil {
 		return t.Ready()
 	}
-	return t.Status == TaskRunning && t.Health.Listed && (t.Healing == nil || !t.Healing.Wait.Unlisted)
+	unlistedByScheduler := t.Healing != nil && t.Healing.Wait.Unlisted
+	return t.Status == TaskRunning && t.Health.Listed && !unlistedByScheduler
 }
 
 // CrashLooping reports whether a process of a task is in a crash loop. t may be nil.
 func (t *Task) CrashLooping() bool {
-	return t != nil && (t.Status == TaskStarting || t.Status == TaskRunning) && t.Health != nil && t.Health.CrashLoop != ""
+	if t == nil || t.Health == nil {
+		return false
+	}
+	return t.Status.isStartingOrRunning() && t.Health.CrashLoop != ""
 }
+
+// hasProcessFailures reports whether a process of the task is known to have failed.
+func (t *Task) hasProcessFailures() bool { return t.Health != nil && t.Health.Failures != 0 }
 
 // CrashLooping reports whether an instance is in a crash loop: either a process keeps failing
 // inside its newest task, or its tasks keep exiting early, so that the newest one was THROTTLED
@@ -50,7 +57,8 @@ func (s *State) CrashLooping(slot Slot, now time.Time) bool {
 		return false
 	}
 	recovered := !t.Ran.IsZero() && now.Sub(t.Ran) >= crashLoopRecovery
-	return t.CrashLooping() || t.Events[0].Status == TaskThrottled && !recovered
+	keepsExiting := t.Events[0].Status == TaskThrottled && !recovered
+	return t.CrashLooping() || keepsExiting
 }
 
 // unready reports whether the task was not ready when it was last RUNNING.
@@ -76,12 +84,26 @@ func (r *Reported) changesHealth(t *Task) bool {
 	switch {
 	case t == nil || !t.Status.Active():
 		return false
-	case t.Unconfirmed, r.Health != nil && (t.Health == nil || *t.Health != *r.Health || t.FromBackup), r.NoHealth && t.Health != nil:
+	case t.Unconfirmed, r.changesSummary(t):
 		return true
-	case r.Health != nil && r.NotApplied != t.NotApplied, t.AwaitsReport && r.isFromExecutor():
+	case r.NoHealth && t.Health != nil:
+		return true
+	case t.AwaitsReport && r.isFromExecutor():
 		return true
 	}
-	return r.Ready != nil && r.Status == TaskRunning && t.Status == TaskRunning && *r.Ready == t.checksFail()
+	staysRunning := r.Status == TaskRunning && t.Status == TaskRunning
+	return staysRunning && r.Ready != nil && *r.Ready == t.checksFail()
+}
+
+// changesSummary reports whether a status update has a summary that the task lacks so far.
+func (r *Reported) changesSummary(t *Task) bool {
+	switch {
+	case r.Health == nil:
+		return false
+	case t.Health == nil || t.FromBackup:
+		return true
+	}
+	return *t.Health != *r.Health || r.NotApplied != t.NotApplied
 }
 
 // storeHealth copies the summary of a status update into a copy of a task. An update from the
@@ -124,7 +146,7 @@ func (ap *applier) checksFailAfter(t *Task, r *Reported) bool {
 	switch {
 	case r.Ready != nil:
 		return !*r.Ready
-	case t.Ran.IsZero() && inst != nil && (inst.Overlap || !inst.Updating.IsZero()):
+	case t.Ran.IsZero() && inst != nil && ap.isOnWatch(t.Slot()):
 		return HasReadiness(&ap.Config(t).Job)
 	}
 	return t.checksFail()
@@ -155,7 +177,8 @@ func (ap *applier) setStepReadiness(step *Step, t *Task, r *Reported) {
 // unreadyReason explains a summary that is not ready. The message of an update about a failing
 // check is more detailed than the summary, because it includes the result of the probe.
 func unreadyReason(t *Task, r *Reported) string {
-	if r.Ready != nil && !*r.Ready && r.Message != "" && t.Health.CrashLoop == "" {
+	checkFails := r.Ready != nil && !*r.Ready
+	if checkFails && r.Message != "" && t.Health.CrashLoop == "" {
 		return r.Message
 	}
 	return cmp.Or(t.Health.Reason, "no reason was reported")
@@ -171,13 +194,16 @@ func (ap *applier) refreshHealth(old, t *Task, r Reported) {
 		if ap.Format >= pacedFormat && old.Listed() && !t.Listed() {
 			t.ListedUntil = ap.now
 		}
-		if old.Unconfirmed || ap.meetsWatchCondition(t) != ap.meetsWatchCondition(old) || newFailures(old, t) > 0 && !ap.rollingBack(t.Job) {
+		conditionChanged := ap.meetsWatchCondition(t) != ap.meetsWatchCondition(old)
+		failureCounts := newFailures(old, t) > 0 && !ap.rollingBack(t.Job)
+		if old.Unconfirmed || conditionChanged || failureCounts {
 			t.setDeadline(ap.updateDeadline(t)) // the watch starts over
 		} else if t.AwaitsReport && r.isFromExecutor() {
 			t.setDeadline(time.Time{}) // the watch has passed
 		}
 	}
-	if t.Ready() != old.Ready() || t.Listed() != old.Listed() || t.CrashLooping() != old.CrashLooping() || t.AwaitsReport != old.AwaitsReport {
+	servingChanged := t.Ready() != old.Ready() || t.Listed() != old.Listed()
+	if servingChanged || t.CrashLooping() != old.CrashLooping() || t.AwaitsReport != old.AwaitsReport {
 		ap.saveTask(t)
 		return
 	}

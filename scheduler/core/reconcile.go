@@ -37,7 +37,9 @@ func (l *Leader) reconcileDue(now time.Time, d *Decision) {
 	for len(l.reconcileTimers) > 0 {
 		next := l.reconcileTimers[0]
 		t := l.state.Tasks[next.name]
-		unconfirmed := t != nil && (t.Status == TaskAssigned || t.Status == TaskLost && t.KillReason != "")
+		launchUnconfirmed := t != nil && t.Status == TaskAssigned
+		killUnconfirmed := t != nil && t.Status == TaskLost && t.KillReason != ""
+		unconfirmed := launchUnconfirmed || killUnconfirmed
 		if unconfirmed && next.at.After(now) {
 			d.wakeAt(next.at)
 			break
@@ -64,7 +66,8 @@ func (l *Leader) reconcileDue(now time.Time, d *Decision) {
 			}
 		}
 		l.reconcileInterval = min(max(minReconcileInterval, 2*l.reconcileInterval), maxReconcileInterval)
-		l.nextReconcile = now.Add(l.reconcileInterval - time.Duration(splitMix64(l.config.Seed^uint64(now.UnixNano()))%uint64(l.reconcileInterval/4)))
+		jitter := splitMix64(l.config.Seed^uint64(now.UnixNano())) % uint64(l.reconcileInterval/4)
+		l.nextReconcile = now.Add(l.reconcileInterval - time.Duration(jitter))
 	}
 	d.wakeAt(l.nextReconcile)
 	if r.All || len(r.Tasks) > 0 {

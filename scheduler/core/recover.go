@@ -46,7 +46,7 @@ func (s *State) FiringTimer() *Task {
 // replicas must change a State only with Apply.
 func (s *State) CancelTimer(id string, at time.Time) bool {
 	old := s.Tasks[id]
-	if old == nil || old.Until.IsZero() || old.Until.After(at) && old.Until.After(s.Now) {
+	if old == nil || old.Until.IsZero() || old.Until.After(later(at, s.Now)) {
 		return false
 	}
 	t := *old

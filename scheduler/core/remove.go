@@ -12,7 +12,7 @@ func (ap *applier) remove(r *Removed) *RejectedError {
 	switch {
 	case rejection != nil:
 		return rejection
-	case job.Update != nil, job.Scheduled(), job.Cron != nil && job.Cron.Waiting != nil, ap.hasWantedInstance(job):
+	case job.Update != nil, job.expectsRun(), ap.hasWantedInstance(job):
 		return reject(Conflict, `job %s is not stopped; run "dewar job stop --wait %[1]s" first`, r.Job)
 	case !ap.isIdle(job):
 		return reject(Conflict, `job %s still has tasks that are stopping; run "dewar job wait %[1]s" first`, r.Job)

@@ -58,7 +58,9 @@ func (ap *applier) handleStatusUpdate(r *Reported) *RejectedError {
 	if ap.Format < healthFormat {
 		update.dropHealth()
 	}
-	update.HostFault = update.HostFault || update.Health != nil && update.Health.HostFault
+	if update.Health != nil && update.Health.HostFault {
+		update.HostFault = true
+	}
 	ap.applyStatus(update)
 	return nil
 }
@@ -78,13 +80,14 @@ func (ap *applier) applyStatus(r Reported) {
 	}
 	t := *old
 	ap.storeHealth(&t, &r)
-	if r.Status == TaskKilling {
+	switch {
+	case r.Status == TaskKilling:
 		t.KillReason = r.Message
 		t.LaunchTimedOut = r.HostFault && ap.Format >= wordingFormat // only the launch timer blames the host for a kill
-		// A task that was killed and given up as LOST has turned up alive.
-	} else if changes && next.Active() && t.KillReason != "" {
+	// A task that was killed and given up as LOST has turned up alive.
+	case changes && next.Active() && t.KillReason != "":
 		next, r.Message = TaskKilling, ap.message(wording.StillRunning, t.KillReason)
-	} else if changes && next == TaskKilling {
+	case changes && next == TaskKilling:
 		r.Message, r.Reason = "the task is being stopped on its host, not by the scheduler", ""
 	}
 	ap.adoptAgent(&t, r.Agent)
@@ -238,7 +241,8 @@ func (s *State) ForLog(r Reported) Reported {
 	if t == nil || (t.Health == nil && !t.AwaitsReport) {
 		r.NoHealth = false
 	}
-	r.ShimLost = s.Format >= pacedFormat && t != nil && !t.Ran.IsZero() && r.losesShim()
+	hasRun := t != nil && !t.Ran.IsZero()
+	r.ShimLost = s.Format >= pacedFormat && hasRun && r.losesShim()
 	s.describeVolumes(t, &r)
 	return r
 }
@@ -255,11 +259,15 @@ func (r *Reported) losesShim() bool {
 	if r.Status != TaskFailed && r.Status != TaskLost {
 		return false
 	}
-	return (r.Health != nil && r.Health.HostFault) || (r.HostFault && r.Reason == "REASON_EXECUTOR_TERMINATED")
+	bySupervisor := r.Health != nil && r.Health.HostFault
+	byAgent := r.HostFault && r.Reason == "REASON_EXECUTOR_TERMINATED"
+	return bySupervisor || byAgent
 }
 
 // dropHealth clears the fields that require healthFormat.
-func (r *Reported) dropHealth() { r.Health, r.NoHealth, r.Killing = nil, false, false }
+func (r *Reported) dropHealth() {
+	r.Health, r.NoHealth, r.Killing = nil, false, false
+}
 
 // Changes reports whether a status update would change the State. If not, as for most
 // reconciliation responses, it need not be logged.

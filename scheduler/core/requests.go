@@ -55,7 +55,7 @@ func (ap *applier) create(c *Created) *RejectedError {
 // updated.
 func (ap *applier) validateJob(j *task.Job) (Key, *RejectedError) {
 	key := KeyOf(j)
-	if role, environment, name := key.Parts(); role == "" || environment == "" || name == "" || strings.Count(string(key), "/") != 2 {
+	if parts := strings.Split(string(key), "/"); len(parts) != 3 || slices.Contains(parts, "") {
 		return key, reject(Invalid, "invalid job key %s: expected ROLE/ENVIRONMENT/NAME", task.Quote(string(key)))
 	}
 	if rejection := validateSize(j.Instances); rejection != nil {
@@ -105,7 +105,8 @@ func (ap *applier) scale(s *Scaled) *RejectedError {
 // addCopies scales a job to the given number of instances by copying an existing instance.
 func (ap *applier) addCopies(job *Job, c *Copies, to int) *RejectedError {
 	model := ap.Instances[Slot{job.Key, c.Of}]
-	valid := model != nil && model.Wanted == Runs && c.Of < c.First && c.First <= job.Size && c.First < to
+	inRange := c.Of < c.First && c.First <= job.Size && c.First < to
+	valid := inRange && model != nil && model.Wanted == Runs
 	for i := c.First; valid && i < job.Size; i++ {
 		valid = ap.Instances[Slot{job.Key, i}].Wanted != Runs
 	}

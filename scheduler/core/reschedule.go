@@ -95,7 +95,9 @@ func (s *State) moveHasEnded(job *Job, inst *Instance) bool {
 		return false
 	}
 	last := s.Tasks[t.Ancestor]
-	return t.Ready() || t.CrashLooping() || t.Status == TaskThrottled && last != nil && last.Number >= job.Move.First
+	hasExitedSinceMove := last != nil && last.Number >= job.Move.First
+	keepsExiting := t.Status == TaskThrottled && hasExitedSinceMove
+	return t.Ready() || t.CrashLooping() || keepsExiting
 }
 
 // moveDue returns when a task's instance will have been in a crash loop for reschedule_after, or
@@ -106,7 +108,9 @@ func (s *State) moveDue(t *Task, now time.Time) time.Time {
 		return time.Time{}
 	}
 	after := s.Jobs[t.Job].rescheduleAfter()
-	if inst := s.Instances[t.Slot()]; after == 0 || inst == nil || inst.Task != t.ID || !s.CrashLooping(t.Slot(), now) {
+	inst := s.Instances[t.Slot()]
+	isNewest := inst != nil && inst.Task == t.ID
+	if after == 0 || !isNewest || !s.CrashLooping(t.Slot(), now) {
 		return time.Time{}
 	}
 	return since.Add(after)
@@ -126,7 +130,7 @@ func (r *moveRules) obstacle(t *Task) string {
 	switch pin := r.Config(t).Job.PinnedBy(); {
 	case pin != "":
 		return "instances of a job with " + pin + " never move"
-	case !inst.Updating.IsZero(), r.predecessor(t.Slot()) != nil, inst.Overlap && r.Format < pacedFormat:
+	case inst.isInFlight(), r.predecessor(t.Slot()) != nil, inst.Overlap && r.Format < pacedFormat:
 		return "an update or a drain is replacing it"
 	case t.Status == TaskPartitioned || t.Status == TaskKilling:
 		return "its task is " + string(t.Status)

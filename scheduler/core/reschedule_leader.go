@@ -67,7 +67,7 @@ func (l *Leader) examineCrashLoops(now time.Time, job *Job, d *Decision) (next t
 	var oldest *Task
 	for i := range job.Size {
 		t := l.state.Tasks[l.state.Instances[Slot{job.Key, i}].Task]
-		if t != nil && t.Status == TaskPending && job.isMoving(i) {
+		if t.isPending() && job.isMoving(i) {
 			next = cmp.Or(next, check)
 			if now.Sub(t.Since()) >= hostExclusion && now.Sub(t.Since()) < 2*hostExclusion {
 				l.hasNewOffers, l.needsOffers = true, true // for the old host
@@ -78,7 +78,8 @@ func (l *Leader) examineCrashLoops(now time.Time, job *Job, d *Decision) (next t
 			continue
 		case due.After(now):
 			check = earlier(check, due)
-		case rules.obstacle(t) == "" && explainServing(t, d.stops) == "" && (oldest == nil || t.Healing.CrashLoop.Since.Before(oldest.Healing.CrashLoop.Since)):
+		case rules.obstacle(t) != "" || explainServing(t, d.stops) != "":
+		case oldest == nil || t.Healing.CrashLoop.Since.Before(oldest.Healing.CrashLoop.Since):
 			oldest = t
 		}
 		next = check

@@ -134,6 +134,9 @@ func (o offeredStorage) has(v *Volume) bool {
 // volume that exists.
 func (o offeredStorage) mayLack(v *Volume) bool { return v.Fresh && !v.isUnwanted() && !o.has(v) }
 
+// misses reports whether the offers lack v, and it must not be created again.
+func (o offeredStorage) misses(v *Volume) bool { return !o.has(v) && !o.mayLack(v) }
+
 // taskOwner returns the owner of the resources that the tasks of an instance use.
 func taskOwner(slot Slot) place.Owner {
 	return place.Owner{Job: string(slot.Job), Instance: slot.Instance}

@@ -181,7 +181,9 @@ func (ap *applier) reviewRestarts(r *RestartsReviewed) *RejectedError {
 	for _, id := range r.Expired {
 		if t := ap.Tasks[id]; t.healing().Wait.Granted && t.Job == r.Job {
 			// It goes to the back of the queue, so that an executor that gets no messages does not block the others.
-			ap.changeWait(t, func(w *RestartWait) { w.Granted, w.Queued = false, ap.now })
+			ap.changeWait(t, func(w *RestartWait) {
+				w.Granted, w.Queued = false, ap.now
+			})
 			ap.recordHealingChange(t, RestartExpired, "did not use its permission to restart in time")
 		}
 	}
@@ -196,7 +198,9 @@ func (ap *applier) reviewRestarts(r *RestartsReviewed) *RejectedError {
 	}
 	q := ap.RestartQueue(job)
 	for _, t := range q.misListed() {
-		ap.changeWait(t, func(w *RestartWait) { w.Reviewed, w.Unlisted = true, q.unlist })
+		ap.changeWait(t, func(w *RestartWait) {
+			w.Reviewed, w.Unlisted = true, q.unlist
+		})
 		ap.recordHealingChange(t, RestartWaiting, "fails check %s and is waiting for permission to restart; %s", t.restartRequest().Check, q.describeListing(t))
 	}
 	for _, t := range q.grantable() {

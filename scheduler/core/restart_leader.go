@@ -76,7 +76,10 @@ func (l *Leader) trackRestartRequests(t *Task) {
 // instance is stranded, it cannot recover, and would hold the budget forever.
 func (l *Leader) mayStrandBudget(t *Task) bool {
 	holds := !t.healing().Hold.Since.IsZero()
-	return holds && t.Status.Active() && !t.isLive() && l.state.Format >= pacedFormat && l.state.Config(t).hasStorage()
+	if !holds || l.state.Format < pacedFormat {
+		return false
+	}
+	return t.Status.Active() && !t.isLive() && l.state.Config(t).hasStorage()
 }
 
 // resetRestartTrackers restarts the lifetime of all grants, because status updates may have been
@@ -140,9 +143,7 @@ func (tracker *restartTracker) examine(now time.Time, l *Leader, job *Job, d *De
 	note := q.replyNote()
 	for _, t := range tasks {
 		next := tracker.requests[t.ID].addReply(now, t, s.Config(t).Job.RestartBudget, note, d)
-		if tracker.next.IsZero() || next.Before(tracker.next) {
-			tracker.next = next
-		}
+		tracker.next = firstDeadline(tracker.next, next)
 	}
 	tracker.job = job
 	d.wakeAt(tracker.next)

@@ -84,7 +84,8 @@ func (ap *applier) recordOldResults() {
 		job := *old
 		for revision := range old.Configs {
 			result := ap.RevisionResult(old, revision)
-			if inProgress := old.Update != nil && old.Update.Revision == revision; !inProgress && result != ResultCreated && result != ResultScheduled {
+			inProgress := old.Update != nil && old.Update.Revision == revision
+			if !inProgress && result != ResultCreated && result != ResultScheduled {
 				job.setResult(revision, result)
 			}
 		}
@@ -139,7 +140,8 @@ func (s *State) retainedRevisions(j *Job) []int {
 
 // sameSettings reports whether two configurations are equal, apart from their instance counts.
 func sameSettings(a, b *Config) bool {
-	if a.Origin != nil && b.Origin != nil && (a.Origin.Version != b.Origin.Version || !bytes.Equal(a.Origin.Sent, b.Origin.Sent)) {
+	bothFromAurora := a.Origin != nil && b.Origin != nil
+	if bothFromAurora && (a.Origin.Version != b.Origin.Version || !bytes.Equal(a.Origin.Sent, b.Origin.Sent)) {
 		return false
 	}
 	other := b.Job
@@ -261,7 +263,8 @@ func (ap *applier) allReadyFor(job *Job, period time.Duration) bool {
 		}
 		slot := Slot{job.Key, i}
 		t, wanted := ap.ServingTask(slot), job.Configs[job.revisionOf(ap.Instances[slot])]
-		if !t.Ready() || t.CrashLooping() || ap.now.Sub(t.Since()) < period || !SameTasks(job.Configs[t.Revision], wanted) {
+		hasBeenReady := t.Ready() && !t.CrashLooping() && ap.now.Sub(t.Since()) >= period
+		if !hasBeenReady || !SameTasks(job.Configs[t.Revision], wanted) {
 			return false
 		}
 	}

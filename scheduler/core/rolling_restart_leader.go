@@ -149,19 +149,16 @@ func (p *restartPlanner) stop(instances []int, limit int) {
 	for _, i := range instances {
 		t := p.state.ServingTask(p.slot(i))
 		newest := p.state.Tasks[p.state.Instances[p.slot(i)].Task]
-		old := p.state.predecessor(p.slot(i))
 		switch {
 		case limit <= 0:
 			return
 		case t.isLive() && p.pinnedHost(t) != "":
 			p.failIfIdle(wording.CodePinnedToDrain.With(i, t.Host))
-		case !named && p.serves[i] && len(p.failing) > 0 && stops.countsOf(p.job.Key).listed <= 1:
+		case !named && p.risksLastServing(i):
 			p.failIfIdle(wording.CodeLastServing.With(i, p.failing[0]))
-		// An earlier overlap is still open, and its predecessor is ready or the healthier task. A
-		// restart would kill that for a task like the one that has not passed.
-		case !named && !p.job.Rolling.overlaps(i) && (old.Ready() || old.level() > newest.level()):
+		case !named && p.awaitsEarlierOverlap(newest, i):
 			p.recordWait(newest, wording.CodeOnWatch.With(i))
-		case !named && p.state.Format >= restartOverlapFormat && t.Ready() && p.state.movesWithOverlap(t):
+		case !named && p.mayOverlap(t):
 			p.step.Stop = append(p.step.Stop, Replaced{Instance: i, Was: WasReady})
 			p.step.Overlap = append(p.step.Overlap, i)
 			limit--
@@ -173,6 +170,28 @@ func (p *restartPlanner) stop(instances []int, limit int) {
 			limit--
 		}
 	}
+}
+
+// risksLastServing reports whether an instance is the only one that serves, after a restart has failed
+// to repair another.
+func (p *restartPlanner) risksLastServing(instance int) bool {
+	return p.serves[instance] && len(p.failing) > 0 && p.stops.countsOf(p.job.Key).listed <= 1
+}
+
+// awaitsEarlierOverlap reports whether an instance is in an overlap that the restart has not begun, and
+// its predecessor is ready or healthier than the newest task. A restart would kill the predecessor for
+// a task like the one that has not passed.
+func (p *restartPlanner) awaitsEarlierOverlap(newest *Task, instance int) bool {
+	if p.job.Rolling.overlaps(instance) {
+		return false
+	}
+	old := p.state.predecessor(p.slot(instance))
+	return old.Ready() || old.level() > newest.level()
+}
+
+// mayOverlap reports whether the replacement of a task, which may be nil, can start first.
+func (p *restartPlanner) mayOverlap(t *Task) bool {
+	return p.state.Format >= restartOverlapFormat && t.Ready() && p.state.movesWithOverlap(t)
 }
 
 // failIfIdle fails the restart, unless a replacement is awaited or this step stops an instance,
@@ -187,8 +206,12 @@ func (p *restartPlanner) failIfIdle(message string) {
 // is t. An unknown instance that was last seen ready counts as ready, unless it is the only one
 // that remains.
 func (p *restartPlanner) priorHealth(instance int, t *Task) PriorHealth {
-	switch lost := p.unknown[instance]; {
-	case t.Ready(), lost != nil && lost.wasReady() && !lost.unready() && t.Status != TaskRunning && len(p.job.Rolling.Remaining) > 1:
+	lost := p.unknown[instance]
+	lastSeenReady := lost != nil && lost.wasReady() && !lost.unready()
+	switch {
+	case t.Ready():
+		return WasReady
+	case lastSeenReady && t.Status != TaskRunning && len(p.job.Rolling.Remaining) > 1:
 		return WasReady
 	case t.Listed():
 		return WasDegraded

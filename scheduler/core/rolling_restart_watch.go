@@ -45,13 +45,16 @@ func (p *restartPlanner) checkReplacements() {
 		overlaps := p.job.Rolling.overlaps(r.Instance) && !p.rollout.passed[r.Instance] && p.state.Older(p.slot(r.Instance)) != nil
 		// The replacement cannot be judged yet, and its start_timeout starts over afterward: the
 		// old task is still stopping, or the host is rebooting or silent.
-		if t == nil || t.Number < inst.First || (overlaps && !inst.Overlap) || p.awaitsHost(t) || p.IsUnconfirmed(t.ID) {
+		hasReplacement := t != nil && t.Number >= inst.First
+		predecessorStops := overlaps && !inst.Overlap
+		if !hasReplacement || predecessorStops || p.awaitsHost(t) || p.IsUnconfirmed(t.ID) {
 			p.awaited = append(p.awaited, r)
 			continue
 		}
 		// The instance's host is unreachable, and the replacement has had time to be placed on
 		// another. Do not wait for it.
-		if p.unknown[r.Instance] != nil && !t.isLive() && p.hasWaited(t, placementTime) && p.mayGoPastUnknown() {
+		lacksHost := p.unknown[r.Instance] != nil && !t.isLive()
+		if lacksHost && p.hasWaited(t, placementTime) && p.mayGoPastUnknown() {
 			continue
 		}
 		start := earlier(cmp.Or(since[r.Instance], p.now), p.now)
@@ -144,7 +147,8 @@ func (p *restartPlanner) hasPassed(r Replaced, start time.Time) bool {
 		p.failing = append(p.failing, r.Instance)
 		return true
 	}
-	return t.Status == TaskRunning && (t.Listed() || !t.CrashLooping()) && p.passedWatch(t, t.Ran)
+	isFailing := t.CrashLooping() && !t.Listed()
+	return t.Status == TaskRunning && !isFailing && p.passedWatch(t, t.Ran)
 }
 
 // passedWatch reports whether a watch that began at start has ended, and the executor has reported since.
@@ -183,7 +187,8 @@ func (p *restartPlanner) replacementFailure(r Replaced, t *Task, start time.Time
 	case r.Was == WasFailing:
 	case t.Status == TaskThrottled:
 		return wording.CodeCrashLoop.With(r.Instance, describeExit(p.state.Tasks[t.Ancestor]))
-	case t.CrashLooping() && !t.Listed() && r.Was != WasDegraded, t.CrashLooping() && r.Was == WasReady:
+	case t.CrashLooping() && r.Was == WasReady,
+		t.CrashLooping() && r.Was != WasDegraded && !t.Listed():
 		return wording.CodeCrashLoop.With(r.Instance, withHost(t, describeLastFailure(t)))
 	case r.Was == WasReady && p.isWatched(r, t) && p.failedTooOften(t):
 		return wording.CodeFailedOnWatch.With(r.Instance, withHost(t, describeLastFailure(t)))

@@ -146,7 +146,9 @@ func (l *Leader) advanceRollouts(now time.Time, d *Decision) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(l.rollouts)) {
 		r, job := l.rollouts[key], l.state.Jobs[key]
-		if job != nil && r.job == job && (r.next.IsZero() || now.Before(r.next)) {
+		isUnchanged := job != nil && r.job == job
+		isDue := !r.next.IsZero() && !now.Before(r.next)
+		if isUnchanged && !isDue {
 			d.wakeAt(r.next)
 			continue
 		}
@@ -175,11 +177,7 @@ func (l *Leader) advanceRollouts(now time.Time, d *Decision) {
 }
 
 // wakeAt makes the leader examine the job again no later than at, unless that is zero.
-func (r *rollout) wakeAt(at time.Time) {
-	if !at.IsZero() && (r.next.IsZero() || at.Before(r.next)) {
-		r.next = at
-	}
-}
+func (r *rollout) wakeAt(at time.Time) { r.next = firstDeadline(r.next, at) }
 
 // hasElapsed reports whether a period has ended, and otherwise examines the job again when it does.
 func (r *rollout) hasElapsed(now, start time.Time, period time.Duration) bool {

@@ -83,20 +83,14 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 	if ap.cancelOverlap(slot, inst) {
 		return
 	}
-	reason, old := "", active[0]
+	old := active[0]
 	if ap.Format >= pacedFormat {
 		old = cmp.Or(ap.predecessor(slot), old)
 	}
-	if inst.Overlap && ap.passedWatch(&inst) && (!ap.isBeingRolledBack(ap.Tasks[inst.Task]) || ap.isBeingRolledBack(old)) {
-		inst.Overlap, reason = false, ap.message(wording.ReplacedByUpdate, inst.Task)
-		if d := ap.Drains[old.Host]; d != nil {
-			reason = d.killReason()
-		} else if r := ap.Jobs[slot.Job].Rolling; r.overlaps(slot.Instance) {
-			reason = r.Reason
-			// The drain that began the overlap was canceled.
-		} else if ap.Format >= pacedFormat && ap.Jobs[slot.Job].Update == nil && SameTasks(ap.Config(old), ap.Config(ap.Tasks[inst.Task])) {
-			reason = ap.message(wording.Duplicate, inst.Task)
-		}
+	reason := ""
+	if ap.mayEndOverlap(&inst, old) {
+		reason = ap.replacedReason(old, ap.Tasks[inst.Task])
+		inst.Overlap = false
 		ap.Instances[slot] = &inst
 	}
 	var kept *Task
@@ -108,7 +102,9 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 			ap.killTasks([]*Task{t}, cmp.Or(reason, ap.supersededReason(t, &inst)))
 		case t.Status == TaskKilling:
 		case ap.Format >= hostFaultFormat && ap.Config(t).Job.Service && kept.Listed() && !t.Listed(): // the instance must keep serving
-		case kept == nil, ap.Config(t).Job.PartitionPolicy.Keep == task.KeepReplacement && t.Status == TaskRunning:
+		case kept == nil:
+			kept = t
+		case ap.Config(t).Job.PartitionPolicy.Keep == task.KeepReplacement && t.Status == TaskRunning:
 			kept = t
 		}
 	}
@@ -132,6 +128,30 @@ func (ap *applier) killDuplicates(slot Slot, inst Instance, active []*Task) {
 	}
 }
 
+// mayEndOverlap reports whether an instance is in an overlap, and its newest task can take over from
+// old. A task that is being rolled back never replaces one of another revision.
+func (ap *applier) mayEndOverlap(inst *Instance, old *Task) bool {
+	if !inst.Overlap || !ap.passedWatch(inst) {
+		return false
+	}
+	return !ap.isBeingRolledBack(ap.Tasks[inst.Task]) || ap.isBeingRolledBack(old)
+}
+
+// replacedReason returns the reason for killing old at the end of its overlap with next.
+func (ap *applier) replacedReason(old, next *Task) string {
+	job := ap.Jobs[old.Job]
+	switch {
+	case ap.Drains[old.Host] != nil:
+		return ap.Drains[old.Host].killReason()
+	case job.Rolling.overlaps(old.Instance):
+		return job.Rolling.Reason
+	// The drain that began the overlap was canceled.
+	case ap.Format >= pacedFormat && job.Update == nil && SameTasks(ap.Config(old), ap.Config(next)):
+		return ap.message(wording.Duplicate, next.ID)
+	}
+	return ap.message(wording.ReplacedByUpdate, next.ID)
+}
+
 // supersededReason returns the reason for killing a task that is older than its instance's last
 // restart or update, such as one that was unreachable at that time.
 func (ap *applier) supersededReason(t *Task, inst *Instance) string {
@@ -150,7 +170,9 @@ func (ap *applier) killTasks(tasks []*Task, reason string) {
 
 // createTask creates a new task for an instance.
 func (ap *applier) createTask(job *Job, slot Slot, inst Instance) {
-	if last := ap.Tasks[inst.Task]; !inst.Updating.IsZero() && (last == nil || last.Number < inst.First || !last.Ran.IsZero()) {
+	last := ap.Tasks[inst.Task]
+	retriesStart := last != nil && last.Number >= inst.First && last.Ran.IsZero()
+	if inst.isInFlight() && !retriesStart {
 		inst.Updating = ap.now // start_timeout counts from the exit of the old task
 	}
 	ap.TasksCreated++

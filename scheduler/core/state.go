@@ -177,6 +177,9 @@ type Instance struct {
 	FailedOn []string `json:"failed_on,omitempty" since:"3"` // IDs of the agents on which it failed, the latest last; only before format 7
 }
 
+// isInFlight reports whether an update has started on the instance, and is waiting for it.
+func (inst *Instance) isInFlight() bool { return !inst.Updating.IsZero() }
+
 // revisionOf returns the revision of an instance's new tasks.
 func (j *Job) revisionOf(inst *Instance) int { return cmp.Or(inst.Revision, j.Revision) }
 

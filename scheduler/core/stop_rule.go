@@ -199,7 +199,11 @@ const recoveryTime = 30 * time.Second
 // crash loop, or whose executor has requested a restart (restart_budget), is not expected to
 // recover.
 func (r *stopRule) recoveryDeadline(t *Task) time.Time {
-	if t == nil || t.Status != TaskRunning || t.Listed() || t.ListedUntil.IsZero() || t.CrashLooping() {
+	if t == nil || t.Status != TaskRunning {
+		return time.Time{}
+	}
+	wasUnlisted := !t.Listed() && !t.ListedUntil.IsZero()
+	if !wasUnlisted || t.CrashLooping() {
 		return time.Time{}
 	}
 	if t.restartRequest().State != "" { // a liveness check has failed
@@ -385,10 +389,10 @@ func (r *stopRule) countsOf(key Key) *instanceCounts {
 // duration. The old revision may have been degraded all along, so the rollback must not wait for it
 // to be ready.
 func (r *stopRule) isRestored(job *Job, t *Task) bool {
-	if !r.state.rollingBack(job.Key) || !t.Listed() || t.Health == nil || t.Health.Failures == 0 {
+	if !r.state.rollingBack(job.Key) || !t.Listed() || !t.hasProcessFailures() {
 		return false
 	}
-	inFlight := !r.state.Instances[t.Slot()].Updating.IsZero()
+	inFlight := r.state.Instances[t.Slot()].isInFlight()
 	return t.Revision != job.Update.Revision && !inFlight && r.now.Sub(t.Ran) >= time.Duration(job.sla().Duration)
 }
 
@@ -462,12 +466,12 @@ func (r *stopRule) nextChange(job *Job) (next time.Time) {
 		return time.Time{}
 	}
 	for t := range r.state.ActiveTasks(job.Key) {
-		if at := r.recoveryDeadline(t); at.After(r.now) && (next.IsZero() || at.Before(next)) {
-			next = at
+		if at := r.recoveryDeadline(t); at.After(r.now) {
+			next = firstDeadline(next, at)
 		}
 		for _, at := range [...]time.Time{t.Since().Add(duration), t.Ran.Add(duration)} {
-			if t.Listed() && at.After(r.now) && (next.IsZero() || at.Before(next)) {
-				next = at
+			if t.Listed() && at.After(r.now) {
+				next = firstDeadline(next, at)
 			}
 		}
 	}

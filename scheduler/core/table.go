@@ -30,6 +30,13 @@ func (s Status) isTerminal() bool {
 	return s == TaskFinished || s == TaskFailed || s == TaskKilled || s == TaskLost
 }
 
+func (s Status) awaitsPlacement() bool { return s == TaskPending || s == TaskThrottled }
+
+func (s Status) isStartingOrRunning() bool { return s == TaskStarting || s == TaskRunning }
+
+// isPending reports whether a task, which may be nil, is PENDING.
+func (t *Task) isPending() bool { return t != nil && t.Status == TaskPending }
+
 // transitions is a row of transitionTable. It maps a requested or reported status to the task's
 // next status. KILLING comes from the scheduler, ASSIGNED from the scheduler or Mesos, and all
 // others from Mesos. A status that is not in the row changes nothing.

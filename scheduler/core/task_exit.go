@@ -32,8 +32,9 @@ func (ap *applier) handleTaskExit(t *Task, previous Status, r Reported) {
 	}
 	inst := *ap.Instances[t.Slot()]
 	service := ap.Config(t).Job.Service
+	isWanted := t.Number >= inst.First && inst.Wanted == Runs
 	switch {
-	case t.Status == TaskFinished && !service && t.Number >= inst.First && inst.Wanted == Runs:
+	case t.Status == TaskFinished && !service && isWanted:
 		inst.Wanted, inst.Task = Done, t.ID
 		if ap.keepsFailedOn(ap.Config(t)) {
 			inst.removeFailedOn(t.Agent)
@@ -52,7 +53,9 @@ func (ap *applier) handleTaskExit(t *Task, previous Status, r Reported) {
 				ap.countExit(&inst, failures, t, r)
 			}
 		}
-		if maxFailures := ap.Config(t).Job.MaxTaskFailures; !service && maxFailures > 0 && inst.Failures >= maxFailures && inst.Wanted == Runs {
+		maxFailures := ap.Config(t).Job.MaxTaskFailures
+		outOfAttempts := maxFailures > 0 && inst.Failures >= maxFailures
+		if !service && outOfAttempts && inst.Wanted == Runs {
 			inst.Wanted = Done
 		}
 	}
@@ -78,14 +81,18 @@ func (ap *applier) attributeExit(inst *Instance, t *Task, previous Status, r Rep
 		inst.ShortRuns = 0
 	}
 	// The executor may be missing on every agent, and a task may kill its shim on every host.
-	mayRepeat := (t.Status == TaskFailed && t.Ran.IsZero()) || (r.ShimLost && !long)
+	failedToStart := t.Status == TaskFailed && t.Ran.IsZero()
+	lostShimEarly := r.ShimLost && !long
+	mayRepeat := failedToStart || lostShimEarly
 	switch {
 	case r.HostShutdown:
-		if !inst.Updating.IsZero() { // the next task gets the full start_timeout
+		if inst.isInFlight() { // the next task gets the full start_timeout
 			inst.Updating = ap.now
 		}
 		return false
-	case t.Status == TaskKilled || previous == TaskPartitioned && r.HostFault: // caused by an operator or by the network
+	case t.Status == TaskKilled: // by an operator
+		return false
+	case previous == TaskPartitioned && r.HostFault: // caused by the network
 		return false
 	case previous == TaskAssigned && slices.Contains(notLaunchedReasons, r.Reason):
 		return false
@@ -146,8 +153,10 @@ func (ap *applier) runsElsewhere(t *Task) bool {
 		return ap.versionRunsElsewhere(t)
 	}
 	running := ap.jobs[t.Job].running
-	_, onAgent := running[t.Agent]
-	return len(running) > 1 || len(running) == 1 && !onAgent
+	if _, onAgent := running[t.Agent]; onAgent {
+		return len(running) > 1
+	}
+	return len(running) > 0
 }
 
 // copyAgent returns a copy of the agent with the given ID, or a new agent if it is unknown.

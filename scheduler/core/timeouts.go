@@ -34,7 +34,7 @@ func (ap *applier) restartTimeouts() {
 		ap.setUpdate(key, &u)
 	}
 	for slot, old := range ap.Instances {
-		if !old.Updating.IsZero() {
+		if old.isInFlight() {
 			inst := *old
 			inst.Updating = ap.now
 			ap.Instances[slot] = &inst
@@ -67,16 +67,20 @@ func (ap *applier) restartTimeouts() {
 // status updates too, so that is handled like a new session. It must be the first step of a
 // Decision to add an event; see expireShutdowns.
 func (l *Leader) advanceTime(now time.Time, d *Decision) {
-	due, ok := l.state.Due()
-	switch reconciled := l.subscribedAt.Add(reconcileTimeout); {
-	case l.state.Format < resumeFormat && now.Before(reconciled) && !l.state.isAheadOf(now): // older nodes cannot restart timeouts
+	due, hasTimer := l.state.Due()
+	reconciled := l.subscribedAt.Add(reconcileTimeout)
+	canResume := l.state.Format >= resumeFormat // older nodes cannot restart timeouts
+	wasSuspended := hasTimer && now.Sub(due) > reconcileTimeout
+	clockWasSetBack := l.state.isAheadOf(now)
+	switch {
+	case !canResume && now.Before(reconciled) && !clockWasSetBack:
 		d.wakeAt(reconciled)
-	case l.state.Format >= resumeFormat && (l.needsResume || ok && now.Sub(due) > reconcileTimeout):
+	case canResume && (l.needsResume || wasSuspended):
 		d.Events = append(d.Events, Event{At: now, Woken: &Woken{Resumed: true}})
 		l.RequestReconciliation(now)
-	case ok && due.After(now) && !l.state.isAheadOf(now):
+	case hasTimer && due.After(now) && !clockWasSetBack:
 		d.wakeAt(due)
-	case ok || l.state.isAheadOf(now):
+	case hasTimer || clockWasSetBack:
 		d.Events = append(d.Events, Event{At: now, Woken: l.newWakeEvent(now)})
 	}
 }

@@ -58,7 +58,10 @@ func (p *planner) mayGoPastUnknown() bool {
 // it is not unknown. That applies only while another instance serves.
 func (p *planner) isSurplus(inst *Instance) bool {
 	t := p.state.Tasks[inst.Task]
-	return p.job.runsEverywhere() && t != nil && t.Status == TaskPending && p.state.servingCount(t.Job) > 0 && p.hasWaited(t, absentTimeout)
+	if !p.job.runsEverywhere() || !t.isPending() {
+		return false
+	}
+	return p.state.servingCount(t.Job) > 0 && p.hasWaited(t, absentTimeout)
 }
 
 // findUnknownTask adds an instance that is not known to serve to p.unknown and p.spared, where it
@@ -79,8 +82,9 @@ func (p *planner) findUnknownTask(inst *Instance) {
 		// An offer since the task was given up shows that its agent is back, and would have
 		// reported the task.
 		away := t.Status == TaskPartitioned || (t.Status == TaskLost && !p.agents[t.Agent].Offered.After(t.Since()))
-		unknown := (p.unreported[t.ID] && t.mayRun()) || ((away || taken) && t.wasUnreachable())
-		if unknown && p.state.Drains[t.Host] == nil {
+		unreported := p.unreported[t.ID] && t.mayRun()
+		unreachable := (away || taken) && t.wasUnreachable()
+		if (unreported || unreachable) && p.state.Drains[t.Host] == nil {
 			p.unknown[t.Instance] = t
 			if !taken {
 				p.spared[t.Instance] = true
@@ -102,10 +106,11 @@ func (p *planner) findUnknownTask(inst *Instance) {
 //     mayGoPastUnknown, once no serving instance is left to replace and, in an update, none is in
 //     flight.
 func (p *planner) admitReplacement(instance, batchSize int) bool {
+	exceedsBatch := p.spared[instance] && len(p.unknown)-len(p.spared) >= batchSize
 	switch t := p.state.ServingTask(p.slot(instance)); {
 	case p.serves[instance] && len(p.unknown) > 0 && p.stops.countsOf(p.job.Key).listed <= 1:
 		p.recordWait(t, wording.CodeLastKnown.With(instance))
-	case p.spared[instance] && len(p.unknown)-len(p.spared) >= batchSize && (p.stopsServing || !p.mayGoPastUnknown()):
+	case exceedsBatch && (p.stopsServing || !p.mayGoPastUnknown()):
 		p.recordWait(t, wording.CodeUnknownTaken.With(instance))
 	default:
 		delete(p.spared, instance)

@@ -184,6 +184,9 @@ func (u *Update) IsRollingBack() bool {
 	return u.Status == RollingBack || u.Status == BackPaused || u.Status == BackWaits
 }
 
+// isRolling reports whether an update is moving forward or back, and neither paused nor awaiting a pulse.
+func (u *Update) isRolling() bool { return u.Status == RollingForward || u.Status == RollingBack }
+
 // previousRevision returns the revision that an instance had before the update; see Before.Revision.
 func (u *Update) previousRevision(instance int) int {
 	i, found := slices.BinarySearchFunc(u.Before, instance, func(b Before, i int) int { return b.First - i })

@@ -35,8 +35,9 @@ func (s *State) UnhealthyCanaries(job *Job) []int {
 		if inst.Wanted != Runs {
 			continue
 		}
-		if failed || u.losesHosts() || !inst.Updating.IsZero() || !s.meetsWatchCondition(canary) ||
-			(canary.Unconfirmed && s.Format >= unknownFormat) {
+		hasPassed := !inst.isInFlight() && s.meetsWatchCondition(canary)
+		unconfirmed := hasPassed && canary.Unconfirmed && s.Format >= unknownFormat
+		if failed || u.losesHosts() || !hasPassed || unconfirmed {
 			unhealthy = append(unhealthy, i)
 		}
 	}
@@ -66,7 +67,7 @@ func (ap *applier) acceptFailures(job *Job, u *Update) {
 	for _, i := range ap.UnhealthyCanaries(job) {
 		slot := Slot{job.Key, i}
 		inst := *ap.Instances[slot]
-		if inst.Updating.IsZero() {
+		if !inst.isInFlight() {
 			continue
 		}
 		inst.Failures = job.updateConfig().MaxPerInstanceFailures + 1
@@ -117,7 +118,10 @@ func (u *Update) replaces(instance int) bool {
 // by instance. It returns nil once they have been promoted or are being rolled back.
 func (s *State) Canaries(j *Job) map[int]*Task {
 	u := j.Update
-	if u == nil || u.IsRollingBack() || u.Batch > 1 || u.Batch == 1 && u.Begun > 0 {
+	if u == nil || u.IsRollingBack() {
+		return nil
+	}
+	if promoted := u.Batch > 1 || (u.Batch == 1 && u.Begun > 0); promoted {
 		return nil
 	}
 	canaries := map[int]*Task{}

@@ -52,7 +52,7 @@ func (s *State) awaitedTask(job *Job) *Task {
 		return nil
 	}
 	u := job.Update
-	if !u.Awaiting || u.Status != RollingForward && u.Status != RollingBack {
+	if !u.Awaiting || !u.isRolling() {
 		return nil
 	}
 	return s.Tasks[s.Instances[Slot{job.Key, u.Order[u.Next]}].Task]

@@ -13,7 +13,8 @@ func (ap *applier) endUpdate(key Key, status UpdateStatus, reason string) {
 	u := *job.Update
 	u.setStatus(ap, key, status, reason)
 	tried := slices.ContainsFunc(u.Order, func(i int) bool { return i < u.To })
-	ap.unproven = ap.Format >= pacedFormat && status == RolledForward && !tried && !ap.tasksAreProven(&job)
+	succeededUntried := status == RolledForward && !tried
+	ap.unproven = ap.Format >= pacedFormat && succeededUntried && !ap.tasksAreProven(&job)
 	for _, i := range u.Order[:u.Next] {
 		ap.clearUpdating(Slot{key, i})
 	}

@@ -78,7 +78,8 @@ func (ap *applier) startUpdate(u *Updated) *RejectedError {
 		replaced = old
 		old = nil
 	}
-	if !u.Job.Service || old != nil && !old.Configs[old.Revision].Job.Service {
+	wasBatch := old != nil && !old.Configs[old.Revision].Job.Service
+	if !u.Job.Service || wasBatch {
 		return reject(Invalid, "job %s is not a service, and only services can be updated; stop it and create it again", key)
 	}
 	job, next := Job{Key: key, Created: ap.now}, Update{Status: RollingForward, To: u.Job.Instances, Note: u.Note, Paced: u.Stale}

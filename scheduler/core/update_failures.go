@@ -29,11 +29,15 @@ func (s *State) rollingBack(key Key) bool {
 // failing all along. It accepts a RUNNING task whose checks pass, unless the task is still
 // starting, or would replace a task that serves while it does not.
 func (s *State) meetsWatchCondition(t *Task) bool {
-	if t != nil && s.rollingBack(t.Job) {
-		starting := s.Format >= pacedFormat && t.Health != nil && !t.Health.Listed && t.ListedUntil.IsZero() && t.Health.Failures == 0
-		return t.Status == TaskRunning && !t.checksFail() && !starting && !s.onlyOtherTaskServes(t)
+	if t == nil || !s.rollingBack(t.Job) {
+		return t.Ready() && !t.CrashLooping()
 	}
-	return t.Ready() && !t.CrashLooping()
+	if t.Status != TaskRunning || t.checksFail() {
+		return false
+	}
+	neverListed := t.Health != nil && !t.Health.Listed && t.ListedUntil.IsZero()
+	starting := s.Format >= pacedFormat && neverListed && !t.hasProcessFailures()
+	return !starting && !s.onlyOtherTaskServes(t)
 }
 
 // newFailures returns the number of process failures between two versions of a task. Failures
@@ -60,12 +64,12 @@ func (ap *applier) countProcessFailures(old, t *Task) {
 	allowed := ap.Jobs[t.Job].updateConfig().MaxPerInstanceFailures
 	switch failures := newFailures(old, t); {
 	case t.Health.CrashLoop != "":
-		if inst.Updating.IsZero() && !ap.reopen(t, &inst) {
+		if !inst.isInFlight() && !ap.reopen(t, &inst) {
 			return
 		}
 		inst.Failures = allowed + 1
 		ap.recordUpdateFailure(t, "crash loop: "+describeLastFailure(t), "")
-	case failures > 0 && !inst.Updating.IsZero() && ap.watchBegan(old):
+	case failures > 0 && inst.isInFlight() && ap.watchBegan(old):
 		inst.Failures += min(failures, allowed+1)
 		inst.Updating = ap.now
 		ap.recordUpdateFailure(t, describeLastFailure(t), "")
@@ -79,8 +83,13 @@ func (ap *applier) countProcessFailures(old, t *Task) {
 // that rolls forward or is paused on that way.
 func (s *State) runsNewVersion(t *Task) bool {
 	u, inst := s.Jobs[t.Job].Update, s.Instances[t.Slot()]
-	return u != nil && !u.IsRollingBack() && t.Revision == u.Revision && t.KillReason == "" &&
-		inst != nil && inst.Wanted == Runs && inst.Task == t.ID && t.Number >= inst.First
+	if u == nil || u.IsRollingBack() || t.Revision != u.Revision {
+		return false
+	}
+	if inst == nil || inst.Wanted != Runs {
+		return false
+	}
+	return inst.Task == t.ID && t.Number >= inst.First && t.KillReason == ""
 }
 
 // watchBegan reports whether a task has ever been ready. A task without checks is watched from
@@ -117,13 +126,18 @@ func describeLastFailure(t *Task) string {
 // after maxHostFaults short runs. An instance that has already passed is put back in flight.
 func (ap *applier) countExit(inst *Instance, failures int, t *Task, r Reported) {
 	executorStarted := t.Health != nil || r.ShimLost
+	blamesHost := r.HostFault && (executorStarted || ap.Format >= hostFaultFormat)
 	switch {
-	case r.HostFault && (executorStarted || ap.Format >= hostFaultFormat) && inst.ShortRuns < maxHostFaults:
+	case blamesHost && inst.ShortRuns < maxHostFaults:
 		return
-	case inst.Updating.IsZero():
+	case !inst.isInFlight():
 		before := *inst
 		before.Failures = failures
-		if ap.Format < healthFormat || (r.HostFault && !r.ShimLost) || !ap.runsNewVersion(t) || !ap.reopen(t, &before) {
+		mayBeOwnFault := !r.HostFault || r.ShimLost
+		if ap.Format < healthFormat || !mayBeOwnFault || !ap.runsNewVersion(t) {
+			return
+		}
+		if reopened := ap.reopen(t, &before); !reopened {
 			return
 		}
 	}

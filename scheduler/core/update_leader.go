@@ -42,7 +42,7 @@ type updatePlanner struct {
 // plan adds an event if the update can make progress or must fail.
 func (p *updatePlanner) plan() {
 	u := p.job.Update
-	if (u.Status != RollingForward && u.Status != RollingBack) || u.Reserving {
+	if !u.isRolling() || u.Reserving {
 		p.rollout.blocked = time.Time{}
 		return
 	}
@@ -83,7 +83,13 @@ func (p *updatePlanner) plan() {
 			p.step.Unplaced = append(p.step.Unplaced, i)
 		}
 	}
-	// The rest asks the coordinator, times a blocked update, and proposes the step.
+	p.proposeStep()
+}
+
+// proposeStep adds the event for p.step. If the step is empty, it asks the coordinator instead, or
+// fails an update that has been blocked for too long.
+func (p *updatePlanner) proposeStep() {
+	u := p.job.Update
 	progress := p.step.End || len(p.step.Start)+len(p.step.Skip)+len(p.step.Watch) > 0
 	p.rollout.coordinator = p.coordinator
 	// Ask only after the step is applied, or the coordinator would still count the tasks that it
@@ -94,7 +100,8 @@ func (p *updatePlanner) plan() {
 	if p.objection != "" {
 		p.rollout.wakeAt(p.stops.nextChange(p.job))
 	}
-	if progress || p.objection == "" || p.coordinator != nil || u.InFlight > 0 || p.jobAwaitsHost(p.job.Key) {
+	waitsForOthers := p.coordinator != nil || u.InFlight > 0 || p.jobAwaitsHost(p.job.Key)
+	if progress || p.objection == "" || waitsForOthers {
 		p.rollout.blocked = time.Time{}
 	} else if p.step.Failure == "" {
 		p.step.Failure = p.rollout.blockedTooLong(p.now, p.job, p.objection)
@@ -166,7 +173,8 @@ func (p *updatePlanner) inTurn(instances []int) []int {
 	var down, rest []int
 	for _, i := range instances {
 		switch {
-		case i >= p.job.Update.To || p.serves[i] || (keepsOrder && len(rest) > 0):
+		case i >= p.job.Update.To || p.serves[i],
+			keepsOrder && len(rest) > 0:
 			rest = append(rest, i)
 		case p.mayReturn(i):
 			p.placing = true
@@ -207,8 +215,12 @@ func (p *updatePlanner) skipHostlessInFlight() {
 	u := p.job.Update
 	for _, i := range u.Order[:u.Next] {
 		inst := p.state.Instances[p.slot(i)]
-		hostless := p.cannotRun(i) && !inst.Updating.IsZero() && !p.state.Tasks[inst.Task].isLive()
-		if hostless && (p.unknown[i] == nil || u.Next == len(u.Order) || u.losesHosts() || p.mayGoPastUnknown()) {
+		hostless := p.cannotRun(i) && inst.isInFlight() && !p.state.Tasks[inst.Task].isLive()
+		if !hostless {
+			continue
+		}
+		noneWaits := u.Next == len(u.Order)
+		if p.unknown[i] == nil || noneWaits || u.losesHosts() || p.mayGoPastUnknown() {
 			p.step.Skip = append(p.step.Skip, i)
 		}
 	}

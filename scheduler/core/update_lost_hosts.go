@@ -40,12 +40,14 @@ func (s *State) endangersHost(t *Task) bool {
 // outage. Otherwise it is added to LostHosts, or is itself taken as an outage. In any case, a lost
 // canary that had passed goes back in flight if the update is paused after its canaries.
 func (ap *applier) recordHostLoss(t *Task, r *Reported) {
-	lost := r.Status == TaskPartitioned || r.HostShutdown || (r.Status == TaskLost && strings.HasPrefix(r.Reason, "REASON_AGENT_"))
-	job := ap.Jobs[t.Job]
-	if ap.Format < unknownFormat || !lost || !t.hasStarted() || job == nil || job.Update == nil || job.Update.IsRollingBack() {
+	if ap.Format < unknownFormat || !r.showsHostLoss() || !t.hasStarted() {
 		return
 	}
-	if inst := ap.Instances[t.Slot()]; job.IsPausedAfterCanaries() && ap.runsNewVersion(t) && inst.Updating.IsZero() {
+	job := ap.Jobs[t.Job]
+	if job == nil || job.Update == nil || job.Update.IsRollingBack() {
+		return
+	}
+	if inst := ap.Instances[t.Slot()]; job.IsPausedAfterCanaries() && ap.runsNewVersion(t) && !inst.isInFlight() {
 		if canary := *inst; ap.reopen(t, &canary) { // it must pass its watch again
 			ap.Instances[t.Slot()] = &canary
 		}
@@ -60,16 +62,12 @@ func (ap *applier) recordHostLoss(t *Task, r *Reported) {
 	if isTogether(HostLoss{At: u.Outage}) || slices.ContainsFunc(u.LostHosts, isSame) {
 		return
 	}
-	suspect, hasOld := false, false
-	for _, other := range append(slices.Collect(ap.ActiveTasks(t.Job)), t) {
-		isNew := other.Revision == u.Revision
-		suspect = suspect || (isNew && other.Host == t.Host && other.hasStarted() && (!ap.ranLong(other) || !other.Until.IsZero()))
-		hasOld = hasOld || (!isNew && other.Host != t.Host && other.hasStarted())
-	}
+	suspect, hasOld := ap.examineLostHost(t, u.Revision)
 	// If no other host runs an old revision, an outage could not show itself there. Suspect hosts
 	// that are lost together then count as an outage, but only if the update has had neither an
 	// outage nor a new session yet.
-	if !suspect || (!hasOld && u.Outage.IsZero() && slices.ContainsFunc(u.LostHosts, isTogether)) {
+	mayBeHiddenOutage := !hasOld && u.Outage.IsZero() && slices.ContainsFunc(u.LostHosts, isTogether)
+	if !suspect || mayBeHiddenOutage {
 		u.Outage = ap.now
 		// An outage long after the second loss excuses nothing: the leader has acted on the losses
 		// by then.
@@ -82,6 +80,29 @@ func (ap *applier) recordHostLoss(t *Task, r *Reported) {
 	u.Paced = true
 	ap.setUpdate(t.Job, &u)
 	ap.advanceUpdate(t.Job)
+}
+
+// showsHostLoss reports whether the host of the task is unreachable, removed or shutting down.
+func (r *Reported) showsHostLoss() bool {
+	agentIsGone := r.Status == TaskLost && strings.HasPrefix(r.Reason, "REASON_AGENT_")
+	return r.Status == TaskPartitioned || r.HostShutdown || agentIsGone
+}
+
+// examineLostHost reports whether the host of a lost task is suspect, and whether another host runs
+// an old revision of the job.
+func (ap *applier) examineLostHost(lost *Task, newRevision int) (suspect, hasOld bool) {
+	for _, t := range append(slices.Collect(ap.ActiveTasks(lost.Job)), lost) {
+		isNew := t.Revision == newRevision
+		isProven := ap.ranLong(t) && t.Until.IsZero()
+		switch {
+		case !t.hasStarted():
+		case isNew && t.Host == lost.Host && !isProven:
+			suspect = true
+		case !isNew && t.Host != lost.Host:
+			hasOld = true
+		}
+	}
+	return suspect, hasOld
 }
 
 // hasStarted reports whether a task is on its host now, as far as is known. It is false again once

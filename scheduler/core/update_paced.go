@@ -28,7 +28,11 @@ type UpdateAdvanced struct {
 
 // isPaced reports whether the leader chooses the instances of the job's update in progress.
 func (s *State) isPaced(job *Job) bool {
-	return s.Format >= pacedFormat && (job.Update.Paced || job.Update.IsRollingBack() || job.updateConfig().SLAAware || job.latestConfig().hasStorage())
+	if s.Format < pacedFormat {
+		return false
+	}
+	u := job.Update
+	return u.Paced || u.IsRollingBack() || job.updateConfig().SLAAware || job.latestConfig().hasStorage()
 }
 
 // anyUnready reports whether an update must become paced because a wanted instance that awaits its
@@ -36,10 +40,14 @@ func (s *State) isPaced(job *Job) bool {
 // because they may be unknown.
 func (s *State) anyUnready(key Key, u *Update) bool {
 	index := s.jobs[key]
-	if index != nil && s.Format >= unknownFormat && u.Next == 0 && len(u.Order) > 0 && index.ready < index.wanted {
+	if index == nil {
+		return false
+	}
+	atStart := u.Next == 0 && len(u.Order) > 0
+	if s.Format >= unknownFormat && atStart && index.ready < index.wanted {
 		return true
 	}
-	return index != nil && slices.ContainsFunc(u.Order[u.Next:], func(i int) bool {
+	return slices.ContainsFunc(u.Order[u.Next:], func(i int) bool {
 		return i < min(u.To, len(index.isWanted)) && index.isWanted[i] && !index.isReady[i]
 	})
 }
@@ -91,7 +99,10 @@ func (ap *applier) applyUpdateStep(e *UpdateAdvanced) *RejectedError {
 // waiting for its turn or, if it is skipped, in flight.
 func (s *State) fitsUpdate(job *Job, e *UpdateAdvanced) bool {
 	u := job.Update
-	if u == nil || u.Revision != e.Revision || u.Status != e.Status || u.Reserving || (u.Status != RollingForward && u.Status != RollingBack) {
+	if u == nil || u.Revision != e.Revision || u.Status != e.Status {
+		return false
+	}
+	if u.Reserving || !u.isRolling() {
 		return false
 	}
 	open := setOf(u.Order[u.Next:])
@@ -99,7 +110,7 @@ func (s *State) fitsUpdate(job *Job, e *UpdateAdvanced) bool {
 		return false
 	}
 	for _, i := range u.Order[:u.Next] {
-		open[i] = !s.Instances[Slot{job.Key, i}].Updating.IsZero()
+		open[i] = s.Instances[Slot{job.Key, i}].isInFlight()
 	}
 	return removeEach(open, e.Skip) && !slices.ContainsFunc(e.Skip, func(i int) bool { return u.targetRevision(i) <= 0 })
 }
@@ -133,8 +144,10 @@ func (u *Update) start(instances []int) {
 func (ap *applier) skipInstance(slot Slot, u *Update) {
 	inst, revision := *ap.Instances[slot], u.targetRevision(slot.Instance)
 	t := ap.Tasks[inst.Task]
-	isCurrent := t != nil && t.Status.Active() && t.KillReason == "" && t.Revision == revision
-	if isCurrent || (t.isLive() && ap.vanishedVolume(t) == nil && !(u.IsRollingBack() && t.Revision == u.Revision)) {
+	isCurrent := t.isKept() && t.Revision == revision
+	isRolledBack := t != nil && u.IsRollingBack() && t.Revision == u.Revision
+	mayStay := t.isLive() && !isRolledBack && ap.vanishedVolume(t) == nil
+	if isCurrent || mayStay {
 		inst.Revision = revision
 		ap.Instances[slot] = &inst
 	} else {
@@ -142,6 +155,9 @@ func (ap *applier) skipInstance(slot Slot, u *Update) {
 	}
 	ap.clearUpdating(slot)
 }
+
+// isKept reports whether a task, which may be nil, is active and the scheduler has not killed it.
+func (t *Task) isKept() bool { return t != nil && t.Status.Active() && t.KillReason == "" }
 
 // watchInstance puts a skipped instance in flight with the task that it has.
 func (ap *applier) watchInstance(slot Slot) {
@@ -160,7 +176,7 @@ func (ap *applier) watchInstance(slot Slot) {
 // task only if an update has skipped the instance and left its task running.
 func (s *State) RunningRevision(slot Slot) int {
 	inst := s.Instances[slot]
-	if t := s.Tasks[inst.Task]; inst.Revision != 0 && t != nil && t.Status.Active() && t.KillReason == "" && t.Number >= inst.First {
+	if t := s.Tasks[inst.Task]; inst.Revision != 0 && t.isKept() && t.Number >= inst.First {
 		return t.Revision
 	}
 	return s.Jobs[slot.Job].revisionOf(inst)

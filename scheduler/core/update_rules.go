@@ -30,7 +30,7 @@ import (
 // watch, or it has failed more than max_per_instance_failures times.
 func (ap *applier) evaluateInstance(job *Job, slot Slot) {
 	old := ap.Instances[slot]
-	if old == nil || old.Updating.IsZero() {
+	if old == nil || !old.isInFlight() {
 		return
 	}
 	u := *job.Update
@@ -72,7 +72,7 @@ func (ap *applier) advanceUpdate(key Key) {
 	job := ap.Jobs[key]
 	u, c := *job.Update, job.updateConfig()
 	forward := u.Status == RollingForward
-	if !forward && u.Status != RollingBack || u.Reserving {
+	if !u.isRolling() || u.Reserving {
 		return
 	}
 	u.Paced = u.Paced || (ap.Format >= unplacedFormat && ap.anyUnready(key, &u))
@@ -94,24 +94,15 @@ func (ap *applier) advanceUpdate(key Key) {
 	u.Awaiting = false
 	first, spare := u.Next, allowance{}
 	for u.Next < len(u.Order) && ap.canStartNext(key, &u, &c) {
-		// The branches for an update that is not paced but sla_aware serve only formats before
-		// pacedFormat; see isPaced.
-		if paced {
-			// The leader chooses, with one exception. A rollback restores an instance without a
-			// live task at once, because settle would otherwise give it another task of the bad
-			// revision. An unreachable task may still serve, so that is left to the leader too.
-			next := Slot{key, u.Order[u.Next]}
-			if forward || ap.Tasks[ap.Instances[next].Task].isLive() || (ap.Format >= unknownFormat && ap.UnreachableTask(next) != nil) {
-				break
-			}
-		} else if ap.isCoordinated(job) {
-			if !ap.chooseCoordinatedInstance(key, &u) {
-				break
-			}
-		} else if c.SLAAware && !c.Overlap && !ap.chooseNextInstance(key, &u, &spare) {
+		if paced && ap.leaderStartsNext(key, &u) {
 			break
 		}
-		u.Next, u.InFlight, u.Begun = u.Next+1, u.InFlight+1, u.Begun+1
+		if !paced && !ap.chooseNextFormat3(key, &u, &spare) {
+			break
+		}
+		u.Next++
+		u.InFlight++
+		u.Begun++
 		u.Blocked = time.Time{}
 	}
 	done := u.Next == len(u.Order) && u.InFlight == 0
@@ -130,6 +121,17 @@ func (ap *applier) advanceUpdate(key Key) {
 	default:
 		ap.endUpdate(key, RolledBack, "")
 	}
+}
+
+// leaderStartsNext reports whether a paced update leaves its next instance to the leader. There is one
+// exception: a rollback restores an instance without a live task at once, because settle would otherwise
+// give it another task of the bad revision. An unreachable task may still serve, so it counts as live.
+func (ap *applier) leaderStartsNext(key Key, u *Update) bool {
+	next := Slot{key, u.Order[u.Next]}
+	if u.Status == RollingForward || ap.Tasks[ap.Instances[next].Task].isLive() {
+		return true
+	}
+	return ap.Format >= unknownFormat && ap.UnreachableTask(next) != nil
 }
 
 // failUpdate rolls an update back if that is possible and configured, and ends it otherwise. One that
@@ -238,7 +240,8 @@ func (ap *applier) updateInstance(slot Slot, revision int, overlap bool) {
 			ap.killTasks([]*Task{t}, reason)
 		}
 	}
-	if kept != nil && !next.Overlap && kept.Status == TaskRunning && !ap.meetsWatchCondition(kept) { // it must become ready again within start_timeout
+	isRestored := kept != nil && !next.Overlap
+	if isRestored && kept.Status == TaskRunning && !ap.meetsWatchCondition(kept) { // it must become ready again within start_timeout
 		t := *kept
 		t.setDeadline(ap.updateDeadline(&t))
 		ap.putTask(t.ID, &t)
@@ -285,13 +288,16 @@ func (ap *applier) rollBack(key Key, reason string) {
 // revision allows one task per host, so the extra instance may occupy a host that another one
 // needs.
 func (u *Update) blocksRollback(job *Job, instance int) bool {
-	return u.Status == RollingBack && u.previousRevision(instance) <= 0 && job.Configs[job.Revision].Job.Everywhere && !job.runsEverywhere()
+	if u.Status != RollingBack || u.previousRevision(instance) > 0 {
+		return false
+	}
+	return job.Configs[job.Revision].Job.Everywhere && !job.runsEverywhere()
 }
 
 // clearUpdating marks an instance as no longer in flight, without changing its desired state.
 func (ap *applier) clearUpdating(slot Slot) {
 	old := ap.Instances[slot]
-	if old.Updating.IsZero() {
+	if !old.isInFlight() {
 		return
 	}
 	inst := *old
@@ -316,7 +322,7 @@ func (ap *applier) updateDeadline(t *Task) time.Time {
 	switch {
 	case inst == nil || t.Number < inst.First:
 		return time.Time{}
-	case job.Update == nil || inst.Updating.IsZero():
+	case job.Update == nil || !inst.isInFlight():
 		return ap.overlapDeadline(inst, t)
 	}
 	c := job.updateConfig()
@@ -356,13 +362,14 @@ func (ap *applier) handleUpdateTimer(old *Task) {
 		return
 	}
 	inst := *ap.Instances[t.Slot()]
-	if inst.Updating.IsZero() || inst.Task != t.ID {
+	if !inst.isInFlight() || inst.Task != t.ID {
 		return
 	}
 	job := ap.Jobs[t.Job]
-	// The job has more instances than hosts, so this one is surplus and has not failed. free is the
-	// number of instances that may become Absent.
-	if have, free := ap.countPresent(job); t.Status == TaskPending && job.runsEverywhere() && have > job.Machines && free > 0 {
+	// If the job has more instances than hosts, a pending one is surplus and has not failed.
+	present, removable := ap.countPresent(job)
+	hasSurplus := job.runsEverywhere() && present > job.Machines && removable > 0
+	if t.Status == TaskPending && hasSurplus {
 		inst.Wanted = Absent
 		ap.Instances[t.Slot()] = &inst
 		return
@@ -395,7 +402,9 @@ func (ap *applier) handleUpdateTimer(old *Task) {
 func (ap *applier) versionRunsElsewhere(t *Task) bool {
 	for i := range ap.Jobs[t.Job].Size {
 		inst := ap.Instances[Slot{t.Job, i}]
-		if other := ap.Tasks[inst.Task]; inst.Updating.IsZero() && other.Ready() && other.Revision == t.Revision && other.Agent != t.Agent {
+		other := ap.Tasks[inst.Task]
+		isHealthy := !inst.isInFlight() && other.Ready()
+		if isHealthy && other.Revision == t.Revision && other.Agent != t.Agent {
 			return true
 		}
 	}

@@ -34,7 +34,7 @@ func (s *State) hasLiveTask(slot Slot) bool {
 // had no host before its turn. previous is the status of the task before it was lost.
 func (ap *applier) markHostless(lost *Task, previous Status) {
 	inst := *ap.Instances[lost.Slot()]
-	if ap.Format < hostFaultFormat || inst.Updating.IsZero() || inst.Wanted != Runs || ap.hasLiveTask(lost.Slot()) {
+	if ap.Format < hostFaultFormat || !inst.isInFlight() || inst.Wanted != Runs || ap.hasLiveTask(lost.Slot()) {
 		return
 	}
 	inst.Hostless = true
@@ -64,7 +64,7 @@ func (s *State) isTiedToHost(t *Task) bool {
 func (p *updatePlanner) pendingTask(instance int) *Task {
 	slot := p.slot(instance)
 	t := p.state.Tasks[p.state.Instances[slot].Task]
-	if t == nil || t.Status != TaskPending || p.state.hasLiveTask(slot) {
+	if !t.isPending() || p.state.hasLiveTask(slot) {
 		return nil
 	}
 	return t
@@ -84,7 +84,7 @@ func (p *updatePlanner) findUnplaced() {
 	p.unplaced = setOf(u.Unplaced)
 	for _, i := range u.Order[:u.Next] {
 		inst := p.state.Instances[p.slot(i)]
-		if !inst.Hostless || inst.Updating.IsZero() || p.pendingTask(i) == nil {
+		if !inst.Hostless || !inst.isInFlight() || p.pendingTask(i) == nil {
 			continue
 		}
 		p.placing = true
@@ -94,7 +94,8 @@ func (p *updatePlanner) findUnplaced() {
 	}
 	tried := len(p.unplaced) > 0
 	for _, i := range u.Order[u.Next:] {
-		if u.targetRevision(i) > 0 && (tried || p.mayReturn(i)) && p.fitsNowhere(i) {
+		maySkipUnstarted := u.targetRevision(i) > 0 && (tried || p.mayReturn(i))
+		if maySkipUnstarted && p.fitsNowhere(i) {
 			p.unplaced[i] = true
 		}
 	}
@@ -106,7 +107,10 @@ func (p *updatePlanner) findUnplaced() {
 // both counts twice.
 func (p *updatePlanner) mayReturn(instance int) bool {
 	u, t := p.job.Update, p.pendingTask(instance)
-	return t != nil && !u.IsRollingBack() && !p.state.isTiedToHost(t) && p.spared[instance] && p.known+u.InFlight > 1
+	if t == nil || u.IsRollingBack() || p.state.isTiedToHost(t) {
+		return false
+	}
+	return p.spared[instance] && p.known+u.InFlight > 1
 }
 
 // fitsNowhere reports whether an instance that is not tied to a host has had the time to be placed,
@@ -129,7 +133,10 @@ func (j *Job) capWait(wait time.Duration) time.Duration {
 // by preemption, and has waited less than limit. A rollback does not wait for that.
 func (p *updatePlanner) awaitsPreemption(t *Task, limit time.Duration) bool {
 	u := p.job.Update
-	if t == nil || t.Revision != u.Revision || u.IsRollingBack() || !p.hasRankedJobs || p.hasWaited(t, limit) {
+	if t == nil || t.Revision != u.Revision || u.IsRollingBack() {
+		return false
+	}
+	if !p.hasRankedJobs || p.hasWaited(t, limit) {
 		return false
 	}
 	if p.mayPreempt == nil {
@@ -142,8 +149,14 @@ func (p *updatePlanner) awaitsPreemption(t *Task, limit time.Duration) bool {
 // waiting or in flight. An unplaced instance may yet be placed, skips may hide a failure
 // (skipsHideFailure), or the leader may be about to fail the update because it losesHosts.
 func (s *State) leaderEndsUpdate(u *Update) bool {
-	mayHideFailure := s.Format >= unplacedFormat && !u.IsRollingBack() && len(u.Skipped) > 0 && u.Failed > u.Accepted
-	return len(u.Unplaced) > 0 || mayHideFailure || (u.losesHosts() && !u.IsRollingBack())
+	if len(u.Unplaced) > 0 {
+		return true
+	}
+	if u.IsRollingBack() {
+		return false
+	}
+	mayHideFailure := s.Format >= unplacedFormat && len(u.Skipped) > 0 && u.Failed > u.Accepted
+	return mayHideFailure || u.losesHosts()
 }
 
 // givesUpOnSkipped reports whether the update should stop waiting for its skipped instances. All
@@ -218,8 +231,9 @@ func (p *updatePlanner) onlyPreviousFits(instance int) bool {
 // overfills the batch of canaries.
 func (p *updatePlanner) placedSinceSkip() (placed []int) {
 	u, c := p.job.Update, p.job.updateConfig()
+	inCanaries := !u.IsRollingBack() && c.Canary > 0 && u.Batch == 0
 	for _, i := range u.Unplaced {
-		if !u.IsRollingBack() && c.Canary > 0 && u.Batch == 0 && len(placed) >= u.room(c) {
+		if inCanaries && len(placed) >= u.room(c) {
 			break
 		}
 		if t := p.state.Tasks[p.state.Instances[p.slot(i)].Task]; t.isLive() || (t != nil && t.Status == TaskThrottled) {
@@ -234,5 +248,8 @@ func (p *updatePlanner) placedSinceSkip() (placed []int) {
 // skip it, or the revision losesHosts.
 func (s *State) awaitsSkip(t *Task) bool {
 	u, inst := s.Jobs[t.Job].Update, s.Instances[t.Slot()]
-	return u != nil && u.Status != RollingForward && u.Status != RollingBack && inst != nil && (inst.Hostless || u.losesHosts())
+	if u == nil || u.isRolling() || inst == nil {
+		return false
+	}
+	return inst.Hostless || u.losesHosts()
 }

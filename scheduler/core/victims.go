@@ -117,7 +117,8 @@ func (l *Leader) hasVictims(now time.Time, t *Task) bool {
 	need.Avoid = l.excludedAgents()
 	isVictim := func(id string) bool {
 		v := l.state.Tasks[id]
-		return v.Status.Active() && canPreempt(&config.Job, &l.state.Config(v).Job) && l.state.isPreemptible(v) && !l.state.isImmune(v, now)
+		isOutranked := v.Status.Active() && canPreempt(&config.Job, &l.state.Config(v).Job)
+		return isOutranked && l.state.isPreemptible(v) && !l.state.isImmune(v, now)
 	}
 	for agent, ids := range l.tasksOn {
 		if slices.ContainsFunc(ids, isVictim) && l.pool.IsEligible(need, agent) {

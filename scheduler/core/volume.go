@@ -218,7 +218,9 @@ func (is InstanceStorage) volumeSet(c *Config) volumeSet {
 			continue
 		}
 		set.volumes[i] = found[0]
-		if set.home == nil || set.home.State != VolumeReady && found[0].State == VolumeReady {
+		hasReadyHome := set.home != nil && set.home.State == VolumeReady
+		isFirstReady := !hasReadyHome && found[0].State == VolumeReady
+		if set.home == nil || isFirstReady {
 			set.home = found[0]
 		}
 	}
@@ -245,7 +247,10 @@ func (is InstanceStorage) configs() []*Config {
 // IsAttached reports whether v belongs to an instance that should run, now or on a schedule.
 func (is InstanceStorage) IsAttached(v *Volume) bool {
 	job := is.state.Jobs[is.slot.Job]
-	if job == nil || is.slot.Instance >= job.Size || is.state.Instances[is.slot].Wanted != Runs && !job.Scheduled() {
+	if job == nil || is.slot.Instance >= job.Size {
+		return false
+	}
+	if is.state.Instances[is.slot].Wanted != Runs && !job.Scheduled() {
 		return false
 	}
 	return slices.ContainsFunc(is.configs(), func(c *Config) bool { return slices.Contains(is.volumeSet(c).volumes, v) })

@@ -67,7 +67,8 @@ func (vr volumeRules) dispatch(e *Event) (_ *RejectedError, handled bool) {
 func (vr volumeRules) plan(p *VolumesPlanned) *RejectedError {
 	for _, v := range p.Volumes {
 		storage := StorageOf(vr.State, v.Slot())
-		if v.ID == "" || vr.Volumes[v.ID] != nil || vr.Abandoned[v.ID] != nil || len(storage.candidates(v.Name)) > 0 {
+		hasNewID := v.ID != "" && vr.Volumes[v.ID] == nil && vr.Abandoned[v.ID] == nil
+		if !hasNewID || len(storage.candidates(v.Name)) > 0 {
 			return reject(Conflict, "instance %s already has a volume for storage %s", v.Slot(), v.Name)
 		}
 		if !storage.mayCreate() {
@@ -88,7 +89,8 @@ func (vr volumeRules) plan(p *VolumesPlanned) *RejectedError {
 // observe adopts a volume, or updates its size and location.
 func (vr volumeRules) observe(seen Volume) *RejectedError {
 	old := vr.Volumes[seen.ID]
-	if seen.ID == "" || old != nil && old.owner() != seen.owner() {
+	hasOtherOwner := old != nil && old.owner() != seen.owner()
+	if seen.ID == "" || hasOtherOwner {
 		return reject(Invalid, "invalid volume ID %s", task.Quote(seen.ID))
 	}
 	seen.State, seen.Created = VolumeReady, vr.now
@@ -229,12 +231,14 @@ func hasOtherUser(j *task.Job) bool {
 	isOther := func(user string) bool { return user != "" && user != j.Role }
 	usesImageUser := len(j.Task.ImageNames()) > 0 && !j.Task.PrivateUsers()
 	hasOtherOwner := slices.ContainsFunc(j.Task.Storage, func(s task.Storage) bool { return isOther(s.User) })
-	return usesImageUser || hasOtherOwner || isOther(j.Task.User) || slices.ContainsFunc(j.Task.Processes, func(p task.Process) bool { return isOther(p.User) })
+	hasOtherProcess := slices.ContainsFunc(j.Task.Processes, func(p task.Process) bool { return isOther(p.User) })
+	return usesImageUser || hasOtherOwner || hasOtherProcess || isOther(j.Task.User)
 }
 
 // recordStart records that the volumes of a task may hold data, if its reported status implies that.
 func (vr volumeRules) recordStart(t *Task, reported Status) {
-	if len(vr.Volumes) == 0 || reported != TaskStarting && reported != TaskRunning && reported != TaskFinished {
+	hasStarted := reported.isStartingOrRunning() || reported == TaskFinished
+	if len(vr.Volumes) == 0 || !hasStarted {
 		return
 	}
 	for _, v := range StorageOf(vr.State, t.Slot()).volumeSet(vr.Config(t)).volumes {
@@ -275,13 +279,15 @@ func checkVolumes(s *State) error {
 	}
 	seen := map[entry]bool{}
 	for id, v := range s.Volumes {
-		if v.ID != id || v.Used && v.State != VolumeReady && v.State != VolumeDeleting {
+		exists := v.State == VolumeReady || v.State == VolumeDeleting
+		if v.ID != id || (v.Used && !exists) {
 			return fmt.Errorf("volume %s is %s, but has been used or has another ID", id, v.State)
 		}
 		if v.Used && s.Abandoned[id] != nil {
 			return fmt.Errorf("volume %s is used, but was abandoned", id)
 		}
-		if v.isUnwanted() || v.State == VolumeReady && !v.Used {
+		isSpare := v.State == VolumeReady && !v.Used
+		if v.isUnwanted() || isSpare {
 			continue
 		}
 		e := entry{v.Slot(), v.Name, v.Used}

@@ -110,8 +110,12 @@ func (r *volumeReconciler) explainLoss(now time.Time, t *Task, set volumeSet) v1
 	// A task that had the volumes would also have the resources of its instance.
 	o := offeredTo(t.Slot(), &place.RoleOffers{Reservations: l.pool.RecentReservations(home.Agent)})
 	unused := r.launchShare(l.state.Config(t)).minus(o.reserved[taskOwner(t.Slot())]).isZero()
+	hasRecentOffer := offersAreDue && !l.agents[home.Agent].Offered.Before(since)
+	if !unused || !hasRecentOffer {
+		return v1.Cause{}
+	}
 	for _, v := range set.volumes {
-		if v != nil && !o.has(v) && !o.mayLack(v) && unused && offersAreDue && !l.agents[home.Agent].Offered.Before(since) {
+		if v != nil && o.misses(v) {
 			if len(set.volumes) > 1 {
 				abandon = Advise("volume rm --abandon", v.ID)
 			}

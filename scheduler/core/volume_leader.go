@@ -121,9 +121,7 @@ func (r *volumeReconciler) offered(o *place.Offer) {
 // without volumes use it too. Only the earliest time is stored, so callers repeat the call each
 // time they find that they must wait.
 func (r *volumeReconciler) recheckAt(at time.Time) {
-	if r.recheck.IsZero() || at.Before(r.recheck) {
-		r.recheck = at
-	}
+	r.recheck = firstDeadline(r.recheck, at)
 }
 
 // requestOffers arranges for suppressed and declined offers to be repeated, if that is due.
@@ -225,7 +223,11 @@ func (r *volumeReconciler) observe(now time.Time, o offeredStorage, d *Decision)
 	}
 	// OpDestroy leaves the disk reserved, so that its next offer confirms the deletion.
 	for _, owner := range slices.SortedFunc(maps.Keys(o.reserved), compareOwners) {
-		if v := s.Volumes[owner.Volume]; v != nil && v.State == VolumeDeleting && !o.has(v) && diskShare(v.Size).minus(o.reserved[owner]).isZero() {
+		v := s.Volumes[owner.Volume]
+		if v == nil || v.State != VolumeDeleting || o.has(v) {
+			continue
+		}
+		if diskShare(v.Size).minus(o.reserved[owner]).isZero() {
 			r.record(now, o.slot, Event{VolumeDropped: &VolumeDropped{Job: v.Job, Volume: v.ID, State: v.State}}, d)
 		}
 	}
@@ -233,7 +235,9 @@ func (r *volumeReconciler) observe(now time.Time, o offeredStorage, d *Decision)
 
 // matches reports whether an offer describes the volume as it is recorded.
 func (v *Volume) matches(seen *Volume) bool {
-	return v.Size == seen.Size && v.Agent == seen.Agent && v.Host == seen.Host && v.IP == seen.IP && v.Role == seen.Role && v.Framework == seen.Framework
+	sameAgent := v.Agent == seen.Agent && v.Host == seen.Host && v.IP == seen.IP
+	sameOwner := v.Role == seen.Role && v.Framework == seen.Framework
+	return v.Size == seen.Size && sameAgent && sameOwner
 }
 
 func compareOwners(a, b place.Owner) int { return strings.Compare(a.Volume, b.Volume) }
@@ -243,7 +247,8 @@ func compareOwners(a, b place.Owner) int { return strings.Compare(a.Volume, b.Vo
 func (r *volumeReconciler) reportGoneTasks(now time.Time, v *Volume, d *Decision) {
 	s := r.l.state
 	for _, t := range s.ActiveTasksOf(v.Slot()) {
-		if t.Status == TaskPartitioned && t.Agent != v.Agent && t.Host == v.Host && storageSize(&s.Config(t).Job, v.Name) > 0 {
+		hostHasNewAgent := t.Host == v.Host && t.Agent != v.Agent
+		if t.Status == TaskPartitioned && hostHasNewAgent && storageSize(&s.Config(t).Job, v.Name) > 0 {
 			lost := &Reported{Task: t.ID, Status: TaskLost, HostFault: true, Message: "its host has returned under a new agent ID"}
 			r.record(now, v.Slot(), Event{Reported: lost}, d)
 		}
@@ -324,10 +329,12 @@ func (r *volumeReconciler) wantedSpare(o offeredStorage, owner place.Owner) shar
 		}
 	}
 	for _, c := range storage.configs() {
-		switch set := storage.volumeSet(c); {
+		set := storage.volumeSet(c)
+		isHome := set.home != nil && set.home.Agent == agent
+		switch {
 		case v != nil && slices.Contains(set.volumes, v):
 			wanted = wanted.union(diskShare(storageSize(&c.Job, v.Name)).minus(diskShare(v.Size)))
-		case owner.Volume == "" && (running || set.home != nil && set.home.Agent == agent):
+		case owner.Volume == "" && (running || isHome):
 			wanted = wanted.union(r.launchShare(c).minus(inUse))
 		}
 	}

@@ -57,7 +57,8 @@ func (r *volumeReconciler) offeredAt(slot Slot, agent, role string) (best offere
 			continue
 		}
 		o := offeredTo(slot, &h)
-		if more := len(o.volumes) - len(best.volumes); !found || more > 0 || (more == 0 && h.Role == role) {
+		winsTie := len(o.volumes) == len(best.volumes) && h.Role == role
+		if !found || len(o.volumes) > len(best.volumes) || winsTie {
 			best = o
 			found = true
 		}
@@ -78,13 +79,14 @@ func canUse(role, reservedFor string) bool {
 func (r *volumeReconciler) placeAtHome(now time.Time, t *Task, set volumeSet, d *Decision) {
 	s, c := r.l.state, r.l.state.Config(t)
 	o, ok := r.offeredAt(t.Slot(), set.home.Agent, set.home.Role)
+	if !ok {
+		return
+	}
+	delete(r.lacks, t.Slot())
 	missing := func(v *Volume) bool {
-		return v != nil && (v.Agent != set.home.Agent || !o.has(v) && !o.mayLack(v))
+		return v != nil && (v.Agent != set.home.Agent || o.misses(v))
 	}
-	if ok {
-		delete(r.lacks, t.Slot())
-	}
-	if !ok || s.Drains[set.home.Host] != nil || slices.ContainsFunc(set.volumes, missing) || r.awaitsRetry(now, set) {
+	if s.Drains[set.home.Host] != nil || slices.ContainsFunc(set.volumes, missing) || r.awaitsRetry(now, set) {
 		return
 	}
 	ops, planned := r.shortfall(now, o, c, nil)
@@ -162,7 +164,8 @@ func (r *volumeReconciler) shortfall(now time.Time, o offeredStorage, c, running
 	ops.add(OpReserve, taskOwner(o.slot), wanted.minus(o.reserved[taskOwner(o.slot)]))
 	for i, v := range StorageOf(r.l.state, o.slot).volumeSet(c).volumes {
 		name := c.Job.Task.Storage[i].Name
-		if v == nil && running != nil && storageSize(&running.Job, name) > 0 {
+		inUse := running != nil && storageSize(&running.Job, name) > 0
+		if v == nil && inUse {
 			continue // the task has a volume that is adopted when it exits
 		}
 		if v == nil {
@@ -172,7 +175,7 @@ func (r *volumeReconciler) shortfall(now time.Time, o offeredStorage, c, running
 		// Create a volume that may not exist, and otherwise grow it by the missing size. add omits
 		// an operation of size zero.
 		kind, disk := OpCreate, diskShare(v.Size)
-		if !o.mayLack(v) || running != nil && storageSize(&running.Job, name) > 0 {
+		if !o.mayLack(v) || inUse {
 			kind, disk = OpGrow, diskShare(storageSize(&c.Job, name)).minus(disk)
 		}
 		if kind == OpGrow && v.Role != o.offers.Role { // see reserveFor

@@ -42,7 +42,11 @@ func growingTasks(s *State, job *Job) (tasks []*Task) {
 			return storageSize(&target.Job, entry.Name) > storageSize(&c.Job, entry.Name)
 		}
 		staysHere := set.ambiguous == nil && !slices.ContainsFunc(set.volumes, func(v *Volume) bool { return v != nil && v.Agent != t.Agent })
-		if c.hasStorage() && staysHere && (!taskShare(target).minus(taskShare(c)).isZero() || slices.ContainsFunc(target.Job.Task.Storage, grows)) {
+		if !c.hasStorage() || !staysHere {
+			continue
+		}
+		needsMore := !taskShare(target).minus(taskShare(c)).isZero()
+		if needsMore || slices.ContainsFunc(target.Job.Task.Storage, grows) {
 			tasks = append(tasks, t)
 		}
 	}
@@ -64,7 +68,7 @@ func (vr volumeRules) startReserving(key Key) {
 
 func (vr volumeRules) finishReserving(e *IncreaseReserved) *RejectedError {
 	job := vr.Jobs[e.Job]
-	if job == nil || job.Update == nil || !job.Update.Reserving || job.Update.Revision != e.Revision || e.Failure != "" && job.Update.Status != RollingForward {
+	if job == nil || !e.appliesTo(job.Update) {
 		return reject(Conflict, "no update of %s is waiting for a reservation", task.Quote(string(e.Job)))
 	}
 	u := *job.Update
@@ -76,6 +80,14 @@ func (vr volumeRules) finishReserving(e *IncreaseReserved) *RejectedError {
 		vr.advanceUpdate(e.Job)
 	}
 	return nil
+}
+
+// appliesTo reports whether an update, which may be nil, is waiting for e. A paused one cannot fail.
+func (e *IncreaseReserved) appliesTo(u *Update) bool {
+	if u == nil || !u.Reserving || u.Revision != e.Revision {
+		return false
+	}
+	return e.Failure == "" || u.Status == RollingForward
 }
 
 // increase is the leader's knowledge of an update.
@@ -122,7 +134,12 @@ func (r *volumeReconciler) reserveIncrease(now time.Time, job *Job, d *Decision)
 	if !u.Reserving {
 		return
 	}
-	waiting := slices.DeleteFunc(r.awaitingIncrease(job), func(t *Task) bool { return r.reserveFor(now, t, job.Configs[u.Revision], d) })
+	var waiting []*Task
+	for _, t := range r.awaitingIncrease(job) {
+		if reserved := r.reserveFor(now, t, job.Configs[u.Revision], d); !reserved {
+			waiting = append(waiting, t)
+		}
+	}
 	result := &IncreaseReserved{Job: job.Key, Revision: u.Revision}
 	if len(waiting) > 0 {
 		timeout := job.updateConfig().StartTimeout

@@ -51,9 +51,13 @@ func (s *State) describeVolumes(t *Task, r *Reported) {
 	r.Identities = maps.Clone(r.Identities)
 	maps.DeleteFunc(r.Identities, func(id, identity string) bool {
 		v := s.Volumes[id]
-		return v == nil || v.Slot() != t.Slot() || v.State != VolumeReady || (v.Identity == identity && v.Vanished == nil)
+		if v == nil || v.Slot() != t.Slot() || v.State != VolumeReady {
+			return true
+		}
+		return v.Identity == identity && v.Vanished == nil
 	})
-	if !r.HostFault || !t.Ran.IsZero() || (r.Status != TaskFailed && r.Status != TaskLost) {
+	hasFailed := r.Status == TaskFailed || r.Status == TaskLost
+	if !hasFailed || !r.HostFault || !t.Ran.IsZero() {
 		return
 	}
 	for _, id := range s.slotVolumes[t.Slot()] {
@@ -89,7 +93,8 @@ func (r *Reported) changesVolumes(t *Task) bool {
 
 // recordDirectories records what a status update shows about the directories of a task's volumes.
 func (vr volumeRules) recordDirectories(t *Task, r *Reported) {
-	hasStarted := r.Status == TaskRunning || r.Status == TaskFinished || (r.Status == TaskFailed && !r.HostFault)
+	failedByItself := r.Status == TaskFailed && !r.HostFault
+	hasStarted := r.Status == TaskRunning || r.Status == TaskFinished || failedByItself
 	for _, id := range vr.slotVolumes[t.Slot()] {
 		v := *vr.Volumes[id]
 		switch identity := r.Identities[id]; {
@@ -102,7 +107,9 @@ func (vr volumeRules) recordDirectories(t *Task, r *Reported) {
 		case identity != "":
 			v.Identity = identity
 			v.Vanished = nil
-		case v.Vanished != nil && hasStarted && storageSize(&vr.Config(t).Job, v.Name) > 0 && vr.Abandoned[id] == nil: // an older executor
+		case v.Vanished == nil || !hasStarted:
+			continue
+		case storageSize(&vr.Config(t).Job, v.Name) > 0 && vr.Abandoned[id] == nil: // an older executor reports no identity
 			v.Vanished = nil
 		default:
 			continue
@@ -114,7 +121,10 @@ func (vr volumeRules) recordDirectories(t *Task, r *Reported) {
 // vanished returns the volume of the set that was last found to have vanished, or nil.
 func (set volumeSet) vanished() (latest *Volume) {
 	for _, v := range set.volumes {
-		if v != nil && v.Vanished != nil && (latest == nil || v.Vanished.Checked.After(latest.Vanished.Checked)) {
+		if v == nil || v.Vanished == nil {
+			continue
+		}
+		if latest == nil || v.Vanished.Checked.After(latest.Vanished.Checked) {
 			latest = v
 		}
 	}

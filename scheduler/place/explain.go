@@ -105,7 +105,8 @@ func (p *OfferPool) Explain(now time.Time, n Need) Vetoes {
 		for _, l := range found {
 			sum += l.weight
 		}
-		if v.Nearest == nil || sum < minWeight || sum == minWeight && a.ID < v.Nearest.Agent {
+		winsTie := v.Nearest != nil && sum == minWeight && a.ID < v.Nearest.Agent
+		if v.Nearest == nil || sum < minWeight || winsTie {
 			v.Nearest, minWeight = &Nearest{a.ID, a.Host, details(found)}, sum
 		}
 	}

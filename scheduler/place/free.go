@@ -25,7 +25,10 @@ func (p *OfferPool) Free() []Free {
 			if len(r.offers) == 0 {
 				available = r.lastFree
 			}
-			largest = Resources{max(largest.CPU, float64(available.cpu)/milliPerCPU), max(largest.RAM, task.Size(available.ram)), max(largest.Disk, task.Size(available.disk)), max(largest.GPU, int(available.gpu))}
+			largest.CPU = max(largest.CPU, float64(available.cpu)/milliPerCPU)
+			largest.RAM = max(largest.RAM, task.Size(available.ram))
+			largest.Disk = max(largest.Disk, task.Size(available.disk))
+			largest.GPU = max(largest.GPU, int(available.gpu))
 		}
 		if len(a.capacities) > 0 {
 			result = append(result, Free{a.Agent, largest, a.lastOffer})

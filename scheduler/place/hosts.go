@@ -11,8 +11,11 @@ import (
 func (p *OfferPool) Hosts(now time.Time, n Need) map[string]bool {
 	hosts := map[string]bool{}
 	for _, a := range p.agents {
-		known := len(a.tasks) > 0 || now.Sub(a.lastOffer) < recentOfferAge || slices.ContainsFunc(a.capacities, func(r *capacity) bool { return len(r.offers) > 0 })
-		if _, avoid := n.Avoid[a.ID]; known && !avoid && !slices.ContainsFunc(p.constraintObstacles(&n, a), func(l obstacle) bool { return l.weight >= weightMismatch }) {
+		if _, avoid := n.Avoid[a.ID]; avoid || !a.isPresent(now) {
+			continue
+		}
+		isMismatch := func(o obstacle) bool { return o.weight >= weightMismatch }
+		if !slices.ContainsFunc(p.constraintObstacles(&n, a), isMismatch) {
 			hosts[a.Host] = true
 		}
 	}
@@ -33,7 +36,8 @@ func (p *OfferPool) MayFit(now time.Time, n Need) bool {
 			continue
 		}
 		found, known := p.obstacles(now, &n, a)
-		if known && (len(found) == 0 || len(found) == 1 && found[0].reason == reasonNoOffer) {
+		lacksOnlyOffer := len(found) == 1 && found[0].reason == reasonNoOffer
+		if known && (len(found) == 0 || lacksOnlyOffer) {
 			return true
 		}
 	}

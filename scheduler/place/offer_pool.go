@@ -221,6 +221,11 @@ func (a *agent) hasOffer() bool {
 	return slices.ContainsFunc(a.capacities, func(r *capacity) bool { return len(r.offers) > 0 })
 }
 
+// isPresent reports whether an agent has tasks, or a current or recent offer.
+func (a *agent) isPresent(now time.Time) bool {
+	return len(a.tasks) > 0 || now.Sub(a.lastOffer) < recentOfferAge || a.hasOffer()
+}
+
 // NextExpiry returns when Return will next have an offer to decline; zero if there are no
 // offers.
 func (p *OfferPool) NextExpiry() time.Time {
@@ -239,7 +244,7 @@ func (p *OfferPool) sweep(now time.Time) {
 	p.lastSweep = now
 	for _, id := range slices.Sorted(maps.Keys(p.agents)) {
 		a := p.agents[id]
-		if len(a.tasks) > 0 || now.Sub(a.lastOffer) < recentOfferAge || a.hasOffer() {
+		if a.isPresent(now) {
 			continue
 		}
 		p.unindexHosts(a)

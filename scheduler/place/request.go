@@ -79,7 +79,12 @@ func (p *OfferPool) requestFor(now time.Time, n *Need) *request {
 }
 
 func (n *Need) equivalent(m *Need) bool {
-	return n.Resources == m.Resources && len(n.Ports) == len(m.Ports) && maps.Equal(n.FixedPorts, m.FixedPorts) && n.Pack == m.Pack && n.Reserve == m.Reserve && n.Role == m.Role &&
+	return n.Resources == m.Resources &&
+		len(n.Ports) == len(m.Ports) &&
+		maps.Equal(n.FixedPorts, m.FixedPorts) &&
+		n.Pack == m.Pack &&
+		n.Reserve == m.Reserve &&
+		n.Role == m.Role &&
 		slices.EqualFunc(n.Constraints, m.Constraints, func(a, b Constraint) bool {
 			return a.Attribute == b.Attribute && a.Limit == b.Limit && a.Not == b.Not && slices.Equal(a.Values, b.Values)
 		})
@@ -88,7 +93,9 @@ func (n *Need) equivalent(m *Need) bool {
 // checkClasses checks the classes that are new since the last search.
 func (r *request) checkClasses(p *OfferPool) {
 	for _, c := range p.classes[r.checkedClasses:] {
-		if r.need.excluded(c.attributes) || c.gpu && p.reservesGPUsFrom(&r.need) || slices.ContainsFunc(r.constraints[onClass], func(d Constraint) bool { return !d.matches(c.attributes) }) {
+		onlyForGPUTasks := c.gpu && p.reservesGPUsFrom(&r.need)
+		isViolated := func(d Constraint) bool { return !d.matches(c.attributes) }
+		if r.need.excluded(c.attributes) || onlyForGPUTasks || slices.ContainsFunc(r.constraints[onClass], isViolated) {
 			continue
 		}
 		last := 0
@@ -105,14 +112,20 @@ func (r *request) checkClasses(p *OfferPool) {
 func (p *OfferPool) reservesGPUsFrom(n *Need) bool { return n.GPU == 0 && !p.config.ShareGPUs }
 
 // isLastResort reports whether a class should be used only if the task fits nowhere else.
-func (r *request) isLastResort(c *class) bool { return c.closing || c.gpu && r.need.GPU == 0 }
+func (r *request) isLastResort(c *class) bool {
+	wastesGPUs := c.gpu && r.need.GPU == 0
+	return c.closing || wastesGPUs
+}
 
 // rejects reports whether a constraint of the given kind excludes agents with these attributes,
 // or its sibling limit is reached there.
 func (r *request) rejects(kind int, attributes []*attributeValue) bool {
 	for i := range r.constraints[kind] {
 		c := &r.constraints[kind][i]
-		if !c.matches(attributes) || c.Limit > 0 && r.group.maxTasks(attributes, c.Attribute) >= c.Limit {
+		if !c.matches(attributes) {
+			return true
+		}
+		if c.Limit > 0 && r.group.maxTasks(attributes, c.Attribute) >= c.Limit {
 			return true
 		}
 	}

@@ -203,7 +203,10 @@ func (s *search) visit(r *capacity, racks int) (done bool) {
 	if len(r.offers) == 0 || !r.isOpen(s.now) || s.request.rejects(onHost, r.agent.hosts) {
 		return false
 	}
-	if !hasPorts(r.ports, s.request.need.FixedPorts) || s.request.need.Reserve && !r.canReserve(&s.request.want) {
+	if !hasPorts(r.ports, s.request.need.FixedPorts) {
+		return false
+	}
+	if s.request.need.Reserve && !r.canReserve(&s.request.want) {
 		return false
 	}
 	if s.earmarks != nil && s.pool.takesEarmarked(r.free, s.request.want, s.earmarks, r.agent.ID) {
