@@ -202,7 +202,9 @@ func (ap *applier) isRecent(failure time.Time) bool { return ap.now.Sub(failure)
 // One job is never enough, because an invalid image or user looks the same as a broken agent.
 func (ap *applier) countAgentFault(t *Task) {
 	a := ap.copyAgent(t.Agent)
-	a.Failures, a.Last, a.Why = 0, ap.now, describeFailure(t)
+	a.Failures = 0
+	a.Last = ap.now
+	a.Why = describeFailure(t)
 	for _, j := range a.Jobs {
 		if ap.isRecent(j.AgentFault) {
 			a.Failures++
@@ -232,7 +234,8 @@ func (ap *applier) recordFailureFormat2(inst *Instance, t *Task, agentFault bool
 		a.Failures = 0
 	}
 	a.Failures++
-	a.Last, a.Why = ap.now, describeFailure(t)
+	a.Last = ap.now
+	a.Why = describeFailure(t)
 	if a.Failures >= avoidThreshold {
 		a.Avoided = ap.now.Add(min(initialBackoff<<min(a.Failures-avoidThreshold, 8), maxBackoff))
 	}
@@ -269,7 +272,8 @@ func (ap *applier) resetAgentFailures() {
 func shiftFailures(jobs map[Key]JobFailures, d time.Duration) map[Key]JobFailures {
 	jobs = maps.Clone(jobs)
 	for key, j := range jobs {
-		j.Last, j.AgentFault = shiftTime(j.Last, d), shiftTime(j.AgentFault, d)
+		j.Last = shiftTime(j.Last, d)
+		j.AgentFault = shiftTime(j.AgentFault, d)
 		j.Until = shiftTime(j.Until, d)
 		jobs[key] = j
 	}

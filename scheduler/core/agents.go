@@ -82,7 +82,8 @@ func (l *Leader) AgentLost(now time.Time, id string) {
 	l.earmarks.agentChanged(id)
 	known, found := l.agents[id]
 	if a := l.state.Agents[id]; !found && a != nil {
-		known.Offer.Agent, found = place.Agent{ID: a.ID, Host: a.Host, Attributes: a.Attributes}, true
+		known.Offer.Agent = place.Agent{ID: a.ID, Host: a.Host, Attributes: a.Attributes}
+		found = true
 	}
 	if found {
 		l.reexamineRollouts()
@@ -103,7 +104,8 @@ func (l *Leader) markReachable(id string) {
 // KnownAgents returns the known agents, sorted by host. A lost agent is omitted if its host has
 // made an offer under another ID since.
 func (l *Leader) KnownAgents() []KnownAgent {
-	free, lastOffer := make(map[string]place.Resources, len(l.agents)), make(map[string]time.Time, len(l.agents))
+	free := make(map[string]place.Resources, len(l.agents))
+	lastOffer := make(map[string]time.Time, len(l.agents))
 	for _, f := range l.Free() {
 		free[f.Agent.ID] = f.Resources
 	}

@@ -70,7 +70,9 @@ func (l *Leader) popDirtyQueues() []*queue {
 	}
 	var open []*queue
 	for _, q := range l.dirtyQueues {
-		q.dirty, q.cursor, q.onlyAvoided = false, 0, false
+		q.dirty = false
+		q.cursor = 0
+		q.onlyAvoided = false
 		for len(q.tasks) > 0 && !l.isPending(q.tasks[0]) {
 			q.tasks = q.tasks[1:]
 		}
@@ -80,7 +82,8 @@ func (l *Leader) popDirtyQueues() []*queue {
 			l.deleteQueue(q)
 		}
 	}
-	l.dirtyQueues, l.hasNewOffers = nil, false
+	l.dirtyQueues = nil
+	l.hasNewOffers = false
 	return open
 }
 
@@ -212,7 +215,8 @@ func (l *Leader) findPlacement(now time.Time, q *queue, t *Task, d *Decision) (p
 	need.Penalty = l.penalty(now, t, allJobs)
 	if agent, until := previousAgent(l, t); agent != "" {
 		there := need
-		there.Agent, there.Penalty = agent, nil
+		there.Agent = agent
+		there.Penalty = nil
 		if fit, ok := l.pool.Find(now, there); ok {
 			return fit, true
 		}
@@ -268,7 +272,8 @@ func (a *Agent) matches(offered place.Agent) bool {
 
 func (q *queue) needOf(s *State, t *Task) place.Need {
 	if c := s.Config(t); c != q.config {
-		q.config, q.need = c, needOf(t.Job, c)
+		q.config = c
+		q.need = needOf(t.Job, c)
 	}
 	return q.need
 }

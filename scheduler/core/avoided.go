@@ -76,7 +76,8 @@ func (l *Leader) penalty(now time.Time, t *Task, allJobs int) func(agent string)
 	// A retry avoids the instance's earlier failures even if they have expired, so that it tries
 	// every other agent first.
 	isRetry := inst.Avoid != "" || s.Jobs[t.Job].isMoving(t.Instance)
-	isBatch, avoidedByUpdate := !s.Config(t).Job.Service, l.avoidedByUpdate(now, t)
+	isBatch := !s.Config(t).Job.Service
+	avoidedByUpdate := l.avoidedByUpdate(now, t)
 	return func(id string) (penalty int) {
 		f, failed := s.failuresOn(id, t.Job)
 		inForce := failed != nil && now.Before(f.Until)
@@ -109,7 +110,8 @@ func (l *Leader) avoidedByUpdate(now time.Time, t *Task) map[string]bool {
 	if s.Jobs[t.Job].Update == nil {
 		return nil
 	}
-	avoided, isSame := map[string]bool{}, map[int]bool{} // the latter by revision
+	avoided := map[string]bool{}
+	isSame := map[int]bool{} // by revision
 	for id := range l.avoided.byJob[t.Job] {
 		f, failed := s.failuresOn(id, t.Job)
 		if failed == nil || !now.Before(f.Until) {
@@ -139,7 +141,8 @@ func (l *Leader) shunnedAgents(now time.Time, t *Task) map[string]time.Time {
 	if !now.Before(l.avoided.shunUntil) {
 		return nil
 	}
-	s, shunned := l.state, map[string]time.Time{}
+	s := l.state
+	shunned := map[string]time.Time{}
 	previous, isService := s.Instances[t.Slot()].Avoid, s.Config(t).Job.Service
 	for id := range l.avoided.byJob[t.Job] {
 		if s.copyAgent(id).EarmarkedFor == t.Job { // otherwise its victims would have been stopped in vain

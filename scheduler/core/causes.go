@@ -39,7 +39,8 @@ func Causef(code, format string, args ...any) v1.Cause {
 // may not stop them yet, a move, a preemption, their turn, their volumes, or a report. It is for
 // views; no rule depends on it.
 func (l *Leader) WaitCauses(now time.Time, key Key) map[string]v1.Cause {
-	job, causes := l.state.Jobs[key], map[string]v1.Cause{}
+	job := l.state.Jobs[key]
+	causes := map[string]v1.Cause{}
 	if job == nil {
 		return nil
 	}
@@ -76,12 +77,14 @@ func (l *Leader) explainUnconfirmed(now time.Time, job *Job, causes map[string]v
 
 // explainDrainWaits adds to causes why tasks are still on draining hosts.
 func (l *Leader) explainDrainWaits(now time.Time, job *Job, causes map[string]v1.Cause) {
-	s, stops := l.state, l.newStopRule(now)
+	s := l.state
+	stops := l.newStopRule(now)
 	for _, m := range s.drainingTasks[job.Key] {
 		t := s.Tasks[m.id]
 		d := s.Drains[t.Host]
 		var cause v1.Cause
-		shownWith, subject := t.ID, "the task"
+		shownWith := t.ID
+		subject := "the task"
 		switch {
 		case job.drainsFreely() || !now.Before(d.Deadline):
 		case t == s.predecessor(t.Slot()):

@@ -65,7 +65,8 @@ func (ap *applier) recordRunChanges(key Key, old, current *Cron) {
 func (ap *applier) recordHostChange(host string) {
 	change := Change{About: AboutMachine, Host: host, Status: MachineActive}
 	if d := ap.Drains[host]; d != nil {
-		change.Status, change.Message = MachineDraining, d.Reason
+		change.Status = MachineDraining
+		change.Message = d.Reason
 		if ap.drainingCount[host] == 0 {
 			change.Status = MachineDrained
 		}

@@ -25,25 +25,30 @@ func (s *State) rewind(now time.Time) {
 	}
 	for slot, old := range s.Instances {
 		inst := *old
-		inst.After, inst.Updating = shiftTime(old.After, offset), shiftTime(old.Updating, offset)
+		inst.After = shiftTime(old.After, offset)
+		inst.Updating = shiftTime(old.Updating, offset)
 		s.Instances[slot] = &inst
 	}
 	s.rewindJobs(now, offset)
 	for id, old := range s.Agents {
 		agent := *old
-		agent.Last, agent.Avoided = shiftTime(old.Last, offset), shiftTime(old.Avoided, offset)
+		agent.Last = shiftTime(old.Last, offset)
+		agent.Avoided = shiftTime(old.Avoided, offset)
 		agent.EarmarkedUntil = shiftTime(old.EarmarkedUntil, offset)
 		agent.Jobs = shiftFailures(old.Jobs, offset)
 		s.Agents[id] = &agent
 	}
 	for host, old := range s.Drains {
 		d := *old
-		d.At, d.Deadline, d.Until = earlier(old.At, now), shiftTime(old.Deadline, offset), shiftTime(old.Until, offset)
+		d.At = earlier(old.At, now)
+		d.Deadline = shiftTime(old.Deadline, offset)
+		d.Until = shiftTime(old.Until, offset)
 		s.Drains[host] = &d
 	}
 	for id, old := range s.Tasks {
 		t := *old
-		t.Until, t.Ran = shiftTime(old.Until, offset), earlier(old.Ran, now)
+		t.Until = shiftTime(old.Until, offset)
+		t.Ran = earlier(old.Ran, now)
 		t.shiftHealing(offset)
 		t.Events = make([]Step, len(old.Events))
 		for i, step := range old.Events {
@@ -54,8 +59,10 @@ func (s *State) rewind(now time.Time) {
 	}
 	s.buildIndexes()
 	if l := s.leader; l != nil {
-		l.nextReconcile, l.preemptions.next = now, now
-		l.hasNewOffers, l.needsOffers = true, true
+		l.nextReconcile = now
+		l.preemptions.next = now
+		l.hasNewOffers = true
+		l.needsOffers = true
 		l.drains = summarizeDrains(s.Drains)
 		l.earmarks.invalidateAll()
 		l.planAll(s)
@@ -70,7 +77,8 @@ func (s *State) rewindJobs(now time.Time, offset time.Duration) {
 	for key, old := range s.Jobs {
 		if old.Update != nil {
 			job, u := *old, *old.Update
-			u.Pulsed, u.Blocked = shiftTime(u.Pulsed, offset), shiftTime(u.Blocked, offset)
+			u.Pulsed = shiftTime(u.Pulsed, offset)
+			u.Blocked = shiftTime(u.Blocked, offset)
 			job.Update = &u
 			s.Jobs[key] = &job
 		}

@@ -145,7 +145,8 @@ func (ap *applier) applyCoverage(c *Covered) *RejectedError {
 // instancesWithinQuota returns how many of the requested additional instances fit in a job's
 // quota.
 func (s *State) instancesWithinQuota(job *Job, more int) int {
-	reserved, perInstance := s.chargedQuota(job, nil), quotaUsage(job.Configs[job.Revision])
+	reserved := s.chargedQuota(job, nil)
+	perInstance := quotaUsage(job.Configs[job.Revision])
 	return sort.Search(max(more, 0), func(n int) bool { return s.checkQuota(job.Key, reserved.plus(perInstance.times(n+1))) != nil })
 }
 

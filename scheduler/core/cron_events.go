@@ -101,7 +101,8 @@ func (ap *applier) triggerRun(t *Triggered) *RejectedError {
 	if !isScheduled || job.Revision != t.Revision || !t.Due.After(job.Cron.After) {
 		return reject(Conflict, "job %s is no longer due at %s", task.Quote(string(t.Job)), t.Due.Format(time.RFC3339))
 	}
-	c, run := *job.Cron, CronRun{Due: t.Due, First: t.First}
+	c := *job.Cron
+	run := CronRun{Due: t.Due, First: t.First}
 	c.After = t.Due
 	if ap.now.Sub(t.Due) > misfireThreshold {
 		if job.Configs[job.Revision].Job.Misfire == task.MisfireSkip {

@@ -107,7 +107,8 @@ func (ap *applier) continueCron(job *Job) {
 	c := *job.Cron
 	if c.Running != nil {
 		run := *c.Running
-		run.Ended, run.Tasks = ap.now, map[Status]int{}
+		run.Ended = ap.now
+		run.Tasks = map[Status]int{}
 		for i := range job.Size {
 			if t := ap.Tasks[ap.Instances[Slot{job.Key, i}].Task]; t != nil {
 				run.Tasks[t.Status]++
@@ -131,7 +132,9 @@ func (ap *applier) beginRun(key Key) {
 	c := *job.Cron
 	run := *c.Waiting
 	run.Began = ap.now
-	c.Running, c.Waiting, job.Rolling = &run, nil, nil
+	c.Running = &run
+	c.Waiting = nil
+	job.Rolling = nil
 	ap.resizeCronJob(&job)
 	ap.setCron(job, c)
 	for i := range job.Size {
@@ -160,14 +163,16 @@ func (c *Cron) advanceTo(now time.Time) {
 func (c *Cron) markInterrupted(reason string) {
 	if c.Running != nil {
 		run := *c.Running
-		run.Why, c.Running = reason, &run
+		run.Why = reason
+		c.Running = &run
 	}
 }
 
 // skipWaiting skips the queued run.
 func (c *Cron) skipWaiting(reason string) {
 	run := *c.Waiting
-	run.Why, c.Waiting = reason, nil
+	run.Why = reason
+	c.Waiting = nil
 	c.recordRun(&run)
 }
 

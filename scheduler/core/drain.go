@@ -85,7 +85,8 @@ func (ap *applier) startDrain(d *Drained) *RejectedError {
 
 // inherit copies from an earlier drain the fields that a later request leaves unset.
 func (d *Drain) inherit(old *Drain, request *Drained) {
-	d.By, d.Reason = old.By, cmp.Or(request.Reason, old.Reason)
+	d.By = old.By
+	d.Reason = cmp.Or(request.Reason, old.Reason)
 	if request.DefaultTimeout {
 		d.Deadline = old.Deadline
 	}
@@ -120,7 +121,8 @@ func (ap *applier) drainsChanged(hosts []string) {
 
 // buildDrainIndex rebuilds the index of tasks on draining hosts.
 func (s *State) buildDrainIndex() {
-	s.drainingTasks, s.drainingCount = map[Key][]taskRef{}, map[string]int{}
+	s.drainingTasks = map[Key][]taskRef{}
+	s.drainingCount = map[string]int{}
 	if len(s.Drains) == 0 {
 		return
 	}

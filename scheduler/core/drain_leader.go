@@ -40,7 +40,8 @@ func (l *Leader) drainHosts(now time.Time, d *Decision) {
 // drainsFreely. A job with instances: all also stays on the busyHosts, because the tasks of other
 // jobs there may depend on it.
 func (l *Leader) drainJob(now time.Time, job *Job, busyHosts map[string]bool, d *Decision) {
-	s, events := l.state, len(d.Events)
+	s := l.state
+	events := len(d.Events)
 	var needPermission []*Task
 	blocked := false
 	for _, m := range s.drainingTasks[job.Key] {
@@ -91,7 +92,8 @@ func (l *Leader) drainsChanged() {
 func (l *Leader) excludeDrainedHosts() {
 	l.drains = summarizeDrains(l.state.Drains)
 	l.avoided.drained = make(map[string]string, len(l.state.Drains))
-	l.hasNewOffers, l.needsOffers = true, true
+	l.hasNewOffers = true
+	l.needsOffers = true
 	if len(l.state.Drains) == 0 {
 		return
 	}

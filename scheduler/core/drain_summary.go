@@ -34,7 +34,8 @@ func (ds *drainSummary) check(now time.Time, drains map[string]*Drain) (ended []
 	if wasChecked && !isDue {
 		return nil
 	}
-	ds.checked, ds.next = time.Time{}, time.Time{}
+	ds.checked = time.Time{}
+	ds.next = time.Time{}
 	for host, d := range drains {
 		end := d.endTime()
 		if !end.IsZero() && !now.Before(end) {

@@ -67,7 +67,8 @@ func (l *Leader) earmarkForReplacement(now time.Time, slot Slot) bool {
 // have gone elsewhere or do not suit it.
 func (l *Leader) earmarkFromAncestor(now time.Time, t *Task) bool {
 	s := l.state
-	old, pendingFrom := s.placedAncestor(t), t.Since()
+	old := s.placedAncestor(t)
+	pendingFrom := t.Since()
 	if t.Status == TaskThrottled {
 		pendingFrom = t.Until
 	}
@@ -90,7 +91,9 @@ func (l *Leader) earmarkFromAncestor(now time.Time, t *Task) bool {
 // ran stay earmarked until a replacement runs or, in an update, until the instance is no longer in
 // flight. They do so for at most freedOfferTimeout, plus start_timeout and watch in an update.
 func (l *Leader) earmarkFallback(now time.Time, slot Slot) bool {
-	s, job, inst := l.state, l.state.Jobs[slot.Job], l.state.Instances[slot]
+	s := l.state
+	job := l.state.Jobs[slot.Job]
+	inst := l.state.Instances[slot]
 	if inst == nil || inst.hasLongBackoff(now) {
 		return false
 	}
@@ -141,7 +144,8 @@ func (l *Leader) earmarkFreed(now time.Time, old *Task, kind earmarkKind, until 
 
 // keepsFreed reports whether the resources that a task frees may be earmarked for its instance.
 func (l *Leader) keepsFreed(old *Task) bool {
-	s, c := l.state, l.state.Config(old)
+	s := l.state
+	c := l.state.Config(old)
 	switch {
 	case !c.Job.Service || c.hasStorage():
 		return false

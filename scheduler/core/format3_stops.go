@@ -65,7 +65,8 @@ func (s *State) spareListed(job *Job) int {
 // now. The result is negative while too few are ready.
 func (s *State) spareInstances(job *Job, now time.Time) int {
 	needed, _ := s.requiredInstances(job)
-	spare, minAge := -needed, time.Duration(job.sla().Duration)
+	spare := -needed
+	minAge := time.Duration(job.sla().Duration)
 	if index := s.jobs[job.Key]; index != nil {
 		spare += index.ready
 	}
@@ -120,7 +121,9 @@ func (s *State) explainShortage(job *Job, now time.Time) string {
 		return ""
 	}
 	needed, wanted := s.requiredInstances(job)
-	policy, rule, duration := job.sla(), "", ""
+	policy := job.sla()
+	rule := ""
+	duration := ""
 	switch {
 	case job.policyConfig().Job.SLA == nil:
 		rule = fmt.Sprintf("the default sla_policy (percentage: %v)", policy.Percentage)
@@ -147,7 +150,8 @@ func (s *State) legacyShortage(job *Job, now time.Time) string {
 	case policy.Percentage > 0:
 		rule = fmt.Sprintf("its sla_policy, percentage: %v,", policy.Percentage)
 	}
-	duration, verb := "", "are"
+	duration := ""
+	verb := "are"
 	if policy.Duration > 0 {
 		duration = fmt.Sprintf(" for %s", policy.Duration)
 	}

@@ -27,12 +27,14 @@ func (ap *applier) chooseNextFormat3(key Key, u *Update, budget *allowance) bool
 // chooseNextInstance reports whether the job's sla_policy lets the update start on another
 // instance. While no ready instance may be stopped, it moves an unready one to the front.
 func (ap *applier) chooseNextInstance(key Key, u *Update, budget *allowance) bool {
-	job, slot := ap.Jobs[key], Slot{key, u.Order[u.Next]}
+	job := ap.Jobs[key]
+	slot := Slot{key, u.Order[u.Next]}
 	if !ap.instanceReady(slot) {
 		return true
 	}
 	if !budget.known {
-		budget.known, budget.remaining = true, ap.spareInstances(job, ap.now)
+		budget.known = true
+		budget.remaining = ap.spareInstances(job, ap.now)
 		if u.InFlight == 0 && u.blocksRollback(job, slot.Instance) { // the policy is for the instances that stay
 			needed, wanted := ap.requiredInstances(job)
 			policy := job.sla()
@@ -65,7 +67,8 @@ func (u *Update) moveToFront(offset int) {
 // spareInstances does not count because a process keeps failing. The old version will not
 // recover, so the rollback must not wait for them.
 func (ap *applier) restoredButUnready(job *Job, u *Update) int {
-	n, minAge := 0, time.Duration(job.sla().Duration)
+	n := 0
+	minAge := time.Duration(job.sla().Duration)
 	for i := range job.Size {
 		inst := ap.Instances[Slot{job.Key, i}]
 		t := ap.Tasks[inst.Task]

@@ -91,7 +91,8 @@ func (s *State) indexInstance(slot Slot) {
 	if job, inst := s.Jobs[slot.Job], s.Instances[slot]; job != nil && inst != nil && slot.Instance < job.Size {
 		runs = inst.Wanted == Runs
 		if t := s.Tasks[inst.Task]; t != nil {
-			status, ready = t.Status, t.Ready()
+			status = t.Status
+			ready = t.Ready()
 			level = s.servingTaskOf(slot, inst, t).level()
 			if s.hasNoFailures(inst, t) {
 				steady = level == levelReady
@@ -100,8 +101,10 @@ func (s *State) indexInstance(slot Slot) {
 		}
 	}
 	for len(index.statuses) <= slot.Instance {
-		index.statuses, index.isWanted = append(index.statuses, ""), append(index.isWanted, false)
-		index.isReady, index.steady = append(index.isReady, false), append(index.steady, false)
+		index.statuses = append(index.statuses, "")
+		index.isWanted = append(index.isWanted, false)
+		index.isReady = append(index.isReady, false)
+		index.steady = append(index.steady, false)
 		index.idle = append(index.idle, false)
 		index.levels = append(index.levels, levelDown)
 		index.atLevel[levelDown]++

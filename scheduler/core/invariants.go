@@ -78,7 +78,8 @@ func (s *State) checkInvariants() error {
 
 func (s *State) checkInstance(slot Slot) error {
 	inst := s.Instances[slot]
-	active, wanted := s.ActiveTasksOf(slot), 0
+	active := s.ActiveTasksOf(slot)
+	wanted := 0
 	for _, t := range active {
 		if t.Status != TaskKilling {
 			wanted++
@@ -109,7 +110,8 @@ func (inst *Instance) maxWantedTasks() int {
 
 // checkHealing checks that the scheduler's view of a task's request matches the task's summary.
 func (t *Task) checkHealing() error {
-	h, request := t.healing(), t.restartRequest()
+	h := t.healing()
+	request := t.restartRequest()
 	switch {
 	case request.Waiting() == h.Wait.Since.IsZero():
 		return fmt.Errorf("task %s has the request %+v, but the wait %+v", t.ID, request, h.Wait)

@@ -206,14 +206,17 @@ func (l *Leader) Resign() {
 
 // Subscribed starts a session with the master. Offers of earlier sessions are void.
 func (l *Leader) Subscribed(now time.Time) {
-	l.pool, l.offerRequests = place.New(l.config), offerRequests{}
+	l.pool = place.New(l.config)
+	l.offerRequests = offerRequests{}
 	l.agents = knownAgents{} // the master does not report agents that were lost between sessions
-	l.confirmed, l.strays = nil, nil
+	l.confirmed = nil
+	l.strays = nil
 	l.shutdowns = hostShutdowns{}
 	l.earmarks.invalidateAll()
 	l.startSurvey(now)
 	l.maintenance = maintenance{announced: map[string]Maintenance{}, accepted: map[string]Maintenance{}, expected: map[string]time.Time{}} // the master repeats its inverse offers
-	l.subscribedAt, l.needsResume = now, true
+	l.subscribedAt = now
+	l.needsResume = true
 	l.kills = killSchedule{}
 	l.orphans = nil
 	l.reportRequests = nil
@@ -263,7 +266,8 @@ func (l *Leader) Offer(now time.Time, o place.Offer) {
 	l.excludeIfDrained(o.Agent.ID, o.Agent.Host)
 	l.recordAvailable(&o)
 	l.volumes.offered(&o)
-	l.hasNewOffers, l.offerDeadline = true, time.Time{}
+	l.hasNewOffers = true
+	l.offerDeadline = time.Time{}
 }
 
 // Rescind removes an offer that the master has rescinded.

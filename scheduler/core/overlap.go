@@ -70,7 +70,8 @@ func (s *State) predecessor(slot Slot) *Task {
 // listed task that the update has not replaced. It must be live. It is rejected in an overlap in
 // which only the other task serves and, outside a rollback, unless it meetsWatchCondition.
 func (s *State) restorableTask(slot Slot, revision int, overlap bool) *Task {
-	job, t := s.Jobs[slot.Job], s.predecessor(slot)
+	job := s.Jobs[slot.Job]
+	t := s.predecessor(slot)
 	if s.Format < pacedFormat {
 		if t != nil && t.KillReason == "" && t.Revision == revision {
 			return t
@@ -100,7 +101,8 @@ func (s *State) restorableTask(slot Slot, revision int, overlap bool) *Task {
 // drain or restart ends. An update keeps a replacement that is placed already, because
 // start_timeout limits that wait.
 func (ap *applier) cancelOverlap(slot Slot, inst Instance) (canceled bool) {
-	old, next := ap.predecessor(slot), ap.Tasks[inst.Task]
+	old := ap.predecessor(slot)
+	next := ap.Tasks[inst.Task]
 	switch {
 	case ap.Format < pacedFormat || !old.isKnownToServe() || ap.Drains[old.Host] != nil:
 		return false

@@ -54,7 +54,8 @@ func (ap *applier) preempt(p *Preempted) *RejectedError {
 		return reject(Conflict, "preempting tasks for %s would violate an sla_policy", t.ID)
 	}
 	agent := ap.copyAgent(p.Agent)
-	agent.EarmarkedFor, agent.EarmarkedUntil = t.Job, ap.now
+	agent.EarmarkedFor = t.Job
+	agent.EarmarkedUntil = ap.now
 	for _, id := range p.Victims {
 		v := *ap.Tasks[id]
 		v.PreemptedFor = t.Job
@@ -130,7 +131,8 @@ func (s *State) CountPreemptible(t *Task, now time.Time, unsuitable map[string]b
 	if s.Config(t).hasStorage() {
 		return 0, 0
 	}
-	job, stops := &s.Config(t).Job, s.newStopRule(now)
+	job := &s.Config(t).Job
+	stops := s.newStopRule(now)
 	for _, other := range s.Tasks {
 		switch {
 		case unsuitable[other.Agent] || !s.isPreemptible(other) || !canPreempt(job, &s.Config(other).Job):

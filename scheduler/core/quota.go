@@ -131,16 +131,22 @@ func (s *State) chargedQuota(job *Job, started map[Slot]bool) (sum Amount) {
 		}
 		return usages[revision]
 	}
-	u, next, size := job.Update, Amount{}, 0
+	u := job.Update
+	next := Amount{}
+	size := 0
 	if u != nil {
-		next, size = usage(u.Revision), u.To
+		next = usage(u.Revision)
+		size = u.To
 	} else if job.expectsRun() {
-		next, size = usage(job.Revision), job.Configs[job.Revision].Job.Instances
+		next = usage(job.Revision)
+		size = job.Configs[job.Revision].Job.Instances
 	}
 	changes := job.updateFilter()
-	overlaps, overlapUsage := job.maxOverlap(), Amount{}
+	overlaps := job.maxOverlap()
+	overlapUsage := Amount{}
 	for i := range max(job.Size, size) {
-		slot, instanceUsage := Slot{job.Key, i}, Amount{}
+		slot := Slot{job.Key, i}
+		instanceUsage := Amount{}
 		if u != nil {
 			instanceUsage = usage(u.previousRevision(i))
 		} else if inst := s.Instances[slot]; i < job.Size && (inst.Wanted == Runs || started[slot]) {
@@ -148,7 +154,8 @@ func (s *State) chargedQuota(job *Job, started map[Slot]bool) (sum Amount) {
 		}
 		if i < size && changes(i) {
 			if least := instanceUsage.min(next); overlaps > 0 && least != (Amount{}) && !s.restoresPredecessor(job, i) {
-				overlapUsage, overlaps = overlapUsage.plus(least), overlaps-1
+				overlapUsage = overlapUsage.plus(least)
+				overlaps = overlaps - 1
 			}
 			instanceUsage = instanceUsage.max(next)
 		}
@@ -273,7 +280,8 @@ func (ap *applier) setQuota(q *QuotaSet) *RejectedError {
 	after := &State{Quotas: quotas}
 	reserved := ap.ChargedQuotas()
 	for _, role := range slices.Sorted(maps.Keys(reserved)) {
-		sum, quota := reserved[role], after.QuotaOf(role)
+		sum := reserved[role]
+		quota := after.QuotaOf(role)
 		if quota == nil || quota == ap.QuotaOf(role) {
 			continue
 		}

@@ -116,7 +116,8 @@ func (ap *applier) storeHealth(t *Task, r *Reported) {
 	}
 	if r.NoHealth && t.Health != nil {
 		r.Ready = cmp.Or(r.Ready, new(!t.ChecksFail))
-		t.Health, t.ChecksFail = nil, false
+		t.Health = nil
+		t.ChecksFail = false
 	}
 	if r.Health == nil && t.Health == nil {
 		return

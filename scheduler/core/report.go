@@ -40,11 +40,14 @@ func (ap *applier) assign(a *Assigned) *RejectedError {
 		return rejection
 	}
 	if agent.EarmarkedFor == old.Job {
-		agent.EarmarkedFor, agent.EarmarkedUntil = "", time.Time{}
+		agent.EarmarkedFor = ""
+		agent.EarmarkedUntil = time.Time{}
 	}
 	ap.Agents[a.Agent] = &agent
 	t := *old
-	t.Agent, t.Host, t.Ports = a.Agent, agent.Host, a.Ports
+	t.Agent = a.Agent
+	t.Host = agent.Host
+	t.Ports = a.Ports
 	ap.transition(&t, TaskAssigned, Reported{})
 	return nil
 }
@@ -86,9 +89,11 @@ func (ap *applier) applyStatus(r Reported) {
 		t.LaunchTimedOut = r.HostFault && ap.Format >= wordingFormat // only the launch timer blames the host for a kill
 	// A task that was killed and given up as LOST has turned up alive.
 	case changes && next.Active() && t.KillReason != "":
-		next, r.Message = TaskKilling, ap.message(wording.StillRunning, t.KillReason)
+		next = TaskKilling
+		r.Message = ap.message(wording.StillRunning, t.KillReason)
 	case changes && next == TaskKilling:
-		r.Message, r.Reason = "the task is being stopped on its host, not by the scheduler", ""
+		r.Message = "the task is being stopped on its host, not by the scheduler"
+		r.Reason = ""
 	}
 	ap.adoptAgent(&t, r.Agent)
 	volumeRules{ap}.recordStart(&t, r.Status)
@@ -266,7 +271,9 @@ func (r *Reported) losesShim() bool {
 
 // dropHealth clears the fields that require healthFormat.
 func (r *Reported) dropHealth() {
-	r.Health, r.NoHealth, r.Killing = nil, false, false
+	r.Health = nil
+	r.NoHealth = false
+	r.Killing = false
 }
 
 // Changes reports whether a status update would change the State. If not, as for most

@@ -46,7 +46,8 @@ func (ap *applier) create(c *Created) *RejectedError {
 		ap.setSchedule(job, config)
 		return nil
 	}
-	job.Revision, job.Cron = ap.addRevision(&job, config), nil
+	job.Revision = ap.addRevision(&job, config)
+	job.Cron = nil
 	ap.resize(job, c.Job.Instances, 0)
 	return nil
 }

@@ -63,14 +63,16 @@ func (l *Leader) examineCrashLoops(now time.Time, job *Job, d *Decision) (next t
 	if job == nil {
 		return time.Time{}
 	}
-	rules, check := moveRules{State: l.state, job: job, now: now}, now.Add(moveCheckInterval)
+	rules := moveRules{State: l.state, job: job, now: now}
+	check := now.Add(moveCheckInterval)
 	var oldest *Task
 	for i := range job.Size {
 		t := l.state.Tasks[l.state.Instances[Slot{job.Key, i}].Task]
 		if t.isPending() && job.isMoving(i) {
 			next = cmp.Or(next, check)
 			if now.Sub(t.Since()) >= hostExclusion && now.Sub(t.Since()) < 2*hostExclusion {
-				l.hasNewOffers, l.needsOffers = true, true // for the old host
+				l.hasNewOffers = true
+				l.needsOffers = true // for the old host
 			}
 		}
 		switch due := l.state.moveDue(t, now); {
@@ -148,7 +150,8 @@ func (l *Leader) excludeHost(avoid map[string]string, host string) map[string]st
 
 // explainMoves adds to causes when the looping instances of a job will move, or why they do not.
 func (l *Leader) explainMoves(now time.Time, job *Job, causes map[string]v1.Cause) {
-	rules, fits := moveRules{State: l.state, job: job, now: now}, map[string]bool{}
+	rules := moveRules{State: l.state, job: job, now: now}
+	fits := map[string]bool{}
 	stops := l.newStopRule(now)
 	for i := 0; job.rescheduleAfter() > 0 && i < job.Size; i++ {
 		t := l.state.Tasks[l.state.Instances[Slot{job.Key, i}].Task]
@@ -156,7 +159,8 @@ func (l *Leader) explainMoves(now time.Time, job *Job, causes map[string]v1.Caus
 		if due.IsZero() || causes[t.ID].Code != "" || t.Status == TaskPending {
 			continue
 		}
-		reason, agent := cmp.Or(rules.obstacle(t), explainServing(t, stops)), t.Healing.CrashLoop.Agent
+		reason := cmp.Or(rules.obstacle(t), explainServing(t, stops))
+		agent := t.Healing.CrashLoop.Agent
 		if _, known := fits[agent]; reason == "" && !known {
 			fits[agent] = l.pool == nil || l.fitsOnOtherHost(now, t)
 		}

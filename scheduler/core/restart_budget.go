@@ -66,7 +66,9 @@ type checkName struct{ process, check string }
 // RestartQueue returns the use of a job's restart budget. Its cost is linear in the size of the job.
 func (s *State) RestartQueue(job *Job) RestartQueue {
 	var q RestartQueue
-	wanted, listed, failing := 0, 0, map[checkName]int{}
+	wanted := 0
+	listed := 0
+	failing := map[checkName]int{}
 	for i := range job.Size {
 		inst := s.Instances[Slot{job.Key, i}]
 		if inst.Wanted != Runs {
@@ -84,7 +86,8 @@ func (s *State) RestartQueue(job *Job) RestartQueue {
 	slices.SortFunc(q.Waiting, func(a, b *Task) int {
 		return cmp.Or(a.Healing.Wait.Queued.Compare(b.Healing.Wait.Queued), a.Healing.Wait.Since.Compare(b.Healing.Wait.Since), cmp.Compare(a.Number, b.Number))
 	})
-	q.MaxUnavailable, q.unlist = job.maxUnavailable(wanted), 2*listed >= wanted
+	q.MaxUnavailable = job.maxUnavailable(wanted)
+	q.unlist = 2*listed >= wanted
 	for name, n := range failing {
 		if n > 1 && 2*n > wanted { // true for at most one check
 			q.SharedCause = fmt.Sprintf("%d of %d instances fail check %s; a shared dependency is the likely cause", n, wanted, name.check)
@@ -108,7 +111,8 @@ func (s *State) currentTasks(slot Slot, inst *Instance) []*Task {
 func (q *RestartQueue) addInstance(tasks []*Task) (failing checkName) {
 	var holder *Task
 	for _, t := range tasks {
-		h, request := t.healing(), t.restartRequest()
+		h := t.healing()
+		request := t.restartRequest()
 		if !h.Hold.Since.IsZero() {
 			holder = t
 			if t.isLive() && t.Health != nil && t.Health.Fails(h.Hold.Process, h.Hold.Check) {
@@ -135,13 +139,15 @@ func (q *RestartQueue) addInstance(tasks []*Task) (failing checkName) {
 // maxUnavailable returns how many of a job's instances may hold its restart budget. If the job
 // has no budget, the newest revision that has one governs the tasks that still ask.
 func (j *Job) maxUnavailable(wanted int) int {
-	budget, newest := j.policyConfig().Job.RestartBudget, 0
+	budget := j.policyConfig().Job.RestartBudget
+	newest := 0
 	if budget != nil {
 		return budget.MaxUnavailable.Of(wanted)
 	}
 	for revision, c := range j.Configs {
 		if c.Job.RestartBudget != nil && revision > newest {
-			budget, newest = c.Job.RestartBudget, revision
+			budget = c.Job.RestartBudget
+			newest = revision
 		}
 	}
 	if budget == nil {
@@ -182,14 +188,16 @@ func (ap *applier) reviewRestarts(r *RestartsReviewed) *RejectedError {
 		if t := ap.Tasks[id]; t.healing().Wait.Granted && t.Job == r.Job {
 			// It goes to the back of the queue, so that an executor that gets no messages does not block the others.
 			ap.changeWait(t, func(w *RestartWait) {
-				w.Granted, w.Queued = false, ap.now
+				w.Granted = false
+				w.Queued = ap.now
 			})
 			ap.recordHealingChange(t, RestartExpired, "did not use its permission to restart in time")
 		}
 	}
 	for _, id := range r.Stranded {
 		if old := ap.Tasks[id]; !old.healing().Hold.Since.IsZero() && old.Job == r.Job {
-			t, h := *old, old.healing()
+			t := *old
+			h := old.healing()
 			h.Hold = RestartHold{}
 			t.setHealing(h)
 			ap.putTask(id, &t)
@@ -199,7 +207,8 @@ func (ap *applier) reviewRestarts(r *RestartsReviewed) *RejectedError {
 	q := ap.RestartQueue(job)
 	for _, t := range q.misListed() {
 		ap.changeWait(t, func(w *RestartWait) {
-			w.Reviewed, w.Unlisted = true, q.unlist
+			w.Reviewed = true
+			w.Unlisted = q.unlist
 		})
 		ap.recordHealingChange(t, RestartWaiting, "fails check %s and is waiting for permission to restart; %s", t.restartRequest().Check, q.describeListing(t))
 	}
@@ -226,7 +235,8 @@ func (q *RestartQueue) describeListing(t *Task) string {
 // changeWait stores a task with a changed Wait.
 func (ap *applier) changeWait(of *Task, change func(*RestartWait)) {
 	old := ap.Tasks[of.ID]
-	t, h := *old, old.healing()
+	t := *old
+	h := old.healing()
 	change(&h.Wait)
 	t.setHealing(h)
 	if t.Listed() != old.Listed() {

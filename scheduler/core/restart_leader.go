@@ -112,7 +112,9 @@ func (tracker *restartTracker) examine(now time.Time, l *Leader, job *Job, d *De
 	q := s.RestartQueue(job)
 	tasks := slices.Concat(q.granted, q.Waiting)
 	previous := tracker.requests
-	tracker.job, tracker.next, tracker.requests = nil, time.Time{}, make(map[string]*openRequest, len(tasks))
+	tracker.job = nil
+	tracker.next = time.Time{}
+	tracker.requests = make(map[string]*openRequest, len(tasks))
 	review := RestartsReviewed{Job: job.Key}
 	for _, t := range tasks {
 		r := previous[t.ID]
@@ -183,7 +185,8 @@ func (r *openRequest) trackGrant(now time.Time, w RestartWait) (expired bool) {
 // addReply adds a reply if the last one is outdated or old, and returns when to call it again. An
 // expired grant is repeated too, which makes the executor renew its request.
 func (r *openRequest) addReply(now time.Time, t *Task, budget *task.RestartBudget, note string, d *Decision) (next time.Time) {
-	w, interval := t.Healing.Wait, maxReplyInterval
+	w := t.Healing.Wait
+	interval := maxReplyInterval
 	reply := health.RestartReply{Task: t.ID, Request: r.id, Unlisted: w.Unlisted}
 	if w.Granted {
 		reply.GrantUntilAge = health.GrantUntilAge(r.seen, r.expires)
@@ -195,7 +198,8 @@ func (r *openRequest) addReply(now time.Time, t *Task, budget *task.RestartBudge
 		interval = min(interval, time.Duration(budget.Timeout)/repliesPerTimeout)
 	}
 	if reply != r.reply || now.Sub(r.sent) >= interval/2 { // early, so that the replies of a job are sent together
-		r.reply, r.sent = reply, now
+		r.reply = reply
+		r.sent = now
 		if !w.Granted {
 			reply.Note = note // a new note alone is not worth a message to every waiting task
 		}

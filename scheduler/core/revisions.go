@@ -53,7 +53,8 @@ func (j *Job) UpdateTo(revision int) *Update {
 
 // RevisionResult returns the result of a retained revision of a job.
 func (s *State) RevisionResult(j *Job, revision int) Result {
-	c, u := j.Configs[revision], j.UpdateTo(revision)
+	c := j.Configs[revision]
+	u := j.UpdateTo(revision)
 	switch {
 	case c.Result != "":
 		return c.Result
@@ -262,7 +263,8 @@ func (ap *applier) allReadyFor(job *Job, period time.Duration) bool {
 			continue
 		}
 		slot := Slot{job.Key, i}
-		t, wanted := ap.ServingTask(slot), job.Configs[job.revisionOf(ap.Instances[slot])]
+		t := ap.ServingTask(slot)
+		wanted := job.Configs[job.revisionOf(ap.Instances[slot])]
 		hasBeenReady := t.Ready() && !t.CrashLooping() && ap.now.Sub(t.Since()) >= period
 		if !hasBeenReady || !SameTasks(job.Configs[t.Revision], wanted) {
 			return false

@@ -195,7 +195,8 @@ func (r *rollout) hasElapsed(now, start time.Time, period time.Duration) bool {
 // addition.
 func (r *rollout) blockedTooLong(now time.Time, job *Job, objection string) string {
 	if r.blocked.IsZero() || now.Before(r.blocked) {
-		r.blocked, r.recovery = now, 0
+		r.blocked = now
+		r.recovery = 0
 	}
 	for _, wait := range r.waits {
 		switch {

@@ -258,7 +258,8 @@ func (r *stopRule) available(t *Task, purpose stopPurpose) int {
 // one, so that a rollout can proceed. A drain without overlap does not use that exception for a
 // count.
 func (r *stopRule) required(t *Task, purpose stopPurpose) int {
-	job, instances := r.state.Jobs[t.Job], r.instances(t, purpose)
+	job := r.state.Jobs[t.Job]
+	instances := r.instances(t, purpose)
 	policy := job.sla()
 	switch {
 	case purpose == forReplacement && !job.hasExplicitSLA():
@@ -277,7 +278,8 @@ func (r *stopRule) required(t *Task, purpose stopPurpose) int {
 // refers to size. So does the drain of a job with instances: all, in which each drained host
 // removes a wanted instance. For such a job, the total is at least the number of its hosts.
 func (r *stopRule) instances(t *Task, purpose stopPurpose) int {
-	job, counts := r.state.Jobs[t.Job], r.countsOf(t.Job)
+	job := r.state.Jobs[t.Job]
+	counts := r.countsOf(t.Job)
 	switch {
 	// In the first two cases, the stop takes away nothing that the job had: the instance keeps
 	// serving, or it did not run before the update that is rolling back.
@@ -298,7 +300,8 @@ func (r *stopRule) sizeOf(job *Job, wanted int) int {
 	if !job.hasExplicitSLA() {
 		return wanted
 	}
-	size, kept := wanted, job.Size
+	size := wanted
+	kept := job.Size
 	if u := job.Update; u != nil {
 		kept = min(u.From, u.To)
 	}
@@ -358,7 +361,9 @@ func (r *stopRule) countsOf(key Key) *instanceCounts {
 	if counts := r.counts[key]; counts != nil {
 		return counts
 	}
-	s, job, index := r.state, r.state.Jobs[key], r.state.jobs[key]
+	s := r.state
+	job := r.state.Jobs[key]
+	index := r.state.jobs[key]
 	counts := &instanceCounts{wanted: index.wanted, ready: index.atLevel[levelReady], listed: s.servingCount(key)}
 	counts.size = r.sizeOf(job, counts.wanted)
 	counts.hosts = r.hostsOf(job)
@@ -438,7 +443,9 @@ func (r *stopRule) objection(t *Task, purpose stopPurpose) string {
 		return wording.CodeOnWatch.With(t.Instance)
 	}
 	job := r.state.Jobs[t.Job]
-	required, instances, available := r.required(t, purpose), r.instances(t, purpose), r.available(t, purpose)
+	required := r.required(t, purpose)
+	instances := r.instances(t, purpose)
+	available := r.available(t, purpose)
 	if !t.Listed() {
 		return wording.CodeMayRecover.With(recoveryTime, required, instances, available)
 	}
@@ -446,7 +453,9 @@ func (r *stopRule) objection(t *Task, purpose stopPurpose) string {
 		return wording.CodeTooFewListed.With(required, instances, available)
 	}
 	policy := job.sla()
-	kind, setting, duration := "", fmt.Sprintf("count: %d", policy.Count), ""
+	kind := ""
+	setting := fmt.Sprintf("count: %d", policy.Count)
+	duration := ""
 	if !job.hasExplicitSLA() {
 		kind = "default "
 	}

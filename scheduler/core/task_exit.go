@@ -35,7 +35,8 @@ func (ap *applier) handleTaskExit(t *Task, previous Status, r Reported) {
 	isWanted := t.Number >= inst.First && inst.Wanted == Runs
 	switch {
 	case t.Status == TaskFinished && !service && isWanted:
-		inst.Wanted, inst.Task = Done, t.ID
+		inst.Wanted = Done
+		inst.Task = t.ID
 		if ap.keepsFailedOn(ap.Config(t)) {
 			inst.removeFailedOn(t.Agent)
 		}
@@ -43,7 +44,8 @@ func (ap *applier) handleTaskExit(t *Task, previous Status, r Reported) {
 	case t.ID != inst.Task || !previous.Active():
 		return
 	default:
-		inst.After, inst.Avoid = time.Time{}, ""
+		inst.After = time.Time{}
+		inst.Avoid = ""
 		if ap.ranLong(t) && !ap.Jobs[t.Job].isMoving(t.Instance) && !ap.keepsFailedOn(ap.Config(t)) {
 			inst.FailedOn = nil
 		}

@@ -58,7 +58,8 @@ func (l *Leader) giveUpUnconfirmed(now time.Time, unreported []*Task, d *Decisio
 
 // silenceLimit returns for how much of a session the master may leave a task unconfirmed.
 func (s *State) silenceLimit(t *Task, now time.Time) time.Duration {
-	job, drain := &s.Config(t).Job, s.Drains[t.Host]
+	job := &s.Config(t).Job
+	drain := s.Drains[t.Host]
 	switch {
 	case !job.Service || HasHostData(job):
 		return cautiousUnconfirmedTimeout

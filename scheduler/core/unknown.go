@@ -30,7 +30,9 @@ func (t *Task) isKnownToServe() bool { return t.Listed() && !t.Unconfirmed }
 
 // classify finds the instances that are known to serve, and the unknown ones.
 func (p *planner) classify() {
-	p.serves, p.unknown, p.spared = make([]bool, p.job.Size), map[int]*Task{}, map[int]bool{}
+	p.serves = make([]bool, p.job.Size)
+	p.unknown = map[int]*Task{}
+	p.spared = map[int]bool{}
 	for i := range p.job.Size {
 		p.serves[i] = p.state.ServingTask(p.slot(i)).Listed() && (len(p.unreported) == 0 || p.stops.isListed(p.slot(i)))
 		if p.serves[i] {
@@ -40,7 +42,8 @@ func (p *planner) classify() {
 		}
 	}
 	if r := p.rollout; r.unknown != len(p.unknown) {
-		r.unknown, r.unknownSince = len(p.unknown), p.now
+		r.unknown = len(p.unknown)
+		r.unknownSince = p.now
 	}
 }
 

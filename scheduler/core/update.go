@@ -198,7 +198,8 @@ func (u *Update) previousRevision(instance int) int {
 
 // setStatus changes the status of a job's update. The elements of Steps are never changed.
 func (u *Update) setStatus(ap *applier, key Key, status UpdateStatus, message string) {
-	u.Status, u.Blocked = status, time.Time{}
+	u.Status = status
+	u.Blocked = time.Time{}
 	u.Steps = append(slices.Clip(u.Steps), UpdateStep{ap.now, ap.by, status, message})
 	ap.changes = append(ap.changes, Change{About: AboutUpdate, Job: key, Status: string(status), Message: message})
 }

@@ -43,7 +43,8 @@ func (ap *applier) endUpdate(key Key, status UpdateStatus, reason string) {
 	for ; job.Size > minSize && ap.Instances[Slot{key, job.Size - 1}].Wanted != Runs; job.Size-- {
 		ap.touched = append(ap.touched, Slot{key, job.Size - 1})
 	}
-	u.Order, u.Before = nil, nil
+	u.Order = nil
+	u.Before = nil
 	u.Reserving = false
 	job.Update = nil
 	job.addPastUpdate(&u)

@@ -82,9 +82,11 @@ func (ap *applier) startUpdate(u *Updated) *RejectedError {
 	if !u.Job.Service || wasBatch {
 		return reject(Invalid, "job %s is not a service, and only services can be updated; stop it and create it again", key)
 	}
-	job, next := Job{Key: key, Created: ap.now}, Update{Status: RollingForward, To: u.Job.Instances, Note: u.Note, Paced: u.Stale}
+	job := Job{Key: key, Created: ap.now}
+	next := Update{Status: RollingForward, To: u.Job.Instances, Note: u.Note, Paced: u.Stale}
 	if old != nil {
-		job, next.From = *old, old.Size
+		job = *old
+		next.From = old.Size
 		if u.Job.Everywhere {
 			next.To = max(old.Size, 1)
 		}
@@ -99,7 +101,8 @@ func (ap *applier) startUpdate(u *Updated) *RejectedError {
 		if old.runsEverywhere() != u.Job.Everywhere {
 			return reject(Invalid, "cannot update individual instances of %s: the update changes to or from instances: all", key)
 		}
-		next.Partial, next.To = true, next.From
+		next.Partial = true
+		next.To = next.From
 	}
 	job.Newest = ap.addRevision(&job, u.config(ap))
 	next.Revision = job.Newest
@@ -119,7 +122,8 @@ func (ap *applier) startUpdate(u *Updated) *RejectedError {
 		job.RestartFailure = nil
 	}
 	next.setStatus(ap, key, RollingForward, u.Reason)
-	job.Update, job.Size = &next, max(next.From, next.To)
+	job.Update = &next
+	job.Size = max(next.From, next.To)
 	if rejection := ap.checkQuota(key, ap.chargedQuota(&job, nil)); rejection != nil {
 		return rejection
 	}
@@ -203,7 +207,8 @@ func (ap *applier) controlUpdate(c *UpdateControlled) *RejectedError {
 		return reject(Invalid, "force applies only to resume, not to %s", c.Action)
 	}
 	if ap.leader != nil && job.Update.losesHosts() { // its pending tasks may be released
-		ap.leader.needsOffers, ap.leader.hasNewOffers = true, true
+		ap.leader.needsOffers = true
+		ap.leader.hasNewOffers = true
 	}
 	status, allowed := updateTable[job.Update.Status][c.Action]
 	switch {

@@ -141,7 +141,8 @@ func (ap *applier) countExit(inst *Instance, failures int, t *Task, r Reported) 
 			return
 		}
 	}
-	inst.Failures, inst.Updating = failures+1, ap.now
+	inst.Failures = failures + 1
+	inst.Updating = ap.now
 	if r.ShimLost {
 		inst.Failures = max(inst.Failures, ap.Jobs[t.Job].updateConfig().MaxPerInstanceFailures+1)
 	}

@@ -309,7 +309,9 @@ func (p *updatePlanner) mayStop(instance int) bool {
 	if p.keepsServingTask(instance) {
 		return true
 	}
-	u, c, stops := p.job.Update, p.job.updateConfig(), p.stops
+	u := p.job.Update
+	c := p.job.updateConfig()
+	stops := p.stops
 	if keepsServing := c.Overlap && p.serves[instance]; !keepsServing && !p.mayReplace(instance) {
 		return false
 	}

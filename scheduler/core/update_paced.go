@@ -142,7 +142,8 @@ func (u *Update) start(instances []int) {
 // A live task stays, because its replacement could not run. The exceptions are a task of the
 // revision that is being rolled back, and one that only checks for a vanished volume.
 func (ap *applier) skipInstance(slot Slot, u *Update) {
-	inst, revision := *ap.Instances[slot], u.targetRevision(slot.Instance)
+	inst := *ap.Instances[slot]
+	revision := u.targetRevision(slot.Instance)
 	t := ap.Tasks[inst.Task]
 	isCurrent := t.isKept() && t.Revision == revision
 	isRolledBack := t != nil && u.IsRollingBack() && t.Revision == u.Revision

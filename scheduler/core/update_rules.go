@@ -92,7 +92,8 @@ func (ap *applier) advanceUpdate(key Key) {
 		return
 	}
 	u.Awaiting = false
-	first, spare := u.Next, allowance{}
+	first := u.Next
+	spare := allowance{}
 	for u.Next < len(u.Order) && ap.canStartNext(key, &u, &c) {
 		if paced && ap.leaderStartsNext(key, &u) {
 			break
@@ -175,9 +176,11 @@ func (ap *applier) waitForPulse(key Key, u *Update, c *task.UpdateConfig) bool {
 
 // endBatch ends a batch, and reports whether the update has paused.
 func (ap *applier) endBatch(key Key, u *Update, c *task.UpdateConfig) bool {
-	pause, reason := c.PauseAfterBatch, ap.message(wording.BatchDone)
+	pause := c.PauseAfterBatch
+	reason := ap.message(wording.BatchDone)
 	if c.Canary > 0 && u.Batch == 0 {
-		pause, reason = !c.AutoPromote || u.Failed > 0, ap.canaryMessage(key, u.Failed > 0)
+		pause = !c.AutoPromote || u.Failed > 0
+		reason = ap.canaryMessage(key, u.Failed > 0)
 	}
 	u.nextBatch()
 	if !pause || u.Status != RollingForward {
@@ -213,7 +216,8 @@ func (u *Update) targetRevision(instance int) int {
 // instance, and absentRevision makes it Absent. All its tasks are killed except at most one: a task
 // that already is what the revision calls for (restorableTask) or, with overlap, the predecessor.
 func (ap *applier) updateInstance(slot Slot, revision int, overlap bool) {
-	old, tasks := ap.Instances[slot], ap.ActiveTasksOf(slot)
+	old := ap.Instances[slot]
+	tasks := ap.ActiveTasksOf(slot)
 	next := Instance{Wanted: Runs, First: ap.TasksCreated + 1, Task: old.Task, Revision: max(0, revision), Updating: ap.now}
 	next.Hostless = ap.Format >= unplacedFormat && old.Wanted == Runs && !ap.hasLiveTask(slot)
 	if ap.Format >= hostFaultFormat {
@@ -221,7 +225,8 @@ func (ap *applier) updateInstance(slot Slot, revision int, overlap bool) {
 	}
 	reason := fmt.Sprintf("updated to revision %d", revision)
 	if revision <= 0 {
-		next.Wanted, reason = Stopped, ap.message(wording.RemovedByUpdate)
+		next.Wanted = Stopped
+		reason = ap.message(wording.RemovedByUpdate)
 	}
 	if revision == absentRevision {
 		next.Wanted = Absent

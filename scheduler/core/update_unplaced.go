@@ -76,7 +76,8 @@ func (p *updatePlanner) pendingTask(instance int) *Task {
 // skipped at the end, so a host that returns meanwhile cannot run the new one ahead of the
 // canaries.
 func (p *updatePlanner) findUnplaced() {
-	u, counts := p.job.Update, p.state.Counts(p.job.Key)
+	u := p.job.Update
+	counts := p.state.Counts(p.job.Key)
 	// A rollback that skipped instances now could succeed with nothing running.
 	if u.IsRollingBack() && counts[TaskStarting]+counts[TaskRunning] == 0 {
 		return
@@ -106,7 +107,8 @@ func (p *updatePlanner) findUnplaced() {
 // revision instead: the instances that serve and those in flight must add up to two. One that is
 // both counts twice.
 func (p *updatePlanner) mayReturn(instance int) bool {
-	u, t := p.job.Update, p.pendingTask(instance)
+	u := p.job.Update
+	t := p.pendingTask(instance)
 	if t == nil || u.IsRollingBack() || p.state.isTiedToHost(t) {
 		return false
 	}

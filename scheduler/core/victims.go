@@ -40,7 +40,9 @@ type victimClass struct {
 // after an earlier preemption, and one whose free resources are uncertain: this Decision launches a
 // task there, or a task isChanging.
 func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victims, map[*Config]*victimClass) {
-	byAgent, changing, classes := victims{}, map[string]bool{}, map[*Config]*victimClass{}
+	byAgent := victims{}
+	changing := map[string]bool{}
+	classes := map[*Config]*victimClass{}
 	for _, launch := range d.Launches {
 		changing[launch.Agent] = true
 	}

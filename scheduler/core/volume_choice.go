@@ -99,7 +99,8 @@ func (vr volumeRules) selectVolume(e *VolumeSelected) *RejectedError {
 	case v.State != VolumeReady:
 		return reject(Conflict, "cannot use volume %s, because its state is %s", v.ID, v.State)
 	}
-	storage, replace := StorageOf(vr.State, v.Slot()), false
+	storage := StorageOf(vr.State, v.Slot())
+	replace := false
 	for _, chosen := range storage.withCompanions(v) {
 		wasAttached := storage.IsAttached(chosen)
 		vr.abandonOthers(chosen)

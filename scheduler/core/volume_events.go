@@ -79,8 +79,10 @@ func (vr volumeRules) plan(p *VolumesPlanned) *RejectedError {
 		}
 	}
 	for _, v := range p.Volumes {
-		v.State, v.Created = VolumeCreating, vr.now
-		v.Used, v.Fresh = false, true
+		v.State = VolumeCreating
+		v.Created = vr.now
+		v.Used = false
+		v.Fresh = true
 		putVolume(vr.State, v.ID, &v)
 	}
 	return nil
@@ -93,15 +95,19 @@ func (vr volumeRules) observe(seen Volume) *RejectedError {
 	if seen.ID == "" || hasOtherOwner {
 		return reject(Invalid, "invalid volume ID %s", task.Quote(seen.ID))
 	}
-	seen.State, seen.Created = VolumeReady, vr.now
-	seen.Used, seen.Fresh = false, false
+	seen.State = VolumeReady
+	seen.Created = vr.now
+	seen.Used = false
+	seen.Fresh = false
 	seen.Adopted = vr.Format >= volumeIdentityFormat
 	if abandoned := vr.Abandoned[seen.ID]; abandoned != nil {
 		seen.OtherUser = abandoned.OtherUser
 		seen.Identity = abandoned.Identity
 	}
 	if old != nil {
-		seen.Created, seen.Used, seen.Fresh = old.Created, old.Used, old.Fresh
+		seen.Created = old.Created
+		seen.Used = old.Used
+		seen.Fresh = old.Fresh
 		seen.OtherUser = old.OtherUser
 		seen.Identity = old.Identity
 		seen.Vanished = old.Vanished
@@ -145,7 +151,8 @@ func (vr volumeRules) remove(r *VolumeRemoved) *RejectedError {
 		return reject(Missing, `volume %s not found; run "dewar volume list"`, task.Quote(r.Volume))
 	}
 	storage := StorageOf(vr.State, v.Slot())
-	t, attached := storage.TaskOn(v), storage.IsAttached(v)
+	t := storage.TaskOn(v)
+	attached := storage.IsAttached(v)
 	if t != nil && r.Abandon && vr.vanishedVolume(t) != nil { // it was launched only to check for the volume
 		t = nil
 	}

@@ -42,7 +42,8 @@ func (r *volumeReconciler) explainJob(now time.Time, job *Job, causes map[string
 // explain returns why a pending task waits for its volumes. The result is zero if it has no
 // storage, or may get volumes on any host.
 func (r *volumeReconciler) explain(now time.Time, t *Task) v1.Cause {
-	s, c := r.l.state, r.l.state.Config(t)
+	s := r.l.state
+	c := r.l.state.Config(t)
 	storage := StorageOf(s, t.Slot())
 	set := storage.volumeSet(c)
 	home := set.home
@@ -158,7 +159,8 @@ func (r *volumeReconciler) requiredSetting(v *Volume) (setting, value string) {
 
 // Warnings returns the problems with volumes and reservations that an operator must solve.
 func (l *Leader) Warnings(now time.Time) (warnings []v1.Cause) {
-	r, counts := &l.volumes, map[string]int{}
+	r := &l.volumes
+	counts := map[string]int{}
 	for _, v := range l.state.Volumes {
 		if setting, value := r.requiredSetting(v); setting != "" {
 			counts["--"+setting+" "+value]++

@@ -92,7 +92,8 @@ func (r *volumeReconciler) reset(l *Leader) {
 
 // stateChanged records a change that may call for operations or allow a launch.
 func (r *volumeReconciler) stateChanged() {
-	r.dirty, r.wantsOffers = true, true
+	r.dirty = true
+	r.wantsOffers = true
 }
 
 // taskChanged is called with the arguments of Leader.taskChanged.
@@ -106,7 +107,8 @@ func (r *volumeReconciler) taskChanged(old, current *Task) {
 func (r *volumeReconciler) offered(o *place.Offer) {
 	if len(o.Reservations) > 0 {
 		initMap(&r.agents)
-		r.agents[o.Agent.ID], r.dirty = true, true
+		r.agents[o.Agent.ID] = true
+		r.dirty = true
 	}
 	r.dirty = r.dirty || len(r.updates) > 0
 	for id, framework := range o.ForeignVolumes {
@@ -134,8 +136,10 @@ func (r *volumeReconciler) requestOffers(now time.Time) {
 	if !r.wantsOffers || now.Before(r.lastSurvey.Add(minSurveyInterval)) {
 		return
 	}
-	r.wantsOffers, r.lastSurvey = false, now
-	r.l.needsOffers, r.l.nextSurvey = true, now // the former if tasks are pending, the latter if not
+	r.wantsOffers = false
+	r.lastSurvey = now
+	r.l.needsOffers = true // if tasks are pending
+	r.l.nextSurvey = now   // if none is
 }
 
 // wake returns when requestOffers has something to do; zero means never.
@@ -154,7 +158,8 @@ func (r *volumeReconciler) reconcile(now time.Time, d *Decision) {
 	if !r.dirty {
 		return
 	}
-	r.dirty, r.l.hasNewOffers = false, true
+	r.dirty = false
+	r.l.hasNewOffers = true
 	if r.l.state.Format < volumeFormat {
 		return
 	}
@@ -313,7 +318,8 @@ func (r *volumeReconciler) surplus(o offeredStorage) (ops operations) {
 //     task that runs there. It is zero unless the instance has its home or a task on this agent.
 func (r *volumeReconciler) wantedSpare(o offeredStorage, owner place.Owner) share {
 	s, agent := r.l.state, o.offers.Agent.ID
-	storage, v := StorageOf(s, o.slot), s.Volumes[owner.Volume]
+	storage := StorageOf(s, o.slot)
+	v := s.Volumes[owner.Volume]
 	if v != nil && o.mayLack(v) && storage.TaskOn(v) == nil {
 		return diskShare(v.Size)
 	}
@@ -354,7 +360,8 @@ func (r *volumeReconciler) request(now time.Time, o offeredStorage, ops operatio
 	if len(ops) == 0 {
 		return
 	}
-	last, next := r.attempts[o.slot], newAttempt(now, o.offers.Agent, ops)
+	last := r.attempts[o.slot]
+	next := newAttempt(now, o.offers.Agent, ops)
 	if last.agent == next.agent && reflect.DeepEqual(last.operations, ops) {
 		last.stillNeeded = last.stillNeeded || now.After(last.at)
 		r.attempts[o.slot] = last
@@ -379,7 +386,9 @@ func (r *volumeReconciler) allocate(now time.Time, o offeredStorage, ops operati
 		need.Earmarked = r.l.earmarks.bindingOn(o.slot, job.latestConfig())
 	}
 	need.Owner = taskOwner(o.slot)
-	need.Resources, need.FixedPorts, need.PortInUse = more.resources(), map[string]int{}, r.l.portInUse
+	need.Resources = more.resources()
+	need.FixedPorts = map[string]int{}
+	need.PortInUse = r.l.portInUse
 	for _, port := range more.ports {
 		need.FixedPorts[fmt.Sprint(":", port)] = port // cannot be the name of a dynamic port
 	}
@@ -395,7 +404,8 @@ func (r *volumeReconciler) allocate(now time.Time, o offeredStorage, ops operati
 func (r *volumeReconciler) send(slot Slot, fit place.Fit, ops operations, planned []Volume, a operationAttempt, d *Decision) {
 	if len(planned) > 0 {
 		for i := range ops {
-			ops[i].planned, ops[i].event = true, len(d.Events)
+			ops[i].planned = true
+			ops[i].event = len(d.Events)
 		}
 		r.record(a.at, slot, Event{VolumesPlanned: &VolumesPlanned{Job: slot.Job, Volumes: planned}}, d)
 	}

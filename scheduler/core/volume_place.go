@@ -77,7 +77,8 @@ func canUse(role, reservedFor string) bool {
 // no task that uses it, which is the first safeguard against two writers. The second is on the host
 // (package supervisor/claim).
 func (r *volumeReconciler) placeAtHome(now time.Time, t *Task, set volumeSet, d *Decision) {
-	s, c := r.l.state, r.l.state.Config(t)
+	s := r.l.state
+	c := r.l.state.Config(t)
 	o, ok := r.offeredAt(t.Slot(), set.home.Agent, set.home.Role)
 	if !ok {
 		return
@@ -102,7 +103,8 @@ func (r *volumeReconciler) placeAtHome(now time.Time, t *Task, set volumeSet, d 
 // revision, and may be the only room for this task.
 func (r *volumeReconciler) placeOnReservation(now time.Time, q *queue, t *Task, d *Decision) {
 	s := r.l.state
-	storage, owner := StorageOf(s, t.Slot()), taskOwner(t.Slot())
+	storage := StorageOf(s, t.Slot())
+	owner := taskOwner(t.Slot())
 	for _, c := range storage.configs() {
 		home := storage.volumeSet(c).home
 		if home == nil || r.unsettled[t.Slot()] {
@@ -124,7 +126,8 @@ func (r *volumeReconciler) placeOnReservation(now time.Time, q *queue, t *Task, 
 
 // launch launches a task on the reservation of its instance, after ops, if the host has the capacity.
 func (r *volumeReconciler) launch(now time.Time, t *Task, o offeredStorage, ops operations, volumes []*Volume, d *Decision) {
-	s, c := r.l.state, r.l.state.Config(t)
+	s := r.l.state
+	c := r.l.state.Config(t)
 	fit, ok := r.allocate(now, o, ops, place.Need{Group: string(t.Job), Ports: c.Ports})
 	if !ok {
 		return
@@ -134,7 +137,8 @@ func (r *volumeReconciler) launch(now time.Time, t *Task, o offeredStorage, ops 
 		maps.Copy(fit.Ports, c.Job.Task.Ports)
 	}
 	d.assign(now, s, t, fit)
-	assigned, launch := d.Events[len(d.Events)-1].Assigned, d.launchFor(fit)
+	assigned := d.Events[len(d.Events)-1].Assigned
+	launch := d.launchFor(fit)
 	launch.Operations = append(launch.Operations, ops...)
 	launched := &launch.Tasks[len(launch.Tasks)-1]
 	launched.Reserved = true
@@ -174,9 +178,11 @@ func (r *volumeReconciler) shortfall(now time.Time, o offeredStorage, c, running
 		}
 		// Create a volume that may not exist, and otherwise grow it by the missing size. add omits
 		// an operation of size zero.
-		kind, disk := OpCreate, diskShare(v.Size)
+		kind := OpCreate
+		disk := diskShare(v.Size)
 		if !o.mayLack(v) || inUse {
-			kind, disk = OpGrow, diskShare(storageSize(&c.Job, name)).minus(disk)
+			kind = OpGrow
+			disk = diskShare(storageSize(&c.Job, name)).minus(disk)
 		}
 		if kind == OpGrow && v.Role != o.offers.Role { // see reserveFor
 			continue
@@ -207,7 +213,9 @@ func (r *volumeReconciler) newVolume(now time.Time, o offeredStorage, name strin
 
 // chooseHosts creates the volumes of tasks of one queue that have none.
 func (r *volumeReconciler) chooseHosts(now time.Time, tasks []*Task, d *Decision) {
-	l, job, c := r.l, tasks[0].Job, r.l.state.Config(tasks[0])
+	l := r.l
+	job := tasks[0].Job
+	c := r.l.state.Config(tasks[0])
 	counted := r.countIdleSiblings(job, c)
 	need := storageNeed(job, c)
 	need.Avoid = l.excludedAgents()

@@ -37,7 +37,8 @@ func growingTasks(s *State, job *Job) (tasks []*Task) {
 		if i >= u.To || t.activeAgent() == "" || t.Status == TaskPartitioned || t.Status == TaskKilling {
 			continue
 		}
-		c, set := s.Config(t), StorageOf(s, t.Slot()).volumeSet(target)
+		c := s.Config(t)
+		set := StorageOf(s, t.Slot()).volumeSet(target)
 		grows := func(entry task.Storage) bool {
 			return storageSize(&target.Job, entry.Name) > storageSize(&c.Job, entry.Name)
 		}
@@ -165,7 +166,8 @@ func (r *volumeReconciler) reserveFor(now time.Time, t *Task, target *Config, d 
 	if r.unsettled[t.Slot()] {
 		return false
 	}
-	storage, role := StorageOf(s, t.Slot()), ""
+	storage := StorageOf(s, t.Slot())
+	role := ""
 	if home := storage.volumeSet(s.Config(t)).home; home != nil {
 		role = home.Role
 	} else { // its volumes are adopted when it exits

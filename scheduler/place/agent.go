@@ -68,7 +68,8 @@ func (p *OfferPool) upsertAgent(info Agent) *agent {
 		p.adjustCount(g, a, -n)
 	}
 	p.unindexHosts(a)
-	a.Agent, a.attributes = info, p.internAttributes(&info)
+	a.Agent = info
+	a.attributes = p.internAttributes(&info)
 	a.hosts = slices.Collect(a.valuesOf(hostAttribute))
 	p.classify(a)
 	for g, n := range tasks {

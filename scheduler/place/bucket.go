@@ -119,7 +119,8 @@ func (p *OfferPool) classFor(l classLabel, sample *agent) *class {
 	c := p.classByLabel[l]
 	if c == nil {
 		c = &class{classLabel: l, attributes: sample.attributes, nonFull: map[string][]*bucket{}}
-		p.classByLabel[l], p.classes = c, append(p.classes, c)
+		p.classByLabel[l] = c
+		p.classes = append(p.classes, c)
 	}
 	return c
 }
@@ -164,7 +165,8 @@ func (p *OfferPool) classify(a *agent) {
 			key.WriteString(v.attribute + "\x00" + v.value + "\x00")
 		}
 	}
-	a.classKey, a.rack = key.String(), racks.String()
+	a.classKey = key.String()
+	a.rack = racks.String()
 }
 
 // indexAttributes adds the attributes used by constraints to the index. If any is new, it
@@ -179,7 +181,8 @@ func (p *OfferPool) indexAttributes(constraints []Constraint) {
 	if len(p.indexed) == known {
 		return
 	}
-	p.classes, p.classByLabel = nil, map[classLabel]*class{}
+	p.classes = nil
+	p.classByLabel = map[classLabel]*class{}
 	for _, g := range p.groups {
 		g.requests = nil
 	}

@@ -83,7 +83,8 @@ const reasonNoOffer = "no current offer"
 // for each pending task.
 func (p *OfferPool) Explain(now time.Time, n Need) Vetoes {
 	v := Vetoes{Unsuitable: map[string]bool{}}
-	counts, minWeight := map[Veto]int{}, 0.0
+	counts := map[Veto]int{}
+	minWeight := 0.0
 	for _, a := range p.agents {
 		found, ok := p.obstacles(now, &n, a)
 		if !ok { // a full agent makes no offers
@@ -107,7 +108,8 @@ func (p *OfferPool) Explain(now time.Time, n Need) Vetoes {
 		}
 		winsTie := v.Nearest != nil && sum == minWeight && a.ID < v.Nearest.Agent
 		if v.Nearest == nil || sum < minWeight || winsTie {
-			v.Nearest, minWeight = &Nearest{a.ID, a.Host, details(found)}, sum
+			v.Nearest = &Nearest{a.ID, a.Host, details(found)}
+			minWeight = sum
 		}
 	}
 	if v.Fit > 0 {
@@ -140,7 +142,8 @@ func (p *OfferPool) obstacles(now time.Time, n *Need, a *agent) (fewest []obstac
 		}
 		found := append(p.constraintObstacles(n, a), p.resourceObstacles(now, r, n, amountOf(n.Resources, n.numPorts()).plus(p.overhead))...)
 		if !ok || len(found) < len(fewest) {
-			fewest, ok = found, true
+			fewest = found
+			ok = true
 		}
 	}
 	slices.SortStableFunc(fewest, func(a, p obstacle) int { return cmp.Compare(p.weight, a.weight) })
@@ -151,7 +154,8 @@ func (p *OfferPool) obstacles(now time.Time, n *Need, a *agent) (fewest []obstac
 // constraints, and why. The reason is empty if all do.
 func FindViolation(job *task.Job, agents []Agent) (index int, reason string) {
 	constraints, _ := Constraints(job) // an invalid one is reported by validation
-	p, n := New(Config{}), Need{Group: job.Name, Role: job.Role, Constraints: constraints}
+	p := New(Config{})
+	n := Need{Group: job.Name, Role: job.Role, Constraints: constraints}
 	for i, a := range agents {
 		if found := p.constraintObstacles(&n, p.upsertAgent(a)); len(found) > 0 {
 			return i, details(found)[0]

@@ -140,7 +140,8 @@ func (g *Gatherer) Update(now time.Time, p *OfferPool, waiters []Waiter, finiteO
 	for agent, task := range g.Targets() {
 		agentOf[task] = agent
 	}
-	agents, hopeless := p.emptiestAgents(now, g.offered), map[string]bool{}
+	agents := p.emptiestAgents(now, g.offered)
+	hopeless := map[string]bool{}
 	slices.SortFunc(waiters, func(a, b Waiter) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Task, b.Task)) })
 	for _, w := range waiters {
 		own := agentOf[w.Task]

@@ -127,7 +127,9 @@ func (p *OfferPool) capacityFor(a *agent, role string) *capacity {
 // in the current round, its offers are about to be accepted as they were then, so a change of its
 // offers leaves it with no free resources until the next Commit.
 func (p *OfferPool) recomputeFree(r *capacity) {
-	r.free, r.closesAt, r.ports = amount{}, time.Time{}, nil
+	r.free = amount{}
+	r.closesAt = time.Time{}
+	r.ports = nil
 	r.reservable = amount{}
 	for _, id := range r.offers {
 		o := p.offers[id]

@@ -43,11 +43,13 @@ func countPortsBelow(ranges []Range, limit int) int {
 // allocatePorts assigns a port to each name, starting with the port at index from in all
 // ranges together, and returns the remaining ranges. There must be enough ports.
 func allocatePorts(ranges []Range, names []string, from int) (map[string]int, []Range) {
-	ports, left := make(map[string]int, len(names)), make([]Range, 0, len(ranges)+1)
+	ports := make(map[string]int, len(names))
+	left := make([]Range, 0, len(ranges)+1)
 	for _, r := range ranges {
 		size := r.Last - r.First + 1
 		if from >= size || len(names) == 0 {
-			left, from = append(left, r), from-size
+			left = append(left, r)
+			from = from - size
 			continue
 		}
 		from = max(from, 0)

@@ -61,7 +61,9 @@ func (p *OfferPool) requestFor(now time.Time, n *Need) *request {
 	}
 	p.indexAttributes(n.Constraints)
 	req := &request{group: g, need: *n, lastUsed: now}
-	req.need.Avoid, req.need.Penalty, req.need.Awaited = nil, nil, nil
+	req.need.Avoid = nil
+	req.need.Penalty = nil
+	req.need.Awaited = nil
 	req.need.Earmarked = nil
 	req.want = amountOf(n.Resources, n.numPorts()).plus(p.overhead)
 	req.estimator = newFitEstimator(req.want)

@@ -31,7 +31,8 @@ func (t *tree[T]) remove(leaf int) {
 
 // grow doubles the number of leaves.
 func (t *tree[T]) grow() {
-	old, before := len(t.items), t.maxima
+	old := len(t.items)
+	before := t.maxima
 	t.items = append(t.items, make([]*T, max(1, old))...)
 	t.maxima = make([]amount, 2*len(t.items))
 	for leaf := len(t.items) - 1; leaf >= old; leaf-- { // descending, so that the lowest is taken first

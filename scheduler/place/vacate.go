@@ -59,7 +59,8 @@ func (p *OfferPool) Vacate(now time.Time, n Need, maxResults int, victimsOn func
 
 // VacateAmong is like Vacate for the given agent IDs. Unknown IDs are skipped.
 func (p *OfferPool) VacateAmong(now time.Time, n Need, maxResults int, agents iter.Seq[string], victimsOn func(agent string) []Victim) []Vacancy {
-	want, steps := amountOf(n.Resources, n.numPorts()).plus(p.overhead), maxTotalSteps
+	want := amountOf(n.Resources, n.numPorts()).plus(p.overhead)
+	steps := maxTotalSteps
 	var best []Vacancy
 	for id := range agents {
 		a := p.agents[id]
@@ -127,7 +128,8 @@ func (a *agent) free(now time.Time) (largest amount, open bool) {
 // in lexicographic order: ranks 1 and 4 win over 2 and 3. It deducts its steps from stepsLeft, and
 // falls back to minimalVictimSet when they run out.
 func (p *OfferPool) smallestVictimSet(free, want amount, victims []Victim, limit int, stepsLeft *int) []Victim {
-	sizes, largest := make([]amount, len(victims)), make([]amount, len(victims)+1) // largest[i] is the maximum of sizes[i:]
+	sizes := make([]amount, len(victims))
+	largest := make([]amount, len(victims)+1) // largest[i] is the maximum of sizes[i:]
 	sum := free
 	for i := len(victims) - 1; i >= 0; i-- {
 		sizes[i] = amountOf(victims[i].Resources, victims[i].Ports).plus(p.overhead)
