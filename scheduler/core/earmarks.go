@@ -66,8 +66,10 @@ type earmark struct {
 	until time.Time
 
 	// slot is the owner. Preemption and coverage earmarks are for the whole job, and leave
-	// slot.Instance at 0. Every instance owns a preemption earmark. Every instance may use a
-	// coverage earmark, but isOwnedBy matches only instance 0, so only that one is entitled by it.
+	// slot.Instance at 0. Every instance owns a preemption earmark, and may use a coverage earmark.
+	//
+	// BUG: Only instance 0 owns a coverage earmark (isOwnedBy), and so may ignore the other earmarks
+	// on a new host. Any other instance can stay pending until those have ended.
 	slot Slot
 
 	// config determines the size of the earmark, and which jobs may ignore it (canPreempt). It is

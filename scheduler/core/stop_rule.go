@@ -136,7 +136,7 @@ type instanceCounts struct {
 	listed int
 
 	// restored is the number of instances that are not mature, but count as such for a rollback;
-	// see isRestored. It includes unreported tasks, and record does not reduce it.
+	// see isRestored. record does not reduce it.
 	restored int
 
 	// young is the number of ready instances that are neither mature nor restored.
@@ -393,6 +393,9 @@ func (r *stopRule) countsOf(key Key) *instanceCounts {
 // failed: the task is listed, has an old revision, is not in flight, and has run for the policy's
 // duration. The old revision may have been degraded all along, so the rollback must not wait for it
 // to be ready.
+//
+// BUG: An unreported task counts too. After a failover with a dead host, a rollback may stop one
+// instance more than the sla_policy allows.
 func (r *stopRule) isRestored(job *Job, t *Task) bool {
 	if !r.state.rollingBack(job.Key) || !t.Listed() || !t.hasProcessFailures() {
 		return false

@@ -104,8 +104,10 @@ func (p *updatePlanner) findUnplaced() {
 
 // mayReturn reports whether a forward update should not start on a spared instance whose
 // replacement is pending, because its old task may come back. Others must be able to try the
-// revision instead: the instances that serve and those in flight must add up to two. One that is
-// both counts twice.
+// revision instead: the instances that serve and those in flight must add up to two.
+//
+// BUG: An instance that serves and is in flight counts twice. An update may therefore skip an
+// unreachable instance although only one other has tried the revision.
 func (p *updatePlanner) mayReturn(instance int) bool {
 	u := p.job.Update
 	t := p.pendingTask(instance)

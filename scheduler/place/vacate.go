@@ -49,15 +49,17 @@ const (
 // positive. It is empty if there is no vacancy, or if the free resources of an eligible agent
 // already cover n. No task is preempted for the sake of a fixed port or a limit.
 //
-// Only held offers count as free, so the caller must first get back the declined ones. Earmarks
-// reduce the free resources, but not what the victims free. Need.Agent and Need.Reserve are
-// ignored. Agents are visited in map order, which affects the result only if maxTotalSteps runs
-// out.
+// Only held offers count as free, less the earmarks, so the caller must first get back the declined
+// ones. Need.Agent and Need.Reserve are ignored. Agents are visited in map order, which affects the
+// result only if maxTotalSteps runs out.
 func (p *OfferPool) Vacate(now time.Time, n Need, maxResults int, victimsOn func(agent string) []Victim) []Vacancy {
 	return p.VacateAmong(now, n, maxResults, maps.Keys(p.agents), victimsOn)
 }
 
 // VacateAmong is like Vacate for the given agent IDs. Unknown IDs are skipped.
+//
+// BUG: If the earmarks on an agent exceed its free resources, the rest is not deducted from what the
+// victims free. Tasks may then be preempted in vain, while the preemptor stays pending.
 func (p *OfferPool) VacateAmong(now time.Time, n Need, maxResults int, agents iter.Seq[string], victimsOn func(agent string) []Victim) []Vacancy {
 	want := amountOf(n.Resources, n.numPorts()).plus(p.overhead)
 	steps := maxTotalSteps
