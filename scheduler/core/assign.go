@@ -126,7 +126,7 @@ func (l *Leader) assignPending(now time.Time, d *Decision) {
 					continue
 				}
 				if assigned < maxAssignments {
-					if done := l.takeTurn(now, q, t, d); done {
+					if done := l.serveQueue(now, q, t, d); done {
 						continue
 					}
 					assigned++
@@ -147,9 +147,9 @@ func (l *Leader) assignPending(now time.Time, d *Decision) {
 	}
 }
 
-// takeTurn assigns t, the next pending task of a queue. If t has storage or does not fit, takeTurn
+// serveQueue assigns t, the next pending task of a queue. If t has storage or does not fit, serveQueue
 // instead places what it can of the whole queue, which is then done for this Decision.
-func (l *Leader) takeTurn(now time.Time, q *queue, t *Task, d *Decision) (done bool) {
+func (l *Leader) serveQueue(now time.Time, q *queue, t *Task, d *Decision) (done bool) {
 	if l.state.Config(t).hasStorage() {
 		l.volumes.placeQueue(now, q, d)
 		return true

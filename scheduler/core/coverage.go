@@ -262,7 +262,7 @@ func (s *State) hostsKeptByPolicy(job *Job, d *Decision) (hosts int) {
 // hostCounts are the numbers of hosts of a job with instances: all.
 type hostCounts struct {
 	eligible int // including drained hosts, which may be powered off
-	unused   int // those of them that are not drained, and that no stored task of the job has used
+	unused   int // eligible hosts that are not drained, and that no stored task of the job has used
 }
 
 // eligibleHosts counts the hosts of a job with instances: all.

@@ -111,7 +111,7 @@ type earmarks struct {
 	// byAgent has the earmarks of the current Decision, by agent ID.
 	byAgent map[string][]*earmark
 
-	// uncached lists those of them that the next Decision discards, because they are not in the
+	// uncached lists the earmarks that the next Decision discards, because they are not in the
 	// earmarkCache.
 	uncached []*earmark
 
