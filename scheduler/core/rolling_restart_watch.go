@@ -77,11 +77,16 @@ func (p *restartPlanner) checkReplacements() {
 // mustEndOverlap reports whether the predecessor of a replacement must stop first after all: the two do
 // not fit together, or no instance serves, so that a quorum may have to form again.
 func (p *restartPlanner) mustEndOverlap(t *Task) bool {
-	if p.state.predecessor(t.Slot()) == nil {
+	old := p.state.predecessor(t.Slot())
+	if old == nil {
 		return false
 	}
 	if p.unknown[t.Instance] == nil && p.known == 0 {
 		return true
+	}
+	// The instance has been restarted already, and this is the overlap of a drain.
+	if isRestarted := !old.Events[0].At.Before(p.job.Rolling.Began); isRestarted && p.state.Drains[old.Host] != nil {
+		return false
 	}
 	return t.Status == TaskPending && p.hasWaited(t, p.job.capWait(placementTime))
 }
