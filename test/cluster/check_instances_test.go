@@ -128,6 +128,9 @@ func (h *history) checkAbsence(j *job, instance int) {
 			return
 		default:
 			limit += h.lossTime() + time.Duration(c.PartitionPolicy.Delay)
+			if actual := h.find(t.ID); actual != nil && actual.isStoppingAt(time.Now()) && !host.isReachable() {
+				limit += time.Duration(actual.Spec.FinalizationWait) // it was stopping by itself before its host was lost
+			}
 		}
 		newest = t
 	}
@@ -209,8 +212,11 @@ func (h *history) checkLaunches() {
 			h.failf("%s was started before the previous task of its instance had terminated", t)
 		}
 		// Constraints "determine where the volumes of an instance are created. They are ignored afterward" (volumes.md).
-		if len(t.Volumes) == 0 || (assigned.Revision == 1 && h.launched(t.Job, t.Instance)[0] == t) {
+		if len(t.Volumes) == 0 {
 			h.checkConstraints(t, c, siblings)
+		} else if assigned.Revision == 1 && h.launched(t.Job, t.Instance)[0] == t {
+			// A sibling without storage has a later revision, and may have come after the volumes.
+			h.checkConstraints(t, c, slices.DeleteFunc(siblings, func(other *Task) bool { return len(other.Volumes) == 0 }))
 		}
 		h.checkAvoidance(j, t, c)
 		if in := h.intents[t.Job]; in != nil && !c.Service && c.CronSchedule == "" {

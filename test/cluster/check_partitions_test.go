@@ -141,7 +141,20 @@ func (h *history) lacksKnownInstances(j *job) bool {
 
 // mostAreUnknown reports whether more instances have lost their tasks to unreachable hosts than are running.
 // "Otherwise the rollout waits, and fails after start_timeout" (scheduler/lost-hosts.md).
-func (h *history) mostAreUnknown(j *job) bool {
+func (h *history) mostAreUnknown(j *job) bool { return h.countUnknown(j) > len(h.liveInstances(j)) }
+
+// sparesLastKnown reports whether an update cannot try its version, because "the only instance that is known
+// to serve is not stopped" (scheduler/lost-hosts.md).
+func (h *history) sparesLastKnown(j *job, u *deployment) bool {
+	live := h.liveInstances(j)
+	return len(live) == 1 && !u.isTarget(h.liveTask(j.Key, live[0])) && h.countUnknown(j) > 0
+}
+
+func (h *history) liveInstances(j *job) []int {
+	return slices.DeleteFunc(j.wanted(), func(i int) bool { return h.liveTask(j.Key, i) == nil })
+}
+
+func (h *history) countUnknown(j *job) int {
 	unknown := map[int]bool{}
 	for id, t := range h.assigned {
 		if t.Job != j.Key || h.lost[id].IsZero() || h.drained[t.Host] || h.liveTask(j.Key, t.Instance) != nil {
@@ -154,8 +167,7 @@ func (h *history) mostAreUnknown(j *job) bool {
 			unknown[t.Instance] = true
 		}
 	}
-	running := slices.DeleteFunc(j.wanted(), func(i int) bool { return h.liveTask(j.Key, i) == nil })
-	return len(unknown) > len(running)
+	return len(unknown)
 }
 
 // checkPartitioned checks that no task stays PARTITIONED after its agent has returned, even if the agent

@@ -180,7 +180,11 @@ func (h *history) checkProgress(j *job) {
 	}
 	stopping := slices.ContainsFunc(h.active, func(t v1.Task) bool { return t.Job == j.Key && t.Status == v1.TaskKilling })
 	if !j.isUpdating() && !stopping && j.explainsJob(v1.CauseRestarting) { // for a replacement, and then for the policy
-		h.suspect(2*attempt+deliveryTime, "the restart of %s neither continues nor ends since %s and launch %d", j.Key, since, len(h.tasks))
+		wait := 2*attempt + deliveryTime
+		if h.lacksKnownInstances(j) { // it "waits 3 minutes longer than start_timeout" (scheduler/lost-hosts.md)
+			wait += 3 * time.Minute
+		}
+		h.suspect(wait, "the restart of %s neither continues nor ends since %s and launch %d", j.Key, since, len(h.tasks))
 	}
 	if j.isUpdating() {
 		h.suspect(limit, "the update of %s makes no progress since %s: %s, step %d, %d failed", j.Key, since, j.Rolling, len(j.update.Steps), j.update.Failed)

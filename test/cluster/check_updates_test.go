@@ -452,6 +452,7 @@ func (h *history) checkUnplaced(j *job, u *deployment, f v1.UpdateFailure) {
 		waitingSince := h.pendingSince[instanceKey(j.Key, f.Instance)]
 		switch {
 		case !unplaced:
+		case i == f.Instance && h.sparesLastKnown(j, u):
 		case i == f.Instance && len(placed) == 0 && h.liveTask(j.Key, i) == nil && h.othersTry(j, u) && !h.mostAreUnknown(j) && !h.previousFits(j, u, i): // a lost task may have returned
 			h.failf("the update of %s fails because of instance %d, which had no host before", j.Key, i)
 		case len(placed) > 0 && h.inheritsCapacity(placed[0], u.began):
