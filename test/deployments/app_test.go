@@ -1,0 +1,85 @@
+package deployments
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// workInterval is the time between two records of an app that works.
+const workInterval = 250 * time.Millisecond
+
+// maxAppTime ends an app that a killed test has left behind.
+const maxAppTime = 15 * time.Minute
+
+// TestMain runs the stand-in for all workloads if the binary is called "app". Its arguments are
+// actions, which it performs in order.
+func TestMain(m *testing.M) {
+	if filepath.Base(os.Args[0]) != "app" {
+		m.Run()
+		return
+	}
+	time.AfterFunc(maxAppTime, func() { os.Exit(1) })
+	for _, arg := range os.Args[1:] {
+		action, value, _ := strings.Cut(arg, "=")
+		if err := perform(action, value); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+	}
+}
+
+func perform(action, value string) error {
+	switch action {
+	case "listen":
+		return listen(value)
+	case "sleep":
+		duration, err := time.ParseDuration(value)
+		time.Sleep(duration)
+		return err
+	case "idle":
+		select {}
+	case "work-once":
+		return recordWork()
+	case "work":
+		for {
+			if err := recordWork(); err != nil {
+				return err
+			}
+			time.Sleep(workInterval)
+		}
+	case "allocate":
+		data := bytes.Repeat([]byte{1}, 512<<20)
+		return fmt.Errorf("allocated %d bytes without being killed", len(data))
+	case "crash":
+		return errors.New("no module named shop")
+	}
+	return fmt.Errorf("unknown action %q", action)
+}
+
+// listen answers HTTP requests until the app exits.
+func listen(port string) error {
+	listener, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", port))
+	if err != nil {
+		return err
+	}
+	go http.Serve(listener, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	return nil
+}
+
+// recordWork appends the app's version to the file "work".
+func recordWork() error {
+	f, err := os.OpenFile(filepath.Join(os.Getenv("SHARED"), "work"), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(f, os.Getenv("VERSION"))
+	return errors.Join(err, f.Close())
+}
