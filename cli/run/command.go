@@ -40,6 +40,7 @@ type options struct {
 	timeout     cmdutil.Duration
 	replace     bool
 	atomic      bool
+	watch       cmdutil.Duration
 	sync        bool
 	json        bool
 	logs        bool
@@ -73,14 +74,9 @@ Every invocation creates a new task with an empty sandbox. --replace stops the o
 gracefully, and only if FILE is valid. With --detach, a replacement that has begun to stop
 the old task finishes even if this command is killed, unless "dewar stop" follows.
 
---atomic waits like --wait, by default for 10 minutes. If the new task fails, enters a crash
-loop or is not ready in time, it is stopped, and the old task starts again with its sandbox
-and ports, also if this command was killed or the host went down. A step of the old task that
-now fails does not keep its server down. The command prints the cause and exits with
-status 1. Changes to data in volumes, and failures after the task was ready, are not undone.
-A missing secret is rejected before anything is stopped. The deployment also fails if the task
-finishes before a process with a restart policy has passed its check, or if all its processes
-keep exiting at once and none sets min_duration.
+--atomic waits until the new task is ready, by default for up to 10 minutes, and then watches
+it for crashes. If the release fails, the old task starts again with its sandbox and ports,
+and the exit status is 1. Changes to data are not undone.
 
 If --task-id names an active task, the command attaches to it, starting a shim if necessary;
 FILE must match what the task was launched from. If it names a finished task, the command
@@ -94,7 +90,7 @@ Exit status: 0 SUCCESS, 1 FAILED, 3 KILLED, 4 LOST, 5 already finished.`,
 			if opts.logs && (opts.json || opts.detach) {
 				return cmdutil.UsageError(errors.New(`--logs cannot be combined with --json or --detach; use "dewar logs -f" to follow a running task`))
 			}
-			request, err := opts.launchRequest()
+			request, err := opts.launchRequest(cmd)
 			if err != nil {
 				return err
 			}
@@ -126,7 +122,7 @@ Templates are expanded. The output is both printed and written to the task's log
 		Example: "  dewar simplerun -- make -C /src",
 		Args:    cmdutil.MinArgs(1, "a command"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			request, err := opts.launchRequest()
+			request, err := opts.launchRequest(cmd)
 			if err != nil {
 				return err
 			}

@@ -31,6 +31,15 @@ type detachResult struct {
 func (o *options) detachWhenActive(ctx context.Context, l task.Launch, dir task.Dir, specifiedPorts map[string]int, occupiedPorts string) error {
 	ctx, cancel := tasks.WithTimeout(ctx, o.timeout)
 	defer cancel()
+	if err := o.reportActive(ctx, l, dir, specifiedPorts); err != nil || !o.wait {
+		return err
+	}
+	_, err := o.waitReady(ctx, dir, occupiedPorts)
+	return err
+}
+
+// reportActive waits until the task is active, and prints its ID.
+func (o *options) reportActive(ctx context.Context, l task.Launch, dir task.Dir, specifiedPorts map[string]int) error {
 	err := waitActive(ctx, dir, tasks.RequestTimeout)
 	if errors.Is(err, context.DeadlineExceeded) { // on a busy host the supervisor starts late
 		err = waitActive(ctx, dir, tasks.BootTimeout)
@@ -52,23 +61,24 @@ func (o *options) detachWhenActive(ctx context.Context, l task.Launch, dir task.
 		}
 	}
 	if o.json {
-		err = o.IO.PrintJSON(detachResult{l.ID, string(dir), l.Ports})
-	} else {
-		o.printAssignedPorts(l, specifiedPorts)
-		err = o.IO.Printf("%s\n", l.ID)
+		return o.IO.PrintJSON(detachResult{l.ID, string(dir), l.Ports})
 	}
-	if err != nil || !o.wait {
-		return err
-	}
+	o.printAssignedPorts(l, specifiedPorts)
+	return o.IO.Printf("%s\n", l.ID)
+}
+
+// waitReady returns the view in which the task is ready or has succeeded. If the task fails or enters
+// a crash loop instead, it prints the cause and returns an error without a message.
+func (o *options) waitReady(ctx context.Context, dir task.Dir, occupiedPorts string) (*taskdir.View, error) {
 	v, err := o.Controller.WaitReady(ctx, dir)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if occupiedPorts != "" && v.Summary().Ready {
 		o.IO.Logf("warning: %s, which is older than the task and may be answering its checks; watching the task for %v", text.Printable(occupiedPorts), bindTimeout)
 		v = cmp.Or(awaitFailure(ctx, dir), v)
 	}
-	return cmdutil.SilentExit(tasks.ReportReadiness(o.IO, o.Finder, v))
+	return v, cmdutil.SilentExit(tasks.ReportReadiness(o.IO, o.Finder, v))
 }
 
 // bindTimeout is the time in which a server is expected to find that its port is in use. The port

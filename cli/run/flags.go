@@ -17,6 +17,7 @@ import (
 
 func (o *options) addFlags(cmd *cobra.Command) {
 	o.isolation = isolationValue(launch.IsolationAuto)
+	o.watch = cmdutil.Duration(DefaultWatch)
 	flags := cmd.Flags()
 	flags.StringVar(&o.id, "task-id", "", "task `ID` (default: NAME-DATE-TIME-RANDOM)")
 	flags.StringArrayVar(&o.ports, "port", nil, "assign a named port (`NAME=NUMBER`); other ports are allocated automatically")
@@ -26,7 +27,8 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.BoolVar(&o.wait, "wait", false, `with --detach, continue like "dewar wait --ready"`)
 	flags.Var(&o.timeout, "timeout", "limit --wait or --atomic to `DURATION`")
 	flags.BoolVar(&o.replace, "replace", false, "first stop the task of the same name that is active or waits to be resumed; with --task-id, stop and remove that task")
-	flags.BoolVar(&o.atomic, "atomic", false, "with --detach and --replace, wait until the new task is ready, or else start the old one again")
+	flags.BoolVar(&o.atomic, "atomic", false, "with --detach and --replace, start the old task again unless the new one becomes ready and passes its watch")
+	flags.Var(&o.watch, "watch", "with --atomic, watch the ready task for `DURATION`; 0 accepts it at once")
 	flags.BoolVar(&o.sync, "sync", false, "sync each journal record to disk so that it survives a host crash")
 	flags.Var(&o.isolation, "isolation", "how to enforce limits: auto (use cgroups if available), cgroup (require cgroups) or none")
 	flags.StringVar(&o.mainProcess, "init", "", "forward signals to the main `PROCESS` and exit with its status")
@@ -36,7 +38,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 }
 
 // launchRequest converts the flags to a request. The error lists every invalid flag.
-func (o *options) launchRequest() (launch.Request, error) {
+func (o *options) launchRequest(cmd *cobra.Command) (launch.Request, error) {
 	ports, portErr := parsePorts(o.ports)
 	bindings, bindErr := o.bindings.Load()
 	if o.atomic {
@@ -49,6 +51,8 @@ func (o *options) launchRequest() (launch.Request, error) {
 		modeErr = errors.New("--init cannot be combined with --detach")
 	case o.atomic && !(o.detach && o.replace):
 		modeErr = errors.New("--atomic requires --detach and --replace")
+	case cmd.Flags().Changed("watch") && !o.atomic:
+		modeErr = errors.New("--watch requires --atomic")
 	case o.wait && !o.detach:
 		modeErr = errors.New("--wait requires --detach")
 	case o.timeout != 0 && !o.wait:

@@ -36,6 +36,7 @@ func (o *options) replaceDetached(ctx context.Context, request launch.Request, l
 		Root: request.Root, ReusesID: request.ID != "", Programs: programs, CommandPID: os.Getpid(),
 		RootFlag: o.Finder.Root, Ports: request.Ports, JSON: o.json, Wait: o.wait, Atomic: o.atomic, Timeout: time.Duration(o.timeout),
 	}
+	r.Watch = time.Duration(o.watch)
 	r.Periodic = o.atomic && isPeriodic(request)
 	var locks []*os.File
 	var err error
@@ -108,6 +109,7 @@ func (o *options) choosePrevious(ctx context.Context, r *Replacement, request la
 		r.PreviousName = v.Launch.Task.Name
 	}
 	r.Restorable = !isStoppedForGood(v) && v.Quarantine == nil && ownerErr == nil
+	r.ReplacesServer = isServing(v)
 	return tasks.CheckOutside(v)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/why"
 )
 
@@ -20,22 +21,23 @@ const ReplaceOperation = "replacement"
 
 // Replacement is the part of "dewar run --detach --replace" that runs in a worker.
 type Replacement struct {
-	Root         string
-	Staged       task.Dir // see launch.StageDir
-	Launch       []byte   // task.json of the new task
-	Previous     task.Dir // "" if there is nothing to replace
-	PreviousName string
-	Restorable   bool // Previous is active or waits to be resumed, and only this replacement stops it
-	Periodic     bool // see isPeriodic
-	ReusesID     bool
-	Programs     launch.Programs
-	CommandPID   int
+	Root           string
+	Staged         task.Dir // see launch.StageDir
+	Launch         []byte   // task.json of the new task
+	Previous       task.Dir // "" if there is nothing to replace
+	PreviousName   string
+	Restorable     bool // Previous is active or waits to be resumed, and only this replacement stops it
+	ReplacesServer bool // see isServing
+	Periodic       bool // see isPeriodic
+	ReusesID       bool
+	Programs       launch.Programs
+	CommandPID     int
 
 	// The command's flags.
 	RootFlag           string
 	Ports              map[string]int
 	JSON, Wait, Atomic bool
-	Timeout            time.Duration
+	Timeout, Watch     time.Duration
 
 	opts           *options
 	launch         task.Launch
@@ -87,7 +89,7 @@ func (r *Replacement) replace(ctx context.Context) error {
 	}
 	if !r.Atomic {
 		_ = waitActive(ctx, r.result.Dir, tasks.RequestTimeout) // before the next replacement begins; the command reports errors
-	} else if err := r.awaitReady(ctx); err != nil {
+	} else if err := r.awaitSuccess(ctx); err != nil {
 		return r.undo(ctx, err)
 	}
 	if r.Previous != "" && r.ReusesID {
@@ -156,23 +158,33 @@ func (r *Replacement) startNext(ctx context.Context) error {
 	return nil
 }
 
-// awaitReady returns an error unless the new task becomes ready in time. The cause is either printed
-// or part of the error.
-func (r *Replacement) awaitReady(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+// awaitSuccess returns an error unless the new task becomes ready in time and passes its trial. The
+// cause is either printed or part of the error.
+func (r *Replacement) awaitSuccess(ctx context.Context) error {
+	deadline := time.Now().Add(r.Timeout)
+	v, err := r.awaitReady(ctx, deadline)
+	if err != nil || v.Launch == nil {
+		return err
+	}
+	return r.confirm(ctx, v, deadline)
+}
+
+// awaitReady returns the view in which the new task is first ready or has succeeded.
+func (r *Replacement) awaitReady(ctx context.Context, deadline time.Time) (v *taskdir.View, err error) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	err := r.opts.detachWhenActive(ctx, r.launch, r.result.Dir, r.Ports, r.result.OccupiedPorts)
+	err = r.opts.reportActive(ctx, r.launch, r.result.Dir, r.Ports)
 	if err == nil {
-		return r.confirmRunning(ctx)
+		v, err = r.opts.waitReady(ctx, r.result.Dir, r.result.OccupiedPorts)
 	}
-	if ctx.Err() == nil {
-		return err
+	if err == nil || ctx.Err() == nil {
+		return v, err
 	}
-	v, err := tasks.Read(r.result.Dir)
+	v, err = tasks.Read(r.result.Dir)
 	if err != nil || tasks.ReportReadiness(r.opts.IO, r.opts.Finder, v) == cmdutil.ExitSuccess {
-		return err
+		return v, err
 	}
-	return fmt.Errorf("task %s was not ready within %v", v.ID, r.Timeout)
+	return nil, fmt.Errorf("task %s was not ready within %v", v.ID, r.Timeout)
 }
 
 // undo stops the new task, which has failed with cause, and restores the previous one. A task that
@@ -184,10 +196,14 @@ func (r *Replacement) undo(ctx context.Context, cause error) error {
 	if cause.Error() != "" {
 		r.opts.IO.Logf("%v", cause)
 	}
-	if err := tasks.Switch(r.Root, r.undoFile.Write, r.previous, r.next); err != nil { // the task may have been ready for a moment
+	if err := tasks.Switch(r.Root, r.undoFile.Write, r.previous, r.next); err != nil { // a task that was ready has removed it
 		r.opts.IO.Debugf("%v", err)
 	}
-	err := r.opts.Controller.StopPending(ctx, r.next, "did not become ready, so the deployment was undone", false)
+	reason := "did not become ready"
+	if errors.Is(cause, errFailedWatch) {
+		reason = "failed its watch"
+	}
+	err := r.opts.Controller.StopPending(ctx, r.next, reason+", so the deployment was undone", false)
 	if err == nil {
 		err = r.restorePrevious(ctx)
 	}

@@ -94,13 +94,18 @@ func ReportReadiness(streams *cmdutil.IOStreams, finder *Finder, v *taskdir.View
 	if v.Summary().Ready || v.State.State == machine.Success {
 		return cmdutil.ExitSuccess
 	}
-	explanation := why.Explain(v, why.AllProcesses, why.TaskAndHost)
-	explanation.AppendLogsFlags(finder.Flags())
-	_ = streams.Redirect(streams.ErrOut, streams.ErrOut).Printf("%s", explanation) // the status matters more
+	PrintExplanation(streams, finder, v)
 	if v.Finished() {
 		return cmdutil.StateExitCode(v.State.State)
 	}
 	return cmdutil.ExitFailed
+}
+
+// PrintExplanation prints the output of "dewar why" to stderr.
+func PrintExplanation(streams *cmdutil.IOStreams, finder *Finder, v *taskdir.View) {
+	explanation := why.Explain(v, why.AllProcesses, why.TaskAndHost)
+	explanation.AppendLogsFlags(finder.Flags())
+	_ = streams.Redirect(streams.ErrOut, streams.ErrOut).Printf("%s", explanation) // the status matters more
 }
 
 // waitTimeoutError describes a task for which a wait has timed out.

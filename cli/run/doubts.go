@@ -1,0 +1,62 @@
+package run
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/shim/protocol"
+	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
+)
+
+// These messages say what makes an accepted release less certain than it looks. They change no result.
+
+// reportUnconfirmed names the service processes that no check has confirmed. A check of the task as a
+// whole counts for all of them.
+func (r *Replacement) reportUnconfirmed(v *taskdir.View) {
+	const advice = "add a check, so that --atomic can undo a release that runs but does not serve"
+	t := &v.Launch.Task
+	var names []string
+	for _, i := range machine.Services(t) {
+		switch p := &t.Processes[i]; {
+		case len(p.Checks) == 0:
+			names = append(names, p.Name)
+		case hasOnlySilentWatchdog(v.Dir, p, v.State.Processes[i].History):
+			names = append(names, p.Name+" (no watchdog message yet)")
+		}
+	}
+	if len(names) == 0 || t.Check != nil {
+		return
+	}
+	list := strings.Join(names, ", ")
+	if slices.ContainsFunc(t.Processes, func(p task.Process) bool { return len(p.Checks) > 0 }) {
+		r.opts.IO.Logf("note: nothing has confirmed these processes of task %s: %s; %s", v.ID, list, advice)
+		return
+	}
+	// Scripts match this sentence to find a task without any check.
+	r.opts.IO.Logf("note: no check has confirmed that task %s works; %s; unconfirmed: %s", v.ID, advice, list)
+}
+
+// hasOnlySilentWatchdog reports whether all checks of a process are watchdogs, and none of its runs has
+// sent a message. Such a check passes until its max_age is over.
+func hasOnlySilentWatchdog(dir task.Dir, p *task.Process, runs []machine.Run) bool {
+	if slices.ContainsFunc(p.Checks, func(c task.Check) bool { return c.Notify == nil }) {
+		return false
+	}
+	return !slices.ContainsFunc(runs, func(run machine.Run) bool {
+		watchdog, err := protocol.ReadWatchdog(dir.Run(task.RunID{Process: p.Name, Run: run.Run}))
+		return err == nil && watchdog.At != 0
+	})
+}
+
+// reportInterruptedRuns warns about the runs that a check had stopped by the time of a view.
+func (r *Replacement) reportInterruptedRuns(v *taskdir.View) {
+	for _, p := range v.State.Processes {
+		if i := slices.IndexFunc(p.History, func(run machine.Run) bool { return run.StoppedFor() == machine.CauseHealth }); i >= 0 {
+			r.opts.IO.Logf("warning: a check stopped run %d of %s before the task was ready, and may have interrupted work that later runs skip: %s",
+				p.History[i].Run, p.Name, text.Printable(p.History[i].Reason))
+		}
+	}
+}

@@ -1,0 +1,153 @@
+package run
+
+import (
+	"slices"
+	"time"
+
+	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/taskdir"
+)
+
+// observation holds the facts about the new task from which a trial decides.
+type observation struct {
+	at time.Time
+
+	result  machine.TaskState // how the task ends; "" while it is active
+	stopped bool              // a user or a host shutdown has asked it to stop
+	canUndo bool              // there is a previous task to start again
+
+	ready       bool
+	whyNotReady string
+
+	// These three concern only processes that are neither ephemeral nor final.
+	failedRuns     int    // in total; that includes runs that a liveness check has stopped
+	crashLoop      string // a process whose last three runs have failed early, or ""
+	hasHeldProcess bool   // an operator has stopped one
+
+	unserved       string // see findUnserved
+	immediateExits int    // see immediateExits; 0 if the task is known to work although it exits
+}
+
+func (o observation) hasFailed() bool { return o.result != "" && o.result != machine.Success }
+
+// minServerUptime is how long a run must last not to have exited at once.
+const minServerUptime = time.Second
+
+// observe extracts an observation from a view of the new task.
+func (r *Replacement) observe(v *taskdir.View) observation {
+	summary := v.Summary()
+	o := observation{
+		at:          time.Now(),
+		result:      v.State.Result,
+		stopped:     v.State.Kill != nil,
+		canUndo:     r.Restorable && !r.previous.Canceled(),
+		ready:       summary.Ready,
+		whyNotReady: summary.Reason,
+		crashLoop:   summary.CrashLoop,
+	}
+	for _, p := range v.State.Processes {
+		if p.Ephemeral || p.Final {
+			continue
+		}
+		o.failedRuns += p.Failed
+		if p.HeldBy != "" {
+			o.hasHeldProcess = true
+		}
+	}
+	if v.State.Result == machine.Success {
+		o.unserved = findUnserved(v)
+	} else if !r.Periodic && !hasPassedTaskCheck(v) {
+		o.immediateExits = immediateExits(v)
+	}
+	return o
+}
+
+// isPeriodic reports whether a request sets min_duration, which shows that its processes may exit.
+func isPeriodic(request launch.Request) bool {
+	if request.File == nil {
+		return false
+	}
+	contents, err := request.File.Only(request.Task).Check(request.Bindings)
+	return err == nil && contents.ExplicitMinDuration // launch.Prepare has reported any error
+}
+
+// isServing reports whether a task is ready, and has a service process that stays up: one that is
+// not failing, and of which no retained run has exited at once with status 0, as a poller's do.
+func isServing(v *taskdir.View) bool {
+	if v.Launch == nil || !v.Summary().Ready {
+		return false
+	}
+	exitedAtOnce := func(run machine.Run) bool { return run.State == machine.RunSuccess && uptime(run) < minServerUptime }
+	for _, i := range machine.Services(&v.Launch.Task) {
+		p := &v.State.Processes[i]
+		isFailing := p.Failing(taskdir.Now().Wall) != nil
+		if !isFailing && !slices.ContainsFunc(p.History, exitedAtOnce) {
+			return true
+		}
+	}
+	return false
+}
+
+// findUnserved returns a service process of a successful task that has checks and never passed them,
+// or "".
+func findUnserved(v *taskdir.View) string {
+	for _, i := range machine.Services(&v.Launch.Task) {
+		def := v.Launch.Task.Processes[i]
+		if len(def.Checks) > 0 && !slices.ContainsFunc(v.State.Processes[i].History, hasPassedChecks) {
+			return def.Name
+		}
+	}
+	return ""
+}
+
+func hasPassedTaskCheck(v *taskdir.View) bool {
+	return slices.ContainsFunc(v.State.Checks, func(c machine.CheckState) bool { return c.Counts.OK > 0 })
+}
+
+func hasPassedChecks(run machine.Run) bool { return run.Healthy != machine.Instant{} }
+
+// immediateExits returns how often in a row every unfinished process has exited at once with status 0.
+// The result is at least 1 while that is undecided, and 0 as soon as one of them has stayed up or
+// has passed its checks.
+func immediateExits(v *taskdir.View) int {
+	fewest := maxImmediateExits
+	anyExited := false
+	for _, p := range v.State.Processes {
+		if p.Final || p.Retired != "" {
+			continue
+		}
+		exits := 0
+		for _, run := range p.History {
+			if hasPassedChecks(run) || uptime(run) >= minServerUptime {
+				return 0
+			}
+			if run.State == machine.RunSuccess {
+				exits++
+			}
+		}
+		fewest = min(fewest, exits)
+		anyExited = anyExited || exits > 0
+	}
+	if !anyExited {
+		return 0
+	}
+	return max(1, fewest)
+}
+
+// uptime returns how long the main process of a run has lived.
+func uptime(run machine.Run) time.Duration {
+	const lingerTime = time.Second // the shim waits this long for what a process has left behind
+	switch {
+	case run.Started == machine.Instant{}:
+		return 0
+	case run.Live() && !proc.Alive(run.Pid, uint64(run.Start)): // its exit is not recorded yet
+		return 0
+	case run.Live():
+		return time.Duration(taskdir.Now().Boot - run.Started.Boot)
+	case run.Lingered:
+		return time.Duration(run.Ended.Boot-run.Started.Boot) - lingerTime
+	}
+	return time.Duration(run.Ended.Boot - run.Started.Boot)
+}

@@ -1,0 +1,189 @@
+package run
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/dewarhq/dewar/supervisor/machine"
+)
+
+// Readiness describes one instant. A worker that crashes after three seconds is ready until then,
+// and so is a server that prints its usage and is due to run again. With --atomic, a task that has
+// become ready (or has succeeded) is therefore on trial. It must pass two tests, side by side:
+//
+//   - The watch: for a certain time, no run may fail. After a failure, the watch begins again
+//     when the task is ready again, so that a single crash does not undo a release.
+//   - The exit test: its servers must not merely exit with status 0.
+//
+// This file decides, without I/O or a clock. observation.go provides the facts.
+
+const (
+	// DefaultWatch is the default length of a watch.
+	DefaultWatch = 10 * time.Second
+
+	// maxFailedWatches is the number of failed watches at which the test fails.
+	maxFailedWatches = 3
+
+	// maxImmediateExits is the number of immediate exits at which a process keeps exiting.
+	maxImmediateExits = 3
+)
+
+// trial judges the new task of an atomic deployment.
+type trial struct {
+	id          string        // of the task, for messages
+	watchLength time.Duration // 0 passes the watch at once
+	deadline    time.Time     // when --timeout expires
+
+	// replacesServer is true if the previous task was a server that stayed up; see isServing. Only
+	// then does a failed exit test reject the release, because a poller fails that test too.
+	replacesServer bool
+
+	// watchEnd is when the current watch passes. It is zero after a failed watch, until the next one
+	// begins.
+	watchEnd      time.Time
+	failedWatches int
+	failedRuns    int // as of the last observation
+
+	// The results so far. A test that has a result is not repeated.
+	watch, exits testResult
+}
+
+// testResult is the result of one test. The zero value means that there is none yet.
+type testResult struct {
+	done    bool
+	failed  bool
+	message string // why it has failed, or a warning about a pass
+}
+
+var passed = testResult{done: true}
+
+func passedWith(format string, args ...any) testResult {
+	return testResult{done: true, message: fmt.Sprintf(format, args...)}
+}
+
+func failedWith(format string, args ...any) testResult {
+	return testResult{done: true, failed: true, message: fmt.Sprintf(format, args...)}
+}
+
+// verdict is what becomes of a release.
+type verdict int
+
+const (
+	undecided verdict = iota
+	accepted          // the task stays, and the messages of both tests are warnings
+	rejected          // the deployment is undone
+	abandoned         // another command has stopped the task, so nothing is undone
+)
+
+// begin starts the first watch. Runs that have failed before do not count.
+func (t *trial) begin(o observation) {
+	t.watchEnd = o.at.Add(t.watchLength)
+	t.failedRuns = o.failedRuns
+}
+
+// judge takes the next observation into account, and returns the verdict. From the deadline on, that
+// is never undecided.
+func (t *trial) judge(o observation) verdict {
+	if o.stopped {
+		return abandoned
+	}
+	if !t.exits.done {
+		t.exits = t.testExits(o)
+	}
+	if o.hasFailed() { // also after the watch, while the exit test is open
+		t.watch = failedWith("task %s is %s", t.id, o.result)
+	}
+	if !t.watch.done {
+		t.watch = t.continueWatch(o)
+	}
+	switch {
+	case t.exits.failed && t.replacesServer && o.canUndo:
+		return rejected
+	case t.watch.failed && o.canUndo:
+		return rejected
+	case t.watch.failed: // nothing better could run, and the task may yet recover
+		return accepted
+	case t.watch.done && t.exits.done:
+		return accepted
+	}
+	return undecided
+}
+
+// continueWatch counts only failed runs. A watch passes although a readiness check fails, a process
+// exits with status 0, or an operator stops one.
+func (t *trial) continueWatch(o observation) testResult {
+	if o.result == machine.Success {
+		return passed
+	}
+	if o.failedRuns > t.failedRuns && t.isWatching() {
+		t.failedWatches++
+		t.watchEnd = time.Time{}
+	}
+	t.failedRuns = o.failedRuns
+	switch {
+	case o.crashLoop != "":
+		return failedWith("%s of task %s is in a crash loop", o.crashLoop, t.id)
+	case t.failedWatches >= maxFailedWatches:
+		return failedWith("task %s failed in %d watches", t.id, t.failedWatches)
+	}
+	mayBegin := o.ready || o.hasHeldProcess // a task with a stopped process is never ready
+	if !t.isWatching() && mayBegin {
+		t.watchEnd = o.at.Add(t.watchLength)
+	}
+	switch {
+	case t.isWatching() && !o.at.Before(t.watchEnd):
+		return t.passWatch(o)
+	case !o.at.Before(t.deadline):
+		return t.cutWatchShort(o)
+	}
+	return testResult{}
+}
+
+func (t *trial) isWatching() bool { return !t.watchEnd.IsZero() }
+
+func (t *trial) passWatch(o observation) testResult {
+	if o.ready {
+		return passed
+	}
+	return passedWith("no process of task %s has failed in its watch, but the task is not ready now: %s", t.id, o.whyNotReady)
+}
+
+// cutWatchShort returns the result of the watch at the deadline. The timeout limits the wait for
+// readiness, so it does not by itself fail a task that was ready in time.
+func (t *trial) cutWatchShort(o observation) testResult {
+	switch {
+	case t.failedWatches == 0:
+		return t.passWatch(o)
+	case t.failedWatches > 1:
+		return failedWith("task %s failed in %d watches before the timeout", t.id, t.failedWatches)
+	case t.isWatching():
+		return passedWith("task %s failed once, and the timeout has cut its second watch short", t.id)
+	}
+	return failedWith("task %s failed in its watch, and was not ready again before the timeout", t.id)
+}
+
+// testExits passes at the first observation unless the task has succeeded without serving, or its
+// processes have so far only exited at once. Later exits with status 0 do not count.
+func (t *trial) testExits(o observation) testResult {
+	switch {
+	case o.unserved != "":
+		return failedWith(`task %s finished before %s passed its check; see "dewar logs %[1]s"; a server must stay in the foreground`, t.id, o.unserved)
+	case o.immediateExits == 0:
+		return passed
+	case o.immediateExits >= maxImmediateExits:
+		return failedWith(`the processes of task %s keep exiting at once; see "dewar logs %[1]s"; a server must stay in the foreground, and a periodic process must set min_duration`, t.id)
+	case !o.at.Before(t.deadline):
+		return failedWith("the processes of task %s did not stay up before the timeout", t.id)
+	}
+	return testResult{}
+}
+
+// messages returns what the tests have found.
+func (t *trial) messages() (messages []string) {
+	for _, result := range []testResult{t.exits, t.watch} {
+		if result.message != "" {
+			messages = append(messages, result.message)
+		}
+	}
+	return messages
+}
