@@ -69,6 +69,7 @@ type shop struct {
 	shared    string
 	isolation string
 	fields    string // further lines of the task file
+	processes string // further processes
 	inScope   bool   // each job runs in a systemd scope
 }
 
@@ -91,12 +92,15 @@ func (s *shop) killAll() {
 
 // deployArgs returns the command line that replaces the service with a version.
 func (s *shop) deployArgs(version string, flags ...string) []string {
-	content := s.fields + fmt.Sprintf(shopFile, s.shared, version)
+	content := s.fields + fmt.Sprintf(shopFile, s.shared, version) + s.processes
 	if version == "bad" {
 		content += crashingProcess
 	}
 	file := filepath.Join(s.shared, version+".yaml")
 	write(s.t, file, content)
+	if slices.Contains(flags, "--atomic") {
+		flags = append([]string{"--watch", "0"}, flags...) // unless flags has another
+	}
 	return append([]string{"run", "--detach", "--replace", "--isolation", s.isolation, file}, flags...)
 }
 
