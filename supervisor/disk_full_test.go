@@ -12,11 +12,12 @@ import (
 	"syscall"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/soak"
-	"golang.org/x/sys/unix"
 )
 
 // smallFS returns the directory of a small private file system. To mount it, the test

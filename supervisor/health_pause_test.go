@@ -6,11 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/needs"
-	"golang.org/x/sys/unix"
 )
 
 // Silence does not count against a process while its task is paused or the shim cannot receive

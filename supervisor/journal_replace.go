@@ -7,9 +7,10 @@ import (
 	"os"
 	"path/filepath"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/dewarhq/dewar/supervisor/journal"
 	"github.com/dewarhq/dewar/supervisor/machine"
-	"golang.org/x/sys/unix"
 )
 
 // QuarantinedJournal is the file name under which an unusable journal is kept.

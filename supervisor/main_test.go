@@ -12,12 +12,13 @@ import (
 	"strings"
 	"testing"
 
+	"go.uber.org/goleak"
+	"golang.org/x/sys/unix"
+
 	"github.com/dewarhq/dewar/supervisor/evidence"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
-	"go.uber.org/goleak"
-	"golang.org/x/sys/unix"
 )
 
 // The test binary doubles as the supervisor and the payload. The shim starts it with this

@@ -33,7 +33,7 @@ func (s *supervisor) open() error {
 	}
 	s.machine = s.journal.machine
 	_, err = os.Lstat(launch.UndoFile(s.Dir))
-	s.undoPending = err == nil
+	s.deployment.unconfirmed = err == nil
 	return s.prepareSandbox()
 }
 

@@ -116,6 +116,7 @@ func (s *supervisor) close() error {
 	s.upgrader.wg.Wait()
 	s.evidence.wg.Wait()
 	s.linkScan.Wait()
+	s.deployment.wg.Wait()
 	s.launch.unlockTmpDir()
 	return errors.Join(append(errs, s.cgroups.close(), s.storage.close(), s.alarm.close())...)
 }

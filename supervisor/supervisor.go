@@ -23,9 +23,9 @@ type supervisor struct {
 	attached bool   // this supervisor's first record is in the journal
 
 	healthDue    int64 // boot time at which the task's health changes without a record; 0 if never
-	readyDue     int64 // like healthDue, while undoPending
-	undoPending  bool  // the task has an undo file; see confirmDeployment
 	reportedFull bool  // whether the disk was full when the state was last reported
+
+	deployment deployment
 
 	lifetime context.Context // canceled on close, which stops the supervisor's goroutines
 	cancel   context.CancelFunc
@@ -130,7 +130,7 @@ func (s *supervisor) openDisk(ctx context.Context) error {
 // retrying.
 func (s *supervisor) nextWakeup() int64 {
 	at, ok := s.machine.Deadline()
-	for _, due := range []int64{s.notifier.due, s.healthDue, s.readyDue, s.storage.due} {
+	for _, due := range []int64{s.notifier.due, s.healthDue, s.deployment.readyDue, s.storage.due} {
 		if due != 0 && (!ok || due < at) {
 			at, ok = due, true
 		}
@@ -189,6 +189,8 @@ func (s *supervisor) wait(ctx context.Context) error {
 		if r, exceeded := s.disk.handleMeasurement(m); exceeded && s.machine.TaskState == machine.Active {
 			s.facts = append(s.facts, r)
 		}
+	case err := <-s.deployment.synced:
+		s.handleStepsSynced(err)
 	case result := <-s.starter.lookups:
 		s.starter.finishLookup(result)
 	case <-s.starter.retry.C:
@@ -253,7 +255,7 @@ func (s *supervisor) settle(ctx context.Context) error {
 			}
 			s.notifier.sync()
 			s.reportStateIfDue()
-			s.confirmDeployment()
+			s.advanceDeployment()
 			s.journal.compactIfDue()
 			return nil
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/dewarhq/dewar/cli/worker"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup/scope"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -65,7 +66,26 @@ func (o *options) replaceDetached(ctx context.Context, request launch.Request, l
 	if err != nil || o.atomic {
 		return err
 	}
-	return o.detachWhenActive(ctx, l, result.Dir, request.Ports, result.OccupiedPorts)
+	err = o.detachWhenActive(ctx, l, result.Dir, request.Ports, result.OccupiedPorts)
+	if err == nil && o.wait {
+		o.syncSteps(result.Dir)
+	}
+	return err
+}
+
+// syncSteps makes the work of a running task's finished steps durable, because they are not repeated
+// after a host crash. --timeout does not apply.
+func (o *options) syncSteps(dir task.Dir) {
+	v, err := tasks.Read(dir)
+	if err != nil || v.Launch == nil {
+		return // it has finished and been removed
+	}
+	if v.Finished() || len(v.State.FinishedSteps()) == 0 {
+		return
+	}
+	if err := sandbox.Sync(dir, v.Launch.Task.Storage); err != nil {
+		o.IO.Logf("warning: a host crash may lose the files that the steps of task %s have written: %v", v.ID, err)
+	}
 }
 
 // lockNames locks the names of the new task and, with --task-id, of the task with that ID.

@@ -166,7 +166,11 @@ func (r *Replacement) awaitSuccess(ctx context.Context) error {
 	if err != nil || v.Launch == nil {
 		return err
 	}
-	return r.confirm(ctx, v, deadline)
+	if err := r.confirm(ctx, v, deadline); err != nil {
+		return err
+	}
+	r.opts.syncSteps(v.Dir)
+	return nil
 }
 
 // awaitReady returns the view in which the new task is first ready or has succeeded.

@@ -28,3 +28,16 @@ func MainProcesses(t *task.Task) []int {
 	}
 	return indexes
 }
+
+// FinishedSteps returns the ordinary processes that have succeeded, and do not run again unless the
+// task starts over. In particular, they are not repeated after a host crash.
+func (s *State) FinishedSteps() []*ProcessState {
+	var steps []*ProcessState
+	for i := range s.Processes {
+		p := &s.Processes[i]
+		if !p.Final && p.Retired == RetiredFinished && p.State == RunSuccess {
+			steps = append(steps, p)
+		}
+	}
+	return steps
+}
