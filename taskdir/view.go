@@ -207,7 +207,7 @@ func (v *View) Condition() string {
 	s := &v.State
 	switch {
 	case s.EndedByShutdown() && v.Container == nil:
-		return fmt.Sprintf("%s; run \"dewar resume %s\" to restart the task", withReason(string(s.State), s.Reason), v.ID)
+		return withReason(string(s.State), s.Reason) + "; " + v.ResumeAdvice()
 	case v.Finished():
 		return withReason(string(s.State), s.Reason)
 	case errors.Is(v.Quarantine, ErrNotTask):
@@ -230,6 +230,16 @@ func (v *View) Condition() string {
 		return v.stage() + "; the shim exited and the supervisor is about to replace it"
 	}
 	return withReason(v.stage(), s.Reason)
+}
+
+// ResumeAdvice says what "dewar resume" does for a task that a host shutdown has stopped.
+func (v *View) ResumeAdvice() string {
+	if v.Launch != nil {
+		if _, err := os.Lstat(v.Launch.UndoFile(v.Dir)); err == nil {
+			return fmt.Sprintf(`its deployment was interrupted, so "dewar resume %s" starts the previous version`, v.ID)
+		}
+	}
+	return fmt.Sprintf(`run "dewar resume %s" to restart the task`, v.ID)
 }
 
 func (v *View) stage() string {

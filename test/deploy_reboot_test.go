@@ -15,6 +15,7 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/internal/filelock"
+	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -230,6 +231,47 @@ func newShopOnDisk(t *testing.T, mkfs string) *shop {
 	return s
 }
 
+// A step is not repeated after a power cut, so its files must have survived.
+func TestPowerCutKeepsWorkOfSteps(t *testing.T) {
+	needs.Time(t)
+	needs.Root(t)
+	mkfs := needs.Program(t, "mkfs.ext4")
+	needs.Program(t, "mount")
+	t.Parallel()
+	for name, deploy := range map[string]func(*shop){
+		"first": func(s *shop) { s.deploy("new") },
+		"replacement": func(s *shop) {
+			s.deploy("old")
+			s.deploy("new")
+		},
+		"wait": func(s *shop) { s.startJob(s.deployArgs("new", "--wait")...).finish(0) },
+		"killed worker": func(s *shop) {
+			s.deploy("old")
+			d := s.pauseDeployment("new", "new starts")
+			d.killWorker()
+			d.release()
+			d.job.finish(111)
+			wait.Until(s.t, "the supervisor to remove the undo file", func() bool {
+				undos, err := launch.ListUndos(s.root)
+				return err == nil && len(undos) == 0
+			})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newShopOnDisk(t, mkfs)
+			s.fields += "constraints: [{order: [install, web]}]\n"
+			s.processes = "  - {name: install, cmdline: echo $VERSION | tee settings >data/settings}\n"
+			deploy(s)
+			dir := s.active()
+			(&pausedDeployment{shop: s, release: func() {}}).cutPower(s.image())
+			for _, file := range []string{"settings", "data/settings"} {
+				checkEqual(t, file, "new\n", read(t, filepath.Join(dir.Sandbox(), file)))
+			}
+		})
+	}
+}
+
 func TestPowerCutKeepsReportedResults(t *testing.T) {
 	needs.Time(t)
 	needs.Root(t)
@@ -285,6 +327,7 @@ func TestCommandsBeforeResume(t *testing.T) {
 			s.expect(false)
 		},
 		"resume by name": func(s *shop, _ []string) {
+			checkContains(s.t, "the explanation", s.dewar(0, "why", "shop"), "starts the previous version")
 			s.dewar(0, "resume", "shop")
 			s.awaitEvents("old starts", "old serves")
 		},

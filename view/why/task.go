@@ -74,7 +74,7 @@ func (x *explainer) explainResult() {
 		x.addDetail("fix", taskview.DetachedFix)
 	}
 	if s.EndedByShutdown() && v.Container == nil {
-		x.addDetail("fix", fmt.Sprintf(`run "dewar resume %s" to restart the task`, v.ID))
+		x.addDetail("fix", v.ResumeAdvice())
 	}
 }
 
@@ -115,6 +115,7 @@ func (x *explainer) explainActive() {
 	}
 	x.explainExhausted(labelMemory) // last, because a process can work well close to this limit
 	x.Operational = x.Cause == ""
+	x.explainSkippedSteps()
 	if len(x.Causes) == causes {
 		x.addCause(x.describeHealthy())
 	}
