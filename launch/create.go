@@ -30,7 +30,7 @@ func CreateDir(root string, l task.Launch, populate func(task.Dir) error) (task.
 	if err != nil {
 		return "", err
 	}
-	return CommitDir(partial, l, populate)
+	return CommitDir(partial, l, Handover{}, populate)
 }
 
 // StageDir is the first half of CreateDir. It returns the populated directory under its temporary
@@ -65,8 +65,8 @@ func populatePartial(partial string, populate func(task.Dir) error) error {
 }
 
 // CommitDir is the second half of CreateDir. It removes the partial directory on failure.
-func CommitDir(partial task.Dir, l task.Launch, populate func(task.Dir) error) (task.Dir, error) {
-	dir, err := commitPartial(filepath.Dir(string(partial)), string(partial), l, populate)
+func CommitDir(partial task.Dir, l task.Launch, handover Handover, populate func(task.Dir) error) (task.Dir, error) {
+	dir, err := commitPartial(filepath.Dir(string(partial)), string(partial), l, handover, populate)
 	if err != nil {
 		return "", errors.Join(err, os.RemoveAll(string(partial)))
 	}
@@ -75,19 +75,19 @@ func CommitDir(partial task.Dir, l task.Launch, populate func(task.Dir) error) (
 
 // commitPartial populates a partial directory and renames it to its final name. Until then, the
 // directory's lock shows that its creator is alive.
-func commitPartial(root, partial string, l task.Launch, populate func(task.Dir) error) (dir task.Dir, err error) {
+func commitPartial(root, partial string, l task.Launch, handover Handover, populate func(task.Dir) error) (dir task.Dir, err error) {
 	lock, err := filelock.Lock(task.Dir(partial).Lock())
 	if err != nil {
 		return "", fmt.Errorf("lock new task directory: %w", err)
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	if err := inheritIdentities(root, task.Dir(partial), &l); err != nil { // populate may remove the previous task
+	if err := inheritIdentities(root, task.Dir(partial), &l, handover); err != nil { // populate may remove the previous task
 		return "", err
 	}
 	if err := populate(task.Dir(partial)); err != nil {
 		return "", err
 	}
-	release, err := claimVolumes(root, task.Dir(partial), &l)
+	release, err := claimVolumes(root, task.Dir(partial), &l, handover)
 	if err != nil {
 		return "", err
 	}

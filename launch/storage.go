@@ -92,7 +92,7 @@ func (v Volume) activeTaskExcept(except string) (string, error) {
 	}
 	for _, dir := range dirs {
 		id := filepath.Base(string(dir))
-		if id == except {
+		if id == except || taskdir.EndsFinished(dir) {
 			continue
 		}
 		view, err := taskdir.Read(dir)
@@ -180,7 +180,7 @@ func makeDir(dir string, mode fs.FileMode) error {
 
 // claimVolumes creates the new volumes of l and links them into dir, which is in root. No
 // other task can claim them before release is called; by then, dir must hold an unfinished task.
-func claimVolumes(root string, dir task.Dir, l *task.Launch) (release func(), err error) {
+func claimVolumes(root string, dir task.Dir, l *task.Launch, handover Handover) (release func(), err error) {
 	if len(l.Task.Storage) == 0 {
 		return func() {}, nil
 	}
@@ -192,7 +192,7 @@ func claimVolumes(root string, dir task.Dir, l *task.Launch) (release func(), er
 		return nil, errors.Join(err, lock.Close())
 	}
 	for _, s := range l.Task.Storage {
-		if err := (Volume{root, l.Task.Name, s.Name}).claim(dir, l.ID); err != nil {
+		if err := (Volume{root, l.Task.Name, s.Name}).claim(dir, l.ID, handover); err != nil {
 			return nil, errors.Join(err, lock.Close())
 		}
 	}
@@ -215,9 +215,11 @@ func protectVolumes(parent string, l *task.Launch) error {
 	return nil
 }
 
-func (v Volume) claim(dir task.Dir, id string) error {
-	if err := v.checkUnusedExcept(id); err != nil {
-		return err
+func (v Volume) claim(dir task.Dir, id string, handover Handover) error {
+	if !handover.includes(v) {
+		if err := v.checkUnusedExcept(id); err != nil {
+			return err
+		}
 	}
 	var err error
 	if sandbox.RecordedIdentity(dir, v.storage()) == "" {
@@ -241,10 +243,10 @@ func (v Volume) create() error {
 // may have used its volumes in the meantime.
 func reclaimVolumes(dir task.Dir, l *task.Launch) (release func(), err error) {
 	root := filepath.Dir(string(dir))
-	if err := inheritIdentities(root, dir, l); err != nil {
+	if err := inheritIdentities(root, dir, l, Handover{}); err != nil {
 		return nil, &CannotStartError{err}
 	}
-	release, err = claimVolumes(root, dir, l)
+	release, err = claimVolumes(root, dir, l, Handover{})
 	if err != nil {
 		return nil, &CannotStartError{err}
 	}

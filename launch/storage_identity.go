@@ -31,25 +31,33 @@ func (v Volume) taskDirs() (dirs []task.Dir, err error) {
 }
 
 // inheritIdentities records in dir the identities that the volumes of l had at their last use.
-func inheritIdentities(root string, dir task.Dir, l *task.Launch) error {
+func inheritIdentities(root string, dir task.Dir, l *task.Launch, handover Handover) error {
 	for _, s := range l.Task.Storage {
-		others, err := Volume{root, l.Task.Name, s.Name}.taskDirs()
+		identity, err := Volume{root, l.Task.Name, s.Name}.lastIdentity(handover)
 		if err != nil {
 			return err
-		}
-		var identity string
-		var newest time.Time
-		for _, other := range others {
-			if info, err := os.Stat(sandbox.IdentityFile(other, s)); err == nil && info.ModTime().After(newest) {
-				identity = sandbox.RecordedIdentity(other, s)
-				newest = info.ModTime()
-			}
 		}
 		if err := sandbox.RecordIdentity(dir, s, identity); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// lastIdentity returns the newest record of the volume's identity, or "" if there is none.
+func (v Volume) lastIdentity(handover Handover) (identity string, err error) {
+	if handover.includes(v) {
+		return sandbox.RecordedIdentity(handover.From, v.storage()), nil
+	}
+	dirs, err := v.taskDirs()
+	var newest time.Time
+	for _, dir := range dirs {
+		if info, err := os.Stat(sandbox.IdentityFile(dir, v.storage())); err == nil && info.ModTime().After(newest) {
+			identity = sandbox.RecordedIdentity(dir, v.storage())
+			newest = info.ModTime()
+		}
+	}
+	return identity, err
 }
 
 // forgetIdentity makes the tasks of the volume accept any directory.

@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
+	"github.com/dewarhq/dewar/internal/inotify"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/test/needs"
 	"github.com/dewarhq/dewar/test/programs"
@@ -221,6 +224,42 @@ func TestGCKeepsNextTaskDuringLongStop(t *testing.T) {
 	release()
 	job.finish(0)
 	s.expect(true, "old stops", "new starts", "new serves")
+}
+
+// The service is down from the stop until the start, so nothing may search the other tasks then.
+func TestGapReadsNoOtherTask(t *testing.T) {
+	needs.Time(t)
+	needs.AnyUser(t)
+	t.Parallel()
+	s := newStatefulShop(t)
+	s.deploy("finished")
+	finished := s.active()
+	s.deploy("old")
+	await, release := s.hold("old stops")
+	job := s.startJob(s.deployArgs("new", "--atomic")...)
+	await()
+	staged, err := filepath.Glob(filepath.Join(s.root, "*+*"))
+	must(t, err)
+	watcher, finishedWatch, err := inotify.Open(string(finished), unix.IN_OPEN)
+	must(t, err)
+	defer watcher.Close()
+	_, err = watcher.Add(staged[0], unix.IN_CREATE)
+	must(t, err)
+	release()
+	job.finish(0)
+
+	events, err := watcher.Wait(t.Context(), time.Time{})
+	must(t, err)
+	console := filepath.Base(finished.Console()) // created for the shim
+	start := slices.IndexFunc(events, func(e inotify.Event) bool { return e.Name == console })
+	if start < 0 {
+		t.Fatalf("the start is missing from %v", events)
+	}
+	for _, e := range events[:start] {
+		if e.Watch == finishedWatch {
+			t.Errorf("%q of a finished task was opened before the start", e.Name)
+		}
+	}
 }
 
 // TestUndoRestoresReleasedTask also runs gc while the old task is needed for the undo.

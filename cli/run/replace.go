@@ -129,6 +129,7 @@ func (o *options) choosePrevious(ctx context.Context, r *Replacement, request la
 		r.PreviousName = v.Launch.Task.Name
 	}
 	r.Restorable = !isStoppedForGood(v) && v.Quarantine == nil && ownerErr == nil
+	r.Handover = launch.HandoverFrom(request.Root, v)
 	r.ReplacesServer = isServing(v)
 	return tasks.CheckOutside(v)
 }
@@ -181,16 +182,34 @@ func (o *options) findPrevious(ctx context.Context, root, id, name string) (task
 	return "", err
 }
 
-// stopPrevious implements --replace in the foreground.
-func (o *options) stopPrevious(ctx context.Context, root, id, name string) error {
-	dir, err := o.findPrevious(ctx, root, id, name)
-	if err != nil || dir == "" {
+// createInPlaceOfPrevious implements --replace in the foreground. It stops the previous task, and creates
+// the directory of the new one.
+func (o *options) createInPlaceOfPrevious(ctx context.Context, request launch.Request, l task.Launch) (task.Dir, error) {
+	var previous *taskdir.View
+	staged, err := launch.StageDir(request.Root, l.ID, func(staged task.Dir) error {
+		if err := o.Images.PopulateSandbox(ctx, staged, l); err != nil {
+			return err
+		}
+		dir, err := o.findPrevious(ctx, request.Root, request.ID, l.Task.Name)
+		if err != nil || dir == "" {
+			return err
+		}
+		previous, err = tasks.Read(dir)
 		return err
-	}
-	v, err := tasks.Read(dir)
+	})
 	if err != nil {
-		return err
+		return "", err
 	}
+	if previous == nil {
+		return launch.CommitDir(staged, l, launch.Handover{}, func(task.Dir) error { return nil })
+	}
+	stop := func(task.Dir) error { return o.stopPrevious(ctx, previous, request.ID) }
+	return launch.CommitDir(staged, l, launch.HandoverFrom(request.Root, previous), stop)
+}
+
+// stopPrevious stops a task for good. If the new task reuses its ID, it also removes it.
+func (o *options) stopPrevious(ctx context.Context, v *taskdir.View, id string) error {
+	dir := v.Dir
 	if err := tasks.CheckSpace(v); err != nil {
 		return err
 	}
@@ -209,6 +228,7 @@ func (o *options) stopPrevious(ctx context.Context, root, id, name string) error
 }
 
 // makeNewest makes the name of a new task refer to it, instead of to the task that it has replaced.
+// It reads all tasks, so it must follow the start.
 func (o *options) makeNewest(dir task.Dir, l *task.Launch) {
 	if err := launch.MakeNewest(dir, l.Task.Name); err != nil {
 		o.IO.Debugf("%v", err) // it matters only if the clock has stepped back

@@ -29,6 +29,7 @@ type Replacement struct {
 	Restorable     bool // Previous is active or waits to be resumed, and only this replacement stops it
 	ReplacesServer bool // see isServing
 	Periodic       bool // see isPeriodic
+	Handover       launch.Handover
 	ReusesID       bool
 	Programs       launch.Programs
 	CommandPID     int
@@ -87,6 +88,7 @@ func (r *Replacement) replace(ctx context.Context) error {
 	if err != nil {
 		return errors.Join(err, r.restorePrevious(ctx))
 	}
+	r.opts.makeNewest(r.result.Dir, &r.launch)
 	if !r.Atomic {
 		_ = waitActive(ctx, r.result.Dir, tasks.RequestTimeout) // before the next replacement begins; the command reports errors
 	} else if err := r.awaitSuccess(ctx); err != nil {
@@ -129,7 +131,7 @@ func (r *Replacement) stopPrevious(ctx context.Context) (err error) {
 
 // startNext creates and starts the new task. After an error, that task does not exist.
 func (r *Replacement) startNext(ctx context.Context) error {
-	dir, err := launch.CommitDir(r.Staged, r.launch, func(task.Dir) error {
+	dir, err := launch.CommitDir(r.Staged, r.launch, r.Handover, func(task.Dir) error {
 		if r.previous == nil || !r.ReusesID {
 			return nil
 		}
@@ -139,7 +141,6 @@ func (r *Replacement) startNext(ctx context.Context) error {
 		return tasks.WrapLaunchError(err)
 	}
 	r.result.Dir = dir
-	r.opts.makeNewest(dir, &r.launch)
 	if r.Wait {
 		r.result.OccupiedPorts = why.OccupiedPorts(dir, &r.launch)
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -63,12 +64,11 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 		return o.replaceDetached(ctx, request, l, programs)
 	}
 	isSecondCopy := o.detach && request.ID == "" && request.File != nil && isNameActive(root, l.Task.Name)
-	dir, err = launch.CreateDir(root, l, func(partial task.Dir) error {
-		if err := o.Images.PopulateSandbox(ctx, partial, l); err != nil || !o.replace {
-			return err
-		}
-		return o.stopPrevious(ctx, root, request.ID, l.Task.Name) // last, so that it keeps running if a download fails
-	})
+	if o.replace {
+		dir, err = o.createInPlaceOfPrevious(ctx, request, l)
+	} else {
+		dir, err = launch.CreateDir(root, l, func(partial task.Dir) error { return o.Images.PopulateSandbox(ctx, partial, l) })
+	}
 	if _, inUse := errors.AsType[*launch.VolumeInUseError](err); inUse {
 		if request.ID == "" {
 			err = fmt.Errorf("%w, or use --replace", err)
@@ -81,9 +81,6 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 	if err != nil {
 		return err
 	}
-	if o.replace {
-		o.makeNewest(dir, &l)
-	}
 	occupiedPorts := ""
 	if o.wait {
 		occupiedPorts = why.OccupiedPorts(dir, &l)
@@ -92,6 +89,11 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 		return errors.Join(err, os.RemoveAll(string(dir)))
 	}
 	o.IO.Debugf("started %s for %s", programs.Shim, dir)
+	if o.replace {
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		wg.Go(func() { o.makeNewest(dir, &l) }) // signals must be handled meanwhile
+	}
 	if isSecondCopy {
 		o.IO.Logf("warning: another task named %s is active, so commands that change one require its ID; to replace a task instead of starting a copy, use --replace", l.Task.Name)
 	}
