@@ -262,11 +262,11 @@ func (o *options) reportUndo(ctx context.Context, r *Replacement, failure error)
 
 // awaitRestored reports whether a task becomes ready, and otherwise prints why not.
 func (o *options) awaitRestored(ctx context.Context, dir task.Dir) bool {
-	ctx, cancel := context.WithTimeout(ctx, max(time.Duration(o.timeout), minRestoreTimeout))
-	defer cancel()
 	v, err := tasks.Read(dir)
 	isHeld := func(p machine.ProcessState) bool { return p.HeldBy != "" && !p.Ephemeral }
 	if err == nil && !slices.ContainsFunc(v.State.Processes, isHeld) { // a stopped process keeps the task from being ready
+		ctx, cancel := context.WithTimeout(ctx, restoreTimeout(v, time.Duration(o.timeout)))
+		defer cancel()
 		v, err = o.Controller.WaitReady(ctx, dir)
 	}
 	if err != nil {
@@ -280,6 +280,18 @@ func (o *options) awaitRestored(ctx context.Context, dir task.Dir) bool {
 		o.IO.Logf("warning: %s", text.Printable(step))
 	}
 	return true
+}
+
+// restoreTimeout returns how long a task may take to be ready after an undo. The retries of its steps
+// do not use up that time.
+func restoreTimeout(v *taskdir.View, timeout time.Duration) time.Duration {
+	timeout = max(timeout, minRestoreTimeout)
+	for _, p := range v.State.Processes {
+		if p.Tolerable {
+			timeout += time.Duration(machine.StepRetryTime)
+		}
+	}
+	return timeout
 }
 
 // checkSecrets reports secrets that the new task could not read. That is an error only with --atomic,
