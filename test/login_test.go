@@ -101,7 +101,7 @@ func TestEveryCommandRunsInLogin(t *testing.T) {
 
 const (
 	idleService = `{name: idle, processes: [{name: sleep, restart: always, cmdline: exec sleep 1000}]}`
-	deployIdle  = "dewar run --detach --replace --atomic idle.yaml"
+	deployIdle  = "dewar run --detach --replace --atomic --watch 0 idle.yaml"
 )
 
 // testLingering checks that a deployment warns if and only if a logout stops it, and that the remedy

@@ -1,0 +1,99 @@
+package run
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/dewarhq/dewar/supervisor/machine"
+)
+
+// advance applies one character of a timeline, which stands for a second.
+func advance(o *observation, event rune) {
+	switch event {
+	case 'r':
+		o.ready = true
+	case 'n':
+		o.ready = false
+	case 'x': // a run fails
+		o.ready = false
+		o.failedRuns++
+	case 'L':
+		o.crashLoop = "web"
+	case 'h':
+		o.ready = false
+		o.hasHeldProcess = true
+	case '0':
+		o.immediateExits++
+	case 'u': // a process stays up
+		o.immediateExits = 0
+	case 'F':
+		o.result = machine.Failed
+	case 'S':
+		o.result = machine.Success
+	case 'U':
+		o.result = machine.Success
+		o.unserved = "web"
+	case 'K':
+		o.stopped = true
+	}
+}
+
+// The watch takes 4 seconds, and the timeout 12. Each verdict must come with the last second of its
+// timeline.
+func TestTrial(t *testing.T) {
+	for _, tc := range []struct {
+		name     string
+		previous string
+		timeline string
+		want     verdict
+		message  string
+	}{
+		{"healthy", "server", ".....", accepted, ""},
+		{"one crash", "server", "..x.r....", accepted, ""},
+		{"two crashes", "server", ".xr.xr....", accepted, ""},
+		{"three crashes", "server", ".xr.xr.x", rejected, "in 3 watches"},
+		{"crashes between watches", "server", ".xxxr....", accepted, ""},
+		{"crash loop", "poller", ".xL", rejected, "crash loop"},
+		{"failed task", "server", "..F", rejected, "is FAILED"},
+		{"success", "server", ".S", accepted, ""},
+		{"stop", "server", ".xK", abandoned, ""},
+		{"readiness check fails briefly", "server", ".n.r.", accepted, ""},
+		{"readiness check fails", "server", ".n...", accepted, "not ready now"},
+		{"operator stops a crashed process", "server", ".xh....", accepted, "not ready now"},
+		{"timeout after one crash", "server", ".x........r..", accepted, "failed once"},
+		{"timeout after two crashes", "server", ".xrx......r..", rejected, "in 2 watches"},
+		{"not ready again", "server", ".x...........", rejected, "not ready again"},
+		{"first release in a crash loop", "", ".xL", accepted, "crash loop"},
+		{"first release fails", "", ".F", accepted, "is FAILED"},
+		{"usage", "server", "000", rejected, "keep exiting"},
+		{"usage outlasts the watch", "server", "0....0....0", rejected, "keep exiting"},
+		{"usage outlasts the timeout", "server", "0............", rejected, "did not stay up"},
+		{"one immediate exit", "server", "0u...", accepted, ""},
+		{"later exits", "server", ".000.", accepted, ""},
+		{"poller", "poller", "000..", accepted, "keep exiting"},
+		{"server finishes", "server", "U", rejected, "finished before web"},
+		{"checked batch task", "", "U", accepted, "finished before web"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			o := observation{at: time.Now(), ready: true, failedRuns: 2, canUndo: tc.previous != ""}
+			trial := &trial{id: "shop", watchLength: 4 * time.Second, deadline: o.at.Add(12 * time.Second), replacesServer: tc.previous == "server"}
+			trial.begin(o)
+			for second, event := range tc.timeline {
+				want := undecided
+				if second == len(tc.timeline)-1 {
+					want = tc.want
+				}
+				advance(&o, event)
+				if got := trial.judge(o); got != want {
+					t.Fatalf("verdict %d after %d seconds, want %d", got, second, want)
+				}
+				o.at = o.at.Add(time.Second)
+			}
+			got := strings.Join(trial.messages(), "\n")
+			if !strings.Contains(got, tc.message) || (tc.message == "" && got != "") {
+				t.Errorf("messages: %q, want %q", got, tc.message)
+			}
+		})
+	}
+}
