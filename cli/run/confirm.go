@@ -25,14 +25,14 @@ func (r *Replacement) confirm(ctx context.Context, ready *taskdir.View, deadline
 	t := &trial{id: ready.ID, watchLength: r.Watch, deadline: deadline, replacesServer: r.ReplacesServer}
 	verdict, v := r.awaitVerdict(t, ready)
 	if verdict == abandoned {
-		stopped, err := r.opts.Controller.Wait(ctx, v.Dir)
+		stopped, err := r.Controller.Wait(ctx, v.Dir)
 		if err != nil {
 			return err
 		}
-		return cmdutil.SilentExit(tasks.ReportReadiness(r.opts.IO, r.opts.Finder, stopped))
+		return cmdutil.SilentExit(tasks.ReportReadiness(r.IO, r.Finder, stopped))
 	}
 	if t.watch.failed {
-		tasks.PrintExplanation(r.opts.IO, r.opts.Finder, v)
+		tasks.PrintExplanation(r.IO, r.Finder, v)
 	}
 	if verdict == rejected {
 		cause := text.Printable(strings.Join(t.messages(), "; "))
@@ -44,10 +44,10 @@ func (r *Replacement) confirm(ctx context.Context, ready *taskdir.View, deadline
 	r.reportUnconfirmed(v)
 	r.reportInterruptedRuns(ready)
 	for _, message := range t.messages() {
-		r.opts.IO.Logf("warning: %s", text.Printable(message))
+		r.IO.Logf("warning: %s", text.Printable(message))
 	}
 	if t.watch.failed {
-		r.opts.IO.Logf("warning: the deployment was not undone, because there is no previous task to start again")
+		r.IO.Logf("warning: the deployment was not undone, because there is no previous task to start again")
 	}
 	return nil
 }
@@ -74,10 +74,10 @@ func (r *Replacement) awaitVerdict(t *trial, v *taskdir.View) (verdict, *taskdir
 func (r *Replacement) reportProgress(before, after *trial, v *taskdir.View) {
 	if after.failedWatches > before.failedWatches {
 		failure := v.Summary().LastFailure
-		r.opts.IO.Logf("%s %s; waiting for the task to be ready again", failure.Process, text.Printable(failure.Exit))
+		r.IO.Logf("%s %s; waiting for the task to be ready again", failure.Process, text.Printable(failure.Exit))
 	}
 	if after.watchEnd.After(before.watchEnd) && !after.watch.done {
 		length := min(r.Watch, time.Until(after.deadline).Round(observeInterval))
-		r.opts.IO.Logf("watching task %s for %v", v.ID, length)
+		r.IO.Logf("watching task %s for %v", v.ID, length)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -26,25 +27,25 @@ type detachResult struct {
 	Ports     map[string]int `json:"ports"`
 }
 
-// detachWhenActive waits until the task is active and prints its ID. With --wait, it then waits
+// Detach waits until the task is active and prints its ID. With --wait, it then waits
 // until the task is ready. occupiedPorts is the result of why.OccupiedPorts.
-func (o *options) detachWhenActive(ctx context.Context, l task.Launch, dir task.Dir, specifiedPorts map[string]int, occupiedPorts string) error {
-	ctx, cancel := tasks.WithTimeout(ctx, o.timeout)
+func (d *Deployer) Detach(ctx context.Context, l task.Launch, dir task.Dir, specifiedPorts map[string]int, occupiedPorts string) error {
+	ctx, cancel := tasks.WithTimeout(ctx, cmdutil.Duration(d.Timeout))
 	defer cancel()
-	if err := o.reportActive(ctx, l, dir, specifiedPorts); err != nil || !o.wait {
+	if err := d.reportActive(ctx, l, dir, specifiedPorts); err != nil || !d.Wait {
 		return err
 	}
-	_, err := o.waitReady(ctx, dir, occupiedPorts)
+	_, err := d.waitReady(ctx, dir, occupiedPorts)
 	return err
 }
 
 // reportActive waits until the task is active, and prints its ID.
-func (o *options) reportActive(ctx context.Context, l task.Launch, dir task.Dir, specifiedPorts map[string]int) error {
+func (d *Deployer) reportActive(ctx context.Context, l task.Launch, dir task.Dir, specifiedPorts map[string]int) error {
 	err := waitActive(ctx, dir, tasks.RequestTimeout)
 	if errors.Is(err, context.DeadlineExceeded) { // on a busy host the supervisor starts late
 		err = waitActive(ctx, dir, tasks.BootTimeout)
 	}
-	if o.wait && (ctx.Err() != nil || taskdir.EndsFinished(dir)) {
+	if d.Wait && (ctx.Err() != nil || taskdir.EndsFinished(dir)) {
 		err = nil // WaitReady reports both
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
@@ -54,31 +55,31 @@ func (o *options) reportActive(ctx context.Context, l task.Launch, dir task.Dir,
 		return err
 	}
 	if v, err := tasks.Read(dir); err == nil { // a finished task may have been removed
-		tasks.Warn(o.IO, v, nil)
-		if !o.wait { // otherwise WaitReady reports it
-			reporter := tasks.ProblemReporter{IO: o.IO, Storage: true}
+		tasks.Warn(d.IO, v, nil)
+		if !d.Wait { // otherwise WaitReady reports it
+			reporter := tasks.ProblemReporter{IO: d.IO, Storage: true}
 			reporter.Report(v)
 		}
 	}
-	if o.json {
-		return o.IO.PrintJSON(detachResult{l.ID, string(dir), l.Ports})
+	if d.JSON {
+		return d.IO.PrintJSON(detachResult{l.ID, string(dir), l.Ports})
 	}
-	o.printAssignedPorts(l, specifiedPorts)
-	return o.IO.Printf("%s\n", l.ID)
+	d.PrintAssignedPorts(l, specifiedPorts)
+	return d.IO.Printf("%s\n", l.ID)
 }
 
 // waitReady returns the view in which the task is ready or has succeeded. If the task fails or enters
 // a crash loop instead, it prints the cause and returns an error without a message.
-func (o *options) waitReady(ctx context.Context, dir task.Dir, occupiedPorts string) (*taskdir.View, error) {
-	v, err := o.Controller.WaitReady(ctx, dir)
+func (d *Deployer) waitReady(ctx context.Context, dir task.Dir, occupiedPorts string) (*taskdir.View, error) {
+	v, err := d.Controller.WaitReady(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
 	if occupiedPorts != "" && v.Summary().Ready {
-		o.IO.Logf("warning: %s, which is older than the task and may be answering its checks; watching the task for %v", text.Printable(occupiedPorts), bindTimeout)
+		d.IO.Logf("warning: %s, which is older than the task and may be answering its checks; watching the task for %v", text.Printable(occupiedPorts), bindTimeout)
 		v = cmp.Or(awaitFailure(ctx, dir), v)
 	}
-	return v, cmdutil.SilentExit(tasks.ReportReadiness(o.IO, o.Finder, v))
+	return v, cmdutil.SilentExit(tasks.ReportReadiness(d.IO, d.Finder, v))
 }
 
 // bindTimeout is the time in which a server is expected to find that its port is in use. The port
@@ -93,7 +94,9 @@ func awaitFailure(ctx context.Context, dir task.Dir) (result *taskdir.View) {
 	isFailing := func(p machine.ProcessState) bool { return p.Failing(taskdir.Now().Wall) != nil }
 	onUnsupervised := func() error { return tasks.ErrStopMonitoring }
 	_ = tasks.Watch(ctx, dir, onUnsupervised, func(c taskdir.Change) error { // after an error, the task counts as ready
-		if v := c.View; v.Finished() || (!v.Summary().Ready && slices.ContainsFunc(v.State.Processes, isFailing)) {
+		v := c.View
+		isDown := !v.Summary().Ready && slices.ContainsFunc(v.State.Processes, isFailing)
+		if v.Finished() || isDown {
 			result = v
 			return context.Canceled
 		}
@@ -118,15 +121,19 @@ func waitActive(ctx context.Context, dir task.Dir, timeout time.Duration) error 
 	var last *taskdir.View
 	err := tasks.Watch(ctx, dir, onUnsupervised, func(c taskdir.Change) error {
 		last = c.View
+		hasNoRecord := last.State.State == ""
+		supervisorFails := last.Quarantine != nil || last.CrashLoop != nil
 		switch {
-		case last.State.State == "" && last.Quarantine == nil && last.CrashLoop == nil:
+		case hasNoRecord && !supervisorFails:
 			return nil
-		case last.State.State == "":
+		case hasNoRecord:
 			return fmt.Errorf("task %s did not become active: %s", last.ID, strings.Join(taskview.SupervisionProblems(last, time.Now()), "; "))
-		case hasStartedProcess(last), !last.Finished() && awaitsVanishedVolume(last):
+		case hasStartedProcess(last):
 			return errActive
 		case last.Finished():
 			return fmt.Errorf("task %s finished as %s before any process ran: %s", last.ID, last.State.State, last.State.Reason)
+		case awaitsVanishedVolume(last):
+			return errActive
 		}
 		return nil
 	})
@@ -152,4 +159,13 @@ func hasStartedProcess(v *taskdir.View) bool {
 func awaitsVanishedVolume(v *taskdir.View) bool {
 	hasVanished := func(s task.Storage) bool { return sandbox.HasVanished(v.Dir, s) }
 	return v.State.StorageWait != "" && slices.ContainsFunc(v.Launch.Task.Storage, hasVanished)
+}
+
+// PrintAssignedPorts prints the ports that the user did not specify.
+func (d *Deployer) PrintAssignedPorts(l task.Launch, specified map[string]int) {
+	for _, name := range slices.Sorted(maps.Keys(l.Ports)) {
+		if specified[name] == 0 {
+			d.IO.Logf("port %s = %d", name, l.Ports[name])
+		}
+	}
 }

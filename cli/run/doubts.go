@@ -32,11 +32,11 @@ func (r *Replacement) reportUnconfirmed(v *taskdir.View) {
 	}
 	list := strings.Join(names, ", ")
 	if slices.ContainsFunc(t.Processes, func(p task.Process) bool { return len(p.Checks) > 0 }) {
-		r.opts.IO.Logf("note: nothing has confirmed these processes of task %s: %s; %s", v.ID, list, advice)
+		r.IO.Logf("note: nothing has confirmed these processes of task %s: %s; %s", v.ID, list, advice)
 		return
 	}
 	// Scripts match this sentence to find a task without any check.
-	r.opts.IO.Logf("note: no check has confirmed that task %s works; %s; unconfirmed: %s", v.ID, advice, list)
+	r.IO.Logf("note: no check has confirmed that task %s works; %s; unconfirmed: %s", v.ID, advice, list)
 }
 
 // hasOnlySilentWatchdog reports whether all checks of a process are watchdogs, and none of its runs has
@@ -55,7 +55,7 @@ func hasOnlySilentWatchdog(dir task.Dir, p *task.Process, runs []machine.Run) bo
 func (r *Replacement) reportInterruptedRuns(v *taskdir.View) {
 	for _, p := range v.State.Processes {
 		if i := slices.IndexFunc(p.History, func(run machine.Run) bool { return run.StoppedFor() == machine.CauseHealth }); i >= 0 {
-			r.opts.IO.Logf("warning: a check stopped run %d of %s before the task was ready, and may have interrupted work that later runs skip: %s",
+			r.IO.Logf("warning: a check stopped run %d of %s before the task was ready, and may have interrupted work that later runs skip: %s",
 				p.History[i].Run, p.Name, text.Printable(p.History[i].Reason))
 		}
 	}

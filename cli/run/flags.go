@@ -43,7 +43,7 @@ func (o *options) launchRequest(cmd *cobra.Command) (launch.Request, error) {
 	bindings, bindErr := o.bindings.Load()
 	if o.atomic {
 		o.wait = true
-		o.timeout = cmp.Or(o.timeout, cmdutil.Duration(defaultAtomicTimeout))
+		o.timeout = cmp.Or(o.timeout, cmdutil.Duration(DefaultAtomicTimeout))
 	}
 	var modeErr error
 	switch {

@@ -35,12 +35,12 @@ func (op *Undo) Run(ctx context.Context, streams *cmdutil.IOStreams) (any, error
 
 // undoInterrupted settles the interrupted replacements of the task with an ID or, if id is empty, with
 // a name. The new task then replaces the version that a resume would have started.
-func (o *options) undoInterrupted(root, id, name string) error {
-	for _, u := range o.Controller.InterruptedReplacements(root) {
+func (d *Deployer) undoInterrupted(root, id, name string) error {
+	for _, u := range d.Controller.InterruptedReplacements(root) {
 		var err error
 		switch {
 		case u.Previous == id, id == "" && u.Name == name:
-			err = worker.Call(o.IO, UndoOperation, &Undo{Path: u.Path}, nil)
+			err = worker.Call(d.IO, UndoOperation, &Undo{Path: u.Path}, nil)
 		case u.Next == id: // the user has chosen that version
 			err = u.Remove()
 		}

@@ -19,31 +19,37 @@ import (
 // ReplaceOperation is the name by which a worker knows Replacement.
 const ReplaceOperation = "replacement"
 
-// Replacement is the part of "dewar run --detach --replace" that runs in a worker.
+// Replacement is the part of Deployer.Replace that runs in a worker. The command sets the exported
+// fields.
 type Replacement struct {
-	Root           string
-	Staged         task.Dir // see launch.StageDir
-	Launch         []byte   // task.json of the new task
+	Deployer
+
+	Root       string // the task root
+	RootFlag   string // as the user has specified it, for hints
+	Programs   launch.Programs
+	CommandPID int
+
+	Staged   task.Dir       // the new task's directory; see launch.StageDir
+	Launch   []byte         // its task.json
+	Ports    map[string]int // those that the user has specified
+	Periodic bool           // see isPeriodic
+
+	// ReusesID is true with --task-id. The two tasks then take turns in one directory, and the one that
+	// does not stay is removed, with its logs.
+	ReusesID bool
+
 	Previous       task.Dir // "" if there is nothing to replace
 	PreviousName   string
-	Restorable     bool // Previous is active or waits to be resumed, and only this replacement stops it
-	ReplacesServer bool // see isServing
-	Periodic       bool // see isPeriodic
 	Handover       launch.Handover
-	ReusesID       bool
-	Programs       launch.Programs
-	CommandPID     int
+	ReplacesServer bool // see isServing
 
-	// The command's flags.
-	RootFlag           string
-	Ports              map[string]int
-	JSON, Wait, Atomic bool
-	Timeout, Watch     time.Duration
+	// Restorable is true if an undo can start Previous again: it is the user's own, it is active (healthy
+	// or not) or waits to be resumed, and only this replacement stops it.
+	Restorable bool
 
-	opts           *options
 	launch         task.Launch
-	previous, next *launch.Pending
-	undoFile       *launch.Undo // nil unless Restorable
+	previous, next *launch.Pending // the marks; nil while there is no such task
+	undoFile       *launch.Undo    // nil unless Restorable
 	result         replacementResult
 }
 
@@ -55,16 +61,13 @@ type replacementResult struct {
 }
 
 // Run stops the previous task and starts the new one. It starts the previous task again if the new
-// one cannot be created or, with --atomic, does not become ready.
+// one cannot be created or, with Atomic, is not accepted.
 func (r *Replacement) Run(ctx context.Context, streams *cmdutil.IOStreams) (any, error) {
-	r.opts = &options{json: r.JSON, wait: r.Wait, timeout: cmdutil.Duration(r.Timeout), Deps: Deps{
-		IO:         streams,
-		Finder:     &tasks.Finder{Root: r.RootFlag, Getenv: os.Getenv},
-		Controller: &tasks.Controller{IO: streams, Getenv: os.Getenv},
-	}}
+	r.IO = streams
+	r.Finder = &tasks.Finder{Root: r.RootFlag, Getenv: os.Getenv}
+	r.Controller = &tasks.Controller{IO: streams, Getenv: os.Getenv}
 	err := r.replace(ctx)
-	interrupted := r.previous.Canceled() || r.next.Canceled() // a user's stop has removed the file, and a shutdown has not
-	if err != nil && interrupted && !r.result.Restored && r.undoFile.Exists() {
+	if err != nil && r.needsUndoAfterBoot() {
 		streams.Logf("the host is shutting down; the deployment will be undone after the boot")
 	} else if removeErr := r.undoFile.Remove(); removeErr != nil { // before the result is reported
 		err = errors.Join(err, removeErr)
@@ -77,6 +80,14 @@ func (r *Replacement) Run(ctx context.Context, streams *cmdutil.IOStreams) (any,
 	return r.result, err
 }
 
+// needsUndoAfterBoot reports whether a shutdown has interrupted the replacement. Like a user's stop, it
+// cancels a mark, but it leaves the undo file.
+func (r *Replacement) needsUndoAfterBoot() bool {
+	interrupted := r.previous.Canceled() || r.next.Canceled()
+	return interrupted && !r.result.Restored && r.undoFile.Exists()
+}
+
+// replace performs steps 2 to 6; see the package comment.
 func (r *Replacement) replace(ctx context.Context) error {
 	if err := r.stopPrevious(ctx); err != nil {
 		return errors.Join(err, os.RemoveAll(string(r.Staged)))
@@ -88,20 +99,23 @@ func (r *Replacement) replace(ctx context.Context) error {
 	if err != nil {
 		return errors.Join(err, r.restorePrevious(ctx))
 	}
-	r.opts.makeNewest(r.result.Dir, &r.launch)
+	r.MakeNewest(r.result.Dir, &r.launch)
 	if !r.Atomic {
 		_ = waitActive(ctx, r.result.Dir, tasks.RequestTimeout) // before the next replacement begins; the command reports errors
 	} else if err := r.awaitSuccess(ctx); err != nil {
 		return r.undo(ctx, err)
 	}
-	if r.Previous != "" && r.ReusesID {
-		r.opts.printSandboxRemoved()
-	} else if r.Previous != "" {
-		r.opts.printOldSandbox(r.Previous)
+	switch {
+	case r.Previous == "":
+	case r.ReusesID:
+		r.printSandboxRemoved()
+	default:
+		r.printOldSandbox(r.Previous)
 	}
 	return nil
 }
 
+// stopPrevious marks the previous task, writes the undo file, and then stops that task gracefully.
 func (r *Replacement) stopPrevious(ctx context.Context) (err error) {
 	r.launch, err = task.ReadLaunch(r.Launch)
 	if err != nil || r.Previous == "" {
@@ -122,11 +136,11 @@ func (r *Replacement) stopPrevious(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	err = r.opts.Controller.StopPending(ctx, r.previous, tasks.ReplaceReason, false)
+	err = r.Controller.StopPending(ctx, r.previous, tasks.ReplaceReason, false)
 	if err != nil || !r.ReusesID { // a task that keeps its directory can finish its notifications
 		return err
 	}
-	return r.opts.Controller.StopSupervisor(ctx, r.Previous)
+	return r.Controller.StopSupervisor(ctx, r.Previous)
 }
 
 // startNext creates and starts the new task. After an error, that task does not exist.
@@ -135,7 +149,7 @@ func (r *Replacement) startNext(ctx context.Context) error {
 		if r.previous == nil || !r.ReusesID {
 			return nil
 		}
-		return r.opts.Controller.RetryWhileLocked(ctx, r.Previous, r.previous.SetAside)
+		return r.Controller.RetryWhileLocked(ctx, r.Previous, r.previous.SetAside)
 	})
 	if err != nil {
 		return tasks.WrapLaunchError(err)
@@ -155,7 +169,7 @@ func (r *Replacement) startNext(ctx context.Context) error {
 		return errors.Join(err, os.RemoveAll(string(dir)))
 	}
 	r.next = next
-	r.opts.IO.Debugf("started %s for %s", r.Programs.Shim, dir)
+	r.IO.Debugf("started %s for %s", r.Programs.Shim, dir)
 	return nil
 }
 
@@ -170,7 +184,7 @@ func (r *Replacement) awaitSuccess(ctx context.Context) error {
 	if err := r.confirm(ctx, v, deadline); err != nil {
 		return err
 	}
-	r.opts.syncSteps(v.Dir)
+	r.syncSteps(v.Dir)
 	return nil
 }
 
@@ -178,15 +192,15 @@ func (r *Replacement) awaitSuccess(ctx context.Context) error {
 func (r *Replacement) awaitReady(ctx context.Context, deadline time.Time) (v *taskdir.View, err error) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	err = r.opts.reportActive(ctx, r.launch, r.result.Dir, r.Ports)
+	err = r.reportActive(ctx, r.launch, r.result.Dir, r.Ports)
 	if err == nil {
-		v, err = r.opts.waitReady(ctx, r.result.Dir, r.result.OccupiedPorts)
+		v, err = r.waitReady(ctx, r.result.Dir, r.result.OccupiedPorts)
 	}
 	if err == nil || ctx.Err() == nil {
 		return v, err
 	}
 	v, err = tasks.Read(r.result.Dir)
-	if err != nil || tasks.ReportReadiness(r.opts.IO, r.opts.Finder, v) == cmdutil.ExitSuccess {
+	if err != nil || tasks.ReportReadiness(r.IO, r.Finder, v) == cmdutil.ExitSuccess {
 		return v, err
 	}
 	return nil, fmt.Errorf("task %s was not ready within %v", v.ID, r.Timeout)
@@ -195,20 +209,20 @@ func (r *Replacement) awaitReady(ctx context.Context, deadline time.Time) (v *ta
 // undo stops the new task, which has failed with cause, and restores the previous one. A task that
 // another command has stopped did not fail.
 func (r *Replacement) undo(ctx context.Context, cause error) error {
-	if v, err := tasks.Read(r.result.Dir); r.next.Canceled() || (err == nil && v.State.Kill != nil) {
+	if r.isNextStopped() {
 		return cause
 	}
 	if cause.Error() != "" {
-		r.opts.IO.Logf("%v", cause)
+		r.IO.Logf("%v", cause)
 	}
 	if err := tasks.Switch(r.Root, r.undoFile.Write, r.previous, r.next); err != nil { // a task that was ready has removed it
-		r.opts.IO.Debugf("%v", err)
+		r.IO.Debugf("%v", err)
 	}
 	reason := "did not become ready"
 	if errors.Is(cause, errFailedWatch) {
 		reason = "failed its watch"
 	}
-	err := r.opts.Controller.StopPending(ctx, r.next, reason+", so the deployment was undone", false)
+	err := r.Controller.StopPending(ctx, r.next, reason+", so the deployment was undone", false)
 	if err == nil {
 		err = r.restorePrevious(ctx)
 	}
@@ -223,16 +237,24 @@ func (r *Replacement) undo(ctx context.Context, cause error) error {
 	return &cmdutil.ExitError{Code: cmdutil.ExitFailed, Err: err}
 }
 
+// isNextStopped reports whether another command, or a shutdown, has stopped the new task.
+func (r *Replacement) isNextStopped() bool {
+	if v, err := tasks.Read(r.result.Dir); err == nil && v.State.Kill != nil {
+		return true
+	}
+	return r.next.Canceled()
+}
+
 // restorePrevious starts the previous task again, if this replacement has stopped it. The new task
 // must have finished or not exist.
 func (r *Replacement) restorePrevious(ctx context.Context) error {
 	if !r.Restorable {
-		if r.previous != nil && r.next == nil {
+		if r.previous != nil && r.next == nil { // it may have given up its ID in vain
 			return r.previous.PutBack()
 		}
 		return nil
 	}
-	controller := r.opts.Controller.WithIO(r.opts.IO.Redirect(r.opts.IO.ErrOut, r.opts.IO.ErrOut))
+	controller := r.Controller.WithIO(r.IO.Redirect(r.IO.ErrOut, r.IO.ErrOut))
 	if err := controller.StopSupervisor(ctx, r.Previous); err != nil { // with ReusesID, that is the new task's
 		return err
 	}

@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
@@ -34,7 +31,7 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 		return err
 	}
 	request.Root = root
-	dir, err := findByID(root, request.ID)
+	dir, err := FindByID(root, request.ID)
 	if err != nil {
 		return err
 	}
@@ -50,7 +47,7 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 		return err
 	}
 	if o.replace {
-		if err := o.checkSecrets(&l); err != nil {
+		if err := o.deployer().CheckSecrets(&l); err != nil {
 			return err
 		}
 	}
@@ -61,11 +58,11 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 		start = launch.Start
 	}
 	if o.detach && o.replace {
-		return o.replaceDetached(ctx, request, l, programs)
+		return o.deployer().Replace(ctx, request, l, programs)
 	}
 	isSecondCopy := o.detach && request.ID == "" && request.File != nil && isNameActive(root, l.Task.Name)
 	if o.replace {
-		dir, err = o.createInPlaceOfPrevious(ctx, request, l)
+		dir, err = o.deployer().ReplaceInForeground(ctx, request, l)
 	} else {
 		dir, err = launch.CreateDir(root, l, func(partial task.Dir) error { return o.Images.PopulateSandbox(ctx, partial, l) })
 	}
@@ -92,19 +89,36 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 	if o.replace {
 		var wg sync.WaitGroup
 		defer wg.Wait()
-		wg.Go(func() { o.makeNewest(dir, &l) }) // signals must be handled meanwhile
+		wg.Go(func() { o.deployer().MakeNewest(dir, &l) }) // signals must be handled meanwhile
 	}
 	if isSecondCopy {
 		o.IO.Logf("warning: another task named %s is active, so commands that change one require its ID; to replace a task instead of starting a copy, use --replace", l.Task.Name)
 	}
 	if o.detach {
-		return o.detachWhenActive(ctx, l, dir, request.Ports, occupiedPorts)
+		return o.deployer().Detach(ctx, l, dir, request.Ports, occupiedPorts)
 	}
 	if !o.json {
 		o.IO.Logf("task %s, directory %s", l.ID, dir)
-		o.printAssignedPorts(l, request.Ports)
+		o.deployer().PrintAssignedPorts(l, request.Ports)
 	}
 	return o.follow(ctx, dir, false)
+}
+
+// deployer returns a Deployer for the flags.
+func (o *options) deployer() *Deployer {
+	return &Deployer{
+		Options: Options{
+			Wait:    o.wait,
+			Atomic:  o.atomic,
+			Timeout: time.Duration(o.timeout),
+			Watch:   time.Duration(o.watch),
+			JSON:    o.json,
+		},
+		IO:         o.IO,
+		Finder:     o.Finder,
+		Controller: o.Controller,
+		Images:     o.Images,
+	}
 }
 
 // isNameActive reports whether at least one active task has a name.
@@ -193,26 +207,6 @@ func checkIsolation(t task.Task, programs launch.Programs) error {
 	return nil
 }
 
-// findByID returns the directory of the task with exactly this ID, or "" if id is empty or
-// there is no such task.
-func findByID(root, id string) (task.Dir, error) {
-	if id == "" {
-		return "", nil
-	}
-	if err := task.CheckID(id); err != nil {
-		return "", cmdutil.UsageError(err)
-	}
-	dir := filepath.Join(root, id)
-	_, err := os.Lstat(dir)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
-		return "", nil
-	}
-	if err != nil {
-		return "", fmt.Errorf("look up task %s: %w", id, err)
-	}
-	return task.Dir(dir), nil
-}
-
 // attach handles a --task-id that names an existing task.
 func (o *options) attach(ctx context.Context, request launch.Request, dir task.Dir) error {
 	v, err := tasks.Read(dir)
@@ -237,7 +231,7 @@ func (o *options) attach(ctx context.Context, request launch.Request, dir task.D
 		}
 	}
 	if o.detach {
-		return o.detachWhenActive(ctx, *v.Launch, dir, v.Launch.Ports, "")
+		return o.deployer().Detach(ctx, *v.Launch, dir, v.Launch.Ports, "")
 	}
 	return o.follow(ctx, dir, true)
 }
@@ -265,13 +259,4 @@ func (o *options) replaceCommandLine() string {
 		line += " " + text.ShellQuote(arg)
 	}
 	return line
-}
-
-// printAssignedPorts prints the ports that the user did not specify.
-func (o *options) printAssignedPorts(l task.Launch, specified map[string]int) {
-	for _, name := range slices.Sorted(maps.Keys(l.Ports)) {
-		if specified[name] == 0 {
-			o.IO.Logf("port %s = %d", name, l.Ports[name])
-		}
-	}
 }

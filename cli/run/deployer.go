@@ -1,0 +1,40 @@
+package run
+
+import (
+	"time"
+
+	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/cli/images"
+	"github.com/dewarhq/dewar/cli/tasks"
+)
+
+// DefaultAtomicTimeout is the default Timeout of an atomic deployment.
+const DefaultAtomicTimeout = 10 * time.Minute
+
+// Deployer performs one deployment. Only its Options are sent to the worker.
+type Deployer struct {
+	Options
+
+	IO         *cmdutil.IOStreams `json:"-"`
+	Finder     *tasks.Finder      `json:"-"`
+	Controller *tasks.Controller  `json:"-"`
+	Images     *images.Puller     `json:"-"` // nil in the worker
+}
+
+// Options say how far a deployment follows the new task. Each has a flag of the same name.
+type Options struct {
+	// Wait waits until the task is ready. A task that fails to become so is left as it is.
+	Wait bool
+
+	// Atomic also holds a trial, and undoes a release that fails. It requires Wait and Timeout.
+	Atomic bool
+
+	// Timeout limits the wait and the trial together, from the start of the new task. 0 is no limit.
+	Timeout time.Duration
+
+	// Watch is the length of a watch in the trial.
+	Watch time.Duration
+
+	// JSON prints the new task as JSON instead of its ID.
+	JSON bool
+}
