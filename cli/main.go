@@ -12,8 +12,8 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/enter"
 	"github.com/dewarhq/dewar/cli/host"
+	"github.com/dewarhq/dewar/cli/hostdeploy"
 	"github.com/dewarhq/dewar/cli/manage"
-	"github.com/dewarhq/dewar/cli/run"
 	"github.com/dewarhq/dewar/cli/tlstunnel"
 	"github.com/dewarhq/dewar/cli/tui/noquery"
 	"github.com/dewarhq/dewar/cli/worker"
@@ -37,10 +37,10 @@ func Main(argv []string, build BuildInfo) int {
 	}
 	if len(args) > 0 && args[0] == worker.StepName {
 		return worker.Main(args[1:], map[string]worker.Operation{
-			manage.RestartOperation: &manage.Restart{},
-			manage.BootOperation:    &manage.Boot{},
-			run.UndoOperation:       &run.Undo{},
-			run.ReplaceOperation:    &run.Replacement{},
+			manage.RestartOperation:     &manage.Restart{},
+			manage.BootOperation:        &manage.Boot{},
+			hostdeploy.UndoOperation:    &hostdeploy.Undo{},
+			hostdeploy.ReplaceOperation: &hostdeploy.Replacement{},
 		})
 	}
 	if name == tlstunnel.ProgramName {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/cli/hostdeploy"
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/cli/worker"
 	"github.com/dewarhq/dewar/launch"
@@ -89,7 +90,7 @@ func (o *resumeOptions) resumeNamed(ctx context.Context, queries []string) error
 		return err
 	}
 	for i, dir := range dirs {
-		for _, u := range o.Controller.InterruptedReplacements(filepath.Dir(string(dir))) {
+		for _, u := range hostdeploy.InterruptedReplacements(o.IO, filepath.Dir(string(dir))) {
 			if !u.Concerns(dir) {
 				continue
 			}
@@ -111,7 +112,7 @@ func (o *resumeOptions) resumeSelected(ctx context.Context, selects func(*taskdi
 	if err != nil {
 		return err
 	}
-	undos := o.Controller.InterruptedReplacements(root)
+	undos := hostdeploy.InterruptedReplacements(o.IO, root)
 	errs := cmdutil.Parallel(len(undos), func(i int) error { return o.undo(ctx, undos[i]) })
 	views, err := o.Finder.ListStandalone()
 	if err != nil {
@@ -129,7 +130,7 @@ func (o *resumeOptions) resumeSelected(ctx context.Context, selects func(*taskdi
 
 func (o *resumeOptions) undo(ctx context.Context, u *launch.Undo) error {
 	defer o.Controller.LockNameIfPossible(filepath.Dir(u.Path), u.Name, u.Previous)()
-	return o.Controller.UndoInterrupted(ctx, u)
+	return hostdeploy.UndoInterrupted(ctx, o.Controller, u)
 }
 
 func (o *resumeOptions) isResumable(v *taskdir.View) bool {

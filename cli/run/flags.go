@@ -11,13 +11,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/cli/hostdeploy"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/task"
 )
 
 func (o *options) addFlags(cmd *cobra.Command) {
 	o.isolation = isolationValue(launch.IsolationAuto)
-	o.watch = cmdutil.Duration(DefaultWatch)
+	o.watch = cmdutil.Duration(hostdeploy.DefaultWatch)
 	flags := cmd.Flags()
 	flags.StringVar(&o.id, "task-id", "", "task `ID` (default: NAME-DATE-TIME-RANDOM)")
 	flags.StringArrayVar(&o.ports, "port", nil, "assign a named port (`NAME=NUMBER`); other ports are allocated automatically")
@@ -43,7 +44,7 @@ func (o *options) launchRequest(cmd *cobra.Command) (launch.Request, error) {
 	bindings, bindErr := o.bindings.Load()
 	if o.atomic {
 		o.wait = true
-		o.timeout = cmp.Or(o.timeout, cmdutil.Duration(DefaultAtomicTimeout))
+		o.timeout = cmp.Or(o.timeout, cmdutil.Duration(hostdeploy.DefaultAtomicTimeout))
 	}
 	var modeErr error
 	switch {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/cli/hostdeploy"
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
@@ -31,7 +32,7 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 		return err
 	}
 	request.Root = root
-	dir, err := FindByID(root, request.ID)
+	dir, err := hostdeploy.FindByID(root, request.ID)
 	if err != nil {
 		return err
 	}
@@ -105,9 +106,9 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 }
 
 // deployer returns a Deployer for the flags.
-func (o *options) deployer() *Deployer {
-	return &Deployer{
-		Options: Options{
+func (o *options) deployer() *hostdeploy.Deployer {
+	return &hostdeploy.Deployer{
+		Options: hostdeploy.Options{
 			Wait:    o.wait,
 			Atomic:  o.atomic,
 			Timeout: time.Duration(o.timeout),

@@ -1,11 +1,10 @@
-package run
+package hostdeploy
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
@@ -18,6 +17,9 @@ import (
 
 // ReplaceOperation is the name by which a worker knows Replacement.
 const ReplaceOperation = "replacement"
+
+// replaceReason is the reason for the stop of a task that is being replaced.
+const replaceReason = "replaced by a new task"
 
 // Replacement is the part of Deployer.Replace that runs in a worker. The command sets the exported
 // fields.
@@ -136,7 +138,7 @@ func (r *Replacement) stopPrevious(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	err = r.Controller.StopPending(ctx, r.previous, tasks.ReplaceReason, false)
+	err = r.Controller.StopPending(ctx, r.previous, replaceReason, false)
 	if err != nil || !r.ReusesID { // a task that keeps its directory can finish its notifications
 		return err
 	}
@@ -204,74 +206,4 @@ func (r *Replacement) awaitReady(ctx context.Context, deadline time.Time) (v *ta
 		return v, err
 	}
 	return nil, fmt.Errorf("task %s was not ready within %v", v.ID, r.Timeout)
-}
-
-// undo stops the new task, which has failed with cause, and restores the previous one. A task that
-// another command has stopped did not fail.
-func (r *Replacement) undo(ctx context.Context, cause error) error {
-	if r.isNextStopped() {
-		return cause
-	}
-	if cause.Error() != "" {
-		r.IO.Logf("%v", cause)
-	}
-	if err := tasks.Switch(r.Root, r.undoFile.Write, r.previous, r.next); err != nil { // a task that was ready has removed it
-		r.IO.Debugf("%v", err)
-	}
-	reason := "did not become ready"
-	if errors.Is(cause, errFailedWatch) {
-		reason = "failed its watch"
-	}
-	err := r.Controller.StopPending(ctx, r.next, reason+", so the deployment was undone", false)
-	if err == nil {
-		err = r.restorePrevious(ctx)
-	}
-	switch {
-	case err != nil:
-		err = fmt.Errorf("the deployment failed, and the service is down: %w", err)
-	case r.result.Restored:
-		err = errors.New("the deployment failed") // see reportUndo
-	default:
-		err = errors.New("the deployment failed, and the service is down: there is no previous task to start again")
-	}
-	return &cmdutil.ExitError{Code: cmdutil.ExitFailed, Err: err}
-}
-
-// isNextStopped reports whether another command, or a shutdown, has stopped the new task.
-func (r *Replacement) isNextStopped() bool {
-	if v, err := tasks.Read(r.result.Dir); err == nil && v.State.Kill != nil {
-		return true
-	}
-	return r.next.Canceled()
-}
-
-// restorePrevious starts the previous task again, if this replacement has stopped it. The new task
-// must have finished or not exist.
-func (r *Replacement) restorePrevious(ctx context.Context) error {
-	if !r.Restorable {
-		if r.previous != nil && r.next == nil { // it may have given up its ID in vain
-			return r.previous.PutBack()
-		}
-		return nil
-	}
-	controller := r.Controller.WithIO(r.IO.Redirect(r.IO.ErrOut, r.IO.ErrOut))
-	if err := controller.StopSupervisor(ctx, r.Previous); err != nil { // with ReusesID, that is the new task's
-		return err
-	}
-	note := fmt.Sprintf("the deployment of task %s failed, and was undone", r.launch.ID)
-	restore := func() error {
-		if err := controller.PutBack(ctx, r.previous, r.next); err != nil {
-			return err
-		}
-		return controller.RetryWhileLocked(ctx, r.Previous, func() error { return launch.Restore(r.Previous, note) })
-	}
-	err := controller.RetryWhileFull(ctx, func() error { return tasks.Switch(r.Root, restore, r.previous, r.next) })
-	if err == nil {
-		err = controller.Resume(ctx, []task.Dir{r.Previous}, tasks.BootTimeout, false)
-	}
-	if err != nil {
-		return fmt.Errorf("start task %s again: %w", filepath.Base(string(r.Previous)), err)
-	}
-	r.result.Restored = true
-	return nil
 }

@@ -1,0 +1,119 @@
+package hostdeploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/sandbox/cgroup/scope"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
+)
+
+// choosePrevious records in r which task is to be replaced, and everything about it that the stop would
+// change. It returns an error if the disk is full, if this command runs inside that task, or if an atomic
+// deployment could not start it again.
+func (d *Deployer) choosePrevious(ctx context.Context, r *Replacement, request launch.Request, name string) (err error) {
+	r.Previous, err = d.findPrevious(ctx, request.Root, request.ID, name)
+	if err != nil || r.Previous == "" {
+		return err
+	}
+	v, err := tasks.Read(r.Previous)
+	if err != nil {
+		return err
+	}
+	if v.Finished() && !v.State.EndedByShutdown() {
+		return nil // only its ID is reused
+	}
+	if err := tasks.CheckSpace(v); err != nil {
+		return err
+	}
+	ownerErr := launch.CheckOwner(v.Dir)
+	if ownerErr != nil && d.Atomic {
+		return fmt.Errorf("nothing was stopped, because --atomic could not start the old task again: %w", ownerErr)
+	}
+	r.PreviousName = name
+	if v.Launch != nil {
+		r.PreviousName = v.Launch.Task.Name
+	}
+	r.Restorable = !isStoppedForGood(v) && v.Quarantine == nil && ownerErr == nil
+	r.Handover = launch.HandoverFrom(request.Root, v)
+	r.ReplacesServer = isServing(v)
+	return tasks.CheckOutside(v)
+}
+
+// isStoppedForGood reports whether something other than a host shutdown has asked a task to stop.
+func isStoppedForGood(v *taskdir.View) bool {
+	if kill := v.State.Kill; kill != nil {
+		return !kill.Shutdown
+	}
+	return v.StopRequest != nil && !v.StopRequest.Shutdown
+}
+
+// findPrevious returns the task with the given ID or, if id is empty, the task with the given name that
+// is active or else waits to be resumed. If there is none, it returns "" and points to the last
+// sandbox of that name.
+func (d *Deployer) findPrevious(ctx context.Context, root, id, name string) (task.Dir, error) {
+	if stopping, _ := scope.SystemStopping(ctx); stopping { // without an answer from systemd, assume that it is not
+		return "", cmdutil.ConflictError(errors.New("the host is shutting down, so nothing was replaced; deploy again after the boot"))
+	}
+	if err := d.undoInterrupted(root, id, name); err != nil {
+		return "", err
+	}
+	if id != "" {
+		return FindByID(root, id)
+	}
+	dir, err := taskdir.Locations{Root: root}.Active(name)
+	if _, ambiguous := errors.AsType[*taskdir.NotFoundError](err); ambiguous {
+		return "", cmdutil.UsageError(fmt.Errorf(`%w; stop all but one with "dewar kill"`, err))
+	}
+	if err != nil {
+		return "", err
+	}
+	waiting, err := taskdir.Locations{Root: root}.AwaitingResume(name)
+	for _, other := range slices.Backward(waiting) {
+		switch {
+		case launch.CheckOwner(other) != nil: // only its owner resumes it
+		case dir == "":
+			dir = other
+		default:
+			d.IO.Logf(`warning: task %s is also named %s, and waits to be resumed; to keep it stopped, run "dewar stop %[1]s"`, filepath.Base(string(other)), name)
+		}
+	}
+	if err != nil || dir != "" {
+		return dir, err
+	}
+	newest, err := taskdir.Locations{Root: root}.Newest(name)
+	if newest != "" {
+		d.printOldSandbox(newest)
+	}
+	return "", err
+}
+
+// FindByID returns the directory of the task with exactly this ID, or "" if id is empty or
+// there is no such task.
+func FindByID(root, id string) (task.Dir, error) {
+	if id == "" {
+		return "", nil
+	}
+	if err := task.CheckID(id); err != nil {
+		return "", cmdutil.UsageError(err)
+	}
+	dir := filepath.Join(root, id)
+	_, err := os.Lstat(dir)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return "", nil
+	}
+	if err != nil {
+		return "", fmt.Errorf("look up task %s: %w", id, err)
+	}
+	return task.Dir(dir), nil
+}

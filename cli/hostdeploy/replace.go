@@ -1,0 +1,125 @@
+package hostdeploy
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/cli/worker"
+	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/sandbox"
+	"github.com/dewarhq/dewar/task"
+)
+
+// Replace implements --detach --replace. It does everything that can fail while the previous
+// task still serves, and leaves the rest to a worker.
+func (d *Deployer) Replace(ctx context.Context, request launch.Request, l task.Launch, programs launch.Programs) error {
+	r := &Replacement{
+		Deployer:   *d,
+		Root:       request.Root,
+		RootFlag:   d.Finder.Root,
+		Programs:   programs,
+		CommandPID: os.Getpid(),
+		Ports:      request.Ports,
+		Periodic:   d.Atomic && isPeriodic(request),
+		ReusesID:   request.ID != "",
+	}
+	var locks []*os.File
+	var err error
+	r.Staged, err = launch.StageDir(request.Root, l.ID, func(staged task.Dir) (err error) {
+		if err := d.Images.PopulateSandbox(ctx, staged, l); err != nil {
+			return err
+		}
+		locks, err = d.lockNames(request, l.Task.Name)
+		if err != nil {
+			return err
+		}
+		r.Launch, err = l.Encode()
+		if err != nil {
+			return err
+		}
+		return d.choosePrevious(ctx, r, request, l.Task.Name)
+	})
+	if err != nil {
+		return err
+	}
+	var result replacementResult
+	err = worker.Call(d.IO, ReplaceOperation, r, &result, locks...)
+	if result.Restored && d.Atomic {
+		return d.reportUndo(ctx, r, err)
+	}
+	if err != nil || d.Atomic {
+		return err
+	}
+	err = d.Detach(ctx, l, result.Dir, request.Ports, result.OccupiedPorts)
+	if err == nil && d.Wait {
+		d.syncSteps(result.Dir)
+	}
+	return err
+}
+
+// syncSteps makes the work of a running task's finished steps durable, because they are not repeated
+// after a host crash. --timeout does not apply.
+func (d *Deployer) syncSteps(dir task.Dir) {
+	v, err := tasks.Read(dir)
+	if err != nil || v.Launch == nil {
+		return // it has finished and been removed
+	}
+	if v.Finished() || len(v.State.FinishedSteps()) == 0 {
+		return
+	}
+	if err := sandbox.Sync(dir, v.Launch.Task.Storage); err != nil {
+		d.IO.Logf("warning: a host crash may lose the files that the steps of task %s have written: %v", v.ID, err)
+	}
+}
+
+// lockNames locks the names of the new task and, with --task-id, of the task with that ID.
+func (d *Deployer) lockNames(request launch.Request, name string) (locks []*os.File, err error) {
+	names := []string{name}
+	if dir, _ := FindByID(request.Root, request.ID); dir != "" { // choosePrevious reports errors
+		if v, err := tasks.Read(dir); err == nil && v.Launch != nil {
+			names = append(names, v.Launch.Task.Name)
+		}
+	}
+	slices.Sort(names) // a fixed order prevents deadlocks
+	for _, name := range slices.Compact(names) {
+		lock, err := d.Controller.LockName(request.Root, name, request.ID)
+		if err != nil {
+			return nil, err
+		}
+		locks = append(locks, lock)
+	}
+	return locks, nil
+}
+
+// MakeNewest makes the name of a new task refer to it, instead of to the task that it has replaced.
+// It reads all tasks, so it must follow the start.
+func (d *Deployer) MakeNewest(dir task.Dir, l *task.Launch) {
+	if err := launch.MakeNewest(dir, l.Task.Name); err != nil {
+		d.IO.Debugf("%v", err) // it matters only if the clock has stepped back
+	}
+}
+
+func (d *Deployer) printOldSandbox(previous task.Dir) {
+	d.IO.Logf("the new task has a new, empty sandbox; the old one is %s", previous.Sandbox())
+}
+
+func (d *Deployer) printSandboxRemoved() {
+	d.IO.Logf("the new task has a new, empty sandbox; the old one was removed because the task ID is reused")
+}
+
+// CheckSecrets reports secrets that the new task could not read. That is an error only with --atomic,
+// because a secret may be installed later.
+func (d *Deployer) CheckSecrets(l *task.Launch) error {
+	err := launch.CheckSecrets(l)
+	if err != nil && d.Atomic {
+		return cmdutil.UsageError(fmt.Errorf("%w; nothing was stopped", err))
+	}
+	if err != nil {
+		d.IO.Logf("warning: %v", err)
+	}
+	return nil
+}

@@ -1,0 +1,154 @@
+package hostdeploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/taskview"
+)
+
+// minRestoreTimeout is the least time that the previous task gets to be ready after an undo. A short
+// --timeout says nothing about that task.
+const minRestoreTimeout = 30 * time.Second
+
+// undo stops the new task, which has failed with cause, and restores the previous one. A task that
+// another command has stopped did not fail.
+func (r *Replacement) undo(ctx context.Context, cause error) error {
+	if r.isNextStopped() {
+		return cause
+	}
+	if cause.Error() != "" {
+		r.IO.Logf("%v", cause)
+	}
+	if err := tasks.Switch(r.Root, r.undoFile.Write, r.previous, r.next); err != nil { // a task that was ready has removed it
+		r.IO.Debugf("%v", err)
+	}
+	reason := "did not become ready"
+	if errors.Is(cause, errFailedWatch) {
+		reason = "failed its watch"
+	}
+	err := r.Controller.StopPending(ctx, r.next, reason+", so the deployment was undone", false)
+	if err == nil {
+		err = r.restorePrevious(ctx)
+	}
+	switch {
+	case err != nil:
+		err = fmt.Errorf("the deployment failed, and the service is down: %w", err)
+	case r.result.Restored:
+		err = errors.New("the deployment failed") // see reportUndo
+	default:
+		err = errors.New("the deployment failed, and the service is down: there is no previous task to start again")
+	}
+	return &cmdutil.ExitError{Code: cmdutil.ExitFailed, Err: err}
+}
+
+// isNextStopped reports whether another command, or a shutdown, has stopped the new task.
+func (r *Replacement) isNextStopped() bool {
+	if v, err := tasks.Read(r.result.Dir); err == nil && v.State.Kill != nil {
+		return true
+	}
+	return r.next.Canceled()
+}
+
+// restorePrevious starts the previous task again, if this replacement has stopped it. The new task
+// must have finished or not exist.
+func (r *Replacement) restorePrevious(ctx context.Context) error {
+	if !r.Restorable {
+		if r.previous != nil && r.next == nil { // it may have given up its ID in vain
+			return r.previous.PutBack()
+		}
+		return nil
+	}
+	controller := r.Controller.WithIO(r.IO.Redirect(r.IO.ErrOut, r.IO.ErrOut))
+	if err := controller.StopSupervisor(ctx, r.Previous); err != nil { // with ReusesID, that is the new task's
+		return err
+	}
+	note := fmt.Sprintf("the deployment of task %s failed, and was undone", r.launch.ID)
+	restore := func() error {
+		if err := putBack(ctx, controller, r.previous, r.next); err != nil {
+			return err
+		}
+		return controller.RetryWhileLocked(ctx, r.Previous, func() error { return launch.Restore(r.Previous, note) })
+	}
+	err := controller.RetryWhileFull(ctx, func() error { return tasks.Switch(r.Root, restore, r.previous, r.next) })
+	if err == nil {
+		err = controller.Resume(ctx, []task.Dir{r.Previous}, tasks.BootTimeout, false)
+	}
+	if err != nil {
+		return fmt.Errorf("start task %s again: %w", filepath.Base(string(r.Previous)), err)
+	}
+	r.result.Restored = true
+	return nil
+}
+
+// reportUndo waits until the task that an undo has started is ready, and adds the result to the error
+// of the replacement.
+func (d *Deployer) reportUndo(ctx context.Context, r *Replacement, failure error) error {
+	id := filepath.Base(string(r.Previous))
+	if !d.awaitRestored(ctx, r.Previous) {
+		return fmt.Errorf("%w, and the service is down: task %s was started again, but is not ready", failure, id)
+	}
+	d.IO.Logf("task %s is ready again", id)
+	switch {
+	case cmdutil.ExitCode(failure) != cmdutil.ExitFailed: // the new task was not created
+		return failure
+	case r.ReusesID:
+		return fmt.Errorf("%w and was undone; the new task and its logs were removed because the task ID is reused", failure)
+	}
+	return fmt.Errorf("%w and was undone", failure)
+}
+
+// awaitRestored reports whether a task becomes ready, and otherwise prints why not.
+func (d *Deployer) awaitRestored(ctx context.Context, dir task.Dir) bool {
+	v, err := tasks.Read(dir)
+	isHeld := func(p machine.ProcessState) bool { return p.HeldBy != "" && !p.Ephemeral }
+	if err == nil && !slices.ContainsFunc(v.State.Processes, isHeld) { // a stopped process keeps the task from being ready
+		ctx, cancel := context.WithTimeout(ctx, restoreTimeout(v, d.Timeout))
+		defer cancel()
+		v, err = d.Controller.WaitReady(ctx, dir)
+	}
+	if err != nil {
+		d.IO.Logf("warning: %v", err)
+		return false
+	}
+	if tasks.ReportReadiness(d.IO, d.Finder, v) != cmdutil.ExitSuccess {
+		return false
+	}
+	for _, step := range taskview.ToleratedSteps(v) {
+		d.IO.Logf("warning: %s", text.Printable(step))
+	}
+	return true
+}
+
+// restoreTimeout returns how long a task may take to be ready after an undo. The retries of its steps
+// do not use up that time.
+func restoreTimeout(v *taskdir.View, timeout time.Duration) time.Duration {
+	timeout = max(timeout, minRestoreTimeout)
+	for _, p := range v.State.Processes {
+		if p.Tolerable {
+			timeout += time.Duration(machine.StepRetryTime)
+		}
+	}
+	return timeout
+}
+
+// putBack returns its ID to a task that was set aside. next, which may be nil, must have finished.
+func putBack(ctx context.Context, c *tasks.Controller, previous, next *launch.Pending) error {
+	if next != nil && next.Dir == previous.Dir {
+		if err := c.RetryWhileLocked(ctx, next.Dir, next.SetAside); err != nil {
+			return err
+		}
+	}
+	return previous.PutBack()
+}
