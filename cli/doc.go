@@ -14,6 +14,8 @@
 // schedutil (the scheduler connection). To add a command, write its constructor and options
 // struct in a new file of the group's package, and list it in commands.go.
 //
+// The logic of deployments is apart from its commands, in hostdeploy and clusterdeploy.
+//
 // The CLI never supervises a task. It reads task directories (package taskdir), sends
 // requests to supervisors (supervisor/control), and starts shims (launch).
 //

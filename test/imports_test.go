@@ -65,7 +65,7 @@ const impure = "os os/exec os/user net net/http syscall golang.org/x/sys/unix lo
 
 // flagless lists the packages below cli that contain no commands. They must not import the flag libraries
 // directly. Indirectly, cli/cmdutil does.
-const flagless = "cli/clusterdeploy"
+const flagless = "cli/clusterdeploy cli/hostdeploy"
 
 // forbidden lists exact packages that one of ours must not depend on, directly or indirectly.
 var forbidden = []struct{ pkg, deps, reason string }{

@@ -14,6 +14,7 @@ import (
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/taskdir"
 )
 
 // UndoOperation is the name by which a worker knows Undo.
@@ -43,8 +44,9 @@ func (op *Undo) Run(ctx context.Context, streams *cmdutil.IOStreams) (any, error
 func (d *Deployer) undoInterrupted(root, id, name string) error {
 	for _, u := range InterruptedReplacements(d.IO, root) {
 		var err error
+		matchesName := id == "" && u.Name == name
 		switch {
-		case u.Previous == id, id == "" && u.Name == name:
+		case u.Previous == id || matchesName:
 			err = worker.Call(d.IO, UndoOperation, &Undo{Path: u.Path}, nil)
 		case u.Next == id: // the user has chosen that version
 			err = u.Remove()
@@ -91,6 +93,8 @@ func UndoInterrupted(ctx context.Context, c *tasks.Controller, u *launch.Undo) e
 	return nil
 }
 
+// reinstate finishes the stop of whichever task may still be running, and then makes the previous task
+// wait to be resumed.
 func reinstate(ctx context.Context, c *tasks.Controller, u *launch.Undo, previous *launch.Pending) (err error) {
 	var next *launch.Pending
 	if dir := u.NextDir(); dir != "" {
@@ -102,7 +106,7 @@ func reinstate(ctx context.Context, c *tasks.Controller, u *launch.Undo, previou
 		if err := c.StopPending(ctx, next, "its deployment was interrupted before it was ready, and was undone", false); err != nil {
 			return err
 		}
-	} else if v, err := tasks.Read(previous.Dir); err == nil && !v.Finished() && (v.State.Kill != nil || v.StopRequest != nil) {
+	} else if v, err := tasks.Read(previous.Dir); err == nil && isStopping(v) {
 		if err := c.StopPending(ctx, previous, replaceReason, false); err != nil {
 			return err
 		}
@@ -130,4 +134,9 @@ func reinstate(ctx context.Context, c *tasks.Controller, u *launch.Undo, previou
 		}
 		return u.Remove()
 	})
+}
+
+func isStopping(v *taskdir.View) bool {
+	isRequested := v.State.Kill != nil || v.StopRequest != nil
+	return isRequested && !v.Finished()
 }

@@ -2,5 +2,6 @@
 // and simplerun.
 //
 // The command never supervises the task itself. It creates the task directory, starts a shim
-// (package launch), and then reads the journal like any other observer.
+// (package launch), and then reads the journal like any other observer. Package hostdeploy
+// implements --replace and the waits of --detach.
 package run

@@ -1,0 +1,89 @@
+// Package hostdeploy replaces a task on this host with a new one, for "dewar run --replace". It also
+// waits for a task that "dewar run --detach" has started.
+//
+// # Terms
+//
+// The previous task is the one with the new task's name that is active, or else waits to be resumed
+// after a shutdown. With --task-id, it is the one with that ID. The new task is also called the next
+// one. The two never run together, so the service is down from the stop until the new task is ready.
+//
+// A task is ready if its processes pass their checks. A process without checks only has to run for a
+// second, or for five after a failure. A process is in a crash loop if three runs in a row have failed
+// within a minute each. Package machine has the exact rules.
+//
+// The worker is a second process (package worker). It continues if the command is killed, also by
+// Ctrl-C, and its output is then lost.
+//
+// A mark (launch.Pending) is a locked file in a task's directory, which keeps "dewar gc" away. Any other
+// command that stops the task deletes the mark, and tasks.Switch then starts nothing.
+//
+// The undo file (launch.Undo) says that the previous task is the one to start after a reboot.
+//
+// # Steps
+//
+// Deployer.Replace performs steps 1 and 7 in the command, and Replacement.Run the others in the worker.
+//
+//	step                                       what is stored
+//
+//	1 Prepare (replace.go, previous.go).       The new task's directory, under a
+//	  Download, lock the name, and choose      temporary name.
+//	  the previous task. An error stops
+//	  nothing.
+//
+//	2 Stop the previous task                   Its mark, the undo file, and then the
+//	  (replacement.go).                        stop in its journal.
+//
+//	3 Create and start the new task. If        Its directory, and its mark.
+//	  that fails, restore the previous one,
+//	  even without Atomic.
+//
+//	4 With Atomic, wait until the new task     At that moment, its supervisor syncs the
+//	  is ready or has succeeded.               work of its steps and removes the undo file.
+//
+//	5 With Atomic, hold the trial              Nothing. After an acceptance, the work of
+//	  (trial.go).                              the steps is synced.
+//
+//	6 If step 4 or 5 has failed, undo          The undo file again, the stop of the new
+//	  (undo.go): stop the new task, and        task, and a new start in the journal of
+//	  start the previous one again.            the previous one.
+//
+//	7 After an undo, wait for the previous     Nothing. The worker has removed the undo
+//	  task. Without Atomic, wait for the new   file and the marks, and unlocked the name.
+//	  one (detach.go).
+//
+// Another replacement or a restart of the task waits for the lock of the name. ReplaceInForeground only
+// prepares, stops and creates, without a lock, a worker or an undo.
+//
+// An undo gives the previous task its sandbox and ports back, but not the data that its volumes had. Its
+// steps, such as a migration, run again. One that now fails despite its retries only causes a warning.
+//
+// # Where success is decided
+//
+// Step 4 fails if the task fails, enters a crash loop or reaches the timeout (tasks.Controller.WaitReady).
+// The task is then stopped, even if there is no previous one. Otherwise trial.judge decides, without I/O.
+// It never rejects a release that has no previous task to return to.
+//
+//	exit status   with Atomic
+//
+//	0             The release is accepted, possibly with warnings.
+//	1             It has failed. The last line says whether the previous task is ready again.
+//	3             Another command, or a shutdown, has stopped the new task.
+//	5             One has stopped the previous task in step 2, or something is in use.
+//	100, 111      Invalid input; a failure of the host, or the death of the worker.
+//
+// # Interruptions
+//
+// Killing the command in step 1 changes nothing, and killing it later does not affect the worker.
+//
+//	in step   "dewar stop NAME"            the host goes down,     the worker is killed
+//	                                       and then resumes
+//
+//	2         nothing runs; status 5       the previous task       nothing is started
+//	3, 4      nothing runs; status 3       the previous task       the new task stays, if it exists
+//	5         nothing runs; status 3       the new task            the new task stays
+//	6         nothing runs; status 1       the previous task       nothing more is started
+//
+// An undo file that has outlived its worker is settled by the next "dewar resume" or replacement
+// (interrupted.go): the new task is stopped, and the previous one is resumed or replaced. Without Atomic,
+// the file is removed as soon as the new task has started a process.
+package hostdeploy
