@@ -11,6 +11,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/internal/sorting"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/userns"
 	"github.com/dewarhq/dewar/task"
@@ -78,7 +79,7 @@ func ListVolumes(root string) ([]Volume, error) {
 			}
 		}
 	}
-	slices.SortFunc(volumes, func(a, b Volume) int { return cmp.Or(cmp.Compare(a.Task, b.Task), cmp.Compare(a.Name, b.Name)) })
+	sorting.Stable(volumes, func(a, b Volume) int { return cmp.Or(cmp.Compare(a.Task, b.Task), cmp.Compare(a.Name, b.Name)) })
 	return slices.Compact(volumes), nil
 }
 

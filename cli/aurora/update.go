@@ -12,7 +12,8 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/internal/sorting"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
 )
@@ -133,7 +134,7 @@ func (p *program) runUpdateList(ctx context.Context, pattern string, opts *updat
 			}
 		}
 	}
-	slices.SortStableFunc(entries, func(a, b updateEntry) int { return cmp.Compare(b.LastModified, a.LastModified) })
+	sorting.Stable(entries, func(a, b updateEntry) int { return cmp.Compare(b.LastModified, a.LastModified) })
 	if opts.json {
 		return p.IO.PrintJSON(entries)
 	}

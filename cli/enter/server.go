@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/internal/sorting"
 	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/task"
 )
@@ -94,7 +95,7 @@ func (p Place) findCommand() (proc.Stat, error) {
 func liveChildren(pid int) ([]proc.Stat, error) {
 	descendants, err := proc.Descendants([]int{pid}, 0)
 	children := slices.DeleteFunc(descendants, func(s proc.Stat) bool { return s.Ppid != pid || s.Dead() })
-	slices.SortFunc(children, func(a, b proc.Stat) int { return cmp.Or(cmp.Compare(a.Start, b.Start), a.Pid-b.Pid) })
+	sorting.Stable(children, func(a, b proc.Stat) int { return cmp.Or(cmp.Compare(a.Start, b.Start), a.Pid-b.Pid) })
 	return children, err
 }
 

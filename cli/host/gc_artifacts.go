@@ -2,10 +2,10 @@ package host
 
 import (
 	"errors"
-	"slices"
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/sorting"
 	"github.com/dewarhq/dewar/sandbox/image"
 	"github.com/dewarhq/dewar/task"
 )
@@ -23,7 +23,7 @@ func (o *gcOptions) removeArtifacts(now time.Time, taskBytes int64, removedIDs m
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(cached, func(a, b image.CachedArtifact) int { return b.Used.Compare(a.Used) })
+	sorting.Stable(cached, func(a, b image.CachedArtifact) int { return b.Used.Compare(a.Used) })
 	var errs []error
 	size := taskBytes
 	for _, a := range cached {

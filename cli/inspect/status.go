@@ -12,6 +12,7 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/cli/tui/tree"
+	"github.com/dewarhq/dewar/internal/sorting"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/taskview"
 )
@@ -96,7 +97,7 @@ func (o *statusOptions) list() error {
 		}
 		return err
 	}
-	slices.SortStableFunc(statuses, taskview.WorstFirst)
+	sorting.Stable(statuses, taskview.WorstFirst)
 	return o.io.PrintRaw(formatList(statuses, time.Now(), o.io.TerminalWidth(), tree.NewStyles(o.io.Renderer())))
 }
 

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"slices"
 
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/internal/sorting"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/sandbox/image"
@@ -48,13 +48,13 @@ func (o *topOptions) printDisk(ctx context.Context, locations taskdir.Locations,
 		views = append(views, v)
 	}
 	// A volume counts for the latest of its tasks.
-	slices.SortStableFunc(views, func(a, b *taskdir.View) int { return cmp.Compare(lastActive(b), lastActive(a)) })
+	sorting.Stable(views, func(a, b *taskdir.View) int { return cmp.Compare(lastActive(b), lastActive(a)) })
 	counted := map[string]bool{}
 	var all []taskFootprint
 	for _, v := range views {
 		all = append(all, taskFootprint{ID: v.ID, State: v.State.State, Directory: string(v.Dir), Footprint: usage.MeasureDisk(ctx, v, counted)})
 	}
-	slices.SortStableFunc(all, func(a, b taskFootprint) int { return cmp.Compare(b.Total, a.Total) })
+	sorting.Stable(all, func(a, b taskFootprint) int { return cmp.Compare(b.Total, a.Total) })
 	if !o.json {
 		return o.io.Printf("%s", formatFootprints(all, locations))
 	}

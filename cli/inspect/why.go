@@ -10,6 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/internal/sorting"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -90,7 +91,7 @@ func (o *whyOptions) explainFailing() error {
 		}
 		return nil
 	}
-	slices.SortStableFunc(failing, taskview.WorstFirst)
+	sorting.Stable(failing, taskview.WorstFirst)
 	explanations, readErr := explainTasks(failing[:min(len(failing), maxExplanations)])
 	for i, e := range explanations {
 		if i > 0 && !o.json {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/internal/sorting"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -53,7 +54,7 @@ func runList(ctx context.Context, opts *schedutil.QueryOptions) error {
 		return nil
 	}
 	if opts.IO.IsStdoutTTY() {
-		slices.SortStableFunc(list, func(a, b v1.Job) int { return b.Severity - a.Severity })
+		sorting.Stable(list, func(a, b v1.Job) int { return b.Severity - a.Severity })
 	}
 	explainPending(ctx, c, list)
 	return opts.IO.Printf("%s", jobs.List(list, time.Now()))

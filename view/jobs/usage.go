@@ -8,8 +8,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/sorting"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/view/format"
 )
 
@@ -41,7 +42,7 @@ var UsageSortKeys = []string{"cpu", "memory", "disk", "restarts", "name"}
 // SortUsage sorts tasks by a column, the largest value first. Equal ones keep their order, which
 // the scheduler has sorted by name.
 func SortUsage(tasks []v1.TaskUsage, column string) {
-	slices.SortStableFunc(tasks, func(a, b v1.TaskUsage) int {
+	sorting.Stable(tasks, func(a, b v1.TaskUsage) int {
 		switch column {
 		case "cpu":
 			return compareKnown(b.Used.CPU, a.Used.CPU)
@@ -100,7 +101,7 @@ func fullestVolumes(a, b *[]v1.Volume) *[]v1.Volume {
 		return cmp.Or(a, b)
 	}
 	all, unknown := slices.Concat(*a, *b), new(int64(math.MaxInt64))
-	slices.SortFunc(all, func(a, b v1.Volume) int {
+	sorting.Stable(all, func(a, b v1.Volume) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(*cmp.Or(a.Free, unknown), *cmp.Or(b.Free, unknown)))
 	})
 	return new(slices.CompactFunc(all, func(a, b v1.Volume) bool { return a.Name == b.Name }))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/logscan"
+	"github.com/dewarhq/dewar/internal/sorting"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -110,7 +111,7 @@ func countRecurrences(lines []taskdir.Line, now time.Time) (kinds []recurrence) 
 		r.count++
 		r.pattern = maskDifferences(r.pattern, l.Text)
 	}
-	slices.SortStableFunc(kinds, func(a, b recurrence) int { return b.count - a.count })
+	sorting.Stable(kinds, func(a, b recurrence) int { return b.count - a.count })
 	return slices.DeleteFunc(kinds, func(r recurrence) bool { return r.count < minRecurrences })
 }
 

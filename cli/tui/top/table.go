@@ -8,6 +8,7 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
+	"github.com/dewarhq/dewar/internal/sorting"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/taskdir/usage"
 	"github.com/dewarhq/dewar/view/format"
@@ -55,11 +56,11 @@ func Sort(tasks []Task, by SortKey) []Task {
 		}
 		return by.value(t.Rows[0].Stats)
 	}
-	slices.SortStableFunc(tasks, func(a, b Task) int { return cmp.Compare(total(b), total(a)) })
+	sorting.Stable(tasks, func(a, b Task) int { return cmp.Compare(total(b), total(a)) })
 	for i := range tasks {
 		if len(tasks[i].Rows) > 1 {
 			tasks[i].Rows = slices.Clone(tasks[i].Rows)
-			slices.SortStableFunc(tasks[i].Rows[1:], func(a, b usage.Row) int { return cmp.Compare(by.value(b.Stats), by.value(a.Stats)) })
+			sorting.Stable(tasks[i].Rows[1:], func(a, b usage.Row) int { return cmp.Compare(by.value(b.Stats), by.value(a.Stats)) })
 		}
 	}
 	return tasks

@@ -1,0 +1,2 @@
+// Package sorting sorts slices of structs without growing the program.
+package sorting
