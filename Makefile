@@ -33,7 +33,7 @@ LINK     = -s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.dat
 # Programs, tests and checks share these flags, so that each package is compiled once, and once
 # more with the race detector. With PURE, CGO_ENABLED=1 and 0 compile the same code.
 # Programs and test binaries are stripped, so debug information would only cost time (9%).
-# test/programs/build.go builds the programs for tests with the same flags.
+# test/support/programs/build.go builds the programs for tests with the same flags.
 PURE = netgo,osusergo
 export GOFLAGS := $(strip $(GOFLAGS) -trimpath -buildvcs=false -tags=$(PURE) -gcflags=all=-dwarf=false)
 
@@ -46,7 +46,7 @@ BUILD_CONTAINER = CGO_ENABLED=1 go build -ldflags '$(LINK) -linkmode external -e
 LINK_STATIC = echo 'int main(void) { return 0; }' | $$(go env CC) -static -x c -o /dev/null -
 
 # Runs a command in new cgroups, and fails if it leaks any.
-OWN = go run ./test/newgroups --
+OWN = go run ./test/cmd/newgroups --
 
 .DEFAULT_GOAL = build
 .PHONY: build go container run test check fmt vet staticcheck lint test-vm vuln lanes readme soak remedies bench sim fuzz dist clean
@@ -79,10 +79,10 @@ container:
 run: build
 	@$(BIN)/dewar local --demo examples/jobs.yaml
 
-# LANES holds the flags of test/lanes. If it is empty, every lane runs. PACKAGES defaults to ./...
+# LANES holds the flags of test/cmd/lanes. If it is empty, every lane runs. PACKAGES defaults to ./...
 LANES = -short -race=false
 test: go
-	$(OWN) go run ./test/lanes $(LANES) $(PACKAGES)
+	$(OWN) go run ./test/cmd/lanes $(LANES) $(PACKAGES)
 
 # The last line has the result of vuln, which also succeeds if it could check nothing.
 check: fmt vet staticcheck lint lanes readme
@@ -106,13 +106,13 @@ staticcheck:
 # Files that exist at this commit are exempt.
 LINT_BASE = 0c739e7db14cb98ce55c500f7642cdb159b78e1f
 lint:
-	@bash test/lint.sh $(LINT_BASE)
+	@bash test/cmd/lint.sh $(LINT_BASE)
 
 test-vm:
-	go run ./test/lanes -lanes v2,v1,hybrid,user-v2,systemd,user-systemd
+	go run ./test/cmd/lanes -lanes v2,v1,hybrid,user-v2,systemd,user-systemd
 
 # A known vulnerability is an error; an unreachable database is only reported.
-VULN = bash test/vuln.sh $(GOVULNCHECK)
+VULN = bash test/cmd/vuln.sh $(GOVULNCHECK)
 vuln:
 	@$(VULN)
 
@@ -121,32 +121,32 @@ lanes:
 
 # It follows the lanes, which have compiled most of what it runs.
 readme:
-	@bash test/fresh.sh $(PACKAGES)
+	@bash test/cmd/fresh.sh $(PACKAGES)
 
 # Multiplies the repetitions of make check by SOAK (GUEST_SOAK in guests) and prints the
 # results. SOAK_ARGS selects tests: -in 'view v1,guest v2' -run RE.
 soak:
-	@$(OWN) go run ./test/soak/report -times $(SOAK) -guest-times $(GUEST_SOAK) $(SOAK_ARGS)
-	DEWAR_SOAK=1 $(OWN) go run ./test/lanes -lanes released
+	@$(OWN) go run ./test/cmd/soakreport -times $(SOAK) -guest-times $(GUEST_SOAK) $(SOAK_ARGS)
+	DEWAR_SOAK=1 $(OWN) go run ./test/cmd/lanes -lanes released
 	@$(MAKE) --no-print-directory remedies
 
 # REMEDIES selects entries: -run RE.
 remedies: build
-	@DEWAR_BIN=$(abspath $(BIN)) $(OWN) go run ./test/remedies $(REMEDIES)
+	@DEWAR_BIN=$(abspath $(BIN)) $(OWN) go run ./test/cmd/remedies $(REMEDIES)
 
 # NOMAD is a Nomad binary and BASELINE the bin directory of another build, to compare with.
-# ONLY selects measurements with a regular expression. BENCH_ARGS: see test/bench.
+# ONLY selects measurements with a regular expression. BENCH_ARGS: see test/cmd/bench.
 bench: build
-	$(OWN) go run ./test/bench -bin $(BIN) -nomad '$(NOMAD)' -baseline '$(BASELINE)' -only '$(ONLY)' \
+	$(OWN) go run ./test/cmd/bench -bin $(BIN) -nomad '$(NOMAD)' -baseline '$(BASELINE)' -only '$(ONLY)' \
 		-json docs/contributing/bench.json -doc docs/contributing/benchmarks.md $(BENCH_ARGS)
 	$(if $(ONLY),,@$(MAKE) --no-print-directory sim)
 
-# SIM_ARGS: see test/sim.
+# SIM_ARGS: see test/cmd/scalebench.
 sim:
-	go run ./test/sim $(SIM_ARGS)
+	go run ./test/cmd/scalebench $(SIM_ARGS)
 
 fuzz:
-	@bash test/fuzz.sh $(FUZZTIME)
+	@bash test/cmd/fuzz.sh $(FUZZTIME)
 
 # DIST_ARGS: see packaging/dist.sh.
 dist:

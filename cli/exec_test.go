@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/proc"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // TestExecOnTerminal checks that the command has its own terminal, which passes on

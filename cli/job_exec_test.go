@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/scheduler/core"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // startInstanceTask starts a scheduler with the job www/prod/web, and runs the task of instance 0

@@ -12,10 +12,10 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/scheduler/core"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/ports"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/ports"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // startSSHServer starts an sshd on loopback with its own keys, and returns an ssh

@@ -3,7 +3,7 @@ package cli
 import (
 	"testing"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 func TestTopLive(t *testing.T) {

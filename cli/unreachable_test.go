@@ -7,7 +7,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/test/ports"
+	"github.com/dewarhq/dewar/test/support/ports"
 )
 
 func TestHintWithoutScheduler(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"github.com/dewarhq/dewar/internal/proc"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // processes returns the live processes of the container, with their command lines. They are found

@@ -19,7 +19,7 @@ import (
 
 	"github.com/dewarhq/dewar/local/minimesos/wire"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/support/programs"
 )
 
 // testTimeout is how long a test waits for an expected event.

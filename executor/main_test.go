@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/supervisor/evidence"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/zookeeper"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/zookeeper"
 )
 
 // supervisorEnv makes the test binary the executor: the shim starts it with this variable in its

@@ -14,8 +14,8 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/zookeeper"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/zookeeper"
 )
 
 // Whatever ends a task, it is no longer announced when its processes receive their signal.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 func newLaunch(id string) task.Launch {

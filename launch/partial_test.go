@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/filelock"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // makeOldDir creates an hour-old directory in root that contains the given files.

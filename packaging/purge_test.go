@@ -4,7 +4,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // A purge removes images and ranges, but not while a task runs, wherever its directory is.

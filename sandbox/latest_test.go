@@ -8,7 +8,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 func TestLinkLatest(t *testing.T) {

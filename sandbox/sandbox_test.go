@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // testOwner returns the owner of a test's sandbox: another user when running as root, otherwise

@@ -10,7 +10,7 @@ import (
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/sandbox/userns"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // newStorageTask returns a task directory in which the storage "data" is a directory, as after

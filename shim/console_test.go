@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/shim/protocol"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // TestConsoleIsBounded checks that a full console file is rotated without losing bytes.

@@ -11,8 +11,8 @@ import (
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/soak"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/soak"
 )
 
 // TestStopSignalsAllProcesses checks that all processes of a run get one signal and the same deadline,

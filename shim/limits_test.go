@@ -12,7 +12,7 @@ import (
 
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/shim/protocol"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // TestAttributesRejected checks that a run does not start if an explicit attribute cannot be

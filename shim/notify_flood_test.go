@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/sys"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // TestNotifyFlood checks that the number of messages read per event is limited.

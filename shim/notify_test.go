@@ -14,7 +14,7 @@ import (
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // withNotifier installs the ./notify helper and returns a spec change that gives a run a notify

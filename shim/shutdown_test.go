@@ -9,7 +9,7 @@ import (
 
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // A test that acts as a responsive supervisor must respond within the shutdown timeout, even on a

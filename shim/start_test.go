@@ -10,7 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // TestStartShimUnmarked checks that a shim started from inside a task does not belong to that

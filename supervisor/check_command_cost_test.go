@@ -6,8 +6,8 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/readcount"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/readcount"
 )
 
 // Without cgroups, a check's leftover processes are searched for only among the task's

@@ -12,7 +12,7 @@ import (
 	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // newQuotaFixture returns a task on a file system with project quotas.

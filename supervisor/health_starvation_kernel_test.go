@@ -15,9 +15,9 @@ import (
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/cpuload"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/soak"
+	"github.com/dewarhq/dewar/test/support/cpuload"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/soak"
 )
 
 // newStarvedFixture returns a task with a healthy, CPU-starved server whose check tolerates no

@@ -13,7 +13,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 const gracefulWebScript = `trap 'echo "TERM: $(cat .dewar-stop-reason)" >> told; exit 0' TERM; touch "up$DEWAR_RUN"; while :; do sleep 0.01; done`

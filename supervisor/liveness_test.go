@@ -9,7 +9,7 @@ import (
 
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // A kill's grace period exceeds the shim's timeout, and the request is repeated. The supervisor

@@ -17,8 +17,8 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/evidence"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
 )
 
 // The test binary doubles as the supervisor and the payload. The shim starts it with this

@@ -7,7 +7,7 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // A shell that kills its child when it is stopped exits with the same status as after an OOM kill.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // checkRunRejected checks that a supervisor invoked on dir starts nothing.

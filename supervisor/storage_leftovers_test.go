@@ -16,7 +16,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // withoutCgroups returns a task that starts a writer and then runs until it is stopped.

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/supervisor/machine"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/unkillable"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/unkillable"
 )
 
 // An unkillable process is recorded with its wait channel. The task does not finish until it

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/soak"
+	"github.com/dewarhq/dewar/test/support/soak"
 )
 
 // chunkReader polls a task's logs as the scheduler does.

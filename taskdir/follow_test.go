@@ -11,7 +11,7 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/soak"
+	"github.com/dewarhq/dewar/test/support/soak"
 )
 
 // testTimeout bounds the wait for expected events.

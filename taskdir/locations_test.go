@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // makeContainer creates a container directory under an agent's work directory, with text as its

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/readcount"
+	"github.com/dewarhq/dewar/test/support/readcount"
 )
 
 func joinTexts(lines []Line) string {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/readcount"
+	"github.com/dewarhq/dewar/test/support/readcount"
 )
 
 // Slowly written lines each have an index record, but get their timestamps without one search per line.

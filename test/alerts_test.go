@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // TestAlerts validates docs/alerts.yaml and triggers each alert with promtool,

@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // TestWhyNamesCause breaks a task in several ways. One command must name the cause in its

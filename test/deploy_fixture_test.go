@@ -19,8 +19,8 @@ import (
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // shopFile is one version of a service. Its server appends each step to the file "events", and

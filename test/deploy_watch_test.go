@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // startWatch deploys the version "new", and returns when it is being watched.

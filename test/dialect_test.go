@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // TestOneDialect checks that examples, pages, hints and help texts use the spellings of the guides.

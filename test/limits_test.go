@@ -17,8 +17,8 @@ import (
 	"github.com/apache/thrift/lib/go/thrift"
 
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/transcript"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
 // The table of input limits takes its numbers from the source, and lists every maximum that the

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 func TestLintChecksOnlyNewFiles(t *testing.T) {
@@ -16,7 +16,7 @@ func TestLintChecksOnlyNewFiles(t *testing.T) {
 	for _, tool := range []string{"git", "flake8", "mypy", "shellcheck"} {
 		needs.Program(t, tool)
 	}
-	script, err := filepath.Abs("lint.sh")
+	script, err := filepath.Abs("cmd/lint.sh")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,9 +14,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/ports"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/ports"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // shippedTask prints 100 lines of 16 bytes in each of four steps. Its log is rotated in the last.

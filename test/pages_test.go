@@ -19,10 +19,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/dewarhq/dewar/sandbox/cgroup"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/ports"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/transcript"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/ports"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
 // The manual shows these paths of an installed package in place of the test's.
@@ -338,7 +338,7 @@ func (s *shell) runEntry(entry string) string {
 	return "$ " + command + "\n" + output
 }
 
-// testCgroup matches the cgroups that test/newgroups creates.
+// testCgroup matches the cgroups that test/cmd/newgroups creates.
 var testCgroup = regexp.MustCompile(`/dewar-tests-\d+`)
 
 var (

@@ -19,15 +19,15 @@ func TestReadme(t *testing.T) {
 		if !strings.Contains(first, command) {
 			t.Errorf("the README's first 20 lines do not mention %q", command)
 		}
-		if !strings.Contains(text(t, "fresh.sh"), "run_step "+command) {
+		if !strings.Contains(text(t, "cmd/fresh.sh"), "run_step "+command) {
 			t.Errorf("fresh.sh does not run %q", command)
 		}
 		if target := strings.TrimPrefix(command, "make ") + ":"; !strings.Contains(makefile, "\n"+target) {
 			t.Errorf("the Makefile has no target for %q", command)
 		}
 	}
-	if !regexp.MustCompile(`(?ms)^check:[^\n]* readme$.*^readme:\n\t@bash test/fresh\.sh`).MatchString(makefile) {
-		t.Error("make check does not run test/fresh.sh")
+	if !regexp.MustCompile(`(?ms)^check:[^\n]* readme$.*^readme:\n\t@bash test/cmd/fresh\.sh`).MatchString(makefile) {
+		t.Error("make check does not run test/cmd/fresh.sh")
 	}
 }
 

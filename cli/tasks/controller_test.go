@@ -14,8 +14,8 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // The fake shim exits immediately, so waiting for a task takes RequestTimeout. All shims start

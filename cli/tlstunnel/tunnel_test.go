@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/support/programs"
 )
 
 // TestTunnel starts dewar as programs with an older scheduler/client do.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/mesos/mesos-go/api/v1/lib/executor"
 
-	"github.com/dewarhq/dewar/test/certs"
+	"github.com/dewarhq/dewar/test/support/certs"
 )
 
 // The same conversation over every kind of address that an agent may have.

@@ -17,9 +17,9 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/wait"
-	"github.com/dewarhq/dewar/test/zookeeper"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/wait"
+	"github.com/dewarhq/dewar/test/support/zookeeper"
 )
 
 func TestMain(m *testing.M) {
@@ -43,7 +43,7 @@ func newFixture(t *testing.T) *fixture {
 	server := zookeeper.Shared(t)
 	leaks := goleak.IgnoreCurrent()
 	t.Cleanup(func() {
-		goleak.VerifyNone(t, leaks, goleak.IgnoreAnyFunction("github.com/dewarhq/dewar/test/zookeeper.startProcess.func1"))
+		goleak.VerifyNone(t, leaks, goleak.IgnoreAnyFunction("github.com/dewarhq/dewar/test/support/zookeeper.startProcess.func1"))
 	})
 	s := &fixture{T: t, server: server, zk: client(t, server.Addr), logs: &logRecorder{t: t}}
 	s.config = Config{Ensemble: server.Addr, Root: fmt.Sprintf("/%s-%d", strings.ToLower(t.Name()), time.Now().UnixNano()), Hostname: "shop.example", Timeout: 5 * time.Second, Log: s.logs.log}

@@ -20,9 +20,9 @@ import (
 	"github.com/dewarhq/dewar/local/minimesos/link"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // testTimeout is how long to wait for something that must happen.

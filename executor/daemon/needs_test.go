@@ -3,7 +3,7 @@ package daemon
 import (
 	"testing"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 func TestMain(m *testing.M) {

@@ -13,7 +13,7 @@ import (
 	"github.com/mesos/mesos-go/api/v1/lib/executor"
 
 	"github.com/dewarhq/dewar/supervisor/machine"
-	"github.com/dewarhq/dewar/test/transcript"
+	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
 // golden has the records of a session as version 1 writes them, one per line, and their meaning.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/transcript"
+	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
 // Each file of testdata has the events of a session (commands: fixture_test.go), and everything that

@@ -14,8 +14,8 @@ import (
 	"github.com/dewarhq/dewar/healthcheck/command"
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/sandbox"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/soak"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/soak"
 )
 
 // TestProbeResults checks the result for each way in which a command can exit.

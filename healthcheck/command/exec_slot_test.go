@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // A command that times out before it has joined its v1 cgroups never runs.

@@ -12,9 +12,9 @@ import (
 	"github.com/dewarhq/dewar/healthcheck/command"
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/unkillable"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/unkillable"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // withUnkillable runs a test with a command that, the first time, leaves behind a process that

@@ -16,8 +16,8 @@ import (
 
 	"github.com/dewarhq/dewar/healthcheck"
 	"github.com/dewarhq/dewar/healthcheck/judge"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/soak"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/soak"
 	"go.uber.org/goleak"
 )
 

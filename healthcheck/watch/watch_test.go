@@ -13,8 +13,8 @@ import (
 
 	"github.com/dewarhq/dewar/healthcheck"
 	"github.com/dewarhq/dewar/healthcheck/judge"
-	"github.com/dewarhq/dewar/test/bubble"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/bubble"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // fakeProber returns after a delay, or when it is closed, and records when it was probed.

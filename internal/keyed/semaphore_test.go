@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dewarhq/dewar/test/bubble"
+	"github.com/dewarhq/dewar/test/support/bubble"
 )
 
 func TestSemaphore(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/safefile"
-	"github.com/dewarhq/dewar/test/certs"
+	"github.com/dewarhq/dewar/test/support/certs"
 )
 
 func TestTLSLimitsFileSizes(t *testing.T) {

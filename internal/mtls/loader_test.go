@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/bubble"
-	"github.com/dewarhq/dewar/test/certs"
+	"github.com/dewarhq/dewar/test/support/bubble"
+	"github.com/dewarhq/dewar/test/support/certs"
 )
 
 const day = 24 * time.Hour

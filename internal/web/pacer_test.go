@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/bubble"
+	"github.com/dewarhq/dewar/test/support/bubble"
 )
 
 // Constantly changing pages are refreshed every second, unless that is too expensive.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/dewarhq/dewar/test/bubble"
+	"github.com/dewarhq/dewar/test/support/bubble"
 )
 
 func TestGuard(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // playNote performs what a recorded note describes. Notes on cgroups are tested in package

@@ -11,7 +11,7 @@ import (
 	"github.com/mesos/mesos-go/api/v1/lib/resources"
 
 	"github.com/dewarhq/dewar/local/minimesos"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 func TestOwnPortsAreNotOffered(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/local/minimesos"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // playUntilAccept subscribes a framework, and returns a function that creates the volume v1 and

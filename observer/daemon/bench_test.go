@@ -19,8 +19,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/browser"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/browser"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // service is checked at the usual interval, and writes a line each second.

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/browser"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/browser"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // shop has a process that fails until a file exists, and then writes lines periodically.

@@ -26,7 +26,7 @@ import (
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/internal/program"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/support/programs"
 )
 
 const waitTimeout = time.Minute

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // TestBrokenComesFirst checks that pages mark and sort what is broken, and show an HTML response

@@ -17,8 +17,8 @@ import (
 	"github.com/dewarhq/dewar/observer/access"
 	"github.com/dewarhq/dewar/observer/web"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
 )
 
 // hostile writes what a page must show as text.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // A framework may reuse the ID of a finished task, and the agent keeps both directories. Their

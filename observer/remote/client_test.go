@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/mtls"
-	"github.com/dewarhq/dewar/test/bubble"
-	"github.com/dewarhq/dewar/test/memnet"
+	"github.com/dewarhq/dewar/test/support/bubble"
+	"github.com/dewarhq/dewar/test/support/memnet"
 )
 
 // Only a host that reacts is advised to start an observer.

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/unkillable"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/unkillable"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 func TestExplainTaskOnHungDisk(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/config/manual"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/transcript"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
 const referenceDir = "../../docs/reference/"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // Whatever a payload does to its leaf, or leaves in it, the next run can be started and killed, and

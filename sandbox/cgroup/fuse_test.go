@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/unkillable"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/unkillable"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // A process blocked on an unresponsive file system cannot be killed. Kill reports that in time,

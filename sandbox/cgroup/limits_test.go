@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 func mustLimit(t *testing.T, g Group, l Limits) {

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // testHost returns the host for a test's cgroups, which are created below the cgroup of this

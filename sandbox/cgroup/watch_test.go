@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // waitForEvent waits for one event and ignores others.

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/bubble"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/soak"
+	"github.com/dewarhq/dewar/test/support/bubble"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/soak"
 	"golang.org/x/sys/unix"
 )
 

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 	"golang.org/x/sys/unix"
 )
 
-// vmMountPrefix is where the test VMs (test/vm) mount file systems with project quotas.
+// vmMountPrefix is where the test VMs (test/cmd/vm) mount file systems with project quotas.
 const vmMountPrefix = "/vm/"
 
 // withQuotas returns a directory on a file system of the given type with project quotas.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/soak"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/soak"
 	"golang.org/x/sys/unix"
 )
 

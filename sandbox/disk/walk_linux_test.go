@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/bubble"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/bubble"
+	"github.com/dewarhq/dewar/test/support/needs"
 	"golang.org/x/sys/unix"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dewarhq/dewar/test/bubble"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/bubble"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 func TestWatchReportsOverrun(t *testing.T) {

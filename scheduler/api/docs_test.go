@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/scheduler/service"
-	"github.com/dewarhq/dewar/test/transcript"
+	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
 // TestRouteTable compares the table of routes in the manual with the server's routes.

@@ -15,7 +15,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // awkwardNames generates names from parts that mean something in URLs or command lines.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
-	"github.com/dewarhq/dewar/test/transcript"
+	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
 // TestOpenAPI compares openapi.json with the routes, the types and their comments.

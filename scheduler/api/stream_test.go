@@ -20,7 +20,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // tokenFixture is a logFixture with a running task and a token file. Its own requests use an admin token.

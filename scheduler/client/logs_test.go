@@ -10,8 +10,8 @@ import (
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/test/bubble"
-	"github.com/dewarhq/dewar/test/memnet"
+	"github.com/dewarhq/dewar/test/support/bubble"
+	"github.com/dewarhq/dewar/test/support/memnet"
 )
 
 // serveCounter streams the lines 1, 2, 3 and so on, from the cursor on, one per heartbeat.

@@ -14,7 +14,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/task/file"
-	"github.com/dewarhq/dewar/test/ports"
+	"github.com/dewarhq/dewar/test/support/ports"
 )
 
 // TestTypedMethods calls the typed methods against a real API server. No Mesos is connected, so

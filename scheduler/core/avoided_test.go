@@ -8,7 +8,7 @@ import (
 
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // testCluster has agents a1, a2, …, each much emptier than the next, so that a task without a

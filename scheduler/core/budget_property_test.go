@@ -12,8 +12,8 @@ import (
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/soak"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/soak"
 )
 
 // TestRestartBudgetProtocol runs the scheduler against real supervisor state machines, with lost,

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/transcript"
+	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
 const statesPage = "../../docs/reference/states.md"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/transcript"
+	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
 // testdata/fields lists the fields of events and states that nodes of format 1

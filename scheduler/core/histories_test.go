@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/scheduler/place"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/soak"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/soak"
 )
 
 var (

@@ -9,7 +9,7 @@ import (
 
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // scenario is a service on agents with ample capacity. The test decides what its tasks do.

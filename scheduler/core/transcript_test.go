@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/transcript"
+	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
 // Each file of testdata contains commands (see harness_test.go), each followed by its

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/program"
-	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/support/programs"
 )
 
 // Each error comes from dewar-local, except for the last, so it shows that the arguments arrive.

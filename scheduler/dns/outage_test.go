@@ -9,7 +9,7 @@ import (
 
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/bubble"
+	"github.com/dewarhq/dewar/test/support/bubble"
 )
 
 const outageName = "web.prod.www.dewar.internal."

@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/scheduler/core"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/ports"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/ports"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // guideBlock returns the code block of the service discovery guide that contains text.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 const web = "web.prod.www.dewar.internal."

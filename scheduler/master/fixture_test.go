@@ -13,9 +13,9 @@ import (
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/master"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/idleexecutor"
-	"github.com/dewarhq/dewar/test/wait"
-	"github.com/dewarhq/dewar/test/zookeeper"
+	"github.com/dewarhq/dewar/test/support/idleexecutor"
+	"github.com/dewarhq/dewar/test/support/wait"
+	"github.com/dewarhq/dewar/test/support/zookeeper"
 )
 
 func TestMain(m *testing.M) {

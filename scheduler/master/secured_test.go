@@ -17,8 +17,8 @@ import (
 	"github.com/dewarhq/dewar/internal/mesosapi"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/master"
-	"github.com/dewarhq/dewar/test/certs"
-	"github.com/dewarhq/dewar/test/idleexecutor"
+	"github.com/dewarhq/dewar/test/support/certs"
+	"github.com/dewarhq/dewar/test/support/idleexecutor"
 )
 
 var discard = log.New(io.Discard, "", 0)

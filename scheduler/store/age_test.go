@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // openWithDialFault starts three nodes. The last one is behind a link. Once this returns, it calls

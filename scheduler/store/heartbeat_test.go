@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // slowTerms is a stable store that calls beforeWrite before it stores a term.

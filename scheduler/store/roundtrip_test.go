@@ -18,7 +18,7 @@ import (
 
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // testService returns a service with the key r/e/NAME.

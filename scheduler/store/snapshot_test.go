@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/scheduler/core"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // TestProposeDuringSnapshot checks that events are recorded, and the state can be read, while a

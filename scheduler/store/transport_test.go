@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/ports"
+	"github.com/dewarhq/dewar/test/support/ports"
 )
 
 // Raft does not wait for the goroutines that serve its connections, and they log errors.

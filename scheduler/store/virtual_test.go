@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/bubble"
-	"github.com/dewarhq/dewar/test/memnet"
+	"github.com/dewarhq/dewar/test/support/bubble"
+	"github.com/dewarhq/dewar/test/support/memnet"
 )
 
 // virtualNet opens nodes in virtual time, on an in-memory network.

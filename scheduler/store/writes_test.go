@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // slowDisk delays the writes of a node. As in a database, each waits for the previous ones.

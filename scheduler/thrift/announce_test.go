@@ -14,8 +14,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/zookeeper"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/zookeeper"
 )
 
 func TestMain(m *testing.M) {

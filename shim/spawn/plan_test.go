@@ -20,8 +20,8 @@ import (
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/internal/sys"
 	"github.com/dewarhq/dewar/shim/protocol"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // child is a process forked from an Plan by the test, which acts as the shim.

@@ -20,7 +20,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // testTimeout limits a collection that is not expected to time out.

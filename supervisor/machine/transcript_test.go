@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/dewarhq/dewar/test/transcript"
+	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
 // Each file of testdata contains a task, the events (see stage_test.go for the commands), and

@@ -12,7 +12,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/test/readcount"
+	"github.com/dewarhq/dewar/test/support/readcount"
 )
 
 // writeRunningTask writes a task without cgroups that has one running process.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/support/programs"
 )
 
 // node is a process of a graph with its expected result.

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/soak"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/soak"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // exitSuccess is the expected status of dewar wait. Some processes of the graphs fail

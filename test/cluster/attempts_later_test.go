@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // canaryRelease returns the command that deploys a migration, api, and web with a canary. All have the

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // The smoke test fails for an outside reason, and the command is killed when it has begun to revert web.

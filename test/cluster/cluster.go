@@ -17,8 +17,8 @@ import (
 	"github.com/dewarhq/dewar/local/minimesos/master"
 	"github.com/dewarhq/dewar/local/minimesos/wire"
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/test/bubble"
-	"github.com/dewarhq/dewar/test/memnet"
+	"github.com/dewarhq/dewar/test/support/bubble"
+	"github.com/dewarhq/dewar/test/support/memnet"
 )
 
 // Config describes a cluster. The zero value is one scheduler node and three hosts.

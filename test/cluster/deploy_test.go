@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // appFile writes a new job file. Each job is its name, a comma and its other fields.

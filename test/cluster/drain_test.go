@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/soak"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/soak"
 )
 
 // watchDrain waits until a job has left a host and all instances are ready. It calls disturb

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // This file has the faults that hide serving tasks from the scheduler, and histories that are about them.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/dewarhq/dewar/local/minimesos/faults"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 const fixedPort = "ports: {db: 5000}"

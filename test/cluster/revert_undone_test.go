@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/test/cluster"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 func TestRevertSkipsUndoneRelease(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // expectStale checks that the views of web on a node give a reason for being stale, or none if it is empty.

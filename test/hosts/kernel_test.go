@@ -12,10 +12,10 @@ import (
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/registry"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/registry"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 const service = `processes:

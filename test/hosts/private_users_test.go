@@ -10,10 +10,10 @@ import (
 
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/registry"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/registry"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // The process "other" keeps the task's user namespace alive while "main" restarts.

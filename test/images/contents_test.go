@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/registry"
+	"github.com/dewarhq/dewar/test/support/registry"
 )
 
 func TestEmptyEntrypoint(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/support/programs"
 )
 
 // The command of dewar exec can open /dev/stdout, although the caller's files and pipes keep their owner.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/registry"
+	"github.com/dewarhq/dewar/test/support/registry"
 )
 
 // The guide's examples that require a registry serve requests. Like the official images, these start

@@ -17,9 +17,9 @@ import (
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/netns"
-	"github.com/dewarhq/dewar/test/soak"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/netns"
+	"github.com/dewarhq/dewar/test/support/soak"
 )
 
 // netHost is a fixture in a network namespace, whose default route leads to a switch of the

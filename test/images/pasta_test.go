@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/proc"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 func TestNameServers(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/cache"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/registry"
-	"github.com/dewarhq/dewar/test/soak"
+	"github.com/dewarhq/dewar/test/support/cache"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/registry"
+	"github.com/dewarhq/dewar/test/support/soak"
 )
 
 // service is an image of Debian's packages. It listens at $PORT and keeps its state in /data.

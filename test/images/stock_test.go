@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/shim/protocol"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/registry"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/registry"
 )
 
 // An image's program finds what stock servers expect: as root, after it has dropped its privileges,

@@ -10,7 +10,7 @@ import (
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // Without an image, TMPDIR is short, leads to the sandbox's .tmp, and stays valid after the task if it

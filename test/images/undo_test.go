@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/registry"
+	"github.com/dewarhq/dewar/test/support/registry"
 )
 
 // Neither a failed release with another USER, nor gc during its deployment, takes anything from the

@@ -9,8 +9,8 @@ import (
 
 	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/sandbox/userns"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/registry"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/registry"
 )
 
 // busyboxLayer returns a layer with a shell, the user web, and files of several owners.

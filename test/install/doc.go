@@ -1,7 +1,7 @@
 // Package install tests the packages where users install them: on a fresh, minimal Debian
 // without a network and with systemd as init, and in a root directory for rpm.
 //
-//	first.sh ─▶ reboot ─▶ second.sh ─▶ crash ─▶ third.sh    with systemd, on one disk, in a guest of test/vm
+//	first.sh ─▶ reboot ─▶ second.sh ─▶ crash ─▶ third.sh    with systemd, on one disk, in a guest of test/cmd/vm
 //	bare.sh                                                 without systemd, on another disk, at native speed
 //
 // The scripts contain an administrator's commands. They stop at the first command that fails,

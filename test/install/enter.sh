@@ -1,5 +1,5 @@
 #!/bin/sh
-# enter.sh DISK COMMAND…: runs it in this directory, with a disk of test/vm as its root
+# enter.sh DISK COMMAND…: runs it in this directory, with a disk of test/cmd/vm as its root
 # and the host's files below /host. In a mount and a pid namespace of its own.
 set -e
 here=$PWD

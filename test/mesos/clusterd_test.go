@@ -17,8 +17,8 @@ import (
 	"github.com/dewarhq/dewar/local/minimesos/cgroupmgr"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // agentRootCgroup returns a new cgroup in the unified hierarchy for an agent's containers.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/dewarhq/dewar/local/minimesos"
 	"github.com/dewarhq/dewar/local/minimesos/faults"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // If no supervisor has recorded a LAUNCH, the task is reported as TASK_DROPPED within

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// These directories have the tests that judge Dewar's programs from outside. test/lanes runs the
+// These directories have the tests that judge Dewar's programs from outside. test/cmd/lanes runs the
 // last release's version of them against the tree's programs.
 var (
 	blackBoxDirs = []string{"cli", "observer/daemon", "test", "test/faults", "test/hosts", "test/images", "test/mesos", "test/scheduler"}

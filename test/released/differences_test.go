@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/support/programs"
 )
 
 var testRelease = programs.Release{Commit: "abcdef0123"}

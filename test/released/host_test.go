@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/supervisor/machine"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // TestSameCommandsOnHost compares the last release with the tree, without a cluster.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/soak"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/soak"
 )
 
 // step is one element of a sequence: a command, or the passing of days if args is nil.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // commandTimeout is the time after which a command counts as hung.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // The archive is the directory of a release with format 2. Its last entry restarts a service

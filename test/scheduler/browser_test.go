@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/test/browser"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/transcript"
+	"github.com/dewarhq/dewar/test/support/browser"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
 const (

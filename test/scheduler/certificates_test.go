@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/mtls"
-	"github.com/dewarhq/dewar/test/certs"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/ports"
+	"github.com/dewarhq/dewar/test/support/certs"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/ports"
 )
 
 const day = 24 * time.Hour

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/mtls"
-	"github.com/dewarhq/dewar/test/certs"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/ports"
+	"github.com/dewarhq/dewar/test/support/certs"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/ports"
 )
 
 // The ciphers that Dewar offers to Mesos work on none of its own ports, even with the RSA keys that

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/registry"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/registry"
 )
 
 // command returns a dewar command for the cluster.

@@ -27,14 +27,14 @@ import (
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/idleexecutor"
-	"github.com/dewarhq/dewar/test/mesostest"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/ports"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/soak"
-	"github.com/dewarhq/dewar/test/wait"
-	"github.com/dewarhq/dewar/test/zookeeper"
+	"github.com/dewarhq/dewar/test/support/idleexecutor"
+	"github.com/dewarhq/dewar/test/support/mesostest"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/ports"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/soak"
+	"github.com/dewarhq/dewar/test/support/wait"
+	"github.com/dewarhq/dewar/test/support/zookeeper"
 )
 
 func TestMain(m *testing.M) {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // While its disk is full the scheduler makes no decisions, because an unrecorded decision could be

@@ -13,9 +13,9 @@ import (
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // ownGuestEnv is set in the guest that TestSystemdHost powers off.

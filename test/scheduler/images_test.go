@@ -15,9 +15,9 @@ import (
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/local/minimesos"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/registry"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/registry"
 )
 
 // imageFixture is a `dewar local` with a registry, and an empty store of images.

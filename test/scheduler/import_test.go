@@ -13,7 +13,7 @@ import (
 	"time"
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // migration is a cluster beside an Aurora, and the user who moves its jobs.

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/ports"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/ports"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // An agent fails, and its tasks are replaced on others.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // The executor binary is missing on all agents. The scheduler does not create tasks endlessly, and

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/ports"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/registry"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/ports"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/registry"
 )
 
 const postgresBin = "/usr/lib/postgresql/15/bin"

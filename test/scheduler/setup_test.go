@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/ports"
-	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/ports"
+	"github.com/dewarhq/dewar/test/support/programs"
 )
 
 // A cluster grows with the settings of "Set up a cluster": from one scheduler without certificates to

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/sandbox/cgroup"
-	"github.com/dewarhq/dewar/test/cpuload"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/cpuload"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // Under an agent that creates no cgroups, jobs divide a CPU in proportion to their cpu.

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/ports"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/ports"
 	"github.com/dewarhq/dewar/test/traffic"
 )
 

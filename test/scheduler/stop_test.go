@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // The scheduler's reason for a stop reaches the signal handlers of the task.

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
 )
 
 // An unchanged file replaces no task at any step of an upgrade, although its explicit log mode now

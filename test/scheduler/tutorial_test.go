@@ -13,9 +13,9 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/ports"
-	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/ports"
+	"github.com/dewarhq/dewar/test/support/programs"
 )
 
 // TestTutorial follows the manual on `dewar local`: it deploys a service, debugs a crash, rolls

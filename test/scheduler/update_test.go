@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/test/idleexecutor"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/idleexecutor"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // update begins to bring a service to a command, and returns its path in the API. If the

@@ -18,9 +18,9 @@ import (
 
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/ports"
-	"github.com/dewarhq/dewar/test/unkillable"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/ports"
+	"github.com/dewarhq/dewar/test/support/unkillable"
 )
 
 // stagedFailure is a job that fails in one way.

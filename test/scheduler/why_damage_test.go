@@ -16,7 +16,7 @@ import (
 	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // damageTask calls damage with the current state of a task on the first agent.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/ports"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/ports"
 )
 
 // A suspended process looks ready to the scheduler, so only the observer can report it.

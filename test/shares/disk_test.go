@@ -12,10 +12,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/sandbox/cgroup"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
-// nullBlkModule exists if the kernel can create slow disks, as in the guests of test/vm.
+// nullBlkModule exists if the kernel can create slow disks, as in the guests of test/cmd/vm.
 const nullBlkModule = "/sys/module/null_blk"
 
 // requireController skips the test unless it runs as root and tasks can use a controller. It

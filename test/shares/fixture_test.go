@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/sandbox/cgroup"
-	"github.com/dewarhq/dewar/test/cpuload"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/programs"
+	"github.com/dewarhq/dewar/test/support/cpuload"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
 )
 
 // fixture is a task root whose tasks run busy loops.

@@ -12,8 +12,8 @@ import (
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // io.read and io.write limit a task and a process, also a process with limits of its own, and

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // io.weight divides a busy disk between the processes of a task and between tasks, with either

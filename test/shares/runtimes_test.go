@@ -13,8 +13,8 @@ import (
 
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // allocate returns a command that briefly uses that much memory.

@@ -9,9 +9,9 @@ import (
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/sandbox/cgroup/scope"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // Tasks in scopes divide a CPU in proportion to their cpu. A daemon-reload changes nothing, and a

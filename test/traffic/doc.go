@@ -1,4 +1,4 @@
 // Package traffic sends requests through examples/shop on a local cluster, and counts those that
 // fail during an event, such as an update or a crash. Its test requires that planned events fail
-// none, and test/bench reports the counts for all events.
+// none, and test/cmd/bench reports the counts for all events.
 package traffic

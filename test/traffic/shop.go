@@ -15,7 +15,7 @@ import (
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/test/ports"
+	"github.com/dewarhq/dewar/test/support/ports"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/dewarhq/dewar/task/file"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 var rewrite = flag.Bool("rewrite", false, "update the golden files testdata/*.want")

@@ -14,7 +14,7 @@ import (
 	"github.com/dewarhq/dewar/local/minimesos/agent"
 	"github.com/dewarhq/dewar/local/minimesos/cgroupmgr"
 	"github.com/dewarhq/dewar/local/minimesos/link"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // With cgroups, even a process that has left the session and lost its parent is killed. The

@@ -11,7 +11,7 @@ import (
 
 	"github.com/dewarhq/dewar/local/minimesos/agent"
 	"github.com/dewarhq/dewar/local/minimesos/link"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 func (fx *fixture) hasExecutorDir(executor string) bool {

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/local/minimesos/agent"
-	"github.com/dewarhq/dewar/test/soak"
+	"github.com/dewarhq/dewar/test/support/soak"
 )
 
 // Many agents can run in one process, with 20 executors each. Idle agents use almost no CPU

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // newRoot creates a child of the test's own cgroup, and checks that it can be removed.

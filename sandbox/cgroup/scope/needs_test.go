@@ -1,5 +1,5 @@
 package scope
 
-import "github.com/dewarhq/dewar/test/needs"
+import "github.com/dewarhq/dewar/test/support/needs"
 
 var _ = needs.Package{Repeat: needs.InV2Guest}

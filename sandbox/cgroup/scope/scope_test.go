@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/sandbox/cgroup"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 const enterEnv = "DEWAR_TEST_ENTER"

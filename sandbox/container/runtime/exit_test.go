@@ -17,9 +17,9 @@ import (
 
 	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/programs"
-	"github.com/dewarhq/dewar/test/unkillable"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/unkillable"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 // scopes are the two kinds of runs: without an init and with one.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // createBusyboxRoot creates a root file system from a static busybox.

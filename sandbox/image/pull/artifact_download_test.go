@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // respondRaw writes a response as it is, and closes the connection.

@@ -24,8 +24,8 @@ import (
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/sandbox/image"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/test/needs"
-	"github.com/dewarhq/dewar/test/wait"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/wait"
 )
 
 var (

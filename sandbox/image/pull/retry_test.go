@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/bubble"
+	"github.com/dewarhq/dewar/test/support/bubble"
 )
 
 func TestFailover(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/local/minimesos/cgroupmgr"
-	"github.com/dewarhq/dewar/test/needs"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

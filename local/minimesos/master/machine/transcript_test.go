@@ -3,7 +3,7 @@ package machine
 import (
 	"testing"
 
-	"github.com/dewarhq/dewar/test/transcript"
+	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
 // Each file of testdata contains commands for a master (see cluster_test.go) and all

@@ -1,0 +1,25 @@
+// Command bench measures Dewar and comparable programs, and writes the tables of
+// docs/contributing/benchmarks.md, which describes the methods.
+//
+//	go run ./test/cmd/bench -bin bin [-nomad PATH] [-baseline DIR] [-only RE] [-json FILE] [-doc FILE]
+//
+// It measures the programs in -bin and the peers that are installed (bash, runc, s6, runit,
+// supervisord). Programs that are compared take turns, so that a busy moment affects all of them.
+//
+// The measurement "cluster" requires root. It compares dewar local with -nomad, with the build in
+// -baseline, and with Dewar on the Mesos in DEWAR_TEST_MESOS, and is skipped without any of them.
+// Each run has new mount, network and PID namespaces with only a loopback interface. Nomad is never
+// executed outside of them, or on a host that has another Nomad.
+//
+// The measurement "traffic" reads examples/shop in the working directory; see test/traffic.
+//
+// Measurements of cgroups are made once with each available kind: the host's own; on a hybrid host
+// also v1 and v2 alone (test/cmd/newgroups), where v2 has no controllers; and v2 with controllers in an
+// emulated guest (test/cmd/vm), unless -guests=false.
+//
+// Measurements of executors use minimesos, which runs in this program. The times of a launch's
+// stages come from the files that shim and supervisor write anyway, and from the moments at which
+// their programs are opened.
+//
+// This program is its own payload; see commands.
+package main

@@ -1,0 +1,54 @@
+// Command lanes runs the module's tests in several environments, called lanes: as root, as an
+// ordinary user, with only one cgroup version visible, and in guests with other kernels. It
+// fails if a test fails or runs in no lane.
+//
+//	go run ./test/cmd/lanes [-short] [-race=false] [-once] [-timeout 20m] [-guest 40m] [-run RE] [-lanes v2,v1] [packages]
+//
+// It prints what go test would print, then a summary of each lane, then each test that was
+// skipped in every lane, with the reasons.
+//
+//	lanes ──▶ go test -json …                             root, with and without -race
+//	   ├────▶ go test -json -exec "lanes as-user …" …     the user lane
+//	   │           └─▶ lanes as-user ─ setuid, execve ─▶ the test binary
+//	   ├────▶ go test -json …                             the last release's tests, in its source
+//	   ├────▶ go test -json -exec "newgroups -view …" …   a lane for each view
+//	   ├────▶ vm -c v2 … lanes in-guest …                 a lane for each guest
+//	   │           └─▶ test2json ─▶ lanes in-cgroup ─ execve ─▶ each test binary
+//	   └────▶ go test -json …                             tests that boot their own guests
+//
+// # Selection
+//
+// Tests declare what they need by calling package needs, and declarations.go reads those calls
+// from the source. Only test/released names packages, for its own lane. With -short, lanes runs
+// the short unit tests and the quick tests or smoke tests of the integration packages, and
+// prints how many tests it has omitted in each top-level directory.
+//
+// # Users
+//
+// When root starts it, the user lane runs as nobody (or DEWAR_LANE_USER), with its own HOME,
+// TMPDIR and XDG directories. That user cannot read root's module and build caches, and often
+// not the work tree. The programs are therefore built beforehand and passed in DEWAR_BIN, and
+// an unreadable work tree is copied. The lane omits unit test packages that do not call needs.User.
+//
+// When an ordinary user starts it, only the user lane runs. Tests that need root or a guest
+// are listed but do not fail the run.
+//
+// # Guests
+//
+// One guest is booted for all test binaries of a lane. On cgroup v2 each binary is alone in a
+// cgroup that has every controller, like a systemd service with Delegate=yes. If guests cannot
+// be booted, the tests that need one are listed, and fail the run only with
+// DEWAR_TEST_STRICT=1.
+//
+// # Failures
+//
+// A data race, a panic, a timeout, a build error or a leaked process always fails the run, and
+// is never retried. So does a data race in a child process of a test that passes.
+//
+// Other failed tests are rerun once, after all lanes have finished. A test that passes then
+// still fails the run, unless it is listed with a reason in test/flaky.txt. With -once nothing
+// is rerun.
+//
+// A test of the last release may fail if test/released/differences.yaml accepts that, or if it
+// passes on the rerun.
+package main

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/dewarhq/dewar/test/released"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
+)
+
+// releasedLane runs the last release's tests against the tree's programs. A change that breaks a
+// released behavior passes the other lanes if it also edits the test's expectation.
+const releasedLane = "released"
+
+// releasedLanes returns that lane, unless it was not requested or the clone lacks the release.
+func (p *planner) releasedLanes() ([]*lane, error) {
+	if !p.opts.wants(releasedLane) {
+		return nil, nil
+	}
+	release := programs.LastRelease()
+	if err := release.CheckHistory(); err != nil {
+		if needs.Strict() {
+			return nil, err
+		}
+		printf(os.Stdout, "the lane %s cannot run: %v\n", releasedLane, err)
+		return nil, nil
+	}
+	differences, err := released.LoadDifferences(release)
+	if err != nil {
+		return nil, err
+	}
+	source := filepath.Join(p.workDir, "release")
+	if err := os.Mkdir(source, 0o755); err != nil {
+		return nil, err
+	}
+	if err := release.Extract(source); err != nil {
+		return nil, err
+	}
+	if err := continueAfterErrors(source); err != nil {
+		return nil, err
+	}
+	module, err := goTool(source, "list", "-m")
+	if err != nil {
+		return nil, err
+	}
+	prefix := strings.TrimSpace(module) + "/"
+	l := p.hostLane(releasedLane, "the tests of "+release.String(), func(pkg *testPackage) bool {
+		return released.RunsTestsOf(strings.TrimPrefix(pkg.ImportPath, prefix))
+	})
+	l.tree = source
+	l.secondary = true
+	l.accept = func(t testID, output string) bool {
+		return differences.Accept(strings.TrimPrefix(t.String(), prefix), output)
+	}
+	return p.filter(l), nil
+}
+
+// continueAfterErrors makes the CLI scripts in a release's source go on after a failed command, so
+// that an accepted difference does not hide the rest of its script. testscript has no flag for that.
+func continueAfterErrors(source string) error {
+	const params = "testscript.Params{"
+	path := filepath.Join(source, released.ScriptRunner)
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	if !bytes.Contains(text, []byte(params)) {
+		return fmt.Errorf("the release's %s does not contain %q", released.ScriptRunner, params)
+	}
+	return os.WriteFile(path, bytes.ReplaceAll(text, []byte(params), []byte(params+"ContinueOnError: true,")), 0o644)
+}

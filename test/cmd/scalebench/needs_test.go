@@ -1,0 +1,5 @@
+package main
+
+import "github.com/dewarhq/dewar/test/support/needs"
+
+var _ = needs.Package{AnyUser: true, Integration: true, NoRace: true}

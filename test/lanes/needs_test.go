@@ -1,5 +1,0 @@
-package main
-
-import "github.com/dewarhq/dewar/test/needs"
-
-var _ = needs.Package{AnyUser: true, Integration: true, NoRace: true}
