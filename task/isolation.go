@@ -57,7 +57,7 @@ const (
 type Seccomp string
 
 const (
-	SeccompDefault Seccomp = "default" // those that runc's default profile allows
+	SeccompDefault Seccomp = "default" // those that Moby's default profile allows
 	SeccompNone    Seccomp = "none"    // all
 )
 

@@ -98,7 +98,7 @@ var tasks = structure[taskSpec]{
 		field("max_concurrency", integer(0), func(t *taskSpec) *int { return &t.MaxConcurrency }, "Maximum number of processes that run at once. 0: no limit."),
 		field("finalization_wait", duration, func(t *taskSpec) *task.Duration { return &t.FinalizationWait }, "Total time allowed for stopping the running processes and running the final ones."),
 		field("no_new_privs", boolean, func(t *taskSpec) *bool { return &t.NoNewPrivs }, "Prevent processes from gaining privileges through setuid programs such as sudo and su."),
-		field("user", text, func(t *taskSpec) *string { return &t.User }, "USER or USER:GROUP that the processes run as, by name or ID. Default: the image's user, else the job's role, else the user who starts the task."),
+		field("user", text, func(t *taskSpec) *string { return &t.User }, "USER or USER:GROUP that the processes run as, by name or ID. Default: the image's user, else in a cluster the job's role, else the user who starts the task."),
 		field("oom", choice(task.OOMs), func(t *taskSpec) *task.OOM { return &t.OOM },
 			"What to kill when a memory limit is exceeded. process: the process that the kernel selects. group: all of the task's processes, which may then restart. task: all processes, and the task fails."),
 		field("disk_action", choice(task.DiskActions), func(t *taskSpec) *task.DiskAction { return &t.DiskAction }, "Whether the task fails or only warns when it exceeds its disk limit."),

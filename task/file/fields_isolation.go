@@ -21,7 +21,7 @@ var isolations = structure[task.Isolation]{
 		field("rootfs", text, func(i *task.Isolation) *string { return &i.RootFS }, "Absolute path of a directory or a .tar to use as the root file system. Default: the host's."),
 		field("volumes", listOf(volumes.kind()), func(i *task.Isolation) *[]task.Volume { return &i.Volumes }, "Host files and directories to mount in the task."),
 		field("capabilities", listOf(choice(task.Capabilities)), func(i *task.Isolation) *[]string { return &i.Capabilities }, "Capabilities of the processes. Default: for root, Docker's except CAP_MKNOD; otherwise none."),
-		field("seccomp", choice(task.Seccomps), func(i *task.Isolation) *task.Seccomp { return &i.Seccomp }, "default: allow the system calls of runc's default profile. none: allow all."),
+		field("seccomp", choice(task.Seccomps), func(i *task.Isolation) *task.Seccomp { return &i.Seccomp }, "default: allow the system calls of Moby's default profile. none: allow all."),
 	},
 }
 

@@ -95,12 +95,12 @@ const (
 
 // Codes of a veto.
 const (
-	VetoResources         = "resources"          // the agent has too little CPU, memory, disk, GPUs or ports free
+	VetoResources         = "resources"          // the agent has too little CPU, memory, disk, GPUs or ports free, or they are kept for another task
 	VetoFixedPort         = "fixed_port"         // a fixed port is in use or not offered
 	VetoConstraint        = "constraint"         // a constraint does not match
 	VetoLimit             = "limit"              // a limit constraint is reached
 	VetoDedicated         = "dedicated"          // the agent is for other jobs, or for jobs with GPUs
-	VetoExcluded          = "excluded"           // the agent is drained, shutting down, lost, kept for a preemptor or an update, or being left by the instance
+	VetoExcluded          = "excluded"           // the agent is drained, shutting down, lost or being left by the instance, or keeps failing the job's tasks
 	VetoMaintenance       = "maintenance"        // the Mesos master has scheduled maintenance
 	VetoDefaultRole       = "default_role"       // storage cannot use an offer to the Mesos role *
 	VetoReservation       = "reservation"        // what is missing is reserved for an instance with storage
