@@ -58,29 +58,16 @@ On a terminal, the command shows a live process tree; press d to detach, or ? fo
 Otherwise, it prints one line per event to stderr; processes that log to the
 console write to stdout. With --json, it prints only journal records, one per line.
 
-SIGINT (Ctrl-C), SIGTERM and SIGHUP stop the task with a grace period of finalization_wait,
-but at least one minute. A second signal kills it immediately. As PID 1 of a container, the
-command also reaps orphans and stops the task on SIGQUIT. Under nohup, it ignores SIGHUP.
-
-With --init, SIGINT, SIGTERM and SIGQUIT stop the task. The command forwards SIGHUP,
-SIGUSR1, SIGUSR2, SIGWINCH, SIGALRM, SIGCONT and SIGPWR to the main process, and exits
-with that process's status. Ignoring ephemeral and final processes, the main process is
-the first one that no other process depends on; --init=PROCESS selects another.
-
-With --detach, the command returns once the task is active. If that fails, the task is kept,
-and the exit status is 111.
+Ctrl-C stops the task gracefully, and a second one kills it.
 
 Every invocation creates a new task with an empty sandbox. --replace stops the old task
-gracefully, and only if FILE is valid. With --detach, a replacement that has begun to stop
-the old task finishes even if this command is killed, unless "dewar stop" follows.
+gracefully, and only if FILE is valid.
 
 --atomic waits until the new task is ready, by default for up to 10 minutes, and then watches
 it for crashes. If the release fails, the old task starts again with its sandbox and ports,
 and the exit status is 1. Changes to data are not undone.
 
-If --task-id names an active task, the command attaches to it, starting a shim if necessary;
-FILE must match what the task was launched from. If it names a finished task, the command
-prints the result and exits with status 5. --replace removes that task, including its logs.
+For signals, --init and --task-id, see reference/host.md in the manual.
 
 Exit status: 0 SUCCESS, 1 FAILED, 3 KILLED, 4 LOST, 5 already finished.`,
 		Example: `  dewar run web.yaml
