@@ -31,6 +31,9 @@ func mix(x uint64) uint64 {
 
 // nextDue returns when the check is due after an attempt that has just finished, and the number
 // of attempts that are skipped because less than half of their interval remains.
+//
+// After a success, the check shifts toward its own offset, so that tasks that started together are
+// not probed together. After a failure it does not, so that the times in task.Detection hold.
 func (s *schedule) nextDue(now time.Time, o judge.Outcome) (due time.Time, missed int) {
 	due = s.due.Add(s.Interval)
 	if o == judge.OK {

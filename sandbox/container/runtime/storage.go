@@ -53,6 +53,7 @@ func (s *stage) handOverStorage(volume *os.File, v task.Volume) {
 		return
 	}
 	// The new user must have files or be the first to, and the owner must not lose access to its own.
+	// Root keeps that access only with CAP_DAC_OVERRIDE, and otherwise counts as any other user.
 	files := userns.SampleOwners(procPath(volume))
 	mayTake := files[uid] && !files[owner]
 	if owner == root && slices.Contains(s.setup.Isolation.CapabilitiesOf(true), "CAP_DAC_OVERRIDE") {
