@@ -73,17 +73,22 @@ func isPeriodic(request launch.Request) bool {
 	return err == nil && contents.ExplicitMinDuration // launch.Prepare has reported any error
 }
 
-// isServing reports whether a task is ready, and has a service process that stays up: one that is
-// not failing, and of which no retained run has exited at once with status 0, as a poller's do.
+// isServing reports whether a task is ready, and has a server that stays up. That is a process that
+// does not keep failing, and of which no retained run has exited at once with status 0, as a poller's do.
 func isServing(v *taskdir.View) bool {
 	if v.Launch == nil || !v.Summary().Ready {
 		return false
 	}
 	exitedAtOnce := func(run machine.Run) bool { return run.State == machine.RunSuccess && uptime(run) < minServerUptime }
-	for _, i := range machine.Services(&v.Launch.Task) {
+	servers := machine.Services(&v.Launch.Task)
+	if len(servers) == 0 { // a server need not have a restart policy
+		servers = machine.MainProcesses(&v.Launch.Task)
+	}
+	for _, i := range servers {
 		p := &v.State.Processes[i]
-		isFailing := p.Failing(taskdir.Now().Wall) != nil
-		if !isFailing && !slices.ContainsFunc(p.History, exitedAtOnce) {
+		streak := p.Failing(taskdir.Now().Wall)
+		keepsFailing := streak != nil && streak.Repeated()
+		if p.Retired == "" && !keepsFailing && !slices.ContainsFunc(p.History, exitedAtOnce) {
 			return true
 		}
 	}

@@ -13,8 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/test/support/needs"
 	"golang.org/x/sys/unix"
+
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // vmMountPrefix is where the test VMs (test/cmd/vm) mount file systems with project quotas.

@@ -11,9 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/dewarhq/dewar/test/support/bubble"
 	"github.com/dewarhq/dewar/test/support/needs"
-	"golang.org/x/sys/unix"
 )
 
 // mustWalk walks a directory without pausing.

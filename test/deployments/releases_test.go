@@ -28,6 +28,7 @@ type brokenRow struct {
 	options  options
 
 	host, cluster outcomes
+	hostOnly      bool
 }
 
 // options are the settings of a deployment: flags on a host, and the job's fields in a cluster.
@@ -72,8 +73,10 @@ func TestReleases(t *testing.T) {
 	for _, row := range broken {
 		start("tree/host/"+row.name+"/first", treeHost, row.first(row.host))
 		start("tree/host/"+row.name+"/replacement", treeHost, row.replacement(row.host))
-		start("tree/cluster/"+row.name+"/first", treeCluster, row.first(row.cluster))
-		start("tree/cluster/"+row.name+"/replacement", treeCluster, row.replacement(row.cluster))
+		if !row.hostOnly {
+			start("tree/cluster/"+row.name+"/first", treeCluster, row.first(row.cluster))
+			start("tree/cluster/"+row.name+"/replacement", treeCluster, row.replacement(row.cluster))
+		}
 	}
 	for _, row := range healthy {
 		start("tree/host/"+row.name, treeHost, row.test)

@@ -135,6 +135,20 @@ var broken = []brokenRow{
 		cluster: outcomes{first: unnoticed, replacement: unnoticed}, // a limit: it looks like a poller
 	},
 	{
+		name:     "usage after a server that has just crashed",
+		previous: process("web", "test $DEWAR_RUN != 0 && exec app "+openPort+" work", httpCheck),
+		release:  usage,
+		host:     outcomes{first: warned, replacement: undone},
+		hostOnly: true,
+	},
+	{
+		name:     "usage after a server without a restart policy",
+		previous: "{name: web, cmdline: exec app work}",
+		release:  usage,
+		host:     outcomes{first: warned, replacement: undone},
+		hostOnly: true,
+	},
+	{
 		name:    "server hangs",
 		release: web("idle "+openPort, httpCheck),
 		options: options{timeout: "5s"},
