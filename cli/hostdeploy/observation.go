@@ -22,9 +22,9 @@ type observation struct {
 	whyNotReady string
 
 	// These three concern only processes that are neither ephemeral nor final.
-	failedRuns     int    // in total; that includes runs that a liveness check has stopped
-	crashLoop      string // a process whose last three runs have failed early, or ""
-	hasHeldProcess bool   // an operator has stopped one
+	failedRuns        int    // in total; that includes runs that a liveness check has stopped
+	crashLoop         string // a process whose last three runs have failed early, or ""
+	hasRestingProcess bool   // see isResting
 
 	unserved       string // see findUnserved
 	immediateExits int    // see immediateExits; 0 if the task is known to work although it exits
@@ -52,8 +52,8 @@ func (r *Replacement) observe(v *taskdir.View) observation {
 			continue
 		}
 		o.failedRuns += p.Failed
-		if p.HeldBy != "" {
-			o.hasHeldProcess = true
+		if r.isResting(&p, summary.Listed) {
+			o.hasRestingProcess = true
 		}
 	}
 	if v.State.Result == machine.Success {
@@ -62,6 +62,25 @@ func (r *Replacement) observe(v *taskdir.View) observation {
 		o.immediateExits = immediateExits(v)
 	}
 	return o
+}
+
+// isResting reports whether a process is meant to stay down for the rest of the trial, so that the task
+// cannot be ready again. Either an operator has stopped it, or it is a side job, such as a warm-up or an
+// hourly report: the task's servers are up without it, and the file gives it no retry within a timeout.
+func (r *Replacement) isResting(p *machine.ProcessState, serversAreUp bool) bool {
+	switch {
+	case p.HeldBy != "":
+		return true
+	case !serversAreUp:
+		return false
+	case p.Retired == machine.RetiredFailed:
+		return true
+	}
+	last := p.Last()
+	if last == nil || last.State != machine.RunFailed {
+		return false
+	}
+	return time.Duration(p.NextStart-last.Ended.Boot) > r.Timeout
 }
 
 // isPeriodic reports whether a request sets min_duration, which shows that its processes may exit.

@@ -126,7 +126,7 @@ func (t *trial) continueWatch(o observation) testResult {
 	case t.failedWatches >= maxFailedWatches:
 		return failedWith("task %s failed in %d watches", t.id, t.failedWatches)
 	}
-	mayBegin := o.ready || o.hasHeldProcess // a task with a stopped process is never ready
+	mayBegin := o.ready || o.hasRestingProcess
 	if !t.isWatching() && mayBegin {
 		t.watchEnd = o.at.Add(t.watchLength)
 	}
@@ -145,7 +145,7 @@ func (t *trial) passWatch(o observation) testResult {
 	if o.ready {
 		return passed
 	}
-	return passedWith("no process of task %s has failed in its watch, but the task is not ready now: %s", t.id, o.whyNotReady)
+	return passedWith("task %s has passed its watch, but is not ready now: %s", t.id, o.whyNotReady)
 }
 
 // cutWatchShort returns the result of the watch at the deadline. The timeout limits the wait for

@@ -22,7 +22,7 @@ func advance(o *observation, event rune) {
 		o.crashLoop = "web"
 	case 'h':
 		o.ready = false
-		o.hasHeldProcess = true
+		o.hasRestingProcess = true
 	case '0':
 		o.immediateExits++
 	case 'u': // a process stays up

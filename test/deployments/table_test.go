@@ -61,6 +61,12 @@ var healthy = []healthyRow{
 	{name: "poller", release: poller, brokenOnHostBy: "5649243"},
 	{name: "poller with min_duration", release: process("poll", "echo $VERSION >>$SHARED/work", "")},
 	{name: "sidecar that keeps failing", release: server + process("sidecar", "exit 1", "ephemeral: true")},
+	{
+		name:     "hourly side job that fails",
+		release:  server + "{name: report, restart: always, min_duration: 1h, cmdline: app sleep=10s crash}",
+		options:  options{watch: "12s"},
+		hostOnly: true, // a cluster requires the task to be ready
+	},
 	{name: "batch task", release: "{name: report, cmdline: app sleep=2s work-once}", options: options{batch: true}},
 	{
 		name:           "batch task with a check",
