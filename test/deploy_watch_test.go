@@ -54,6 +54,15 @@ func TestCommandsDuringWatch(t *testing.T) {
 			job.finish(3)
 			s.expect(false, "new stops")
 		},
+		"removal": func(s *shop, flags ...string) {
+			job := s.startWatch("10s", flags...)
+			worker := s.worker()
+			must(s.t, syscall.Kill(worker, syscall.SIGSTOP)) // so that it misses the stop
+			defer job.finish(3)
+			defer syscall.Kill(worker, syscall.SIGCONT)
+			s.dewar(0, "stop", "shop")
+			s.dewar(0, "rm", "shop")
+		},
 		"second deployment": func(s *shop, flags ...string) {
 			first := s.startWatch("3s", flags...)
 			s.startJob(s.deployArgs("newer", flags...)...).finish(0)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 	"time"
 
@@ -25,11 +26,7 @@ func (r *Replacement) confirm(ctx context.Context, ready *taskdir.View, deadline
 	t := &trial{id: ready.ID, watchLength: r.Watch, deadline: deadline, replacesServer: r.ReplacesServer}
 	verdict, v := r.awaitVerdict(t, ready)
 	if verdict == abandoned {
-		stopped, err := r.Controller.Wait(ctx, v.Dir)
-		if err != nil {
-			return err
-		}
-		return cmdutil.SilentExit(tasks.ReportReadiness(r.IO, r.Finder, stopped))
+		return r.reportStopped(ctx, v)
 	}
 	if t.watch.failed {
 		tasks.PrintExplanation(r.IO, r.Finder, v)
@@ -64,10 +61,23 @@ func (r *Replacement) awaitVerdict(t *trial, v *taskdir.View) (verdict, *taskdir
 		r.reportProgress(&reported, t, v)
 		reported = *t
 		time.Sleep(observeInterval)
-		if next, err := tasks.Read(v.Dir); err == nil && next.Launch != nil { // an error says nothing about the release
+		next, err := taskdir.Read(v.Dir)
+		if errors.Is(err, fs.ErrNotExist) { // it was stopped and removed
+			return abandoned, v
+		}
+		if err == nil && next.Launch != nil { // other errors say nothing about the release
 			v = next
 		}
 	}
+}
+
+// reportStopped waits for a task that another command is stopping, and explains its result.
+func (r *Replacement) reportStopped(ctx context.Context, v *taskdir.View) error {
+	stopped, err := r.Controller.Wait(ctx, v.Dir)
+	if err != nil {
+		return &cmdutil.ExitError{Code: cmdutil.ExitKilled, Err: fmt.Errorf("task %s was stopped during its watch: %w", v.ID, err)}
+	}
+	return cmdutil.SilentExit(tasks.ReportReadiness(r.IO, r.Finder, stopped))
 }
 
 // reportProgress prints that a watch has failed or begun between two states of a trial.
