@@ -114,9 +114,7 @@ func (d *Deployer) awaitRestored(ctx context.Context, dir task.Dir) bool {
 	v, err := tasks.Read(dir)
 	isHeld := func(p machine.ProcessState) bool { return p.HeldBy != "" && !p.Ephemeral }
 	if err == nil && !slices.ContainsFunc(v.State.Processes, isHeld) { // a stopped process keeps the task from being ready
-		ctx, cancel := context.WithTimeout(ctx, restoreTimeout(v, d.Timeout))
-		defer cancel()
-		v, err = d.Controller.WaitReady(ctx, dir)
+		v, err = d.waitReadyAfterUndo(ctx, dir)
 	}
 	if err != nil {
 		d.IO.Logf("warning: %v", err)
@@ -131,16 +129,38 @@ func (d *Deployer) awaitRestored(ctx context.Context, dir task.Dir) bool {
 	return true
 }
 
-// restoreTimeout returns how long a task may take to be ready after an undo. The retries of its steps
-// do not use up that time.
-func restoreTimeout(v *taskdir.View, timeout time.Duration) time.Duration {
-	timeout = max(timeout, minRestoreTimeout)
+// waitReadyAfterUndo is WaitReady with the timeout of an undo. The retries of steps must not use that up.
+// If there were any, the task gets the time for beginning them, and the timeout again for the last ones.
+func (d *Deployer) waitReadyAfterUndo(ctx context.Context, dir task.Dir) (*taskdir.View, error) {
+	timeout := max(d.Timeout, minRestoreTimeout)
+	first, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	v, err := d.Controller.WaitReady(first, dir)
+	if err == nil || first.Err() == nil {
+		return v, err
+	}
+	retried := countRetriedSteps(dir)
+	if retried == 0 {
+		return nil, err
+	}
+	second, cancel := context.WithTimeout(ctx, timeout+time.Duration(retried)*time.Duration(machine.StepRetryTime))
+	defer cancel()
+	return d.Controller.WaitReady(second, dir)
+}
+
+// countRetriedSteps returns how many steps have been given a retry since a task started over.
+func countRetriedSteps(dir task.Dir) (count int) {
+	v, err := tasks.Read(dir)
+	if err != nil {
+		return 0
+	}
 	for _, p := range v.State.Processes {
-		if p.Tolerable {
-			timeout += time.Duration(machine.StepRetryTime)
+		isStep := p.Tolerable || p.Retired == machine.RetiredFinished
+		if isStep && p.Failures > 0 {
+			count++
 		}
 	}
-	return timeout
+	return count
 }
 
 // putBack returns its ID to a task that was set aside. next, which may be nil, must have finished.

@@ -142,6 +142,9 @@ func (s *service) deploy(version string, r release, opts options, want outcome) 
 	if want.warning && !strings.Contains(output, "\nwarning: ") {
 		s.t.Errorf("version %s: no warning", version)
 	}
+	if want.works != "" && strings.Contains(output, "the service is down") {
+		s.t.Errorf("version %s: the service is reported as down", version)
+	}
 	if !opts.batch {
 		s.forgetWork()
 	}

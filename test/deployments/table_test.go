@@ -203,6 +203,14 @@ var broken = []brokenRow{
 		cluster:  outcomes{first: failed, replacement: undone},
 	},
 	{
+		name:     "server fails and the old step's retry outlasts the timeout",
+		previous: "{name: migrate, max_failures: 2, cmdline: 'test $DEWAR_RUN = 0 || app sleep=23s crash'}," + web("work", "after: [migrate]"),
+		release:  failingServer,
+		options:  options{timeout: "30s"},
+		host:     outcomes{first: failed, replacement: undone},
+		hostOnly: true,
+	},
+	{
 		name:    "limit: unchecked worker hangs",
 		release: withWorker("exec app idle"),
 		host:    outcomes{first: unnoticed, replacement: unnoticed},
