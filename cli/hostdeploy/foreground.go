@@ -6,37 +6,29 @@ import (
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/taskdir"
 )
 
 // ReplaceInForeground implements --replace in the foreground. It stops the previous task, and creates
-// the directory of the new one.
+// the directory of the new one. It does not lock the name, so it cannot use a launch.Handover.
 func (d *Deployer) ReplaceInForeground(ctx context.Context, request launch.Request, l task.Launch) (task.Dir, error) {
-	var previous *taskdir.View
-	staged, err := launch.StageDir(request.Root, l.ID, func(staged task.Dir) error {
-		if err := d.Images.PopulateSandbox(ctx, staged, l); err != nil {
+	return launch.CreateDir(request.Root, l, func(partial task.Dir) error {
+		if err := d.Images.PopulateSandbox(ctx, partial, l); err != nil {
 			return err
 		}
-		dir, err := d.findPrevious(ctx, request.Root, request.ID, l.Task.Name)
-		if err != nil || dir == "" {
-			return err
-		}
-		previous, err = tasks.Read(dir)
-		return err
+		return d.stopForGood(ctx, request.Root, request.ID, l.Task.Name) // last, so that it keeps running if a download fails
 	})
-	if err != nil {
-		return "", err
-	}
-	if previous == nil {
-		return launch.CommitDir(staged, l, launch.Handover{}, func(task.Dir) error { return nil })
-	}
-	stop := func(task.Dir) error { return d.stopForGood(ctx, previous, request.ID) }
-	return launch.CommitDir(staged, l, launch.HandoverFrom(request.Root, previous), stop)
 }
 
-// stopForGood stops a task for good. If the new task reuses its ID, it also removes it.
-func (d *Deployer) stopForGood(ctx context.Context, v *taskdir.View, id string) error {
-	dir := v.Dir
+// stopForGood stops the previous task, if there is one. If the new task reuses its ID, it also removes it.
+func (d *Deployer) stopForGood(ctx context.Context, root, id, name string) error {
+	dir, err := d.findPrevious(ctx, root, id, name)
+	if err != nil || dir == "" {
+		return err
+	}
+	v, err := tasks.Read(dir)
+	if err != nil {
+		return err
+	}
 	if err := tasks.CheckSpace(v); err != nil {
 		return err
 	}
