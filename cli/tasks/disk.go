@@ -44,8 +44,8 @@ func stopFreesSpace(v *taskdir.View) bool {
 	if err != nil || !space.HasInodes() {
 		return false
 	}
-	held, err := disk.CountUnlinkedOnDisk(v.Shim, string(v.Dir))
-	return err == nil && held >= minFreedBytes
+	freed, err := disk.CountFreedByExit(v.Shim, string(v.Dir))
+	return err == nil && freed >= minFreedBytes
 }
 
 // RetryWhileFull calls start until it no longer fails for lack of space. It is for a task that this

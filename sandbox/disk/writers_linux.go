@@ -77,18 +77,17 @@ func (w *writers) bytesWritten() (total int64) {
 // unlinkedBytes returns the size of the files that were deleted from dirs and that a writer
 // still has open.
 func (w *writers) unlinkedBytes(dirs []string) (total int64) {
-	for _, size := range w.unlinkedBytesByDevice(dirs) {
+	for _, size := range findUnlinked(w.pids, dirs) {
 		total += size
 	}
 	return total
 }
 
-// unlinkedBytesByDevice is like unlinkedBytes, with a total for each file system. It omits processes
-// that this user may not inspect.
-func (w *writers) unlinkedBytesByDevice(dirs []string) map[uint64]int64 {
-	totals := map[uint64]int64{}
-	counted := map[fileID]bool{}
-	for _, pid := range w.pids {
+// findUnlinked returns the sizes of the files that were deleted from dirs and that one of the processes
+// has open. It omits processes that this user may not inspect.
+func findUnlinked(pids []int, dirs []string) map[fileID]int64 {
+	sizes := map[fileID]int64{}
+	for _, pid := range pids {
 		fds, _ := os.ReadDir("/proc/" + strconv.Itoa(pid) + "/fd")
 		for _, fd := range fds {
 			link := "/proc/" + strconv.Itoa(pid) + "/fd/" + fd.Name()
@@ -101,13 +100,12 @@ func (w *writers) unlinkedBytesByDevice(dirs []string) map[uint64]int64 {
 			if unix.Statx(unix.AT_FDCWD, link, unix.AT_STATX_DONT_SYNC, statxMask, &st) != nil {
 				continue
 			}
-			if file := fromStatx(&st); file.links == 0 && !counted[file.id] {
-				counted[file.id] = true
-				totals[file.id.dev] += usedBytes(unix.AT_FDCWD, link, 0, file.bytes)
+			if file := fromStatx(&st); file.links == 0 && sizes[file.id] == 0 {
+				sizes[file.id] = usedBytes(unix.AT_FDCWD, link, 0, file.bytes)
 			}
 		}
 	}
-	return totals
+	return sizes
 }
 
 // CountUnlinked returns the size of the files that were deleted from dirs and that a process or its
@@ -118,13 +116,33 @@ func CountUnlinked(pid int, dirs []string) int64 {
 	return w.unlinkedBytes(dirs)
 }
 
-// CountUnlinkedOnDisk is like CountUnlinked, for all files of the file system that contains path.
-func CountUnlinkedOnDisk(pid int, path string) (int64, error) {
+// CountFreedByExit returns the space that the exit of a process and its descendants frees on the file
+// system that contains path. That is the size of their deleted files, unless another process, such as a
+// log shipper, has them open too.
+func CountFreedByExit(pid int, path string) (int64, error) {
 	var st unix.Stat_t
 	if err := unix.Stat(path, &st); err != nil {
 		return 0, &os.PathError{Op: "stat", Path: path, Err: err}
 	}
 	w := writers{root: func() int { return pid }}
 	w.refresh()
-	return w.unlinkedBytesByDevice([]string{"/"})[st.Dev], nil
+	all, err := proc.Descendants([]int{1}, 0)
+	if err != nil {
+		return 0, err
+	}
+	var others []int
+	for _, p := range all {
+		if !slices.Contains(w.pids, p.Pid) {
+			others = append(others, p.Pid)
+		}
+	}
+	everywhere := []string{"/"}
+	shared := findUnlinked(others, everywhere)
+	var total int64
+	for id, size := range findUnlinked(w.pids, everywhere) {
+		if id.dev == st.Dev && shared[id] == 0 {
+			total += size
+		}
+	}
+	return total, nil
 }

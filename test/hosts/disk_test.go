@@ -99,12 +99,14 @@ func TestRestartFreesFullDisk(t *testing.T) {
 		file     string // relative to the sandbox
 		size     string
 		noInodes bool
+		shared   bool // another process has it open too
 		restarts bool
 	}{
 		"in the sandbox":   {file: "spool", size: "32M", restarts: true},
 		"outside the task": {file: "../../.spool", size: "32M", restarts: true},
 		"too small":        {file: "spool", size: "31M"},
 		"on another disk":  {file: "../../../spool", size: "32M"},
+		"shared":           {file: "spool", size: "32M", shared: true},
 		"without inodes":   {file: "spool", size: "32M", noInodes: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -113,6 +115,11 @@ func TestRestartFreesFullDisk(t *testing.T) {
 			h.start(strings.Replace(h.service("old", ""), "cmdline: ", "cmdline: "+leak, 1))
 			pid := h.waitForServer("old")
 			h.fillDisk()
+			if c.shared {
+				spool, err := os.Open(fmt.Sprintf("/proc/%v/fd/3", pid))
+				h.must(err)
+				defer spool.Close()
+			}
 			if c.noInodes {
 				h.useAllInodes()
 			}
