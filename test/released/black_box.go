@@ -1,12 +1,14 @@
 package released
 
 import (
+	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 )
 
-// These directories have the tests that judge Dewar's programs from outside. test/cmd/lanes runs the
-// last release's version of them against the tree's programs.
+// These directories of the last release have the tests that judge Dewar's programs from outside.
+// test/cmd/lanes runs them against the tree's programs.
 var (
 	blackBoxDirs = []string{"cli", "observer/daemon", "test", "test/faults", "test/hosts", "test/images", "test/mesos", "test/scheduler"}
 
@@ -17,6 +19,20 @@ var (
 
 // ScriptRunner is the file that configures the CLI scripts.
 const ScriptRunner = "cli/script_test.go"
+
+// CheckDirs returns an error unless the module at root has tests in all blackBoxDirs and soakDirs.
+func CheckDirs(root string) error {
+	for _, dir := range slices.Concat(blackBoxDirs, soakDirs) {
+		tests, err := fs.Glob(os.DirFS(root), dir+"/*_test.go")
+		if err != nil {
+			return err
+		}
+		if len(tests) == 0 {
+			return fmt.Errorf("no tests in %s, which test/released/black_box.go lists", dir)
+		}
+	}
+	return nil
+}
 
 // RunsTestsOf reports whether the release's tests in a directory of the module are to be run.
 func RunsTestsOf(dir string) bool {

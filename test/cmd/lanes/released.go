@@ -29,15 +29,27 @@ func (p *planner) releasedLanes() ([]*lane, error) {
 		printf(os.Stdout, "the lane %s cannot run: %v\n", releasedLane, err)
 		return nil, nil
 	}
-	differences, err := released.LoadDifferences(release)
-	if err != nil {
-		return nil, err
-	}
 	source := filepath.Join(p.workDir, "release")
 	if err := os.Mkdir(source, 0o755); err != nil {
 		return nil, err
 	}
 	if err := release.Extract(source); err != nil {
+		return nil, err
+	}
+	return p.releasedLanesIn(source, release)
+}
+
+// releasedLanesIn is like releasedLanes, for a release that has been extracted into source.
+func (p *planner) releasedLanesIn(source string, release programs.Release) ([]*lane, error) {
+	if err := released.CheckDirs(source); err != nil {
+		return nil, fmt.Errorf("release %s: %w", release, err)
+	}
+	// The lane selects from the tree's packages, so it would skip a suite that the tree has moved.
+	if err := released.CheckDirs(p.tree); err != nil {
+		return nil, fmt.Errorf("work tree: %w", err)
+	}
+	differences, err := released.LoadDifferences(release)
+	if err != nil {
 		return nil, err
 	}
 	if err := continueAfterErrors(source); err != nil {
