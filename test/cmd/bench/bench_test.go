@@ -40,29 +40,21 @@ func newTestBench(t *testing.T, bin string) *bench {
 	return b
 }
 
-// TestPrivateMemory limits the private memory of a shim and an executor, which does not depend on
-// the load of the host.
+// TestPrivateMemory limits the private memory of a shim, which does not depend on the load of
+// the host.
 func TestPrivateMemory(t *testing.T) {
 	needs.Time(t)
 	b := newTestBench(t, programs.Dir(t))
-	for _, c := range []struct {
-		work, by string
-		maxMB    float64
-	}{
-		{memoryOf1, "shim, own", 1},
-		{oneExecutor, "dewar, own", 6.25},
-	} {
-		report, err := b.measure(func(work string) bool { return work == c.work })
-		if err != nil {
-			t.Fatal(err)
-		}
-		i := slices.IndexFunc(report.Rows, func(r Row) bool { return r.By == c.by })
-		if i < 0 {
-			t.Fatalf("%s: %s was not measured", c.work, c.by)
-		}
-		if got := report.Rows[i].Median; got <= 0 || got > c.maxMB {
-			t.Errorf("%s: %s = %.2f MB, want at most %g MB", c.work, c.by, got, c.maxMB)
-		}
+	rows, err := measureMemory(b, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	i := slices.IndexFunc(rows, func(r Row) bool { return r.By == "shim, own" })
+	if i < 0 {
+		t.Fatal("the shim was not measured")
+	}
+	if got := rows[i].Values[0]; got <= 0 || got > 1 {
+		t.Errorf("the shim has %.2f MB of private memory, want at most 1 MB", got)
 	}
 }
 
@@ -100,8 +92,8 @@ func TestPrint(t *testing.T) {
 func TestKeep(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "json")
 	old := Report{Begun: time.Date(2026, 11, 23, 0, 0, 0, 0, time.UTC), Host: hostinfo.Facts{Commit: "51e2d3a"}}
-	old.add(underMesos, []Row{{By: "old"}})
-	old.add(reopenName, []Row{{By: "older", Measured: "2026-10-01, 0"}})
+	old.add(runOne, []Row{{By: "old"}})
+	old.add(listTasks, []Row{{By: "older", Measured: "2026-10-01, 0"}})
 	old.add("no longer done", []Row{{By: "gone"}})
 	old.add("start, first exec", []Row{{By: "kept"}, {By: "likewise"}})
 	for i := range old.Rows {
@@ -111,7 +103,7 @@ func TestKeep(t *testing.T) {
 		t.Fatal(err)
 	}
 	var r Report
-	r.add(underMesos, []Row{{By: "new"}})
+	r.add(runOne, []Row{{By: "new"}})
 	if err := r.mergePrevious(file); err != nil {
 		t.Fatal(err)
 	}

@@ -13,13 +13,7 @@
 //
 // The measurement "traffic" reads examples/shop in the working directory; see test/traffic.
 //
-// Measurements of cgroups are made once with each available kind: the host's own; on a hybrid host
-// also v1 and v2 alone (test/cmd/newgroups), where v2 has no controllers; and v2 with controllers in an
-// emulated guest (test/cmd/vm), unless -guests=false.
-//
-// Measurements of executors use minimesos, which runs in this program. The times of a launch's
-// stages come from the files that shim and supervisor write anyway, and from the moments at which
-// their programs are opened.
+// The measurement "idle" is in no table. It checks the guarantee that an idle task uses no CPU time.
 //
 // This program is its own payload; see commands.
 package main

@@ -107,19 +107,6 @@ func measureIdle(b *bench) ([]Row, error) {
 	if err = errors.Join(err, r.kill()); err != nil {
 		return nil, err
 	}
-	for _, p := range peers() {
-		rows = append(rows, Row{By: p.name + ", CPU over 30 s", Unit: "ticks"}, Row{By: p.name + ", context switches in 10 s", Unit: "switches"})
-		stop, err := b.sleepersOf(p, 50)
-		if err != nil {
-			return nil, err
-		}
-		time.Sleep(b.settleTime())
-		short, long, err := b.watch(b.markedPids(p.programs))
-		if err = errors.Join(err, stop()); err != nil {
-			return nil, fmt.Errorf("%s: %w", p.name, err)
-		}
-		values = append(values, long.ticks, short.switches)
-	}
 	for i := range rows {
 		rows[i].Values = values[i : i+1]
 	}

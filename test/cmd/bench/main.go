@@ -25,7 +25,6 @@ func main() {
 	flag.StringVar(&o.baseline, "baseline", "", "compare with dewar local of the build in this directory")
 	flag.IntVar(&o.times, "n", 10, "maximum repetitions of each measurement")
 	flag.BoolVar(&o.quick, "quick", false, "one repetition and short waits: shows that it works, measures little")
-	flag.BoolVar(&o.guests, "guests", true, "also measure cgroups in a guest if the host has no v2 controllers")
 	flag.StringVar(&o.only, "only", "", "make only the measurements whose name matches this regular expression")
 	flag.StringVar(&o.json, "json", "", "write the results to this file, and keep its other results")
 	flag.StringVar(&o.document, "doc", "", "update the tables of this page from the results in -json")
@@ -37,9 +36,7 @@ func main() {
 // commands are the modes in which this program is its own payload.
 var commands = map[string]func(args []string) error{
 	"stamp":   func(args []string) error { return stamp(args[0]) },
-	"view":    view,
 	"cluster": clusterMain,
-	"family":  family,
 	"wells":   healthServer,
 	"asks":    runBareProbes,
 }
@@ -57,7 +54,6 @@ type options struct {
 	nomad, mesos, baseline string // the other contestants; each may be empty
 	times                  int
 	quick                  bool
-	guests                 bool // also measure in guests
 	only                   string
 	json, document         string
 }
@@ -116,7 +112,6 @@ type bench struct {
 	options
 	self      string // this program, as a payload
 	tempDir   string // for files
-	tools     string // directory of the programs newgroups and vm
 	markerEnv string // NAME=value in the environment of all started processes
 	next      int
 }
@@ -147,7 +142,6 @@ func newBench(o options, tempDir string) (*bench, error) {
 	if o.quick {
 		o.times = 1
 	}
-	o.guests = o.guests && !o.quick && os.Geteuid() == 0
 	return &bench{options: o, self: self, tempDir: tempDir, markerEnv: fmt.Sprintf("DEWAR_BENCH=%d", os.Getpid())}, nil
 }
 

@@ -21,9 +21,7 @@ const (
 	memoryOf50 = "memory, 50 sleeping processes"
 )
 
-// measurements lists all measurements in order. The last ones leave thousands of control
-// groups and processes to the kernel, which needs many seconds to clean them up and
-// would slow down any measurement after them.
+// measurements lists all measurements in order.
 var measurements = []struct {
 	name    string
 	measure func(*bench) ([]Row, error)
@@ -33,28 +31,17 @@ var measurements = []struct {
 	{firstExec, measureStart},
 	{runOne, measureRunOne},
 	{runContainer, measureRunContainer},
-	{underMesos, measureLaunch},
 	{inSequence, func(b *bench) ([]Row, error) { return compare(b, chain(100), bashChain(100)) }},
 	{inParallel, func(b *bench) ([]Row, error) { return compare(b, wide("wide", 50, 0), bashWide(50)) }},
-	{"1,000 processes, max_concurrency 64", measureThousand},
-	{inAGroup, inViews(inAGroup)},
-	{killFew, inViews(killFew)},
 	{memoryOf1, func(b *bench) ([]Row, error) { return measureMemory(b, 1) }},
 	{memoryOf10, func(b *bench) ([]Row, error) { return measureMemory(b, 10) }},
 	{memoryOf50, func(b *bench) ([]Row, error) { return measureMemory(b, 50) }},
 	{"idle, 50 sleeping processes", measureIdle},
-	{oneExecutor, measureExecutor},
-	{idleExecutors, measureIdleExecutors},
 	{thousandChecks, measureChecks},
 	{printLogs, measurePrintLogs},
 	{searchLogs, measureSearchLogs},
-	{jobLogs, measureJobLogs},
 	{listTasks, measureListing},
 	{scrapeTasks, measureScrape},
-	{reopenName, measureReopen},
-	{"recovering 200 live processes after a supervisor crash", measureTakeover},
-	{usageOf, inViews(usageOf)},
-	{killMany, inViews(killMany)},
 }
 
 // measureStart measures the time from before the program is started to the payload's
@@ -167,21 +154,6 @@ func timed(cmd *exec.Cmd) (ms float64, err error) {
 		return 0, fmt.Errorf("%s: %w\n%s", strings.Join(cmd.Args, " "), err, out)
 	}
 	return float64(time.Since(start)) / 1e6, nil
-}
-
-func measureThousand(b *bench) ([]Row, error) {
-	const n = 1000
-	rows, err := compare(b, wide("thousand", n, 64), fmt.Sprintf("seq %d | xargs -P 64 -n 1 bash -c true", n))
-	for i := range rows {
-		rows[i].Unit = "processes/s"
-		for k, ms := range rows[i].Values {
-			rows[i].Values[k] = n / ms * 1000
-		}
-	}
-	if err == nil {
-		rows[0].By = "xargs -P 64"
-	}
-	return rows, err
 }
 
 // chain returns n processes that run one after the other. Each one runs bash, because

@@ -15,6 +15,9 @@ import (
 	"github.com/dewarhq/dewar/test/support/mesostest"
 )
 
+// waitTimeout limits every wait for a cluster.
+const waitTimeout = time.Minute
+
 // service is a job that runs a command line with bash, restarts it at once, and is updated one
 // instance at a time with a watch of one second.
 type service struct {
@@ -66,6 +69,11 @@ func startDewarCluster(c contestant) (orchestrator, error) {
 	var err error
 	d.scheduler, err = startDaemon(c.Dir, cmd, func() bool { return d.cli("job", "list").Run() == nil })
 	return d, err
+}
+
+func scalar(name string, value float64) mesos.Resource {
+	kind := mesos.SCALAR
+	return mesos.Resource{Name: name, Type: &kind, Scalar: &mesos.Value_Scalar{Value: value}}
 }
 
 func (d *dewarCluster) cli(args ...string) *exec.Cmd {

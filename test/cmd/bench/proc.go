@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/test/support/hostinfo"
 )
@@ -121,6 +124,20 @@ func switchesOf(pid int) (float64, error) {
 			}
 			sum += n
 		}
+	}
+	return sum, nil
+}
+
+// processCPUTime returns the CPU time of processes in nanoseconds: ticks are too coarse
+// for idle processes.
+func processCPUTime(pids ...int) (sum time.Duration, err error) {
+	for _, pid := range pids {
+		var t unix.Timespec
+		clock := int32(^pid)<<3 | 2 // clock_getcpuclockid(3)
+		if err := unix.ClockGettime(clock, &t); err != nil {
+			return 0, fmt.Errorf("read the processor time of process %d: %w", pid, err)
+		}
+		sum += time.Duration(t.Nano())
 	}
 	return sum, nil
 }
