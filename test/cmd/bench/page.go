@@ -23,7 +23,14 @@ func (r *Report) updateDocument(file string) error {
 // fillTables replaces what page has between the markers of each table.
 func (r *Report) fillTables(page string) (string, error) {
 	const end = "<!-- end -->\n"
-	for name, lines := range map[string][][]string{"cluster": r.clusterTable(), "floor": r.floorTable(), "growth": r.growthTable(), "traffic": r.trafficTable()} {
+	tables := map[string][][]string{
+		"cluster": r.clusterTable(),
+		"floor":   r.floorTable(),
+		"growth":  r.growthTable(),
+		"tasks":   r.tasksTable(),
+		"traffic": r.trafficTable(),
+	}
+	for name, lines := range tables {
 		start := "<!-- make bench: " + name + " -->\n"
 		before, rest, _ := strings.Cut(page, start)
 		_, after, found := strings.Cut(rest, end)
@@ -92,6 +99,15 @@ func (r *Report) floorTable() [][]string {
 		lines = append(lines, []string{l.title, r.cell(l.work, l.dewar), r.cell(l.work, l.floor), l.floor})
 	}
 	return lines
+}
+
+func (r *Report) tasksTable() [][]string {
+	return [][]string{
+		{"With 1,000 tasks", "Dewar " + r.version(listTasks, dewarRow)},
+		{"`dewar status` of finished tasks", r.cell(listTasks, dewarRow)},
+		{"The same with an empty cache", r.cell(listTasks, firstListRow)},
+		{"CPU time to scrape the metrics of active tasks", r.cell(scrapeTasks, dewarRow)},
+	}
 }
 
 func (r *Report) growthTable() [][]string {
