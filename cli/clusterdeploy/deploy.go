@@ -135,7 +135,7 @@ func (d *deployment) deployService(ctx context.Context, s *step) error {
 		s.State = stateScheduled
 		return nil
 	case s.Action == actionNone && s.ownsLatestUpdate():
-		// The update is over, but the attempt that started it may not have judged it.
+		// The update is over, but the attempt that started it may not have judged it, so the wait follows.
 	case s.Action == actionCreate, s.Action == actionNone:
 		return nil
 	case done != nil && done.Unchanged:

@@ -8,7 +8,8 @@
 //
 // A job is a service, a batch job or a cron job. Each configuration that is submitted for it is a numbered
 // revision; scaling and stopping create none. A step is the deployment of one job. An attempt is one call of
-// Run, and all attempts with the same jobs belong to one deployment until that is finished (records.go).
+// Run, and all attempts with the same jobs and configurations belong to one deployment until that is
+// finished (records.go).
 //
 // An update replaces the tasks of a service. The scheduler drives it, whether or not the command is alive.
 // Each new task must become ready within start_timeout (10 minutes by default), and stay so for watch (45
@@ -17,7 +18,8 @@
 // processes run and pass their checks, if they have any.
 //
 // A rollback thus concerns one update. An undo is this package's own work, with Options.Atomic: it reverts
-// the other jobs that the failed deployment has changed.
+// the other jobs that the failed deployment has changed. A later "dewar job revert" does not return to an
+// undone release by default.
 //
 // # Phases
 //
@@ -28,7 +30,7 @@
 //
 //	2 Resume (resume.go), with Atomic.       If the earlier deployment is over, its
 //	  Take over the changes of earlier       records are deleted. If it has failed,
-//	  attempts.                              phase 5 comes first, or instead.
+//	  attempts.                              its undo is completed.
 //
 //	3 Deploy (deploy.go). Check the quota    A revision for each job that is created
 //	  for all jobs together; a dry run       or updated. With Atomic, that of a service
@@ -66,7 +68,7 @@
 //
 //	phase 1 or 2     as before                      is the same as the first
 //	phase 3          work is left, or a service     continues; a failure undoes the
-//	                 was not ready at its end       changes of all attempts
+//	                 was not ready after it         changes of all attempts
 //	phase 3          an update is rolling back      only undoes; exit status 1
 //	phase 3          that rollback has ended        continues, and repeats the update
 //	phase 3 or 4     all work was done, with all    is a new deployment; a failure
@@ -76,9 +78,10 @@
 //	                 a job is updating
 //	phase 5          the undo is incomplete, and    completes it, and is then a new
 //	                 no job is updating             deployment; exit status 1 instead
-//	                                                if a revert has failed
+//	                                                if a revert fails meanwhile
 //	phase 5          every revert has ended         is a new deployment
 //
-// A command that stops at canaries is like one that is interrupted in phase 3. A command with other jobs, or
-// more than a day after the last change, is a new deployment, and undoes nothing of the earlier one.
+// A command that stops at canaries is like one that is interrupted in phase 3. If their promotion completes
+// the work, the release has succeeded, whatever is deployed later (hasSucceeded). A command with other jobs,
+// or more than a day after the last change, is a new deployment, and undoes nothing of the earlier one.
 package clusterdeploy

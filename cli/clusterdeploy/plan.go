@@ -55,7 +55,8 @@ func (s *step) chooseAction(rerun, shared bool) (string, error) {
 		return actionCreate, nil
 	}
 	// A migration must run once, however often the command is repeated. The scheduler normally retains its
-	// success for 48 hours. One that has failed runs again.
+	// success for 48 hours. One that has failed runs again, and so does one that another configuration has
+	// replaced in between.
 	if s.Kind == kindBatch && same {
 		switch {
 		case active, shared:

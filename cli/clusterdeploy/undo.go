@@ -22,7 +22,8 @@ import (
 //   - batch jobs and their effects
 //   - new jobs, which keep running even if they are the cause of the failure
 //   - an update that the attempt has joined, unless an atomic attempt at the same deployment has started it
-//   - a job that someone else has since deployed, stopped or removed
+//   - a job that someone else has since deployed, stopped or removed; if a later attempt has overwritten
+//     such a hotfix, the undo returns to the hotfix
 //   - a size that someone has since chosen
 //
 // A job that the deployment has found stopped is reverted, but not stopped again.

@@ -28,12 +28,12 @@ func (r *Replacement) confirm(ctx context.Context, ready *taskdir.View, deadline
 	if verdict == abandoned {
 		return r.reportStopped(ctx, v)
 	}
-	if t.watch.failed {
+	if t.watchTest.failed {
 		tasks.PrintExplanation(r.IO, r.Finder, v)
 	}
 	if verdict == rejected {
 		cause := text.Printable(strings.Join(t.messages(), "; "))
-		if t.watch.failed && r.Watch > 0 {
+		if t.watchTest.failed && r.Watch > 0 {
 			return fmt.Errorf("%s; %w", cause, errFailedWatch)
 		}
 		return errors.New(cause)
@@ -43,7 +43,7 @@ func (r *Replacement) confirm(ctx context.Context, ready *taskdir.View, deadline
 	for _, message := range t.messages() {
 		r.IO.Logf("warning: %s", text.Printable(message))
 	}
-	if t.watch.failed {
+	if t.watchTest.failed {
 		r.IO.Logf("warning: the deployment was not undone, because there is no previous task to start again")
 	}
 	return nil
@@ -86,7 +86,7 @@ func (r *Replacement) reportProgress(before, after *trial, v *taskdir.View) {
 		failure := v.Summary().LastFailure
 		r.IO.Logf("%s %s; waiting for the task to be ready again", failure.Process, text.Printable(failure.Exit))
 	}
-	if after.watchEnd.After(before.watchEnd) && !after.watch.done {
+	if after.watchEnd.After(before.watchEnd) && !after.watchTest.done {
 		length := min(r.Watch, time.Until(after.deadline).Round(observeInterval))
 		r.IO.Logf("watching task %s for %v", v.ID, length)
 	}

@@ -19,11 +19,11 @@
 //
 // The undo file (launch.Undo) says that the previous task is the one to start after a reboot.
 //
-// # Steps
+// # Phases
 //
-// Deployer.Replace performs steps 1 and 7 in the command, and Replacement.Run the others in the worker.
+// Deployer.Replace performs phases 1 and 7 in the command, and Replacement.Run the others in the worker.
 //
-//	step                                       what is stored
+//	phase                                      what is stored
 //
 //	1 Prepare (replace.go, previous.go).       The new task's directory, under a
 //	  Download, lock the name, and choose      temporary name.
@@ -43,7 +43,7 @@
 //	5 With Atomic, hold the trial              Nothing. After an acceptance, the work of
 //	  (trial.go).                              the steps is synced.
 //
-//	6 If step 4 or 5 has failed, undo          The undo file again, the stop of the new
+//	6 If phase 4 or 5 has failed, undo         The undo file again, the stop of the new
 //	  (undo.go): stop the new task, and        task, and a new start in the journal of
 //	  start the previous one again.            the previous one.
 //
@@ -59,23 +59,25 @@
 //
 // # Where success is decided
 //
-// Step 4 fails if the task fails, enters a crash loop or reaches the timeout (tasks.Controller.WaitReady).
+// Phase 4 fails if the task fails, enters a crash loop or reaches the timeout (tasks.Controller.WaitReady).
 // The task is then stopped, even if there is no previous one. Otherwise trial.judge decides, without I/O.
-// It never rejects a release that has no previous task to return to.
+// It never rejects a release that has no previous task to return to. Reaching the timeout in the trial only
+// shortens the watch, unless a run has failed.
 //
 //	exit status   with Atomic
 //
 //	0             The release is accepted, possibly with warnings.
 //	1             It has failed. The last line says whether the previous task is ready again.
 //	3             Another command, or a shutdown, has stopped the new task.
-//	5             One has stopped the previous task in step 2, or something is in use.
+//	5             Another command has stopped the previous task in phase 2; or the host is
+//	              shutting down, or a third task has a volume.
 //	100, 111      Invalid input; a failure of the host, or the death of the worker.
 //
 // # Interruptions
 //
-// Killing the command in step 1 changes nothing, and killing it later does not affect the worker.
+// Killing the command in phase 1 changes nothing, and killing it later does not affect the worker.
 //
-//	in step   "dewar stop NAME"            the host goes down,     the worker is killed
+//	in phase  "dewar stop NAME"            the host goes down,     the worker is killed
 //	                                       and then resumes
 //
 //	2         nothing runs; status 5       the previous task       nothing is started
@@ -84,6 +86,7 @@
 //	6         nothing runs; status 1       the previous task       nothing more is started
 //
 // An undo file that has outlived its worker is settled by the next "dewar resume" or replacement
-// (interrupted.go): the new task is stopped, and the previous one is resumed or replaced. Without Atomic,
-// the file is removed as soon as the new task has started a process.
+// (interrupted.go): the new task is stopped, and the previous one is resumed or replaced. That cannot
+// happen in phase 5, or once an abandoned new task has been ready, because the file is gone. Without
+// Atomic, it is removed as soon as the new task has started a process.
 package hostdeploy

@@ -39,9 +39,9 @@ func (op *Undo) Run(ctx context.Context, streams *cmdutil.IOStreams) (any, error
 	return nil, UndoInterrupted(ctx, controller, u)
 }
 
-// undoInterrupted settles the interrupted replacements of the task with an ID or, if id is empty, with
+// settleEarlierReplacements settles the interrupted replacements of the task with an ID or, if id is empty, with
 // a name. The new task then replaces the version that a resume would have started.
-func (d *Deployer) undoInterrupted(root, id, name string) error {
+func (d *Deployer) settleEarlierReplacements(root, id, name string) error {
 	for _, u := range InterruptedReplacements(d.IO, root) {
 		var err error
 		matchesName := id == "" && u.Name == name

@@ -65,14 +65,14 @@ func (d *Deployer) findPrevious(ctx context.Context, root, id, name string) (tas
 	if stopping, _ := scope.SystemStopping(ctx); stopping { // without an answer from systemd, assume that it is not
 		return "", cmdutil.ConflictError(errors.New("the host is shutting down, so nothing was replaced; deploy again after the boot"))
 	}
-	if err := d.undoInterrupted(root, id, name); err != nil {
+	if err := d.settleEarlierReplacements(root, id, name); err != nil {
 		return "", err
 	}
 	if id != "" {
 		return FindByID(root, id)
 	}
 	dir, err := taskdir.Locations{Root: root}.Active(name)
-	if _, ambiguous := errors.AsType[*taskdir.NotFoundError](err); ambiguous {
+	if _, ambiguous := errors.AsType[*taskdir.NotFoundError](err); ambiguous { // Active returns it only for several matches
 		return "", cmdutil.UsageError(fmt.Errorf(`%w; stop all but one with "dewar kill"`, err))
 	}
 	if err != nil {

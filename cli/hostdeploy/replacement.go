@@ -89,7 +89,7 @@ func (r *Replacement) needsUndoAfterBoot() bool {
 	return interrupted && !r.result.Restored && r.undoFile.Exists()
 }
 
-// replace performs steps 2 to 6; see the package comment.
+// replace performs phases 2 to 6; see the package comment.
 func (r *Replacement) replace(ctx context.Context) error {
 	if err := r.stopPrevious(ctx); err != nil {
 		return errors.Join(err, os.RemoveAll(string(r.Staged)))

@@ -11,8 +11,9 @@ import (
 // and so is a server that prints its usage and is due to run again. With --atomic, a task that has
 // become ready (or has succeeded) is therefore on trial. It must pass two tests, side by side:
 //
-//   - The watch: for a certain time, no run may fail. After a failure, the watch begins again
-//     when the task is ready again, so that a single crash does not undo a release.
+//   - The watch test: one of up to three watches must pass. A watch is a period that passes if no
+//     run fails in it. The next one begins when the task is ready again, so a single crash does
+//     not undo a release.
 //   - The exit test: its servers must not merely exit with status 0.
 //
 // This file decides, without I/O or a clock. observation.go provides the facts.
@@ -45,7 +46,7 @@ type trial struct {
 	failedRuns    int // as of the last observation
 
 	// The results so far. A test that has a result is not repeated.
-	watch, exits testResult
+	watchTest, exitTest testResult
 }
 
 // testResult is the result of one test. The zero value means that there is none yet.
@@ -87,23 +88,23 @@ func (t *trial) judge(o observation) verdict {
 	if o.stopped {
 		return abandoned
 	}
-	if !t.exits.done {
-		t.exits = t.testExits(o)
+	if !t.exitTest.done {
+		t.exitTest = t.testExits(o)
 	}
 	if o.hasFailed() { // also after the watch, while the exit test is open
-		t.watch = failedWith("task %s is %s", t.id, o.result)
+		t.watchTest = failedWith("task %s is %s", t.id, o.result)
 	}
-	if !t.watch.done {
-		t.watch = t.continueWatch(o)
+	if !t.watchTest.done {
+		t.watchTest = t.continueWatch(o)
 	}
 	switch {
-	case t.exits.failed && t.replacesServer && o.canUndo:
+	case t.exitTest.failed && t.replacesServer && o.canUndo:
 		return rejected
-	case t.watch.failed && o.canUndo:
+	case t.watchTest.failed && o.canUndo:
 		return rejected
-	case t.watch.failed: // nothing better could run, and the task may yet recover
+	case t.watchTest.failed: // nothing better could run, and the task may yet recover
 		return accepted
-	case t.watch.done && t.exits.done:
+	case t.watchTest.done && t.exitTest.done:
 		return accepted
 	}
 	return undecided
@@ -148,8 +149,8 @@ func (t *trial) passWatch(o observation) testResult {
 	return passedWith("task %s has passed its watch, but is not ready now: %s", t.id, o.whyNotReady)
 }
 
-// cutWatchShort returns the result of the watch at the deadline. The timeout limits the wait for
-// readiness, so it does not by itself fail a task that was ready in time.
+// cutWatchShort returns the result of the watch test at the deadline. The deadline alone does not fail
+// a task that was ready in time.
 func (t *trial) cutWatchShort(o observation) testResult {
 	switch {
 	case t.failedWatches == 0:
@@ -180,7 +181,7 @@ func (t *trial) testExits(o observation) testResult {
 
 // messages returns what the tests have found.
 func (t *trial) messages() (messages []string) {
-	for _, result := range []testResult{t.exits, t.watch} {
+	for _, result := range []testResult{t.exitTest, t.watchTest} {
 		if result.message != "" {
 			messages = append(messages, result.message)
 		}
