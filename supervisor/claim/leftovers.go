@@ -38,7 +38,8 @@ func (h *Holder) leftovers(ctx context.Context, volume string) ([]int, error) {
 }
 
 // mayHaveStarted reports whether a process may be a descendant of the holder or of a command in it.
-// An administrator's shell is not.
+// Without cgroups, that cannot be known. It is assumed of a process that has one of the holder's
+// users and started after it, unless its terminal suggests an administrator's shell.
 func (h *Holder) mayHaveStarted(pid int) bool {
 	s, err := proc.ReadStat(pid)
 	if err != nil || s.Start < cmp.Or(h.FirstShimStart, h.ShimStart) {
