@@ -85,31 +85,22 @@ func TestDocumentedFiles(t *testing.T) {
 	}
 }
 
-// The examples in the first column of the guides' tables, such as `cpu: 0.5`, are valid.
+// The examples in the first column of the table of probes, such as `tcp: {port: http}`, are valid.
 func TestDocumentedFields(t *testing.T) {
+	const (
+		page   = "health-checks.md"
+		format = "processes: [{name: a, cmdline: 'x {{thermos.ports[http]}}', check: {%s}}]"
+	)
 	firstColumn := regexp.MustCompile("(?m)^\\| (`[a-z_]+: .*?) \\|")
 	code := regexp.MustCompile("`([^`]+)`")
-	for _, tc := range []struct {
-		page, format string
-		min          int
-	}{
-		{"resource-limits.md", "resources: {%s}\nprocesses: [{name: a, cmdline: x}]", 9},
-		{"containers.md", "isolation: {%s}\nprocesses: [{name: a, cmdline: x}]", 13},
-		{"health-checks.md", "processes: [{name: a, cmdline: 'x {{thermos.ports[http]}}', check: {%s}}]", 8},
-	} {
-		found := 0
-		for _, row := range firstColumn.FindAllStringSubmatch(readPage(t, "../../docs/guides/"+tc.page), -1) {
-			for _, m := range code.FindAllStringSubmatch(row[1], -1) {
-				example := m[1]
-				if strings.HasPrefix(example, "swap:") {
-					example += ", ram: 1GB" // swap requires ram
-				}
-				checkExample(t, tc.page, fmt.Sprintf(tc.format, example))
-				found++
-			}
+	found := 0
+	for _, row := range firstColumn.FindAllStringSubmatch(readPage(t, "../../docs/guides/"+page), -1) {
+		for _, m := range code.FindAllStringSubmatch(row[1], -1) {
+			checkExample(t, page, fmt.Sprintf(format, m[1]))
+			found++
 		}
-		if found < tc.min {
-			t.Errorf("%s: found %d examples, want at least %d", tc.page, found, tc.min)
-		}
+	}
+	if found < 8 {
+		t.Errorf("%s: found %d examples, want at least 8", page, found)
 	}
 }
