@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -26,6 +27,10 @@ type observation struct {
 	crashLoop         string // a process whose last three runs have failed early, or ""
 	hasRestingProcess bool   // see isResting
 
+	// awaitsCheck is true while a check may be about to fail a run or the task: its last probe has
+	// failed but it is not unhealthy yet, or it is stopping a run.
+	awaitsCheck bool
+
 	unserved       string // see findUnserved
 	immediateExits int    // see immediateExits; 0 if the task is known to work although it exits
 }
@@ -46,6 +51,7 @@ func (r *Replacement) observe(v *taskdir.View) observation {
 		ready:       summary.Ready,
 		whyNotReady: summary.Reason,
 		crashLoop:   summary.CrashLoop,
+		awaitsCheck: slices.ContainsFunc(v.State.Checks, hasBegunToFail),
 	}
 	for _, p := range v.State.Processes {
 		if p.Ephemeral || p.Final {
@@ -55,6 +61,9 @@ func (r *Replacement) observe(v *taskdir.View) observation {
 		if r.isResting(&p, summary.Listed) {
 			o.hasRestingProcess = true
 		}
+		if run := p.Last(); run != nil && awaitsCheck(run) {
+			o.awaitsCheck = true
+		}
 	}
 	if v.State.Result == machine.Success {
 		o.unserved = findUnserved(v)
@@ -62,6 +71,14 @@ func (r *Replacement) observe(v *taskdir.View) observation {
 		o.immediateExits = immediateExits(v)
 	}
 	return o
+}
+
+func awaitsCheck(run *machine.Run) bool {
+	return run.Live() && (run.Unhealthy != nil || slices.ContainsFunc(run.Checks, hasBegunToFail))
+}
+
+func hasBegunToFail(c machine.CheckState) bool {
+	return c.Judged.Verdict == judge.Healthy && c.Judged.Successes == 0 && !c.LastSnoozed()
 }
 
 // isResting reports whether a process is meant to stay down for the rest of the trial, so that the task

@@ -132,7 +132,7 @@ func (t *trial) continueWatch(o observation) testResult {
 		t.watchEnd = o.at.Add(t.watchLength)
 	}
 	switch {
-	case t.isWatching() && !o.at.Before(t.watchEnd):
+	case t.isWatchOver(o):
 		return t.passWatch(o)
 	case !o.at.Before(t.deadline):
 		return t.cutWatchShort(o)
@@ -141,6 +141,15 @@ func (t *trial) continueWatch(o observation) testResult {
 }
 
 func (t *trial) isWatching() bool { return !t.watchEnd.IsZero() }
+
+// isWatchOver reports whether the current watch has lasted long enough. It continues while a check is
+// failing, because a check's grace period and tolerated failures can outlast a watch.
+func (t *trial) isWatchOver(o observation) bool {
+	if !t.isWatching() || o.at.Before(t.watchEnd) {
+		return false
+	}
+	return t.watchLength == 0 || !o.awaitsCheck
+}
 
 func (t *trial) passWatch(o observation) testResult {
 	if o.ready {

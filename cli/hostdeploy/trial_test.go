@@ -18,6 +18,10 @@ func advance(o *observation, event rune) {
 	case 'x': // a run fails
 		o.ready = false
 		o.failedRuns++
+	case '?': // a probe fails
+		o.awaitsCheck = true
+	case '!': // its check has decided
+		o.awaitsCheck = false
 	case 'L':
 		o.crashLoop = "web"
 	case 'h':
@@ -60,6 +64,8 @@ func TestTrial(t *testing.T) {
 		{"stop", "server", ".xK", abandoned, ""},
 		{"readiness check fails briefly", "server", ".n.r.", accepted, ""},
 		{"readiness check fails", "server", ".n...", accepted, "not ready now"},
+		{"probes fail for a while", "server", "...?..!", accepted, ""},
+		{"probes fail the task", "server", "...?..F", rejected, "is FAILED"},
 		{"operator stops a crashed process", "server", ".xh....", accepted, "not ready now"},
 		{"timeout after one crash", "server", ".x........r..", accepted, "failed once"},
 		{"timeout after two crashes", "server", ".xrx......r..", rejected, "in 2 watches"},

@@ -162,6 +162,13 @@ var broken = []brokenRow{
 		cluster: outcomes{first: failed, replacement: undone},
 	},
 	{
+		name:     "server hangs in the grace period of its check",
+		release:  process("web", "touch up; sleep 3; rm up; exec app idle", "check: {interval: 500ms, initial_interval: 10s, file: {path: up, max_age: 1h}}"),
+		options:  options{watch: "7s"},
+		host:     outcomes{first: warned, replacement: undone},
+		hostOnly: true,
+	},
+	{
 		name:    "server crashes before its first watchdog message",
 		release: web("sleep=4s crash", watchdog),
 		options: long,
