@@ -238,6 +238,7 @@ func (l *Leader) Subscribed(now time.Time) {
 		}
 	}
 	l.search = nil
+	l.busyAgents = nil
 	l.preemptions.next = now.Add(preemptionDelay) // by then the master has offered all free resources
 }
 

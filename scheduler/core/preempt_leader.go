@@ -19,6 +19,12 @@ import (
 //  2. startSearch waits until the master has repeated the declined offers.
 //  3. continueSearch examines the agents, one batch in each Decision.
 //  4. addPreemptions proposes the victims on the best agents.
+//
+// Turnover is the starting and exiting of batch tasks. A search skips an agent with recent turnover,
+// because what is about to be offered there may make victims unnecessary. But an agent with many short
+// tasks would be skipped forever. So such a search is repeated once, when those resources have been
+// offered, and the repetition ignores further turnover on the skipped agents. An exit before the first
+// search thus never costs a victim on its agent.
 
 const (
 	preemptionDelay      = time.Minute      // how long a task is pending before it may preempt others
@@ -39,6 +45,10 @@ type preemptions struct {
 
 	tasksOn map[string][]string // IDs of the stored tasks by agent
 	search  *search             // the one in progress; nil if there is none
+
+	// busyAgents has the IDs of the agents that the last search skipped for turnover. It is empty
+	// unless the current or next search is a repetition.
+	busyAgents map[string]bool
 }
 
 // search is an incremental search for victims. A Decision blocks Apply and the API, so each one
@@ -50,6 +60,9 @@ type search struct {
 	preemptors [][]*Task
 
 	agents []string // IDs of the agents still to examine
+
+	skipped map[string]bool // IDs of the agents skipped for turnover
+	nextJob int             // preemptions.firstJob after this search and its repetition
 }
 
 // preempt searches for victims on behalf of tasks that have been pending too long.
@@ -58,17 +71,21 @@ func (l *Leader) preempt(now time.Time, d *Decision) {
 	case l.search != nil:
 	case !l.hasRankedJobs || len(l.queues) == 0:
 		l.preemptions.awaitsOffers = false
+		l.busyAgents = nil
 		return
 	case !now.Before(l.preemptions.next):
 		preemptors := l.findPreemptors(now, d)
 		l.preemptions.next = l.startSearch(now, preemptors)
 		if len(preemptors) == 0 {
+			l.busyAgents = nil
 			return // findPreemptors wakes the leader when a task becomes overdue
 		}
 	}
 	if l.search != nil {
 		if preempted := l.continueSearch(now, d); preempted {
 			l.preemptions.next = now.Add(searchInterval) // more tasks may be waiting
+		} else if l.search == nil && len(l.busyAgents) > 0 {
+			l.preemptions.next = now.Add(offerSettleTime)
 		}
 	}
 	d.wakeAt(l.preemptions.next)
@@ -87,6 +104,7 @@ func (l *Leader) startSearch(now time.Time, preemptors [][]*Task) (next time.Tim
 	isSuspended := func(tasks []*Task) bool { return explainNoPreemption(lost, tasks[0].Job, now) != "" }
 	allowed := slices.DeleteFunc(slices.Clone(preemptors), isSuspended)
 	if len(allowed) == 0 {
+		l.busyAgents = nil
 		return now.Add(searchInterval)
 	}
 
@@ -97,7 +115,7 @@ func (l *Leader) startSearch(now time.Time, preemptors [][]*Task) (next time.Tim
 
 	agents := slices.Sorted(maps.Keys(l.tasksOn))
 	agents = slices.DeleteFunc(agents, func(id string) bool { return lost[id].agent != nil })
-	l.search = &search{preemptors: l.limitPreemptors(allowed), agents: agents}
+	l.search = l.newSearch(allowed, agents)
 	return now.Add(idleSearchInterval)
 }
 
@@ -111,18 +129,31 @@ func (l *Leader) requestAllOffers(now time.Time) time.Time {
 	return l.lastRevive.Add(offerTimeout)
 }
 
-// limitPreemptors returns the part of the preemptors that one search serves. If there are too many
-// jobs, they take turns.
-func (p *preemptions) limitPreemptors(preemptors [][]*Task) (limited [][]*Task) {
+// newSearch returns a search for a limited number of the preemptors. If there are too many jobs, they
+// take turns.
+func (p *preemptions) newSearch(preemptors [][]*Task, agents []string) *search {
+	s := &search{agents: agents, skipped: map[string]bool{}, nextJob: p.firstJob}
 	if n := len(preemptors); n > maxJobsPerSearch {
 		first := p.firstJob % n
 		preemptors = slices.Concat(preemptors[first:], preemptors[:first])[:maxJobsPerSearch]
-		p.firstJob = first + maxJobsPerSearch
+		s.nextJob = first + maxJobsPerSearch
 	}
 	for _, tasks := range preemptors {
-		limited = append(limited, tasks[:min(len(tasks), maxPlacementsPerJob)])
+		s.preemptors = append(s.preemptors, tasks[:min(len(tasks), maxPlacementsPerJob)])
 	}
-	return limited
+	return s
+}
+
+// endSearch ends the search in progress, and decides whether the next one is its repetition.
+func (p *preemptions) endSearch() {
+	isRepetition := len(p.busyAgents) > 0
+	if isRepetition || len(p.search.skipped) == 0 {
+		p.busyAgents = nil
+		p.firstJob = p.search.nextJob
+	} else {
+		p.busyAgents = p.search.skipped
+	}
+	p.search = nil
 }
 
 // searchHoldsOffers reports whether no offer may be declined, because a search needs all of them to
@@ -167,7 +198,7 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) (preempted bool) {
 		}
 	}
 	if isLastBatch {
-		l.search = nil
+		l.endSearch()
 	} else {
 		d.wakeAt(now)
 	}
@@ -181,6 +212,8 @@ func (l *Leader) preemptorNeed(now time.Time, t *Task) place.Need {
 	need.Avoid = l.excludedAgents()
 	need.Earmarked = l.earmarks.bindingOn(t.Slot(), config)
 	need.Penalty = l.penalty(now, t, clusterPenalty)
+	isNew := func(id string) bool { return now.Sub(l.state.Tasks[id].assignedAt()) < offerSettleTime }
+	need.JustUsed = func(agent string) bool { return l.busyAgents[agent] && slices.ContainsFunc(l.tasksOn[agent], isNew) }
 	return need
 }
 

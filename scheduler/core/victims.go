@@ -38,13 +38,14 @@ type victimClass struct {
 
 // findVictims returns the possible victims on the given agents. It skips an agent that is earmarked
 // after an earlier preemption, and one whose free resources are uncertain: this Decision launches a
-// task there, or a task isChanging.
+// task there, or a task isChanging. It records in the search which agents were skipped for turnover.
 func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victims, map[*Config]*victimClass) {
 	byAgent := victims{}
 	changing := map[string]bool{}
 	classes := map[*Config]*victimClass{}
 	for _, launch := range d.Launches {
 		changing[launch.Agent] = true
+		l.search.skipped[launch.Agent] = true
 	}
 	var ids []string
 	for _, agent := range agents {
@@ -52,11 +53,13 @@ func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victi
 			ids = append(ids, l.tasksOn[agent]...)
 		}
 	}
-	backlog := l.hasBacklog()
 	for _, id := range ids {
 		switch t := l.state.Tasks[id]; {
-		case l.isChanging(now, t, backlog):
+		case t.isChanging(now) && !l.state.isTurnover(t):
 			changing[t.Agent] = true
+		case t.isChanging(now) && !l.busyAgents[t.Agent]:
+			changing[t.Agent] = true
+			l.search.skipped[t.Agent] = true
 		case l.outdatedTasks[id]: // it may have exited, so that its resources would count twice
 		case l.outdated[t.Job] && l.state.Config(t).Job.Service: // its sla_policy may allow less than the State shows
 		case l.state.isPreemptible(t) && !l.state.isImmune(t, now):
@@ -79,33 +82,19 @@ func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victi
 }
 
 // isChanging reports whether the offers of a task's agent may not reflect the task's status yet.
-//
-// During a backlog, each exit of a batch task is followed by a launch, so an agent with many short
-// tasks never settles. Those changes do not count. The search may then overlook what has just become
-// free, and choose more victims than necessary.
-func (l *Leader) isChanging(now time.Time, t *Task, backlog bool) bool {
-	isVictim := t.PreemptedFor != ""
+func (t *Task) isChanging(now time.Time) bool {
 	switch {
-	case t.Status == TaskPartitioned:
+	case t.Status == TaskAssigned, t.Status == TaskPartitioned:
 		return true
-	case t.Status == TaskKilling && isVictim:
+	case t.Status == TaskKilling && t.PreemptedFor != "":
 		return true
-	case backlog && !isVictim && !l.state.Config(t).Job.Service:
-		return false
 	}
-	return t.Status == TaskAssigned || now.Sub(t.Since()) < offerSettleTime
+	return now.Sub(t.Since()) < offerSettleTime
 }
 
-// hasBacklog reports whether any task of a batch job is pending.
-func (l *Leader) hasBacklog() bool {
-	for _, queues := range l.queues {
-		for _, q := range queues {
-			if slices.ContainsFunc(q.tasks, l.isPending) && !l.state.jobOf(q).Service {
-				return true
-			}
-		}
-	}
-	return false
+// isTurnover reports whether the latest change of a task is the ordinary start or exit of a batch task.
+func (s *State) isTurnover(t *Task) bool {
+	return !s.Config(t).Job.Service && t.Status != TaskPartitioned && t.PreemptedFor == ""
 }
 
 // hasVictims reports whether a pending task may preempt any task on an agent that it can use. Only a

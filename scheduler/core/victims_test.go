@@ -104,3 +104,33 @@ func TestPreemptionEarmarkBindsHigherRank(t *testing.T) {
 		t.Errorf("launched a task of %s, want one of the job that preempted", launched.Job)
 	}
 }
+
+// A batch task exits just before a search, and its resources are offered just after it.
+func TestSearchAwaitsFreedResources(t *testing.T) {
+	for _, pending := range []string{"1m", "10m"} {
+		c := newTestCluster(t, Format, 0)
+		c.run(t, "create www/prod/web 1 service cpu=2\nassign #1 a1\nrunning #1")
+		c.run(t, "create ads/prod/first 1 cpu=2 tier=preferred\nassign #2 a1\nrunning #2")
+		c.run(t, "create ads/prod/second 1 cpu=2 tier=preferred\ndecide\nwait "+pending)
+		c.run(t, "finished #2\ndecide\nwait 4s\ndecide\noffer o1 a1 3\ndecide\nwait 2s\ndecide")
+		web := c.s.Tasks[c.taskID("#1")]
+		second := c.s.Tasks[c.taskID("#3")]
+		if web.Status != TaskRunning || second.Status != TaskAssigned {
+			t.Errorf("after %s, the service is %s and the preemptor %s, want RUNNING and ASSIGNED", pending, web.Status, second.Status)
+		}
+	}
+}
+
+// A launch returns the rest of its offer to the master. With that rest, one victim is enough.
+func TestRepeatedSearchCountsRestOfOffer(t *testing.T) {
+	c := newTestCluster(t, Format, 0)
+	c.run(t, "create ads/prod/minor 2 service cpu=4\nassign #1 a1\nrunning #1\nassign #2 a1\nrunning #2")
+	c.run(t, "create www/prod/web 1 service cpu=5 tier=preferred\ndecide\nwait 1m")
+	c.run(t, "create ads/prod/a 1 cpu=1\noffer o1 a1 4\ndecide\nwait 4s")
+	c.run(t, "create ads/prod/b 1 cpu=1\noffer o2 a1 3\ndecide\nwait 1s\ndecide")
+	first := c.s.Tasks[c.taskID("#1")]
+	second := c.s.Tasks[c.taskID("#2")]
+	if first.Status != TaskRunning || second.Status != TaskKilling {
+		t.Errorf("the tasks are %s and %s, want only the second preempted", first.Status, second.Status)
+	}
+}

@@ -46,6 +46,10 @@ type Need struct {
 	// the wait.
 	Awaited func(agent string) bool
 
+	// JustUsed reports whether a launch has just used the offers of an agent. Until the master offers
+	// the rest of them again, Vacate counts that as free. It may be nil.
+	JustUsed func(agent string) bool
+
 	// PortInUse reports whether one of the caller's tasks holds a port on an agent. Explain uses
 	// it to tell such a port from one that the agent does not have. It may be nil.
 	PortInUse func(agent string, port int) bool

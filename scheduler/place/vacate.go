@@ -49,9 +49,9 @@ const (
 // positive. It is empty if there is no vacancy, or if the free resources of an eligible agent
 // already cover n. No task is preempted for the sake of a fixed port or a limit.
 //
-// Only held offers count as free, less the earmarks, so the caller must first get back the declined
-// ones. Need.Agent and Need.Reserve are ignored. Agents are visited in map order, which affects the
-// result only if maxTotalSteps runs out.
+// Apart from Need.JustUsed, only held offers count as free, less the earmarks, so the caller must
+// first get back the declined ones. Need.Agent and Need.Reserve are ignored. Agents are visited in
+// map order, which affects the result only if maxTotalSteps runs out.
 func (p *OfferPool) Vacate(now time.Time, n Need, maxResults int, victimsOn func(agent string) []Victim) []Vacancy {
 	return p.VacateAmong(now, n, maxResults, maps.Keys(p.agents), victimsOn)
 }
@@ -72,6 +72,9 @@ func (p *OfferPool) VacateAmong(now time.Time, n Need, maxResults int, agents it
 		free, open := a.free(now)
 		if !open || len(p.constraintObstacles(&n, a)) > 0 || !a.hasFixedPorts(&n) {
 			continue
+		}
+		if !a.hasOffer() && n.JustUsed != nil && n.JustUsed(id) {
+			free = a.lastFree()
 		}
 		free = p.withoutEarmarked(free, &n, id)
 		if free.covers(&want) {
@@ -123,6 +126,16 @@ func (a *agent) free(now time.Time) (largest amount, open bool) {
 		}
 	}
 	return largest, true
+}
+
+// lastFree is like free for what was left of an agent's last offers.
+func (a *agent) lastFree() (largest amount) {
+	for _, r := range a.capacities {
+		if r.lastFree.covers(&largest) {
+			largest = r.lastFree
+		}
+	}
+	return largest
 }
 
 // smallestVictimSet returns the smallest set of at most limit victims whose preemption frees

@@ -48,3 +48,22 @@ func TestPreemptionOnBusyCluster(t *testing.T) {
 		})
 	}
 }
+
+// Small batch tasks keep starting on every host, but none of them has to wait.
+func TestPreemptionWithoutBacklog(t *testing.T) {
+	needs.Time(t)
+	run(t, cluster.Config{Hosts: 5}, func(f fixture) {
+		minor := f.create("minor", "service: true, instances: 5, "+taskOf("cpu: 1", "cmdline: serve"))
+		f.Dewar("job", "create", f.JobFile("web", "service: true, instances: 2, tier: preferred, "+taskOf("cpu: 3.2", "cmdline: serve")))
+		for i := range 22 {
+			f.Dewar("job", "create", f.JobFile(fmt.Sprint("etl", i), "instances: 5, "+taskOf("cpu: 0.1", "cmdline: work exit=6s status=0")))
+			time.Sleep(4 * time.Second)
+		}
+		if tasks := f.Tasks(web); len(tasks) != 2 {
+			f.Errorf("the service has the tasks %v after 88s, want 2", tasks)
+		}
+		if tasks := f.Launches(minor); len(tasks) != 7 {
+			f.Errorf("the minor service has had the tasks %v, want 2 of 5 replaced", tasks)
+		}
+	})
+}
