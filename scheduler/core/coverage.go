@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sort"
+	"strings"
 	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
@@ -262,7 +263,7 @@ func (s *State) hostsKeptByPolicy(job *Job, d *Decision) (hosts int) {
 // hostCounts are the numbers of hosts of a job with instances: all.
 type hostCounts struct {
 	eligible int // including drained hosts, which may be powered off
-	unused   int // eligible hosts that are not drained, and that no stored task of the job has used
+	unused   int // eligible hosts that lack a task of the job, other than because of a drain
 }
 
 // eligibleHosts counts the hosts of a job with instances: all.
@@ -285,8 +286,16 @@ func (l *Leader) eligibleHosts(now time.Time, job *Job) hostCounts {
 	need.Avoid = l.avoided.drained
 	hosts := l.pool.Hosts(now, need)
 	eligible := len(drained) + len(hosts)
+	newest := map[string]*Task{} // by host
 	for _, t := range l.state.TasksOf(job.Key) {
-		delete(hosts, t.Host)
+		if other := newest[t.Host]; other == nil || t.Number > other.Number {
+			newest[t.Host] = t
+		}
+	}
+	for host, t := range newest {
+		if t.isKept() || strings.HasPrefix(t.KillReason, drainedPrefix) {
+			delete(hosts, host)
+		}
 	}
 	return hostCounts{eligible: eligible, unused: len(hosts)}
 }

@@ -228,9 +228,12 @@ func (s *State) isOnWatch(slot Slot) bool {
 	return inst.Overlap || inst.isInFlight()
 }
 
+// drainedPrefix begins every Drain.killReason.
+const drainedPrefix = "drained: "
+
 // killReason returns the reason recorded for the tasks that the drain stops.
 func (d *Drain) killReason() string {
-	reason := "drained: " + d.Host + " is taken out of service"
+	reason := drainedPrefix + d.Host + " is taken out of service"
 	if d.By != "" {
 		reason += " by " + d.By
 	}

@@ -192,7 +192,7 @@ func (r *rollout) hasElapsed(now, start time.Time, period time.Duration) bool {
 // blockedTooLong records that a rollout is blocked, and returns the message with which it fails, or
 // "" if it may still wait. It may wait as long as a new task could need to count toward the
 // sla_policy, which is start_timeout plus the policy's duration, and for rollout.recovery in
-// addition.
+// addition. The duration does not apply to an update with overlap (stopRule.waivesDuration).
 func (r *rollout) blockedTooLong(now time.Time, job *Job, objection string) string {
 	if r.blocked.IsZero() || now.Before(r.blocked) {
 		r.blocked = now
@@ -209,7 +209,10 @@ func (r *rollout) blockedTooLong(now time.Time, job *Job, objection string) stri
 		}
 	}
 	timeout := job.updateConfig().StartTimeout
-	deadline := r.blocked.Add(time.Duration(timeout)).Add(time.Duration(job.sla().Duration)).Add(r.recovery)
+	deadline := r.blocked.Add(time.Duration(timeout)).Add(r.recovery)
+	if job.Update == nil || !job.updateConfig().Overlap {
+		deadline = deadline.Add(time.Duration(job.sla().Duration))
+	}
 	if now.Before(deadline) {
 		r.wakeAt(deadline)
 		return ""

@@ -246,7 +246,7 @@ func (r *stopRule) available(t *Task, purpose stopPurpose) int {
 	case !t.Ready():
 		return counts.listed
 	case r.waivesDuration(t, purpose):
-		return counts.ready + counts.restored + counts.young
+		return counts.ready + counts.young
 	case purpose.isUpdate():
 		return counts.ready + counts.restored
 	}
@@ -285,7 +285,7 @@ func (r *stopRule) instances(t *Task, purpose stopPurpose) int {
 	// serving, or it did not run before the update that is rolling back.
 	case purpose == forDrain && r.state.movesWithOverlap(t):
 	case purpose != forDrain && r.state.rollingBack(t.Job) && job.Update.targetRevision(t.Instance) <= 0:
-	// A new host gets its instance only after the update, which therefore cannot wait for that.
+	// A host that joins or returns gets its instance only after the update, which cannot wait for that.
 	case job.sla().Count > 0 && purpose.isUpdate():
 		return max(counts.size, counts.hosts.eligible-counts.hosts.unused)
 	case job.sla().Count > 0, purpose == forDrain && job.runsEverywhere():

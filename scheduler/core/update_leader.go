@@ -304,7 +304,8 @@ func (p *updatePlanner) start(instances []int, limit int) {
 // cannot run or was skipped, since the batch size then no longer bounds how many are down. With
 // overlap, the old task stays until the new one has passed, so of the policy only a coordinator can
 // object. But an instance that is removed has no new task, so an sla_aware update with an explicit
-// policy removes it only if enough others are ready.
+// policy removes it only if enough others are ready. A rollback is exempt: it removes only what the
+// update has added, and waiting would keep the bad revision in service.
 func (p *updatePlanner) mayStop(instance int) bool {
 	if p.keepsServingTask(instance) {
 		return true
@@ -322,7 +323,8 @@ func (p *updatePlanner) mayStop(instance int) bool {
 	}
 	skips := len(p.stranded)+len(p.unplaced)+len(u.Skipped) > 0
 	obeysPolicy := c.SLAAware || (skips && p.job.hasExplicitSLA())
-	guardsRemoval := c.SLAAware && p.job.hasExplicitSLA() && u.targetRevision(instance) <= 0
+	scalesDown := !u.IsRollingBack() && instance >= u.To
+	guardsRemoval := scalesDown && c.SLAAware && p.job.hasExplicitSLA()
 	countsAsStop := !c.Overlap || guardsRemoval
 	switch {
 	case !obeysPolicy:

@@ -197,7 +197,7 @@ func (h *history) checkUpdateStop(j *job, t *Task, at time.Time) {
 		if was.worst > down && slices.Contains(j.wanted(), t.Instance) && h.bestOf(j, t.Instance, at, t) == down {
 			h.failf("an update with overlap stopped %s, the only serving task of its instance", t)
 		}
-		if settings.SLAAware && policy != nil && !slices.Contains(j.wanted(), t.Instance) {
+		if settings.SLAAware && policy != nil && !j.rolledBack() && !slices.Contains(j.wanted(), t.Instance) {
 			readyNow := *policy
 			readyNow.Duration = 0
 			h.checkPolicy("an update", j, t, at, &readyNow, 1)

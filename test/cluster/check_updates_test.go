@@ -421,7 +421,7 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 
 // countsUncoveredHost reports whether the count of an sla_policy blocks an update even if all instances are
 // ready, because an eligible host has none. "The policy refers to the number of eligible hosts, including
-// drained ones", but not to "a new host" (scheduler/availability.md).
+// drained ones", but not to "a new or returning host" (scheduler/availability.md).
 func (h *history) countsUncoveredHost(j *job, u *deployment) bool {
 	c := u.target
 	if u.rollingBack {
@@ -432,9 +432,10 @@ func (h *history) countsUncoveredHost(j *job, u *deployment) bool {
 	}
 	eligible := slices.DeleteFunc(slices.Clone(h.Hosts), func(host *Host) bool {
 		departed := !host.isReachable() && !h.drained[host.Name] && time.Since(h.hostChanged[host]) > 10*time.Minute+h.lossTime()
-		hasRunJob := slices.ContainsFunc(h.tasks, func(t *Task) bool { return t.Job == j.Key && t.Host == host })
-		isNew := !hasRunJob && !h.drained[host.Name]
-		return departed || isNew || slices.Contains(h.violates(host, j, c), v1.VetoConstraint)
+		runsJob := slices.ContainsFunc(h.tasks, func(t *Task) bool { return t.Job == j.Key && t.Host == host && t.isAlive() })
+		_, wasDrained := h.drained[host.Name]
+		hasJoined := host.isReachable() && !runsJob && !wasDrained
+		return departed || hasJoined || slices.Contains(h.violates(host, j, c), v1.VetoConstraint)
 	})
 	return len(eligible) > len(j.wanted())
 }

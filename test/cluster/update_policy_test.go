@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 func overlappingService(instances int, policy string) string {
@@ -47,6 +48,38 @@ func TestOverlapScalesDownAtOnce(t *testing.T) {
 	}
 }
 
+// Instance 0 is not ready, so the policy would let none of the two added instances go.
+func TestOverlapRollsBackAddedInstances(t *testing.T) {
+	const policy = "sla_policy: {percentage: 95},"
+	run(t, cluster.Config{}, func(f fixture) {
+		f.create("web", overlappingService(3, policy))
+		first := f.Tasks(web)[0]
+		f.Dewar("job", "update", f.JobFile("web", overlappingService(5, policy)))
+		f.awaitRunning(web, 5)
+		first.SetUnready(true)
+		time.Sleep(20 * time.Second)
+		f.Dewar("job", "rollback", web)
+		time.Sleep(time.Second)
+		if tasks := f.Tasks(web); len(tasks) != 3 {
+			f.Errorf("the tasks after a second are %v, want 3", tasks)
+		}
+	})
+}
+
+func TestBlockedRemovalIgnoresDuration(t *testing.T) {
+	const policy = "sla_policy: {count: 1, duration: 1h},"
+	run(t, cluster.Config{}, func(f fixture) {
+		f.create("web", overlappingService(2, policy))
+		f.Tasks(web)[0].SetUnready(true)
+		time.Sleep(time.Minute)
+		f.Dewar("job", "update", f.JobFile("web", overlappingService(1, policy)))
+		time.Sleep(61 * time.Second)
+		if u := f.lastUpdate(web); !u.Over || f.countReady(web) != 1 {
+			f.Errorf("after start_timeout, the update is %s with the tasks %v", u.Status, f.Tasks(web))
+		}
+	})
+}
+
 const twoEverywhere = "instances: all, sla_policy: {count: 2}, update_config: {sla_aware: true}, "
 
 func TestUpdateIgnoresNewHost(t *testing.T) {
@@ -59,6 +92,32 @@ func TestUpdateIgnoresNewHost(t *testing.T) {
 		time.Sleep(3 * time.Minute)
 		f.expectVersion(3, "v2")
 	})
+}
+
+func TestUpdateIgnoresReturnedHost(t *testing.T) {
+	needs.Time(t)
+	for name, leave := range map[string]func(*cluster.Host){
+		"crash":     (*cluster.Host).Crash,
+		"partition": (*cluster.Host).Partition,
+		"shutdown": func(host *cluster.Host) {
+			host.BeginShutdown()
+			time.Sleep(10 * time.Second)
+			host.PowerOff()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, cluster.Config{}, func(f fixture) {
+				f.awaitRunning(f.create("web", twoEverywhere+cluster.Service("v1")), 3)
+				leave(f.Hosts[2])
+				time.Sleep(time.Hour)
+				f.Dewar("job", "update", f.JobFile("web", twoEverywhere+cluster.Service("v2")))
+				time.Sleep(5 * time.Second)
+				f.Hosts[2].Recover()
+				time.Sleep(3 * time.Minute)
+				f.expectVersion(3, "v2")
+			})
+		})
+	}
 }
 
 // The host has no instance until the update ends, so another stop would leave one of three.
