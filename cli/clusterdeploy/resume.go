@@ -143,9 +143,14 @@ func (d *deployment) wasDeployedAt(milestone v1.Milestone, records *v1.Deploymen
 		completed[r.Job] = r
 	}
 	var lastChange time.Time // of the steps so far
-	for _, s := range d.steps {
+	hasChange := func(s *step) bool { return s.change != nil }
+	for i, s := range d.steps {
+		// A removed job has no history. But no attempt goes past a batch job until that has succeeded.
+		if s.status == nil && s.Kind == kindBatch && slices.ContainsFunc(d.steps[i+1:], hasChange) {
+			continue
+		}
 		r := completed[s.Job]
-		if s.status == nil || !slices.Contains(s.diff.MatchingRevisions, r.Revision) {
+		if !s.matchesRevision(r) {
 			return false
 		}
 		if c := findChange(records, s.Job); c != nil && c.At.After(lastChange) {
@@ -162,6 +167,18 @@ func (d *deployment) wasDeployedAt(milestone v1.Milestone, records *v1.Deploymen
 		}
 	}
 	return true
+}
+
+// matchesRevision reports whether a revision has the file's configuration. A service may have got the file's
+// instance count with that revision, or by scaling before or after the milestone.
+func (s *step) matchesRevision(r v1.CompletedRevision) bool {
+	if s.status == nil || !slices.Contains(s.diff.MatchingRevisions, r.Revision) {
+		return false
+	}
+	if s.Kind != kindService || s.spec.Everywhere {
+		return true
+	}
+	return slices.Contains([]int{r.Instances, r.Ready, s.status.Instances}, s.spec.Instances)
 }
 
 // isStillDeployed is hasSucceeded for a scheduler of version 0.8, which reports no milestones. It finds a

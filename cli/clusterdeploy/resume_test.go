@@ -37,7 +37,7 @@ func TestJudgeEarlierAttempts(t *testing.T) {
 			records := &v1.Deployment{WasReady: test.wasReady, Sizes: map[string]int{api: 1, web: 1}}
 			for _, name := range []string{"api", "web"} {
 				s := newStep(&task.Job{Role: "r", Environment: "prod", Name: name, Service: true, Instances: 1}, false)
-				s.status = &v1.JobStatus{Job: v1.Job{NewestRevision: 3}}
+				s.status = &v1.JobStatus{Job: v1.Job{NewestRevision: 3, Instances: 1}}
 				s.diff = &v1.Diff{MatchingRevisions: []int{2}}
 				d.steps = append(d.steps, s)
 				change := v1.DeploymentChange{Job: s.Job, Previous: 1, Revision: 2}

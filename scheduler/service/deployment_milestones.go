@@ -19,12 +19,12 @@ import (
 // client looks for one at which each job had one of its matchingRevisions.
 
 // matchingRevisions returns the retained revisions of a job that have the desired configuration. Scaling
-// creates no revision, so their instance count is ignored if a service has the desired count now.
+// creates no revision, so the instance count of a service is ignored.
 func matchingRevisions(p Principal, j *core.Job, desired *task.Job) []int {
 	var matching []int
 	for _, revision := range slices.Sorted(maps.Keys(j.Configs)) {
 		config := j.Configs[revision].Job
-		if config.Service && j.Size == desired.Instances {
+		if config.Service {
 			config.Instances = desired.Instances
 		}
 		HideSecrets(p, &config)
@@ -66,7 +66,13 @@ func milestoneAt(histories []jobHistory, at time.Time) (v1.Milestone, bool) {
 		if !h.wasWorking(period, at) {
 			return v1.Milestone{}, false
 		}
-		milestone.Jobs = append(milestone.Jobs, v1.CompletedRevision{Job: string(h.job.Key), Revision: period.revision, At: period.completed})
+		milestone.Jobs = append(milestone.Jobs, v1.CompletedRevision{
+			Job:       string(h.job.Key),
+			Revision:  period.revision,
+			At:        period.completed,
+			Instances: h.job.Configs[period.revision].Job.Instances,
+			Ready:     h.countReady(at),
+		})
 	}
 	return milestone, true
 }
@@ -164,6 +170,17 @@ func (h jobHistory) wasWorking(period revisionPeriod, at time.Time) bool {
 		}
 	}
 	return readyShare(h.tasks, at) == 1
+}
+
+// countReady returns the number of instances that were ready at a time.
+func (h jobHistory) countReady(at time.Time) int {
+	ready := map[int]bool{}
+	for _, t := range h.tasks {
+		if readyShare([]*core.Task{t}, at) > 0 {
+			ready[t.Instance] = true
+		}
+	}
+	return len(ready)
 }
 
 // readyShare returns the share of the instances of some tasks that were ready at a time, from 0 to 1.

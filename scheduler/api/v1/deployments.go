@@ -38,6 +38,9 @@ type CompletedRevision struct {
 	Job      string    `json:"job"` // job key
 	Revision int       `json:"revision"`
 	At       time.Time `json:"at"` // when it was completed
+
+	Instances int `json:"instances"` // number of instances that it was submitted with
+	Ready     int `json:"ready"`     // number of instances that were ready at the milestone
 }
 
 // DeploymentChange is what all attempts at a deployment have done to one job, apart from updates that

@@ -176,7 +176,7 @@ type Diff struct {
 
 	MatchesUpdate *bool `json:"matches_update,omitempty"` // whether the update in progress moves the whole job to the file's configuration; absent without an update, and from older schedulers
 
-	MatchingRevisions []int `json:"matching_revisions,omitempty"` // the retained revisions with the file's configuration, ignoring instances if a service has the file's count now; absent from older schedulers
+	MatchingRevisions []int `json:"matching_revisions,omitempty"` // the retained revisions with the file's configuration, ignoring the instance count of a service; absent from older schedulers
 
 	Quota *QuotaChange `json:"quota,omitempty"` // absent if the job does not count toward a quota, and from older schedulers
 
