@@ -21,11 +21,11 @@ type revertOptions struct {
 	key     string
 	request v1.Revert
 
-	skipped map[string]int // by job key, a default target that --atomic has undone
+	skipped map[string]*v1.Revisions // by key, the jobs whose default target --atomic has undone
 }
 
 func newRevertCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	opts := &revertOptions{ChangeOptions: schedutil.NewChangeOptions(streams, newClient), skipped: map[string]int{}}
+	opts := &revertOptions{ChangeOptions: schedutil.NewChangeOptions(streams, newClient), skipped: map[string]*v1.Revisions{}}
 	cmd := &cobra.Command{
 		Use:   "revert KEY",
 		Short: "Start a rolling update to an earlier revision",
@@ -109,11 +109,11 @@ func (o *revertOptions) checkDefaultTarget(ctx context.Context, c *client.Client
 		return err
 	}
 	if jobs.IsUndone(list, list.RevertTarget) {
-		o.skipped[key] = list.RevertTarget
+		o.skipped[key] = list
 		return nil
 	}
-	current := slices.IndexFunc(list.Revisions, func(r v1.Revision) bool { return r.Current })
-	newest, running := list.Revisions[0], list.Revisions[max(0, current)].Revision
+	newest := list.Revisions[0]
+	running := currentRevision(list)
 	if newest.Result == v1.UpdateRolledBack && newest.RevertsTo == 0 && list.RevertTarget != running {
 		o.IO.Logf("warning: revision %d of %s was rolled back, so it is already undone; a revert goes further back, from revision %d to %d", newest.Revision, key, running, list.RevertTarget)
 		o.Confirm.Risky = true
@@ -121,9 +121,15 @@ func (o *revertOptions) checkDefaultTarget(ctx context.Context, c *client.Client
 	return nil
 }
 
-// revert sends the request for one job. For a skipped job, it returns a response that says so.
+func currentRevision(list *v1.Revisions) int {
+	i := slices.IndexFunc(list.Revisions, func(r v1.Revision) bool { return r.Current })
+	return list.Revisions[max(0, i)].Revision
+}
+
+// revert sends the request for one job. For a skipped job, it returns a response that says so. For the sake
+// of scripts, that has the fields of a revert to the current revision, which changes nothing either.
 func (o *revertOptions) revert(ctx context.Context, c *client.Client, key string) (*v1.Done, error) {
-	undone, isSkipped := o.skipped[key]
+	list, isSkipped := o.skipped[key]
 	if !isSkipped {
 		return c.RevertJob(ctx, key, o.request)
 	}
@@ -133,7 +139,14 @@ func (o *revertOptions) revert(ctx context.Context, c *client.Client, key string
 		return nil, err
 	}
 	const format = "skipped: revision %d of %s belongs to a failed release, which --atomic has already undone; to deploy it again, specify --to %[1]d"
-	return &v1.Done{Job: key, Said: fmt.Sprintf(format, undone, key), Cursor: checked.Cursor, Unchanged: true}, nil
+	done := &v1.Done{Job: key, Said: fmt.Sprintf(format, list.RevertTarget, key), Cursor: checked.Cursor, Unchanged: true}
+	if o.request.DryRun {
+		done.RevertsTo = currentRevision(list)
+		done.Diff = &v1.Diff{Job: key, Lines: []string{}}
+	} else {
+		done.Revision = list.Revisions[0].Revision
+	}
+	return done, nil
 }
 
 // preview prints what reverting each of the targets would change.
@@ -143,7 +156,7 @@ func (o *revertOptions) preview(ctx context.Context, c *client.Client, targets [
 		done, err := o.revert(ctx, c, t.Key)
 		if err == nil {
 			formatted := fmt.Sprintf("job %s: %s\n", done.Job, done.Said)
-			if done.Diff != nil {
+			if !done.Unchanged {
 				formatted += jobs.Changes(done.Diff)
 			}
 			err = o.Print(done, formatted)

@@ -186,13 +186,13 @@ func combineChanges(j *core.Job, digest string, horizon time.Time) v1.Deployment
 	return out
 }
 
-// isCronUndo reports whether a revision, which may be nil, undoes a deployment's change to a cron job.
+// isCronUndo reports whether a revision undoes a deployment's change to a cron job.
 //
 // A cron job has no updates that would keep the reason for a revision, so only its record distinguishes
-// an undo from a user's revert. FinishDeployment therefore leaves that record. Without the record of the
-// undone change, it is not part of any deployment's changes.
+// an undo from a user's revert. FinishDeployment therefore leaves that record, unless it must delete a later
+// one. Without the record of the undone change, it is not part of any deployment's changes.
 func isCronUndo(c *core.Config) bool {
-	if c == nil || c.Deployment == nil {
+	if c.Deployment == nil {
 		return false
 	}
 	return c.Deployment.Undo && c.Job.CronSchedule != ""
@@ -214,12 +214,11 @@ func (s *Service) FinishDeployment(ctx context.Context, c Caller, in v1.Deployme
 		if j == nil {
 			continue
 		}
-		newest := r.Revision
-		if isCronUndo(j.Configs[newest]) {
-			newest--
-		}
-		if len(j.UnfinishedRevisions(newest)) > 0 {
-			finished.Jobs = append(finished.Jobs, core.JobRevision{Job: j.Key, Revision: newest})
+		for _, revision := range slices.Backward(j.UnfinishedRevisions(r.Revision)) {
+			if !isCronUndo(j.Configs[revision]) {
+				finished.Jobs = append(finished.Jobs, core.JobRevision{Job: j.Key, Revision: revision})
+				break
+			}
 		}
 	}
 	if len(finished.Jobs) == 0 {

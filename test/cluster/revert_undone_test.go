@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
 	"github.com/dewarhq/dewar/test/support/needs"
@@ -27,6 +28,9 @@ func TestRevertSkipsUndoneRelease(t *testing.T) {
 				f.expect(0, "job revert "+flags+key, "skipped", "--to 2")
 				f.expect(0, "job revert --json "+flags+key, `"unchanged":true`)
 			}
+			// Scripts find the same keys as for any other revert that changes nothing.
+			f.expect(0, "job revert --json "+key, `"revision":`)
+			f.expect(0, "job revert --json --dry-run "+key, `"reverts_to":`, `"lines":[]`)
 			f.expect(0, "job revisions "+key, "undone by --atomic")
 			output := f.Dewar("job", "revisions", key) + f.Dewar("job", "revisions", "--json", key)
 			if strings.Contains(output, "default for revert") || strings.Contains(output, "revert_target") {
@@ -44,5 +48,17 @@ func TestRevertSkipsUndoneRelease(t *testing.T) {
 			f.expect(0, "job revert --wait "+web)
 			f.expectTasks("web", 1, want)
 		}
+	})
+}
+
+func TestRevertSkipsUndoneCronReleaseAfterResize(t *testing.T) {
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+		f.expect(0, "job run "+f.appFile(nightly(1, "v1")))
+		f.expect(1, "job run --atomic "+f.appFile(nightly(1, "v2"), "smoke, "+batchOf("exit=1s status=1")))
+		f.expect(0, "job run "+f.appFile(nightly(2, "v1")))
+		f.expect(0, "job revert www/prod/report")
+		f.expect(0, "cron start www/prod/report")
+		time.Sleep(10 * time.Second)
+		f.expectTasks("report", 2, "v1")
 	})
 }
