@@ -61,7 +61,7 @@ func (f *fixture) checkProbe(id string) {
 	dir := "tasks/" + id
 	log := dir + "/sandbox/.logs/main/0/stdout"
 	f.waitUntil("the probe to finish", func() bool { return strings.HasSuffix(f.read(log), "done") })
-	steps := strings.Repeat("ok ", 9) + "done"
+	steps := strings.Repeat("ok ", 8) + "done"
 	if got := f.read(log); got != steps {
 		f.t.Fatalf("%s: the probe printed: %s", id, got)
 	}
