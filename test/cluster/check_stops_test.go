@@ -107,7 +107,7 @@ func (h *history) isDispensable(j *job, in *intent, t *Task, e v1.Event) bool {
 		return true
 	case h.status[t.ID] != v1.TaskRunning && h.status[t.ID] != v1.TaskStarting && !h.isUndisturbed(t): // it was given up, or is not in a backup
 		return true
-	case in.update != nil && j.rolledBack() && in.update.isTarget(t) && h.belief(t, e.At).worst == down:
+	case in.update != nil && j.rolledBack() && in.update.isTarget(t) && (h.belief(t, e.At).worst == down || h.mayUnlist(j, t, e.At)):
 		return true
 	case e.Kind == v1.EventEvicted:
 		return t.Launched.Before(h.forgotAt)
@@ -123,6 +123,22 @@ func (h *history) isDispensable(j *job, in *intent, t *Task, e v1.Event) bool {
 		best := h.belief(other, e.At).best
 		return returns || (best > down && (best >= h.belief(t, e.At).worst || j.rolledBack()))
 	})
+}
+
+// mayUnlist reports whether the scheduler may have unlisted a task that waits for the restart budget, which
+// the executor reports only later. "Waiting instances leave service discovery if at least half of the job's
+// instances would still be listed" (scheduler/availability.md).
+func (h *history) mayUnlist(j *job, t *Task, at time.Time) bool {
+	if !t.health().Restart.Request().Waiting() {
+		return false
+	}
+	listed := map[int]bool{}
+	for _, other := range h.tasks {
+		if other.Job == j.Key && h.belief(other, at).best > down && !other.health().Restart.Request().Waiting() {
+			listed[other.Instance] = true
+		}
+	}
+	return 2*len(listed) >= len(j.wanted())
 }
 
 // checkPreemption checks that a victim yields to a more important task that has waited for a minute.
