@@ -51,6 +51,9 @@ func (p *planner) classify() {
 // instances, so that dead hosts do not block it. They must not outnumber the instances known to
 // serve, and their number must have been stable for lossSpread (capped by capWait), so that no
 // further host is about to be lost or to return.
+//
+// BUG: The wait also starts over when a replacement begins to serve, although no host has changed.
+// If start_timeout expires during that wait, a good update fails instead of skipping an instance.
 func (p *planner) mayGoPastUnknown() bool {
 	return len(p.unknown) <= p.known && p.rollout.hasElapsed(p.now, p.rollout.unknownSince, p.job.capWait(lossSpread))
 }
