@@ -193,6 +193,16 @@ func (h *history) checkProgress(j *job) {
 	}
 }
 
+// keepsOldVersion reports whether an update of selected instances leaves an instance with another version.
+// "The update waits if no other instance can try the revision" (scheduler/updates.md).
+func (h *history) keepsOldVersion(j *job, instance int) bool {
+	in := h.intents[j.Key]
+	if in == nil || in.update == nil || in.update.selects(instance) {
+		return false
+	}
+	return !slices.ContainsFunc(h.alive(j.Key, instance), in.update.isTarget)
+}
+
 // checkUpdateResult checks an update that has got a new status.
 func (h *history) checkUpdateResult(j *job, status string, at time.Time) {
 	u := j.update
@@ -208,7 +218,7 @@ func (h *history) checkUpdateResult(j *job, status string, at time.Time) {
 			hasHost := len(h.alive(j.Key, i)) > 0 || slices.ContainsFunc(h.Hosts, func(host *Host) bool { return h.hasRoom(host, j, i, target, (*Task).isAlive) })
 			home, _ := h.home(j.Key, i, target)
 			isOffered := home == nil || h.isSteady(home, deliveryTime) // the scheduler cannot use a host in the instant of its return
-			return !stranded && hasHost && isOffered && i < target.Instances && len(target.Task.Storage) > 0
+			return !stranded && hasHost && isOffered && !h.keepsOldVersion(j, i) && i < target.Instances && len(target.Task.Storage) > 0
 		})
 		drained := slices.ContainsFunc(h.volumes, func(v v1.Volume) bool {
 			return v.Job == j.Key && v.Instance == f.Instance && !h.drains[v.Host].At.IsZero()
