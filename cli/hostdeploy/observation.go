@@ -8,6 +8,7 @@ import (
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
@@ -51,17 +52,20 @@ func (r *Replacement) observe(v *taskdir.View) observation {
 		ready:       summary.Ready,
 		whyNotReady: summary.Reason,
 		crashLoop:   summary.CrashLoop,
-		awaitsCheck: slices.ContainsFunc(v.State.Checks, hasBegunToFail),
 	}
-	for _, p := range v.State.Processes {
+	if check := v.Launch.Task.Check; check != nil {
+		o.awaitsCheck = mayActSoon([]task.Check{*check}, v.State.Checks)
+	}
+	anyRuns := slices.ContainsFunc(v.State.Processes, func(p machine.ProcessState) bool { return !p.Ephemeral && p.State == machine.Running })
+	for i, p := range v.State.Processes {
 		if p.Ephemeral || p.Final {
 			continue
 		}
 		o.failedRuns += p.Failed
-		if r.isResting(&p, summary.Listed) {
+		if r.isResting(&p, anyRuns) {
 			o.hasRestingProcess = true
 		}
-		if run := p.Last(); run != nil && awaitsCheck(run) {
+		if run := p.Last(); run != nil && awaitsCheck(v.Launch.Task.Processes[i].Checks, run) {
 			o.awaitsCheck = true
 		}
 	}
@@ -73,22 +77,30 @@ func (r *Replacement) observe(v *taskdir.View) observation {
 	return o
 }
 
-func awaitsCheck(run *machine.Run) bool {
-	return run.Live() && (run.Unhealthy != nil || slices.ContainsFunc(run.Checks, hasBegunToFail))
+func awaitsCheck(checks []task.Check, run *machine.Run) bool {
+	return run.Live() && (run.Unhealthy != nil || mayActSoon(checks, run.Checks))
 }
 
-func hasBegunToFail(c machine.CheckState) bool {
-	return c.Judged.Verdict == judge.Healthy && c.Judged.Successes == 0 && !c.LastSnoozed()
+// mayActSoon reports whether a check with an action is still healthy, although its last probe has failed.
+func mayActSoon(checks []task.Check, states []machine.CheckState) bool {
+	for _, state := range states {
+		hasAction := slices.ContainsFunc(checks, func(c task.Check) bool { return c.Name == state.Name && c.Action != task.NoAction })
+		hasBegunToFail := state.Judged.Verdict == judge.Healthy && state.Judged.Successes == 0
+		if hasAction && hasBegunToFail && !state.LastSnoozed() {
+			return true
+		}
+	}
+	return false
 }
 
 // isResting reports whether a process is meant to stay down for the rest of the trial, so that the task
 // cannot be ready again. Either an operator has stopped it, or it is a side job, such as a warm-up or an
-// hourly report: the task's servers are up without it, and the file gives it no retry within a timeout.
-func (r *Replacement) isResting(p *machine.ProcessState, serversAreUp bool) bool {
+// hourly report: it has no check, the task runs on without it, and it has no retry within a timeout.
+func (r *Replacement) isResting(p *machine.ProcessState, othersRun bool) bool {
 	switch {
 	case p.HeldBy != "":
 		return true
-	case !serversAreUp:
+	case len(p.Checks) > 0 || !othersRun:
 		return false
 	case p.Retired == machine.RetiredFailed:
 		return true

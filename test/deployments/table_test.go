@@ -63,7 +63,7 @@ var healthy = []healthyRow{
 	{name: "sidecar that keeps failing", release: server + process("sidecar", "exit 1", "ephemeral: true")},
 	{
 		name:     "hourly side job that fails",
-		release:  server + "{name: report, restart: always, min_duration: 1h, cmdline: app sleep=10s crash}",
+		release:  server + "{name: report, restart: always, min_duration: 1h, cmdline: 'PORT={{ports.http}} app sleep=10s crash'}",
 		options:  options{watch: "12s"},
 		hostOnly: true, // a cluster requires the task to be ready
 	},
