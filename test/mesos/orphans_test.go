@@ -236,7 +236,8 @@ func TestCommandsStopOrphans(t *testing.T) {
 	if !healthy.alive() || healthy.read("log") != "" {
 		t.Errorf("a supervised task was signaled: %q", healthy.read("log"))
 	}
-	f.dewar("kill", "--now", string(healthy.dir))
+	f.dewar("kill", "--now", "--no-wait", string(healthy.dir)) // without its lock files, a wait gives up after a second
+	f.waitForState("healthy", mesos.TASK_KILLED, wait.DefaultTimeout)
 }
 
 // The agent is up, but does not know the tasks of its previous ID.
