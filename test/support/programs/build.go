@@ -28,8 +28,7 @@ type target struct {
 	packages []string
 }
 
-// currentTargets returns everything that tests run. dewar-container is built only if a static
-// C library is installed, and has seccomp support only if libseccomp is.
+// currentTargets returns everything that tests run.
 func currentTargets() []target {
 	targets := []target{
 		{version: "dev", tags: pureTags, packages: []string{"./cmd/..."}},
@@ -37,10 +36,16 @@ func currentTargets() []target {
 		{subdir: "test", version: "dev", tags: pureTags, packages: []string{"./test/chaos/payload", "./test/images/probe", "./test/cmd/vm"}},
 		{subdir: "test/older", version: "older", tags: pureTags, packages: []string{"./cmd/dewar-executor"}},
 	}
+	return appendContainer(targets, "dev")
+}
+
+// appendContainer adds the target for dewar-container if a static C library is installed. The
+// program has seccomp support only if libseccomp is installed too.
+func appendContainer(targets []target, version string) []target {
 	if !linksStatically() {
 		return targets
 	}
-	container := target{version: "dev", tags: pureTags, cgo: true, packages: []string{"./cmd/dewar-container"}}
+	container := target{version: version, tags: pureTags, cgo: true, packages: []string{"./cmd/dewar-container"}}
 	libs, err := exec.Command("pkg-config", "--libs", "libseccomp").Output()
 	if err == nil && linksStatically(strings.Fields(string(libs))...) {
 		container.tags += ",seccomp"

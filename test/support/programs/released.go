@@ -42,10 +42,10 @@ func (r Release) Dir(tb testing.TB) string {
 	return r.provide(tb, "dewar", "dewar-scheduler", "dewar-observer", "dewar-executor", "dewar-shim")
 }
 
-// AllPrograms is like Dir, but the directory has every program that builds without cgo.
+// AllPrograms is like Dir, but the directory has every program that this host can build.
 func (r Release) AllPrograms(tb testing.TB) string {
 	tb.Helper()
-	return r.provide(tb, "...")
+	return r.provide(tb, "...", containerProgram)
 }
 
 // Program returns the path of one program. r may also be a commit that was never released.
@@ -69,16 +69,29 @@ func (r Release) provide(tb testing.TB, names ...string) string {
 		}
 	}
 	r.requireHistory(tb)
-	t := target{version: r.String(), tags: pureTags}
-	for _, name := range names {
-		t.packages = append(t.packages, "./cmd/"+name)
-	}
 	key := strings.Join(append([]string{r.String(), toolchain}, names...), "_")
-	dir, err := releaseBuilds.get(key, func(dir string) error { return buildAll(r.Source(tb), dir, []target{t}) })
+	dir, err := releaseBuilds.get(key, func(dir string) error { return buildAll(r.Source(tb), dir, r.targets(names)) })
 	if err != nil {
 		tb.Fatalf("build release %s: %v", r, err)
 	}
 	return dir
+}
+
+// containerProgram is the only program that requires cgo, so the name "..." does not include it.
+const containerProgram = "dewar-container"
+
+// targets returns the builds of the named programs.
+func (r Release) targets(names []string) []target {
+	var targets []target
+	pure := target{version: r.String(), tags: pureTags}
+	for _, name := range names {
+		if name == containerProgram {
+			targets = appendContainer(targets, r.String())
+		} else {
+			pure.packages = append(pure.packages, "./cmd/"+name)
+		}
+	}
+	return append(targets, pure)
 }
 
 // requireHistory skips the test unless the release can be built from this clone.
