@@ -15,8 +15,13 @@ import (
 // Each workload is a shell script that prints what happened to it.
 const (
 	// use24MB prints "resident", "swapped" or "killed". dd fills its buffer before it writes.
-	use24MB = `sh -c 'echo $$ >pid; exec dd if=/dev/zero bs=24M count=1 iflag=fullblock status=none' | {
-		[ "$(head -c 1 | wc -c)" = 1 ] || { echo killed; exit; }
+	//
+	// The kernel can kill a second process if one allocates memory while dd is dying. So dd waits
+	// until its reader is running, and the reader starts no program before it has the result.
+	use24MB = `mkfifo reading
+	sh -c 'echo $$ >pid; read line <reading; exec dd if=/dev/zero bs=24M count=1 iflag=fullblock status=none' | {
+		echo >reading
+		read -d '' || { echo killed; exit; }
 		awk '/^VmSwap/ { print ($2 > 4096 ? "swapped" : "resident") }' /proc/$(cat pid)/status; }`
 
 	// fork30 prints "forked" or "refused".
