@@ -71,15 +71,25 @@ func (r *Report) version(work, by string) string {
 	return ""
 }
 
+// clusterTable has a column for each system that was measured.
 func (r *Report) clusterTable() [][]string {
 	version := func(column string) string { return r.version(clusters, clusterMetrics[0].of(column)) }
-	lines := [][]string{{"", nomadColumn, "Dewar " + version(mesosColumn) + " on Mesos", "`" + localColumn + "` " + version(localColumn)}}
+	lines := [][]string{{""}}
 	for _, m := range clusterMetrics {
-		line := []string{m.name}
-		for _, column := range []string{nomadColumn, mesosColumn, localColumn} {
-			line = append(line, r.cell(clusters, m.of(column)))
+		lines = append(lines, []string{m.name})
+	}
+	for _, column := range []struct{ name, title string }{
+		{nomadColumn, nomadColumn},
+		{mesosColumn, "Dewar " + version(mesosColumn) + " on Mesos"},
+		{localColumn, "`" + localColumn + "` " + version(localColumn)},
+	} {
+		if r.cell(clusters, clusterMetrics[0].of(column.name)) == "" {
+			continue
 		}
-		lines = append(lines, line)
+		lines[0] = append(lines[0], column.title)
+		for i, m := range clusterMetrics {
+			lines[i+1] = append(lines[i+1], r.cell(clusters, m.of(column.name)))
+		}
 	}
 	return lines
 }
