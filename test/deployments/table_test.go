@@ -176,8 +176,9 @@ var broken = []brokenRow{
 		cluster: outcomes{first: failed, replacement: undone},
 	},
 	{
+		// On a busy host, filling the task's 64MB with a tenth of a CPU can outlast the watch.
 		name:    "server runs out of memory while loading",
-		release: web(openPort+" sleep=4s allocate work", tcpCheck),
+		release: web(openPort+" sleep=4s allocate work", "resources: {ram: 12MB}, "+tcpCheck),
 		options: long,
 		host:    outcomes{first: warned, replacement: undone},
 		cluster: outcomes{first: failed, replacement: undone},
