@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
@@ -14,11 +15,13 @@ import (
 )
 
 // writeManPages writes a man page for the program and for each of its commands.
-func (p program) writeManPages(c manual.Command, dir string) error {
+func (p program) writeManPages(c manual.Command, dir string, date time.Time) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return doc.GenManTree(toCommand(c), &doc.GenManHeader{Section: p.section, Source: "Dewar", Manual: "Dewar"}, dir)
+	// Without a date, cobra would read SOURCE_DATE_EPOCH in the local time zone.
+	header := &doc.GenManHeader{Section: p.section, Date: &date, Source: "Dewar", Manual: "Dewar"}
+	return doc.GenManTree(toCommand(c), header, dir)
 }
 
 // toCommand converts a description to a cobra command, from which cobra generates the

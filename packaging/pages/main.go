@@ -105,7 +105,7 @@ func (p program) generate(out, bin string, date time.Time) error {
 		return err
 	}
 	files := make(map[string]string)
-	if err := p.writeManPages(c, filepath.Join(out, "man/man"+p.section)); err != nil {
+	if err := p.writeManPages(c, filepath.Join(out, "man/man"+p.section), date); err != nil {
 		return err
 	}
 	if p.settingsFile != "" {

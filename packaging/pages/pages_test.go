@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/dewarhq/dewar/internal/config/manual"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
 	"github.com/dewarhq/dewar/test/support/transcript"
@@ -57,6 +58,23 @@ func TestSettings(t *testing.T) {
 	}
 }
 
+// Otherwise the packages of a commit from the end of a month would depend on the builder's time zone.
+func TestPagesHaveGivenDate(t *testing.T) {
+	p := program{name: "shop", section: "1"}
+	dir := t.TempDir()
+	date := time.Date(2020, time.December, 31, 23, 0, 0, 0, time.UTC)
+	if err := p.writeManPages(manual.Command{Name: p.name}, dir, date); err != nil {
+		t.Fatal(err)
+	}
+	page, err := os.ReadFile(filepath.Join(dir, "shop.1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(string(page), `"Dec 2020"`) {
+		t.Errorf("the page is not dated Dec 2020:\n%s", page)
+	}
+}
+
 // man reports no problems with the pages.
 func TestPages(t *testing.T) {
 	man := needs.Program(t, "man")
@@ -74,7 +92,7 @@ func TestPages(t *testing.T) {
 			t.Fatal(err)
 		}
 		dir := t.TempDir()
-		if err := p.writeManPages(c, dir); err != nil {
+		if err := p.writeManPages(c, dir, time.Now()); err != nil {
 			t.Fatal(err)
 		}
 		files, err := filepath.Glob(filepath.Join(dir, p.name+"*."+p.section))
