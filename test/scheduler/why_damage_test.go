@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -78,9 +79,13 @@ func removeVolume(v *taskdir.View) error {
 }
 
 // orphanTask kills the shim and the supervisor once the process has created the file "forked".
+// It deactivates the agent first, because job why inspects a failed task only until its
+// replacement starts.
 func (c cliUser) orphanTask(v *taskdir.View) error {
 	if os.Remove(v.Dir.Sandbox()+"/forked") == nil {
 		c.Cleanup(func() { c.Log(c.output("kill", "--now", string(v.Dir))) })
+		agent := c.queryMaster("GET_AGENTS").GetAgents.Agents[0].AgentInfo.ID.Value
+		c.callOperatorAPI(fmt.Sprintf(`{"type": "DEACTIVATE_AGENT", "deactivate_agent": {"agent_id": {"value": %q}}}`, agent))
 		wait.KillTogether(c.T, v.Shim, v.Supervisor)
 	}
 	return nil
