@@ -9,10 +9,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-)
 
-// releasedVersion is the newest format in testdata/released-fields.txt.
-const releasedVersion = 6
+	"github.com/dewarhq/dewar/test/support/programs"
+)
 
 func TestFormatVersion(t *testing.T) {
 	withProcess := func(p Process) Task { return Task{Processes: []Process{p}} }
@@ -104,25 +103,34 @@ func walkFields(root reflect.Type, visit func(name string, f reflect.StructField
 }
 
 // A field that no release has needs a since tag with a new format, and the tags of released
-// fields never change. A field inside a struct inherits the format of the field that holds it.
+// fields never change. Jobs are stored in the scheduler's log, so a format is released once
+// the log has it, even if it is above latestVersion.
 func TestEveryFieldDeclaresItsFormat(t *testing.T) {
+	released := programs.LastRelease().LogFormat
 	data, err := os.ReadFile("testdata/released-fields.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
 	missing := strings.Split(strings.TrimSpace(string(data)), "\n")
-	walkFields(reflect.TypeFor[Job](), func(name string, f reflect.StructField) {
+	check := func(name string, f reflect.StructField) {
 		format, err := strconv.Atoi(cmp.Or(f.Tag.Get("since"), "1"))
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		if i := slices.Index(missing, fmt.Sprint(name, " ", format)); i >= 0 {
 			missing = slices.Delete(missing, i, i+1)
-		} else if format <= releasedVersion {
-			t.Errorf(`%s is not in format %d: tag it since:"N" with the next unreleased format`, name, format)
+		} else if format <= released {
+			t.Errorf(`%s is not in released format %d (testdata/released-fields.txt): tag a new field since:"%d"`, name, format, released+1)
 		}
 		if format > 1 && !strings.Contains(f.Tag.Get("json"), ",omit") {
 			t.Errorf("%s is always encoded, which older readers reject: add omitempty", name)
+		}
+	}
+	walkFields(reflect.TypeFor[Job](), check)
+	walkFields(reflect.TypeFor[Assignment](), func(name string, f reflect.StructField) {
+		// The log has no assignments, so a field that older executors may ignore needs no tag.
+		if strings.HasPrefix(name, "Assignment.") && f.Tag.Get("since") != "" {
+			check(name, f)
 		}
 	})
 	if len(missing) > 0 {
