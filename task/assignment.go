@@ -20,7 +20,7 @@ const AssignmentVersion = 1
 // Its JSON is the data field of a Mesos TaskInfo; docs/reference/executor-protocol.md has
 // an example.
 type Assignment struct {
-	Version  int               `json:"version"` // of this format: 1 to 6
+	Version  int               `json:"version"` // of this format; set by Encode
 	Job      JobKey            `json:"job"`
 	Instance int               `json:"instance"`
 	Task     Task              `json:"task"`               // may contain templates, which Bind replaces

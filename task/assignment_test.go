@@ -2,6 +2,7 @@ package task
 
 import (
 	"crypto/sha256"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -49,8 +50,8 @@ func TestReadAssignmentErrors(t *testing.T) {
 		"":                         "EOF",
 		"{":                        "unexpected EOF",
 		"[]":                       "cannot unmarshal array",
-		"{}":                       "unsupported format version 0 (supported: 1 to 6)",
-		`{"version":9,"task":{}}`:  "unsupported format version 9",
+		"{}":                       fmt.Sprintf("unsupported format version 0 (supported: 1 to %d)", latestVersion),
+		`{"version":99,"task":{}}`: "unsupported format version 99",
 		`{"version":1}`:            "the task field is missing",
 		`{"version":1,"task":{}}x`: "unexpected data after byte",
 	} {

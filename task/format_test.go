@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strconv"
@@ -46,9 +47,36 @@ func TestFormatVersion(t *testing.T) {
 	}
 }
 
+// sampleVersions returns the versions that have a sample or require one. Not every number up to
+// latestVersion is a version: a format that changes only the scheduler's log is skipped.
+func sampleVersions(t *testing.T) []int {
+	const firstSampled = 3
+	versions := []int{ephemeralDependencyVersion, hostVariableVersion, mappedUserVersion, latestVersion}
+	walkFields(reflect.TypeFor[Assignment](), func(_ string, f reflect.StructField) {
+		if version, _ := strconv.Atoi(f.Tag.Get("since")); version >= firstSampled {
+			versions = append(versions, version)
+		}
+	})
+	for _, prefix := range []string{"testdata/task-", "testdata/assignment-"} {
+		paths, err := filepath.Glob(prefix + "*.json")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, path := range paths {
+			var version int
+			if _, err := fmt.Sscanf(path, prefix+"%d.json", &version); err != nil {
+				t.Fatalf("%s: %v", path, err)
+			}
+			versions = append(versions, version)
+		}
+	}
+	slices.Sort(versions)
+	return slices.Compact(versions)
+}
+
 // Each sample must stay readable, and must be written again with the same version.
 func TestFormatSamples(t *testing.T) {
-	for version := 3; version <= latestVersion; version++ {
+	for _, version := range sampleVersions(t) {
 		data, err := os.ReadFile(fmt.Sprintf("testdata/task-%d.json", version))
 		if err != nil {
 			t.Fatal(err)
@@ -151,6 +179,12 @@ func TestLatestVersionCoversEveryTaskField(t *testing.T) {
 			t.Errorf("%s requires format %d: raise latestVersion", name, format)
 		}
 	})
+}
+
+func TestNextVersionIsRejected(t *testing.T) {
+	if err := checkFormat(latestVersion + 1); err == nil {
+		t.Errorf("version %d is accepted", latestVersion+1)
+	}
 }
 
 // An older executor would ignore the delay, so it must reject the assignment.

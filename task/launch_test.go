@@ -1,6 +1,7 @@
 package task
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -129,8 +130,8 @@ func TestReadLaunchErrors(t *testing.T) {
 		"garbage":                    "invalid character 'g'",
 		"[]":                         "cannot unmarshal array",
 		"null":                       "version 0",
-		"{}":                         "unsupported format version 0 (supported: 1 to 6)",
-		`{"version": 7}`:             "unsupported format version 7",
+		"{}":                         fmt.Sprintf("unsupported format version 0 (supported: 1 to %d)", latestVersion),
+		`{"version": 99}`:            "unsupported format version 99",
 		`{"version": 1}`:             "the task field is missing",
 		`{"version": 1, "task": {}}`: "task ID is empty",
 		`{"version": 1, "id": "../x", "task": {}}`: "task ID",

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -36,6 +37,9 @@ func testHost() Host {
 	}
 }
 
+// supportedVersions matches the part of an error that changes with each new task format.
+var supportedVersions = regexp.MustCompile(`supported: 1 to \d+`)
+
 // TestGolden reads the TaskInfos of testdata, *.json, whose data is in *.data if they have any.
 // *.want has the difference between the task and a default one, and the rest of the Request, or the
 // error for the framework. Run it with -rewrite to write *.want again, and review the diff.
@@ -48,6 +52,7 @@ func TestGolden(t *testing.T) {
 		base := strings.TrimSuffix(name, ".json")
 		t.Run(filepath.Base(base), func(t *testing.T) {
 			got := describeResult(readInfo(t, base))
+			got = supportedVersions.ReplaceAllString(got, "supported: 1 to N")
 			if *rewrite {
 				if err := os.WriteFile(base+".want", []byte(got), 0o644); err != nil {
 					t.Fatal(err)
