@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -330,9 +331,9 @@ func (h *history) fillNewFields(v reflect.Value, fill bool) {
 		}
 	case kind == reflect.Struct:
 		for field, value := range v.Fields() {
-			since := field.Tag.Get("since")
-			if field.IsExported() && since <= fmt.Sprint(h.state.Format) && (fill || since > "2" || isCoreType(field.Type)) {
-				h.fillNewFields(value, fill || since > "2")
+			since, _ := strconv.Atoi(field.Tag.Get("since")) // 0 without the tag
+			if field.IsExported() && since <= h.state.Format && (fill || since > 2 || isCoreType(field.Type)) {
+				h.fillNewFields(value, fill || since > 2)
 			}
 		}
 	case !fill:
