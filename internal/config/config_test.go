@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode"
 
 	"github.com/goccy/go-yaml"
 	"github.com/google/go-cmp/cmp"
@@ -113,17 +114,47 @@ func TestCheckSpelling(t *testing.T) {
 	}
 }
 
-// FuzzParse checks that a YAML library reads the same values.
+// isNonYAMLSpace reports whether Parse trims r from a value although YAML does not treat it as
+// white space.
+func isNonYAMLSpace(r rune) bool {
+	return unicode.IsSpace(r) && !strings.ContainsRune(" \t\r\n", r)
+}
+
+// hasMisalignedList reports whether the items of a list differ in indentation, which Parse ignores.
+func hasMisalignedList(text string) bool {
+	previous := -1 // indentation of the previous item of this list
+	for line := range strings.Lines(text) {
+		trimmed := strings.TrimSpace(line)
+		switch {
+		case strings.HasPrefix(trimmed, "- "):
+			indent := strings.Index(line, "-")
+			if previous >= 0 && indent != previous {
+				return true
+			}
+			previous = indent
+		case trimmed != "" && trimmed[0] != '#':
+			previous = -1
+		}
+	}
+	return false
+}
+
+// FuzzParse checks that a YAML library reads the same values, except where Parse is more lenient
+// about white space.
 func FuzzParse(f *testing.F) {
 	for _, text := range []string{
 		"a: b", "a: b # c\n\n# d\ne: [f, 'g''h', \"i\\tj\"] # k", "a:\n- b\n- 'c'\nd: 127.0.0.1:80", "a: b#c", "a: ''", "a: [x,]", "a: []", "a: -b",
 		"a: *b", "a: b: c", "a: b:", "a: [b c, d:e]", "a: \"\\u00e4\"", "---\na: b", "a: ,", "a: yes", "a: 0x10", "a: =", "a: - b", "a: [b#c]", "a: b\n c", "a: b\tc", "a: [b{c]", "a: b\rc", "a: 'b\rc'",
+		"0: 0\xa8", "0: \v0", "a:\n - b\n- c",
 	} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		parsed, err := Parse("f", text)
 		if err != nil || len(parsed.Entries) == 0 {
+			return
+		}
+		if strings.ContainsFunc(parsed.Text, isNonYAMLSpace) || hasMisalignedList(parsed.Text) {
 			return
 		}
 		var reference map[string]any
@@ -139,7 +170,8 @@ func FuzzParse(f *testing.F) {
 				t.Fatalf("%q: %s is %q, but YAML gives %v", text, e.Name, e.Values, list)
 			}
 			for i, v := range list {
-				if s, isString := v.(string); isString && s != e.Values[i] {
+				value := string([]rune(e.Values[i])) // the library replaces invalid UTF-8 in the same way
+				if s, isString := v.(string); isString && s != value {
 					t.Fatalf("%q: %s is %q, but YAML gives %q", text, e.Name, e.Values[i], s)
 				}
 			}
