@@ -38,14 +38,15 @@ func TestLinkedPackages(t *testing.T) {
 	}
 }
 
-// TestBinarySize limits the size of the stripped program, so that a large dependency is noticed.
+// TestBinarySize limits the size of the stripped program. Release 0.9 has 17 MiB and a task field
+// adds about 4 kB, so the limit leaves room for years of features, but not for a very large library.
 func TestBinarySize(t *testing.T) {
-	const maxSize = 17 << 20
+	const maxSize = 24 << 20
 	info, err := os.Stat(programs.Path(t, "dewar"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if info.Size() > maxSize {
-		t.Errorf("dewar is %d bytes, want at most %d; check for new dependencies", info.Size(), maxSize)
+		t.Errorf("dewar is %d bytes, want at most %d; find what grew with \"go tool nm -size -sort size\" on an unstripped build, and raise maxSize if it is needed", info.Size(), maxSize)
 	}
 }
