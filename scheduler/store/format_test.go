@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"strings"
 	"testing"
 
 	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
 // An event that an older node could not read is rejected, and the error names the node. When
@@ -95,9 +98,28 @@ func TestMaxFormatOfLeader(t *testing.T) {
 	}
 }
 
+// rewriteTrailer updates the line count and the checksum in the last line of an edited backup.
+func rewriteTrailer(t *testing.T, path string) {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	body, _, _ := bytes.Cut(data, []byte(`{"end":{"lines":`))
+	lines := bytes.Count(body, []byte("\n"))
+	data = fmt.Appendf(body, `{"end":{"lines":%d,"crc32c":"%08x"}}`+"\n", lines, crc32.Checksum(body, castagnoli))
+	if err := os.WriteFile(path, data, 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // testdata has a backup of each format, which must survive a restore and a backup unchanged,
 // except for the marks that the restore adds. The first is from the release that had only one format.
+// After you edit the backup of an unreleased format, -rewrite updates its checksum.
 func TestFormats(t *testing.T) {
+	if *transcript.Rewrite && core.Format > programs.LastRelease().LogFormat {
+		rewriteTrailer(t, fmt.Sprintf("testdata/backup-%d.jsonl", core.Format))
+	}
 	for format := range core.Format {
 		want, err := os.ReadFile(fmt.Sprintf("testdata/backup-%d.jsonl", format+1))
 		if err != nil {
