@@ -28,6 +28,7 @@ var Releases = []Release{
 	{Commit: "74cb172d30dcfc07c8b80100dde4fdde006c8aa0", LogFormat: 6},
 	{Commit: "6c57ece46f9e01e7f36cba6867dfd578904d9914", LogFormat: 7},
 	{Commit: "564924332ace6b4ae061634e8d9f9fe9e7e60694", LogFormat: 8},
+	{Commit: "45373dc5bc6e2e90e42f209b451a514ea1d2c2f4", LogFormat: 8},
 }
 
 // LastRelease returns the newest release.
