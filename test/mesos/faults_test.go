@@ -171,8 +171,12 @@ func containerCgroups(t *testing.T) cgroup.Location {
 		t.Skipf("%scgroups: %v", needs.ReasonKernel, err)
 	}
 	tree := cgroup.Open(location)
+	inParent, err := host.ForeignProcs()
+	if err != nil {
+		t.Fatal(err)
+	}
 	var pids []int // processes that must move, so that controllers can be enabled for containers
-	if host.Mode == cgroup.V2 {
+	if len(inParent) > 0 {
 		pids = []int{os.Getpid()}
 	}
 	if err := tree.Create(pids...); err != nil {

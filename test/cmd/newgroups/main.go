@@ -4,7 +4,11 @@
 //
 // Tests create cgroups below the current one, which on v1 may belong to a service of the host.
 // newgroups therefore creates a cgroup at the top of each hierarchy, and fails if the command
-// leaves a process or cgroup in it. On v2, and without root, it only executes the command.
+// leaves a process or cgroup in it. Without root, it only executes the command.
+//
+// A host with only v2 is different: a cgroup that contains processes, such as a login's, cannot
+// give controllers to its children. There, newgroups provides the tests with one that can, also for
+// an ordinary user who has a delegated cgroup; see unified.go.
 //
 // With -view, on a hybrid host, the command runs in a mount namespace in which the other cgroup
 // version is unmounted. This tests at native speed what would otherwise need a guest. The v2
@@ -26,6 +30,7 @@ import (
 	"time"
 
 	"github.com/moby/sys/mountinfo"
+	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -67,17 +72,25 @@ func run(args []string) (code int, err error) {
 	if args[0] == childArg {
 		return 0, joinAndExec(filepath.SplitList(os.Getenv("DEWAR_OWN_GROUPS")), args[1:])
 	}
-	dirs, err := cgroupDirs()
+	host, err := cgroup.Detect()
 	if err != nil {
 		return 0, err
 	}
-	if len(dirs) == 0 {
-		if os.Getenv(hideEnv) != "" {
-			return 0, errors.New("-view requires root and a host with hybrid cgroups")
-		}
+	usesV1 := os.Geteuid() == 0 && (host.Mode == cgroup.V1 || host.Mode == cgroup.Hybrid)
+	if !usesV1 && os.Getenv(hideEnv) != "" {
+		return 0, errors.New("-view requires root and a host with hybrid cgroups")
+	}
+	if !usesV1 && host.Mode != cgroup.V2 {
 		return 0, execCommand(args)
 	}
-	defer func() { err = errors.Join(err, removeCgroups(dirs)) }()
+	dirs := cgroupDirs(host)
+	defer func() {
+		if host.Mode == cgroup.V2 {
+			err = errors.Join(err, removeUnified(dirs[0]))
+		} else {
+			err = errors.Join(err, removeCgroups(dirs))
+		}
+	}()
 	for _, dir := range dirs {
 		if err := os.Mkdir(dir, 0o755); err != nil {
 			return 0, err
@@ -97,17 +110,14 @@ func run(args []string) (code int, err error) {
 	return 0, err
 }
 
-// cgroupDirs returns the directories of the cgroups to create.
-func cgroupDirs() ([]string, error) {
-	host, err := cgroup.Detect()
-	if err != nil || os.Geteuid() != 0 || host.Mode != cgroup.V1 && host.Mode != cgroup.Hybrid {
-		return nil, err
-	}
+// cgroupDirs returns the directories of the cgroups to create: one in each hierarchy, as near to its
+// root as the user may move a process.
+func cgroupDirs(host cgroup.Host) []string {
 	seen := map[string]bool{}
 	var dirs []string
 	for _, own := range host.Own {
 		top := own
-		for exists(filepath.Join(filepath.Dir(top), "cgroup.procs")) {
+		for isWritable(filepath.Join(filepath.Dir(top), "cgroup.procs")) {
 			top = filepath.Dir(top)
 		}
 		dir := filepath.Join(top, "dewar-tests-"+strconv.Itoa(os.Getpid()))
@@ -116,13 +126,10 @@ func cgroupDirs() ([]string, error) {
 		}
 		seen[dir] = true
 	}
-	return dirs, nil
+	return dirs
 }
 
-func exists(path string) bool {
-	_, err := os.Lstat(path)
-	return err == nil
-}
+func isWritable(path string) bool { return unix.Access(path, unix.W_OK) == nil }
 
 // joinAndExec joins the cgroups and executes the command. A new cpuset cgroup accepts no
 // process until it has CPUs and memory nodes.
@@ -138,6 +145,9 @@ func joinAndExec(dirs, args []string) error {
 		if err := os.WriteFile(filepath.Join(dir, "cgroup.procs"), []byte("0"), 0o644); err != nil {
 			return err
 		}
+	}
+	if err := vacateOwnCgroup(); err != nil {
+		return err
 	}
 	if hidden := os.Getenv(hideEnv); hidden != "" {
 		os.Unsetenv(hideEnv)
