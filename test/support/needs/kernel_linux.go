@@ -92,11 +92,12 @@ func ProjectQuota(t testing.TB, kind string) string {
 	return ""
 }
 
-// Systemd skips t unless systemd is the init process.
+// Systemd skips t unless it runs in a guest whose init process is systemd. Such tests install and
+// stop units, so they never use the systemd of a host.
 func Systemd(t testing.TB) {
 	t.Helper()
-	if _, err := os.Stat("/run/systemd/system"); err != nil {
-		t.Skip(ReasonKernel + "systemd as init")
+	if _, err := os.Stat("/run/dewar-vm"); err != nil { // test/cmd/vm creates it for -systemd
+		t.Skip(ReasonKernel + "systemd as init, in a guest")
 	}
 }
 
