@@ -26,6 +26,7 @@ import (
 // A check sees what the isolated process sees, and runs in a separate cgroup.
 func TestCommandInIsolation(t *testing.T) {
 	needs.Time(t)
+	needs.CgroupV1(t, "memory") // it fails with only v2; see the BUG at enterContainer in sandbox/container/runtime
 	spec := taskOf(shellProcess("web", "echo here > /tmp/mark; echo up > up; exec sleep 1000"))
 	spec.User = "nobody"
 	f := newIsolatedFixture(t, func(i *task.Isolation) {

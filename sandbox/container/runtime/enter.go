@@ -73,6 +73,11 @@ func enter(req enterRequest) error {
 	return inner.execHold("enter", dir, req.command[0], rlimitArgs(setup))
 }
 
+// enterContainer starts the request's command in the namespaces of a run.
+//
+// BUG: On a host with only cgroup v2, libcontainer moves the command into the run's cgroup, despite
+// keepCgroups. A check or hook then counts toward the run's limits, and its child processes survive
+// its timeout. TestCommandInIsolation in package supervisor shows this without its needs.CgroupV1.
 func enterContainer(dir string, setup container.Setup, req enterRequest) (*innerProcess, error) {
 	ctr, err := libcontainer.Load(filepath.Join(dir, container.StateName), container.ContainerID)
 	if err != nil {
