@@ -29,7 +29,7 @@ func (h *host) crash(dir task.Dir) {
 		}
 	}
 	for _, pid := range pids {
-		h.must(unix.Kill(pid, unix.SIGKILL))
+		_ = unix.Kill(pid, unix.SIGKILL) // it may have died with the shim
 		h.must(client.WaitForExit(h.t.Context(), pid))
 	}
 	id := rand.Text()
