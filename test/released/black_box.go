@@ -17,6 +17,10 @@ var (
 	soakDirs = []string{"test/chaos", "test/shares", "test/traffic"}
 )
 
+// SkipPattern matches the release's tests that check a budget, which the tree may raise, and not a
+// behavior.
+const SkipPattern = "^TestBinarySize$"
+
 // ScriptRunner is the file that configures the CLI scripts.
 const ScriptRunner = "cli/script_test.go"
 

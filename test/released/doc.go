@@ -11,7 +11,8 @@
 //
 // Behavior is compared with the last release only, in two ways:
 //
-//   - test/cmd/lanes runs that release's own black-box tests against the tree's programs.
+//   - test/cmd/lanes runs that release's own black-box tests against the tree's programs. In
+//     make ci, it runs only the DistinctTests.
 //   - TestSameCommandsOnHost and TestSameCommandsOnCluster give a script and random commands to both
 //     versions. They compare the exit statuses, the workloads that run afterward, and the
 //     environment and directories that those get.
