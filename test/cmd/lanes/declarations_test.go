@@ -38,7 +38,7 @@ func TestDeclarationsSelectTests(t *testing.T) {
 		{"v2", runPattern(p.selectTests(repeatedIn(needs.InV2Guest))), "^(TestBoth|TestQuota)$"},
 		{"other guests", runPattern(p.selectTests(repeatedIn(needs.InOtherGuests))), "^(TestBoth|TestQuota|TestScope|TestScripts)$"},
 		{"systemd", runPattern(p.selectTests(needsSystemd)), "^(TestScope)$"},
-		{"smoke", smokePattern(p.selectTests(isSmoke)), `^TestScope$|^TestScripts$/^(a\.b|run)$`},
+		{"smoke", subtestPattern(p.selectTests(isSmoke)), `^TestScope$|^TestScripts$/^(a\.b|run)$`},
 	} {
 		if tt.got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.lane, tt.got, tt.want)

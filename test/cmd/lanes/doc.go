@@ -2,9 +2,9 @@
 // ordinary user, with only one cgroup version visible, and in guests with other kernels. It
 // fails if a test fails or runs in no lane.
 //
-//	go run ./test/cmd/lanes [-short] [-race=false] [-once] [-timeout 20m] [-guest 40m] [-run RE] [-lanes v2,v1] [packages]
+//	go run ./test/cmd/lanes [-short|-ci] [-race=false] [-once] [-timeout 20m] [-guest 40m] [-run RE] [-lanes v2,v1] [packages]
 //
-// It prints what go test would print, then a summary of each lane, then each test that was
+// It prints what go test would print, then each lane's results and times, then each test that was
 // skipped in every lane, with the reasons.
 //
 //	lanes ──▶ go test -json …                             root, with and without -race
@@ -23,6 +23,9 @@
 // the short unit tests and the quick tests or smoke tests of the integration packages, and
 // prints how many tests it has omitted in each top-level directory.
 //
+// With -ci, it omits some lanes and the tests that call needs.FullCheck, narrows the user lane and
+// the last release's (ci.go), and prints what it has left to make check.
+//
 // # Users
 //
 // When root starts it, the user lane runs as nobody (or DEWAR_LANE_USER), with its own HOME,
@@ -30,8 +33,8 @@
 // not the work tree. The programs are therefore built beforehand and passed in DEWAR_BIN, and
 // an unreadable work tree is copied. The lane omits unit test packages that do not call needs.User.
 //
-// When an ordinary user starts it, only the user lane runs. Tests that need root or a guest
-// are listed but do not fail the run.
+// When an ordinary user starts it, only the user lane runs. Skipped tests are listed, and fail the
+// run only if they lack a program.
 //
 // # Guests
 //
@@ -39,6 +42,9 @@
 // cgroup that has every controller, like a systemd service with Delegate=yes. If guests cannot
 // be booted, the tests that need one are listed, and fail the run only with
 // DEWAR_TEST_STRICT=1.
+//
+// Tests that every lane has skipped get a last chance in the fallback lane, a guest with hybrid
+// cgroups. That is where a host with only cgroup v2 runs those that require v1.
 //
 // # Failures
 //

@@ -64,8 +64,7 @@ const guestIdleTimeout = 8 * time.Minute
 // booted it returns no lanes and the reason, which is an error with DEWAR_TEST_STRICT=1.
 // tree is a copy of the module that all users can read.
 func (p *planner) guestLanes(tree string) (lanes []*lane, unavailable, err error) {
-	vm := filepath.Join(p.bin, "test", "vm")
-	if out, err := exec.Command(vm, "-fetch", "-systemd").CombinedOutput(); err != nil {
+	if out, err := exec.Command(p.vmProgram(), "-fetch", "-systemd").CombinedOutput(); err != nil {
 		unavailable = fmt.Errorf("vm -fetch: %w: %s", err, strings.TrimSpace(string(out)))
 		if needs.Strict() {
 			return nil, nil, unavailable
@@ -76,27 +75,27 @@ func (p *planner) guestLanes(tree string) (lanes []*lane, unavailable, err error
 	if err != nil {
 		return nil, nil, err
 	}
-	dir := filepath.Join(p.workDir, "guests")
 	for _, g := range guests {
 		if g.onHybrid != nil && host.Mode == cgroup.Hybrid && len(p.opts.lanes) == 0 {
 			g.belongs = g.onHybrid
 		}
-		binaries := p.guestBinaries(g, dir, tree)
+		binaries := p.guestBinaries(g, tree)
 		if !p.opts.wants(g.lane) || len(binaries) == 0 {
 			continue
 		}
-		if len(lanes) == 0 {
-			if err := installGuestTools(dir, tree, vm); err != nil {
-				return nil, nil, err
-			}
-		}
-		if err := compileTests(filepath.Join(dir, g.lane+".json"), tree, binaries); err != nil {
+		l, err := p.guestLane(g, tree, binaries)
+		if err != nil {
 			return nil, nil, err
 		}
-		lanes = append(lanes, p.guestLane(g, dir, tree))
+		lanes = append(lanes, l)
 	}
 	return lanes, nil, nil
 }
+
+func (p *planner) vmProgram() string { return filepath.Join(p.bin, "test", "vm") }
+
+// guestDir returns the directory of the test binaries, and of the programs that run them.
+func (p *planner) guestDir() string { return filepath.Join(p.workDir, "guests") }
 
 // wantsGuests reports whether any lane that boots a guest was requested.
 func (o options) wantsGuests() bool {
@@ -108,7 +107,16 @@ func (o options) wantsGuests() bool {
 	return o.wants(installLane)
 }
 
-func (p *planner) guestLane(g guest, dir, tree string) *lane {
+// guestLane compiles the binaries, and returns a lane that runs them in g.
+func (p *planner) guestLane(g guest, tree string, binaries []testBinary) (*lane, error) {
+	dir := p.guestDir()
+	if err := installGuestTools(dir, tree, p.vmProgram()); err != nil {
+		return nil, err
+	}
+	listFile := filepath.Join(dir, g.lane+".json")
+	if err := compileTests(listFile, tree, binaries); err != nil {
+		return nil, err
+	}
 	packageTimeout := guestPackageTimeout
 	if p.opts.guestTimeout != defaultGuestTimeout {
 		packageTimeout = p.opts.timeout
@@ -116,35 +124,42 @@ func (p *planner) guestLane(g guest, dir, tree string) *lane {
 	// Dewar's timeouts run while a guest waits for a CPU, so it has priority over the other lanes.
 	// It cannot starve them, because it uses only one CPU.
 	argv := append([]string{"nice", "-n", "-15", filepath.Join(dir, "vm"), "-timeout", p.opts.guestTimeout}, g.vmFlags...)
-	argv = append(argv, "--", filepath.Join(dir, runnerFile), inGuestCommand, filepath.Join(dir, g.lane+".json"), packageTimeout)
+	argv = append(argv, "--", filepath.Join(dir, runnerFile), inGuestCommand, listFile, packageTimeout)
 	return &lane{
 		name: g.lane, description: "vm " + strings.Join(g.vmFlags, " "), tree: tree,
 		env:       []string{"DEWAR_BIN=" + p.bin, "DEWAR_LANE=" + g.lane, "DEWAR_SOAK_WHERE=guest " + g.lane},
 		guestArgv: argv, idleTimeout: guestIdleTimeout, secondary: true,
-	}
+	}, nil
 }
 
 // guestBinaries returns the packages that have tests for a guest.
-func (p *planner) guestBinaries(g guest, dir, tree string) []testBinary {
+func (p *planner) guestBinaries(g guest, tree string) []testBinary {
 	var binaries []testBinary
 	for _, pkg := range p.packages {
 		tests := pkg.selectTests(g.belongs)
 		if len(tests) == 0 {
 			continue
 		}
-		binaries = append(binaries, testBinary{
-			Package: pkg.ImportPath,
-			Dir:     filepath.Join(tree, strings.TrimPrefix(pkg.Dir, p.tree)),
-			Path:    filepath.Join(dir, strings.ReplaceAll(pkg.ImportPath, "/", "_")+".test"),
-			Run:     cmp.Or(p.opts.run, runPattern(tests)),
-		})
+		binaries = append(binaries, p.guestBinary(pkg, tree, cmp.Or(p.opts.run, runPattern(tests))))
 	}
 	return binaries
 }
 
-// installGuestTools creates dir and puts the programs that run the tests into it. It copies
+func (p *planner) guestBinary(pkg *testPackage, tree, pattern string) testBinary {
+	return testBinary{
+		Package: pkg.ImportPath,
+		Dir:     filepath.Join(tree, strings.TrimPrefix(pkg.Dir, p.tree)),
+		Path:    filepath.Join(p.guestDir(), strings.ReplaceAll(pkg.ImportPath, "/", "_")+".test"),
+		Run:     pattern,
+	}
+}
+
+// installGuestTools creates dir, unless it exists, with the programs that run the tests. It copies
 // vm because a process started from the original would count as leaked by another lane.
 func installGuestTools(dir, tree, vm string) error {
+	if _, err := os.Stat(dir); err == nil {
+		return nil
+	}
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
 	}
@@ -169,7 +184,7 @@ func compileTests(listFile, tree string, binaries []testBinary) error {
 		if _, err := os.Stat(b.Path); err == nil {
 			continue
 		}
-		if _, err := goTool(tree, "test", "-c", "-vet=off", "-o", b.Path, b.Package); err != nil {
+		if _, err := goTool(tree, "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", b.Path, b.Package); err != nil {
 			return err
 		}
 	}

@@ -26,6 +26,7 @@ type lane struct {
 
 	packages    []string      // import paths; nil in a guest lane
 	run         string        // the default for -run
+	skip        string        // the value of go test -skip, if any
 	idleTimeout time.Duration // stop the lane if it prints nothing for this long; 0 means never
 	secondary   bool          // may run alongside any other lane; see runLanes
 	cacheable   bool          // the tests do not use the programs, so go test may reuse their results
@@ -45,9 +46,12 @@ func (l *lane) command(o options) *exec.Cmd {
 	o.race = o.race && l.race
 	argv := append(slices.Clip(l.guestArgv), o.run)
 	if !l.isGuest() {
-		argv = append([]string{"go", "test", "-json"}, o.goTestFlags()...)
+		argv = append([]string{"/proc/self/exe", reapCommand, "go", "test", "-json"}, o.goTestFlags()...)
 		if !l.cacheable {
 			argv = append(argv, "-count=1")
+		}
+		if l.skip != "" {
+			argv = append(argv, "-skip", l.skip)
 		}
 		if l.exec != "" {
 			argv = append(argv, "-exec", l.exec)
@@ -59,6 +63,11 @@ func (l *lane) command(o options) *exec.Cmd {
 	cmd.Env = slices.Concat([]string{propertySeed}, os.Environ(), l.env) // the last value of a variable counts
 	if !o.short {
 		cmd.Env = append(cmd.Env, needs.SlowEnv+"=1")
+	}
+	if o.ci {
+		cmd.Env = append(cmd.Env, needs.CIEnv+"=1")
+	} else {
+		cmd.Env = append(cmd.Env, needs.CIEnv+"=")
 	}
 	if l.raceDir != "" {
 		// Reports go to files, because the stderr of most child processes is discarded. By
@@ -84,6 +93,7 @@ func (l *lane) runOnce(w io.Writer, o options) (results, error) {
 	if err != nil {
 		return results{}, err
 	}
+	start := time.Now()
 	if err := cmd.Start(); err != nil {
 		return results{}, err
 	}
@@ -102,6 +112,8 @@ func (l *lane) runOnce(w io.Writer, o options) (results, error) {
 		return results{}, waitErr
 	}
 	r := events.results
+	r.Elapsed = time.Since(start)
+	r.CPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	if l.bin != "" {
 		r.Leaked = killLeaked(l.bin)
 	}

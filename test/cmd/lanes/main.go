@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"flag"
 	"fmt"
@@ -19,7 +20,9 @@ type options struct {
 	race         bool
 	noRetry      bool
 	short        bool
+	ci           bool
 	listOmitted  bool
+	summaryFile  string
 	timeout      string // for each package
 	guestTimeout string // for a whole guest
 	run          string
@@ -45,14 +48,21 @@ func (o options) goTestFlags() []string {
 
 // wants reports whether a lane was requested.
 func (o options) wants(lane string) bool {
-	return len(o.lanes) == 0 || slices.Contains(o.lanes, lane)
+	if len(o.lanes) > 0 {
+		return slices.Contains(o.lanes, lane)
+	}
+	return !o.ci || !slices.Contains(fullCheckLanes, lane)
 }
+
+// isPartial reports whether only some lanes or tests were requested, so that any test may be skipped.
+func (o options) isPartial() bool { return o.short || len(o.lanes) > 0 }
 
 // subcommands are the modes in which this program starts itself. Each returns an exit status.
 var subcommands = map[string]func(args []string) (int, error){
 	asUserCommand:   execAsUser,
 	inGuestCommand:  func(args []string) (int, error) { return runInGuest(args, os.Stdout) },
 	inCgroupCommand: execInCgroup,
+	reapCommand:     runAndReap,
 }
 
 func main() {
@@ -82,6 +92,8 @@ func parseFlags() options {
 	flag.BoolVar(&o.race, "race", true, "use the race detector")
 	flag.BoolVar(&o.noRetry, "once", false, "do not rerun failed tests")
 	flag.BoolVar(&o.short, "short", false, "run only the quick tests and the smoke tests, and use cached results of unit tests")
+	flag.BoolVar(&o.ci, "ci", false, "run what make ci runs, and print what is left to make check")
+	flag.StringVar(&o.summaryFile, "summary", "", "also write the summary to this `file`")
 	flag.BoolVar(&o.listOmitted, "list-omitted", false, "only print the packages that -short omits, apart from their smoke tests")
 	flag.StringVar(&o.guestTimeout, "guest", defaultGuestTimeout, "timeout of a whole guest; if set, -timeout also applies in guests")
 	flag.StringVar(&o.timeout, "timeout", "35m", "timeout of each package, as for go test")
@@ -121,11 +133,40 @@ func run(o options) (ok bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if o.short {
-		reportOmitted(os.Stdout, p.tree, p.packages, results)
+	missing.partial = o.isPartial()
+	if o.ci {
+		missing.fullCheck = fullCheckTests(p.packages)
 	}
-	missing.partial = o.short || len(o.lanes) > 0
-	return report(os.Stdout, results, missing, p.flaky), nil
+	fallback, err := p.fallbackLanes(results, missing)
+	if err != nil {
+		return false, fmt.Errorf("prepare the lane %s: %w", fallbackGuest.lane, err)
+	}
+	o.run = "" // that lane has chosen from the tests that match
+	fallbackResults, err := runLanes(os.Stdout, fallback, o)
+	if err != nil {
+		return false, err
+	}
+	return p.summarize(append(results, fallbackResults...), missing)
+}
+
+// summarize prints the results and what has not run, and reports whether the run has succeeded.
+func (p *planner) summarize(lanes []results, missing missingLanes) (ok bool, err error) {
+	var summary bytes.Buffer
+	if p.opts.short {
+		reportOmitted(&summary, p.tree, p.packages, lanes)
+	}
+	ok = report(&summary, lanes, missing, p.flaky)
+	if !missing.partial {
+		reportTotal(&summary, p.packages, lanes)
+	}
+	if p.opts.ci {
+		reportLeftToFullCheck(&summary, p.tree, p.packages, lanes)
+	}
+	printf(os.Stdout, "%s", &summary)
+	if p.opts.summaryFile == "" {
+		return ok, nil
+	}
+	return ok, os.WriteFile(p.opts.summaryFile, summary.Bytes(), 0o644)
 }
 
 // listOmitted prints the import paths of the matching packages that a short run omits.

@@ -134,8 +134,8 @@ func runPattern(tests []testDecl) string {
 	return matchExactly(names)
 }
 
-// smokePattern is like runPattern, but matches only the subtests that a test has named.
-func smokePattern(tests []testDecl) string {
+// subtestPattern is like runPattern, but matches only the subtests that a test has named.
+func subtestPattern(tests []testDecl) string {
 	var patterns []string
 	for _, t := range tests {
 		pattern := "^" + t.name + "$"

@@ -158,7 +158,7 @@ func (p *planner) shortLanes() []*lane {
 	quick.secondary = true
 	smoke := p.hostLane(programsLane, "smoke tests", func(pkg *testPackage) bool { return len(pkg.selectTests(isSmoke)) > 0 })
 	_, tests := selectAll(p.packages, isSmoke)
-	smoke.run = smokePattern(tests)
+	smoke.run = subtestPattern(tests)
 	smoke.secondary = true
 	return []*lane{units, quick, smoke}
 }
@@ -194,6 +194,9 @@ func (p *planner) ordinaryUserLane() (*lane, error) {
 		return nil, err
 	}
 	l := p.hostLane(userLane, fmt.Sprintf("uid %d, %s", u.UID, name), (*testPackage).dependsOnUser)
+	if p.opts.ci {
+		p.narrowUserLane(l)
+	}
 	l.exec = strings.Join(append([]string{quote(self)}, u.args()...), " ")
 	if !isWorldReadable(p.tree) {
 		l.tree = filepath.Join(p.workDir, "tree")

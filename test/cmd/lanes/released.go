@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -52,9 +51,6 @@ func (p *planner) releasedLanesIn(source string, release programs.Release) ([]*l
 	if err != nil {
 		return nil, err
 	}
-	if err := continueAfterErrors(source); err != nil {
-		return nil, err
-	}
 	module, err := goTool(source, "list", "-m")
 	if err != nil {
 		return nil, err
@@ -64,24 +60,19 @@ func (p *planner) releasedLanesIn(source string, release programs.Release) ([]*l
 		return released.RunsTestsOf(strings.TrimPrefix(pkg.ImportPath, prefix))
 	})
 	l.tree = source
+	l.skip = released.SkipPattern
 	l.secondary = true
 	l.accept = func(t testID, output string) bool {
 		return differences.Accept(strings.TrimPrefix(t.String(), prefix), output)
 	}
+	if p.opts.ci {
+		if err := p.narrowReleasedLane(l, prefix); err != nil {
+			return nil, err
+		}
+	}
+	// The edits come last, or the tests that they touch would count as different from the tree's.
+	if err := released.EditTests(source); err != nil {
+		return nil, err
+	}
 	return p.filter(l), nil
-}
-
-// continueAfterErrors makes the CLI scripts in a release's source go on after a failed command, so
-// that an accepted difference does not hide the rest of its script. testscript has no flag for that.
-func continueAfterErrors(source string) error {
-	const params = "testscript.Params{"
-	path := filepath.Join(source, released.ScriptRunner)
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	if !bytes.Contains(text, []byte(params)) {
-		return fmt.Errorf("the release's %s does not contain %q", released.ScriptRunner, params)
-	}
-	return os.WriteFile(path, bytes.ReplaceAll(text, []byte(params), []byte(params+"ContinueOnError: true,")), 0o644)
 }

@@ -16,19 +16,20 @@ type missingLanes struct {
 	root    bool
 	guests  error // why guests are unavailable
 	partial bool  // only some lanes or tests were requested, so any test may be skipped
+
+	// fullCheck holds the test functions that select a lane which make ci omits. It is nil in other runs.
+	fullCheck map[testID]bool
 }
 
 // excuse returns the first of a test's skip reasons that a missing lane explains, or "".
 func (m missingLanes) excuse(reasons []string) string {
-	var prefixes []string
-	if m.root {
-		prefixes = append(prefixes, needs.ReasonRoot)
-	}
-	if m.guests != nil {
-		prefixes = append(prefixes, needs.ReasonKernel, needs.ReasonGuest)
-	}
 	for _, reason := range reasons {
-		if slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(reason, prefix) }) {
+		// Besides needs.Root, tests skip when they fail to create a cgroup, a mount or a namespace.
+		if m.root && !strings.HasPrefix(reason, needs.ReasonMissing) {
+			return reason
+		}
+		needsGuest := strings.HasPrefix(reason, needs.ReasonKernel) || strings.HasPrefix(reason, needs.ReasonGuest)
+		if m.guests != nil && needsGuest {
 			return reason
 		}
 	}
@@ -39,7 +40,7 @@ func (m missingLanes) excuse(reasons []string) string {
 func report(w io.Writer, lanes []results, missing missingLanes, flaky flakyList) bool {
 	ok := true
 	for _, r := range lanes {
-		printf(w, "lane %s: %d passed, %d failed, %d skipped\n", r.Lane, r.count(passed), r.count(failed), r.count(skipped))
+		printf(w, "lane %s: %d passed, %d failed, %d skipped; %s\n", r.Lane, r.count(passed), r.count(failed), r.count(skipped), r.describeTime())
 		for _, t := range r.PassedOnRerun {
 			if r.Lane == releasedLane {
 				printf(w, "lane %s: FLAKY: %s passed on rerun\n", r.Lane, t)
@@ -61,9 +62,11 @@ func report(w io.Writer, lanes []results, missing missingLanes, flaky flakyList)
 	if missing.partial {
 		return ok
 	}
-	ownLanes := slices.DeleteFunc(slices.Clone(lanes), func(r results) bool { return r.Lane == releasedLane })
-	reasons := skippedEverywhere(ownLanes)
+	reasons := skippedEverywhere(lanes)
 	for _, t := range slices.SortedFunc(maps.Keys(reasons), testID.compare) {
+		if missing.isLeftToFullCheck(t, reasons[t]) {
+			continue
+		}
 		if excuse := missing.excuse(reasons[t]); excuse != "" {
 			printf(w, "not run: %s (%s)\n", t, excuse)
 			continue
@@ -72,6 +75,20 @@ func report(w io.Writer, lanes []results, missing missingLanes, flaky flakyList)
 		ok = false
 	}
 	return ok
+}
+
+// reportTotal prints how many of the test functions in the source have run.
+func reportTotal(w io.Writer, packages []*testPackage, lanes []results) {
+	var ran, total int
+	for _, pkg := range packages {
+		for _, t := range pkg.declared.tests {
+			total++
+			if ranInAny(lanes, testID{pkg.ImportPath, t.name}) {
+				ran++
+			}
+		}
+	}
+	printf(w, "%d of %d test functions ran in at least one lane\n", ran, total)
 }
 
 // reportOmitted prints, for each top-level directory of tree, how many test functions a short run
@@ -98,9 +115,11 @@ func reportOmitted(w io.Writer, tree string, packages []*testPackage, lanes []re
 	}
 }
 
-// ranInAny reports whether t passed or failed in at least one lane.
+// ranInAny reports whether the tree's version of t passed or failed in at least one lane.
 func ranInAny(lanes []results, t testID) bool {
-	return slices.ContainsFunc(lanes, func(r results) bool { return r.Outcome[t] == passed || r.Outcome[t] == failed })
+	return slices.ContainsFunc(lanes, func(r results) bool {
+		return r.Lane != releasedLane && (r.Outcome[t] == passed || r.Outcome[t] == failed)
+	})
 }
 
 // problems describes everything that makes the lane fail.
@@ -137,10 +156,13 @@ func (r results) problems(flaky flakyList) []string {
 	return problems
 }
 
-// skippedEverywhere returns the tests that ran in no lane, with the distinct reasons.
+// skippedEverywhere returns the tree's tests that ran in no lane, with the distinct reasons.
 func skippedEverywhere(lanes []results) map[testID][]string {
 	reasons := map[testID][]string{}
 	for _, r := range lanes {
+		if r.Lane == releasedLane {
+			continue
+		}
 		for t, o := range r.Outcome {
 			if o == skipped && !ranInAny(lanes, t) && !slices.Contains(reasons[t], r.SkipReason[t]) {
 				reasons[t] = append(reasons[t], r.SkipReason[t])

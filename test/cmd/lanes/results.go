@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // outcome is the result of one test in one lane.
@@ -27,6 +28,12 @@ type testID struct {
 
 func (t testID) String() string { return t.Package + " " + t.Name }
 
+// function returns the top-level test to which t belongs.
+func (t testID) function() testID {
+	t.Name, _, _ = strings.Cut(t.Name, "/")
+	return t
+}
+
 func (t testID) compare(other testID) int {
 	return cmp.Or(cmp.Compare(t.Package, other.Package), cmp.Compare(t.Name, other.Name))
 }
@@ -44,6 +51,8 @@ type results struct {
 	Broken         bool            // the command failed for a reason other than a failed test
 	Leaked         []string        // pids of Dewar's programs that outlived the tests
 	PassedOnRerun  []testID
+	Elapsed        time.Duration
+	CPU            time.Duration // of all processes that the lane has started, including the compiler
 }
 
 func newResults(lane string) results {
@@ -82,12 +91,16 @@ func (r results) failedTests() []testID {
 	var tests []testID
 	for t, o := range r.Outcome {
 		if o == failed {
-			t.Name, _, _ = strings.Cut(t.Name, "/")
-			tests = append(tests, t)
+			tests = append(tests, t.function())
 		}
 	}
 	slices.SortFunc(tests, testID.compare)
 	return slices.Compact(tests)
+}
+
+// describeTime describes how long the lane took.
+func (r results) describeTime() string {
+	return fmt.Sprintf("%.0f s elapsed, %.0f s CPU", r.Elapsed.Seconds(), r.CPU.Seconds())
 }
 
 // slowest describes the n slowest top-level tests.

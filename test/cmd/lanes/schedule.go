@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -72,7 +71,6 @@ const numSlowest = 5
 // of output ends with the lane's name, because the output of lanes is interleaved.
 func (l *lane) runTimed(w io.Writer, o options, label bool) (results, error) {
 	printf(w, "== lane %s (%s)\n", l.name, l.description)
-	start := time.Now()
 	out := w
 	if label {
 		out = labelWriter{"\t[" + l.name + "]", w}
@@ -80,7 +78,7 @@ func (l *lane) runTimed(w io.Writer, o options, label bool) (results, error) {
 	o.packages = l.packages
 	r, err := l.runOnce(out, o)
 	if err == nil {
-		printf(w, "== lane %s took %.0f s; slowest: %s\n", l.name, time.Since(start).Seconds(), r.slowest(numSlowest))
+		printf(w, "== lane %s finished: %s; slowest: %s\n", l.name, r.describeTime(), r.slowest(numSlowest))
 	}
 	return r, err
 }

@@ -80,6 +80,21 @@ func AnyUser(t testing.TB) {
 	}
 }
 
+// CIEnv is set to 1 in the lanes of make ci.
+const CIEnv = "DEWAR_TEST_CI"
+
+// ReasonFullCheck is the skip reason of the tests that make ci leaves to make check.
+const ReasonFullCheck = Prefix + "make check"
+
+// FullCheck skips t in make ci. It is for expensive tests of what rarely breaks. If the test
+// function itself calls it, make ci also omits the last release's version of the test.
+func FullCheck(t testing.TB) {
+	t.Helper()
+	if os.Getenv(CIEnv) == "1" {
+		t.Skip(ReasonFullCheck)
+	}
+}
+
 // Package declares properties of all tests of a package. test/cmd/lanes finds it in any test file:
 //
 //	var _ = needs.Package{AnyUser: true}

@@ -20,6 +20,9 @@ const (
 // test can run in a guest of test/cmd/vm instead.
 const ReasonKernel = Prefix + "a kernel with "
 
+// ReasonMissing starts the skip reason of a test that lacks a program or a file.
+const ReasonMissing = Prefix + "an installed "
+
 // ReasonGuest starts the skip reason of a test that boots a guest.
 const ReasonGuest = Prefix + "a guest"
 
@@ -110,7 +113,7 @@ func Missing(t testing.TB, name string) {
 	if Strict() {
 		t.Fatalf("%s%s, which is not installed (DEWAR_TEST_STRICT=1)", Prefix, name)
 	}
-	t.Skip(Prefix + name)
+	t.Skip(ReasonMissing + name)
 }
 
 func lookPath(name string) string {

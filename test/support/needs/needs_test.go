@@ -60,7 +60,7 @@ func TestProgram(t *testing.T) {
 		t.Fatalf("Program = %q, want %q", got, installed)
 	}
 	missing := func(tb testing.TB) { Program(tb, "dewar-not-there") }
-	if p := runWithFakeTB(missing); p.skipped != "needs: dewar-not-there" || p.failed != "" {
+	if p := runWithFakeTB(missing); p.skipped != "needs: an installed dewar-not-there" || p.failed != "" {
 		t.Fatalf("missing program: skipped %q, failed %q", p.skipped, p.failed)
 	}
 	t.Setenv("DEWAR_TEST_STRICT", "1")
