@@ -1,7 +1,8 @@
 # make            build static programs in bin/
 # make run        build, then show a cluster recovering from a lost agent and a bad update
 # make test       run the quick tests, and print how many are left to make check
-# make check      run everything that CI runs
+# make ci         run what CI runs, and print what is left to make check
+# make check      run every check; required before a release
 # make readme     run the README's commands in a minimal Debian, as root and as an ordinary user
 # make lint       check Python and shell files
 # make test-vm    run the tests that need other kernels, in guests
@@ -49,7 +50,7 @@ LINK_STATIC = echo 'int main(void) { return 0; }' | $$(go env CC) -static -x c -
 OWN = go run ./test/cmd/newgroups --
 
 .DEFAULT_GOAL = build
-.PHONY: build go container run test check fmt vet staticcheck lint test-vm vuln lanes readme soak remedies bench sim fuzz dist clean
+.PHONY: build go container run test ci check fmt vet staticcheck lint test-vm vuln lanes readme soak remedies bench sim fuzz dist clean
 
 build: go
 	@mkdir -p $(BIN)
@@ -83,6 +84,13 @@ run: build
 LANES = -short -race=false
 test: go
 	$(OWN) go run ./test/cmd/lanes $(LANES) $(PACKAGES)
+
+# The summary of the lanes is repeated at the end, because it says what is left to make check.
+ci: fmt vet staticcheck lint
+	@summary=$$(mktemp) && trap 'rm -f "$$summary"' EXIT && \
+	$(MAKE) --no-print-directory test LANES="-ci -summary $$summary" </dev/null && \
+	$(MAKE) --no-print-directory readme HOSTS=user && \
+	echo "make ci: ok" && cat "$$summary" && echo "  make readme as root, and make vuln"
 
 # The last line has the result of vuln, which also succeeds if it could check nothing.
 check: fmt vet staticcheck lint lanes readme

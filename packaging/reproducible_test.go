@@ -26,6 +26,7 @@ import (
 // packing are repeated. In a soak it has an empty cache and builds for every
 // architecture.
 func TestReproducible(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.Go(t)
 	for _, program := range []string{"dpkg-query", "gcc", "pkg-config"} {

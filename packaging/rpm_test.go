@@ -44,6 +44,7 @@ func pathWithoutDebian(t *testing.T, goCommand string) string {
 }
 
 func TestRPMBuildsWithoutDebian(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.Root(t)
 	for _, program := range []string{"gcc", "git", "pkg-config", "rpm", "unshare"} {

@@ -130,6 +130,7 @@ for host in ${HOSTS:-root user}; do
 	archive=$(root_archive "${installed[$host]}")
 	mkdir "$work/$host"
 	tar -x -f "$archive" -C "$work/$host"
-	unshare --mount --pid --fork --kill-child bash "$0" --inside "$host" "$work/$host" "$@" || status=1
+	TIMEFORMAT="== fresh host, $host: %0R s elapsed, %0U s user and %0S s system CPU"
+	time unshare --mount --pid --fork --kill-child bash "$0" --inside "$host" "$work/$host" "$@" || status=1
 done
 exit "$status"

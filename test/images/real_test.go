@@ -106,6 +106,7 @@ func debianLayer(t *testing.T, packages string) string {
 // Each service runs with its image's entry point, user and stop signal, and a second task finds
 // the first one's state in the volume. Only a soak runs all services.
 func TestRealImages(t *testing.T) {
+	needs.FullCheck(t)
 	requireImages(t)
 	some := services[:min(len(services), soak.Promised(t, 2, len(services)))]
 	modes := []mode{asRoot, asOrdinary, forRole, onOldKernel}[:min(4, soak.Times(t, 2))]

@@ -12,6 +12,7 @@ import (
 )
 
 func TestInstall(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Lane(t, "install")
 	dist := buildPackages(t)
 	t.Run("rpm", func(t *testing.T) { testRPM(t, dist) })

@@ -88,6 +88,7 @@ func TestSmallTaskOnSaturatedCPU(t *testing.T) {
 }
 
 func TestSystemdSmallTaskOnSaturatedCPU(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Systemd(t)
 	needs.Root(t)
 	checkSmallTask(t, 0.1) // half of an emulated CPU is slower than a tenth of a real one

@@ -49,6 +49,7 @@ type postgresGuide struct {
 // TestPostgresGuides runs the manual's PostgreSQL examples for an ordinary role, with the data below the
 // top of the volume, as in postgres:18, and at its top, as in postgres:16.
 func TestPostgresGuides(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Root(t)
 	needs.Time(t)
 	needs.File(t, postgresBin+"/postgres")

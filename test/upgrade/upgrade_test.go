@@ -187,12 +187,9 @@ var firstShim = programs.Release{Commit: "aeca875ae0a00f784dacf4b593c62592bb9e14
 // The current supervisor runs a task with every older shim, and can be replaced there.
 func TestOldShims(t *testing.T) {
 	needs.Time(t)
-	shims := map[string]string{firstShim.String(): firstShim.Program(t, "dewar-shim")}
-	for _, release := range programs.Releases {
-		shims[release.String()] = release.Program(t, "dewar-shim")
-	}
-	for name, shim := range shims {
-		t.Run(name, func(t *testing.T) {
+	for _, release := range append([]programs.Release{firstShim}, programs.Releases...) {
+		t.Run(release.String(), func(t *testing.T) {
+			shim := release.Program(t, "dewar-shim")
 			t.Parallel()
 			f := start(t, shim, programs.Path(t, "dewar-executor"), server)
 			before := f.waitUntilUp()

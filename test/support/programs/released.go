@@ -62,7 +62,7 @@ func (r Release) Program(tb testing.TB, name string) string {
 // or else a cached build from the repository's history.
 func (r Release) provide(tb testing.TB, names ...string) string {
 	tb.Helper()
-	needs.Time(tb)
+	r.requireTime(tb)
 	if base := os.Getenv("DEWAR_RELEASED"); base != "" {
 		dir := filepath.Join(base, r.String())
 		if _, err := os.Stat(dir); err == nil {
@@ -95,6 +95,16 @@ func (r Release) targets(names []string) []target {
 	return append(targets, pure)
 }
 
+// requireTime skips the test in a run that has no time to compile the release. make ci has time
+// only for the last one.
+func (r Release) requireTime(tb testing.TB) {
+	tb.Helper()
+	needs.Time(tb)
+	if r != LastRelease() {
+		needs.FullCheck(tb)
+	}
+}
+
 // requireHistory skips the test unless the release can be built from this clone.
 func (r Release) requireHistory(tb testing.TB) {
 	tb.Helper()
@@ -117,7 +127,7 @@ func (r Release) CheckHistory() error {
 // skips the test if the clone does not have the commit.
 func (r Release) Source(tb testing.TB) string {
 	tb.Helper()
-	needs.Time(tb)
+	r.requireTime(tb)
 	r.requireHistory(tb)
 	source := tb.TempDir()
 	if err := r.Extract(source); err != nil {
