@@ -8,7 +8,8 @@
 //
 // A host with only v2 is different: a cgroup that contains processes, such as a login's, cannot
 // give controllers to its children. There, newgroups provides the tests with one that can, also for
-// an ordinary user who has a delegated cgroup; see unified.go.
+// an ordinary user who has a delegated cgroup. It has those controllers that the top cgroup already
+// passes on, because newgroups changes no existing cgroup.
 //
 // With -view, on a hybrid host, the command runs in a mount namespace in which the other cgroup
 // version is unmounted. This tests at native speed what would otherwise need a guest. The v2
@@ -136,6 +137,9 @@ func isWritable(path string) bool { return unix.Access(path, unix.W_OK) == nil }
 func joinAndExec(dirs, args []string) error {
 	for _, dir := range dirs {
 		for _, name := range []string{"cpuset.cpus", "cpuset.mems"} {
+			if !isWritable(filepath.Join(dir, name)) {
+				continue // on v2, the parent can have the controller without passing it on
+			}
 			if text, err := os.ReadFile(filepath.Join(filepath.Dir(dir), name)); err == nil {
 				if err := os.WriteFile(filepath.Join(dir, name), text, 0o644); err != nil {
 					return err

@@ -38,7 +38,7 @@ processes:
 	if err := os.WriteFile(filepath.Join(dir, "task.yaml"), []byte(printLimit), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	const script = `echo "$DEWAR_OWN_GROUPS" >own && "$0" run --root tasks task.yaml; exit`
+	const script = `echo "$DEWAR_OWN_GROUPS" >own && "$0" run --logs --root tasks task.yaml; exit`
 	cmd := exec.Command("/proc/self/exe", "--", "sh", "-c", script, programs.Path(t, "dewar"))
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), isMainEnv+"=1")
