@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/dewarhq/dewar/sandbox"
@@ -103,7 +104,7 @@ func TestRemoveCgroupsFromInside(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if others, err := host.ForeignProcs(os.Getpid()); host.Mode != cgroup.V2 || err != nil || len(others) > 0 {
+	if members, err := host.ForeignProcs(); host.Mode != cgroup.V2 || err != nil || !slices.Equal(members, []int{os.Getpid()}) {
 		t.Skip(needs.Prefix + "a group of v2 of our own")
 	}
 	place, err := host.Locate(t.Name())

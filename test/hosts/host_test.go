@@ -119,6 +119,7 @@ func (h *host) command(args ...string) *exec.Cmd {
 	h.t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, h.program, args...)
 	cmd.Env = append(os.Environ(), "DEWAR_ROOT="+h.root, "DEWAR_SECRETS="+h.dir+"/secrets", "DEWAR_IMAGES="+h.dir+"/images")
+	cmd.Env = append(cmd.Env, "USER=") // after switchUser, that of a login would be wrong
 	cmd.SysProcAttr = h.attr
 	return cmd
 }
