@@ -22,6 +22,9 @@ func runAndReap(args []string) (int, error) {
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
 		return 0, fmt.Errorf("become a subreaper: %w", err)
 	}
+	if err := disableDefaultHugePages(); err != nil {
+		return 0, fmt.Errorf("disable transparent huge pages: %w", err)
+	}
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdout = os.Stdout
 	cmd.Stderr = os.Stderr
