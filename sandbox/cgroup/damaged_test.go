@@ -44,6 +44,7 @@ func TestMakeRepairsDamagedLeaf(t *testing.T) {
 		}},
 		{"frozen on v1", true, false, func(t *testing.T, dir string) {
 			if !exists(dir + "/freezer.state") {
+				needs.FullCheck(t) // make ci has no lane with only v1
 				t.Skip(needs.Prefix + "a v1 freezer")
 			}
 			mustWrite(t, dir+"/freezer.state", "FROZEN")

@@ -3,39 +3,15 @@ package main
 import (
 	"io"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/dewarhq/dewar/test/released"
-	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // fullCheckLanes are the lanes that make ci leaves to make check.
 var fullCheckLanes = []string{"view-v1", "view-v2", "v1", "hybrid", "user-v2", "user-systemd"}
-
-// selectsFullCheckLane reports whether a test belongs in one of the fullCheckLanes.
-func selectsFullCheckLane(t testDecl) bool {
-	return t.systemd || t.repeat&(needs.InViews|needs.InV1Guest|needs.InOtherGuests) != 0
-}
-
-// fullCheckTests returns the value of missingLanes.fullCheck.
-func fullCheckTests(packages []*testPackage) map[testID]bool {
-	tests := map[testID]bool{}
-	for _, pkg := range packages {
-		for _, t := range pkg.selectTests(selectsFullCheckLane) {
-			tests[testID{pkg.ImportPath, t.name}] = true
-		}
-	}
-	return tests
-}
-
-// isLeftToFullCheck reports whether make ci may skip t in every lane, for these reasons.
-func (m missingLanes) isLeftToFullCheck(t testID, reasons []string) bool {
-	if m.fullCheck == nil {
-		return false
-	}
-	return m.fullCheck[t.function()] || slices.Contains(reasons, needs.ReasonFullCheck)
-}
 
 // narrowUserLane limits the lane to the tests that require an ordinary user, and to the smoke tests
 // with all their subtests, which include the CLI scripts.
@@ -75,7 +51,11 @@ func (p *planner) narrowReleasedLane(l *lane, prefix string) error {
 func reportLeftToFullCheck(w io.Writer, tree string, packages []*testPackage, lanes []results) {
 	printf(w, "left to make check:\n")
 	printf(w, "  lanes %s\n", strings.Join(fullCheckLanes, ", "))
-	printf(w, "  lane %s: all but the smoke tests, the CLI scripts and the tests that require an ordinary user\n", userLane)
+	if os.Geteuid() == 0 {
+		printf(w, "  lane %s: all but the smoke tests, the CLI scripts and the tests that require an ordinary user\n", userLane)
+	} else {
+		printf(w, "  all that requires root, including the guests and make readme\n")
+	}
 	printf(w, "  lane %s: the tests that equal the tree's\n", releasedLane)
 	printf(w, "  lane %s: the pages that TestLogin follows as root\n", installLane) // skipped inside its guest
 	names := map[string][]string{}                                                  // by import path

@@ -13,11 +13,10 @@ func TestCIRun(t *testing.T) {
 
 		import ("os"; "testing")
 
-		type fakeNeeds struct{ InViews int }
+		type fakeNeeds struct{}
 
 		var needs fakeNeeds
 
-		func (fakeNeeds) Repeat(*testing.T, int) {}
 		func (fakeNeeds) User(t *testing.T)      { if os.Geteuid() == 0 { t.Skip() } }
 		func (fakeNeeds) FullCheck(t *testing.T) { if os.Getenv("DEWAR_TEST_CI") == "1" { t.Skip("needs: make check") } }
 
@@ -25,16 +24,15 @@ func TestCIRun(t *testing.T) {
 		func TestUser(t *testing.T)      { needs.User(t) }
 		func TestExpensive(t *testing.T) { needs.FullCheck(t) }
 		func TestReleases(t *testing.T)  { t.Run("1", needs.FullCheck); t.Run("2", needs.FullCheck) }
-		func TestView(t *testing.T)      { needs.Repeat(t, needs.InViews); t.Skip() }
 	`)
 	file := filepath.Join(t.TempDir(), "summary")
 	out := checkCommand(t, module, []string{"-ci", "-race=false", "-summary", file, "./p"}, 0,
-		"lane root: 2 passed", "lane user: 1 passed, 0 failed, 0 skipped", "3 of 5 test functions ran")
+		"lane root: 2 passed", "lane user: 1 passed, 0 failed, 0 skipped", "3 of 4 test functions ran")
 	summary, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	const last = "  ./p: TestExpensive, TestReleases (in part), TestView\n"
+	const last = "  ./p: TestExpensive, TestReleases (in part)\n"
 	if !strings.HasSuffix(string(summary), last) || !strings.HasSuffix(out, string(summary)) {
 		t.Errorf("the output must end with the summary, and that with %q; output:\n%s\nsummary:\n%s", last, out, summary)
 	}

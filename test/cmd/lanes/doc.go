@@ -34,7 +34,7 @@
 // an unreadable work tree is copied. The lane omits unit test packages that do not call needs.User.
 //
 // When an ordinary user starts it, only the user lane runs. Skipped tests are listed, and fail the
-// run only if they lack a program.
+// run only if needs.Missing has skipped them.
 //
 // # Guests
 //

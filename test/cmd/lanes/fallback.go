@@ -4,10 +4,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
-// fallbackGuest runs the tests that every other lane has skipped. A hybrid host has none. Other
-// hosts skip many, some in a helper or in one subtest, where no declaration could select a guest.
+// fallbackGuest runs the tests that every other lane has skipped. A host without cgroup v1 skips
+// some in a helper or in one subtest, where no declaration could select a guest.
 var fallbackGuest = guest{lane: "fallback", vmFlags: []string{"-c", "hybrid", "-quota"}}
 
 // fallbackLanes returns the lane of fallbackGuest, unless it has no tests or cannot run.
@@ -17,7 +19,7 @@ func (p *planner) fallbackLanes(finished []results, missing missingLanes) ([]*la
 	}
 	patterns := map[string][]string{} // by import path
 	for t, reasons := range skippedEverywhere(finished) {
-		if !missing.isLeftToFullCheck(t, reasons) {
+		if !slices.Contains(reasons, needs.ReasonFullCheck) {
 			patterns[t.Package] = append(patterns[t.Package], matchPath(t.Name))
 		}
 	}

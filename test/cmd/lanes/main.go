@@ -134,9 +134,6 @@ func run(o options) (ok bool, err error) {
 		return false, err
 	}
 	missing.partial = o.isPartial()
-	if o.ci {
-		missing.fullCheck = fullCheckTests(p.packages)
-	}
 	fallback, err := p.fallbackLanes(results, missing)
 	if err != nil {
 		return false, fmt.Errorf("prepare the lane %s: %w", fallbackGuest.lane, err)

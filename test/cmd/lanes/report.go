@@ -16,9 +16,6 @@ type missingLanes struct {
 	root    bool
 	guests  error // why guests are unavailable
 	partial bool  // only some lanes or tests were requested, so any test may be skipped
-
-	// fullCheck holds the test functions that select a lane which make ci omits. It is nil in other runs.
-	fullCheck map[testID]bool
 }
 
 // excuse returns the first of a test's skip reasons that a missing lane explains, or "".
@@ -64,8 +61,8 @@ func report(w io.Writer, lanes []results, missing missingLanes, flaky flakyList)
 	}
 	reasons := skippedEverywhere(lanes)
 	for _, t := range slices.SortedFunc(maps.Keys(reasons), testID.compare) {
-		if missing.isLeftToFullCheck(t, reasons[t]) {
-			continue
+		if slices.Contains(reasons[t], needs.ReasonFullCheck) {
+			continue // reportLeftToFullCheck lists it
 		}
 		if excuse := missing.excuse(reasons[t]); excuse != "" {
 			printf(w, "not run: %s (%s)\n", t, excuse)
