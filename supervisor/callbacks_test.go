@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/control"
@@ -71,6 +72,14 @@ func newInProcessTask(t *testing.T, spec task.Task, env ...string) *inProcessTas
 		t.Fatal(err)
 	}
 	return s
+}
+
+// parallelUnlessV2 replaces t.Parallel in tests with an inProcessTask. On cgroup v2, its supervisor
+// moves the whole test process into the task's cgroup, where other tests must not start processes.
+func parallelUnlessV2(t *testing.T) {
+	if host, err := cgroup.Detect(); err == nil && host.Mode != cgroup.V2 {
+		t.Parallel()
+	}
 }
 
 // run drives the task until cancel is called. wait returns Run's error.
@@ -156,7 +165,7 @@ func (p *inProcessTask) exitsWithin(pid int, within time.Duration) bool {
 // AwaitAcknowledged again.
 func TestCallbacks(t *testing.T) {
 	needs.Time(t)
-	t.Parallel()
+	parallelUnlessV2(t)
 	s := newInProcessTask(t, taskOf(shellProcess("web", "exec sleep 1000")), "DEWAR_SHUTDOWN_PATIENCE=2500ms")
 	s.start()
 	s.lockHolder(s.dir.ShimLock())
@@ -227,7 +236,7 @@ func TestContainedTaskIsLostWhenShimDies(t *testing.T) {
 		"quarantine": func(dir task.Dir) { flipByte(t, dir.Journal(), 20) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+			parallelUnlessV2(t)
 			s := newInProcessTask(t, taskOf(shellProcess("web", `setsid sh -c 'echo $$ > stray; exec sleep 1000' & exec sleep 1000`), shellProcess("db", "trap '' TERM; while :; do sleep 1; done")))
 			s.Callbacks.Contained, s.ShimBinary = true, "/nonexistent/shim"
 			s.start()
@@ -273,7 +282,7 @@ func TestContainedTaskIsLostWhenShimDies(t *testing.T) {
 // A contained task that finished before its shim died is not lost, even if no supervisor
 // observed that.
 func TestShimDiesAfterTaskFinished(t *testing.T) {
-	t.Parallel()
+	parallelUnlessV2(t)
 	s := newInProcessTask(t, taskOf(shellProcess("web", "until [ -e enough ]; do sleep 0.01; done; exit 3")))
 	s.Callbacks.Contained, s.ShimBinary = true, "/nonexistent/shim"
 	s.start()
@@ -309,7 +318,7 @@ func TestContainedTaskWithUnkillableProcess(t *testing.T) {
 	needs.Repeat(t, needs.InViews|needs.InV2Guest)
 	needs.Root(t)
 	requireCgroups(t)
-	t.Parallel()
+	parallelUnlessV2(t)
 	fs := unkillable.Mount(t)
 	s := newInProcessTask(t, taskOf(shellProcess("a", "exec cat "+fs.Dir+"/file")))
 	s.Callbacks.Contained, s.ShimBinary = true, "/nonexistent/shim"

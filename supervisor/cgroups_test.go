@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/containerd/cgroups/v3"
+
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
@@ -46,6 +48,20 @@ var (
 	aside sync.Once
 	home  *cgroup.Tree // the control groups that we have moved into; nil: that was not necessary
 )
+
+// inheritedHome returns the cgroups in whose ctl/ test/cmd/newgroups has started us on v2, or nil.
+func inheritedHome() *cgroup.Tree {
+	host, err := cgroup.Detect()
+	if err != nil || host.Mode != cgroup.V2 {
+		return nil
+	}
+	_, current, err := cgroups.ParseCgroupFileUnified("/proc/self/cgroup")
+	if err != nil || filepath.Base(current) != "ctl" {
+		return nil
+	}
+	name := filepath.Base(filepath.Dir(current))
+	return cgroup.Open(cgroup.Location{Mode: cgroup.V2, Unified: filepath.Join(host.Own[""], name)})
+}
 
 // leaveDelegatingCgroup moves the test process out of a v2 cgroup that must delegate
 // controllers, for the rest of the test run. The program that created that cgroup removes it.

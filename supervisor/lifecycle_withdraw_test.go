@@ -24,7 +24,7 @@ func TestAnnouncementIsWithdrawnBeforeSignal(t *testing.T) {
 	needs.Time(t)
 	for name, manages := range map[string]bool{"in time": true, "never": false} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+			parallelUnlessV2(t)
 			spec := taskOf(shellProcess("web", `trap 'touch told; exit' TERM; touch up; while :; do sleep 0.01; done`))
 			spec.Announce = &task.Announce{PrimaryPort: "80"}
 			s := newInProcessTask(t, spec)

@@ -54,6 +54,7 @@ func withPrograms(m *testing.M) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
+	home = inheritedHome()
 	code := m.Run()
 	if code == 0 {
 		if err := goleak.Find(); err != nil {
