@@ -10,8 +10,8 @@ import (
 // testEdits adapt the last release's tests to their lane. An edit never changes an expectation;
 // DifferencesFile is for those.
 var testEdits = []struct{ file, old, new string }{
-	// A CLI script goes on after a failed command, so that an accepted difference does not hide the
-	// rest of it. testscript has no flag for that.
+	// A CLI script continues after a failed command, so that an accepted difference does not hide
+	// the rest of it. testscript has no flag for that.
 	{file: ScriptRunner, old: "testscript.Params{", new: "testscript.Params{ContinueOnError: true,"},
 
 	// Where orphans are reaped at once, a process that dies with its shim is gone before the kill.

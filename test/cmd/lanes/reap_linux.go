@@ -13,8 +13,8 @@ import (
 const reapCommand = "reap"
 
 // runAndReap implements "lanes reap COMMAND ARG...". It runs the command, and meanwhile adopts and
-// reaps its orphans, such as the shims of detached tasks. Their CPU time then counts as that of
-// this process, and not of init.
+// reaps its orphans, such as the shims of detached tasks. Their CPU time then counts toward
+// this process instead of init.
 func runAndReap(args []string) (int, error) {
 	if len(args) == 0 {
 		return 0, errors.New("got no command")
