@@ -305,9 +305,7 @@ var dependencyConditions = map[task.When]string{
 
 // explainRunDetails adds a run's failed pre_stop hook, its OOM kills and its evidence.
 func (x *explainer) explainRunDetails(process string, run *machine.Run) {
-	if run.PreStop != nil && run.PreStop.Failure != "" {
-		x.add("warning", "pre_stop failed: "+run.PreStop.Failure)
-	}
+	x.explainPreStop(process, run)
 	x.explainOOMKills(process, run)
 	x.explainEvidence(process, run)
 }

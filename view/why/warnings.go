@@ -63,6 +63,28 @@ func (x *explainer) explainFullVolumes() {
 	}
 }
 
+// explainLatestPreStops adds the failed pre_stop hooks of the last exited and the live run, of one
+// process or, if that is "", of all. Such a hook fails nothing, so its run may not have been explained.
+func (x *explainer) explainLatestPreStops(process string) {
+	for i := range x.view.State.Processes {
+		if p := &x.view.State.Processes[i]; process == "" || p.Name == process {
+			x.explainPreStop(p.Name, taskview.LastExitedRun(p))
+			x.explainPreStop(p.Name, p.Last())
+		}
+	}
+}
+
+// explainPreStop adds the failure of a run's pre_stop hook, at most once. run may be nil.
+func (x *explainer) explainPreStop(process string, run *machine.Run) {
+	if run == nil || run.PreStop == nil || run.PreStop.Failure == "" {
+		return
+	}
+	warning := fmt.Sprintf("pre_stop failed: %s (%s, run %d, %s ago)", run.PreStop.Failure, process, run.Run, x.since(run.PreStop.At))
+	if !slices.Contains(x.Causes, warning) {
+		x.add("warning", warning)
+	}
+}
+
 // explainForcedStops adds the stops that ended with SIGKILL, of one process or, if that is "", of all.
 func (x *explainer) explainForcedStops(process string) {
 	for _, stop := range taskview.ForcedStops(x.view) {

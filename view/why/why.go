@@ -160,6 +160,7 @@ func explainAlone(v *taskdir.View, process string, inspectHost bool, mayRead fun
 		x.explainExhausted(labelMemory)
 		x.explainShutdown()
 	}
+	x.explainLatestPreStops(process)
 	x.explainForcedStops(process)
 	x.explainSurvivedLimits()
 	x.explainFullVolumes()
