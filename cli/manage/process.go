@@ -67,7 +67,7 @@ not count as a failure.` + asyncNote,
 				return err
 			}
 			if len(args) == 2 {
-				err = opts.sendTo(cmd.Context(), v, control.PathRestart, control.Process{Process: args[1]}, tasks.Action{Command: "restart", Process: args[1]})
+				err = opts.restartProcess(cmd.Context(), v, args[1])
 			} else {
 				err = opts.restartTask(args[0], v)
 			}
@@ -79,6 +79,13 @@ not count as a failure.` + asyncNote,
 	}
 	cmdutil.AddJSONFlag(cmd, &opts.json)
 	return cmd
+}
+
+func (o *actionOptions) restartProcess(ctx context.Context, v *taskdir.View, process string) error {
+	if err := tasks.CheckSpaceForProcessRestart(v, process); err != nil {
+		return err
+	}
+	return o.sendTo(ctx, v, control.PathRestart, control.Process{Process: process}, tasks.Action{Command: "restart", Process: process})
 }
 
 // hasEnvFromFile reports whether a standalone task sets variables. A launch does not record which

@@ -3,12 +3,15 @@ package tasks
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/shim/client"
+	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/taskview"
 )
@@ -23,7 +26,7 @@ const minFreedBytes = 32 << 20
 // CheckSpace returns an error if a task is active on a disk that is too full to start it again, or
 // to start its replacement.
 func CheckSpace(v *taskdir.View) error {
-	if !v.State.DiskFull {
+	if !isDiskFull(v) {
 		return nil
 	}
 	return fmt.Errorf("the disk of %s is full, so nothing could start; task %s was not stopped; %s", v.Dir, v.ID, taskview.DiskFullFix)
@@ -32,19 +35,49 @@ func CheckSpace(v *taskdir.View) error {
 // CheckSpaceForRestart is like CheckSpace, but accepts a full disk on which the stop frees enough space.
 func CheckSpaceForRestart(v *taskdir.View) error {
 	err := CheckSpace(v)
-	if err == nil || stopFreesSpace(v) {
+	if err == nil || stopFreesSpace(v, v.Shim) {
 		return nil
 	}
 	return fmt.Errorf(`%w, or "dewar stop %s" to stop it anyway`, err, v.ID)
 }
 
-// stopFreesSpace reports whether a task is known to be able to start once it has closed its deleted files.
-func stopFreesSpace(v *taskdir.View) bool {
+// CheckSpaceForProcessRestart is CheckSpaceForRestart for one process. It accepts a process that is not
+// running, because its restart stops nothing.
+func CheckSpaceForProcessRestart(v *taskdir.View, process string) error {
+	for _, p := range v.State.Processes {
+		run := p.Last()
+		if p.Name != process || run == nil || run.State != machine.Running {
+			continue
+		}
+		if isDiskFull(v) && !stopFreesSpace(v, run.Pid) {
+			return fmt.Errorf(`the disk of %s is full, so nothing could start; process %s was not stopped; %s, or "dewar stop %s %[2]s" to stop it anyway`,
+				v.Dir, process, taskview.DiskFullFix, v.ID)
+		}
+	}
+	return nil
+}
+
+// isDiskFull reports whether a task is active on a full disk. It writes to that disk, so it is only for
+// commands that are about to stop something.
+func isDiskFull(v *taskdir.View) bool {
+	if v.Finished() {
+		return false
+	}
+	return v.State.DiskFull || disk.ProbeFull(filepath.Dir(string(v.Dir)))
+}
+
+// stopFreesSpace reports whether a task is known to have space once pid and its descendants have closed
+// their deleted files. That is known only for root's tasks: another user's files may merely refill the
+// blocks reserved for root, or be open in a process that the user cannot see.
+func stopFreesSpace(v *taskdir.View, pid int) bool {
+	if os.Geteuid() != 0 || launch.CheckOwner(v.Dir) != nil {
+		return false
+	}
 	space, err := disk.ReadSpace(string(v.Dir))
 	if err != nil || !space.HasInodes() {
 		return false
 	}
-	freed, err := disk.CountFreedByExit(v.Shim, string(v.Dir))
+	freed, err := disk.CountFreedByExit(pid, string(v.Dir))
 	return err == nil && freed >= minFreedBytes
 }
 

@@ -3,6 +3,7 @@ package disk
 import (
 	"errors"
 	"fmt"
+	"os"
 
 	"golang.org/x/sys/unix"
 )
@@ -54,6 +55,19 @@ func HasSpace(dir string, root bool) (bool, error) {
 		free = s.FreeForRoot
 	}
 	return free >= minFreeBytes && s.HasInodes(), err
+}
+
+// ProbeFull reports whether the caller lacks the space to start a run in dir, by writing an unnamed file
+// there. Unlike HasSpace, it notices an exceeded quota, and the up to 16 MB that ext4 reports as free
+// although not even root can use them. It returns false if the write fails for another reason.
+func ProbeFull(dir string) bool {
+	f, err := os.OpenFile(dir, os.O_WRONLY|unix.O_TMPFILE, 0o600)
+	if err != nil {
+		return IsFull(err)
+	}
+	defer f.Close()
+	_, err = f.Write(make([]byte, minFreeBytes))
+	return IsFull(err)
 }
 
 // IsFull reports whether err means that the disk is full or the user's quota is exceeded.
