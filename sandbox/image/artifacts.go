@@ -69,7 +69,7 @@ func (a CachedArtifact) Digest() string { return filepath.Base(a.Name) }
 
 // Artifacts returns the cached artifacts that the caller can see.
 func (s Store) Artifacts() []CachedArtifact {
-	names, _ := fs.Glob(os.DirFS(s.artifactsDir()), "*/*") // only an invalid pattern is an error
+	names, _ := fs.Glob(os.DirFS(s.artifactsDir()), "*@[0-9]*/"+hexPattern(digestLen)) // only an invalid pattern is an error
 	var all []CachedArtifact
 	for _, name := range names {
 		if info, err := os.Lstat(filepath.Join(s.artifactsDir(), name)); err == nil { // otherwise it was just removed

@@ -97,13 +97,13 @@ func (s Store) removeNames(removed []Image) error {
 	return writeJSON(s.namesFile(), names)
 }
 
-// removeLayers removes everything in dir that is not in used, including leftovers of
+// removeLayers removes the layers in dir that are not in used, including leftovers of
 // interrupted pulls.
 func removeLayers(dir string, used map[string]bool) error {
 	entries, err := os.ReadDir(dir)
 	errs := []error{err}
 	for _, e := range entries {
-		if used[e.Name()] {
+		if used[e.Name()] || !e.IsDir() || !isLayerName(e.Name()) {
 			continue
 		}
 		// Rename first, so that a partially removed layer is never mistaken for a complete one.

@@ -83,7 +83,7 @@ func (s Store) List() ([]Image, error) {
 	}
 	var images []Image
 	for _, e := range entries {
-		if !strings.HasSuffix(e.Name(), ".json") {
+		if id, isJSON := strings.CutSuffix(e.Name(), ".json"); !isJSON || !isHex(id, digestLen) {
 			continue
 		}
 		img, err := readImage(filepath.Join(s.imagesDir(), e.Name()))
@@ -191,7 +191,7 @@ func (s Store) Put(img Image) (Image, error) {
 // every writer, the caller must hold the images lock.
 func (s Store) removeTemporary() error {
 	var errs []error
-	for _, pattern := range []string{"names.new.*", "images/*.json.new.*"} {
+	for _, pattern := range []string{"names.new.[0-9]*", "images/" + hexPattern(digestLen) + ".json.new.[0-9]*"} {
 		found, err := fs.Glob(os.DirFS(string(s)), pattern)
 		errs = append(errs, err)
 		for _, name := range found {

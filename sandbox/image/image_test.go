@@ -145,7 +145,7 @@ func TestCollect(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := os.MkdirAll(s.layersDir()+"/half.part/files", 0o700); err != nil {
+	if err := os.MkdirAll(s.layersDir()+"/0123456789abcdef01234567.part/files", 0o700); err != nil {
 		t.Fatal(err)
 	}
 	_, lock, err := Use(runs.Path())

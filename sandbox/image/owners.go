@@ -43,7 +43,7 @@ func (i *Image) layersFor(o *Owners, mountPoint string) (string, error) {
 		return s.layersDir(), nil
 	}
 	sum := sha256.Sum256(fmt.Append(nil, uids, gids))
-	dir := filepath.Join(s.ownedDir(), fmt.Sprintf("%x", sum[:12]))
+	dir := filepath.Join(s.ownedDir(), fmt.Sprintf("%x", sum[:mapNameLen/2]))
 	for _, name := range i.Layers {
 		if err := copyOnce(filepath.Join(s.layersDir(), name), filepath.Join(dir, name), o.Map); err != nil {
 			return "", fmt.Errorf("chown an image layer to the task's users: %w", err)
@@ -136,10 +136,17 @@ func (s Store) removeCopies(used map[string]bool) error {
 		keep[name], keep[name+partialSuffix] = true, true
 	}
 	for _, d := range dirs {
-		err = errors.Join(err, removeLayers(filepath.Join(s.ownedDir(), d.Name()), keep))
+		if !d.IsDir() || !isHex(d.Name(), mapNameLen) {
+			continue
+		}
+		dir := filepath.Join(s.ownedDir(), d.Name())
+		err = errors.Join(err, removeLayers(dir, keep))
+		if len(used) == 0 { // otherwise a run may be about to copy a layer into it
+			_ = unix.Rmdir(dir) // fails if it has other files
+		}
 	}
-	if len(used) == 0 && err == nil {
-		return os.RemoveAll(s.ownedDir())
+	if len(used) == 0 {
+		_ = unix.Rmdir(s.ownedDir()) // likewise
 	}
 	return err
 }

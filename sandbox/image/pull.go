@@ -72,8 +72,7 @@ func (p *Pull) Layers() []string { return p.stack }
 func (p *Pull) Next(diffID string) (*Layer, error) {
 	sum := sha256.Sum256([]byte(p.chainID + " " + diffID))
 	p.chainID = hex.EncodeToString(sum[:])
-	const nameLen = 24 // the names of up to 127 layers must fit in the 4095 bytes of mount(2) options
-	l := &Layer{pull: p, name: p.chainID[:nameLen], diffID: diffID}
+	l := &Layer{pull: p, name: p.chainID[:layerNameLen], diffID: diffID}
 	if l.exists() { // its creator may have been killed before cleaning up
 		return l, os.RemoveAll(l.partDir())
 	}

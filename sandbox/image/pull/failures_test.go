@@ -112,7 +112,7 @@ func TestKilledPulls(t *testing.T) {
 		t.Errorf("mounts are left:\n%s", mounts)
 	}
 	// Few kills hit the moment in which these exist.
-	shell(t, string(s), "touch names.new.1 images/a.json.new.2")
+	shell(t, string(s), "touch names.new.1 images/"+strings.Repeat("a", 64)+".json.new.2")
 	mustPull(t, s, imageName)
 	if listStore(t, s) != want {
 		t.Errorf("temporary files are left:\n%s", listStore(t, s))
