@@ -28,9 +28,15 @@ export VERSION COMMIT SOURCE_DATE_EPOCH
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-rm -rf "$out"
 mkdir -p "$out"
 out=$(realpath "$out")
+
+# outputs lists the packages and bills of materials in $out, which may have other files too.
+outputs() {
+	find "$out" -maxdepth 1 -type f -regextype posix-extended \
+		-regex '.*/dewar-(agent|aurora|scheduler)(_|-v?[0-9])[^/]*\.(deb|rpm|cdx\.json)' -printf '%f\n' | LC_ALL=C sort
+}
+(cd "$out" && outputs | xargs -d '\n' rm -f SHA256SUMS)
 
 # The C libraries of another architecture, unpacked into a directory of its own: the
 # machine stays as it is.
@@ -157,4 +163,4 @@ for arch in ${archs//,/ }; do
 	stage dewar-scheduler scheduler dewar-scheduler dewar-local
 done
 stage_links
-(cd "$out" && sha256sum -- * >"$work/sums" && mv "$work/sums" SHA256SUMS)
+(cd "$out" && outputs | xargs -d '\n' sha256sum >"$work/sums" && mv "$work/sums" SHA256SUMS)
