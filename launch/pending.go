@@ -90,6 +90,7 @@ func (p *Pending) move(to task.Dir) error {
 }
 
 // Close removes the mark, and the whole task if it is set aside and no undo file needs it. p may be nil.
+// If that task contains a mount, it stays set aside, and the error is a *mounts.MountedError.
 func (p *Pending) Close() error {
 	if p == nil {
 		return nil
@@ -100,6 +101,9 @@ func (p *Pending) Close() error {
 	root, err := os.OpenRoot(filepath.Dir(string(p.Dir)))
 	if err == nil {
 		err = errors.Join(removeTree(root, filepath.Base(string(p.current))), root.Close())
+	}
+	if err != nil {
+		err = fmt.Errorf(`a directory of task %s is left for "dewar gc": %w`, filepath.Base(string(p.Dir)), err)
 	}
 	return errors.Join(err, p.lock.Close())
 }

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/dewarhq/dewar/internal/filelock"
+	"github.com/dewarhq/dewar/internal/mounts"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/sandbox/userns"
@@ -19,7 +20,8 @@ import (
 // Remove deletes the directory of task id under root, along with the task's isolation files
 // outside it. It acquires both locks and then calls recheck to confirm that the task may be
 // removed. Nothing is removed if recheck fails or the disk quota cannot be released. The error
-// is a *filelock.HeldError if a shim or supervisor is running or the task is Pending, and matches fs.ErrNotExist if the
+// is a *filelock.HeldError if a shim or supervisor is running or the task is Pending, is a
+// *mounts.MountedError if the directory contains a mount, and matches fs.ErrNotExist if the
 // task does not exist. Symlinks are never followed, regardless of their owner.
 func Remove(root, id string, recheck func(task.Dir) error) error {
 	r, err := os.OpenRoot(root)
@@ -55,6 +57,9 @@ func removeDir(r *os.Root, id string, dir task.Dir, recheck func(task.Dir) error
 	err = recheck(dir)
 	if err == nil {
 		err = checkNotPending(dir)
+	}
+	if err == nil {
+		err = mounts.CheckNone(string(dir))
 	}
 	if err == nil {
 		err = releaseResources(dir, filepath.Join(r.Name(), id))
@@ -97,8 +102,11 @@ func lockBoth(dir task.Dir) (release func() error, err error) {
 }
 
 // removeTree renames the directory before removing it, so that readers never see a partial
-// task.
+// task. It leaves a directory that contains a mount unchanged.
 func removeTree(r *os.Root, name string) error {
+	if err := mounts.CheckNone(filepath.Join(r.Name(), name)); err != nil {
+		return err
+	}
 	partial := name
 	if !strings.Contains(name, partialSep) {
 		partial = partialName(name)
@@ -107,14 +115,14 @@ func removeTree(r *os.Root, name string) error {
 		}
 	}
 	err := r.RemoveAll(partial)
-	if errors.Is(err, fs.ErrPermission) && os.Geteuid() != 0 { // files owned by the user's subordinate IDs
+	if errors.Is(err, fs.ErrPermission) && os.Geteuid() != 0 { // read-only directories, or files of the user's subordinate IDs
 		return userns.RemoveAll(filepath.Join(r.Name(), partial))
 	}
 	return err
 }
 
 // DiskSize returns the disk usage of a task directory in bytes. Symlinks are counted but not
-// followed, and hard-linked files are counted once.
+// followed, hard-linked files are counted once, and mounts are not counted.
 func DiskSize(dir task.Dir) (int64, error) {
 	root, err := os.OpenRoot(string(dir))
 	if err != nil {
@@ -123,7 +131,7 @@ func DiskSize(dir task.Dir) (int64, error) {
 	type inode struct{ dev, ino uint64 }
 	seen := make(map[inode]bool) // hard-linked files
 	var size int64
-	err = fs.WalkDir(root.FS(), ".", func(_ string, e fs.DirEntry, err error) error {
+	err = mounts.WalkDir(root, ".", func(_ string, e fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 			return nil // already removed, or unreadable
 		}

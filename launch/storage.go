@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/dewarhq/dewar/internal/filelock"
+	"github.com/dewarhq/dewar/internal/mounts"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/internal/sorting"
 	"github.com/dewarhq/dewar/sandbox"
@@ -107,13 +108,16 @@ func (v Volume) activeTaskExcept(except string) (string, error) {
 	return "", nil
 }
 
-// CheckUnused returns a *VolumeInUseError if a task has the volume, unless that task is waiting for it.
-func (v Volume) CheckUnused() error {
+// CheckRemovable returns the error with which Remove would reject the volume.
+func (v Volume) CheckRemovable() error {
 	err := v.checkUnusedExcept("")
 	if inUse, ok := errors.AsType[*VolumeInUseError](err); ok && v.isAwaitedBy(inUse.ID) {
 		return nil
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return mounts.CheckNone(v.Path())
 }
 
 func (v Volume) checkUnusedExcept(except string) error {
@@ -124,8 +128,9 @@ func (v Volume) checkUnusedExcept(except string) error {
 	return err
 }
 
-// Remove deletes the volume and its data. It returns a *VolumeInUseError if a task has it. A task
-// that is waiting because the volume has vanished gets an empty one.
+// Remove deletes the volume and its data. It returns a *VolumeInUseError if a task has it, and a
+// *mounts.MountedError if it is or contains a mount. If the volume is a symlink, only the link is
+// deleted. A task that is waiting because the volume has vanished gets an empty one.
 func (v Volume) Remove() error {
 	lock, err := lockVolumes(v.Root)
 	if err != nil {
@@ -137,6 +142,9 @@ func (v Volume) Remove() error {
 		return errors.Join(v.create(), v.forgetIdentity())
 	}
 	if err != nil {
+		return err
+	}
+	if err := mounts.CheckNone(v.Path()); err != nil {
 		return err
 	}
 	// After an interruption, no task must find a part of the data.

@@ -4,10 +4,12 @@ import (
 	"io/fs"
 	"os"
 	"syscall"
+
+	"github.com/dewarhq/dewar/internal/mounts"
 )
 
 // chownTree makes owner, who has had no access yet, the owner of everything in the sandbox. It
-// does not follow symlinks.
+// neither follows symlinks nor enters mounts.
 func chownTree(root *os.Root, owner User) error {
 	if os.Geteuid() == owner.UID {
 		return nil
@@ -18,7 +20,7 @@ func chownTree(root *os.Root, owner User) error {
 	}
 	device := top.Sys().(*syscall.Stat_t).Dev
 	links := map[uint64]uint64{}
-	return fs.WalkDir(root.FS(), dirName, func(path string, _ fs.DirEntry, err error) error {
+	return mounts.WalkDir(root, dirName, func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || path == dirName {
 			return err
 		}
@@ -26,7 +28,7 @@ func chownTree(root *os.Root, owner User) error {
 	})
 }
 
-// chownEntry changes the owner of one file. It skips mount points and their contents. A file with
+// chownEntry changes the owner of one file. It skips what is on another device. A file with
 // multiple hard links is changed only when all of them were found in the sandbox, because a link
 // elsewhere may belong to another user. links counts those found so far, by inode.
 func chownEntry(root *os.Root, path string, owner User, device uint64, links map[uint64]uint64) error {

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"syscall"
 	"testing"
@@ -63,5 +64,40 @@ func TestCreateChownsFetchedFiles(t *testing.T) {
 	}
 	if info, err := os.Stat(secret); err != nil || info.Sys().(*syscall.Stat_t).Uid != 0 {
 		t.Errorf("the target of a link was chowned: %v, %v", info, err)
+	}
+}
+
+// A bind mount has the device number of the sandbox.
+func TestCreateSkipsBindMounts(t *testing.T) {
+	needs.Root(t)
+	runtime.LockOSThread() // never unlocked, so the thread exits with its mount namespace
+	if err := unix.Unshare(unix.CLONE_NEWNS); err != nil {
+		t.Skip(needs.Prefix + "a mount namespace: " + err.Error())
+	}
+	dir := task.Dir(t.TempDir())
+	share := t.TempDir()
+	if err := errors.Join(
+		unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""),
+		os.WriteFile(share+"/backup", nil, 0o600),
+		os.MkdirAll(dir.Sandbox()+"/dir", 0o700),
+		os.WriteFile(dir.Sandbox()+"/file", nil, 0o600),
+		os.WriteFile(dir.Sandbox()+"/own", nil, 0o600),
+	); err != nil {
+		t.Fatal(err)
+	}
+	for source, target := range map[string]string{share: dir.Sandbox() + "/dir", share + "/backup": dir.Sandbox() + "/file"} {
+		if err := unix.Mount(source, target, "", unix.MS_BIND, ""); err != nil {
+			t.Fatal(err)
+		}
+		defer unix.Unmount(target, unix.MNT_DETACH)
+	}
+	if err := Create(dir, User{Name: "nobody", UID: 65534, GID: 65534}, OwnerOnly); err != nil {
+		t.Fatal(err)
+	}
+	for path, want := range map[string]uint32{share: 0, share + "/backup": 0, dir.Sandbox() + "/own": 65534} {
+		var st unix.Stat_t
+		if err := unix.Stat(path, &st); err != nil || st.Uid != want {
+			t.Errorf("%s: owner %d (error: %v), want %d", path, st.Uid, err, want)
+		}
 	}
 }

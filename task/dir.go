@@ -100,7 +100,7 @@ const MountedFilesDir = ".files"
 // dirEntries lists everything that Dewar creates directly inside a task's directory.
 var dirEntries = []string{
 	"task.json", "journal", "session", "lock", "control.sock", "shim.lock", "shim.sock", "shutdown", "brain-failing",
-	"brain.log", "executor.yaml", "console", "groups", "disk", "announced", "notified", "agent-away", "members", "network", "network.sock", "rootfs", "runs", "sandbox",
+	"brain.log", "executor.yaml", "console", "groups", "disk", "announced", "notified", "agent-away", "ids", "members", "network", "network.sock", "rootfs", "runs", "sandbox",
 	".pending-start", ".artifacts", ".digests", ".users", MountedFilesDir,
 	"status.spare", // files for the statuses of future runs, numbered
 }

@@ -22,7 +22,7 @@ func TestIsInDir(t *testing.T) {
 			t.Errorf("%s returns %s, which IsInDir rejects", dir.Type().Method(i).Name, path)
 		}
 	}
-	for _, name := range []string{"brain.log.1", "brain.log.new", "executor.yaml.new", "groups.new.4294967295", "status.spare.15", "journal.quarantined"} {
+	for _, name := range []string{"ids", "brain.log.1", "brain.log.new", "executor.yaml.new", "groups.new.4294967295", "status.spare.15", "journal.quarantined"} {
 		if !IsInDir(name) {
 			t.Errorf("IsInDir(%s) = false", name)
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/internal/filelock"
+	"github.com/dewarhq/dewar/internal/mounts"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox/image"
@@ -142,6 +144,8 @@ func (o *gcOptions) removeTask(root string, t launch.ExpiredTask, now time.Time)
 		if err != nil {
 			return err
 		}
+	} else if err := mounts.CheckNone(filepath.Join(root, t.ID)); err != nil {
+		return o.printKept(t.ID, err)
 	}
 	return o.print(t, fmt.Sprintf(" (%s, finished %s ago)", format.Size(t.Size), format.Duration(now.Sub(t.Ended))))
 }
@@ -194,6 +198,9 @@ func (o *gcOptions) removePartialDirs(root string, now time.Time) error {
 				errs = append(errs, err)
 				continue
 			}
+		} else if err := mounts.CheckNone(filepath.Join(root, name)); err != nil {
+			errs = append(errs, o.printKept(name, err))
+			continue
 		}
 		errs = append(errs, o.printOther(name, "incomplete task directory"))
 	}
@@ -234,6 +241,15 @@ func (o *gcOptions) removeImages(root string, now time.Time) error {
 		errs = append(errs, o.printOther("image "+strings.Join(append(img.Names, img.ID), " "), "not used by any task"))
 	}
 	return errors.Join(errs...)
+}
+
+// printKept reports, in a dry run, why a directory could not be removed.
+func (o *gcOptions) printKept(name string, cause error) error {
+	if o.json { // each object stands for a removal
+		o.io.Logf("would keep %s: %v", name, cause)
+		return nil
+	}
+	return o.io.Printf("would keep %s: %v\n", name, cause)
 }
 
 // printOther reports the removal of something other than a finished task.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/internal/mounts"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/task"
 )
@@ -39,7 +40,11 @@ func (d *Deployer) stopForGood(ctx context.Context, root, id, name string) error
 		d.printOldSandbox(dir)
 		return nil
 	}
-	if err := d.Controller.Remove(ctx, dir); err != nil {
+	err = d.Controller.Remove(ctx, dir)
+	if mounts.IsMounted(err) {
+		return d.Controller.FreeID(ctx, dir)
+	}
+	if err != nil {
 		return err
 	}
 	d.printSandboxRemoved()

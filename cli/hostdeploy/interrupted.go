@@ -85,7 +85,7 @@ func UndoInterrupted(ctx context.Context, c *tasks.Controller, u *launch.Undo) e
 		return u.Remove()
 	}
 	if err == nil {
-		err = errors.Join(reinstate(ctx, c, u, previous), previous.Close())
+		err = errors.Join(reinstate(ctx, c, u, previous), c.ClosePending(previous))
 	}
 	if err != nil {
 		return fmt.Errorf("undo the interrupted replacement of task %s: %w", u.Previous, err)
@@ -102,7 +102,7 @@ func reinstate(ctx context.Context, c *tasks.Controller, u *launch.Undo, previou
 		if err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, next.Close()) }()
+		defer func() { err = errors.Join(err, c.ClosePending(next)) }()
 		if err := c.StopPending(ctx, next, "its deployment was interrupted before it was ready, and was undone", false); err != nil {
 			return err
 		}

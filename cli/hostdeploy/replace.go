@@ -46,8 +46,8 @@ func (d *Deployer) Replace(ctx context.Context, request launch.Request, l task.L
 	if err != nil {
 		return err
 	}
-	var result replacementResult
-	err = worker.Call(d.IO, ReplaceOperation, r, &result, locks...)
+	result := &r.result
+	err = worker.Call(d.IO, ReplaceOperation, r, result, locks...)
 	if result.Restored && d.Atomic {
 		return d.reportUndo(ctx, r, err)
 	}

@@ -60,6 +60,7 @@ type replacementResult struct {
 	Dir           task.Dir // of the new task
 	OccupiedPorts string   // see why.OccupiedPorts
 	Restored      bool     // the previous task was started again
+	DirRemains    bool     // the directory that was set aside could not be removed
 }
 
 // Run stops the previous task and starts the new one. It starts the previous task again if the new
@@ -77,7 +78,11 @@ func (r *Replacement) Run(ctx context.Context, streams *cmdutil.IOStreams) (any,
 	for _, p := range []*launch.Pending{r.next, r.previous} {
 		if err := p.Close(); err != nil {
 			streams.Logf("warning: %v", err)
+			r.result.DirRemains = true
 		}
+	}
+	if err == nil {
+		r.reportOldSandbox()
 	}
 	return r.result, err
 }
@@ -107,14 +112,18 @@ func (r *Replacement) replace(ctx context.Context) error {
 	} else if err := r.awaitSuccess(ctx); err != nil {
 		return r.undo(ctx, err)
 	}
+	return nil
+}
+
+// reportOldSandbox prints what has become of the previous task's sandbox.
+func (r *Replacement) reportOldSandbox() {
 	switch {
 	case r.Previous == "":
-	case r.ReusesID:
-		r.printSandboxRemoved()
-	default:
+	case !r.ReusesID:
 		r.printOldSandbox(r.Previous)
+	case !r.result.DirRemains:
+		r.printSandboxRemoved()
 	}
-	return nil
 }
 
 // stopPrevious marks the previous task, writes the undo file, and then stops that task gracefully.

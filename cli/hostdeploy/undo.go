@@ -103,7 +103,7 @@ func (d *Deployer) reportUndo(ctx context.Context, r *Replacement, failure error
 	switch {
 	case cmdutil.ExitCode(failure) != cmdutil.ExitFailed: // the new task was not created
 		return failure
-	case r.ReusesID:
+	case r.ReusesID && !r.result.DirRemains:
 		return fmt.Errorf("%w and was undone; the new task and its logs were removed because the task ID is reused", failure)
 	}
 	return fmt.Errorf("%w and was undone", failure)

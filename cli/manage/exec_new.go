@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/internal/mounts"
 	"github.com/dewarhq/dewar/internal/oneoff"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox"
@@ -40,6 +42,7 @@ func (o *execOptions) runNew(ctx context.Context) error {
 	}
 	defer func() {
 		if err := cleanUp(); err != nil {
+			err = cmp.Or(mounts.CheckNone(string(dir)), err) // the cleaner reports only its exit status
 			o.IO.Logf("warning: remove task %s: %v", filepath.Base(string(dir)), err)
 		}
 	}()

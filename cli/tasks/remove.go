@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/internal/mounts"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
@@ -38,6 +39,27 @@ func (c *Controller) Remove(ctx context.Context, dir task.Dir) error {
 // RemoveDir deletes the directory of a finished task without waiting. It fails if the task is
 // active or locked.
 func RemoveDir(root, id string) error { return launch.Remove(root, id, checkRemovable) }
+
+// FreeID sets aside a finished task that Remove has rejected because of a mount, and prints a warning.
+func (c *Controller) FreeID(ctx context.Context, dir task.Dir) error {
+	p, err := launch.MarkPending(dir)
+	if err != nil {
+		return err
+	}
+	err = c.RetryWhileLocked(ctx, dir, p.SetAside)
+	return errors.Join(err, c.ClosePending(p))
+}
+
+// ClosePending closes a mark. If a mount keeps a task that was set aside from being removed, that is
+// only a warning.
+func (c *Controller) ClosePending(p *launch.Pending) error {
+	err := p.Close()
+	if mounts.IsMounted(err) {
+		c.IO.Logf("warning: %v", err)
+		return nil
+	}
+	return err
+}
 
 // StopSupervisor waits for the shim and supervisor of a finished task to exit, before its directory
 // is removed or reused. A supervisor that lingers is still retrying notifications, and is told to

@@ -3,6 +3,7 @@ package volume
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -97,7 +98,7 @@ func (o *removeOptions) removeLocal() error {
 	}
 	var paths []string
 	for _, v := range volumes {
-		if err := v.CheckUnused(); err != nil {
+		if err := v.CheckRemovable(); err != nil {
 			return tasks.WrapLaunchError(err)
 		}
 		paths = append(paths, v.Path())
@@ -106,10 +107,14 @@ func (o *removeOptions) removeLocal() error {
 		return err
 	}
 	for _, v := range volumes {
+		result := "deleted"
+		if target, err := os.Readlink(v.Path()); err == nil {
+			result = "unlinked; its data remains in " + text.Printable(target)
+		}
 		if err := v.Remove(); err != nil {
 			return tasks.WrapLaunchError(err)
 		}
-		if err := o.IO.Printf("volume %s of %s: deleted\n", v.Name, text.Printable(v.Task)); err != nil {
+		if err := o.IO.Printf("volume %s of %s: %s\n", v.Name, text.Printable(v.Task), result); err != nil {
 			return err
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"os/exec"
 	"runtime"
@@ -42,23 +41,6 @@ func RunOuter(stdout, stderr io.Writer, argv ...string) error {
 	}
 	_, err = gate.WriteString("\n")
 	return errors.Join(err, gate.Close(), cmd.Wait())
-}
-
-// RemoveAll is like os.RemoveAll, but also removes files owned by an unprivileged user's
-// subordinate IDs.
-func RemoveAll(path string) error {
-	err := os.RemoveAll(path)
-	if !errors.Is(err, fs.ErrPermission) || os.Geteuid() == 0 {
-		return err
-	}
-	var output bytes.Buffer
-	if RunOuter(nil, &output, "/bin/rm", "-rf", "--", path) == nil {
-		return nil
-	}
-	if line, _, _ := strings.Cut(output.String(), "\n"); line != "" {
-		return fmt.Errorf("%w (with subordinate IDs: %s)", err, line)
-	}
-	return err
 }
 
 // ownNames returns the names that the caller may have in /etc/subuid and /etc/subgid.
