@@ -26,9 +26,10 @@ import (
 
 // Files in a cluster's directory that a later cluster uses to clean up after it.
 const (
-	lockName      = "lock"   // locked while the cluster is running
-	cgroupsName   = "groups" // location of the cluster's cgroups, as JSON
-	tempDirPrefix = "dewar-local-"
+	lockName       = "lock"             // locked while the cluster is running
+	cgroupsName    = "groups"           // location of the cluster's cgroups, as JSON
+	tempMarkerName = ".dewar-temporary" // exists if the directory may be removed once it is unlocked
+	tempDirPrefix  = "dewar-local-"
 )
 
 // makeTempDir creates a locked temporary directory. The directory gets its final name only
@@ -40,6 +41,9 @@ func makeTempDir() (dir string, lock *dirLock, err error) {
 	}
 	if lock, err = lockDir(hidden); err != nil {
 		return "", nil, errors.Join(err, os.RemoveAll(hidden))
+	}
+	if err := os.WriteFile(filepath.Join(hidden, tempMarkerName), nil, 0o600); err != nil {
+		return "", nil, errors.Join(err, lock.Close(), os.RemoveAll(hidden))
 	}
 	dir = filepath.Join(filepath.Dir(hidden), strings.TrimPrefix(filepath.Base(hidden), "."))
 	if err := os.Rename(hidden, dir); err != nil {
@@ -87,8 +91,8 @@ func removeDeadClusters(report func(string)) {
 		if err != nil || !e.IsDir() || !strings.HasPrefix(e.Name(), tempDirPrefix) || info.Sys().(*syscall.Stat_t).Uid != uint32(os.Geteuid()) {
 			continue
 		}
-		if _, err := os.Lstat(filepath.Join(dir, lockName)); err != nil {
-			continue // without a lock file, the cluster may still be running
+		if _, err := os.Lstat(filepath.Join(dir, tempMarkerName)); err != nil {
+			continue // a user has chosen this name
 		}
 		lock, err := lockDir(dir)
 		if err != nil {

@@ -38,6 +38,7 @@ type Config struct {
 	Scheduler, Shim, Executor string // paths of the Dewar binaries
 
 	OnChange func(message string, agents []Agent) // called after each change, one call at a time; may be nil
+	Warn     func(format string, args ...any)     // called, concurrently, for files that an agent cannot remove; may be nil
 }
 
 // Agent describes an agent of the cluster.
@@ -102,6 +103,9 @@ func Start(ctx context.Context, config Config) (*Cluster, error) {
 }
 
 func (c *Cluster) start(ctx context.Context) (err error) {
+	if c.config.Dir != "" { // a killed temporary cluster that the user resumes is no longer temporary
+		_ = os.Remove(filepath.Join(c.config.Dir, tempMarkerName)) // prepareDir reports an unusable directory
+	}
 	removeDeadClusters(func(message string) { c.config.OnChange(message, nil) })
 	if err := c.prepareDir(); err != nil {
 		return err
@@ -198,6 +202,7 @@ func (c *Cluster) mesosConfig() minimesos.Config {
 	config.Agent.RetryMin = time.Second
 	config.Agent.RecoveryTimeout = 10 * time.Second // if this process is killed, the executors exit after this timeout
 	config.Agent.Environment = executorEnv()
+	config.Agent.Warn = c.config.Warn
 	config.UsedPorts = []int{portOf(c.address), portOf(c.config.DNSListen)}
 	if c.config.AgentIPs {
 		for i := range c.agents {

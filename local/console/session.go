@@ -79,6 +79,7 @@ func (s *session) runCluster(ctx context.Context) error {
 		s.printLine(message, true)
 		s.setAgents(agents)
 	}
+	s.Warn = func(format string, args ...any) { s.printLine(fmt.Sprintf(format, args...), true) }
 	// Without a scope the agents use cgroups if they can, as on a host without systemd.
 	_ = launch.EnterScope(ctx, launch.IsolationAuto, cgroup.Weights{})
 	c, err := local.Start(ctx, s.Config)

@@ -54,7 +54,8 @@ type Config struct {
 	Heartbeat             time.Duration // interval of heartbeats to executors; default 30 min
 	GCDelay               time.Duration // time from the exit of a container until its directory is removed; default 1 week
 
-	Log func(format string, args ...any) // may be nil
+	Log  func(format string, args ...any) // may be nil
+	Warn func(format string, args ...any) // for files that a user must remove; the default is Log
 }
 
 // withDefaults applies the defaults from mesos-agent's flags and src/slave/constants.hpp.
@@ -73,6 +74,9 @@ func (c Config) withDefaults() (Config, error) {
 	c.GCDelay = cmp.Or(c.GCDelay, 7*24*time.Hour)
 	if c.Log == nil {
 		c.Log = func(string, ...any) {}
+	}
+	if c.Warn == nil {
+		c.Warn = c.Log
 	}
 	return c, nil
 }

@@ -45,7 +45,7 @@ func (a *Agent) isExpired(dir string) bool {
 // Volumes are only linked into it, so they remain.
 func (a *Agent) removeSandbox(dir string) {
 	if err := userns.RemoveAll(dir); err != nil {
-		a.config.Log("Failed to remove an expired sandbox: %v", err)
+		a.config.Warn("cannot remove an expired sandbox: %v", err)
 		return
 	}
 	a.runOnLoop(a.ctx, func() { // not while the executor is launched again

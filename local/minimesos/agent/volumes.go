@@ -13,6 +13,7 @@ import (
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
+	"github.com/dewarhq/dewar/internal/mounts"
 	"github.com/dewarhq/dewar/local/minimesos/link"
 	"github.com/dewarhq/dewar/sandbox/userns"
 )
@@ -86,7 +87,10 @@ func (m *metaStore) loadReservations() (r reservations, err error) {
 // has all of them.
 func (a *Agent) saveReservations(act saveReservations, later []action) error {
 	for _, r := range act.destroyed {
-		if err := userns.RemoveAll(a.volumeDir(r)); err != nil {
+		err := userns.RemoveAll(a.volumeDir(r))
+		if mounts.IsMounted(err) { // an error would stop the agent and its other tasks
+			a.config.Warn("cannot remove the data of a deleted volume: %v", err)
+		} else if err != nil {
 			return err
 		}
 	}
