@@ -26,7 +26,7 @@ func isHex(name string, n int) bool {
 	return matches
 }
 
-// isLayerName reports whether name is that of a complete or partial layer.
+// isLayerName reports whether name identifies a complete or partial layer.
 func isLayerName(name string) bool {
 	name = strings.TrimSuffix(name, partialSuffix)
 	name = strings.TrimSuffix(name, flattenedSuffix)

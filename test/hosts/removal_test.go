@@ -52,12 +52,18 @@ func (h *host) wantFiles(pattern string, count int) []string {
 	return paths
 }
 
+// gc runs "dewar gc" without the host's Mesos tasks.
+func (h *host) gc(status int, flags ...string) string {
+	h.t.Helper()
+	return h.dewar(status, append([]string{"gc", "--mesos-root", h.dir + "/mesos"}, flags...)...)
+}
+
 // finishTask runs a task until its shim and supervisor have exited. more continues the task file.
 func (h *host) finishTask(id, cmdline, more string) {
 	h.t.Helper()
 	file := fmt.Sprintf("name: %s\nprocesses: [{name: main, cmdline: '%s'}]\n%s", id, cmdline, more)
 	h.dewar(0, "run", "--isolation", "none", "--task-id", id, h.write("batch.yaml", file))
-	wait.Until(h.t, "gc to list "+id, func() bool { return strings.Contains(h.dewar(0, "gc", "--dry-run", "--max-age", "1ms"), " "+id) })
+	wait.Until(h.t, "gc to list "+id, func() bool { return strings.Contains(h.gc(0, "--dry-run", "--max-age", "1ms"), " "+id) })
 }
 
 func TestRemovalSparesMount(t *testing.T) {
@@ -66,12 +72,12 @@ func TestRemovalSparesMount(t *testing.T) {
 	h := newShareHost(t)
 	h.finishTask("backup", h.attachShare(), "")
 	h.finishTask("back", "ln -s "+h.dir+"/share nas", "")
-	if out := h.dewar(0, "gc", "--max-size", "2MB"); out != "" {
+	if out := h.gc(0, "--max-size", "2MB"); out != "" {
 		t.Errorf("gc counts the share:\n%s", out)
 	}
-	h.wantText(h.dewar(0, "gc", "--dry-run", "--max-age", "1ms"), "would keep backup", "would remove back ")
+	h.wantText(h.gc(0, "--dry-run", "--max-age", "1ms"), "would keep backup", "would remove back ")
 	h.wantText(h.dewar(cmdutil.ExitSystem, "rm", "backup"), h.root+"/backup/sandbox"+mountedText)
-	h.wantText(h.dewar(cmdutil.ExitSystem, "gc", "--max-age", "1ms"), mountedText)
+	h.wantText(h.gc(cmdutil.ExitSystem, "--max-age", "1ms"), mountedText)
 	h.wantFiles(h.root+"/back", 0)
 	h.dewar(0, "status", "backup")
 
@@ -116,9 +122,9 @@ func TestReplacementSetsMountAside(t *testing.T) {
 
 			aside := h.wantFiles(h.root+"/svc+*", 1)[0]
 			h.must(os.Chtimes(aside, time.Time{}, time.Now().Add(-time.Hour)))
-			h.wantText(h.dewar(cmdutil.ExitSystem, "gc"), mountedText)
+			h.wantText(h.gc(cmdutil.ExitSystem), mountedText)
 			h.must(unix.Unmount(aside+"/sandbox/my nas", 0))
-			h.dewar(0, "gc")
+			h.gc(0)
 			h.wantFiles(aside, 0)
 		})
 	}
@@ -203,7 +209,7 @@ func TestUserRemovesReadOnlyDirectories(t *testing.T) {
 	outside := h.root + "/.outside"
 	h.finishTask("build", "mkdir -m 500 "+outside+" && for d in cache data/cache; do mkdir -p $d/a/b && ln -s "+outside+" $d/link && chmod 0 $d/a && chmod 555 $d; done",
 		"storage: [{name: data, size: 1MB}]")
-	h.dewar(0, "gc", "--max-age", "1ms")
+	h.gc(0, "--max-age", "1ms")
 	h.dewar(0, "volume", "rm", "--local", "--yes", "build")
 	h.wantFiles(h.root+"/build*", 0)
 	h.wantFiles(h.root+"/.storage/*", 0)
