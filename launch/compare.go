@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"cmp"
 	"maps"
 
 	"github.com/dewarhq/dewar/task"
@@ -33,6 +34,11 @@ func Compare(req Request, l task.Launch) (diff, warnings []string, err error) {
 		return nil, nil, err
 	}
 	t.UseImages(l.Images)
+	for i := range info.artifactSources { // as for a URL, the content is not compared
+		if i < len(l.Task.Artifacts) {
+			t.Artifacts[i].SHA256 = cmp.Or(t.Artifacts[i].SHA256, l.Task.Artifacts[i].SHA256)
+		}
+	}
 	warnings, err = req.checkUnused(used, nil)
 	if err != nil {
 		return nil, nil, err

@@ -204,6 +204,14 @@ type requestInfo struct {
 	draft     task.Task // without the values that require a launch
 	freePorts []string  // ports used by templates but not specified in the request
 	warnings  []file.Error
+
+	artifactSources map[int]string // see file.Entry
+}
+
+// ArtifactSources returns the paths of the task's local artifacts, as file.Entry defines them.
+func (r *Request) ArtifactSources() (map[int]string, error) {
+	info, err := r.inspect()
+	return info.artifactSources, err
 }
 
 func (r *Request) inspect() (requestInfo, error) {
@@ -217,6 +225,7 @@ func (r *Request) inspect() (requestInfo, error) {
 	chosen := &c.Entries[0]
 	info := requestInfo{draft: chosen.Task, freePorts: chosen.Ports, warnings: c.Warnings, isJob: chosen.Job != nil, unnamed: chosen.Unnamed}
 	info.isService = info.isJob && chosen.Job.Service
+	info.artifactSources = chosen.ArtifactSources
 	return info, nil
 }
 

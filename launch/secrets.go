@@ -21,8 +21,13 @@ func secretsDir(t *task.Task) (string, error) {
 	if !slices.ContainsFunc(t.Processes, func(p task.Process) bool { return len(p.Secrets)+len(p.SecretFiles) > 0 }) {
 		return "", nil
 	}
+	return filepath.Abs(HostSecretsDir())
+}
+
+// HostSecretsDir returns the directory from which new tasks read their secrets.
+func HostSecretsDir() string {
 	settings, _ := config.Load(config.TaskDefaultsFile) // the supervisor also ignores an invalid file
-	return filepath.Abs(cmp.Or(os.Getenv("DEWAR_SECRETS"), settings.Value("secrets"), sandbox.DefaultSecretsDir))
+	return cmp.Or(os.Getenv("DEWAR_SECRETS"), settings.Value("secrets"), sandbox.DefaultSecretsDir)
 }
 
 // CheckSecrets reads the secrets of every process of a new task as the shim will, and returns the errors.

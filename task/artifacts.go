@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/sourceurl"
 	"github.com/dewarhq/dewar/internal/text"
 )
 
@@ -25,8 +26,14 @@ type Artifact struct {
 
 var archiveSuffixes = []string{".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tbz2", ".tbz", ".tar.xz", ".txz", ".tar.zst", ".tzst", ".zip"}
 
-// String returns the artifact's URL without credentials or a query.
-func (a Artifact) String() string { return text.RedactURL(a.URL) }
+// String returns the artifact's URL without credentials or a query, or the local path from which
+// it was copied.
+func (a Artifact) String() string {
+	if source, ok := sourceurl.Path(a.URL); ok {
+		return source
+	}
+	return text.RedactURL(a.URL)
+}
 
 // IsArchive reports whether the artifact is unpacked. Unless Unpack is set, that is the case if
 // it has no Mode and the path of its URL ends in a tar or zip suffix.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/sourceurl"
 	"github.com/dewarhq/dewar/internal/text"
 )
 
@@ -19,6 +20,11 @@ func addFileFields(m map[string]any, t Task) {
 	}
 	artifacts, _ := m["artifacts"].([]any)
 	for i, a := range artifacts {
+		source, isLocal := sourceurl.Path(t.Artifacts[i].URL)
+		if fields, ok := a.(map[string]any); ok && isLocal {
+			fields["source"] = source
+			delete(fields, "url")
+		}
 		m[fmt.Sprintf("artifacts[%d]", i)] = a
 	}
 	delete(m, "files")

@@ -168,6 +168,7 @@ func newShell(t *testing.T) *shell {
 	cmd := exec.Command(needs.Program(t, "bash"), "--noprofile", "--norc")
 	cmd.Dir = s.dir
 	cmd.Env = append(os.Environ(), "PATH="+programs.Dir(t)+":"+os.Getenv("PATH"), "DEWAR_ROOT="+root, "EXAMPLES="+examples, withoutLogind)
+	cmd.Env = append(cmd.Env, "DEWAR_IMAGES="+t.TempDir())
 	s.start(cmd)
 	t.Cleanup(func() {
 		const killActive = "dewar status --only active | grep -v '^!' | cut -d' ' -f1 | tail -n +2 | xargs -r dewar kill --now"

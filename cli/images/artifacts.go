@@ -30,29 +30,37 @@ func (p *Puller) PopulateSandbox(ctx context.Context, dir task.Dir, l task.Launc
 }
 
 func (p *Puller) installArtifacts(ctx context.Context, dir task.Dir, l task.Launch) error {
-	program, err := launch.FindProgram("dewar-image", p.Getenv("DEWAR_LIBEXEC"), p.Getenv("PATH"))
-	if err != nil {
-		return err
-	}
 	data, err := l.Encode()
 	if err != nil {
 		return err
 	}
+	_, err = p.runArtifactCommand(ctx, l.Task.Name, data, "artifacts", string(dir))
+	return err
+}
+
+// runArtifactCommand runs dewar-image for a task that has not started yet, and returns its output.
+// The program is terminated if this one exits.
+func (p *Puller) runArtifactCommand(ctx context.Context, taskName string, input []byte, args ...string) (string, error) {
+	program, err := launch.FindProgram("dewar-image", p.Getenv("DEWAR_LIBEXEC"), p.Getenv("PATH"))
+	if err != nil {
+		return "", err
+	}
 	runtime.LockOSThread() // Pdeathsig is sent when the parent thread exits
 	defer runtime.UnlockOSThread()
-	cmd := exec.CommandContext(ctx, program, "artifacts", string(dir))
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(data), p.IO.ErrOut
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Stdin = bytes.NewReader(input)
+	cmd.Stderr = p.IO.ErrOut
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
 	cmd.WaitDelay = time.Second
-	err = cmd.Run()
+	output, err := cmd.Output()
 	if ctx.Err() != nil {
-		return fmt.Errorf("download artifacts: %w", context.Cause(ctx))
+		return "", fmt.Errorf("install artifacts: %w", context.Cause(ctx))
 	}
 	if exitErr, ok := errors.AsType[*exec.ExitError](err); ok && exitErr.Exited() { // dewar-image printed the cause
-		return fmt.Errorf("task %s was not started, because an artifact could not be installed", l.Task.Name)
+		return "", fmt.Errorf("task %s was not started, because an artifact could not be installed", taskName)
 	}
 	if err != nil {
-		return fmt.Errorf("download artifacts: %w", err)
+		return "", fmt.Errorf("install artifacts: %w", err)
 	}
-	return nil
+	return string(output), nil
 }

@@ -17,7 +17,7 @@ import (
 
 // fileDetails is the output of "dewar inspect FILE --json".
 type fileDetails struct {
-	Task   task.Task      `json:"task"`
+	Task   any            `json:"task"`  // see withSourcePaths
 	Ports  []string       `json:"ports"` // names of the ports that are assigned at launch
 	Checks []checkDetails `json:"checks"`
 }
@@ -63,7 +63,7 @@ func (o *inspectOptions) inspectFile(path string) error {
 	}
 	if o.json {
 		ports := append([]string{}, entry.Ports...) // encode nil as []
-		return o.io.PrintJSON(fileDetails{entry.Task, ports, describeChecks(&entry.Task)})
+		return o.io.PrintJSON(fileDetails{withSourcePaths(entry.Task), ports, describeChecks(&entry.Task)})
 	}
 	header := ""
 	if len(entry.Ports) > 0 {
@@ -100,5 +100,5 @@ func (o *inspectOptions) printTask(header string, t task.Task) error {
 	if err := o.io.Printf("%s%s", header, formatDetectionTimes(&t)); err != nil {
 		return err
 	}
-	return o.io.PrintYAML(t)
+	return o.io.PrintYAML(withSourcePaths(t))
 }

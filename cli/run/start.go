@@ -52,6 +52,9 @@ func (o *options) run(ctx context.Context, request launch.Request) error {
 			return err
 		}
 	}
+	if err := o.Images.CopySources(ctx, request, &l); err != nil {
+		return err
+	}
 	start := launch.StartInForeground
 	if o.detach {
 		o.Controller.WarnIfNested(l.ID)

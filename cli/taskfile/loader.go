@@ -55,6 +55,7 @@ func (l *Loader) Parse(path string, data []byte, bindings map[string]string) (f 
 		return nil, err
 	}
 	f.ReadFile = func(path string) ([]byte, error) { return safefile.ReadLimited(path, file.MaxEnvFileSize) }
+	f.Stat = os.Stat
 	f.LookupEnv = os.LookupEnv
 	logrus.SetOutput(io.Discard) // the dotenv library logs unset variables, whose names may be part of a password
 	return f, nil

@@ -66,6 +66,7 @@ func TestBindingMatchesRun(t *testing.T) {
 				t.Fatal(err)
 			}
 			f.ReadFile = os.ReadFile
+			f.Stat = os.Stat
 			contents, err := f.Check(exampleBindings)
 			if err != nil {
 				t.Fatal(err)

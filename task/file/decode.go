@@ -1,6 +1,7 @@
 package file
 
 import (
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -20,10 +21,12 @@ type decoder struct {
 	budget         budget
 	dir            string // of the file
 	readFile       func(path string) ([]byte, error)
+	stat           func(path string) (fs.FileInfo, error)
 	lookupEnv      func(name string) (string, bool)
 	envFiles       map[string]*envFileContents // by path, as written
 	fileContents   map[*node]fileContent       // by item of files, and by fileContent.text
 	taskEnv        map[int]map[string]string   // by entry: the task's env and env_file
+	localArtifacts map[int]map[int]string      // by entry: Entry.ArtifactSources
 	warnings       map[int]Errors              // by entry
 	path           task.Path
 	errs           Errors

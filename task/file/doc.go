@@ -37,14 +37,14 @@
 // The package is separate from task so that the supervisor, which reads only files
 // that Dewar wrote, does not link the YAML library.
 //
-// It reads no file itself (File.ReadFile), no environment variables (File.LookupEnv), and
-// supports no includes.
+// It reads no file itself (File.ReadFile, File.Stat), no environment variables (File.LookupEnv),
+// and supports no includes.
 //
 // JSON that Aurora's client has printed is first translated, on the tree, into what means the
 // same here (aurora_translate.go), as is the output of cli/taskfile/aurorafile for a Python file. File.YAML
 // prints the result (print.go).
 //
 // Some fields are expanded into others and do not exist in a Task, so that any executor can run
-// them: restart, env_file, the task's env, source in a file, path in an HTTP check, and a name
-// alone in after.
+// them: restart, env_file, the task's env, source in a file or an artifact, path in an HTTP check,
+// and a name alone in after.
 package file

@@ -15,6 +15,10 @@ type Entry struct {
 	Ports []string // sorted names of the ports that a launch has to allocate; excludes the fixed ones in Task.Ports
 
 	Unnamed bool // the task has no name in the file, so Task.Name is its first process's name
+
+	// ArtifactSources holds the absolute path of each local artifact, by its index in
+	// Task.Artifacts. The URL of such an artifact is only a label. A job has none.
+	ArtifactSources map[int]string
 }
 
 // Name returns the name by which the entry is selected: the job's, or else the task's.
@@ -190,7 +194,7 @@ func (d *decoder) entry(job *task.Job, t task.Task, index int) Entry {
 	unnamed := t.Name == ""
 	t.FillIn()
 	shareEnvWithCheck(t.Check, d.taskEnv[index])
-	e := Entry{Job: job, Task: t, Unnamed: unnamed}
+	e := Entry{Job: job, Task: t, Unnamed: unnamed, ArtifactSources: d.localArtifacts[index]}
 	if job != nil {
 		job.Task = t
 		if job.Name == "" {

@@ -90,7 +90,7 @@ var tasks = structure[taskSpec]{
 		field("processes", listOf(processKind), func(t *taskSpec) *[]process { return &t.processes }, "The task's processes. When several can start, they start in this order.").require(),
 		field("env", mapOf(text), func(t *taskSpec) *map[string]string { return &t.env }, "Environment variables of all processes. A process's own variables take precedence."),
 		field("env_file", envFileList, func(t *taskSpec) *[]envFile { return &t.envFiles }, "Like a process's env_file, for all processes."),
-		field("artifacts", listOf(artifacts.kind()), func(t *taskSpec) *[]task.Artifact { return &t.Artifacts }, "Files and archives to download into the sandbox, in this order."),
+		field("artifacts", listOf(artifactKind), func(t *taskSpec) *[]artifactSpec { return &t.artifacts }, "Files, archives and directories to download or copy into the sandbox, in this order."),
 		field("files", listOf(fileKind), func(t *taskSpec) *[]task.File { return &t.Files }, "Text files to write into the sandbox, after the artifacts."),
 		field("constraints", listOf(constraints.kind()), func(t *taskSpec) *[]task.Constraint { return &t.Constraints }, "Ordering constraints between processes."),
 		field("resources", optional(resources.kind()), func(t *taskSpec) **task.Resources { return &t.Resources }, "Limits of the task. A job must set cpu and ram."),

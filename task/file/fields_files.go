@@ -144,21 +144,3 @@ func (d *decoder) templateHint(n *node, offset int) string {
 	}
 	return fmt.Sprintf(" (line %d of %s; template: false copies the file unchanged)", 1+strings.Count(n.text[:offset], "\n"), c.source)
 }
-
-var sha256Digest = scalarKind("a digest", text.schema(nil), func(text string) (string, error) {
-	return strings.TrimPrefix(strings.ToLower(text), "sha256:"), nil
-})
-
-var artifacts = structure[task.Artifact]{
-	name:     "an artifact",
-	doc:      "A file or an archive that is downloaded into the sandbox before the first process starts.",
-	defaults: zero[task.Artifact],
-	rows: []row[task.Artifact]{
-		field("url", text, func(a *task.Artifact) *string { return &a.URL }, "HTTP or HTTPS URL.").require(),
-		field("sha256", sha256Digest, func(a *task.Artifact) *string { return &a.SHA256 }, "SHA-256 digest of the download, in hexadecimal. Required in jobs. Without it, the artifact is neither verified nor cached."),
-		field("dest", text, func(a *task.Artifact) *string { return &a.Dest },
-			"Path relative to the sandbox: the directory into which an archive is unpacked, or the path of a file. With a final slash, a file keeps its name from the URL. Default: the sandbox."),
-		field("unpack", optional(boolean), func(a *task.Artifact) **bool { return &a.Unpack }, "Unpack the download. Default: true for a tar or zip suffix, unless mode is set."),
-		field("mode", optional(fileMode), func(a *task.Artifact) **task.FileMode { return &a.Mode }, "Permissions of a file that is not unpacked. Default: 0644."),
-	},
-}

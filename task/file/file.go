@@ -2,6 +2,7 @@ package file
 
 import (
 	"fmt"
+	"io/fs"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -19,6 +20,10 @@ type File struct {
 	// ReadFile reads the files that a task names as env_file or source, as os.ReadFile does. If
 	// it is nil, Bind and Jobs reject such a task, and Check and Validate skip the file.
 	ReadFile func(path string) ([]byte, error)
+
+	// Stat examines the source of an artifact, as os.Stat does. If it is nil, Bind rejects such an
+	// artifact, and Check and Validate assume that the source exists.
+	Stat func(path string) (fs.FileInfo, error)
 
 	// LookupEnv supplies the variables that an env_file in the dotenv format refers to, as
 	// os.LookupEnv does. If it is nil, only the variables of env files are known.
@@ -206,11 +211,13 @@ func (f *File) Keys(b task.Bindings) (keys []string) {
 func (d *decoder) reset(f *File) {
 	d.dir, d.readFile = filepath.Dir(f.Name), f.ReadFile
 	d.bindings = f.withDefaults(d.bindings)
+	d.stat = f.Stat
 	d.lookupEnv = f.LookupEnv
 	d.handwritten = f.isHandwritten()
 	d.envFiles = make(map[string]*envFileContents)
 	d.fileContents = make(map[*node]fileContent)
 	d.taskEnv = make(map[int]map[string]string)
+	d.localArtifacts = make(map[int]map[int]string)
 	d.storageUses = make(map[int][]unboundVariable)
 	d.warnings = make(map[int]Errors)
 	d.source, d.budget = newSource(f.source), budget{limits: f.limits}
@@ -284,6 +291,7 @@ func (f *File) checkEntries(d *decoder, entries []locatedEntry, selected []int) 
 		}
 		usage.addTo(variables, &e.Task)
 		d.checkStorageUses(i, &e.Task)
+		d.report(f.top, e.path, d.checkLocalArtifacts(e, isSelected[i]))
 		if isSelected[i] {
 			d.reportUnbound(i)
 		} else if len(d.unbound[i]) > 0 {

@@ -91,6 +91,8 @@ func TestInvalidFilesAndArtifacts(t *testing.T) {
 		"files: [{path: a, source: jinja}]":                                "line 2 of jinja; template: false",
 		"artifacts: [{url: 'https://u:hunter2@repo.example/a?hunter2'}]":   "requires sha256 in a job",
 		"artifacts: [{url: 'https://repo.example/a', sha256: abc}]":        "64 hexadecimal digits",
+		"artifacts: [{source: dist}]":                                      "use url and sha256",
+		"artifacts: [{dest: app}]":                                         "url or source",
 		artifact("url: 'ftp://u:hunter2@repo.example/a'"):                  "expected http://",
 		artifact("url: 'https://u:hunter2/x@repo.example/a'"):              "percent-encode",
 		artifact("url: 'https://repo.example/'"):                           "does not end in a file name",

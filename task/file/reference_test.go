@@ -22,7 +22,7 @@ const (
 func TestReference(t *testing.T) {
 	const examples = "testdata/reference/fields.yaml"
 	checkExample(t, examples, readPage(t, examples))
-	r := newReference(t, examples)
+	r := newReference(t, "testdata/reference/fields*.yaml")
 	for _, page := range referencePages {
 		path, want := referenceDir+page.file, r.render(t, page)
 		if *rewrite {

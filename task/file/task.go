@@ -11,6 +11,7 @@ import (
 type taskSpec struct {
 	task.Task
 	processes []process
+	artifacts []artifactSpec
 	env       map[string]string
 	envFiles  []envFile
 }
@@ -22,6 +23,7 @@ var taskKind = kind[task.Task]{
 		for _, p := range t.processes {
 			t.Processes = append(t.Processes, p.Process)
 		}
+		t.resolveArtifacts(d)
 		t.resolveEnv(d, n)
 		t.resolveDependencies(d, n)
 		t.resolveKeepLogs(n)

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/internal/filelock"
+	"github.com/dewarhq/dewar/internal/sourceurl"
 	"github.com/dewarhq/dewar/internal/unpack"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/image"
@@ -57,9 +58,7 @@ func fetchArtifacts(ctx context.Context, cached bool) error {
 	if hasUnknownDigest(&l) {
 		w.digests = os.NewFile(workerDigestsFD, "the artifacts' digests")
 	}
-	if l.Task.DiskAction != task.DiskWarn {
-		w.tree.Limit = int64(l.Task.Limits().Disk)
-	}
+	w.tree.Limit = image.ArtifactLimit(&l.Task)
 	if w.endpoints, err = artifactEndpoints(l.Task.Artifacts); err != nil {
 		return err
 	}
@@ -78,13 +77,17 @@ func fetchArtifacts(ctx context.Context, cached bool) error {
 	for i, a := range l.Task.Artifacts {
 		err := w.fetch(ctx, a, w.endpoints[i])
 		if errors.Is(err, unpack.ErrTooLarge) {
-			err = fmt.Errorf("the artifacts exceed the task's disk limit of %s; raise resources.disk", task.Size(w.tree.Limit))
+			err = diskLimitError(w.tree.Limit)
 		}
 		if err != nil {
 			return fmt.Errorf("artifact %s failed: %w", a, rewordedError{realPaths.Replace(err.Error()), err})
 		}
 	}
 	return nil
+}
+
+func diskLimitError(limit int64) error {
+	return fmt.Errorf("the artifacts exceed the task's disk limit of %s; raise resources.disk", task.Size(limit))
 }
 
 // inheritedPaths replaces the paths of the inherited directories by those that people know.
@@ -176,7 +179,7 @@ func (w *worker) fetch(ctx context.Context, a task.Artifact, e *endpoint) error 
 	}
 	err = w.tree.AddArchive(content, a.Target())
 	if errors.Is(err, unpack.ErrFormat) {
-		return fmt.Errorf("the download is %w; set unpack: false to keep it as a file", err)
+		return fmt.Errorf("the file is %w; set unpack: false to keep it as a file", err)
 	}
 	if unsupported, ok := errors.AsType[unpack.UnsupportedError](err); ok {
 		return fmt.Errorf("%w; repack the archive as .tar.gz, or set unpack: false and unpack it in a process", unsupported)
@@ -215,7 +218,12 @@ func (w *worker) download(ctx context.Context, a task.Artifact, e *endpoint, p *
 	if err != nil {
 		return nil, fmt.Errorf("create a file for the download: %w", err)
 	}
-	if d.digest == "" || d.verify() != nil {
+	if _, isLocal := sourceurl.Path(a.URL); isLocal {
+		p.finishDownload()
+		if d.verify() != nil {
+			err = errors.New("its copy is no longer in the cache; deploy the task again")
+		}
+	} else if d.digest == "" || d.verify() != nil {
 		e.fileServer = true
 		err = (&failover{endpoints: []*endpoint{e}, logf: p.logf}).do(ctx, func(e *endpoint) error { return d.attempt(ctx, e) })
 	}

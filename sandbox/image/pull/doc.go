@@ -10,6 +10,8 @@
 //	dewar-image artifacts DIR puts the artifacts of the task.Launch on stdin into the sandbox in
 //	                          DIR; reports transient failures like use
 //	dewar-image fetch MODE    the worker that artifacts starts; MODE is cached or uncached
+//	dewar-image copy PATH     copies a local artifact into the cache and prints its digest; stdin
+//	                          has an image.CopyRequest
 //	dewar-image --version
 //
 // NAME is a Docker-style image reference, or the absolute path of an archive (docker save, or

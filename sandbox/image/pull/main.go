@@ -36,7 +36,7 @@ func Main(version string) int {
 	case len(args) == 1 && args[0] == "--version":
 		fmt.Println("dewar-image", version)
 		return 0
-	case len(args) != 2 || !slices.Contains([]string{"pull", "use", "digest", "artifacts", "fetch"}, args[0]):
+	case len(args) != 2 || !slices.Contains([]string{"pull", "use", "digest", "artifacts", "fetch", "copy"}, args[0]):
 		fmt.Fprintln(os.Stderr, "dewar-image is an internal command; use \"dewar image pull NAME\"")
 		return exitUsage
 	}
@@ -92,6 +92,11 @@ func run(ctx context.Context, verb, name string) error {
 		return installArtifacts(name)
 	case "fetch":
 		return fetchArtifacts(ctx, name == "cached")
+	case "copy":
+		if err := copySource(ctx, name); err != nil {
+			return fmt.Errorf("artifact %s failed: %w", name, err)
+		}
+		return nil
 	case "digest":
 		digest, err := resolveDigest(ctx, name, logf)
 		if err != nil {

@@ -19,6 +19,7 @@ const eraseLine = "\r\x1b[K"
 type progress struct {
 	name          string
 	downloading   atomic.Bool // a download of unknown size is in progress
+	copying       atomic.Bool // the bytes come from a local artifact
 	done, size    atomic.Int64
 	stop, stopped chan struct{}
 }
@@ -80,6 +81,8 @@ func (p *progress) show(w io.Writer, terminal bool, interval time.Duration) {
 
 func (p *progress) state() string {
 	switch done, size := p.done.Load(), p.size.Load(); {
+	case p.copying.Load():
+		return fmt.Sprintf("copied %.1f MB", float64(done)/1e6)
 	case p.downloading.Load():
 		return fmt.Sprintf("downloaded %.1f MB", float64(done)/1e6)
 	case size == 0:
