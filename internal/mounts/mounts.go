@@ -41,7 +41,7 @@ func CheckNone(path string) error {
 // WalkDir is like fs.WalkDir for dir in root, but skips the mount points below dir and their contents.
 func WalkDir(root *os.Root, dir string, visit fs.WalkDirFunc) error {
 	points := listMountPoints(root.Name())
-	return fs.WalkDir(root.FS(), dir, func(path string, entry fs.DirEntry, err error) error {
+	return fs.WalkDir(anyNameFS{root}, dir, func(path string, entry fs.DirEntry, err error) error {
 		if path == dir || !slices.Contains(points, path) {
 			return visit(path, entry, err)
 		}
@@ -51,6 +51,11 @@ func WalkDir(root *os.Root, dir string, visit fs.WalkDirFunc) error {
 		return nil
 	})
 }
+
+// anyNameFS is like os.Root.FS, but also opens names that are not UTF-8, which a task can have.
+type anyNameFS struct{ root *os.Root }
+
+func (f anyNameFS) Open(name string) (fs.File, error) { return f.root.Open(name) }
 
 // listMountPoints returns the mount points at or below dir, relative to it.
 func listMountPoints(dir string) (points []string) {
