@@ -58,7 +58,11 @@ func (o *graphOptions) run(arg string) error {
 	}
 	states := map[string]string{}
 	for _, p := range v.State.Processes {
-		states[p.Name] = string(p.State)
+		if o.json {
+			states[p.Name] = string(p.State)
+		} else {
+			states[p.Name] = taskview.GraphState(p)
+		}
 	}
 	return o.print(v.Launch.Task, states)
 }

@@ -29,15 +29,16 @@ func TestBrokenComesFirst(t *testing.T) {
 processes:
   - {name: fine, argv: [sleep, '1000'], check: {name: live, shell: 'true', timeout: 10s, initial_interval: 0, action: none}}
   - name: proxy
+    after: [{process: fine, when: started}]
     cmdline: 'sleep 1000 # {{thermos.ports[http]}}'
     checks:
       - {name: status, http: {port: http, endpoint: /status}, interval: 100ms, timeout: 10s, initial_interval: 0, action: none}
       - {name: body, http: {port: http, endpoint: /body, expected_response: ok}, interval: 100ms, timeout: 10s, initial_interval: 0, action: none}`,
 		"--port", fmt.Sprint("http=", server.Listener.Addr().(*net.TCPAddr).Port))
-	h.waitForPage("/", "1 task failed in the last hour", `<h2 class="is-failed">Needs attention`, `<tr class="broken"><td><a href="/tasks/sick">`, `<h2 class="is-failed">Failed on`)
+	h.waitForPage("/", "1 active task needs attention", "1 task failed in the last hour", `<h2 class="is-failed">Needs attention`, `<tr class="broken"><td><a href="/tasks/sick">`, `<h2 class="is-failed">Failed on`)
 
 	summaries := []string{"502 (output: HTML page &#34;Bad Gateway&#34;)", "body is an HTML page &#34;Bad Gateway&#34;"}
-	page := h.waitForPage("/tasks/sick", append(summaries, ">fine/live<")...)
+	page := h.waitForPage("/tasks/sick", append(summaries, ">fine/live<", `<g class="is-running"`, `<g class="is-unhealthy"`)...)
 	order := regexp.MustCompile(`(?s)<h1>[^\n]*is-unhealthy.*<h2>Processes.*?<tbody>\s*<tr class="broken"><td><a[^>]*>proxy<.*>fine<.*LAST ANSWER.*?<tbody>\s*<tr class="broken"><td>proxy/.*>fine/live<`)
 	if !order.MatchString(page) {
 		t.Errorf("the unhealthy process and its checks are not marked and listed first:\n%s", page)

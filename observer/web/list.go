@@ -33,6 +33,7 @@ type listPage struct {
 	Current      bool
 	Tables       []section
 	Total, More  int
+	Broken       int    // active tasks that need attention, on all pages
 	Failed       int    // tasks that failed in the last hour; they are listed below the running ones
 	Next         string // URL of the next page
 }
@@ -59,13 +60,12 @@ func (s *Site) serveList(w http.ResponseWriter, r *http.Request) {
 	skip, _ := strconv.Atoi(r.FormValue("skip")) // defaults to 0
 	skip = min(max(skip, 0), len(tasks))
 	p.Next = "/?" + url.Values{"search": {p.Search}, "skip": {strconv.Itoa(skip + tasksPerPage)}}.Encode()
-	broken := 0
 	for _, t := range tasks {
 		if !access.MaySee(requestUID(r), t.dir) || !matchesSearch(t.Status, now, p.Search) {
 			continue
 		}
 		if !t.State.IsTerminal() && t.Broken() {
-			broken++
+			p.Broken++
 		}
 		if t.State == machine.Failed && now.Sub(t.Since) < time.Hour && p.Search == "" {
 			p.Failed++
@@ -100,8 +100,8 @@ func (s *Site) serveList(w http.ResponseWriter, r *http.Request) {
 	}
 	p.Host, _ = os.Hostname()
 	title := "Tasks on " + p.Host
-	if broken > 0 {
-		title = fmt.Sprintf("(%d) %s", broken, title)
+	if p.Broken > 0 {
+		title = fmt.Sprintf("(%d) %s", p.Broken, title)
 	}
 	s.render(w, "list.html", web.Page{Title: title, Body: p})
 }

@@ -73,9 +73,7 @@ func (s *Site) serveProcess(w http.ResponseWriter, r *http.Request) {
 // processHealth returns "unhealthy" if a process keeps failing or is running with a failing
 // check, and "" otherwise.
 func processHealth(p *machine.ProcessState, now time.Time) string {
-	isUnhealthy := func(c machine.CheckState) bool { return c.Judged.Verdict == judge.Unhealthy }
-	last := p.Last()
-	if p.Failing(now.UnixNano()) != nil || last != nil && last.Live() && slices.ContainsFunc(p.Checks, isUnhealthy) {
+	if p.Failing(now.UnixNano()) != nil || taskview.HasUnhealthyCheck(p) {
 		return taskview.Verdict(judge.Unhealthy)
 	}
 	return ""

@@ -161,7 +161,7 @@ func dependencyGraph(v *taskdir.View, base taskURL) web.Graph {
 	}
 	for _, p := range v.State.Processes {
 		if i, ok := index[p.Name]; ok {
-			nodes[i].State = string(taskview.ForDisplay(p, v.Finished()).State)
+			nodes[i].State = taskview.GraphState(taskview.ForDisplay(p, v.Finished()))
 		}
 	}
 	var edges [][2]int

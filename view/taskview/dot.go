@@ -5,6 +5,8 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -26,6 +28,15 @@ func Edges(t task.Task) []Edge {
 		}
 	}
 	return edges
+}
+
+// GraphState returns the state that a graph shows for a process: "unhealthy" while it runs with an
+// unhealthy check, and otherwise its own.
+func GraphState(p machine.ProcessState) string {
+	if HasUnhealthyCheck(&p) {
+		return Verdict(judge.Unhealthy)
+	}
+	return string(p.State)
 }
 
 // Dot returns a task's graph in the Graphviz DOT language. states, which may be nil, maps
@@ -62,7 +73,7 @@ func Dot(t task.Task, states map[string]string) string {
 
 var fillColors = map[string]string{
 	"FORKED": "lightyellow", "RUNNING": "lightblue", "SUCCESS": "palegreen",
-	"FAILED": "salmon", "KILLED": "lightgrey", "LOST": "orange",
+	"FAILED": "salmon", "KILLED": "lightgrey", "LOST": "orange", "unhealthy": "salmon",
 }
 
 func formatNode(p task.Process, state string) string {

@@ -2,6 +2,7 @@ package taskview
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -60,6 +61,13 @@ func (s Status) Unhealthy() []string {
 		}
 	})
 	return unhealthy
+}
+
+// HasUnhealthyCheck reports whether a process has a live run with an unhealthy check.
+func HasUnhealthyCheck(p *machine.ProcessState) bool {
+	isUnhealthy := func(c machine.CheckState) bool { return c.Judged.Verdict == judge.Unhealthy }
+	last := p.Last()
+	return last != nil && last.Live() && slices.ContainsFunc(p.Checks, isUnhealthy)
 }
 
 // eachCheck visits the checks of the task and its running processes. For other processes it

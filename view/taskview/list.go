@@ -64,16 +64,20 @@ func (s Status) Note(now time.Time) string {
 	for _, f := range s.Failing {
 		notes = append(notes, f.String()+s.lastOutput(f.Process))
 	}
-	if check := s.describeUnhealthyCheck(); check != "" && len(s.Failing) == 0 {
-		notes = append(notes, check)
+	unhealthy := s.Unhealthy()
+	label := "unhealthy: "
+	if len(unhealthy) > 0 && len(s.Failing) == 0 {
+		notes = append(notes, s.describeNamedCheck(unhealthy[0]))
+		unhealthy = unhealthy[1:]
+		label = "also unhealthy: "
 	}
 	notes = append(notes, s.SurvivedOOMs(now)...)
 	if s.Paused != nil {
 		notes = append(notes, "paused")
 	}
 	notes = append(notes, FormatCounts(s.Counts))
-	if unhealthy := s.Unhealthy(); len(unhealthy) > 0 {
-		notes = append(notes, "unhealthy: "+AbbreviateList(unhealthy))
+	if len(unhealthy) > 0 {
+		notes = append(notes, label+AbbreviateList(unhealthy))
 	}
 	if wait := s.RestartWait(now); wait != "" {
 		notes = append(notes, wait)
@@ -87,16 +91,12 @@ func (s Status) Note(now time.Time) string {
 	return strings.Join(notes, "; ")
 }
 
-// describeUnhealthyCheck describes the first unhealthy check with its last result, or returns "".
-func (s Status) describeUnhealthyCheck() string {
-	unhealthy := s.Unhealthy()
-	if len(unhealthy) == 0 {
-		return ""
-	}
+// describeNamedCheck describes a check that Unhealthy has named, with its last result.
+func (s Status) describeNamedCheck(name string) string {
 	for _, p := range append([]machine.ProcessState{{Checks: s.Checks}}, s.Processes...) {
 		for i := range p.Checks {
 			id := machine.CheckID{Process: p.Name, Check: p.Checks[i].Name}
-			if id.String() == unhealthy[0] {
+			if id.String() == name {
 				return DescribeCheck(id, &p.Checks[i])
 			}
 		}
