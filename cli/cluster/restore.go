@@ -32,7 +32,7 @@ func newRestoreCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFun
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Replace the scheduler's entire state with a backup",
-		Long:  "Replace the scheduler's entire state with a backup. Running tasks that the backup lacks are killed; on a terminal, the command asks first.",
+		Long:  "Replace the scheduler's entire state with a backup. Running tasks that the backup lacks are killed. On a terminal, the command asks first if the scheduler knows such a task; an empty scheduler knows none.",
 		Args:  cmdutil.RangeArgs(1, 1, "a FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.path = args[0]

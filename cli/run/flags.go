@@ -32,7 +32,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.Var(&o.watch, "watch", "with --atomic, watch the ready task for `DURATION`; 0 accepts it at once")
 	flags.BoolVar(&o.sync, "sync", false, "sync each journal record to disk so that it survives a host crash")
 	flags.Var(&o.isolation, "isolation", "how to enforce limits: auto (use cgroups if available), cgroup (require cgroups) or none")
-	flags.StringVar(&o.mainProcess, "init", "", "forward signals to the main `PROCESS` and exit with its status")
+	flags.StringVar(&o.mainProcess, "init", "", "forward signals to `PROCESS` and exit with its status")
 	flags.Lookup("init").NoOptDefVal = defaultMainProcess
 	o.bindings.AddFlags(cmd)
 	cmdutil.AddJSONFlag(cmd, &o.json)

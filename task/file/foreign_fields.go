@@ -79,7 +79,7 @@ var foreignFieldHints = map[string]map[string]string{
 		// supervisord
 		"autostart":               "nothing, because every process starts with its task",
 		"killasgroup":             "nothing, because SIGKILL always reaches every process of a run",
-		"numprocs":                "a separate process for each copy",
+		"numprocs":                "a separate process for each copy, such as {<<: *worker, name: worker-2} with a YAML anchor",
 		"priority":                afterHint,
 		"redirect_stderr":         "stderr: stdout",
 		"startsecs":               "a check with initial_interval: 15s",
