@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"strings"
+	"syscall"
 )
 
 // One core is 1024 shares (v1) or weight 100 (v2). These are the kernel's defaults and match
@@ -119,11 +120,14 @@ func writeQuota(dir string, q, p int64) error {
 	if err != nil || current == q {
 		return err
 	}
-	if err := writeFile(dir+"/cpu.cfs_quota_us", itoa(q)); err != nil {
-		return fmt.Errorf("%w (on cgroup v1 a quota must not exceed that of the parent cgroup)", err)
+	err = writeFile(dir+"/cpu.cfs_quota_us", itoa(q))
+	if errors.Is(err, syscall.EINVAL) {
+		return fmt.Errorf("%w (%w)", err, errQuotaAboveParent)
 	}
-	return nil
+	return err
 }
+
+var errQuotaAboveParent = errors.New("on cgroup v1 a quota must not exceed that of the parent cgroup")
 
 // cpuV2 writes cpu.weight and cpu.max, both since 4.15.
 func cpuV2(l Limits) []setting {

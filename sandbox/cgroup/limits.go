@@ -128,6 +128,7 @@ func (g Group) limitController(controller string, l Limits) (unapplied []Unappli
 		switch {
 		case err == nil:
 		case !s.requested && (isUnavailable(err) || controllerErr != nil): // no such limit exists, and none was requested
+		case errors.Is(err, errQuotaAboveParent) && l.Defaults[CPUHard]: // the lower quota applies instead
 		case isUnavailable(err) && (l.Defaults[s.resource] || s.resource == OOMGroup),
 			s.resource.isShare() && (isUnavailable(err) || controllerErr != nil):
 			unapplied = append(unapplied, Unapplied{Resource: s.resource, Reason: err.Error(), Default: l.Defaults[s.resource]})
