@@ -124,10 +124,14 @@ func (h *healthChecks) activate(a machine.ActiveCheck) watch.Spec {
 }
 
 // pressureMonitorFor returns the monitor for the cgroups that a check's target depends on: the
-// process's leaf, or all of the task's cgroups if process is "".
+// process's leaf, or all of the task's cgroups if process is "". If the Mesos agent allows the task
+// none, it is the container's.
 func (h *healthChecks) pressureMonitorFor(process string) *pressureMonitor {
 	tree := h.probers.cgroups()
 	if tree == nil {
+		if leaf, ok := cgroup.OwnMesosLeaf(); ok {
+			return &pressureMonitor{groups: []cgroup.Group{leaf}}
+		}
 		return &pressureMonitor{}
 	}
 	if monitor := h.monitors[process]; monitor != nil {

@@ -21,6 +21,7 @@ type Runner struct {
 	tree      *cgroup.Tree
 	container string
 	limits    cgroup.Limits
+	mesosLeaf *cgroup.Group // the cgroup of the whole container, if its agent allows no tree
 
 	ctx         context.Context // when done, no further command is run
 	cancel      context.CancelFunc
@@ -41,6 +42,8 @@ func New(dir task.Dir, tree *cgroup.Tree, container string) *Runner {
 	r := &Runner{dir: dir, tree: tree, container: container, names: make(map[string]chan struct{})}
 	if tree != nil {
 		r.limits = sandbox.CommandLimits(dir)
+	} else if leaf, ok := cgroup.OwnMesosLeaf(); ok {
+		r.mesosLeaf = &leaf
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.waitCtx, r.stopWaiting = context.WithCancel(context.Background())

@@ -29,6 +29,25 @@ func inMesosLeaf(group string) bool {
 	return false
 }
 
+// OwnMesosLeaf returns the cgroup of this process if inMesosLeaf is true of it. The cgroup belongs to
+// the agent, so it may only be read.
+func OwnMesosLeaf() (leaf Group, ok bool) {
+	own, err := readMembership("/proc/self/cgroup")
+	if err != nil || !inMesosLeaf(own[""]) {
+		return Group{}, false
+	}
+	mounts, err := readMounts()
+	if err != nil {
+		return Group{}, false
+	}
+	for _, h := range distinctHierarchies(mounts) {
+		if dir, reason := h.dir(own[""]); h.unified && reason == "" {
+			return Open(Location{Mode: V2, Unified: dir}).All(), true
+		}
+	}
+	return Group{}, false
+}
+
 // MesosLeafReason is Host.Reason in a cgroup for which inMesosLeaf is true.
 const MesosLeafReason = "the Mesos agent does not allow cgroups inside its containers; only the limits of the whole container apply"
 
