@@ -59,6 +59,8 @@ type Result struct {
 	Canceled bool           // killed because the runner or the prober was closed
 	OOMLimit int64          // the limit in bytes at which one of its processes was OOM-killed; else 0
 
+	OOMCeiling int64 // the container's limit in bytes, if OOMLimit is what was left of it; else 0
+
 	Starved string // for a failed command, what starved it of run time; else empty
 
 	StartError    string // why the command was not executed; empty if it was

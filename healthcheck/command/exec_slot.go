@@ -129,7 +129,9 @@ func (s *execSlot) attempt(deadline time.Time) Result {
 	if err != nil {
 		return s.cmd.notExecuted(err)
 	}
+	var fit cgroup.Fit
 	if s.runner.tree != nil {
+		fit, _ = s.runner.tree.FitChecks() // the previous limit is better than a skipped check or hook
 		spec.Group, spec.Joins = s.group.Entry()
 	}
 	readEnd, writeEnd, err := newPipe(spec.UID, spec.GID)
@@ -157,7 +159,7 @@ func (s *execSlot) attempt(deadline time.Time) Result {
 	r.Output = out.finish()
 	s.recordExit(&r, p)
 	if !r.OK() {
-		after.recordStarvation(&r, before)
+		after.recordStarvation(&r, before, fit)
 	}
 	return r
 }

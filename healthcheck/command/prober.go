@@ -67,6 +67,8 @@ func (r Result) probeResult(timeout time.Duration) healthcheck.Result {
 		} else if r.NotExecutable {
 			result.Outcome = judge.Misconfigured
 		}
+	case r.OOMCeiling > 0:
+		result.Reason = fmt.Sprintf("out of memory (limit %s, the unused part of the container's %s)", formatMegabytes(r.OOMLimit), formatMegabytes(r.OOMCeiling))
 	case r.OOMLimit > 0:
 		result.Reason = "out of memory (limit " + formatMegabytes(r.OOMLimit) + ")"
 	case r.TimedOut && r.Waited > timeout/2:

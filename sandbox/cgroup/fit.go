@@ -1,0 +1,75 @@
+package cgroup
+
+const (
+	// fitMargin is the part of a ceiling that FitChecks leaves for the code that other processes execute.
+	fitMargin = 2 << 20
+
+	// minFit is the lowest limit that FitChecks sets. It is enough for a shell.
+	minFit = 4 << 20
+
+	// maxKernelOverhead is how much of a cgroup's kernel memory, besides page tables, counts as pinned.
+	// v1 reports one sum, in which stacks cannot be told from a cache of directory entries of any size.
+	maxKernelOverhead = 6 << 20
+
+	pageTableEntrySize = 8
+)
+
+// Fit is the result of FitChecks, in bytes. The zero value means that checks/ has no limit.
+type Fit struct {
+	Limit   int64 // of all commands together
+	Ceiling int64 // the ancestor's limit from which Limit was derived
+}
+
+// FitChecks limits checks/ to the memory that other processes leave unused below the task's RAM
+// ceiling. Call it before each command. It does nothing unless the memory controller is on v1.
+//
+// At the ceiling, the kernel kills the largest process, which is usually the server, and a Mesos
+// agent destroys the container. At the limit of checks/, only a command dies.
+//
+// If the running commands already use more than the new limit, the old one stays.
+func (t *Tree) FitChecks() (Fit, error) {
+	dir := t.Checks().v1("memory")
+	if dir == "" {
+		return Fit{}, nil
+	}
+	file := dir + "/memory.limit_in_bytes"
+	ceiling, err := t.Ceiling(RAM)
+	if err != nil {
+		return Fit{}, err
+	}
+	if ceiling.Dir == "" { // there may have been one before
+		return Fit{}, writeFile(file, formatBytesV1(0))
+	}
+	usedByAll, err := readPinnedMemoryV1(ceiling.Dir)
+	if err != nil {
+		return Fit{}, err
+	}
+	usedByCommands, err := readPinnedMemoryV1(dir)
+	if err != nil {
+		return Fit{}, err
+	}
+	unused := int64(ceiling.Limit) - (usedByAll - usedByCommands)
+	fit := Fit{Limit: max(unused-fitMargin, minFit), Ceiling: int64(ceiling.Limit)}
+	return fit, writeFile(file, itoa(fit.Limit))
+}
+
+// readPinnedMemoryV1 returns the bytes of a cgroup and its descendants that the kernel cannot free
+// without swap. Unlike total_rss, that includes tmpfs, and excludes what an allocator has given back
+// with MADV_FREE.
+func readPinnedMemoryV1(dir string) (int64, error) {
+	var user, pageTables int64
+	err := withFile(dir+"/memory.stat", func(stat []byte) {
+		for _, key := range []string{"total_active_anon", "total_inactive_anon", "total_unevictable"} {
+			user += flatValue(stat, key)
+		}
+		pageTables = flatValue(stat, "total_rss") / pageSize * pageTableEntrySize
+	})
+	if err != nil {
+		return 0, err
+	}
+	kernel, err := readNumber(dir + "/memory.kmem.usage_in_bytes")
+	if isUnavailable(err) {
+		return user, nil
+	}
+	return user + min(kernel, pageTables+maxKernelOverhead), err
+}
