@@ -149,6 +149,7 @@ func (m *Machine) startedOver(at Instant) *Machine {
 	for i := range m.procs {
 		old, p := &m.procs[i], &next.procs[i]
 		p.history = old.history
+		p.prunedOOMKills = old.prunedOOMKills
 		p.runs = old.runs
 		p.failedRuns = old.failedRuns
 		p.streak = old.streak

@@ -38,6 +38,9 @@ type process struct {
 	// set, it must be empty before the next run starts.
 	orphaned []*Run
 
+	// prunedOOMKills is the number of OOM kills in the runs that history no longer has.
+	prunedOOMKills int
+
 	// runs is the number of runs so far, and thus the number of the next one.
 	runs int
 
@@ -171,10 +174,26 @@ func (p *process) pruneHistory() {
 	}
 	failure := p.firstFailure()
 	oldest := p.runs - maxKeptRuns
+	killsBefore := p.oomKills()
 	p.history = slices.DeleteFunc(p.history, func(run *Run) bool {
 		showsCause := run == failure || p.beganOutage(run)
 		return run.Run < oldest && !showsCause && run.Orphans == 0
 	})
+	p.prunedOOMKills += killsBefore - p.oomKills()
+}
+
+// oomKills returns the number of OOM kills that were recorded for all runs so far.
+func (p *process) oomKills() int {
+	kills := p.prunedOOMKills
+	for _, run := range p.history {
+		switch {
+		case run.OOM != nil: // includes those that the run had survived
+			kills += run.OOM.Kills
+		case run.OOMKilled != nil:
+			kills += run.OOMKilled.Kills
+		}
+	}
+	return kills
 }
 
 // firstFailure returns the first failed run, or nil. That run is never pruned.

@@ -48,6 +48,7 @@ type (
 		OldBoot        bool       `json:"old_boot,omitempty"`
 		StepRule       StepRule   `json:"step_rule,omitempty"`
 		RetryUntil     int64      `json:"retry_until,omitempty"`
+		PrunedOOMKills int        `json:"pruned_oom_kills,omitempty"`
 		History        []Run      `json:"history,omitempty"`
 	}
 )
@@ -129,6 +130,7 @@ func (p *process) snapshot() (SnapshotProcess, int) {
 		Streak:         p.streak,
 		StepRule:       p.stepRule,
 		RetryUntil:     p.retryUntil,
+		PrunedOOMKills: p.prunedOOMKills,
 	}
 	size := 200 + len(s.Name)
 	for _, run := range p.history {
@@ -253,6 +255,7 @@ func (m *Machine) restoreProcesses(procs []SnapshotProcess) {
 		p.oldBoot = s.OldBoot
 		p.stepRule = s.StepRule
 		p.retryUntil = s.RetryUntil
+		p.prunedOOMKills = s.PrunedOOMKills
 		p.exhausted = max(0, s.Exhausted)
 		if s.Retired == RetiredFailed {
 			p.exhausted = max(1, s.Exhausted) // older snapshots lack the count

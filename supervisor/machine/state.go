@@ -92,6 +92,8 @@ type ProcessState struct {
 	Tolerable  bool  `json:"tolerable,omitempty"`   // it has not finished, and will be Tolerated if it keeps failing
 	RetryUntil int64 `json:"retry_until,omitempty"` // boot time until which it is retried; see StepRule
 
+	OOMKills int `json:"-"` // recorded for all runs so far, including those that History no longer has
+
 	Streak  Streak       `json:"streak,omitzero"`
 	Checks  []CheckState `json:"checks,omitempty"`  // all checks of the process, with their state in the live or the last run
 	History []Run        `json:"history,omitempty"` // the runs that are kept, the live one last

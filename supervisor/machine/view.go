@@ -94,6 +94,7 @@ func (m *Machine) view(p *process, blockers [2]string) ProcessState {
 		Tolerated:      p.tolerated(),
 		Tolerable:      p.tolerable(),
 		RetryUntil:     p.retryUntil,
+		OOMKills:       p.oomKills(),
 	}
 	for _, run := range p.history {
 		v.History = append(v.History, run.clone())

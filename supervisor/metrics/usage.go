@@ -44,17 +44,22 @@ func (c UsageCache) read(process string, g cgroup.Group, u cgroup.Usage) cachedU
 // missing cgroups, for example for a process that never ran.
 func (t *Task) ReportUsage(l *task.Launch, place cgroup.Location) error {
 	tree := cgroup.Open(place)
-	errs := []error{t.reportCgroup(l, "", tree.Task())}
+	errs := []error{t.reportCgroup(l, "", tree.Task(), 0)}
 	for i := range t.State.Processes {
-		name := t.State.Processes[i].Name
-		errs = append(errs, t.reportCgroup(l, name, tree.Process(name)))
+		p := &t.State.Processes[i]
+		errs = append(errs, t.reportCgroup(l, p.Name, tree.Process(p.Name), int64(p.OOMKills)))
 	}
 	return errors.Join(errs...)
 }
 
-func (t *Task) reportCgroup(l *task.Launch, process string, g cgroup.Group) error {
+// reportCgroup reports one cgroup. recordedKills is the number of its OOM kills in the journal. The
+// kernel's count is more recent, but is lost with the cgroup, which is replaced after a run is killed.
+func (t *Task) reportCgroup(l *task.Launch, process string, g cgroup.Group, recordedKills int64) error {
 	u, err := g.UsageAndLimits()
 	if errors.Is(err, fs.ErrNotExist) {
+		if recordedKills > 0 {
+			t.Report(oomKills, float64(recordedKills), t.ID, process)
+		}
 		return nil
 	}
 	if err != nil {
@@ -75,7 +80,7 @@ func (t *Task) reportCgroup(l *task.Launch, process string, g cgroup.Group) erro
 		{memory, float64(u.Memory), u.Memory >= 0},
 		{unreclaimable, float64(costly.unreclaimable), costly.unreclaimable >= 0},
 		{memoryLimit, float64(u.MemoryLimit), u.MemoryLimit >= 0},
-		{oomKills, float64(costly.oomKills), costly.oomKills >= 0},
+		{oomKills, float64(max(costly.oomKills, recordedKills)), costly.oomKills >= 0},
 		{pids, float64(u.Pids), u.Pids >= 0},
 		{pidsLimit, float64(u.PidsLimit), u.PidsLimit >= 0},
 		{openFiles, float64(files.Open), files.Limit > 0},
