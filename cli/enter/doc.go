@@ -27,5 +27,8 @@
 // For an isolated task, "dewar-container enter" does all of this, and the command's output passes
 // through this program; see outputPipe.
 //
+// If the shim has its own PID namespace, as under some Mesos agents, the step starts there; see
+// shimNamespaces. This program stays outside, so it outlives the container and restores the terminal.
+//
 // The package does not parse flags or look up tasks.
 package enter

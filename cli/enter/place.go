@@ -1,6 +1,7 @@
 package enter
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -45,8 +46,10 @@ type Place struct {
 	OOMScore   int
 	Rlimits    []Rlimit
 
-	shim    int           // pid of the shim of a task without cgroups; otherwise 0
-	secrets protocol.Spec // locates the run's secrets; empty if another user could have written it
+	view      *taskdir.View
+	innerMain int           // Main in the shim's PID namespace
+	shim      int           // pid of the shim of a task without cgroups; otherwise 0
+	secrets   protocol.Spec // locates the run's secrets; empty if another user could have written it
 }
 
 // NotRunningError means that a process has no live run.
@@ -77,7 +80,7 @@ func Find(v *taskdir.View, process string) (Place, error) {
 	if process == "" {
 		id.Process = soleRunningProcess(v)
 	}
-	p := Place{Run: id, RunDir: v.Dir.Run(id), Isolated: v.Launch != nil && v.Launch.Task.Isolation.Enabled()}
+	p := Place{Run: id, RunDir: v.Dir.Run(id), Isolated: v.Launch != nil && v.Launch.Task.Isolation.Enabled(), view: v}
 	status, err := client.ReadStatus(v.Dir, id)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Place{}, StartingError{id}
@@ -88,12 +91,14 @@ func Find(v *taskdir.View, process string) (Place, error) {
 	if status.State == protocol.Forked {
 		return Place{}, StartingError{id}
 	}
-	if status.State != protocol.Running || !proc.Alive(status.Pid, status.Start) {
+	p.innerMain = status.Pid
+	p.Main = v.HostPID(status.Pid, status.Start)
+	p.Start = status.Start
+	if status.State != protocol.Running || !proc.Alive(p.Main, p.Start) {
 		return Place{}, NotRunningError{fmt.Errorf("run %d of %s has exited", id.Run, task.Quote(id.Process))}
 	}
-	p.Main, p.Start = status.Pid, status.Start
 	if v.Cgroups == nil || !v.Cgroups.Used() {
-		p.shim = status.Shim
+		p.shim = cmp.Or(v.Shim, status.Shim)
 	}
 	if p.Isolated {
 		return p, p.loadContainerSetup(v.Dir)
@@ -192,7 +197,7 @@ func (p *Place) loadSpec(v *taskdir.View) error {
 			p.Env = append(p.Env, e)
 		}
 	}
-	p.Env = append(p.Env, "DEWAR_PID="+strconv.Itoa(p.Main))
+	p.Env = append(p.Env, "DEWAR_PID="+strconv.Itoa(p.innerMain))
 	p.Foreign = owner != os.Geteuid()
 	if !p.Foreign {
 		p.secrets = spec

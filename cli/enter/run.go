@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -53,6 +54,13 @@ func (p Place) Execute(args []string, stdio Stdio, containerProgram string) (sta
 	defer signal.Stop(signals)
 
 	c := &command{place: p, stdio: stdio}
+	if p.view.HasPIDNamespace() {
+		c.namespaces, err = p.openShimNamespaces()
+		if err != nil {
+			return 0, err
+		}
+		defer c.namespaces.close()
+	}
 	if stdio.interactive() {
 		c.pty, err = openPTY(p.UID, stdio.Out)
 		if err != nil {
@@ -63,7 +71,7 @@ func (p Place) Execute(args []string, stdio Stdio, containerProgram string) (sta
 	if p.Isolated {
 		err = c.startIsolated(args, containerProgram)
 	} else {
-		err = c.start(args)
+		err = c.startStep(p, args)
 	}
 	if err == nil {
 		status, err = c.wait(signals)
@@ -90,10 +98,12 @@ type command struct {
 	pty   *pty // nil if the command uses the caller's streams
 	pipes []*outputPipe
 	cmd   *exec.Cmd
+
+	namespaces *shimNamespaces // nil if the shim is in the caller's PID namespace
 }
 
-// prepare sets the command's streams and starts it in a new session.
-func (c *command) prepare(ctty bool) {
+// start sets the command's streams and starts it in a new session.
+func (c *command) start() error {
 	c.cmd.Stdin = c.stdio.In
 	c.cmd.Stdout = c.stdio.Out
 	c.cmd.Stderr = c.stdio.Err
@@ -102,8 +112,16 @@ func (c *command) prepare(ctty bool) {
 		c.cmd.Stdin = c.pty.slave
 		c.cmd.Stdout = c.pty.slave
 		c.cmd.Stderr = c.pty.slave
-		c.cmd.SysProcAttr.Setctty = ctty
+		c.cmd.SysProcAttr.Setctty = !c.place.Isolated
+	} else if c.place.Isolated {
+		if err := c.pipeOutput(); err != nil {
+			return err
+		}
 	}
+	if c.namespaces != nil {
+		return c.namespaces.start(c.cmd)
+	}
+	return c.cmd.Start()
 }
 
 // startIsolated starts the command through dewar-container, which also makes the
@@ -112,20 +130,23 @@ func (c *command) startIsolated(args []string, program string) error {
 	if err := container.Installed(program); err != nil {
 		return err
 	}
-	c.cmd = exec.Command(program, append([]string{"enter", c.place.RunDir, "--"}, args...)...)
+	runDir, err := filepath.Abs(c.place.RunDir)
+	if err != nil {
+		return err
+	}
+	argv := append([]string{program, "enter", runDir, "--"}, args...)
+	if c.namespaces != nil { // the step sets the parent-death signal
+		asRoot := Place{Run: c.place.Run, Start: c.place.Start, Env: os.Environ(), Cwd: "/", User: "root", Umask: 0o022}
+		return c.startStep(asRoot, argv)
+	}
+	c.cmd = exec.Command(argv[0], argv[1:]...)
 	secrets, err := c.openSecrets()
 	if err != nil {
 		return err
 	}
 	defer closeAll(c.cmd.ExtraFiles)
 	c.cmd.Env = append(os.Environ(), secrets...)
-	c.prepare(false)
-	if c.pty == nil {
-		if err := c.pipeOutput(); err != nil {
-			return err
-		}
-	}
-	return c.cmd.Start()
+	return c.start()
 }
 
 // openSecrets returns the environment variables for the run's secrets. Secrets held in memory
@@ -145,9 +166,9 @@ func closeAll(files []*os.File) {
 	}
 }
 
-// start launches the step, sends it the request, and waits until it has executed the command or
-// failed.
-func (c *command) start(args []string) error {
+// startStep launches the step, sends it the request, and waits until it has executed args in place
+// or failed.
+func (c *command) startStep(place Place, args []string) error {
 	requestR, requestW, requestErr := os.Pipe()
 	statusR, statusW, statusErr := os.Pipe()
 	if err := errors.Join(requestErr, statusErr); err != nil {
@@ -159,15 +180,18 @@ func (c *command) start(args []string) error {
 	c.cmd.ExtraFiles = []*os.File{requestR, statusW}
 	secrets, err := c.openSecrets()
 	if err == nil {
-		c.prepare(true)
-		err = c.cmd.Start()
+		err = c.start()
 	}
 	closeAll(c.cmd.ExtraFiles)
 	if err != nil {
 		requestW.Close()
 		return fmt.Errorf("start command: %w", err)
 	}
-	req := stepRequest{Place: c.place, Parent: os.Getpid(), Secrets: len(c.cmd.ExtraFiles) - numControlFDs}
+	req := stepRequest{Place: place, Parent: os.Getpid(), Secrets: len(c.cmd.ExtraFiles) - numControlFDs}
+	if c.namespaces != nil {
+		req.Main = c.place.innerMain
+		req.Parent = 0 // invisible; if it has exited, the step fails when it writes its status
+	}
 	for _, arg := range args {
 		req.Args = append(req.Args, []byte(arg))
 	}

@@ -78,8 +78,12 @@ func (p Place) findCommand() (proc.Stat, error) {
 		return proc.Stat{}, err
 	}
 	pid, start, err := container.Inside(p.RunDir)
-	if err != nil || !setup.HasInit() {
-		return proc.Stat{Pid: pid, Start: start}, err
+	if err != nil {
+		return proc.Stat{}, err
+	}
+	pid = p.view.HostPID(pid, start)
+	if !setup.HasInit() {
+		return proc.Stat{Pid: pid, Start: start}, nil
 	}
 	children, err := liveChildren(pid)
 	if err != nil {

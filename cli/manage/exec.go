@@ -133,7 +133,7 @@ func (o *execOptions) execute(target enter.Place) error {
 	}
 	status, err := target.Execute(o.command, enter.Stdio{In: o.IO.In, Out: stdout, Err: stderr}, o.Controller.ContainerProgram())
 	if err != nil {
-		return err
+		return wrapEnterError(err)
 	}
 	if status == exitSIGKILL && target.RunExited() {
 		o.IO.Logf("command killed because run %d of %s exited", target.Run.Run, target.Run.Process)

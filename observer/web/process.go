@@ -135,7 +135,7 @@ func (s *Site) serveRun(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p := runPage{Run: &process.History[index], At: urlOf(v.Dir), ID: task.RunID{Process: process.Name, Run: number}}
-	p.Facts = taskview.RunDetails(p.Run, taskdir.Now())
+	p.Facts = taskview.RunDetails(p.Run, v.MainPID(p.Run), taskdir.Now())
 	checks := p.Run.Checks
 	if index == len(process.History)-1 {
 		checks = process.Checks

@@ -143,8 +143,9 @@ func findRun(v *taskdir.View, pid int, ancestry []proc.Stat) *task.RunID {
 		if last == nil {
 			continue
 		}
-		inSession := slices.ContainsFunc(ancestry, func(s proc.Stat) bool { return s.Sid == last.Pid })
-		found := inSession && proc.Alive(last.Pid, uint64(last.Start)) && mayBelongTo(v, last.Pid)
+		main := v.MainPID(last)
+		inSession := slices.ContainsFunc(ancestry, func(s proc.Stat) bool { return s.Sid == main })
+		found := inSession && proc.Alive(main, uint64(last.Start)) && mayBelongTo(v, main)
 		if g := v.Cgroups; !found && g != nil && g.Used() {
 			members, err := cgroup.Open(g.Location).Process(p.Name).Procs()
 			found = err == nil && slices.Contains(members, pid)

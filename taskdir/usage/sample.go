@@ -138,7 +138,7 @@ func mainProcesses(v *taskdir.View) map[string]processID {
 	for i := range v.State.Processes {
 		p := &v.State.Processes[i]
 		if last := p.Last(); last != nil && last.State == machine.Running && last.Pid > 0 {
-			mains[p.Name] = processID{last.Pid, uint64(last.Start)}
+			mains[p.Name] = processID{v.MainPID(last), uint64(last.Start)}
 		}
 	}
 	return mains

@@ -56,8 +56,8 @@ func RunNote(r *machine.Run) string {
 	return strings.Join(parts, "; ")
 }
 
-// RunDetails returns the details of one run as name-value rows.
-func RunDetails(r *machine.Run, now machine.Instant) format.Table {
+// RunDetails returns the details of one run as name-value rows. pid is its View.MainPID.
+func RunDetails(r *machine.Run, pid int, now machine.Instant) format.Table {
 	rows := format.Table{{"state", string(runState(r))}}
 	add := func(name, text string) {
 		if text != "" {
@@ -78,8 +78,8 @@ func RunDetails(r *machine.Run, now machine.Instant) format.Table {
 		add("exited", formatTime(r.Ended))
 	}
 	add("duration", format.Duration(RunDuration(r, now)))
-	if r.Live() && r.Pid != 0 {
-		add("pid", fmt.Sprint(r.Pid))
+	if r.Live() && pid != 0 {
+		add("pid", fmt.Sprint(pid))
 	}
 	if r.Rusage != (machine.Rusage{}) {
 		add("CPU time", fmt.Sprintf("%s user, %s system", format.Duration(time.Duration(r.Rusage.User)), format.Duration(time.Duration(r.Rusage.System))))

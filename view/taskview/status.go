@@ -68,6 +68,10 @@ type Status struct {
 	OutdatedSecrets map[string][]string `json:"outdated_secrets,omitempty"`
 
 	Announced *string `json:"announced,omitempty"` // the task's ZooKeeper node; empty if it should be announced but is not
+
+	// HostPIDs holds the PIDs of the live runs by process, if those in Processes belong to another
+	// namespace. A process that has just exited has 0.
+	HostPIDs map[string]int `json:"-"`
 }
 
 // NewStatus returns the status of a task.
@@ -85,6 +89,7 @@ func NewStatus(v *taskdir.View, now time.Time) Status {
 	for _, p := range s.Processes {
 		s.Restarts += max(0, p.Runs-1)
 	}
+	s.HostPIDs = hostPIDs(v)
 	if v.Orphan != nil {
 		s.Survivors = v.Orphan.Pids
 	}
@@ -229,6 +234,19 @@ func (s Status) Origin(now machine.Instant) format.Table {
 	return slices.Concat(rows, s.summaryRows(), s.snoozeRows(), s.sandboxRows(now))
 }
 
+func hostPIDs(v *taskdir.View) map[string]int {
+	if !v.HasPIDNamespace() {
+		return nil
+	}
+	pids := make(map[string]int)
+	for _, p := range v.State.Processes {
+		if last := p.Last(); last != nil && last.Live() {
+			pids[p.Name] = v.MainPID(last)
+		}
+	}
+	return pids
+}
+
 func formatPID(name string, pid int) string {
 	if pid == 0 {
 		return "no " + name
@@ -245,8 +263,12 @@ func (s Status) ProcessTable(now machine.Instant) format.Table {
 		if last := p.Last(); last != nil {
 			run = fmt.Sprint(last.Run)
 			duration = format.Duration(RunDuration(last, now))
-			if last.Live() && last.Pid != 0 {
-				pid = fmt.Sprint(last.Pid)
+			main := last.Pid
+			if s.HostPIDs != nil {
+				main = s.HostPIDs[p.Name]
+			}
+			if last.Live() && main != 0 {
+				pid = fmt.Sprint(main)
 			}
 		}
 		note := health.Reword(ProcessNote(p, now))

@@ -26,13 +26,17 @@ func (x *explainer) explainStopped(p *machine.ProcessState) {
 // liveMembers returns the main process of a live run and its descendants, if the host may be inspected.
 func (x *explainer) liveMembers(p *machine.ProcessState) []proc.Stat {
 	run := p.Last()
-	if !x.inspectHost || x.view.Rebooted || !isLive(p) || !proc.Alive(run.Pid, uint64(run.Start)) {
+	if !x.inspectHost || x.view.Rebooted || !isLive(p) {
 		return nil
 	}
-	main, err := proc.ReadStat(run.Pid)
+	pid := x.view.MainPID(run)
+	if !proc.Alive(pid, uint64(run.Start)) {
+		return nil
+	}
+	main, err := proc.ReadStat(pid)
 	if err != nil {
 		return nil // it has just exited
 	}
-	descendants, _ := proc.Descendants([]int{run.Pid}, main.Start) // on error, only the main process is inspected
+	descendants, _ := proc.Descendants([]int{pid}, main.Start) // on error, only the main process is inspected
 	return append([]proc.Stat{main}, descendants...)
 }
