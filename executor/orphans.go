@@ -50,6 +50,7 @@ func (e *executor) stopOrphans(ctx context.Context, req *taskinfo.Request) (bloc
 	if agentDir == "" {
 		return nil
 	}
+	e.orphans.wg.Go(e.removeAbandonedShm)
 	orphans, err := claim.FindOrphans(ctx, agentDir)
 	if err != nil {
 		e.log("cannot find all orphaned tasks: %v", err)
@@ -77,9 +78,17 @@ func (e *executor) stopOrphans(ctx context.Context, req *taskinfo.Request) (bloc
 				e.log("%v", err)
 			}
 			b.stopped <- err
+			e.removeAbandonedShm()
 		})
 	}
 	return blocking
+}
+
+// removeAbandonedShm frees the shared memory of containers that were destroyed.
+func (e *executor) removeAbandonedShm() {
+	if err := claim.RemoveAbandonedShm(e.Supervisor.Dir); err != nil {
+		e.log("%v", err)
+	}
 }
 
 // awaitOrphans waits until the orphans have been stopped. One that cannot be killed is an error
@@ -102,6 +111,6 @@ func awaitOrphans(ctx context.Context, orphans []blockingOrphan) error {
 func (g *orphanGuard) close() {
 	if g.cancel != nil {
 		g.cancel()
-		g.wg.Wait()
 	}
+	g.wg.Wait()
 }

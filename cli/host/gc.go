@@ -19,6 +19,7 @@ import (
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox/image"
+	"github.com/dewarhq/dewar/supervisor/claim"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/format"
 )
@@ -84,7 +85,7 @@ func (o *gcOptions) run(ctx context.Context) error {
 		return err
 	}
 	now := time.Now()
-	errs := []error{o.stopOrphans(ctx), o.removeMesosCgroups(ctx)}
+	errs := []error{o.stopOrphans(ctx), o.removeMesosLeftovers(ctx)}
 	var keptBytes int64
 	for _, t := range candidates {
 		keptBytes += t.Size
@@ -169,9 +170,9 @@ func (o *gcOptions) stopOrphans(ctx context.Context) error {
 	return errors.Join(append(errs, findErr)...)
 }
 
-// removeMesosCgroups removes the cgroups of finished Mesos tasks. An executor that is killed
-// with its container leaves cgroups in hierarchies that the agent does not manage.
-func (o *gcOptions) removeMesosCgroups(ctx context.Context) error {
+// removeMesosLeftovers removes the cgroups and shared memory of finished Mesos tasks. An executor that
+// is killed with its container leaves cgroups in hierarchies that the agent does not manage.
+func (o *gcOptions) removeMesosLeftovers(ctx context.Context) error {
 	if o.dryRun {
 		return nil
 	}
@@ -185,7 +186,7 @@ func (o *gcOptions) removeMesosCgroups(ctx context.Context) error {
 			o.controller.RemoveCgroups(ctx, ref.Dir)
 		}
 	}
-	return err
+	return errors.Join(err, claim.RemoveAbandonedShm(""))
 }
 
 // removePartialDirs removes directories whose creation or removal was interrupted.

@@ -57,7 +57,8 @@ func StopOrphans(ctx context.Context, orphans []*claim.Orphan) []error {
 // a long stop_timeout. The timer does not run the command again meanwhile.
 const orphanSearchInterval = 30 * time.Second
 
-// KillOrphans stops the user's registered orphans, under any agent, and prints the results.
+// KillOrphans stops the user's registered orphans, under any agent, and prints the results. It also
+// frees the shared memory of destroyed containers.
 func (c *Controller) KillOrphans(ctx context.Context, opts KillOptions) error {
 	orphans, findErr := claim.FindOrphans(ctx, "")
 	results := make([]killResult, len(orphans))
@@ -76,7 +77,7 @@ func (c *Controller) KillOrphans(ctx context.Context, opts KillOptions) error {
 	if roundCtx.Err() != nil && ctx.Err() == nil {
 		return c.KillOrphans(ctx, opts) // it finds those that were not stopped again
 	}
-	return errors.Join(append(errs, findErr)...)
+	return errors.Join(append(errs, findErr, claim.RemoveAbandonedShm(""))...)
 }
 
 // prepareOrphan applies the options to an orphan that is about to be stopped, and describes its

@@ -14,11 +14,14 @@ import (
 // hostShmDir is the host's shared memory directory.
 const hostShmDir = "/dev/shm"
 
+// shmPrefix starts the name of each ShmDir.
+const shmPrefix = "dewar-"
+
 // ShmDir returns the directory in the host's /dev/shm whose subdirectory "shm" is the /dev/shm
 // of a task with shm: private. Only the task's owner can access it.
 func ShmDir(taskDir string) string {
 	sum := sha256.Sum256([]byte(filepath.Clean(taskDir)))
-	return filepath.Join(hostShmDir, "dewar-"+hex.EncodeToString(sum[:12]))
+	return filepath.Join(hostShmDir, shmPrefix+hex.EncodeToString(sum[:12]))
 }
 
 // Clear removes the isolation state kept outside the task directory. Call it after all of the

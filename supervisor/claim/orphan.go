@@ -36,7 +36,7 @@ func OrphanIn(dir task.Dir, l *task.Launch, cgroups cgroup.Location) (*Orphan, e
 		}
 	}
 	o := &Orphan{Registration: Registration{Holder: describeTask(dir, l, boot, &cgroups)}}
-	supervised, err := o.isSupervised()
+	supervised, err := isSupervised(dir)
 	if supervised || err != nil {
 		return nil, err
 	}
@@ -46,9 +46,9 @@ func OrphanIn(dir task.Dir, l *task.Launch, cgroups cgroup.Location) (*Orphan, e
 	return o, nil
 }
 
-func (o *Orphan) isSupervised() (bool, error) {
-	shim, shimErr := filelock.Holder(o.Dir.ShimLock())
-	supervisor, supervisorErr := filelock.Holder(o.Dir.Lock())
+func isSupervised(dir task.Dir) (bool, error) {
+	shim, shimErr := filelock.Holder(dir.ShimLock())
+	supervisor, supervisorErr := filelock.Holder(dir.Lock())
 	return shim != 0 || supervisor != 0, errors.Join(shimErr, supervisorErr)
 }
 

@@ -118,7 +118,7 @@ func readOrphan(ctx context.Context, path, agentDir string) (*Orphan, error) {
 	if _, err := os.Stat(AgentDir(o.Dir)); err == nil && !selected { // that agent's executors clean up
 		return nil, nil
 	}
-	if supervised, err := o.isSupervised(); supervised || err != nil {
+	if supervised, err := isSupervised(o.Dir); supervised || err != nil {
 		return nil, nil // the error means that the holder is in another PID namespace, or may be
 	}
 	if o.Pids, err = o.survivors(); err != nil {

@@ -29,7 +29,7 @@ type innerProcess struct {
 	errReader   *os.File // read end of the pipe for errors from libcontainer's init
 	errWriter   *os.File
 	pid         int
-	locks       []*os.File // inherited by @hold: on the image, or on the secret files of an entered command
+	locks       []*os.File // inherited by @hold: on the image and /dev/shm, or on the secret files of an entered command
 }
 
 // newInnerProcess prepares the inner process with the run's descriptors in the order of wire.h.

@@ -92,6 +92,9 @@ func startRun(dir string, setup container.Setup) error {
 	if s.image != nil {
 		inner.locks = append(inner.locks, s.image)
 	}
+	if s.shmLock != nil {
+		inner.locks = append(inner.locks, s.shmLock)
+	}
 	inner.setArgs(mode, setup, setup.Args)
 	if err := inner.start(ctr); err != nil {
 		return err

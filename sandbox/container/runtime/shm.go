@@ -22,6 +22,10 @@ func (s *stage) composeShm() error {
 		if err != nil {
 			return err
 		}
+		s.shmLock, err = container.HoldShm(s.setup.TaskDir)
+		if err != nil {
+			return err
+		}
 		return s.mountAt(shm, "/dev/shm", false, false)
 	case s.hasOwnRoot():
 		shm, err := openSource("/dev/shm")

@@ -35,6 +35,7 @@ type stage struct {
 	users, onDisk      *os.File // user namespaces: the task's, and the one that maps its volumes
 	numMountPoints     int
 	image              *os.File // lock that prevents removal of the image; nil without an image
+	shmLock            *os.File // from container.HoldShm; nil without a private /dev/shm
 	imageDirs          []string // directories to create if the image lacks them
 }
 
