@@ -1,12 +1,9 @@
 package mesos
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +14,7 @@ import (
 	"github.com/dewarhq/dewar/local/minimesos/cgroupmgr"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/mesostest"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/wait"
 )
@@ -24,27 +22,11 @@ import (
 // agentRootCgroup returns a new cgroup in the unified hierarchy for an agent's containers.
 func agentRootCgroup(t *testing.T) cgroupmgr.Group {
 	t.Helper()
-	needs.Root(t)
-	own, err := cgroupmgr.Own()
-	if err != nil {
-		t.Fatal(err)
-	}
+	own := mesostest.OwnCgroup(t)
 	if own.Unified == "" {
 		t.Skip(needs.ReasonKernel + "a writable cgroup in the unified hierarchy")
 	}
-	root := cgroupmgr.Group{Unified: own.Unified}.Child("dewar-clusterd-test-" + strconv.Itoa(os.Getpid()))
-	agent := root.Child("containers")
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), wait.DefaultTimeout)
-		defer cancel()
-		if err := errors.Join(agent.Kill(ctx), agent.Remove(ctx), root.RemoveRoot(ctx)); err != nil {
-			t.Error(err)
-		}
-	})
-	if err := errors.Join(root.CreateRoot(), agent.Create(cgroupmgr.Limits{})); err != nil {
-		t.Fatal(err)
-	}
-	return agent
+	return mesostest.NewAgentCgroup(t, cgroupmgr.Group{Unified: own.Unified})
 }
 
 // Under an agent with Clusterd's cgroup v2 layout, the task stays in the container's leaf: the

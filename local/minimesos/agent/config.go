@@ -34,8 +34,13 @@ type Config struct {
 
 	// LeafCgroups selects the layout of Clusterd on cgroup v2. A container's limits, including
 	// memory, are set on Cgroup/ID, and its processes run in Cgroup/ID/leaf. Start fails if there
-	// is any other cgroup below Cgroup, which must be in the unified hierarchy only.
+	// is any other cgroup below Cgroup in the unified hierarchy, which is required.
 	LeafCgroups bool
+
+	// Isolators imitates --isolation=cgroups/cpu,cgroups/mem,namespaces/pid --cgroups_enable_cfs. Each
+	// container gets a CPU quota, a PID namespace, and a memory limit at which it is destroyed. That
+	// requires Cgroup, and executors that run as root.
+	Isolators bool
 
 	// Environment is added to the environment of every executor. The executor's own
 	// variables take precedence.

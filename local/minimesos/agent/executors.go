@@ -169,6 +169,16 @@ func (m *machine) handleStarted(id string, p container.Process, err error) {
 	}
 }
 
+// handleOOM destroys a container that has run out of memory.
+func (m *machine) handleOOM(id string) {
+	_, r := m.container(id)
+	if r == nil || r.state == terminated {
+		return
+	}
+	r.endStatus = &taskEnd{mesos.TASK_FAILED, mesos.REASON_CONTAINER_LIMITATION_MEMORY, "Memory limit exceeded"}
+	m.emit(destroy{id})
+}
+
 // handleExit handles the exit of a container. status is as in wait(2). Its running and pending
 // tasks fail.
 func (m *machine) handleExit(id string, status int) {

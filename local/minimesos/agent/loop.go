@@ -157,6 +157,9 @@ func (a *Agent) launch(r *run) {
 
 // watch notifies the loop when a container exits.
 func (a *Agent) watch(id string, p container.Process) {
+	if a.config.Isolators {
+		a.wg.Go(func() { a.watchMemory(id, p) })
+	}
 	a.wg.Go(func() {
 		status, err := p.Wait(a.ctx)
 		if a.ctx.Err() != nil {
@@ -170,6 +173,16 @@ func (a *Agent) watch(id string, p container.Process) {
 			a.m.handleExit(id, status)
 		})
 	})
+}
+
+// watchMemory notifies the loop if a container runs out of memory.
+func (a *Agent) watchMemory(id string, p container.Process) {
+	err := p.Cgroup.WaitOOM(a.ctx)
+	if err == nil {
+		a.runOnLoop(a.ctx, func() { a.m.handleOOM(id) })
+	} else if a.ctx.Err() == nil && !errors.Is(err, os.ErrNotExist) {
+		a.config.Log("Cannot watch the memory of container %s: %v", id, err)
+	}
 }
 
 // touchDir sets the modification time of an exited container's directory, as Mesos does for its

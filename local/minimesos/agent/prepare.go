@@ -54,10 +54,14 @@ func (a *Agent) prepare(r *run) (s container.Spec, err error) {
 	s.Env = a.environment(r, command, s.Dir)
 	s.Cgroup = a.config.Cgroup.Child(r.Container)
 	s.Limits.CPUs, _ = resources.CPUs(r.resources()...) // 0 if there are none
-	if a.config.LeafCgroups {
+	s.InLeaf = a.config.LeafCgroups
+	if a.config.LeafCgroups || a.config.Isolators {
 		megabytes, _ := resources.Memory(r.resources()...)
 		s.Limits.Memory = int64(megabytes) << 20
-		s.InLeaf = true
+	}
+	if a.config.Isolators {
+		s.Limits.Quota = s.Limits.CPUs
+		s.PIDNamespace = true
 	}
 	return s, nil
 }

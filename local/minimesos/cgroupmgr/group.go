@@ -38,8 +38,12 @@ func (g Group) Child(name string) Group {
 // Limits are the resource limits of a cgroup. Zero means no limit.
 type Limits struct {
 	CPUs   float64 // relative weight, in cores
+	Quota  float64 // upper bound, in cores; requires CPUs
 	Memory int64   // bytes
 }
+
+// quotaPeriod is the kernel's default period of a CPU quota, in microseconds.
+const quotaPeriod = 100_000
 
 // Create creates the cgroup, or reuses an existing one, and sets the limits for which it has
 // controllers. In the unified hierarchy it first enables the parent's controllers, which
@@ -62,6 +66,9 @@ func (l Limits) v1() *specs.LinuxResources {
 	var r specs.LinuxResources
 	if l.CPUs > 0 {
 		r.CPU = &specs.LinuxCPU{Shares: new(uint64(min(max(l.CPUs*1024, 2), 262144)))}
+		if l.Quota > 0 {
+			r.CPU.Quota = new(int64(l.Quota * quotaPeriod))
+		}
 	}
 	if l.Memory > 0 {
 		r.Memory = &specs.LinuxMemory{Limit: &l.Memory}
@@ -74,6 +81,9 @@ func (l Limits) v2(controllers []string) *cgroup2.Resources {
 	var r cgroup2.Resources
 	if l.CPUs > 0 && slices.Contains(controllers, "cpu") {
 		r.CPU = &cgroup2.CPU{Weight: new(uint64(min(max(l.CPUs*100, 1), 10000)))}
+		if l.Quota > 0 {
+			r.CPU.Max = cgroup2.NewCPUMax(new(int64(l.Quota*quotaPeriod)), new(uint64(quotaPeriod)))
+		}
 	}
 	if l.Memory > 0 && slices.Contains(controllers, "memory") {
 		r.Memory = &cgroup2.Memory{Max: &l.Memory}

@@ -27,7 +27,7 @@ type installed struct {
 	agents []*daemon
 }
 
-// StartInstalled starts the daemons of the Mesos installation at prefix, without cgroups. They write
+// StartInstalled starts the daemons of the Mesos installation at prefix. They write
 // to log, which may be nil, and listen on ports from newPort.
 func StartInstalled(prefix string, config minimesos.Config, log io.Writer, newPort func() int) (Daemons, error) {
 	c := &installed{master: newDaemon(prefix, "mesos-master", filepath.Join(config.Dir, "master"), newPort())}
@@ -40,6 +40,11 @@ func StartInstalled(prefix string, config minimesos.Config, log io.Writer, newPo
 		d := newDaemon(prefix, "mesos-agent", filepath.Join(config.Dir, fmt.Sprint("agent-", i)), newPort())
 		d.args = append(d.args, "--master="+c.Master(), "--launcher_dir="+filepath.Join(prefix, "libexec/mesos"))
 		d.args = append(d.args, agentFlags(d.dir, agentConfig)...)
+		isolation, err := isolationFlags(agentConfig)
+		if err != nil {
+			return nil, err
+		}
+		d.args = append(d.args, isolation...)
 		c.agents = append(c.agents, d)
 	}
 	for _, d := range append([]*daemon{c.master}, c.agents...) {
@@ -71,7 +76,7 @@ func agentFlags(dir string, c agent.Config) []string {
 	}
 	flags := []string{
 		"--hostname=" + cmp.Or(c.Hostname, "localhost"), "--resources=" + toJSON(c.Resources),
-		"--containerizers=mesos", "--launcher=posix", "--isolation=posix/cpu,posix/mem,filesystem/posix",
+		"--containerizers=mesos",
 		"--no-systemd_enable_support", "--registration_backoff_factor=10ms", fmt.Sprint("--switch_user=", os.Geteuid() == 0),
 		durationFlag("executor_reregistration_timeout", min(cmp.Or(c.ReregistrationTimeout, 2*time.Second), 15*time.Second)), // the most that Mesos accepts
 		durationFlag("executor_shutdown_grace_period", cmp.Or(c.ShutdownGrace, 5*time.Second)),

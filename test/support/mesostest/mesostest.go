@@ -1,8 +1,8 @@
 // Package mesostest starts a Mesos cluster on loopback for a test.
 //
 // The cluster is local/minimesos, unless DEWAR_TEST_MESOS names the prefix of a Mesos installation.
-// Then it consists of that installation's mesos-master and mesos-agent, with the posix launcher, and
-// tests that require minimesos are skipped.
+// Then it consists of that installation's mesos-master and mesos-agent, with the posix launcher unless
+// the test sets Isolators. Tests that require minimesos are skipped.
 package mesostest
 
 import (
@@ -38,7 +38,7 @@ type Cluster struct {
 func Start(t testing.TB, config minimesos.Config) *Cluster {
 	t.Helper()
 	if prefix := os.Getenv(PrefixEnv); prefix != "" {
-		if !config.Agent.Cgroup.IsZero() {
+		if !config.Agent.Cgroup.IsZero() && !config.Agent.Isolators {
 			RequireMinimesos(t)
 		}
 		daemons, err := StartInstalled(prefix, config, t.Output(), func() int { return ports.Port(t) })

@@ -10,6 +10,5 @@
 // launcher"), they are the members of its session and its descendants. As in Mesos, a process
 // that left the session with a double fork is not found.
 //
-// File systems and namespaces are not supported, because a small Mesos for tests does not
-// require them.
+// A container can have a PID namespace, but no file system or network of its own.
 package container

@@ -22,7 +22,13 @@ type Spec struct {
 	Cgroup cgroupmgr.Group // cgroup to create for the container; zero means none
 	Limits cgroupmgr.Limits
 	InLeaf bool // start in the child LeafName of Cgroup, which must be in the unified hierarchy
+
+	PIDNamespace bool // start in new PID and mount namespaces, which requires root
 }
+
+// initScript is the first process of a PID namespace. Like Mesos' helper, it mounts /proc, reaps
+// orphans, and exits with the executor. The last command keeps the shell from replacing itself.
+const initScript = `mount -t proc proc /proc && "$0" "$@"; exit $?`
 
 // LeafName is the name of the cgroup that holds a container's processes if Spec.InLeaf is set.
 const LeafName = "leaf"
@@ -74,7 +80,14 @@ func Start(s Spec) (Process, error) {
 		}
 		unified = leaf.Unified
 	}
-	if err := p.start(unified, path, s.Args, attr); err != nil {
+	args := s.Args
+	if s.PIDNamespace {
+		attr.Sys.Cloneflags = syscall.CLONE_NEWPID
+		attr.Sys.Unshareflags = syscall.CLONE_NEWNS // with private mounts
+		args = append([]string{"sh", "-c", initScript, path}, args[1:]...)
+		path = "/bin/sh"
+	}
+	if err := p.start(unified, path, args, attr); err != nil {
 		return p, err
 	}
 	stat, err := proc.ReadStat(p.Pid) // cannot fail: the process has not been reaped yet
