@@ -31,6 +31,7 @@ func (s *supervisor) perform(action machine.Action) {
 	case machine.Stop:
 		s.hooks.cancel(a.RunID)
 		s.hooks.writeStopReason(a.RunID)
+		s.strays.beforeStop(a)
 		s.signal(a.RunID, a.Signal, a.To, s.killDeadline(a.RunID))
 	case machine.Signal:
 		killAt := int64(0)
@@ -45,11 +46,25 @@ func (s *supervisor) perform(action machine.Action) {
 		}
 	case machine.Clear:
 		s.hooks.cancelAll()
+		if s.strays.delayClear() {
+			return
+		}
 		s.cleanup.killPasta(s.lifetime) // free the ports before the task finishes
 		s.clearing = true
 		s.facts = append(s.facts, s.evidence.abandon()...)
 		s.shim.queue(client.Clear())
 	case machine.End: // drive detects that the task has finished
+	}
+}
+
+// pollStrays continues the stops, or the Clear, that are waiting for strays.
+func (s *supervisor) pollStrays() {
+	if s.machine.Clearing {
+		s.perform(machine.Clear{})
+		return
+	}
+	for _, id := range s.strays.poll(s.cgroups) {
+		s.readRunStatus(id)
 	}
 }
 

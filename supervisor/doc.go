@@ -43,7 +43,8 @@
 // reserve is exhausted too, the shim retains the fact, because it is told to forget a run only
 // after the run's exit is recorded. The loop polls, every few seconds, only while the disk is
 // full, dewar-container is missing because its package was removed, or the task has storage that
-// it is waiting for or that is linked into its sandbox.
+// it is waiting for or that is linked into its sandbox. It polls faster while a stop waits for
+// daemons (strays.go).
 //
 // The caller of Run may supply callbacks (callbacks.go) that receive the task's state. The shim
 // may exit only after the callback for the task's completion has returned. If the shim is the
@@ -83,6 +84,7 @@
 //	oomWatcher         attributes OOM kills to runs
 //	healthChecks       the active checks and their results
 //	lifecycleHooks     lifecycle calls and pre_stop hooks in progress
+//	strayStopper       stops the daemons that the shim cannot attribute to a run
 //	proberFactory      how a check, lifecycle call or pre_stop reaches its target
 //	evidenceCollector  saves evidence from a run before it is killed
 //	notifier           sends failure and recovery notifications

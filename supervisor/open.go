@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"github.com/dewarhq/dewar/healthcheck"
+	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -55,6 +56,9 @@ func (s *supervisor) initComponents() {
 	s.storage = storageGuard{taskContext: t}
 	s.starter = newRunStarter(t, s.journal, &s.shim, s.cgroups, &s.disk)
 	s.hooks = lifecycleHooks{taskContext: t, probers: &s.probers, active: make(map[any]healthcheck.Prober), results: make(chan machine.Record)}
+	s.strays = strayStopper{
+		taskContext: t, tree: s.probers.tree, shimPid: s.probers.shimPid, roots: make(map[string][]proc.Stat), signaled: make(map[int]uint64),
+	}
 	s.evidence = evidenceCollector{
 		taskContext: t, probers: &s.probers, active: make(map[bundleKey]*bundle), done: make(chan *bundle), slots: make(chan struct{}, maxConcurrentBundles),
 	}

@@ -69,6 +69,7 @@ func (s *supervisor) afterRecord(fact machine.Record) {
 		s.starter.linkLogs(f.RunID)
 		s.cgroups.limitStarted(f.Process)
 		s.disk.noteStarted()
+		s.strays.forget(f.Process)
 	case machine.Unkillable:
 		s.relist = true // see awaitsVictim
 	case machine.Ended:

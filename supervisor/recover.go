@@ -14,6 +14,9 @@ import (
 
 // redo repeats the recorded actions that a crashed supervisor may not have performed.
 func (s *supervisor) redo() {
+	if len(s.machine.Orphans()) > 0 {
+		s.strays.schedule()
+	}
 	for _, action := range s.machine.Outstanding() {
 		if needsRedo(&s.Config, action) {
 			s.dispatch(action)

@@ -38,6 +38,7 @@ type supervisor struct {
 	cgroups  *taskCgroups
 	probers  proberFactory
 	hooks    lifecycleHooks
+	strays   strayStopper
 	checks   healthChecks
 	evidence evidenceCollector
 	notifier *notifier
@@ -130,7 +131,7 @@ func (s *supervisor) openDisk(ctx context.Context) error {
 // retrying.
 func (s *supervisor) nextWakeup() int64 {
 	at, ok := s.machine.Deadline()
-	for _, due := range []int64{s.notifier.due, s.healthDue, s.deployment.readyDue, s.storage.due} {
+	for _, due := range []int64{s.notifier.due, s.healthDue, s.deployment.readyDue, s.storage.due, s.strays.due} {
 		if due != 0 && (!ok || due < at) {
 			at, ok = due, true
 		}
@@ -292,6 +293,9 @@ func (s *supervisor) step(ctx context.Context) (more bool, err error) {
 		return true, s.handleShutdown()
 	case len(s.kills) > 0:
 		return s.recordKill()
+	case s.strays.due != 0 && now().Boot >= s.strays.due:
+		s.pollStrays()
+		return true, nil
 	case s.storage.due != 0 && now().Boot >= s.storage.due:
 		s.facts = append(s.facts, s.storage.poll(ctx, true)...)
 		return true, nil

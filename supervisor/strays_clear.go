@@ -1,0 +1,64 @@
+package supervisor
+
+import (
+	"os"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/supervisor/machine"
+)
+
+// Without cgroups, nothing links a stray to a process, so it has no stop signal or timeout of its
+// own. When a task is stopped on request and all its runs have exited, the shim's remaining children
+// get SIGTERM and some time before the task is cleared.
+
+// maxClearDelay limits that time. So does a third of the time until the stop deadline, which leaves
+// the rest to the final processes.
+const maxClearDelay = 10 * time.Second
+
+// noteSignaled notes the descendants of a run that the shim is about to signal. They become strays
+// if they outlive their parents, and must not get a second signal.
+func (s *strayStopper) noteSignaled(run *machine.Run) {
+	if s.machine.Kill == nil || run.State != machine.Running {
+		return
+	}
+	for _, p := range s.descendants(run.Pid) {
+		s.signaled[p.Pid] = p.Start
+	}
+}
+
+// delayClear reports whether a Clear must wait for strays, in which case the loop repeats it at due.
+// The first such call signals them.
+func (s *strayStopper) delayClear() bool {
+	s.due = 0
+	at := now().Boot
+	remaining := s.machine.StopDeadline - at
+	endsGracefulStop := s.machine.Kill != nil && !s.machine.MayFinalize && remaining > 0
+	if !endsGracefulStop || s.tree() != nil || s.launch.Task.Isolation.Enabled() {
+		return false
+	}
+	strays := s.adoptedByShim()
+	if len(strays) == 0 {
+		return false
+	}
+	if s.clearAt == 0 {
+		s.clearAt = at + int64(maxClearDelay)
+		wasSignaled := func(p proc.Stat) bool { return s.signaled[p.Pid] == p.Start }
+		s.signalTrees(slices.DeleteFunc(strays, wasSignaled), syscall.SIGTERM)
+	}
+	s.clearAt = min(s.clearAt, at+remaining/3) // another request can bring the deadline forward
+	if at >= s.clearAt {
+		s.config.logf("killing the daemons that have not exited after their stop signal")
+		return false
+	}
+	s.schedule()
+	return true
+}
+
+// adoptedByShim returns the shim's children, except the supervisor. No run may be live.
+func (s *strayStopper) adoptedByShim() []proc.Stat {
+	shim := s.shimPid()
+	return slices.DeleteFunc(s.descendants(shim), func(p proc.Stat) bool { return p.Ppid != shim || p.Pid == os.Getpid() })
+}

@@ -1,0 +1,168 @@
+package supervisor
+
+import (
+	"cmp"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/dewarhq/dewar/supervisor/control"
+	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/needs"
+)
+
+// strayScript is a server that logs each signal. After the first, it takes a while to save, and longer
+// while the file "hold" exists.
+const strayScript = `trap 'echo TERM >>told; stop=1' TERM; trap 'echo USR1 >>told; stop=1' USR1
+sleep 0.02; echo $$ >pid; echo up >>told
+until [ "$stop" ]; do sleep 0.05; done
+for i in 1 2 3 4; do sleep 0.1; done
+while [ -e hold ]; do sleep 0.05; done
+echo saved >>told`
+
+const (
+	strayCommand = `setsid env -i sh -c "$SERVER"`
+	startStray   = "(" + strayCommand + " &); "
+	idleScript   = "touch idle; sleep 1000 & wait"
+
+	// strayTimeout is so long that a test fails if it has to wait for half of it.
+	strayTimeout = task.Duration(time.Hour)
+	gracefulKill = `{"grace":"3h"}`
+)
+
+// startWithStray starts a task whose process runs script, and waits until its server is up.
+func startWithStray(t *testing.T, script string, cgroups bool, configure func(*task.Process)) *fixture {
+	t.Helper()
+	p := shellProcess("db", script+idleScript)
+	p.Env = map[string]string{"SERVER": strayScript}
+	p.StopTimeout = strayTimeout
+	if configure != nil {
+		configure(&p)
+	}
+	spec := taskOf(p)
+	spec.FinalizationWait = 3 * strayTimeout
+	f := newFixture(t, spec)
+	if cgroups {
+		requireCgroups(t)
+	} else {
+		f.editLaunch(func(l *task.Launch) { l.Groups = task.CgroupsNone })
+	}
+	f.start()
+	f.waitStarted("db")
+	f.waitFor("the script is idle", func() bool { return fileExists(f.sandbox("idle")) })
+	f.waitUntilTold("up")
+	return f
+}
+
+func (f *fixture) told() string { return strings.Join(strings.Fields(f.readFile("told")), " ") }
+
+func (f *fixture) waitUntilTold(want string) {
+	f.Helper()
+	f.waitFor("the server has logged "+want, func() bool { return f.told() == want })
+}
+
+func TestStopReachesStrays(t *testing.T) {
+	needs.Time(t)
+	const (
+		child       = strayCommand + " & "
+		tell        = `kill -USR1 $(cat pid)`
+		tellAndWait = "trap '" + tell + "; until grep -q saved told; do sleep 0.05; done; exit' TERM; " + startStray
+		ownStop     = "up USR1 saved"
+	)
+	toMain := func(p *task.Process) { p.StopTo = task.StopMain }
+	for name, c := range map[string]struct {
+		script    string
+		noCgroups bool
+		configure func(*task.Process)
+		want      string
+	}{
+		"daemon":               {script: startStray},
+		"worker of a daemon":   {script: `(setsid env -i sh -c 'sh -c "$0" & wait' "$SERVER" &); `},
+		"child":                {script: child},
+		"daemon, to main":      {script: startStray, configure: toMain},
+		"child, to main":       {script: child, configure: toMain},
+		"stop signal":          {script: startStray, configure: func(p *task.Process) { p.StopSignal = "USR1" }, want: ownStop},
+		"trap waits":           {script: tellAndWait, want: ownStop},
+		"trap does not wait":   {script: "trap '" + tell + "; exit' TERM; " + startStray, want: ownStop},
+		"trap forgets":         {script: "trap exit TERM; " + startStray, configure: func(p *task.Process) { p.StopTimeout = task.Duration(12 * time.Second) }},
+		"hook does not wait":   {script: startStray, configure: func(p *task.Process) { p.PreStop = &task.PreStop{Cmdline: tell, Timeout: longWait} }, want: ownStop},
+		"no cgroups, daemon":   {script: startStray, noCgroups: true},
+		"no cgroups, child":    {script: child, noCgroups: true},
+		"no cgroups, to main":  {script: child, noCgroups: true, configure: toMain},
+		"no cgroups, own stop": {script: tellAndWait, noCgroups: true, want: ownStop},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := startWithStray(t, c.script, !c.noCgroups, c.configure)
+			f.request(control.PathKill, gracefulKill, http.StatusOK)
+			s := f.waitFinished()
+			if got, want := f.told(), cmp.Or(c.want, "up TERM saved"); got != want {
+				t.Errorf("the server logged %q, want %q", got, want)
+			}
+			if stop, forced := s.Processes[0].Last().ForcedStop("db"); forced {
+				t.Error(stop.Describe())
+			}
+		})
+	}
+}
+
+func TestRestartWaitsForStray(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	f := startWithStray(t, startStray, true, nil)
+	f.request(control.PathRestart, `{"process":"db"}`, http.StatusOK)
+	f.waitUntilTold("up TERM saved up")
+	f.request(control.PathKill, gracefulKill, http.StatusOK)
+	f.waitFinished()
+	f.waitUntilTold("up TERM saved up TERM saved")
+}
+
+func TestLeaveSparesStraysUntilTaskStops(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	f := startWithStray(t, startStray, true, func(p *task.Process) { p.Leave = true })
+	f.request(control.PathRestart, `{"process":"db"}`, http.StatusOK)
+	f.waitUntilTold("up up")
+	f.request(control.PathKill, gracefulKill, http.StatusOK)
+	f.waitFinished()
+	if got := f.told(); strings.Count(got, "TERM") != 2 || strings.Count(got, "saved") != 2 {
+		t.Errorf("the two servers logged %q", got)
+	}
+}
+
+// While a stray is saving, a new supervisor keeps waiting for it, but an immediate kill does not.
+func TestInterruptedWaitForStray(t *testing.T) {
+	needs.Time(t)
+	for name, cgroups := range map[string]bool{"cgroups": true, "no cgroups": false} {
+		beginStop := func(t *testing.T) *fixture {
+			t.Parallel()
+			f := startWithStray(t, "touch hold; "+startStray, cgroups, nil)
+			f.request(control.PathKill, gracefulKill, http.StatusOK)
+			f.waitUntilTold("up TERM")
+			return f
+		}
+		t.Run(name+", crash", func(t *testing.T) {
+			f := beginStop(t)
+			first := f.state().Supervisor.Pid
+			f.killLockHolder(f.dir.Lock())
+			f.waitFor("another supervisor has attached", func() bool { return f.state().Supervisor.Pid != first })
+			if err := os.Remove(f.sandbox("hold")); err != nil {
+				t.Fatal(err)
+			}
+			f.waitFinished()
+			if got := f.told(); !strings.Contains(got, "saved") {
+				t.Errorf("the server logged %q", got)
+			}
+		})
+		t.Run(name+", kill", func(t *testing.T) {
+			f := beginStop(t)
+			f.request(control.PathKill, `{"grace":0}`, http.StatusOK)
+			if s := f.waitFinished(); s.State != machine.Killed || f.told() != "up TERM" {
+				t.Errorf("the task is %s, and the server logged %q", s.State, f.told())
+			}
+		})
+	}
+}
