@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -163,6 +164,7 @@ func (o *ChangeOptions) WaitForJobs(ctx context.Context, c *client.Client, targe
 		addEarlierLosses(ctx, c, targets, progress)
 	}
 	for _, p := range progress {
+		o.warnAboutForcedStops(p.Killed)
 		for _, t := range p.Lost {
 			o.IO.Logf("warning: instance %s/%d is lost; if host %s is only unreachable, its processes run until it returns", t.Job, t.Instance, text.Printable(t.Host))
 		}
@@ -171,6 +173,15 @@ func (o *ChangeOptions) WaitForJobs(ctx context.Context, c *client.Client, targe
 		}
 	}
 	return nil
+}
+
+// warnAboutForcedStops names the processes of stopped tasks that have run out of time.
+func (o *ChangeOptions) warnAboutForcedStops(tasks []v1.Task) {
+	for _, t := range tasks {
+		for _, stop := range health.ForcedStops(t.Message) {
+			o.IO.Logf("warning: instance %s/%d: %s; set stop_signal to the signal on which it exits, or raise stop_timeout", t.Job, t.Instance, text.Printable(stop))
+		}
+	}
 }
 
 // addEarlierLosses adds the lost tasks that a status no longer shows, because they were replaced or their

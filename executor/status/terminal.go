@@ -10,6 +10,7 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
 	"github.com/dewarhq/dewar/executor/taskinfo"
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -107,6 +108,19 @@ func terminalMessage(m *machine.Machine, req *taskinfo.Request) string {
 	if run != nil {
 		for _, phrase := range run.QuoteOutput() {
 			msg += "; " + phrase
+		}
+	}
+	if m.Kill != nil && !req.Plain {
+		msg = appendForcedStops(msg, m)
+	}
+	return msg
+}
+
+// appendForcedStops adds the processes that have run out of time since the task's stop was requested.
+func appendForcedStops(msg string, m *machine.Machine) string {
+	for _, p := range m.State().Processes {
+		if stop, ok := p.Last().ForcedStop(p.Name); ok && stop.Deadline > m.Kill.At.Boot {
+			msg = health.AppendForcedStop(msg, stop.Describe())
 		}
 	}
 	return msg

@@ -32,7 +32,8 @@ type Progress struct {
 	CrashLoop       string // with goal Settled or Serving, describes a crash-looping service instance
 	RestartFailure  string // with goal Restarted, why the restart has ended early
 
-	Lost []v1.Task // with goal Terminated, the tasks whose exit no host has confirmed
+	Lost   []v1.Task // with goal Terminated, the tasks whose exit no host has confirmed
+	Killed []v1.Task // with goal Terminated, the tasks that were stopped
 
 	// Blocking is the instance that CrashLoop or Failed is about, or else the first that has not
 	// reached the goal. It may be nil.
@@ -101,6 +102,9 @@ func ComputeProgress(j *v1.JobStatus, goal Goal, only []int) Progress {
 		}
 		if goal == Terminated && status == v1.TaskLost {
 			p.Lost = append(p.Lost, *i.Task)
+		}
+		if goal == Terminated && status == v1.TaskKilled {
+			p.Killed = append(p.Killed, *i.Task)
 		}
 		if goal != Terminated && i.Wanted == v1.InstanceDone && status != v1.TaskFinished && p.Failed == "" {
 			p.Failed = status
