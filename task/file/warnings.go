@@ -29,6 +29,7 @@ func entryWarnings(f *File, e locatedEntry) []Error {
 	}
 	for i := range e.Task.Processes {
 		c.checkRestart(&e.Task.Processes[i], c.taskPath.With("processes", i))
+		c.checkWrapper(&e.Task.Processes[i], c.taskPath.With("processes", i))
 	}
 	return c.warnings
 }
