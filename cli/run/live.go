@@ -112,7 +112,7 @@ func (f *follower) sendUpdates(ctx context.Context, send func(tea.Msg)) error {
 // newTreeTask converts a view to the tree's model of a task.
 func newTreeTask(v *taskdir.View) tree.Task {
 	now := taskdir.Now()
-	t := tree.Task{ID: v.ID, State: string(v.State.State), Reason: v.State.Reason}
+	t := tree.Task{ID: v.ID, State: string(v.State.State), Reason: v.State.Reason + taskview.FinalFailureSuffix(&v.State)}
 	if v.State.Created.Wall != 0 {
 		t.StartedAt = time.Unix(0, v.State.Created.Wall)
 	}

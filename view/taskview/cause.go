@@ -30,7 +30,28 @@ func Cause(v *taskdir.View) string {
 			return DescribeRun(v, p.Name, run)
 		}
 	}
-	return s.Reason
+	return s.Reason + FinalFailureSuffix(s)
+}
+
+// FinalFailureSuffix returns what to append to the reason of a task whose final processes have failed,
+// or "". They do not change the task's result, so the stored reason omits them. s may be nil.
+func FinalFailureSuffix(s *machine.State) string {
+	if s == nil {
+		return ""
+	}
+	var names []string
+	for i := range s.Processes {
+		if p := &s.Processes[i]; p.Final && p.Retired == machine.RetiredFailed {
+			names = append(names, p.Name)
+		}
+	}
+	switch len(names) {
+	case 0:
+		return ""
+	case 1:
+		return "; final process " + names[0] + " failed"
+	}
+	return "; final processes " + AbbreviateList(names) + " failed"
 }
 
 // FatalRun returns the earliest run whose failure made the task fail. It returns nil if the task

@@ -110,7 +110,7 @@ func (f *RecordFormatter) formatTaskRecord(r machine.Record) (line string, ok bo
 	case machine.Cleared:
 		return "all processes of the task have exited", f.Verbose
 	case machine.Finished:
-		return withReason("task "+string(r.State), r.Reason), true
+		return withReason("task "+string(r.State), r.Reason) + FinalFailureSuffix(f.State), true
 	}
 	return f.formatRequest(r)
 }
