@@ -4,17 +4,19 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/dewarhq/dewar/internal/text"
 )
 
 // maxTextSize is the maximum size of a Reason or Excerpt, in bytes.
 const maxTextSize = 256
 
 // Clean converts arbitrary text, such as a target's response, to a single line of valid UTF-8
-// with no escape codes and at most 256 bytes.
-func Clean(text string) string {
+// with no escape codes and at most 256 bytes. A URL that does not fit loses its credentials.
+func Clean(s string) string {
 	var b strings.Builder
 	space := false
-	for _, r := range text[:min(len(text), 4*maxTextSize)] {
+	for _, r := range text.Head(s, 4*maxTextSize) {
 		if unicode.IsSpace(r) {
 			space = b.Len() > 0
 			continue
@@ -22,15 +24,11 @@ func Clean(text string) string {
 		if !unicode.IsPrint(r) {
 			r = utf8.RuneError
 		}
-		if b.Len()+utf8.RuneLen(r)+1 > maxTextSize-len("…") {
-			b.WriteString("…")
-			break
-		}
 		if space {
 			b.WriteByte(' ')
 			space = false
 		}
 		b.WriteRune(r)
 	}
-	return b.String()
+	return text.Abbreviate(b.String(), maxTextSize-len("…")-1)
 }

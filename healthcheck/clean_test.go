@@ -41,3 +41,14 @@ func TestClean(t *testing.T) {
 		}
 	}
 }
+
+func TestCleanLeavesNoPartOfPassword(t *testing.T) {
+	for _, padding := range []string{"-", " "} {
+		for n := range 5 * maxTextSize {
+			got := Clean(strings.Repeat(padding, n) + " postgres://shop:QQQQ@db/shop")
+			if strings.Contains(got, "Q") && !strings.Contains(got, "://shop:QQQQ@") {
+				t.Fatalf("Clean split a URL: %q", got)
+			}
+		}
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/safefile"
@@ -58,6 +57,9 @@ func (l *launchedTask) excerpt(id task.RunID, stream string, s protocol.Status) 
 	isFinal := func(at, lastWrite time.Time) bool { return lastWrite.Sub(at) <= logscan.FinalOutputWindow }
 	if size, ok := l.sizeFrom(id, stream, isFinal); ok && s.Dropped == 0 && size < int64(len(end)) {
 		oldLines = strings.Count(end[:len(end)-int(size)], "\n")
+	}
+	if len(end) == protocol.MaxTail || len(end) == searchedBytes { // it may begin within a URL
+		end = text.RedactFirstWord(end)
 	}
 	return lastLines(text.StripEscapes(end), oldLines)
 }
@@ -147,11 +149,11 @@ func (l *launchedTask) sizeFrom(id task.RunID, stream string, matches func(at, l
 	return 0, false
 }
 
-// lastLines returns the logscan.Excerpt of text, whose first oldLines were written well before its end,
+// lastLines returns the logscan.Excerpt of output, whose first oldLines were written well before its end,
 // as at most tailBytes of valid UTF-8 without a trailing newline. Control characters other than tabs are
 // replaced with spaces to make the result safe for terminals.
-func lastLines(text string, oldLines int) string {
-	lines := strings.Split(strings.TrimRight(text, " \t\r\n"), "\n")
+func lastLines(output string, oldLines int) string {
+	lines := strings.Split(strings.TrimRight(output, " \t\r\n"), "\n")
 	if oldLines < len(lines) && logscan.ErrorLine(lines[oldLines:]) < 0 { // an old error does not belong to the final trace
 		lines = lines[oldLines:]
 		oldLines = 0
@@ -169,24 +171,13 @@ func lastLines(text string, oldLines int) string {
 	if startsWithError && logscan.ErrorLine(selected) > 0 { // the line at the cut would be taken for the error
 		selected = append(selected, "\t"+logscan.Omission)
 	}
-	text = strings.Join(selected, "\n")
-	if len(text) > tailBytes {
-		text = text[len(text)-tailBytes:]
-		for len(text) > 0 && !utf8.RuneStart(text[0]) {
-			text = text[1:]
-		}
-	}
-	text = strings.ToValidUTF8(text, "\ufffd")
-	text = strings.Map(func(r rune) rune {
+	excerpt := strings.ToValidUTF8(strings.Join(selected, "\n"), "\ufffd")
+	excerpt = strings.Map(func(r rune) rune {
 		isControl := r < ' ' || r == 0x7f
 		if isControl && r != '\n' && r != '\t' {
 			return ' '
 		}
 		return r
-	}, text)
-	for len(text) > tailBytes { // U+FFFD may be longer than what it replaces
-		_, size := utf8.DecodeRuneInString(text)
-		text = text[size:]
-	}
-	return text
+	}, excerpt)
+	return text.Tail(excerpt, tailBytes)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/healthcheck"
 	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/internal/text"
 )
 
 // prober runs a command as a check.
@@ -54,7 +55,7 @@ func (p *prober) Close() error {
 // probeResult converts r to the result of a probe that had the given timeout.
 func (r Result) probeResult(timeout time.Duration) healthcheck.Result {
 	result := healthcheck.Result{Outcome: judge.Fail, Phase: healthcheck.Exec, Latency: r.Duration}
-	result.Excerpt = healthcheck.Clean(string(r.Output[max(0, len(r.Output)-maxExcerpt):]))
+	result.Excerpt = healthcheck.Clean(text.Tail(string(r.Output), maxExcerpt))
 	switch {
 	case r.OK():
 		result.Outcome = judge.OK

@@ -190,7 +190,7 @@ func (p *httpProber) evaluate(mismatch, body string) healthcheck.Result {
 
 // abbreviate shortens text that is quoted in a message.
 func abbreviate(s string) string {
-	return text.Truncate(strings.TrimSpace(s), 60)
+	return text.Abbreviate(strings.TrimSpace(s), 60)
 }
 
 var errMalformed = errors.New("invalid HTTP response")

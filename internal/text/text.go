@@ -14,23 +14,31 @@ func Truncate(s string, limit int) string {
 	if len(s) <= limit {
 		return s
 	}
-	return head(s, limit) + ellipsis
+	return firstBytes(s, limit) + ellipsis
 }
 
-// TruncateMiddle is like Truncate, but keeps both ends of s and puts "…" between them.
+// TruncateMiddle is like Abbreviate, but keeps both ends of s and puts "…" between them.
 func TruncateMiddle(s string, limit int) string {
 	if len(s) <= limit {
 		return s
 	}
-	from := len(s) - limit/2
+	return Head(s, limit-limit/2) + ellipsis + Tail(s, limit/2)
+}
+
+// lastBytes returns at most the last n bytes of s, less a partial character.
+func lastBytes(s string, n int) string {
+	from := max(0, len(s)-n)
 	for i := 1; i < utf8.UTFMax && from < len(s) && !utf8.RuneStart(s[from]); i++ {
 		from++
 	}
-	return head(s, limit-limit/2) + ellipsis + s[from:]
+	return s[from:]
 }
 
-// head returns the first n bytes of s, less a partial character. n must be less than len(s).
-func head(s string, n int) string {
+// firstBytes returns at most the first n bytes of s, less a partial character.
+func firstBytes(s string, n int) string {
+	if len(s) <= n {
+		return s
+	}
 	for i := 1; i < utf8.UTFMax && n > 0 && !utf8.RuneStart(s[n]); i++ {
 		n--
 	}

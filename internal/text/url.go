@@ -10,7 +10,7 @@ const Redacted = "xxxxx"
 // the fragment. It works on the text alone, so it also accepts URLs that do not parse,
 // such as templates and ZooKeeper's host lists.
 func RedactURL(url string) string {
-	prefix, rest := redactUser(url)
+	prefix, rest := redactUsers(url)
 	rest, _, hasFragment := strings.Cut(rest, "#")
 	rest, query, hasQuery := strings.Cut(rest, "?")
 	if hasQuery {
@@ -20,6 +20,23 @@ func RedactURL(url string) string {
 		rest += "#" + Redacted
 	}
 	return prefix + rest
+}
+
+// redactUsers is like redactUser, but continues with any URLs in what looks like the path, as in
+// a list that is joined by commas.
+func redactUsers(url string) (prefix, rest string) {
+	var b strings.Builder
+	fromLastAt := len(url) - strings.LastIndexByte(url, '@') // a shorter rest has no user information
+	for {
+		prefix, rest = redactUser(url)
+		b.WriteString(prefix)
+		next := strings.Index(rest, "://")
+		if next < 0 || len(rest) < fromLastAt || strings.ContainsAny(rest[:next], "?#") {
+			return b.String(), rest
+		}
+		b.WriteString(rest[:next])
+		url = rest[next:]
+	}
 }
 
 // redactUser splits a URL before its host, and redacts the first part. The user
@@ -32,9 +49,9 @@ func redactUser(url string) (prefix, rest string) {
 		prefix, rest = scheme+"://", after
 	}
 	authority := rest[:authorityLength(rest)]
-	at := strings.LastIndexByte(rest, '@')
-	if isHost(authority[strings.LastIndexByte(authority, '@')+1:]) {
-		at = strings.LastIndexByte(authority, '@')
+	at := strings.LastIndexByte(authority, '@')
+	if !isHost(authority[at+1:]) {
+		at = strings.LastIndexByte(rest, '@')
 	}
 	if at < 0 {
 		return prefix, rest
@@ -63,7 +80,8 @@ func redactQuery(query string) string {
 	pairs := strings.Split(query, "&")
 	for i, pair := range pairs {
 		name, value, _ := strings.Cut(pair, "=")
-		if strings.Trim(value, "=") != "" {
+		isNextURL := strings.Contains(name, "://") || strings.Contains(name, "@")
+		if strings.Trim(value, "=") != "" && !isNextURL {
 			pairs[i] = name + "=" + Redacted
 		} else if pair != "" { // a bare token, perhaps with base64 padding
 			pairs[i] = Redacted
@@ -100,17 +118,33 @@ func RedactImage(name string) string {
 func replaceURLs(message string, replace func(string) string) string {
 	var b strings.Builder
 	for {
-		start := strings.Index(message, "://")
-		if start < 0 {
+		start, end, ok := findURL(message)
+		if !ok {
 			return b.String() + message
 		}
-		length := strings.IndexAny(message[start:], " \t\r\n\"")
-		if length < 0 {
-			length = len(message) - start
-		}
-		url := "://" + strings.TrimRight(message[start+len("://"):start+length], `.,:;)'\`)
 		b.WriteString(message[:start])
-		b.WriteString(replace(url))
-		message = message[start+len(url):]
+		b.WriteString(replace(message[start:end]))
+		message = message[end:]
 	}
+}
+
+const urlTerminators = " \t\r\n\""
+
+// findURL returns the bounds of the first URL in a message, from its "://" on and without trailing
+// punctuation.
+func findURL(message string) (start, end int, ok bool) {
+	before, rest, ok := strings.Cut(message, "://")
+	if !ok {
+		return 0, 0, false
+	}
+	rest = strings.TrimRight(rest[:urlLength(rest)], `.,:;)'\`)
+	return len(before), len(before) + len("://") + len(rest), true
+}
+
+// urlLength returns the offset of the first character in s that ends a URL.
+func urlLength(s string) int {
+	if n := strings.IndexAny(s, urlTerminators); n >= 0 {
+		return n
+	}
+	return len(s)
 }

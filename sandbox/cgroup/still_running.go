@@ -132,7 +132,7 @@ func commandLine(pid int) string {
 	if line, err := readFile(dir + "/cmdline"); err == nil && line != "" {
 		line = strings.TrimRight(line, "\x00")
 		line = strings.ReplaceAll(line, "\x00", " ")
-		return text.Truncate(line, 200)
+		return text.Abbreviate(line, 200)
 	}
 	if name, err := readFile(dir + "/comm"); err == nil {
 		return "[" + name + "]"

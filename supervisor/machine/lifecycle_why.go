@@ -39,7 +39,7 @@ func SanitizeLine(s string) string {
 	}, s)
 	s = strings.Join(strings.Fields(s), " ")
 	if len(s) > maxBytes {
-		s = text.Truncate(s, maxBytes-len("…"))
+		s = text.Abbreviate(s, maxBytes-len("…"))
 	}
 	return s
 }
