@@ -36,7 +36,7 @@ func CreateDir(root string, l task.Launch, populate func(task.Dir) error) (task.
 // StageDir is the first half of CreateDir. It returns the populated directory under its temporary
 // name, which another process may pass to CommitDir.
 func StageDir(root, id string, populate func(task.Dir) error) (task.Dir, error) {
-	if err := safefile.MkdirSearchable(root); err != nil {
+	if err := createRoot(root); err != nil {
 		return "", fmt.Errorf("create the task root: %w", err)
 	}
 	partial := filepath.Join(root, partialName(id))

@@ -21,6 +21,11 @@ func Root(override string, env func(string) string) (string, error) {
 		}
 		return abs, nil
 	}
+	return DefaultRoot(env)
+}
+
+// DefaultRoot returns the current user's default task root.
+func DefaultRoot(env func(string) string) (string, error) {
 	if os.Geteuid() == 0 {
 		return "/var/lib/dewar/tasks", nil
 	}

@@ -1,0 +1,23 @@
+package launch
+
+import (
+	"os"
+	"path/filepath"
+
+	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/taskdir"
+)
+
+// createRoot creates a task root, unless it exists. A task's files hold its environment and are
+// readable by their group, which an ordinary user may share with others. The default root of such
+// a user is therefore private.
+func createRoot(root string) error {
+	defaultRoot, _ := taskdir.DefaultRoot(os.Getenv) // "" if the user has none
+	if os.Geteuid() == 0 || root != defaultRoot {
+		return safefile.MkdirSearchable(root)
+	}
+	if err := safefile.MkdirSearchable(filepath.Dir(root)); err != nil {
+		return err
+	}
+	return os.MkdirAll(root, 0o700)
+}

@@ -1,0 +1,53 @@
+package hosts
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/dewarhq/dewar/test/support/needs"
+)
+
+func TestDefaultRootIsClosedToSharedGroup(t *testing.T) {
+	needs.Root(t)
+	const owner, colleague = 47201, 47202
+	h := newHost(t)
+	h.privateMounts()
+	h.mount(h.write("passwd", "ann:x:47201:47201::/:/bin/sh\nbob:x:47202:47201::/:/bin/sh\n"), "/etc/passwd", "", unix.MS_BIND)
+	h.mount(h.write("group", "team:x:47201:\n"), "/etc/group", "", unix.MS_BIND)
+	h.switchUser(owner)
+	home := h.root
+	root := filepath.Join(home, ".local/state/dewar/tasks")
+	prints := func(uid uint32, text string, args ...string) bool {
+		h.attr.Credential.Uid = uid
+		cmd := h.command(args...)
+		cmd.Env = append(cmd.Env, "DEWAR_ROOT=", "XDG_STATE_HOME=", "HOME="+home)
+		output, err := cmd.CombinedOutput()
+		t.Logf("dewar %s: %v\n%s", args[0], err, output)
+		return strings.Contains(string(output), text)
+	}
+	job := h.write("job.yaml", "processes: [{name: job, cmdline: 'true', env: {PASSWORD: hunter2}}]")
+	check := func(id string, wantReadable, wantWarning bool) {
+		t.Helper()
+		if !prints(owner, "SUCCESS", "run", "--isolation", "none", "--task-id", id, job) {
+			t.Fatalf("%s: the task has not succeeded", id)
+		}
+		if got := prints(colleague, "hunter2", "inspect", id); got != wantReadable {
+			t.Errorf("%s: the colleague sees the password: %v", id, got)
+		}
+		if got := prints(owner, "chmod 700 "+root, "doctor"); got != wantWarning {
+			t.Errorf("%s: doctor warns: %v", id, got)
+		}
+	}
+	check("new-root", false, false)
+	h.must(os.Chmod(root, 0o750))
+	check("existing-root", true, true)
+	h.must(os.Chmod(home, 0o700))
+	check("closed-home", false, false)
+	h.must(os.Chmod(home, 0o750))
+	h.write("group", "ann:x:47201:\n")
+	check("personal-group", true, false)
+}

@@ -1,0 +1,57 @@
+package doctor
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"syscall"
+
+	"github.com/dewarhq/dewar/internal/nss"
+	"github.com/dewarhq/dewar/internal/text"
+)
+
+// checkTaskPrivacy warns if an ordinary user shares a group with others, who can reach the task root.
+// The files of a task are readable by their group.
+func checkTaskPrivacy(root string) []Fact {
+	gid := os.Getegid()
+	if os.Geteuid() == 0 || !groupCanEnter(root, gid) || isPersonalGroup(gid) {
+		return nil
+	}
+	detail := fmt.Sprintf("other members of group %d can read the environment and errors of the tasks in %s", gid, root)
+	return []Fact{warnFact("task privacy", detail, "unless that is intended, run: chmod 700 "+text.ShellQuote(root))}
+}
+
+// isPersonalGroup reports whether a group is named after the current user, as useradd does for a group
+// with one member. The members themselves cannot be listed with every directory service.
+func isPersonalGroup(gid int) bool {
+	u, err := nss.LookupUser(strconv.Itoa(os.Geteuid()))
+	if err != nil {
+		return false
+	}
+	personal, err := nss.LookupGID(u.Username)
+	return err == nil && personal == gid
+}
+
+// groupCanEnter reports whether the modes of a directory and its ancestors admit a group's members.
+func groupCanEnter(dir string, gid int) bool {
+	dir, err := filepath.EvalSymlinks(dir)
+	if err != nil {
+		return false
+	}
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		info, err := os.Stat(dir)
+		if err != nil {
+			return false
+		}
+		search := fs.FileMode(0o001)
+		if int(info.Sys().(*syscall.Stat_t).Gid) == gid {
+			search = 0o010
+		}
+		if info.Mode()&search == 0 {
+			return false
+		}
+	}
+	return true
+}
