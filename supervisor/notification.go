@@ -28,6 +28,7 @@ import (
 type receiver struct {
 	deliveryState
 	name        string // key in the "notified" file
+	ofHost      bool   // configured by the host, not by the task
 	command     string
 	url         string
 	place       command.ExecContext   // for the command
@@ -80,7 +81,7 @@ func hostReceivers(targets task.Notify) []*receiver {
 		env = append(env, "SHELL="+sandbox.Shell)
 	}
 	spec := protocol.Spec{Env: env, Cwd: "/", UID: u.UID, GID: u.GID, Groups: u.Groups, User: u.Name, Umask: umask}
-	return newReceivers("machine", targets, receiver{place: command.ExecContext{Spec: spec}, placeErr: err})
+	return newReceivers("machine", targets, receiver{ofHost: true, place: command.ExecContext{Spec: spec}, placeErr: err})
 }
 
 func newReceivers(owner string, targets task.Notify, template receiver) []*receiver {
@@ -115,7 +116,7 @@ func (r *receiver) notify(ctx context.Context, m notification, commands *command
 	}
 	result := deliveryResult{receiver: r, failure: response.Reason, retryAfter: response.RetryAfter}
 	if response.Excerpt != "" {
-		result.failure += ": " + text.SummarizeHTML(response.Excerpt)
+		result.output = ": " + text.SummarizeHTML(response.Excerpt)
 	}
 	if response.Code == http.StatusTooManyRequests {
 		result.retryAfter = cmp.Or(result.retryAfter, defaultRetryAfter)
@@ -125,7 +126,7 @@ func (r *receiver) notify(ctx context.Context, m notification, commands *command
 
 func (r *receiver) newProber(m notification, commands *command.Runner) (healthcheck.Prober, error) {
 	if r.url != "" {
-		return socket.NewPost(r.url, m.json(), r.socketPlace)
+		return socket.NewPost(r.url, m.redacted().json(), r.socketPlace)
 	}
 	if r.placeErr != nil {
 		return nil, r.placeErr
@@ -159,8 +160,17 @@ func (n *notifier) explanation(causes []string) string {
 // setExplanation adds the explanation, and appends it to the text that chat servers display.
 func (n notification) setExplanation(explanation string) {
 	explanation = strings.TrimSpace(strings.ReplaceAll(explanation, "\x00", ""))
-	n["why"] = strings.ToValidUTF8(explanation[:min(len(explanation), maxExplanationSize)], "")
+	n["why"] = strings.ToValidUTF8(text.Head(explanation, maxExplanationSize), "")
 	n["text"] = text.PrintableLines(n["text"] + "\n" + text.RedactURLs(n["why"]) + "\n" + n["page"])
+}
+
+// redacted returns the notification without the credentials in URLs, for a receiver on another host.
+func (n notification) redacted() notification {
+	redacted := make(notification, len(n))
+	for name, value := range n {
+		redacted[name] = text.RedactURLs(value)
+	}
+	return redacted
 }
 
 // json returns the notification as a webhook's body. Chat servers interpret its text as markup.

@@ -3,6 +3,7 @@ package supervisor
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/dewarhq/dewar/healthcheck/command"
 	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 )
 
@@ -32,12 +34,14 @@ type deliveryState struct {
 	Attempts  int               `json:"attempts"`
 	Throttled int               `json:"throttled,omitempty"` // attempts that the server deferred, which are not failures
 	Done      bool              `json:"done"`
+	Failure   string            `json:"failure,omitempty"` // why the last completed attempt failed, for dewar why
 }
 
 // deliveryResult is the result of one attempt to notify a receiver.
 type deliveryResult struct {
 	*receiver
 	failure    string        // empty on success
+	output     string        // of a failed command or server, as a suffix for failure
 	retryAfter time.Duration // delay requested by the server, or 0
 }
 
@@ -113,6 +117,7 @@ func (n *notifier) handleResult(result deliveryResult) {
 	r := result.receiver
 	r.busy = false
 	r.Done = result.failure == ""
+	r.Failure = ""
 	if !r.Done {
 		next := "giving up"
 		if delay, ok := r.recordFailure(result.retryAfter); ok {
@@ -122,7 +127,12 @@ func (n *notifier) handleResult(result deliveryResult) {
 				r.notBefore = r.nextAttempt
 			}
 		}
-		n.config.logf("cannot notify the %s that the task %s: %s; %s", r.name, conditionText[r.Condition], result.failure, next)
+		failure := fmt.Sprintf("cannot notify the %s that the task %s: %s", r.name, conditionText[r.Condition], result.failure)
+		n.config.logf("%s%s; %s", failure, result.output, next)
+		if !r.ofHost { // the output could reveal the host's tokens to the owner of a job
+			failure += result.output
+		}
+		r.Failure = text.RedactWebhooks(failure)
 	}
 	n.save()
 }

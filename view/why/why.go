@@ -162,6 +162,7 @@ func explainAlone(v *taskdir.View, process string, inspectHost bool, mayRead fun
 	}
 	x.explainLatestPreStops(process)
 	x.explainForcedStops(process)
+	x.explainNotifications()
 	x.explainSurvivedLimits()
 	x.explainFullVolumes()
 	x.explainUsage()
