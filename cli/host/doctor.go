@@ -8,6 +8,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/internal/config"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
@@ -58,7 +59,7 @@ func (o *doctorOptions) run(ctx context.Context) error {
 	if err := launch.EnterScope(ctx, launch.IsolationAuto, cgroup.Weights{}); err != nil {
 		o.io.Debugf("%v", err)
 	}
-	facts := doctor.CheckAll(ctx, doctor.Options{Root: locations.Root, Mesos: locations.Mesos, Programs: o.installedPrograms(), Version: o.version, Tasks: views})
+	facts := doctor.CheckAll(ctx, doctor.Options{Root: locations.Root, Mesos: locations.Mesos, Programs: o.installedPrograms(ctx), Version: o.version, Tasks: views})
 	if err := o.print(facts); err != nil {
 		return err
 	}
@@ -68,10 +69,11 @@ func (o *doctorOptions) run(ctx context.Context) error {
 	return nil
 }
 
-func (o *doctorOptions) installedPrograms() doctor.Programs {
+func (o *doctorOptions) installedPrograms(ctx context.Context) doctor.Programs {
 	found, err := o.controller.Programs()
 	programs := doctor.Programs{Shim: found.Shim, Supervisor: found.Supervisor, Container: o.controller.ContainerProgram(), Err: err}
 	programs.IsolationErr = container.Installed(programs.Container)
+	programs.SettingsProblems = found.SettingsProblems(ctx, config.TaskDefaultsFile)
 	return programs
 }
 

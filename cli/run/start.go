@@ -14,6 +14,7 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/hostdeploy"
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/internal/config"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
@@ -159,6 +160,9 @@ func (o *options) prepare(ctx context.Context, request launch.Request, programs 
 	}
 	catchSIGPIPE()
 	o.Controller.WarnAboutNetwork(ctx, &l)
+	if problems := programs.SettingsProblems(ctx, config.TaskDefaultsFile); len(problems) > 0 {
+		o.IO.Logf("warning: the host's settings file is invalid, so the task runs without it, and without its notifications: %s", strings.Join(problems, "; "))
+	}
 	if warning := launch.UnmappedStorageWarning(request.Root, &l); warning != "" {
 		o.IO.Logf("warning: %s", warning)
 	}

@@ -50,6 +50,11 @@ func Main(version string, args []string) int {
 	case s.printVersion:
 		fmt.Println("dewar-executor", version)
 		return exitOK
+	case s.checkConfig && s.configErr != nil:
+		fmt.Println(text.PrintableLines(text.RedactWebhooks(s.configErr.Error())))
+		return exitUsage
+	case s.checkConfig:
+		return exitStatus(err)
 	case s.takeoverDir != "":
 		return exitStatus(errors.Join(err, checkTakeover(s)))
 	case s.dir == "":

@@ -37,8 +37,10 @@ type settings struct {
 
 	config       string   // path of the configuration file
 	configText   string   // text of the configuration file, if it has any entries
+	configErr    error    // why the configuration file is ignored
 	envWarnings  []string // warnings about the environment
 	version      string   // of this program
+	checkConfig  bool
 	printVersion bool
 	help         bool
 	manual       bool // print a description of the options, for packaging/pages
@@ -75,6 +77,7 @@ func sections() []section {
 			{"config", "FILE", config.TaskDefaultsFile, "settings file; its keys are the flag names without --", stringOption(func(s *settings) *string { return &s.config })},
 		}, true},
 		{"Other actions", []option{
+			{"check-config", "", "", "print the errors in the settings file, and exit with status 100 if there are any", boolOption(func(s *settings) *bool { return &s.checkConfig })},
 			{"can-take", "DIR", "", "exit with status 0 if this binary can take over the task in DIR", stringOption(func(s *settings) *string { return &s.takeoverDir })},
 			{"shim-protocol", "N", "1", "protocol version of the task's shim, for --can-take", intOption(func(s *settings) *int { return &s.protocol })},
 			{"version", "", "", "print the version", boolOption(func(s *settings) *bool { return &s.printVersion })},

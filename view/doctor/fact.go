@@ -84,6 +84,7 @@ func CheckAll(ctx context.Context, o Options) []Fact {
 	facts = append(facts, checkClock(), checkPrivateUsers())
 	facts = append(facts, checkPrivateNetwork()...)
 	facts = append(facts, o.Programs.checkVersions(o.Version)...)
+	facts = append(facts, o.Programs.checkSettings()...)
 	facts = append(facts, checkTaskRoot(o.Root)...)
 	facts = append(facts, checkAgentDisk(o.Mesos)...)
 	facts = append(facts, checkHardening(o.Root, o.Mesos)...)

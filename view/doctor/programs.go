@@ -19,6 +19,16 @@ type Programs struct {
 	Container    string
 	Err          error // why the shim or the supervisor was not found
 	IsolationErr error // why isolation is not available
+
+	SettingsProblems []string // the errors that the supervisor finds in its settings file
+}
+
+func (p Programs) checkSettings() []Fact {
+	if len(p.SettingsProblems) == 0 {
+		return nil
+	}
+	return []Fact{warnFact("settings", strings.Join(p.SettingsProblems, "; "),
+		"correct the file; until then, new Mesos tasks fail, and other new tasks run without it, and without its notifications")}
 }
 
 func (p Programs) checkVersions(version string) []Fact {
