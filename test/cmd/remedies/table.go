@@ -105,7 +105,7 @@ var pitfalls = []pitfall{
 	}},
 	{"control characters in a target's answer", []remedy{
 		{"healthcheck FuzzClean", "healthcheck/clean.go", `!unicode.IsPrint(r)`, `false`},
-		{"healthcheck TestClean", "healthcheck/clean.go", `b.Len()+utf8.RuneLen(r)+1 > maxTextSize-len("…")`, `false`},
+		{"healthcheck TestClean", "healthcheck/clean.go", `maxTextSize-len("…")-1`, `b.Len()`},
 	}},
 	{"secrets of the supervisor in a check's environment", []remedy{
 		{command + " TestExecutionContext", command + "/command.go", `mergeEnv(withoutEnv(s.Env, "NOTIFY_SOCKET"), extra)`, `mergeEnv(os.Environ(), extra)`},
