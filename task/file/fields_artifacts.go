@@ -32,7 +32,7 @@ var artifacts = structure[artifactSpec]{
 		field("dest", text, func(a *artifactSpec) *string { return &a.Dest },
 			"Path relative to the sandbox: the directory that receives the contents of an archive or a directory, or the path of a file. With a final slash, a file keeps its name. Default: the sandbox."),
 		field("unpack", optional(boolean), func(a *artifactSpec) **bool { return &a.Unpack }, "Unpack the file. Default: true for a tar or zip suffix, unless mode is set."),
-		field("mode", optional(fileMode), func(a *artifactSpec) **task.FileMode { return &a.Mode }, "Permissions of a file that is not unpacked. Default: 0644, or those of the source."),
+		field("mode", optional(fileMode), func(a *artifactSpec) **task.FileMode { return &a.Mode }, "Permissions of a file that is not unpacked. Default: 0644, or the source's mode."),
 	},
 }
 
@@ -99,7 +99,7 @@ func (t *taskSpec) resolveArtifacts(d *decoder) {
 }
 
 // checkLocalArtifacts examines the sources of an entry, and sets the defaults that depend on them.
-// Only a selected entry requires its sources, because those of others may not have been built.
+// Only a selected entry requires its sources, because the other tasks may not have been built.
 func (d *decoder) checkLocalArtifacts(e locatedEntry, isSelected bool) (problems task.Problems) {
 	if d.stat == nil {
 		return nil
