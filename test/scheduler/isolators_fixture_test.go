@@ -52,7 +52,17 @@ func newIsolatedAgent(t *testing.T, leaf bool) isolatedAgent {
 	f.startNode(f.node)
 	a := isolatedAgent{cliUser: f.newCLIUser(), leaf: leaf}
 	a.env = append(a.env, "DEWAR_MESOS_ROOT="+f.WorkDir(0), "DEWAR_ROOT="+t.TempDir(), "DEWAR_IMAGES="+images)
+	t.Cleanup(a.logTaskIfFailed)
 	return a
+}
+
+func (a isolatedAgent) logTaskIfFailed() {
+	if a.Failed() {
+		cmd := exec.Command("sh", "-c", `"$0" status db; "$0" logs --events --timestamps db`, a.program)
+		cmd.Env = a.env
+		output, _ := cmd.CombinedOutput() // the task may not exist
+		a.Logf("%s", output)
+	}
 }
 
 // containedJob has a server that fills half of its container with shared memory. Files in the
@@ -88,7 +98,8 @@ const containedJob = `jobs:
         timeout: 30s
 `
 
-// plainJob has no isolation of its own. Its check uses up the CPU quota while the file busy exists.
+// plainJob has no isolation of its own. Its check uses up the CPU quota while the file busy exists,
+// and the memory once greedy does.
 const plainJob = `jobs:
 - name: plain
   role: root
@@ -100,7 +111,11 @@ const plainJob = `jobs:
     processes:
     - name: server
       cmdline: exec sleep 1000
-      check: {action: none, shell: 'while [ -e busy ]; do :; done', interval: 1s, timeout: 1s}
+      check:
+        action: none
+        shell: 'while [ -e busy ]; do :; done; [ ! -e greedy ] || dd if=/dev/zero of=/dev/null bs=100M count=1'
+        interval: 4s
+        timeout: 4s
 `
 
 // deployContainedJob returns the job's task once that is ready.

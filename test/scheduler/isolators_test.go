@@ -19,17 +19,15 @@ import (
 
 // Jobs and the local commands work on an agent that is configured as in production.
 func TestAgentWithIsolators(t *testing.T) {
-	needs.Repeat(t, needs.InV2Guest)
 	needs.Time(t)
 	for _, layout := range []string{"v1", "leaf"} {
 		t.Run(layout, func(t *testing.T) {
 			a := newIsolatedAgent(t, layout == "leaf")
-			a.checkPlainJob()
 			task := a.deployContainedJob()
 			if !a.leaf {
 				a.checkGreedyProbe(task)
 			}
-			a.dewar(0, "snooze", task.ID, "--for", "1h", "--reason", "probes are slow in a guest")
+			a.dewar(0, "snooze", task.ID, "--for", "1h", "--reason", "to test it")
 			a.checkInspection(task)
 			a.checkExec(task)
 			a.checkProcessCommands(task)
@@ -41,7 +39,16 @@ func TestAgentWithIsolators(t *testing.T) {
 	}
 }
 
-// checkPlainJob covers what differs without an image, and overload.
+// This covers what differs without an image, and overload. Unlike a job with an image, whose probes
+// take 12 seconds there, it is fast enough for a guest.
+func TestPlainJobWithIsolators(t *testing.T) {
+	needs.Repeat(t, needs.InV2Guest)
+	needs.Time(t)
+	for _, layout := range []string{"v1", "leaf"} {
+		t.Run(layout, func(t *testing.T) { newIsolatedAgent(t, layout == "leaf").checkPlainJob() })
+	}
+}
+
 func (a isolatedAgent) checkPlainJob() {
 	a.check(a.Do(a.Context(), http.MethodPost, "/v1/jobs", []byte(plainJob), nil))
 	task := a.waitForTask("plain", "")
@@ -55,6 +62,10 @@ func (a isolatedAgent) checkPlainJob() {
 	a.check(syscall.Kill(pid, syscall.SIGSTOP))
 	a.waitForOutput(fmt.Sprintf(`kill -CONT %d\b`, pid), "why", task.ID, "server")
 	a.check(syscall.Kill(pid, syscall.SIGCONT))
+	if a.leaf { // nothing limits a command there
+		a.check(os.WriteFile(task.Directory+"/sandbox/greedy", nil, 0o644))
+		a.waitForOutput("Memory limit exceeded", "job", "history", "root/test/plain")
+	}
 	a.dewar(0, "job", "stop", "--wait", "root/test/plain")
 }
 
