@@ -49,7 +49,8 @@ type Contents struct {
 
 	ExplicitWatch []*task.Job // the jobs that specify update_config.watch, instead of leaving it to its default
 
-	ExplicitMinDuration bool // a process of one of the entries specifies min_duration
+	ExplicitMinDuration  bool     // a process of one of the entries specifies min_duration
+	MinDurationProcesses []string // the names of those processes
 
 	Defaults []string // the variables whose value is the file's default
 }

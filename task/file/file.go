@@ -251,7 +251,8 @@ func (f *File) read(d *decoder) (*Contents, error) {
 	c := &Contents{Variables: variables, Defaults: f.usedDefaults(given, variables), Warnings: warnings.sorted()}
 	for _, i := range selected {
 		c.Entries = append(c.Entries, entries[i].Entry)
-		c.ExplicitMinDuration = c.ExplicitMinDuration || f.specifiesMinDuration(entries[i])
+		c.MinDurationProcesses = append(c.MinDurationProcesses, f.processesWithMinDuration(entries[i])...)
+		c.ExplicitMinDuration = len(c.MinDurationProcesses) > 0
 		if f.specifiesWatch(entries[i]) {
 			c.ExplicitWatch = append(c.ExplicitWatch, entries[i].Job)
 		}

@@ -23,18 +23,18 @@ var processKind = kind[process]{
 
 var processFields = processes.kind()
 
-// specifiesMinDuration reports whether the file spells out min_duration for a process of an entry.
-func (f *File) specifiesMinDuration(e locatedEntry) bool {
+// processesWithMinDuration names the processes of an entry for which the file spells out min_duration.
+func (f *File) processesWithMinDuration(e locatedEntry) (names []string) {
 	t := f.top.follow(e.path)
 	if e.Job != nil {
 		t = t.follow(task.Path{"task"})
 	}
 	for i := range e.Task.Processes {
 		if t.follow(task.Path{"processes", i}).field("min_duration") != nil {
-			return true
+			names = append(names, e.Task.Processes[i].Name)
 		}
 	}
-	return false
+	return names
 }
 
 // restart is shorthand for the fields that control whether a process runs again.
