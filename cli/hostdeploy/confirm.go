@@ -23,7 +23,7 @@ var errFailedWatch = errors.New("if the task is meant to fail at first, such as 
 // confirm holds the trial of the new task, and returns nil if the release is accepted. ready is the
 // view in which the task was first ready or successful.
 func (r *Replacement) confirm(ctx context.Context, ready *taskdir.View, deadline time.Time) error {
-	t := &trial{id: ready.ID, watchLength: r.Watch, deadline: deadline, replacesServer: r.ReplacesServer}
+	t := &trial{id: ready.ID, watchLength: r.Watch, deadline: deadline, replacesServer: r.Baseline.Serving}
 	verdict, v := r.awaitVerdict(t, ready)
 	if verdict == abandoned {
 		return r.reportStopped(ctx, v)
@@ -39,6 +39,8 @@ func (r *Replacement) confirm(ctx context.Context, ready *taskdir.View, deadline
 		return errors.New(cause)
 	}
 	r.reportUnconfirmed(v)
+	r.reportToleratedExits(v)
+	r.reportSkippedExitTest(v)
 	r.reportInterruptedRuns(ready)
 	for _, message := range t.messages() {
 		r.IO.Logf("warning: %s", text.Printable(message))
@@ -52,13 +54,20 @@ func (r *Replacement) confirm(ctx context.Context, ready *taskdir.View, deadline
 // awaitVerdict observes the task, beginning with v, until the trial has a verdict. It also returns
 // the last view.
 func (r *Replacement) awaitVerdict(t *trial, v *taskdir.View) (verdict, *taskdir.View) {
-	t.begin(r.observe(v))
+	ob := &observer{
+		baseline:     r.Baseline,
+		periodic:     len(r.Periodic) > 0,
+		timeout:      r.Timeout,
+		canUndo:      func() bool { return r.Restorable && !r.previous.Canceled() },
+		seenFailures: make(map[string]int),
+	}
+	t.begin(ob.observe(v))
 	var reported trial
 	for {
-		if verdict := t.judge(r.observe(v)); verdict != undecided {
+		if verdict := t.judge(ob.observe(v)); verdict != undecided {
 			return verdict, v
 		}
-		r.reportProgress(&reported, t, v)
+		r.reportWatch(&reported, t, ob.lastFailure)
 		reported = *t
 		time.Sleep(observeInterval)
 		next, err := taskdir.Read(v.Dir)
@@ -80,14 +89,13 @@ func (r *Replacement) reportStopped(ctx context.Context, v *taskdir.View) error 
 	return cmdutil.SilentExit(tasks.ReportReadiness(r.IO, r.Finder, stopped))
 }
 
-// reportProgress prints that a watch has failed or begun between two states of a trial.
-func (r *Replacement) reportProgress(before, after *trial, v *taskdir.View) {
+// reportWatch prints that a watch has failed or begun between two states of a trial.
+func (r *Replacement) reportWatch(before, after *trial, lastFailure string) {
 	if after.failedWatches > before.failedWatches {
-		failure := v.Summary().LastFailure
-		r.IO.Logf("%s %s; waiting for the task to be ready again", failure.Process, text.Printable(failure.Exit))
+		r.IO.Logf("%s; waiting for the task to be ready again", text.Printable(lastFailure))
 	}
 	if after.watchEnd.After(before.watchEnd) && !after.watchTest.done {
 		length := min(r.Watch, time.Until(after.deadline).Round(observeInterval))
-		r.IO.Logf("watching task %s for %v", v.ID, length)
+		r.IO.Logf("watching task %s for %v", after.id, length)
 	}
 }

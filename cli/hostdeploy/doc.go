@@ -62,7 +62,7 @@
 // Phase 4 fails if the task fails, enters a crash loop or reaches the timeout (tasks.Controller.WaitReady).
 // The task is then stopped, even if there is no previous one. Otherwise trial.judge decides, without I/O.
 // It never rejects a release that has no previous task to return to. Reaching the timeout in the trial only
-// shortens the watch, unless a run has failed.
+// shortens the watch, unless a run has failed or a check keeps failing.
 //
 //	exit status   with Atomic
 //

@@ -60,3 +60,43 @@ func (r *Replacement) reportInterruptedRuns(v *taskdir.View) {
 		}
 	}
 }
+
+// reportToleratedExits warns about the processes whose exits the watch does not count, although they may
+// show a broken release.
+func (r *Replacement) reportToleratedExits(v *taskdir.View) {
+	for i, p := range v.State.Processes {
+		var doubt string
+		switch def := &v.Launch.Task.Processes[i]; {
+		case p.Ephemeral || p.Final:
+		case p.Retired == machine.RetiredFinished && r.Baseline.isSteadyServer(def):
+			doubt = "has finished, although it stayed up in the previous task"
+		case p.Failed > 0 && r.Baseline.wasCrashLooping(def):
+			doubt = "has failed, but was already in a crash loop in the previous task"
+		case p.Failed > 0 && p.Retired != machine.RetiredFinished && r.Baseline.isSideJob(def):
+			doubt = "has failed, but counts as a periodic job because of its min_duration"
+		}
+		if doubt != "" {
+			r.IO.Logf(`warning: %s %s; see "dewar why %s %s%s"`, p.Name, doubt, v.ID, text.ShellQuote(p.Name), r.Finder.Flags())
+		}
+	}
+}
+
+// reportSkippedExitTest warns if the processes of a task only exit, and nothing but the min_duration of a
+// step has turned off the exit test.
+func (r *Replacement) reportSkippedExitTest(v *taskdir.View) {
+	if len(r.Periodic) == 0 || hasPassedTaskCheck(v) || immediateExits(v) == 0 {
+		return
+	}
+	var names []string
+	for _, p := range v.State.Processes {
+		if p.Final || p.Retired != "" {
+			continue
+		}
+		if slices.Contains(r.Periodic, p.Name) {
+			return
+		}
+		names = append(names, p.Name)
+	}
+	r.IO.Logf(`warning: every run of %s has exited at once; see "dewar logs %s%s"; a server must stay in the foreground, and a periodic process must set min_duration`,
+		strings.Join(names, ", "), v.ID, r.Finder.Flags())
+}

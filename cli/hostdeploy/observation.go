@@ -4,12 +4,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/taskview"
 )
 
 // observation holds the facts about the new task from which a trial decides.
@@ -23,14 +23,18 @@ type observation struct {
 	ready       bool
 	whyNotReady string
 
-	// These three concern only processes that are neither ephemeral nor final.
-	failedRuns        int    // in total; that includes runs that a liveness check has stopped
+	// These four concern only processes that are neither ephemeral nor final.
+	failedRuns        int    // in total; see countFailures
+	allowedFailures   int    // the highest max_failures of a job that has failed; see baseline.mayBeJob
 	crashLoop         string // a process whose last three runs have failed early, or ""
 	hasRestingProcess bool   // see isResting
 
 	// awaitsCheck is true while a check may be about to fail a run or the task: its last probe has
 	// failed but it is not unhealthy yet, or it is stopping a run.
 	awaitsCheck bool
+
+	failingCheck string // a check with an action whose last three probes have failed, or ""
+	nextProbes   []nextProbe
 
 	unserved       string // see findUnserved
 	immediateExits int    // see immediateExits; 0 if the task is known to work although it exits
@@ -41,62 +45,91 @@ func (o observation) hasFailed() bool { return o.result != "" && o.result != mac
 // minServerUptime is how long a run must last not to have exited at once.
 const minServerUptime = time.Second
 
-// observe extracts an observation from a view of the new task.
-func (r *Replacement) observe(v *taskdir.View) observation {
+// observer turns successive views of the new task into observations.
+type observer struct {
+	baseline baseline
+	periodic bool // a process specifies min_duration, which shows that processes may exit
+	timeout  time.Duration
+	canUndo  func() bool
+
+	// Whether a failure counts depends on what else is running, so each is judged once, when it appears.
+	seenFailures map[string]int // by process
+	failedRuns   int            // those that count
+	lastFailure  string         // describes the last one that counts
+}
+
+// observe extracts an observation from a view.
+func (ob *observer) observe(v *taskdir.View) observation {
 	summary := v.Summary()
 	o := observation{
 		at:          time.Now(),
 		result:      v.State.Result,
 		stopped:     v.State.Kill != nil,
-		canUndo:     r.Restorable && !r.previous.Canceled(),
+		canUndo:     ob.canUndo(),
 		ready:       summary.Ready,
 		whyNotReady: summary.Reason,
-		crashLoop:   summary.CrashLoop,
 	}
 	if check := v.Launch.Task.Check; check != nil {
-		o.awaitsCheck = mayActSoon([]task.Check{*check}, v.State.Checks)
+		o.addChecks("", []task.Check{*check}, v.State.Checks)
 	}
-	anyRuns := slices.ContainsFunc(v.State.Processes, func(p machine.ProcessState) bool { return !p.Ephemeral && p.State == machine.Running })
-	for i, p := range v.State.Processes {
-		if p.Ephemeral || p.Final {
-			continue
-		}
-		o.failedRuns += p.Failed
-		if r.isResting(&p, anyRuns) {
-			o.hasRestingProcess = true
-		}
-		if run := p.Last(); run != nil && awaitsCheck(v.Launch.Task.Processes[i].Checks, run) {
-			o.awaitsCheck = true
+	for i := range v.State.Processes {
+		if p := &v.State.Processes[i]; !p.Ephemeral && !p.Final {
+			ob.observeProcess(&o, v, p, &v.Launch.Task.Processes[i])
 		}
 	}
+	o.failedRuns = ob.failedRuns
 	if v.State.Result == machine.Success {
 		o.unserved = findUnserved(v)
-	} else if !r.Periodic && !hasPassedTaskCheck(v) {
+	} else if !ob.periodic && !hasPassedTaskCheck(v) {
 		o.immediateExits = immediateExits(v)
 	}
 	return o
 }
 
-func awaitsCheck(checks []task.Check, run *machine.Run) bool {
-	return run.Live() && (run.Unhealthy != nil || mayActSoon(checks, run.Checks))
-}
-
-// mayActSoon reports whether a check with an action is still healthy, although its last probe has failed.
-func mayActSoon(checks []task.Check, states []machine.CheckState) bool {
-	for _, state := range states {
-		hasAction := slices.ContainsFunc(checks, func(c task.Check) bool { return c.Name == state.Name && c.Action != task.NoAction })
-		hasBegunToFail := state.Judged.Verdict == judge.Healthy && state.Judged.Successes == 0
-		if hasAction && hasBegunToFail && !state.LastSnoozed() {
-			return true
-		}
+// observeProcess adds the facts about one process to o.
+func (ob *observer) observeProcess(o *observation, v *taskdir.View, p *machine.ProcessState, def *task.Process) {
+	othersRun := slices.ContainsFunc(v.State.Processes, func(other machine.ProcessState) bool {
+		return other.Name != p.Name && !other.Ephemeral && other.State == machine.Running
+	})
+	if ob.isResting(p, def, othersRun) {
+		o.hasRestingProcess = true
 	}
-	return false
+	if run := p.Last(); run != nil && run.Live() {
+		o.addChecks(p.Name, def.Checks, run.Checks)
+		o.awaitsCheck = o.awaitsCheck || run.Unhealthy != nil
+	}
+
+	failures := ob.countFailures(p, def)
+	newFailures := failures - ob.seenFailures[p.Name]
+	ob.seenFailures[p.Name] = failures
+	if ob.baseline.wasCrashLooping(def) || (ob.baseline.isSideJob(def) && othersRun) {
+		return // see reportToleratedExits
+	}
+	if newFailures > 0 {
+		ob.failedRuns += newFailures
+		ob.lastFailure = taskview.DescribeRun(v, p.Name, taskview.LastExitedRun(p))
+	}
+	if failures > 0 && ob.baseline.mayBeJob(def) {
+		o.allowedFailures = max(o.allowedFailures, def.MaxFailures)
+	}
+	if o.crashLoop == "" && v.Health.InCrashLoop(p.Name, taskdir.Now().Boot) {
+		o.crashLoop = p.Name
+	}
 }
 
-// isResting reports whether a process is meant to stay down for the rest of the trial, so that the task
-// cannot be ready again. Either an operator has stopped it, or it is a side job, such as a warm-up or an
-// hourly report: it has no check, the task runs on without it, and it has no retry within a timeout.
-func (r *Replacement) isResting(p *machine.ProcessState, othersRun bool) bool {
+// countFailures returns how many runs of a process have failed, or were stopped by a check. For a server
+// that should never exit, status 0 is a failure too, because some give up that way.
+func (ob *observer) countFailures(p *machine.ProcessState, def *task.Process) int {
+	if def.Daemon && !ob.periodic && ob.baseline.isSteadyServer(def) {
+		return p.Failed + countSuccesses(p)
+	}
+	return p.Failed
+}
+
+// isResting reports whether a process is meant to stay down for so long that a watch must not wait for
+// the task to be ready again. Either an operator has stopped it, or it has no check, the task runs on
+// without it, and it is a side job or has no retry within a timeout.
+func (ob *observer) isResting(p *machine.ProcessState, def *task.Process, othersRun bool) bool {
 	switch {
 	case p.HeldBy != "":
 		return true
@@ -109,38 +142,19 @@ func (r *Replacement) isResting(p *machine.ProcessState, othersRun bool) bool {
 	if last == nil || last.State != machine.RunFailed {
 		return false
 	}
-	return time.Duration(p.NextStart-last.Ended.Boot) > r.Timeout
+	return ob.baseline.isSideJob(def) || time.Duration(p.NextStart-last.Ended.Boot) > ob.timeout
 }
 
-// isPeriodic reports whether a request sets min_duration, which shows that its processes may exit.
-func isPeriodic(request launch.Request) bool {
+// findPeriodic returns the processes for which a request specifies min_duration.
+func findPeriodic(request launch.Request) []string {
 	if request.File == nil {
-		return false
+		return nil
 	}
 	contents, err := request.File.Only(request.Task).Check(request.Bindings)
-	return err == nil && contents.ExplicitMinDuration // launch.Prepare has reported any error
-}
-
-// isServing reports whether a task is ready, and has a server that stays up. That is a process that
-// does not keep failing, and of which no retained run has exited at once with status 0, as a poller's do.
-func isServing(v *taskdir.View) bool {
-	if v.Launch == nil || !v.Summary().Ready {
-		return false
+	if err != nil {
+		return nil // launch.Prepare has reported it
 	}
-	exitedAtOnce := func(run machine.Run) bool { return run.State == machine.RunSuccess && uptime(run) < minServerUptime }
-	servers := machine.Services(&v.Launch.Task)
-	if len(servers) == 0 { // a server need not have a restart policy
-		servers = machine.MainProcesses(&v.Launch.Task)
-	}
-	for _, i := range servers {
-		p := &v.State.Processes[i]
-		streak := p.Failing(taskdir.Now().Wall)
-		keepsFailing := streak != nil && streak.Repeated()
-		if p.Retired == "" && !keepsFailing && !slices.ContainsFunc(p.History, exitedAtOnce) {
-			return true
-		}
-	}
-	return false
+	return contents.MinDurationProcesses
 }
 
 // findUnserved returns a service process of a successful task that has checks and never passed them,

@@ -46,7 +46,7 @@ func (d *Deployer) choosePrevious(ctx context.Context, r *Replacement, request l
 	}
 	r.Restorable = !isStoppedForGood(v) && v.Quarantine == nil && ownerErr == nil
 	r.Handover = launch.HandoverFrom(request.Root, v)
-	r.ReplacesServer = isServing(v)
+	r.Baseline = newBaseline(v)
 	return tasks.CheckOutside(v)
 }
 

@@ -24,8 +24,10 @@ func (d *Deployer) Replace(ctx context.Context, request launch.Request, l task.L
 		Programs:   programs,
 		CommandPID: os.Getpid(),
 		Ports:      request.Ports,
-		Periodic:   d.Atomic && isPeriodic(request),
 		ReusesID:   request.ID != "",
+	}
+	if d.Atomic {
+		r.Periodic = findPeriodic(request)
 	}
 	var locks []*os.File
 	var err error

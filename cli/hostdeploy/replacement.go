@@ -34,16 +34,16 @@ type Replacement struct {
 	Staged   task.Dir       // the new task's directory; see launch.StageDir
 	Launch   []byte         // its task.json
 	Ports    map[string]int // those that the user has specified
-	Periodic bool           // see isPeriodic
+	Periodic []string       // see findPeriodic
 
 	// ReusesID is true with --task-id. The two tasks then take turns in one directory, and the one that
 	// does not stay is removed, with its logs.
 	ReusesID bool
 
-	Previous       task.Dir // "" if there is nothing to replace
-	PreviousName   string
-	Handover       launch.Handover
-	ReplacesServer bool // see isServing
+	Previous     task.Dir // "" if there is nothing to replace
+	PreviousName string
+	Handover     launch.Handover
+	Baseline     baseline
 
 	// Restorable is true if an undo can start Previous again: it is the user's own, it is active (healthy
 	// or not) or waits to be resumed, and only this replacement stops it.

@@ -2,6 +2,7 @@ package hostdeploy
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -17,12 +18,16 @@ import (
 //   - The exit test: its servers must not merely exit with status 0.
 //
 // This file decides, without I/O or a clock. observation.go provides the facts.
+//
+// The rules are frozen. Some healthy and broken releases look the same, so a stricter rule would undo
+// healthy ones. Users decide those cases with their own tests, and go back (go_back.go).
 
 const (
 	// DefaultWatch is the default length of a watch.
 	DefaultWatch = 10 * time.Second
 
-	// maxFailedWatches is the number of failed watches at which the test fails.
+	// maxFailedWatches is the number of failed watches at which the test fails, unless a job has more
+	// retries.
 	maxFailedWatches = 3
 
 	// maxImmediateExits is the number of immediate exits at which a process keeps exiting.
@@ -110,8 +115,8 @@ func (t *trial) judge(o observation) verdict {
 	return undecided
 }
 
-// continueWatch counts only failed runs. A watch passes although a readiness check fails, a process
-// exits with status 0, or an operator stops one.
+// continueWatch counts only failed runs. A watch passes although a readiness check fails, or an
+// operator stops a process.
 func (t *trial) continueWatch(o observation) testResult {
 	if o.result == machine.Success {
 		return passed
@@ -124,7 +129,7 @@ func (t *trial) continueWatch(o observation) testResult {
 	switch {
 	case o.crashLoop != "":
 		return failedWith("%s of task %s is in a crash loop", o.crashLoop, t.id)
-	case t.failedWatches >= maxFailedWatches:
+	case t.failedWatches >= max(maxFailedWatches, o.allowedFailures):
 		return failedWith("task %s failed in %d watches", t.id, t.failedWatches)
 	}
 	mayBegin := o.ready || o.hasRestingProcess
@@ -143,12 +148,17 @@ func (t *trial) continueWatch(o observation) testResult {
 func (t *trial) isWatching() bool { return !t.watchEnd.IsZero() }
 
 // isWatchOver reports whether the current watch has lasted long enough. It continues while a check is
-// failing, because a check's grace period and tolerated failures can outlast a watch.
+// failing, because a check's grace period and tolerated failures can outlast a watch. It also awaits a
+// probe that became due in the watch, which is the only one if a check has the default interval.
 func (t *trial) isWatchOver(o observation) bool {
 	if !t.isWatching() || o.at.Before(t.watchEnd) {
 		return false
 	}
-	return t.watchLength == 0 || !o.awaitsCheck
+	if t.watchLength == 0 {
+		return true
+	}
+	isAwaited := func(p nextProbe) bool { return p.due.Before(t.watchEnd) && o.at.Before(t.watchEnd.Add(p.maxDelay)) }
+	return !o.awaitsCheck && !slices.ContainsFunc(o.nextProbes, isAwaited)
 }
 
 func (t *trial) passWatch(o observation) testResult {
@@ -161,7 +171,10 @@ func (t *trial) passWatch(o observation) testResult {
 // cutWatchShort returns the result of the watch test at the deadline. The deadline alone does not fail
 // a task that was ready in time.
 func (t *trial) cutWatchShort(o observation) testResult {
+	isProlonged := t.isWatching() && o.at.After(t.watchEnd) && o.awaitsCheck
 	switch {
+	case isProlonged && o.failingCheck != "":
+		return failedWith("check %s of task %s kept failing until the timeout", o.failingCheck, t.id)
 	case t.failedWatches == 0:
 		return t.passWatch(o)
 	case t.failedWatches > 1:

@@ -22,6 +22,12 @@ func advance(o *observation, event rune) {
 		o.awaitsCheck = true
 	case '!': // its check has decided
 		o.awaitsCheck = false
+	case '3': // for the third time in a row
+		o.failingCheck = "web/liveness"
+	case 'p': // a probe is due in a second
+		o.nextProbes = []nextProbe{{due: o.at.Add(time.Second), maxDelay: 2 * time.Second}}
+	case 'j': // a job with retries has failed
+		o.allowedFailures = 4
 	case 'L':
 		o.crashLoop = "web"
 	case 'h':
@@ -66,6 +72,14 @@ func TestTrial(t *testing.T) {
 		{"readiness check fails", "server", ".n...", accepted, "not ready now"},
 		{"probes fail for a while", "server", "...?..!", accepted, ""},
 		{"probes fail the task", "server", "...?..F", rejected, "is FAILED"},
+		{"probes fail until the timeout", "server", "...?.3.......", rejected, "web/liveness of task shop kept failing"},
+		{"one probe fails before the timeout", "server", "...?.........", accepted, ""},
+		{"timeout cuts a watch with failing probes short", "server", ".x.......r?3.", accepted, "failed once"},
+		{"due probe succeeds", "server", "..p....", accepted, ""},
+		{"due probe fails", "server", "..p..?..F", rejected, "is FAILED"},
+		{"probe is due after the watch", "server", "....p", accepted, ""},
+		{"job uses its retries", "server", "jxrxrxr....", accepted, ""},
+		{"job exhausts its retries", "server", "jxrxrxrx", rejected, "in 4 watches"},
 		{"operator stops a crashed process", "server", ".xh....", accepted, "not ready now"},
 		{"timeout after one crash", "server", ".x........r..", accepted, "failed once"},
 		{"timeout after two crashes", "server", ".xrx......r..", rejected, "in 2 watches"},

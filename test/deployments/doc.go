@@ -4,8 +4,9 @@
 // The test asserts the exit status, and which version does work afterward, by the workload's own
 // account. The healthy rows also run with the last release of Dewar.
 //
-// Before you change how a deployment is judged, add the workload that calls for it to
-// table_test.go. To run one row:
+// The rows of changes_test.go are about the verdict on a host, which compares a release with the
+// previous one. That verdict is frozen, so a workload that it misjudges gets a row named "limit",
+// and no rule. To run one row:
 //
 //	go test ./test/deployments -run 'Releases/tree/host/poller$'
 package deployments

@@ -142,6 +142,9 @@ func (s *service) deploy(version string, r release, opts options, want outcome) 
 	if want.warning && !strings.Contains(output, "\nwarning: ") {
 		s.t.Errorf("version %s: no warning", version)
 	}
+	if !strings.Contains(output, want.message) {
+		s.t.Errorf("version %s: the output lacks %q", version, want.message)
+	}
 	if want.works != "" && strings.Contains(output, "the service is down") {
 		s.t.Errorf("version %s: the service is reported as down", version)
 	}
@@ -154,6 +157,14 @@ func (s *service) deploy(version string, r release, opts options, want outcome) 
 	if wait.Poll(4*workInterval, func() bool { return s.workers() != want.works }) {
 		s.t.Fatalf("after deploying version %s, the versions that work are %q, want %q", version, s.workers(), want.works)
 	}
+}
+
+// awaitStatus waits until the status of the service on a host contains text.
+func (s *service) awaitStatus(text string) {
+	wait.Until(s.t, text, func() bool {
+		_, output := s.dewar("status", s.name)
+		return strings.Contains(output, text)
+	})
 }
 
 func (s *service) forgetWork() { must(s.t, os.WriteFile(filepath.Join(s.shared, "work"), nil, 0o644)) }

@@ -2,6 +2,8 @@ package deployments
 
 import (
 	"cmp"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"golang.org/x/sync/errgroup"
@@ -31,6 +33,18 @@ type brokenRow struct {
 	hostOnly      bool
 }
 
+type changeRow struct {
+	name     string
+	previous release
+	release  release
+	options  options
+	want     outcome
+
+	// awaited is a text in the status of the previous task. If it is set, the file $SHARED/outage is
+	// created, and the replacement begins when the text appears.
+	awaited string
+}
+
 // options are the settings of a deployment: flags on a host, and the job's fields in a cluster.
 type options struct {
 	watch   string // default: 2s
@@ -45,6 +59,7 @@ type outcome struct {
 	status  int
 	works   string // the version that does work afterward; "" if none does
 	warning bool   // the command must print one
+	message string // the command must print it
 }
 
 // maxConcurrent is the number of services that are deployed side by side. They mostly wait, so
@@ -69,6 +84,9 @@ func TestReleases(t *testing.T) {
 			t.Run(name, func(t *testing.T) { test(newService(t, p)) })
 			return nil
 		})
+	}
+	for _, row := range changes {
+		start("tree/host/change/"+row.name, treeHost, row.test)
 	}
 	for _, row := range broken {
 		start("tree/host/"+row.name+"/first", treeHost, row.first(row.host))
@@ -104,4 +122,13 @@ func (row brokenRow) replacement(want outcomes) func(*service) {
 		s.deploy("1", cmp.Or(row.previous, server), options{}, outcome{works: "1"})
 		s.deploy("2", row.release, row.options, want.replacement)
 	}
+}
+
+func (row changeRow) test(s *service) {
+	s.deploy("1", row.previous, options{watch: "0"}, outcome{works: "1"})
+	if row.awaited != "" {
+		must(s.t, os.WriteFile(filepath.Join(s.shared, "outage"), nil, 0o644))
+		s.awaitStatus(row.awaited)
+	}
+	s.deploy("2", row.release, row.options, row.want)
 }
