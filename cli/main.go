@@ -39,6 +39,7 @@ func Main(argv []string, build BuildInfo) int {
 		return worker.Main(args[1:], map[string]worker.Operation{
 			manage.RestartOperation:     &manage.Restart{},
 			manage.BootOperation:        &manage.Boot{},
+			hostdeploy.RestoreOperation: &hostdeploy.Restoration{},
 			hostdeploy.UndoOperation:    &hostdeploy.Undo{},
 			hostdeploy.ReplaceOperation: &hostdeploy.Replacement{},
 		})

@@ -24,6 +24,7 @@ type Pending struct {
 	aside   task.Dir // where SetAside moves it
 	undo    *Undo    // nil unless the task is being replaced
 	lock    *filelock.RecordLock
+	file    fs.FileInfo // identifies the mark; see TakenOver
 }
 
 // MarkPending marks a task until Close is called or this process exits.
@@ -32,7 +33,17 @@ func MarkPending(dir task.Dir) (*Pending, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Pending{Dir: dir, current: dir, aside: task.Dir(partialName(string(dir))), lock: lock}, nil
+	file, _ := os.Lstat(dir.PendingStart()) // nil if it is already canceled
+	return &Pending{Dir: dir, current: dir, aside: task.Dir(partialName(string(dir))), lock: lock, file: file}, nil
+}
+
+// TakeOverPending is like MarkPending, but first cancels the mark of any other process. The caller must
+// hold LockSwitch.
+func TakeOverPending(dir task.Dir) (*Pending, error) {
+	if err := CancelPending(dir); err != nil {
+		return nil, err
+	}
+	return MarkPending(dir)
 }
 
 // CancelPending cancels the start that was to follow the stop of a task, if any.
@@ -53,7 +64,16 @@ func (p *Pending) Canceled() bool {
 		return false
 	}
 	_, err := os.Lstat(p.current.PendingStart())
-	return errors.Is(err, fs.ErrNotExist)
+	return errors.Is(err, fs.ErrNotExist) || p.TakenOver()
+}
+
+// TakenOver reports whether another process has replaced the mark with its own. p may be nil.
+func (p *Pending) TakenOver() bool {
+	if p == nil {
+		return false
+	}
+	file, err := os.Lstat(p.current.PendingStart())
+	return err == nil && !os.SameFile(file, p.file)
 }
 
 // SetAside frees the ID of a finished task by giving its directory a temporary name. The error is a
@@ -96,7 +116,7 @@ func (p *Pending) Close() error {
 		return nil
 	}
 	if p.current == p.Dir || p.undo.Exists() {
-		return errors.Join(CancelPending(p.current), p.lock.Close())
+		return errors.Join(p.removeMark(), p.lock.Close())
 	}
 	root, err := os.OpenRoot(filepath.Dir(string(p.Dir)))
 	if err == nil {
@@ -106,6 +126,15 @@ func (p *Pending) Close() error {
 		err = fmt.Errorf(`a directory of task %s is left for "dewar gc": %w`, filepath.Base(string(p.Dir)), err)
 	}
 	return errors.Join(err, p.lock.Close())
+}
+
+// removeMark removes the mark, unless it has been taken over. The caller must not hold LockSwitch.
+func (p *Pending) removeMark() error {
+	defer LockSwitch(filepath.Dir(string(p.Dir)))()
+	if p.TakenOver() {
+		return nil
+	}
+	return CancelPending(p.current)
 }
 
 // checkNotPending returns a *filelock.HeldError if another process has marked the task.

@@ -30,13 +30,17 @@ func HostSecretsDir() string {
 	return cmp.Or(os.Getenv("DEWAR_SECRETS"), settings.Value("secrets"), sandbox.DefaultSecretsDir)
 }
 
-// CheckSecrets reads the secrets of every process of a new task as the shim will, and returns the errors.
+// CheckSecrets reads the secrets of every process of a task as the shim will, and returns the errors.
 func CheckSecrets(l *task.Launch) error {
+	dir, err := secretsDir(&l.Task)
+	if err != nil {
+		return err
+	}
 	var errs []error
 	for i := range l.Task.Processes {
 		p := &l.Task.Processes[i]
 		spec := protocol.Spec{UID: os.Geteuid(), GID: os.Getegid()}
-		err := sandbox.AddSecrets(&spec, l.SecretsDir, l, p)
+		err := sandbox.AddSecrets(&spec, dir, l, p)
 		if err == nil {
 			var files []int
 			_, files, err = spawn.SecretEnv(&spec, 0)

@@ -29,7 +29,7 @@ func StartOver(dir task.Dir, l *task.Launch) error {
 	return replaceJournal(dir, true, func(m *machine.Machine, now machine.Instant) ([]machine.Record, error) {
 		records, err := m.StartOver(now)
 		if err == nil {
-			err = checkPortsFree(l)
+			err = checkPortsFree(l, nil)
 		}
 		if err != nil {
 			return nil, &CannotStartError{err}
@@ -48,6 +48,25 @@ func Restore(dir task.Dir, note string) error {
 		}
 		return records, prepareReturn(dir, m)
 	})
+}
+
+// CheckRestore returns an error if a task has lost something that it requires to start again. The ports of
+// replaced, which may be nil, count as free.
+func CheckRestore(v *taskdir.View, replaced *task.Launch) error {
+	var freedPorts map[int]int
+	if replaced != nil {
+		freedPorts = replaced.Forwards()
+	}
+	errs := []error{checkPortsFree(v.Launch, freedPorts), CheckSecrets(v.Launch)}
+	for _, name := range slices.Sorted(maps.Keys(v.Launch.Images)) {
+		if _, err := os.Stat(v.Launch.Images[name].Path); err != nil {
+			errs = append(errs, fmt.Errorf("find image %s: %w", name, err))
+		}
+	}
+	if v.Finished() { // otherwise a final process may just have started
+		errs = append(errs, checkRunsRecorded(v.Dir, v.State))
+	}
+	return errors.Join(errs...)
 }
 
 // Reinstate is like Restore, but leaves the task waiting to be resumed.
@@ -111,12 +130,13 @@ func checkRunsRecorded(dir task.Dir, state machine.State) error {
 	return nil
 }
 
-func checkPortsFree(l *task.Launch) error {
+// checkPortsFree returns an error if a port of l is in use, other than the keys of ignored.
+func checkPortsFree(l *task.Launch, ignored map[int]int) error {
 	if l.Task.Isolation.Enabled() && l.Task.Isolation.Network == task.NetworkNone {
 		return nil
 	}
 	for _, port := range slices.Sorted(maps.Keys(l.Forwards())) {
-		if portInUse(port) {
+		if _, isIgnored := ignored[port]; !isIgnored && portInUse(port) {
 			return fmt.Errorf("port %d is in use", port)
 		}
 	}

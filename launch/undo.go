@@ -50,6 +50,37 @@ func (p *Pending) PrepareUndo(name string, next *task.Launch) *Undo {
 	return p.undo
 }
 
+// RedirectUndo makes the undo files of a name lead to the task in dir, to which a user goes back. current
+// is the task of that name that is active or waits to be resumed, or nil. If it is another task, its undo
+// file becomes the only one, so that a stop of that task leaves none.
+func RedirectUndo(dir task.Dir, name string, current *taskdir.View) error {
+	id := filepath.Base(string(dir))
+	redirect := func(u *Undo) error {
+		u.Previous = id
+		u.Aside = partialName(id)
+		return u.overwrite()
+	}
+	var onlyPath string
+	if current != nil && current.Dir != dir {
+		onlyPath = current.Launch.UndoFile(dir)
+		if err := redirect(&Undo{Version: undoVersion, Name: name, Next: current.ID, Path: onlyPath}); err != nil {
+			return err
+		}
+	}
+	undos, _ := ListUndos(filepath.Dir(string(dir))) // a damaged file starts nothing
+	var errs []error
+	for _, u := range undos {
+		switch {
+		case u.Name != name || u.Path == onlyPath:
+		case onlyPath != "" || u.Next == id:
+			errs = append(errs, u.Remove())
+		case u.Previous != id:
+			errs = append(errs, redirect(u))
+		}
+	}
+	return errors.Join(errs...)
+}
+
 // ReadUndo reads an undo file.
 func ReadUndo(path string) (*Undo, error) {
 	const maxSize = 4096
@@ -183,6 +214,10 @@ func (u *Undo) Write() error {
 	if u == nil || u.Exists() {
 		return nil
 	}
+	return u.overwrite()
+}
+
+func (u *Undo) overwrite() error {
 	data, err := json.Marshal(u)
 	if err == nil {
 		err = safefile.Replace(u.Path, data, 0o600, safefile.Sync)

@@ -234,10 +234,8 @@ func (v *View) Condition() string {
 
 // ResumeAdvice says what "dewar resume" does for a task that a host shutdown has stopped.
 func (v *View) ResumeAdvice() string {
-	if v.Launch != nil {
-		if _, err := os.Lstat(v.Launch.UndoFile(v.Dir)); err == nil {
-			return fmt.Sprintf(`its deployment was interrupted, so "dewar resume %s" starts the previous version`, v.ID)
-		}
+	if v.hasUndoFile() {
+		return fmt.Sprintf(`its deployment was interrupted, so "dewar resume %s" starts the previous version`, v.ID)
 	}
 	return fmt.Sprintf(`run "dewar resume %s" to restart the task`, v.ID)
 }

@@ -83,9 +83,14 @@ func (s *IOStreams) ProcessOutput() (w io.Writer, flush func() error) {
 }
 
 // IsStdoutTTY reports whether stdout is a terminal.
-func (s *IOStreams) IsStdoutTTY() bool {
-	out, ok := s.Out.(*os.File)
-	return ok && term.IsTerminal(int(out.Fd()))
+func (s *IOStreams) IsStdoutTTY() bool { return isTerminal(s.Out) }
+
+// IsStderrTTY reports whether stderr is a terminal.
+func (s *IOStreams) IsStderrTTY() bool { return isTerminal(s.ErrOut) }
+
+func isTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
 }
 
 // Terminal returns stdout if both it and stdin are terminals.

@@ -22,8 +22,8 @@ var errFailedWatch = errors.New("if the task is meant to fail at first, such as 
 
 // confirm holds the trial of the new task, and returns nil if the release is accepted. ready is the
 // view in which the task was first ready or successful.
-func (r *Replacement) confirm(ctx context.Context, ready *taskdir.View, deadline time.Time) error {
-	t := &trial{id: ready.ID, watchLength: r.Watch, deadline: deadline, replacesServer: r.Baseline.Serving}
+func (r *Replacement) confirm(ctx context.Context, ready *taskdir.View) error {
+	t := &trial{id: ready.ID, watchLength: r.Watch, deadline: r.deadline, replacesServer: r.Baseline.Serving}
 	verdict, v := r.awaitVerdict(t, ready)
 	if verdict == abandoned {
 		return r.reportStopped(ctx, v)
@@ -54,11 +54,12 @@ func (r *Replacement) confirm(ctx context.Context, ready *taskdir.View, deadline
 // awaitVerdict observes the task, beginning with v, until the trial has a verdict. It also returns
 // the last view.
 func (r *Replacement) awaitVerdict(t *trial, v *taskdir.View) (verdict, *taskdir.View) {
+	defer r.reportWait(v.Dir, r.trialOutlook)()
 	ob := &observer{
 		baseline:     r.Baseline,
 		periodic:     len(r.Periodic) > 0,
 		timeout:      r.Timeout,
-		canUndo:      func() bool { return r.Restorable && !r.previous.Canceled() },
+		canUndo:      r.canUndo,
 		seenFailures: make(map[string]int),
 	}
 	t.begin(ob.observe(v))

@@ -11,9 +11,13 @@ import (
 // DefaultAtomicTimeout is the default Timeout of an atomic deployment.
 const DefaultAtomicTimeout = 10 * time.Minute
 
-// Deployer performs one deployment. Only its Options are sent to the worker.
+// Deployer performs one deployment. Its pointers are not sent to the worker.
 type Deployer struct {
 	Options
+
+	// Replace and GoBack set these two.
+	Replaces   bool   // waits print their progress even without a terminal
+	PreviousID string // the task that a user can go back to, or ""
 
 	IO         *cmdutil.IOStreams `json:"-"`
 	Finder     *tasks.Finder      `json:"-"`

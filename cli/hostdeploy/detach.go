@@ -25,6 +25,7 @@ type detachResult struct {
 	ID        string         `json:"id"`
 	Directory string         `json:"directory"`
 	Ports     map[string]int `json:"ports"`
+	Previous  string         `json:"previous,omitempty"` // see Deployer.PreviousID
 }
 
 // Detach waits until the task is active and prints its ID. With --wait, it then waits
@@ -35,7 +36,7 @@ func (d *Deployer) Detach(ctx context.Context, l task.Launch, dir task.Dir, spec
 	if err := d.reportActive(ctx, l, dir, specifiedPorts); err != nil || !d.Wait {
 		return err
 	}
-	_, err := d.waitReady(ctx, dir, occupiedPorts)
+	_, err := d.waitReady(ctx, dir, occupiedPorts, tasks.TimeoutAdvice(ctx))
 	return err
 }
 
@@ -62,16 +63,19 @@ func (d *Deployer) reportActive(ctx context.Context, l task.Launch, dir task.Dir
 		}
 	}
 	if d.JSON {
-		return d.IO.PrintJSON(detachResult{l.ID, string(dir), l.Ports})
+		return d.IO.PrintJSON(detachResult{ID: l.ID, Directory: string(dir), Ports: l.Ports, Previous: d.PreviousID})
 	}
 	d.PrintAssignedPorts(l, specifiedPorts)
 	return d.IO.Printf("%s\n", l.ID)
 }
 
 // waitReady returns the view in which the task is ready or has succeeded. If the task fails or enters
-// a crash loop instead, it prints the cause and returns an error without a message.
-func (d *Deployer) waitReady(ctx context.Context, dir task.Dir, occupiedPorts string) (*taskdir.View, error) {
+// a crash loop instead, it prints the cause and returns an error without a message. For outlook,
+// see reportWait.
+func (d *Deployer) waitReady(ctx context.Context, dir task.Dir, occupiedPorts string, outlook func() []string) (*taskdir.View, error) {
+	stopReporting := d.reportWait(dir, outlook)
 	v, err := d.Controller.WaitReady(ctx, dir)
+	stopReporting()
 	if err != nil {
 		return nil, err
 	}

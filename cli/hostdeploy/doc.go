@@ -1,5 +1,6 @@
 // Package hostdeploy replaces a task on this host with a new one, for "dewar run --replace". It also
-// waits for a task that "dewar run --detach" has started.
+// waits for a task that "dewar run --detach" has started, and goes back to an earlier task for
+// "dewar start --replace" (go_back.go, restoration.go).
 //
 // # Terms
 //
@@ -51,8 +52,9 @@
 //	  task. Without Atomic, wait for the new   file and the marks, and unlocked the name.
 //	  one (detach.go).
 //
-// Another replacement or a restart of the task waits for the lock of the name. ReplaceInForeground only
-// prepares, stops and creates, without a lock, a worker or an undo.
+// Another replacement or a restart of the task waits for the lock of the name, whereas a Restoration
+// interrupts its holder as "dewar stop" does. ReplaceInForeground only prepares,
+// stops and creates, without a lock, a worker or an undo.
 //
 // An undo gives the previous task its sandbox and ports back, but not the data that its volumes had. Its
 // steps, such as a migration, run again. One that now fails despite its retries only causes a warning.

@@ -16,13 +16,13 @@ func (d *Deployer) ReplaceInForeground(ctx context.Context, request launch.Reque
 		if err := d.Images.PopulateSandbox(ctx, partial, l); err != nil {
 			return err
 		}
-		return d.stopForGood(ctx, request.Root, request.ID, l.Task.Name) // last, so that it keeps running if a download fails
+		return d.stopForGood(ctx, request, &l) // last, so that it keeps running if a download fails
 	})
 }
 
 // stopForGood stops the previous task, if there is one. If the new task reuses its ID, it also removes it.
-func (d *Deployer) stopForGood(ctx context.Context, root, id, name string) error {
-	dir, err := d.findPrevious(ctx, root, id, name)
+func (d *Deployer) stopForGood(ctx context.Context, request launch.Request, l *task.Launch) error {
+	dir, err := d.findPrevious(ctx, request.Root, request.ID, l.Task.Name)
 	if err != nil || dir == "" {
 		return err
 	}
@@ -33,10 +33,11 @@ func (d *Deployer) stopForGood(ctx context.Context, root, id, name string) error
 	if err := tasks.CheckSpace(v); err != nil {
 		return err
 	}
+	d.reportChangedPorts(v, l, request.Ports)
 	if err := d.Controller.Stop(ctx, dir, replaceReason); err != nil {
 		return err
 	}
-	if id == "" {
+	if request.ID == "" {
 		d.printOldSandbox(dir)
 		return nil
 	}

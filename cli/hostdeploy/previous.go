@@ -21,7 +21,8 @@ import (
 // choosePrevious records in r which task is to be replaced, and everything about it that the stop would
 // change. It returns an error if the disk is full, if this command runs inside that task, or if an atomic
 // deployment could not start it again.
-func (d *Deployer) choosePrevious(ctx context.Context, r *Replacement, request launch.Request, name string) (err error) {
+func (d *Deployer) choosePrevious(ctx context.Context, r *Replacement, request launch.Request, l *task.Launch) (err error) {
+	name := l.Task.Name
 	r.Previous, err = d.findPrevious(ctx, request.Root, request.ID, name)
 	if err != nil || r.Previous == "" {
 		return err
@@ -47,7 +48,14 @@ func (d *Deployer) choosePrevious(ctx context.Context, r *Replacement, request l
 	r.Restorable = !isStoppedForGood(v) && v.Quarantine == nil && ownerErr == nil
 	r.Handover = launch.HandoverFrom(request.Root, v)
 	r.Baseline = newBaseline(v)
-	return tasks.CheckOutside(v)
+	if r.Restorable && !r.ReusesID {
+		r.PreviousID = v.ID
+	}
+	if err := tasks.CheckOutside(v); err != nil {
+		return err
+	}
+	d.reportChangedPorts(v, l, request.Ports)
+	return nil
 }
 
 // isStoppedForGood reports whether something other than a host shutdown has asked a task to stop.
@@ -62,7 +70,7 @@ func isStoppedForGood(v *taskdir.View) bool {
 // is active or else waits to be resumed. If there is none, it returns "" and points to the last
 // sandbox of that name.
 func (d *Deployer) findPrevious(ctx context.Context, root, id, name string) (task.Dir, error) {
-	if stopping, _ := scope.SystemStopping(ctx); stopping { // without an answer from systemd, assume that it is not
+	if isHostStopping(ctx) {
 		return "", cmdutil.ConflictError(errors.New("the host is shutting down, so nothing was replaced; deploy again after the boot"))
 	}
 	if err := d.settleEarlierReplacements(root, id, name); err != nil {
@@ -71,10 +79,7 @@ func (d *Deployer) findPrevious(ctx context.Context, root, id, name string) (tas
 	if id != "" {
 		return FindByID(root, id)
 	}
-	dir, err := taskdir.Locations{Root: root}.Active(name)
-	if _, ambiguous := errors.AsType[*taskdir.NotFoundError](err); ambiguous { // Active returns it only for several matches
-		return "", cmdutil.UsageError(fmt.Errorf(`%w; stop all but one with "dewar kill"`, err))
-	}
+	dir, err := findActive(root, name)
 	if err != nil {
 		return "", err
 	}
@@ -96,6 +101,20 @@ func (d *Deployer) findPrevious(ctx context.Context, root, id, name string) (tas
 		d.printOldSandbox(newest)
 	}
 	return "", err
+}
+
+func isHostStopping(ctx context.Context) bool {
+	stopping, _ := scope.SystemStopping(ctx) // without a response from systemd, assume that it is not
+	return stopping
+}
+
+// findActive returns the only active task with a name, or "" if there is none.
+func findActive(root, name string) (task.Dir, error) {
+	dir, err := taskdir.Locations{Root: root}.Active(name)
+	if _, ambiguous := errors.AsType[*taskdir.NotFoundError](err); ambiguous { // Active returns it only for several matches
+		return "", cmdutil.UsageError(fmt.Errorf(`%w; stop all but one with "dewar kill"`, err))
+	}
+	return dir, err
 }
 
 // FindByID returns the directory of the task with exactly this ID, or "" if id is empty or

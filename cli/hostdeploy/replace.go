@@ -12,11 +12,13 @@ import (
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/view/taskview"
 )
 
 // Replace implements --detach --replace. It does everything that can fail while the previous
 // task still serves, and leaves the rest to a worker.
 func (d *Deployer) Replace(ctx context.Context, request launch.Request, l task.Launch, programs launch.Programs) error {
+	d.Replaces = true
 	r := &Replacement{
 		Deployer:   *d,
 		Root:       request.Root,
@@ -43,11 +45,15 @@ func (d *Deployer) Replace(ctx context.Context, request launch.Request, l task.L
 		if err != nil {
 			return err
 		}
-		return d.choosePrevious(ctx, r, request, l.Task.Name)
+		return d.choosePrevious(ctx, r, request, &l)
 	})
 	if err != nil {
 		return err
 	}
+	if r.PreviousID != "" {
+		d.IO.Logf("replacing task %s; %s", r.PreviousID, taskview.GoBackAdvice(r.PreviousID, d.Finder.Flags()))
+	}
+	defer r.reportInterrupt("the deployment")()
 	result := &r.result
 	err = worker.Call(d.IO, ReplaceOperation, r, result, locks...)
 	if result.Restored && d.Atomic {
@@ -56,7 +62,7 @@ func (d *Deployer) Replace(ctx context.Context, request launch.Request, l task.L
 	if err != nil || d.Atomic {
 		return err
 	}
-	err = d.Detach(ctx, l, result.Dir, request.Ports, result.OccupiedPorts)
+	err = r.Detach(ctx, l, result.Dir, request.Ports, result.OccupiedPorts)
 	if err == nil && d.Wait {
 		d.syncSteps(result.Dir)
 	}
@@ -80,6 +86,7 @@ func (d *Deployer) syncSteps(dir task.Dir) {
 
 // lockNames locks the names of the new task and, with --task-id, of the task with that ID.
 func (d *Deployer) lockNames(request launch.Request, name string) (locks []*os.File, err error) {
+	d.reportEarlierDeployment(request, name)
 	names := []string{name}
 	if dir, _ := FindByID(request.Root, request.ID); dir != "" { // choosePrevious reports errors
 		if v, err := tasks.Read(dir); err == nil && v.Launch != nil {

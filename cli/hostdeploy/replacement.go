@@ -9,6 +9,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -52,6 +53,7 @@ type Replacement struct {
 	launch         task.Launch
 	previous, next *launch.Pending // the marks; nil while there is no such task
 	undoFile       *launch.Undo    // nil unless Restorable
+	deadline       time.Time       // when Timeout expires; only with Atomic
 	result         replacementResult
 }
 
@@ -70,10 +72,15 @@ func (r *Replacement) Run(ctx context.Context, streams *cmdutil.IOStreams) (any,
 	r.Finder = &tasks.Finder{Root: r.RootFlag, Getenv: os.Getenv}
 	r.Controller = &tasks.Controller{IO: streams, Getenv: os.Getenv}
 	err := r.replace(ctx)
-	if err != nil && r.needsUndoAfterBoot() {
+	switch {
+	case r.previous.TakenOver() || r.next.TakenOver(): // the undo file now belongs to a Restoration
+		streams.Logf("the deployment was canceled, because another command is going back to an earlier task")
+	case err != nil && r.needsUndoAfterBoot():
 		streams.Logf("the host is shutting down; the deployment will be undone after the boot")
-	} else if removeErr := r.undoFile.Remove(); removeErr != nil { // before the result is reported
-		err = errors.Join(err, removeErr)
+	default:
+		if removeErr := r.undoFile.Remove(); removeErr != nil { // before the result is reported
+			err = errors.Join(err, removeErr)
+		}
 	}
 	for _, p := range []*launch.Pending{r.next, r.previous} {
 		if err := p.Close(); err != nil {
@@ -86,6 +93,9 @@ func (r *Replacement) Run(ctx context.Context, streams *cmdutil.IOStreams) (any,
 	}
 	return r.result, err
 }
+
+// canUndo reports whether there is a previous task to start again.
+func (r *Replacement) canUndo() bool { return r.Restorable && !r.previous.Canceled() }
 
 // needsUndoAfterBoot reports whether a shutdown has interrupted the replacement. Like a user's stop, it
 // cancels a mark, but it leaves the undo file.
@@ -138,6 +148,9 @@ func (r *Replacement) stopPrevious(ctx context.Context) (err error) {
 	}
 	defer staged.Close() // an error must not prevent the start
 	r.previous, err = launch.MarkPending(r.Previous)
+	if _, held := errors.AsType[*filelock.HeldError](err); held { // only a Restoration marks without the lock of the name
+		return cmdutil.ConflictError(fmt.Errorf("%w: another command is going back to an earlier task", tasks.ErrStartCanceled))
+	}
 	if err != nil {
 		return err
 	}
@@ -147,7 +160,7 @@ func (r *Replacement) stopPrevious(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	err = r.Controller.StopPending(ctx, r.previous, replaceReason, false)
+	err = stopWithProgress(ctx, r.Controller, r.previous, replaceReason, r.goBackAdvice()...)
 	if err != nil || !r.ReusesID { // a task that keeps its directory can finish its notifications
 		return err
 	}
@@ -169,6 +182,13 @@ func (r *Replacement) startNext(ctx context.Context) error {
 	if r.Wait {
 		r.result.OccupiedPorts = why.OccupiedPorts(dir, &r.launch)
 	}
+	r.deadline = time.Now().Add(r.Timeout)
+	if r.Atomic && r.Restorable {
+		undo := taskdir.PendingUndo{Previous: r.PreviousID, Deadline: r.deadline}
+		if err := undo.Write(dir); err != nil {
+			r.IO.Debugf("%v", err) // it is only for display
+		}
+	}
 	next, err := launch.MarkPending(dir)
 	if err == nil {
 		err = launch.MoveToCtl(dir, r.launch.Groups, r.CommandPID)
@@ -187,12 +207,11 @@ func (r *Replacement) startNext(ctx context.Context) error {
 // awaitSuccess returns an error unless the new task becomes ready in time and passes its trial. The
 // cause is either printed or part of the error.
 func (r *Replacement) awaitSuccess(ctx context.Context) error {
-	deadline := time.Now().Add(r.Timeout)
-	v, err := r.awaitReady(ctx, deadline)
+	v, err := r.awaitReady(ctx)
 	if err != nil || v.Launch == nil {
 		return err
 	}
-	if err := r.confirm(ctx, v, deadline); err != nil {
+	if err := r.confirm(ctx, v); err != nil {
 		return err
 	}
 	r.syncSteps(v.Dir)
@@ -200,12 +219,12 @@ func (r *Replacement) awaitSuccess(ctx context.Context) error {
 }
 
 // awaitReady returns the view in which the new task is first ready or has succeeded.
-func (r *Replacement) awaitReady(ctx context.Context, deadline time.Time) (v *taskdir.View, err error) {
-	ctx, cancel := context.WithDeadline(ctx, deadline)
+func (r *Replacement) awaitReady(ctx context.Context) (v *taskdir.View, err error) {
+	ctx, cancel := context.WithDeadline(ctx, r.deadline)
 	defer cancel()
 	err = r.reportActive(ctx, r.launch, r.result.Dir, r.Ports)
 	if err == nil {
-		v, err = r.waitReady(ctx, r.result.Dir, r.result.OccupiedPorts)
+		v, err = r.waitReady(ctx, r.result.Dir, r.result.OccupiedPorts, r.readyOutlook)
 	}
 	if err == nil || ctx.Err() == nil {
 		return v, err

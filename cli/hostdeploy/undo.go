@@ -38,7 +38,7 @@ func (r *Replacement) undo(ctx context.Context, cause error) error {
 	if errors.Is(cause, errFailedWatch) {
 		reason = "failed its watch"
 	}
-	err := r.Controller.StopPending(ctx, r.next, reason+", so the deployment was undone", false)
+	err := stopWithProgress(ctx, r.Controller, r.next, reason+", so the deployment was undone")
 	if err == nil {
 		err = r.restorePrevious(ctx)
 	}
@@ -71,24 +71,32 @@ func (r *Replacement) restorePrevious(ctx context.Context) error {
 		return nil
 	}
 	controller := r.Controller.WithIO(r.IO.Redirect(r.IO.ErrOut, r.IO.ErrOut))
-	if err := controller.StopSupervisor(ctx, r.Previous); err != nil { // with ReusesID, that is the new task's
+	note := fmt.Sprintf("the deployment of task %s failed, and was undone", r.launch.ID)
+	err := restore(ctx, controller, r.previous, r.next, note, r.previous, r.next)
+	r.result.Restored = err == nil
+	return err
+}
+
+// restore starts a finished task again, unless one of the marks is canceled. next, which may be nil, is a
+// task that may have taken its ID. note explains the start to users.
+func restore(ctx context.Context, c *tasks.Controller, previous, next *launch.Pending, note string, marks ...*launch.Pending) error {
+	dir := previous.Dir
+	if err := c.StopSupervisor(ctx, dir); err != nil { // if the ID is reused, that is the next task's
 		return err
 	}
-	note := fmt.Sprintf("the deployment of task %s failed, and was undone", r.launch.ID)
-	restore := func() error {
-		if err := putBack(ctx, controller, r.previous, r.next); err != nil {
+	activate := func() error {
+		if err := putBack(ctx, c, previous, next); err != nil {
 			return err
 		}
-		return controller.RetryWhileLocked(ctx, r.Previous, func() error { return launch.Restore(r.Previous, note) })
+		return c.RetryWhileLocked(ctx, dir, func() error { return launch.Restore(dir, note) })
 	}
-	err := controller.RetryWhileFull(ctx, func() error { return tasks.Switch(r.Root, restore, r.previous, r.next) })
+	err := c.RetryWhileFull(ctx, func() error { return tasks.Switch(filepath.Dir(string(dir)), activate, marks...) })
 	if err == nil {
-		err = controller.Resume(ctx, []task.Dir{r.Previous}, tasks.BootTimeout, false)
+		err = c.Resume(ctx, []task.Dir{dir}, tasks.BootTimeout, false)
 	}
 	if err != nil {
-		return fmt.Errorf("start task %s again: %w", filepath.Base(string(r.Previous)), err)
+		return fmt.Errorf("start task %s again: %w", filepath.Base(string(dir)), err)
 	}
-	r.result.Restored = true
 	return nil
 }
 
@@ -132,10 +140,14 @@ func (d *Deployer) awaitRestored(ctx context.Context, dir task.Dir) bool {
 // waitReadyAfterUndo is WaitReady with the timeout of an undo. The retries of steps must not use that up.
 // If there were any, the task gets the time for beginning them, and the timeout again for the last ones.
 func (d *Deployer) waitReadyAfterUndo(ctx context.Context, dir task.Dir) (*taskdir.View, error) {
+	waitReady := func(ctx context.Context) (*taskdir.View, error) {
+		defer d.reportWait(dir, tasks.TimeoutAdvice(ctx))()
+		return d.Controller.WaitReady(ctx, dir)
+	}
 	timeout := max(d.Timeout, minRestoreTimeout)
 	first, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	v, err := d.Controller.WaitReady(first, dir)
+	v, err := waitReady(first)
 	if err == nil || first.Err() == nil {
 		return v, err
 	}
@@ -145,7 +157,7 @@ func (d *Deployer) waitReadyAfterUndo(ctx context.Context, dir task.Dir) (*taskd
 	}
 	second, cancel := context.WithTimeout(ctx, timeout+time.Duration(retried)*time.Duration(machine.StepRetryTime))
 	defer cancel()
-	return d.Controller.WaitReady(second, dir)
+	return waitReady(second)
 }
 
 // countRetriedSteps returns how many steps have been given a retry since a task started over.

@@ -116,6 +116,8 @@ func (o *statusOptions) show(queries []string) error {
 		now := taskdir.Now()
 		s := taskview.NewStatus(v, time.Unix(0, now.Wall))
 		s.OutdatedSecrets = v.OutdatedSecrets()
+		s.PendingUndo = v.ReadPendingUndo()
+		s.CommandFlags = o.finder.Flags()
 		describe := s.Text
 		if o.thermos {
 			describe = s.ThermosText

@@ -73,7 +73,12 @@ func (o *waitOptions) run(ctx context.Context, queries []string) error {
 	errs := make([]error, len(dirs))
 	var wg sync.WaitGroup
 	for i, dir := range dirs {
-		wg.Go(func() { views[i], errs[i] = wait(ctx, dir) })
+		wg.Go(func() {
+			if o.ready && o.io.IsStderrTTY() { // cron would mail the output
+				defer tasks.ReportProgress(o.io, dir, tasks.TimeoutAdvice(ctx))()
+			}
+			views[i], errs[i] = wait(ctx, dir)
+		})
 	}
 	wg.Wait()
 	code := cmdutil.ExitSuccess

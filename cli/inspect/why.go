@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -73,7 +74,16 @@ func (o *whyOptions) run(args []string) error {
 			return err
 		}
 	}
-	return o.print(why.Explain(v, process, why.TaskAndHost))
+	return o.print(o.explain(v, process))
+}
+
+// explain is why.Explain with the task's pending undo, which the worker of a deployment cannot read.
+func (o *whyOptions) explain(v *taskdir.View, process string) why.Explanation {
+	e := why.Explain(v, process, why.TaskAndHost)
+	if u := v.ReadPendingUndo(); u != nil {
+		e.Details = append(e.Details, why.Detail{Label: "undo", Text: taskview.DescribePendingUndo(u, time.Now(), o.finder.Flags())})
+	}
+	return e
 }
 
 func (o *whyOptions) explainFailing() error {
@@ -92,7 +102,7 @@ func (o *whyOptions) explainFailing() error {
 		return nil
 	}
 	sorting.Stable(failing, taskview.WorstFirst)
-	explanations, readErr := explainTasks(failing[:min(len(failing), maxExplanations)])
+	explanations, readErr := o.explainTasks(failing[:min(len(failing), maxExplanations)])
 	for i, e := range explanations {
 		if i > 0 && !o.json {
 			if err := o.io.Printf("\n"); err != nil {
@@ -112,7 +122,7 @@ func (o *whyOptions) explainFailing() error {
 
 // explainTasks explains tasks up to the first that cannot be read. It works concurrently, because
 // each explanation may wait to measure CPU usage.
-func explainTasks(statuses []taskview.Status) (explanations []*why.Explanation, err error) {
+func (o *whyOptions) explainTasks(statuses []taskview.Status) (explanations []*why.Explanation, err error) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	for _, s := range statuses {
@@ -125,7 +135,7 @@ func explainTasks(statuses []taskview.Status) (explanations []*why.Explanation, 
 		}
 		e := new(why.Explanation)
 		explanations = append(explanations, e)
-		wg.Go(func() { *e = why.Explain(v, why.AllProcesses, why.TaskAndHost) })
+		wg.Go(func() { *e = o.explain(v, why.AllProcesses) })
 	}
 	return explanations, nil
 }

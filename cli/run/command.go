@@ -65,7 +65,8 @@ gracefully, and only if FILE is valid.
 
 --atomic waits until the new task is ready, by default for up to 10 minutes, and then watches
 it for crashes. If the release fails, the old task starts again with its sandbox and ports,
-and the exit status is 1. Changes to data are not undone.
+and the exit status is 1. Changes to data are not undone. Status 0 does not prove that the
+release works; to go back later, use "dewar start --replace".
 
 For signals, --init and --task-id, see reference/host.md in the manual.
 

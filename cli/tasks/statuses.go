@@ -76,6 +76,7 @@ func readStatuses(refs []taskdir.TaskRef, cache *statusCache, now time.Time) []t
 			s.Processes = nil
 		} else {
 			s.OutdatedSecrets = v.OutdatedSecrets()
+			s.PendingUndo = v.ReadPendingUndo()
 		}
 		if stamp != 0 && v.Settled() && survivesJSON(s) {
 			current[string(ref.Dir)] = &cachedStatus{stamp, s}

@@ -79,6 +79,12 @@ func (s Status) Note(now time.Time) string {
 	if len(unhealthy) > 0 {
 		notes = append(notes, label+AbbreviateList(unhealthy))
 	}
+	if len(s.AwaitedSteps) > 0 {
+		notes = append(notes, DescribeAwaitedSteps(s.AwaitedSteps))
+	}
+	if s.PendingUndo != nil {
+		notes = append(notes, "undo pending")
+	}
 	if wait := s.RestartWait(now); wait != "" {
 		notes = append(notes, wait)
 	}

@@ -67,6 +67,12 @@ type Status struct {
 	// the callers that show it read secrets.
 	OutdatedSecrets map[string][]string `json:"outdated_secrets,omitempty"`
 
+	AwaitedSteps []string `json:"awaited_steps,omitempty"` // see AwaitedSteps
+
+	// NewStatus leaves these two to commands.
+	PendingUndo  *taskdir.PendingUndo `json:"pending_undo,omitempty"`
+	CommandFlags string               `json:"-"` // for the command that goes back, such as " --root DIR"
+
 	Announced *string `json:"announced,omitempty"` // the task's ZooKeeper node; empty if it should be announced but is not
 
 	// HostPIDs holds the PIDs of the live runs by process, if those in Processes belong to another
@@ -84,6 +90,7 @@ func NewStatus(v *taskdir.View, now time.Time) Status {
 		Announced: v.Announced, Failing: failingProcesses(v.State.Processes, now),
 	}
 	s.Cause = Cause(v)
+	s.AwaitedSteps = AwaitedSteps(v)
 	s.Summary = v.Summary()
 	s.Health = s.healthWord(v)
 	for _, p := range s.Processes {
@@ -152,6 +159,12 @@ func (s Status) text(now machine.Instant, thermos bool) string {
 		if s.State == machine.Active {
 			fmt.Fprintf(&b, "  %s\n", text.Printable(f.String()+s.lastOutput(f.Process)))
 		}
+	}
+	if len(s.AwaitedSteps) > 0 {
+		fmt.Fprintf(&b, "  %s\n", text.Printable(DescribeAwaitedSteps(s.AwaitedSteps)))
+	}
+	if s.PendingUndo != nil {
+		fmt.Fprintf(&b, "  undo pending: %s\n", text.Printable(DescribePendingUndo(s.PendingUndo, wall, s.CommandFlags)))
 	}
 	for _, note := range s.SurvivedOOMs(wall) {
 		fmt.Fprintf(&b, "  %s\n", text.Printable(note))

@@ -197,10 +197,8 @@ func (x *explainer) addOutput(o output) {
 
 // addTails adds the output of a run to Explanation.Excerpts and, if it failed, to Tails, once.
 func (x *explainer) addTails(o output) {
-	for _, t := range x.Excerpts {
-		if t.Process == o.id.Process && t.Run == o.id.Run {
-			return
-		}
+	if x.hasExcerpt(o.id.Process, o.id.Run) {
+		return
 	}
 	for _, lines := range o.streams {
 		tail := taskview.Tail{Process: o.id.Process, Run: o.id.Run, Stream: lines[0].Stream}
@@ -212,6 +210,10 @@ func (x *explainer) addTails(o output) {
 			x.Tails = append(x.Tails, tail)
 		}
 	}
+}
+
+func (x *explainer) hasExcerpt(process string, run int) bool {
+	return slices.ContainsFunc(x.Excerpts, func(t taskview.Tail) bool { return t.Process == process && t.Run == run })
 }
 
 // addFailedTails adds the tails of a process, or of any if process is "", whose last run failed.

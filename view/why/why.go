@@ -164,6 +164,7 @@ func explainAlone(v *taskdir.View, process string, inspectHost bool, mayRead fun
 	x.explainForcedStops(process)
 	x.explainNotifications()
 	x.explainSurvivedLimits()
+	x.explainAwaitedSteps(process)
 	x.explainFullVolumes()
 	x.explainUsage()
 	if v.Finished() {

@@ -1,0 +1,113 @@
+package tasks
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/taskview"
+)
+
+const (
+	progressDelay    = 10 * time.Second // a shorter wait prints nothing
+	progressInterval = time.Second
+)
+
+// ReportProgress prints why a task keeps a command waiting: after progressDelay, and then whenever the
+// reason changes. Each reason is followed by the lines from advice, which say how the wait will end.
+// Nothing is printed once stop has returned.
+func ReportProgress(streams *cmdutil.IOStreams, dir task.Dir, advice func() []string) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		var last waitReason
+		cmdutil.Sleep(ctx, progressDelay)
+		// This process may lock a finished task, and reading that task would release the locks.
+		for ctx.Err() == nil && !taskdir.EndsFinished(dir) {
+			reason := readWaitReason(dir)
+			if reason.key != "" && reason.key != last.key {
+				lines := append([]string{text.Printable(reason.text)}, advice()...)
+				streams.Logf("%s", strings.Join(lines, "\n  "))
+				last = reason
+			}
+			cmdutil.Sleep(ctx, progressInterval)
+		}
+	})
+	return func() {
+		cancel()
+		wg.Wait()
+	}
+}
+
+// TimeoutAdvice returns the advice for a wait that only gives up at the deadline of ctx.
+func TimeoutAdvice(ctx context.Context) func() []string {
+	return func() []string {
+		deadline, ok := ctx.Deadline()
+		if !ok {
+			return []string{"waiting without a timeout"}
+		}
+		return []string{"waiting until " + taskview.DescribeDeadline(deadline, time.Now())}
+	}
+}
+
+// waitReason is why a task keeps a command waiting. The zero value means that nothing does.
+type waitReason struct {
+	text string
+	key  string // identifies the reason, without the counts and times that text may contain
+}
+
+func readWaitReason(dir task.Dir) waitReason {
+	v, err := Read(dir)
+	if err != nil || v.Finished() {
+		return waitReason{} // the wait itself reports both
+	}
+	if progress := v.StopProgress(taskdir.Now()); len(progress) > 0 {
+		return waitReason{
+			text: fmt.Sprintf("task %s is stopping: %s", v.ID, strings.Join(progress, "; ")),
+			key:  string(v.State.State),
+		}
+	}
+	summary := v.Summary()
+	if summary.Ready {
+		return findFailedProbe(v, "is ready, but")
+	}
+	reason := summary.Reason
+	if steps := taskview.AwaitedSteps(v); len(steps) > 0 && v.State.Pause == nil {
+		reason = taskview.DescribeAwaitedSteps(steps)
+	} else if failed := findFailedProbe(v, "is not ready:"); summary.Cause == health.CauseCheck && failed.key != "" {
+		return failed
+	}
+	return waitReason{text: fmt.Sprintf("task %s is not ready: %s", v.ID, reason), key: reason}
+}
+
+// findFailedProbe returns the first check whose last probe did not succeed, if any. condition is the
+// phrase between the task and that check.
+func findFailedProbe(v *taskdir.View, condition string) waitReason {
+	wholeTask := machine.ProcessState{State: machine.Running, Checks: v.State.Checks}
+	for _, p := range append([]machine.ProcessState{wholeTask}, v.State.Processes...) {
+		for _, c := range p.Checks {
+			if p.State != machine.Running || len(c.Results) == 0 {
+				continue
+			}
+			last := c.Results[len(c.Results)-1]
+			if last.Outcome == judge.OK || last.Outcome == judge.Snoozed {
+				continue
+			}
+			id := machine.CheckID{Process: p.Name, Check: c.Name}
+			return waitReason{
+				text: fmt.Sprintf("task %s %s check %s is failing: %s", v.ID, condition, id, health.Reword(last.Describe())),
+				key:  fmt.Sprint(condition, id, last.Phase, last.Code),
+			}
+		}
+	}
+	return waitReason{}
+}
