@@ -26,7 +26,7 @@ type baseline struct {
 	// had not failed.
 	Steady []string
 
-	// CrashLooping names the processes without checks that kept crashing beside that server.
+	// CrashLooping names the processes without checks that kept crashing while that server ran.
 	CrashLooping []string
 }
 
