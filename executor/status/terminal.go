@@ -110,7 +110,7 @@ func terminalMessage(m *machine.Machine, req *taskinfo.Request) string {
 			msg += "; " + phrase
 		}
 	}
-	if m.Kill != nil && !req.Plain {
+	if m.TaskState == machine.Killed && m.Kill != nil && !req.Plain {
 		msg = appendForcedStops(msg, m)
 	}
 	return msg

@@ -3,7 +3,7 @@ package health
 import "strings"
 
 // forcedStopLabel precedes each forced stop in the message of a terminal status, which schedulers of
-// all versions store and pass on. It is part of the protocol, and must not be reworded.
+// all versions store. It is part of the protocol, and must not be reworded.
 const forcedStopLabel = "; forced stop: "
 
 // AppendForcedStop adds the description of a stop that ended with SIGKILL to the otherwise complete

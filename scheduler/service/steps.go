@@ -32,6 +32,9 @@ func statusStep(t *core.Task) (e core.Step) {
 	onlyHostKnows := t.KillReason == "" && e.Message != ""
 	if n > 1 && e.Status == core.TaskKilled && !onlyHostKnows {
 		if request := t.Events[n-2]; request.Status == core.TaskKilling && request.Message != "" {
+			for _, stop := range health.ForcedStops(e.Message) {
+				request.Message = health.AppendForcedStop(stepMessage(request), stop)
+			}
 			e = request
 		}
 	}
