@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -39,7 +40,15 @@ func TestMain(m *testing.M) {
 func perform(action, value string) error {
 	switch action {
 	case "listen":
-		return listen(value)
+		return listen(value, func(http.ResponseWriter, *http.Request) {})
+	case "listen-once": // later requests fail slowly
+		var requests atomic.Int64
+		return listen(value, func(w http.ResponseWriter, _ *http.Request) {
+			if requests.Add(1) > 1 {
+				time.Sleep(time.Second)
+				w.WriteHeader(http.StatusServiceUnavailable)
+			}
+		})
 	case "sleep":
 		duration, err := time.ParseDuration(value)
 		time.Sleep(duration)
@@ -65,12 +74,12 @@ func perform(action, value string) error {
 }
 
 // listen answers HTTP requests until the app exits.
-func listen(port string) error {
+func listen(port string, handler http.HandlerFunc) error {
 	listener, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", port))
 	if err != nil {
 		return err
 	}
-	go http.Serve(listener, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	go http.Serve(listener, handler)
 	return nil
 }
 

@@ -6,7 +6,7 @@ func daemon(name, cmdline, fields string) release {
 }
 
 // sideJob fails after three seconds. Its retry is due just after the default timeout of these tests.
-const sideJob release = "{name: report, restart: always, min_duration: 2m, cmdline: app sleep=3s crash},"
+const sideJob release = "{name: report, restart: always, min_duration: 2m, cmdline: 'sleep 3; exit 1'},"
 
 var (
 	steadyServer = daemon("web", "exec app "+openPort+" work", httpCheck)
@@ -16,12 +16,12 @@ var (
 		"check: {role: readiness, interval: 500ms, timeout: 10s, initial_interval: 0s, shell: 'test ! -e $SHARED/outage'}")
 
 	// In an outage, this worker crashes four seconds after each start.
-	mailer = daemon("mail", "while sleep 4; do test ! -e $SHARED/outage || exit 1; done", "")
+	mailer = daemon("mail", "while sleep 4; do test ! -e $SHARED/outage || exit 1; done", "after: [{process: web, when: healthy}]")
 )
 
 // passesOnce returns a server that does no work, and whose check passes only its first probe.
 func passesOnce(fields string) release {
-	return "{name: web, cmdline: exec app idle, check: {timeout: 10s, shell: 'mkdir probed || ! sleep 1', " + release(fields) + "}}"
+	return "{name: web, cmdline: 'exec app listen-once={{ports.http}} idle', check: {timeout: 10s, http: {port: http, path: /}, " + release(fields) + "}}"
 }
 
 // changes replace version 1 with a different version 2, on a host.
@@ -46,14 +46,14 @@ var changes = []changeRow{
 		name:     "hotfix beside a crash loop breaks the server",
 		previous: steadyServer + mailer,
 		awaited:  "crash loop",
-		release:  "{name: web, cmdline: 'rm $SHARED/outage; exec app sleep=4s crash'}," + mailer,
+		release:  daemon("web", "rm -f $SHARED/outage; exec app "+openPort+" sleep=4s crash", httpCheck) + mailer,
 		options:  long,
 		want:     undone,
 	},
 	{
 		name:     "warm-up needs its retries",
 		previous: server,
-		release:  server + "{name: warm, max_failures: 10, cmdline: 'test $DEWAR_RUN = 3 || app sleep=7s crash'}",
+		release:  server + "{name: warm, max_failures: 10, cmdline: 'test $DEWAR_RUN = 3 || ! sleep 7'}",
 		options:  options{watch: "8s"},
 		want:     deployed,
 	},
@@ -61,14 +61,14 @@ var changes = []changeRow{
 		name:     "side job fails beside a worker that exits regularly",
 		previous: server,
 		release:  "{name: worker, restart: always, min_duration: 7s, cmdline: 'timeout 6 app work; true'}," + sideJob,
-		options:  options{watch: "10s"},
+		options:  options{watch: "15s"},
 		want:     outcome{works: "2", message: "warning: report has failed"},
 	},
 	{
 		name:     "steady worker with a long min_duration crashes",
 		previous: server + "{name: report, restart: always, min_duration: 30s, cmdline: exec app idle}",
-		release:  server + "{name: report, restart: always, min_duration: 30s, cmdline: app sleep=5s crash}",
-		options:  options{watch: "20s", timeout: "38s"},
+		release:  server + "{name: report, restart: always, min_duration: 30s, backoff: {max: 30s}, cmdline: app sleep=5s crash}",
+		options:  options{watch: "20s", timeout: "35s"},
 		want:     undone,
 	},
 	{
@@ -102,7 +102,7 @@ var changes = []changeRow{
 	{
 		name:     "probe fails just after the watch",
 		previous: server,
-		release:  passesOnce("interval: 3s, initial_interval: 0s, max_consecutive_failures: 1"),
+		release:  passesOnce("interval: 3s, initial_interval: 20s"),
 		options:  options{watch: "3s"},
 		want:     undone,
 	},
