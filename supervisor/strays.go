@@ -60,10 +60,10 @@ func (s *strayStopper) beforeStop(stop machine.Stop) {
 	}
 	run, _ := s.machine.Run(stop.RunID)
 	if s.tree() == nil {
-		s.noteSignaled(&run)
+		s.captureSignaled(&run)
 		return
 	}
-	s.noteRoots(stop.RunID)
+	s.captureRoots(stop.RunID)
 	if !run.Live() {
 		s.schedule()
 	}
@@ -74,8 +74,8 @@ func (s *strayStopper) schedule() { s.due = now().Boot + int64(strayPollInterval
 // forget discards what was noted for the previous run of a process.
 func (s *strayStopper) forget(process string) { delete(s.roots, process) }
 
-// noteRoots performs step 1, unless that has been done. An isolated run cannot leave a daemon.
-func (s *strayStopper) noteRoots(id task.RunID) {
+// captureRoots performs step 1, unless that has been done. An isolated run cannot leave a daemon.
+func (s *strayStopper) captureRoots(id task.RunID) {
 	if _, noted := s.roots[id.Process]; noted || s.launch.Task.Isolation.Enabled() {
 		return
 	}
@@ -133,7 +133,7 @@ func (s *strayStopper) poll(cgroups *taskCgroups) (emptied []task.RunID) {
 			emptied = append(emptied, latest)
 			continue
 		}
-		s.noteRoots(latest) // an earlier supervisor may have begun the stop
+		s.captureRoots(latest) // an earlier supervisor may have begun the stop
 		if len(s.roots[process]) > 0 && now().Boot >= straySignalTime(&run) && s.hasOnlyStrays(process, ids) {
 			s.signalTrees(s.roots[process], syscall.Signal(run.OrphanStop.Signal.Number()))
 			s.roots[process] = nil

@@ -18,9 +18,9 @@ import (
 // the rest to the final processes.
 const maxClearDelay = 10 * time.Second
 
-// noteSignaled notes the descendants of a run that the shim is about to signal. They become strays
+// captureSignaled notes the descendants of a run that the shim is about to signal. They become strays
 // if they outlive their parents, and must not get a second signal.
-func (s *strayStopper) noteSignaled(run *machine.Run) {
+func (s *strayStopper) captureSignaled(run *machine.Run) {
 	if s.machine.Kill == nil || run.State != machine.Running {
 		return
 	}
