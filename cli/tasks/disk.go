@@ -49,7 +49,7 @@ func CheckSpaceForProcessRestart(v *taskdir.View, process string) error {
 		if p.Name != process || run == nil || run.State != machine.Running {
 			continue
 		}
-		if isDiskFull(v) && !stopFreesSpace(v, run.Pid) {
+		if isDiskFull(v) && !stopFreesSpace(v, v.MainPID(run)) {
 			return fmt.Errorf(`the disk of %s is full, so nothing could start; process %s was not stopped; %s, or "dewar stop %s %[2]s" to stop it anyway`,
 				v.Dir, process, taskview.DiskFullFix, v.ID)
 		}

@@ -19,6 +19,7 @@ type execSlot struct {
 	cancel     context.CancelFunc
 	group      cgroup.Group  // set if the task has cgroups
 	groupReady bool          // the cgroup exists and is empty
+	fit        cgroup.Fit    // the latest memory limit of all commands
 	dying      chan struct{} // if not nil, closed when the killed processes of this slot, or of the previous one with the same name, have exited
 	released   chan struct{} // closed when the slot has released its name
 }
@@ -129,9 +130,8 @@ func (s *execSlot) attempt(deadline time.Time) Result {
 	if err != nil {
 		return s.cmd.notExecuted(err)
 	}
-	var fit cgroup.Fit
 	if s.runner.tree != nil {
-		fit, _ = s.runner.tree.FitChecks() // the previous limit is better than a skipped check or hook
+		s.fitMemory()
 		spec.Group, spec.Joins = s.group.Entry()
 	}
 	readEnd, writeEnd, err := newPipe(spec.UID, spec.GID)
@@ -159,7 +159,7 @@ func (s *execSlot) attempt(deadline time.Time) Result {
 	r.Output = out.finish()
 	s.recordExit(&r, p)
 	if !r.OK() {
-		after.recordStarvation(&r, before, fit)
+		after.recordStarvation(&r, before, s.fit)
 	}
 	return r
 }
@@ -169,14 +169,35 @@ func (s *execSlot) await(p *process, deadline time.Time) (r Result) {
 	timer := time.NewTimer(time.Until(deadline))
 	defer timer.Stop()
 	r.Exit = -1
-	select {
-	case <-p.exited:
-	case <-timer.C:
-		r.TimedOut = true
-	case <-s.ctx.Done():
-		r.Canceled = true
+	var refit <-chan time.Time
+	if s.fit.Limit > 0 && s.fit.Limit < s.runner.limits.RAM {
+		refit = time.Tick(refitInterval)
 	}
-	return r
+	for {
+		select {
+		case <-refit:
+			s.fitMemory()
+			continue
+		case <-p.exited:
+		case <-timer.C:
+			r.TimedOut = true
+		case <-s.ctx.Done():
+			r.Canceled = true
+		}
+		return r
+	}
+}
+
+// refitInterval is how often a tight memory limit is renewed while a command runs. A hook may drain
+// its server, and then need the memory that this has freed.
+const refitInterval = 100 * time.Millisecond
+
+// fitMemory limits all commands to the container's unused memory. On failure, the previous limit
+// stays, which is better than a skipped check or hook.
+func (s *execSlot) fitMemory() {
+	if fit, err := s.runner.tree.FitChecks(); err == nil {
+		s.fit = fit
+	}
 }
 
 // recordExit fills in how the main process exited, unless it was killed at the deadline or by

@@ -1,10 +1,11 @@
 package cgroup
 
 import (
-	"math"
 	"path"
 	"slices"
 	"strings"
+
+	"golang.org/x/sys/unix"
 )
 
 // Ceiling is a limit set on an ancestor of the task's cgroup. The kernel accepts a higher limit
@@ -34,14 +35,18 @@ func OwnRAMCeiling() (Ceiling, error) {
 	return lowestOwnMemoryLimit(limitReadersV1[RAM], limitReadersV2[RAM])
 }
 
-// OwnFreeSwap returns how many more bytes the cgroups of this process allow it to swap out, or
-// math.MaxInt64 if they set no limit.
-func OwnFreeSwap() (int64, error) {
-	lowest, err := lowestOwnMemoryLimit(readFreeSwapV1, readFreeSwapV2)
-	if err == nil && lowest.Dir == "" {
-		return math.MaxInt64, nil
+// OwnFreeSwap returns how many more bytes both the host and the cgroups of this process can swap out.
+func OwnFreeSwap() int64 {
+	var info unix.Sysinfo_t
+	if unix.Sysinfo(&info) != nil || info.Freeswap == 0 {
+		return 0
 	}
-	return int64(lowest.Limit), err
+	free := int64(info.Freeswap) * int64(info.Unit)
+	lowest, err := lowestOwnMemoryLimit(readFreeSwapV1, readFreeSwapV2)
+	if err != nil || lowest.Dir == "" {
+		return free
+	}
+	return min(free, int64(lowest.Limit))
 }
 
 // lowestOwnMemoryLimit applies lowestLimit to the memory cgroup of this process.

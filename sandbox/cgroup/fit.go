@@ -21,7 +21,8 @@ type Fit struct {
 }
 
 // FitChecks limits checks/ to the memory that other processes leave unused below the task's RAM
-// ceiling. Call it before each command. It does nothing unless the memory controller is on v1.
+// ceiling, or that they can swap out. Call it before each command.
+// It does nothing unless the memory controller is on v1.
 //
 // At the ceiling, the kernel kills the largest process, which is usually the server, and a Mesos
 // agent destroys the container. At the limit of checks/, only a command dies.
@@ -48,7 +49,7 @@ func (t *Tree) FitChecks() (Fit, error) {
 	if err != nil {
 		return Fit{}, err
 	}
-	unused := int64(ceiling.Limit) - (usedByAll - usedByCommands)
+	unused := int64(ceiling.Limit) + OwnFreeSwap() - (usedByAll - usedByCommands)
 	fit := Fit{Limit: max(unused-fitMargin, minFit), Ceiling: int64(ceiling.Limit)}
 	return fit, writeFile(file, itoa(fit.Limit))
 }

@@ -61,6 +61,7 @@ func (a *Agent) prepare(r *run) (s container.Spec, err error) {
 	}
 	if a.config.Isolators {
 		s.Limits.Quota = s.Limits.CPUs
+		s.Limits.NoSwap = true
 		s.PIDNamespace = true
 	}
 	return s, nil

@@ -40,6 +40,7 @@ type Limits struct {
 	CPUs   float64 // relative weight, in cores
 	Quota  float64 // upper bound, in cores; requires CPUs
 	Memory int64   // bytes
+	NoSwap bool    // requires Memory
 }
 
 // quotaPeriod is the kernel's default period of a CPU quota, in microseconds.
@@ -72,6 +73,9 @@ func (l Limits) v1() *specs.LinuxResources {
 	}
 	if l.Memory > 0 {
 		r.Memory = &specs.LinuxMemory{Limit: &l.Memory}
+		if l.NoSwap {
+			r.Memory.Swappiness = new(uint64(0))
+		}
 	}
 	return &r
 }
@@ -87,6 +91,9 @@ func (l Limits) v2(controllers []string) *cgroup2.Resources {
 	}
 	if l.Memory > 0 && slices.Contains(controllers, "memory") {
 		r.Memory = &cgroup2.Memory{Max: &l.Memory}
+		if l.NoSwap {
+			r.Memory.Swap = new(int64(0))
+		}
 	}
 	return &r
 }

@@ -7,8 +7,6 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/task"
 )
@@ -49,21 +47,8 @@ func (g *memoryGuard) check() error {
 		return nil
 	}
 	available, err := g.ceiling.AvailableRAM()
-	if err != nil || available >= minAvailableMemory || freeSwap() >= minAvailableMemory-available {
+	if err != nil || available >= minAvailableMemory || cgroup.OwnFreeSwap() >= minAvailableMemory-available {
 		return nil
 	}
 	return fmt.Errorf("unpacking ran out of memory (limit %s); %s", task.Size(g.ceiling.Limit), memoryRemedy)
-}
-
-// freeSwap returns how many more bytes both the host and the worker's cgroups can swap out.
-func freeSwap() int64 {
-	var info unix.Sysinfo_t
-	if unix.Sysinfo(&info) != nil {
-		return 0
-	}
-	free := int64(info.Freeswap) * int64(info.Unit)
-	if allowed, err := cgroup.OwnFreeSwap(); err == nil {
-		return min(free, allowed)
-	}
-	return free
 }

@@ -63,5 +63,5 @@ func isolationFlags(c agent.Config) ([]string, error) {
 			return nil, fmt.Errorf("cgroups %s and %s differ, but Mesos requires one path; use test/cmd/newgroups", path, root)
 		}
 	}
-	return append(flags, "--cgroups_root="+root), nil
+	return append(flags, "--cgroups_limit_swap", "--cgroups_root="+root), nil
 }

@@ -92,7 +92,15 @@ const containedJob = `jobs:
       checks:
       - name: probe
         action: none
-        shell: 'size=$(cat /data/allocate) || exit 0; dd if=/dev/zero of=/dev/null count=1 bs=$size && >/data/got-$size'
+        shell: |
+          if [ -e /data/drain ] && [ ! -e /data/draining ]; then
+            >/data/draining
+            echo small >/dev/shm/cache
+            until dd if=/dev/zero of=/dev/null count=1 bs=80M; do sleep 1; done
+            >/data/got-freed-memory
+          fi
+          size=$(cat /data/allocate) || exit 0
+          dd if=/dev/zero of=/dev/null count=1 bs=$size && >/data/got-$size
         capture: '>/data/captured'
         interval: 2s
         timeout: 30s

@@ -76,7 +76,8 @@ func (a isolatedAgent) checkGreedyProbe(task taskview.Status) {
 	a.waitForOutput(`out of memory \(limit \d+ MB, the unused part of the container's 128 MB\)`, "status", task.ID)
 	a.check(os.WriteFile(a.inVolume("allocate"), []byte("34M"), 0o644))
 	a.waitForFile("got-34M")
-	a.check(os.Remove(a.inVolume("allocate")))
+	a.check(os.Rename(a.inVolume("allocate"), a.inVolume("drain")))
+	a.waitForFile("got-freed-memory")
 	if a.serverPID(task) != server {
 		a.Error("the server was restarted")
 	}
