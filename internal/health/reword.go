@@ -25,10 +25,14 @@ var (
 	capitalCheckRE = regexp.MustCompile(`Check (\S+ is (?:unhealthy|failing|misconfigured))`) // the executor capitalizes its messages
 	escapedQuoteRE = regexp.MustCompile(`\\+"`)
 	colorCodeRE    = regexp.MustCompile(`(?:\\x1b|\x{FFFD})\[[0-9;:]*m`) // one whose escape character was quoted or replaced
+
+	// After an OOM, Mesos appends the cgroup's memory.stat. This captures the summary, and any host suffix.
+	memoryStatsRE = regexp.MustCompile(`(?s)(Memory limit exceeded.*?)\W*MEMORY STATISTICS.*?( \(on \S+\))?$`)
 )
 
-// Reword returns a stored message as a printable line without escaped quotes or color codes. If the
-// supervisor has stopped a run, the reason replaces the exit status, which is only its consequence:
+// Reword returns a stored message as a printable line without escaped quotes, color codes or the kernel's
+// memory statistics. If the supervisor has stopped a run, the reason replaces the exit status, which is only
+// its consequence:
 //
 //	web exited with status 0: check web/up is unhealthy  →  check web/up is unhealthy
 //	web was killed by SIGTERM: not ready within 5s       →  web was not ready within 5s
@@ -45,6 +49,7 @@ func Reword(message string) string {
 	message = readyTimeoutRE.ReplaceAllString(message, "$1 was $2")
 	message = maxRuntimeRE.ReplaceAllString(message, "$1 $2")
 	message = capitalCheckRE.ReplaceAllString(message, "check $1")
+	message = memoryStatsRE.ReplaceAllString(message, "$1$2")
 	return plainText(message)
 }
 
