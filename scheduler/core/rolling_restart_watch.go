@@ -47,7 +47,7 @@ func (p *restartPlanner) checkReplacements() {
 		// old task is still stopping, or the host is rebooting or silent.
 		hasReplacement := t != nil && t.Number >= inst.First
 		predecessorStops := overlaps && !inst.Overlap
-		if !hasReplacement || predecessorStops || p.awaitsHost(t) || p.IsUnconfirmed(t.ID) {
+		if !hasReplacement || predecessorStops || p.awaitsHost(t) || p.IsUnconfirmed(t.ID) || p.awaitsRescheduling(t) {
 			p.awaited = append(p.awaited, r)
 			continue
 		}
@@ -72,6 +72,14 @@ func (p *restartPlanner) checkReplacements() {
 		p.awaited = append(p.awaited, r)
 		p.step.Failure = cmp.Or(p.step.Failure, p.replacementFailure(r, t, start))
 	}
+}
+
+// awaitsRescheduling reports whether a task is PARTITIONED, and its partition_policy replaces it within
+// start_timeout. Only that replacement shows whether the instance lacks a host. A longer delay must not
+// hold up the restart.
+func (p *restartPlanner) awaitsRescheduling(t *Task) bool {
+	policy := p.state.Config(t).Job.PartitionPolicy
+	return t.Status == TaskPartitioned && policy.Reschedule && policy.Delay <= p.job.updateConfig().StartTimeout
 }
 
 // mustEndOverlap reports whether the predecessor of a replacement must stop first after all: the two do

@@ -126,3 +126,15 @@ func TestRestartProgressCountsRestartedInstances(t *testing.T) {
 		f.expect(0, "job restart --wait "+web, " 0 of 3", " 1 of 3", " 2 of 3", " 3 of 3")
 	})
 }
+
+func TestRestartWaitsForPartitionDelay(t *testing.T) {
+	run(t, cluster.Config{Hosts: 4}, func(f fixture) {
+		f.create("web", "instances: 3, partition_policy: {delay_secs: 1m}, "+onePerHost+cluster.Service("v1 ready=12s"))
+		restart := f.invoke("job restart --wait " + web)
+		time.Sleep(5 * time.Second)
+		f.Tasks(web)[0].Host.Crash()
+		f.keepsReady(2, 5*time.Minute)
+		f.expectResult(restart, 0, "")
+		f.expectVersion(3, "v1")
+	})
+}
