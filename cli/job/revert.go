@@ -140,6 +140,9 @@ func (o *revertOptions) revert(ctx context.Context, c *client.Client, key string
 	}
 	const format = "skipped: revision %d of %s belongs to a failed release, which --atomic has already undone; to deploy it again, specify --to %[1]d"
 	done := &v1.Done{Job: key, Said: fmt.Sprintf(format, list.RevertTarget, key), Cursor: checked.Cursor, Unchanged: true}
+	if previous := jobs.PreviousRelease(list); previous != 0 {
+		done.Said += fmt.Sprintf("; for the release before the current one, specify --to %d", previous)
+	}
 	if o.request.DryRun {
 		done.RevertsTo = currentRevision(list)
 		done.Diff = &v1.Diff{Job: key, Lines: []string{}}

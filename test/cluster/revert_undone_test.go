@@ -62,3 +62,15 @@ func TestRevertSkipsUndoneCronReleaseAfterResize(t *testing.T) {
 		f.expectTasks("report", 2, "v1")
 	})
 }
+
+func TestSkippedRevertNamesPreviousRelease(t *testing.T) {
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+		for _, version := range []string{"v1", "v2"} {
+			f.expect(0, "job run "+f.appFile(versioned("web", 1, version, "")))
+			f.expect(1, "job run --atomic "+f.appFile(versioned("web", 1, "bad", ""), "smoke, "+batchOf("exit=1s status=1")))
+		}
+		f.expect(0, "job revert "+web, "again, specify --to 5", "before the current one, specify --to 1")
+		f.expect(0, "job revert --wait --to 1 "+web)
+		f.expectTasks("web", 1, "v1")
+	})
+}

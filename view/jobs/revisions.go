@@ -43,7 +43,7 @@ func Revisions(list *v1.Revisions) string {
 // attempts may each have created one, so that applies to all revisions between an undo and its target.
 func IsUndone(list *v1.Revisions, revision int) bool {
 	for _, undo := range list.Revisions {
-		if undo.RevertsTo == 0 || !strings.HasPrefix(undo.Reason, v1.UndoReasonPrefix) {
+		if !isUndo(undo) {
 			continue
 		}
 		hasSucceeded := undo.Complete || undo.Result == v1.RevisionUnverified
@@ -52,4 +52,23 @@ func IsUndone(list *v1.Revisions, revision int) bool {
 		}
 	}
 	return false
+}
+
+func isUndo(r v1.Revision) bool {
+	return r.RevertsTo != 0 && strings.HasPrefix(r.Reason, v1.UndoReasonPrefix)
+}
+
+// PreviousRelease returns the complete revision before the release that an undo of list.RevertTarget has
+// restored, or 0. Undone releases and the undos themselves do not count.
+func PreviousRelease(list *v1.Revisions) int {
+	var releases []int // newest first, beginning with the restored one
+	for _, r := range list.Revisions {
+		if r.Revision < list.RevertTarget && r.Complete && !isUndo(r) && !IsUndone(list, r.Revision) {
+			releases = append(releases, r.Revision)
+		}
+	}
+	if len(releases) < 2 {
+		return 0
+	}
+	return releases[1]
 }
