@@ -68,12 +68,8 @@ func Run(ctx context.Context, opts Options) (Result, error) {
 
 // run performs all phases. Those that finish or undo the deployment are exempt from Options.Timeout.
 func (d *deployment) run(ctx context.Context) error {
-	limitedCtx := ctx
-	if d.Timeout > 0 {
-		var cancel context.CancelFunc
-		limitedCtx, cancel = context.WithTimeout(ctx, time.Duration(d.Timeout))
-		defer cancel()
-	}
+	limitedCtx, cancel := d.withTimeout(ctx)
+	defer cancel()
 	err := d.load(limitedCtx)
 	if err == nil {
 		err = d.deploy(limitedCtx)
@@ -85,6 +81,8 @@ func (d *deployment) run(ctx context.Context) error {
 			return errors.Join(err, undoErr)
 		}
 		d.startOver()
+		limitedCtx, cancel = d.withTimeout(ctx)
+		defer cancel()
 		err = d.deploy(limitedCtx)
 	}
 	err = d.explainStop(limitedCtx, schedutil.WithExitCode(err))
@@ -94,6 +92,14 @@ func (d *deployment) run(ctx context.Context) error {
 		d.printUnconfirmed()
 	}
 	return d.end(ctx, err)
+}
+
+// withTimeout returns a context that ends after Options.Timeout, if that is set.
+func (d *deployment) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if d.Timeout <= 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, time.Duration(d.Timeout))
 }
 
 // load reads the selected jobs, and makes a step for each.

@@ -15,12 +15,14 @@ func TestAtomicAfterInterruptedUndo(t *testing.T) {
 		name       string
 		pause      time.Duration // before the second command
 		oldAPI     string        // the behavior of its version v1
+		flags      string        // of the second command
 		failsAgain bool
 		status     int
 		text       string
 		api, web   string
 	}{
 		{name: "at rest", pause: time.Minute, status: 0, text: "api: reverting to revision 1", api: "v2", web: "v2"},
+		{name: "timeout excludes undo", pause: time.Minute, flags: " --timeout 50s", status: 0, api: "v2", web: "v2"},
 		{name: "fails again", pause: time.Minute, failsAgain: true, status: 1, text: "smoke is FAILED", api: "v1", web: "v1"},
 		{name: "still reverting", status: 1, text: "  reverted   www/prod/api", api: "v1", web: "v1"},
 		{name: "revert fails", pause: time.Minute, oldAPI: "exit=5s", status: 1, text: "the revert did not complete", api: "v2", web: "v1"},
@@ -36,7 +38,7 @@ func TestAtomicAfterInterruptedUndo(t *testing.T) {
 				time.Sleep(test.pause)
 				f.expectTasks("api", 1, "v2")
 
-				second := f.invoke(release)
+				second := f.invoke(release + test.flags)
 				if test.failsAgain {
 					f.failBatch("smoke")
 				}
