@@ -238,7 +238,7 @@ func (l *Leader) Subscribed(now time.Time) {
 		}
 	}
 	l.search = nil
-	l.busyAgents = nil
+	l.repeatsSearch = false
 	l.preemptions.next = now.Add(preemptionDelay) // by then the master has offered all free resources
 }
 

@@ -22,9 +22,9 @@ import (
 //
 // Turnover is the starting and exiting of batch tasks. A search skips an agent with recent turnover,
 // because what is about to be offered there may make victims unnecessary. But an agent with many short
-// tasks would be skipped forever. So such a search is repeated once, when those resources have been
-// offered, and the repetition ignores further turnover on the skipped agents. An exit before the first
-// search thus never costs a victim on its agent.
+// tasks would be skipped forever, although it may have the least important victims. So such a search
+// preempts nothing, and is repeated once, when those resources have been offered. The repetition ignores
+// further turnover. An exit before the first search thus never costs a victim.
 
 const (
 	preemptionDelay      = time.Minute      // how long a task is pending before it may preempt others
@@ -46,9 +46,8 @@ type preemptions struct {
 	tasksOn map[string][]string // IDs of the stored tasks by agent
 	search  *search             // the one in progress; nil if there is none
 
-	// busyAgents has the IDs of the agents that the last search skipped for turnover. It is empty
-	// unless the current or next search is a repetition.
-	busyAgents map[string]bool
+	// repeatsSearch is true if the current or next search is a repetition.
+	repeatsSearch bool
 }
 
 // search is an incremental search for victims. A Decision blocks Apply and the API, so each one
@@ -61,8 +60,8 @@ type search struct {
 
 	agents []string // IDs of the agents still to examine
 
-	skipped map[string]bool // IDs of the agents skipped for turnover
-	nextJob int             // preemptions.firstJob after this search and its repetition
+	skipped bool // whether an agent was skipped for turnover
+	nextJob int  // preemptions.firstJob after this search and its repetition
 }
 
 // preempt searches for victims on behalf of tasks that have been pending too long.
@@ -71,20 +70,24 @@ func (l *Leader) preempt(now time.Time, d *Decision) {
 	case l.search != nil:
 	case !l.hasRankedJobs || len(l.queues) == 0:
 		l.preemptions.awaitsOffers = false
-		l.busyAgents = nil
+		l.repeatsSearch = false
 		return
 	case !now.Before(l.preemptions.next):
 		preemptors := l.findPreemptors(now, d)
 		l.preemptions.next = l.startSearch(now, preemptors)
 		if len(preemptors) == 0 {
-			l.busyAgents = nil
+			l.repeatsSearch = false
 			return // findPreemptors wakes the leader when a task becomes overdue
 		}
 	}
 	if l.search != nil {
+		interval := searchInterval
+		if l.repeatsSearch { // the next search will probably be repeated too
+			interval -= offerSettleTime
+		}
 		if preempted := l.continueSearch(now, d); preempted {
-			l.preemptions.next = now.Add(searchInterval) // more tasks may be waiting
-		} else if l.search == nil && len(l.busyAgents) > 0 {
+			l.preemptions.next = now.Add(interval) // more tasks may be waiting
+		} else if l.search == nil && l.repeatsSearch {
 			l.preemptions.next = now.Add(offerSettleTime)
 		}
 	}
@@ -104,7 +107,7 @@ func (l *Leader) startSearch(now time.Time, preemptors [][]*Task) (next time.Tim
 	isSuspended := func(tasks []*Task) bool { return explainNoPreemption(lost, tasks[0].Job, now) != "" }
 	allowed := slices.DeleteFunc(slices.Clone(preemptors), isSuspended)
 	if len(allowed) == 0 {
-		l.busyAgents = nil
+		l.repeatsSearch = false
 		return now.Add(searchInterval)
 	}
 
@@ -132,7 +135,7 @@ func (l *Leader) requestAllOffers(now time.Time) time.Time {
 // newSearch returns a search for a limited number of the preemptors. If there are too many jobs, they
 // take turns.
 func (p *preemptions) newSearch(preemptors [][]*Task, agents []string) *search {
-	s := &search{agents: agents, skipped: map[string]bool{}, nextJob: p.firstJob}
+	s := &search{agents: agents, nextJob: p.firstJob}
 	if n := len(preemptors); n > maxJobsPerSearch {
 		first := p.firstJob % n
 		preemptors = slices.Concat(preemptors[first:], preemptors[:first])[:maxJobsPerSearch]
@@ -142,18 +145,6 @@ func (p *preemptions) newSearch(preemptors [][]*Task, agents []string) *search {
 		s.preemptors = append(s.preemptors, tasks[:min(len(tasks), maxPlacementsPerJob)])
 	}
 	return s
-}
-
-// endSearch ends the search in progress, and decides whether the next one is its repetition.
-func (p *preemptions) endSearch() {
-	isRepetition := len(p.busyAgents) > 0
-	if isRepetition || len(p.search.skipped) == 0 {
-		p.busyAgents = nil
-		p.firstJob = p.search.nextJob
-	} else {
-		p.busyAgents = p.search.skipped
-	}
-	p.search = nil
 }
 
 // searchHoldsOffers reports whether no offer may be declined, because a search needs all of them to
@@ -167,7 +158,7 @@ func (l *Leader) searchHoldsOffers(now time.Time) bool {
 }
 
 // continueSearch examines the next batch of agents. After the last batch it ends the search, preempts
-// the victims, and reports whether there are any.
+// the victims, and reports whether there are any. A search that must be repeated ends at once.
 func (l *Leader) continueSearch(now time.Time, d *Decision) (preempted bool) {
 	eventsBefore := len(d.Events)
 	s := l.search
@@ -175,6 +166,11 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) (preempted bool) {
 	s.agents = s.agents[len(agents):]
 	isLastBatch := len(s.agents) == 0
 	byAgent, classes := l.findVictims(now, agents, d)
+	if s.skipped && !l.repeatsSearch {
+		l.search = nil
+		l.repeatsSearch = true
+		return false
+	}
 	candidates := func(agent string) []place.Victim { return byAgent.candidates(d.stops, agent) }
 	for _, tasks := range s.preemptors {
 		tasks = slices.DeleteFunc(slices.Clone(tasks), func(t *Task) bool { return !l.isPending(t.ID) })
@@ -198,7 +194,9 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) (preempted bool) {
 		}
 	}
 	if isLastBatch {
-		l.endSearch()
+		l.search = nil
+		l.repeatsSearch = false
+		l.firstJob = s.nextJob
 	} else {
 		d.wakeAt(now)
 	}
@@ -213,7 +211,7 @@ func (l *Leader) preemptorNeed(now time.Time, t *Task) place.Need {
 	need.Earmarked = l.earmarks.bindingOn(t.Slot(), config)
 	need.Penalty = l.penalty(now, t, clusterPenalty)
 	isNew := func(id string) bool { return now.Sub(l.state.Tasks[id].assignedAt()) < offerSettleTime }
-	need.JustUsed = func(agent string) bool { return l.busyAgents[agent] && slices.ContainsFunc(l.tasksOn[agent], isNew) }
+	need.JustUsed = func(agent string) bool { return l.repeatsSearch && slices.ContainsFunc(l.tasksOn[agent], isNew) }
 	return need
 }
 

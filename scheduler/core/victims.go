@@ -38,14 +38,14 @@ type victimClass struct {
 
 // findVictims returns the possible victims on the given agents. It skips an agent that is earmarked
 // after an earlier preemption, and one whose free resources are uncertain: this Decision launches a
-// task there, or a task isChanging. It records in the search which agents were skipped for turnover.
+// task there, or a task isChanging. It records in the search whether it skipped any for turnover.
 func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victims, map[*Config]*victimClass) {
 	byAgent := victims{}
 	changing := map[string]bool{}
 	classes := map[*Config]*victimClass{}
 	for _, launch := range d.Launches {
 		changing[launch.Agent] = true
-		l.search.skipped[launch.Agent] = true
+		l.search.skipped = true
 	}
 	var ids []string
 	for _, agent := range agents {
@@ -57,9 +57,9 @@ func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victi
 		switch t := l.state.Tasks[id]; {
 		case t.isChanging(now) && !l.state.isTurnover(t):
 			changing[t.Agent] = true
-		case t.isChanging(now) && !l.busyAgents[t.Agent]:
+		case t.isChanging(now) && !l.repeatsSearch:
 			changing[t.Agent] = true
-			l.search.skipped[t.Agent] = true
+			l.search.skipped = true
 		case l.outdatedTasks[id]: // it may have exited, so that its resources would count twice
 		case l.outdated[t.Job] && l.state.Config(t).Job.Service: // its sla_policy may allow less than the State shows
 		case l.state.isPreemptible(t) && !l.state.isImmune(t, now):

@@ -58,8 +58,8 @@ func (p *OfferPool) Vacate(now time.Time, n Need, maxResults int, victimsOn func
 
 // VacateAmong is like Vacate for the given agent IDs. Unknown IDs are skipped.
 //
-// BUG: If the earmarks on an agent exceed its free resources, the rest is not deducted from what the
-// victims free. Tasks may then be preempted in vain, while the preemptor stays pending.
+// Earmarks that exceed the free resources of an agent are not deducted from what the victims free, so
+// the caller must let the preemptor ignore them afterward.
 func (p *OfferPool) VacateAmong(now time.Time, n Need, maxResults int, agents iter.Seq[string], victimsOn func(agent string) []Victim) []Vacancy {
 	want := amountOf(n.Resources, n.numPorts()).plus(p.overhead)
 	steps := maxTotalSteps
