@@ -220,12 +220,7 @@ func (l *Leader) checkCoverage(now time.Time, d *Decision) (addsInstances bool) 
 		case !job.runsEverywhere(): // a rollback may restore instances: all
 			continue
 		}
-		need := needOf(key, job.latestConfig())
-		need.Avoid = l.avoided.drained
-		hosts := len(l.pool.Hosts(now, need)) + l.state.hostsKeptByPolicy(job, d)
-		if now.Sub(l.subscribedAt) < absentTimeout { // some hosts may not have been offered yet
-			hosts = max(hosts, job.Machines)
-		}
+		hosts := l.countHosts(now, job, d)
 		changes := 0
 		if job.Update != nil {
 			interval = minCoverageInterval
@@ -241,6 +236,28 @@ func (l *Leader) checkCoverage(now time.Time, d *Decision) (addsInstances bool) 
 	}
 	d.wakeAt(now.Add(interval))
 	return addsInstances
+}
+
+// countHosts returns the Covered.Machines of a job.
+//
+// An update removes a pending instance, instead of failing it, while the job has more instances than
+// hosts (handleUpdateTimer). If its revision has no eligible host, it would thus stop one instance after
+// another. The result is then the number of instances, so that none is surplus.
+//
+// BUG: A host counts even if it is full or too small. If the revision also excludes other hosts, the
+// instances on the eligible ones are removed as surplus, and a canary can pass without running.
+func (l *Leader) countHosts(now time.Time, job *Job, d *Decision) int {
+	need := needOf(job.Key, job.latestConfig())
+	need.Avoid = l.avoided.drained
+	eligible := len(l.pool.Hosts(now, need))
+	hosts := eligible + l.state.hostsKeptByPolicy(job, d)
+	if eligible == 0 && job.Update != nil && !job.Update.IsRollingBack() {
+		hosts, _ = l.state.countPresent(job)
+	}
+	if now.Sub(l.subscribedAt) < absentTimeout { // some hosts may not have been offered yet
+		hosts = max(hosts, job.Machines)
+	}
+	return hosts
 }
 
 // hostsKeptByPolicy returns the number of draining hosts on which the job still has a live task

@@ -62,7 +62,8 @@ const (
 type earmark struct {
 	agent string
 
-	// until is when a replacement or fallback earmark ends. It is zero for the other kinds.
+	// until is when a replacement or fallback earmark ends. It is zero for the other kinds, and while
+	// an update keeps the earmark (fallbackDeadline).
 	until time.Time
 
 	// slot is the owner. Preemption and coverage earmarks are for the whole job, and leave

@@ -45,9 +45,11 @@ func (e *earmark) binds(slot Slot, config *Config, entitled bool) bool {
 		return true
 	case entitled || canPreempt(&config.Job, &e.config.Job):
 		return false
-	// No particular task needs these yet, so the whole job may use them. Jobs with instances: all
-	// share theirs, or two of them could keep each other off a small host.
-	case e.kind == fallbackEarmark || e.kind == coverageEarmark:
+	// No particular task needs the next two kinds yet, so the whole job may use them.
+	case e.kind == fallbackEarmark:
+		return e.slot.Job != slot.Job
+	// Jobs with instances: all share a new host, or two of them could keep each other off a small one.
+	case e.kind == coverageEarmark:
 		bothEverywhere := e.config.Job.Everywhere && config.Job.Everywhere
 		return e.slot.Job != slot.Job && !bothEverywhere
 	case e.kind == gatheredEarmark:

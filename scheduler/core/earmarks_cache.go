@@ -1,9 +1,6 @@
 package core
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // Every report causes a Decision, and during large updates hundreds of instances have an earmark for
 // minutes. So the earmarks of an instance that is between two tasks, and its entry in firstInLine,
@@ -12,7 +9,7 @@ import (
 //
 //	instanceChanged   the Instance, or any of its tasks
 //	agentChanged      the offers, tasks, loss or shutdown of the agent of its old task
-//	invalidateAll     the drains, the session or the clock
+//	invalidateAll     the drains, the session, the clock or the status of an update
 //
 // TestLongHistories compares the result with a computation from scratch. With 50 updates on 1,000
 // agents, the cache saves 85% of the time of all Decisions.
@@ -115,13 +112,12 @@ func (c *earmarkCache) nextExpiry() (Slot, time.Time) {
 // scheduleExpiry sets the timer of an instance whose earmarks have just been computed.
 func (c *earmarkCache) scheduleExpiry(slot Slot) {
 	cached := c.replaced[slot]
-	if len(cached.list) == 0 {
-		cached.expiry = time.Time{}
-		return
+	var first time.Time
+	for _, e := range cached.list {
+		first = firstDeadline(first, e.until)
 	}
-	first := slices.MinFunc(cached.list, func(a, b *earmark) int { return a.until.Compare(b.until) })
-	if !first.until.Equal(cached.expiry) {
-		cached.expiry = first.until
-		c.expiries.add(timer{at: first.until, name: string(slot.Job), task: uint64(slot.Instance)})
+	if !first.IsZero() && !first.Equal(cached.expiry) {
+		c.expiries.add(timer{at: first, name: string(slot.Job), task: uint64(slot.Instance)})
 	}
+	cached.expiry = first
 }

@@ -86,10 +86,13 @@ func (l *Leader) earmarkFromAncestor(now time.Time, t *Task) bool {
 }
 
 // earmarkFallback adds the fallback earmark of an instance, and reports whether it needs one. A
-// replacement may be smaller than the old task, or be placed on a broken host. If it then fails,
-// its own resources are of no use to a retry or a rollback. So the resources of the last task that
-// ran stay earmarked until a replacement runs or, in an update, until the instance is no longer in
-// flight. They do so for at most freedOfferTimeout, plus start_timeout and watch in an update.
+// replacement may be smaller than the old task, be placed on a broken host, or fit nowhere. If it
+// then fails, it frees nothing of use to a retry or a rollback. So the resources of the last task that
+// ran stay earmarked until a replacement runs or, in an update, until the instance has passed or is
+// restored. fallbackDeadline limits that.
+//
+// BUG: Nothing is kept for an instance that an update removes. On a full cluster, a rollback may be
+// unable to restore it.
 func (l *Leader) earmarkFallback(now time.Time, slot Slot) bool {
 	s := l.state
 	job := l.state.Jobs[slot.Job]
@@ -97,9 +100,12 @@ func (l *Leader) earmarkFallback(now time.Time, slot Slot) bool {
 	if inst == nil || inst.hasLongBackoff(now) {
 		return false
 	}
-	updating := job.Update != nil && inst.isInFlight()
+	updating := s.keepsForRollback(job, inst)
 	t := s.Tasks[inst.Task]
 	old := t
+	if s.restoresUnplaced(job, t) {
+		old = s.Tasks[t.Ancestor]
+	}
 	isOfUpdate := func(t *Task) bool { return updating && t.Revision == job.Update.Revision }
 	for old != nil && (old.Ran.IsZero() || isOfUpdate(old)) {
 		old = s.Tasks[old.Ancestor]
@@ -114,25 +120,75 @@ func (l *Leader) earmarkFallback(now time.Time, slot Slot) bool {
 	if hasReturned {
 		return false
 	}
-	// Nor is there one for a pending replacement that is too large for the old agent.
-	if t.Agent == "" && !l.capacityOf(old.Agent).Covers(resourcesOf(s.Config(t))) {
+	// Unless a rollback may follow, there is none for a pending replacement that is too large for the
+	// old agent.
+	if !updating && t.Agent == "" && !l.capacityOf(old.Agent).Covers(resourcesOf(s.Config(t))) {
 		return false
-	}
-	until := old.Since().Add(freedOfferTimeout)
-	if c := job.updateConfig(); updating && !inst.Hostless {
-		until = until.Add(time.Duration(c.StartTimeout + c.Watch))
 	}
 	// A replacement earmark may cover the same resources already.
 	if slices.ContainsFunc(l.earmarks.byAgent[old.Agent], func(e *earmark) bool { return e.slot == slot && e.config == s.Config(old) }) {
 		return true
 	}
-	return l.earmarkFreed(now, old, fallbackEarmark, until)
+	return l.earmarkFreed(now, old, fallbackEarmark, s.fallbackDeadline(job, inst, old))
 }
 
-// earmarkFreed adds a cached earmark on the resources of old that lasts until the given time, and
-// reports whether there is one.
+// restoresUnplaced reports whether a rollback in progress has created t, which may be nil, to replace a
+// task that found no host. t may use the earmark of a sibling that awaits its turn. That sibling then
+// needs the earmark of t's instance, which therefore lasts until the rollback ends.
+func (s *State) restoresUnplaced(job *Job, t *Task) bool {
+	if t == nil || !s.rollingBack(job.Key) || t.Revision == job.Update.Revision {
+		return false
+	}
+	replaced := s.Tasks[t.Ancestor]
+	return replaced != nil && replaced.Revision == job.Update.Revision && replaced.Agent == ""
+}
+
+// keepsForRollback reports whether a rollback may need what the job's update has taken from an
+// instance: it is in flight, has failed within max_failures, is down and awaits its rollback, or
+// restoresUnplaced.
+func (s *State) keepsForRollback(job *Job, inst *Instance) bool {
+	u := job.Update
+	t := s.Tasks[inst.Task]
+	switch {
+	case u == nil:
+		return false
+	case inst.isInFlight(), s.restoresUnplaced(job, t):
+		return true
+	case t == nil || t.Revision != u.Revision:
+		return false
+	}
+	hasFailed := inst.Failures > job.updateConfig().MaxPerInstanceFailures
+	return hasFailed || (u.IsRollingBack() && !t.Ready())
+}
+
+// fallbackDeadline returns when the fallback earmark on the resources of old ends. It returns zero if a
+// rolling update has freed them, because that has timeouts. A pause has none, so it keeps them
+// only for as long as one attempt could have taken.
+func (s *State) fallbackDeadline(job *Job, inst *Instance, old *Task) time.Time {
+	deadline := old.Since().Add(freedOfferTimeout)
+	if !s.keepsForRollback(job, inst) {
+		return deadline
+	}
+	u := job.Update
+	hadHost := !inst.Hostless
+	if u.IsRollingBack() { // it marks an instance as Hostless even if the update has taken its host away
+		hadHost = hadHost || !old.Since().Before(u.Steps[0].At)
+	}
+	switch {
+	case !hadHost:
+		return deadline
+	case u.isRolling():
+		return time.Time{}
+	}
+	c := job.updateConfig()
+	return deadline.Add(time.Duration(c.StartTimeout + c.Watch))
+}
+
+// earmarkFreed adds a cached earmark on the resources of old that lasts until the given time, unless
+// that is zero, and reports whether there is one.
 func (l *Leader) earmarkFreed(now time.Time, old *Task, kind earmarkKind, until time.Time) bool {
-	if !now.Before(until) || !l.keepsFreed(old) {
+	hasExpired := !until.IsZero() && !now.Before(until)
+	if hasExpired || !l.keepsFreed(old) {
 		return false
 	}
 	e := &earmark{agent: old.Agent, until: until, slot: old.Slot(), config: l.state.Config(old), kind: kind}

@@ -392,12 +392,9 @@ func (r *stopRule) countsOf(key Key) *instanceCounts {
 // isRestored reports whether a rollback counts a task as mature although a process in it has
 // failed: the task is listed, has an old revision, is not in flight, and has run for the policy's
 // duration. The old revision may have been degraded all along, so the rollback must not wait for it
-// to be ready.
-//
-// BUG: An unreported task counts too. After a failover with a dead host, a rollback may stop one
-// instance more than the sla_policy allows.
+// to be ready. An unreported task does not count.
 func (r *stopRule) isRestored(job *Job, t *Task) bool {
-	if !r.state.rollingBack(job.Key) || !t.Listed() || !t.hasProcessFailures() {
+	if !r.state.rollingBack(job.Key) || !t.Listed() || r.unreported[t.ID] || !t.hasProcessFailures() {
 		return false
 	}
 	inFlight := r.state.Instances[t.Slot()].isInFlight()

@@ -24,7 +24,9 @@ type Updated struct {
 	// CanaryIfReplacing omits the canary if the update only adds or removes instances.
 	CanaryIfReplacing bool `json:"canary_if_replacing,omitempty" since:"5"`
 
-	Stale bool `json:"stale,omitempty" since:"7"` // the master has not confirmed all tasks of the job, which only the leader knows
+	// Stale makes the update paced. The leader sets it if the master has not confirmed all tasks of the
+	// job, or if the update MayExcludeHosts.
+	Stale bool `json:"stale,omitempty" since:"7"`
 
 	// Empty leaves the service without instances, whatever Job specifies. It must have none now.
 	Empty bool `json:"empty,omitempty" since:"7"`

@@ -167,8 +167,10 @@ func (p *updatePlanner) planForward() {
 // inTurn returns the instances on which the update may start, in order. Those that do not serve
 // come first, except that a job from Aurora keeps its order. The serving ones and the surplus ones,
 // which the update removes, are omitted while an instance without a host has been neither placed
-// nor skipped, because a skip would make the sla_policy apply to them (mayStop).
+// nor skipped, because a skip would make the sla_policy apply to them (mayStop). So are those on
+// excluded hosts, which come last (update_excluded.go).
 func (p *updatePlanner) inTurn(instances []int) []int {
+	instances, excluded := p.splitExcluded(instances)
 	keepsOrder := p.job.latestConfig().Job.IsAurora()
 	var down, rest []int
 	for _, i := range instances {
@@ -185,7 +187,7 @@ func (p *updatePlanner) inTurn(instances []int) []int {
 	if p.placing || slices.ContainsFunc(down, func(i int) bool { return p.pendingTask(i) != nil }) {
 		return down
 	}
-	return append(down, rest...)
+	return slices.Concat(down, rest, excluded)
 }
 
 // canTryRevision reports whether the new revision gets tested even if all instances that cannot run
@@ -313,7 +315,8 @@ func (p *updatePlanner) mayStop(instance int) bool {
 	u := p.job.Update
 	c := p.job.updateConfig()
 	stops := p.stops
-	if keepsServing := c.Overlap && p.serves[instance]; !keepsServing && !p.mayReplace(instance) {
+	overlaps := c.Overlap && u.targetRevision(instance) > 0
+	if keepsServing := overlaps && p.serves[instance]; !keepsServing && !p.mayReplace(instance) {
 		return false
 	}
 	t := p.state.ServingTask(p.slot(instance))
@@ -325,7 +328,7 @@ func (p *updatePlanner) mayStop(instance int) bool {
 	obeysPolicy := c.SLAAware || (skips && p.job.hasExplicitSLA())
 	scalesDown := !u.IsRollingBack() && instance >= u.To
 	guardsRemoval := scalesDown && c.SLAAware && p.job.hasExplicitSLA()
-	countsAsStop := !c.Overlap || guardsRemoval
+	policyMayObject := !c.Overlap || guardsRemoval
 	switch {
 	case !obeysPolicy:
 	case p.state.needsCoordinator(t):
@@ -334,11 +337,11 @@ func (p *updatePlanner) mayStop(instance int) bool {
 			return false
 		}
 		delete(p.allowed, t.ID)
-	case countsAsStop && !stops.allows(t, purpose):
+	case policyMayObject && !stops.allows(t, purpose):
 		p.recordWait(t, stops.objection(t, purpose))
 		return false
 	}
-	if countsAsStop {
+	if !overlaps {
 		stops.record(t, purpose)
 	}
 	return true

@@ -39,6 +39,9 @@ func (s *State) endangersHost(t *Task) bool {
 // the task before the report. The loss is ignored if it is counted already or belongs to the last
 // outage. Otherwise it is added to LostHosts, or is itself taken as an outage. In any case, a lost
 // canary that had passed goes back in flight if the update is paused after its canaries.
+//
+// BUG: If a partition ends when only two updated hosts have been reported lost, nothing shows the outage,
+// and a good revision is rolled back.
 func (ap *applier) recordHostLoss(t *Task, r *Reported) {
 	if ap.Format < unknownFormat || !r.showsHostLoss() || !t.hasStarted() {
 		return

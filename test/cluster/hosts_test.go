@@ -62,6 +62,7 @@ func TestHopelessReplacementHoldsUpNobody(t *testing.T) {
 			batch := f.fill("")
 			if cause == "size" {
 				f.Dewar("job", "update", f.JobFile("web", "service: true, instances: 2, "+taskOf("cpu: 9", "cmdline: serve")))
+				f.Dewar("update", "abort", web) // an update keeps the capacity for its rollback
 			}
 			for i := 0; cause == "backoff" && i < 4; i++ {
 				f.awaitRunning(web, 2)[0].Exit(1)

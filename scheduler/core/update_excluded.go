@@ -1,0 +1,46 @@
+package core
+
+import (
+	"maps"
+
+	"github.com/dewarhq/dewar/task"
+)
+
+// A revision of a job with instances: all may exclude hosts on which the job runs. Unless it also adds
+// hosts, their instances are removed as surplus, and pass without having tried it. So they are updated
+// last: the canaries then run the revision, and a bad one is rolled back before any host is given up.
+
+// MayExcludeHosts reports whether an update has instances: all, and changes the constraints of an active
+// task. It must then be paced, so that the leader chooses its order.
+func (s *State) MayExcludeHosts(desired *task.Job) bool {
+	if !desired.Everywhere {
+		return false
+	}
+	for t := range s.ActiveTasks(KeyOf(desired)) {
+		if !maps.Equal(s.Config(t).Job.Constraints, desired.Constraints) {
+			return true
+		}
+	}
+	return false
+}
+
+// splitExcluded separates the instances whose live task is on a host that the new revision excludes, with
+// the serving ones last. It finds none unless the revision has instances: all.
+func (p *updatePlanner) splitExcluded(instances []int) (others, excluded []int) {
+	if !p.job.runsEverywhere() {
+		return instances, nil
+	}
+	need := needOf("", p.job.latestConfig()) // without a group, the job's own tasks reach no limit
+	var down, serving []int
+	for _, i := range instances {
+		switch t := p.state.ServingTask(p.slot(i)); {
+		case !t.isLive() || p.pool.IsEligible(need, t.Agent):
+			others = append(others, i)
+		case p.serves[i]:
+			serving = append(serving, i)
+		default:
+			down = append(down, i)
+		}
+	}
+	return others, append(down, serving...)
+}
