@@ -15,6 +15,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/master"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/scheduler/store"
+	"github.com/dewarhq/dewar/task"
 )
 
 // Config configures a Scheduler.
@@ -184,6 +185,12 @@ func (s *Scheduler) Vetoes(_ context.Context, t *core.Task) (v place.Vetoes, err
 		return v, errNotLeading
 	}
 	return v, nil
+}
+
+// Unplaceable returns core.Leader.ExplainUnplaceable, or "" if this node is not the leader.
+func (s *Scheduler) Unplaceable(job *task.Job) (reason string) {
+	s.withLeader(func(l *core.Leader, _ *core.State) { reason = l.ExplainUnplaceable(time.Now(), job) })
+	return reason
 }
 
 // WaitCauses reports what delays the replacement of a job's tasks (see core.Leader.WaitCauses). The only

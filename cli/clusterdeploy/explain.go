@@ -82,10 +82,10 @@ func lastLogLines(ctx context.Context, c *client.Client, key string, instance in
 	return ""
 }
 
-// withLog appends lines of a log to an error.
+// withLog appends lines of a log to an error, without their colors.
 func withLog(err error, log string) error {
 	for line := range strings.Lines(log) {
-		err = fmt.Errorf("%w\n  | %s", err, strings.TrimSuffix(line, "\n"))
+		err = fmt.Errorf("%w\n  | %s", err, text.StripEscapes(strings.TrimSuffix(line, "\n")))
 	}
 	return err
 }

@@ -111,7 +111,7 @@ func (s *step) checkUpdatable() error {
 func (s *step) chooseJoin() (string, error) {
 	switch s.update.Status {
 	case v1.UpdateRollingBack, v1.UpdateBackPaused, v1.UpdateBackAwaitingPulse:
-		return "", schedutil.ConflictErrorf(`a rollback of %s is in progress (%s); see "dewar update status %[1]s"`, s.Job, s.update.Status)
+		return "", schedutil.ConflictErrorf("%s", jobs.RollbackConflict(s.Job, s.update.Status))
 	}
 	if matches := s.diff.MatchesUpdate; matches != nil && !*matches {
 		return "", schedutil.ConflictErrorf(`a different update of %s is in progress (%s); wait for it, or run "dewar job rollback %[1]s"`, s.Job, s.update.Status)
@@ -209,12 +209,15 @@ func (d *deployment) plan(ctx context.Context, s *step) error {
 	return nil
 }
 
-// warning returns what the action undoes or leaves paused, or "".
+// warning returns what the action undoes or leaves paused, and the scheduler's warnings, or "".
 func (s *step) warning() string {
 	if s.newDatabase != "" {
 		return fmt.Sprintf("job %s runs again, because the volumes of %s are newer than its success", s.Job, s.newDatabase)
 	}
-	if s.status == nil || s.Kind == kindBatch {
+	if s.status == nil || s.startsBatch() {
+		return s.diff.Warning
+	}
+	if s.Kind == kindBatch {
 		return ""
 	}
 	isRemoved := func(instance int) bool { return instance >= s.spec.Instances && !s.spec.Everywhere }
@@ -222,7 +225,7 @@ func (s *step) warning() string {
 	var warning string
 	switch {
 	case s.status.CronHeld == v1.CronPaused:
-		return fmt.Sprintf(`the schedule of %s stays paused; run "dewar cron resume %[1]s" to resume it`, s.Job)
+		warning = fmt.Sprintf(`the schedule of %s stays paused; run "dewar cron resume %[1]s" to resume it`, s.Job)
 	case !s.changesJob():
 		return ""
 	case s.Action == actionCreate && s.status.Instances > 0:

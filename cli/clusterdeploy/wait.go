@@ -71,7 +71,18 @@ func (d *deployment) confirm(ctx context.Context, s *step, status *v1.JobStatus)
 // returns nil if the change required no update.
 func (d *deployment) followUpdate(ctx context.Context, s *step, revision int) (*v1.Update, error) {
 	display := schedutil.NewProgressDisplay(d.IO, 1, d.JSON)
-	wait := schedutil.UpdateWait{Client: d.client, Revision: revision, Show: display.Row(0, s.Job)}
+	wait := schedutil.UpdateWait{Client: d.client, Revision: revision}
+	var cause string
+	wait.Show = func(p jobs.Progress) {
+		// A rollback can take start_timeout or longer, so its cause is printed at once.
+		if cause == "" && wait.Update.Status == v1.UpdateRollingBack {
+			cause = schedutil.FailureCause(wait.Update)
+			if cause != "" {
+				display.Logf("the update of %s is being rolled back: %s", s.Job, text.Printable(cause))
+			}
+		}
+		display.Update(0, s.Job, p)
+	}
 	err := d.watch(ctx, schedutil.NewWatcher(d.client, 1), s, wait.CheckFunc(ctx))
 	return wait.Update, err
 }

@@ -57,7 +57,7 @@ func runList(ctx context.Context, opts *schedutil.QueryOptions) error {
 		sorting.Stable(list, func(a, b v1.Job) int { return b.Severity - a.Severity })
 	}
 	explainPending(ctx, c, list)
-	return opts.IO.Printf("%s", jobs.List(list, time.Now()))
+	return opts.IO.Printf("%s", jobs.ListWithin(list, time.Now(), opts.IO.TerminalWidth()))
 }
 
 // prefixHint returns the end of a message about a name that matches no job, if it is a role or
@@ -89,6 +89,9 @@ func explainPending(ctx context.Context, c *client.Client, list []v1.Job) {
 		why, err := c.ExplainJob(ctx, job.Key, client.AllInstances)
 		if err != nil {
 			return
+		}
+		if slices.ContainsFunc(why.Details, func(c v1.Cause) bool { return c.Code == v1.CauseRollingBack }) {
+			continue // its cause is why the update failed
 		}
 		if n := slices.IndexFunc(why.Instances, func(i v1.WhyInstance) bool { return i.Status == v1.TaskPending }); n >= 0 {
 			list[i].Cause = jobs.Cause(&why.Instances[n])

@@ -85,8 +85,8 @@ func RunUpdate(ctx context.Context, opts *UpdateOptions) error {
 	return opts.WaitForRollouts(ctx, c, responses)
 }
 
-// warnBeforeUpdate prints the scheduler's warning for each service whose update would undo a
-// manual scale, and returns the warnings by job key. An update of selected instances undoes none.
+// warnBeforeUpdate prints the scheduler's warning for each job, and returns the warnings by job key.
+// It omits an update of selected instances, which undoes no manual scale; the response has its warnings.
 func warnBeforeUpdate(ctx context.Context, c *client.Client, streams *cmdutil.IOStreams, specs []*task.Job, instances map[string][]int) (map[string]string, error) {
 	warnings := map[string]string{}
 	for _, spec := range specs {

@@ -77,6 +77,14 @@ func (d *ProgressDisplay) Update(i int, label string, p jobs.Progress) {
 	fmt.Fprint(d.streams.ErrOut, b.String())
 }
 
+// Logf prints a message that later progress neither overwrites nor truncates.
+func (d *ProgressDisplay) Logf(format string, args ...any) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.streams.Logf(format, args...)
+	d.drawn = false
+}
+
 // delayInterval is how long an instance is pending or unready before the reason is shown, and how often
 // that is refreshed. For a pending one, the leader evaluates every agent.
 const delayInterval = 3 * time.Second

@@ -131,15 +131,15 @@ func UpdateError(u *v1.Update) error {
 		return ConflictErrorf(`update of %s is %s; run "dewar %[3]s %[1]s" or "dewar job rollback %[1]s"`, u.Job, u.Status, continueCommand(u))
 	}
 	result := u.Status
-	if cause := failureCause(u); cause != "" {
+	if cause := FailureCause(u); cause != "" {
 		result += ": " + cause
 	}
 	return FailureErrorf(`update of %s is %s; see "dewar update status %[1]s"`, u.Job, result)
 }
 
-// failureCause returns why an update has ended without reaching its goal, or "" if no reason was
-// recorded.
-func failureCause(u *v1.Update) string {
+// FailureCause returns why an update is rolling back or has ended without reaching its goal, or "" if no
+// reason was recorded.
+func FailureCause(u *v1.Update) string {
 	if len(u.Failures) > 0 {
 		return fmt.Sprintf("instance %d: %s", u.Failures[0].Instance, health.Reword(u.Failures[0].Message))
 	}

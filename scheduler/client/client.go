@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -88,7 +89,7 @@ func (c *Client) Do(ctx context.Context, method, path string, body, result any) 
 		}
 	}
 	r := request{method: method, path: path, header: c.header(), retryIfLimited: true}
-	r.prefersLeader = method == http.MethodGet && path == clusterPath // only the leader knows the state of Mesos
+	r.prefersLeader = c.prefersLeader(method, path)
 	if method != http.MethodGet {
 		key, _ := ctx.Value(idempotencyKey{}).(string)
 		r.header.Set("Idempotency-Key", cmp.Or(key, rand.Text()))
@@ -124,6 +125,15 @@ func (c *Client) Do(ctx context.Context, method, path string, body, result any) 
 		return fmt.Errorf("decode scheduler response to %s: %w", path, err)
 	}
 	return nil
+}
+
+// prefersLeader reports whether any node can serve a request, but the leader's response says more, because
+// only the leader knows the state of Mesos and the sizes of the hosts.
+func (c *Client) prefersLeader(method, target string) bool {
+	if isDiff, _ := path.Match("/v1/jobs/*/*/*/diff", target); isDiff {
+		return c.OutageTimeout == 0 // otherwise followers redirect it
+	}
+	return method == http.MethodGet && target == clusterPath
 }
 
 func (c *Client) header() http.Header {

@@ -138,6 +138,7 @@
 //	update_leader.go              choosing the steps of a paced update
 //	update_paced.go               applying those steps
 //	update_unplaced.go            instances that fit nowhere
+//	update_excluded.go            hosts that a revision with instances: all excludes
 //	rolling_restart*.go           restarts that a user requests
 //	unconfirmed.go, unknown.go    tasks on hosts that may be dead
 //	update_lost_hosts.go          a revision that takes hosts down
@@ -164,6 +165,7 @@
 //	cron*.go, one_off.go          cron jobs, and jobs that run one command for a client
 //	evict.go                      tasks that a restored backup has lost track of
 //	causes.go, volume_explain.go  why a task is waiting
+//	unplaceable.go                why no host could take a job
 //	change.go, overview.go        data for views, as are location.go and uptime.go
 //	format3_*.go                  old rules, only for replaying old logs; so is most of
 //	                              update_coordinator.go

@@ -39,17 +39,18 @@ func serve(ctx context.Context, s *settings, logf func(string, ...any)) (err err
 		return err
 	}
 	s.service.Loop = service.Loop{
-		Session:    loop.Session,
-		Master:     loop.MasterAddress,
-		Reconcile:  loop.Reconcile,
-		KeepAlive:  loop.KeepAlive,
-		Vetoes:     loop.Vetoes,
-		WaitCauses: loop.WaitCauses,
-		Warnings:   loop.Warnings,
-		Offers:     loop.Offers,
-		Free:       loop.Free,
-		Agents:     loop.Agents,
-		Hosts:      loop.Hosts,
+		Session:     loop.Session,
+		Master:      loop.MasterAddress,
+		Reconcile:   loop.Reconcile,
+		KeepAlive:   loop.KeepAlive,
+		Vetoes:      loop.Vetoes,
+		Unplaceable: loop.Unplaceable,
+		WaitCauses:  loop.WaitCauses,
+		Warnings:    loop.Warnings,
+		Offers:      loop.Offers,
+		Free:        loop.Free,
+		Agents:      loop.Agents,
+		Hosts:       loop.Hosts,
 	}
 	observers := s.newObserverClient()
 	s.service.Observers = observers

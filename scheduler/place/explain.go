@@ -77,7 +77,10 @@ const (
 	weightNoOffer      = 0.01 // no current offer, or an earmark
 )
 
-const reasonNoOffer = "no current offer"
+const (
+	reasonNoOffer  = "no current offer"
+	reasonShortage = "not enough %s: %s needed" // the resource and the amount
+)
 
 // Explain explains why a task cannot be placed. It examines every agent, so it is too slow to call
 // for each pending task.
@@ -240,7 +243,7 @@ func (p *OfferPool) resourceObstacles(now time.Time, c *capacity, n *Need, want 
 		lack := obstacle{
 			code:   v1.VetoResources,
 			weight: float64(missing) / float64(res.part(want)),
-			reason: fmt.Sprintf("not enough %s: %s needed", res.name, needed),
+			reason: fmt.Sprintf(reasonShortage, res.name, needed),
 			detail: fmt.Sprintf("%s: %s needed, %s free", res.name, needed, res.text(res.part(available), math.Floor)),
 		}
 		if code, clause := c.explainShortage(n, missing, res.part); code != "" {

@@ -1,9 +1,6 @@
 package place
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // Hosts returns the names of the hosts whose agents satisfy n, regardless of free resources and
 // excluding n.Avoid. It considers agents that run tasks or have made an offer within the last
@@ -14,8 +11,7 @@ func (p *OfferPool) Hosts(now time.Time, n Need) map[string]bool {
 		if _, avoid := n.Avoid[a.ID]; avoid || !a.isPresent(now) {
 			continue
 		}
-		isMismatch := func(o obstacle) bool { return o.weight >= weightMismatch }
-		if !slices.ContainsFunc(p.constraintObstacles(&n, a), isMismatch) {
+		if findMismatch(p.constraintObstacles(&n, a)) == "" {
 			hosts[a.Host] = true
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/dewarhq/dewar/internal/health"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
-	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // JobState returns a one-word state for a job, and its severity. An update that needs attention
@@ -82,7 +81,12 @@ func summarizeInstances(j *core.Job, statuses []core.Status) (string, Severity) 
 // worst instance, by a failing cron run, or else by its last update. It returns "" if there is
 // nothing to explain. If nothing is worse than a pending instance, it also returns the first pending
 // task, whose cause only the leader knows.
+//
+// During a rollback, the failure of the update comes first, because the instances no longer show it.
 func JobCause(s *core.State, j *core.Job, states []core.Status) (cause string, pending *core.Task) {
+	if failure := rollbackCause(j.Update); failure != "" {
+		return fmt.Sprintf("update to revision %d: %s", j.Update.Revision, failure), nil
+	}
 	worst := slices.IndexFunc(states, func(state core.Status) bool { return SeverityOf(state) == SeverityFailing })
 	if worst < 0 {
 		worst = slices.IndexFunc(states, func(state core.Status) bool { return state == StateDegraded || state == StateNotReady })
@@ -121,7 +125,7 @@ func updateNote(j *core.Job, u *core.Update) string {
 	prefix := fmt.Sprintf("update to revision %d: ", u.Revision)
 	switch {
 	case len(u.Failures) > 0 && UpdateBadge(j) != "":
-		return prefix + fmt.Sprintf("instance %d: %s", u.Failures[0].Instance, health.Reword(wording.Reword(u.Failures[0].Message)))
+		return prefix + describeUpdateFailure(u.Failures[0])
 	case u == j.Update:
 		return prefix + FormatUpdateProgress(u)
 	}

@@ -201,7 +201,8 @@ func (s *Service) Diff(p Principal, key core.Key, jobFile []byte) (_ v1.Diff, hi
 		return v1.Diff{}, nil, err
 	}
 	existing := findJob(s.store, key)
-	out := v1.Diff{Job: string(key), New: existing == nil, Lines: []string{}, Warning: joinWarnings(scaleWarning(existing, e.Job), s.volumeChangeWarning(e.Job))}
+	out := v1.Diff{Job: string(key), New: existing == nil, Lines: []string{}}
+	out.Warning = joinWarnings(scaleWarning(existing, e.Job), s.volumeChangeWarning(e.Job), s.placementWarning(e.Job))
 	out.Quota = s.quotaChange(e.Job)
 	out.Version = versionOf(existing).String()
 	if existing == nil {

@@ -106,7 +106,7 @@ func (s *Service) propose(ctx context.Context, c Caller, e core.Event, message s
 	if err := s.markDeployment(&e, c.Deployment); err != nil {
 		return v1.Done{}, err
 	}
-	s.markStale(&e)
+	s.markPaced(&e)
 	release, err := s.admit(ctx, &e)
 	if err != nil {
 		return v1.Done{}, err
@@ -122,9 +122,12 @@ func (s *Service) propose(ctx context.Context, c Caller, e core.Event, message s
 	}
 	before := s.node.cursor()
 	previous := findJob(s.store, key)
-	volumeWarning := ""
+	warning := ""
 	if job := submittedJob(&e); job != nil {
-		volumeWarning = s.volumeChangeWarning(job)
+		warning = s.volumeChangeWarning(job)
+	}
+	if e.Updated != nil {
+		warning = joinWarnings(warning, s.placementWarning(&e.Updated.Job))
 	}
 	outcomes, err := s.appendEvent(ctx, e)
 	if err != nil {
@@ -141,7 +144,7 @@ func (s *Service) propose(ctx context.Context, c Caller, e core.Event, message s
 	done.Revision = versionOf(previous).newest
 	if job := submittedJob(&e); job != nil {
 		done.Revision = versionOf(findJob(s.store, key)).newest // admit holds back other submissions
-		done.Warning = joinWarnings(volumeWarning, s.jobWarning(job))
+		done.Warning = joinWarnings(warning, s.jobWarning(job))
 	}
 	if e.CronControlled != nil {
 		done.Warning = stoppedRunWarning(outcomes[0].Tasks)

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
@@ -31,6 +32,28 @@ func describeRollout(s *core.State, j *core.Job) string {
 		return "adding an instance for each eligible host"
 	}
 	return ""
+}
+
+// rollbackCause returns why an update, which may be nil, is being rolled back: its first failure, or else the
+// reason that the scheduler or a user gave. It returns "" if there is no rollback or no reason.
+func rollbackCause(u *core.Update) string {
+	if u == nil || !u.IsRollingBack() {
+		return ""
+	}
+	for _, step := range u.Steps {
+		if step.Status != core.RollingBack {
+			continue
+		}
+		if len(u.Failures) > 0 && !u.Failures[0].At.After(step.At) { // a later one is the rollback's own
+			return describeUpdateFailure(u.Failures[0])
+		}
+		return wording.Reword(step.Message)
+	}
+	return ""
+}
+
+func describeUpdateFailure(f core.Failure) string {
+	return fmt.Sprintf("instance %d: %s", f.Instance, health.Reword(wording.Reword(f.Message)))
 }
 
 func convertRestartFailure(f *core.RestartFailure) *v1.RestartFailure {

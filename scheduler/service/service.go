@@ -12,6 +12,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/joblogs"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/scheduler/store"
+	"github.com/dewarhq/dewar/task"
 )
 
 // DefaultMaxInstances is the default of Config.MaxInstances.
@@ -79,6 +80,9 @@ type Loop struct {
 
 	// Warnings returns the problems that an operator must solve.
 	Warnings func() []v1.Cause
+
+	// Unplaceable returns why no known host could ever take a task of a job, or "".
+	Unplaceable func(*task.Job) string
 
 	// Reconcile starts a reconciliation of all tasks.
 	Reconcile func() error

@@ -38,9 +38,9 @@ func JobStale(s *core.State, key core.Key, staleness store.Staleness) *v1.Stale 
 	return &v1.Stale{Code: v1.CauseUnconfirmed, Message: message, Since: staleness.Since, Instances: instances}
 }
 
-// markStale tells an update that starts or continues that its job's tasks may be out of date, if they are and
-// the log's format allows it. The update then leaves the choice of instances to the leader.
-func (s *Service) markStale(e *core.Event) {
+// markPaced makes an update that starts or continues leave the choice of instances to the leader, if its job's
+// tasks may be out of date or it may exclude their hosts. It does nothing unless the log's format allows that.
+func (s *Service) markPaced(e *core.Event) {
 	marked := *e
 	switch {
 	case e.Updated != nil:
@@ -54,7 +54,9 @@ func (s *Service) markStale(e *core.Event) {
 	}
 	staleness := s.store.Staleness()
 	s.store.View(func(state *core.State) {
-		if JobStale(state, JobOf(e), staleness) != nil && marked.Needs() <= state.Format {
+		isStale := JobStale(state, JobOf(e), staleness) != nil
+		mayExcludeHosts := e.Updated != nil && state.MayExcludeHosts(&e.Updated.Job)
+		if (isStale || mayExcludeHosts) && marked.Needs() <= state.Format {
 			*e = marked
 		}
 	})

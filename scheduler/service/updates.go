@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/view/jobs"
 )
 
 // UpdateRequest is the argument of Update.
@@ -48,6 +50,10 @@ func (s *Service) proposeUpdate(ctx context.Context, c Caller, update *core.Upda
 	previous := findJob(s.store, core.KeyOf(&update.Job))
 	done, err := s.propose(ctx, c, core.Event{Updated: update}, "already up to date")
 	j := findJob(s.store, core.KeyOf(&update.Job))
+	isRollingBack := j != nil && j.Update != nil && j.Update.IsRollingBack()
+	if rejection, ok := errors.AsType[*core.RejectedError](err); ok && rejection.Kind == core.Conflict && isRollingBack {
+		return done, errorf(Conflict, "", "%s", jobs.RollbackConflict(string(j.Key), string(j.Update.Status)))
+	}
 	if err != nil || done.Unchanged || j == nil {
 		return done, err
 	}
@@ -66,6 +72,19 @@ func (s *Service) proposeUpdate(ctx context.Context, c Caller, update *core.Upda
 		done.Said = "settings changed; no instance needs to be replaced"
 	}
 	return done, nil
+}
+
+// placementWarning returns a warning if no known host could ever take a task of a job, or "". It is no
+// reason to reject the job, because hosts may join.
+func (s *Service) placementWarning(job *task.Job) string {
+	if s.config.Loop.Unplaceable == nil {
+		return ""
+	}
+	reason := s.config.Loop.Unplaceable(job)
+	if reason == "" {
+		return ""
+	}
+	return fmt.Sprintf("no known host can run this revision of %s: %s", core.KeyOf(job), reason)
 }
 
 // laterTasksWarning returns a warning if an update of a service changes a setting that tasks get only

@@ -1,8 +1,6 @@
 package service
 
 import (
-	"fmt"
-
 	"github.com/dewarhq/dewar/internal/health"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
@@ -20,6 +18,9 @@ func explainJob(s *core.State, key core.Key) (causes []v1.Cause) {
 		causes = append(causes, explainUpdate(s, j))
 	case j.Rolling != nil:
 		causes = append(causes, v1.Cause{Code: v1.CauseRestarting, Message: describeRollout(s, j)})
+	}
+	if cause := rollbackCause(j.Update); cause != "" {
+		causes = append(causes, core.Causef(v1.CauseRollingBack, "the update to revision %d is being rolled back: %s", j.Update.Revision, cause))
 	}
 	if j.Update == nil && UpdateBadge(j) != "" {
 		causes = append(causes, explainFailedUpdate(j))
@@ -65,7 +66,7 @@ func explainFailedUpdate(j *core.Job) v1.Cause {
 		outcome = "was rolled back"
 	}
 	if len(u.Failures) > 0 {
-		outcome += fmt.Sprintf(": instance %d: %s", u.Failures[0].Instance, health.Reword(wording.Reword(u.Failures[0].Message)))
+		outcome += ": " + describeUpdateFailure(u.Failures[0])
 	}
 	return core.Causef(v1.CauseUpdateFailed, "the update to revision %d %s; see \"dewar update status %s\"", u.Revision, outcome, j.Key)
 }

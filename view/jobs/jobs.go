@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
@@ -16,7 +17,31 @@ import (
 )
 
 // List returns a line for each job. Older schedulers report neither state nor cause.
-func List(jobs []v1.Job, now time.Time) string {
+func List(jobs []v1.Job, now time.Time) string { return listTable(jobs, now).String() }
+
+// ListWithin is like List for a terminal with the given width, or 0 for no limit. If a line is too long,
+// each cause is printed below its job.
+func ListWithin(jobs []v1.Job, now time.Time, width int) string {
+	const causeColumn = 5
+	rows := listTable(jobs, now)
+	isTooLong := func(line string) bool { return utf8.RuneCountInString(line) > width }
+	if list := rows.String(); width == 0 || !slices.ContainsFunc(strings.Split(list, "\n"), isTooLong) {
+		return list
+	}
+	var narrow format.Table
+	for _, row := range rows {
+		narrow = append(narrow, row[:min(len(row), causeColumn)])
+	}
+	lines := slices.Collect(strings.Lines(narrow.String()))
+	for i := 1; i < len(rows); i++ {
+		if cause := rows[i][causeColumn]; cause != "" {
+			lines[i] += "  " + text.Printable(cause) + "\n"
+		}
+	}
+	return strings.Join(lines, "")
+}
+
+func listTable(jobs []v1.Job, now time.Time) format.Table {
 	const maxCauseSize = 300
 	rows := format.Table{{"JOB", "INSTANCES", "FOR", "TASKS", "STATE", "CAUSE"}}
 	if len(jobs) == 0 || jobs[0].State == "" {
@@ -26,7 +51,7 @@ func List(jobs []v1.Job, now time.Time) string {
 		tasks := strings.TrimPrefix(FormatHealthCounts(j.Tasks, j.Health)+cronSuffix(&j), ", ")
 		rows = append(rows, []string{j.Key, strconv.Itoa(j.Instances), format.Duration(now.Sub(j.Created)), tasks, State(&j), text.Truncate(j.Cause, maxCauseSize)})
 	}
-	return rows.String()
+	return rows
 }
 
 // State returns the state of a job and of its update: "RUNNING, ROLLED_BACK".

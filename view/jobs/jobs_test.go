@@ -140,3 +140,17 @@ func TestUptime(t *testing.T) {
 		}
 	}
 }
+
+func TestListWithin(t *testing.T) {
+	now := time.Now()
+	cause := "crash loop: web exited with status 1; last output: no database"
+	list := []v1.Job{{Key: "www/prod/web", Created: now, State: "FAILING", Cause: cause}, {Key: "www/prod/db", Created: now, State: "STOPPED"}}
+	for _, width := range []int{0, 200} {
+		if got := ListWithin(list, now, width); got != List(list, now) {
+			t.Errorf("width %d changes the list:\n%s", width, got)
+		}
+	}
+	if got := ListWithin(list, now, 80); !strings.Contains(got, "FAILING\n  "+cause+"\nwww/prod/db") {
+		t.Errorf("the cause is not below its job:\n%s", got)
+	}
+}

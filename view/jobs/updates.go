@@ -53,10 +53,17 @@ func Update(u *v1.Update) string {
 		}
 		fmt.Fprintf(&b, "instance %d failed at %s\n  %s\n  task %s\n", f.Instance, f.At.Local().Format(time.DateTime), health.Reword(f.Message), text.Printable(task))
 		for line := range strings.Lines(f.Stderr) {
-			fmt.Fprintf(&b, "  | %s\n", text.Printable(strings.TrimSuffix(line, "\n")))
+			fmt.Fprintf(&b, "  | %s\n", text.Printable(text.StripEscapes(strings.TrimSuffix(line, "\n"))))
 		}
 	}
 	return b.String()
+}
+
+// RollbackConflict explains that a job cannot be deployed during its rollback, which has the given status.
+func RollbackConflict(key, status string) string {
+	const format = `a rollback of %s is in progress (%s); see "dewar update status %[1]s"; to deploy now, first run "dewar update abort %[1]s", ` +
+		"which leaves each instance with the revision that it has, even the failed one"
+	return fmt.Sprintf(format, key, status)
 }
 
 // Skipped names the instances that an update has skipped.

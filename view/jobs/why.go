@@ -77,6 +77,9 @@ func Explain(w *v1.Why) (all []Explanation) {
 	default:
 		add("all instances are ready", progress...)
 	}
+	if i := slices.IndexFunc(w.Details, func(c v1.Cause) bool { return c.Code == v1.CauseRollingBack }); i >= 0 {
+		add(w.Details[i].Message)
+	}
 	if update >= 0 {
 		add(w.Details[update].Message)
 	}

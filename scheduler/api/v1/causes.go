@@ -76,6 +76,7 @@ const (
 	CauseUpdating      = "updating"         // an update or rollback is in progress
 	CauseUpdatePaused  = "update_paused"    // the update is waiting for a user or a pulse
 	CauseUpdateFailed  = "update_failed"    // the last update was rolled back or failed, less than an hour ago
+	CauseRollingBack   = "rolling_back"     // why the update that is being rolled back has failed
 	CauseRestarting    = "restarting"       // a rolling restart is in progress
 	CauseRestartFailed = "restart_failed"   // the last rolling restart ended early
 	CauseCronFailing   = "cron_failing"     // the last cron run did not succeed, or the current one is overdue

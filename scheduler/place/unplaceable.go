@@ -1,0 +1,90 @@
+package place
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Explain reports why a task does not fit now. This file reports why it would not fit even on an empty
+// cluster. Mesos does not send the size of an agent, so that is estimated from its offers and the caller's
+// tasks. What other frameworks have always used there is missing from the estimate.
+
+// ExplainUnplaceable returns why no agent could take a task even if it were empty. It returns "" if one
+// could, if there are no agents, or if an eligible one has made no offer, so that its size is unknown.
+//
+// homes has the IDs of the agents to which constraints do not apply, because the job has volumes there.
+// usedOn returns the resources of each task that was on an agent at the time of its last offer.
+func (p *OfferPool) ExplainUnplaceable(now time.Time, n Need, homes map[string]bool, usedOn func(agent string) []Resources) string {
+	mismatches, shortages := map[string]bool{}, map[string]bool{}
+	want := amountOf(n.Resources, 0).plus(p.overhead)
+	for _, a := range p.agents {
+		if !a.isPresent(now) {
+			continue
+		}
+		if reason := findMismatch(p.constraintObstacles(&n, a)); reason != "" && !homes[a.ID] {
+			mismatches[reason] = true
+			continue
+		}
+		if len(a.capacities) == 0 {
+			return ""
+		}
+		for _, c := range a.capacities {
+			size := p.estimateSize(c, usedOn(a.ID))
+			reason := cmp.Or(describeShortage(want, size), findMismatch(fixedPortObstacles(&n, c)))
+			if reason == "" {
+				return ""
+			}
+			shortages[reason] = true
+		}
+	}
+	reasons := shortages
+	if len(reasons) == 0 { // no agent is eligible
+		reasons = mismatches
+	}
+	return strings.Join(slices.Sorted(maps.Keys(reasons)), ", or ")
+}
+
+// findMismatch returns the reason of the first obstacle that no exit of a task would remove, or "".
+func findMismatch(obstacles []obstacle) string {
+	for _, o := range obstacles {
+		if o.weight >= weightMismatch {
+			return o.reason
+		}
+	}
+	return ""
+}
+
+// describeShortage names the first resource of which size has less than want, or returns "".
+func describeShortage(want, size amount) string {
+	for _, res := range resourceKinds {
+		if res.part(want) > res.part(size) {
+			return fmt.Sprintf(reasonShortage, res.name, res.text(res.part(want), math.Ceil))
+		}
+	}
+	return ""
+}
+
+// estimateSize returns what a capacity would have without the tasks that use the given resources.
+func (p *OfferPool) estimateSize(c *capacity, used []Resources) amount {
+	size := c.recentTotal()
+	for _, r := range used {
+		size = size.plus(amountOf(r, 0)).plus(p.overhead)
+	}
+	return maxAmount(&size, &c.maxOffered)
+}
+
+// recentTotal returns the sum of the recent offers with their reservations, without ports.
+func (c *capacity) recentTotal() (total amount) {
+	for _, o := range c.recent {
+		total = total.plus(amountOf(o.Resources, 0))
+		for _, r := range o.Reservations {
+			total = total.plus(amountOf(r.Resources, 0))
+		}
+	}
+	return total
+}
