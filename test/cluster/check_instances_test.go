@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -164,6 +165,9 @@ func (h *history) checkCoverage(j *job) {
 		}
 	}
 	for _, host := range h.Hosts {
+		if h.isExcluded(host, j, h.policyConfig(j)) {
+			continue
+		}
 		if !covered[host] && !h.drained[host.Name] && h.isSteady(host, 0) && h.quota.Limits.CPU == nil && len(j.OtherRevisions) == 0 {
 			h.suspect(6*time.Minute, "%s has no instance on %s", j.Key, host.Name)
 		}
@@ -229,6 +233,7 @@ func (h *history) checkConstraints(t *Task, c *task.Job, siblings []*Task) {
 	constraints := c.Constraints
 	if c.Everywhere {
 		constraints = map[string]string{"host": "limit:1"}
+		maps.Copy(constraints, c.Constraints)
 	}
 	for name, constraint := range constraints {
 		alike := map[int]bool{t.Instance: true}

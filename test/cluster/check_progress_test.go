@@ -147,7 +147,8 @@ func (h *history) checkSpread(j *job, t v1.Task, c *task.Job) {
 func (h *history) checkProgress(j *job) {
 	for _, i := range j.wanted() {
 		const period, maxLaunches = 2 * time.Minute, 10
-		recent := slices.DeleteFunc(h.launched(j.Key, i), func(t *Task) bool { return time.Since(t.Launched) > period || t.Launched.Before(h.lastLine) })
+		since := later(h.lastLine, h.duplicatesUntil) // a duplicated launch is reported as dropped, and retried at once
+		recent := slices.DeleteFunc(h.launched(j.Key, i), func(t *Task) bool { return time.Since(t.Launched) > period || t.Launched.Before(since) })
 		const maxChecks = 13 // for a volume that has vanished, one every ten seconds
 		if started := slices.DeleteFunc(slices.Clone(recent), func(t *Task) bool { return t.rejected }); len(started) > maxLaunches || len(recent)-len(started) > maxChecks {
 			h.failf("%s/%d was launched more than %d times in %v", j.Key, i, maxLaunches, period)
@@ -223,7 +224,9 @@ func (h *history) checkUpdateResult(j *job, status string, at time.Time) {
 		drained := slices.ContainsFunc(h.volumes, func(v v1.Volume) bool {
 			return v.Job == j.Key && v.Instance == f.Instance && !h.drains[v.Host].At.IsZero()
 		})
-		if f.At.Equal(at) && t == nil && stranded && othersTry && (drained || period > 3*time.Minute) && at.Sub(h.unsettledUntil) > time.Minute {
+		// "If too many instances are unknown, the update waits instead of skipping them" (scheduler/updates.md)
+		mustSkip := drained || (period > 3*time.Minute && !h.lacksKnownInstances(j))
+		if f.At.Equal(at) && t == nil && stranded && othersTry && mustSkip && at.Sub(h.unsettledUntil) > time.Minute {
 			h.failf("the update of %s is %s because of instance %d, which cannot run", j.Key, status, f.Instance)
 		}
 	}

@@ -161,7 +161,8 @@ func (h *history) checkSkip(j *job, instance int, at time.Time) {
 // unproven returns those of the instances that have never been ready with the new version for watch.
 func (h *history) unproven(j *job, u *deployment, instances []int, at time.Time) []int {
 	return slices.DeleteFunc(slices.Clone(instances), func(i int) bool {
-		removed := !u.after.instances[i].mayRun || (u.target.Everywhere && !slices.Contains(j.wanted(), i))
+		isSurplus := u.target.Everywhere && !slices.Contains(j.wanted(), i) && h.countEligible(j, u.target) > 0
+		removed := !u.after.instances[i].mayRun || isSurplus
 		return removed || u.skipped[i] || slices.ContainsFunc(h.launched(j.Key, i), func(t *Task) bool {
 			return u.isTarget(t) && (t.Launched.After(u.began) || !h.wasStoppedBy(t, u.replaced[i])) && t.wasReadyFor(time.Duration(u.Watch), u.began, at) &&
 				(t.Launched.Before(u.began) || t.mayHaveReportedAfter(time.Duration(u.Watch), at))
@@ -267,6 +268,9 @@ func (h *history) checkUpdateOrder(j *job, u *deployment, t *Task, at time.Time)
 		if other == nil || slices.Contains(u.begun, i) || !u.selects(i) || !u.after.instances[i].mayRun || j.Each[i].Task.ID != other.ID || u.isTarget(other) {
 			continue
 		}
+		if u.target.Everywhere && h.isExcluded(other.Host, j, u.target) && !h.isExcluded(t.Host, j, u.target) { // it comes last
+			continue
+		}
 		_, stranded := h.strandedFor(j.Key, i, u.target)
 		if !stranded && !u.skipped[i] && h.isUndisturbed(other) && other.Launched.Before(u.began) && !other.reached(degraded, u.began.Add(-recovery)) {
 			h.failf("an update replaces %s before %s, which does not serve", t, other)
@@ -296,10 +300,14 @@ func (h *history) checkUpdateStatus(j *job, u *deployment, status string, e v1.E
 			h.failf("the update of %s does not survive a single fault", j.Key)
 		}
 	case u.rollingBack:
+		if status == v1.UpdateRolledBack || status == v1.UpdateFailed {
+			h.checkRestored(j, u, e.At)
+		}
 		if status == v1.UpdateFailed {
 			h.checkUpdateFailure(j, u, e.At)
 		}
 	case status == v1.UpdateRolledForward:
+		h.checkRevisionRan(j, u)
 		h.checkUpdateSuccess(j, u, e.At)
 	case status == v1.UpdateRollingForward && u.promotable && !u.forced && u.resumes == 1:
 		u.promotable = false
@@ -435,7 +443,7 @@ func (h *history) countsUncoveredHost(j *job, u *deployment) bool {
 		runsJob := slices.ContainsFunc(h.tasks, func(t *Task) bool { return t.Job == j.Key && t.Host == host && t.isAlive() })
 		_, wasDrained := h.drained[host.Name]
 		hasJoined := host.isReachable() && !runsJob && !wasDrained
-		return departed || hasJoined || slices.Contains(h.violates(host, j, c), v1.VetoConstraint)
+		return departed || hasJoined || h.isExcluded(host, j, c)
 	})
 	return len(eligible) > len(j.wanted())
 }

@@ -52,6 +52,9 @@
 // A check may use a claim of the public API (observe_test.go) or of an executor if another check confirms
 // it. It allows for what the scheduler cannot know yet about the task or host concerned.
 //
+// Every fourth seed has a second history, with a revision that few hosts or none can take
+// (generate_unplaceable_test.go).
+//
 // TestPartitions does the same with short histories in which a rollout meets lost hosts (partitions_test.go).
 //
 // The first failure prints a shortened history; testdata/README.md describes its lines. With

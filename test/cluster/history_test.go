@@ -42,6 +42,8 @@ type history struct {
 	output          string               // of the last command
 	spared          []*Task              // the scheduler must not stop them
 	sent            func(request string) // receives the first line of each successful request of the CLI
+
+	lastIntervention time.Time // when the last line began, other than a wait, an expectation or a promotion
 }
 
 // suspicion is a state that is a violation if it lasts.
@@ -206,6 +208,9 @@ func (h *history) run(line string) {
 	}
 	h.Logf("> %s", line)
 	h.recordLine(words)
+	if words[0] != "expect" && !slices.Contains(words, "promote") {
+		h.lastIntervention = time.Now()
+	}
 	switch words[0] {
 	case "isolate":
 		h.isolateMaster(slices.Contains(words, "hosts"), h.duration(lasts))

@@ -67,3 +67,25 @@ func TestPreemptionWithoutBacklog(t *testing.T) {
 		}
 	})
 }
+
+// The least important victim is on a host where short batch tasks come and go.
+func TestPreemptionPrefersBatchOnBusyHost(t *testing.T) {
+	needs.Time(t)
+	for _, length := range []string{"1s", "2s", "7s"} {
+		t.Run(length, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 2}, func(f fixture) {
+				const onBusyHost = "constraints: {host: host2}, "
+				api := f.create("api", sized("priority: 10, constraints: {host: host1}", 3.8, ""))
+				f.Dewar("job", "create", f.JobFile("large", onBusyHost+taskOf("cpu: 2.5", "cmdline: work")))
+				f.awaitRunning("www/prod/large", 1)
+				f.Dewar("job", "create", f.JobFile("small", "instances: 400, "+onBusyHost+taskOf("cpu: 0.6", "cmdline: work status=0 exit="+length)))
+				f.Dewar("job", "create", f.JobFile("web", sized("tier: preferred", 2.4, "v1")))
+				time.Sleep(90 * time.Second)
+				f.expectVersion(1, "v1")
+				if len(f.Tasks(api)) != 1 {
+					f.Error("the service with priority 10 was preempted instead of a batch task")
+				}
+			})
+		})
+	}
+}

@@ -30,7 +30,7 @@ var (
 	shrinks      = flag.Bool("shrink", true, "shorten the first history that fails, instead of printing its log")
 )
 
-// The numbers of histories take about 7 and 30 seconds of one core. A soak multiplies the second.
+// The numbers of histories take about 10 and 40 seconds of one core. A soak multiplies the second.
 const (
 	shortHistories = 37
 	fullHistories  = 148
@@ -67,7 +67,7 @@ func TestSimulation(t *testing.T) {
 	count = cmp.Or(*historyCount, count)
 	var requests sync.Map
 	for seed := *firstSeed; seed < *firstSeed+uint64(count); seed++ {
-		runSeed(t, seed, generate(seed), func(request string) { requests.Store(request, true) })
+		simulate(t, seed, func(request string) { requests.Store(request, true) })
 	}
 	if count >= fullHistories && !t.Failed() {
 		checkRoutes(t, &requests)
@@ -84,7 +84,7 @@ func TestFreshSeeds(t *testing.T) {
 	}
 	failed := 0
 	for start := time.Now(); count == 0 || time.Since(start) < duration; count++ {
-		if !runSeed(t, first+uint64(count), generate(first+uint64(count)), func(string) {}) {
+		if !simulate(t, first+uint64(count), func(string) {}) {
 			failed++
 		}
 	}
@@ -92,7 +92,16 @@ func TestFreshSeeds(t *testing.T) {
 	soak.Record(t, "random histories of a simulated cluster", count, fmt.Sprintf("%d failed a check", failed))
 }
 
-// runSeed runs the history of a seed, and reports whether it passes.
+// simulate runs the histories that a seed has in TestSimulation, and reports whether they pass.
+func simulate(t *testing.T, seed uint64, sent func(string)) bool {
+	passed := runSeed(t, seed, generate(seed), sent)
+	if seed%unplaceableInterval != 0 {
+		return passed
+	}
+	return runSeed(t, seed, generateUnplaceable(seed), sent) && passed
+}
+
+// runSeed runs one history of a seed, and reports whether it passes.
 func runSeed(t *testing.T, seed uint64, lines []string, sent func(string)) bool {
 	shorten := *shrinks && !t.Failed()
 	return t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {

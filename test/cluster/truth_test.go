@@ -300,6 +300,12 @@ func (h *history) isVacated(host *Host) bool {
 		}
 		if j := h.jobs[t.Job]; j.isUpdating() && !j.wasUpdatedSince(stopped) { // for a rollback
 			c := updateConfig(h.config(j, j.update.Revision))
+			isRolling := j.update.Status == v1.UpdateRollingForward || j.update.Status == v1.UpdateRollingBack
+			hasFailed := slices.ContainsFunc(j.update.Failures, func(f v1.UpdateFailure) bool { return f.Instance == t.Instance })
+			isReplaced := slices.ContainsFunc(h.alive(t.Job, t.Instance), func(next *Task) bool { return next.level() == ready })
+			if isRolling && (hasFailed || !isReplaced || j.rolledBack()) {
+				return true
+			}
 			return time.Since(freed) < time.Duration(c.StartTimeout+c.Watch)
 		}
 		return time.Since(t.ended) < time.Minute && len(h.alive(t.Job, t.Instance)) == 0

@@ -136,3 +136,20 @@ func TestUpdateCountsDrainedHost(t *testing.T) {
 		}
 	})
 }
+
+func TestOverlapScaleDownKeepsLastKnownInstance(t *testing.T) {
+	const settings = onePerHost + "partition_policy: {reschedule: false}, update_config: {overlap: true, batch_size: 2}"
+	for _, isLost := range []bool{false, true} {
+		run(t, cluster.Config{Hosts: 3}, func(f fixture) {
+			first := f.Tasks(f.create("web", sized("instances: 3, "+settings, 1, "v1")))[0]
+			if isLost {
+				first.Host.Crash()
+				time.Sleep(2 * time.Minute)
+			}
+			f.Dewar("job", "update", f.JobFile("web", sized("instances: 1, "+settings, 1, "v1")))
+			time.Sleep(2 * time.Second)
+			f.expectVersion(1, "v1")
+			f.keepsReady(1, 15*time.Minute)
+		})
+	}
+}
