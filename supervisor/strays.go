@@ -23,7 +23,7 @@ import (
 //
 //  1. Just before a run is signaled, the roots of the process trees in its cgroup are noted. Any
 //     process that becomes a root later has had the signal, or was started by a signal handler.
-//  2. When the shim knows of no more processes, the roots that are left are strays. They and their
+//  2. When all other processes have exited, the roots that are left are strays. They and their
 //     descendants get the signal, at straySignalTime.
 //  3. The cgroup is polled until it is empty.
 //
@@ -79,24 +79,30 @@ func (s *strayStopper) captureRoots(id task.RunID) {
 	if _, noted := s.roots[id.Process]; noted || s.launch.Task.Isolation.Enabled() {
 		return
 	}
-	members, err := s.tree().Process(id.Process).Procs()
-	if err != nil {
-		s.config.logf("daemons of %s may get no stop signal: %v", id, err)
-	}
 	// With stop_to: main, or after a crash of the supervisor, a signal handler may have run already.
 	status, found, _ := s.config.readStatus(id) // the loop reports an unreadable status
 	stopHasBegun := found && status.StopUntil > now().Boot
-	var roots []proc.Stat
+	s.roots[id.Process] = slices.DeleteFunc(s.readRoots(id.Process), func(root proc.Stat) bool {
+		return stopHasBegun && root.Start > status.StopTick
+	})
+}
+
+// readRoots returns the members of a process's cgroup whose parents are outside it, except open commands.
+func (s *strayStopper) readRoots(process string) (roots []proc.Stat) {
+	members, err := s.tree().Process(process).Procs()
+	if err != nil {
+		s.config.logf("daemons of %s may get no stop signal: %v", process, err)
+	}
 	for _, pid := range members {
 		member, err := proc.ReadStat(pid)
-		if err != nil || (stopHasBegun && member.Start > status.StopTick) {
+		if err != nil {
 			continue
 		}
 		if _, hasParentInside := slices.BinarySearch(members, member.Ppid); !hasParentInside && !s.isOpenCommand(member) {
 			roots = append(roots, member)
 		}
 	}
-	s.roots[id.Process] = roots
+	return roots
 }
 
 // isOpenCommand reports whether "dewar exec" is waiting for a process, whose parent is outside its
@@ -154,14 +160,19 @@ func straySignalTime(run *machine.Run) int64 {
 	return begin + (run.OrphanStop.Deadline-begin)/2
 }
 
-// hasOnlyStrays reports whether a process has no live run, and the shim knows of no descendants of
-// its orphaned runs.
+// hasOnlyStrays reports whether a process has no live run, and nothing else of its orphaned runs is
+// left. The shim's count is not enough: it loses a script behind "su -" when that wrapper dies.
 func (s *strayStopper) hasOnlyStrays(process string, orphaned []task.RunID) bool {
 	if slices.ContainsFunc(s.machine.Live(), func(id task.RunID) bool { return id.Process == process }) {
 		return false
 	}
 	for _, id := range orphaned {
 		if status, found, _ := s.config.readStatus(id); !found || status.Orphans > 0 {
+			return false
+		}
+	}
+	for _, root := range s.readRoots(process) {
+		if !slices.ContainsFunc(s.roots[process], func(noted proc.Stat) bool { return noted.Pid == root.Pid }) {
 			return false
 		}
 	}

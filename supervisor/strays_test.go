@@ -70,6 +70,7 @@ func TestStopReachesStrays(t *testing.T) {
 		child       = strayCommand + " & "
 		tell        = `kill -USR1 $(cat pid)`
 		tellAndWait = "trap '" + tell + "; until grep -q saved told; do sleep 0.05; done; exit' TERM; " + startStray
+		wrapped     = startStray + `setsid env -i sh -c 'trap "sleep 0.5; kill -USR1 \$(cat pid); until grep -q saved told; do sleep 0.05; done; exit" TERM; ` + idleScript + `'; `
 		ownStop     = "up USR1 saved"
 	)
 	toMain := func(p *task.Process) { p.StopTo = task.StopMain }
@@ -86,6 +87,7 @@ func TestStopReachesStrays(t *testing.T) {
 		"child, to main":       {script: child, configure: toMain},
 		"stop signal":          {script: startStray, configure: func(p *task.Process) { p.StopSignal = "USR1" }, want: ownStop},
 		"trap waits":           {script: tellAndWait, want: ownStop},
+		"wrapped trap waits":   {script: wrapped, want: ownStop},
 		"trap does not wait":   {script: "trap '" + tell + "; exit' TERM; " + startStray, want: ownStop},
 		"trap forgets":         {script: "trap exit TERM; " + startStray, configure: func(p *task.Process) { p.StopTimeout = task.Duration(12 * time.Second) }},
 		"hook does not wait":   {script: startStray, configure: func(p *task.Process) { p.PreStop = &task.PreStop{Cmdline: tell, Timeout: longWait} }, want: ownStop},
