@@ -25,8 +25,10 @@ echo saved >>told`
 
 const (
 	strayCommand = `setsid env -i sh -c "$SERVER"`
-	startStray   = "(" + strayCommand + " &); "
 	idleScript   = "touch idle; sleep 1000 & wait"
+
+	// startStray clears the environment before the shim can adopt the server, and so recognize it.
+	startStray = `setsid env -i sh -c 'sh -c "$0" &' "$SERVER"; `
 
 	// strayTimeout is so long that a test fails if it has to wait for half of it.
 	strayTimeout = task.Duration(time.Hour)
