@@ -61,6 +61,7 @@ func (r *Replacement) awaitVerdict(t *trial, v *taskdir.View) (verdict, *taskdir
 		timeout:      r.Timeout,
 		canUndo:      r.canUndo,
 		seenFailures: make(map[string]int),
+		seenCrashes:  make(map[string]int),
 	}
 	t.begin(ob.observe(v))
 	var reported trial

@@ -23,11 +23,14 @@ type observation struct {
 	ready       bool
 	whyNotReady string
 
-	// These four concern only processes that are neither ephemeral nor final.
+	// These concern only processes that are neither ephemeral nor final.
 	failedRuns        int    // in total; see countFailures
+	crashes           int    // those of failedRuns that are not exits with status 0
 	allowedFailures   int    // the highest max_failures of a job that has failed; see baseline.mayBeJob
 	crashLoop         string // a process whose last three runs have failed early, or ""
 	hasRestingProcess bool   // see isResting
+	hasFailedSideJob  bool   // it keeps the task from being ready until its retry
+	awaitsRecovery    bool   // a process whose failure counts is not up again
 
 	// awaitsCheck is true while a check may be about to fail a run or the task: its last probe has
 	// failed but it is not unhealthy yet, or it is stopping a run.
@@ -55,7 +58,9 @@ type observer struct {
 	// Whether a failure counts depends on what else is running, so each is judged once, when it appears.
 	seenFailures map[string]int // by process
 	failedRuns   int            // those that count
-	lastFailure  string         // describes the last one that counts
+	seenCrashes  map[string]int // the same, without exits with status 0
+	crashes      int
+	lastFailure  string // describes the last one that counts
 }
 
 // observe extracts an observation from a view.
@@ -78,6 +83,7 @@ func (ob *observer) observe(v *taskdir.View) observation {
 		}
 	}
 	o.failedRuns = ob.failedRuns
+	o.crashes = ob.crashes
 	if v.State.Result == machine.Success {
 		o.unserved = findUnserved(v)
 	} else if !ob.periodic && !hasPassedTaskCheck(v) {
@@ -91,7 +97,7 @@ func (ob *observer) observeProcess(o *observation, v *taskdir.View, p *machine.P
 	othersRun := slices.ContainsFunc(v.State.Processes, func(other machine.ProcessState) bool {
 		return other.Name != p.Name && !other.Ephemeral && other.State == machine.Running
 	})
-	if ob.isResting(p, def, othersRun) {
+	if ob.isResting(p, othersRun) {
 		o.hasRestingProcess = true
 	}
 	if run := p.Last(); run != nil && run.Live() {
@@ -102,8 +108,18 @@ func (ob *observer) observeProcess(o *observation, v *taskdir.View, p *machine.P
 	failures := ob.countFailures(p, def)
 	newFailures := failures - ob.seenFailures[p.Name]
 	ob.seenFailures[p.Name] = failures
-	if ob.baseline.wasCrashLooping(def) || (ob.baseline.isSideJob(def) && othersRun) {
+	newCrashes := p.Failed - ob.seenCrashes[p.Name]
+	ob.seenCrashes[p.Name] = p.Failed
+	isSideJob := ob.baseline.isSideJob(def) && othersRun
+	if last := p.Last(); isSideJob && last != nil && last.State == machine.RunFailed {
+		o.hasFailedSideJob = true
+	}
+	if isSideJob || ob.baseline.wasCrashLooping(def) {
 		return // see reportToleratedExits
+	}
+	ob.crashes += newCrashes
+	if failures > 0 && !hasRecovered(p) {
+		o.awaitsRecovery = true
 	}
 	if newFailures > 0 {
 		ob.failedRuns += newFailures
@@ -128,8 +144,8 @@ func (ob *observer) countFailures(p *machine.ProcessState, def *task.Process) in
 
 // isResting reports whether a process is meant to stay down for so long that a watch must not wait for
 // the task to be ready again. Either an operator has stopped it, or it has no check, the task runs on
-// without it, and it is a side job or has no retry within a timeout.
-func (ob *observer) isResting(p *machine.ProcessState, def *task.Process, othersRun bool) bool {
+// without it, and it has no retry within a timeout.
+func (ob *observer) isResting(p *machine.ProcessState, othersRun bool) bool {
 	switch {
 	case p.HeldBy != "":
 		return true
@@ -142,7 +158,21 @@ func (ob *observer) isResting(p *machine.ProcessState, def *task.Process, others
 	if last == nil || last.State != machine.RunFailed {
 		return false
 	}
-	return ob.baseline.isSideJob(def) || time.Duration(p.NextStart-last.Ended.Boot) > ob.timeout
+	return time.Duration(p.NextStart-last.Ended.Boot) > ob.timeout
+}
+
+// hasRecovered reports whether a process that has had a failure has since succeeded, or is up again.
+func hasRecovered(p *machine.ProcessState) bool {
+	last := p.Last()
+	switch {
+	case p.Retired == machine.RetiredFinished:
+		return true
+	case len(p.Checks) > 0:
+		return last.Live() && hasPassedChecks(*last)
+	case last.Live():
+		return uptime(*last) >= time.Duration(machine.RecoveryUptime)
+	}
+	return last.State == machine.RunSuccess
 }
 
 // findPeriodic returns the processes for which a request specifies min_duration.

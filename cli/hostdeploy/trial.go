@@ -46,9 +46,10 @@ type trial struct {
 
 	// watchEnd is when the current watch passes. It is zero after a failed watch, until the next one
 	// begins.
-	watchEnd      time.Time
-	failedWatches int
-	failedRuns    int // as of the last observation
+	watchEnd       time.Time
+	failedWatches  int
+	failedRuns     int // as of the last observation
+	earlierCrashes int // before the first watch
 
 	// The results so far. A test that has a result is not repeated.
 	watchTest, exitTest testResult
@@ -85,6 +86,7 @@ const (
 func (t *trial) begin(o observation) {
 	t.watchEnd = o.at.Add(t.watchLength)
 	t.failedRuns = o.failedRuns
+	t.earlierCrashes = o.crashes
 }
 
 // judge takes the next observation into account, and returns the verdict. From the deadline on, that
@@ -132,7 +134,7 @@ func (t *trial) continueWatch(o observation) testResult {
 	case t.failedWatches >= max(maxFailedWatches, o.allowedFailures):
 		return failedWith("task %s failed in %d watches", t.id, t.failedWatches)
 	}
-	mayBegin := o.ready || o.hasRestingProcess
+	mayBegin := o.ready || o.hasRestingProcess || (o.hasFailedSideJob && !o.awaitsRecovery)
 	if !t.isWatching() && mayBegin {
 		t.watchEnd = o.at.Add(t.watchLength)
 	}
@@ -177,6 +179,8 @@ func (t *trial) cutWatchShort(o observation) testResult {
 		return failedWith("check %s of task %s kept failing until the timeout", o.failingCheck, t.id)
 	case t.failedWatches == 0:
 		return t.passWatch(o)
+	case o.crashes == t.earlierCrashes: // a server may exit to reload, or to become a standby
+		return passedWith(`a server of task %s exited with status 0, and no watch has passed before the timeout; see "dewar why %[1]s"`, t.id)
 	case t.failedWatches > 1:
 		return failedWith("task %s failed in %d watches before the timeout", t.id, t.failedWatches)
 	case t.isWatching():

@@ -18,6 +18,15 @@ func advance(o *observation, event rune) {
 	case 'x': // a run fails
 		o.ready = false
 		o.failedRuns++
+		o.crashes++
+	case 'e': // a steady server exits with status 0
+		o.ready = false
+		o.failedRuns++
+	case 's': // a side job has failed, and a worker is down
+		o.hasFailedSideJob = true
+		o.awaitsRecovery = true
+	case 'w': // that worker is up again
+		o.awaitsRecovery = false
 	case '?': // a probe fails
 		o.awaitsCheck = true
 	case '!': // its check has decided
@@ -84,6 +93,11 @@ func TestTrial(t *testing.T) {
 		{"timeout after one crash", "server", ".x........r..", accepted, "failed once"},
 		{"timeout after two crashes", "server", ".xrx......r..", rejected, "in 2 watches"},
 		{"not ready again", "server", ".x...........", rejected, "not ready again"},
+		{"not ready after status 0", "server", ".e...........", accepted, "exited with status 0"},
+		{"timeout after status 0 twice", "server", ".ere......r..", accepted, "exited with status 0"},
+		{"crash after status 0", "server", ".ex..........", rejected, "not ready again"},
+		{"status 0 in every watch", "server", ".erere", rejected, "in 3 watches"},
+		{"one incident beside a side job", "server", "sxxxw....", accepted, "not ready now"},
 		{"first release in a crash loop", "", ".xL", accepted, "crash loop"},
 		{"first release fails", "", ".F", accepted, "is FAILED"},
 		{"usage", "server", "000", rejected, "keep exiting"},
@@ -96,7 +110,7 @@ func TestTrial(t *testing.T) {
 		{"checked batch task", "", "U", accepted, "finished before web"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			o := observation{at: time.Now(), ready: true, failedRuns: 2, canUndo: tc.previous != ""}
+			o := observation{at: time.Now(), ready: true, failedRuns: 2, crashes: 2, canUndo: tc.previous != ""}
 			trial := &trial{id: "shop", watchLength: 4 * time.Second, deadline: o.at.Add(12 * time.Second), replacesServer: tc.previous == "server"}
 			trial.begin(o)
 			for second, event := range tc.timeline {

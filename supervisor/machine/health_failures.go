@@ -84,7 +84,7 @@ func (p *process) describeFailure(run *Run) health.Failure {
 }
 
 // crashLoops returns the required processes that are in a crash loop, each with the time at which
-// the loop ends. That is when the live run has lasted recoveryUptime, provided that it has passed
+// the loop ends. That is when the live run has lasted RecoveryUptime, provided that it has passed
 // its checks. Otherwise the end is not known yet.
 func (m *Machine) crashLoops() []crashLoop {
 	var loops []crashLoop
@@ -95,7 +95,7 @@ func (m *Machine) crashLoops() []crashLoop {
 		}
 		loop := crashLoop{process: p.def.Name, until: never}
 		if run := p.live(); p.isRunning(run) && p.everPassedChecks(run) {
-			loop.until = addDuration(run.Started.Boot, recoveryUptime)
+			loop.until = addDuration(run.Started.Boot, RecoveryUptime)
 		}
 		loops = append(loops, loop)
 	}

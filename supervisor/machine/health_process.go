@@ -17,9 +17,9 @@ const (
 	// startupUptime applies to a process without checks. It keeps one that crashes at once from
 	// making its task ready.
 	startupUptime = task.Duration(time.Second)
-	// recoveryUptime replaces startupUptime after a failed run. In a crash loop, it applies even
+	// RecoveryUptime replaces startupUptime after a failed run. In a crash loop, it applies even
 	// to a process with checks. It is unrelated to Streak.Recovery.
-	recoveryUptime = task.Duration(5 * time.Second)
+	RecoveryUptime = task.Duration(5 * time.Second)
 )
 
 // processUp returns when a required process is up, and why it is not before then. The process must
@@ -57,7 +57,7 @@ func (p *process) isGoingDown(run *Run) bool {
 
 // runUp returns when a process is up whose live run has started and is not being stopped.
 func (p *process) runUp(run *Run) upCondition {
-	recovered := upCondition{at: addDuration(run.Started.Boot, recoveryUptime), process: p.def.Name, problem: "was restarted after a failure"}
+	recovered := upCondition{at: addDuration(run.Started.Boot, RecoveryUptime), process: p.def.Name, problem: "was restarted after a failure"}
 	switch {
 	case len(p.checks) > 0 && p.inCrashLoop():
 		return recovered.and(checksPass(p.def.Name, p.checks, run.Checks))

@@ -19,6 +19,11 @@ var (
 	mailer = daemon("mail", "while sleep 4; do test ! -e $SHARED/outage || exit 1; done", "after: [{process: web, when: healthy}]")
 )
 
+// crashesOnce returns a worker whose first run fails after some seconds.
+func crashesOnce(seconds string) release {
+	return daemon("worker"+seconds, "test $DEWAR_RUN = 0 && exec app sleep="+seconds+"s crash; exec app idle", "")
+}
+
 // passesOnce returns a server that does no work, and whose check passes only its first probe.
 func passesOnce(fields string) release {
 	return "{name: web, cmdline: 'exec app listen-once={{ports.http}} idle', check: {timeout: 10s, http: {port: http, path: /}, " + release(fields) + "}}"
@@ -65,6 +70,13 @@ var changes = []changeRow{
 		want:     outcome{works: "2", message: "warning: report has failed"},
 	},
 	{
+		name:     "workers crash together after a side job has failed",
+		previous: server,
+		release:  server + sideJob + crashesOnce("6") + crashesOnce("7") + crashesOnce("8"),
+		options:  options{watch: "8s", timeout: "5m"},
+		want:     outcome{works: "2", message: "warning: report has failed"},
+	},
+	{
 		name:     "steady worker with a long min_duration crashes",
 		previous: server + "{name: report, restart: always, min_duration: 30s, cmdline: exec app idle}",
 		release:  server + "{name: report, restart: always, min_duration: 30s, backoff: {max: 30s}, cmdline: app sleep=5s crash}",
@@ -84,6 +96,13 @@ var changes = []changeRow{
 		release:  daemon("web", "test $DEWAR_RUN = 0 && exec app "+openPort+" sleep=3s; exec app "+openPort+" work", httpCheck),
 		options:  options{watch: "5s"},
 		want:     deployed,
+	},
+	{
+		name:     "server exits with 0 once and is not ready again",
+		previous: steadyServer,
+		release:  daemon("web", "test $DEWAR_RUN = 0 && exec app "+openPort+" sleep=5s; exec app work", httpCheck),
+		options:  options{watch: "20s", timeout: "20s"},
+		want:     outcome{works: "2", message: "exited with status 0, and no watch has passed"},
 	},
 	{
 		name:     "server with min_duration exits with 0 regularly",
