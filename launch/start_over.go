@@ -50,14 +50,13 @@ func Restore(dir task.Dir, note string) error {
 	})
 }
 
-// CheckRestore returns an error if a task has lost something that it requires to start again. The ports of
-// replaced, which may be nil, count as free.
-func CheckRestore(v *taskdir.View, replaced *task.Launch) error {
-	var freedPorts map[int]int
-	if replaced != nil {
-		freedPorts = replaced.Forwards()
-	}
+// CheckRestore returns an error if a task has lost something that it requires to start again. freedPorts
+// count as free.
+func CheckRestore(v *taskdir.View, freedPorts map[int]bool) error {
 	errs := []error{checkPortsFree(v.Launch, freedPorts), CheckSecrets(v.Launch)}
+	if _, err := os.Stat(v.Dir.Sandbox()); err != nil {
+		errs = append(errs, fmt.Errorf("find the sandbox: %w", err))
+	}
 	for _, name := range slices.Sorted(maps.Keys(v.Launch.Images)) {
 		if _, err := os.Stat(v.Launch.Images[name].Path); err != nil {
 			errs = append(errs, fmt.Errorf("find image %s: %w", name, err))
@@ -130,13 +129,13 @@ func checkRunsRecorded(dir task.Dir, state machine.State) error {
 	return nil
 }
 
-// checkPortsFree returns an error if a port of l is in use, other than the keys of ignored.
-func checkPortsFree(l *task.Launch, ignored map[int]int) error {
+// checkPortsFree returns an error if a port of l is in use, unless it is ignored.
+func checkPortsFree(l *task.Launch, ignored map[int]bool) error {
 	if l.Task.Isolation.Enabled() && l.Task.Isolation.Network == task.NetworkNone {
 		return nil
 	}
 	for _, port := range slices.Sorted(maps.Keys(l.Forwards())) {
-		if _, isIgnored := ignored[port]; !isIgnored && portInUse(port) {
+		if !ignored[port] && portInUse(port) {
 			return fmt.Errorf("port %d is in use", port)
 		}
 	}

@@ -1,6 +1,8 @@
 package test
 
 import (
+	"net"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -106,8 +108,47 @@ func TestGoBack(t *testing.T) {
 			job := d.takeOver(old)
 			d.release()
 			job.finish(0)
-			d.job.finish(5)
+			if output := d.job.finish(5); strings.Contains(output, "start --replace") {
+				s.t.Errorf("the canceled command suggests the broken release:\n%s", output)
+			}
 			s.expect(true, backEvents...)
+		},
+		"during an undo": func(s *shop, old string) {
+			d := s.pauseDeployment("bad", "bad stops")
+			s.clearEvents()
+			job := d.takeOver(old)
+			d.release()
+			checkContains(s.t, "the output", job.finish(0), "taking over from")
+			if output := d.job.finish(1); strings.Contains(output, "the service is down") {
+				s.t.Errorf("the deployment reports an outage:\n%s", output)
+			}
+			s.expect(true, "old starts", "old serves")
+		},
+		"stopped process": func(s *shop, old string) {
+			s.dewar(0, "stop", old, "web")
+			s.deploy("new")
+			s.goBack(old).finish(0)
+			s.expect(true, backEvents...)
+		},
+		"deleted sandbox": func(s *shop, old string) {
+			sandbox := s.active().Sandbox()
+			s.deploy("new")
+			must(s.t, os.RemoveAll(sandbox))
+			s.goBack(old).finish(5)
+			s.expect(true)
+		},
+		"port taken during the stop": func(s *shop, old string) {
+			port := strings.Fields(s.place())[1]
+			s.deploy("new", "--port", "http="+port)
+			d := s.pauseGoBack(old)
+			listener, err := net.Listen("tcp", "127.0.0.1:"+port)
+			must(s.t, err)
+			defer listener.Close()
+			s.clearEvents()
+			d.release()
+			d.job.awaitOutput("may be answering its checks")
+			s.crashServer(1)
+			d.job.finish(1)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -79,11 +79,18 @@ func (d *Deployer) waitReady(ctx context.Context, dir task.Dir, occupiedPorts st
 	if err != nil {
 		return nil, err
 	}
-	if occupiedPorts != "" && v.Summary().Ready {
-		d.IO.Logf("warning: %s, which is older than the task and may be answering its checks; watching the task for %v", text.Printable(occupiedPorts), bindTimeout)
-		v = cmp.Or(awaitFailure(ctx, dir), v)
-	}
+	v = d.awaitBind(ctx, v, occupiedPorts)
 	return v, cmdutil.SilentExit(tasks.ReportReadiness(d.IO, d.Finder, v))
+}
+
+// awaitBind gives a ready task time to fail if its ports were occupied before its start. It returns the
+// view of that failure, or else v.
+func (d *Deployer) awaitBind(ctx context.Context, v *taskdir.View, occupiedPorts string) *taskdir.View {
+	if occupiedPorts == "" || !v.Summary().Ready {
+		return v
+	}
+	d.IO.Logf("warning: %s, which is older than the task and may be answering its checks; watching the task for %v", text.Printable(occupiedPorts), bindTimeout)
+	return cmp.Or(awaitFailure(ctx, v.Dir), v)
 }
 
 // bindTimeout is the time in which a server is expected to find that its port is in use. The port

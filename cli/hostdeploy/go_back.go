@@ -12,14 +12,15 @@ import (
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/cli/worker"
 	"github.com/dewarhq/dewar/launch"
-	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/taskdir/usage"
 )
 
 // generatedID matches the IDs from task.NewID. Unlike a --task-id, each stands for one release.
 var generatedID = regexp.MustCompile(`-\d{8}-\d{6}-[0-9a-z]{4}$`)
 
-// goBackResult is the response to a Restoration, and the output of "dewar start --replace --json".
+// goBackResult is the output of "dewar start --replace --json".
 type goBackResult struct {
 	ID       string `json:"id"`
 	Started  bool   `json:"started"`            // false if the task was already active
@@ -33,20 +34,20 @@ func (d *Deployer) GoBack(ctx context.Context, target *taskdir.View) error {
 		return fmt.Errorf("cannot go back to task %s, so nothing was stopped: %w", target.ID, err)
 	}
 	defer d.reportInterrupt("the start of task " + target.ID)()
-	var result goBackResult
+	var result restorationResult
 	err := worker.Call(d.IO, RestoreOperation, &Restoration{Target: target.Dir, Name: target.Launch.Task.Name}, &result)
 	d.Replaces = true
 	d.PreviousID = result.Previous
-	if err == nil && !d.awaitRestored(ctx, target.Dir) {
+	if err == nil && !d.awaitRestored(ctx, target.Dir, result.OccupiedPorts) {
 		err = &cmdutil.ExitError{Code: cmdutil.ExitFailed, Err: fmt.Errorf("task %s is not ready", target.ID)}
 	}
 	switch {
-	case err != nil && result.Previous != "":
+	case err != nil && result.Previous != "" && !result.Canceled:
 		return fmt.Errorf(`%w; task %s was stopped; to start it again, run "dewar start --replace %[2]s%s"`, err, result.Previous, d.Finder.Flags())
 	case err != nil:
 		return err
 	case d.JSON:
-		return d.IO.PrintJSON(result)
+		return d.IO.PrintJSON(result.goBackResult)
 	}
 	return d.IO.Printf("task %s is ready\n", target.ID)
 }
@@ -70,17 +71,39 @@ func (d *Deployer) checkGoBack(ctx context.Context, target *taskdir.View) error 
 	if err != nil || staysActive(target) {
 		return err
 	}
-	var replaced *task.Launch
+	var freedPorts map[int]bool
 	if current != nil {
 		if err := errors.Join(launch.CheckOwner(current.Dir), tasks.CheckOutside(current), tasks.CheckSpace(current)); err != nil {
 			return err
 		}
-		replaced = current.Launch
+		freedPorts = findFreedPorts(current)
 	}
-	if err := launch.CheckRestore(target, replaced); err != nil {
+	if err := launch.CheckRestore(target, freedPorts); err != nil {
 		return cmdutil.ConflictError(err)
 	}
 	return nil
+}
+
+// findFreedPorts returns the ports that stopping a task may free. They include its named ports while it
+// runs a process, for which another program may listen, as Docker does.
+func findFreedPorts(v *taskdir.View) map[int]bool {
+	freed := make(map[int]bool)
+	for port := range v.Launch.Forwards() {
+		freed[port] = true
+	}
+	runsProcess := slices.ContainsFunc(v.State.Processes, func(p machine.ProcessState) bool { return p.State == machine.Running })
+	sockets, _ := usage.ReadSockets("tcp") // after an error, no owner is known
+	for port, pids := range sockets.Listeners {
+		owner, err := usage.FindOwner([]*taskdir.View{v}, pids[0])
+		switch {
+		case err != nil || owner.PID == 0: // unknown
+		case owner.Task != nil:
+			freed[port] = true
+		case !runsProcess:
+			delete(freed, port)
+		}
+	}
+	return freed
 }
 
 // findCurrent returns the task with a name that is active or waits to be resumed, or nil.

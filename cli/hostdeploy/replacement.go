@@ -73,7 +73,7 @@ func (r *Replacement) Run(ctx context.Context, streams *cmdutil.IOStreams) (any,
 	r.Controller = &tasks.Controller{IO: streams, Getenv: os.Getenv}
 	err := r.replace(ctx)
 	switch {
-	case r.previous.TakenOver() || r.next.TakenOver(): // the undo file now belongs to a Restoration
+	case r.isTakenOver(): // the undo file now belongs to a Restoration
 		streams.Logf("the deployment was canceled, because another command is going back to an earlier task")
 	case err != nil && r.needsUndoAfterBoot():
 		streams.Logf("the host is shutting down; the deployment will be undone after the boot")
@@ -93,6 +93,9 @@ func (r *Replacement) Run(ctx context.Context, streams *cmdutil.IOStreams) (any,
 	}
 	return r.result, err
 }
+
+// isTakenOver reports whether a Restoration has interrupted the replacement.
+func (r *Replacement) isTakenOver() bool { return r.previous.TakenOver() || r.next.TakenOver() }
 
 // canUndo reports whether there is a previous task to start again.
 func (r *Replacement) canUndo() bool { return r.Restorable && !r.previous.Canceled() }

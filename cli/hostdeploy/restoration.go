@@ -11,10 +11,13 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
+	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/why"
 )
 
 // RestoreOperation is the name by which a worker knows Restoration.
@@ -32,7 +35,15 @@ type Restoration struct {
 
 	controller *tasks.Controller
 	marks      map[task.Dir]*launch.Pending
-	result     goBackResult
+	result     restorationResult
+}
+
+// restorationResult is the response to a Restoration.
+type restorationResult struct {
+	goBackResult
+
+	OccupiedPorts string // see why.OccupiedPorts
+	Canceled      bool   // a later command, or a shutdown, has prevented the start
 }
 
 // Run stops the current task and starts the target, unless that is the current task.
@@ -48,7 +59,8 @@ func (r *Restoration) Run(ctx context.Context, streams *cmdutil.IOStreams) (any,
 		defer lock.Close()
 		err = r.startTarget(ctx)
 	}
-	if !errors.Is(err, tasks.ErrStartCanceled) { // a stop has removed the undo file, and a shutdown requires it
+	r.result.Canceled = errors.Is(err, tasks.ErrStartCanceled)
+	if !r.result.Canceled { // a stop has removed the undo file, and a shutdown requires it
 		err = errors.Join(err, launch.CancelUndos([]task.Dir{r.Target}))
 	}
 	for _, mark := range r.marks {
@@ -70,7 +82,7 @@ func (r *Restoration) lockName(ctx context.Context) (*os.File, error) {
 	go func() { // the wait cannot be canceled, so after an error it ends with the worker
 		var err error
 		lock, err = launch.LockName(r.root(), r.Name, "", func() {
-			r.controller.IO.Logf("another restart or replacement of %s is in progress", r.Name)
+			r.controller.IO.Logf("taking over from another restart or replacement of %s", r.Name)
 		})
 		locked <- err
 	}()
@@ -96,7 +108,33 @@ func (r *Restoration) startTarget(ctx context.Context) error {
 		return r.controller.Resume(ctx, []task.Dir{r.Target}, tasks.BootTimeout, false)
 	}
 	r.result.Started = true
-	return restore(ctx, r.controller, target, nil, r.reason(), r.heldMarks()...)
+	if v, err := tasks.Read(r.Target); err == nil && v.Launch != nil { // otherwise restore fails
+		r.result.OccupiedPorts = why.OccupiedPorts(r.Target, v.Launch)
+	}
+	if err := restore(ctx, r.controller, target, nil, r.reason(), r.heldMarks()...); err != nil {
+		return err
+	}
+	return r.startHeldProcesses(ctx)
+}
+
+// startHeldProcesses starts the processes of the target that a user had stopped, as deploying that
+// release again would. Ephemeral ones stay stopped, because the task is ready without them.
+func (r *Restoration) startHeldProcesses(ctx context.Context) error {
+	v, err := tasks.Read(r.Target)
+	if err != nil {
+		return err
+	}
+	for _, p := range v.State.Processes {
+		if !isHeld(p) {
+			continue
+		}
+		r.controller.IO.Logf("starting %s, which was stopped by %s", p.Name, text.Printable(p.HeldBy))
+		action := tasks.Action{Command: "start", Process: p.Name}
+		if _, err := r.controller.Send(ctx, v, control.PathStart, control.Process{Process: p.Name}, action); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // stopCurrent stops the current task, if there is one. If that is the target, it only completes a stop

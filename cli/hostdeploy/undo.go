@@ -43,6 +43,8 @@ func (r *Replacement) undo(ctx context.Context, cause error) error {
 		err = r.restorePrevious(ctx)
 	}
 	switch {
+	case r.isTakenOver(): // that command reports whether the service is back
+		err = errors.New("the deployment failed")
 	case err != nil:
 		err = fmt.Errorf("the deployment failed, and the service is down: %w", err)
 	case r.result.Restored:
@@ -104,7 +106,7 @@ func restore(ctx context.Context, c *tasks.Controller, previous, next *launch.Pe
 // of the replacement.
 func (d *Deployer) reportUndo(ctx context.Context, r *Replacement, failure error) error {
 	id := filepath.Base(string(r.Previous))
-	if !d.awaitRestored(ctx, r.Previous) {
+	if !d.awaitRestored(ctx, r.Previous, "") {
 		return fmt.Errorf("%w, and the service is down: task %s was started again, but is not ready", failure, id)
 	}
 	d.IO.Logf("task %s is ready again", id)
@@ -117,17 +119,20 @@ func (d *Deployer) reportUndo(ctx context.Context, r *Replacement, failure error
 	return fmt.Errorf("%w and was undone", failure)
 }
 
+// isHeld reports whether a user has stopped a process without which its task is not ready.
+func isHeld(p machine.ProcessState) bool { return p.HeldBy != "" && !p.Ephemeral }
+
 // awaitRestored reports whether a task becomes ready, and otherwise prints why not.
-func (d *Deployer) awaitRestored(ctx context.Context, dir task.Dir) bool {
+func (d *Deployer) awaitRestored(ctx context.Context, dir task.Dir, occupiedPorts string) bool {
 	v, err := tasks.Read(dir)
-	isHeld := func(p machine.ProcessState) bool { return p.HeldBy != "" && !p.Ephemeral }
-	if err == nil && !slices.ContainsFunc(v.State.Processes, isHeld) { // a stopped process keeps the task from being ready
+	if err == nil && !slices.ContainsFunc(v.State.Processes, isHeld) {
 		v, err = d.waitReadyAfterUndo(ctx, dir)
 	}
 	if err != nil {
 		d.IO.Logf("warning: %v", err)
 		return false
 	}
+	v = d.awaitBind(ctx, v, occupiedPorts)
 	if tasks.ReportReadiness(d.IO, d.Finder, v) != cmdutil.ExitSuccess {
 		return false
 	}
