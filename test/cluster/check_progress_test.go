@@ -287,8 +287,11 @@ func (h *history) checkWaitedForUpdate(key string, start time.Time) {
 	if j == nil || !j.Service || j.update == nil || j.update.Status != v1.UpdateRolledForward || j.update.Failed > 0 {
 		return
 	}
+	if onlyRemoves := j.update.Removed > 0 && j.update.Removed == j.update.Touched; onlyRemoves {
+		return
+	}
 	if !slices.ContainsFunc(h.tasks, func(t *Task) bool {
-		kept := t.Launched.Before(start) && version(&t.Spec) == version(&h.config(j, j.update.Revision).Task) // as when it only removes instances
+		kept := t.Launched.Before(start) && version(&t.Spec) == version(&h.config(j, j.update.Revision).Task)
 		return t.Job == key && (kept || t.reached(degraded, start) || h.belief(t, start).best > down)
 	}) {
 		h.failf("job update --wait succeeded, although no instance of %s has served", key)
