@@ -58,7 +58,7 @@ func newIsolatedAgent(t *testing.T, leaf bool) isolatedAgent {
 
 func (a isolatedAgent) logTaskIfFailed() {
 	if a.Failed() {
-		cmd := exec.Command("sh", "-c", `"$0" status db; "$0" logs --events --timestamps db`, a.program)
+		cmd := exec.Command("sh", "-c", `for task in db plain; do "$0" status $task && "$0" logs --events -t $task; done`, a.program)
 		cmd.Env = a.env
 		output, _ := cmd.CombinedOutput() // the task may not exist
 		a.Logf("%s", output)
@@ -115,7 +115,7 @@ const plainJob = `jobs:
   service: true
   task:
     name: plain
-    resources: {cpu: 0.5, ram: 32MB, disk: 16MB}
+    resources: {cpu: %v, ram: 32MB, disk: 16MB}
     processes:
     - name: server
       cmdline: exec sleep 1000

@@ -50,7 +50,11 @@ func TestPlainJobWithIsolators(t *testing.T) {
 }
 
 func (a isolatedAgent) checkPlainJob() {
-	a.check(a.Do(a.Context(), http.MethodPost, "/v1/jobs", []byte(plainJob), nil))
+	cpu := 0.1 // v1 reports only throttling, so even a busy host must be able to exhaust the quota
+	if a.leaf {
+		cpu = 0.5 // for the guest
+	}
+	a.check(a.Do(a.Context(), http.MethodPost, "/v1/jobs", fmt.Appendf(nil, plainJob, cpu), nil))
 	task := a.waitForTask("plain", "")
 	a.check(os.WriteFile(task.Directory+"/sandbox/busy", nil, 0o644))
 	a.waitForOutput(`quota was exhausted|waited \S+ for a CPU`, "status", "--json", task.ID)

@@ -109,6 +109,7 @@ func (c *installed) Close() error {
 		if !wait.Poll(wait.DefaultTimeout, func() bool { return killContainers(d.dir) == 0 }) {
 			errs = append(errs, fmt.Errorf("processes are still running in %s", d.dir))
 		}
+		_ = syscall.Unmount(d.dir, syscall.MNT_DETACH) // only filesystem/linux makes it a mount
 	}
 	return errors.Join(errs...)
 }
