@@ -15,6 +15,8 @@ type KnownAgent struct {
 	Offer   place.Offer // its last offer, less the resources used from it; only Offer.Agent is set if there was none
 	Offered time.Time   // time of the last offer; zero if there was none
 	Lost    time.Time   // when the master reported it lost; zero unless it is still lost
+
+	sizeUnknown bool // a task whose resources the last offer lacked has been deleted; see trackDeletion
 }
 
 // lostAgentRetention is how long a lost agent stays known.

@@ -78,8 +78,8 @@ type earmark struct {
 	// of the task to be placed.
 	config *Config
 
-	// need has the resources and ports of config; earmarks.add sets it. Package place adds the
-	// executor's overhead.
+	// need has the resources and ports of config; earmarks.add sets it, and earmarkFreed may reduce it.
+	// Package place adds the executor's overhead.
 	need place.Need
 
 	kind earmarkKind

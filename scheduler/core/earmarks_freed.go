@@ -185,7 +185,8 @@ func (s *State) fallbackDeadline(job *Job, inst *Instance, old *Task) time.Time 
 }
 
 // earmarkFreed adds a cached earmark on the resources of old that lasts until the given time, unless
-// that is zero, and reports whether there is one.
+// that is zero, and reports whether there is one. It omits what a replacement occupies on the same agent,
+// because the exit of that task would free it.
 func (l *Leader) earmarkFreed(now time.Time, old *Task, kind earmarkKind, until time.Time) bool {
 	hasExpired := !until.IsZero() && !now.Before(until)
 	if hasExpired || !l.keepsFreed(old) {
@@ -193,9 +194,22 @@ func (l *Leader) earmarkFreed(now time.Time, old *Task, kind earmarkKind, until 
 	}
 	e := &earmark{agent: old.Agent, until: until, slot: old.Slot(), config: l.state.Config(old), kind: kind}
 	l.earmarks.add(e)
+	if t := l.state.Tasks[l.state.Instances[e.slot].Task]; t.activeAgent() == old.Agent {
+		e.need.Resources = excessOver(e.need.Resources, resourcesOf(l.state.Config(t)))
+	}
 	cached := l.earmarks.replaced[e.slot]
 	cached.list = append(cached.list, e)
 	return true
+}
+
+// excessOver returns how much more of each resource r has than other, or zero where it has less.
+func excessOver(r, other place.Resources) place.Resources {
+	return place.Resources{
+		CPU:  max(0, r.CPU-other.CPU),
+		RAM:  max(0, r.RAM-other.RAM),
+		Disk: max(0, r.Disk-other.Disk),
+		GPU:  max(0, r.GPU-other.GPU),
+	}
 }
 
 // keepsFreed reports whether the resources that a task frees may be earmarked for its instance.

@@ -416,6 +416,7 @@ func (l *Leader) taskChanged(old, current *Task) {
 	}
 	l.trackRestartRequests(current)
 	l.trackCrashLoop(current)
+	l.trackDeletion(old, current)
 	l.indexAgent(old, current)
 	l.volumes.taskChanged(old, current)
 	l.syncPool(old, current)

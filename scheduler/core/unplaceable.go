@@ -26,16 +26,33 @@ func (l *Leader) ExplainUnplaceable(now time.Time, job *task.Job) string {
 	return l.pool.ExplainUnplaceable(now, need, homes, l.usedAtLastOffer)
 }
 
-// usedAtLastOffer returns the resources of each task that an agent's last offer has lacked.
-func (l *Leader) usedAtLastOffer(agent string) (used []place.Resources) {
-	offered := l.agents[agent].Offered
+// usedAtLastOffer returns the resources of each task that an agent's last offer has lacked. ok is false
+// if one of those tasks has been deleted.
+func (l *Leader) usedAtLastOffer(agent string) (used []place.Resources, ok bool) {
+	known := l.agents[agent]
 	for _, id := range l.tasksOn[agent] {
-		t := l.state.Tasks[id]
-		// A task that has just exited may count twice. That can only suppress a warning.
-		wasFreed := !t.Status.Active() && offered.Sub(t.Since()) > offerSettleTime
-		if t.assignedAt().Before(offered) && !wasFreed {
+		if t := l.state.Tasks[id]; t.heldResourcesAt(known.Offered) {
 			used = append(used, storageNeed(t.Job, l.state.Config(t)).Resources)
 		}
 	}
-	return used
+	return used, !known.sizeUnknown
+}
+
+// heldResourcesAt reports whether an offer made at the given time may have lacked the task's resources.
+// A task that had just exited may thus count twice, which can only suppress a warning.
+func (t *Task) heldResourcesAt(offered time.Time) bool {
+	wasFreed := !t.Status.Active() && offered.Sub(t.Since()) > offerSettleTime
+	return t.assignedAt().Before(offered) && !wasFreed
+}
+
+// trackDeletion marks the size of an agent as unknown until its next offer, if the estimate depends on a
+// task that has been deleted. old and current are as in taskChanged.
+func (l *Leader) trackDeletion(old, current *Task) {
+	if old == nil || current != nil {
+		return
+	}
+	if known := l.agents[old.Agent]; old.heldResourcesAt(known.Offered) {
+		known.sizeUnknown = true
+		l.agents[old.Agent] = known
+	}
 }

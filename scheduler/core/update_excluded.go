@@ -25,7 +25,8 @@ func (s *State) MayExcludeHosts(desired *task.Job) bool {
 }
 
 // splitExcluded separates the instances whose live task is on a host that the new revision excludes, with
-// the serving ones last. It finds none unless the revision has instances: all.
+// the serving ones last. It finds none unless the revision has instances: all. An instance that does not
+// serve stays among the others if a host is left for it, so that it moves before a serving one stops.
 func (p *updatePlanner) splitExcluded(instances []int) (others, excluded []int) {
 	if !p.job.runsEverywhere() {
 		return instances, nil
@@ -42,5 +43,10 @@ func (p *updatePlanner) splitExcluded(instances []int) (others, excluded []int) 
 			down = append(down, i)
 		}
 	}
-	return others, append(down, serving...)
+	need.Avoid = p.avoided.drained
+	present, _ := p.state.countPresent(p.job)
+	claimed := present - len(down) - len(serving) // every other instance has an eligible host, or awaits one
+	vacant := max(0, len(p.pool.Hosts(p.now, need))-claimed)
+	moving := min(vacant, len(down))
+	return append(others, down[:moving]...), append(down[moving:], serving...)
 }

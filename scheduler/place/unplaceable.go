@@ -15,11 +15,12 @@ import (
 // tasks. What other frameworks have always used there is missing from the estimate.
 
 // ExplainUnplaceable returns why no agent could take a task even if it were empty. It returns "" if one
-// could, if there are no agents, or if an eligible one has made no offer, so that its size is unknown.
+// could, if there are no agents, or if the size of an eligible one is unknown, as before its first offer.
 //
 // homes has the IDs of the agents to which constraints do not apply, because the job has volumes there.
-// usedOn returns the resources of each task that was on an agent at the time of its last offer.
-func (p *OfferPool) ExplainUnplaceable(now time.Time, n Need, homes map[string]bool, usedOn func(agent string) []Resources) string {
+// usedOn returns the resources of each task that was on an agent at the time of its last offer, and
+// whether all of them are known.
+func (p *OfferPool) ExplainUnplaceable(now time.Time, n Need, homes map[string]bool, usedOn func(agent string) ([]Resources, bool)) string {
 	mismatches, shortages := map[string]bool{}, map[string]bool{}
 	want := amountOf(n.Resources, 0).plus(p.overhead)
 	for _, a := range p.agents {
@@ -30,11 +31,12 @@ func (p *OfferPool) ExplainUnplaceable(now time.Time, n Need, homes map[string]b
 			mismatches[reason] = true
 			continue
 		}
-		if len(a.capacities) == 0 {
+		used, ok := usedOn(a.ID)
+		if !ok || len(a.capacities) == 0 {
 			return ""
 		}
 		for _, c := range a.capacities {
-			size := p.estimateSize(c, usedOn(a.ID))
+			size := p.estimateSize(c, used)
 			reason := cmp.Or(describeShortage(want, size), findMismatch(fixedPortObstacles(&n, c)))
 			if reason == "" {
 				return ""
