@@ -244,7 +244,7 @@ func (h *history) checkLostHost(j *job, u *deployment, f v1.UpdateFailure) {
 		return
 	}
 	last := tasks[len(tasks)-1]
-	fitted := u.target.Task.Limits().CPU <= last.Spec.Limits().CPU && len(u.target.Task.Ports) == 0
+	fitted := u.target.Task.Limits().CPU <= last.Spec.Limits().CPU && len(u.target.Task.Ports) == 0 && !h.isExcluded(last.Host, j, u.target)
 	if fitted && h.status[last.ID] == v1.TaskLost && h.lost[last.ID].Before(f.At) && !last.Host.isReachable() && h.liveTask(j.Key, f.Instance) == nil {
 		h.failf("the update of %s fails because instance %d has lost %s", j.Key, f.Instance, last.Host.Name)
 	}
