@@ -50,7 +50,7 @@ import (
 //	becomes SLOT STATUS …    sets the status of the latest task of an instance
 //
 // and the conditions [root], [user], [container]: dewar-container is built with seccomp,
-// [cgroups]: tasks get cgroups, and [nocgroups]: a user who may not create cgroups.
+// and [nocgroups]: a user who may not create cgroups.
 func TestScripts(t *testing.T) {
 	needs.Smoke(t, "run", "kill", "tail")
 	bin := programs.Dir(t)
@@ -140,9 +140,6 @@ func scriptCondition(cond string) (bool, error) {
 	case "container":
 		bin, err := programs.Locate()
 		return programs.HasContainer(bin), err
-	case "cgroups":
-		host, err := cgroup.Detect()
-		return host.Mode != cgroup.None, err
 	case "nocgroups":
 		host, err := cgroup.Detect()
 		return os.Geteuid() != 0 && host.Mode == cgroup.None && strings.Contains(host.Reason, "permission denied"), err

@@ -129,9 +129,9 @@ const plainJob = `jobs:
 // deployContainedJob returns the job's task once that is ready.
 func (a isolatedAgent) deployContainedJob() taskview.Status {
 	r := registry.Start(a.T)
-	a.check(a.Do(a.Context(), http.MethodPost, "/v1/jobs", fmt.Appendf(nil, containedJob, r.Host, r.Push("db:1", registry.Config{})), nil))
+	a.requireOK(a.Do(a.Context(), http.MethodPost, "/v1/jobs", fmt.Appendf(nil, containedJob, r.Host, r.Push("db:1", registry.Config{})), nil))
 	task := a.waitForTask("db", "")
-	a.waitForFile("run-0")
+	a.waitInVolume("run-0")
 	return task
 }
 
@@ -144,12 +144,12 @@ func (a isolatedAgent) waitForTask(name, previous string) (s taskview.Status) {
 		return id != "" && id != previous
 	})
 	a.dewar(0, "wait", "--ready", "--timeout", waitTimeout.String(), id)
-	a.check(json.Unmarshal([]byte(a.dewar(0, "status", "--json", id)), &s))
-	a.Cleanup(func() { a.check(container.Clear(s.Directory)) })
+	a.requireOK(json.Unmarshal([]byte(a.dewar(0, "status", "--json", id)), &s))
+	a.Cleanup(func() { a.requireOK(container.Clear(s.Directory)) })
 	return s
 }
 
-func (a isolatedAgent) check(err error) {
+func (a isolatedAgent) requireOK(err error) {
 	a.Helper()
 	if err != nil {
 		a.Fatal(err)
@@ -166,7 +166,7 @@ func (a isolatedAgent) inVolume(name string) string {
 	return filepath.Join(volumes[0], name)
 }
 
-func (a isolatedAgent) waitForFile(name string) {
+func (a isolatedAgent) waitInVolume(name string) {
 	a.Helper()
 	a.waitFor(name+" in the volume", func() bool { return pathExists(a.inVolume(name)) })
 }
@@ -176,8 +176,8 @@ func pathExists(path string) bool {
 	return err == nil
 }
 
-// waitForOutput repeats a command until its output matches, and returns the submatches.
-func (a isolatedAgent) waitForOutput(pattern string, args ...string) (match []string) {
+// waitForMatch repeats a command until its output matches, and returns the submatches.
+func (a isolatedAgent) waitForMatch(pattern string, args ...string) (match []string) {
 	a.Helper()
 	var output string
 	matches := func() bool {
@@ -195,13 +195,13 @@ func (a isolatedAgent) waitForOutput(pattern string, args ...string) (match []st
 // valid on the host.
 func (a isolatedAgent) serverPID(task taskview.Status) int {
 	a.Helper()
-	shown := a.waitForOutput(`(?m)^server +RUNNING +\d+ +\d+ +(\d+)`, "status", task.ID)[1]
+	shown := a.waitForMatch(`(?m)^server +RUNNING +\d+ +\d+ +(\d+)`, "status", task.ID)[1]
 	status, err := os.ReadFile("/proc/" + shown + "/status")
 	if !strings.Contains(string(status), fmt.Sprintf("\nPPid:\t%d\n", task.Shim)) {
 		a.Fatalf("process %s is not a child of shim %d: %s%v", shown, task.Shim, status, err)
 	}
 	pid, err := strconv.Atoi(shown)
-	a.check(err)
+	a.requireOK(err)
 	return pid
 }
 

@@ -54,21 +54,21 @@ func (a isolatedAgent) checkPlainJob() {
 	if a.leaf {
 		cpu = 0.5 // for the guest
 	}
-	a.check(a.Do(a.Context(), http.MethodPost, "/v1/jobs", fmt.Appendf(nil, plainJob, cpu), nil))
+	a.requireOK(a.Do(a.Context(), http.MethodPost, "/v1/jobs", fmt.Appendf(nil, plainJob, cpu), nil))
 	task := a.waitForTask("plain", "")
-	a.check(os.WriteFile(task.Directory+"/sandbox/busy", nil, 0o644))
-	a.waitForOutput(`quota was exhausted|waited \S+ for a CPU`, "status", "--json", task.ID)
-	a.check(os.Remove(task.Directory + "/sandbox/busy"))
+	a.requireOK(os.WriteFile(task.Directory+"/sandbox/busy", nil, 0o644))
+	a.waitForMatch(`quota was exhausted|waited \S+ for a CPU`, "status", "--json", task.ID)
+	a.requireOK(os.Remove(task.Directory + "/sandbox/busy"))
 
 	a.checkContains(a.dewar(0, "exec", task.ID, "--", "sh", "-c", "cat /proc/$DEWAR_PID/cmdline"), "sleep\x001000")
 	a.checkExec(task)
 	pid := a.serverPID(task)
-	a.check(syscall.Kill(pid, syscall.SIGSTOP))
-	a.waitForOutput(fmt.Sprintf(`kill -CONT %d\b`, pid), "why", task.ID, "server")
-	a.check(syscall.Kill(pid, syscall.SIGCONT))
+	a.requireOK(syscall.Kill(pid, syscall.SIGSTOP))
+	a.waitForMatch(fmt.Sprintf(`kill -CONT %d\b`, pid), "why", task.ID, "server")
+	a.requireOK(syscall.Kill(pid, syscall.SIGCONT))
 	if a.leaf { // nothing limits a command there
-		a.check(os.WriteFile(task.Directory+"/sandbox/greedy", nil, 0o644))
-		a.waitForOutput("Memory limit exceeded", "job", "history", "root/test/plain")
+		a.requireOK(os.WriteFile(task.Directory+"/sandbox/greedy", nil, 0o644))
+		a.waitForMatch("Memory limit exceeded", "job", "history", "root/test/plain")
 	}
 	a.dewar(0, "job", "stop", "--wait", "root/test/plain")
 }
@@ -76,12 +76,12 @@ func (a isolatedAgent) checkPlainJob() {
 // checkGreedyProbe checks that a command can have the container's unused memory, and no more.
 func (a isolatedAgent) checkGreedyProbe(task taskview.Status) {
 	server := a.serverPID(task)
-	a.check(os.WriteFile(a.inVolume("allocate"), []byte("100M"), 0o644))
-	a.waitForOutput(`out of memory \(limit \d+ MB, the unused part of the container's 128 MB\)`, "status", task.ID)
-	a.check(os.WriteFile(a.inVolume("allocate"), []byte("34M"), 0o644))
-	a.waitForFile("got-34M")
-	a.check(os.Rename(a.inVolume("allocate"), a.inVolume("drain")))
-	a.waitForFile("got-freed-memory")
+	a.requireOK(os.WriteFile(a.inVolume("allocate"), []byte("100M"), 0o644))
+	a.waitForMatch(`out of memory \(limit \d+ MB, the unused part of the container's 128 MB\)`, "status", task.ID)
+	a.requireOK(os.WriteFile(a.inVolume("allocate"), []byte("34M"), 0o644))
+	a.waitInVolume("got-34M")
+	a.requireOK(os.Rename(a.inVolume("allocate"), a.inVolume("drain")))
+	a.waitInVolume("got-freed-memory")
 	if a.serverPID(task) != server {
 		a.Error("the server was restarted")
 	}
@@ -90,7 +90,7 @@ func (a isolatedAgent) checkGreedyProbe(task taskview.Status) {
 func (a isolatedAgent) checkInspection(task taskview.Status) {
 	a.checkContains(a.dewar(0, "status"), "db")
 	a.checkContains(a.dewar(0, "status", "--pid", strconv.Itoa(a.serverPID(task))), "run 0 of server")
-	a.waitForOutput(`(?m)^\W*server .*\d[KM] `, "top", "--once", "--interval", "100ms", task.ID)
+	a.waitForMatch(`(?m)^\W*server .*\d[KM] `, "top", "--once", "--interval", "100ms", task.ID)
 	a.checkContains(a.dewar(0, "why", task.ID), "ACTIVE")
 	a.checkContains(a.dewar(0, "logs", task.ID), "serving")
 	a.checkContains(a.dewar(0, "tail", task.ID, "server"), "serving")
@@ -109,18 +109,18 @@ func (a isolatedAgent) checkExec(task taskview.Status) {
 	a.checkContains(a.dewar(7, "exec", task.ID, "--", "sh", "-c", "echo in $DEWAR_PROCESS; exit 7"), "in server")
 
 	input, writer, err := os.Pipe()
-	a.check(err)
+	a.requireOK(err)
 	defer writer.Close()
 	cmd := exec.Command(a.program, "exec", task.ID, "--", "sh", "-c", "echo started; exec sleep 1000")
 	cmd.Env = a.env
 	cmd.Stdin = input
 	output, err := cmd.StdoutPipe()
-	a.check(err)
-	a.check(cmd.Start())
+	a.requireOK(err)
+	a.requireOK(cmd.Start())
 	input.Close()
 	_, err = bufio.NewReader(output).ReadString('\n')
-	a.check(err)
-	a.check(cmd.Process.Kill())
+	a.requireOK(err)
+	a.requireOK(cmd.Process.Kill())
 	_ = cmd.Wait() // it was killed
 	a.waitFor("the command to close its input", func() bool {
 		_, err := io.WriteString(writer, "\n")
@@ -130,12 +130,12 @@ func (a isolatedAgent) checkExec(task taskview.Status) {
 
 func (a isolatedAgent) checkProcessCommands(task taskview.Status) {
 	a.dewar(0, "reload", task.ID)
-	a.waitForFile("reloaded")
+	a.waitInVolume("reloaded")
 	a.dewar(0, "signal", task.ID, "server", "USR1")
-	a.waitForFile("signaled")
+	a.waitInVolume("signaled")
 	a.dewar(0, "restart", task.ID, "server")
-	a.waitForFile("drained-0")
-	a.waitForFile("run-1")
+	a.waitInVolume("drained-0")
+	a.waitInVolume("run-1")
 }
 
 func (a isolatedAgent) checkTaskCommands(task taskview.Status) {
@@ -150,7 +150,7 @@ func (a isolatedAgent) checkTaskCommands(task taskview.Status) {
 		a.dewar(0, "pause", task.ID)
 		a.dewar(0, "unpause", task.ID)
 		a.dewar(0, "resize", task.ID, "--ram", "90MB")
-		a.waitForOutput(` 90M `, "top", "--once", "--interval", "100ms", task.ID)
+		a.waitForMatch(` 90M `, "top", "--once", "--interval", "100ms", task.ID)
 	}
 	if a.serverPID(task) != server {
 		a.Error("the server was restarted")
@@ -162,12 +162,12 @@ func (a isolatedAgent) checkTaskCommands(task taskview.Status) {
 func (a isolatedAgent) checkShmIsKept(task taskview.Status) {
 	a.gcInNamespaces(task.Directory)
 	a.dewar(0, "stop", task.ID, "server")
-	a.waitForOutput(`(?m)^server +WAITING`, "status", task.ID)
+	a.waitForMatch(`(?m)^server +WAITING`, "status", task.ID)
 	a.dewar(0, "gc")
 	a.gcInNamespaces(a.TempDir())
 	a.gcInNamespaces(a.WorkDir(0))
 	a.dewar(0, "start", task.ID, "server")
-	a.waitForFile("run-2")
+	a.waitInVolume("run-2")
 	a.dewar(0, "exec", task.ID, "--", "sh", "-c", "test -s /dev/shm/cache")
 }
 
@@ -178,17 +178,17 @@ func (a isolatedAgent) checkDestruction(task taskview.Status) {
 		a.Fatalf("%s does not exist", shm)
 	}
 	if a.leaf { // nothing limits a command there
-		a.check(os.WriteFile(a.inVolume("allocate"), []byte("100M"), 0o644))
+		a.requireOK(os.WriteFile(a.inVolume("allocate"), []byte("100M"), 0o644))
 	} else {
 		wait.KillTogether(a.T, task.Shim, task.Supervisor)
 	}
 	a.dewar(4, "wait", "--timeout", waitTimeout.String(), task.ID)
-	a.check(os.RemoveAll(a.inVolume("allocate")))
-	a.check(os.Remove(a.inVolume("drained-0")))
+	a.requireOK(os.RemoveAll(a.inVolume("allocate")))
+	a.requireOK(os.Remove(a.inVolume("drained-0")))
 	next := a.waitForTask("db", task.ID)
 	a.waitFor("the shared memory to be freed", func() bool { return !pathExists(shm) })
 
 	a.dewar(0, "kill", next.ID)
-	a.waitForFile("drained-0")
+	a.waitInVolume("drained-0")
 	a.dewar(0, "job", "stop", "--wait", "root/test/db")
 }
