@@ -7,7 +7,7 @@ import (
 
 // StopPrecision is the accuracy of ForcedStop.Allowed. A stop is recorded shortly after its deadline
 // is chosen.
-const StopPrecision = 100 * time.Millisecond
+const StopPrecision = time.Second / 10
 
 // ForcedStop is a stop that ran out of time and ended with SIGKILL.
 type ForcedStop struct {
