@@ -1,5 +1,10 @@
 package cgroup
 
+import (
+	"errors"
+	"fmt"
+)
+
 const (
 	// fitMargin is the part of a ceiling that FitChecks leaves for the code that other processes execute.
 	fitMargin = 2 << 20
@@ -27,7 +32,7 @@ type Fit struct {
 // At the ceiling, the kernel kills the largest process, which is usually the server, and a Mesos
 // agent destroys the container. At the limit of checks/, only a command dies.
 //
-// If the running commands already use more than the new limit, the old one stays.
+// After an error, as when the running commands already use more than the new limit, the old one stays.
 func (t *Tree) FitChecks() (Fit, error) {
 	dir := t.Checks().v1("memory")
 	if dir == "" {
@@ -41,17 +46,29 @@ func (t *Tree) FitChecks() (Fit, error) {
 	if ceiling.Dir == "" { // there may have been one before
 		return Fit{}, writeFile(file, formatBytesV1(0))
 	}
-	usedByAll, err := readPinnedMemoryV1(ceiling.Dir)
+	usedByOthers, err := readPinnedMemoryOutside(ceiling.Dir, dir)
 	if err != nil {
 		return Fit{}, err
 	}
-	usedByCommands, err := readPinnedMemoryV1(dir)
-	if err != nil {
-		return Fit{}, err
-	}
-	unused := int64(ceiling.Limit) + OwnFreeSwap() - (usedByAll - usedByCommands)
+	unused := int64(ceiling.Limit) + OwnFreeSwap() - usedByOthers
 	fit := Fit{Limit: max(unused-fitMargin, minFit), Ceiling: int64(ceiling.Limit)}
 	return fit, writeFile(file, itoa(fit.Limit))
+}
+
+// readPinnedMemoryOutside returns the pinned memory of a cgroup without one of its descendants. The
+// two cannot be read at once, so it fails if the descendant's usage has changed meanwhile.
+func readPinnedMemoryOutside(dir, descendant string) (int64, error) {
+	const tolerance = fitMargin / 4
+	before, beforeErr := readPinnedMemoryV1(descendant)
+	all, allErr := readPinnedMemoryV1(dir)
+	after, afterErr := readPinnedMemoryV1(descendant)
+	if err := errors.Join(beforeErr, allErr, afterErr); err != nil {
+		return 0, err
+	}
+	if max(after-before, before-after) > tolerance {
+		return 0, fmt.Errorf("the memory usage of %s is changing", descendant)
+	}
+	return all - min(before, after), nil
 }
 
 // readPinnedMemoryV1 returns the bytes of a cgroup and its descendants that the kernel cannot free
