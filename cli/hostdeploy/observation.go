@@ -25,7 +25,7 @@ type observation struct {
 
 	// These concern only processes that are neither ephemeral nor final.
 	failedRuns        int    // in total; see countFailures
-	crashes           int    // those of failedRuns that are not exits with status 0
+	crashes           int    // failedRuns, not counting exits with status 0
 	allowedFailures   int    // the highest max_failures of a job that has failed; see baseline.mayBeJob
 	crashLoop         string // a process whose last three runs have failed early, or ""
 	hasRestingProcess bool   // see isResting

@@ -29,7 +29,7 @@ func OwnCgroup(t testing.TB) cgroupmgr.Group {
 }
 
 // NewAgentCgroup returns a new cgroup for an agent's containers, in the hierarchies of own. On
-// cgroup v2 it moves this process until t ends, so t must not run beside other tests there.
+// cgroup v2 it moves this process until t ends, so t must not be parallel there.
 func NewAgentCgroup(t testing.TB, own cgroupmgr.Group) cgroupmgr.Group {
 	t.Helper()
 	root := own.Child("dewar-agent-test-" + rand.Text())

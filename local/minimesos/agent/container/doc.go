@@ -10,5 +10,5 @@
 // launcher"), they are the members of its session and its descendants. As in Mesos, a process
 // that left the session with a double fork is not found.
 //
-// A container can have a PID namespace, but no file system or network of its own.
+// A container can have a PID namespace, but shares the host's file system and network.
 package container
