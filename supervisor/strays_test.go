@@ -25,7 +25,10 @@ echo saved >>told`
 
 const (
 	strayCommand = `setsid env -i sh -c "$SERVER"`
-	idleScript   = "touch idle; sleep 1000 & wait"
+
+	// idleScript creates the file "idle" once its child is older than a clock tick. A child that starts
+	// during a stop counts as a cleanup command, and would sleep until the timeout.
+	idleScript = "(sleep 0.02; : >idle; exec sleep 1000) & wait"
 
 	// startStray clears the environment before the shim can adopt the server, and so recognize it.
 	startStray = `setsid env -i sh -c 'sh -c "$0" &' "$SERVER"; `
