@@ -34,7 +34,7 @@ func Clear(taskDir string) error {
 	} else if info, err := os.Lstat(ShmDir(taskDir)); err != nil || safefile.Owner(info) != os.Geteuid() {
 		return nil
 	}
-	if err := userns.RemoveAll(ShmDir(taskDir)); err != nil {
+	if err := removeShmDir(ShmDir(taskDir)); err != nil {
 		return fmt.Errorf("remove the task's shared memory: %w", err)
 	}
 	return nil

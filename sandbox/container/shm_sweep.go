@@ -43,8 +43,7 @@ func SweepShm(isGone func(taskDir string) bool) error {
 }
 
 func sweepShmDir(dir string, isGone func(taskDir string) bool) error {
-	info, err := os.Lstat(dir)
-	if err != nil || !info.IsDir() || safefile.Owner(info) != os.Geteuid() {
+	if !isOwnDir(dir) {
 		return nil
 	}
 	taskDir, err := os.Readlink(filepath.Join(dir, shmMarkerName))
@@ -59,9 +58,21 @@ func sweepShmDir(dir string, isGone func(taskDir string) bool) error {
 		return err
 	}
 	defer lock.Close()
-	// The marker goes last, so that the next sweep completes an interrupted one.
-	if err := userns.RemoveAll(filepath.Join(dir, "shm")); err != nil {
-		return err
+	return removeShmDir(dir)
+}
+
+// isOwnDir reports whether path is a directory of the caller, and not a symlink.
+func isOwnDir(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && info.IsDir() && safefile.Owner(info) == os.Geteuid()
+}
+
+// removeShmDir removes a ShmDir. The marker goes last, so that a sweep completes an interrupted removal.
+func removeShmDir(dir string) error {
+	if isOwnDir(dir) { // another user's could lead elsewhere
+		if err := userns.RemoveAll(filepath.Join(dir, "shm")); err != nil {
+			return err
+		}
 	}
 	return userns.RemoveAll(dir)
 }
