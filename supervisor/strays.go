@@ -24,7 +24,7 @@ import (
 //  1. Just before a run is signaled, the roots of the process trees in its cgroup are noted. Any
 //     process that becomes a root later has had the signal, or was started by a signal handler.
 //  2. When all other processes have exited, the roots that are left are strays. They and their
-//     descendants get the signal, at straySignalTime.
+//     descendants get the signal, once isSignalDue.
 //  3. The cgroup is polled until it is empty.
 //
 // None of this is recorded, so a new supervisor may repeat a signal. For tasks without cgroups, see
@@ -140,7 +140,7 @@ func (s *strayStopper) poll(cgroups *taskCgroups) (emptied []task.RunID) {
 			continue
 		}
 		s.captureRoots(latest) // an earlier supervisor may have begun the stop
-		if len(s.roots[process]) > 0 && now().Boot >= straySignalTime(&run) && s.hasOnlyStrays(process, ids) {
+		if len(s.roots[process]) > 0 && s.isSignalDue(&run) && s.hasOnlyStrays(process, ids) {
 			s.signalTrees(s.roots[process], syscall.Signal(run.OrphanStop.Signal.Number()))
 			s.roots[process] = nil
 		}
@@ -149,15 +149,38 @@ func (s *strayStopper) poll(cgroups *taskCgroups) (emptied []task.RunID) {
 	return emptied
 }
 
-// straySignalTime returns the earliest boot time at which to signal the strays of a run, which must
-// have an OrphanStop. Unless the stop signal has simply killed the main process, that or a pre_stop
-// may have told a daemon to stop without waiting for it. The daemon then has half of the time for that.
-func straySignalTime(run *machine.Run) int64 {
-	if run.Stop != nil && run.Signal == run.Stop.Signal.Number() && run.PreStop == nil {
-		return 0
-	}
+// isSignalDue reports whether it is time to signal the strays of a run, which must have an OrphanStop.
+// They are spared for up to half of the stop's time in two cases. Unless the stop signal has simply
+// killed the main process, that or a pre_stop may have told them to stop without waiting for it. And
+// another process may use them while it stops.
+func (s *strayStopper) isSignalDue(run *machine.Run) bool {
 	begin := cmp.Or(run.Stop, run.OrphanStop).At.Boot
-	return begin + (run.OrphanStop.Deadline-begin)/2
+	if now().Boot >= begin+(run.OrphanStop.Deadline-begin)/2 {
+		return true
+	}
+	diedOfSignal := run.Stop != nil && run.Signal == run.Stop.Signal.Number() && run.PreStop == nil
+	return diedOfSignal && !s.isAnyRunStopping()
+}
+
+// isAnyRunStopping reports whether a run, or a daemon that the shim recognizes, is being stopped.
+func (s *strayStopper) isAnyRunStopping() bool {
+	for _, id := range s.machine.Live() {
+		if run, _ := s.machine.Run(id); run.PreStop != nil || run.Stop != nil {
+			return true
+		}
+	}
+	for _, id := range s.machine.Orphans() {
+		if run, _ := s.machine.Run(id); run.OrphanStop != nil && s.hasRecognizedOrphans(id) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasRecognizedOrphans reports whether the shim may still count descendants of an ended run.
+func (s *strayStopper) hasRecognizedOrphans(id task.RunID) bool {
+	status, found, _ := s.config.readStatus(id) // the loop reports an unreadable status
+	return !found || status.Orphans > 0
 }
 
 // hasOnlyStrays reports whether a process has no live run, and nothing else of its orphaned runs is
@@ -166,10 +189,8 @@ func (s *strayStopper) hasOnlyStrays(process string, orphaned []task.RunID) bool
 	if slices.ContainsFunc(s.machine.Live(), func(id task.RunID) bool { return id.Process == process }) {
 		return false
 	}
-	for _, id := range orphaned {
-		if status, found, _ := s.config.readStatus(id); !found || status.Orphans > 0 {
-			return false
-		}
+	if slices.ContainsFunc(orphaned, s.hasRecognizedOrphans) {
+		return false
 	}
 	for _, root := range s.readRoots(process) {
 		if !slices.ContainsFunc(s.roots[process], func(noted proc.Stat) bool { return noted.Pid == root.Pid }) {

@@ -38,8 +38,8 @@ const (
 	gracefulKill = `{"grace":"3h"}`
 )
 
-// startWithStray starts a task whose process runs script, and waits until its server is up.
-func startWithStray(t *testing.T, script string, cgroups bool, configure func(*task.Process)) *fixture {
+// startWithStray starts a task whose first process runs script, and waits until its server is up.
+func startWithStray(t *testing.T, script string, cgroups bool, configure func(*task.Process), others ...task.Process) *fixture {
 	t.Helper()
 	p := shellProcess("db", script+idleScript)
 	p.Env = map[string]string{"SERVER": strayScript}
@@ -47,7 +47,7 @@ func startWithStray(t *testing.T, script string, cgroups bool, configure func(*t
 	if configure != nil {
 		configure(&p)
 	}
-	spec := taskOf(p)
+	spec := taskOf(append([]task.Process{p}, others...)...)
 	spec.FinalizationWait = 3 * strayTimeout
 	f := newFixture(t, spec)
 	if cgroups {
@@ -57,9 +57,15 @@ func startWithStray(t *testing.T, script string, cgroups bool, configure func(*t
 	}
 	f.start()
 	f.waitStarted("db")
-	f.waitFor("the script is idle", func() bool { return fileExists(f.sandbox("idle")) })
+	f.waitIdle()
 	f.waitUntilTold("up")
 	return f
+}
+
+// waitIdle waits until a run has reached idleScript, and removes its file for the next run.
+func (f *fixture) waitIdle() {
+	f.Helper()
+	f.waitFor("the script is idle", func() bool { return os.Remove(f.sandbox("idle")) == nil })
 }
 
 func (f *fixture) told() string { return strings.Join(strings.Fields(f.readFile("told")), " ") }
@@ -116,11 +122,44 @@ func TestStopReachesStrays(t *testing.T) {
 	}
 }
 
+func TestStrayOutlivesStoppingSibling(t *testing.T) {
+	needs.Time(t)
+	const (
+		flush  = "sleep 1; echo flushed >>told"
+		serve  = "touch serving; while :; do sleep 0.05; done"
+		worker = `trap "` + flush + `; exit" TERM; ` + serve
+	)
+	for name, c := range map[string]struct {
+		script  string
+		preStop *task.PreStop
+	}{
+		"trap":   {script: worker},
+		"hook":   {script: serve, preStop: &task.PreStop{Cmdline: flush, Timeout: longWait}},
+		"daemon": {script: "setsid sh -c '" + worker + "' & wait"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			sibling := shellProcess("worker", c.script)
+			sibling.PreStop = c.preStop
+			sibling.StopTimeout = strayTimeout
+			f := startWithStray(t, startStray, true, nil, sibling)
+			f.waitStarted("worker")
+			f.waitFor("the worker is serving", func() bool { return fileExists(f.sandbox("serving")) })
+			f.request(control.PathKill, gracefulKill, http.StatusOK)
+			f.waitFinished()
+			if got, want := f.told(), "up flushed TERM saved"; got != want {
+				t.Errorf("the log has %q, want %q", got, want)
+			}
+		})
+	}
+}
+
 func TestRestartWaitsForStray(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
-	f := startWithStray(t, startStray, true, nil)
+	f := startWithStray(t, startStray, true, nil, shellProcess("bystander", "exec sleep 1000"))
 	f.request(control.PathRestart, `{"process":"db"}`, http.StatusOK)
+	f.waitIdle()
 	f.waitUntilTold("up TERM saved up")
 	f.request(control.PathKill, gracefulKill, http.StatusOK)
 	f.waitFinished()
@@ -132,6 +171,7 @@ func TestLeaveSparesStraysUntilTaskStops(t *testing.T) {
 	t.Parallel()
 	f := startWithStray(t, startStray, true, func(p *task.Process) { p.Leave = true })
 	f.request(control.PathRestart, `{"process":"db"}`, http.StatusOK)
+	f.waitIdle()
 	f.waitUntilTold("up up")
 	f.request(control.PathKill, gracefulKill, http.StatusOK)
 	f.waitFinished()
