@@ -10,7 +10,7 @@ import (
 
 // createRoot creates a task root, unless it exists. A task's files hold its environment and are
 // readable by their group, which an ordinary user may share with others. The default root of such
-// a user is therefore private.
+// a user is therefore closed to the group. Other users, such as a web server, may need to reach a volume.
 func createRoot(root string) error {
 	defaultRoot, _ := taskdir.DefaultRoot(os.Getenv) // "" if the user has none
 	if os.Geteuid() == 0 || root != defaultRoot {
@@ -19,5 +19,5 @@ func createRoot(root string) error {
 	if err := safefile.MkdirSearchable(filepath.Dir(root)); err != nil {
 		return err
 	}
-	return os.MkdirAll(root, 0o700)
+	return os.MkdirAll(root, 0o705)
 }

@@ -2,8 +2,10 @@ package hosts
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -38,7 +40,7 @@ func TestDefaultRootIsClosedToSharedGroup(t *testing.T) {
 		if got := prints(colleague, "hunter2", "inspect", id); got != wantReadable {
 			t.Errorf("%s: the colleague sees the password: %v", id, got)
 		}
-		if got := prints(owner, "chmod 700 "+root, "doctor"); got != wantWarning {
+		if got := prints(owner, "chmod g-rwx "+root, "doctor"); got != wantWarning {
 			t.Errorf("%s: doctor warns: %v", id, got)
 		}
 	}
@@ -50,4 +52,28 @@ func TestDefaultRootIsClosedToSharedGroup(t *testing.T) {
 	h.must(os.Chmod(home, 0o750))
 	h.write("group", "ann:x:47201:\n")
 	check("personal-group", true, false)
+}
+
+func TestOtherUserReachesVolumeInDefaultRoot(t *testing.T) {
+	needs.Root(t)
+	const owner, webServer = 47201, 47203
+	h := newHost(t)
+	h.privateMounts()
+	h.switchUser(owner)
+	run := h.command("run", "--isolation", "none", "--task-id", "site", h.write("site.yaml", `
+storage: [{name: public, size: 1MB}]
+processes: [{name: publish, cmdline: 'echo hello >public/index; chmod -R a+rX public/'}]`))
+	run.Env = append(run.Env, "DEWAR_ROOT=", "XDG_STATE_HOME=", "HOME="+h.root)
+	if output, err := run.CombinedOutput(); err != nil {
+		t.Fatalf("dewar run: %v\n%s", err, output)
+	}
+	dir := filepath.Join(h.root, ".local/state/dewar/tasks/site")
+	index, err := filepath.EvalSymlinks(filepath.Join(dir, "sandbox/public/index"))
+	h.must(err)
+
+	read := exec.Command("cat", index, filepath.Join(dir, "task.json"))
+	read.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: webServer, Gid: webServer}}
+	if output, err := read.Output(); string(output) != "hello\n" {
+		t.Errorf("the web server read %q (%v), want only the volume's file", output, err)
+	}
 }

@@ -20,7 +20,7 @@ func checkTaskPrivacy(root string) []Fact {
 		return nil
 	}
 	detail := fmt.Sprintf("other members of group %d can read the environment and errors of the tasks in %s", gid, root)
-	return []Fact{warnFact("task privacy", detail, "unless that is intended, run: chmod 700 "+text.ShellQuote(root))}
+	return []Fact{warnFact("task privacy", detail, "unless that is intended, run: chmod g-rwx "+text.ShellQuote(root))}
 }
 
 // isPersonalGroup reports whether a group is named after the current user, as useradd does for a group
