@@ -147,7 +147,9 @@ func TestGoBack(t *testing.T) {
 			s.clearEvents()
 			d.release()
 			d.job.awaitOutput("may be answering its checks")
+			s.hold("old starts") // the server stays down, like one that cannot bind its port
 			s.crashServer(1)
+			must(s.t, os.Remove(filepath.Join(s.active().Sandbox(), "ready")))
 			d.job.finish(1)
 		},
 	} {

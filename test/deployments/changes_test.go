@@ -5,8 +5,8 @@ func daemon(name, cmdline, fields string) release {
 	return release("{name: " + name + ", restart: always, backoff: {max: 1s}, cmdline: '" + cmdline + "', " + fields + "},")
 }
 
-// sideJob fails after three seconds. Its retry is due just after the default timeout of these tests.
-const sideJob release = "{name: report, restart: always, min_duration: 2m, cmdline: 'sleep 3; exit 1'},"
+// sideJob fails after six seconds. Its retry is due just after the default timeout of these tests.
+const sideJob release = "{name: report, restart: always, min_duration: 2m, cmdline: 'sleep 6; exit 1'},"
 
 var (
 	steadyServer = daemon("web", "exec app "+openPort+" work", httpCheck)
@@ -65,15 +65,15 @@ var changes = []changeRow{
 	{
 		name:     "side job fails beside a worker that exits regularly",
 		previous: server,
-		release:  "{name: worker, restart: always, min_duration: 7s, cmdline: 'timeout 6 app work; true'}," + sideJob,
-		options:  options{watch: "15s"},
+		release:  "{name: worker, restart: always, min_duration: 11s, cmdline: 'timeout 10 app work; true'}," + sideJob,
+		options:  options{watch: "23s"},
 		want:     outcome{works: "2", message: "warning: report has failed"},
 	},
 	{
 		name:     "workers crash together after a side job has failed",
 		previous: server,
-		release:  server + sideJob + crashesOnce("6") + crashesOnce("7") + crashesOnce("8"),
-		options:  options{watch: "8s", timeout: "5m"},
+		release:  server + sideJob + crashesOnce("9") + crashesOnce("10") + crashesOnce("11"),
+		options:  options{watch: "11s", timeout: "5m"},
 		want:     outcome{works: "2", message: "warning: report has failed"},
 	},
 	{
@@ -100,8 +100,8 @@ var changes = []changeRow{
 	{
 		name:     "server exits with 0 once and is not ready again",
 		previous: steadyServer,
-		release:  daemon("web", "test $DEWAR_RUN = 0 && exec app "+openPort+" sleep=5s; exec app work", httpCheck),
-		options:  options{watch: "20s", timeout: "20s"},
+		release:  daemon("web", "test $DEWAR_RUN = 0 && exec app "+openPort+" sleep=10s; exec app work", httpCheck),
+		options:  options{watch: "30s", timeout: "30s"},
 		want:     outcome{works: "2", message: "exited with status 0, and no watch has passed"},
 	},
 	{
@@ -114,7 +114,7 @@ var changes = []changeRow{
 	{
 		name:     "server finishes",
 		previous: steadyServer,
-		release:  "{name: web, cmdline: 'exec app " + openPort + " sleep=3s', " + httpCheck + "}",
+		release:  "{name: web, cmdline: 'exec app " + openPort + " sleep=10s', " + httpCheck + "}",
 		options:  long,
 		want:     outcome{message: "warning: web has finished"},
 	},
