@@ -77,6 +77,23 @@ func TestQuantile(t *testing.T) {
 	}
 }
 
+func TestFormatMedian(t *testing.T) {
+	for want, samples := range map[string][]float64{
+		"380":  {361, 384, 402},
+		"384":  {382, 384, 387},
+		"53.1": {53.111, 53.112, 53.113},
+		"0.8":  {0.71, 0.84, 1.17},
+		"50":   {40, 48, 900},
+		"48":   {45, 46, 48, 49, 900},
+		"1250": {1250},
+		"0":    {0, 0, 1},
+	} {
+		if got := formatMedian(samples); got != want {
+			t.Errorf("formatMedian(%v) = %s, want %s", samples, got, want)
+		}
+	}
+}
+
 func TestPrint(t *testing.T) {
 	var r Report
 	r.add(firstExec, []Row{{By: dewarRow, Unit: "ms", Values: []float64{50, 30}}})

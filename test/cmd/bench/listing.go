@@ -81,16 +81,23 @@ func measureListing(b *bench) ([]Row, error) {
 	}
 	time.Sleep(b.settleTime())
 	rows := newRows("ms", dewarRow, listCPURow, firstListRow)
-	for i := range 1 + b.times {
+	uncached := min(b.times, 3) // each of these has a new cache, and the others reuse the last
+	var cache string
+	for i := range uncached + b.times {
+		if i < uncached {
+			if cache, err = b.dir(); err != nil {
+				return nil, err
+			}
+		}
 		cmd := b.dewar("status", "--root", root, "--mesos-root", root)
-		cmd.Env = append(cmd.Env, "XDG_CACHE_HOME="+b.tempDir)
+		cmd.Env = append(cmd.Env, "XDG_CACHE_HOME="+cache)
 		start := time.Now()
 		out, err := cmd.Output()
 		ms := float64(time.Since(start)) / 1e6
 		if n := bytes.Count(out, []byte("SUCCESS")); err != nil || n != listedTasks {
 			return nil, errors.Join(fmt.Errorf("dewar status listed %d successful tasks, want %d", n, listedTasks), err)
 		}
-		if i == 0 {
+		if i < uncached {
 			rows[2].Values = append(rows[2].Values, ms)
 			continue
 		}

@@ -13,7 +13,7 @@ const (
 	printLogs  = "logs of 2 million lines into a pipe"
 	searchLogs = "logs of 2 million lines, searched for a fixed string"
 
-	sedRow  = "sed"
+	catRow  = "cat"
 	grepRow = "grep -F"
 
 	// writeLog prints lines of about 75 bytes, of which every thousandth contains ERROR.
@@ -22,7 +22,7 @@ const (
 )
 
 func measurePrintLogs(b *bench) ([]Row, error) {
-	return compareLogs(b, sedRow, []string{"sed", "s/^/p | /"})
+	return compareLogs(b, catRow, []string{"cat"})
 }
 
 func measureSearchLogs(b *bench) ([]Row, error) {

@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/test/support/hostinfo"
 	"github.com/dewarhq/dewar/test/support/mesostest"
 )
@@ -35,7 +34,6 @@ func main() {
 
 // commands are the modes in which this program is its own payload.
 var commands = map[string]func(args []string) error{
-	"stamp":   func(args []string) error { return stamp(args[0]) },
 	"cluster": clusterMain,
 	"wells":   healthServer,
 	"asks":    runBareProbes,
@@ -158,9 +156,4 @@ func (b *bench) settleTime() time.Duration {
 		return 200 * time.Millisecond
 	}
 	return 5 * time.Second
-}
-
-// stamp writes the current time to file in one step.
-func stamp(file string) error {
-	return safefile.Replace(file, fmt.Append(nil, time.Now().UnixNano()), 0o644, safefile.NoSync)
 }

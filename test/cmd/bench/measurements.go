@@ -65,22 +65,29 @@ func measureStart(b *bench) ([]Row, error) {
 	return rows, nil
 }
 
+// stampScript writes the time in microseconds to a file next to itself, and then marks that as done.
+// A Go program would add its own initialization to the result.
+const stampScript = `printf %s "${EPOCHREALTIME/[.,]}" >"$0.time"; : >"$0.done"`
+
 func startOnce(b *bench, start func(*bench, string) (func() error, error)) (ms float64, err error) {
 	dir, err := b.dir()
 	if err != nil {
 		return 0, err
 	}
-	file := filepath.Join(dir, "stamp")
+	script := filepath.Join(dir, "stamp")
+	if err := os.WriteFile(script, []byte(stampScript), 0o644); err != nil {
+		return 0, err
+	}
 	startedAt := time.Now()
-	stop, err := start(b, file)
+	stop, err := start(b, script)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
-	if err := waitFor("the payload has started", 30*time.Second, func() bool { return exists(file) }); err != nil {
+	if err := waitFor("the payload has started", 30*time.Second, func() bool { return exists(script + ".done") }); err != nil {
 		return 0, err
 	}
-	content, err := os.ReadFile(file)
+	content, err := os.ReadFile(script + ".time")
 	if err != nil {
 		return 0, err
 	}
@@ -88,17 +95,17 @@ func startOnce(b *bench, start func(*bench, string) (func() error, error)) (ms f
 	if err != nil {
 		return 0, err
 	}
-	return float64(at-startedAt.UnixNano()) / 1e6, nil
+	return float64(at-startedAt.UnixMicro()) / 1e3, nil
 }
 
-func startBash(b *bench, file string) (func() error, error) {
-	cmd := exec.Command("bash", "-c", "exec "+b.self+" stamp "+file)
+func startBash(_ *bench, script string) (func() error, error) {
+	cmd := exec.Command("bash", script)
 	return cmd.Wait, cmd.Start()
 }
 
 func startDewar(isolation string) func(*bench, string) (func() error, error) {
-	return func(b *bench, file string) (func() error, error) {
-		t := taskFile{Name: "start", Processes: []process{{Name: "first", Argv: []string{b.self, "stamp", file}}}}
+	return func(b *bench, script string) (func() error, error) {
+		t := taskFile{Name: "start", Processes: []process{{Name: "first", Argv: []string{"bash", script}}}}
 		run, err := b.newRun(t)
 		if err != nil {
 			return nil, err

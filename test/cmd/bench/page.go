@@ -2,8 +2,10 @@ package main
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -56,10 +58,27 @@ func (r *Report) cell(work, by string) string {
 		return ""
 	}
 	if r.Rows[i].Unit == "%" {
-		return formatNumber(r.Rows[i].Median) + "%"
+		return formatMedian(r.Rows[i].Values) + "%"
 	}
-	return formatNumber(r.Rows[i].Median) + " " + r.Rows[i].Unit
+	return formatMedian(r.Rows[i].Values) + " " + r.Rows[i].Unit
 }
+
+// formatMedian formats the median of samples with one to three significant digits. The last is the
+// first uncertain one: it has the magnitude of the interquartile range.
+func formatMedian(samples []float64) string {
+	median := quantile(samples, 0.5)
+	spread := quantile(samples, 0.75) - quantile(samples, 0.25)
+	if median <= 0 || spread == 0 {
+		return formatNumber(median)
+	}
+	first := magnitude(median)
+	last := min(max(magnitude(spread), first-2), first)
+	step := math.Pow10(last)
+	return strconv.FormatFloat(math.Round(median/step)*step, 'f', max(0, -last), 64)
+}
+
+// magnitude returns the power of ten of a positive number's first digit.
+func magnitude(v float64) int { return int(math.Floor(math.Log10(v))) }
 
 // version returns the version of Dewar in the first row of a measurement whose name starts with by.
 func (r *Report) version(work, by string) string {
@@ -103,7 +122,7 @@ func (r *Report) floorTable() [][]string {
 		{"100 processes in sequence", inSequence, cgroupRow, "bash"},
 		{"50 processes in parallel", inParallel, cgroupRow, "bash"},
 		{"1,000 HTTP checks per second, of a core", thousandChecks, dewarRow, bareCalls},
-		{"Print 2 million log lines", printLogs, dewarRow, sedRow},
+		{"Print 2 million log lines", printLogs, dewarRow, catRow},
 		{"Search them", searchLogs, dewarRow, grepRow},
 	} {
 		lines = append(lines, []string{l.title, r.cell(l.work, l.dewar), r.cell(l.work, l.floor), l.floor})

@@ -67,9 +67,9 @@ func prepareSupervisord(dir string, scripts []string) ([]string, error) {
 	return []string{"supervisord", "-c", file}, os.WriteFile(file, []byte(conf.String()), 0o644)
 }
 
-// startOne starts one payload that stamps file, in the peer's way.
-func (p peer) startOne(b *bench, file string) (stop func() error, err error) {
-	return p.supervise(b, []string{"exec " + b.self + " stamp " + file})
+// startOne starts a bash script under the peer.
+func (p peer) startOne(b *bench, script string) (stop func() error, err error) {
+	return p.supervise(b, []string{"exec bash " + script})
 }
 
 // supervise starts the peer. stop ends it and everything that it started.
