@@ -80,8 +80,7 @@ func TestQuantile(t *testing.T) {
 func TestFormatMedian(t *testing.T) {
 	for want, samples := range map[string][]float64{
 		"380":  {361, 384, 402},
-		"384":  {382, 384, 387},
-		"53.1": {53.111, 53.112, 53.113},
+		"53":   {53.111, 53.112, 53.113},
 		"0.8":  {0.71, 0.84, 1.17},
 		"50":   {40, 48, 900},
 		"48":   {45, 46, 48, 49, 900},
@@ -109,7 +108,7 @@ func TestPrint(t *testing.T) {
 func TestKeep(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "json")
 	old := Report{Begun: time.Date(2026, 11, 23, 0, 0, 0, 0, time.UTC), Host: hostinfo.Facts{Commit: "51e2d3a"}}
-	old.add(runOne, []Row{{By: "old"}})
+	old.add(runContainer, []Row{{By: "old"}})
 	old.add(listTasks, []Row{{By: "older", Measured: "2026-10-01, 0"}})
 	old.add("no longer done", []Row{{By: "gone"}})
 	old.add("start, first exec", []Row{{By: "kept"}, {By: "likewise"}})
@@ -120,7 +119,7 @@ func TestKeep(t *testing.T) {
 		t.Fatal(err)
 	}
 	var r Report
-	r.add(runOne, []Row{{By: "new"}})
+	r.add(runContainer, []Row{{By: "new"}})
 	if err := r.mergePrevious(file); err != nil {
 		t.Fatal(err)
 	}
@@ -150,5 +149,23 @@ func TestPage(t *testing.T) {
 	}
 	if _, err := r.fillTables("no markers\n"); err == nil {
 		t.Error("a page without markers was accepted")
+	}
+}
+
+// The README must show every row of the comparison on a real Mesos, whichever system wins it.
+func TestReadmeComparison(t *testing.T) {
+	var r Report
+	if err := r.mergePrevious("../../../docs/contributing/bench.json"); err != nil {
+		t.Fatal(err)
+	}
+	readme, err := os.ReadFile("../../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range clusterMetrics {
+		cells := []string{m.name, r.cell(clusters, m.of(nomadColumn)), r.cell(clusters, m.of(mesosColumn))}
+		if row := "| " + strings.Join(cells, " | ") + " |"; !strings.Contains(string(readme), row) {
+			t.Errorf("the README lacks the row %s", row)
+		}
 	}
 }

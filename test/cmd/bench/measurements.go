@@ -29,7 +29,6 @@ var measurements = []struct {
 	{clusters, measureClusters},
 	{failedRequests, measureTraffic},
 	{firstExec, measureStart},
-	{runOne, measureRunOne},
 	{runContainer, measureRunContainer},
 	{inSequence, func(b *bench) ([]Row, error) { return compare(b, chain(100), bashChain(100)) }},
 	{inParallel, func(b *bench) ([]Row, error) { return compare(b, wide("wide", 50, 0), bashWide(50)) }},
@@ -44,10 +43,14 @@ var measurements = []struct {
 	{scrapeTasks, measureScrape},
 }
 
+// untilExit ends the names of the rows that last until the program has exited.
+const untilExit = ", until exit"
+
 // measureStart measures the time from before the program is started to the payload's
-// first instruction.
+// first instruction, and in the same runs to the exit of the programs that are not daemons.
 func measureStart(b *bench) ([]Row, error) {
-	rows := []Row{{By: "bash", Unit: "ms"}, {By: dewarRow, Unit: "ms"}, {By: cgroupRow, Unit: "ms"}}
+	rows := newRows("ms", "bash", dewarRow, cgroupRow)
+	exits := newRows("ms", "bash"+untilExit, dewarRow+untilExit, cgroupRow+untilExit)
 	starters := []func(*bench, string) (func() error, error){startBash, startDewar(isolationNone), startDewar(isolationAuto)}
 	for _, p := range peers() {
 		rows = append(rows, Row{By: p.name, Unit: "ms"})
@@ -55,47 +58,52 @@ func measureStart(b *bench) ([]Row, error) {
 	}
 	for range b.times {
 		for i, start := range starters {
-			ms, err := startOnce(b, start)
+			started, exited, err := startOnce(b, start)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", rows[i].By, err)
 			}
-			rows[i].Values = append(rows[i].Values, ms)
+			rows[i].Values = append(rows[i].Values, started)
+			if i < len(exits) {
+				exits[i].Values = append(exits[i].Values, exited)
+			}
 		}
 	}
-	return rows, nil
+	return append(rows, exits...), nil
 }
 
 // stampScript writes the time in microseconds to a file next to itself, and then marks that as done.
 // A Go program would add its own initialization to the result.
 const stampScript = `printf %s "${EPOCHREALTIME/[.,]}" >"$0.time"; : >"$0.done"`
 
-func startOnce(b *bench, start func(*bench, string) (func() error, error)) (ms float64, err error) {
+// startOnce returns the milliseconds until the payload has started, and until the program has exited.
+func startOnce(b *bench, start func(*bench, string) (func() error, error)) (started, exited float64, err error) {
 	dir, err := b.dir()
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	script := filepath.Join(dir, "stamp")
 	if err := os.WriteFile(script, []byte(stampScript), 0o644); err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	startedAt := time.Now()
 	stop, err := start(b, script)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	defer func() { err = errors.Join(err, stop()) }()
-	if err := waitFor("the payload has started", 30*time.Second, func() bool { return exists(script + ".done") }); err != nil {
-		return 0, err
+	err = waitFor("the payload has started", 30*time.Second, func() bool { return exists(script + ".done") })
+	if err := errors.Join(err, stop()); err != nil {
+		return 0, 0, err
 	}
+	exited = float64(time.Since(startedAt)) / 1e6
 	content, err := os.ReadFile(script + ".time")
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	at, err := strconv.ParseInt(string(content), 10, 64)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	return float64(at-startedAt.UnixMicro()) / 1e3, nil
+	return float64(at-startedAt.UnixMicro()) / 1e3, exited, nil
 }
 
 func startBash(_ *bench, script string) (func() error, error) {

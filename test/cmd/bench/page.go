@@ -63,22 +63,20 @@ func (r *Report) cell(work, by string) string {
 	return formatMedian(r.Rows[i].Values) + " " + r.Rows[i].Unit
 }
 
-// formatMedian formats the median of samples with one to three significant digits. The last is the
-// first uncertain one: it has the magnitude of the interquartile range.
+// formatMedian formats the median of samples with two significant digits, or with one if their
+// interquartile range reaches that digit. A single sample is a count, and keeps its digits.
 func formatMedian(samples []float64) string {
 	median := quantile(samples, 0.5)
-	spread := quantile(samples, 0.75) - quantile(samples, 0.25)
-	if median <= 0 || spread == 0 {
+	if median <= 0 || len(samples) == 1 {
 		return formatNumber(median)
 	}
-	first := magnitude(median)
-	last := min(max(magnitude(spread), first-2), first)
-	step := math.Pow10(last)
-	return strconv.FormatFloat(math.Round(median/step)*step, 'f', max(0, -last), 64)
+	exponent := int(math.Floor(math.Log10(median)))
+	if spread := quantile(samples, 0.75) - quantile(samples, 0.25); spread < math.Pow10(exponent) {
+		exponent--
+	}
+	step := math.Pow10(exponent)
+	return strconv.FormatFloat(math.Round(median/step)*step, 'f', max(0, -exponent), 64)
 }
-
-// magnitude returns the power of ten of a positive number's first digit.
-func magnitude(v float64) int { return int(math.Floor(math.Log10(v))) }
 
 // version returns the version of Dewar in the first row of a measurement whose name starts with by.
 func (r *Report) version(work, by string) string {
@@ -117,15 +115,16 @@ func (r *Report) floorTable() [][]string {
 	lines := [][]string{{"", "Dewar " + r.version(firstExec, cgroupRow), "Floor", "Program"}}
 	for _, l := range []struct{ title, work, dewar, floor string }{
 		{"Start a task's first process", firstExec, cgroupRow, "bash"},
-		{"Run one `true`", runOne, cgroupRow, runcRow},
-		{"The same in a container", runContainer, cgroupRow, runcRow},
+		{"The same, until the task has finished", firstExec, cgroupRow + untilExit, "bash" + untilExit},
+		{"Run `true` in a container", runContainer, cgroupRow, runcRow},
 		{"100 processes in sequence", inSequence, cgroupRow, "bash"},
 		{"50 processes in parallel", inParallel, cgroupRow, "bash"},
 		{"1,000 HTTP checks per second, of a core", thousandChecks, dewarRow, bareCalls},
 		{"Print 2 million log lines", printLogs, dewarRow, catRow},
 		{"Search them", searchLogs, dewarRow, grepRow},
 	} {
-		lines = append(lines, []string{l.title, r.cell(l.work, l.dewar), r.cell(l.work, l.floor), l.floor})
+		program := strings.TrimSuffix(l.floor, untilExit)
+		lines = append(lines, []string{l.title, r.cell(l.work, l.dewar), r.cell(l.work, l.floor), program})
 	}
 	return lines
 }

@@ -15,36 +15,26 @@ import (
 )
 
 const (
-	runOne       = "one true, start to exit"
 	runContainer = "one true in a container, start to exit"
 
 	runcRow  = "runc"
 	truePath = "/bin/true"
 )
 
-// measureRunOne compares a task without isolation with runc's default container.
-func measureRunOne(b *bench) ([]Row, error) { return compareRunc(b, false) }
-
-// measureRunContainer gives both programs the same root file system, namespaces and seccomp
-// filter.
-func measureRunContainer(b *bench) ([]Row, error) { return compareRunc(b, true) }
-
-// compareRunc runs true with runc and with Dewar, in turn. It measures nothing unless it runs as
-// root and runc is installed.
-func compareRunc(b *bench, isolated bool) ([]Row, error) {
+// measureRunContainer runs true with runc and with Dewar, in turn, with the same root file system,
+// namespaces and seccomp filter. It measures nothing unless it runs as root and runc is installed.
+func measureRunContainer(b *bench) ([]Row, error) {
 	if _, err := exec.LookPath("runc"); err != nil || os.Geteuid() != 0 {
 		fmt.Fprintln(os.Stderr, "skipped: requires root and runc")
 		return nil, nil
 	}
-	bundle, err := b.newBundle(isolated)
+	bundle, err := b.newBundle()
 	if err != nil {
 		return nil, err
 	}
 	t := taskFile{Name: "one", Processes: []process{{Name: "p", Argv: []string{truePath}}}}
-	if isolated {
-		t.Isolation = map[string]string{
-			"rootfs": filepath.Join(bundle, "rootfs"), "pid": "private", "ipc": "private", "uts": "private", "network": "none",
-		}
+	t.Isolation = map[string]string{
+		"rootfs": filepath.Join(bundle, "rootfs"), "pid": "private", "ipc": "private", "uts": "private", "network": "none",
 	}
 	rows := newRows("ms", runcRow, cgroupRow)
 	for range b.times {
@@ -64,9 +54,9 @@ func compareRunc(b *bench, isolated bool) ([]Row, error) {
 	return rows, nil
 }
 
-// newBundle creates an OCI bundle that runs true, with the configuration from "runc spec" and,
-// if filtered is set, the seccomp filter that Dewar gives a root process by default.
-func (b *bench) newBundle(filtered bool) (dir string, err error) {
+// newBundle creates an OCI bundle that runs true, with the configuration from "runc spec" and
+// the seccomp filter that Dewar gives a root process by default.
+func (b *bench) newBundle() (dir string, err error) {
 	if dir, err = b.dir(); err != nil {
 		return "", err
 	}
@@ -88,11 +78,9 @@ func (b *bench) newBundle(filtered bool) (dir string, err error) {
 	spec.Process.Terminal = false
 	spec.Process.Args = []string{truePath}
 	spec.Linux.CgroupsPath = filepath.Base(b.tempDir) // relative to the caller's cgroups
-	if filtered {
-		spec.Process.Capabilities.Bounding = task.DefaultCapabilities
-		if spec.Linux.Seccomp, err = seccomp.GetDefaultProfile(&spec); err != nil {
-			return "", err
-		}
+	spec.Process.Capabilities.Bounding = task.DefaultCapabilities
+	if spec.Linux.Seccomp, err = seccomp.GetDefaultProfile(&spec); err != nil {
+		return "", err
 	}
 	if content, err = json.Marshal(spec); err != nil {
 		return "", err
