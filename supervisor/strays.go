@@ -24,7 +24,8 @@ import (
 //  1. Just before a run is signaled, the roots of the process trees in its cgroup are noted. Any
 //     process that becomes a root later has had the signal, or was started by a signal handler.
 //  2. When all other processes have exited, the roots that are left are strays. They and their
-//     descendants get the signal, once isSignalDue.
+//     descendants get the signal. That waits while the task isStillStopping, for up to half of the
+//     stop's time.
 //  3. The cgroup is polled until it is empty.
 //
 // None of this is recorded, so a new supervisor may repeat a signal. For tasks without cgroups, see
@@ -129,6 +130,7 @@ func (s *strayStopper) poll(cgroups *taskCgroups) (emptied []task.RunID) {
 	for _, id := range s.machine.Orphans() {
 		orphaned[id.Process] = append(orphaned[id.Process], id)
 	}
+	var stops []orphanStop
 	for process, ids := range orphaned {
 		latest := ids[len(ids)-1]
 		run, _ := s.machine.Run(latest)
@@ -140,41 +142,47 @@ func (s *strayStopper) poll(cgroups *taskCgroups) (emptied []task.RunID) {
 			continue
 		}
 		s.captureRoots(latest) // an earlier supervisor may have begun the stop
-		if len(s.roots[process]) > 0 && s.isSignalDue(&run) && s.hasOnlyStrays(process, ids) {
-			s.signalTrees(s.roots[process], syscall.Signal(run.OrphanStop.Signal.Number()))
-			s.roots[process] = nil
+		stops = append(stops, orphanStop{process: process, run: run, onlyStrays: s.hasOnlyStrays(process, ids)})
+	}
+	mustWait := s.isStillStopping(stops)
+	for _, stop := range stops {
+		if stop.onlyStrays && (!mustWait || stop.isHalfOver()) {
+			s.signalTrees(s.roots[stop.process], syscall.Signal(stop.run.OrphanStop.Signal.Number()))
+			s.roots[stop.process] = nil
 		}
 		s.schedule()
 	}
 	return emptied
 }
 
-// isSignalDue reports whether it is time to signal the strays of a run, which must have an OrphanStop.
-// They are spared for up to half of the stop's time in two cases. Unless the stop signal has simply
-// killed the main process, that or a pre_stop may have told them to stop without waiting for it. And
-// another process may use them while it stops.
-func (s *strayStopper) isSignalDue(run *machine.Run) bool {
-	begin := cmp.Or(run.Stop, run.OrphanStop).At.Boot
-	if now().Boot >= begin+(run.OrphanStop.Deadline-begin)/2 {
-		return true
-	}
-	diedOfSignal := run.Stop != nil && run.Signal == run.Stop.Signal.Number() && run.PreStop == nil
-	return diedOfSignal && !s.isAnyRunStopping()
+// orphanStop is the stop of what the ended runs of a process have left in its cgroup.
+type orphanStop struct {
+	process    string
+	run        machine.Run // the latest of those runs, which has an OrphanStop
+	onlyStrays bool        // all that is left is strays that await their signal
 }
 
-// isAnyRunStopping reports whether a run, or a daemon that the shim recognizes, is being stopped.
-func (s *strayStopper) isAnyRunStopping() bool {
+func (o *orphanStop) isHalfOver() bool {
+	begin := cmp.Or(o.run.Stop, o.run.OrphanStop).At.Boot
+	return now().Boot >= begin+(o.run.OrphanStop.Deadline-begin)/2
+}
+
+// mayHaveToldStrays reports whether the script or its pre_stop may have told the strays to stop, without
+// waiting for them. That is ruled out only if the stop signal has simply killed the main process.
+func (o *orphanStop) mayHaveToldStrays() bool {
+	diedOfSignal := o.run.Stop != nil && o.run.Signal == o.run.Stop.Signal.Number()
+	return !diedOfSignal || o.run.PreStop != nil
+}
+
+// isStillStopping reports whether anything in the task may be in the middle of its shutdown. A signal
+// would cut that short if it is a stray, or if it uses one, as a worker that flushes to Redis does.
+func (s *strayStopper) isStillStopping(stops []orphanStop) bool {
 	for _, id := range s.machine.Live() {
 		if run, _ := s.machine.Run(id); run.PreStop != nil || run.Stop != nil {
 			return true
 		}
 	}
-	for _, id := range s.machine.Orphans() {
-		if run, _ := s.machine.Run(id); run.OrphanStop != nil && s.hasRecognizedOrphans(id) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(stops, func(stop orphanStop) bool { return !stop.onlyStrays || stop.mayHaveToldStrays() })
 }
 
 // hasRecognizedOrphans reports whether the shim may still count descendants of an ended run.

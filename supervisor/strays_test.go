@@ -126,16 +126,24 @@ func TestStrayOutlivesStoppingSibling(t *testing.T) {
 	needs.Time(t)
 	const (
 		flush  = "sleep 1; echo flushed >>told"
-		serve  = "touch serving; while :; do sleep 0.05; done"
+		idle   = "while :; do sleep 0.05; done"
+		serve  = "sleep 0.02; touch serving; " + idle
 		worker = `trap "` + flush + `; exit" TERM; ` + serve
+
+		// The shim does not recognize this worker, which only its own script or hook stops.
+		startWorker = `setsid env -i sh -c 'sh -c "$0" &' 'echo $$ >worker; ` + worker + "'; "
+		tellWorker  = "kill $(cat worker)"
 	)
 	for name, c := range map[string]struct {
 		script  string
 		preStop *task.PreStop
 	}{
-		"trap":   {script: worker},
-		"hook":   {script: serve, preStop: &task.PreStop{Cmdline: flush, Timeout: longWait}},
-		"daemon": {script: "setsid sh -c '" + worker + "' & wait"},
+		"trap":                 {script: worker},
+		"hook":                 {script: serve, preStop: &task.PreStop{Cmdline: flush, Timeout: longWait}},
+		"daemon":               {script: "setsid sh -c '" + worker + "' & wait"},
+		"unrecognized child":   {script: "setsid env -i sh -c '" + worker + "' & wait"},
+		"stray told by a trap": {script: "trap '" + tellWorker + "; exit' TERM; " + startWorker + idle},
+		"stray told by a hook": {script: startWorker + idle, preStop: &task.PreStop{Cmdline: tellWorker, Timeout: longWait}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -152,6 +160,28 @@ func TestStrayOutlivesStoppingSibling(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Neither server can exit before both have had their signal.
+func TestStraysDoNotWaitForEachOther(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	cache := shellProcess("cache", "until [ -e begin ]; do sleep 0.05; done; "+startStray+idleScript)
+	cache.Env = map[string]string{"SERVER": strayScript}
+	cache.StopTimeout = strayTimeout
+	f := startWithStray(t, "touch hold; "+startStray, true, nil, cache)
+	if err := os.WriteFile(f.sandbox("begin"), nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	f.waitIdle()
+	f.waitUntilTold("up up")
+	f.request(control.PathKill, gracefulKill, http.StatusOK)
+	f.waitUntilTold("up up TERM TERM")
+	if err := os.Remove(f.sandbox("hold")); err != nil {
+		t.Fatal(err)
+	}
+	f.waitFinished()
+	f.waitUntilTold("up up TERM TERM saved saved")
 }
 
 func TestRestartWaitsForStray(t *testing.T) {

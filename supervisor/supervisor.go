@@ -293,15 +293,17 @@ func (s *supervisor) step(ctx context.Context) (more bool, err error) {
 		return true, s.handleShutdown()
 	case len(s.kills) > 0:
 		return s.recordKill()
-	case s.strays.due != 0 && now().Boot >= s.strays.due:
-		s.pollStrays()
-		return true, nil
 	case s.storage.due != 0 && now().Boot >= s.storage.due:
 		s.facts = append(s.facts, s.storage.poll(ctx, true)...)
 		return true, nil
 	}
 	decisions := s.machine.Decide(now())
 	if len(decisions) == 0 {
+		// Strays wait for the task's other stops, so those must have been decided.
+		if s.strays.due != 0 && now().Boot >= s.strays.due {
+			s.pollStrays()
+			return true, nil
+		}
 		return false, nil
 	}
 	if len(s.evidence.active) > 0 && finishesTask(decisions) {
