@@ -24,8 +24,8 @@ import (
 //  1. Just before a run is signaled, the roots of the process trees in its cgroup are noted. Any
 //     process that becomes a root later has had the signal, or was started by a signal handler.
 //  2. When all other processes have exited, the roots that are left are strays. They and their
-//     descendants get the signal. That waits while the task isStillStopping, for up to half of the
-//     stop's time.
+//     descendants get the signal. It is delayed while anything in the task may be stopping, for up
+//     to half of the stop's time.
 //  3. The cgroup is polled until it is empty.
 //
 // None of this is recorded, so a new supervisor may repeat a signal. For tasks without cgroups, see
@@ -174,8 +174,8 @@ func (o *orphanStop) mayHaveToldStrays() bool {
 	return !diedOfSignal || o.run.PreStop != nil
 }
 
-// isStillStopping reports whether anything in the task may be in the middle of its shutdown. A signal
-// would cut that short if it is a stray, or if it uses one, as a worker that flushes to Redis does.
+// isStillStopping reports whether anything in the task may be in the middle of its shutdown. Signaling
+// a stray could interrupt its own shutdown, or that of a client, such as a worker that flushes to Redis.
 func (s *strayStopper) isStillStopping(stops []orphanStop) bool {
 	for _, id := range s.machine.Live() {
 		if run, _ := s.machine.Run(id); run.PreStop != nil || run.Stop != nil {
