@@ -13,7 +13,4 @@
 #   reworded   which sentence for people has changed
 #   corrected  why the release's result was wrong
 
-"45373dc":
-  - test: cli TestScripts/snooze
-    match: 'no match for .*; unhealthy: web/ready; snoozed'
-    reworded: a row of dewar status no longer ends with the unhealthy check that it begins with
+"bb1ce06": []

@@ -29,6 +29,7 @@ var Releases = []Release{
 	{Commit: "6c57ece46f9e01e7f36cba6867dfd578904d9914", LogFormat: 7},
 	{Commit: "564924332ace6b4ae061634e8d9f9fe9e7e60694", LogFormat: 8},
 	{Commit: "45373dc5bc6e2e90e42f209b451a514ea1d2c2f4", LogFormat: 8},
+	{Commit: "bb1ce0670fd08a7970413332a6e96664ec3ec1f5", LogFormat: 8},
 }
 
 // LastRelease returns the newest release.
