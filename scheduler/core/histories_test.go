@@ -102,7 +102,7 @@ type history struct {
 
 // runHistory runs history number n with one step for each seed.
 func runHistory(n uint64, seeds []uint64, used map[string]bool) (h *history, err error) {
-	formats := [][2]int{{1, 2}, {1, Format}, {3, 3}, {2, Format}, {Format, Format}, {3, Format}, {4 + int(n/8%4), Format}, {Format, Format}}[n%8]
+	formats := [][2]int{{1, 2}, {1, Format}, {3, 3}, {2, Format}, {Format, Format}, {3, Format}, {4 + int(n/8%5), Format}, {Format, Format}}[n%8]
 	h = &history{generator: newGenerator(n, formats[0], formats[1]), follower: &State{Format: formats[0]}, used: used, hasStorage: n%8 >= 6}
 	defer func() {
 		if p := recover(); p != nil {
