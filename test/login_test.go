@@ -60,11 +60,11 @@ type page struct{ name, text string }
 func singleHostPages(t *testing.T) (pages []page) {
 	for _, path := range append(pagesWithTranscripts(t), "testdata/login/commands.md") {
 		p := page{name: filepath.Base(path), text: text(t, path)}
-		if cluster := usesCluster.FindStringIndex(p.text); cluster != nil {
-			if path != "../README.md" {
-				continue
-			}
-			p.text = p.text[:cluster[0]]
+		if path == "../README.md" {
+			p.text = beforeCluster(p.text)
+		}
+		if usesCluster.MatchString(p.text) {
+			continue
 		}
 		pages = append(pages, p)
 	}

@@ -62,7 +62,7 @@ func requireDistinctJobs(t *testing.T, paths []string) {
 	pageOf := map[string]string{}
 	for _, path := range paths {
 		page := text(t, path)
-		if !usesCluster.MatchString(page) {
+		if !usesCluster.MatchString(page) || injectsFault.MatchString(page) {
 			continue
 		}
 		for _, m := range jobName.FindAllStringSubmatch(page, -1) {

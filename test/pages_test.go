@@ -44,6 +44,7 @@ var examplePorts = []string{"8080", "8090"}
 var (
 	runnableBlock = regexp.MustCompile("(?ms)^```(?:console|sh run).*?^```$")
 	usesCluster   = regexp.MustCompile("(?m)^```(?:console|sh run)\n(?:[^`].*\n)*(?:\\$ )?dewar job ")
+	injectsFault  = regexp.MustCompile(`(?m)^\$ dewar local (kill-agent|freeze-agent|restart-scheduler)`)
 )
 
 // TestPages runs the transcripts of each page in a shell and compares the output with the
@@ -51,13 +52,15 @@ var (
 //
 //	```console           commands after "$ ", each followed by its output; "…" omits lines
 //	```console groups    the same, but only if cgroups can enforce limits
+//	```console terminal  one command that runs on a terminal, and lines of its live view
 //	```sh run            commands that must succeed, or have the "# exit status N" they name
 //	`x.yaml`:            before a YAML block: the block is written to that file
 //	<!-- run: … -->      a hidden command; also <!-- run groups: … -->
 //	<!-- check: … -->    a hidden command that must eventually succeed
 //
 // Each page has a directory with the sample server, and free ports in place of examplePorts.
-// The pages that deploy jobs share one "dewar local", so their job names must differ.
+// The pages that deploy jobs share one "dewar local", so their job names must differ. A page that
+// injects a fault gets a cluster of its own.
 func TestPages(t *testing.T) {
 	cluster := newSharedCluster(t)
 	var wg sync.WaitGroup
@@ -73,7 +76,10 @@ func TestPages(t *testing.T) {
 			}
 			page := text(t, path)
 			s := newShell(t)
-			if usesCluster.MatchString(page) {
+			switch {
+			case injectsFault.MatchString(page):
+				newSharedCluster(t).connect(s)
+			case usesCluster.MatchString(page):
 				cluster.connect(s)
 			}
 			updated := s.runPage(page)
@@ -116,15 +122,14 @@ func TestCommandsAreRepeatable(t *testing.T) {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			t.Parallel()
 			s := newShell(t)
-			for _, m := range fileOrCommand.FindAllStringSubmatch(text(t, page), -1) {
+			// TestShop repeats deployments to a cluster.
+			content := beforeCluster(text(t, page))
+			for _, m := range fileOrCommand.FindAllStringSubmatch(detachLiveViews(content), -1) {
 				if m[1] != "" {
 					s.writeFile(m[1], m[2])
 					continue
 				}
 				command := m[3]
-				if strings.HasPrefix(command, "dewar job ") {
-					continue // TestShop repeats deployments
-				}
 				s.do(command)
 				first := s.status()
 				output := s.do(command)
@@ -135,6 +140,14 @@ func TestCommandsAreRepeatable(t *testing.T) {
 			}
 		})
 	}
+}
+
+// beforeCluster returns a page up to its first block with a command for the cluster.
+func beforeCluster(page string) string {
+	if block := usesCluster.FindStringIndex(page); block != nil {
+		return page[:block[0]]
+	}
+	return page
 }
 
 // shell is a bash process in which pages run.
@@ -237,7 +250,7 @@ func (s *shell) writeFile(name, content string) {
 }
 
 var (
-	pageMarkup      = regexp.MustCompile("(?ms)^<!-- run( groups)?: (.*?) -->$|`([\\w-]+\\.yaml)`:\n\n```yaml\n(.*?)^```$|^```console( groups)?\n(.*?)^```$|^```sh run\n(.*?)^```$|^<!-- check: (.*?) -->$")
+	pageMarkup      = regexp.MustCompile("(?ms)^<!-- run( groups)?: (.*?) -->$|`([\\w-]+\\.yaml)`:\n\n```yaml\n(.*?)^```$|^```console( groups)?\n(.*?)^```$|^```sh run\n(.*?)^```$|^<!-- check: (.*?) -->$|^```console terminal\n(.*?)^```$")
 	exitStatus      = regexp.MustCompile(`# exit status (\d+)`)
 	transcriptEntry = regexp.MustCompile(`(?m)^\$ (.*)\n((?:[^$\n].*\n|\n|\$[^ ].*\n)*)`)
 )
@@ -258,6 +271,8 @@ func (s *shell) runPage(page string) string {
 			}
 		case m[8] != "":
 			s.check(m[8])
+		case m[9] != "":
+			s.runOnTerminal(m[9])
 		default:
 			return "```console" + m[5] + "\n" + transcriptEntry.ReplaceAllStringFunc(m[6], s.runEntry) + "```"
 		}
