@@ -68,7 +68,7 @@ var escapeMarkdown = strings.NewReplacer("|", `\|`, "<", `\<`, "*", `\*`).Replac
 // help of several commands has them.
 type commandPage struct {
 	strings.Builder
-	flagUses map[string]int // by the result of flagItem
+	common map[string]bool // by the result of flagItem
 }
 
 // minCommonUses is the number of commands that makes a flag a common one.
@@ -76,31 +76,60 @@ const minCommonUses = 3
 
 // newCommandPage starts a page with the index and the common flags.
 func newCommandPage(root manual.Command) *commandPage {
-	p := &commandPage{flagUses: map[string]int{}}
-	p.countFlags(root)
+	p := &commandPage{common: commonFlags(root)}
 	var links []string
 	for _, c := range root.Commands {
 		name := strings.TrimPrefix(c.Name, root.Name+" ")
 		links = append(links, fmt.Sprintf("[%s](#%s-%[1]s)", name, root.Name))
 	}
-	p.WriteString("Commands: " + strings.Join(links, ", ") + ".\n\n## Common flags\n\nA synopsis shows which of these flags a command accepts, and their defaults.\n\n")
-	for _, item := range slices.Sorted(maps.Keys(p.flagUses)) {
-		if p.flagUses[item] >= minCommonUses {
-			p.WriteString(item + "\n")
-		}
+	p.WriteString("Commands: " + strings.Join(links, ", ") + ".\n\n## Common flags\n\nA synopsis shows which of these flags a command accepts, and their defaults. ")
+	p.WriteString("If a flag or its short form means something else for a command, that command's section describes it.\n\n")
+	for _, item := range slices.Sorted(maps.Keys(p.common)) {
+		p.WriteString(item + "\n")
 	}
 	p.WriteString("\n")
 	return p
 }
 
-func (p *commandPage) countFlags(c manual.Command) {
+// flagUse is a flag that has the same description in a number of commands.
+type flagUse struct {
+	option   manual.Option
+	commands int
+}
+
+// commonFlags returns the items of the common flags. Of those that share a name or a shorthand, only
+// the most frequent is common, so that the list gives each spelling one meaning.
+func commonFlags(root manual.Command) map[string]bool {
+	uses := map[string]flagUse{}
+	countFlags(root, uses)
+	items := slices.SortedFunc(maps.Keys(uses), func(a, b string) int {
+		return cmp.Or(cmp.Compare(uses[b].commands, uses[a].commands), cmp.Compare(a, b))
+	})
+	common := map[string]bool{}
+	var listed []manual.Option
+	for _, item := range items {
+		o := uses[item].option
+		isTaken := slices.ContainsFunc(listed, func(other manual.Option) bool {
+			return other.Name == o.Name || (o.Shorthand != "" && other.Shorthand == o.Shorthand)
+		})
+		if uses[item].commands >= minCommonUses && !isTaken {
+			common[item] = true
+			listed = append(listed, o)
+		}
+	}
+	return common
+}
+
+// countFlags adds the flags of c and its subcommands to uses, by the result of flagItem.
+func countFlags(c manual.Command, uses map[string]flagUse) {
 	for _, o := range c.Options {
 		if o.AliasOf == "" {
-			p.flagUses[flagItem(c, o)]++
+			item := flagItem(c, o)
+			uses[item] = flagUse{option: o, commands: uses[item].commands + 1}
 		}
 	}
 	for _, sub := range c.Commands {
-		p.countFlags(sub)
+		countFlags(sub, uses)
 	}
 }
 
@@ -111,7 +140,7 @@ func (p *commandPage) describe(c manual.Command, heading string) {
 	for _, o := range c.Options {
 		switch item := flagItem(c, o); {
 		case o.AliasOf != "":
-		case p.flagUses[item] >= minCommonUses:
+		case p.common[item]:
 			common += " [--" + strings.TrimSuffix(o.Name+"="+defaultValue(o), "=") + "]"
 		default:
 			flags += item + defaultNote(o) + "\n"
