@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -22,11 +23,17 @@ func PrepareOneOff(req Request, dir task.Dir, original *task.Launch, process str
 	if l.Task, err = oneoff.Derive(&original.Task, process, argv); err != nil {
 		return l, err
 	}
-	if l.Task, err = oneoff.WithoutStorage(l.Task, storageReplacer(dir, &original.Task).Replace); err != nil {
+	l.ID = task.NewID(l.Task.Name, now, randomNumber())
+	if original.Sandbox != "" {
+		l.Sandbox = task.Dir(filepath.Join(filepath.Dir(string(dir)), l.ID)).Sandbox()
+	}
+	l.Task, err = oneoff.WithoutStorage(l.Task, func(data string) string {
+		return storageReplacer(dir, &original.Task).Replace(replaceSandbox(data, original, l.Sandbox))
+	})
+	if err != nil {
 		return l, err
 	}
 	l.Task.Processes[0].Argv = argv // the user may name any path
-	l.ID = task.NewID(l.Task.Name, now, randomNumber())
 	l.Launched = now.UnixNano()
 	l.OneOff = true
 	l.Service = false
@@ -47,10 +54,35 @@ func PrepareOneOff(req Request, dir task.Dir, original *task.Launch, process str
 func storageReplacer(dir task.Dir, t *task.Task) *strings.Replacer {
 	var pairs []string
 	for name, path := range sandbox.StoragePaths(dir, t, sandbox.VolumePath) {
-		quoted, _ := json.Marshal(path) // a string cannot fail
-		pairs = append(pairs, string(quoted[1:len(quoted)-1]), oneoff.MissingStorage+name)
+		pairs = append(pairs, escapeJSON(path), oneoff.MissingStorage+name)
 	}
 	return strings.NewReplacer(pairs...)
+}
+
+// replaceSandbox replaces, in JSON, the path to which {{task.sandbox}} was bound for the original task
+// with that of the one-off task. The entries of the sandbox that lead to storage become
+// oneoff.MissingStorage.
+func replaceSandbox(data string, original *task.Launch, replacement string) string {
+	if original.Sandbox == "" {
+		return data
+	}
+	old := escapeJSON(original.Sandbox)
+	withEntry := regexp.MustCompile(regexp.QuoteMeta(old) + `(/[\w.-]+)?`)
+	return withEntry.ReplaceAllStringFunc(data, func(path string) string {
+		entry := strings.TrimPrefix(path, old)
+		for _, s := range original.Task.Storage {
+			if entry == "/"+s.Name {
+				return oneoff.MissingStorage + s.Name
+			}
+		}
+		return escapeJSON(replacement) + entry
+	})
+}
+
+// escapeJSON returns s as it appears inside a JSON string.
+func escapeJSON(s string) string {
+	quoted, _ := json.Marshal(s) // a string cannot fail
+	return string(quoted[1 : len(quoted)-1])
 }
 
 // CheckSameArtifacts returns an error if an artifact without sha256 was downloaded into dir with other

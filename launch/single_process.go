@@ -36,18 +36,21 @@ func (r *Request) commandWords() []string {
 	return p.Argv
 }
 
-// singlePorts returns the names of the ports that a single task's templates use.
-func (r *Request) singlePorts() []string {
-	var ports []string
+// inspectSingle is inspect for a task without a file.
+func (r *Request) inspectSingle() requestInfo {
+	info := requestInfo{draft: r.Single}
 	for _, word := range r.commandWords() {
 		_, unbound := task.Bindings(r.Bindings).WithShortNames(word).Expand(word)
 		for _, u := range unbound {
 			if port := task.PortOf(u.Variable); port != "" {
-				ports = append(ports, port)
+				info.freePorts = append(info.freePorts, port)
+			}
+			if u.Variable == task.SandboxVariable {
+				info.needsSandbox = true
 			}
 		}
 	}
-	return ports
+	return info
 }
 
 func (r *Request) bindSingle(bindings task.Bindings) (t task.Task, used []string, err error) {

@@ -24,6 +24,10 @@ const (
 // launch only if the user has not bound it, because these names were not always reserved.
 const AddressVariable = "task.address"
 
+// SandboxVariable is the absolute path of the task's sandbox. As with AddressVariable, a value from
+// the user takes precedence.
+const SandboxVariable = "task.sandbox"
+
 // storageScope precedes the name of a storage entry in the variable that holds its path.
 const storageScope = "storage."
 
@@ -36,23 +40,34 @@ func StorageOf(variable string) string {
 	return ""
 }
 
-// isHostVariable reports whether a variable is bound by AddHost.
+// isHostVariable reports whether a variable is bound by AddHost or AddSandbox.
 func isHostVariable(variable string) bool {
-	return variable == AddressVariable || StorageOf(variable) != ""
+	return variable == AddressVariable || variable == SandboxVariable || StorageOf(variable) != ""
 }
 
 // AddHost binds the host's address and the paths of storage, which are keyed by name. It keeps
 // existing values.
 func (b Bindings) AddHost(address string, storagePaths map[string]string) {
-	add := func(variable, value string) {
-		if _, bound := b[variable]; !bound && value != "" {
-			b[variable] = Escape(value)
-		}
-	}
-	add(AddressVariable, address)
+	b.addIfUnbound(AddressVariable, address)
 	for name, path := range storagePaths {
-		add(storageScope+name, path)
+		b.addIfUnbound(storageScope+name, path)
 	}
+}
+
+// AddSandbox binds the path of the task's sandbox. It keeps an existing value.
+func (b Bindings) AddSandbox(path string) { b.addIfUnbound(SandboxVariable, path) }
+
+func (b Bindings) addIfUnbound(variable, value string) {
+	if _, bound := b[variable]; !bound && value != "" {
+		b[variable] = Escape(value)
+	}
+}
+
+// startsWithSandbox reports whether a path begins with {{task.sandbox}}, and will thus be absolute
+// once a launch has bound it.
+func startsWithSandbox(path string) bool {
+	start, end := nextTemplate(path, 0)
+	return start == 0 && strings.Trim(path[2:end-2], " ") == SandboxVariable
 }
 
 // PortVariable returns the variable of a named port.
@@ -75,7 +90,8 @@ func IsLaunchVariable(variable string) bool {
 var launchVariables = []string{TaskIDVariable, InstanceVariable, HostnameVariable}
 
 // AllBindings returns the bindings that were given for the launch and those that the launch
-// itself binds, except those of AddHost. Reading the task's file with both gives the same task again.
+// itself binds, except those of AddHost and AddSandbox. Reading the task's file with all of them
+// gives the same task again.
 func (l *Launch) AllBindings() Bindings {
 	b := Bindings{}
 	maps.Copy(b, l.Bindings)

@@ -17,10 +17,10 @@ func (j *Job) FeaturesAfter(version int) []string {
 	if version < ephemeralDependencyVersion && j.Task.dependsOnEphemeral() {
 		features = append(features, "a dependency on an ephemeral process")
 	}
-	if version < hostVariableVersion {
-		data, _ := Assignment{Task: j.Task}.Encode() // a task that cannot be assigned has no variables
-		templates, _ := ReadAssignment(data)
-		for _, variable := range templates.HostVariables() {
+	data, _ := Assignment{Task: j.Task}.Encode() // a task that cannot be assigned has no variables
+	templates, _ := ReadAssignment(data)
+	for _, variable := range templates.HostVariables() {
+		if version < variableVersion(variable) {
 			features = append(features, "{{"+variable+"}}")
 		}
 	}

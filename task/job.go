@@ -102,7 +102,7 @@ func (j *Job) ValidateForScheduler() Problems {
 }
 
 func (v *validator) agentCwd(at Path, cwd string) {
-	if cwd != "" && !path.IsAbs(cwd) {
-		v.add(at, "cwd %s is relative to this file, which does not exist on an agent: use an absolute path, or remove cwd to use the sandbox", Quote(cwd))
+	if cwd != "" && !path.IsAbs(cwd) && !startsWithSandbox(cwd) {
+		v.add(at, "cwd %s is relative to this file, which does not exist on an agent: use an absolute path, or start it with {{task.sandbox}} for a directory in the sandbox", Quote(cwd))
 	}
 }

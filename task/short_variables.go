@@ -50,7 +50,7 @@ func nearestBuiltIn(name string) string {
 	if n := len(words); n > 1 && Nearest(words[n-2], []string{"ports"}) != "" {
 		return shortPortScope + words[n-1]
 	}
-	builtIn := append([]string{shortInstanceVariable}, launchVariables...)
+	builtIn := append([]string{shortInstanceVariable, SandboxVariable}, launchVariables...)
 	for _, variable := range builtIn {
 		if strings.HasSuffix(variable, "."+strings.ReplaceAll(name, ".", "_")) { // the scope is missing
 			return variable

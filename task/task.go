@@ -174,6 +174,10 @@ type Launch struct {
 	// localhost. Checks try both.
 	Address string `json:"address,omitempty"`
 
+	// Sandbox is the value that "dewar run" has given to SandboxVariable, or "" if the task did not
+	// require one. A one-off command replaces this path with its own sandbox.
+	Sandbox string `json:"sandbox,omitempty"`
+
 	// StrictStorage makes the task fail if the link to a volume in its sandbox is replaced. A task
 	// that an earlier release has launched lacks it, and only gets a warning.
 	StrictStorage bool `json:"strict_storage,omitempty"`

@@ -22,7 +22,7 @@ func (v *validator) attributes(path Path, a *Attributes) {
 	v.addErr(path.With("cwd"), checkArgument(a.Cwd), "cwd")
 	i, image := v.Isolation, cmp.Or(a.Image, v.Image)
 	if a.Cwd != "" && (image != "" || i != nil && i.RootFS != "") {
-		v.addErr(path.With("cwd"), checkPath(a.Cwd), "with an image or a rootfs, cwd %s", Quote(a.Cwd))
+		v.addErr(path.With("cwd"), checkCwd(a.Cwd), "with an image or a rootfs, cwd %s", Quote(a.Cwd))
 	} else if size := len(maskPathVariables(a.Cwd)); size > maxPathSize {
 		v.add(path.With("cwd"), "cwd is too long: %d bytes (limit %d)", size, maxPathSize)
 	}
@@ -37,6 +37,14 @@ func (v *validator) attributes(path Path, a *Attributes) {
 	case strings.ContainsAny(maskTemplates(a.Image, "x"), " \t\n\x00") || strings.Contains(a.Image, "://"):
 		v.add(path.With("image"), "invalid image %s: expected a Docker reference (redis:7, example.org/web:1) or an absolute path", Quote(text.RedactURLs(a.Image)))
 	}
+}
+
+// checkCwd is checkPath for a working directory, which may start with {{task.sandbox}}.
+func checkCwd(cwd string) error {
+	if startsWithSandbox(cwd) {
+		return checkCleanPath(cwd)
+	}
+	return checkPath(cwd)
 }
 
 func (v *validator) inRange(path Path, n *int, lo, hi int) {

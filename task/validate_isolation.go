@@ -118,6 +118,14 @@ func checkPath(text string) error {
 		return fmt.Errorf("is empty")
 	case !strings.HasPrefix(name, "/"):
 		return fmt.Errorf("must be an absolute path")
+	}
+	return checkCleanPath(text)
+}
+
+// checkCleanPath is checkPath for a path that may be relative.
+func checkCleanPath(text string) error {
+	name := maskPathVariables(text)
+	switch {
 	case strings.Contains(name, "\x00"):
 		return fmt.Errorf("contains a NUL character")
 	case !utf8.ValidString(name):

@@ -66,6 +66,7 @@ func (r *reader) bind(a *task.Assigned) (task.Task, error) {
 		r.req.Launch.Address = r.host.IP
 	}
 	vars.AddHost(r.host.IP, nil)
+	vars.AddSandbox(r.host.Dir.Sandbox())
 	if slices.ContainsFunc(used, func(v string) bool { return task.StorageOf(v) != "" }) {
 		// The paths depend on the task's storage and isolation, so bind it twice.
 		draft := maps.Clone(vars)

@@ -16,6 +16,10 @@ type Entry struct {
 
 	Unnamed bool // the task has no name in the file, so Task.Name is its first process's name
 
+	// NeedsSandbox is true if the task uses task.SandboxVariable, and neither the bindings nor the
+	// file's defaults give it a value. A launch then has to bind it.
+	NeedsSandbox bool
+
 	// ArtifactSources holds the absolute path of each local artifact, by its index in
 	// Task.Artifacts. The URL of such an artifact is only a label. A job has none.
 	ArtifactSources map[int]string
@@ -196,6 +200,7 @@ func (d *decoder) entry(job *task.Job, t task.Task, index int) Entry {
 	t.FillIn()
 	shareEnvWithCheck(t.Check, d.taskEnv[index])
 	e := Entry{Job: job, Task: t, Unnamed: unnamed, ArtifactSources: d.localArtifacts[index]}
+	e.NeedsSandbox = d.pending[index][task.SandboxVariable]
 	if job != nil {
 		job.Task = t
 		if job.Name == "" {

@@ -13,7 +13,7 @@ import (
 )
 
 func TestJobWithArtifactsAndFiles(t *testing.T) {
-	const script = "#!/bin/sh\n> $(cat conf/name)\nexec sleep 1000\n"
+	const script = "#!/bin/sh\n> ../$(cat ../conf/name)\nexec sleep 1000\n"
 	var downloads, stalled atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/stalled" {
@@ -30,8 +30,8 @@ func TestJobWithArtifactsAndFiles(t *testing.T) {
 	jobFile := func(name, fields, content, config string) string {
 		dir := t.TempDir()
 		text := fmt.Sprintf(`jobs: [{name: %s, role: www, environment: test, cluster: here, %s task: {
-  resources: {cpu: 0.1, ram: 64MB}, processes: [{name: p, cmdline: exec ./serve}], files: [{path: conf/name, source: name.txt}],
-  artifacts: [{url: "%s/%[1]s", sha256: %[4]x, dest: serve, mode: 755}]}}]`, name, fields, server.URL, sha256.Sum256([]byte(content)))
+  resources: {cpu: 0.1, ram: 64MB}, processes: [{name: p, cwd: "{{task.sandbox}}/app", cmdline: exec ./serve}], files: [{path: conf/name, source: name.txt}],
+  artifacts: [{url: "%s/%[1]s", sha256: %[4]x, dest: app/serve, mode: 755}]}}]`, name, fields, server.URL, sha256.Sum256([]byte(content)))
 		for name, data := range map[string]string{"job.yaml": text, "name.txt": config} {
 			if err := os.WriteFile(filepath.Join(dir, name), []byte(data), 0o644); err != nil {
 				t.Fatal(err)
