@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/shipped"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
@@ -30,8 +31,8 @@ func (l *launchedTask) addShellHint(ended *machine.Ended) {
 }
 
 // addCwdHint adds a hint to the exit record of a failed run if its command was not found in the
-// sandbox but exists next to the task file, or in the directory where dewar simplerun was
-// invoked.
+// sandbox but exists in a shipped directory, next to the task file, or in the directory where
+// dewar simplerun was invoked.
 func (l *launchedTask) addCwdHint(ended *machine.Ended) {
 	p := l.processes[ended.Process]
 	if l.SourceDir == "" || l.Task.CwdOf(*p) != "" {
@@ -41,12 +42,9 @@ func (l *launchedTask) addCwdHint(ended *machine.Ended) {
 	if !filepath.IsLocal(name) { // do not reveal to a process which files exist elsewhere
 		return
 	}
-	if info, err := os.Stat(filepath.Join(l.SourceDir, name)); err != nil || !info.Mode().IsRegular() {
+	place, fix := l.locateCommand(name)
+	if place == "" {
 		return
-	}
-	place, fix := "next to the task file", "`cwd: .`"
-	if l.SourceFile == "" {
-		place, fix = "in the directory where the task was started", "--cwd ."
 	}
 	hint := fmt.Sprintf("%s is %s: add %s", filepath.Clean(name), place, fix)
 	if !strings.Contains(name, "/") {
@@ -56,6 +54,22 @@ func (l *launchedTask) addCwdHint(ended *machine.Ended) {
 		hint = ended.Reason + "; " + hint
 	}
 	ended.Reason = hint
+}
+
+// locateCommand returns where a command that is missing in the sandbox exists instead, and the setting
+// that starts a process there. A shipped copy is preferred to its source. Both results are empty if
+// the command is not found.
+func (l *launchedTask) locateCommand(name string) (place, fix string) {
+	if dir := shipped.FindInCopies(l.dir.Sandbox(), &l.Task, name); dir != "" {
+		return "in the shipped directory " + dir, "`" + shipped.CwdField(dir) + "`"
+	}
+	if info, err := os.Stat(filepath.Join(l.SourceDir, name)); err != nil || !info.Mode().IsRegular() {
+		return "", ""
+	}
+	if l.SourceFile == "" {
+		return "in the directory where the task was started", "--cwd ."
+	}
+	return "next to the task file", "`cwd: .`"
 }
 
 // addPathHint adds a hint to the exit record of a failed run if its command was not found in PATH.

@@ -27,6 +27,7 @@ func entryWarnings(f *File, e locatedEntry) []Error {
 	for _, w := range e.Task.Warnings() {
 		c.warn(c.taskPath.With(w.Path...), "%s", w.Sentence)
 	}
+	c.checkCwd()
 	for i := range e.Task.Processes {
 		c.checkRestart(&e.Task.Processes[i], c.taskPath.With("processes", i))
 		c.checkWrapper(&e.Task.Processes[i], c.taskPath.With("processes", i))
