@@ -103,7 +103,7 @@ func TestGuideTimer(t *testing.T) {
 	f := newFixture(t)
 	file := filepath.Join(t.TempDir(), "report.yaml")
 	write(t, file, `{"name": "report", "processes": [{"name": "p", "cmdline": "true"}]}`)
-	paths := strings.NewReplacer("/usr/bin/dewar", programs.Path(t, "dewar")+" --root "+f.root, "/srv/shop/report.yaml", file, "02:30", "*:*:0/5\nAccuracySec=1s")
+	paths := strings.NewReplacer("/usr/bin/dewar", programs.Path(t, "dewar")+" --root "+f.root, "/srv/wiki/report.yaml", file, "02:30", "*:*:0/5\nAccuracySec=1s")
 	units := regexp.MustCompile("(?s)```ini\n(.*?)```").FindAllStringSubmatch(text(t, "../docs/guides/deploy-to-one-host.md"), -1)
 	for i, name := range []string{"report.service", "report.timer"} {
 		path := "/run/systemd/system/" + name

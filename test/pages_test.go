@@ -75,6 +75,9 @@ func TestPages(t *testing.T) {
 				needs.Time(t)
 			}
 			page := text(t, path)
+			if strings.Contains(page, "examples/wiki") {
+				needs.Program(t, "gunicorn") // tests cannot rely on pip, so they use the host's
+			}
 			s := newShell(t)
 			switch {
 			case injectsFault.MatchString(page):

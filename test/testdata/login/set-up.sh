@@ -18,8 +18,8 @@ mkdir /run/programs
 mount --bind "$programs" /run/programs
 ln -sf /run/programs/dewar* /usr/bin
 cp -r ../packaging/files/agent/usr/lib/systemd /usr/lib
-cp ../examples/server.py "$examples"
-chmod a+r "$examples/server.py"
+cp -r ../examples/server.py ../examples/wiki "$examples"
+chmod -R a+rX "$examples"
 
 mkdir -m 755 "$homes" "$homes/root" "$ssh" /run/sshd
 sed -i "/^root:/s|:/root:.*|:$homes/root:/bin/bash|" /etc/passwd # without the host's .bashrc
