@@ -138,3 +138,23 @@ func TestRestartWaitsForPartitionDelay(t *testing.T) {
 		f.expectVersion(3, "v1")
 	})
 }
+
+// Each crash makes the restart wait for the lost instance again, which is no progress.
+func TestBlockedRestartEndsDespiteCrashes(t *testing.T) {
+	const job = "instances: 2, shutdown_delay: 10s, sla_policy: {percentage: 60}, update_config: {start_timeout: 2m}, " + onePerHost
+	run(t, cluster.Config{Hosts: 2}, func(f fixture) {
+		tasks := f.awaitRunning(f.create("web", job+cluster.Service("v1")), 2)
+		f.Dewar("job", "restart", "--batch-size", "2", web)
+		time.Sleep(5 * time.Second)
+		tasks[0].Host.Crash() // while its task is stopping
+		for range 4 {
+			time.Sleep(90 * time.Second)
+			tasks[1].Exit(1)
+		}
+		time.Sleep(time.Minute)
+		if rolling := must(f.Client.JobStatus(f.Context(), web)).Rolling; rolling != "" || countAlive(tasks[1:]) != 1 {
+			f.Errorf("got the rollout %q and the tasks %v, want none and only %v", rolling, f.Tasks(web), tasks[1])
+		}
+		f.expect(0, "job status "+web, "no instance could be stopped within 2m")
+	})
+}
