@@ -244,6 +244,31 @@ func TestLimitCountsVolumes(t *testing.T) {
 	})
 }
 
+// A volume also counts while its instance runs elsewhere without storage, because it is about to return.
+func TestLimitCountsVolumeOfDisplacedInstance(t *testing.T) {
+	// Instance 0 has its volume on host1, and runs on host3. Both are in rack r1.
+	for _, test := range []struct {
+		name, constraints string
+		hosts             int
+		want              []string // the possible hosts of instance 1
+	}{
+		{"host", "host: 'limit:1', rack: r1", 5, []string{"host5"}},
+		{"rack counts the instance once", "rack: 'limit:2', host: 'host1,host3'", 3, []string{"host1", "host3"}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			Run(t, Config{Hosts: test.hosts}, func(t *testing.T, c *Cluster) {
+				c.Dewar("job", "create", "--wait", c.JobFile("db", Service("", oneVolume)+", constraints: {host: host1}"))
+				c.Dewar("job", "update", "--wait", c.JobFile("db", Service("")+", constraints: {host: host3}"))
+				c.Dewar("job", "create", "--wait", c.JobFile("filler", Service("")+", constraints: {host: "+test.want[0]+"}"))
+				c.Dewar("job", "update", "--wait", c.JobFile("db", Service("", oneVolume)+", instances: 2, constraints: {"+test.constraints+"}"))
+				if tasks := c.Tasks(dbJob); len(tasks) != 2 || tasks[0].Host.Name != "host1" || !slices.Contains(test.want, tasks[1].Host.Name) {
+					t.Errorf("got the tasks %v, want one on host1 and one on any of %q", tasks, test.want)
+				}
+			})
+		})
+	}
+}
+
 func TestCronRunsShareVolume(t *testing.T) {
 	Run(t, Config{}, func(t *testing.T, c *Cluster) {
 		c.Dewar("job", "create", c.JobFile("db", `cron_schedule: "*/5 * * * *", `+expandTask("restart=no checks=no storage=100MB")))
