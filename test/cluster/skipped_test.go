@@ -99,3 +99,23 @@ func TestUpdateWithSkippedInstanceEndsWithoutPulse(t *testing.T) {
 		f.expectVersion(2, "v2")
 	})
 }
+
+// While the only serving instance is on watch, the unknown ones are neither replaced nor skipped. Starting on
+// one of them would fail this update, because its start_timeout would expire before the watch.
+func TestUpdateSparesUnknownInstancesDuringOnlyWatch(t *testing.T) {
+	const job = "instances: 4, update_config: {batch_size: 2, max_failures: 1, watch: 5m, start_timeout: 1m}, " + onePerHost
+	run(t, cluster.Config{Hosts: 4}, func(f fixture) {
+		tasks := f.awaitRunning(f.create("web", job+cluster.Service("v1")), 4)
+		tasks[2].Host.Crash()
+		tasks[3].Host.Crash()
+		time.Sleep(3 * time.Minute)
+		f.Dewar("job", "update", f.JobFile("web", job+cluster.Service("v2 ready=never on="+tasks[1].Host.Name)))
+		time.Sleep(4 * time.Minute)
+		if u := f.lastUpdate(web); u.Status != "ROLLING_FORWARD" || u.Failed != 1 || len(u.Skipped) > 0 {
+			f.Fatalf("during the watch: got %+v, want one failed instance and none skipped", u)
+		}
+		if u := f.awaitUpdate(web); u.Status != "ROLLED_FORWARD" || len(u.Skipped) != 2 || f.countReady(web) != 1 {
+			f.Errorf("got %+v with %d ready instances, want a success with one, and two skipped", u, f.countReady(web))
+		}
+	})
+}
