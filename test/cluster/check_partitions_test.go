@@ -29,6 +29,11 @@ func (h *history) checkLastKnown(j *job, t *Task, at time.Time) {
 	if !t.worksAt(at) || !t.Host.isReachable() || h.belief(t, at).worst == down || len(h.takedowns) > 0 {
 		return
 	}
+	// "The rollback then stops even the only instance that is known to serve" (scheduler/lost-hosts.md).
+	// checkUpdateStatus has checked the blame.
+	if j.isUpdating() && j.rolledBack() && blamesRevision(j.update) && h.assigned[t.ID].Revision == j.update.Revision {
+		return
+	}
 	var unknown *Task
 	for _, i := range j.wanted() {
 		tasks := h.launched(j.Key, i)
