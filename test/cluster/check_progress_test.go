@@ -225,7 +225,11 @@ func (h *history) checkUpdateResult(j *job, status string, at time.Time) {
 			return v.Job == j.Key && v.Instance == f.Instance && !h.drains[v.Host].At.IsZero()
 		})
 		// "If too many instances are unknown, the update waits instead of skipping them" (scheduler/updates.md)
-		mustSkip := drained || (period > 3*time.Minute && !h.lacksKnownInstances(j))
+		mayWait := h.lacksKnownInstances(j)
+		if drained { // that gives up the tasks there, but a revision without storage may have run elsewhere
+			mayWait = mayWait && slices.ContainsFunc(h.launched(j.Key, f.Instance), h.isUnknown)
+		}
+		mustSkip := (drained || period > 3*time.Minute) && !mayWait
 		if f.At.Equal(at) && t == nil && stranded && othersTry && mustSkip && at.Sub(h.unsettledUntil) > time.Minute {
 			h.failf("the update of %s is %s because of instance %d, which cannot run", j.Key, status, f.Instance)
 		}
