@@ -23,6 +23,18 @@ func (h *history) isUnknown(t *Task) bool {
 	return (unconfirmed || lost) && !t.Host.isReachable() && h.drainChanged[t.Host.Name].IsZero()
 }
 
+// lostLaunch reports whether an instance was placed on a host that is still unreachable, and never got the
+// task. The scheduler cannot tell that from a task that runs there.
+func (h *history) lostLaunch(j *job, instance int) bool {
+	for id := range h.lost {
+		t := h.assigned[id]
+		if t.Job == j.Key && t.Instance == instance && h.find(id) == nil && !h.Host(t.Host).isReachable() && !h.drained[t.Host] {
+			return true
+		}
+	}
+	return false
+}
+
 // checkLastKnown checks that a rollout does not stop the only working process within reach, while it cannot
 // know about another instance.
 func (h *history) checkLastKnown(j *job, t *Task, at time.Time) {
@@ -131,8 +143,33 @@ func (h *history) checkTakedowns(j *job) {
 }
 
 // mayBlameRevision reports whether there have been enough faults for an update to stop because of lost hosts.
-// One host that dies, or one outage of the master, is not enough.
-func (h *history) mayBlameRevision() bool { return len(h.takedowns)+h.incidents >= 2 }
+// One host that dies, or one outage of the master, is not enough, unless the outage has left no other trace.
+func (h *history) mayBlameRevision(j *job) bool {
+	return len(h.takedowns)+h.incidents >= 2 || h.lostOnlyUpdatedHosts(j)
+}
+
+// lostOnlyUpdatedHosts reports whether "a partition ends when only updated hosts have been reported lost"
+// (scheduler/lost-hosts.md): two tasks of the update were lost, while the scheduler kept its session and
+// every other task, of which at least one was running. All hosts are back.
+func (h *history) lostOnlyUpdatedHosts(j *job) bool {
+	began := j.update.Steps[0].At
+	if h.lossyUntil.After(began) || !h.allSteady(0) {
+		return false
+	}
+	var losses []time.Time
+	for id, at := range h.lost {
+		switch t := h.assigned[id]; {
+		case t.Job != j.Key || at.Before(began):
+		case t.Revision != j.update.Revision:
+			return false
+		default:
+			losses = append(losses, at)
+		}
+	}
+	return len(losses) >= 2 && slices.ContainsFunc(h.tasks, func(t *Task) bool {
+		return t.Job == j.Key && h.assigned[t.ID].Revision != j.update.Revision && t.worksAt(slices.MaxFunc(losses, time.Time.Compare))
+	})
+}
 
 // lacksKnownInstances reports whether unknown instances may block a rollout: no more than half are unaffected
 // by faults. With a minority of dead hosts, a rollout completes.

@@ -255,6 +255,7 @@ func (h *history) checkUpdateResult(j *job, status string, at time.Time) {
 			serves = serves || slices.ContainsFunc(h.launched(j.Key, t.Instance), func(other *Task) bool { // it may, so it is left like one that does
 				return !takesDownHost(other) && (h.isUnknown(other) || !h.lost[other.ID].IsZero())
 			})
+			serves = serves || (!blamesRevision(u) && h.lostLaunch(j, t.Instance))
 			if status == v1.UpdateRolledBack && u.Failed == 0 && !overlaps {
 				h.failf("%s has the revision that was rolled back", t.ID)
 			} else if !serves {

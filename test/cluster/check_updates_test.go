@@ -296,7 +296,7 @@ func (h *history) checkRollbackPace(j *job, u *deployment, t *Task, at time.Time
 func (h *history) checkUpdateStatus(j *job, u *deployment, status string, e v1.Event) {
 	switch {
 	case blamesRevision(j.update) && !u.rollingBack && !u.forced && status != v1.UpdateRolledForward:
-		if !h.mayBlameRevision() {
+		if !h.mayBlameRevision(j) {
 			h.failf("the update of %s does not survive a single fault", j.Key)
 		}
 	case u.rollingBack:

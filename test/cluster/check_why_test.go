@@ -104,7 +104,7 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 	case v1.CauseUnknownInstances:
 		return h.incidents+len(h.takedowns) > 0 && !h.allReady(j)
 	case v1.CauseHostsLost:
-		return j.isUpdating() && h.mayBlameRevision()
+		return j.isUpdating() && h.mayBlameRevision(j)
 	case v1.CauseUpdateFirst:
 		return j.isUpdating() || j.explainsJob(v1.CauseRestarting)
 	case v1.CauseOverlap:
