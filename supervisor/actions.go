@@ -45,14 +45,7 @@ func (s *supervisor) perform(action machine.Action) {
 			s.shim.queue(client.Kill(a.RunID))
 		}
 	case machine.Clear:
-		s.hooks.cancelAll()
-		if s.strays.delayClear() {
-			return
-		}
-		s.cleanup.killPasta(s.lifetime) // free the ports before the task finishes
-		s.clearing = true
-		s.facts = append(s.facts, s.evidence.abandon()...)
-		s.shim.queue(client.Clear())
+		s.requestClear()
 	case machine.End: // drive detects that the task has finished
 	}
 }

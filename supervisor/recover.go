@@ -25,24 +25,6 @@ func (s *supervisor) redo() {
 	s.starter.pruneAll()
 }
 
-// confirmCleared queues the record that the task has no processes left. The shim has reported
-// this, and its run list is fresh. Any processes that remain nonetheless are killed first.
-func (s *supervisor) confirmCleared() {
-	s.cleared = false
-	if len(s.machine.Live()) > 0 || s.shim.liveCount() > 0 {
-		s.logf("the journal shows no running processes, but some remain; killing them")
-		s.dispatch(machine.Clear{})
-		return
-	}
-	if !s.cgroups.isEmpty("") {
-		s.awaitingEmpty = true
-		s.cgroups.kill("")
-		return
-	}
-	s.clearing = false
-	s.facts = append(s.facts, machine.Cleared{})
-}
-
 // refresh fetches the shim's run list and reconciles it with the journal.
 func (s *supervisor) refresh(ctx context.Context) error {
 	s.relist = false
@@ -151,7 +133,7 @@ func (s *supervisor) reconcileUnknown(id task.RunID) (orphanedRun, bool) {
 	case err != nil:
 		return orphanedRun{id, status, func() { s.queueLost(id, "the shim exited, and the run's status cannot be read: %v", err) }}, true
 	}
-	if run, _ := s.machine.Run(id); s.cleared || run.Stop != nil || run.Kill != "" {
+	if run, _ := s.machine.Run(id); s.clear == clearReported || run.Stop != nil || run.Kill != "" {
 		s.queueExit(machine.Exit{RunID: id, Unspawned: true, At: now()})
 	}
 	return orphanedRun{}, false // never started; Outstanding includes its spawn

@@ -146,10 +146,8 @@ func (s *supervisor) handleKillReport(k killReport) {
 	for _, process := range k.leaves {
 		s.queueEmptied(process)
 	}
-	if k.process == "" && s.awaitingEmpty {
-		s.awaitingEmpty = false
-		s.cleared = s.clearing
-		s.relist = true
+	if k.process == "" {
+		s.handleCgroupCleared()
 	}
 	if !s.machine.DiskFull() {
 		s.startDeferred()
