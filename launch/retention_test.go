@@ -69,43 +69,12 @@ func TestRemoveDoesNotFollowSymlinks(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := DiskSize(dir); err != nil {
-		t.Error(err)
-	}
 	if err := Remove(root, "old", allowRemoval); err != nil {
 		t.Fatal(err)
 	}
 	checkDirEntries(t, root)
 	if _, err := os.Stat(precious); err != nil {
 		t.Errorf("a file behind a link: %v", err)
-	}
-}
-
-// A hard-linked file is counted once.
-func TestDiskSize(t *testing.T) {
-	dir := task.Dir(t.TempDir())
-	measure := func() int64 {
-		t.Helper()
-		size, err := DiskSize(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return size
-	}
-	empty := measure()
-	name := filepath.Join(string(dir), "name")
-	if err := os.WriteFile(name, make([]byte, 1<<20), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	one := measure()
-	if one < empty+1<<20 {
-		t.Errorf("size with a 1 MiB file = %d, was %d", one, empty)
-	}
-	if err := os.Link(name, name+"2"); err != nil {
-		t.Fatal(err)
-	}
-	if two := measure(); two >= one+1<<19 {
-		t.Errorf("size with a hard link = %d, was %d", two, one)
 	}
 }
 

@@ -20,22 +20,15 @@ func chownTree(root *os.Root, owner User) error {
 	}
 	device := top.Sys().(*syscall.Stat_t).Dev
 	links := map[uint64]uint64{}
-	return mounts.WalkDir(root, dirName, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || path == dirName {
-			return err
-		}
-		return chownEntry(root, path, owner, device, links)
+	return mounts.Walk(root, dirName, func(path string, info fs.FileInfo) error {
+		return chownEntry(root, path, info, owner, device, links)
 	})
 }
 
 // chownEntry changes the owner of one file. It skips what is on another device. A file with
 // multiple hard links is changed only when all of them were found in the sandbox, because a link
 // elsewhere may belong to another user. links counts those found so far, by inode.
-func chownEntry(root *os.Root, path string, owner User, device uint64, links map[uint64]uint64) error {
-	info, err := root.Lstat(path)
-	if err != nil {
-		return err
-	}
+func chownEntry(root *os.Root, path string, info fs.FileInfo, owner User, device uint64, links map[uint64]uint64) error {
 	switch stat := info.Sys().(*syscall.Stat_t); {
 	case stat.Dev != device && info.IsDir():
 		return fs.SkipDir

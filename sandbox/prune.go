@@ -6,17 +6,24 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/dewarhq/dewar/internal/mounts"
 	"github.com/dewarhq/dewar/task"
 )
 
-// Prune removes an old run: its logs, then its spec and status. Missing files are ignored.
-//
-// Because the user controls the logs, they are removed through an os.Root, so a symlink cannot
-// escape the sandbox.
+// Prune removes an old run: its logs, then its spec and status. Missing files are ignored. If the log
+// directory contains a mount, it stays until the task is removed, and the error is a
+// *mounts.MountedError.
 func Prune(dir task.Dir, run task.RunID) error {
-	return errors.Join(
-		removeUnder(dir.Sandbox(), logsName+"/"+run.String()),
-		removeUnder(string(dir), run.Dir()))
+	return errors.Join(removeLogs(dir, run), removeUnder(string(dir), run.Dir()))
+}
+
+// removeLogs removes a run's log directory. The user controls it, so it is removed through an os.Root,
+// from which a symlink cannot escape.
+func removeLogs(dir task.Dir, run task.RunID) error {
+	if err := mounts.CheckNone(dir.Logs(run)); err != nil {
+		return fmt.Errorf("prune the logs of %s: %w", run, err)
+	}
+	return removeUnder(dir.Sandbox(), logsName+"/"+run.String())
 }
 
 func removeUnder(rootDir, name string) error {

@@ -56,7 +56,7 @@ func TestPruneDoesNotFollowSymlinks(t *testing.T) {
 			if err := os.Symlink(target, link); err != nil {
 				t.Fatal(err)
 			}
-			_ = removeUnder(dir.Sandbox(), logsName+"/"+run.String()) // it may return an error because it did not follow the link
+			_ = removeLogs(dir, run) // it may return an error because it did not follow the link
 			for _, path := range []string{outside + "/web/3/stdout", string(dir) + "/runs/web/3/status"} {
 				if _, err := os.Lstat(path); err != nil {
 					t.Errorf("pruning went through the link: %v", err)

@@ -18,6 +18,7 @@ import (
 	"github.com/dewarhq/dewar/internal/mounts"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/sandbox/image"
 	"github.com/dewarhq/dewar/supervisor/claim"
 	"github.com/dewarhq/dewar/taskdir"
@@ -118,16 +119,22 @@ func (o *gcOptions) finishedTasks(ctx context.Context, root string) ([]launch.Fi
 		if !o.dryRun {
 			o.controller.RemoveCgroups(ctx, v.Dir)
 		}
-		size, err := launch.DiskSize(v.Dir)
-		if err != nil {
-			o.io.Debugf("%v", err) // removed concurrently
+		usage, err := disk.Count(ctx, string(v.Dir))
+		switch {
+		case ctx.Err() != nil:
+			return nil, context.Cause(ctx)
+		case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission):
+			o.io.Debugf("%v", err) // removed concurrently, or another user's
+			continue
+		case err != nil:
+			o.io.Logf("warning: skipped task %s: %v", v.ID, err)
 			continue
 		}
 		finishedAt := time.Unix(0, v.State.Since.Wall)
 		if v.State.EndedByShutdown() && finishedAt.Before(bootTime) {
 			finishedAt = bootTime // the task is about to be resumed, however long the host was down
 		}
-		finished = append(finished, launch.FinishedTask{ID: v.ID, Ended: finishedAt, Size: size})
+		finished = append(finished, launch.FinishedTask{ID: v.ID, Ended: finishedAt, Size: usage.Bytes})
 	}
 	return finished, nil
 }

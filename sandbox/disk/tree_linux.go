@@ -133,7 +133,7 @@ func (t *tree) fill(current *level) entry {
 }
 
 func (t *tree) visit(dir int, name []byte) entry {
-	n, err := stat(dir, name, t.flags)
+	n, err := t.statEntry(dir, name)
 	if err == unix.ENOENT {
 		return entry{}
 	}
@@ -150,6 +150,16 @@ func (t *tree) visit(dir int, name []byte) entry {
 		return entry{node: n, dir: dir, name: name, typ: entryFile}
 	}
 	return t.enter(dir, name, n)
+}
+
+// statEntry returns the metadata of a directory entry. Even in a tree on a network file system, it does
+// not wait for the server of another mount.
+func (t *tree) statEntry(dir int, name []byte) (node, error) {
+	n, err := stat(dir, name, unix.AT_STATX_DONT_SYNC)
+	if err != nil || t.flags == unix.AT_STATX_DONT_SYNC || !onSameMount(t.top, n) {
+		return n, err
+	}
+	return stat(dir, name, t.flags)
 }
 
 // enter descends into a subdirectory. n is its stat result; it may have been replaced since.

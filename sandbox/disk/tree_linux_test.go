@@ -116,4 +116,12 @@ func TestDeadFUSEMountIsSkipped(t *testing.T) {
 	if u := mustWalk(t, dir); u.Mounts != 1 || u.Files != 4 || u.Partial() {
 		t.Errorf("want 4 files and a mount: %+v", u)
 	}
+
+	tr, top, err := openTree(dir + "/a")
+	must(t, err)
+	defer tr.close()
+	tr.flags = 0 // as on a network file system
+	if e := tr.visit(top.dir, []byte("fuse\x00")); e.typ != entryMount {
+		t.Errorf("on a network file system: got %+v, want a mount", e)
+	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/unkillable"
 	"github.com/dewarhq/dewar/test/support/wait"
 )
 
@@ -84,6 +85,54 @@ func TestRemovalSparesMount(t *testing.T) {
 	h.must(unix.Unmount(h.root+"/backup/sandbox/my nas", 0))
 	h.dewar(0, "rm", "backup")
 	h.wantFiles(h.root+"/back*", 0)
+}
+
+// Without statx, nothing but the mount table tells a bind mount from a directory.
+func TestRemovalSparesMountWithoutStatx(t *testing.T) {
+	needs.Root(t)
+	needs.Time(t)
+	h := newShareHost(t)
+	h.finishTask("backup", h.attachShare(), "")
+	h.failCalls(unix.ENOSYS, loadCallNumber, unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ, K: unix.SYS_STATX, Jf: 1})
+	h.wantText(h.gc(cmdutil.ExitSystem, "--max-age", "1ms"), mountedText)
+}
+
+func TestGCDoesNotWaitForShare(t *testing.T) {
+	needs.Root(t)
+	needs.Time(t)
+	for name, serverExits := range map[string]bool{"no response": false, "server has exited": true} {
+		t.Run(name, func(t *testing.T) {
+			h := newShareHost(t)
+			h.finishTask("backup", `mkdir "my nas"`, "")
+			h.finishTask("other", "true", "")
+			share := unkillable.Mount(t)
+			h.mount(share.Dir, h.root+"/backup/sandbox/my nas", "", unix.MS_BIND)
+			if serverExits {
+				share.Close(t)
+			} else {
+				defer time.AfterFunc(commandTimeout, func() { share.Close(t) }).Stop() // frees a gc that waits
+			}
+			h.wantText(h.gc(cmdutil.ExitSystem, "--max-age", "1ms"), "backup/sandbox"+mountedText, "removed other")
+			h.wantFiles(h.root+"/other", 0)
+			h.wantFiles(h.root+"/backup/task.json", 1)
+		})
+	}
+}
+
+func TestPruningSparesMount(t *testing.T) {
+	needs.Root(t)
+	needs.Time(t)
+	h := newShareHost(t)
+	logs := h.root + "/svc/sandbox/.logs/main"
+	cmdline := fmt.Sprintf("test $DEWAR_RUN != 0 || { cd %s/0 && %s; }", logs, h.attachShare())
+	h.start("processes: [{name: main, restart: always, min_duration: 10ms, cmdline: '" + cmdline + "'}]")
+	wait.Until(t, "runs to be pruned", func() bool {
+		_, laterErr := os.Stat(logs + "/5")
+		_, prunedErr := os.Stat(logs + "/2")
+		return laterErr == nil && prunedErr != nil
+	})
+	h.dewar(0, "kill", "--now", "svc")
+	h.wantFiles(logs+"/0/my nas/backup", 1)
 }
 
 func TestReplacementSetsMountAside(t *testing.T) {
