@@ -62,6 +62,6 @@ func (s *supervisor) confirmCleared() {
 		s.cgroups.kill("")
 	default:
 		s.clear = clearIdle
-		s.facts = append(s.facts, machine.Cleared{})
+		s.facts = append(s.facts, machine.Cleared{Delay: s.strays.clearDelay()})
 	}
 }

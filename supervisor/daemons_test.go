@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
@@ -53,4 +54,45 @@ func TestKillWithDaemonsOfTwoRuns(t *testing.T) {
 	f.waitFor("the second daemon is up", func() bool { return fileExists(f.sandbox("up1")) })
 	f.request("/v1/kill", `{"grace":"5m"}`, http.StatusOK)
 	f.waitFinished()
+}
+
+// A daemon that the shim recognizes gets its signal at the start of a stop, so that a slow one has the
+// whole timeout to save. If it were treated like a stray, each case would wait for half of strayTimeout.
+func TestRecognizedDaemonIsSignaledFirst(t *testing.T) {
+	needs.Time(t)
+	const (
+		startDaemon = `setsid sh -c 'sh -c "$0" &' "$SERVER"; `
+		awaitDaemon = "until grep -q saved told; do sleep 0.05; done; exit"
+	)
+	for name, processes := range map[string][]task.Process{
+		"trap exits": {shellProcess("db", "trap exit TERM; "+startDaemon+idleScript)},
+		"trap waits": {shellProcess("db", "trap '"+awaitDaemon+"' TERM; "+startDaemon+idleScript)},
+		"script has exited": {
+			shellProcess("db", startDaemon),
+			shellProcess("web", "trap exit TERM; until [ -e pid ]; do sleep 0.05; done; "+idleScript),
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			requireCgroups(t)
+			processes[0].Env = map[string]string{"SERVER": strayScript}
+			for i := range processes {
+				processes[i].StopTimeout = strayTimeout
+			}
+			spec := taskOf(processes...)
+			spec.FinalizationWait = 3 * strayTimeout
+			f := newFixture(t, spec)
+			f.start()
+			f.waitIdle()
+			f.waitUntilTold("up")
+			if len(processes) > 1 {
+				f.waitForRecord("the script has exited", func(r machine.Record) bool { _, ok := r.(machine.Ended); return ok })
+			}
+			f.request(control.PathKill, gracefulKill, http.StatusOK)
+			f.waitFinished()
+			if got, want := f.told(), "up TERM saved"; got != want {
+				t.Errorf("the server logged %q, want %q", got, want)
+			}
+		})
+	}
 }

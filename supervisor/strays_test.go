@@ -243,3 +243,61 @@ func TestInterruptedWaitForStray(t *testing.T) {
 		})
 	}
 }
+
+// endOnCue is the rest of a script that exits with a status when startEndingTask lets it.
+const endOnCue = "until [ -e end ]; do sleep 0.05; done; exit "
+
+// startEndingTask starts a task without cgroups whose first process runs strayScript, and lets it end
+// once that server is up.
+func startEndingTask(t *testing.T, finalizationWait task.Duration, processes ...task.Process) *fixture {
+	t.Helper()
+	processes[0].Env = map[string]string{"SERVER": strayScript}
+	spec := taskOf(processes...)
+	spec.FinalizationWait = finalizationWait
+	f := newFixture(t, spec)
+	f.editLaunch(func(l *task.Launch) { l.Groups = task.CgroupsNone })
+	f.start()
+	f.waitUntilTold("up")
+	if err := os.WriteFile(f.sandbox("end"), nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+func finalProcess(cmdline string) task.Process {
+	p := shellProcess("last", cmdline)
+	p.Final = true
+	return p
+}
+
+func TestEndOfTaskReachesStraysWithoutCgroups(t *testing.T) {
+	needs.Time(t)
+	helper := shellProcess("db", strayCommand+" & wait")
+	helper.Ephemeral = true
+	for name, processes := range map[string][]task.Process{
+		"finishes":        {shellProcess("job", startStray+endOnCue+"0")},
+		"fails":           {shellProcess("job", startStray+endOnCue+"1")},
+		"stopped already": {helper, shellProcess("job", endOnCue+"0")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := startEndingTask(t, strayTimeout, append(processes, finalProcess("echo final >>told"))...)
+			f.waitFinished()
+			if got, want := f.told(), "up TERM saved final"; got != want {
+				t.Errorf("the log has %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+// The server never exits, and so uses a third of the time. The final process needs more than the rest.
+func TestStrayTakesNoTimeFromFinalProcesses(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	job := shellProcess("job", "touch hold; "+startStray+endOnCue+"0")
+	f := startEndingTask(t, task.Duration(18*time.Second), job, finalProcess("sleep 12.5; echo final >>told"))
+	f.waitFinished()
+	if got, want := f.told(), "up TERM final"; got != want {
+		t.Errorf("the log has %q, want %q", got, want)
+	}
+}

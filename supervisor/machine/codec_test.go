@@ -100,6 +100,7 @@ func examples() []Record {
 		StorageDetached{"replaced", true},
 		Ended{RunID: id, State: RunFailed, Signal: 9, OOM: &OOM{Limit: LevelTask, Victim: "hog"}},
 		Ended{RunID: id, State: RunSuccess, Exit: intPtr(0), Lingered: true},
+		Cleared{Delay: 9},
 	}
 }
 

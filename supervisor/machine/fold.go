@@ -43,7 +43,7 @@ func (m *Machine) fold(at Instant, r Record) {
 		m.Clearing = true
 		m.reindexAll()
 	case Cleared:
-		m.foldCleared()
+		m.foldCleared(r)
 	case Finished:
 		m.Reason = r.Reason
 		m.enter(r.State)
@@ -139,7 +139,10 @@ func (m *Machine) foldCleaning(r Cleaning) {
 }
 
 // foldCleared records that the task has no processes, and therefore no orphans.
-func (m *Machine) foldCleared() {
+func (m *Machine) foldCleared(r Cleared) {
+	if r.Delay > 0 && m.Kill == nil && m.StopDeadline != past {
+		m.StopDeadline = addDuration(m.StopDeadline, r.Delay)
+	}
 	m.Clearing = false
 	m.Empty = true
 	m.MayFinalize = true

@@ -115,8 +115,8 @@ type head struct {
 	Kill *KillRequest `json:"kill,omitempty"`
 
 	// StopDeadline is the boot time at which the task is cleared, whatever is still running. It is
-	// the end of a kill's grace period, or of the finalization_wait that begins with CLEANING. A
-	// reboot sets it to past.
+	// the end of a kill's grace period, or of the finalization_wait that begins with CLEANING.
+	// Cleared.Delay can postpone the latter. A reboot sets it to past.
 	//
 	// Invariant: it is 0 exactly while the task has neither left ACTIVE nor been asked to end by a
 	// kill.

@@ -153,7 +153,12 @@ type (
 	Clearing struct{}
 
 	// Cleared records that the task has no live processes. It follows a Clearing.
-	Cleared struct{}
+	Cleared struct {
+		// Delay is the time that was spent waiting for daemons of a task without cgroups. Unless a
+		// kill was requested, it postpones the stop deadline, so that the final processes keep their
+		// time.
+		Delay task.Duration `json:"delay,omitempty"`
+	}
 
 	// Finished records the task's terminal state. Of the known records, only Attached can follow
 	// it.

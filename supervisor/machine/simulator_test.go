@@ -126,7 +126,7 @@ func (s *simulator) parseRecord(w commandLine) Record {
 	case "supervisor":
 		return Attached{Pid: 11, Version: "v0", BootID: w.args[0]}
 	case "cleared":
-		return Cleared{}
+		return Cleared{Delay: w.duration("delay", 0)}
 	case "overdisk":
 		return DiskExceeded{Used: int64(w.int("used", 0)), Allowed: int64(w.int("allowed", 0))}
 	case "denied":
