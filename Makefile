@@ -38,6 +38,13 @@ LINK     = -s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.dat
 PURE = netgo,osusergo
 export GOFLAGS := $(strip $(GOFLAGS) -trimpath -buildvcs=false -tags=$(PURE) -gcflags=all=-dwarf=false)
 
+# Go 1.21 and newer fetch the toolchain that go.mod names. If that fails, use the installed one.
+ifeq ($(shell command -v go >/dev/null && ! go version >/dev/null && echo failed),failed)
+$(info trying the installed Go instead)
+export GOTOOLCHAIN := local
+endif
+GO_VERSION = $$(go env GOVERSION)
+
 BUILD = CGO_ENABLED=0 go build -ldflags '$(LINK)'
 
 BUILD_CONTAINER = CGO_ENABLED=1 go build -ldflags '$(LINK) -linkmode external -extldflags -static'
@@ -58,10 +65,12 @@ build: go
 	@$(BUILD) -o $(BIN)/ ./cmd/...
 	@$(MAKE) --no-print-directory container
 
-# Go 1.21 and newer fetch the version that go.mod names.
 go:
 	@command -v go >/dev/null && go list -m >/dev/null || { \
 		echo "Go 1.26 is required: install it from https://go.dev/dl and add its bin directory to PATH"; exit 1; }
+	@case "$(GO_VERSION)" in go1.26rc* | go1.26.[0-4] | go1.26.[0-4][!0-9]*) \
+		echo "warning: built with $(GO_VERSION), Dewar lets an artifact write outside its destination (CVE-2026-39822); use Go 1.26.5 or later" >&2; \
+	esac
 
 # The only program that uses cgo, for tasks with isolation. It is static because its init runs
 # in root file systems that have a different C library, or none.
@@ -157,7 +166,7 @@ fuzz:
 	@bash test/cmd/fuzz.sh $(FUZZTIME)
 
 # DIST_ARGS: see packaging/dist.sh.
-dist:
+dist: go
 	packaging/dist.sh $(DIST_ARGS)
 
 clean:

@@ -139,6 +139,11 @@ func TestRejectedArchives(t *testing.T) {
 	through := func(target string) []byte {
 		return tarOf(t, tar.Header{Name: "l", Typeflag: tar.TypeSymlink, Linkname: target}, tar.Header{Name: "l/escaped"})
 	}
+	// This one escapes if the test is built with a Go before 1.26.5 (CVE-2026-39822).
+	throughSlash := tarOf(t,
+		tar.Header{Name: "shared", Typeflag: tar.TypeSymlink, Linkname: outside},
+		tar.Header{Name: "current", Typeflag: tar.TypeSymlink, Linkname: "shared/"},
+		tar.Header{Name: "current/escaped"})
 	whole := tarOf(t, tar.Header{Name: "a", Size: 100_000})
 	corrupt := bytes.Clone(whole)
 	corrupt[len(corrupt)-5]++
@@ -152,6 +157,7 @@ func TestRejectedArchives(t *testing.T) {
 		"hard link":        {tarOf(t, tar.Header{Name: "escaped", Typeflag: tar.TypeLink, Linkname: "../a"}), "leaves the destination"},
 		"relative symlink": {through("../.."), "l is a symbolic link"},
 		"absolute symlink": {through(outside), "l is a symbolic link"},
+		"trailing slash":   {throughSlash, "current is a symbolic link"},
 		"bomb":             {tarOf(t, tar.Header{Name: "a", Size: 2 << 20}), ErrTooLarge.Error()},
 		"many devices":     {tarOf(t, slices.Repeat([]tar.Header{{Name: "a", Typeflag: tar.TypeFifo}}, 3000)...), ErrTooLarge.Error()},
 		"skipped data":     {tarOf(t, tar.Header{Name: "a", Typeflag: 'Z', Size: 2 << 20}), ErrTooLarge.Error()},

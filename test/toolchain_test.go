@@ -1,0 +1,54 @@
+package test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/dewarhq/dewar/test/support/needs"
+)
+
+// checkGo runs the Makefile's check of Go in a module whose toolchain cannot be fetched, and returns
+// its output.
+func checkGo(t *testing.T, variables ...string) string {
+	t.Helper()
+	dir := t.TempDir()
+	for name, content := range map[string]string{
+		"Makefile": text(t, "../Makefile"),
+		"go.mod":   "module m\n\ngo 1.26.0\n\ntoolchain go1.999.0\n",
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	cmd := exec.Command("make", append([]string{"-C", dir, "go"}, variables...)...)
+	cmd.Env = append(os.Environ(), "GOTOOLCHAIN=auto", "GOPROXY=off", "MAKEFLAGS=")
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("make does not accept the installed Go: %v\n%s", err, out)
+	}
+	return string(out)
+}
+
+func TestMakeWarnsAboutUnpatchedGo(t *testing.T) {
+	needs.Go(t)
+	needs.Program(t, "make")
+	selected := regexp.MustCompile(`(?m)^toolchain (\S+)$`).FindStringSubmatch(text(t, "../go.mod"))
+	if selected == nil {
+		t.Fatal("go.mod names no toolchain, so an older Go would fetch 1.26.0")
+	}
+	for version, want := range map[string]bool{
+		"go1.26.0":           true,
+		"go1.26.4 (Red Hat)": true,
+		"go1.26.5":           false,
+		"go1.26.10":          false,
+		selected[1]:          false,
+	} {
+		if out := checkGo(t, "GO_VERSION="+version); strings.Contains(out, "CVE-2026-39822") != want {
+			t.Errorf("%s: want a warning: %v, got:\n%s", version, want, out)
+		}
+	}
+}
