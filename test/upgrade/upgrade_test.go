@@ -30,16 +30,27 @@ type fixture struct {
 // start runs a task with this shim and this supervisor.
 func start(t testing.TB, shim, supervisor, file string) *fixture {
 	t.Helper()
+	f := newFixture(t, shim, supervisor)
+	f.launch(file)
+	return f
+}
+
+func newFixture(t testing.TB, shim, supervisor string) *fixture {
+	t.Helper()
 	f := &fixture{TB: t, bin: t.TempDir(), root: filepath.Join(t.TempDir(), "tasks")}
 	f.install(shim, "dewar-shim")
 	f.install(supervisor, "dewar-executor")
-	t.Cleanup(f.cleanup)
-	path := filepath.Join(t.TempDir(), "task.yaml")
+	return f
+}
+
+func (f *fixture) launch(file string) {
+	f.Helper()
+	f.Cleanup(f.cleanup)
+	path := filepath.Join(f.TempDir(), "task.yaml")
 	if err := os.WriteFile(path, []byte(file), 0o644); err != nil {
-		t.Fatal(err)
+		f.Fatal(err)
 	}
 	f.dewar(0, "run", "--isolation", "none", "--detach", "--task-id", "t", path)
-	return f
 }
 
 // install installs a program as packages do, by renaming it.
@@ -151,6 +162,53 @@ func TestUpgrade(t *testing.T) {
 		t.Errorf("the journal does not record both versions:\n%s", out)
 	}
 	f.killAndCheck()
+}
+
+// Each release has its own directory, and a symlink selects one.
+func TestUpgradeBehindSymlink(t *testing.T) {
+	t.Run("resolved at launch", func(t *testing.T) {
+		f := start(t, programs.Path(t, "dewar-shim"), programs.Path(t, "test/older/dewar-executor"), server)
+		f.waitUntilUp()
+		if stdout, stderr := f.upgradeFrom(f.bin); !strings.Contains(stdout, "is up to date") || stderr != "" {
+			t.Errorf("with the task's own installation: got %q and the warning %q", stdout, stderr)
+		}
+		stdout, stderr := f.upgradeFrom(programs.Dir(t))
+		if !strings.Contains(stdout, "not upgraded") || !strings.Contains(stderr, f.bin+"/dewar-executor") {
+			t.Errorf("got %q and the warning %q, which must name the task's binary", stdout, stderr)
+		}
+		if stdout, _ := f.upgradeFrom(programs.Dir(t), "--json"); strings.TrimSpace(stdout) != `{"id":"t","from":"older"}` {
+			t.Errorf("got the JSON %q", stdout)
+		}
+	})
+	t.Run("in DEWAR_LIBEXEC", func(t *testing.T) {
+		f := newFixture(t, programs.Path(t, "dewar-shim"), programs.Path(t, "test/older/dewar-executor"))
+		current := filepath.Join(t.TempDir(), "current")
+		if err := os.Symlink(f.bin, current); err != nil {
+			t.Fatal(err)
+		}
+		f.bin = current
+		f.launch(server)
+		before := f.waitUntilUp()
+		if err := errors.Join(os.Symlink(programs.Dir(t), current+".next"), os.Rename(current+".next", current)); err != nil {
+			t.Fatal(err)
+		}
+		f.upgradeAndCheck(before)
+		f.waitForStatus("the new version", func(s taskview.Status) bool { return s.Version != "older" })
+	})
+}
+
+// upgradeFrom runs "dewar upgrade" with the installation in bin, and requires status 0.
+func (f *fixture) upgradeFrom(bin string, flags ...string) (stdout, stderr string) {
+	f.Helper()
+	cmd := exec.Command(programs.Path(f, "dewar"), append([]string{"--root", f.root, "upgrade", "t"}, flags...)...)
+	cmd.Env = append(os.Environ(), "DEWAR_LIBEXEC="+bin)
+	var warnings strings.Builder
+	cmd.Stderr = &warnings
+	out, err := cmd.Output()
+	if err != nil {
+		f.Fatalf("dewar upgrade: %v: %s", err, &warnings)
+	}
+	return string(out), warnings.String()
 }
 
 // upgradeAndCheck upgrades the task, which must continue as before.
