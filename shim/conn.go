@@ -105,7 +105,7 @@ func (s *shim) closeConn() {
 		out = nil
 	}
 	*c = conn{fd: -1, out: out}
-	if s.supervisor.endRequested && s.supervisor.pid == 0 {
+	if s.supervisor.onExit == exitShim && s.supervisor.pid == 0 {
 		s.done = true
 	}
 }

@@ -42,7 +42,7 @@ func (s *shim) handleRequest(body []byte) {
 	case protocol.RequestRotate:
 		err = s.handleRotate(arg1, arg2, arg3)
 	case protocol.RequestNext:
-		s.supervisor.handingOver = true
+		s.supervisor.requestSuccessor()
 	default:
 		err = errors.New(protocol.UnknownRequest)
 	}
@@ -135,7 +135,7 @@ func (s *shim) handleEnd() error {
 	if n := len(s.mains) + len(s.orphans); n > 0 {
 		return errors.New("the task still has live processes: " + strconv.Itoa(n))
 	}
-	s.supervisor.endRequested = true
+	s.supervisor.onExit = exitShim
 	s.supervisor.startAt = never
 	return nil
 }

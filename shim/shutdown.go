@@ -89,7 +89,7 @@ func (s *shim) checkShutdownFile(now int64) {
 func (s *shim) shutdownDeadline() int64 {
 	d := &s.shutdown
 	switch {
-	case !d.requested || s.supervisor.endRequested || d.phase == phaseKill:
+	case !d.requested || s.supervisor.onExit == exitShim || d.phase == phaseKill:
 		return never
 	case d.phase == phaseTerm:
 		return d.killAt

@@ -16,18 +16,35 @@ import (
 // supervisorProcess is the task's supervisor. When it exits, the shim restarts it, immediately
 // or after a delay.
 type supervisorProcess struct {
-	argv         []string
-	env          []string
-	pid          int   // 0 while there is none
-	started      int64 // boot time of its start
-	startAt      int64 // boot time of the next start; never while one is running
-	failures     int   // consecutive early exits
-	failing      bool  // the brain-failing file exists
-	clearAt      int64 // boot time at which that file is removed because the supervisor is stable
-	continueAt   int64 // boot time at which it gets SIGCONT; never unless a signal has stopped it
-	endRequested bool  // it has requested that the shim exit after it
-	handingOver  bool  // it is about to exit for a successor, which is not a failure
-	everReady    bool  // a supervisor has sent hello at least once
+	argv       []string
+	env        []string
+	pid        int        // 0 while there is none
+	onExit     exitAction // what it has requested
+	started    int64      // boot time of its start
+	startAt    int64      // boot time of the next start; never while one is running
+	continueAt int64      // boot time at which it gets SIGCONT; never unless a signal has stopped it
+
+	// These span all supervisors of the task.
+	failures  int   // consecutive early exits
+	failing   bool  // the brain-failing file exists
+	clearAt   int64 // boot time at which that file is removed because the supervisor is stable
+	everReady bool  // a supervisor has sent hello at least once
+}
+
+// exitAction is what the shim does when the supervisor exits.
+type exitAction uint8
+
+const (
+	restartAfterFailure exitAction = iota
+	startSuccessor                 // at once, and without counting a failure
+	exitShim                       // final: no supervisor follows
+)
+
+// requestSuccessor records that the supervisor is about to hand the task over.
+func (p *supervisorProcess) requestSuccessor() {
+	if p.onExit != exitShim {
+		p.onExit = startSuccessor
+	}
 }
 
 const (
@@ -137,23 +154,20 @@ func openSupervisorLog() (int, error) {
 func (s *shim) supervisorExited(w waitInfo) {
 	s.supervisor.pid = 0
 	s.supervisor.continueAt = never
-	if s.supervisor.endRequested {
+	switch {
+	case s.supervisor.onExit == exitShim:
 		s.clearFailing()
 		s.exitStatus, s.done = s.exitCode(w), true
-		return
-	}
-	if s.supervisor.handingOver {
-		s.supervisor.handingOver = false
+	case s.supervisor.onExit == startSuccessor:
+		s.supervisor.onExit = restartAfterFailure
 		s.supervisor.failures = 0
 		s.supervisor.startAt = proc.BootTime()
-		return
-	}
-	if s.failedPermanently(w) {
+	case s.failedPermanently(w):
 		logs.PrintError("the supervisor failed permanently: " + supervisorLogTail())
 		s.exitStatus, s.done = protocol.ExitMisuse, true
-		return
+	default:
+		s.supervisorFailed(proc.BootTime(), w, nil)
 	}
-	s.supervisorFailed(proc.BootTime(), w, nil)
 }
 
 // supervisorFailed schedules the next supervisor. The restart is immediate after the first
@@ -181,7 +195,7 @@ func (s *shim) supervisorFailed(now int64, w waitInfo, err error) {
 
 // startSupervisorNow skips the restart delay, because a client is waiting for the supervisor.
 func (s *shim) startSupervisorNow(now int64) {
-	if s.supervisor.pid == 0 && !s.supervisor.endRequested {
+	if s.supervisor.pid == 0 && s.supervisor.onExit != exitShim {
 		s.supervisor.startAt = now
 	}
 }
