@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"maps"
-	"os"
 	"reflect"
 	"slices"
 
 	"github.com/dewarhq/dewar/internal/nss"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/sandbox"
-	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/sandbox/userns"
 	"github.com/dewarhq/dewar/task"
 )
@@ -29,14 +27,6 @@ type hostUsers struct {
 	liveGroups *userns.IDs // the group map that an earlier supervisor's runs have fixed, or nil
 }
 
-// userLookup is the result of a lookup that precedes a run.
-type userLookup struct {
-	run  task.RunID
-	name string
-	user sandbox.ResolvedUser
-	err  error
-}
-
 func newHostUsers() *hostUsers {
 	return &hostUsers{resolved: make(map[string]*sandbox.ResolvedUser), outages: make(map[string]error)}
 }
@@ -47,16 +37,16 @@ func (h *hostUsers) detectDirectory() bool {
 	return h.hasDirectory
 }
 
-// hostUser returns a user's IDs on the host.
-func (l *launchedTask) hostUser(name string) (sandbox.User, error) {
-	if u := l.users.resolved[name]; u != nil {
+// lookup returns a user's IDs on the host, and remembers them.
+func (h *hostUsers) lookup(name string) (sandbox.User, error) {
+	if u := h.resolved[name]; u != nil {
 		return u.User, nil
 	}
-	if err := l.users.outages[name]; err != nil {
+	if err := h.outages[name]; err != nil {
 		return sandbox.User{}, err
 	}
-	u, err := sandbox.ResolveUser(name, l.users.saved[name])
-	l.users.update(name, u, err)
+	u, err := sandbox.ResolveUser(name, h.saved[name])
+	h.update(name, u, err)
 	return u.User, err
 }
 
@@ -70,15 +60,6 @@ func (h *hostUsers) update(name string, u sandbox.ResolvedUser, err error) {
 	case err == nil && (old == nil || old.UID == u.UID):
 		h.resolved[name] = &u
 	}
-}
-
-// shellVariable returns a process's SHELL, or "". Without it, bash looks up its user before it runs a
-// cmdline or a check, and hangs if the directory does.
-func (l *launchedTask) shellVariable(p *task.Process) string {
-	if !l.users.hasDirectory || l.hasOwnRoot(p) {
-		return ""
-	}
-	return sandbox.Shell
 }
 
 // resolveUsers looks up the users of a task that is about to start. A task that has started
@@ -95,10 +76,10 @@ func (t taskContext) resolveUsers() {
 		users.liveGroups = t.liveGroupMap()
 	}
 	for _, p := range slices.Concat([]task.Process{{}}, t.launch.Task.Processes) {
-		_, _ = t.launch.hostUser(cmp.Or(p.User, t.launch.User)) // each run reports the error
+		_, _ = users.lookup(cmp.Or(p.User, t.launch.User)) // each run reports the error
 	}
 	for _, s := range t.launch.Task.Storage {
-		_, _ = t.launch.hostUser(cmp.Or(s.User, t.launch.User)) // only to store the IDs for the next start
+		_, _ = users.lookup(cmp.Or(s.User, t.launch.User)) // only to store the IDs for the next start
 	}
 	t.saveUsers()
 }
@@ -117,83 +98,4 @@ func (t taskContext) saveUsers() {
 		return
 	}
 	users.saved = all
-}
-
-// refreshUser looks up the user of a restarted process again, so that the new run has the current
-// groups. It returns false while the lookup is in progress; its result arrives on s.lookups.
-func (s *runStarter) refreshUser(id task.RunID) (done bool) {
-	name := cmp.Or(s.launch.processes[id.Process].User, s.launch.User)
-	previous := cmp.Or(s.launch.users.resolved[name], s.launch.users.saved[name])
-	canChange := os.Geteuid() == 0 || previous == nil // only root can set groups
-	if done, begun := s.refreshed[id]; begun {
-		return done
-	}
-	if id.Run == 0 || !canChange {
-		return true
-	}
-	lookup := func() userLookup {
-		u, err := sandbox.ResolveUser(name, previous)
-		return userLookup{run: id, name: name, user: u, err: err}
-	}
-	if !s.launch.users.detectDirectory() {
-		s.applyLookup(lookup())
-		return true
-	}
-	s.refreshed[id] = false
-	results := s.lookups
-	closed := s.lifetime.Done()
-	go func() { // nothing waits for it, because an outage must not delay the end of the task
-		select {
-		case results <- lookup():
-		case <-closed:
-		}
-	}()
-	return false
-}
-
-// finishLookup applies a result from s.lookups, and arranges for its run to start.
-func (s *runStarter) finishLookup(result userLookup) {
-	s.applyLookup(result)
-	if _, waiting := s.refreshed[result.run]; waiting {
-		s.refreshed[result.run] = true
-		s.retry.Reset(0)
-	}
-}
-
-func (s *runStarter) applyLookup(result userLookup) {
-	s.launch.users.update(result.name, result.user, result.err)
-	if private := s.launch.private; private != nil && result.err == nil {
-		private.keepGroups(result.run.Process, result.user.Groups)
-	}
-	s.saveUsers()
-	s.cgroups.updateMissingGroups()
-}
-
-// updateMissingGroups repeats reportMissingGroups, unless the first report is still to come.
-func (cg *taskCgroups) updateMissingGroups() {
-	if cg.created {
-		cg.reportMissingGroups()
-	}
-}
-
-// reportMissingGroups reports the users that were looked up during an outage, or whose groups could
-// not all be mapped.
-func (cg *taskCgroups) reportMissingGroups() {
-	var found []cgroup.Unapplied
-	add := func(user, reason string) {
-		found = append(found, cgroup.Unapplied{Resource: cgroup.Resource("groups of user " + user), Reason: reason, Partial: true})
-	}
-	users := cg.launch.users.resolved
-	for _, name := range slices.Sorted(maps.Keys(users)) {
-		if u := users[name]; u != nil && len(u.Unavailable) > 0 {
-			outage := &nss.UnavailableError{Sources: u.Unavailable}
-			add(u.Name, outage.Error()+", so its groups are missing until a restart")
-		}
-	}
-	if private := cg.launch.private; private != nil {
-		for _, name := range slices.Sorted(maps.Keys(private.unmapped)) {
-			add(name, private.unmapped[name].Error())
-		}
-	}
-	cg.setUnapplied("users", found)
 }

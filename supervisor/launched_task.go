@@ -47,7 +47,7 @@ func newLaunchedTask(dir task.Dir, launch task.Launch, secretsDir string) launch
 // user returns the user that a process runs as, with host IDs.
 func (l *launchedTask) user(p *task.Process) (sandbox.User, error) {
 	if !l.Task.Isolation.Enabled() || !l.Task.PrivateUsers() {
-		return l.hostUser(cmp.Or(p.User, l.User))
+		return l.users.lookup(cmp.Or(p.User, l.User))
 	}
 	u, err := l.privateUsers()
 	if err != nil {
@@ -70,6 +70,15 @@ func (l *launchedTask) innerUser(p *task.Process) (sandbox.User, error) {
 		return sandbox.User{}, err
 	}
 	return u.inside[p.Name], nil
+}
+
+// shellVariable returns a process's SHELL, or "". Without it, bash looks up its user before it runs a
+// cmdline or a check, and hangs if the directory does.
+func (l *launchedTask) shellVariable(p *task.Process) string {
+	if !l.users.hasDirectory || l.hasOwnRoot(p) {
+		return ""
+	}
+	return sandbox.Shell
 }
 
 // hasOwnRoot reports whether a process runs in an image or a rootfs.

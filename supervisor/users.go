@@ -38,7 +38,7 @@ func (l *launchedTask) privateUsers() (*privateUsers, error) {
 		liveGroups: l.users.liveGroups,
 		unmapped:   map[string]error{},
 	}
-	owner, err := l.hostUser(l.User)
+	owner, err := l.users.lookup(l.User)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func (l *launchedTask) newRange() (userns.Claim, error) {
 // addUser resolves a process's identity inside and outside the user namespace. Host users keep
 // their IDs inside, except the task's user, which maps to the image's user.
 func (l *launchedTask) addUser(u *privateUsers, p task.Process) error {
-	outer, err := l.hostUser(cmp.Or(p.User, l.User))
+	outer, err := l.users.lookup(cmp.Or(p.User, l.User))
 	if err != nil {
 		return err
 	}
