@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 
@@ -34,7 +35,7 @@ func isPersonalGroup(gid int) bool {
 	return err == nil && personal == gid
 }
 
-// groupCanEnter reports whether the modes of a directory and its ancestors admit a group's members.
+// groupCanEnter reports whether the permissions of a directory and its ancestors admit a group's members.
 func groupCanEnter(dir string, gid int) bool {
 	dir, err := filepath.EvalSymlinks(dir)
 	if err != nil {
@@ -45,13 +46,27 @@ func groupCanEnter(dir string, gid int) bool {
 		if err != nil {
 			return false
 		}
-		search := fs.FileMode(0o001)
-		if int(info.Sys().(*syscall.Stat_t).Gid) == gid {
-			search = 0o010
-		}
-		if info.Mode()&search == 0 {
+		if !groupCanSearch(dir, info, gid) {
 			return false
 		}
 	}
 	return true
+}
+
+// groupCanSearch reports whether one directory admits a group's members; see acl(5).
+func groupCanSearch(dir string, info fs.FileInfo, gid int) bool {
+	isOwningGroup := int(info.Sys().(*syscall.Stat_t).Gid) == gid
+	entries := readACL(dir)
+	if entries == nil {
+		entries = []aclEntry{{Tag: aclOwningGroup, Perm: aclSearch}}
+	}
+	entries = slices.DeleteFunc(entries, func(e aclEntry) bool {
+		applies := (e.Tag == aclOwningGroup && isOwningGroup) || (e.Tag == aclNamedGroup && int(e.ID) == gid)
+		return !applies
+	})
+	if len(entries) == 0 {
+		return info.Mode()&0o001 != 0
+	}
+	// With an ACL, the group bits of the mode are its mask.
+	return info.Mode()&0o010 != 0 && slices.ContainsFunc(entries, func(e aclEntry) bool { return e.Perm&aclSearch != 0 })
 }
