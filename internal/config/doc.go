@@ -11,9 +11,12 @@
 //	executor-option:
 //	  - --stop-timeout=30s
 //
-// Input that YAML would interpret differently, or not as a string, is an error. The package
-// avoids a YAML library to save memory: the supervisor reads such a file, and there is one
-// supervisor per task.
+// Input that YAML would interpret differently, or not as a string, is an error. The exception
+// is the indentation of list items, which is ignored: YAML would reject a misaligned item or
+// append it to the previous one, but existing files may have such items.
+//
+// The package avoids a YAML library to save memory: the supervisor reads such a file, and
+// there is one supervisor per task.
 //
 // Errors include the position and, where possible, a suggestion.
 package config

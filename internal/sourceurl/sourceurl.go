@@ -2,7 +2,7 @@ package sourceurl
 
 import "net/url"
 
-// host never resolves (RFC 6761, section 6.4).
+// host never resolves (RFC 6761, section 6.4). It is stored in launched tasks, so it must not change.
 const host = "source.dewar.invalid"
 
 // FromPath returns the URL for an absolute path.
