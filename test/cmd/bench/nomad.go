@@ -20,10 +20,17 @@ import (
 //
 // By default Nomad contacts an update server, the metadata addresses of four clouds, and the host's
 // Consul, Vault and Docker. The CPU capacity is raised so that all instances fit on any host.
+//
+// It also samples the usage of every task once per second, which Dewar reads only on request, and logs
+// more than the Mesos daemons are configured to. Both are turned down, so that the work is the same.
 const nomadConfig = `
 data_dir = %q
 bind_addr = "127.0.0.1"
 disable_update_check = true
+log_level = "WARN"
+telemetry {
+  collection_interval = "1h"
+}
 advertise {
   http = "127.0.0.1"
   rpc = "127.0.0.1"

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,7 +20,7 @@ import (
 const waitTimeout = time.Minute
 
 // service is a job that runs a command line with bash, restarts it at once, and is updated one
-// instance at a time with a watch of one second.
+// instance at a time. Each new instance must run for one second before the next is replaced.
 type service struct {
 	name      string
 	instances int
@@ -35,10 +36,11 @@ type orchestrator interface {
 	close() error
 }
 
-// dewarJob takes the name, the number of instances and the command line.
+// dewarJob takes the name, the number of instances and the command line. It has no watch, because a
+// task without checks becomes ready only after it has run for a second.
 const dewarJob = `{"jobs": [{
   "role": "root", "environment": "test", "name": %q, "service": true, "instances": %d,
-  "update_config": {"batch_size": 1, "watch": "1s"},
+  "update_config": {"batch_size": 1, "watch": "0s"},
   "task": {
     "resources": {"cpu": 0.01, "ram": "32MB", "disk": "16MB"},
     "processes": [{"name": "main", "cmdline": %q, "restart": "always", "min_duration": 0}]}}]}`
@@ -46,29 +48,48 @@ const dewarJob = `{"jobs": [{
 // dewarCluster is dewar local, or a scheduler on a real Mesos. It listens on the default address.
 type dewarCluster struct {
 	contestant
-	scheduler  *daemon
-	closeMesos func() error
+	scheduler *daemon
+	mesos     mesostest.Daemons // nil for dewar local
+	observer  *daemon           // nil for dewar local, whose scheduler reads the tasks itself
 }
 
 func startDewarCluster(c contestant) (orchestrator, error) {
-	d := &dewarCluster{contestant: c, closeMesos: func() error { return nil }}
+	d := &dewarCluster{contestant: c}
 	dir := filepath.Join(c.Dir, "cluster")
 	cmd := d.cli("local", "--agents", "1", "--dir", dir)
 	if c.Mesos != "" {
-		config := minimesos.Config{Dir: filepath.Join(c.Dir, "mesos")}
-		config.Agent.Resources = []mesos.Resource{scalar("cpus", 4), scalar("mem", 4096), scalar("disk", 4096)}
-		port := 5049 // all ports of the network namespace are free
-		daemons, err := mesostest.StartInstalled(c.Mesos, config, nil, func() int { port++; return port })
-		if err != nil {
+		if err := d.startMesos(); err != nil {
 			return nil, err
 		}
-		d.closeMesos = daemons.Close
-		cmd = exec.Command(filepath.Join(c.Bin, "dewar-scheduler"), "--master", daemons.Master(), "--dir", dir,
+		cmd = exec.Command(filepath.Join(c.Bin, "dewar-scheduler"), "--master", d.mesos.Master(), "--dir", dir,
 			"--shim", filepath.Join(c.Bin, "dewar-shim"), "--executor", filepath.Join(c.Bin, "dewar-executor"))
 	}
 	var err error
 	d.scheduler, err = startDaemon(c.Dir, cmd, func() bool { return d.cli("job", "list").Run() == nil })
 	return d, err
+}
+
+// startMesos starts a master and an agent. The agent gets an observer, which stands for the part of a
+// Nomad client that serves logs and usage.
+func (d *dewarCluster) startMesos() error {
+	config := minimesos.Config{Dir: filepath.Join(d.Dir, "mesos")}
+	config.Agent.Resources = []mesos.Resource{scalar("cpus", 4), scalar("mem", 4096), scalar("disk", 4096)}
+	port := 5049 // all ports of the network namespace are free
+	var err error
+	d.mesos, err = mesostest.StartInstalled(d.Mesos, config, nil, func() int { port++; return port })
+	if err != nil {
+		return err
+	}
+	const address = "127.0.0.1:1338"
+	observer := exec.Command(filepath.Join(d.Bin, "dewar-observer"), "--listen", address,
+		"--root", filepath.Join(d.Dir, "tasks"), "--mesos-root", d.mesos.WorkDir(0))
+	d.observer, err = startDaemon(d.Dir, observer, func() bool { return acceptsConnections(address) })
+	return err
+}
+
+func acceptsConnections(address string) bool {
+	conn, err := net.Dial("tcp", address)
+	return err == nil && conn.Close() == nil
 }
 
 func scalar(name string, value float64) mesos.Resource {
@@ -87,9 +108,15 @@ func (d *dewarCluster) jobFile(s service) string {
 func (d *dewarCluster) create(file string) *exec.Cmd { return d.cli("job", "create", file) }
 func (d *dewarCluster) update(file string) *exec.Cmd { return d.cli("job", "update", file) }
 func (d *dewarCluster) remove(name string) *exec.Cmd { return d.cli("job", "kill", "root/test/"+name) }
-func (d *dewarCluster) close() error                 { return errors.Join(d.scheduler.stop(), d.closeMesos()) }
 
-// daemon is the main process of an orchestrator.
+func (d *dewarCluster) close() error {
+	if d.mesos == nil {
+		return d.scheduler.stop()
+	}
+	return errors.Join(d.scheduler.stop(), d.observer.stop(), d.mesos.Close())
+}
+
+// daemon is a long-running process of an orchestrator.
 type daemon struct {
 	process *os.Process
 	exited  chan struct{}
@@ -97,7 +124,7 @@ type daemon struct {
 
 // startDaemon starts cmd with its log in dir, and waits until it is ready.
 func startDaemon(dir string, cmd *exec.Cmd, ready func() bool) (*daemon, error) {
-	log, err := os.Create(filepath.Join(dir, "log"))
+	log, err := os.Create(filepath.Join(dir, filepath.Base(cmd.Path)+".log"))
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -52,6 +51,8 @@ type workload struct {
 	starts *bufio.Reader
 	values [len(clusterMetrics)]float64
 
+	daemons int // number of overheadPids without tasks
+
 	repeats, rolled, many int           // short measurements, and instances of the two larger services
 	pause                 time.Duration // between steps
 }
@@ -83,6 +84,7 @@ func runWorkload(c contestant) (values []float64, err error) {
 	}
 	defer func() { err = errors.Join(err, w.close()) }()
 	time.Sleep(4 * w.pause)
+	w.daemons = len(overheadPids())
 	if w.values[memoryEmpty], err = overheadMemory(); err != nil {
 		return nil, err
 	}
@@ -188,8 +190,8 @@ func (w *workload) awaitStarts(n int) ([]int, error) {
 	return pids, nil
 }
 
-// stop removes a service. It waits until its processes have exited, and also Dewar's executors, which
-// first remove their cgroups.
+// stop removes a service. It waits until its processes have exited, and also those that
+// supervised them, so that no system is still cleaning up during the next measurement.
 func (w *workload) stop(name string) error {
 	time.Sleep(w.pause / 5) // until the last instance has executed sleep
 	if _, err := timed(w.remove(name)); err != nil {
@@ -197,9 +199,7 @@ func (w *workload) stop(name string) error {
 	}
 	err := waitFor("the instances of "+name+" have exited", waitTimeout, func() bool {
 		time.Sleep(20 * time.Millisecond)
-		return !slices.ContainsFunc(allPids(), func(pid int) bool {
-			return isInstance(pid) || strings.Contains(commandLine(pid), "dewar-shim\x00--\x00")
-		})
+		return !slices.ContainsFunc(allPids(), isInstance) && len(overheadPids()) <= w.daemons
 	})
 	time.Sleep(w.pause)
 	return err
