@@ -152,6 +152,19 @@ func TestPage(t *testing.T) {
 	}
 }
 
+func TestClusterTableWithShares(t *testing.T) {
+	var r Report
+	r.add(clusters, []Row{
+		{By: clusterMetrics[submitOne].of(nomadColumn), Unit: "ms", Values: []float64{300}},
+		{By: clusterMetrics[submitOne].of(mesosColumn), Unit: "ms", Values: []float64{100}},
+		{By: clusterMetrics[shareOne].of(mesosColumn), Unit: "%", Values: []float64{40}},
+	})
+	table := r.clusterTable()
+	if got, want := table[len(table)-1], []string{clusterMetrics[shareOne].name, "", "40%"}; !slices.Equal(got, want) {
+		t.Errorf("the last line is %q, want %q", got, want)
+	}
+}
+
 // The README must show every row of the comparison on a real Mesos, whichever system wins it.
 func TestReadmeComparison(t *testing.T) {
 	var r Report
@@ -163,6 +176,9 @@ func TestReadmeComparison(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, m := range clusterMetrics {
+		if m.mesosOnly {
+			continue
+		}
 		cells := []string{m.name, r.cell(clusters, m.of(nomadColumn)), r.cell(clusters, m.of(mesosColumn))}
 		if row := "| " + strings.Join(cells, " | ") + " |"; !strings.Contains(string(readme), row) {
 			t.Errorf("the README lacks the row %s", row)

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
 )
 
@@ -58,6 +60,10 @@ func measureClusters(b *bench) ([]Row, error) {
 	if len(contestants) == 1 {
 		return nil, nil
 	}
+	mesosBuild, err := b.describeMesos()
+	if err != nil {
+		return nil, err
+	}
 	// An interrupt also reaches the current run, which ends early and is cleaned up.
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -77,10 +83,30 @@ func measureClusters(b *bench) ([]Row, error) {
 	var rows []Row
 	for _, m := range clusterMetrics {
 		for _, c := range contestants {
-			rows = append(rows, Row{By: m.of(c.Name), Unit: m.unit, Values: samples[m.of(c.Name)]})
+			if !m.appliesTo(c) {
+				continue
+			}
+			row := Row{By: m.of(c.Name), Unit: m.unit, Values: samples[m.of(c.Name)]}
+			if c.Mesos != "" {
+				row.Mesos = mesosBuild
+			}
+			rows = append(rows, row)
 		}
 	}
 	return rows, nil
+}
+
+// describeMesos returns the option -mesos-build, or else the version of the Mesos installation, if there
+// is one. Mesos does not report how it was compiled.
+func (b *bench) describeMesos() (string, error) {
+	if b.mesos == "" || b.mesosBuild != "" {
+		return b.mesosBuild, nil
+	}
+	version, err := exec.Command(filepath.Join(b.mesos, "sbin/mesos-master"), "--version").Output()
+	if err != nil {
+		return "", fmt.Errorf("read the version of Mesos: %w", err)
+	}
+	return strings.TrimSpace(string(version)) + ", with unknown build options", nil
 }
 
 // runContestant returns the clusterMetrics of one run, which has its own namespaces.

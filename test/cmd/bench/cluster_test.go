@@ -150,7 +150,7 @@ func TestWorkload(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, m := range clusterMetrics {
-		if values[i] <= 0 && i != idleCPU {
+		if values[i] <= 0 && i != idleCPU && !m.mesosOnly {
 			t.Errorf("%s = %v %s", m.name, values[i], m.unit)
 		}
 	}

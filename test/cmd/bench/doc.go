@@ -8,6 +8,7 @@
 //
 // The measurement "cluster" requires root. It compares dewar local with -nomad, with the build in
 // -baseline, and with Dewar on the Mesos in DEWAR_TEST_MESOS, and is skipped without any of them.
+// The results name that Mesos as -mesos-build describes it.
 // Each run has new mount, network and PID namespaces with only a loopback interface. Nomad is never
 // executed outside of them, or on a host that has another Nomad.
 //

@@ -22,6 +22,7 @@ func main() {
 	flag.StringVar(&o.bin, "bin", "bin", "directory of Dewar's programs")
 	flag.StringVar(&o.nomad, "nomad", "", "compare with the Nomad binary at this path")
 	flag.StringVar(&o.baseline, "baseline", "", "compare with dewar local of the build in this directory")
+	flag.StringVar(&o.mesosBuild, "mesos-build", "", "record this description of the Mesos in "+mesostest.PrefixEnv+", such as its version, compiler and optimization")
 	flag.IntVar(&o.times, "n", 10, "maximum repetitions of each measurement")
 	flag.BoolVar(&o.quick, "quick", false, "one repetition and short waits: shows that it works, measures little")
 	flag.StringVar(&o.only, "only", "", "make only the measurements whose name matches this regular expression")
@@ -50,6 +51,7 @@ func exitOn(err error) {
 type options struct {
 	bin                    string // directory of Dewar's programs
 	nomad, mesos, baseline string // the other contestants; each may be empty
+	mesosBuild             string // see describeMesos
 	times                  int
 	quick                  bool
 	only                   string

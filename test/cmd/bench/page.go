@@ -46,6 +46,9 @@ func (r *Report) fillTables(page string) (string, error) {
 				table += strings.Repeat("|---", len(cells)) + "|\n"
 			}
 		}
+		if name == "cluster" {
+			table += r.mesosCaption()
+		}
 		page = before + start + "\n" + table + "\n" + end + after
 	}
 	return page, nil
@@ -91,8 +94,11 @@ func (r *Report) version(work, by string) string {
 // clusterTable has a column for each system that was measured.
 func (r *Report) clusterTable() [][]string {
 	version := func(column string) string { return r.version(clusters, clusterMetrics[0].of(column)) }
+	metrics := slices.DeleteFunc(slices.Clone(clusterMetrics[:]), func(m clusterMetric) bool {
+		return m.mesosOnly && r.cell(clusters, m.of(mesosColumn)) == ""
+	})
 	lines := [][]string{{""}}
-	for _, m := range clusterMetrics {
+	for _, m := range metrics {
 		lines = append(lines, []string{m.name})
 	}
 	for _, column := range []struct{ name, title string }{
@@ -104,11 +110,21 @@ func (r *Report) clusterTable() [][]string {
 			continue
 		}
 		lines[0] = append(lines[0], column.title)
-		for i, m := range clusterMetrics {
+		for i, m := range metrics {
 			lines[i+1] = append(lines[i+1], r.cell(clusters, m.of(column.name)))
 		}
 	}
 	return lines
+}
+
+// mesosCaption returns a paragraph that names the build of Mesos, or "" if none was measured.
+func (r *Report) mesosCaption() string {
+	for _, row := range r.rowsOf(clusters) {
+		if row.Mesos != "" {
+			return "\nBuild of Mesos: " + row.Mesos + ".\n"
+		}
+	}
+	return ""
 }
 
 func (r *Report) floorTable() [][]string {

@@ -27,6 +27,7 @@ type Row struct {
 	P95      float64   `json:"p95"`
 	Load     float64   `json:"load"`               // the host's load average at the time
 	Version  string    `json:"version"`            // of Dewar
+	Mesos    string    `json:"mesos,omitempty"`    // the build of the real Mesos, if one was used
 	Measured string    `json:"measured,omitempty"` // date and commit, if they differ from the report's
 }
 

@@ -17,7 +17,13 @@ import (
 )
 
 // clusterMetric is a result of runWorkload.
-type clusterMetric struct{ name, unit string }
+type clusterMetric struct {
+	name, unit string
+	mesosOnly  bool // it has a meaning only for Dewar on a real Mesos
+}
+
+// appliesTo reports whether a contestant has a row for the metric.
+func (m clusterMetric) appliesTo(c contestant) bool { return !m.mesosOnly || c.Mesos != "" }
 
 // of returns the name of a contestant's row.
 func (m clusterMetric) of(contestant string) string { return m.name + ": " + contestant }
@@ -31,16 +37,20 @@ const (
 	memoryPerTask
 	memoryEmpty
 	idleCPU
+	shareOne
+	shareMany
 )
 
 var clusterMetrics = [...]clusterMetric{
-	submitOne:     {"Submit a service, until its process runs", "ms"},
-	submitMany:    {"The same with 50 instances", "s"},
-	rollingUpdate: {"Rolling update of 10 instances", "s"},
-	crashRestart:  {"Restart after a crash", "ms"},
-	memoryPerTask: {"Memory per task, at 50 tasks", "MB"},
-	memoryEmpty:   {"Memory without tasks", "MB"},
-	idleCPU:       {"Idle CPU with 50 tasks, of a core", "%"},
+	submitOne:     {name: "Submit a service, until its process runs", unit: "ms"},
+	submitMany:    {name: "The same with 50 instances", unit: "s"},
+	rollingUpdate: {name: "Rolling update of 10 instances", unit: "s"},
+	crashRestart:  {name: "Restart after a crash", unit: "ms"},
+	memoryPerTask: {name: "Memory per task, at 50 tasks", unit: "MB"},
+	memoryEmpty:   {name: "Memory without tasks", unit: "MB"},
+	idleCPU:       {name: "Idle CPU with 50 tasks, of a core", unit: "%"},
+	shareOne:      {name: "Dewar's share of the CPU time of a submit", unit: "%", mesosOnly: true},
+	shareMany:     {name: "Dewar's share with 50 instances", unit: "%", mesosOnly: true},
 }
 
 // workload is one run of a contestant. This process is the first of the run's PID namespace.
@@ -97,42 +107,45 @@ func runWorkload(c contestant) (values []float64, err error) {
 }
 
 func (w *workload) measureSubmit() error {
-	var samples []float64
+	var samples, shares []float64
 	for i := range w.repeats {
 		name := fmt.Sprint("single", i)
-		elapsed, _, err := w.deploy(w.create, name, 1, "v1")
+		result, err := w.deploy(w.create, name, 1, "v1")
 		if err != nil {
 			return err
 		}
-		samples = append(samples, elapsed.Seconds()*1000)
+		samples = append(samples, result.elapsed.Seconds()*1000)
+		shares = append(shares, result.share)
 		if err := w.stop(name); err != nil {
 			return err
 		}
 	}
 	w.values[submitOne] = quantile(samples, 0.5)
+	w.values[shareOne] = quantile(shares, 0.5)
 	return nil
 }
 
 func (w *workload) measureUpdate() error {
-	if _, _, err := w.deploy(w.create, "rolled", w.rolled, "v1"); err != nil {
+	if _, err := w.deploy(w.create, "rolled", w.rolled, "v1"); err != nil {
 		return err
 	}
 	time.Sleep(6 * w.pause) // Nomad's first deployment has a watch too
-	elapsed, _, err := w.deploy(w.update, "rolled", w.rolled, "v2")
+	result, err := w.deploy(w.update, "rolled", w.rolled, "v2")
 	if err != nil {
 		return err
 	}
-	w.values[rollingUpdate] = elapsed.Seconds()
+	w.values[rollingUpdate] = result.elapsed.Seconds()
 	return w.stop("rolled")
 }
 
 // measureMany makes the measurements that require the largest service.
 func (w *workload) measureMany() error {
-	elapsed, pids, err := w.deploy(w.create, "many", w.many, "v1")
+	result, err := w.deploy(w.create, "many", w.many, "v1")
 	if err != nil {
 		return err
 	}
-	w.values[submitMany] = elapsed.Seconds()
+	w.values[submitMany] = result.elapsed.Seconds()
+	w.values[shareMany] = result.share
 	time.Sleep(20 * w.pause)
 	if w.values[idleCPU], err = overheadCPU(32 * w.pause); err != nil { // a multiple of the intervals of disk.Watch
 		return err
@@ -144,7 +157,7 @@ func (w *workload) measureMany() error {
 	w.values[memoryPerTask] = (total - w.values[memoryEmpty]) / float64(w.many)
 
 	var samples []float64
-	for _, pid := range pids[:w.repeats] {
+	for _, pid := range result.pids[:w.repeats] {
 		start := time.Now()
 		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 			return err
@@ -159,20 +172,30 @@ func (w *workload) measureMany() error {
 	return w.stop("many")
 }
 
-// deploy submits a service. It returns the time from the start of the CLI until all instances run,
-// and their PIDs.
-func (w *workload) deploy(submit func(file string) *exec.Cmd, name string, instances int, version string) (time.Duration, []int, error) {
+// deployment is the result of deploy.
+type deployment struct {
+	elapsed time.Duration // from the start of the CLI until all instances run
+	pids    []int         // of the instances
+	share   float64       // see dewarShare
+}
+
+// deploy submits a service, and waits until all its instances run.
+func (w *workload) deploy(submit func(file string) *exec.Cmd, name string, instances int, version string) (deployment, error) {
 	file := filepath.Join(w.dir, "job.json")
 	cmdline := fmt.Sprintf("echo $$ >%s; exec sleep 3600 # %s", w.fifo.Name(), version)
 	if err := os.WriteFile(file, []byte(w.jobFile(service{name, instances, cmdline})), 0o644); err != nil {
-		return 0, nil, err
+		return deployment{}, err
 	}
+	cli := submit(file)
+	before := readProcessTimes()
 	start := time.Now()
-	if _, err := timed(submit(file)); err != nil {
-		return 0, nil, err
+	if _, err := timed(cli); err != nil {
+		return deployment{}, err
 	}
 	pids, err := w.awaitStarts(instances)
-	return time.Since(start), pids, err
+	elapsed := time.Since(start)
+	cliTime := cli.ProcessState.UserTime() + cli.ProcessState.SystemTime()
+	return deployment{elapsed: elapsed, pids: pids, share: dewarShare(before, readProcessTimes(), cliTime)}, err
 }
 
 // awaitStarts returns the PIDs of the next n instances that start.
