@@ -30,7 +30,7 @@ func Kill(ctx context.Context, containers ...Process) error {
 	if len(sessions) == 0 {
 		return nil
 	}
-	stopped, err := stopMembers(sessions)
+	stopped, err := stopMembers(ctx, sessions)
 	if err != nil {
 		return err
 	}
@@ -61,29 +61,6 @@ func (p Process) killCgroup(ctx context.Context) error {
 		return err
 	}
 	return client.WaitForProcess(ctx, p.Pid, p.Start)
-}
-
-// stopMembers sends SIGSTOP to all members of the given containers. A stopped process cannot
-// fork; children that it forked earlier are found in the next round.
-func stopMembers(containers []Process) (stopped map[int]proc.Stat, err error) {
-	stopped = map[int]proc.Stat{}
-	for grown := true; grown; {
-		grown = false
-		procs, err := listProcesses()
-		if err != nil {
-			return nil, err
-		}
-		for _, s := range members(containers, procs) {
-			if _, known := stopped[s.Pid]; known {
-				continue
-			}
-			stopped[s.Pid], grown = s, true
-			if err := client.SignalProcess(s, unix.SIGSTOP); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return stopped, nil
 }
 
 // members returns the running processes that belong to a container: those in the session
