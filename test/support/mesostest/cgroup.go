@@ -5,14 +5,21 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/containerd/cgroups/v3"
 
 	"github.com/dewarhq/dewar/local/minimesos/agent"
 	"github.com/dewarhq/dewar/local/minimesos/cgroupmgr"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/wait"
 )
+
+const mountPoint = "/sys/fs/cgroup/"
 
 // OwnCgroup returns the cgroup of the test. It skips t unless root can limit children there.
 func OwnCgroup(t testing.TB) cgroupmgr.Group {
@@ -47,12 +54,22 @@ func NewAgentCgroup(t testing.TB, own cgroupmgr.Group) cgroupmgr.Group {
 	return containers
 }
 
+// thaw moves a process to the test's own cgroup of the v1 freezer, if the host has one. There, SIGKILL
+// does not take effect while a process is frozen, for example because its task is paused.
+func thaw(pid int) {
+	own, _, err := cgroups.ParseCgroupFileUnified("/proc/self/cgroup")
+	if err != nil || own["freezer"] == "" {
+		return
+	}
+	file := filepath.Join(mountPoint, "freezer", own["freezer"], "cgroup.procs")
+	_ = os.WriteFile(file, []byte(strconv.Itoa(pid)), 0) // it has exited, or the caller finds it again
+}
+
 // isolationFlags returns the flags that give a real agent the isolation of c.
 func isolationFlags(c agent.Config) ([]string, error) {
 	if !c.Isolators {
 		return []string{"--launcher=posix", "--isolation=posix/cpu,posix/mem,filesystem/posix"}, nil
 	}
-	const mountPoint = "/sys/fs/cgroup/"
 	flags := []string{"--launcher=linux", "--isolation=cgroups/cpu,cgroups/mem,filesystem/linux,namespaces/pid", "--cgroups_enable_cfs"}
 	if c.LeafCgroups {
 		return append(flags, "--agent_subsystems=cpu,memory", "--cgroups_root="+strings.TrimPrefix(c.Cgroup.Unified, mountPoint)), nil

@@ -124,6 +124,7 @@ func killContainers(dir string) (n int) {
 		contained := strings.HasPrefix(cwd, dir+"/") || strings.Contains(string(environ), "MESOS_SANDBOX="+dir+"/")
 		pid, err := strconv.Atoi(filepath.Base(process))
 		if err == nil && contained && syscall.Kill(pid, syscall.SIGKILL) == nil {
+			thaw(pid)
 			n++
 		}
 	}
