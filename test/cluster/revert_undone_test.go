@@ -52,14 +52,37 @@ func TestRevertSkipsUndoneRelease(t *testing.T) {
 }
 
 func TestRevertSkipsUndoneCronReleaseAfterResize(t *testing.T) {
+	for _, resize := range []string{"job run ", "job run --atomic "} {
+		run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+			f.expect(0, "job run "+f.appFile(nightly(1, "v1")))
+			f.expect(1, "job run --atomic "+f.appFile(nightly(1, "v2"), "smoke, "+batchOf("exit=1s status=1")))
+			f.expect(0, resize+f.appFile(nightly(2, "v1")))
+			f.expect(0, "job revert www/prod/report")
+			f.expect(0, "cron start www/prod/report")
+			time.Sleep(10 * time.Second)
+			f.expectTasks("report", 2, "v1")
+		})
+	}
+}
+
+// The record of the first undo must not make a later failure undo the release that has succeeded since.
+func TestUndoneCronReleaseSucceedsLater(t *testing.T) {
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 		f.expect(0, "job run "+f.appFile(nightly(1, "v1")))
-		f.expect(1, "job run --atomic "+f.appFile(nightly(1, "v2"), "smoke, "+batchOf("exit=1s status=1")))
-		f.expect(0, "job run "+f.appFile(nightly(2, "v1")))
-		f.expect(0, "job revert www/prod/report")
-		f.expect(0, "cron start www/prod/report")
-		time.Sleep(10 * time.Second)
-		f.expectTasks("report", 2, "v1")
+		for _, attempt := range []struct {
+			status int
+			want   string
+		}{{1, "v1"}, {0, "v2"}, {1, "v2"}} {
+			release := f.invoke("job run --atomic --rerun " + f.appFile(nightly(1, "v2"), "smoke, "+batchOf("exit=20s")))
+			if attempt.status != 0 {
+				f.failBatch("smoke")
+			}
+			f.expectResult(release, attempt.status, "smoke")
+			f.expect(0, "cron start www/prod/report")
+			time.Sleep(10 * time.Second)
+			f.expectTasks("report", 1, attempt.want)
+			time.Sleep(time.Hour)
+		}
 	})
 }
 
