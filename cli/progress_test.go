@@ -50,7 +50,7 @@ func TestProgressOfReplacement(t *testing.T) {
 	args = append(args, "--replace", "--atomic")
 	p := s.startPiped(args...)
 	p.waitForStderr("is not ready: waiting for step migrate")
-	p.waitForStderr("the deployment is undone at")
+	p.waitForStderr("the deployment is undone by")
 	p.waitForStderr(goBack)
 	s.requireOutput("waiting for step migrate; undo pending", "status")
 	s.requireOutput("waiting for step migrate", "status", "shop")
@@ -80,9 +80,30 @@ func TestProgressWithTaskID(t *testing.T) {
 		t.Fatal(err)
 	}
 	output, _ := s.runPiped(append(args, "--replace", "--atomic", "--task-id", "v1", "--timeout", "18s")...)
-	for text, want := range map[string]int{"the deployment is undone at": 1, "and was undone": 1, "dewar start": 0, "dewar stop": 0} {
+	for text, want := range map[string]int{"the deployment is undone by": 1, "and was undone": 1, "dewar start": 0, "dewar stop": 0} {
 		if got := strings.Count(output, text); got != want {
 			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, output)
+		}
+	}
+}
+
+// A server whose check keeps restarting it alternates between two reasons for the wait.
+func TestProgressRepeatsNothing(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	const neverHealthy = `
+processes:
+  - name: web
+    cmdline: exec sleep 600
+    restart: always
+    min_duration: 7s
+    check: {interval: 1s, initial_interval: 3s, timeout: 10s, shell: "exit 1"}
+`
+	s := newShell(t)
+	output, _ := s.runPiped("run", "--detach", "--replace", "--atomic", s.writeTaskFile(neverHealthy))
+	for _, text := range []string{"is not ready: check web/liveness is failing", "unless the task becomes ready", "for details"} {
+		if got := strings.Count(output, text); got != 1 {
+			t.Errorf("%q appears %d times, want once:\n%s", text, got, output)
 		}
 	}
 }

@@ -31,23 +31,29 @@ func (d *Deployer) goBackAdvice() []string {
 }
 
 // reportWait is tasks.ReportProgress for a task that should become ready. outlook says how the wait ends.
+// Only the first wait for a task that prints anything adds the commands for details and for going back.
 func (d *Deployer) reportWait(dir task.Dir, outlook func() []string) (stop func()) {
 	if !d.Replaces && !d.IO.IsStderrTTY() { // cron would mail the output
 		return func() {}
 	}
 	details := fmt.Sprintf(`for details, run "dewar why %s%s"`, filepath.Base(string(dir)), d.Finder.Flags())
 	return tasks.ReportProgress(d.IO, dir, func() []string {
+		if d.advised == dir {
+			return outlook()
+		}
+		d.advised = dir
 		return slices.Concat(outlook(), []string{details}, d.goBackAdvice())
 	})
 }
 
-// readyOutlook says how an atomic deployment ends if the new task does not become ready.
+// readyOutlook says how an atomic deployment ends if the new task does not become ready. A failure or a
+// crash loop ends it before the deadline.
 func (r *Replacement) readyOutlook() []string {
 	result := "the task is stopped"
 	if r.canUndo() {
 		result = "the deployment is undone"
 	}
-	return []string{fmt.Sprintf("the service may be down; %s at %s unless the task becomes ready", result, taskview.DescribeDeadline(r.deadline, time.Now()))}
+	return []string{fmt.Sprintf("the service may be down; %s by %s unless the task becomes ready", result, taskview.DescribeDeadline(r.deadline, time.Now()))}
 }
 
 // trialOutlook says when the trial ends.
@@ -78,8 +84,8 @@ func (d *Deployer) reportEarlierDeployment(request launch.Request, name string) 
 }
 
 // stopWithProgress stops a marked task, and reports what delays that.
-func stopWithProgress(ctx context.Context, c *tasks.Controller, p *launch.Pending, reason string, advice ...string) error {
-	defer tasks.ReportProgress(c.IO, p.Dir, func() []string { return advice })()
+func stopWithProgress(ctx context.Context, c *tasks.Controller, p *launch.Pending, reason string) error {
+	defer tasks.ReportProgress(c.IO, p.Dir, func() []string { return nil })()
 	return c.StopPending(ctx, p, reason, false)
 }
 
