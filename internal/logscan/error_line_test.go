@@ -67,6 +67,28 @@ func TestExcerpt(t *testing.T) {
 	}
 }
 
+// The outputs are those of Node.js 20, with fewer frames.
+func TestPlaceOfSyntaxError(t *testing.T) {
+	const frame = "    at wrapSafe (node:internal/modules/cjs/loader:1464:18)\n"
+	for name, c := range map[string]struct{ head, want string }{
+		"script":        {"/app/a.js:3\nfoo(;\n    ^\n\n", "/app/a.js:3 […] SyntaxError: no"},
+		"module":        {"file:///app/a.mjs:3\nfoo(;\n    ^\n\n", "file:///app/a.mjs:3 […] SyntaxError: no"},
+		"end of input":  {"/app/a.js:9\n\n\n\n", "/app/a.js:9 […] SyntaxError: no"},
+		"in JSON.parse": {"<anonymous_script>:1\n{x\n ^\n\n", "SyntaxError: no"},
+	} {
+		for _, frames := range []int{1, 10} {
+			lines := strings.Split("starting\n"+c.head+"SyntaxError: no\n"+strings.Repeat(frame, frames)+"\nNode.js v20.19.0", "\n")
+			var excerpt []string
+			for _, i := range Excerpt(lines, 5, func(int) bool { return true }) {
+				excerpt = append(excerpt, lines[i])
+			}
+			if got := Summarize(strings.Join(excerpt, "\n")); got != c.want {
+				t.Errorf("%s with %d frames: got %q, want %q", name, frames, got, c.want)
+			}
+		}
+	}
+}
+
 func TestSummarizeShortensSandboxPaths(t *testing.T) {
 	const tail = "/ci/runs/1/python: can't open '/mesos/slaves/a/frameworks/f/executors/e/runs/r/sandbox/runs/app.py': missing"
 	const want = "/ci/runs/1/python: can't open '…/sandbox/runs/app.py': missing"
