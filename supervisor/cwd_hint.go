@@ -77,7 +77,7 @@ func (l *launchedTask) locateCommand(name string) (place, fix string) {
 func (l *launchedTask) addPathHint(ended *machine.Ended) {
 	p := l.processes[ended.Process]
 	name := missingCommand(p, ended)
-	notFound := strings.HasSuffix(ended.Tail, ": command not found") || strings.HasSuffix(ended.Reason, name+`": no such file or directory`)
+	notFound := isNotInPath(lastLine(ended.Tail)) || strings.HasSuffix(ended.Reason, name+`": no such file or directory`)
 	runsOnUsersHost := l.SourceDir != "" && l.Task.ImageOf(*p) == ""
 	searchedPath := name != "" && !strings.Contains(name, "/")
 	if !runsOnUsersHost || !searchedPath || !notFound {
@@ -86,6 +86,19 @@ func (l *launchedTask) addPathHint(ended *machine.Ended) {
 	hint := "tasks do not inherit PATH: use the absolute path of " + name + ", or set PATH in env"
 	ended.Reason = strings.TrimPrefix(ended.Reason+"; "+hint, "; ")
 }
+
+// isNotInPath reports whether a line is the error of a program that has searched PATH in vain. Bash says
+// "command not found"; its exec and other shells say "not found"; and env, which starts scripts such as
+// npm, says "No such file or directory".
+func isNotInPath(line string) bool {
+	program, _, _ := strings.Cut(line, ": ")
+	if filepath.Base(program) == "env" {
+		return strings.HasSuffix(line, ": No such file or directory")
+	}
+	return strings.HasSuffix(line, ": command not found") || strings.HasSuffix(line, ": not found")
+}
+
+func lastLine(output string) string { return output[strings.LastIndexByte(output, '\n')+1:] }
 
 // missingCommand returns the name of the command that was not found: either the process's own,
 // or the one in the shell's last line of output, as in "bash: line 1: ./serve.sh: No such file
@@ -96,9 +109,8 @@ func missingCommand(p *task.Process, ended *machine.Ended) string {
 	case ended.Exit == nil && ended.Signal == 0 && len(p.Argv) > 0:
 		return p.Argv[0]
 	case ended.Exit != nil && *ended.Exit == exitCommandNotFound:
-		line := ended.Tail[strings.LastIndexByte(ended.Tail, '\n')+1:]
-		if parts := strings.Split(line, ": "); len(parts) > 1 {
-			return parts[len(parts)-2]
+		if parts := strings.Split(lastLine(ended.Tail), ": "); len(parts) > 1 {
+			return strings.Trim(parts[len(parts)-2], "'‘’") // env quotes the name
 		}
 	}
 	return ""

@@ -42,6 +42,11 @@ func TestCwdHint(t *testing.T) {
 		"signal":              {argv("./serve.sh"), machine.Ended{Signal: 9}, ""},
 		"not in PATH": {task.Process{Cmdline: "tool"}, shell(127, "/bin/bash: line 1: tool: command not found"),
 			"tasks do not inherit PATH: use the absolute path of tool, or set PATH in env"},
+		"exec": {task.Process{Cmdline: "exec tool"}, shell(127, "/bin/bash: line 1: exec: tool: not found"),
+			"tasks do not inherit PATH: use the absolute path of tool, or set PATH in env"},
+		"interpreter of a script": {argv("/opt/npm"), shell(127, "/usr/bin/env: ‘node’: No such file or directory"),
+			"tasks do not inherit PATH: use the absolute path of node, or set PATH in env"},
+		"missing script": {task.Process{Cmdline: "bash tool"}, shell(127, "bash: tool: No such file or directory"), ""},
 		"not executable": {argv("tool"), machine.Ended{Reason: `execute "tool": permission denied`}, `execute "tool": permission denied`},
 		"custom cwd":     {withCwd, machine.Ended{Reason: missing}, missing},
 	} {
