@@ -9,7 +9,7 @@ import (
 // shutdown. The error can then only be recognized by its level or as an exception. Such lines are
 // quoted in addition to the last ones, never instead of them.
 var errorLevelRE = regexp.MustCompile(`\b(ERROR|FATAL|SEVERE|CRITICAL|PANIC)\b|` +
-	`(?i:[\[:](error|fatal|crit|critical|alert|emerg)\]|\blevel"?[=:] ?"?(error|fatal)\b|^(error|fatal)\b|fatal error:)`)
+	`(?i:[\[:](error|fatal|crit|critical|alert|emerg)\]|\blevel"?[=:] ?"?(error|fatal)\b|^(error|fatal)\b|(fatal|parse) error:)`)
 
 // isException is like isErrorLine for a line that a logger may have indented.
 func isException(line string) bool { return isErrorLine(strings.TrimLeft(line, " \t")) }

@@ -36,7 +36,7 @@ func (x *explainer) addLoggedErrors(o output) {
 	for _, lines := range o.streams {
 		quoted := make(map[string]bool)
 		for _, l := range lastLines(lines, maxShownLines) {
-			quoted[strings.TrimSpace(l.Text)] = true
+			quoted[messageKey(l.Text)] = true
 		}
 		recent := findErrors(lines)
 		if o.run.Healthy == (machine.Instant{}) {
@@ -50,14 +50,14 @@ func (x *explainer) addLoggedErrors(o output) {
 	}
 }
 
-// quoteError adds the lines of an error that are not quoted yet.
+// quoteError adds the lines of an error whose messageKey is not quoted yet.
 func (x *explainer) quoteError(label string, o output, lines []taskdir.Line, quoted map[string]bool) {
 	for _, l := range lines {
 		text := printableLine(strings.TrimSpace(l.Text))
-		if quoted[text] {
+		if quoted[messageKey(text)] {
 			continue
 		}
-		quoted[text] = true
+		quoted[messageKey(text)] = true
 		x.shown[lineKind(l.Text)] = true
 		x.addDetail(label, text+o.formatAge(l))
 	}
