@@ -12,8 +12,8 @@ import (
 )
 
 // formatList returns the task list for a terminal of a width, or with one whole line per task if that
-// is 0. A row that is too long is truncated, unless it shows a current problem; its note then moves
-// below it.
+// is 0. A row that is too long is truncated, unless it shows a current problem or why a deployment was
+// undone; its note then moves below it.
 func formatList(statuses []taskview.Status, now time.Time, width int, styles tree.Styles) string {
 	hasProblem := make(map[string]bool) // by directory
 	if width > 0 {
@@ -23,10 +23,9 @@ func formatList(statuses []taskview.Status, now time.Time, width int, styles tre
 	}
 	return taskview.List(statuses, now, func(s *taskview.Status, row string) string {
 		lines := []string{row}
-		if s != nil && hasProblem[s.Directory] && ansi.StringWidth(row) > width {
-			note := strings.TrimSpace(text.Printable(s.Note(now)))
-			lines[0] = strings.TrimSpace(strings.TrimSuffix(row, note))
-			lines = append(lines, tree.Wrap("  "+note, width, tree.MaxCauseLines)...)
+		isTooLong := width > 0 && ansi.StringWidth(row) > width
+		if s != nil && isTooLong && (hasProblem[s.Directory] || s.HasUndoCause()) {
+			lines = moveNoteBelow(row, s.Note(now), "", width)
 		}
 		for i, line := range lines {
 			if width > 0 {
@@ -36,6 +35,20 @@ func formatList(statuses []taskview.Status, now time.Time, width int, styles tre
 		}
 		return strings.Join(lines, "\n")
 	})
+}
+
+// moveNoteBelow splits a row that ends with a note into the rest of the row, and the note wrapped to a
+// width. The note is indented by margin and two more spaces.
+func moveNoteBelow(row, note, margin string, width int) []string {
+	note = strings.TrimSpace(text.Printable(note))
+	if note == "" {
+		return []string{row}
+	}
+	lines := []string{strings.TrimRight(strings.TrimSuffix(row, note), " ")}
+	for _, line := range tree.Wrap("  "+note, width-len(margin), tree.MaxCauseLines) {
+		lines = append(lines, margin+line)
+	}
+	return lines
 }
 
 // colorRow colors a line of the list by the state of its task, which is nil for the header.

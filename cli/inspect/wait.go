@@ -88,7 +88,10 @@ func (o *waitOptions) run(ctx context.Context, queries []string) error {
 		}
 		taskCode := cmdutil.StateExitCode(v.State.State)
 		if o.ready {
-			taskCode = tasks.ReportReadiness(o.io, o.finder, v)
+			taskCode = tasks.ReadinessExitCode(v)
+			if taskCode != cmdutil.ExitSuccess {
+				tasks.PrintExplanation(o.io, o.finder, v)
+			}
 		}
 		code = cmp.Or(code, taskCode)
 		result := waitResult{ID: v.ID, State: v.State.State, Reason: v.State.Reason}

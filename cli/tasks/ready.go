@@ -88,24 +88,23 @@ func keepsFailing(v *taskdir.View, start, now machine.Instant) bool {
 	})
 }
 
-// ReportReadiness returns the exit status for a result of WaitReady. Unless that is ExitSuccess, it
-// prints the output of "dewar why" to stderr.
-func ReportReadiness(streams *cmdutil.IOStreams, finder *Finder, v *taskdir.View) int {
+// ReadinessExitCode returns the exit status for a result of WaitReady.
+func ReadinessExitCode(v *taskdir.View) int {
 	if v.Summary().Ready || v.State.State == machine.Success {
 		return cmdutil.ExitSuccess
 	}
-	PrintExplanation(streams, finder, v)
 	if v.Finished() {
 		return cmdutil.StateExitCode(v.State.State)
 	}
 	return cmdutil.ExitFailed
 }
 
-// PrintExplanation prints the output of "dewar why" to stderr.
-func PrintExplanation(streams *cmdutil.IOStreams, finder *Finder, v *taskdir.View) {
+// PrintExplanation prints the output of "dewar why" to stderr, and returns it.
+func PrintExplanation(streams *cmdutil.IOStreams, finder *Finder, v *taskdir.View) why.Explanation {
 	explanation := why.Explain(v, why.AllProcesses, why.TaskAndHost)
 	explanation.AppendLogsFlags(finder.Flags())
 	_ = streams.Redirect(streams.ErrOut, streams.ErrOut).Printf("%s", explanation) // the status matters more
+	return explanation
 }
 
 // waitTimeoutError describes a task for which a wait has timed out.

@@ -2,10 +2,12 @@ package daemon
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
 	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
 )
 
 // The web UI shows a health change that has no journal record.
@@ -27,4 +29,19 @@ processes:
 	h.waitForPage("/tasks/one", "shipper is in a crash loop")
 	h.must(os.WriteFile(filepath.Join(h.root, "one/sandbox/fixed"), nil, 0o644))
 	h.waitForPage("/", "is-healthy")
+}
+
+func TestUIShowsCauseOfUndo(t *testing.T) {
+	needs.AnyUser(t)
+	needs.Time(t)
+	h := newHost(t)
+	file := filepath.Join(t.TempDir(), "shop.yaml")
+	h.must(os.WriteFile(file, []byte(`processes: [{name: web, cmdline: "exit 7", restart: always, min_duration: 10ms}]`), 0o644))
+	deploy := exec.Command(programs.Path(h, "dewar"), "--root", h.root, "run", "--isolation", "none", "--detach", "--replace", "--atomic", "--task-id", "shop", file)
+	if output, err := deploy.CombinedOutput(); err == nil {
+		t.Fatalf("the release was accepted:\n%s", output)
+	}
+	for _, page := range []string{"/", "/tasks/shop"} {
+		h.waitForPage(page, "KILLED", "the deployment was undone: web exited with status 7")
+	}
 }

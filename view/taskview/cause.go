@@ -3,6 +3,7 @@ package taskview
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/internal/health"
@@ -31,6 +32,25 @@ func Cause(v *taskdir.View) string {
 		}
 	}
 	return s.Reason + FinalFailureSuffix(s)
+}
+
+// UndoMarker precedes the cause in the reason of a task that its deployment has stopped. It is stored, so
+// it may not be reworded. Releases before 0.11 stored no cause.
+const UndoMarker = ", so the deployment was undone: "
+
+// HasUndoCause reports whether the task's reason says why its deployment was undone.
+func (s Status) HasUndoCause() bool { return strings.Contains(s.Reason, UndoMarker) }
+
+// WithLastOutput appends the output of the task's most recent failure to a cause that describes that run.
+func WithLastOutput(v *taskdir.View, cause string) string {
+	last := v.Summary().LastFailure
+	for i := range v.State.Processes {
+		p := &v.State.Processes[i]
+		if run := LastExitedRun(p); p.Name == last.Process && run != nil && cause == DescribeRun(v, p.Name, run) {
+			return cause + outputSuffix(last)
+		}
+	}
+	return cause
 }
 
 // FinalFailureSuffix returns what to append to the reason of a task whose final processes have failed,

@@ -33,6 +33,8 @@ type Explanation struct {
 	// Operational is set for an active, supervised task in which nothing is failing, suspended or at a
 	// limit, and nothing was recently killed for lack of memory.
 	Operational bool `json:"-"`
+
+	openPorts string // see describeOpenPorts
 }
 
 // Detail is a labeled fact that supports or follows from the cause.
@@ -61,6 +63,19 @@ func (e Explanation) AppendLogsFlags(flags string) {
 			e.Details[i].Text += flags
 		}
 	}
+}
+
+// OneLine returns the cause with its most telling detail: the ports of a server that refuses its probes, or
+// the last output of a failed run. It reveals nothing about the host, and no more of the logs than the
+// task's status does. v is the view that was explained.
+func (e Explanation) OneLine(v *taskdir.View) string {
+	if steps := taskview.AwaitedSteps(v); e.Operational && len(steps) > 0 {
+		return taskview.DescribeAwaitedSteps(steps)
+	}
+	if e.openPorts != "" {
+		return e.openPorts + "; " + e.Cause
+	}
+	return taskview.WithLastOutput(v, e.Cause)
 }
 
 // String formats the explanation for a terminal.
@@ -131,6 +146,11 @@ func ExplainWithAccess(v *taskdir.View, process string, inspectHost bool, mayRea
 		x.explainSurroundings(x.undiagnosed)
 		findings := x.Details[end:]
 		x.Details = slices.Concat(x.Details[:x.hintIndex], findings, x.Details[x.hintIndex:end])
+	}
+	x.openPorts = x.describeOpenPorts()
+	if x.openPorts != "" {
+		x.Details = slices.Insert(x.Details, 0, Detail{Label: "port", Text: x.openPorts})
+		x.Causes = append(x.Causes, x.openPorts)
 	}
 	x.quoteRecurringLines()
 	return x.Explanation
