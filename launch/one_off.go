@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"github.com/dewarhq/dewar/internal/oneoff"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
 )
 
 // PrepareOneOff returns a launch that runs argv once, with the settings of one process of the
@@ -88,11 +88,8 @@ func escapeJSON(s string) string {
 // CheckSameArtifacts returns an error if an artifact without sha256 was downloaded into dir with other
 // content than into original. For a task of an earlier release, that is unknown.
 func CheckSameArtifacts(dir, original task.Dir, artifacts []task.Artifact) error {
-	readDigests := func(dir task.Dir) []string {
-		data, _ := os.ReadFile(dir.Digests()) // without the file, no difference is known
-		return strings.Fields(string(data))
-	}
-	got, want := readDigests(dir), readDigests(original)
+	got := taskdir.ReadArtifactDigests(dir)
+	want := taskdir.ReadArtifactDigests(original)
 	for i := range min(len(got), len(want), len(artifacts)) {
 		if got[i] != want[i] {
 			return fmt.Errorf("artifact %s has changed since task %s downloaded it, so the command would run another release; use \"dewar exec\" without --new, or deploy with a URL that does not change",

@@ -197,6 +197,10 @@ type Launch struct {
 	// that. The default is the user of the task's image, or else of the first process's.
 	MappedUser string `json:"mapped_user,omitempty"`
 
+	// BoundFromFiles names the Bindings that came from a file, and not from the command line. It is only
+	// for display. A task that an earlier release has launched lacks it.
+	BoundFromFiles []string `json:"bound_from_files,omitempty"`
+
 	// SecretsDir is the absolute path of the secrets directory at the launch, if the task has secrets and
 	// runs outside Mesos. It is searched for those that are missing in the supervisor's own directory.
 	SecretsDir string `json:"secrets_dir,omitempty"`
