@@ -197,6 +197,15 @@ func TestShop(t *testing.T) {
 
 	checkShopCommands(t, file)
 
+	var webLog string
+	f.waitFor("the checks of the proxies", func() bool {
+		webLog = c.dewar(0, "job", "logs", "shop/dev/web")
+		return strings.Count(webLog, "GET /ready") >= 25
+	})
+	if strings.Contains(webLog, "Traceback") {
+		t.Errorf("the healthy application has logged a traceback:\n%s", webLog)
+	}
+
 	checkData := func(after string, change func()) {
 		t.Helper()
 		old := f.running("/v1/jobs/" + db)[0].ID
