@@ -77,12 +77,12 @@ func prefixHint(ctx context.Context, c *client.Client, name string) string {
 // explainPending sets the cause of the first few pending jobs. Only the leader knows it, and has to
 // evaluate every agent, so the list must not depend on the result.
 func explainPending(ctx context.Context, c *client.Client, list []v1.Job) {
-	const maxJobs, timeout = 10, 2 * time.Second
+	const timeout = 2 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	explained := 0
 	for i, job := range list {
-		if job.State != v1.TaskPending || job.Stale != nil || explained == maxJobs {
+		if job.State != v1.TaskPending || job.Stale != nil || explained == jobs.MaxExplainedJobs {
 			continue
 		}
 		explained++

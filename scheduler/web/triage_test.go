@@ -2,11 +2,13 @@ package web
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/dewarhq/dewar/internal/health"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/scheduler/service"
@@ -191,6 +193,24 @@ func TestStartIsOneRow(t *testing.T) {
 	f.reportHealth(0, health.Summary{Ready: true, Listed: true})
 	f.do("", "/history", nil).expectCount(">www/prod/web/0<", 3)
 	f.do("", webJob+"/0", nil).expect(200, "Status changes", ">RUNNING<", ">NOT READY<", ">RUNNING<")
+}
+
+// The list explains as many pending jobs as "dewar job list", also if they do not wait for capacity.
+func TestJobsPageExplainsHeldJobs(t *testing.T) {
+	var f *fixture
+	f = newFixture(t, service.Loop{WaitCauses: func(_ context.Context, key core.Key) (map[string]v1.Cause, error) {
+		causes := map[string]v1.Cause{}
+		f.Store.View(func(s *core.State) {
+			for _, pending := range s.TasksOf(key) {
+				causes[pending.ID] = v1.Cause{Code: v1.CauseVolumeHostLost, Message: "the host of its volume is down"}
+			}
+		})
+		return causes, nil
+	}})
+	for i := range 9 {
+		f.create(core.Key(fmt.Sprint("db/prod/shard", i)), "service: true")
+	}
+	f.do("", "/", nil).expectCount("the host of its volume is down", 10)
 }
 
 func TestOffersAndPendingJobs(t *testing.T) {
