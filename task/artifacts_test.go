@@ -2,6 +2,7 @@ package task
 
 import (
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -21,6 +22,16 @@ func TestArtifactTarget(t *testing.T) {
 	} {
 		if a := tc.artifact; a.IsArchive() != tc.archive || a.Target() != tc.target {
 			t.Errorf("%s: IsArchive() = %t, Target() = %q; want %t, %q", a.URL, a.IsArchive(), a.Target(), tc.archive, tc.target)
+		}
+	}
+}
+
+func TestLocalPathAsURLSuggestsSource(t *testing.T) {
+	for url, want := range map[string]bool{"./dist": true, "/srv/app.tgz": true, "file:///srv/app.tgz": true, "ftp://h/app.tgz": false} {
+		v := &validator{Task: &Task{Artifacts: []Artifact{{URL: url}}}}
+		v.artifacts()
+		if len(v.problems) != 1 || strings.Contains(v.problems[0].Sentence, "use source instead of url") != want {
+			t.Errorf("%s: got %v, want a hint about source: %t", url, v.problems, want)
 		}
 	}
 }
