@@ -52,7 +52,10 @@ func explainAllJobs(ctx context.Context, opts *schedutil.QueryOptions) error {
 	if found || len(status.Warnings) > 0 {
 		return nil
 	}
-	return opts.IO.Printf("no problems found\n")
+	if len(list) == 0 {
+		return opts.IO.Printf("no problems found\n")
+	}
+	return opts.IO.Printf("no problems found in task states and health checks; to inspect a job on its hosts, run \"dewar job why KEY\"\n")
 }
 
 // explainProblems explains only those instances of a job that have a problem.
