@@ -1,4 +1,4 @@
-// Package remote serves the logs, resource usage and explanations of an agent's tasks to the scheduler.
+// Package remote serves the logs, resource usage, processes and explanations of an agent's tasks to the scheduler.
 //
 //	scheduler                                         dewar-observer --logs-listen
 //	Client.Read ─────── POST /v1/logs, mutual TLS ──▶ Serve ─▶ Read ─▶ the task's directory
@@ -7,6 +7,7 @@
 //	Client.ReadUsage ── POST /v1/usage ─────────────▶ Serve ─▶ usage.Sampler
 //	Client.ReadVolumes ─ POST /v1/volumes ──────────▶ Serve ─▶ disk.VolumeMeter
 //	Client.ExplainTask ─ POST /v1/why ──────────────▶ Serve ─▶ why.Explain
+//	Client.ReadOverview ─ POST /v1/overview ────────▶ Serve ─▶ taskview.Status.Overview
 //
 // Responses contain data rather than HTML, so a compromised agent can inject only text. The
 // observer authenticates the scheduler by its certificate; the scheduler decides which user may

@@ -13,6 +13,7 @@ const localLogs = "local"
 // observerClient reaches the observers of all agents.
 type observerClient interface {
 	web.Logs
+	web.Overviews
 	joblogs.Observers
 	service.UsageReader
 	service.VolumeReader

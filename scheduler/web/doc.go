@@ -5,7 +5,7 @@
 //	/jobs/KEY                instances, why they are not running, update, schedule    job.go
 //	/jobs/KEY/versions       revisions, their differences, past updates               versions.go
 //	/jobs/KEY/logs           the merged logs of all instances                         logs.go
-//	/jobs/KEY/INSTANCE       the instance's tasks, and the log of one                 instance.go
+//	/jobs/KEY/INSTANCE       its tasks; the processes, checks and log of one          instance.go
 //	/logs/TASK               the complete log of a task, as a download                download.go
 //	/cluster                 agents, drains, offers, nodes                            cluster.go
 //	/history                 events                                                   history.go

@@ -30,6 +30,8 @@ type Config struct {
 	URL  string       // URL of this node; its host name is accepted in the Host header
 	TLS  *mtls.Loader // the names in its certificate are accepted too
 	Logs Logs         // if nil, pages explain how to set up log access
+
+	Overviews Overviews // if nil, the page of an instance has no processes and checks
 }
 
 // Logs reads the log of a task on a host.
@@ -47,6 +49,7 @@ type Site struct {
 	handler     http.Handler // mux behind the request guards
 	cache       pageCache
 	usage       usageCache
+	overviews   overviewCache
 	renderSlots chan struct{} // semaphore that limits concurrent rendering
 	searchSlots keyed.Semaphore[hostAndRole]
 }
@@ -64,6 +67,7 @@ var parseTemplates = sync.OnceValues(func() (web.Templates, error) {
 func New(ctx context.Context, svc *service.Service, c Config) (*Site, error) {
 	s := &Site{Config: c, svc: svc, renderSlots: make(chan struct{}, maxConcurrentRenders)}
 	s.usage = usageCache{ctx: ctx, svc: svc, tasks: map[string]*cachedUsage{}}
+	s.overviews = overviewCache{ctx: ctx, source: c.Overviews, tasks: map[string]*cachedOverview{}}
 	var err error
 	s.templates, err = parseTemplates()
 	if err != nil {

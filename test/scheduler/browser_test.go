@@ -120,8 +120,9 @@ func (o operator) followAlert() {
 	o.waitForText("#log", fatalLine, "nothing to migrate")
 	o.waitForText("#log .c2", "INFO")
 	o.waitForText(".causes", "INFO connecting to db1") // without the remains of its color codes
+	o.waitForRow("#processes tr.broken", `^serve\|FAILED\|0\|exit status 1`)
 	o.looks("instance")
-	o.screenshot("instance", 760)
+	o.screenshot("instance", 860)
 	o.tab.Type("[name=grep]", "fatal")
 	o.tab.Until("document.querySelectorAll('#log div').length === 1")
 	// One download at a time, so that they do not pile up and none is left for the next click to abort.

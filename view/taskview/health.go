@@ -91,21 +91,32 @@ func (s Status) eachCheck(visit func(id machine.CheckID, c *machine.CheckState, 
 func (s Status) CheckTable(now machine.Instant) format.Table {
 	var rows format.Table
 	s.eachCheck(func(id machine.CheckID, c *machine.CheckState, live bool) {
-		verdict, since := Verdict(c.Judged.Verdict), ""
-		if !live {
-			verdict = "was " + verdict
-		} else if c.Since.Wall != 0 {
-			since = format.Duration(time.Duration(now.Wall - c.Since.Wall))
-		}
-		// Results that change nothing are recorded in batches, so while probes continue, the age of
-		// the last recorded one would suggest that they have stopped.
-		probed := live && s.Supervisor != 0 && s.Paused == nil && !c.LastSnoozed()
-		rows = append(rows, []string{id.String(), verdict, since, describeLastResult(c, now, !probed)})
+		check := s.describeCheck(id, c, live, now)
+		rows = append(rows, []string{check.Name, check.Verdict, check.For, check.Result})
 	})
 	if len(rows) == 0 {
 		return nil
 	}
 	return append(format.Table{{"CHECK", "VERDICT", "FOR", "LAST ANSWER"}}, rows...)
+}
+
+// describeCheck describes a check that eachCheck visits.
+func (s Status) describeCheck(id machine.CheckID, c *machine.CheckState, live bool, now machine.Instant) CheckOverview {
+	check := CheckOverview{Name: id.String(), Verdict: Verdict(c.Judged.Verdict), Outcome: "none yet"}
+	check.Broken = live && c.Judged.Verdict == judge.Unhealthy
+	if !live {
+		check.Verdict = "was " + check.Verdict
+	} else if c.Since.Wall != 0 {
+		check.For = format.Duration(time.Duration(now.Wall - c.Since.Wall))
+	}
+	if n := len(c.Results); n > 0 {
+		check.Outcome = string(c.Results[n-1].Outcome)
+	}
+	// Results that change nothing are recorded in batches, so while probes continue, the age of
+	// the last recorded one would suggest that they have stopped.
+	probed := live && s.Supervisor != 0 && s.Paused == nil && !c.LastSnoozed()
+	check.Result = describeLastResult(c, now, !probed)
+	return check
 }
 
 // describeLastResult describes the latest probe result and the number of consecutive occurrences.
