@@ -72,8 +72,20 @@ func (f quotaFS) quotactl(cmd int, id uint32, arg unsafe.Pointer) error {
 		return nil
 	case unix.ENOSYS:
 		return f.quotactlByDevice(cmd, id, arg)
+	case unix.EPERM:
+		if isQuotactlFDFiltered() {
+			return f.quotactlByDevice(cmd, id, arg)
+		}
 	}
 	return errno
+}
+
+// isQuotactlFDFiltered reports whether a seccomp profile rejects quotactl_fd(2) with EPERM. The
+// kernel itself rejects an invalid descriptor before it checks any permission.
+func isQuotactlFDFiltered() bool {
+	const invalidFD = ^uintptr(0)
+	_, _, errno := unix.Syscall6(unix.SYS_QUOTACTL_FD, invalidFD, 0, 0, 0, 0, 0)
+	return errno == unix.EPERM
 }
 
 func (f quotaFS) quotactlByDevice(cmd int, id uint32, arg unsafe.Pointer) error {
@@ -93,11 +105,12 @@ func (f quotaFS) quotactlByDevice(cmd int, id uint32, arg unsafe.Pointer) error 
 }
 
 // state returns the flags that show whether project quotas are accounted and enforced. It
-// returns 0 for errors that mean quotas are unsupported.
+// returns 0 for errors that mean quotas are unsupported. The query requires no privilege, so EPERM
+// comes from a seccomp profile that allows no quota calls.
 func (f quotaFS) state() (uint16, error) {
 	v := statv{version: 1}
 	err := f.quotactl(cmdGetState, 0, unsafe.Pointer(&v))
-	for _, unsupported := range []error{unix.ENOSYS, unix.ESRCH, unix.EINVAL, unix.ENOTBLK, unix.ENOENT, unix.ENODEV, unix.EOPNOTSUPP, unix.ENXIO} {
+	for _, unsupported := range []error{unix.ENOSYS, unix.EPERM, unix.ESRCH, unix.EINVAL, unix.ENOTBLK, unix.ENOENT, unix.ENODEV, unix.EOPNOTSUPP, unix.ENXIO} {
 		if errors.Is(err, unsupported) {
 			return 0, nil
 		}

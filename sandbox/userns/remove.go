@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/mounts"
+	"github.com/dewarhq/dewar/internal/safefile"
 )
 
 // RemoveAll is os.RemoveAll for a directory that a task has written. For an unprivileged user, it also
@@ -50,7 +51,7 @@ func makeDirsWritable(parent *os.Root, name string) {
 	if err != nil || !info.IsDir() {
 		return
 	}
-	_ = parent.Chmod(name, info.Mode()|0o700)
+	_ = safefile.ChmodDir(parent, name, info.Mode()|0o700)
 	dir, err := parent.OpenRoot(name)
 	if err != nil {
 		return

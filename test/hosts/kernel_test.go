@@ -25,15 +25,15 @@ const service = `processes:
     check: {file: {path: ready, max_age: 1h}, interval: 1s}
 `
 
-// removeNewCalls removes every system call that was added in Linux 5.1 or later. Their numbers
+// failNewCalls rejects every system call that was added in Linux 5.1 or later. Their numbers
 // start with that of pidfd_send_signal on all architectures.
-func (h *host) removeNewCalls() {
-	h.failCalls(unix.ENOSYS, loadCallNumber, unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JGE, K: unix.SYS_PIDFD_SEND_SIGNAL, Jf: 1})
+func (h *host) failNewCalls(errno unix.Errno) {
+	h.failCalls(errno, loadCallNumber, unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JGE, K: unix.SYS_PIDFD_SEND_SIGNAL, Jf: 1})
 }
 
 func TestWithoutPidfds(t *testing.T) {
 	h := newHost(t)
-	h.removeNewCalls()
+	h.failNewCalls(unix.ENOSYS)
 	h.wantText(h.dewar(0, "run", "--logs", h.write("once.yaml", "processes: [{name: main, cmdline: 'echo $((6*7))x'}]")), "42x")
 
 	h.start(service, "--wait")
