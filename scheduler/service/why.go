@@ -149,6 +149,9 @@ func explainInstance(st *store.Store, v *jobView, i, ancestors int, held map[str
 	}
 	st.View(func(state *core.State) {
 		causes = addFailures(causes, t, state.Tasks[t.Ancestor], h)
+		if needsMemoryHint(state, t) || needsMemoryHint(state, state.Tasks[t.Ancestor]) {
+			causes = append(causes, v1.Cause{Code: v1.CauseMemoryHint, Message: memoryHint})
+		}
 		if message := explainOldExecutor(state, t); message != "" {
 			causes = slices.Insert(causes, 0, v1.Cause{Code: v1.CauseOldExecutor, Message: message})
 		}

@@ -47,6 +47,9 @@ func explainRecentFailure(state *core.State, v *jobView) []v1.Cause {
 		message += "; last failure: " + failure.String()
 	case previous != nil && previous.Status == core.TaskFailed: // such as at its container's memory limit
 		message += "; previous task FAILED" + statusDetail(previous)
+		if needsMemoryHint(state, previous) {
+			message += "; " + memoryHint
+		}
 	}
 	if len(recovered) > 1 {
 		message += fmt.Sprintf("; %s restarted too", text.Count(len(recovered)-1, "more instance"))

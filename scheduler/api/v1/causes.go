@@ -39,6 +39,7 @@ const (
 	CauseDisconnected  = "disconnected"   // the scheduler has no session with the Mesos master
 	CauseUnconfirmed   = "unconfirmed"    // the Mesos master has not confirmed the task in this session, or its executor after a watch
 	CauseQuotaHint     = "quota_hint"     // offers are too small, which a Mesos quota can also cause
+	CauseMemoryHint    = "memory_hint"    // the task or its predecessor exceeded its container's memory limit, which check commands and hooks share
 )
 
 // Codes for waiting operations.

@@ -1,0 +1,40 @@
+package service
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/task"
+)
+
+// memoryHint is the advice for a task that needsMemoryHint. Its process may seem to fit in ram, and
+// the agent does not report what else has used the container's memory.
+const memoryHint = "check commands and hooks count toward the container's memory limit, so ram must cover them too"
+
+// needsMemoryHint reports whether a task, which may be nil, has check commands or hooks, and its agent
+// has destroyed its container at the memory limit.
+func needsMemoryHint(state *core.State, t *core.Task) bool {
+	if t == nil || t.Status != core.TaskFailed {
+		return false
+	}
+	// The executor reports the task's own limits with the same reason, but in other words.
+	step := statusStep(t)
+	if step.Reason != "REASON_CONTAINER_LIMITATION_MEMORY" || !strings.HasPrefix(step.Message, "Memory limit exceeded") {
+		return false
+	}
+	config := state.Config(t)
+	return config != nil && hasCommands(&config.Job.Task)
+}
+
+// hasCommands reports whether a task has a check command, a capture or a pre_stop command.
+func hasCommands(t *task.Task) bool {
+	for _, c := range t.AllChecks() {
+		if c.Shell != "" || len(c.Argv) > 0 || c.Capture != "" {
+			return true
+		}
+	}
+	return slices.ContainsFunc(t.Processes, func(p task.Process) bool {
+		return p.PreStop != nil && p.PreStop.HTTP == nil
+	})
+}
