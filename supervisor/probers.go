@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/dewarhq/dewar/healthcheck"
@@ -23,6 +24,9 @@ type proberFactory struct {
 	tree    func() *cgroup.Tree // returns nil without cgroups
 	shimPid func() int
 	runner  *command.Runner // created lazily
+
+	// resized is the machine's Resized, for the goroutines that run check commands.
+	resized atomic.Pointer[map[string]task.Resources]
 }
 
 // commands returns the runner for exec checks, pre_stop hooks and capture commands. It is
@@ -65,8 +69,17 @@ func (f *proberFactory) forCommand(id task.RunID, c *task.Check) healthcheck.Pro
 	if err != nil {
 		return constantProber{healthcheck.Result{Outcome: judge.Inconclusive, Phase: healthcheck.Exec, Reason: healthcheck.Clean(err.Error())}}
 	}
-	name := "check " + id.Process + "/" + c.Name
-	return f.commands().Prober(command.Command{ExecContext: place, Name: name, Shell: c.Shell, Argv: c.Argv, Env: sandbox.FormatEnv(c.Env)})
+	return f.commands().Prober(command.Command{
+		ExecContext: place, Name: "check " + id.Process + "/" + c.Name, Shell: c.Shell, Argv: c.Argv,
+		Env:    sandbox.FormatEnv(c.Env),
+		Budget: func() task.Resources { return sandbox.CheckBudget(&f.launch.Task, *f.resized.Load(), id.Process) },
+	})
+}
+
+// syncLimits makes later probes use the task's current limits. It must precede the first probe.
+func (f *proberFactory) syncLimits() {
+	resized := f.machine.Resized // the machine replaces this map, and never modifies it
+	f.resized.Store(&resized)
 }
 
 // forPreStop returns a prober that executes a run's pre_stop hook.

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/dewarhq/dewar/cli/tasks"
@@ -18,7 +19,8 @@ type checkDetails struct {
 	Budget    *task.Resources `json:"budget,omitempty"`
 }
 
-func describeChecks(t *task.Task) []checkDetails {
+// describeChecks describes the checks of a task. resized holds the changes of "dewar resize".
+func describeChecks(t *task.Task, resized map[string]task.Resources) []checkDetails {
 	checks := []checkDetails{}
 	for process, c := range t.AllChecks() {
 		details := checkDetails{Process: process, Check: c.Name, Detection: c.Detection()}
@@ -26,7 +28,7 @@ func describeChecks(t *task.Task) []checkDetails {
 			details.Detection.Running = 0
 		}
 		if c.Shell != "" || len(c.Argv) > 0 {
-			budget := sandbox.CommandBudget()
+			budget := sandbox.CheckBudget(t, resized, process)
 			details.Budget = &budget
 		}
 		checks = append(checks, details)
@@ -42,26 +44,43 @@ const detectionLegend = `Worst-case time until each check reports unhealthy:
 
 // formatDetectionTimes returns a YAML comment that shows how long each check takes to detect a
 // hang, or "" if the task has no checks.
-func formatDetectionTimes(t *task.Task) string {
-	checks := describeChecks(t)
+func formatDetectionTimes(checks []checkDetails) string {
 	if len(checks) == 0 {
 		return ""
 	}
 	table := format.Table{{"CHECK", "HANGS", "START", "BUSY"}}
-	budgetNote := ""
 	for _, c := range checks {
 		running := "-"
 		if c.Detection.Running != 0 {
 			running = c.Detection.Running.String()
 		}
 		table = append(table, []string{tasks.QualifiedCheckName(c.Process, c.Check), running, c.Detection.Start.String(), "+" + c.Detection.Starved.String()})
-		if c.Budget != nil {
-			budgetNote = "Check commands do not count against the task's limits; each gets " + taskview.FormatLimits(*c.Budget) + ".\n"
-		}
 	}
 	var comment strings.Builder
-	for line := range strings.Lines(detectionLegend + table.String() + budgetNote) {
+	for line := range strings.Lines(detectionLegend + table.String() + formatBudgets(checks)) {
 		comment.WriteString("# " + line)
 	}
 	return comment.String()
+}
+
+// formatBudgets returns lines that show the limits of the check commands, or "" if there are none.
+func formatBudgets(checks []checkDetails) string {
+	const heading = "Check commands do not count against the task's limits"
+	var budgets []string
+	var list strings.Builder
+	for _, c := range checks {
+		if c.Budget == nil {
+			continue
+		}
+		budget := taskview.FormatLimits(*c.Budget)
+		budgets = append(budgets, budget)
+		list.WriteString("  " + tasks.QualifiedCheckName(c.Process, c.Check) + " gets " + budget + "\n")
+	}
+	switch len(slices.Compact(budgets)) {
+	case 0:
+		return ""
+	case 1:
+		return heading + "; each gets " + budgets[0] + ".\n"
+	}
+	return heading + ":\n" + list.String()
 }

@@ -61,15 +61,16 @@ func (o *inspectOptions) inspectFile(path string) error {
 	if err != nil {
 		return err
 	}
+	checks := describeChecks(&entry.Task, nil)
 	if o.json {
 		ports := append([]string{}, entry.Ports...) // encode nil as []
-		return o.io.PrintJSON(fileDetails{withSourcePaths(entry.Task), ports, describeChecks(&entry.Task)})
+		return o.io.PrintJSON(fileDetails{withSourcePaths(entry.Task), ports, checks})
 	}
 	header := ""
 	if len(entry.Ports) > 0 {
 		header = fmt.Sprintf("# ports assigned at launch: %s\n", strings.Join(entry.Ports, ", "))
 	}
-	return o.printTask(header, entry.Task)
+	return o.printTask(header+formatDetectionTimes(checks), entry.Task)
 }
 
 func (o *inspectOptions) inspectTask(query string) error {
@@ -79,11 +80,11 @@ func (o *inspectOptions) inspectTask(query string) error {
 	}
 	now := taskdir.Now()
 	status := taskview.NewStatus(v, time.Unix(0, now.Wall))
+	checks := []checkDetails{}
+	if v.Launch != nil {
+		checks = describeChecks(&v.Launch.Task, v.State.Resized)
+	}
 	if o.json {
-		checks := []checkDetails{}
-		if v.Launch != nil {
-			checks = describeChecks(&v.Launch.Task)
-		}
 		return o.io.PrintJSON(taskDetails{v.Launch, status, checks})
 	}
 	summary := status.Text(now)
@@ -93,11 +94,11 @@ func (o *inspectOptions) inspectTask(query string) error {
 	if v.Launch == nil {
 		return o.io.Printf("%s", summary)
 	}
-	return o.printTask(summary+"\n# as launched\n", v.Launch.Task)
+	return o.printTask(summary+"\n# as launched\n"+formatDetectionTimes(checks), v.Launch.Task)
 }
 
 func (o *inspectOptions) printTask(header string, t task.Task) error {
-	if err := o.io.Printf("%s%s", header, formatDetectionTimes(&t)); err != nil {
+	if err := o.io.Printf("%s", header); err != nil {
 		return err
 	}
 	return o.io.PrintYAML(withSourcePaths(t))

@@ -29,7 +29,7 @@ func (s *execSlot) readCounters() counters {
 // time, since an earlier snapshot. fit is the limit that it shared with the other commands.
 func (c counters) recordStarvation(r *Result, before counters, fit cgroup.Fit) {
 	if c.oom.Kills > before.oom.Kills {
-		r.OOMLimit = max(c.oom.Limit, 1)
+		r.OOMLimit = c.oom.Limit
 		if fit.Limit > 0 && fit.Limit < c.oom.Limit {
 			r.OOMLimit = fit.Limit
 			r.OOMCeiling = fit.Ceiling

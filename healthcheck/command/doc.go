@@ -10,12 +10,12 @@
 //
 // A command is started with the same sequence of system calls as a run, but as a child of the
 // supervisor and in its own session. It runs in a cgroup under checks/, next to the task's, so
-// its usage does not count against the task's limits and is bounded by sandbox.CommandBudget,
+// its usage does not count against the task's limits and is bounded by Command.Budget,
 // and by the memory that the task leaves unused in its container (cgroup.Tree.FitChecks).
 // When its main process exits or times out, the whole cgroup is killed. The supervisor reaps
 // the process that it forked; the shim reaps that process's orphans. If the supervisor dies,
 // the kernel kills the main process, and the next supervisor kills the rest before its first
-// command.
+// command. Command.Budget describes the one case in which a command leaves that cgroup.
 //
 // Without cgroups, a command's processes are those in its session and those that were executed
 // with its DEWAR_COMMAND marker in their environment.

@@ -72,6 +72,8 @@ func (r Result) probeResult(timeout time.Duration) healthcheck.Result {
 		result.Reason = fmt.Sprintf("out of memory (limit %s, the unused part of the container's %s)", formatMegabytes(r.OOMLimit), formatMegabytes(r.OOMCeiling))
 	case r.OOMLimit > 0:
 		result.Reason = "out of memory (limit " + formatMegabytes(r.OOMLimit) + ")"
+	case r.OOMLimit < 0:
+		result.Reason = "out of memory"
 	case r.TimedOut && r.Waited > timeout/2:
 		result.Outcome = judge.Inconclusive
 		result.Reason = fmt.Sprintf("waited %v of the %v timeout for an earlier command to exit", r.Waited.Round(time.Millisecond), timeout.Round(time.Millisecond))

@@ -106,3 +106,7 @@ func (h hierarchy) dir(own string) (dir, reason string) {
 	}
 	return path.Join(h.mount, rest), ""
 }
+
+// RootIsUnified reports whether /sys/fs/cgroup is the v2 hierarchy, which is how libcontainer
+// recognizes cgroup v2. Unlike Host.Mode, it ignores v1 hierarchies that are mounted elsewhere.
+func RootIsUnified() bool { return cgroups.Mode() == cgroups.Unified }

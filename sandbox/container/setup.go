@@ -41,6 +41,12 @@ const (
 // ContainerID is the libcontainer ID of a run. It is constant because each run has its own directory.
 const ContainerID = "run"
 
+// KeepCgroupEnv is the environment entry that makes "dewar-container enter --beside" leave its
+// command in the caller's cgroup on cgroup v2 too. It is not a flag, so that an older
+// dewar-container ignores it. It is not the default, because an older supervisor gives that cgroup
+// lower limits than the command may need.
+const KeepCgroupEnv = "_DEWAR_KEEP_CGROUP=1"
+
 // Setup describes the isolation that dewar-container sets up for one run, and the command that
 // it executes inside.
 type Setup struct {

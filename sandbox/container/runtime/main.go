@@ -41,9 +41,11 @@
 // provides descriptors 0 to 2; if 0 is a terminal without a session, it becomes the controlling
 // terminal of CMD. The exit status or signal is that of CMD; 100 means misuse and 111 a failure
 // before CMD ran, with a message on stderr. CMD is killed when the pid namespace ends or
-// dewar-container exits. With --beside, CMD stays in the caller's cgroups, which are those of a
-// check. DEWAR_PID is the pid of the run's main process in its namespace. Each NAME=VALUE
-// overrides a variable of the run.
+// dewar-container exits. DEWAR_PID is the pid of the run's main process in its namespace. Each
+// NAME=VALUE overrides a variable of the run.
+//
+// With --beside, CMD stays in the caller's cgroups, which are those of a check or hook. On cgroup
+// v2, that also requires container.KeepCgroupEnv.
 //
 // The exit status of run is the command's, or 100 or 111 if the unstarted file exists.
 package runtime

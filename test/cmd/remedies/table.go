@@ -34,7 +34,7 @@ var pitfalls = []pitfall{
 	}},
 	{"a check's own usage is charged to the task", []remedy{
 		{supervisor + " TestCommandInIsolation", command + "/exec_slot.go", `spec.Group, spec.Joins = s.group.Entry()`, ``},
-		{supervisor + " TestCheckMemoryIsLimitedSeparately", command + "/exec_slot.go", `s.group.Limit(s.runner.limits)`, `s.group.Limit(cgroup.Limits{})`},
+		{supervisor + " TestCheckMemoryIsLimitedSeparately", command + "/exec_slot.go", `sandbox.CommandLimits(budget, s.runner.dir)`, `sandbox.CommandLimits(task.Resources{}, s.runner.dir)`},
 		{command + " TestCPUStarvation", command + "/prober.go", `r.Starved != ""`, `false`},
 	}},
 	{"all checks start at the same moment", []remedy{
