@@ -326,7 +326,7 @@ func (s *shell) poll(timeout time.Duration, done func() bool) bool {
 
 // repeatableCommand matches commands that can be retried until the task has reached the
 // state that the page shows.
-var repeatableCommand = regexp.MustCompile(`^(dewar (job )?(status|why|logs|tail|top|inspect)|curl)\b`)
+var repeatableCommand = regexp.MustCompile(`^(dewar (job )?(status|why|logs|tail|top|inspect|history)|curl)\b`)
 
 // runEntry runs one command of a transcript and checks its output.
 func (s *shell) runEntry(entry string) string {
@@ -363,6 +363,7 @@ var testCgroup = regexp.MustCompile(`/dewar-tests-\d+`)
 var (
 	hostLine       = regexp.MustCompile(`(?m)^(cgroups |not applied |.*(cgroups|limits are not enforced)).*\n`)
 	taskIDSuffix   = regexp.MustCompile(`-\d{8}-\d{6}-\w{4}`)
+	shippedDigest  = regexp.MustCompile(` [0-9a-f]{8}  version=`) // in a row of dewar history
 	versionPattern = regexp.MustCompile(`version \S+`)
 	userPattern    = regexp.MustCompile(`(uid \d+ \([^)]*\)|by \w+ from)`)
 	numberPattern  = regexp.MustCompile(`\d[\d.]*(ns|µs|ms|[\d.hms]+|[ \d.hms]+(ago|more))?\b`)
@@ -381,6 +382,7 @@ var spellDigits = strings.NewReplacer("0", "zero", "1", "one", "2", "two", "3", 
 func normalizeOutput(output string) string {
 	output = hostLine.ReplaceAllString(output, "")
 	output = taskIDSuffix.ReplaceAllString(output, "-ID")
+	output = shippedDigest.ReplaceAllString(output, " DIGEST version=")
 	output = versionPattern.ReplaceAllString(output, "version V")
 	output = userPattern.ReplaceAllString(output, "USER")
 	output = strings.ReplaceAll(output, userRoot, installedRoot)
