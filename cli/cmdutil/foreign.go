@@ -13,6 +13,7 @@ const (
 	removeJobHint = `use "dewar job stop KEY" and then "dewar job rm KEY"`
 	activateHint  = `use "dewar cluster activate HOST"`
 	countHint     = `use "dewar job scale KEY COUNT"`
+	goBackHint    = `use "dewar start --replace ID" with an ID from "dewar history NAME" for this host, or "dewar job revert KEY" for a cluster`
 )
 
 // foreignCommands maps commands of similar tools, without the program name, to Dewar's equivalents.
@@ -33,6 +34,8 @@ var foreignCommands = map[string]string{
 	"job plan":         `use "dewar job run --dry-run FILE"`,
 	"job validate":     `use "dewar validate FILE"`,
 	"node":             `use "dewar cluster agents" to list hosts, or "dewar cluster drain HOST"`,
+	"revert":           goBackHint,
+	"rollback":         goBackHint,
 	"up":               `use "dewar run --detach FILE" to start a task, adding --replace if it is already running`,
 }
 
