@@ -18,7 +18,7 @@ import (
 // How all releases reject a field of a request or of a job, and a variable, that they do not know.
 var (
 	unknownFieldRE    = regexp.MustCompile(`(?:unknown|has no) field ("[^"]+")`)
-	unknownVariableRE = regexp.MustCompile(`\{\{(?:task\.address|storage\.[^}]+)\}\} (?:has no value|is not bound)`)
+	unknownVariableRE = regexp.MustCompile(`\{\{(?:task\.address|task\.sandbox|storage\.[^}]+)\}\} (?:has no value|is not bound)`)
 )
 
 // rewordRejection rewords the rejection of something that the scheduler does not know. The CLI

@@ -15,6 +15,7 @@ func TestOldSchedulerErrors(t *testing.T) {
 		`invalid JSON body: unknown field "now"`:                       `the scheduler is too old for the field "now"; upgrade it`,
 		`body:1:9: storage has no field "user"; valid fields: name`:    `the scheduler is too old for the field "user"; upgrade it`,
 		`{{task.address}} is not bound; use --bind task.address=VALUE`: `the scheduler is too old for {{task.address}}; upgrade it`,
+		`{{task.sandbox}} is not bound; use --bind task.sandbox=VALUE`: `the scheduler is too old for {{task.sandbox}}; upgrade it`,
 		`{{storage.data}} has no value; give it one with --bind`:       `the scheduler is too old for {{storage.data}}; upgrade it`,
 		`too many instances`: "",
 	} {
