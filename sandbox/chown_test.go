@@ -101,3 +101,41 @@ func TestCreateSkipsBindMounts(t *testing.T) {
 		}
 	}
 }
+
+// A mount table that can be read only in part may omit a share, so nothing in the sandbox is chowned.
+// That must not keep a task from starting if there is nothing to chown.
+func TestCreateWithDamagedMountTable(t *testing.T) {
+	needs.Root(t)
+	runtime.LockOSThread() // never unlocked, so the thread exits with its mount namespace
+	if err := unix.Unshare(unix.CLONE_NEWNS); err != nil {
+		t.Skip(needs.Prefix + "a mount namespace: " + err.Error())
+	}
+	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
+		t.Fatal(err)
+	}
+	empty := task.Dir(t.TempDir())
+	filled := task.Dir(t.TempDir())
+	table := filepath.Join(t.TempDir(), "mountinfo")
+	if err := errors.Join(
+		os.MkdirAll(filled.Sandbox()+"/nas", 0o700),
+		os.WriteFile(table, []byte("3 1 0:9\n"), 0o644),
+		unix.Mount(table, "/proc/thread-self/mountinfo", "", unix.MS_BIND, ""),
+	); err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Unmount("/proc/thread-self/mountinfo", unix.MNT_DETACH)
+
+	nobody := User{Name: "nobody", UID: 65534, GID: 65534}
+	if err := Create(empty, nobody, OwnerOnly); err != nil {
+		t.Errorf("empty sandbox: %v", err)
+	}
+	if err := Create(filled, nobody, OwnerOnly); err == nil {
+		t.Error("sandbox with a directory: got no error")
+	}
+	for path, want := range map[string]uint32{empty.Sandbox(): 65534, filled.Sandbox() + "/nas": 0} {
+		var st unix.Stat_t
+		if err := unix.Stat(path, &st); err != nil || st.Uid != want {
+			t.Errorf("%s: owner %d (error: %v), want %d", path, st.Uid, err, want)
+		}
+	}
+}

@@ -15,6 +15,10 @@ type VisitFunc func(path string, info fs.FileInfo) error
 // Walk calls visit for every file below dir in root, with each directory before its contents. It
 // follows no symlinks, and skips mount points without accessing them.
 func Walk(root *os.Root, dir string, visit VisitFunc) error {
+	names, err := readNames(root, dir)
+	if err != nil || len(names) == 0 { // an empty directory does not depend on the mount table
+		return err
+	}
 	rootPath, err := filepath.Abs(root.Name())
 	if err != nil {
 		return err
