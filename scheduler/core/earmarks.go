@@ -32,8 +32,8 @@ const maxEarmarkTime = time.Minute
 // after the master has given up the old ID, which takes up to 90 seconds by default.
 const arrivalEarmarkTime = 2 * time.Minute
 
-// earmarkKind is the purpose of an earmark. Only services have the three kinds that belong to an
-// instance, and only if they have no storage, whose resources Mesos reserves anyway.
+// earmarkKind is the purpose of an earmark. Only services have the kinds that belong to an instance.
+// What a task with storage frees needs no earmark, because Mesos reserves it anyway.
 type earmarkKind int
 
 const (
@@ -44,6 +44,14 @@ const (
 	// fallbackEarmark keeps the resources of an instance's last task that ran for a retry or a
 	// rollback, while the replacement has yet to prove itself.
 	fallbackEarmark
+
+	// rollbackEarmark keeps what an update has taken from an instance that it has removed or shrunk,
+	// until the update ends; see earmarks_rollback.go.
+	rollbackEarmark
+
+	// holdEarmark keeps room for the new task of a held instance on a suitable agent, while the old task
+	// stops; see update_held.go.
+	holdEarmark
 
 	// preemptionEarmark keeps room for one task of a preempting job on the agent of its victims.
 	preemptionEarmark
@@ -62,19 +70,19 @@ const (
 type earmark struct {
 	agent string
 
-	// until is when a replacement or fallback earmark ends. It is zero for the other kinds, and while
+	// until is when a replacement, fallback or rollback earmark ends. It is zero for the other kinds, and while
 	// an update keeps the earmark (fallbackDeadline).
 	until time.Time
 
 	// slot is the owner. Preemption and coverage earmarks are for the whole job, and leave
 	// slot.Instance at 0. Every instance owns a preemption earmark, and may use a coverage earmark.
 	//
-	// BUG: Only instance 0 owns a coverage earmark (isOwnedBy), and so may ignore the other earmarks
-	// on a new host. Any other instance can stay pending until those have ended.
+	// Only instance 0 owns a coverage earmark (isOwnedBy), and so may ignore the other earmarks on a new
+	// host. Any other instance waits until those have ended, because kept capacity is a guarantee.
 	slot Slot
 
 	// config determines the size of the earmark, and which jobs may ignore it (canPreempt). It is
-	// the configuration of the old task for replacement and fallback earmarks, and otherwise that
+	// the configuration of the old task for replacement, fallback and rollback earmarks, and otherwise that
 	// of the task to be placed.
 	config *Config
 
@@ -112,6 +120,9 @@ type earmarks struct {
 	// byAgent has the earmarks of the current Decision, by agent ID.
 	byAgent map[string][]*earmark
 
+	// rollbacks is the number of rollback earmarks in byAgent.
+	rollbacks int
+
 	// uncached lists the earmarks that the next Decision discards, because they are not in the
 	// earmarkCache.
 	uncached []*earmark
@@ -125,6 +136,9 @@ type earmarks struct {
 
 func (es *earmarks) add(e *earmark) {
 	e.need = place.Need{Resources: resourcesOf(e.config), Ports: e.config.Ports, FixedPorts: e.config.Job.Task.Ports}
+	if e.kind == rollbackEarmark {
+		es.rollbacks++
+	}
 	initMap(&es.byAgent)
 	es.byAgent[e.agent] = append(es.byAgent[e.agent], e)
 }

@@ -33,7 +33,7 @@ type earmarkCache struct {
 	refreshed time.Time // wall-clock time of the last Decision
 }
 
-// instanceEarmarks are the replacement and fallback earmarks of one instance.
+// instanceEarmarks are the replacement, fallback and rollback earmarks of one instance.
 type instanceEarmarks struct {
 	list   []*earmark
 	expiry time.Time // the earliest earmark.until; zero if there is none

@@ -208,7 +208,7 @@ func (l *Leader) preemptorNeed(now time.Time, t *Task) place.Need {
 	config := l.state.Config(t)
 	need := needOf(t.Job, config)
 	need.Avoid = l.excludedAgents()
-	need.Earmarked = l.earmarks.bindingOn(t.Slot(), config)
+	need.Earmarked = l.bindingOn(now, t.Slot(), config)
 	need.Penalty = l.penalty(now, t, clusterPenalty)
 	isNew := func(id string) bool { return now.Sub(l.state.Tasks[id].assignedAt()) < offerSettleTime }
 	need.JustUsed = func(agent string) bool { return l.repeatsSearch && slices.ContainsFunc(l.tasksOn[agent], isNew) }
@@ -300,7 +300,7 @@ func (l *Leader) overdueTasks(now time.Time, q *queue, d *Decision) (tasks []*Ta
 		}
 	}
 	for _, id := range q.tasks {
-		if !l.isPending(id) || l.state.endangersHost(l.state.Tasks[id]) {
+		if !l.isPending(id) || !l.state.mayPlace(l.state.Tasks[id]) {
 			continue
 		}
 		if earmarked > 0 {

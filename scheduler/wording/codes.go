@@ -31,6 +31,7 @@ const (
 	CodeLastKnown       Code = "last_known"
 	CodeUnknownTaken    Code = "unknown_taken"
 	CodeHostsLost       Code = "hosts_lost"
+	CodeNoneServes      Code = "none_serves"
 )
 
 // codeTexts holds a format string for each code. Its only verb is %v.
@@ -55,6 +56,7 @@ var codeTexts = map[Code]string{
 	CodeLastKnown:       "instance %v is the only one known to serve, and others are unreachable or unconfirmed; if their hosts are dead, drain them",
 	CodeUnknownTaken:    "instance %v may still be serving on an unreachable or unconfirmed host, and a full batch of such instances awaits replacement",
 	CodeHostsLost:       "hosts were lost or rebooted soon after starting the new revision: %v, then %v",
+	CodeNoneServes:      "%v failed, and no task of the new revision became ready and stayed up within %v (start_timeout)",
 }
 
 // codedMessage is the stored form of a message with a code.

@@ -126,7 +126,12 @@ func (h *history) followUpdate(j *job, in *intent, e v1.Event, judge bool) {
 		if t.Job != j.Key || (!stops && !starts) {
 			continue
 		}
-		switch old := h.liveTask(j.Key, t.Instance); {
+		old := h.liveTask(j.Key, t.Instance)
+		if judge && stops && old != nil && !u.rollingBack {
+			h.checkStopIsUseful(j, u, old, e.At)
+			h.checkHostIsKept(j, u)
+		}
+		switch {
 		case u.rollingBack && stops && old != nil && !h.mayOverlap(j) && h.belief(old, e.At).worst > down:
 			h.checkRollbackPace(j, u, old, e.At)
 			u.replaced[t.Instance] = e.At
@@ -308,6 +313,7 @@ func (h *history) checkUpdateStatus(j *job, u *deployment, status string, e v1.E
 		}
 	case status == v1.UpdateRolledForward:
 		h.checkRevisionRan(j, u)
+		h.checkStillServes(j, u, e.At)
 		h.checkUpdateSuccess(j, u, e.At)
 	case status == v1.UpdateRollingForward && u.promotable && !u.forced && u.resumes == 1:
 		u.promotable = false
@@ -422,7 +428,7 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 	if anyPassed || len(failed) == 0 {
 		untried = 0
 	}
-	if len(failed)+untried <= u.MaxFailures && !blocked {
+	if len(failed)+untried <= u.MaxFailures && !blocked && !h.mayFailForOutage(j, u, at) {
 		h.failf("the update of %s has failed, although only %d instances have, and nothing blocks it", j.Key, len(failed))
 	}
 }

@@ -105,6 +105,10 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 		return h.incidents+len(h.takedowns) > 0 && !h.allReady(j)
 	case v1.CauseHostsLost:
 		return j.isUpdating() && h.mayBlameRevision(j)
+	case v1.CauseHeld:
+		return j.isUpdating() && (h.fitsNoEmptyHost(j, h.config(j, j.update.Revision)) || h.hostJoinedSince(j.update.Steps[0].At))
+	case v1.CauseUnproven:
+		return j.isUpdating() && len(j.update.Failures) > 0
 	case v1.CauseUpdateFirst:
 		return j.isUpdating() || j.explainsJob(v1.CauseRestarting)
 	case v1.CauseOverlap:

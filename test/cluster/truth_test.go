@@ -302,7 +302,10 @@ func (h *history) isVacated(host *Host) bool {
 			c := updateConfig(h.config(j, j.update.Revision))
 			isRolling := j.update.Status == v1.UpdateRollingForward || j.update.Status == v1.UpdateRollingBack
 			hasFailed := slices.ContainsFunc(j.update.Failures, func(f v1.UpdateFailure) bool { return f.Instance == t.Instance })
-			isReplaced := slices.ContainsFunc(h.alive(t.Job, t.Instance), func(next *Task) bool { return next.level() == ready })
+			isReplaced := slices.ContainsFunc(h.alive(t.Job, t.Instance), func(next *Task) bool {
+				mayStayThere := !h.isExcluded(next.Host, j, h.config(j, h.assigned[t.ID].Revision))
+				return next.level() == ready && next.Spec.Limits().CPU >= t.Spec.Limits().CPU && mayStayThere
+			})
 			if isRolling && (hasFailed || !isReplaced || j.rolledBack()) {
 				return true
 			}

@@ -34,13 +34,16 @@ func TestUnplaceableUpdateIsRolledBack(t *testing.T) {
 		cpu                     float64
 		minReady                int
 	}{
-		{name: "all", instances: "all", fields: typo, cpu: 1, minReady: 3},
-		{name: "all with max_failures", instances: "all", fields: typo + ", update_config: {max_failures: 1}", cpu: 1, minReady: 2},
-		{name: "all with a policy", instances: "all", fields: typo + ", sla_policy: {count: 3}, update_config: {sla_aware: true, max_failures: 1}", cpu: 1, minReady: 3},
-		{name: "all too large", instances: "all", cpu: 9, minReady: 3},
-		{name: "constraint", instances: "4", fields: typo, cpu: 1, minReady: 3},
-		{name: "too large with max_failures", instances: "4", fields: ", update_config: {max_failures: 2}", cpu: 9, minReady: 1},
-		{name: "too large in batches", instances: "4", fields: ", update_config: {batch_sizes: [1, 2], max_failures: 1}", cpu: 9, minReady: 1},
+		{name: "all", instances: "all", fields: typo, cpu: 1, minReady: 4},
+		{name: "all with max_failures", instances: "all", fields: typo + ", update_config: {max_failures: 1}", cpu: 1, minReady: 4},
+		{name: "all with a policy", instances: "all", fields: typo + ", sla_policy: {count: 3}, update_config: {sla_aware: true, max_failures: 1}", cpu: 1, minReady: 4},
+		{name: "all too large", instances: "all", cpu: 9, minReady: 4},
+		{name: "constraint", instances: "4", fields: typo, cpu: 1, minReady: 4},
+		{name: "too large with max_failures", instances: "4", fields: ", update_config: {max_failures: 2}", cpu: 9, minReady: 4},
+		{name: "too large in batches", instances: "4", fields: ", update_config: {batch_sizes: [1, 2], max_failures: 1}", cpu: 9, minReady: 4},
+		{name: "all without capacity", instances: "all", cpu: 3, minReady: 3},
+		{name: "no capacity, with max_failures", instances: "4", fields: ", update_config: {max_failures: 2}", cpu: 3, minReady: 1},
+		{name: "no capacity, in batches", instances: "4", fields: ", update_config: {batch_sizes: [1, 2], max_failures: 1}", cpu: 3, minReady: 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			run(t, cluster.Config{Hosts: 4}, func(f fixture) {
@@ -60,7 +63,7 @@ func TestCapacityForRollbackSurvivesFailover(t *testing.T) {
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 		f.create("web", sized("instances: 1", 1, "v1"))
 		f.addRival()
-		f.Dewar("job", "update", f.JobFile("web", sized("instances: 1", 9, "v2")))
+		f.Dewar("job", "update", f.JobFile("web", sized("instances: 1", 3, "v2")))
 		time.Sleep(8 * time.Minute)
 		f.restartNode() // start_timeout starts over
 		f.awaitUpdate(web)
@@ -72,15 +75,16 @@ func TestCapacityForRollbackIsReleased(t *testing.T) {
 	for _, cause := range []string{"pause", "abort", "preemptor"} {
 		t.Run(cause, func(t *testing.T) {
 			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
-				f.create("web", sized("instances: 2", 1.9, "v1"))
-				f.Dewar("job", "create", f.JobFile("rival", sized("instances: 1", 1.9, "")))
-				f.Dewar("job", "update", f.JobFile("web", sized("instances: 2, update_config: {max_failures: 1}", 9, "v2")))
+				f.create("filler", sized("tier: preferred", 1.1, ""))
+				f.create("web", sized("instances: 2", 1.4, "v1"))
+				f.Dewar("job", "create", f.JobFile("rival", sized("instances: 1", 1.4, "")))
+				f.Dewar("job", "update", f.JobFile("web", sized("instances: 2, update_config: {max_failures: 1}", 3.5, "v2")))
 				time.Sleep(15 * time.Minute) // one instance has failed, and the other is in flight
 				f.expectTasks("rival", 0, "")
 
 				switch cause {
 				case "preemptor":
-					f.Dewar("job", "update", f.JobFile("rival", sized("tier: preferred", 1.9, "v2")))
+					f.Dewar("job", "update", f.JobFile("rival", sized("tier: preferred", 1.4, "v2")))
 				default:
 					f.Dewar("update", cause, web)
 				}
