@@ -1,12 +1,14 @@
 package cluster
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
 )
 
-// unplaceableInterval is how many seeds there are for each one with a history of generateUnplaceable.
+// unplaceableInterval is how many seeds there are for each one with a history of generateUnplaceable, and
+// for each one with a history of generateTolerant.
 const unplaceableInterval = 4
 
 // serviceKinds are the themes of generateUnplaceable.
@@ -74,4 +76,33 @@ func replaceSetting(settings []string, prefix, replacement string) []string {
 	}
 	others := slices.DeleteFunc(settings, func(s string) bool { return strings.HasPrefix(s, prefix) })
 	return append(others, replacement)
+}
+
+// generateTolerant returns a history in which a healthy service gets a revision that is often broken, with a
+// max_failures of up to its number of instances. The update may also scale down, resize or exclude hosts.
+func generateTolerant(seed uint64) []string {
+	g := &generator{Rand: rand.New(rand.NewPCG(seed, 3)), enabled: map[string]bool{}, jobs: map[string]jobText{}}
+	g.hosts = 1 + g.IntN(3)
+	size := 1 + g.IntN(4)
+	before := fmt.Sprint("instances: ", size)
+	after := fmt.Sprint("instances: ", 1+g.IntN(size))
+	if g.IntN(3) == 0 {
+		size = g.hosts
+		before = "instances: all"
+		after = "instances: all" + g.choose("|, constraints: {rack: r1}|, constraints: {host: host1}")
+	}
+	g.addf("cluster nodes=1 hosts=%d", g.hosts)
+	g.addf("dewar job create a {%s, service: true} %s v=1", before, g.choose("cpu=0.9|cpu=0.9|cpu=1.9"))
+	g.addf("wait 20s")
+	if g.IntN(2) == 0 {
+		g.addf("%s", g.choose(rivals))
+	}
+	g.addf("wait 20s")
+
+	settings := fmt.Sprintf("max_failures: %d, watch: 20s, start_timeout: 1m", g.IntN(size+1))
+	settings += g.choose("||, batch_size: 2|, batch_size: 4|, canary: 1, auto_promote: true|, sla_aware: true")
+	shape := g.choose("cpu=0.4|cpu=0.9|cpu=0.9|cpu=1.9|cpu=2.9|cpu=9") + g.choose("| restart=no")
+	behavior := g.choose("|ready=never|ready=never|ready=90s|exit=2s|exit=15s|exit=50s|exit=3s on=host1|sidecar=1s")
+	g.addf("dewar job update --wait --timeout 30m a {%s, service: true, update_config: {%s}} %s v=2 %s", after, settings, shape, behavior)
+	return g.lines
 }

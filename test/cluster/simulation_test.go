@@ -95,10 +95,13 @@ func TestFreshSeeds(t *testing.T) {
 // simulate runs the histories that a seed has in TestSimulation, and reports whether they pass.
 func simulate(t *testing.T, seed uint64, sent func(string)) bool {
 	passed := runSeed(t, seed, generate(seed), sent)
-	if seed%unplaceableInterval != 0 {
-		return passed
+	switch seed % unplaceableInterval {
+	case 0:
+		return runSeed(t, seed, generateUnplaceable(seed), sent) && passed
+	case 1:
+		return runSeed(t, seed, generateTolerant(seed), sent) && passed
 	}
-	return runSeed(t, seed, generateUnplaceable(seed), sent) && passed
+	return passed
 }
 
 // runSeed runs one history of a seed, and reports whether it passes.
