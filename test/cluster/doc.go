@@ -24,7 +24,7 @@
 //	the truth      Cluster.Tasks and Launches; Task.Health; Host.Volumes and Reserved
 //	processes      Task.Exit, Hang, FailLiveness, SetUnready, Flap and LoseShim
 //	hosts          Host.Crash, BeginShutdown, PowerOff, Partition, Recover, Reconnect, RenewID, OrphanTasks, Unmount, Mount, Break and Repair; Cluster.AddHost
-//	schedulers     Node.Kill, Stop, Start, Empty and HangDisk; Cluster.AddNode and Leader
+//	schedulers     Node.Kill, Stop, Start, Empty and HangDisk; Cluster.AddNode, AddFramework and Leader
 //	Mesos          Cluster.StopMaster and StartMaster; the operator API at MasterURL
 //	connections    Cluster.Net.Partition, Delay and Reset; Host.DisconnectExecutors
 //	messages       Cluster.Mesos.Calls and Events, Host.ToMaster and ToAgent; see package faults
@@ -52,8 +52,8 @@
 // A check may use a claim of the public API (observe_test.go) or of an executor if another check confirms
 // it. It allows for what the scheduler cannot know yet about the task or host concerned.
 //
-// Every fourth seed has a second history, with a revision that few hosts or none can take
-// (generate_unplaceable_test.go).
+// Half of the seeds have a second history, with a revision that few hosts or none can take, or with a
+// high max_failures (generate_unplaceable_test.go).
 //
 // TestPartitions does the same with short histories in which a rollout meets lost hosts (partitions_test.go).
 //

@@ -28,6 +28,17 @@ type Node struct {
 	resumed atomic.Pointer[chan struct{}] // closed when the disk works again; nil unless it hangs
 }
 
+// AddFramework starts a scheduler that registers as another framework, with a role of the same name. Client
+// does not know its URL.
+func (c *Cluster) AddFramework(name string) *Node {
+	n := c.newNode()
+	n.Flags[slices.Index(n.Flags, "--role")+1] = name
+	n.Flags = append(n.Flags, "--framework", name)
+	c.Nodes = append(c.Nodes, n)
+	n.Start()
+	return n
+}
+
 // AddNode starts another node. Its join list has all nodes if Config.Nodes is enough to found a
 // cluster that way, and otherwise the earlier ones.
 func (c *Cluster) AddNode() *Node {
