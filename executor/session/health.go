@@ -34,6 +34,13 @@ func firstLabels(info *mesos.TaskInfo, summary health.Summary) *mesos.Labels {
 	return withSummary(nil, summary)
 }
 
+// readinessDiffers reports whether exactly one of two statuses has a summary that is ready.
+func readinessDiffers(a, b *mesos.TaskStatus) bool {
+	first, _ := summaryOf(a)
+	second, _ := summaryOf(b)
+	return first.Ready != second.Ready
+}
+
 // urgentFields returns the fields of a status's health summary that a scheduler acts on. They
 // exclude further failures in a crash loop.
 func urgentFields(status *mesos.TaskStatus) health.Summary {

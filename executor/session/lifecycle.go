@@ -24,9 +24,10 @@ type volatileState struct {
 	shutdownDelay time.Duration
 	delaying      bool // a kill request is held back until Kill.StopAt
 
-	pendingStatus []byte        // the next status to report, or nil
-	delay         time.Duration // minimum interval between the last update and pendingStatus
-	detailUpdates int           // see maxDetailDoublings
+	pendingStatus    []byte        // the next status to report, or nil
+	delay            time.Duration // minimum interval between the last update and pendingStatus
+	detailUpdates    int           // see maxDetailDoublings
+	readinessChanges int           // reported by this process; see burstReadinessChanges
 
 	unsupervised   bool   // the task has no supervisor and will not get one
 	hostStopping   bool   // the task is rejected because the host is shutting down

@@ -1,0 +1,61 @@
+package session
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	mesos "github.com/mesos/mesos-go/api/v1/lib"
+
+	"github.com/dewarhq/dewar/internal/health"
+)
+
+// The number of earlier updates does not matter: a task may run several steps before its server.
+func TestFirstReadinessIsReportedImmediately(t *testing.T) {
+	for _, steps := range []int{0, 2 * burstUpdates} {
+		f := newFixture()
+		f.play("up,subscribed,launch t1,ordered 30s")
+		for i := range steps {
+			f.report(health.Summary{Reason: fmt.Sprint("web is waiting for step", i)})
+			f.play("wait 5s")
+			f.acknowledgeAll()
+		}
+		f.report(health.Summary{Reason: "check web/readiness has not passed yet"})
+		f.play("wait 100ms")
+
+		ready := health.Summary{Ready: true, Listed: true}
+		f.report(ready)
+		f.checkLastUpdate(t, mesos.TASK_RUNNING, ready)
+	}
+}
+
+func TestCrashAfterFirstReadinessIsReportedImmediately(t *testing.T) {
+	f := newFixture()
+	f.play("up,subscribed,launch t1,ordered 30s")
+	f.report(health.Summary{Reason: "check web/readiness has not passed yet"})
+	f.report(health.Summary{Ready: true, Listed: true})
+	f.play("wait 100ms")
+
+	crashed := health.Summary{Reason: "web is waiting for its restart", Failures: 1}
+	f.report(crashed)
+	f.checkLastUpdate(t, mesos.TASK_RUNNING, crashed)
+}
+
+func TestFlappingReadinessIsRateLimited(t *testing.T) {
+	const seconds = 10
+	f := newFixture()
+	f.play("up,subscribed,launch t1,ordered 30s")
+	var summary health.Summary
+	f.report(summary)
+	before := f.s.State().Reported
+	for range 100 * seconds {
+		f.advance(10 * time.Millisecond)
+		summary.Ready = !summary.Ready
+		f.report(summary)
+	}
+	if sent, limit := f.s.State().Reported-before, seconds+2; sent > limit {
+		t.Errorf("sent %d updates in %d seconds, want at most %d", sent, seconds, limit)
+	}
+	f.play("wait 1s")
+	f.checkLastUpdate(t, mesos.TASK_RUNNING, summary)
+}
