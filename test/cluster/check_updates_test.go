@@ -119,6 +119,12 @@ func (h *history) followUpdate(j *job, in *intent, e v1.Event, judge bool) {
 			clear(u.replaced)
 		}
 	}
+	for _, t := range e.Tasks { // "They do not count as canaries" (scheduler/placement.md)
+		isUnneeded := t.Job == j.Key && t.Message == "the instance is absent" && !u.rollingBack && !h.hasServed(j, u)
+		if isUnneeded {
+			delete(u.replaced, t.Instance)
+		}
+	}
 	var interrupted []*Task
 	for _, t := range e.Tasks {
 		stops := isUpdateStop(t) && h.stops[t.ID] == nil && !strings.HasPrefix(t.Message, "updated: replaced")

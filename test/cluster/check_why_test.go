@@ -161,7 +161,7 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 	case v1.CauseVolumeHostLost:
 		return home != nil && !h.isSteady(home, 0)
 	case v1.CauseVolumeHostFull:
-		return home != nil && (!h.hasRoom(home, j, newest.Instance, c, (*Task).isAlive) || len(h.preemptions) > 0)
+		return home != nil && (!h.hasRoom(home, j, newest.Instance, c, (*Task).isAlive) || len(h.preemptions) > 0 || h.isVacated(home))
 	case v1.CauseVolumeNotOffered:
 		return home == nil || !h.isSteady(home, 0) || len(h.alive(j.Key, newest.Instance)) > 0 || h.restored
 	}
