@@ -62,6 +62,9 @@ func TestHopelessReplacementHoldsUpNobody(t *testing.T) {
 			batch := f.fill("")
 			if cause == "size" {
 				f.Dewar("job", "update", f.JobFile("web", "service: true, instances: 2, "+taskOf("cpu: 9", "cmdline: serve")))
+				time.Sleep(time.Second)
+				f.Tasks(web)[0].Exit(1) // the update does not stop it
+				time.Sleep(time.Second)
 				f.Dewar("update", "abort", web) // an update keeps the capacity for its rollback
 			}
 			for i := 0; cause == "backoff" && i < 4; i++ {
