@@ -64,6 +64,8 @@ const (
 	// for example because its host is gone. They are not free yet: batch tasks free them one exit
 	// at a time. See earmarkGathered.
 	gatheredEarmark
+
+	numEarmarkKinds
 )
 
 // earmark is one earmark on one agent.

@@ -12,7 +12,10 @@ func TestRollbackGetsBackWhatItsUpdateTook(t *testing.T) {
 	needs.Time(t)
 	const oneBatch = "instances: 1, update_config: {batch_size: 3}"
 	three := checked("instances: 3", "1", "v1")
-	crashLast := func(f fixture) { f.Tasks(web)[1].Exit(1) }
+	crashLast := func(f fixture) {
+		launches := f.Launches(web)
+		launches[len(launches)-1].Exit(1)
+	}
 	runReleases(t, []release{
 		{name: "smaller", hosts: 4, before: checked("instances: 4", "3.5", "v1"), prepare: fixture.addRival,
 			after: restartless("instances: 4", "1", "v2 exit=150s"), status: 1, readyAtEnd: "v1 v1 v1 v1"},
