@@ -120,6 +120,9 @@ func (m *Machine) foldKillRequest(r KillRequested) {
 	}
 	m.Kill.Shutdown = m.Kill.Shutdown && r.Shutdown
 	deadline := max(past, addDuration(m.at.Boot, r.Grace))
+	if m.GraceEnd == 0 || deadline < m.GraceEnd {
+		m.GraceEnd = deadline
+	}
 	if m.StopDeadline == 0 || deadline < m.StopDeadline {
 		m.StopDeadline = deadline
 		m.shortenDeadlines()
@@ -138,10 +141,19 @@ func (m *Machine) foldCleaning(r Cleaning) {
 	m.shortenDeadlines()
 }
 
+// postponeStopDeadline adds delay to the stop deadline, as far as the grace period of a kill allows.
+func (m *Machine) postponeStopDeadline(delay task.Duration) {
+	deadline := addDuration(m.StopDeadline, delay)
+	if m.Kill != nil {
+		deadline = min(deadline, m.GraceEnd)
+	}
+	m.StopDeadline = max(m.StopDeadline, deadline)
+}
+
 // foldCleared records that the task has no processes, and therefore no orphans.
 func (m *Machine) foldCleared(r Cleared) {
-	if r.Delay > 0 && m.Kill == nil && m.StopDeadline != past {
-		m.StopDeadline = addDuration(m.StopDeadline, r.Delay)
+	if r.Delay > 0 && m.StopDeadline != past {
+		m.postponeStopDeadline(r.Delay)
 	}
 	m.Clearing = false
 	m.Empty = true

@@ -114,9 +114,13 @@ type head struct {
 	// the task is ACTIVE. Later requests can only shorten StopDeadline and clear Kill.Shutdown.
 	Kill *KillRequest `json:"kill,omitempty"`
 
+	// GraceEnd is the boot time at which the shortest grace period of all kill requests ends. It is 0
+	// without a request, and in snapshots from before version 0.11.
+	GraceEnd int64 `json:"grace_end,omitempty"`
+
 	// StopDeadline is the boot time at which the task is cleared, whatever is still running. It is
 	// the end of a kill's grace period, or of the finalization_wait that begins with CLEANING.
-	// Cleared.Delay can postpone the latter. A reboot sets it to past.
+	// Cleared.Delay can postpone it, up to GraceEnd. A reboot sets it to past.
 	//
 	// Invariant: it is 0 exactly while the task has neither left ACTIVE nor been asked to end by a
 	// kill.

@@ -154,9 +154,9 @@ type (
 
 	// Cleared records that the task has no live processes. It follows a Clearing.
 	Cleared struct {
-		// Delay is the time that was spent waiting for daemons of a task without cgroups. Unless a
-		// kill was requested, it postpones the stop deadline, so that the final processes keep their
-		// time.
+		// Delay is the time that was spent waiting for daemons of a task without cgroups. It postpones
+		// the stop deadline, so that the final processes keep their time, but never extends the grace
+		// period of a kill.
 		Delay task.Duration `json:"delay,omitempty"`
 	}
 
