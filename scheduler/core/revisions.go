@@ -107,10 +107,13 @@ func (s *State) previousComplete(j *Job) int {
 
 // RevertTarget returns the revision to which a job reverts by default, or 0 if there is none. That
 // is the current revision if an incomplete update has left instances with another configuration,
-// and otherwise the previous complete one.
+// or would have without its holds, and otherwise the previous complete one.
 func (s *State) RevertTarget(j *Job) int {
 	if j.Cron != nil || !s.RevisionResult(j, j.Revision).Complete() {
 		return s.previousComplete(j)
+	}
+	if j.hasCanceledHolds() {
+		return j.Revision
 	}
 	checked := map[int]bool{}
 	for i := range j.Size {

@@ -14,8 +14,11 @@ import (
 
 // JobState returns a one-word state for a job, and its severity. An update that needs attention
 // raises the severity, but the state still describes the instances.
-func JobState(j *core.Job, statuses []core.Status) (string, Severity) {
+func JobState(s *core.State, j *core.Job, statuses []core.Status) (string, Severity) {
 	state, level := summarizeInstances(j, statuses)
+	if s.HasHolds(j) {
+		level = max(level, SeverityWaiting)
+	}
 	if UpdateBadge(j) != "" {
 		level = max(level, SeverityChanging)
 	}

@@ -41,7 +41,7 @@ func jobSummary(s *core.State, j *core.Job, staleness store.Staleness) v1.Job {
 		Health: JobHealth(s, j, time.Now()),
 	}
 	states := InstanceStates(s, j)
-	state, severity := JobState(j, states)
+	state, severity := JobState(s, j, states)
 	summary.State = state
 	summary.NewestRevision = versionOf(j).newest
 	summary.Severity = int(severity)

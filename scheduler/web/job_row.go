@@ -11,7 +11,7 @@ import (
 
 func newJobRow(s *core.State, j *core.Job, maxSquares int) jobRow {
 	states, canaries := service.InstanceStates(s, j), s.Canaries(j)
-	state, level := service.JobState(j, states)
+	state, level := service.JobState(s, j, states)
 	row := jobRow{
 		Link: jobLink(j.Key), Kind: "batch", State: state, UpdateState: service.UpdateBadge(j), Broken: level == service.SeverityFailing,
 		Squares: squaresOf(j, states, canaries, maxSquares), Counts: formatInstanceCounts(s, j), Canaries: len(canaries),
