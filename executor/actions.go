@@ -126,10 +126,11 @@ func (e *executor) startSupervisor(ctx context.Context, req taskinfo.Request, re
 	config.Callbacks.CgroupsReady = e.registerFunc(req.Volumes)
 	e.handle = newSupervisorHandle(ctx, config, req, announcer{member, e.Announce.Early})
 	e.step(ctx, session.TaskRead{
-		Grace:         time.Duration(req.DeclaredGrace()),
-		StopTimeout:   time.Duration(req.Grace),
-		MaxRuntime:    time.Duration(req.MaxRuntime),
-		ShutdownDelay: time.Duration(req.ShutdownDelay),
+		Grace:           time.Duration(req.DeclaredGrace()),
+		StopTimeout:     time.Duration(req.Grace),
+		MaxRuntime:      time.Duration(req.MaxRuntime),
+		ShutdownDelay:   time.Duration(req.ShutdownDelay),
+		PromptReadiness: req.PromptReadiness,
 	})
 }
 

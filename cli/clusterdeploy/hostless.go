@@ -71,7 +71,7 @@ func (s *step) findHostless(status *v1.JobStatus, now time.Time) (hostless []int
 		switch {
 		case !hasWantedTask(&i), status.Stale.Affects(i.Instance), jobs.CrashLooping(&i):
 			// It is neither ready nor hostless.
-		case isServing(&i):
+		case jobs.Serves(status, &i):
 			ready++
 			if s.hasSkipped(i.Instance) && isOutdated(status, i.Instance) {
 				hostless = append(hostless, i.Instance)

@@ -64,7 +64,7 @@ type verdict struct {
 
 	failure string        // why the service has failed, or ""
 	overdue bool          // an instance has missed start_timeout
-	recheck time.Duration // until the last watch ends; 0 if none is running
+	recheck time.Duration // until Progress.Recheck, or else until the last watch ends; 0 if there is neither
 	notice  string        // when a crash loop makes its next attempt; set once for each instance
 }
 
@@ -127,7 +127,7 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 			v.notice = cmp.Or(v.notice, r.awaitAttempt(i, a, now))
 		case slices.Contains(r.ignored, n):
 			v.Wanted--
-			if isServing(i) {
+			if jobs.Serves(status, i) {
 				unproven++
 			}
 		case i.Task.Status == v1.TaskKilling && age < maxStopTime: // its successor cannot start yet
@@ -135,7 +135,7 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 		case awaitsHost && r.spec.Everywhere && age < surplusLifetime:
 			surplus++
 			a.hostless = age >= minHostAbsence
-		case !isServing(i):
+		case !jobs.Serves(status, i):
 			// It is not among v.Reached.
 		case isOutdated(status, n):
 			unproven++
@@ -154,6 +154,7 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 	if v.recheck > 0 {
 		v.Summary += fmt.Sprintf("; must stay ready for %s (watch)", config.Watch)
 	}
+	v.recheck = cmp.Or(v.Progress.Recheck, v.recheck)
 	awaitsRemoval := v.Reached > 0 && v.Reached+surplus == v.Wanted
 	isLate := now.Sub(r.start)-watch >= time.Duration(config.StartTimeout)
 	v.overdue = isLate && !v.Done() && !awaitsRemoval
@@ -162,9 +163,6 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 
 // hasWantedTask reports whether an instance is meant to run, and has a task.
 func hasWantedTask(i *v1.Instance) bool { return i.Wanted == v1.InstanceRunning && i.Task != nil }
-
-// isServing reports whether the newest task of an instance is ready, or the one that it is replacing.
-func isServing(i *v1.Instance) bool { return jobs.Ready(i.Task) || jobs.Ready(i.Older) }
 
 // isOutdated reports whether an instance runs another configuration than the job's.
 func isOutdated(status *v1.JobStatus, instance int) bool {
@@ -272,7 +270,7 @@ func remainingStartTime(status *v1.JobStatus, ignored []int, startTimeout time.D
 		case !hasWantedTask(&i), slices.Contains(ignored, i.Instance):
 		case jobs.CrashLooping(&i):
 			return 0
-		case !isServing(&i):
+		case !jobs.Serves(status, &i):
 			remaining = max(remaining, startTimeout-statusAge(status, i.Task, now))
 		}
 	}

@@ -251,7 +251,7 @@ func (o *ChangeOptions) waitForJob(ctx context.Context, w *Watcher, t Target, go
 			rollout = status.Rolling
 			restartTimeout(watchPeriod(ctx, w.client, t.Key))
 		}
-		return p.Done() || p.CrashLoop != "" || p.RestartFailure != "", 0, nil
+		return p.Done() || p.CrashLoop != "" || p.RestartFailure != "", p.Recheck, nil
 	})
 	if client.IsNotFound(err) && goal == jobs.Terminated {
 		return p, nil // it was removed, or was killed before it had a task

@@ -19,11 +19,11 @@
 //   - Updates are sent in order, one call at a time. The next is sent when the agent has
 //     accepted the previous one, without waiting for its acknowledgment. If an update is
 //     resent, so are all later ones, but not before they are due themselves.
-//   - The first three changes of state or health are reported immediately, and so are the
-//     task's first readiness and its first loss. After that, and for less important changes,
-//     there is at most one update per second, always with the latest status, and none while the
-//     agent is unreachable or acknowledges nothing. A terminal state is never delayed, and
-//     nothing follows it.
+//   - The first three changes of state or health are reported immediately, and on request
+//     so are the task's first readiness and its first loss. After that, and for less important
+//     changes, there is at most one update per second, always with the latest status, and none
+//     while the agent is unreachable or acknowledges nothing. A terminal state is never delayed,
+//     and nothing follows it.
 //   - TASK_STARTING after TASK_RUNNING is reported as TASK_RUNNING.
 //   - An update that the agent rejects as a bad request is resent without its details. If it is
 //     rejected again, it is dropped, because it would block later updates.

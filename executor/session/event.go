@@ -38,7 +38,8 @@ type (
 		StopTimeout time.Duration // for health.GraceStopTimeout
 		MaxRuntime  time.Duration // max_completion_time; 0: no limit
 
-		ShutdownDelay time.Duration // before Grace starts
+		ShutdownDelay   time.Duration // before Grace starts
+		PromptReadiness bool          // see task.Assignment
 	}
 
 	// TaskInvalid means that the task cannot be run.

@@ -88,6 +88,7 @@ func TestCrashLoopIsReportedPromptlyAndThenRarely(t *testing.T) {
 	g.report(health.Summary{Ready: true, Listed: true})
 	looping := health.Summary{CrashLoop: "web", Failures: 3}
 	g.report(looping)
+	g.play("wait 1s")
 	g.checkLastUpdate(t, mesos.TASK_RUNNING, looping)
 
 	before := g.s.State().Reported

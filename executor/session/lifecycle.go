@@ -27,6 +27,7 @@ type volatileState struct {
 	pendingStatus    []byte        // the next status to report, or nil
 	delay            time.Duration // minimum interval between the last update and pendingStatus
 	detailUpdates    int           // see maxDetailDoublings
+	promptReadiness  bool          // the launch has requested burstReadinessChanges
 	readinessChanges int           // reported by this process; see burstReadinessChanges
 
 	unsupervised   bool   // the task has no supervisor and will not get one
@@ -53,6 +54,7 @@ func (e TaskRead) apply(s *Session) {
 	s.stopTimeout = min(e.StopTimeout, maxDuration)
 	s.maxRuntime = min(e.MaxRuntime, maxDuration)
 	s.shutdownDelay = min(e.ShutdownDelay, maxDuration)
+	s.promptReadiness = e.PromptReadiness
 	s.forwardKill()
 }
 

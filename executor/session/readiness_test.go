@@ -10,11 +10,28 @@ import (
 	"github.com/dewarhq/dewar/internal/health"
 )
 
+// launchPrompt returns a session whose task has requested prompt reports of readiness.
+func launchPrompt() *fixture {
+	f := newFixture()
+	f.play("up,subscribed,launch t1")
+	f.step(TaskRead{Grace: 30 * time.Second, PromptReadiness: true})
+	return f
+}
+
+func TestBriefReadinessIsHiddenByDefault(t *testing.T) {
+	f := newFixture()
+	f.play("up,subscribed,launch t1,ordered 30s")
+	starting := health.Summary{Reason: "check web/readiness has not passed yet"}
+	f.report(starting)
+	f.report(health.Summary{Ready: true, Listed: true})
+	f.play("wait 900ms")
+	f.checkLastUpdate(t, mesos.TASK_RUNNING, starting)
+}
+
 // The number of earlier updates does not matter: a task may run several steps before its server.
 func TestFirstReadinessIsReportedImmediately(t *testing.T) {
 	for _, steps := range []int{0, 2 * burstUpdates} {
-		f := newFixture()
-		f.play("up,subscribed,launch t1,ordered 30s")
+		f := launchPrompt()
 		for i := range steps {
 			f.report(health.Summary{Reason: fmt.Sprint("web is waiting for step", i)})
 			f.play("wait 5s")
@@ -30,8 +47,7 @@ func TestFirstReadinessIsReportedImmediately(t *testing.T) {
 }
 
 func TestCrashAfterFirstReadinessIsReportedImmediately(t *testing.T) {
-	f := newFixture()
-	f.play("up,subscribed,launch t1,ordered 30s")
+	f := launchPrompt()
 	f.report(health.Summary{Reason: "check web/readiness has not passed yet"})
 	f.report(health.Summary{Ready: true, Listed: true})
 	f.play("wait 100ms")
@@ -43,8 +59,7 @@ func TestCrashAfterFirstReadinessIsReportedImmediately(t *testing.T) {
 
 func TestFlappingReadinessIsRateLimited(t *testing.T) {
 	const seconds = 10
-	f := newFixture()
-	f.play("up,subscribed,launch t1,ordered 30s")
+	f := launchPrompt()
 	var summary health.Summary
 	f.report(summary)
 	before := f.s.State().Reported

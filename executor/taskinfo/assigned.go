@@ -33,6 +33,7 @@ func (r *reader) readAssignment() (err error) {
 	l.Service = a.Service
 	l.RestartBudgetTimeout = a.RestartBudgetTimeout
 	r.req.ShutdownDelay = max(0, a.ShutdownDelay)
+	r.req.PromptReadiness = a.PromptReadiness
 	r.identities = a.Volumes
 	assigned := map[string]int{}
 	maps.Copy(assigned, a.Ports)

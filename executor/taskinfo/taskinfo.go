@@ -43,7 +43,8 @@ type Request struct {
 	Check      *mesos.CheckInfo // the check whose results the framework receives, or nil
 	Plain      bool             // a plain command, not a Dewar task
 
-	ShutdownDelay task.Duration // between a KILL without a kill policy and the stop of the task
+	ShutdownDelay   task.Duration // between a KILL without a kill policy and the stop of the task
+	PromptReadiness bool          // see task.Assignment
 
 	// Volumes are the persistent volumes. The agent puts them into the task's directory, and the
 	// task expects them in its sandbox.

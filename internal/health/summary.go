@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"time"
 )
 
 // Label is the key of the status update label whose value is an encoded Summary.
@@ -15,6 +16,10 @@ const NotAppliedLabel = "dewar.not_applied"
 
 // ReportRequest is the framework message that makes an executor repeat its latest status update.
 const ReportRequest = `{"dewar.report":true}`
+
+// MinRun is how long a task must have been RUNNING before its readiness is relied on, because a server
+// can pass its readiness check and crash a moment later.
+const MinRun = time.Second
 
 const (
 	// maxTextBytes bounds each text field of a Summary.

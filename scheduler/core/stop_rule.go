@@ -130,7 +130,7 @@ type instanceCounts struct {
 	hosts hostCounts
 
 	// ready is the number of mature instances, and listed that of listed ones. Neither counts
-	// unreported tasks.
+	// unreported or fresh tasks.
 	ready int
 
 	listed int
@@ -324,7 +324,7 @@ func (r *stopRule) hostsOf(job *Job) hostCounts {
 
 // levelOf returns the serviceLevel with which a task counts.
 func (r *stopRule) levelOf(t *Task) serviceLevel {
-	if r.unreported[t.ID] {
+	if r.unreported[t.ID] || r.state.isFresh(t, r.now) {
 		return levelDown
 	}
 	return t.level()
@@ -355,7 +355,7 @@ func (r *stopRule) isReadyFor(slot Slot, duration time.Duration) bool {
 }
 
 // countsOf returns the counts of a job. Its cost depends on the size of the job only if the policy has
-// a duration, with stopped instances or instances: all, during a rollback, or
+// a duration, with checks, stopped instances or instances: all, during a rollback, or
 // while the master has not reported all tasks.
 func (r *stopRule) countsOf(key Key) *instanceCounts {
 	if counts := r.counts[key]; counts != nil {
@@ -367,7 +367,7 @@ func (r *stopRule) countsOf(key Key) *instanceCounts {
 	counts := &instanceCounts{wanted: index.wanted, ready: index.atLevel[levelReady], listed: s.servingCount(key)}
 	counts.size = r.sizeOf(job, counts.wanted)
 	counts.hosts = r.hostsOf(job)
-	if job.sla().Duration > 0 || s.rollingBack(key) || len(r.unreported) > 0 {
+	if job.sla().Duration > 0 || s.rollingBack(key) || len(r.unreported) > 0 || s.mayHaveFreshTasks(job) {
 		counts.ready = 0
 		for i := range job.Size {
 			slot := Slot{key, i}
@@ -471,14 +471,14 @@ func (r *stopRule) objection(t *Task, purpose stopPurpose) string {
 // nextChange returns when the rule may allow more for a job although no task changes, or zero.
 func (r *stopRule) nextChange(job *Job) (next time.Time) {
 	duration := time.Duration(job.sla().Duration)
-	if duration == 0 && !job.hasExplicitSLA() {
+	if duration == 0 && !job.hasExplicitSLA() && !r.state.mayHaveFreshTasks(job) {
 		return time.Time{}
 	}
 	for t := range r.state.ActiveTasks(job.Key) {
 		if at := r.recoveryDeadline(t); at.After(r.now) {
 			next = firstDeadline(next, at)
 		}
-		for _, at := range [...]time.Time{t.Since().Add(duration), t.Ran.Add(duration)} {
+		for _, at := range [...]time.Time{t.Since().Add(duration), t.Ran.Add(duration), r.state.freshUntil(t)} {
 			if t.Listed() && at.After(r.now) {
 				next = firstDeadline(next, at)
 			}

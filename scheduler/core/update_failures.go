@@ -92,10 +92,10 @@ func (s *State) runsNewVersion(t *Task) bool {
 	return inst.Task == t.ID && t.Number >= inst.First && t.KillReason == ""
 }
 
-// watchBegan reports whether a task has ever been ready. A task without checks is watched from
-// its start, even if its first failure came before its first status update.
-func (s *State) watchBegan(t *Task) bool {
-	return !s.Config(t).hasChecks() || t.wasReady()
+// watchBegan reports whether a task has ever been ready, other than while it was fresh. A task
+// without checks is watched from its start, even if its first failure came before its first status update.
+func (ap *applier) watchBegan(t *Task) bool {
+	return !ap.Config(t).hasChecks() || ap.wasReadyAfterMinRun(t, ap.now)
 }
 
 func (t *Task) wasReady() bool {

@@ -142,7 +142,12 @@ func (e *executorLoop) readTask() session.Event {
 	e.apply(machine.Created{ID: t.ID, Name: r.Launch.Task.Name, Format: 1})
 	e.apply(machine.Attached{Pid: 1, BootID: "boot"})
 	e.claimVolumes()
-	return session.TaskRead{Grace: time.Duration(r.DeclaredGrace()), StopTimeout: time.Duration(r.Grace), ShutdownDelay: time.Duration(r.ShutdownDelay)}
+	return session.TaskRead{
+		Grace:           time.Duration(r.DeclaredGrace()),
+		StopTimeout:     time.Duration(r.Grace),
+		ShutdownDelay:   time.Duration(r.ShutdownDelay),
+		PromptReadiness: r.PromptReadiness,
+	}
 }
 
 // supervise lets the processes and the supervisor act, and tells the session about a new status.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
@@ -31,6 +32,9 @@ type Progress struct {
 	Rollout         string // describes an update or restart, if only that keeps the job from the goal
 	CrashLoop       string // with goal Settled or Serving, describes a crash-looping service instance
 	RestartFailure  string // with goal Restarted, why the restart has ended early
+
+	// Recheck is the time after which more instances may have reached the goal without an event, or 0.
+	Recheck time.Duration
 
 	Lost   []v1.Task // with goal Terminated, the tasks whose exit no host has confirmed
 	Killed []v1.Task // with goal Terminated, the tasks that were stopped
@@ -87,7 +91,8 @@ func ComputeProgress(j *v1.JobStatus, goal Goal, only []int) Progress {
 		case j.Service && p.RestartFailure != "": // a task that still serves was not restarted
 			reached = Ready(i.Task) && !slices.Contains(j.RestartFailure.Remaining, i.Instance)
 		case j.Service:
-			reached = Ready(i.Task) || Ready(i.Older)
+			reached = Serves(j, &i)
+			p.Recheck = max(p.Recheck, remainingMinRun(j, i.Task))
 		}
 		if i.Wanted == v1.InstanceStopped {
 			stopped++
