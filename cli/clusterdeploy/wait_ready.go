@@ -44,8 +44,9 @@ func (d *deployment) waitWhileStarting(ctx context.Context, steps []*step) error
 				s.deferredWait = remainingStartTime(status, nil, timeout, now)
 				return true, 0, nil
 			}
-			display.Update(0, s.Job, delay.AddTo(ctx, d.client, status, jobs.ComputeProgress(status, jobs.Serving, nil)))
-			return false, 0, nil
+			progress := jobs.ComputeProgress(status, jobs.Serving, nil)
+			display.Update(0, s.Job, delay.AddTo(ctx, d.client, status, progress))
+			return false, progress.Recheck, nil
 		})
 		if err != nil {
 			return err

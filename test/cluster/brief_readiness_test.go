@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -99,6 +100,25 @@ func TestDrainDoesNotRelyOnFirstSecond(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRestartBudgetDoesNotRelyOnFirstSecond(t *testing.T) {
+	const checks = "checks: [{role: readiness, interval: 100ms, timeout: 100ms, tcp: {port: http}}, " +
+		"{name: alive, interval: 1s, initial_interval: 0s, tcp: {port: http}}]"
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+		process := "cmdline: 'serve {{ports.http}} ready=400ms', " + checks
+		old := f.awaitRunning(f.create("web", "restart_budget: {max_unavailable: 1}, "+serviceOf(3, process)), 3)
+		time.Sleep(time.Minute)
+		for _, task := range old {
+			task.FailLiveness()
+		}
+		f.awaitAge(3, 700*time.Millisecond).Exit(1)
+		time.Sleep(100 * time.Millisecond)
+		kept := slices.DeleteFunc(old, func(task *cluster.Task) bool { return !task.Health().Listed })
+		if len(kept) != 2 {
+			f.Errorf("the old tasks %v still serve, want 2", kept)
+		}
+	})
 }
 
 func TestRestartCatchesCrashInFirstSecond(t *testing.T) {
