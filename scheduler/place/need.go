@@ -30,7 +30,7 @@ type Need struct {
 	Avoid map[string]string
 
 	// Earmarked returns the needs of the other tasks for which this task must leave resources and
-	// fixed ports free on an agent. It may be nil.
+	// fixed ports free on an agent. The result is valid until the next call. Earmarked may be nil.
 	Earmarked func(agent string) []*Need
 
 	// Penalty ranks agents, by ID, that this task should not use: an agent is used only if the

@@ -36,10 +36,15 @@ type search struct {
 	penalty     func(agent string) int
 	maxPenalty  int // agents with a higher penalty are skipped
 	nextPenalty int // the lowest penalty of a skipped agent that fits; 0 if there was none
+
+	// exhausted lists the buckets of the sample in which this run has found nothing. Draws overlap, and
+	// the second phase would search them once more.
+	exhausted []*bucket
 }
 
 // run searches for a capacity. If it finds none, it has examined every capacity that fits.
 func (s *search) run() {
+	s.exhausted = nil
 	if s.agent != "" {
 		if a := s.pool.agents[s.agent]; a != nil {
 			s.searchAgent(a)
@@ -161,6 +166,9 @@ func (s *search) searchSample(classes []*class) (exhaustive bool) {
 			break
 		}
 		s.searchBucket(c.bucket, c.siblings)
+		if s.capacity == nil {
+			s.exhausted = append(s.exhausted, c.bucket)
+		}
 	}
 	s.pool.sampleBuf = candidates
 	return exhaustive
@@ -189,6 +197,9 @@ func (s *search) walk(c *class, order branchOrder, visit func(*bucket) (done boo
 
 // searchBucket searches a bucket for a better capacity, roughly in order of free resources.
 func (s *search) searchBucket(b *bucket, siblings int) {
+	if slices.Contains(s.exhausted, b) {
+		return
+	}
 	order := s.request.estimator.preferLarger
 	if s.request.need.Pack {
 		order = inOrder
