@@ -173,7 +173,13 @@ func removeCgroups(t *testing.T, dir string) {
 			continue // it had none, or its directory has gone meanwhile
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		if err := cgroup.Open(g.Location).Remove(ctx); err != nil {
+		tree := cgroup.Open(g.Location)
+		err = tree.Remove(ctx)
+		for err != nil && ctx.Err() == nil { // a killed process may still be exiting
+			time.Sleep(10 * time.Millisecond)
+			err = tree.Remove(ctx)
+		}
+		if err != nil {
 			t.Error(err)
 		}
 		cancel()
