@@ -79,10 +79,24 @@ func describeFinishedRelease(v *taskdir.View, s Status, now time.Time) string {
 	if reason := v.State.Kill.Reason; reason != "" {
 		description = reason + FinalFailureSuffix(&v.State)
 	}
-	for _, f := range failingProcesses(s.Processes, time.Unix(0, v.State.Kill.At.Wall)) {
+	for _, f := range failingAtKill(s.Processes, time.Unix(0, v.State.Kill.At.Wall)) {
 		description += "; " + f.String() + s.lastOutput(f.Process)
 	}
 	return description
+}
+
+// failingAtKill returns the processes that were failing when their task was killed. A killed run ends
+// a streak of failures, so the runs that this kill has ended are treated as still running.
+func failingAtKill(processes []machine.ProcessState, killed time.Time) []FailingProcess {
+	processes = slices.Clone(processes)
+	for i := range processes {
+		p := &processes[i]
+		p.History = slices.Clone(p.History)
+		if run := LastExitedRun(p); run != nil && run.State == machine.RunKilled && run.Ended.Wall >= killed.UnixNano() {
+			run.State = machine.Running
+		}
+	}
+	return failingProcesses(processes, killed)
 }
 
 // HistoryHeader holds the column headers of a history. The first column marks the active tasks.
