@@ -128,7 +128,9 @@ func (f *follower) logStatus(level slog.Level, t *core.Task) {
 		f.lastCause = reword(message)
 	}
 	cause := f.lastCause
-	if t.Status == core.TaskPartitioned { // alone, Mesos' "health check timed out" would seem to be about the task
+	// Alone, Mesos' "health check timed out" would seem to be about the task. A step without a reason
+	// is the scheduler's own conclusion.
+	if t.Status == core.TaskPartitioned && step.Reason != "" {
 		cause = withDetail("the Mesos master cannot reach the agent", cause)
 	}
 	detail := cause

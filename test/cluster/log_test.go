@@ -153,6 +153,20 @@ func TestLogOfUnreachableTask(t *testing.T) {
 	})
 }
 
+// A restarted master is silent about a dead host, so the log must not quote it.
+func TestLogOfUnconfirmedTask(t *testing.T) {
+	run(t, jsonLog(cluster.Config{Hosts: 1}), func(f fixture) {
+		f.create("web", serviceOf(1, "cmdline: serve")+", partition_policy: {reschedule: false}")
+		f.StopMaster()
+		f.Hosts[0].Crash()
+		f.StartMaster()
+		time.Sleep(time.Minute)
+		log := f.newLogReader()
+		time.Sleep(3 * time.Minute)
+		log.expect("WARN www/prod/web/0 PARTITIONED on host1: the Mesos master has not confirmed the task*")
+	})
+}
+
 // An agent without tasks is known only from its offers, and a host may return with another agent.
 func TestLogOfIdleAgent(t *testing.T) {
 	run(t, jsonLog(cluster.Config{Hosts: 1}), func(f fixture) {
