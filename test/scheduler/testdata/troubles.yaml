@@ -43,9 +43,22 @@ jobs:
         - name: web
           after: [migrate, collect-static, {process: redis, when: started}]
           cmdline: "exec sleep 1000 # {{ports.http}}"
-          checks: # the executor reports only the first of those that fail
-            - {name: database, role: readiness, shell: "echo db1:5432 refused the connection; exit 1", interval: 500ms, timeout: 1m, initial_interval: 0s}
-            - {name: queue, role: readiness, shell: "echo secret of a check; exit 1", interval: 500ms, timeout: 1m, initial_interval: 0s}
+          checks: # the executor reports only the first to fail, so queue waits for the second probe of database
+            - name: database
+              role: readiness
+              shell: echo >>probes; echo db1:5432 refused the connection; exit 1
+              interval: 500ms
+              timeout: 1m
+              initial_interval: 0s
+            - name: queue
+              role: readiness
+              shell: |
+                touch probes
+                until [ "$(wc -l <probes)" -ge 2 ]; do sleep 0.1; done
+                echo secret of a check; exit 1
+              interval: 500ms
+              timeout: 1m
+              initial_interval: 0s
         - {name: worker, after: [migrate], cmdline: exec sleep 1000}
         - {name: warm-cache, after: [{process: web, when: healthy}], cmdline: "true"}
         - {name: nginx, after: [warm-cache], cmdline: exec sleep 1000}
