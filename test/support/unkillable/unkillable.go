@@ -14,6 +14,10 @@ import (
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
+// fsType is a type that GNU df ignores. Other tests run df meanwhile. It would hang on this file system,
+// and WaitForRequest would mistake its request for that of the test's process.
+const fsType = "fuse.portal"
+
 // FS is a mounted, unresponsive file system.
 type FS struct {
 	Dir    string
@@ -30,7 +34,7 @@ func Mount(t testing.TB) FS {
 	}
 	fs := FS{t.TempDir(), os.NewFile(uintptr(fd), "/dev/fuse")}
 	options := fmt.Sprintf("fd=%d,rootmode=40000,user_id=0,group_id=0", fd)
-	if err := unix.Mount("mute", fs.Dir, "fuse.mute", unix.MS_NOSUID|unix.MS_NODEV, options); err != nil {
+	if err := unix.Mount("mute", fs.Dir, fsType, unix.MS_NOSUID|unix.MS_NODEV, options); err != nil {
 		t.Skipf("%sa FUSE mount: %v", needs.Prefix, err)
 	}
 	t.Cleanup(func() {
