@@ -13,16 +13,4 @@
 #   reworded   which sentence for people has changed
 #   corrected  why the release's result was wrong
 
-"e3f16e1":
-  - test: test/scheduler TestBrowserShowsProcessesAndChecks
-    match: 'timed out waiting for .*"#instance".*"connect to the observer"'
-    reworded: the page of an instance reports an unreachable observer once, in the box of the log, and a check's error once, in the banner
-  - test: test TestPages/README.md
-    match: '\$ dewar why shop web\s+output mismatch(?s:.*)check web/liveness was unhealthy'
-    reworded: a check that has stopped a server which is healthy again "was unhealthy", and the server was stopped "after running for" a time
-  - test: test TestPages/health-checks.md
-    match: '\$ dewar why shop web\s+output mismatch(?s:.*)check web/liveness was unhealthy'
-    reworded: the same sentence as in the README
-  - test: test/scheduler TestJobWhyThroughObserver
-    match: 'timed out waiting for .*were ready when they last reported'
-    reworded: the first line of job why says that a host has found a problem, and "were ready when they last reported" only for a stale status
+"8eb626d": []
