@@ -12,7 +12,6 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 	"github.com/mesos/mesos-go/api/v1/lib/executor"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/supervisor/machine"
 )
 
@@ -38,139 +37,10 @@ func newFixture() *fixture {
 	return g
 }
 
-// commands are the events of a session. Missing arguments are empty.
-var commands = map[string]func(g *fixture, args []string) Event{
-	"up": func(g *fixture, a []string) Event {
-		g.rules.Checkpoint = a[0] != "nocheckpoint"
-		return g.restart()
-	},
-	"crash":  func(g *fixture, _ []string) Event { return g.restart() },
-	"reboot": func(g *fixture, _ []string) Event { g.boot += "'"; g.at.Boot = int64(time.Second); return g.restart() },
-	"wait":   func(g *fixture, a []string) Event { g.advance(duration(a[0])); return Tick{} },
-	"due": func(g *fixture, _ []string) Event {
-		at := g.s.Deadline()
-		if at == 0 {
-			panic("nothing is ever due")
-		}
-		g.advance(time.Duration(at - g.at.Boot))
-		return Tick{}
-	},
-	"tick":     func(*fixture, []string) Event { return Tick{} },
-	"accepted": func(g *fixture, _ []string) Event { return SendResult{UUID: g.takeInFlight(), Status: 202} },
-	"refused": func(g *fixture, a []string) Event {
-		status, _ := strconv.Atoi(a[0])
-		return SendResult{UUID: g.takeInFlight(), Status: status, Error: "HTTP " + a[0]}
-	},
-	"ack": func(g *fixture, a []string) Event {
-		n, _ := strconv.Atoi(a[0])
-		return received(executor.Event{Type: executor.Event_ACKNOWLEDGED, Acknowledged: &executor.Event_Acknowledged{UUID: append(make([]byte, 15), byte(n))}})
-	},
-	"cut": func(_ *fixture, a []string) Event {
-		return Disconnected{Reason: "the stream has ended", RetryAfter: duration(a[0])}
-	},
-	"unknown": func(*fixture, []string) Event {
-		return Disconnected{Status: badRequest, Reason: "Framework cannot be found"}
-	},
-	"subscribed": func(_ *fixture, a []string) Event { // "killing": the framework supports TASK_KILLING
-		var framework mesos.FrameworkInfo
-		if a[0] == "killing" {
-			framework.Capabilities = []mesos.FrameworkInfo_Capability{{Type: mesos.FrameworkInfo_Capability_TASK_KILLING_STATE}}
-		}
-		return received(executor.Event{Type: executor.Event_SUBSCRIBED, Subscribed: &executor.Event_Subscribed{
-			FrameworkInfo: framework, AgentInfo: mesos.AgentInfo{ID: &mesos.AgentID{Value: "a1"}, Hostname: "host"}, ContainerID: &mesos.ContainerID{Value: "c1"}}})
-	},
-	"launch": func(_ *fixture, a []string) Event {
-		return received(executor.Event{Type: executor.Event_LAUNCH, Launch: &executor.Event_Launch{Task: info(a[0])}})
-	},
-	"group": func(_ *fixture, a []string) Event {
-		var group mesos.TaskGroupInfo
-		for _, id := range a {
-			if id != "" {
-				group.Tasks = append(group.Tasks, info(id))
-			}
-		}
-		return received(executor.Event{Type: executor.Event_LAUNCH_GROUP, LaunchGroup: &executor.Event_LaunchGroup{TaskGroup: group}})
-	},
-	"kill": func(_ *fixture, a []string) Event {
-		k := executor.Event_Kill{TaskID: mesos.TaskID{Value: a[0]}}
-		if a[1] != "" {
-			k.KillPolicy = &mesos.KillPolicy{GracePeriod: &mesos.DurationInfo{Nanoseconds: int64(duration(a[1]))}}
-		}
-		return received(executor.Event{Type: executor.Event_KILL, Kill: &k})
-	},
-	"shutdown": func(*fixture, []string) Event { return received(executor.Event{Type: executor.Event_SHUTDOWN}) },
-	"message": func(*fixture, []string) Event {
-		return received(executor.Event{Type: executor.Event_MESSAGE, Message: &executor.Event_Message{Data: []byte("hello")}})
-	},
-	"grant": func(_ *fixture, a []string) Event {
-		data := health.RestartReply{Task: a[0], Request: 7, GrantUntilAge: time.Second}.Encode()
-		return received(executor.Event{Type: executor.Event_MESSAGE, Message: &executor.Event_Message{Data: data}})
-	},
-	"stop": func(_ *fixture, a []string) Event { // TASK REASON [GRACE [skip]]
-		r := health.StopRequest{Task: a[0], Reason: a[1], Grace: health.StopGrace(strings.TrimPrefix(a[2], "declared")), SkipDelay: a[3] == "skip"}
-		return received(executor.Event{Type: executor.Event_MESSAGE, Message: &executor.Event_Message{Data: r.Encode()}})
-	},
-	"error": func(*fixture, []string) Event {
-		return received(executor.Event{Type: executor.Event_ERROR, Error: &executor.Event_Error{Message: "an invalid call"}})
-	},
-	"garbage": func(*fixture, []string) Event { return received(executor.Event{Type: executor.Event_LAUNCH}) },
-	"adopted": func(_ *fixture, a []string) Event { return Adopted{Task: a[0]} },
-	"ordered": func(_ *fixture, a []string) Event {
-		return TaskRead{Grace: duration(a[0]), MaxRuntime: duration(a[1]), ShutdownDelay: duration(a[2]), StopTimeout: duration(a[3])}
-	},
-	"pulling": func(_ *fixture, a []string) Event { return PullStarted{MaxRuntime: duration(a[0])} },
-	"invalid": func(_ *fixture, a []string) Event {
-		return TaskInvalid{Message: strings.TrimSpace(strings.Join(a, " "))}
-	},
-	"broken": func(_ *fixture, a []string) Event {
-		return TaskInvalid{Message: "No space left on device.", HostFault: true}
-	},
-	"asked": func(*fixture, []string) Event { return ShutdownRequested{} },
-	"stands": func(_ *fixture, a []string) Event {
-		return StatusChanged{Status: status(a)}
-	},
-	"over": func(_ *fixture, a []string) Event {
-		if a[0] == "" {
-			return StatusChanged{Done: true}
-		}
-		return StatusChanged{Status: status(a), Done: true}
-	},
-	"damage": func(*fixture, []string) Event { return StatusChanged{Corruption: "the journal is damaged"} },
-	"stumbled": func(g *fixture, a []string) Event { // some time after the last event
-		g.advance(duration(a[0]))
-		return SupervisorExited{Message: "No shim answers."}
-	},
-	"shimlost": func(*fixture, []string) Event { return SupervisorExited{Message: "The shim has died.", Gone: true} },
-}
-
 func received(e executor.Event) Event { return Received{&e} }
 
 func info(id string) mesos.TaskInfo {
 	return mesos.TaskInfo{Name: id, TaskID: mesos.TaskID{Value: id}, AgentID: mesos.AgentID{Value: "a1"}}
-}
-
-func status(a []string) mesos.TaskStatus {
-	state := mesos.TaskState(mesos.TaskState_value["TASK_"+a[0]])
-	s := mesos.TaskStatus{State: &state}
-	for _, word := range a[1:] {
-		switch word {
-		case "":
-		case "sick", "well":
-			healthy := word == "well"
-			s.Healthy = &healthy
-		default:
-			s.Message = &word
-		}
-	}
-	return s
-}
-
-func duration(text string) time.Duration {
-	d, err := time.ParseDuration(text)
-	if err != nil && text != "" {
-		panic(err)
-	}
-	return d
 }
 
 func (f *fixture) advance(d time.Duration) {
@@ -198,12 +68,7 @@ func (f *fixture) takeInFlight() []byte {
 
 // command runs one command, and returns the session's output.
 func (f *fixture) command(line string) string {
-	args := strings.Fields(line)
-	c, known := commands[args[0]]
-	if !known {
-		panic("there is no command " + args[0])
-	}
-	return f.step(c(f, append(args[1:], "", "", "")))
+	return f.step(f.event(language.MustParse(line)))
 }
 
 func (f *fixture) step(e Event) string {

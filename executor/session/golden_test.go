@@ -21,23 +21,23 @@ import (
 const golden = "testdata/golden/1"
 
 // goldenScript has the events of the golden session, with a snapshot in the middle.
-const goldenScript = `up
-subscribed killing
+const goldenScript = `started
+subscribed killing-capability
 launch t1
-ordered 30s
+task-read grace=30s
 accepted
 ack 1
-stands RUNNING well
+status RUNNING healthy
 accepted
-cut
+disconnected
 launch t2
-kill t1 5s
+kill t1 grace=5s
 compact
-up
+started
 subscribed
 ack 2
-stands KILLED stopped
-damage`
+status KILLED message=stopped
+journal-corrupt`
 
 func TestGolden(t *testing.T) {
 	g := newFixture()

@@ -45,7 +45,7 @@ func (f *fixture) checkLastUpdate(t *testing.T, state mesos.TaskState, want heal
 
 func TestSessionUpdatesHaveSummary(t *testing.T) {
 	g := newFixture()
-	g.play("up,subscribed killing,launch t1,ordered 30s")
+	g.play("started,subscribed killing-capability,launch t1,task-read grace=30s")
 	g.checkLastUpdate(t, mesos.TASK_STARTING, health.Starting())
 
 	ready := health.Summary{Ready: true, Listed: true, Restarts: 1, Failures: 1}
@@ -55,17 +55,17 @@ func TestSessionUpdatesHaveSummary(t *testing.T) {
 	g.play("wait 10s")
 	g.checkLastUpdate(t, mesos.TASK_KILLING, health.Summary{Stopping: true, Reason: "the task is being stopped", Restarts: 1, Failures: 1})
 
-	g.play("shimlost")
+	g.play("shim-lost")
 	g.checkLastUpdate(t, mesos.TASK_LOST, health.Summary{HostFault: true, Reason: "the task has ended", Restarts: 1, Failures: 1})
 }
 
 func TestPlainCommandHasNoSummary(t *testing.T) {
 	g := newFixture()
-	g.play("up,subscribed")
+	g.play("started,subscribed")
 	plain := info("t1")
 	plain.Command = &mesos.CommandInfo{}
 	g.step(received(executor.Event{Type: executor.Event_LAUNCH, Launch: &executor.Event_Launch{Task: plain}}))
-	g.play("shimlost")
+	g.play("shim-lost")
 	for _, u := range g.s.State().Updates {
 		if status := g.s.wireStatus(&u); status.Labels != nil {
 			t.Errorf("%s has the labels %v", status.GetState(), status.Labels)
@@ -76,7 +76,7 @@ func TestPlainCommandHasNoSummary(t *testing.T) {
 func TestFailedPullReportsHostFault(t *testing.T) {
 	for _, hostFault := range []bool{false, true} {
 		g := newFixture()
-		g.play("up,subscribed,launch t1,pulling")
+		g.play("started,subscribed,launch t1,pull-started")
 		g.step(PullFailed{Message: "No image.", HostFault: hostFault})
 		g.checkLastUpdate(t, mesos.TASK_FAILED, health.Summary{Reason: "the task has ended", HostFault: hostFault})
 	}
@@ -84,7 +84,7 @@ func TestFailedPullReportsHostFault(t *testing.T) {
 
 func TestCrashLoopIsReportedPromptlyAndThenRarely(t *testing.T) {
 	g := newFixture()
-	g.play("up,subscribed,launch t1,ordered 30s")
+	g.play("started,subscribed,launch t1,task-read grace=30s")
 	g.report(health.Summary{Ready: true, Listed: true})
 	looping := health.Summary{CrashLoop: "web", Failures: 3}
 	g.report(looping)
@@ -97,7 +97,7 @@ func TestCrashLoopIsReportedPromptlyAndThenRarely(t *testing.T) {
 		looping.Failures++
 		g.report(looping)
 	}
-	g.play("due")
+	g.play("next-deadline")
 	g.checkLastUpdate(t, mesos.TASK_RUNNING, looping)
 	if sent := g.s.State().Reported - before; sent != 12 {
 		t.Errorf("sent %d updates in a minute, want 12", sent)

@@ -36,7 +36,7 @@ func TestNonUTF8TaskID(t *testing.T) {
 		}
 	}
 	next.Step(at, Started{Version: "v", BootID: "b1"})
-	next.Step(at, StatusChanged{Status: status([]string{"FAILED"}), Done: true}) // if the task was run
+	next.Step(at, StatusChanged{Status: parseStatus(language.MustParse("done FAILED")), Done: true}) // if the task was run
 	updates := next.State().Updates
 	last, err := unmarshalStatus(updates[len(updates)-1].Status)
 	if err != nil || last.TaskID.Value != id || last.GetState() != mesos.TASK_FAILED {

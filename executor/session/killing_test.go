@@ -17,12 +17,12 @@ func TestKillOnHost(t *testing.T) {
 		running   bool
 		want      mesos.TaskState
 	}{
-		{"subscribed killing", true, mesos.TASK_KILLING},
+		{"subscribed killing-capability", true, mesos.TASK_KILLING},
 		{"subscribed", true, mesos.TASK_RUNNING},
 		{"subscribed", false, mesos.TASK_STARTING},
 	} {
 		g := newFixture()
-		g.play("up," + test.subscribe + ",launch t1,ordered 30s")
+		g.play("started," + test.subscribe + ",launch t1,task-read grace=30s")
 		if test.running {
 			g.report(health.Summary{Ready: true, Listed: true})
 		}

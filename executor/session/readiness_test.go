@@ -13,14 +13,14 @@ import (
 // launchPrompt returns a session whose task has requested prompt reports of readiness.
 func launchPrompt() *fixture {
 	f := newFixture()
-	f.play("up,subscribed,launch t1")
+	f.play("started,subscribed,launch t1")
 	f.step(TaskRead{Grace: 30 * time.Second, PromptReadiness: true})
 	return f
 }
 
 func TestBriefReadinessIsHiddenByDefault(t *testing.T) {
 	f := newFixture()
-	f.play("up,subscribed,launch t1,ordered 30s")
+	f.play("started,subscribed,launch t1,task-read grace=30s")
 	starting := health.Summary{Reason: "check web/readiness has not passed yet"}
 	f.report(starting)
 	f.report(health.Summary{Ready: true, Listed: true})

@@ -12,7 +12,7 @@ import (
 // A check whose output differs in every probe causes few updates, and delays no other change.
 func TestChangingCheckOutput(t *testing.T) {
 	f := newFixture()
-	f.play("up,subscribed,launch t1,ordered 30s")
+	f.play("started,subscribed,launch t1,task-read grace=30s")
 	var summary health.Summary
 	for i := range 360 {
 		summary.Reason = fmt.Sprintf("check web/readiness is failing: HTTP status 503 (output: request %d)", i)

@@ -9,7 +9,7 @@ import (
 // one supervisor fails.
 func TestPossiblyRunningTaskIsNotAbandoned(t *testing.T) {
 	g := newFixture()
-	for _, c := range []string{"up", "subscribed", "launch t1"} {
+	for _, c := range []string{"started", "subscribed", "launch t1"} {
 		g.command(c)
 	}
 	g.advance(time.Hour)

@@ -1,14 +1,19 @@
 package session
 
 import (
+	_ "embed"
 	"strings"
 	"testing"
 
 	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
-// Each file of testdata has the events of a session (commands: fixture_test.go), and everything that
-// results from them.
+//go:embed testdata/README.md
+var readme string
+
+var language = transcript.NewLanguage(readme)
+
+// testdata/README.md describes the transcripts and their commands.
 func TestTranscripts(t *testing.T) {
 	transcript.Run(t, 30, func(_ *testing.T, text string) string {
 		g := newFixture()

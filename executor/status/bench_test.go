@@ -26,7 +26,7 @@ func newLargeTask(checks bool) *simulator {
 	for i := range 100 {
 		s.command(fmt.Sprintf("started p%d", i))
 		if checks {
-			s.command(fmt.Sprintf("answer p%d/liveness ok", i))
+			s.command(fmt.Sprintf("probe p%d/liveness ok", i))
 		}
 	}
 	return s

@@ -1,7 +1,6 @@
 package status
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,6 +17,7 @@ import (
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
 // simulator simulates the environment of a task, and records its statuses.
@@ -31,25 +31,6 @@ type simulator struct {
 
 const zeroBoot = int64(time.Hour) // boot time at 0s
 
-// commandLine holds the words of a line: after the verb come arguments, and options as name=value, in which
-// underscores stand for spaces.
-type commandLine struct {
-	args    []string
-	options map[string]string
-}
-
-func parseCommand(line string) commandLine {
-	w := commandLine{options: map[string]string{}}
-	for _, word := range strings.Fields(line) {
-		if name, value, ok := strings.Cut(word, "="); ok && len(w.args) > 0 {
-			w.options[name] = strings.ReplaceAll(value, "_", " ")
-		} else {
-			w.args = append(w.args, word)
-		}
-	}
-	return w
-}
-
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)
@@ -57,14 +38,14 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// command runs a line: "order NAME" uses one of the TaskInfos of package taskinfo, "task" a
-// Dewar task as JSON.
+// command runs one command, and returns the statuses that it causes.
 func (s *simulator) command(line string) string {
 	s.out.Reset()
-	switch verb, rest, _ := strings.Cut(line, " "); verb {
-	case "order":
+	c := language.MustParse(line)
+	switch c.Verb {
+	case "task-info":
 		var info mesos.TaskInfo
-		name := "../taskinfo/testdata/" + rest
+		name := "../taskinfo/testdata/" + c.Args[0]
 		if err := json.Unmarshal(must(os.ReadFile(name+".json")), &info); err != nil {
 			panic(err)
 		}
@@ -75,10 +56,10 @@ func (s *simulator) command(line string) string {
 		info.Data = data
 		s.begin(&info)
 	case "task":
-		data := []byte(`{"version":1,"task":` + rest + `}`)
+		data := []byte(`{"version":1,"task":` + c.Args[0] + `}`)
 		s.begin(&mesos.TaskInfo{TaskID: mesos.TaskID{Value: "t"}, Data: data})
 	default:
-		s.event(parseCommand(line))
+		s.event(c)
 	}
 	s.settle()
 	return s.out.String()
@@ -124,34 +105,46 @@ func (s *simulator) settle() {
 	}
 }
 
-func (s *simulator) event(w commandLine) {
-	switch w.args[0] {
+func (s *simulator) event(c transcript.Command) {
+	switch c.Verb {
 	case "at":
-		until := zeroBoot + int64(must(time.ParseDuration(w.args[1])))
+		until := zeroBoot + int64(must(time.ParseDuration(c.Args[0])))
 		for next := s.m.Health().NextChange(s.now); next != 0 && next <= until; next = s.m.Health().NextChange(s.now) {
 			s.now = next
 			s.recordStatus()
 		}
 		s.now = until
 	case "kill":
-		by := map[string]string{"KILL": ByAgentKill, "SHUTDOWN": ByAgentShutdown, "recovery": ByRecovery, "completion": ByCompletion}[w.args[1]]
-		d := must(s.m.HandleRequest(machine.KillRequested{By: cmp.Or(by, w.options["by"]), Grace: task.Duration(time.Minute), Lose: w.options["lose"] != "", Reason: w.options["reason"]}))
+		d := must(s.m.HandleRequest(parseKill(c)))
 		s.apply(d.Record)
-	case "overdisk":
+	case "disk-exceeded":
 		s.apply(machine.DiskExceeded{Used: 3 << 30, Allowed: 1 << 30})
 	case "denied":
-		s.apply(machine.Denied{Reason: w.options["why"]})
-	case "answer":
-		s.probe(w)
+		s.apply(machine.Denied{Reason: c.Options["reason"]})
+	case "probe":
+		s.probe(c)
 	case "started":
-		s.apply(machine.Started{RunID: s.run(w.args[1]), Pid: 5, Start: 5})
+		s.apply(machine.Started{RunID: s.run(c.Args[0]), Pid: 5, Start: 5})
 	case "exit", "dies", "unstartable", "lost":
-		ended := s.m.ExitRecord(s.instant(), s.exit(w))
-		ended.StdoutTail = w.options["stdout"]
-		s.apply(ended)
+		s.apply(s.m.ExitRecord(s.instant(), s.exit(c)))
 	default:
-		panic("there is no command " + w.args[0])
+		panic("unknown command " + c.Verb)
 	}
+}
+
+func parseKill(c transcript.Command) machine.KillRequested {
+	r := machine.KillRequested{By: c.Options["by"], Grace: task.Duration(time.Minute), Lose: c.Has("lose"), Reason: c.Options["reason"]}
+	switch {
+	case c.Has("KILL"):
+		r.By = ByAgentKill
+	case c.Has("SHUTDOWN"):
+		r.By = ByAgentShutdown
+	case c.Has("recovery"):
+		r.By = ByRecovery
+	case c.Has("completion"):
+		r.By = ByCompletion
+	}
+	return r
 }
 
 func (s *simulator) run(process string) task.RunID {
@@ -159,40 +152,38 @@ func (s *simulator) run(process string) task.RunID {
 	return task.RunID{Process: process, Run: p.Runs - 1}
 }
 
-func (s *simulator) exit(w commandLine) machine.Exit {
-	e := machine.Exit{RunID: s.run(w.args[1]), At: s.instant(), Tail: w.options["tail"]}
+func (s *simulator) exit(c transcript.Command) machine.Exit {
+	e := machine.Exit{RunID: s.run(c.Args[0]), At: s.instant(), Tail: c.Options["tail"]}
 	if run, _ := s.m.Run(e.RunID); run.Stop != nil {
 		e.Signals = []int{run.Stop.Signal.Number()}
 	}
-	switch w.args[0] {
+	switch c.Verb {
 	case "exit":
-		status := must(strconv.Atoi(w.args[2]))
+		status := must(strconv.Atoi(c.Args[1]))
 		e.Exit = &status
 	case "dies":
-		e.Signal = task.Signal(w.args[2]).Number()
+		e.Signal = task.Signal(c.Args[1]).Number()
 	case "lost":
 		e.Lost = "the shim died"
 	default:
-		e.Error = w.options["why"]
+		e.Error = c.Options["error"]
 	}
-	if w.options["oom"] != "" {
+	if c.Has("oom") {
 		e.OOM = &machine.OOM{Limit: machine.LevelTask, Bytes: 64 << 20, Kills: 1}
 	}
 	return e
 }
 
-// probe handles "answer web/liveness fail code=500 reason=no"; a check of the task itself has no
-// process.
-func (s *simulator) probe(w commandLine) {
-	process, name, own := strings.Cut(w.args[1], "/")
+func (s *simulator) probe(c transcript.Command) {
+	process, name, own := strings.Cut(c.Args[0], "/")
 	id, run := machine.CheckID{Process: process, Check: name}, 0
 	if own {
 		run = s.run(process).Run
 	} else {
 		id = machine.CheckID{Check: process}
 	}
-	code, _ := strconv.Atoi(w.options["code"])
-	r, ok := s.m.EvaluateResults(id, run, machine.ProbeResult{At: s.instant(), Outcome: judge.Outcome(w.args[2]), Reason: w.options["reason"], Code: code})
+	code, _ := strconv.Atoi(c.Options["code"])
+	r, ok := s.m.EvaluateResults(id, run, machine.ProbeResult{At: s.instant(), Outcome: judge.Outcome(c.Args[1]), Reason: c.Options["reason"], Code: code})
 	if ok {
 		s.apply(r)
 	}

@@ -205,7 +205,7 @@ func TestFailedInstanceWaitsForOtherOffers(t *testing.T) {
 
 func TestInstancesOnAllHostsDoNotMove(t *testing.T) {
 	h := newHarness()
-	h.run(t, "create www/prod/logs 1 service everywhere\nassign #1 a1\nfailed #1\nassign #2 a1\nlost #2 machine")
+	h.run(t, "create www/prod/logs 1 service everywhere\nassign #1 a1\nfailed #1\nassign #2 a1\nlost #2 host-fault")
 	if inst := h.s.Instances[Slot{"www/prod/logs", 0}]; inst.Avoid != "" || len(inst.FailedOn) > 0 {
 		t.Errorf("the instance avoids %q and %q", inst.Avoid, inst.FailedOn)
 	}

@@ -55,7 +55,7 @@ func (h *harness) printCronRuns() {
 
 func TestDiscardedResultIsNoSuccess(t *testing.T) {
 	h := newHarness()
-	h.commands("format 5; create a/b/c 2 max=1 when=0_0_1_1_*")
+	h.commands("format 5; create a/b/c 2 max_task_failures=1 when=0_0_1_1_*")
 	h.commands("cron start a/b/c; start; failed #1; after 49h; finished #2") // recorded as a success
 	success := h.now
 	h.commands("cron start a/b/c; start; failed #3; after 49h; upgrade 6; finished #4")
@@ -105,7 +105,7 @@ func TestFailingRun(t *testing.T) {
 		"skip; DUE; update a/b/c 1 when=0_*_*_*_* collision=skip cpu=2; DUE":     true,
 	} {
 		h := newHarness()
-		h.commands("lead; create a/b/c 1 max=1 when=0_*_*_*_* collision=" + strings.ReplaceAll(script, "DUE", "after 1h; decide"))
+		h.commands("lead; create a/b/c 1 max_task_failures=1 when=0_*_*_*_* collision=" + strings.ReplaceAll(script, "DUE", "after 1h; decide"))
 		if got := h.s.Jobs["a/b/c"].FailingRun(); (got != nil) != want {
 			t.Errorf("%s: got the failing run %+v, want one: %v", script, got, want)
 		}

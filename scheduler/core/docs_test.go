@@ -102,7 +102,7 @@ var ends = []struct{ name, story string }{
 	{"failed later", "after 5m\nfailed #1"},
 	{"was killed, but not by the scheduler", "killed #1"},
 	{"was rejected by Mesos", "lost #1"},
-	{"lost its executor or agent", "lost #1 machine"},
+	{"lost its executor or agent", "lost #1 host-fault"},
 	{"was UNREACHABLE for too long", "unreachable #1"},
 	{"succeeded while UNREACHABLE", "unreachable #1\nfinished #1"},
 	{"was restarted by a user", "restart www/prod/web 0\nkilled #1"},
@@ -117,7 +117,7 @@ func describeFollowUp(history string) string {
 	for _, kind := range []string{"", " service"} {
 		delay := cond(strings.Contains(history, "finished") && strings.Contains(history, "unreachable"), "1m", "0")
 		h := newHarness()
-		for line := range strings.Lines("create www/prod/web 2 max=3 delay=" + delay + kind + "\nassign #1 a1\nrunning #1\nassign #2 a2\nrunning #2\n" + history) {
+		for line := range strings.Lines("create www/prod/web 2 max_task_failures=3 delay=" + delay + kind + "\nassign #1 a1\nrunning #1\nassign #2 a2\nrunning #2\n" + history) {
 			h.command(strings.TrimSpace(line))
 		}
 		inst = h.s.Instances[Slot{"www/prod/web", 0}]

@@ -54,13 +54,13 @@ func (h *harness) held(key Key) {
 	}
 }
 
-// slaOf returns the sla_policy of a job in a transcript: count=2, percentage=50, healthy=1m, coordinator.
+// slaOf returns the sla_policy of a job in a transcript: count=2, percentage=50, duration=1m, coordinator.
 func slaOf(words []string) *task.SLAPolicy {
 	p := task.SLAPolicy{Count: parseInt(option(words, "count", "0")), Percentage: float64(parseInt(option(words, "percentage", "0")))}
 	if slices.Contains(words, "coordinator") {
 		p.Coordinator = "http://ops/may-go"
 	}
-	healthy, err := task.ParseDuration(option(words, "healthy", "0"))
+	healthy, err := task.ParseDuration(option(words, "duration", "0"))
 	must(err)
 	if p.Duration = healthy; p == (task.SLAPolicy{}) {
 		return nil

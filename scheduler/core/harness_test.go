@@ -39,24 +39,7 @@ func newHarness() *harness {
 	return &harness{s: State{Format: Format}, now: testStart, known: map[string]Task{}, printedSteps: map[Key]int{}, printedRuns: map[string]bool{}}
 }
 
-// command runs one line: a verb, its subject, and options such as keep=original.
-//
-//	create KEY N [service] [max=3] [delay=30s] [wait] [original]    scale KEY N
-//	create|update KEY N [tier=preferred] [priority=3] [dedicated=www/own] [everywhere] [aurora]    quota ROLE [cpu=4] [ram=4GB]
-//	restart KEY [0,2] [at_once=2] [unpaced]    cancel KEY           kill KEY [0,2] [now]
-//	update KEY N [cpu=2] [only=0,2] [batch=2] [whole] [sizes=1,2] [stop] [canary=1] [promote] [watch=45s] [start=10m]
-//	       [tries=1] [failures=1] [stay] [overlap] [aware] [pulse=5m]    pause|resume|abort|rollback|pulse KEY
-//	create|update KEY N when=*/5_*_*_*_* [zone=Europe/Berlin] [collision=skip] [misfire=skip]    cron start|pause|resume KEY
-//	assign #1 AGENT    starting|running|finished|failed|killed|lost|unreachable #1 [machine] [REASON_…] [message]
-//	ready|unready #1 [message]    (create and update: [readiness])
-//	health #1 [ready|listed] [starting] [stopping] [failures=1] [loop] [checks=fail] [hostfault]    killing #1    (see healthReport)
-//	start (all pending tasks)    (create and update: see healingOf; health: see restartRequestOf)
-//	resume KEY force    state KEY    format 2 (only as the first command)    (create and update: [check])
-//	after 30s (applies Woken)    wait 30s (no event)    next (until Due)    show
-//	drain HOST[,HOST] [timeout=2h] [for=3h]    activate HOST        (create and update: [count=2] [percentage=50] [healthy=1m] [coordinator])
-//	lead               disconnect      offer ID AGENT CPUS [RACK]                   decide
-//	answer [why not]   held KEY                                     announce AGENT begin=10m [for=2h] [offer=ID]    withdraw ID
-//	restored (decide replaces tasks without a host)    moved #1    revisions KEY    upgrade 4    volume KEY/0 AGENT//	agents (lists the known ones)    remove AGENT (the master reports it lost)
+// command runs one of the commands in testdata/README.md, and advances paced updates and restarts.
 func (h *harness) command(line string) {
 	h.execute(line)
 	if !strings.HasPrefix(line, "wait ") {
@@ -65,16 +48,14 @@ func (h *harness) command(line string) {
 }
 
 func (h *harness) execute(line string) {
+	line, user, _ := strings.Cut(line, " by ")
+	language.MustParse(line)
 	words := strings.Fields(line)
 	verb, subject, rest := words[0], "", []string(nil)
 	if len(words) > 1 {
 		subject, rest = words[1], words[2:]
 	}
-	e := Event{}
-	if words := strings.Split(line, " by "); len(words) == 2 {
-		e.By = words[1]
-		rest = rest[:len(rest)-2]
-	}
+	e := Event{By: user}
 	switch verb {
 	case "wait":
 		d, err := time.ParseDuration(subject)
@@ -86,7 +67,7 @@ func (h *harness) execute(line string) {
 		must(err)
 		h.now = h.now.Add(d)
 		e.Woken = &Woken{}
-	case "next":
+	case "next-deadline":
 		h.now, _ = h.s.Due()
 		e.Woken = &Woken{}
 	case "show":
@@ -135,7 +116,7 @@ func (h *harness) execute(line string) {
 	case "offer":
 		h.l.Offer(h.now, offerOf(subject, rest))
 		return
-	case "remove":
+	case "agent-lost":
 		h.l.AgentLost(h.now, subject)
 		return
 	case "agents":
@@ -144,16 +125,16 @@ func (h *harness) execute(line string) {
 	case "decide":
 		h.decide()
 		return
-	case "answer":
+	case "coordinator-allows", "coordinator-denies":
 		h.coordinatorResponse(strings.Join(words[1:], " "))
 		return
-	case "held":
+	case "wait-causes":
 		h.held(Key(subject))
 		return
-	case "announce":
+	case "maintenance":
 		h.announce(subject, rest)
 		return
-	case "withdraw":
+	case "rescind-inverse":
 		h.l.RescindInverse(h.now, subject)
 		return
 	case "create":
@@ -190,7 +171,7 @@ func (h *harness) execute(line string) {
 		if verb == "ready" || verb == "unready" {
 			r.Status, r.Ready = TaskRunning, new(verb == "ready")
 		}
-		if r.HostFault = len(rest) > 0 && rest[0] == "machine"; r.HostFault {
+		if r.HostFault = len(rest) > 0 && rest[0] == "host-fault"; r.HostFault {
 			rest = rest[1:]
 		}
 		if len(rest) > 0 && strings.HasPrefix(rest[0], "REASON_") {
@@ -352,10 +333,10 @@ func jobOf(key string, words []string) task.Job {
 	j.Task.Resources = &task.Resources{CPU: float64(parseInt(option(words, "cpu", "1"))), RAM: 1 << 30, Disk: 1 << 30}
 	j.Service = slices.Contains(words, "service")
 	tierOf(&j, words)
-	j.MaxTaskFailures = parseInt(option(words, "max", "1"))
+	j.MaxTaskFailures = parseInt(option(words, "max_task_failures", "1"))
 	delay, err := task.ParseDuration(option(words, "delay", "0"))
 	must(err)
-	j.PartitionPolicy.Delay, j.PartitionPolicy.Reschedule = delay, !slices.Contains(words, "wait")
+	j.PartitionPolicy.Delay, j.PartitionPolicy.Reschedule = delay, !slices.Contains(words, "reschedule=false")
 	scheduleOf(&j, words)
 	j.SLA = slaOf(words)
 	healingOf(&j, words)
@@ -365,7 +346,7 @@ func jobOf(key string, words []string) task.Job {
 	if slices.Contains(words, "check") {
 		j.Task.Processes = processWithCheck(task.Liveness)
 	}
-	if slices.Contains(words, "original") {
+	if slices.Contains(words, "keep=original") {
 		j.PartitionPolicy.Keep = task.KeepOriginal
 	}
 	return j
@@ -381,12 +362,20 @@ func updateOf(key string, words []string) task.Job {
 		return d
 	}
 	j.Update = &task.UpdateConfig{
-		BatchSize: parseInt(option(words, "batch", "1")), BatchSizes: parseInts(strings.Fields(option(words, "sizes", ""))),
-		WaitForBatch: has("whole"), PauseAfterBatch: has("stop"),
-		Canary: parseInt(option(words, "canary", "0")), AutoPromote: has("promote"),
-		Watch: duration("watch", "0"), StartTimeout: duration("start", "10m"), Pulse: duration("pulse", "0"),
-		MaxPerInstanceFailures: parseInt(option(words, "tries", "0")), MaxFailures: parseInt(option(words, "failures", "0")),
-		Rollback: !has("stay"), Overlap: has("overlap"), SLAAware: has("aware"),
+		BatchSize:              parseInt(option(words, "batch", "1")),
+		BatchSizes:             parseInts(strings.Fields(option(words, "sizes", ""))),
+		WaitForBatch:           has("wait_for_batch_completion"),
+		PauseAfterBatch:        has("autopause_after_batch"),
+		Canary:                 parseInt(option(words, "canary", "0")),
+		AutoPromote:            has("auto_promote"),
+		Watch:                  duration("watch", "0"),
+		StartTimeout:           duration("start_timeout", "10m"),
+		Pulse:                  duration("pulse", "0"),
+		MaxPerInstanceFailures: parseInt(option(words, "max_per_instance_failures", "0")),
+		MaxFailures:            parseInt(option(words, "max_failures", "0")),
+		Rollback:               !has("rollback_on_failure=false"),
+		Overlap:                has("overlap"),
+		SLAAware:               has("sla_aware"),
 	}
 	return j
 }
@@ -400,10 +389,14 @@ func option(words []string, name, fallback string) string {
 	return fallback
 }
 
+// parseInts returns the numbers in the words that are lists, such as 0,2.
 func parseInts(words []string) []int {
 	var all []int
-	if len(words) > 0 && unicode.IsDigit(rune(words[0][0])) {
-		for n := range strings.SplitSeq(words[0], ",") {
+	for _, word := range words {
+		if !unicode.IsDigit(rune(word[0])) {
+			continue
+		}
+		for n := range strings.SplitSeq(word, ",") {
 			all = append(all, parseInt(n))
 		}
 	}

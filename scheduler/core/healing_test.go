@@ -14,14 +14,14 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// healingOf sets the options of a transcript's job: budget=1, budget=50%, move=5m, volume, storage.
+// healingOf sets the options of a transcript's job: budget=1, budget=50%, reschedule_after=5m, volume, storage.
 func healingOf(j *task.Job, words []string) {
 	if text := option(words, "budget", ""); text != "" {
 		limit, err := task.ParseInstanceLimit(text)
 		must(err)
 		j.RestartBudget = &task.RestartBudget{MaxUnavailable: limit, Timeout: task.DefaultRestartTimeout}
 	}
-	after, err := task.ParseDuration(option(words, "move", "0"))
+	after, err := task.ParseDuration(option(words, "reschedule_after", "0"))
 	must(err)
 	j.RescheduleAfter = after
 	if slices.Contains(words, "volume") {
@@ -83,7 +83,7 @@ func (h *harness) startAll() {
 func (h *history) startWithMove() error {
 	key := h.jobs[0]
 	job := jobOf(string(key), []string{"1", "service"})
-	healingOf(&job, []string{"move=1s"})
+	healingOf(&job, []string{"reschedule_after=1s"})
 	if err := h.apply(Event{At: h.now, Created: &Created{Job: job}}); err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (h *history) addHealing(e *Event) {
 	if h.state.Format < 3 {
 		return
 	}
-	words := []string{oneOf(g, "", "budget=1", "budget=50%"), oneOf(g, "", "move=1s", "move=1s", "move=5m")}
+	words := []string{oneOf(g, "", "budget=1", "budget=50%"), oneOf(g, "", "reschedule_after=1s", "reschedule_after=1s", "reschedule_after=5m")}
 	looping := g.task(func(t *Task) bool { return t.Status.Active() && !t.healing().CrashLoop.Since.IsZero() })
 	granted := g.task(func(t *Task) bool { return t.healing().Wait.Granted })
 	running := g.task(func(t *Task) bool { return t.Status == TaskRunning })
@@ -129,7 +129,7 @@ func (h *history) addHealing(e *Event) {
 // A job without the fields gets no messages, events or state of its own, even in a crash loop.
 func TestSelfHealingCostsOtherJobsNothing(t *testing.T) {
 	h := newHarness()
-	for _, line := range []string{"create www/prod/web 3 service check", "lead", "start", "health #1 checks=fail", "health #2 failures=5 loop", "failed #3", "decide", "after 1h", "decide"} {
+	for _, line := range []string{"create www/prod/web 3 service check", "lead", "start", "health #1 checks=fail", "health #2 failures=5 crash-loop", "failed #3", "decide", "after 1h", "decide"} {
 		h.command(line)
 	}
 	d := h.l.Decide(h.now)

@@ -10,10 +10,10 @@ import (
 )
 
 // healthReport returns the status update of a transcript's health command. The task is RUNNING
-// unless the options say starting or hostfault, which makes it FAILED.
+// unless the options say starting or host-fault, which makes it FAILED.
 func (h *harness) healthReport(name string, words []string) *Reported {
 	has := func(word string) bool { return slices.Contains(words, word) }
-	s := health.Summary{Ready: has("ready"), Listed: has("ready") || has("listed"), Stopping: has("stopping"), HostFault: has("hostfault")}
+	s := health.Summary{Ready: has("ready"), Listed: has("ready") || has("listed"), Stopping: has("stopping"), HostFault: has("host-fault")}
 	s.Failures = parseInt(option(words, "failures", "0"))
 	s.Restart = restartRequestOf(words).Handle()
 	if s.Failures > 0 {
@@ -25,12 +25,12 @@ func (h *harness) healthReport(name string, words []string) *Reported {
 	if isRestarting(s.Restart.Request()) && !s.Listed && !s.Stopping {
 		s.Reason = "check db is failing"
 	}
-	if has("loop") {
+	if has("crash-loop") {
 		s.CrashLoop = "p"
 	}
 	r := &Reported{Task: h.taskID(name), Status: TaskRunning, Agent: "a1", Health: &s}
 	switch {
-	case has("hostfault"):
+	case has("host-fault"):
 		r.Status = TaskFailed
 	case has("starting"):
 		r.Status = TaskStarting
@@ -92,7 +92,7 @@ func TestSummariesStayOutOfOlderLogs(t *testing.T) {
 
 func TestDowngradedExecutorDropsSummary(t *testing.T) {
 	h, id := newRunningHarness()
-	h.command("health #1 failures=3 loop")
+	h.command("health #1 failures=3 crash-loop")
 	h.apply(Event{Reported: &Reported{Task: id, Status: TaskRunning, NoHealth: true}})
 	if task := h.s.Tasks[id]; task.Health != nil || !task.Ready() {
 		t.Errorf("Health = %+v, Ready() = %v, want nil and true", task.Health, task.Ready())
@@ -118,7 +118,7 @@ func TestCrashLoopKeepsHistory(t *testing.T) {
 	want := h.s.Tasks[id].Events
 	for i := range 2 * maxSteps {
 		h.now = h.now.Add(time.Second)
-		h.command(fmt.Sprint("health #1 loop failures=", i+2))
+		h.command(fmt.Sprint("health #1 crash-loop failures=", i+2))
 	}
 	if got := h.s.Tasks[id].Events; !slices.Equal(got, want) {
 		t.Errorf("restarts changed the history to %+v, want %+v", got, want)

@@ -17,7 +17,7 @@ func (h *harness) commands(script string) {
 func TestResultsExpireWithTheirJob(t *testing.T) {
 	const shards = maxHistoryTasks + 10
 	h := newHarness()
-	h.commands(fmt.Sprintf("create a/b/c %d max=1; start; failed #1", shards))
+	h.commands(fmt.Sprintf("create a/b/c %d max_task_failures=1; start; failed #1", shards))
 	for n := 3; n <= shards; n++ {
 		h.command(fmt.Sprint("finished #", n))
 	}
@@ -34,7 +34,7 @@ func TestResultsExpireWithTheirJob(t *testing.T) {
 }
 
 func TestRetainedTasks(t *testing.T) {
-	const cron = "create a/b/c 1 max=1 when=0_0_1_1_*; cron start a/b/c; start; failed #1; after 100h"
+	const cron = "create a/b/c 1 max_task_failures=1 when=0_0_1_1_*; cron start a/b/c; start; failed #1; after 100h"
 	const service = "create a/b/c 2 service; start; kill a/b/c 0; "
 	for script, want := range map[string]bool{
 		cron:                                    true,

@@ -67,17 +67,17 @@ func TestLeaderActsOnNotification(t *testing.T) {
 		},
 		"coordinatorAwaited": {
 			before: `format 3; create WEB 2 service coordinator; start; lead; decide`,
-			change: commands("update WEB 2 cpu=2 coordinator aware"),
+			change: commands("update WEB 2 cpu=2 coordinator sla_aware"),
 			want:   "whether #1 may be ended",
 		},
 		"updateWaitsCleared": {
-			before: `format 3; create WEB 2 service coordinator; start; lead; decide; update WEB 2 cpu=2 coordinator aware`,
+			before: `format 3; create WEB 2 service coordinator; start; lead; decide; update WEB 2 cpu=2 coordinator sla_aware`,
 			change: commands("upgrade 4"),
 			want:   "whether #1 may be ended",
 		},
 		"pendingTasksReleased": {
 			before: `create WEB 3 service; lead; offer o1 a1 2; decide; offer o2 a2 2; decide; offer o3 a3 2; decide; running #1; running #2; running #3
-				update WEB 3 cpu=2 batch=2 watch=5m stay; decide; killed #1; killed #2; assign #4 a1; assign #5 a2; running #4; running #5
+				update WEB 3 cpu=2 batch=2 watch=5m rollback_on_failure=false; decide; killed #1; killed #2; assign #4 a1; assign #5 a2; running #4; running #5
 				unreachable #4; wait 1m; unreachable #5; decide; wait 1m; offer o4 a4 8; decide; decide; wait 1m; decide; wait 1m; decide`,
 			change: commands("abort WEB"),
 			want:   "revive",

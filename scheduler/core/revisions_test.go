@@ -77,7 +77,7 @@ func (h *harness) advanceTask() bool {
 		case t.Status == TaskKilling:
 			h.command(fmt.Sprintf("killed #%d", t.Number))
 		case t.Status == TaskRunning && !t.Until.IsZero():
-			h.command("next")
+			h.command("next-deadline")
 		default:
 			continue
 		}

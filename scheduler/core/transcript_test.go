@@ -1,14 +1,19 @@
 package core
 
 import (
+	_ "embed"
 	"strings"
 	"testing"
 
 	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
-// Each file of testdata contains commands (see harness_test.go), each followed by its
-// indented results. Lines that begin with # are comments.
+//go:embed testdata/README.md
+var readme string
+
+var language = transcript.NewLanguage(readme)
+
+// testdata/README.md describes the transcripts and their commands.
 func TestTranscripts(t *testing.T) {
 	transcript.Run(t, 1, func(_ *testing.T, text string) string { return newHarness().transcribe(text) })
 }

@@ -30,7 +30,7 @@ func (s *simulator) printRequest() {
 	s.printf("  %s; ready %t, listed %t", request, summary.Ready, summary.Listed)
 }
 
-// reply handles "reply id=7 grant=10s" and "reply unlisted". The default ID is the current one.
+// reply handles the command restart-reply. The default ID is the current one.
 func (s *simulator) reply(w commandLine) {
 	s.deliver(health.RestartReply{
 		Request:       uint64(w.int("id", int(s.summary().Restart.Request().ID))),
@@ -74,7 +74,7 @@ var budgetChecks = []string{"web/live", "web/db", "worker/live", "health"}
 func newBudgetWorld(t *rapid.T) *budgetWorld {
 	w := &budgetWorld{simulator: newSimulator(), t: t}
 	for _, line := range []string{
-		"budget timeout=60s",
+		"restart-budget timeout=60s",
 		"process web daemon max_failures=0 min_duration=1s stop_timeout=100h",
 		"process worker daemon max_failures=0 min_duration=1s stop_timeout=100h",
 		"check web/live action=restart", "check web/db action=restart failures=1 successes=2", "check worker/live action=restart",
@@ -187,7 +187,7 @@ func (w *budgetWorld) crash() {
 	if after := w.m.State(); !reflect.DeepEqual(before, after) {
 		w.t.Fatalf("recovery changed the state from\n%+v to\n%+v", before, after)
 	}
-	w.do("supervisor boot1")
+	w.do("attached boot1")
 }
 
 func (w *budgetWorld) step() {

@@ -17,9 +17,9 @@ func (s *simulator) addCheck(w commandLine) {
 	}
 	c := task.Check{
 		Name: name, Role: task.Role(w.options["role"]), Action: task.Action(w.options["action"]), Shell: "true",
-		Interval: w.duration("interval", mustParseDuration("10s")), Timeout: mustParseDuration("1s"), InitialInterval: w.duration("grace", 0),
+		Interval: w.duration("interval", mustParseDuration("10s")), Timeout: mustParseDuration("1s"), InitialInterval: w.duration("initial_interval", 0),
 		MaxConsecutiveFailures: w.int("failures", 0), MinConsecutiveSuccesses: w.int("successes", 1),
-		MaxInconclusive: w.int("doubts", 10), InconclusiveFor: w.duration("doubts_for", mustParseDuration("5m")),
+		MaxInconclusive: w.int("max_inconclusive", 10), InconclusiveFor: w.duration("inconclusive_for", mustParseDuration("5m")),
 	}
 	if c.Role == "" {
 		c.Role = task.Liveness

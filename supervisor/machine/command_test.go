@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,29 +16,11 @@ type commandLine struct {
 }
 
 func parseCommand(line string) commandLine {
-	w := commandLine{options: make(map[string]string)}
-	for i, f := range strings.Fields(line) {
-		k, v, option := strings.Cut(f, "=")
-		switch {
-		case i == 0:
-			w.verb = f
-		case option:
-			w.options[k] = strings.ReplaceAll(v, "_", " ")
-		default:
-			w.args = append(w.args, f)
-		}
-	}
-	return w
+	c := language.MustParse(line)
+	return commandLine{verb: c.Verb, args: c.Args, options: c.Options}
 }
 
-func (c commandLine) has(arg string) bool {
-	for _, a := range c.args {
-		if a == arg {
-			return true
-		}
-	}
-	return false
-}
+func (c commandLine) has(arg string) bool { return slices.Contains(c.args, arg) }
 
 func (c commandLine) int(name string, fallback int) int {
 	if v, ok := c.options[name]; ok {
@@ -82,6 +65,7 @@ func mustParseDuration(text string) task.Duration {
 func parseProcess(w commandLine) task.Process {
 	p := task.DefaultProcess()
 	p.Name = w.args[0]
+	p.Cmdline = w.options["cmdline"]
 	p.Daemon, p.Ephemeral, p.Final, p.Leave = w.has("daemon"), w.has("ephemeral"), w.has("final"), w.has("leave")
 	p.MaxFailures = w.int("max_failures", 1)
 	p.Resources = w.optionalResources()

@@ -11,10 +11,10 @@ import (
 
 // crashes returns commands that make n runs of a process fail at once, and fork the next.
 func crashes(process string, n int) string {
-	return strings.Repeat("started "+process+"\nexit "+process+" 1\nwait\n", n)
+	return strings.Repeat("started "+process+"\nexit "+process+" 1\nnext-deadline\n", n)
 }
 
-// healthCases are scripts for a stage. A line that starts with "=>" is the expected summary.
+// healthCases are scripts for a simulator. A line that starts with "=>" is the expected summary.
 // The option cmdline of a process may contain the named ports 31000 and 31001.
 var healthCases = map[string]string{
 	"a process is up one second after its first start": `
@@ -33,7 +33,7 @@ var healthCases = map[string]string{
 		at 10s
 		exit app 1
 		=> failures=1 app failed and is waiting to restart
-		wait
+		next-deadline
 		started app
 		at 15999ms
 		=> restarts=1 failures=1 app was restarted after a failure
@@ -71,7 +71,7 @@ var healthCases = map[string]string{
 		probe web/live ok
 		=> ready listed restarts=1 failures=1
 		exit web 1
-		wait
+		next-deadline
 		` + crashes("web", 1) + `
 		started web
 		probe web/live ok
@@ -142,7 +142,7 @@ var healthCases = map[string]string{
 		started tick
 		exit tick 0
 		=> ready listed
-		wait
+		next-deadline
 		=> ready listed
 		started tick
 		=> ready listed`,
@@ -162,7 +162,7 @@ var healthCases = map[string]string{
 		=> listed web is waiting for migrate
 		exit migrate 1
 		=> migrate failed and is waiting to restart
-		wait
+		next-deadline
 		` + crashes("migrate", 3) + `
 		=> restarts=4 migrate is starting
 		started migrate
@@ -251,10 +251,10 @@ var healthCases = map[string]string{
 	"a lost task is the host's fault": `
 		process app daemon
 		started app
-		hold
+		suspend-decisions
 		lost app
 		kill lose
-		go
+		resume-decisions
 		cleared
 		=> host-fault the task has ended`,
 }
@@ -279,15 +279,12 @@ func TestHealth(t *testing.T) {
 
 func runCommand(t *testing.T, s *simulator, line string) {
 	t.Helper()
-	if out := s.command(line); strings.Contains(out, "error:") || strings.Contains(out, "refused:") {
+	if out := s.command(line); strings.Contains(out, "error:") || strings.Contains(out, "rejected:") {
 		t.Fatalf("%s: got %s, want no error", line, out)
-	}
-	if w := parseCommand(line); w.verb == "process" {
-		s.task.Processes[len(s.task.Processes)-1].Cmdline = w.options["cmdline"]
 	}
 }
 
-// replayHealth returns the summary that a reader of the stage's journal computes.
+// replayHealth returns the summary that a reader of the simulator's journal computes.
 func replayHealth(t *testing.T, s *simulator) health.Summary {
 	t.Helper()
 	m := NewForLaunch(&task.Launch{Task: s.task, Ports: map[string]int{"http": 31000, "db": 31001}})
@@ -332,14 +329,14 @@ func TestLastFailure(t *testing.T) {
 			t.Errorf("%s: got %+v, want %+v", when, got, want)
 		}
 	}
-	run("process tick daemon max_failures=0\n" + crashes("tick", 1) + "started tick\nexit tick 3 tail=no_route\nwait\n")
+	run("process tick daemon max_failures=0\n" + crashes("tick", 1) + "started tick\nexit tick 3 tail=no_route\nnext-deadline\n")
 	check("after the failure")
 
 	s.m.LastFailure = health.Failure{}
 	run("compact\n")
 	check("from a snapshot of an older release")
 
-	run(strings.Repeat("started tick\nexit tick 0\nwait\n", maxKeptRuns) + "compact\n")
+	run(strings.Repeat("started tick\nexit tick 0\nnext-deadline\n", maxKeptRuns) + "compact\n")
 	check("after the run is no longer kept")
 
 	run("started tick\nkill\nexit tick 9\n")

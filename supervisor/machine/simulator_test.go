@@ -11,14 +11,14 @@ import (
 
 // simulator stands in for the loop and its environment in a transcript.
 type simulator struct {
-	task     task.Task
-	budget   task.Duration // the timeout of the restart budget
-	m        *Machine
-	now      int64
-	journal  [][]byte
-	buffered map[string][]ProbeResult // not recorded yet
-	held     bool                     // nothing is decided, as if the supervisor were dead
-	out      strings.Builder
+	task      task.Task
+	budget    task.Duration // the timeout of the restart budget
+	m         *Machine
+	now       int64
+	journal   [][]byte
+	buffered  map[string][]ProbeResult // not recorded yet
+	suspended bool                     // nothing is decided, as if the supervisor were dead
+	out       strings.Builder
 }
 
 const zeroBoot = int64(time.Hour) // the boot time that a transcript shows as 0s
@@ -43,7 +43,7 @@ func (s *simulator) command(line string) string {
 		s.task.DiskAction = task.DiskAction(w.options["disk_action"])
 		s.task.Resources = w.optionalResources()
 		s.task.Lifecycle, s.task.Announce = w.lifecycle(), w.announce()
-	case "budget":
+	case "restart-budget":
 		s.budget = w.duration("timeout", 0)
 	case "process":
 		s.task.Processes = append(s.task.Processes, parseProcess(w))
@@ -69,26 +69,26 @@ func (s *simulator) event(w commandLine) {
 	case "begin":
 	case "at":
 		s.now = zeroBoot + int64(mustParseDuration(w.args[0]))
-	case "wait":
+	case "next-deadline":
 		boot, ok := s.m.Deadline()
 		if !ok {
 			panic("no deadline is set")
 		}
 		s.assertIdleBefore(boot)
 		s.now = boot
-	case "hold", "go":
-		s.held = w.verb == "hold"
-	case "full", "room":
-		s.m.SetDiskFull(w.verb == "full")
+	case "suspend-decisions", "resume-decisions":
+		s.suspended = w.verb == "suspend-decisions"
+	case "disk-full", "disk-freed":
+		s.m.SetDiskFull(w.verb == "disk-full")
 	case "recover":
 		s.runRecovery()
 	case "compact":
 		s.compact()
-	case "anew":
+	case "start-after-shutdown":
 		s.restartAfterShutdown()
-	case "boot":
+	case "start-at-boot":
 		s.replace(s.m.AfterBoot(s.instant()))
-	case "undo":
+	case "start-after-undo":
 		s.replace(s.m.AfterUndo(s.instant(), "undone"))
 	case "why":
 		s.printWhy(strings.Join(w.args, " "))
@@ -96,17 +96,17 @@ func (s *simulator) event(w commandLine) {
 	case "status":
 		s.printStatus()
 		return
-	case "asks":
+	case "active-checks":
 		s.printActiveChecks()
 		return
-	case "request":
+	case "restart-request":
 		s.printRequest()
 		return
-	case "reply":
+	case "restart-reply":
 		s.reply(w)
 	case "probe":
 		s.probe(w)
-	case "snooze", "unsnooze", "kill", "restart", "stop", "start", "send", "pause", "unpause", "resize":
+	case "snooze", "unsnooze", "kill", "restart", "stop", "start", "signal", "pause", "unpause", "resize":
 		s.request(w)
 	default:
 		s.write(s.parseRecord(w))
@@ -117,24 +117,22 @@ func (s *simulator) event(w commandLine) {
 // assertIdleBefore panics if the machine decides anything before its deadline.
 func (s *simulator) assertIdleBefore(boot int64) {
 	if d := s.m.Decide(Instant{Boot: boot - 1}); boot > s.now && len(d) > 0 {
-		panic(fmt.Sprintf("at %s, before its deadline, the machine says %v", s.formatTime(boot-1), d))
+		panic(fmt.Sprintf("at %s, before its deadline, the machine decides %v", s.formatTime(boot-1), d))
 	}
 }
 
 func (s *simulator) parseRecord(w commandLine) Record {
 	switch w.verb {
-	case "supervisor":
+	case "attached":
 		return Attached{Pid: 11, Version: "v0", BootID: w.args[0]}
 	case "cleared":
 		return Cleared{Delay: w.duration("delay", 0)}
-	case "overdisk":
+	case "disk-exceeded":
 		return DiskExceeded{Used: int64(w.int("used", 0)), Allowed: int64(w.int("allowed", 0))}
 	case "denied":
 		return Denied{strings.Join(w.args, " ")}
-	case "storage-wait":
+	case "storage-waiting":
 		return StorageWaiting{strings.Join(w.args, " ")}
-	case "detached":
-		return StorageDetached{Reason: strings.Join(w.args, " "), Fatal: w.options["fatal"] == "true"}
 	case "unkillable":
 		return Unkillable{[]UnkillableProcess{{Pid: w.int("pid", 0), Command: w.options["command"], State: "D", Channel: w.options["channel"]}}}
 	case "apply":
@@ -155,18 +153,18 @@ func (s *simulator) parseRecord(w commandLine) Record {
 		return Ready{id}
 	case "extended":
 		return Extended{id, s.instant().Boot + int64(w.int("for", 0))*int64(time.Second)}
-	case "emptied":
+	case "orphans-exited":
 		return OrphansExited{id}
-	case "thinned":
+	case "oom-killed":
 		return OOMKilled{id, *s.oom(w)}
-	case "gathered":
+	case "evidence-collected":
 		return EvidenceCollected{RunID: id, For: w.options["for"], Failure: w.options["failure"]}
 	}
 	return s.m.ExitRecord(s.instant(), s.exit(w, id))
 }
 
 func (s *simulator) exit(w commandLine, id task.RunID) Exit {
-	e := Exit{RunID: id, Orphans: w.int("left", 0), Tail: w.options["tail"], At: s.instant()}
+	e := Exit{RunID: id, Orphans: w.int("orphans", 0), Tail: w.options["tail"], At: s.instant()}
 	e.OOM = s.oom(w)
 	for _, n := range strings.FieldsFunc(w.options["delivered"], func(r rune) bool { return r == ',' }) {
 		e.Signals = append(e.Signals, task.Signal(n).Number())
@@ -227,10 +225,8 @@ func (s *simulator) request(w commandLine) {
 		r = StopRequested{w.args[0], by}
 	case "start":
 		r = StartRequested{Process: w.args[0], By: by}
-	case "send":
+	case "signal":
 		r = SignalRequested{task.RunID{Process: w.args[0]}, task.Signal(w.args[1]), by}
-	}
-	switch w.verb {
 	case "snooze", "unsnooze":
 		r = s.snooze(w)
 	case "pause":
@@ -252,7 +248,7 @@ func (s *simulator) instant() Instant { return Instant{Boot: s.now, Wall: s.now 
 
 // settle does the work of the loop.
 func (s *simulator) settle() {
-	if s.held {
+	if s.suspended {
 		return
 	}
 	for range 1000 {

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	_ "embed"
 	"fmt"
 	"reflect"
 	"strings"
@@ -11,8 +12,12 @@ import (
 	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
-// Each file of testdata contains a task, the events (see stage_test.go for the commands), and
-// the machine's output.
+//go:embed testdata/README.md
+var readme string
+
+var language = transcript.NewLanguage(readme)
+
+// testdata/README.md describes the transcripts and their commands.
 func TestTranscripts(t *testing.T) {
 	transcript.Run(t, 20, func(_ *testing.T, text string) string { return transcript.Blocks(text, newSimulator().block) })
 }

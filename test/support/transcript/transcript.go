@@ -1,10 +1,12 @@
 // Package transcript supports golden tests of state machines. Files in testdata contain a
 // machine's inputs and outputs, so that a change in behavior can be reviewed as a diff. Each
-// machine's test defines the commands. With -rewrite the files are updated instead of compared.
+// machine lists its commands in testdata/README.md; see NewLanguage. With -rewrite the files are
+// updated instead of compared.
 package transcript
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -50,7 +52,7 @@ func Compare(t *testing.T, file, want, got string) {
 
 // Blocks returns text with its outputs replaced by those of run. The text consists of blocks:
 // commands, one per line, then "----" and the output up to an empty line. Lines that start with
-// # are comments.
+// # are comments. Blocks panics if commands follow the last output, because they would never run.
 func Blocks(text string, run func(commands []string) string) string {
 	var out strings.Builder
 	var block []string
@@ -70,6 +72,9 @@ func Blocks(text string, run func(commands []string) string) string {
 			block = append(block, line)
 			out.WriteString(line + "\n")
 		}
+	}
+	if len(block) > 0 {
+		panic(fmt.Sprintf(`command %q has no expected output: add a line "----" after it`, block[len(block)-1]))
 	}
 	return out.String()
 }

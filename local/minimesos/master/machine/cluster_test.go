@@ -61,6 +61,7 @@ func (c *cluster) elect() {
 
 // do executes a command: a verb, the name of an agent or framework, and arguments.
 func (c *cluster) do(command string) {
+	language.MustParse(command)
 	words := strings.Fields(command)
 	verb, who, rest := words[0], "", []string(nil)
 	if len(words) > 1 {
@@ -81,12 +82,12 @@ func (c *cluster) do(command string) {
 		for _, f := range c.frameworks {
 			f.stream = ""
 		}
-	case verb == "agent", c.hosts[who] != nil:
+	case verb == "register", c.hosts[who] != nil:
 		c.agent(verb, who, rest)
 	case verb == "subscribe", c.frameworks[who] != nil:
 		c.framework(verb, who, rest)
 	default:
-		panic("unknown command: " + command)
+		panic("unknown agent or framework: " + command)
 	}
 }
 
@@ -182,7 +183,7 @@ func (c *cluster) framework(verb, who string, rest []string) {
 	case "subscribe":
 		c.subscribe(who, rest)
 		return
-	case "leave":
+	case "close-stream":
 		stream := f.stream
 		f.stream = ""
 		c.step(StreamClosed{Stream: stream})
@@ -195,7 +196,7 @@ func (c *cluster) framework(verb, who string, rest []string) {
 			seconds := number(rest[1])
 			call.Decline.Filters = &mesos.Filters{RefuseSeconds: &seconds}
 		}
-	case "refuse":
+	case "decline-inverse":
 		call.Type, call.DeclineInverseOffers = scheduler.Call_DECLINE_INVERSE_OFFERS, &scheduler.Call_DeclineInverseOffers{InverseOfferIDs: []mesos.OfferID{{Value: rest[0]}}}
 	case "revive":
 		call.Type, call.Revive = scheduler.Call_REVIVE, &scheduler.Call_Revive{Roles: rest}
@@ -237,14 +238,13 @@ func (c *cluster) framework(verb, who string, rest []string) {
 	c.step(SchedulerCall{Stream: f.stream, Call: call})
 }
 
-// subscribe accepts the arguments "plain" (no capabilities), "forgetful" (no
-// checkpointing), "gpus" (GPU_RESOURCES), "timeout=S", and roles; "role=" means no role.
+// subscribe subscribes a framework. Its first subscription creates it with the options in rest.
 func (c *cluster) subscribe(who string, rest []string) {
 	f := c.frameworks[who]
 	if f == nil {
-		checkpoint := !slices.Contains(rest, "forgetful")
+		checkpoint := !slices.Contains(rest, "no-checkpoint")
 		f = &fakeFramework{uuids: map[string][]byte{}, info: mesos.FrameworkInfo{Name: who, Checkpoint: &checkpoint}}
-		if !slices.Contains(rest, "plain") {
+		if !slices.Contains(rest, "no-capabilities") {
 			f.info.Capabilities = []mesos.FrameworkInfo_Capability{
 				{Type: mesos.FrameworkInfo_Capability_MULTI_ROLE}, {Type: mesos.FrameworkInfo_Capability_PARTITION_AWARE},
 			}
@@ -252,7 +252,7 @@ func (c *cluster) subscribe(who string, rest []string) {
 		if slices.Contains(rest, "gpus") {
 			f.info.Capabilities = append(f.info.Capabilities, mesos.FrameworkInfo_Capability{Type: mesos.FrameworkInfo_Capability_GPU_RESOURCES})
 		}
-		if !slices.Contains(rest, "plain") && !strings.Contains(strings.Join(rest, " "), "role=") {
+		if !slices.Contains(rest, "no-capabilities") && !strings.Contains(strings.Join(rest, " "), "role=") {
 			f.info.Roles = []string{"*"}
 		}
 		for _, word := range rest {

@@ -42,7 +42,7 @@ func TestFrameworkInfoValidation(t *testing.T) {
 		if output := cluster.takeOutput(); c.not == "" && output != "" || !strings.Contains(output, c.not) {
 			t.Errorf("update: got %q, want %q", output, c.not)
 		}
-		cluster.do("leave web")
+		cluster.do("close-stream web")
 		cluster.step(SchedulerCall{Stream: "web/again", Call: &scheduler.Call{
 			Type: scheduler.Call_SUBSCRIBE, FrameworkID: info.ID, Subscribe: &scheduler.Call_Subscribe{FrameworkInfo: &info},
 		}})
@@ -77,13 +77,13 @@ func TestSuppressedRolesMustBeSubscribed(t *testing.T) {
 func TestNewMasterReportsLastSentState(t *testing.T) {
 	c := newCluster()
 	for _, command := range []string{
-		"agent a cpus=4,mem=4096", "subscribe web timeout=60", "accept web m0-O0 t1@a:cpus=1 t2@a:cpus=1",
-		"says a t1 STARTING", "says a t2 FINISHED",
+		"register a cpus=4,mem=4096", "subscribe web timeout=60", "accept web m0-O0 t1@a:cpus=1 t2@a:cpus=1",
+		"update a t1 STARTING", "update a t2 FINISHED",
 	} {
 		c.do(command)
 	}
 	c.hosts["a"].tasks["t1"].Latest.State = mesos.TASK_RUNNING.Enum()
-	for _, command := range []string{"restart master", "back a", "subscribe web", "acknowledge web t2 a"} {
+	for _, command := range []string{"restart", "reregister a", "subscribe web", "acknowledge web t2 a"} {
 		c.do(command)
 	}
 	c.takeOutput()

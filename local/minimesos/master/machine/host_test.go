@@ -18,17 +18,17 @@ import (
 func (c *cluster) agent(verb, who string, rest []string) {
 	h := c.hosts[who]
 	switch verb {
-	case "agent": // a new agent with the resources in rest
+	case "register": // a new agent with the resources in rest
 		h = &host{info: mesos.AgentInfo{Hostname: who, Resources: resources(rest[0])}, tasks: map[string]*link.Task{}, frameworks: map[string]mesos.FrameworkInfo{}}
 		c.hosts[who] = h
 		c.register(h)
-	case "back": // it registers again, without the tasks in rest
+	case "reregister": // it registers again, without the tasks in rest
 		for _, lost := range rest {
 			delete(h.tasks, lost)
 		}
 		h.frozen = false
 		c.register(h)
-	case "cut": // its connection is lost
+	case "disconnect": // its connection is lost
 		line := h.conn
 		h.conn = 0
 		c.step(AgentDisconnected{Conn: line})
@@ -36,9 +36,9 @@ func (c *cluster) agent(verb, who string, rest []string) {
 		h.frozen = true
 	case "unregister":
 		c.step(AgentMessage{Conn: h.conn, Message: link.Unregister{}})
-	case "says": // reports the state of a task
+	case "update": // reports the state of a task
 		c.reportState(h, rest[0], mesos.TaskState(mesos.TaskState_value["TASK_"+rest[1]]))
-	case "exits": // an executor exits
+	case "executor-exited": // an executor exits
 		h.executors = slices.DeleteFunc(h.executors, func(x mesos.ExecutorInfo) bool { return x.ExecutorID.Value == rest[1] })
 		c.step(AgentMessage{Conn: h.conn, Message: link.ExecutorExited{Framework: *c.frameworks[rest[0]].info.ID, Executor: mesos.ExecutorID{Value: rest[1]}}})
 	default:
@@ -125,7 +125,7 @@ func (c *cluster) operate(verb string, h *host) {
 	switch verb {
 	case "drain":
 		call.Type, call.DrainAgent = master.Call_DRAIN_AGENT, &master.Call_DrainAgent{AgentID: id}
-	case "drain-for-ever":
+	case "drain-and-mark-gone":
 		gone := true
 		call.Type, call.DrainAgent = master.Call_DRAIN_AGENT, &master.Call_DrainAgent{AgentID: id, MarkGone: &gone}
 	case "mark-gone":
@@ -134,16 +134,16 @@ func (c *cluster) operate(verb string, h *host) {
 		call.Type, call.DeactivateAgent = master.Call_DEACTIVATE_AGENT, &master.Call_DeactivateAgent{AgentID: id}
 	case "reactivate":
 		call.Type, call.ReactivateAgent = master.Call_REACTIVATE_AGENT, &master.Call_ReactivateAgent{AgentID: id}
-	case "schedule":
+	case "schedule-maintenance":
 		call.Type, call.UpdateMaintenanceSchedule = master.Call_UPDATE_MAINTENANCE_SCHEDULE, &master.Call_UpdateMaintenanceSchedule{
 			Schedule: plans.Schedule{Windows: []plans.Window{{MachineIDs: machine, Unavailability: mesos.Unavailability{Start: mesos.TimeInfo{Nanoseconds: 1}}}}},
 		}
-	case "take-down":
+	case "start-maintenance":
 		call.Type, call.StartMaintenance = master.Call_START_MAINTENANCE, &master.Call_StartMaintenance{Machines: machine}
-	case "bring-up":
+	case "stop-maintenance":
 		call.Type, call.StopMaintenance = master.Call_STOP_MAINTENANCE, &master.Call_StopMaintenance{Machines: machine}
 	default:
-		panic("nobody can " + verb + " an agent")
+		panic("unknown agent command: " + verb)
 	}
 	c.step(OperatorCall{Call: call})
 }

@@ -15,10 +15,10 @@ import (
 func TestResourceAccounting(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := newCluster()
-		c.do("agent a cpus=2,mem=512,ports=1-9")
-		c.do("agent b cpus=2,mem=512")
+		c.do("register a cpus=2,mem=512,ports=1-9")
+		c.do("register b cpus=2,mem=512")
 		c.do("subscribe web timeout=30 role=x role=y")
-		c.do("subscribe old timeout=30 plain forgetful")
+		c.do("subscribe old timeout=30 no-capabilities no-checkpoint")
 		for range rapid.IntRange(1, 60).Draw(t, "commands") {
 			command := randomCommand(t, c)
 			t.Log(command)
@@ -35,9 +35,9 @@ func randomCommand(t *rapid.T, c *cluster) string {
 	pick := func(of ...string) string { return rapid.SampledFrom(of).Draw(t, "pick") }
 	agent, f := pick("a", "b"), pick("web", "old")
 	h, offers := c.hosts[agent], sortedKeys(c.m.offers)
-	command := pick("accept", "accept", "accept", "says", "says", "says", "acknowledge", "acknowledge", "decline", "kill",
-		"cut", "freeze", "back", "exits", "leave", "subscribe", "wait 1s", "wait 10s", "wait 2m", "restart",
-		"drain", "deactivate", "reactivate", "schedule", "unregister", "revive", "suppress")
+	command := pick("accept", "accept", "accept", "update", "update", "update", "acknowledge", "acknowledge", "decline", "kill",
+		"disconnect", "freeze", "reregister", "executor-exited", "close-stream", "subscribe", "wait 1s", "wait 10s", "wait 2m", "restart",
+		"drain", "deactivate", "reactivate", "schedule-maintenance", "unregister", "revive", "suppress")
 	switch tasks := slices.Sorted(maps.Keys(h.tasks)); command {
 	case "accept", "decline":
 		if len(offers) == 0 {
@@ -48,11 +48,11 @@ func randomCommand(t *rapid.T, c *cluster) string {
 			text += fmt.Sprintf(" t%d%s@%s:%s", rapid.IntRange(0, 9).Draw(t, "task"), pick("", "/x", "/y"), agent, pick("cpus=0.3", "mem=100", "ports=2-3", "cpus=0.1,mem=32"))
 		}
 		return text
-	case "says":
+	case "update":
 		if h.conn == 0 || len(tasks) == 0 {
 			return "wait 1s"
 		}
-		return "says " + agent + " " + pick(tasks...) + " " + pick("RUNNING", "FINISHED", "FAILED")
+		return "update " + agent + " " + pick(tasks...) + " " + pick("RUNNING", "FINISHED", "FAILED")
 	case "acknowledge":
 		if known := sortedKeys(c.frameworks[f].uuids); len(known) > 0 {
 			return "acknowledge " + f + " " + pick(known...) + " " + agent
@@ -60,11 +60,11 @@ func randomCommand(t *rapid.T, c *cluster) string {
 		return "wait 1s"
 	case "kill":
 		return "kill " + f + " t" + pick("0", "1", "2")
-	case "exits":
-		return "exits " + agent + " " + f + " " + pick("x", "y")
-	case "cut", "freeze", "back", "drain", "deactivate", "reactivate", "schedule", "unregister":
+	case "executor-exited":
+		return "executor-exited " + agent + " " + f + " " + pick("x", "y")
+	case "disconnect", "freeze", "reregister", "drain", "deactivate", "reactivate", "schedule-maintenance", "unregister":
 		return command + " " + agent
-	case "leave", "subscribe", "revive", "suppress":
+	case "close-stream", "subscribe", "revive", "suppress":
 		return command + " " + f
 	}
 	return command

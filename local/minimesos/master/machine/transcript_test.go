@@ -1,13 +1,18 @@
 package machine
 
 import (
+	_ "embed"
 	"testing"
 
 	"github.com/dewarhq/dewar/test/support/transcript"
 )
 
-// Each file of testdata contains commands for a master (see cluster_test.go) and all
-// resulting messages.
+//go:embed testdata/README.md
+var readme string
+
+var language = transcript.NewLanguage(readme)
+
+// testdata/README.md describes the transcripts and their commands.
 func TestTranscripts(t *testing.T) {
 	transcript.Run(t, 1, func(t *testing.T, text string) string {
 		c := newCluster()

@@ -66,7 +66,7 @@ func TestInvalidTasksAreRejected(t *testing.T) {
 		{func(t *mesos.TaskInfo) { t.Resources = resources("ports=5-11") }, "Total resources ports(allocated: *):[5-11]; cpus(allocated: *):0.1; mem(allocated: *):32 required by task and its executor is more than available "},
 	} {
 		cluster := newCluster()
-		for _, command := range []string{"agent a cpus=4,mem=4096,ports=1-10", "subscribe web", "accept web m0-O0 first/known@a:cpus=1", "wait 6s"} {
+		for _, command := range []string{"register a cpus=4,mem=4096,ports=1-10", "subscribe web", "accept web m0-O0 first/known@a:cpus=1", "wait 6s"} {
 			cluster.do(command)
 		}
 		cluster.takeOutput()
@@ -120,7 +120,7 @@ func TestInvalidCallsAreRejected(t *testing.T) {
 // roles.
 func TestUnsupportedOperationAndRoleChange(t *testing.T) {
 	c := newCluster()
-	c.do("agent a cpus=4,mem=4096")
+	c.do("register a cpus=4,mem=4096")
 	c.do("subscribe web role=x")
 	web := c.frameworks["web"]
 	reserve := mesos.Offer_Operation{Type: mesos.Offer_Operation_RESERVE, ID: &mesos.OperationID{Value: "r"}}
@@ -154,7 +154,7 @@ func TestInvalidTaskGroupsAreRejected(t *testing.T) {
 		{func(op *mesos.Offer_Operation) { op.ID = &mesos.OperationID{Value: "o"} }, "The `id` field cannot be set on LAUNCH_GROUP operations"},
 	} {
 		cluster := newCluster()
-		cluster.do("agent a cpus=4,mem=4096,disk=100")
+		cluster.do("register a cpus=4,mem=4096,disk=100")
 		cluster.do("subscribe web")
 		web := cluster.frameworks["web"]
 		call := cluster.accept(web.info.ID, []string{"m0-O0", "group", "t/x@a:cpus=1"})
