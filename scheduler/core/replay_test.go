@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -105,6 +106,24 @@ func generatedLog(n int) replayLog {
 	return log
 }
 
+// recordedNames maps transcripts to their names in replayDigests, where those differ. It can be
+// deleted whenever the digests are rewritten.
+var recordedNames = map[string]string{
+	"crash-loop-backoff":              "flapping",
+	"early-failure-avoids-agent":      "blame",
+	"leader-launches-and-kills":       "lead",
+	"lost-task-counts-against-agent":  "machine",
+	"new-leader-repeats-calls":        "lead-again",
+	"only-agent-is-not-avoided":       "avoided",
+	"restart-grant-expires":           "restart-expiry",
+	"service-replaces-exited-task":    "life",
+	"unexpected-status-updates":       "odd",
+	"update-rollback-frees-host":      "update-sla-machine",
+	"update-survives-master-outage":   "update-away",
+	"update-timeout-excludes-backoff": "update-pause",
+	"update-waits-for-readiness":      "ready",
+}
+
 // forEachTranscript runs each transcript in each format up to maxFormat, as far as its commands make
 // sense there, and calls visit with the result.
 func forEachTranscript(t *testing.T, maxFormat int, visit func(name string, h *harness)) {
@@ -115,6 +134,7 @@ func forEachTranscript(t *testing.T, maxFormat int, visit func(name string, h *h
 	for _, path := range paths {
 		text, err := os.ReadFile(path)
 		must(err)
+		name := strings.TrimSuffix(filepath.Base(path), ".txt")
 		for format := 1; format <= maxFormat; format++ {
 			h := newHarness()
 			h.s.Format = format
@@ -123,7 +143,7 @@ func forEachTranscript(t *testing.T, maxFormat int, visit func(name string, h *h
 				defer func() { _ = recover() }() // a command may refer to a job that the format has rejected
 				h.transcribe(string(text))
 			}()
-			visit(fmt.Sprintf("%s-%d", strings.TrimSuffix(filepath.Base(path), ".txt"), format), h)
+			visit(fmt.Sprintf("%s-%d", cmp.Or(recordedNames[name], name), format), h)
 		}
 	}
 }
