@@ -31,6 +31,10 @@ type fileVersion struct {
 	size, modTime int64
 }
 
+func newFileVersion(st *unix.Stat_t) fileVersion {
+	return fileVersion{dev: st.Dev, ino: st.Ino, size: st.Size, modTime: st.Mtim.Nano()}
+}
+
 func newTLSLoader(t *task.TLS, host, protocol string, p ProcessContext) *tlsLoader {
 	if t == nil {
 		return nil
@@ -41,6 +45,12 @@ func newTLSLoader(t *task.TLS, host, protocol string, p ProcessContext) *tlsLoad
 	}
 	if c.ServerName == "" {
 		c.ServerName = host
+	}
+	if t.CA == "" && !t.SkipVerify {
+		c.InsecureSkipVerify = true // VerifyConnection replaces the default verification
+		c.VerifyConnection = func(state tls.ConnectionState) error {
+			return systemCAs.verify(state.PeerCertificates, c.ServerName)
+		}
 	}
 	return &tlsLoader{config: c, ca: t.CA, process: ProcessContext{ResolveIDs: p.ResolveIDs}}
 }
@@ -73,7 +83,7 @@ func (t *tlsLoader) refresh(pathFile *os.File) error {
 	if err := unix.Fstat(int(pathFile.Fd()), &st); err != nil {
 		return err
 	}
-	current := fileVersion{st.Dev, st.Ino, st.Size, st.Mtim.Nano()}
+	current := newFileVersion(&st)
 	switch {
 	case st.Mode&unix.S_IFMT != unix.S_IFREG:
 		return errors.New("not a regular file")

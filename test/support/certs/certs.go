@@ -42,8 +42,19 @@ type Options struct {
 // NewCA returns a CA that is valid from now on.
 func NewCA(tb testing.TB, lifetime time.Duration) *CA {
 	tb.Helper()
+	return newCA(tb, lifetime, nil)
+}
+
+// NewIntermediate is like NewCA, but ca signs the new CA's certificate.
+func (ca *CA) NewIntermediate(tb testing.TB, lifetime time.Duration) *CA {
+	tb.Helper()
+	return newCA(tb, lifetime, ca)
+}
+
+func newCA(tb testing.TB, lifetime time.Duration, issuer *CA) *CA {
+	tb.Helper()
 	template := &x509.Certificate{IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
-	cert, key := sign(tb, template, Options{For: lifetime}, nil)
+	cert, key := sign(tb, template, Options{For: lifetime}, issuer)
 	return &CA{cert: cert, key: key}
 }
 
@@ -61,6 +72,19 @@ func (ca *CA) Issue(tb testing.TB, certFile, keyFile string, o Options) {
 	}
 	writePEM(tb, certFile, "CERTIFICATE", cert.Raw)
 	writePEM(tb, keyFile, "PRIVATE KEY", der)
+}
+
+// KeyPair is like Issue, but returns the key and a chain that includes ca.
+func (ca *CA) KeyPair(tb testing.TB, o Options) *tls.Certificate {
+	tb.Helper()
+	dir := tb.TempDir()
+	ca.Issue(tb, dir+"/cert.pem", dir+"/key.pem", o)
+	pair, err := tls.LoadX509KeyPair(dir+"/cert.pem", dir+"/key.pem")
+	if err != nil {
+		tb.Fatal(err)
+	}
+	pair.Certificate = append(pair.Certificate, ca.cert.Raw)
+	return &pair
 }
 
 // WriteCAs writes a CA file.
