@@ -12,8 +12,8 @@
 //	    .thermos_profile   owned by the user; BASH_ENV if it is a regular file
 //
 // Everything below sandbox/ is untrusted. Files there are opened, created and removed only
-// through an os.Root, and their owner and mode are never changed once the user owns the
-// sandbox.
+// through an os.Root or without following symlinks. Once the user owns the sandbox, the owner
+// and mode of existing files are never changed.
 //
 // Two files next to the sandbox, groups and disk, record the task's cgroups and disk usage.
 // This package reads and writes them; the subpackages cgroup, disk and container create the

@@ -78,6 +78,9 @@ func (s *runStarter) writeSpec(id task.RunID) error {
 	if err != nil {
 		return err
 	}
+	if err := s.launch.restoreTmpDir(); err != nil {
+		s.config.logf("%v", err) // the run may not need it
+	}
 	s.disk.prepareLogs(&spec, id.Process)
 	if err := s.cgroups.prepareRun(&spec, id); err != nil {
 		return errors.New(err.Error()) // hide the errno: ENOSPC from a cgroup is not about the disk

@@ -30,6 +30,18 @@ func (l *launchedTask) tmpDir() string {
 	return l.shortTmpPath
 }
 
+// restoreTmpDir recreates the sandbox's .tmp if an operator or a command such as "git clean" has deleted it.
+func (l *launchedTask) restoreTmpDir() error {
+	if l.sandboxPending {
+		return nil
+	}
+	owner, err := l.user(&task.Process{})
+	if err != nil {
+		return err
+	}
+	return sandbox.RestoreTmpDir(l.dir, owner, l.sandboxAccess())
+}
+
 // holdTmpDir creates and locks the link to an active task's TMPDIR, on which the processes of an earlier
 // supervisor may depend. It also starts removing the stale links of other tasks.
 func (s *supervisor) holdTmpDir() {
