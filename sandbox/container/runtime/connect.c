@@ -57,7 +57,7 @@ void dewar_connect(int argc, char **argv) {
 		file = syscall(SYS_openat2, ROOT, argv[2], &how, sizeof how);
 	while (file < 0 && errno == EAGAIN && tries-- > 0); // caused by any concurrent rename on the host
 	if (file < 0)
-		_exit(errno);
+		_exit(errno == EPERM ? ENOSYS : errno); // the target is not to blame for an old seccomp profile
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d", file);
 	_exit(connect(SOCKET, (struct sockaddr *)&address, sizeof address) == 0 ? 0 : errno);
