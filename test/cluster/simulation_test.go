@@ -50,6 +50,9 @@ func TestCases(t *testing.T) {
 				t.Fatal(err)
 			}
 			lines := slices.DeleteFunc(strings.Split(string(data), "\n"), func(line string) bool { return line == "" || line[0] == '#' })
+			for _, line := range lines {
+				checkSyntax(line)
+			}
 			if failure, log := runHistory(t, lines, func(string) {}); failure != "" {
 				t.Errorf("%s\n%s", failure, strings.Join(log, "\n"))
 			}
