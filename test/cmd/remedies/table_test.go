@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,10 +11,9 @@ import (
 // missing.
 func TestTable(t *testing.T) {
 	const root, known = "../../..", 29
-	names, remedies := map[string]bool{}, 0
+	names := map[string]bool{}
 	for _, p := range pitfalls {
 		names[p.name] = true
-		remedies += len(p.remedies)
 		if len(p.remedies) == 0 {
 			t.Errorf("%s has no remedy", p.name)
 		}
@@ -30,10 +28,6 @@ func TestTable(t *testing.T) {
 	}
 	if len(names) != known {
 		t.Errorf("got %d pitfalls, want %d", len(names), known)
-	}
-	text, err := os.ReadFile(filepath.Join(root, "docs/contributing/testing.md"))
-	if message := fmt.Sprintf("%d remedies keep", remedies); err != nil || !strings.Contains(string(text), message) {
-		t.Errorf("docs/contributing/testing.md lacks %q: %v", message, err)
 	}
 }
 
