@@ -44,30 +44,53 @@ type Announcer struct {
 
 // NewAnnouncer returns an Announcer for the API at address. location is zk://…/path, or a path
 // in the ZooKeeper ensemble of masters.
-func NewAnnouncer(location, masters, address string) (a Announcer, err error) {
-	if strings.HasPrefix(location, "/") {
-		a.path, location = path.Clean(location), masters
-	}
-	if a.ensemble, err = master.ParseEnsemble(location); err != nil || !strings.HasPrefix(location, "zk://") || cmp.Or(a.path, a.ensemble.Path()) == "/" {
+func NewAnnouncer(location, masters, address string) (Announcer, error) {
+	ensemble, nodePath, ok := parseLocation(location, masters)
+	if !ok {
 		return Announcer{}, errors.New("invalid --aurora-zk-path: expected zk://HOST:PORT,…/PATH, or just /PATH if --master is a ZooKeeper URL")
 	}
 	u, err := url.Parse(address)
-	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
+	if err != nil || u.Hostname() == "" || (u.Scheme != "http" && u.Scheme != "https") {
 		return Announcer{}, fmt.Errorf("invalid --url %s: --aurora-zk-path requires a URL of the form https://HOST:PORT", task.Quote(text.RedactURL(address)))
 	}
-	service := serverset.Endpoint{Host: u.Hostname()}
-	if service.Port, err = net.LookupPort("tcp", cmp.Or(u.Port(), u.Scheme)); err != nil {
+	port, err := net.LookupPort("tcp", cmp.Or(u.Port(), u.Scheme))
+	if err != nil {
 		return Announcer{}, fmt.Errorf("read the port of --url: %w", err)
 	}
-	a.path, a.gracePeriod = cmp.Or(a.path, a.ensemble.Path()), 5*time.Minute
-	a.member = serverset.Member{Service: service, Additional: map[string]serverset.Endpoint{u.Scheme: service}, Status: serverset.Alive}
-	return a, nil
+	service := serverset.Endpoint{Host: u.Hostname(), Port: port}
+	return Announcer{
+		ensemble:    ensemble,
+		path:        nodePath,
+		member:      serverset.Member{Service: service, Additional: map[string]serverset.Endpoint{u.Scheme: service}, Status: serverset.Alive},
+		gracePeriod: 5 * time.Minute,
+	}, nil
+}
+
+// parseLocation returns the ensemble and the path that the arguments of NewAnnouncer select, and
+// whether they are valid. The root is not a valid path.
+func parseLocation(location, masters string) (ensemble *master.Ensemble, nodePath string, ok bool) {
+	ensembleURL := location
+	if strings.HasPrefix(location, "/") {
+		ensembleURL = masters
+		nodePath = path.Clean(location)
+	}
+	ensemble, err := master.ParseEnsemble(ensembleURL)
+	if err != nil || !strings.HasPrefix(ensembleURL, "zk://") {
+		return nil, "", false
+	}
+	nodePath = cmp.Or(nodePath, ensemble.Path())
+	return ensemble, nodePath, nodePath != "/"
 }
 
 // Lead announces this node until ctx is done. It implements scheduler.Config.Leads.
 func (a *Announcer) Lead(ctx context.Context, term uint64) {
-	for a.member.Term = term; a.ensemble != nil && ctx.Err() == nil; {
-		if err := a.runSession(ctx); ctx.Err() == nil {
+	if a.ensemble == nil {
+		return
+	}
+	a.member.Term = term
+	for ctx.Err() == nil {
+		err := a.runSession(ctx)
+		if ctx.Err() == nil {
 			a.logChange(slog.LevelWarn, "cannot announce this node to Aurora clients at %s: %v", a.path, err)
 		}
 		select {
@@ -154,16 +177,18 @@ func (a *Announcer) reconcile(conn *zk.Conn, names, hosts []string, acl []zk.ACL
 		if err != nil {
 			return fmt.Errorf("read %s: %w", node, err)
 		}
-		switch e := (serverset.Member{}); {
+		var member serverset.Member
+		decodeErr := json.Unmarshal(data, &member)
+		switch {
 		case isHostNode(name) && stat.EphemeralOwner == conn.SessionID():
 			listed.own[node] = string(data)
 		case isHostNode(name):
 			listed.foreign = append(listed.foreign, node)
 		case stat.EphemeralOwner == conn.SessionID():
 			own = append(own, &zk.DeleteRequest{Path: node, Version: -1})
-		case json.Unmarshal(data, &e) != nil || e.Term == 0: // Aurora's leader or an election candidate
+		case decodeErr != nil || member.Term == 0: // Aurora's leader or an election candidate
 			aurora = aurora || stat.EphemeralOwner != 0 || strings.HasPrefix(name, serverset.NodePrefix)
-		case e.Term > a.member.Term || e.Term == a.member.Term && e.Service != a.member.Service:
+		case member.Term > a.member.Term || (member.Term == a.member.Term && member.Service != a.member.Service):
 			newer = true
 		default:
 			stale = append(stale, &zk.DeleteRequest{Path: node, Version: -1})
