@@ -25,17 +25,30 @@ type Row struct {
 	Line     string        // last output of a failed run
 }
 
-// rank returns the priority of a row when not all rows fit; 0 is the highest.
-func (r Row) rank() int {
+// The ranks of rows, from the most to the least important.
+const (
+	rankSelected = iota
+	rankFailed
+	rankRunning
+	rankWaiting
+	rankOther
+	rankCount
+)
+
+// rank returns the importance of a row when not all rows fit.
+func (r Row) rank(selected string) int {
+	if r.Process == selected {
+		return rankSelected
+	}
 	switch r.State {
 	case "FAILED", "LOST":
-		return 0
+		return rankFailed
 	case "FORKED", "RUNNING":
-		return 1
+		return rankRunning
 	case "WAITING":
-		return 2
+		return rankWaiting
 	}
-	return 3
+	return rankOther
 }
 
 // fitRows picks the most important rows that fit in height lines, preserving their order. The
@@ -45,24 +58,19 @@ func fitRows(rows []Row, height int, selected string) (shown, hidden []Row) {
 	if len(rows) <= height {
 		return rows, nil
 	}
-	rank := func(r Row) int {
-		if r.Process == selected {
-			return 0
-		}
-		return 1 + r.rank()
-	}
 	height = max(0, height-1)
-	var slots [5]int
+	var slots [rankCount]int // the number of rows to show of each rank
 	for _, r := range rows {
-		slots[rank(r)]++
+		slots[r.rank(selected)]++
 	}
 	for i := range slots {
 		slots[i] = min(slots[i], height)
 		height -= slots[i]
 	}
 	for _, r := range rows {
-		if slots[rank(r)] > 0 {
-			slots[rank(r)]--
+		rank := r.rank(selected)
+		if slots[rank] > 0 {
+			slots[rank]--
 			shown = append(shown, r)
 		} else {
 			hidden = append(hidden, r)
