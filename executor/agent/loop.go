@@ -51,27 +51,38 @@ func (c *Conn) run() {
 
 // step handles one event, and reports whether the loop should continue.
 func (l *loop) step(ctx context.Context) bool {
-	in, out, calls := l.reports, chan Report(nil), chan *executor.Call(nil)
-	var report Report
+	if l.canStartCall() && l.queue[0].cancelErr != nil {
+		canceled := l.startCall()
+		result := &CallResult{Call: canceled.call, Err: canceled.cancelErr}
+		l.pending = &pendingReport{Report: Report{Sent: result}, canceled: true}
+	}
+
+	// A channel that stays nil disables its case of the select.
+	var calls chan<- *executor.Call
 	var call *executor.Call
-	if l.pending == nil && !l.inFlight && len(l.queue) > 0 {
-		if first := l.queue[0]; first.cancelErr == nil {
-			calls, call = l.calls, first.call
-		} else {
-			l.queue, l.inFlight = l.queue[1:], true
-			l.pending = &pendingReport{Report: Report{Sent: &CallResult{Call: first.call, Err: first.cancelErr}}, canceled: true}
-		}
+	if l.canStartCall() {
+		calls = l.calls
+		call = l.queue[0].call
 	}
-	if l.pending != nil {
-		in, out, report = nil, l.out, l.pending.Report
+
+	// The loop holds at most one report, so it either receives one or delivers one.
+	var in <-chan pendingReport
+	var out chan<- Report
+	var report Report
+	if l.pending == nil {
+		in = l.reports
+	} else {
+		out = l.out
+		report = l.pending.Report
 	}
+
 	select {
 	case s := <-l.subscribe:
 		l.resubscribe(ctx, s)
 	case c := <-l.send:
 		l.queue = append(l.queue, queuedCall{call: c})
 	case calls <- call:
-		l.queue, l.inFlight = l.queue[1:], true
+		l.startCall()
 	case r := <-in:
 		if r.subscription == nil || r.subscription == l.current {
 			l.pending = &r
@@ -88,6 +99,20 @@ func (l *loop) step(ctx context.Context) bool {
 		return false
 	}
 	return true
+}
+
+// canStartCall reports whether a call is queued, and the owner has received all earlier results
+// and reports.
+func (l *loop) canStartCall() bool {
+	return len(l.queue) > 0 && !l.inFlight && l.pending == nil
+}
+
+// startCall removes the first call from the queue. It is in flight until its result is delivered.
+func (l *loop) startCall() queuedCall {
+	first := l.queue[0]
+	l.queue = l.queue[1:]
+	l.inFlight = true
+	return first
 }
 
 // resubscribe replaces the current subscription.
