@@ -26,28 +26,45 @@ func (d *deployment) findNewDatabase(ctx context.Context, batch *v1.JobStatus) (
 	if err != nil {
 		return "", err
 	}
-	hasNew := map[string]bool{}
-	hasOld := map[string]bool{}
-	for _, s := range d.steps {
-		hasNew[s.Job] = len(s.spec.Task.Storage) > 0
-	}
-	for _, v := range list.Volumes {
-		endedBefore := func(i v1.Instance) bool { return i.Task.Since.Before(v.Created) }
-		switch {
-		case v.State == v1.VolumeDeleting, isReplaced(v, list.Volumes):
-		case !v.Adopted && slices.ContainsFunc(batch.Each, endedBefore):
-			hasNew[v.Job] = true
-		default:
-			hasOld[v.Job] = true
-		}
-	}
 	for _, key := range earlier {
-		isOtherKind := func(s *step) bool { return s.Job == key && s.Kind != kindService }
-		if hasNew[key] && !hasOld[key] && !slices.ContainsFunc(d.steps, isOtherKind) {
+		if d.isNewDatabase(key, batch, list.Volumes) {
 			return key, nil
 		}
 	}
 	return "", nil
+}
+
+// isNewDatabase reports whether a job has volumes, or is about to get them, and none of them can
+// hold the work of batch. A job that is being deployed must also be a service.
+func (d *deployment) isNewDatabase(key string, batch *v1.JobStatus, volumes []v1.Volume) bool {
+	hasStorage := false
+	for _, s := range d.steps {
+		if s.Job != key {
+			continue
+		}
+		if s.Kind != kindService {
+			return false
+		}
+		hasStorage = len(s.spec.Task.Storage) > 0
+	}
+	for _, v := range volumes {
+		if v.Job != key || v.State == v1.VolumeDeleting || isReplaced(v, volumes) {
+			continue
+		}
+		if !isCreatedAfter(v, batch) {
+			return false
+		}
+		hasStorage = true
+	}
+	return hasStorage
+}
+
+// isCreatedAfter reports whether a volume was created after an instance of batch had finished.
+func isCreatedAfter(v v1.Volume, batch *v1.JobStatus) bool {
+	if v.Adopted { // its data is older than v.Created
+		return false
+	}
+	return slices.ContainsFunc(batch.Each, func(i v1.Instance) bool { return i.Task.Since.Before(v.Created) })
 }
 
 // isReplaced reports whether the instance of a volume uses another in its place, as after
