@@ -99,8 +99,18 @@ func TestRestartWaitsForGrant(t *testing.T) {
 
 	f.setHung(true)
 	first := f.waitForRequest(0)
-	if r := first.Restart.Request(); first.Ready || !first.Listed || r.Process != "web" || r.Check != "live" {
-		t.Errorf("the summary of a waiting task is %+v", first)
+	if first.Ready {
+		t.Error("waiting task: Ready = true, want false")
+	}
+	if !first.Listed {
+		t.Error("waiting task: Listed = false, want true")
+	}
+	request := first.Restart.Request()
+	if request.Process != "web" {
+		t.Errorf(`restart request: Process = %q, want "web"`, request.Process)
+	}
+	if request.Check != "live" {
+		t.Errorf(`restart request: Check = %q, want "live"`, request.Check)
 	}
 	f.waitFor("every unhealthy update has carried the request", func() bool {
 		return !slices.ContainsFunc(f.updates, func(u mesos.TaskStatus) bool {
@@ -203,8 +213,14 @@ func TestReleasedExecutorsRejectRestartBudget(t *testing.T) {
 			f.waitForSubscriptions(1)
 			f.launchAssignment(budgetAssignment(time.Hour))
 			end := f.waitForState("t1", mesos.TASK_FAILED)
-			if end.GetReason() != mesos.REASON_TASK_INVALID || !strings.Contains(end.GetMessage(), "3") || f.readFile("sandbox/ran") != "" {
-				t.Errorf("the task ended with %s: %s", end.GetReason(), end.GetMessage())
+			if got := end.GetReason(); got != mesos.REASON_TASK_INVALID {
+				t.Errorf("reason = %v, want %v", got, mesos.REASON_TASK_INVALID)
+			}
+			if got := end.GetMessage(); !strings.Contains(got, "3") {
+				t.Errorf(`message = %q, want it to contain "3"`, got)
+			}
+			if got := f.readFile("sandbox/ran"); got != "" {
+				t.Errorf("the task wrote %q, want it not to run", got)
 			}
 			t.Log(end.GetMessage())
 			f.waitForExit()

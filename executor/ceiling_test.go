@@ -75,19 +75,28 @@ func withTaskResources(t testing.TB, r task.Resources) func(*mesos.TaskInfo) {
 // whole container at its own limit.
 func TestLimitAboveContainerLimit(t *testing.T) {
 	container := cgroup.Limits{RAM: 256 << 20, CPUHard: 2, Pids: 1000}
-	for requested, want := range map[task.Resources]string{
-		{RAM: 512 << 20}: "Ram (512MB) exceeds the limit of the task's Mesos container (/",
-		{CPUHard: 2.5}:   ", which is 2: request less",
-		{Pids: 1001}:     "Pids (1001) exceeds the limit of the task's Mesos container (/",
+	for name, c := range map[string]struct {
+		requested task.Resources
+		want      string
+	}{
+		"ram":  {task.Resources{RAM: 512 << 20}, "Ram (512MB) exceeds the limit of the task's Mesos container (/"},
+		"cpu":  {task.Resources{CPUHard: 2.5}, ", which is 2: request less"},
+		"pids": {task.Resources{Pids: 1001}, "Pids (1001) exceeds the limit of the task's Mesos container (/"},
 	} {
-		f := newFixture(t)
-		f.startLimited(container)
-		f.waitForSubscriptions(1)
-		f.launch("t1", "", withTaskResources(t, requested))
-		if last := f.waitForState("t1", mesos.TASK_FAILED); last.GetReason() != mesos.REASON_CONTAINER_LAUNCH_FAILED || !strings.Contains(last.GetMessage(), want) {
-			t.Errorf("%+v: %s %q, want %q", requested, last.GetReason(), last.GetMessage(), want)
-		}
-		f.waitForExit()
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.startLimited(container)
+			f.waitForSubscriptions(1)
+			f.launch("t1", "", withTaskResources(t, c.requested))
+			last := f.waitForState("t1", mesos.TASK_FAILED)
+			if got := last.GetReason(); got != mesos.REASON_CONTAINER_LAUNCH_FAILED {
+				t.Errorf("reason = %v, want %v", got, mesos.REASON_CONTAINER_LAUNCH_FAILED)
+			}
+			if got := last.GetMessage(); !strings.Contains(got, c.want) {
+				t.Errorf("message = %q, want it to contain %q", got, c.want)
+			}
+			f.waitForExit()
+		})
 	}
 
 	f := newFixture(t)

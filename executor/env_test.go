@@ -34,11 +34,35 @@ func TestFromEnv(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := c.Rules
-	if r.Executor != "x" || !r.Checkpoint || r.Recovery != 15*time.Minute || r.Backoff != 2*time.Second || r.Shutdown != 5*time.Second {
-		t.Errorf("unexpected rules: %+v", r)
+	if r.Executor != "x" {
+		t.Errorf(`Executor = %q, want "x"`, r.Executor)
 	}
-	if a := c.Agent; a.Endpoint != "127.0.0.1:5051" || a.Token != "secret" || a.FrameworkID != "f" || a.ExecutorID != "x" || a.Secure {
-		t.Errorf("unexpected agent config: %+v", a)
+	if !r.Checkpoint {
+		t.Error("Checkpoint = false, want true")
+	}
+	if r.Recovery != 15*time.Minute {
+		t.Errorf("Recovery = %v, want %v", r.Recovery, 15*time.Minute)
+	}
+	if r.Backoff != 2*time.Second {
+		t.Errorf("Backoff = %v, want %v", r.Backoff, 2*time.Second)
+	}
+	if r.Shutdown != 5*time.Second {
+		t.Errorf("Shutdown = %v, want %v", r.Shutdown, 5*time.Second)
+	}
+	if c.Agent.Endpoint != "127.0.0.1:5051" {
+		t.Errorf(`Agent.Endpoint = %q, want "127.0.0.1:5051"`, c.Agent.Endpoint)
+	}
+	if c.Agent.Token != "secret" {
+		t.Errorf(`Agent.Token = %q, want "secret"`, c.Agent.Token)
+	}
+	if c.Agent.FrameworkID != "f" {
+		t.Errorf(`Agent.FrameworkID = %q, want "f"`, c.Agent.FrameworkID)
+	}
+	if c.Agent.ExecutorID != "x" {
+		t.Errorf(`Agent.ExecutorID = %q, want "x"`, c.Agent.ExecutorID)
+	}
+	if c.Agent.Secure {
+		t.Error("Agent.Secure = true, want false")
 	}
 	if c.Supervisor.Dir != "/d" || c.Host.Env["LANG"] != "C" || c.Host.Env[TokenEnv] != "" {
 		t.Errorf("unexpected supervisor config or host: %+v, %+v", c.Supervisor, c.Host)

@@ -59,22 +59,39 @@ func (f *fixture) waitForSummary(what string, ok func(health.Summary) bool) {
 
 func TestTerminalUpdateQuotesBothStreams(t *testing.T) {
 	needs.AnyUser(t)
-	for cmdline, want := range map[string]struct{ message, output string }{
-		"echo first; echo no config; exit 1":       {`); last line of stdout: "no config"`, "no config"},
-		"echo no config >&2; echo goodbye; exit 1": {`last line of stderr: "no config"; last line of stdout: "goodbye"`, "stderr: no config | stdout: goodbye"},
+	for name, c := range map[string]struct{ cmdline, message, output string }{
+		"stdout only": {
+			cmdline: "echo first; echo no config; exit 1",
+			message: `); last line of stdout: "no config"`,
+			output:  "no config",
+		},
+		"both streams": {
+			cmdline: "echo no config >&2; echo goodbye; exit 1",
+			message: `last line of stderr: "no config"; last line of stdout: "goodbye"`,
+			output:  "stderr: no config | stdout: goodbye",
+		},
 	} {
-		f := newFixture(t)
-		f.start()
-		f.waitForSubscriptions(1)
-		f.launchAssignment(assignment("app", cmdline))
-		end := f.waitForState("t1", mesos.TASK_FAILED)
-		if !strings.HasSuffix(end.GetMessage(), want.message) {
-			t.Errorf("%s: the message is %q", cmdline, end.GetMessage())
-		}
-		if s := summaryOf(end); s.LastFailure.Output != want.output || s.Failures != 1 || s.HostFault {
-			t.Errorf("%s: the summary is %+v", cmdline, s)
-		}
-		f.waitForExit()
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.start()
+			f.waitForSubscriptions(1)
+			f.launchAssignment(assignment("app", c.cmdline))
+			end := f.waitForState("t1", mesos.TASK_FAILED)
+			if got := end.GetMessage(); !strings.HasSuffix(got, c.message) {
+				t.Errorf("message = %q, want suffix %q", got, c.message)
+			}
+			s := summaryOf(end)
+			if s.LastFailure.Output != c.output {
+				t.Errorf("LastFailure.Output = %q, want %q", s.LastFailure.Output, c.output)
+			}
+			if s.Failures != 1 {
+				t.Errorf("Failures = %v, want 1", s.Failures)
+			}
+			if s.HostFault {
+				t.Error("HostFault = true, want false")
+			}
+			f.waitForExit()
+		})
 	}
 }
 

@@ -210,8 +210,15 @@ func TestAgentReconnects(t *testing.T) {
 func TestToken(t *testing.T) {
 	f := startRunning(t, "env > env; exit 0")
 	f.waitForExit()
-	if env := f.readFile("sandbox/env"); !strings.Contains(env, "HOME=") || strings.Contains(env, "secret") || strings.Contains(env, TokenEnv) {
-		t.Errorf("the task sees %s", env)
+	env := f.readFile("sandbox/env")
+	if !strings.Contains(env, "HOME=") {
+		t.Errorf(`environment = %q, want it to contain "HOME="`, env)
+	}
+	if strings.Contains(env, "secret") {
+		t.Errorf(`environment = %q, want it not to contain "secret"`, env)
+	}
+	if strings.Contains(env, TokenEnv) {
+		t.Errorf("environment = %q, want it not to contain %q", env, TokenEnv)
 	}
 }
 
