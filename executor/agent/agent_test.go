@@ -57,8 +57,15 @@ func TestConversation(t *testing.T) {
 				c.Send(message(fmt.Sprint(i)))
 			}
 			for i := range 3 {
-				if s := waitForCallResult(t, c); s.Err != nil || s.Status != 202 || string(s.Call.Message.Data) != fmt.Sprint(i) {
-					t.Errorf("call %d: %+v", i, s)
+				s := waitForCallResult(t, c)
+				if s.Err != nil {
+					t.Errorf("call %d: Err = %+v, want nil", i, s.Err)
+				}
+				if s.Status != 202 {
+					t.Errorf("call %d: Status = %v, want 202", i, s.Status)
+				}
+				if want := fmt.Sprint(i); string(s.Call.Message.Data) != want {
+					t.Errorf("call %d: message = %q, want %q", i, s.Call.Message.Data, want)
 				}
 			}
 			checkCalls(t, a.calls(), config.Socket != "")
@@ -166,9 +173,17 @@ func TestFailureCancelsQueuedCalls(t *testing.T) {
 		c.Send(message(fmt.Sprint(status)))
 	}
 	for i := 1; i < 3; i++ {
-		if s := waitForCallResult(t, c); s.Status != 0 || s.Err == nil || string(s.Call.Message.Data) != fmt.Sprint(i) {
-			t.Errorf("call %d, queued before the failure was reported: %+v", i, s)
-		} else if i == 1 {
+		s := waitForCallResult(t, c)
+		if s.Status != 0 {
+			t.Errorf("queued call %d: Status = %v, want 0", i, s.Status)
+		}
+		if s.Err == nil {
+			t.Errorf("queued call %d: got no error, want the call to be canceled", i)
+		}
+		if want := fmt.Sprint(i); string(s.Call.Message.Data) != want {
+			t.Errorf("queued call %d: message = %q, want %q", i, s.Call.Message.Data, want)
+		}
+		if i == 1 {
 			t.Log(s.Err)
 		}
 	}
@@ -197,8 +212,20 @@ func TestFromEnvironment(t *testing.T) {
 		"LIBPROCESS_SSL_ENABLED": "true", "LIBPROCESS_SSL_VERIFY_SERVER_CERT": "1", "LIBPROCESS_SSL_CA_DIR": "/ca",
 	}
 	c := FromEnvironment(func(name string) string { return environment[name] })
-	if c.Endpoint != "127.0.0.1:5051" || c.Actor != "slave(1)" || !c.Secure || !c.TLS.Verify || c.TLS.CAPath != "/ca" {
-		t.Errorf("got %+v; want the endpoint, actor and TLS settings from the environment", c)
+	if c.Endpoint != "127.0.0.1:5051" {
+		t.Errorf(`Endpoint = %q, want "127.0.0.1:5051"`, c.Endpoint)
+	}
+	if c.Actor != "slave(1)" {
+		t.Errorf(`Actor = %q, want "slave(1)"`, c.Actor)
+	}
+	if !c.Secure {
+		t.Error("Secure = false, want true")
+	}
+	if !c.TLS.Verify {
+		t.Error("TLS.Verify = false, want true")
+	}
+	if c.TLS.CAPath != "/ca" {
+		t.Errorf(`TLS.CAPath = %q, want "/ca"`, c.TLS.CAPath)
 	}
 	if err := c.validate(); err != nil {
 		t.Error(err)
