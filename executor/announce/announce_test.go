@@ -125,8 +125,14 @@ func TestMember(t *testing.T) {
 	m.Set(true)
 	node := s.waitForMembers(1)[0]
 	data, stat, err := s.zk.Get(s.config.Root + "/www/prod/shop/" + node)
-	if err != nil || stat.EphemeralOwner == 0 || !strings.HasPrefix(node, "member_00") {
-		t.Errorf("node %s of session %x: %v", node, stat.EphemeralOwner, err)
+	if err != nil {
+		t.Fatalf("get node %s: %v", node, err)
+	}
+	if stat.EphemeralOwner == 0 {
+		t.Errorf("node %s is persistent, want an ephemeral node", node)
+	}
+	if !strings.HasPrefix(node, "member_00") {
+		t.Errorf(`node = %q, want prefix "member_00"`, node)
 	}
 	var got any
 	if err := json.Unmarshal(data, &got); err != nil {
