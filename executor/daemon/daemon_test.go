@@ -82,8 +82,26 @@ func TestSettingsFile(t *testing.T) {
 	}
 	const valid = "hostname: file\nlibexec: /file\npath: /file\nannounce-early: true\nnotify-command: /file\n"
 	s, err := parse(valid, "DEWAR_LIBEXEC=/env", "DEWAR_HOSTNAM=x")
-	if err != nil || s.hostname != "flag" || s.libexec != "/env" || s.path != "/file" || !s.announce.Early || s.notify.Command != "/file" || len(s.envWarnings) != 1 {
-		t.Errorf("got %+v, %v; want flags to override the environment and the file, and one warning", s, err)
+	if err != nil {
+		t.Fatalf("valid file: %v", err)
+	}
+	if s.hostname != "flag" {
+		t.Errorf(`hostname = %q, want "flag"`, s.hostname)
+	}
+	if s.libexec != "/env" {
+		t.Errorf(`libexec = %q, want "/env"`, s.libexec)
+	}
+	if s.path != "/file" {
+		t.Errorf(`path = %q, want "/file"`, s.path)
+	}
+	if !s.announce.Early {
+		t.Error("announce.Early = false, want true")
+	}
+	if s.notify.Command != "/file" {
+		t.Errorf(`notify.Command = %q, want "/file"`, s.notify.Command)
+	}
+	if len(s.envWarnings) != 1 {
+		t.Errorf("envWarnings = %v, want one warning", s.envWarnings)
 	}
 	s, err = parse("path: /new\nstop-timout: 1s\n")
 	if want := file + `:2: unknown setting "stop-timout"; did you mean stop-timeout?`; err == nil || err.Error() != want || s.path != "/file" || s.libexec != "/file" {
@@ -98,8 +116,15 @@ func TestSettingsFile(t *testing.T) {
 	if err := os.Chmod(file, 0o666); err != nil {
 		t.Fatal(err)
 	}
-	if s, err = parse(valid); !errors.Is(err, config.ErrUntrusted) || s.path != "" || s.notify.Command != "" {
-		t.Errorf("world-writable file: %+v, %v", s, err)
+	s, err = parse(valid)
+	if !errors.Is(err, config.ErrUntrusted) {
+		t.Errorf("world-writable file: got error %v, want ErrUntrusted", err)
+	}
+	if s.path != "" {
+		t.Errorf(`world-writable file: path = %q, want ""`, s.path)
+	}
+	if s.notify.Command != "" {
+		t.Errorf(`world-writable file: notify.Command = %q, want ""`, s.notify.Command)
 	}
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 0 {
 		t.Errorf("%v is left behind, %v", entries, err)
