@@ -39,7 +39,9 @@ func TestDefaults(t *testing.T) {
 		t.Errorf("grace %s, user %s", o.Grace, o.Launch.User)
 	}
 	env := o.Launch.BaseEnv
-	if env["PROXY"] != "here" || env[TokenEnv] != "" || env["DEWAR_PATH"] != "" || env["MESOS_TASK_ID"] != "t" {
-		t.Errorf("the environment is %v", env)
+	for name, want := range map[string]string{"PROXY": "here", TokenEnv: "", "DEWAR_PATH": "", "MESOS_TASK_ID": "t"} {
+		if env[name] != want {
+			t.Errorf("$%s = %q, want %q", name, env[name], want)
+		}
 	}
 }
