@@ -97,8 +97,14 @@ func TestTimeout(t *testing.T) {
 						continue // killing the previous processes took too long: without cgroups, every process on the host is examined
 					}
 					conclusive.Add(1)
-					if result.Outcome != judge.Fail || !strings.HasPrefix(result.Reason, "the command timed out after ") || elapsed < timeout {
-						f.Errorf("after %v: %+v", elapsed, result)
+					if result.Outcome != judge.Fail {
+						f.Errorf("Outcome = %v, want %v", result.Outcome, judge.Fail)
+					}
+					if want := "the command timed out after "; !strings.HasPrefix(result.Reason, want) {
+						f.Errorf("Reason = %q, want prefix %q", result.Reason, want)
+					}
+					if elapsed < timeout {
+						f.Errorf("the probe returned after %v, want at least %v", elapsed, timeout)
 					}
 				}
 			})
@@ -215,8 +221,15 @@ func TestExecutionContext(t *testing.T) {
 func TestLargeOutput(t *testing.T) {
 	withAndWithoutCgroups(t, func(f *fixture) {
 		r := f.run(f.shell("c", "head -c 20M /dev/zero; seq 1000 100000"))
-		if lines := strings.Split(trimmed(r.Output), "\n"); !r.OK() || len(r.Output) != 4096 || lines[len(lines)-1] != "100000" {
-			f.Errorf("%d bytes, the last line %q, exit status %d", len(r.Output), lines[len(lines)-1], r.Exit)
+		if !r.OK() {
+			f.Errorf("exit status = %d, want 0", r.Exit)
+		}
+		if len(r.Output) != 4096 {
+			f.Errorf("len(Output) = %v, want 4096", len(r.Output))
+		}
+		lines := strings.Split(trimmed(r.Output), "\n")
+		if lines[len(lines)-1] != "100000" {
+			f.Errorf(`last line = %q, want "100000"`, lines[len(lines)-1])
 		}
 		c := f.shell("c", "yes")
 		c.TailSize = 10
