@@ -183,8 +183,14 @@ func TestWatcherStopped(t *testing.T) {
 		lock.Unlock()
 		read(2 * watcherChecks)
 	}
-	if counts[judge.Inconclusive] == 0 || counts[judge.OK] == 0 || missed == 0 {
-		t.Errorf("outcomes %v, %d missed: the watcher was not stopped during a probe", counts, missed)
+	if counts[judge.Inconclusive] == 0 {
+		t.Errorf("outcomes = %v, want an inconclusive one from a stop during a probe", counts)
+	}
+	if counts[judge.OK] == 0 {
+		t.Errorf("outcomes = %v, want at least one success", counts)
+	}
+	if missed == 0 {
+		t.Error("got no missed attempts, want at least one")
 	}
 	soak.Record(t, "SIGSTOP to the probing process, for up to a minute", len(stops), "no failure counted")
 	in.Close()

@@ -132,7 +132,7 @@ func TestIntervalIsStartToStart(t *testing.T) {
 func TestOffsetConverges(t *testing.T) {
 	const interval = 8 * time.Second
 	var offsets []int64
-	for range 2 {
+	for round := range 2 {
 		bubble.Test(t, func(t *testing.T) {
 			start := time.Now()
 			target := newFakeProber(time.Millisecond, judge.OK)
@@ -145,8 +145,13 @@ func TestOffsetConverges(t *testing.T) {
 			}
 			after := target.offsets()
 			for i, at := range after[1:] {
-				if gap := at - after[i]; gap < interval || gap > interval+interval/8 || i >= 8 && gap != interval {
-					t.Errorf("attempt %d started %v after the previous one", i+1, gap)
+				gap := at - after[i]
+				maxGap := interval + interval/8
+				if i >= 8 { // the offset has been reached
+					maxGap = interval
+				}
+				if gap < interval || gap > maxGap {
+					t.Errorf("round %d: attempt %d started %v after the previous one, want %v to %v", round, i+1, gap, interval, maxGap)
 				}
 			}
 			offsets = append(offsets, (int64(after[len(after)-1])+int64(len(offsets))*int64(3*time.Second))%int64(interval))
@@ -198,8 +203,15 @@ func TestHungProbeIsReported(t *testing.T) {
 		}
 		close(hung)
 		time.Sleep(interval)
-		if results, _ := w.Drain(); len(results) < 2 || results[0].Probe.Outcome != judge.OK || results[1].Missed != 4 {
-			t.Errorf("after the probe returned: got %+v", results)
+		results, _ = w.Drain()
+		if len(results) < 2 {
+			t.Fatalf("after the probe returned: got %+v, want at least 2 results", results)
+		}
+		if results[0].Probe.Outcome != judge.OK {
+			t.Errorf("after the probe returned: results[0].Probe.Outcome = %v, want %v", results[0].Probe.Outcome, judge.OK)
+		}
+		if results[1].Missed != 4 {
+			t.Errorf("after the probe returned: results[1].Missed = %v, want 4", results[1].Missed)
 		}
 	})
 }
