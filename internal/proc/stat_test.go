@@ -19,8 +19,23 @@ func TestParseStat(t *testing.T) {
 		}
 	}
 	s, err := ReadStat(os.Getpid())
-	if err != nil || s.Pid != os.Getpid() || s.Ppid != os.Getppid() || s.Start == 0 || !Alive(s.Pid, s.Start) || Alive(s.Pid, s.Start+1) {
-		t.Errorf("ourselves: %+v, %v", s, err)
+	if err != nil {
+		t.Fatalf("ReadStat: %v", err)
+	}
+	if want := os.Getpid(); s.Pid != want {
+		t.Errorf("Pid = %v, want %v", s.Pid, want)
+	}
+	if want := os.Getppid(); s.Ppid != want {
+		t.Errorf("Ppid = %v, want %v", s.Ppid, want)
+	}
+	if s.Start == 0 {
+		t.Error("Start = 0, want a start time")
+	}
+	if !Alive(s.Pid, s.Start) {
+		t.Error("Alive with the right start time = false, want true")
+	}
+	if Alive(s.Pid, s.Start+1) {
+		t.Error("Alive with another start time = true, want false")
 	}
 }
 
