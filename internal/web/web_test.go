@@ -139,8 +139,23 @@ func TestChart(t *testing.T) {
 		return NewChart("Memory", "100 B", at(0), at(100), points, Axis{limit, minTop, formatBytes}, marks)
 	}
 	c := chart(0, 0, Mark{At: at(50)}, Mark{At: at(500)})
-	if c.Line != "0,60 150,32 300,3" || c.Area != "0,60 "+c.Line+" 300,60" || c.Limit != 0 || c.Top != "100 B" || len(c.Marks) != 1 || c.Marks[0].X != 150 {
-		t.Errorf("got %+v; want three points, one mark and no limit", c)
+	if c.Line != "0,60 150,32 300,3" {
+		t.Errorf(`Line = %q, want "0,60 150,32 300,3"`, c.Line)
+	}
+	if want := "0,60 " + c.Line + " 300,60"; c.Area != want {
+		t.Errorf("Area = %q, want %q", c.Area, want)
+	}
+	if c.Limit != 0 {
+		t.Errorf("Limit = %v, want 0", c.Limit)
+	}
+	if c.Top != "100 B" {
+		t.Errorf(`Top = %q, want "100 B"`, c.Top)
+	}
+	if len(c.Marks) != 1 {
+		t.Fatalf("Marks = %+v, want one mark", c.Marks)
+	}
+	if c.Marks[0].X != 150 {
+		t.Errorf("Marks[0].X = %v, want 150", c.Marks[0].X)
 	}
 	if near := chart(200, 1000); near.Limit != 3 || near.Top != "200 B" || near.Line != "0,60 150,46 300,32" {
 		t.Errorf("with a limit: %+v", near)
