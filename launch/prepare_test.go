@@ -45,8 +45,20 @@ processes:
 	if got := l.Task.Processes[0].Cmdline; got != want {
 		t.Errorf("Cmdline = %q, want %q", got, want)
 	}
-	if l.Ports["admin"] < 1024 || l.SourceFile != "t.yaml" || l.Launched != testTime.UnixNano() || l.User != l.Owner || l.User == "" {
-		t.Errorf("unexpected launch %+v", l)
+	if l.Ports["admin"] < 1024 {
+		t.Errorf("admin port = %v, want at least 1024", l.Ports["admin"])
+	}
+	if l.SourceFile != "t.yaml" {
+		t.Errorf(`SourceFile = %q, want "t.yaml"`, l.SourceFile)
+	}
+	if want := testTime.UnixNano(); l.Launched != want {
+		t.Errorf("Launched = %v, want %v", l.Launched, want)
+	}
+	if l.User != l.Owner {
+		t.Errorf("User = %q, want the owner, %q", l.User, l.Owner)
+	}
+	if l.User == "" {
+		t.Error("User is empty, want a name")
 	}
 	if _, err := l.Encode(); err != nil {
 		t.Error(err)

@@ -49,8 +49,23 @@ func TestReset(t *testing.T) {
 		t.Fatal(err)
 	}
 	v, err := taskdir.Read(dir)
-	if err != nil || v.State.State != machine.Active || !v.Unsupervised() || !v.Rebooted || v.State.PreviousKill == nil || v.Quarantine != nil {
-		t.Errorf("%v; %s: %+v", err, v.Condition(), v.State)
+	if err != nil {
+		t.Fatalf("read the task: %v", err)
+	}
+	if v.State.State != machine.Active {
+		t.Errorf("state = %v, want %v", v.State.State, machine.Active)
+	}
+	if !v.Unsupervised() {
+		t.Error("Unsupervised() = false, want true")
+	}
+	if !v.Rebooted {
+		t.Error("Rebooted = false, want true")
+	}
+	if v.State.PreviousKill == nil {
+		t.Error("PreviousKill = nil, want the kill request of the shutdown")
+	}
+	if v.Quarantine != nil {
+		t.Errorf("Quarantine = %+v, want nil", v.Quarantine)
 	}
 	if _, err := os.Lstat(dir.Shutdown()); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the stop request was not removed: %v", err)
@@ -69,8 +84,20 @@ func TestKeepStopped(t *testing.T) {
 		t.Fatal(err)
 	}
 	v, err := taskdir.Read(dir)
-	if err != nil || v.State.State != machine.Killed || v.State.EndedByShutdown() || v.State.Since.Wall != 1 || len(v.Problems) > 0 {
-		t.Errorf("%v; %s: %+v; %v", err, v.Condition(), v.State, v.Problems)
+	if err != nil {
+		t.Fatalf("read the task: %v", err)
+	}
+	if v.State.State != machine.Killed {
+		t.Errorf("state = %v, want %v", v.State.State, machine.Killed)
+	}
+	if v.State.EndedByShutdown() {
+		t.Error("State.EndedByShutdown() = true, want false")
+	}
+	if v.State.Since.Wall != 1 {
+		t.Errorf("State.Since.Wall = %v, want 1", v.State.Since.Wall)
+	}
+	if len(v.Problems) > 0 {
+		t.Errorf("Problems = %v, want none", v.Problems)
 	}
 	if err := Reset(dir); err == nil || !strings.Contains(err.Error(), "not stopped by a host shutdown") {
 		t.Errorf("Reset: got %v, want a rejection", err)
