@@ -20,8 +20,8 @@ func TestHistory(t *testing.T) {
 	for _, r := range s.readings {
 		got = append(got, r.cpu)
 	}
-	if len(got) != 4 || got[0] != -1 || got[1] != 0.5 || got[2] != -1 || got[3] != 0.1 {
-		t.Errorf("got CPU readings %v", got)
+	if want := []float32{-1, 0.5, -1, 0.1}; !slices.Equal(got, want) {
+		t.Errorf("CPU readings = %v, want %v", got, want)
 	}
 	h := &history{tasks: map[task.Dir]*series{"/t": s}}
 	if cpu, memory := h.readings("/t")[1].format(); cpu != "50%" || memory != "100 B" {
