@@ -25,8 +25,15 @@ func TestReadLogTail(t *testing.T) {
 	write(secret, "secret")
 
 	write(path, strings.Repeat("x", 9000)+"the end")
-	if got, err := ReadLogTail(dir, id, "stderr", os.Geteuid(), 4096); err != nil || len(got) != 4096 || !strings.HasSuffix(string(got), "the end") {
-		t.Errorf("a file: %d bytes, %v", len(got), err)
+	got, err := ReadLogTail(dir, id, "stderr", os.Geteuid(), 4096)
+	if err != nil {
+		t.Fatalf("regular file: %v", err)
+	}
+	if len(got) != 4096 {
+		t.Errorf("length of the tail = %v, want 4096", len(got))
+	}
+	if !strings.HasSuffix(string(got), "the end") {
+		t.Errorf(`tail = %q, want suffix "the end"`, got)
 	}
 	if got, err := ReadLogTail(dir, id, "stderr", os.Geteuid()+1, 4096); err == nil {
 		t.Errorf("another user's file was read: %q", got)

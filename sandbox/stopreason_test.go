@@ -55,8 +55,14 @@ func TestWriteStopReasonDoesNotFollowLinks(t *testing.T) {
 				t.Errorf("WriteStopReason: %v", err)
 			}
 			text, readErr := os.ReadFile(victim)
-			if readErr != nil || string(text) != "x" || modeAndOwner(t, victim) != before {
-				t.Errorf("the victim is %q, %s; was x, %s (%v)", text, modeAndOwner(t, victim), before, readErr)
+			if readErr != nil {
+				t.Fatalf("read the victim: %v", readErr)
+			}
+			if string(text) != "x" {
+				t.Errorf(`content of the victim = %q, want "x"`, text)
+			}
+			if got := modeAndOwner(t, victim); got != before {
+				t.Errorf("mode and owner of the victim = %q, want %q", got, before)
 			}
 			if got := modeAndOwner(t, path); err == nil && got != fmt.Sprintf("-rw-r--r-- %d", u.UID) {
 				t.Errorf("the reason is %s", got)

@@ -55,8 +55,15 @@ func trimTwice(t *testing.T, trimmer *LogTrimmer, other int) {
 	for range 2 {
 		_, before := trimmer.findLogs()
 		freed, remaining, err := trimmer.Trim(int64(other*kb)+before, 1000*kb)
-		if _, after := trimmer.findLogs(); err != nil || freed != before-after || remaining != after {
-			t.Errorf("%d bytes were freed and %d remain (%v), but the logs went from %d to %d", freed, remaining, err, before, after)
+		if err != nil {
+			t.Fatalf("Trim: %v", err)
+		}
+		_, after := trimmer.findLogs()
+		if freed != before-after {
+			t.Errorf("freed bytes = %v, want %v", freed, before-after)
+		}
+		if remaining != after {
+			t.Errorf("remaining bytes = %v, want %v", remaining, after)
 		}
 	}
 }
@@ -165,10 +172,15 @@ func TestTrimLogsOfOldShim(t *testing.T) {
 	}
 	defer f.Close()
 	trimTwice(t, trimmer, 0)
-	_, err = f.WriteString("next\n")
+	if _, err := f.WriteString("next\n"); err != nil {
+		t.Fatalf("write after trimming: %v", err)
+	}
+	if got := describeLogFile(logs+"/0/stdout.1", 1100); got != "last 500" {
+		t.Errorf(`stdout.1 = %q, want "last 500"`, got)
+	}
 	newest, _ := os.ReadFile(logs + "/0/stdout")
-	if got := describeLogFile(logs+"/0/stdout.1", 1100); err != nil || got != "last 500" || string(newest) != "next\n" {
-		t.Errorf("stdout.1 is %s, and stdout has %.20q (%v)", got, newest, err)
+	if want := "next\n"; string(newest) != want {
+		t.Errorf("stdout = %.20q, want %q", newest, want)
 	}
 }
 

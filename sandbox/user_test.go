@@ -15,8 +15,14 @@ func TestLookupSelf(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if u.UID != os.Geteuid() || u.GID != os.Getegid() || u.Name == "" {
-		t.Errorf("LookupUser(\"\") = %+v, and this is %d:%d", u, os.Geteuid(), os.Getegid())
+	if want := os.Geteuid(); u.UID != want {
+		t.Errorf("UID = %v, want %v", u.UID, want)
+	}
+	if want := os.Getegid(); u.GID != want {
+		t.Errorf("GID = %v, want %v", u.GID, want)
+	}
+	if u.Name == "" {
+		t.Error("Name is empty, want the current user's")
 	}
 	again, err := LookupUser(u.Name)
 	if err != nil || again.UID != u.UID {
@@ -36,8 +42,17 @@ func TestLookupUnknownUser(t *testing.T) {
 func TestLookupOtherUser(t *testing.T) {
 	if os.Geteuid() == 0 {
 		u, err := LookupUser("daemon")
-		if err != nil || u.UID != 1 || u.GID != 1 || !slices.Contains(u.Groups, 1) {
-			t.Errorf("LookupUser(daemon) = %+v, %v", u, err)
+		if err != nil {
+			t.Fatalf("LookupUser(daemon): %v", err)
+		}
+		if u.UID != 1 {
+			t.Errorf("UID = %v, want 1", u.UID)
+		}
+		if u.GID != 1 {
+			t.Errorf("GID = %v, want 1", u.GID)
+		}
+		if !slices.Contains(u.Groups, 1) {
+			t.Errorf("Groups = %v, want them to include 1", u.Groups)
 		}
 		return
 	}
@@ -68,8 +83,15 @@ func TestLookupWithGroup(t *testing.T) {
 		if diff := cmp.Diff(want, u); err != nil || diff != "" {
 			t.Errorf("LookupUser(%s): %v\n%s", text, err, diff)
 		}
-		if again, err := LookupUser(u.String()); err != nil || again.String() != u.String() || again.GID != u.GID {
-			t.Errorf("LookupUser(%s) = %+v, %v", u, again, err)
+		again, err := LookupUser(u.String())
+		if err != nil {
+			t.Fatalf("LookupUser(%s): %v", u, err)
+		}
+		if again.String() != u.String() {
+			t.Errorf("LookupUser(%s) = %s, want the same user", u, again)
+		}
+		if again.GID != u.GID {
+			t.Errorf("LookupUser(%s): GID = %v, want %v", u, again.GID, u.GID)
 		}
 	}
 	for _, text := range []string{"daemon:nosuch", "daemon:"} {
