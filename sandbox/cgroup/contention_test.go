@@ -27,8 +27,15 @@ func TestContentionThrottled(t *testing.T) {
 	}
 	startPayload(t, leaf, "sleep")
 	baseline := contention()
-	if s, err := tr.Process("nobody's").Contention(); err != nil || s.Throttled < baseline.Throttled || s.Throttled > contention().Throttled {
-		t.Errorf("missing cgroup: got %+v, %v; the leaf had %+v", s, err, baseline)
+	missing, err := tr.Process("nobody's").Contention()
+	if err != nil {
+		t.Fatalf("missing cgroup: %v", err)
+	}
+	if missing.Throttled < baseline.Throttled {
+		t.Errorf("missing cgroup: Throttled = %v, want at least %v", missing.Throttled, baseline.Throttled)
+	}
+	if want := contention().Throttled; missing.Throttled > want {
+		t.Errorf("missing cgroup: Throttled = %v, want at most %v", missing.Throttled, want)
 	}
 	for end := time.Now().Add(20 * time.Second); ; { // starting used some of it, too
 		before := contention()

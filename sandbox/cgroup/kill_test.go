@@ -274,9 +274,18 @@ func TestKillReportsSurvivors(t *testing.T) {
 	if !errors.As(err, &stillRunning) {
 		t.Fatalf("Kill: %v", err)
 	}
+	if len(stillRunning.Procs) != 1 {
+		t.Fatalf("survivors = %+v, want one", stillRunning.Procs)
+	}
 	one := stillRunning.Procs[0]
-	if len(stillRunning.Procs) != 1 || one.Pid != s.Process.Pid || one.Command != "/proc/self/exe" || !strings.HasSuffix(one.Group, "/task/p-web") {
-		t.Errorf("alive: %+v", stillRunning)
+	if one.Pid != s.Process.Pid {
+		t.Errorf("Pid = %v, want %v", one.Pid, s.Process.Pid)
+	}
+	if one.Command != "/proc/self/exe" {
+		t.Errorf(`Command = %q, want "/proc/self/exe"`, one.Command)
+	}
+	if !strings.HasSuffix(one.Group, "/task/p-web") {
+		t.Errorf(`Group = %q, want suffix "/task/p-web"`, one.Group)
 	}
 	if one.State != "D" || one.Wchan == "" {
 		t.Errorf("frozen process: got state %q and wait channel %q", one.State, one.Wchan)

@@ -74,8 +74,17 @@ func TestLimitBelowUse(t *testing.T) {
 	s := startPayload(t, g, "eat 67108864")
 	var below *BelowUsageError
 	_, err := g.Limit(Limits{RAM: 16 << 20, Swap: &none, Defaults: map[Resource]bool{Swap: true}})
-	if !errors.As(err, &below) || below.Resource != RAM || below.Used < 64<<20 || below.Requested != 16<<20 {
-		t.Errorf("16 MB limit with 64 MB in use: got error %v", err)
+	if !errors.As(err, &below) {
+		t.Fatalf("16 MB limit with 64 MB in use: got error %v, want a BelowUsageError", err)
+	}
+	if below.Resource != RAM {
+		t.Errorf("Resource = %v, want %v", below.Resource, RAM)
+	}
+	if below.Used < 64<<20 {
+		t.Errorf("Used = %v, want at least %v", below.Used, 64<<20)
+	}
+	if below.Requested != 16<<20 {
+		t.Errorf("Requested = %v, want %v", below.Requested, 16<<20)
 	}
 	t.Log(err)
 	if _, err = g.Limit(Limits{RAM: 256 << 20, Pids: 1, Swap: &none, Defaults: map[Resource]bool{Swap: true}}); !errors.As(err, &below) || below.Resource != Pids {

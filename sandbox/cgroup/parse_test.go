@@ -63,8 +63,14 @@ func TestGauges(t *testing.T) {
 	// cpu.stat of a group without the cpu controller has no periods.
 	u = unknownUsage
 	parseCPUStat(&u, []byte("usage_usec 1\nuser_usec 1\nsystem_usec 0\n"))
-	if u.Periods != -1 || u.Throttled != -1 || u.CPU != time.Microsecond {
-		t.Errorf("without the controller: %+v", u)
+	if u.Periods != -1 {
+		t.Errorf("without the controller: Periods = %v, want -1", u.Periods)
+	}
+	if u.Throttled != -1 {
+		t.Errorf("without the controller: Throttled = %v, want -1", u.Throttled)
+	}
+	if u.CPU != time.Microsecond {
+		t.Errorf("without the controller: CPU = %v, want %v", u.CPU, time.Microsecond)
 	}
 }
 
@@ -171,8 +177,17 @@ func TestLeafIsInjectiveAndLegal(t *testing.T) {
 			t.Skip()
 		}
 		got := leafName(a)
-		if len(got) > 255 || strings.ContainsAny(got, "/\n\x00") || path.Base(got) != got || !strings.HasPrefix(got, "p-") {
-			t.Fatalf("%q is %q", a, got)
+		if len(got) > 255 {
+			t.Fatalf("leafName(%q) has %d bytes, want at most 255", a, len(got))
+		}
+		if strings.ContainsAny(got, "/\n\x00") {
+			t.Fatalf("leafName(%q) = %q, want no slash, newline or NUL", a, got)
+		}
+		if path.Base(got) != got {
+			t.Fatalf("leafName(%q) = %q, want a single path element", a, got)
+		}
+		if !strings.HasPrefix(got, "p-") {
+			t.Fatalf(`leafName(%q) = %q, want prefix "p-"`, a, got)
 		}
 		if a != b && leafName(b) == got {
 			t.Fatalf("%q and %q are both %q", a, b, got)

@@ -215,8 +215,13 @@ func TestRemoveReportsLiveProcesses(t *testing.T) {
 	}
 	s := startPayload(t, g, "sleep")
 	err := tr.Remove(timeoutContext(t, 10*time.Second))
-	if err == nil || !strings.Contains(err.Error(), strconv.Itoa(s.Process.Pid)) || !strings.Contains(err.Error(), "p-web") {
-		t.Errorf("the error does not name %d in p-web: %v", s.Process.Pid, err)
+	if err == nil {
+		t.Fatal("Remove succeeded, want an error about the live process")
+	}
+	for _, want := range []string{strconv.Itoa(s.Process.Pid), "p-web"} {
+		if !strings.Contains(err.Error(), want) {
+			t.Errorf("error = %q, want it to contain %q", err, want)
+		}
 	}
 	if !g.Exists() {
 		t.Error("a cgroup with a live process was removed")

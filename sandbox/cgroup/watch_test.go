@@ -82,8 +82,17 @@ func TestOOM(t *testing.T) {
 				}
 			}
 			got, err := limitedGroup.OOM()
-			if err != nil || got.Hits < 1 || got.Limit != 32<<20 || got.Peak < 30<<20 && got.Peak != -1 {
-				t.Errorf("OOM counts of the limited cgroup: %+v, %v", got, err)
+			if err != nil {
+				t.Fatalf("read the OOM counts of the limited cgroup: %v", err)
+			}
+			if got.Hits < 1 {
+				t.Errorf("Hits = %v, want at least 1", got.Hits)
+			}
+			if got.Limit != 32<<20 {
+				t.Errorf("Limit = %v, want %v", got.Limit, 32<<20)
+			}
+			if got.Peak < 30<<20 && got.Peak != -1 {
+				t.Errorf("Peak = %d, want at least 30 MB, or -1 for unknown", got.Peak)
 			}
 			if err := tr.Task().Kill(timeoutContext(t, time.Minute)); err != nil {
 				t.Fatal(err)
@@ -144,8 +153,15 @@ func TestPressureEvent(t *testing.T) {
 		all = append(all, startPayload(t, g, "spin"))
 	}
 	waitForEvent(t, w, Event{g, CPUPressure})
-	if u, err := g.Usage(); err != nil || u.CPU <= 0 || u.PressureCPU.Some < 0 {
-		t.Errorf("usage: %+v, %v", u, err)
+	u, err := g.Usage()
+	if err != nil {
+		t.Fatalf("Usage: %v", err)
+	}
+	if u.CPU <= 0 {
+		t.Errorf("CPU = %v, want more than 0", u.CPU)
+	}
+	if u.PressureCPU.Some < 0 {
+		t.Errorf("PressureCPU.Some = %v, want at least 0", u.PressureCPU.Some)
 	}
 	if err := g.Kill(timeoutContext(t, time.Minute)); err != nil {
 		t.Fatal(err)
