@@ -43,15 +43,28 @@ func TestSetupRoundTrip(t *testing.T) {
 
 func TestUnstarted(t *testing.T) {
 	dir := t.TempDir()
-	if s, unstarted, err := Unstarted(dir); s != "" || unstarted || err != nil {
-		t.Errorf("no file: %q, %v, %v", s, unstarted, err)
+	s, unstarted, err := Unstarted(dir)
+	if err != nil {
+		t.Fatalf("no file: %v", err)
+	}
+	if s != "" {
+		t.Errorf(`no file: message = %q, want ""`, s)
+	}
+	if unstarted {
+		t.Error("no file: unstarted = true, want false")
 	}
 	if err := Write(dir, Setup{Run: "web/3"}); err != nil {
 		t.Fatal(err)
 	}
-	s, unstarted, err := Unstarted(dir)
-	if s != "set up the isolation of web/3: dewar-container exited before the setup was complete" || !unstarted || err != nil {
-		t.Errorf("default message: %q, %v, %v", s, unstarted, err)
+	s, unstarted, err = Unstarted(dir)
+	if err != nil {
+		t.Fatalf("after Write: %v", err)
+	}
+	if want := "set up the isolation of web/3: dewar-container exited before the setup was complete"; s != want {
+		t.Errorf("after Write: message = %q, want %q", s, want)
+	}
+	if !unstarted {
+		t.Error("after Write: unstarted = false, want true")
 	}
 	died := s + "\nruntime/cgo: pthread_create failed\nSIGABRT: abort\n"
 	if err := os.WriteFile(filepath.Join(dir, UnstartedName), []byte(died), 0o600); err != nil {
