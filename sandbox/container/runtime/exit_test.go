@@ -38,8 +38,15 @@ func TestExitStatus(t *testing.T) {
 				script = fmt.Sprintf("kill -%d $$; sleep 10", -want)
 			}
 			r := f.start(withPid(pid), nobody, "sh", "-c", script)
-			if code, out := r.wait(); code != want || out != "" || r.unstarted() != "" {
-				t.Errorf("pid %s, %s: exit %d, output %q, %s", pid, script, code, out, r.unstarted())
+			code, out := r.wait()
+			if code != want {
+				t.Errorf("pid %s, %s: exit status = %v, want %v", pid, script, code, want)
+			}
+			if out != "" {
+				t.Errorf(`pid %s, %s: output = %q, want ""`, pid, script, out)
+			}
+			if got := r.unstarted(); got != "" {
+				t.Errorf(`pid %s, %s: start error = %q, want ""`, pid, script, got)
 			}
 		}
 	}
@@ -138,8 +145,15 @@ func TestLeftoversAreKilled(t *testing.T) {
 			"sh -c 'trap \"echo asked; exit\" TERM; echo up; : > polite; while :; do sleep 0.01; done' & "+
 				"(setsid sh -c 'trap \"\" TERM; : > stubborn; while :; do sleep 0.01; done; "+marker+"' &); "+
 				"until [ -e polite ] && [ -e stubborn ]; do sleep 0.01; done; rm polite stubborn; exit 4")
-		if code, out := r.wait(); code != 4 || !strings.HasPrefix(out, "up\n") || !strings.HasSuffix(out, "asked") {
-			t.Errorf("pid %s: exit %d, %q", pid, code, out)
+		code, out := r.wait()
+		if code != 4 {
+			t.Errorf("pid %s: exit status = %v, want 4", pid, code)
+		}
+		if want := "up\n"; !strings.HasPrefix(out, want) {
+			t.Errorf("pid %s: output = %q, want prefix %q", pid, out, want)
+		}
+		if !strings.HasSuffix(out, "asked") {
+			t.Errorf(`pid %s: output = %q, want suffix "asked"`, pid, out)
 		}
 		if elapsed := time.Since(start); elapsed < time.Second {
 			t.Errorf("pid %s: the run ended after %v, before the one-second grace period", pid, elapsed)

@@ -117,8 +117,15 @@ func TestPlantedTmp(t *testing.T) {
 	f.must(os.Remove(f.dir + "/sandbox/.tmp"))
 	f.must(os.Symlink("/etc", f.dir+"/sandbox/.tmp"))
 	r := f.start(isolation(func(i *task.Isolation) { i.Tmp = task.Private }), nobody, "echo", "ran")
-	if code, out := r.wait(); code != exitSystem || out != "" || !strings.Contains(r.unstarted(), "without following symlinks") {
-		t.Errorf("exit %d, %q, %s", code, out, r.unstarted())
+	code, out := r.wait()
+	if code != exitSystem {
+		t.Errorf("exit status = %v, want %v", code, exitSystem)
+	}
+	if out != "" {
+		t.Errorf(`output = %q, want ""`, out)
+	}
+	if got, want := r.unstarted(), "without following symlinks"; !strings.Contains(got, want) {
+		t.Errorf("start error = %q, want it to contain %q", got, want)
 	}
 }
 
@@ -146,8 +153,15 @@ func TestSquattedShm(t *testing.T) {
 	f.must(os.Mkdir(container.ShmDir(f.dir), 0o700))
 	f.must(os.Chown(container.ShmDir(f.dir), nobody, nobody))
 	r := f.start(isolation(func(i *task.Isolation) { i.Shm = task.Private }), nobody, "echo", "ran")
-	if code, out := r.wait(); code != exitSystem || out != "" || !strings.Contains(r.unstarted(), "must be owned by root") {
-		t.Errorf("exit %d, %q, %s", code, out, r.unstarted())
+	code, out := r.wait()
+	if code != exitSystem {
+		t.Errorf("exit status = %v, want %v", code, exitSystem)
+	}
+	if out != "" {
+		t.Errorf(`output = %q, want ""`, out)
+	}
+	if got := r.unstarted(); !strings.Contains(got, "must be owned by root") {
+		t.Errorf(`start error = %q, want it to contain "must be owned by root"`, got)
 	}
 }
 
