@@ -379,18 +379,36 @@ func inQuotaVM() bool {
 func runAdvice(t *testing.T, dir, kind string) {
 	t.Helper()
 	support, err := Detect(dir)
-	if err != nil || support.Project || support.Type != kind || support.Mount != dir || !strings.HasPrefix(support.Device, "/dev/loop") {
-		t.Fatalf("got %+v, %v; want a loop device without project quotas", support, err)
+	must(t, err)
+	if support.Project {
+		t.Fatal("Project = true, want false")
+	}
+	if support.Type != kind {
+		t.Fatalf("Type = %q, want %q", support.Type, kind)
+	}
+	if support.Mount != dir {
+		t.Fatalf("Mount = %q, want %q", support.Mount, dir)
+	}
+	if !strings.HasPrefix(support.Device, "/dev/loop") {
+		t.Fatalf(`Device = %q, want prefix "/dev/loop"`, support.Device)
 	}
 	_, remedy, _ := strings.Cut(support.Reason, ": ")
 	hold, err := os.Open(support.Device) // unlike a disk, a loop device would be freed by unmounting
 	must(t, err)
 	defer hold.Close()
 	out, err := exec.Command("/bin/sh", "-c", remedy).CombinedOutput()
-	if again, e := Detect(dir); e != nil || again.Mount != dir || again.Project != (err == nil && len(out) == 0) {
-		t.Errorf("after %s: %+v, %v\n%s", remedy, again, e, out)
+	succeeded := err == nil && len(out) == 0
+	again, detectErr := Detect(dir)
+	if detectErr != nil {
+		t.Fatalf("after %s: Detect: %v\n%s", remedy, detectErr, out)
 	}
-	if err == nil && len(out) == 0 {
+	if again.Mount != dir {
+		t.Errorf("after %s: Mount = %q, want %q\n%s", remedy, again.Mount, dir, out)
+	}
+	if again.Project != succeeded {
+		t.Errorf("after %s: Project = %v, want %v\n%s", remedy, again.Project, succeeded, out)
+	}
+	if succeeded {
 		return
 	}
 	rest, guarded := strings.CutPrefix(remedy, "modprobe quota_v2 && ")

@@ -30,8 +30,14 @@ func TestMountsAreNotEntered(t *testing.T) {
 	must(t, unix.Mount(dir+"/elsewhere/big", dir+"/top/onto", "", unix.MS_BIND, ""))
 	defer unix.Unmount(dir+"/top/onto", unix.MNT_DETACH)
 	u := mustWalk(t, dir+"/top")
-	if u.Mounts != 3 || u.Files != before.Files-3 || u.Bytes > before.Bytes {
-		t.Errorf("with three mounts: %+v; before them: %+v", u, before)
+	if u.Mounts != 3 {
+		t.Errorf("Mounts = %v, want 3", u.Mounts)
+	}
+	if u.Files != before.Files-3 {
+		t.Errorf("Files = %v, want %v", u.Files, before.Files-3)
+	}
+	if u.Bytes > before.Bytes {
+		t.Errorf("Bytes = %v, want at most %v", u.Bytes, before.Bytes)
 	}
 	statxUnavailable.Store(true)
 	defer statxUnavailable.Store(false)

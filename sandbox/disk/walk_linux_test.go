@@ -74,8 +74,14 @@ func TestMeasureMatchesDu(t *testing.T) {
 	if u.Files != 11 || u.Partial() || u.Mounts != 0 {
 		t.Errorf("want 11 files and nothing left out: %+v", u)
 	}
-	if u.Started.Before(start) || u.Finished.Before(u.Started) || u.CPU <= 0 {
-		t.Errorf("invalid times: %+v", u)
+	if u.Started.Before(start) {
+		t.Errorf("Started = %v, want %v or later", u.Started, start)
+	}
+	if u.Finished.Before(u.Started) {
+		t.Errorf("Finished = %v, want %v or later", u.Finished, u.Started)
+	}
+	if u.CPU <= 0 {
+		t.Errorf("CPU = %v, want more than 0", u.CPU)
 	}
 }
 
@@ -85,8 +91,15 @@ func TestMeasureWithoutStatx(t *testing.T) {
 	want := mustWalk(t, dir)
 	statxUnavailable.Store(true)
 	defer statxUnavailable.Store(false)
-	if got := mustWalk(t, dir); got.Bytes != want.Bytes || got.Files != want.Files || got.Files != 4 {
-		t.Errorf("without statx: %d bytes in %d files, with it %d in %d", got.Bytes, got.Files, want.Bytes, want.Files)
+	got := mustWalk(t, dir)
+	if got.Bytes != want.Bytes {
+		t.Errorf("Bytes = %v, want %v as with statx", got.Bytes, want.Bytes)
+	}
+	if got.Files != want.Files {
+		t.Errorf("Files = %v, want %v as with statx", got.Files, want.Files)
+	}
+	if got.Files != 4 {
+		t.Errorf("Files = %v, want 4", got.Files)
 	}
 }
 
@@ -238,8 +251,14 @@ func TestMeasureCanceled(t *testing.T) {
 		time.AfterFunc(100*time.Millisecond, func() { cancel(cause) })
 		start := time.Now()
 		u, err := Measure(ctx, dir)
-		if !errors.Is(err, cause) || !u.Finished.IsZero() || u.Files == 0 || u.Files > files {
-			t.Errorf("interrupted: %+v, %v", u, err)
+		if !errors.Is(err, cause) {
+			t.Errorf("interrupted: got error %v, want %v", err, cause)
+		}
+		if !u.Finished.IsZero() {
+			t.Errorf("interrupted: Finished = %v, want the zero time", u.Finished)
+		}
+		if u.Files == 0 || u.Files > files {
+			t.Errorf("interrupted: Files = %d, want 1 to %d", u.Files, files)
 		}
 		if elapsed := time.Since(start); elapsed != 100*time.Millisecond {
 			t.Errorf("canceled after 100 ms, but returned after %v", elapsed)
@@ -263,7 +282,16 @@ func TestUnreadableDirectoriesAreReported(t *testing.T) {
 	defer os.Chmod(dir+"/closed", 0o700)
 	defer os.Chmod(dir+"/listed", 0o700)
 	u := mustWalk(t, dir)
-	if u.Unreadable != 2 || !u.Partial() || u.Files != 3 || !strings.Contains(u.FirstError, "permission denied") {
-		t.Errorf("one directory that cannot be opened, one that cannot be searched: %+v", u)
+	if u.Unreadable != 2 {
+		t.Errorf("Unreadable = %d, want 2: one directory cannot be opened, and one cannot be searched", u.Unreadable)
+	}
+	if !u.Partial() {
+		t.Error("Partial() = false, want true")
+	}
+	if u.Files != 3 {
+		t.Errorf("Files = %v, want 3", u.Files)
+	}
+	if !strings.Contains(u.FirstError, "permission denied") {
+		t.Errorf(`FirstError = %q, want it to contain "permission denied"`, u.FirstError)
 	}
 }

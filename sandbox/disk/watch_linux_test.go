@@ -18,8 +18,14 @@ func TestWatchReportsOverrun(t *testing.T) {
 	w := NewWatch(t.Context(), WatchConfig{Dir: dir, Limit: 1 << 20})
 	defer w.Close()
 	first := <-w.Results()
-	if first.Exceeded || first.Err != nil || first.Files != 5 {
-		t.Fatalf("at first: %+v", first)
+	if first.Err != nil {
+		t.Fatalf("first measurement: %v", first.Err)
+	}
+	if first.Exceeded {
+		t.Fatal("first measurement: Exceeded = true, want false")
+	}
+	if first.Files != 5 {
+		t.Fatalf("first measurement: Files = %v, want 5", first.Files)
 	}
 	writeFile(t, dir+"/big", 2<<20)
 	grown := time.Now()
