@@ -124,8 +124,14 @@ func TestImage(t *testing.T) {
 		t.Errorf("another process has %s, want %s", got, want)
 	}
 	found, err := s.Find("again")
-	if err != nil || found.ID != first.ID || !slices.Equal(found.Names, []string{"again", "first"}) {
-		t.Errorf("found %+v, %v", found, err)
+	if err != nil {
+		t.Fatalf("find by name: %v", err)
+	}
+	if found.ID != first.ID {
+		t.Errorf("ID = %q, want %q", found.ID, first.ID)
+	}
+	if want := []string{"again", "first"}; !slices.Equal(found.Names, want) {
+		t.Errorf("Names = %q, want %q", found.Names, want)
 	}
 	if found, err := s.Find(first.ID[7:20]); err != nil || found.ID != first.ID {
 		t.Errorf("found %+v, %v", found, err)

@@ -26,7 +26,16 @@ func TestCopyForOwners(t *testing.T) {
 		os.MkdirAll(dst+partialSuffix+"/files/half", 0o755), copyOnce(src, dst, userns.Range(100000)), unix.Stat(dst+"/ping", &st))
 	_, xattrErr := unix.Getxattr(dst+"/ping", "security.capability", got[:])
 	files, dirErr := os.ReadDir(dst)
-	if err := errors.Join(err, xattrErr, dirErr); err != nil || got != netRaw || st.Uid != 100000 || len(files) != 1 {
-		t.Errorf("capabilities %x, owner %d, files %v, %v", got, st.Uid, files, err)
+	if err := errors.Join(err, xattrErr, dirErr); err != nil {
+		t.Fatal(err)
+	}
+	if got != netRaw {
+		t.Errorf("capabilities = %x, want %x", got, netRaw)
+	}
+	if st.Uid != 100000 {
+		t.Errorf("owner = %v, want 100000", st.Uid)
+	}
+	if len(files) != 1 {
+		t.Errorf("the copy contains %v, want one file", files)
 	}
 }
