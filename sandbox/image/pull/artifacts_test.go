@@ -172,8 +172,15 @@ func TestArtifactCollection(t *testing.T) {
 				removed = append(removed, a.Name)
 			}
 		}
-		if _, statErr := os.Stat(h.cached("unused")); len(removed) != 1 || !strings.HasPrefix(removed[0], "unused@") || (statErr == nil) != dryRun {
-			t.Errorf("dry run %t: removed %q; stat: %v", dryRun, removed, statErr)
+		if len(removed) != 1 {
+			t.Fatalf("dry run %t: removed %q, want one artifact", dryRun, removed)
+		}
+		if !strings.HasPrefix(removed[0], "unused@") {
+			t.Errorf(`dry run %t: removed artifact = %q, want prefix "unused@"`, dryRun, removed[0])
+		}
+		_, statErr := os.Stat(h.cached("unused"))
+		if exists := statErr == nil; exists != dryRun {
+			t.Errorf("dry run %t: file exists = %t (%v), want %t", dryRun, exists, statErr, dryRun)
 		}
 	}
 }

@@ -178,8 +178,14 @@ func TestSecondPullUsesNoDisk(t *testing.T) {
 		}
 		const script = "du -s .; find layers -printf '%p %i %C@\n'"
 		before := shell(t, string(s), script)
-		if err := pull(t.Context(), s, imageName); err != nil || shell(t, string(s), script) != before || !strings.Contains(before, "/noise") {
-			t.Errorf("%s: %v; the store had\n%s\nand has\n%s", imageName, err, before, shell(t, string(s), script))
+		if !strings.Contains(before, "/noise") {
+			t.Errorf("%s: the store has\n%s\nwant a file named noise", imageName, before)
+		}
+		if err := pull(t.Context(), s, imageName); err != nil {
+			t.Errorf("%s: second pull: %v", imageName, err)
+		}
+		if after := shell(t, string(s), script); after != before {
+			t.Errorf("%s: after the second pull, the store has\n%s\nwant\n%s", imageName, after, before)
 		}
 	}
 }

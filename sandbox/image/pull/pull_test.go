@@ -206,8 +206,15 @@ func TestPullRejectsCorruptLayer(t *testing.T) {
 	})
 	err := pull(context.Background(), s, imageName)
 	t.Log(err)
-	if all, listErr := s.List(); err == nil || listErr != nil || len(all) != 0 {
-		t.Errorf("pulled %v, %v, %v", all, err, listErr)
+	if err == nil {
+		t.Error("the pull of a corrupt layer succeeded, want an error")
+	}
+	all, err := s.List()
+	if err != nil {
+		t.Fatalf("List: %v", err)
+	}
+	if len(all) != 0 {
+		t.Errorf("the store has %v, want no images", all)
 	}
 	wrong.Store(false)
 	mustPull(t, s, imageName)
