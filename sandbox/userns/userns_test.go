@@ -43,8 +43,15 @@ func TestFindSubIDRange(t *testing.T) {
 	if err := os.WriteFile(file, []byte("# note\nanna:1:10\nannabel:2:70000\nanna:x\n1000:3:65536\nanna:4:99999"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if first, count, err := findSubIDRange(file, "anna", "1000"); first != 3 || count != Size || err != nil {
-		t.Errorf("%d ids from %d, %v", count, first, err)
+	first, count, err := findSubIDRange(file, "anna", "1000")
+	if err != nil {
+		t.Fatalf("findSubIDRange: %v", err)
+	}
+	if first != 3 {
+		t.Errorf("first ID = %v, want 3", first)
+	}
+	if count != Size {
+		t.Errorf("count = %v, want %v", count, Size)
 	}
 }
 
@@ -57,10 +64,22 @@ func TestClaims(t *testing.T) {
 		t.Helper()
 		dir := t.TempDir()
 		c, err := p.Claim(dir)
+		if err != nil {
+			t.Fatalf("Claim: %v", err)
+		}
+		again, err := p.readClaim(dir)
+		if err != nil {
+			t.Fatalf("readClaim: %v", err)
+		}
+		if again != c {
+			t.Fatalf("stored claim = %+v, want %+v", again, c)
+		}
 		first := c.First
-		again, rereadErr := p.readClaim(dir)
-		if errors.Join(err, rereadErr) != nil || again != c || holders[first] != "" || first <= p.First || first >= p.OnDisk(0) {
-			t.Fatalf("claimed %d, %v and found %v, %v beside %v", first, err, again, rereadErr, holders)
+		if holders[first] != "" {
+			t.Fatalf("claimed the range at %d, which %s holds; want a free range", first, holders[first])
+		}
+		if first <= p.First || first >= p.OnDisk(0) {
+			t.Fatalf("claimed the range at %d, want one above %d and below %d", first, p.First, p.OnDisk(0))
 		}
 		holders[first] = dir
 	}
