@@ -23,8 +23,20 @@ func TestCoordinator(t *testing.T) {
 			Task      string
 			Countdown int64 `json:"forceMaintenanceCountdownMs"`
 		}
-		if err := json.NewDecoder(r.Body).Decode(&q); err != nil || q.Task != "t1" || q.Job.Name != "web" || q.Countdown == 0 || r.URL.Query().Get("task") != "eu/www/prod/web/3" {
-			t.Errorf("unexpected request %+v at %s: %v", q, r.URL, err)
+		if err := json.NewDecoder(r.Body).Decode(&q); err != nil {
+			t.Errorf("decode the request: %v", err)
+		}
+		if q.Task != "t1" {
+			t.Errorf(`Task = %q, want "t1"`, q.Task)
+		}
+		if q.Job.Name != "web" {
+			t.Errorf(`Job.Name = %q, want "web"`, q.Job.Name)
+		}
+		if q.Countdown == 0 {
+			t.Error("Countdown = 0, want a duration")
+		}
+		if got := r.URL.Query().Get("task"); got != "eu/www/prod/web/3" {
+			t.Errorf(`query parameter task = %q, want "eu/www/prod/web/3"`, got)
 		}
 		respond(w, r)
 	}))
