@@ -29,8 +29,23 @@ func TestJobLifecycle(t *testing.T) {
 	f.propose(core.Event{Reported: &core.Reported{Task: first, Status: core.TaskRunning, Agent: "A1"}})
 	var got v1.Task
 	f.mustDo(http.MethodGet, "/v1/tasks/"+first, "", &got)
-	if got.Status != "RUNNING" || got.Host != "host1" || got.Ports["http"] != 31000 || got.Directory != "/work/"+first || got.User != "www" || len(got.Events) < 2 {
-		t.Errorf("unexpected task: %+v", got)
+	if got.Status != "RUNNING" {
+		t.Errorf(`Status = %q, want "RUNNING"`, got.Status)
+	}
+	if got.Host != "host1" {
+		t.Errorf(`Host = %q, want "host1"`, got.Host)
+	}
+	if got.Ports["http"] != 31000 {
+		t.Errorf("http port = %v, want 31000", got.Ports["http"])
+	}
+	if want := "/work/" + first; got.Directory != want {
+		t.Errorf("Directory = %q, want %q", got.Directory, want)
+	}
+	if got.User != "www" {
+		t.Errorf(`User = %q, want "www"`, got.User)
+	}
+	if len(got.Events) < 2 {
+		t.Errorf("Events = %+v, want at least 2", got.Events)
 	}
 	f.mustDo(http.MethodPost, webPath+"/scale", `{"instances": 4}`, &done)
 	f.mustDo(http.MethodPost, webPath+"/kill", `{"instances": [0], "reason": "it is old"}`, &done)

@@ -78,29 +78,31 @@ func TestForeignHostHeader(t *testing.T) {
 	if err := os.WriteFile(tokens, []byte("others read none\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []service.Config{{}, {Tokens: tokens}} {
-		f := newFixture(t, c)
-		for _, route := range routes {
-			r, err := http.NewRequest(route.method, f.url+route.path, nil)
-			if err != nil {
-				t.Fatal(err)
+	for name, c := range map[string]service.Config{"without tokens": {}, "with tokens": {Tokens: tokens}} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, c)
+			for _, route := range routes {
+				r, err := http.NewRequest(route.method, f.url+route.path, nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				r.Host = "localhost.other.test"
+				resp, err := http.DefaultClient.Do(r)
+				if err != nil {
+					t.Fatal(err)
+				}
+				resp.Body.Close()
+				want := http.StatusMisdirectedRequest
+				switch {
+				case route.path == "/health" || route.path == "/leader" || route.path == "/v1/openapi.json":
+					want = http.StatusOK
+				case c.Tokens != "" && route.minRole > service.Read:
+					want = http.StatusUnauthorized
+				}
+				if resp.StatusCode != want {
+					t.Errorf("%s %s: got status %d, want %d", route.method, route.path, resp.StatusCode, want)
+				}
 			}
-			r.Host = "localhost.other.test"
-			resp, err := http.DefaultClient.Do(r)
-			if err != nil {
-				t.Fatal(err)
-			}
-			resp.Body.Close()
-			want := http.StatusMisdirectedRequest
-			switch {
-			case route.path == "/health" || route.path == "/leader" || route.path == "/v1/openapi.json":
-				want = http.StatusOK
-			case c.Tokens != "" && route.minRole > service.Read:
-				want = http.StatusUnauthorized
-			}
-			if resp.StatusCode != want {
-				t.Errorf("%s %s with tokens in %q: %d, want %d", route.method, route.path, c.Tokens, resp.StatusCode, want)
-			}
-		}
+		})
 	}
 }

@@ -16,8 +16,20 @@ func TestCron(t *testing.T) {
 	f.mustDo(http.MethodPost, "/v1/jobs", file, nil)
 	var c v1.Cron
 	f.mustDo(http.MethodGet, webPath+"/cron?next=2", "", &c)
-	if len(c.Next) != 2 || c.Timezone != "Asia/Tokyo" || c.Next[0].UTC().Format("01-02 15:04") != "01-01 03:00" || c.Next[1].Year() != c.Next[0].Year()+1 || len(c.Runs) != 0 {
-		t.Errorf("unexpected schedule: %+v", c)
+	if c.Timezone != "Asia/Tokyo" {
+		t.Errorf(`Timezone = %q, want "Asia/Tokyo"`, c.Timezone)
+	}
+	if len(c.Next) != 2 {
+		t.Fatalf("Next = %v, want 2 times", c.Next)
+	}
+	if got := c.Next[0].UTC().Format("01-02 15:04"); got != "01-01 03:00" {
+		t.Errorf(`first time in UTC = %q, want "01-01 03:00"`, got)
+	}
+	if got, want := c.Next[1].Year(), c.Next[0].Year()+1; got != want {
+		t.Errorf("year of the second time = %v, want %v", got, want)
+	}
+	if len(c.Runs) != 0 {
+		t.Errorf("Runs = %+v, want none", c.Runs)
 	}
 	f.mustDo(http.MethodPost, webPath+"/cron/start", `{"reason": "test"}`, nil, "Dewar-By", "ada")
 	var apiErr v1.Refusal

@@ -33,13 +33,31 @@ func TestDrains(t *testing.T) {
 	if len(drains.Drains) != 2 {
 		t.Fatalf("unexpected drains: %+v", drains)
 	}
-	if d := drains.Drains[0]; d.Host != "h1" || d.By != "ada" || d.Reason != "disk" || d.Tasks != 1 || d.Jobs["www/prod/web"] != 1 || !d.Seen || d.Deadline.Sub(d.At).Seconds() != 60 {
-		t.Errorf("unexpected drain of a host with a task: %+v", d)
+	first := drains.Drains[0]
+	if first.Host != "h1" {
+		t.Errorf(`Host = %q, want "h1"`, first.Host)
+	}
+	if first.By != "ada" {
+		t.Errorf(`By = %q, want "ada"`, first.By)
+	}
+	if first.Reason != "disk" {
+		t.Errorf(`Reason = %q, want "disk"`, first.Reason)
+	}
+	if first.Tasks != 1 {
+		t.Errorf("Tasks = %v, want 1", first.Tasks)
+	}
+	if first.Jobs["www/prod/web"] != 1 {
+		t.Errorf(`Jobs["www/prod/web"] = %v, want 1`, first.Jobs["www/prod/web"])
+	}
+	if !first.Seen {
+		t.Error("Seen = false, want true")
+	}
+	if got := first.Deadline.Sub(first.At).Seconds(); got != 60 {
+		t.Errorf("seconds until the deadline = %v, want 60", got)
 	}
 	if d := drains.Drains[1]; d.Host != "h9" || d.Tasks != 0 || d.Seen {
 		t.Errorf("unexpected drain of an unknown host: %+v", d)
 	}
-	first := drains.Drains[0]
 	f.mustDo(http.MethodPost, "/v1/cluster/drain", `{"hosts": ["h1"], "until": "2999-01-01T00:00:00Z"}`, &drains, "Dewar-By", "bob")
 	f.mustDo(http.MethodPost, "/v1/cluster/drain", `{"hosts": ["h1"]}`, &drains, "Dewar-By", "bob")
 	if d := drains.Drains[0]; d.By != "ada" || d.Reason != "disk" || !d.Deadline.Equal(first.Deadline) || d.Until.Year() != 2999 {

@@ -46,8 +46,19 @@ func TestEndpoints(t *testing.T) {
 	}
 	var groups []v1.TargetGroup
 	f.mustDo(http.MethodGet, "/v1/endpoints?port=http&format=prometheus", "", &groups)
-	if len(groups) != 2 || groups[0].Targets[0] != "h1:31000" || groups[1].Targets[0] != "[fd00::1]:31000" || groups[1].Labels["__meta_dewar_instance"] != "1" || groups[1].Labels["__meta_dewar_role"] != "www" {
-		t.Errorf("unexpected target groups: %+v", groups)
+	if len(groups) != 2 {
+		t.Fatalf("target groups = %+v, want 2", groups)
+	}
+	if groups[0].Targets[0] != "h1:31000" {
+		t.Errorf(`first target = %q, want "h1:31000"`, groups[0].Targets[0])
+	}
+	if groups[1].Targets[0] != "[fd00::1]:31000" {
+		t.Errorf(`second target = %q, want "[fd00::1]:31000"`, groups[1].Targets[0])
+	}
+	for label, want := range map[string]string{"__meta_dewar_instance": "1", "__meta_dewar_role": "www"} {
+		if got := groups[1].Labels[label]; got != want {
+			t.Errorf("label %s of the second target = %q, want %q", label, got, want)
+		}
 	}
 	f.mustDo(http.MethodGet, "/v1/endpoints?job=www/test/*&format=prometheus", "", &groups)
 	if groups == nil || len(groups) != 0 {

@@ -13,8 +13,20 @@ func TestQuotas(t *testing.T) {
 	f := newFixture(t, service.Config{})
 	var q v1.Quota
 	f.mustDo(http.MethodPut, "/v1/quotas/www", `{"cpu": 1.5}`, &q)
-	if q.Role != "www" || q.Limits.CPU == nil || *q.Limits.CPU != 1.5 || q.Limits.RAM != nil || *q.Taken.CPU != 0 {
-		t.Errorf("unexpected quota: %+v", q)
+	if q.Role != "www" {
+		t.Errorf(`Role = %q, want "www"`, q.Role)
+	}
+	if q.Limits.CPU == nil {
+		t.Fatal("Limits.CPU = nil, want 1.5")
+	}
+	if *q.Limits.CPU != 1.5 {
+		t.Errorf("Limits.CPU = %v, want 1.5", *q.Limits.CPU)
+	}
+	if q.Limits.RAM != nil {
+		t.Errorf("Limits.RAM = %v, want nil", *q.Limits.RAM)
+	}
+	if *q.Taken.CPU != 0 {
+		t.Errorf("Taken.CPU = %v, want 0", *q.Taken.CPU)
 	}
 	preferred := func(instances int) string {
 		return strings.Replace(jobFileText("web", instances), `"service": true`, `"service": true, "tier": "preferred"`, 1)

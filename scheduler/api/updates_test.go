@@ -51,8 +51,26 @@ func TestUpdates(t *testing.T) {
 	var updates v1.Updates
 	f.mustDo(http.MethodGet, webPath+"/updates", "", &updates)
 	u := updates.Updates[0]
-	if u.Status != "ROLLING_BACK" || u.Over || u.Steps[0].By != "ada" || u.Steps[0].Message != "song" || u.Steps[1].Message != "lunch" || u.Steps[3].By != "" {
-		t.Errorf("after a failure: %+v", u)
+	if u.Status != "ROLLING_BACK" {
+		t.Errorf(`after a failure: Status = %q, want "ROLLING_BACK"`, u.Status)
+	}
+	if u.Over {
+		t.Error("after a failure: Over = true, want false")
+	}
+	if len(u.Steps) < 4 {
+		t.Fatalf("after a failure: Steps = %+v, want at least 4", u.Steps)
+	}
+	if u.Steps[0].By != "ada" {
+		t.Errorf(`Steps[0].By = %q, want "ada"`, u.Steps[0].By)
+	}
+	if u.Steps[0].Message != "song" {
+		t.Errorf(`Steps[0].Message = %q, want "song"`, u.Steps[0].Message)
+	}
+	if u.Steps[1].Message != "lunch" {
+		t.Errorf(`Steps[1].Message = %q, want "lunch"`, u.Steps[1].Message)
+	}
+	if u.Steps[3].By != "" {
+		t.Errorf(`Steps[3].By = %q, want ""`, u.Steps[3].By)
 	}
 	if len(u.Failures) != 1 || u.Failures[0].Instance != 0 || u.Failures[0].Message != "FAILED: no such song" {
 		t.Errorf("unexpected failures: %+v", u.Failures)
@@ -65,8 +83,21 @@ func TestUpdates(t *testing.T) {
 	f.mustDo(http.MethodPost, webPath+"/update", strings.Replace(next, `"watch": 0`, `"watch": 60, "overlap": true`, 1), nil)
 	var job v1.JobStatus
 	f.mustDo(http.MethodGet, webPath, "", &job)
-	if inst := job.Each[0]; inst.Older == nil || inst.Older.Status != "RUNNING" || inst.Task.Status != "PENDING" || inst.Task.Ancestor != inst.Older.ID || job.Each[1].Older != nil {
-		t.Errorf("with overlap: %+v", job.Each)
+	inst := job.Each[0]
+	if inst.Older == nil {
+		t.Fatal("with overlap: Older = nil, want the task that is being replaced")
+	}
+	if inst.Older.Status != "RUNNING" {
+		t.Errorf(`with overlap: Older.Status = %q, want "RUNNING"`, inst.Older.Status)
+	}
+	if inst.Task.Status != "PENDING" {
+		t.Errorf(`with overlap: Task.Status = %q, want "PENDING"`, inst.Task.Status)
+	}
+	if inst.Task.Ancestor != inst.Older.ID {
+		t.Errorf("with overlap: Task.Ancestor = %q, want %q", inst.Task.Ancestor, inst.Older.ID)
+	}
+	if job.Each[1].Older != nil {
+		t.Errorf("with overlap: Older of instance 1 = %+v, want nil", job.Each[1].Older)
 	}
 	f.mustDo(http.MethodPost, webPath+"/update/rollback", `{}`, nil)
 	job = v1.JobStatus{}
