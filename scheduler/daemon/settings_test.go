@@ -38,9 +38,26 @@ func TestSettings(t *testing.T) {
 			t.Fatal(err)
 		}
 		m := s.master
-		if m.Masters != "m1,m2:5051" || strings.Join(m.Roles, " ") != "a b" || m.Principal != "dewar" || m.Secret != "hunter2" ||
-			m.Executor.Environment["A"] != "b=c" || m.FailoverTimeout.Hours() != 48 || s.store.URL != "http://127.0.0.1:80" {
-			t.Errorf("got master config %+v and URL %s", m, s.store.URL)
+		if m.Masters != "m1,m2:5051" {
+			t.Errorf(`Masters = %q, want "m1,m2:5051"`, m.Masters)
+		}
+		if got := strings.Join(m.Roles, " "); got != "a b" {
+			t.Errorf(`Roles = %q, want "a b"`, got)
+		}
+		if m.Principal != "dewar" {
+			t.Errorf(`credential %q: Principal = %q, want "dewar"`, text, m.Principal)
+		}
+		if m.Secret != "hunter2" {
+			t.Errorf(`credential %q: Secret = %q, want "hunter2"`, text, m.Secret)
+		}
+		if m.Executor.Environment["A"] != "b=c" {
+			t.Errorf(`Executor.Environment["A"] = %q, want "b=c"`, m.Executor.Environment["A"])
+		}
+		if m.FailoverTimeout.Hours() != 48 {
+			t.Errorf("FailoverTimeout = %v, want 48h", m.FailoverTimeout)
+		}
+		if s.store.URL != "http://127.0.0.1:80" {
+			t.Errorf(`store.URL = %q, want "http://127.0.0.1:80"`, s.store.URL)
 		}
 		if dir := s.sandboxDir("F", &core.Task{ID: "T", Agent: "S"}); dir != "/var/lib/mesos/slaves/S/frameworks/F/executors/T/runs/latest/sandbox" {
 			t.Errorf("sandboxDir() = %s", dir)
