@@ -74,20 +74,22 @@ func requireWaiting(t *testing.T, s *Store, reason string) {
 
 func TestListFoundsOneCluster(t *testing.T) {
 	for _, size := range []int{3, 5} {
-		runVirtual(t, func(t *testing.T, v *virtualNet) {
-			c := v.listConfigs(size)
-			nodes := v.openAll(c[:size-1])
-			for _, s := range nodes {
-				requireWaiting(t, s, c[size-1].Bind+" does not respond")
-			}
-			nodes = append(nodes, v.open(c[size-1]))
-			mustPropose(t, waitForCluster(t, nodes...), newEvent("a"))
-			for i := range nodes {
-				empty(t, nodes[i])
-				nodes[i] = v.open(c[i])
-				waitForCluster(t, nodes...)
-				waitFor(t, "the state", func() bool { return eventCount(nodes[i]) == 1 })
-			}
+		t.Run(fmt.Sprint("nodes=", size), func(t *testing.T) {
+			runVirtual(t, func(t *testing.T, v *virtualNet) {
+				c := v.listConfigs(size)
+				nodes := v.openAll(c[:size-1])
+				for _, s := range nodes {
+					requireWaiting(t, s, c[size-1].Bind+" does not respond")
+				}
+				nodes = append(nodes, v.open(c[size-1]))
+				mustPropose(t, waitForCluster(t, nodes...), newEvent("a"))
+				for i := range nodes {
+					empty(t, nodes[i])
+					nodes[i] = v.open(c[i])
+					waitForCluster(t, nodes...)
+					waitFor(t, "the state", func() bool { return eventCount(nodes[i]) == 1 })
+				}
+			})
 		})
 	}
 }
@@ -200,25 +202,27 @@ func (v *virtualNet) requireSuperseded(s *Store, c Config, others ...*Store) {
 func TestEmptiedFounderStops(t *testing.T) {
 	for _, multiplier := range []int{1, maxRaftMultiplier} {
 		for _, call := range []string{"heartbeat", "vote request"} {
-			runVirtual(t, func(t *testing.T, v *virtualNet) {
-				c := v.configs(3)
-				for i := range c {
-					c[i].RaftMultiplier = multiplier
-				}
-				nodes, _ := v.openCluster(c)
-				heal := func() {}
-				if call == "vote request" {
-					heal = v.Partition("n3", "")
-				}
-				empty(t, nodes[0])
-				time.Sleep(time.Minute)
-				s := v.open(c[0])
-				time.Sleep(time.Minute)
-				if s.raft.LastIndex() != 0 {
-					t.Errorf("with multiplier %d, a %s did not prevent a second cluster", multiplier, call)
-				}
-				heal()
-				v.requireSuperseded(s, c[0], nodes[1:]...)
+			t.Run(fmt.Sprintf("%s with multiplier %d", call, multiplier), func(t *testing.T) {
+				runVirtual(t, func(t *testing.T, v *virtualNet) {
+					c := v.configs(3)
+					for i := range c {
+						c[i].RaftMultiplier = multiplier
+					}
+					nodes, _ := v.openCluster(c)
+					heal := func() {}
+					if call == "vote request" {
+						heal = v.Partition("n3", "")
+					}
+					empty(t, nodes[0])
+					time.Sleep(time.Minute)
+					s := v.open(c[0])
+					time.Sleep(time.Minute)
+					if got := s.raft.LastIndex(); got != 0 {
+						t.Errorf("LastIndex() = %d, want 0: the node founded a second cluster", got)
+					}
+					heal()
+					v.requireSuperseded(s, c[0], nodes[1:]...)
+				})
 			})
 		}
 	}

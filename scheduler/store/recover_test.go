@@ -283,8 +283,20 @@ func TestRecoverFromTimer(t *testing.T) {
 	mustClose(t, s)
 
 	r, backup := mustRecover(t, c)
-	if len(r.Skipped) != 0 || len(r.Canceled) != 2 || r.Canceled[0].Timer.ID != first || r.Canceled[1].Timer.ID != second || r.Upcoming != nil {
-		t.Fatalf("skipped %v, canceled %v, upcoming %v", r.Skipped, r.Canceled, r.Upcoming)
+	if len(r.Skipped) != 0 {
+		t.Fatalf("Skipped = %v, want none", r.Skipped)
+	}
+	if len(r.Canceled) != 2 {
+		t.Fatalf("Canceled = %v, want 2 timers", r.Canceled)
+	}
+	if r.Canceled[0].Timer.ID != first {
+		t.Fatalf("Canceled[0].Timer.ID = %q, want %q", r.Canceled[0].Timer.ID, first)
+	}
+	if r.Canceled[1].Timer.ID != second {
+		t.Fatalf("Canceled[1].Timer.ID = %q, want %q", r.Canceled[1].Timer.ID, second)
+	}
+	if r.Upcoming != nil {
+		t.Fatalf("Upcoming = %+v, want nil", r.Upcoming)
 	}
 	if g := r.State.Tasks[unaffected]; g.Status != core.TaskFailed || g.Until.IsZero() {
 		t.Errorf("task of the other job is %s until %v", g.Status, g.Until)

@@ -40,42 +40,50 @@ func (d *slowDisk) hang() (resume func()) {
 
 func TestHungLeaderStepsDown(t *testing.T) {
 	for _, multiplier := range []int{1, 3} {
-		runVirtual(t, func(t *testing.T, v *virtualNet) {
-			c := v.configs(3)
-			for i := range c {
-				c[i].RaftMultiplier = multiplier
-			}
-			disk := newSlowDisk(&c[0])
-			nodes, term := v.openCluster(c)
-			old := nodes[0]
-			time.Sleep(time.Minute)
-			resume := disk.hang()
-			defer resume()
-			start := time.Now()
-			_, err := term.Propose(t.Context(), newEvent("a"))
-			if want := 10 * time.Duration(multiplier) * time.Second; !errors.Is(err, ErrUncertain) || time.Since(start) != want {
-				t.Errorf("Propose = %v after %v, want ErrUncertain after %v", err, time.Since(start), want)
-			}
-			<-term.Done()
-			if _, err := old.Propose(t.Context(), newEvent("b")); !errors.Is(err, ErrNotLeading) {
-				t.Errorf("the next Propose = %v, want ErrNotLeading", err)
-			}
-			time.Sleep(old.FailoverTime())
-			next := nodes[1]
-			if !next.HasTerm() {
-				next = nodes[2]
-			}
-			mustPropose(t, next, newEvent("c"))
-			if leader, _ := old.Leader(); leader.ID == old.node.ID || old.Age() == 0 || !errors.Is(old.StallError(), errDiskHangs) {
-				t.Errorf("the old leader has leader %q, age %v and error %v", leader.ID, old.Age(), old.StallError())
-			}
-			if p := next.Peers(t.Context())[0]; p.Stall == "" {
-				t.Errorf("the new leader sees %+v", p)
-			}
-			resume()
-			waitFor(t, "the old leader to follow", func() bool { return eventCount(old) == 1 && old.StallError() == nil })
-			mustClose(t, next)
-			waitFor(t, "a quorum with the old leader", func() bool { return old.HasTerm() || nodes[1].HasTerm() || nodes[2].HasTerm() })
+		t.Run(fmt.Sprint("multiplier=", multiplier), func(t *testing.T) {
+			runVirtual(t, func(t *testing.T, v *virtualNet) {
+				c := v.configs(3)
+				for i := range c {
+					c[i].RaftMultiplier = multiplier
+				}
+				disk := newSlowDisk(&c[0])
+				nodes, term := v.openCluster(c)
+				old := nodes[0]
+				time.Sleep(time.Minute)
+				resume := disk.hang()
+				defer resume()
+				start := time.Now()
+				_, err := term.Propose(t.Context(), newEvent("a"))
+				if want := 10 * time.Duration(multiplier) * time.Second; !errors.Is(err, ErrUncertain) || time.Since(start) != want {
+					t.Errorf("Propose = %v after %v, want ErrUncertain after %v", err, time.Since(start), want)
+				}
+				<-term.Done()
+				if _, err := old.Propose(t.Context(), newEvent("b")); !errors.Is(err, ErrNotLeading) {
+					t.Errorf("the next Propose = %v, want ErrNotLeading", err)
+				}
+				time.Sleep(old.FailoverTime())
+				next := nodes[1]
+				if !next.HasTerm() {
+					next = nodes[2]
+				}
+				mustPropose(t, next, newEvent("c"))
+				if leader, _ := old.Leader(); leader.ID == old.node.ID {
+					t.Errorf("old leader: Leader() = %q, want it not to name itself", leader.ID)
+				}
+				if old.Age() == 0 {
+					t.Error("old leader: Age() = 0, want its state to count as stale")
+				}
+				if err := old.StallError(); !errors.Is(err, errDiskHangs) {
+					t.Errorf("old leader: StallError() = %v, want %v", err, errDiskHangs)
+				}
+				if p := next.Peers(t.Context())[0]; p.Stall == "" {
+					t.Errorf("the new leader sees %+v, want a stalled peer", p)
+				}
+				resume()
+				waitFor(t, "the old leader to follow", func() bool { return eventCount(old) == 1 && old.StallError() == nil })
+				mustClose(t, next)
+				waitFor(t, "a quorum with the old leader", func() bool { return old.HasTerm() || nodes[1].HasTerm() || nodes[2].HasTerm() })
+			})
 		})
 	}
 }
@@ -83,15 +91,17 @@ func TestHungLeaderStepsDown(t *testing.T) {
 // However soon after the timeout the disk returns, some node leads again.
 func TestDiskReturnsDuringStepDown(t *testing.T) {
 	for _, extra := range []time.Duration{0, time.Millisecond, 300 * time.Millisecond, time.Second} {
-		runVirtual(t, func(t *testing.T, v *virtualNet) {
-			c := v.configs(3)
-			disk := newSlowDisk(&c[0])
-			nodes, term := v.openCluster(c)
-			time.Sleep(time.Minute)
-			time.AfterFunc(10*time.Second+extra, disk.hang())
-			_, _ = term.Propose(t.Context(), newEvent("a")) // either result is right
-			time.Sleep(time.Minute)
-			mustPropose(t, waitForCluster(t, nodes...), newEvent("b"))
+		t.Run(fmt.Sprint("after ", extra), func(t *testing.T) {
+			runVirtual(t, func(t *testing.T, v *virtualNet) {
+				c := v.configs(3)
+				disk := newSlowDisk(&c[0])
+				nodes, term := v.openCluster(c)
+				time.Sleep(time.Minute)
+				time.AfterFunc(10*time.Second+extra, disk.hang())
+				_, _ = term.Propose(t.Context(), newEvent("a")) // either result is right
+				time.Sleep(time.Minute)
+				mustPropose(t, waitForCluster(t, nodes...), newEvent("b"))
+			})
 		})
 	}
 }
@@ -99,29 +109,34 @@ func TestDiskReturnsDuringStepDown(t *testing.T) {
 // Neither a sole node nor a follower changes the leader.
 func TestHangWithoutElection(t *testing.T) {
 	for _, size := range []int{1, 3} {
-		runVirtual(t, func(t *testing.T, v *virtualNet) {
-			c := v.configs(size)
-			disk := newSlowDisk(&c[size-1])
-			nodes, term := v.openCluster(c)
-			hung := nodes[size-1]
-			time.Sleep(time.Minute)
-			resume := disk.hang()
-			defer resume()
-			done := make(chan error, 1)
-			go func() {
-				_, err := term.Propose(t.Context(), newEvent("a"))
-				done <- err
-			}()
-			time.Sleep(time.Minute)
-			if hung.StallError() == nil || (size > 1 && hung.Age() < 50*time.Second) {
-				t.Errorf("StallError = %v, Age = %v", hung.StallError(), hung.Age())
-			}
-			resume()
-			if err := <-done; err != nil {
-				t.Error(err)
-			}
-			waitFor(t, "the node to recover", func() bool { return eventCount(hung) == 1 && hung.StallError() == nil })
-			proposeEvents(t, term, "b", 1)
+		t.Run(fmt.Sprint("nodes=", size), func(t *testing.T) {
+			runVirtual(t, func(t *testing.T, v *virtualNet) {
+				c := v.configs(size)
+				disk := newSlowDisk(&c[size-1])
+				nodes, term := v.openCluster(c)
+				hung := nodes[size-1]
+				time.Sleep(time.Minute)
+				resume := disk.hang()
+				defer resume()
+				done := make(chan error, 1)
+				go func() {
+					_, err := term.Propose(t.Context(), newEvent("a"))
+					done <- err
+				}()
+				time.Sleep(time.Minute)
+				if hung.StallError() == nil {
+					t.Error("StallError() = nil, want an error")
+				}
+				if size > 1 && hung.Age() < 50*time.Second {
+					t.Errorf("Age() = %v, want at least 50s", hung.Age())
+				}
+				resume()
+				if err := <-done; err != nil {
+					t.Error(err)
+				}
+				waitFor(t, "the node to recover", func() bool { return eventCount(hung) == 1 && hung.StallError() == nil })
+				proposeEvents(t, term, "b", 1)
+			})
 		})
 	}
 }
