@@ -52,22 +52,30 @@ func (f fixture) startUpdate(config wire.TaskConfig, instances int, settings *ta
 
 func TestRoundTripKeepsEveryField(t *testing.T) {
 	covered := map[string]bool{}
-	for _, fields := range []string{serviceFields, everywhereFields, cronFields} {
-		f := newFixture(t)
-		want, read := f.createNative(fields)
-		for field, value := range reflect.ValueOf(want).Fields() {
-			covered[field.Name] = covered[field.Name] || !value.IsZero()
-		}
-		want.Contact = "b@example.com" // an unchanged job would not be stored
-		read.TaskConfig.ContactEmail = want.Contact
-		if read.CronSchedule != "" {
-			f.call("deploy", "scheduleCronJob", field1[wire.JobConfiguration]{read}, codeOK)
-		} else {
-			f.startUpdate(read.TaskConfig, want.Instances, want.Update)
-		}
-		if diff := cmp.Diff(want, f.newestJob()); diff != "" {
-			t.Errorf("%s\n(-want +got):\n%s", fields, diff)
-		}
+	jobs := map[string]string{"service": serviceFields, "all hosts": everywhereFields, "cron": cronFields}
+	ran := 0
+	for name, fields := range jobs {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			want, read := f.createNative(fields)
+			for field, value := range reflect.ValueOf(want).Fields() {
+				covered[field.Name] = covered[field.Name] || !value.IsZero()
+			}
+			want.Contact = "b@example.com" // an unchanged job would not be stored
+			read.TaskConfig.ContactEmail = want.Contact
+			if read.CronSchedule != "" {
+				f.call("deploy", "scheduleCronJob", field1[wire.JobConfiguration]{read}, codeOK)
+			} else {
+				f.startUpdate(read.TaskConfig, want.Instances, want.Update)
+			}
+			if diff := cmp.Diff(want, f.newestJob()); diff != "" {
+				t.Errorf("job (-want +got):\n%s", diff)
+			}
+			ran++
+		})
+	}
+	if ran < len(jobs) {
+		return // -run has selected only some jobs, or one has failed
 	}
 	for name, isSet := range covered {
 		if !isSet {
