@@ -89,8 +89,20 @@ func TestGreeting(t *testing.T) {
 	for _, x := range hello.Runs {
 		got[x.RunID] = x
 	}
-	if len(got) != 2 || got[live].State != protocol.Running || got[live].Pid != r.status(live).Pid || got[dead].State != protocol.Ended || got[dead].Pid != 0 {
-		t.Errorf("runs %+v", hello.Runs)
+	if len(got) != 2 {
+		t.Fatalf("runs = %+v, want 2", hello.Runs)
+	}
+	if got[live].State != protocol.Running {
+		t.Errorf("state of the live run = %v, want %v", got[live].State, protocol.Running)
+	}
+	if want := r.status(live).Pid; got[live].Pid != want {
+		t.Errorf("pid of the live run = %v, want %v", got[live].Pid, want)
+	}
+	if got[dead].State != protocol.Ended {
+		t.Errorf("state of the exited run = %v, want %v", got[dead].State, protocol.Ended)
+	}
+	if got[dead].Pid != 0 {
+		t.Errorf("pid of the exited run = %v, want 0", got[dead].Pid)
 	}
 	for range r.conn.Events() {
 	}

@@ -11,8 +11,23 @@ func TestRunCommand(t *testing.T) {
 	f := start(t)
 	id := f.spawn("web", "echo out; echo err >&2; exit 3")
 	s := f.waitEnded(id)
-	if s.Exit != 3 || s.Signal != -1 || s.Error != "" || s.StartedBoot == 0 || s.EndedBoot < s.StartedBoot || s.Orphans != 0 {
-		t.Errorf("status %+v", s)
+	if s.Exit != 3 {
+		t.Errorf("Exit = %v, want 3", s.Exit)
+	}
+	if s.Signal != -1 {
+		t.Errorf("Signal = %v, want -1", s.Signal)
+	}
+	if s.Error != "" {
+		t.Errorf(`Error = %q, want ""`, s.Error)
+	}
+	if s.StartedBoot == 0 {
+		t.Error("StartedBoot = 0, want a start time")
+	}
+	if s.EndedBoot < s.StartedBoot {
+		t.Errorf("EndedBoot = %v, want at least %v", s.EndedBoot, s.StartedBoot)
+	}
+	if s.Orphans != 0 {
+		t.Errorf("Orphans = %v, want 0", s.Orphans)
 	}
 	if s.Tail != "err\n" {
 		t.Errorf("tail %q", s.Tail)
