@@ -196,11 +196,21 @@ func (c *child) waitBlocked() {
 // TestOpLayout checks the offsets and the size on which the assembly depends.
 func TestOpLayout(t *testing.T) {
 	var o op
-	if unsafe.Sizeof(o) != 64 || unsafe.Offsetof(o.nr) != 0 || unsafe.Offsetof(o.mode) != 4 || unsafe.Offsetof(o.args) != 8 || unsafe.Offsetof(o.want) != 56 {
-		t.Errorf("size %d", unsafe.Sizeof(o))
-	}
-	if opOptional != 1 || opExpectResult != 2 || opExec != 3 || opAbsent != 4 || opCountDown != 5 {
-		t.Error("the modes have other numbers")
+	for name, c := range map[string]struct{ got, want uintptr }{
+		"size of op":     {unsafe.Sizeof(o), 64},
+		"offset of nr":   {unsafe.Offsetof(o.nr), 0},
+		"offset of mode": {unsafe.Offsetof(o.mode), 4},
+		"offset of args": {unsafe.Offsetof(o.args), 8},
+		"offset of want": {unsafe.Offsetof(o.want), 56},
+		"opOptional":     {uintptr(opOptional), 1},
+		"opExpectResult": {uintptr(opExpectResult), 2},
+		"opExec":         {uintptr(opExec), 3},
+		"opAbsent":       {uintptr(opAbsent), 4},
+		"opCountDown":    {uintptr(opCountDown), 5},
+	} {
+		if c.got != c.want {
+			t.Errorf("%s = %d, want %d", name, c.got, c.want)
+		}
 	}
 }
 
@@ -327,8 +337,20 @@ func TestEachOpFails(t *testing.T) {
 		default:
 			want, ok := messages[o.stage]
 			seen[o.stage] = true
-			if !ok || !strings.HasPrefix(failure, want) || ready != (o.stage == stageCommand) || err == nil || ws.ExitStatus() != protocol.ExitSystem {
-				t.Errorf("op %d (%d): %v, %q, %v, %v", i, o.stage, ready, failure, err, ws)
+			if !ok {
+				t.Errorf("op %d, stage %d: got failure %q, but the test lists no message for this stage", i, o.stage, failure)
+			}
+			if !strings.HasPrefix(failure, want) {
+				t.Errorf("op %d, stage %d: failure = %q, want prefix %q", i, o.stage, failure, want)
+			}
+			if wantReady := o.stage == stageCommand; ready != wantReady {
+				t.Errorf("op %d, stage %d: ready = %t, want %t", i, o.stage, ready, wantReady)
+			}
+			if err == nil {
+				t.Errorf("op %d, stage %d: the command ran, want it not to start", i, o.stage)
+			}
+			if got := ws.ExitStatus(); got != protocol.ExitSystem {
+				t.Errorf("op %d, stage %d: exit status = %v, want %v", i, o.stage, got, protocol.ExitSystem)
 			}
 		}
 	}
