@@ -267,9 +267,7 @@ func TestContainedTaskIsLostWhenShimDies(t *testing.T) {
 			if err := wait(); !errors.Is(err, ErrShimLost) {
 				t.Errorf("Run returned %v, want %v", err, ErrShimLost)
 			}
-			if f, ok := s.waitFinalRecord().(machine.Finished); !ok || f.State != end || !strings.Contains(f.Reason, "the shim died") {
-				t.Errorf("the last record is %+v", f)
-			}
+			checkFinishedRecord(t, s.waitFinalRecord(), end, "the shim died")
 			if stray, err := strconv.Atoi(strings.TrimSpace(s.readFile("stray"))); err != nil {
 				t.Error(err)
 			} else if stat, err := proc.ReadStat(stray); err == nil && !stat.Dead() {
@@ -307,8 +305,24 @@ func TestShimDiesAfterTaskFinished(t *testing.T) {
 	if err := wait(); !errors.Is(err, ErrShimLost) {
 		t.Errorf("Run returned %v, want %v", err, ErrShimLost)
 	}
-	if f, ok := s.waitFinalRecord().(machine.Finished); !ok || f.State != machine.Failed || !strings.Contains(f.Reason, "status 3") {
-		t.Errorf("the last record is %+v", f)
+	checkFinishedRecord(t, s.waitFinalRecord(), machine.Failed, "status 3")
+}
+
+// checkFinishedRecord checks that a journal's last record finishes the task in the given state, with
+// a reason that contains all of reasonParts.
+func checkFinishedRecord(t *testing.T, last machine.Record, state machine.TaskState, reasonParts ...string) {
+	t.Helper()
+	finished, ok := last.(machine.Finished)
+	if !ok {
+		t.Fatalf("last record = %#v, want a Finished record", last)
+	}
+	if finished.State != state {
+		t.Errorf("final state = %v, want %v", finished.State, state)
+	}
+	for _, part := range reasonParts {
+		if !strings.Contains(finished.Reason, part) {
+			t.Errorf("final reason = %q, want it to contain %q", finished.Reason, part)
+		}
 	}
 }
 

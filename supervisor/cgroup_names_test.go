@@ -51,8 +51,15 @@ func TestCgroupsOfTasksWithSameName(t *testing.T) {
 	first.checkNoCgroups()
 	for _, name := range names {
 		last := second.lastRun(name)
-		if pids, err := second.tree().Process(name).Procs(); err != nil || last.State != machine.Running || !slices.Equal(pids, []int{last.Pid}) {
-			t.Errorf("after the other task finished, %q is %+v, and its cgroup contains %v, %v", name, last, pids, err)
+		if last.State != machine.Running {
+			t.Errorf("%q after the other task finished: State = %v, want %v", name, last.State, machine.Running)
+		}
+		pids, err := second.tree().Process(name).Procs()
+		if err != nil {
+			t.Fatalf("%q after the other task finished: Procs: %v", name, err)
+		}
+		if !slices.Equal(pids, []int{last.Pid}) {
+			t.Errorf("%q after the other task finished: its cgroup contains %v, want only %d", name, pids, last.Pid)
 		}
 	}
 	second.request("/v1/kill", `{"grace":0}`, http.StatusOK)
@@ -148,15 +155,29 @@ func TestDelegatedCgroups(t *testing.T) {
 	f.request("/v1/resize", `{"process":"a","limits":{"ram":"48MB","pids":20}}`, http.StatusOK)
 	f.checkKernelLimits("a", "-1MB 60, 48MB 20")
 	f.write(f.sandbox("write"), "")
-	if frozen, err := f.tree().Task().Frozen(); err != nil || !frozen || fileExists(f.sandbox("big")) {
-		t.Errorf("the cgroup is frozen: %v, %v", frozen, err)
+	frozen, err := f.tree().Task().Frozen()
+	if err != nil {
+		t.Errorf("Frozen: %v", err)
+	}
+	if !frozen {
+		t.Error("Frozen() = false, want true")
+	}
+	if fileExists(f.sandbox("big")) {
+		t.Error("the paused process created a file, want no progress")
 	}
 	f.request("/v1/unpause", `{}`, http.StatusOK)
 	if s := f.waitFinished(); s.State != machine.Failed || !strings.Contains(s.Reason, "disk") {
 		t.Errorf("got %s: %s; want FAILED because of the disk limit", s.State, s.Reason)
 	}
-	if u, found, err := sandbox.ReadDiskUsage(f.dir); err != nil || !found || u.Bytes < 2<<20 && os.Geteuid() != 0 {
-		t.Errorf("shown: %+v, %v, %v", u, found, err)
+	u, found, err := sandbox.ReadDiskUsage(f.dir)
+	if err != nil {
+		t.Fatalf("ReadDiskUsage: %v", err)
+	}
+	if !found {
+		t.Fatal("got no stored disk usage, want a measurement")
+	}
+	if u.Bytes < 2<<20 && os.Geteuid() != 0 {
+		t.Errorf("disk usage = %d bytes, want at least 2 MB", u.Bytes)
 	}
 	if stray, err := filepath.Glob(f.dir.Sandbox() + "/.logs/a/[0-9]*"); err != nil || len(stray) != 1 {
 		t.Errorf("the process ran %d times, %v", len(stray), err)

@@ -84,8 +84,14 @@ func leaveDelegatingCgroup(t testing.TB, host cgroup.Host) {
 func (f *fixture) tree() *cgroup.Tree {
 	f.Helper()
 	g, found, err := sandbox.ReadCgroups(f.dir)
-	if err != nil || !found || !g.Used() {
-		f.Fatalf("the task has no cgroups: %+v, %v", g, err)
+	if err != nil {
+		f.Fatalf("ReadCgroups: %v", err)
+	}
+	if !found {
+		f.Fatal("got no record of the task's cgroups, want one")
+	}
+	if !g.Used() {
+		f.Fatalf("got %+v, want the task to use cgroups", g)
 	}
 	return cgroup.Open(g.Location)
 }
@@ -165,8 +171,14 @@ func TestCgroups(t *testing.T) {
 		}
 	}
 	task, err := f.tree().Task().Procs()
-	if err != nil || contains(task, f.lockHolder(f.dir.ShimLock())) || contains(task, f.lockHolder(f.dir.Lock())) {
-		t.Errorf("the task's cgroup contains %v, %v", task, err)
+	if err != nil {
+		t.Fatalf("list the task's processes: %v", err)
+	}
+	if pid := f.lockHolder(f.dir.ShimLock()); contains(task, pid) {
+		t.Errorf("the task's cgroup contains %v, want the shim (%d) outside it", task, pid)
+	}
+	if pid := f.lockHolder(f.dir.Lock()); contains(task, pid) {
+		t.Errorf("the task's cgroup contains %v, want the supervisor (%d) outside it", task, pid)
 	}
 	ctl, err := f.tree().Ctl().Procs()
 	if f.tree().Location().Mode == cgroup.V2 && (err != nil || !contains(ctl, f.lockHolder(f.dir.ShimLock())) || !contains(ctl, f.lockHolder(f.dir.Lock()))) {
@@ -350,8 +362,17 @@ func TestOOMKill(t *testing.T) {
 			f.write(f.sandbox("go"), "")
 			f.waitForRecord("middle exits", func(r machine.Record) bool { e, ok := r.(machine.Ended); return ok && e.Process == "middle" })
 			run := f.lastRun("middle")
-			if run.OOM == nil || run.OOM.Limit != c.level || run.OOM.Bytes != limit || run.State != machine.RunFailed {
-				t.Errorf("middle: %+v %+v", run, run.OOM)
+			if run.State != machine.RunFailed {
+				t.Errorf("middle: State = %v, want %v", run.State, machine.RunFailed)
+			}
+			if run.OOM == nil {
+				t.Fatalf("middle: got %+v, want an OOM kill", run)
+			}
+			if run.OOM.Limit != c.level {
+				t.Errorf("middle: OOM.Limit = %v, want %v", run.OOM.Limit, c.level)
+			}
+			if run.OOM.Bytes != limit {
+				t.Errorf("middle: OOM.Bytes = %v, want %v", run.OOM.Bytes, limit)
 			}
 			if c.others == machine.RunFailed {
 				for _, p := range []string{"first", "last"} {
@@ -450,10 +471,16 @@ func TestPause(t *testing.T) {
 	isStopped := func() {
 		t.Helper()
 		frozen, err := f.tree().Task().Frozen()
+		if err != nil {
+			t.Errorf("Frozen: %v", err)
+		}
+		if !frozen {
+			t.Error("Frozen() = false, want true")
+		}
 		before := len(f.readFile("ticks"))
 		time.Sleep(300 * time.Millisecond) // a running process ticks up to 30 times
-		if after := len(f.readFile("ticks")); err != nil || !frozen || after != before {
-			t.Errorf("Frozen() = %v, %v; the file grew from %d to %d bytes", frozen, err, before, after)
+		if after := len(f.readFile("ticks")); after != before {
+			t.Errorf("the file grew from %d to %d bytes, want no growth during the pause", before, after)
 		}
 	}
 	isStopped()
@@ -556,8 +583,15 @@ func TestDisk(t *testing.T) {
 			if s := f.waitFinished(); s.State != end || end == machine.Failed && !strings.Contains(s.Reason, "1MB") {
 				t.Errorf("got %s: %s; want %s", s.State, s.Reason, end)
 			}
-			if u, found, err := sandbox.ReadDiskUsage(f.dir); err != nil || !found || u.Bytes < 2<<20 {
-				t.Errorf("shown: %+v, %v, %v", u, found, err)
+			u, found, err := sandbox.ReadDiskUsage(f.dir)
+			if err != nil {
+				t.Fatalf("ReadDiskUsage: %v", err)
+			}
+			if !found {
+				t.Fatal("got no stored disk usage, want a measurement")
+			}
+			if u.Bytes < 2<<20 {
+				t.Errorf("disk usage = %d bytes, want at least 2 MB", u.Bytes)
 			}
 		})
 	}
@@ -593,8 +627,15 @@ func TestRepeatedOOMKills(t *testing.T) {
 	}
 	f.waitForStart(task.RunID{Process: "other", Run: 2})
 	f.write(f.sandbox("over"), "")
-	if e := f.waitForExit(task.RunID{Process: "other", Run: 2}); e.Exit == nil || *e.Exit != 7 || e.OOM != nil {
-		t.Errorf("the process that exited by itself: %+v, %+v", e, e.OOM)
+	e := f.waitForExit(task.RunID{Process: "other", Run: 2})
+	if e.OOM != nil {
+		t.Errorf("the run that exited by itself: OOM = %+v, want nil", e.OOM)
+	}
+	if e.Exit == nil {
+		t.Fatalf("the run that exited by itself: got %+v, want exit status 7", e)
+	}
+	if *e.Exit != 7 {
+		t.Errorf("the run that exited by itself: Exit = %v, want 7", *e.Exit)
 	}
 	f.request("/v1/kill", `{"grace":0}`, http.StatusOK)
 	f.waitFinished()

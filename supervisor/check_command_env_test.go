@@ -56,8 +56,15 @@ func TestCheckInheritsProcessAttributes(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if a, b := files[0], files[1]; a.Uid != b.Uid || a.Gid != b.Gid || a.Mode != b.Mode {
-				t.Errorf("the process's file has owner %d:%d and mode %o; the check's has %d:%d and %o", a.Uid, a.Gid, a.Mode, b.Uid, b.Gid, b.Mode)
+			process, check := files[0], files[1]
+			if check.Uid != process.Uid {
+				t.Errorf("the check's file: Uid = %v, want %v like the process's", check.Uid, process.Uid)
+			}
+			if check.Gid != process.Gid {
+				t.Errorf("the check's file: Gid = %v, want %v like the process's", check.Gid, process.Gid)
+			}
+			if check.Mode != process.Mode {
+				t.Errorf("the check's file: Mode = %o, want %o like the process's", check.Mode, process.Mode)
 			}
 			f.request("/v1/kill", `{"grace":0}`, http.StatusOK)
 			f.waitFinished()

@@ -147,8 +147,14 @@ func TestExhaustedQuotaIsNotFullDisk(t *testing.T) {
 		t.Fatalf("got %s: %s; want FAILED", s.State, s.Reason)
 	}
 	last := s.Processes[0].Last()
-	if last.Exit != nil || !strings.Contains(last.Reason, "no space left on device; disk limit reached: the sandbox uses ") || !strings.Contains(last.Reason, "(limit 4MB)") {
-		t.Errorf("the last run: %+v", last)
+	if last.Exit != nil {
+		t.Errorf("last run: exit status = %d, want none", *last.Exit)
+	}
+	if want := "no space left on device; disk limit reached: the sandbox uses "; !strings.Contains(last.Reason, want) {
+		t.Errorf("last run: Reason = %q, want it to contain %q", last.Reason, want)
+	}
+	if !strings.Contains(last.Reason, "(limit 4MB)") {
+		t.Errorf(`last run: Reason = %q, want it to contain "(limit 4MB)"`, last.Reason)
 	}
 }
 

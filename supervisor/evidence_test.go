@@ -454,8 +454,17 @@ func TestEvidenceCaptureHangs(t *testing.T) {
 	f.waitUp()
 	f.write(f.sandbox("sick"), "")
 	e := f.waitForExit(task.RunID{Process: "a"})
-	if e.State != machine.RunFailed || e.Signal != 0 || e.Exit == nil || *e.Exit != 0 {
-		t.Errorf("the run did not get its stop timeout: %+v", e)
+	if e.State != machine.RunFailed {
+		t.Errorf("State = %v, want %v", e.State, machine.RunFailed)
+	}
+	if e.Signal != 0 {
+		t.Errorf("Signal = %v, want 0", e.Signal)
+	}
+	if e.Exit == nil {
+		t.Fatalf("got %+v, want the run to exit within its stop timeout", e)
+	}
+	if *e.Exit != 0 {
+		t.Errorf("Exit = %v, want 0", *e.Exit)
 	}
 	f.request(control.PathKill, `{"grace":"10s"}`, http.StatusOK)
 	f.waitFinished()

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -184,8 +185,12 @@ func TestIsolationKill(t *testing.T) {
 				f.start()
 				f.waitFor("the process is up", func() bool { return fileExists(f.sandbox("up")) })
 				f.request("/v1/kill", `{"grace":"30s"}`, http.StatusOK)
-				if got := runResults(f.waitFinished()); len(got) != 1 || got[0] != "web/0 KILLED 5 0 " || f.readFile("told") != "polite\n" {
-					t.Errorf("%q, told %q", got, f.readFile("told"))
+				runs := runResults(f.waitFinished())
+				if want := []string{"web/0 KILLED 5 0 "}; !slices.Equal(runs, want) {
+					t.Errorf("runs = %q, want %q", runs, want)
+				}
+				if got, want := f.readFile("told"), "polite\n"; got != want {
+					t.Errorf("output of the signal handler = %q, want %q", got, want)
 				}
 				f.checkNothingLeft("")
 			})
@@ -207,8 +212,12 @@ func TestIsolationStopReachesAllProcesses(t *testing.T) {
 				f.start()
 				f.waitFor("the process is up", func() bool { return fileExists(f.sandbox("up")) })
 				f.request("/v1/kill", `{"grace":"60s"}`, http.StatusOK)
-				if got := runResults(f.waitFinished()); len(got) != 1 || got[0] != "web/0 KILLED -1 15 " || f.readFile("told") != "asked\nsaved\n" {
-					t.Errorf("%q, told %q", got, f.readFile("told"))
+				runs := runResults(f.waitFinished())
+				if want := []string{"web/0 KILLED -1 15 "}; !slices.Equal(runs, want) {
+					t.Errorf("runs = %q, want %q", runs, want)
+				}
+				if got, want := f.readFile("told"), "asked\nsaved\n"; got != want {
+					t.Errorf("output of the signal handler = %q, want %q", got, want)
 				}
 				f.checkNothingLeft("")
 			})
@@ -311,8 +320,20 @@ func TestIsolationOutOfMemory(t *testing.T) {
 	f.start()
 	f.waitFinished()
 	last := f.lastRun("web")
-	if last.State != machine.RunFailed || last.OOM == nil || last.OOM.Limit != machine.LevelProcess || last.OOM.Bytes != limit || last.Reason != "" {
-		t.Errorf("got %+v, %+v; want an OOM kill at the process's limit", last, last.OOM)
+	if last.State != machine.RunFailed {
+		t.Errorf("State = %v, want %v", last.State, machine.RunFailed)
+	}
+	if last.Reason != "" {
+		t.Errorf(`Reason = %q, want ""`, last.Reason)
+	}
+	if last.OOM == nil {
+		t.Fatalf("got %+v, want an OOM kill", last)
+	}
+	if last.OOM.Limit != machine.LevelProcess {
+		t.Errorf("OOM.Limit = %v, want %v", last.OOM.Limit, machine.LevelProcess)
+	}
+	if last.OOM.Bytes != limit {
+		t.Errorf("OOM.Bytes = %v, want %v", last.OOM.Bytes, limit)
 	}
 	f.checkNothingLeft("")
 }

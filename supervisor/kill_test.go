@@ -149,8 +149,17 @@ func TestShutdownFile(t *testing.T) {
 				}
 			}
 			s := f.waitFinished()
-			if s.State != machine.Killed || s.Kill == nil || s.Kill.By != "somebody" || s.Kill.Reason != "enough" {
-				t.Errorf("the task finished as %s, %+v", s.State, s.Kill)
+			if s.State != machine.Killed {
+				t.Errorf("State = %v, want %v", s.State, machine.Killed)
+			}
+			if s.Kill == nil {
+				t.Fatal("Kill = nil, want the request from the shutdown file")
+			}
+			if s.Kill.By != "somebody" {
+				t.Errorf(`Kill.By = %q, want "somebody"`, s.Kill.By)
+			}
+			if s.Kill.Reason != "enough" {
+				t.Errorf(`Kill.Reason = %q, want "enough"`, s.Kill.Reason)
 			}
 		})
 	}
@@ -188,8 +197,14 @@ func TestSingleProcessRequests(t *testing.T) {
 	if err := json.Unmarshal([]byte(f.request(control.PathStatus, "", http.StatusOK)), &status); err != nil {
 		t.Fatal(err)
 	}
-	if status.State == nil || status.State.State != machine.Active || status.Pid != f.lockHolder(f.dir.Lock()) {
-		t.Errorf("status: %+v", status)
+	if status.State == nil {
+		t.Fatalf("status = %+v, want one with a state", status)
+	}
+	if status.State.State != machine.Active {
+		t.Errorf("state = %v, want %v", status.State.State, machine.Active)
+	}
+	if want := f.lockHolder(f.dir.Lock()); status.Pid != want {
+		t.Errorf("Pid = %v, want %v", status.Pid, want)
 	}
 	f.request(control.PathKill, `{"grace":0}`, http.StatusOK)
 	s := f.waitFinished()

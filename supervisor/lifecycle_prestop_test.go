@@ -124,8 +124,14 @@ func TestPreStopForHealth(t *testing.T) {
 	f.request(control.PathKill, `{"grace":0}`, http.StatusOK)
 	s := f.waitFinished()
 	first := s.Processes[0].History[0]
-	if s.Processes[0].Failures != 1 || first.State != machine.RunFailed || !strings.HasPrefix(first.Reason, "check web/live is unhealthy") {
-		t.Errorf("%d failures, the first run is %s: %s", s.Processes[0].Failures, first.State, first.Reason)
+	if s.Processes[0].Failures != 1 {
+		t.Errorf("Failures = %v, want 1", s.Processes[0].Failures)
+	}
+	if first.State != machine.RunFailed {
+		t.Errorf("first run: State = %v, want %v", first.State, machine.RunFailed)
+	}
+	if want := "check web/live is unhealthy"; !strings.HasPrefix(first.Reason, want) {
+		t.Errorf("first run: Reason = %q, want prefix %q", first.Reason, want)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -253,8 +254,11 @@ func TestSupervisorDiesAtHooks(t *testing.T) {
 		f.waitListening(addr)
 		f.request(control.PathKill, `{"grace":"5m","reason":"enough"}`, http.StatusOK) // enough time for all steps
 		s := f.waitFinished()
-		if got := describeRuns(s); len(got) != 1 || got[0] != "web/0 KILLED 0 0 " || s.State != machine.Killed {
-			t.Errorf("%q, task %s", got, s.State)
+		if got, want := describeRuns(s), []string{"web/0 KILLED 0 0 "}; !slices.Equal(got, want) {
+			t.Errorf("runs = %q, want %q", got, want)
+		}
+		if s.State != machine.Killed {
+			t.Errorf("State = %v, want %v", s.State, machine.Killed)
 		}
 		var calls, others int
 		for _, e := range f.entries() {

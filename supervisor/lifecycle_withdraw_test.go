@@ -70,8 +70,14 @@ func TestAnnouncementIsWithdrawnBeforeSignal(t *testing.T) {
 			s.kill(s.placeholderPid())
 			f := s.waitFinished()
 			i := slices.IndexFunc(f.Calls, func(c machine.LifecycleCall) bool { return c.Step == machine.WithdrawAnnouncement })
-			if i != 0 || manages != (f.Calls[0].Result == "was removed") || !s.signaled() {
-				t.Errorf("calls %+v, signaled %v", f.Calls, s.signaled())
+			if i != 0 {
+				t.Fatalf("calls = %+v, want the withdrawal first", f.Calls)
+			}
+			if removed := f.Calls[0].Result == "was removed"; removed != manages {
+				t.Errorf("announcement removed = %t (%q), want %t", removed, f.Calls[0].Result, manages)
+			}
+			if !s.signaled() {
+				t.Error("signaled() = false, want true")
 			}
 		})
 	}

@@ -32,8 +32,15 @@ func TestNotifyAfterSupervisorDeath(t *testing.T) {
 		t.Errorf("attempts started: %q", got)
 	}
 	var output map[string]string
-	if err := json.Unmarshal([]byte(w.readFile("told")), &output); err != nil || output["event"] != "failed" || !strings.Contains(output["why"], "exited with status 3") {
-		t.Errorf("notifications sent: %v, %v", output, err)
+	sent := w.readFile("told")
+	if err := json.Unmarshal([]byte(sent), &output); err != nil {
+		t.Fatalf("got %q, want one notification in JSON: %v", sent, err)
+	}
+	if output["event"] != "failed" {
+		t.Errorf(`event = %q, want "failed"`, output["event"])
+	}
+	if !strings.Contains(output["why"], "exited with status 3") {
+		t.Errorf(`why = %q, want it to contain "exited with status 3"`, output["why"])
 	}
 	data, err := os.ReadFile(w.dir.Notified())
 	if want := `{"task's command":{"condition":"failed","attempts":2,"done":true}}` + "\n"; err != nil || string(data) != want {

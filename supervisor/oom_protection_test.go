@@ -73,16 +73,29 @@ func TestOOMKillSparesShimAndSupervisor(t *testing.T) {
 				f.waitStarted("a")
 				f.waitStarted("b")
 				before, testValue, payload := f.oomScores(), f.oomScoreAdj(os.Getpid()), f.oomScoreAdj(f.lastRun("a").Pid)
-				if before.shimAdj != testValue || before.supervisorAdj != testValue || payload <= testValue {
-					t.Errorf("oom_score_adj: shim and supervisor %+v, payload %d, test %d", before, payload, testValue)
+				if before.shimAdj != testValue {
+					t.Errorf("oom_score_adj of the shim = %v, want %v", before.shimAdj, testValue)
+				}
+				if before.supervisorAdj != testValue {
+					t.Errorf("oom_score_adj of the supervisor = %v, want %v", before.supervisorAdj, testValue)
+				}
+				if payload <= testValue {
+					t.Errorf("oom_score_adj of the process = %v, want more than %v", payload, testValue)
 				}
 				level := machine.LevelTask
 				if around {
 					level = machine.LevelMachine
 				}
 				f.write(f.sandbox("go"), "")
-				if e := f.waitForExit(task.RunID{Process: "a", Run: 0}); e.OOM == nil || e.OOM.Limit != level || e.Signal != sigkill {
-					t.Errorf("a: %+v, %+v", e, e.OOM)
+				e := f.waitForExit(task.RunID{Process: "a", Run: 0})
+				if e.OOM == nil {
+					t.Fatalf("got %+v, want an OOM kill", e)
+				}
+				if e.OOM.Limit != level {
+					t.Errorf("OOM.Limit = %v, want %v", e.OOM.Limit, level)
+				}
+				if e.Signal != sigkill {
+					t.Errorf("Signal = %v, want %v", e.Signal, sigkill)
 				}
 				if oom != task.OOMTask {
 					f.waitForStart(task.RunID{Process: "a", Run: 1})

@@ -113,8 +113,17 @@ func TestOOMKillOfChild(t *testing.T) {
 			}
 			f.write(f.sandbox("over"), "")
 			e := f.waitForExit(task.RunID{Process: "a", Run: 0})
-			if e.State != machine.RunFailed || e.Exit == nil || *e.Exit != 7 || e.OOM != nil {
-				t.Errorf("the run exited as %+v, %+v", e, e.OOM)
+			if e.State != machine.RunFailed {
+				t.Errorf("State = %v, want %v", e.State, machine.RunFailed)
+			}
+			if e.OOM != nil {
+				t.Errorf("OOM = %+v, want nil", e.OOM)
+			}
+			if e.Exit == nil {
+				t.Fatalf("got %+v, want exit status 7", e)
+			}
+			if *e.Exit != 7 {
+				t.Errorf("Exit = %v, want 7", *e.Exit)
 			}
 			f.waitForStart(task.RunID{Process: "a", Run: 1})
 			f.checkReasons("a", "a exited with status 7", "2 OOM kills in this run")
@@ -143,8 +152,15 @@ func TestSurvivedOOMKillIsNotExitCause(t *testing.T) {
 	if err := syscall.Kill(f.lastRun("a").Pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	if e := f.waitForExit(r.RunID); e.Signal != sigkill || e.OOM != nil || e.State != machine.RunFailed {
-		t.Errorf("the run exited as %+v, %+v", e, e.OOM)
+	e := f.waitForExit(r.RunID)
+	if e.Signal != sigkill {
+		t.Errorf("Signal = %v, want %v", e.Signal, sigkill)
+	}
+	if e.OOM != nil {
+		t.Errorf("OOM = %+v, want nil", e.OOM)
+	}
+	if e.State != machine.RunFailed {
+		t.Errorf("State = %v, want %v", e.State, machine.RunFailed)
 	}
 	f.request("/v1/kill", `{"grace":0}`, http.StatusOK)
 	f.waitFinished()

@@ -118,9 +118,7 @@ func TestQuarantine(t *testing.T) {
 			if proc.Alive(run.Pid, run.Start) {
 				t.Error("the task was killed, but its process is still running")
 			}
-			if f, ok := finished.(machine.Finished); !ok || f.State != machine.Killed || !strings.Contains(f.Reason, c.wantText) || !strings.Contains(f.Reason, "enough") {
-				t.Errorf("the last record is %+v", finished)
-			}
+			checkFinishedRecord(t, finished, machine.Killed, c.wantText, "enough")
 			if kept, err := os.Lstat(filepath.Join(string(f.dir), QuarantinedJournal)); err != nil || kept.Mode() != before.Mode() {
 				t.Errorf("the journal backup differs from the original: %v", err)
 			}

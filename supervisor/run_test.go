@@ -88,8 +88,14 @@ func (f *fixture) checkMixedTask(want []string) {
 	}
 	for _, p := range s.Processes {
 		for _, r := range p.History {
-			if r.Pid == 0 || r.Started == (machine.Instant{}) || r.Ended.Boot < r.Started.Boot {
-				f.Errorf("%s/%d: pid %d, started %+v, ended %+v", p.Name, r.Run, r.Pid, r.Started, r.Ended)
+			if r.Pid == 0 {
+				f.Errorf("%s/%d: Pid = 0, want a process ID", p.Name, r.Run)
+			}
+			if r.Started == (machine.Instant{}) {
+				f.Errorf("%s/%d: Started is zero, want a start time", p.Name, r.Run)
+			}
+			if r.Ended.Boot < r.Started.Boot {
+				f.Errorf("%s/%d: Ended.Boot = %v, want at least %v", p.Name, r.Run, r.Ended.Boot, r.Started.Boot)
 			}
 		}
 	}
@@ -222,8 +228,14 @@ func TestCompactedJournal(t *testing.T) {
 			f.start()
 			s := f.waitFinished()
 			repeated := s.Processes[0]
-			if s.State != machine.Failed || repeated.Runs != 61 || repeated.Failures != 2 {
-				t.Errorf("%s, %d runs, %d failures", s.State, repeated.Runs, repeated.Failures)
+			if s.State != machine.Failed {
+				t.Errorf("State = %v, want %v", s.State, machine.Failed)
+			}
+			if repeated.Runs != 61 {
+				t.Errorf("Runs = %v, want 61", repeated.Runs)
+			}
+			if repeated.Failures != 2 {
+				t.Errorf("Failures = %v, want 2", repeated.Failures)
 			}
 			if n := len(f.entries()); n > 60 {
 				t.Errorf("the journal has %d records", n)

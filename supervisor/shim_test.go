@@ -161,8 +161,15 @@ func TestReboot(t *testing.T) {
 		})
 	}
 	for _, p := range f.state().Processes {
-		if r := p.History[0]; r.State != machine.RunLost || !strings.Contains(r.Reason, "rebooted") || p.Failures != 0 {
-			t.Errorf("%s: run 0 is %s (%s), %d failures", p.Name, r.State, r.Reason, p.Failures)
+		r := p.History[0]
+		if r.State != machine.RunLost {
+			t.Errorf("%s/0: State = %v, want %v", p.Name, r.State, machine.RunLost)
+		}
+		if !strings.Contains(r.Reason, "rebooted") {
+			t.Errorf(`%s/0: Reason = %q, want it to contain "rebooted"`, p.Name, r.Reason)
+		}
+		if p.Failures != 0 {
+			t.Errorf("%s: Failures = %v, want 0", p.Name, p.Failures)
 		}
 	}
 }

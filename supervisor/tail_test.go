@@ -53,8 +53,11 @@ func TestLastLines(t *testing.T) {
 	}
 	for name, in := range map[string]string{"long": strings.Repeat("ü", 5000), "garbage": strings.Repeat("a\xff", 5000)} {
 		got := lastLines(in, 0)
-		if len(got) > tailBytes || len(got) < tailBytes-8 || !utf8.ValidString(got) {
-			t.Errorf("%s: %d bytes, valid %v", name, len(got), utf8.ValidString(got))
+		if len(got) < tailBytes-8 || len(got) > tailBytes {
+			t.Errorf("%s: got %d bytes, want %d to %d", name, len(got), tailBytes-8, tailBytes)
+		}
+		if !utf8.ValidString(got) {
+			t.Errorf("%s: got %q, want valid UTF-8", name, got)
 		}
 	}
 }
