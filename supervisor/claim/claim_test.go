@@ -84,8 +84,15 @@ func TestStaleRecords(t *testing.T) {
 			volume := t.TempDir()
 			old := newHolder(t, "old", volume)
 			first := New(old, data)
-			if conflict, err := first.Try(t.Context(), false); conflict != nil || err != nil || first.Close() != nil {
-				t.Fatalf("claim a free volume: %v, %v", conflict, err)
+			conflict, err := first.Try(t.Context(), false)
+			if err != nil {
+				t.Fatalf("claim a free volume: %v", err)
+			}
+			if conflict != nil {
+				t.Fatalf("conflict = %+v, want nil", conflict)
+			}
+			if err := first.Close(); err != nil {
+				t.Fatalf("Close: %v", err)
 			}
 			cmd := exec.Command("sleep", "100")
 			cmd.Dir, cmd.Env = string(old.Dir), []string{"DEWAR_TASK_ID=old"}
@@ -137,8 +144,15 @@ func TestClaimOnFullDisk(t *testing.T) {
 
 	holder := newHolder(t, "old", volume)
 	first := New(holder, data)
-	if conflict, err := first.Try(t.Context(), false); conflict != nil || err != nil || first.Close() != nil {
-		t.Fatalf("claim a full volume: %v, %v", conflict, err)
+	conflict, err := first.Try(t.Context(), false)
+	if err != nil {
+		t.Fatalf("claim a full volume: %v", err)
+	}
+	if conflict != nil {
+		t.Fatalf("conflict = %+v, want nil", conflict)
+	}
+	if err := first.Close(); err != nil {
+		t.Fatalf("Close: %v", err)
 	}
 	cmd := exec.Command("sleep", "100")
 	cmd.Dir, cmd.Env = string(holder.Dir), []string{"DEWAR_TASK_ID=old"}
