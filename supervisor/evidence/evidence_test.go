@@ -252,8 +252,11 @@ func TestCollectHugeLogs(t *testing.T) {
 		}
 		return err
 	})
-	if err != nil || total > 5e6 || total < 2<<20 {
-		t.Errorf("the file has %d bytes, %v", total, err)
+	if err != nil {
+		t.Fatalf("measure the evidence: %v", err)
+	}
+	if total < 2<<20 || total > 5e6 {
+		t.Errorf("the evidence has %d bytes, want %d to 5000000", total, 2<<20)
 	}
 	for _, stream := range []string{"stdout", "stderr"} {
 		if !strings.HasSuffix(c.file(t, stream+".tail"), "the end of "+stream) {
