@@ -54,16 +54,32 @@ func checkRecovery(t testing.TB, content []byte, want [][]byte) (int, *CorruptEr
 	if err != nil {
 		t.Fatal(err)
 	}
-	if readErr != io.EOF || r.Offset() != end || r.Tail() != int64(len(content))-end {
-		t.Fatalf("the reader returned %v at %d with a tail of %d bytes", readErr, r.Offset(), r.Tail())
+	if readErr != io.EOF {
+		t.Fatalf("reader: error = %v, want %v", readErr, io.EOF)
+	}
+	if got := r.Offset(); got != end {
+		t.Fatalf("reader: Offset() = %v, want %v", got, end)
+	}
+	tail := int64(len(content)) - end
+	if got := r.Tail(); got != tail {
+		t.Fatalf("reader: Tail() = %v, want %v", got, tail)
 	}
 	if cut := j.Cut(); cut != nil || int64(len(content)) != end {
 		kept, err := os.ReadFile(path + ".cut")
 		if err != nil || !bytes.Equal(kept, content[end:min(int64(len(content)), end+FrameSize+MaxPayload)]) {
 			t.Fatalf("saved %d of %d bytes: %v", len(kept), int64(len(content))-end, err)
 		}
-		if cut == nil || cut.Offset != end || cut.Bytes != int64(len(content))-end || cut.SaveErr != nil {
-			t.Fatalf("truncated at %d: %+v", end, cut)
+		if cut == nil {
+			t.Fatalf("Cut() = nil, want a truncation at %d", end)
+		}
+		if cut.Offset != end {
+			t.Fatalf("truncation: Offset = %v, want %v", cut.Offset, end)
+		}
+		if cut.Bytes != tail {
+			t.Fatalf("truncation: Bytes = %v, want %v", cut.Bytes, tail)
+		}
+		if cut.SaveErr != nil {
+			t.Fatalf("truncation: SaveErr = %+v, want nil", cut.SaveErr)
 		}
 	}
 	mustAppend(t, j, []byte("goes on"))
@@ -160,8 +176,15 @@ func TestRecordsAcrossWindows(t *testing.T) {
 	record := appendFrame(nil, bytes.Repeat([]byte{9}, MaxPayload))
 	for _, at := range []int{windowSize / 2, windowSize - MaxPayload/2} {
 		content := append(make([]byte, at), record...)
-		if got, ok, err := findRecord(bytes.NewReader(content), 0); got != int64(at) || !ok || err != nil {
-			t.Errorf("a record at %d: found %d %v %v", at, got, ok, err)
+		got, ok, err := findRecord(bytes.NewReader(content), 0)
+		if err != nil {
+			t.Fatalf("find the record at %d: %v", at, err)
+		}
+		if !ok {
+			t.Fatalf("found no record, want one at %d", at)
+		}
+		if got != int64(at) {
+			t.Errorf("found a record at %d, want it at %d", got, at)
 		}
 	}
 }

@@ -35,8 +35,14 @@ func FuzzOpen(f *testing.F) {
 			}
 			return
 		}
-		if err != nil || readErr != io.EOF || j.Size() != end {
-			t.Fatalf("%v, %v, %d bytes of %d", err, readErr, j.Size(), end)
+		if err != nil {
+			t.Fatalf("Open: %v", err)
+		}
+		if readErr != io.EOF {
+			t.Fatalf("reader: error = %v, want %v", readErr, io.EOF)
+		}
+		if got := j.Size(); got != end {
+			t.Fatalf("Size() = %v, want %v", got, end)
 		}
 		mustAppend(t, j, []byte("goes on"))
 		_, again := mustOpen(t, path, Options{Reserve: -1})

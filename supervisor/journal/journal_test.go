@@ -93,12 +93,24 @@ func TestAppendsAreReplayedInOrder(t *testing.T) {
 	}
 	j, got = mustOpen(t, path, Options{})
 	checkPayloads(t, got, want)
-	if j.Records() != 9 || j.Size() != int64(len(journalContent(t, want))) || j.Cut() != nil {
-		t.Errorf("reopened: %d records of %d bytes, cut %v", j.Records(), j.Size(), j.Cut())
+	if got := j.Records(); got != 9 {
+		t.Errorf("reopened: Records() = %v, want 9", got)
+	}
+	if size := int64(len(journalContent(t, want))); j.Size() != size {
+		t.Errorf("reopened: Size() = %d, want %d", j.Size(), size)
+	}
+	if got := j.Cut(); got != nil {
+		t.Errorf("reopened: Cut() = %+v, want nil", got)
 	}
 	info, err := os.Stat(path)
-	if err != nil || info.Mode() != 0o640 || info.Size() != j.Size() {
-		t.Errorf("the file is %v, %d bytes, %v", info.Mode(), info.Size(), err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if info.Mode() != 0o640 {
+		t.Errorf("file mode = %v, want -rw-r-----", info.Mode())
+	}
+	if got, want := info.Size(), j.Size(); got != want {
+		t.Errorf("file size = %v, want %v", got, want)
 	}
 }
 
@@ -113,8 +125,14 @@ func TestPayloadsOfEverySize(t *testing.T) {
 	for _, n := range []int{0, MaxPayload + 1} {
 		size := j.Size()
 		err := j.Append(Ordinary, []byte("x"), make([]byte, n))
-		if err == nil || !strings.Contains(err.Error(), strconv.Itoa(n)) || j.Size() != size {
-			t.Errorf("a payload of %d bytes: %v; the size is %d, was %d", n, err, j.Size(), size)
+		if err == nil {
+			t.Fatalf("payload of %d bytes: Append succeeded, want an error", n)
+		}
+		if !strings.Contains(err.Error(), strconv.Itoa(n)) {
+			t.Errorf("payload of %d bytes: error = %q, want it to contain the size", n, err)
+		}
+		if got := j.Size(); got != size {
+			t.Errorf("payload of %d bytes: Size() = %v, want %v", n, got, size)
 		}
 	}
 	_, got := mustOpen(t, path, Options{})
