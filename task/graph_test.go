@@ -152,8 +152,19 @@ func TestNearest(t *testing.T) {
 
 func TestQuote(t *testing.T) {
 	long := Quote(strings.Repeat("é", 1000) + "\n")
-	if len(long) > 160 || !strings.Contains(long, "…") || !strings.HasSuffix(long, `é\n"`) || strings.Contains(long, "\ufffd") || strings.Contains(long, `\x`) {
-		t.Errorf("a long string is quoted as %s", long)
+	if len(long) > 160 {
+		t.Errorf("the quoted string has %d bytes, want at most 160", len(long))
+	}
+	if !strings.Contains(long, "…") {
+		t.Errorf("got %s, want an ellipsis in it", long)
+	}
+	if want := `é\n"`; !strings.HasSuffix(long, want) {
+		t.Errorf("got %s, want suffix %s", long, want)
+	}
+	for _, broken := range []string{"\ufffd", `\x`} {
+		if strings.Contains(long, broken) {
+			t.Errorf("got %s, want no split character (%s)", long, broken)
+		}
 	}
 	if got := Quote("a\x00b"); got != `"a\x00b"` {
 		t.Error(got)

@@ -2,6 +2,7 @@ package task
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -70,8 +71,12 @@ func TestExpandErrors(t *testing.T) {
 		}
 	}
 	_, unbound := b.Expand("{{x}} {{a}} {{.y}} {{z}}")
-	if len(unbound) != 4 || unbound[0].Offset != 0 || unbound[1].Offset != 6 || unbound[2].Offset != 12 || unbound[3].Offset != 19 {
-		t.Errorf("wrong template offsets: %v", unbound)
+	var offsets []int
+	for _, u := range unbound {
+		offsets = append(offsets, u.Offset)
+	}
+	if want := []int{0, 6, 12, 19}; !slices.Equal(offsets, want) {
+		t.Errorf("offsets of the unbound templates = %v, want %v", offsets, want)
 	}
 }
 
