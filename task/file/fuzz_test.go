@@ -40,8 +40,17 @@ func FuzzParse(f *testing.F) {
 		}
 		lines := strings.Count(string(data), "\n") + strings.Count(string(data), "\r") + 1
 		for i, e := range errs {
-			if e.Line < 1 || e.Line > lines+1 || e.Col < 1 || e.Sentence == "" || e.File != "x.yaml" {
-				t.Errorf("invalid position or empty message: %+v", e)
+			if e.Line < 1 || e.Line > lines+1 {
+				t.Errorf("%+v: Line = %d, want 1 to %d", e, e.Line, lines+1)
+			}
+			if e.Col < 1 {
+				t.Errorf("%+v: Col = %v, want at least 1", e, e.Col)
+			}
+			if e.Sentence == "" {
+				t.Errorf("%+v: Sentence is empty, want a message", e)
+			}
+			if e.File != "x.yaml" {
+				t.Errorf(`%+v: File = %q, want "x.yaml"`, e, e.File)
 			}
 			if i > 0 && e.Line < errs[i-1].Line {
 				t.Errorf("errors are out of order: %v", errs)
