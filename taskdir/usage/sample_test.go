@@ -83,8 +83,20 @@ func TestReadProcesses(t *testing.T) {
 		t.Fatalf("got %+v; want only web, measured from processes", now)
 	}
 	rows := Rows(&before, now)
-	if len(rows) != 2 || rows[0].CPU <= 0 || rows[1].CPU != rows[0].CPU || rows[1].Pids != 2 || rows[1].Memory <= 0 {
-		t.Errorf("unexpected result %+v", rows)
+	if len(rows) != 2 {
+		t.Fatalf("rows = %+v, want 2", rows)
+	}
+	if rows[0].CPU <= 0 {
+		t.Errorf("rows[0].CPU = %v, want more than 0", rows[0].CPU)
+	}
+	if rows[1].CPU != rows[0].CPU {
+		t.Errorf("rows[1].CPU = %v, want %v", rows[1].CPU, rows[0].CPU)
+	}
+	if rows[1].Pids != 2 {
+		t.Errorf("rows[1].Pids = %v, want 2", rows[1].Pids)
+	}
+	if rows[1].Memory <= 0 {
+		t.Errorf("rows[1].Memory = %v, want more than 0", rows[1].Memory)
 	}
 	if rows[0].MemoryLimit != -1 || rows[0].PressureCPU != -1 || rows[0].Throttled != -1 {
 		t.Errorf("got %+v, want no limits or pressure without cgroups", rows[0])

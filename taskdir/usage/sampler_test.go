@@ -71,8 +71,20 @@ func TestSamplerReadsProcessTableOnce(t *testing.T) {
 	before := readcount.Reads(t, os.Getpid())
 	all, err := s.Next()
 	n := readcount.Reads(t, os.Getpid()) - before
-	if err != nil || len(all) != tasks || all[0].Err != nil || all[0].Sample.Source != SourceProcesses || all[0].Sample.Task.Pids != 2 {
-		t.Fatalf("%d tasks, %v; %+v", len(all), err, all)
+	if err != nil {
+		t.Fatalf("Next: %v", err)
+	}
+	if len(all) != tasks {
+		t.Fatalf("number of tasks = %v, want %v", len(all), tasks)
+	}
+	if all[0].Err != nil {
+		t.Fatalf("sample the first task: %v", all[0].Err)
+	}
+	if all[0].Sample.Source != SourceProcesses {
+		t.Fatalf("Source = %v, want %v", all[0].Sample.Source, SourceProcesses)
+	}
+	if all[0].Sample.Task.Pids != 2 {
+		t.Fatalf("Task.Pids = %v, want 2", all[0].Sample.Task.Pids)
 	}
 	if n > tasks*others {
 		t.Errorf("%d reads for %d tasks on a host with %d other processes", n, tasks, others)
