@@ -77,7 +77,9 @@ func TestFieldsOfSecrets(t *testing.T) {
 
 func TestFieldsOfUpdates(t *testing.T) {
 	for _, name := range []string{"batches", "growing"} {
-		newFixture(t).run(0, name, "fields/update.yaml", "--task", name)
+		t.Run(name, func(t *testing.T) {
+			newFixture(t).run(0, name, "fields/update.yaml", "--task", name)
+		})
 	}
 }
 

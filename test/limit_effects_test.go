@@ -131,10 +131,12 @@ func TestOOMScoreEffect(t *testing.T) {
 	requireController(t, "memory")
 	const hold10MB = `dd if=/dev/zero bs=10M count=1 iflag=fullblock status=none | { head -c 1 >held; exec sleep 1000; }`
 	for adjustment, want := range map[int]string{100: "killed\n", 1000: "resident\n"} {
-		f := newFixture(t)
-		f.dewar(0, "run", "--task-id", "t", f.writeTask(`{resources: {ram: 33MB}, processes: [{name: p, cmdline: %q},
+		t.Run(fmt.Sprint("oom_score_adj=", adjustment), func(t *testing.T) {
+			f := newFixture(t)
+			f.dewar(0, "run", "--task-id", "t", f.writeTask(`{resources: {ram: 33MB}, processes: [{name: p, cmdline: %q},
 			{name: small, cmdline: %q, ephemeral: true, oom_score_adj: %d}]}`, "until [ -s held ]; do sleep 0.05; done\n"+use24MB, hold10MB, adjustment))
-		checkEqual(t, fmt.Sprint("the larger process next to oom_score_adj ", adjustment), want, f.read("t", ".logs/p/0/stdout"))
+			checkEqual(t, "output of the larger process", want, f.read("t", ".logs/p/0/stdout"))
+		})
 	}
 }
 
