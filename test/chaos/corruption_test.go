@@ -142,28 +142,31 @@ func TestTruncatedJournal(t *testing.T) {
 	rounds := soak.Times(t, 10)
 	soak.Record(t, "journal truncated after killing supervisor and shim", rounds, "task finished, no run started twice")
 	rng := soak.NewRand(t)
-	for range rounds {
-		f := newFixture(t, programs.Dir(t))
-		g := listeners(t)
-		f.launch(g)
-		time.Sleep(rng.Duration(250 * time.Millisecond))
-		if !f.killBoth() {
-			continue
-		}
-		data, err := os.ReadFile(f.dir().Journal())
-		if err == nil {
-			err = os.WriteFile(f.dir().Journal(), truncateAfterFirstRecord(rng, data), 0o640)
-		}
-		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			t.Fatal(err)
-		}
-		if code, out := f.dewar("resume", f.id); code != 0 {
-			t.Errorf("dewar resume: exit status %d: %s", code, out)
-		}
-		if code := <-f.wait(); code != exitSuccess {
-			t.Errorf("dewar wait: got exit status %d, want 0", code)
-		}
-		f.check(g, true)
+	bin := programs.Dir(t)
+	for round := range rounds {
+		t.Run(fmt.Sprint("round=", round), func(t *testing.T) {
+			f := newFixture(t, bin)
+			g := listeners(t)
+			f.launch(g)
+			time.Sleep(rng.Duration(250 * time.Millisecond))
+			if !f.killBoth() {
+				return // the task has already finished
+			}
+			data, err := os.ReadFile(f.dir().Journal())
+			if err == nil {
+				err = os.WriteFile(f.dir().Journal(), truncateAfterFirstRecord(rng, data), 0o640)
+			}
+			if err != nil && !errors.Is(err, os.ErrNotExist) {
+				t.Fatal(err)
+			}
+			if code, out := f.dewar("resume", f.id); code != 0 {
+				t.Errorf("dewar resume: exit status %d: %s", code, out)
+			}
+			if code := <-f.wait(); code != exitSuccess {
+				t.Errorf("dewar wait: got exit status %d, want 0", code)
+			}
+			f.check(g, true)
+		})
 		if t.Failed() {
 			return
 		}
