@@ -146,17 +146,19 @@ func TestAtomicReportsFailedUndo(t *testing.T) {
 
 func TestEarlyEndListsUndoCommands(t *testing.T) {
 	for flags, status := range map[string]int{"": 1, "--atomic --timeout 55s": 111} {
-		run(t, cluster.Config{Hosts: 1}, func(f fixture) {
-			f.expect(0, "job run "+f.appFile(versioned("web", 1, "v1", ""), versioned("worker", 1, "v1", "")))
-			worker := "worker, update_config: {watch: 2m}, " + serviceOf(1, "cmdline: serve v2 exit=1m")
-			release := f.invoke("job run " + flags + " " + f.appFile(versioned("web", 2, "v2", ""), worker))
-			f.expectResult(release, status, "the deployment is incomplete")
-			f.expectRow(release.output, "web", "new")
-			f.expectRow(release.output, "worker", map[int]string{1: "old", 111: "mixed"}[status])
-			f.expectTasks("web", 2, "v2")
-			f.runUndoCommands(release.output)
-			f.expectTasks("web", 1, "v1")
-			f.expectTasks("worker", 1, "v1")
+		t.Run(fmt.Sprint("exit status ", status), func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+				f.expect(0, "job run "+f.appFile(versioned("web", 1, "v1", ""), versioned("worker", 1, "v1", "")))
+				worker := "worker, update_config: {watch: 2m}, " + serviceOf(1, "cmdline: serve v2 exit=1m")
+				release := f.invoke("job run " + flags + " " + f.appFile(versioned("web", 2, "v2", ""), worker))
+				f.expectResult(release, status, "the deployment is incomplete")
+				f.expectRow(release.output, "web", "new")
+				f.expectRow(release.output, "worker", map[int]string{1: "old", 111: "mixed"}[status])
+				f.expectTasks("web", 2, "v2")
+				f.runUndoCommands(release.output)
+				f.expectTasks("web", 1, "v1")
+				f.expectTasks("worker", 1, "v1")
+			})
 		})
 	}
 }

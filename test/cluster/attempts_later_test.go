@@ -89,21 +89,23 @@ func TestPromotedReleaseStaysSuccessful(t *testing.T) {
 func TestPromotedReleaseWithScaledJob(t *testing.T) {
 	needs.Time(t)
 	for size, want := range map[string]string{"1": "v1", "2": "v2"} {
-		run(t, cluster.Config{Hosts: 1}, func(f fixture) {
-			f.expect(0, f.canaryRelease("v1"))
-			f.expect(0, "job scale --wait www/prod/db "+size)
-			release := func() string {
-				return "job run --atomic " + f.appFile("migrate, "+batchOf("v2 exit=20s"),
-					versioned("web", 2, "v2", "canary: 1"), versioned("db", 2, "v0", "start_timeout: 1m"))
-			}
-			f.expect(6, release())
-			f.expect(0, "job promote --wait "+web)
-			time.Sleep(time.Second)
-			f.expect(0, "job run "+f.appFile(versioned("db", 3, "v0", "")))
-			repetition := f.invoke(release() + " --rerun")
-			f.failBatch("migrate")
-			f.expectResult(repetition, 1, "migrate is FAILED")
-			f.expectTasks("web", 2, want)
+		t.Run("scaled to "+size, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+				f.expect(0, f.canaryRelease("v1"))
+				f.expect(0, "job scale --wait www/prod/db "+size)
+				release := func() string {
+					return "job run --atomic " + f.appFile("migrate, "+batchOf("v2 exit=20s"),
+						versioned("web", 2, "v2", "canary: 1"), versioned("db", 2, "v0", "start_timeout: 1m"))
+				}
+				f.expect(6, release())
+				f.expect(0, "job promote --wait "+web)
+				time.Sleep(time.Second)
+				f.expect(0, "job run "+f.appFile(versioned("db", 3, "v0", "")))
+				repetition := f.invoke(release() + " --rerun")
+				f.failBatch("migrate")
+				f.expectResult(repetition, 1, "migrate is FAILED")
+				f.expectTasks("web", 2, want)
+			})
 		})
 	}
 }

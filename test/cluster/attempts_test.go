@@ -312,20 +312,22 @@ func TestRepeatedAtomicAfterTimeout(t *testing.T) {
 // that, which would have failed the command, or afterward.
 func TestRepeatedAtomicWithNothingLeftToDeploy(t *testing.T) {
 	for _, want := range []string{"v1", "v2"} {
-		run(t, cluster.Config{Hosts: 1}, func(f fixture) {
-			deploy := func(version string) string {
-				return "job run --atomic " + f.appFile(versioned("web", 1, version, ""), "db, update_config: {start_timeout: 1m}, "+cluster.Service(""))
-			}
-			f.expect(0, deploy("v1"))
-			(&attempts{fixture: f}).kill(deploy("v2"), afterWeb)
-			if want == "v2" {
-				f.awaitUpdate(web)
-				time.Sleep(time.Second)
-			}
-			f.Tasks("www/prod/db")[0].SetUnready(true)
-			time.Sleep(5 * time.Minute)
-			f.expect(1, deploy("v2"), "job www/prod/db is not ready")
-			f.expectTasks("web", 1, want)
+		t.Run("ends on "+want, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+				deploy := func(version string) string {
+					return "job run --atomic " + f.appFile(versioned("web", 1, version, ""), "db, update_config: {start_timeout: 1m}, "+cluster.Service(""))
+				}
+				f.expect(0, deploy("v1"))
+				(&attempts{fixture: f}).kill(deploy("v2"), afterWeb)
+				if want == "v2" {
+					f.awaitUpdate(web)
+					time.Sleep(time.Second)
+				}
+				f.Tasks("www/prod/db")[0].SetUnready(true)
+				time.Sleep(5 * time.Minute)
+				f.expect(1, deploy("v2"), "job www/prod/db is not ready")
+				f.expectTasks("web", 1, want)
+			})
 		})
 	}
 }

@@ -42,12 +42,17 @@ func TestRetriedUpdateStaysSpread(t *testing.T) {
 }
 
 func TestRollbackKeepsCapacity(t *testing.T) {
-	for _, task := range []string{taskOf("cpu: 2.5", "cmdline: serve"), taskOf("cpu: 0.1", "cmdline: serve exit=40s")} {
-		run(t, cluster.Config{Hosts: 2}, func(f fixture) {
-			f.create("web", halfHostService("v1"))
-			f.fill("")
-			f.expect(1, "job run "+f.JobFile("web", "service: true, instances: 2, "+task), "ROLLED_BACK")
-			f.expectVersion(2, "v1")
+	for name, task := range map[string]string{
+		"larger revision":   taskOf("cpu: 2.5", "cmdline: serve"),
+		"crashing revision": taskOf("cpu: 0.1", "cmdline: serve exit=40s"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 2}, func(f fixture) {
+				f.create("web", halfHostService("v1"))
+				f.fill("")
+				f.expect(1, "job run "+f.JobFile("web", "service: true, instances: 2, "+task), "ROLLED_BACK")
+				f.expectVersion(2, "v1")
+			})
 		})
 	}
 }
@@ -55,30 +60,34 @@ func TestRollbackKeepsCapacity(t *testing.T) {
 // The sick host is the only empty one, so it attracts the first replacement.
 func TestReplacementReturnsFromSickHost(t *testing.T) {
 	for _, defect := range []cluster.Defect{cluster.MissingExecutor, cluster.MissingUser, cluster.FailingPrograms} {
-		run(t, cluster.Config{Hosts: 2}, func(f fixture) {
-			f.create("web", halfHostService("v1"))
-			f.Dewar("job", "create", f.JobFile("etl", "instances: 8, constraints: {host: '!host3'}, "+taskOf("cpu: 1.9", "cmdline: work")))
-			f.AddHost().Break(defect)
-			time.Sleep(time.Minute)
-			deploy := "job run " + f.JobFile("web", halfHostService("v2"))
-			if defect == cluster.FailingPrograms {
-				f.expect(1, deploy, "ROLLED_BACK")
-			} else {
-				f.expect(0, "job restart --wait "+web)
-			}
-			time.Sleep(10 * time.Minute)
-			f.expect(0, deploy)
-			f.expectVersion(2, "v2")
+		t.Run(string(defect), func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 2}, func(f fixture) {
+				f.create("web", halfHostService("v1"))
+				f.Dewar("job", "create", f.JobFile("etl", "instances: 8, constraints: {host: '!host3'}, "+taskOf("cpu: 1.9", "cmdline: work")))
+				f.AddHost().Break(defect)
+				time.Sleep(time.Minute)
+				deploy := "job run " + f.JobFile("web", halfHostService("v2"))
+				if defect == cluster.FailingPrograms {
+					f.expect(1, deploy, "ROLLED_BACK")
+				} else {
+					f.expect(0, "job restart --wait "+web)
+				}
+				time.Sleep(10 * time.Minute)
+				f.expect(0, deploy)
+				f.expectVersion(2, "v2")
+			})
 		})
 	}
 }
 
 func TestBacklogSurvivesSickHost(t *testing.T) {
 	for defect, attempts := range map[cluster.Defect]string{cluster.MissingUser: "1", cluster.FailingPrograms: "2"} {
-		run(t, cluster.Config{}, func(f fixture) {
-			f.Hosts[0].Break(defect)
-			job := "instances: 30, max_task_failures: " + attempts + ", " + taskOf("cpu: 1.9", "cmdline: work exit=2m status=0")
-			f.expect(0, "job run "+f.JobFile("web", job))
+		t.Run(string(defect), func(t *testing.T) {
+			run(t, cluster.Config{}, func(f fixture) {
+				f.Hosts[0].Break(defect)
+				job := "instances: 30, max_task_failures: " + attempts + ", " + taskOf("cpu: 1.9", "cmdline: work exit=2m status=0")
+				f.expect(0, "job run "+f.JobFile("web", job))
+			})
 		})
 	}
 }

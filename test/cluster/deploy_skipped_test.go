@@ -101,28 +101,30 @@ func TestReleaseStopsWithoutMajority(t *testing.T) {
 // A host that dies under the new version is not excused, whether or not the command has seen that.
 func TestReleaseStopsAtHostThatItLoses(t *testing.T) {
 	for _, isKilled := range []bool{false, true} {
-		run(t, cluster.Config{}, func(f fixture) {
-			db := func(version string) string { return strings.Replace(replicated(version, false), "10s", "2m", 1) }
-			f.expect(0, "job run "+f.appFile(db("v1"), versioned("web", 1, "v1", "")))
-			command := f.deployAtomically("v2", db("v2"))
-			var kill killPoint
-			if isKilled {
-				kill.after = 20 * time.Second
-			}
-			pipeline, _ := (&attempts{fixture: f}).start(command, kill)
-			time.Sleep(10 * time.Second)
-			for _, task := range f.Tasks("www/prod/db") {
-				if hasWord(task, "v2") {
-					task.Host.Crash()
+		t.Run(fmt.Sprint("killed=", isKilled), func(t *testing.T) {
+			run(t, cluster.Config{}, func(f fixture) {
+				db := func(version string) string { return strings.Replace(replicated(version, false), "10s", "2m", 1) }
+				f.expect(0, "job run "+f.appFile(db("v1"), versioned("web", 1, "v1", "")))
+				command := f.deployAtomically("v2", db("v2"))
+				var kill killPoint
+				if isKilled {
+					kill.after = 20 * time.Second
 				}
-			}
-			if isKilled {
-				f.awaitUpdate("www/prod/db")
-				pipeline = f.invoke(command)
-			}
-			f.expectResult(pipeline, 1, "undoing the deployment: the update of www/prod/db skipped")
-			f.expectNoLaunchOfWeb("v2")
-			f.expectReplicas(2, "v1")
+				pipeline, _ := (&attempts{fixture: f}).start(command, kill)
+				time.Sleep(10 * time.Second)
+				for _, task := range f.Tasks("www/prod/db") {
+					if hasWord(task, "v2") {
+						task.Host.Crash()
+					}
+				}
+				if isKilled {
+					f.awaitUpdate("www/prod/db")
+					pipeline = f.invoke(command)
+				}
+				f.expectResult(pipeline, 1, "undoing the deployment: the update of www/prod/db skipped")
+				f.expectNoLaunchOfWeb("v2")
+				f.expectReplicas(2, "v1")
+			})
 		})
 	}
 }

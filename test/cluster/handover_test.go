@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"testing"
@@ -19,22 +20,31 @@ func (f fixture) followers() []*cluster.Node {
 // Whichever follower reaches the master takes over, and keeps leading after the cut.
 func TestHandoverToNodeThatReachesMaster(t *testing.T) {
 	for i := range 2 {
-		run(t, cluster.Config{Nodes: 3, SlowRaft: true}, func(f fixture) {
-			f.create("web", serviceOf(1, "cmdline: serve"))
-			followers := f.followers()
-			heal := f.Net.Partition(f.Leader().Name, "master")
-			f.Net.Partition(followers[1-i].Name, "master")
-			lost := f.Tasks(web)[0]
-			lost.LoseShim()
-			time.Sleep(100 * time.Second)
-			if tasks := f.Tasks(web); len(tasks) != 1 || tasks[0] == lost {
-				f.Errorf("%v run, want a replacement of %v", tasks, lost)
-			}
-			heal()
-			time.Sleep(time.Minute)
-			if terms := f.countLogLines("this node is now the leader"); terms != 2 || f.Leader() != followers[i] {
-				f.Errorf("got %d terms, want 2, the last one of %s", terms, followers[i].Name)
-			}
+		t.Run(fmt.Sprint("follower=", i), func(t *testing.T) {
+			run(t, cluster.Config{Nodes: 3, SlowRaft: true}, func(f fixture) {
+				f.create("web", serviceOf(1, "cmdline: serve"))
+				followers := f.followers()
+				heal := f.Net.Partition(f.Leader().Name, "master")
+				f.Net.Partition(followers[1-i].Name, "master")
+				lost := f.Tasks(web)[0]
+				lost.LoseShim()
+				time.Sleep(100 * time.Second)
+				if tasks := f.Tasks(web); len(tasks) != 1 || tasks[0] == lost {
+					f.Errorf("%v run, want a replacement of %v", tasks, lost)
+				}
+				heal()
+				time.Sleep(time.Minute)
+				if got := f.countLogLines("this node is now the leader"); got != 2 {
+					f.Errorf("number of terms = %v, want 2", got)
+				}
+				leader := f.Leader()
+				if leader == nil {
+					f.Fatalf("got no leader, want %s", followers[i].Name)
+				}
+				if leader != followers[i] {
+					f.Errorf("leader = %s, want %s", leader.Name, followers[i].Name)
+				}
+			})
 		})
 	}
 }

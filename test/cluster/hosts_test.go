@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -57,23 +58,25 @@ func TestServiceKeepsCapacity(t *testing.T) {
 
 func TestHopelessReplacementHoldsUpNobody(t *testing.T) {
 	for _, cause := range []string{"size", "backoff"} {
-		run(t, cluster.Config{Hosts: 2}, func(f fixture) {
-			f.create("web", halfHostService("v1"))
-			batch := f.fill("")
-			if cause == "size" {
-				f.Dewar("job", "update", f.JobFile("web", "service: true, instances: 2, "+taskOf("cpu: 9", "cmdline: serve")))
-				time.Sleep(time.Second)
-				f.Tasks(web)[0].Exit(1) // the update does not stop it
-				time.Sleep(time.Second)
-				f.Dewar("update", "abort", web) // an update keeps the capacity for its rollback
-			}
-			for i := 0; cause == "backoff" && i < 4; i++ {
-				f.awaitRunning(web, 2)[0].Exit(1)
-			}
-			time.Sleep(15 * time.Second)
-			if n := len(f.Tasks(batch)); n != 3 {
-				f.Errorf("%s: %d batch tasks run, want 3", cause, n)
-			}
+		t.Run(cause, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 2}, func(f fixture) {
+				f.create("web", halfHostService("v1"))
+				batch := f.fill("")
+				if cause == "size" {
+					f.Dewar("job", "update", f.JobFile("web", "service: true, instances: 2, "+taskOf("cpu: 9", "cmdline: serve")))
+					time.Sleep(time.Second)
+					f.Tasks(web)[0].Exit(1) // the update does not stop it
+					time.Sleep(time.Second)
+					f.Dewar("update", "abort", web) // an update keeps the capacity for its rollback
+				}
+				for i := 0; cause == "backoff" && i < 4; i++ {
+					f.awaitRunning(web, 2)[0].Exit(1)
+				}
+				time.Sleep(15 * time.Second)
+				if n := len(f.Tasks(batch)); n != 3 {
+					f.Errorf("%d batch tasks run, want 3", n)
+				}
+			})
 		})
 	}
 }
@@ -109,29 +112,39 @@ func TestUpdateBesideSickHost(t *testing.T) {
 
 func TestUserIsMissingEverywhere(t *testing.T) {
 	for _, hosts := range []int{1, 3} {
-		run(t, cluster.Config{Hosts: hosts}, func(f fixture) {
-			const job = "instances: 3, update_config: {rollback_on_failure: false}, "
-			old := f.Tasks(f.create("web", job+cluster.Service("v1")))
-			for _, host := range f.Hosts {
-				host.Break(cluster.MissingUser)
-			}
-			f.Dewar("job", "update", f.JobFile("web", job+cluster.Service("v2")))
-			if status := f.awaitUpdate(web).Status; status != "FAILED" || countAlive(old) != 2 || len(f.Launches(web)) != 5 {
-				f.Errorf("the update is %s after %v, with %d old tasks", status, f.Launches(web), countAlive(old))
-			}
+		t.Run(fmt.Sprint("hosts=", hosts), func(t *testing.T) {
+			run(t, cluster.Config{Hosts: hosts}, func(f fixture) {
+				const job = "instances: 3, update_config: {rollback_on_failure: false}, "
+				old := f.Tasks(f.create("web", job+cluster.Service("v1")))
+				for _, host := range f.Hosts {
+					host.Break(cluster.MissingUser)
+				}
+				f.Dewar("job", "update", f.JobFile("web", job+cluster.Service("v2")))
+				if status := f.awaitUpdate(web).Status; status != "FAILED" {
+					f.Errorf("the update is %s, want FAILED", status)
+				}
+				if n := countAlive(old); n != 2 {
+					f.Errorf("%d old tasks run, want 2", n)
+				}
+				if tasks := f.Launches(web); len(tasks) != 5 {
+					f.Errorf("launched %v, want 5 tasks", tasks)
+				}
+			})
 		})
 	}
 }
 
 func TestCronRunsLeaveSickHost(t *testing.T) {
 	for defect, wantStarted := range map[cluster.Defect]int{cluster.FailingPrograms: 15, cluster.MissingUser: 16, cluster.MissingExecutor: 16} {
-		run(t, cluster.Config{}, func(f fixture) {
-			f.Hosts[0].Break(defect)
-			f.Dewar("job", "create", f.JobFile("web", `instances: 3, cron_schedule: "30 * * * *", `+taskOf("cpu: 1", "cmdline: work exit=10m status=0")))
-			time.Sleep(5 * time.Hour)
-			if sick, all := f.launchesOn(web, f.Hosts[0]), len(f.Launches(web)); sick != 1 || all != wantStarted {
-				f.Errorf("%s: %d of %d tasks were on the sick host, want 1 of %d", defect, sick, all, wantStarted)
-			}
+		t.Run(string(defect), func(t *testing.T) {
+			run(t, cluster.Config{}, func(f fixture) {
+				f.Hosts[0].Break(defect)
+				f.Dewar("job", "create", f.JobFile("web", `instances: 3, cron_schedule: "30 * * * *", `+taskOf("cpu: 1", "cmdline: work exit=10m status=0")))
+				time.Sleep(5 * time.Hour)
+				if sick, all := f.launchesOn(web, f.Hosts[0]), len(f.Launches(web)); sick != 1 || all != wantStarted {
+					f.Errorf("%d of %d tasks were on the sick host, want 1 of %d", sick, all, wantStarted)
+				}
+			})
 		})
 	}
 }
@@ -150,18 +163,20 @@ func TestServiceLeavesSickHostOfFullCluster(t *testing.T) {
 }
 
 func TestHostDiesDuringUpdate(t *testing.T) {
-	for _, size := range []string{"instances: all, ", "instances: 3, " + onePerHost} {
+	for name, size := range map[string]string{"all hosts": "instances: all, ", "one per host": "instances: 3, " + onePerHost} {
 		for _, delay := range []time.Duration{0, 500 * time.Millisecond, 5 * time.Second, 20 * time.Second} {
-			run(t, cluster.Config{}, func(f fixture) {
-				job := size + "update_config: {start_timeout: 2m}, "
-				host := f.awaitRunning(f.create("web", job+cluster.Service("v1")), 3)[0].Host
-				f.Dewar("job", "update", f.JobFile("web", job+cluster.Service("v2 ready=10s")))
-				time.Sleep(delay)
-				host.Crash()
-				if status := f.awaitUpdate(web).Status; status != "ROLLED_FORWARD" {
-					f.Errorf("%s after %v: the update is %s", size, delay, status)
-				}
-				f.expectVersion(2, "v2")
+			t.Run(fmt.Sprintf("%s after %v", name, delay), func(t *testing.T) {
+				run(t, cluster.Config{}, func(f fixture) {
+					job := size + "update_config: {start_timeout: 2m}, "
+					host := f.awaitRunning(f.create("web", job+cluster.Service("v1")), 3)[0].Host
+					f.Dewar("job", "update", f.JobFile("web", job+cluster.Service("v2 ready=10s")))
+					time.Sleep(delay)
+					host.Crash()
+					if status := f.awaitUpdate(web).Status; status != "ROLLED_FORWARD" {
+						f.Errorf("the update is %s, want ROLLED_FORWARD", status)
+					}
+					f.expectVersion(2, "v2")
+				})
 			})
 		}
 	}
@@ -184,16 +199,18 @@ func TestRestartPassesDeadHost(t *testing.T) {
 // Outside an update, the job would remove the instances of those hosts after ten minutes.
 func TestUpdateOnAllHostsOutlastsRemovedHosts(t *testing.T) {
 	for hosts, removed := range map[int]int{2: 1, 5: 3} {
-		run(t, cluster.Config{Hosts: hosts}, func(f fixture) {
-			for _, task := range f.awaitRunning(f.create("web", "instances: all, "+cluster.Service("v1")), hosts)[:removed] {
-				task.Host.Crash()
-			}
-			time.Sleep(6 * time.Minute)
-			f.Dewar("job", "update", f.JobFile("web", "instances: all, "+cluster.Service("v2")))
-			if u := f.awaitUpdate(web); u.Status != "ROLLED_FORWARD" {
-				f.Fatalf("without %d of %d hosts, the update has ended as %+v", removed, hosts, u)
-			}
-			f.expectVersion(hosts-removed, "v2")
+		t.Run(fmt.Sprintf("%d of %d removed", removed, hosts), func(t *testing.T) {
+			run(t, cluster.Config{Hosts: hosts}, func(f fixture) {
+				for _, task := range f.awaitRunning(f.create("web", "instances: all, "+cluster.Service("v1")), hosts)[:removed] {
+					task.Host.Crash()
+				}
+				time.Sleep(6 * time.Minute)
+				f.Dewar("job", "update", f.JobFile("web", "instances: all, "+cluster.Service("v2")))
+				if u := f.awaitUpdate(web); u.Status != "ROLLED_FORWARD" {
+					f.Fatalf("the update has ended as %+v, want ROLLED_FORWARD", u)
+				}
+				f.expectVersion(hosts-removed, "v2")
+			})
 		})
 	}
 }

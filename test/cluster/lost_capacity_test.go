@@ -34,26 +34,28 @@ func (f fixture) loseHost(job string) {
 
 func TestLostInstanceGathersCapacity(t *testing.T) {
 	for _, failover := range []bool{false, true} {
-		run(t, cluster.Config{}, func(f fixture) {
-			f.create("web", largeService)
-			f.startBacklog(2 * time.Minute)
-			f.loseHost(web)
-			for i := 0; i < 15 && len(f.Tasks(web)) == 0; i++ {
-				if n := len(f.Tasks(backlog)); n < 5 {
-					f.Fatalf("%d batch tasks run, so more than one host is held", n)
-				}
-				if failover && i == 5 {
-					f.restartNode()
-					if len(f.Tasks(backlog)) == 8 {
-						f.Fatal("the new leader has given the gathered capacity to batch tasks")
+		t.Run(fmt.Sprint("failover=", failover), func(t *testing.T) {
+			run(t, cluster.Config{}, func(f fixture) {
+				f.create("web", largeService)
+				f.startBacklog(2 * time.Minute)
+				f.loseHost(web)
+				for i := 0; i < 15 && len(f.Tasks(web)) == 0; i++ {
+					if n := len(f.Tasks(backlog)); n < 5 {
+						f.Fatalf("%d batch tasks run, so more than one host is held", n)
 					}
+					if failover && i == 5 {
+						f.restartNode()
+						if len(f.Tasks(backlog)) == 8 {
+							f.Fatal("the new leader has given the gathered capacity to batch tasks")
+						}
+					}
+					time.Sleep(10 * time.Second)
 				}
 				time.Sleep(10 * time.Second)
-			}
-			time.Sleep(10 * time.Second)
-			if services, batch := len(f.Tasks(web)), len(f.Tasks(backlog)); services != 1 || batch < 4 {
-				f.Errorf("failover %v: %d tasks of the service and %d batch tasks run, want 1 and at least 4", failover, services, batch)
-			}
+				if services, batch := len(f.Tasks(web)), len(f.Tasks(backlog)); services != 1 || batch < 4 {
+					f.Errorf("%d tasks of the service and %d batch tasks run, want 1 and at least 4", services, batch)
+				}
+			})
 		})
 	}
 }

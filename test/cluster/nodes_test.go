@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"fmt"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -23,27 +24,29 @@ func (f fixture) requireHealth(n *cluster.Node, want int, routes ...string) {
 
 func TestLeaderDiskHangs(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
-		run(t, cluster.Config{Nodes: nodes}, func(f fixture) {
-			f.create("web", serviceOf(2, "cmdline: serve"))
-			time.Sleep(time.Minute)
-			hung := f.Leader()
-			hung.HangDisk()
-			f.TryDewar("job", "scale", web, "3") // its write hangs
-			time.Sleep(15 * time.Second)
-			f.requireHealth(hung, http.StatusServiceUnavailable, "/health", "/leader", "/leaderhealth")
-			f.expect(0, "cluster status", "disk does not complete writes")
-			if nodes == 1 {
+		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {
+			run(t, cluster.Config{Nodes: nodes}, func(f fixture) {
+				f.create("web", serviceOf(2, "cmdline: serve"))
+				time.Sleep(time.Minute)
+				hung := f.Leader()
+				hung.HangDisk()
+				f.TryDewar("job", "scale", web, "3") // its write hangs
+				time.Sleep(15 * time.Second)
+				f.requireHealth(hung, http.StatusServiceUnavailable, "/health", "/leader", "/leaderhealth")
+				f.expect(0, "cluster status", "disk does not complete writes")
+				if nodes == 1 {
+					hung.ResumeDisk()
+				}
+				must(f.Client.ScaleJob(f.Context(), web, 4)) // from now on, the client reads from the leader
+				f.awaitRunning(web, 4)
 				hung.ResumeDisk()
-			}
-			must(f.Client.ScaleJob(f.Context(), web, 4)) // from now on, the client reads from the leader
-			f.awaitRunning(web, 4)
-			hung.ResumeDisk()
-			time.Sleep(time.Minute)
-			f.requireHealth(hung, http.StatusOK, "/health")
-			f.requireHealth(f.Leader(), http.StatusOK, "/leader", "/leaderhealth")
-			if tasks := f.Launches(web); len(tasks) != 4 {
-				f.Errorf("launched %v, want 4 tasks", tasks)
-			}
+				time.Sleep(time.Minute)
+				f.requireHealth(hung, http.StatusOK, "/health")
+				f.requireHealth(f.Leader(), http.StatusOK, "/leader", "/leaderhealth")
+				if tasks := f.Launches(web); len(tasks) != 4 {
+					f.Errorf("launched %v, want 4 tasks", tasks)
+				}
+			})
 		})
 	}
 }
@@ -62,39 +65,41 @@ func TestClientOutlastsSlowFailover(t *testing.T) {
 // Whichever node survives, and whether or not it has restarted, commands explain the outage.
 func TestCommandsWithoutMajority(t *testing.T) {
 	for i := range 3 {
-		run(t, cluster.Config{Nodes: 3, SlowRaft: true}, func(f fixture) {
-			f.create("web", serviceOf(1, "cmdline: serve"))
-			daily, latest := filepath.Join(f.Dir, "daily"), filepath.Join(f.Dir, "latest")
-			f.Dewar("cluster", "backup", daily)
-			time.Sleep(time.Hour)
-			f.create("late", serviceOf(2, "cmdline: serve"))
-			time.Sleep(3 * time.Second) // until the followers have the commit index
-			survivor := f.Nodes[i]
-			lost := slices.Delete(slices.Clone(f.Nodes), i, i+1)
-			for _, n := range lost {
-				n.Kill()
-			}
-			const needsTwo = "an election requires 2 of the 3 nodes"
-			f.expect(111, "cluster peers remove "+lost[0].Name, needsTwo, `"dewar cluster status" shows what to do`)
-			lost[0].Empty()
-			lost[0].Start()
-			time.Sleep(time.Minute)
-			f.expect(0, "cluster status", needsTwo, "2 of 3 nodes do not respond", lost[1].PeerAddress(), "another node, "+lost[0].Name, "dewar cluster backup --scheduler "+survivor.URL)
-			f.expect(0, "cluster status --scheduler "+lost[0].URL, "waiting to join", lost[1].PeerAddress(), survivor.PeerAddress())
-			f.expect(0, "cluster backup "+latest, "2 jobs and 3 tasks; the last entry is from 2000-01-01T01:0")
-			f.expect(0, "cluster restore --dry-run "+daily, "from 2000-01-01T00:0", "kills 2 running tasks", "www/prod/late/0", "www/prod/late/1")
-			f.expect(0, "cluster restore --dry-run "+latest, "has every running task")
+		t.Run(fmt.Sprint("survivor=", i), func(t *testing.T) {
+			run(t, cluster.Config{Nodes: 3, SlowRaft: true}, func(f fixture) {
+				f.create("web", serviceOf(1, "cmdline: serve"))
+				daily, latest := filepath.Join(f.Dir, "daily"), filepath.Join(f.Dir, "latest")
+				f.Dewar("cluster", "backup", daily)
+				time.Sleep(time.Hour)
+				f.create("late", serviceOf(2, "cmdline: serve"))
+				time.Sleep(3 * time.Second) // until the followers have the commit index
+				survivor := f.Nodes[i]
+				lost := slices.Delete(slices.Clone(f.Nodes), i, i+1)
+				for _, n := range lost {
+					n.Kill()
+				}
+				const needsTwo = "an election requires 2 of the 3 nodes"
+				f.expect(111, "cluster peers remove "+lost[0].Name, needsTwo, `"dewar cluster status" shows what to do`)
+				lost[0].Empty()
+				lost[0].Start()
+				time.Sleep(time.Minute)
+				f.expect(0, "cluster status", needsTwo, "2 of 3 nodes do not respond", lost[1].PeerAddress(), "another node, "+lost[0].Name, "dewar cluster backup --scheduler "+survivor.URL)
+				f.expect(0, "cluster status --scheduler "+lost[0].URL, "waiting to join", lost[1].PeerAddress(), survivor.PeerAddress())
+				f.expect(0, "cluster backup "+latest, "2 jobs and 3 tasks; the last entry is from 2000-01-01T01:0")
+				f.expect(0, "cluster restore --dry-run "+daily, "from 2000-01-01T00:0", "kills 2 running tasks", "www/prod/late/0", "www/prod/late/1")
+				f.expect(0, "cluster restore --dry-run "+latest, "has every running task")
 
-			survivor.Kill()
-			survivor.Flags = append(survivor.Flags, "--peers", survivor.Name+":9000")
-			survivor.Start()
-			time.Sleep(time.Minute)
-			f.expect(0, "cluster status", "address has changed from "+survivor.PeerAddress()+" to "+survivor.Name+":9000", "dewar-scheduler recover")
-			if output, status := f.TryDewar("cluster", "backup", latest); status == 0 || !strings.Contains(output, "cluster status") {
-				f.Errorf("a node that has not loaded its state wrote a backup: %s", output)
-			}
-			f.requireHealth(survivor, http.StatusServiceUnavailable, "/health", "/leader")
-			f.requireHealth(lost[0], http.StatusServiceUnavailable, "/health", "/leader")
+				survivor.Kill()
+				survivor.Flags = append(survivor.Flags, "--peers", survivor.Name+":9000")
+				survivor.Start()
+				time.Sleep(time.Minute)
+				f.expect(0, "cluster status", "address has changed from "+survivor.PeerAddress()+" to "+survivor.Name+":9000", "dewar-scheduler recover")
+				if output, status := f.TryDewar("cluster", "backup", latest); status == 0 || !strings.Contains(output, "cluster status") {
+					f.Errorf("a node that has not loaded its state wrote a backup: %s", output)
+				}
+				f.requireHealth(survivor, http.StatusServiceUnavailable, "/health", "/leader")
+				f.requireHealth(lost[0], http.StatusServiceUnavailable, "/health", "/leader")
+			})
 		})
 	}
 }

@@ -138,37 +138,47 @@ func TestPairsOfPipelines(t *testing.T) {
 	needs.Time(t)
 	kinds := []appRelease{{}, {}, {}, {}, {serve: "exit=7s"}, {serve: "exit=0s"}, {serve: "ready=never"}, {migration: "status=1"}}
 	statuses := map[int]int{}
-	for seed := range uint64(6) {
-		run(t, cluster.Config{}, func(f fixture) {
-			random := rand.New(rand.NewPCG(seed, 0))
-			proxy := f.startProxy(failAtRandom(seed))
-			for round := range 8 {
-				var pair [2]appRelease
-				var pipelines [2]*invocation
-				for i := range pair {
-					pair[i] = kinds[random.IntN(len(kinds))]
-					pair[i].version = fmt.Sprintf("v%d.%d", round, i)
-					if random.IntN(3) == 0 {
-						pair[i] = pair[0]
+	const seeds = 6
+	ran := 0
+	for seed := range uint64(seeds) {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			run(t, cluster.Config{}, func(f fixture) {
+				random := rand.New(rand.NewPCG(seed, 0))
+				proxy := f.startProxy(failAtRandom(seed))
+				for round := range 8 {
+					var pair [2]appRelease
+					var pipelines [2]*invocation
+					for i := range pair {
+						pair[i] = kinds[random.IntN(len(kinds))]
+						pair[i].version = fmt.Sprintf("v%d.%d", round, i)
+						if random.IntN(3) == 0 {
+							pair[i] = pair[0]
+						}
+						pipelines[i] = f.invoke("job run " + f.releaseFile(pair[i], seed%2 == 0) + proxy)
+						time.Sleep(time.Duration(random.IntN(2)*random.IntN(50)) * time.Second)
 					}
-					pipelines[i] = f.invoke("job run " + f.releaseFile(pair[i], seed%2 == 0) + proxy)
-					time.Sleep(time.Duration(random.IntN(2)*random.IntN(50)) * time.Second)
+					if random.IntN(4) == 0 {
+						f.restartNode()
+					}
+					<-pipelines[0].done
+					<-pipelines[1].done
+					for i, in := range pipelines {
+						f.checkPipeline(pair[i], in, pair[0] != pair[1])
+						statuses[in.status]++
+					}
 				}
-				if random.IntN(4) == 0 {
-					f.restartNode()
-				}
-				<-pipelines[0].done
-				<-pipelines[1].done
-				for i, in := range pipelines {
-					f.checkPipeline(pair[i], in, pair[0] != pair[1])
-					statuses[in.status]++
-				}
-			}
+			})
+			ran++
 		})
 	}
 	t.Logf("pipelines by exit status: %v", statuses)
-	if min(statuses[0], statuses[1], statuses[5]) < 5 {
-		t.Error("an outcome is too rare")
+	if ran < seeds {
+		return // -run has selected only some seeds, or one has failed
+	}
+	for _, status := range []int{0, 1, 5} {
+		if statuses[status] < 5 {
+			t.Errorf("%d pipelines exited with status %d, want at least 5", statuses[status], status)
+		}
 	}
 }
 

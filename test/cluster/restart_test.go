@@ -79,13 +79,21 @@ func TestRestartWatchesOnlyOnce(t *testing.T) {
 
 func TestRestartOverlaps(t *testing.T) {
 	for hosts, wantReady := range map[int]int{3: 2, 2: 1} { // with two hosts, no replacement fits
-		run(t, cluster.Config{Hosts: hosts}, func(f fixture) {
-			f.create("web", "instances: 2, shutdown_delay: 20s, update_config: {overlap: true}, "+onePerHost+cluster.Service("ready=5s"))
-			old, ready := f.Tasks(web), 2
-			status := f.restartWhile(func() { ready = min(ready, f.countReady(web)) })
-			if status != 0 || ready != wantReady || countAlive(old) > 0 {
-				f.Errorf("%d hosts: exit status %d, %d stayed ready, and %d old tasks remain", hosts, status, ready, countAlive(old))
-			}
+		t.Run(fmt.Sprint("hosts=", hosts), func(t *testing.T) {
+			run(t, cluster.Config{Hosts: hosts}, func(f fixture) {
+				f.create("web", "instances: 2, shutdown_delay: 20s, update_config: {overlap: true}, "+onePerHost+cluster.Service("ready=5s"))
+				old, ready := f.Tasks(web), 2
+				status := f.restartWhile(func() { ready = min(ready, f.countReady(web)) })
+				if status != 0 {
+					f.Errorf("exit status = %v, want 0", status)
+				}
+				if ready != wantReady {
+					f.Errorf("%d instances stayed ready, want %d", ready, wantReady)
+				}
+				if n := countAlive(old); n > 0 {
+					f.Errorf("%d old tasks remain, want none", n)
+				}
+			})
 		})
 	}
 }
@@ -104,18 +112,20 @@ func TestFailedRestartKeepsOverlappedTask(t *testing.T) {
 // The process takes 58 of the 60 seconds that a preempted task has to stop.
 func TestPreemptionHonorsShutdownDelay(t *testing.T) {
 	for delay, want := range map[string]time.Duration{"0s": 58 * time.Second, "6s": 64 * time.Second, "8m": 68 * time.Second} {
-		run(t, cluster.Config{Hosts: 1}, func(f fixture) {
-			const task = "task: {finalization_wait: 5m, resources: {cpu: 3, ram: 64MB}, processes: [{name: app, stop_timeout: 4m, cmdline: serve stop=58s}]}"
-			victim := f.Tasks(f.create("web", "service: true, shutdown_delay: "+delay+", "+task))[0]
-			f.Dewar("job", "create", f.JobFile("api", "service: true, tier: preferred, "+task))
-			for start := time.Now(); victim.Health().Listed && time.Since(start) < time.Hour; {
-				time.Sleep(100 * time.Millisecond)
-			}
-			unlisted := time.Now()
-			f.awaitRunning("www/prod/api", 1)
-			if got := victim.Ended().Sub(unlisted).Round(time.Second); got != want {
-				f.Errorf("with shutdown_delay %s, the task exited %v after it was unlisted, want %v", delay, got, want)
-			}
+		t.Run("shutdown_delay="+delay, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+				const task = "task: {finalization_wait: 5m, resources: {cpu: 3, ram: 64MB}, processes: [{name: app, stop_timeout: 4m, cmdline: serve stop=58s}]}"
+				victim := f.Tasks(f.create("web", "service: true, shutdown_delay: "+delay+", "+task))[0]
+				f.Dewar("job", "create", f.JobFile("api", "service: true, tier: preferred, "+task))
+				for start := time.Now(); victim.Health().Listed && time.Since(start) < time.Hour; {
+					time.Sleep(100 * time.Millisecond)
+				}
+				unlisted := time.Now()
+				f.awaitRunning("www/prod/api", 1)
+				if got := victim.Ended().Sub(unlisted).Round(time.Second); got != want {
+					f.Errorf("the task exited %v after it was unlisted, want %v", got, want)
+				}
+			})
 		})
 	}
 }

@@ -52,15 +52,17 @@ func TestRevertSkipsUndoneRelease(t *testing.T) {
 }
 
 func TestRevertSkipsUndoneCronReleaseAfterResize(t *testing.T) {
-	for _, resize := range []string{"job run ", "job run --atomic "} {
-		run(t, cluster.Config{Hosts: 1}, func(f fixture) {
-			f.expect(0, "job run "+f.appFile(nightly(1, "v1")))
-			f.expect(1, "job run --atomic "+f.appFile(nightly(1, "v2"), "smoke, "+batchOf("exit=1s status=1")))
-			f.expect(0, resize+f.appFile(nightly(2, "v1")))
-			f.expect(0, "job revert www/prod/report")
-			f.expect(0, "cron start www/prod/report")
-			time.Sleep(10 * time.Second)
-			f.expectTasks("report", 2, "v1")
+	for name, resize := range map[string]string{"plain resize": "job run ", "atomic resize": "job run --atomic "} {
+		t.Run(name, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+				f.expect(0, "job run "+f.appFile(nightly(1, "v1")))
+				f.expect(1, "job run --atomic "+f.appFile(nightly(1, "v2"), "smoke, "+batchOf("exit=1s status=1")))
+				f.expect(0, resize+f.appFile(nightly(2, "v1")))
+				f.expect(0, "job revert www/prod/report")
+				f.expect(0, "cron start www/prod/report")
+				time.Sleep(10 * time.Second)
+				f.expectTasks("report", 2, "v1")
+			})
 		})
 	}
 }

@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -236,13 +237,15 @@ func TestWhyExpectsNoReadinessBeforeFirstCronRun(t *testing.T) {
 }
 
 func TestStopWarnsOfTaskOnUnreachableHost(t *testing.T) {
-	for _, command := range []string{"job stop --wait " + web, "job scale --wait " + web + " 0"} {
+	for name, command := range map[string]string{"stop": "job stop --wait " + web, "scale": "job scale --wait " + web + " 0"} {
 		for _, delay := range []time.Duration{0, 3 * time.Minute} { // after the latter, the task has been replaced
-			run(t, cluster.Config{}, func(f fixture) {
-				host := f.awaitRunning(f.create("web", serviceOf(1, "cmdline: serve")), 1)[0].Host
-				host.Partition()
-				time.Sleep(delay)
-				f.expect(0, command, "is lost; if host "+host.Name)
+			t.Run(fmt.Sprintf("%s after %v", name, delay), func(t *testing.T) {
+				run(t, cluster.Config{}, func(f fixture) {
+					host := f.awaitRunning(f.create("web", serviceOf(1, "cmdline: serve")), 1)[0].Host
+					host.Partition()
+					time.Sleep(delay)
+					f.expect(0, command, "is lost; if host "+host.Name)
+				})
 			})
 		}
 	}

@@ -49,17 +49,22 @@ func TestUpdatePreemptsBeforeItStopsServingInstance(t *testing.T) {
 }
 
 func TestUpdateSkipsInstanceThatCannotPreempt(t *testing.T) {
-	for constraint, limit := range map[string]time.Duration{
-		onePerHost: time.Minute,     // no host is eligible
-		"":         3 * time.Minute, // the victim is too small
+	for name, c := range map[string]struct {
+		constraint string
+		timeout    time.Duration
+	}{
+		"no host is eligible":     {constraint: onePerHost, timeout: time.Minute},
+		"the victim is too small": {timeout: 3 * time.Minute},
 	} {
-		run(t, cluster.Config{Hosts: 1, CPUs: 1.5}, func(f fixture) {
-			job := "instances: 2, priority: 5, update_config: {watch: 10s}, " + constraint
-			f.create("small", serviceOf(1, "cmdline: serve"))
-			f.Dewar("job", "create", f.JobFile("web", job+cluster.Service("v1")))
-			time.Sleep(time.Minute)
-			f.expect(1, fmt.Sprintf("job run --timeout %s %s", limit, f.JobFile("web", job+cluster.Service("v2"))), "skipped instance 1")
-			f.expectVersion(1, "v2")
+		t.Run(name, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 1, CPUs: 1.5}, func(f fixture) {
+				job := "instances: 2, priority: 5, update_config: {watch: 10s}, " + c.constraint
+				f.create("small", serviceOf(1, "cmdline: serve"))
+				f.Dewar("job", "create", f.JobFile("web", job+cluster.Service("v1")))
+				time.Sleep(time.Minute)
+				f.expect(1, fmt.Sprintf("job run --timeout %s %s", c.timeout, f.JobFile("web", job+cluster.Service("v2"))), "skipped instance 1")
+				f.expectVersion(1, "v2")
+			})
 		})
 	}
 }
@@ -68,18 +73,20 @@ func TestUpdateSkipsInstanceThatCannotPreempt(t *testing.T) {
 func TestUpdateSkipsHostThatHasShutDown(t *testing.T) {
 	const job = "instances: all, update_config: {watch: 10s}, "
 	for instance := range 3 {
-		run(t, cluster.Config{Hosts: 3}, func(f fixture) {
-			host := f.awaitRunning(f.create("web", job+cluster.Service("v1")), 3)[instance].Host
-			host.BeginShutdown()
-			time.Sleep(10 * time.Second)
-			host.PowerOff()
-			f.Dewar("job", "update", f.JobFile("web", job+cluster.Service("v2")))
-			f.awaitBriefly(time.Minute, "the end of the update", func() bool { return f.lastUpdate(web).Over })
-			f.expectVersion(2, "v2")
-			f.expect(0, "update status "+web, "ROLLED_FORWARD", fmt.Sprint("skipped instance ", instance))
-			host.Recover()
-			time.Sleep(15 * time.Second)
-			f.expectVersion(3, "v2")
+		t.Run(fmt.Sprint("instance=", instance), func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 3}, func(f fixture) {
+				host := f.awaitRunning(f.create("web", job+cluster.Service("v1")), 3)[instance].Host
+				host.BeginShutdown()
+				time.Sleep(10 * time.Second)
+				host.PowerOff()
+				f.Dewar("job", "update", f.JobFile("web", job+cluster.Service("v2")))
+				f.awaitBriefly(time.Minute, "the end of the update", func() bool { return f.lastUpdate(web).Over })
+				f.expectVersion(2, "v2")
+				f.expect(0, "update status "+web, "ROLLED_FORWARD", fmt.Sprint("skipped instance ", instance))
+				host.Recover()
+				time.Sleep(15 * time.Second)
+				f.expectVersion(3, "v2")
+			})
 		})
 	}
 }

@@ -16,34 +16,45 @@ func overlappingService(instances int, policy string) string {
 
 // Instance 0, which stays, is not ready. Each of the others may be removed, but not all of them.
 func TestOverlapKeepsLastReadyInstance(t *testing.T) {
-	for _, policy := range []string{"sla_policy: {count: 1},", "sla_policy: {count: 1, duration: 5m},"} {
-		run(t, cluster.Config{}, func(f fixture) {
-			f.create("web", overlappingService(3, policy))
-			f.Tasks(web)[0].SetUnready(true)
-			time.Sleep(time.Minute)
-			f.Dewar("job", "update", f.JobFile("web", overlappingService(1, policy)))
-			time.Sleep(30 * time.Second)
-			if n := f.countReady(web); n != 1 {
-				f.Fatalf("%s %d instances are ready, want 1", policy, n)
-			}
-			f.expect(0, "job why "+web, "requires 1 of 2 instances to be ready (")
-			f.Tasks(web)[0].SetUnready(false)
-			f.awaitRunning(web, 1)
+	for name, policy := range map[string]string{
+		"count":              "sla_policy: {count: 1},",
+		"count and duration": "sla_policy: {count: 1, duration: 5m},",
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, cluster.Config{}, func(f fixture) {
+				f.create("web", overlappingService(3, policy))
+				f.Tasks(web)[0].SetUnready(true)
+				time.Sleep(time.Minute)
+				f.Dewar("job", "update", f.JobFile("web", overlappingService(1, policy)))
+				time.Sleep(30 * time.Second)
+				if n := f.countReady(web); n != 1 {
+					f.Fatalf("%d instances are ready, want 1", n)
+				}
+				f.expect(0, "job why "+web, "requires 1 of 2 instances to be ready (")
+				f.Tasks(web)[0].SetUnready(false)
+				f.awaitRunning(web, 1)
+			})
 		})
 	}
 }
 
 func TestOverlapScalesDownAtOnce(t *testing.T) {
-	for _, policy := range []string{"", "sla_policy: {count: 2, duration: 1h},", "sla_policy: {percentage: 95, duration: 1h},"} {
-		run(t, cluster.Config{}, func(f fixture) {
-			f.create("web", overlappingService(5, policy))
-			f.Tasks(web)[0].SetUnready(policy == "") // the default policy does not apply
-			time.Sleep(time.Minute)
-			f.Dewar("job", "update", f.JobFile("web", overlappingService(2, policy)))
-			time.Sleep(time.Second)
-			if tasks := f.Tasks(web); len(tasks) != 2 {
-				f.Errorf("%s the tasks after a second are %v, want 2", policy, tasks)
-			}
+	for name, policy := range map[string]string{
+		"default":    "",
+		"count":      "sla_policy: {count: 2, duration: 1h},",
+		"percentage": "sla_policy: {percentage: 95, duration: 1h},",
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, cluster.Config{}, func(f fixture) {
+				f.create("web", overlappingService(5, policy))
+				f.Tasks(web)[0].SetUnready(policy == "") // the default policy does not apply
+				time.Sleep(time.Minute)
+				f.Dewar("job", "update", f.JobFile("web", overlappingService(2, policy)))
+				time.Sleep(time.Second)
+				if tasks := f.Tasks(web); len(tasks) != 2 {
+					f.Errorf("the tasks after a second are %v, want 2", tasks)
+				}
+			})
 		})
 	}
 }
@@ -140,16 +151,18 @@ func TestUpdateCountsDrainedHost(t *testing.T) {
 func TestOverlapScaleDownKeepsLastKnownInstance(t *testing.T) {
 	const settings = onePerHost + "partition_policy: {reschedule: false}, update_config: {overlap: true, batch_size: 2}"
 	for _, isLost := range []bool{false, true} {
-		run(t, cluster.Config{Hosts: 3}, func(f fixture) {
-			first := f.Tasks(f.create("web", sized("instances: 3, "+settings, 1, "v1")))[0]
-			if isLost {
-				first.Host.Crash()
-				time.Sleep(2 * time.Minute)
-			}
-			f.Dewar("job", "update", f.JobFile("web", sized("instances: 1, "+settings, 1, "v1")))
-			time.Sleep(2 * time.Second)
-			f.expectVersion(1, "v1")
-			f.keepsReady(1, 15*time.Minute)
+		t.Run(fmt.Sprint("lost=", isLost), func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 3}, func(f fixture) {
+				first := f.Tasks(f.create("web", sized("instances: 3, "+settings, 1, "v1")))[0]
+				if isLost {
+					first.Host.Crash()
+					time.Sleep(2 * time.Minute)
+				}
+				f.Dewar("job", "update", f.JobFile("web", sized("instances: 1, "+settings, 1, "v1")))
+				time.Sleep(2 * time.Second)
+				f.expectVersion(1, "v1")
+				f.keepsReady(1, 15*time.Minute)
+			})
 		})
 	}
 }
