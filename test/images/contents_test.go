@@ -50,11 +50,13 @@ func TestImageUserWithLargeID(t *testing.T) {
 	owned := singleFileLayer(t, tar.Header{Name: "owned", Uid: id})
 	users := packLayer(t, fmt.Sprintf("mkdir etc; echo app:x:%d:0::/:/bin/sh > etc/passwd; touch other; chown 70000:70000 other; chmod 6755 other", id))
 	for _, user := range []string{"app", fmt.Sprint(id)} {
-		image := pushImage(t, registry.Config{User: user}, owned, users)
-		got := newFixture(t, forRole).runScript("a", image, "", "stat -c %u:%g:%a /owned /other")
-		if want := fmt.Sprintf("%d:0:755 0:0:755", id); got != want {
-			t.Errorf("user %s: got %s, want %s", user, got, want)
-		}
+		t.Run(user, func(t *testing.T) {
+			image := pushImage(t, registry.Config{User: user}, owned, users)
+			got := newFixture(t, forRole).runScript("a", image, "", "stat -c %u:%g:%a /owned /other")
+			if want := fmt.Sprintf("%d:0:755 0:0:755", id); got != want {
+				t.Errorf("owners and modes = %s, want %s", got, want)
+			}
+		})
 	}
 }
 
