@@ -108,9 +108,21 @@ func TestUnderAurora(t *testing.T) {
 		t.Errorf("output of task and executor: got %q, want %q", got, want)
 	}
 	l, err := task.ReadLaunch([]byte(read("task.json")))
-	if err != nil || l.Job.String() != "eu1/no-such-user/prod/web" || l.Task.NoNewPrivs || l.Task.Resources.RAM != 160<<20 ||
-		l.Task.Processes[0].Logger.Rotate != (task.Rotate{LogSize: 3 << 20, Backups: 2}) {
-		t.Errorf("got %v: %s; want 3 MB and 2 backups", err, read("task.json"))
+	if err != nil {
+		t.Fatalf("ReadLaunch: %v\n%s", err, read("task.json"))
+	}
+	if got, want := l.Job.String(), "eu1/no-such-user/prod/web"; got != want {
+		t.Errorf("Job = %q, want %q", got, want)
+	}
+	if l.Task.NoNewPrivs {
+		t.Error("Task.NoNewPrivs = true, want false")
+	}
+	if l.Task.Resources.RAM != 160<<20 {
+		t.Errorf("RAM = %v, want 160MB", l.Task.Resources.RAM)
+	}
+	wantRotate := task.Rotate{LogSize: 3 << 20, Backups: 2}
+	if got := l.Task.Processes[0].Logger.Rotate; got != wantRotate {
+		t.Errorf("log rotation = %+v, want %+v", got, wantRotate)
 	}
 
 	if err := syscall.Kill(f.supervisors()[0], syscall.SIGKILL); err != nil {
