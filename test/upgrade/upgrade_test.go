@@ -217,8 +217,20 @@ func (f *fixture) upgradeAndCheck(before taskview.Status) {
 	f.dewar(0, "upgrade", "t")
 	after := f.waitForStatus("another supervisor", func(s taskview.Status) bool { return s.Supervisor != 0 && s.Supervisor != before.Supervisor })
 	old, current := before.Processes[0], after.Processes[0]
-	if after.Shim != before.Shim || current.Runs != old.Runs || current.Last().Pid != old.Last().Pid || !isUp(after) || current.Checks[0].Since != old.Checks[0].Since {
-		f.Errorf("before the upgrade\n%+v\nand after it\n%+v", before, after)
+	if after.Shim != before.Shim {
+		f.Errorf("pid of the shim = %v, want %v as before the upgrade", after.Shim, before.Shim)
+	}
+	if current.Runs != old.Runs {
+		f.Errorf("Runs = %v, want %v as before the upgrade", current.Runs, old.Runs)
+	}
+	if got, want := current.Last().Pid, old.Last().Pid; got != want {
+		f.Errorf("pid of the process = %v, want %v as before the upgrade", got, want)
+	}
+	if !isUp(after) {
+		f.Fatalf("status after the upgrade = %+v, want one healthy and one retired process", after)
+	}
+	if current.Checks[0].Since != old.Checks[0].Since {
+		f.Errorf("Checks[0].Since = %+v, want %+v as before the upgrade", current.Checks[0].Since, old.Checks[0].Since)
 	}
 	if _, err := os.Lstat(f.dir().SupervisorFailing()); err == nil {
 		f.Error("the replaced supervisor was recorded as failing")
@@ -231,8 +243,26 @@ func (f *fixture) killAndCheck() {
 	f.dewar(0, "kill", "t")
 	s := f.status()
 	web, once := s.Processes[0], s.Processes[1]
-	if s.State != machine.Killed || web.Last().State != machine.RunKilled || web.Runs != 1 || once.Runs != 2 || once.Failures != 2 || *once.Last().Exit != 3 {
-		f.Errorf("got final status %+v", s)
+	if s.State != machine.Killed {
+		f.Errorf("final state = %v, want %v", s.State, machine.Killed)
+	}
+	if got := web.Last().State; got != machine.RunKilled {
+		f.Errorf("web: state of the last run = %v, want %v", got, machine.RunKilled)
+	}
+	if web.Runs != 1 {
+		f.Errorf("web: Runs = %v, want 1", web.Runs)
+	}
+	if once.Runs != 2 {
+		f.Errorf("once: Runs = %v, want 2", once.Runs)
+	}
+	if once.Failures != 2 {
+		f.Errorf("once: Failures = %v, want 2", once.Failures)
+	}
+	if once.Last().Exit == nil {
+		f.Fatalf("once: last run = %+v, want exit status 3", once.Last())
+	}
+	if got := *once.Last().Exit; got != 3 {
+		f.Errorf("once: exit status = %v, want 3", got)
 	}
 	if out := f.dewar(0, "tail", "t", "web"); out != "up\nbye\n" {
 		f.Errorf("got output %q, want up and bye", out)
