@@ -90,8 +90,8 @@
 //     is switched off, and runs leave hardly any garbage, because the next run reuses their
 //     memory, and paths are not copied for system calls. With 1 kB of garbage for each run,
 //     and collections, private memory was 1.6 MB after 3,000 runs instead of 0.8: the
-//     collector's own tables grow, and stay so. The shim still collects the garbage of runs
-//     that cannot be started, and of starts of the supervisor (gc.go).
+//     collector's own tables grow, and stay so. Failures do leave garbage, so the loop
+//     watches the heap and starts the collections itself (gc.go).
 //   - After 0.2 s of idle time the shim releases the pages of its program text (proc.TrimText): 1.6 MB
 //     (PSS) instead of 2.5.
 //   - Running the shim binary again for the setup between fork and exec took

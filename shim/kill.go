@@ -117,7 +117,6 @@ func (s *shim) requestSignal(r *run, sig syscall.Signal, to signalTarget) {
 	known := slices.Contains(r.status.Signals, int(sig))
 	if !known {
 		r.status.Signals = append(r.status.Signals, int(sig))
-		s.garbage += signalGarbage
 	}
 	if !known || r.stopSignal == int(sig) { // StopUntil may have changed
 		s.writeStatus(r, false)
@@ -189,7 +188,6 @@ func (s *shim) killAll() {
 		r.killing = true
 		if !slices.Contains(r.status.Signals, int(syscall.SIGKILL)) {
 			r.status.Signals = append(r.status.Signals, int(syscall.SIGKILL))
-			s.garbage += signalGarbage
 			s.writeStatus(r, false)
 		}
 		sendSignal(-r.status.Pid, syscall.SIGKILL)

@@ -48,7 +48,6 @@ type shim struct {
 	reapDue        bool            // a child has exited
 	clearing       bool
 	removed        bool // the task's directory was deleted
-	garbage        int  // bytes of garbage since the last collection
 	needsTrim      bool // there have been events since the last TrimText
 
 	tree       proc.Tree
@@ -61,6 +60,7 @@ type shim struct {
 	plan       spawn.Plan
 	childIO    spawn.ChildIO
 	logs       logs.Forwarder
+	collector  collector
 
 	statusBuf  []byte
 	specBuf    [2048]byte
@@ -138,7 +138,7 @@ func (s *shim) loop() int {
 	s.runTimers(proc.BootTime())
 	for !s.done {
 		s.conn.flush(s)
-		s.collectGarbage()
+		s.collector.collectIfDue()
 		n, err := s.waitEvents(s.timeout(proc.BootTime()))
 		if err == syscall.EINTR {
 			n = 0

@@ -64,7 +64,6 @@ func (s *shim) adoptPass(reapDead bool) (again bool) {
 		}
 		if exiting {
 			s.exitingOrphans++
-			s.garbage += exitingOrphanGarbage
 		}
 		s.orphans[pid] = orphan{st.Start, r, exiting}
 	}

@@ -2,7 +2,6 @@ package shim
 
 import (
 	"syscall"
-	"unsafe"
 
 	"github.com/dewarhq/dewar/internal/sys"
 	"github.com/dewarhq/dewar/shim/logs"
@@ -96,8 +95,6 @@ func (s *shim) recycle(r *run) {
 	const maxFreeRuns = 64
 	if len(s.freeRuns) < maxFreeRuns {
 		s.freeRuns = append(s.freeRuns, r)
-	} else {
-		s.garbage += int(unsafe.Sizeof(*r))
 	}
 }
 

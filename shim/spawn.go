@@ -41,10 +41,6 @@ func (s *shim) spawn(dir string) error {
 	s.plan.Release()
 	if err != nil {
 		s.recycle(r)
-		s.garbage += failureGarbage
-	}
-	if s.plan.NoCloseRange {
-		s.garbage += scanGarbage
 	}
 	return err
 }
@@ -152,10 +148,7 @@ func (s *shim) keepSecrets(r *run) {
 	if err != nil {
 		logs.PrintError("keep the secrets of " + r.dir + " for its checks: " + err.Error())
 	}
-	if fd != 0 {
-		r.status.SecretsFd = fd
-		s.garbage += secretsGarbage
-	}
+	r.status.SecretsFd = fd
 }
 
 // dropSecrets undoes keepSecrets.
@@ -232,6 +225,5 @@ func (s *shim) handleChildMessage(r *run, p []byte) {
 		r.childReport = reportedError
 		const placeholderFd = 10 // the plan differs only in its descriptor numbers
 		r.execError = s.plan.ExplainFailure(s.runPath(0, r.dir, "/"+protocol.SpecName), s.childIOFor(r, placeholderFd), index, errno)
-		s.garbage += failureGarbage
 	}
 }

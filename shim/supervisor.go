@@ -109,7 +109,6 @@ func (s *shim) startSupervisor(now int64) {
 
 func (s *shim) execSupervisor() error {
 	p := &s.supervisor
-	s.garbage += supervisorGarbage
 	log, err := openSupervisorLog()
 	if err != nil { // a full disk must not prevent the supervisor from starting
 		logs.PrintError(err.Error())

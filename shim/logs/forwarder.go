@@ -21,7 +21,6 @@ type Forwarder struct {
 	lastTransfer   int64 // boot time of the last transfer
 	shouldBatch    bool  // the last transfer was small and closely followed the previous one
 	tails          tailPool
-	garbage        int // bytes of garbage since the last ResetGarbage
 }
 
 const (
@@ -61,7 +60,7 @@ func (f *Forwarder) CloseStream(st *Stream) {
 	closeAndReset(&st.file)
 	closeAndReset(&st.dir)
 	closeAndReset(&st.index.fd)
-	f.putTailBuf(st.tail.buf)
+	f.tails.put(st.tail.buf)
 	st.tail = ring{}
 }
 
@@ -95,13 +94,6 @@ func (f *Forwarder) Drain(o *Output, st *Stream) {
 		left -= n
 	}
 	st.reportDropped(o)
-}
-
-// ResetGarbage returns the number of bytes that have become garbage, and resets the count.
-func (f *Forwarder) ResetGarbage() int {
-	n := f.garbage
-	f.garbage = 0
-	return n
 }
 
 // BatchDelay sleeps for a millisecond if single lines are arriving in quick succession.

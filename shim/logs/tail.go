@@ -57,16 +57,11 @@ func (t *tailPool) get() []byte {
 	return b
 }
 
-// putTailBuf returns a buffer, which may be nil, to the pool.
-func (f *Forwarder) putTailBuf(b []byte) {
-	t := &f.tails
-	switch {
-	case b == nil:
-	case t.n < len(t.free):
+// put returns a buffer, which may be nil, to the pool.
+func (t *tailPool) put(b []byte) {
+	if b != nil && t.n < len(t.free) {
 		t.free[t.n] = b[:protocol.MaxTail]
 		t.n++
-	default:
-		f.garbage += protocol.MaxTail
 	}
 }
 
@@ -89,7 +84,7 @@ func (f *Forwarder) StderrTail(o *Output) string {
 
 // ReleaseTail makes the memory of the result of StderrTail available for reuse.
 func (f *Forwarder) ReleaseTail(o *Output) {
-	f.putTailBuf(o.tail)
+	f.tails.put(o.tail)
 	o.tail = nil
 }
 
