@@ -18,6 +18,7 @@ import (
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/sandbox/container"
+	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor"
 	"github.com/dewarhq/dewar/supervisor/evidence"
 	"github.com/dewarhq/dewar/task"
@@ -38,6 +39,9 @@ const timerSlack = time.Millisecond
 func Main(version string, args []string) int {
 	if len(args) == 2 && args[0] == evidence.ChildArgument { // a helper process of a supervisor, for reads that may hang
 		return evidence.Main(args[1])
+	}
+	if err := protocol.RestoreGODEBUG(); err != nil {
+		return exitStatus(fmt.Errorf("restore GODEBUG: %w", err))
 	}
 	s, err := parseSettings(args, os.Environ())
 	s.version = version

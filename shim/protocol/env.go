@@ -14,7 +14,7 @@ var runtimeEnv = [...]string{"GOMAXPROCS=1", "GOGC=off", "DEWAR_SHIM_TUNED=1"}
 // TunedEnv returns env with the Go runtime settings that a shim requires. A shim that is
 // started without them re-executes itself.
 func TunedEnv(env []string) []string {
-	return append(runtimeEnv[:len(runtimeEnv):len(runtimeEnv)], env...)
+	return append(runtimeEnv[:len(runtimeEnv):len(runtimeEnv)], withSmallPages(env)...)
 }
 
 // ContainerDir returns the directory of a Mesos container, given its environment. That is
@@ -41,8 +41,8 @@ func ContainerDir(env []string) string {
 // descriptor number.
 const OpenFiles = "/proc/self/fd/"
 
-// CutTunedEnv returns env without the settings that TunedEnv adds, and reports whether it had
-// them.
+// CutTunedEnv returns env without the settings that TunedEnv adds for the shim alone, and reports
+// whether it had them. GODEBUG stays, because it is meant for the supervisor too.
 func CutTunedEnv(env []string) (rest []string, found bool) {
 	n := len(runtimeEnv)
 	if len(env) < n || env[n-1] != runtimeEnv[n-1] {
