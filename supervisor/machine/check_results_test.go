@@ -114,8 +114,14 @@ func TestInFlightResultsWhenSnoozed(t *testing.T) {
 		t.Errorf("a check that is not snoozed returned %+v, %v", r, ok)
 	}
 	r, ok := m.EvaluateResults(webLive, 0, resultAt(3, judge.Fail))
-	if !ok || r.State.Failures != 1 || r.Results[0].Outcome != judge.Snoozed {
-		t.Fatalf("a result during the snooze returned %+v, %v", r, ok)
+	if !ok {
+		t.Fatal("during the snooze: EvaluateResults returned no record, want one")
+	}
+	if r.State.Failures != 1 {
+		t.Fatalf("during the snooze: State.Failures = %v, want 1", r.State.Failures)
+	}
+	if r.Results[0].Outcome != judge.Snoozed {
+		t.Fatalf("during the snooze: Results[0].Outcome = %v, want %v", r.Results[0].Outcome, judge.Snoozed)
 	}
 	mustApply(t, m, 3, r, Unsnoozed{Process: "web", By: "p"})
 	if r, _ = m.EvaluateResults(webLive, 0, resultAt(4, judge.Fail)); r.State.Verdict != judge.Unhealthy {
@@ -166,8 +172,14 @@ func TestTaskCheckResetsAfterReboot(t *testing.T) {
 	}
 	mustApply(t, m, 5, Attached{BootID: "c"}, Ended{RunID: web(0), State: RunLost}, Forking{web(1)}, Started{RunID: web(1), Pid: 2})
 	s := m.State().Checks[0]
-	if s.Judged != (judge.State{}) || s.Since != (Instant{}) || len(s.Results) == 0 {
-		t.Errorf("state after the reboot: %+v", s)
+	if s.Judged != (judge.State{}) {
+		t.Errorf("after the reboot: Judged = %+v, want the zero value", s.Judged)
+	}
+	if s.Since != (Instant{}) {
+		t.Errorf("after the reboot: Since = %+v, want the zero value", s.Since)
+	}
+	if len(s.Results) == 0 {
+		t.Error("after the reboot: got no results, want the earlier ones")
 	}
 	if r, ok := m.EvaluateResults(taskCheck, 0, resultAt(6, judge.Fail)); !ok || r.State.Verdict != judge.Starting {
 		t.Errorf("the first failure after the reboot returned %+v, %v", r, ok)

@@ -56,8 +56,17 @@ func restartingTask(t *rapid.T) task.Task {
 func checkHealthOverTime(t *rapid.T, h Health, boot int64) {
 	for boot != 0 {
 		s := h.At(boot)
-		if s.Ready && (!s.Listed || s.CrashLoop != "") || s.Listed && s.Stopping || s.Ready != (s.Reason == "") {
-			t.Fatalf("inconsistent summary %+v", s)
+		if s.Ready && !s.Listed {
+			t.Fatalf("got %+v, want a ready task to be listed", s)
+		}
+		if s.Ready && s.CrashLoop != "" {
+			t.Fatalf("got %+v, want a ready task to have no crash loop", s)
+		}
+		if s.Listed && s.Stopping {
+			t.Fatalf("got %+v, want a stopping task not to be listed", s)
+		}
+		if s.Ready != (s.Reason == "") {
+			t.Fatalf("got %+v, want a reason if and only if the task is not ready", s)
 		}
 		next := h.NextChange(boot)
 		last := next - 1

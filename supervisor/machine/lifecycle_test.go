@@ -273,7 +273,16 @@ func TestStopReasonIsBounded(t *testing.T) {
 		}
 	}
 	got := m.StopReason(task.RunID{})
-	if !strings.HasPrefix(got, "the task was ") || !strings.Contains(got, "killed by an unknown user: \ufffd[2Jää") || !strings.HasSuffix(got, "ä…") || len(got) > 1<<10 {
-		t.Errorf("the reason has %d bytes: %.60q…", len(got), got)
+	if len(got) > 1<<10 {
+		t.Fatalf("the reason has %d bytes, want at most 1024: %.60q…", len(got), got)
+	}
+	if !strings.HasPrefix(got, "the task was ") {
+		t.Errorf(`reason = %q, want prefix "the task was "`, got)
+	}
+	if want := "killed by an unknown user: \ufffd[2Jää"; !strings.Contains(got, want) {
+		t.Errorf("reason = %q, want it to contain %q", got, want)
+	}
+	if !strings.HasSuffix(got, "ä…") {
+		t.Errorf(`reason = %q, want suffix "ä…"`, got)
 	}
 }

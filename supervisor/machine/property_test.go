@@ -185,8 +185,23 @@ func checkCountersMonotonic(t *rapid.T, prev, next State) {
 	checkResultCounts := func(before, now []CheckState) {
 		for i := range before {
 			b, n := before[i].Counts, now[i].Counts
-			if b.OK > n.OK || b.Failed > n.Failed || b.Inconclusive > n.Inconclusive || b.Misconfigured > n.Misconfigured || b.Snoozed > n.Snoozed || b.Missed > n.Missed {
-				t.Fatalf("the result counts of check %s decreased from %+v to %+v", before[i].Name, b, n)
+			if n.OK < b.OK {
+				t.Fatalf("check %s: OK = %v, want at least %v as before", before[i].Name, n.OK, b.OK)
+			}
+			if n.Failed < b.Failed {
+				t.Fatalf("check %s: Failed = %v, want at least %v as before", before[i].Name, n.Failed, b.Failed)
+			}
+			if n.Inconclusive < b.Inconclusive {
+				t.Fatalf("check %s: Inconclusive = %v, want at least %v as before", before[i].Name, n.Inconclusive, b.Inconclusive)
+			}
+			if n.Misconfigured < b.Misconfigured {
+				t.Fatalf("check %s: Misconfigured = %v, want at least %v as before", before[i].Name, n.Misconfigured, b.Misconfigured)
+			}
+			if n.Snoozed < b.Snoozed {
+				t.Fatalf("check %s: Snoozed = %v, want at least %v as before", before[i].Name, n.Snoozed, b.Snoozed)
+			}
+			if n.Missed < b.Missed {
+				t.Fatalf("check %s: Missed = %v, want at least %v as before", before[i].Name, n.Missed, b.Missed)
 			}
 		}
 	}
