@@ -26,6 +26,7 @@ func (x *explainer) explainProcess(p *machine.ProcessState) {
 		return
 	}
 	x.explainStopped(p)
+	x.explainShortRuns(p)
 	exited := taskview.LastExitedRun(p)
 	switch waiting := x.describeWaiting(p); {
 	case p.Failing(x.now.Wall) != nil:
@@ -71,7 +72,7 @@ func (x *explainer) explainFailure(p *machine.ProcessState, run *machine.Run, fa
 	x.explained[p.Name] = true
 	x.addCause(taskview.DescribeRun(x.view, p.Name, run))
 	if run.State == machine.RunSuccess {
-		x.addf("hint", "%s may be going into the background; a server must stay in the foreground (turn off its daemon mode)", p.Name)
+		x.add("hint", backgroundHint(p.Name))
 	}
 	hasOutput := x.explainOutput(p.Name, run)
 	if fatal {

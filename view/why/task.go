@@ -104,6 +104,9 @@ func (x *explainer) explainActive() {
 	}
 	x.explainExhausted(labelFiles, labelPids)
 	x.explainFailingProcesses()
+	for i := range s.Processes {
+		x.explainShortRuns(&s.Processes[i])
+	}
 	x.explainChecks("", s.Checks)
 	for i := range s.Processes {
 		switch p := &s.Processes[i]; {

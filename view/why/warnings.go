@@ -13,14 +13,18 @@ import (
 )
 
 // Warnings returns what may harm the users of a task that is not failing: a full disk, OOM kills
-// that its running processes have survived, and throttling.
+// that its running processes have survived, a server that keeps exiting, and throttling.
 func Warnings(v *taskdir.View) (warnings []string) {
 	x := &explainer{view: v, now: taskdir.Now(), inspectHost: true, mayRead: func(fs.FileInfo) bool { return true }}
 	x.explainSurvivedLimits()
 	x.explainFullVolumes()
 	for i := range v.State.Processes {
-		if p := &v.State.Processes[i]; isLive(p) {
+		p := &v.State.Processes[i]
+		if isLive(p) {
 			x.explainOOMKills(p.Name, p.Last())
+		}
+		if cause, _ := x.describeShortRuns(p); cause != "" {
+			x.addDetail("warning", cause)
 		}
 	}
 	for _, d := range x.Details {

@@ -1,0 +1,91 @@
+package why
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/view/format"
+	"github.com/dewarhq/dewar/view/taskview"
+)
+
+// A launcher such as "pg_ctl start" waits until its server is up, and exits with status 0. Its restart
+// kills that server, again and again, although no run and no check fails. A poller has short successful
+// runs too, but it leaves nothing to kill, and no check connects to it. A min_duration above the default
+// also suggests a poller, so such a process is reported only if it shows both signs of a server.
+
+// A process keeps exiting if this many consecutive runs have each succeeded within this time.
+const (
+	minShortRuns    = 3
+	maxShortRunTime = 10 * time.Second
+)
+
+// explainShortRuns reports a server that keeps exiting with status 0.
+func (x *explainer) explainShortRuns(p *machine.ProcessState) {
+	cause, hint := x.describeShortRuns(p)
+	if cause != "" {
+		x.addCause(cause)
+	}
+	if hint != "" {
+		x.add("hint", hint)
+	}
+}
+
+// describeShortRuns returns a cause if a process is a server that keeps exiting with status 0, and also
+// a hint if each of those runs has left processes behind.
+func (x *explainer) describeShortRuns(p *machine.ProcessState) (cause, hint string) {
+	def := taskview.Definition(x.view, p.Name)
+	runs := x.lastShortRuns(p)
+	if !def.Daemon || def.Leave || len(runs) < minShortRuns {
+		return "", ""
+	}
+	duration := format.Duration(taskview.RunDuration(runs[0], x.now))
+	cause = fmt.Sprintf("%s keeps exiting with status 0, most recently after %s", p.Name, duration)
+	isPeriodic := def.MinDuration > task.DefaultProcess().MinDuration
+	listens := slices.ContainsFunc(def.Checks, connectsToPort)
+	switch {
+	case isPeriodic && !listens:
+		return "", ""
+	case !slices.ContainsFunc(runs, leftNoProcesses):
+		return cause + ", and the processes that it leaves behind are killed", backgroundHint(p.Name)
+	case listens && !isPeriodic:
+		return cause, ""
+	}
+	return "", ""
+}
+
+// lastShortRuns returns up to minShortRuns consecutive short and successful runs, the newest first. It
+// returns none if the process is not going to run again, has stayed up since, or is explained as failing.
+func (x *explainer) lastShortRuns(p *machine.ProcessState) (runs []*machine.Run) {
+	restarts := x.view.State.State == machine.Active && p.Retired == "" && p.HeldBy == ""
+	if !restarts || p.Failing(x.now.Wall) != nil {
+		return nil
+	}
+	for i := len(p.History) - 1; i >= 0 && len(runs) < minShortRuns; i-- {
+		run := &p.History[i]
+		if taskview.RunDuration(run, x.now) >= maxShortRunTime {
+			break
+		}
+		if run.Live() {
+			continue
+		}
+		if run.State != machine.RunSuccess {
+			break
+		}
+		runs = append(runs, run)
+	}
+	return runs
+}
+
+// leftNoProcesses reports whether all descendants of a run have exited by themselves.
+func leftNoProcesses(run *machine.Run) bool {
+	return !run.Lingered && run.Orphans == 0 && run.OrphanKill == ""
+}
+
+func connectsToPort(c task.Check) bool { return c.HTTP != nil || c.TCP != nil || c.GRPC != nil }
+
+func backgroundHint(process string) string {
+	return process + " may be going into the background; a server must stay in the foreground (turn off its daemon mode)"
+}
