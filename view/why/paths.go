@@ -124,3 +124,13 @@ func (r *pathReader) readOnce(path string) string {
 func (r *pathReader) permits(info fs.FileInfo, otherBit fs.FileMode) bool {
 	return r.uid == 0 || safefile.Owner(info) == r.uid || info.Mode()&otherBit != 0
 }
+
+// existsInTask reports whether a path exists, and no link leads it out of the task's directory.
+func (r *pathReader) existsInTask(path string) bool {
+	path = r.resolve(path)
+	if !strings.HasPrefix(path, r.dir) {
+		return false
+	}
+	_, err := os.Lstat(path)
+	return err == nil
+}
