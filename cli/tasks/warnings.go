@@ -29,6 +29,18 @@ func WarnAboutRedirects(streams *cmdutil.IOStreams, v *taskdir.View, known []str
 	return printNewWarnings(streams, warnings, known)
 }
 
+// WarnAboutOOMKills prints a warning for each process that has lost a child to the OOM killer, unless
+// its name is in known. It returns known with those names added.
+func WarnAboutOOMKills(streams *cmdutil.IOStreams, v *taskdir.View, known []string) []string {
+	for _, kill := range taskview.ChildKills(v) {
+		if !slices.Contains(known, kill.Process) {
+			streams.Logf("warning: %s", text.Printable(kill.String()))
+			known = append(known, kill.Process)
+		}
+	}
+	return known
+}
+
 func printNewWarnings(streams *cmdutil.IOStreams, warnings, known []string) []string {
 	for _, warning := range warnings {
 		if warning != "" && !slices.Contains(known, warning) {

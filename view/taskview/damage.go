@@ -57,3 +57,29 @@ func (s Status) SurvivedOOMs(now time.Time) (notes []string) {
 	}
 	return notes
 }
+
+// ChildKill is an OOM kill that a run of a process has survived.
+type ChildKill struct {
+	Process string
+	OOM     *machine.OOM
+}
+
+// String omits the age of the kill, so that it can be stored.
+func (k ChildKill) String() string {
+	return fmt.Sprintf("a child process of %s was killed: %s", k.Process, DescribeOOM(k.OOM))
+}
+
+// ChildKills returns at most one kill for each process: that of its last run or else, because a check may
+// just have restarted it, of the one before.
+func ChildKills(v *taskdir.View) (kills []ChildKill) {
+	for i := range v.State.Processes {
+		p := &v.State.Processes[i]
+		for _, run := range []*machine.Run{p.Last(), LastExitedRun(p)} {
+			if run != nil && run.OOMKilled != nil && run.OOM == nil {
+				kills = append(kills, ChildKill{Process: p.Name, OOM: &run.OOMKilled.OOM})
+				break
+			}
+		}
+	}
+	return kills
+}
