@@ -71,7 +71,7 @@ func (d *deployment) confirm(ctx context.Context, s *step, status *v1.JobStatus)
 // returns nil if the change required no update.
 func (d *deployment) followUpdate(ctx context.Context, s *step, revision int) (*v1.Update, error) {
 	display := schedutil.NewProgressDisplay(d.IO, 1, d.JSON)
-	wait := schedutil.UpdateWait{Client: d.client, Revision: revision}
+	wait := schedutil.UpdateWait{Client: d.client, Revision: revision, Note: display.LogAbove}
 	var cause string
 	wait.Show = func(p jobs.Progress) {
 		// A rollback can take start_timeout or longer, so its cause is printed at once.
@@ -107,7 +107,8 @@ func (d *deployment) waitForUpdate(ctx context.Context, s *step) error {
 		return err
 	}
 	f := u.Failures[0]
-	return withLog(err, cmp.Or(lastLogLines(ctx, d.client, s.Job, f.Instance, f.Task), f.Stderr))
+	failed := failedTask{job: s.Job, instance: f.Instance, id: f.Task, process: f.Process}
+	return withLog(err, cmp.Or(failed.quoteLog(ctx, d.client, &s.spec.Task), f.Stderr))
 }
 
 // judgeUpdate returns the State of a step whose update is over or paused, and an error unless the deployment
@@ -167,7 +168,7 @@ func (d *deployment) waitForSuccess(ctx context.Context, s *step) error {
 func (d *deployment) conclude(ctx context.Context, s *step, state string, p jobs.Progress, err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf(`timed out after %v waiting for job %s (%s); see "dewar job why %[2]s"`, &d.Timeout, s.Job, cmp.Or(p.Summary, "no response"))
-		return withCause(ctx, d.client, err, p.Blocking)
+		return s.withCause(ctx, d.client, err, p.Blocking)
 	}
 	if err != nil {
 		return err
@@ -178,7 +179,7 @@ func (d *deployment) conclude(ctx context.Context, s *step, state string, p jobs
 		s.State = state
 	case p.Failed != "":
 		s.State = stateFailed
-		return withCause(ctx, d.client, err, p.Blocking)
+		return s.withCause(ctx, d.client, err, p.Blocking)
 	}
 	return err
 }

@@ -166,13 +166,13 @@ func (d *deployment) waitForService(ctx context.Context, w *schedutil.Watcher, s
 		return err
 	case v.failure != "":
 		s.State = stateFailed
-		return withFailureLog(ctx, d.client, schedutil.FailureErrorf(`%s; see "dewar job why %s"`, v.failure, s.Job), v.Blocking)
+		return s.withFailureLog(ctx, d.client, schedutil.FailureErrorf(`%s; see "dewar job why %s"`, v.failure, s.Job), v.Blocking)
 	case v.overdue && v.Rollout != "": // all instances are ready, but someone's restart or update has not ended
 		return fmt.Errorf(`timed out after %s waiting for the rollout of job %s (%s); see "dewar job status %[2]s"`, timeout, s.Job, v.Rollout)
 	case v.overdue:
 		s.State = stateFailed
 		const format = `job %s is not ready within %s (start_timeout): %d of %s ready with this version; see "dewar job why %[1]s"`
-		err = withCause(ctx, d.client, schedutil.FailureErrorf(format, s.Job, timeout, v.Reached, text.Count(v.Wanted, "instance")), v.Blocking)
+		err = s.withCause(ctx, d.client, schedutil.FailureErrorf(format, s.Job, timeout, v.Reached, text.Count(v.Wanted, "instance")), v.Blocking)
 		lacksOnlyHosts := v.Reached+len(s.Hostless) >= v.Wanted
 		if d.isLastWait && lacksOnlyHosts {
 			return absenceError{err}

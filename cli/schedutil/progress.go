@@ -65,6 +65,11 @@ func (d *ProgressDisplay) Update(i int, label string, p jobs.Progress) {
 		d.streams.Logf("%s %s", time.Now().Format("15:04:05.000"), line)
 		return
 	}
+	d.draw()
+}
+
+// draw draws the bars, over the previous ones if they are the last output. The caller holds d.mu.
+func (d *ProgressDisplay) draw() {
 	var b strings.Builder
 	if d.drawn {
 		fmt.Fprintf(&b, "\x1b[%dA", len(d.lines))
@@ -82,6 +87,20 @@ func (d *ProgressDisplay) Logf(format string, args ...any) {
 	defer d.mu.Unlock()
 	d.streams.Logf(format, args...)
 	d.drawn = false
+}
+
+// LogAbove is like Logf, but moves the bars below the message instead of leaving a copy of them.
+func (d *ProgressDisplay) LogAbove(message string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.drawn {
+		d.streams.Logf("%s", message)
+		return
+	}
+	fmt.Fprint(d.streams.ErrOut, ansi.CursorUp(len(d.lines))+ansi.EraseScreenBelow)
+	d.streams.Logf("%s", message)
+	d.drawn = false
+	d.draw()
 }
 
 // delayInterval is how long an instance is pending or unready before the reason is shown, and how often

@@ -52,7 +52,7 @@ func (o *ChangeOptions) WaitForUpdates(ctx context.Context, c *client.Client, ta
 	w := NewWatcher(c, len(targets))
 	err := w.forEach(ctx, func(ctx context.Context, i int) error {
 		t := targets[i]
-		wait := UpdateWait{Client: c, Revision: t.Revision, Show: display.Row(i, t.Key)}
+		wait := UpdateWait{Client: c, Revision: t.Revision, Show: display.Row(i, t.Key), Note: display.LogAbove}
 		err := w.Watch(ctx, t.Key, wait.CheckFunc(ctx))
 		switch {
 		case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
@@ -72,6 +72,7 @@ type UpdateWait struct {
 	Client   *client.Client
 	Revision int // of the update; 0, as from an older scheduler, selects the one that is the latest at first
 	Show     func(jobs.Progress)
+	Note     func(message string) // called at most once, to explain the pace of the update
 
 	Update *v1.Update // as last seen; nil if the change required none
 }
@@ -79,6 +80,7 @@ type UpdateWait struct {
 // CheckFunc returns the argument for Watcher.Watch.
 func (w *UpdateWait) CheckFunc(ctx context.Context) CheckFunc {
 	var delay DelayNote
+	noted := false
 	return func(status *v1.JobStatus) (bool, time.Duration, error) {
 		updates, err := w.Client.ListUpdates(ctx, status.Key)
 		if err != nil || (w.Update == nil && status.Cron != "") || (w.Revision == 0 && len(updates) == 0) {
@@ -90,6 +92,10 @@ func (w *UpdateWait) CheckFunc(ctx context.Context) CheckFunc {
 		w.Update = w.find(updates)
 		if w.Update == nil {
 			return false, 0, SupersededError(ctx, w.Client, status.Key)
+		}
+		if note := jobs.DescribeWatch(w.Update); note != "" && !noted {
+			w.Note(note)
+			noted = true
 		}
 		w.Show(delay.AddTo(ctx, w.Client, status, jobs.UpdateProgress(w.Update)))
 		return w.Update.Over || w.Update.Paused(), 0, nil

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
@@ -135,7 +136,7 @@ func (s *Service) Updates(p Principal, key core.Key) (v1.Updates, error) {
 	}
 	var j *core.Job
 	var unhealthy []int
-	hosts := map[string]string{} // by ID of a failed task
+	failed := map[string]*core.Task{} // by ID; nil if the task has expired
 	s.store.View(func(state *core.State) {
 		j = state.Jobs[key]
 		if j == nil {
@@ -144,9 +145,7 @@ func (s *Service) Updates(p Principal, key core.Key) (v1.Updates, error) {
 		unhealthy = state.UnhealthyCanaries(j)
 		for _, u := range updatesOf(j) {
 			for _, f := range u.Failures {
-				if t := state.Tasks[f.Task]; t != nil {
-					hosts[f.Task] = t.Host
-				}
+				failed[f.Task] = state.Tasks[f.Task]
 			}
 		}
 	})
@@ -165,16 +164,29 @@ func (s *Service) Updates(p Principal, key core.Key) (v1.Updates, error) {
 		if !update.Over {
 			update.AfterCanaries = new(j.IsPausedAfterCanaries())
 			update.UnhealthyCanaries = unhealthy
+			config := cmp.Or(j.Configs[u.Revision].Job.Update, new(task.DefaultUpdateConfig()))
+			update.Watch = time.Duration(config.Watch).Seconds()
 		}
 		for _, step := range u.Steps {
 			update.Steps = append(update.Steps, v1.UpdateStep{At: step.At, By: step.By, Status: string(step.Status), Message: wording.Reword(step.Message)})
 		}
 		for _, f := range u.Failures {
-			update.Failures = append(update.Failures, v1.UpdateFailure{
-				At: f.At, Instance: f.Instance, Task: f.Task, Host: hosts[f.Task], Message: wording.Reword(f.Message), Stderr: f.Stderr,
-			})
+			update.Failures = append(update.Failures, convertUpdateFailure(f, failed[f.Task]))
 		}
 		out.Updates = append([]v1.Update{update}, out.Updates...)
 	}
 	return redacted(p, key, out), nil
+}
+
+// convertUpdateFailure converts a failure to its API type. t is its task, or nil if that has expired.
+func convertUpdateFailure(f core.Failure, t *core.Task) v1.UpdateFailure {
+	out := v1.UpdateFailure{At: f.At, Instance: f.Instance, Task: f.Task, Message: wording.Reword(f.Message), Stderr: f.Stderr}
+	if t == nil {
+		return out
+	}
+	out.Host = t.Host
+	if t.Health != nil {
+		out.Process = t.Health.LastFailure.Process
+	}
+	return out
 }

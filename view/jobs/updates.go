@@ -9,6 +9,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/format"
 )
 
@@ -23,6 +24,16 @@ func UpdateProgress(u *v1.Update) Progress {
 		p.Summary += fmt.Sprintf(", skipped %s %s", instanceNoun(u.Skipped), FormatRanges(u.Skipped))
 	}
 	return p
+}
+
+// DescribeWatch explains why a healthy update takes its time. It returns "" unless the update is rolling
+// forward and watches new tasks.
+func DescribeWatch(u *v1.Update) string {
+	if u.Status != v1.UpdateRollingForward || u.Watch == 0 || u.Touched <= u.Removed {
+		return ""
+	}
+	watch := time.Duration(u.Watch * float64(time.Second)).Round(time.Millisecond)
+	return fmt.Sprintf("each updated instance of %s must stay ready for %s (watch)", u.Job, task.Duration(watch))
 }
 
 // Update describes an update with its history. waiting is the CapacityCause of its job, or "".

@@ -24,6 +24,8 @@ type Update struct {
 	Unplaced []int `json:"unplaced,omitempty"` // the skipped instances that fit on no host; for the others, a volume was unavailable
 
 	Removed int `json:"removed,omitempty"` // how many of the touched instances are only stopped, because the job shrinks
+
+	Watch float64 `json:"watch,omitempty"` // its update_config.watch, in seconds; absent if the update is over, and from older schedulers
 }
 
 // UpdateStep is a status change of an update.
@@ -42,6 +44,8 @@ type UpdateFailure struct {
 	Message  string    `json:"message"`          // includes the last line of stderr, if the executor sent it
 	Stderr   string    `json:"stderr,omitempty"` // the last lines of stderr of the failed process
 	Host     string    `json:"host,omitempty"`   // the task's host, while the task is retained
+
+	Process string `json:"process,omitempty"` // the process of the task that failed last, if any, while the task is retained
 }
 
 // Updates is a list of updates, newest first.
