@@ -69,8 +69,8 @@ func (k ChildKill) String() string {
 	return fmt.Sprintf("a child process of %s was killed: %s", k.Process, DescribeOOM(k.OOM))
 }
 
-// ChildKills returns at most one kill for each process: that of its last run or else, because a check may
-// just have restarted it, of the one before.
+// ChildKills returns at most one kill for each process. It looks at the last run and, because a check may
+// just have restarted the process, at the last exited one.
 func ChildKills(v *taskdir.View) (kills []ChildKill) {
 	for i := range v.State.Processes {
 		p := &v.State.Processes[i]
