@@ -207,3 +207,21 @@ func (r *volumeReconciler) describeLack(now time.Time, t *Task) string {
 	}
 	return t.Host
 }
+
+// isRolledBackFrom reports whether c is the revision that a rollback in progress removes, and an instance is
+// done with it: its restored task has started, or the rollback has removed the instance. What is reserved only
+// for c must then be released, because it may include the capacity that the instance's siblings had.
+//
+// Until the restored task has started, it may need that reservation itself; see placeOnReservation.
+func (s *State) isRolledBackFrom(slot Slot, c *Config) bool {
+	job := s.Jobs[slot.Job]
+	if job == nil || !s.rollingBack(job.Key) || c != job.Configs[job.Update.Revision] {
+		return false
+	}
+	for _, t := range s.ActiveTasksOf(slot) {
+		if t.Revision == job.Update.Revision || !t.Status.isStartingOrRunning() {
+			return false
+		}
+	}
+	return true
+}
