@@ -112,7 +112,7 @@ func (s *State) RevertTarget(j *Job) int {
 	if j.Cron != nil || !s.RevisionResult(j, j.Revision).Complete() {
 		return s.previousComplete(j)
 	}
-	if j.hasCanceledHolds() {
+	if j.HasCanceledHolds() {
 		return j.Revision
 	}
 	checked := map[int]bool{}
@@ -192,7 +192,8 @@ func (s *State) isConfigured(job *Job, c *Config) bool {
 }
 
 // changesNothing reports whether a planned update of a service would have no effect. An update
-// with a Note always takes place, because an Aurora client is about to get its ID.
+// with a Note always takes place, because an Aurora client is about to get its ID; see also
+// ForcedUpdateNote.
 func (s *State) changesNothing(job *Job, u *Update, c *Config) bool {
 	if s.Format < revisionsFormat || job == nil || u.Touched > 0 || u.Note != nil {
 		return false
