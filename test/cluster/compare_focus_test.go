@@ -10,21 +10,33 @@ import (
 
 // A break usually needs four or five particular choices at once, which independent choices would
 // almost never make. So each scenario has a focus, which chooses related settings together.
-var focuses = []func(*scenarioGenerator){
-	(*scenarioGenerator).focusOnFailures,
-	(*scenarioGenerator).focusOnStartup,
-	(*scenarioGenerator).focusOnStorage,
-	(*scenarioGenerator).focusOnSizes,
-	(*scenarioGenerator).focusOnFullCluster,
-	(*scenarioGenerator).focusOnLateHost,
-	(*scenarioGenerator).focusOnIncidents,
-	(*scenarioGenerator).focusOnPolicy,
-	(*scenarioGenerator).focusOnEveryHost,
-	(*scenarioGenerator).focusOnCommands,
-	(*scenarioGenerator).focusOnQuorum,
-	(*scenarioGenerator).focusOnTemporaryShortage,
-	(*scenarioGenerator).focusOnLateFailure,
-	(*scenarioGenerator).focusOnTolerance,
+//
+// The scenarios of a focus have consecutive seeds, so that appending a focus changes no other scenario.
+var focuses = []struct {
+	choose    func(*scenarioGenerator)
+	scenarios int
+}{
+	{(*scenarioGenerator).focusOnFailures, 56},
+	{(*scenarioGenerator).focusOnStartup, 56},
+	{(*scenarioGenerator).focusOnStorage, 56},
+	{(*scenarioGenerator).focusOnSizes, 56},
+	{(*scenarioGenerator).focusOnFullCluster, 56},
+	{(*scenarioGenerator).focusOnLateHost, 56},
+	{(*scenarioGenerator).focusOnIncidents, 56},
+	{(*scenarioGenerator).focusOnPolicy, 56},
+	{(*scenarioGenerator).focusOnEveryHost, 56},
+	{(*scenarioGenerator).focusOnCommands, 56},
+	{(*scenarioGenerator).focusOnQuorum, 56},
+	{(*scenarioGenerator).focusOnTemporaryShortage, 56},
+	{(*scenarioGenerator).focusOnLateFailure, 56},
+	{(*scenarioGenerator).focusOnTolerance, 56},
+	{(*scenarioGenerator).focusOnIncidentBeforeLateHost, 28},
+	{(*scenarioGenerator).focusOnBlockedDrain, 20},
+	{(*scenarioGenerator).focusOnConstraints, 16},
+	{(*scenarioGenerator).focusOnAddedStorage, 16},
+	{(*scenarioGenerator).focusOnThirdRelease, 24},
+	{(*scenarioGenerator).focusOnReverts, 32},
+	{(*scenarioGenerator).focusOnRepeatedAtomic, 24},
 }
 
 // focusOnFailures combines broken releases with the settings that tolerate failures.
@@ -154,7 +166,6 @@ func (g *scenarioGenerator) focusOnLateHost() {
 	g.hosts = anyOf(g, 1, 2)
 	g.setInstances(anyOf(g, "1", "1", "2", "3"))
 	g.before.behavior = anyOf(g, "", "stop=4s", "stop=8s")
-	g.needsNewHost = true
 	g.after.cpu = 6
 	if g.oneIn(3) {
 		g.after.cpu = 0.9
@@ -338,4 +349,67 @@ func (g *scenarioGenerator) focusOnCommands() {
 		g.addIncident(at, "dewar update pause "+webKey)
 		g.addIncident(at+time.Minute, "dewar update resume "+webKey)
 	}
+}
+
+// focusOnIncidentBeforeLateHost disturbs an update that is waiting for a host, which then joins in time.
+func (g *scenarioGenerator) focusOnIncidentBeforeLateHost() {
+	g.hosts = anyOf(g, 1, 2)
+	g.setInstances(anyOf(g, "1", "1", "2"))
+	g.after.cpu = 6
+	g.chooseTolerance()
+	at := g.anySeconds(10, 20)
+	switch g.rng.IntN(4) {
+	case 0, 1:
+		g.before.restarts = false
+		g.addIncident(at, "exit 0")
+	case 2:
+		g.addIncident(at, anyOf(g, "crash host1", "partition host1", "dewar cluster drain host1"))
+	default:
+		g.addIncident(at, anyOf(g, "failover", "restart-master", "unready 0"))
+	}
+	g.addIncident(at+g.anySeconds(10, 25), "add-host 16")
+}
+
+// focusOnBlockedDrain has an sla_policy that blocks a drain. Maintenance follows if the update empties the host.
+func (g *scenarioGenerator) focusOnBlockedDrain() {
+	g.hosts = anyOf(g, 1, 1, 2)
+	g.setInstances(anyOf(g, "1", "1", "2"))
+	g.addToBoth("sla_policy: {count: " + g.before.instances + "}")
+	if g.hosts > 1 {
+		g.addToBoth(anyOf(g, "constraints: {host: host1}", "constraints: {host: 'limit:1'}"))
+	}
+	g.addSetting(anyOf(g, "", "", "sla_aware: true"))
+	if g.oneIn(5) {
+		g.breakRelease()
+	}
+	g.addIncident(beforeUpdate, "dewar cluster drain host1")
+	g.addIncident(g.anySeconds(15, 40), "maintain host1")
+	g.addIncident(200*time.Second, "dewar cluster activate host1")
+}
+
+// focusOnConstraints has spare capacity that only a constraint keeps tasks from using.
+func (g *scenarioGenerator) focusOnConstraints() {
+	g.hosts = 2
+	g.setInstances(anyOf(g, "2", "3", "5"))
+	g.after.instances = anyOf(g, g.before.instances, "5")
+	constraint := "constraints: {host: '" + anyOf(g, "limit:1", "limit:2", "limit:2", "host1", "!host1") + "'}"
+	if g.oneIn(3) {
+		g.after.fields = append(g.after.fields, constraint)
+	} else {
+		g.addToBoth(constraint)
+	}
+	g.sometimesBreakRelease()
+	g.chooseTolerance()
+}
+
+// focusOnAddedStorage adds storage and CPUs, so that a reservation takes the capacity of several old tasks.
+func (g *scenarioGenerator) focusOnAddedStorage() {
+	g.hosts = anyOf(g, 1, 1, 2)
+	g.setInstances(anyOf(g, "2", "3"))
+	g.changeBoth(func(r *webRevision) { r.overlap = false })
+	g.after.instances = anyOf(g, g.before.instances, g.before.instances, "1", "4")
+	g.after.hasStorage = true
+	g.after.cpu = anyOf(g, 1.9, 3.5, 3.5)
+	g.after.settings = []string{anyOf(g, "batch_size: 2", "batch_size: 4")}
+	g.sometimesBreakRelease()
 }

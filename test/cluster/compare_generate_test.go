@@ -9,11 +9,13 @@ import (
 
 // This file is also compiled into the last release; see compare_test.go.
 
-// The scenarios of a focus have consecutive seeds, so that appending a focus changes no other scenario.
-const scenariosPerFocus = 56
-
-// scenarioCount is the number of scenarios. A few are first deployments, and the others updates.
-var scenarioCount = len(focuses) * scenariosPerFocus
+// scenarioCount returns the number of scenarios. A few are first deployments, and the others updates.
+func scenarioCount() (count int) {
+	for _, f := range focuses {
+		count += f.scenarios
+	}
+	return count
+}
 
 // beforeUpdate is the time of what precedes the deployment, but follows the start of the old revision.
 const beforeUpdate = -40 * time.Second
@@ -26,7 +28,14 @@ type scenarioGenerator struct {
 func generateScenario(seed int) scenario {
 	g := &scenarioGenerator{rng: rand.New(rand.NewPCG(uint64(seed), 1))}
 	g.chooseOrdinaryUpdate()
-	focuses[seed/scenariosPerFocus](g)
+	end := 0
+	for _, f := range focuses {
+		end += f.scenarios
+		if seed < end {
+			f.choose(g)
+			break
+		}
+	}
 	return g.scenario
 }
 
@@ -52,6 +61,7 @@ func (g *scenarioGenerator) chooseOrdinaryUpdate() {
 	}
 	g.after = *g.before
 	g.after.version = "v2"
+	g.intended = "v2"
 	g.addSetting(anyOf(g, "", "", "", "batch_size: 2", "batch_size: 3", "batch_sizes: [1, 2]"))
 	g.command = anyOf(g, "job run --timeout 10m FILE", "job update --wait --timeout 10m FILE")
 }

@@ -1,9 +1,6 @@
 package cluster
 
-import (
-	"slices"
-	"testing"
-)
+import "slices"
 
 // harm is a way in which an outcome is worse than another.
 type harm string
@@ -15,6 +12,9 @@ const (
 	downtimeIsLonger      harm = "instances are down for longer"
 	fewerServeAtEnd       harm = "fewer instances serve in the end"
 	takesLonger           harm = "the command takes much longer"
+	constraintIsViolated  harm = "more tasks violate a constraint"
+	wrongVersionServes    harm = "fewer instances serve the intended version after the follow-ups"
+	laterStatusDiffers    harm = "a later command has another exit status, without a better result"
 	neighborWaits         harm = "a neighbor waits much longer"
 	neighborRunsLess      harm = "a neighbor gets fewer runs"
 	neighborIsStopped     harm = "more of a neighbor's tasks are stopped"
@@ -23,7 +23,6 @@ const (
 // comparison is a scenario with two of its outcomes.
 type comparison struct {
 	scenario
-	t       *testing.T
 	release string  // its abbreviated commit
 	want    outcome // with the release
 	got     outcome // with the tree
@@ -43,6 +42,9 @@ func (c comparison) harms() (harms []harm) {
 	check(downtimeIsLonger, c.comparesDowntime() && got.Served < want.Served-servedTolerance)
 	check(fewerServeAtEnd, got.Old+got.New < want.Old+want.New)
 	check(takesLonger, got.Status == want.Status && isMuchLonger(got.Took, want.Took))
+	check(constraintIsViolated, got.Misplaced > want.Misplaced)
+	check(wrongVersionServes, len(c.followUps) > 0 && got.New < want.New)
+	check(laterStatusDiffers, !slices.Equal(got.LaterStatuses, want.LaterStatuses) && got.New <= want.New)
 	for i, n := range got.Neighbors {
 		check(neighborWaits, isMuchLonger(n.Wait, want.Neighbors[i].Wait))
 		check(neighborRunsLess, n.Runs < want.Neighbors[i].Runs)

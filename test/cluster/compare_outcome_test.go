@@ -19,8 +19,10 @@ type outcome struct {
 	Status int `json:"status"`
 	Took   int `json:"took"` // in seconds
 
-	// These count instances at the end of the scenario.
-	Old    int `json:"old"`    // those that serve with the old revision only
+	LaterStatuses []int `json:"later_statuses,omitempty"` // of the commands among the follow-ups
+
+	// These count instances at the end of the scenario. The new revision is scenario.intended.
+	Old    int `json:"old"`    // those that serve with another revision only
 	New    int `json:"new"`    // those that serve with the new revision
 	Broken int `json:"broken"` // those that have a task of the new revision, but do not serve
 
@@ -29,6 +31,9 @@ type outcome struct {
 
 	// Served is the total number of seconds for which instances served until windowEnd.
 	Served int `json:"served"`
+
+	// Misplaced is the number of web's tasks that were launched in violation of their constraint.
+	Misplaced int `json:"misplaced,omitempty"`
 
 	Neighbors []neighborOutcome `json:"neighbors,omitempty"` // in the order of scenario.neighbors
 }
@@ -49,7 +54,7 @@ type serverRun struct {
 }
 
 // serverRuns returns the runs of web's servers. Its caller holds Cluster.mu.
-func serverRuns(tasks []*Task) (runs []serverRun) {
+func (s scenario) serverRuns(tasks []*Task) (runs []serverRun) {
 	for _, t := range tasks {
 		if t.Job != webKey {
 			continue
@@ -60,7 +65,7 @@ func serverRuns(tasks []*Task) (runs []serverRun) {
 		isFaulty := planned.exitAt.Before(horizon) || planned.hangAt.Before(horizon)
 		for _, p := range t.runs {
 			if p.id.Process == "web" {
-				runs = append(runs, serverRun{process: p, task: t, isNew: isNewRevision(t), isFaulty: isFaulty})
+				runs = append(runs, serverRun{process: p, task: t, isNew: hasServerVersion(t, s.intended), isFaulty: isFaulty})
 			}
 		}
 	}
@@ -69,7 +74,9 @@ func serverRuns(tasks []*Task) (runs []serverRun) {
 
 func serverCmdline(t *Task) string { return t.Spec.Processes[len(t.Spec.Processes)-1].Cmdline }
 
-func isNewRevision(t *Task) bool { return slices.Contains(strings.Fields(serverCmdline(t)), "v2") }
+func hasServerVersion(t *Task, version string) bool {
+	return slices.Contains(strings.Fields(serverCmdline(t)), version)
+}
 
 // endTimes returns the times at which the run may have stopped serving. Those that have not come are zero.
 func (r serverRun) endTimes() []time.Time {
@@ -93,8 +100,8 @@ func servingAt(runs []serverRun, at time.Time) map[int]bool {
 }
 
 // measureService fills in what web's processes have done. Its caller holds Cluster.mu.
-func (o *outcome) measureService(tasks []*Task) {
-	runs := serverRuns(tasks)
+func (o *outcome) measureService(s scenario, tasks []*Task) {
+	runs := s.serverRuns(tasks)
 	now := time.Now()
 
 	// The number of serving instances can change only at these times.
@@ -126,7 +133,7 @@ func (o *outcome) measureService(tasks []*Task) {
 		}
 	}
 	for _, t := range tasks {
-		if _, serves := serving[t.Instance]; t.Job == webKey && t.ended.IsZero() && isNewRevision(t) && !serves {
+		if _, serves := serving[t.Instance]; t.Job == webKey && t.ended.IsZero() && hasServerVersion(t, s.intended) && !serves {
 			o.Broken++
 		}
 	}

@@ -33,14 +33,14 @@ var _ = recordScenarios // only the recorder in the released source calls it
 
 // recordScenarios writes one line with a recording for each scenario.
 func recordScenarios(t *testing.T, release string, w io.Writer) {
-	for seed := range scenarioCount {
+	for seed := range scenarioCount() {
 		s := generateScenario(seed)
 		r := recording{Seed: seed, Checksum: scenarioChecksum(s, release)}
 		for run := range maxRecordedRuns {
 			if run == minRecordedRuns && len(r.Outcomes) == 1 {
 				break
 			}
-			o := s.play(t, Config{})
+			o := s.play(t)
 			if !slices.ContainsFunc(r.Outcomes, func(other outcome) bool { return isSimilar(o, other) }) {
 				r.Outcomes = append(r.Outcomes, o)
 			}
@@ -59,6 +59,7 @@ func isSimilar(a, b outcome) bool {
 		return isNear(x.Wait, y.Wait) && x.Runs == y.Runs && x.Stopped == y.Stopped
 	})
 	timesAreNear := isNear(a.Took, b.Took) && isNear(a.Served, b.Served)
-	countsAreEqual := a.Status == b.Status && a.Old == b.Old && a.New == b.New && a.Broken == b.Broken && a.Fewest == b.Fewest
-	return countsAreEqual && timesAreNear && neighborsAreSimilar
+	countsAreEqual := a.Old == b.Old && a.New == b.New && a.Broken == b.Broken && a.Fewest == b.Fewest && a.Misplaced == b.Misplaced
+	statusesAreEqual := a.Status == b.Status && slices.Equal(a.LaterStatuses, b.LaterStatuses)
+	return statusesAreEqual && countsAreEqual && timesAreNear && neighborsAreSimilar
 }

@@ -2,6 +2,9 @@ package cluster
 
 import (
 	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,14 +35,13 @@ const settleTime = time.Minute
 type scenarioRun struct {
 	scenario
 	*Cluster
-	otherFramework string // the URL of its scheduler
+	otherFramework string            // the URL of its scheduler
+	jobFiles       map[string]string // paths, by the word that stands for them in a command
 }
 
-// play runs a scenario in a new cluster. config is usually zero.
-func (s scenario) play(t *testing.T, config Config) (result outcome) {
-	config.Hosts = s.hosts
-	config.SlowRaft = true
-	Run(t, config, func(t *testing.T, c *Cluster) {
+// play runs a scenario in a new cluster.
+func (s scenario) play(t *testing.T) (result outcome) {
+	Run(t, Config{Hosts: s.hosts, SlowRaft: true}, func(t *testing.T, c *Cluster) {
 		r := &scenarioRun{scenario: s, Cluster: c}
 		result = r.play()
 	})
@@ -52,42 +54,74 @@ func (r *scenarioRun) play() outcome {
 	}
 	time.Sleep(time.Until(oldRevisionStart))
 	if r.before != nil {
-		r.Dewar("job", "create", r.JobFile("web", r.before.jobFields()))
+		r.Dewar("job", "create", r.writeRevision(r.before))
+	}
+	r.jobFiles = map[string]string{"FILE": r.writeRevision(&r.after)}
+	if r.third != nil {
+		r.jobFiles["THIRD"] = r.writeRevision(r.third)
 	}
 
 	var result outcome
+	var lastCommandEnd time.Time
 	done := make(chan struct{})
-	file := r.JobFile("web", r.after.jobFields())
 	go func() {
 		defer close(done)
 		time.Sleep(time.Until(deploymentStart))
-		result.Status = r.deploy(file)
+		result.Status = r.deploy()
 		result.Took = wholeSeconds(time.Since(deploymentStart))
-		time.Sleep(settleTime)
+		lastCommandEnd = time.Now()
 	}()
 	r.performInOrder()
 	<-done
+	if len(r.followUps) > 0 {
+		result.LaterStatuses = r.performFollowUps()
+		lastCommandEnd = time.Now()
+	}
+	time.Sleep(time.Until(lastCommandEnd.Add(settleTime)))
 	time.Sleep(time.Until(windowEnd))
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	result.measureService(r.tasks)
+	result.measureService(r.scenario, r.tasks)
+	result.Misplaced = r.countMisplaced(r.tasks)
 	for _, n := range r.neighbors {
 		result.Neighbors = append(result.Neighbors, measureNeighbor(n, r.tasks))
 	}
 	return result
 }
 
-// deploy runs the scenario's commands, and returns the exit status of the last one.
-func (r *scenarioRun) deploy(file string) int {
-	output, status := r.TryDewar(strings.Fields(strings.Replace(r.command, "FILE", file, 1))...)
+// writeRevision writes the job file of a revision, and returns its path.
+func (r *scenarioRun) writeRevision(revision *webRevision) string {
+	const job = "- {role: www, environment: prod, name: %s, %s}\n"
+	content := fmt.Sprintf("jobs:\n"+job, "web", revision.jobFields())
+	if r.hasDatabase {
+		content += fmt.Sprintf(job, "db", databaseRevision.jobFields())
+	}
+	path := filepath.Join(r.Dir, revision.version+".yaml")
+	r.must(os.WriteFile(path, []byte(content), 0o644))
+	return path
+}
+
+// runCommand runs the CLI, and returns its exit status.
+func (r *scenarioRun) runCommand(command string) int {
+	var args []string
+	for word := range strings.FieldsSeq(command) {
+		args = append(args, cmp.Or(r.jobFiles[word], word))
+	}
+	output, status := r.TryDewar(args...)
 	if status == cmdutil.ExitUsage {
 		r.t.Errorf("the scenario is invalid:\n%s\n%s", r.scenario, output)
 	}
+	return status
+}
+
+// deploy runs the commands of the deployment, and returns the exit status of the last one.
+func (r *scenarioRun) deploy() int {
+	status := r.runCommand(r.command)
 	isPaused := status == cmdutil.ExitConflict || status == cmdutil.ExitCanaries
 	if isPaused && r.afterCanary != "" {
 		time.Sleep(canaryPause)
-		_, status = r.TryDewar(strings.Fields(r.afterCanary)...)
+		status = r.runCommand(r.afterCanary)
 	}
 	return status
 }
@@ -105,12 +139,25 @@ func (r *scenarioRun) performInOrder() {
 	}
 }
 
+// performFollowUps performs the follow-ups, and returns the exit statuses of those that are commands.
+func (r *scenarioRun) performFollowUps() (statuses []int) {
+	for _, action := range r.followUps {
+		time.Sleep(followUpPause)
+		if command, isCommand := strings.CutPrefix(action, "dewar "); isCommand {
+			statuses = append(statuses, r.runCommand(command))
+		} else {
+			r.perform(action)
+		}
+	}
+	return statuses
+}
+
 func (r *scenarioRun) perform(action string) {
 	verb, argument, _ := strings.Cut(action, " ")
 	number, _ := strconv.Atoi(argument) // for the verbs that have one
 	switch verb {
 	case "dewar": // it may be rejected, for example because the update is over
-		r.TryDewar(strings.Fields(argument)...)
+		r.runCommand(argument)
 	case "create":
 		r.createNeighbor(argument)
 	case "add-host": // with that many CPUs
@@ -128,10 +175,27 @@ func (r *scenarioRun) perform(action string) {
 		r.StartMaster()
 	case "unready": // the old task of that instance
 		r.Tasks(webKey)[number].SetUnready(true)
+	case "exit": // likewise
+		r.Tasks(webKey)[number].ExitProcess("web", 1)
+	case "outage":
+		for _, t := range r.Tasks(webKey) {
+			t.SetUnready(true)
+		}
+	case "db-unready", "db-ready": // that instance
+		r.Tasks(databaseKey)[number].SetUnready(verb == "db-unready")
+	case "maintain":
+		r.activateIfEmpty(argument)
 	case "crash-once":
 		r.crashFirstNewServer()
 	default:
 		r.t.Fatalf("unknown action %q", action)
+	}
+}
+
+// activateIfEmpty ends the drain of a host, unless a task of web has prevented its maintenance.
+func (r *scenarioRun) activateIfEmpty(host string) {
+	if !slices.ContainsFunc(r.Tasks(webKey), func(t *Task) bool { return t.Host.Name == host }) {
+		r.Dewar("cluster", "activate", host)
 	}
 }
 
@@ -158,7 +222,7 @@ func (r *scenarioRun) crashFirstNewServer() {
 	for time.Now().Before(windowEnd) {
 		time.Sleep(crashAge / 2)
 		r.mu.Lock()
-		runs := serverRuns(r.tasks)
+		runs := r.serverRuns(r.tasks)
 		r.mu.Unlock()
 		if i := slices.IndexFunc(runs, func(run serverRun) bool { return run.isNew }); i >= 0 {
 			time.Sleep(time.Until(runs[i].started.Add(crashAge)))

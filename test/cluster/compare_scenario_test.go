@@ -18,26 +18,39 @@ type scenario struct {
 	before *webRevision
 	after  webRevision
 
-	needsNewHost bool // none of the hosts could take after, but one may join
+	// third is a further revision for the follow-ups, or nil. THIRD stands for its job file.
+	third *webRevision
+
+	// hasDatabase adds the service www/prod/db, which never changes, to each job file.
+	hasDatabase bool
 
 	command string // deploys after; FILE stands for its job file
 
 	// afterCanary is the command that follows, canaryPause later, if the update pauses after its canary.
 	afterCanary string
 
+	// followUps are actions (see scenarioRun.perform) that follow the deployment and all incidents, each
+	// followUpPause after the end of the previous one.
+	followUps []string
+
+	// intended is the version that should serve in the end. Without follow-ups, it is that of after.
+	intended string
+
 	incidents []incident
 	neighbors []neighbor
 }
 
 const (
-	hostCPUs    = 4
-	webKey      = "www/prod/web"
-	canaryPause = 100 * time.Second
+	hostCPUs      = 4
+	webKey        = "www/prod/web"
+	databaseKey   = "www/prod/db"
+	canaryPause   = 100 * time.Second
+	followUpPause = 25 * time.Second
 )
 
 // webRevision is a configuration of the service. Its process "web" is the server.
 type webRevision struct {
-	version   string // "v1" or "v2"
+	version   string // "v1", "v2" or "v3"
 	instances string // a number, or "all"
 	cpu       float64
 
@@ -52,6 +65,9 @@ type webRevision struct {
 	settings []string // further fields of update_config
 	fields   []string // further fields of the job
 }
+
+// databaseRevision is the configuration of www/prod/db.
+var databaseRevision = webRevision{version: "v1", instances: "2", cpu: 0.1, interval: "5s", watch: "0"}
 
 // jobFields returns the revision as the argument of Cluster.JobFile.
 func (r *webRevision) jobFields() string {
@@ -128,6 +144,15 @@ func (s scenario) String() string {
 	byTime := func(a, b incident) int { return cmp.Compare(a.at, b.at) }
 	for _, i := range slices.SortedStableFunc(slices.Values(s.incidents), byTime) {
 		lines = append(lines, fmt.Sprintf("at %v: %s", i.at, i.action))
+	}
+	if s.third != nil {
+		lines = append(lines, "third: "+s.third.jobFields())
+	}
+	if s.hasDatabase {
+		lines = append(lines, "db: "+databaseRevision.jobFields())
+	}
+	if len(s.followUps) > 0 {
+		lines = append(lines, "then: "+strings.Join(s.followUps, "; "), "intended: "+s.intended)
 	}
 	return strings.Join(lines, "\n")
 }

@@ -28,7 +28,9 @@ var recorderFiles = []string{
 	"compare_scenario_test.go",
 	"compare_generate_test.go",
 	"compare_focus_test.go",
+	"compare_follow_ups_test.go",
 	"compare_run_test.go",
+	"compare_constraints_test.go",
 	"compare_outcome_test.go",
 	"compare_record_test.go",
 	"main_test.go",
@@ -46,10 +48,10 @@ func TestNoWorseThanRelease(t *testing.T) {
 	}
 	for _, r := range loadRecordings(t, release) {
 		t.Run(fmt.Sprint(r.Seed), func(t *testing.T) {
-			c := comparison{scenario: generateScenario(r.Seed), t: t, release: release.String()}
+			c := comparison{scenario: generateScenario(r.Seed), release: release.String()}
 			var harms []harm
 			for range comparisonAttempts {
-				c.got = c.play(t, Config{})
+				c.got = c.play(t)
 				harms = c.fewestHarms(r.Outcomes)
 				if len(harms) == 0 {
 					return
@@ -83,7 +85,7 @@ func loadRecordings(t *testing.T, release programs.Release) (recordings []record
 		}
 		recordings = append(recordings, r)
 	}
-	for seed := range scenarioCount {
+	for seed := range scenarioCount() {
 		if seed >= len(recordings) || recordings[seed].Checksum != scenarioChecksum(generateScenario(seed), release.Commit) {
 			t.Fatalf("%s lacks scenario %d with release %s; record it with -rewrite -timeout 0", recordedOutcomes, seed, release)
 		}
