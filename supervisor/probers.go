@@ -56,7 +56,7 @@ func (f *proberFactory) forCheck(id task.RunID, c *task.Check) (healthcheck.Prob
 	case c.Shell != "" || len(c.Argv) > 0:
 		return f.forCommand(id, c), nil
 	case c.Notify != nil:
-		run, _ := f.machine.Run(id)
+		run, _ := f.machine.RunWithoutChecks(id)
 		return notify.New(f.launch.dir.Run(id), bootToTime(max(run.Started.Boot, f.machine.UnpausedAt)), time.Duration(c.Notify.MaxAge)), nil
 	}
 	return socket.New(c, f.socketPlace(id))

@@ -37,7 +37,7 @@ func BenchmarkView(b *testing.B) {
 			}
 			f := newTaskReader(w.dir)
 			defer f.close()
-			if _, err := f.read(); err != nil {
+			if err := f.read(func(machine.Entry) {}); err != nil {
 				b.Fatal(err)
 			}
 			for b.Loop() {

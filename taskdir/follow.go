@@ -88,9 +88,7 @@ func (f *follower) close() error {
 
 // readEntries reads new journal entries into pending.
 func (f *follower) readEntries() {
-	var entries []machine.Entry
-	entries, f.readErr = f.read()
-	f.pending = append(f.pending, entries...)
+	f.readErr = f.read(func(e machine.Entry) { f.pending = append(f.pending, e) })
 }
 
 // isReportDue reports whether to call the callback now. The end of a task is reported

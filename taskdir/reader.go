@@ -88,20 +88,19 @@ func (r *taskReader) close() {
 // rarely replace it, and a program that does so constantly must not trap the reader in a loop.
 const maxReplacements = 10
 
-// read folds all available records and returns the entries that it has not returned before.
+// read folds all available records and calls report with each entry that it has not reported before.
 // Each record is read once, unless the journal is replaced. The new journal starts with a
-// snapshot, which is returned only if records were missed. Errors are transient; a later call
+// snapshot, which is reported only if records were missed. Errors are transient; a later call
 // may succeed.
-func (r *taskReader) read() ([]machine.Entry, error) {
-	var entries []machine.Entry
+func (r *taskReader) read(report func(machine.Entry)) error {
 	for replacements := 0; ; {
 		if r.reader == nil {
 			reader, err := journal.NewReader(r.dir.Journal())
 			if errors.Is(err, fs.ErrNotExist) {
-				return entries, nil
+				return nil
 			}
 			if err != nil {
-				return entries, err
+				return err
 			}
 			r.reader = reader
 			r.reset()
@@ -111,26 +110,26 @@ func (r *taskReader) read() ([]machine.Entry, error) {
 		switch {
 		case err == nil:
 			if e, ok := r.foldRecord(payload); ok {
-				entries = append(entries, e)
+				report(e)
 			}
 			continue
 		case errors.Is(err, journal.ErrReplaced):
 			r.close()
 			replacements++
 			if replacements == maxReplacements {
-				return entries, fmt.Errorf("%s: %w too many times", r.dir.Journal(), err)
+				return fmt.Errorf("%s: %w too many times", r.dir.Journal(), err)
 			}
 			continue
 		case errors.As(err, &damaged):
 			r.journalErr = damaged
 		case err != io.EOF:
-			return entries, fmt.Errorf("%s: %w", r.dir.Journal(), err)
+			return fmt.Errorf("%s: %w", r.dir.Journal(), err)
 		}
 		r.tornBytes = r.reader.Tail()
-		if r.journalErr == nil { // a record that was already returned may have been truncated
+		if r.journalErr == nil { // a record that was already reported may have been truncated
 			r.reportedSeq = min(r.reportedSeq, r.machine.Seq())
 		}
-		return entries, nil
+		return nil
 	}
 }
 

@@ -90,7 +90,7 @@ func readView(dir task.Dir, queryLocks bool, open func(task.Dir) *taskReader) (*
 	}
 	r := open(dir)
 	defer r.close()
-	if _, err := r.read(); err != nil {
+	if err := r.read(func(machine.Entry) {}); err != nil {
 		r.readErr = err
 	}
 	v := r.view(holders, holdersErr)

@@ -213,8 +213,8 @@ func (m *Machine) foldResults(r Probed) {
 // addResults adds a record to the state of its check, which it appends to states if necessary.
 // deferred is true if the check's action must wait for permission.
 //
-// It changes states in place, because a process may have a thousand checks. It replaces the slice
-// of results, because views and snapshots share that.
+// It changes states in place, because a process may have a thousand checks. Views and snapshots
+// therefore require cloneCheckStates.
 func addResults(states []CheckState, r Probed, at Instant, deferred bool) []CheckState {
 	s := findCheckState(states, r.Check)
 	if s == nil {
@@ -230,11 +230,32 @@ func addResults(states []CheckState, r Probed, at Instant, deferred bool) []Chec
 		s.Why = r.Why
 	}
 	s.Judged = r.State
-	recent := r.Results[max(0, len(r.Results)-maxKeptResults):]
-	s.Results = slices.Concat(s.Results[max(0, len(s.Results)+len(recent)-maxKeptResults):], recent)
+	s.keepResults(r.Results)
 	for _, a := range r.Results {
 		s.Counts.add(a.Outcome)
 		s.Counts.Missed += a.Missed
+	}
+	return states
+}
+
+// keepResults appends results, and drops all but the last maxKeptResults. It reuses the slice once that
+// is full: allocating one for each record takes a fifth of the time to read a long journal.
+func (s *CheckState) keepResults(results []ProbeResult) {
+	recent := results[max(0, len(results)-maxKeptResults):]
+	older := s.Results[max(0, len(s.Results)+len(recent)-maxKeptResults):]
+	if len(s.Results) != maxKeptResults {
+		s.Results = slices.Concat(older, recent)
+		return
+	}
+	copy(s.Results, older)
+	copy(s.Results[len(older):], recent)
+}
+
+// cloneCheckStates returns a copy that later records do not change.
+func cloneCheckStates(states []CheckState) []CheckState {
+	states = slices.Clone(states)
+	for i := range states {
+		states[i].Results = slices.Clone(states[i].Results)
 	}
 	return states
 }

@@ -51,9 +51,14 @@ func Encode(seq uint64, at Instant, r Record) []byte {
 // Decode parses a payload. It returns an Unknown for a type that this version does not
 // know, and ignores fields that it does not know.
 func Decode(payload []byte) (Entry, error) {
-	if e, ok := decodeRun(payload); ok {
+	if e, ok := decodeFast(payload); ok {
 		return e, nil
 	}
+	return decodeJSON(payload)
+}
+
+// decodeJSON is Decode without the fast path.
+func decodeJSON(payload []byte) (Entry, error) {
 	var h header
 	if err := json.Unmarshal(payload, &h); err != nil {
 		return Entry{}, fmt.Errorf("read a record: %w", err)

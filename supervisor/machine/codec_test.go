@@ -147,7 +147,7 @@ func decodeFields(t *testing.T, payload []byte) (all map[string]any) {
 }
 
 // Without it a long journal takes four times as long to replay.
-func TestDecodeRunReadsOrdinaryRuns(t *testing.T) {
+func TestDecodeFastReadsOrdinaryRuns(t *testing.T) {
 	id := task.RunID{Process: "web ✓", Run: 3}
 	for _, r := range []Record{
 		Forking{id},
@@ -157,8 +157,8 @@ func TestDecodeRunReadsOrdinaryRuns(t *testing.T) {
 		Ended{RunID: id, State: RunKilled, Signal: 15},
 	} {
 		want := Entry{7, Instant{1e12, 1753e15}, r}
-		if got, ok := decodeRun(Encode(want.Seq, want.At, r)); !ok || !reflect.DeepEqual(got, want) {
-			t.Errorf("decodeRun = %+v, %t; want %+v", got, ok, want)
+		if got, ok := decodeFast(Encode(want.Seq, want.At, r)); !ok || !reflect.DeepEqual(got, want) {
+			t.Errorf("decodeFast = %+v, %t; want %+v", got, ok, want)
 		}
 	}
 }

@@ -131,7 +131,9 @@
 //	snapshot.go            compacting the journal
 //	after_shutdown.go      starting over after a shutdown or an undone deployment
 //	steps.go               steps that fail when the task starts over
-//	codec.go               the encoding of records; a fast path in decode_run.go
+//	fold_task_state.go     how a task has ended, if its processes are unknown
+//	codec.go               the encoding of records; a fast path in decode_fast.go,
+//	                       which uses scanner.go
 //	evidence.go            which bundles of evidence a run has
 //	view.go, queries.go,   read-only views
 //	diagnosis.go

@@ -364,6 +364,18 @@ func (m *Machine) Run(id task.RunID) (Run, bool) {
 	return Run{}, false
 }
 
+// RunWithoutChecks is like Run, but omits Checks. It is for code that runs once for each check,
+// of which a process may have a thousand.
+func (m *Machine) RunWithoutChecks(id task.RunID) (Run, bool) {
+	_, run := m.find(id)
+	if run == nil {
+		return Run{}, false
+	}
+	stripped := *run
+	stripped.Checks = nil
+	return stripped.clone(), true
+}
+
 // RetainsRun reports whether a run is still in the history of its process; see pruneHistory. The
 // loop deletes the directories and logs of other runs.
 func (m *Machine) RetainsRun(id task.RunID) bool {

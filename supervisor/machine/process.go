@@ -274,7 +274,7 @@ func (r *Run) clone() Run {
 	c.OOMKilled = clone(r.OOMKilled)
 	c.PreStop = clone(r.PreStop)
 	c.Unhealthy = clone(r.Unhealthy)
-	c.Checks = slices.Clone(r.Checks)
+	c.Checks = cloneCheckStates(r.Checks)
 	return c
 }
 

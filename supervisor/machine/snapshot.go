@@ -89,8 +89,8 @@ func (m *Machine) Snapshot() ([]Record, error) {
 	return records, nil
 }
 
-// clone returns a copy that later records do not change. It shares Resized and the results of
-// checks, which are never modified in place.
+// clone returns a copy that later records do not change. It shares Resized, which is never
+// modified in place.
 func (h head) clone() head {
 	h.Supervisor = clone(h.Supervisor)
 	h.Kill = clone(h.Kill)
@@ -100,7 +100,7 @@ func (h head) clone() head {
 	h.OOMRun = clone(h.OOMRun)
 	h.Unhealthy = clone(h.Unhealthy)
 	h.Snoozes = slices.Clone(h.Snoozes)
-	h.Checks = slices.Clone(h.Checks)
+	h.Checks = cloneCheckStates(h.Checks)
 	h.Permission = clone(h.Permission)
 	h.Unkillable = slices.Clone(h.Unkillable)
 	h.Calls = slices.Clone(h.Calls)

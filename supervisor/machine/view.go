@@ -32,7 +32,7 @@ func (m *Machine) State() State {
 		Unkillable:   slices.Clone(m.Unkillable),
 		Resized:      maps.Clone(m.Resized),
 		Calls:        slices.Clone(m.Calls),
-		Checks:       checkViews(m.checks, m.Checks),
+		Checks:       checkViews(m.checks, cloneCheckStates(m.Checks)),
 		Snoozes:      slices.Clone(m.Snoozes),
 		Unhealthy:    clone(m.Unhealthy),
 		StorageWait:  m.StorageWait,
@@ -99,7 +99,7 @@ func (m *Machine) view(p *process, blockers [2]string) ProcessState {
 	for _, run := range p.history {
 		v.History = append(v.History, run.clone())
 	}
-	if last := p.latest(); last != nil {
+	if last := v.Last(); last != nil {
 		v.Checks = checkViews(p.checks, last.Checks)
 	} else {
 		v.Checks = checkViews(p.checks, nil)
