@@ -10,7 +10,7 @@ import (
 // zero value is the zero request.
 //
 // Package since and strict JSON decoders cannot see into a handle, so a new field of the request
-// requires its own check of the log format.
+// requires its own check of the log format. TestRestartRequestFields fails for such a field.
 type RestartHandle struct {
 	handle unique.Handle[RestartRequest]
 }

@@ -2,6 +2,7 @@ package health
 
 import (
 	"reflect"
+	"slices"
 	"testing"
 )
 
@@ -19,6 +20,18 @@ func TestRestartRequestHasNoVersionedFields(t *testing.T) {
 		if f := request.Field(i); f.Tag.Get("since") != "" {
 			t.Errorf("the since tag of %s has no effect behind a RestartHandle", f.Name)
 		}
+	}
+}
+
+// The scheduler's tests of its log format do not see the fields behind a RestartHandle.
+func TestRestartRequestFields(t *testing.T) {
+	want := []string{"id", "state", "process,omitempty", "check", "since", "unlisted,omitempty"}
+	var got []string
+	for field := range reflect.TypeFor[RestartRequest]().Fields() {
+		got = append(got, field.Tag.Get("json"))
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got the fields %q, want %q; an older scheduler would drop a new field, so keep it out of older log formats first", got, want)
 	}
 }
 
