@@ -147,6 +147,9 @@ func (r *taskReader) foldRecord(payload []byte) (machine.Entry, bool) {
 	if e.Record == nil {
 		return e, false
 	}
+	if recordsEnd(e.Record) {
+		r.recoverEnd()
+	}
 	if _, created := e.Record.(machine.Created); created {
 		r.reportedSeq = 0 // the journal was restarted
 	}
@@ -247,6 +250,7 @@ func (r *taskReader) classifyErrors(v *View) {
 	}
 	if v.Finished() {
 		v.Problems = append(v.Problems, err)
+		v.cancelResume(err)
 		return
 	}
 	v.Quarantine = err

@@ -57,6 +57,9 @@ type View struct {
 	// Quarantine is the reason why an unfinished task can only be killed. It is a
 	// *journal.CorruptError for a damaged journal, and ErrNotTask if there is no task to kill.
 	Quarantine error
+	// Unresumable is the damage that keeps a task from being resumed after a host shutdown has stopped
+	// it, or nil. It is also in Problems, and State.EndedByShutdown is then false.
+	Unresumable error
 	// Problems lists all other errors.
 	Problems []error
 	// TornBytes is the size in bytes of an incomplete record at the end of the journal, which the

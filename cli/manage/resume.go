@@ -120,6 +120,9 @@ func (o *resumeOptions) resumeSelected(ctx context.Context, selects func(*taskdi
 	}
 	var selected []*taskdir.View
 	for _, v := range views {
+		if v.Unresumable != nil {
+			o.IO.Logf("skipped: task %s cannot be resumed: %v", v.ID, v.Unresumable)
+		}
 		if selects(v) {
 			o.Controller.WarnIfNested(v.ID)
 			selected = append(selected, v)

@@ -221,9 +221,11 @@ func (c *Controller) resendIfLost(dir task.Dir, request taskdir.StopRequest) fun
 }
 
 // shimStarterForKill is like ShimStarter, but fails if the previous shim has already killed
-// all processes because no supervisor would start.
+// all processes because no supervisor would start, or if maxShimStarts shims have not finished
+// the task.
 func (c *Controller) shimStarterForKill(ctx context.Context, dir task.Dir) func() error {
 	startShim := c.ShimStarter(ctx, dir)
+	starts := 0
 	return func() error {
 		v, err := Read(dir)
 		if err != nil {
@@ -232,6 +234,10 @@ func (c *Controller) shimStarterForKill(ctx context.Context, dir task.Dir) func(
 		if v.Unsupervised() && v.CrashLoop != nil && v.StopRequest != nil {
 			return fmt.Errorf("the shim killed all processes of task %s, but the result is not recorded: %s; kill the task again once the supervisor can start", v.ID, v.CrashLoop)
 		}
+		if v.Unsupervised() && starts >= maxShimStarts {
+			return fmt.Errorf("cannot kill task %s: %d shims exited without finishing it; see %s", v.ID, starts, dir.SupervisorLog())
+		}
+		starts++
 		return startShim()
 	}
 }

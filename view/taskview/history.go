@@ -69,6 +69,9 @@ func describeActiveRelease(v *taskdir.View, s Status, now time.Time) string {
 // describeFinishedRelease is like Status.Note, but omits who has stopped a task if there is a reason. It
 // adds the processes that were failing by then, which matters to a user who wants to go back.
 func describeFinishedRelease(v *taskdir.View, s Status, now time.Time) string {
+	if v.Launch == nil {
+		return "cannot be started again: its task.json cannot be read"
+	}
 	if s.State != machine.Killed || v.State.Kill == nil {
 		return s.Note(now)
 	}
