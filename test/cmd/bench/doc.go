@@ -12,6 +12,8 @@
 // Each run has new mount, network and PID namespaces with only a loopback interface. Nomad is never
 // executed outside of them, or on a host that has another Nomad.
 //
+// The measurement "listing 100 old tasks" also measures the build in -baseline.
+//
 // The measurement "traffic" reads examples/shop in the working directory; see test/traffic.
 //
 // The measurement "idle" is in no table. It checks the guarantee that an idle task uses no CPU time.

@@ -21,7 +21,7 @@ func main() {
 	var o options
 	flag.StringVar(&o.bin, "bin", "bin", "directory of Dewar's programs")
 	flag.StringVar(&o.nomad, "nomad", "", "compare with the Nomad binary at this path")
-	flag.StringVar(&o.baseline, "baseline", "", "compare with dewar local of the build in this directory")
+	flag.StringVar(&o.baseline, "baseline", "", "compare with dewar local and dewar status of the build in this directory")
 	flag.StringVar(&o.mesosBuild, "mesos-build", "", "record this description of the Mesos in "+mesostest.PrefixEnv+", such as its version, compiler and optimization")
 	flag.IntVar(&o.times, "n", 10, "maximum repetitions of each measurement")
 	flag.BoolVar(&o.quick, "quick", false, "one repetition and short waits: shows that it works, measures little")

@@ -40,6 +40,7 @@ var measurements = []struct {
 	{printLogs, measurePrintLogs},
 	{searchLogs, measureSearchLogs},
 	{listTasks, measureListing},
+	{listOldTasks, measureOldTasks},
 	{scrapeTasks, measureScrape},
 }
 

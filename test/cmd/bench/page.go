@@ -29,6 +29,7 @@ func (r *Report) fillTables(page string) (string, error) {
 		"cluster": r.clusterTable(),
 		"floor":   r.floorTable(),
 		"growth":  r.growthTable(),
+		"old":     r.oldTasksTable(),
 		"tasks":   r.tasksTable(),
 		"traffic": r.trafficTable(),
 	}
@@ -151,6 +152,14 @@ func (r *Report) tasksTable() [][]string {
 		{"`dewar status` of finished tasks", r.cell(listTasks, dewarRow)},
 		{"The same with an empty cache", r.cell(listTasks, firstListRow)},
 		{"CPU time to scrape the metrics of active tasks", r.cell(scrapeTasks, dewarRow)},
+	}
+}
+
+func (r *Report) oldTasksTable() [][]string {
+	return [][]string{
+		{"CPU time of `dewar status` for 100 services", "Dewar " + r.version(listOldTasks, dewarRow)},
+		{"Journals just compacted", r.cell(listOldTasks, compactedRow)},
+		{"Journals spread evenly between two compactions", r.cell(listOldTasks, dewarRow)},
 	}
 }
 
