@@ -13,4 +13,7 @@
 #   reworded   which sentence for people has changed
 #   corrected  why the release's result was wrong
 
-"8eb626d": []
+"8eb626d":
+  - test: cli TestScripts/history
+    match: 'no match for `other \.\* quarantined`'
+    corrected: a finished task with a damaged task.json was shown as active and quarantined, and could not be removed
