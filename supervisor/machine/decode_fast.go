@@ -8,7 +8,7 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// decodeFast decodes the records that make up most of a long journal: those of probes and of
+// decodeFast decodes the records that make up most of a long journal, which are about probes and
 // restarts. dewar reads the journal of each task that it shows, and with decodeJSON alone, that
 // takes over five times as long for a service with a check.
 //
