@@ -24,8 +24,8 @@ type handler struct {
 	// write receives each line with its newline. It is called concurrently, and must not retain line.
 	write func(line []byte, isError bool)
 
-	fields []byte // the attributes of WithAttrs, as JSON
-	group  string // the names of WithGroup, each followed by a dot
+	attrs []slog.Attr // those of WithAttrs, sanitized
+	group string      // the names of WithGroup, each followed by a dot
 }
 
 var lineBuffers = sync.Pool{New: func() any { return new([]byte) }}
@@ -42,9 +42,9 @@ func (h *handler) Handle(_ context.Context, r slog.Record) error {
 
 func (h *handler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	child := *h
-	child.fields = slices.Clone(h.fields)
+	child.attrs = slices.Clone(h.attrs)
 	for _, a := range attrs {
-		child.fields = appendField(child.fields, h.group, a)
+		child.attrs = append(child.attrs, sanitizeAttr(h.group, a))
 	}
 	return &child
 }
@@ -95,10 +95,10 @@ func sanitizeLines(s string) string {
 	return text.PrintableLines(strings.TrimSuffix(text.RedactURLs(s), "\n"))
 }
 
-// isPlain reports whether s needs neither sanitizing nor escaping in JSON, as most strings do not.
+// isPlain reports whether s needs no sanitizing, which is true of most strings.
 func isPlain(s string) bool {
 	for i := range len(s) {
-		if c := s[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
+		if c := s[i]; c < ' ' || c > '~' {
 			return false
 		}
 	}

@@ -1,55 +1,34 @@
 package logging
 
 import (
-	"encoding/json"
+	"bytes"
+	"context"
 	"log/slog"
-	"strconv"
-	"time"
 )
 
-// The lines have the format of slog.JSONHandler, except that a group is a prefix of its keys, and that
-// any value but an integer or a boolean is a string. That handler, with a ReplaceAttr that sanitizes,
-// made the loss of 1,000 agents take 15% more CPU time.
-
+// appendJSON appends a sanitized copy of a record, in the format of slog.JSONHandler.
 func (h *handler) appendJSON(line []byte, r *slog.Record) []byte {
-	line = append(line, `{"time":"`...)
-	line = r.Time.AppendFormat(line, time.RFC3339Nano)
-	line = append(line, `","level":`...)
-	line = appendString(line, r.Level.String(), sanitize)
-	line = append(line, `,"msg":`...)
-	line = appendString(line, r.Message, sanitize)
-	line = append(line, h.fields...)
+	sanitized := slog.NewRecord(r.Time, r.Level, sanitize(r.Message), 0)
+	sanitized.AddAttrs(h.attrs...)
 	for a := range r.Attrs {
-		line = appendField(line, h.group, a)
+		sanitized.AddAttrs(sanitizeAttr(h.group, a))
 	}
-	return append(line, "}\n"...)
+	buffer := bytes.NewBuffer(line)
+	_ = slog.NewJSONHandler(buffer, nil).Handle(context.Background(), sanitized) // writing to a buffer cannot fail
+	return buffer.Bytes()
 }
 
-// appendField appends a comma and an attribute. Strings are sanitized although JSON would escape a
-// newline, because "jq -r" would print it.
-func appendField(line []byte, group string, a slog.Attr) []byte {
-	line = append(line, ',')
-	line = appendString(line, group+a.Key, sanitize)
-	line = append(line, ':')
+// sanitizeAttr prefixes the key with group, and converts any value but an integer or a boolean to a
+// string. Strings are sanitized although JSON would escape a newline, because "jq -r" would print it.
+func sanitizeAttr(group string, a slog.Attr) slog.Attr {
+	key := sanitize(group + a.Key)
 	value := a.Value.Resolve()
-	switch kind := value.Kind(); {
-	case kind == slog.KindInt64:
-		return strconv.AppendInt(line, value.Int64(), 10)
-	case kind == slog.KindUint64, kind == slog.KindBool:
-		return append(line, value.String()...)
-	case a.Key == Stack:
-		return appendString(line, value.String(), sanitizeLines)
+	switch value.Kind() {
+	case slog.KindInt64, slog.KindUint64, slog.KindBool:
+		return slog.Attr{Key: key, Value: value}
 	}
-	return appendString(line, value.String(), sanitize)
-}
-
-// appendString appends clean(s) as a JSON string. clean must leave a plain string as it is.
-func appendString(line []byte, s string, clean func(string) string) []byte {
-	if isPlain(s) {
-		line = append(line, '"')
-		line = append(line, s...)
-		return append(line, '"')
+	if a.Key == Stack {
+		return slog.String(key, sanitizeLines(value.String()))
 	}
-	encoded, _ := json.Marshal(clean(s)) // a string always encodes
-	return append(line, encoded...)
+	return slog.String(key, sanitize(value.String()))
 }

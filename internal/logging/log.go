@@ -49,7 +49,7 @@ func (f *levelFlag) Set(name string) error {
 func (l *Log) Open(w io.Writer, attrs ...slog.Attr) *slog.Logger {
 	h := &handler{level: l.Level, program: l.Program, timestamps: l.Timestamps, json: l.JSON}
 	for _, a := range attrs {
-		h.fields = appendField(h.fields, "", a)
+		h.attrs = append(h.attrs, sanitizeAttr("", a))
 	}
 	l.queue = newQueue(w, maxQueuedBytes, func(r slog.Record) []byte { return h.appendLine(nil, &r) })
 	h.write = l.queue.add

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/pflag"
@@ -91,6 +92,17 @@ func TestUntrustedTextIsOneLineWithoutCredentials(t *testing.T) {
 	wantJSON := []map[string]any{{"level": "WARN", "node": "n1", "msg": want, "by": want, "reason": want, "error": want, "instance": 3.0}}
 	if diff := cmp.Diff(wantJSON, decode(t, logged(t, "--log-json", use))); diff != "" {
 		t.Errorf("JSON (-want +got):\n%s", diff)
+	}
+}
+
+func TestJSONTypes(t *testing.T) {
+	use := func(_ *Log, logger *slog.Logger) {
+		logger.Info("m", "int", -1, "uint", uint(2), "bool", true, "float", 0.5, "duration", time.Second, "list", []int{1}, "a\nb", "")
+	}
+	_, got, _ := strings.Cut(logged(t, "--log-json", use), ",") // after the time
+	want := `"level":"INFO","msg":"m","node":"n1","int":-1,"uint":2,"bool":true,"float":"0.5","duration":"1s","list":"[1]","a; b":""}` + "\n"
+	if got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
