@@ -66,7 +66,11 @@ func (l *logger) logAt(level slog.Level, msg string, args []any) {
 	var b strings.Builder
 	pairs := append(l.args[:len(l.args):len(l.args)], args...)
 	for i := 0; i+1 < len(pairs); i += 2 {
-		fmt.Fprintf(&b, ", %v %v", pairs[i], pairs[i+1])
+		value := pairs[i+1]
+		if format, ok := value.(hclog.Format); ok { // a format string and its arguments
+			value = fmt.Sprintf(fmt.Sprint(format[0]), format[1:]...)
+		}
+		fmt.Fprintf(&b, ", %v %v", pairs[i], value)
 	}
 	l.log(context.Background(), level, "raft: "+msg+b.String())
 }
