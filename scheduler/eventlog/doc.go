@@ -9,6 +9,10 @@
 // therefore logged twice, whether by two nodes or after a restart, and none falls between two leaders.
 // A node that is killed loses the records that it has not written yet.
 //
+// The end of a task's flapping (readiness.go) is not an event, so the node that leads at that time logs
+// it. Only a later event shows the others that there was such a node. Without one, the next leader
+// repeats the record rather than lose it.
+//
 // The follower is a subscriber of the store, so it cannot delay scheduling. It formats only the
 // records whose level is enabled.
 //

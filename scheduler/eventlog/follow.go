@@ -22,6 +22,10 @@ type follower struct {
 	cursor uint64                  // of the last event that it has handled
 	tasks  map[string]*trackedTask // the active tasks at that cursor, by ID
 
+	readyTasks      map[core.Key]int        // how many of those tasks are ready, by job
+	flapping        map[string]*trackedTask // those that are flapping, by ID
+	stableCheckedAt time.Time               // when endFlapping last checked them
+
 	// The last message of a task, and the result of reword. That takes longer than all the rest of a
 	// record, and the tasks of lost agents have the same message.
 	lastMessage, lastCause string
@@ -49,8 +53,12 @@ func Start(st *store.Store, log *slog.Logger) (stop func()) {
 // follow handles events until none is left, and ctx is done or the store has ended.
 func (f *follower) follow(ctx context.Context) {
 	for {
-		events, err := f.store.Follow(ctx, f.cursor)
+		events, err := f.awaitEvents(ctx)
 		switch {
+		case errors.Is(err, context.DeadlineExceeded):
+			if f.store.HasTerm() {
+				f.endFlapping(time.Now(), true)
+			}
 		case errors.Is(err, store.ErrTooOld):
 			f.skipToPresent()
 		case err != nil:
@@ -62,9 +70,35 @@ func (f *follower) follow(ctx context.Context) {
 	}
 }
 
+// awaitEvents returns the next events. While a task is flapping, it times out after stableCheckInterval.
+func (f *follower) awaitEvents(ctx context.Context) ([]store.AppliedEvent, error) {
+	if len(f.flapping) > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, stableCheckInterval)
+		defer cancel()
+	}
+	return f.store.Follow(ctx, f.cursor)
+}
+
 // loadState continues from the current state.
 func (f *follower) loadState() {
-	f.cursor = f.store.View(func(s *core.State) { f.tasks = trackTasks(s) })
+	var lastEventAt time.Time
+	f.cursor = f.store.View(func(s *core.State) {
+		f.tasks = trackTasks(s)
+		lastEventAt = s.Now
+	})
+	f.readyTasks = map[core.Key]int{}
+	f.flapping = map[string]*trackedTask{}
+	for id, tracked := range f.tasks {
+		tracked.readiness = knownReadiness(tracked.task)
+		if tracked.readiness.current == ready {
+			f.addReadyTasks(tracked.task.Job, 1)
+		}
+		if tracked.readiness.isFlapping() {
+			f.flapping[id] = tracked
+		}
+	}
+	f.endFlapping(lastEventAt, false)
 }
 
 // skipToPresent handles a gap in the events. If it comes from a snapshot or a restored backup, this
@@ -82,6 +116,7 @@ func (f *follower) skipToPresent() {
 // handle logs an event: first the request, and then its effects.
 func (f *follower) handle(e *store.AppliedEvent) {
 	f.cursor = e.Cursor
+	f.endFlapping(e.Event.At, e.Own)
 	if e.Own {
 		if request, ok := service.DescribeRequest(&e.Event); ok {
 			request.Log(f.log)

@@ -10,6 +10,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
+	"github.com/dewarhq/dewar/supervisor/machine"
 )
 
 // An executor restarts a process that fails, while its task stays RUNNING. That can happen every few
@@ -69,13 +70,22 @@ func (f *follower) handleHealth(e *store.AppliedEvent, r *core.Reported) {
 		record.status = service.StateCrashLoop
 	} else if wasInCrashLoop {
 		record.level = slog.LevelInfo
-		record.detail = "no longer in a crash loop, after " + failures
+		record.detail = describeAfterCrashLoop(r.Health) + ", after " + failures
 		f.emitTask(record, count)
 		return
 	}
 	cause := describeFailure(r.Health.LastFailure)
 	record.detail = cause + "; " + failures + " so far"
 	f.emitTask(record, slog.String("cause", cause), count)
+}
+
+// describeAfterCrashLoop describes a task whose summary no longer has a crash loop. It does not claim a
+// recovery, because a process that always crashes a little later than RecoveryUptime gets here in every run.
+func describeAfterCrashLoop(h *health.Summary) string {
+	if h.Ready {
+		return "has stayed up for " + machine.RecoveryUptime.String()
+	}
+	return withDetail("still not ready", reword(h.Reason))
 }
 
 func describeFailure(f health.Failure) string {

@@ -19,10 +19,11 @@ import (
 type trackedTask struct {
 	task *core.Task // as of the last event that listed it
 
-	// replaces is the ancestor of a replacement that has not run yet, and otherwise nil.
+	// replaces is the predecessor of a replacement that has not run yet, and otherwise nil.
 	replaces *core.Task
 
 	processes processFailures
+	readiness readinessHistory
 }
 
 // trackTasks returns the active tasks of a state, by ID.
@@ -49,8 +50,12 @@ func isReplacement(t, ancestor *core.Task) bool {
 
 // handleTasks tracks the tasks that an event has changed, and logs them if it is this node's.
 func (f *follower) handleTasks(e *store.AppliedEvent) {
+	ended := map[core.Slot]*core.Task{} // an event lists them before their replacements
 	for _, t := range e.Tasks {
-		tracked := f.track(t, e.Event.At)
+		tracked := f.track(t, ended[t.Slot()], e.Event.At)
+		if !t.Status.Active() {
+			ended[t.Slot()] = t
+		}
 		old := tracked.task
 		tracked.task = t
 		if e.Own {
@@ -63,22 +68,27 @@ func (f *follower) handleTasks(e *store.AppliedEvent) {
 	if r := e.Event.Reported; r != nil && r.Health != nil {
 		f.handleHealth(e, r)
 	}
-	for _, t := range e.Tasks { // only now, because their replacements are in the same event
-		if !t.Status.Active() {
+	for _, t := range e.Tasks {
+		f.handleReadiness(e, f.tasks[t.ID])
+		if !t.Status.Active() { // only now, because its replacement is in the same event
 			delete(f.tasks, t.ID)
 		}
 	}
 }
 
 // track returns the entry of a task. That of a new task, or of a lost one that has returned, has no
-// task yet.
-func (f *follower) track(t *core.Task, now time.Time) *trackedTask {
+// task yet. ended is the task of the same instance that the event has ended, or nil.
+func (f *follower) track(t, ended *core.Task, now time.Time) *trackedTask {
 	if tracked := f.tasks[t.ID]; tracked != nil {
 		return tracked
 	}
 	tracked := &trackedTask{processes: knownFailures(t, now)}
-	if ancestor := f.tasks[t.Ancestor]; ancestor != nil && t.Agent == "" {
+	switch ancestor := f.tasks[t.Ancestor]; {
+	case t.Agent != "": // it has returned
+	case ancestor != nil:
 		tracked.replaces = ancestor.task
+	default: // after a hold, the ancestor is a pending task that was killed before the old one exited
+		tracked.replaces = ended
 	}
 	f.tasks[t.ID] = tracked
 	return tracked
@@ -91,25 +101,33 @@ func (f *follower) logTask(e *store.AppliedEvent, old *core.Task, tracked *track
 	t := tracked.task
 	switch {
 	case old != nil && old.Status == t.Status: // its health has changed
-		f.logStatus(slog.LevelDebug, t)
+		f.logStatus(e, slog.LevelDebug, t)
 	case service.SeverityOf(t.Status) == service.SeverityFailing:
-		f.logStatus(slog.LevelWarn, t)
+		f.logStatus(e, slog.LevelWarn, t)
 	case t.Status == core.TaskKilled:
-		f.logStatus(slog.LevelInfo, t)
+		f.logStatus(e, slog.LevelInfo, t)
 	case hasReturned(e, old, t):
 		f.emitTask(taskRecord{level: slog.LevelInfo, task: t, detail: "reachable again"})
 	case t.Status == core.TaskRunning && tracked.replaces != nil:
 		f.logReplacement(t, tracked.replaces)
 	case t.Status == core.TaskFinished && hasReplacement(e, t): // a service has exited
-		f.logStatus(slog.LevelInfo, t)
+		f.logStatus(e, slog.LevelInfo, t)
 	default:
-		f.logStatus(slog.LevelDebug, t)
+		f.logStatus(e, slog.LevelDebug, t)
 	}
+}
+
+// reportAbout returns the event's status update if that is about t, and otherwise the zero value.
+func reportAbout(e *store.AppliedEvent, t *core.Task) core.Reported {
+	if r := e.Event.Reported; r != nil && r.Task == t.ID {
+		return *r
+	}
+	return core.Reported{}
 }
 
 // hasReturned reports whether an event is the first report of a task that was unreachable or lost.
 func hasReturned(e *store.AppliedEvent, old, t *core.Task) bool {
-	isReported := e.Event.Reported != nil && e.Event.Reported.Task == t.ID
+	isReported := reportAbout(e, t).Task != ""
 	return isReported && (old == nil || old.Status == core.TaskPartitioned)
 }
 
@@ -118,7 +136,7 @@ func hasReplacement(e *store.AppliedEvent, t *core.Task) bool {
 }
 
 // logStatus logs the status of a task with its cause.
-func (f *follower) logStatus(level slog.Level, t *core.Task) {
+func (f *follower) logStatus(e *store.AppliedEvent, level slog.Level, t *core.Task) {
 	if !f.log.Enabled(context.Background(), level) {
 		return
 	}
@@ -128,10 +146,12 @@ func (f *follower) logStatus(level slog.Level, t *core.Task) {
 		f.lastCause = reword(message)
 	}
 	cause := f.lastCause
-	// Alone, Mesos' "health check timed out" would seem to be about the task. A step without a reason
-	// is the scheduler's own conclusion.
-	if t.Status == core.TaskPartitioned && step.Reason != "" {
+	// Alone, Mesos' "health check timed out" and "unknown container" would seem to be about the task.
+	switch r := reportAbout(e, t); {
+	case r.Status == core.TaskPartitioned && step.Reason != "": // a step without a reason is the scheduler's own conclusion
 		cause = withDetail("the Mesos master cannot reach the agent", cause)
+	case r.Status == core.TaskFailed && r.HostFault && r.HostShutdown:
+		cause = withDetail("the agent restarted and found the task gone, as after a reboot", cause)
 	}
 	detail := cause
 	if t.Status == core.TaskThrottled {
@@ -145,6 +165,9 @@ func (f *follower) logReplacement(t, ancestor *core.Task) {
 	detail := "replaces the task on " + ancestor.Host
 	if ancestor.Host == "" {
 		detail = "replaces a task that was never placed"
+	}
+	if !t.Ready() && f.isService(t) {
+		detail += "; not ready yet"
 	}
 	f.emitTask(taskRecord{level: slog.LevelInfo, task: t, detail: detail}, slog.String("replaces", ancestor.ID), slog.String("previous_host", ancestor.Host))
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -55,6 +56,7 @@ type logRecord struct {
 	Instance                                        *int
 	Revision, Failures                              int
 	PreviousHost                                    string `json:"previous_host"`
+	ReadyTasks                                      int    `json:"ready_tasks"`
 }
 
 func (r *logReader) allRecords() (records []logRecord) {
@@ -93,6 +95,18 @@ func (r *logReader) expect(want ...string) []logRecord {
 	return records
 }
 
+// expectFields compares the fields of a record that are set in want.
+func (r *logReader) expectFields(got, want logRecord) {
+	r.Helper()
+	isUnset := func(path cmp.Path) bool {
+		field, isField := path.Last().(cmp.StructField)
+		return isField && reflect.ValueOf(want).Field(field.Index()).IsZero()
+	}
+	if diff := cmp.Diff(want, got, cmp.FilterPath(isUnset, cmp.Ignore())); diff != "" {
+		r.Errorf("fields of %q (-want +got):\n%s", got.Msg, diff)
+	}
+}
+
 func jsonLog(config cluster.Config) cluster.Config {
 	config.Flags = append(config.Flags, "--log-json")
 	return config
@@ -109,18 +123,19 @@ func TestLogOfLostAgent(t *testing.T) {
 		records := log.expect(
 			"WARN agent on "+host+": lost",
 			"WARN www/prod/web/0 LOST on "+host+": agent unreachable*",
-			"INFO www/prod/web/0 RUNNING on host*: replaces the task on "+host,
+			"INFO www/prod/web/0 RUNNING on host*: replaces the task on "+host+"; not ready yet",
+			"INFO www/prod/web/0 READY on host*: the job has 1 ready task",
 		)
 		replacement := f.Launches(web)[1]
-		if r := records[0]; r.Event != "agent" || r.Host != host || r.Status != "lost" || r.Agent == "" || r.Node != "node1" {
-			f.Errorf("the record of the agent is %+v", r)
+		log.expectFields(records[0], logRecord{Event: "agent", Host: host, Status: "lost", Node: "node1"})
+		if records[0].Agent == "" {
+			f.Errorf("got %+v, want an agent ID", records[0])
 		}
-		if r := records[1]; r.Job != web || *r.Instance != 0 || r.Task != old.ID || r.Host != host || r.Status != "LOST" || r.Cause == "" {
-			f.Errorf("the record of the lost task is %+v", r)
+		log.expectFields(records[1], logRecord{Job: web, Instance: new(0), Task: old.ID, Host: host, Status: "LOST"})
+		if records[1].Cause == "" {
+			f.Errorf("got %+v, want a cause", records[1])
 		}
-		if r := records[2]; r.Task != replacement.ID || r.Host != replacement.Host.Name || r.Replaces != old.ID || r.PreviousHost != host {
-			f.Errorf("the record of the replacement is %+v", r)
-		}
+		log.expectFields(records[2], logRecord{Task: replacement.ID, Host: replacement.Host.Name, Replaces: old.ID, PreviousHost: host})
 
 		time.Sleep(20 * time.Minute)
 		if lines := log.lines(); lines != nil {
@@ -149,6 +164,40 @@ func TestLogOfUnreachableTask(t *testing.T) {
 		log.expect(
 			"WARN agent on host1: lost",
 			"WARN www/prod/web/0 PARTITIONED on host1: the Mesos master cannot reach the agent: health check timed out",
+		)
+		f.Hosts[0].Recover()
+		time.Sleep(time.Minute)
+		log.expect("INFO agent on host1: returned", "INFO www/prod/web/0 RUNNING on host1: reachable again", readyRecord)
+	})
+}
+
+func TestLogOfAgentLostDuringStop(t *testing.T) {
+	run(t, jsonLog(cluster.Config{Hosts: 1}), func(f fixture) {
+		f.create("web", serviceOf(1, "cmdline: serve"))
+		f.Hosts[0].Partition()
+		f.Dewar("job", "stop", web)
+		log := f.newLogReader()
+		time.Sleep(2 * time.Minute)
+		log.expect(
+			"WARN agent on host1: lost",
+			"WARN www/prod/web/0 LOST on host1: the Mesos master cannot reach the agent: health check timed out",
+		)
+	})
+}
+
+// The host is back before the master misses its agent.
+func TestLogOfQuickReboot(t *testing.T) {
+	run(t, jsonLog(cluster.Config{Hosts: 1}), func(f fixture) {
+		f.create("web", serviceOf(1, "cmdline: serve"))
+		log := f.newLogReader()
+		f.Hosts[0].Crash()
+		time.Sleep(20 * time.Second)
+		f.Hosts[0].Recover()
+		time.Sleep(time.Minute)
+		log.expect(
+			"WARN www/prod/web/0 FAILED on host1: the agent restarted and found the task gone, as after a reboot: *unknown container",
+			"INFO www/prod/web/0 RUNNING on host1: replaces the task on host1; not ready yet",
+			readyRecord,
 		)
 	})
 }
@@ -193,13 +242,14 @@ func TestLogOfReplacementAfterRestart(t *testing.T) {
 		f.Tasks(web)[0].Exit(3)
 		log.expect(
 			"INFO www/prod/web/0 FINISHED on host1*",
-			"INFO www/prod/web/0 RUNNING on host1: replaces the task on host1",
+			"INFO www/prod/web/0 RUNNING on host1: replaces the task on host1; not ready yet",
+			readyRecord,
 			"WARN www/prod/web/0 FAILED on host1: app exited with status 3*",
 			"WARN www/prod/web/0 THROTTLED: crash loop: 2 consecutive early failures; retrying in *s",
 		)
 		f.restartNode()
 		time.Sleep(time.Minute)
-		log.expect("INFO www/prod/web/0 RUNNING on host1: replaces the task on host1")
+		log.expect("INFO www/prod/web/0 RUNNING on host1: replaces the task on host1; not ready yet", readyRecord)
 	})
 }
 
@@ -215,10 +265,12 @@ func TestLogOfRestore(t *testing.T) {
 		must(f.Client.Restore(f.Context(), &backup, int64(backup.Len())))
 		time.Sleep(time.Minute)
 		f.Tasks(web)[0].Exit(3)
+		time.Sleep(10 * time.Second)
 		log.expect(
 			"INFO request by tester for the cluster: restore a backup",
 			"WARN www/prod/web/0 FAILED on host1: *",
-			"INFO www/prod/web/0 RUNNING on host1: replaces the task on host1",
+			"INFO www/prod/web/0 RUNNING on host1: replaces the task on host1; not ready yet",
+			readyRecord,
 		)
 		if f.countLogLines("dropped") > 0 {
 			f.Error("the log reports dropped records")
@@ -237,17 +289,23 @@ func TestLogOfFailedUpdate(t *testing.T) {
 			"INFO request by * for www/prod/web: update all instances: see https://xxxxx@ci/7?key=xxxxx; WARN forged",
 			"INFO update www/prod/web to revision 2: ROLLING_FORWARD",
 			"INFO www/prod/web/0 KILLED on host1: updated to revision 2",
-			"INFO www/prod/web/0 RUNNING on host1: replaces the task on host1",
+			"INFO www/prod/web/0 RUNNING on host1: replaces the task on host1; not ready yet",
 			"WARN update www/prod/web to revision 2: ROLLING_BACK: 1 instance failed; instance 0: not ready within 10m (start_timeout): check web/readiness is failing*",
 			"INFO www/prod/web/0 KILLED on host1: updated to revision 1",
 			"INFO www/prod/web/0 RUNNING on host1: replaces the task on host1",
+			readyRecord,
 			"WARN update www/prod/web to revision 2: ROLLED_BACK",
 		)
-		if r := records[0]; r.Event != "request" || r.Job != web || r.By == "" || r.Operation != "update all instances" || !strings.HasPrefix(r.Reason, "see ") {
-			f.Errorf("the record of the request is %+v", r)
+		log.expectFields(records[0], logRecord{Event: "request", Job: web, Operation: "update all instances"})
+		if records[0].By == "" {
+			f.Errorf("got %+v, want the name of a user", records[0])
 		}
-		if r := records[4]; r.Event != "update" || r.Job != web || r.Revision != 2 || r.Status != "ROLLING_BACK" || !strings.Contains(r.Cause, "start_timeout") {
-			f.Errorf("the record of the failure is %+v", r)
+		if got, want := records[0].Reason, "see "; !strings.HasPrefix(got, want) {
+			f.Errorf("got the reason %q, want it to begin with %q", got, want)
+		}
+		log.expectFields(records[4], logRecord{Event: "update", Job: web, Revision: 2, Status: "ROLLING_BACK"})
+		if got, want := records[4].Cause, "start_timeout"; !strings.Contains(got, want) {
+			f.Errorf("got the cause %q, want it to contain %q", got, want)
 		}
 		if all := fmt.Sprint(records); strings.Contains(all, "hunter2") {
 			f.Errorf("the log has a secret: %s", all)
@@ -272,16 +330,51 @@ func TestLogOfCrashLoopInsideTask(t *testing.T) {
 		crashFor(5 * time.Minute)
 		log.expect(
 			"WARN www/prod/web/0 RUNNING on host1: app exited with status 1*; 1 process failure so far",
+			"WARN www/prod/web/0 NOT_READY on host1: app *; the job has 0 ready tasks",
 			"WARN www/prod/web/0 CRASH_LOOP on host1: app exited with status 1*; 3 process failures so far",
 		)
 		f.restartNode()
 		crashFor(10 * time.Minute)
 		log.expect("WARN www/prod/web/0 CRASH_LOOP on host1: app exited with status 1*; * process failures so far")
 		time.Sleep(10 * time.Minute)
-		end := log.expect("INFO www/prod/web/0 RUNNING on host1: no longer in a crash loop, after * process failures")[0]
-		if want := task.Health().Failures; end.Event != "process" || end.Failures != want {
-			f.Errorf("the last record is %+v, want %d failures", end, want)
-		}
+		end := log.expect("INFO www/prod/web/0 RUNNING on host1: has stayed up for 5s, after * process failures", readyRecord)[0]
+		log.expectFields(end, logRecord{Event: "process", Failures: task.Health().Failures})
+	})
+}
+
+// Each run lasts long enough to count as up.
+func TestLogOfSlowCrashLoop(t *testing.T) {
+	run(t, jsonLog(cluster.Config{Hosts: 1}), func(f fixture) {
+		f.create("web", serviceOf(1, "restart: always, cmdline: exit=9s"))
+		f.Until("the task is logged as flapping", func() bool { return f.countLogLines("FLAPPING") > 0 })
+		log := f.newLogReader()
+		task := f.Tasks(web)[0]
+		failures := task.Health().Failures
+		f.Until("another failure", func() bool { return task.Health().Failures > failures })
+		log.expect(
+			"INFO www/prod/web/0 RUNNING on host1: has stayed up for 5s, after * process failures",
+			"WARN www/prod/web/0 CRASH_LOOP on host1: app exited with status 1*",
+		)
+	})
+}
+
+func TestLogOfReplacementAfterHold(t *testing.T) {
+	run(t, jsonLog(cluster.Config{Hosts: 1}), func(f fixture) {
+		f.create("web", serviceOf(1, "cmdline: serve"))
+		old := f.Tasks(web)[0]
+		f.Dewar("job", "update", f.JobFile("web", serviceOf(1, "cmdline: serve new")+", constraints: {host: host2}"))
+		time.Sleep(time.Minute)
+		log := f.newLogReader()
+		f.AddHost()
+		f.awaitUpdate(web)
+		records := log.expect(
+			"INFO www/prod/web/0 KILLED: updated to revision 2",
+			"INFO www/prod/web/0 KILLED on host1: updated to revision 2",
+			"INFO www/prod/web/0 RUNNING on host2: replaces the task on host1; not ready yet",
+			"INFO www/prod/web/0 READY on host2: the job has 1 ready task",
+			"INFO update www/prod/web to revision 2: ROLLED_FORWARD",
+		)
+		log.expectFields(records[2], logRecord{Revision: 2, Replaces: old.ID, PreviousHost: "host1"})
 	})
 }
 
@@ -290,9 +383,11 @@ func TestLogOfFailureWithoutMessage(t *testing.T) {
 		f.create("web", serviceOf(1, "cmdline: serve"))
 		log := f.newLogReader()
 		f.Tasks(web)[0].LoseShim()
+		time.Sleep(10 * time.Second)
 		log.expect(
 			"WARN www/prod/web/0 FAILED on host1: REASON_EXECUTOR_TERMINATED",
-			"INFO www/prod/web/0 RUNNING on host1: replaces the task on host1",
+			"INFO www/prod/web/0 RUNNING on host1: replaces the task on host1; not ready yet",
+			readyRecord,
 		)
 	})
 }
@@ -310,7 +405,8 @@ func TestLogOfDrain(t *testing.T) {
 			"INFO host "+host+": draining",
 			"INFO www/prod/web/0 KILLED on "+host+": drained: *",
 			"INFO host "+host+": drained: new kernel",
-			"INFO www/prod/web/0 RUNNING on host*: replaces the task on "+host,
+			"INFO www/prod/web/0 RUNNING on host*: replaces the task on "+host+"; not ready yet",
+			"INFO www/prod/web/0 READY on host*: the job has 1 ready task",
 			"INFO request by * for host "+host+": activate",
 			"INFO host "+host+": active",
 		)
@@ -406,7 +502,8 @@ func TestLogOfAgentLostWithoutLeader(t *testing.T) {
 		log.expect(
 			"WARN agent on "+host.Name+": lost",
 			"WARN www/prod/web/0 LOST on "+host.Name+": *",
-			"INFO www/prod/web/0 RUNNING on host*: replaces the task on "+host.Name,
+			"INFO www/prod/web/0 RUNNING on host*: replaces the task on "+host.Name+"; not ready yet",
+			"INFO www/prod/web/0 READY on host*: the job has 1 ready task",
 		)
 	})
 }

@@ -133,17 +133,17 @@ func (s *scenario) copy() (*scenario, error) {
 	return c, errors.Join(err, c.run(func(*core.State) bool { return !c.now.Before(end) }))
 }
 
-// checkLog verifies that a log has each agent, each lost task and each replacement, and nothing else.
+// checkLog verifies that a log has each agent, each lost task, each replacement and its readiness, and nothing else.
 func checkLog(path string, agents, tasks int) error {
 	log, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	for text, want := range map[string]int{": lost (agent ": agents, " LOST on ": tasks, " RUNNING on ": tasks, "\n": agents + 2*tasks} {
+	for text, want := range map[string]int{": lost (agent ": agents, " LOST on ": tasks, " RUNNING on ": tasks, " READY on ": tasks, "\n": agents + 3*tasks} {
 		if got := bytes.Count(log, []byte(text)); got != want {
 			return fmt.Errorf("the log has %q %d times, want %d", text, got, want)
 		}
 	}
-	fmt.Printf("  %d records, %d kB\n", agents+2*tasks, len(log)>>10)
+	fmt.Printf("  %d records, %d kB\n", agents+3*tasks, len(log)>>10)
 	return nil
 }

@@ -1,0 +1,221 @@
+package eventlog
+
+import (
+	"cmp"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/scheduler/store"
+	"github.com/dewarhq/dewar/view/format"
+)
+
+// The task of a service can stop serving while it stays RUNNING, so the log has each change of its
+// readiness, from the first time that it is ready.
+//
+// Readiness can change every second for days, but a plain rate limit could drop the beginning of a
+// long outage. Instead, a task that keeps losing readiness is logged once as flapping. The next record
+// follows when it is stable, which means that its readiness has not changed for stableTime.
+//
+// Invariant: the last such record of a RUNNING task has its current readiness, or says that it is flapping.
+
+const (
+	// flappingLosses is the number of losses, without a stable period between them, from which a task is flapping.
+	flappingLosses = 4
+
+	stableTime = 2 * time.Minute
+
+	// stableCheckInterval is how often flapping tasks are checked for being stable.
+	stableCheckInterval = time.Second
+
+	statusReady    core.Status = "READY"
+	statusFlapping core.Status = "FLAPPING"
+)
+
+// readiness is how well a task serves. A change to a lower value is a loss.
+type readiness int
+
+const (
+	notApplicable readiness = iota // not RUNNING, or still on its way to being ready for the first time
+	notReady
+	degraded // not ready, but listed in service discovery
+	ready
+)
+
+// readinessAfter returns the readiness of a task with these steps, which do not show whether it is degraded.
+func readinessAfter(steps []core.Step) readiness {
+	last := steps[len(steps)-1]
+	switch {
+	case last.Status != core.TaskRunning, service.IsStarting(steps):
+		return notApplicable
+	case last.Unready:
+		return notReady
+	}
+	return ready
+}
+
+func readinessOf(t *core.Task) readiness {
+	r := readinessAfter(t.Events)
+	if r == notReady && t.Listed() {
+		return degraded
+	}
+	return r
+}
+
+// readinessHistory is what is known of the readiness of a task.
+type readinessHistory struct {
+	current readiness
+	since   time.Time // of the last change
+	losses  int       // since the task was last stable
+}
+
+// knownReadiness returns the history of a task that the follower has not tracked so far.
+func knownReadiness(t *core.Task) (h readinessHistory) {
+	for i, step := range t.Events {
+		h.change(step.At, readinessAfter(t.Events[:i+1]))
+	}
+	h.current = readinessOf(t)
+	return h
+}
+
+func (h *readinessHistory) change(now time.Time, next readiness) {
+	if h.isStable(now) {
+		h.losses = 0
+	}
+	if next == notApplicable {
+		h.losses = 0
+	} else if next < h.current {
+		h.losses++
+	}
+	h.current = next
+	h.since = now
+}
+
+func (h *readinessHistory) isStable(now time.Time) bool { return now.Sub(h.since) >= stableTime }
+
+func (h *readinessHistory) isFlapping() bool { return h.losses >= flappingLosses }
+
+// handleReadiness tracks the readiness of a task that an event lists, and logs a change if the event
+// is this node's.
+func (f *follower) handleReadiness(e *store.AppliedEvent, tracked *trackedTask) {
+	t := tracked.task
+	history := &tracked.readiness
+	next := readinessOf(t)
+	if next == history.current {
+		return
+	}
+	if next == ready {
+		f.addReadyTasks(t.Job, 1)
+	} else if history.current == ready {
+		f.addReadyTasks(t.Job, -1)
+	}
+	wasFlapping := history.isFlapping()
+	history.change(e.Event.At, next)
+	if history.isFlapping() {
+		f.flapping[t.ID] = tracked
+	} else {
+		delete(f.flapping, t.ID)
+	}
+
+	switch {
+	case !e.Own, next == notApplicable:
+	case !history.isFlapping():
+		f.logReadiness(tracked, reportAbout(e, t), "")
+	case !wasFlapping:
+		f.logReadiness(tracked, reportAbout(e, t), "further changes are omitted until its readiness is stable for "+format.Duration(stableTime))
+	}
+}
+
+func (f *follower) addReadyTasks(job core.Key, delta int) {
+	f.readyTasks[job] += delta
+	if f.readyTasks[job] == 0 {
+		delete(f.readyTasks, job)
+	}
+}
+
+// endFlapping ends the flapping of the tasks that are stable at now, and logs that if this node is
+// the leader at that time.
+func (f *follower) endFlapping(now time.Time, isLeader bool) {
+	if len(f.flapping) == 0 || now.Sub(f.stableCheckedAt).Abs() < stableCheckInterval {
+		return
+	}
+	f.stableCheckedAt = now
+	for id, tracked := range f.flapping {
+		if !tracked.readiness.isStable(now) {
+			continue
+		}
+		tracked.readiness.losses = 0
+		delete(f.flapping, id)
+		if isLeader {
+			f.logReadiness(tracked, core.Reported{}, "unchanged since "+tracked.readiness.since.Local().Format(time.DateTime))
+		}
+	}
+}
+
+// logReadiness logs the readiness of a task if it belongs to a service. report is what has changed it.
+// Both report and note may be zero.
+func (f *follower) logReadiness(tracked *trackedTask, report core.Reported, note string) {
+	t := tracked.task
+	if !f.isService(t) {
+		return
+	}
+	record := taskRecord{level: readinessLevel(t), task: t, event: "readiness"}
+	switch {
+	case tracked.readiness.isFlapping():
+		record.status = statusFlapping
+	case tracked.readiness.current == ready:
+		record.status = statusReady
+	case tracked.readiness.current == degraded:
+		record.status = service.StateDegraded
+	default:
+		record.status = service.StateNotReady
+	}
+	cause := reword(unreadyCause(t, report))
+	count := f.readyTasks[t.Job]
+	parts := []string{cause, "the job has " + text.Count(count, "ready task"), note}
+	record.detail = strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "; ")
+	f.emitTask(record, slog.String("cause", cause), slog.Int("ready_tasks", count))
+}
+
+// isService reports whether a task belongs to a service. The state may be ahead of the event, so it
+// returns false if the task's revision has been removed since.
+func (f *follower) isService(t *core.Task) bool {
+	var config *core.Config
+	f.store.View(func(s *core.State) {
+		if job := s.Jobs[t.Job]; job != nil {
+			config = job.Configs[t.Revision]
+		}
+	})
+	return config != nil && config.Job.Service
+}
+
+// readinessLevel warns only if a check or a process has failed. A healthy task can lose readiness too,
+// as between a migration and the worker that follows it.
+func readinessLevel(t *core.Task) slog.Level {
+	switch {
+	case t.Ready():
+		return slog.LevelInfo
+	case t.Health == nil, t.ChecksFail, t.Health.HasCause(health.CauseLastFailure):
+		return slog.LevelWarn
+	}
+	return slog.LevelInfo
+}
+
+// unreadyCause returns why a task is not ready, or "". After a failed liveness check, the summary says
+// only that the process is being stopped, and the report has the result of the probe.
+func unreadyCause(t *core.Task, report core.Reported) string {
+	switch {
+	case t.Ready():
+		return ""
+	case t.Health == nil:
+		return report.Message
+	case t.ChecksFail:
+		return cmp.Or(report.Message, t.Health.Reason)
+	}
+	return t.Health.Reason
+}
