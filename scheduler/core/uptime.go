@@ -72,7 +72,7 @@ func appendEdges(edges []edge, t *Task, from, to time.Time) []edge {
 		}
 		kind := taskDown
 		switch {
-		case step.Status == TaskPartitioned, n+1 == t.historyGap():
+		case step.Status == TaskPartitioned, n+1 == t.HistoryGap():
 			kind = taskUnobserved
 		case step.Status == TaskRunning && !step.Unready:
 			kind = taskUp
@@ -99,8 +99,8 @@ func sumAvailability(edges []edge) (up, down time.Duration) {
 	return up, down
 }
 
-// historyGap returns the index of the step before which appendStep may have deleted steps, or -1.
-func (t *Task) historyGap() int {
+// HistoryGap returns the index of the step before which appendStep may have deleted steps, or -1.
+func (t *Task) HistoryGap() int {
 	if len(t.Events) < maxSteps-1 {
 		return -1
 	}
@@ -121,7 +121,7 @@ func HistoryWindow(tasks []*Task, window time.Duration, now time.Time) time.Dura
 			ended++
 			oldestEnd = max(oldestEnd, now.Sub(t.Since()))
 		}
-		if gap := t.historyGap(); gap >= 0 {
+		if gap := t.HistoryGap(); gap >= 0 {
 			window = min(window, max(minHistoryAge, now.Sub(t.Events[gap].At)))
 		}
 	}

@@ -12,7 +12,13 @@ import (
 	"github.com/dewarhq/dewar/view/format"
 )
 
-const maxTimelineRows = 10
+const (
+	maxTimelineRows = 10
+
+	// These describe the time for which a task may have lost steps; see core.Task.HistoryGap.
+	gapState = "UNKNOWN"
+	gapNote  = "changes omitted, if any: only the first and the latest are kept"
+)
 
 // phase is a color of the timeline, and the states that have it.
 type phase struct {
@@ -27,6 +33,7 @@ var phases = []phase{
 	{"RUNNING", []core.Status{core.TaskRunning}},
 	{"NOT_READY", []core.Status{service.StateNotReady, core.TaskKilling, core.TaskPartitioned}},
 	{"FAILED", []core.Status{core.TaskFailed, core.TaskLost}},
+	{gapState, nil},
 }
 
 // describeHistory sets the timeline and the tables of the past. tasks are sorted newest first.
@@ -69,22 +76,24 @@ func taskTimeline(tasks []*core.Task, now time.Time) web.Timeline {
 	return timeline
 }
 
-// taskBars returns a bar for each step of a task. Its title has the exact state.
+// taskBars returns a bar for each step of a task, with the exact state in its title, and one for a gap.
 func taskBars(t *core.Task, now time.Time) (bars []web.Bar) {
+	if gap := t.HistoryGap(); gap >= 0 {
+		bars = append(bars, web.Bar{State: gapState, Title: gapNote, To: taskURL(t), From: t.Events[gap-1].At, Until: t.Events[gap].At})
+	}
 	for i, s := range t.Events {
-		state := stepState(s)
-		if state == service.StateNotReady && isSuccessfulStart(t.Events, i) {
-			state = core.TaskStarting
-		}
+		state := barState(t.Events, i)
 		n := slices.IndexFunc(phases, func(p phase) bool { return slices.Contains(p.states, state) })
 		if n < 0 {
 			continue
 		}
 		title := strings.ToLower(strings.ReplaceAll(string(stepState(s)), "_", " ")) + " " + formatTime(s.At)
 		bar := web.Bar{State: phases[n].name, Title: title, To: taskURL(t), From: s.At, Until: s.At}
-		if i+1 < len(t.Events) {
+		switch {
+		case i+1 == t.HistoryGap(): // its end is unknown
+		case i+1 < len(t.Events):
 			bar.Until = t.Events[i+1].At
-		} else if s.Status.Active() {
+		case s.Status.Active():
 			bar.Until = now
 		}
 		bars = append(bars, bar)
@@ -92,13 +101,21 @@ func taskBars(t *core.Task, now time.Time) (bars []web.Bar) {
 	return bars
 }
 
-// isSuccessfulStart reports whether step i is the last before a task was first ready, or finished.
-func isSuccessfulStart(steps []core.Step, i int) bool {
-	if i+1 == len(steps) || !service.IsStarting(steps[:i+1]) {
-		return false
+// barState returns the state that gives step i its color. A start looks healthy only once it has succeeded.
+func barState(steps []core.Step, i int) core.Status {
+	state := stepState(steps[i])
+	switch state {
+	case core.TaskAssigned, core.TaskStarting, service.StateNotReady:
+		if service.IsStarting(steps[:i+1]) && slices.ContainsFunc(steps, isReadyOrFinished) {
+			return core.TaskStarting
+		}
+		return service.StateNotReady
 	}
-	next := stepState(steps[i+1])
-	return next == core.TaskRunning || next == core.TaskFinished
+	return state
+}
+
+func isReadyOrFinished(s core.Step) bool {
+	return stepState(s) == core.TaskRunning || s.Status == core.TaskFinished
 }
 
 // stepsTable lists the status changes of the page's task, newest first. The steps of its start are one row.
@@ -106,6 +123,9 @@ func (p *instancePage) stepsTable() web.Table {
 	steps := p.Task.Events
 	table := web.Table{Head: []string{"TIME", "STATE", "REASON", ""}}
 	for i, s := range slices.Backward(steps) {
+		if i+1 == p.Task.HistoryGap() {
+			table.Rows = append(table.Rows, web.Cells("…", gapState, "", gapNote))
+		}
 		starting := s.Status != core.TaskThrottled && service.IsStarting(steps[:i+1])
 		if starting && i+1 < len(steps) && (steps[i+1].Status == core.TaskRunning || service.IsStarting(steps[:i+2])) {
 			continue
