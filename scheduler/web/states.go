@@ -10,13 +10,29 @@ import (
 
 // severityClass returns the CSS class of a box that reports something of a severity.
 func severityClass(s service.Severity) string {
-	return [...]string{service.SeverityWaiting: "warning", service.SeverityFailing: "broken"}[s]
+	switch s {
+	case service.SeverityWaiting:
+		return "warning"
+	case service.SeverityFailing:
+		return "broken"
+	}
+	return ""
 }
 
 // cronRunState returns the state that pages show for a cron run, which has a result once it has ended.
 func cronRunState(status string, result core.Status) string {
-	states := map[string]string{core.RunWaits: "QUEUED", core.RunBegins: "STARTED", core.RunEnded: "FINISHED"}
-	return cmp.Or(string(result), states[status], strings.ToUpper(status))
+	if result != "" {
+		return string(result)
+	}
+	switch status {
+	case core.RunWaits:
+		return "QUEUED"
+	case core.RunBegins:
+		return "STARTED"
+	case core.RunEnded:
+		return string(core.TaskFinished)
+	}
+	return strings.ToUpper(status)
 }
 
 // enumWords converts an enum value to words: REASON_AGENT_REMOVED becomes "agent removed".
