@@ -3,9 +3,7 @@ package web
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -79,11 +77,8 @@ func (p *instancePage) newExplainer(t *core.Task, overview taskview.Overview, sh
 // instance, unless the instance is part of an incident that involves the restart budget.
 func flattenWhy(why v1.Why) []string {
 	var aboutInstance, aboutJob []string
-	for _, e := range jobs.Explain(&why) {
-		sentences := []string{e.Cause}
-		for _, line := range e.Lines {
-			sentences = append(sentences, spellVeto(line))
-		}
+	for _, e := range jobs.ExplainWith(&why, spellVeto) {
+		sentences := append([]string{e.Cause}, e.Lines...)
 		if e.Subject == "job "+why.Job {
 			aboutJob = append(aboutJob, sentences...)
 		} else {
@@ -97,18 +92,8 @@ func flattenWhy(why v1.Why) []string {
 	return append(aboutInstance, aboutJob...)
 }
 
-// vetoRow matches a row of the table of reasons why no agent fits, which is aligned for a terminal.
-var vetoRow = regexp.MustCompile(`^ +(\d+)  (.*)`)
-
-// spellVeto turns such a row into a sentence, and returns any other line as it is.
-func spellVeto(line string) string {
-	match := vetoRow.FindStringSubmatch(line)
-	if match == nil {
-		return line
-	}
-	agents, _ := strconv.Atoi(match[1]) // it has only digits
-	return text.Count(agents, "agent") + ": " + match[2]
-}
+// spellVeto returns a reason why agents do not fit as a sentence.
+func spellVeto(v v1.Veto) string { return text.Count(v.Agents, "agent") + ": " + v.Reason }
 
 // orderCauses returns the sentences about an instance that has a task, the cause first.
 func (p *instancePage) orderCauses(instance *v1.WhyInstance, e taskExplainer) []string {

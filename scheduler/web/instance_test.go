@@ -223,6 +223,7 @@ func TestBannerFollowsHang(t *testing.T) {
 	}
 }
 
+// The note is that of an observer of 0.12.
 func TestBannerSaysWhyProcessIsStopped(t *testing.T) {
 	f := newShopFixture(t, service.Loop{})
 	f.start(shopKey, 0, "a1")

@@ -45,7 +45,13 @@ func Why(w *v1.Why) string {
 
 // Explain returns the paragraphs of Why, without the findings of hosts. A restart budget in use comes
 // first, unless the status is stale.
-func Explain(w *v1.Why) (all []Explanation) {
+func Explain(w *v1.Why) []Explanation {
+	return ExplainWith(w, func(v v1.Veto) string { return fmt.Sprintf("%6d  %s", v.Agents, v.Reason) })
+}
+
+// ExplainWith is like Explain, but formats each reason why agents do not fit with formatVeto, instead of
+// as a row of a table.
+func ExplainWith(w *v1.Why, formatVeto func(v1.Veto) string) (all []Explanation) {
 	add := func(cause string, lines ...string) {
 		all = append(all, Explanation{Subject: "job " + w.Job, Cause: cause, Lines: lines})
 	}
@@ -88,7 +94,7 @@ func Explain(w *v1.Why) (all []Explanation) {
 	if f := w.RestartFailure; f != nil {
 		add("the last restart failed: " + RestartFailure(f))
 	}
-	all = append(all, explainInstances(w)...)
+	all = append(all, explainInstances(w, formatVeto)...)
 	if slices.ContainsFunc(w.Instances, shouldBeReady) && w.Health != nil {
 		add(HealthSummary(w.Health, w.Size), progress...)
 	}
@@ -109,11 +115,11 @@ func shouldBeReady(i v1.WhyInstance) bool {
 }
 
 // explainInstances explains the listed instances in groups with the same causes.
-func explainInstances(w *v1.Why) (all []Explanation) {
+func explainInstances(w *v1.Why, formatVeto func(v1.Veto) string) (all []Explanation) {
 	var groups instanceGroups
 	exact := map[int]string{}
 	for _, i := range w.Instances {
-		exact[i.Instance] = formatCauses(&i)
+		exact[i.Instance] = formatCauses(&i, formatVeto)
 		groups.add(sandboxPath.ReplaceAllLiteralString(exact[i.Instance], "SANDBOX"), i.Instance)
 	}
 	shown := min(maxWhyCauses, len(groups.causes))
@@ -139,16 +145,16 @@ func explainInstances(w *v1.Why) (all []Explanation) {
 
 // formatCauses returns the causes for one instance, one per line. What keeps a pending task
 // from being placed comes before its history.
-func formatCauses(i *v1.WhyInstance) string {
+func formatCauses(i *v1.WhyInstance, formatVeto func(v1.Veto) string) string {
 	lines := i.Causes
 	switch v := i.Vetoes; {
 	case i.Unplaceable != "":
 		lines = slices.Concat(formatUnplaceable(i), lines)
 	case v == nil:
 	case v.Agents > 0 && v.Fit == 0 && !i.CrashLoop && !v.PreemptionSuspended:
-		lines = slices.Concat(formatVetoes(v), lines)
+		lines = slices.Concat(formatVetoes(v, formatVeto), lines)
 	default:
-		lines = slices.Concat(lines, formatVetoes(v))
+		lines = slices.Concat(lines, formatVetoes(v, formatVeto))
 	}
 	var b strings.Builder
 	for n, line := range lines {
@@ -173,7 +179,7 @@ func formatNearest(n *v1.Nearest) string {
 	return fmt.Sprintf("the closest fit is %s: %s", n.Host, strings.Join(n.Lacks, ", "))
 }
 
-func formatVetoes(v *v1.Vetoes) []string {
+func formatVetoes(v *v1.Vetoes, formatVeto func(v1.Veto) string) []string {
 	if v.Agents == 0 {
 		return []string{"no agent has made an offer in the last 10 minutes"}
 	}
@@ -182,7 +188,7 @@ func formatVetoes(v *v1.Vetoes) []string {
 		lines[0] = fmt.Sprintf("about to be placed: the task now fits on %d of %s", v.Fit, text.Count(v.Agents, "agent"))
 	}
 	for _, r := range v.Reasons {
-		lines = append(lines, fmt.Sprintf("%6d  %s", r.Agents, r.Reason))
+		lines = append(lines, formatVeto(r))
 	}
 	if n := v.Nearest; n != nil {
 		lines = append(lines, formatNearest(n))

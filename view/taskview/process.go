@@ -67,6 +67,8 @@ func ProcessNote(p machine.ProcessState, now machine.Instant) string {
 	return strings.Join(parts, "; ")
 }
 
+// liveNote describes a live run. Schedulers of any release parse the part about a stop or kill in
+// ProcessOverview.Note (stopNote in scheduler/web), so its wording must not change.
 func liveNote(p machine.ProcessState, r *machine.Run) string {
 	var parts []string
 	if r.Ready.Wall != 0 {
