@@ -24,7 +24,7 @@ type handler struct {
 	// write receives each line with its newline. It is called concurrently, and must not retain line.
 	write func(line []byte, isError bool)
 
-	attrs []slog.Attr // those of WithAttrs, sanitized
+	attrs []slog.Attr // the sanitized attributes of WithAttrs
 	group string      // the names of WithGroup, each followed by a dot
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
-	"github.com/dewarhq/dewar/view/format"
+	"github.com/dewarhq/dewar/task"
 )
 
 // The task of a service can stop serving while it stays RUNNING, so the log has each change of its
@@ -127,7 +127,7 @@ func (f *follower) handleReadiness(e *store.AppliedEvent, tracked *trackedTask) 
 	case !history.isFlapping():
 		f.logReadiness(tracked, reportAbout(e, t), "")
 	case !wasFlapping:
-		f.logReadiness(tracked, reportAbout(e, t), "further changes are omitted until its readiness is stable for "+format.Duration(stableTime))
+		f.logReadiness(tracked, reportAbout(e, t), "further changes are omitted until its readiness is stable for "+task.Duration(stableTime).String())
 	}
 }
 

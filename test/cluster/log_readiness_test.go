@@ -13,7 +13,7 @@ import (
 const (
 	readyRecord    = "INFO www/prod/web/0 READY on host1: the job has 1 ready task"
 	notReadyRecord = "WARN www/prod/web/0 NOT_READY on host1: check web/readiness is failing: *; the job has 0 ready tasks"
-	flappingRecord = "WARN www/prod/web/0 FLAPPING on host1: check web/readiness is failing: *; further changes are omitted until its readiness is stable for 2m*"
+	flappingRecord = "WARN www/prod/web/0 FLAPPING on host1: check web/readiness is failing: *; further changes are omitted until its readiness is stable for 2m"
 )
 
 // setUnready is Task.SetUnready, and leaves the scheduler the time to learn of it.
