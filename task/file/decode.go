@@ -102,6 +102,11 @@ func (d *decoder) markFailed() {
 	}
 }
 
+// failField records an error in a field of n, which is the node at the current path.
+func (d *decoder) failField(n *node, name, format string, args ...any) {
+	d.descend(name, func() { d.fail(n.positionOf(task.Path{name}), format, args...) })
+}
+
 // descend calls decode with step appended to the current path, unless decoding has stopped.
 func (d *decoder) descend(step any, decode func()) {
 	if d.stopped() {

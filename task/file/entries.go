@@ -164,23 +164,17 @@ func (j *job) normalize(d *decoder, n *node) {
 		j.Task.KeepLogs = nil
 	}
 	if j.check != nil && j.Task.Check != nil {
-		d.descend("health_check_config", func() {
-			d.fail(n.positionOf(d.path[2:]), "health_check_config and the task's check are mutually exclusive")
-		})
+		d.failField(n, "health_check_config", "health_check_config and the task's check are mutually exclusive")
 	} else if j.check != nil {
 		j.Task.Check = j.check
 	}
 	if j.lifecycle != nil && j.Task.Lifecycle != nil {
-		d.descend("lifecycle", func() {
-			d.fail(n.positionOf(d.path[2:]), "lifecycle is set on both the job and its task: remove one")
-		})
+		d.failField(n, "lifecycle", "lifecycle is set on both the job and its task: remove one")
 	} else if j.lifecycle != nil {
 		j.Task.Lifecycle = j.lifecycle
 	}
 	if j.announce != nil && j.Task.Announce != nil {
-		d.descend("announce", func() {
-			d.fail(n.positionOf(d.path[2:]), "announce is set on both the job and its task: remove one")
-		})
+		d.failField(n, "announce", "announce is set on both the job and its task: remove one")
 	} else if j.announce != nil {
 		j.Task.Announce = j.announce
 	}

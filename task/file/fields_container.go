@@ -92,9 +92,7 @@ var volumeMode = converted(checkedChoice("RO", "RW"), func(mode string) bool { r
 func (j *job) applyContainer(d *decoder, n *node) {
 	c, t := j.container, &j.Task
 	if c.image != "" && t.Image != "" {
-		d.descend("container", func() {
-			d.fail(n.positionOf(d.path[2:]), "an image is set on both the job's container and its task: remove one")
-		})
+		d.failField(n, "container", "an image is set on both the job's container and its task: remove one")
 	} else if c.image != "" {
 		t.Image = c.image
 	}

@@ -41,11 +41,9 @@ var collision = scalarKind("a string",
 // applyCronDefaults fills in the defaults of a cron job, and rejects cron fields in other jobs.
 func (j *job) applyCronDefaults(d *decoder, n *node) {
 	if n.field("cron_schedule") == nil {
-		for _, r := range cronFields[1:] {
+		for _, r := range cronFields {
 			if n.field(r.name) != nil {
-				d.descend(r.name, func() {
-					d.fail(n.positionOf(d.path[2:]), "%s: requires cron_schedule", r.name)
-				})
+				d.failField(n, r.name, "%s: requires cron_schedule", r.name)
 			}
 		}
 		return
