@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -106,24 +105,6 @@ func generatedLog(n int) replayLog {
 	return log
 }
 
-// recordedNames maps transcripts to their names in replayDigests, where those differ. It can be
-// deleted whenever the digests are rewritten.
-var recordedNames = map[string]string{
-	"crash-loop-backoff":              "flapping",
-	"early-failure-avoids-agent":      "blame",
-	"leader-launches-and-kills":       "lead",
-	"lost-task-counts-against-agent":  "machine",
-	"new-leader-repeats-calls":        "lead-again",
-	"only-agent-is-not-avoided":       "avoided",
-	"restart-grant-expires":           "restart-expiry",
-	"service-replaces-exited-task":    "life",
-	"unexpected-status-updates":       "odd",
-	"update-rollback-frees-host":      "update-sla-machine",
-	"update-survives-master-outage":   "update-away",
-	"update-timeout-excludes-backoff": "update-pause",
-	"update-waits-for-readiness":      "ready",
-}
-
 // forEachTranscript runs each transcript in each format up to maxFormat, as far as its commands make
 // sense there, and calls visit with the result.
 func forEachTranscript(t *testing.T, maxFormat int, visit func(name string, h *harness)) {
@@ -143,7 +124,7 @@ func forEachTranscript(t *testing.T, maxFormat int, visit func(name string, h *h
 				defer func() { _ = recover() }() // a command may refer to a job that the format has rejected
 				h.transcribe(string(text))
 			}()
-			visit(fmt.Sprintf("%s-%d", cmp.Or(recordedNames[name], name), format), h)
+			visit(fmt.Sprintf("%s-%d", name, format), h)
 		}
 	}
 }
