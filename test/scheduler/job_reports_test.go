@@ -52,7 +52,7 @@ func TestReportsOfJobs(t *testing.T) {
 	c.checkContains(submit(1, "run", "shop", "exit 1", ""), quotation)
 	c.checkContains(submit(1, "run", "shop", "exec sleep 1000", failingCheck), "| worker: no queue\n")
 
-	c.waitForOutput("worker may be going into the background", "job", "why", "launcher")
+	c.waitForOutput("worker keeps exiting with status 0", "job", "why", "launcher")
 	if err := f.cluster.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}

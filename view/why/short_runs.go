@@ -13,8 +13,8 @@ import (
 
 // A launcher such as "pg_ctl start" waits until its server is up, and exits with status 0. Its restart
 // kills that server, again and again, although no run and no check fails. A poller has short successful
-// runs too, but it leaves nothing to kill, and no check connects to it. A min_duration above the default
-// also suggests a poller, so such a process is reported only if it shows both signs of a server.
+// runs too, but it starts no daemon, and has no port of its own. A min_duration above the default also
+// suggests a poller, so such a process is reported only if it leaves processes and checks a port.
 
 // A process keeps exiting if this many consecutive runs have each succeeded within this time.
 const (
@@ -34,7 +34,7 @@ func (x *explainer) explainShortRuns(p *machine.ProcessState) {
 }
 
 // describeShortRuns returns a cause if a process is a server that keeps exiting with status 0, and also
-// a hint if each of those runs has left processes behind.
+// a hint if each of those runs seems to have left that server behind.
 func (x *explainer) describeShortRuns(p *machine.ProcessState) (cause, hint string) {
 	def := taskview.Definition(x.view, p.Name)
 	runs := x.lastShortRuns(p)
@@ -44,13 +44,17 @@ func (x *explainer) describeShortRuns(p *machine.ProcessState) (cause, hint stri
 	duration := format.Duration(taskview.RunDuration(runs[0], x.now))
 	cause = fmt.Sprintf("%s keeps exiting with status 0, most recently after %s", p.Name, duration)
 	isPeriodic := def.MinDuration > task.DefaultProcess().MinDuration
-	listens := slices.ContainsFunc(def.Checks, connectsToPort)
+	checksPort := slices.ContainsFunc(def.Checks, connectsToPort)
 	switch {
-	case isPeriodic && !listens:
+	case isPeriodic && !checksPort:
 		return "", ""
 	case !slices.ContainsFunc(runs, leftNoProcesses):
-		return cause + ", and the processes that it leaves behind are killed", backgroundHint(p.Name)
-	case listens && !isPeriodic:
+		// A child that stays in the run's session may be only the timer of a poller.
+		if checksPort || leftOrphans(runs[0]) {
+			hint = backgroundHint(p.Name)
+		}
+		return cause + ", and the processes that it leaves behind are killed", hint
+	case checksPort && !isPeriodic && x.isOnlyPossibleListener(p):
 		return cause, ""
 	}
 	return "", ""
@@ -79,10 +83,18 @@ func (x *explainer) lastShortRuns(p *machine.ProcessState) (runs []*machine.Run)
 	return runs
 }
 
-// leftNoProcesses reports whether all descendants of a run have exited by themselves.
-func leftNoProcesses(run *machine.Run) bool {
-	return !run.Lingered && run.Orphans == 0 && run.OrphanKill == ""
+// isOnlyPossibleListener reports whether the task has named ports, and no other process is running.
+// Otherwise, a check of p may connect to a server that p only polls.
+func (x *explainer) isOnlyPossibleListener(p *machine.ProcessState) bool {
+	isLiveSibling := func(other machine.ProcessState) bool { return other.Name != p.Name && isLive(&other) }
+	return len(x.view.Launch.Ports) > 0 && !slices.ContainsFunc(x.view.State.Processes, isLiveSibling)
 }
+
+// leftNoProcesses reports whether all descendants of a run have exited by themselves.
+func leftNoProcesses(run *machine.Run) bool { return !run.Lingered && !leftOrphans(run) }
+
+// leftOrphans reports whether descendants in other sessions have outlived a run, as daemons do.
+func leftOrphans(run *machine.Run) bool { return run.Orphans > 0 || run.OrphanKill != "" }
 
 func connectsToPort(c task.Check) bool { return c.HTTP != nil || c.TCP != nil || c.GRPC != nil }
 

@@ -12,7 +12,7 @@ import (
 
 // taskWithExits returns a task whose process has passed its checks and succeeded in each of its runs.
 func taskWithExits(t *testing.T, fields string, lingered bool, seconds []int) *taskdir.View {
-	v := writeTask(t, "processes: [{name: web, cmdline: x, restart: always, "+fields+"}]", task.Launch{}, nil)
+	v := writeTask(t, "processes: [{name: web, cmdline: x, restart: always, "+fields+"}]", task.Launch{Ports: map[string]int{"http": 80}}, nil)
 	p := &v.State.Processes[0]
 	start := machine.Instant{Boot: 1, Wall: 1}
 	for i, length := range seconds {
@@ -24,6 +24,24 @@ func taskWithExits(t *testing.T, fields string, lingered bool, seconds []int) *t
 	return v
 }
 
+func TestPollerThatChecksItsServerIsNotReported(t *testing.T) {
+	for name, addServer := range map[string]func(*taskdir.View){
+		"in another task": func(v *taskdir.View) { v.Launch.Ports = nil },
+		"in a sibling": func(v *taskdir.View) {
+			server := machine.ProcessState{Name: "db", History: []machine.Run{{State: machine.Running}}}
+			v.State.Processes = append(v.State.Processes, server)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v := taskWithExits(t, "check: {tcp: {port: 80}}", false, []int{2, 2, 2})
+			addServer(v)
+			if got := Warnings(v); len(got) > 0 {
+				t.Errorf("got warnings %q, want none", got)
+			}
+		})
+	}
+}
+
 func TestShortRuns(t *testing.T) {
 	const listens = "check: {tcp: {port: 80}}"
 	short := []int{2, 2, 2}
@@ -33,7 +51,8 @@ func TestShortRuns(t *testing.T) {
 		seconds             []int
 		wantCause, wantHint bool
 	}{
-		{name: "launcher", lingered: true, seconds: short, wantCause: true, wantHint: true},
+		{name: "launcher", fields: listens, lingered: true, seconds: short, wantCause: true, wantHint: true},
+		{name: "launcher or poller with a timer", lingered: true, seconds: short, wantCause: true},
 		{name: "launcher with a long delay", fields: listens + ", min_duration: 1m", lingered: true, seconds: short, wantCause: true, wantHint: true},
 		{name: "server that gives up", fields: listens, seconds: short, wantCause: true},
 		{name: "two exits", fields: listens, lingered: true, seconds: []int{2, 2}},
