@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
@@ -164,8 +163,7 @@ func (s *Service) Updates(p Principal, key core.Key) (v1.Updates, error) {
 		if !update.Over {
 			update.AfterCanaries = new(j.IsPausedAfterCanaries())
 			update.UnhealthyCanaries = unhealthy
-			config := cmp.Or(j.Configs[u.Revision].Job.Update, new(task.DefaultUpdateConfig()))
-			update.Watch = time.Duration(config.Watch).Seconds()
+			update.Watch = j.UpdateWatch().Seconds()
 		}
 		for _, step := range u.Steps {
 			update.Steps = append(update.Steps, v1.UpdateStep{At: step.At, By: step.By, Status: string(step.Status), Message: wording.Reword(step.Message)})

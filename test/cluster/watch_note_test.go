@@ -26,5 +26,8 @@ func TestUpdateNamesItsWatchOnce(t *testing.T) {
 		expectCount(1, "must stay ready for 45s (watch)", "job", "run", release("", "second"))
 		expectCount(1, "must stay ready for 12s (watch)", "job", "update", "--wait", release("watch: 12s", "third"))
 		expectCount(0, "(watch)", "job", "run", release("watch: 0s", "fourth"))
+
+		const longerPolicy = "web, update_config: {watch: 5s, sla_aware: true}, sla_policy: {percentage: 50, duration: 20s}, "
+		expectCount(1, "must stay ready for 20s (watch)", "job", "run", f.appFile(longerPolicy+cluster.Service("fifth")))
 	})
 }

@@ -25,7 +25,7 @@ type Update struct {
 
 	Removed int `json:"removed,omitempty"` // how many of the touched instances are only stopped, because the job shrinks
 
-	Watch float64 `json:"watch,omitempty"` // its update_config.watch, in seconds; absent if the update is over, and from older schedulers
+	Watch float64 `json:"watch,omitempty"` // how long each new task must stay ready, in seconds; absent if the update is over, and from older schedulers
 }
 
 // UpdateStep is a status change of an update.
