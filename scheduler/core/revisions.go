@@ -106,14 +106,15 @@ func (s *State) previousComplete(j *Job) int {
 }
 
 // RevertTarget returns the revision to which a job reverts by default, or 0 if there is none. That
-// is the current revision if an incomplete update has left instances with another configuration,
+// is its EffectiveRevision if an incomplete update has left instances with another configuration,
 // or would have without its holds, and otherwise the previous complete one.
 func (s *State) RevertTarget(j *Job) int {
-	if j.Cron != nil || !s.RevisionResult(j, j.Revision).Complete() {
+	current := j.EffectiveRevision()
+	if j.Cron != nil || !s.RevisionResult(j, current).Complete() {
 		return s.previousComplete(j)
 	}
 	if j.HasCanceledHolds() {
-		return j.Revision
+		return current
 	}
 	checked := map[int]bool{}
 	for i := range j.Size {
@@ -123,7 +124,7 @@ func (s *State) RevertTarget(j *Job) int {
 			continue
 		}
 		if !SameTasks(j.Configs[revision], j.Configs[j.Revision]) {
-			return j.Revision
+			return current
 		}
 		checked[revision] = true
 	}

@@ -99,3 +99,43 @@ func TestRevertOfHoldPromisesNoUndoneRelease(t *testing.T) {
 		f.expectTasks("web", 2, "v1")
 	})
 }
+
+// A revert during an outage leaves an UNVERIFIED copy of v2 as the current revision. The revert of a later
+// aborted update must still return to v2.
+func TestRevertDuringOutageKeepsLaterTarget(t *testing.T) {
+	needs.Time(t)
+	abortCanary := func(f fixture) {
+		f.expect(6, "job run "+f.JobFile("web", checked("instances: 2, update_config: {canary: 1}", "1", "v4")))
+		f.Dewar("update", "abort", web)
+	}
+	for name, tt := range map[string]struct {
+		abortUpdate func(fixture)
+		recovered   int // instances that are ready again by then
+	}{
+		"canary":                   {abortCanary, 2},
+		"hold":                     {fixture.abortHeldUpdate, 2},
+		"hold in a partial outage": {fixture.abortHeldUpdate, 1},
+		"hold in the same outage":  {fixture.abortHeldUpdate, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 1, SlowRaft: true}, func(f fixture) {
+				f.create("web", checked("instances: 2", "1", "v1"))
+				f.Dewar("job", "update", "--wait", f.JobFile("web", checked("instances: 2", "1", "v2")))
+				f.abortHeldUpdate()
+				f.beginOutage()
+				f.Dewar("job", "revert", web)
+				for _, task := range f.Tasks(web)[:tt.recovered] {
+					task.SetUnready(false)
+				}
+				time.Sleep(time.Minute)
+				tt.abortUpdate(f)
+
+				f.Dewar("job", "revert", web)
+				time.Sleep(5 * time.Minute)
+				f.expectTasks("web", 2, "v2")
+				f.expect(0, "job revert --wait "+web)
+				f.expectVersion(2, "v1")
+			})
+		})
+	}
+}
