@@ -92,6 +92,8 @@
 //     and collections, private memory was 1.6 MB after 3,000 runs instead of 0.8: the
 //     collector's own tables grow, and stay so. Failures do leave garbage, so the loop
 //     watches the heap and starts the collections itself (gc.go).
+//   - The runtime crashes if it cannot create a thread, so the shim reserves some at startup
+//     (threads.go). That costs 0.1 MB.
 //   - After 0.2 s of idle time the shim releases the pages of its program text (proc.TrimText): 1.6 MB
 //     (PSS) instead of 2.5.
 //   - Running the shim binary again for the setup between fork and exec took

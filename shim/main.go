@@ -159,6 +159,7 @@ func (s *shim) setUp() error {
 	if err != nil {
 		return errors.New("catch signals: " + err.Error())
 	}
+	reserveThreads()
 	slowSysmon()
 	watchRemoval()
 	return s.listen()
