@@ -20,7 +20,8 @@ import (
 //
 // Readiness can change every second for days, but a plain rate limit could drop the beginning of a
 // long outage. Instead, a task that keeps losing readiness is logged once as flapping. The next record
-// follows when it is stable, which means that its readiness has not changed for stableTime.
+// follows when it is stable, which means that its readiness has not changed for stableTime, or when it
+// stops RUNNING before that.
 //
 // Invariant: the last such record of a RUNNING task has its current readiness, or says that it is flapping.
 
@@ -145,15 +146,19 @@ func (f *follower) endFlapping(now time.Time, isLeader bool) {
 		return
 	}
 	f.stableCheckedAt = now
-	for id, tracked := range f.flapping {
-		if !tracked.readiness.isStable(now) {
-			continue
+	for _, tracked := range f.flapping {
+		if tracked.readiness.isStable(now) {
+			f.endTaskFlapping(tracked, isLeader)
 		}
-		tracked.readiness.losses = 0
-		delete(f.flapping, id)
-		if isLeader {
-			f.logReadiness(tracked, core.Reported{}, "unchanged since "+tracked.readiness.since.Local().Format(time.DateTime))
-		}
+	}
+}
+
+// endTaskFlapping ends the flapping of one task. The leader logs the last change of its readiness.
+func (f *follower) endTaskFlapping(tracked *trackedTask, isLeader bool) {
+	tracked.readiness.losses = 0
+	delete(f.flapping, tracked.task.ID)
+	if isLeader {
+		f.logReadiness(tracked, core.Reported{}, "unchanged since "+tracked.readiness.since.Local().Format(time.DateTime))
 	}
 }
 

@@ -56,6 +56,9 @@ func (f *follower) handleTasks(e *store.AppliedEvent) {
 		if !t.Status.Active() {
 			ended[t.Slot()] = t
 		}
+		if t.Status != core.TaskRunning && tracked.readiness.isFlapping() {
+			f.endTaskFlapping(tracked, e.Own)
+		}
 		old := tracked.task
 		tracked.task = t
 		if e.Own {

@@ -74,6 +74,18 @@ func TestLogOfFlappingTask(t *testing.T) {
 	})
 }
 
+// The log has the last recovery of a task that is stopped before it is stable.
+func TestLogOfFlappingTaskThatIsStopped(t *testing.T) {
+	run(t, jsonLog(cluster.Config{Hosts: 1}), func(f fixture) {
+		f.create("web", cluster.Service(""))
+		log := f.newLogReader()
+		log.flap()
+		f.Dewar("job", "stop", web)
+		time.Sleep(3 * time.Minute)
+		log.expect("INFO request by *", readyRecord+"; unchanged since *", "INFO www/prod/web/0 KILLED on host1*")
+	})
+}
+
 func TestLogOfReadinessAcrossLeaders(t *testing.T) {
 	for name, config := range map[string]cluster.Config{
 		"failover":                {Hosts: 1, Nodes: 3, SlowRaft: true},
@@ -131,7 +143,11 @@ func TestLogOfRecoveryThroughReplacement(t *testing.T) {
 		log.flap()
 		f.Tasks(web)[0].LoseShim()
 		time.Sleep(30 * time.Second)
-		log.expect("WARN www/prod/web/0 FAILED on host1: *", "INFO www/prod/web/0 RUNNING on host1: replaces the task on host1; not ready yet")
+		log.expect(
+			readyRecord+"; unchanged since *",
+			"WARN www/prod/web/0 FAILED on host1: *",
+			"INFO www/prod/web/0 RUNNING on host1: replaces the task on host1; not ready yet",
+		)
 		time.Sleep(3 * time.Minute)
 		log.expect(readyRecord)
 	})
