@@ -54,7 +54,7 @@ remove incomplete task directories, unused images pulled more than --max-age ago
 artifacts unused for as long. The artifacts of active tasks are kept. Those that no remaining
 task has are also removed if they do not fit into --max-size.
 
-Tasks that are active or unreadable, or that still have a shim or supervisor, are kept.
+Tasks that are active or in an unknown state, or that still have a shim or supervisor, are kept.
 Mesos tasks are removed by the agent; this command only stops orphaned ones and removes leftover cgroups.`,
 		Example: `  dewar gc --max-age 7d
   dewar gc --max-size 10GB --dry-run`,
@@ -115,6 +115,9 @@ func (o *gcOptions) finishedTasks(ctx context.Context, root string) ([]launch.Fi
 		neededForUndo := slices.ContainsFunc(undos, func(u *launch.Undo) bool { return u.Concerns(v.Dir) })
 		if !v.Finished() || v.Shim != 0 || v.Supervisor != 0 || neededForUndo {
 			continue
+		}
+		if v.Unresumable != nil {
+			continue // a repair, or a newer release, can still resume it
 		}
 		if !o.dryRun {
 			o.controller.RemoveCgroups(ctx, v.Dir)
