@@ -112,7 +112,7 @@
 //     where freed blocks are discarded at once. 1,000 runs, 64 at a time, took a quarter
 //     longer there.
 //
-// Result for a task with one sleeping process, in kB: private anonymous memory 780, PSS 1620;
-// no context switch of any thread while nothing happens. After 100 and 1,000 runs that have
-// ended, 8 at a time, private memory is 796 and 808.
+// Result for a task with one sleeping process, in kB: private anonymous memory 870, PSS 1600;
+// no context switch of any thread while nothing happens. After 100 and 600 runs that have
+// ended, 8 at a time, private memory is 932 and 936.
 package shim

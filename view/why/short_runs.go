@@ -13,7 +13,7 @@ import (
 
 // A launcher such as "pg_ctl start" waits until its server is up, and exits with status 0. Its restart
 // kills that server, again and again, although no run and no check fails. A poller has short successful
-// runs too, but it starts no daemon, and has no port of its own. A min_duration above the default also
+// runs too, but it starts no daemon, and listens on no port. A min_duration above the default also
 // suggests a poller, so such a process is reported only if it leaves processes and checks a port.
 
 // A process keeps exiting if this many consecutive runs have each succeeded within this time.
