@@ -92,8 +92,9 @@ func TestStderrThatIsReadLate(t *testing.T) {
 	t.Parallel()
 	stderr, w := newPipe(t)
 	f := newFixtureWithStderr(t, w, "DEWAR_LOG_JSON=true")
-	f.checkSchedules("before")     // no startup line is left to be dropped
-	want := f.floodLog(20_000) + 2 // and the creation of each job
+	f.checkSchedules("before") // no startup line is left to be dropped
+	const recordsPerJob = 3    // its creation, and the readiness of two tasks
+	want := f.floodLog(20_000) + 2*recordsPerJob
 	f.checkSchedules("after")
 	if err := stderr.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
 		t.Fatal(err)
@@ -107,7 +108,7 @@ func TestStderrThatIsReadLate(t *testing.T) {
 		if err := json.Unmarshal(lines.Bytes(), &record); err != nil {
 			t.Fatalf("invalid line %q: %v", lines.Text(), err)
 		}
-		if record.Event == "request" || record.Event == "host" {
+		if record.Event == "request" || record.Event == "host" || record.Event == "readiness" {
 			logged++
 		}
 		dropped += record.Dropped
