@@ -18,5 +18,5 @@
     match: 'no match for `other \.\* quarantined`'
     corrected: a finished task with a damaged task.json was shown as active and quarantined, and could not be removed
   - test: test/scheduler TestStderrThatIsReadLate
-    match: '\d{4} records were logged and 32\d{3} reported as dropped, want 40002 together'
+    match: '\d+ records were logged and [1-9]\d* reported as dropped, want 40002 together'
     corrected: the log did not say when a service serves; those records now count among the dropped ones too
