@@ -63,13 +63,17 @@ func TestRecognizedDaemonIsSignaledFirst(t *testing.T) {
 	const (
 		startDaemon = `setsid sh -c 'sh -c "$0" &' "$SERVER"; `
 		awaitDaemon = "until grep -q saved told; do sleep 0.05; done; exit"
+
+		// The shim looks for a run's daemons when the script exits, and can miss one that is in
+		// the middle of a fork or an execve.
+		awaitStart = "until [ -e pid ]; do sleep 0.05; done; "
 	)
 	for name, processes := range map[string][]task.Process{
 		"trap exits": {shellProcess("db", "trap exit TERM; "+startDaemon+idleScript)},
 		"trap waits": {shellProcess("db", "trap '"+awaitDaemon+"' TERM; "+startDaemon+idleScript)},
 		"script has exited": {
-			shellProcess("db", startDaemon),
-			shellProcess("web", "trap exit TERM; until [ -e pid ]; do sleep 0.05; done; "+idleScript),
+			shellProcess("db", startDaemon+awaitStart),
+			shellProcess("web", "trap exit TERM; "+awaitStart+idleScript),
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
