@@ -338,7 +338,10 @@ func TestLogOfCrashLoopInsideTask(t *testing.T) {
 		log.expect("WARN www/prod/web/0 CRASH_LOOP on host1: app exited with status 1*; * process failures so far")
 		time.Sleep(10 * time.Minute)
 		end := log.expect("INFO www/prod/web/0 RUNNING on host1: has stayed up for 5s, after * process failures", readyRecord)[0]
-		log.expectFields(end, logRecord{Event: "process", Failures: task.Health().Failures})
+		log.expectFields(end, logRecord{Event: "process"})
+		if want := task.Health().Failures; end.Failures != want {
+			f.Errorf("Failures = %d, want %d", end.Failures, want)
+		}
 	})
 }
 
