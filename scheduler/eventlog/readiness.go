@@ -2,6 +2,7 @@ package eventlog
 
 import (
 	"cmp"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/view/format"
 )
 
 // The task of a service can stop serving while it stays RUNNING, so the log has each change of its
@@ -21,7 +23,7 @@ import (
 // Readiness can change every second for days, but a plain rate limit could drop the beginning of a
 // long outage. Instead, a task that keeps losing readiness is logged once as flapping. The next record
 // follows when it is stable, which means that its readiness has not changed for stableTime, or when it
-// stops RUNNING before that.
+// stops RUNNING before that. It has the total length of the outages that were omitted.
 //
 // Invariant: the last such record of a RUNNING task has its current readiness, or says that it is flapping.
 
@@ -73,28 +75,37 @@ type readinessHistory struct {
 	current readiness
 	since   time.Time // of the last change
 	losses  int       // since the task was last stable
+
+	// downtime is how long the task was not ready between the start of its flapping and since.
+	downtime time.Duration
 }
 
 // knownReadiness returns the history of a task that the follower has not tracked so far.
 func knownReadiness(t *core.Task) (h readinessHistory) {
-	for i, step := range t.Events {
-		h.change(step.At, readinessAfter(t.Events[:i+1]))
+	for i := max(0, t.HistoryGap()); i < len(t.Events); i++ {
+		h.change(t.Events[i].At, readinessAfter(t.Events[:i+1]))
 	}
 	h.current = readinessOf(t)
 	return h
 }
 
 func (h *readinessHistory) change(now time.Time, next readiness) {
-	if h.isStable(now) {
-		h.losses = 0
+	switch {
+	case h.isStable(now), next == notApplicable:
+		h.forgetLosses()
+	case h.isFlapping() && h.current != ready:
+		h.downtime += now.Sub(h.since)
 	}
-	if next == notApplicable {
-		h.losses = 0
-	} else if next < h.current {
+	if next != notApplicable && next < h.current {
 		h.losses++
 	}
 	h.current = next
 	h.since = now
+}
+
+func (h *readinessHistory) forgetLosses() {
+	h.losses = 0
+	h.downtime = 0
 }
 
 func (h *readinessHistory) isStable(now time.Time) bool { return now.Sub(h.since) >= stableTime }
@@ -148,18 +159,33 @@ func (f *follower) endFlapping(now time.Time, isLeader bool) {
 	f.stableCheckedAt = now
 	for _, tracked := range f.flapping {
 		if tracked.readiness.isStable(now) {
-			f.endTaskFlapping(tracked, isLeader)
+			f.endTaskFlapping(tracked, core.TaskRunning, isLeader)
 		}
 	}
 }
 
-// endTaskFlapping ends the flapping of one task. The leader logs the last change of its readiness.
-func (f *follower) endTaskFlapping(tracked *trackedTask, isLeader bool) {
-	tracked.readiness.losses = 0
+// endTaskFlapping ends the flapping of one task, whose status is about to be next. The leader logs
+// the last change of its readiness.
+func (f *follower) endTaskFlapping(tracked *trackedTask, next core.Status, isLeader bool) {
+	note := tracked.readiness.describeFlapping(next)
+	tracked.readiness.forgetLosses()
 	delete(f.flapping, tracked.task.ID)
 	if isLeader {
-		f.logReadiness(tracked, core.Reported{}, "unchanged since "+tracked.readiness.since.Local().Format(time.DateTime))
+		f.logReadiness(tracked, core.Reported{}, note)
 	}
+}
+
+// describeFlapping summarizes the changes that were not logged.
+func (h *readinessHistory) describeFlapping(next core.Status) string {
+	lastChange := h.since.Local().Format(time.DateTime)
+	note := "unchanged since " + lastChange
+	if next != core.TaskRunning {
+		note = fmt.Sprintf("unchanged from %s until it became %s", lastChange, next)
+	}
+	if h.downtime > 0 {
+		note += "; not ready for " + format.Duration(h.downtime) + " in total while flapping"
+	}
+	return note
 }
 
 // logReadiness logs the readiness of a task if it belongs to a service. report is what has changed it.

@@ -57,7 +57,7 @@ func (f *follower) handleTasks(e *store.AppliedEvent) {
 			ended[t.Slot()] = t
 		}
 		if t.Status != core.TaskRunning && tracked.readiness.isFlapping() {
-			f.endTaskFlapping(tracked, e.Own)
+			f.endTaskFlapping(tracked, t.Status, e.Own)
 		}
 		old := tracked.task
 		tracked.task = t

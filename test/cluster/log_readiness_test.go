@@ -59,10 +59,17 @@ func TestLogOfFlappingTask(t *testing.T) {
 		task.SetUnready(false)
 		recovered := time.Now()
 		time.Sleep(3 * time.Minute)
-		_, rest, _ := strings.Cut(log.expect(readyRecord + "; unchanged since *")[0].Msg, "since ")
+		message := log.expect(readyRecord + "; unchanged since *; not ready for * in total while flapping")[0].Msg
+		_, rest, _ := strings.Cut(message, "since ")
 		since := must(time.ParseInLocation(time.DateTime, rest[:len(time.DateTime)], time.Local))
 		if since.Sub(recovered).Abs() > 10*time.Second {
 			f.Errorf("got a recovery at %v, want it within a few probes of %v", since, recovered)
+		}
+		_, rest, _ = strings.Cut(message, "not ready for ")
+		got := must(time.ParseDuration(strings.Fields(rest)[0]))
+		const want = 4 * 20 * time.Second // the outages from the FLAPPING record on
+		if (got - want).Abs() > 10*time.Second {
+			f.Errorf("got a total downtime of %v, want it within a few probes of %v", got, want)
 		}
 
 		log.flap()
@@ -82,7 +89,7 @@ func TestLogOfFlappingTaskThatIsStopped(t *testing.T) {
 		log.flap()
 		f.Dewar("job", "stop", web)
 		time.Sleep(3 * time.Minute)
-		log.expect("INFO request by *", readyRecord+"; unchanged since *", "INFO www/prod/web/0 KILLED on host1*")
+		log.expect("INFO request by *", readyRecord+"; unchanged from * until it became KILLING; *", "INFO www/prod/web/0 KILLED on host1*")
 	})
 }
 
@@ -144,7 +151,7 @@ func TestLogOfRecoveryThroughReplacement(t *testing.T) {
 		f.Tasks(web)[0].LoseShim()
 		time.Sleep(30 * time.Second)
 		log.expect(
-			readyRecord+"; unchanged since *",
+			readyRecord+"; unchanged from * until it became FAILED; *",
 			"WARN www/prod/web/0 FAILED on host1: *",
 			"INFO www/prod/web/0 RUNNING on host1: replaces the task on host1; not ready yet",
 		)
