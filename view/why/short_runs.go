@@ -43,7 +43,7 @@ func (x *explainer) describeShortRuns(p *machine.ProcessState) (cause, hint stri
 	}
 	duration := format.Duration(taskview.RunDuration(runs[0], x.now))
 	cause = fmt.Sprintf("%s keeps exiting with status 0, most recently after %s", p.Name, duration)
-	isPeriodic := def.MinDuration > task.DefaultProcess().MinDuration
+	isPeriodic := def.MinDuration > defaultMinDuration(def.Backoff)
 	checksPort := slices.ContainsFunc(def.Checks, connectsToPort)
 	switch {
 	case isPeriodic && !checksPort:
@@ -58,6 +58,15 @@ func (x *explainer) describeShortRuns(p *machine.ProcessState) (cause, hint stri
 		return cause, ""
 	}
 	return "", ""
+}
+
+// defaultMinDuration returns the default of min_duration. It is shorter with a restart policy, which
+// a launched task shows only by its backoff.
+func defaultMinDuration(backoff *task.Backoff) task.Duration {
+	if backoff != nil {
+		return task.Duration(time.Second)
+	}
+	return task.DefaultProcess().MinDuration
 }
 
 // lastShortRuns returns up to minShortRuns consecutive short and successful runs, the newest first. It

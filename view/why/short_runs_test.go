@@ -61,6 +61,8 @@ func TestShortRuns(t *testing.T) {
 		{name: "poller with a check", fields: "check: {shell: x}", seconds: short},
 		{name: "periodic process with a port", fields: listens + ", min_duration: 1m", seconds: short},
 		{name: "periodic process with leftovers", fields: "min_duration: 1m", lingered: true, seconds: short},
+		{name: "server that recycles itself after a short delay", fields: listens + ", min_duration: 2s", seconds: short},
+		{name: "poller with a timer and a short delay", fields: "min_duration: 3s", lingered: true, seconds: short},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			report := Explain(taskWithExits(t, test.fields, test.lingered, test.seconds), AllProcesses, TaskOnly).String()
