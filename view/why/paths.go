@@ -11,6 +11,7 @@ import (
 	"github.com/moby/sys/mountinfo"
 
 	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
@@ -123,6 +124,16 @@ func (r *pathReader) readOnce(path string) string {
 // permits reports whether the owner of the sandbox has a permission. It ignores groups.
 func (r *pathReader) permits(info fs.FileInfo, otherBit fs.FileMode) bool {
 	return r.uid == 0 || safefile.Owner(info) == r.uid || info.Mode()&otherBit != 0
+}
+
+// cutSandbox returns an absolute path relative to a task's sandbox, and whether it is inside. Programs
+// often print paths with their links resolved, which matters if the task's directory is behind one.
+func (r *pathReader) cutSandbox(dir task.Dir, path string) (rel string, inside bool) {
+	if rel, inside := strings.CutPrefix(path, dir.Sandbox()+"/"); inside {
+		return rel, true
+	}
+	resolvedDir := task.Dir(filepath.Clean(r.dir))
+	return strings.CutPrefix(r.resolve(path), resolvedDir.Sandbox()+"/")
 }
 
 // existsInTask reports whether a path exists, and no link leads it out of the task's directory.

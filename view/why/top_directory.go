@@ -14,8 +14,8 @@ import (
 // diagnoseTopDirectory reports that an absolute path is missing from the sandbox because an archive keeps
 // all its files in one directory, such as shop-1.2.
 func diagnoseTopDirectory(v *taskdir.View, path string) string {
-	rel, inside := strings.CutPrefix(path, v.Dir.Sandbox()+"/")
 	files := newPathReader(v)
+	rel, inside := files.cutSandbox(v.Dir, path)
 	if !inside || v.Launch == nil || files.existsInTask(path) {
 		return ""
 	}
