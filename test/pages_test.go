@@ -179,7 +179,7 @@ type shell struct {
 	cgroups      bool              // cgroups can enforce limits
 	pollInterval time.Duration     // between two attempts of a command
 	paths        *strings.Replacer // maps the test's paths to the documented ones
-	ports        *strings.Replacer // maps the documented ports to the test's
+	ports        map[string]string // maps the documented ports to the test's
 }
 
 // newShell returns a shell on this host, with a private task root and with Dewar in its PATH.
@@ -224,11 +224,10 @@ const withoutLogind = "DBUS_SYSTEM_BUS_ADDRESS=unix:path=" + os.DevNull
 // start chooses the shell's ports and starts cmd, which runs bash until the test ends.
 func (s *shell) start(cmd *exec.Cmd) {
 	t := s.t
-	var portPairs []string
+	s.ports = make(map[string]string)
 	for _, port := range examplePorts {
-		portPairs = append(portPairs, port, strconv.Itoa(ports.Port(t)))
+		s.ports[port] = strconv.Itoa(ports.Port(t))
 	}
-	s.ports = strings.NewReplacer(portPairs...)
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -250,10 +249,23 @@ func (s *shell) start(cmd *exec.Cmd) {
 	t.Cleanup(s.exit)
 }
 
+var wholeNumber = regexp.MustCompile(`\b\d+\b`)
+
+// replacePorts replaces the documented ports with the test's. It matches only whole numbers, because
+// the name of a temporary directory or of a task can contain the same digits.
+func (s *shell) replacePorts(input string) string {
+	return wholeNumber.ReplaceAllStringFunc(input, func(number string) string {
+		if port, ok := s.ports[number]; ok {
+			return port
+		}
+		return number
+	})
+}
+
 // do runs a command in the shell and returns its output.
 func (s *shell) do(command string) string {
 	s.t.Helper()
-	command = s.ports.Replace(command)
+	command = s.replacePorts(command)
 	if _, err := fmt.Fprintf(s.in, "{ %s\n} 2>&1 </dev/null; status=$?; printf '\\036'; (exit $status)\n", command); err != nil {
 		s.t.Fatal(err)
 	}
@@ -267,7 +279,7 @@ func (s *shell) do(command string) string {
 func (s *shell) writeFile(name, content string) {
 	s.t.Helper()
 	path := filepath.Join(s.dir, name)
-	if err := os.WriteFile(path, []byte(s.ports.Replace(content)), 0o644); err != nil {
+	if err := os.WriteFile(path, []byte(s.replacePorts(content)), 0o644); err != nil {
 		s.t.Fatal(err)
 	}
 	s.user.own(s.t, path)
