@@ -13,10 +13,4 @@
 #   reworded   which sentence for people has changed
 #   corrected  why the release's result was wrong
 
-"8eb626d":
-  - test: cli TestScripts/history
-    match: 'no match for `other \.\* quarantined`'
-    corrected: a finished task with a damaged task.json was shown as active and quarantined, and could not be removed
-  - test: test/scheduler TestStderrThatIsReadLate
-    match: '\d+ records were logged and [1-9]\d* reported as dropped, want 40002 together'
-    corrected: the log did not say when a service serves; those records now count among the dropped ones too
+"09304f3": []

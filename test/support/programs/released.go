@@ -32,6 +32,7 @@ var Releases = []Release{
 	{Commit: "bb1ce0670fd08a7970413332a6e96664ec3ec1f5", LogFormat: 8},
 	{Commit: "e3f16e118609de608eab167c277ca5f9508534ca", LogFormat: 9},
 	{Commit: "8eb626d2ca6b3dc2a1eb48662cc16165bc2d5c2b", LogFormat: 9},
+	{Commit: "09304f3474dcd8ae041a7f92c5cae7fcbeb4c9cb", LogFormat: 9},
 }
 
 // LastRelease returns the newest release.
