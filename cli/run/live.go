@@ -41,14 +41,7 @@ func (f *follower) runLive(ctx context.Context, signals <-chan os.Signal) error 
 		send(tree.TerminatedMsg{Task: newTreeTask(f.view)})
 	}
 	forwardSignals := func(ctx context.Context) {
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-signals:
-				send(tree.InterruptMsg{})
-			}
-		}
+		handleStopSignals(ctx, signals, func(os.Signal) { send(tree.InterruptMsg{}) })
 	}
 	final, err := live.Run(ctx, program, updateTree, forwardSignals)
 	if err != nil {

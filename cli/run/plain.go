@@ -63,23 +63,20 @@ func (f *follower) printLogs(ctx context.Context) {
 	}
 }
 
-// killOnSignal requests a kill for each signal until ctx is done.
+// killOnSignal stops the task on the first signal and kills it on later ones, until ctx is done.
 func (f *follower) killOnSignal(ctx context.Context, signals <-chan os.Signal) {
-	for force := false; ; force = true {
-		select {
-		case <-ctx.Done():
-			return
-		case sig := <-signals:
-			if force {
-				f.io.Logf("%v: killing the task", sig)
-			} else {
-				f.io.Logf("%v: stopping the task; interrupt again to kill it", sig)
-			}
-			if err := f.kill(ctx, force); err != nil && ctx.Err() == nil {
-				f.io.Logf("dewar: %v", err)
-			}
+	force := false
+	handleStopSignals(ctx, signals, func(sig os.Signal) {
+		if force {
+			f.io.Logf("%v: killing the task", sig)
+		} else {
+			f.io.Logf("%v: stopping the task; interrupt again to kill it", sig)
 		}
-	}
+		if err := f.kill(ctx, force); err != nil && ctx.Err() == nil {
+			f.io.Logf("dewar: %v", err)
+		}
+		force = true
+	})
 }
 
 // eventPrinter prints the changes of a task. Like bestEffortWriter, it ignores write errors.
