@@ -9,6 +9,8 @@ import (
 	"os/signal"
 	"sync"
 	"syscall"
+
+	"github.com/dewarhq/dewar/internal/stopsignal"
 )
 
 // This file has what "dewar exec --new" and "dewar job exec --new" share.
@@ -33,16 +35,21 @@ func (s *IOStreams) Relay(stream, output string) error {
 }
 
 // OnInterrupt calls stop in a goroutine when the program is first interrupted, or the reader of its
-// output exits. A second signal has its usual effect. cancel ends this, and waits for stop.
+// output exits. A second signal has its usual effect, unless it is an echo of the first; see package
+// stopsignal. cancel ends this, and waits for stop.
 func OnInterrupt(ctx context.Context, stop func(context.Context)) (cancel func()) {
 	ctx, cancelStop := context.WithCancel(ctx)
-	signals := make(chan os.Signal, 1)
+	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, WithHangup(syscall.SIGINT, syscall.SIGTERM, syscall.SIGPIPE)...)
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		select {
-		case <-signals:
+		case first := <-signals:
+			second := stopsignal.DiscardEchoes(ctx, first, signals)
 			signal.Stop(signals)
+			if second != nil {
+				_ = syscall.Kill(os.Getpid(), second.(syscall.Signal)) // a process may always signal itself
+			}
 			stop(ctx)
 		case <-ctx.Done():
 			signal.Stop(signals)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/localctl/localcmd"
 	"github.com/dewarhq/dewar/internal/program"
+	"github.com/dewarhq/dewar/internal/stopsignal"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/local"
@@ -52,6 +53,9 @@ func (s *settings) run(ctx context.Context) error {
 	// the cluster behind. The signal itself is ignored, because broken connections cause it
 	// too.
 	signal.Notify(make(chan os.Signal, 1), unix.SIGPIPE)
+	interrupts := make(chan os.Signal, 4)
+	signal.Notify(interrupts, unix.SIGINT, unix.SIGTERM)
+	defer signal.Stop(interrupts)
 	ui := &session{settings: s, screen: newLineScreen()}
 	if term.IsTerminal(int(os.Stdout.Fd())) && term.IsTerminal(int(os.Stdin.Fd())) && os.Getenv("TERM") != "dumb" {
 		ui.screen, ui.interactive = newTerminalScreen(), true
@@ -60,12 +64,18 @@ func (s *settings) run(ctx context.Context) error {
 	if ui.cluster == nil {
 		return err
 	}
-	return errors.Join(err, stopTasks(ui.cluster), ui.cluster.Close())
+	return errors.Join(err, stopTasks(ui.cluster, interrupts), ui.cluster.Close())
 }
 
 // stopTasks stops the tasks of a cluster gracefully. It returns early after an interrupt, other than
-// the one that ended the session.
-func stopTasks(c *local.Cluster) error {
+// the one that ended the session and its echoes. interrupts holds those received during the session.
+func stopTasks(c *local.Cluster, interrupts <-chan os.Signal) error {
+	if len(interrupts) > 0 {
+		first := <-interrupts
+		if second := stopsignal.DiscardEchoes(context.Background(), first, interrupts); second != nil {
+			return nil
+		}
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), unix.SIGINT, unix.SIGTERM)
 	defer stop()
 	return c.StopTasks(ctx, func(tasks int) {

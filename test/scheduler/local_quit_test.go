@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/dewarhq/dewar/test/support/needs"
 )
@@ -48,7 +49,13 @@ func TestLocalQuits(t *testing.T) {
 			f := startLocal(t, "--agents", "1", file)
 			f.waitFor("the process to start", func() bool { return exists("started") })
 			f.sendCommand("is frozen", "freeze-agent", "1")
-			must(f.cluster.Process.Signal(syscall.SIGINT))
+			start := time.Now()
+			must(f.cluster.Process.Signal(syscall.SIGTERM))
+			// Without a pause, the signals would merge. After a stall, the second would not be an echo.
+			time.Sleep(20 * time.Millisecond)
+			if time.Since(start) < 100*time.Millisecond {
+				must(f.cluster.Process.Signal(syscall.SIGTERM))
+			}
 			f.waitFor("the stop signal", func() bool { return exists("stopping") })
 			if graceful {
 				must(os.WriteFile(filepath.Join(dir, "release"), nil, 0o644))
