@@ -90,14 +90,24 @@ func (t *Task) warnShortDeadlines(warn func(Path, string)) {
 // target returns a comparable description of what a check probes. It returns "" if the check
 // waits for the process to report.
 func (c *Check) target() string {
+	if kind, port := c.port(); port != nil {
+		var host, socket, request string
+		switch {
+		case c.HTTP != nil:
+			host = c.HTTP.Host
+			socket = c.HTTP.Socket
+			request = strings.TrimRight(c.HTTP.Endpoint, "/?")
+		case c.TCP != nil:
+			host = c.TCP.Host
+			socket = c.TCP.Socket
+			request = c.TCP.Send
+		case c.GRPC != nil:
+			host = c.GRPC.Host
+			request = c.GRPC.Service
+		}
+		return fmt.Sprintf("%s %s %q", kind, normalizeAddress(host, *port, socket), request)
+	}
 	switch {
-	case c.HTTP != nil:
-		h := c.HTTP
-		return fmt.Sprintf("http %s %q", normalizeAddress(h.Host, h.Port, h.Socket), strings.TrimRight(h.Endpoint, "/?"))
-	case c.TCP != nil:
-		return fmt.Sprintf("tcp %s %q", normalizeAddress(c.TCP.Host, c.TCP.Port, c.TCP.Socket), c.TCP.Send)
-	case c.GRPC != nil:
-		return fmt.Sprintf("grpc %s %q", normalizeAddress(c.GRPC.Host, c.GRPC.Port, ""), c.GRPC.Service)
 	case c.Shell != "":
 		return fmt.Sprintf("shell %q", strings.Fields(c.Shell))
 	case len(c.Argv) > 0:

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/checkkind"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -65,8 +66,7 @@ func (b baseline) isSideJob(p *task.Process) bool {
 
 // isSteadyServer reports whether a process was steady, and has a network check.
 func (b baseline) isSteadyServer(p *task.Process) bool {
-	usesNetwork := func(c task.Check) bool { return c.HTTP != nil || c.TCP != nil || c.GRPC != nil }
-	return slices.Contains(b.Steady, p.Name) && slices.ContainsFunc(p.Checks, usesNetwork)
+	return slices.Contains(b.Steady, p.Name) && slices.ContainsFunc(p.Checks, checkkind.Connects)
 }
 
 // isServing reports whether a task has a server that stays up. That is a process that does not keep

@@ -3,9 +3,9 @@ package web
 import (
 	"cmp"
 	"fmt"
-	"net"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/checkkind"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/service"
@@ -64,24 +64,5 @@ func (req *pageRequest) describeJob(j task.Job) (d definition) {
 
 // describeProbe returns what a check probes: "HTTP GET /health on localhost:http".
 func describeProbe(c *task.Check) string {
-	address := func(host string, port task.Port, socket string) string {
-		return cmp.Or(socket, net.JoinHostPort(cmp.Or(host, "localhost"), string(port)))
-	}
-	switch {
-	case c.HTTP != nil:
-		protocol := "HTTP"
-		if c.HTTP.TLS != nil {
-			protocol = "HTTPS"
-		}
-		return fmt.Sprintf("%s %s %s on %s", protocol, c.HTTP.Method, c.HTTP.Endpoint, address(c.HTTP.Host, c.HTTP.Port, c.HTTP.Socket))
-	case c.TCP != nil:
-		return "TCP " + address(c.TCP.Host, c.TCP.Port, c.TCP.Socket)
-	case c.GRPC != nil:
-		return strings.TrimSpace("gRPC " + address(c.GRPC.Host, c.GRPC.Port, "") + " " + c.GRPC.Service)
-	case c.File != nil:
-		return "file " + c.File.Path
-	case c.Notify != nil:
-		return "sd_notify"
-	}
-	return web.CommandLine(c.Shell, c.Argv)
+	return cmp.Or(checkkind.TargetOf(c).Description, web.CommandLine(c.Shell, c.Argv))
 }

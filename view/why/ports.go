@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/checkkind"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 )
@@ -74,14 +75,9 @@ func servedPorts(l *task.Launch) (ports []string) {
 // checkedPorts returns the ports that checks connect to. named holds the task's ports.
 func checkedPorts(checks []task.Check, named map[string]int) (ports []string) {
 	for _, c := range checks {
-		switch {
-		case c.HTTP != nil:
-			ports = append(ports, strconv.Itoa(c.HTTP.Port.Number(named)))
-		case c.TCP != nil:
-			ports = append(ports, strconv.Itoa(c.TCP.Port.Number(named)))
-		case c.GRPC != nil:
-			ports = append(ports, strconv.Itoa(c.GRPC.Port.Number(named)))
-		default: // such as curl localhost:8080
+		if port := checkkind.TargetOf(&c).Port; port != nil {
+			ports = append(ports, strconv.Itoa(port.Number(named)))
+		} else { // such as curl localhost:8080
 			ports = append(ports, addressPorts(c.Shell+" "+strings.Join(c.Argv, " "))...)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/checkkind"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/format"
@@ -44,7 +45,7 @@ func (x *explainer) describeShortRuns(p *machine.ProcessState) (cause, hint stri
 	duration := format.Duration(taskview.RunDuration(runs[0], x.now))
 	cause = fmt.Sprintf("%s keeps exiting with status 0, most recently after %s", p.Name, duration)
 	isPeriodic := def.MinDuration > defaultMinDuration(def.Backoff)
-	checksPort := slices.ContainsFunc(def.Checks, connectsToPort)
+	checksPort := slices.ContainsFunc(def.Checks, checkkind.Connects)
 	switch {
 	case isPeriodic && !checksPort:
 		return "", ""
@@ -104,8 +105,6 @@ func leftNoProcesses(run *machine.Run) bool { return !run.Lingered && !leftOrpha
 
 // leftOrphans reports whether descendants in other sessions have outlived a run, as daemons do.
 func leftOrphans(run *machine.Run) bool { return run.Orphans > 0 || run.OrphanKill != "" }
-
-func connectsToPort(c task.Check) bool { return c.HTTP != nil || c.TCP != nil || c.GRPC != nil }
 
 func backgroundHint(process string) string {
 	return process + " may be going into the background; a server must stay in the foreground (turn off its daemon mode)"
