@@ -60,6 +60,10 @@ func (c borrowedConn) Close() error {
 func (p *grpcProber) call(l *probeConn, deadline time.Time) healthcheck.Result {
 	ctx, cancel := context.WithDeadline(p.ctx, deadline)
 	defer cancel()
+	req, err := p.newRequest(ctx, deadline)
+	if err != nil {
+		return errorResult(healthcheck.Headers, err)
+	}
 	l.plain.SetDeadline(time.Time{}) // the context ends the call, and the cancellation must still be written
 	released := make(chan struct{})
 	l.returned = released
@@ -69,15 +73,13 @@ func (p *grpcProber) call(l *probeConn, deadline time.Time) healthcheck.Result {
 		DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil },
 	}
 	transport.Protocols.SetUnencryptedHTTP2(true) // TLS is handled below this connection
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+p.hostPort()+"/grpc.health.v1.Health/Check", bytes.NewReader(healthRequest(p.service)))
+	// The Transport itself would add TLS again for the scheme https, and would repeat a rejected
+	// call on the used connection. Without keep-alives, the client closes itself after the call.
+	client, err := transport.NewClientConn(ctx, "http", p.hostPort())
 	if err != nil {
 		return errorResult(healthcheck.Headers, err)
 	}
-	req.Header = http.Header{
-		"Content-Type": {"application/grpc"}, "Te": {"trailers"}, "User-Agent": {"dewar"},
-		"Grpc-Timeout": {strconv.FormatInt(max(1, time.Until(deadline).Milliseconds()), 10) + "m"},
-	}
-	resp, err := transport.RoundTrip(req)
+	resp, err := client.RoundTrip(req)
 	if err != nil {
 		return errorResult(healthcheck.Headers, err)
 	}
@@ -90,6 +92,25 @@ func (p *grpcProber) call(l *probeConn, deadline time.Time) healthcheck.Result {
 		return errorResult(healthcheck.Body, err)
 	}
 	return grpcResult(resp, message)
+}
+
+// newRequest returns the HTTP request for one call. Servers such as Kestrel and Tomcat reject a
+// scheme that does not match the connection.
+func (p *grpcProber) newRequest(ctx context.Context, deadline time.Time) (*http.Request, error) {
+	scheme := "http"
+	if p.tlsLoader != nil {
+		scheme = "https"
+	}
+	address := scheme + "://" + p.hostPort() + "/grpc.health.v1.Health/Check"
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(healthRequest(p.service)))
+	if err != nil {
+		return nil, err
+	}
+	req.Header = http.Header{
+		"Content-Type": {"application/grpc"}, "Te": {"trailers"}, "User-Agent": {"dewar"},
+		"Grpc-Timeout": {strconv.FormatInt(max(1, time.Until(deadline).Milliseconds()), 10) + "m"},
+	}
+	return req, nil
 }
 
 // healthRequest returns a framed HealthCheckRequest: field 1 is the service.

@@ -1,12 +1,17 @@
 package socket_test
 
 import (
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strconv"
 	"testing"
 	"time"
+
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
 
 	"github.com/dewarhq/dewar/healthcheck"
 	"github.com/dewarhq/dewar/healthcheck/judge"
@@ -88,4 +93,61 @@ func TestGRPCOverTLS(t *testing.T) {
 	expect(t, probeOnce(t, check, 10*time.Second), judge.OK, "", "")
 	check.GRPC.TLS = &task.TLS{CA: ca, ServerName: "wrong.test"}
 	expect(t, probeOnce(t, check, 10*time.Second), judge.Fail, "", "untrusted")
+}
+
+func TestGRPCOverTLSSendsSchemeHTTPS(t *testing.T) {
+	serving := healthHandler(0, "\x00\x00\x00\x00\x02\x08\x01")
+	requireHTTPS := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.TLS == nil {
+			panic(http.ErrAbortHandler) // resets the stream
+		}
+		serving.ServeHTTP(w, r)
+	})
+	server := httptest.NewUnstartedServer(nil)
+	server.TLS = &tls.Config{NextProtos: []string{http2.NextProtoTLS}}
+	server.Config.TLSNextProto = map[string]func(*http.Server, *tls.Conn, http.Handler){
+		http2.NextProtoTLS: func(_ *http.Server, conn *tls.Conn, _ http.Handler) {
+			//lint:ignore SA1019 unlike an http.Server, it sets Request.TLS only for the scheme https
+			new(http2.Server).ServeConn(conn, &http2.ServeConnOpts{Handler: requireHTTPS})
+		},
+	}
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	check := grpcCheck(server.Listener.Addr().String())
+	check.GRPC.TLS = &task.TLS{SkipVerify: true}
+	expect(t, probeOnce(t, check, 10*time.Second), judge.OK, "", "")
+}
+
+// A call without TLS has the scheme http. If the server resets it, that is the probe's result.
+func TestGRPCReportsResetStream(t *testing.T) {
+	l := listen(t, "tcp4", "127.0.0.1:0")
+	schemes := make(chan string, 1)
+	go func() {
+		defer close(schemes)
+		conn, err := l.Accept()
+		if err != nil {
+			return
+		}
+		defer conn.Close()
+		// Errors show in the probe's result.
+		_, _ = io.CopyN(io.Discard, conn, int64(len(http2.ClientPreface)))
+		framer := http2.NewFramer(conn, conn)
+		framer.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
+		_ = framer.WriteSettings()
+		for {
+			frame, err := framer.ReadFrame()
+			if err != nil {
+				return
+			}
+			if headers, ok := frame.(*http2.MetaHeadersFrame); ok {
+				schemes <- headers.PseudoValue("scheme")
+				_ = framer.WriteRSTStream(headers.StreamID, http2.ErrCodeRefusedStream)
+				_, _ = io.Copy(io.Discard, conn)
+			}
+		}
+	}()
+	expect(t, probeOnce(t, grpcCheck(l.Addr().String()), 10*time.Second), judge.Fail, healthcheck.Headers, "REFUSED_STREAM")
+	if scheme := <-schemes; scheme != "http" {
+		t.Errorf("scheme %q, want http", scheme)
+	}
 }
