@@ -117,6 +117,9 @@ func (e *endpoint) ping(ctx context.Context) (base *url.URL, response *http.Resp
 			e.responded.Store(true)
 			break
 		}
+		if failed, ok := errors.AsType[*url.Error](err); ok && isAborted(failed.Err) {
+			break // the scheme is right, so its error decides about a retry
+		}
 		if errors.As(err, new(*tls.CertificateVerificationError)) {
 			untrusted = fmt.Errorf("%w; to trust a private CA, add \"ca-file: %s=FILE\" to %s", err, e.host, settingsPath())
 		}

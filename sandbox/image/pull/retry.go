@@ -86,6 +86,11 @@ func (f *failover) do(ctx context.Context, request func(*endpoint) error) error 
 // report if there is no further attempt.
 func (a *attempts) scheduleRetry(err error, deadline time.Time) error {
 	a.failures++
+	if errors.As(err, new(proxyError)) && a.isUnreachable(err) {
+		// A proxy reports a misspelled name with the same statuses as an outage. The error is not
+		// wrapped, which makes it permanent, so that a wrong name is not blamed on this host.
+		return fmt.Errorf("%v; check the host name, and that the proxy can reach it", err)
+	}
 	if !isTransient(err) || a.isUnreachable(err) {
 		return err
 	}

@@ -3,12 +3,16 @@
 package pull
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
+	"strings"
 )
 
 // isTransient reports whether a pull failed because of the network, the registry's condition or
@@ -20,10 +24,10 @@ func isTransient(err error) bool {
 	switch e := err.(type) {
 	case nil, blockedAddressError:
 		return false
-	case interruptedError:
+	case interruptedError, proxyError:
 		return true
 	case *statusError:
-		return e.status >= http.StatusInternalServerError || e.status == http.StatusTooManyRequests || e.status == http.StatusRequestTimeout
+		return isTransientStatus(e.status)
 	case *net.OpError:
 		if lookup, ok := errors.AsType[*net.DNSError](e); ok {
 			return !lookup.IsNotFound // most likely the registry's name is misspelled
@@ -34,7 +38,41 @@ func isTransient(err error) bool {
 			return true
 		}
 	}
-	return isDiskFull(err) || isTransient(errors.Unwrap(err))
+	return isDiskFull(err) || isAborted(err) || isTransient(errors.Unwrap(err))
+}
+
+func isTransientStatus(status int) bool {
+	return status >= http.StatusInternalServerError || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
+}
+
+// abortedRE matches the errors that isAborted recognizes. net/http does not export them. A stream
+// error that is not from the peer means that the response was malformed.
+var abortedRE = regexp.MustCompile(strings.Join([]string{
+	`^stream error: .*; received from peer$`,
+	`^http2: .*GOAWAY`,
+	`^http2: client conn could not be established$`,
+	`^http: server closed idle connection$`,
+}, "|"))
+
+// isAborted reports whether err itself means that a server has reset an HTTP/2 stream, has sent
+// GOAWAY, or has closed a new connection before the request was sent.
+func isAborted(err error) bool { return abortedRE.MatchString(err.Error()) }
+
+// proxyError is a proxy's response to CONNECT with a transient status. It is not a statusError,
+// because it does not show that the server exists.
+type proxyError struct{ status int }
+
+func (e proxyError) Error() string {
+	return fmt.Sprintf("the proxy responded with %d %s", e.status, http.StatusText(e.status))
+}
+
+// checkProxyResponse is an http.Transport's OnProxyConnectResponse. Without it, the error would not
+// have the status.
+func checkProxyResponse(_ context.Context, _ *url.URL, _ *http.Request, response *http.Response) error {
+	if isTransientStatus(response.StatusCode) {
+		return proxyError{response.StatusCode}
+	}
+	return nil
 }
 
 // interruptedError means that the body of a response was cut short.

@@ -50,6 +50,7 @@ func newGuardedTransport(registry string, roots *x509.CertPool, allowed allowLis
 	t.next.DialContext = t.dial
 	t.next.TLSClientConfig = &tls.Config{RootCAs: roots}
 	t.next.MaxIdleConnsPerHost = maxDownloads
+	t.next.OnProxyConnectResponse = checkProxyResponse
 	if addr, err := netip.ParseAddr((&url.URL{Host: registry}).Hostname()); err == nil {
 		t.guard.privateRegistry.Store(isPrivate(addr))
 	}
