@@ -2,12 +2,15 @@ package run
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"sync"
+	"syscall"
 	"time"
 
+	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/logs"
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/internal/text"
@@ -28,12 +31,14 @@ func (f *follower) runPlain(ctx context.Context, signals <-chan os.Signal) error
 	}
 	events := &eventPrinter{
 		follower:  f,
+		records:   &bestEffortWriter{dst: f.io.Out, io: f.io},
 		formatter: taskview.RecordFormatter{Verbose: f.io.Verbose},
 		problems:  tasks.ProblemReporter{IO: f.io},
 	}
-	console, flush := f.io.ProcessOutput()
-	err := f.watch(ctx, events.print, bestEffortWriter{console})
-	_ = flush() // see bestEffortWriter
+	processOutput, flush := f.io.ProcessOutput()
+	console := &bestEffortWriter{dst: processOutput, io: f.io}
+	err := f.watch(ctx, events.print, console)
+	console.warnOnce(flush())
 	if err != nil {
 		cancel()
 	}
@@ -79,9 +84,10 @@ func (f *follower) killOnSignal(ctx context.Context, signals <-chan os.Signal) {
 	})
 }
 
-// eventPrinter prints the changes of a task. Like bestEffortWriter, it ignores write errors.
+// eventPrinter prints the changes of a task. A failed write does not stop it.
 type eventPrinter struct {
 	*follower
+	records   io.Writer // for --json
 	formatter taskview.RecordFormatter
 	problems  tasks.ProblemReporter
 }
@@ -89,7 +95,7 @@ type eventPrinter struct {
 func (p *eventPrinter) print(c taskdir.Change) error {
 	if p.json {
 		for _, e := range c.Entries {
-			fmt.Fprintln(p.io.Out, text.EscapeJSON(string(machine.Encode(e.Seq, e.At, e.Record))))
+			fmt.Fprintln(p.records, text.EscapeJSON(string(machine.Encode(e.Seq, e.At, e.Record))))
 		}
 		return nil
 	}
@@ -107,11 +113,25 @@ func (p *eventPrinter) print(c taskdir.Change) error {
 	return nil
 }
 
-// bestEffortWriter ignores write errors, so that the task is still followed after the reader
-// has exited.
-type bestEffortWriter struct{ dst io.Writer }
+// bestEffortWriter writes to stdout, and never returns an error, so that the task is still followed
+// and determines the exit status. It must not be used concurrently.
+type bestEffortWriter struct {
+	dst    io.Writer
+	io     *cmdutil.IOStreams
+	warned bool
+}
 
-func (w bestEffortWriter) Write(p []byte) (int, error) {
-	_, _ = w.dst.Write(p)
+func (w *bestEffortWriter) Write(p []byte) (int, error) {
+	_, err := w.dst.Write(p)
+	w.warnOnce(err)
 	return len(p), nil
+}
+
+// warnOnce reports the first write error. A reader that has exited, as head does, misses nothing.
+func (w *bestEffortWriter) warnOnce(err error) {
+	if err == nil || errors.Is(err, syscall.EPIPE) || w.warned {
+		return
+	}
+	w.warned = true
+	w.io.Logf("warning: the output is incomplete: %v", err)
 }
