@@ -53,8 +53,8 @@ func (o *graphOptions) run(arg string) error {
 	if err != nil {
 		return err
 	}
-	if v.Launch == nil {
-		return v.Quarantine
+	if err := tasks.CheckLaunch(v); err != nil {
+		return err
 	}
 	states := map[string]string{}
 	for _, p := range v.State.Processes {

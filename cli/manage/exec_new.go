@@ -77,8 +77,8 @@ func (o *execOptions) createTask(ctx context.Context) (task.Dir, task.CgroupMode
 	if err := launch.CheckOwner(original.Dir); err != nil {
 		return "", "", tasks.WrapLaunchError(err)
 	}
-	if original.Launch == nil {
-		return "", "", fmt.Errorf("task %s: %w", original.ID, original.Quarantine)
+	if err := tasks.CheckLaunch(original); err != nil {
+		return "", "", fmt.Errorf("task %s: %w", original.ID, err)
 	}
 	argv := o.command
 	if o.interactive {

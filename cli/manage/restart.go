@@ -52,8 +52,11 @@ func checkRestartable(v *taskdir.View) error {
 	switch {
 	case v.Container != nil:
 		return cmdutil.ConflictError(fmt.Errorf(`cannot restart task %s: it is managed by Mesos; use "dewar job restart"`, v.ID))
-	case v.Launch == nil || v.Quarantine != nil:
+	case v.Quarantine != nil:
 		return cmdutil.ConflictError(fmt.Errorf("cannot restart task %s: %s", v.ID, v.Condition()))
+	}
+	if err := tasks.CheckLaunch(v); err != nil {
+		return cmdutil.ConflictError(fmt.Errorf("cannot restart task %s: %w", v.ID, err))
 	}
 	if err := launch.CheckOwner(v.Dir); err != nil {
 		return err

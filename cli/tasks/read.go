@@ -117,3 +117,14 @@ func QualifiedCheckName(process, check string) string {
 	}
 	return process + "/" + check
 }
+
+// CheckLaunch returns nil if v.Launch is set, and otherwise the reason why task.json is unusable.
+func CheckLaunch(v *taskdir.View) error {
+	switch {
+	case v.Launch != nil:
+		return nil
+	case v.Finished(): // only an unfinished task is quarantined
+		return errors.Join(v.Problems...)
+	}
+	return v.Quarantine
+}
