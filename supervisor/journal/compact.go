@@ -35,6 +35,7 @@ func (j *Journal) Compact(payloads ...[]byte) error {
 	}
 	j.crashPoint("renamed")
 	old := j.file
+	next.snapshot = j.snapshot // only now, so that the compaction did not depend on the spare
 	*j = *next
 	return errors.Join(safefile.SyncDir(filepath.Dir(j.path)), old.Close())
 }

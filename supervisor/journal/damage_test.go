@@ -61,8 +61,12 @@ func checkRecovery(t testing.TB, content []byte, want [][]byte) (int, *CorruptEr
 		t.Fatalf("reader: Offset() = %v, want %v", got, end)
 	}
 	tail := int64(len(content)) - end
-	if got := r.Tail(); got != tail {
-		t.Fatalf("reader: Tail() = %v, want %v", got, tail)
+	wantTail := tail
+	if isPadding := tail >= FrameSize && len(bytes.Trim(content[end:], "\x00")) == 0; isPadding {
+		wantTail = 0
+	}
+	if got := r.Tail(); got != wantTail {
+		t.Fatalf("reader: Tail() = %v, want %v", got, wantTail)
 	}
 	if cut := j.Cut(); cut != nil || int64(len(content)) != end {
 		kept, err := os.ReadFile(path + ".cut")

@@ -14,15 +14,17 @@
 //	crc32c (Castagnoli) of the four bytes of length, then of the payload
 //
 // There is no file header. A version number belongs in the first payload, which the reader must
-// understand anyway. A length of 0 is invalid, so a run of zeros is never a record.
+// understand anyway. A length of 0 is invalid, so a run of zeros is never a record. Zeros from the
+// end of a record to the end of the file are padding, which later appends overwrite. Releases up
+// to 0.13 take padding for a torn tail, and so does Open for a journal without a spare.
 //
 // # Corruption
 //
 // An invalid record is classified by its position and by the rest of the file:
 //
-//	at offset 0, and not all zeros to the end    corrupt
-//	followed by a valid record                   corrupt
-//	otherwise                                    a torn tail
+//	at offset 0                   corrupt
+//	followed by a valid record    corrupt
+//	otherwise                     a torn tail
 //
 // A torn tail results from a host crash or a short write. Open copies it to <path>.cut and
 // truncates the file; a Reader ignores it, because the record may still be being written. For a
@@ -48,23 +50,29 @@
 //	Compact    <path>.new ─ write ─ fsync ─ reserve ─ rename over <path> ─ fsync
 //	           of the directory. An interruption at any point leaves either the
 //	           old or the new journal intact.
-//	HasSpace   Tries to reallocate the reserve.
-//	Release    Frees the reserve when nothing more will be written.
+//	Recycle    overwrite <path>.next ─ fsync ─ exchange it with <path> ─ fsync of
+//	           the directory. It is as safe as Compact, and needs no free space.
+//	HasSpace   Tries to reallocate the reserve and the spare.
+//	Release    Frees both when nothing more will be written.
 //
 // # Full disks
 //
-// The file owns blocks beyond its size (fallocate with KEEP_SIZE), so that the final records
-// can be written even when the disk is full:
+// A disk can stay full for longer than any reserve lasts. But the state that a journal describes
+// has a bounded size, so two files can hold it forever. Both own blocks beyond their size
+// (fallocate with KEEP_SIZE):
 //
-//	├─ records ─┤├── preallocated ──┤├──── reserve ────┤
-//	          size                                   allocated
+//	<path>       ├─ records ─┤├── preallocated ──┤├──── reserve ────┤
+//	<path>.next  ├─ room for a snapshot ─┤├── preallocated ──┤├──── reserve ────┤
 //
-// An append in Ordinary space first ensures that the whole reserve remains after it; otherwise
-// it returns ErrFull and changes nothing. An append in Reserve space skips that check and
-// returns ErrFull only when the reserve is exhausted. Compaction requires space for the new
-// file and its reserve; otherwise it returns ErrFull and keeps the old journal. reserve_test.go
-// tests this on full ext4 and tmpfs file systems. If fallocate is unsupported, Unreserved
-// reports it, the two spaces behave alike, and ErrFull is returned when the disk is full.
+// An append in Ordinary space first ensures that the whole reserve remains after it, and that the
+// spare, <path>.next, is large enough; otherwise it returns ErrFull and changes nothing. The
+// caller then has two ways to continue. An append in Reserve space skips those checks, and returns
+// ErrFull only when the reserve is exhausted. Recycle refills the reserve: it writes a snapshot
+// into the spare, and the two files trade places.
+//
+// Neither helps if the file system copies on write, or if it does not support fallocate; the two
+// spaces then behave alike. Compact requires space for a new file and its reserve; otherwise it
+// returns ErrFull and keeps the old journal.
 //
 // # Deliberately absent
 //

@@ -25,6 +25,14 @@ const DefaultReserve = 64 << 10
 type Options struct {
 	Sync    bool  // fsync every append before it returns
 	Reserve int64 // bytes reserved for appends in Reserve space; DefaultReserve if 0, none if negative
+
+	// Snapshot returns payloads that can replace all records so far. If it is set, the journal has
+	// a spare file that is large enough for them and the reserve; see Recycle. While it returns an
+	// error, the spare holds only the reserve.
+	Snapshot func() ([][]byte, error)
+
+	// Crash, if not nil, is called after each step of Compact and Recycle. It is for tests.
+	Crash func(step string)
 }
 
 // ErrFull indicates that an append or compaction failed because of a full disk, a quota or the
@@ -58,7 +66,11 @@ type Journal struct {
 	allocated  int64 // end of the allocated blocks; 0 if unknown
 	reserveErr error // set if the file system cannot reserve space
 
-	crash func(step string) // for tests: called between the steps of a compaction
+	snapshot   func() ([][]byte, error) // nil if the journal has no spare
+	spareUntil int64                    // size at which the spare must be checked against a new snapshot
+	recycledAt int64                    // size after the last Recycle; 0 if there was none since Open or Compact
+
+	crash func(step string)
 }
 
 // Open opens the journal at path for appending, creating it if necessary. It calls fn, if not
@@ -67,7 +79,7 @@ type Journal struct {
 // that precede the corruption. An error from fn is returned wrapped. In both cases the file is
 // unchanged. Open does not follow links and accepts only regular files.
 func Open(path string, o Options, fn func(payload []byte) error) (*Journal, error) {
-	j := &Journal{path: path, sync: o.Sync, reserve: o.Reserve}
+	j := &Journal{path: path, sync: o.Sync, reserve: o.Reserve, snapshot: o.Snapshot, crash: o.Crash}
 	if o.Reserve == 0 {
 		j.reserve = DefaultReserve
 	}
@@ -202,7 +214,7 @@ func (j *Journal) Size() int64 { return j.size }
 // Records returns the number of records in the journal.
 func (j *Journal) Records() int { return j.records }
 
-// Close closes the file. The file keeps its reserve for the next Open.
+// Close closes the file. The reserve and the spare are kept for the next Open.
 func (j *Journal) Close() error {
 	if err := j.file.Close(); err != nil {
 		return fmt.Errorf("close journal: %w", err)

@@ -32,7 +32,7 @@ func NewReader(path string) (*Reader, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open journal: %w", err)
 	}
-	r := &Reader{path: path, file: f, src: limitedReaderAt{f}}
+	r := &Reader{path: path, file: f, src: limitedReaderAt{&pinnedFile{file: f}}}
 	r.scan.src = r.src
 	r.scan.buf = make([]byte, 8<<10) // small, because the observer reads thousands of journals; it grows for a long record
 	if info, err := f.Stat(); err != nil || info.Size() > maxReadSize {
@@ -58,13 +58,41 @@ func (l limitedReaderAt) ReadAt(p []byte, off int64) (int, error) {
 	return l.ReaderAt.ReadAt(p, off)
 }
 
+// pinnedFile reads one use of a file as a journal. Recycle reuses the file, and always overwrites
+// its first record first. ReadAt returns ErrReplaced if that has happened since its first call.
+type pinnedFile struct {
+	file  *os.File
+	first [FrameSize]byte // the length and checksum of the first record; zero until there is one
+}
+
+func (f *pinnedFile) ReadAt(p []byte, off int64) (int, error) {
+	if f.first == [FrameSize]byte{} {
+		f.first = f.readFirstHeader()
+	}
+	n, err := f.file.ReadAt(p, off)
+	if f.first != [FrameSize]byte{} && f.readFirstHeader() != f.first {
+		return 0, ErrReplaced
+	}
+	return n, err
+}
+
+// readFirstHeader returns the header of the first record, or zeros if it cannot be read.
+func (f *pinnedFile) readFirstHeader() [FrameSize]byte {
+	var header [FrameSize]byte
+	if _, err := f.file.ReadAt(header[:], 0); err != nil {
+		return [FrameSize]byte{}
+	}
+	return header
+}
+
 // Next returns the next payload, which is valid until the next call. The error is
 //
 //	io.EOF         if there is no further record yet; a later call retries.
 //	               Trailing bytes of an incomplete or torn record are
 //	               ignored; see Tail.
 //	ErrReplaced    if the journal is now a different file. It is returned only
-//	               after all records of this one.
+//	               after all records of this one, unless Recycle has
+//	               overwritten them.
 //	*CorruptError  if the journal is corrupt; a later call retries.
 func (r *Reader) Next() ([]byte, error) {
 	r.tail = 0
@@ -138,23 +166,25 @@ func (r *Reader) checkCurrent() error {
 	return nil
 }
 
-// classifyInvalid returns io.EOF for a torn tail, ErrReplaced or errRetry if the file has
+// classifyInvalid returns io.EOF for padding or a torn tail, ErrReplaced or errRetry if the file has
 // changed, and a *CorruptError otherwise. It rereads the file before reporting corruption,
 // because the writer may have just replaced a failed append with another.
 func (r *Reader) classifyInvalid(invalid *invalidRecordError) error {
 	offset := r.scan.off
+	padding, err := allZero(r.src, offset)
+	if err != nil {
+		return fmt.Errorf("read journal: %w", err)
+	}
+	if padding && !invalid.short {
+		r.tail = 0
+		return io.EOF
+	}
 	reason, err := corruptionReason(r.src, offset, invalid)
 	if err != nil {
 		return fmt.Errorf("read journal: %w", err)
 	}
 	if reason == "" && offset == 0 && !invalid.short {
-		zero, err := allZero(r.src, 0)
-		if err != nil {
-			return fmt.Errorf("read journal: %w", err)
-		}
-		if !zero {
-			reason = invalid.reason + " in the first record"
-		}
+		reason = invalid.reason + " in the first record"
 	}
 	if reason == "" {
 		return io.EOF
@@ -176,7 +206,7 @@ func (r *Reader) classifyInvalid(invalid *invalidRecordError) error {
 var errRetry = errors.New("record is valid on rereading")
 
 // Tail returns the number of bytes after the last valid record, which belong to an incomplete
-// or torn record. It is valid after Next returns io.EOF.
+// or torn record. Padding does not count. It is valid after Next returns io.EOF.
 func (r *Reader) Tail() int64 { return r.tail }
 
 // NoValidRecord reports whether the file is not empty but has no valid record. It is valid

@@ -50,20 +50,22 @@ func (j *Journal) finishReplay(offset int64, err error) error {
 	return fmt.Errorf("read journal: %w", err)
 }
 
-// repair truncates a torn tail, or returns a *CorruptError if the file is corrupt.
+// repair truncates a torn tail, or returns a *CorruptError if the file is corrupt. A journal with a
+// spare keeps its padding: truncating would free blocks that a full disk does not give back.
 func (j *Journal) repair(offset int64, invalid *invalidRecordError) error {
+	padding, err := allZero(j.file, offset)
+	if err != nil {
+		return fmt.Errorf("read journal: %w", err)
+	}
+	if padding && j.snapshot != nil {
+		return nil
+	}
 	reason, err := corruptionReason(j.file, offset, invalid)
 	if err != nil {
 		return fmt.Errorf("read journal: %w", err)
 	}
-	if reason == "" && offset == 0 {
-		zero, err := allZero(j.file, 0)
-		if err != nil {
-			return fmt.Errorf("read journal: %w", err)
-		}
-		if !zero {
-			reason = invalid.reason + " in the first record"
-		}
+	if reason == "" && offset == 0 && !padding {
+		reason = invalid.reason + " in the first record"
 	}
 	if reason != "" {
 		return &CorruptError{Path: j.path, Offset: offset, Reason: reason}
