@@ -61,17 +61,16 @@ func (h *healthChecks) consumeGrant() health.RestartReply {
 	return grant
 }
 
-// recordRestartReply records a reply from the scheduler if it has an effect. On a full disk the
-// reply is dropped, because a grant expires and the scheduler repeats it.
+// recordRestartReply records a reply from the scheduler if it has an effect. A reply that cannot be
+// recorded is dropped, because a grant expires and the scheduler repeats it.
 func (s *supervisor) recordRestartReply(reply health.RestartReply) error {
 	r, ok := s.machine.HandleRestartReply(now(), reply)
 	if !ok {
 		return nil
 	}
 	s.crashPoint("before recording a restart reply")
-	err := s.record(journal.Ordinary, r)
+	err := s.record(r)
 	if errors.Is(err, journal.ErrFull) {
-		s.starter.markDiskFull(err)
 		return nil
 	}
 	s.crashPoint("after recording a restart reply")

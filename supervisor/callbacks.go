@@ -77,7 +77,7 @@ func (s *supervisor) reportState() {
 	if s.Callbacks.StateChanged != nil {
 		s.healthDue = s.machine.Health().NextChange(now().Boot)
 		s.reportedFull = s.machine.DiskFull()
-		if s.machine.DiskFull() || !s.machine.PermissionDue(now()) {
+		if !s.machine.PermissionDue(now()) {
 			s.Callbacks.StateChanged(s.machine, nil)
 		}
 	}

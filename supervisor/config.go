@@ -59,7 +59,7 @@ type Config struct {
 	CompactAfter int
 
 	// Crash, if not nil, is called immediately before and after each journal write and each
-	// shim request.
+	// shim request, and between the steps of a compaction.
 	Crash func(point string)
 }
 

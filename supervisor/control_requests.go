@@ -39,14 +39,13 @@ func (s *supervisor) commitRequest(ctx context.Context, req controlRequest, reco
 		req.reject(http.StatusConflict, err)
 		return nil
 	}
-	err = s.record(journal.Reserve, d.Record)
+	err = s.record(d.Record)
 	if err != nil {
 		undo()
 	}
 	switch {
 	case errors.Is(err, journal.ErrFull):
 		req.reject(http.StatusInsufficientStorage, err)
-		s.starter.markDiskFull(err)
 		return nil
 	case err != nil:
 		req.reject(http.StatusInternalServerError, err)

@@ -68,7 +68,11 @@ func (s *runStarter) hasSpace() (bool, error) {
 	if ok, err := s.journal.HasSpace(); err != nil || !ok {
 		return false, err
 	}
-	return disk.HasSpace(string(s.config.Dir), os.Geteuid() == 0)
+	if ok, err := disk.HasSpace(string(s.config.Dir), os.Geteuid() == 0); err != nil || !ok {
+		return false, err
+	}
+	// A recycled journal can have space of its own on a disk that only appears to have some.
+	return !disk.ProbeFull(string(s.config.Dir)), nil
 }
 
 // isNoSpaceMessage is like disk.IsFull for an error message from the shim.

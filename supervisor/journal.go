@@ -15,6 +15,7 @@ type taskJournal struct {
 	*journal.Journal
 	config  *Config
 	machine *machine.Machine
+	onFull  func(error) // called whenever records find no free space, even if they are then written
 
 	// Journal size after the last compaction.
 	compactRecords int
@@ -26,15 +27,16 @@ var snapshotPrefix = []byte(`{"type":"snapshot`)
 
 // openJournal opens the journal and replays it into a new machine. It returns an
 // *unusableFileError if the task must be quarantined.
-func openJournal(c *Config, t *launchedTask) (*taskJournal, error) {
+func openJournal(c *Config, t *launchedTask, onFull func(error)) (*taskJournal, error) {
 	if err := checkJournal(c.Dir); err != nil {
 		return nil, err
 	}
 	launch := t.Launch
-	j := &taskJournal{config: c, machine: machine.NewForLaunch(&launch)}
+	j := &taskJournal{config: c, machine: machine.NewForLaunch(&launch), onFull: onFull}
 	var offset int64
 	var replayErr error
-	file, err := journal.Open(c.Dir.Journal(), journalOptions(t), func(payload []byte) error {
+	options := journal.Options{Sync: t.Sync, Reserve: journalReserve(&t.Task), Snapshot: j.briefSnapshot, Crash: c.Crash}
+	file, err := journal.Open(c.Dir.Journal(), options, func(payload []byte) error {
 		if replayErr = j.machine.Replay(payload); replayErr != nil {
 			return replayErr
 		}
@@ -61,20 +63,11 @@ func openJournal(c *Config, t *launchedTask) (*taskJournal, error) {
 	return j, nil
 }
 
-// reservePerProcess is each process's share of the journal's reserve. A full disk must not
-// prevent recording its verdict, the steps of its stop, and its exit.
-const reservePerProcess = 4 << 10
-
-func journalOptions(t *launchedTask) journal.Options {
-	const base, maxReserve = 64 << 10, 8 << 20
-	return journal.Options{Sync: t.Sync, Reserve: min(base+reservePerProcess*int64(len(t.processes)), maxReserve)}
-}
-
 // record atomically appends records to the journal and then applies them to the machine. A
 // record that the machine would reject is never written, because it would make the journal
 // unreadable. Each record must be legal in the current state, as the decisions from one Decide
-// call are. The error wraps journal.ErrFull if space is exhausted.
-func (j *taskJournal) record(space journal.Space, records ...machine.Record) error {
+// call are. The error wraps journal.ErrFull if they must wait for space; see write.
+func (j *taskJournal) record(records ...machine.Record) error {
 	at := now()
 	payloads := make([][]byte, len(records))
 	for i, r := range records {
@@ -84,7 +77,7 @@ func (j *taskJournal) record(space journal.Space, records ...machine.Record) err
 		payloads[i] = machine.Encode(j.machine.Seq()+1+uint64(i), at, r)
 	}
 	j.config.crashPoint(fmt.Sprintf("before writing %T", records[0]))
-	if err := j.Append(space, payloads...); err != nil {
+	if err := j.write(records, payloads); err != nil {
 		return fmt.Errorf("record %T: %w", records[0], err)
 	}
 	if !j.config.Callbacks.Contained && slices.ContainsFunc(records, mustSurviveCrash) { // a container is never resumed
@@ -143,9 +136,15 @@ func (j *taskJournal) compactIfDue() {
 	j.compactBytes = j.Size()
 }
 
-// snapshot returns the records of a compacted journal.
-func (j *taskJournal) snapshot() ([][]byte, error) {
-	records, err := j.machine.Snapshot()
+// snapshot returns the payloads of a compacted journal.
+func (j *taskJournal) snapshot() ([][]byte, error) { return j.encodeSnapshot(j.machine.Snapshot()) }
+
+// briefSnapshot returns the payloads of a journal that is compacted on a full disk.
+func (j *taskJournal) briefSnapshot() ([][]byte, error) {
+	return j.encodeSnapshot(j.machine.BriefSnapshot())
+}
+
+func (j *taskJournal) encodeSnapshot(records []machine.Record, err error) ([][]byte, error) {
 	at := now()
 	payloads := make([][]byte, len(records))
 	for i, r := range records {

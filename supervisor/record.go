@@ -11,8 +11,8 @@ import (
 )
 
 // record writes records to the journal and reports the task's new state.
-func (s *supervisor) record(space journal.Space, records ...machine.Record) error {
-	err := s.journal.record(space, records...)
+func (s *supervisor) record(records ...machine.Record) error {
+	err := s.journal.record(records...)
 	if err == nil {
 		s.reportState()
 	}
@@ -43,9 +43,13 @@ func (s *supervisor) recordFacts() (bool, error) {
 			s.facts = s.facts[1:]
 			continue
 		}
-		err := record(journal.Reserve, fact)
+		if ended, ok := fact.(machine.Ended); ok && s.machine.DiskFull() {
+			ended.Tail = "" // the reserve has no room for the output of every process
+			ended.StdoutTail = ""
+			fact = ended
+		}
+		err := record(fact)
 		if errors.Is(err, journal.ErrFull) {
-			s.starter.markDiskFull(err)
 			return false, nil
 		}
 		if err != nil {
@@ -89,23 +93,17 @@ func (s *supervisor) afterRecord(fact machine.Record) {
 	}
 }
 
-// decide records decisions and dispatches their actions. Starts may not use the journal's
-// reserve: if ordinary space is exhausted, the machine is marked full and decides again without
-// them. The result is false if the reserve is exhausted too; the machine then repeats the same
-// decisions later.
+// decide records decisions and dispatches their actions. If a start finds the disk full, the machine
+// decides again without starts. The result is false if other decisions cannot be recorded either;
+// the machine then repeats them later.
 func (s *supervisor) decide(decisions []machine.Decision) (bool, error) {
-	space := journal.Ordinary
-	if s.machine.DiskFull() {
-		space = journal.Reserve
-	}
+	wasFull := s.machine.DiskFull()
 	records := make([]machine.Record, len(decisions))
 	for i, d := range decisions {
 		records[i] = d.Record
 	}
-	err := s.record(space, records...)
+	err := s.record(records...)
 	if errors.Is(err, journal.ErrFull) {
-		wasFull := s.machine.DiskFull()
-		s.starter.markDiskFull(err)
 		return !wasFull, nil
 	}
 	if err != nil {
@@ -123,13 +121,12 @@ func (s *supervisor) decide(decisions []machine.Decision) (bool, error) {
 // runs.
 func (s *supervisor) recordCheckResults() error {
 	for _, id := range s.checks.popDue() {
-		r, space, ok := s.checks.pendingRecord(id)
+		r, ok := s.checks.pendingRecord(id)
 		if !ok {
 			continue
 		}
-		err := s.record(space, r)
+		err := s.record(r)
 		if errors.Is(err, journal.ErrFull) {
-			s.starter.markDiskFull(err)
 			continue
 		}
 		if err != nil {
@@ -159,7 +156,7 @@ func (s *supervisor) recordUnkillable(procs []machine.UnkillableProcess) error {
 	if !acceptsRecords || s.machine.UnkillableEquals(procs) {
 		return nil
 	}
-	err := s.record(journal.Reserve, machine.Unkillable{Processes: procs})
+	err := s.record(machine.Unkillable{Processes: procs})
 	if errors.Is(err, journal.ErrFull) {
 		return nil
 	}

@@ -33,7 +33,7 @@ func newShimlessSupervisor(t *testing.T, dir string, checks ...task.Check) *supe
 		Config: Config{Dir: task.Dir(dir), Log: &boundedLog{t, 10}}, machine: machine.New(def), attached: true,
 		pending: make(map[task.RunID]bool),
 	}
-	s.journal = &taskJournal{Journal: j, config: &s.Config, machine: s.machine}
+	s.journal = &taskJournal{Journal: j, config: &s.Config, machine: s.machine, onFull: s.starter.markDiskFull}
 	s.initComponents()
 	id := task.RunID{Process: "web"}
 	mustRecord(t, s, machine.Created{Format: 1}, machine.Attached{BootID: "b"}, machine.Forking{RunID: id}, machine.Started{RunID: id})
@@ -43,7 +43,7 @@ func newShimlessSupervisor(t *testing.T, dir string, checks ...task.Check) *supe
 func mustRecord(t *testing.T, s *supervisor, records ...machine.Record) {
 	t.Helper()
 	for _, r := range records {
-		if err := s.record(journal.Reserve, r); err != nil {
+		if err := s.record(r); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -96,7 +96,7 @@ func TestDuplicateResultsAreIgnored(t *testing.T) {
 		t.Fatalf("got %v, %v; want true, nil", more, err)
 	}
 	size := s.journal.Size()
-	if err := s.record(journal.Reserve, called); err == nil || s.journal.Size() != size {
+	if err := s.record(called); err == nil || s.journal.Size() != size {
 		t.Errorf("a duplicate result was recorded: %v", err)
 	}
 	if got := len(recordTypes(t, s)); got != 9 {
@@ -149,40 +149,6 @@ func TestEventsOnFullDisk(t *testing.T) {
 	}
 	if all := recordTypes(t, s); !slices.Contains(all, "called") || !slices.Contains(all, "pre-stopped") {
 		t.Errorf("the journal contains %q", all)
-	}
-}
-
-// On a full disk, a flapping readiness check uses none of the journal's reserve, and a fatal
-// verdict uses little.
-func TestVerdictsOnFullDisk(t *testing.T) {
-	ready, live := task.DefaultCheck(), task.DefaultCheck()
-	ready.Name, ready.Role, ready.Action, ready.InitialInterval = "ready", task.Readiness, task.NoAction, 0
-	live.Name, live.Action, live.InitialInterval, live.MaxInconclusive = "live", task.FailTask, 0, 1000
-	s := newShimlessSupervisor(t, t.TempDir(), ready, live)
-	s.machine.SetDiskFull(true)
-	response := func(check string, o judge.Outcome) {
-		id := machine.CheckID{Process: "web", Check: check}
-		if s.checks.active[id] == nil {
-			s.checks.active[id] = &activeCheck{}
-		}
-		s.checks.active[id].buffer(machine.ProbeResult{At: now(), Outcome: o, Reason: strings.Repeat("r", 256), Excerpt: strings.Repeat("e", 256)})
-		s.checks.due = append(s.checks.due, id)
-		if err := s.recordCheckResults(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	size := s.journal.Size()
-	for range 100 {
-		response("ready", judge.OK)
-		response("ready", judge.Fail)
-		response("live", judge.Inconclusive)
-	}
-	if got := s.journal.Size(); got != size {
-		t.Errorf("%d bytes of the reserve were spent on records that cause no action", got-size)
-	}
-	response("live", judge.Fail)
-	if got := s.journal.Size() - size; s.machine.Unhealthy == nil || got > 1500 {
-		t.Errorf("the verdict (%v) uses %d bytes", s.machine.Unhealthy, got)
 	}
 }
 

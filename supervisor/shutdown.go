@@ -50,7 +50,6 @@ func (l *launchedTask) defaultGrace() task.Duration {
 func (s *supervisor) recordKill() (bool, error) {
 	err := s.commitKill(s.kills[0])
 	if errors.Is(err, journal.ErrFull) {
-		s.starter.markDiskFull(err)
 		return false, nil
 	}
 	if err != nil {
@@ -70,7 +69,7 @@ func (s *supervisor) commitKill(k machine.KillRequested) error {
 		s.logf("ignoring the shutdown request: %v", err)
 		return nil
 	}
-	if err := s.record(journal.Reserve, d.Record); err != nil {
+	if err := s.record(d.Record); err != nil {
 		return err
 	}
 	if d.Action != nil {

@@ -13,6 +13,7 @@ import (
 //	task.json              the task as launched (Launch)
 //	journal                every event, framed and checksummed
 //	journal.cut            a torn tail that was truncated from the journal
+//	journal.next, session.next   space in which the file is compacted on a full disk; removed at the end
 //	session                the Mesos agent's requests and the updates sent to it
 //	session.cut, session.damaged   its torn tail, and a session that could not be read to the end
 //	lock                   held by the supervisor that runs the task (POSIX record lock)

@@ -89,6 +89,39 @@ func (m *Machine) Snapshot() ([]Record, error) {
 	return records, nil
 }
 
+// BriefSnapshot is like Snapshot, but keeps only the last two results of each check. It is for a
+// full disk, where the state must fit into space that was allocated beforehand. Verdicts and
+// counters are complete.
+func (m *Machine) BriefSnapshot() ([]Record, error) {
+	records, err := m.Snapshot()
+	for _, r := range records {
+		switch r := r.(type) {
+		case Snapshot:
+			dropOldResults(r.Head.Checks)
+			dropOldProcessResults(r.Procs)
+		case SnapshotRest:
+			dropOldProcessResults(r.Procs)
+		}
+	}
+	return records, err
+}
+
+func dropOldProcessResults(procs []SnapshotProcess) {
+	for _, p := range procs {
+		for _, run := range p.History {
+			dropOldResults(run.Checks)
+		}
+	}
+}
+
+func dropOldResults(states []CheckState) {
+	const kept = 2
+	for i := range states {
+		results := states[i].Results
+		states[i].Results = results[max(0, len(results)-kept):]
+	}
+}
+
 // clone returns a copy that later records do not change. It shares Resized, which is never
 // modified in place.
 func (h head) clone() head {
