@@ -2,6 +2,7 @@ package executor
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -14,6 +15,9 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 	"golang.org/x/sys/unix"
 
+	"github.com/dewarhq/dewar/executor/session"
+	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/supervisor/journal"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
@@ -86,6 +90,44 @@ func TestFullDisk(t *testing.T) {
 	f.waitForState("t1", mesos.TASK_KILLED)
 	f.waitForExit()
 	f.checkStates(mesos.TASK_STARTING, mesos.TASK_RUNNING, mesos.TASK_KILLED)
+}
+
+// The session outlasts its reserve. Rejected launches stand in for the updates of a long outage,
+// which are limited to one per second.
+func TestSessionOnFullDisk(t *testing.T) {
+	needs.Time(t)
+	f := newSmallDiskFixture(t)
+	if f == nil {
+		return
+	}
+	f.startTask(budgetAssignment(time.Hour))
+	f.fillDisk()
+	for i := range 100 {
+		id := fmt.Sprint("extra", i)
+		f.launch(id, strings.Repeat(":;", 2000))
+		f.waitForState(id, mesos.TASK_FAILED)
+	}
+	f.setHung(true)
+	request := f.waitForRequest(0).Restart.Request()
+	f.replyUntil(health.RestartReply{Request: request.ID, Unlisted: true}, "the reply is recorded", f.hasStep("deferred"))
+	f.waitForSummary("the task is unlisted", func(s health.Summary) bool { return !s.Listed })
+
+	f.killSupervisor()
+	f.waitForSubscriptions(2)
+	f.setHung(false)
+	f.waitForRun(1)
+	f.kill("t1", time.Minute)
+	f.waitForState("t1", mesos.TASK_KILLED)
+	f.waitForExit()
+
+	recorded := session.New(session.Rules{})
+	if err := journal.Read(f.dir.Session(), recorded.Replay); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := recorded.State().Reported, len(f.states("t1")); got != want {
+		t.Errorf("%d updates are recorded, but the agent has received %d", got, want)
+	}
+	f.checkReserveIsReleased()
 }
 
 // A task without enough disk space is LOST, so that it may run on another host.

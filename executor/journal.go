@@ -17,15 +17,30 @@ import (
 // compacted.
 const compactThreshold = 256 << 10
 
-// reservedBytes is the space reserved for a task's final records on a full disk.
-const reservedBytes = 128 << 10
+// reservedBytes is the space reserved for the records between two compactions on a full disk, and
+// for the updates that the agent has not acknowledged meanwhile.
+const reservedBytes = 40 << 10
+
+func (e *executor) journalOptions() journal.Options {
+	return journal.Options{Reserve: reservedBytes, Snapshot: e.snapshot}
+}
+
+// snapshot returns the payloads of a compacted session file.
+func (e *executor) snapshot() ([][]byte, error) {
+	snapshot, ok := e.session.Snapshot()
+	if !ok {
+		return nil, errors.New("it has records of a later release")
+	}
+	payload, err := session.Encode(now(), snapshot)
+	return [][]byte{payload}, err
+}
 
 // openJournal replays the session file. A corrupt file is set aside, and the session continues
 // with the records that were readable.
 func (e *executor) openJournal() error {
 	path := e.Supervisor.Dir.Session()
 	var replayErr error
-	j, err := journal.Open(path, journal.Options{Reserve: reservedBytes}, func(payload []byte) error {
+	j, err := journal.Open(path, e.journalOptions(), func(payload []byte) error {
 		replayErr = e.session.Replay(payload)
 		return replayErr
 	})
@@ -74,10 +89,9 @@ func (e *executor) replaceCorrupt(path string) (*journal.Journal, error) {
 	if err != nil {
 		return nil, err
 	}
-	snapshot, _ := e.session.Snapshot()
-	payload, err := session.Encode(now(), snapshot)
+	payloads, err := e.snapshot()
 	if err == nil {
-		err = j.Append(journal.Reserve, payload)
+		err = j.Append(journal.Reserve, payloads...)
 	}
 	if err := errors.Join(err, j.Close()); err != nil {
 		return nil, err
@@ -85,10 +99,10 @@ func (e *executor) replaceCorrupt(path string) (*journal.Journal, error) {
 	if err := errors.Join(os.Link(path, backup), os.Rename(tmp, path)); err != nil {
 		return nil, fmt.Errorf("move the corrupt session file aside: %w", err)
 	}
-	return journal.Open(path, journal.Options{Reserve: reservedBytes}, nil)
+	return journal.Open(path, e.journalOptions(), nil)
 }
 
-// writeRecords appends the records of a step to the journal. If the disk is completely full,
+// writeRecords appends the records of a step to the journal. If that fails,
 // the updates are still sent, and a later executor process sends them again.
 func (e *executor) writeRecords(at machine.Instant, records []session.Record) {
 	if len(records) == 0 {
@@ -103,10 +117,24 @@ func (e *executor) writeRecords(at machine.Instant, records []session.Record) {
 		}
 	}
 	e.crashPoint("before", records)
-	if err := e.journal.Append(journal.Reserve, payloads...); err != nil {
+	if err := e.writePayloads(payloads); err != nil {
 		e.log("cannot write the session file; continuing without it: %v", err)
 	}
 	e.crashPoint("after", records)
+}
+
+// writePayloads stores records that the session has already applied. On a full disk, a snapshot
+// takes their place from time to time, which refills the reserve.
+func (e *executor) writePayloads(payloads [][]byte) error {
+	err := e.journal.Append(journal.Ordinary, payloads...)
+	if !errors.Is(err, journal.ErrFull) {
+		return err
+	}
+	if e.journal.RecycleDue() && e.journal.Recycle() == nil {
+		e.compactedSize = e.journal.Size()
+		return nil
+	}
+	return e.journal.Append(journal.Reserve, payloads...)
 }
 
 // releaseIfSettled frees the journal's reserve once the session has ended, because the agent keeps the
@@ -132,15 +160,12 @@ func (e *executor) compactIfDue() {
 	if e.journal.Size()-e.compactedSize < max(compactThreshold, e.compactedSize) {
 		return
 	}
-	snapshot, ok := e.session.Snapshot()
-	if ok {
-		payload, err := session.Encode(now(), snapshot)
-		if err == nil {
-			err = e.journal.Compact(payload)
-		}
-		if err != nil && !errors.Is(err, journal.ErrFull) {
-			e.log("cannot compact the session file: %v", err)
-		}
+	payloads, err := e.snapshot()
+	if err == nil {
+		err = e.journal.Compact(payloads...)
+	}
+	if err != nil && !errors.Is(err, journal.ErrFull) {
+		e.log("cannot compact the session file: %v", err)
 	}
 	e.compactedSize = e.journal.Size()
 }

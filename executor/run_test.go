@@ -4,6 +4,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -43,8 +44,11 @@ func (f *fixture) checkReserveIsReleased() {
 	if err := syscall.Stat(f.dir.Session(), &st); err != nil {
 		f.Fatal(err)
 	}
-	if used := st.Blocks * 512; used >= 128<<10 {
+	if used := st.Blocks * 512; used >= st.Size+reservedBytes {
 		f.Errorf("the session file has %d bytes, but occupies %d", st.Size, used)
+	}
+	if spares, _ := filepath.Glob(filepath.Join(string(f.dir), "*.next")); len(spares) > 0 {
+		f.Errorf("the task still has %s", spares)
 	}
 }
 
