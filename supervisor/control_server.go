@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/peercred"
+	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/metrics"
 	"github.com/dewarhq/dewar/task"
@@ -53,7 +54,11 @@ type controlServer struct {
 	queue  chan controlRequest
 	server *http.Server       // nil until open
 	cancel context.CancelFunc // unblocks requests that are waiting for the loop
-	done   chan error
+	served []chan error       // for each listener, the result of serving it
+
+	// displaced is true while control.sock is missing because the disk is full; see
+	// control_listen.go.
+	displaced bool
 }
 
 // open binds the task's control socket and serves it until close. It does nothing if the server
@@ -63,12 +68,11 @@ func (s *controlServer) open(ctx context.Context) error {
 		return nil
 	}
 	listener, err := listenControl(s.dir)
-	if err != nil {
+	if err != nil && !disk.IsFull(err) {
 		return err
 	}
 	ctx, s.cancel = context.WithCancel(ctx)
 	s.queue = make(chan controlRequest)
-	s.done = make(chan error, 1)
 	s.server = &http.Server{
 		Handler:     s.handler(),
 		BaseContext: func(net.Listener) context.Context { return ctx },
@@ -77,27 +81,19 @@ func (s *controlServer) open(ctx context.Context) error {
 		},
 	}
 	s.server.SetKeepAlivesEnabled(false)
-	go func() { s.done <- s.server.Serve(listener) }()
+	if listener == nil {
+		s.listenElsewhere()
+		return nil
+	}
+	s.serve(listener)
 	return nil
 }
 
-func listenControl(dir task.Dir) (net.Listener, error) {
-	if err := os.Remove(dir.ControlSock()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("remove the stale control socket: %w", err)
-	}
-	address, release, err := control.Address(dir)
-	if err != nil {
-		return nil, err
-	}
-	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: address, Net: "unix"})
-	if err := errors.Join(err, release()); err != nil {
-		return nil, fmt.Errorf("bind the control socket: %w", err)
-	}
-	listener.SetUnlinkOnClose(false) // the address may refer to something else by then; close removes the socket
-	if err := os.Chmod(dir.ControlSock(), 0o600); err != nil {
-		return nil, errors.Join(fmt.Errorf("restrict the control socket: %w", err), listener.Close())
-	}
-	return listener, nil
+// serve accepts connections from listener until close.
+func (s *controlServer) serve(listener net.Listener) {
+	done := make(chan error, 1)
+	s.served = append(s.served, done)
+	go func() { done <- s.server.Serve(listener) }()
 }
 
 // requests returns the channel of user requests. Each one requires a response.
@@ -116,12 +112,15 @@ func (s *controlServer) close() error {
 	if errors.Is(err, context.DeadlineExceeded) { // slow client
 		err = s.server.Close()
 	}
-	if serveErr := <-s.done; !errors.Is(serveErr, http.ErrServerClosed) {
-		err = errors.Join(err, serveErr)
+	for _, done := range s.served {
+		if serveErr := <-done; !errors.Is(serveErr, http.ErrServerClosed) {
+			err = errors.Join(err, serveErr)
+		}
 	}
 	if removeErr := os.Remove(s.dir.ControlSock()); !errors.Is(removeErr, fs.ErrNotExist) {
 		err = errors.Join(err, removeErr)
 	}
+	removeFallbackSocket(s.dir)
 	return err
 }
 

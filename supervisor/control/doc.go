@@ -3,7 +3,7 @@
 //
 //	dewar ──▶ <task dir>/control.sock ──▶ dewar-executor
 //
-// The Path constants list the requests.
+// The Path constants list the requests. On a full disk, the socket may be at FallbackPath instead.
 //
 // The protocol is HTTP, so standard tools work (curl --unix-socket). The response is sent once
 // the request is in the task's journal, which may be before it has been executed. Rejected
