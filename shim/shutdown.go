@@ -11,8 +11,8 @@ import (
 	"github.com/dewarhq/dewar/shim/protocol"
 )
 
-// shutdown is the state of a request to stop the task. The request lasts as long as the
-// shutdown file exists. The supervisor normally executes it; without a responsive supervisor,
+// shutdown is the state of a request to stop the task. The shutdown file has its details,
+// unless the disk is full. The supervisor normally executes it; without a responsive supervisor,
 // the shim stops the processes itself. A supervisor is responsive if it has sent hello and has
 // sent any request since the shutdown was requested. It may then take as long as it needs. A
 // supervisor that does not respond within settings.shutdownTimeout is replaced once.

@@ -19,16 +19,19 @@ import (
 // maxShutdownFileSize limits the size of the "shutdown" file.
 const maxShutdownFileSize = 64 << 10
 
-// handleShutdown queues the kill requested by the "shutdown" file, if it exists. The file is
-// left in place, because it tells the shim what to do if no supervisor is working.
+// handleShutdown queues the kill that the shim has announced, or that the "shutdown" file requests.
+// The file is left in place, because it tells the shim what to do if no supervisor is working.
 func (s *supervisor) handleShutdown() error {
 	s.shutdownPending = false
 	kill, found, err := readShutdown(s.Dir)
 	if err != nil {
 		s.logf("the shutdown request is damaged; stopping the task without a reason: %v", err)
 	}
-	if !found {
+	if !found && !s.shutdownAnnounced {
 		return nil
+	}
+	if !found { // the shim has had a signal, and no space for the file
+		kill.By = protocol.BySignal + "to the shim"
 	}
 	if strings.HasPrefix(kill.By, protocol.BySignal) {
 		kill.Grace = s.launch.defaultGrace() // the shim does not know the task's

@@ -52,7 +52,7 @@ const (
 	EventEnded    = "ended"    // <dir>: its status is final
 	EventEmptied  = "emptied"  // <dir>: its remaining descendants have exited
 	EventCleared  = "cleared"  // the task has no live processes
-	EventShutdown = "shutdown" // the shutdown file exists
+	EventShutdown = "shutdown" // the task must stop; the shutdown file exists, unless the disk is full
 	EventList     = "list"     // notifications were dropped: request a list
 )
 
