@@ -41,7 +41,7 @@ func smallFS(t *testing.T, kind string) (string, bool) {
 	dir := t.TempDir()
 	switch kind {
 	case "tmpfs":
-		if err := unix.Mount("small", dir, "tmpfs", 0, "size=2m,mode=755"); err != nil {
+		if err := unix.Mount("small", dir, "tmpfs", 0, "size=2m,nr_inodes=1000,mode=755"); err != nil {
 			t.Fatal(err)
 		}
 	case "ext4":

@@ -20,7 +20,7 @@ import (
 )
 
 // fakeTargets is a server with a state per endpoint: "ok" (the default), "ill" (responds with
-// 500) or "hung".
+// 500), "flapping" (both in turn) or "hung".
 type fakeTargets struct {
 	port       string
 	mu         sync.Mutex
@@ -48,6 +48,9 @@ func (f *fakeTargets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.mu.Lock()
 	state := f.states[name]
 	f.probeTimes[name] = append(f.probeTimes[name], proc.BootTime())
+	if state == "flapping" && len(f.probeTimes[name])%2 == 0 {
+		state = "ill"
+	}
 	f.mu.Unlock()
 	switch state {
 	case "ill":

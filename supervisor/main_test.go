@@ -1,7 +1,9 @@
 package supervisor
 
 import (
+	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -15,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 	"golang.org/x/sys/unix"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/supervisor/evidence"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
@@ -72,9 +75,11 @@ func executor() string   { return filepath.Join(binDir, "dewar-executor") }
 //
 //	CRASH_AT      number of the point at which the supervisor dies
 //	CRASH_BEFORE  name of that point, without its "before"
+//	CRASH_STEP    whole name of that point, such as a step of a compaction
 //	CRASHED       file that is made then, and that prevents a second death
 //	POINTS        file that gets a byte for each point
 //	PANIC         file that makes each supervisor panic while it exists
+//	REPLIES       named pipe that delivers the scheduler's replies under a restart budget, as JSON
 //	COMPACT       after how many records the journal is compacted
 //	SUCCESSOR     version of the program that could take over, or, after a "!",
 //	              why it cannot
@@ -97,7 +102,7 @@ func runSupervisor(dir task.Dir) int {
 					panic("injected supervisor panic")
 				}
 			}
-			if before := os.Getenv("CRASH_BEFORE"); passed == at || before != "" && point == "before "+before {
+			if before := os.Getenv("CRASH_BEFORE"); passed == at || before != "" && point == "before "+before || point == os.Getenv("CRASH_STEP") {
 				if f, err := os.OpenFile(os.Getenv("CRASHED"), os.O_CREATE|os.O_EXCL, 0o600); err == nil {
 					fmt.Fprintln(os.Stderr, "test: dies", point)
 					f.Close()
@@ -116,7 +121,10 @@ func runSupervisor(dir task.Dir) int {
 	if after, err := strconv.Atoi(os.Getenv("COMPACT")); err == nil {
 		c.CompactAfter = after
 	}
-	if os.Getenv("CRASH_AT")+os.Getenv("CRASH_BEFORE")+os.Getenv("POINTS")+os.Getenv("PANIC") == "" {
+	if path := os.Getenv("REPLIES"); path != "" {
+		c.Callbacks.RestartReplies = readReplies(path)
+	}
+	if os.Getenv("CRASH_AT")+os.Getenv("CRASH_BEFORE")+os.Getenv("CRASH_STEP")+os.Getenv("POINTS")+os.Getenv("PANIC") == "" {
 		c.Crash = nil
 	}
 	if err := Run(context.Background(), c); err != nil {
@@ -124,6 +132,24 @@ func runSupervisor(dir task.Dir) int {
 		return 111
 	}
 	return 0
+}
+
+// readReplies returns the replies that are written to a named pipe.
+func readReplies(path string) <-chan health.RestartReply {
+	pipe, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		panic(err)
+	}
+	replies := make(chan health.RestartReply)
+	go func() {
+		for lines := bufio.NewScanner(pipe); lines.Scan(); {
+			var reply health.RestartReply
+			if json.Unmarshal(lines.Bytes(), &reply) == nil { // a killed supervisor may have read half a line
+				replies <- reply
+			}
+		}
+	}()
+	return replies
 }
 
 func appendTo(path, text string) {
