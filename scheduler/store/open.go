@@ -175,7 +175,12 @@ func (s *Store) newTransport(fresh bool) (raft.Transport, error) {
 		// next entries (netPipeline.AppendEntries), and so may Shutdown.
 		MaxRPCsInFlight: 1,
 	})
-	s.replication = newReplicationMonitor(raftTransport{NetworkTransport: network, mayCampaign: s.mayCampaign, stallError: s.StallError})
+	s.replication = newReplicationMonitor(raftTransport{
+		NetworkTransport: network,
+		mayCampaign:      s.mayCampaign,
+		stallError:       s.StallError,
+		whenHung:         s.writes.whenHung,
+	})
 	return s.replication, nil
 }
 

@@ -28,6 +28,10 @@ type raftTransport struct {
 	*raft.NetworkTransport
 	mayCampaign func() bool
 	stallError  func() error
+
+	// whenHung is writeMonitor.whenHung. A request that waits for raft keeps its connection and its buffers,
+	// even after the leader has abandoned it. So while the disk hangs, such requests are rejected.
+	whenHung func() <-chan struct{}
 }
 
 // AppendEntries sends at most maxBatchBytes. It shortens the caller's request: raft takes the
@@ -64,11 +68,35 @@ func (t raftTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddres
 // SetHeartbeatHandler makes raft handle each heartbeat twice, because of a race in raft 1.7.3. A node
 // that times out while it stores the heartbeat's new term becomes a candidate that has a leader, and
 // votes for no other node until the next heartbeat. If the leader has failed, there is none.
+//
+// A heartbeat writes to the disk only if it has a new term. One is handled at a time, so that only one
+// can wait for a disk that hangs.
 func (t raftTransport) SetHeartbeatHandler(handle func(raft.RPC)) {
+	busy := make(chan struct{}, 1)
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
+		if acquired := t.acquire(busy); !acquired {
+			rpc.Respond(nil, errDiskHangs)
+			return
+		}
+		defer func() { <-busy }()
 		handle(raft.RPC{Command: rpc.Command, RespChan: make(chan raft.RPCResponse, 1)})
 		handle(rpc)
 	})
+}
+
+// acquire waits for a semaphore. It gives up if that is taken while the disk hangs.
+func (t raftTransport) acquire(semaphore chan<- struct{}) (acquired bool) {
+	select {
+	case semaphore <- struct{}{}:
+		return true
+	default:
+	}
+	select {
+	case semaphore <- struct{}{}:
+		return true
+	case <-t.whenHung():
+		return false
+	}
 }
 
 // slowLinkConn extends raft's deadline for a request as the request is sent, so that an entry of

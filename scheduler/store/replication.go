@@ -55,6 +55,8 @@ func (m *replicationMonitor) run(ctx context.Context, appliedIndex func() uint64
 		}
 		select {
 		case m.requests <- rpc:
+		case <-m.whenHung():
+			rpc.Respond(nil, errDiskHangs)
 		case <-ctx.Done():
 			return
 		}
