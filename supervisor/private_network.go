@@ -5,27 +5,34 @@ import (
 
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/sandbox/container"
+	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/supervisor/network"
 )
 
 // startNetwork starts maintaining the task's private network. The supervisor must already be in
-// its own cgroup, which pasta inherits.
+// its own cgroup, which pasta inherits. It is idempotent.
+//
+// A full disk may have no room for the socket on which new runs request the network. The live runs
+// keep theirs, and no other can start before the loop has called startNetwork again.
 func (s *supervisor) startNetwork() error {
 	l := &s.launch
-	if !l.Task.PrivateNetwork() {
+	if !l.Task.PrivateNetwork() || s.cleanup.network != nil || s.machine.DiskFull() {
 		return nil
 	}
 	config := s.Config // copied because logf modifies it and is called from another goroutine
-	return s.cleanup.startNetwork(s.lifetime, network.Config{
+	err := s.cleanup.startNetwork(s.lifetime, network.Config{
 		Dir: s.Dir, TaskID: l.ID, Ports: l.Forwards(), PrivateUsers: l.Task.PrivateUsers(), Inside: l.runPidFinder(), Log: config.logf,
 	})
+	if disk.IsFull(err) {
+		s.starter.markDiskFull(err)
+		return nil
+	}
+	return err
 }
 
-// startNetwork keeps the network connected until stopNetwork. It is idempotent.
+// startNetwork keeps the network connected until stopNetwork.
 func (c *cleanup) startNetwork(ctx context.Context, config network.Config) (err error) {
-	if c.network == nil {
-		c.network, err = network.Keep(ctx, config)
-	}
+	c.network, err = network.Keep(ctx, config)
 	return err
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
 	"github.com/dewarhq/dewar/test/support/wait"
 )
 
@@ -162,6 +163,33 @@ func TestLongOutageOnRealDisks(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A new supervisor does not depend on the files that it would create, such as the socket of a private
+// network, or a .tmp that was deleted to free space.
+func TestSupervisorStartsOnFullDisk(t *testing.T) {
+	needs.Root(t)
+	needs.Time(t)
+	needs.Program(t, "pasta")
+	programs.Container(t)
+	h := newDiskHost(t, func(*host) []string { return []string{"-t", "tmpfs", "-o", "size=4m,nr_inodes=200,mode=755", "small"} })
+	h.start(`{name: svc, isolation: {network: private}, processes: [{name: main, restart: always, cmdline: 'echo run $DEWAR_RUN; exec sleep 1000',
+  check: {role: readiness, interval: 100ms, timeout: 1m, max_consecutive_failures: 0, shell: 'test ! -e bad'}}]}`, "--wait")
+	dir := filepath.Join(h.root, "svc")
+	before := h.status()
+	h.must(unix.Kill(before.Shim, unix.SIGSTOP))
+	h.must(unix.Kill(before.Supervisor, unix.SIGKILL))
+	h.must(os.WriteFile(filepath.Join(dir, "sandbox/bad"), nil, 0o644))
+	h.must(os.Remove(filepath.Join(dir, "network.sock")))
+	h.must(os.RemoveAll(filepath.Join(dir, "sandbox/.tmp")))
+	h.useAllInodes()
+	h.must(unix.Kill(before.Shim, unix.SIGCONT))
+	wait.Until(t, "the failing task to be unready", func() bool { return !h.status().Summary.Ready })
+
+	h.dewar(0, "stop", "svc", "main")
+	h.must(unix.Mount("", h.root, "", unix.MS_REMOUNT, "nr_inodes=1000"))
+	h.dewar(0, "start", "svc", "main")
+	h.waitForLog("run 1")
 }
 
 // The spare of the journal is outside the sandbox, so it cannot push a task over its limit.
