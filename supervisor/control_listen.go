@@ -13,7 +13,7 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// A socket cannot be bound to an existing file, so each supervisor creates control.sock anew. A
+// A socket cannot be bound to an existing file, so each supervisor recreates control.sock. A
 // supervisor that starts on a full disk may be unable to, and must still accept a kill. It then
 // listens on control.FallbackPath, and also on control.sock once there is space.
 

@@ -71,7 +71,7 @@ func (s *runStarter) hasSpace() (bool, error) {
 	if ok, err := disk.HasSpace(string(s.config.Dir), os.Geteuid() == 0); err != nil || !ok {
 		return false, err
 	}
-	// A recycled journal can have space of its own on a disk that only appears to have some.
+	// A full ext4 still reports free blocks, and a recycled journal may need no new ones.
 	return !disk.ProbeFull(string(s.config.Dir)), nil
 }
 

@@ -80,10 +80,10 @@ func (j *taskJournal) recycle() error {
 	return nil
 }
 
-// restartFollowers makes every taskdir.Follow read the journal from its beginning. A paused one may
-// still have the spare open, from the time when that was the journal, and those of 0.13 and earlier
-// would continue at their old offset. A follower starts over when task.json may have changed, and closing the
-// file after opening it for writing sends that event without changing anything.
+// restartFollowers makes every taskdir.Follow read the journal from its beginning. A paused follower
+// may still have the spare open, which was the journal then. Up to release 0.13, it would continue at
+// its old offset. It starts over when task.json may have changed, and closing that file after opening
+// it for writing sends the event without changing anything.
 func restartFollowers(dir task.Dir) error {
 	f, err := os.OpenFile(dir.TaskJSON(), os.O_WRONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if err != nil {
