@@ -73,7 +73,7 @@ func (s *Store) recordFormat(ctx context.Context, format int) error {
 	if s.Format() >= format {
 		return nil
 	}
-	if _, err := s.record(ctx, entry{Events: []core.Event{{At: time.Now(), Upgraded: &core.Upgraded{Format: format}}}}); err != nil {
+	if _, err := s.record(ctx, entry{Events: []core.Event{{At: time.Now(), Upgraded: core.UpgradeTo(format)}}}); err != nil {
 		return fmt.Errorf("upgrade the log to format %d: %w", format, err)
 	}
 	s.config.Log.Info(fmt.Sprintf("upgraded the log to format %d", format))
