@@ -217,7 +217,7 @@ func (g *generator) leaderEvent() Event {
 	case n < 1:
 		return Event{Framework: &Framework{ID: oneOf(g, "", "f1")}}
 	case n < 2 && g.state.Format < g.maxFormat:
-		return Event{Upgraded: &Upgraded{Format: oneOf(g, g.state.Format+1, g.maxFormat)}}
+		return Event{Upgraded: UpgradeTo(oneOf(g, g.state.Format+1, g.maxFormat))}
 	case n < 10 && job != nil:
 		return Event{Covered: &Covered{Job: key, Machines: g.intN(4)}}
 	case n < 16 && job != nil && job.Cron != nil:

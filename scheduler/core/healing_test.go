@@ -195,6 +195,11 @@ func (h *history) addPacing(e *Event) {
 			step.End = g.oneIn(2)
 			step.Watch = oneOf(g, nil, job.Update.Unplaced, job.Update.Unplaced, instances())
 		}
+		if h.state.Format >= heldExitFormat && g.oneIn(2) {
+			step = &UpdateAdvanced{Job: step.Job, Revision: step.Revision, Status: step.Status, Hold: true}
+			step.Start = slices.Clone(job.Update.waiting())
+			step.Release = oneOf(g, nil, nil, nil, h.state.heldInstances(job))
+		}
 		*e = Event{At: e.At, UpdateAdvanced: step}
 	case job != nil && h.state.Format >= unplacedFormat && g.oneIn(4):
 		*e = Event{At: e.At, RestartCanceled: &RestartCanceled{Job: job.Key, Reason: "test"}}

@@ -93,6 +93,8 @@ func (s *State) checkInstance(slot Slot) error {
 		return fmt.Errorf("instance %s is wanted but has no task", slot)
 	case inst.Held && (!inst.Overlap || inst.Wanted != Runs || s.Jobs[slot.Job].Update == nil):
 		return fmt.Errorf("instance %s is held outside the overlap of an update", slot)
+	case s.lacksOldTask(slot, active):
+		return fmt.Errorf("instance %s is held without a task of its old revision", slot)
 	case wanted > inst.maxWantedTasks():
 		return fmt.Errorf("instance %s (desired state %q) has %d tasks that are not being killed", slot, inst.Wanted, wanted)
 	}

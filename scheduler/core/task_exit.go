@@ -21,8 +21,9 @@ var notLaunchedReasons = []string{"REASON_INVALID_OFFERS", "REASON_RECONCILIATIO
 
 // handleTaskExit updates an instance after its task t has exited: its backoff, the agent it
 // avoids, and whether it is done. previous is the status of t before the exit. A requested kill
-// is not a failure, and the exit of a replaced task changes nothing, with one exception: when
-// any task of a non-service job succeeds, its instance is done.
+// is not a failure, and the exit of a replaced task changes nothing, with two exceptions: when
+// any task of a non-service job succeeds, its instance is done, and the old task of a held instance
+// has a backoff too.
 func (ap *applier) handleTaskExit(t *Task, previous Status, r Reported) {
 	if ap.Instances[t.Slot()] == nil {
 		return
@@ -33,6 +34,7 @@ func (ap *applier) handleTaskExit(t *Task, previous Status, r Reported) {
 	inst := *ap.Instances[t.Slot()]
 	service := ap.Config(t).Job.Service
 	isWanted := t.Number >= inst.First && inst.Wanted == Runs
+	isUnrequested := (t.KillReason == "" || t.launchTimedOut()) && r.Vanished == nil
 	switch {
 	case t.Status == TaskFinished && !service && isWanted:
 		inst.Wanted = Done
@@ -41,6 +43,8 @@ func (ap *applier) handleTaskExit(t *Task, previous Status, r Reported) {
 			inst.removeFailedOn(t.Agent)
 		}
 		ap.recordSuccess(t)
+	case ap.isOldTaskOfHold(t) && previous.Active() && isUnrequested:
+		ap.recordHeldExit(&inst, t, previous, r)
 	case t.ID != inst.Task || !previous.Active():
 		return
 	default:
@@ -49,7 +53,7 @@ func (ap *applier) handleTaskExit(t *Task, previous Status, r Reported) {
 		if ap.ranLong(t) && !ap.Jobs[t.Job].isMoving(t.Instance) && !ap.keepsFailedOn(ap.Config(t)) {
 			inst.FailedOn = nil
 		}
-		if (t.KillReason == "" || t.launchTimedOut()) && r.Vanished == nil {
+		if isUnrequested {
 			failures := inst.Failures
 			if own := ap.attributeExit(&inst, t, previous, r); own {
 				ap.countExit(&inst, failures, t, r)

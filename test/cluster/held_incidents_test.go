@@ -4,8 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mesos/mesos-go/api/v1/lib/resources"
-
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
@@ -16,7 +14,6 @@ func TestUpdateOutlastsUnusableHost(t *testing.T) {
 	v1 := restartless("instances: 1", "1", "v1")
 	smallV2 := restartless("instances: 1", "1", "v2")
 	largeV2 := restartless("instances: 1", "6", "v2")
-	addLargeHost := func(f fixture) { f.AddHost(resources.NewCPUs(4).Resource) }
 	runReleases(t, []release{
 		{name: "the held task exits", before: v1, after: largeV2, readyAtEnd: "v2",
 			events: map[time.Duration]func(fixture){

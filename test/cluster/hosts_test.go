@@ -63,7 +63,7 @@ func TestHopelessReplacementHoldsUpNobody(t *testing.T) {
 				f.create("web", halfHostService("v1"))
 				batch := f.fill("")
 				if cause == "size" {
-					f.Dewar("job", "update", f.JobFile("web", "service: true, instances: 2, "+taskOf("cpu: 9", "cmdline: serve")))
+					f.Dewar("job", "update", f.JobFile("web", "service: true, instances: 2, update_config: {overlap: true}, "+taskOf("cpu: 9", "cmdline: serve")))
 					time.Sleep(time.Second)
 					f.Tasks(web)[0].Exit(1) // the update does not stop it
 					time.Sleep(time.Second)
