@@ -1,6 +1,9 @@
 package cluster
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // acceptedHarms are the intended costs of changes since a release. An entry names a cause, and recognizes it
 // by the settings of a scenario and by its outcomes. It has no access to the seed, and lapses with the next release.
@@ -9,7 +12,23 @@ var acceptedHarms = []struct {
 	reason  string
 	harms   []harm
 	applies func(comparison) bool
-}{}
+}{
+	{
+		release: "09304f3",
+		reason:  "a held instance whose task has exited now serves again, so it stops together with the rest of its batch",
+		harms:   []harm{fewerServeMeanwhile},
+		applies: func(c comparison) bool {
+			isHeld := c.after.cpu > hostCPUs
+			hasBatches := slices.ContainsFunc(c.after.settings, func(s string) bool { return strings.HasPrefix(s, "batch_size") })
+			return isHeld && hasBatches && c.hasIncident("exit") && c.hasIncident("add-host") && c.got.Served > c.want.Served
+		},
+	},
+}
+
+// hasIncident reports whether the scenario has an incident with the given verb.
+func (s scenario) hasIncident(verb string) bool {
+	return slices.ContainsFunc(s.incidents, func(i incident) bool { return strings.HasPrefix(i.action, verb+" ") })
+}
 
 func (c comparison) accepts(h harm) bool {
 	for _, a := range acceptedHarms {

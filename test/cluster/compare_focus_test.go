@@ -37,6 +37,11 @@ var focuses = []struct {
 	{(*scenarioGenerator).focusOnThirdRelease, 24},
 	{(*scenarioGenerator).focusOnReverts, 32},
 	{(*scenarioGenerator).focusOnRepeatedAtomic, 24},
+	{(*scenarioGenerator).focusOnHeldExit, 32},
+	{(*scenarioGenerator).focusOnUnusableHost, 24},
+	{(*scenarioGenerator).focusOnHostSize, 16},
+	{(*scenarioGenerator).focusOnCoverage, 24},
+	{(*scenarioGenerator).focusOnReturningHost, 16},
 }
 
 // focusOnFailures combines broken releases with the settings that tolerate failures.

@@ -47,7 +47,7 @@ func (c comparison) harms() (harms []harm) {
 	check(laterStatusDiffers, !slices.Equal(got.LaterStatuses, want.LaterStatuses) && got.New <= want.New)
 	for i, n := range got.Neighbors {
 		check(neighborWaits, isMuchLonger(n.Wait, want.Neighbors[i].Wait))
-		check(neighborRunsLess, n.Runs < want.Neighbors[i].Runs)
+		check(neighborRunsLess, n.Runs < want.Neighbors[i].Runs-c.runsAtWebsExpense(i))
 		check(neighborIsStopped, n.Stopped > want.Neighbors[i].Stopped)
 	}
 	return harms
@@ -59,6 +59,15 @@ func (c comparison) harms() (harms []harm) {
 func (c comparison) comparesDowntime() bool {
 	deploysMore := c.got.hasDeployed() && !c.want.hasDeployed()
 	return !deploysMore && !c.want.isFalseSuccess()
+}
+
+// runsAtWebsExpense returns how many of a neighbor's runs with the release had the place of an instance that
+// now serves. Only the filler takes such a place, and keeps it.
+func (c comparison) runsAtWebsExpense(neighbor int) int {
+	if c.neighbors[neighbor].name != "filler" {
+		return 0
+	}
+	return max(0, (c.got.Old+c.got.New)-(c.want.Old+c.want.New))
 }
 
 // servedTolerance is by how many seconds outcome.Served may be less. Each new task may wait up to a second for

@@ -168,6 +168,9 @@ func (r *scenarioRun) perform(action string) {
 		r.Host(argument).Partition()
 	case "recover":
 		r.Host(argument).Recover()
+	case "break": // with a Defect after the host
+		host, defect, _ := strings.Cut(argument, " ")
+		r.Host(host).Break(Defect(defect))
 	case "failover":
 		r.Nodes[0].Kill()
 		r.Nodes[0].Start()

@@ -29,6 +29,7 @@ var recorderFiles = []string{
 	"compare_generate_test.go",
 	"compare_focus_test.go",
 	"compare_follow_ups_test.go",
+	"compare_outages_test.go",
 	"compare_run_test.go",
 	"compare_constraints_test.go",
 	"compare_outcome_test.go",
