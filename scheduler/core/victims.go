@@ -60,7 +60,7 @@ func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victi
 		case t.isChanging(now) && !l.repeatsSearch:
 			changing[t.Agent] = true
 			l.search.skipped = true
-		case l.outdatedTasks[id]: // it may have exited, so that its resources would count twice
+		case l.outdatedTasks[id] != "": // it may have exited, so that its resources would count twice
 		case l.outdated[t.Job] && l.state.Config(t).Job.Service: // its sla_policy may allow less than the State shows
 		case l.state.isPreemptible(t) && !l.state.isImmune(t, now):
 			config := l.state.Config(t)
