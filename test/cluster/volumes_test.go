@@ -188,21 +188,33 @@ func TestDeletionOnFrozenHost(t *testing.T) {
 }
 
 func TestChangedIdentity(t *testing.T) {
-	for _, tt := range []struct{ flag, value string }{{"--role", "other"}, {"--role", "dewar2"}, {"--framework", "other"}} {
-		runDatabase(t, Config{}, oneVolume, func(d *database) {
-			d.restartWith(tt.flag, tt.value)
-			want := tt.flag + " dewar"
-			for where, text := range map[string]string{"log": strings.Join(d.Log(), "\n"), "status": d.Dewar("cluster", "status"), "problems": d.Dewar("job", "why")} {
-				if !strings.Contains(text, "1 volume created with "+want) {
-					d.Errorf("%s: the %s lacks %q:\n%s", tt.value, where, want, text)
+	tests := []struct{ name, flag, value string }{
+		{"other role", "--role", "other"},
+		{"role with the same prefix", "--role", "dewar2"},
+		{"other framework", "--framework", "other"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			runDatabase(t, Config{}, oneVolume, func(d *database) {
+				d.restartWith(tt.flag, tt.value)
+				want := tt.flag + " dewar"
+				outputs := map[string]string{
+					"the log":        strings.Join(d.Log(), "\n"),
+					"cluster status": d.Dewar("cluster", "status"),
+					"job why":        d.Dewar("job", "why"),
 				}
-			}
-			d.wantCause(dbJob, v1.CauseVolumeOwner, want)
-			d.Dewar("job", "restart", dbJob+"/0")
-			time.Sleep(time.Minute)
-			d.wantCause(dbJob, v1.CauseVolumeOwner, want)
-			d.restartWith(tt.flag, "dewar")
-			d.wantVolumes(d.awaitSuccessor(d.first), d.first.Volumes)
+				for where, text := range outputs {
+					if !strings.Contains(text, "1 volume created with "+want) {
+						d.Errorf("%s lacks %q:\n%s", where, want, text)
+					}
+				}
+				d.wantCause(dbJob, v1.CauseVolumeOwner, want)
+				d.Dewar("job", "restart", dbJob+"/0")
+				time.Sleep(time.Minute)
+				d.wantCause(dbJob, v1.CauseVolumeOwner, want)
+				d.restartWith(tt.flag, "dewar")
+				d.wantVolumes(d.awaitSuccessor(d.first), d.first.Volumes)
+			})
 		})
 	}
 }
@@ -230,26 +242,41 @@ func TestChildRole(t *testing.T) {
 }
 
 func TestLostVolume(t *testing.T) {
-	for text, lose := range map[string]func(*Host){
-		"the data is still in volumes/roles/dewar/www-prod-db-0-data-": func(h *Host) {
-			h.Crash()
-			h.change("lost its meta directory", func() { h.reserved = nil })
-			h.RenewID()
+	tests := []struct {
+		name      string
+		lose      func(*Host)
+		wantCause string
+	}{
+		{
+			name: "meta directory removed",
+			lose: func(h *Host) {
+				h.Crash()
+				h.change("lost its meta directory", func() { h.reserved = nil })
+				h.RenewID()
+			},
+			wantCause: "the data is still in volumes/roles/dewar/www-prod-db-0-data-",
 		},
-		"destroyed outside Dewar": func(h *Host) {
-			h.Crash()
-			time.Sleep(3 * time.Minute)
-			h.change("lost its volumes", func() {
-				h.reserved = slices.DeleteFunc(slices.Clone(h.reserved), func(r mesos.Resource) bool { return r.Disk != nil })
+		{
+			name: "volume destroyed",
+			lose: func(h *Host) {
+				h.Crash()
+				time.Sleep(3 * time.Minute)
+				h.change("lost its volumes", func() {
+					h.reserved = slices.DeleteFunc(slices.Clone(h.reserved), func(r mesos.Resource) bool { return r.Disk != nil })
+				})
+				h.Recover()
+			},
+			wantCause: "destroyed outside Dewar",
+		},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			runDatabase(t, Config{}, oneVolume, func(d *database) {
+				tt.lose(d.first.Host)
+				time.Sleep(3 * time.Minute)
+				d.followAdvice(d.wantCause(dbJob, v1.CauseVolumeLost, tt.wantCause))
+				d.awaitSuccessor(d.first)
 			})
-			h.Recover()
-		},
-	} {
-		runDatabase(t, Config{}, oneVolume, func(d *database) {
-			lose(d.first.Host)
-			time.Sleep(3 * time.Minute)
-			d.followAdvice(d.wantCause(dbJob, v1.CauseVolumeLost, text))
-			d.awaitSuccessor(d.first)
 		})
 	}
 }
@@ -295,25 +322,53 @@ func TestHostLostWithTheMaster(t *testing.T) {
 }
 
 func TestUpdateWarnsAboutVolumes(t *testing.T) {
-	runDatabase(t, Config{}, twoVolumes, func(d *database) {
-		host := d.first.Host.Name
-		for want, job := range map[string]string{
-			"":                                  Service("ready=1s", twoVolumes) + ", constraints: {host: " + host + ", rack: 'limit:1'}",
-			"removes or renames storage wal":    Service("", strings.Replace(twoVolumes, "wal", "log", 1)),
-			"from www to postgres":              Service("", twoVolumes, "user: postgres"),
-			"stays with its volumes on " + host: Service("", twoVolumes) + ", constraints: {host: '!" + host + "'}",
-		} {
-			file := d.JobFile("db", job)
-			diff, _ := d.TryDewar("job", "diff", file)
-			update := d.Dewar("job", "update", "--wait", file)
-			for _, output := range []string{diff, update} {
-				if n := strings.Count(output, "\nwarning:"); n != min(len(want), 1) || !strings.Contains(output, want) {
-					d.Errorf("got %d warnings, want %q:\n%s", n, want, output)
+	tests := []struct {
+		name         string
+		job          string // HOST stands for the host of the volumes
+		wantWarnings int
+		wantText     string
+	}{
+		{
+			name: "constraints that the host meets",
+			job:  Service("ready=1s", twoVolumes) + ", constraints: {host: HOST, rack: 'limit:1'}",
+		},
+		{
+			name:         "renamed storage",
+			job:          Service("", strings.Replace(twoVolumes, "wal", "log", 1)),
+			wantWarnings: 1,
+			wantText:     "removes or renames storage wal",
+		},
+		{
+			name:         "other user",
+			job:          Service("", twoVolumes, "user: postgres"),
+			wantWarnings: 1,
+			wantText:     "from www to postgres",
+		},
+		{
+			name:         "constraints that exclude the host",
+			job:          Service("", twoVolumes) + ", constraints: {host: '!HOST'}",
+			wantWarnings: 1,
+			wantText:     "stays with its volumes on HOST",
+		},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			runDatabase(t, Config{}, twoVolumes, func(d *database) {
+				host := strings.NewReplacer("HOST", d.first.Host.Name)
+				file := d.JobFile("db", host.Replace(tt.job))
+				wantText := host.Replace(tt.wantText)
+				diff, _ := d.TryDewar("job", "diff", file) // a difference is not exit status 0
+				update := d.Dewar("job", "update", "--wait", file)
+				for _, output := range []string{diff, update} {
+					warnings := strings.Count(output, "\nwarning:")
+					if warnings != tt.wantWarnings || !strings.Contains(output, wantText) {
+						d.Errorf("got %d warnings, want %d with %q:\n%s", warnings, tt.wantWarnings, wantText, output)
+					}
 				}
-			}
-			d.Dewar("job", "update", "--wait", d.JobFile("db", Service("", twoVolumes)))
-		}
-	})
+				d.Dewar("job", "update", "--wait", d.JobFile("db", Service("", twoVolumes))) // the way back must work too
+			})
+		})
+	}
 }
 
 func TestOperatorsSeeVolumes(t *testing.T) {
