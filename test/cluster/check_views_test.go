@@ -78,8 +78,14 @@ func (h *history) checkAgreement(j *job) {
 // isUnreachable reports whether the scheduler has lost contact with a task that has the port http.
 func (h *history) isUnreachable(job string, port int) bool {
 	return slices.ContainsFunc(h.Launches(job), func(t *Task) bool {
-		status := h.status[t.ID]
-		return t.Ports["http"] == port && (status == v1.TaskPartitioned || status == v1.TaskLost)
+		if t.Ports["http"] != port {
+			return false
+		}
+		known := v1.Task{Status: h.status[t.ID]}
+		if known.Status == "" && t.Launched.Before(h.forgotAt) { // a restore hides the events of its first moment
+			h.get("/v1/tasks/"+t.ID, &known)
+		}
+		return known.Status == v1.TaskPartitioned || known.Status == v1.TaskLost
 	})
 }
 
