@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -208,8 +209,9 @@ func (h *history) countVetoed(code string, j *job, t *v1.Task, c *task.Job) (hos
 }
 
 // followAdvice runs the commands of the first cause in job why that has any, and checks that they
-// remove the cause. The other checks then expect the instance to start, with the promised data.
-func (h *history) followAdvice(key string) {
+// remove the cause. The other checks then expect the instance to start, with the promised data. It returns
+// an error if it cannot follow any advice.
+func (h *history) followAdvice(key string) error {
 	type advice struct {
 		instance int
 		v1.Cause
@@ -227,8 +229,11 @@ func (h *history) followAdvice(key string) {
 		return all
 	}
 	all := list()
-	if len(all) == 0 || !h.isSettled() {
-		return
+	if len(all) == 0 {
+		return errors.New("job why advises no command")
+	}
+	if !h.isSettled() {
+		return errors.New("the scheduler may still be recovering from a fault")
 	}
 	given, start := all[0], time.Now()
 	for _, command := range given.Commands {
@@ -236,22 +241,23 @@ func (h *history) followAdvice(key string) {
 		if strings.HasPrefix(command, "volume rm") {
 			command += " --yes"
 		}
-		output, status := h.runCommand(command)
-		if status != 0 && strings.Contains(output, "quota") { // the command names the next obstacle
-			return
+		err := h.runCommand(command)
+		if err != nil && strings.Contains(h.output, "quota") { // the command names the next obstacle
+			return err
 		}
-		if status != 0 {
-			h.failf("the advice for %s is rejected: %s: %s", given.Code, command, output)
+		if err != nil {
+			h.failf("the advice for %s is rejected: %s: %v", given.Code, command, err)
 		}
 	}
 	h.wait(5 * time.Second)
 	isNew := func(s v1.UpdateStep) bool { return !s.At.Before(start) }
 	if given.Code == v1.CauseUpdatePaused && slices.ContainsFunc(h.jobs[key].update.Steps, isNew) {
-		return // it may pause again, because a batch has ended in the meantime
+		return nil // it may pause again, because a batch has ended in the meantime
 	}
 	if slices.ContainsFunc(list(), func(a advice) bool {
 		return a.instance == given.instance && a.Code == given.Code && a.Message == given.Message
 	}) {
 		h.failf("the advice for %s has no effect: %s", given.Code, given.Message)
 	}
+	return nil
 }

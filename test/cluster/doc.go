@@ -57,10 +57,13 @@
 //
 // TestPartitions does the same with short histories in which a rollout meets lost hosts (partitions_test.go).
 //
-// The first failure prints a shortened history; testdata/README.md describes its lines. With
-// -shrink=false, every failure prints its log instead, and -failfast stops at the first.
+// The first failure prints a shortened history. With -shrink=false, every failure prints its log instead,
+// and -failfast stops at the first.
 //
 //	go test ./test/cluster -run Simulation -seed 5000 -histories 1000
+//
+// TestCases runs the saved histories in testdata, which also state their outcomes. testdata/README.md
+// describes their lines.
 //
 // # The comparison
 //

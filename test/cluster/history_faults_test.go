@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,26 +15,29 @@ import (
 // This file injects the faults of a history, and records how long the checks must allow for each.
 
 // injectIntoTasks injects a fault into the tasks of JOB or JOB/INSTANCE.
-func (h *history) injectIntoTasks(fault, target string) {
+func (h *history) injectIntoTasks(fault, target string) error {
 	name, instance, _ := strings.Cut(target, "/")
-	for _, t := range h.Tasks(jobKey(name)) {
-		if instance == "" || instance == strconv.Itoa(t.Instance) {
-			map[string]func(){
-				"hang": t.Hang, "flap": t.Flap, "sick": t.FailLiveness, "lose-shim": t.LoseShim, "exit": func() { t.Exit(1) }, "unready": func() { t.SetUnready(true) },
-			}[fault]()
-		}
+	tasks := slices.DeleteFunc(h.Tasks(jobKey(name)), func(t *Task) bool { return instance != "" && instance != strconv.Itoa(t.Instance) })
+	if len(tasks) == 0 {
+		return fmt.Errorf("%s has no task", target)
 	}
+	for _, t := range tasks {
+		map[string]func(){
+			"hang": t.Hang, "flap": t.Flap, "sick": t.FailLiveness, "lose-shim": t.LoseShim, "exit": func() { t.Exit(1) }, "unready": func() { t.SetUnready(true) },
+		}[fault]()
+	}
+	return nil
 }
 
 // injectFault injects a fault into a host, a node or the master, and heals it after lasts. A fault of
 // a host or a follower that lasts 0 never heals by itself.
-func (h *history) injectFault(fault, target string, args []string, lasts time.Duration) {
+func (h *history) injectFault(fault, target string, args []string, lasts time.Duration) error {
 	var undo func()
 	switch {
 	case strings.HasPrefix(target, "host"):
 		host := h.Host(target)
 		if host == nil {
-			return
+			return fmt.Errorf("%s does not exist", target)
 		}
 		if fault == "break" { // the host stays in contact
 			host.Break(Defect(args[0]))
@@ -63,6 +68,9 @@ func (h *history) injectFault(fault, target string, args []string, lasts time.Du
 		}
 	default:
 		undo = h.injectIntoNode(fault, target == "leader", lasts)
+		if undo == nil {
+			return errors.New("the cluster has no such node, or cannot spare it")
+		}
 	}
 	if fault != "kill" && fault != "stop" && !strings.HasPrefix(target, "host") {
 		h.lossyUntil = h.unsettledUntil
@@ -73,6 +81,7 @@ func (h *history) injectFault(fault, target string, args []string, lasts time.Du
 	if lasts > 0 {
 		h.heals = append(h.heals, heal{time.Now().Add(lasts), undo})
 	}
+	return nil
 }
 
 // reconnectTime returns how long the executors of a host need to subscribe again, and to receive the kills
@@ -141,6 +150,7 @@ func (h *history) injectIntoMaster(fault string, args []string) (undo func()) {
 	return h.Mesos.Calls.Add(messageRule(fault, args))
 }
 
+// injectIntoNode returns nil if it has injected nothing.
 func (h *history) injectIntoNode(fault string, leader bool, lasts time.Duration) (undo func()) {
 	h.findLeader()
 	i := slices.IndexFunc(h.Nodes, func(n *Node) bool { return (n == h.leader) == leader })
@@ -150,7 +160,7 @@ func (h *history) injectIntoNode(fault string, leader bool, lasts time.Duration)
 		noneToSpare = !h.allNodesVote()
 	}
 	if i < 0 || (noneToSpare && (!leader || empties)) {
-		return func() {}
+		return nil
 	}
 	overlaps := time.Since(h.nodeFaultUntil) < recoveryTime
 	h.nodeFaultUntil = later(h.nodeFaultUntil, time.Now().Add(lasts))

@@ -13,12 +13,13 @@ var historyReadme string
 var historyLanguage = transcript.NewLanguage(historyReadme)
 
 // checkSyntax panics if a line of a history has a command or option that testdata/README.md does
-// not list. The arguments of dewar and expect are free text, except for the words after a job.
+// not list. The arguments of dewar and of the expectations are free text, except for the words after a job.
 func checkSyntax(line string) {
+	line = strings.TrimPrefix(line, failurePrefix)
 	line, _, _ = strings.Cut(line, " for ")
 	verb, _, _ := strings.Cut(line, " ")
 	switch verb {
-	case "expect":
+	case "await", "expect", "never":
 	case "dewar":
 		if end := strings.LastIndex(line, "}"); end >= 0 {
 			for word := range strings.FieldsSeq(line[end+1:]) { // one by one, because they may be repeated

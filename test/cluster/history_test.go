@@ -20,6 +20,7 @@ type history struct {
 	*Cluster
 	observer
 	partitions
+	expectations
 	failure string // the first violation
 
 	suspicions      map[string]*suspicion
@@ -38,11 +39,9 @@ type history struct {
 	nodeEmptied     bool
 	lastLine        time.Time            // when a user or a fault last interfered
 	command         string               // the last one
-	output          string               // of the last command
-	spared          []*Task              // the scheduler must not stop them
-	sent            func(request string) // receives the first line of each successful request of the CLI
+	sent            func(request string) // see historyOptions
 
-	lastIntervention time.Time // when the last line began, other than a wait, an expectation or a promotion
+	lastIntervention time.Time // when the last line began, other than a wait, an expectation, a query or a promotion
 }
 
 // suspicion is a state that is a violation if it lasts.
@@ -73,16 +72,39 @@ const (
 	handoverTime = 2 * time.Minute
 )
 
-// runHistory returns the first violation, or "", and the log.
-func runHistory(t *testing.T, lines []string, sent func(string)) (failure string, log []string) {
+// historyOptions say how to run a history.
+type historyOptions struct {
+	// generated allows any line to fail, because the generator does not know the state of the cluster.
+	generated bool
+
+	// sent, unless it is nil, receives the first line of each successful request of the CLI.
+	sent func(request string)
+}
+
+// historyResult is the result of one run of a history.
+type historyResult struct {
+	failure string   // the first violation, or ""
+	lines   []string // the history, with failurePrefix before each generated line that has failed
+	log     []string
+}
+
+// runHistory runs a history in a new cluster.
+func runHistory(t *testing.T, lines []string, opts historyOptions) historyResult {
+	result := historyResult{lines: slices.Clone(lines)}
 	size := parseOptions(lines[0])
 	config := Config{Nodes: size.number("nodes"), Hosts: size.number("hosts"), SnapshotEntries: size.number("snapshot"), SlowRaft: size["raft"] == "slow"}
 	Run(t, config, func(t *testing.T, c *Cluster) {
-		h := &history{Cluster: c, suspicions: map[string]*suspicion{}, hostChanged: map[*Host]time.Time{}, sent: sent}
+		h := &history{Cluster: c, suspicions: map[string]*suspicion{}, hostChanged: map[*Host]time.Time{}, sent: opts.sent}
 		h.startObserver()
-		for _, line := range lines[1:] {
-			if h.failure == "" {
-				h.run(line)
+		for i := 1; i < len(lines) && h.failure == ""; i++ {
+			line, mustFail := strings.CutPrefix(lines[i], failurePrefix)
+			switch err := h.run(line); {
+			case err != nil && opts.generated:
+				result.lines[i] = failurePrefix + line
+			case err != nil && !mustFail:
+				h.failf("%s: %v", line, err)
+			case err == nil && mustFail:
+				h.failf("%s: succeeded, but must fail", line)
 			}
 		}
 		for h.failure == "" && (len(h.heals) > 0 || !h.isSettled()) {
@@ -92,6 +114,7 @@ func runHistory(t *testing.T, lines []string, sent func(string)) (failure string
 		for end := time.Now(); h.failure == "" && h.suspectsSince(end); {
 			h.wait(3 * stepInterval)
 		}
+		h.checkForbidden()
 		for _, j := range h.jobs {
 			if h.failure != "" {
 				status, _ := h.TryDewar("job", "status", j.Key)
@@ -100,9 +123,10 @@ func runHistory(t *testing.T, lines []string, sent func(string)) (failure string
 			}
 		}
 		h.stopFollowing()
-		failure, log = h.failure, c.Log()
+		result.failure = h.failure
+		result.log = c.Log()
 	})
-	return failure, log
+	return result
 }
 
 func (h *history) failf(format string, args ...any) {
@@ -158,21 +182,27 @@ func (h *history) wait(d time.Duration) {
 
 // stepUntil observes and checks the cluster until done is closed or a check fails.
 func (h *history) stepUntil(done <-chan struct{}) {
-	for h.failure == "" {
-		next := h.takeDownHosts(h.lastStep.Add(stepInterval))
-		for _, pending := range h.heals {
-			next = slices.MinFunc([]time.Time{next, pending.at}, time.Time.Compare)
-		}
-		select {
-		case <-done:
-			return
-		case <-h.arrived:
-			h.handleEvents()
-		case <-time.After(time.Until(next)):
-			h.healDue()
-			h.step()
-		}
+	for h.failure == "" && h.advance(done) {
 	}
+}
+
+// advance waits for the next events or the next step, and checks the cluster. It returns false if done
+// is closed first.
+func (h *history) advance(done <-chan struct{}) bool {
+	next := h.takeDownHosts(h.lastStep.Add(stepInterval))
+	for _, pending := range h.heals {
+		next = slices.MinFunc([]time.Time{next, pending.at}, time.Time.Compare)
+	}
+	select {
+	case <-done:
+		return false
+	case <-h.arrived:
+		h.handleEvents()
+	case <-time.After(time.Until(next)):
+		h.healDue()
+		h.step()
+	}
+	return true
 }
 
 func (h *history) healDue() {
@@ -198,49 +228,78 @@ func (h *history) concurrently(fn func()) {
 	<-done
 }
 
-func (h *history) run(line string) {
-	line, lasts, _ := strings.Cut(line, " for ")
-	words := strings.Fields(line)
-	if words[0] == "wait" {
-		h.wait(h.duration(words[1]))
-		return
+// run runs a line. It returns an error if a command fails, a fault has no target, or an expectation
+// is not met. A violation of a check is reported with failf instead.
+func (h *history) run(line string) error {
+	verb, rest, _ := strings.Cut(line, " ")
+	if verb == "wait" {
+		h.wait(h.duration(rest))
+		return nil
 	}
 	h.Logf("> %s", line)
+	switch {
+	case verb == "await":
+		return h.await(rest)
+	case verb == "never":
+		h.forbid(rest)
+		return nil
+	case verb == "expect":
+		return h.expectOutput(rest)
+	case verb == "spare":
+		name, which, _ := strings.Cut(rest, " ")
+		return h.spare(jobKey(name), which)
+	case isQuery(line): // it must not excuse the scheduler from any check
+		return h.runCommand(rest)
+	}
+	h.awaitFrom = len(h.Log())
+	err := h.intervene(line)
+	h.lastLine = time.Now()
+	h.wait(10 * time.Millisecond)
+	return err
+}
+
+// queries are the commands of histories that change nothing.
+var queries = []string{
+	"cluster status", "cron history", "job history", "job revisions", "job status", "job why",
+	"quota get", "update list", "update status", "volume list",
+}
+
+func isQuery(line string) bool {
+	return slices.ContainsFunc(queries, func(query string) bool { return strings.HasPrefix(line, "dewar "+query) })
+}
+
+// intervene runs a line with a command or a fault.
+func (h *history) intervene(line string) (err error) {
+	line, lasts, _ := strings.Cut(line, " for ")
+	words := strings.Fields(line)
 	h.recordLine(words)
-	if words[0] != "expect" && !slices.Contains(words, "promote") {
+	if !slices.Contains(words, "promote") {
 		h.lastIntervention = time.Now()
 	}
 	switch words[0] {
 	case "isolate":
 		h.isolateMaster(slices.Contains(words, "hosts"), h.duration(lasts))
 	case "dewar":
-		h.output, _ = h.runCommand(strings.TrimPrefix(line, "dewar "))
-	case "expect":
-		if want := strings.TrimPrefix(line, "expect "); !strings.Contains(h.output, want) {
-			h.failf("the last command did not print %q", want)
-		}
-	case "spare":
-		h.spare(jobKey(words[1]), words[2])
+		err = h.runCommand(strings.TrimPrefix(line, "dewar "))
 	case "advise":
-		h.followAdvice(jobKey(words[1]))
+		err = h.followAdvice(jobKey(words[1]))
 	case "use":
-		h.useOtherVolume(jobKey(words[1]))
+		err = h.useOtherVolume(jobKey(words[1]))
 	case "request":
-		h.concurrently(func() { _ = h.Client.Do(h.t.Context(), words[1], words[2], []byte("{}"), nil) }) // it may be rejected
+		h.concurrently(func() { err = h.Client.Do(h.t.Context(), words[1], words[2], []byte("{}"), nil) })
 	case "coordinator":
 		h.SetCoordinator(words[1] == "allows")
 	case "hang", "exit", "lose-shim", "unready", "flap", "sick":
-		h.injectIntoTasks(words[0], words[1])
+		err = h.injectIntoTasks(words[0], words[1])
 	case "add-host":
 		h.hostChanged[h.AddHost()] = time.Now()
 	default:
-		h.injectFault(words[0], words[1], words[2:], h.duration(cmp.Or(lasts, "0s")))
+		err = h.injectFault(words[0], words[1], words[2:], h.duration(cmp.Or(lasts, "0s")))
 		if words[0] == "recover" {
 			h.step() // it ends suspicions even if the next line breaks the host again
 		}
 	}
-	h.lastLine = time.Now()
-	h.wait(10 * time.Millisecond)
+	return err
 }
 
 func (h *history) duration(text string) time.Duration {
@@ -251,8 +310,9 @@ func (h *history) duration(text string) time.Duration {
 
 func jobKey(name string) string { return "www/prod/" + name }
 
-// runCommand runs the CLI. A job in the command line is replaced by the name of its file.
-func (h *history) runCommand(line string) (output string, status int) {
+// runCommand runs the CLI, and returns an error with its output unless the exit status is 0. A job in
+// the command line is replaced by the name of its file.
+func (h *history) runCommand(line string) error {
 	h.command = line
 	line, job, hasJob := strings.Cut(line, " {")
 	args := strings.Fields(strings.ReplaceAll(line, "BACKUP", filepath.Join(h.Dir, "backup")))
@@ -264,6 +324,8 @@ func (h *history) runCommand(line string) (output string, status int) {
 			args = append(args, jobKey(name)+"/"+instances)
 		}
 	}
+	var output string
+	var status int
 	start := time.Now()
 	switch {
 	case args[1] == "backup":
@@ -276,6 +338,7 @@ func (h *history) runCommand(line string) (output string, status int) {
 		defer h.excuseLeader(recoveryTime)
 	}
 	h.concurrently(func() { output, status = h.TryDewar(args...) })
+	h.output = output
 	h.Logf("exit status %d: %s", status, strings.TrimSpace(output))
 	if hasJob && strings.Contains(output, ".yaml:") && !strings.Contains(output, "warning") {
 		h.failf("invalid job in the history: %s", output)
@@ -283,20 +346,14 @@ func (h *history) runCommand(line string) (output string, status int) {
 	if status == 0 && args[1] == "update" && slices.Contains(args, "--wait") && strings.HasSuffix(args[len(args)-1], ".yaml") {
 		h.checkWaitedForUpdate(jobKey(strings.TrimSuffix(filepath.Base(args[len(args)-1]), ".yaml")), start)
 	}
-	return output, status
-}
-
-// spare forbids the scheduler to stop the oldest or the newest running task of a job's first instance.
-func (h *history) spare(key, which string) {
-	tasks := h.alive(key, 0)
-	if which == "newest" {
-		slices.Reverse(tasks)
+	if status != 0 {
+		return fmt.Errorf("exit status %d: %s", status, strings.TrimSpace(output))
 	}
-	h.spared = append(h.spared, tasks[0])
+	return nil
 }
 
 // useOtherVolume selects an unused volume of a job, or else any.
-func (h *history) useOtherVolume(key string) {
+func (h *history) useOtherVolume(key string) error {
 	h.step()
 	id := "none"
 	for _, v := range h.volumes {
@@ -304,7 +361,7 @@ func (h *history) useOtherVolume(key string) {
 			id = v.ID
 		}
 	}
-	h.runCommand("volume use --yes " + id)
+	return h.runCommand("volume use --yes " + id)
 }
 
 // options are the words NAME=VALUE of a line.

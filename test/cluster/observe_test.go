@@ -119,10 +119,12 @@ func (h *history) startObserver() {
 		keptFor: map[string]string{}, commanded: map[string]time.Time{}, failedUpdates: map[string]bool{}, choices: map[string]*choice{}, chosen: map[string]*choice{},
 		intents: map[string]*intent{}, drained: map[string]bool{}, assigned: map[string]v1.Task{}, lost: map[string]time.Time{}, pendingSince: map[string]time.Time{},
 	}
-	dial := h.Client.Dial
-	h.Client.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := dial(ctx, network, address)
-		return &tappedConn{Conn: conn, report: h.sent}, err
+	if h.sent != nil {
+		dial := h.Client.Dial
+		h.Client.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := dial(ctx, network, address)
+			return &tappedConn{Conn: conn, report: h.sent}, err
+		}
 	}
 	h.HTTP.Timeout = time.Second
 	h.findLeader()
@@ -306,7 +308,7 @@ func (h *history) handleEvent(e v1.Event, canJudge func(job string) bool) {
 		}
 	}
 	for _, change := range e.Changes {
-		h.logLocked("change: %s %s%s %s %s", change.About, change.Job, change.Host, change.Status, change.Message)
+		h.logLocked("%s", describeChange(change))
 		if change.About == v1.AboutHost && (change.Status != v1.HostDrained || e.Kind == v1.EventDrained) { // a repeated drain replaces the deadline
 			h.drainChanged[change.Host] = e.At
 		}
@@ -319,7 +321,7 @@ func (h *history) handleEvent(e v1.Event, canJudge func(job string) bool) {
 		}
 	}
 	for _, t := range e.Tasks {
-		h.logLocked("scheduler: %s (revision %d) is %s %s %s", t.ID, t.Revision, t.Status, t.Host, t.Message)
+		h.logLocked("%s", describeTask(t))
 		if t.Status == v1.TaskKilling && h.stops[t.ID] == nil {
 			h.stops[t.ID] = &stop{task: t, at: e.At}
 			if canJudge(t.Job) {

@@ -30,11 +30,11 @@ const maxTakedowns = 6
 // hosts fall silent within one ping interval, so the master loses them one after the other.
 func (h *history) isolateMaster(onlyHosts bool, lasts time.Duration) {
 	if !onlyHosts {
-		h.injectFault("partition", "master", nil, lasts)
+		h.must(h.injectFault("partition", "master", nil, lasts))
 	}
 	for i, host := range h.Hosts {
 		delay := time.Duration(i) * 12 * time.Second / time.Duration(len(h.Hosts))
-		cut := func() { h.injectFault("partition", host.Name, nil, lasts-delay) }
+		cut := func() { h.must(h.injectFault("partition", host.Name, nil, lasts-delay)) }
 		if host.isReachable() && delay < lasts {
 			h.heals = append(h.heals, heal{time.Now().Add(delay), cut})
 		}
@@ -60,9 +60,9 @@ func (h *history) takeDownHosts(next time.Time) time.Time {
 			h.takedowns = append(h.takedowns, t)
 			h.lastLine = time.Now()
 			if words["reboot"] != "" {
-				h.injectFault("crash", t.Host.Name, nil, 40*time.Second)
+				h.must(h.injectFault("crash", t.Host.Name, nil, 40*time.Second))
 			} else {
-				h.injectFault("partition", t.Host.Name, nil, 9*time.Minute)
+				h.must(h.injectFault("partition", t.Host.Name, nil, 9*time.Minute))
 			}
 		}
 	}
@@ -80,7 +80,7 @@ func (p *partitions) recordLine(words []string) {
 		if len(words) > 1 && (words[1] == "master" || words[1] == "leader" || strings.HasPrefix(words[1], "host")) {
 			p.incidents++
 		}
-	case words[1] != "update" && !slices.Contains([]string{"update", "restart", "revert", "status", "why"}, words[2]):
+	case words[1] != "update" && !slices.Contains([]string{"update", "restart", "revert"}, words[2]):
 		p.otherCommand = time.Now()
 	case slices.Contains(words, "--batch-size"):
 		size, _ := strconv.Atoi(words[slices.Index(words, "--batch-size")+1])
@@ -132,6 +132,6 @@ func TestPartitions(t *testing.T) {
 		count = len(partitionStories)
 	}
 	for seed := *firstSeed; seed < *firstSeed+uint64(count); seed++ {
-		runSeed(t, seed, generatePartition(seed), func(string) {})
+		runSeed(t, seed, generatePartition(seed), nil)
 	}
 }

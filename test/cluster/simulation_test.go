@@ -8,8 +8,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -35,30 +33,6 @@ const (
 	shortHistories = 37
 	fullHistories  = 148
 )
-
-// TestCases runs the histories that have shown a bug. With -v, it prints their logs.
-func TestCases(t *testing.T) {
-	needs.Time(t)
-	paths, err := filepath.Glob("testdata/*.txt")
-	if err != nil || len(paths) == 0 {
-		t.Fatalf("no cases found: %v", err)
-	}
-	for _, path := range paths {
-		t.Run(strings.TrimSuffix(filepath.Base(path), ".txt"), func(t *testing.T) {
-			data, err := os.ReadFile(path)
-			if err != nil {
-				t.Fatal(err)
-			}
-			lines := slices.DeleteFunc(strings.Split(string(data), "\n"), func(line string) bool { return line == "" || line[0] == '#' })
-			for _, line := range lines {
-				checkSyntax(line)
-			}
-			if failure, log := runHistory(t, lines, func(string) {}); failure != "" {
-				t.Errorf("%s\n%s", failure, strings.Join(log, "\n"))
-			}
-		})
-	}
-}
 
 // TestSimulation runs generated histories with fixed seeds. A seed does not fix the order of goroutines,
 // so a violation may not appear in every run.
@@ -87,7 +61,7 @@ func TestFreshSeeds(t *testing.T) {
 	}
 	failed := 0
 	for start := time.Now(); count == 0 || time.Since(start) < duration; count++ {
-		if !simulate(t, first+uint64(count), func(string) {}) {
+		if !simulate(t, first+uint64(count), nil) {
 			failed++
 		}
 	}
@@ -111,29 +85,32 @@ func simulate(t *testing.T, seed uint64, sent func(string)) bool {
 func runSeed(t *testing.T, seed uint64, lines []string, sent func(string)) bool {
 	shorten := *shrinks && !t.Failed()
 	return t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-		failure, log := runHistory(t, lines, sent)
-		if failure == "" {
+		result := runHistory(t, lines, historyOptions{generated: true, sent: sent})
+		if result.failure == "" {
 			return
 		}
 		if !*shrinks {
-			t.Log(strings.Join(log, "\n"))
+			t.Log(strings.Join(result.log, "\n"))
 		}
 		if shorten {
-			lines, failure = shrink(t, lines, failure)
+			result = shrink(t, lines, result)
 		}
-		t.Errorf("%s\nRepeat this with -seed %d -histories 1, or save this history in testdata to see its log:\n%s", failure, seed, strings.Join(lines, "\n"))
+		t.Errorf("%s\nRepeat this with -seed %d -histories 1, or save this history in testdata to see its log:\n%s",
+			result.failure, seed, strings.Join(result.lines, "\n"))
 	})
 }
 
 // shrink removes the lines without which a history fails in the same way.
-func shrink(t *testing.T, lines []string, failure string) ([]string, string) {
+func shrink(t *testing.T, lines []string, result historyResult) historyResult {
 	for i := len(lines) - 1; i > 0; i-- {
 		shorter := slices.Delete(slices.Clone(lines), i, i+1)
-		if other, _ := runHistory(t, shorter, func(string) {}); failureKind(other) == failureKind(failure) {
-			lines, failure = shorter, other
+		other := runHistory(t, shorter, historyOptions{generated: true})
+		if failureKind(other.failure) == failureKind(result.failure) {
+			lines = shorter
+			result = other
 		}
 	}
-	return lines, failure
+	return result
 }
 
 // failureKind returns a failure without its names and numbers.
