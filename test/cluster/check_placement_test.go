@@ -181,6 +181,8 @@ func (h *history) checkAvoidance(j *job, t *Task, c *task.Job) {
 		switch {
 		case old.isAlive() || age <= latency:
 			return false
+		case h.config(j, h.assigned[old.ID].Revision).PinnedBy() != "": // such jobs "ignore their own failures" (scheduler/placement.md)
+			return false
 		case h.failedUpdates[old.ID] && j.isUpdating() && !j.wasUpdatedSince(h.assigned[t.ID].Since):
 			return old.Instance == t.Instance || version(&old.Spec) == version(&t.Spec)
 		case h.stops[old.ID] != nil:
