@@ -477,10 +477,25 @@ func (h *history) checkUnplaced(j *job, u *deployment, f v1.UpdateFailure) {
 		case i == f.Instance && len(placed) == 0 && h.liveTask(j.Key, i) == nil && h.othersTry(j, u) && !h.mostAreUnknown(j) && !h.previousFits(j, u, i): // a lost task may have returned
 			h.failf("the update of %s fails because of instance %d, which had no host before", j.Key, i)
 		case len(placed) > 0 && h.inheritsCapacity(placed[0], u.began):
+		case len(placed) > 0 && !h.fitsWithoutUnplaced(j, u, f, placed[0]):
 		case len(placed) > 0 && !u.unplaced[f.Instance] && hasHappened(waitingSince, h.assigned[placed[0].ID].Since) && placed[0].Launched.Before(f.At):
 			h.failf("%s has taken the host that the update needed for instance %d", placed[0], f.Instance)
 		}
 	}
+}
+
+// fitsWithoutUnplaced reports whether the new task of a failed instance would have fitted on the host of a
+// sibling, if the instances that had no host before the update had stayed pending. It is enough if that was
+// so when the sibling was launched, or when the instance failed.
+func (h *history) fitsWithoutUnplaced(j *job, u *deployment, f v1.UpdateFailure, sibling *Task) bool {
+	fitsAt := func(at time.Time) bool {
+		occupies := func(t *Task) bool {
+			wasUnplaced := t.Job == j.Key && u.unplaced[t.Instance]
+			return !wasUnplaced && t.Launched.Before(at) && !hasHappened(t.ended, at)
+		}
+		return len(h.lacks(sibling.Host, j.Key, f.Instance, u.target, occupies)) == 0
+	}
+	return fitsAt(sibling.Launched) || fitsAt(f.At)
 }
 
 // inheritsCapacity reports whether an older task of the same instance has left the host of t since some time.
