@@ -312,7 +312,7 @@ func (h *history) checkUpdateStatus(j *job, u *deployment, status string, e v1.E
 		}
 	case u.rollingBack:
 		if status == v1.UpdateRolledBack || status == v1.UpdateFailed {
-			h.checkRestored(j, u, e.At)
+			h.checkRestored(j, u, status, e.At)
 		}
 		if status == v1.UpdateFailed {
 			h.checkUpdateFailure(j, u, e.At)
