@@ -60,6 +60,10 @@ const (
 	// just appeared.
 	coverageEarmark
 
+	// vacatedEarmark keeps the resources of an old task of a job with instances: all, if an update has
+	// placed its replacement on another host; see earmarks_vacated.go.
+	vacatedEarmark
+
 	// gatheredEarmark collects resources for a pending replacement that has no replacement earmark,
 	// for example because its host is gone. They are not free yet: batch tasks free them one exit
 	// at a time. See earmarkGathered.
@@ -84,8 +88,8 @@ type earmark struct {
 	slot Slot
 
 	// config determines the size of the earmark, and which jobs may ignore it (canPreempt). It is
-	// the configuration of the old task for replacement, fallback and rollback earmarks, and otherwise that
-	// of the task to be placed.
+	// the configuration of the old task for replacement, fallback, rollback and vacated earmarks, and
+	// otherwise that of the task to be placed.
 	config *Config
 
 	// need has the resources and ports of config; earmarks.add sets it, and earmarkFreed may reduce it.
@@ -99,7 +103,7 @@ type earmark struct {
 	used bool
 }
 
-// earmarks is the leader's state for earmarks. Its first four fields list the candidates that
+// earmarks is the leader's state for earmarks. Its first five fields list the candidates that
 // refreshEarmarks examines, so that it need not scan all tasks. It deletes those that turn out to
 // have no earmark.
 type earmarks struct {
@@ -115,6 +119,9 @@ type earmarks struct {
 
 	// arrived maps the ID of an agent that has just appeared to the end of its coverage earmarks.
 	arrived map[string]time.Time
+
+	// vacated has the IDs of the tasks with instances: all that have exited during an update.
+	vacated map[string]bool
 
 	// gatherer chooses the agents of gathered earmarks, and remembers them between Decisions.
 	gatherer place.Gatherer

@@ -3,6 +3,8 @@ package cluster
 import (
 	"slices"
 	"strings"
+
+	"github.com/dewarhq/dewar/cli/cmdutil"
 )
 
 // acceptedHarms are the intended costs of changes since a release. An entry names a cause, and recognizes it
@@ -21,6 +23,16 @@ var acceptedHarms = []struct {
 			isHeld := c.after.cpu > hostCPUs
 			hasBatches := slices.ContainsFunc(c.after.settings, func(s string) bool { return strings.HasPrefix(s, "batch_size") })
 			return isHeld && hasBatches && c.hasIncident("exit") && c.hasIncident("add-host") && c.got.Served > c.want.Served
+		},
+	},
+	{
+		release: "09304f3",
+		reason: "a job with instances: all now gets its old host back, so the command no longer times out. If the revision " +
+			"crashes only there, that goes unnoticed, as it always has on a cluster with spare capacity",
+		harms: []harm{brokenReleaseSucceeds, neighborRunsLess},
+		applies: func(c comparison) bool {
+			lackedHost := c.after.instances == "all" && c.want.Status == cmdutil.ExitSystem && c.got.Broken > c.want.Broken
+			return lackedHost && c.hasIncident("add-host") && strings.Contains(c.after.behavior, "on=host1")
 		},
 	},
 }

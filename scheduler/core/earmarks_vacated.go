@@ -1,0 +1,59 @@
+package core
+
+import (
+	"slices"
+	"time"
+)
+
+// An instance of a job with instances: all is not tied to its host. If a host joins during an update, a
+// replacement may start there, and leave its old host without a task. The job gets an instance for that host
+// only after the update, by when other jobs would have filled it. So what the old task has freed stays
+// earmarked until the job has a task there again.
+//
+// Making the replacement wait for its old host would be simpler, but would fail updates that succeed on the new one.
+
+// trackVacancy enters a task that has left its agent during an update of its job.
+func (l *Leader) trackVacancy(t *Task) {
+	job := l.state.Jobs[t.Job]
+	isEverywhere := l.state.Config(t).Job.Everywhere
+	if isEverywhere && t.Agent != "" && job.Update != nil && !t.Since().Before(job.Update.Steps[0].At) {
+		initMap(&l.earmarks.vacated)
+		l.earmarks.vacated[t.ID] = true
+	}
+}
+
+// earmarkVacated adds the earmark on the resources of old, which may be nil, and reports whether a later
+// Decision may need one. It must follow the earmarks of instances, which take its place while they last.
+func (l *Leader) earmarkVacated(now time.Time, old *Task, d *Decision) bool {
+	if old == nil || !l.keepsFreed(old) || !l.awaitsReturn(old) {
+		return false
+	}
+	if job := l.state.Jobs[old.Job]; job.Update == nil {
+		until := job.lastUpdateEnd().Add(freedOfferTimeout)
+		if !now.Before(until) {
+			return false
+		}
+		d.wakeAt(until)
+	}
+	hasMoved := l.state.Tasks[l.state.Instances[old.Slot()].Task].activeAgent() != ""
+	isKept := func(e *earmark) bool { return e.slot.Job == old.Job && e.kind != rollbackEarmark }
+	if hasMoved && !slices.ContainsFunc(l.earmarks.byAgent[old.Agent], isKept) {
+		l.earmarks.addUncached(&earmark{agent: old.Agent, slot: old.Slot(), config: l.state.Config(old), kind: vacatedEarmark})
+	}
+	return true
+}
+
+// awaitsReturn reports whether the job of old must run on that task's agent, and has no task there.
+func (l *Leader) awaitsReturn(old *Task) bool {
+	config := l.state.Jobs[old.Job].policyConfig()
+	return config.Job.Everywhere && l.pool.IsEligible(needOf(old.Job, config), old.Agent) // includes its limit of one
+}
+
+// lastUpdateEnd returns when the job's last finished update has ended, or zero if it has none.
+func (j *Job) lastUpdateEnd() time.Time {
+	if len(j.RecentUpdates) == 0 {
+		return time.Time{}
+	}
+	steps := j.RecentUpdates[len(j.RecentUpdates)-1].Steps
+	return steps[len(steps)-1].At
+}
