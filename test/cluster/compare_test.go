@@ -16,8 +16,8 @@ import (
 
 // The leader's rules can change in any release, and a needless rollback or a starved neighbor violates no
 // invariant of TestSimulation. So this test plays generated scenarios, and compares their outcomes with
-// those that the last release had. "Compare updates with the last release" in CONTRIBUTING.md says how to
-// use it.
+// those that the last release had. "Compare updates with the last release" in docs/contributing/releases.md
+// says how to use it.
 
 // recordedOutcomes has one recording per line.
 const recordedOutcomes = "testdata/outcomes.jsonl"
