@@ -91,6 +91,20 @@ func TestDocumentedFiles(t *testing.T) {
 	}
 }
 
+// A reader who looks up a field wants to see it used. TestDocumentedFiles validates the examples.
+func TestTaskReferenceHasExamples(t *testing.T) {
+	pages, err := filepath.Glob("../../docs/reference/tasks/*.md")
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("found no pages: %v", err)
+	}
+	taskExample := regexp.MustCompile("```yaml\n[^`]*processes:")
+	for _, path := range pages {
+		if !taskExample.MatchString(readPage(t, path)) {
+			t.Errorf("%s has no example of a task", path)
+		}
+	}
+}
+
 // The examples in the first column of the table of probes, such as `tcp: {port: http}`, are valid.
 func TestDocumentedFields(t *testing.T) {
 	const (
