@@ -51,7 +51,7 @@ func (e *executor) stopOrphans(ctx context.Context, req *taskinfo.Request) (bloc
 		return nil
 	}
 	e.orphans.wg.Go(e.removeAbandonedShm)
-	orphans, err := claim.FindOrphans(ctx, agentDir)
+	orphans, err := claim.FindOrphanedTasks(ctx, agentDir)
 	if err != nil {
 		e.log("cannot find all orphaned tasks: %v", err)
 	}

@@ -42,24 +42,24 @@ func (s *supervisor) reconcile(ctx context.Context, g client.Greeting) error {
 	for _, r := range g.Runs {
 		known[r.RunID] = r
 	}
-	var orphaned []orphanedRun
+	var shimless []shimlessRun
 	if !s.attached {
-		orphaned = s.findStale(known)
+		shimless = s.findStale(known)
 	}
 	s.attach()
 	for _, id := range s.machine.Live() {
 		if r, ok := known[id]; ok {
 			s.reconcileKnown(id, r)
 		} else if o, ok := s.reconcileUnknown(id); ok {
-			orphaned = append(orphaned, o)
+			shimless = append(shimless, o)
 		}
 	}
 	for _, id := range s.machine.Orphans() {
 		if o, ok := s.reconcileOrphans(id, known); ok {
-			orphaned = append(orphaned, o)
+			shimless = append(shimless, o)
 		}
 	}
-	if err := s.killOrphanedRuns(ctx, orphaned); err != nil {
+	if err := s.killShimlessRuns(ctx, shimless); err != nil {
 		return err
 	}
 	s.pruneShimRuns(g)
@@ -98,8 +98,8 @@ func missingStatusError(err error) error {
 	return err
 }
 
-// orphanedRun is a run whose shim is dead, with its last status.
-type orphanedRun struct {
+// shimlessRun is a run whose shim is dead, with its last status.
+type shimlessRun struct {
 	task.RunID
 	status   protocol.Status
 	onKilled func() // queues the fact once the run has no processes left
@@ -107,7 +107,7 @@ type orphanedRun struct {
 
 // reconcileUnknown handles a live run that this shim does not know. It returns true if the run
 // may have processes that must be killed first.
-func (s *supervisor) reconcileUnknown(id task.RunID) (orphanedRun, bool) {
+func (s *supervisor) reconcileUnknown(id task.RunID) (shimlessRun, bool) {
 	status, found, err := s.readStatus(id)
 	ended := found && status.State == protocol.Ended
 	earlierBoot := found && status.Boot != s.bootID
@@ -119,31 +119,31 @@ func (s *supervisor) reconcileUnknown(id task.RunID) (orphanedRun, bool) {
 	switch {
 	case ended && orphansGone:
 		applyExit()
-		return orphanedRun{}, false
+		return shimlessRun{}, false
 	case ended:
-		return orphanedRun{id, status, applyExit}, true
+		return shimlessRun{id, status, applyExit}, true
 	case s.stale[id]: // its remaining processes were killed
 		s.queueLost(id, "exit status unknown: the journal was truncated")
-		return orphanedRun{}, false
+		return shimlessRun{}, false
 	case s.rebooted() || earlierBoot:
 		s.queueLost(id, "the host rebooted")
-		return orphanedRun{}, false
+		return shimlessRun{}, false
 	case found:
-		return orphanedRun{id, status, func() { s.queueLost(id, "the shim died without recording an exit status") }}, true
+		return shimlessRun{id, status, func() { s.queueLost(id, "the shim died without recording an exit status") }}, true
 	case err != nil:
-		return orphanedRun{id, status, func() { s.queueLost(id, "the shim exited, and the run's status cannot be read: %v", err) }}, true
+		return shimlessRun{id, status, func() { s.queueLost(id, "the shim exited, and the run's status cannot be read: %v", err) }}, true
 	}
 	if run, _ := s.machine.Run(id); s.clear == clearReported || run.Stop != nil || run.Kill != "" {
 		s.queueExit(machine.Exit{RunID: id, Unspawned: true, At: now()})
 	}
-	return orphanedRun{}, false // never started; Outstanding includes its spawn
+	return shimlessRun{}, false // never started; Outstanding includes its spawn
 }
 
 // reconcileOrphans handles an exited run that left descendants behind. After a reboot, the
 // machine already knows that they are gone.
-func (s *supervisor) reconcileOrphans(id task.RunID, known map[task.RunID]client.Run) (orphanedRun, bool) {
+func (s *supervisor) reconcileOrphans(id task.RunID, known map[task.RunID]client.Run) (shimlessRun, bool) {
 	if s.rebooted() {
-		return orphanedRun{}, false
+		return shimlessRun{}, false
 	}
 	status, found, err := s.readStatus(id)
 	_, shimKnows := known[id]
@@ -154,20 +154,20 @@ func (s *supervisor) reconcileOrphans(id task.RunID, known map[task.RunID]client
 		} else {
 			s.logf("processes of %s may still be running: %v", id, missingStatusError(err))
 		}
-		return orphanedRun{}, false
+		return shimlessRun{}, false
 	}
-	return orphanedRun{id, status, func() { s.queueFacts(id, machine.OrphansExited{RunID: id}) }}, true
+	return shimlessRun{id, status, func() { s.queueFacts(id, machine.OrphansExited{RunID: id}) }}, true
 }
 
-// killOrphanedRuns kills the processes of runs whose shim is dead, by matching the task's
+// killShimlessRuns kills the processes of runs whose shim is dead, by matching the task's
 // markers in their environment. This cannot affect the current shim's runs, which start only
 // after the earlier ones are recorded as finished.
-func (s *supervisor) killOrphanedRuns(ctx context.Context, orphaned []orphanedRun) error {
-	if len(orphaned) == 0 {
+func (s *supervisor) killShimlessRuns(ctx context.Context, shimless []shimlessRun) error {
+	if len(shimless) == 0 {
 		return nil
 	}
-	statuses := make([]protocol.Status, 0, len(orphaned))
-	for _, o := range orphaned {
+	statuses := make([]protocol.Status, 0, len(shimless))
+	for _, o := range shimless {
 		statuses = append(statuses, o.status)
 	}
 	if err := s.cgroups.killPaused(); err != nil {
@@ -176,12 +176,12 @@ func (s *supervisor) killOrphanedRuns(ctx context.Context, orphaned []orphanedRu
 	if err := s.cgroups.unthrottleDuring(func() error { return client.KillOrphans(ctx, s.Dir, s.launch.ID, statuses) }); err != nil {
 		return err
 	}
-	for _, o := range orphaned {
+	for _, o := range shimless {
 		if err := s.cgroups.killOrphansOf(ctx, o.Process); err != nil {
 			return err
 		}
 	}
-	for _, o := range orphaned {
+	for _, o := range shimless {
 		o.onKilled()
 	}
 	return nil

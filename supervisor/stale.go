@@ -11,12 +11,12 @@ import (
 // lost in a host crash. Their remaining processes are killed before anything starts. When the
 // machine reaches such a run, it is not started again: its status supplies the result, or it is
 // lost.
-func (s *supervisor) findStale(known map[task.RunID]client.Run) []orphanedRun {
+func (s *supervisor) findStale(known map[task.RunID]client.Run) []shimlessRun {
 	s.stale = make(map[task.RunID]bool)
 	if _, err := os.Stat(s.Dir.Runs()); err != nil {
 		return nil // nothing was ever started
 	}
-	var orphaned []orphanedRun
+	var shimless []shimlessRun
 	for i := range s.launch.Task.Processes {
 		id := task.RunID{Process: s.launch.Task.Processes[i].Name}
 		if state, ok := s.machine.Process(id.Process); ok {
@@ -33,9 +33,9 @@ func (s *supervisor) findStale(known map[task.RunID]client.Run) []orphanedRun {
 			s.stale[id] = true
 			s.logf("%s has a status but is not in the journal, so the journal was truncated", id)
 			if _, ok := known[id]; !ok {
-				orphaned = append(orphaned, orphanedRun{id, status, func() {}})
+				shimless = append(shimless, shimlessRun{id, status, func() {}})
 			}
 		}
 	}
-	return orphaned
+	return shimless
 }

@@ -206,7 +206,7 @@ func (r *taskReader) view(holders LockHolders, holdersErr error) *View {
 		v.Shim = findContainerShim(r.dir)
 	}
 	if v.Container != nil && v.Unsupervised() && v.Launch != nil && v.Cgroups != nil {
-		v.Orphan, err = claim.OrphanIn(r.dir, v.Launch, v.Cgroups.Location)
+		v.Orphan, err = claim.OrphanedTaskIn(r.dir, v.Launch, v.Cgroups.Location)
 		v.addProblem(err)
 	}
 	if v.Container != nil && v.Unsupervised() && v.Quarantine == nil && v.State.State != "" {

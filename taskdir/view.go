@@ -52,7 +52,7 @@ type View struct {
 	Forgotten bool
 
 	// Orphan is set for a Mesos task that has processes, but no shim or supervisor.
-	Orphan *claim.Orphan
+	Orphan *claim.OrphanedTask
 
 	// Quarantine is the reason why an unfinished task can only be killed. It is a
 	// *journal.CorruptError for a damaged journal, and ErrNotTask if there is no task to kill.

@@ -65,7 +65,7 @@ type killResult struct {
 func (c *Controller) Kill(ctx context.Context, dirs []task.Dir, opts KillOptions) error {
 	results := make([]killResult, len(dirs))
 	requests := make([]taskdir.StopRequest, len(dirs))
-	orphans := make([]*claim.Orphan, len(dirs))
+	orphans := make([]*claim.OrphanedTask, len(dirs))
 	if !opts.keepPending && !opts.Shutdown {
 		if err := launch.CancelUndos(dirs); err != nil {
 			c.IO.Logf("warning: %v", err)
@@ -145,7 +145,7 @@ func (c *Controller) stop(ctx context.Context, dir task.Dir, opts KillOptions) e
 }
 
 // requestKill asks the task's supervisor to stop it. If the task is an orphan, the caller must.
-func (c *Controller) requestKill(ctx context.Context, dir task.Dir, request taskdir.StopRequest) (killResult, *claim.Orphan, error) {
+func (c *Controller) requestKill(ctx context.Context, dir task.Dir, request taskdir.StopRequest) (killResult, *claim.OrphanedTask, error) {
 	v, err := Read(dir)
 	if err != nil {
 		return killResult{}, nil, err

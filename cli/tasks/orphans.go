@@ -19,9 +19,9 @@ import (
 // Orphans returns the user's orphans under --mesos-root. That includes tasks whose directory the
 // agent has removed, and tasks of releases that did not register them. The result may be partial
 // if there is an error.
-func (f *Finder) Orphans(ctx context.Context) ([]*claim.Orphan, error) {
+func (f *Finder) Orphans(ctx context.Context) ([]*claim.OrphanedTask, error) {
 	root := taskdir.MesosRoot(f.MesosRoot, f.Getenv)
-	orphans, findErr := claim.FindOrphans(ctx, root)
+	orphans, findErr := claim.FindOrphanedTasks(ctx, root)
 	dirs, listErr := taskdir.Locations{Mesos: root}.Dirs()
 	for _, dir := range dirs {
 		g, _, err := sandbox.ReadCgroups(dir) // cheaper than reading the task
@@ -32,7 +32,7 @@ func (f *Finder) Orphans(ctx context.Context) ([]*claim.Orphan, error) {
 		if err != nil || v.Orphan == nil {
 			continue
 		}
-		isSame := func(o *claim.Orphan) bool { return o.ID == v.Orphan.ID && o.Launched == v.Orphan.Launched }
+		isSame := func(o *claim.OrphanedTask) bool { return o.ID == v.Orphan.ID && o.Launched == v.Orphan.Launched }
 		if !slices.ContainsFunc(orphans, isSame) {
 			orphans = append(orphans, v.Orphan)
 		}
@@ -41,7 +41,7 @@ func (f *Finder) Orphans(ctx context.Context) ([]*claim.Orphan, error) {
 }
 
 // StopOrphans stops all orphans at once, and returns an error or nil for each. It skips nil entries.
-func StopOrphans(ctx context.Context, orphans []*claim.Orphan) []error {
+func StopOrphans(ctx context.Context, orphans []*claim.OrphanedTask) []error {
 	errs := make([]error, len(orphans))
 	var wg sync.WaitGroup
 	for i, o := range orphans {
@@ -60,7 +60,7 @@ const orphanSearchInterval = 30 * time.Second
 // KillOrphans stops the user's registered orphans, under any agent, and prints the results. It also
 // frees the shared memory of destroyed containers.
 func (c *Controller) KillOrphans(ctx context.Context, opts KillOptions) error {
-	orphans, findErr := claim.FindOrphans(ctx, "")
+	orphans, findErr := claim.FindOrphanedTasks(ctx, "")
 	results := make([]killResult, len(orphans))
 	for i, o := range orphans {
 		results[i] = killResult{ID: o.ID, State: machine.Lost, AlreadyFinished: true}
@@ -82,7 +82,7 @@ func (c *Controller) KillOrphans(ctx context.Context, opts KillOptions) error {
 
 // prepareOrphan applies the options to an orphan that is about to be stopped, and describes its
 // processes while they exist.
-func (o *KillOptions) prepareOrphan(orphan *claim.Orphan, result *killResult) {
+func (o *KillOptions) prepareOrphan(orphan *claim.OrphanedTask, result *killResult) {
 	if o.Now {
 		orphan.StopTimeout = 0
 	} else if o.Exact {

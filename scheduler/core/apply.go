@@ -35,8 +35,8 @@ func (s *State) Apply(e Event) Outcome {
 	for s.firesTimers(&e) && ap.fireNextTimer() {
 		ap.settle()
 	}
-	if ap.orphan.Task != "" {
-		s.notify.orphanReported(ap.orphan)
+	if ap.unwanted.Task != "" {
+		s.notify.unwantedReported(ap.unwanted)
 	}
 	return ap.outcome()
 }
@@ -62,8 +62,8 @@ type applier struct {
 	seen    map[string]bool // set of the IDs in changed
 	touched []Slot          // instances that settle must reconcile
 
-	// orphan is set if the event reports a running task that is terminal or not in the State.
-	orphan Kill
+	// unwanted is set if the event reports a running task that is terminal or not in the State.
+	unwanted Kill
 
 	vetoes  map[string]string // see Woken
 	changes []Change
@@ -156,7 +156,7 @@ func (ap *applier) dispatch(e *Event) *RejectedError {
 
 func (ap *applier) outcome() Outcome {
 	ap.recordDrainedHosts()
-	o := Outcome{Kill: ap.orphan.Task, Changes: ap.changes, Unchanged: ap.unchanged, Unproven: ap.unproven}
+	o := Outcome{Kill: ap.unwanted.Task, Changes: ap.changes, Unchanged: ap.unchanged, Unproven: ap.unproven}
 	for _, id := range ap.changed {
 		if t := ap.Tasks[id]; t != nil {
 			o.Tasks = append(o.Tasks, t)

@@ -104,6 +104,6 @@ func (l *Leader) repeatKills(now time.Time, d *Decision) {
 	if len(kills.timers) > 0 {
 		d.wakeAt(kills.timers[0].at)
 	}
-	d.Kills = append(d.Kills, l.orphans...)
-	l.orphans = nil
+	d.Kills = append(d.Kills, l.unwanted...)
+	l.unwanted = nil
 }

@@ -38,10 +38,10 @@ func (n notifier) taskUnconfirmed(id string) {
 	}
 }
 
-// orphanReported makes the leader kill a running task that is terminal in the State, or not in it.
-func (n notifier) orphanReported(orphan Kill) {
+// unwantedReported makes the leader kill a running task that is terminal in the State, or not in it.
+func (n notifier) unwantedReported(kill Kill) {
 	if l := n.leader; l != nil {
-		l.orphans = append(l.orphans, orphan)
+		l.unwanted = append(l.unwanted, kill)
 	}
 }
 

@@ -73,20 +73,20 @@ var transitionTable = map[Status]transitions{
 	// A lost task is reported alive. It becomes KILLING instead if it has a KillReason.
 	TaskLost: {TaskAssigned: TaskAssigned, TaskStarting: TaskStarting, TaskRunning: TaskRunning, TaskFinished: TaskFinished},
 
-	TaskFinished:  {TaskAssigned: statusUnwanted, TaskStarting: statusUnwanted, TaskRunning: statusUnwanted},
-	TaskFailed:    {TaskAssigned: statusUnwanted, TaskStarting: statusUnwanted, TaskRunning: statusUnwanted},
-	TaskKilled:    {TaskAssigned: statusUnwanted, TaskStarting: statusUnwanted, TaskRunning: statusUnwanted},
-	statusUnknown: {TaskAssigned: statusUnwanted, TaskStarting: statusUnwanted, TaskRunning: statusUnwanted},
+	TaskFinished:     {TaskAssigned: statusUnwanted, TaskStarting: statusUnwanted, TaskRunning: statusUnwanted},
+	TaskFailed:       {TaskAssigned: statusUnwanted, TaskStarting: statusUnwanted, TaskRunning: statusUnwanted},
+	TaskKilled:       {TaskAssigned: statusUnwanted, TaskStarting: statusUnwanted, TaskRunning: statusUnwanted},
+	statusUnrecorded: {TaskAssigned: statusUnwanted, TaskStarting: statusUnwanted, TaskRunning: statusUnwanted},
 }
 
 // stoppedByOthers is the row of a KILLING task that the scheduler has not asked to stop. Its
 // partition_policy still applies, and the scheduler may still decide to kill it.
 var stoppedByOthers = withReportedStatuses(transitions{TaskKilling: TaskKilling, TaskAssigned: TaskKilling, TaskStarting: TaskKilling, TaskRunning: TaskKilling})
 
-// nextStatus returns the status of t after a status update. t is nil for an unknown task. The
+// nextStatus returns the status of t after a status update. t is nil for an unrecorded task. The
 // second result is false if the update causes no transition.
 func nextStatus(t *Task, r *Reported) (Status, bool) {
-	status := statusUnknown
+	status := statusUnrecorded
 	if t != nil {
 		status = t.Status
 	}
@@ -101,8 +101,8 @@ func nextStatus(t *Task, r *Reported) (Status, bool) {
 	return next, ok && next != status
 }
 
-// statusUnknown stands for the status of a task that the State does not have.
-const statusUnknown Status = ""
+// statusUnrecorded stands for the status of a task that the State does not have.
+const statusUnrecorded Status = ""
 
 // statusAfterTimeout maps a status to the one that follows when it expires (see
 // statusDeadline). A terminated task is deleted instead. PENDING, STARTING and RUNNING do not

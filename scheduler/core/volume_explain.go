@@ -91,7 +91,7 @@ func (r *volumeReconciler) explain(now time.Time, t *Task) v1.Cause {
 // then is abandoning advised, because it starts the instance without its data.
 func (r *volumeReconciler) explainLoss(now time.Time, t *Task, set volumeSet) v1.Cause {
 	l, home := r.l, set.home
-	if home.State != VolumeReady || l.pool == nil || l.hasStray(home.Host) { // that task may hold the volumes
+	if home.State != VolumeReady || l.pool == nil || l.hasUnrecordedTask(home.Host) { // that task may hold the volumes
 		return v1.Cause{}
 	}
 	const hint = "%q lets the instance start with an empty volume"

@@ -21,14 +21,14 @@
 //	has neither, and has no cgroups          waits for its processes, and signals nothing
 //
 // Of two supervised tasks, the one whose shim started later keeps the volume, because Mesos has
-// forgotten the other. So an orphan that is upgraded, or that is still waiting itself, never stops
-// its successor.
+// forgotten the other. So a forgotten task that is upgraded, or that is still waiting itself, never
+// stops its successor.
 //
 // A supervisor of release ae750d33 makes no claim. Its successor does, for the running task.
 //
-// # Orphans
+// # Orphaned tasks
 //
-// An Orphan is stopped in the same way, whether or not it has storage. So that it can be found
-// cheaply, each Mesos task with cgroups has a Registration in the runtime directory. A task of
+// An OrphanedTask is stopped in the same way, whether or not it has storage. So that it can be
+// found cheaply, each Mesos task with cgroups has a Registration in the runtime directory. A task of
 // "dewar run" has none, because it can be resumed.
 package claim

@@ -20,8 +20,8 @@ import (
 )
 
 // Registration is the record of a running Mesos task in the runtime directory. Its file name has
-// the PID and the start time of the shim, so finding orphans reads no record of a healthy task, and
-// none of the agent's directories. Fields may be added, but not changed.
+// the PID and the start time of the shim, so finding orphaned tasks reads no record of a healthy
+// task, and none of the agent's directories. Fields may be added, but not changed.
 type Registration struct {
 	Holder
 	Ports   []int    `json:"ports,omitempty"`
@@ -57,14 +57,14 @@ func Register(dir task.Dir, l task.Launch, shimPid int, cgroups cgroup.Location,
 // Remove removes the registration of a task that has no processes. r may be nil.
 func (r *Registration) Remove() {
 	if r != nil && r.path != "" {
-		_ = os.Remove(r.path) // FindOrphans removes what is left
+		_ = os.Remove(r.path) // FindOrphanedTasks removes what is left
 	}
 }
 
-// FindOrphans returns the orphans among the registered tasks of this user. If agentDir is not
+// FindOrphanedTasks returns the registered tasks of this user that are orphaned. If agentDir is not
 // empty, it omits tasks outside that directory. It removes the cgroups and registrations of tasks
 // of which nothing else is left. The result may be partial if there is an error.
-func FindOrphans(ctx context.Context, agentDir string) ([]*Orphan, error) {
+func FindOrphanedTasks(ctx context.Context, agentDir string) ([]*OrphanedTask, error) {
 	if err := checkRuntimeDir(); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {
@@ -72,18 +72,18 @@ func FindOrphans(ctx context.Context, agentDir string) ([]*Orphan, error) {
 	}
 	entries, err := os.ReadDir(runtimeDir())
 	errs := []error{err}
-	var orphans []*Orphan
+	var orphaned []*OrphanedTask
 	for _, e := range entries {
 		if !hasDeadShim(e.Name()) {
 			continue
 		}
-		o, err := readOrphan(ctx, filepath.Join(runtimeDir(), e.Name()), agentDir)
+		o, err := readOrphanedTask(ctx, filepath.Join(runtimeDir(), e.Name()), agentDir)
 		errs = append(errs, err)
 		if o != nil {
-			orphans = append(orphans, o)
+			orphaned = append(orphaned, o)
 		}
 	}
-	return orphans, errors.Join(errs...)
+	return orphaned, errors.Join(errs...)
 }
 
 // hasDeadShim reports whether a file name is that of a registration whose shim has exited.
@@ -96,8 +96,8 @@ func hasDeadShim(name string) bool {
 	return wellFormed && !proc.Alive(pid, start)
 }
 
-// readOrphan returns the task of a registration if FindOrphans should, and otherwise nil.
-func readOrphan(ctx context.Context, path, agentDir string) (*Orphan, error) {
+// readOrphanedTask returns the task of a registration if FindOrphanedTasks should, and otherwise nil.
+func readOrphanedTask(ctx context.Context, path, agentDir string) (*OrphanedTask, error) {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -109,7 +109,7 @@ func readOrphan(ctx context.Context, path, agentDir string) (*Orphan, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := &Orphan{Registration: Registration{path: path}}
+	o := &OrphanedTask{Registration: Registration{path: path}}
 	if json.Unmarshal(data, &o.Registration) != nil || o.Cgroups == nil || !o.Cgroups.IsFor(string(o.Dir), boot) {
 		o.Remove() // the directory has survived a reboot
 		return nil, nil

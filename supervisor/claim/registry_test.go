@@ -70,7 +70,7 @@ func BenchmarkStart(b *testing.B) {
 			agentDir := b.TempDir()
 			start := cpuTime()
 			for b.Loop() {
-				if _, err := FindOrphans(b.Context(), agentDir); err != nil {
+				if _, err := FindOrphanedTasks(b.Context(), agentDir); err != nil {
 					b.Fatal(err)
 				}
 				register(b, os.Getpid()).Remove()

@@ -15,16 +15,17 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Orphan is a Mesos task whose shim and supervisor are dead, but which still has processes. No
-// supervisor will run for it again.
-type Orphan struct {
+// OrphanedTask is a Mesos task whose shim and supervisor are dead, but which still has processes.
+// No supervisor will run for it again. The name is that of "dewar kill --orphans"; in the rest of the
+// supervisor, an orphan is an OS process that has outlived its run or its shim.
+type OrphanedTask struct {
 	Registration
 	Pids []int // when the task was found
 }
 
-// OrphanIn returns the task of a Mesos container if it is an orphan, and otherwise nil. The caller
+// OrphanedTaskIn returns the task of a Mesos container if it is orphaned, and otherwise nil. The caller
 // must not hold the task's locks.
-func OrphanIn(dir task.Dir, l *task.Launch, cgroups cgroup.Location) (*Orphan, error) {
+func OrphanedTaskIn(dir task.Dir, l *task.Launch, cgroups cgroup.Location) (*OrphanedTask, error) {
 	boot, err := proc.BootID()
 	if err != nil {
 		return nil, err
@@ -35,7 +36,7 @@ func OrphanIn(dir task.Dir, l *task.Launch, cgroups cgroup.Location) (*Orphan, e
 			return nil, nil
 		}
 	}
-	o := &Orphan{Registration: Registration{Holder: describeTask(dir, l, boot, &cgroups)}}
+	o := &OrphanedTask{Registration: Registration{Holder: describeTask(dir, l, boot, &cgroups)}}
 	supervised, err := isSupervised(dir)
 	if supervised || err != nil {
 		return nil, err
@@ -53,7 +54,7 @@ func isSupervised(dir task.Dir) (bool, error) {
 }
 
 // survivors returns the processes in the task's cgroups, and the one that forwards its ports.
-func (o *Orphan) survivors() ([]int, error) {
+func (o *OrphanedTask) survivors() ([]int, error) {
 	pids, err := o.processes(context.Background(), "") // with cgroups, this does not block
 	if err != nil {
 		return nil, fmt.Errorf("find the processes of task %s: %w", o.ID, err)
@@ -65,10 +66,10 @@ func (o *Orphan) survivors() ([]int, error) {
 }
 
 // Processes names some of Pids.
-func (o *Orphan) Processes() string { return describeProcesses(o.Pids) }
+func (o *OrphanedTask) Processes() string { return describeProcesses(o.Pids) }
 
-// SharedPort returns a port of the orphan that is also in ports, or 0.
-func (o *Orphan) SharedPort(ports map[string]int) int {
+// SharedPort returns a port of the task that is also in ports, or 0.
+func (o *OrphanedTask) SharedPort(ports map[string]int) int {
 	shared := 0
 	for _, port := range ports {
 		if slices.Contains(o.Ports, port) {
@@ -83,14 +84,14 @@ const killTimeout = 10 * time.Second
 
 // Stop sends the stop signals, kills what remains after stop_timeout, and removes the cgroups. It
 // fails if a process survives that. If ctx is done first, any program can continue later.
-func (o *Orphan) Stop(ctx context.Context) error {
+func (o *OrphanedTask) Stop(ctx context.Context) error {
 	if err := o.stop(ctx); err != nil {
 		return fmt.Errorf("stop orphaned task %s: %w", o.ID, err)
 	}
 	return nil
 }
 
-func (o *Orphan) stop(ctx context.Context) error {
+func (o *OrphanedTask) stop(ctx context.Context) error {
 	var s stopper
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 250*time.Millisecond) {
 		pids, err := o.processes(ctx, "")
@@ -121,7 +122,7 @@ func (o *Orphan) stop(ctx context.Context) error {
 
 // discard removes the cgroups and the registration of a task without processes. After a failure,
 // the registration remains for another attempt.
-func (o *Orphan) discard(ctx context.Context) {
+func (o *OrphanedTask) discard(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	if cgroup.Open(*o.Cgroups).Remove(ctx) == nil {
