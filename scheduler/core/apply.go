@@ -176,7 +176,7 @@ func (ap *applier) fireNextTimer() bool {
 	t := ap.Tasks[next.name]
 	ap.firing = t
 	switch {
-	case next.task == 0:
+	case next.number == 0:
 		delete(ap.Requests, next.name)
 	case t.Status.isTerminal():
 		ap.expireTask(t)
@@ -192,7 +192,7 @@ func (ap *applier) fireNextTimer() bool {
 func (s *State) nextTimer() (timer, bool) {
 	for len(s.timers) > 0 {
 		next := s.timers[0]
-		if next.task == 0 {
+		if next.number == 0 {
 			return next, true
 		}
 		if t := s.Tasks[next.name]; t != nil && t.Until.Equal(next.at) {

@@ -26,8 +26,7 @@ type earmarkCache struct {
 	// dependents has, by agent ID, the instances that become stale when the agent changes.
 	dependents map[string]map[Slot]bool
 
-	// expiries has a timer for each instanceEarmarks.expiry, with the job as its name and the
-	// instance as its number. A timer with another time is outdated.
+	// expiries has a timer for each instanceEarmarks.expiry. A timer with another time is outdated.
 	expiries timers
 
 	refreshed time.Time // wall-clock time of the last Decision
@@ -100,7 +99,7 @@ func (c *earmarkCache) popStale(now time.Time) map[Slot]bool {
 func (c *earmarkCache) nextExpiry() (Slot, time.Time) {
 	for len(c.expiries) > 0 {
 		next := c.expiries[0]
-		slot := Slot{Job: Key(next.name), Instance: int(next.task)}
+		slot := Slot{Job: Key(next.name), Instance: int(next.number)}
 		if cached := c.replaced[slot]; cached != nil && cached.expiry.Equal(next.at) {
 			return slot, next.at
 		}
@@ -117,7 +116,7 @@ func (c *earmarkCache) scheduleExpiry(slot Slot) {
 		first = firstDeadline(first, e.until)
 	}
 	if !first.IsZero() && !first.Equal(cached.expiry) {
-		c.expiries.add(timer{at: first, name: string(slot.Job), task: uint64(slot.Instance)})
+		c.expiries.add(timer{at: first, number: uint64(slot.Instance), name: string(slot.Job)})
 	}
 	cached.expiry = first
 }

@@ -5,13 +5,20 @@ import (
 	"time"
 )
 
-// timer is due when a task's status expires, or when an idempotency key is deleted (task
-// 0). A task's timer is ignored if the task's Until has changed since; so outdated timers
-// need not be removed.
+// timer is a deadline of the thing that its number and name identify:
+//
+//	deadline of          number        name
+//	a task               Task.Number   Task.ID
+//	an idempotency key   0             the key
+//	a cron job           0             the job's key
+//	an instance          its number    its job's key
+//
+// Outdated timers are not removed. The owner of a heap ignores a timer whose time is no longer
+// the current deadline, which in State.timers is Task.Until.
 type timer struct {
-	at   time.Time
-	task uint64 // Task.Number
-	name string
+	at     time.Time
+	number uint64
+	name   string
 }
 
 type timers []timer
@@ -32,8 +39,8 @@ func (h timers) Less(i, j int) bool {
 	switch {
 	case !a.at.Equal(b.at):
 		return a.at.Before(b.at)
-	case a.task != b.task:
-		return a.task < b.task
+	case a.number != b.number:
+		return a.number < b.number
 	}
 	return a.name < b.name
 }
