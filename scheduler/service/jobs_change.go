@@ -156,10 +156,9 @@ func (s *Service) Restart(ctx context.Context, c Caller, key core.Key, in v1.Res
 	}
 	restart := core.Restarted{Job: key, Instances: in.Instances, AtOnce: in.AtOnce, Reason: in.Reason}
 	c.request = core.Event{Restarted: new(restart)} // the format may change before a retry
-	restart.Paced = true
-	event := core.Event{Restarted: &restart}
-	restart.Paced = s.hasFormat(event.Needs())
-	done, err := s.propose(ctx, c, event, "restarting "+DescribeInstances(in.Instances))
+	pacedRestart := core.Event{Restarted: &core.Restarted{Paced: true}}
+	restart.Paced = s.hasFormat(pacedRestart.Needs())
+	done, err := s.propose(ctx, c, core.Event{Restarted: &restart}, "restarting "+DescribeInstances(in.Instances))
 	if err == nil && !restart.Paced {
 		done.Warning = "the scheduler's log has an older format, so the restart waits neither for readiness nor for the sla_policy"
 	}

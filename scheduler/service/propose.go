@@ -122,47 +122,70 @@ func (s *Service) propose(ctx context.Context, c Caller, e core.Event, message s
 	}
 	before := s.node.cursor()
 	previous := findJob(s.store, key)
-	warning := ""
-	if job := submittedJob(&e); job != nil {
-		warning = s.volumeChangeWarning(job)
-	}
-	if e.Updated != nil {
-		warning = joinWarnings(warning, s.placementWarning(&e.Updated.Job))
-	}
+	warning := s.submissionWarning(&e)
 	outcomes, err := s.appendEvent(ctx, e)
 	if err != nil {
 		return v1.Done{}, s.node.classify(err)
 	}
-	if rejection := outcomes[0].Rejection; rejection != nil {
-		isAboutVolume := e.VolumeRemoved != nil || e.VolumeSelected != nil // which can outlive its job
-		if rejection.Kind == core.Missing && !isAboutVolume && findJob(s.store, key) == nil {
-			return v1.Done{}, s.jobNotFound(key) // its message may suggest a similar name
-		}
-		return v1.Done{}, rejectionError(rejection)
+	outcome := outcomes[0]
+	if outcome.Rejection != nil {
+		return v1.Done{}, s.explainRejection(&e, outcome.Rejection)
 	}
+	done := s.describeOutcome(&e, outcome, previous, warning)
+	done.Said = message
+	done.Cursor = formatCursor(before)
+	return done, nil
+}
+
+// submissionWarning returns the warnings that compare a submitted job with the cluster as it is before
+// the event. It returns "" for an event that submits no job.
+func (s *Service) submissionWarning(e *core.Event) string {
+	job := submittedJob(e)
+	if job == nil {
+		return ""
+	}
+	warning := s.volumeChangeWarning(job)
+	if e.Updated != nil {
+		warning = joinWarnings(warning, s.placementWarning(job))
+	}
+	return warning
+}
+
+// explainRejection returns the error for an event that Apply has rejected.
+func (s *Service) explainRejection(e *core.Event, rejection *core.RejectedError) error {
+	key := JobOf(e)
+	isAboutVolume := e.VolumeRemoved != nil || e.VolumeSelected != nil // which can outlive its job
+	if rejection.Kind == core.Missing && !isAboutVolume && findJob(s.store, key) == nil {
+		return s.jobNotFound(key) // its message may suggest a similar name
+	}
+	return rejectionError(rejection)
+}
+
+// describeOutcome returns the response to an event that was applied, now or by an earlier attempt.
+// previous is the job before the event, or nil, and warning is the event's submissionWarning.
+func (s *Service) describeOutcome(e *core.Event, outcome core.Outcome, previous *core.Job, warning string) v1.Done {
+	key := JobOf(e)
 	done := v1.Done{
 		Job:       string(key),
-		Said:      message,
-		Again:     outcomes[0].Duplicate,
-		Unchanged: outcomes[0].Unchanged,
-		Unproven:  outcomes[0].Unproven,
-		Cursor:    formatCursor(before),
+		Again:     outcome.Duplicate,
+		Unchanged: outcome.Unchanged,
+		Unproven:  outcome.Unproven,
+		Revision:  versionOf(previous).newest,
 	}
-	done.Revision = versionOf(previous).newest
-	if job := submittedJob(&e); job != nil {
+	if job := submittedJob(e); job != nil {
 		done.Revision = versionOf(findJob(s.store, key)).newest // admit holds back other submissions
 		done.Warning = joinWarnings(warning, s.jobWarning(job))
 	}
 	if e.CronControlled != nil {
-		done.Warning = stoppedRunWarning(outcomes[0].Tasks)
+		done.Warning = stoppedRunWarning(outcome.Tasks)
 	}
 	if done.Again {
-		s.store.View(func(state *core.State) { describeRetry(state, id, e.Updated != nil, &done) })
+		s.store.View(func(state *core.State) { describeRetry(state, e.Request, e.Updated != nil, &done) })
 	}
 	if u := e.Updated; u != nil && len(u.Instances) == 0 && !u.Empty {
 		done.Warning = joinWarnings(scaleWarning(previous, &u.Job), done.Warning)
 	}
-	return done, nil
+	return done
 }
 
 // requestID returns the key under which the log deduplicates a request: the caller's name, its
