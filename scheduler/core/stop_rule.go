@@ -15,6 +15,13 @@ import (
 // update obeys it only in the cases of updatePlanner.admitStop, and a restart of named instances
 // never.
 //
+// For example, a service has four instances and the policy {count: 3, duration: 1m}. The hosts of its tasks
+// #1 and #2 are drained together:
+//
+//	0:00  four instances count, so #1 may stop; #2 may not, although the State still shows #1 as RUNNING
+//	0:10  the replacement of #1 is ready, but does not count yet
+//	1:10  it has been ready for the duration, so four count again, and #2 may stop
+//
 // A caller asks allows, and calls record if it then stops the task. If it may not, objection has
 // the reason. The rule compares two numbers:
 //

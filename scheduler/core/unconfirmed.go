@@ -11,6 +11,13 @@ import (
 // serving only once the master has reported it. If the master stays silent for too long, the leader
 // reports the task as unreachable itself.
 //
+// For example, a service has task #1 on host a and #2 on host b, which dies while the master restarts:
+//
+//	0:00  a session starts; both tasks are RUNNING, but unreported, so neither counts as serving
+//	0:01  the master reports #1, which counts again (markReported)
+//	0:15  the master has not responded about #2, so the leader asks again, every 15 seconds
+//	3:00  #2 becomes PARTITIONED (giveUpUnconfirmed), and its partition_policy applies
+//
 // The leader's rules read Leader.unreported. Apply cannot, so the few tasks whose health it acts on
 // are also marked in the State (Task.Unconfirmed).
 
