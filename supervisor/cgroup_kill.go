@@ -142,8 +142,8 @@ func killCgroup(ctx context.Context, tree *cgroup.Tree, process string, leaves [
 	}
 }
 
-// handleKillReport handles a report from killCgroup. It returns a record of any unkillable
-// processes that are not yet recorded.
+// handleKillReport handles a report from killCgroup. It returns a record if the list of
+// unkillable processes has changed.
 func (cg *taskCgroups) handleKillReport(k killReport) []machine.Record {
 	var stillRunning *cgroup.StillRunningError
 	switch {
@@ -153,6 +153,9 @@ func (cg *taskCgroups) handleKillReport(k killReport) []machine.Record {
 		delete(cg.beingKilled, k.process)
 		for _, name := range k.leaves {
 			delete(cg.limited, name)
+		}
+		if k.process != "" && len(cg.beingKilled) == 0 && len(cg.machine.Unkillable) > 0 {
+			return []machine.Record{machine.Unkillable{}} // they have exited after all
 		}
 	case errors.As(k.err, &stillRunning):
 		cg.config.logf("%v", stillRunning)

@@ -60,6 +60,33 @@ func TestUnkillableProcessWithoutShim(t *testing.T) {
 	f.checkNoCgroups()
 }
 
+// An active task no longer reports an unkillable process after that has exited.
+func TestUnkillableProcessExits(t *testing.T) {
+	needs.Time(t)
+	needs.Root(t)
+	requireCgroups(t)
+	t.Parallel()
+	fs := unkillable.Mount(t)
+	stuck := shellProcess("a", "test $DEWAR_RUN != 0 || exec cat "+fs.Dir+"/file; exec sleep 1000")
+	stuck.StopTimeout = 0
+	f := newFixture(t, taskOf(stuck))
+	f.start()
+	f.waitStarted("a")
+	fs.WaitForRequest(t)
+	f.request("/v1/process/restart", `{"process":"a"}`, http.StatusOK)
+	f.waitForUnkillable("a")
+	fs.Close(t)
+	f.waitForRecord("the list is emptied", func(r machine.Record) bool {
+		u, ok := r.(machine.Unkillable)
+		return ok && len(u.Processes) == 0
+	})
+	if s := f.state(); s.State != machine.Active || len(s.Unkillable) != 0 {
+		t.Errorf("got %s: %+v; want ACTIVE with no unkillable processes", s.State, s.Unkillable)
+	}
+	f.request("/v1/kill", `{"grace":0}`, http.StatusOK)
+	f.waitFinished()
+}
+
 // waitForUnkillable waits until a run's main process is recorded as unkillable.
 func (f *fixture) waitForUnkillable(process string) {
 	f.Helper()

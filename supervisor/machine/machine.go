@@ -179,8 +179,8 @@ type head struct {
 	// task.
 	Denied string `json:"denied,omitempty"`
 
-	// Unkillable lists the OS processes that have survived SIGKILL. It is only displayed. Cleared
-	// and Attached reset it.
+	// Unkillable lists the OS processes that have survived SIGKILL. It is only displayed. An empty
+	// Unkillable record, Cleared and Attached reset it.
 	Unkillable []UnkillableProcess `json:"undead,omitempty"`
 
 	// Checks holds the states of the task-level checks that have a result. The checks of a process
