@@ -86,6 +86,7 @@ func (m *Machine) StopProgress(now Instant) []string {
 	}
 	x := explainer{m: m, now: now.Boot}
 	x.explainStopDeadline()
+	x.explainUnkillable()
 	x.explainCalls()
 	x.explainLiveRuns()
 	return x.lines

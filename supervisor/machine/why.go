@@ -34,6 +34,7 @@ func (m *Machine) Why(now Instant) []string {
 	if m.TaskState != Active {
 		return x.lines
 	}
+	x.explainUnkillable()
 	for c := range m.CheckStates() {
 		if s := c.State; s != nil && s.Judged.Verdict == judge.Unhealthy && len(s.Results) > 0 {
 			x.addf("%s", unhealthyReason(Probed{CheckID: CheckID{c.Process, c.Name}, Why: s.Why}, s.Results[len(s.Results)-1]))
@@ -61,13 +62,16 @@ func (x *explainer) explainStopDeadline() {
 	switch {
 	case x.m.Clearing:
 		x.addf("all remaining processes are being killed")
-		for _, s := range DescribeUnkillable(x.m.Unkillable) {
-			x.addf("%s", s)
-		}
 	case left <= 0:
 		x.addf("the stop deadline has passed")
 	default:
 		x.addf("the stop deadline is in %s", formatDuration(left))
+	}
+}
+
+func (x *explainer) explainUnkillable() {
+	for _, s := range DescribeUnkillable(x.m.Unkillable) {
+		x.addf("%s", s)
 	}
 }
 

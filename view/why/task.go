@@ -89,6 +89,17 @@ func (x *explainer) explainShutdown() {
 	}
 }
 
+// explainUnkillable names the processes of an active task that have survived SIGKILL. For a task that
+// is being stopped, explainShutdown does that.
+func (x *explainer) explainUnkillable() {
+	if s := &x.view.State; s.State == machine.Active {
+		for _, description := range machine.DescribeUnkillable(s.Unkillable) {
+			x.add("warning", description) // not the Cause, because OneLine would reveal its arguments
+			x.Operational = false
+		}
+	}
+}
+
 func (x *explainer) explainActive() {
 	s := &x.view.State
 	causes := len(x.Causes)

@@ -181,6 +181,7 @@ func explainAlone(v *taskdir.View, process string, inspectHost bool, mayRead fun
 		x.explainExhausted(labelMemory)
 		x.explainShutdown()
 	}
+	x.explainUnkillable()
 	x.explainLatestPreStops(process)
 	x.explainForcedStops(process)
 	x.explainRedirects(process)
