@@ -20,7 +20,7 @@ func TestRollbackKeepsDataAndRestoresSiblings(t *testing.T) {
 	t.Parallel()
 	f := &writerFixture{fixture: newCluster(t, 1, false)}
 	f.node = f.newNode()
-	f.options = append(f.options, "--role", "dewar")
+	f.options = append(f.options, "--role", "dewar", releasedLogFormatFlag())
 	f.startNode(f.node)
 	c := f.newCLIUser()
 	c.dewar(0, "job", "create", "--wait", f.writeServiceFile("web", "instances: 2", sleeperTask(1)))
@@ -55,7 +55,10 @@ func TestRollbackKeepsDataAndRestoresSiblings(t *testing.T) {
 func TestSecondRevertAfterHoldGoesBack(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
-	f := newStableFixture(t, 1, false)
+	f := newCluster(t, 1, false)
+	f.node = f.newNode()
+	f.options = append(f.options, releasedLogFormatFlag())
+	f.startNode(f.node)
 	c := f.newCLIUser()
 	key := f.ownRole() + "/test/web"
 	const fields = "update_config: {watch: 0}"
@@ -100,6 +103,11 @@ func (f *fixture) writeServiceFile(name, fields, taskFields string) string {
 		f.Fatal(err)
 	}
 	return path
+}
+
+// releasedLogFormatFlag returns the flag that keeps a log readable for the last release.
+func releasedLogFormatFlag() string {
+	return fmt.Sprintf("--max-log-format=%d", programs.LastRelease().LogFormat)
 }
 
 // checkReplayByLastRelease replaces the scheduler by that of the last release, which must compute the same
