@@ -99,25 +99,41 @@ func (l *launchedTask) errorBefore(id task.RunID, stream string, stop time.Time)
 	size, _ := l.sizeFrom(id, stream, func(at, _ time.Time) bool { return at.After(stop) })
 	afterStop := min(max(size, 0), int64(len(log)))
 	lines := strings.Split(log[:len(log)-int(afterStop)], "\n")
-	found := logscan.FindErrors(lines)
-	if len(found) == 0 {
+	i := logscan.LastError(lines)
+	if i < 0 {
 		return ""
 	}
-	last := found[len(found)-1]
-	return strings.TrimSpace(text.StripEscapes(lines[last[len(last)-1]]))
+	return strings.TrimSpace(text.StripEscapes(lines[i]))
 }
 
 // prependError puts a message above an excerpt, as that of a stack trace would be. It leaves an excerpt
 // unchanged that has such a message already, or ends with this one.
 func prependError(message, excerpt string) string {
 	const maxMessageBytes = 400
-	message = lastLines(text.TruncateMiddle(text.RedactURLs(message), maxMessageBytes), 0)
+	message, _ = logscan.ShortenJSON(text.RedactURLs(message), maxMessageBytes)
+	message = lastLines(text.TruncateMiddle(message, maxMessageBytes), 0)
 	head := message + "\n" + logscan.Omission + "\n"
 	isRedundant := strings.HasSuffix(excerpt, message) || strings.Contains(excerpt, logscan.Omission)
-	if excerpt == "" || isRedundant || len(head)+len(excerpt) > tailBytes {
+	if excerpt == "" || isRedundant {
 		return excerpt
 	}
-	return head + excerpt
+	if extended := head + fitJSON(excerpt, tailBytes-len(head)); len(extended) <= tailBytes {
+		return extended
+	}
+	return excerpt
+}
+
+// fitJSON shortens the JSON log lines of an excerpt that exceeds limit bytes. Unlike a cut, that leaves
+// them valid.
+func fitJSON(excerpt string, limit int) string {
+	if len(excerpt) <= limit {
+		return excerpt
+	}
+	lines := strings.Split(excerpt, "\n")
+	for i, line := range lines {
+		lines[i], _ = logscan.ShortenJSON(line, limit/len(lines)-len("\n"))
+	}
+	return strings.Join(lines, "\n")
 }
 
 // sizeFrom returns the number of bytes in a log from the first write whose time matches. ok is false
@@ -179,5 +195,5 @@ func lastLines(output string, oldLines int) string {
 		}
 		return r
 	}, excerpt)
-	return text.Tail(excerpt, tailBytes)
+	return text.Tail(fitJSON(excerpt, tailBytes), tailBytes)
 }

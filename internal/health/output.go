@@ -1,6 +1,8 @@
 package health
 
 import (
+	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/logscan"
@@ -23,6 +25,31 @@ func splitOutput(output string) []string {
 	return []string{output}
 }
 
+// DecodeOutput returns a Failure.Output for display; see logscan.DecodeSummary.
+func DecodeOutput(output string) string {
+	if lines := splitOutput(output); len(lines) == 2 {
+		return JoinOutput(logscan.DecodeSummary(lines[0]), logscan.DecodeSummary(lines[1]))
+	}
+	return logscan.DecodeSummary(output)
+}
+
+// quotedJSONRE matches a phrase of machine.Run.QuoteOutput that may quote a JSON log line. It captures the
+// label and the quotation.
+var quotedJSONRE = regexp.MustCompile(`((?:on|last line of) std(?:err|out): )("\{(?:[^"\\]|\\.)*")`)
+
+// decodeQuotations decodes the JSON log lines in the final message of a task.
+func decodeQuotations(message string) string {
+	return quotedJSONRE.ReplaceAllStringFunc(message, func(phrase string) string {
+		match := quotedJSONRE.FindStringSubmatch(phrase)
+		line, err := strconv.Unquote(match[2])
+		decoded := logscan.Decode(line)
+		if err != nil || decoded == line {
+			return phrase
+		}
+		return match[1] + `"` + decoded + `"`
+	})
+}
+
 // QuoteOutput returns the output that belongs in a one-line cause, printable and in quotes, or "" if
 // there is none.
 func (f Failure) QuoteOutput() string {
@@ -33,7 +60,7 @@ func (f Failure) QuoteOutput() string {
 	if output == "" {
 		return ""
 	}
-	quote := func(line string) string { return `"` + plainText(line) + `"` }
+	quote := func(line string) string { return `"` + plainText(logscan.DecodeSummary(line)) + `"` }
 	if lines := splitOutput(output); len(lines) == 2 {
 		return JoinOutput(quote(lines[0]), quote(lines[1]))
 	}

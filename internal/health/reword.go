@@ -31,21 +31,25 @@ var (
 )
 
 // Reword returns a stored message as a printable line without escaped quotes, color codes or the kernel's
-// memory statistics. If the supervisor has stopped a run, the reason replaces the exit status, which is only
-// its consequence:
+// memory statistics, and decodes the JSON log lines that it quotes. If the supervisor has stopped a run, the
+// reason replaces the exit status, which is only its consequence:
 //
 //	web exited with status 0: check web/up is unhealthy  →  check web/up is unhealthy
 //	web was killed by SIGTERM: not ready within 5s       →  web was not ready within 5s
 func Reword(message string) string {
-	cause, output, _ := strings.Cut(message, OutputLabel)
+	cause, output, hasOutput := strings.Cut(message, OutputLabel)
+	host := hostSuffixRE.FindString(output)
+	output = strings.TrimSuffix(output, host)
 	if checkStopRE.MatchString(cause) {
-		message = checkStopRE.ReplaceAllString(cause, "$2")
-		host := hostSuffixRE.FindString(output)
-		if line := loggedError(strings.TrimSuffix(output, host)); line != "" {
-			message += OutputLabel + line
-		}
-		message += host
+		cause = checkStopRE.ReplaceAllString(cause, "$2")
+		output = loggedError(output)
+		hasOutput = output != ""
 	}
+	message = decodeQuotations(cause)
+	if hasOutput {
+		message += OutputLabel + DecodeOutput(output)
+	}
+	message += host
 	message = readyTimeoutRE.ReplaceAllString(message, "$1 was $2")
 	message = maxRuntimeRE.ReplaceAllString(message, "$1 $2")
 	message = capitalCheckRE.ReplaceAllString(message, "check $1")

@@ -27,7 +27,8 @@ func TestQuoteOutput(t *testing.T) {
 	const crashed, stopped = "exited with status 1", "exited with status 0: " + unhealthy
 	for _, c := range []struct{ exit, output, want string }{
 		{crashed, "", ""},
-		{crashed, `{"error":"no field \"x\""}`, `"{"error":"no field "x""}"`},
+		{crashed, `{"event":"no field \"x\""}`, `"{"event":"no field "x""}"`},
+		{crashed, `{"error":"no field \"x\""}`, `"no field "x""`},
 		{crashed, JoinOutput("a", "b"), `stderr: "a" | stdout: "b"`},
 		{crashed, "\x1b[31ma\x1b]0;title\a\r\n\u009b\u202eb", `"a····b"`},
 		{stopped, `127.0.0.1 - - "GET /health HTTP/1.1" 503`, ""},

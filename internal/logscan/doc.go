@@ -11,7 +11,11 @@
 //   - An excerpt is the few lines that the supervisor stores for a failed run. It may consist of a
 //     message, a line with Omission, and the last lines of the output.
 //
-// error_line.go finds the error at the end of the output, and reduces a stored excerpt to one or
-// two lines. trace.go finds traces in any language, and selects the lines of an excerpt.
-// logged_errors.go finds errors anywhere in a log.
+// runtimes.go has the tables of what runtimes print. error_line.go finds the error at the end of the
+// output, and reduces a stored excerpt to one or two lines. trace.go finds traces in any language, and
+// selects the lines of an excerpt. logged_errors.go finds errors anywhere in a log, and repeats.go finds
+// lines that repeat a message.
+//
+// Quotations are stored, and older releases read them. A JSON log line therefore stays JSON, even if it
+// is shortened, until it is decoded for display (json.go).
 package logscan

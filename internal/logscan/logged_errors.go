@@ -2,14 +2,15 @@ package logscan
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
 // A server that stays up after an error, until a check stops it, ends its output with an orderly
 // shutdown. The error can then only be recognized by its level or as an exception. Such lines are
-// quoted in addition to the last ones, never instead of them.
+// quoted in addition to the last ones, never instead of them. Levels 50 and 60 are those of pino and Bunyan.
 var errorLevelRE = regexp.MustCompile(`\b(ERROR|FATAL|SEVERE|CRITICAL|PANIC)\b|` +
-	`(?i:[\[:](error|fatal|crit|critical|alert|emerg)\]|\blevel"?[=:] ?"?(error|fatal)\b|^(error|fatal)\b|(fatal|parse) error:)`)
+	`(?i:[\[:](error|fatal|crit|critical|alert|emerg)\]|\blevel"?[=:] ?"?(error|fatal)\b|"level": ?[56]0\b|^(error|fatal)\b|(fatal|parse) error:)`)
 
 // isException is like isErrorLine for a line that a logger may have indented.
 func isException(line string) bool { return isErrorLine(strings.TrimLeft(line, " \t")) }
@@ -19,12 +20,16 @@ func isException(line string) bool { return isErrorLine(strings.TrimLeft(line, "
 func FindErrors(lines []string) (found [][]int) {
 	const maxLines = 3
 	var current []int
+	isMessageNext := false
 	for i, line := range lines {
+		offset, isMarker := distinctMarker(line)
+		isMessage := isMessageNext || isMarker || isException(line)
+		isMessageNext = offset > 0
 		switch {
-		case current != nil && isException(line):
+		case current != nil && isMessage && !isMessageNext:
 			current = append(current[:min(len(current), maxLines-1)], i)
 			found[len(found)-1] = current
-		case isException(line), errorLevelRE.MatchString(line):
+		case isMessage, errorLevelRE.MatchString(line):
 			current = []int{i}
 			found = append(found, current)
 		case !isFrame(line) && !strings.HasPrefix(line, "Traceback "):
@@ -32,6 +37,25 @@ func FindErrors(lines []string) (found [][]int) {
 		}
 	}
 	return found
+}
+
+// LastError returns the index of the line with the message of the last error in a log, or -1. An error
+// that only refers to an earlier exception gives way to that.
+func LastError(lines []string) int {
+	found := FindErrors(lines)
+	if len(found) == 0 {
+		return -1
+	}
+	messageOf := func(indexes []int) int { return indexes[len(indexes)-1] }
+	last := messageOf(found[len(found)-1])
+	if matchesAny(summaryPatterns, strings.TrimSpace(lines[last])) {
+		for _, indexes := range slices.Backward(found) {
+			if isException(lines[messageOf(indexes)]) {
+				return messageOf(indexes)
+			}
+		}
+	}
+	return last
 }
 
 // indentedExceptions returns the indexes of the first and last exception among the frames

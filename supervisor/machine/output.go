@@ -2,6 +2,7 @@ package machine
 
 import (
 	"cmp"
+	"strconv"
 
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/logscan"
@@ -26,13 +27,24 @@ func (r *Run) QuoteOutput() (phrases []string) {
 	quote := func(stream, tail string) {
 		message, last := logscan.Describe(tail)
 		if message != "" {
-			phrases = append(phrases, "on "+stream+": "+task.Quote(text.RedactURLs(message))) // Quote may cut a URL short
+			phrases = append(phrases, "on "+stream+": "+quoteLine(message))
 		}
 		if last != "" {
-			phrases = append(phrases, "last line of "+stream+": "+task.Quote(text.RedactURLs(last)))
+			phrases = append(phrases, "last line of "+stream+": "+quoteLine(last))
 		}
 	}
 	quote("stderr", r.Tail)
 	quote("stdout", r.StdoutTail)
 	return phrases
+}
+
+// quoteLine returns a line of output, shortened and in quotes. A JSON log line stays valid, so that it can
+// be decoded for display.
+func quoteLine(line string) string {
+	const maxJSONBytes = 180     // four fit into a message
+	line = text.RedactURLs(line) // before a URL is cut short
+	if short, ok := logscan.ShortenJSON(line, maxJSONBytes); ok {
+		return strconv.Quote(short)
+	}
+	return task.Quote(line)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
@@ -66,7 +67,7 @@ func Update(u *v1.Update, waiting string) string {
 		}
 		fmt.Fprintf(&b, "instance %d failed at %s\n  %s\n  task %s\n", f.Instance, f.At.Local().Format(time.DateTime), Message(f.Message), text.Printable(task))
 		for line := range strings.Lines(f.Stderr) {
-			fmt.Fprintf(&b, "  | %s\n", text.Printable(text.StripEscapes(strings.TrimSuffix(line, "\n"))))
+			fmt.Fprintf(&b, "  | %s\n", text.Printable(logscan.Decode(text.StripEscapes(strings.TrimSuffix(line, "\n")))))
 		}
 	}
 	return b.String()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -177,7 +178,7 @@ func (f *RecordFormatter) formatExit(r machine.Ended) string {
 	}
 	line = withReason(line, r.Reason)
 	if last := LastLine((&machine.Run{Tail: r.Tail, StdoutTail: r.StdoutTail}).ErrorMessage()); last != "" && r.State == machine.RunFailed {
-		line += " | " + last
+		line += " | " + health.DecodeOutput(last)
 	}
 	return line
 }

@@ -1,0 +1,55 @@
+package logscan
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// clockRE matches a time of day, such as 03:17:02.481.
+var clockRE = regexp.MustCompile(`\d\d:\d\d:\d\d([.,]\d+)?`)
+
+// MessageKey returns a text that is equal for lines that repeat one message. It ignores times and, in
+// an error, all numbers, because servers add a PID or the number of a request. Other lines keep theirs,
+// which may be all that tells status 200 from 500.
+func MessageKey(line string) string { return keyOf(line, line) }
+
+// DecodedKey is like MessageKey, but ignores the fields of a JSON log line that Decode omits.
+func DecodedKey(line string) string { return keyOf(line, Decode(line)) }
+
+func keyOf(line, message string) string {
+	message = strings.TrimSpace(message)
+	if len(FindErrors([]string{strings.TrimSpace(line)})) == 0 {
+		return clockRE.ReplaceAllString(message, "")
+	}
+	return strings.Map(func(r rune) rune {
+		if '0' <= r && r <= '9' {
+			return -1
+		}
+		return r
+	}, message)
+}
+
+// Folded is the last of the lines that have one key.
+type Folded struct {
+	Index    int
+	Repeated bool
+}
+
+// FoldRepeats keeps only the last line with each key. Blank and indented lines all stay, because they
+// are part of a longer message, such as a stack trace.
+func FoldRepeats(lines []string, keyOf func(line string) string) (folded []Folded) {
+	positions := make(map[string]int) // in folded
+	for i, line := range slices.Backward(lines) {
+		if key := keyOf(line); key != "" && !isIndented(line) {
+			if position, ok := positions[key]; ok {
+				folded[position].Repeated = true
+				continue
+			}
+			positions[key] = len(folded)
+		}
+		folded = append(folded, Folded{Index: i})
+	}
+	slices.Reverse(folded)
+	return folded
+}

@@ -1,0 +1,100 @@
+package supervisor
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/supervisor/machine"
+)
+
+// realCrash is a file in testdata/crashes.
+type realCrash struct{ name, message, output string }
+
+func readCrashes(t *testing.T) (crashes []realCrash) {
+	t.Helper()
+	paths, err := filepath.Glob("testdata/crashes/*.txt")
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("found no crashes: %v", err)
+	}
+	for _, path := range paths {
+		data, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		header, output, _ := strings.Cut(string(data), "\n---\n")
+		_, message, _ := strings.Cut(header, "\n")
+		crashes = append(crashes, realCrash{name: filepath.Base(path), message: message, output: output})
+	}
+	return crashes
+}
+
+// displayedCause returns what the views quote from a run, after it has passed through a health summary.
+func displayedCause(t *testing.T, run machine.Run, exit string) string {
+	t.Helper()
+	failure := health.Failure{Process: "web", Exit: exit, Output: run.ErrorMessage()}
+	summary, err := health.Decode(health.Summary{LastFailure: failure}.Encode())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return summary.LastFailure.QuoteOutput()
+}
+
+const (
+	crashExit = "exited with status 1"
+	checkExit = "exited with status 0: check web/up is unhealthy: 3 consecutive failures"
+)
+
+func TestCauseOfRealCrashes(t *testing.T) {
+	for _, c := range readCrashes(t) {
+		run := machine.Run{Tail: lastLines("starting\n"+c.output, 0)}
+		if got, want := displayedCause(t, run, crashExit), `"`+c.message+`"`; got != want {
+			t.Errorf("%s: got %s, want %s", c.name, got, want)
+		}
+	}
+}
+
+// The crash of a worker does not displace the cause of a later exit, in whichever format that is.
+func TestEarlierCrashIsNotTheCause(t *testing.T) {
+	crashes := readCrashes(t)
+	later := append(crashes, realCrash{name: "a plain line", message: "no license", output: "no license\n"})
+	for _, worker := range crashes {
+		for _, c := range later {
+			run := machine.Run{Tail: lastLines(worker.output+strings.Repeat("served\n", tailLines)+c.output, 0)}
+			if got, want := displayedCause(t, run, crashExit), `"`+c.message+`"`; got != want {
+				t.Errorf("%s after %s: got %s, want %s", c.name, worker.name, got, want)
+			}
+		}
+	}
+}
+
+// A JSON log line can still be decoded after every cut on its way to a view.
+func TestCauseInLongJSONLine(t *testing.T) {
+	const want = "opening the store failed: cannot reach db7"
+	for _, size := range []int{0, 200, 500, 5000} {
+		padding := strings.Repeat("x", size)
+		fatal := `{"level":"fatal","caller":"` + padding + `","msg":"opening the store failed","error":"cannot reach db7","stack":"` + padding + `"}`
+		bye := strings.Repeat(`{"level":"info","caller":"`+padding+`","msg":"bye"}`+"\n", tailLines)
+		crashed := machine.Run{Tail: lastLines(bye+fatal, 0)}
+		stopped := machine.Run{Tail: prependError(fatal, lastLines(bye, 0))}
+		for _, stdout := range []string{"", "ready"} {
+			crashed.StdoutTail = stdout
+			stopped.StdoutTail = stdout
+			for name, got := range map[string]string{
+				"crashed":       displayedCause(t, crashed, crashExit),
+				"stopped":       displayedCause(t, stopped, checkExit),
+				"final message": health.Reword(strings.Join(crashed.QuoteOutput(), "; ")),
+				"update":        health.Reword("process web " + checkExit + health.OutputLabel + stopped.ErrorMessage() + " (on a1)"),
+			} {
+				if !strings.Contains(got, want) || strings.Contains(got, "{") {
+					t.Errorf("%s, fields of %d bytes, stdout %q: got %s, want %s", name, size, stdout, got, want)
+				}
+			}
+		}
+		if stored := crashed.ErrorMessage(); !strings.Contains(stored, `"level":"fatal"`) {
+			t.Errorf("fields of %d bytes: stored %s, want JSON with the level, which older releases look for", size, stored)
+		}
+	}
+}
