@@ -46,7 +46,8 @@ holds the port, or which disk is full. The lines that running processes log most
 are quoted with their counts; they need not be errors. A full volume is always reported.
 
 For a run that was stopped, the command also quotes the last error before the stop
-signal and, if the run was never healthy, its first error.
+signal and, if the run was never healthy, its first error. It omits the shutdown after
+that signal, and shows a JSON log line as its message and its error; --json does neither.
 
 Without arguments, explain up to ten failing tasks, worst first. A finished task is
 skipped if a newer task has the same name or is the same instance of a job. If none

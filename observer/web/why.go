@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/text"
@@ -56,23 +55,40 @@ func explain(r *http.Request, v *taskdir.View, process string, broken bool) expl
 	e := explanation{Broken: broken}
 	base := urlOf(v.Dir)
 	e.Causes = append(e.Causes, base.Linked(sanitize(result.Cause)))
-	for _, d := range result.Details {
+	for _, d := range result.DisplayDetails() {
 		if !d.FromLogs() { // the page has excerpts with links instead
 			e.Causes = append(e.Causes, base.Linked(sanitize(d.Label+": "+d.Text)))
 		}
 	}
-	for _, t := range result.Excerpts {
-		end := logTail(r, v.Dir, task.RunID{Process: t.Process, Run: t.Run}, t.Stream, defaultLines)
-		end.Lines = locateLines(t.Lines, end.Lines)
-		e.Logs = append(e.Logs, end)
+	for _, quoted := range result.Excerpts {
+		e.Logs = append(e.Logs, quoteExcerpt(v.Dir, quoted))
 	}
 	return e
+}
+
+// quoteExcerpt returns the lines that an explanation quotes.
+func quoteExcerpt(dir task.Dir, quoted why.Excerpt) excerpt {
+	e := newExcerpt(dir, quoted.RunID, quoted.Stream)
+	if quoted.EndsAtStop {
+		e.Title += " before its stop signal"
+	}
+	for _, l := range quoted.Lines {
+		if l.Inode == 0 { // it was stored with the run's exit
+			l.Text = sanitize(l.Text)
+		}
+		e.Lines = append(e.Lines, truncateLine(l))
+	}
+	return e
+}
+
+func newExcerpt(dir task.Dir, id task.RunID, stream taskdir.Stream) excerpt {
+	return excerpt{fmt.Sprintf("%s of %s", stream, id), &textPage{At: urlOf(dir).Log(id, stream)}}
 }
 
 // logTail returns the last lines of a log, or none if the log is missing or the user may not
 // read it.
 func logTail(r *http.Request, dir task.Dir, id task.RunID, stream taskdir.Stream, n int) excerpt {
-	end := excerpt{fmt.Sprintf("%s of %s", stream, id), &textPage{At: urlOf(dir).Log(id, stream)}}
+	end := newExcerpt(dir, id, stream)
 	f, err := taskdir.OpenLogFile(dir, id, stream, 0)
 	if err != nil {
 		return end
@@ -85,23 +101,6 @@ func logTail(r *http.Request, dir task.Dir, id task.RunID, stream taskdir.Stream
 		}
 	}
 	return end
-}
-
-// locateLines returns the last lines in log that match texts, as printed by dewar why. If the
-// log no longer contains them, the returned lines have no position.
-func locateLines(texts []string, log []taskdir.Line) (lines []taskdir.Line) {
-	same := func(quoted string, l taskdir.Line) bool {
-		return strings.TrimSpace(quoted) == strings.TrimSpace(text.Printable(text.StripEscapes(l.Text)))
-	}
-	for i := len(log) - len(texts); i >= 0; i-- {
-		if window := log[i : i+len(texts)]; slices.EqualFunc(texts, window, same) {
-			return window
-		}
-	}
-	for _, quoted := range texts {
-		lines = append(lines, taskdir.Line{Text: sanitize(quoted)})
-	}
-	return lines
 }
 
 // colorResidue matches the remains of a color escape sequence in a message that quotes a log,

@@ -40,7 +40,7 @@ func Why(w *v1.Why) string {
 			b.WriteString("  " + text.Printable(line) + "\n")
 		}
 	}
-	return b.String() + formatInspections(w)
+	return b.String() + formatInspections(w, b.String())
 }
 
 // Explain returns the paragraphs of Why, without the findings of hosts. A restart budget in use comes

@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,14 +22,14 @@ func summarizeInspections(w *v1.Why) string {
 }
 
 // formatInspections shows what the hosts report. If one could not be inspected, it names the command
-// to run there.
-func formatInspections(w *v1.Why) string {
+// to run there. above is the text that precedes the result.
+func formatInspections(w *v1.Why, above string) string {
 	var b strings.Builder
 	shown, others := selectReports(w)
 	for _, i := range shown {
 		fmt.Fprintf(&b, "on %s, \"dewar why\" reports for instance %d:\n", text.Printable(i.Host), i.Instance)
-		for line := range strings.Lines(i.Explanation) {
-			fmt.Fprintf(&b, "  %s\n", text.Printable(strings.TrimSuffix(line, "\n")))
+		for _, line := range withoutRepeats(i.Explanation, above) {
+			fmt.Fprintf(&b, "  %s\n", text.Printable(line))
 		}
 	}
 	if len(others) > 0 {
@@ -48,6 +49,33 @@ func formatInspections(w *v1.Why) string {
 		advice += "; no report for " + text.Count(len(failed)-1, "more instance")
 	}
 	return b.String() + text.Printable(advice) + "\n"
+}
+
+var (
+	// checkStopHeadingRE matches the first line of a host's report on a run that a check has stopped. It
+	// captures the task, the check, its error without the phase of the probe, and the stop.
+	checkStopHeadingRE = regexp.MustCompile(`^(\S+ \S+: )(check \S+ is unhealthy): (?:\w+: )?(.*); (\S+ was stopped.*)$`)
+
+	// outputRowRE matches the first line that a host's report quotes from a stream, and captures it without
+	// its notes.
+	outputRowRE = regexp.MustCompile(`^  std(?:err|out): +(.*?)(?:  \[[^]]*\])*$`)
+)
+
+// withoutRepeats returns the lines of a host's report, without the failure of a check and the single line of
+// output that the text above has already. Hosts of any release send only text, so what is not recognized stays.
+func withoutRepeats(report, above string) (kept []string) {
+	lines := strings.Split(strings.TrimSuffix(report, "\n"), "\n")
+	for i, line := range lines {
+		if m := checkStopHeadingRE.FindStringSubmatch(line); m != nil && strings.Contains(above, m[2]) && strings.Contains(above, m[3]) {
+			line = m[1] + m[4]
+		}
+		isContinued := i+1 < len(lines) && strings.HasPrefix(lines[i+1], "   ")
+		if m := outputRowRE.FindStringSubmatch(line); m != nil && !isContinued && QuotesOutput(above, m[1]) {
+			continue
+		}
+		kept = append(kept, line)
+	}
+	return kept
 }
 
 // selectReports returns the first problem of a listed instance and of a ready one, and the other

@@ -36,3 +36,30 @@ func TestWhyOmitsReadinessAfterSuccess(t *testing.T) {
 		}
 	}
 }
+
+func TestWhyOmitsWhatHostRepeats(t *testing.T) {
+	const report = `web-0 ACTIVE: check web/up is unhealthy: headers: HTTP status 502; web was stopped after running for 4s
+  stderr: no backend  [repeated]  [1s before the exit]
+  stdout: ready
+  logs:   dewar job logs web-0
+`
+	explain := func(cause string) string {
+		return Why(&v1.Why{
+			Job:         "www/prod/web",
+			Instances:   []v1.WhyInstance{{Causes: []string{cause}}},
+			Inspections: []v1.Inspection{{Host: "a1", Explanation: report}},
+		})
+	}
+	got := explain(`check web/up is unhealthy: 3 consecutive failures; last probe: HTTP status 502: "no backend"`)
+	for _, fact := range []string{"is unhealthy", "HTTP status 502", "no backend", "web was stopped", "stdout: ready", "dewar job logs"} {
+		if n := strings.Count(got, fact); n != 1 {
+			t.Errorf("got %q %d times, want it once:\n%s", fact, n, got)
+		}
+	}
+	got = explain(`check web/up is unhealthy: 3 consecutive failures; last probe: timed out: "no backend pool"`)
+	for line := range strings.Lines(report) {
+		if !strings.Contains(got, line) {
+			t.Errorf("after another failure, %q is missing:\n%s", line, got)
+		}
+	}
+}

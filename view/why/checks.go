@@ -23,7 +23,7 @@ func (x *explainer) explainChecks(process string, checks []machine.CheckState) {
 		if description == "" {
 			continue
 		}
-		x.addCause(description)
+		x.addCheckCause(machine.CheckID{Process: process, Check: c.Name}, description)
 		if isStarved(c) {
 			unhealthy = true
 			x.slowProbe = true
@@ -40,6 +40,20 @@ func (x *explainer) explainChecks(process string, checks []machine.CheckState) {
 	}
 	if unhealthy {
 		x.explainCheckedProcess(process)
+	}
+}
+
+// addCheckCause is addCause for the description of a check. If that check has stopped an earlier run, the
+// cause may have its state or its error already.
+func (x *explainer) addCheckCause(id machine.CheckID, description string) {
+	start := len(x.Details)
+	isBlamed := strings.HasPrefix(x.Cause, "check "+id.String()+" ")
+	x.addCause(description)
+	switch state, reason, _ := strings.Cut(description, ": "); {
+	case strings.HasPrefix(x.Cause, description+"; "):
+		x.hideFrom(start)
+	case isBlamed && strings.Contains(x.Cause, ": "+reason+"; "):
+		x.rewordAt(start, state)
 	}
 }
 

@@ -11,4 +11,6 @@
 // as they are, and are never parsed. Logs are quoted. A common error in them only selects what to
 // measure: the package inspects the host's sockets and file systems, the task's
 // resource usage and locks, and the tasks that it connects to. It opens no connections.
+//
+// The JSON of an explanation quotes logs as they are. display.go derives the shorter form for people.
 package why

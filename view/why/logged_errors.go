@@ -1,11 +1,10 @@
 package why
 
 import (
-	"slices"
 	"strings"
-	"time"
 
 	"github.com/dewarhq/dewar/internal/logscan"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -15,15 +14,11 @@ import (
 // therefore no explanation: the first one if it has never been healthy, and the last one before its
 // stop signal. It omits the lines that addOutput shows.
 func (x *explainer) addLoggedErrors(o output) {
-	stop := o.run.Stop
-	if stop == nil && o.run.Kill == "" && !o.run.Live() {
+	if o.run.Stop == nil && o.run.Kill == "" && !o.run.Live() {
 		return
 	}
-	isAfterStop := func(l taskdir.Line) bool { return stop != nil && !l.Undated && l.At.After(time.Unix(0, stop.At.Wall)) }
 	findErrors := func(lines []taskdir.Line) (found [][]taskdir.Line) {
-		if i := slices.IndexFunc(lines, isAfterStop); i >= 0 {
-			lines = lines[:i]
-		}
+		lines = o.beforeStop(lines)
 		for _, indexes := range logscan.FindErrors(textsOf(lines)) {
 			var block []taskdir.Line
 			for _, i := range indexes {
@@ -36,7 +31,7 @@ func (x *explainer) addLoggedErrors(o output) {
 	for _, lines := range o.streams {
 		quoted := make(map[string]bool)
 		for _, l := range lastLines(lines, maxShownLines) {
-			quoted[messageKey(l.Text)] = true
+			quoted[logscan.MessageKey(l.Text)] = true
 		}
 		recent := findErrors(lines)
 		if o.run.Healthy == (machine.Instant{}) {
@@ -50,16 +45,26 @@ func (x *explainer) addLoggedErrors(o output) {
 	}
 }
 
-// quoteError adds the lines of an error whose messageKey is not quoted yet.
+// quoteError adds the lines of an error whose logscan.MessageKey is not quoted yet.
 func (x *explainer) quoteError(label string, o output, lines []taskdir.Line, quoted map[string]bool) {
-	for _, l := range lines {
-		text := printableLine(strings.TrimSpace(l.Text))
-		if quoted[messageKey(text)] {
+	for i, l := range lines {
+		line := printableLine(strings.TrimSpace(l.Text))
+		if quoted[logscan.MessageKey(line)] {
 			continue
 		}
-		quoted[messageKey(text)] = true
+		quoted[logscan.MessageKey(line)] = true
 		x.shown[lineKind(l.Text)] = true
-		x.addDetail(label, text+o.formatAge(l))
+		plain := strings.TrimSpace(text.StripEscapes(l.Text))
+		displayText := printableLine(logscan.Decode(plain))
+		if i == len(lines)-1 { // they were written together
+			displayText += o.formatAge(l)
+		}
+		x.appendDetail(Detail{
+			Label:       label,
+			Text:        line + o.formatAge(l),
+			displayText: displayText,
+			isRedundant: x.markDisplayed(o.id.Process, logscan.DecodedKey(plain)),
+		})
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -112,16 +113,25 @@ func (x *explainer) explainOutput(process string, run *machine.Run) bool {
 // first is often the cause, and the others come from what it left behind, such as a lock file.
 func (x *explainer) explainOrigin(p *machine.ProcessState, latest *machine.Run) {
 	first := originOf(p)
-	if first == nil || failureKind(first) == failureKind(latest) {
+	if first == nil || failureKind(first, first.ErrorMessage()) == failureKind(latest, latest.ErrorMessage()) {
 		return
 	}
-	x.addf("first", "the failures began %s ago, when %s (run %d)", x.since(first.Ended), taskview.DescribeRun(x.view, p.Name, first), first.Run)
+	start := len(x.Details)
+	description := taskview.DescribeRun(x.view, p.Name, first)
+	x.addf("first", "the failures began %s ago, when %s (run %d)", x.since(first.Ended), description, first.Run)
+	if check, _, _ := strings.Cut(description, "; "); first.Unhealthy != nil && strings.HasPrefix(x.Cause, check+"; ") {
+		x.rewordAt(start, fmt.Sprintf("the failures began %s ago, with other output (run %d)", x.since(first.Ended), first.Run))
+	}
 	o := x.readOutput(p.Name, first)
 	x.addOutput(o)
 	x.addTails(o)
 	x.explainRunDetails(p.Name, first)
 	if len(o.streams) > 0 {
 		x.addLogsCommand(p.Name, first)
+	}
+	if decodedFailureKind(first) == decodedFailureKind(latest) {
+		x.hideFrom(start)
+		x.Excerpts = slices.DeleteFunc(x.Excerpts, func(e Excerpt) bool { return e.RunID == o.id })
 	}
 }
 
@@ -135,8 +145,13 @@ func originOf(p *machine.ProcessState) *machine.Run {
 
 // failureKind returns a text that is equal for runs that failed in the same way. It ignores the
 // numbers in their errors, such as times and PIDs.
-func failureKind(r *machine.Run) string {
-	return fmt.Sprint(taskview.DescribeExit(r.Exit, r.Signal, r.Core), r.OOM != nil, r.StoppedFor(), numberRE.ReplaceAllString(r.ErrorMessage(), ""))
+func failureKind(r *machine.Run, message string) string {
+	return fmt.Sprint(taskview.DescribeExit(r.Exit, r.Signal, r.Core), r.OOM != nil, r.StoppedFor(), numberRE.ReplaceAllString(message, ""))
+}
+
+// decodedFailureKind is like failureKind, but also ignores the fields of JSON log lines that are not shown.
+func decodedFailureKind(r *machine.Run) string {
+	return failureKind(r, health.DecodeOutput(r.ErrorMessage()))
 }
 
 // isOOMVictim reports whether a run, which may be nil, ran out of memory itself, as opposed to
@@ -232,9 +247,7 @@ func (x *explainer) addLogsCommand(process string, run *machine.Run) {
 	if run != nil && run != x.process(process).Last() {
 		command += fmt.Sprintf(" --run %d", run.Run)
 	}
-	if len(x.Details) < maxDetails {
-		x.Details = append(x.Details, Detail{Label: labelLogs, Text: command, process: process})
-	}
+	x.appendDetail(Detail{Label: labelLogs, Text: command, process: process})
 }
 
 func (x *explainer) explainLiveRun(p *machine.ProcessState) {

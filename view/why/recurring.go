@@ -34,12 +34,13 @@ type recurrence struct {
 	taskdir.Line
 	count   int
 	pattern string // Text, with * for the words that vary
+	decoded string // like pattern, for the results of logscan.Decode
 }
 
 // RecurringLines returns the details of Explain that quote the most frequent lines of a running process,
 // or of all if process is AllProcesses.
 func RecurringLines(v *taskdir.View, process string) []Detail {
-	return slices.DeleteFunc(Explain(v, process, TaskOnly).Details, func(d Detail) bool { return d.Label != labelLogged })
+	return slices.DeleteFunc(Explain(v, process, TaskOnly).DisplayDetails(), func(d Detail) bool { return d.Label != labelLogged })
 }
 
 // labelLogged labels a recurring line.
@@ -54,9 +55,13 @@ func (x *explainer) quoteRecurringLines() {
 			continue
 		}
 		quoted++
-		line := printableLine(text.TruncateMiddle(r.pattern, maxQuoteBytes))
 		age := format.Duration(max(0, now.Sub(r.At)))
-		x.addDetail(labelLogged, fmt.Sprintf("%s, %d lines like: %s  [%s ago]", r.Process, r.count, line, age))
+		describe := func(pattern string) string {
+			line := printableLine(text.TruncateMiddle(pattern, maxQuoteBytes))
+			return fmt.Sprintf("%s, %d lines like: %s  [%s ago]", r.Process, r.count, line, age)
+		}
+		isRepeat := x.markDisplayed(r.Process, logscan.DecodedKey(text.StripEscapes(r.Text)))
+		x.appendDetail(Detail{Label: labelLogged, Text: describe(r.pattern), displayText: describe(r.decoded), isRedundant: isRepeat})
 	}
 }
 
@@ -114,11 +119,12 @@ func countRecurrences(lines []taskdir.Line, now time.Time) (kinds []recurrence) 
 		}
 		if _, ok := index[kind]; !ok {
 			index[kind] = len(kinds)
-			kinds = append(kinds, recurrence{Line: l, pattern: l.Text})
+			kinds = append(kinds, recurrence{Line: l, pattern: l.Text, decoded: logscan.Decode(l.Text)})
 		}
 		r := &kinds[index[kind]]
 		r.count++
 		r.pattern = maskDifferences(r.pattern, l.Text)
+		r.decoded = maskDifferences(r.decoded, logscan.Decode(l.Text))
 	}
 	sorting.Stable(kinds, func(a, b recurrence) int { return b.count - a.count })
 	return slices.DeleteFunc(kinds, func(r recurrence) bool { return r.count < minRecurrences })

@@ -27,8 +27,9 @@ type Explanation struct {
 	Causes   []string        `json:"causes"`  // the most direct cause first
 	Tails    []taskview.Tail `json:"tails"`   // the last output of failed runs
 
-	// Excerpts is like Tails, but includes the other runs that are explained, such as unhealthy ones.
-	Excerpts []taskview.Tail `json:"-"`
+	// Excerpts is like Tails, but is for people, and includes the other runs that are explained, such as
+	// unhealthy ones.
+	Excerpts []Excerpt `json:"-"`
 
 	// Operational is set for an active, supervised task in which nothing is failing, suspended or at a
 	// limit, and nothing was recently killed for lack of memory.
@@ -43,6 +44,10 @@ type Detail struct {
 	Text  string `json:"text"` // has several lines only if it is the output of a process
 
 	process string // whose logs the command prints; "" for all
+
+	// For DisplayDetails.
+	displayText string // replaces Text, unless it is empty
+	isRedundant bool   // the cause or another detail says the same
 }
 
 // labelLogs labels the command that prints the logs of a process.
@@ -79,12 +84,14 @@ func (e Explanation) OneLine(v *taskdir.View) string {
 }
 
 // String formats the explanation for a terminal.
-func (e Explanation) String() string {
+func (e Explanation) String() string { return e.format(e.DisplayDetails()) }
+
+func (e Explanation) format(details []Detail) string {
 	var b strings.Builder
 	heading := strings.TrimSpace(e.ID + " " + string(e.State))
 	b.WriteString(text.Printable(heading+": "+e.Cause) + "\n")
 	var rows format.Table
-	for _, d := range e.Details {
+	for _, d := range details {
 		lines := []string{d.Text}
 		if d.isOutput() {
 			lines = strings.Split(d.Text, "\n")
@@ -161,6 +168,7 @@ func ExplainWithAccess(v *taskdir.View, process string, inspectHost bool, mayRea
 func explainAlone(v *taskdir.View, process string, inspectHost bool, mayRead func(fs.FileInfo) bool) *explainer {
 	x := &explainer{view: v, now: taskdir.Now(), inspectHost: inspectHost, mayRead: mayRead, explained: map[string]bool{}}
 	x.shown = make(map[string]bool)
+	x.displayed = make(map[displayedLine]bool)
 	x.host = newHostState(v)
 	x.Explanation = Explanation{
 		ID: v.ID, Process: process, State: v.State.State,
@@ -215,7 +223,8 @@ type explainer struct {
 	peers       []Detail        // see insertPeers
 	explained   map[string]bool // by process name
 	shown       map[string]bool // the lineKind of each line of output in Details
-	slowProbe   bool            // an unhealthy check got no prompt response
+	displayed   map[displayedLine]bool
+	slowProbe   bool // an unhealthy check got no prompt response
 	host        *hostState
 }
 
@@ -245,9 +254,11 @@ func (x *explainer) addf(label, format string, args ...any) {
 }
 
 // addDetail adds a detail that is not a cause.
-func (x *explainer) addDetail(label, text string) {
+func (x *explainer) addDetail(label, text string) { x.appendDetail(Detail{Label: label, Text: text}) }
+
+func (x *explainer) appendDetail(d Detail) {
 	if len(x.Details) < maxDetails {
-		x.Details = append(x.Details, Detail{Label: label, Text: text})
+		x.Details = append(x.Details, d)
 	}
 }
 
