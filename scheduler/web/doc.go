@@ -2,7 +2,7 @@
 // internal/web.
 //
 //	/                        unavailable agents, then jobs, unhealthy ones first      jobs.go
-//	/jobs/KEY                instances, why they are not running, update, schedule    job.go
+//	/jobs/KEY                instances, why they are not running, releases, schedule  job.go
 //	/jobs/KEY/versions       revisions, their differences, past updates               versions.go
 //	/jobs/KEY/logs           the merged logs of all instances                         logs.go
 //	/jobs/KEY/INSTANCE       its tasks; the processes, checks and log of one          instance.go

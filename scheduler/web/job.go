@@ -33,6 +33,7 @@ type jobPage struct {
 	UsageNotes []string
 	Volumes    volumeList
 	SharedHost string
+	Releases   web.Table
 	Failures   web.Table
 	Changes    []event
 }
@@ -62,7 +63,9 @@ func (req *pageRequest) withJob(inspect func(*core.State, *core.Job)) (j *core.J
 func (req *pageRequest) serveJob() {
 	p := &jobPage{Search: req.r.FormValue("search")}
 	var tasks, listed []*core.Task
+	var revisions v1.Revisions
 	j := req.withJob(func(s *core.State, j *core.Job) {
+		revisions = service.RevisionsOf(s, j)
 		p.jobRow, tasks = newJobRow(s, j, 500), s.TasksOf(j.Key)
 		listed = p.readInstances(s, j)
 		p.SharedHost = sanitize(service.SharedHostWarning(s, j))
@@ -80,6 +83,8 @@ func (req *pageRequest) serveJob() {
 	if u := service.LastUpdate(j); u != nil && u.Status != core.RolledForward {
 		p.Update = req.newUpdateView(j, u)
 	}
+	revisions, _ = service.Redact(req.visitor.Principal, j.Key, revisions)
+	p.Releases = releasesTable(j, revisions, p.Update)
 	if j.Cron != nil {
 		p.Schedule = req.loadSchedule(j.Key)
 	}

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -69,7 +68,7 @@ func (req *pageRequest) serveVersions() {
 		}
 		view := version{
 			Revision: n, Tasks: r.Tasks, Created: formatTime(r.At) + byUser(r.By), Current: r.Current, File: req.jobYAML(j.Configs[n].Job),
-			Result: cmp.Or(service.UpdateStates[core.UpdateStatus(r.Result)], r.Result), RevertsTo: r.RevertsTo,
+			Result: revisionState(r), RevertsTo: r.RevertsTo,
 			Reason: sanitize(r.Reason), Before: r.Base, Diff: req.diffRevisions(j, r.Base, n),
 		}
 		if !r.Current || isDefault {
