@@ -8,6 +8,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/taskview"
 )
 
 // minSideJobPeriod is the min_duration from which a process can be a side job.
@@ -29,12 +30,16 @@ type baseline struct {
 
 	// CrashLooping names the processes without checks that kept crashing while that server ran.
 	CrashLooping []string
+
+	// Runs holds the retained runs by process. They are only for a warning.
+	Runs map[string][]taskview.RunOverview
 }
 
 func newBaseline(v *taskdir.View) baseline {
-	b := baseline{Serving: isServing(v)}
+	b := baseline{Serving: isServing(v), Runs: make(map[string][]taskview.RunOverview)}
 	for i := range v.State.Processes {
 		p := &v.State.Processes[i]
+		b.Runs[p.Name] = taskview.RunOverviews(p)
 		if last := p.Last(); last != nil && last.State != machine.RunFailed && countSuccesses(p) == 0 {
 			b.Steady = append(b.Steady, p.Name)
 		}
@@ -76,7 +81,9 @@ func isServing(v *taskdir.View) bool {
 	if v.Launch == nil {
 		return false
 	}
-	exitedAtOnce := func(run machine.Run) bool { return run.State == machine.RunSuccess && uptime(run) < minServerUptime }
+	exitedAtOnce := func(run machine.Run) bool {
+		return run.State == machine.RunSuccess && uptime(run) < minServerUptime
+	}
 	servers := machine.Services(&v.Launch.Task)
 	if len(servers) == 0 { // a server need not have a restart policy
 		servers = machine.MainProcesses(&v.Launch.Task)

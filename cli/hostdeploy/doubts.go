@@ -9,6 +9,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/taskview"
 )
 
 // These messages say what makes an accepted release less certain than it looks. They change no result.
@@ -70,6 +71,8 @@ func (r *Replacement) reportToleratedExits(v *taskdir.View) {
 		case p.Ephemeral || p.Final:
 		case p.Retired == machine.RetiredFinished && r.Baseline.isSteadyServer(def):
 			doubt = "has finished, although it stayed up in the previous task"
+		case !slices.Contains(r.Periodic, p.Name) && taskview.BeganToExit(r.Baseline.Runs[p.Name], taskview.RunOverviews(&p)):
+			doubt = taskview.KeepsExitingWarning
 		case p.Failed > 0 && r.Baseline.wasCrashLooping(def):
 			doubt = "has failed, but was already in a crash loop in the previous task"
 		case p.Failed > 0 && p.Retired != machine.RetiredFinished && r.Baseline.isSideJob(def):

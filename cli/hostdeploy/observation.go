@@ -235,18 +235,10 @@ func immediateExits(v *taskdir.View) int {
 	return max(1, fewest)
 }
 
-// uptime returns how long the main process of a run has lived.
+// uptime is like taskview.Uptime, but returns 0 for a run whose exit is not recorded yet.
 func uptime(run machine.Run) time.Duration {
-	const lingerTime = time.Second // the shim waits this long for what a process has left behind
-	switch {
-	case run.Started == machine.Instant{}:
+	if run.Live() && !proc.Alive(run.Pid, uint64(run.Start)) {
 		return 0
-	case run.Live() && !proc.Alive(run.Pid, uint64(run.Start)): // its exit is not recorded yet
-		return 0
-	case run.Live():
-		return time.Duration(taskdir.Now().Boot - run.Started.Boot)
-	case run.Lingered:
-		return time.Duration(run.Ended.Boot-run.Started.Boot) - lingerTime
 	}
-	return time.Duration(run.Ended.Boot - run.Started.Boot)
+	return taskview.Uptime(run)
 }

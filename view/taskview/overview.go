@@ -27,6 +27,8 @@ type ProcessOverview struct {
 
 	// ExitReason explains LastExit. It may quote the process's output.
 	ExitReason string `json:"exit_reason,omitempty"`
+
+	Runs []RunOverview `json:"runs,omitempty"` // absent before 0.14
 }
 
 // CheckOverview describes one check.
@@ -45,7 +47,9 @@ type CheckOverview struct {
 func (s Status) Overview(now machine.Instant) Overview {
 	var o Overview
 	for _, p := range s.Processes {
-		o.Processes = append(o.Processes, s.processOverview(p, now))
+		process := s.processOverview(p, now)
+		process.Runs = RunOverviews(&p)
+		o.Processes = append(o.Processes, process)
 	}
 	s.eachCheck(func(id machine.CheckID, c *machine.CheckState, live bool) {
 		o.Checks = append(o.Checks, s.describeCheck(id, c, live, now))
