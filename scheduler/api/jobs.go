@@ -184,3 +184,7 @@ func (c *call) listTasks() (any, error) {
 }
 
 func (c *call) getTask() (any, error) { return c.svc.Task(c.principal, c.r.PathValue("id")) }
+
+func (c *call) getTaskRuns() (any, error) {
+	return c.svc.TaskRuns(c.r.Context(), c.principal, c.r.PathValue("id"))
+}

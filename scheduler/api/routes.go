@@ -76,6 +76,7 @@ var routes = []route{
 		{"status", "a task status such as RUNNING, or active for all that have not terminated"}, {"agent", "agent ID or host name"},
 		{"limit", "maximum number of tasks; default: 1000"}}, nil, v1.Tasks{}, (*call).listTasks},
 	{http.MethodGet, "/v1/tasks/{id}", service.Read, false, "Returns a task with all its events.", nil, nil, v1.Task{}, (*call).getTask},
+	{http.MethodGet, "/v1/tasks/{id}/runs", service.Read, false, "Returns the recent runs of a task's processes, or status 404 if its host's observer cannot report them.", nil, nil, v1.TaskRuns{}, (*call).getTaskRuns},
 	{http.MethodGet, "/v1/volumes", service.Read, false, "Lists the persistent volumes, including unused ones.", []parameter{jobParameter, {"usage", "if true, measure their used and free space on the hosts"}}, nil, v1.Volumes{}, (*call).listVolumes},
 	{http.MethodDelete, "/v1/volumes/{id}", service.Deploy, true, "Deletes a volume and its data. Its instance must be stopped.",
 		[]parameter{{"abandon", "if true, only forget the volume, because its host is lost; its instance then gets an empty one"}}, nil, v1.Done{}, (*call).removeVolume},

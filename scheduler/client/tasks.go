@@ -33,6 +33,12 @@ func (c *Client) Task(ctx context.Context, id string) (*v1.Task, error) {
 	return call[v1.Task](ctx, c, http.MethodGet, "/v1/tasks/"+escapeSegment(id), nil)
 }
 
+// TaskRuns returns the recent runs of a task's processes. The error satisfies [IsNotFound] if the
+// observer of the task's host cannot report them, or if the scheduler is older than 0.14.
+func (c *Client) TaskRuns(ctx context.Context, id string) (*v1.TaskRuns, error) {
+	return call[v1.TaskRuns](ctx, c, http.MethodGet, "/v1/tasks/"+escapeSegment(id)+"/runs", nil)
+}
+
 // ListEndpoints returns the endpoints of the jobs that match pattern, or of all jobs if it is
 // empty. If port is not empty, only the port with that name is returned.
 func (c *Client) ListEndpoints(ctx context.Context, pattern, port string) ([]v1.Endpoint, error) {
