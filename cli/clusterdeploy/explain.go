@@ -3,10 +3,8 @@ package clusterdeploy
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/dewarhq/dewar/cli/schedutil"
-	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -27,7 +25,7 @@ func (s *step) withCause(ctx context.Context, c *client.Client, err error, i *v1
 	if i.Health != nil && i.Health.LastFailure != nil {
 		failed.process = i.Health.LastFailure.Process
 	}
-	return withLog(err, failed.quoteLog(ctx, c, &s.spec.Task))
+	return failed.appendLog(ctx, c, &s.spec.Task, err)
 }
 
 // withFailureLog appends the end of the log of an instance's last failure to an error.
@@ -39,7 +37,7 @@ func (s *step) withFailureLog(ctx context.Context, c *client.Client, err error, 
 	} else if cause := taskFailure(ctx, c, i.Task); cause != "" {
 		err = fmt.Errorf("%w\nlast failure: %s", err, cause)
 	}
-	return withLog(err, failed.quoteLog(ctx, c, &s.spec.Task))
+	return failed.appendLog(ctx, c, &s.spec.Task, err)
 }
 
 // taskFailure returns why a task or its ancestor has failed, or "". It covers the causes that are
@@ -56,12 +54,4 @@ func taskFailure(ctx context.Context, c *client.Client, t *v1.Task) string {
 		return ""
 	}
 	return jobs.Message(t.Message)
-}
-
-// withLog appends lines of a log to an error, without their colors.
-func withLog(err error, log string) error {
-	for line := range strings.Lines(log) {
-		err = fmt.Errorf("%w\n  | %s", err, text.StripEscapes(strings.TrimSuffix(line, "\n")))
-	}
-	return err
 }

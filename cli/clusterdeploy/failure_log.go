@@ -7,14 +7,17 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/internal/logscan"
+	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/view/jobs"
 )
 
 const (
-	failureLogLines = 10 // quoted from a task, and from each of its suspects
-	maxSuspects     = 3
+	searchedLines = 1000 // at the end of a log; a stack trace can have hundreds
+	maxSuspects   = 3
 )
 
 // failedTask identifies the log that follows the cause of a failure.
@@ -23,34 +26,74 @@ type failedTask struct {
 	instance int
 	id       string // the current or previous task of the instance
 	process  string // the one that failed last; "" if unknown
+
+	storedStderr string // the end of stderr that the scheduler has stored with the failure, if any
 }
 
-// quoteLog returns the last lines of each suspect, and then the rest of the task's last lines, because
-// another process may have logged the cause. It returns "" if the log cannot be read, for example
-// because the host has no observer.
-func (f failedTask) quoteLog(ctx context.Context, c *client.Client, spec *task.Task) string {
+// logLinePrefix begins each line that an error quotes from a log.
+const logLinePrefix = "  | "
+
+// appendLog appends what readLines returns to the error of a failure, and the command that prints the whole
+// log. If that cannot be read, for example because the host has no observer, it appends storedStderr.
+func (f failedTask) appendLog(ctx context.Context, c *client.Client, spec *task.Task, err error) error {
+	lines := f.readLines(ctx, c, spec)
+	if len(lines) == 0 {
+		return withStoredLog(err, f.storedStderr)
+	}
+	return fmt.Errorf("%w\nfor the whole log, run \"dewar job logs %s\"", withLog(err, lines), text.ShellQuote(f.id))
+}
+
+// readLines returns the lines that explain each suspect, and then the rest of the task's last lines, because
+// another process may have logged the cause.
+func (f failedTask) readLines(ctx context.Context, c *client.Client, spec *task.Task) []v1.LogLine {
 	ctx, cancel := context.WithTimeout(ctx, schedutil.ExplainTimeout)
 	defer cancel()
-	rest := f.readLastLines(ctx, c)
-	if len(rest) == 0 {
-		return ""
+	all := f.readLastLines(ctx, c)
+	if len(all) == 0 {
+		return nil
 	}
+	runs := readRuns(ctx, c, f.id)
+	rest := runs.selectLastLines(all)
 	var first []v1.LogLine
 	for _, process := range f.suspects(spec) {
 		if own := f.readLastLines(ctx, c, process); len(own) > 0 {
-			first = append(first, own...)
+			first = append(first, runs.selectOwnLines(own)...)
 			rest = slices.DeleteFunc(rest, func(l v1.LogLine) bool { return l.Process == process })
 		}
 	}
+	return slices.Concat(first, rest)
+}
+
+// withLog appends lines of a log to an error, unless it quotes all of them already.
+func withLog(err error, lines []v1.LogLine) error {
 	var b strings.Builder
-	for _, l := range slices.Concat(first, rest) {
-		fmt.Fprintf(&b, "%s: %s\n", l.Process, l.Line)
+	isRedundant := true
+	for _, l := range lines {
+		line := displayLine(l.Line)
+		fmt.Fprintf(&b, "\n%s%s: %s", logLinePrefix, l.Process, line)
+		isRedundant = isRedundant && jobs.QuotesOutput(err.Error(), line)
 	}
-	return b.String()
+	if isRedundant {
+		return err
+	}
+	return fmt.Errorf("%w%s", err, b.String())
+}
+
+// withStoredLog is like withLog for the text of failedTask.storedStderr.
+func withStoredLog(err error, stderr string) error {
+	for line := range strings.Lines(stderr) {
+		err = fmt.Errorf("%w\n%s%s", err, logLinePrefix, displayLine(strings.TrimSuffix(line, "\n")))
+	}
+	return err
+}
+
+// displayLine returns a line without colors and long sandbox paths, and decodes it if it is JSON.
+func displayLine(line string) string {
+	return logscan.ShortenSandboxPaths(logscan.Decode(text.StripEscapes(line)))
 }
 
 // suspects returns the processes whose lines a busy sibling must not displace: the one that has failed
-// or, since a check can fail a task without failing a run, those with checks.
+// or, since a check can fail a task without failing a run, those with checks, or else the only one.
 func (f failedTask) suspects(spec *task.Task) (names []string) {
 	if f.process != "" {
 		return []string{f.process}
@@ -60,6 +103,9 @@ func (f failedTask) suspects(spec *task.Task) (names []string) {
 			names = append(names, p.Name)
 		}
 	}
+	if len(names) == 0 && len(spec.Processes) == 1 {
+		return []string{spec.Processes[0].Name}
+	}
 	return names
 }
 
@@ -67,7 +113,7 @@ func (f failedTask) suspects(spec *task.Task) (names []string) {
 func (f failedTask) readLastLines(ctx context.Context, c *client.Client, processes ...string) []v1.LogLine {
 	for _, previous := range []bool{false, true} {
 		var lines []v1.LogLine
-		query := v1.LogQuery{Instances: []int{f.instance}, Processes: processes, Lines: new(failureLogLines), Previous: previous}
+		query := v1.LogQuery{Instances: []int{f.instance}, Processes: processes, Lines: new(searchedLines), Previous: previous}
 		err := c.Logs(ctx, f.job, query, func(batch *v1.LogBatch) error {
 			lines = append(lines, batch.Lines...)
 			return nil

@@ -46,6 +46,7 @@ type deployment struct {
 	client   *client.Client
 	steps    []*step  // in the order of the file
 	fileKeys []string // of all jobs in the file, in its order, even if only some are deployed
+	periodic []string // the processes for which the file specifies min_duration
 
 	began  time.Time // records that were valid then do not expire during the attempt
 	digest string    // identifies the deployment; see records.go
@@ -109,6 +110,7 @@ func (d *deployment) load(ctx context.Context) error {
 		return err
 	}
 	d.fileKeys = selection.FileKeys
+	d.periodic = selection.MinDurationProcesses
 	position := func(j *task.Job) int { return slices.Index(d.fileKeys, client.JobKey(j)) }
 	slices.SortStableFunc(selection.Jobs, func(a, b *task.Job) int { return position(a) - position(b) })
 	seen := map[string]bool{}

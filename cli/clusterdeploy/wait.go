@@ -89,7 +89,9 @@ func (d *deployment) followUpdate(ctx context.Context, s *step, revision int) (*
 
 // waitForUpdate waits for the update of a service, and returns an error unless it succeeds.
 func (d *deployment) waitForUpdate(ctx context.Context, s *step) error {
+	stopReading := d.readOldRuns(ctx, s)
 	u, err := d.followUpdate(ctx, s, s.revision)
+	oldRuns := stopReading()
 	s.rollout = u
 	if err != nil || u == nil {
 		return err
@@ -103,12 +105,16 @@ func (d *deployment) waitForUpdate(ctx context.Context, s *step) error {
 		d.IO.Logf("warning: the update of %s %s", s.Job, jobs.Skipped(u))
 	}
 	toleratesFailures := u.Status == v1.UpdateRolledForward || schedutil.AwaitsPromotion(u)
+	if toleratesFailures {
+		d.warnAboutUpdatedTask(ctx, s, oldRuns)
+	}
 	if toleratesFailures || len(u.Failures) == 0 {
 		return err
 	}
 	f := u.Failures[0]
-	failed := failedTask{job: s.Job, instance: f.Instance, id: f.Task, process: f.Process}
-	return withLog(err, cmp.Or(failed.quoteLog(ctx, d.client, &s.spec.Task), f.Stderr))
+	d.warnAboutExits(ctx, s, oldRuns, f.Task) // the failure may say only that the task was never ready
+	failed := failedTask{job: s.Job, instance: f.Instance, id: f.Task, process: f.Process, storedStderr: f.Stderr}
+	return failed.appendLog(ctx, d.client, &s.spec.Task, err)
 }
 
 // judgeUpdate returns the State of a step whose update is over or paused, and an error unless the deployment

@@ -113,9 +113,10 @@ func (l *JobLoader) ParseInstances(path, arg string) (Selector, error) {
 
 // Selection holds the selected jobs of a file.
 type Selection struct {
-	Jobs          []*task.Job
-	ExplicitWatch []*task.Job // see file.Contents
-	FileKeys      []string    // of all jobs in the file, in its order and without clusters
+	Jobs                 []*task.Job
+	ExplicitWatch        []*task.Job // see file.Contents
+	MinDurationProcesses []string    // see file.Contents
+	FileKeys             []string    // of all jobs in the file, in its order and without clusters
 }
 
 // Select returns the jobs of a file that keys name, or all of them if keys is empty.
@@ -140,6 +141,7 @@ func (l *JobLoader) Select(path string, keys []string) (Selection, error) {
 		l.Files.IO.Logf("%s", taskfile.NewDiagnostic(path, warning).Format(path, "warning: "))
 	}
 	s.ExplicitWatch = checked.ExplicitWatch
+	s.MinDurationProcesses = checked.MinDurationProcesses
 	for _, entry := range checked.Entries {
 		s.Jobs = append(s.Jobs, entry.Job)
 		if len(keys) == 0 {

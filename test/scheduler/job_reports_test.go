@@ -58,3 +58,61 @@ func TestReportsOfJobs(t *testing.T) {
 	}
 	f.checkExited(0, groups)
 }
+
+// proxiedService has a backend without a check, and a proxy that logs a long shutdown.
+const proxiedService = `
+jobs:
+  - role: www
+    environment: test
+    name: shop
+    service: true
+    update_config: {watch: 1s}
+    task:
+      resources: {cpu: 0.1, ram: 64MB, disk: 64MB}
+      processes:
+        - name: proxy
+          cmdline: |
+            trap 'sleep 0.3; seq -f "stopping %g" 20; exit 0' TERM
+            {{start}}; touch started
+            sleep 1000 & wait
+          check: {shell: 'until test -e started -a -e up; do sleep 0.1; done; test -e working', ` + strictCheck + `}
+        - name: backend
+          cmdline: "{{backend}}"
+          restart: always
+`
+
+func TestUpdateAsksObserver(t *testing.T) {
+	needs.AnyUser(t)
+	needs.Time(t)
+	groups := localCgroups(t)
+	f := startLocal(t, "--agents", "1")
+	f.waitFor("the scheduler", func() bool { _, err := f.ListJobs(t.Context(), ""); return err == nil })
+	c := f.newCLIUser()
+	file := filepath.Join(t.TempDir(), "job.yaml")
+	if err := os.WriteFile(file, []byte(proxiedService), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	deploy := func(status int, start, backend string) string {
+		return c.dewar(status, "job", "run", file, "--bind", "start="+start, "--bind", "backend="+backend)
+	}
+	const steady, warning = "touch up; exec sleep 1000", "warning: in job www/test/shop, backend keeps exiting with status 0"
+	deploy(0, "touch working", steady)
+
+	output := deploy(1, "echo ERROR no key; echo serving anyway", steady)
+	c.checkContains(output, "| proxy: ERROR no key\n  | proxy: serving anyway\n")
+	if strings.Contains(output, "| proxy: stopping") || strings.Contains(output, warning) {
+		t.Errorf("got\n%swant neither the shutdown nor a warning", output)
+	}
+
+	// The backend stays up after two exits, and only then is the proxy healthy, so that the result does not
+	// depend on timing.
+	const exitTwice = "echo >>runs; test $(wc -l <runs) -le 2 || { touch up; exec sleep 1000; }"
+	c.checkContains(deploy(0, "touch working", exitTwice), warning)
+	if output := deploy(0, "touch working again", exitTwice); strings.Contains(output, warning) {
+		t.Errorf("got\n%swant no warning about a process that exited before", output)
+	}
+	if err := f.cluster.Process.Signal(os.Interrupt); err != nil {
+		t.Fatal(err)
+	}
+	f.checkExited(0, groups)
+}

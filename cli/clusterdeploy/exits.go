@@ -1,0 +1,106 @@
+package clusterdeploy
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/client"
+	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/view/taskview"
+)
+
+// A process that exits with status 0 and is restarted has not failed, so the scheduler never learns of it.
+// Only the observers can tell whether an update has made a server do that. One instance stands for all.
+//
+// The old task is read while the update runs. If that has no result by the end of the update, the observers
+// count as absent, and the deployment does not wait for them.
+
+// runsTimeout limits the requests for the runs of a task.
+const runsTimeout = 3 * time.Second
+
+// taskRuns holds the retained runs of a task by process.
+type taskRuns map[string][]taskview.RunOverview
+
+// readRuns returns nil if the scheduler or the host's observer cannot report the runs.
+func readRuns(ctx context.Context, c *client.Client, id string) taskRuns {
+	ctx, cancel := context.WithTimeout(ctx, runsTimeout)
+	defer cancel()
+	list, err := c.TaskRuns(ctx, id)
+	if err != nil {
+		return nil
+	}
+	runs := make(taskRuns)
+	for _, r := range list.Runs {
+		uptime := time.Duration(r.Uptime * float64(time.Second))
+		runs[r.Process] = append(runs[r.Process], taskview.RunOverview{Run: r.Run, State: machine.RunState(r.State), Uptime: uptime, StopSignal: r.StopSignal})
+	}
+	return runs
+}
+
+// mustStayUp reports whether a process is restarted after an exit that the file does not declare intended.
+func (d *deployment) mustStayUp(p task.Process) bool {
+	return p.Daemon && !p.Ephemeral && !p.Final && !slices.Contains(d.periodic, p.Name)
+}
+
+// readOldRuns begins to read the runs of a task that a step's update replaces. stop ends that at once, and
+// returns the result, or nil.
+func (d *deployment) readOldRuns(ctx context.Context, s *step) (stop func() taskRuns) {
+	old := findRunningTask(s.status, func(revision int) bool { return revision != s.revision })
+	if old == nil || !slices.ContainsFunc(s.spec.Task.Processes, d.mustStayUp) {
+		return func() taskRuns { return nil }
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	result := make(chan taskRuns, 1)
+	go func() { result <- readRuns(ctx, d.client, old.ID) }()
+	return func() taskRuns {
+		cancel()
+		return <-result
+	}
+}
+
+// warnAboutUpdatedTask calls warnAboutExits for a running task of the step's revision.
+func (d *deployment) warnAboutUpdatedTask(ctx context.Context, s *step, before taskRuns) {
+	if len(before) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, runsTimeout)
+	defer cancel()
+	status, err := d.client.JobStatus(ctx, s.Job)
+	if err != nil {
+		return // the waits report an outage
+	}
+	updated := findRunningTask(status, func(revision int) bool { return revision == s.revision })
+	if updated != nil {
+		d.warnAboutExits(ctx, s, before, updated.ID)
+	}
+}
+
+// warnAboutExits warns about the processes that have begun to exit in a new task; see taskview.BeganToExit.
+func (d *deployment) warnAboutExits(ctx context.Context, s *step, before taskRuns, id string) {
+	if len(before) == 0 {
+		return
+	}
+	after := readRuns(ctx, d.client, id)
+	for _, p := range s.spec.Task.Processes {
+		if d.mustStayUp(p) && taskview.BeganToExit(before[p.Name], after[p.Name]) {
+			d.IO.Logf("warning: in job %s, %s %s", s.Job, p.Name, taskview.KeepsExitingWarning)
+		}
+	}
+}
+
+// findRunningTask returns the running task of the first instance whose revision is selected, or nil.
+// status may be nil.
+func findRunningTask(status *v1.JobStatus, isSelected func(revision int) bool) *v1.Task {
+	if status == nil {
+		return nil
+	}
+	for _, i := range status.Each {
+		if i.Task != nil && i.Task.Status == v1.TaskRunning && isSelected(i.Task.Revision) {
+			return i.Task
+		}
+	}
+	return nil
+}
