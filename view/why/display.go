@@ -5,10 +5,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/taskview"
 )
 
 // Scripts read the Details of an explanation, so those keep every entry and quote logs as they are. People
@@ -26,7 +28,26 @@ func (e Explanation) DisplayDetails() (details []Detail) {
 		}
 		details = append(details, d)
 	}
+	if _, finding, isUndone := strings.Cut(e.Cause, taskview.UndoMarker); isUndone {
+		return withoutFinding(details, finding)
+	}
 	return details
+}
+
+// withoutFinding omits the details that the reason of an undone deployment repeats: the first failure of a
+// process, and its output if that is only the quoted line.
+func withoutFinding(details []Detail, finding string) []Detail {
+	failure, output, _ := strings.Cut(finding, health.OutputLabel)
+	isFurtherCause := func(d Detail) bool { return d.Label == labelAlso }
+	i := slices.IndexFunc(details, isFurtherCause)
+	if i < 0 || details[i].Text != failure {
+		return details
+	}
+	details = slices.Delete(details, i, i+1)
+	return slices.DeleteFunc(details, func(d Detail) bool {
+		line, _, _ := strings.Cut(d.Text, "  [") // without its notes
+		return d.isOutput() && !strings.Contains(d.Text, "\n") && `"`+line+`"` == output
+	})
 }
 
 // Excerpt is the output of a run on one stream, for people.

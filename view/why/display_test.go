@@ -15,6 +15,7 @@ import (
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/jobs"
+	"github.com/dewarhq/dewar/view/taskview"
 )
 
 // These lines are from Caddy 2.6.2, whose backend is down.
@@ -83,6 +84,28 @@ func TestJSONLogFitsOneScreen(t *testing.T) {
 	}
 	if len(e.Excerpts) != 1 || len(e.Excerpts[0].Lines) != 1 || e.Excerpts[0].Lines[0].Inode == 0 {
 		t.Errorf("got the excerpts %+v, want one line with its position", e.Excerpts)
+	}
+}
+
+// The reason of a task that its deployment has stopped includes the failure and a line of output.
+func TestUndoneTaskStatesFailureOnce(t *testing.T) {
+	const line = "dialing backend: dial tcp 127.0.0.1:29362: connect: connection refused"
+	v := caddyTask(t)
+	failure := Explain(v, AllProcesses, TaskOnly).Cause
+	p := &v.State.Processes[0]
+	p.History = p.History[:2]
+	v.State.State = machine.Killed
+	v.State.Result = machine.Killed
+	for quoted, wantsStderr := range map[string]bool{line: false, "another line": true} {
+		v.State.Reason = "did not become ready" + taskview.UndoMarker + failure + `; last output: "` + quoted + `"`
+		e := Explain(v, AllProcesses, TaskOnly)
+		report := e.String()
+		if strings.Count(report, failure) != 1 || strings.Count(report, line) != 1 || strings.Contains(report, "stderr:") != wantsStderr {
+			t.Errorf("want the failure and the error once each:\n%s", report)
+		}
+		if !slices.Contains(e.Causes, failure) {
+			t.Errorf("got the causes %q, want the failure among them", e.Causes)
+		}
 	}
 }
 

@@ -205,6 +205,6 @@ func (x *explainer) explainFailingProcesses() {
 		x.explainFailure(p, taskview.LastExitedRun(p), false)
 	}
 	if more := len(failing) - maxFailingProcesses; more > 0 {
-		x.addf("also", `%s failed; run "dewar status %s"`, text.Count(more, "more process"), x.ID)
+		x.addf(labelAlso, `%s failed; run "dewar status %s"`, text.Count(more, "more process"), x.ID)
 	}
 }

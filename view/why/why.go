@@ -50,6 +50,9 @@ type Detail struct {
 	isRedundant bool   // the cause or another detail says the same
 }
 
+// labelAlso labels a further cause.
+const labelAlso = "also"
+
 // labelLogs labels the command that prints the logs of a process.
 const labelLogs = "logs"
 
@@ -237,7 +240,7 @@ func (x *explainer) addCause(cause string) {
 	case x.view.Quarantine != nil || x.view.Stale():
 		x.add("last seen", cause)
 	default:
-		x.add("also", cause)
+		x.add(labelAlso, cause)
 	}
 }
 
