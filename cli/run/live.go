@@ -13,6 +13,7 @@ import (
 	"github.com/dewarhq/dewar/cli/live"
 	"github.com/dewarhq/dewar/cli/logs"
 	"github.com/dewarhq/dewar/cli/tui/tree"
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -120,7 +121,7 @@ func newTreeTask(v *taskdir.View) tree.Task {
 		if last := p.Last(); last != nil {
 			row.Run = last.Run
 			if last.State == machine.RunFailed {
-				row.Line = taskview.LastLine(last.ErrorMessage())
+				row.Line = health.DecodeOutput(taskview.LastLine(last.ErrorMessage()))
 			}
 			if last.Live() {
 				row.Since = time.Unix(0, last.Forked.Wall)

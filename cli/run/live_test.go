@@ -11,7 +11,18 @@ import (
 	tea "github.com/charmbracelet/bubbletea"
 
 	"github.com/dewarhq/dewar/cli/tui/tree"
+	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/taskdir"
 )
+
+func TestTreeDecodesLastOutput(t *testing.T) {
+	failed := machine.Run{State: machine.RunFailed, Tail: `{"level":"fatal","ts":1.5,"msg":"open failed","error":"no db7"}`}
+	var v taskdir.View
+	v.State.Processes = []machine.ProcessState{{Name: "web", History: []machine.Run{failed}}}
+	if got, want := newTreeTask(&v).Rows[0].Line, "open failed: no db7"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
 
 // Console lines that are written just before the task finishes are all printed, in order.
 func TestLiveConsoleKeepsLastLines(t *testing.T) {
