@@ -32,6 +32,7 @@ const (
 	CodeUnknownTaken    Code = "unknown_taken"
 	CodeHostsLost       Code = "hosts_lost"
 	CodeNoneServes      Code = "none_serves"
+	CodeHostReturned    Code = "host_returned"
 )
 
 // codeTexts holds a format string for each code. Its only verb is %v.
@@ -57,6 +58,7 @@ var codeTexts = map[Code]string{
 	CodeUnknownTaken:    "instance %v may still be serving on an unreachable or unconfirmed host, and a full batch of such instances awaits replacement",
 	CodeHostsLost:       "hosts were lost or rebooted soon after starting the new revision: %v, then %v",
 	CodeNoneServes:      "%v failed, and no task of the new revision became ready and stayed up within %v (start_timeout)",
+	CodeHostReturned:    "instance %v is the only one known to serve; %v has returned, but instance %v does not serve yet",
 }
 
 // codedMessage is the stored form of a message with a code.

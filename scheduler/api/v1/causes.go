@@ -48,7 +48,7 @@ const (
 	CauseCoordinator         = "coordinator"          // the SLA coordinator has not allowed the task to stop
 	CauseOverlap             = "overlap"              // a drain or a restart is waiting for the instance's new task to pass its watch
 	CauseUpdateFirst         = "update_first"         // an instance that is being updated or restarted gets a host first
-	CauseUnknownInstances    = "unknown_instances"    // an update or a restart is waiting because instances are unreachable or unconfirmed
+	CauseUnknownInstances    = "unknown_instances"    // an update or a restart is waiting because instances are unreachable or unconfirmed, or have not served since
 	CauseHostsLost           = "hosts_lost"           // the task is not placed, because hosts were lost soon after starting its revision
 	CauseHeld                = "held"                 // an update keeps the instance's old task, because no host could run the new revision
 	CauseUnproven            = "unproven"             // an update neither removes instances nor ends until a task of its revision serves
