@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -95,4 +96,15 @@ func TestFittingUpdateIsNotHeld(t *testing.T) {
 		fits("another host is drained", drainLargeHost),
 		fits("another host is lost", loseLargeHost),
 	})
+}
+
+// Mesos does not offer the full host to the new leader, but it has the disk that the revision requires.
+func TestUpdateOnFullHostIsNotHeld(t *testing.T) {
+	needs.Time(t)
+	fillHost := func(f fixture) {
+		f.create("filler", strings.Replace(sized("instances: 1", 2.98, ""), "ram: 64MB", "ram: 3968MB", 1))
+	}
+	moreDisk := strings.Replace(restartless("instances: 1", "1", "v2"), "disk: 64MB", "disk: 1GB", 1)
+	runReleases(t, []release{{name: "more disk", before: smallOld, after: moreDisk,
+		prepare: inSequence(fillHost, fixture.restartNode, waitFor(time.Minute)), readyAtEnd: "v2"}})
 }
