@@ -136,8 +136,7 @@ func (s *shim) fork(r *run, child int) error {
 	}
 	s.runs[r.dir], s.mains[pid] = r, r
 	s.sharePipes(r)
-	// An error means that the child has already died, which reap handles.
-	_, _ = sys.SendNonblocking(r.handshakeFd, []byte{'G'}, nil)
+	spawn.SendGoAhead(r.handshakeFd)
 	return nil
 }
 
@@ -184,7 +183,7 @@ func (s *shim) rollBackSpawn(r *run) {
 }
 
 // readHandshake reads the child's messages and handles EOF on the handshake socket. EOF after
-// an R means that execve succeeded.
+// the ready packet means that execve succeeded.
 func (s *shim) readHandshake(r *run) {
 	if r.handshakeFd < 0 {
 		return
@@ -219,7 +218,7 @@ func (s *shim) readHandshake(r *run) {
 
 // handleChildMessage handles one handshake packet.
 func (s *shim) handleChildMessage(r *run, p []byte) {
-	if len(p) == 2 && p[0] == 'R' {
+	if spawn.IsReady(p) {
 		r.childReport = reportedReady
 	} else if index, errno, ok := spawn.ParseFailure(p); ok {
 		r.childReport = reportedError

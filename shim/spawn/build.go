@@ -15,8 +15,9 @@ import (
 // buildOps builds the ops in this order: session and cgroups; descriptors; wait for the
 // go-ahead byte; working directory, limits, credentials, umask, no_new_privs; the parent-death
 // signal, which a credential change clears, and a check that the parent is still alive;
-// signals; R; the command. A working directory that the task specifies is entered after the
-// credential change. Before the go-ahead byte, the child does only what affects itself alone.
+// signals; the ready packet; the command. A working directory that the task specifies is entered
+// after the credential change. Before the go-ahead byte, the child does only what affects itself
+// alone.
 func (p *Plan) buildOps(cio *ChildIO) error {
 	p.ops = p.ops[:0]
 	if cio.Notify != "" {
@@ -50,7 +51,7 @@ func (p *Plan) buildOps(cio *ChildIO) error {
 	// Reset the handlers before unblocking signals, or a Go signal handler could run.
 	p.addCountdown(64, 1, stageSignals, syscall.SYS_RT_SIGACTION, uintptr(unsafe.Pointer(&p.action)), 0, 8)
 	p.add(opRequired, stageSignals, syscall.SYS_RT_SIGPROCMASK, unix.SIG_SETMASK, uintptr(unsafe.Pointer(&p.mask)), 0, 8)
-	p.addExpecting(2, stageReady, syscall.SYS_WRITE, uintptr(cio.Handshake), uintptr(unsafe.Pointer(&p.ready)), 2)
+	p.addExpecting(readySize, stageReady, syscall.SYS_WRITE, uintptr(cio.Handshake), uintptr(unsafe.Pointer(&p.ready)), readySize)
 	return p.addCommand()
 }
 

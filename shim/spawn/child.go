@@ -118,8 +118,7 @@ func (p *Plan) start(in, out int) (*Child, error) {
 		sys.Close(pair[0])
 		return nil, err
 	}
-	// An error means that the child has already died, which Wait reports.
-	_, _ = sys.SendNonblocking(c.handshakeFd, []byte{'G'}, nil)
+	SendGoAhead(c.handshakeFd)
 	return c, nil
 }
 
@@ -182,7 +181,7 @@ func (c *Child) readExecError() *ExecError {
 			isExec := index >= len(c.plan.ops) || c.plan.ops[index].stage == stageCommand
 			return &ExecError{protocol.TruncateMessage(c.plan.describeFailure(index, errno)), syscall.Errno(errno), isExec}
 		}
-		ready = n == 2 && buf[0] == 'R'
+		ready = IsReady(buf[:n])
 	}
 	if ready {
 		return nil

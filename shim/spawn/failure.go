@@ -18,7 +18,7 @@ const (
 
 // ParseFailure decodes a handshake packet. ok is false if the packet does not report a failure.
 func ParseFailure(p []byte) (index int, errno int, ok bool) {
-	if len(p) != failureSize || p[0] != 'E' || p[1] != 0 {
+	if len(p) != failureSize || p[0] != failurePacket || p[1] != 0 {
 		return 0, 0, false
 	}
 	index = int(p[2]) | int(p[3])<<8

@@ -34,13 +34,13 @@ type Plan struct {
 	clone        cloneArgs
 	action       sigaction // the default action
 	mask         uint64    // the empty signal set
-	goAhead      [1]byte   // receives the go-ahead byte G
+	goAhead      [1]byte   // receives the go-ahead byte
 	capHeader    [2]uint32 // struct __user_cap_header_struct: version 3, this thread
 	noCaps       [6]uint32 // two struct __user_cap_data_struct
 	zero         [1]byte   // "0", which moves the writing process when written to a cgroup
 	cgroups      cgroupFiles
-	cloneSupport int8    // CLONE_INTO_CGROUP support: 1 yes, -1 no, 0 not probed yet
-	ready        [2]byte // R
+	cloneSupport int8            // CLONE_INTO_CGROUP support: 1 yes, -1 no, 0 not probed yet
+	ready        [readySize]byte // the ready packet
 }
 
 // ChildIO holds the descriptors and the socket path that a run gets from the shim.
@@ -59,7 +59,7 @@ func NewPlan(parentPid int, limit syscall.Rlimit) Plan {
 		parentPid:    parentPid,
 		fileLimit:    limit,
 		NoCloseRange: err != nil,
-		ready:        [2]byte{'R', 0},
+		ready:        [readySize]byte{readyPacket, 0},
 		capHeader:    [2]uint32{0x20080522},
 		zero:         [1]byte{'0'},
 		cgroups:      cgroupFiles{dirFd: -1},
