@@ -20,18 +20,18 @@ func (p *Plan) addLimits() error {
 		p.add(opRequired, stageLimit, syscall.SYS_PRLIMIT64, 0, unix.RLIMIT_NOFILE, uintptr(unsafe.Pointer(&p.fileLimit)), 0)
 	}
 	for i := 0; i+2 < len(s.Rlimits); i += 3 {
-		resource := s.Rlimits[i]
-		l := p.arena.allocWords(2)
-		if l == nil {
+		resource, soft, hard := s.Rlimits[i], s.Rlimits[i+1], s.Rlimits[i+2]
+		limit := p.arena.allocWords(2) // a struct rlimit
+		if limit == nil {
 			return errArenaFull
 		}
-		l[0], l[1] = uintptr(s.Rlimits[i+1]), uintptr(s.Rlimits[i+2])
+		limit[0], limit[1] = uintptr(soft), uintptr(hard)
 		if slices.Contains(s.Capped, resource) && !canRaiseLimits() {
-			if err := p.clampLimit(resource, l); err != nil {
+			if err := p.clampLimit(resource, limit); err != nil {
 				return err
 			}
 		}
-		p.add(opRequired, stageLimit, syscall.SYS_PRLIMIT64, 0, uintptr(resource), uintptr(unsafe.Pointer(&l[0])), 0)
+		p.add(opRequired, stageLimit, syscall.SYS_PRLIMIT64, 0, uintptr(resource), uintptr(unsafe.Pointer(&limit[0])), 0)
 	}
 	mode := opOptional
 	if s.NiceExplicit {
@@ -49,16 +49,16 @@ func canRaiseLimits() bool {
 	return err == nil && sets[0].Effective&(1<<unix.CAP_SYS_RESOURCE) != 0
 }
 
-// clampLimit lowers a limit to the shim's own hard limit.
-func (p *Plan) clampLimit(resource int, l []uintptr) error {
+// clampLimit lowers a soft and a hard limit to the shim's own hard limit.
+func (p *Plan) clampLimit(resource int, limit []uintptr) error {
 	current := p.fileLimit
 	if resource != unix.RLIMIT_NOFILE { // the shim has raised its own RLIMIT_NOFILE; fileLimit is the original
 		if err := syscall.Getrlimit(resource, &current); err != nil {
 			return errors.New("get the " + resourceName(resource) + " limit: " + err.Error())
 		}
 	}
-	for i := range l {
-		l[i] = min(l[i], uintptr(current.Max))
+	for i := range limit {
+		limit[i] = min(limit[i], uintptr(current.Max))
 	}
 	return nil
 }
@@ -78,8 +78,7 @@ func resourceName(resource int) string {
 // already dropped the others. Kernels before 4.3 have no ambient set, so that call is allowed
 // to fail.
 func (p *Plan) addDropCaps() {
-	const ambient, clearAll = 47, 4 // PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL
-	p.add(opOptional, stageCaps, syscall.SYS_PRCTL, ambient, clearAll, 0, 0, 0)
+	p.add(opOptional, stageCaps, syscall.SYS_PRCTL, unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0)
 	p.add(opRequired, stageCaps, syscall.SYS_CAPSET, uintptr(unsafe.Pointer(&p.capHeader)), uintptr(unsafe.Pointer(&p.noCaps)))
 }
 

@@ -60,7 +60,7 @@ func NewPlan(parentPid int, limit syscall.Rlimit) Plan {
 		fileLimit:    limit,
 		NoCloseRange: err != nil,
 		ready:        [readySize]byte{readyPacket, 0},
-		capHeader:    [2]uint32{0x20080522},
+		capHeader:    [2]uint32{unix.LINUX_CAPABILITY_VERSION_3},
 		zero:         [1]byte{'0'},
 		cgroups:      cgroupFiles{dirFd: -1},
 	}
