@@ -75,7 +75,7 @@ func (f *fixture) step(e Event) string {
 	ready := f.s.Step(f.at, e)
 	var out strings.Builder
 	for _, line := range ready.Log {
-		fmt.Fprintf(&out, "says    %s\n", line)
+		fmt.Fprintf(&out, "log     %s\n", line)
 	}
 	for _, r := range ready.Records {
 		payload, err := Encode(f.at, r)
@@ -135,20 +135,38 @@ func formatUpdate(s mesos.TaskStatus) string {
 
 func formatUUID(uuid []byte) string { return "#" + strconv.Itoa(int(bytes.TrimLeft(uuid, "\x00")[0])) }
 
+// killCauses translates the stored names of the causes that do not explain themselves.
+var killCauses = map[KillCause]string{ByAgentLoss: "agent-loss", ByCorruption: "corruption"}
+
+func formatKill(cause KillCause, grace time.Duration) string {
+	name, ok := killCauses[cause]
+	if !ok {
+		name = string(cause)
+	}
+	return fmt.Sprintf("by=%s grace=%s", name, grace)
+}
+
+// formatRecord names a record after its Go type, because many stored names are obscure.
 func formatRecord(r Record) string {
 	switch r := r.(type) {
+	case Started:
+		return "started"
+	case AgentLost:
+		return "agent lost"
 	case Launched:
-		return fmt.Sprintf("launched %s refused=%t", r.Task, r.Rejected)
+		return fmt.Sprintf("launched %s rejected=%t", r.Task, r.Rejected)
+	case TaskStarted:
+		return "task started"
 	case Reported:
-		return "told " + formatUUID(r.UUID) + " " + formatStatus(r.Status)
+		return "reported " + formatUUID(r.UUID) + " " + formatStatus(r.Status)
 	case Acknowledged:
 		return "acknowledged " + formatUUID(r.UUID)
 	case Dropped:
 		return "dropped " + formatUUID(r.UUID) + " " + r.Reason
 	case KillRequested:
-		text := fmt.Sprintf("kill heard by=%s grace=%s", r.Cause, time.Duration(r.Grace))
+		text := "kill requested " + formatKill(r.Cause, time.Duration(r.Grace))
 		if r.ExitAt != 0 {
-			text += " leave=" + formatTime(r.ExitAt)
+			text += " exit_at=" + formatTime(r.ExitAt)
 		}
 		return text
 	case Settled:
@@ -177,9 +195,11 @@ func formatAction(a Action) string {
 	case RunTask:
 		return "run " + a.Task.ID
 	case KillTask:
-		return strings.TrimSpace(fmt.Sprintf("end by=%s grace=%s %s", a.Cause, a.Grace, a.Reason))
+		return strings.TrimSpace("kill " + formatKill(a.Cause, a.Grace) + " " + a.Reason)
+	case AbortLaunch:
+		return "abort launch"
 	case Exit:
-		return strings.TrimSpace("leave " + a.Reason + a.Failure)
+		return strings.TrimSpace("exit " + a.Reason + a.Failure)
 	}
 	return strings.ToLower(strings.TrimPrefix(fmt.Sprintf("%T", a), "session."))
 }
