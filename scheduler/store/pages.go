@@ -15,9 +15,29 @@ import (
 
 // The layout of version 2 of bbolt's files, from its package internal/common. Sizes are in bytes.
 const (
-	pageHeaderSize   = 16 // id (8), type (2), number of elements (2), number of further pages (4)
-	elementSize      = 16 // in a branch: offset (4), key size (4), page (8); in a leaf: flags, offset, key size, value size (4 each)
+	pageHeaderSize   = 16
+	elementSize      = 16
 	bucketHeaderSize = 16 // root page (8), sequence (8); if the root is 0, a leaf follows
+	pageIDSize       = 8
+
+	// Offsets in a page header.
+	headerID       = 0
+	headerType     = 8
+	headerCount    = 10 // number of elements
+	headerOverflow = 12 // number of further pages
+
+	// Offsets in an element of a branch.
+	branchKeyOffset = 0 // distance from the element to its key
+	branchKeySize   = 4
+	branchChild     = 8
+
+	// Offsets in an element of a leaf.
+	leafFlags     = 0
+	leafKeyOffset = 4 // distance from the element to its key, which the value follows
+	leafKeySize   = 8
+	leafValueSize = 12
+
+	bucketFlag = 0x01 // in leafFlags: the value is a bucket
 
 	// Page types.
 	branchPage   = 0x01
@@ -77,7 +97,7 @@ func (p *pageChecker) readMeta() (newer []byte, err error) {
 		}
 		meta, h := page[pageHeaderSize:], fnv.New64a()
 		h.Write(meta[:metaSum])
-		if h.Sum64() != u64(meta[metaSum:]) || u64(page) != id || u16(page[8:]) != metaPage {
+		if h.Sum64() != u64(meta[metaSum:]) || u64(page[headerID:]) != id || u16(page[headerType:]) != metaPage {
 			return nil, fmt.Errorf("page %d has an invalid checksum or header", id)
 		}
 		p.pageSize = u32(meta[metaPageSize:]) // set by the kernel on which the file was created
@@ -107,7 +127,7 @@ func (p *pageChecker) markSeen(id uint64) error {
 // read returns a page with its overflow pages, and marks them as seen.
 func (p *pageChecker) read(id uint64) ([]byte, error) {
 	var page []byte
-	for n := uint64(0); n == 0 || n <= u32(page[12:]); n++ {
+	for n := uint64(0); n == 0 || n <= u32(page[headerOverflow:]); n++ {
 		if err := p.markSeen(id + n); err != nil {
 			return nil, err
 		}
@@ -116,8 +136,8 @@ func (p *pageChecker) read(id uint64) ([]byte, error) {
 			return nil, fmt.Errorf("read page %d: %w", id+n, err)
 		}
 	}
-	if u64(page) != id {
-		return nil, fmt.Errorf("page %d has the wrong ID %d", id, u64(page))
+	if u64(page[headerID:]) != id {
+		return nil, fmt.Errorf("page %d has the wrong ID %d", id, u64(page[headerID:]))
 	}
 	return page, nil
 }
@@ -128,15 +148,15 @@ func (p *pageChecker) checkFreelist(id uint64) error {
 	if err != nil {
 		return err
 	}
-	count, ids := u16(page[10:]), page[pageHeaderSize:]
+	count, ids := u16(page[headerCount:]), page[pageHeaderSize:]
 	if count == longFreelist {
-		count, ids = u64(ids), ids[8:]
+		count, ids = u64(ids), ids[pageIDSize:]
 	}
-	if u16(page[8:]) != freelistPage || count > uint64(len(ids)/8) {
+	if u16(page[headerType:]) != freelistPage || count > uint64(len(ids)/pageIDSize) {
 		return fmt.Errorf("page %d is not a freelist", id)
 	}
 	for i := range count {
-		if err := p.markSeen(u64(ids[8*i:])); err != nil {
+		if err := p.markSeen(u64(ids[i*pageIDSize:])); err != nil {
 			return err
 		}
 	}
@@ -170,7 +190,7 @@ func (p *pageChecker) checkNode(id uint64, page, first []byte, b *bucket) error 
 		return fmt.Errorf("the first key of page %d does not match its parent", id)
 	}
 	for _, e := range elems {
-		if u16(page[8:]) == branchPage {
+		if u16(page[headerType:]) == branchPage {
 			err = p.checkTree(e.child, e.key, b)
 		} else {
 			err = p.checkLeaf(id, e, b)
@@ -216,7 +236,7 @@ func parseElements(page []byte) ([]element, error) {
 	if len(page) < pageHeaderSize {
 		return nil, errors.New("is truncated")
 	}
-	kind, count, size := u16(page[8:]), u16(page[10:]), uint64(len(page))
+	kind, count, size := u16(page[headerType:]), u16(page[headerCount:]), uint64(len(page))
 	next := pageHeaderSize + count*elementSize
 	switch {
 	case kind != branchPage && kind != leafPage:
@@ -228,20 +248,23 @@ func parseElements(page []byte) ([]element, error) {
 	for i := range count {
 		pos := pageHeaderSize + i*elementSize
 		raw, e := page[pos:], &elems[i]
-		var offset, key, value uint64
+		var offset, keySize, valueSize uint64
 		if kind == branchPage {
-			offset, key, e.child = u32(raw), u32(raw[4:]), u64(raw[8:])
+			offset = u32(raw[branchKeyOffset:])
+			keySize = u32(raw[branchKeySize:])
+			e.child = u64(raw[branchChild:])
 		} else {
-			e.isBucket = u32(raw)&1 != 0
-			offset = u32(raw[4:])
-			key = u32(raw[8:])
-			value = u32(raw[12:])
+			e.isBucket = u32(raw[leafFlags:])&bucketFlag != 0
+			offset = u32(raw[leafKeyOffset:])
+			keySize = u32(raw[leafKeySize:])
+			valueSize = u32(raw[leafValueSize:])
 		}
-		if pos+offset != next || key == 0 || next+key+value > size {
+		if pos+offset != next || keySize == 0 || next+keySize+valueSize > size {
 			return nil, fmt.Errorf("has an invalid offset for element %d", i)
 		}
-		e.key, e.value = page[next:][:key], page[next+key:][:value]
-		next += key + value
+		e.key = page[next:][:keySize]
+		e.value = page[next+keySize:][:valueSize]
+		next += keySize + valueSize
 	}
 	return elems, nil
 }
