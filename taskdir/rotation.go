@@ -189,20 +189,24 @@ func (l *logFile) openSuccessor(current os.FileInfo) (*os.File, error) {
 	return f, err
 }
 
-// openNewer opens the next newer file after current, which has number n. stable reports that no
-// file was renamed in the meantime: rotation renames the oldest file first, so if current has
-// not moved, neither have the newer files.
+// openNewer opens the next newer file after current, which has number n. If stable is false, a
+// rotation has interfered, and the caller must try again.
+//
+// A rotation adds 1 to the number of each file, oldest first, so a gap moves down through the
+// numbers. The file that was opened is the right one if current has not moved, and no file has
+// moved into a gap that the search had already passed.
 func (l *logFile) openNewer(current os.FileInfo, n int) (newer *os.File, stable bool, err error) {
-	m := n - 1
-	for ; m >= 0 && newer == nil; m-- {
-		newer, err = safefile.OpenIn(l.dir, rotatedName(l.stream, m))
+	lastTried := n
+	for lastTried > 0 && newer == nil {
+		lastTried--
+		newer, err = safefile.OpenIn(l.dir, rotatedName(l.stream, lastTried))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, false, err
 		}
 	}
 	stable = l.isNth(current, n)
-	for hole := m + 2; hole < n; hole++ {
-		_, err := l.stat(hole)
+	for gap := lastTried + 1; gap < n; gap++ {
+		_, err := l.stat(gap)
 		stable = stable && errors.Is(err, unix.ENOENT)
 	}
 	if !stable && newer != nil {
@@ -279,13 +283,13 @@ func (l *logFile) openSince(t time.Time) error {
 		return err
 	}
 	for l.file != nil {
-		d, err := l.withTimestamps()
+		timed, err := l.withTimestamps()
 		if err != nil {
 			return err
 		}
-		l.off, err = d.Since(t)
+		l.off, err = timed.Since(t)
 		info, statErr := l.file.Stat()
-		err = errors.Join(err, statErr, d.closeIndex())
+		err = errors.Join(err, statErr, timed.closeIndex())
 		if err != nil || l.off < info.Size() {
 			return err
 		}

@@ -40,8 +40,9 @@ type timeRecord struct {
 // windowRecords is the maximum length of TimedLog.window.
 const windowRecords = 128
 
-// withTimestamps returns the current file with its index. Rotation renames the two separately, so dated
-// checks that they match. A file that was deleted or moved elsewhere has no index.
+// withTimestamps returns the current file with its index. Rotation renames the two separately, so
+// the index is accepted only if the file has the same number before and after the index is opened.
+// A file that was deleted or moved elsewhere has no index.
 func (l *logFile) withTimestamps() (*TimedLog, error) {
 	const maxAttempts = 20 // the files may be renamed concurrently
 	for range maxAttempts {
@@ -57,15 +58,15 @@ func (l *logFile) withTimestamps() (*TimedLog, error) {
 		if i < 0 {
 			continue
 		}
-		d := &TimedLog{File: l.file}
-		d.index, err = safefile.OpenIn(l.dir, protocol.TimesName(rotatedName(l.stream, numbers[i])))
+		timed := &TimedLog{File: l.file}
+		timed.index, err = safefile.OpenIn(l.dir, protocol.TimesName(rotatedName(l.stream, numbers[i])))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
 		if l.isNth(current, numbers[i]) {
-			return d, nil
+			return timed, nil
 		}
-		if err := d.closeIndex(); err != nil {
+		if err := timed.closeIndex(); err != nil {
 			return nil, err
 		}
 	}
