@@ -181,8 +181,10 @@ func LockName(root, name, id string, onWait func()) (*os.File, error) {
 // next task active, and looking up a task and calling CancelPending. A stop therefore either
 // cancels the start or finds the task that was started.
 //
-// The lock is skipped if LockName has never been called or the holder is stuck, because that race
-// matters less than a stop or start that never happens.
+// The exclusion is best effort. LockSwitch returns without the lock if the lock file cannot be
+// opened, which is normal until LockName has created it, or if another process holds the lock for
+// ten seconds. It reports neither, because every caller must continue anyway: the race matters less
+// than a stop or start that never happens.
 func LockSwitch(root string) (unlock func()) {
 	const timeout, pollInterval = 10 * time.Second, 5 * time.Millisecond
 	f, err := os.OpenFile(lockPath(root, ""), os.O_RDWR|syscall.O_NOFOLLOW, 0)
