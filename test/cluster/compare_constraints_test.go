@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -52,12 +53,21 @@ func (r *webRevision) allowsHost(host string, siblings int) bool {
 	return constraint == "" || constraint == host
 }
 
-// hostConstraint returns the revision's constraint on the attribute "host", or "". Scenarios have no others.
+// hostConstraintField matches the only form of constraints that allowsHost can judge.
+var hostConstraintField = regexp.MustCompile(`^constraints: \{host: '?(limit:\d+|!?host\d+)'?\}$`)
+
+// hostConstraint returns the revision's constraint on the attribute "host", or "" if it has none. It panics
+// for constraints in any other form, whose violations would otherwise go uncounted.
 func (r *webRevision) hostConstraint() string {
 	for _, field := range r.fields {
-		if value, found := strings.CutPrefix(field, "constraints: {host: "); found {
-			return strings.Trim(value, "'}")
+		if !strings.Contains(field, "constraints") {
+			continue
 		}
+		match := hostConstraintField.FindStringSubmatch(field)
+		if match == nil {
+			panic("the comparison cannot judge " + field)
+		}
+		return match[1]
 	}
 	return ""
 }
