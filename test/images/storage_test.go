@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -48,22 +49,39 @@ func storageImages(t *testing.T) string {
 	return r.Host + "/"
 }
 
-// storageTask returns a task with a volume at a path that web owns in the images. Each word of processes
-// is an image. "+" after it appends a row to a private file, and "-" does so after dropping root.
-func storageTask(name, images, processes string) string {
-	const appendRow = "umask 077; mkdir -p db; echo row >>db/table && touch new && rm new && wc -l <db/table"
+// storageProcess is a process of a storageTask.
+type storageProcess struct {
+	image  string // one of storageImages
+	script string // "" if the process does not use the volume
+}
+
+// appendRow appends a row to a private file in the volume, and prints the number of rows.
+const appendRow = "cd /home/web; umask 077; mkdir -p db; echo row >>db/table && touch new && rm new && wc -l <db/table"
+
+// writer returns a process that appends a row as the user of its image.
+func writer(image string) storageProcess { return storageProcess{image: image, script: appendRow} }
+
+// suWriter returns a process that starts as root, creates a directory, and then appends a row as web.
+func suWriter() storageProcess {
+	return storageProcess{image: "root", script: "mkdir -p /home/web/of-root; su web -c 'set -e; " + appendRow + "'"}
+}
+
+// idle returns a process that only adds its image, and thus a user, to the task.
+func idle(image string) storageProcess { return storageProcess{image: image} }
+
+func (p storageProcess) writes() bool { return p.script != "" }
+
+// storageTask returns a task with a volume at a path that web owns in the images. At most one of the
+// processes may write. It is named main.
+func storageTask(name, images string, processes ...storageProcess) string {
 	file := "name: " + name + "\ncwd: /\nstorage: [{name: data, size: 1MB, path: /home/web}]\nprocesses:\n"
-	for i, word := range strings.Fields(processes) {
-		process, script := "main", "cd /home/web; "+appendRow
-		switch word[len(word)-1] {
-		case '+':
-		case '-':
-			script = "mkdir -p /home/web/of-root; su web -c 'set -e; " + script + "'"
-		default:
+	for i, p := range processes {
+		process, script := "main", p.script
+		if !p.writes() {
 			process = fmt.Sprint("p", i)
 			script = "true"
 		}
-		file += fmt.Sprintf("- {name: %s, image: %s, argv: [sh, -ec, %q]}\n", process, images+strings.Trim(word, "+-"), script)
+		file += fmt.Sprintf("- {name: %s, image: %s, argv: [sh, -ec, %q]}\n", process, images+p.image, script)
 	}
 	return file
 }
@@ -71,29 +89,63 @@ func storageTask(name, images, processes string) string {
 // Each version of a task finds the rows of the earlier ones, and the volume stays private.
 func TestStorageSurvivesEdits(t *testing.T) {
 	images := storageImages(t)
-	const unrecorded = "" // the volume is as release 0.5 leaves it
+	type version []storageProcess
+	var unrecorded version // runs no task, but leaves the volume as release 0.5 does
 	forEachMode(t, []mode{asRoot, forRole, asOrdinary}, func(_ *testing.T, f *fixture) {
-		histories := map[string][]string{
-			"added":      {"web+", "root web+", "77 web+", "77", "root", "77 web+"},
-			"dropped":    {"root-", "77 root-", "web+", "root web+", "root-"},
-			"oldAdded":   {"web+", unrecorded, "root web", "web+", "root web+"}, // the remedy for a wrong choice
-			"returned":   {"root-", "77", "root-"},
-			"oldDropped": {"root-", unrecorded, "web+", "web+"},
+		histories := map[string][]version{
+			"added": {
+				{writer("web")},
+				{idle("root"), writer("web")},
+				{idle("77"), writer("web")},
+				{idle("77")},
+				{idle("root")},
+				{idle("77"), writer("web")},
+			},
+			"dropped": {
+				{suWriter()},
+				{idle("77"), suWriter()},
+				{writer("web")},
+				{idle("root"), writer("web")},
+				{suWriter()},
+			},
+			"oldAdded": { // the remedy for a wrong choice
+				{writer("web")},
+				unrecorded,
+				{idle("root"), idle("web")},
+				{writer("web")},
+				{idle("root"), writer("web")},
+			},
+			"returned": {
+				{suWriter()},
+				{idle("77")},
+				{suWriter()},
+			},
+			"oldDropped": {
+				{suWriter()},
+				unrecorded,
+				{writer("web")},
+				{writer("web")},
+			},
 		}
 		if f.mode != asRoot { // the files of the task's user follow the image's USER
-			histories["changed"] = []string{"root+", "web+ root", "root 77+", "root+"}
+			histories["changed"] = []version{
+				{writer("root")},
+				{writer("web"), idle("root")},
+				{idle("root"), writer("77")},
+				{writer("root")},
+			}
 		}
 		for name, history := range histories {
 			volume, rows := f.dir+"/tasks/.storage/"+name+"/data", 0
 			for i, processes := range history {
-				if processes == unrecorded {
+				if processes == nil { // unrecorded
 					_ = unix.Removexattr(volume, usersAttribute) // root's volumes have none
 					continue
 				}
 				id := fmt.Sprint(name, i)
-				f.start(id, storageTask(name, images, processes))
+				f.start(id, storageTask(name, images, processes...))
 				f.dewar("wait", id)
-				if strings.ContainsAny(processes, "+-") {
+				if slices.ContainsFunc(processes, storageProcess.writes) {
 					rows++
 					f.checkEqual("the rows of "+id, f.waitForOutput(id, "main"), fmt.Sprint(rows))
 				}
@@ -137,7 +189,7 @@ processes:
 func TestUnrecordedStorageWithLeftovers(t *testing.T) {
 	images := storageImages(t)
 	f := newFixture(t, forRole)
-	f.start("1", storageTask("t", images, "root-"))
+	f.start("1", storageTask("t", images, suWriter()))
 	f.dewar("wait", "1")
 	volume := f.dir + "/tasks/.storage/t/data"
 	leftover := f.write("tasks/.storage/t/data/leftover", "")
@@ -146,7 +198,7 @@ func TestUnrecordedStorageWithLeftovers(t *testing.T) {
 		f.must(os.Chown(volume+"/"+name, f.uid, -1))
 	}
 	f.must(unix.Removexattr(volume, usersAttribute))
-	f.start("2", storageTask("t", images, "web+"))
+	f.start("2", storageTask("t", images, writer("web")))
 	f.checkEqual("the rows", f.waitForOutput("2", "main"), "2")
 }
 
@@ -191,9 +243,9 @@ processes:
 func TestStorageAfterRestart(t *testing.T) {
 	images := storageImages(t)
 	f := newFixture(t, asRoot)
-	f.start("1", storageTask("t", images, "root-"))
+	f.start("1", storageTask("t", images, suWriter()))
 	f.dewar("wait", "1")
-	f.start("2", storageTask("t", images, "77 root-"))
+	f.start("2", storageTask("t", images, idle("77"), suWriter()))
 	f.dewar("wait", "2")
 	f.dewar("start", "2")
 	f.dewar("wait", "2")
@@ -205,7 +257,7 @@ func TestNewStorageWithSecondImage(t *testing.T) {
 	images := storageImages(t)
 	f := newFixture(t, forRole)
 	for _, id := range []string{"1", "2"} {
-		f.start(id, storageTask("t", images, "root web+"))
+		f.start(id, storageTask("t", images, idle("root"), writer("web")))
 		f.dewar("wait", id)
 		f.checkEqual("the rows", f.waitForOutput(id, "main"), id)
 	}
@@ -215,11 +267,11 @@ func TestNewStorageWithSecondImage(t *testing.T) {
 func TestIncompatibleVolumes(t *testing.T) {
 	images := storageImages(t)
 	f := newFixture(t, forRole)
-	for name, processes := range map[string]string{"data": "web+", "other": "root-"} {
-		f.start(name, strings.Replace(storageTask("t", images, processes), "name: data", "name: "+name, 1))
+	for name, process := range map[string]storageProcess{"data": writer("web"), "other": suWriter()} {
+		f.start(name, strings.Replace(storageTask("t", images, process), "name: data", "name: "+name, 1))
 		f.dewar("wait", name)
 	}
-	both := strings.Replace(storageTask("t", images, "web+"), "storage: [", "storage: [{name: other, size: 1MB}, ", 1)
+	both := strings.Replace(storageTask("t", images, writer("web")), "storage: [", "storage: [{name: other, size: 1MB}, ", 1)
 	f.wantOutput("restore it into a new storage entry", "run", "--user", "nobody", "--task-id", "both", f.write("both.yaml", both))
 	f.checkEqual("runs", len(f.glob("tasks/both/runs/*")), 0)
 }
@@ -229,7 +281,7 @@ func TestStorageIsClosedToHostUser(t *testing.T) {
 	images := storageImages(t)
 	f := newFixture(t, asRoot)
 	f.must(os.Chmod(f.dir, 0o755))
-	f.start("1", storageTask("t", images, "root-"))
+	f.start("1", storageTask("t", images, suWriter()))
 	f.dewar("wait", "1")
 	const volume = "tasks/.storage/t/data"
 	id := uint32(f.owner(volume))
