@@ -73,6 +73,7 @@ func (h *Host) handle(message link.Message) {
 		h.retry()
 	case link.Run:
 		if h.info.ID == nil { // the response to its first registration was lost
+			h.cluster.logLocked("%s: drops a launch, because it has no agent ID", h.Name)
 			return
 		}
 		h.frameworks[m.Framework.ID.Value] = m.Framework

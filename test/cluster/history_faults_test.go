@@ -101,7 +101,15 @@ func (h *history) reconnectTime(host *Host) time.Duration {
 // messageRule returns the rule for a fault of messages, such as "lose master ACCEPT".
 func messageRule(fault string, args []string) faults.Rule {
 	kind := map[string]faults.Fault{"lose": faults.Drop, "delay": faults.Delay, "duplicate": faults.Duplicate, "interrupt": faults.DropResponse}[fault]
-	return faults.Rule{Fault: kind, Message: strings.Join(args, ""), Duration: 3 * time.Second, Probability: 0.5}
+	rule := faults.Rule{Fault: kind, Duration: 3 * time.Second, Probability: 0.5}
+	for _, arg := range args {
+		if arg == "all" {
+			rule.Probability = 1
+		} else {
+			rule.Message = arg
+		}
+	}
+	return rule
 }
 
 func (h *history) injectIntoHost(fault string, host *Host, args []string) (undo func()) {
