@@ -41,25 +41,25 @@ func TestJobWithArtifactsAndFiles(t *testing.T) {
 	}
 
 	const service = "service: true, instances: 2, update_config: {batch_size: 2, watch_secs: 0},"
-	f.checkDewar("created", "job", "create", jobFile("web", service, script, "old-{{mesos.instance}}"))
+	f.checkDewar(0, "created", "job", "create", jobFile("web", service, script, "old-{{mesos.instance}}"))
 	f.waitForFile("old-[01]", 2)
 	next := jobFile("web", service, script, "new-{{mesos.instance}}")
-	f.checkDewar(`files[conf/name].content, line 1: "old-`, "job", "diff", next)
-	f.checkDewar("to update", "job", "update", next)
+	f.checkDewar(1, `files[conf/name].content, line 1: "old-`, "job", "diff", next)
+	f.checkDewar(0, "to update", "job", "update", next)
 	f.waitForFile("new-[01]", 2)
 	if n := downloads.Load(); n != 1 { // the agents share this host's cache
 		t.Errorf("the artifact was downloaded %d times, want once", n)
 	}
 
-	f.checkDewar("created", "job", "create", jobFile("wrong", "", "other content", ""))
+	f.checkDewar(0, "created", "job", "create", jobFile("wrong", "", "other content", ""))
 	f.waitForExit("wrong", "FAILED", "checksum mismatch")
-	f.checkDewar("checksum mismatch", "job", "why", "www/test/wrong")
+	f.checkDewar(0, "checksum mismatch", "job", "why", "www/test/wrong")
 
-	f.checkDewar("created", "job", "create", jobFile("stalled", "", "never sent", ""))
+	f.checkDewar(0, "created", "job", "create", jobFile("stalled", "", "never sent", ""))
 	f.waitFor("the download to start", func() bool { return stalled.Load() == 1 })
 	f.waitForExit("stalled", "STARTING", "")
-	f.checkDewar("downloading 1 artifact", "job", "why", "www/test/stalled")
-	f.checkDewar("kill", "job", "kill", "www/test/stalled")
+	f.checkDewar(0, "downloading 1 artifact", "job", "why", "www/test/stalled")
+	f.checkDewar(0, "kill", "job", "kill", "www/test/stalled")
 	f.waitForExit("stalled", "KILLED", "killed")
 	f.waitFor("the download to stop", func() bool { return stalled.Load() == 0 })
 }

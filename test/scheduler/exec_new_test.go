@@ -92,7 +92,7 @@ func TestJobExecNewInImage(t *testing.T) {
 	needs.Time(t)
 	f := newImageFixture(t)
 	f.registry.Push("web:1", registry.Config{User: "web", Env: []string{"V=1"}, Cmd: []string{"/bin/sh", "-c", "exit 1"}})
-	f.checkDewar("created", "job", "create", f.file("report", "web:1", "cron_schedule: 0 0 1 1 *,", ""))
+	f.checkDewar(0, "created", "job", "create", f.file("report", "web:1", "cron_schedule: 0 0 1 1 *,", ""))
 	for _, flag := range []string{"--interactive=false", "--interactive"} {
 		checkResult(t, f.command("job", "exec", "--new", flag, "report", "--", "sh", "-c", "echo $V $(id -un); exit 7"), 7, "1 web\n")
 	}

@@ -45,13 +45,14 @@ func newImageFixture(t *testing.T) *imageFixture {
 	return f
 }
 
-// checkDewar runs dewar, whose output has to contain a text.
-func (f *imageFixture) checkDewar(want string, args ...string) {
+// checkDewar runs dewar, and checks its exit status and that its output contains a text.
+func (f *imageFixture) checkDewar(wantStatus int, want string, args ...string) {
 	f.Helper()
 	c := exec.Command(programs.Path(f, "dewar"), args...)
 	c.Env = append(os.Environ(), "DEWAR_SCHEDULER=http://"+f.address)
-	if out, err := c.CombinedOutput(); !strings.Contains(string(out), want) {
-		f.Fatalf("%q printed %q, %v, want %q", args, out, err, want)
+	out, err := c.CombinedOutput()
+	if c.ProcessState.ExitCode() != wantStatus || !strings.Contains(string(out), want) {
+		f.Fatalf("%q printed %q, %v, want %q and exit status %d", args, out, err, want, wantStatus)
 	}
 }
 
@@ -93,13 +94,13 @@ func TestJobKeepsItsImageUntilItIsUpdated(t *testing.T) {
 	}
 	push("old")
 	file := f.file("web", "web:1", "service: true, instances: 2, update_config: {batch_size: 3, watch_secs: 0},", "")
-	f.checkDewar("created", "job", "create", file)
+	f.checkDewar(0, "created", "job", "create", file)
 	f.waitForFile("old-12", 2)
 	digest := push("new")
-	f.checkDewar("scaled", "job", "scale", "www/test/web", "3")
+	f.checkDewar(0, "scaled", "job", "scale", "www/test/web", "3")
 	f.waitForFile("old-12", 3)
-	f.checkDewar(digest, "job", "diff", file)
-	f.checkDewar("to update", "job", "update", file)
+	f.checkDewar(1, digest, "job", "diff", file)
+	f.checkDewar(0, "to update", "job", "update", file)
 	f.waitForFile("new-12", 2)
 	f.waitForFile("stopped", 3)
 }
@@ -107,24 +108,24 @@ func TestJobKeepsItsImageUntilItIsUpdated(t *testing.T) {
 func TestJobImagePulls(t *testing.T) {
 	f := newImageFixture(t)
 	digest := f.registry.Push("web:1", registry.Config{Cmd: []string{"/bin/sh", "-c", "> $MESOS_SANDBOX/ran"}})
-	f.checkDewar("MANIFEST_UNKNOWN", "job", "create", f.file("typo", "web:2", "", ""))
-	f.checkDewar("created", "job", "create", f.file("gone", "web@sha256:"+strings.Repeat("0", 64), "", ""))
+	f.checkDewar(111, "MANIFEST_UNKNOWN", "job", "create", f.file("typo", "web:2", "", ""))
+	f.checkDewar(0, "created", "job", "create", f.file("gone", "web@sha256:"+strings.Repeat("0", 64), "", ""))
 	f.waitForExit("gone", "FAILED", "MANIFEST_UNKNOWN")
 
 	stalled := func(n int32) {
 		f.waitFor("requests for the image", func() bool { return f.registry.Stalled.Load() == n })
 	}
 	f.registry.Stall.Store(true)
-	f.checkDewar("created", "job", "create", f.file("killed", "web:1", "", ""))
+	f.checkDewar(0, "created", "job", "create", f.file("killed", "web:1", "", ""))
 	stalled(1)
 	f.waitForExit("killed", "STARTING", "")
-	f.checkDewar("pulling image "+f.registry.Host+"/web:1", "job", "why", "www/test/killed")
-	f.checkDewar("killed", "job", "kill", "www/test/killed")
+	f.checkDewar(0, "pulling image "+f.registry.Host+"/web:1", "job", "why", "www/test/killed")
+	f.checkDewar(0, "killed", "job", "kill", "www/test/killed")
 	f.waitForExit("killed", "KILLED", "killed by")
 	stalled(0)
 
 	// The executor dies during the pull, and the next one goes on.
-	f.checkDewar("created", "job", "create", f.file("again", "web:1", "", "daemon: true, min_duration: 1h,"))
+	f.checkDewar(0, "created", "job", "create", f.file("again", "web:1", "", "daemon: true, min_duration: 1h,"))
 	stalled(1)
 	f.registry.Stall.Store(false)
 	pid, _ := strconv.Atoi(strings.Fields(processes(f.localFixture, "\x00use\x00"+f.registry.Host)[0])[0])
@@ -140,7 +141,7 @@ func TestJobImagePulls(t *testing.T) {
 
 	// Between two runs the image stays.
 	f.waitFor("the run's end", func() bool { return len(processes(f.localFixture, "\x00run\x00"+f.temporary)) == 0 })
-	f.checkDewar("in use by a task", "image", "rm", f.registry.Host+"/web:1@"+digest)
+	f.checkDewar(5, "in use by a task", "image", "rm", f.registry.Host+"/web:1@"+digest)
 }
 
 // With `dewar local` all roles map to one user, so this test requires a standalone scheduler.
