@@ -169,6 +169,17 @@ func (m *machine) handleStarted(id string, p container.Process, err error) {
 	}
 }
 
+// handleNoSandbox drops the tasks of an executor whose run directory could not be created. Mesos does so
+// in Slave::__run, when addExecutor fails.
+func (m *machine) handleNoSandbox(id string, err error) {
+	f, r := m.container(id)
+	if r == nil {
+		return
+	}
+	r.endStatus = &taskEnd{f.orLost(mesos.TASK_DROPPED), mesos.REASON_EXECUTOR_TERMINATED, "Failed to create executor directory: " + err.Error()}
+	m.handleExit(id, container.UnknownStatus)
+}
+
 // handleOOM destroys a container that has run out of memory.
 func (m *machine) handleOOM(id string) {
 	_, r := m.container(id)

@@ -1,6 +1,8 @@
 package agent_test
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -48,6 +50,31 @@ func TestExecutorExit(t *testing.T) {
 			}
 			w.sync()
 			w.expectResponse(400, "Framework cannot be found", "a", executor.Call{Type: executor.Call_SUBSCRIBE, Subscribe: &executor.Call_Subscribe{}})
+		})
+	}
+}
+
+func TestTaskWithoutSandboxIsDropped(t *testing.T) {
+	unaware := framework()
+	unaware.Capabilities = nil
+	for state, f := range map[mesos.TaskState]mesos.FrameworkInfo{mesos.TASK_DROPPED: framework(), mesos.TASK_LOST: unaware} {
+		t.Run(state.String(), func(t *testing.T) {
+			w := start(t, agent.Config{})
+			if err := os.WriteFile(filepath.Join(w.config.WorkDir, "slaves"), nil, 0o644); err != nil {
+				t.Fatal(err)
+			}
+			e := mesos.ExecutorInfo{ExecutorID: mesos.ExecutorID{Value: "x-a"}, Command: &mesos.CommandInfo{Value: new("true")}}
+			w.master.Send(link.Run{Framework: f, Executor: e, Tasks: []mesos.TaskInfo{{TaskID: mesos.TaskID{Value: "a"}, Executor: &e}}})
+			if got := next[link.ExecutorExited](w); got.Status != -1 {
+				t.Errorf("got status %d, want -1", got.Status)
+			}
+			got := w.update(state)
+			if *got.Reason != mesos.REASON_EXECUTOR_TERMINATED || *got.Source != mesos.SOURCE_AGENT {
+				t.Errorf("got update %v, want REASON_EXECUTOR_TERMINATED from the agent", got)
+			}
+			if !strings.HasPrefix(*got.Message, "Failed to create executor directory") {
+				t.Errorf("unexpected message %q", *got.Message)
+			}
 		})
 	}
 }

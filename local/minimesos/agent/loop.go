@@ -135,7 +135,13 @@ func (a *Agent) checkpoint(dirty map[string]*run) error {
 // launch starts an executor. Forking takes about a millisecond. The loop waits for it, so
 // that no executor subscribes before its pid is known.
 func (a *Agent) launch(r *run) {
-	spec, err := a.prepare(r)
+	dir, err := a.makeDir(r)
+	if err != nil {
+		a.config.Log("Executor %s: %v", r.Executor.ExecutorID.Value, err)
+		a.m.handleNoSandbox(r.Container, err)
+		return
+	}
+	spec, err := a.prepare(r, dir)
 	var p container.Process
 	if err == nil {
 		p, err = container.Start(spec)

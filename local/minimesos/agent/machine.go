@@ -62,7 +62,7 @@ type (
 	}
 	// closeStream closes a stream after the events that were sent on it.
 	closeStream struct{ stream *wire.Stream }
-	// launch starts a container. The results are passed to handleStarted and handleExit.
+	// launch starts a container. The results are passed to handleNoSandbox, or to handleStarted and handleExit.
 	launch struct{ run *run }
 	// destroy kills a container.
 	destroy struct{ container string }

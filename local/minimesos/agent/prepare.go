@@ -19,17 +19,15 @@ import (
 	"github.com/dewarhq/dewar/local/minimesos/agent/container"
 )
 
-// prepare creates the run directory of an executor and returns the Spec for its container.
-func (a *Agent) prepare(r *run) (s container.Spec, err error) {
+// prepare fills dir, the run directory of an executor, and returns the Spec for its container.
+func (a *Agent) prepare(r *run, dir string) (s container.Spec, err error) {
+	s.Dir = dir
 	command := r.Executor.Command
 	if command == nil && r.Executor.Type == mesos.ExecutorInfo_DEFAULT {
 		command = a.config.CommandExecutor
 	}
 	if command == nil {
 		return s, errors.New("this agent has no command executor")
-	}
-	if s.Dir, err = a.makeDir(r); err != nil {
-		return s, err
 	}
 	for _, uri := range command.URIs {
 		if err := fetch(s.Dir, uri); err != nil {
@@ -83,7 +81,7 @@ func (a *Agent) makeDir(r *run) (string, error) {
 		"slaves", a.m.info.ID.Value, "frameworks", r.Framework.ID.Value, "executors", r.Executor.ExecutorID.Value, "runs",
 	} {
 		if part == "" || part == "." || part == ".." || strings.Contains(part, "/") {
-			return "", fmt.Errorf("create the executor's directory: invalid name %q", part)
+			return "", fmt.Errorf("invalid name %q", part)
 		}
 		runs = filepath.Join(runs, part)
 	}
