@@ -112,6 +112,10 @@ type DelayNote struct {
 	task   string
 	next   time.Time // when to refresh the reason
 	reason string
+
+	// dropped is the instance that the reason is about, if an agent drops its tasks. It gets a new task every
+	// few seconds, and the reason must not come and go with each.
+	dropped *int
 }
 
 // AddTo returns p with the reason in its summary, if there is one.
@@ -120,6 +124,11 @@ func (n *DelayNote) AddTo(ctx context.Context, c *client.Client, status *v1.JobS
 		p.Summary += "; " + text.Printable(status.Stale.String())
 		return p
 	}
+	if n.dropped != nil && isRetrying(status, *n.dropped) {
+		p.Summary += "; " + n.reason
+		return p
+	}
+	n.dropped = nil
 	t := delayedTask(status)
 	if t == nil {
 		return p
@@ -130,7 +139,11 @@ func (n *DelayNote) AddTo(ctx context.Context, c *client.Client, status *v1.JobS
 	if !time.Now().Before(n.next) {
 		n.reason = jobs.Message(t.Message)
 		if t.Status == v1.TaskPending {
-			n.reason = InstanceCause(ctx, c, status.Key, t.Instance)
+			why := explainInstance(ctx, c, status.Key, t.Instance)
+			n.reason = jobs.Cause(why)
+			if jobs.IsBackingOff(why) {
+				n.dropped = &t.Instance
+			}
 		}
 		n.next = time.Now().Add(delayInterval)
 	}
@@ -138,6 +151,16 @@ func (n *DelayNote) AddTo(ctx context.Context, c *client.Client, status *v1.JobS
 		p.Summary += "; " + n.reason
 	}
 	return p
+}
+
+// isRetrying reports whether the task of an instance is being launched, or has been pending for no longer than
+// a backoff after a drop can explain.
+func isRetrying(status *v1.JobStatus, instance int) bool {
+	if instance >= len(status.Each) || status.Each[instance].Task == nil {
+		return false
+	}
+	t := status.Each[instance].Task
+	return t.Status == v1.TaskAssigned || (t.Status == v1.TaskPending && status.Time.Sub(t.Since) < time.Minute)
 }
 
 // delayedTask returns the first task that is pending, or else the first of a service that has started but is
@@ -161,11 +184,16 @@ const ExplainTimeout = 10 * time.Second
 // InstanceCause explains the state of an instance in one line. It returns "" if the scheduler does
 // not respond, because the cause only adds detail to another message.
 func InstanceCause(ctx context.Context, c *client.Client, key string, instance int) string {
+	return jobs.Cause(explainInstance(ctx, c, key, instance))
+}
+
+// explainInstance returns an empty explanation if the scheduler does not respond.
+func explainInstance(ctx context.Context, c *client.Client, key string, instance int) *v1.WhyInstance {
 	ctx, cancel := context.WithTimeout(ctx, ExplainTimeout)
 	defer cancel()
 	why, err := c.ExplainJob(ctx, key, instance)
 	if err != nil || len(why.Instances) == 0 {
-		return ""
+		return &v1.WhyInstance{}
 	}
-	return jobs.Cause(&why.Instances[0])
+	return &why.Instances[0]
 }

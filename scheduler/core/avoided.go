@@ -16,7 +16,7 @@ import (
 //   - Penalized: a task uses it only if no agent with a lower penalty fits. This is what "avoid"
 //     means in this package, except in place.Need.Avoid.
 //   - Shunned: a task waits for other capacity instead, for a limited time, because its job keeps
-//     failing there.
+//     failing there, or the agent has dropped one of the job's tasks (drops.go).
 //   - Excluded: no task uses it, because it is drained or shutting down.
 //
 // Shunned and excluded agents are passed in place.Need.Avoid (excludedFor), and penalties in
@@ -28,6 +28,8 @@ type avoidedAgents struct {
 	byJob     map[Key]map[string]bool // IDs of the agents that may have a record of the job in Agent.Jobs
 	until     time.Time               // no agent is avoided by all jobs after this time
 	shunUntil time.Time               // no agent is shunned after this time
+
+	drops map[Key]map[string]dropBackoff // by job and agent ID; see drops.go
 }
 
 // add indexes the failures on an agent.

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"slices"
 	"time"
 
 	"github.com/dewarhq/dewar/task"
@@ -17,7 +16,7 @@ func HasHostData(j *task.Job) bool {
 // previousAgent returns the agent that a pending task prefers because of its host volumes, or "".
 // The task waits for an offer of that agent until the returned time, because the resources of its
 // ancestor take a moment to be offered again.
-func previousAgent(l *Leader, t *Task) (agent string, until time.Time) {
+func previousAgent(l *Leader, now time.Time, t *Task) (agent string, until time.Time) {
 	s := l.state
 	if !HasHostData(&s.Config(t).Job) {
 		return "", time.Time{}
@@ -26,7 +25,7 @@ func previousAgent(l *Leader, t *Task) (agent string, until time.Time) {
 	if ancestor == nil || s.Drains[ancestor.Host] != nil {
 		return "", time.Time{}
 	}
-	until = slices.MaxFunc([]time.Time{t.Since(), l.subscribedAt}, time.Time.Compare).Add(previousHostWait)
+	until = l.placeableSince(now, t).Add(previousHostWait)
 	if known, found := l.agents[ancestor.Agent]; found && known.Lost.IsZero() {
 		return ancestor.Agent, until
 	}

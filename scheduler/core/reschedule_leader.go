@@ -120,16 +120,22 @@ func (l *Leader) fitsOnOtherHost(now time.Time, t *Task) bool {
 
 // excludedFor returns the place.Need.Avoid of a pending task.
 func (l *Leader) excludedFor(now time.Time, t *Task) map[string]string {
-	avoid := l.excludedAgents()
+	avoid := withAgents(l.excludedAgents(), l.droppingAgents(now, t), "the job is backing off, because the agent could not create a sandbox")
 	if job := l.state.Jobs[t.Job]; job.isMoving(t.Instance) && now.Sub(t.Since()) < hostExclusion {
 		return l.excludeHost(avoid, job.Move.Host)
 	}
-	if shunned := l.shunnedAgents(now, t); len(shunned) > 0 {
-		avoid = maps.Clone(avoid)
-		initMap(&avoid)
-		for agent := range shunned {
-			avoid[agent] = "the job keeps failing there, so the task waits for capacity elsewhere"
-		}
+	return withAgents(avoid, l.shunnedAgents(now, t), "the job keeps failing there, so the task waits for capacity elsewhere")
+}
+
+// withAgents returns avoid or, if there are any agents, a copy that also has those.
+func withAgents(avoid map[string]string, agents map[string]time.Time, reason string) map[string]string {
+	if len(agents) == 0 {
+		return avoid
+	}
+	avoid = maps.Clone(avoid)
+	initMap(&avoid)
+	for agent := range agents {
+		avoid[agent] = reason
 	}
 	return avoid
 }

@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 	"time"
@@ -176,11 +177,30 @@ func (s *Service) JobStatus(p Principal, key core.Key) (v1.JobStatus, error) {
 			Canary:   v.canaries[i] != nil,
 		})
 	}
+	s.addDropBackoffs(v, out.Each)
 	slices.SortFunc(v.removed, func(a, b *core.Task) int { return cmp.Compare(a.Number, b.Number) })
 	for _, t := range v.removed {
 		out.Removed = append(out.Removed, *convert(t))
 	}
 	return redacted(p, key, out), nil
+}
+
+// addDropBackoffs gives a message to the pending tasks that are backing off after a drop. Only the leader
+// knows those, so it is consulted only if there may be any, and a follower omits the message.
+func (s *Service) addDropBackoffs(v *jobView, instances []v1.Instance) {
+	mayBackOff := v.summary.Tasks[v1.TaskPending] > 0 && slices.ContainsFunc(v.allTasks, (*core.Task).WasDropped)
+	if !mayBackOff || s.config.Loop.WaitCauses == nil {
+		return
+	}
+	causes, err := s.config.Loop.WaitCauses(context.Background(), v.Key)
+	if err != nil {
+		return
+	}
+	for _, i := range instances {
+		if t := i.Task; t != nil && causes[t.ID].Code == v1.CauseDropped {
+			t.Message = causes[t.ID].Message
+		}
+	}
 }
 
 // JobConfig returns the current configuration of a job, and the fields in it whose secrets are

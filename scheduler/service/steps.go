@@ -68,7 +68,8 @@ func StepReason(step core.Step) string {
 func statusDetail(t *core.Task) string {
 	e := statusStep(t)
 	e.Message = health.Reword(e.Message)
-	if n := len(t.Events); n > 1 && t.Events[n-2].Status == core.TaskAssigned && e.Reason == "REASON_EXECUTOR_TERMINATED" {
+	neverReported := len(t.Events) > 1 && t.Events[len(t.Events)-2].Status == core.TaskAssigned
+	if neverReported && e.Reason == "REASON_EXECUTOR_TERMINATED" && !t.WasDropped() {
 		e.Message += " before sending its first message; check that dewar-shim and dewar-executor are installed on this agent at the scheduler's --shim and --executor paths"
 	}
 	switch {

@@ -306,13 +306,16 @@ func listHistory(st *store.Store, inst *core.Instance, t *core.Task, limit int) 
 			causes = append(causes, core.Causef(v1.CauseAvoidingAgent, "avoiding agent %s, where the previous task terminated", agentName(state, inst.Avoid)))
 		}
 		previous := ""
+		hasDropped := map[string]bool{} // by agent, whose messages differ only in the path of the sandbox
 		for range limit {
 			t = state.Tasks[t.Ancestor]
 			if t == nil {
 				return
 			}
 			outcome := string(t.Status) + statusDetail(t)
-			if outcome == previous {
+			isRepeated := outcome == previous || (t.WasDropped() && hasDropped[t.Agent])
+			hasDropped[t.Agent] = hasDropped[t.Agent] || t.WasDropped()
+			if isRepeated {
 				outcome = string(t.Status) + " in the same way"
 			} else {
 				previous = outcome

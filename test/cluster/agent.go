@@ -137,9 +137,12 @@ func (h *Host) launch(framework mesos.FrameworkInfo, info mesos.TaskInfo) {
 		return
 	}
 	h.cluster.tasks = append(h.cluster.tasks, t)
-	if t.defect == MissingExecutor {
+	switch {
+	case t.defect == NoSandbox:
+		time.AfterFunc(dropDelay, t.drop)
+	case t.defect == MissingExecutor:
 		t.destroy(mesos.TASK_FAILED, mesos.REASON_EXECUTOR_TERMINATED)
-	} else if !h.rejectMissingVolume(t) {
+	case !h.rejectMissingVolume(t):
 		startExecutor(t, framework)
 	}
 }

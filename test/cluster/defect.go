@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"time"
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 )
@@ -10,6 +11,7 @@ import (
 type Defect string
 
 const (
+	NoSandbox       Defect = "sandbox"  // the agent cannot create the sandbox, and drops the task
 	MissingExecutor Defect = "executor" // the container exits at once
 	MissingUser     Defect = "user"     // the executor rejects the task
 	FailingPrograms Defect = "programs" // each process exits after a second
@@ -23,6 +25,20 @@ func (h *Host) Break(defect Defect) {
 // Repair ends a defect. Tasks that were launched during it keep failing.
 func (h *Host) Repair() {
 	h.change("is repaired", func() { h.defect = "" })
+}
+
+// dropDelay is how long an agent takes to drop a task. Without it, a scheduler that has no backoff would
+// launch hundreds of tasks in a virtual second.
+const dropDelay = 500 * time.Millisecond
+
+// drop reports a task as Mesos does if it cannot create the sandbox.
+func (t *Task) drop() {
+	t.Host.change("cannot create the sandbox of "+t.ID, func() {
+		status := t.Host.agentStatus(t.info.TaskID, mesos.TASK_DROPPED, mesos.REASON_EXECUTOR_TERMINATED)
+		status.Message = new("Failed to create executor directory '/var/lib/mesos/executors/" + t.ID + "': No space left on device")
+		t.update(status)
+		t.destroy(mesos.TASK_DROPPED, mesos.REASON_EXECUTOR_TERMINATED)
+	})
 }
 
 // rebootMessage is what Mesos reports for a task whose container is gone when its agent starts.

@@ -50,6 +50,7 @@ const (
 	CauseUpdateFirst         = "update_first"         // an instance that is being updated or restarted gets a host first
 	CauseUnknownInstances    = "unknown_instances"    // an update or a restart is waiting because instances are unreachable or unconfirmed, or have not served since
 	CauseHostsLost           = "hosts_lost"           // the task is not placed, because hosts were lost soon after starting its revision
+	CauseDropped             = "dropped"              // the agent could not create the sandbox of the previous task, so the job backs off from it
 	CauseHeld                = "held"                 // an update keeps the instance's old task, because no host could run the new revision
 	CauseUnproven            = "unproven"             // an update neither removes instances nor ends until a task of its revision serves
 	CauseBudgetWaiting       = "budget_waiting"       // a check fails, and the instance is waiting for the restart budget
