@@ -42,6 +42,7 @@ var focuses = []struct {
 	{(*scenarioGenerator).focusOnHostSize, 16},
 	{(*scenarioGenerator).focusOnCoverage, 24},
 	{(*scenarioGenerator).focusOnReturningHost, 16},
+	{(*scenarioGenerator).focusOnDrops, 32},
 }
 
 // focusOnFailures combines broken releases with the settings that tolerate failures.

@@ -126,3 +126,29 @@ func (g *scenarioGenerator) focusOnReturningHost() {
 	}
 	g.addIncident(g.anySeconds(45, 70), "recover host1")
 }
+
+// focusOnDrops has hosts that cannot create sandboxes. Another host may have capacity, and a repair may come
+// in time.
+func (g *scenarioGenerator) focusOnDrops() {
+	g.hosts = anyOf(g, 1, 2, 3, 3)
+	g.setInstances(anyOf(g, "1", "2", "3", "all"))
+	hasStorage := g.before.instances != "all" && g.oneIn(5)
+	g.changeBoth(func(r *webRevision) {
+		r.overlap = r.overlap && r.instances != "all" && !hasStorage
+		r.hasStorage = hasStorage
+	})
+	g.chooseTolerance()
+	broken := anyOf(g, 1, max(1, g.hosts-1), g.hosts)
+	for i := range broken {
+		g.addIncident(-10*time.Second, fmt.Sprintf("break host%d sandbox", i+1))
+	}
+	switch g.rng.IntN(4) {
+	case 0:
+		g.addIncident(g.anySeconds(20, 50), "add-host 4")
+	case 1:
+		g.addIncident(g.anySeconds(3, 50), "repair host1")
+	}
+	if g.oneIn(4) {
+		g.addFiller()
+	}
+}

@@ -171,6 +171,8 @@ func (r *scenarioRun) perform(action string) {
 	case "break": // with a Defect after the host
 		host, defect, _ := strings.Cut(argument, " ")
 		r.Host(host).Break(Defect(defect))
+	case "repair":
+		r.Host(argument).Repair()
 	case "failover":
 		r.Nodes[0].Kill()
 		r.Nodes[0].Start()

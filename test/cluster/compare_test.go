@@ -35,6 +35,10 @@ var recorderFiles = []string{
 	"compare_outcome_test.go",
 	"compare_record_test.go",
 	"main_test.go",
+
+	// The simulated agent of 0.13 cannot drop tasks.
+	"agent.go",
+	"defect.go",
 }
 
 // comparisonAttempts is how often a scenario must end worse in a row. The release may have had a rare outcome
