@@ -146,9 +146,11 @@ func (h *history) checkSpread(j *job, t v1.Task, c *task.Job) {
 // waits for.
 func (h *history) checkProgress(j *job) {
 	for _, i := range j.wanted() {
+		h.checkDrops(j, i)
 		const period, maxLaunches = 2 * time.Minute, 10
 		since := later(h.lastLine, h.duplicatesUntil) // a duplicated launch is reported as dropped, and retried at once
 		recent := slices.DeleteFunc(h.launched(j.Key, i), func(t *Task) bool { return time.Since(t.Launched) > period || t.Launched.Before(since) })
+		recent = slices.DeleteFunc(recent, func(t *Task) bool { return t.defect == NoSandbox })
 		const maxChecks = 13 // for a volume that has vanished, one every ten seconds
 		if started := slices.DeleteFunc(slices.Clone(recent), func(t *Task) bool { return t.rejected }); len(started) > maxLaunches || len(recent)-len(started) > maxChecks {
 			h.failf("%s/%d was launched more than %d times in %v", j.Key, i, maxLaunches, period)
@@ -311,6 +313,9 @@ func (h *history) checkHealing(j *job) {
 	for _, i := range j.wanted() {
 		recovered := false
 		for _, t := range h.alive(j.Key, i) {
+			if t.executor == nil { // it is about to be dropped
+				continue
+			}
 			if p := t.executor.processes["web"]; p != nil && p.isHung() && len(t.Spec.Processes[0].Checks) > 0 && h.stops[t.ID] == nil {
 				hung = append(hung, t)
 			}

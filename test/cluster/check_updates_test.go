@@ -404,6 +404,9 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 			continue
 		}
 		h.checkBlame(j, u, t)
+		if t.wasDropped() && !isTimeout {
+			h.failf("the update of %s counts %s, although its agent has dropped it", j.Key, t)
+		}
 		h.failedUpdates[t.ID] = true
 		exited := hasHappened(t.ended, f.At) && !t.diedWithHost() // "A lost host, a shutdown and a kill by an operator do not count" (scheduler/updates.md)
 		if t.failedRuns() == 0 && !exited && !(timedOut && t.mayLookUnready(f.At)) && (!timedOut || h.isUndisturbed(t)) {

@@ -106,6 +106,8 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 		return h.incidents+len(h.takedowns) > 0 && !h.allReady(j)
 	case v1.CauseHostsLost:
 		return j.isUpdating() && h.mayBlameRevision(j)
+	case v1.CauseDropped:
+		return h.find(newest.Ancestor).wasDropped()
 	case v1.CauseHeld:
 		return j.isUpdating() && (h.fitsNoEmptyHost(j, h.config(j, j.update.Revision)) || h.hostJoinedSince(j.update.Steps[0].At))
 	case v1.CauseUnproven:

@@ -37,7 +37,7 @@ var (
 		"advise NAME", "coordinator denies|coordinator allows",
 		"hang NAME/INDEX|hang NAME|sick NAME/INDEX|sick NAME|exit NAME/INDEX|exit NAME|lose-shim NAME/INDEX|unready NAME/INDEX|unready NAME|flap NAME/INDEX",
 		"crash HOST LATER|partition HOST LATER|recover HOST|renew HOST|orphan HOST|unmount HOST LATER|unmount HOST missing LATER",
-		"break HOST executor LATER|break HOST user LATER|break HOST programs LATER",
+		"break HOST executor LATER|break HOST user LATER|break HOST programs LATER|break HOST sandbox LATER",
 		"lose HOST SOON|delay HOST SOON|duplicate HOST Update SOON|disconnect HOST SOON",
 		"lose master SOON|lose master ACCEPT SOON|interrupt master SOON|duplicate master SOON|delay master SOON|partition master SOON|kill master SOON",
 		"kill leader SOON|stop leader SOON|partition leader SOON|kill follower LATER|empty leader SOON|empty follower SOON|hang-disk leader SOON|hang-disk follower SOON|replace follower SOON|cut-off leader SOON|cut-off follower SOON",
@@ -161,6 +161,8 @@ var openings = []struct{ part, lines string }{
 		"dewar job create f {service: true} restart=no;wait 20s;dewar job update f {service: true} restart=no v=2;wait 2m"},
 	{"break", "dewar job create d {instances: 2, service: true, constraints: {rack: r0}} cpu=0.1 restart=no;dewar job create e {service: true} cpu=9;wait 6m;" +
 		"break host2 executor;exit d/0;wait 8m"},
+	{"break", "break host1 sandbox;dewar job update NAME JOB v=0;wait 4m"},
+	{"break", "break HOST sandbox for 6m;dewar job create d " + onEveryHost + ";wait 4m"},
 	{"programs", `break HOST programs;dewar job create d {instances: 3, cron_schedule: "*/8 * * * *"} cpu=0.1 restart=no exit=6m status=0;wait 25m`},
 	{"wait 7s", "dewar job create d " + onEveryHost + ";wait 20s;crash HOST;wait 1s;dewar job update d " + onEveryHost + " v=2;wait 8m"},
 	{"wait 7s", "crash host1 for 20s;wait 50s;crash host1 for 20s;wait 50s;crash host1 for 20s;wait 50s"},

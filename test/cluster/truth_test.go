@@ -329,11 +329,14 @@ func (h *history) mayGather(host *Host) bool {
 	})
 }
 
-// mayShun reports whether a job has failed on a host so often that it waits for another one.
+// mayShun reports whether a job has failed on a host so often that it waits for another one, or backs off from it.
 func (h *history) mayShun(j *job, host *Host) bool {
+	if h.mayBackOff(j, host) {
+		return true
+	}
 	failures, last := 0, time.Time{}
 	for _, t := range h.tasks {
-		if t.Job == j.Key && t.Host == host && t.latest.GetState() == mesos.TASK_FAILED {
+		if t.Job == j.Key && t.Host == host && (t.latest.GetState() == mesos.TASK_FAILED || t.wasDropped()) {
 			failures++
 			last = later(last, t.ended)
 		}
