@@ -22,11 +22,22 @@ func refineReason(m *machine.Machine, summary *health.Summary) {
 		summary.Cause = health.CauseUnkillable
 	case summary.Stopping || summary.Restart.Request().Waiting():
 	case m.DiskFull():
-		summary.Reason = "the disk is full, so no process can start; free up space on the host"
+		summary.Reason = describeFullDisk(m)
 		summary.Cause = health.CauseOther
 	case summary.Cause == health.CauseCheck:
 		summary.Reason = cmp.Or(describeCheck(m, m.Health().Check()), summary.Reason)
 	}
+}
+
+// describeFullDisk returns a Reason for a task on a full disk. It also names a check that keeps the
+// task from being ready, because that may fail for another cause.
+func describeFullDisk(m *machine.Machine) string {
+	if cause := m.Health().Check(); cause.Check != "" {
+		if check := describeCheck(m, cause); check != "" {
+			return "the disk is full, and " + check
+		}
+	}
+	return "the disk is full, so no process can start; free up space on the host"
 }
 
 // describeCheck returns a Reason with the result of the check that is the cause, or "" if there is none.
