@@ -88,6 +88,12 @@ func TestHTTP2Errors(t *testing.T) {
 			text:      "GOAWAY",
 			transient: true,
 		},
+		"demand for HTTP/1.1": {
+			respond: func(f *http2.Framer, stream uint32) error {
+				return f.WriteRSTStream(stream, http2.ErrCodeHTTP11Required)
+			},
+			text: "HTTP_1_1_REQUIRED",
+		},
 		"response without a status": {
 			respond: func(f *http2.Framer, stream uint32) error {
 				const acceptEncoding = 0x80 | 16 // an entry of HPACK's static table
