@@ -18,7 +18,7 @@ const maxReleases = 10
 // releasesTable lists the recent revisions of a job with their outcomes, newest first, and the current one.
 // shown is the update that has its own panel on the page, or nil.
 func releasesTable(j *core.Job, list v1.Revisions, shown *updateView) web.Table {
-	table := web.Table{Head: []string{"REVISION", "RESULT", "CREATED", "BY", ""}}
+	table := web.Table{Head: []string{"REVISION", "RESULT", "TIME", "BY", ""}}
 	for i, r := range list.Revisions {
 		if i >= maxReleases && !r.Current {
 			continue

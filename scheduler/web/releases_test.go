@@ -22,7 +22,7 @@ func TestJobPageListsReleases(t *testing.T) {
 		f.propose(core.Event{Reported: &core.Reported{Task: id, Status: core.TaskFailed, Message: fmt.Sprint("mistake ", revision)}})
 		f.start(shopKey, 0, "host0")
 	}
-	f.do("", "/jobs/"+shopKey, nil).expect(200, `id="releases"`,
+	f.do("", "/jobs/"+shopKey, nil).expect(200, "Update to revision 4", "mistake 4", `id="definition"`, `id="releases"`,
 		`#revision-4">4<`, ">ROLLED BACK<",
 		`#revision-3">3<`, ">ROLLED BACK<", "instance 0: FAILED: mistake 3",
 		`#revision-2">2<`, ">ROLLED BACK<", "instance 0: FAILED: mistake 2",
