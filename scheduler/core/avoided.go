@@ -216,9 +216,9 @@ func (l *Leader) findPreferred(now time.Time, t *Task, need place.Need, d *Decis
 		need.SkipPenalized = false
 		fit, ok = l.pool.Find(now, need)
 	}
-	if fit.Postponed && l.needsOffers && l.declined { // the revive must not wait for minReviveInterval
-		l.spreadWaits = true
-		d.wakeAt(l.lastRevive.Add(offerTimeout))
+	if fit.Postponed && l.offerRequests.needsOffers && l.offerRequests.declined { // the revive must not wait for minReviveInterval
+		l.offerRequests.spreadWaits = true
+		d.wakeAt(l.offerRequests.lastRevive.Add(offerTimeout))
 	}
 	if !ok && (need.SkipPenalized || fit.Postponed) {
 		for _, q := range l.queues[t.Job] {

@@ -171,7 +171,7 @@ func TestFailedInstanceWaitsForOtherOffers(t *testing.T) {
 			if tc.busy {
 				c.run(t, "create www/prod/huge 1 cpu=5000")
 				c.l.Decide(c.now)
-				c.l.declined = true // as if an offer had been held for too long
+				c.l.offerRequests.declined = true // as if an offer had been held for too long
 			}
 			c.report(first, TaskFailed, false)
 			start := c.now

@@ -30,7 +30,7 @@ func newLargeCluster(b testing.TB, size int) *largeCluster {
 	}
 	c.l = Lead(c.s, place.Config{Seed: 1})
 	c.l.Subscribed(c.now)
-	clear(c.l.unreported) // the master confirms every task at once
+	clear(c.l.reconciler.unreported) // the master confirms every task at once
 	c.l.Decide(c.now)
 	return c
 }
@@ -93,7 +93,7 @@ func BenchmarkLead(b *testing.B) {
 	for b.Loop() {
 		c.l = Lead(c.s, place.Config{Seed: 1})
 		c.l.Subscribed(c.now)
-		clear(c.l.unreported) // the master confirms every task at once
+		clear(c.l.reconciler.unreported) // the master confirms every task at once
 		if d := c.l.Decide(c.now); len(d.Reconcile.Tasks) != 100000 {
 			b.Fatal("Decide did not reconcile all tasks")
 		}

@@ -42,12 +42,12 @@ type denial struct {
 // at most one outstanding request. It returns when a denied request is due again, or zero.
 func (l *Leader) queryCoordinator(now time.Time, tasks []*Task, d *Decision) (retry time.Time) {
 	for _, t := range tasks {
-		if retryAt := l.denied[t.ID].retryAt; now.Before(retryAt) {
+		if retryAt := l.coordinators.denied[t.ID].retryAt; now.Before(retryAt) {
 			d.wakeAt(retryAt)
 			retry = retryAt
-		} else if l.inFlight[t.Job] == "" {
-			initMap(&l.inFlight)
-			l.inFlight[t.Job] = t.ID
+		} else if l.coordinators.inFlight[t.Job] == "" {
+			initMap(&l.coordinators.inFlight)
+			l.coordinators.inFlight[t.Job] = t.ID
 			request := CoordinatorRequest{Task: t, Config: l.state.Jobs[t.Job].policyConfig()}
 			if drain := l.state.Drains[t.Host]; drain != nil {
 				request.Deadline = drain.Deadline
@@ -67,14 +67,14 @@ func (s *State) needsCoordinator(t *Task) bool {
 // HandleCoordinatorResponse records the response to q. reason explains why the task may not be
 // stopped, and is empty if it may.
 func (l *Leader) HandleCoordinatorResponse(now time.Time, q CoordinatorRequest, reason string) {
-	delete(l.inFlight, q.Task.Job)
+	delete(l.coordinators.inFlight, q.Task.Job)
 	l.reexamineRollouts()
-	initMap(&l.allowed)
-	initMap(&l.denied)
-	delete(l.denied, q.Task.ID)
+	initMap(&l.coordinators.allowed)
+	initMap(&l.coordinators.denied)
+	delete(l.coordinators.denied, q.Task.ID)
 	if reason == "" {
-		l.allowed[q.Task.ID] = now.Add(permissionLifetime)
+		l.coordinators.allowed[q.Task.ID] = now.Add(permissionLifetime)
 	} else {
-		l.denied[q.Task.ID] = denial{reason, now.Add(coordinatorRetryInterval)}
+		l.coordinators.denied[q.Task.ID] = denial{reason, now.Add(coordinatorRetryInterval)}
 	}
 }

@@ -92,8 +92,8 @@ func (h *harness) execute(line string) {
 	case "lead":
 		h.l = Lead(&h.s, place.Config{Seed: 1})
 		h.l.Subscribed(h.now)
-		clear(h.l.unreported)      // the master confirms every task at once
-		h.l.caughtUp = time.Time{} // a transcript has no status updates in flight
+		clear(h.l.reconciler.unreported) // the master confirms every task at once
+		h.l.caughtUp = time.Time{}       // a transcript has no status updates in flight
 		return
 	case "revisions":
 		job := h.s.Jobs[Key(subject)]

@@ -58,7 +58,7 @@ func (h *harness) decide() {
 			if h.s.Tasks[t.ID].Unconfirmed {
 				fmt.Fprintf(&h.out, "the master confirms #%d\n", t.Number)
 				h.apply(Event{Reported: &Reported{Task: t.ID, Status: TaskRunning}})
-				delete(h.l.unreported, t.ID)
+				delete(h.l.reconciler.unreported, t.ID)
 			}
 		}
 	}

@@ -39,6 +39,15 @@ type maintenance struct {
 	expected  map[string]time.Time   // by agent, the deadline for the master to repeat its inverse offer
 }
 
+// newMaintenance returns the state of a new session, in which the master repeats its inverse offers.
+func newMaintenance() maintenance {
+	return maintenance{
+		announced: map[string]Maintenance{},
+		accepted:  map[string]Maintenance{},
+		expected:  map[string]time.Time{},
+	}
+}
+
 // inverseOfferTimeout is how long the master may take to repeat an inverse offer. It allocates
 // every second by default. A later offer counts as a new announcement.
 const inverseOfferTimeout = 10 * time.Second
@@ -46,7 +55,7 @@ const inverseOfferTimeout = 10 * time.Second
 // Announce records the upcoming maintenance of an agent.
 func (l *Leader) Announce(m Maintenance) {
 	if l.pool != nil {
-		l.announced[m.Agent] = m
+		l.maintenance.announced[m.Agent] = m
 	}
 }
 
@@ -58,24 +67,24 @@ func (l *Leader) InverseOffer(now time.Time, m Maintenance) (accept bool) {
 		return false
 	}
 	l.Announce(m)
-	old, known := l.accepted[m.Agent]
-	l.accepted[m.Agent] = m
+	old, known := l.maintenance.accepted[m.Agent]
+	l.maintenance.accepted[m.Agent] = m
 	if known && old.Begin.Equal(m.Begin) && old.Length == m.Length {
-		delete(l.expected, m.Agent)
+		delete(l.maintenance.expected, m.Agent)
 		return false
 	}
-	l.expected[m.Agent] = now.Add(inverseOfferTimeout)
+	l.maintenance.expected[m.Agent] = now.Add(inverseOfferTimeout)
 	return true
 }
 
 // RescindInverse handles a rescinded inverse offer. The master also rescinds an offer that has
 // timed out or whose maintenance has changed; a new offer then follows.
 func (l *Leader) RescindInverse(now time.Time, offer string) {
-	for id, m := range l.accepted {
+	for id, m := range l.maintenance.accepted {
 		if m.Offer == offer {
-			delete(l.announced, id)
-			delete(l.accepted, id)
-			l.expected[id] = now.Add(inverseOfferTimeout)
+			delete(l.maintenance.announced, id)
+			delete(l.maintenance.accepted, id)
+			l.maintenance.expected[id] = now.Add(inverseOfferTimeout)
 		}
 	}
 }
@@ -84,17 +93,17 @@ func (l *Leader) RescindInverse(now time.Time, offer string) {
 // master sends none for an agent without Dewar tasks, so there a regular offer must confirm the
 // cancellation.
 func (l *Leader) detectCanceledMaintenance(now time.Time, d *Decision) {
-	for _, id := range slices.Sorted(maps.Keys(l.expected)) {
-		if now.Before(l.expected[id]) {
-			d.wakeAt(l.expected[id])
+	for _, id := range slices.Sorted(maps.Keys(l.maintenance.expected)) {
+		if now.Before(l.maintenance.expected[id]) {
+			d.wakeAt(l.maintenance.expected[id])
 			continue
 		}
-		delete(l.expected, id)
-		delete(l.announced, id)
+		delete(l.maintenance.expected, id)
+		delete(l.maintenance.announced, id)
 		switch drain := l.upcomingDrain(now, id); {
 		case drain == nil:
 		case l.state.drainingCount[drain.Host] > 0:
-			l.usable = append(l.usable, drain.Host)
+			l.maintenance.usable = append(l.maintenance.usable, drain.Host)
 		default:
 			l.requestOffers(now, d)
 		}
@@ -125,9 +134,9 @@ func (l *Leader) recordAvailable(o *place.Offer) {
 	if !o.Unavailable.IsZero() {
 		return
 	}
-	delete(l.announced, o.Agent.ID)
+	delete(l.maintenance.announced, o.Agent.ID)
 	if d := l.state.Drains[o.Agent.Host]; d != nil && d.Announced {
-		l.usable = append(l.usable, d.Host)
+		l.maintenance.usable = append(l.maintenance.usable, d.Host)
 	}
 }
 
@@ -135,15 +144,15 @@ func (l *Leader) recordAvailable(o *place.Offer) {
 // afterward.
 func (l *Leader) planMaintenance(now time.Time, d *Decision) {
 	l.detectCanceledMaintenance(now, d)
-	for _, host := range l.usable {
+	for _, host := range l.maintenance.usable {
 		if drain := l.state.Drains[host]; drain != nil && drain.Announced {
 			d.Maintain = append(d.Maintain, Event{At: now, Activated: &Activated{Hosts: []string{host}}})
 		}
 	}
-	l.usable = nil
+	l.maintenance.usable = nil
 	batches := drainBatches{}
-	for _, id := range slices.Sorted(maps.Keys(l.announced)) {
-		m, agent := l.announced[id], l.state.Agents[id]
+	for _, id := range slices.Sorted(maps.Keys(l.maintenance.announced)) {
+		m, agent := l.maintenance.announced[id], l.state.Agents[id]
 		if agent == nil { // the agent has no Dewar tasks
 			continue
 		}
@@ -154,7 +163,7 @@ func (l *Leader) planMaintenance(now time.Time, d *Decision) {
 			d.wakeAt(begin)
 			continue
 		}
-		delete(l.announced, id)
+		delete(l.maintenance.announced, id)
 		event := Drained{Hosts: []string{agent.Host}, Timeout: task.Duration(max(0, m.Begin.Sub(now))), Reason: "maintenance at the Mesos master", Announced: true}
 		if m.Length > 0 {
 			event.Until = m.Begin.Add(m.Length).UTC()

@@ -33,8 +33,7 @@ func (n notifier) taskChanged(old, current *Task) {
 // taskUnconfirmed makes the leader ask the master about a task again.
 func (n notifier) taskUnconfirmed(id string) {
 	if l := n.leader; l != nil {
-		initMap(&l.unreported)
-		l.unreported[id] = true
+		l.reconciler.markUnreported(id)
 	}
 }
 
@@ -56,7 +55,7 @@ func (n notifier) instanceTouched(slot Slot) {
 // cronChanged makes the leader compute a job's next run.
 func (n notifier) cronChanged(job *Job) {
 	if l := n.leader; l != nil {
-		l.planJob(job)
+		l.schedules.planJob(job)
 	}
 }
 
@@ -92,7 +91,7 @@ func (n notifier) coordinatorAwaited(key Key) {
 // placed meanwhile.
 func (n notifier) pendingTasksReleased() {
 	if l := n.leader; l != nil {
-		l.needsOffers = true
+		l.offerRequests.needsOffers = true
 		l.hasNewOffers = true
 	}
 }
@@ -167,13 +166,13 @@ func (n notifier) timeoutsRestarted() {
 // clockRewound resets the leader's own deadlines after the State's time was set back to now.
 func (n notifier) clockRewound(now time.Time) {
 	if l := n.leader; l != nil {
-		l.nextReconcile = now
+		l.reconciler.next = now
 		l.preemptions.next = now
 		l.hasNewOffers = true
-		l.needsOffers = true
+		l.offerRequests.needsOffers = true
 		l.drains = summarizeDrains(l.state.Drains)
 		l.earmarks.invalidateAll()
-		l.planAll(l.state)
+		l.schedules.planAll(l.state)
 		l.volumes.reset(l)
 		l.resetRestartTrackers()
 		l.reexamineRollouts() // their limits are on the monotonic clock

@@ -42,25 +42,25 @@ const (
 
 // revive revives offers if pending tasks need them.
 func (l *Leader) revive(now time.Time, d *Decision) {
-	l.needsOffers = l.needsOffers && len(l.queues) > 0
-	if !l.needsOffers {
+	l.offerRequests.needsOffers = l.offerRequests.needsOffers && len(l.queues) > 0
+	if !l.offerRequests.needsOffers {
 		return
 	}
-	next := l.lastRevive.Add(minReviveInterval)
-	if l.spreadWaits {
-		next = l.lastRevive.Add(offerTimeout)
+	next := l.offerRequests.lastRevive.Add(minReviveInterval)
+	if l.offerRequests.spreadWaits {
+		next = l.offerRequests.lastRevive.Add(offerTimeout)
 	}
-	if l.declined && !l.wasIdle && now.Before(next) {
+	if l.offerRequests.declined && !l.offerRequests.wasIdle && now.Before(next) {
 		d.wakeAt(next)
 		return
 	}
 	l.requestOffers(now, d)
-	l.needsOffers = false
+	l.offerRequests.needsOffers = false
 }
 
 // requestOffers revives offers if any were suppressed or declined.
 func (l *Leader) requestOffers(now time.Time, d *Decision) {
-	if l.suppressed || l.declined {
+	if l.offerRequests.suppressed || l.offerRequests.declined {
 		d.Revive = true
 		l.offerRequests = offerRequests{lastRevive: now, offerDeadline: now.Add(offerTimeout)}
 	}
@@ -71,20 +71,20 @@ func (l *Leader) requestOffers(now time.Time, d *Decision) {
 // task became pending.
 func (l *Leader) revivedOffersDue(t *Task) time.Time {
 	latest := t.Since().Add(minReviveInterval + offerTimeout)
-	if l.needsOffers && l.declined { // the revive has been postponed
+	if l.offerRequests.needsOffers && l.offerRequests.declined { // the revive has been postponed
 		return latest
 	}
-	return earlier(l.lastRevive.Add(offerTimeout), latest)
+	return earlier(l.offerRequests.lastRevive.Add(offerTimeout), latest)
 }
 
 // spreadOffersDue returns until when a pending task waits for the offer of a host with fewer of its
 // siblings.
 func (l *Leader) spreadOffersDue(t *Task) time.Time {
 	latest := t.Since().Add(offerTimeout + spreadTimeout)
-	if l.needsOffers && l.declined { // the revive has been postponed
+	if l.offerRequests.needsOffers && l.offerRequests.declined { // the revive has been postponed
 		return latest
 	}
-	return earlier(later(t.Since(), l.lastRevive).Add(spreadTimeout), latest)
+	return earlier(later(t.Since(), l.offerRequests.lastRevive).Add(spreadTimeout), latest)
 }
 
 // allAgentsOffer reports whether the pool holds an offer of every known agent that is not lost.
@@ -102,29 +102,29 @@ func (l *Leader) allAgentsOffer() bool {
 func (l *Leader) declineOffers(now time.Time, d *Decision) {
 	if len(l.queues) > 0 || l.hasEndingHolds() {
 		d.Declines = l.pool.Return(now)
-		l.declined = l.declined || len(d.Declines) > 0
+		l.offerRequests.declined = l.offerRequests.declined || len(d.Declines) > 0
 		d.wakeAt(l.pool.NextExpiry())
-		if l.needsOffers && l.declined {
-			d.wakeAt(l.lastRevive.Add(minReviveInterval))
+		if l.offerRequests.needsOffers && l.offerRequests.declined {
+			d.wakeAt(l.offerRequests.lastRevive.Add(minReviveInterval))
 		}
 		return
 	}
-	missesAgents := l.suppressed && l.awaitsAgents()
-	if !now.Before(l.nextSurvey) || missesAgents {
+	missesAgents := l.offerRequests.suppressed && l.awaitsAgents()
+	if !now.Before(l.survey.next) || missesAgents {
 		l.requestOffers(now, d)
-		l.offerDeadline = time.Time{} // no task is waiting for these offers
+		l.offerRequests.offerDeadline = time.Time{} // no task is waiting for these offers
 		l.startSurvey(now)
 	}
-	l.wasIdle = true
-	d.wakeAt(l.nextSurvey)
-	if now.Before(l.surveyEnd) {
-		d.wakeAt(l.surveyEnd)
+	l.offerRequests.wasIdle = true
+	d.wakeAt(l.survey.next)
+	if now.Before(l.survey.end) {
+		d.wakeAt(l.survey.end)
 	} else if !l.awaitsAgents() {
-		d.Suppress = !l.suppressed
-		l.suppressed = true
+		d.Suppress = !l.offerRequests.suppressed
+		l.offerRequests.suppressed = true
 	}
 	d.Declines = l.pool.ReturnAll(now)
-	l.declined = l.declined || len(d.Declines) > 0
+	l.offerRequests.declined = l.offerRequests.declined || len(d.Declines) > 0
 }
 
 // awaitsAgents reports whether offers are needed although no task is pending: to find new hosts
@@ -137,8 +137,8 @@ func (l *Leader) awaitsAgents() bool {
 // survey is the schedule on which an idle scheduler asks for offers, only to learn which agents
 // exist and what they have free. It declines each offer at once.
 type survey struct {
-	surveyEnd  time.Time // offers are not suppressed before this time
-	nextSurvey time.Time
+	end  time.Time // offers are not suppressed before this time
+	next time.Time
 }
 
 const (
@@ -146,8 +146,13 @@ const (
 	surveyInterval = 5 * time.Minute
 )
 
+// newSurvey returns the schedule of a survey that begins now.
+func newSurvey(now time.Time) survey {
+	return survey{end: now.Add(surveyDuration), next: now.Add(surveyInterval)}
+}
+
 // startSurvey records that all offers have just been requested.
 func (l *Leader) startSurvey(now time.Time) {
-	l.survey = survey{surveyEnd: now.Add(surveyDuration), nextSurvey: now.Add(surveyInterval)}
+	l.survey = newSurvey(now)
 	l.agents.forgetLost(now)
 }

@@ -36,15 +36,10 @@ const (
 	offerSettleTime      = 5 * time.Second  // freed or unused resources are offered within this time
 )
 
-// preemptions is the leader's preemption state.
+// preemptions is the state of the searches of one session.
 type preemptions struct {
-	next          time.Time // when to search again
-	firstJob      int       // where the next search starts if there are more than maxJobsPerSearch jobs
-	hasRankedJobs bool      // whether there is, or was, a job with a tier or a priority
-	awaitsOffers  bool      // a search is due, but the leader does not hold all offers yet
-
-	tasksOn map[string][]string // IDs of the stored tasks by agent
-	search  *search             // the one in progress; nil if there is none
+	next   time.Time // when to search again
+	search *search   // the one in progress; nil if there is none
 
 	// repeatsSearch is true if the current or next search is a repetition.
 	repeatsSearch bool
@@ -61,33 +56,33 @@ type search struct {
 	agents []string // IDs of the agents still to examine
 
 	skipped bool // whether an agent was skipped for turnover
-	nextJob int  // preemptions.firstJob after this search and its repetition
+	nextJob int  // Leader.firstSearchJob after this search and its repetition
 }
 
 // preempt searches for victims on behalf of tasks that have been pending too long.
 func (l *Leader) preempt(now time.Time, d *Decision) {
 	switch {
-	case l.search != nil:
+	case l.preemptions.search != nil:
 	case !l.hasRankedJobs || len(l.queues) == 0:
-		l.preemptions.awaitsOffers = false
-		l.repeatsSearch = false
+		l.searchAwaitsOffers = false
+		l.preemptions.repeatsSearch = false
 		return
 	case !now.Before(l.preemptions.next):
 		preemptors := l.findPreemptors(now, d)
 		l.preemptions.next = l.startSearch(now, preemptors)
 		if len(preemptors) == 0 {
-			l.repeatsSearch = false
+			l.preemptions.repeatsSearch = false
 			return // findPreemptors wakes the leader when a task becomes overdue
 		}
 	}
-	if l.search != nil {
+	if l.preemptions.search != nil {
 		interval := searchInterval
-		if l.repeatsSearch { // the next search will probably be repeated too
+		if l.preemptions.repeatsSearch { // the next search will probably be repeated too
 			interval -= offerSettleTime
 		}
 		if preempted := l.continueSearch(now, d); preempted {
 			l.preemptions.next = now.Add(interval) // more tasks may be waiting
-		} else if l.search == nil && l.repeatsSearch {
+		} else if l.preemptions.search == nil && l.preemptions.repeatsSearch {
 			l.preemptions.next = now.Add(offerSettleTime)
 		}
 	}
@@ -97,7 +92,7 @@ func (l *Leader) preempt(now time.Time, d *Decision) {
 // startSearch starts a search if any of the preemptors may preempt, and all offers are held. It
 // returns when to try again unless that search finds victims.
 func (l *Leader) startSearch(now time.Time, preemptors [][]*Task) (next time.Time) {
-	l.preemptions.awaitsOffers = false
+	l.searchAwaitsOffers = false
 	if len(preemptors) == 0 {
 		return now.Add(searchInterval)
 	}
@@ -107,37 +102,37 @@ func (l *Leader) startSearch(now time.Time, preemptors [][]*Task) (next time.Tim
 	isSuspended := func(tasks []*Task) bool { return explainNoPreemption(lost, tasks[0].Job, now) != "" }
 	allowed := slices.DeleteFunc(slices.Clone(preemptors), isSuspended)
 	if len(allowed) == 0 {
-		l.repeatsSearch = false
+		l.preemptions.repeatsSearch = false
 		return now.Add(searchInterval)
 	}
 
 	if due := l.requestAllOffers(now); now.Before(due) {
-		l.preemptions.awaitsOffers = true
+		l.searchAwaitsOffers = true
 		return due
 	}
 
 	agents := slices.Sorted(maps.Keys(l.tasksOn))
 	agents = slices.DeleteFunc(agents, func(id string) bool { return lost[id].agent != nil })
-	l.search = l.newSearch(allowed, agents)
+	l.preemptions.search = l.newSearch(allowed, agents)
 	return now.Add(idleSearchInterval)
 }
 
 // requestAllOffers requests a revive if any offer was declined or suppressed. It returns the earliest
 // time at which the leader may hold all offers, which is not after now if it does already.
 func (l *Leader) requestAllOffers(now time.Time) time.Time {
-	if l.declined || l.suppressed {
-		l.needsOffers = true
+	if l.offerRequests.declined || l.offerRequests.suppressed {
+		l.offerRequests.needsOffers = true
 		return now.Add(offerTimeout)
 	}
-	return l.lastRevive.Add(offerTimeout)
+	return l.offerRequests.lastRevive.Add(offerTimeout)
 }
 
 // newSearch returns a search for a limited number of the preemptors. If there are too many jobs, they
 // take turns.
-func (p *preemptions) newSearch(preemptors [][]*Task, agents []string) *search {
-	s := &search{agents: agents, nextJob: p.firstJob}
+func (l *Leader) newSearch(preemptors [][]*Task, agents []string) *search {
+	s := &search{agents: agents, nextJob: l.firstSearchJob}
 	if n := len(preemptors); n > maxJobsPerSearch {
-		first := p.firstJob % n
+		first := l.firstSearchJob % n
 		preemptors = slices.Concat(preemptors[first:], preemptors[:first])[:maxJobsPerSearch]
 		s.nextJob = first + maxJobsPerSearch
 	}
@@ -151,24 +146,24 @@ func (p *preemptions) newSearch(preemptors [][]*Task, agents []string) *search {
 // compute the free capacity. That begins with the revive before the search: on a busy cluster, some
 // offer would otherwise expire while the master repeats the others, and the search could never start.
 func (l *Leader) searchHoldsOffers(now time.Time) bool {
-	if l.search != nil {
+	if l.preemptions.search != nil {
 		return true
 	}
-	return l.preemptions.awaitsOffers && now.Before(l.lastRevive.Add(offerTimeout))
+	return l.searchAwaitsOffers && now.Before(l.offerRequests.lastRevive.Add(offerTimeout))
 }
 
 // continueSearch examines the next batch of agents. After the last batch it ends the search, preempts
 // the victims, and reports whether there are any. A search that must be repeated ends at once.
 func (l *Leader) continueSearch(now time.Time, d *Decision) (preempted bool) {
 	eventsBefore := len(d.Events)
-	s := l.search
+	s := l.preemptions.search
 	agents := s.agents[:min(len(s.agents), maxAgentsPerDecision)]
 	s.agents = s.agents[len(agents):]
 	isLastBatch := len(s.agents) == 0
 	byAgent, classes := l.findVictims(now, agents, d)
-	if s.skipped && !l.repeatsSearch {
-		l.search = nil
-		l.repeatsSearch = true
+	if s.skipped && !l.preemptions.repeatsSearch {
+		l.preemptions.search = nil
+		l.preemptions.repeatsSearch = true
 		return false
 	}
 	candidates := func(agent string) []place.Victim { return byAgent.candidates(d.stops, agent) }
@@ -194,9 +189,9 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) (preempted bool) {
 		}
 	}
 	if isLastBatch {
-		l.search = nil
-		l.repeatsSearch = false
-		l.firstJob = s.nextJob
+		l.preemptions.search = nil
+		l.preemptions.repeatsSearch = false
+		l.firstSearchJob = s.nextJob
 	} else {
 		d.wakeAt(now)
 	}
@@ -211,7 +206,9 @@ func (l *Leader) preemptorNeed(now time.Time, t *Task) place.Need {
 	need.Earmarked = l.bindingOn(now, t.Slot(), config)
 	need.Penalty = l.penalty(now, t, clusterPenalty)
 	isNew := func(id string) bool { return now.Sub(l.state.Tasks[id].assignedAt()) < offerSettleTime }
-	need.JustUsed = func(agent string) bool { return l.repeatsSearch && slices.ContainsFunc(l.tasksOn[agent], isNew) }
+	need.JustUsed = func(agent string) bool {
+		return l.preemptions.repeatsSearch && slices.ContainsFunc(l.tasksOn[agent], isNew)
+	}
 	return need
 }
 

@@ -121,7 +121,7 @@ type stopRule struct {
 	// stopped has the instances for which record has deducted a stop.
 	stopped map[Slot]bool
 
-	unreported map[string]bool // see Leader; these count as neither listed nor mature, because their hosts may be down
+	unreported map[string]bool // see reconciler; these count as neither listed nor mature, because their hosts may be down
 
 	eligibleHosts func(time.Time, *Job) hostCounts // nil without a leader
 }
@@ -155,7 +155,7 @@ func (s *State) newStopRule(now time.Time) *stopRule {
 }
 
 func (l *Leader) newStopRule(now time.Time) *stopRule {
-	return &stopRule{state: l.state, now: now, unreported: l.unreported, eligibleHosts: l.eligibleHosts}
+	return &stopRule{state: l.state, now: now, unreported: l.reconciler.unreported, eligibleHosts: l.eligibleHosts}
 }
 
 // allows reports whether the scheduler may stop a task now. t may be nil.

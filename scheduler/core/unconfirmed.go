@@ -18,7 +18,7 @@ import (
 //	0:15  the master has not responded about #2, so the leader asks again, every 15 seconds
 //	3:00  #2 becomes PARTITIONED (giveUpUnconfirmed), and its partition_policy applies
 //
-// The leader's rules read Leader.unreported. Apply cannot, so the few tasks whose health it acts on
+// The leader's rules read reconciler.unreported. Apply cannot, so the few tasks whose health it acts on
 // are also marked in the State (Task.Unconfirmed).
 
 const (
@@ -46,16 +46,16 @@ func (t *Task) wasUnreachable() bool {
 
 // giveUpUnconfirmed reports tasks as unreachable, in place of a master that stays silent about them. They
 // remain unreported, because the master does not announce the return of their agents either.
-func (l *Leader) giveUpUnconfirmed(now time.Time, unreported []*Task, d *Decision) {
-	if l.state.Format < hostFaultFormat {
+func (r *reconciler) giveUpUnconfirmed(now time.Time, unreported []*Task, d *Decision) {
+	if r.state.Format < hostFaultFormat {
 		return
 	}
 	for _, t := range unreported {
-		if t.Status == TaskPartitioned || t.Status == TaskLost || now.Sub(l.subscribedAt) < l.state.silenceLimit(t, now) {
+		if t.Status == TaskPartitioned || t.Status == TaskLost || now.Sub(r.started) < r.state.silenceLimit(t, now) {
 			continue
 		}
 		if len(d.Events) >= maxAssignments { // a later decision continues
-			l.nextUnreportedReconcile = now.Add(time.Second)
+			r.nextUnreported = now.Add(time.Second)
 			return
 		}
 		message := "the Mesos master has not confirmed the task, so " + t.Host + " counts as unreachable"
@@ -83,33 +83,20 @@ func (s *State) silenceLimit(t *Task, now time.Time) time.Duration {
 func (l *Leader) awaitConfirmation(now time.Time, agent string) {
 	givenUp := func(id string) bool { return l.state.Tasks[id].Status == TaskLost && l.state.Tasks[id].mayRun() }
 	if slices.ContainsFunc(l.tasksOn[agent], givenUp) {
-		l.nextUnreportedReconcile = earlier(l.nextUnreportedReconcile, now.Add(catchUpTime/2))
+		l.reconciler.requestUnreportedBy(now.Add(catchUpTime / 2))
 		l.caughtUp = now.Add(catchUpTime)
 	}
-}
-
-// unreportedTasks returns the tasks that the master has not reported in this session, the oldest first.
-func (l *Leader) unreportedTasks() (tasks []*Task) {
-	for id := range l.unreported {
-		if t := l.state.Tasks[id]; t.mayRun() {
-			tasks = append(tasks, t)
-		} else {
-			delete(l.unreported, id)
-		}
-	}
-	slices.SortFunc(tasks, compareAge)
-	return tasks
 }
 
 // IsUnconfirmed reports whether a task is live, but the master has not reported it in this session.
 func (l *Leader) IsUnconfirmed(id string) bool {
 	t := l.state.Tasks[id]
-	return t != nil && l.unreported[id] && t.isLive()
+	return t != nil && l.reconciler.unreported[id] && t.isLive()
 }
 
 // UnconfirmedTasks returns the tasks for which IsUnconfirmed is true, in any order.
 func (l *Leader) UnconfirmedTasks() (tasks []*Task) {
-	for id := range l.unreported {
+	for id := range l.reconciler.unreported {
 		if l.IsUnconfirmed(id) {
 			tasks = append(tasks, l.state.Tasks[id])
 		}
@@ -120,10 +107,10 @@ func (l *Leader) UnconfirmedTasks() (tasks []*Task) {
 // markReported records that the master has reported a task.
 func (l *Leader) markReported(id string) {
 	t := l.state.Tasks[id]
-	if t == nil || !l.unreported[id] {
+	if t == nil || !l.reconciler.unreported[id] {
 		return
 	}
-	delete(l.unreported, id)
+	delete(l.reconciler.unreported, id)
 	l.reexamineRollout(t.Job)    // the task counts toward the sla_policy again
 	if t.Status == TaskKilling { // the master drops the kills of tasks that it does not know
 		l.kills.sendBy(t, time.Time{})
@@ -155,7 +142,7 @@ func (ap *applier) markUnconfirmed(old *Task) {
 func (l *Leader) markLateOverlaps(now time.Time, d *Decision) {
 	l.lateOverlaps = slices.DeleteFunc(l.lateOverlaps, func(id string) bool {
 		t := l.state.Tasks[id]
-		return !l.unreported[id] || !l.state.needsUnconfirmedMark(t) || t.Unconfirmed
+		return !l.reconciler.unreported[id] || !l.state.needsUnconfirmedMark(t) || t.Unconfirmed
 	})
 	if len(l.lateOverlaps) > 0 {
 		d.Events = append(d.Events, Event{At: now, Woken: &Woken{Unconfirmed: slices.Clone(l.lateOverlaps)}})

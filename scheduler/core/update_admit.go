@@ -39,11 +39,11 @@ func (p *updatePlanner) admitStop(instance int) (admitted bool) {
 	switch {
 	case !p.obeysPolicy():
 	case p.state.needsCoordinator(t):
-		if p.coordinator != nil || !p.permits(p.now, t) { // it is asked about one instance at a time, in order
+		if p.coordinator != nil || !p.coordinators.permits(p.now, t) { // it is asked about one instance at a time, in order
 			p.coordinator = cmp.Or(p.coordinator, t)
 			return false
 		}
-		delete(p.allowed, t.ID)
+		delete(p.coordinators.allowed, t.ID)
 	case p.policyMayObject(instance) && !stops.allows(t, purpose):
 		p.recordWait(t, stops.objection(t, purpose))
 		return false

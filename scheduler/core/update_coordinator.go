@@ -68,19 +68,19 @@ func (ap *applier) permit(p *Permitted) *RejectedError {
 
 // trackUpdate makes Decide examine a job whose update may be waiting for its coordinator.
 func (l *Leader) trackUpdate(key Key) {
-	initMap(&l.waitingUpdates)
-	l.waitingUpdates[key] = true
+	initMap(&l.coordinators.waitingUpdates)
+	l.coordinators.waitingUpdates[key] = true
 }
 
 // coordinateUpdates queries the coordinators that updates are waiting for, and adds an event for
 // each permission that has arrived.
 func (l *Leader) coordinateUpdates(now time.Time, d *Decision) {
-	for _, key := range slices.Sorted(maps.Keys(l.waitingUpdates)) {
+	for _, key := range slices.Sorted(maps.Keys(l.coordinators.waitingUpdates)) {
 		switch t := l.state.awaitedTask(l.state.Jobs[key]); {
 		case t == nil:
-			delete(l.waitingUpdates, key)
-		case l.permits(now, t):
-			delete(l.allowed, t.ID)
+			delete(l.coordinators.waitingUpdates, key)
+		case l.coordinators.permits(now, t):
+			delete(l.coordinators.allowed, t.ID)
 			d.Events = append(d.Events, Event{At: now, Permitted: &Permitted{Task: t.ID}})
 		default:
 			l.queryCoordinator(now, []*Task{t}, d)

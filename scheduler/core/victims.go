@@ -45,7 +45,7 @@ func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victi
 	classes := map[*Config]*victimClass{}
 	for _, launch := range d.Launches {
 		changing[launch.Agent] = true
-		l.search.skipped = true
+		l.preemptions.search.skipped = true
 	}
 	var ids []string
 	for _, agent := range agents {
@@ -57,9 +57,9 @@ func (l *Leader) findVictims(now time.Time, agents []string, d *Decision) (victi
 		switch t := l.state.Tasks[id]; {
 		case t.isChanging(now) && !l.state.isTurnover(t):
 			changing[t.Agent] = true
-		case t.isChanging(now) && !l.repeatsSearch:
+		case t.isChanging(now) && !l.preemptions.repeatsSearch:
 			changing[t.Agent] = true
-			l.search.skipped = true
+			l.preemptions.search.skipped = true
 		case l.outdatedTasks[id] != "": // it may have exited, so that its resources would count twice
 		case l.outdated[t.Job] && l.state.Config(t).Job.Service: // its sla_policy may allow less than the State shows
 		case l.state.isPreemptible(t) && !l.state.isImmune(t, now):
