@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"strings"
+	"unicode"
 
 	"github.com/dewarhq/dewar/internal/text"
 )
@@ -85,7 +86,16 @@ func fieldText(field json.RawMessage) string {
 // oneLine makes decoded text safe to show. Decoding can produce control characters, and URLs that no
 // earlier redaction could recognize.
 func oneLine(decoded string) string {
-	words := strings.Fields(text.StripEscapes(decoded))
+	// White space ends a URL, but a password that was read from a file can have a line break. So it
+	// is masked during the first redaction, as its escape has masked it in the raw line.
+	const mask = '\x00'
+	masked := strings.Map(func(r rune) rune {
+		if r != ' ' && unicode.IsSpace(r) {
+			return mask
+		}
+		return r
+	}, text.StripEscapes(decoded))
+	words := strings.FieldsFunc(text.RedactURLs(masked), func(r rune) bool { return r == ' ' || r == mask })
 	return text.Printable(text.RedactURLs(strings.Join(words, " ")))
 }
 

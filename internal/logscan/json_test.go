@@ -19,6 +19,7 @@ func TestDecode(t *testing.T) {
 
 		`{"msg":"\u001b[31ma\u001b[0m\nb\u0007\u202e"}`:            "a b··",
 		`{"msg":"dial postgres:\/\/shop:secret@db7\/shop failed"}`: "dial postgres://xxxxx@db7/shop failed",
+		`{"msg":"dial postgres://shop:secret\n@db7/shop failed"}`:  "dial postgres://xxxxx@db7/shop failed",
 		`{"error":{"url":"https:\/\/shop:secret@db7"}}`:            `{"url":"https://xxxxx@db7"}`,
 	} {
 		if got := Decode(line); got != want {
