@@ -65,7 +65,7 @@ func isDenied(err error) bool {
 var requiredRoles = map[string]Role{
 	"Agents": Read, "Cluster": Read, "Cron": Read, "Diff": Read, "Drains": Read, "Endpoints": Read, "History": Read,
 	"JobConfig": Read, "JobStatus": Read, "Jobs": Read, "NewReader": Read, "Offers": Read, "Quotas": Read,
-	"ResolveHosts": Read, "Subscribe": Read, "Task": Read, "Tasks": Read, "Updates": Read, "Revisions": Read, "Usage": Read,
+	"ResolveHosts": Read, "Subscribe": Read, "Task": Read, "TaskRuns": Read, "Tasks": Read, "Updates": Read, "Revisions": Read, "Usage": Read,
 	"Volumes": Read, "Why": Read, "Inspect": Read,
 
 	"CheckCreate": Deploy, "ControlCron": Deploy, "ControlUpdate": Deploy, "Create": Deploy, "Kill": Deploy,
