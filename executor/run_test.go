@@ -2,9 +2,9 @@ package executor
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
