@@ -81,6 +81,20 @@ func TestHoldEndsWhenHostIsUsable(t *testing.T) {
 	})
 }
 
+// The large host makes no offer when it returns, because a preemptible task fills it.
+func TestHoldEndsWhenFullHostReturns(t *testing.T) {
+	needs.Time(t)
+	fillLargeHost := func(f fixture) {
+		filler := checked("tier: preemptible, partition_policy: {reschedule: false}", "7.99", "")
+		f.create("filler", strings.Replace(filler, "ram: 64MB", "ram: 4064MB", 1))
+	}
+	partition := func(f fixture) { f.Host("host2").Partition() }
+	runReleases(t, []release{{name: "preemption",
+		before: restartless("tier: preferred", "1", "v1"), after: restartless("tier: preferred", "6", "v2"),
+		prepare: inSequence(addKnownLargeHost, fillLargeHost, partition, waitFor(2*time.Minute)),
+		events:  at(time.Minute, inSequence(oldServes(1), func(f fixture) { f.Host("host2").Recover() })), readyAtEnd: "v2"}})
+}
+
 // The leader has never seen the whole host, and the revision needs nearly all of it.
 func TestFittingUpdateIsNotHeld(t *testing.T) {
 	needs.Time(t)
