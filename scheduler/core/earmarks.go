@@ -92,7 +92,7 @@ type earmark struct {
 	// otherwise that of the task to be placed.
 	config *Config
 
-	// need has the resources and ports of config; earmarks.add sets it, and earmarkFreed may reduce it.
+	// need has the resources and ports of config; earmarks.add sets it, and its caller may reduce it.
 	// Package place adds the executor's overhead.
 	need place.Need
 

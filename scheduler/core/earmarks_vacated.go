@@ -8,7 +8,7 @@ import (
 // An instance of a job with instances: all is not tied to its host. If a host joins during an update, a
 // replacement may start there, and leave its old host without a task. The job gets an instance for that host
 // only after the update, by when other jobs would have filled it. So what the old task has freed stays
-// earmarked until the job has a task there again.
+// earmarked until the job has a task there again, as far as that task needs it.
 //
 // Making the replacement wait for its old host would be simpler, but would fail updates that succeed on the new one.
 
@@ -38,7 +38,11 @@ func (l *Leader) earmarkVacated(now time.Time, old *Task, d *Decision) bool {
 	hasMoved := l.state.Tasks[l.state.Instances[old.Slot()].Task].activeAgent() != ""
 	isKept := func(e *earmark) bool { return e.slot.Job == old.Job && e.kind != rollbackEarmark }
 	if hasMoved && !slices.ContainsFunc(l.earmarks.byAgent[old.Agent], isKept) {
-		l.earmarks.addUncached(&earmark{agent: old.Agent, slot: old.Slot(), config: l.state.Config(old), kind: vacatedEarmark})
+		e := &earmark{agent: old.Agent, slot: old.Slot(), config: l.state.Config(old), kind: vacatedEarmark}
+		l.earmarks.addUncached(e)
+		// Only a rollback would need more than the next task there, and earmarkForRollback keeps that.
+		unneeded := excessOver(e.need.Resources, resourcesOf(l.state.Jobs[old.Job].policyConfig()))
+		e.need.Resources = excessOver(e.need.Resources, unneeded)
 	}
 	return true
 }

@@ -64,6 +64,25 @@ func TestEveryHostJobReleasesExcludedHost(t *testing.T) {
 	})
 }
 
+// The new revision is smaller, and another job's update needs the difference on the vacated host.
+func TestEveryHostJobKeepsOnlyWhatItNeeds(t *testing.T) {
+	needs.Time(t)
+	run(t, cluster.Config{Hosts: 1, SlowRaft: true}, func(f fixture) {
+		const neighbor = "constraints: {host: host1}, update_config: {start_timeout: 1m}"
+		f.create("web", checked("instances: all", "2", "v1 stop=8s"))
+		f.create("neighbor", sized(neighbor, 1, ""))
+		f.updateWhileHostJoins(checked("instances: all", "0.5", "v2"))
+		time.Sleep(10 * time.Second)
+		f.Dewar("update", "pause", web)
+		time.Sleep(time.Minute)
+		f.Dewar("job", "update", "--wait", f.JobFile("neighbor", sized(neighbor, 3, "")))
+
+		f.Dewar("update", "resume", web)
+		time.Sleep(time.Minute)
+		f.expectVersion(2, "v2")
+	})
+}
+
 // These revisions would fail on the old host, but succeed on the one that joins.
 func TestEveryHostUpdateMayUseNewHost(t *testing.T) {
 	needs.Time(t)
