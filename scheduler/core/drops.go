@@ -62,15 +62,16 @@ func (av *avoidedAgents) recordDrop(t *Task) {
 }
 
 // dropBackoffEnd returns from when a pending task may use an agent again, or zero if that has dropped no
-// task of its job. The delay does not grow for a task that an update is waiting for: start_timeout limits its
-// attempts, and a host that is repaired in time must still be used.
+// task of its job. The delay does not grow for a task that an update is waiting for, or during a restart:
+// start_timeout limits the attempts, and a host that is repaired in time must still be used.
 func (l *Leader) dropBackoffEnd(now time.Time, t *Task, agent string) time.Time {
 	b, found := l.avoided.drops[t.Job][agent]
 	if clockWasSetBack := b.last.Sub(now) > maxDropBackoff; !found || clockWasSetBack {
 		return time.Time{}
 	}
-	if t.isPending() && !t.Until.IsZero() {
-		return b.last.Add(l.state.Jobs[t.Job].capWait(initialDropBackoff))
+	job := l.state.Jobs[t.Job]
+	if t.isPending() && (!t.Until.IsZero() || job.Rolling != nil) {
+		return b.last.Add(job.capWait(initialDropBackoff))
 	}
 	return b.last.Add(b.delay)
 }

@@ -123,6 +123,17 @@ func TestUpdateWithDroppedTasks(t *testing.T) {
 	})
 }
 
+func TestRestartUsesHostRepairedInTime(t *testing.T) {
+	run(t, cluster.Config{Hosts: 1, SlowRaft: true}, func(f fixture) {
+		f.create("web", checked("instances: 2, update_config: {start_timeout: 1m}", "1", "v1"))
+		f.Hosts[0].Break(cluster.NoSandbox)
+		restart := f.invoke("job restart --wait " + web)
+		time.Sleep(50 * time.Second)
+		f.Hosts[0].Repair()
+		f.expectResult(restart, 0, "")
+	})
+}
+
 func TestDeploymentReportsDropsOnce(t *testing.T) {
 	run(t, cluster.Config{Hosts: 1, SlowRaft: true}, func(f fixture) {
 		f.create("web", checked("instances: 1", "1", "v1"))
