@@ -103,8 +103,8 @@ func (l *TimedLog) recordAfter(offset int64) (int, error) {
 	return l.search(func(_ time.Time, off int64) bool { return off > offset })
 }
 
-// setTimes sets the timestamps of lines, which must be in order. Lines in the last record are left
-// unchanged: the shim writes the index after the log, so a later record may be missing.
+// setTimes sets the timestamps of lines, which must be in order. Lines in the last record keep a later
+// timestamp: the shim writes the index after the log, so a later record may be missing.
 func (l *TimedLog) setTimes(lines []Line) error {
 	for len(lines) > 0 && l.index != nil {
 		offset := lines[0].Offset
@@ -116,6 +116,9 @@ func (l *TimedLog) setTimes(lines []Line) error {
 			next = l.windowAfter(offset)
 		}
 		if next == len(l.window) {
+			if next > 0 {
+				advanceTimes(lines, l.window[next-1].at)
+			}
 			return nil
 		}
 		for ; len(lines) > 0 && lines[0].Offset < l.window[next].offset; lines = lines[1:] {
@@ -125,6 +128,16 @@ func (l *TimedLog) setTimes(lines []Line) error {
 		}
 	}
 	return nil
+}
+
+// advanceTimes ensures that no line is older than its record. The kernel takes a file's modification time
+// from a clock that lags by several milliseconds, which can date a line before the signal that caused it.
+func advanceTimes(lines []Line, recorded time.Time) {
+	for i := range lines {
+		if lines[i].At.Before(recorded) {
+			lines[i].At = recorded
+		}
+	}
 }
 
 // windowAfter returns the index in window of the first record that starts after offset.

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
@@ -35,6 +36,36 @@ func TestTimestampsOfSlowLines(t *testing.T) {
 	for _, l := range lines {
 		if l.At.UnixMilli() != l.Offset {
 			t.Fatalf("line at offset %d has timestamp %d", l.Offset, l.At.UnixMilli())
+		}
+	}
+}
+
+// The last lines have the file's modification time, unless that precedes their index record.
+func TestTimestampOfLastLine(t *testing.T) {
+	const first = "serving\n"
+	recorded := time.UnixMilli(1799028880015)
+	w := newTestTask(t, t.TempDir(), "some-1", task.Process{Name: "a"}).begin()
+	id := runID("a", 0)
+	var index [2 * protocol.TimesRecordSize]byte
+	protocol.PutTime(index[:], recorded.UnixMilli()-1000, 0)
+	protocol.PutTime(index[protocol.TimesRecordSize:], recorded.UnixMilli(), int64(len(first)))
+	w.appendLog(id, "stdout", first+"shutting down\n")
+	w.appendLog(id, protocol.TimesName("stdout"), string(index[:]))
+	f, err := OpenLogFile(w.dir, id, Stdout, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	for modified, want := range map[time.Time]time.Time{
+		recorded.Add(-6 * time.Millisecond): recorded,
+		recorded.Add(time.Second):           recorded.Add(time.Second),
+	} {
+		if err := os.Chtimes(w.dir.Logs(id)+"/stdout", modified, modified); err != nil {
+			t.Fatal(err)
+		}
+		lines, err := f.Around(0, 0, 1)
+		if err != nil || len(lines) != 2 || !lines[1].At.Equal(want) {
+			t.Errorf("modified at %v: got %+v, %v; want the last of two lines at %v", modified, lines, err, want)
 		}
 	}
 }
