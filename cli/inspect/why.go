@@ -78,9 +78,11 @@ func (o *whyOptions) run(args []string) error {
 	return o.print(o.explain(v, process))
 }
 
-// explain is why.Explain with the task's pending undo, which the worker of a deployment cannot read.
+// explain is why.Explain with the cause of an earlier undo, and with the task's pending undo, which the
+// worker of a deployment cannot read.
 func (o *whyOptions) explain(v *taskdir.View, process string) why.Explanation {
 	e := why.Explain(v, process, why.TaskAndHost)
+	e.AppendUndoCause(v, o.finder.Flags())
 	if u := v.ReadPendingUndo(); u != nil {
 		e.Details = append(e.Details, why.Detail{Label: "undo", Text: taskview.DescribePendingUndo(u, time.Now(), o.finder.Flags())})
 	}

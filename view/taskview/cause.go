@@ -41,6 +41,19 @@ const UndoMarker = ", so the deployment was undone: "
 // HasUndoCause reports whether the task's reason says why its deployment was undone.
 func (s Status) HasUndoCause() bool { return strings.Contains(s.Reason, UndoMarker) }
 
+// undoNoteFormat is the note of a task that an undo has started again. It is stored, so it may not be
+// reworded.
+const undoNoteFormat = "the deployment of task %s failed, and was undone"
+
+// UndoNote returns the note for the task that is started again after the deployment of a task has failed.
+func UndoNote(failedID string) string { return fmt.Sprintf(undoNoteFormat, failedID) }
+
+// ParseUndoNote returns the task ID in an UndoNote.
+func ParseUndoNote(note string) (failedID string, ok bool) {
+	_, err := fmt.Sscanf(note, undoNoteFormat, &failedID)
+	return failedID, err == nil
+}
+
 // WithLastOutput appends the output of the task's most recent failure to a cause that describes that run.
 func WithLastOutput(v *taskdir.View, cause string) string {
 	last := v.Summary().LastFailure
