@@ -19,7 +19,7 @@ import (
 
 // DisplayDetails returns the Details in the form for people.
 func (e Explanation) DisplayDetails() (details []Detail) {
-	for _, d := range e.Details {
+	for _, d := range slices.Concat(e.Details, e.displayOnly) {
 		if d.isRedundant {
 			continue
 		}

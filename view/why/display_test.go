@@ -139,3 +139,30 @@ func TestJSONOfExplanationStaysRaw(t *testing.T) {
 		t.Errorf("got the tails %+v, want both runs as they are", e.Tails)
 	}
 }
+
+// A release that its timeout has undone has no failed run.
+func TestUndoneTaskQuotesUnhealthyProcess(t *testing.T) {
+	for verdict, want := range map[judge.Verdict]string{
+		judge.Unhealthy: "  stderr: private error of web  [repeated]\n  logs:   dewar logs shop web --root r\n",
+		judge.Healthy:   "  logs: dewar logs shop --root r\n",
+	} {
+		v := unhealthyTask(t)
+		v.State.State = machine.Killed
+		v.State.Result = machine.Killed
+		v.State.Reason = "did not become ready" + taskview.UndoMarker + "a timeout"
+		v.State.Processes[0].Checks[0].Judged.Verdict = verdict
+		for i := range v.State.Processes {
+			run := v.State.Processes[i].Last()
+			run.State = machine.RunKilled
+			run.Ended = taskdir.Now()
+		}
+		e := Explain(v, AllProcesses, TaskOnly)
+		e.AppendLogsFlags(" --root r")
+		if _, got, _ := strings.Cut(e.String(), "\n"); got != want {
+			t.Errorf("%s: got\n%swant\n%s", verdict, got, want)
+		}
+		if len(e.Details) != 0 || len(e.Causes) != 1 {
+			t.Errorf("%s: got the details %+v and the causes %q, want only the reason", verdict, e.Details, e.Causes)
+		}
+	}
+}

@@ -23,6 +23,7 @@ func (x *explainer) explainTask() {
 		x.explainResult()
 		x.explainShutdown()
 		x.explainFailingProcesses()
+		x.quoteUndoneChecks()
 	}
 	for i := range x.view.State.Processes {
 		if p := &x.view.State.Processes[i]; !x.explained[p.Name] {

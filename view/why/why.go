@@ -35,7 +35,8 @@ type Explanation struct {
 	// limit, and nothing was recently killed for lack of memory.
 	Operational bool `json:"-"`
 
-	openPorts string // see describeOpenPorts
+	openPorts   string   // see describeOpenPorts
+	displayOnly []Detail // follow the Details in the form for people
 }
 
 // Detail is a labeled fact that supports or follows from the cause.
@@ -66,9 +67,11 @@ func (d Detail) isOutput() bool {
 
 // AppendLogsFlags appends flags to each suggested "dewar logs" command.
 func (e Explanation) AppendLogsFlags(flags string) {
-	for i, d := range e.Details {
-		if d.Label == labelLogs {
-			e.Details[i].Text += flags
+	for _, details := range [][]Detail{e.Details, e.displayOnly} {
+		for i, d := range details {
+			if d.Label == labelLogs {
+				details[i].Text += flags
+			}
 		}
 	}
 }
