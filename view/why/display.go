@@ -140,6 +140,15 @@ func (x *explainer) markDisplayed(process, key string) (isRepeat bool) {
 	return isRepeat
 }
 
+// withoutKnownStart omits the leading lines that are quoted already, such as the banner that each run prints.
+// It keeps the last line.
+func (x *explainer) withoutKnownStart(process string, lines []quotedLine) []quotedLine {
+	for len(lines) > 1 && x.displayed[displayedLine{process, lines[0].key}] {
+		lines = lines[1:]
+	}
+	return lines
+}
+
 // hideFrom omits Details[start:] from the form for people.
 func (x *explainer) hideFrom(start int) {
 	for i := start; i < len(x.Details); i++ {

@@ -166,3 +166,25 @@ func TestUndoneTaskQuotesUnhealthyProcess(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstFailureOmitsRepeatedBanner(t *testing.T) {
+	const banner = "Traefik version 3.7.1\nStats collection is disabled.\n"
+	v := caddyTask(t)
+	for n, entryPoint := range []string{"metrics", "web"} {
+		run := &v.State.Processes[0].History[n]
+		run.Stop = nil
+		run.Unhealthy = nil
+		run.Tail = banner + "error while building entryPoint " + entryPoint
+		must(t, os.RemoveAll(v.Dir.Logs(task.RunID{Process: "web", Run: n})))
+	}
+	e := Explain(v, AllProcesses, TaskOnly)
+	report := e.String()
+	for _, line := range []string{"Traefik version", "Stats collection", "entryPoint metrics", "entryPoint web"} {
+		if n := strings.Count(report, line); n != 1 {
+			t.Errorf("got %q %d times, want it once:\n%s", line, n, report)
+		}
+	}
+	if raw := e.format(e.Details); strings.Count(raw, "Traefik version") != 2 {
+		t.Errorf("want the banner of both runs in the details:\n%s", raw)
+	}
+}

@@ -123,6 +123,7 @@ func (x *explainer) explainOrigin(p *machine.ProcessState, latest *machine.Run) 
 		x.rewordAt(start, fmt.Sprintf("the failures began %s ago, with other output (run %d)", x.since(first.Ended), first.Run))
 	}
 	o := x.readOutput(p.Name, first)
+	o.omitsKnownStart = true
 	x.addOutput(o)
 	x.addTails(o)
 	x.explainRunDetails(p.Name, first)
