@@ -2,6 +2,7 @@ package clusterdeploy
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,7 +41,50 @@ func (f failedTask) appendLog(ctx context.Context, c *client.Client, spec *task.
 	if len(lines) == 0 {
 		return withStoredLog(err, f.storedStderr)
 	}
-	return fmt.Errorf("%w\nfor the whole log, run \"dewar job logs %s\"", withLog(err, lines), text.ShellQuote(f.id))
+	return fmt.Errorf("%w\n%s", withLog(err, lines), f.logsAdvice())
+}
+
+func (f failedTask) logsAdvice() string {
+	return fmt.Sprintf(`for the whole log, run "dewar job logs %s"`, text.ShellQuote(f.id))
+}
+
+// QuoteFailedUpdate returns the lines that the deployment of a job's last update has quoted, as far as they can
+// still be read, and the command that prints the whole log. It returns "" unless the first failure of that update
+// has a log and concerns instance, which may be client.AllInstances.
+func QuoteFailedUpdate(ctx context.Context, c *client.Client, job string, instance int) string {
+	ctx, cancel := context.WithTimeout(ctx, runsTimeout)
+	defer cancel()
+	updates, err := c.ListUpdates(ctx, job)
+	if err != nil || len(updates) == 0 || len(updates[0].Failures) == 0 {
+		return ""
+	}
+	failure := updates[0].Failures[0]
+	if failure.Host == "" || (instance != client.AllInstances && instance != failure.Instance) {
+		return ""
+	}
+	f := failedTask{job: job, instance: failure.Instance, id: failure.Task, process: failure.Process}
+	var b strings.Builder
+	if lines := f.readLines(ctx, c, readCurrentTask(ctx, c, job)); len(lines) > 0 {
+		b.WriteString("the task that failed the update had logged:\n")
+		for _, l := range lines {
+			b.WriteString(text.Printable(formatLogLine(l)) + "\n")
+		}
+	}
+	return b.String() + text.Printable(f.logsAdvice()) + "\n"
+}
+
+// readCurrentTask returns the task of a job's current configuration, or an empty one after an error.
+func readCurrentTask(ctx context.Context, c *client.Client, job string) *task.Task {
+	var file struct {
+		Jobs []struct {
+			Task task.Task `json:"task"`
+		} `json:"jobs"`
+	}
+	config, err := c.JobConfig(ctx, job)
+	if err != nil || json.Unmarshal(config, &file) != nil || len(file.Jobs) == 0 {
+		return &task.Task{}
+	}
+	return &file.Jobs[0].Task
 }
 
 // readLines returns the lines that explain each suspect, and then the rest of the task's last lines, because
@@ -69,9 +113,8 @@ func withLog(err error, lines []v1.LogLine) error {
 	var b strings.Builder
 	isRedundant := true
 	for _, l := range lines {
-		line := displayLine(l.Line)
-		fmt.Fprintf(&b, "\n%s%s: %s", logLinePrefix, l.Process, line)
-		isRedundant = isRedundant && jobs.QuotesOutput(err.Error(), line)
+		b.WriteString("\n" + formatLogLine(l))
+		isRedundant = isRedundant && jobs.QuotesOutput(err.Error(), displayLine(l.Line))
 	}
 	if isRedundant {
 		return err
@@ -85,6 +128,10 @@ func withStoredLog(err error, stderr string) error {
 		err = fmt.Errorf("%w\n%s%s", err, logLinePrefix, displayLine(strings.TrimSuffix(line, "\n")))
 	}
 	return err
+}
+
+func formatLogLine(l v1.LogLine) string {
+	return logLinePrefix + l.Process + ": " + displayLine(l.Line)
 }
 
 // displayLine returns a line without colors and long sandbox paths, and decodes it if it is JSON.

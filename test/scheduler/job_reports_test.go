@@ -103,6 +103,7 @@ func TestUpdateAsksObserver(t *testing.T) {
 	if strings.Contains(output, "| proxy: stopping") || strings.Contains(output, warning) {
 		t.Errorf("got\n%swant neither the shutdown nor a warning", output)
 	}
+	c.checkContains(c.dewar(0, "job", "why", "shop"), "| proxy: ERROR no key\n  | proxy: serving anyway\n")
 
 	// The backend stays up after two exits, and only then is the proxy healthy, so that the result does not
 	// depend on timing.

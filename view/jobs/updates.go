@@ -66,6 +66,9 @@ func Update(u *v1.Update, waiting string) string {
 			task += " on " + f.Host
 		}
 		fmt.Fprintf(&b, "instance %d failed at %s\n  %s\n  task %s\n", f.Instance, f.At.Local().Format(time.DateTime), Message(f.Message), text.Printable(task))
+		if f.Host != "" { // otherwise the task was never placed, or has expired
+			fmt.Fprintf(&b, "  for its log, run \"dewar job logs %s\"\n", text.Printable(text.ShellQuote(f.Task)))
+		}
 		for line := range strings.Lines(f.Stderr) {
 			fmt.Fprintf(&b, "  | %s\n", text.Printable(logscan.Decode(text.StripEscapes(strings.TrimSuffix(line, "\n")))))
 		}
