@@ -23,6 +23,7 @@ type session struct {
 	shutdowns   hostShutdowns
 
 	// confirmed has the IDs of the agents on which a report has shown a task; see hasHeardFrom.
+	// It does not determine which tasks are unconfirmed; reconciler.unreported does.
 	confirmed map[string]bool
 
 	// unrecorded has, by task ID, the agents of running tasks that the State does not have.

@@ -12,8 +12,8 @@ import (
 // harmless alone, but together they must not take a service below its sla_policy, which requires a
 // count or a percentage of instances to have been ready for some duration. So they share one rule,
 // on the leader, and log only the result. The rule can therefore change without a new format. An
-// update obeys it only in the cases of updatePlanner.admitStop, and a restart of named instances
-// never.
+// update obeys it only with sla_aware, or with an explicit policy if some instance cannot run or was
+// skipped (updatePlanner.obeysPolicy). A restart of named instances never does.
 //
 // For example, a service has four instances and the policy {count: 3, duration: 1m}. The hosts of its tasks
 // #1 and #2 are drained together:
@@ -31,6 +31,8 @@ import (
 //
 // An instance is mature if it has been ready for the policy's duration. A policy is explicit if the
 // job specifies it; other jobs have task.DefaultSLAPolicy, a percentage without a duration.
+// A task does not count while it is unreported (unconfirmed.go) or fresh, which is a ready task of
+// 0.11 that has not been RUNNING for health.MinRun yet (min_run.go).
 
 // serviceLevel is what a task or an instance does for the clients of its job.
 type serviceLevel int
