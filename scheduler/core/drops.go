@@ -12,8 +12,8 @@ import (
 // would store each attempt for an hour.
 //
 // So after a drop, the job backs off from that agent. Its tasks stay PENDING, and may use any other agent
-// meanwhile. The backoff of an instance (task_exit.go) would also keep it from those. A drop is no failure of the
-// instance or of an update.
+// meanwhile. The backoff of an instance (task_exit.go) would also keep it from those. A drop does not count as a
+// failure of the instance or of an update.
 //
 // These backoffs exist only in the leader. A new one finds them again in the stored tasks.
 

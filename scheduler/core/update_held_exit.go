@@ -15,7 +15,7 @@ import (
 //	#3 RUNNING               #4 PENDING               as in the first line
 //
 // All rules for overlaps recognize the predecessor by a Number below Instance.First. The pending task is therefore
-// renumbered. It keeps its ID, its age and its deadline, so start_timeout goes on. The old revision's exits
+// renumbered. It keeps its ID, its age and its deadline, so start_timeout continues. The old revision's exits
 // cause a backoff, but never count against the update.
 
 // wasPlaced reports whether an instance is wanted and has had a host, so that its old revision is worth keeping even
