@@ -118,7 +118,8 @@ func TestLocalUsesGivenToken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.sendCommand("started a new one", "restart-scheduler")
+	// The scheduler responds a moment before the cluster accepts commands.
+	f.waitFor("the restart", func() bool { return f.dewar("restart-scheduler").Run() == nil })
 	f.waitFor("the next scheduler", func() bool { _, status := f.runCLI("job", "why", "api/prod/web"); return status == 0 })
 	for _, c := range []struct {
 		env, key string
