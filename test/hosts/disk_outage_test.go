@@ -137,10 +137,13 @@ func TestLongOutageOnRealDisks(t *testing.T) {
 			isReady := func() bool { return h.status().Summary.Ready }
 			fill()
 			target.flap(t, 10_000)
+
+			// Probes that run while a write hangs are not recorded, so a slow disk requires more of them.
+			wait.Until(t, "5,000 recorded probes of each outcome", func() bool {
+				counts := h.status().Processes[0].Checks[0].Counts
+				return counts.OK >= 5000 && counts.Failed >= 5000
+			})
 			target.checkFollows(t, isReady)
-			if counts := h.status().Processes[0].Checks[0].Counts; counts.OK < 5000 || counts.Failed < 5000 {
-				t.Errorf("the recorded probes are %+v, want 5,000 of each outcome", counts)
-			}
 
 			// Another writer takes whatever the supervisor's death frees.
 			before := h.status()
