@@ -34,8 +34,12 @@ func readRuns(ctx context.Context, c *client.Client, id string) taskRuns {
 	}
 	runs := make(taskRuns)
 	for _, r := range list.Runs {
-		uptime := time.Duration(r.Uptime * float64(time.Second))
-		runs[r.Process] = append(runs[r.Process], taskview.RunOverview{Run: r.Run, State: machine.RunState(r.State), Uptime: uptime, StopSignal: r.StopSignal})
+		runs[r.Process] = append(runs[r.Process], taskview.RunOverview{
+			Run:        r.Run,
+			State:      machine.RunState(r.State),
+			Uptime:     time.Duration(r.Uptime * float64(time.Second)),
+			StopSignal: r.StopSignal,
+		})
 	}
 	return runs
 }

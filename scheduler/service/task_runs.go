@@ -39,11 +39,12 @@ func (s *Service) TaskRuns(ctx context.Context, p Principal, id string) (v1.Task
 		return v1.TaskRuns{}, errorf(NotFound, "", "access to observers is not configured")
 	}
 	var overview taskview.Overview
-	container := taskdir.Container{Agent: t.Agent, Framework: framework, Executor: t.ExecutorID()}
-	failed := queryHosts(ctx, s.usageSlots, map[string]taskdir.Container{t.Host: container}, func(ctx context.Context, host string, c taskdir.Container) (err error) {
+	read := func(ctx context.Context, host string, c taskdir.Container) (err error) {
 		overview, err = observers.ReadOverview(ctx, host, c)
 		return err
-	})
+	}
+	container := taskdir.Container{Agent: t.Agent, Framework: framework, Executor: t.ExecutorID()}
+	failed := queryHosts(ctx, s.usageSlots, map[string]taskdir.Container{t.Host: container}, read)
 	if err := failed[t.Host]; err != nil { // not Unavailable, which clients would retry as an outage of the scheduler
 		return v1.TaskRuns{}, errorf(NotFound, "", "cannot read the runs on %s: %s", t.Host, task.TruncateMessage(err.Error()))
 	}
