@@ -22,9 +22,8 @@ type session struct {
 	maintenance maintenance
 	shutdowns   hostShutdowns
 
-	// confirmed has the IDs of the agents on which a report has shown a task; see hasHeardFrom.
-	// It does not determine which tasks are unconfirmed; reconciler.unreported does.
-	confirmed map[string]bool
+	// reportingAgents has the IDs of the agents on which a report has shown a task; see hasHeardFrom.
+	reportingAgents map[string]bool
 
 	// unrecorded has, by task ID, the agents of running tasks that the State does not have.
 	unrecorded map[string]string
