@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -97,6 +99,42 @@ func TestEchoDoesNotKillTask(t *testing.T) {
 			return code == 0
 		})
 	})
+}
+
+// One signal often reaches both dewar run and a program that its task uses. Here, that is the
+// writer of the task's input, which exits during the wait for echoes.
+func TestInterruptedTaskMakesNoProgress(t *testing.T) {
+	needs.Time(t)
+	// On a busy host, the end of the input can overtake the signal.
+	const attempts = 5
+	for range attempts {
+		s := newShell(t)
+		p := s.startPiped("run", "--task-id", "t", s.writeTaskFile(`
+processes:
+  - {name: load, cmdline: "mkfifo input; cat input"}
+  - {name: publish, cmdline: touch published, after: [load]}
+`))
+		p.waitForStderr("load/0 started")
+		s.waitForSandboxFile("input")
+		sandbox := filepath.Join(s.dir, "tasks/t/sandbox")
+		input, err := os.OpenFile(filepath.Join(sandbox, "input"), os.O_WRONLY, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.signal(syscall.SIGTERM)
+		time.Sleep(50 * time.Millisecond)
+		if err := input.Close(); err != nil {
+			t.Fatal(err)
+		}
+		_, status := s.runPiped("wait", "t")
+		p.assertExitCode(status)
+		_, err = os.Stat(filepath.Join(sandbox, "published"))
+		if status == cmdutil.ExitKilled && errors.Is(err, fs.ErrNotExist) {
+			return
+		}
+		t.Logf("exit status %d; stat published: %v", status, err)
+	}
+	t.Errorf("the task went on after the interrupt in all %d attempts", attempts)
 }
 
 func TestTwoDistinctSignalsKillTask(t *testing.T) {

@@ -42,7 +42,7 @@ func (f *follower) runLive(ctx context.Context, signals <-chan os.Signal) error 
 		send(tree.TerminatedMsg{Task: newTreeTask(f.view)})
 	}
 	forwardSignals := func(ctx context.Context) {
-		handleStopSignals(ctx, signals, func(os.Signal) { send(tree.InterruptMsg{}) })
+		f.handleStopSignals(ctx, signals, func(os.Signal) { send(tree.InterruptMsg{}) })
 	}
 	final, err := live.Run(ctx, program, updateTree, forwardSignals)
 	if err != nil {

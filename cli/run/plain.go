@@ -71,7 +71,7 @@ func (f *follower) printLogs(ctx context.Context) {
 // killOnSignal stops the task on the first signal and kills it on later ones, until ctx is done.
 func (f *follower) killOnSignal(ctx context.Context, signals <-chan os.Signal) {
 	force := false
-	handleStopSignals(ctx, signals, func(sig os.Signal) {
+	f.handleStopSignals(ctx, signals, func(sig os.Signal) {
 		if force {
 			f.io.Logf("%v: killing the task", sig)
 		} else {

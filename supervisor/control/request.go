@@ -34,6 +34,10 @@ type Kill struct {
 	Lose   bool           `json:"lose,omitempty"` // finish as LOST instead of KILLED
 
 	Shutdown bool `json:"shutdown,omitempty"` // the host is shutting down; the task restarts after boot
+
+	// Delay postpones the request. The supervisor does nothing else meanwhile, so the task neither
+	// starts a process nor finishes before it is killed. Supervisors before 0.14 ignore it.
+	Delay task.Duration `json:"delay,omitempty"`
 }
 
 // Process is a request for an action on one process. The path selects the action.
