@@ -21,7 +21,7 @@ func (s *step) withCause(ctx context.Context, c *client.Client, err error, i *v1
 	if cause := schedutil.InstanceCause(ctx, c, i.Task.Job, i.Instance); cause != "" {
 		err = fmt.Errorf("%w\ninstance %d: %s", err, i.Instance, cause)
 	}
-	failed := failedTask{job: s.Job, instance: i.Instance, id: i.Task.ID}
+	failed := failedTask{job: s.Job, id: i.Task.ID}
 	if i.Health != nil && i.Health.LastFailure != nil {
 		failed.process = i.Health.LastFailure.Process
 	}
@@ -30,7 +30,7 @@ func (s *step) withCause(ctx context.Context, c *client.Client, err error, i *v1
 
 // withFailureLog appends the end of the log of an instance's last failure to an error.
 func (s *step) withFailureLog(ctx context.Context, c *client.Client, err error, i *v1.Instance) error {
-	failed := failedTask{job: s.Job, instance: i.Instance, id: i.Task.ID}
+	failed := failedTask{job: s.Job, id: i.Task.ID}
 	if i.Health != nil && i.Health.LastFailure != nil {
 		failed.id = i.Health.LastFailure.Task
 		failed.process = i.Health.LastFailure.Process

@@ -23,10 +23,9 @@ const (
 
 // failedTask identifies the log that follows the cause of a failure.
 type failedTask struct {
-	job      string
-	instance int
-	id       string // the current or previous task of the instance
-	process  string // the one that failed last; "" if unknown
+	job     string
+	id      string
+	process string // the one that failed last; "" if unknown
 
 	storedStderr string // the end of stderr that the scheduler has stored with the failure, if any
 }
@@ -62,7 +61,7 @@ func QuoteFailedUpdate(ctx context.Context, c *client.Client, job string, instan
 	if failure.Host == "" || (instance != client.AllInstances && instance != failure.Instance) {
 		return ""
 	}
-	f := failedTask{job: job, instance: failure.Instance, id: failure.Task, process: failure.Process}
+	f := failedTask{job: job, id: failure.Task, process: failure.Process}
 	var b strings.Builder
 	if lines := f.readLines(ctx, c, readCurrentTask(ctx, c, job)); len(lines) > 0 {
 		b.WriteString("the task that failed the update had logged:\n")
@@ -158,17 +157,14 @@ func (f failedTask) suspects(spec *task.Task) (names []string) {
 
 // readLastLines returns the last lines of some processes, by default of all, or nil after an error.
 func (f failedTask) readLastLines(ctx context.Context, c *client.Client, processes ...string) []v1.LogLine {
-	for _, previous := range []bool{false, true} {
-		var lines []v1.LogLine
-		query := v1.LogQuery{Instances: []int{f.instance}, Processes: processes, Lines: new(searchedLines), Previous: previous}
-		err := c.Logs(ctx, f.job, query, func(batch *v1.LogBatch) error {
-			lines = append(lines, batch.Lines...)
-			return nil
-		})
-		lines = slices.DeleteFunc(lines, func(l v1.LogLine) bool { return l.Task != f.id })
-		if err == nil && len(lines) > 0 {
-			return lines
-		}
+	var lines []v1.LogLine
+	query := v1.LogQuery{Task: f.id, Processes: processes, Lines: new(searchedLines)}
+	err := c.Logs(ctx, f.job, query, func(batch *v1.LogBatch) error {
+		lines = append(lines, batch.Lines...)
+		return nil
+	})
+	if err != nil {
+		return nil
 	}
-	return nil
+	return lines
 }

@@ -113,7 +113,7 @@ func (d *deployment) waitForUpdate(ctx context.Context, s *step) error {
 	}
 	f := u.Failures[0]
 	d.warnAboutExits(ctx, s, oldRuns, f.Task) // the failure may say only that the task was never ready
-	failed := failedTask{job: s.Job, instance: f.Instance, id: f.Task, process: f.Process, storedStderr: f.Stderr}
+	failed := failedTask{job: s.Job, id: f.Task, process: f.Process, storedStderr: f.Stderr}
 	return failed.appendLog(ctx, d.client, &s.spec.Task, err)
 }
 

@@ -104,6 +104,9 @@ func TestUpdateAsksObserver(t *testing.T) {
 		t.Errorf("got\n%swant neither the shutdown nor a warning", output)
 	}
 	c.checkContains(c.dewar(0, "job", "why", "shop"), "| proxy: ERROR no key\n  | proxy: serving anyway\n")
+	// After a restart, the task that failed is neither the instance's current nor its previous one.
+	c.dewar(0, "job", "restart", "--yes", "--wait", "www/test/shop")
+	c.checkContains(c.dewar(0, "job", "why", "shop"), "| proxy: ERROR no key\n  | proxy: serving anyway\n")
 
 	// The backend stays up after two exits, and only then is the proxy healthy, so that the result does not
 	// depend on timing.
