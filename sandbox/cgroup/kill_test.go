@@ -35,36 +35,46 @@ func TestKill(t *testing.T) {
 // Before Linux 5.14 there is no cgroup.kill.
 func TestKillWithoutCgroupKill(t *testing.T) {
 	needs.Repeat(t, needs.InViews|needs.InOtherGuests)
-	tr := newTestTree(t)
-	g := tr.Process("web")
 	for _, what := range []string{"bomb", "stopped", "family 50"} {
-		if err := g.Create(); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := g.Limit(Limits{Pids: 300, Defaults: map[Resource]bool{Pids: true}}); err != nil {
-			t.Fatal(err)
-		}
-		payload := startPayload(t, g, what)
-		for _, f := range []freezer{g.freezer(), {}} { // the second finds no process
-			s, err := newWaiter(timeoutContext(t, time.Minute))
-			if err != nil {
+		name, _, _ := strings.Cut(what, " ")
+		t.Run(name, func(t *testing.T) {
+			g := newTestTree(t).Process("web")
+			createForPayload(t, g, what)
+			payload := startPayload(t, g, what)
+			for _, f := range []freezer{g.freezer(), {}} { // the second finds no process
+				s, err := newWaiter(timeoutContext(t, time.Minute))
+				if err != nil {
+					t.Fatal(err)
+				}
+				err = s.killListed(g.Procs, f)
+				if dir := g.unified(); err == nil && dir != "" { // a process that exits is no longer listed, but exists for a moment
+					_, err = s.waitForState(dir, func(now eventState) bool { return !now.populated }, 0)
+				}
+				if err := errors.Join(err, s.close()); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if populated, err := g.Populated(); populated || err != nil {
+				t.Errorf("populated: %v, %v", populated, err)
+			}
+			payload.waitKilled(t)
+			if err := g.Remove(timeoutContext(t, time.Minute)); err != nil {
 				t.Fatal(err)
 			}
-			err = s.killListed(g.Procs, f)
-			if dir := g.unified(); err == nil && dir != "" { // a process that exits is no longer listed, but exists for a moment
-				_, err = s.waitForState(dir, func(now eventState) bool { return !now.populated }, 0)
-			}
-			if err := errors.Join(err, s.close()); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if populated, err := g.Populated(); populated || err != nil {
-			t.Errorf("populated: %v, %v", populated, err)
-		}
-		payload.waitKilled(t)
-		if err := g.Remove(timeoutContext(t, time.Minute)); err != nil {
-			t.Fatal(err)
-		}
+		})
+	}
+}
+
+// createForPayload creates g. It limits a fork bomb, or skips the test if it cannot: the bomb would
+// take all of the host's PIDs.
+func createForPayload(t *testing.T, g Group, what string) {
+	t.Helper()
+	if err := g.Create(); err != nil {
+		t.Fatal(err)
+	}
+	if what == "bomb" {
+		needController(t, "pids")
+		mustLimit(t, g, Limits{Pids: 300})
 	}
 }
 
@@ -181,12 +191,7 @@ func TestKillThousands(t *testing.T) {
 func checkKill(t *testing.T, tr *Tree, what string) {
 	t.Helper()
 	g := tr.Process("web")
-	if err := g.Create(); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := g.Limit(Limits{Pids: 300, Defaults: map[Resource]bool{Pids: true}}); err != nil {
-		t.Fatal(err)
-	}
+	createForPayload(t, g, what)
 	if what == "burrow" {
 		what += " " + strings.Join(g.existingDirs(), " ")
 	}
