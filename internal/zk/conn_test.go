@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -127,6 +128,40 @@ func TestCloseDuringLookup(t *testing.T) {
 		case <-timeout:
 			t.Fatal("the connection loop did not stop")
 		}
+	}
+}
+
+// Detach races with requests, so the test repeats it.
+func TestDetachDuringRequests(t *testing.T) {
+	lookup := func(context.Context, string) ([]string, error) { return []string{"127.0.0.1"}, nil }
+	var running sync.WaitGroup
+	for range 300 {
+		conn := connect(t, lookup, "live")
+		if _, _, err := conn.Exists("/"); err != nil {
+			t.Fatal(err)
+		}
+		running.Go(func() {
+			for range conn.Events {
+			}
+		})
+		running.Go(conn.Detach)
+		for range 8 {
+			running.Go(func() {
+				for range 4 {
+					conn.Exists("/") // fails after Detach
+				}
+			})
+		}
+	}
+	stopped := make(chan struct{})
+	go func() {
+		running.Wait()
+		close(stopped)
+	}()
+	select {
+	case <-stopped:
+	case <-time.After(time.Minute):
+		t.Fatal("a request or the connection loop did not stop")
 	}
 }
 

@@ -46,15 +46,18 @@ func (c *serverConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Write fails after Detach, because the library's last message would end the session.
+// Write discards the message after Detach, because the library's last one would end the session.
+// It closes the connection instead of returning an error: the library answers a request twice if
+// its write fails, and can deadlock if that happens while it is closing.
 //
 // The first message requests a session. It names the last transaction that the client has seen,
 // and a server that has seen less closes the connection, as it may only be behind. A server that
 // has lost its data would do that forever. So once the session has expired, Write resets the
 // transaction id to 0.
 func (c *serverConn) Write(p []byte) (int, error) {
-	if err := c.hosts.ctx.Err(); err != nil {
-		return 0, err
+	if c.hosts.ctx.Err() != nil {
+		c.Conn.Close() // the library's next read fails
+		return len(p), nil
 	}
 	// A ConnectRequest: its length (4 bytes), protocolVersion (4), lastZxidSeen (8), timeOut (4),
 	// sessionId (8), passwd.
