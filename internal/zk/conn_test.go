@@ -14,6 +14,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/wait"
 	"github.com/dewarhq/dewar/test/support/zookeeper"
 )
 
@@ -162,6 +163,49 @@ func TestDetachDuringRequests(t *testing.T) {
 	case <-stopped:
 	case <-time.After(time.Minute):
 		t.Fatal("a request or the connection loop did not stop")
+	}
+}
+
+// The first message of a resumed session repeats the credentials. Here its write fails.
+func TestReconnectAfterFailedWrite(t *testing.T) {
+	needs.Time(t)
+	hosts := newHostProvider(Config{
+		Servers:        []string{zookeeper.Shared(t).Addr},
+		SessionTimeout: 10 * time.Second,
+		Log:            discardLogger{}.Printf,
+		lookupHost:     net.DefaultResolver.LookupHost,
+	})
+	defer hosts.cancel()
+	var socket atomic.Pointer[net.TCPConn]
+	dial := func(network, address string, timeout time.Duration) (net.Conn, error) {
+		conn, err := hosts.dial(network, address, timeout)
+		if err == nil {
+			socket.Store(conn.(*serverConn).Conn.(*net.TCPConn))
+		}
+		return conn, err
+	}
+	var sessions atomic.Int32
+	breakSecondSession := func(e zk.Event) {
+		if e.State == zk.StateHasSession && sessions.Add(1) == 2 {
+			socket.Load().CloseWrite()
+		}
+	}
+	conn, _, err := zk.Connect(hosts.Servers, hosts.SessionTimeout, zk.WithHostProvider(hosts),
+		zk.WithDialer(dial), zk.WithEventCallback(breakSecondSession), zk.WithLogger(discardLogger{}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if err := conn.AddAuth("digest", []byte("user:password")); err != nil {
+		t.Fatal(err)
+	}
+
+	socket.Load().Close()
+	if !wait.Poll(time.Minute, func() bool { return sessions.Load() > 2 }) {
+		t.Fatal("the client did not reconnect")
+	}
+	if _, _, err := conn.Exists("/"); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -135,7 +135,7 @@ func (h *hostProvider) backOff() {
 func (h *hostProvider) retryDelay(rounds int) time.Duration {
 	delay := min(h.SessionTimeout/2, time.Second<<min(rounds-1, 5))
 	delay = delay/2 + rand.N(delay/2)
-	if left := time.Until(h.since.Add(h.SessionTimeout)); left > 0 { // then serverConn.Write changes the session request
+	if left := time.Until(h.since.Add(h.SessionTimeout)); left > 0 { // then serverConn.write changes the session request
 		delay = min(delay, left)
 	}
 	return delay

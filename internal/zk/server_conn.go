@@ -46,18 +46,24 @@ func (c *serverConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Write discards the message after Detach, because the library's last one would end the session.
-// It closes the connection instead of returning an error: the library answers a request twice if
-// its write fails, and can deadlock if that happens while it is closing.
+// Write closes the connection instead of returning an error, so that the library's next read
+// fails. The library answers a request twice if its write fails, which can deadlock it.
+func (c *serverConn) Write(p []byte) (int, error) {
+	if _, err := c.write(p); err != nil {
+		c.Conn.Close()
+	}
+	return len(p), nil
+}
+
+// write fails after Detach, because the library's last message would end the session.
 //
 // The first message requests a session. It names the last transaction that the client has seen,
 // and a server that has seen less closes the connection, as it may only be behind. A server that
-// has lost its data would do that forever. So once the session has expired, Write resets the
+// has lost its data would do that forever. So once the session has expired, write resets the
 // transaction id to 0.
-func (c *serverConn) Write(p []byte) (int, error) {
-	if c.hosts.ctx.Err() != nil {
-		c.Conn.Close() // the library's next read fails
-		return len(p), nil
+func (c *serverConn) write(p []byte) (int, error) {
+	if err := c.hosts.ctx.Err(); err != nil {
+		return 0, err
 	}
 	// A ConnectRequest: its length (4 bytes), protocolVersion (4), lastZxidSeen (8), timeOut (4),
 	// sessionId (8), passwd.
