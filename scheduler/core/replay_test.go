@@ -84,9 +84,12 @@ var logKinds = []struct {
 	{first: 8, last: 8, hasStorage: true},
 	{first: 9, last: 9},
 	{first: 9, last: 9, hasStorage: true},
-	{first: 1, last: 9},
+	{first: 10, last: 10},
+	{first: 10, last: 10, hasStorage: true},
+	{first: 1, last: 10},
 	{first: 4, last: 8},
 	{first: 8, last: 9},
+	{first: 9, last: 10},
 }
 
 // generatedLog returns random history number n.

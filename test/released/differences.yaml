@@ -13,7 +13,4 @@
 #   reworded   which sentence for people has changed
 #   corrected  why the release's result was wrong
 
-"09304f3":
-  - test: test/scheduler TestJobWhyMatchesHost/task
-    match: 'timed out waiting for stderr: \+cat: etc/app\.conf'
-    reworded: in "job why", a host's report omits a line of output that the scheduler's cause quotes already
+"320d7da": []

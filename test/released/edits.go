@@ -13,13 +13,6 @@ var testEdits = []struct{ file, old, new string }{
 	// A CLI script continues after a failed command, so that an accepted difference does not hide
 	// the rest of it. testscript has no flag for that.
 	{file: ScriptRunner, old: "testscript.Params{", new: "testscript.Params{ContinueOnError: true,"},
-
-	// This test could send its command before the cluster had finished starting.
-	{
-		file: "test/scheduler/local_auth_test.go",
-		old:  `f.sendCommand("started a new one", "restart-scheduler")`,
-		new:  `f.waitFor("the restart", func() bool { return f.dewar("restart-scheduler").Run() == nil })`,
-	},
 }
 
 // EditTests applies testEdits to the extracted source of the last release.

@@ -33,6 +33,7 @@ var Releases = []Release{
 	{Commit: "e3f16e118609de608eab167c277ca5f9508534ca", LogFormat: 9},
 	{Commit: "8eb626d2ca6b3dc2a1eb48662cc16165bc2d5c2b", LogFormat: 9},
 	{Commit: "09304f3474dcd8ae041a7f92c5cae7fcbeb4c9cb", LogFormat: 9},
+	{Commit: "320d7daf22a6be87dad7c2bde822cd1305989953", LogFormat: 10},
 }
 
 // LastRelease returns the newest release.
