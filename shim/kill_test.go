@@ -200,20 +200,27 @@ func TestSignalBeforeExec(t *testing.T) {
 	}
 }
 
+// shellChainScript returns a script that starts a chain of shells. Each starts the next in a new
+// session, and then runs command. The last one creates NAME.finished instead. The length also
+// limits the zombies that the chain can leave if the shim does not reap them.
+func shellChainScript(name, command string) string {
+	const length = 2000 // the shim usually needs fewer than 50
+	generation := fmt.Sprintf(`if [ $1 = 0 ]; then : > $0.finished; else setsid sh $0 $(($1 - 1)) & %s; fi`, command)
+	return fmt.Sprintf("echo '%s' > %[2]s; sh %[2]s %d & sleep 1000", generation, name, length)
+}
+
 // TestClear checks that no process survives Clear, whatever it does.
 func TestClear(t *testing.T) {
 	withAndWithoutScan(t, func(t *testing.T, opts ...option) {
 		f := start(t, opts...)
 		scripts := map[string]string{
-			"plain":    "sleep 1000",
-			"stubborn": "trap '' TERM; while :; do sleep 0.05; done",
-			"tree":     "(sleep 1000 & setsid sleep 1000 & env -i setsid sleep 1000 & wait) & sleep 1000 & wait",
-			// Each generation starts the next in a session of its own and ends.
-			"respawner": `echo 'setsid sh again & sleep 0.02' > again; sh again & sleep 1000`,
+			"plain":     "sleep 1000",
+			"stubborn":  "trap '' TERM; while :; do sleep 0.05; done",
+			"tree":      "(sleep 1000 & setsid sleep 1000 & env -i setsid sleep 1000 & wait) & sleep 1000 & wait",
 			"stopped":   "kill -STOP $$",
-			// This does the same, but so fast that a listed process has died when the shim
-			// examines it.
-			"hasty": `echo 'setsid sh hasty &' > hasty; sh hasty & sleep 1000`,
+			"respawner": shellChainScript("respawner", "sleep 0.02"),
+			// A process of this chain has already died when the shim examines it.
+			"hasty": shellChainScript("hasty", "exit"),
 		}
 		for name, script := range scripts {
 			f.waitEvent(protocol.EventStarted, f.spawn(name, script))
@@ -234,6 +241,9 @@ func TestClear(t *testing.T) {
 			s := f.status(run(name, 0))
 			if s.State != protocol.Ended || s.Signal != 9 || fmt.Sprint(s.Signals) != "[9]" {
 				t.Errorf("%s: status %+v", name, s)
+			}
+			if exists(f.dir.Sandbox() + "/" + name + ".finished") {
+				t.Errorf("%s: the chain reached its end before the shim killed it", name)
 			}
 		}
 		// The task can continue afterwards.
