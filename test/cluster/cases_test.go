@@ -90,6 +90,8 @@ func TestUnmetExpectations(t *testing.T) {
 		{"unwanted text", "! expect created", "succeeded, but must fail"},
 		{"events out of order", "await a/0 revision 1 READY\nawait a/0 revision 1 PENDING", "no such event"},
 		{"event before the last fault", "add-host\nawait a/0 revision 1 READY", "no such event"},
+		{"late event", "crash host1\nawait within=1m a/0 revision 1 LOST", "no such event within 1m0s"},
+		{"early event", "crash host1\n! await within=5m a/0 revision 1 LOST", "succeeded, but must fail"},
 		{"forbidden event", "never a/* KILLED\ndewar job kill www/prod/a", "never a/* KILLED"},
 	}
 	for _, tt := range tests {

@@ -15,8 +15,8 @@ import (
 // failurePrefix starts a line that must fail.
 const failurePrefix = "! "
 
-// awaitTimeout covers the slowest reaction: a new master that gives up an agent. See lossTime.
-const awaitTimeout = 20 * time.Minute
+// defaultAwaitTimeout covers the slowest reaction: a new master that gives up an agent. See lossTime.
+const defaultAwaitTimeout = 20 * time.Minute
 
 // expectations is the state of those lines.
 type expectations struct {
@@ -83,17 +83,33 @@ func (h *history) findEvent(pattern string, from int) int {
 	return from + i
 }
 
+// parseAwait splits the arguments of an await line into its timeout and its pattern. It panics if
+// they are invalid.
+func parseAwait(args string) (timeout time.Duration, pattern string) {
+	option, pattern, _ := strings.Cut(args, " ")
+	value, ok := strings.CutPrefix(option, "within=")
+	if !ok {
+		return defaultAwaitTimeout, args
+	}
+	timeout, err := time.ParseDuration(value)
+	if err != nil || pattern == "" {
+		panic(fmt.Sprintf("invalid command %q: want a duration and an event; see testdata/README.md", "await "+args))
+	}
+	return timeout, pattern
+}
+
 // await lets time pass until an event has followed the last intervention and the last awaited event.
-func (h *history) await(pattern string) error {
+func (h *history) await(timeout time.Duration, pattern string) error {
 	timedOut := make(chan struct{})
-	defer time.AfterFunc(awaitTimeout, func() { close(timedOut) }).Stop()
-	for {
+	defer time.AfterFunc(timeout, func() { close(timedOut) }).Stop()
+	// Not every entry of the log ends advance, so the log is searched once more after the timeout.
+	for inTime := true; ; inTime = h.advance(timedOut) {
 		if i := h.findEvent(pattern, h.awaitFrom); i >= 0 {
 			h.awaitFrom = i + 1
 			return nil
 		}
-		if h.failure != "" || !h.advance(timedOut) {
-			return fmt.Errorf("no such event within %v", awaitTimeout)
+		if h.failure != "" || !inTime {
+			return fmt.Errorf("no such event within %v", timeout)
 		}
 	}
 }

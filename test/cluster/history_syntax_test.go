@@ -17,9 +17,11 @@ var historyLanguage = transcript.NewLanguage(historyReadme)
 func checkSyntax(line string) {
 	line = strings.TrimPrefix(line, failurePrefix)
 	line, _, _ = strings.Cut(line, " for ")
-	verb, _, _ := strings.Cut(line, " ")
+	verb, args, _ := strings.Cut(line, " ")
 	switch verb {
-	case "await", "expect", "never":
+	case "await":
+		parseAwait(args)
+	case "expect", "never":
 	case "dewar":
 		if end := strings.LastIndex(line, "}"); end >= 0 {
 			for word := range strings.FieldsSeq(line[end+1:]) { // one by one, because they may be repeated

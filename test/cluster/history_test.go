@@ -239,7 +239,7 @@ func (h *history) run(line string) error {
 	h.Logf("> %s", line)
 	switch {
 	case verb == "await":
-		return h.await(rest)
+		return h.await(parseAwait(rest))
 	case verb == "never":
 		h.forbid(rest)
 		return nil
