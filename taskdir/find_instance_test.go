@@ -43,8 +43,8 @@ func TestFindByInstance(t *testing.T) {
 			t.Errorf("Find(%q) = %q, %v; want %q", query, got, err, want)
 		}
 	}
-	if dir, err := l.FindActive("www/prod/web/1"); err == nil {
-		t.Errorf("FindActive chose %s among two unfinished tasks", dir)
+	if match, err := l.Lookup("www/prod/web/1", ToChange); err == nil {
+		t.Errorf("ToChange chose %s among two unfinished tasks", match.Dir)
 	}
 }
 

@@ -57,7 +57,7 @@ func TestFind(t *testing.T) {
 	}
 }
 
-// A name refers to the newest task, or to the active one for FindActive. Two active tasks are
+// A name refers to the newest task, or to the active one for ToChange. Two active tasks are
 // ambiguous, and an ID takes precedence over a name.
 func TestFindByName(t *testing.T) {
 	p := Locations{Root: t.TempDir()}
@@ -80,9 +80,16 @@ func TestFindByName(t *testing.T) {
 			t.Errorf("%s: got %s, %v; want %s", desc, dir, err, want.dir)
 		}
 	}
+	lookup := func(purpose Purpose) func(string) (task.Dir, error) {
+		return func(query string) (task.Dir, error) {
+			match, err := p.Lookup(query, purpose)
+			return match.Dir, err
+		}
+	}
 	older, newer := launch("z", time.Second), launch("b", 2*time.Second)
 	expect("the newest", p.Find, newer)
-	for desc, find := range map[string]func(string) (task.Dir, error){"FindActive": p.FindActive, "Active": p.Active} {
+	expect("the newest, to wait for", lookup(ToWait), newer)
+	for desc, find := range map[string]func(string) (task.Dir, error){"ToChange": lookup(ToChange), "Active": p.Active} {
 		dir, err := find("some")
 		if n, ok := errors.AsType[*NotFoundError](err); !ok || !n.Ambiguous {
 			t.Fatalf("%s with two active tasks = %s, %v; want an ambiguity error", desc, dir, err)
@@ -91,9 +98,10 @@ func TestFindByName(t *testing.T) {
 	}
 	end(newer)
 	expect("newest, finished", p.Find, newer)
-	expect("the active one", p.FindActive, older)
+	expect("newest, finished, to wait for", lookup(ToWait), newer)
+	expect("the active one", lookup(ToChange), older)
 	end(older)
-	expect("newest, none active", p.FindActive, newer)
+	expect("newest, none active", lookup(ToChange), newer)
 	if dir, err := p.Active("some"); dir != "" || err != nil {
 		t.Errorf("Active = %s, %v; want no task", dir, err)
 	}

@@ -59,7 +59,7 @@ line that did not: 1 FAILED, 3 KILLED, 4 LOST.`,
 }
 
 func (o *waitOptions) run(ctx context.Context, queries []string) error {
-	dirs, err := o.finder.FindAll(queries)
+	dirs, err := o.finder.FindAllToWait(queries)
 	if err != nil {
 		return err
 	}

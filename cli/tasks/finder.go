@@ -3,6 +3,8 @@ package tasks
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
+	"slices"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/internal/text"
@@ -15,6 +17,12 @@ type Finder struct {
 	Root      string // value of --root; "" selects the default
 	MesosRoot string // value of --mesos-root; "" selects the default
 	Getenv    func(string) string
+
+	// IO receives a note for each abbreviation that selects a task to change or wait for. It
+	// may be nil.
+	IO *cmdutil.IOStreams
+
+	noted []string // abbreviations that have had their note; a command may repeat a lookup
 }
 
 // RootDir returns the directory of standalone tasks: those that dewar, rather than a Mesos
@@ -46,45 +54,56 @@ func (f *Finder) Flags() string {
 	return flags
 }
 
-// Find returns the directory of the task that query refers to; see taskdir.Locations.Find.
+// Find returns the directory of the task that query refers to in a command that only reads; see
+// taskdir.ToRead.
 func (f *Finder) Find(query string) (task.Dir, error) {
-	return f.find(taskdir.Locations.Find, query)
+	return f.find(query, taskdir.ToRead)
 }
 
-// FindActive is Find for commands that change, stop or remove a task; see
-// taskdir.Locations.FindActive.
+// FindActive is Find for commands that change, enter, stop or remove a task; see taskdir.ToChange.
 func (f *Finder) FindActive(query string) (task.Dir, error) {
-	return f.find(taskdir.Locations.FindActive, query)
+	return f.find(query, taskdir.ToChange)
 }
 
-func (f *Finder) find(lookup func(taskdir.Locations, string) (task.Dir, error), query string) (task.Dir, error) {
+func (f *Finder) find(query string, purpose taskdir.Purpose) (task.Dir, error) {
 	locations, err := f.Locations()
 	if err != nil {
 		return "", err
 	}
-	dir, err := lookup(locations, query)
+	match, err := locations.Lookup(query, purpose)
 	if notFound, ok := errors.AsType[*taskdir.NotFoundError](err); ok {
 		if notFound.Active {
 			err = fmt.Errorf("%w; specify the task ID", err)
 		}
 		return "", cmdutil.UsageError(err)
 	}
-	return dir, err
+	if match.Abbreviated && f.IO != nil && !slices.Contains(f.noted, query) {
+		f.noted = append(f.noted, query)
+		f.IO.Logf("note: no task is named %s; using it as a prefix of %s", task.Quote(query), filepath.Base(string(match.Dir)))
+	}
+	return match.Dir, err
 }
 
 // FindAll calls Find for each query. The error lists every query that failed.
-func (f *Finder) FindAll(queries []string) ([]task.Dir, error) { return findEach(f.Find, queries) }
+func (f *Finder) FindAll(queries []string) ([]task.Dir, error) {
+	return f.findEach(queries, taskdir.ToRead)
+}
+
+// FindAllToWait is FindAll for commands that wait for tasks; see taskdir.ToWait.
+func (f *Finder) FindAllToWait(queries []string) ([]task.Dir, error) {
+	return f.findEach(queries, taskdir.ToWait)
+}
 
 // FindAllActive is like FindAll but uses FindActive.
 func (f *Finder) FindAllActive(queries []string) ([]task.Dir, error) {
-	return findEach(f.FindActive, queries)
+	return f.findEach(queries, taskdir.ToChange)
 }
 
-func findEach(find func(string) (task.Dir, error), queries []string) ([]task.Dir, error) {
+func (f *Finder) findEach(queries []string, purpose taskdir.Purpose) ([]task.Dir, error) {
 	dirs := make([]task.Dir, len(queries))
 	errs := make([]error, len(queries))
 	for i, query := range queries {
-		dirs[i], errs[i] = find(query)
+		dirs[i], errs[i] = f.find(query, purpose)
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
