@@ -97,7 +97,7 @@ func (l *Leader) repeatKills(now time.Time, d *Decision) {
 		d.Kills = append(d.Kills, Kill{Task: t.ID, Agent: t.Agent, Urgency: l.state.urgency(t, now), Reason: wording.Reword(t.KillReason)})
 		next := now.Add(min(max(now.Sub(t.Since()), initialKillInterval), maxKillInterval))
 		if deadline := l.state.gracefulUntil(t); deadline.After(now) {
-			next = earlier(next, deadline)
+			next = nextDeadline(now, next, deadline)
 		}
 		kills.sendBy(t, next)
 	}

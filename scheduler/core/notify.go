@@ -166,6 +166,7 @@ func (n notifier) timeoutsRestarted() {
 // clockRewound resets the leader's own deadlines after the State's time was set back to now.
 func (n notifier) clockRewound(now time.Time) {
 	if l := n.leader; l != nil {
+		l.rewoundAt = now
 		l.reconciler.next = now
 		l.preemptions.next = now
 		l.hasNewOffers = true

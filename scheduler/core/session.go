@@ -12,7 +12,8 @@ import (
 //
 // A session that has ended stays until the next one, for the views.
 type session struct {
-	subscribedAt time.Time // when the session started
+	subscribedAt time.Time // when the session started; each Decision rebases it
+	rewoundAt    time.Time // when the State's time was last set back; zero if not in this session
 	needsResume  bool      // timeouts have not been restarted for this session; see timeouts.go
 
 	// What the master has reported.

@@ -142,13 +142,13 @@ func (r *volumeReconciler) reserveIncrease(now time.Time, job *Job, d *Decision)
 	result := &IncreaseReserved{Job: job.Key, Revision: u.Revision}
 	if len(waiting) > 0 {
 		timeout := job.updateConfig().StartTimeout
-		start := slices.MaxFunc([]time.Time{u.Steps[len(u.Steps)-1].At, r.l.subscribedAt}, time.Time.Compare)
+		start := r.l.timeoutStart(u.Steps[len(u.Steps)-1].At)
 		if deadline := start.Add(time.Duration(timeout)); now.Before(deadline) {
-			r.recheckAt(earlier(deadline, now.Add(increaseRetryInterval)))
+			r.recheckAt(now, earlier(deadline, now.Add(increaseRetryInterval)))
 			return
 		}
 		if u.Status != RollingForward {
-			r.recheckAt(now.Add(increaseRetryInterval))
+			r.recheckAt(now, now.Add(increaseRetryInterval))
 			return
 		}
 		result.Failure = fmt.Sprintf("could not reserve the additional resources of instance %d within %s (start_timeout) on %s", waiting[0].Instance, timeout, r.describeLack(now, waiting[0]))
