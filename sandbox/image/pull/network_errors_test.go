@@ -3,6 +3,7 @@
 package pull
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -109,6 +110,63 @@ func TestHTTP2Errors(t *testing.T) {
 			}
 			checkFirstRequests(t, e, c.text, c.transient)
 		})
+	}
+}
+
+// net/http repeats these requests by itself, each time on a new connection.
+func TestRejectedRequestIsNotRepeatedForever(t *testing.T) {
+	for name, reject := range map[string]func(f *http2.Framer, stream uint32) error{
+		"PROTOCOL_ERROR": func(f *http2.Framer, stream uint32) error { return f.WriteRSTStream(stream, http2.ErrCodeProtocol) },
+		"GOAWAY":         func(f *http2.Framer, _ uint32) error { return f.WriteGoAway(0, http2.ErrCodeNo, nil) },
+	} {
+		for kind, request := range map[string]func(ctx context.Context, e *endpoint) error{
+			"download": func(ctx context.Context, e *endpoint) error {
+				return (&artifactDownload{url: "https://" + e.host + "/a.jar"}).attempt(ctx, e)
+			},
+			"pull": func(ctx context.Context, e *endpoint) error {
+				_, err := e.connect(ctx)
+				return err
+			},
+		} {
+			t.Run(name+"/"+kind, func(t *testing.T) {
+				const maxRequests = 12 // five attempts must stay below 60 requests
+				ctx, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				var requests atomic.Int32
+				e := newHTTP2Endpoint(t, func(f *http2.Framer, stream uint32) error {
+					if requests.Add(1) > maxRequests {
+						cancel()
+					}
+					return reject(f, stream)
+				})
+				if err := request(ctx, e); ctx.Err() != nil || !isTransient(err) {
+					t.Errorf("after %d requests: %v; want a transient error after at most %d", requests.Load(), err, maxRequests)
+				}
+			})
+		}
+	}
+}
+
+// The limit on connections is for each request, not for a chain of redirects or for an endpoint.
+func TestRedirectsMayEachOpenConnection(t *testing.T) {
+	const redirects = maxDials + 2
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Connection", "close")
+		if requests.Add(1) <= redirects {
+			http.Redirect(w, r, "/next", http.StatusFound)
+		}
+	}))
+	defer server.Close()
+	host := server.Listener.Addr().String()
+	e := &endpoint{host: host, transport: newGuardedTransport(host, nil, allowList{})}
+	response, err := (&artifactDownload{url: server.URL}).request(t.Context(), e, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		t.Errorf("got %s after %d requests", response.Status, requests.Load())
 	}
 }
 

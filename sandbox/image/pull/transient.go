@@ -55,9 +55,12 @@ var abortedRE = regexp.MustCompile(strings.Join([]string{
 }, "|"))
 
 // isAborted reports whether err itself means that a server has reset an HTTP/2 stream, has sent
-// GOAWAY, or has closed a new connection before the request was sent. A demand for HTTP/1.1 does not
-// count, because a retry would use HTTP/2 again.
+// GOAWAY, has rejected the request on every connection, or has closed a new one before the request was
+// sent. A demand for HTTP/1.1 does not count, because a retry would use HTTP/2 again.
 func isAborted(err error) bool {
+	if errors.Is(err, errRejected) {
+		return true
+	}
 	message := err.Error()
 	return abortedRE.MatchString(message) && !strings.Contains(message, "HTTP_1_1_REQUIRED")
 }

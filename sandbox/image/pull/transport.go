@@ -7,11 +7,13 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -22,7 +24,15 @@ const (
 	// idleTimeout is how long a registry may send nothing. Other pulls of the same layers are
 	// blocked in the meantime.
 	idleTimeout = time.Minute
+
+	// maxDials limits the connections that one request may open. If an HTTP/2 server rejects a
+	// request without processing it, net/http repeats it on a new connection, without a pause or a
+	// limit. The request must fail instead, so that failover decides about further attempts.
+	maxDials = 5
 )
+
+// errRejected means that a request has used up maxDials.
+var errRejected = fmt.Errorf("the server rejected the request on %d connections without a response", maxDials)
 
 // guardedTransport sends the requests for one registry. Connections to other servers must pass
 // its addressGuard.
@@ -33,8 +43,14 @@ type guardedTransport struct {
 	next        *http.Transport
 }
 
-// dialKindKey is the context key for the dialKind of a request.
-type dialKindKey struct{}
+// dialState is what dial must know about a request. Each redirect is a request of its own.
+type dialState struct {
+	kind  dialKind
+	dials atomic.Int32
+}
+
+// dialStateKey is the context key for the *dialState of a request.
+type dialStateKey struct{}
 
 type dialKind int
 
@@ -74,7 +90,7 @@ func (t *guardedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		return nil, err
 	}
-	r = r.Clone(context.WithValue(r.Context(), dialKindKey{}, kind))
+	r = r.Clone(context.WithValue(r.Context(), dialStateKey{}, &dialState{kind: kind}))
 	r.Header.Set("User-Agent", userAgent)
 	return t.next.RoundTrip(r)
 }
@@ -97,7 +113,13 @@ func (t *guardedTransport) classify(r *http.Request) (dialKind, error) {
 
 // dial checks each address after name resolution, so that DNS cannot bypass the guard.
 func (t *guardedTransport) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	kind, _ := ctx.Value(dialKindKey{}).(dialKind)
+	kind := dialOther
+	if state, ok := ctx.Value(dialStateKey{}).(*dialState); ok {
+		if state.dials.Add(1) > maxDials {
+			return nil, errRejected
+		}
+		kind = state.kind
+	}
 	dialer := net.Dialer{Timeout: dialTimeout}
 	if kind == dialOther {
 		dialer.Control = func(_, resolved string, _ syscall.RawConn) error {
