@@ -222,6 +222,10 @@ func TestSetupErrors(t *testing.T) {
 	planted := f.dir + "/sandbox/link"
 	f.must(os.Symlink("/etc", planted))
 	f.must(os.Lchown(planted, nobody, nobody))
+	relativeLoop := f.dir + "/relative"
+	f.must(os.Symlink("relative", relativeLoop))
+	absoluteLoop := f.dir + "/absolute"
+	f.must(os.Symlink(absoluteLoop+"/deeper", absoluteLoop))
 	for _, c := range []struct {
 		name, want string
 		change     func(*task.Isolation)
@@ -235,6 +239,8 @@ func TestSetupErrors(t *testing.T) {
 		{"volume without a source", "volume /mnt: open /nonesuch", func(i *task.Isolation) { i.Volumes = []task.Volume{{Source: "/nonesuch", Target: "/mnt"}} }},
 		{"volume without a mount point", "open mount point /nonesuch", func(i *task.Isolation) { i.Volumes = []task.Volume{{Source: "/etc", Target: "/nonesuch"}} }},
 		{"volume through a user's link", "is not followed", func(i *task.Isolation) { i.Volumes = []task.Volume{{Source: planted + "/ssl", Target: "/mnt"}} }},
+		{"volume through a loop of links", "too many levels of symbolic links", func(i *task.Isolation) { i.Volumes = []task.Volume{{Source: relativeLoop, Target: "/mnt"}} }},
+		{"root file system through a loop of links", "too many levels of symbolic links", func(i *task.Isolation) { i.RootFS = absoluteLoop }},
 		{"unknown capability", "CAP_NONESUCH", func(i *task.Isolation) { i.Capabilities = []string{"CAP_NONESUCH"} }},
 	} {
 		t.Run(c.name, func(t *testing.T) {

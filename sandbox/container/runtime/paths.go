@@ -33,13 +33,13 @@ func openSource(path string) (*os.File, error) {
 		next, target, err := openComponent(fd, part)
 		if err == nil && target != "" {
 			links++
-			if links > maxSymlinks {
-				err = unix.ELOOP
-			}
 			parts = append(strings.Split(target, "/"), parts...)
-			if strings.HasPrefix(target, "/") {
+			switch {
+			case links > maxSymlinks:
+				err = unix.ELOOP
+			case strings.HasPrefix(target, "/"):
 				next, err = unix.Open("/", unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
-			} else {
+			default:
 				next, err = unix.Dup(fd)
 			}
 		}
