@@ -4,11 +4,14 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/shim/protocol"
@@ -49,6 +52,75 @@ func TestAttributesRejected(t *testing.T) {
 	})
 	if s := f.waitEnded(id); s.Exit != 0 || !strings.HasPrefix(f.log(id, "stdout"), strconv.Itoa(int(files.Max))+"\n") {
 		t.Errorf("status %+v, %q", s, f.log(id, "stdout"))
+	}
+}
+
+// TestRootRaisesDefaultLimit checks that a default is not clamped if the shim may raise it.
+func TestRootRaisesDefaultLimit(t *testing.T) {
+	needs.Repeat(t, needs.InV2Guest)
+	needs.Root(t)
+	if exec.Command("bash", "-c", "ulimit -e 0 && ulimit -e 25").Run() != nil {
+		t.Skip(needs.ReasonKernel + "CAP_SYS_RESOURCE for root")
+	}
+	var nice syscall.Rlimit
+	if err := syscall.Getrlimit(unix.RLIMIT_NICE, &nice); err != nil {
+		t.Fatal(err)
+	}
+	f := start(t)
+	higher := int(nice.Max) + 1
+	id := f.spawn("p", "grep 'nice priority' /proc/self/limits", func(s *protocol.Spec) {
+		s.Rlimits = []int{unix.RLIMIT_NICE, higher, higher}
+		s.Capped = []int{unix.RLIMIT_NICE}
+	})
+	status := f.waitEnded(id)
+	got := strings.Join(strings.Fields(f.log(id, "stdout")), " ")
+	if want := fmt.Sprintf("Max nice priority %d %[1]d", higher); got != want {
+		t.Errorf("status %+v, output %q; want %q", status, got, want)
+	}
+}
+
+// TestLimitsInUserNamespace checks that root in a user namespace, which cannot raise a hard limit
+// despite its capabilities, gets the defaults clamped, and an error for an explicit limit.
+func TestLimitsInUserNamespace(t *testing.T) {
+	needs.Root(t)
+	inUserNamespace := func(c *exec.Cmd) {
+		identity := []syscall.SysProcIDMap{{ContainerID: 0, HostID: 0, Size: 65536}}
+		c.SysProcAttr.Cloneflags = syscall.CLONE_NEWUSER
+		c.SysProcAttr.UidMappings = identity
+		c.SysProcAttr.GidMappings = identity
+		c.SysProcAttr.GidMappingsEnableSetgroups = true
+	}
+	probe := exec.Command("true")
+	probe.SysProcAttr = &syscall.SysProcAttr{}
+	inUserNamespace(probe)
+	if err := probe.Run(); err != nil {
+		t.Skip(needs.ReasonKernel + "user namespaces")
+	}
+	var files syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
+		t.Fatal(err)
+	}
+	tooHigh := []int{syscall.RLIMIT_NOFILE, 100, int(files.Max) + 1}
+	f := start(t, inUserNamespace)
+
+	id := f.spawn("default", "ulimit -Sn; ulimit -Hn", func(s *protocol.Spec) {
+		s.Rlimits = tooHigh
+		s.Capped = []int{syscall.RLIMIT_NOFILE}
+	})
+	want := fmt.Sprintf("100\n%d\n", files.Max)
+	if s := f.waitEnded(id); s.Exit != 0 || f.log(id, "stdout") != want {
+		t.Errorf("default limit: status %+v, output %q; want %q", s, f.log(id, "stdout"), want)
+	}
+
+	id = run("explicit", 0)
+	var failure string
+	if err := f.trySpawn(id, "true", func(s *protocol.Spec) { s.Rlimits = tooHigh }); err != nil {
+		failure = err.Error()
+	} else {
+		failure = f.waitEnded(id).Error
+	}
+	if !strings.Contains(failure, "set the nofile limit: operation not permitted") {
+		t.Errorf("explicit limit: got %q, want a failure to set it", failure)
 	}
 }
 

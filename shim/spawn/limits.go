@@ -21,17 +21,15 @@ func (p *Plan) addLimits() error {
 	}
 	for i := 0; i+2 < len(s.Rlimits); i += 3 {
 		resource, soft, hard := s.Rlimits[i], s.Rlimits[i+1], s.Rlimits[i+2]
-		limit := p.arena.allocWords(2) // a struct rlimit
-		if limit == nil {
-			return errArenaFull
+		var err error
+		if slices.Contains(s.Capped, resource) {
+			err = p.addDefaultLimit(resource, uintptr(soft), uintptr(hard))
+		} else {
+			err = p.addLimit(opRequired, resource, uintptr(soft), uintptr(hard))
 		}
-		limit[0], limit[1] = uintptr(soft), uintptr(hard)
-		if slices.Contains(s.Capped, resource) && !canRaiseLimits() {
-			if err := p.clampLimit(resource, limit); err != nil {
-				return err
-			}
+		if err != nil {
+			return err
 		}
-		p.add(opRequired, stageLimit, syscall.SYS_PRLIMIT64, 0, uintptr(resource), uintptr(unsafe.Pointer(&limit[0])), 0)
 	}
 	mode := opOptional
 	if s.NiceExplicit {
@@ -41,26 +39,34 @@ func (p *Plan) addLimits() error {
 	return nil
 }
 
-// canRaiseLimits reports whether the process has CAP_SYS_RESOURCE, which root in a container
-// may lack.
-func canRaiseLimits() bool {
-	head, sets := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, [2]unix.CapUserData{}
-	err := unix.Capget(&head, &sets[0])
-	return err == nil && sets[0].Effective&(1<<unix.CAP_SYS_RESOURCE) != 0
+// addLimit adds the call that sets one resource limit.
+func (p *Plan) addLimit(mode opMode, resource int, soft, hard uintptr) error {
+	limit := p.arena.allocWords(2) // a struct rlimit
+	if limit == nil {
+		return errArenaFull
+	}
+	limit[0] = soft
+	limit[1] = hard
+	p.add(mode, stageLimit, syscall.SYS_PRLIMIT64, 0, uintptr(resource), uintptr(unsafe.Pointer(&limit[0])), 0)
+	return nil
 }
 
-// clampLimit lowers a soft and a hard limit to the shim's own hard limit.
-func (p *Plan) clampLimit(resource int, limit []uintptr) error {
+// addDefaultLimit adds the calls that set a limit, or lower it to the shim's own hard limit if
+// that cannot be raised. Only trying shows whether it can: root in a user namespace has
+// CAP_SYS_RESOURCE, but the kernel requires that capability in the initial namespace.
+func (p *Plan) addDefaultLimit(resource int, soft, hard uintptr) error {
 	current := p.fileLimit
 	if resource != unix.RLIMIT_NOFILE { // the shim has raised its own RLIMIT_NOFILE; fileLimit is the original
 		if err := syscall.Getrlimit(resource, &current); err != nil {
 			return errors.New("get the " + resourceName(resource) + " limit: " + err.Error())
 		}
 	}
-	for i := range limit {
-		limit[i] = min(limit[i], uintptr(current.Max))
+	ceiling := uintptr(current.Max)
+	err := p.addLimit(opRequired, resource, min(soft, ceiling), min(hard, ceiling))
+	if err != nil || hard <= ceiling {
+		return err
 	}
-	return nil
+	return p.addLimit(opOptional, resource, soft, hard)
 }
 
 // resourceName returns the name of a resource of getrlimit(2) for an error message.
