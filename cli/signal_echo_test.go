@@ -5,12 +5,16 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -135,6 +139,69 @@ processes:
 		t.Logf("exit status %d; stat published: %v", status, err)
 	}
 	t.Errorf("the task went on after the interrupt in all %d attempts", attempts)
+}
+
+// slowlyStoppingTask is still stopping when a repeated request would arrive.
+const slowlyStoppingTask = `
+processes: [{name: main, cmdline: "trap 'sleep 1; exit' TERM; touch ready; sleep 100 & wait"}]
+`
+
+// assertOneKillRequest checks the journal of the task "t", which must have finished.
+func (s *shell) assertOneKillRequest() {
+	s.t.Helper()
+	if journal, _ := s.runPiped("read", "t"); strings.Count(journal, `"type":"kill asked"`) != 1 {
+		s.t.Errorf("want one kill request in the journal:\n%s", journal)
+	}
+}
+
+func TestSignalIsRecordedOnce(t *testing.T) {
+	needs.Time(t)
+	t.Run("without a terminal", func(t *testing.T) {
+		s := newShell(t)
+		p := s.startPiped("run", "--task-id", "t", s.writeTaskFile(slowlyStoppingTask))
+		p.waitForStderr("main/0 started")
+		s.waitForSandboxFile("ready")
+		p.signal(syscall.SIGTERM)
+		p.assertExitCode(cmdutil.ExitKilled)
+		s.assertOneKillRequest()
+	})
+	t.Run("live view", func(t *testing.T) {
+		s := newShell(t)
+		p := s.start("run", "--task-id", "t", s.writeTaskFile(slowlyStoppingTask))
+		p.waitForOutput("RUNNING")
+		s.waitForSandboxFile("ready")
+		signalTogether(t, p.cmd.Process, syscall.SIGTERM)
+		p.wait()
+		s.assertOneKillRequest()
+	})
+}
+
+// A supervisor that does not respond is bypassed after one timeout, not after one for each request.
+func TestSignalStopsTaskWithHungSupervisor(t *testing.T) {
+	needs.Time(t)
+	s := newShell(t)
+	p := s.startPiped("-v", "run", "--task-id", "t", s.writeTaskFile(slowlyStoppingTask))
+	p.waitForStderr("main/0 started")
+	s.waitForSandboxFile("ready")
+	dir := task.Dir(filepath.Join(s.dir, "tasks/t"))
+	holders, err := taskdir.ReadLockHolders(dir)
+	if err != nil || holders.Supervisor == 0 {
+		t.Fatalf("lock holders: %+v, %v", holders, err)
+	}
+	supervisor, _ := os.FindProcess(holders.Supervisor) // it cannot fail on Unix
+	if err := supervisor.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = supervisor.Signal(syscall.SIGCONT) }) // it has usually exited
+
+	start := time.Now()
+	p.signal(syscall.SIGTERM)
+	p.waitForStderr("the stop request is stored")
+	if elapsed := time.Since(start); elapsed >= 2*tasks.RequestTimeout {
+		t.Errorf("the request was stored after %v, want about %v", elapsed, tasks.RequestTimeout)
+	}
+	_ = supervisor.Signal(syscall.SIGCONT) // the shim may have replaced it
+	p.assertExitCode(cmdutil.ExitKilled)
 }
 
 func TestTwoDistinctSignalsKillTask(t *testing.T) {
