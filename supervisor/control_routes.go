@@ -30,7 +30,7 @@ type controlRoute struct {
 func controlRoutes() []controlRoute {
 	return []controlRoute{
 		recordedRoute(control.PathKill, func(s *supervisor, r control.Kill, by string) (machine.Record, error) {
-			time.Sleep(time.Duration(r.Delay)) // blocks the loop on purpose
+			time.Sleep(time.Duration(min(r.Delay, control.MaxKillDelay))) // blocks the loop on purpose
 			return killRecord(r, by, s.launch.defaultGrace())
 		}).inQuarantine((*quarantinedTask).handleKillRequest),
 		recordedRoute(control.PathRestart, func(_ *supervisor, r control.Process, by string) (machine.Record, error) {

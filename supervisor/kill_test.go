@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -256,4 +257,20 @@ func TestDefaultGraceCoversFinalizationWait(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The supervisor does nothing else during a kill's delay, so a client must not choose a long one.
+func TestKillDelayIsLimited(t *testing.T) {
+	needs.Time(t)
+	t.Parallel()
+	f := newFixture(t, taskOf(shellProcess("a", "exec sleep 1000")))
+	f.start()
+	f.waitForRecord("the process has started", isRecord[machine.Started])
+	ctx, cancel := context.WithTimeout(t.Context(), wait.DefaultTimeout)
+	defer cancel()
+	request := control.Kill{Delay: task.Duration(2 * wait.DefaultTimeout)}
+	if err := control.Do(ctx, f.dir, control.PathKill, request, nil); err != nil {
+		t.Fatal(err)
+	}
+	f.waitFinished()
 }

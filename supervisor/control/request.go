@@ -1,6 +1,8 @@
 package control
 
 import (
+	"time"
+
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
@@ -27,6 +29,9 @@ const (
 // unless the task's finalization_wait is longer.
 const DefaultGrace = task.Duration(60e9)
 
+// MaxKillDelay limits Kill.Delay, during which the supervisor handles no exit, check or request.
+const MaxKillDelay = task.Duration(time.Second)
+
 // Kill is a request to kill the task.
 type Kill struct {
 	Grace  *task.Duration `json:"grace,omitempty"` // see DefaultGrace if nil; 0 kills immediately
@@ -36,7 +41,8 @@ type Kill struct {
 	Shutdown bool `json:"shutdown,omitempty"` // the host is shutting down; the task restarts after boot
 
 	// Delay postpones the request. The supervisor does nothing else meanwhile, so the task neither
-	// starts a process nor finishes before it is killed. Supervisors before 0.14 ignore it.
+	// starts a process nor finishes before it is killed. It is limited to MaxKillDelay.
+	// Supervisors before 0.14 ignore it.
 	Delay task.Duration `json:"delay,omitempty"`
 }
 
