@@ -36,7 +36,7 @@ func (s *IOStreams) Relay(stream, output string) error {
 
 // OnInterrupt calls stop in a goroutine when the program is first interrupted, or the reader of its
 // output exits. A second signal has its usual effect, unless it is an echo of the first; see package
-// stopsignal. cancel ends this, and waits for stop.
+// stopsignal. cancel ends this, cancels the context of stop, and waits for stop.
 func OnInterrupt(ctx context.Context, stop func(context.Context)) (cancel func()) {
 	ctx, cancelStop := context.WithCancel(ctx)
 	signals := make(chan os.Signal, 4)

@@ -187,7 +187,10 @@ func (o *oneOff) copyOutput(ctx context.Context, id string) (exit *int, err erro
 func (o *oneOff) stop(ctx context.Context, reason string) {
 	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
 	defer cancel()
-	if _, err := o.client.KillJob(ctx, o.job, v1.Kill{Reason: reason}); err != nil {
+	_, err := o.client.KillJob(ctx, o.job, v1.Kill{Reason: reason})
+	// run cancels the stop for an interrupt when it returns. By then the task has terminated, or run
+	// has stopped it too and reported any error.
+	if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
 		o.IO.Logf("warning: stop %s: %v; the scheduler stops it within minutes", o.job, err)
 	}
 }

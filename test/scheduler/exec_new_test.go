@@ -82,6 +82,24 @@ func TestJobExecNew(t *testing.T) {
 	}
 
 	checkResult(t, f.command("job", "list", "--json", "*/*/*.exec*"), 0, "")
+
+	// A reader that exits early, as head does, stops the command. That stop does not fail.
+	reader, writer, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	reader.Close()
+	defer writer.Close()
+	stopped := filepath.Join(t.TempDir(), "stopped")
+	unread := execNew("--", "sh", "-c", `trap 'touch "$0"; exit' TERM; echo line; sleep 1000 & wait`, stopped)
+	var stderr bytes.Buffer
+	unread.Stdout = writer
+	unread.Stderr = &stderr
+	if err := unread.Run(); !strings.Contains(stderr.String(), "the output is incomplete") || strings.Contains(stderr.String(), "warning") {
+		t.Errorf("without a reader: %v, and the messages %q", err, &stderr)
+	}
+	f.waitFor("the command to be stopped", func() bool { _, err := os.Stat(stopped); return err == nil })
+
 	if err := f.cluster.Process.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
