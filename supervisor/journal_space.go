@@ -69,22 +69,26 @@ func isRecord[T machine.Record](r machine.Record) bool {
 
 // recycle compacts the journal without using free space.
 func (j *taskJournal) recycle() error {
-	if err := restartFollowers(j.config.Dir); err != nil {
-		j.config.logf("%v", err) // the task matters more than its followers
-	}
 	if err := j.Recycle(); err != nil {
 		return err
+	}
+	// Only now, because a follower that starts over in the old journal repeats its history.
+	if err := restartOldFollowers(j.config.Dir); err != nil {
+		j.config.logf("%v", err) // the task matters more than its followers
 	}
 	j.compactRecords = j.Records()
 	j.compactBytes = j.Size()
 	return nil
 }
 
-// restartFollowers makes every taskdir.Follow read the journal from its beginning. A paused follower
-// may still have the spare open, which was the journal then. Up to release 0.13, it would continue at
+// restartOldFollowers makes a taskdir.Follow of release 0.13 or earlier reopen the journal. If such a
+// follower is paused while the next recycle overwrites the file that it has open, it would continue at
 // its old offset. It starts over when task.json may have changed, and closing that file after opening
 // it for writing sends the event without changing anything.
-func restartFollowers(dir task.Dir) error {
+//
+// Readers since 0.14 notice a reused file by themselves. Delete this function when 0.13 is no longer
+// supported.
+func restartOldFollowers(dir task.Dir) error {
 	f, err := os.OpenFile(dir.TaskJSON(), os.O_WRONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return fmt.Errorf("notify the task's followers: %w", err)

@@ -169,12 +169,12 @@ func (f *follower) waitForLogs(ctx context.Context, prefix string) error {
 // handleEvent processes an inotify event and reports whether it may change the View.
 func (f *follower) handleEvent(e inotify.Event) bool {
 	if e.Mask&unix.IN_Q_OVERFLOW != 0 {
-		f.loadLaunch()
+		f.reloadLaunchIfChanged()
 		return true
 	}
 	switch filepath.Join(string(f.dir), e.Name) {
 	case f.dir.TaskJSON():
-		f.loadLaunch()
+		f.reloadLaunchIfChanged()
 		return true
 	case f.dir.Journal(), f.dir.SupervisorFailing(), f.dir.AgentDisconnected(), f.dir.Shutdown(), f.dir.ShimSock(), f.dir.ControlSock():
 		return true
@@ -182,6 +182,18 @@ func (f *follower) handleEvent(e inotify.Event) bool {
 		return e.Mask&(unix.IN_CLOSE_WRITE|unix.IN_CREATE) != 0
 	}
 	return false
+}
+
+// reloadLaunchIfChanged starts over if task.json has other content than before. An event alone does not
+// show that, and starting over would repeat a whole journal, or skip the unread end of a replaced one.
+func (f *follower) reloadLaunchIfChanged() {
+	var current digest // as launchDigest, zero if the file is unreadable
+	if data, err := readLaunchFile(f.dir); err == nil {
+		current = current.add(data)
+	}
+	if current != f.launchDigest {
+		f.loadLaunch()
+	}
 }
 
 func (f *follower) removedError() error {

@@ -5,10 +5,15 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
+	"github.com/dewarhq/dewar/internal/inotify"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/soak"
@@ -182,6 +187,67 @@ func TestFollowReportsLocksAndStateFiles(t *testing.T) {
 	if err := f.wait(); !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
+}
+
+// On a full disk, the supervisor causes events for task.json without changing it.
+func TestFollowIgnoresEventsForUnchangedLaunch(t *testing.T) {
+	w := newTestTask(t, t.TempDir(), "some-1", task.Process{Name: "a"}).begin()
+	f, err := newFollower(w.dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.close()
+	f.readEntries()
+	events := []inotify.Event{{Name: filepath.Base(w.dir.TaskJSON()), Mask: unix.IN_CLOSE_WRITE}, {Mask: unix.IN_Q_OVERFLOW}}
+	expectEachEntryOnce := func() {
+		t.Helper()
+		for _, e := range events {
+			f.handleEvent(e)
+			f.readEntries()
+		}
+		var got, want []uint64
+		for _, e := range f.pending {
+			got = append(got, e.Seq)
+		}
+		for seq := range w.machine.Seq() {
+			want = append(want, seq+1)
+		}
+		if !slices.Equal(got, want) {
+			t.Fatalf("got the entries %v, want %v", got, want)
+		}
+	}
+	expectEachEntryOnce()
+
+	// The follower has not read the end of a journal that is then replaced.
+	w.start(runID("a", 0))
+	w.compact()
+	expectEachEntryOnce()
+}
+
+func TestFollowNoticesDamagedAndRestoredLaunch(t *testing.T) {
+	w := newTestTask(t, t.TempDir(), "some-1", task.Process{Name: "a"}).begin()
+	intact, err := os.ReadFile(w.dir.TaskJSON())
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := followTask(t, w.dir)
+	hasLaunch := func(c Change) bool { return c.View.Launch != nil }
+	lacksLaunch := func(c Change) bool { return c.View.Launch == nil }
+	f.waitFor("the task is read", hasLaunch)
+	w.writeFile(w.dir.TaskJSON(), []byte("{"))
+	f.waitFor("task.json is damaged", lacksLaunch)
+	w.writeFile(w.dir.TaskJSON(), intact)
+	f.waitFor("task.json is repaired", hasLaunch)
+
+	aside := filepath.Join(t.TempDir(), "task.json")
+	if err := os.Rename(w.dir.TaskJSON(), aside); err != nil {
+		t.Fatal(err)
+	}
+	f.waitFor("task.json is missing", lacksLaunch)
+	if err := os.Rename(aside, w.dir.TaskJSON()); err != nil {
+		t.Fatal(err)
+	}
+	f.waitFor("task.json is back", hasLaunch)
 }
 
 // The journal is damaged, renamed, and then recreated by the kill.

@@ -67,6 +67,7 @@ func readLaunchFile(dir task.Dir) ([]byte, error) {
 func (r *taskReader) readLaunch() (*task.Launch, error) {
 	data, err := readLaunchFile(r.dir)
 	if err != nil {
+		r.launchDigest = digest{}
 		return nil, err
 	}
 	r.launchDigest = digest{}.add(data)

@@ -62,7 +62,7 @@ func (j *Journal) RecycleDue() bool { return j.size-j.recycledAt >= MinRecycleBy
 //
 // Every second call brings an inode back with other content. A Reader notices that by the first
 // record, which must therefore differ between snapshots. A Reader of 0.13 or earlier does not, so
-// the caller must first make those that stay open start over.
+// after each call the caller must make those that stay open start over.
 func (j *Journal) Recycle() error {
 	if j.snapshot == nil {
 		return errors.New("recycle journal: it has no spare")

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/supervisor/control"
+	"github.com/dewarhq/dewar/supervisor/journal"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
@@ -80,43 +81,78 @@ func TestLastReleaseReadsRecycledJournal(t *testing.T) {
 	}
 }
 
+// recordSignal makes the supervisor record a signal, which must be one that sleep ignores.
+func (h *host) recordSignal(signal task.Signal) error {
+	request := control.Signal{Process: "main", Signal: signal}
+	return control.Do(h.t.Context(), task.Dir(filepath.Join(h.root, "svc")), control.PathSignal, request, nil)
+}
+
+// journalFollower is a running "dewar read --follow".
+type journalFollower struct {
+	*exec.Cmd
+	t   *testing.T
+	log string
+}
+
+func (h *host) followJournal(program string) *journalFollower {
+	h.t.Helper()
+	log, err := os.CreateTemp(h.dir, "follower")
+	h.must(err)
+	defer log.Close()
+	f := &journalFollower{Cmd: h.command("read", "--follow", "svc"), t: h.t, log: log.Name()}
+	f.Path = program
+	f.Stdout = log
+	f.Stderr = log
+	h.must(f.Start())
+	return f
+}
+
+func (f *journalFollower) output() string {
+	content, _ := os.ReadFile(f.log)
+	return string(content)
+}
+
+func (f *journalFollower) waitForSignal(signal task.Signal) {
+	f.t.Helper()
+	wait.Until(f.t, "the follower to print "+string(signal), func() bool { return strings.Contains(f.output(), `"`+string(signal)+`"`) })
+}
+
+// waitForFinish checks that the follower exits after the task's last record.
+func (f *journalFollower) waitForFinish() {
+	f.t.Helper()
+	if err := f.Wait(); err != nil || !strings.Contains(f.output(), `"type":"finished"`) {
+		f.t.Errorf("the follower exited with %v:\n%s", err, f.output())
+	}
+}
+
 // After two compactions on a full disk, the file that a paused follower has open is the journal
 // again, with other content. The follower must still see what happens next.
-func TestPausedFollowerOfLastRelease(t *testing.T) {
+func TestPausedFollowerCatchesUp(t *testing.T) {
 	needs.Root(t)
-	old := programs.LastRelease().Program(t, "dewar")
+	release013 := programs.Releases[12] // the last one that does not notice a reused file by itself
+	t.Run("0.13", func(t *testing.T) { testPausedFollower(t, release013.Program(t, "dewar")) })
+	t.Run("last release", func(t *testing.T) { testPausedFollower(t, programs.LastRelease().Program(t, "dewar")) })
+	t.Run("tree", func(t *testing.T) { testPausedFollower(t, programs.Path(t, "dewar")) })
+}
+
+func testPausedFollower(t *testing.T, program string) {
 	h := newDiskHost(t, smallTmpfs)
 	h.start(h.service("old", ""))
 	h.waitForServer("old")
 	h.fillDisk()
-	record := func(signal task.Signal) { // one that sleep ignores
-		request := control.Signal{Process: "main", Signal: signal}
-		h.must(control.Do(t.Context(), task.Dir(filepath.Join(h.root, "svc")), control.PathSignal, request, nil))
-	}
 	recordUntilRecycled := func() {
 		for before := h.journalInode(); h.journalInode() == before; {
-			record("CONT")
+			h.must(h.recordSignal("CONT"))
 		}
 	}
 	recordUntilRecycled()
 	for range 30 { // the follower's offset will be beyond the end of the later journal
-		record("CONT")
+		h.must(h.recordSignal("CONT"))
 	}
-	record("URG")
+	h.must(h.recordSignal("URG"))
 
-	log, err := os.Create(filepath.Join(h.dir, "log"))
-	h.must(err)
-	defer log.Close()
-	output := func() string {
-		content, _ := os.ReadFile(log.Name())
-		return string(content)
-	}
-	follower := h.command("read", "--follow", "svc")
-	follower.Path = old
-	follower.Stdout = log
-	follower.Stderr = log
-	h.must(follower.Start())
-	wait.Until(t, "the follower to read all records", func() bool { return strings.Contains(output(), `"URG"`) })
+	follower := h.followJournal(program)
+	follower.waitForSignal("URG")
 	h.must(follower.Process.Signal(unix.SIGSTOP))
 	opened := h.journalInode()
 	recordUntilRecycled()
@@ -124,12 +160,46 @@ func TestPausedFollowerOfLastRelease(t *testing.T) {
 	if h.journalInode() != opened {
 		t.Fatal("the follower's file is not the journal again, so the test shows nothing")
 	}
-	record("WINCH")
+	h.must(h.recordSignal("WINCH"))
 	h.must(follower.Process.Signal(unix.SIGCONT))
-	wait.Until(t, "the follower to catch up", func() bool { return strings.Contains(output(), `"WINCH"`) })
+	follower.waitForSignal("WINCH")
 
 	h.dewar(0, "kill", "svc")
-	if err := follower.Wait(); err != nil || !strings.Contains(output(), `"type":"finished"`) {
-		t.Errorf("the follower ended with %v:\n%s", err, output())
+	follower.waitForFinish()
+}
+
+// Without extents, ext4 cannot preallocate the spare, so every attempt to recycle the journal on a
+// full disk fails. Followers must not start over each time.
+func TestFollowersPrintHistoryOnceOnFullDisk(t *testing.T) {
+	needs.Root(t)
+	old := programs.LastRelease().Program(t, "dewar")
+	h := newDiskHost(t, loopDisk(16<<20, needs.Program(t, "mkfs.ext4"), "-q", "-b", "4096", "-O", "^extent,^64bit"))
+	h.start(h.service("old", ""))
+	h.waitForServer("old")
+	h.must(h.recordSignal("URG"))
+	followers := []*journalFollower{h.followJournal(programs.Path(t, "dewar")), h.followJournal(old)}
+	for _, f := range followers {
+		f.waitForSignal("URG")
+	}
+	for len(followers[0].output()) < 2*journal.MinRecycleBytes { // until recycling is due
+		h.must(h.recordSignal("CONT"))
+	}
+
+	fill := h.fillDisk()
+	opened := h.journalInode()
+	const maxRecords = 5000
+	for n := 0; h.recordSignal("CONT") == nil; n++ {
+		if n == maxRecords || h.journalInode() != opened {
+			t.Fatal("the journal does not run out of space, so the test shows nothing")
+		}
+	}
+	h.must(os.Remove(fill))
+	wait.Until(t, "space for a record", func() bool { return h.recordSignal("WINCH") == nil })
+	h.dewar(0, "kill", "svc")
+	for _, f := range followers {
+		f.waitForFinish()
+		if n := strings.Count(f.output(), `"type":"created"`); n != 1 {
+			t.Errorf("%s printed the first record %d times", f.Path, n)
+		}
 	}
 }
