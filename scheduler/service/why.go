@@ -71,7 +71,7 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 		explanation := explainInstance(s.store, v, i, ancestors, held, restarts[i])
 		if t != nil && t.Status == core.TaskPending && s.config.Loop.Vetoes != nil {
 			waitsForVolume := held[t.ID].Code != "" && len(v.Configs[t.Revision].Job.Task.Storage) > 0 // other agents are irrelevant
-			if !waitsForVolume {
+			if !waitsForVolume && !waitsForPolicy(held[t.ID], held[v.serving[i].ID]) {
 				if vetoes[t.Revision] == nil {
 					vetoes[t.Revision], err = s.findVetoes(ctx, t, held[t.ID].Code == v1.CausePreemptionSuspended)
 					if err != nil {
@@ -99,6 +99,12 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 		out.Instances = append(out.Instances, explanation)
 	}
 	return redacted(p, key, out), nil
+}
+
+// waitsForPolicy reports, from the causes of its two tasks, whether a held instance has a host, and waits only for
+// permission to stop its old task. The vetoes of its new task would blame the resources of the old one.
+func waitsForPolicy(newTask, oldTask v1.Cause) bool {
+	return newTask.Code == v1.CauseHeld && (oldTask.Code == v1.CauseSLAPolicy || oldTask.Code == v1.CauseCoordinator)
 }
 
 // needsExplanation reports whether an instance is not healthy, or its replacement is blocked or not

@@ -1,0 +1,75 @@
+package cluster_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
+)
+
+const byCoordinator = "coordinator_url: '" + cluster.CoordinatorURL + "'"
+
+// slaAware returns the fields of a job whose updates obey a policy, and have a start_timeout of one minute.
+func slaAware(instances int, policy string, settings ...string) string {
+	settings = append(settings, "sla_aware: true", "start_timeout: 1m", "watch: 5s")
+	return fmt.Sprintf("instances: %d, sla_policy: {%s}, update_config: {%s}", instances, policy, strings.Join(settings, ", "))
+}
+
+func setCoordinator(allows bool) func(fixture) { return func(f fixture) { f.SetCoordinator(allows) } }
+
+func makeUnready(instance int) func(fixture) {
+	return func(f fixture) { f.Tasks(web)[instance].SetUnready(true) }
+}
+
+// expectWaitForPolicy checks that the views name the policy, and not the CPUs that the old task occupies.
+func expectWaitForPolicy(f fixture) {
+	for _, command := range []string{"job list", "job status web", "job why web", "update status web"} {
+		output := f.Dewar(strings.Fields(command)...)
+		if !strings.Contains(output, "the old task may not stop yet") || strings.Contains(output, "CPUs") {
+			f.Errorf("dewar %s does not blame the policy alone:\n%s", command, output)
+		}
+	}
+}
+
+func TestHoldWaitsForPolicy(t *testing.T) {
+	needs.Time(t)
+	const mature = "count: 1, duration: 3m"
+	loseOnlyHost := inSequence(func(f fixture) { f.Host("host1").Partition() }, waitFor(2*time.Minute))
+	recoverOnlyHost := func(f fixture) { f.Host("host1").Recover() }
+	runReleases(t, []release{
+		{name: "duration", before: checked("instances: 2", "1.5", "v1"), after: checked(slaAware(2, mature), "1.5", "v2"),
+			prepare: loseOnlyHost, events: timeline{5 * time.Second: recoverOnlyHost, 2 * time.Minute: expectWaitForPolicy},
+			fewest: 1, readyAtEnd: "v2 v2"},
+		{name: "host returns just in time", before: checked("instances: 2", "1.5", "v1"), after: checked(slaAware(2, mature), "1.5", "v2"),
+			prepare: loseOnlyHost, events: at(55*time.Second, recoverOnlyHost), fewest: 1, readyAtEnd: "v2 v2"},
+		{name: "one batch is released in turn", before: checked("instances: 3", "1", "v1"),
+			after:   checked(slaAware(3, "count: 2, duration: 3m", "batch_size: 3"), "1", "v2"),
+			prepare: loseOnlyHost, events: at(5*time.Second, recoverOnlyHost), fewest: 2, readyAtEnd: "v2 v2 v2"},
+		{name: "coordinator", before: checked("instances: 1", "1", "v1"), after: checked(slaAware(1, byCoordinator), "6", "v2"),
+			prepare: drainLargeHost, readyAtEnd: "v2",
+			events: timeline{
+				10 * time.Second: inSequence(setCoordinator(false), dewar("cluster activate host2")),
+				9 * time.Minute:  oldServes(1),
+				10 * time.Minute: setCoordinator(true),
+			}},
+	})
+}
+
+// Instance 1 becomes unready during the hold of instance 0, so the policy never lets that stop.
+func TestBlockedHoldFails(t *testing.T) {
+	needs.Time(t)
+	two := checked("instances: 2", "1", "v1")
+	block := timeline{5 * time.Second: inSequence(makeUnready(1), setCoordinator(false)), 10 * time.Second: dewar("cluster activate host2")}
+	runReleases(t, []release{
+		{name: "count", before: two, after: checked(slaAware(2, "count: 1")+onlyHost2, "1", "v2"), prepare: drainLargeHost, events: block,
+			status: 1, output: "the old task may not stop: the sla_policy (count: 1)", took: 2 * time.Minute, fewest: 1, readyAtEnd: "v1"},
+		{name: "coordinator", before: two, after: checked(slaAware(2, byCoordinator)+onlyHost2, "1", "v2"), prepare: drainLargeHost, events: block,
+			status: 1, output: "the SLA coordinator has not allowed the old task to stop", took: 2 * time.Minute, fewest: 1, readyAtEnd: "v1"},
+		{name: "tolerated, so that the other instance is repaired", before: two,
+			after:   checked(slaAware(2, "count: 1", "max_failures: 1")+onlyHost2, "1", "v2"),
+			prepare: drainLargeHost, events: block, fewest: 1, readyAtEnd: "v2 v2"},
+	})
+}
