@@ -226,5 +226,8 @@ func (l *Leader) findPreferred(now time.Time, t *Task, need place.Need, d *Decis
 		}
 		d.wakeAt(deadline)
 	}
+	if !ok {
+		l.recheckAfterOtherOffers(now, t)
+	}
 	return fit, ok
 }

@@ -50,7 +50,7 @@ const (
 	rollbackEarmark
 
 	// holdEarmark keeps room for the new task of a held instance on a suitable agent, while the old task
-	// stops; see update_held.go.
+	// stops; see earmarks_hold.go.
 	holdEarmark
 
 	// preemptionEarmark keeps room for one task of a preempting job on the agent of its victims.

@@ -1,0 +1,66 @@
+package core
+
+import "time"
+
+// A released instance is down from the stop of its old task until its new one is placed. If another task takes
+// the only suitable host meanwhile, it stays down until start_timeout. A hold earmark on each suitable agent
+// prevents that. It yields only to a task that may have no other way to succeed; see mayUseHoldEarmark.
+
+// earmarkForHolds adds the earmarks of holds.suitable. Those of a released instance end once its new task has had
+// the time to be placed, because the capacity is evidently not there.
+func (l *Leader) earmarkForHolds(now time.Time, d *Decision) {
+	for key, r := range l.rollouts {
+		job := l.state.Jobs[key]
+		if len(r.holds.suitable) == 0 || job == nil || job.Update == nil {
+			continue
+		}
+		for _, i := range r.holds.instances {
+			slot := Slot{key, i}
+			inst := l.state.Instances[slot]
+			if inst == nil {
+				continue
+			}
+			if t := l.state.Tasks[inst.Task]; t.isPending() && !inst.Held {
+				until := t.Since().Add(placementTime)
+				if !now.Before(until) {
+					continue
+				}
+				d.wakeAt(until)
+			}
+			for agent := range r.holds.suitable {
+				l.earmarks.addUncached(&earmark{agent: agent, slot: slot, config: job.latestConfig(), kind: holdEarmark})
+			}
+		}
+	}
+}
+
+// mayUseHoldEarmark reports whether the next task of an instance, which has the given configuration, may use the
+// resources of a hold earmark that binds it. The update of another job may, because it may have been waiting for
+// the same host. It first looks for another; see otherOffersDue.
+func (l *Leader) mayUseHoldEarmark(now time.Time, slot Slot, config *Config) bool {
+	if job := l.state.Jobs[slot.Job]; job == nil || job.Update == nil {
+		return false
+	}
+	for _, t := range l.state.ActiveTasksOf(slot) {
+		if t.isPending() && l.state.Config(t) == config {
+			return l.state.isTiedToHost(t) || !now.Before(l.otherOffersDue(t))
+		}
+	}
+	return true // a reservation is growing, on the only host that it can use
+}
+
+// otherOffersDue returns until when a pending task of a job with an update leaves hold earmarks alone, because
+// other agents have yet to make their offers.
+func (l *Leader) otherOffersDue(t *Task) time.Time {
+	return t.Since().Add(l.state.Jobs[t.Job].capWait(offerSettleTime))
+}
+
+// recheckAfterOtherOffers makes a task that has found no host try again when hold earmarks yield to it.
+func (l *Leader) recheckAfterOtherOffers(now time.Time, t *Task) {
+	if l.state.Jobs[t.Job].Update == nil {
+		return
+	}
+	if due := l.otherOffersDue(t); now.Before(due) && l.hasEndingHolds() {
+		l.volumes.recheckAt(due)
+	}
+}
