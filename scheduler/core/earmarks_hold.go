@@ -35,9 +35,15 @@ func (l *Leader) earmarkForHolds(now time.Time, d *Decision) {
 }
 
 // mayUseHoldEarmark reports whether the next task of an instance, which has the given configuration, may use the
-// resources of a hold earmark that binds it. The update of another job may, because it may have been waiting for
-// the same host. It first looks for another; see otherOffersDue.
-func (l *Leader) mayUseHoldEarmark(now time.Time, slot Slot, config *Config) bool {
+// resources of a hold earmark that binds it. Two kinds of task may:
+//
+//   - A sibling, while the owner is blocked, because the sla_policy may be waiting for that sibling.
+//   - The task of another job's update, which may have been waiting for the same host. It first looks for
+//     another; see otherOffersDue.
+func (l *Leader) mayUseHoldEarmark(now time.Time, e *earmark, slot Slot, config *Config) bool {
+	if slot.Job == e.slot.Job {
+		return l.isBlockedHold(e.slot)
+	}
 	if job := l.state.Jobs[slot.Job]; job == nil || job.Update == nil {
 		return false
 	}

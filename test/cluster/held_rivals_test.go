@@ -40,3 +40,25 @@ func TestHostOfHoldAndOtherUpdates(t *testing.T) {
 			events: during(updateAPI(stateful("5", "v2")), "v2"), status: 1, readyAtEnd: "v1"},
 	})
 }
+
+// Instances of the old revision are pending when the host appears.
+func TestHostOfHoldAndPendingSiblings(t *testing.T) {
+	needs.Time(t)
+	three := checked("instances: 3", "1", "v1")
+	const onePerHost = ", constraints: {host: 'limit:1'}"
+	addSecondInstance := inSequence(addHost, dewar("job scale "+web+" 2"), waitFor(time.Minute))
+	runReleases(t, []release{
+		{name: "their host has crashed", before: three, after: checked("instances: 1", "7", "v2"),
+			events: timeline{10 * time.Second: crashFirstHost, 3 * time.Minute: addLargeHost}, took: 4 * time.Minute, readyAtEnd: "v2"},
+		{name: "their host is drained", before: three, after: checked("instances: 1", "7", "v2"),
+			events: timeline{10 * time.Second: dewar("cluster drain --timeout 0 host1"), time.Minute: addLargeHost}, readyAtEnd: "v2"},
+		{name: "the policy waits for one", prepare: addSecondInstance,
+			before: checked("instances: 1"+onePerHost, "3", "v1"), after: checked(slaAware(2, "count: 1")+onePerHost, "6", "v2"),
+			events: timeline{
+				10 * time.Second: dewar("cluster drain --timeout 0 host2"),
+				20 * time.Second: addLargeHost,
+				30 * time.Second: addLargeHost,
+			},
+			fewest: 1, readyAtEnd: "v2 v2"},
+	})
+}
