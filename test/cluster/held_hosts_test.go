@@ -1,7 +1,6 @@
 package cluster_test
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -24,6 +23,12 @@ func inSequence(events ...func(fixture)) func(fixture) {
 }
 
 func waitFor(d time.Duration) func(fixture) { return func(fixture) { time.Sleep(d) } }
+
+// sizedService returns a service without checks that has the given fields and resources.
+func sizedService(fields, resources, version string) string {
+	process := "{name: web, cmdline: 'serve {{ports.http}} " + version + "'}"
+	return "service: true, " + fields + ", task: {resources: {" + resources + "}, processes: [" + process + "]}"
+}
 
 // createNeighbor returns an event that creates a batch job with 2.5 CPUs, which succeeds after some time.
 func createNeighbor(runTime string) func(fixture) {
@@ -81,18 +86,30 @@ func TestHoldEndsWhenHostIsUsable(t *testing.T) {
 	})
 }
 
-// The large host makes no offer when it returns, because a preemptible task fills it.
-func TestHoldEndsWhenFullHostReturns(t *testing.T) {
+// The large host makes no offer when it returns, because one task fills it.
+func TestHoldWhenFullHostReturns(t *testing.T) {
 	needs.Time(t)
-	fillLargeHost := func(f fixture) {
-		filler := checked("tier: preemptible, partition_policy: {reschedule: false}", "7.99", "")
-		f.create("filler", strings.Replace(filler, "ram: 64MB", "ram: 4064MB", 1))
+	const staysPut = "partition_policy: {reschedule: false}"
+	filling := func(fields, version string) string {
+		return sizedService(fields+", "+staysPut, "cpu: 7.99, ram: 4064MB, disk: 64MB", version)
 	}
-	partition := func(f fixture) { f.Host("host2").Partition() }
-	runReleases(t, []release{{name: "preemption",
-		before: restartless("tier: preferred", "1", "v1"), after: restartless("tier: preferred", "6", "v2"),
-		prepare: inSequence(addKnownLargeHost, fillLargeHost, partition, waitFor(2*time.Minute)),
-		events:  at(time.Minute, inSequence(oldServes(1), func(f fixture) { f.Host("host2").Recover() })), readyAtEnd: "v2"}})
+	partition := inSequence(func(f fixture) { f.Host("host2").Partition() }, waitFor(2*time.Minute))
+	loseFilledHost := func(tier string) func(fixture) {
+		return inSequence(addKnownLargeHost, func(f fixture) { f.create("filler", filling("tier: "+tier, "")) }, partition)
+	}
+	comeBack := inSequence(oldServes(1), func(f fixture) { f.Host("host2").Recover() })
+	afterFailover := timeline{30 * time.Second: fixture.restartNode, time.Minute: comeBack}
+	small, large := restartless("tier: preferred", "1", "v1"), restartless("tier: preferred", "6", "v2")
+	runReleases(t, []release{
+		{name: "preemption", before: small, after: large, prepare: loseFilledHost("preemptible"), events: at(time.Minute, comeBack), readyAtEnd: "v2"},
+		{name: "preemption after a failover", before: small, after: large, prepare: loseFilledHost("preemptible"), events: afterFailover, readyAtEnd: "v2"},
+		{name: "its own task after a failover", before: filling("instances: 1", "v1"), after: filling("instances: 1", "v2"),
+			prepare: inSequence(addKnownLargeHost, waitFor(time.Minute), partition), events: afterFailover, readyAtEnd: "v2"},
+		{name: "no victim", before: small, after: large, prepare: loseFilledHost("preferred"), events: afterFailover,
+			status: 1, fewest: 1, readyAtEnd: "v1"},
+		{name: "too large for that host too", before: small, after: restartless("tier: preferred", "9", "v2"),
+			prepare: loseFilledHost("preemptible"), events: afterFailover, status: 1, fewest: 1, readyAtEnd: "v1"},
+	})
 }
 
 // The leader has never seen the whole host, and the revision needs nearly all of it.
@@ -116,9 +133,9 @@ func TestFittingUpdateIsNotHeld(t *testing.T) {
 func TestUpdateOnFullHostIsNotHeld(t *testing.T) {
 	needs.Time(t)
 	fillHost := func(f fixture) {
-		f.create("filler", strings.Replace(sized("instances: 1", 2.98, ""), "ram: 64MB", "ram: 3968MB", 1))
+		f.create("filler", sizedService("instances: 1", "cpu: 2.98, ram: 3968MB, disk: 64MB", ""))
 	}
-	moreDisk := strings.Replace(restartless("instances: 1", "1", "v2"), "disk: 64MB", "disk: 1GB", 1)
+	moreDisk := sizedService("instances: 1", "cpu: 1, ram: 64MB, disk: 1GB", "v2")
 	runReleases(t, []release{{name: "more disk", before: smallOld, after: moreDisk,
 		prepare: inSequence(fillHost, fixture.restartNode, waitFor(time.Minute)), readyAtEnd: "v2"}})
 }
