@@ -35,17 +35,21 @@ func (l *Leader) earmarkForHolds(now time.Time, d *Decision) {
 }
 
 // mayUseHoldEarmark reports whether the next task of an instance, which has the given configuration, may use the
-// resources of a hold earmark that binds it. Two kinds of task may:
+// resources of a hold earmark that binds it. These tasks may:
 //
 //   - A sibling, while the owner is blocked, because the sla_policy may be waiting for that sibling.
+//   - A sibling that the update keeps, if the owner was down already when the update began. Both need a host, and
+//     the update would skip the sibling instead of waiting for the next host to join.
 //   - The task of another job's update, which may have been waiting for the same host. It first looks for
 //     another; see otherOffersDue.
 func (l *Leader) mayUseHoldEarmark(now time.Time, e *earmark, slot Slot, config *Config) bool {
-	if slot.Job == e.slot.Job {
-		return l.isBlockedHold(e.slot)
-	}
-	if job := l.state.Jobs[slot.Job]; job == nil || job.Update == nil {
+	job := l.state.Jobs[slot.Job]
+	if job == nil || job.Update == nil {
 		return false
+	}
+	if slot.Job == e.slot.Job {
+		isKept := !job.Update.removes(slot.Instance)
+		return l.isBlockedHold(e.slot) || (isKept && l.state.wasDownBeforeUpdate(e.slot))
 	}
 	for _, t := range l.state.ActiveTasksOf(slot) {
 		if t.isPending() && l.state.Config(t) == config {
@@ -53,6 +57,17 @@ func (l *Leader) mayUseHoldEarmark(now time.Time, e *earmark, slot Slot, config 
 		}
 	}
 	return true // a reservation is growing, on the only host that it can use
+}
+
+// wasDownBeforeUpdate reports whether no task of an instance has had a host since its job's update began.
+func (s *State) wasDownBeforeUpdate(slot Slot) bool {
+	inst := s.Instances[slot]
+	if inst == nil || s.Tasks[inst.Task] == nil {
+		return true
+	}
+	last := s.placedAncestor(s.Tasks[inst.Task])
+	began := s.Jobs[slot.Job].Update.Steps[0].At
+	return last == nil || (!last.Status.Active() && last.Since().Before(began))
 }
 
 // otherOffersDue returns until when a pending task of a job with an update leaves hold earmarks alone, because

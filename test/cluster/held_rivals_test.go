@@ -45,13 +45,26 @@ func TestHostOfHoldAndOtherUpdates(t *testing.T) {
 func TestHostOfHoldAndPendingSiblings(t *testing.T) {
 	needs.Time(t)
 	three := checked("instances: 3", "1", "v1")
+	drainFirstHost := inSequence(dewar("cluster drain --timeout 0 host1"), waitFor(5*time.Second))
 	const onePerHost = ", constraints: {host: 'limit:1'}"
 	addSecondInstance := inSequence(addHost, dewar("job scale "+web+" 2"), waitFor(time.Minute))
 	runReleases(t, []release{
 		{name: "their host has crashed", before: three, after: checked("instances: 1", "7", "v2"),
 			events: timeline{10 * time.Second: crashFirstHost, 3 * time.Minute: addLargeHost}, took: 4 * time.Minute, readyAtEnd: "v2"},
 		{name: "their host is drained", before: three, after: checked("instances: 1", "7", "v2"),
-			events: timeline{10 * time.Second: dewar("cluster drain --timeout 0 host1"), time.Minute: addLargeHost}, readyAtEnd: "v2"},
+			events: timeline{10 * time.Second: drainFirstHost, time.Minute: addLargeHost}, readyAtEnd: "v2"},
+		{name: "the update keeps them", before: checked("instances: 2", "1", "v1"), after: checked("instances: 2", "7", "v2"),
+			events: timeline{
+				10 * time.Second:  crashFirstHost,
+				180 * time.Second: addLargeHost,
+				190 * time.Second: inSequence(func(f fixture) { f.expectVersion(1, "v2") }, addLargeHost),
+			},
+			readyAtEnd: "v2 v2"},
+		{name: "all were down, and the update removes them", before: three, after: checked("instances: 1", "7", "v2"),
+			prepare: drainFirstHost, events: at(time.Minute, addLargeHost), readyAtEnd: "v2"},
+		{name: "all were down, and hosts join one by one", before: checked("instances: 2", "1.9", "v1"),
+			after: checked("instances: 2, update_config: {watch: 5s}", "3", "v2"), command: "job run",
+			prepare: drainFirstHost, events: timeline{20 * time.Second: addHost, time.Minute: addHost}, readyAtEnd: "v2 v2"},
 		{name: "the policy waits for one", prepare: addSecondInstance,
 			before: checked("instances: 1"+onePerHost, "3", "v1"), after: checked(slaAware(2, "count: 1")+onePerHost, "6", "v2"),
 			events: timeline{
