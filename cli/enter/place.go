@@ -18,7 +18,6 @@ import (
 	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
-	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 )
@@ -72,13 +71,9 @@ type TargetError struct{ error }
 // Find returns the environment of a task's process. An empty name selects the only
 // running process.
 func Find(v *taskdir.View, process string) (Place, error) {
-	run, err := selectRun(v, process)
+	id, err := selectRun(v, process)
 	if err != nil {
 		return Place{}, err
-	}
-	id := task.RunID{Process: process, Run: run.Run}
-	if process == "" {
-		id.Process = soleRunningProcess(v)
 	}
 	p := Place{Run: id, RunDir: v.Dir.Run(id), Isolated: v.Launch != nil && v.Launch.Task.Isolation.Enabled(), view: v}
 	status, err := client.ReadStatus(v.Dir, id)
@@ -124,19 +119,18 @@ func runningProcesses(v *taskdir.View) (names []string) {
 	return names
 }
 
-func soleRunningProcess(v *taskdir.View) string { return strings.Join(runningProcesses(v), "") }
-
-func selectRun(v *taskdir.View, process string) (*machine.Run, error) {
+// selectRun returns the live run of a process or, if process is empty, of the only one that has any.
+func selectRun(v *taskdir.View, process string) (task.RunID, error) {
 	names := runningProcesses(v)
 	switch {
 	case process == "" && len(names) == 0:
-		return nil, NotRunningError{fmt.Errorf("task %s has no running process", v.ID)}
+		return task.RunID{}, NotRunningError{fmt.Errorf("task %s has no running process", v.ID)}
 	case process == "" && len(names) > 1:
 		var quoted []string
 		for _, n := range names {
 			quoted = append(quoted, task.Quote(n))
 		}
-		return nil, TargetError{fmt.Errorf("task %s has %d running processes; specify one of: %s", v.ID, len(names), strings.Join(quoted, ", "))}
+		return task.RunID{}, TargetError{fmt.Errorf("task %s has %d running processes; specify one of: %s", v.ID, len(names), strings.Join(quoted, ", "))}
 	case process == "":
 		process = names[0]
 	}
@@ -146,11 +140,11 @@ func selectRun(v *taskdir.View, process string) (*machine.Run, error) {
 			continue
 		}
 		if last := p.Last(); last != nil && last.Live() {
-			return last, nil
+			return task.RunID{Process: process, Run: last.Run}, nil
 		}
-		return nil, NotRunningError{fmt.Errorf("process %s of task %s is not running: %s", task.Quote(process), v.ID, p.State)}
+		return task.RunID{}, NotRunningError{fmt.Errorf("process %s of task %s is not running: %s", task.Quote(process), v.ID, p.State)}
 	}
-	return nil, fmt.Errorf("task %s has no process %s", v.ID, task.Quote(process))
+	return task.RunID{}, fmt.Errorf("task %s has no process %s", v.ID, task.Quote(process))
 }
 
 // loadContainerSetup determines the user who will own the terminal; dewar-container determines

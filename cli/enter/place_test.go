@@ -22,17 +22,17 @@ func TestSelectRun(t *testing.T) {
 		process string
 		want    string
 	}{
-		"named":        {newView(running, exited), "web", "3"},
-		"sole process": {newView(running, exited), "", "3"},
+		"named":        {newView(running, exited), "web", "web/3"},
+		"sole process": {newView(running, exited), "", "web/3"},
 		"ambiguous":    {newView(running, other), "", `task t has 2 running processes; specify one of: "web", "api"`},
 		"none":         {newView(exited), "", "task t has no running process"},
 		"exited":       {newView(running, exited), "db", `process "db" of task t is not running: FAILED`},
 		"unknown":      {newView(running), "nobody", `task t has no process "nobody"`},
 	} {
-		run, err := selectRun(c.view, c.process)
+		id, err := selectRun(c.view, c.process)
 		got := fmt.Sprint(err)
 		if err == nil {
-			got = fmt.Sprint(run.Run)
+			got = id.String()
 		}
 		if got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
