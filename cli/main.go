@@ -2,10 +2,12 @@ package cli
 
 import (
 	"context"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
 
+	"github.com/sirupsen/logrus"
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/aurora"
@@ -27,6 +29,7 @@ type BuildInfo = host.BuildInfo
 // personalities, selected by the name it is invoked under.
 func Main(argv []string, build BuildInfo) int {
 	noquery.Restore()
+	logrus.SetOutput(io.Discard) // the dotenv library logs unset variables, whose names may be part of a password
 	name, args := filepath.Base(argv[0]), argv[1:]
 	if len(args) == 1 && args[0] == enter.StepName {
 		enter.Step() // returns only on failure

@@ -3,13 +3,10 @@ package taskfile
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/sirupsen/logrus"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/taskfile/aurorafile"
@@ -57,7 +54,6 @@ func (l *Loader) Parse(path string, data []byte, bindings map[string]string) (f 
 	f.ReadFile = func(path string) ([]byte, error) { return safefile.ReadLimited(path, file.MaxEnvFileSize) }
 	f.Stat = os.Stat
 	f.LookupEnv = os.LookupEnv
-	logrus.SetOutput(io.Discard) // the dotenv library logs unset variables, whose names may be part of a password
 	return f, nil
 }
 
