@@ -120,11 +120,15 @@ func QualifiedCheckName(process, check string) string {
 
 // CheckLaunch returns nil if v.Launch is set, and otherwise the reason why task.json is unusable.
 func CheckLaunch(v *taskdir.View) error {
-	switch {
-	case v.Launch != nil:
+	if v.Launch != nil {
 		return nil
-	case v.Finished(): // only an unfinished task is quarantined
-		return errors.Join(v.Problems...)
 	}
-	return v.Quarantine
+	reason := v.Quarantine
+	if v.Finished() { // only an unfinished task is quarantined
+		reason = errors.Join(v.Problems...)
+	}
+	if reason == nil {
+		return fmt.Errorf("%s cannot be read", v.Dir.TaskJSON())
+	}
+	return reason
 }
