@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"path"
 	"slices"
+
+	"github.com/dewarhq/dewar/task"
 )
 
 // Origin is a position in a file.
@@ -47,9 +49,9 @@ func parseAurora(name string, data []byte, places []Origin, l limits) (*File, er
 
 // selectAuroraEntries returns an Aurora file without the unselected entries, which Aurora's
 // client also ignores. The error lists the unsupported settings in the selected entries.
-func (f *File) selectAuroraEntries(d decoder) (*File, error) {
+func (f *File) selectAuroraEntries(mode decodeMode, bindings task.Bindings) (*File, error) {
 	if f.isAurora && f.only != nil && len(f.top.fields) == 1 && len(f.top.fields[0].value.items) > 1 {
-		d.reset(f)
+		d := newDecoder(f, mode, bindings)
 		d.namesOnly = true
 		entries := d.entries(f.top)
 		if d.stopped() {

@@ -2,19 +2,32 @@ package file
 
 import (
 	"io/fs"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/dewarhq/dewar/task"
 )
 
+// decodeMode identifies the method of File for which a decoder works.
+type decodeMode int
+
+const (
+	bindMode     decodeMode = iota // for a launch: every variable must have a value
+	checkMode                      // variables that a launch binds may be missing
+	validateMode                   // like checkMode, and a scheduler must accept the jobs
+	jobsMode                       // for a scheduler: strings will be expanded again at launch
+)
+
+// onlyChecks reports whether the result is not going to be run, so that files which cannot be read
+// may be skipped.
+func (m decodeMode) onlyChecks() bool { return m == checkMode || m == validateMode }
+
 // decoder turns nodes into values and collects the errors. A field with an error keeps
 // its default.
 type decoder struct {
+	mode           decodeMode
 	bindings       task.Bindings
-	checkPlacement bool // also check that a scheduler accepts the jobs
-	allowLateVars  bool // variables that a launch binds may be missing
-	partial        bool // strings will be expanded again at launch
 	namesOnly      bool // the caller ignores errors, so decoding continues however many there are
 	handwritten    bool // see File.isHandwritten
 	source         *source
@@ -36,6 +49,30 @@ type decoder struct {
 	pending        map[int]map[string]bool   // by entry: missing launch variables
 	storageUses    map[int][]unboundVariable // by entry: templates that require storage of their name
 	deferredUses   int                       // number of uses of a missing launch variable
+}
+
+// newDecoder returns a decoder for one pass over f. The file's defaults supplement bindings.
+func newDecoder(f *File, mode decodeMode, bindings task.Bindings) *decoder {
+	return &decoder{
+		mode:           mode,
+		bindings:       f.withDefaults(bindings),
+		handwritten:    f.isHandwritten(),
+		source:         newSource(f.source),
+		budget:         budget{limits: f.limits},
+		dir:            filepath.Dir(f.Name),
+		readFile:       f.ReadFile,
+		stat:           f.Stat,
+		lookupEnv:      f.LookupEnv,
+		envFiles:       make(map[string]*envFileContents),
+		fileContents:   make(map[*node]fileContent),
+		taskEnv:        make(map[int]map[string]string),
+		localArtifacts: make(map[int]map[int]string),
+		warnings:       make(map[int]Errors),
+		unbound:        make(map[int][]unboundVariable),
+		failed:         make(map[string]bool),
+		pending:        make(map[int]map[string]bool),
+		storageUses:    make(map[int][]unboundVariable),
+	}
 }
 
 // unboundVariable is a template without a value in a scalar.
@@ -147,13 +184,13 @@ func (d *decoder) text(n *node, expected string) (text string, ok bool) {
 		return "", false
 	}
 	expand := bindings.Expand
-	if d.partial {
+	if d.mode == jobsMode {
 		expand = bindings.ExpandPartial
 	}
 	text, unbound := expand(n.text)
 	for _, u := range unbound {
 		switch {
-		case d.allowLateVars && task.IsLaunchVariable(u.Variable):
+		case d.mode != bindMode && task.IsLaunchVariable(u.Variable):
 			d.deferVariable(u.Variable)
 			if entry := d.currentEntry(); task.StorageOf(u.Variable) != "" {
 				d.storageUses[entry] = append(d.storageUses[entry], unboundVariable{n, u})
@@ -173,7 +210,8 @@ func (d *decoder) text(n *node, expected string) (text string, ok bool) {
 
 // forScheduler reports whether the current value must be acceptable to a scheduler.
 func (d *decoder) forScheduler() bool {
-	return d.partial || d.checkPlacement && len(d.path) > 0 && d.path[0] == "jobs"
+	inJob := len(d.path) > 0 && d.path[0] == "jobs"
+	return d.mode == jobsMode || (d.mode == validateMode && inJob)
 }
 
 // currentEntry returns the index of the entry that is being decoded.

@@ -86,7 +86,7 @@ func (d *decoder) newDotenvScope(env, earlier, taskEnv map[string]string) dotenv
 const templateMark = "\x00template\x00"
 
 func (d *decoder) markTemplates(value string) string {
-	if d.partial && strings.Contains(value, "{{") {
+	if d.mode == jobsMode && strings.Contains(value, "{{") {
 		return templateMark + value + templateMark
 	}
 	return value

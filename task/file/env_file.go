@@ -67,7 +67,7 @@ type envFileContents struct {
 // withEnvFiles returns env together with the variables of the files. Later files take precedence
 // over earlier ones, and env over all. taskEnv is only for references.
 func (d *decoder) withEnvFiles(files []envFile, env, taskEnv map[string]string) map[string]string {
-	if d.readFile == nil && d.allowLateVars && !d.partial {
+	if d.readFile == nil && d.mode.onlyChecks() {
 		return env
 	}
 	merged := make(map[string]string)
@@ -87,7 +87,7 @@ func (d *decoder) withEnvFiles(files []envFile, env, taskEnv map[string]string) 
 	if len(merged) == 0 {
 		return env
 	}
-	if d.partial {
+	if d.mode == jobsMode {
 		for name, value := range merged {
 			merged[name] = escapeUnmarked(value)
 		}

@@ -69,7 +69,7 @@ func (a *artifactSpec) resolveSource(d *decoder) (err error) {
 	switch {
 	case d.path[0] == "jobs":
 		return errors.New("a job cannot ship local files as an artifact: upload an archive, and use url and sha256")
-	case d.stat == nil && !d.allowLateVars:
+	case d.stat == nil && d.mode == bindMode:
 		return errors.New("cannot ship local files in this context: use url")
 	case a.source == "":
 		return errors.New("the path must not be empty or use a variable that is bound at launch")

@@ -101,13 +101,13 @@ func (f *fileSpec) decodeContent(d *decoder, n *node) {
 // readSource sets the content from the source, and reports whether it did.
 func (f *fileSpec) readSource(d *decoder, n *node) bool {
 	if d.readFile == nil {
-		if !d.allowLateVars || d.partial {
+		if !d.mode.onlyChecks() {
 			d.fail(n.pos, "source: cannot read %s in this context: put its text in content", task.Quote(f.source))
 		}
 		return false
 	}
 	if f.source == "" {
-		if n.text == "" || !d.allowLateVars { // otherwise a launch binds it
+		if n.text == "" || d.mode == bindMode { // otherwise a launch binds it
 			d.fail(n.pos, "source must not be empty")
 		}
 		return false

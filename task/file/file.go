@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -162,17 +161,19 @@ func (f *File) setOrigins(errs Errors) {
 // ID, ports, instance, host) may be missing: their templates then stay in the tasks' strings,
 // and a number that needs one keeps its default. The error is of type Errors.
 func (f *File) Check(b task.Bindings) (*Contents, error) {
-	return f.read(&decoder{bindings: b, allowLateVars: true})
+	return f.read(checkMode, b)
 }
 
 // Validate is Check, and also verifies that a scheduler accepts each job of the file.
 func (f *File) Validate(b task.Bindings) (*Contents, error) {
-	return f.read(&decoder{bindings: b, allowLateVars: true, checkPlacement: true})
+	return f.read(validateMode, b)
 }
 
 // Bind is Check for a launch: every variable must have a value. The returned tasks can
 // be run.
-func (f *File) Bind(b task.Bindings) (*Contents, error) { return f.read(&decoder{bindings: b}) }
+func (f *File) Bind(b task.Bindings) (*Contents, error) {
+	return f.read(bindMode, b)
+}
 
 // Jobs is Check for a scheduler, which passes each instance to an executor as a
 // task.Assignment. Strings keep the templates that the executor binds, and the escaped ones
@@ -185,7 +186,7 @@ func (f *File) Jobs(b task.Bindings) (*Contents, error) {
 		}
 		return nil, f.fileError(Errors{errorAt(f.top.pos, "%s", message)})
 	}
-	return f.read(&decoder{bindings: b, allowLateVars: true, partial: true})
+	return f.read(jobsMode, b)
 }
 
 const noJobsMessage = `the file has no jobs; to run its task on a cluster, put it below these lines:
@@ -198,8 +199,8 @@ const noJobsMessage = `the file has no jobs; to run its task on a cluster, put i
 
 // Keys returns the keys of the file's jobs, whether these are valid or not.
 func (f *File) Keys(b task.Bindings) (keys []string) {
-	d := &decoder{bindings: b, allowLateVars: true, namesOnly: true}
-	d.reset(f)
+	d := newDecoder(f, checkMode, b)
+	d.namesOnly = true
 	for _, e := range d.entries(f.top) {
 		if e.Job != nil {
 			keys = append(keys, e.Job.Key())
@@ -208,29 +209,12 @@ func (f *File) Keys(b task.Bindings) (keys []string) {
 	return keys
 }
 
-func (d *decoder) reset(f *File) {
-	d.dir, d.readFile = filepath.Dir(f.Name), f.ReadFile
-	d.bindings = f.withDefaults(d.bindings)
-	d.stat = f.Stat
-	d.lookupEnv = f.LookupEnv
-	d.handwritten = f.isHandwritten()
-	d.envFiles = make(map[string]*envFileContents)
-	d.fileContents = make(map[*node]fileContent)
-	d.taskEnv = make(map[int]map[string]string)
-	d.localArtifacts = make(map[int]map[int]string)
-	d.storageUses = make(map[int][]unboundVariable)
-	d.warnings = make(map[int]Errors)
-	d.source, d.budget = newSource(f.source), budget{limits: f.limits}
-	d.failed, d.pending, d.unbound = make(map[string]bool), make(map[int]map[string]bool), make(map[int][]unboundVariable)
-}
-
-func (f *File) read(d *decoder) (*Contents, error) {
-	f, err := f.selectAuroraEntries(*d)
+func (f *File) read(mode decodeMode, given task.Bindings) (*Contents, error) {
+	f, err := f.selectAuroraEntries(mode, given)
 	if err != nil {
 		return nil, err
 	}
-	given := d.bindings
-	d.reset(f)
+	d := newDecoder(f, mode, given)
 	d.checkBindings(f.top)
 	entries := d.entries(f.top)
 	if d.stopped() {
@@ -309,7 +293,7 @@ func (f *File) checkEntries(d *decoder, entries []locatedEntry, selected []int) 
 // checkEntry adds the errors of one entry to d and returns its warnings.
 func (f *File) checkEntry(d *decoder, e locatedEntry, usage *portUsage) []Error {
 	problems := e.problems()
-	if d.checkPlacement && e.Job != nil {
+	if d.mode == validateMode && e.Job != nil {
 		problems = append(problems, e.Job.ValidateForScheduler()...)
 		if len(problems) == 0 { // an invalid character is reported only once
 			problems = newKeyProblems(e.Job)

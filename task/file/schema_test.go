@@ -277,8 +277,7 @@ func compareWithSchema(t rapid.TB, root map[string]any, text string) (both, neit
 	}
 	schemaAccepts := matchesSchema(root, root, value)
 	_, err = f.Check(map[string]string{"x": "1"})
-	d := &decoder{bindings: map[string]string{"x": "1"}, allowLateVars: true}
-	d.reset(&File{limits: fileLimits})
+	d := newDecoder(&File{limits: fileLimits}, checkMode, map[string]string{"x": "1"})
 	d.entries(f.top)
 	d.errs = slices.DeleteFunc(d.errs, func(e Error) bool { return beyondSchema.MatchString(e.Sentence) })
 	switch {
