@@ -3,7 +3,7 @@ package file
 import (
 	"encoding/json"
 	"fmt"
-	"math"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/santhosh-tekuri/jsonschema/v6"
 	"pgregory.net/rapid"
 )
 
@@ -22,96 +23,20 @@ func schemaOf(t interface{ Fatal(...any) }) map[string]any {
 	return s
 }
 
-// matchesSchema implements those parts of JSON Schema that Schema uses, and panics for others.
-func matchesSchema(root, s map[string]any, value any) bool {
-	for key, rule := range s {
-		if !matchesKeyword(root, s, key, rule, value) {
-			return false
-		}
+// compileSchema returns the schema in the form of an independent validator, which also checks the
+// schema against the specification.
+func compileSchema(t *testing.T) *jsonschema.Schema {
+	t.Helper()
+	const location = "https://example.com/schema.json" // only a name; nothing is fetched
+	compiler := jsonschema.NewCompiler()
+	if err := compiler.AddResource(location, schemaOf(t)); err != nil {
+		t.Fatal(err)
 	}
-	return true
-}
-
-func matchesKeyword(root, s map[string]any, key string, rule, value any) bool {
-	switch key {
-	case "$schema", "title", "description", "$defs", "default":
-		return true
-	case "$ref":
-		def := strings.TrimPrefix(rule.(string), "#/$defs/")
-		return matchesSchema(root, root["$defs"].(map[string]any)[def].(map[string]any), value)
-	case "anyOf":
-		return slices.ContainsFunc(rule.([]any), func(s any) bool { return matchesSchema(root, s.(map[string]any), value) })
-	case "oneOf":
-		return len(slices.DeleteFunc(slices.Clone(rule.([]any)), func(s any) bool { return !matchesSchema(root, s.(map[string]any), value) })) == 1
-	case "enum":
-		return slices.Contains(rule.([]any), value)
-	case "type":
-		if list, ok := rule.([]any); ok {
-			return slices.ContainsFunc(list, func(t any) bool { return isType(t.(string), value) })
-		}
-		return isType(rule.(string), value)
+	schema, err := compiler.Compile(location)
+	if err != nil {
+		t.Fatal(err)
 	}
-	switch value := value.(type) {
-	case float64:
-		switch key {
-		case "minimum":
-			return value >= rule.(float64)
-		case "maximum":
-			return value <= rule.(float64)
-		case "exclusiveMinimum":
-			return value > rule.(float64)
-		}
-	case string:
-		if key == "pattern" {
-			return regexp.MustCompile(rule.(string)).MatchString(value)
-		}
-	case []any:
-		if key == "items" {
-			return !slices.ContainsFunc(value, func(v any) bool { return !matchesSchema(root, rule.(map[string]any), v) })
-		}
-	case map[string]any:
-		return matchesObjectKeyword(root, s, key, rule, value)
-	}
-	if !slices.Contains([]string{"minimum", "maximum", "exclusiveMinimum", "pattern", "items", "properties", "additionalProperties", "required", "patternProperties"}, key) {
-		panic("unsupported schema keyword " + key)
-	}
-	return true
-}
-
-func matchesObjectKeyword(root, s map[string]any, key string, rule any, value map[string]any) bool {
-	properties, _ := s["properties"].(map[string]any)
-	for name, v := range value {
-		of, known := properties[name].(map[string]any)
-		if _, extended := s["patternProperties"]; extended && strings.HasPrefix(name, "x-") {
-			continue // the only pattern; it allows any value
-		}
-		switch other, any := rule.(map[string]any); {
-		case key == "properties" && known && !matchesSchema(root, of, v):
-			return false
-		case key == "additionalProperties" && !known && (!any || !matchesSchema(root, other, v)):
-			return false
-		}
-	}
-	if key != "required" {
-		return true
-	}
-	return !slices.ContainsFunc(rule.([]any), func(name any) bool { _, ok := value[name.(string)]; return !ok })
-}
-
-func isType(name string, value any) bool {
-	switch value := value.(type) {
-	case string:
-		return name == "string"
-	case bool:
-		return name == "boolean"
-	case float64:
-		return name == "number" || name == "integer" && value == math.Trunc(value)
-	case []any:
-		return name == "array"
-	case map[string]any:
-		return name == "object"
-	}
-	return false
+	return schema
 }
 
 // toJSONValue converts a tree of nodes to the types of encoding/json.
@@ -143,7 +68,7 @@ func toJSONValue(n *node) any {
 
 // The schema accepts every file that the decoder accepts, here and in examples/.
 func TestSchemaAcceptsValidFiles(t *testing.T) {
-	root := schemaOf(t)
+	schema := compileSchema(t)
 	acceptedCount := 0
 	for _, pattern := range []string{"testdata/*.yaml", "testdata/*.json", "../../examples/*.yaml"} {
 		names, err := filepath.Glob(pattern)
@@ -166,8 +91,8 @@ func TestSchemaAcceptsValidFiles(t *testing.T) {
 			}
 			if accepted {
 				acceptedCount++
-				if !matchesSchema(root, root, toJSONValue(f.top)) {
-					t.Errorf("the schema rejects %s", name)
+				if err := schema.Validate(toJSONValue(f.top)); err != nil {
+					t.Errorf("the schema rejects %s: %v", name, err)
 				}
 			}
 		}
@@ -184,54 +109,53 @@ var scalars = []string{`1`, `0`, `-1`, `1.5`, `2.0`, `1e2`, `true`, `false`, `nu
 	`"128MB"`, `"1.5s"`, `"TERM"`, `"a b"`, `"{{x}}"`, `"{{thermos.task_id}}"`, `"main"`, `"ready"`, `"file"`, `"rotate"`, `[]`, `{}`,
 	`"unlimited"`, `"0-3,7"`, `"027"`, `"private"`, `"none"`, `"/a"`, `"GET"`, `"liveness"`, `8080`, `"CAP_KILL"`, `{"soft": 1, "hard": 2}`, `{"soft": "1KB", "hard": "unlimited"}`}
 
-// mutant generates a document that is almost valid.
-func mutant(t *rapid.T, root, s map[string]any) string {
-	if rapid.IntRange(0, 60).Draw(t, "wrong") == 60 {
-		return rapid.SampledFrom(scalars).Draw(t, "scalar")
-	}
-	if ref, ok := s["$ref"].(string); ok {
-		return mutant(t, root, root["$defs"].(map[string]any)[strings.TrimPrefix(ref, "#/$defs/")].(map[string]any))
-	}
-	switch s["type"] {
-	case "array":
-		var items []string
-		for range rapid.IntRange(0, 2).Draw(t, "items") {
-			items = append(items, mutant(t, root, s["items"].(map[string]any)))
-		}
-		return "[" + strings.Join(items, ",") + "]"
-	case "object":
-		return mutantObject(t, root, s)
-	}
-	fitting := slices.DeleteFunc(slices.Clone(scalars), func(text string) bool {
-		var value any
-		return json.Unmarshal([]byte(text), &value) == nil && !matchesSchema(root, s, value)
-	})
-	return rapid.SampledFrom(fitting).Draw(t, "fitting")
+// mutator generates documents that are almost valid.
+type mutator struct {
+	fitting map[*jsonschema.Schema][]string // the scalars that each part of the schema accepts
 }
 
-func mutantObject(t *rapid.T, root, s map[string]any) string {
-	properties, _ := s["properties"].(map[string]any)
-	var names, fields []string
-	for name := range properties {
-		names = append(names, name)
+// value generates a value for s. If s is nil, any scalar fits.
+func (m *mutator) value(t *rapid.T, s *jsonschema.Schema) string {
+	if s == nil || rapid.IntRange(0, 60).Draw(t, "wrong") == 60 {
+		return rapid.SampledFrom(scalars).Draw(t, "scalar")
 	}
-	slices.Sort(names)
-	names = append(names, "unknown")
-	required, _ := s["required"].([]any)
-	for _, name := range names {
-		of, _ := properties[name].(map[string]any)
+	switch {
+	case s.Ref != nil:
+		return m.value(t, s.Ref)
+	case hasOnlyType(s, "array"):
+		var items []string
+		for range rapid.IntRange(0, 2).Draw(t, "items") {
+			items = append(items, m.value(t, s.Items2020))
+		}
+		return "[" + strings.Join(items, ",") + "]"
+	case hasOnlyType(s, "object"):
+		return m.object(t, s)
+	}
+	if _, known := m.fitting[s]; !known {
+		m.fitting[s] = slices.DeleteFunc(slices.Clone(scalars), func(text string) bool {
+			var value any
+			return json.Unmarshal([]byte(text), &value) == nil && s.Validate(value) != nil
+		})
+	}
+	return rapid.SampledFrom(m.fitting[s]).Draw(t, "fitting")
+}
+
+func hasOnlyType(s *jsonschema.Schema, name string) bool {
+	return s.Types != nil && slices.Equal(s.Types.ToStrings(), []string{name})
+}
+
+func (m *mutator) object(t *rapid.T, s *jsonschema.Schema) string {
+	var fields []string
+	for _, name := range append(slices.Sorted(maps.Keys(s.Properties)), "unknown") {
 		odds := 5
 		switch {
-		case slices.Contains(required, any(name)), name == "cmdline":
+		case slices.Contains(s.Required, name), name == "cmdline":
 			odds = 1
 		case name == "unknown", name == "argv", name == "artifacts", name == "files", name == "storage", name == "after", name == "constraints", name == "health_check_config", name == "lifecycle", name == "pre_stop", strings.HasPrefix(name, "check"):
 			odds = 30 // mostly rejected
 		}
-		if of == nil {
-			of = map[string]any{}
-		}
 		if rapid.IntRange(1, odds).Draw(t, name) == odds {
-			fields = append(fields, fmt.Sprintf("%q: %s", name, mutant(t, root, of)))
+			fields = append(fields, fmt.Sprintf("%q: %s", name, m.value(t, s.Properties[name])))
 		}
 	}
 	return "{" + strings.Join(fields, ",") + "}"
@@ -240,16 +164,17 @@ func mutantObject(t *rapid.T, root, s map[string]any) string {
 // The schema accepts whatever the decoder accepts, and the decoder rejects whatever the schema
 // rejects. What the schema accepts is well-formed for the decoder.
 func TestSchemaAndDecoderAgree(t *testing.T) {
-	root := schemaOf(t)
+	schema := compileSchema(t)
+	m := &mutator{fitting: make(map[*jsonschema.Schema][]string)}
 	documents := rapid.Custom(func(t *rapid.T) string {
-		return mutant(t, root, rapid.SampledFrom(root["anyOf"].([]any)).Draw(t, "form").(map[string]any))
+		return m.value(t, schema.AnyOf[rapid.IntRange(0, len(schema.AnyOf)-1).Draw(t, "form")])
 	})
-	// Only about 3% of the documents are valid, so a short random run may have none. Fixed seeds
+	// Only about 2% of the documents are valid, so a short random run may have none. Fixed seeds
 	// guarantee that both outcomes are covered.
 	t.Run("fixed seeds", func(t *testing.T) {
 		accepted, rejected := 0, 0
-		for seed := range 500 {
-			both, neither := compareWithSchema(t, root, documents.Example(seed))
+		for seed := range 1500 {
+			both, neither := compareWithSchema(t, schema, documents.Example(seed))
 			accepted += both
 			rejected += neither
 		}
@@ -259,14 +184,14 @@ func TestSchemaAndDecoderAgree(t *testing.T) {
 	})
 	t.Run("random", rapid.MakeCheck(func(t *rapid.T) {
 		for range 20 {
-			compareWithSchema(t, root, documents.Draw(t, "document"))
+			compareWithSchema(t, schema, documents.Draw(t, "document"))
 		}
 	}))
 }
 
 // compareWithSchema compares the schema with the decoder for one document. It reports whether
 // both accept it or both reject it.
-func compareWithSchema(t rapid.TB, root map[string]any, text string) (both, neither int) {
+func compareWithSchema(t rapid.TB, schema *jsonschema.Schema, text string) (both, neither int) {
 	var value any
 	if err := json.Unmarshal([]byte(text), &value); err != nil {
 		t.Fatalf("%v in %s", err, text)
@@ -275,7 +200,7 @@ func compareWithSchema(t rapid.TB, root map[string]any, text string) (both, neit
 	if err != nil {
 		return 0, 0 // the document has a null
 	}
-	schemaAccepts := matchesSchema(root, root, value)
+	schemaAccepts := schema.Validate(value) == nil
 	_, err = f.Check(map[string]string{"x": "1"})
 	d := newDecoder(&File{limits: fileLimits}, checkMode, map[string]string{"x": "1"})
 	d.entries(f.top)
