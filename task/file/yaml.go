@@ -14,6 +14,7 @@ func fromYAML(text string, l limits) (*node, Errors) {
 	if errs := checkLexerCost(text, l); errs != nil {
 		return nil, errs
 	}
+	text = strings.ReplaceAll(text, "\r\n", "\n") // inside quotes, the lexer counts CRLF as two line breaks
 	r := newYAMLReader(text, l)
 	masked, flows := maskFlows(text, l)
 	r.flows = flows
