@@ -28,7 +28,7 @@ func (p *updatePlanner) suitableFullAgents() (suitable map[string]bool) {
 			if !p.mayMakeRoom(t) {
 				continue
 			}
-			p.rollout.wakeAt(p.now.Add(placementTime)) // the tasks of other jobs cause no examination
+			p.rollout.wakeAt(p.now, p.now.Add(placementTime)) // the tasks of other jobs cause no examination
 			if t.isLive() && !p.reconciler.unreported[id] && !p.isProtectedVictim(t) {
 				freed = append(freed, resourcesOf(p.state.Config(t)))
 			}
