@@ -82,7 +82,7 @@ func WaitForLockHolder(ctx context.Context, dir task.Dir) (pid int, err error) {
 
 // waitForHolders waits up to a second until done returns true for the task's lock holders.
 func waitForHolders(ctx context.Context, dir task.Dir, done func(taskdir.LockHolders) bool) (err error) {
-	w, _, err := inotify.Open(string(dir), dirEvents)
+	w, err := inotify.WatchDir(string(dir), dirEvents)
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ const (
 // because the task just finished. The error comes from wake or control.Do, and wraps
 // control.ErrNoSupervisor if no supervisor responded.
 func Call(ctx context.Context, dir task.Dir, path string, request, response any, wake func() error) error {
-	w, _, err := inotify.Open(string(dir), dirEvents)
+	w, err := inotify.WatchDir(string(dir), dirEvents)
 	if err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func Call(ctx context.Context, dir task.Dir, path string, request, response any,
 	return errors.Join(err, w.Close())
 }
 
-func callWithRetry(ctx context.Context, w *inotify.Watcher, dir task.Dir, path string, request, response any, wake func() error) error {
+func callWithRetry(ctx context.Context, w *inotify.DirWatcher, dir task.Dir, path string, request, response any, wake func() error) error {
 	delay := minRetryDelay
 	var lastWake, lastSignal time.Time
 	for {

@@ -28,9 +28,10 @@
 //
 // # Following
 //
-// Follow, Tail and Lines never poll. They wait on inotify for journal appends and replacement,
-// released locks (their files are closed), and files that are created, removed or renamed. The
-// journal may be created after Follow is called. Follow returns when the directory is removed.
+// Follow, Tail and Lines wait on inotify for journal appends and replacement, released locks (their
+// files are closed), and files that are created, removed or renamed. The journal may be created
+// after Follow is called. Follow returns when the directory is removed. At the user's limits for
+// inotify, Follow polls, because restarts and deployments depend on it; Tail and Lines fail.
 //
 // ReadChunk is for remote readers, which poll. It keeps no state between calls.
 //

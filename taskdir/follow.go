@@ -27,6 +27,9 @@ type Change struct {
 // replacements, and the closing of lock files, which also happens when their holders die.
 const taskEvents = unix.IN_MODIFY | unix.IN_CREATE | unix.IN_MOVED_TO | unix.IN_MOVED_FROM | unix.IN_DELETE | unix.IN_CLOSE_WRITE
 
+// followEvents are the events for which a follower watches the task directory.
+const followEvents = taskEvents | unix.IN_DELETE_SELF | unix.IN_MOVE_SELF
+
 // dirGoneEvents indicate that the watched directory itself was removed or moved.
 const dirGoneEvents = unix.IN_DELETE_SELF | unix.IN_MOVE_SELF | unix.IN_UNMOUNT
 
@@ -43,10 +46,11 @@ const minReportInterval, maxReportInterval = 25 * time.Millisecond, 500 * time.M
 // unless the journal is compacted twice between reads; the snapshot then stands in for the
 // missed entries.
 func Follow(ctx context.Context, dir task.Dir, fn func(Change) (more bool, err error)) error {
-	f, err := newFollower(dir)
+	watch, err := inotify.WatchDir(string(dir), followEvents)
 	if err != nil {
-		return err
+		return fmt.Errorf("follow task %s: %w", filepath.Base(string(dir)), err)
 	}
+	f := &follower{taskReader: newTaskReader(dir), first: true, changed: true}
 	more := true
 	for more && err == nil {
 		f.readEntries()
@@ -54,28 +58,29 @@ func Follow(ctx context.Context, dir task.Dir, fn func(Change) (more bool, err e
 			more, err = f.reportChange(fn)
 			continue
 		}
-		err = f.waitForChange(ctx)
+		err = f.waitForChange(ctx, watch)
 	}
-	return errors.Join(err, f.close())
+	return errors.Join(err, f.close(), watch.Close())
 }
 
-// follower holds the state of a call to Follow.
+// follower holds the state of a call to Follow, Tail or Lines.
 type follower struct {
 	*taskReader
-	watch      *inotify.Watcher
-	dirWd      int // watch descriptor of the task's directory
+	watch      *inotify.Watcher // nil unless logs are followed
+	dirWd      int              // watch descriptor of the task's directory
 	first      bool
 	changed    bool // since the last report
 	pending    []machine.Entry
 	nextReport time.Time // earliest time of the next report
 }
 
+// newFollower returns a follower to which the watches of logs can be added.
 func newFollower(dir task.Dir) (*follower, error) {
-	w, wd, err := inotify.Open(string(dir), taskEvents|unix.IN_ONLYDIR|unix.IN_DELETE_SELF|unix.IN_MOVE_SELF)
+	w, wd, err := inotify.Open(string(dir), followEvents|unix.IN_ONLYDIR)
 	if err != nil {
 		return nil, fmt.Errorf("follow task %s: %w", filepath.Base(string(dir)), err)
 	}
-	return &follower{taskReader: newTaskReader(dir), watch: w, dirWd: wd, first: true, changed: true}, nil
+	return &follower{taskReader: newTaskReader(dir), watch: w, dirWd: wd}, nil
 }
 
 func (f *follower) close() error {
@@ -115,13 +120,16 @@ func (f *follower) reportChange(fn func(Change) (bool, error)) (more bool, err e
 }
 
 // waitForChange waits for a relevant event, or until a pending change may be reported.
-func (f *follower) waitForChange(ctx context.Context) error {
+func (f *follower) waitForChange(ctx context.Context, watch *inotify.DirWatcher) error {
+	if IsShortage(f.launchErr) || IsShortage(f.readErr) {
+		return f.waitToReadAgain(ctx)
+	}
 	for {
 		var until time.Time
 		if f.changed {
 			until = f.nextReport
 		}
-		events, err := f.watch.Wait(ctx, until)
+		events, err := watch.Wait(ctx, until)
 		if err != nil {
 			return err
 		}
@@ -140,6 +148,19 @@ func (f *follower) waitForChange(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// waitToReadAgain prepares another attempt after a shortage has failed a read. No event announces the
+// end of a shortage, and the task may have finished meanwhile.
+func (f *follower) waitToReadAgain(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(maxReportInterval):
+	}
+	f.loadLaunch()
+	f.changed = true
+	return nil
 }
 
 // waitForLogs waits until a watched log whose name starts with prefix may have new data.

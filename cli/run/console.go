@@ -24,8 +24,7 @@ import (
 // reading continues in the new file.
 type consoleReader struct {
 	path   string
-	events *inotify.Watcher
-	watch  int      // of the task's directory
+	events *inotify.DirWatcher
 	file   *os.File // nil until the file exists
 	offset int64    // where reading starts
 }
@@ -38,7 +37,7 @@ func openConsole(dir task.Dir, skipExisting bool) (*consoleReader, error) {
 		r.offset = info.Size()
 	}
 	var err error
-	r.events, r.watch, err = inotify.Open(string(dir), unix.IN_CREATE|unix.IN_MODIFY)
+	r.events, err = inotify.WatchDir(string(dir), unix.IN_CREATE|unix.IN_MODIFY)
 	return r, err
 }
 
@@ -71,7 +70,7 @@ func (r *consoleReader) wait(ctx context.Context) error {
 // the last watch of a file blocks for 8 to 20 ms, a third of the time of a short task. If the
 // watch was removed a moment earlier, it does not. Removing two such watches at once is as slow,
 // which is why only the directory is watched.
-func (r *consoleReader) unwatch() error { return r.events.Remove(r.watch) }
+func (r *consoleReader) unwatch() error { return r.events.Unwatch() }
 
 // copyTo copies the output written since the last call.
 func (r *consoleReader) copyTo(w io.Writer) error {

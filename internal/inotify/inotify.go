@@ -26,11 +26,16 @@ type Event struct {
 	Name  string
 }
 
+// errLimit is wrapped by the errors for an exhausted limit. The kernel reports those as "too many open
+// files" and "no space left on device", which would send operators, and callers that wait for disk
+// space, the wrong way.
+var errLimit = errors.New("inotify limit reached")
+
 // New returns a Watcher with no watches.
 func New() (*Watcher, error) {
 	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
 	if errors.Is(err, unix.EMFILE) {
-		return nil, fmt.Errorf("watch files: the user has too many inotify instances; raise fs.inotify.max_user_instances: %w", err)
+		return nil, fmt.Errorf("watch files: %w: the user has too many instances or open files; raise fs.inotify.max_user_instances", errLimit)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("watch files: %w", err)
@@ -55,6 +60,9 @@ func (w *Watcher) Close() error { return w.file.Close() }
 // Add starts watching a path. If the file is already watched, its mask is replaced.
 func (w *Watcher) Add(path string, mask uint32) (watch int, err error) {
 	watch, err = unix.InotifyAddWatch(int(w.file.Fd()), path, mask)
+	if errors.Is(err, unix.ENOSPC) {
+		return 0, fmt.Errorf("watch %s: %w: the user has too many watches; raise fs.inotify.max_user_watches", path, errLimit)
+	}
 	if err != nil {
 		return 0, fmt.Errorf("watch %s: %w", path, err)
 	}

@@ -68,7 +68,7 @@ type sysctl struct {
 
 var sysctls = []sysctl{
 	{"kernel.pid_max", 32768, "large tasks may run out of PIDs"},
-	{"fs.inotify.max_user_instances", 128, "each supervisor, and each dewar command that follows a task, uses one or two instances"},
+	{"fs.inotify.max_user_instances", 128, "each dewar command that follows a task uses one or two instances"},
 	{"fs.inotify.max_user_watches", 8192, "following tasks and logs uses one watch per directory"},
 }
 
