@@ -118,6 +118,12 @@ func checkDir(dir task.Dir) error {
 // Finished reports whether the task is in a terminal state.
 func (v *View) Finished() bool { return v.State.State.IsTerminal() }
 
+// Stopping reports whether a stop of the task has been requested, and is not complete.
+func (v *View) Stopping() bool {
+	isRequested := v.State.Kill != nil || v.StopRequest != nil
+	return isRequested && !v.Finished()
+}
+
 // Unsupervised reports whether the task is unfinished and has neither a shim nor a supervisor.
 func (v *View) Unsupervised() bool {
 	return !v.Finished() && v.locksFree() && !errors.Is(v.Quarantine, ErrNotTask)

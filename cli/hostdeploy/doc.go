@@ -56,6 +56,10 @@
 // interrupts its holder as "dewar stop" does. ReplaceInForeground only prepares,
 // stops and creates, without a lock, a worker or an undo.
 //
+// From the stop to the start, an error of the host does not end the work: each step is repeated until
+// the error ends (tasks.Controller.Retry). Only the creation of the new task is not, because the previous
+// one is then restored.
+//
 // An undo gives the previous task its sandbox and ports back, but not the data that its volumes had. Its
 // steps, such as a migration, run again. One that now fails despite its retries only causes a warning.
 //

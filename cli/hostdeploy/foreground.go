@@ -3,6 +3,7 @@ package hostdeploy
 import (
 	"context"
 
+	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/internal/mounts"
 	"github.com/dewarhq/dewar/launch"
@@ -11,12 +12,35 @@ import (
 
 // ReplaceInForeground implements --replace in the foreground. It stops the previous task, and creates
 // the directory of the new one. It does not lock the name, so it cannot use a launch.Handover.
-func (d *Deployer) ReplaceInForeground(ctx context.Context, request launch.Request, l task.Launch) (task.Dir, error) {
-	return launch.CreateDir(request.Root, l, func(partial task.Dir) error {
-		if err := d.Images.PopulateSandbox(ctx, partial, l); err != nil {
-			return err
+func (d *Deployer) ReplaceInForeground(ctx context.Context, request launch.Request, l task.Launch) (dir task.Dir, err error) {
+	create := func() (err error) {
+		dir, err = launch.CreateDir(request.Root, l, func(partial task.Dir) error {
+			if err := d.Images.PopulateSandbox(ctx, partial, l); err != nil {
+				return err
+			}
+			return d.stopForGood(ctx, request, &l) // last, so that it keeps running if a download fails
+		})
+		return err
+	}
+	err = create()
+	if d.hasStopped && tasks.IsRetryable(err) {
+		err = d.Controller.Retry(ctx, create)
+	}
+	return dir, err
+}
+
+// StartInForeground starts a new task. If ReplaceInForeground has stopped another one for it, it retries
+// after every error.
+func (d *Deployer) StartInForeground(ctx context.Context, dir task.Dir, programs launch.Programs) error {
+	if !d.hasStopped {
+		return launch.StartInForeground(dir, programs)
+	}
+	return d.Controller.Retry(ctx, func() error {
+		err := launch.StartInForeground(dir, programs)
+		if cmdutil.ExitCode(tasks.WrapLaunchError(err)) == cmdutil.ExitSystem {
+			return tasks.Retryable(err)
 		}
-		return d.stopForGood(ctx, request, &l) // last, so that it keeps running if a download fails
+		return err
 	})
 }
 
@@ -26,7 +50,7 @@ func (d *Deployer) stopForGood(ctx context.Context, request launch.Request, l *t
 	if err != nil || dir == "" {
 		return err
 	}
-	v, err := tasks.Read(dir)
+	v, err := tasks.ReadComplete(dir)
 	if err != nil {
 		return err
 	}
@@ -35,9 +59,10 @@ func (d *Deployer) stopForGood(ctx context.Context, request launch.Request, l *t
 	}
 	d.warnAboutReusedDigests(v, &l.Task)
 	d.reportChangedPorts(v, l, request.Ports)
-	if err := d.Controller.Stop(ctx, dir, replaceReason); err != nil {
+	if err := d.Controller.StopBeforeStart(ctx, dir, nil, tasks.KillOptions{Reason: replaceReason}); err != nil {
 		return err
 	}
+	d.hasStopped = d.hasStopped || !v.Finished()
 	if request.ID == "" {
 		d.printOldSandbox(dir)
 		return nil

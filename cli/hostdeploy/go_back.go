@@ -126,7 +126,7 @@ func findCurrent(root, name string) (*taskdir.View, error) {
 	if len(dirs) > 1 {
 		return nil, cmdutil.ConflictError(fmt.Errorf(`several tasks named %s are active or wait to be resumed; run "dewar stop %s" first`, name, filepath.Base(string(dirs[0]))))
 	}
-	v, err := tasks.Read(dirs[0])
+	v, err := tasks.ReadComplete(dirs[0])
 	if err == nil && v.Launch == nil {
 		return nil, cmdutil.ConflictError(fmt.Errorf("task %s is %s", v.ID, v.Condition()))
 	}
@@ -135,5 +135,5 @@ func findCurrent(root, name string) (*taskdir.View, error) {
 
 // staysActive reports whether a task has neither finished nor begun to stop.
 func staysActive(v *taskdir.View) bool {
-	return !v.Finished() && v.State.Result == "" && !isStopping(v)
+	return !v.Finished() && v.State.Result == "" && !v.Stopping()
 }

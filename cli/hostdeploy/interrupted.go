@@ -14,7 +14,6 @@ import (
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/supervisor/machine"
-	"github.com/dewarhq/dewar/taskdir"
 )
 
 // UndoOperation is the name by which a worker knows Undo.
@@ -103,11 +102,11 @@ func reinstate(ctx context.Context, c *tasks.Controller, u *launch.Undo, previou
 			return err
 		}
 		defer func() { err = errors.Join(err, c.ClosePending(next)) }()
-		if err := c.StopPending(ctx, next, "its deployment was interrupted before it was ready, and was undone", false); err != nil {
+		if err := c.StopPending(ctx, next, "its deployment was interrupted before it was ready, and was undone"); err != nil {
 			return err
 		}
-	} else if v, err := tasks.Read(previous.Dir); err == nil && isStopping(v) {
-		if err := c.StopPending(ctx, previous, replaceReason, false); err != nil {
+	} else if v, err := tasks.Read(previous.Dir); err == nil && v.Stopping() {
+		if err := c.StopPending(ctx, previous, replaceReason); err != nil {
 			return err
 		}
 	}
@@ -134,9 +133,4 @@ func reinstate(ctx context.Context, c *tasks.Controller, u *launch.Undo, previou
 		}
 		return u.Remove()
 	})
-}
-
-func isStopping(v *taskdir.View) bool {
-	isRequested := v.State.Kill != nil || v.StopRequest != nil
-	return isRequested && !v.Finished()
 }

@@ -28,7 +28,7 @@ func (d *Deployer) choosePrevious(ctx context.Context, r *Replacement, request l
 	if err != nil || r.Previous == "" {
 		return err
 	}
-	v, err := tasks.Read(r.Previous)
+	v, err := tasks.ReadComplete(r.Previous)
 	if err != nil {
 		return err
 	}

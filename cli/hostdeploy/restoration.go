@@ -114,13 +114,13 @@ func (r *Restoration) startTarget(ctx context.Context) error {
 	if err := restore(ctx, r.controller, target, nil, r.reason(), r.heldMarks()...); err != nil {
 		return err
 	}
-	return r.startHeldProcesses(ctx)
+	return r.controller.Retry(ctx, func() error { return r.startHeldProcesses(ctx) }, r.heldMarks()...)
 }
 
 // startHeldProcesses starts the processes of the target that a user had stopped, as deploying that
 // release again would. Ephemeral ones stay stopped, because the task is ready without them.
 func (r *Restoration) startHeldProcesses(ctx context.Context) error {
-	v, err := tasks.Read(r.Target)
+	v, err := tasks.ReadComplete(r.Target)
 	if err != nil {
 		return err
 	}
@@ -141,17 +141,25 @@ func (r *Restoration) startHeldProcesses(ctx context.Context) error {
 // that has begun.
 func (r *Restoration) stopCurrent(ctx context.Context) error {
 	var current *taskdir.View
-	err := tasks.Switch(r.root(), func() (err error) {
-		current, err = r.takeOver()
-		return err
-	}, r.heldMarks()...)
+	takeOver := func() error {
+		return tasks.Switch(r.root(), func() (err error) {
+			current, err = r.takeOver()
+			return err
+		}, r.heldMarks()...)
+	}
+	var err error
+	if len(r.marks) == 0 { // nothing has been stopped or canceled yet
+		err = takeOver()
+	} else {
+		err = r.controller.Retry(ctx, takeOver, r.heldMarks()...)
+	}
 	if err != nil || current == nil {
 		return err
 	}
 	if current.Dir != r.Target {
 		r.result.Previous = current.ID
 	}
-	return stopWithProgress(ctx, r.controller, r.marks[current.Dir], r.reason())
+	return stopWithProgress(ctx, r.controller, r.marks[current.Dir], tasks.KillOptions{Reason: r.reason()})
 }
 
 // takeOver marks the target and the current task, and makes the target the one that a resume starts. It

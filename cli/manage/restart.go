@@ -87,24 +87,28 @@ func (r *Restart) Run(ctx context.Context, streams *cmdutil.IOStreams) (_ any, e
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, pending.Close()) }()
-	if err := controller.StopPending(ctx, pending, taskdir.RestartReason, true); err != nil {
+	stop := tasks.KillOptions{Reason: taskdir.RestartReason, Shutdown: true}
+	if err := controller.StopBeforeStart(ctx, r.Dir, pending, stop); err != nil {
 		return nil, err
 	}
-	if err := controller.StopSupervisor(ctx, r.Dir); err != nil {
+	if err := controller.Retry(ctx, func() error { return reactivate(ctx, controller, pending) }, pending); err != nil {
 		return nil, err
+	}
+	return nil, controller.ResumePending(ctx, r.Dir, tasks.RequestTimeout, r.JSON, pending)
+}
+
+// reactivate makes a task that a restart has stopped active again, unless its mark is canceled.
+func reactivate(ctx context.Context, c *tasks.Controller, pending *launch.Pending) error {
+	dir := pending.Dir
+	if err := c.StopSupervisor(ctx, dir); err != nil {
+		return err
 	}
 	reset := func() error {
-		v, err := tasks.Read(r.Dir)
+		v, err := tasks.ReadComplete(dir)
 		if err != nil || !v.State.EndedByShutdown() {
 			return err // Resume reports a task that has finished for another reason
 		}
-		return tasks.WrapLaunchError(launch.Reset(r.Dir))
+		return tasks.WrapLaunchError(launch.Reset(dir))
 	}
-	err = controller.RetryWhileFull(ctx, func() error {
-		return controller.RetryWhileLocked(ctx, r.Dir, func() error { return tasks.Switch(filepath.Dir(string(r.Dir)), reset, pending) })
-	})
-	if err != nil {
-		return nil, err
-	}
-	return nil, controller.Resume(ctx, []task.Dir{r.Dir}, tasks.RequestTimeout, r.JSON)
+	return c.RetryWhileLocked(ctx, dir, func() error { return tasks.Switch(filepath.Dir(string(dir)), reset, pending) })
 }

@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/shim/client"
@@ -15,9 +13,6 @@ import (
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/taskview"
 )
-
-// spaceRetryInterval is the time between two attempts to start a task on a full disk.
-const spaceRetryInterval = time.Second
 
 // minFreedBytes is the size of the deleted files that a task must hold to be restarted on a full disk.
 // Servers such as MySQL and nginx always hold small ones, whose space would not last for a start.
@@ -79,21 +74,6 @@ func stopFreesSpace(v *taskdir.View, pid int) bool {
 	}
 	freed, err := disk.CountFreedByExit(pid, string(v.Dir))
 	return err == nil && freed >= minFreedBytes
-}
-
-// RetryWhileFull calls start until it no longer fails for lack of space. It is for a task that this
-// command has stopped: the disk can fill up after CheckSpace, and nothing else would start the task.
-// start should call Switch, so that a later stop ends the wait.
-func (c *Controller) RetryWhileFull(ctx context.Context, start func() error) error {
-	err := start()
-	if disk.IsFull(err) {
-		c.IO.Logf("the disk is full; the task starts when there is space: %v", err)
-	}
-	for disk.IsFull(err) && ctx.Err() == nil {
-		cmdutil.Sleep(ctx, spaceRetryInterval)
-		err = start()
-	}
-	return err
 }
 
 // stopUnrecorded has the shim stop a task on a read-only disk. It always returns an error: the task

@@ -7,5 +7,7 @@
 // has neither a shim nor a supervisor, the Controller starts a shim first, so commands that
 // change a task recover it and commands that only read do not.
 //
+// A command that stops a task in order to start one retries each step in between; see retry.go.
+//
 // Errors carry the exit status of the command; see cmdutil.ExitCode.
 package tasks

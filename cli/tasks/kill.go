@@ -32,6 +32,10 @@ type KillOptions struct {
 	NoWait   bool
 	JSON     bool
 
+	// MustStop makes StopBeforeStart retry even if the stop has not begun, because another task is already
+	// down, and can start only after this one.
+	MustStop bool
+
 	keepPending bool // the stop is part of the restart or replacement that has marked the task
 }
 
@@ -176,6 +180,12 @@ func (c *Controller) sendKill(ctx context.Context, v *taskdir.View, request task
 		return result, nil
 	}
 	if err != nil {
+		// The supervisor of a task that has just finished rejects the request while it sends notifications.
+		if current, readErr := Read(dir); readErr == nil && current.Finished() {
+			result.AlreadyFinished = true
+			result.State = current.State.State
+			return result, nil
+		}
 		return result, fmt.Errorf("kill task %s: %w", v.ID, WrapLaunchError(err))
 	}
 	if !result.Acknowledged {

@@ -60,21 +60,29 @@ func (f *Finder) FindToStop(queries []string) ([]task.Dir, error) {
 	return dirs, err
 }
 
-// StopPending is Stop for a task that this process has marked.
-func (c *Controller) StopPending(ctx context.Context, p *launch.Pending, reason string, shutdown bool) error {
-	return c.stop(ctx, p.Dir, KillOptions{Reason: reason, Shutdown: shutdown, keepPending: true})
+// StopPending is Stop for a task that this process has marked. It makes one attempt; see StopBeforeStart.
+func (c *Controller) StopPending(ctx context.Context, p *launch.Pending, reason string) error {
+	return c.stop(ctx, p.Dir, KillOptions{Reason: reason, keepPending: true})
 }
 
 // Switch calls activate, which makes the next task active, unless another command has stopped one of
 // the marked tasks meanwhile. It ignores nil marks.
 func Switch(root string, activate func() error, marks ...*launch.Pending) error {
 	defer launch.LockSwitch(root)()
+	if err := checkMarks(marks); err != nil {
+		return err
+	}
+	return activate()
+}
+
+// checkMarks returns an error that wraps ErrStartCanceled if one of the marks is canceled.
+func checkMarks(marks []*launch.Pending) error {
 	for _, p := range marks {
 		if p.Canceled() {
 			return cmdutil.ConflictError(fmt.Errorf("%w: another command has stopped task %s", ErrStartCanceled, filepath.Base(string(p.Dir))))
 		}
 	}
-	return activate()
+	return nil
 }
 
 // ErrStartCanceled is wrapped by the error of a Switch that was canceled.

@@ -93,11 +93,14 @@ func (c *Controller) RetryWhileLocked(ctx context.Context, dir task.Dir, change 
 		}
 		err := change()
 		var held *filelock.HeldError
-		if !errors.As(err, &held) || attempt == maxAttempts {
+		if !errors.As(err, &held) {
 			return err
 		}
 		if current, readErr := Read(dir); readErr != nil || !current.Finished() {
 			return err // another command has started or removed it
+		}
+		if attempt == maxAttempts {
+			return Retryable(err)
 		}
 		if attempt == 1 {
 			c.IO.Logf("waiting for the previous supervisor of task %s to exit", filepath.Base(string(dir)))
@@ -106,7 +109,7 @@ func (c *Controller) RetryWhileLocked(ctx context.Context, dir task.Dir, change 
 }
 
 func (c *Controller) resumeTask(ctx context.Context, dir task.Dir, timeout time.Duration) (resumeResult, error) {
-	v, err := Read(dir)
+	v, err := ReadComplete(dir)
 	if err != nil {
 		return resumeResult{}, err
 	}
@@ -173,6 +176,11 @@ func (c *Controller) resetAfterShutdown(ctx context.Context, v *taskdir.View) (*
 	}
 	if !v.State.EndedByShutdown() {
 		return v, nil
+	}
+	if v.Supervisor != 0 { // it may still be sending notifications
+		if err := c.StopSupervisor(ctx, v.Dir); err != nil {
+			return nil, err
+		}
 	}
 	if err := launch.ResetAtBoot(v.Dir); err != nil {
 		return nil, errors.Join(WrapLaunchError(err), ctx.Err())

@@ -6,4 +6,5 @@
 //
 // The command sends one request as JSON, and prints the worker's output until the result arrives.
 // The worker holds none of the command's streams, which callers wait for, and exits when it is done.
+// An operation that may last indefinitely calls Release, so that the command returns before that.
 package worker

@@ -101,7 +101,7 @@ func relay(streams *cmdutil.IOStreams, name string, messages *json.Decoder, resp
 		if !m.Done {
 			continue
 		}
-		if response != nil {
+		if response != nil && m.Response != nil { // a released command gets none
 			if err := json.Unmarshal(m.Response, response); err != nil {
 				return fmt.Errorf("read the result of the %s: %w", name, err)
 			}
@@ -146,29 +146,50 @@ func serve(op Operation, s *sender, locks []*os.File) error {
 		ErrOut:  writerFunc(func(text string) { s.send(message{Stderr: text}) }),
 		Verbose: in.Verbose,
 	}
-	response, runErr := op.Run(context.Background(), streams)
+	response, runErr := op.Run(context.WithValue(context.Background(), senderKey{}, s), streams)
 	closeAll(locks) // before the caller's next command needs them
 	encoded, err := json.Marshal(response)
 	if err != nil {
 		return err
 	}
-	result := message{Done: true, Status: cmdutil.ExitCode(runErr), Response: encoded}
-	if runErr != nil {
-		result.Error = runErr.Error()
-	}
-	s.send(result)
+	s.sendResult(encoded, runErr)
 	return runErr
+}
+
+// senderKey is the key of the *sender in the context of an Operation.
+type senderKey struct{}
+
+// Release makes Call return err, which may be nil, while the operation continues with its locks. Any
+// further output is lost, and so is the result. ctx must derive from that of Operation.Run; outside a
+// worker, Release does nothing.
+func Release(ctx context.Context, err error) {
+	if s, ok := ctx.Value(senderKey{}).(*sender); ok {
+		s.sendResult(nil, err)
+	}
 }
 
 // sender sends messages to the command.
 type sender struct {
 	mu      sync.Mutex
 	encoder *json.Encoder
+	done    bool // the command no longer reads
+}
+
+func (s *sender) sendResult(response json.RawMessage, err error) {
+	result := message{Done: true, Status: cmdutil.ExitCode(err), Response: response}
+	if err != nil {
+		result.Error = err.Error()
+	}
+	s.send(result)
 }
 
 func (s *sender) send(m message) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.done {
+		return
+	}
+	s.done = m.Done
 	_ = s.encoder.Encode(m) // the command may be gone
 }
 

@@ -1,0 +1,119 @@
+package tasks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+	"time"
+
+	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/cli/worker"
+	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/sandbox/disk"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
+)
+
+// A command that has stopped a task owes the host a start, and nothing else would make up for it. So each
+// step from the stop to the start is repeated for as long as it fails because of the host. A step must be
+// safe to repeat, and to resume halfway.
+
+// RetryInterval is the time between two attempts of such a step.
+const RetryInterval = time.Second
+
+// maxCommandWait is how long a command waits for a fault to end before it fails, and leaves the work to its
+// worker. It waits for disk space without a limit.
+const maxCommandWait = 30 * time.Second
+
+// classifiedError is an error for which the state of the task, and not its cause, decides whether to retry.
+type classifiedError struct {
+	error
+	retry bool
+}
+
+func (e *classifiedError) Unwrap() error { return e.error }
+
+// Retryable marks an error as one after which Retry continues, whatever its cause.
+func Retryable(err error) error { return &classifiedError{error: err, retry: true} }
+
+// IsRetryable reports whether err is a failure of the host, which may end.
+func IsRetryable(err error) bool {
+	if classified, ok := errors.AsType[*classifiedError](err); ok {
+		return classified.retry
+	}
+	isDiskError := disk.IsFull(err) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EIO)
+	return isDiskError || taskdir.IsShortage(err)
+}
+
+// Retry calls step until it no longer fails because of the host, as for lack of space or descriptors. It
+// ends with ErrStartCanceled if another command stops one of the marked tasks. It ignores nil marks.
+func (c *Controller) Retry(ctx context.Context, step func() error, marks ...*launch.Pending) error {
+	err := step()
+	switch {
+	case !IsRetryable(err):
+		return err
+	case disk.IsFull(err):
+		c.IO.Logf("the disk is full; the task starts when there is space: %v", err)
+	default:
+		c.IO.Logf("the service may be down; retrying until this error ends: %v", err)
+	}
+	firstFailure := time.Now()
+	for IsRetryable(err) && cmdutil.Sleep(ctx, RetryInterval) {
+		if err := checkMarks(marks); err != nil {
+			return err
+		}
+		if !disk.IsFull(err) && time.Since(firstFailure) > maxCommandWait {
+			worker.Release(ctx, fmt.Errorf("%w; the service may be down; the operation continues in the background until this error ends", err))
+		}
+		err = step()
+	}
+	return err
+}
+
+// StopBeforeStart stops a task gracefully, and waits until it has finished. It fails if a failed attempt is
+// known to have left the task running, and otherwise behaves like Retry. mark is this process's mark of the
+// task, or nil.
+func (c *Controller) StopBeforeStart(ctx context.Context, dir task.Dir, mark *launch.Pending, opts KillOptions) error {
+	opts.keepPending = mark != nil
+	var stopErr error
+	isAttemptDue := true // false until it is known what the last attempt has done
+	return c.Retry(ctx, func() error {
+		if isAttemptDue {
+			stopErr = c.stop(ctx, dir, opts)
+		}
+		if cmdutil.ExitCode(stopErr) != cmdutil.ExitSystem {
+			return stopErr
+		}
+		v, err := ReadComplete(dir)
+		isAttemptDue = err == nil
+		if err != nil {
+			return err
+		}
+		return &classifiedError{error: stopErr, retry: opts.MustStop || v.Finished() || v.Stopping()}
+	}, mark)
+}
+
+// ResumePending is Resume for a task that this process has just made active. It behaves like Retry for as
+// long as the task has neither a shim nor a supervisor; a shim retries by itself.
+func (c *Controller) ResumePending(ctx context.Context, dir task.Dir, timeout time.Duration, asJSON bool, marks ...*launch.Pending) error {
+	return c.Retry(ctx, func() error {
+		resumeErr := c.Resume(ctx, []task.Dir{dir}, timeout, asJSON)
+		if cmdutil.ExitCode(resumeErr) != cmdutil.ExitSystem {
+			return resumeErr
+		}
+		if v, err := ReadComplete(dir); err == nil && v.Unsupervised() {
+			return Retryable(resumeErr)
+		}
+		return resumeErr
+	}, marks...)
+}
+
+// ReadComplete is like Read, but fails if a shortage has left the view incomplete.
+func ReadComplete(dir task.Dir) (*taskdir.View, error) {
+	v, err := Read(dir)
+	if err != nil {
+		return nil, err
+	}
+	return v, v.Shortage()
+}
