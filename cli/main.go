@@ -40,11 +40,12 @@ func Main(argv []string, build BuildInfo) int {
 	}
 	if len(args) > 0 && args[0] == worker.StepName {
 		return worker.Main(args[1:], map[string]worker.Operation{
-			manage.RestartOperation:     &manage.Restart{},
-			manage.BootOperation:        &manage.Boot{},
-			hostdeploy.RestoreOperation: &hostdeploy.Restoration{},
-			hostdeploy.UndoOperation:    &hostdeploy.Undo{},
-			hostdeploy.ReplaceOperation: &hostdeploy.Replacement{},
+			manage.RestartOperation:        &manage.Restart{},
+			manage.BootOperation:           &manage.Boot{},
+			manage.DeferredResumeOperation: &manage.DeferredResume{},
+			hostdeploy.RestoreOperation:    &hostdeploy.Restoration{},
+			hostdeploy.UndoOperation:       &hostdeploy.Undo{},
+			hostdeploy.ReplaceOperation:    &hostdeploy.Replacement{},
 		})
 	}
 	if name == tlstunnel.ProgramName {

@@ -19,6 +19,7 @@
 //	Pending    marks a task whose stop is part of a restart or replacement. LockName
 //	           serializes those, and LockSwitch orders them with a later stop
 //	Undo       the file from which an interrupted replacement is undone
+//	Deferral   entitles a process to resume a task once there is disk space
 //	Call       sends a request to the supervisor, waiting for one that is starting
 //	           (inotify, with a deadline)
 //	Kill       asks the supervisor to stop a task. If none responds, it calls Shutdown,

@@ -77,6 +77,33 @@ var scopeState struct {
 	required bool // never wake a task without a scope; see RequireScopes
 }
 
+// maxScopeAttempts limits the requests for a scope that a task requires. During a starved boot, systemd
+// can take minutes to respond, and nothing else would resume the task.
+const maxScopeAttempts = 20
+
+// retryIfRequired calls enter, and repeats that after an error if scopes are required. The caller must
+// hold scopeState.
+func retryIfRequired(enter func() error) error {
+	err := enter()
+	for attempt := 1; err != nil && scopeState.required && attempt < maxScopeAttempts; attempt++ {
+		err = enter()
+	}
+	return err
+}
+
+// EnterRequiredScope is RequireScopes for a process that must itself outlive the service that started it.
+func EnterRequiredScope(ctx context.Context) error {
+	if err := RequireScopes(); err != nil {
+		return err
+	}
+	scopeState.Lock()
+	defer scopeState.Unlock()
+	return retryIfRequired(func() error {
+		_, err := enterScope(ctx, cgroup.Weights{})
+		return err
+	})
+}
+
 // reenterScope is EnterScope for waking a task whose scope was removed when its shim and
 // supervisor exited. Once this process has entered a scope for one task, it enters a new one
 // for each further task, because a scope that contains another task's shim cannot delegate

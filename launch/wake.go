@@ -33,10 +33,6 @@ func start(dir task.Dir, p Programs, env []string) error {
 	return client.StartShimWithEnv(dir, p.Shim, p.Supervisor, env)
 }
 
-// maxScopeAttempts limits the requests for a scope that a task requires. During a starved boot, systemd
-// can take minutes to respond, and nothing else would resume the task.
-const maxScopeAttempts = 20
-
 // Wake starts a task's shim unless a shim or supervisor is running; a supervisor without a shim
 // starts one itself. If the task's systemd scope no longer exists, this process first enters a
 // new one (see EnterScope). If that fails, scopeErr holds the reason and the task is started
@@ -55,10 +51,7 @@ func Wake(ctx context.Context, dir task.Dir, p Programs) (started bool, scopeErr
 	}
 	scopeState.Lock()
 	defer scopeState.Unlock()
-	scopeErr = reenterScope(ctx, dir)
-	for attempt := 1; scopeErr != nil && scopeState.required && attempt < maxScopeAttempts; attempt++ {
-		scopeErr = reenterScope(ctx, dir)
-	}
+	scopeErr = retryIfRequired(func() error { return reenterScope(ctx, dir) })
 	if scopeErr != nil && scopeState.required {
 		return false, nil, scopeErr
 	}

@@ -389,8 +389,7 @@ func TestSystemdShutdownBetweenTwoTasks(t *testing.T) {
 	_, release := s.hold("new starts")
 	m.systemctl("stop", "--no-block", "dewar-tasks.service")
 	wait.UntilWithin(t, stepTimeout, "the shutdown to begin", func() bool {
-		out, _ := exec.Command("systemctl", "show", "--value", "--property", "SubState", "dewar-tasks.service").Output()
-		return string(out) != "exited\n"
+		return m.property("dewar-tasks.service", "SubState") != "exited"
 	})
 	d.release()
 	checkContains(t, "the output", d.job.finish(3), "will be undone after the boot")

@@ -45,6 +45,12 @@ func (m manager) systemctl(args ...string) {
 	}
 }
 
+// property returns a property of a unit, or "" after an error.
+func (m manager) property(unit, name string) string {
+	out, _ := exec.Command("systemctl", append(m.user, "show", "--value", "--property", name, unit)...).Output()
+	return strings.TrimSpace(string(out))
+}
+
 // install installs the units with other paths, and without the setting that keeps
 // users from stopping them.
 func (m manager) install(kind, root string) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -35,6 +36,7 @@ and wait for the supervisors to respond.
 
 Interrupted runs become LOST, which is not a failure. Tasks stopped by a host shutdown start
 from the beginning. A replacement that was interrupted before its new task was ready is undone.
+If the disk is too full for that, the command fails, and the task starts when there is space.
 
 With --all, tasks of other users are listed and skipped. With --boot, resume all tasks
 that were running when the host went down, except those started by a systemd service.
@@ -75,7 +77,7 @@ func (b *Boot) Run(ctx context.Context, streams *cmdutil.IOStreams) (any, error)
 	if err := launch.RequireScopes(); err != nil {
 		return nil, err
 	}
-	o := &resumeOptions{json: b.JSON, Deps: Deps{
+	o := &resumeOptions{boot: true, json: b.JSON, Deps: Deps{
 		IO:         streams,
 		Finder:     &tasks.Finder{Root: b.RootFlag, Getenv: os.Getenv},
 		Controller: &tasks.Controller{IO: streams, Getenv: os.Getenv},
@@ -94,8 +96,8 @@ func (o *resumeOptions) resumeNamed(ctx context.Context, queries []string) error
 			if !u.Concerns(dir) {
 				continue
 			}
-			if err := o.undo(ctx, u); err != nil {
-				return err
+			if err := undoInterrupted(ctx, o.Controller, u); err != nil {
+				return o.deferUndo(u, err)
 			}
 			if _, err := os.Lstat(string(u.PreviousDir())); err == nil { // a user may have removed it
 				dirs[i] = u.PreviousDir()
@@ -103,7 +105,11 @@ func (o *resumeOptions) resumeNamed(ctx context.Context, queries []string) error
 		}
 		o.Controller.WarnIfNested(filepath.Base(string(dirs[i])))
 	}
-	return o.Controller.Resume(ctx, dirs, tasks.RequestTimeout, o.json)
+	errs := o.Controller.ResumeAll(ctx, dirs, tasks.RequestTimeout, o.json)
+	for i, dir := range dirs {
+		errs[i] = o.deferTask(dir, errs[i])
+	}
+	return errors.Join(errs...)
 }
 
 // resumeSelected undoes all interrupted replacements, and then resumes the selected tasks.
@@ -113,7 +119,7 @@ func (o *resumeOptions) resumeSelected(ctx context.Context, selects func(*taskdi
 		return err
 	}
 	undos := hostdeploy.InterruptedReplacements(o.IO, root)
-	errs := cmdutil.Parallel(len(undos), func(i int) error { return o.undo(ctx, undos[i]) })
+	undoErrs := cmdutil.Parallel(len(undos), func(i int) error { return undoInterrupted(ctx, o.Controller, undos[i]) })
 	views, err := o.Finder.ListStandalone()
 	if err != nil {
 		return err
@@ -128,12 +134,24 @@ func (o *resumeOptions) resumeSelected(ctx context.Context, selects func(*taskdi
 			selected = append(selected, v)
 		}
 	}
-	return errors.Join(append(errs, o.Controller.ResumeUnlessReplaced(ctx, selected, timeout, o.json))...)
+	errs := o.Controller.ResumeUnlessReplaced(ctx, selected, timeout, o.json)
+	for i, v := range selected {
+		// An undo that has failed still decides which of its two tasks runs.
+		isUndecided := slices.ContainsFunc(undos, func(u *launch.Undo) bool { return u.Concerns(v.Dir) && u.Exists() })
+		if !isUndecided {
+			errs[i] = o.deferTask(v.Dir, errs[i])
+		}
+	}
+	for i, u := range undos {
+		undoErrs[i] = o.deferUndo(u, undoErrs[i])
+	}
+	return errors.Join(append(undoErrs, errs...)...)
 }
 
-func (o *resumeOptions) undo(ctx context.Context, u *launch.Undo) error {
-	defer o.Controller.LockNameIfPossible(filepath.Dir(u.Path), u.Name, u.Previous)()
-	return hostdeploy.UndoInterrupted(ctx, o.Controller, u)
+// undoInterrupted calls hostdeploy.UndoInterrupted under the lock of the name.
+func undoInterrupted(ctx context.Context, c *tasks.Controller, u *launch.Undo) error {
+	defer c.LockNameIfPossible(filepath.Dir(u.Path), u.Name, u.Previous)()
+	return hostdeploy.UndoInterrupted(ctx, c, u)
 }
 
 func (o *resumeOptions) isResumable(v *taskdir.View) bool {

@@ -208,7 +208,11 @@ func (c *Controller) preventResume(ctx context.Context, dir task.Dir, reason str
 	if err := c.WaitForCleanup(ctx, dir); err != nil {
 		return err
 	}
-	return launch.KeepStopped(dir, reason)
+	err = launch.KeepStopped(dir, reason)
+	if disk.IsFull(err) {
+		return fmt.Errorf("%w; the task stays stopped until the next boot or resume; stop it again when there is space", err)
+	}
+	return err
 }
 
 // resendIfLost returns an observer that repeats the request once if the task's journal

@@ -45,7 +45,7 @@ func (c *Controller) WarnIfNested(id string) {
 }
 
 // FindToStop is FindAllActive for commands that stop tasks. It cancels the start that a restart or
-// replacement of one of the tasks has yet to perform.
+// replacement of one of the tasks, or a resume that waits for space, has yet to perform.
 func (f *Finder) FindToStop(queries []string) ([]task.Dir, error) {
 	root, err := f.RootDir()
 	if err != nil {
@@ -54,7 +54,8 @@ func (f *Finder) FindToStop(queries []string) ([]task.Dir, error) {
 	defer launch.LockSwitch(root)()
 	dirs, err := f.FindAllActive(queries)
 	for _, dir := range dirs {
-		_ = launch.CancelPending(dir) // Kill tries again and reports the error
+		_ = launch.CancelPending(dir)  // Kill tries again and reports the error
+		_ = launch.CancelDeferral(dir) // if that fails, so does the stop
 	}
 	_ = launch.CancelUndos(dirs) // Kill repeats this too, and reports the error
 	return dirs, err

@@ -27,12 +27,17 @@ type resumeResult struct {
 // Resume resumes tasks in parallel and prints the results in order. It waits for each supervisor
 // to respond, but only up to timeout for one that is failing.
 func (c *Controller) Resume(ctx context.Context, dirs []task.Dir, timeout time.Duration, asJSON bool) error {
+	return errors.Join(c.ResumeAll(ctx, dirs, timeout, asJSON)...)
+}
+
+// ResumeAll is like Resume, but returns the errors by index.
+func (c *Controller) ResumeAll(ctx context.Context, dirs []task.Dir, timeout time.Duration, asJSON bool) []error {
 	return c.resumeEach(len(dirs), asJSON, func(i int) (resumeResult, error) { return c.resumeTask(ctx, dirs[i], timeout) })
 }
 
-// ResumeUnlessReplaced is like Resume for tasks that were waiting when views were read. It skips those
+// ResumeUnlessReplaced is like ResumeAll for tasks that were waiting when views were read. It skips those
 // that a deployment has replaced since, or is replacing.
-func (c *Controller) ResumeUnlessReplaced(ctx context.Context, views []*taskdir.View, timeout time.Duration, asJSON bool) error {
+func (c *Controller) ResumeUnlessReplaced(ctx context.Context, views []*taskdir.View, timeout time.Duration, asJSON bool) []error {
 	return c.resumeEach(len(views), asJSON, func(i int) (resumeResult, error) {
 		v := views[i]
 		if v.Launch != nil {
@@ -47,7 +52,7 @@ func (c *Controller) ResumeUnlessReplaced(ctx context.Context, views []*taskdir.
 }
 
 // resumeEach calls resume n times in parallel, and prints the results that have an ID.
-func (c *Controller) resumeEach(n int, asJSON bool, resume func(i int) (resumeResult, error)) error {
+func (c *Controller) resumeEach(n int, asJSON bool, resume func(i int) (resumeResult, error)) []error {
 	results := make([]resumeResult, n)
 	errs := cmdutil.Parallel(n, func(i int) (err error) {
 		results[i], err = resume(i)
@@ -58,7 +63,36 @@ func (c *Controller) resumeEach(n int, asJSON bool, resume func(i int) (resumeRe
 			errs[i] = c.printResumeResult(result, asJSON)
 		}
 	}
-	return errors.Join(errs...)
+	return errs
+}
+
+// ResumeDeferred resumes a task, unless the deferral is canceled or the task no longer waits.
+func (c *Controller) ResumeDeferred(ctx context.Context, dir task.Dir, deferral launch.Deferral) error {
+	root := filepath.Dir(string(dir))
+	v, err := ReadComplete(dir)
+	if err != nil {
+		return err
+	}
+	if v.Launch != nil {
+		defer c.LockNameIfPossible(root, v.Launch.Task.Name, v.ID)()
+	}
+	if err := c.StopSupervisor(ctx, dir); err != nil {
+		return err
+	}
+	err = Switch(root, func() error {
+		if deferral.Canceled() {
+			return cmdutil.ConflictError(ErrStartCanceled)
+		}
+		v, err := ReadComplete(dir)
+		if err != nil || !v.State.EndedByShutdown() {
+			return err
+		}
+		return WrapLaunchError(launch.ResetAtBoot(dir))
+	})
+	if err != nil {
+		return err
+	}
+	return c.Resume(ctx, []task.Dir{dir}, BootTimeout, false)
 }
 
 // StartOver starts a finished task from the beginning, waits for its supervisor to respond, and

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/sandbox/cgroup/scope"
@@ -13,8 +14,18 @@ import (
 
 // AnyInScope reports whether a worker of this user runs in a systemd scope. It may be about to start a
 // task there.
-func AnyInScope() bool {
-	prefix := []byte(programName + "\x00" + StepName + "\x00")
+func AnyInScope() bool { return len(findInScopes(StepName)) > 0 }
+
+// TerminateInScopes sends SIGTERM to this user's workers for an operation that run in a systemd scope.
+func TerminateInScopes(operation string) {
+	for _, pid := range findInScopes(StepName, operation) {
+		_ = syscall.Kill(pid, syscall.SIGTERM) // it may have exited
+	}
+}
+
+// findInScopes returns the PIDs of this user's workers in systemd scopes whose arguments begin with args.
+func findInScopes(args ...string) (pids []int) {
+	prefix := []byte(programName + "\x00" + strings.Join(args, "\x00") + "\x00")
 	dirs, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid
 	for _, dir := range dirs {
 		if comm, _ := os.ReadFile(dir + "/comm"); string(comm) != "exe\n" { // reading the cmdline of a stuck process can block
@@ -29,8 +40,8 @@ func AnyInScope() bool {
 		}
 		pid, _ := strconv.Atoi(filepath.Base(dir))
 		if unit, err := scope.UnitOf(pid); err == nil && strings.HasSuffix(unit, ".scope") {
-			return true
+			pids = append(pids, pid)
 		}
 	}
-	return false
+	return pids
 }

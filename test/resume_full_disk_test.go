@@ -1,0 +1,161 @@
+package test
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/cli/manage"
+	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/wait"
+)
+
+// waitingResumes returns how many processes on this host wait for space to resume a task.
+func (s *shop) waitingResumes() (count int) {
+	dirs, _ := filepath.Glob("/proc/[0-9]*")
+	for _, dir := range dirs {
+		if cmdline, _ := os.ReadFile(dir + "/cmdline"); strings.Contains(string(cmdline), manage.DeferredResumeOperation) {
+			count++
+		}
+	}
+	return count
+}
+
+func (s *shop) awaitWaitingResumes(want int) {
+	s.t.Helper()
+	wait.Until(s.t, fmt.Sprint(want, " waiting resumes"), func() bool { return s.waitingResumes() == want })
+}
+
+// shutDownOld deploys version "old", and stops it as a shutdown does.
+func (s *shop) shutDownOld() {
+	s.deploy("old")
+	controller := &tasks.Controller{IO: &cmdutil.IOStreams{Out: io.Discard, ErrOut: io.Discard}, Getenv: os.Getenv}
+	must(s.t, controller.Kill(s.t.Context(), []task.Dir{s.active()}, tasks.KillOptions{Grace: time.Minute, Shutdown: true}))
+	s.clearEvents()
+}
+
+// crashAt deploys version "old", and crashes the host at a step of another deployment.
+func (s *shop) crashAt(version, step string, flags ...string) {
+	s.deploy("old", flags...)
+	d := s.pauseDeployment(version, step, flags...)
+	crashPrivateHost(s.t)
+	d.release()
+	s.clearEvents()
+}
+
+func TestServiceReturnsWhenThereIsSpace(t *testing.T) {
+	needs.Time(t)
+	needs.Root(t)
+	t.Parallel()
+	for _, tc := range []struct {
+		name   string
+		outage func(*shop)
+		fill   func(*testing.T, string)
+	}{
+		{"shutdown without blocks", (*shop).shutDownOld, fillBlocks},
+		{"shutdown without inodes", (*shop).shutDownOld, fillInodes},
+		{"crash in a stop", func(s *shop) { s.crashAt("new", "old stops") }, fillBlocks},
+		{"crash in an undo with an ID", func(s *shop) { s.crashAt("bad", "bad stops", "--task-id", "shop") }, fillBlocks},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			t.Parallel()
+			onPrivateHost(t, func(t *testing.T) {
+				s := newSmallShop(t)
+				tc.outage(s)
+				for range 2 { // the second resume takes over from the first
+					tc.fill(t, s.root)
+					s.dewar(111, "resume", "--all")
+				}
+				s.awaitWaitingResumes(1)
+				s.expect(false)
+				removeFillers(t, s.root)
+				s.awaitWaitingResumes(0)
+				s.expect(true, "old starts", "old serves")
+			})
+		})
+	}
+}
+
+func TestCommandsCancelWaitingResume(t *testing.T) {
+	needs.Time(t)
+	needs.Root(t)
+	t.Parallel()
+	for name, cancel := range map[string]func(*shop){
+		"stop": func(s *shop) {
+			s.dewar(111, "stop", "shop") // the stop cannot be recorded for the next boot
+			s.awaitWaitingResumes(0)
+			removeFillers(s.t, s.root)
+			s.expect(false)
+		},
+		"rm": func(s *shop) {
+			s.dewar(0, "rm", "shop")
+			s.awaitWaitingResumes(0)
+			s.expect(false)
+		},
+		"replacement": func(s *shop) {
+			lock := s.lock() // so that the deployment competes with the resume
+			removeFillers(s.t, s.root)
+			job := s.startJob(s.deployArgs("new", "--atomic")...)
+			job.awaitOutput("waiting for another")
+			lock.Close()
+			job.finish(0)
+			s.awaitWaitingResumes(0)
+			checkEqual(s.t, "the running versions", "new", strings.Join(s.runningVersions(), " "))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			onPrivateHost(t, func(t *testing.T) {
+				s := newSmallShop(t)
+				s.shutDownOld()
+				fillBlocks(t, s.root)
+				s.dewar(111, "resume", "shop")
+				s.awaitWaitingResumes(1)
+				cancel(s)
+			})
+		})
+	}
+}
+
+func TestSystemdResumeOnFullDisk(t *testing.T) {
+	needs.Systemd(t)
+	needs.Root(t)
+	s := newSmallShop(t)
+	t.Cleanup(s.killAll) // before its disk is unmounted
+	s.isolation = "cgroup"
+	s.inScope = true
+	m := manager{t: t, dir: "/run/systemd/system"}
+	m.install("system", s.root)
+	s.deploy("old")
+	bootOnFullDisk := func() {
+		m.systemctl("start", "dewar-tasks.service")
+		m.systemctl("start", "--no-block", "dewar-resume.service")
+		wait.UntilWithin(t, stepTimeout, "the unit to fail", func() bool { return m.property("dewar-resume.service", "ActiveState") == "failed" })
+		m.systemctl("reset-failed", "dewar-resume.service")
+		s.awaitWaitingResumes(1)
+	}
+	m.systemctl("stop", "dewar-tasks.service", "dewar-*.scope")
+	s.clearEvents()
+	fillBlocks(t, s.root)
+
+	bootOnFullDisk()
+	m.systemctl("stop", "dewar-tasks.service")
+	if s.waitingResumes() != 0 {
+		t.Fatal("the resume still waits after a shutdown")
+	}
+
+	bootOnFullDisk()
+	removeFillers(t, s.root)
+	s.awaitWaitingResumes(0)
+	s.expect(true, "old starts", "old serves")
+	if cgroup := filepath.Dir(cgroupOf(t, s.active())); !strings.HasSuffix(cgroup, ".scope") {
+		t.Errorf("the task is in %s, want a scope", cgroup)
+	}
+}
