@@ -340,3 +340,15 @@ func TestCommandDoesNotWaitForLastingFault(t *testing.T) {
 		tr.expectOneVersion()
 	})
 }
+
+func TestFollowerNamesInotifyLimit(t *testing.T) {
+	needs.Time(t)
+	needs.Root(t)
+	t.Parallel()
+	onPrivateHost(t, func(t *testing.T) {
+		s := newSmallShop(t)
+		s.deploy("old")
+		write(t, "/proc/sys/user/max_inotify_watches", "0")
+		checkContains(t, "the error", s.startJob("logs", "--follow", "shop").finish(111), "fs.inotify.max_user_watches")
+	})
+}
