@@ -42,7 +42,7 @@ func WatchDir(path string, mask uint32) (*DirWatcher, error) {
 // tryOpen starts to use inotify, unless a limit prevents that.
 func (d *DirWatcher) tryOpen() (err error) {
 	d.watcher, d.watch, err = Open(d.path, d.mask)
-	if errors.Is(err, errLimit) {
+	if _, atLimit := errors.AsType[*limitError](err); atLimit {
 		return nil
 	}
 	return err

@@ -26,16 +26,24 @@ type Event struct {
 	Name  string
 }
 
-// errLimit is wrapped by the errors for an exhausted limit. The kernel reports those as "too many open
-// files" and "no space left on device", which would send operators, and callers that wait for disk
-// space, the wrong way.
-var errLimit = errors.New("inotify limit reached")
+// limitError reports an exhausted limit by its name. The kernel's text for a lack of watches is "no space
+// left on device", which would send an operator to the disk.
+type limitError struct {
+	resource string // "instances" or "watches"
+	errno    error
+}
+
+func (e *limitError) Error() string {
+	return fmt.Sprintf("the user has too many inotify %s; raise fs.inotify.max_user_%[1]s", e.resource)
+}
+
+func (e *limitError) Unwrap() error { return e.errno }
 
 // New returns a Watcher with no watches.
 func New() (*Watcher, error) {
 	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
 	if errors.Is(err, unix.EMFILE) {
-		return nil, fmt.Errorf("watch files: %w: the user has too many instances or open files; raise fs.inotify.max_user_instances", errLimit)
+		return nil, fmt.Errorf("watch files: %w", &limitError{resource: "instances", errno: err})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("watch files: %w", err)
@@ -61,7 +69,7 @@ func (w *Watcher) Close() error { return w.file.Close() }
 func (w *Watcher) Add(path string, mask uint32) (watch int, err error) {
 	watch, err = unix.InotifyAddWatch(int(w.file.Fd()), path, mask)
 	if errors.Is(err, unix.ENOSPC) {
-		return 0, fmt.Errorf("watch %s: %w: the user has too many watches; raise fs.inotify.max_user_watches", path, errLimit)
+		return 0, fmt.Errorf("watch %s: %w", path, &limitError{resource: "watches", errno: err})
 	}
 	if err != nil {
 		return 0, fmt.Errorf("watch %s: %w", path, err)
