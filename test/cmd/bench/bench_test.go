@@ -176,7 +176,7 @@ func TestReadmeComparison(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range []clusterMetric{clusterMetrics[submitOne], clusterMetrics[rollingUpdate], clusterMetrics[memoryEmpty]} {
+	for _, m := range []clusterMetric{clusterMetrics[submitOne], clusterMetrics[rollingUpdate], clusterMetrics[memoryPerTask]} {
 		cells := []string{m.name, r.cell(clusters, m.of(nomadColumn)), r.cell(clusters, m.of(mesosColumn))}
 		if row := "| " + strings.Join(cells, " | ") + " |"; !strings.Contains(string(readme), row) {
 			t.Errorf("the README lacks the row %s", row)
