@@ -6,6 +6,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
 )
@@ -27,7 +28,7 @@ func TestDeploymentReportsOOMKillsOfWorkers(t *testing.T) {
 		t.Skip(needs.ReasonKernel + "a memory cgroup")
 	}
 	t.Parallel()
-	const greedyWorker = "tail /dev/zero"
+	const greedyWorker = load.MemoryHog
 	const kill = "a child process of web was killed: out of memory"
 	s := newShell(t)
 	t.Cleanup(func() { s.runPiped("kill", "--now", "shop") })

@@ -11,7 +11,7 @@ func TestTopLive(t *testing.T) {
 	s := newShell(t)
 	if code := s.start("run", "--detach", "--task-id", "busy", s.writeTaskFile(`
 processes:
-  - {name: spin, cmdline: "while :; do :; done"}
+  - {name: spin, cmdline: "ulimit -t 120; while :; do :; done"}
   - {name: rest, cmdline: "exec sleep 1000"}
 `)).wait(); code != 0 {
 		t.Fatalf("dewar run --detach: exit status %d", code)

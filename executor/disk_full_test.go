@@ -1,9 +1,7 @@
 package executor
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +17,7 @@ import (
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/supervisor/journal"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
 )
@@ -60,19 +59,7 @@ func newSmallDiskFixture(t *testing.T) *fixture {
 // fillDisk fills the fixture's file system completely.
 func (f *fixture) fillDisk() {
 	f.Helper()
-	file, err := os.Create(filepath.Join(string(f.dir), "filling"))
-	if err != nil {
-		f.Fatal(err)
-	}
-	defer file.Close()
-	zeros, err := os.Open("/dev/zero")
-	if err != nil {
-		f.Fatal(err)
-	}
-	defer zeros.Close()
-	if _, err := io.Copy(file, zeros); !errors.Is(err, syscall.ENOSPC) {
-		f.Fatal(err)
-	}
+	load.FillDisk(f, filepath.Join(string(f.dir), "filling"))
 }
 
 // On a full disk the final updates are recorded in the session's reserve.

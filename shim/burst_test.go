@@ -10,6 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/soak"
 )
@@ -18,7 +19,7 @@ import (
 func saturateCPUs(t *testing.T) {
 	t.Helper()
 	for range 4 {
-		cmd := exec.Command("/bin/sh", "-c", "while :; do :; done")
+		cmd := exec.Command("/bin/sh", "-c", load.BusyLoop)
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
@@ -55,18 +56,7 @@ func newSmallDir(t *testing.T, kind string) task.Dir {
 func fillDisk(t *testing.T, dir task.Dir) (free func()) {
 	t.Helper()
 	path := string(dir) + "/ballast"
-	f, err := os.Create(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	for size := 64 << 10; size > 0; size /= 2 {
-		for {
-			if _, err := f.Write(make([]byte, size)); err != nil {
-				break
-			}
-		}
-	}
+	load.FillDisk(t, path)
 	return func() {
 		if err := os.Remove(path); err != nil {
 			t.Fatal(err)

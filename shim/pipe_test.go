@@ -118,7 +118,8 @@ func TestLogTruncated(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Time(t)
 	f := start(t)
-	id := f.spawn("p", "exec yes a line")
+	prlimit(t, f.cmd.Process.Pid, syscall.RLIMIT_FSIZE, 256<<20) // in case the test is delayed
+	id := f.spawn("p", "ulimit -t 120; exec yes a line")
 	path := filepath.Join(f.dir.Logs(id), "stdout")
 	size := func() int64 {
 		info, err := os.Stat(path)

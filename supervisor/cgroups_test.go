@@ -22,6 +22,7 @@ import (
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/soak"
 )
@@ -321,9 +322,6 @@ func TestPidsLimit(t *testing.T) {
 	f.checkNoCgroups()
 }
 
-// memoryHogScript allocates memory without bound.
-const memoryHogScript = `x=0123456789abcdef; while :; do x=$x$x; done`
-
 func TestOOMKill(t *testing.T) {
 	needs.Time(t)
 	needs.Repeat(t, needs.InViews|needs.InV2Guest|needs.InOtherGuests)
@@ -344,7 +342,7 @@ func TestOOMKill(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			middle := shellProcess("middle", `while [ ! -e go ]; do sleep 0.01; done; `+memoryHogScript)
+			middle := shellProcess("middle", `while [ ! -e go ]; do sleep 0.01; done; `+load.ShellMemoryHog)
 			if c.own > 0 {
 				middle.Resources = &task.Resources{RAM: c.own}
 			}
@@ -602,7 +600,7 @@ func TestDisk(t *testing.T) {
 func TestRepeatedOOMKills(t *testing.T) {
 	needs.Repeat(t, needs.InViews|needs.InV2Guest)
 	requireCgroups(t, "memory")
-	middle := shellProcess("middle", `while [ ! -e go ]; do sleep 0.01; done; rm go; `+memoryHogScript)
+	middle := shellProcess("middle", `while [ ! -e go ]; do sleep 0.01; done; rm go; `+load.ShellMemoryHog)
 	middle.Resources = &task.Resources{RAM: 32 << 20}
 	other := shellProcess("other", `while [ ! -e over ]; do sleep 0.01; done; exit 7`)
 	for _, p := range []*task.Process{&middle, &other} {

@@ -1,7 +1,6 @@
 package supervisor
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/soak"
 )
@@ -61,24 +61,11 @@ func smallFS(t *testing.T, kind string) (string, bool) {
 }
 
 // fillDisk fills dir's file system until only leave bytes are free.
-func fillDisk(t *testing.T, dir string, cancelRun int64) (file string) {
+func fillDisk(t *testing.T, dir string, leave int64) (file string) {
 	t.Helper()
 	file = filepath.Join(dir, "filling")
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		t.Fatal(err)
-	}
-	size := int64(0)
-	for chunk := make([]byte, 64<<10); len(chunk) > 0; {
-		n, err := f.Write(chunk)
-		size += int64(n)
-		if errors.Is(err, syscall.ENOSPC) {
-			chunk = chunk[:len(chunk)/2]
-		} else if err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := errors.Join(f.Truncate(max(0, size-cancelRun)), f.Close()); err != nil {
+	size := load.FillDisk(t, file)
+	if err := os.Truncate(file, max(0, size-leave)); err != nil {
 		t.Fatal(err)
 	}
 	return file
@@ -86,7 +73,7 @@ func fillDisk(t *testing.T, dir string, cancelRun int64) (file string) {
 
 // runOnFullDisk fills a task's disk, lets one process exit with status 42, and checks that the
 // exit is recorded. later is the command of that process's next run.
-func runOnFullDisk(t *testing.T, kind string, cancelRun int64, later string, then func(f *fixture, filling string)) {
+func runOnFullDisk(t *testing.T, kind string, leave int64, later string, then func(f *fixture, filling string)) {
 	t.Helper()
 	dir, inside := smallFS(t, kind)
 	if !inside {
@@ -102,8 +89,8 @@ func runOnFullDisk(t *testing.T, kind string, cancelRun int64, later string, the
 	f.start()
 	f.waitStarted("ends")
 	f.waitStarted("stays")
-	filling := fillDisk(t, dir, cancelRun)
-	if err := os.Mkdir(f.sandbox("go"), 0o700); err != nil && cancelRun == 0 && kind == "tmpfs" {
+	filling := fillDisk(t, dir, leave)
+	if err := os.Mkdir(f.sandbox("go"), 0o700); err != nil && leave == 0 && kind == "tmpfs" {
 		t.Fatal(err)
 	} else if err != nil {
 		t.Skipf("needs space for a directory: %v", err)
@@ -122,11 +109,11 @@ func runOnFullDisk(t *testing.T, kind string, cancelRun int64, later string, the
 func TestFullDisk(t *testing.T) {
 	needs.Time(t)
 	for _, kind := range []string{"tmpfs", "ext4"} {
-		for _, cancelRun := range freeSpaceCases(t) {
-			name := kind + strconv.FormatInt(cancelRun>>10, 10)
+		for _, leave := range freeSpaceCases(t) {
+			name := kind + strconv.FormatInt(leave>>10, 10)
 			t.Run(name+"goeson", func(t *testing.T) {
 				t.Parallel()
-				runOnFullDisk(t, kind, cancelRun, "exit 42", func(f *fixture, filling string) {
+				runOnFullDisk(t, kind, leave, "exit 42", func(f *fixture, filling string) {
 					if err := os.Remove(filling); err != nil {
 						t.Fatal(err)
 					}
@@ -143,7 +130,7 @@ func TestFullDisk(t *testing.T) {
 			})
 			t.Run(name+"killed", func(t *testing.T) {
 				t.Parallel()
-				runOnFullDisk(t, kind, cancelRun, "exec sleep 1000", func(f *fixture, _ string) {
+				runOnFullDisk(t, kind, leave, "exec sleep 1000", func(f *fixture, _ string) {
 					f.request(control.PathKill, `{"grace":"10s"}`, http.StatusOK)
 					if s := f.waitFinished(); s.State != machine.Killed {
 						t.Errorf("the task finished as %s: %s", s.State, s.Reason)
@@ -152,7 +139,7 @@ func TestFullDisk(t *testing.T) {
 			})
 			t.Run(name+"shutdown file", func(t *testing.T) {
 				t.Parallel()
-				runOnFullDisk(t, kind, cancelRun, "exec sleep 1000", func(f *fixture, filling string) {
+				runOnFullDisk(t, kind, leave, "exec sleep 1000", func(f *fixture, filling string) {
 					requestShutdown(f, filepath.Join(filepath.Dir(filling), "request"))
 					if s := f.waitFinished(); s.State != machine.Killed || s.Kill.By != "somebody" {
 						t.Errorf("the task finished as %s: %s, %+v", s.State, s.Reason, s.Kill)

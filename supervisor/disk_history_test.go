@@ -21,6 +21,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/soak"
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -295,6 +296,7 @@ func (h *diskHistory) checkBlockedRuns() {
 }
 
 func (h *diskHistory) fillBlocks() {
+	load.RequireSmallDisk(h, h.filler)
 	dir, err := os.MkdirTemp(h.filler, "")
 	if errors.Is(err, unix.ENOSPC) {
 		return // it is full already
@@ -305,21 +307,14 @@ func (h *diskHistory) fillBlocks() {
 		_, err = file.Write(block)
 	}
 	file.Close()
-	h.setFull(err)
-}
-
-func (h *diskHistory) fillInodes() {
-	var err error
-	for err == nil {
-		_, err = os.MkdirTemp(h.filler, "")
-	}
-	h.setFull(err)
-}
-
-func (h *diskHistory) setFull(err error) {
 	if !errors.Is(err, unix.ENOSPC) {
 		h.Fatalf("fill the disk: %v", err)
 	}
+	h.full = true
+}
+
+func (h *diskHistory) fillInodes() {
+	load.FillInodes(h, h.filler)
 	h.full = true
 }
 
@@ -383,7 +378,7 @@ func (h *diskHistory) runOutOfMemory() {
 	hog := h.stage.get("hog")
 	for range 3 {
 		h.oomKill++
-		h.must(hog.execute("(%s) 2>/dev/null", memoryHogScript))
+		h.must(hog.execute("(%s) 2>/dev/null", load.ShellMemoryHog))
 		h.await("an OOM kill to be recorded", func() bool {
 			killed := h.recorded(hog.RunID).OOMKilled
 			return killed != nil && killed.Kills >= h.oomKill

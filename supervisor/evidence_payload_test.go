@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -50,9 +51,10 @@ func runMemoryBlocker(file string) error {
 		_, err := unix.Pread(mem, buf, at)
 		panic(err)
 	}()
-	for { // until the test signals that the file is being read
-		if err := os.Remove("go"); err == nil {
-			break
+	deadline := time.Now().Add(2 * testTimeout)
+	for os.Remove("go") != nil { // until the test signals that the file is being read
+		if time.Now().After(deadline) {
+			return errors.New("timed out waiting for the test")
 		}
 		runtime.Gosched()
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/unkillable"
 )
@@ -120,7 +121,7 @@ func TestEvidenceOnOOMKill(t *testing.T) {
 	requireCgroups(t, "memory")
 	p := shellProcess("a", survivingParentScript)
 	p.Resources = &task.Resources{RAM: 32 << 20}
-	q := shellProcess("b", memoryHogScript)
+	q := shellProcess("b", load.ShellMemoryHog)
 	q.Resources = p.Resources
 	spec := taskOf(p, q)
 	spec.MaxFailures = 2

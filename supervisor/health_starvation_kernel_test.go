@@ -16,6 +16,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/cpuload"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/soak"
 )
@@ -130,7 +131,7 @@ func TestSlowStartOnBusyCPU(t *testing.T) {
 	web.Checks = web.Checks[:1]
 	web.Checks[0].MaxInconclusive = 1
 	web.Checks[0].InconclusiveFor = task.Duration(time.Second)
-	web.Argv = []string{"taskset", "-c", strconv.Itoa(loops.CPU), "sh", "-c", "ulimit -t 60; while :; do :; done"}
+	web.Argv = []string{"taskset", "-c", strconv.Itoa(loops.CPU), "sh", "-c", load.BusyLoop}
 	rival := shellProcess("rival", loops.Cmdline("rival"))
 	gate := shellProcess("gate", "until test -e go; do sleep 0.05; done")
 	spec := taskOf(web, rival, gate)

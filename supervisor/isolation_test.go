@@ -18,6 +18,7 @@ import (
 	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
 	"github.com/dewarhq/dewar/test/support/soak"
@@ -314,7 +315,7 @@ func TestIsolationOutOfMemory(t *testing.T) {
 	needs.Repeat(t, needs.InV2Guest)
 	requireCgroups(t, "memory")
 	const limit = 64 << 20
-	p := shellProcess("web", memoryHogScript)
+	p := shellProcess("web", load.ShellMemoryHog)
 	p.Resources = &task.Resources{RAM: limit}
 	f := newIsolatedFixture(t, privatePID, taskOf(p))
 	f.start()

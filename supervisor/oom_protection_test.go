@@ -15,6 +15,7 @@ import (
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/wait"
 )
@@ -60,7 +61,7 @@ func TestOOMKillSparesShimAndSupervisor(t *testing.T) {
 				if around {
 					within = newLimitedCgroup(t, 96<<20)
 				}
-				p := shellProcess("a", `while [ ! -e go ]; do sleep 0.01; done; rm go; `+memoryHogScript)
+				p := shellProcess("a", `while [ ! -e go ]; do sleep 0.01; done; rm go; `+load.ShellMemoryHog)
 				p.MaxFailures, p.MinDuration = 0, task.Duration(time.Millisecond)
 				spec := taskOf(p, shellProcess("b", "exec sleep 1000"))
 				spec.MaxFailures, spec.OOM = 0, oom

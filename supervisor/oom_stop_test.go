@@ -7,6 +7,7 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
@@ -14,7 +15,7 @@ import (
 func TestRequestedStopIsNotBlamedOnOOMKill(t *testing.T) {
 	needs.Time(t)
 	requireCgroups(t, "memory")
-	p := shellProcess("a", `trap 'exit 137' TERM; (`+memoryHogScript+`); while :; do sleep 0.01; done`)
+	p := shellProcess("a", `trap 'exit 137' TERM; (`+load.ShellMemoryHog+`); while :; do sleep 0.01; done`)
 	p.Resources = &task.Resources{RAM: 32 << 20}
 	p.StopTimeout = task.Duration(time.Minute)
 	f := newFixture(t, taskOf(p))

@@ -22,13 +22,14 @@ import (
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/view/why"
 )
 
 // survivingParentScript survives when its child runs out of memory, which the child does once a
 // file named "go" exists.
-const survivingParentScript = `while [ ! -e over ]; do if [ -e go ]; then rm go; (` + memoryHogScript + `); touch died; fi; sleep 0.01; done; rm over; exit 7`
+const survivingParentScript = `while [ ! -e over ]; do if [ -e go ]; then rm go; (` + load.ShellMemoryHog + `); touch died; fi; sleep 0.01; done; rm over; exit 7`
 
 // gateSupervisors makes supervisors wait at startup while the returned file exists.
 func (f *fixture) gateSupervisors() (gate string) {
@@ -170,7 +171,7 @@ func TestSurvivedOOMKillIsNotExitCause(t *testing.T) {
 func TestShellReportsOOMKillLate(t *testing.T) {
 	needs.Time(t)
 	requireCgroups(t, "memory")
-	p := shellProcess("a", `(`+memoryHogScript+`); status=$?; while [ ! -e over ]; do sleep 0.01; done; exit $status`)
+	p := shellProcess("a", `(`+load.ShellMemoryHog+`); status=$?; while [ ! -e over ]; do sleep 0.01; done; exit $status`)
 	p.Resources = &task.Resources{RAM: 32 << 20}
 	f := newFixture(t, taskOf(p))
 	f.start()

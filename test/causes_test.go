@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -33,7 +34,7 @@ func TestWhyNamesCause(t *testing.T) {
 		{"a crash loop that logs to stdout", "cmdline: echo the license has expired; exit 3, restart: always", `api exited with status 3 .*\n  stdout: +the license has expired`},
 		{"a port in use", "argv: [" + programs.Path(t, "dewar-observer") + ", --listen, '127.0.0.1:" + port + "']", "port " + port + ` is in use by process \d+ \(test.test\)`},
 		{"a missing file", "cmdline: cat conf/app.yaml", `stderr: +cat: conf/app.yaml: No such file`},
-		{"out of memory", "cmdline: tail /dev/zero, resources: {ram: 32MB}", `api ran out of memory .*\(process limit 32.0 MB`},
+		{"out of memory", "cmdline: " + load.MemoryHog + ", resources: {ram: 32MB}", `api ran out of memory .*\(process limit 32.0 MB`},
 		{"a full disk", "cmdline: echo data >/dev/full", "stderr: .*No space left on device"},
 		{"a failing check", "argv: [sleep, '1000'], check: {initial_interval: 0, timeout: 10s, shell: echo no connection to the store; exit 2}", "check api/.* no connection to the store"},
 	} {
@@ -101,7 +102,7 @@ func TestWhyNamesFullDiskElsewhere(t *testing.T) {
 func TestWhyWarnsAboutTaskThatIsNotFailing(t *testing.T) {
 	for _, c := range []struct{ name, process, warning string }{
 		{"throttled", "cmdline: timeout 120 sh -c 'while true; do true; done', resources: {cpu_hard: 0.02}", "api has been throttled in"},
-		{"child killed", "cmdline: tail /dev/zero; exec sleep 1000, resources: {ram: 32MB}", "a child process of api was killed"},
+		{"child killed", "cmdline: " + load.MemoryHog + "; exec sleep 1000, resources: {ram: 32MB}", "a child process of api was killed"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -122,7 +123,7 @@ func TestKilledWorkerInStatusAndMetrics(t *testing.T) {
 	if !s.cgroups {
 		t.Skip("needs: root, with a memory controller")
 	}
-	s.startAPI("cmdline: until test -e leak; do sleep 0.1; done; tail /dev/zero; exec sleep 1000, resources: {ram: 32MB}")
+	s.startAPI("cmdline: until test -e leak; do sleep 0.1; done; " + load.MemoryHog + "; exec sleep 1000, resources: {ram: 32MB}")
 	await := func(command, pattern string) {
 		t.Helper()
 		wait.Until(t, pattern+" from "+command, func() bool { return regexp.MustCompile(pattern).MatchString(s.do(command)) })

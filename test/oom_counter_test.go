@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/wait"
 )
 
@@ -14,7 +15,7 @@ func TestOOMCounterKeepsKillOfMainProcess(t *testing.T) {
 	if !s.cgroups {
 		t.Skip("needs: root, with a memory controller")
 	}
-	s.startAPI(`cmdline: 'test $DEWAR_RUN -lt 2 && exec tail /dev/zero; touch up; exec sleep 1000',
+	s.startAPI(`cmdline: 'test $DEWAR_RUN -lt 2 && exec ` + load.MemoryHog + `; touch up; exec sleep 1000',
   restart: always, min_duration: 0, resources: {ram: 32MB}`)
 	wait.Until(t, "the third run", func() bool {
 		found, _ := filepath.Glob(s.dir + "/tasks/*/sandbox/up") // the pattern is valid

@@ -159,7 +159,9 @@ func TestForkBomb(t *testing.T) {
 	needs.Repeat(t, needs.InViews)
 	f := newFixture(t, newCgroupTree(t, "pids"))
 	limit := int(sandbox.CommandBudget().Pids)
-	prober := f.Prober(f.shell("bomb", "bomb() { bomb | bomb & }; bomb; sleep 1000"))
+	// Without the limit, it stops growing at 1,024 processes.
+	const bomb = `bomb() { [ $1 = 0 ] && exec sleep 1000; bomb $(($1 - 1)) | bomb $(($1 - 1)) & }; bomb 10; sleep 1000`
+	prober := f.Prober(f.shell("bomb", bomb))
 	done := make(chan struct{})
 	go func() { prober.Probe(time.Now().Add(2 * testTimeout)); close(done) }()
 	seen := 0
@@ -231,7 +233,7 @@ func TestLargeOutput(t *testing.T) {
 		if lines[len(lines)-1] != "100000" {
 			f.Errorf(`last line = %q, want "100000"`, lines[len(lines)-1])
 		}
-		c := f.shell("c", "yes")
+		c := f.shell("c", "ulimit -t 120; exec yes")
 		c.TailSize = 10
 		start, within := time.Now(), 300*time.Millisecond
 		r = f.Run(c, start.Add(within))

@@ -12,6 +12,7 @@ import (
 	"github.com/dewarhq/dewar/healthcheck/command"
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/unkillable"
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -152,7 +153,7 @@ func TestNameReuseAfterUnusedProber(t *testing.T) {
 func TestCPUStarvation(t *testing.T) {
 	needs.Repeat(t, needs.InViews)
 	f := newFixture(t, newCgroupTree(t, "cpu"))
-	prober := f.Prober(f.shell("c", "[ -e asked ] || exit 0; while :; do :; done"))
+	prober := f.Prober(f.shell("c", "[ -e asked ] || exit 0; "+load.BusyLoop))
 	defer prober.Close()
 	f.probeUntilOK(prober)
 	if _, err := f.tree.Check("c").Limit(cgroup.Limits{CPUHard: 0.02}); err != nil {

@@ -12,6 +12,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/dewarhq/dewar/test/support/load"
 )
 
 // payload performs the action in its arguments, writes one byte, and then blocks until it
@@ -50,9 +52,8 @@ func payload(what []string) {
 		signalReady()
 		syscall.Kill(os.Getpid(), syscall.SIGSTOP)
 		blockForever()
-	case "bomb": // forks for as long as it can
-		signalReady()
-		forkBomb()
+	case "bomb":
+		fail(load.ForkBomb(signalReady))
 	case "delegated":
 		if err := runDelegated(); err != nil {
 			fail(err)
@@ -82,17 +83,24 @@ func payload(what []string) {
 		fail(err)
 	case "spin":
 		signalReady()
-		for {
-			spun++
+		for end := time.Now().Add(maxSpinTime); time.Now().Before(end); {
 		}
 	case "vfork": // a chain of processes, each waiting in the kernel for the next
 		vforks(8)
 	}
 }
 
-var spun int
+// maxSpinTime ends a payload that its test has failed to kill.
+const maxSpinTime = 5 * time.Minute
 
-func signalReady() { fmt.Print("x") }
+// signalReady also works in a forked child, and at the limit on PIDs: it needs no other thread.
+//
+//go:nosplit
+//go:norace
+func signalReady() {
+	x := byte('x')
+	syscall.RawSyscall(syscall.SYS_WRITE, 1, uintptr(unsafe.Pointer(&x)), 1)
+}
 
 func fail(err error) {
 	fmt.Fprintln(os.Stderr, err)
@@ -155,24 +163,12 @@ func pause() {
 
 //go:nosplit
 //go:norace
-func forkBomb() {
-	for {
-		if _, err := fork(0); err != 0 {
-			var moment = syscall.Timespec{Nsec: 1e6}
-			syscall.RawSyscall(syscall.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&moment)), 0, 0)
-		}
-	}
-}
-
-//go:nosplit
-//go:norace
 func vforks(n int) {
 	for ; n > 0; n-- {
 		if child, err := fork(syscall.CLONE_VFORK); err != 0 || child != 0 {
 			pause()
 		}
 	}
-	x := byte('x')
-	syscall.RawSyscall(syscall.SYS_WRITE, 1, uintptr(unsafe.Pointer(&x)), 1)
+	signalReady()
 	pause()
 }

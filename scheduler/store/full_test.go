@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/logging"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
@@ -49,25 +50,6 @@ func smallDisk(t *testing.T, megabytes int) (dir string, ok bool) {
 	return dir, true
 }
 
-// fillDisk fills a file system completely.
-func fillDisk(t *testing.T, path string) {
-	t.Helper()
-	f, err := os.Create(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for chunk := make([]byte, 1<<20); len(chunk) > 0; {
-		if _, err := f.Write(chunk); errors.Is(err, syscall.ENOSPC) {
-			chunk = chunk[:len(chunk)/2]
-		} else if err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := f.Close(); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // TestFullDisk lets proposals fill a disk gradually. Then another program fills the rest
 // at once, and the node is restarted.
 func TestFullDisk(t *testing.T) {
@@ -100,7 +82,7 @@ func TestFullDisk(t *testing.T) {
 		t.Error("got an error other than ErrFull")
 	}
 	fillerPath := filepath.Join(dir, "filling")
-	fillDisk(t, fillerPath)
+	load.FillDisk(t, fillerPath)
 	if _, err := term.Propose(context.Background(), newEvent("x")); !errors.Is(err, ErrFull) {
 		t.Errorf("Propose on a full disk = %v, want ErrFull", err)
 	}
@@ -112,7 +94,7 @@ func TestFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitFor(t, "a snapshot after space is freed", func() bool { return s.files.snapshots.latestSize() > 0 })
-	fillDisk(t, ballast)
+	load.FillDisk(t, ballast)
 	for range 2 {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
@@ -64,22 +65,7 @@ func mount(t *testing.T, kind, dir string) {
 // fillDisk fills the disk with a file at path. The returned function frees the space again.
 func fillDisk(t *testing.T, path string) (free func()) {
 	t.Helper()
-	f, err := os.Create(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	for size := 1 << 20; size >= 1; size /= 2 {
-		for err = nil; err == nil; {
-			_, err = f.Write(make([]byte, size))
-		}
-		if !errors.Is(err, syscall.ENOSPC) {
-			t.Fatal(err)
-		}
-	}
-	if err := f.Sync(); err != nil {
-		t.Fatal(err)
-	}
+	load.FillDisk(t, path)
 	return func() {
 		if err := os.Remove(path); err != nil {
 			t.Error(err)
@@ -92,6 +78,7 @@ func fillDisk(t *testing.T, path string) (free func()) {
 // records fitted.
 func appendUntilFull(t *testing.T, j *Journal, space Space, payload []byte) (n int) {
 	t.Helper()
+	load.RequireSmallDisk(t, filepath.Dir(j.path))
 	for {
 		size := j.Size()
 		err := j.Append(space, payload)

@@ -18,6 +18,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
@@ -25,7 +26,7 @@ import (
 // running when it returns.
 func startBusyProcess(t *testing.T) (pid int, start uint64) {
 	t.Helper()
-	cmd := exec.Command("/bin/bash", "-c", `sleep 1000 & echo; while :; do :; done`)
+	cmd := exec.Command("/bin/bash", "-c", "sleep 1000 & echo; "+load.BusyLoop)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	out, err := cmd.StdoutPipe()
 	if err != nil {

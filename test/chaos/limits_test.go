@@ -15,6 +15,7 @@ import (
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -32,16 +33,15 @@ type limitCase struct {
 }
 
 const (
-	memoryLimit   = 32 << 20
-	exhaustMemory = `x=0123456789abcdef; while :; do x=$x$x; done`
-	exhaustPids   = `exec sh -c 'n=0; while [ $n -lt 60 ]; do sleep 1000 & n=$((n+1)); done'` // bash would retry for a long time
+	memoryLimit = 32 << 20
+	exhaustPids = `exec sh -c 'n=0; while [ $n -lt 60 ]; do sleep 1000 & n=$((n+1)); done'` // bash would retry for a long time
 )
 
 var limitCases = []limitCase{
 	{name: "pids of the process", controller: "pids", processResources: map[string]any{"pids": 20}, cmdline: exhaustPids, stderr: "fork"},
 	{name: "pids of the task", controller: "pids", taskResources: map[string]any{"pids": 20}, cmdline: exhaustPids, stderr: "fork"},
-	{name: "memory of the process", controller: "memory", processResources: map[string]any{"ram": memoryLimit}, cmdline: exhaustMemory, level: machine.LevelProcess, signal: 9},
-	{name: "memory of the task", controller: "memory", taskResources: map[string]any{"ram": memoryLimit}, cmdline: exhaustMemory, level: machine.LevelTask, signal: 9},
+	{name: "memory of the process", controller: "memory", processResources: map[string]any{"ram": memoryLimit}, cmdline: load.ShellMemoryHog, level: machine.LevelProcess, signal: 9},
+	{name: "memory of the task", controller: "memory", taskResources: map[string]any{"ram": memoryLimit}, cmdline: load.ShellMemoryHog, level: machine.LevelTask, signal: 9},
 }
 
 // TestLimitsWithoutSupervisor lets processes reach their limits while there is no

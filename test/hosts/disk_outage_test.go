@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -81,6 +82,7 @@ func loopDisk(size int64, mkfs ...string) func(*host) []string {
 // blockTaker returns a function that takes all blocks that are free when it is called.
 func (h *host) blockTaker() func() {
 	h.t.Helper()
+	load.RequireSmallDisk(h.t, h.root)
 	file, err := os.Create(filepath.Join(h.root, ".fill"))
 	h.must(err)
 	h.t.Cleanup(func() { file.Close() })

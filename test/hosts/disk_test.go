@@ -16,6 +16,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/wait"
 	"github.com/dewarhq/dewar/view/taskview"
@@ -148,13 +149,7 @@ func (h *host) fillDisk() string {
 
 func (h *host) useAllInodes() {
 	h.t.Helper()
-	for {
-		_, err := os.MkdirTemp(h.root, ".inode")
-		if errors.Is(err, unix.ENOSPC) {
-			return
-		}
-		h.must(err)
-	}
+	load.FillInodes(h.t, h.root)
 }
 
 // The disk fills up only after the stop has begun.
@@ -175,7 +170,7 @@ func TestStoppedTaskWaitsForSpace(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			h := newDiskHost(t, smallTmpfs)
 			fill := filepath.Join(h.root, ".fill")
-			filler := fmt.Sprintf("  - {name: fill, final: true, cmdline: 'mkdir %s/filled && cat /dev/zero >%s || true'}\n", h.dir, fill)
+			filler := fmt.Sprintf("  - {name: fill, final: true, cmdline: 'mkdir %s/filled && head -c 36M /dev/zero >%s || true'}\n", h.dir, fill)
 			h.start(h.service("old", filler))
 			h.waitForServer("old")
 			h.write("new.yaml", h.service("new", "    check: {role: readiness, shell: 'false'}\n"))

@@ -31,7 +31,7 @@ func TestExecOutput(t *testing.T) {
 		f.checkEqual("a pipe and its owner", shell(`{ run 'echo 1 >/dev/stdout'; stat -Lc %u /dev/stdout; } | cat`), "1 "+caller)
 		f.checkEqual("the order of both streams", shell(`run 'for i in $(seq 500); do echo $i; echo $i >&2; done' >both 2>&1; uniq both | wc -l`), "500")
 		f.checkEqual("output for a slow reader", shell(`run 'head -c 100000 /dev/zero' | { sleep 0.3; wc -c; }`), "100000")
-		f.checkEqual("the status after the reader has exited", shell(`{ run 'exec yes'; echo $? >status; } | true; cat status`), "141")
+		f.checkEqual("the status after the reader has exited", shell(`{ run 'ulimit -t 120; exec yes'; echo $? >status; } | true; cat status`), "141")
 
 		shell(`run 'echo early; (until test -e ~/go; do sleep 0.05; done; echo late) &' >background 2>&1`)
 		f.checkEqual("output before the command exits", f.read("background"), "early")

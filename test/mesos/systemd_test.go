@@ -21,6 +21,7 @@ import (
 	"github.com/dewarhq/dewar/local/minimesos"
 	"github.com/dewarhq/dewar/sandbox/cgroup/scope"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -168,7 +169,7 @@ func TestSystemdLimits(t *testing.T) {
 	needs.Systemd(t)
 	needs.Root(t)
 	f := newFixture(t)
-	greedy := f.task("greedy", process("hoarder", "exec tail /dev/zero"))
+	greedy := f.task("greedy", process("hoarder", "exec "+load.MemoryHog))
 	f.launch(underShell(greedy))
 	s := f.waitForState("greedy", mesos.TASK_FAILED, 60*time.Second)
 	if s.GetReason() != mesos.REASON_CONTAINER_LIMITATION_MEMORY || !strings.Contains(s.GetMessage(), "hoarder") {

@@ -121,7 +121,7 @@ const plainJob = `jobs:
       cmdline: exec sleep 1000
       check:
         action: none
-        shell: 'while [ -e busy ]; do :; done; [ ! -e greedy ] || dd if=/dev/zero of=/dev/null bs=100M count=1'
+        shell: 'ulimit -t 120; while [ -e busy ]; do :; done; [ ! -e greedy ] || dd if=/dev/zero of=/dev/null bs=100M count=1'
         interval: 4s
         timeout: 4s
 `

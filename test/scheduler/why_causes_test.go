@@ -18,6 +18,7 @@ import (
 
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/ports"
 	"github.com/dewarhq/dewar/test/support/unkillable"
@@ -56,7 +57,7 @@ func reportedFailures(t *testing.T, blockedFile string) []stagedFailure {
 		{name: "crash-loop", process: "cmdline: echo expired; exit 3, restart: always, min_duration: 1s", cause: `status 3.*expired.*crash loop`},
 		{name: "max-runtime", process: idleServer + ", max_runtime: 1s", cause: `app .*max_runtime`},
 		{name: "ready-timeout", process: idleServer + ", ready_timeout: 1s, check: {role: readiness, " + noStore + "}}, {name: next, cmdline: 'true', after: [{process: app, when: healthy}]", cause: `app .*healthy within 1s`},
-		{name: "memory", process: "cmdline: tail /dev/zero, resources: {ram: 16MB}", cause: `app .*out of memory`},
+		{name: "memory", process: "cmdline: " + load.MemoryHog + ", resources: {ram: 16MB}", cause: `app .*out of memory`},
 		{name: "disk", process: "cmdline: head -c 20000000 /dev/zero >big; exec sleep 900", cause: `[Dd]isk limit`},
 		{name: "blocked", process: "cmdline: exit 4}, {name: next, " + idleServer + ", after: [app]", task: "max_failures: 0,", cause: `app exited with status 4.*next`},
 		{name: "readiness", process: idleServer + ", check: {role: readiness, " + noStore + "}", cause: `app/readiness .*exit status 2 \(output: no store\)`},
@@ -91,7 +92,7 @@ func inspectedFailures(t *testing.T) []stagedFailure {
 		{name: "peer", process: "cmdline: 'until exec 3<>/dev/tcp/" + strings.Replace(address, ":", "/", 1) + "; do sleep 1; done; exec sleep 900'" + unready, cause: `uses: +port \d+ of task \S+ app is suspended`},
 		{name: "lock", process: "cmdline: exec sleep 900 3>>data" + unready + "}, {name: holder, argv: [perl, -e, 'open L, q(>>data); flock L, 2; sleep 900']", cause: `data is locked by process .* of holder`},
 		{name: "recurring", process: "cmdline: yes invalid key | head -n 3; exec sleep 900", cause: `app, 3 lines like: invalid key`},
-		{name: "throttled", process: "cmdline: 'while :; do :; done', resources: {cpu: 0.01, cpu_hard: 0.01}" + hungCheck, cause: `app is throttled at`},
+		{name: "throttled", process: "cmdline: '" + load.BusyLoop + "', resources: {cpu: 0.01, cpu_hard: 0.01}" + hungCheck, cause: `app is throttled at`},
 		{name: "certificate", process: "cmdline: echo TLS handshake failed; exit 1", task: fmt.Sprintf("files: [{path: cert.pem, content: %q}],", expiredCertificate(t)), cause: `certificate cert.pem .* expired`},
 		{name: "missing-file", process: "cmdline: cat etc/app.conf", cause: `stderr: +"?cat: etc/app.conf: No such file`},
 		{name: "not-executable", process: "cmdline: ./start", task: "files: [{path: start, content: exit}],", cause: `start has mode 0644`},
@@ -99,11 +100,11 @@ func inspectedFailures(t *testing.T) []stagedFailure {
 		{name: "background", process: "cmdline: 'sleep 900 & # {{ports.http}}'" + retried, cause: `app may be going into the background`},
 		{name: "descriptors", process: "argv: [perl, -e, '1 while open $f[$n++], q(/dev/null); sleep 900'], rlimits: {nofile: 20}", cause: `app has run out of file descriptors`},
 		{name: "descriptors-exit", process: "argv: [perl, -e, '1 while open $f[$n++], q(/dev/null); die $!'], rlimits: {nofile: 20}", cause: `stderr: +"?Too many open files`},
-		{name: "pids", process: "argv: [perl, -e, '1 while fork; sleep 900'], resources: {pids: 8}", cause: `app cannot fork: it has 8 of 8`},
-		{name: "failed-fork", process: "argv: [perl, -e, '1 while $pid = fork; exit if defined $pid; warn qq(fork: $!); 1 while wait > 0; sleep 900'], resources: {pids: 8}" + unready, cause: `app reached a limit on processes`},
-		{name: "child-memory", process: "cmdline: tail /dev/zero; exec sleep 900, resources: {ram: 16MB}", task: "oom: process,", cause: `a child process of app was killed`},
+		{name: "pids", process: "argv: [perl, -e, 'fork or last for 1..100; sleep 900'], resources: {pids: 8}", cause: `app cannot fork: it has 8 of 8`},
+		{name: "failed-fork", process: "argv: [perl, -e, '$pid = fork or last for 1..100; exit if defined $pid; warn qq(fork: $!); 1 while wait > 0; sleep 900'], resources: {pids: 8}" + unready, cause: `app reached a limit on processes`},
+		{name: "child-memory", process: "cmdline: " + load.MemoryHog + "; exec sleep 900, resources: {ram: 16MB}", task: "oom: process,", cause: `a child process of app was killed`},
 		{name: "low-memory", process: "cmdline: dd if=/dev/zero bs=87M iflag=fullblock | sleep 900, resources: {ram: 96MB}", cause: `app is almost out of memory`},
-		{name: "full-disk", process: "cmdline: cp /dev/zero " + mountDisk(t, "1m") + "/big", cause: `the disk that contains \S+ is full.*dewar top --disk`},
+		{name: "full-disk", process: "cmdline: dd if=/dev/zero bs=2M count=1 status=none of=" + mountDisk(t, "1m") + "/big", cause: `the disk that contains \S+ is full.*dewar top --disk`},
 		{name: "snoozed", process: idleServer + ", check: {shell: 'true', interval: 5s, timeout: 5s}", onHost: []string{"snooze", "--for", "1h", "--reason", "maintenance"}, cause: `snoozed: .*maintenance`},
 		{name: "pre-stop", process: idleServer + ", max_runtime: 1s, pre_stop: {cmdline: exit 9}", cause: `pre_stop failed`},
 		{name: "quarantine", process: idleServer, damage: corruptJournal, cause: `quarantined: .*can only be killed`},

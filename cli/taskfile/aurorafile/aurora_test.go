@@ -98,9 +98,9 @@ func TestLimits(t *testing.T) {
 		text, want string
 		limits     Limits
 	}{
-		"loop":   {"x = 1\nwhile True: pass", "loop.aurora:2:1: evaluation timed out", Limits{CPUTime: time.Second}},
+		"loop":   {"import time\nwhile time.process_time() < 120: pass", "loop.aurora:2:1: evaluation timed out", Limits{CPUTime: time.Second}},
 		"memory": {"x = 'x' * (1 << 40)", "memory.aurora:1:1: evaluation exceeded the memory limit", Limits{}},
-		"prints": {"while True: print('x' * 1000)", "prints.aurora:1:1: evaluation exceeded the output limit", Limits{}},
+		"prints": {"for i in range(100000): print('x' * 1000)", "prints.aurora:1:1: evaluation exceeded the output limit", Limits{}},
 		"exit":   {"import sys\nsys.exit(3)", "exit.aurora:2:1: the file called exit with status 3", Limits{}},
 		"kill":   {"import os\nos.kill(os.getpid(), 9)", "exited without a result: signal: killed", Limits{}},
 		"quit":   {"import os\nos._exit(0)", "exited without a result: exit status 0", Limits{}},

@@ -12,6 +12,7 @@ import (
 	"unsafe"
 
 	"github.com/dewarhq/dewar/sandbox/cgroup"
+	"github.com/dewarhq/dewar/test/support/load"
 )
 
 // hardToKill holds the options of a payload that is hard to kill. Every process that it starts
@@ -24,7 +25,7 @@ type hardToKill struct {
 var hard hardToKill
 
 // modes are the ways of being hard to kill. Each writes to the ledger once all its processes
-// have started, and none exits by itself.
+// have started, and none exits by itself while its test waits.
 var modes = map[string]func(*hardToKill){
 	"bomb":     (*hardToKill).bomb,
 	"daemon":   (*hardToKill).daemon,
@@ -114,16 +115,7 @@ func (h *hardToKill) idle() { recordStart(h.openLedger()) }
 // bomb forks as often as it can, and so does every child.
 func (h *hardToKill) bomb() {
 	ledger := h.openLedger()
-	for {
-		child, err := fork(0)
-		if err == 0 && child != 0 {
-			continue
-		}
-		if err != 0 {
-			recordStart(ledger) // the limit is reached
-		}
-		forkForever()
-	}
+	fail("%v", load.ForkBomb(func() { recordStart(ledger) }))
 }
 
 // daemon forks twice and starts a new session.
@@ -243,17 +235,6 @@ func pause() {
 	for {
 		var long = syscall.Timespec{Sec: 3600}
 		syscall.RawSyscall(syscall.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&long)), 0, 0)
-	}
-}
-
-//go:nosplit
-//go:norace
-func forkForever() {
-	for {
-		if _, err := fork(0); err != 0 {
-			var moment = syscall.Timespec{Nsec: 1e6}
-			syscall.RawSyscall(syscall.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&moment)), 0, 0)
-		}
 	}
 }
 
