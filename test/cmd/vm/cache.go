@@ -1,16 +1,17 @@
 package main
 
 import (
-	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"time"
 
 	files "github.com/dewarhq/dewar/test/support/cache"
 )
+
+// debianSuite provides the kernel of every guest, and the root of those with a disk. It does not
+// follow the host, because the kernel of Debian 13 has no memory and cpuset controllers for cgroup v1.
+const debianSuite = "bookworm"
 
 // kernelPackage depends on the newest kernel for virtual machines.
 const kernelPackage = "linux-image-cloud-amd64"
@@ -30,43 +31,26 @@ func (c cache) once(name string, create func(path string) error) (string, error)
 // kernel returns the paths of a kernel and of its modules. It downloads one only if none is
 // cached.
 func (c cache) kernel() (image, modules string, err error) {
-	dir, err := c.newest("linux-image-*-cloud-amd64")
-	if err == nil && dir == "" {
-		dir, err = c.fetchKernel()
-	}
+	dir, err := c.once("kernel-"+debianSuite, fetchKernel)
 	if err != nil {
 		return "", "", err
 	}
-	if image, err = globOne(filepath.Join(dir, "boot/vmlinuz-*")); err != nil {
+	image, err = globOne(filepath.Join(dir, "boot/vmlinuz-*"))
+	if err != nil {
 		return "", "", err
 	}
-	// Packages are built for either a merged or an unmerged /usr.
-	for _, pattern := range []string{"lib/modules/*", "usr/lib/modules/*"} {
-		if modules, err = globOne(filepath.Join(dir, pattern)); err == nil {
-			return image, modules, nil
-		}
-	}
-	return "", "", err
+	modules, err = globOne(filepath.Join(dir, "lib/modules/*"))
+	return image, modules, err
 }
 
-// newest returns the most recent entry that matches, or "".
-func (c cache) newest(pattern string) (string, error) {
-	found, err := filepath.Glob(filepath.Join(c.dir, pattern))
+// fetchKernel unpacks kernelPackage and its dependencies into dir, without installing them.
+func fetchKernel(dir string) error {
+	program, err := findProgram("mmdebstrap", "mmdebstrap")
 	if err != nil {
-		return "", err
+		return err
 	}
-	var newest string
-	var modTime time.Time
-	for _, dir := range found {
-		info, err := os.Stat(dir)
-		if err != nil {
-			return "", err
-		}
-		if info.ModTime().After(modTime) {
-			newest, modTime = dir, info.ModTime()
-		}
-	}
-	return newest, nil
+	_, err = runCommand("", program, "--quiet", "--variant=extract", "--format=directory", "--include="+kernelPackage, debianSuite, dir)
+	return err
 }
 
 func globOne(pattern string) (string, error) {
@@ -78,47 +62,6 @@ func globOne(pattern string) (string, error) {
 		return "", fmt.Errorf("find the kernel: %d files match %s, want 1", len(found), pattern)
 	}
 	return found[0], nil
-}
-
-func (c cache) fetchKernel() (string, error) {
-	out, err := runCommand("", "apt-cache", "depends", kernelPackage)
-	if err != nil {
-		return "", err
-	}
-	name := firstDependency(out, "linux-image-")
-	if name == "" {
-		return "", fmt.Errorf("%s depends on no kernel package; run apt-get update", kernelPackage)
-	}
-	return c.once(name, func(path string) error { return unpack(name, path) })
-}
-
-// firstDependency returns the first package with this prefix in the output of apt-cache
-// depends.
-func firstDependency(output, prefix string) string {
-	for line := range strings.Lines(output) {
-		if _, name, ok := strings.Cut(line, "Depends: "); ok && strings.HasPrefix(name, prefix) {
-			return strings.TrimSpace(name)
-		}
-	}
-	return ""
-}
-
-// unpack downloads a package and unpacks its files without installing it.
-func unpack(name, path string) (err error) {
-	deb, err := os.MkdirTemp("", "dewar-vm-deb-")
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(deb)) }()
-	if _, err := runCommand(deb, "apt-get", "-q", "-o", "APT::Sandbox::User=root", "download", name); err != nil {
-		return fmt.Errorf("%w (try apt-get update)", err)
-	}
-	file, err := globOne(filepath.Join(deb, "*.deb"))
-	if err != nil {
-		return err
-	}
-	_, err = runCommand(deb, "dpkg-deb", "-x", file, path)
-	return err
 }
 
 // runCommand runs a program and returns its standard output.

@@ -14,7 +14,7 @@ import (
 var mmdebstrapArgs = []string{
 	"--variant=minbase", "--include=systemd-sysv,dbus-user-session", "--dpkgopt=force-unsafe-io", "--skip=check/empty", "--quiet",
 	`--customize-hook=rm "$1"/etc/dpkg/dpkg.cfg.d/99mmdebstrap`,
-	"bookworm",
+	debianSuite,
 }
 
 // diskSize is the size of a guest's root; the file is sparse.

@@ -40,10 +40,10 @@
 // reboot. The host's files are mounted read-only at /host, where the command is looked up,
 // starting in the current directory.
 //
-// The kernel package is downloaded with apt-get and unpacked, not installed, into dewar-vm in
-// the user's cache directory (XDG_CACHE_HOME). Required Debian packages: qemu-system-x86,
-// e2fsprogs and xfsprogs; for -systemd also systemd and dbus-user-session; for -disk mmdebstrap.
-// The CPU is emulated, so guests behave the same on every host.
+// The kernel is Debian 12's on every host. It is unpacked, not installed, into dewar-vm in the
+// user's cache directory (XDG_CACHE_HOME). Required Debian packages: qemu-system-x86, mmdebstrap,
+// e2fsprogs, xfsprogs and, since Debian 13, virtiofsd; for -systemd also systemd and
+// dbus-user-session. The CPU is emulated, so guests behave the same on every host.
 //
 // A guest has no standard input, no network except loopback, no clean shutdown without -disk,
 // and no way to write to the host. vm requires root because virtiofsd does. A guest is not a

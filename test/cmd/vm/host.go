@@ -149,8 +149,22 @@ func (in *instance) serveRoot() (*os.File, error) {
 	if err := unix.Connect(fd, name); err != nil {
 		return nil, fmt.Errorf("connect a socket: %w", err)
 	}
-	args := []string{"--fd=3", "-o", "source=/", "-o", "sandbox=chroot", "-o", "cache=always", "-o", "log_level=err", "-f"}
-	return connected, in.spawn(program, args, listening)
+	if err := in.spawn(program, virtiofsdArgs(program), listening); err != nil {
+		return nil, err
+	}
+	return connected, listening.Close() // or qemu would wait forever if virtiofsd fails to start
+}
+
+// virtiofsdArgs returns the arguments for qemu's virtiofsd, or for its successor in Debian 13.
+func virtiofsdArgs(program string) []string {
+	args := []string{"--fd=3", "-o", "source=/", "-o", "sandbox=chroot", "-o", "cache=always", "-f"}
+	// The successor shows the host's mount points as such, and the guest's overlay cannot cross them.
+	const hideMounts = "--no-announce-submounts"
+	help, _ := exec.Command(program, "--help").CombinedOutput() // a program that cannot run fails again in spawn
+	if strings.Contains(string(help), hideMounts) {
+		args = append(args, hideMounts)
+	}
+	return args
 }
 
 // spawn starts a process that is killed when this one exits. files become its descriptors from

@@ -18,10 +18,11 @@ type machine struct {
 }
 
 // systemdCgroupArgs are the kernel arguments that select systemd's cgroup mode; see systemd(1).
+// Since version 256, it ignores a request for v1 unless that is forced.
 var systemdCgroupArgs = map[string]string{
 	"v2":     "systemd.unified_cgroup_hierarchy=1",
-	"hybrid": "systemd.unified_cgroup_hierarchy=0 systemd.legacy_systemd_cgroup_controller=0",
-	"v1":     "systemd.unified_cgroup_hierarchy=0 systemd.legacy_systemd_cgroup_controller=1",
+	"hybrid": "systemd.unified_cgroup_hierarchy=0 systemd.legacy_systemd_cgroup_controller=0 SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1",
+	"v1":     "systemd.unified_cgroup_hierarchy=0 systemd.legacy_systemd_cgroup_controller=1 SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1",
 }
 
 // kernelArgs make the kernel fast under emulation, and stop the guest on a panic, since qemu
@@ -46,7 +47,7 @@ func (m machine) args() []string {
 		"-m", fmt.Sprint(m.MiB), "-object", fmt.Sprintf("memory-backend-memfd,id=mem,size=%dM,share=on", m.MiB),
 		"-no-user-config", "-nodefaults", "-display", "none", "-no-reboot",
 		"-kernel", m.Kernel, "-initrd", m.Initramfs, "-append", cmdline,
-		"-chardev", "file,id=console,path=" + escapeCommas(m.Console), "-serial", "chardev:console",
+		"-chardev", "file,id=console,append=on,path=" + escapeCommas(m.Console), "-serial", "chardev:console",
 		"-chardev", fmt.Sprintf("socket,id=port,fd=%d", m.Port),
 		"-device", "virtio-serial-pci", "-device", "virtserialport,chardev=port,name=" + portName,
 		"-chardev", fmt.Sprintf("socket,id=root,fd=%d", m.Root),

@@ -118,16 +118,6 @@ func TestFindAccount(t *testing.T) {
 	}
 }
 
-func TestDependency(t *testing.T) {
-	const output = "linux-image-cloud-amd64\n  Depends: linux-base\n  Depends: linux-image-6.1.0-56-cloud-amd64\n"
-	if got := firstDependency(output, "linux-image-"); got != "linux-image-6.1.0-56-cloud-amd64" {
-		t.Errorf("dependency = %q", got)
-	}
-	if got := firstDependency("", "linux-image-"); got != "" {
-		t.Errorf("dependency of nothing = %q", got)
-	}
-}
-
 func TestParseFlags(t *testing.T) {
 	got, err := parseFlags([]string{"-c", "v1", "-user", "ada", "-timeout", "5s", "--", "ls", "-l"}, io.Discard)
 	want := config{Cgroup: "v1", User: "ada", MiB: 2048, CPUs: 2, Timeout: 5 * time.Second, Command: []string{"ls", "-l"}}
