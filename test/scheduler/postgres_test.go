@@ -16,13 +16,11 @@ import (
 	"github.com/dewarhq/dewar/test/support/registry"
 )
 
-const postgresBin = "/usr/lib/postgresql/15/bin"
-
 // postgresLayer packs the host's PostgreSQL. Like that of the official image, its entry point starts as
 // root, gives only PGDATA to postgres, and trusts local clients by default. It does not repair modes.
 const postgresLayer = `umask 022; mkdir root; cd root
 programs="$0/postgres $0/initdb $0/pg_isready $0/../lib/plpgsql.so $0/../lib/dict_snowball.so /usr/bin/setpriv /usr/bin/tar /usr/bin/find /usr/bin/dash"
-cp -rL --parents $programs $(ldd $programs | grep -o '/[^ ]* (' | tr -d '(' | sort -u) /usr/share/postgresql/15 /usr/share/zoneinfo/UTC .
+cp -rL --parents $programs $(ldd $programs | grep -o '/[^ ]* (' | tr -d '(' | sort -u) /usr/share/postgresql /usr/share/zoneinfo/UTC .
 mkdir bin etc; mkdir -m 1777 tmp; cp "$1" bin/busybox; ln -s /usr/bin/dash bin/sh
 cp /usr/bin/gzip bin/gzip; printf '#!/bin/sh\nexec /bin/gzip --fast "$@"' | install /dev/stdin usr/bin/gzip
 for name in $("$1" --list); do test -e bin/$name || ln -s busybox bin/$name; done
@@ -52,7 +50,8 @@ func TestPostgresGuides(t *testing.T) {
 	needs.FullCheck(t)
 	needs.Root(t)
 	needs.Time(t)
-	needs.File(t, postgresBin+"/postgres")
+	postgresBin := filepath.Dir(needs.File(t, "/usr/lib/postgresql/*/bin/postgres"))
+	needs.Program(t, "psql")
 	programs.Container(t)
 	t.Parallel()
 	pack := exec.Command("sh", "-ec", postgresLayer, postgresBin, needs.Program(t, "busybox"))
@@ -113,7 +112,7 @@ func startPostgresGuide(t *testing.T, store string) *postgresGuide {
 func (g *postgresGuide) port() int { return g.running(postgresJob)[0].Ports["sql"] }
 
 func psql(port int, password, sql string) string {
-	return fmt.Sprintf("PGPASSWORD=%s %s/psql -wqAt -h 127.0.0.1 -p %d -U postgres -c '%s'", password, postgresBin, port, sql)
+	return fmt.Sprintf("PGPASSWORD=%s psql -wqAt -h 127.0.0.1 -p %d -U postgres -c '%s'", password, port, sql)
 }
 
 func (g *postgresGuide) query(sql string) string {

@@ -58,12 +58,18 @@ func Program(t testing.TB, names ...string) string {
 	return ""
 }
 
-// File is like Program for an installed file.
-func File(t testing.TB, path string) {
+// File is like Program for an installed file. Its path may have wildcards, for example in place of
+// a version. File returns the first match.
+func File(t testing.TB, pattern string) string {
 	t.Helper()
-	if _, err := os.Stat(path); err != nil {
-		Missing(t, path)
+	paths, err := filepath.Glob(pattern)
+	if err != nil {
+		t.Fatal(err)
 	}
+	if len(paths) == 0 {
+		Missing(t, pattern)
+	}
+	return paths[0]
 }
 
 // Go returns the path of the go command. It skips t in the user lane, which cannot read root's
