@@ -2,6 +2,7 @@
 # make run        build, then show a cluster recovering from a lost agent and a bad update
 # make test       run the quick tests, and print how many are left to make check
 # make ci         run what CI runs, and print what is left to make check
+# make ci-PART    run one part of make ci: lint, readme, units, suites, host, cluster or simulation
 # make check      run every check; required before a release
 # make readme     run the README's commands in a minimal Debian, as root and as an ordinary user
 # make lint       check Python and shell files
@@ -58,7 +59,7 @@ LINK_STATIC = echo 'int main(void) { return 0; }' | $$(go env CC) -static -x c -
 OWN = go run ./test/cmd/newgroups --
 
 .DEFAULT_GOAL = build
-.PHONY: build go container run test ci check fmt vet staticcheck lint test-vm vuln lanes readme soak remedies bench sim fuzz dist clean
+.PHONY: build go container run test ci ci-lint ci-readme check fmt vet staticcheck lint test-vm vuln lanes readme soak remedies bench sim fuzz dist clean
 
 build: go
 	@mkdir -p $(BIN)
@@ -68,10 +69,10 @@ build: go
 
 go:
 	@command -v go >/dev/null && go list -m >/dev/null || { \
-		echo "Go 1.26 is required: install it from https://go.dev/dl and add its bin directory to PATH"; exit 1; }
+		echo "Go 1.26 or later is required: install it from https://go.dev/dl and add its bin directory to PATH"; exit 1; }
 	@version="$(GO_VERSION)"; \
 	if ! printf '%s\n' $(GO_TOOLCHAIN) "$$version" | sort -V -c 2>/dev/null; then \
-		echo "warning: built with $$version, Dewar lacks the security fixes of $(GO_TOOLCHAIN); install the latest Go 1.26 from https://go.dev/dl" >&2; \
+		echo "warning: built with $$version, Dewar lacks the security fixes of $(GO_TOOLCHAIN); install the latest Go from https://go.dev/dl" >&2; \
 	fi
 
 # The only program that uses cgo, for tasks with isolation. It is static because its init runs
@@ -102,6 +103,13 @@ ci: fmt vet staticcheck lint
 	$(MAKE) --no-print-directory test LANES="-ci -summary $$summary" </dev/null && \
 	$(MAKE) --no-print-directory readme HOSTS=user && \
 	echo "make ci: ok" && cat "$$summary" && echo "  make readme as root, and make vuln"
+
+# The parts of make ci, for parallel jobs. test/cmd/lanes/parts.go divides the packages.
+ci-lint: fmt vet staticcheck lint
+ci-readme:
+	@$(MAKE) --no-print-directory readme HOSTS=user
+ci-%:
+	@$(MAKE) --no-print-directory test LANES="-ci -part $*" </dev/null
 
 # The last line has the result of vuln, which also succeeds if it could check nothing.
 check: fmt vet staticcheck lint lanes readme

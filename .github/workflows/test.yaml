@@ -1,5 +1,5 @@
-# The checks that require neither root nor the releases in the repository's history.
-# docs/contributing/testing.md describes the others.
+# Runs the parts of make ci as root, and the quick tests with the newest Go.
+# This workflow has never run on GitHub; see docs/contributing/testing.md.
 name: test
 
 on:
@@ -12,20 +12,30 @@ permissions:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [ci-lint, ci-readme, ci-units, ci-suites, ci-host, ci-cluster, ci-simulation]
+        go: ["1.26"]
+        include:
+          - {target: test, go: stable}
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 60
+    container:
+      image: debian:13
+      # Tests require a PID 1 that reaps, the host's cgroups, new loop devices, and /tmp on ext4.
+      options: --privileged --init --cgroupns=host --volume /dev:/dev --volume /tmp
     steps:
+      - name: Install Git
+        run: |
+          apt-get update
+          apt-get install --yes --no-install-recommends git ca-certificates
+          git config --system --add safe.directory '*'
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # tests build earlier releases
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
-      - name: Install the linters and libseccomp
-        run: |
-          sudo apt-get update
-          sudo apt-get install --yes --no-install-recommends flake8 mypy shellcheck libseccomp-dev pkg-config
-      - name: Fetch the commit whose files make lint exempts
-        run: git fetch --depth=1 origin "$(sed -n 's/^LINT_BASE = //p' Makefile)"
-      - name: Check formatting and run the analyzers
-        run: DEWAR_TEST_STRICT=1 make fmt vet staticcheck lint
-      - name: Run the quick tests
-        run: make test
+          go-version: ${{ matrix.go }}
+          check-latest: true
+      - run: .ci/run ${{ matrix.target }}

@@ -2,7 +2,7 @@
 // ordinary user, with only one cgroup version visible, and in guests with other kernels. It
 // fails if a test fails or runs in no lane.
 //
-//	go run ./test/cmd/lanes [-short|-ci] [-race=false] [-once] [-timeout 20m] [-guest 40m] [-run RE] [-lanes v2,v1] [packages]
+//	go run ./test/cmd/lanes [-short|-ci] [-part NAME] [-race=false] [-once] [-timeout 20m] [-guest 40m] [-run RE] [-lanes v2,v1] [packages]
 //
 // It prints what go test would print, then each lane's results and times, then each test that was
 // skipped in every lane, with the reasons.
@@ -24,7 +24,8 @@
 // prints how many tests it has omitted in each top-level directory.
 //
 // With -ci, it omits some lanes and the tests that call needs.FullCheck, narrows the user lane and
-// the last release's (ci.go), and prints what it has left to make check.
+// the last release's (ci.go), and prints what it has left to make check. -part selects one of
+// the sets of packages into which make ci can be divided (parts.go).
 //
 // # Users
 //

@@ -26,6 +26,7 @@ type options struct {
 	timeout      string // for each package
 	guestTimeout string // for a whole guest
 	run          string
+	part         string   // empty means all
 	lanes        []string // empty means all
 	packages     []string
 }
@@ -93,6 +94,7 @@ func parseFlags() options {
 	flag.BoolVar(&o.noRetry, "once", false, "do not rerun failed tests")
 	flag.BoolVar(&o.short, "short", false, "run only the quick tests and the smoke tests, and use cached results of unit tests")
 	flag.BoolVar(&o.ci, "ci", false, "run what make ci runs, and print what is left to make check")
+	flag.StringVar(&o.part, "part", "", "run only the packages of this `part`: "+strings.Join(partNames(), ", "))
 	flag.StringVar(&o.summaryFile, "summary", "", "also write the summary to this `file`")
 	flag.BoolVar(&o.listOmitted, "list-omitted", false, "only print the packages that -short omits, apart from their smoke tests")
 	flag.StringVar(&o.guestTimeout, "guest", defaultGuestTimeout, "timeout of a whole guest; if set, -timeout also applies in guests")

@@ -43,6 +43,12 @@ func newPlanner(workDir string, opts options) (*planner, error) {
 	if err != nil {
 		return nil, err
 	}
+	if opts.part != "" {
+		packages, err = selectPart(packages, tree, opts.part)
+		if err != nil {
+			return nil, err
+		}
+	}
 	flaky, err := loadFlakyList(tree)
 	if err != nil {
 		return nil, err
