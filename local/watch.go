@@ -3,7 +3,7 @@ package local
 import (
 	"cmp"
 	"context"
-	"errors"
+	"net/http"
 	"time"
 
 	"github.com/dewarhq/dewar/scheduler/api/v1"
@@ -20,6 +20,12 @@ type Watcher struct {
 // minRefreshInterval is the minimum interval between two calls of OnJobs.
 const minRefreshInterval = 100 * time.Millisecond
 
+// The delay after a failed request for events doubles from minRetryDelay to maxRetryDelay.
+const (
+	minRetryDelay = 100 * time.Millisecond
+	maxRetryDelay = time.Second
+)
+
 // Run watches until ctx is done and then returns nil. It retries if the scheduler does not
 // respond.
 func (w *Watcher) Run(ctx context.Context) error {
@@ -31,20 +37,34 @@ func (w *Watcher) Run(ctx context.Context) error {
 			w.refreshJobs(ctx, changed)
 		}
 	}()
-	for cursor := cmp.Or(w.currentCursor(ctx), "0"); ctx.Err() == nil; {
+	w.followEvents(ctx, changed)
+	<-done
+	return nil
+}
+
+// followEvents reports each event until ctx is done.
+func (w *Watcher) followEvents(ctx context.Context, changed chan struct{}) {
+	cursor := cmp.Or(w.currentCursor(ctx), "0")
+	delay := minRetryDelay
+	for {
 		err := w.Client.Follow(ctx, cursor, "", func(e v1.Event) error {
 			cursor = e.Cursor
+			delay = minRetryDelay
 			w.OnEvent(e)
 			notify(changed)
 			return nil
 		})
-		if _, ok := errors.AsType[*client.StatusError](err); ok { // the events after the cursor were already deleted
+		if client.StatusCode(err) == http.StatusGone { // the events after the cursor were already deleted
 			cursor = w.currentCursor(ctx)
 			notify(changed)
 		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(delay):
+		}
+		delay = min(2*delay, maxRetryDelay)
 	}
-	<-done
-	return nil
 }
 
 func notify(ch chan struct{}) {
