@@ -41,7 +41,7 @@ func (e *executor) chooseCgroups(ctx context.Context, t *task.Task) (mode task.C
 	if len(others) == 0 {
 		return useOwnCgroup(host)
 	}
-	reason = fmt.Sprintf("the container's cgroup %s contains other processes (such as %d), so it cannot delegate controllers", host.Own[""], others[0])
+	reason = fmt.Sprintf("the container's cgroup %s contains other processes (such as %d), so it cannot delegate controllers", host.Own[cgroup.UnifiedKey], others[0])
 	if os.Geteuid() != 0 {
 		return task.CgroupsNone, reason + "; run the executor as root to get a dedicated cgroup from systemd"
 	}
@@ -74,7 +74,7 @@ func (e *executor) rejectIfHostStopping(ctx context.Context) bool {
 func useOwnCgroup(host cgroup.Host) (mode task.CgroupMode, reason string) {
 	for _, name := range []string{"cpu", "memory"} {
 		if !host.Controllers[name].Usable {
-			return task.CgroupsNone, fmt.Sprintf("the %s controller is not enabled for the container's cgroup %s", name, host.Own[""])
+			return task.CgroupsNone, fmt.Sprintf("the %s controller is not enabled for the container's cgroup %s", name, host.Own[cgroup.UnifiedKey])
 		}
 	}
 	return task.CgroupsExclusive, ""

@@ -51,7 +51,7 @@ func detectHost() (hostInfo, error) {
 	if err != nil {
 		return hostInfo{}, &SystemError{err}
 	}
-	return hostInfo{mode: h.Mode, reason: h.Reason, foreignProcs: foreignProcs, ownCgroup: h.Own[""], inTask: h.InTask}, nil
+	return hostInfo{mode: h.Mode, reason: h.Reason, foreignProcs: foreignProcs, ownCgroup: h.Own[cgroup.UnifiedKey], inTask: h.InTask}, nil
 }
 
 // chooseCgroups decides which cgroups a task gets and, for CgroupsNone, returns the reason. It

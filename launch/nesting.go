@@ -30,7 +30,7 @@ func InsideTask(v *taskdir.View) bool {
 	}
 	for controller, own := range h.Own {
 		dir := v.Cgroups.Location.V1[controller]
-		if controller == "" {
+		if controller == cgroup.UnifiedKey {
 			dir = v.Cgroups.Location.Unified
 		}
 		if dir != "" && strings.HasPrefix(own, dir+"/") {

@@ -61,7 +61,7 @@ func inheritedHome() *cgroup.Tree {
 		return nil
 	}
 	name := filepath.Base(filepath.Dir(current))
-	return cgroup.Open(cgroup.Location{Mode: cgroup.V2, Unified: filepath.Join(host.Own[""], name)})
+	return cgroup.Open(cgroup.Location{Mode: cgroup.V2, Unified: filepath.Join(host.Own[cgroup.UnifiedKey], name)})
 }
 
 // leaveDelegatingCgroup moves the test process out of a v2 cgroup that must delegate

@@ -131,7 +131,7 @@ func newLimitedCgroup(t *testing.T, ram int64) (within []string) {
 	}
 	own, limit := host.Own["memory"], "memory.limit_in_bytes"
 	if own == "" {
-		own, limit = host.Own[""], "memory.max"
+		own, limit = host.Own[cgroup.UnifiedKey], "memory.max"
 		if err := os.WriteFile(own+"/cgroup.subtree_control", []byte("+memory +pids"), 0); err != nil {
 			t.Fatal(err)
 		}
@@ -144,7 +144,7 @@ func newLimitedCgroup(t *testing.T, ram int64) (within []string) {
 	if err := os.WriteFile(filepath.Join(dir, limit), []byte(strconv.FormatInt(ram, 10)), 0); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, "memory.swap.max"), []byte("0"), 0); err != nil && !errors.Is(err, fs.ErrNotExist) && own == host.Own[""] {
+	if err := os.WriteFile(filepath.Join(dir, "memory.swap.max"), []byte("0"), 0); err != nil && !errors.Is(err, fs.ErrNotExist) && own == host.Own[cgroup.UnifiedKey] {
 		t.Fatal(err)
 	}
 	return []string{dir + "/cgroup.procs"}

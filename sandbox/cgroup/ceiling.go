@@ -62,7 +62,7 @@ func lowestOwnMemoryLimit(readV1, readV2 func(dir string) (float64, error)) (Cei
 	group, isV1 := groups["memory"]
 	read := readV1
 	if !isV1 {
-		group = groups[""]
+		group = groups[UnifiedKey]
 		read = readV2
 	}
 	for _, h := range distinctHierarchies(mounts) {

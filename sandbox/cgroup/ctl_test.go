@@ -20,11 +20,11 @@ func TestMoveOutOfCtlDisablesControllers(t *testing.T) {
 	if h.Mode != V2 {
 		t.Skip(needs.Prefix + "v2")
 	}
-	own := path.Join(h.Own[""], "dewar-step-out-"+itoa(int64(os.Getpid())))
+	own := path.Join(h.Own[UnifiedKey], "dewar-step-out-"+itoa(int64(os.Getpid())))
 	mkdirs(t, own)
 	t.Cleanup(func() { wait.RemoveCgroup(t, own) })
 	for _, controller := range defaultControllers {
-		if err := enableController(h.Own[""], controller); err != nil {
+		if err := enableController(h.Own[UnifiedKey], controller); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -22,7 +22,7 @@ const nobody = 65534
 // An unprivileged user can use the whole package in a delegated v2 cgroup.
 func TestDelegatedToUnprivilegedUser(t *testing.T) {
 	needs.Root(t)
-	root, ok := testHost(t).Own[""]
+	root, ok := testHost(t).Own[UnifiedKey]
 	if !ok {
 		t.Skip(needs.Prefix + "a unified hierarchy")
 	}
@@ -90,7 +90,7 @@ func runDelegated() error {
 		return err
 	}
 	fmt.Printf("%+v\n", h)
-	own := h.Own[""]
+	own := h.Own[UnifiedKey]
 	if h.Mode != V2 || !strings.Contains(own, "dewar-delegated-") {
 		return fmt.Errorf("mode %s in %q: %s", h.Mode, own, h.Reason)
 	}
@@ -108,8 +108,8 @@ func runDelegated() error {
 		return err
 	}
 	again, err := Detect() // from within ctl/
-	if err != nil || again.Own[""] != own {
-		return fmt.Errorf("from ctl/ our own group is %q: %w", again.Own[""], err)
+	if err != nil || again.Own[UnifiedKey] != own {
+		return fmt.Errorf("from ctl/ our own group is %q: %w", again.Own[UnifiedKey], err)
 	}
 	return checkLifecycle(h, tr)
 }

@@ -21,13 +21,17 @@ const (
 	None   Mode = "none"
 )
 
+// UnifiedKey stands for the unified (v2) hierarchy in a map whose other keys are v1 controllers.
+// It is empty because /proc/PID/cgroup names no controller for that hierarchy.
+const UnifiedKey = ""
+
 // Host describes the cgroups that this process can use.
 type Host struct {
 	Mode   Mode
-	Reason string // reason for None; completes the sentence "… because <Why>"
+	Reason string // reason for None; completes the sentence "… because <Reason>"
 
 	// Own holds the absolute directory of this process's cgroup in each hierarchy in which it
-	// may create children. The key "" is the unified hierarchy; the others are v1 controllers.
+	// may create children. The keys are UnifiedKey and the names of v1 controllers.
 	Own map[string]string
 
 	// Controllers holds the status of cpu, cpuacct, cpuset, memory, pids, io and freezer, by v2
@@ -82,21 +86,21 @@ func Detect() (Host, error) {
 	}
 	h := newHost(distinctHierarchies(mounts), paths)
 	h.Boot = boot
-	h.InTask = inTask(paths) || inMesosLeaf(paths[""])
+	h.InTask = inTask(paths) || inMesosLeaf(paths[UnifiedKey])
 	return h, nil
 }
 
 func newHost(mounted []hierarchy, own map[string]string) Host {
 	h := Host{Own: map[string]string{}, Controllers: map[string]ControllerStatus{}}
 	reasons := map[string]string{}
-	if inMesosLeaf(own[""]) {
-		reasons[""] = MesosLeafReason
+	if inMesosLeaf(own[UnifiedKey]) {
+		reasons[UnifiedKey] = MesosLeafReason
 		mounted = nil
 	}
 	for _, m := range mounted {
 		keys := m.controllers
 		if m.unified {
-			keys = []string{""}
+			keys = []string{UnifiedKey}
 		}
 		for _, key := range keys {
 			group, ok := own[key]
@@ -165,10 +169,10 @@ func (h hierarchy) usableDir(own string) (dir, reason string) {
 // detectControllers populates h.Controllers.
 func (h Host) detectControllers(reasons map[string]string) {
 	var unified []string
-	if dir, ok := h.Own[""]; ok {
+	if dir, ok := h.Own[UnifiedKey]; ok {
 		text, err := readFile(dir + "/cgroup.controllers")
 		if err != nil {
-			reasons[""] = err.Error()
+			reasons[UnifiedKey] = err.Error()
 		}
 		unified = strings.Fields(text)
 	}
@@ -180,12 +184,12 @@ func (h Host) detectControllers(reasons map[string]string) {
 			h.Controllers[controller] = ControllerStatus{Usable: true, Hierarchy: V1}
 		case reasons[v1] != "":
 			h.Controllers[controller] = ControllerStatus{Hierarchy: V1, Reason: reasons[v1]}
-		case h.Own[""] != "" && (slices.Contains(unified, controller) || controller == "cpuacct" || controller == "freezer"):
+		case h.Own[UnifiedKey] != "" && (slices.Contains(unified, controller) || controller == "cpuacct" || controller == "freezer"):
 			h.Controllers[controller] = ControllerStatus{Usable: true, Hierarchy: V2}
-		case h.Own[""] != "":
-			h.Controllers[controller] = ControllerStatus{Hierarchy: V2, Reason: h.Own[""] + "/cgroup.controllers does not list the controller"}
-		case reasons[""] != "":
-			h.Controllers[controller] = ControllerStatus{Hierarchy: V2, Reason: reasons[""]}
+		case h.Own[UnifiedKey] != "":
+			h.Controllers[controller] = ControllerStatus{Hierarchy: V2, Reason: h.Own[UnifiedKey] + "/cgroup.controllers does not list the controller"}
+		case reasons[UnifiedKey] != "":
+			h.Controllers[controller] = ControllerStatus{Hierarchy: V2, Reason: reasons[UnifiedKey]}
 		default:
 			h.Controllers[controller] = ControllerStatus{Reason: "no mounted hierarchy has the controller"}
 		}
@@ -195,11 +199,11 @@ func (h Host) detectControllers(reasons map[string]string) {
 func (h *Host) chooseMode(reasons map[string]string) {
 	v1 := 0
 	for key := range h.Own {
-		if key != "" {
+		if key != UnifiedKey {
 			v1++
 		}
 	}
-	_, unified := h.Own[""]
+	_, unified := h.Own[UnifiedKey]
 	switch {
 	case unified && v1 > 0:
 		h.Mode = Hybrid
@@ -210,7 +214,7 @@ func (h *Host) chooseMode(reasons map[string]string) {
 	default:
 		h.Mode = None
 		h.Reason = "no cgroup hierarchy is mounted"
-		for _, key := range append([]string{""}, v1Names...) {
+		for _, key := range append([]string{UnifiedKey}, v1Names...) {
 			if reasons[key] != "" {
 				h.Reason = reasons[key]
 				break
@@ -223,7 +227,7 @@ func (h *Host) chooseMode(reasons map[string]string) {
 // cgroup keeps it from enabling controllers. There are none if the unified hierarchy has no
 // controllers or the cgroup is its root. Pid 0 stands for a process in another pid namespace.
 func (h Host) ForeignProcs(ours ...int) ([]int, error) {
-	dir, ok := h.Own[""]
+	dir, ok := h.Own[UnifiedKey]
 	if !ok || isRoot(dir) {
 		return nil, nil
 	}
@@ -262,7 +266,7 @@ func (h Host) Locate(key string) (Location, error) {
 		return Location{}, fmt.Errorf("%w, because %s", ErrNone, h.Reason)
 	}
 	p := Location{Mode: h.Mode, Boot: h.Boot, V1: map[string]string{}}
-	if dir, ok := h.Own[""]; ok {
+	if dir, ok := h.Own[UnifiedKey]; ok {
 		p.Unified = path.Join(dir, taskGroupName(key))
 	}
 	for _, controller := range v1JoinOrder {

@@ -33,7 +33,7 @@ func inMesosLeaf(group string) bool {
 // the agent, so it may only be read.
 func OwnMesosLeaf() (leaf Group, ok bool) {
 	own, err := readMembership("/proc/self/cgroup")
-	if err != nil || !inMesosLeaf(own[""]) {
+	if err != nil || !inMesosLeaf(own[UnifiedKey]) {
 		return Group{}, false
 	}
 	mounts, err := readMounts()
@@ -41,7 +41,7 @@ func OwnMesosLeaf() (leaf Group, ok bool) {
 		return Group{}, false
 	}
 	for _, h := range distinctHierarchies(mounts) {
-		if dir, reason := h.dir(own[""]); h.unified && reason == "" {
+		if dir, reason := h.dir(own[UnifiedKey]); h.unified && reason == "" {
 			return Open(Location{Mode: V2, Unified: dir}).All(), true
 		}
 	}

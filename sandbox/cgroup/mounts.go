@@ -69,7 +69,7 @@ var v1Names = []string{
 	"net_cls", "perf_event", "net_prio", "hugetlb", "pids", "rdma", "misc",
 }
 
-// readMembership reads a /proc/PID/cgroup file. It maps each v1 controller, and "" for the unified
+// readMembership reads a /proc/PID/cgroup file. It maps each v1 controller, and UnifiedKey for the unified
 // hierarchy, to the cgroup's path. The map is empty on a kernel without cgroups.
 func readMembership(file string) (map[string]string, error) {
 	paths, unified, err := cgroups.ParseCgroupFileUnified(file)
@@ -80,7 +80,7 @@ func readMembership(file string) (map[string]string, error) {
 		return nil, fmt.Errorf("find the current cgroups: %w", err)
 	}
 	if unified != "" {
-		paths[""] = unified
+		paths[UnifiedKey] = unified
 	}
 	return paths, nil
 }

@@ -199,7 +199,7 @@ func TestLeafIsInjectiveAndLegal(t *testing.T) {
 }
 
 func TestPlace(t *testing.T) {
-	h := Host{Mode: Hybrid, Boot: "b", Own: map[string]string{"": "/u/own", "memory": "/m", "pids": "/p", "freezer": "/f", "devices": "/d"}}
+	h := Host{Mode: Hybrid, Boot: "b", Own: map[string]string{UnifiedKey: "/u/own", "memory": "/m", "pids": "/p", "freezer": "/f", "devices": "/d"}}
 	a, err := h.Locate("/var/lib/dewar/tasks/a")
 	if err != nil {
 		t.Fatal(err)

@@ -74,7 +74,7 @@ var (
 func leaveOwnCgroup(t testing.TB) {
 	t.Helper()
 	h := testHost(t)
-	if h.Mode != V2 || isRoot(h.Own[""]) {
+	if h.Mode != V2 || isRoot(h.Own[UnifiedKey]) {
 		return
 	}
 	loc, err := h.Locate("the tests")
@@ -85,7 +85,7 @@ func leaveOwnCgroup(t testing.TB) {
 		t.Fatal(err)
 	}
 	returnToOwnCgroup = func() error {
-		err := writeFile(h.Own[""]+"/cgroup.procs", "0")
+		err := writeFile(h.Own[UnifiedKey]+"/cgroup.procs", "0")
 		if errors.Is(err, syscall.EBUSY) {
 			return nil // it has enabled controllers; the program that created it removes the subtree
 		}
@@ -248,7 +248,7 @@ func TestMoveToCtlAndBack(t *testing.T) {
 			t.Errorf("%s: got %q, %v; want at least one process", dir, text, err)
 		}
 	}
-	if own := testHost(t).Own[""]; os.Geteuid() == 0 && (testHost(t).Mode != V2 || isRoot(own)) { // other v2 cgroups cannot have both controllers and processes
+	if own := testHost(t).Own[UnifiedKey]; os.Geteuid() == 0 && (testHost(t).Mode != V2 || isRoot(own)) { // other v2 cgroups cannot have both controllers and processes
 		if err := tr.moveToParent(s.Process.Pid); err != nil {
 			t.Fatal(err)
 		}

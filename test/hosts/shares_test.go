@@ -18,13 +18,13 @@ func TestSharesWithoutControllers(t *testing.T) {
 	h := newHost(t)
 	cgroups, err := cgroup.Detect()
 	h.must(err)
-	if cgroups.Own[""] == "" {
+	if cgroups.Own[cgroup.UnifiedKey] == "" {
 		t.Skip(needs.Prefix + "a unified hierarchy")
 	}
 	h.privateMounts()
 	const nobody = 65534
 	h.switchUser(nobody)
-	parent := filepath.Join(cgroups.Own[""], filepath.Base(h.dir)) // passes on no controller
+	parent := filepath.Join(cgroups.Own[cgroup.UnifiedKey], filepath.Base(h.dir)) // passes on no controller
 	h.must(os.Mkdir(parent, 0o755))
 	t.Cleanup(func() { wait.RemoveCgroup(t, parent) })
 

@@ -98,8 +98,8 @@ func TestCPUSetOutsideParent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	writeKernelFile(t, filepath.Join(host.Own[""], "cgroup.subtree_control"), "+cpuset")
-	parent := cgroup.Open(cgroup.Location{Mode: cgroup.V2, Unified: filepath.Join(host.Own[""], "confined")})
+	writeKernelFile(t, filepath.Join(host.Own[cgroup.UnifiedKey], "cgroup.subtree_control"), "+cpuset")
+	parent := cgroup.Open(cgroup.Location{Mode: cgroup.V2, Unified: filepath.Join(host.Own[cgroup.UnifiedKey], "confined")})
 	if err := parent.All().CreateIfMissing(); err != nil {
 		t.Fatal(err)
 	}

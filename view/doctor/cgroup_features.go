@@ -14,9 +14,9 @@ import (
 func (h host) checkKill() Fact {
 	const name = "cgroup.kill"
 	switch {
-	case h.Own[""] == "" && h.unified != "":
+	case h.Own[cgroup.UnifiedKey] == "" && h.unified != "":
 		return warnFact(name, "the unified hierarchy at "+h.unified+" is not writable: processes are killed individually (frozen first, if possible)", h.delegationRemedy())
-	case h.Own[""] == "":
+	case h.Own[cgroup.UnifiedKey] == "":
 		return warnFact(name, "no unified hierarchy: processes are killed individually (frozen first, if possible)",
 			"mount cgroup2 as root: mkdir -p /sys/fs/cgroup/unified && mount -t cgroup2 none /sys/fs/cgroup/unified")
 	case h.hasFile(name) || versionAtLeast(h.release, 5, 14):
@@ -28,7 +28,7 @@ func (h host) checkKill() Fact {
 func (h host) checkFreezer() Fact {
 	const name = "pause"
 	switch {
-	case h.Own[""] != "" && (h.hasFile("cgroup.freeze") || versionAtLeast(h.release, 5, 2)):
+	case h.Own[cgroup.UnifiedKey] != "" && (h.hasFile("cgroup.freeze") || versionAtLeast(h.release, 5, 2)):
 		return okFact(name, "cgroup.freeze")
 	case h.Own["freezer"] != "":
 		return okFact(name, "v1 freezer")

@@ -49,7 +49,7 @@ func checkCgroups() []Fact {
 	if data, err := os.ReadFile("/proc/cgroups"); err == nil {
 		h.procCgroups = string(data)
 	}
-	h.hasFile = func(name string) bool { return existsInCgroupOrChild(detected.Own[""], name) }
+	h.hasFile = func(name string) bool { return existsInCgroupOrChild(detected.Own[cgroup.UnifiedKey], name) }
 	return append(h.evaluate(), pressureFact(os.ReadFile("/proc/pressure/cpu")))
 }
 
@@ -109,7 +109,7 @@ func (h host) checkMode() Fact {
 	if h.Mode == cgroup.None {
 		return badFact("cgroup mode", "none: "+h.Reason, h.delegationRemedy())
 	}
-	path := h.Own[""]
+	path := h.Own[cgroup.UnifiedKey]
 	for _, name := range []string{"memory", "freezer", "pids"} {
 		path = cmp.Or(path, h.Own[name])
 	}
@@ -175,7 +175,7 @@ func (h host) controllerRemedy(name string, c cgroup.ControllerStatus) string {
 		return h.delegationRemedy()
 	case hierarchy != "" && hierarchy != "0":
 		return "the controller's v1 hierarchy is not mounted: run mount -t cgroup -o " + strings.Join(comounted, ",") + " none DIR, or boot with systemd.unified_cgroup_hierarchy=1"
-	case c.Hierarchy == cgroup.V2 && strings.Contains(h.Own[""], "/user@"):
+	case c.Hierarchy == cgroup.V2 && strings.Contains(h.Own[cgroup.UnifiedKey], "/user@"):
 		return `to delegate it to users, run "sudo systemctl edit user@.service", set Delegate=yes under [Service], and reboot`
 	case c.Hierarchy == cgroup.V2:
 		return "enable the controller by writing +" + name + " to cgroup.subtree_control in each parent cgroup (with systemd, set Delegate=yes and remove it from DisableControllers=)"
@@ -190,7 +190,7 @@ func (h host) checkForeignProcs() Fact {
 	if len(h.foreignProcs) == 0 {
 		return okFact(name, "no other process prevents creating child cgroups")
 	}
-	detail := fmt.Sprintf("cgroup %s contains %s: %v", h.Own[""], text.Count(len(h.foreignProcs), "unrelated process"), h.foreignProcs[:min(len(h.foreignProcs), 10)])
+	detail := fmt.Sprintf("cgroup %s contains %s: %v", h.Own[cgroup.UnifiedKey], text.Count(len(h.foreignProcs), "unrelated process"), h.foreignProcs[:min(len(h.foreignProcs), 10)])
 	if slices.Contains(h.foreignProcs, 0) {
 		detail += " (0 is a process in another PID namespace)"
 	}
@@ -199,7 +199,7 @@ func (h host) checkForeignProcs() Fact {
 
 // exclusiveCgroupRemedy explains how to start dewar in a dedicated cgroup.
 func (h host) exclusiveCgroupRemedy() string {
-	own := h.Own[""]
+	own := h.Own[cgroup.UnifiedKey]
 	switch {
 	case h.systemd && !h.root:
 		return h.delegationRemedy()

@@ -20,7 +20,7 @@ const (
 // v2Host returns a modern host with a delegated cgroup.
 func v2Host() host {
 	h := host{release: "6.1.0-18-amd64", procSwaps: noSwap, hasFile: func(string) bool { return false }}
-	h.Host = cgroup.Host{Mode: cgroup.V2, Own: map[string]string{"": "/sys/fs/cgroup/app.slice"}, Controllers: map[string]cgroup.ControllerStatus{}}
+	h.Host = cgroup.Host{Mode: cgroup.V2, Own: map[string]string{cgroup.UnifiedKey: "/sys/fs/cgroup/app.slice"}, Controllers: map[string]cgroup.ControllerStatus{}}
 	for _, name := range []string{"cpu", "memory", "pids", "io", "cpuset", "freezer"} {
 		h.Controllers[name] = cgroup.ControllerStatus{Usable: true, Hierarchy: cgroup.V2}
 	}

@@ -26,7 +26,7 @@ func TestTightCgroupLimits(t *testing.T) {
 	f := newFixture(t)
 	host, err := cgroup.Detect()
 	f.must(err)
-	if _, err := os.Stat(host.Own[""] + "/cgroup.type"); err == nil && host.Mode == cgroup.V2 {
+	if _, err := os.Stat(host.Own[cgroup.UnifiedKey] + "/cgroup.type"); err == nil && host.Mode == cgroup.V2 {
 		// Only the root can have both processes and controllers for its children. The program
 		// that created this process's cgroup removes the new one too.
 		loc, err := host.Locate("the tests")
@@ -44,7 +44,7 @@ func TestTightCgroupLimits(t *testing.T) {
 		controller, name, _ := strings.Cut(file, "/")
 		base := host.Own[controller]
 		if host.Mode == cgroup.V2 && host.Controllers[controller].Usable {
-			base, name = host.Own[""], controller+".max"
+			base, name = host.Own[cgroup.UnifiedKey], controller+".max"
 			f.must(os.WriteFile(base+"/cgroup.subtree_control", []byte("+"+controller), 0))
 		} else if base == "" {
 			t.Skip(needs.Prefix + "the cgroup controller " + controller)
