@@ -42,7 +42,7 @@ func TestBannerOfSupervisedHang(t *testing.T) {
 		s := restart(t)
 		s.probe(judge.Fail, "connection refused")
 		page := s.observedPage().expectBanner(failure, "since the restart, check web/up is failing: connection refused")
-		page.expect(200, "stopped by a failing check", "starting after a restart", "!status 0")
+		page.expect(200, "stopped by a failing check", "starting after a restart").expectAbsent("status 0")
 	})
 	t.Run("restarted without an observer", func(t *testing.T) {
 		restart(t).do("deploy", shopPage, nil).expectBanner(failure, "since the restart, check web/up has not passed yet")
@@ -113,5 +113,6 @@ func TestBannerKeepsAdviceAboutPreviousTask(t *testing.T) {
 	f := newShopFixture(t, service.Loop{})
 	f.propose(core.Event{Assigned: &core.Assigned{Task: f.taskID(shopKey, 0), Agent: "a1", Host: "a1"}})
 	f.reportShop(core.Reported{Status: core.TaskFailed, Message: "Executor terminated", Reason: "REASON_EXECUTOR_TERMINATED"})
-	f.do("read", shopPage, nil).expect(200, "the previous task failed: Executor terminated", "check that dewar-shim", "!REASON_")
+	f.do("read", shopPage, nil).expect(200, "the previous task failed: Executor terminated", "check that dewar-shim").
+		expectAbsent("REASON_")
 }

@@ -185,19 +185,28 @@ func (f *fixture) do(role, path string, form url.Values, headers ...string) resp
 	return response{f, got, string(text)}
 }
 
-// expect checks the status, and that the texts appear in this order. A text that starts with ! must not appear.
+// expect checks the status, and that the texts appear in this order.
 func (r response) expect(code int, texts ...string) response {
 	r.Helper()
 	rest, ok := html.UnescapeString(r.text), r.StatusCode == code
 	for _, text := range texts {
-		if absent, negated := strings.CutPrefix(text, "!"); negated {
-			ok = ok && !strings.Contains(r.text, absent)
-		} else if ok {
+		if ok {
 			_, rest, ok = strings.Cut(rest, text)
 		}
 	}
 	if !ok {
 		r.Errorf("%s: want %d with %q, got %d:\n%.5000s", r.Request.URL, code, texts, r.StatusCode, r.text)
+	}
+	return r
+}
+
+// expectAbsent checks that none of the texts appears in the HTML.
+func (r response) expectAbsent(texts ...string) response {
+	r.Helper()
+	for _, text := range texts {
+		if strings.Contains(r.text, text) {
+			r.Errorf("%s: want no %q, got:\n%.5000s", r.Request.URL, text, r.text)
+		}
 	}
 	return r
 }

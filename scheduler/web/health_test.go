@@ -24,14 +24,14 @@ func TestPagesShowHealth(t *testing.T) {
 	f.reportHealth(2, health.Summary{Reason: "app is in a crash loop", CrashLoop: "app", Restarts: 17, Failures: 18,
 		LastFailure: health.Failure{Process: "app", Exit: "exited with status 1", Output: "<b>no route"}})
 	const cause = `app exited with status 1: "<b>no route"`
-	f.do("", "/", nil).expect(200, "FAILING", `title="2: crash loop"`, "crash loop: "+cause, "!<b>no route")
+	f.do("", "/", nil).expect(200, "FAILING", `title="2: crash loop"`, "crash loop: "+cause).expectAbsent("<b>no route")
 	f.do("", webJob, nil).expect(200, cause, `id="instances"`, ">web/2<", "CRASH LOOP", ">17<", ">web/1<", "DEGRADED", ">web/0<", "RUNNING")
 	f.do("", "/history", nil).expect(200, "CRASH LOOP", cause)
 	f.do("", webJob+"/2", nil).expect(200, "<h1>", "CRASH LOOP", "</h1>", cause)
 
 	f.reportHealth(1, health.Summary{Ready: true, Listed: true})
-	f.do("", webJob+"/1", nil).expect(200, "<h1>", "RUNNING", "</h1>", "!REASON_")
-	f.do("", webJob, nil).expect(200, "!REASON_")
+	f.do("", webJob+"/1", nil).expect(200, "<h1>", "RUNNING", "</h1>").expectAbsent("REASON_")
+	f.do("", webJob, nil).expect(200).expectAbsent("REASON_")
 }
 
 func TestPagesShowRestartBudget(t *testing.T) {

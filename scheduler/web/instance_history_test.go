@@ -24,7 +24,7 @@ func TestHistoryShowsForgottenChangesAsGap(t *testing.T) {
 		}
 	}
 	flap(24)
-	f.do("read", shopPage, nil).expect(200, "!UNKNOWN", "!changes omitted")
+	f.do("read", shopPage, nil).expect(200).expectAbsent("UNKNOWN", "changes omitted")
 	flap(10)
 	f.do("read", shopPage, nil).expect(200, `<rect class="is-unknown"`, "UNKNOWN", "Status changes", "changes omitted")
 	for _, bar := range taskBars(task, time.Now()) {
@@ -52,7 +52,7 @@ func TestOnlySuccessfulStartHasItsOwnColor(t *testing.T) {
 			f.propose(core.Event{Assigned: &core.Assigned{Task: f.taskID(shopKey, 0), Agent: "a1", Host: "a1"}})
 			f.reportShop(core.Reported{Status: core.TaskStarting})
 			f.reportShop(test.report)
-			f.do("read", shopPage, nil).expect(200, test.want, "!"+test.absent)
+			f.do("read", shopPage, nil).expect(200, test.want).expectAbsent(test.absent)
 		})
 	}
 }

@@ -70,7 +70,7 @@ func TestHealthyInstanceHasNoBanner(t *testing.T) {
 	f := newShopFixture(t, service.Loop{})
 	f.start(shopKey, 0, "a1")
 	f.observe(taskview.Overview{Checks: []taskview.CheckOverview{{Name: "web/up", Verdict: "healthy", Outcome: "ok", Result: "ok in 1ms"}}})
-	f.do("deploy", shopPage, nil).expectBanner().expect(200, "Host", ">a1<", "Revision", ">1<", "ok in 1ms", "!Other tasks")
+	f.do("deploy", shopPage, nil).expectBanner().expect(200, "Host", ">a1<", "Revision", ">1<", "ok in 1ms").expectAbsent("Other tasks")
 }
 
 // Whatever ends a service's tasks is the cause of its crash loop, even if no process has failed.
@@ -88,7 +88,8 @@ func TestBannerLeadsWithEndOfPreviousTask(t *testing.T) {
 			f.failLaunch("a1", report)
 			id := f.failLaunch("a2", report)
 			for _, role := range []string{"read", "deploy"} {
-				page := f.do(role, shopPage, nil).expect(200, "CRASH LOOP", "Last host", ">a2<", "http=31000", `<section id="cause"`, want, "crash loop: 2", "!REASON_", "!u:pw")
+				page := f.do(role, shopPage, nil).expect(200, "CRASH LOOP", "Last host", ">a2<", "http=31000", `<section id="cause"`, want, "crash loop: 2").
+					expectAbsent("REASON_", "u:pw")
 				page.expectCount(">"+id, 1)
 				if _, first, _ := strings.Cut(bannerHTML.FindString(page.text), "<p>"); !strings.HasPrefix(first, want) {
 					t.Errorf("the banner begins with %q, want %q", first, want)
@@ -169,6 +170,7 @@ func TestBannerFollowsHang(t *testing.T) {
 		deploy   []string
 		read     []string // if it differs
 		tables   []string
+		absent   []string
 	}{
 		{
 			name:     "first failed probe",
@@ -202,7 +204,8 @@ func TestBannerFollowsHang(t *testing.T) {
 				Checks:    []taskview.CheckOverview{{Name: "web/up", Verdict: "starting", Outcome: "fail", Result: "fail in 1ms: connection refused"}},
 			},
 			deploy: []string{stopReason, "since the restart, check web/up is failing: connection refused"},
-			tables: []string{"stopped by a failing check", "starting after a restart", "!status 0"},
+			tables: []string{"stopped by a failing check", "starting after a restart"},
+			absent: []string{"status 0"},
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -212,7 +215,7 @@ func TestBannerFollowsHang(t *testing.T) {
 			for _, r := range c.reports {
 				f.reportShop(r)
 			}
-			f.do("deploy", shopPage, nil).expectBanner(c.deploy...).expect(200, c.tables...).expectCount(timeout, 1)
+			f.do("deploy", shopPage, nil).expectBanner(c.deploy...).expect(200, c.tables...).expectAbsent(c.absent...).expectCount(timeout, 1)
 			page := f.do("read", shopPage, nil)
 			if c.read == nil {
 				page.expectBanner(c.deploy...)

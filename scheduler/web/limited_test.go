@@ -20,21 +20,25 @@ func TestEveryPageWithLimitedTokens(t *testing.T) {
 	type expectation struct {
 		status int
 		text   string
+		absent []string
 	}
-	ok, denied := expectation{http.StatusOK, ""}, expectation{http.StatusForbidden, "limited to the jobs of api"}
+	ok := expectation{status: http.StatusOK}
+	denied := expectation{status: http.StatusForbidden, text: "limited to the jobs of api"}
+	forDeployers := expectation{status: http.StatusOK, text: "requires the deploy role for this job"}
+	redirected := expectation{status: http.StatusSeeOther}
 	const job = "GET /jobs/{role}/{environment}/{name}"
 	want := map[string]struct{ other, own expectation }{ // by pattern, for a token of another role and of the job's role
-		"GET /{$}":          {ok, expectation{http.StatusOK, "(deploy for www)"}},
-		job:                 {expectation{http.StatusOK, "!/change"}, expectation{http.StatusOK, "/change"}},
-		job + "/versions":   {ok, expectation{http.StatusOK, "secret2"}},
-		job + "/{instance}": {expectation{http.StatusOK, "requires the deploy role for this job"}, expectation{http.StatusOK, "!requires the deploy role"}},
-		job + "/logs":       {expectation{http.StatusOK, "requires the deploy role for this job"}, expectation{http.StatusOK, "is not configured"}},
-		"GET /logs/{task}":  {denied, expectation{http.StatusSeeOther, ""}},
+		"GET /{$}":          {ok, expectation{status: http.StatusOK, text: "(deploy for www)"}},
+		job:                 {expectation{status: http.StatusOK, absent: []string{"/change"}}, expectation{status: http.StatusOK, text: "/change"}},
+		job + "/versions":   {ok, expectation{status: http.StatusOK, text: "secret2"}},
+		job + "/{instance}": {forDeployers, expectation{status: http.StatusOK, absent: []string{"requires the deploy role"}}},
+		job + "/logs":       {forDeployers, expectation{status: http.StatusOK, text: "is not configured"}},
+		"GET /logs/{task}":  {denied, redirected},
 		"GET /cluster":      {ok, ok},
 		"GET /history":      {ok, ok},
 		"GET /change":       {denied, ok},
-		"POST /change":      {denied, expectation{http.StatusConflict, "has changed since"}},
-		"GET /signin":       {expectation{http.StatusSeeOther, ""}, expectation{http.StatusSeeOther, ""}},
+		"POST /change":      {denied, expectation{status: http.StatusConflict, text: "has changed since"}},
+		"GET /signin":       {redirected, redirected},
 	}
 	paths := strings.NewReplacer("{$}", "", "{role}", "www", "{environment}", "prod", "{name}", "web", "{instance}", "0", "{task}", taskID, "/change", "/change?do=kill&job=www/prod/web")
 	for pattern := range pageRoutes() {
@@ -51,8 +55,8 @@ func TestEveryPageWithLimitedTokens(t *testing.T) {
 		if method == http.MethodPost {
 			form = url.Values{}
 		}
-		f.do("deploy:www", path, form).expect(w.own.status, w.own.text)
-		f.do("deploy:api", path, form).expect(w.other.status, w.other.text, "!secret1", "!secret2")
+		f.do("deploy:www", path, form).expect(w.own.status, w.own.text).expectAbsent(w.own.absent...)
+		f.do("deploy:api", path, form).expect(w.other.status, w.other.text).expectAbsent(w.other.absent...).expectAbsent("secret1", "secret2")
 	}
 	if after := f.Store.View(func(*core.State) {}); after != before {
 		t.Errorf("the requests caused %d events, want none", after-before)

@@ -28,5 +28,5 @@ func TestHistorySearchesDecodedMessages(t *testing.T) {
 	f.propose(core.Event{UpdateControlled: abort})
 	const shown = "soon after starting the new revision: host1, then host2"
 	f.do("", "/history?kind=update&search="+url.QueryEscape("lost rebooted"), nil).expect(200, shown)
-	f.do("", "/history?kind=update&search="+string(wording.CodeHostsLost), nil).expect(200, "!"+shown)
+	f.do("", "/history?kind=update&search="+string(wording.CodeHostsLost), nil).expect(200).expectAbsent(shown)
 }

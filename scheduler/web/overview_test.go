@@ -35,9 +35,11 @@ func TestOverviewEnforcesRoles(t *testing.T) {
 	})
 	f.overviews.source = overviewFunc(func(context.Context) (taskview.Overview, error) { return overview, nil })
 
-	f.do("deploy:www", webJob+"/0", nil).expect(http.StatusOK, "exit status 3", "output2", "step0", "2 more not shown", "output1", "!hunter2", "!<b>web")
+	f.do("deploy:www", webJob+"/0", nil).expect(http.StatusOK, "exit status 3", "output2", "step0", "2 more not shown", "output1").
+		expectAbsent("hunter2", "<b>web")
 	for _, role := range []string{"read", "deploy:other"} {
-		f.do(role, webJob+"/0", nil).expect(http.StatusOK, "exit status 3", "web/db", "unhealthy", "fail", "!output1", "!output2")
+		f.do(role, webJob+"/0", nil).expect(http.StatusOK, "exit status 3", "web/db", "unhealthy", "fail").
+			expectAbsent("output1", "output2")
 	}
 }
 

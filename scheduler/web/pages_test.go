@@ -24,21 +24,21 @@ func TestPagesEnforceRoles(t *testing.T) {
 	f.populate(0, 1, 1)
 	f.update("secret2")
 	for _, path := range []string{"/", webJob, webJob + "/0", webJob + "/versions", "/cluster", "/history", "/events?page=/", "/signin", killWeb} {
-		if got := f.do("unknown", path, nil).expect(401, "!host0").Header.Get("WWW-Authenticate"); !strings.HasPrefix(got, "Basic") {
+		if got := f.do("unknown", path, nil).expect(401).expectAbsent("host0").Header.Get("WWW-Authenticate"); !strings.HasPrefix(got, "Basic") {
 			t.Errorf("%s: got challenge %q, want Basic", path, got)
 		}
 	}
 	f.do("admin", "/v1/jobs", nil).expect(401)
 	for _, path := range []string{webJob, webJob + "/versions"} {
-		f.do("deploy", path, nil).expect(200, "secret1", "secret2").expect(200, "do=pause", "!do=resume", "!do=restart")
-		f.do("read", path, nil, "Accept", "*/*").expect(200, "!secret", "!/change") // must not get the deployer's cached page
+		f.do("deploy", path, nil).expect(200, "secret1", "secret2").expect(200, "do=pause").expectAbsent("do=resume", "do=restart")
+		f.do("read", path, nil, "Accept", "*/*").expect(200).expectAbsent("secret", "/change") // must not get the deployer's cached page
 	}
 	f.do("read", webJob+"/0", nil).expect(200, "requires the deploy role")
 	f.do("deploy", webJob+"/0", nil).expect(200, "Log access is not configured", "--logs-listen")
 	f.do("read", "/logs/gone", nil).expect(403, "deploy role")
 	f.do("deploy", "/logs/gone", nil).expect(404, "has expired")
 	f.do("read", killWeb, f.do("deploy", killWeb, nil).form()).expect(403)
-	f.do("deploy", "/cluster", nil).expect(200, "host0", "LAG", "!/change")
+	f.do("deploy", "/cluster", nil).expect(200, "host0", "LAG").expectAbsent("/change")
 	f.do("deploy", "/change?do=drain&host=host0", url.Values{}).expect(403)
 }
 
@@ -52,7 +52,7 @@ func TestCrossSiteProtection(t *testing.T) {
 	f.do("", killWeb, form, "Origin", "http://127.0.0.1:1").expect(403)
 	f.do("", killWeb, form, "Sec-Fetch-Site", "same-site", "Sec-Fetch-Mode", "navigate", "Sec-Fetch-Dest", "document").expect(403)
 	f.do("", killWeb+"&"+form.Encode(), nil).expect(200)
-	f.do("", "/history?kind=people", nil).expect(200, "create", "!kill")
+	f.do("", "/history?kind=people", nil).expect(200, "create").expectAbsent("kill")
 	for to, want := range map[string]string{"//other.test/x": "/x", "///other.test": "/other.test", `/\other.test`: "/%5Cother.test", "/?search=a": "/?search=a"} {
 		if got := f.do("", buildURL("/signin", "to", to), nil).Header.Get("Location"); got != want {
 			t.Errorf("sign-in with to=%q redirects to %q, want %q", to, got, want)
@@ -79,7 +79,7 @@ func TestChangesAreAppliedOnce(t *testing.T) {
 		form := f.do("admin", path, nil).expect(200).form("reason", "because", "size", "5", "by", "impostor")
 		f.do("admin", path, form).expect(303)
 		f.do("admin", path, form)
-		history := f.do("admin", "/history?kind=people&search=admin-user", nil).expect(200, "!impostor")
+		history := f.do("admin", "/history?kind=people&search=admin-user", nil).expect(200).expectAbsent("impostor")
 		if n := strings.Count(history.text, change[1]); n != 1 {
 			t.Errorf("%q appears in the history %d times, want once", change[1], n)
 		}
@@ -109,12 +109,12 @@ func TestManyJobs(t *testing.T) {
 	f.populate(120, 1, 130)
 	f.report("zzz/prod/last", 149, core.TaskFailed)
 	f.do("", "/", nil).expect(200, "Needs attention", `title="149: failed"`, "+126", "out of luck", "role0 / prod", "22 more jobs", "149 running, 0 pending, 1 failing")
-	f.do("", "/?role=role9", nil).expect(200, "role9 / prod", "!role0 / prod", "!more jobs")
+	f.do("", "/?role=role9", nil).expect(200, "role9 / prod").expectAbsent("role0 / prod", "more jobs")
 	f.do("", "/jobs/zzz/prod/last", nil).expect(200, `id="instances"`, ">last/149<", ">last/0<", "50 more")
 	f.do("", "/cluster", nil).expect(200, "30 more")
-	f.do("", "/history?kind=failures", nil).expect(200, "last/149", "!RUNNING")
+	f.do("", "/history?kind=failures", nil).expect(200, "last/149").expectAbsent("RUNNING")
 	older := regexp.MustCompile(`/history\?before=[^"]*`).FindString(f.do("", "/history", nil).expect(200, "FAILED").text)
-	f.do("", html.UnescapeString(older), nil).expect(200, "RUNNING", "!FAILED")
+	f.do("", html.UnescapeString(older), nil).expect(200, "RUNNING").expectAbsent("FAILED")
 }
 
 func TestClusterPage(t *testing.T) {
@@ -127,7 +127,7 @@ func TestClusterPage(t *testing.T) {
 	f.report("www/prod/web", 2, core.TaskPartitioned)
 	f.Store.SetStalenessSource(func() store.Staleness { return store.Staleness{Reason: "not connected to the Mesos master"} })
 	f.do("", "/cluster", nil).expect(200, "not connected to the Mesos master", "2.02 of 10.99", "host2", "LOST", "host0", "1.01 of 4", `width="26"`, "unused", "IDLE")
-	f.do("", "/cluster?host=host1", nil).expect(200, "www/prod/web/1", "!web/0", "!at least")
+	f.do("", "/cluster?host=host1", nil).expect(200, "www/prod/web/1").expectAbsent("web/0", "at least")
 
 	// The last offer lacks what this task has freed, so its 2.99 CPUs are not the host's total.
 	f.report("www/prod/web", 1, core.TaskFinished)

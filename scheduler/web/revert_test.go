@@ -13,13 +13,13 @@ func TestRevertButton(t *testing.T) {
 	const key = "www/prod/web"
 	f.propose(core.Event{Upgraded: &core.Upgraded{Format: core.Format}})
 	f.propose(core.Event{Updated: &core.Updated{Job: f.newJob(key, "service: true, instances: 3, update_config: {watch: 0}", "new")}})
-	f.do("deploy", webJob+"/versions", nil).expect(200, "!do=revert")
+	f.do("deploy", webJob+"/versions", nil).expect(200).expectAbsent("do=revert")
 	for i := range 3 {
 		f.report(key, i, core.TaskKilled)
 		f.report(key, i, core.TaskRunning)
 	}
-	f.do("read", webJob+"/versions", nil).expect(200, "UPDATED", "!do=revert")
-	f.do("deploy", webJob+"/versions", nil).expect(200, "revision=1", "Revert to revision 1", "!Revert to revision 2")
+	f.do("read", webJob+"/versions", nil).expect(200, "UPDATED").expectAbsent("do=revert")
+	f.do("deploy", webJob+"/versions", nil).expect(200, "revision=1", "Revert to revision 1").expectAbsent("Revert to revision 2")
 
 	const revert = "/change?do=revert&job=" + key + "&revision="
 	f.do("deploy", revert+"7", nil).expect(409)

@@ -14,11 +14,11 @@ func TestPagesHideCredentials(t *testing.T) {
 	report := &core.Reported{Status: core.TaskFailed, Message: "cannot connect to postgres://app:hunter2@db"}
 	f.Store.View(func(s *core.State) { report.Task = s.Instances[core.Slot{Job: "www/prod/shop"}].Task })
 	f.propose(core.Event{Assigned: &core.Assigned{Task: report.Task, Agent: "a", Host: "h"}}, core.Event{Reported: report})
-	f.do("read", "/jobs/www/prod/shop/versions", nil).expect(200, "xxxxx@sla.example", "!hunter2")
-	f.do("read", "/jobs/www/prod/shop/0?task="+report.Task, nil).expect(200, "xxxxx@db", "!hunter2")
-	f.do("read", "/jobs/www/prod/shop", nil).expect(200, "!hunter2")
-	f.do("read", "/history?search=connect", nil).expect(200, "xxxxx@db", "!hunter2")
-	f.do("read", "/history?search=hunter", nil).expect(200, "!cannot connect")
+	f.do("read", "/jobs/www/prod/shop/versions", nil).expect(200, "xxxxx@sla.example").expectAbsent("hunter2")
+	f.do("read", "/jobs/www/prod/shop/0?task="+report.Task, nil).expect(200, "xxxxx@db").expectAbsent("hunter2")
+	f.do("read", "/jobs/www/prod/shop", nil).expect(200).expectAbsent("hunter2")
+	f.do("read", "/history?search=connect", nil).expect(200, "xxxxx@db").expectAbsent("hunter2")
+	f.do("read", "/history?search=hunter", nil).expect(200).expectAbsent("cannot connect")
 }
 
 func TestPagesHideFileContents(t *testing.T) {
@@ -26,5 +26,5 @@ func TestPagesHideFileContents(t *testing.T) {
 	j := f.newJob("www/prod/db", "service: true", "x")
 	j.Task.Files = []task.File{{Path: "db.conf", Content: "password hunter2"}}
 	f.propose(core.Event{Created: &core.Created{Job: j}})
-	f.do("read", "/jobs/www/prod/db/versions", nil).expect(200, "db.conf", "!hunter2")
+	f.do("read", "/jobs/www/prod/db/versions", nil).expect(200, "db.conf").expectAbsent("hunter2")
 }

@@ -50,7 +50,7 @@ func (r response) expectCount(text string, want int) response {
 
 func TestHomeAnnouncesAgents(t *testing.T) {
 	f := newRunningFixture(t, service.Loop{})
-	f.do("", "/", nil).expect(200, "!notice")
+	f.do("", "/", nil).expect(200).expectAbsent("notice")
 	f.report(webKey, 2, core.TaskPartitioned)
 	f.propose(core.Event{Drained: &core.Drained{Hosts: []string{"host0"}, Reason: "new disks", Timeout: task.Duration(time.Hour)}})
 	f.do("", "/", nil).expect(200, "notice broken", ">host2<", ">LOST<", "notice warning", ">host0<", ">DRAINING<", "new disks", `id="jobs"`).expectCount("notice", 2)
@@ -70,7 +70,7 @@ func TestHomeAnnouncesLostIdleAgent(t *testing.T) {
 	}
 	agents := []core.KnownAgent{agent("idle", time.Now()), agent("back", time.Now()), agent("back", time.Time{})}
 	f := newRunningFixture(t, service.Loop{Agents: func() []core.KnownAgent { return agents }})
-	f.do("", "/", nil).expect(200, "notice broken", ">idle<", ">LOST<", "!>back<").expectCount("notice", 1)
+	f.do("", "/", nil).expect(200, "notice broken", ">idle<", ">LOST<").expectAbsent(">back<").expectCount("notice", 1)
 }
 
 func TestBrokenJobsAreRedAndFirst(t *testing.T) {
@@ -79,7 +79,7 @@ func TestBrokenJobsAreRedAndFirst(t *testing.T) {
 	f.propose(core.Event{Reported: &core.Reported{Task: f.taskID(webKey, 2), Status: core.TaskRunning, Ready: new(false), Health: &health.Summary{Reason: "check p/ready is failing"}}})
 	f.do("", "/", nil).expect(200, `<li class="broken">`, webKey, ">FAILING<", "check p/ready is failing", "aaa/prod/pending").expectCount(`<li class="broken">`, 1)
 	f.do("", webJob, nil).expect(200, "reasons broken", "check p/ready is failing", `class="panel`, `<tr class="broken">`, ">web/2<", ">UNHEALTHY<", ">web/0<")
-	f.do("", "/jobs/aaa/prod/pending", nil).expect(200, "reasons warning", "!broken")
+	f.do("", "/jobs/aaa/prod/pending", nil).expect(200, "reasons warning").expectAbsent("broken")
 
 	// A service without a ready instance is down, not degraded.
 	id := f.taskID("aaa/prod/pending", 0)
@@ -96,7 +96,8 @@ func TestJobPageShowsDefinition(t *testing.T) {
 		{name: ship, argv: [ship, "two words"], check: {shell: test -e alive}}]}}]`)
 	f.propose(core.Event{Upgraded: &core.Upgraded{Format: core.Format}}, core.Event{Created: &core.Created{Job: j}})
 	f.do("read", "/jobs/a/prod/b", nil).expect(200, "Image", "registry.example/shop:1.4", "Command", "api:", "serve {{", "ship 'two words'",
-		"Check", "readiness of api, every 7s", "HTTP GET /ready", "on localhost:http", "TCP localhost:http", "test -e alive", "!hunter2")
+		"Check", "readiness of api, every 7s", "HTTP GET /ready", "on localhost:http", "TCP localhost:http", "test -e alive").
+		expectAbsent("hunter2")
 }
 
 func TestCauseComesFirstAndOnce(t *testing.T) {
@@ -108,8 +109,10 @@ func TestCauseComesFirstAndOnce(t *testing.T) {
 		f.start("a/prod/b", 0, "h")
 		f.propose(core.Event{Reported: &core.Reported{Task: id, Status: core.TaskFailed, Message: message, Reason: "REASON_CONTAINER_LIMITATION_MEMORY"}})
 	}
-	f.do("", "/jobs/a/prod/b", nil).expect(200, "reasons", `id="instances"`, ">b/0<", "Recent failures", message, "same as above", "!previous task a-", "!id-of-h", "!REASON_")
-	f.do("", "/jobs/a/prod/b/0", nil).expect(200, "reasons", "Status changes", "container limitation memory", "!REASON_", "!previous task a-")
+	f.do("", "/jobs/a/prod/b", nil).expect(200, "reasons", `id="instances"`, ">b/0<", "Recent failures", message, "same as above").
+		expectAbsent("previous task a-", "id-of-h", "REASON_")
+	f.do("", "/jobs/a/prod/b/0", nil).expect(200, "reasons", "Status changes", "container limitation memory").
+		expectAbsent("REASON_", "previous task a-")
 
 	// Instances with the same cause share one explanation, which starts with the cause.
 	for i := range 2 {
@@ -123,18 +126,20 @@ func TestPausedUpdateWithCanary(t *testing.T) {
 	f.propose(core.Event{Updated: &core.Updated{Job: f.newJob(webKey, "service: true, instances: 3, update_config: {canary: 1, watch: 0}", "new")}})
 	f.report(webKey, 0, core.TaskKilled)
 	f.start(webKey, 0, "host0")
-	f.do("", "/?search=paused", nil).expect(200, "Needs attention", ">RUNNING<", ">UPDATE PAUSED<", `class="is-running canary"`, "1 canary", "1 of 3 updated", "!>PAUSED<")
-	f.do("", webJob, nil).expect(200, "<h1>", ">RUNNING<", "</h1>", ">UPDATE PAUSED<", ">Promote canaries…<", "!>Resume…<", `>web/0</a> <span class="tag">canary<`, ">web/1<").
+	f.do("", "/?search=paused", nil).expect(200, "Needs attention", ">RUNNING<", ">UPDATE PAUSED<", `class="is-running canary"`, "1 canary", "1 of 3 updated").
+		expectAbsent(">PAUSED<")
+	f.do("", webJob, nil).expect(200, "<h1>", ">RUNNING<", "</h1>", ">UPDATE PAUSED<", ">Promote canaries…<", `>web/0</a> <span class="tag">canary<`, ">web/1<").
+		expectAbsent(">Resume…<").
 		expectCount(` canary"`, 1).expectCount(">canary<", 1)
 	f.do("", webJob+"/0", nil).expect(200, "<h1>", ">canary<", "</h1>")
 	for _, path := range []string{"/", webJob, webJob + "/versions", "/history"} {
-		f.do("", path, nil).expect(200, "!ROLL_", "!ROLLING_")
+		f.do("", path, nil).expect(200).expectAbsent("ROLL_", "ROLLING_")
 	}
 
 	f.propose(core.Event{UpdateControlled: &core.UpdateControlled{Job: webKey, Action: core.Resume}})
-	f.do("", webJob, nil).expect(200, "<h1>", ">UPDATING<", "</h1>", `! canary"`, "!>canary<")
+	f.do("", webJob, nil).expect(200, "<h1>", ">UPDATING<", "</h1>").expectAbsent(` canary"`, ">canary<")
 	f.propose(core.Event{UpdateControlled: &core.UpdateControlled{Job: webKey, Action: core.Pause}})
-	f.do("", webJob, nil).expect(200, ">Resume…<", "!Promote")
+	f.do("", webJob, nil).expect(200, ">Resume…<").expectAbsent("Promote")
 }
 
 func TestScriptsAreDiffedByLine(t *testing.T) {
@@ -142,7 +147,7 @@ func TestScriptsAreDiffedByLine(t *testing.T) {
 	const job = `jobs: [{role: www, environment: prod, name: web, cluster: c, service: true, instances: 3, task: {resources: {cpu: 1, ram: 1GB, disk: 1GB},
 		processes: [{name: p, cmdline: "cd /srv\nserve\nping db://app:hunter2@db"}]}}]`
 	f.propose(core.Event{Updated: &core.Updated{Job: f.parseJob(job)}})
-	f.do("read", webJob, nil).expect(200, "<ins>+ cd /srv</ins><span>  serve</span><ins>+ ping db://", "!hunter2")
+	f.do("read", webJob, nil).expect(200, "<ins>+ cd /srv</ins><span>  serve</span><ins>+ ping db://").expectAbsent("hunter2")
 }
 
 func TestJobPageShowsEndpoints(t *testing.T) {
@@ -181,12 +186,14 @@ func TestStartIsOneRow(t *testing.T) {
 	f.propose(core.Event{Upgraded: &core.Upgraded{Format: core.Format}})
 	f.start(webKey, 0, "host0")
 	for _, path := range []string{"/", "/history"} {
-		f.do("", path, nil).expectCount(">www/prod/web/0<", 1).expect(200, ">www/prod/web/0<", ">RUNNING<", "!>ASSIGNED<", "!>STARTING<", "!>NOT READY<")
+		f.do("", path, nil).expectCount(">www/prod/web/0<", 1).expect(200, ">www/prod/web/0<", ">RUNNING<").
+			expectAbsent(">ASSIGNED<", ">STARTING<", ">NOT READY<")
 	}
 	f.do("", "/history", nil).expect(200, ">www/prod/web/1<", ">PENDING<")
-	page := f.do("", webJob+"/0", nil).expect(200, "Task history", `class="legend"`, ">WAITING<", ">STARTING<", ">RUNNING<", "Status changes", "!>NOT READY<")
+	page := f.do("", webJob+"/0", nil).expect(200, "Task history", `class="legend"`, ">WAITING<", ">STARTING<", ">RUNNING<", "Status changes").
+		expectAbsent(">NOT READY<")
 	_, page.text, _ = strings.Cut(page.text, "Status changes")
-	page.expect(200, ">RUNNING<", "after the task was created", "!>PENDING<", "!>ASSIGNED<", "!>STARTING<", "!>NOT READY<")
+	page.expect(200, ">RUNNING<", "after the task was created").expectAbsent(">PENDING<", ">ASSIGNED<", ">STARTING<", ">NOT READY<")
 
 	// What happens after the start keeps its own rows.
 	f.reportHealth(0, health.Summary{Reason: "p is not running"})
@@ -222,6 +229,6 @@ func TestOffersAndPendingJobs(t *testing.T) {
 			return place.Vetoes{Agents: 1, Reasons: []place.Veto{{Agents: 1, Reason: "not enough memory"}}}, nil
 		},
 	})
-	f.do("", "/cluster", nil).expect(200, "Offers", ">small<", "!7c9636ef")
+	f.do("", "/cluster", nil).expect(200, "Offers", ">small<").expectAbsent("7c9636ef")
 	f.do("", "/", nil).expect(200, ">PENDING<", "no agent fits: not enough memory")
 }
