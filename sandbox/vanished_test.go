@@ -47,8 +47,18 @@ func TestIdentifyVolume(t *testing.T) {
 			}
 			run(tc.script)
 			identity, err := IdentifyVolume(dir, s, known)
-			if vanished, ok := errors.AsType[*VanishedError](err); ok != (tc.want != "") || (ok && !strings.Contains(vanished.Problem, tc.want)) || (!ok && identity == "") {
-				t.Errorf("got %q, %v; want the problem %q", identity, err, tc.want)
+			if tc.want == "" {
+				if err != nil || identity == "" {
+					t.Errorf("got %q, %v; want an identity", identity, err)
+				}
+				return
+			}
+			vanished, ok := errors.AsType[*VanishedError](err)
+			if !ok {
+				t.Fatalf("got %q, %v; want a VanishedError", identity, err)
+			}
+			if !strings.Contains(vanished.Problem, tc.want) {
+				t.Errorf("got the problem %q, want %q", vanished.Problem, tc.want)
 			}
 		})
 	}

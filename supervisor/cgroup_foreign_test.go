@@ -125,7 +125,7 @@ func TestCgroupsDoNotMoveForeignProcesses(t *testing.T) {
 	launcher := f.startFrom(own)
 	f.waitStarted("a")
 	if ctl, err := f.tree().Ctl().Procs(); err != nil || !slices.Contains(ctl, launcher) {
-		t.Errorf("ctl contains %v, %v; it must not contain %d, which started the task", ctl, err, launcher)
+		t.Errorf("ctl contains %v, %v; want it to contain %d, which started the task", ctl, err, launcher)
 	}
 	other := newCgroup(t)
 	bystander := strconv.Itoa(startForeignProcess(t, other))

@@ -119,15 +119,15 @@ func TestNoLeaksOrResets(t *testing.T) {
 	needs.Time(t)
 	const perSecond, few = 2000, 200
 	seconds := soak.Promised(t, 2, 60)
-	edit := func(edit func(*task.HTTPCheck)) func(*task.Check) {
+	editHTTP := func(edit func(*task.HTTPCheck)) func(*task.Check) {
 		return func(c *task.Check) { edit(c.HTTP) }
 	}
-	done := func(send, expect string) func(*task.Check) {
+	asTCP := func(send, expect string) func(*task.Check) {
 		return func(c *task.Check) {
 			c.TCP, c.HTTP = &task.TCPCheck{Host: c.HTTP.Host, Port: c.HTTP.Port, Send: send, Expect: expect}, nil
 		}
 	}
-	call := func(config *task.TLS) func(*task.Check) {
+	asGRPC := func(config *task.TLS) func(*task.Check) {
 		return func(c *task.Check) {
 			c.GRPC, c.HTTP = &task.GRPCCheck{Host: c.HTTP.Host, Port: c.HTTP.Port, Service: "web", TLS: config}, nil
 		}
@@ -140,15 +140,15 @@ func TestNoLeaksOrResets(t *testing.T) {
 		want  judge.Outcome
 	}{
 		{"http", seconds * perSecond, func(*task.Check) {}, judge.OK},
-		{"http 503", few, edit(func(h *task.HTTPCheck) { h.Endpoint = "/no" }), judge.Fail},
-		{"http with a large page", few, edit(func(h *task.HTTPCheck) { h.Endpoint, h.Expect = "/big", "" }), judge.OK},
-		{"http with an unexpected page", few, edit(func(h *task.HTTPCheck) { h.Endpoint = "/big" }), judge.Fail},
-		{"https", few / 2, edit(func(h *task.HTTPCheck) { h.TLS = &task.TLS{SkipVerify: true} }), judge.OK},
-		{"tcp", few, done("", ""), judge.OK},
-		{"tcp with send", few, done(request, ""), judge.OK},
-		{"tcp with expect", few, done(request, "HTTP/1.1 200"), judge.OK},
-		{"grpc", few, call(nil), judge.OK},
-		{"grpc over TLS", few / 2, call(&task.TLS{SkipVerify: true}), judge.OK},
+		{"http 503", few, editHTTP(func(h *task.HTTPCheck) { h.Endpoint = "/no" }), judge.Fail},
+		{"http with a large page", few, editHTTP(func(h *task.HTTPCheck) { h.Endpoint, h.Expect = "/big", "" }), judge.OK},
+		{"http with an unexpected page", few, editHTTP(func(h *task.HTTPCheck) { h.Endpoint = "/big" }), judge.Fail},
+		{"https", few / 2, editHTTP(func(h *task.HTTPCheck) { h.TLS = &task.TLS{SkipVerify: true} }), judge.OK},
+		{"tcp", few, asTCP("", ""), judge.OK},
+		{"tcp with send", few, asTCP(request, ""), judge.OK},
+		{"tcp with expect", few, asTCP(request, "HTTP/1.1 200"), judge.OK},
+		{"grpc", few, asGRPC(nil), judge.OK},
+		{"grpc over TLS", few / 2, asGRPC(&task.TLS{SkipVerify: true}), judge.OK},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := resetListener{listen(t, "tcp4", "127.0.0.1:0"), new(atomic.Int64)}

@@ -111,7 +111,7 @@ func (c *haCluster) survive(what string, times int, inject func(i int, lost *nod
 		}
 		<-done
 		if c.rng.IntN(2) == 0 {
-			c.replaced()
+			c.waitReplaced()
 		}
 		clearedAt := time.Now()
 		clearFault()

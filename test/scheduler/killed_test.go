@@ -34,7 +34,7 @@ func TestSchedulerIsKilled(t *testing.T) {
 		f.start()
 		<-done
 		if f.rng.IntN(2) == 0 {
-			p.replaced()
+			p.waitReplaced()
 		}
 		p.restoreAgent()
 		p.waitConverged()
@@ -65,7 +65,7 @@ func TestSchedulerDiesAnywhere(t *testing.T) {
 		f.start()
 		<-done
 		if f.rng.IntN(2) == 0 {
-			p.replaced()
+			p.waitReplaced()
 		}
 		p.restoreAgent()
 		p.waitConverged()
@@ -75,29 +75,29 @@ func TestSchedulerDiesAnywhere(t *testing.T) {
 // failAgent occasionally makes an agent fail, or restores the failed one.
 func (w *workload) failAgent() {
 	w.Helper()
-	if w.mend != nil {
+	if w.healAgent != nil {
 		w.restoreAgent()
 	} else if w.rng.IntN(2) == 0 {
 		var what string
-		what, w.mend = w.breakAgent()
+		what, w.healAgent = w.breakAgent()
 		w.Log(what)
 	}
 }
 
 // restoreAgent restores the failed agent. Until then its tasks cannot be killed.
 func (w *workload) restoreAgent() {
-	if w.mend != nil {
-		w.mend()
+	if w.healAgent != nil {
+		w.healAgent()
 	}
-	w.mend = nil
+	w.healAgent = nil
 }
 
 // workload simulates clients of the scheduler, and records what they requested.
 type workload struct {
 	*fixture
-	jobs map[string]*wanted // by path in the API
-	made int
-	mend func() // heals the failed agent; nil: there is none
+	jobs       map[string]*wanted // by path in the API
+	numCreated int
+	healAgent  func() // ends the fault of the failed agent; nil if there is none
 }
 
 func (w *wanted) String() string { return fmt.Sprint([]bool(*w)) }
@@ -121,12 +121,12 @@ func (w *workload) startChanges(n int) (done chan struct{}) {
 
 func (w *workload) change() {
 	if len(w.jobs) < maxJobs {
-		w.made++
+		w.numCreated++
 		instances := make(wanted, 1+w.rng.IntN(maxInstances))
 		for i := range instances {
 			instances[i] = true
 		}
-		w.jobs[w.create(fmt.Sprintf("job%d", w.made), len(instances), "serve")] = &instances
+		w.jobs[w.create(fmt.Sprintf("job%d", w.numCreated), len(instances), "serve")] = &instances
 		return
 	}
 	job := slices.Sorted(maps.Keys(w.jobs))[w.rng.IntN(len(w.jobs))]
@@ -149,9 +149,9 @@ func (w *workload) change() {
 	}
 }
 
-// replaced waits until all wanted instances are running, as far as the scheduler can
+// waitReplaced waits until all wanted instances are running, as far as the scheduler can
 // know.
-func (w *workload) replaced() {
+func (w *workload) waitReplaced() {
 	w.Helper()
 	w.waitFor("tasks for all instances", func() bool { _, ok := w.run(); return ok })
 }
@@ -180,7 +180,7 @@ func (w *workload) waitConverged() {
 	w.Helper()
 	defer func() {
 		if w.Failed() {
-			w.Logf("people want %v", w.jobs)
+			w.Logf("the requested instances: %v", w.jobs)
 		}
 	}()
 	w.waitFor("the requested state", func() bool {
