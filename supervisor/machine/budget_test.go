@@ -54,13 +54,13 @@ type budgetWorld struct {
 	*simulator
 	t *rapid.T
 
-	sent     []sentReply
-	last     health.RestartRequest
-	highest  uint64 // of the IDs so far
-	seenAt   int64  // when the scheduler learned of the last ID
-	heardAt  int64  // when the wait began or the last reply to it arrived
-	unlisted bool   // as the last reply said
-	stops    int    // verdicts that have taken effect
+	sent      []sentReply
+	last      health.RestartRequest
+	highest   uint64 // of the IDs so far
+	seenAt    int64  // when the scheduler learned of the last ID
+	repliedAt int64  // when the wait began or the last reply to it arrived
+	unlisted  bool   // as the last reply said
+	stops     int    // verdicts that have taken effect
 }
 
 // sentReply is a reply with the true time at which its grant expires.
@@ -104,7 +104,7 @@ func (w *budgetWorld) verify(delivered *sentReply) {
 		if r.ID <= w.highest || !r.Waiting() {
 			w.t.Fatalf("request %+v appeared after ID %d", r, w.highest)
 		}
-		w.highest, w.seenAt, w.heardAt = r.ID, w.now, w.now
+		w.highest, w.seenAt, w.repliedAt = r.ID, w.now, w.now
 		w.unlisted = w.unlisted && r.Since == before.Since && delivered != nil
 	}
 	granted := r.State == health.RestartGranted && before.State != health.RestartGranted
@@ -113,8 +113,8 @@ func (w *budgetWorld) verify(delivered *sentReply) {
 	switch {
 	case granted && (delivered == nil || !before.Waiting() || delivered.Request != before.ID || w.now > delivered.expires):
 		w.t.Fatalf("request %+v was granted at %d by %+v", before, w.now, delivered)
-	case timedOut && w.now < w.heardAt+int64(w.budget):
-		w.t.Fatalf("acted alone %s after the last reply", time.Duration(w.now-w.heardAt))
+	case timedOut && w.now < w.repliedAt+int64(w.budget):
+		w.t.Fatalf("acted alone %s after the last reply", time.Duration(w.now-w.repliedAt))
 	case (granted || timedOut) && stops == w.stops:
 		w.t.Fatalf("request %+v had no effect", r)
 	case stops != w.stops && r.State != health.RestartGranted && !timedOut:
@@ -162,7 +162,7 @@ func (w *budgetWorld) receive() {
 	}
 	reply := drawOne(w.t, "reply", w.sent[max(0, len(w.sent)-4):])
 	if w.last.Waiting() && reply.Request == w.last.ID && reply.GrantUntilAge == 0 {
-		w.heardAt, w.unlisted = w.now, reply.Unlisted
+		w.repliedAt, w.unlisted = w.now, reply.Unlisted
 	}
 	w.deliver(reply.RestartReply)
 	w.settle()

@@ -87,7 +87,7 @@ func (s *simulator) printActiveChecks() {
 	if len(entries) == 0 {
 		entries = []string{"nothing"}
 	}
-	s.printf("  asks %s", strings.Join(entries, "; "))
+	s.printf("  probes %s", strings.Join(entries, "; "))
 }
 
 // snooze handles "snooze web/live until=60s reason=deploy", or without a name for all
@@ -113,12 +113,12 @@ func formatProbed(r Probed) string {
 	if verdict == "" {
 		verdict = "starting"
 	}
-	line := fmt.Sprintf("answered %s: %s, %s", r.CheckID, strings.Join(outcomes, " "), verdict)
+	line := fmt.Sprintf("probed %s: %s, %s", r.CheckID, strings.Join(outcomes, " "), verdict)
 	if r.State.Failures > 0 {
 		line += fmt.Sprintf(", %d failed", r.State.Failures)
 	}
 	if r.State.Inconclusive > 0 {
-		line += fmt.Sprintf(", %d in doubt", r.State.Inconclusive)
+		line += fmt.Sprintf(", %d inconclusive", r.State.Inconclusive)
 	}
 	if r.Why != "" {
 		line += " (" + r.Why + ")"

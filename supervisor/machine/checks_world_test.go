@@ -19,7 +19,7 @@ func drawCheck(t *rapid.T, name string, role task.Role, actions ...task.Action) 
 	c.Name, c.Role, c.Action, c.Interval = name, role, drawOne(t, "action", actions), 1e9
 	c.InitialInterval = task.Duration(draw(t, "grace", 0, 2)) * 1e9
 	c.MaxConsecutiveFailures, c.MinConsecutiveSuccesses = draw(t, "failures", 0, 2), draw(t, "successes", 1, 2)
-	c.MaxInconclusive, c.InconclusiveFor = draw(t, "doubts", 1, 3), 2e9
+	c.MaxInconclusive, c.InconclusiveFor = draw(t, "max_inconclusive", 1, 3), 2e9
 	return c
 }
 
@@ -47,7 +47,7 @@ func (w *world) probe() {
 	if len(active) == 0 {
 		return
 	}
-	a := drawOne(w.t, "asked", active)
+	a := drawOne(w.t, "probed check", active)
 	id, run := a.CheckID, a.Run
 	outcome := drawOne(w.t, "outcome", []judge.Outcome{judge.OK, judge.OK, judge.OK, judge.OK, judge.Fail, judge.Fail, judge.Inconclusive, judge.Snoozed})
 	if draw(w.t, "wrong", 0, 100) == 0 {
@@ -132,7 +132,7 @@ func TestCheckProperties(t *testing.T) {
 
 // drawCheckRecord draws a record about checks that may or may not be valid.
 func drawCheckRecord(t *rapid.T, id task.RunID, boot int64) Record {
-	check := CheckID{drawOne(t, "whose", []string{id.Process, id.Process, ""}), drawOne(t, "check", []string{"live", "ready", "up", "health", ""})}
+	check := CheckID{drawOne(t, "process", []string{id.Process, id.Process, ""}), drawOne(t, "check", []string{"live", "ready", "up", "health", ""})}
 	switch draw(t, "record of checks", 0, 3) {
 	case 0:
 		return Snoozed{Process: check.Process, Check: check.Check, Until: Instant{Boot: boot}}
@@ -141,7 +141,7 @@ func drawCheckRecord(t *rapid.T, id task.RunID, boot int64) Record {
 	}
 	r := Probed{CheckID: check, Run: id.Run, State: judge.State{
 		Verdict: drawOne(t, "verdict", []judge.Verdict{judge.Starting, judge.Healthy, judge.Unhealthy, "x"}), Failures: draw(t, "failed", -1, 3)}}
-	for range draw(t, "answers", 0, 12) {
+	for range draw(t, "probes", 0, 12) {
 		r.Results = append(r.Results, ProbeResult{At: Instant{Boot: boot}, Outcome: drawOne(t, "outcome", []judge.Outcome{judge.OK, judge.Fail, judge.Misconfigured, "x"})})
 	}
 	return r

@@ -15,10 +15,10 @@ func (w *world) step() {
 	events := map[string]func(){
 		"time": w.advanceClock, "kill": w.kill, "person": w.userRequest, "room": w.setDiskFull,
 		"recover": w.runRecovery, "compact": w.compact, "shim dies": w.shimDies, "reboot": w.reboot,
-		"pause": w.pause, "resize": w.resize, "misfortune": w.injectTaskFault,
+		"pause": w.pause, "resize": w.resize, "task fault": w.injectTaskFault,
 	}
 	weights := []string{"time", "time", "time", "person", "person", "room", "recover", "compact", "shim dies", "reboot", "kill",
-		"pause", "resize", "misfortune"}
+		"pause", "resize", "task fault"}
 	if len(w.live) > 0 {
 		events["run"], events["thinned"] = w.run, w.oomKilled
 		weights = append(weights, "thinned", "run", "run", "run", "run", "run", "run", "run", "run")

@@ -25,8 +25,24 @@ func (s *simulator) formatTime(boot int64) string {
 	return time.Duration(boot - zeroBoot).String()
 }
 
+// printedNames has the records that transcripts do not print under their stored names.
+var printedNames = map[string]string{
+	TypeOf(Attached{}):      "attached",
+	TypeOf(CallsDone{}):     "calls-done",
+	TypeOf(DiskExceeded{}):  "disk-exceeded",
+	TypeOf(OOMKilled{}):     "oom-killed",
+	TypeOf(OrphansExited{}): "orphans-exited",
+}
+
+func printedName(r Record) string {
+	if name, ok := printedNames[TypeOf(r)]; ok {
+		return name
+	}
+	return strings.Replace(TypeOf(r), " asked", " requested", 1)
+}
+
 func formatRecord(s *simulator, r Record) string {
-	name := TypeOf(r)
+	name := printedName(r)
 	switch r := r.(type) {
 	case Attached:
 		return fmt.Sprintf("%s in %s", name, r.BootID)
@@ -40,7 +56,7 @@ func formatRecord(s *simulator, r Record) string {
 		if r.Failure != "" {
 			return fmt.Sprintf("no evidence of %s (%s): %s", r.RunID, r.For, r.Failure)
 		}
-		return fmt.Sprintf("gathered evidence of %s (%s)", r.RunID, r.For)
+		return fmt.Sprintf("collected evidence of %s (%s)", r.RunID, r.For)
 	case OrphansExited:
 		return fmt.Sprintf("%s %s", name, r.RunID)
 	case Stopping:

@@ -33,11 +33,11 @@ func (c commandLine) lifecycle() *task.Lifecycle {
 	}}
 }
 
-// lifecycleCalls handles "called graceful_shutdown heard" and "prestopped web".
+// lifecycleCalls handles "called graceful_shutdown delivered" and "prestopped web".
 func (s *simulator) lifecycleCalls(w commandLine) Record {
 	switch w.verb {
 	case "called":
-		r := Called{Step: LifecycleStep(strings.ReplaceAll(w.args[0], "_", " ")), Delivered: w.has("heard"), Result: "returned 404"}
+		r := Called{Step: LifecycleStep(strings.ReplaceAll(w.args[0], "_", " ")), Delivered: w.has("delivered"), Result: "returned 404"}
 		if r.Delivered {
 			r.Result = "returned 200"
 		} else if r.Step == WithdrawAnnouncement {
@@ -55,7 +55,7 @@ func formatHooks(s *simulator, r Record) string {
 	case Calling:
 		return fmt.Sprintf(" %s, waits until %s, for the response until %s", r.Step, s.formatTime(r.Deadline), s.formatTime(r.ResponseDeadline))
 	case Called:
-		return fmt.Sprintf(" %s: it %s, heard: %v", r.Step, r.Result, r.Delivered)
+		return fmt.Sprintf(" %s: it %s, delivered: %v", r.Step, r.Result, r.Delivered)
 	case PreStopping:
 		return fmt.Sprintf(" %s (%s), until %s", r.RunID, r.Cause, s.formatTime(r.Deadline))
 	case PreStopped:
@@ -106,7 +106,7 @@ func (r *reference) steps() (all []LifecycleStep) {
 	return all
 }
 
-// waits returns how long to wait after a step was heard.
+// waits returns how long to wait after a step was delivered.
 func (r *reference) waits(s LifecycleStep) task.Duration {
 	switch s {
 	case GracefulShutdown:
@@ -253,7 +253,7 @@ func (w *world) lifecycleCalls() {
 	}
 	for _, c := range w.m.State().Calls {
 		if !c.Completed {
-			delivered := c.Step != WithdrawAnnouncement && draw(w.t, "heard", 0, 2) > 0
+			delivered := c.Step != WithdrawAnnouncement && draw(w.t, "delivered", 0, 2) > 0
 			w.write(Called{c.Step, delivered, "returned"})
 			return
 		}

@@ -57,7 +57,7 @@ func (w *world) mayPause() bool {
 // resize requests new limits of the task or of a process, and checks that the last request
 // applies.
 func (w *world) resize() {
-	name := drawOne(w.t, "whose", append([]task.Process{{}}, w.task.Processes...)).Name
+	name := drawOne(w.t, "process", append([]task.Process{{}}, w.task.Processes...)).Name
 	r := ResizeRequested{Process: name, By: "p", Limits: task.Resources{Pids: draw(w.t, "pids", 1, 3)}}
 	if rapid.Bool().Draw(w.t, "ram too") {
 		r.Limits.RAM = task.Size(draw(w.t, "ram", 0, 3)) << 12
@@ -115,7 +115,7 @@ func exceedsLimits(own, whole task.Resources) bool {
 // injectTaskFault chooses a problem of the task as a whole. It does so rarely, because otherwise
 // no task would live long.
 func (w *world) injectTaskFault() {
-	switch draw(w.t, "misfortune", 0, 15) {
+	switch draw(w.t, "task fault", 0, 15) {
 	case 0:
 		w.write(Denied{"no"})
 	case 1, 2:
@@ -135,7 +135,7 @@ func (w *world) oomKilled() {
 	if len(live) == 0 {
 		return
 	}
-	id := drawOne(w.t, "thinned", live)
+	id := drawOne(w.t, "run", live)
 	before := w.m.Decide(w.instant())
 	w.write(OOMKilled{id, OOM{Limit: LevelTask, Bytes: 4096, Kills: draw(w.t, "kills", 1, 3)}})
 	if after := w.m.Decide(w.instant()); !reflect.DeepEqual(before, after) {
