@@ -48,7 +48,6 @@ func (m *Machine) Condition(now Instant, last Condition) (current Condition, unt
 	if anyUnhealthy(m.checks, m.Checks) {
 		current = ConditionFailing
 	}
-	recoveredAt := int64(0)
 	for i := range m.procs {
 		p := &m.procs[i]
 		run := p.live()
@@ -60,7 +59,7 @@ func (m *Machine) Condition(now Instant, last Condition) (current Condition, unt
 		if unproven && current == ConditionOK {
 			current = last
 		}
-		f := p.failing(now.Wall)
+		f, recoveredAt := p.failingNow(now)
 		switch {
 		case f == nil:
 			continue
@@ -69,13 +68,12 @@ func (m *Machine) Condition(now Instant, last Condition) (current Condition, unt
 		case current == ConditionOK:
 			current = last
 		}
-		recoveredAt = max(recoveredAt, f.RecoveredAt)
+		until = max(until, recoveredAt)
 	}
-	if current != ConditionFailing || recoveredAt == 0 {
+	if current != ConditionFailing {
 		return current, 0
 	}
-	// recoveredAt is a wall time.
-	return current, now.Boot + recoveredAt - now.Wall
+	return current, until
 }
 
 func (k *KillRequest) forShutdown() bool { return k != nil && k.Shutdown }

@@ -116,3 +116,19 @@ func TestCondition(t *testing.T) {
 		}
 	}
 }
+
+// A process recovers after the same uptime, whatever the wall clock does meanwhile.
+func TestConditionAfterClockStep(t *testing.T) {
+	m := machineWithFailures(3, runningSince(6))
+	for _, step := range []time.Duration{time.Hour, -time.Hour} {
+		stepped := func(n int) Instant { return Instant{Boot: second(n).Boot, Wall: second(n).Wall + int64(step)} }
+		if got, until := m.Condition(stepped(15), ConditionFailing); got != ConditionFailing || until != second(16).Boot {
+			t.Errorf("step of %v: got %s until %v, want failing until 16s", step, got, time.Duration(until))
+		}
+		for _, last := range []Condition{ConditionFailing, ConditionOK} {
+			if got, _ := m.Condition(stepped(16), last); got != ConditionOK {
+				t.Errorf("step of %v: got %s after %s, want %s", step, got, last, ConditionOK)
+			}
+		}
+	}
+}

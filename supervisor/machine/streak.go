@@ -167,6 +167,21 @@ func (p *process) failing(wall int64) *Failing {
 	return f
 }
 
+// failingNow is failing for the supervisor. It measures the age of the live run in boot time, so that a
+// step of the wall clock neither delays nor undoes a recovery. recoveredAt is Failing.RecoveredAt in
+// boot time.
+func (p *process) failingNow(now Instant) (f *Failing, recoveredAt int64) {
+	wall := now.Wall
+	if run := p.live(); run != nil && !p.oldBoot {
+		wall = run.Forked.Wall + (now.Boot - run.Forked.Boot)
+	}
+	f = p.failing(wall)
+	if f == nil || f.RecoveredAt == 0 {
+		return f, 0
+	}
+	return f, now.Boot + (f.RecoveredAt - wall)
+}
+
 // FindRun returns the run with a number, or nil if it is not retained.
 func (p *ProcessState) FindRun(number int) *Run {
 	if i := slices.IndexFunc(p.History, func(r Run) bool { return r.Run == number }); i >= 0 {

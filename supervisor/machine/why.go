@@ -21,7 +21,8 @@ func (m *Machine) Why(now Instant) []string {
 	x.addf("the task is %s: %s", m.TaskState, cmp.Or(m.Reason, m.Health().At(now.Boot).Reason, "ready"))
 	for i := range m.procs {
 		p := &m.procs[i]
-		if p.retired != RetiredFailed && p.failing(now.Wall) == nil {
+		failing, _ := p.failingNow(now)
+		if p.retired != RetiredFailed && failing == nil {
 			continue
 		}
 		if run := p.lastEnded(); run != nil {
