@@ -103,10 +103,7 @@ func sigqueue(pid int, sig syscall.Signal) {
 	_, _, _ = syscall.RawSyscall(syscall.SYS_RT_SIGQUEUEINFO, uintptr(pid), uintptr(sig), uintptr(unsafe.Pointer(&info)))
 }
 
-// nsPerTick is the unit of process start times in /proc on all supported architectures.
-const nsPerTick = 10_000_000
-
-func currentTick() uint64 { return uint64(proc.BootTime() / nsPerTick) }
+func currentTick() uint64 { return uint64(proc.BootTime() / proc.NanosecondsPerTick) }
 
 // requestSignal signals a run on behalf of the supervisor. It records the signal and then
 // delivers it, or defers it if the command has not been executed yet.

@@ -21,6 +21,9 @@ type Stat struct {
 	HasTerminal bool // a controlling terminal
 }
 
+// NanosecondsPerTick is the unit of Stat.Start on all supported architectures.
+const NanosecondsPerTick = 10_000_000
+
 // pfExiting is the kernel's PF_EXITING bit in the flags field.
 const pfExiting = 4
 
